@@ -53,6 +53,10 @@ type Item struct {
 	Does                   string // what the pass does about it, such as "set retention.ms to 60000"; "" for nothing
 	Done                   bool   // it has been done
 	Err                    error  // doing it failed
+	// Effect is the consequence for applications after a failover, as one plain clause; "" when there is none to name.
+	Effect string
+	// Destroys says that the target would delete or compact away records that the source keeps.
+	Destroys bool
 }
 
 // Side is a place where something can be changed.
