@@ -204,6 +204,7 @@ type lane struct {
 	dstStart, dstEnd            int64
 	idleAt                      int64 // the position at which a whole poll brought nothing
 	points                      lagPoints
+	transactional               bool // see model.LaneStatus.Transactional
 	foreignSeen                 bool
 	strange                     []stretch // target offsets that somebody else took, not looked into yet
 	inspecting                  bool

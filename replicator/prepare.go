@@ -91,6 +91,7 @@ func (l *lane) preparedLocked(w *shaper) {
 	l.holdLocked(change)
 	l.out = append(l.out, w.out...)
 	l.at, l.refusal = w.at, w.refusal
+	l.transactional = l.transactional || w.transactional
 	if len(w.jumps) > 0 {
 		l.pendingJumps = append(l.pendingJumps, w.jumps...)
 		l.m.planQ(l).push(l)
@@ -128,11 +129,12 @@ type shaper struct {
 	singlyTo int64
 	prior    []int64 // see lane.prior
 
-	at      place
-	out     []*outgoing
-	jumps   []model.Jump
-	refusal *refusal
-	spare   []outgoing
+	at            place
+	out           []*outgoing
+	jumps         []model.Jump
+	refusal       *refusal
+	spare         []outgoing
+	transactional bool // the chunk holds transactional records
 }
 
 func (w *shaper) shape() {
@@ -144,6 +146,7 @@ func (w *shaper) shape() {
 		if h.Next() <= w.at.src {
 			continue
 		}
+		w.transactional = w.transactional || h.Transactional() && !h.Control()
 		if keep && !w.known(h) {
 			w.shapeBatch(h, b)
 		}

@@ -62,7 +62,7 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 		Lane: l.id, DstTopic: l.ident.DstTopic, State: l.state, Reason: l.reason, Detail: l.detail, Since: l.since,
 		Remedy: model.Remedy(l.reason, l.id), Term: l.term.N, Opening: l.opening, Cursor: l.cursor,
 		SrcStart: l.srcStart, SrcStable: l.srcStable, SrcEnd: l.srcEnd, Readable: l.readable(), DstEnd: l.dstEnd,
-		Records: l.copied.records, Bytes: l.copied.bytes,
+		Records: l.copied.records, Bytes: l.copied.bytes, Transactional: l.transactional,
 	}
 	if s.Told = l.told; l.asksLocked(now) {
 		s.Told = now

@@ -45,6 +45,7 @@ const (
 	ReasonNetwork           Reason = "network"             // connections break
 	ReasonThrottled         Reason = "throttled"           // a quota holds the lane back
 	ReasonStateTopic        Reason = "state_topic"         // the state topic cannot be written
+	ReasonStateLost         Reason = "state_lost"          // the state topic was deleted under a running link
 	ReasonUnsealed          Reason = "unsealed"            // no marker that ends the older term stands in the target partition yet
 	ReasonPaused            Reason = "paused"              // an operator paused the link or the topic
 	ReasonFailedOver        Reason = "failed_over"         // the target has taken over from the source
@@ -97,6 +98,8 @@ func Remedy(r Reason, l Lane) string {
 		return "lockstep links resume " + l.Link
 	case ReasonFailedOver:
 		return "nothing to do; lockstep failback plan " + l.Link + " makes the old source the standby"
+	case ReasonStateLost:
+		return "restart lockstep; lockstep validate then names what each topic needs"
 	case ReasonHangingTxn:
 		return "end the transaction on the source: kafka-transactions.sh find-hanging"
 	case ReasonInternal:
@@ -127,6 +130,8 @@ type LaneStatus struct {
 	LagSeconds float64
 	// Bottleneck is what limits a lane that is copying and behind; the zero value for any other lane.
 	Bottleneck Bottleneck
+	// Transactional is set once the lane has fetched a batch of transactional records from the source in this process.
+	Transactional bool
 	// Node is the node of the cluster that has the lane, and Moved why it moved there last: new, lost, drain, balance or
 	// stopped. Both are empty where one node works alone.
 	Node, Moved string
@@ -143,6 +148,18 @@ type Gap struct {
 	// does not have any more; both 0 when there are none.
 	DstFrom int64 `json:"dst_from,omitempty"`
 	DstTo   int64 `json:"dst_to,omitempty"`
+}
+
+// GapTombstones is the reason of a gap in a compacted topic in which the source's log cleaner may have removed tombstones before
+// the lane read them. Keys that were deleted on the source may still exist on the mirror.
+const GapTombstones = "tombstones_expired"
+
+// GapRemedy returns the command that repairs the mirror after a gap, or "" when there is none.
+func GapRemedy(g Gap) string {
+	if g.Reason == GapTombstones {
+		return "lockstep lanes rebuild " + g.Lane.String()
+	}
+	return ""
 }
 
 // LagRecords is how many source offsets are readable and not copied yet; 0 while the source's end is not known.
