@@ -49,6 +49,8 @@ type Group struct {
 	// Unstable are positions that an open transaction is about to change, or that could not be read for another passing
 	// reason: what was known of them before stays true.
 	Unstable map[Key]error
+	// Streams says that the group is a Kafka Streams application. It is set in a Pass's Groups, and by MarkStreams.
+	Streams bool
 }
 
 // Idle reports whether the group certainly has no members.

@@ -18,6 +18,7 @@ type memory struct {
 	target          map[string]Group // listed: without positions
 	lanes           map[Key]Lane
 	starts          map[Key]logStart // of the target's logs
+	topics          topicList        // of the source
 	settings        Settings
 	writes          string // why nothing was written
 	round           uint64

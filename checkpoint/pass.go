@@ -31,6 +31,8 @@ type attempt struct {
 	lanes    map[Key]Lane
 	accept   map[string]bool
 	unread   map[string]error // groups of the source that are there, or may be, and could not be read
+	// topicsListed says that this pass has listed the source's topics.
+	topicsListed bool
 }
 
 // pass looks at everything, decides about what changed and writes it.
@@ -85,6 +87,9 @@ func (a *attempt) see(ctx context.Context, want func(group string) bool) error {
 	// After the source: what was copied meanwhile is translated and not ahead.
 	a.lanes = a.s.opt.Lanes.Lanes()
 	a.addUnopened()
+	if err := a.findStreams(ctx); err != nil {
+		return err
+	}
 	a.knownStarts()
 	a.learnRetention(ctx)
 	return nil

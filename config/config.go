@@ -158,6 +158,8 @@ type Groups struct {
 	Sync       bool     `yaml:"sync" json:"sync"`
 	MaxRewind  int      `yaml:"max_rewind" json:"max_rewind"` // records
 	RewindHold Duration `yaml:"rewind_hold" json:"rewind_hold"`
+	// Pipelines are patterns of groups that write to Kafka what they derive from what they read.
+	Pipelines []string `yaml:"pipelines" json:"pipelines"`
 }
 
 // MirrorMaker says whether a link writes what MirrorMaker 2 would have written for its readers, and where.

@@ -16,6 +16,7 @@ const ownGroups = "lockstep."
 // GroupFilter decides which consumer groups a link keeps on the target, and under which names.
 type GroupFilter struct {
 	include, exclude []*regexp.Regexp
+	pipelines        []*regexp.Regexp
 	excludes         []string // the texts that exclude was made from
 	rename           string
 }
@@ -28,6 +29,9 @@ func (g Groups) Filter() (*GroupFilter, error) {
 		return nil, err
 	}
 	if f.exclude, err = compileAll("groups.exclude", g.Exclude); err != nil {
+		return nil, err
+	}
+	if f.pipelines, err = compileAll("groups.pipelines", g.Pipelines); err != nil {
 		return nil, err
 	}
 	return f, nil
@@ -59,6 +63,11 @@ func (f *GroupFilter) Excludes(group string) string {
 		return "no pattern of groups.include matches"
 	}
 	return ""
+}
+
+// Pipeline reports whether a source group matches groups.pipelines.
+func (f *GroupFilter) Pipeline(group string) bool {
+	return slices.ContainsFunc(f.pipelines, func(re *regexp.Regexp) bool { return re.MatchString(group) })
 }
 
 // Target returns the name that a source group has on the target.

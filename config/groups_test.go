@@ -44,7 +44,7 @@ func TestGroups_Excludes(t *testing.T) {
 
 func TestGroups_FilterNamesABadPattern(t *testing.T) {
 	t.Parallel()
-	for _, g := range []Groups{{Include: []string{"("}}, {Exclude: []string{"x", "("}}} {
+	for _, g := range []Groups{{Include: []string{"("}}, {Exclude: []string{"x", "("}}, {Pipelines: []string{"("}}} {
 		if _, err := g.Filter(); err == nil || !strings.Contains(err.Error(), `"("`) {
 			t.Errorf("error is %v", err)
 		}
@@ -65,5 +65,18 @@ func TestGroups_Target(t *testing.T) {
 	f, _ := Groups{Rename: "dr-{group}"}.Filter()
 	if got := f.Target("{group}"); got != "dr-{group}" {
 		t.Errorf("a group called like the variable became %q", got)
+	}
+}
+
+func TestGroups_Pipeline(t *testing.T) {
+	t.Parallel()
+	f, err := Groups{Pipelines: []string{"enrich-.*", "join"}}.Filter()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for group, want := range map[string]bool{"enrich-orders": true, "join": true, "joiner": false, "billing": false} {
+		if got := f.Pipeline(group); got != want {
+			t.Errorf("Pipeline(%q) = %t, want %t", group, got, want)
+		}
 	}
 }

@@ -207,6 +207,8 @@ func groupKeys() []Key {
 			Help: "A source position that jumps back by more than this is not followed at once, as it may be a mistake."},
 		{Path: "links[].groups.rewind_hold", Type: TypeSpan, Default: "5m", Min: 0, Max: int64(30 * 24 * time.Hour),
 			Help: "For how long such a position is not followed, unless lockstep groups accept says so."},
+		{Path: "links[].groups.pipelines", Type: TypeList, Default: "", Allowed: patterns, check: checkPattern,
+			Help: "Groups that read from Kafka and write to Kafka: their offsets are committed on the target only after their output is copied, as those of Kafka Streams applications always are."},
 	}
 }
 

@@ -312,6 +312,11 @@ links:
       # Default: 5m. Variable: LOCKSTEP_LINKS__<N>__GROUPS__REWIND_HOLD.
       # Reload: at once.
       rewind_hold: "5m"
+      # Groups that read from Kafka and write to Kafka: their offsets are committed on the target only after their output is copied, as those of Kafka Streams applications always are.
+      # Allowed: a list of RE2 patterns, each for whole names.
+      # Default: empty. Variable: LOCKSTEP_LINKS__<N>__GROUPS__PIPELINES.
+      # Reload: at once.
+      pipelines: []
     # Topics for programs that read what MirrorMaker 2 writes, such as Java's RemoteClusterUtils.
     mirrormaker:
       # Whether checkpoints, offset syncs and heartbeats are written in MirrorMaker 2's formats.

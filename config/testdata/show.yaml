@@ -94,6 +94,8 @@ links:
       sync: false
       max_rewind: 5
       rewind_hold: 1h30m
+      pipelines:
+        - g
     mirrormaker:
       topics: true
       offset_syncs: source

@@ -30,3 +30,4 @@ links:
     groups:
       rename: lockstep.{group}
       interval: 2h
+      pipelines: ["("]
