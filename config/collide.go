@@ -156,7 +156,7 @@ func (w *ways) follow(at spot, way *step) {
 	w.seen[at] = false
 	w.visited++
 	for _, l := range w.from[at.cluster] {
-		if w.over || l.refuses(at.topic) != "" {
+		if w.over || !l.asksFor(at.topic) {
 			continue
 		}
 		hop := Hop{Link: l.Name, Cluster: at.cluster, Topic: at.topic, Target: l.TargetTopic(at.topic)}

@@ -22,23 +22,49 @@ const heartbeatsTopic = "heartbeats"
 // setting includes them.
 var brokerTopics = []string{"__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata"}
 
-// hidden says which group of internal topics a name belongs to; pattern is "" for all other names. Only a literal
-// name in topics.include selects an internal topic.
-func hidden(topic string) (pattern, what string) {
+// Exclusion says what keeps a link from copying a source topic.
+type Exclusion int
+
+// The exclusions.
+const (
+	NotExcluded Exclusion = iota
+	// ExcludedByConfig is a topic that topics.exclude matches or topics.include does not.
+	ExcludedByConfig
+	// ExcludedByDefault is a topic that the patterns select and a built-in rule leaves out, although an application may
+	// own it: __.* and heartbeats. Its literal name in topics.include selects it.
+	ExcludedByDefault
+	// ExcludedInternal is the state of the brokers, of Lockstep or of MirrorMaker 2. It holds no application's records.
+	ExcludedInternal
+	// ExcludedNameTooLong is a selected topic whose name on the target would be longer than Kafka accepts.
+	ExcludedNameTooLong
+)
+
+// remoteLogTopic holds the brokers' metadata of tiered storage.
+const remoteLogTopic = "__remote_log_metadata"
+
+// mirrorMakerState matches MirrorMaker 2's offset syncs, with any separator, and the topics of its Connect workers.
+var mirrorMakerState = regexp.MustCompile(`\Amm2-(offset-syncs.+|(configs|offsets|status)\..+\.)internal\z`)
+
+// builtIn returns the built-in rule that leaves a topic out unless topics.include names it literally, and what the topic is.
+func (l Link) builtIn(topic string) (Exclusion, string) {
+	sep := cmp.Or(l.MirrorMaker.Separator, ".")
 	switch {
+	case topic == remoteLogTopic:
+		return ExcludedInternal, "the brokers' metadata of tiered storage"
 	case strings.HasPrefix(topic, "__"):
-		return `__.*`, "an internal topic of Kafka or of a tool"
+		return ExcludedByDefault, "named like an internal topic of Kafka or of a tool (__.*)"
 	case strings.HasPrefix(topic, "lockstep."):
-		return `lockstep\..*`, "state of lockstep"
-	case strings.HasPrefix(topic, "mm2-"):
-		return `mm2-.*`, "state of MirrorMaker 2"
-	case strings.HasSuffix(topic, ".internal"), strings.HasSuffix(topic, "-internal"):
-		return `.*[-.]internal`, "named as MirrorMaker 2 names its state"
+		return ExcludedInternal, `state of lockstep (lockstep\..*)`
+	case mirrorMakerState.MatchString(topic):
+		return ExcludedInternal, "state of MirrorMaker 2"
+	case strings.HasSuffix(topic, ".checkpoints.internal"), strings.HasSuffix(topic, sep+"checkpoints"+sep+"internal"):
+		return ExcludedInternal, "a checkpoints topic of MirrorMaker 2"
+	case topic == l.Target+sep+heartbeatsTopic:
+		return ExcludedInternal, "what a link from " + l.Target + " writes for readers of MirrorMaker 2"
 	case topic == heartbeatsTopic:
-		return `heartbeats`, "the heartbeats of MirrorMaker 2"
-	default:
-		return "", ""
+		return ExcludedByDefault, "named like the heartbeats topic of MirrorMaker 2 (heartbeats)"
 	}
+	return NotExcluded, ""
 }
 
 // selector is a link's compiled topic patterns, and the texts they were made from.
@@ -101,52 +127,46 @@ func (l Link) patterns() (*selector, error) {
 // Selects reports whether the link copies the source topic, and why not. topics.exclude wins over topics.include.
 // Internal topics are selected only by their literal name in topics.include; the brokers' own never.
 func (l Link) Selects(topic string) (bool, string) {
-	if why := l.refuses(topic); why != "" {
-		return false, why
-	}
-	if target := l.TargetTopic(topic); len(target) > MaxTopicName {
-		return false, fmt.Sprintf("topics.rename makes a name of %d characters, more than the %d that Kafka accepts", len(target), MaxTopicName)
-	}
-	return true, ""
+	by, why := l.Excludes(topic)
+	return by == NotExcluded, why
 }
 
-// refuses says why the link's patterns leave the topic out; "" is that they do not.
-func (l Link) refuses(topic string) string {
+// Excludes is Selects with the kind of reason, which tells the operator's choice from a built-in default.
+func (l Link) Excludes(topic string) (Exclusion, string) {
+	if slices.Contains(brokerTopics, topic) {
+		return ExcludedInternal, "it belongs to the brokers and is never copied"
+	}
 	s, err := l.patterns()
 	if err != nil {
-		return fmt.Sprintf("the link's topic patterns are not valid: %v", err)
+		return ExcludedByConfig, fmt.Sprintf("the link's topic patterns are not valid: %v", err)
 	}
-	why := s.refuses(topic)
-	if why == "" && l.returns(topic) && !s.literals[topic] {
-		return fmt.Sprintf("it is what a link from %s writes for readers of MirrorMaker 2; to copy it, name it literally in topics.include", l.Target)
+	if why := s.refuses(topic); why != "" {
+		return ExcludedByConfig, why
 	}
-	return why
+	if by, what := l.builtIn(topic); by != NotExcluded && !s.literals[topic] {
+		return by, fmt.Sprintf("it is %s; to copy it, name it literally in topics.include", what)
+	}
+	if target := l.TargetTopic(topic); len(target) > MaxTopicName {
+		return ExcludedNameTooLong, fmt.Sprintf("topics.rename makes a name of %d characters, more than the %d that Kafka accepts", len(target), MaxTopicName)
+	}
+	return NotExcluded, ""
 }
 
-// returns reports whether a link in the other direction, with mirrormaker.topics, writes the topic on this one's source.
-// Where the separator is a dot, checkpoints are internal by their name anyway.
-func (l Link) returns(topic string) bool {
-	sep := cmp.Or(l.MirrorMaker.Separator, ".")
-	return topic == l.Target+sep+heartbeatsTopic || topic == strings.Join([]string{l.Target, "checkpoints", "internal"}, sep)
+// asksFor reports whether the link selects the topic, however long its name on the target would be.
+func (l Link) asksFor(topic string) bool {
+	by, _ := l.Excludes(topic)
+	return by == NotExcluded || by == ExcludedNameTooLong
 }
 
+// refuses says why the patterns leave the topic out; "" is that they do not.
 func (s *selector) refuses(topic string) string {
-	if slices.Contains(brokerTopics, topic) {
-		return "it belongs to the brokers and is never copied"
-	}
 	for i, re := range s.excludes {
 		if re.MatchString(topic) {
 			return fmt.Sprintf("topics.exclude %q matches", s.exclude[i])
 		}
 	}
-	if s.literals[topic] {
-		return ""
-	}
-	if !slices.ContainsFunc(s.includes, func(re *regexp.Regexp) bool { return re.MatchString(topic) }) {
+	if !s.literals[topic] && !slices.ContainsFunc(s.includes, func(re *regexp.Regexp) bool { return re.MatchString(topic) }) {
 		return "no pattern of topics.include matches"
-	}
-	if pattern, what := hidden(topic); pattern != "" {
-		return fmt.Sprintf("it is %s (%s); to copy it, name it literally in topics.include", what, pattern)
 	}
 	return ""
 }

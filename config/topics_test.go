@@ -36,10 +36,16 @@ func TestLink_Selects(t *testing.T) {
 		{"internal by name, excluded", []string{"__team"}, []string{"__.*"}, "__team", "topics.exclude"},
 		{"own state", []string{".*"}, nil, "lockstep.dr.state", `(lockstep\..*)`},
 		{"near own state", []string{".*"}, nil, "lockstepper", ""},
-		{"mm2", []string{".*"}, nil, "mm2-offset-syncs.b.internal", `(mm2-.*)`},
-		{"mm2 of another separator", []string{".*"}, nil, "mm2-offset-syncs-b-internal", `(mm2-.*)`},
-		{"checkpoints", []string{".*"}, nil, "a.checkpoints.internal", `(.*[-.]internal)`},
-		{"connect", []string{".*"}, nil, "connect-internal", `(.*[-.]internal)`},
+		{"mm2", []string{".*"}, nil, "mm2-offset-syncs.b.internal", `MirrorMaker 2`},
+		{"mm2 of another separator", []string{".*"}, nil, "mm2-offset-syncs-b-internal", `MirrorMaker 2`},
+		{"checkpoints", []string{".*"}, nil, "a.checkpoints.internal", `MirrorMaker 2`},
+		{"mm2's configs", []string{".*"}, nil, "mm2-configs.a.internal", `MirrorMaker 2`},
+		{"mm2's offsets", []string{".*"}, nil, "mm2-offsets.a.internal", `MirrorMaker 2`},
+		{"mm2's status", []string{".*"}, nil, "mm2-status.a.internal", `MirrorMaker 2`},
+		{"an application's, with a dash", []string{".*"}, nil, "payments-internal", ""},
+		{"an application's, with a dot", []string{".*"}, nil, "audit.internal", ""},
+		{"an application's checkpoints", []string{".*"}, nil, "flink-checkpoints-internal", ""},
+		{"an application's that starts like mm2's", []string{".*"}, nil, "mm2-orders", ""},
 		{"internal inside a name", []string{".*"}, nil, "internal.orders", ""},
 		{"heartbeats", []string{".*"}, nil, "heartbeats", `(heartbeats)`},
 		{"heartbeats by name", []string{"heartbeats"}, nil, "heartbeats", ""},
@@ -162,6 +168,31 @@ func TestLink_SelectsNothingOfTheOtherDirection(t *testing.T) {
 		l.Topics.Include = append(l.Topics.Include, c.topic)
 		if ok, why := l.Selects(c.topic); !ok {
 			t.Errorf("separator %q: %s is not selected by its name: %s", c.separator, c.topic, why)
+		}
+	}
+}
+
+func TestLink_ExcludesTellsDefaultsFromChoices(t *testing.T) {
+	t.Parallel()
+	l := link("dr", "primary", "backup", ".*", "__named")
+	l.Topics.Exclude, l.Topics.Rename, l.MirrorMaker.Separator = []string{"tmp.*", "__chosen"}, "dr.{topic}", "_"
+	for topic, want := range map[string]Exclusion{
+		"orders":                          NotExcluded,
+		"__named":                         NotExcluded,
+		"tmp1":                            ExcludedByConfig,
+		"__chosen":                        ExcludedByConfig,
+		"tmp" + strings.Repeat("t", 246):  ExcludedByConfig,
+		"__team":                          ExcludedByDefault,
+		"heartbeats":                      ExcludedByDefault,
+		"__consumer_offsets":              ExcludedInternal,
+		"__remote_log_metadata":           ExcludedInternal,
+		"lockstep.up.state":               ExcludedInternal,
+		"edge_checkpoints_internal":       ExcludedInternal,
+		"mm2-offset-syncs_edge_internal":  ExcludedInternal,
+		strings.Repeat("t", MaxTopicName): ExcludedNameTooLong,
+	} {
+		if got, why := l.Excludes(topic); got != want {
+			t.Errorf("%s: exclusion %d (%s), want %d", topic, got, why, want)
 		}
 	}
 }
