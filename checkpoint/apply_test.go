@@ -34,7 +34,7 @@ func TestChanged(t *testing.T) {
 		{"rebalancing", Picture{Groups: map[string]Group{"g": with(at(5), func(g *Group) { g.State = "PreparingRebalance" })}}, row, StateActiveOnTarget},
 		{"state not known", Picture{Groups: map[string]Group{"g": with(at(5), func(g *Group) { g.State = "" })}}, row, StateActiveOnTarget},
 		{"share", Picture{Groups: map[string]Group{"g": {Name: "g", Type: TypeShare, State: "Empty"}}}, planned("g", -1, 9), StateTypeConflict},
-		{"streams", Picture{Groups: map[string]Group{"g": {Name: "g", Type: TypeStreams, State: "Empty"}}}, planned("g", -1, 9), StateTypeConflict},
+		{"streams", Picture{Groups: map[string]Group{"g": {Name: "g", Type: TypeStreams, Protocol: "streams", State: "Empty"}}}, planned("g", -1, 9), ""},
 		{"a type of tomorrow", Picture{Groups: map[string]Group{"g": {Name: "g", Type: "tomorrow", State: "Empty"}}}, planned("g", -1, 9), StateTypeConflict},
 		{"connect workers", Picture{Groups: map[string]Group{"g": {Name: "g", Type: TypeClassic, Protocol: "connect", State: "Empty"}}}, planned("g", -1, 9), StateTypeConflict},
 		{"transaction", Picture{Groups: map[string]Group{"g": with(at(5), func(g *Group) { g.Unstable = map[Key]error{{topic, 0}: kerr.UnstableOffsetCommit} })}}, row, StatePending},

@@ -57,7 +57,9 @@ type Group struct {
 func (g Group) Idle() bool { return g.State == "Empty" || g.State == "Dead" }
 
 // Supported reports whether the group keeps its positions as committed offsets.
-func (g Group) Supported() bool { return g.Type == TypeClassic || g.Type == TypeConsumer }
+func (g Group) Supported() bool {
+	return g.Type == TypeClassic || g.Type == TypeConsumer || g.Type == TypeStreams
+}
 
 // Picture is what one cluster showed in one look.
 type Picture struct {

@@ -35,13 +35,16 @@ func TestLive_GroupsOfEveryType(t *testing.T) {
 				t.Parallel()
 				c := dial(t, kc.Brokers(), kafka.Options{})
 				topic, group := kafkatest.Topic(t, kc), uniqueGroup(string(typ))
-				keeps := typ == TypeClassic || typ == TypeConsumer
+				keeps, protocol := typ != TypeShare, "consumer"
+				if typ == TypeStreams {
+					protocol = "streams"
+				}
 				if keeps {
 					mustCommit(t, c, group, map[Key]Committed{{topic, 0}: {Offset: 5}})
 				}
 				join(t, kc, c, typ, group, topic)
 				g := observed(t, c, group).Groups[group]
-				if g.Type != typ || g.Supported() != keeps || g.Idle() || keeps && (g.Protocol != "consumer" || g.Offsets[Key{topic, 0}].Offset != 5) {
+				if g.Type != typ || g.Supported() != keeps || g.Idle() || keeps && (g.Protocol != protocol || g.Offsets[Key{topic, 0}].Offset != 5) {
 					t.Errorf("%+v", g)
 				}
 				if !keeps && g.Offsets != nil {

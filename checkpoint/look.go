@@ -146,8 +146,10 @@ func (g Group) trace() bool {
 	return g.Idle() && g.plain() && len(g.Offsets)+len(g.Unstable) == 0
 }
 
-// plain reports whether consumers made the group, or somebody who only commits.
-func (g Group) plain() bool { return g.Protocol == "" || g.Protocol == "consumer" }
+// plain reports whether the group is one of consumers, of Kafka Streams, or of a client that only commits.
+func (g Group) plain() bool {
+	return g.Protocol == "" || g.Protocol == "consumer" || g.Protocol == streamsProtocol
+}
 
 // found notes a group. Of two coordinators that list it, because it moves, the one that could be read counts.
 func (l *look) found(g Group) {

@@ -17,9 +17,8 @@ import (
 // the member; the test's end does too.
 func join(t testing.TB, kc *kafkatest.Cluster, c *kafka.Cluster, typ GroupType, group, topic string) (leave func()) {
 	t.Helper()
-	leave = func() {}
 	if typ == TypeStreams {
-		joinStreams(t, kc, group, topic)
+		leave = joinStreams(t, kc, group, topic)
 	} else {
 		leave = consume(t, kc, typ, group, topic)
 	}
@@ -69,7 +68,7 @@ func consume(t testing.TB, kc *kafkatest.Cluster, typ GroupType, group, topic st
 
 // joinStreams makes one member of a streams group by the request that Kafka Streams sends. It is expelled when its
 // session ends.
-func joinStreams(t testing.TB, kc *kafkatest.Cluster, group, topic string) {
+func joinStreams(t testing.TB, kc *kafkatest.Cluster, group, topic string) (leave func()) {
 	t.Helper()
 	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
 	req.Group, req.MemberID, req.RebalanceTimeoutMillis = group, "member-1", 60_000
@@ -80,7 +79,7 @@ func joinStreams(t testing.TB, kc *kafkatest.Cluster, group, topic string) {
 	top := kmsg.NewStreamsGroupHeartbeatRequestTopology()
 	top.Subtopologies = append(top.Subtopologies, sub)
 	req.Topology = &top
-	kafkatest.Eventually(t, time.Minute, func() (bool, string) {
+	heartbeat := func() (bool, string) {
 		at, lost := dial(t, kc.Brokers(), kafka.Options{}).Coordinators(testContext(t), []string{group})
 		if len(lost) > 0 {
 			return false, fmt.Sprint(lost)
@@ -90,5 +89,10 @@ func joinStreams(t testing.TB, kc *kafkatest.Cluster, group, topic string) {
 			err = kerr.ErrorForCode(resp.ErrorCode)
 		}
 		return err == nil, fmt.Sprint(err)
-	})
+	}
+	kafkatest.Eventually(t, time.Minute, heartbeat)
+	return func() {
+		req.MemberEpoch, req.Topology = -1, nil
+		kafkatest.Eventually(t, time.Minute, heartbeat)
+	}
 }

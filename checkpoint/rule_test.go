@@ -255,7 +255,7 @@ func TestPlan_RowsOfGroups(t *testing.T) {
 				"b": {Type: TypeClassic, State: "Stable", Offsets: offsets},
 				"a": {Type: TypeClassic, State: "Empty", Offsets: map[Key]Committed{{"elsewhere", 0}: {Offset: 3}}},
 				"c": {Type: TypeShare, State: "Stable"},
-				"d": {Type: TypeStreams, State: "Stable"},
+				"d": {Type: TypeStreams, Protocol: "streams", State: "Stable", Offsets: map[Key]Committed{orders: {Offset: 20}}},
 			},
 			Failed: map[string]error{"f": errAway},
 		},
@@ -275,7 +275,7 @@ func TestPlan_RowsOfGroups(t *testing.T) {
 		{"a", "dr.a", Key{}, StateNoMirroredTopics},
 		{"b", "dr.b", Key{"audit", 5}, StatePending}, {"b", "dr.b", Key{"orders", 0}, StatePending}, {"b", "dr.b", Key{"orders", 1}, StatePending},
 		{"c", "dr.c", Key{}, StateUnsupportedType},
-		{"d", "dr.d", Key{}, StateUnsupportedType},
+		{"d", "dr.d", Key{"orders", 0}, StatePending},
 		{"e", "dr.e", Key{"orders", 1}, StateSuspectSource},
 		{"f", "dr.f", Key{}, StateSourceUnreadable},
 	}

@@ -27,7 +27,7 @@ const (
 	StateNoMirroredTopics State = "no_mirrored_topics"
 	// StateNotYetCopied: the topic is to be copied and its lane is not open yet.
 	StateNotYetCopied State = "not_yet_copied"
-	// StateUnsupportedType: a share or streams group, or another protocol's; it has no offsets that could be translated.
+	// StateUnsupportedType: a share group, or one of an unknown type; it has no committed offsets to translate.
 	StateUnsupportedType State = "unsupported_type"
 	// StateTypeConflict: on the target a group of another kind has this name.
 	StateTypeConflict State = "type_conflict"

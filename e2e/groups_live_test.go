@@ -137,16 +137,19 @@ func TestGroups_OtherKinds(t *testing.T) {
 	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: topic})
 	shareMember(t, dst, prefix+"billing", topic)
 	shareMember(t, src, prefix+"shared", topic)
+	stand(t, src, prefix+"stream", at(topic, 0, 9))
 	streamsMember(t, src, prefix+"stream", topic)
 	s := newService(t, groupsBetween(src, dst, prefix, []string{topic})).start()
 	s.groupIs(prefix+"billing", "type_conflict")
-	for group, typ := range map[string]string{"shared": "share", "stream": "streams"} {
-		if g := s.groupIs(prefix+group, "unsupported_type"); g.Type != typ {
-			t.Errorf("the %s group is shown as of type %q", typ, g.Type)
-		}
+	if g := s.groupIs(prefix+"shared", "unsupported_type"); g.Type != "share" {
+		t.Errorf("the share group is shown as of type %q", g.Type)
+	}
+	s.awaitStands(dst, prefix+"stream", at(topic, 0, 9))
+	if g := s.groupIs(prefix+"stream", "synced"); g.Type != "streams" {
+		t.Errorf("the streams group is shown as of type %q", g.Type)
 	}
 	s.pass(src, dst, prefix, topic)
-	for group, want := range map[string]string{"billing": "share", "shared": "", "stream": ""} {
+	for group, want := range map[string]string{"billing": "share", "shared": "", "stream": "classic"} {
 		if got := groupType(t, dst, prefix+group); got != want {
 			t.Errorf("on the target group %s is of type %q, want %q", group, got, want)
 		}

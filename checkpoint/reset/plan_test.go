@@ -117,7 +117,7 @@ func TestMake_RefusesWhoMayHaveMembers(t *testing.T) {
 		"connect":     {with(func(g *checkpoint.Group) { g.State, g.Protocol = "Stable", "connect" }), "of type connect"},
 		"unknown":     {with(func(g *checkpoint.Group) { g.State = "" }), "not known whether"},
 		"share":       {with(func(g *checkpoint.Group) { g.Type = checkpoint.TypeShare }), "it is a share group on cluster backup"},
-		"streams":     {with(func(g *checkpoint.Group) { g.Type = checkpoint.TypeStreams }), "it is a streams group"},
+		"streams":     {with(func(g *checkpoint.Group) { g.Type = checkpoint.TypeStreams }), ""},
 		"strange":     {with(func(g *checkpoint.Group) { g.Type = "new" }), "it is a new group"},
 		"unreadable":  {failed, "no coordinator"},
 		"perhaps":     {partial, "broker 2 did not answer"},
@@ -192,7 +192,7 @@ func TestMake_SaysWhichGroupsAreLeftOut(t *testing.T) {
 	share.Type, streams.Type = checkpoint.TypeShare, checkpoint.TypeStreams
 	p := Make(Input{Groups: picture(share, streams, group("none"), group("g", 1)), Logs: map[checkpoint.Key]Log{key("orders", 0): {End: 10}},
 		Targets: []Target{{Group: "g", Key: key("orders", 0), Spec: Spec{Kind: ToEarliest}}}})
-	if d := cmp.Diff([]string{"s is a share group and is left out", "t is a streams group and is left out"}, p.Warnings); d != "" {
+	if d := cmp.Diff([]string{"s is a share group and is left out"}, p.Warnings); d != "" {
 		t.Error(d)
 	}
 }
