@@ -1,7 +1,14 @@
 package drift
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
 
 	"lockstep/internal/statelog"
 )
@@ -14,4 +21,167 @@ type StateReader interface {
 // StateWriter makes records of a link's state topic durable; see statelog.Log.
 type StateWriter interface {
 	Put(ctx context.Context, entries ...statelog.Entry) error
+}
+
+// Format says how one kind of record is keyed in the state topic. Values are JSON objects with their version in "v".
+type Format[K comparable] struct {
+	Kind    string // the first part of each key
+	Shape   string // the other parts, for error messages, such as "TOPIC"
+	Version int
+	Key     func(K) (key string, partition int32)
+	Parse   func(key string) (K, bool)
+}
+
+// Journal holds the newest record of each key of one kind. The order of the state topic decides, whichever node wrote a
+// record; a write of this process counts from the moment it is durable, before the view has read it back. Records are shared,
+// so callers must not change their maps and slices. Its methods may be called from any goroutine.
+type Journal[K comparable, R any] struct {
+	format Format[K]
+	log    StateWriter
+
+	mu     sync.Mutex        // guards the fields below
+	logged map[K]R           // what the view has read
+	unread map[K][]*write[R] // this process's writes that the view has not read yet, oldest first
+}
+
+// write is a record that this process sent to the state topic.
+type write[R any] struct {
+	record  *R // nil for a tombstone
+	value   []byte
+	at      time.Time
+	durable bool
+}
+
+// readBackTimeout is how long a write takes precedence over other records that the view reads for its key. The view never
+// reads a write back if another node overwrote it and compaction removed it first.
+const readBackTimeout = time.Minute
+
+// NewJournal returns a journal that follows the view. It has to be called before the view runs, and is complete after the
+// view's first Barrier.
+func NewJournal[K comparable, R any](view StateReader, log StateWriter, format Format[K]) *Journal[K, R] {
+	j := &Journal[K, R]{format: format, log: log, logged: make(map[K]R), unread: make(map[K][]*write[R])}
+	view.Handle(format.Kind, j.read)
+	return j
+}
+
+func (j *Journal[K, R]) read(e statelog.Entry) error {
+	key, ok := j.format.Parse(e.Key)
+	if !ok {
+		return fmt.Errorf("state record %q: want %s/%s", e.Key, j.format.Kind, j.format.Shape)
+	}
+	record, err := j.decode(e)
+	if err != nil {
+		return err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	apply(j.logged, key, record)
+	writes := j.unread[key]
+	j.unread[key] = writes[1+slices.IndexFunc(writes, func(w *write[R]) bool { return bytes.Equal(w.value, e.Value) }):]
+	j.dropLocked(key, func(w *write[R]) bool { return w.durable && time.Since(w.at) > readBackTimeout })
+	return nil
+}
+
+// decode returns nil for a tombstone.
+func (j *Journal[K, R]) decode(e statelog.Entry) (record *R, err error) {
+	if e.Value == nil {
+		return nil, nil
+	}
+	var head struct {
+		V int `json:"v"`
+	}
+	if err = json.Unmarshal(e.Value, &head); err == nil && head.V != j.format.Version {
+		return nil, fmt.Errorf("state record %q has version %d, this lockstep knows %d: update it", e.Key, head.V, j.format.Version)
+	}
+	if err == nil {
+		err = json.Unmarshal(e.Value, &record)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("state record %q: %w", e.Key, err)
+	}
+	return record, nil
+}
+
+func apply[K comparable, R any](records map[K]R, key K, record *R) {
+	if record == nil {
+		delete(records, key)
+		return
+	}
+	records[key] = *record
+}
+
+// dropLocked stops waiting for some writes of a key.
+func (j *Journal[K, R]) dropLocked(key K, drop func(*write[R]) bool) {
+	if j.unread[key] = slices.DeleteFunc(j.unread[key], drop); len(j.unread[key]) == 0 {
+		delete(j.unread, key)
+	}
+}
+
+// Get returns the record of a key.
+func (j *Journal[K, R]) Get(key K) (record R, ok bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, w := range slices.Backward(j.unread[key]) {
+		switch {
+		case w.durable && w.record == nil:
+			return record, false
+		case w.durable:
+			return *w.record, true
+		}
+	}
+	record, ok = j.logged[key]
+	return record, ok
+}
+
+// All returns every record.
+func (j *Journal[K, R]) All() map[K]R {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	records := maps.Clone(j.logged)
+	for key, writes := range j.unread {
+		for _, w := range writes {
+			if w.durable {
+				apply(records, key, w.record)
+			}
+		}
+	}
+	return records
+}
+
+// Put makes records durable and then shows them; nil deletes a key. After an error, those that reached the state topic show
+// when the view reads them.
+func (j *Journal[K, R]) Put(ctx context.Context, records map[K]*R) error {
+	if len(records) == 0 {
+		return nil
+	}
+	entries := make([]statelog.Entry, 0, len(records))
+	writes := make(map[K]*write[R], len(records))
+	for key, record := range records {
+		var e statelog.Entry
+		e.Key, e.Partition = j.format.Key(key)
+		if record != nil {
+			var err error
+			if e.Value, err = json.Marshal(record); err != nil {
+				return fmt.Errorf("encode state record %q: %w", e.Key, err)
+			}
+		}
+		entries, writes[key] = append(entries, e), &write[R]{record: record, value: e.Value}
+	}
+	j.mu.Lock()
+	for key, w := range writes { // before they are sent: the view may read them before Put returns
+		j.unread[key] = append(j.unread[key], w)
+	}
+	j.mu.Unlock()
+	err := j.log.Put(ctx, entries...)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for key, w := range writes {
+		if w.durable, w.at = err == nil, time.Now(); err != nil {
+			j.dropLocked(key, func(o *write[R]) bool { return o == w })
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("store %d %s records: %w", len(entries), j.format.Kind, err)
+	}
+	return nil
 }

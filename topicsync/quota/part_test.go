@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/kafkatest"
+	"lockstep/internal/statelog"
 	"lockstep/topicsync/drift"
 )
 
@@ -74,13 +76,14 @@ var (
 
 // follow takes quotas of all entities through a life: made, changed by hand, dropped.
 func follow(t *testing.T, srcSide, dstSide kafkatest.Target) {
-	src, dst, b := dial(t, "src", srcSide), dial(t, "dst", dstSide), &book{}
+	src, dst := dial(t, "src", srcSide), dial(t, "dst", dstSide)
+	n := startNode(t, dst)
 	foreign := rate(user("bob"))
 	all := map[limit]float64{alice: 1000, anybody: 2000, both: 50, anything: 3000, address: 7}
 	set(t, src, all)
 	set(t, src, map[limit]float64{own: 1})
 	set(t, dst, map[limit]float64{foreign: 5})
-	p := New(Options{Source: src, Target: dst, Journal: newJournal(b, b), Own: []string{"lockstep"}})
+	p := New(Options{Source: src, Target: dst, Journal: n.Journal, Own: []string{"lockstep"}})
 	all[own] = 1
 	has(t, src, all)
 	delete(all, own)
@@ -96,9 +99,9 @@ func follow(t *testing.T, srcSide, dstSide kafkatest.Target) {
 	}
 	all[foreign] = 5
 	has(t, dst, all)
-	puts := b.puts
-	if o := p.Pass(t.Context(), scope()); o.Condition != drift.OK || len(o.Items) != 0 || b.puts != puts {
-		t.Fatalf("a pass with nothing to do: %+v, %d state writes", o, b.puts-puts)
+	puts := n.stored(t, dstSide)
+	if o := p.Pass(t.Context(), scope()); o.Condition != drift.OK || len(o.Items) != 0 || n.stored(t, dstSide) != puts {
+		t.Fatalf("a pass with nothing to do: %+v, %d state writes", o, n.stored(t, dstSide)-puts)
 	}
 
 	set(t, dst, map[limit]float64{alice: 1})
@@ -125,10 +128,11 @@ func follow(t *testing.T, srcSide, dstSide kafkatest.Target) {
 func TestFence_SlowsTheSourceAlone(t *testing.T) {
 	t.Parallel()
 	srcSide, dstSide := kafkatest.FakePair(t)
-	src, dst, b := dial(t, "src", srcSide), dial(t, "dst", dstSide), &book{}
+	src, dst := dial(t, "src", srcSide), dial(t, "dst", dstSide)
+	n := startNode(t, dst)
 	all := map[limit]float64{alice: 1000, anybody: 2000, both: 50, anything: 3000, address: 7}
 	set(t, src, all)
-	p := New(Options{Source: src, Target: dst, Journal: newJournal(b, b)})
+	p := New(Options{Source: src, Target: dst, Journal: n.Journal})
 	p.Pass(t.Context(), scope())
 	has(t, dst, all)
 
@@ -200,9 +204,10 @@ func upsert(t *testing.T, c *kafka.Cluster, user string, mechanism int8) {
 func TestPart_Refusals(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
-	source, target, b := dial(t, "src", src), dial(t, "dst", dst), &book{}
+	source, target := dial(t, "src", src), dial(t, "dst", dst)
+	n := startNode(t, target)
 	set(t, source, map[limit]float64{alice: 1000})
-	p := New(Options{Source: source, Target: target, Journal: newJournal(b, b)})
+	p := New(Options{Source: source, Target: target, Journal: n.Journal})
 	refuseAlter(dst, kerr.ClusterAuthorizationFailed.Code)
 	o := p.Pass(t.Context(), scope())
 	if o.Condition != drift.Partly || o.Remedy != drift.Grant("AlterConfigs", "--cluster") || o.Items[0].State != drift.Unavailable {
@@ -211,8 +216,8 @@ func TestPart_Refusals(t *testing.T) {
 	if len(p.o.Journal.all()) > 0 {
 		t.Errorf("what was refused counts as written: %v", p.o.Journal.all())
 	}
-	puts := b.puts
-	if o := p.Pass(t.Context(), scope()); o.Condition != drift.Partly || b.puts != puts {
+	puts := n.stored(t, dst)
+	if o := p.Pass(t.Context(), scope()); o.Condition != drift.Partly || n.stored(t, dst) != puts {
 		t.Errorf("the refusal is asked for at each pass: %+v", o)
 	}
 	later := scope()
@@ -245,4 +250,32 @@ func refuseAlter(c *kafkatest.Fake, code int16) {
 		}
 		return resp, nil, true
 	})
+}
+
+// What could not be stored is not shown, and so not built upon.
+func TestJournal_NotStored(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, dial(t, "dst", kafkatest.NewFake(t)))
+	n.log.Close()
+	one := 1.0
+	if err := n.note(t.Context(), map[limit]*base{alice: {Value: &one}}); !errors.Is(err, statelog.ErrClosed) {
+		t.Error(err)
+	}
+	if got := n.all(); len(got) > 0 {
+		t.Errorf("it shows %v", got)
+	}
+}
+
+func TestJournal_ReadsReleasedRecords(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, dial(t, "dst", kafkatest.NewFake(t)))
+	value := `{"v":1,"written":{"producer_byte_rate":{"value":2,"was":1,"pending":true,"found":true}}}`
+	if err := n.log.Put(t.Context(), statelog.Entry{Key: alice.entity.recordKey(), Value: []byte(value)}); err != nil {
+		t.Fatal(err)
+	}
+	n.catchUp(t)
+	one, two := 1.0, 2.0
+	if b := n.all()[alice]; !same(b.Value, &two) || !same(b.Was, &one) || !b.Pending || !b.Found {
+		t.Errorf("%+v", n.all())
+	}
 }

@@ -1,39 +1,14 @@
 package quota
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"testing"
 
 	"pgregory.net/rapid"
 
-	"lockstep/internal/statelog"
 	"lockstep/topicsync/drift"
 )
-
-// book is a state topic in memory, which a journal follows.
-type book struct {
-	read func(statelog.Entry) error
-	fail error
-	puts int
-}
-
-func (b *book) Handle(_ string, fn func(statelog.Entry) error) { b.read = fn }
-
-func (b *book) Put(_ context.Context, es ...statelog.Entry) error {
-	if b.fail != nil {
-		return b.fail
-	}
-	b.puts++
-	for _, e := range es {
-		if err := b.read(e); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 func named(name string) limb { return limb{has: true, name: name} }
 
@@ -61,8 +36,7 @@ func drawLimits(t *rapid.T, name string) map[limit]float64 {
 func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		b := &book{}
-		j := newJournal(b, b)
+		bases := map[limit]base{}
 		target, foreign := map[limit]float64{}, map[limit]float64{}
 		for range rapid.IntRange(1, 5).Draw(t, "rounds") {
 			source := drawLimits(t, "source")
@@ -71,20 +45,20 @@ func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 					target[l], foreign[l] = v, v
 				}
 			}
-			maps.DeleteFunc(foreign, func(l limit, v float64) bool { return foreignStays(l, v, j) }) // from here on it counts as lockstep's
+			maps.DeleteFunc(foreign, func(l limit, v float64) bool { return foreignStays(l, v, bases) }) // from here on it counts as lockstep's
 			in := func() input {
-				return input{source: source, target: target, bases: j.all(), own: []string{"lockstep"}}
+				return input{source: source, target: target, bases: bases, own: []string{"lockstep"}}
 			}
 			crash := rapid.Bool().Draw(t, "crash")
-			carryOut(t, j, in().plan(), target, crash)
+			carryOut(bases, in().plan(), target, crash)
 			if crash {
-				carryOut(t, j, in().plan(), target, false)
+				carryOut(bases, in().plan(), target, false)
 			}
 			if again := in().plan(); len(again.writes)+len(again.notes) > 0 {
 				t.Fatalf("a second plan: writes %v, notes %v", again.writes, again.notes)
 			}
 			for l, v := range foreign {
-				if got, ok := target[l]; !foreignStays(l, v, j) && (!ok || got != v) {
+				if got, ok := target[l]; !foreignStays(l, v, bases) && (!ok || got != v) {
 					t.Fatalf("%v was somebody else's %v, and is %v", l, v, got)
 				}
 			}
@@ -100,16 +74,21 @@ func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 
 // foreignStays reports whether a value that was set by hand is just what lockstep had written there: then nothing tells
 // them apart, and lockstep's own rule counts.
-func foreignStays(l limit, v float64, j *Journal) bool {
-	b, ok := j.all()[l]
+func foreignStays(l limit, v float64, bases map[limit]base) bool {
+	b, ok := bases[l]
 	return ok && b.Value != nil && *b.Value == v
 }
 
 // carryOut does what a plan says, as a Part does. With crash the process ends in the middle, before the last notes.
-func carryOut(t *rapid.T, j *Journal, p plan, target map[limit]float64, crash bool) {
-	if err := j.note(context.Background(), p.notes); err != nil {
-		t.Fatal(err)
+func carryOut(bases map[limit]base, p plan, target map[limit]float64, crash bool) {
+	note := func(changes map[limit]*base) {
+		for l, b := range changes {
+			if delete(bases, l); b != nil {
+				bases[l] = *b
+			}
+		}
 	}
+	note(p.notes)
 	after := map[limit]*base{}
 	for i, w := range p.writes {
 		if crash && i%2 == 1 {
@@ -122,11 +101,8 @@ func carryOut(t *rapid.T, j *Journal, p plan, target map[limit]float64, crash bo
 		}
 		after[w.limit] = p.done(w)
 	}
-	if crash {
-		return
-	}
-	if err := j.note(context.Background(), after); err != nil {
-		t.Fatal(err)
+	if !crash {
+		note(after)
 	}
 }
 
@@ -193,21 +169,6 @@ func TestJournal_KeepsEntitiesApart(t *testing.T) {
 			t.Fatalf("%v came back as %v (%v)", l.entity, e, ok)
 		}
 	})
-}
-
-// What could not be stored is not shown, and so not built upon.
-func TestJournal_NotStored(t *testing.T) {
-	t.Parallel()
-	b := &book{}
-	j := newJournal(b, b)
-	b.fail = errors.New("full")
-	one := 1.0
-	if err := j.note(t.Context(), map[limit]*base{rate(user("alice")): {Value: &one}}); !errors.Is(err, b.fail) {
-		t.Error(err)
-	}
-	if got := maps.Clone(j.all()); len(got) > 0 {
-		t.Errorf("it shows %v", got)
-	}
 }
 
 // The secret is the operator's to give; what the target has is not asked for again.
