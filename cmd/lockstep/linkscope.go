@@ -24,11 +24,11 @@ func (l *link) scope() (drift.Scope, bool) {
 		final[p.Topic] = final[p.Topic] || p.Final
 	}
 	s.Topics = slices.DeleteFunc(s.Topics, func(t drift.Topic) bool {
-		again := l.madeAgain(t)
-		if again {
+		ended := final[t.Src] || l.madeAgain(t)
+		if ended {
 			s.Orphans = append(s.Orphans, t.Dst)
 		}
-		return again || final[t.Src]
+		return ended
 	})
 	return s, ok
 }

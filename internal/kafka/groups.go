@@ -27,14 +27,9 @@ const stateless = 3
 // ListGroups asks one broker for the groups that it coordinates, of all types. It sees those that the user may describe.
 // The states of a broker that does not list them are asked for group by group; only those of wanted groups.
 func (c *Cluster) ListGroups(ctx context.Context, broker int32, want func(string) bool) ([]GroupListing, error) {
-	resp, err := twice(ctx, func() (*kmsg.ListGroupsResponse, error) {
-		return kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.admin.Broker(int(broker)))
-	})
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
+	resp, err := c.listGroups(ctx, broker)
 	if err != nil {
-		return nil, fmt.Errorf("list groups of broker %d of cluster %s: %w", broker, c.Name(), err)
+		return nil, err
 	}
 	out := make([]GroupListing, 0, len(resp.Groups))
 	for _, g := range resp.Groups {
@@ -46,6 +41,19 @@ func (c *Cluster) ListGroups(ctx context.Context, broker int32, want func(string
 		err = c.describeStates(ctx, broker, out)
 	}
 	return out, err
+}
+
+func (c *Cluster) listGroups(ctx context.Context, broker int32) (*kmsg.ListGroupsResponse, error) {
+	resp, err := twice(ctx, func() (*kmsg.ListGroupsResponse, error) {
+		return kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.admin.Broker(int(broker)))
+	})
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("list groups of broker %d of cluster %s: %w", broker, c.Name(), err)
+	}
+	return resp, nil
 }
 
 // describeStates fills in the states of groups. A state that the broker does not tell stays unknown.
@@ -84,15 +92,16 @@ func (c *Cluster) GroupNames(ctx context.Context) ([]string, error) {
 	var names []string
 	var errs []error
 	c.EachBroker(ctx, slices.Sorted(maps.Keys(meta.Brokers)), BrokerPatience, func(ctx context.Context, broker int32, heard func()) {
-		groups, err := c.ListGroups(ctx, broker, func(string) bool { return false })
+		resp, err := c.listGroups(ctx, broker)
 		heard()
 		mu.Lock()
 		defer mu.Unlock()
 		if err != nil {
 			errs = append(errs, err)
+			return
 		}
-		for _, g := range groups {
-			names = append(names, g.Name)
+		for _, g := range resp.Groups {
+			names = append(names, g.Group)
 		}
 	})
 	slices.Sort(names)

@@ -15,7 +15,7 @@ import (
 
 // fence is the denial that keeps everybody but super users from writing to a topic.
 func fence(topic string) Binding {
-	return Binding{Type: kmsg.ACLResourceTypeTopic, Name: topic, Pattern: kmsg.ACLResourcePatternTypeLiteral, Principal: "User:" + wildcard, Host: wildcard,
+	return Binding{Type: kmsg.ACLResourceTypeTopic, Name: topic, Pattern: kmsg.ACLResourcePatternTypeLiteral, Principal: everyUser, Host: wildcard,
 		Operation: kmsg.ACLOperationWrite, Deny: true}
 }
 

@@ -2,12 +2,9 @@ package acl
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"maps"
-	"slices"
+	"reflect"
 	"strconv"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -30,6 +27,26 @@ type record struct {
 	Staged []entry `json:"staged,omitempty"`
 	// Away are those that lockstep created and somebody else removed.
 	Away []entry `json:"away,omitempty"`
+
+	// Differs are ACLs on which source and target will disagree after a promotion.
+	Differs []differing `json:"differs,omitempty"`
+	// Synced says of a group, by its name on the source, that the target's group is its copy.
+	Synced bool `json:"synced,omitempty"`
+	// Read says how the source was read last. Only the record of the cluster resource has it.
+	Read *reason `json:"read,omitempty"`
+}
+
+type differing struct {
+	entry
+	reason
+}
+
+// clusterResource is the only resource of its type.
+var clusterResource = resource{kmsg.ACLResourceTypeCluster, "kafka-cluster", kmsg.ACLResourcePatternTypeLiteral}
+
+// lists returns the record's entries by mark.
+func (r *record) lists() map[mark]*[]entry {
+	return map[mark]*[]entry{created: &r.Created, pending: &r.Pending, staged: &r.Staged, away: &r.Away}
 }
 
 // entry is a permission without its resource: principal, host, operation, and whether it denies.
@@ -59,13 +76,7 @@ const (
 // Journal keeps what lockstep wrote of permissions, in the state topic of a link. Its methods may be called from any
 // goroutine.
 type Journal struct {
-	log drift.StateWriter
-
-	mu sync.Mutex // guards the fields below
-	of map[resource]map[Binding]mark
-	// wrote are resources that this process has written. It is the only one that does, and what the view reads of them
-	// later is older than what is known.
-	wrote map[resource]bool
+	records *drift.Journal[resource, record]
 }
 
 // NewJournal returns the journal of the view's link. It has to be called before the view runs, and is complete after the
@@ -73,9 +84,8 @@ type Journal struct {
 func NewJournal(view drift.StateReader, log *statelog.Log) *Journal { return newJournal(view, log) }
 
 func newJournal(view drift.StateReader, log drift.StateWriter) *Journal {
-	j := &Journal{log: log, of: make(map[resource]map[Binding]mark), wrote: make(map[resource]bool)}
-	view.Handle(kindACL, j.read)
-	return j
+	return &Journal{drift.NewJournal[resource, record](view, log, drift.Format[resource]{Kind: kindACL, Shape: "TYPE/PATTERN/NAME", Version: recordVersion,
+		Key: func(r resource) (string, int32) { return keyOf(r), statelog.PartitionOf(r.Name, 0) }, Parse: resourceOf})}
 }
 
 func keyOf(r resource) string {
@@ -92,114 +102,86 @@ func resourceOf(key string) (r resource, ok bool) {
 	return resource{kmsg.ACLResourceType(t), parts[3], kmsg.ACLResourcePatternType(p)}, err == nil && err2 == nil
 }
 
-func (j *Journal) read(e statelog.Entry) error {
-	r, ok := resourceOf(e.Key)
-	if !ok {
-		return fmt.Errorf("state record %q: want %s/TYPE/PATTERN/NAME", e.Key, kindACL)
-	}
-	var rec record
-	if e.Value != nil {
-		if err := json.Unmarshal(e.Value, &rec); err != nil {
-			return fmt.Errorf("state record %q: %w", e.Key, err)
-		}
-		if rec.V != recordVersion {
-			return fmt.Errorf("state record %q has version %d, this lockstep knows %d: update it", e.Key, rec.V, recordVersion)
-		}
-	}
-	marks := make(map[Binding]mark)
-	for m, entries := range map[mark][]entry{created: rec.Created, pending: rec.Pending, staged: rec.Staged, away: rec.Away} {
-		for _, en := range entries {
-			marks[en.on(r)] = m
-		}
-	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if !j.wrote[r] {
-		j.setLocked(r, marks)
-	}
-	return nil
-}
-
-func (j *Journal) setLocked(r resource, marks map[Binding]mark) {
-	if len(marks) == 0 {
-		delete(j.of, r)
-		return
-	}
-	j.of[r] = marks
+// findings are what a pass learned of the source, kept for a promotion that cannot ask it.
+type findings struct {
+	read    *reason // nil: no pass has reached the source
+	differs map[Binding]reason
+	synced  map[string]bool // groups, by their names on the source
 }
 
 // all returns every permission that lockstep has to do with.
 func (j *Journal) all() map[Binding]mark {
-	j.mu.Lock()
-	defer j.mu.Unlock()
 	out := make(map[Binding]mark)
-	for _, marks := range j.of {
-		maps.Copy(out, marks)
+	for r, rec := range j.records.All() {
+		for m, entries := range rec.lists() {
+			for _, e := range *entries {
+				out[e.on(r)] = m
+			}
+		}
 	}
 	return out
 }
 
-// note makes changes durable and then shows them; 0 forgets a permission.
-func (j *Journal) note(ctx context.Context, changes map[Binding]mark) error {
-	after := make(map[resource]map[Binding]mark)
-	j.mu.Lock()
-	for b, m := range changes {
-		r := b.resource()
-		if after[r] == nil {
-			after[r] = maps.Clone(j.of[r])
+// findings returns what was stored last.
+func (j *Journal) findings() findings {
+	f := findings{differs: make(map[Binding]reason), synced: make(map[string]bool)}
+	for r, rec := range j.records.All() {
+		for _, d := range rec.Differs {
+			f.differs[d.on(r)] = d.reason
 		}
-		switch {
-		case m == 0:
-			delete(after[r], b)
-		case after[r] == nil:
-			after[r] = map[Binding]mark{b: m}
-		default:
-			after[r][b] = m
+		if rec.Synced {
+			f.synced[r.Name] = true
+		}
+		if r == clusterResource {
+			f.read = rec.Read
 		}
 	}
-	j.mu.Unlock()
-	var entries []statelog.Entry
-	for r, marks := range after {
-		e, err := entryOf(r, marks)
-		if err != nil {
-			return err
-		}
-		entries = append(entries, e)
-	}
-	if err := j.log.Put(ctx, entries...); err != nil {
-		return fmt.Errorf("store what is written of permissions on %d resources: %w", len(entries), err)
-	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	for r, marks := range after {
-		j.setLocked(r, marks)
-		j.wrote[r] = true
-	}
-	return nil
+	return f
 }
 
-func entryOf(r resource, marks map[Binding]mark) (statelog.Entry, error) {
-	e := statelog.Entry{Partition: statelog.PartitionOf(r.Name, 0), Key: keyOf(r)}
-	if len(marks) == 0 {
-		return e, nil // a tombstone
-	}
-	rec := record{V: recordVersion}
-	for _, b := range slices.SortedFunc(maps.Keys(marks), Binding.compare) {
-		switch marks[b] {
-		case created:
-			rec.Created = append(rec.Created, b.entry())
-		case pending:
-			rec.Pending = append(rec.Pending, b.entry())
-		case staged:
-			rec.Staged = append(rec.Staged, b.entry())
-		case away:
-			rec.Away = append(rec.Away, b.entry())
+// note makes changes durable and then shows them; 0 forgets a permission.
+func (j *Journal) note(ctx context.Context, changes map[Binding]mark) error {
+	return j.store(ctx, changes, j.findings())
+}
+
+// store is note that also replaces the findings. It writes only records that change.
+func (j *Journal) store(ctx context.Context, changes map[Binding]mark, f findings) error {
+	marks := j.all()
+	maps.Copy(marks, changes)
+	after := recordsOf(marks, f)
+	for r, was := range j.records.All() {
+		if now, ok := after[r]; !ok {
+			after[r] = nil
+		} else if reflect.DeepEqual(*now, was) {
+			delete(after, r)
 		}
 	}
-	value, err := json.Marshal(rec)
-	if err != nil {
-		return e, fmt.Errorf("store what is written of permissions on %s: %w", r.Name, err)
+	return j.records.Put(ctx, after)
+}
+
+func recordsOf(marks map[Binding]mark, f findings) map[resource]*record {
+	records := make(map[resource]*record)
+	of := func(r resource) *record {
+		if records[r] == nil {
+			records[r] = &record{V: recordVersion}
+		}
+		return records[r]
 	}
-	e.Value = value
-	return e, nil
+	for _, b := range sortedBindings(marks) {
+		if marks[b] != 0 {
+			list := of(b.resource()).lists()[marks[b]]
+			*list = append(*list, b.entry())
+		}
+	}
+	for _, b := range sortedBindings(f.differs) {
+		r := of(b.resource())
+		r.Differs = append(r.Differs, differing{b.entry(), f.differs[b]})
+	}
+	for group := range f.synced {
+		of(resource{kmsg.ACLResourceTypeGroup, group, kmsg.ACLResourcePatternTypeLiteral}).Synced = true
+	}
+	if f.read != nil {
+		of(clusterResource).Read = f.read
+	}
+	return records
 }

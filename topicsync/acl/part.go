@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -44,43 +43,73 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 		return drift.Outcome{Condition: drift.Off}
 	}
 	target, err := observe(ctx, p.o.Target)
-	if err != nil {
+	open := errors.Is(err, kerr.SecurityDisabled)
+	switch {
+	case open && s.Promotes():
+		o := p.cannot(p.o.Target, err)
+		o.Items = p.unenforced(s)
+		return o
+	case open:
+		p.noteUnenforced(ctx, s)
+		return p.cannot(p.o.Target, err)
+	case err != nil:
 		return p.cannot(p.o.Target, err)
 	}
 	in := input{link: s.Link.Name, target: target, marks: p.o.Journal.all(), topicOf: topicOf(s)}
 	if s.Order != nil {
 		in.takeover, in.confirm = s.Order.Takeover, s.Order.Confirm
 	}
-	var fault error
 	if s.Promotes() {
-		in.promote()
-	} else {
-		source, err := observe(ctx, p.o.Source)
-		if err != nil {
-			return p.cannot(p.o.Source, err)
-		}
-		w, err := p.world(ctx, s)
-		if err != nil {
-			fault = err
-			w.WithGroups = false
-			in.keepGroups()
-		}
-		in.none = len(source) == 0
-		in.now, in.staged = Translate(source, w, s.Link.ACLs.Mode)
-		in.keepOrphans(slices.Concat(s.Orphans, p.justDeleted(ctx, in)))
+		return p.promote(ctx, s, in)
 	}
-	return p.finish(ctx, s, in, fault)
+	return p.follow(ctx, s, in)
 }
 
-// promote has the plan create what is staged, and leave the rest as it is.
-func (in *input) promote() {
-	in.takeover = false
-	for b, m := range in.marks {
-		in.now = append(in.now, b)
-		if m == staged {
-			in.marks[b] = 0
-		}
+// follow makes the target's ACLs follow the source's, and stores where they cannot.
+func (p *Part) follow(ctx context.Context, s drift.Scope, in input) drift.Outcome {
+	found := p.o.Journal.findings()
+	source, err := observe(ctx, p.o.Source)
+	if err != nil {
+		p.noteUnread(ctx, s, err)
+		return p.cannot(p.o.Source, err)
 	}
+	w, synced, fault := p.world(ctx, s, found.synced)
+	if fault != nil {
+		w.WithGroups = false
+		in.keepGroups()
+	}
+	in.none, in.source = len(source) == 0, w.onTarget(source, s.Link.ACLs.Mode)
+	in.now, in.staged = Translate(source, w, s.Link.ACLs.Mode)
+	in.keepOrphans(slices.Concat(s.Orphans, p.justDeleted(ctx, in)))
+	if partial(s) {
+		in.keepOtherTopics()
+	}
+	pl := in.plan()
+	if s.DryRun() {
+		return outcome(s, pl, fault)
+	}
+	if err := p.o.Journal.note(ctx, pl.notes); err != nil {
+		return outcome(s, pl, err)
+	}
+	done, err := p.carryOut(ctx, pl)
+	switch {
+	case partial(s):
+	case fault != nil:
+		found.read = &reason{Cause: groupsUnread, Detail: fault.Error()}
+	default:
+		found = findings{read: &reason{}, differs: w.leftOut(source, s.Link), synced: synced}
+		maps.Copy(found.differs, w.targetDiffers(in, pl))
+	}
+	return outcome(s, pl, cmp.Or(errors.Join(err, p.o.Journal.store(ctx, done, found)), fault))
+}
+
+// partial reports whether the scope holds only some of the link's topics.
+func partial(s drift.Scope) bool { return s.Order != nil && len(s.Order.Topics) > 0 }
+
+// keepOtherTopics removes no ACL but those of the topics in the scope: what the others need is not known.
+func (in *input) keepOtherTopics() {
+	wanted := setOf(slices.Concat(in.now, in.staged))
+	maps.DeleteFunc(in.marks, func(b Binding, _ mark) bool { return !wanted[b] && in.topicOf(b) == "" })
 }
 
 // keepGroups leaves permissions of groups as they are: which groups there are is not known.
@@ -130,13 +159,9 @@ func (b Binding) onOneOf(topics []string) bool {
 	return b.Type == kmsg.ACLResourceTypeTopic && !b.resource().wide() && slices.Contains(topics, b.Name)
 }
 
-// finish plans and carries out.
-func (p *Part) finish(ctx context.Context, s drift.Scope, in input, fault error) drift.Outcome {
-	plan := in.plan()
-	if !s.DryRun() {
-		fault = cmp.Or(p.carryOut(ctx, plan), fault)
-	}
-	o := drift.Outcome{Condition: drift.OK, Items: ofTopics(plan.sorted(), s.Order)}
+// outcome reports a plan and what became of it.
+func outcome(s drift.Scope, pl plan, fault error) drift.Outcome {
+	o := drift.Outcome{Condition: drift.OK, Items: ofTopics(pl.sorted(), s.Order)}
 	if fault != nil {
 		o.Condition, o.Why = drift.Partly, fault.Error()
 		if drift.Denied(fault) {
@@ -146,24 +171,18 @@ func (p *Part) finish(ctx context.Context, s drift.Scope, in input, fault error)
 	return o
 }
 
-// ofTopics leaves what an order is about; permissions that concern no single topic belong to all.
+// ofTopics leaves what an order is about. A promotion plans nothing else.
 func ofTopics(items []drift.Item, o *drift.Order) (out []drift.Item) {
 	for _, i := range items {
-		if o == nil || o.Covers(i.Topic) {
+		if o == nil || o.Promote || o.Covers(i.Topic) {
 			out = append(out, i)
 		}
 	}
 	return out
 }
 
-// carryOut notes and then does what a plan says. An order for single topics does the others' too: permissions are of one
-// piece.
-func (p *Part) carryOut(ctx context.Context, pl plan) error {
-	if len(pl.notes) > 0 {
-		if err := p.o.Journal.note(ctx, pl.notes); err != nil {
-			return err
-		}
-	}
+// carryOut does what a plan says, and returns the marks of what was done.
+func (p *Part) carryOut(ctx context.Context, pl plan) (map[Binding]mark, error) {
 	denials, rest := split(pl.create)
 	denied, grants := split(pl.remove)
 	done := make(map[Binding]mark)
@@ -172,9 +191,8 @@ func (p *Part) carryOut(ctx context.Context, pl plan) error {
 		p.create(ctx, pl, rest, done), p.remove(ctx, pl, denied, done))
 	if len(done) > 0 {
 		p.log.Info("changed permissions on the target", "count", len(done))
-		err = errors.Join(err, p.o.Journal.note(ctx, done))
 	}
-	return err
+	return done, err
 }
 
 // split parts denials from the rest.
@@ -231,20 +249,32 @@ func (p *Part) cannot(c *kafka.Cluster, err error) drift.Outcome {
 	return drift.Outcome{Condition: drift.Unreachable, Why: fmt.Sprintf("read the permissions of cluster %s: %v", c.Name(), err)}
 }
 
-// world says what the link copies now.
-func (p *Part) world(ctx context.Context, s drift.Scope) (World, error) {
-	var sides [2][]string
+// world says what the link copies now, and which groups of the target are copies, by their names on the source. A group
+// that was a copy stays one when it expires on the source.
+func (p *Part) world(ctx context.Context, s drift.Scope, were map[string]bool) (w World, synced map[string]bool, err error) {
 	if !s.Link.ACLs.Groups || !s.Link.Groups.Sync {
-		return newWorld(s, nil, nil)
+		w, err = newWorld(s, nil, nil)
+		return w, nil, err
 	}
-	var errs [2]error
-	var wg sync.WaitGroup
-	for i, c := range []*kafka.Cluster{p.o.Source, p.o.Target} {
-		wg.Go(func() { sides[i], errs[i] = c.GroupNames(ctx) })
+	// The target first: a group that is synced between the two requests is then not taken for the target's own.
+	target, targetErr := p.o.Target.GroupNames(ctx)
+	source, sourceErr := p.o.Source.GroupNames(ctx)
+	if w, err = newWorld(s, source, target); err != nil {
+		return w, nil, err
 	}
-	wg.Wait()
-	w, err := newWorld(s, sides[0], sides[1])
-	return w, cmp.Or(err, errs[0], errs[1])
+	onTarget := func(group string) bool {
+		name, selected := w.Group(group)
+		_, there := slices.BinarySearch(target, name)
+		return selected && there
+	}
+	synced = make(map[string]bool)
+	for _, g := range slices.AppendSeq(slices.Clone(source), maps.Keys(were)) {
+		if onTarget(g) {
+			synced[g] = true
+		}
+	}
+	w, err = newWorld(s, slices.AppendSeq(source, maps.Keys(synced)), target)
+	return w, synced, cmp.Or(err, sourceErr, targetErr)
 }
 
 // topicOf returns the source topic that a permission of the target is on, "" where it is on none alone.

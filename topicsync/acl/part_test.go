@@ -2,7 +2,6 @@ package acl
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -16,7 +15,6 @@ import (
 	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/kafkatest"
-	"lockstep/internal/statelog"
 	"lockstep/topicsync/drift"
 )
 
@@ -25,18 +23,18 @@ func TestMain(m *testing.M) { kafkatest.Main(m) }
 // rig is a Part between two simulated clusters with authorizers.
 type rig struct {
 	*Part
-	t          *testing.T
-	fakes      [2]*kafkatest.Fake
-	topic      *book
-	scope      drift.Scope
-	writes     atomic.Int32 // requests that change permissions on the target
-	refuse     [2]atomic.Pointer[kerr.Error]
-	mayNotBeAt atomic.Bool // changes are refused
+	t       *testing.T
+	fakes   [2]*kafkatest.Fake
+	node    node
+	scope   drift.Scope
+	writes  atomic.Int32 // requests that change permissions on the target
+	refuse  [2]atomic.Pointer[kerr.Error]
+	rejects atomic.Pointer[kerr.Error] // the response to CreateAcls
 }
 
 func newRig(t *testing.T) *rig {
 	t.Helper()
-	r := &rig{t: t, topic: &book{}, scope: scope(link(".*"), []string{"orders", "payments"})}
+	r := &rig{t: t, scope: scope(link(".*"), []string{"orders", "payments"})}
 	var dialled [2]*kafka.Cluster
 	for i, name := range []string{"src", "dst"} {
 		r.fakes[i] = kafkatest.NewFake(t)
@@ -51,7 +49,8 @@ func newRig(t *testing.T) *rig {
 	for _, t := range r.scope.Topics {
 		kafkatest.Topic(r.t, r.fakes[0], kafkatest.TopicOptions{Name: t.Src})
 	}
-	r.Part = New(Options{Source: dialled[0], Target: dialled[1], Journal: newJournal(r.topic, r.topic)})
+	r.node = startNode(t, dialled[1])
+	r.Part = New(Options{Source: dialled[0], Target: dialled[1], Journal: r.node.Journal})
 	return r
 }
 
@@ -75,12 +74,12 @@ func (r *rig) watch(i int) {
 			}
 			r.writes.Add(1)
 			create, ok := req.(*kmsg.CreateACLsRequest)
-			if !ok || !r.mayNotBeAt.Load() {
+			if !ok || r.rejects.Load() == nil {
 				return nil, nil, false
 			}
 			resp := create.ResponseKind().(*kmsg.CreateACLsResponse)
 			for range create.Creations {
-				resp.Results = append(resp.Results, kmsg.CreateACLsResponseResult{ErrorCode: kerr.ClusterAuthorizationFailed.Code})
+				resp.Results = append(resp.Results, kmsg.CreateACLsResponseResult{ErrorCode: r.rejects.Load().Code})
 			}
 			return resp, nil, true
 		})
@@ -165,13 +164,14 @@ func TestPart_RoundTrip(t *testing.T) {
 	r.has(reads, ownsReading, theirs)
 
 	r.writes.Store(0)
+	stored := r.node.stored(t, r.fakes[1])
 	for range 3 {
 		if o := r.pass(nil); o.Condition != drift.OK || len(o.Items) != 2 { // what is staged
 			t.Fatalf("a pass with nothing to do: %+v", o)
 		}
 	}
-	if n, puts := r.writes.Load(), r.topic.puts; n != 0 || puts != 2 {
-		t.Errorf("passes with nothing to do sent %d requests, and the state topic has %d writes", n, puts)
+	if n, puts := r.writes.Load(), r.node.stored(t, r.fakes[1])-stored; n != 0 || puts != 0 {
+		t.Errorf("passes with nothing to do sent %d requests, and wrote %d state records", n, puts)
 	}
 
 	r.holds(0, writes, owns) // revoked
@@ -196,12 +196,7 @@ func TestPart_PromotesWithoutTheSource(t *testing.T) {
 	r.pass(nil)
 	r.has(reads)
 	r.refuse[0].Store(kerr.BrokerNotAvailable)
-	next := &book{}
-	j := newJournal(next, next)
-	if err := j.note(t.Context(), r.o.Journal.all()); err != nil {
-		t.Fatal(err)
-	}
-	r.o.Journal = j
+	r.lead(startNode(t, r.o.Target))
 	if o := r.pass(&drift.Order{Promote: true}); o.Condition != drift.OK {
 		t.Fatalf("%+v", o)
 	}
@@ -247,12 +242,12 @@ func TestPart_MayNotAlter(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.holds(0, on(topicType, "orders", literal, "a", read))
-	r.mayNotBeAt.Store(true)
+	r.rejects.Store(kerr.ClusterAuthorizationFailed)
 	o := r.pass(nil)
 	if o.Condition != drift.Partly || len(o.Items) != 1 || o.Items[0].State != drift.Unavailable || !strings.Contains(strings.ToUpper(o.Items[0].Remedy), "ALTER") {
 		t.Fatalf("%+v", o)
 	}
-	r.mayNotBeAt.Store(false)
+	r.rejects.Store(nil)
 	if o := r.pass(nil); o.Condition != drift.OK {
 		t.Fatalf("%+v", o)
 	}
@@ -274,20 +269,55 @@ func TestPart_SourceWithoutAnyRemovesNothing(t *testing.T) {
 	r.has()
 }
 
-// Nothing is written whose note is not durable, and what the view reads of it later changes nothing.
+// Nothing is written whose note is not durable.
 func TestPart_NothingIsWrittenThatIsNotStored(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	r.holds(0, on(topicType, "orders", literal, "a", read))
-	r.topic.fail = context.DeadlineExceeded
-	if o := r.pass(nil); o.Condition != drift.Partly || r.writes.Load() != 0 {
+	reads := on(topicType, "orders", literal, "a", read)
+	r.holds(0, reads)
+	r.node.log.Close()
+	if o := r.pass(nil); o.Condition != drift.Partly || r.writes.Load() != 0 || len(r.node.all()) != 0 {
 		t.Fatalf("%+v, %d writes", o, r.writes.Load())
 	}
-	r.topic.fail = nil
+	r.lead(startNode(t, r.o.Target))
 	r.pass(nil)
-	want := maps.Clone(r.o.Journal.all())
-	late := statelog.Entry{Key: keyOf(resource{topicType, "orders", literal})}
-	if err := r.topic.read(late); err != nil || !maps.Equal(r.o.Journal.all(), want) {
-		t.Errorf("an old record that was read late: %v, %v", r.o.Journal.all(), err)
-	}
+	r.has(reads)
+}
+
+// lead makes a node the one that syncs.
+func (r *rig) lead(n node) {
+	r.t.Helper()
+	n.catchUp(r.t)
+	r.node, r.o.Journal = n, n.Journal
+}
+
+// An ACL that another node created is revoked by a node that has written the same resource before.
+func TestPart_RevokesWhatAnotherNodeCreated(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	a, b := r.node, startNode(t, r.o.Target)
+	first, second := on(topicType, "orders", literal, "a", read), on(topicType, "orders", literal, "b", read)
+	r.holds(0, first)
+	r.pass(nil)
+	r.lead(b)
+	r.holds(0, first, second)
+	r.pass(nil)
+	r.has(first, second)
+	r.lead(a)
+	r.holds(0, first)
+	r.pass(nil)
+	r.has(first)
+}
+
+// An order for one topic leaves the ACLs of the others alone.
+func TestPart_OrderForOneTopic(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.scope.Own = []string{"lockstep.dr.state"}
+	pays := on(topicType, "pay", prefixed, "b", read)
+	r.holds(0, on(topicType, "*", literal, "a", read), pays)
+	r.pass(nil)
+	r.scope.Topics = r.scope.Topics[:1] // as the Keeper does
+	r.pass(&drift.Order{Topics: []string{"orders"}, Takeover: true})
+	r.has(on(topicType, "orders", literal, "a", read), on(topicType, "payments", literal, "a", read), pays)
 }

@@ -12,6 +12,7 @@ import (
 type input struct {
 	link        string
 	now, staged []Binding        // what the target is to have, see Translate
+	source      []Binding        // what the source has, under the target's names
 	target      []Binding        // what it has
 	marks       map[Binding]mark // what lockstep has to do with
 	takeover    bool             // make what somebody removed on the target anew
@@ -114,9 +115,10 @@ func (p *plan) staged(in input, b Binding, there bool) {
 
 // removals plans what the source does not have any more, or holds it back.
 func (p *plan) removals(in input, gone []Binding) {
-	lost := 0
+	lost, narrowed := 0, make(map[Binding]bool)
 	for _, b := range gone {
-		if !slices.ContainsFunc(in.now, func(o Binding) bool { return o.replaces(b) }) {
+		replaces := func(o Binding) bool { return o.replaces(b) }
+		if narrowed[b] = slices.ContainsFunc(in.source, replaces) || slices.ContainsFunc(in.now, replaces); !narrowed[b] {
 			lost++
 		}
 	}
@@ -131,7 +133,10 @@ func (p *plan) removals(in input, gone []Binding) {
 		i := in.item(b)
 		i.Target = drift.Text("set")
 		i.State, i.Does, i.Why = drift.Pending, "remove it", "the source does not have it any more"
-		if held {
+		if narrowed[b] {
+			i.Why = "the source's ACL translates differently now"
+		}
+		if held && !narrowed[b] {
 			i.State, i.Does, i.Side = drift.Held, "", drift.Source
 			i.Why = fmt.Sprintf("the source lost %d of %d permissions at once", lost, ours)
 			i.Remedy = fmt.Sprintf("lockstep topics sync %s --kinds acls --confirm %d removes them, if that is right", in.link, lost)

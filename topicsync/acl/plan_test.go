@@ -1,48 +1,22 @@
 package acl
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
 
-	"lockstep/internal/statelog"
 	"lockstep/topicsync/drift"
 )
-
-// book is a state topic in memory, which a journal follows.
-type book struct {
-	read func(statelog.Entry) error
-	fail error
-	puts int
-}
-
-func (b *book) Handle(_ string, fn func(statelog.Entry) error) { b.read = fn }
-
-func (b *book) Put(_ context.Context, es ...statelog.Entry) error {
-	if b.fail != nil {
-		return b.fail
-	}
-	b.puts++
-	for _, e := range es {
-		if err := b.read(e); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 // Whatever is on both sides, a second plan after the first was carried out is empty, what somebody else made is still
 // there, and nothing was removed that lockstep had not created.
 func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		b := &book{}
-		j := newJournal(b, b)
+		marks := map[Binding]mark{}
 		target := map[Binding]bool{}
 		foreign := map[Binding]bool{}
 		for round := range rapid.IntRange(1, 5).Draw(t, "rounds") {
@@ -62,13 +36,13 @@ func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 			s := scope(l, []string{"a", "ab"}, "b")
 			now, staged := Translate(source, world(t, s, []string{"a"}, []string{"b"}), l.ACLs.Mode)
 			in := func() input {
-				return input{link: "dr", now: now, staged: staged, target: slices.Collect(maps.Keys(target)), marks: j.all(), confirm: 1000, topicOf: topicOf(s)}
+				return input{link: "dr", now: now, staged: staged, target: slices.Collect(maps.Keys(target)), marks: marks, confirm: 1000, topicOf: topicOf(s)}
 			}
 			p := in().plan()
 			crash := rapid.Bool().Draw(t, "crash")
-			carryOut(t, j, p, target, crash)
+			carryOut(marks, p, target, crash)
 			if crash {
-				carryOut(t, j, in().plan(), target, false)
+				carryOut(marks, in().plan(), target, false)
 			}
 			again := in().plan()
 			if len(again.create)+len(again.remove)+len(again.notes) > 0 {
@@ -89,10 +63,12 @@ func TestPlan_SettlesAndTouchesNothingForeign(t *testing.T) {
 }
 
 // carryOut does what a plan says, as a Part does. With crash the process ends before the last notes.
-func carryOut(t *rapid.T, j *Journal, p plan, target map[Binding]bool, crash bool) {
-	if err := j.note(context.Background(), p.notes); err != nil {
-		t.Fatal(err)
+func carryOut(marks map[Binding]mark, p plan, target map[Binding]bool, crash bool) {
+	note := func(changes map[Binding]mark) {
+		maps.Copy(marks, changes)
+		maps.DeleteFunc(marks, func(_ Binding, m mark) bool { return m == 0 })
 	}
+	note(p.notes)
 	done := map[Binding]mark{}
 	for _, b := range p.remove {
 		delete(target, b)
@@ -105,11 +81,8 @@ func carryOut(t *rapid.T, j *Journal, p plan, target map[Binding]bool, crash boo
 		target[b] = true
 		done[b] = created
 	}
-	if crash {
-		return
-	}
-	if err := j.note(context.Background(), done); err != nil {
-		t.Fatal(err)
+	if !crash {
+		note(done)
 	}
 }
 
@@ -159,30 +132,5 @@ func TestPlan_Promote(t *testing.T) {
 	}
 	if i := p.items[byHand]; i == nil || i.State != drift.Kept {
 		t.Errorf("what somebody removed on the target: %+v", i)
-	}
-}
-
-func TestJournal_ReadsWhatItWrote(t *testing.T) {
-	t.Parallel()
-	b := &book{}
-	j := newJournal(b, b)
-	odd := on(groupType, "a/b % c", prefixed, "x/y", kmsg.ACLOperationAlterConfigs)
-	want := map[Binding]mark{odd: pending, deny(odd): created, on(topicType, "*", literal, "*", all): staged}
-	if err := j.note(t.Context(), want); err != nil {
-		t.Fatal(err)
-	}
-	if !maps.Equal(j.all(), want) {
-		t.Errorf("%v, want %v", j.all(), want)
-	}
-	if err := j.note(t.Context(), map[Binding]mark{odd: 0, deny(odd): 0}); err != nil {
-		t.Fatal(err)
-	}
-	if len(j.all()) != 1 {
-		t.Errorf("%v: forgotten permissions are still there", j.all())
-	}
-	for _, e := range []statelog.Entry{{Key: "acl/x/3/a"}, {Key: "acl/2/3"}, {Key: "acl/2/3/a", Value: []byte("{")}, {Key: "acl/2/3/a", Value: []byte(`{"v":9}`)}} {
-		if err := b.read(e); err == nil {
-			t.Errorf("%s %s was read", e.Key, e.Value)
-		}
 	}
 }

@@ -27,6 +27,10 @@ type World struct {
 	// named are names that permissions of the source are on, by themselves, whether they are there or not: what is given
 	// or denied for each copy alone is so for them too.
 	named map[kmsg.ACLResourceType]map[string]string
+	// orphans are copies that no longer follow a source topic, by their names on the target. They keep their ACLs.
+	orphans []string
+	// groupExcluded says why a group is not synced.
+	groupExcluded func(string) string
 }
 
 // Translate returns the permissions that the target is to have for the source's, in order: now are those that it gets at
@@ -37,30 +41,49 @@ type World struct {
 // nobody at all may write to, as a planned failover leaves it on the source: the target would refuse lockstep, and then its new writers.
 func Translate(source []Binding, w World, mode string) (now, staged []Binding) {
 	source = slices.DeleteFunc(slices.Clone(source), isFence)
-	users := make(map[string]bool) // principals that may do something with a copied topic
 	w.named = w.namesOf(source)
 	split := w.split(source)
+	users := w.users(source, split)
 	for _, b := range source {
-		for _, t := range w.rename(b, split) {
-			if b.Type == kmsg.ACLResourceTypeTopic && !b.Deny {
-				users[b.Principal] = true
-			}
-			at, later := stage(t, mode)
-			now, staged = append(now, at...), append(staged, later...)
+		renamed := w.rename(b, split)
+		if b.Type == kmsg.ACLResourceTypeTransactionalId && users.has(b.Principal) {
+			renamed = []Binding{b}
 		}
-	}
-	for _, b := range source {
-		if b.Type == kmsg.ACLResourceTypeTransactionalId && (users[b.Principal] || users["User:*"]) {
-			at, later := stage(b, mode)
+		for _, t := range renamed {
+			at, later := stage(t, mode)
 			now, staged = append(now, at...), append(staged, later...)
 		}
 	}
 	return unique(now), unique(staged)
 }
 
+// everyUser is the principal that stands for all.
+const everyUser = "User:" + wildcard
+
+// principals are those that may do something with a copied topic.
+type principals map[string]bool
+
+// has reports whether an ACL for the principal concerns one of them.
+func (ps principals) has(principal string) bool {
+	return ps[principal] || ps[everyUser] || principal == everyUser && len(ps) > 0
+}
+
+func (w World) users(source []Binding, split map[resource]bool) principals {
+	users := make(principals)
+	for _, b := range source {
+		if b.Type == kmsg.ACLResourceTypeTopic && !b.Deny && !users[b.Principal] && len(w.rename(b, split)) > 0 {
+			users[b.Principal] = true
+		}
+	}
+	return users
+}
+
 // stage splits a permission into what the target gets at once and what waits. Denials never wait: without them, what is
-// allowed would allow too much.
+// allowed would allow too much. The exception is one that would deny Lockstep its own transactional id.
 func stage(b Binding, mode string) (now, later []Binding) {
+	if b.Deny && b.Principal == everyUser && b.Type == kmsg.ACLResourceTypeTransactionalId && b.resource().covers("lockstep.") {
+		return nil, []Binding{b}
+	}
 	if mode == "migrate" || b.Deny {
 		return []Binding{b}, nil
 	}
@@ -82,9 +105,9 @@ func stage(b Binding, mode string) (now, later []Binding) {
 func (w World) names(t kmsg.ACLResourceType) (names, bool) {
 	switch {
 	case t == kmsg.ACLResourceTypeTopic:
-		return names{w.Topics, w.named[t], w.ForeignTopics, w.Topic, w.TopicPrefix}, true
+		return names{copies: w.Topics, named: w.named[t], foreign: w.ForeignTopics, orphans: w.orphans, of: w.Topic, prefix: w.TopicPrefix}, true
 	case t == kmsg.ACLResourceTypeGroup && w.WithGroups:
-		return names{w.Groups, w.named[t], w.ForeignGroups, w.Group, w.GroupPrefix}, true
+		return names{copies: w.Groups, named: w.named[t], foreign: w.ForeignGroups, of: w.Group, prefix: w.GroupPrefix, transient: true}, true
 	}
 	return names{}, false
 }
@@ -153,6 +176,9 @@ type names struct {
 	foreign []string
 	of      func(string) (string, bool)
 	prefix  func(string) (string, bool)
+	orphans []string
+	// transient names, those of groups, come and go with their clients: a prefix counts while no name has it.
+	transient bool
 }
 
 // one returns a permission on a single name. A name that stands for something else on the target gets none.
@@ -180,7 +206,10 @@ func (n names) wide(b Binding) (Binding, bool) {
 	if slices.ContainsFunc(n.foreign, to.covers) {
 		return t, false
 	}
-	some := false
+	some := slices.ContainsFunc(n.orphans, to.covers)
+	if n.transient {
+		_, some = n.of(from.prefix() + "x") // whether a name with that prefix would be synced
+	}
 	for src, dst := range n.copies {
 		if from.covers(src) != to.covers(dst) {
 			return t, false
@@ -217,6 +246,7 @@ func newWorld(s drift.Scope, source, target []string) (World, error) {
 		topics[t.Src] = t.Dst
 	}
 	w := World{Topics: topics, ForeignTopics: foreign(s), Groups: make(map[string]string), WithGroups: link.ACLs.Groups && link.Groups.Sync,
+		orphans: s.Orphans, groupExcluded: groups.Excludes,
 		Topic: func(name string) (string, bool) {
 			ok, _ := link.Selects(name)
 			return link.TargetTopic(name), ok

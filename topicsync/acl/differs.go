@@ -1,0 +1,240 @@
+package acl
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/config"
+	"lockstep/topicsync/drift"
+)
+
+// reason says why source and target disagree on an ACL, or why the source's ACLs are not known. It is stored.
+type reason struct {
+	Cause  cause  `json:"cause,omitempty"`
+	Detail string `json:"detail,omitempty"`
+}
+
+type cause string
+
+// Why the target does not get an ACL of the source. It has the source's names.
+const (
+	groupsOff     cause = "groups_off"     // the detail is the key that is false
+	groupExcluded cause = "group_excluded" // the detail is why
+	groupTaken    cause = "group_taken"    // only the target has the group
+	byName        cause = "by_name"        // a wide ACL is written for each copy; the detail is a name that it must not cover
+	onCluster     cause = "cluster"
+	likeFence     cause = "fence"
+	noAuthorizer  cause = "no_authorizer"
+)
+
+// Why the target differs although the ACL translates. It has the target's names.
+const (
+	rejected    cause = "rejected"     // the detail is the broker's error
+	revoked     cause = "revoked"      // its removal is held; the detail is the remedy
+	targetsDeny cause = "targets_deny" // a denial that only the target has
+)
+
+// Why the source's ACLs are not known. The detail is the error.
+const (
+	sourceOpen   cause = "source_open" // the source has no authorizer
+	sourceUnread cause = "source_unread"
+	groupsUnread cause = "groups_unread"
+)
+
+// leftOut returns the source's ACLs that matter to clients of copied topics or synced groups, and that Translate does not
+// carry over as they are.
+func (w World) leftOut(source []Binding, link config.Link) map[Binding]reason {
+	rest := slices.DeleteFunc(slices.Clone(source), isFence)
+	w.named = w.namesOf(rest)
+	split := w.split(rest)
+	users := w.users(rest, split)
+	out := make(map[Binding]reason)
+	for _, b := range source {
+		var r reason
+		switch {
+		case b.Type == kmsg.ACLResourceTypeTopic && !coversOneOf(b, w.Topics):
+		case isFence(b):
+			r.Cause = likeFence
+		case b.Type == kmsg.ACLResourceTypeTopic:
+			r = w.narrowed(b, split)
+		case b.Type == kmsg.ACLResourceTypeGroup && (users.has(b.Principal) || w.onSyncedGroup(b, link)):
+			r = w.groupLeftOut(b, split, link)
+		case b.Type == kmsg.ACLResourceTypeCluster && users.has(b.Principal) && slices.Contains(producersOperations, b.Operation):
+			r.Cause = onCluster
+		}
+		if r.Cause != "" {
+			out[b] = r
+		}
+	}
+	return out
+}
+
+// producersOperations are those on the cluster that clients of topics may depend on.
+var producersOperations = []kmsg.ACLOperation{kmsg.ACLOperationIdempotentWrite, kmsg.ACLOperationCreate, kmsg.ACLOperationAll}
+
+// coversOneOf reports whether an ACL covers one of the keys.
+func coversOneOf(b Binding, names map[string]string) bool {
+	if _, ok := names[b.Name]; ok || !b.resource().wide() {
+		return ok
+	}
+	for name := range names {
+		if b.resource().covers(name) {
+			return true
+		}
+	}
+	return false
+}
+
+// onSyncedGroup reports whether an ACL covers a synced group, or may where groups are not listed.
+func (w World) onSyncedGroup(b Binding, link config.Link) bool {
+	if w.WithGroups {
+		return coversOneOf(b, w.Groups)
+	}
+	_, selected := w.Group(b.Name)
+	return link.Groups.Sync && (selected || b.resource().wide())
+}
+
+func (w World) groupLeftOut(b Binding, split map[resource]bool, link config.Link) reason {
+	_, selected := w.Group(b.Name)
+	switch carried := len(w.rename(b, split)) > 0; {
+	case !link.Groups.Sync:
+		return reason{groupsOff, "groups.sync"}
+	case !link.ACLs.Groups:
+		return reason{groupsOff, "acls.groups"}
+	case !carried && !selected && b.Name != wildcard:
+		return reason{groupExcluded, w.groupExcluded(b.Name)}
+	case !carried && !b.resource().wide():
+		return reason{Cause: groupTaken}
+	}
+	return w.narrowed(b, split)
+}
+
+// narrowed says why an ACL on a prefix or on everything is written for each copy; nothing if it is not.
+func (w World) narrowed(b Binding, split map[resource]bool) reason {
+	if !b.resource().wide() {
+		return reason{}
+	}
+	n, _ := w.names(b.Type)
+	t, whole := n.wide(b)
+	if whole && (b.Deny || !split[b.resource()]) {
+		return reason{}
+	}
+	if i := slices.IndexFunc(n.foreign, t.resource().covers); i >= 0 {
+		return reason{byName, n.foreign[i]}
+	}
+	return reason{Cause: byName}
+}
+
+// targetDiffers returns, after a plan was carried out, what the target rejected and what it has beyond the source.
+func (w World) targetDiffers(in input, pl plan) map[Binding]reason {
+	out := make(map[Binding]reason)
+	for _, b := range pl.create {
+		if i := pl.items[b]; i.State == drift.Refused {
+			out[b] = reason{rejected, i.Why}
+		}
+	}
+	copies := map[kmsg.ACLResourceType]map[string]string{kmsg.ACLResourceTypeTopic: invert(w.Topics), kmsg.ACLResourceTypeGroup: invert(w.Groups)}
+	same := setOf(slices.Concat(in.now, in.staged, in.source))
+	for _, b := range in.target {
+		switch i := pl.items[b]; {
+		case i != nil && i.State == drift.Held:
+			out[b] = reason{revoked, i.Remedy}
+		case i == nil && b.Deny && !same[b] && !isFence(b) && coversOneOf(b, copies[b.Type]): // a promotion removes fences
+			out[b] = reason{Cause: targetsDeny}
+		}
+	}
+	return out
+}
+
+func invert(m map[string]string) map[string]string {
+	out := make(map[string]string, len(m))
+	for k, v := range m {
+		out[v] = k
+	}
+	return out
+}
+
+// onTarget returns the source's ACLs under the target's names, whatever they would cover there.
+func (w World) onTarget(source []Binding, mode string) (out []Binding) {
+	for _, b := range source {
+		if b, ok := w.renamed(b); ok {
+			now, later := stage(b, mode)
+			out = append(append(out, now...), later...)
+		}
+	}
+	return out
+}
+
+// renamed returns an ACL under the target's name; false if a prefix has none.
+func (w World) renamed(b Binding) (_ Binding, ok bool) {
+	one, prefix := w.Topic, w.TopicPrefix
+	if b.Type == kmsg.ACLResourceTypeGroup {
+		one, prefix = w.Group, w.GroupPrefix
+	}
+	switch {
+	case b.Type != kmsg.ACLResourceTypeTopic && b.Type != kmsg.ACLResourceTypeGroup, one == nil:
+	case b.Pattern == kmsg.ACLResourcePatternTypePrefixed:
+		b.Name, ok = prefix(b.Name)
+		return b, ok
+	case b.Name != wildcard:
+		b.Name, _ = one(b.Name)
+	}
+	return b, true
+}
+
+// noteUnread stores that the source does not tell its ACLs. A source that is only unreachable leaves the findings as they are.
+func (p *Part) noteUnread(ctx context.Context, s drift.Scope, err error) {
+	found := p.o.Journal.findings()
+	switch {
+	case errors.Is(err, kerr.SecurityDisabled):
+		found.read, found.differs = &reason{Cause: sourceOpen}, nil
+	case drift.Denied(err), drift.Unsupported(err):
+		found.read = &reason{sourceUnread, err.Error()}
+	default:
+		return
+	}
+	p.noteFindings(ctx, s, found)
+}
+
+// noteUnenforced stores the ACLs that a target without an authorizer would otherwise get.
+func (p *Part) noteUnenforced(ctx context.Context, s drift.Scope) {
+	source, err := observe(ctx, p.o.Source)
+	if err != nil {
+		p.noteUnread(ctx, s, err)
+		return
+	}
+	w, err := newWorld(s, nil, nil)
+	if err != nil {
+		return // the configuration is not from Load
+	}
+	found := p.o.Journal.findings()
+	found.read, found.differs = &reason{}, make(map[Binding]reason)
+	w.WithGroups = false
+	users := w.users(source, nil)
+	for _, b := range source {
+		if b.Type == kmsg.ACLResourceTypeTopic && coversOneOf(b, w.Topics) || b.Type == kmsg.ACLResourceTypeGroup && w.onSyncedGroup(b, s.Link) ||
+			b.Type == kmsg.ACLResourceTypeTransactionalId && users.has(b.Principal) {
+			found.differs[b] = reason{Cause: noAuthorizer}
+		}
+	}
+	p.noteFindings(ctx, s, found)
+}
+
+func (p *Part) noteFindings(ctx context.Context, s drift.Scope, found findings) {
+	if s.DryRun() || partial(s) {
+		return
+	}
+	if err := p.o.Journal.store(ctx, nil, found); err != nil && ctx.Err() == nil {
+		p.log.Warn("cannot store how the source's ACLs differ; the next pass retries", "error", err)
+	}
+}
+
+// sortedBindings returns the keys in order.
+func sortedBindings[V mark | reason](m map[Binding]V) []Binding {
+	return slices.SortedFunc(maps.Keys(m), Binding.compare)
+}

@@ -1,0 +1,224 @@
+package acl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/topicsync/drift"
+)
+
+// promote creates the staged ACLs, without the source. A dry run also reports, with its effect, every difference to the
+// source that remains afterwards.
+func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outcome {
+	if partial(s) {
+		in.onlyFor(s.Topics)
+	}
+	in.promote()
+	pl := in.plan()
+	if s.DryRun() {
+		remaining := p.remaining(ctx, s, in, pl)
+		o := outcome(s, pl, nil)
+		o.Items = append(o.Items, remaining...)
+		return o
+	}
+	if partial(s) { // not noted as Lockstep's own: the link goes on, and would remove what is still staged for other topics
+		_, err := p.carryOut(ctx, pl)
+		return outcome(s, pl, err)
+	}
+	if err := p.o.Journal.note(ctx, pl.notes); err != nil {
+		return outcome(s, pl, err)
+	}
+	done, err := p.carryOut(ctx, pl)
+	return outcome(s, pl, errors.Join(err, p.o.Journal.note(ctx, done)))
+}
+
+// promote has the plan create what is staged, and leave the rest as it is.
+func (in *input) promote() {
+	in.takeover = false
+	for b, m := range in.marks {
+		in.now = append(in.now, b)
+		if m == staged {
+			in.marks[b] = 0
+		}
+	}
+}
+
+// onlyFor limits a promotion to some topics. A staged ACL on many topics is created for these by name, since the others are
+// still mirrors.
+func (in *input) onlyFor(topics []drift.Topic) {
+	marks := make(map[Binding]mark)
+	for b, m := range in.marks {
+		if b.Type != kmsg.ACLResourceTypeTopic {
+			marks[b] = m
+			continue
+		}
+		for _, t := range topics {
+			if one := b; b.resource().covers(t.Dst) {
+				if m == staged {
+					one.Name, one.Pattern = t.Dst, kmsg.ACLResourcePatternTypeLiteral
+				}
+				marks[one] = m
+			}
+		}
+	}
+	in.marks = marks
+}
+
+// remaining gives the plan's items that a promotion will not fix their effect, and returns items for the stored differences.
+func (p *Part) remaining(ctx context.Context, s drift.Scope, in input, pl plan) []drift.Item {
+	found := p.o.Journal.findings()
+	denied := len(pl.create) > 0 && p.mayNotAlter(ctx)
+	for b, i := range pl.items {
+		switch r := found.differs[b]; {
+		case i.State == drift.Kept:
+		case denied:
+			i.State, i.Does, i.Side, i.Remedy = drift.Unavailable, "", drift.Target, drift.Grant("Alter", "--cluster")
+			i.Why = "Lockstep's user may not create ACLs on cluster " + p.o.Target.Name()
+		case r.Cause == rejected:
+			i.State, i.Side, i.Why = drift.Refused, drift.Target, r.Detail
+		default:
+			continue
+		}
+		i.Effect = lacking(b)
+	}
+	return append(p.unknown(s, found.read), differences(s, found, setOf(in.target))...)
+}
+
+// mayNotAlter reports whether the target says that Lockstep's user lacks ALTER on the cluster.
+func (p *Part) mayNotAlter(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeClusterAuthorizedOperations = true
+	resp, err := req.RequestWith(ctx, p.o.Target.Admin())
+	if err != nil || resp.ErrorCode != 0 {
+		return false
+	}
+	// Whoever has read the ACLs may describe the cluster: a response without that operation lists none.
+	ops := resp.ClusterAuthorizedOperations
+	return ops&(1<<kmsg.ACLOperationDescribe) != 0 && ops&(1<<kmsg.ACLOperationAlter) == 0
+}
+
+// unenforced returns the items of a promotion's dry run on a target without an authorizer.
+func (p *Part) unenforced(s drift.Scope) []drift.Item {
+	found := p.o.Journal.findings()
+	if !s.DryRun() || found.read != nil && found.read.Cause == sourceOpen {
+		return nil
+	}
+	return append(p.unknown(s, found.read), differences(s, found, nil)...)
+}
+
+// unknown returns an item if the stored differences are not the whole truth.
+func (p *Part) unknown(s drift.Scope, read *reason) []drift.Item {
+	i := drift.Item{Kind: drift.ACL, State: drift.Unavailable, Side: drift.Source, Effect: "applications may lack ACLs on the target",
+		Remedy: "while the source is up: lockstep topics sync " + s.Link.Name + " --kinds acls"}
+	switch {
+	case read == nil:
+		i.Why = "no comparison with the source's ACLs is stored"
+	case read.Cause == "":
+		return nil
+	case read.Cause == sourceOpen:
+		i.State, i.Side, i.Why = drift.Excluded, drift.Target, "the source has no authorizer, and the target has one"
+		i.Effect, i.Remedy = "applications need ACLs on the target that they did not need on the source", "create their ACLs on the target"
+	case read.Cause == groupsUnread:
+		i.Why, i.Effect = "the last pass could not list groups: "+read.Detail, "group ACLs on the target may be out of date"
+	default:
+		i.Why, i.Remedy = "the source's ACLs could not be read: "+read.Detail, drift.Grant("Describe", "--cluster")
+	}
+	return []drift.Item{i}
+}
+
+// differences returns the stored differences that concern the scope and that the target's present ACLs do not settle.
+func differences(s drift.Scope, found findings, target map[Binding]bool) (items []drift.Item) {
+	w, _ := newWorld(s, nil, nil) // without names, ACLs count as they are
+	sources := invert(w.Topics)
+	for _, b := range sortedBindings(found.differs) {
+		r, topics, topic := found.differs[b], w.Topics, b.Name
+		renamed, _ := w.renamed(b)
+		settled := target[renamed] || r.Cause == rejected // the plan has its item
+		if r.Cause == revoked || r.Cause == targetsDeny {
+			topics, topic, settled = sources, sources[b.Name], !target[b]
+		}
+		if settled || b.Type == kmsg.ACLResourceTypeTopic && !coversOneOf(b, topics) {
+			continue
+		}
+		i := r.item(b)
+		if b.Type == kmsg.ACLResourceTypeTopic && !b.resource().wide() {
+			i.Topic, i.DstTopic = topic, w.Topics[topic]
+		}
+		items = append(items, i)
+	}
+	return items
+}
+
+// item puts a difference into words.
+func (r reason) item(b Binding) drift.Item {
+	i := drift.Item{Kind: drift.ACL, Name: b.String(), Source: drift.Text("set"), State: drift.Excluded, Side: drift.Target, Effect: lacking(b),
+		Remedy: "create it on the target if applications need it"}
+	kind := strings.ToLower(b.Type.String())
+	switch r.Cause {
+	case groupsOff:
+		i.Why, i.Side, i.Remedy = r.Detail+" is false", drift.Configuration, "set "+r.Detail+": true"
+	case groupExcluded:
+		i.Why = "the group is not synced: " + r.Detail
+	case groupTaken:
+		i.Why = "the target has a group of that name, and the source has none"
+	case byName:
+		i.Why = fmt.Sprintf("it is written for each copied %s by name, since it would cover other names on the target", kind)
+		if r.Detail != "" {
+			i.Why += ", such as " + r.Detail
+		}
+		i.Effect += fmt.Sprintf(", except for each %s that existed at the last ACL sync", kind)
+	case onCluster:
+		i.Why = "cluster ACLs are never synced"
+	case likeFence:
+		i.Why = "a denial of WRITE to all users, which a planned failover also sets, would stop the copy"
+		i.Remedy = "create it on the target after the failover if the topic is to be read-only"
+	case noAuthorizer:
+		i.Why, i.Remedy = "the target has no authorizer", "set authorizer.class.name on the target's brokers"
+		i.Effect = "every client has full access to " + b.subject()
+	case revoked:
+		i.Source, i.Target, i.State, i.Side = nil, i.Source, drift.Held, drift.Source
+		i.Why, i.Effect, i.Remedy = "the source no longer has it, and its removal is held", having(b), r.Detail
+	case targetsDeny:
+		i.Source, i.Target, i.State = nil, i.Source, drift.Kept
+		i.Why, i.Effect, i.Remedy = "only the target has it", having(b), "remove it on the target at the failover"
+	default:
+		i.Why = string(r.Cause)
+	}
+	return i
+}
+
+// lacking is the effect of an ACL that the target does not have.
+func lacking(b Binding) string {
+	if b.Deny {
+		return fmt.Sprintf("%s is no longer denied %s on %s", b.Principal, b.Operation, b.subject())
+	}
+	return fmt.Sprintf("%s loses %s on %s", b.Principal, b.Operation, b.subject())
+}
+
+// having is the effect of an ACL that only the target has.
+func having(b Binding) string {
+	if b.Deny {
+		return fmt.Sprintf("%s is denied %s on %s", b.Principal, b.Operation, b.subject())
+	}
+	return fmt.Sprintf("%s keeps %s on %s", b.Principal, b.Operation, b.subject())
+}
+
+// subject names what an ACL is on, such as "groups that start with app-".
+func (b Binding) subject() string {
+	kind := strings.ReplaceAll(strings.ToLower(b.Type.String()), "_", " ")
+	switch {
+	case b.Type == kmsg.ACLResourceTypeCluster:
+		return "the cluster"
+	case b.Pattern == kmsg.ACLResourcePatternTypePrefixed:
+		return kind + "s that start with " + b.Name
+	case b.Name == wildcard:
+		return "all " + kind + "s"
+	}
+	return kind + " " + b.Name
+}
