@@ -20,7 +20,6 @@ import (
 type links struct {
 	n       *node
 	changes chan *renewal
-	began   time.Time     // set by run before the first link works
 	ended   chan struct{} // holds an element when a link has ended since it was last looked at
 
 	mu   sync.Mutex     // guards the fields below
@@ -32,7 +31,6 @@ type links struct {
 type running struct {
 	cfg   config.Link // as it began
 	link  *link       // nil when it could not be made
-	first bool        // it is there since the process started
 	noted bool        // its end has been told; used by links.run only
 
 	aside atomic.Pointer[aside] // set once the target has taken over
@@ -153,21 +151,15 @@ func (s *links) make(cfg *config.Config, how runMode) error {
 		if err != nil {
 			return err
 		}
-		list = append(list, &running{cfg: c, link: l, first: true, done: make(chan struct{})})
+		list = append(list, &running{cfg: c, link: l, done: make(chan struct{})})
 		s.set(list)
 	}
 	return nil
 }
 
-// starting is how long a process counts as one that starts: a link that waits for its cluster for longer, or stands by for
-// longer, and then cannot begin must not end those that have copied all the while.
-const starting = time.Minute
-
 // run starts the links and copies until ctx ends, or with once until everything present has been copied. A link that
-// cannot begin ends the others and is the error, as long as the process is starting; one that ends by itself later is
-// shown as stopped while others are at work. Changes are taken over as they come.
+// cannot start, or ends by itself, is shown as stopped while others are at work. Changes are taken over as they come.
 func (s *links) run(ctx, hard context.Context, how runMode) error {
-	s.began = time.Now()
 	for _, r := range s.now() {
 		s.begin(ctx, hard, how.once, r)
 	}
@@ -209,7 +201,7 @@ func (r *running) close(err error) {
 	close(r.done)
 }
 
-// judge looks at links that ended by themselves. over says that the process has nothing more to do, or cannot start.
+// judge looks at links that ended by themselves. over says that the process has nothing more to do.
 func (s *links) judge(ctx context.Context) (over bool, err error) {
 	if ctx.Err() != nil {
 		return false, nil // they were asked to end
@@ -226,9 +218,6 @@ func (s *links) judge(ctx context.Context) (over bool, err error) {
 			continue
 		}
 		r.noted = true
-		if r.err != nil && r.first && !r.link.ready.Load() && r.at.Sub(s.began) < starting {
-			return true, r.err
-		}
 		if r.err != nil {
 			s.n.log.Error("link stopped", "link", r.cfg.Name, "error", r.err)
 		}

@@ -60,8 +60,8 @@ func TestClients_AreSharedUntilTheClusterChanges(t *testing.T) {
 }
 
 // linkThat is a link in one of its states of life.
-func linkThat(name string, first, isReady, ended bool, err error) *running {
-	r := &running{cfg: config.Link{Name: name}, first: first, link: &link{}, done: make(chan struct{})}
+func linkThat(name string, isReady, ended bool, err error) *running {
+	r := &running{cfg: config.Link{Name: name}, link: &link{}, done: make(chan struct{})}
 	r.link.ready.Store(isReady)
 	if ended {
 		r.close(err)
@@ -72,29 +72,26 @@ func linkThat(name string, first, isReady, ended bool, err error) *running {
 func TestLinks_Judge(t *testing.T) {
 	t.Parallel()
 	refusal := refused(errors.New("not ours"))
-	works := func() *running { return linkThat("works", true, true, false, nil) }
+	works := func() *running { return linkThat("works", true, false, nil) }
 	for name, c := range map[string]struct {
 		list []*running
 		over bool
 		err  error
 	}{
 		"all at work":                         {[]*running{works()}, false, nil},
-		"refused at the start":                {[]*running{works(), linkThat("x", true, false, true, refusal)}, true, refusal},
-		"refused after a long wait":           {[]*running{works(), late(linkThat("x", true, false, true, refusal))}, false, nil},
-		"the only one after a long wait":      {[]*running{late(linkThat("x", true, false, true, refusal))}, true, refusal},
-		"ended later, others go on":           {[]*running{works(), linkThat("x", true, true, true, refusal)}, false, nil},
-		"refused after a reload":              {[]*running{works(), linkThat("x", false, false, true, refusal)}, false, nil},
-		"the last one ended":                  {[]*running{linkThat("x", true, true, true, refusal)}, true, refusal},
-		"copied once, one still at it":        {[]*running{works(), linkThat("x", true, true, true, nil)}, false, nil},
-		"copied once":                         {[]*running{linkThat("x", true, true, true, nil)}, true, nil},
-		"copied once, another only in part":   {[]*running{linkThat("x", true, true, true, nil), linkThat("y", true, true, true, refusal)}, true, refusal},
-		"the only one at work is not ready":   {[]*running{linkThat("x", true, false, false, nil)}, false, nil},
+		"refused at the start, others go on":  {[]*running{works(), linkThat("x", false, true, refusal)}, false, nil},
+		"the only one is refused":             {[]*running{linkThat("x", false, true, refusal)}, true, refusal},
+		"ended later, others go on":           {[]*running{works(), linkThat("x", true, true, refusal)}, false, nil},
+		"the last one ended":                  {[]*running{linkThat("x", true, true, refusal)}, true, refusal},
+		"copied once, one still at it":        {[]*running{works(), linkThat("x", true, true, nil)}, false, nil},
+		"copied once":                         {[]*running{linkThat("x", true, true, nil)}, true, nil},
+		"copied once, another only in part":   {[]*running{linkThat("x", true, true, nil), linkThat("y", true, true, refusal)}, true, refusal},
+		"the only one at work is not ready":   {[]*running{linkThat("x", false, false, nil)}, false, nil},
 		"one that could not be made, and one": {[]*running{works(), {cfg: config.Link{Name: "x"}, done: closed(), err: refusal}}, false, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newLinks(&node{log: slog.New(slog.DiscardHandler)})
-			s.began = time.Now()
 			s.set(c.list)
 			over, err := s.judge(t.Context())
 			if over != c.over || !errors.Is(err, c.err) || (err != nil) != (c.err != nil) {
@@ -107,12 +104,6 @@ func TestLinks_Judge(t *testing.T) {
 			}
 		})
 	}
-}
-
-// late has a link's end come long after the process began.
-func late(r *running) *running {
-	r.at = r.at.Add(time.Hour)
-	return r
 }
 
 func closed() chan struct{} {
