@@ -36,12 +36,14 @@ func (l *Log) Ensure(ctx context.Context) error {
 			return err
 		}
 	}
+	l.ensured.Store(&t)
 	return l.check(ctx, t)
 }
 
 // found is what the target says about the state topic.
 type found struct {
 	kafka.TopicMeta
+	cluster string // its id
 	brokers int    // how many there are
 	address string // for hints
 }
@@ -52,7 +54,7 @@ func (l *Log) describe(ctx context.Context) (found, bool, error) {
 	if err != nil {
 		return found{}, false, l.errorf("look up", err)
 	}
-	f := found{TopicMeta: meta.Topics[l.topic], brokers: len(meta.Brokers), address: l.bootstrap(meta)}
+	f := found{TopicMeta: meta.Topics[l.topic], cluster: meta.ClusterID, brokers: len(meta.Brokers), address: l.bootstrap(meta)}
 	switch {
 	case errors.Is(f.Err, kerr.UnknownTopicOrPartition):
 		return f, false, nil

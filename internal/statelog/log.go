@@ -7,7 +7,9 @@ import (
 	"hash/fnv"
 	"log/slog"
 	"strconv"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -50,6 +52,7 @@ type Log struct {
 	follow follower
 	// backlog is how many entries may be outstanding before Put is refused.
 	backlog int64
+	ensured atomic.Pointer[found] // the topic as Ensure saw it
 
 	mu       sync.Mutex // guards the fields below; held while entries are queued, which fixes their order
 	producer *kgo.Client
@@ -70,6 +73,13 @@ func New(dst *kafka.Cluster, link string, opts Options) *Log {
 
 // Topic returns the name of a link's state topic.
 func Topic(link string) string { return "lockstep." + link + ".state" }
+
+// LinkOf returns the link whose state topic has the given name.
+func LinkOf(topic string) (string, bool) {
+	link, suffixed := strings.CutSuffix(topic, ".state")
+	link, prefixed := strings.CutPrefix(link, "lockstep.")
+	return link, suffixed && prefixed && link != ""
+}
 
 // Topic returns the name of the state topic.
 func (l *Log) Topic() string { return l.topic }

@@ -1,0 +1,134 @@
+package statelog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"lockstep/internal/kafka"
+)
+
+// ErrDeleted is wrapped by the error that says that the state topic was deleted, and perhaps created again, since Ensure.
+var ErrDeleted = errors.New("was deleted")
+
+// confirmAfter is the pause before a missing topic is looked up once more: one broker's metadata may lag.
+const confirmAfter = time.Second
+
+// Finding is what is wrong with a state topic that is in use.
+type Finding struct {
+	Detail string
+	Remedy string // "" when only deleting the topic and starting again helps
+	// Vital says that state is lost or will be, or that the next start refuses the topic.
+	Vital bool
+}
+
+// Watch checks a state topic that is in use. It is used by one goroutine at a time.
+type Watch struct {
+	l       *Log
+	starts  []int64  // log start offsets when the topic was last seen compacted
+	deletes bool     // the last check found another cleanup policy
+	damage  *Finding // records were deleted; that does not heal
+}
+
+// NewWatch returns a watch of the topic that Ensure has found or created.
+func (l *Log) NewWatch() *Watch { return &Watch{l: l} }
+
+// Deleted returns an error that wraps [ErrDeleted] if the topic is not the one that Ensure found or created. Any other error says
+// that this is not known, as when another cluster responds.
+func (l *Log) Deleted(ctx context.Context) error {
+	_, err := l.same(ctx)
+	return err
+}
+
+func (l *Log) same(ctx context.Context) (found, error) {
+	was := l.ensured.Load()
+	for confirmed := false; ; confirmed = true {
+		t, ok, err := l.describe(ctx)
+		switch {
+		case err != nil:
+			return t, err
+		case was == nil || t.cluster != was.cluster:
+			return t, l.errorf("check", errors.New("it was not opened on the cluster that responds"))
+		case ok && t.ID == was.ID:
+			return t, nil
+		case confirmed && ok:
+			return t, fmt.Errorf("state topic %s on cluster %s %w and created again (topic id %s, before %s)", l.topic, l.dst.Name(), ErrDeleted, t.ID, was.ID)
+		case confirmed:
+			return t, fmt.Errorf("state topic %s on cluster %s %w", l.topic, l.dst.Name(), ErrDeleted)
+		}
+		if err := pause(ctx, confirmAfter); err != nil {
+			return t, err
+		}
+	}
+}
+
+// Check repeats the checks of Ensure, repairs the topic configs if it may, and returns what is still wrong. It never creates
+// the topic. The error is as that of [Log.Deleted].
+func (w *Watch) Check(ctx context.Context) ([]Finding, error) {
+	l := w.l
+	t, err := l.same(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var out []Finding
+	if n := len(t.Parts); n != Partitions {
+		out = append(out, Finding{Vital: true,
+			Detail: fmt.Sprintf("state topic %s has %d partitions instead of %d; a restart and a failover refuse it", l.topic, n, Partitions)})
+	}
+	is, err := l.configs(ctx)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return append(out, Finding{Detail: "the configs of state topic " + l.topic + " cannot be checked", Remedy: "allow DESCRIBE_CONFIGS on the topic"}), nil
+	} else if err != nil {
+		return nil, l.errorf("read settings of", err)
+	}
+	vital, lesser := compare(settingsFor(len(t.Parts[0].Replicas)), is)
+	out = append(out, w.repair(ctx, t, vital, true)...)
+	out = append(out, w.repair(ctx, t, slices.DeleteFunc(lesser, t.blocksWrites), false)...)
+	w.compareStarts(ctx, len(vital) > 0)
+	if w.damage != nil {
+		out = append(out, *w.damage)
+	}
+	return out, nil
+}
+
+// blocksWrites reports whether a repair would require more in-sync replicas than a partition has. An operator lowers
+// min.insync.replicas to get through an outage.
+func (t found) blocksWrites(w Wrong) bool {
+	want, _ := strconv.Atoi(w.Want)
+	return w.Setting == "min.insync.replicas" && slices.ContainsFunc(t.Parts, func(p kafka.PartMeta) bool { return len(p.ISR) < want })
+}
+
+// repair sets topic configs, and returns them as findings if that fails.
+func (w *Watch) repair(ctx context.Context, t found, wrong []Wrong, vital bool) (out []Finding) {
+	if len(wrong) == 0 {
+		return nil
+	}
+	err := w.l.alter(ctx, wrong)
+	for _, c := range wrong {
+		if err == nil {
+			w.l.log.Warn("repaired a config of the state topic", "setting", c.Setting, "was", c.Is, "is", c.Want)
+			continue
+		}
+		out = append(out, Finding{Vital: vital, Remedy: alterConfigLine(t.address, w.l.topic, c.Setting, c.Want),
+			Detail: fmt.Sprintf("%s of state topic %s is %s, must be %s (%s), and could not be changed: %v", c.Setting, w.l.topic, c.Is, c.Want, c.Why, err)})
+	}
+	return out
+}
+
+// compareStarts notices records that were deleted while the topic had another cleanup policy than compact.
+func (w *Watch) compareStarts(ctx context.Context, deletes bool) {
+	starts, err := w.l.offsets(ctx, kafka.AtStart)
+	if err != nil {
+		w.deletes = w.deletes || deletes
+		return
+	}
+	if (deletes || w.deletes) && w.starts != nil && !slices.Equal(starts, w.starts) {
+		w.damage = &Finding{Vital: true, Detail: "records of state topic " + w.l.topic + " were deleted while its cleanup.policy was not compact; the stored state is incomplete"}
+	}
+	w.starts, w.deletes = starts, deletes
+}
