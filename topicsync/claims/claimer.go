@@ -1,0 +1,266 @@
+package claims
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"lockstep/config"
+	"lockstep/internal/kafka"
+)
+
+const (
+	// readTimeout bounds reading state topics in one pass, writeTimeout storing claims.
+	readTimeout  = 3 * time.Second
+	writeTimeout = 10 * time.Second
+	// patience is how long a link waits for another link's pending claim, and for a state topic of its source.
+	patience = 15 * time.Second
+	// retryEvery is how often a refused topic or a failed check is tried again, checkEvery how often all others are checked.
+	retryEvery = 5 * time.Second
+	checkEvery = 30 * time.Second
+	// targetEvery is how often held claims are compared with the target's state topics, which are read from their start for it.
+	targetEvery = 10 * time.Minute
+)
+
+var errAnnouncing = errors.New("the target topic is being claimed")
+
+// Claimer claims the mirrors of one link. It is used by one goroutine at a time.
+type Claimer struct {
+	journal        *Journal
+	log            *slog.Logger
+	source, target peers
+
+	claims  map[string]claim     // of this link, by source topic; nil before the first check
+	changes int                  // of the journal when claims were taken from it
+	waiting map[string]time.Time // since when a topic has waited for its claim
+	unread  bool                 // a state topic of the target could not be read, and is expected to be later
+	logged  []Warning
+	// next is when to check again if nothing changes, nextTarget when that check reads the target's state topics too.
+	next, nextTarget time.Time
+}
+
+// New returns the claimer of the journal's link. It does no I/O. The caller closes it.
+func New(journal *Journal, src, dst *kafka.Cluster, log *slog.Logger) *Claimer {
+	return &Claimer{
+		journal: journal, log: cmp.Or(log, slog.New(slog.DiscardHandler)), waiting: make(map[string]time.Time),
+		source: peers{cluster: src, of: make(map[string]*peer)},
+		target: peers{cluster: dst, except: journal.log.Link(), of: make(map[string]*peer)},
+	}
+}
+
+// Close stops following the state topics of other links. A later Claim starts from the beginning.
+func (c *Claimer) Close() {
+	c.source.close()
+	c.target.close()
+	c.claims, c.next, c.nextTarget = nil, time.Time{}, time.Time{}
+	clear(c.waiting)
+}
+
+// Request is what a pass over the topics has found.
+type Request struct {
+	Link     config.Link
+	Src, Dst kafka.Meta // with all topics
+	Topics   []Topic
+	// Selected reports whether the link still selects a source topic that is not among Topics. If not, its claim is released.
+	Selected func(topic string) bool
+}
+
+// Claim claims the mirrors of the request and releases those of topics that are no longer selected. It returns the topics
+// whose mirrors must not be created, changed or written: with a [*Refusal], or with what they wait for. While all claims are
+// held and nothing changes, most calls send no request.
+func (c *Claimer) Claim(ctx context.Context, r Request) map[string]error {
+	c.load()
+	f := c.facts(r)
+	unused := c.unused(r)
+	open, refused := c.tally(r, f.stops)
+	news := open > 0 || c.target.changed(r.Dst)
+	if !news && len(unused) == 0 && time.Now().Before(c.next) && !c.source.changed(r.Src) {
+		return refused
+	}
+	c.read(ctx, r.Src, r.Dst, news || len(refused) > 0 || c.unread || time.Now().After(c.nextTarget), readTimeout)
+	blocked, err := c.round(ctx, r, f, unused)
+	if err == nil && slices.ContainsFunc(r.Topics, func(t Topic) bool { return c.claims[t.Name].State == pending }) {
+		if err = c.readAgain(ctx); err == nil {
+			f.announced = true
+			blocked, err = c.round(ctx, r, f, nil)
+		}
+	}
+	if err != nil || len(blocked) > 0 || c.unread {
+		c.next = time.Now().Add(retryEvery)
+		return blocked
+	}
+	c.target.close() // a held claim wins against new ones, so there is nothing to follow
+	c.next = time.Now().Add(checkEvery)
+	return blocked
+}
+
+// Preview returns what Claim would refuse, by source topic, and warn about. It stores nothing, and reads for at most timeout.
+func (c *Claimer) Preview(ctx context.Context, r Request, timeout time.Duration) (map[string]Refusal, []Warning) {
+	c.load()
+	c.read(ctx, r.Src, r.Dst, true, timeout)
+	f := c.surveyed(c.facts(r), 0, 0)
+	refusals, warnings := make(map[string]Refusal), slices.Concat(f.source.warnings, f.target.warnings)
+	for _, t := range r.Topics {
+		next, why := f.judge(t, c.claims[t.Name], false)
+		if next.State == released && next.Refusal != nil {
+			refusals[t.Name] = *next.Refusal
+		} else if w, ok := f.ignoredBy(t); ok && why == nil {
+			warnings = append(warnings, w)
+		}
+	}
+	return refusals, warnings
+}
+
+// load takes over what the journal has read since the last call.
+func (c *Claimer) load() {
+	switch changes := c.journal.changeCount(); {
+	case c.claims == nil:
+		c.claims, c.changes = c.journal.all(), changes
+	case changes != c.changes:
+		maps.Copy(c.claims, c.journal.stored())
+		c.changes = changes
+	}
+}
+
+func (c *Claimer) facts(r Request) facts {
+	stops, _ := c.journal.stops()
+	return facts{link: r.Link.Name, reverse: r.Link.ReverseOf != "", stops: stops,
+		srcID: r.Src.ClusterID, dstID: r.Dst.ClusterID, srcName: c.source.cluster.Name(), dstName: c.target.cluster.Name()}
+}
+
+// unused returns the releases of claims that the link has no use for. The mirror of a deleted source topic stays claimed.
+func (c *Claimer) unused(r Request) map[string]claim {
+	wanted := make(map[string]bool, len(r.Topics))
+	for _, t := range r.Topics {
+		wanted[t.Name] = true
+	}
+	out := make(map[string]claim)
+	for topic, was := range c.claims {
+		_, exists := r.Src.Topics[topic]
+		switch {
+		case wanted[topic], was.State == released && was.Refusal == nil:
+		case (was.State == held || was.State == released && exists) && r.Selected(topic):
+		default:
+			out[topic] = claim{Mirror: was.Mirror, State: released}
+			delete(c.waiting, topic)
+		}
+	}
+	return out
+}
+
+// tally counts the topics that are neither held nor refused, and returns the refused ones.
+func (c *Claimer) tally(r Request, stops int) (open int, refused map[string]error) {
+	refused = make(map[string]error)
+	for _, t := range r.Topics {
+		switch was := c.claims[t.Name]; {
+		case was.holds(t, stops):
+		case was.Mirror == t.Mirror && was.State == released && was.Refusal != nil:
+			refused[t.Name] = was.Refusal
+		default:
+			open++
+		}
+	}
+	return open, refused
+}
+
+func (c claim) holds(t Topic, stops int) bool {
+	return c.State == held && c.Mirror == t.Mirror && c.Stops == stops
+}
+
+// read reads the state topics of the source, and those of the target if asked to.
+func (c *Claimer) read(ctx context.Context, src, dst kafka.Meta, target bool, timeout time.Duration) {
+	var reading sync.WaitGroup
+	if target {
+		c.nextTarget = time.Now().Add(targetEvery)
+		reading.Go(func() { c.target.read(ctx, dst, timeout) })
+	}
+	c.source.read(ctx, src, timeout)
+	reading.Wait()
+}
+
+// readAgain lists and reads the state topics after pending claims were stored.
+func (c *Claimer) readAgain(ctx context.Context) error {
+	var src kafka.Meta
+	var srcErr error
+	var listing sync.WaitGroup
+	listing.Go(func() { src, srcErr = c.source.cluster.Metadata(ctx) })
+	dst, err := c.target.cluster.Metadata(ctx)
+	listing.Wait()
+	if err = cmp.Or(err, srcErr); err != nil {
+		return err
+	}
+	c.read(ctx, src, dst, true, readTimeout)
+	return nil
+}
+
+// surveyed adds what was read last. source and target say for how long an unreadable state topic there holds up new claims
+// before it is only a warning.
+func (c *Claimer) surveyed(f facts, source, target time.Duration) facts {
+	f.now = time.Now()
+	f.source = c.source.survey(source, "a cycle of links would not be detected")
+	f.target = c.target.survey(target, "a second writer of a mirror would not be detected")
+	if f.reverse {
+		f.source.warnings, f.source.err = nil, nil
+	}
+	return f
+}
+
+// round judges every claim by what was read last, and stores the result together with the given changes. A pending claim is
+// stored again before each reading: an earlier write with an unknown outcome may have replaced it.
+func (c *Claimer) round(ctx context.Context, r Request, f facts, changes map[string]claim) (map[string]error, error) {
+	f = c.surveyed(f, patience, math.MaxInt64) // another writer's claim may be in any state topic of the target
+	blocked, write := make(map[string]error), make(map[string]claim, len(changes))
+	maps.Copy(write, changes)
+	warnings := slices.Concat(f.source.warnings, f.target.warnings)
+	for _, t := range r.Topics {
+		was := c.claims[t.Name]
+		since, waits := c.waiting[t.Name]
+		next, why := f.judge(t, was, waits && f.now.Sub(since) > patience)
+		if was.V == 0 || !next.equal(was) || next.State == pending && !f.announced {
+			write[t.Name] = next
+		}
+		if _, refused := errors.AsType[*Refusal](why); why == nil || refused {
+			delete(c.waiting, t.Name)
+		} else if !waits {
+			c.waiting[t.Name] = f.now
+		}
+		if why != nil {
+			blocked[t.Name] = why
+		} else if w, ok := f.ignoredBy(t); ok {
+			warnings = append(warnings, w)
+		}
+	}
+	c.unread = f.target.err != nil
+	if err := c.store(ctx, write, warnings); err != nil {
+		for _, t := range r.Topics {
+			if blocked[t.Name] == nil && !c.claims[t.Name].holds(t, f.stops) || errors.Is(blocked[t.Name], errAnnouncing) {
+				blocked[t.Name] = fmt.Errorf("claim target topic %s: %w", t.Mirror, err)
+			}
+		}
+		return blocked, err
+	}
+	return blocked, nil
+}
+
+func (c *Claimer) store(ctx context.Context, claims map[string]claim, warnings []Warning) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	if err := c.journal.put(ctx, claims, warnings); err != nil {
+		return err
+	}
+	for _, w := range warnings {
+		if !slices.Contains(c.logged, w) {
+			c.log.Warn("cannot rule out a conflict with another link", "detail", w.Detail, "remedy", w.Remedy)
+		}
+	}
+	c.logged = warnings
+	c.load()
+	return nil
+}

@@ -1,0 +1,166 @@
+package claims
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/internal/model"
+)
+
+// settleTime is how long a claim that could close a cycle stays pending, so that the links upstream can update their origins.
+// They do so with their next pass over the topics, within two seconds each.
+const settleTime = 5 * time.Second
+
+// Topic is a source topic that a link is to copy.
+type Topic struct {
+	Name, Mirror string
+	Exists       bool // the mirror does
+}
+
+// facts are what a claim is judged by.
+type facts struct {
+	link             string
+	reverse          bool // the link has reverse_of, and may copy back
+	srcID, dstID     string
+	srcName, dstName string
+	stops            int
+	source, target   survey
+	now              time.Time
+	// announced says that the pending claims were stored before the state topics were read.
+	announced bool
+}
+
+// judge returns what becomes of a link's claim, and why the link may not write the mirror: a *Refusal, or what it waits for.
+// overdue says that it has waited long enough for other pending claims. It is pure.
+func (f facts) judge(t Topic, was claim, overdue bool) (claim, error) {
+	own := hop{Cluster: f.srcID, Link: f.link, Pending: true, Since: f.now.UnixMilli()}
+	continued := was.State != released && was.Mirror == t.Mirror && was.Stops == f.stops
+	if continued {
+		own.Pending, own.Since = was.State == pending, was.last().Since
+	}
+	upstream := f.upstream(t, was)
+	origins, cycle := f.cut(append(slices.Clone(upstream), own))
+	next := claim{Mirror: t.Mirror, State: held, Stops: f.stops, Origins: origins}
+	rival, contested := first(f.target.claims[t.Mirror])
+	if !own.Pending {
+		switch {
+		case contested && rival.State == held && older(rival.last(), own):
+			return refuse(t, f.otherWriter(t, rival))
+		case len(cycle) > 0 && !slices.ContainsFunc(cycle, func(h hop) bool { return h.Pending }):
+			return refuse(t, f.cycle(t, cycle))
+		}
+		return next, nil
+	}
+	next.State, next.Refusal = pending, was.Refusal
+	overdue = overdue || was.State == released && was.Refusal != nil
+	switch {
+	case contested && (rival.State == held || overdue || was.Refusal != nil && rival.link < f.link):
+		return refuse(t, f.otherWriter(t, rival))
+	case len(cycle) > 0 && (overdue || !slices.ContainsFunc(cycle, func(h hop) bool { return h.Pending && older(own, h) })):
+		return refuse(t, f.cycle(t, cycle))
+	case len(cycle) > 0:
+		return next, fmt.Errorf("links %s claim a cycle at the same time; the last one withdraws", names(cycle))
+	case contested && rival.link < f.link:
+		return claim{Mirror: t.Mirror, State: released}, fmt.Errorf("link %s claims target topic %s at the same time", rival.link, t.Mirror)
+	case contested:
+		return next, fmt.Errorf("link %s claims target topic %s at the same time, and is to withdraw", rival.link, t.Mirror)
+	case f.target.err != nil || f.source.err != nil:
+		return next, cmp.Or(f.target.err, f.source.err)
+	case !continued || !f.announced:
+		return next, errAnnouncing
+	case t.Exists && len(upstream) > 0 && !f.reverse && next.age(f.now).Abs() < settleTime:
+		return next, fmt.Errorf("topic %s is itself a mirror, and %s exists on the target: checking for a cycle", t.Name, t.Mirror)
+	}
+	next.State, next.Refusal = held, nil
+	next.Origins[len(next.Origins)-1].Pending = false
+	return next, nil
+}
+
+// upstream returns the links that a source topic came through. While a state topic of the source cannot be read, those that
+// were stored still count.
+func (f facts) upstream(t Topic, was claim) []hop {
+	if c, ok := first(f.source.claims[t.Name]); ok {
+		return c.Origins
+	}
+	if (f.source.err != nil || len(f.source.warnings) > 0) && len(was.Origins) > 0 {
+		return was.Origins[:len(was.Origins)-1]
+	}
+	return nil
+}
+
+// cut splits a topic's way where it left the link's target. The origins to store start after that hop, so that they do not
+// grow while links pass them round.
+func (f facts) cut(way []hop) (origins, cycle []hop) {
+	for i, h := range slices.Backward(way) {
+		if h.Cluster != f.dstID {
+			continue
+		}
+		origins = slices.Clone(way[min(i+1, len(way)-1):])
+		if f.reverse {
+			return origins, nil
+		}
+		return origins, way[i:]
+	}
+	return way, nil
+}
+
+// first returns the claim that counts among several on one mirror: the oldest held one, else that of the first link.
+func first(cs []linkClaim) (best linkClaim, ok bool) {
+	for _, c := range cs {
+		if !ok || c.State == held && (best.State != held || older(c.last(), best.last())) {
+			best, ok = c, true
+		}
+	}
+	return best, ok
+}
+
+// older orders claims in the same way for every link.
+func older(a, b hop) bool {
+	return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.Link, b.Link), cmp.Compare(a.Cluster, b.Cluster)) < 0
+}
+
+func refuse(t Topic, r *Refusal) (claim, error) {
+	return claim{Mirror: t.Mirror, State: released, Refusal: r}, r
+}
+
+func (f facts) otherWriter(t Topic, rival linkClaim) *Refusal {
+	detail := fmt.Sprintf("link %s already writes target topic %s", rival.link, t.Mirror)
+	if rival.State == pending {
+		detail = fmt.Sprintf("link %s has claimed target topic %s and has not started to write it; it may not be running", rival.link, t.Mirror)
+	}
+	return &Refusal{Reason: model.ReasonOtherLink, Detail: detail, Remedy: fmt.Sprintf(
+		"add the topic to topics.exclude of link %s or %s, or set topics.rename; if link %[2]s is no longer used: lockstep links remove %[2]s --target %s",
+		f.link, rival.link, f.dstName)}
+}
+
+func (f facts) cycle(t Topic, cycle []hop) *Refusal {
+	detail := fmt.Sprintf("topic %s came from cluster %s (id %s) through link %s; link %s would copy it back there",
+		t.Name, f.dstName, f.dstID, names(cycle[:len(cycle)-1]), f.link)
+	if len(cycle) == 1 {
+		detail = fmt.Sprintf("clusters %s and %s are the same cluster (id %s)", f.srcName, f.dstName, f.dstID)
+	}
+	return &Refusal{Reason: model.ReasonCycle, Detail: detail, Remedy: fmt.Sprintf("add %s to topics.exclude of link %s", t.Name, f.link)}
+}
+
+// ignoredBy returns a warning if another link writes a mirror that this link has held for longer.
+func (f facts) ignoredBy(t Topic) (Warning, bool) {
+	rival, ok := first(f.target.claims[t.Mirror])
+	if !ok || rival.State != held {
+		return Warning{}, false
+	}
+	return Warning{
+		Detail: fmt.Sprintf("link %s writes target topic %s too: it is of an older release, or may not read this link's state topic", rival.link, t.Mirror),
+		Remedy: fmt.Sprintf("add the topic to topics.exclude of link %s, then check the mirror for its records", rival.link),
+	}, true
+}
+
+func names(hops []hop) string {
+	out := make([]string, len(hops))
+	for i, h := range hops {
+		out[i] = h.Link
+	}
+	return strings.Join(out, ", then ")
+}

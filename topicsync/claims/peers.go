@@ -1,0 +1,226 @@
+package claims
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"lockstep/internal/grants"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/statelog"
+	"lockstep/offsetsync"
+)
+
+// probeEvery is how long it is remembered whether state topics are visible: a denied request is logged by the broker.
+const probeEvery = 5 * time.Minute
+
+// peers reads the state topics of other links on one cluster. It is used by one goroutine at a time.
+type peers struct {
+	cluster *kafka.Cluster
+	except  string // the link whose state topic is left out
+
+	of     map[string]*peer // by link
+	hidden bool             // the user may not describe the state topics of other links
+	probed time.Time
+}
+
+// peer is the state topic of another link.
+type peer struct {
+	id      model.TopicID
+	journal *Journal // nil while the topic is not followed
+	running context.Context
+	stop    func()
+
+	claims  map[string]claim // as last read
+	changes int              // of the journal at that time
+	err     error            // of the last read
+	failing time.Time        // since when reads fail
+}
+
+// linkClaim is a claim of another link.
+type linkClaim struct {
+	link string
+	claim
+}
+
+// survey is what the state topics of a cluster say.
+type survey struct {
+	claims   map[string][]linkClaim // by mirror, in the order of link names; none is released
+	warnings []Warning
+	err      error // a state topic cannot be read now, and is expected to be later
+}
+
+// links returns the state topics in a cluster's metadata, by link.
+func (ps *peers) links(meta kafka.Meta) map[string]kafka.TopicMeta {
+	out := make(map[string]kafka.TopicMeta)
+	for name, t := range meta.Topics {
+		if link, ok := statelog.LinkOf(name); ok && link != ps.except && !errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
+			out[link] = t
+		}
+	}
+	return out
+}
+
+// changed reports, without a request, whether a state topic is new or a followed one has other claims than were read.
+func (ps *peers) changed(meta kafka.Meta) bool {
+	for link, t := range ps.links(meta) {
+		p := ps.of[link]
+		if p == nil || p.id != t.ID || p.journal != nil && p.journal.changeCount() != p.changes {
+			return true
+		}
+	}
+	return false
+}
+
+// read reads every state topic to its high watermark, for at most timeout. Following goes on afterwards, so the next read
+// continues from there.
+func (ps *peers) read(ctx context.Context, meta kafka.Meta, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	links := ps.links(meta)
+	for link, p := range ps.of {
+		if t, ok := links[link]; !ok || t.ID != p.id {
+			p.close()
+			delete(ps.of, link)
+		}
+	}
+	var reading sync.WaitGroup
+	for link, t := range links {
+		if ps.of[link] == nil {
+			ps.of[link] = &peer{id: t.ID}
+		}
+		p := ps.of[link]
+		reading.Go(func() { p.note(p.read(ctx, ps.cluster, link, t)) })
+	}
+	ps.probe(ctx)
+	reading.Wait()
+}
+
+// probe finds out whether state topics can be seen at all: metadata leaves out topics that the user may not describe.
+func (ps *peers) probe(ctx context.Context) {
+	if time.Since(ps.probed) < probeEvery {
+		return
+	}
+	name := statelog.Topic("any-other-link")
+	if meta, err := ps.cluster.Metadata(ctx, name); err == nil {
+		ps.hidden, ps.probed = errors.Is(meta.Topics[name].Err, kerr.TopicAuthorizationFailed), time.Now()
+	}
+}
+
+var errNoStateTopic = fmt.Errorf("it does not have the %d partitions of a state topic", statelog.Partitions)
+
+func (p *peer) read(ctx context.Context, c *kafka.Cluster, link string, t kafka.TopicMeta) error {
+	switch {
+	case t.Err != nil:
+		return t.Err
+	case len(t.Parts) != statelog.Partitions:
+		return errNoStateTopic
+	case p.journal == nil:
+		p.follow(ctx, c, link)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(p.running, cancel)()
+	if err := p.journal.view.Barrier(ctx); err != nil {
+		if ended := context.Cause(p.running); ended != nil {
+			p.close()
+			return ended
+		}
+		return err
+	}
+	p.changes = p.journal.changeCount()
+	p.claims = p.journal.all()
+	stops, failedOver := p.journal.stops()
+	maps.DeleteFunc(p.claims, func(_ string, c claim) bool { return failedOver || c.V > 0 && c.Stops != stops })
+	return nil
+}
+
+func (p *peer) note(err error) {
+	if p.err == nil {
+		p.failing = time.Now()
+	}
+	p.err = err
+	if err != nil && p.journal != nil {
+		p.changes = p.journal.changeCount()
+	}
+}
+
+// follow starts to follow the state topic, until close.
+func (p *peer) follow(ctx context.Context, c *kafka.Cluster, link string) {
+	log := statelog.New(c, link, statelog.Options{})
+	view := offsetsync.NewView(log)
+	running, end := context.WithCancelCause(context.WithoutCancel(ctx))
+	p.journal, p.running = NewJournal(view, log), running
+	wait := view.Start(running)
+	var following sync.WaitGroup
+	following.Go(func() { end(wait()) })
+	p.stop = func() {
+		end(nil)
+		following.Wait()
+		log.Close()
+	}
+}
+
+func (p *peer) close() {
+	if p.journal != nil {
+		p.stop()
+		p.journal = nil
+	}
+}
+
+// close stops following. What was read is kept.
+func (ps *peers) close() {
+	for _, p := range ps.of {
+		p.close()
+	}
+}
+
+// survey sums up the last read. A state topic that has failed for patience, or fails for good, is a warning with the given
+// consequence; what was read of it earlier still counts.
+func (ps *peers) survey(patience time.Duration, consequence string) survey {
+	s := survey{claims: make(map[string][]linkClaim)}
+	if ps.hidden {
+		s.warnings = append(s.warnings, Warning{
+			Detail: fmt.Sprintf("the user may not describe the state topics of other links on cluster %s: %s", ps.cluster.Name(), consequence),
+			Remedy: "none if no other link copies to that cluster; else allow reading their state topics: " + readGrant(grants.Name{Text: "lockstep.", Prefixed: true}),
+		})
+	}
+	for _, link := range slices.Sorted(maps.Keys(ps.of)) {
+		p, topic := ps.of[link], statelog.Topic(link)
+		for _, c := range p.claims {
+			if c.State != released {
+				s.claims[c.Mirror] = append(s.claims[c.Mirror], linkClaim{link, c})
+			}
+		}
+		what := fmt.Sprintf("state topic %s on cluster %s cannot be read", topic, ps.cluster.Name())
+		switch {
+		case p.err == nil:
+		case errors.Is(p.err, kerr.TopicAuthorizationFailed):
+			s.warnings = append(s.warnings, Warning{what + " by this user: " + consequence, "allow it: " + readGrant(grants.Name{Text: topic})})
+		case lasting(p.err):
+			s.warnings = append(s.warnings, Warning{fmt.Sprintf("%s (%v): %s", what, p.err, consequence),
+				"run the same release for both links, or delete the topic if no link uses it"})
+		case time.Since(p.failing) >= patience:
+			s.warnings = append(s.warnings, Warning{what + " at present: " + consequence, "check that all of its partitions have a leader; lockstep retries"})
+		case s.err == nil:
+			s.err = fmt.Errorf("%s yet: %w", what, p.err)
+		}
+	}
+	return s
+}
+
+// lasting reports whether reading again would fail again.
+func lasting(err error) bool {
+	_, settings := errors.AsType[*statelog.SettingsError](err)
+	_, newer := errors.AsType[*offsetsync.NewerFormatError](err)
+	return settings || newer || errors.Is(err, offsetsync.ErrMalformed) || errors.Is(err, errNoStateTopic)
+}
+
+func readGrant(n grants.Name) string { return grants.Hint("Read", grants.Named(grants.Topic, n)) }
