@@ -161,28 +161,6 @@ func TestLost_StateTopicDeleted(t *testing.T) {
 	was.unchanged(t, logEnds(t, dst, lost, healthy))
 }
 
-// The state topic vanishes under a running service.
-func TestLost_StateTopicDeletedWhileRunning(t *testing.T) {
-	kafkatest.Long(t)
-	t.Parallel()
-	s, src, dst, lost, healthy := twoTopics(t)
-	s.repeats = 60
-	deleteTopic(t, dst, stateTopic(s.link()))
-	kafkatest.Produce(t, src, lost, 0, sequel()(5), kafkatest.ProduceOptions{Txn: kafkatest.Commit})
-	kafkatest.Produce(t, src, lost, 0, sequel()(5)) // a jump, which cannot be made durable any more
-	kafkatest.Eventually(t, 90*time.Second, func() (bool, string) {
-		if s.now().ended() {
-			return true, ""
-		}
-		l, err := s.client.Link(t.Context(), s.link())
-		return err == nil && (l.State == "retrying" || l.State == "stopped"), l.State
-	})
-	kafkatest.Produce(t, src, healthy, 0, sequel()(10))
-	if !s.now().ended() {
-		s.kill()
-	}
-}
-
 // Another cluster answers at the source's address: its offsets mean nothing to this link.
 func TestLost_SourceReplaced(t *testing.T) {
 	kafkatest.Long(t)

@@ -87,7 +87,12 @@ func TestRefuse_TargetNotEmpty(t *testing.T) {
 	kafkatest.Produce(t, dst, full, 0, some(7))
 	kafkatest.Produce(t, src, full, 0, some(50))
 	kafkatest.Produce(t, src, free, 0, some(50))
-	s := newService(t, linkBetween(src, dst, []string{full, free})).start()
+	s := newService(t, linkBetween(src, dst, []string{full, free}))
+	r := s.command("validate").want(t, 1).says(t, full, "not_empty", "0 to 6", "lockstep topics adopt "+s.link()+":"+full, "copies records again")
+	if strings.Contains(r.stdout, free) || topicExists(t, dst, stateTopic(s.link())) {
+		t.Errorf("validate names the free topic, or created the state topic\n%s", r)
+	}
+	s.start()
 	l := s.stopsAs(full, 0, "not_empty")
 	if !strings.Contains(l.Detail, "0 to 6") {
 		t.Errorf("the detail %q does not say what stands there", l.Detail)

@@ -37,6 +37,8 @@ type Options struct {
 	// Remake has a source topic's target topic made again, or made to grow, although it is not the one that was copied to:
 	// an operator ordered it. Its lanes are offered afterwards. Optional.
 	Remake func(topic string)
+	// Refusal returns why the link may not write the mirror of a source topic. It is called under a lane's lock. Optional.
+	Refusal func(topic string) Refusal
 
 	TakeOver bool // claim the link at once, whoever owns it
 	Wait     bool // stand by while another instance owns the link
@@ -115,7 +117,6 @@ type Manager struct {
 	unrouted map[*lane]struct{}  // may have something to send, and no leader
 	unled    map[parked]struct{} // wait for a leader before they can be opened or repaired
 
-	around    *neighbours
 	vanishing vanishing
 	source    replacement
 }
@@ -159,7 +160,7 @@ func newManager(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *Man
 	}
 	m.delay = m.metrics.delay.WithLabelValues(opt.Link)
 	m.work, m.stopWork = context.WithCancelCause(context.Background())
-	m.terms, m.around = newTerms(m), newNeighbours(m)
+	m.terms = newTerms(m)
 	m.source.changed = make(chan struct{})
 	m.limiter = rate.NewLimiter(rate.Inf, 0)
 	m.Tune(opt.Tuning)
@@ -170,7 +171,7 @@ func newManager(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *Man
 const drainTime = 20 * time.Second
 
 // Run copies until ctx ends, then drains: it finishes what was sent and stores clean ends. It returns nil after a clean
-// end, ErrForced when draining was cut short, ErrOwned when another instance owns the link.
+// end, ErrForced when draining was cut short, an OwnedError when another instance owns the link.
 //
 // hard ends at once: nothing is waited for any more.
 func (m *Manager) Run(ctx, hard context.Context) error {

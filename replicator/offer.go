@@ -1,6 +1,7 @@
 package replicator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -73,7 +74,10 @@ func (l *lane) offer(a Assignment) {
 func (l *lane) compareLocked(a Assignment) {
 	was := l.ident
 	back := l.state == model.StateStopped && l.reason == model.ReasonSourceDeleted
-	switch {
+	switch reason := l.reason; {
+	case l.state == model.StateStopped && refusedMirror(reason):
+		l.limits, l.born = a.Limits, a.Born
+		l.m.spawn(func(context.Context) { l.m.again(reason, l) })
 	case l.state == model.StateStopped && !back:
 	case otherID(was.Src, a.Identity.Src):
 		l.stopLocked(model.ReasonRecreated, fmt.Sprintf("source topic has id %s now, copied was %s", a.Identity.Src, was.Src))
@@ -147,13 +151,18 @@ func (l *lane) outlived(now model.Identity) {
 	}
 }
 
-// Gone stops lanes whose topic does not exist any more, also lanes that only an earlier run copied: they are shown.
+// Gone stops lanes whose topic does not exist any more or whose mirror is refused, also lanes that were never offered: they
+// are shown.
 func (m *Manager) Gone(lanes []model.Lane, why model.Reason) {
 	if why == model.ReasonSourceDeleted {
 		m.noteVanished(lanes)
 	}
 	for _, id := range lanes {
-		a := Assignment{Lane: id}
+		a, detail := Assignment{Lane: id}, "the topic does not exist any more"
+		if refusedMirror(why) {
+			r := m.refusal(id.Topic)
+			a.Identity.DstTopic, detail = r.DstTopic, cmp.Or(r.Detail, "the link may not write the target topic; lockstep topics list says why")
+		}
 		st, known := m.view.Lane(id)
 		if known {
 			a.Identity = st.Opening.Identity
@@ -165,7 +174,7 @@ func (m *Manager) Gone(lanes []model.Lane, why model.Reason) {
 		if !found && known {
 			l.show(st)
 		}
-		l.stop(why, "the topic does not exist any more")
+		l.stop(why, detail)
 	}
 }
 

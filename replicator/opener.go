@@ -66,6 +66,9 @@ func (m *Manager) openAt(ctx context.Context, q *queue, work func(context.Contex
 func (m *Manager) byTargetLeader(q *queue, lanes []*lane) map[int32][]*lane {
 	at := make(map[int32][]*lane)
 	for _, l := range lanes {
+		if l.stillRefused() {
+			continue
+		}
 		if leader, ok := m.leaderOrPark(l, q); ok {
 			at[leader.Broker] = append(at[leader.Broker], l)
 		}
@@ -159,7 +162,7 @@ func (m *Manager) enter(ctx context.Context, lanes []*lane) {
 	}
 	m.refit(ctx, entries)
 	var fresh, clean, dirty, strange []*entry
-	for _, e := range m.emptied(ctx, m.asked(ctx, m.unclaimed(ctx, m.rewindCheck(ctx, m.outranked(m.targetEnds(ctx, entries)))))) {
+	for _, e := range m.emptied(ctx, m.asked(ctx, m.rewindCheck(ctx, m.outranked(m.targetEnds(ctx, entries))))) {
 		step, reason, detail := decide(e, m.opt.Owner)
 		switch step {
 		case stepFresh:
@@ -321,6 +324,26 @@ func decide(e *entry, owner string) (step, model.Reason, string) {
 		return stepClean, "", ""
 	}
 	return stepRecover, "", ""
+}
+
+// Obstacle returns why a lane would stop when it is opened, by its stored state (nil if it has none) and the start and end
+// offsets of its target partition. The reason is empty when it would not.
+func Obstacle(partition int32, ident model.Identity, state *offsetsync.LaneState, start, end int64) (model.Reason, string) {
+	e := &entry{ident: ident, part: kafka.Part{Topic: ident.DstTopic, Partition: partition}, start: start, end: end, found: state != nil}
+	if e.found {
+		e.state = *state
+	}
+	_, reason, detail := decide(e, "")
+	return reason, detail
+}
+
+// OtherSource returns how the source cluster of the given name and id differs from the one that a link copied from, "" if it
+// does not.
+func OtherSource(name string, c offsetsync.Claim, id string) string {
+	if !otherSource(c, id) {
+		return ""
+	}
+	return otherSourceText(name, c, id)
 }
 
 // clean reports whether the lane ended cleanly and nothing happened to its target log since.

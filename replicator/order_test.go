@@ -467,11 +467,8 @@ func TestOrder_AdoptRefusedForAnotherLinksTopic(t *testing.T) {
 	first.offer(topic)
 	first.copied(topic, 0)
 	second := newRig(t, src, dst, nil)
-	second.offer(topic)
-	kafkatest.Eventually(t, orderPatience, func() (bool, string) {
-		s := second.lane(topic, 0)
-		return s.State == model.StateStopped, fmt.Sprintf("%+v", s)
-	})
+	second.m.Gone([]model.Lane{second.id(topic, 0)}, model.ReasonOtherLink) // as topicsync reports a refused claim
+	second.stopsAs(topic, 0, model.ReasonOtherLink)
 	steps := second.order(model.Order{Kind: model.OrderAdopt, Topics: []string{topic}})
 	if len(steps) != 1 || steps[0].Done || !strings.Contains(steps[0].Refused, "another link") {
 		t.Fatalf("steps %+v", steps)

@@ -29,8 +29,3 @@ func (l *lane) knows(p *offsetsync.Prior) {
 func (w *shaper) known(h batch.Header) bool {
 	return len(w.prior) > 0 && slices.Contains(w.prior, h.PID)
 }
-
-// stands reports whether a link was ended as a whole: it copies nothing until its stop is lifted.
-func stands(view *offsetsync.View) bool {
-	return slices.ContainsFunc(view.Stops(), func(s offsetsync.Stop) bool { return !s.Lifted && len(s.Topics) == 0 })
-}

@@ -144,7 +144,6 @@ func (w *world) newProc(owner string) *proc {
 		pause: func(context.Context, time.Duration) { p.step("pause"); w.now = w.now.Add(7 * time.Second) },
 	}
 	p.m.terms.ask = p.takeTerm
-	p.m.around.at = w.now.AddDate(1000, 0, 0) // nobody else has links here
 	p.conns = []*conn{w.dial(p, 0)}
 	if p.m.stress = w.traits.stress; p.m.stress {
 		p.conns = append(p.conns, w.dial(p, 1))

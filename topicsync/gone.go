@@ -95,7 +95,11 @@ func (s *Syncer) countMissing(name string, why model.Reason) (lanes []model.Lane
 		for p := range t.offered {
 			lanes = append(lanes, model.Lane{Link: s.o.Link.Name, Topic: name, Partition: p})
 		}
+		for p := range int32(t.refused.n) {
+			lanes = append(lanes, model.Lane{Link: s.o.Link.Name, Topic: name, Partition: p})
+		}
 		clear(t.offered)
+		t.refused = refusedLanes{}
 		if why == model.ReasonTargetLost {
 			t.lost = true
 			return

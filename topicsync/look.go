@@ -9,6 +9,7 @@ func (s *Syncer) Look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.storedRefusals(l)
 	for _, w := range l.wanted {
 		id, ok := w.Identity()
 		if !ok || s.o.Known == nil {

@@ -23,6 +23,8 @@ type look struct {
 	wanted   []Wanted
 	skipped  []Skipped
 	errs     map[string]error // by source topic: what is wrong with it now
+	// unclaimed are the source topics whose mirrors the link may not write, for good or not yet.
+	unclaimed map[string]error
 }
 
 // fail notes what is wrong with a topic; the first error of a pass stays.
@@ -45,6 +47,7 @@ func (s *Syncer) once(ctx context.Context) (open int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	s.claim(ctx, l)
 	s.markLost(ctx, l)
 	s.change(ctx, l)
 	s.offer(ctx, l)
@@ -155,6 +158,9 @@ func (s *Syncer) born(t kafka.TopicMeta, partition int32) (born, chosen bool) {
 func (s *Syncer) markLost(ctx context.Context, l *look) {
 	var ended []model.Lane
 	for _, w := range l.wanted {
+		if l.unclaimed[w.Src.Name] != nil {
+			continue
+		}
 		lost := !w.Exists && s.existed(w)
 		s.with(w.Src.Name, func(t *topic) {
 			if lost && !t.lost && len(t.offered) == 0 {

@@ -44,7 +44,7 @@ func (s *Syncer) candidates(l *look) map[kafka.Part]Ready {
 	out := make(map[kafka.Part]Ready)
 	for _, w := range l.wanted {
 		id, ok := w.Identity()
-		if !ok || w.Src.Err != nil || w.Dst.Err != nil {
+		if !ok || w.Src.Err != nil || w.Dst.Err != nil || l.unclaimed[w.Src.Name] != nil {
 			continue
 		}
 		for _, p := range s.notOffered(w, id) {

@@ -71,12 +71,12 @@ func (s *Syncer) leaving() (topics []string) {
 	}
 	s.changed = false
 	for name, t := range s.topics {
-		has := len(t.offered) > 0 || t.lost || t.status.State == TopicSourceDeleted
-		if !has || selects(s.link, name) && (s.next == nil || selects(*s.next, name)) {
+		has := len(t.offered) > 0 || t.lost || t.refused.n > 0 || t.status.State == TopicSourceDeleted
+		if !has || stillSelects(s.link, s.next, name) {
 			continue
 		}
 		clear(t.offered)
-		t.lost, t.retry = false, retry{}
+		t.lost, t.retry, t.refused = false, retry{}, refusedLanes{}
 		t.status = TopicStatus{}
 		topics = append(topics, name)
 	}

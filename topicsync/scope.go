@@ -25,7 +25,7 @@ func scopeOf(l *look) drift.Scope {
 	s := drift.Scope{Link: l.link}
 	ours := make(map[string]bool, len(l.wanted))
 	for _, w := range l.wanted {
-		ours[w.Dst.Name] = true
+		ours[w.Dst.Name] = !refusedClaim(l.errs[w.Src.Name])
 		if !w.Exists || w.Src.Err != nil || w.Dst.Err != nil || l.errs[w.Src.Name] != nil {
 			continue
 		}

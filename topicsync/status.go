@@ -7,6 +7,7 @@ import (
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/topicsync/claims"
 	"lockstep/topicsync/configs"
 )
 
@@ -44,7 +45,9 @@ func statusOf(link string, w Wanted, ready int, err error) TopicStatus {
 		Link: link, Topic: w.Src.Name, DstTopic: w.Dst.Name, Err: err, Ready: ready,
 		Partitions: len(w.Src.Parts), DstPartitions: len(w.Dst.Parts),
 	}
-	switch {
+	switch refusal, refused := errors.AsType[*claims.Refusal](err); {
+	case refused:
+		s.State, s.Remedy = TopicFailed, refusal.Remedy
 	case errors.Is(err, errTargetLost):
 		s.State = TopicTargetLost
 		s.Remedy = model.Remedy(model.ReasonTargetLost, model.Lane{Link: link, Topic: w.Src.Name})

@@ -14,6 +14,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/topicsync/claims"
 	"lockstep/topicsync/configs"
 	"lockstep/topicsync/drift"
 )
@@ -37,7 +38,7 @@ type Lanes interface {
 	Offer(ctx context.Context, link string, ready []Ready) error
 	// Gone says that the topic of lanes does not exist any more, on the source (ReasonSourceDeleted) or on the target
 	// (ReasonTargetLost): twice in a row, by an answer without error. The lanes were offered, or are Known from an
-	// earlier run.
+	// earlier run. With ReasonOtherLink or ReasonCycle it says that the claim on their mirror was refused.
 	Gone(ctx context.Context, lanes []model.Lane, why model.Reason)
 	// Leave says that the link does not select source topics any more, by their names: their lanes have to end, and have
 	// ended when it returns, as far as ctx lets them. They are offered again when they are selected again.
@@ -90,6 +91,8 @@ type Syncer struct {
 	meet     collisions             // used by passes only, as is what follows
 	batch    int                    // how many topics the target takes in one request
 	defaults *configs.BrokerDefault // of the target
+	claims   *claims.Journal        // nil: mirrors are not claimed; see UseClaims
+	claimer  *claims.Claimer
 
 	mu      sync.Mutex         // guards the fields below; never held across I/O
 	link    config.Link        // in force from the next pass on
@@ -118,6 +121,7 @@ type topic struct {
 	srcMissing int  // answers in a row without it
 	dstMissing int
 	retry      retry
+	refused    refusedLanes
 }
 
 // seen is a source topic as the first pass saw it.

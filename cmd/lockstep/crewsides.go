@@ -2,28 +2,9 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"time"
-
-	"lockstep/internal/pause"
-	"lockstep/topicsync"
 )
-
-// clustersEvery is how often each node asks both sides who they are.
-const clustersEvery = 10 * time.Second
-
-// watchClusters notices, until ctx ends, what else only the leader's topic loop would: another source stops this node's lanes,
-// another target is ErrClusterChanged. A cluster that does not answer shows in the lanes.
-func (c *crew) watchClusters(ctx context.Context) error {
-	for pause.For(ctx, clustersEvery) {
-		if id, err := c.l.dst.ID(ctx); err == nil && id != c.l.dstID {
-			return fmt.Errorf("look at cluster %s: %w: id %s, before %s", c.l.cfg.Target, topicsync.ErrClusterChanged, id, c.l.dstID)
-		}
-		_, _ = c.l.manager.LookAtSource(ctx)
-	}
-	return nil
-}
 
 // spreadRewound tells the other nodes, until ctx ends, of a source that was restored from an older copy. Their own lanes may have
 // lost nothing, and yet the link stops as a whole, and the leader is who is told to accept it. It tells again and again, for nodes

@@ -26,6 +26,7 @@ import (
 	"lockstep/replicator"
 	"lockstep/replicator/batch"
 	"lockstep/topicsync"
+	"lockstep/topicsync/claims"
 	"lockstep/topicsync/configs"
 	"lockstep/topicsync/trim"
 )
@@ -41,6 +42,7 @@ type link struct {
 	view     *offsetsync.View
 	manager  *replicator.Manager
 	syncer   *topicsync.Syncer
+	claims   *claims.Journal
 	configs  *configs.Part
 	copies   func() map[string]string // of all topics that were ever copied; see configs.Journal
 	keeper   *topicsync.Keeper
@@ -62,6 +64,8 @@ type link struct {
 
 	selection atomic.Pointer[config.Link]       // which topics are selected now
 	intruder  atomic.Pointer[failover.Intruder] // the first record that was written to the source after a failover
+	found     atomic.Pointer[[]linkFinding]     // by the newest check of the state topic
+	stateLost atomic.Pointer[error]             // set once the state topic is gone
 }
 
 // newLink prepares a link of a configuration. It asks no broker.
@@ -84,11 +88,12 @@ func (n *node) newLink(cfg config.Link, all *config.Config, how runMode) (_ *lin
 	}
 	l.state = statelog.New(l.dst, cfg.Name, statelog.Options{Logger: n.log})
 	l.view = offsetsync.NewView(l.state)
+	l.claims = claims.NewJournal(l.view, l.state)
 	l.drills, l.clusters = drill.NewReports(l.view, l.state), all.Clusters
 	l.manager, err = replicator.New(replicator.Options{
 		Link: cfg.Name, Source: l.src, Target: l.dst, Log: l.state, View: l.view, Owner: n.owner(), Process: n.process,
 		Budget: n.budget, Metrics: n.metrics, ReadUncommitted: cfg.Isolation == "read_uncommitted",
-		Limits: l.limits, Remake: l.remake, Tuning: tuning, Rack: l.src.Rack(), Logger: n.log,
+		Limits: l.limits, Remake: l.remake, Refusal: l.refusal, Tuning: tuning, Rack: l.src.Rack(), Logger: n.log,
 		TakeOver: how.takeOver, Wait: how.wait, Shared: n.member != nil,
 	})
 	if err != nil {
@@ -98,6 +103,7 @@ func (n *node) newLink(cfg config.Link, all *config.Config, how runMode) (_ *lin
 		return nil, err
 	}
 	l.newTopics(cfg, all, n.log)
+	l.syncer.UseClaims(l.claims)
 	l.runs, l.seen, l.node = failover.NewJournal(l.view, l.state), failover.NewSightings(l.view, l.state), n.cfg.Node
 	if n.member != nil {
 		l.manager.KeepClaim() // the claim is the cluster's
@@ -165,16 +171,30 @@ func (l *link) run(ctx, hard context.Context, once bool) error {
 	var g errgroup.Group
 	g.Go(func() error {
 		defer stopCopying()
-		if err := followed(); following.Err() == nil {
+		if err := followed(); following.Err() == nil && !l.loseState(l.state.Deleted(copying)) {
 			return fmt.Errorf("follow the state topic: %w", err)
 		}
+		return nil
+	})
+	g.Go(func() error {
+		defer stopCopying()
+		l.watchState(copying)
 		return nil
 	})
 	g.Go(func() error {
 		defer stopFollowing()
 		return l.copy(copying, hard, once)
 	})
-	return l.wrap(g.Wait())
+	err := g.Wait()
+	switch lost := l.stateLost.Load(); {
+	case lost == nil:
+		return l.wrap(err)
+	case once:
+		return l.wrap(refused(fmt.Errorf("%w; %s", *lost, stateLostRemedy(l.cfg.Name))))
+	}
+	// The link stays, so that status shows the loss, and neither a supervisor nor a reload starts it with an empty state topic.
+	<-ctx.Done()
+	return nil
 }
 
 // prepare checks both clusters and the state topic. A service waits for clusters that do not answer; with once it gives
@@ -287,13 +307,15 @@ func (l *link) copy(until, hard context.Context, once bool) error {
 // attend does until ctx ends what a link needs besides copying: on a node that works alone all of it, in a cluster only as
 // long as this node leads.
 func (l *link) attend(ctx context.Context) error {
-	if l.crew == nil {
-		return l.keep(ctx)
-	}
 	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return l.watchClusters(ctx) })
+	if l.crew == nil {
+		l.syncer.Reset(l.dstID)
+		g.Go(func() error { return l.keep(ctx) })
+		return g.Wait()
+	}
 	g.Go(func() error { newWorker(l.crew.m.node, l.cfg.Name, l.dstID, l.manager).run(ctx); return nil })
 	g.Go(func() error { l.crew.spreadRewound(ctx); return nil })
-	g.Go(func() error { return l.crew.watchClusters(ctx) })
 	g.Go(func() error {
 		return l.crew.m.office.each(ctx, func(ctx context.Context) error {
 			l.crew.opens()
@@ -430,6 +452,15 @@ func (l *link) remake(topic string) {
 		return
 	}
 	l.syncer.Remake(topic)
+}
+
+// refusal returns why the link may not write the mirror of a topic.
+func (l *link) refusal(topic string) replicator.Refusal {
+	r, mirror := l.claims.Refused(topic)
+	if r == nil {
+		return replicator.Refusal{}
+	}
+	return replicator.Refusal{Reason: r.Reason, Detail: r.Detail, DstTopic: mirror}
 }
 
 // attends reports whether this node looks after the link's topics and groups.

@@ -35,10 +35,12 @@ func (l *link) keepMirror(ctx context.Context) {
 	}
 }
 
-// mirrorProblems are the topics for readers of MirrorMaker 2 that have not been in sync for long.
-func (l *link) mirrorProblems(now time.Time) (out []api.TopicProblem) {
+// mirrorProblems are the problems of topics that the link writes besides its mirrors: the state topic, and those for readers of
+// MirrorMaker 2 that have not been in sync for long.
+func (l *link) mirrorProblems(now time.Time) []api.TopicProblem {
+	out := l.stateProblems()
 	if l.mirror == nil {
-		return nil
+		return out
 	}
 	for _, s := range l.mirror.Status() {
 		if s.Err != nil && now.Sub(s.Since) > waitsLong {

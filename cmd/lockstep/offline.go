@@ -19,6 +19,7 @@ import (
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
+	"lockstep/topicsync/claims"
 )
 
 // backend returns a running service, or with -c and no service there a reader of the targets themselves. done frees
@@ -87,6 +88,7 @@ type offlineLink struct {
 	bases    *checkpoint.Bases
 	history  *checkpoint.History
 	journals journals
+	claims   *claims.Journal
 	runs     *failover.Journal
 	seen     *failover.Sightings
 	drills   *drill.Reports
@@ -133,11 +135,11 @@ func (o *offline) openLocked(ctx context.Context, cfg config.Link) (*offlineLink
 		return nil, fmt.Errorf("reach cluster %s: %w", cfg.Target, err)
 	}
 	if !exists {
-		return nil, fmt.Errorf("cluster %s has no topic %s: link %s never copied to it", cfg.Target, l.state.Topic(), cfg.Name)
+		return nil, noState(ctx, dst, cfg)
 	}
 	l.view = offsetsync.NewView(l.state)
 	l.bases, l.history = checkpoint.NewBases(l.view, l.state), checkpoint.NewHistory(l.view, l.state)
-	l.journals = newJournals(l.view, l.state)
+	l.journals, l.claims = newJournals(l.view, l.state), claims.NewJournal(l.view, l.state)
 	l.runs, l.seen = failover.NewJournal(l.view, l.state), failover.NewSightings(l.view, l.state)
 	l.drills = drill.NewReports(l.view, l.state)
 	failed := make(chan error, 1)

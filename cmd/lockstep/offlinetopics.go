@@ -43,6 +43,7 @@ func (o *offline) look(ctx context.Context, name string) (*topicsync.Syncer, *to
 		return nil, nil, err
 	}
 	s := topicsync.New(topicsync.Options{Link: cfg, Links: o.cfg.Links, Src: src, Dst: l.dst, Known: knownBy(l.view)})
+	s.UseClaims(l.claims)
 	if err := s.Look(ctx); err != nil {
 		return nil, nil, fmt.Errorf("%w; without a service both clusters have to answer", err)
 	}

@@ -13,9 +13,13 @@ import (
 // keepTopics keeps the target's topics as the source's are, except while the source is another one than was copied from:
 // what it has must not get mixed with that.
 func (l *link) keepTopics(ctx context.Context) error {
+	defer l.syncer.Close()
 	for ctx.Err() == nil {
 		replaced, changed := l.manager.Replaced()
 		if replaced != nil {
+			if !replaced.Rewound {
+				l.syncer.Reset(l.dstID) // watchClusters may have noticed it before a pass did
+			}
 			l.ready.Store(true) // there is nothing to wait for: an operator has to look
 			select {
 			case <-changed:
@@ -69,6 +73,7 @@ func (l *link) syncUntil(ctx context.Context, changed <-chan struct{}) error {
 
 // copyOnceFrom is copyOnce from the source that was copied from before; another one is refused.
 func (l *link) copyOnceFrom(ctx context.Context) error {
+	defer l.syncer.Close()
 	if r, _ := l.manager.Replaced(); r != nil {
 		return l.refuseReplaced(r.Detail)
 	}

@@ -45,6 +45,8 @@ func (a *app) validateCommand() *cobra.Command {
 		Short: "Check the configuration, and what it needs of both clusters; changes nothing",
 		Long: "Check the configuration, and what it needs of both clusters; changes nothing. Permissions are checked for exactly what " +
 			"the configuration asks; what is missing is printed as lines of kafka-acls.sh, for an administrator to run as they are.\n\n" +
+			"It names each topic that lockstep run would not copy, with the remedy: its target topic already holds records, is another link's " +
+			"mirror or is gone, or the copy would return to a cluster that it came from.\n\n" +
 			"It also measures the round trip to each cluster from this machine, and warns if the brokers' socket buffers limit one partition to " +
 			"less than about 10 MB/s at that distance. Warnings do not change the exit code.\n\nWith --probe it also makes a scratch topic on each " +
 			"target, tries there how the brokers treat sequences, epochs, markers and deletions, says which of lockstep's promises hold, and " +
@@ -239,7 +241,9 @@ func (v *validator) link(ctx context.Context, l config.Link) {
 	for _, u := range l.Unmatched(sortedKeys(src.Topics)) {
 		v.add("link "+l.Name+" topics", resultWarning, fmt.Sprintf("topics.include %q matches no topic of %s", u.Pattern, l.Source), u.Hint)
 	}
-	v.stateTopic(ctx, l)
+	if v.stateTopic(ctx, l) {
+		v.mirrors(ctx, l)
+	}
 	v.permissions(ctx, l)
 }
 
@@ -263,8 +267,8 @@ func (v *validator) topics(l config.Link, src, dst kafka.Meta) {
 	v.add("link "+l.Name+" topics", resultOK, detail, "")
 }
 
-// stateTopic looks at the state topic without creating or changing it.
-func (v *validator) stateTopic(ctx context.Context, l config.Link) {
+// stateTopic looks at the state topic without creating or changing it. It reports whether a link would start with it.
+func (v *validator) stateTopic(ctx context.Context, l config.Link) (usable bool) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	log := statelog.New(v.clusters[l.Target], l.Name, statelog.Options{})
@@ -274,13 +278,13 @@ func (v *validator) stateTopic(ctx context.Context, l config.Link) {
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		v.add(what, resultWarning, "not looked at: "+log.Topic()+" may not be described", "see the missing permissions on cluster "+l.Target)
-		return
+		return false
 	case err != nil:
 		v.add(what, resultFailed, err.Error(), "")
-		return
+		return false
 	case !exists:
 		v.add(what, resultOK, log.Topic()+" does not exist yet and is created at the first start", "")
-		return
+		return true
 	}
 	var wrong *statelog.SettingsError
 	switch err := log.Check(ctx); {
@@ -292,7 +296,9 @@ func (v *validator) stateTopic(ctx context.Context, l config.Link) {
 		v.add(what, resultWarning, err.Error(), "")
 	default:
 		v.add(what, resultOK, log.Topic()+" has the right settings", "")
+		return true
 	}
+	return false
 }
 
 func (v *validator) collisions() {

@@ -1,0 +1,41 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"lockstep/config"
+	"lockstep/internal/kafka"
+	"lockstep/internal/statelog"
+)
+
+// noState explains that a link's target has no state topic. It needs no source: the target's topics show whether the link may
+// have copied there.
+func noState(ctx context.Context, dst *kafka.Cluster, l config.Link) error {
+	topic := statelog.Topic(l.Name)
+	meta, err := dst.Metadata(ctx)
+	if err != nil {
+		return fmt.Errorf("cluster %s has no topic %s, and its other topics cannot be listed: %w", l.Target, topic, err)
+	}
+	var mirrors []string
+	for _, name := range sortedKeys(meta.Topics) {
+		if !meta.Topics[name].Internal && mayMirror(l, name) {
+			mirrors = append(mirrors, name)
+		}
+	}
+	if len(mirrors) == 0 {
+		return fmt.Errorf("cluster %s has no topic %s: link %s never copied to it", l.Target, topic, l.Name)
+	}
+	return fmt.Errorf("state topic %s is missing on cluster %s, which has %s that link %s would write, such as %s. Unless the link has never run, "+
+		"its state topic was deleted: offsets cannot be translated, and lockstep cannot fail over. If the source is lost, stop lockstep and start the "+
+		"applications on %[2]s from the committed offsets that their groups have there. Otherwise %[6]s",
+		topic, l.Target, plural(len(mirrors), "topic"), l.Name, mirrors[0], stateLostRemedy(l.Name))
+}
+
+// mayMirror reports whether a target topic has the name that the link gives to a topic which it selects.
+func mayMirror(l config.Link, name string) bool {
+	before, after, _ := strings.Cut(l.Topics.Rename, "{topic}")
+	topic := strings.TrimSuffix(strings.TrimPrefix(name, before), after)
+	return l.TargetTopic(topic) == name && selects(l, topic)
+}

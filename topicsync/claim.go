@@ -1,0 +1,99 @@
+package topicsync
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"lockstep/config"
+	"lockstep/internal/model"
+	"lockstep/topicsync/claims"
+)
+
+// UseClaims makes the Syncer claim each mirror before it creates, changes or offers it. Call it before the first pass, and
+// Close after the last.
+func (s *Syncer) UseClaims(j *claims.Journal) {
+	s.claims, s.claimer = j, claims.New(j, s.o.Src, s.o.Dst, s.log)
+}
+
+// Close stops following the state topics of other links. No pass may be under way; a later one starts following again.
+func (s *Syncer) Close() {
+	if s.claimer != nil {
+		s.claimer.Close()
+	}
+}
+
+// ClaimsOf returns the mirrors that a link has to claim for the wanted topics.
+func ClaimsOf(wanted []Wanted) []claims.Topic {
+	topics := make([]claims.Topic, 0, len(wanted))
+	for _, w := range wanted {
+		if w.Src.Err == nil {
+			topics = append(topics, claims.Topic{Name: w.Src.Name, Mirror: w.Dst.Name, Exists: w.Exists})
+		}
+	}
+	return topics
+}
+
+// claim claims the wanted mirrors. A topic without a claim is left alone by the rest of the pass, and the lanes of a refused
+// one are stopped.
+func (s *Syncer) claim(ctx context.Context, l *look) {
+	if s.claimer == nil {
+		return
+	}
+	l.unclaimed = s.claimer.Claim(ctx, claims.Request{Link: l.link, Src: l.src, Dst: l.dst, Topics: ClaimsOf(l.wanted),
+		Selected: func(topic string) bool { return stillSelects(l.link, l.next, topic) }})
+	stop := make(map[model.Reason][]model.Lane)
+	for _, w := range l.wanted {
+		err := l.unclaimed[w.Src.Name]
+		if err != nil {
+			l.errs[w.Src.Name] = err
+		}
+		refusal, refused := errors.AsType[*claims.Refusal](err)
+		s.with(w.Src.Name, func(t *topic) {
+			if err == nil {
+				t.refused = refusedLanes{}
+			}
+			if !refused || t.refused == (refusedLanes{len(w.Src.Parts), refusal.Detail}) {
+				return
+			}
+			t.refused = refusedLanes{len(w.Src.Parts), refusal.Detail}
+			clear(t.offered)
+			for _, p := range w.Src.Parts {
+				stop[refusal.Reason] = append(stop[refusal.Reason], s.lane(w, p.Partition))
+			}
+		})
+	}
+	for reason, lanes := range stop {
+		slices.SortFunc(lanes, model.Lane.Compare)
+		s.o.Lanes.Gone(ctx, lanes, reason)
+	}
+}
+
+// refusedLanes says how many lanes of a topic were stopped for a refusal, and for which.
+type refusedLanes struct {
+	n      int
+	detail string
+}
+
+// storedRefusals marks the topics that the link's service has refused, for a pass that changes nothing.
+func (s *Syncer) storedRefusals(l *look) {
+	if s.claims == nil {
+		return
+	}
+	for _, w := range l.wanted {
+		if r, mirror := s.claims.Refused(w.Src.Name); r != nil && mirror == w.Dst.Name {
+			l.errs[w.Src.Name] = r
+		}
+	}
+}
+
+// refusedClaim reports whether an error says that the target topic is not this link's to write.
+func refusedClaim(err error) bool {
+	_, ok := errors.AsType[*claims.Refusal](err)
+	return ok
+}
+
+// stillSelects reports whether a link selects a topic, and will after the change to next, if one is under way.
+func stillSelects(link config.Link, next *config.Link, topic string) bool {
+	return selects(link, topic) && (next == nil || selects(*next, topic))
+}
