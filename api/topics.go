@@ -44,11 +44,15 @@ type Difference struct {
 	Why         string  `json:"why"`
 	Remedy      string  `json:"remedy"`
 	Side        string  `json:"side"` // source, target, configuration: who has to change; "" when lockstep sees to it
+	// Effect is the consequence for applications after a failover. Destroys says that the target deletes or compacts away records
+	// that the source keeps.
+	Effect   string `json:"effect,omitempty"`
+	Destroys bool   `json:"destroys,omitempty"`
 }
 
 // Open reports whether an operator has to act for the difference to go.
 func (d Difference) Open() bool {
-	return slices.Contains([]string{"kept", "held", "refused", "missing", "unavailable"}, d.State)
+	return d.Destroys && d.Side != "configuration" || slices.Contains([]string{"kept", "held", "refused", "missing", "unavailable"}, d.State)
 }
 
 // Kept tells how things of one kind are kept in step on a link.

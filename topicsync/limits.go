@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	keyMaxMessage = "max.message.bytes"
-	keySegment    = "segment.bytes"
+	keyMaxMessage    = "max.message.bytes"
+	keySegment       = "segment.bytes"
+	keyDifferenceMax = "message.timestamp.difference.max.ms"
 )
 
 // TopicLimits is what a target topic accepts. The zero value means that nothing is known.
@@ -44,25 +45,26 @@ func (l TopicLimits) Batch() batch.Limits {
 
 // limitKeys are the settings that make up TopicLimits.
 func limitKeys() []string {
-	return []string{keyMaxMessage, keySegment, configs.KeyCleanup, configs.KeyTimestampType, configs.KeyBeforeMax, configs.KeyAfterMax}
+	return []string{keyMaxMessage, keySegment, configs.KeyCleanup, configs.KeyTimestampType, configs.KeyBeforeMax, configs.KeyAfterMax, keyDifferenceMax}
 }
 
 // limitsOf reads limits from effective settings.
 func limitsOf(effective map[string]string) TopicLimits {
-	number := func(key string) int64 {
-		n, err := strconv.ParseInt(effective[key], 10, 64)
+	before, after := configs.TimestampBounds(effective)
+	number := func(value string) int64 {
+		n, err := strconv.ParseInt(value, 10, 64)
 		if err != nil {
 			return 0
 		}
 		return n
 	}
 	return TopicLimits{
-		MaxMessageBytes: int32(min(number(keyMaxMessage), math.MaxInt32)),
-		SegmentBytes:    int32(min(number(keySegment), math.MaxInt32)),
+		MaxMessageBytes: int32(min(number(effective[keyMaxMessage]), math.MaxInt32)),
+		SegmentBytes:    int32(min(number(effective[keySegment]), math.MaxInt32)),
 		Cleanup:         strings.ReplaceAll(effective[configs.KeyCleanup], " ", ""),
 		TimestampType:   effective[configs.KeyTimestampType],
-		BeforeMax:       number(configs.KeyBeforeMax),
-		AfterMax:        number(configs.KeyAfterMax),
+		BeforeMax:       number(before),
+		AfterMax:        number(after),
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/topicsync/drift"
 )
 
 // readyTimeout bounds asking leaders in one pass: a broker that hangs must not hold back new topics on others.
@@ -21,7 +22,7 @@ func (s *Syncer) offer(ctx context.Context, l *look) {
 		return
 	}
 	answering := s.answering(ctx, l, candidates)
-	if len(answering) == 0 {
+	if answering = s.prepared(ctx, l, answering); len(answering) == 0 {
 		return
 	}
 	ready := s.withLimits(ctx, answering)
@@ -37,6 +38,38 @@ func (s *Syncer) offer(ctx context.Context, l *look) {
 		s.with(r.Lane.Topic, func(t *topic) { t.offered[r.Lane.Partition] = r.Identity })
 	}
 	s.log.Debug("offered lanes", "lanes", len(ready))
+}
+
+// Preparer is implemented by Lanes that set the configs of target topics before their lanes are offered.
+type Preparer interface {
+	// Prepare returns what failed, by source topic. After an error that a retry can end, the topic's lanes wait for the next pass.
+	Prepare(ctx context.Context, s drift.Scope) map[string]error
+}
+
+// prepared returns the lanes whose target topics are ready for their first record. A lasting error, such as a missing ACL, does
+// not hold a lane back: the Keeper reports it with its effect.
+func (s *Syncer) prepared(ctx context.Context, l *look, ready []Ready) []Ready {
+	p, ok := s.o.Lanes.(Preparer)
+	if !ok || len(ready) == 0 {
+		return ready
+	}
+	offered := make(map[string]bool)
+	for _, r := range ready {
+		offered[r.Lane.Topic] = true
+	}
+	scope := drift.Scope{Link: l.link, Now: time.Now()}
+	for _, w := range l.wanted {
+		if offered[w.Src.Name] {
+			scope.Topics = append(scope.Topics, w.topic())
+		}
+	}
+	for topic, err := range p.Prepare(ctx, scope) {
+		if passing(err) && l.link.Configs.Sync {
+			l.fail(topic, err)
+			offered[topic] = false
+		}
+	}
+	return slices.DeleteFunc(ready, func(r Ready) bool { return !offered[r.Lane.Topic] })
 }
 
 // candidates returns the lanes that both sides have and that were not offered yet, by target partition.

@@ -29,8 +29,7 @@ func scopeOf(l *look) drift.Scope {
 		if !w.Exists || w.Src.Err != nil || w.Dst.Err != nil || l.errs[w.Src.Name] != nil {
 			continue
 		}
-		s.Topics = append(s.Topics, drift.Topic{Src: w.Src.Name, Dst: w.Dst.Name, SrcID: w.Src.ID, DstID: w.Dst.ID,
-			Partitions: len(w.Src.Parts), DstPartitions: len(w.Dst.Parts), Replicas: replicas(w.Src), DstReplicas: replicas(w.Dst)})
+		s.Topics = append(s.Topics, w.topic())
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.dst.Topics)) {
 		switch {
@@ -42,6 +41,11 @@ func scopeOf(l *look) drift.Scope {
 		}
 	}
 	return s
+}
+
+func (w Wanted) topic() drift.Topic {
+	return drift.Topic{Src: w.Src.Name, Dst: w.Dst.Name, SrcID: w.Src.ID, DstID: w.Dst.ID,
+		Partitions: len(w.Src.Parts), DstPartitions: len(w.Dst.Parts), Replicas: replicas(w.Src), DstReplicas: replicas(w.Dst)}
 }
 
 // own reports whether a topic is the brokers' or lockstep's.

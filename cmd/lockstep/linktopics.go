@@ -26,10 +26,12 @@ type journals struct {
 	configs *configs.Journal
 	acls    *acl.Journal
 	quotas  *quota.Journal
+	view    *offsetsync.View
+	link    string
 }
 
 func newJournals(view *offsetsync.View, state *statelog.Log) journals {
-	return journals{configs: configs.NewJournal(view, state), acls: acl.NewJournal(view, state), quotas: quota.NewJournal(view, state)}
+	return journals{configs: configs.NewJournal(view, state), acls: acl.NewJournal(view, state), quotas: quota.NewJournal(view, state), view: view, link: state.Link()}
 }
 
 // partOptions are what the parts of a link need.
@@ -52,13 +54,23 @@ func ownClients(all *config.Config, l config.Link) []string {
 }
 
 func (j journals) parts(o partOptions) parts {
-	c := configs.New(configs.Options{Source: o.src, Target: o.dst, Journal: j.configs, CanTrim: o.canTrim, Logger: o.log})
+	c := configs.New(configs.Options{Source: o.src, Target: o.dst, Journal: j.configs, CanTrim: o.canTrim, Copied: j.copied, Logger: o.log})
 	return parts{configs: c, all: []drift.Part{
 		topicsync.Sizes{}, c,
 		acl.New(acl.Options{Source: o.src, Target: o.dst, Journal: j.acls, Logger: o.log}),
 		quota.New(quota.Options{Source: o.src, Target: o.dst, Journal: j.quotas, Own: o.own, Logger: o.log}),
 		quota.NewUsers(quota.Options{Source: o.src, Target: o.dst, Own: o.own, Logger: o.log}),
 	}}
+}
+
+// copied reports whether the link has started to copy to a topic of the target.
+func (j journals) copied(t drift.Topic) bool {
+	for p := range int32(t.DstPartitions) {
+		if st, ok := j.view.Lane(model.Lane{Link: j.link, Topic: t.Src, Partition: p}); ok && st.Opening.Identity.Dst == t.DstID {
+			return true
+		}
+	}
+	return false
 }
 
 // newTopics prepares what keeps the link's topics, their settings and what belongs to them in step. It has to come before
@@ -79,6 +91,23 @@ func (l *link) newTopics(cfg config.Link, all *config.Config, log *slog.Logger) 
 func (l *link) holdsSettings() string {
 	h := l.holdsGroups()
 	return cmp.Or(h.Writes, h.Source)
+}
+
+// Prepare implements topicsync.Preparer. A paused link prepares only topics that it has never copied, as it also creates them:
+// their first records follow the resume at once.
+func (l *link) Prepare(ctx context.Context, s drift.Scope) map[string]error {
+	if l.holdsGroups().Source != "" || l.manager.Superseded() != nil {
+		return nil
+	}
+	paused, ended := l.holdsSettings() != "", make(map[string]bool)
+	for _, p := range l.view.Pauses() {
+		ended[p.Topic] = ended[p.Topic] || p.Final
+	}
+	j := journals{view: l.view, link: l.cfg.Name}
+	s.Topics = slices.DeleteFunc(s.Topics, func(t drift.Topic) bool {
+		return ended[""] || ended[t.Src] || l.madeAgain(t) || paused && j.copied(t)
+	})
+	return l.configs.Prepare(ctx, s)
 }
 
 // keepSettings keeps what belongs to the topics in step, from the first look at them on.
@@ -151,7 +180,7 @@ func syncSteps(link string, r topicsync.Report) []model.OrderStep {
 		case i.Err != nil:
 			s.Error = i.Err.Error()
 		case i.Does == "":
-			if i.State == drift.Opened || i.State == drift.Excluded || i.State == drift.Staged {
+			if i.State == drift.Opened || i.State == drift.Excluded || i.State == drift.Staged || i.State == drift.Default {
 				continue
 			}
 			s.Refused = i.Why

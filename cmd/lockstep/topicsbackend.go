@@ -69,7 +69,7 @@ func diffOf(link string, r topicsync.Report) api.Diff {
 	d := api.Diff{Kinds: kept(r)}
 	for _, i := range r.Items() {
 		d.Differences = append(d.Differences, api.Difference{Link: link, Kind: string(i.Kind), Topic: i.Topic, TargetTopic: i.DstTopic, Name: i.Name,
-			Source: i.Source, Target: i.Target, State: string(i.State), Why: i.Why, Remedy: i.Remedy, Side: string(i.Side)})
+			Source: i.Source, Target: i.Target, State: string(i.State), Why: i.Why, Remedy: i.Remedy, Side: string(i.Side), Effect: i.Effect, Destroys: i.Destroys})
 	}
 	return d
 }

@@ -206,6 +206,9 @@ func (a *app) diffTable(ds []api.Difference) *table {
 		}
 		t.addLines([]string{subject}, what(cmp.Or(d.Name, d.Kind)), value(valueText(d.Source)), value(valueText(d.Target)), []string{d.State},
 			[]string{cmp.Or(d.Side, "lockstep")}, why(d.Why))
+		if d.Effect != "" && a.output == "table" {
+			t.add("", "effect", harmless(d.Effect))
+		}
 		if d.Remedy != "" && a.output == "table" {
 			t.add("", "what to do", harmless(d.Remedy))
 		}

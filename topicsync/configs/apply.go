@@ -25,11 +25,17 @@ type altering struct {
 	send    []int   // changes that are to be sent, by their place
 }
 
+// alterer sends IncrementalAlterConfigs to a cluster. With validateOnly the cluster checks the changes and makes none.
+type alterer struct {
+	c            *kafka.Cluster
+	validateOnly bool
+}
+
 // apply changes settings, and returns the keys that the target turned out not to know. A chunk that the target refuses as
 // a whole is halved. A broker refuses all changes of a topic for one of them: keys that it does not know are left out of
 // all topics and the others sent again, together; the changes of a topic that is refused for anything else are tried one
 // by one.
-func apply(ctx context.Context, c *kafka.Cluster, as []*altering) map[string]error {
+func apply(ctx context.Context, c alterer, as []*altering) map[string]error {
 	for _, a := range as {
 		a.errs, a.send = make([]error, len(a.changes)), make([]int, len(a.changes))
 		for i := range a.send {
@@ -44,11 +50,7 @@ func apply(ctx context.Context, c *kafka.Cluster, as []*altering) map[string]err
 		left = slices.DeleteFunc(slices.Clone(left), func(a *altering) bool { return !a.learn(unknown) })
 		left = slices.DeleteFunc(left, func(a *altering) bool { a.drop(unknown); return len(a.send) == 0 })
 	}
-	for _, a := range as {
-		if len(a.send) > 1 && refused(a.errs[a.send[0]]) {
-			a.oneByOne(ctx, c)
-		}
-	}
+	oneByOne(ctx, c, slices.DeleteFunc(slices.Clone(as), func(a *altering) bool { return len(a.send) < 2 || !refused(a.errs[a.send[0]]) }))
 	return unknown
 }
 
@@ -83,9 +85,9 @@ func (a *altering) drop(unknown map[string]error) {
 	})
 }
 
-func applyChunk(ctx context.Context, c *kafka.Cluster, as []*altering) {
+func applyChunk(ctx context.Context, c alterer, as []*altering) {
 	errs, err := alter(ctx, c, as)
-	if err == nil && len(as) > 1 && !slices.ContainsFunc(as, func(a *altering) bool { return !wholly(errs[a.topic]) }) {
+	if err == nil && len(as) > 1 && !slices.ContainsFunc(as, func(a *altering) bool { return !wholly(errs[a.topic]) }) && !refusedAlone(ctx, c, as[0], errs[as[0].topic]) {
 		applyChunk(ctx, c, as[:len(as)/2])
 		applyChunk(ctx, c, as[len(as)/2:])
 		return
@@ -95,6 +97,13 @@ func applyChunk(ctx context.Context, c *kafka.Cluster, as []*altering) {
 			a.errs[n] = outcome(errs, a.topic, err)
 		}
 	}
+}
+
+// refusedAlone reports whether a topic gets the same error in a request of its own: then the errors are the topics', not the
+// request's, and halving it would cost two requests per topic.
+func refusedAlone(ctx context.Context, c alterer, a *altering, was error) bool {
+	errs, err := alter(ctx, alterer{c: c.c, validateOnly: true}, []*altering{a})
+	return err == nil && errs[a.topic] != nil && errs[a.topic].Error() == was.Error()
 }
 
 func outcome(errs map[string]error, topic string, err error) error {
@@ -108,10 +117,21 @@ func outcome(errs map[string]error, topic string, err error) error {
 	return answer
 }
 
-func (a *altering) oneByOne(ctx context.Context, c *kafka.Cluster) {
-	for _, n := range a.send {
-		errs, err := alter(ctx, c, []*altering{{topic: a.topic, changes: a.changes, send: []int{n}}})
-		a.errs[n] = outcome(errs, a.topic, err)
+// oneByOne sends the first change of every topic, then the second, and so on.
+func oneByOne(ctx context.Context, c alterer, as []*altering) {
+	for round := 0; ; round++ {
+		var singles []*altering
+		for _, a := range as {
+			if round < len(a.send) {
+				singles = append(singles, &altering{topic: a.topic, changes: a.changes, errs: a.errs, send: a.send[round : round+1]})
+			}
+		}
+		if len(singles) == 0 {
+			return
+		}
+		for chunk := range slices.Chunk(singles, topicsPerAlter) {
+			applyChunk(ctx, c, chunk)
+		}
 	}
 }
 
@@ -126,10 +146,11 @@ func wholly(err error) bool {
 }
 
 // alter sends one request, and returns the answers by topic.
-func alter(ctx context.Context, c *kafka.Cluster, as []*altering) (map[string]error, error) {
+func alter(ctx context.Context, c alterer, as []*altering) (map[string]error, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.ValidateOnly = c.validateOnly
 	for _, a := range as {
 		r := kmsg.NewIncrementalAlterConfigsRequestResource()
 		r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeTopic, a.topic
@@ -144,7 +165,7 @@ func alter(ctx context.Context, c *kafka.Cluster, as []*altering) (map[string]er
 		}
 		req.Resources = append(req.Resources, r)
 	}
-	resp, err := req.RequestWith(ctx, c.Admin())
+	resp, err := req.RequestWith(ctx, c.c.Admin())
 	if err != nil {
 		return nil, err
 	}

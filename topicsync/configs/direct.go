@@ -26,7 +26,7 @@ func Write(ctx context.Context, c *kafka.Cluster, ss []Setting) []error {
 		where[i] = len(a.changes)
 		a.changes = append(a.changes, change{key: s.Key, value: s.Value})
 	}
-	apply(ctx, c, as)
+	apply(ctx, alterer{c: c}, as)
 	errs := make([]error, len(ss))
 	for i, s := range ss {
 		errs[i] = at[s.Topic].errs[where[i]]

@@ -28,6 +28,8 @@ const (
 	unbounded = "9223372036854775807"
 	// Forever has a mirror keep records until lockstep deletes what the source has deleted.
 	Forever = "-1"
+
+	whyUnbounded = "a mirror takes records of any time"
 )
 
 // Mirror says what the settings of a mirror depend on, besides the source's.
@@ -38,6 +40,7 @@ type Mirror struct {
 	MinISR   int                   // the target brokers' default of min.insync.replicas; 0 is not known
 	Open     bool                  // retention is opened: lockstep deletes what the source deleted
 	Promoted bool                  // it is no mirror any more: everything as on the source
+	existing
 }
 
 // Want is a setting that a mirror is to have.
@@ -54,7 +57,7 @@ type Left struct{ Key, Value, Why string }
 // to have, by key.
 func (m Mirror) Wanted(source map[string]string) (want map[string]Want, left map[string]Left) {
 	want, left = make(map[string]Want), make(map[string]Left)
-	for key, value := range source {
+	for key, value := range m.withDefaults(source) {
 		switch why := m.never(key); {
 		case why != "":
 			left[key] = Left{key, value, why}
@@ -67,6 +70,10 @@ func (m Mirror) Wanted(source map[string]string) (want map[string]Want, left map
 	m.minISR(want)
 	if !m.Promoted {
 		m.open(want)
+		m.keepTimestamps(want, merged(source, m.inherited))
+	}
+	if m.foreign {
+		m.keepRecords(want, left)
 	}
 	return want, left
 }
@@ -111,8 +118,8 @@ func (m Mirror) minISR(want map[string]Want) {
 // open adds what a mirror has as long as it is one.
 func (m Mirror) open(want map[string]Want) {
 	for _, key := range []string{KeyBeforeMax, KeyAfterMax} {
-		if !m.Exclude(key) {
-			want[key] = Want{Value: unbounded, State: drift.Opened, Why: "a mirror takes records of any time"}
+		if !m.Exclude(key) && (m.target.has(key) || !m.target.has(keyDifferenceMax)) { // Kafka before 3.6 has only the old key
+			want[key] = Want{Value: unbounded, State: drift.Opened, Why: whyUnbounded}
 		}
 	}
 	if !m.Open || want[KeyCleanup].Value == "compact" {

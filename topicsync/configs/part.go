@@ -19,7 +19,9 @@ type Options struct {
 	Journal        *Journal
 	// CanTrim reports whether lockstep may delete on the target what the source has deleted: only then is retention opened.
 	CanTrim func(dst string) bool
-	Logger  *slog.Logger
+	// Copied reports whether the link has started to copy to a topic. Optional.
+	Copied func(drift.Topic) bool
+	Logger *slog.Logger
 }
 
 // Part keeps topics' settings. It implements drift.Part.
@@ -29,6 +31,9 @@ type Part struct {
 
 	refused  *refusals
 	defaults *BrokerDefault
+
+	turn      chan struct{} // holds an element while topics are compared; guards upstreams
+	upstreams *upstreams
 }
 
 // chunk is how many topics are compared at a time, so that few topics' settings are in memory.
@@ -36,7 +41,8 @@ const chunk = 500
 
 // New returns a Part. It does no I/O.
 func New(o Options) *Part {
-	return &Part{o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), refused: newRefusals(), defaults: NewBrokerDefault(o.Target)}
+	return &Part{o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), refused: newRefusals(), defaults: NewBrokerDefault(o.Target),
+		turn: make(chan struct{}, 1), upstreams: &upstreams{c: o.Source}}
 }
 
 // Kind implements drift.Part.
@@ -50,20 +56,18 @@ type pass struct {
 	items   []drift.Item
 	fault   error // the first that is not one topic's own
 	remedy  string
-	missed  map[string]bool // source topics that could not be looked after
-	minISR  int             // see Mirror
-	closed  []string        // mirrors whose retention is not opened, since they may not be trimmed
+	missed  map[string]error // source topics that could not be looked after
+	minISR  int              // see Mirror
+	closed  []string         // mirrors whose retention is not opened, since they may not be trimmed
+	brokers brokers
+	written map[string][]change // changes of effective configs that were made, by target topic
+
+	upstreamsRead bool
 }
 
-// Pass implements drift.Part.
+// Pass implements drift.Part. With configs.sync false it changes nothing before a promotion, but still stores the source's
+// configs and reports what differs.
 func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
-	if !s.Link.Configs.Sync && !s.Promotes() {
-		return drift.Outcome{Condition: drift.Off}
-	}
-	follows, err := s.Link.Configs.Filter()
-	if err != nil {
-		return drift.Outcome{Condition: drift.Unreachable, Why: err.Error()}
-	}
 	p.refused.forgetOld(s.Now)
 	if s.Order != nil && !s.Order.DryRun {
 		p.refused.forget() // an operator may have mended it
@@ -71,24 +75,52 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	if s.Order != nil && len(s.Order.Topics) > 0 {
 		s.Topics = slices.DeleteFunc(slices.Clone(s.Topics), func(t drift.Topic) bool { return !s.Order.Covers(t.Src) })
 	}
-	run := &pass{Part: p, scope: s, exclude: func(key string) bool { return !follows(key) }, missed: make(map[string]bool)}
-	if s.Promotes() && !s.Link.Configs.Sync {
-		run.exclude = func(key string) bool { return !opened(key) } // only what was opened is closed
+	r, err := p.run(ctx, s)
+	switch {
+	case err != nil:
+		return drift.Outcome{Condition: drift.Unreachable, Why: err.Error()}
+	case r.off():
+		return drift.Outcome{Condition: drift.Off, Items: r.items}
 	}
-	run.minISR = p.defaults.MinISR(ctx)
-	for topics := range slices.Chunk(s.Topics, chunk) {
-		if ctx.Err() != nil {
-			run.failed(context.Cause(ctx), "", topics...)
-			continue
-		}
-		run.compare(ctx, topics)
-	}
-	return run.outcome()
+	return r.outcome()
 }
 
-// opened reports whether a setting of a mirror may differ on purpose.
-func opened(key string) bool {
-	return slices.Contains([]string{KeyBeforeMax, KeyAfterMax, KeyRetention, KeyRetentionBytes, KeyMinISR}, key)
+// run compares the topics of a scope.
+func (p *Part) run(ctx context.Context, s drift.Scope) (*pass, error) {
+	follows, err := s.Link.Configs.Filter()
+	if err != nil {
+		return nil, err
+	}
+	r := &pass{Part: p, scope: s, exclude: func(key string) bool { return !follows(key) }, missed: make(map[string]error), written: make(map[string][]change)}
+	if len(s.Topics) == 0 {
+		return r, nil
+	}
+	var wg sync.WaitGroup
+	wg.Go(func() { r.brokers = describeBrokers(ctx, p.o.Target) })
+	wg.Go(func() {
+		ctx, cancel := context.WithTimeout(ctx, brokersTimeout)
+		defer cancel()
+		r.minISR = p.defaults.MinISR(ctx)
+	})
+	wg.Wait()
+	for topics := range slices.Chunk(s.Topics, chunk) {
+		select {
+		case p.turn <- struct{}{}:
+			r.compare(ctx, topics)
+			<-p.turn
+		case <-ctx.Done():
+			r.failed(context.Cause(ctx), "", topics...)
+		}
+	}
+	return r, nil
+}
+
+// off reports whether the pass only observes.
+func (r *pass) off() bool { return !r.scope.Link.Configs.Sync && !r.scope.Promotes() }
+
+// standbyKey reports whether a config of a mirror may differ on purpose until promotion.
+func standbyKey(key string) bool {
+	return follows(key) || key == KeyRetention || key == KeyRetentionBytes
 }
 
 func (r *pass) outcome() drift.Outcome {
@@ -126,7 +158,7 @@ func (r *pass) canTrim(t drift.Topic) bool {
 // failed notes topics that could not be looked after.
 func (r *pass) failed(err error, remedy string, topics ...drift.Topic) {
 	for _, t := range topics {
-		r.missed[t.Src] = true
+		r.missed[t.Src] = err
 	}
 	if r.fault == nil || drift.Unsupported(err) {
 		r.fault, r.remedy = err, remedy
@@ -136,12 +168,15 @@ func (r *pass) failed(err error, remedy string, topics ...drift.Topic) {
 // compare looks at some topics, writes what is to be written, and adds how they stand.
 func (r *pass) compare(ctx context.Context, topics []drift.Topic) {
 	subjects := r.read(ctx, topics)
+	r.markOccupied(ctx, subjects)
 	plans := make([]plan, len(subjects))
 	records := make(map[string]Record)
 	for i, s := range subjects {
 		plans[i] = s.plan()
 		if !r.scope.DryRun() {
-			r.spare(s, &plans[i])
+			for _, ch := range r.spare(s, &plans[i]) {
+				r.settle(s, &plans[i], ch, r.refused.isBarred(s.Dst))
+			}
 		}
 		if plans[i].differs(s) {
 			records[s.Src] = plans[i].record
@@ -154,21 +189,51 @@ func (r *pass) compare(ctx context.Context, topics []drift.Topic) {
 		}
 		r.write(ctx, subjects, plans)
 	}
+	if r.scope.DryRun() && r.scope.Promotes() {
+		r.validate(ctx, subjects, plans)
+	}
 	for i := range plans {
 		r.items = append(r.items, r.shown(subjects[i], plans[i])...)
 	}
 }
 
-// spare takes the changes of a topic that may not be changed out of its plan.
-func (r *pass) spare(s subject, p *plan) {
+// spare takes the changes of a topic that may not be changed out of its plan, and returns them.
+func (r *pass) spare(s subject, p *plan) []change {
 	err := r.refused.isBarred(s.Dst)
 	if err == nil {
-		return
+		return nil
 	}
-	for _, ch := range p.changes {
-		r.settle(s, p, ch, err)
+	changes := p.changes
+	for _, ch := range changes {
+		p.items[ch.item] = r.rejected(s, p.items[ch.item], err)
 	}
 	p.changes = nil
+	return changes
+}
+
+// validate asks the target whether it would accept the changes of a promotion.
+func (r *pass) validate(ctx context.Context, subjects []subject, plans []plan) {
+	as, of := alterings(subjects, plans)
+	apply(ctx, alterer{c: r.o.Target, validateOnly: true}, as)
+	for n, a := range as {
+		s, p := subjects[of[n]], &plans[of[n]]
+		for k, ch := range a.changes {
+			if err := a.errs[k]; err != nil {
+				p.items[ch.item] = r.rejected(s, p.items[ch.item], err)
+				r.blame(s, p.items[ch.item], err)
+			}
+		}
+	}
+}
+
+// alterings returns the changes of plans, and the index of the plan that each topic has.
+func alterings(subjects []subject, plans []plan) (as []*altering, of []int) {
+	for i, p := range plans {
+		if len(p.changes) > 0 {
+			as, of = append(as, &altering{topic: subjects[i].Dst, changes: p.changes}), append(of, i)
+		}
+	}
+	return as, of
 }
 
 // read returns the topics that could be read on both sides; a promotion does not ask the source.
@@ -180,9 +245,9 @@ func (r *pass) read(ctx context.Context, topics []drift.Topic) []subject {
 	var source, target map[string]Settings
 	var wg sync.WaitGroup
 	if !r.scope.Promotes() {
-		wg.Go(func() { source = Read(ctx, r.o.Source, src, nil, r.scope.Full) })
+		wg.Go(func() { source = Read(ctx, r.o.Source, src, nil, true) })
 	}
-	wg.Go(func() { target = Read(ctx, r.o.Target, dst, nil, r.scope.Full) })
+	wg.Go(func() { target = Read(ctx, r.o.Target, dst, nil, true) })
 	wg.Wait()
 	var out []subject
 	for _, t := range topics {
@@ -196,11 +261,10 @@ func (r *pass) read(ctx context.Context, topics []drift.Topic) []subject {
 			r.failedTopic(t, drift.Target, t.Dst, r.o.Target.Name(), err)
 			continue
 		}
-		sub := r.subject(t, source[t.Src], target[t.Dst])
-		if sub.source == nil {
-			if r.scope.Link.Configs.Sync { // else nothing was changed there that a promotion would have to bring back
-				r.unknown(t)
-			}
+		sub := r.subject(ctx, t, source[t.Src], target[t.Dst])
+		if sub.source == nil { // no pass has seen the source, and none ever may: nothing is changed, and nothing is left to retry
+			i, _ := sub.unseen()
+			r.items = append(r.items, i)
 			continue
 		}
 		out = append(out, sub)
@@ -214,51 +278,57 @@ func (r *pass) failedTopic(t drift.Topic, side drift.Side, name, cluster string,
 		remedy = drift.Grant("DescribeConfigs", "--topic "+name)
 	}
 	r.failed(fmt.Errorf("read the settings of topic %q on cluster %s: %w", name, cluster, err), remedy, t)
-	if r.scope.Order != nil || drift.Denied(err) {
+	if !r.off() && (r.scope.Order != nil || drift.Denied(err)) {
 		r.items = append(r.items, drift.Item{Kind: drift.Config, Topic: t.Src, DstTopic: t.Dst, State: drift.Unavailable, Side: side,
-			Why: fmt.Sprintf("read the settings on cluster %s: %v", cluster, err), Remedy: remedy})
+			Why: fmt.Sprintf("read the settings on cluster %s: %v", cluster, err), Remedy: remedy, Effect: "the topic may have other configs than on the source"})
 	}
 }
 
-// unknown notes a topic whose source nobody has seen and cannot see now: nothing of it is changed.
-func (r *pass) unknown(t drift.Topic) {
-	why := "what the source topic's settings were is not in the state topic"
-	r.failed(fmt.Errorf("topic %q: %s", t.Src, why), "", t)
-	r.items = append(r.items, drift.Item{Kind: drift.Config, Topic: t.Src, DstTopic: t.Dst, State: drift.Unavailable, Side: drift.Source, Why: why})
-}
-
-func (r *pass) subject(t drift.Topic, source, target Settings) subject {
+func (r *pass) subject(ctx context.Context, t drift.Topic, source, target Settings) subject {
 	rec := r.o.Journal.recordOf(t.Src, t.Dst, t.DstID, target.Explicit)
-	stored, ok := r.o.Journal.Of(t.Src)
-	s := subject{Topic: t, record: rec, source: source.Explicit, theirs: target.Explicit, full: [2]map[string]string{source.Effective, target.Effective}}
-	s.stale = !ok || stored.DstID != rec.DstID || stored.Intent != nil
-	if r.scope.Promotes() {
-		s.source = rec.Source
+	seen := rec.observed()
+	if !r.scope.Promotes() {
+		seen = r.observe(ctx, t, source, rec)
 	}
+	stored, ok := r.o.Journal.Of(t.Src)
+	s := subject{Topic: t, record: rec, source: seen.explicit, upstream: seen.upstream, theirs: target.Explicit, server: r.brokers.address}
+	s.stale = !ok || stored.DstID != rec.DstID || stored.Intent != nil
 	s.overwrite = r.scope.Link.Configs.Force || r.scope.Order != nil && r.scope.Order.Takeover && r.scope.Order.Covers(t.Src)
-	s.mirror = r.mirror(t, rec.Made)
+	s.reverse = r.scope.Link.ReverseOf != ""
 	s.refused = func(key string, value *string) string { return r.refused.of(t.Dst, key, value) }
+	s.mirror.existing = existing{inherited: seen.inherited, target: target.Effective, fallback: make(values), foreign: !rec.Made, unsynced: !r.scope.Link.Configs.Sync}
+	for key := range recordConfigs {
+		from := values(target.Effective)
+		if values(target.Explicit).has(key) {
+			if from = r.brokers.defaults; !rec.owns(key, target.Explicit) {
+				continue
+			}
+		}
+		if value, ok := from[key]; ok {
+			s.mirror.fallback[key] = value
+		}
+	}
+	s.mirror = r.mirror(s, r.scope.Promotes())
 	return s
 }
 
-func (r *pass) mirror(t drift.Topic, made bool) Mirror {
-	return Mirror{Link: r.scope.Link.Name, Exclude: r.exclude, Replicas: t.DstReplicas, MinISR: r.minISR, Promoted: r.scope.Promotes(),
-		Open: made && r.scope.Link.Configs.Retention == "open" && r.canTrim(t)}
+// mirror returns what the configs of a subject depend on, as a standby or once it is promoted.
+func (r *pass) mirror(s subject, promoted bool) Mirror {
+	m := Mirror{Link: r.scope.Link.Name, Exclude: r.exclude, Replicas: s.DstReplicas, MinISR: r.minISR, Promoted: promoted, existing: s.mirror.existing}
+	m.Open = !promoted && !m.unsynced && s.record.Made && r.scope.Link.Configs.Retention == "open" && r.canTrim(s.Topic)
+	if promoted && m.unsynced { // only Lockstep's own standby values are taken back
+		m.Exclude = func(key string) bool { return key != KeyMinISR && !(standbyKey(key) && s.record.owns(key, s.theirs)) }
+	}
+	return m
 }
 
 // write carries out plans whose records are stored, and notes what became of them.
 func (r *pass) write(ctx context.Context, subjects []subject, plans []plan) {
-	var as []*altering
-	var of []int
-	for i, p := range plans {
-		if len(p.changes) > 0 {
-			as, of = append(as, &altering{topic: subjects[i].Dst, changes: p.changes}), append(of, i)
-		}
-	}
+	as, of := alterings(subjects, plans)
 	if len(as) == 0 {
 		return
 	}
-	for key, err := range apply(ctx, r.o.Target, as) {
+	for key, err := range apply(ctx, alterer{c: r.o.Target}, as) {
 		r.refused.add(refusal{key: key}, err.Error(), r.scope.Now)
 	}
 	landed := make(map[string]Record)
@@ -280,7 +350,9 @@ func (r *pass) write(ctx context.Context, subjects []subject, plans []plan) {
 func (r *pass) settle(s subject, p *plan, ch change, err error) {
 	item := &p.items[ch.item]
 	if err == nil {
-		item.Done = true
+		if item.Done = true; !s.idle(*item) {
+			r.written[s.Dst] = append(r.written[s.Dst], ch)
+		}
 		if ch.value == nil {
 			p.note(ch.key, nil)
 		} else {
@@ -288,24 +360,42 @@ func (r *pass) settle(s subject, p *plan, ch change, err error) {
 		}
 		return
 	}
-	item.Err = err
+	*item = r.rejected(s, *item, err)
+	r.blame(s, *item, err)
 	switch {
 	case refused(err):
-		*item = refusedItem(*item, err.Error())
 		r.refused.add(refusalOf(s.Dst, ch.key, ch.value), err.Error(), r.scope.Now)
-		p.undo(s, ch.key)
 	case drift.Denied(err):
-		item.State, item.Why, item.Remedy, item.Side = drift.Unavailable, err.Error(), drift.Grant("AlterConfigs", "--topic "+s.Dst), drift.Target
-		r.failed(fmt.Errorf("change the settings of topic %q on cluster %s: %w", s.Dst, r.o.Target.Name(), err), item.Remedy, s.Topic)
 		r.refused.bars(s.Dst, err, r.scope.Now)
-		p.undo(s, ch.key)
 	case drift.Unsupported(err):
-		item.State, item.Why = drift.Unavailable, "the target does not know IncrementalAlterConfigs"
-		r.failed(err, "", s.Topic)
 		r.refused.bars("", err, r.scope.Now)
-		p.undo(s, ch.key)
 	default:
-		r.failed(fmt.Errorf("change the settings of topic %q on cluster %s: %w", s.Dst, r.o.Target.Name(), err), "", s.Topic)
+		return // it may have been done
+	}
+	p.undo(s, ch.key)
+}
+
+// rejected returns the item of a change that failed.
+func (r *pass) rejected(s subject, i drift.Item, err error) drift.Item {
+	i.Err = err
+	switch {
+	case refused(err), drift.Unsupported(err) && r.scope.Promotes():
+		return refusedItem(i, err.Error())
+	case drift.Denied(err):
+		i.State, i.Why, i.Remedy, i.Side = drift.Unavailable, err.Error(), drift.Grant("AlterConfigs", "--topic "+s.Dst), drift.Target
+		if s.mirror.unsynced { // such a link does not need the ACL
+			i.State = drift.Refused
+		}
+	case drift.Unsupported(err):
+		i.State, i.Why = drift.Unavailable, "the target does not know IncrementalAlterConfigs"
+	}
+	return i
+}
+
+// blame makes a failed change a fault of the pass, unless a retry cannot help or the change would have had no effect.
+func (r *pass) blame(s subject, i drift.Item, err error) {
+	if i.State != drift.Refused && !s.idle(i) {
+		r.failed(fmt.Errorf("change the settings of topic %q on cluster %s: %w", s.Dst, r.o.Target.Name(), err), i.Remedy, s.Topic)
 	}
 }
 
@@ -334,18 +424,6 @@ func (r *pass) tell(as []*altering) {
 	if done > 0 {
 		r.log.Info("changed settings of target topics", "topics", topics, "settings", done)
 	}
-}
-
-// shown returns what of a topic is shown: what differs, and in a full look what the brokers' defaults make different.
-func (r *pass) shown(s subject, p plan) []drift.Item {
-	items := slices.DeleteFunc(p.items, func(i drift.Item) bool {
-		return i.State == drift.InSync || !r.scope.Full && !i.Done && i.Does == "" && (i.State == drift.Excluded || i.State == drift.Opened)
-	})
-	if r.scope.Full {
-		items = append(items, s.defaults()...)
-	}
-	slices.SortStableFunc(items, func(a, b drift.Item) int { return cmp.Compare(a.Name, b.Name) })
-	return items
 }
 
 // Forget has everything that the target refused asked for again: the configuration changed.

@@ -155,7 +155,7 @@ func TestPart_RefusedKeyIsFoundAlone(t *testing.T) {
 		return nil, ""
 	})
 	r.trims = false
-	r.both("orders", "orders", map[string]string{"segment.ms": "60000", "retention.ms": "3600000"}, nil)
+	r.both("orders", "orders", map[string]string{"segment.ms": "60000", "retention.ms": "3600000000"}, nil)
 	r.both("other", "other", map[string]string{"segment.ms": "60000"}, nil)
 	o := r.pass()
 	for _, i := range o.Items {
@@ -164,7 +164,7 @@ func TestPart_RefusedKeyIsFoundAlone(t *testing.T) {
 		}
 	}
 	for _, topic := range []string{"orders", "other"} {
-		if got := explicit(t, dst, topic); got["segment.ms"] != "60000" || got[KeyAfterMax] != unbounded || got["retention.ms"] != "" {
+		if got := explicit(t, dst, topic); got["segment.ms"] != "60000" || got[KeyAfterMax] != unbounded || topic == "orders" && got["retention.ms"] != "" {
 			t.Errorf("%s has %v", topic, got)
 		}
 	}
@@ -173,7 +173,7 @@ func TestPart_RefusedKeyIsFoundAlone(t *testing.T) {
 		t.Errorf("%d more requests", n.Load()-sent)
 	}
 	// Another value is another question.
-	set(t, r.src, "orders", map[string]*string{"retention.ms": text("7200000")})
+	set(t, r.src, "orders", map[string]*string{"retention.ms": text("7200000000")})
 	if r.pass(); n.Load() == sent {
 		t.Error("the changed setting was not tried")
 	}
@@ -309,13 +309,16 @@ func TestPart_OrderIsAboutItsTopics(t *testing.T) {
 	}
 }
 
+// With configs.sync false nothing is changed, and the source's configs are stored once, for a failover plan.
 func TestPart_Off(t *testing.T) {
 	t.Parallel()
-	r, _ := fakeRig(t)
+	r, dst := fakeRig(t)
+	n := picky(dst, takesAll)
 	r.both("a", "a", map[string]string{"segment.ms": "60000"}, nil)
 	r.scope.Link.Configs.Sync = false
-	if o := r.pass(); o.Condition != drift.Off || r.state.count() > 0 {
-		t.Errorf("%s", o.Condition)
+	r.pass()
+	if o := r.pass(); o.Condition != drift.Off || r.state.count() != 1 || n.Load() > 0 || states(o.Items)["a segment.ms"] != drift.Excluded {
+		t.Errorf("%+v, %d stores, %d changes", o, r.state.count(), n.Load())
 	}
 }
 
@@ -324,6 +327,7 @@ func TestPart_FiveThousandTopics(t *testing.T) {
 	t.Parallel()
 	r, dst := fakeRig(t)
 	const topics = 5000
+	brokers := int32(len(dst.Brokers())) // each is asked for its defaults
 	for i := range topics {
 		name := fmt.Sprintf("t-%04d", i)
 		r.scope.Topics = append(r.scope.Topics, drift.Topic{Src: name, Dst: name, Replicas: 1, DstReplicas: 1})
@@ -353,8 +357,17 @@ func TestPart_FiveThousandTopics(t *testing.T) {
 	if o := r.pass(); o.Condition != drift.OK || len(o.Items) > 0 {
 		t.Errorf("%s: %s, %d items", o.Condition, o.Why, len(o.Items))
 	}
-	if n.Load() > 0 || r.state.count() != puts || reads.Load() > topics/topicsPerDescribe+1 {
+	if n.Load() > 0 || r.state.count() != puts || reads.Load() > topics/topicsPerDescribe+brokers {
 		t.Errorf("%d changes, %d stores, %d reads", n.Load(), r.state.count()-puts, reads.Load())
+	}
+	// A dry run of a promotion is batched too, also when a policy rejects a change of every topic.
+	reads.Store(0)
+	n = picky(dst, func(_ *kmsg.IncrementalAlterConfigsRequest, rr kmsg.IncrementalAlterConfigsRequestResource) (*kerr.Error, string) {
+		return kerr.PolicyViolation, "not " + rr.ResourceName
+	})
+	r.order(drift.Order{Promote: true, DryRun: true})
+	if n.Load() == 0 || n.Load() > topics/10 || reads.Load() > topics/topicsPerDescribe+brokers || r.state.count() != puts {
+		t.Errorf("a dry run: %d validations, %d reads, %d stores", n.Load(), reads.Load(), r.state.count()-puts)
 	}
 }
 
@@ -375,7 +388,7 @@ func TestPart_MirrorThatMayNotBeTrimmed(t *testing.T) {
 		t.Errorf("%+v", o)
 	}
 	got := Read(r.ctx(), r.part.o.Target, []string{"orders"}, nil, false)["orders"].Explicit
-	if got["retention.ms"] != "60000" || got["retention.bytes"] != "" {
+	if got["retention.ms"] != "60000" || got["retention.bytes"] != Forever {
 		t.Errorf("settings of the mirror: %v", got)
 	}
 	r.trims = true

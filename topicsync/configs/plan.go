@@ -17,8 +17,11 @@ type subject struct {
 	// refused says why the target does not take a change, "" when it does as far as is known; nil when nothing is.
 	refused func(key string, value *string) string
 	// stale says that what is stored is of another topic than stands there now.
-	stale bool
-	full  [2]map[string]string // effective settings of source and target; nil unless everything is compared
+	stale    bool
+	upstream Upstream
+	// reverse says that the target is the former primary: its timestamp configs were chosen for a primary, not for a mirror.
+	reverse bool
+	server  string // a broker of the target, for commands that are printed
 }
 
 // change is one write to a topic of the target.
@@ -37,7 +40,8 @@ type plan struct {
 
 // differs reports whether the record is another one than that which is stored.
 func (p *plan) differs(s subject) bool {
-	return s.stale || s.record.Source == nil || !maps.Equal(s.record.Source, s.source) || !maps.EqualFunc(s.record.Written, p.record.Written, Base.equal)
+	return s.stale || s.record.Source == nil || !maps.Equal(s.record.Source, s.source) ||
+		!maps.Equal(s.record.Inherited, p.record.Inherited) || s.record.Upstream != s.upstream || !maps.EqualFunc(s.record.Written, p.record.Written, Base.equal)
 }
 
 // plan compares a topic. It is pure.
@@ -45,7 +49,8 @@ func (s subject) plan() plan {
 	want, left := s.mirror.Wanted(s.source)
 	p := plan{record: s.record}
 	p.record.Written, p.record.Source = maps.Clone(s.record.Written), s.source
-	for _, key := range keys(want, s.record.Written, s.source) {
+	p.record.Inherited, p.record.Upstream = s.mirror.inherited, s.upstream
+	for _, key := range keys(want, s.record.Written, left) {
 		w, wanted := want[key]
 		i := drift.Item{Kind: drift.Config, Topic: s.Src, DstTopic: s.Dst, Name: key, Source: valueOf(s.source, key), Target: valueOf(s.theirs, key)}
 		switch {
@@ -54,6 +59,12 @@ func (s subject) plan() plan {
 			p.wanted(s, i, w)
 		case s.mirror.Exclude(key): // also what lockstep wrote before it was excluded stays
 			i.State, i.Why = drift.Excluded, "configs.exclude names it"
+			p.items = append(p.items, i)
+		case left[key].Why == whyNotShortened, left[key].Why == whyNotCompacted:
+			i.State, i.Side, i.Why, i.Remedy = drift.Excluded, drift.Target, left[key].Why, s.setCommand(key, left[key].Value)
+			if i.Target != nil && !s.record.owns(key, s.theirs) {
+				i.State = drift.Kept
+			}
 			p.items = append(p.items, i)
 		case left[key].Why != "":
 			i.State, i.Why = drift.Excluded, left[key].Why
@@ -79,8 +90,10 @@ func follows(key string) bool {
 func (p *plan) wanted(s subject, i drift.Item, w Want) {
 	base, ours := p.record.Written[i.Name]
 	i.State = w.State
+	// The promotion of a reverse link restores a value that the source has too.
+	overwrite := s.overwrite || s.reverse && follows(i.Name) && i.Target != nil && same(i.Target, valueOf(merged(s.source, s.mirror.inherited), i.Name))
 	switch {
-	case same(i.Target, i.Wanted):
+	case equivalent(i.Name, i.Target, i.Wanted):
 		if w.State == drift.Pending {
 			i.State = drift.InSync
 		}
@@ -91,9 +104,9 @@ func (p *plan) wanted(s subject, i drift.Item, w Want) {
 		i.State, i.Why = drift.Excluded, s.refusal(i.Name, i.Wanted) // nobody asked for it but lockstep
 	case s.refusal(i.Name, i.Wanted) != "":
 		i = refusedItem(i, s.refusal(i.Name, i.Wanted))
-	case !s.overwrite && ours && !base.is(i.Target):
+	case !overwrite && ours && !base.is(i.Target):
 		i = kept(i, s)
-	case !s.overwrite && !ours && i.Target != nil:
+	case !overwrite && !ours && i.Target != nil:
 		i = kept(i, s)
 	default:
 		i.Does = fmt.Sprintf("set %s to %s", i.Name, w.Value)
@@ -110,7 +123,7 @@ func kept(i drift.Item, s subject) drift.Item {
 	if i.Target == nil {
 		i.Why = "somebody else removed it on the target"
 	}
-	i.Remedy = fmt.Sprintf("lockstep topics sync %s:%s sets it to %s", s.mirror.Link, s.Src, *i.Wanted)
+	i.Remedy = fmt.Sprintf("lockstep topics sync %s:%s", s.mirror.Link, s.Src)
 	return i
 }
 
@@ -124,7 +137,7 @@ func (s subject) refusal(key string, value *string) string {
 
 // refusedItem is an item that the target does not take.
 func refusedItem(i drift.Item, why string) drift.Item {
-	i.State, i.Why, i.Side = drift.Refused, why, drift.Configuration
+	i.State, i.Why, i.Side = drift.Refused, why, drift.Target
 	i.Remedy = fmt.Sprintf("leave it out with configs.exclude: [%q]", i.Name)
 	return i
 }
@@ -141,14 +154,16 @@ func (p *plan) unwanted(s subject, i drift.Item) {
 		i = refusedItem(i, s.refusal(i.Name, nil))
 	case ours && base.is(i.Target):
 		i.State, i.Does = drift.Pending, "remove "+i.Name
-		i.Why = "the source does not set it any more"
+		if i.Why = "the source does not set it any more"; s.mirror.Promoted {
+			i.Why = "the target's broker default applies"
+		}
 		p.write(i, nil)
 		return
 	case ours:
 		p.note(i.Name, nil) // somebody else's by now
 		i.State, i.Side = drift.Kept, drift.Target
 		i.Why = "the source does not set it any more, and somebody else changed what lockstep had written"
-		i.Remedy = fmt.Sprintf("kafka-configs.sh --bootstrap-server SERVER --alter --entity-type topics --entity-name %s --delete-config %s", s.Dst, i.Name)
+		i.Remedy = s.alterCommand("--delete-config " + i.Name)
 	}
 	if i.State != "" {
 		p.items = append(p.items, i)

@@ -31,7 +31,7 @@ type Settings struct {
 func Read(ctx context.Context, c *kafka.Cluster, topics, keys []string, effective bool) map[string]Settings {
 	out := make(map[string]Settings, len(topics))
 	for chunk := range slices.Chunk(topics, topicsPerDescribe) {
-		resp, err := readOnce(ctx, c, chunk, keys)
+		resp, err := readOnce(ctx, c.Admin(), chunk, keys)
 		if err != nil {
 			for _, topic := range chunk {
 				out[topic] = Settings{Err: err}
@@ -50,7 +50,7 @@ func Read(ctx context.Context, c *kafka.Cluster, topics, keys []string, effectiv
 	return out
 }
 
-func readOnce(ctx context.Context, c *kafka.Cluster, topics, keys []string) (*kmsg.DescribeConfigsResponse, error) {
+func readOnce(ctx context.Context, from kmsg.Requestor, topics, keys []string) (*kmsg.DescribeConfigsResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	req := kmsg.NewPtrDescribeConfigsRequest()
@@ -59,7 +59,7 @@ func readOnce(ctx context.Context, c *kafka.Cluster, topics, keys []string) (*km
 		r.ResourceType, r.ResourceName, r.ConfigNames = kmsg.ConfigResourceTypeTopic, topic, keys
 		req.Resources = append(req.Resources, r)
 	}
-	return req.RequestWith(ctx, c.Admin())
+	return req.RequestWith(ctx, from)
 }
 
 func settingsOf(r kmsg.DescribeConfigsResponseResource, effective bool) Settings {

@@ -21,7 +21,8 @@ func realRig(t *testing.T, c *kafkatest.Cluster, source, target map[string]strin
 
 // with returns settings of a mirror: those that are opened, and others.
 func with(others map[string]string) map[string]string {
-	all := map[string]string{KeyAfterMax: unbounded, KeyBeforeMax: unbounded, KeyRetention: Forever, KeyRetentionBytes: Forever}
+	all := map[string]string{KeyAfterMax: unbounded, KeyBeforeMax: unbounded, KeyRetention: Forever, KeyRetentionBytes: Forever,
+		KeyCleanup: "delete", KeyTimestampType: createTime}
 	for k, v := range others {
 		all[k] = v
 	}
@@ -92,7 +93,7 @@ func TestReal_RefusedSettings(t *testing.T) {
 	if got := states(o.Items)[topic+" message.downconversion.enable"]; got != drift.Refused || o.Condition != drift.OK {
 		t.Errorf("%s: %s, %+v", o.Condition, o.Why, o.Items)
 	}
-	r.eventually(topic, map[string]string{"segment.ms": "60000", KeyAfterMax: unbounded, KeyBeforeMax: unbounded})
+	r.eventually(topic, with(map[string]string{"segment.ms": "60000", KeyRetention: week}))
 	puts := r.state.count()
 	if r.settled(); r.state.count() != puts {
 		t.Errorf("%d stores in passes with nothing to do", r.state.count()-puts)
@@ -140,7 +141,7 @@ func TestReal_FullShowsDefaults(t *testing.T) {
 	r.both(topic, topic, nil, map[string]string{"flush.ms": "1000"})
 	r.pass()
 	// The brokers' default asks for more replicas in sync than the mirror has.
-	r.eventually(topic, map[string]string{KeyMinISR: "1", KeyAfterMax: unbounded, KeyBeforeMax: unbounded, "flush.ms": "1000"})
+	r.eventually(topic, with(map[string]string{KeyMinISR: "1", KeyRetention: week, "flush.ms": "1000"}))
 	s := r.scope
 	s.Full, s.Order = true, &drift.Order{DryRun: true}
 	got := states(r.part.Pass(r.ctx(), s).Items)

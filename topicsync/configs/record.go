@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"lockstep/internal/model"
+	"lockstep/topicsync/drift"
 )
 
 // Record is what the state topic holds of one source topic's copy.
@@ -23,6 +24,11 @@ type Record struct {
 	Written map[string]Base `json:"written,omitempty"`
 	// Source are the source topic's explicit settings as they were last seen; nil before they were.
 	Source map[string]string `json:"source"`
+	// Inherited are the configs that the source topic took from its brokers; nil in a record of an earlier version, and until the
+	// first pass over a new topic.
+	Inherited map[string]string `json:"inherited,omitzero"`
+	// Upstream is set when the source topic is itself a mirror.
+	Upstream Upstream `json:"upstream,omitzero"`
 }
 
 // Base is a setting that lockstep wrote. While a write is under way Was is what stood there before: whether the write
@@ -51,12 +57,22 @@ func (j *Journal) Made(topic string, dst model.TopicID) bool {
 	return ok && r.Made && r.DstID == dst
 }
 
+// prepared reports whether a pass has compared a topic's effective configs and finished its writes.
+func (j *Journal) prepared(t drift.Topic) bool {
+	r, ok := j.Of(t.Src)
+	for _, b := range r.Written {
+		ok = ok && !b.Pending
+	}
+	return ok && r.Dst == t.Dst && r.DstID == t.DstID && r.Inherited != nil
+}
+
 // Intend notes topics that are about to be created, with their settings, by source topic.
 func (j *Journal) Intend(ctx context.Context, creations []Creation) error {
 	records := make(map[string]Record, len(creations))
 	for _, c := range creations {
 		r, _ := j.Of(c.Topic)
 		r.Dst, r.DstID, r.Made, r.Written, r.Intent, r.Source = c.Dst, model.TopicID{}, false, nil, c.Settings, c.Source
+		r.Inherited, r.Upstream = nil, Upstream{}
 		if r.Intent == nil {
 			r.Intent = map[string]string{}
 		}
@@ -101,7 +117,7 @@ func (j *Journal) recordOf(topic, dst string, id model.TopicID, theirs map[strin
 	case r.Intent != nil && maps.Equal(r.Intent, theirs):
 		return made(Creation{Topic: topic, Dst: dst, Settings: r.Intent, Source: r.Source, ID: id})
 	case r.DstID != id:
-		return Record{Dst: dst, DstID: id, Source: r.Source}
+		return Record{Dst: dst, DstID: id, Source: r.Source, Inherited: r.Inherited, Upstream: r.Upstream}
 	}
 	r.Intent = nil
 	return r

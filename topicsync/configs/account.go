@@ -1,0 +1,198 @@
+package configs
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"lockstep/topicsync/drift"
+)
+
+// differences returns an item for every effective config of the source that the target topic does not have once the plan of a
+// promotion is carried out.
+func (s subject) differences(p plan) (items []drift.Item) {
+	source := merged(s.source, s.mirror.inherited).withoutOldBound()
+	target, unknown := s.after(p)
+	for _, key := range slices.Sorted(maps.Keys(source)) {
+		i := s.item(key)
+		i.Source, i.Target = valueOf(source, key), valueOf(target, key)
+		// A default that only the source's Kafka version has is nothing that anybody chose, or could set on the target.
+		onlyThere := i.Target == nil && !values(s.source).has(key)
+		if unknown[key] || onlyThere || equivalent(key, i.Source, i.Target) {
+			continue
+		}
+		i.Effect, i.Destroys = effect(key, source, target)
+		items = append(items, s.explain(i, p))
+	}
+	return items
+}
+
+// after returns the target's effective configs once a plan is carried out, and the keys whose value is not known by then.
+func (s subject) after(p plan) (target values, unknown map[string]bool) {
+	target, unknown = merged(s.mirror.target, nil), make(map[string]bool)
+	for _, ch := range p.changes {
+		value := ch.value
+		if value == nil {
+			value = valueOf(s.mirror.fallback, ch.key)
+		}
+		switch state := p.items[ch.item].State; {
+		case state == drift.Refused, state == drift.Unavailable:
+		case value == nil:
+			unknown[ch.key] = true
+		default:
+			target[ch.key] = *value
+		}
+	}
+	return target.withoutOldBound(), unknown
+}
+
+// explain adds to a difference why the promotion leaves it, and how it goes.
+func (s subject) explain(i drift.Item, p plan) drift.Item {
+	planned := p.find(i.Name)
+	if planned.State == "" && isBound(i.Name) {
+		planned = p.find(keyDifferenceMax)
+	}
+	i.Side, i.Remedy = drift.Target, s.setCommand(i.Name, *i.Source)
+	switch never := (Mirror{Promoted: true}).never(i.Name); {
+	case planned.State == drift.Refused, planned.State == drift.Unavailable:
+		i.State, i.Why, i.Remedy, i.Err = planned.State, planned.Why, planned.Remedy, planned.Err
+	case s.mirror.unsynced:
+		i.State, i.Side, i.Why, i.Remedy = drift.Excluded, drift.Configuration, "configs.sync is false", "set configs.sync: true"
+	case s.mirror.Exclude(i.Name):
+		i.State, i.Side, i.Why, i.Remedy = drift.Excluded, drift.Configuration, "configs.exclude names it", "remove "+i.Name+" from configs.exclude"
+	case never != "":
+		i.State, i.Why, i.Remedy = drift.Excluded, never, "to accept it, set configs.exclude: [\""+i.Name+"\"]"
+	case i.Name == KeyMinISR && planned.Wanted != nil && planned.Why != "" && planned.State != drift.Kept:
+		i.State, i.Why, i.Remedy = drift.Excluded, planned.Why, "add replicas to the target topic, and raise replication_factor for new ones"
+	case planned.State == drift.Kept, planned.State == drift.Excluded:
+		i.State, i.Why = planned.State, planned.Why
+	case planned.Why == whyNotShortened:
+		i.State, i.Why = drift.Excluded, planned.Why
+	case values(s.theirs).has(i.Name):
+		i.State, i.Why = drift.Kept, "only the target sets it"
+	default:
+		i.State, i.Why = drift.Default, "the brokers' defaults differ"
+	}
+	return i
+}
+
+// restamped names a standby whose brokers replace the timestamps of copied records. That is a difference also where the source
+// topic has LogAppendTime itself. A promoted topic is told from a standby by Lockstep having written the value.
+func (s subject) restamped(p plan) (drift.Item, bool) {
+	const key = KeyTimestampType
+	base, ours := s.record.Written[key]
+	if s.mirror.target[key] != logAppendTime || ours && base.is(valueOf(s.theirs, key)) {
+		return drift.Item{}, false
+	}
+	i := s.item(key)
+	i.Source, i.Target = drift.Text(createTime), drift.Text(logAppendTime)
+	i = s.explain(i, p)
+	i.Source, i.Effect = valueOf(merged(s.source, s.mirror.inherited), key), "the target replaces the timestamps of copied records with its own time"
+	return i, true
+}
+
+// unseen names a topic whose effective configs on the source are not all known.
+func (s subject) unseen() (drift.Item, bool) {
+	i := s.item("")
+	i.State, i.Side = drift.Unavailable, drift.Source
+	switch {
+	case s.upstream.Unknown != "":
+		i.Why, i.Remedy = s.upstream.Unknown, s.upstream.Remedy
+		i.Effect = "the topic may be promoted with a standby's configs: unlimited retention, CreateTime and no timestamp bounds"
+	case s.mirror.inherited == nil:
+		i.Why = "the source topic's effective configs are not in the state topic"
+		i.Effect = "the topic may have other configs than on the source; unlimited retention stays unlimited"
+		i.Remedy = "lockstep run stores them when the source is reachable and allows DescribeConfigs on topic " + s.Src
+	default:
+		return i, false
+	}
+	return i, true
+}
+
+// find returns the plan's item of a key, the zero item if it has none.
+func (p *plan) find(key string) drift.Item {
+	if n := slices.IndexFunc(p.items, func(i drift.Item) bool { return i.Name == key }); n >= 0 {
+		return p.items[n]
+	}
+	return drift.Item{}
+}
+
+// shown returns the items of a topic: what the pass changes, and what will differ after a promotion. A standby also shows what
+// differs until then.
+func (r *pass) shown(s subject, p plan) []drift.Item {
+	promoted, promotion := s, p
+	if !r.scope.Promotes() {
+		promoted.mirror = r.mirror(s, true)
+		promotion = promoted.plan()
+		r.spare(promoted, &promotion)
+	}
+	lasting := promoted.differences(promotion)
+	// A standby that is getting CreateTime in this pass, and a topic that is promoted, replace no more timestamps.
+	stamp := p.find(KeyTimestampType)
+	if i, ok := s.restamped(p); ok && (r.scope.Promotes() && r.scope.DryRun() || !r.scope.Promotes() && (stamp.Does == "" || stamp.Err != nil)) {
+		lasting = append(slices.DeleteFunc(lasting, func(x drift.Item) bool { return x.Name == i.Name }), i)
+	}
+	if i, ok := s.unseen(); ok {
+		lasting = append(lasting, i)
+	}
+	var items []drift.Item
+	for _, i := range p.items {
+		if !r.shows(s, i) {
+			continue
+		}
+		n := slices.IndexFunc(lasting, func(x drift.Item) bool { return x.Name == i.Name })
+		switch {
+		case n < 0:
+		case i.Does == "" && i.State == drift.Excluded, r.scope.Promotes() && (i.Does == "" || i.State != drift.Pending):
+			continue
+		default:
+			i.Effect, i.Destroys = lasting[n].Effect, lasting[n].Destroys
+			if r.scope.Promotes() { // the change does not end the difference
+				i.State, i.Side, i.Why, i.Remedy = lasting[n].State, lasting[n].Side, lasting[n].Why, lasting[n].Remedy
+			}
+			lasting = slices.Delete(lasting, n, n+1)
+		}
+		items = append(items, s.withEffective(i))
+	}
+	items = append(items, lasting...)
+	slices.SortStableFunc(items, func(a, b drift.Item) int { return strings.Compare(a.Name, b.Name) })
+	return items
+}
+
+// shows reports whether an item of a plan is shown for its own sake, and not only when it names a lasting difference.
+func (r *pass) shows(s subject, i drift.Item) bool {
+	switch {
+	case i.State == drift.InSync, s.idle(i):
+		return false
+	case r.scope.Promotes():
+		return i.Does != "" && i.State != drift.Refused
+	case i.Does != "":
+		return true
+	case i.State == drift.Excluded:
+		return r.scope.Full && r.scope.Link.Configs.Sync && !equivalent(i.Name, i.Source, valueOf(s.mirror.target, i.Name))
+	}
+	return r.scope.Full || i.State != drift.Opened
+}
+
+// idle reports whether an item is about a default of the source that the target has in effect, with or without the change.
+func (s subject) idle(i drift.Item) bool {
+	if _, decides := recordConfigs[i.Name]; !decides || i.Source != nil || i.State == drift.Opened || isBound(i.Name) {
+		return false
+	}
+	next := i.Wanted
+	if next == nil && i.Does != "" {
+		next = valueOf(s.mirror.fallback, i.Name)
+	}
+	return next != nil && equivalent(i.Name, next, valueOf(s.mirror.target, i.Name)) && (i.State != drift.Staged || i.Does != "")
+}
+
+// withEffective fills in broker defaults where a topic does not set an item's config.
+func (s subject) withEffective(i drift.Item) drift.Item {
+	if i.Source == nil {
+		i.Source = valueOf(s.mirror.inherited, i.Name)
+	}
+	if i.Target == nil {
+		i.Target = valueOf(s.mirror.target, i.Name)
+	}
+	return i
+}

@@ -1,0 +1,121 @@
+package configs
+
+import (
+	"context"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/pause"
+)
+
+const (
+	// brokersTimeout bounds what is requested from every broker: one that hangs must not hold up a pass.
+	brokersTimeout = 2 * time.Second
+	// appliedTimeout bounds the wait for brokers to apply a change, and appliedPoll is the pause between two requests.
+	appliedTimeout, appliedPoll = 5 * time.Second, 20 * time.Millisecond
+)
+
+// brokers is what a pass knows of the target's brokers.
+type brokers struct {
+	ids     []int32
+	address string // of one of them, for commands that are printed
+	// defaults are the recordConfigs of a topic that sets none. A key is missing unless every broker reports the same value.
+	defaults values
+}
+
+// describeBrokers never fails: without a default, a config is set explicitly.
+func describeBrokers(ctx context.Context, c *kafka.Cluster) brokers {
+	ctx, cancel := context.WithTimeout(ctx, brokersTimeout)
+	defer cancel()
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{} // nil would request all
+	meta, err := req.RequestWith(ctx, c.Admin())
+	if err != nil || len(meta.Brokers) == 0 {
+		return brokers{address: "HOST:PORT"}
+	}
+	first := slices.MinFunc(meta.Brokers, func(a, b kmsg.MetadataResponseBroker) int { return int(a.NodeID - b.NodeID) })
+	out := brokers{address: net.JoinHostPort(first.Host, strconv.Itoa(int(first.Port)))}
+	each := make([]values, len(meta.Brokers))
+	var wg sync.WaitGroup
+	for n, b := range meta.Brokers {
+		out.ids = append(out.ids, b.NodeID)
+		wg.Go(func() { each[n] = topicDefaults(ctx, c, b.NodeID) })
+	}
+	wg.Wait()
+	out.defaults = each[0]
+	for _, other := range each[1:] {
+		maps.DeleteFunc(out.defaults, func(key, value string) bool { return !same(&value, valueOf(other, key)) })
+	}
+	return out
+}
+
+// topicDefaults returns one broker's defaults of the recordConfigs, by their topic keys.
+func topicDefaults(ctx context.Context, c *kafka.Cluster, broker int32) values {
+	const minutes, hours = "log.retention.minutes", "log.retention.hours"
+	r := kmsg.NewDescribeConfigsRequestResource()
+	r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker))
+	r.ConfigNames = append(slices.Collect(maps.Values(recordConfigs)), minutes, hours)
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = append(req.Resources, r)
+	resp, err := req.RequestWith(ctx, c.Admin())
+	if err != nil || len(resp.Resources) != 1 {
+		return nil
+	}
+	has, out := settingsOf(resp.Resources[0], true).Effective, make(values)
+	for key, name := range recordConfigs {
+		if value, ok := has[name]; ok {
+			out[key] = value
+		}
+	}
+	for _, unit := range []struct {
+		name string
+		is   time.Duration
+	}{{minutes, time.Minute}, {hours, time.Hour}} {
+		if n, err := strconv.ParseInt(has[unit.name], 10, 64); err == nil && !out.has(KeyRetention) {
+			out[KeyRetention] = strconv.FormatInt(max(n*unit.is.Milliseconds(), -1), 10)
+		}
+	}
+	if out.has(KeyBeforeMax) {
+		out[KeyBeforeMax], out[KeyAfterMax] = TimestampBounds(out)
+	}
+	return out
+}
+
+// awaitApplied waits until every broker shows the changes, or appliedTimeout is over. The controller responds to
+// IncrementalAlterConfigs before the partition leaders have applied it.
+func awaitApplied(ctx context.Context, c *kafka.Cluster, ids []int32, changes map[string][]change) {
+	ctx, cancel := context.WithTimeout(ctx, appliedTimeout)
+	defer cancel()
+	var wg sync.WaitGroup
+	for _, id := range ids {
+		wg.Go(func() {
+			for topics := range slices.Chunk(slices.Sorted(maps.Keys(changes)), topicsPerDescribe) {
+				for !applied(ctx, c.Admin().Broker(int(id)), topics, changes) && pause.For(ctx, appliedPoll) {
+				}
+			}
+		})
+	}
+	wg.Wait()
+}
+
+// applied reports whether a broker shows the changes of some topics.
+func applied(ctx context.Context, broker kmsg.Requestor, topics []string, changes map[string][]change) bool {
+	resp, err := readOnce(ctx, broker, topics, nil)
+	if err != nil {
+		return false
+	}
+	for _, r := range resp.Resources {
+		has := settingsOf(r, false).Explicit
+		if slices.ContainsFunc(changes[r.ResourceName], func(ch change) bool { return !equivalent(ch.key, ch.value, valueOf(has, ch.key)) }) {
+			return false
+		}
+	}
+	return true
+}

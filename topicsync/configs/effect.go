@@ -1,0 +1,92 @@
+package configs
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockstep/topicsync/drift"
+)
+
+// effect returns what it means for applications that the target has another value of a config than the source, and whether the
+// target removes records that the source keeps. source and target are effective configs.
+func effect(key string, source, target values) (text string, destroys bool) {
+	has, had := target[key], source[key]
+	lower := less(has, had)
+	switch {
+	case !target.has(key):
+		return fmt.Sprintf("the target does not apply %s=%s", key, had), false
+	case key == KeyCleanup:
+		return cleanupEffect(source, target)
+	case slices.Contains(retentionKeys, key) && source.applies(key) && target.applies(key):
+		return retentionEffect(key, lower) + fmt.Sprintf(" (%s, on the source %s)", has, had), lower
+	case key == KeyTimestampType && has == logAppendTime:
+		return "the target replaces the timestamps of records with its own time", false
+	case key == KeyTimestampType:
+		return "new records keep their producer's timestamp instead of getting the broker's time", false
+	case isBound(key) && lower:
+		return "the target rejects timestamps that the source accepts", false
+	case isBound(key):
+		return "the target accepts timestamps that the source rejects", false
+	case key == keyMaxMessage && lower:
+		return fmt.Sprintf("the target rejects batches over %s bytes, which the source accepts up to %s", has, had), false
+	case key == KeyMinISR && lower:
+		return fmt.Sprintf("writes with acks=all are acknowledged by %s replicas instead of %s", has, had), false
+	case key == KeyMinISR:
+		return fmt.Sprintf("writes with acks=all fail with fewer than %s in-sync replicas instead of %s", has, had), false
+	}
+	return fmt.Sprintf("the topic has %s=%s instead of %s", key, quoteEmpty(has), quoteEmpty(had)), false
+}
+
+func cleanupEffect(source, target values) (text string, destroys bool) {
+	switch {
+	case target.compacts() && !source.compacts():
+		return "the target compacts away records that the source keeps, and rejects records without a key", true
+	case target.expires() && !source.deletes():
+		return "the target deletes records by age or size that the source keeps", true
+	case source.compacts() && !target.compacts():
+		return "the target does not compact, so old values of a key stay", false
+	}
+	return fmt.Sprintf("the target cleans up by %q instead of %q", target[KeyCleanup], source[KeyCleanup]), false
+}
+
+func retentionEffect(key string, lower bool) string {
+	what := "deletes records"
+	switch key {
+	case keyDeleteRetention:
+		what = "removes tombstones"
+	case keyMinCompaction:
+		what = "compacts records"
+	}
+	if lower {
+		return "the target " + what + " that the source keeps"
+	}
+	return "the target " + what + " later than the source, or never"
+}
+
+func quoteEmpty(value string) string {
+	if value == "" {
+		return `""`
+	}
+	return value
+}
+
+// setCommand returns the command that gives the target topic a value.
+func (s subject) setCommand(key, value string) string {
+	pair := key + "=" + value
+	if strings.Contains(value, ",") {
+		pair = key + "=[" + value + "]"
+	}
+	if strings.ContainsAny(pair, "[]{}*\"' $&;|<>()") {
+		pair = "'" + strings.ReplaceAll(pair, "'", `'\''`) + "'"
+	}
+	return s.alterCommand("--add-config " + pair)
+}
+
+func (s subject) alterCommand(change string) string {
+	return fmt.Sprintf("kafka-configs.sh --bootstrap-server %s --alter --entity-type topics --entity-name %s %s", s.server, s.Dst, change)
+}
+
+func (s subject) item(key string) drift.Item {
+	return drift.Item{Kind: drift.Config, Topic: s.Src, DstTopic: s.Dst, Name: key}
+}

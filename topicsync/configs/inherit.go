@@ -1,0 +1,121 @@
+package configs
+
+import (
+	"maps"
+	"slices"
+
+	"lockstep/topicsync/drift"
+)
+
+// Why a topic that Lockstep did not create does not get the source's value. It is not removed either.
+const (
+	whyNotShortened = "Lockstep does not shorten retention on a topic that it did not create"
+	whyNotCompacted = "Lockstep does not start compaction on a topic that holds records which it did not copy"
+)
+
+// existing is what a Mirror knows of a target topic that exists, and of the source's broker defaults. It is empty for a topic
+// that is about to be created.
+type existing struct {
+	inherited values // what the source topic takes from its brokers; nil: not known
+	target    values // the target topic's effective configs
+	// fallback is what the target topic has of the recordConfigs when Lockstep sets nothing. A key is missing where that is not
+	// known, or where another client has set it.
+	fallback values
+	foreign  bool // Lockstep did not create the target topic
+	occupied bool // it holds records, and this link has never copied to it
+	unsynced bool // configs.sync is false: a promotion only takes back standby values
+}
+
+// withDefaults returns the source's explicit configs, and those of its broker defaults that the target topic has to set.
+func (m Mirror) withDefaults(explicit map[string]string) map[string]string {
+	if m.target == nil {
+		return explicit
+	}
+	all := merged(explicit, m.inherited).forTarget(m.target)
+	out := maps.Clone(all)
+	maps.DeleteFunc(out, func(key, value string) bool {
+		_, decides := recordConfigs[key]
+		switch {
+		case m.unsynced && (key == KeyMinISR || isBound(key)):
+			return true
+		case values(explicit).has(key):
+			return false
+		}
+		return !decides || !m.target.has(key) || !m.needs(key, value, all)
+	})
+	// Where the source's retention was never stored, the target's default could delete what the source keeps.
+	for _, key := range []string{KeyRetention, KeyRetentionBytes} {
+		if m.Promoted && !all.has(key) && m.target[key] == Forever && m.fallback[key] != Forever {
+			out[key] = Forever
+		}
+	}
+	return out
+}
+
+// needs reports whether the target topic has to set a value that the source topic takes from its brokers. A standby sets all
+// that remove records, also where both defaults are equal: the target's default can change between two passes, and what it
+// removes is gone.
+func (m Mirror) needs(key, value string, source values) bool {
+	switch {
+	case m.Promoted && key == KeyTimestampType && value == logAppendTime: // see restamped
+		return true
+	case m.Promoted:
+	case key == KeyCleanup, slices.Contains(retentionKeys, key) && source.applies(key):
+		return true
+	case key == keyMaxMessage && less(value, m.fallback[key]): // the source may hold batches from before its limit was lowered
+		return false
+	}
+	return !equivalent(key, &value, valueOf(m.fallback, key))
+}
+
+// keepTimestamps has a standby keep the timestamps of copied records, whatever the target's defaults are or become.
+func (m Mirror) keepTimestamps(want map[string]Want, source values) {
+	if m.target.has(KeyTimestampType) && !m.Exclude(KeyTimestampType) {
+		w := Want{Value: createTime, State: drift.Pending}
+		if source[KeyTimestampType] == logAppendTime {
+			w.State, w.Why = drift.Staged, m.never(KeyTimestampType)
+		}
+		want[KeyTimestampType] = w
+	}
+	if m.target.has(keyDifferenceMax) && m.fallback[keyDifferenceMax] != unbounded && !m.Exclude(keyDifferenceMax) {
+		want[keyDifferenceMax] = Want{Value: unbounded, State: drift.Opened, Why: whyUnbounded}
+	}
+}
+
+// keepRecords takes out of want what would have a topic that Lockstep did not create remove records sooner than it does.
+func (m Mirror) keepRecords(want map[string]Want, left map[string]Left) {
+	leave := func(key, value, why string) {
+		delete(want, key)
+		left[key] = Left{key, value, why}
+	}
+	result := func(key string) string {
+		if w, ok := want[key]; ok {
+			return w.Value
+		}
+		if m.Exclude(key) {
+			return m.target[key]
+		}
+		return m.fallback[key]
+	}
+	next := values{KeyCleanup: result(KeyCleanup)}
+	startsDeleting := next.deletes() && m.target.has(KeyCleanup) && !m.target.deletes()
+	switch {
+	case m.occupied && next.compacts() && !m.target.compacts():
+		leave(KeyCleanup, next[KeyCleanup], whyNotCompacted)
+	case startsDeleting && (m.Exclude(KeyRetention) || m.Exclude(KeyRetentionBytes)):
+		leave(KeyCleanup, next[KeyCleanup], whyNotShortened)
+	case startsDeleting: // so far its retention had no effect
+		for _, key := range []string{KeyRetention, KeyRetentionBytes} {
+			want[key] = Want{Value: Forever, State: drift.Pending, Why: whyNotShortened}
+		}
+	}
+	for _, key := range retentionKeys {
+		if value := result(key); less(value, m.target[key]) {
+			leave(key, value, whyNotShortened)
+		}
+	}
+}
+
+func isBound(key string) bool {
+	return key == KeyBeforeMax || key == KeyAfterMax || key == keyDifferenceMax
+}

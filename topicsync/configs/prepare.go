@@ -1,0 +1,52 @@
+package configs
+
+import (
+	"context"
+	"slices"
+
+	"lockstep/internal/kafka"
+	"lockstep/topicsync/drift"
+)
+
+// Prepare gives mirrors the source's effective configs before their first record, and returns when the target's brokers have
+// applied them. Topics that have had a pass before cost no request. It returns what failed, by source topic; a config that the
+// target rejects is no failure. It may be called while a pass runs.
+func (p *Part) Prepare(ctx context.Context, s drift.Scope) map[string]error {
+	s.Topics = slices.DeleteFunc(slices.Clone(s.Topics), p.o.Journal.prepared)
+	if len(s.Topics) == 0 {
+		return nil
+	}
+	r, err := p.run(ctx, s)
+	if err != nil {
+		return nil // Pass reports it
+	}
+	if len(r.written) > 0 {
+		awaitApplied(ctx, p.o.Target, r.brokers.ids, r.written)
+	}
+	return r.missed
+}
+
+// markOccupied finds the topics that would start to compact records which this link did not copy.
+func (r *pass) markOccupied(ctx context.Context, subjects []subject) {
+	var parts []kafka.Part
+	of := make(map[string]*subject)
+	for n := range subjects {
+		s := &subjects[n]
+		if s.record.Made || s.mirror.target.compacts() || !merged(s.source, s.mirror.inherited).compacts() || r.o.Copied != nil && r.o.Copied(s.Topic) {
+			continue
+		}
+		of[s.Dst] = s
+		for p := range int32(s.DstPartitions) {
+			parts = append(parts, kafka.Part{Topic: s.Dst, ID: s.DstID, Partition: p})
+		}
+	}
+	if len(parts) == 0 {
+		return
+	}
+	starts, ends := r.o.Target.ListOffsets(ctx, parts, kafka.AtStart, false), r.o.Target.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	for _, p := range parts {
+		if starts[p].Err != nil || ends[p].Err != nil || starts[p].Offset < ends[p].Offset {
+			of[p.Topic].mirror.occupied = true
+		}
+	}
+}

@@ -1,0 +1,99 @@
+package configs
+
+import (
+	"context"
+	"maps"
+
+	"lockstep/topicsync/drift"
+)
+
+// Upstream is what is known of a source topic that is itself another link's mirror, as B is in a chain A -> B -> C.
+type Upstream struct {
+	// StateTopic is the other link's, on the source. The record's Source and Inherited have A's values in place of B's standby values.
+	StateTopic string `json:"state_topic,omitempty"`
+	// Unknown says why A's values are not known or may be out of date, and Remedy what changes that.
+	Unknown string `json:"unknown,omitempty"`
+	Remedy  string `json:"remedy,omitempty"`
+}
+
+// observed are a source topic's configs, as they are stored in its record.
+type observed struct {
+	explicit, inherited map[string]string
+	upstream            Upstream
+}
+
+func (r Record) observed() observed { return observed{r.Source, r.Inherited, r.Upstream} }
+
+// openBounds and openRetention report whether a topic sets what a standby sets.
+func openBounds(explicit map[string]string) bool {
+	return explicit[KeyBeforeMax] == unbounded && explicit[KeyAfterMax] == unbounded || explicit[keyDifferenceMax] == unbounded
+}
+
+func openRetention(explicit map[string]string) bool {
+	return explicit[KeyRetention] == Forever && explicit[KeyRetentionBytes] == Forever
+}
+
+// observe returns the configs that a topic is to be promoted with: the source topic's, or its origin's where it is a standby.
+func (r *pass) observe(ctx context.Context, t drift.Topic, source Settings, stored Record) observed {
+	o := observed{explicit: source.Explicit, inherited: source.inherited()}
+	if !openBounds(o.explicit) && !openRetention(o.explicit) {
+		return o
+	}
+	if !r.upstreamsRead {
+		r.upstreamsRead = true
+		r.upstreams.refresh(ctx)
+	}
+	up, stateTopic, found := r.upstreams.find(t, o.explicit)
+	switch {
+	case found:
+		o = o.origin(up)
+		o.upstream = Upstream{stateTopic, up.Upstream.Unknown, up.Upstream.Remedy}
+		if up.Inherited == nil {
+			o.upstream.Unknown = "the source topic is a mirror, and " + stateTopic + " does not hold its origin's broker defaults"
+			o.upstream.Remedy = "upgrade the Lockstep that writes " + stateTopic + ", and allow it DescribeConfigs on its source"
+		}
+		if fault := r.upstreams.faults[stateTopic]; fault.Unknown != "" {
+			o.upstream.Unknown, o.upstream.Remedy = fault.Unknown, fault.Remedy
+		}
+	case r.upstreams.fault().Unknown != "" && stored.Upstream.StateTopic != "": // what was read earlier is better than standby values
+		o = stored.observed()
+		o.upstream = r.upstreams.fault()
+		o.upstream.StateTopic = stored.Upstream.StateTopic
+	case r.upstreams.fault().Unknown != "" && openBounds(o.explicit):
+		o.upstream = r.upstreams.fault()
+	case openBounds(o.explicit) && (openRetention(o.explicit) || o.explicit[KeyTimestampType] == createTime):
+		o.upstream.Unknown = "the source topic has the configs of a standby, and no state topic that this user can see on cluster " + r.o.Source.Name() + " lists it"
+		o.upstream.Remedy = "if another link writes it, " + drift.Grant("Read", "--resource-pattern-type prefixed --topic lockstep.")
+	}
+	return o
+}
+
+// owns reports whether the link of a record wrote the value that its target topic has.
+func (r Record) owns(key string, explicit map[string]string) bool {
+	base, ok := r.Written[key]
+	return ok && base.is(valueOf(explicit, key))
+}
+
+// origin replaces what an upstream link wrote on its mirror, or holds back until promotion, by the values of that link's source.
+// What an operator set on the mirror stays.
+func (o observed) origin(up Record) observed {
+	out := observed{explicit: maps.Clone(o.explicit), inherited: maps.Clone(o.inherited)}
+	standby := openBounds(o.explicit)
+	for _, key := range keys(up.Written, up.Source, up.Inherited) {
+		heldBack := standby && !values(o.explicit).has(key) && (follows(key) || key == keyMaxMessage)
+		if !up.owns(key, o.explicit) && !heldBack {
+			continue
+		}
+		if retention := key == KeyRetention || key == KeyRetentionBytes; retention && up.Inherited == nil && !values(up.Source).has(key) {
+			continue // the origin's is not known, and a default could delete what it keeps
+		}
+		delete(out.explicit, key)
+		delete(out.inherited, key)
+		if value, ok := up.Source[key]; ok {
+			out.explicit[key] = value
+		} else if value, ok := up.Inherited[key]; ok {
+			out.inherited[key] = value
+		}
+	}
+	return out
+}

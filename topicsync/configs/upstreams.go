@@ -1,0 +1,187 @@
+package configs
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/pause"
+	"lockstep/internal/statelog"
+	"lockstep/topicsync/drift"
+)
+
+const (
+	// upstreamTimeout bounds reading the source's state topics in one pass. The next pass continues where it stopped.
+	upstreamTimeout = 10 * time.Second
+	upstreamBytes   = 1 << 20 // per partition and fetch
+	upstreamRetry   = 100 * time.Millisecond
+)
+
+// upstreams reads the topic records of the links that write to the source cluster. Each refresh reads only what is new.
+type upstreams struct {
+	c      *kafka.Cluster
+	logs   map[string]*upstreamLog // by state topic
+	faults map[string]Upstream     // why the last refresh did not reach a state topic's end; "" is the list of topics
+}
+
+// upstreamLog is what was read of one state topic.
+type upstreamLog struct {
+	id       model.TopicID
+	next     map[int32]int64
+	complete bool                      // its end was reached at least once
+	records  map[string]upstreamRecord // by the topic's name on this cluster
+}
+
+type upstreamRecord struct {
+	Record
+	key string
+	at  time.Time
+}
+
+func (u *upstreams) refresh(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, upstreamTimeout)
+	defer cancel()
+	u.faults = make(map[string]Upstream)
+	meta, err := u.c.Metadata(ctx)
+	if err != nil {
+		u.failed("", err)
+		return
+	}
+	logs := make(map[string]*upstreamLog)
+	for name, t := range meta.Topics {
+		if !strings.HasPrefix(name, "lockstep.") || !strings.HasSuffix(name, ".state") {
+			continue
+		}
+		l := u.logs[name]
+		if l == nil || t.Err == nil && l.id != t.ID {
+			l = &upstreamLog{id: t.ID, next: make(map[int32]int64), records: make(map[string]upstreamRecord)}
+		}
+		logs[name] = l
+		if err := l.read(ctx, u.c, t); err != nil {
+			u.failed(name, err)
+		}
+	}
+	u.logs = logs
+}
+
+func (u *upstreams) failed(stateTopic string, err error) {
+	f := Upstream{
+		Unknown: fmt.Sprintf("the source topic is a mirror, and %s on cluster %s cannot be read: %v", cmp.Or(stateTopic, "the list of topics"), u.c.Name(), err),
+		Remedy:  "none: Lockstep retries while cluster " + u.c.Name() + " is reachable",
+	}
+	if drift.Denied(err) {
+		f.Remedy = drift.Grant("Read", "--topic "+stateTopic)
+	}
+	u.faults[stateTopic] = f
+}
+
+// fault returns the first of the faults, the zero value if there is none.
+func (u *upstreams) fault() Upstream {
+	if len(u.faults) == 0 {
+		return Upstream{}
+	}
+	return u.faults[slices.Min(slices.Collect(maps.Keys(u.faults)))]
+}
+
+// find returns the newest record of a link that wrote a config which the source topic still has.
+func (u *upstreams) find(t drift.Topic, explicit map[string]string) (_ Record, stateTopic string, ok bool) {
+	var best upstreamRecord
+	for name, l := range u.logs {
+		r, listed := l.records[t.Src]
+		if !l.complete || !listed || r.DstID != t.SrcID || r.Source == nil || ok && r.at.Before(best.at) {
+			continue
+		}
+		if slices.ContainsFunc(slices.Collect(maps.Keys(explicit)), func(key string) bool { return r.owns(key, explicit) }) {
+			best, stateTopic, ok = r, name, true
+		}
+	}
+	return best.Record, stateTopic, ok
+}
+
+// read reads up to the high watermarks. A response without records is not taken for the end.
+func (l *upstreamLog) read(ctx context.Context, c *kafka.Cluster, t kafka.TopicMeta) error {
+	if t.Err != nil {
+		return t.Err
+	}
+	parts := make([]kafka.Part, len(t.Parts))
+	for n, p := range t.Parts {
+		parts[n] = kafka.Part{Topic: t.Name, ID: t.ID, Partition: p.Partition}
+	}
+	starts, ends := c.ListOffsets(ctx, parts, kafka.AtStart, false), c.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	for _, p := range parts {
+		if err := cmp.Or(starts[p].Err, ends[p].Err); err != nil {
+			return err
+		}
+		if l.next[p.Partition] < starts[p].Offset || l.next[p.Partition] > ends[p].Offset { // new, or truncated
+			l.next[p.Partition] = starts[p].Offset
+		}
+	}
+	for {
+		reads := make(map[kafka.Part]kafka.Read)
+		for _, p := range parts {
+			if l.next[p.Partition] < ends[p].Offset {
+				reads[p] = kafka.Read{Offset: l.next[p.Partition], MaxBytes: upstreamBytes}
+			}
+		}
+		if len(reads) == 0 {
+			l.complete = true
+			return nil
+		}
+		moved, err := l.fetch(ctx, c, reads)
+		if err != nil {
+			return err
+		}
+		if !moved && !pause.For(ctx, upstreamRetry) {
+			return fmt.Errorf("the brokers return no records below the high watermark: %w", context.Cause(ctx))
+		}
+	}
+}
+
+func (l *upstreamLog) fetch(ctx context.Context, c *kafka.Cluster, reads map[kafka.Part]kafka.Read) (moved bool, _ error) {
+	for p, got := range c.ReadMany(ctx, reads, false) {
+		if got.Err != nil {
+			return moved, got.Err
+		}
+		opts := kgo.ProcessFetchPartitionOpts{Offset: reads[p].Offset, Topic: p.Topic, Partition: p.Partition}
+		fetched, next := kgo.ProcessFetchPartition(opts, &got.Partition, kgo.DefaultDecompressor(), nil)
+		if fetched.Err != nil {
+			return moved, fetched.Err
+		}
+		for _, r := range fetched.Records {
+			if err := l.take(r); err != nil {
+				return moved, err
+			}
+		}
+		l.next[p.Partition], moved = next, moved || next > reads[p].Offset
+	}
+	return moved, nil
+}
+
+func (l *upstreamLog) take(in *kgo.Record) error {
+	if !bytes.HasPrefix(in.Key, []byte(statelog.Key(kindTopic, ""))) {
+		return nil
+	}
+	r := upstreamRecord{key: string(in.Key), at: in.Timestamp}
+	if in.Value == nil {
+		maps.DeleteFunc(l.records, func(_ string, was upstreamRecord) bool { return was.key == r.key })
+		return nil
+	}
+	if err := json.Unmarshal(in.Value, &r.Record); err != nil {
+		return fmt.Errorf("state record %q: %w", r.key, err)
+	}
+	if r.V != recordVersion {
+		return fmt.Errorf("state record %q has version %d, this Lockstep knows %d: upgrade it", r.key, r.V, recordVersion)
+	}
+	l.records[r.Dst] = r
+	return nil
+}
