@@ -75,7 +75,7 @@ func promotions(of map[drift.Kind]drift.Outcome) string {
 	for _, kind := range []drift.Kind{drift.Config, drift.ACL, drift.Quota} {
 		n := 0
 		for _, i := range of[kind].Items {
-			if i.Does != "" {
+			if i.Does != "" && i.State != drift.Refused {
 				n++
 			}
 		}
@@ -173,14 +173,14 @@ func (j *job) groups(ctx context.Context, run *model.FailoverRun) (Result, error
 	return Result{Detail: detail, Skipped: all == 0}, ctx.Err()
 }
 
-// promote makes topics ready for work.
+// promote makes topics ready for work. What the target rejects is named and does not keep the run open: a retry cannot change it.
 func (j *job) promote(ctx context.Context, _ *model.FailoverRun) (Result, error) {
 	_, meta, err := j.lanes(ctx, j.o.Topics)
 	if err != nil {
 		return Result{}, err
 	}
 	out := j.promotion(ctx, j.o, meta, false)
-	var left []string
+	var left, rejected []string
 	// A cluster that applications were led away from may still deny them to write.
 	if on, err := acl.Fenced(ctx, j.Dst, slices.Sorted(maps.Keys(meta.Topics))); err == nil && len(on) > 0 {
 		if err := acl.Unfence(ctx, j.Dst, on); err != nil {
@@ -193,7 +193,9 @@ func (j *job) promote(ctx context.Context, _ *model.FailoverRun) (Result, error)
 			left = append(left, string(kind)+": "+o.Why)
 		}
 		for _, i := range o.Items {
-			if i.Err != nil {
+			if i.State == drift.Refused {
+				rejected = append(rejected, i.String())
+			} else if i.Err != nil {
 				left = append(left, i.String()+": "+i.Err.Error())
 			}
 		}
@@ -201,5 +203,9 @@ func (j *job) promote(ctx context.Context, _ *model.FailoverRun) (Result, error)
 	if len(left) > 0 {
 		return Result{Left: some(left)}, ctx.Err()
 	}
-	return Result{Detail: promotions(out)}, ctx.Err()
+	detail := promotions(out)
+	if len(rejected) > 0 {
+		detail += "; " + j.Dst.Name() + " rejects " + some(rejected)
+	}
+	return Result{Detail: detail}, ctx.Err()
 }
