@@ -31,6 +31,10 @@ type Group struct {
 	// AgeSeconds is how old this picture of the source's positions is.
 	AgeSeconds *float64 `json:"age_seconds"`
 	Alarms     []Alarm  `json:"alarms,omitempty"`
+	// Pipeline says that the group's offsets are committed on the target only after its output is copied. WaitsFor is what they
+	// wait for now; "" when none is held.
+	Pipeline bool   `json:"pipeline,omitempty"`
+	WaitsFor string `json:"waits_for,omitempty"`
 }
 
 // Aside reports whether a group is left out, or has no position in a topic of the link.
@@ -73,6 +77,9 @@ type GroupPosition struct {
 	LagAtLeast       bool     `json:"lag_at_least,omitempty"`
 	RecordsAgain     *int64   `json:"records_again"`
 	Metadata         string   `json:"metadata,omitempty"`
+	// HeldOffset is the source offset that TranslatedOffset stands for, where that is not SourceOffset: a pipeline waits for its
+	// output, or the source's log was truncated.
+	HeldOffset *int64 `json:"held_offset,omitempty"`
 }
 
 // Alarm is something about a group that wants attention.

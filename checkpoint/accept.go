@@ -10,8 +10,8 @@ import (
 )
 
 // Accept puts groups where they stand on the source, whatever keeps passes from doing so: a position that others moved on
-// the target, or a source position that is suspect. Groups with members on the target stay as they are. With dryRun
-// nothing is done. Steps are one for each position that changes, or one for a group of which nothing can be done; an error
+// the target, or a source position that is suspect. Groups with members on the target stay as they are, and a pipeline
+// goes no further than its held offsets. With dryRun nothing is done. Steps are one for each position that changes, or one for a group of which nothing can be done; an error
 // says that nothing was done at all.
 func (s *Syncer) Accept(ctx context.Context, groups []string, dryRun bool) ([]model.OrderStep, error) {
 	if err := s.take(ctx); err != nil {
@@ -28,7 +28,7 @@ func (s *Syncer) Accept(ctx context.Context, groups []string, dryRun bool) ([]mo
 	}
 	a.accept = make(map[string]bool, len(groups))
 	var names []string
-	refused, bases := make(map[string]string), s.opt.Store.All()
+	refused, bases := make(map[string]string), a.bases
 	for _, g := range groups {
 		if why := a.refuses(g, bases); why != "" {
 			refused[g] = why
@@ -40,9 +40,10 @@ func (s *Syncer) Accept(ctx context.Context, groups []string, dryRun bool) ([]mo
 	if err != nil {
 		return nil, err
 	}
-	planned := byGroup(rows)
+	planned := byGroup(slices.Clone(rows))
 	if !dryRun {
-		if rows, err = a.write(ctx, rows); err == nil || anyWritten(rows) {
+		rows, err = a.write(ctx, rows)
+		if a.show(rows); err == nil || anyWritten(rows) {
 			a.rememberAccepted(ctx, names, rows)
 		}
 		if err != nil {
@@ -120,7 +121,11 @@ func (a *attempt) steps(groups []string, refused map[string]string, planned, row
 		}
 		if len(out) == before {
 			state, detail := worst(planned[g])
-			out = append(out, a.refusal(g, string(state), nothingToDo(state, detail)))
+			why := nothingToDo(state, detail)
+			if waits := a.resumption.waits(g); waits != "" && (state == StateSynced || state == StateUnstable) {
+				why = (&HeldError{waits}).Error()
+			}
+			out = append(out, a.refusal(g, string(state), why))
 		}
 	}
 	return out
@@ -161,6 +166,10 @@ func (a *attempt) step(plan, end Row, dryRun bool) model.OrderStep {
 		from = fmt.Sprint(plan.Target)
 	}
 	s.Does = fmt.Sprintf("target %s/%d: %s -> %d, as the source stands at %d", plan.DstTopic, plan.Partition, from, plan.Translated, plan.Source)
+	if e := a.resumption.changed[groupKey{plan.Group, plan.Key}]; e != nil && e.committed.Offset != plan.Source {
+		s.Does = fmt.Sprintf("target %s/%d: %s -> %d, for source offset %d; the group has committed %d",
+			plan.DstTopic, plan.Partition, from, plan.Translated, plan.Source, e.committed.Offset)
+	}
 	switch {
 	case plan.Target >= 0 && plan.Translated < plan.Target:
 		s.Does += fmt.Sprintf("; back by %d offsets, which are read again", plan.Target-plan.Translated)
@@ -170,7 +179,7 @@ func (a *attempt) step(plan, end Row, dryRun bool) model.OrderStep {
 	if dryRun {
 		return s
 	}
-	if s.Done = end.State == StateSynced; !s.Done {
+	if s.Done = end.State == StateSynced || end.Resume != nil && end.Target == plan.Translated; !s.Done {
 		s.Error = fmt.Sprintf("%s: %s", end.State, end.Detail)
 	}
 	return s

@@ -29,6 +29,7 @@ type basePart struct {
 	// DstGroup is left out where it is the group's own name.
 	DstGroup string `json:"dst_group,omitempty"`
 	Home     bool   `json:"home,omitempty"`
+	Expired  int64  `json:"expired,omitempty"`
 }
 
 type suspectValue struct {
@@ -96,6 +97,9 @@ func partOf(p int32, b Base) basePart {
 		}
 		v.Was = append(v.Was, [3]int64{w.Offset - b.Next, b.At.Sub(w.At).Milliseconds(), landed})
 	}
+	if !b.Expired.IsZero() {
+		v.Expired = b.Expired.UnixMilli()
+	}
 	if s := b.Suspect; s != nil {
 		v.Suspect = &suspectValue{s.Source, s.Since.UnixMilli(), s.Forever, s.Why}
 	}
@@ -107,6 +111,9 @@ func (v basePart) base() Base {
 	for _, w := range v.Was {
 		at := b.At.Add(-time.Duration(w[1]) * time.Millisecond)
 		b.Was = append(b.Was, Stamped{Offset: v.Next + w[0], At: at, Landed: w[2] != 0})
+	}
+	if v.Expired != 0 {
+		b.Expired = time.UnixMilli(v.Expired)
 	}
 	if s := v.Suspect; s != nil {
 		b.Suspect = &Suspicion{s.Source, time.UnixMilli(s.Since), s.Forever, s.Why}

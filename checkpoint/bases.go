@@ -45,8 +45,14 @@ func newBases(view handler, log putter) *Bases {
 	return b
 }
 
-// All returns the bases by group and by the source's topic and partition. The inner maps are not to be changed.
+// All returns the bases by group and by the source's topic and partition, without those of offsets that expired on the source.
+// The inner maps are not to be changed.
 func (b *Bases) All() map[string]map[Key]Base {
+	live, _ := splitExpired(b.withExpired())
+	return live
+}
+
+func (b *Bases) withExpired() map[string]map[Key]Base {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return maps.Clone(b.of)
@@ -99,7 +105,7 @@ func (b *Bases) put(ctx context.Context, changes map[string]map[Key]*Base) error
 
 // store is put for the one who has the turn.
 func (b *Bases) store(ctx context.Context, changes map[string]map[Key]*Base) error {
-	all, entries := b.All(), []statelog.Entry(nil)
+	all, entries := b.withExpired(), []statelog.Entry(nil)
 	after := make(map[string]map[Key]Base, len(changes))
 	for _, group := range slices.Sorted(maps.Keys(changes)) {
 		after[group] = withChanges(all[group], changes[group])

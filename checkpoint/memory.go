@@ -19,6 +19,9 @@ type memory struct {
 	lanes           map[Key]Lane
 	starts          map[Key]logStart // of the target's logs
 	topics          topicList        // of the source
+	pipelines       pipelines
+	truncations     truncations
+	expiries        expiries
 	settings        Settings
 	writes          string // why nothing was written
 	round           uint64
@@ -58,7 +61,7 @@ func (m *memory) put(group string, rows []Row) {
 	k.state, k.stale = state, time.Time{}
 	k.open, k.ahead = false, nil
 	for i := range rows {
-		k.open = k.open || unsettled(rows[i].State)
+		k.open = k.open || unsettled(rows[i].State) || rows[i].Resume != nil
 		if rows[i].Kind == offsetsync.Ahead || rows[i].Base.Ahead {
 			k.ahead = append(k.ahead, rows[i].Key)
 		}
@@ -94,7 +97,8 @@ func unsettled(s State) bool {
 func sameRow(a, b Row) bool {
 	return a.Group == b.Group && a.DstGroup == b.DstGroup && a.Key == b.Key && a.DstTopic == b.DstTopic && a.Source == b.Source &&
 		a.Translated == b.Translated && a.Kind == b.Kind && a.Off == b.Off && a.Target == b.Target && a.Metadata == b.Metadata &&
-		a.State == b.State && a.Detail == b.Detail && a.Again == b.Again && a.Write == b.Write && a.Backwards == b.Backwards
+		a.State == b.State && a.Detail == b.Detail && a.Again == b.Again && a.Write == b.Write && a.Backwards == b.Backwards &&
+		a.Pipeline == b.Pipeline && (a.Resume == b.Resume || a.Resume != nil && b.Resume != nil && *a.Resume == *b.Resume)
 }
 
 // all returns the rows of all groups by group, topic and partition. The result is never changed.

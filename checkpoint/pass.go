@@ -33,6 +33,10 @@ type attempt struct {
 	unread   map[string]error // groups of the source that are there, or may be, and could not be read
 	// topicsListed says that this pass has listed the source's topics.
 	topicsListed bool
+	// bases are the stored bases but the expired ones.
+	bases, expiredBases map[string]map[Key]Base
+	retired             []Row // bases of expired offsets to store or forget
+	resumption          *resumption
 }
 
 // pass looks at everything, decides about what changed and writes it.
@@ -50,7 +54,9 @@ func (s *Syncer) pass(ctx context.Context) Pass {
 	if err != nil {
 		return a.failed(err)
 	}
+	a.sweepExpired()
 	rows, err = a.write(ctx, rows)
+	a.show(rows)
 	a.remember(names, rows)
 	p := a.result()
 	p.Err = err
@@ -90,6 +96,11 @@ func (a *attempt) see(ctx context.Context, want func(group string) bool) error {
 	if err := a.findStreams(ctx); err != nil {
 		return err
 	}
+	a.readBases()
+	if err := a.holdPipelines(ctx); err != nil {
+		return err
+	}
+	a.m.expiries.see(a.source, a.settings.Filter, a.bases, a.began)
 	a.knownStarts()
 	a.learnRetention(ctx)
 	return nil
@@ -257,7 +268,7 @@ func (a *attempt) due() []string {
 	a.m.round++
 	changed, longer := a.changedLanes()
 	var out []string
-	for _, name := range a.names() {
+	for _, name := range a.names(all) {
 		if _, unread := a.unread[name]; unread && a.m.groups[name] != nil {
 			continue
 		}
@@ -275,7 +286,7 @@ func (a *attempt) changedSettings() bool {
 }
 
 // names returns all groups that there are, or were.
-func (a *attempt) names() []string {
+func (a *attempt) names(all bool) []string {
 	set := make(map[string]struct{}, len(a.source.Groups))
 	add := func(name string) {
 		if _, out := a.chosen.excluded[name]; !out && a.settings.Filter.Excludes(name) == "" {
@@ -293,8 +304,8 @@ func (a *attempt) names() []string {
 			add(name)
 		}
 	}
-	if a.m.at.IsZero() { // later all of them are known
-		for name := range a.s.opt.Store.All() {
+	if all { // otherwise they are known from the pass before
+		for name := range a.bases {
 			add(name)
 		}
 	}
@@ -377,24 +388,26 @@ func (a *attempt) decide(ctx context.Context, names []string) ([]Row, error) {
 		return nil, nil
 	}
 	a.refreshEnds(ctx, names)
-	in := Input{Now: a.at, Source: a.source.only(names), Lanes: a.lanes, Bases: make(map[string]map[Key]Base, len(names)), Accept: a.accept,
+	bases, dst := make(map[string]map[Key]Base, len(names)), make([]string, len(names))
+	for i, name := range names {
+		dst[i] = a.settings.Filter.Target(name)
+		if b := a.basesOf(name); len(b) > 0 {
+			bases[name] = b
+		}
+	}
+	a.resumption = a.resumable(ctx, names, bases)
+	in := Input{Now: a.at, Source: a.resumption.source, Lanes: a.lanes, Bases: a.resumption.bases, Known: len(a.bases), Accept: a.accept,
 		Rules: Rules{Link: a.s.opt.Link, Sync: a.settings.Sync && a.hold.Writes == "", MaxRewind: a.settings.MaxRewind, RewindHold: a.settings.RewindHold,
 			Retention: a.m.retention, DstGroup: a.settings.Filter.Target}}
 	a.refreshStarts(ctx, in.Source)
-	bases := a.s.opt.Store.All()
-	in.Known = len(bases)
-	dst := make([]string, len(names))
-	for i, name := range names {
-		dst[i] = a.settings.Filter.Target(name)
-		if b, ok := bases[name]; ok {
-			in.Bases[name] = b
-		}
-	}
 	in.Target = a.s.opt.Sides.Target(ctx, dst)
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	rows := Plan(in)
+	rows := a.planExpiry(ctx, in)
+	if in.Rules.Sync {
+		a.resumption.saveLowered(rows)
+	}
 	a.holdStrangers(ctx, rows)
 	for i := range rows {
 		switch r := &rows[i]; {
@@ -405,6 +418,16 @@ func (a *attempt) decide(ctx context.Context, names []string) ([]Row, error) {
 		}
 	}
 	return rows, nil
+}
+
+// show completes rows that were decided and written with what their plan did not know.
+func (a *attempt) show(rows []Row) {
+	for i := range rows {
+		rows[i].Pipeline = rows[i].Topic != "" && a.m.pipelines.groups[rows[i].Group] != nil
+	}
+	if a.resumption != nil {
+		a.resumption.show(rows)
+	}
 }
 
 // only returns the part of a picture that is about some groups.
@@ -424,13 +447,13 @@ func (p Picture) only(names []string) Picture {
 // write stores what is about to be written, and writes it. Without the first nothing is written: a crash in between would
 // make our own writing look like a stranger's.
 func (a *attempt) write(ctx context.Context, rows []Row) ([]Row, error) {
-	if len(rows) == 0 {
+	if len(rows)+len(a.retired) == 0 {
 		return rows, nil
 	}
 	if err := a.mayWrite(ctx); err != nil {
 		return unwritten(rows, err), err
 	}
-	if err := a.s.opt.Store.Save(ctx, rows); err != nil {
+	if err := a.s.opt.Store.Save(ctx, append(slices.Clip(rows), a.retired...)); err != nil {
 		err = sideFault(StateTargetUnreadable, "store what is about to be written", err)
 		return unwritten(rows, err), err
 	}

@@ -37,6 +37,10 @@ type Row struct {
 	Forget bool
 	// Backwards says that the write moves the target back, and the detail says why that is right.
 	Backwards bool
+	// Pipeline says that the group's offsets wait for its output. Resume is set where Translated does not stand for Source, but
+	// for an earlier offset. A Syncer sets both; Plan does not.
+	Pipeline bool
+	Resume   *Resume
 }
 
 // eachGroup yields the rows of each group, of rows that are ordered by group.
@@ -69,6 +73,8 @@ type Base struct {
 	// Home says that the group committed Next on the target itself, before the link was turned round, and has not moved on the
 	// source since: that is its own position, whatever the map makes of Source.
 	Home bool
+	// Expired is when the offset was found to have expired on the source, zero while it has not.
+	Expired time.Time
 }
 
 // Stamped is a value that lockstep wrote, and when.
@@ -112,6 +118,9 @@ func (p Pass) FailedOver() Pass {
 		case StateExcluded, StateNoMirroredTopics, StateUnsupportedType, StateTypeConflict: // nothing was kept of them
 		default:
 			r.State, r.Detail = StateFailedOver, movedOver
+			if r.Resume != nil {
+				r.Resume = &Resume{Offset: r.Resume.Offset}
+			}
 		}
 	}
 	return p

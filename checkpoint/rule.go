@@ -85,7 +85,7 @@ func (q *place) keep(state State, detail string) {
 
 // stay lets the target not forget what lockstep wrote there, however long nothing new is written.
 func (q *place) stay() {
-	if q.mine && q.s.blocked == "" && q.unseen == nil && q.r.Target == q.base.Next {
+	if q.mine && q.base.Expired.IsZero() && q.s.blocked == "" && q.unseen == nil && q.r.Target == q.base.Next {
 		q.refresh()
 	}
 }
@@ -124,6 +124,10 @@ func (q *place) follow() {
 // have to.
 func (q *place) translate() {
 	r, t := q.r, q.lane.Map.Translate(q.r.Source)
+	if end, ok := q.orphaned(); ok {
+		t = offsetsync.Translation{Offset: q.lane.Map.Translate(end).Offset, Kind: offsetsync.Hole}
+		r.Detail = truncatedAt(end, r.Source)
+	}
 	r.Kind, r.Off, r.Translated = t.Kind, t.Off, q.raise(t.Offset)
 	switch {
 	case r.Translated > t.Offset:
@@ -166,7 +170,7 @@ func (q *place) decide() {
 		r.State, r.Detail = StateExistsOnTarget, fmt.Sprintf("the target had %d before lockstep wrote anything", theirs)
 	case theirs >= 0 && !q.base.wrote(theirs, q.p.Now):
 		r.State, r.Detail = StateMovedOnTarget, fmt.Sprintf("lockstep wrote %d, somebody else %d", q.base.Next, theirs)
-	case q.mine && ours < q.base.Next:
+	case q.mine && q.base.Expired.IsZero() && ours < q.base.Next:
 		q.back()
 	default:
 		q.write("")
@@ -178,7 +182,7 @@ func (q *place) decide() {
 // before is anybody's: who puts the group back to it means that.
 func (q *place) synced() {
 	q.r.State = StateSynced
-	if !q.mine || q.base.Next != q.r.Translated || q.base.Suspect != nil {
+	if !q.mine || q.base.Next != q.r.Translated || q.base.Suspect != nil || !q.base.Expired.IsZero() {
 		q.r.Base, q.r.Save = q.next(), true
 		return
 	}
@@ -225,7 +229,7 @@ func (q *place) write(why string) {
 // must not fill the state topic.
 func (q *place) repeated() bool {
 	b, n := q.base, len(q.base.Was)
-	return q.mine && b.Next == q.r.Translated && b.Source == q.r.Source && b.Opening == q.lane.Opening && b.Suspect == nil &&
+	return q.mine && b.Next == q.r.Translated && b.Source == q.r.Source && b.Opening == q.lane.Opening && b.Suspect == nil && b.Expired.IsZero() &&
 		(q.r.Target < 0 || n > 0 && b.Was[n-1].Offset == q.r.Target) && q.p.Now.Sub(b.At) < storeAgain
 }
 

@@ -63,15 +63,6 @@ func (c clusters) SourceIDs(ctx context.Context, topics []string) map[string]mod
 	return out
 }
 
-func (c clusters) sourceTopics(ctx context.Context) (map[string]int32, error) {
-	meta, err := c.src.Metadata(ctx)
-	out := make(map[string]int32, len(meta.Topics))
-	for name, t := range meta.Topics {
-		out[name] = int32(len(t.Parts))
-	}
-	return out, err
-}
-
 func (c clusters) Starts(ctx context.Context, keys []Key) map[Key]int64 {
 	return offsetsAt(ctx, c.dst, keys, kafka.AtStart)
 }

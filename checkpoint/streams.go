@@ -43,18 +43,12 @@ func applicationIDs(topics iter.Seq[string]) map[string]bool {
 	return ids
 }
 
-// topicLister is implemented by Sides that can list the source's topics. Without it, only topics with lanes are known.
-type topicLister interface {
-	// sourceTopics returns the partition count of every topic.
-	sourceTopics(ctx context.Context) (map[string]int32, error)
-}
-
 // topicList is the source's topics as they were last listed.
 type topicList struct {
-	partitions map[string]int32
-	apps       map[string]bool // see applicationIDs
-	lanes      int             // how many lanes the link had then
-	at         time.Time
+	byName map[string]sourceTopic
+	apps   map[string]bool // see applicationIDs
+	lanes  int             // how many lanes the link had then
+	at     time.Time
 }
 
 // listTopics lists the source's topics, at most once per pass.
@@ -62,18 +56,18 @@ func (a *attempt) listTopics(ctx context.Context) error {
 	if a.topicsListed {
 		return nil
 	}
-	partitions := make(map[string]int32)
-	if lister, ok := a.s.opt.Sides.(topicLister); ok {
+	topics := make(map[string]sourceTopic)
+	if logs, ok := a.s.opt.Sides.(sourceLogs); ok {
 		var err error
-		if partitions, err = lister.sourceTopics(ctx); err != nil {
+		if topics, err = logs.sourceTopics(ctx); err != nil {
 			return sideFault(StateSourceUnreadable, "list the source's topics", err)
 		}
 	} else {
 		for k := range a.lanes {
-			partitions[k.Topic] = max(partitions[k.Topic], k.Partition+1)
+			topics[k.Topic] = sourceTopic{partitions: max(topics[k.Topic].partitions, k.Partition+1)}
 		}
 	}
-	a.m.topics = topicList{partitions, applicationIDs(maps.Keys(partitions)), len(a.lanes), a.began}
+	a.m.topics = topicList{topics, applicationIDs(maps.Keys(topics)), len(a.lanes), a.began}
 	a.topicsListed = true
 	return nil
 }

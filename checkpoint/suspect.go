@@ -64,14 +64,16 @@ func (q *place) why() objection {
 		return vanished
 	case q.lane.SrcEnd >= 0 && q.r.Source > q.lane.SrcEnd && !(q.followed() && q.base.Ahead): // an operator has accepted it
 		return beyond
-	case q.known && q.base.Source-q.r.Source > q.p.Rules.MaxRewind:
+	case q.known && q.base.Expired.IsZero() && q.base.Source-q.r.Source > q.p.Rules.MaxRewind:
 		return rewound
 	}
 	return ""
 }
 
 // followed reports whether the position is the one that was followed last.
-func (q *place) followed() bool { return q.known && q.base.Source == q.r.Source }
+func (q *place) followed() bool {
+	return q.known && q.base.Expired.IsZero() && q.base.Source == q.r.Source
+}
 
 // unsure reports whether the position is new, ahead of what was copied, and may be beyond the source's log, whose end
 // nobody knows at present.
@@ -113,7 +115,7 @@ func (q *place) forget() {
 // many finds out whether so many groups became suspect at once that something happened to the source as a whole. Then
 // none of them is followed before an operator has looked, however long that takes.
 func (p *planner) many() {
-	if all := max(p.Known, len(p.Bases)); p.freshGroups < 3 || 10*p.freshGroups <= all {
+	if !manyGroups(p.freshGroups, max(p.Known, len(p.Bases))) {
 		return
 	}
 	for _, i := range p.fresh {
@@ -126,3 +128,6 @@ func (p *planner) many() {
 		r.Base.Suspect, r.Detail = &s, s.Why
 	}
 }
+
+// manyGroups reports whether n of all groups are too many for a coincidence.
+func manyGroups(n, all int) bool { return n >= 3 && 10*n > all }

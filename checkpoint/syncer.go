@@ -140,6 +140,11 @@ func (s *Syncer) Last() Pass { return *s.last.Load() }
 // Run repeats passes until ctx ends. A pass that fails is shown and logged, and repeated like any other: nothing that a
 // cluster does ends it.
 func (s *Syncer) Run(ctx context.Context) {
+	if s.take(ctx) != nil {
+		return
+	}
+	s.state.pipelines = pipelines{} // another node may have synced meanwhile; what it stored counts
+	s.give()
 	for ctx.Err() == nil {
 		next := time.NewTimer(s.current().Interval)
 		_ = s.Once(ctx) // shown by Last

@@ -57,12 +57,12 @@ func tells(s checkpoint.State) bool {
 // checkpointOf returns what a row says. It reports false for a row without a translation that holds.
 func checkpointOf(r checkpoint.Row, lanes map[checkpoint.Key]checkpoint.Lane) (c written, end int64, ok bool) {
 	lane, known := lanes[r.Key]
-	if !known || lane.Held != "" || !tells(r.State) || r.Source < 0 || r.Translated < 0 || r.DstTopic == "" {
+	if !known || lane.Held != "" || !tells(r.State) || r.ResumeAt() < 0 || r.Translated < 0 || r.DstTopic == "" {
 		return written{}, 0, false
 	}
 	c = written{opening: lane.Opening, Checkpoint: Checkpoint{
 		Group: r.DstGroup, Key: checkpoint.Key{Topic: r.DstTopic, Partition: r.Partition},
-		Upstream: r.Source, Downstream: r.Translated, Metadata: r.Metadata,
+		Upstream: r.ResumeAt(), Downstream: r.Translated, Metadata: r.Metadata,
 	}}
 	return c, lane.DstEnd, true
 }

@@ -40,7 +40,7 @@ func rehearse(ctx context.Context, cfg *config.Config, name string, o drill.Opti
 	o.Copied = copies(link, l.view)
 	o.StateRead = l.state.Stats().Read
 	sides := drill.NewSides(drill.SidesOptions{Link: name, Source: src, Target: l.dst, View: l.view, Filter: filter, Uncommitted: link.Isolation == "read_uncommitted",
-		Copied: o.Copied, Planned: func(ctx context.Context) (model.FailoverPlan, error) {
+		Copied: o.Copied, Bases: l.bases.All, Planned: func(ctx context.Context) (model.FailoverPlan, error) {
 			return (&failoverDesk{o: off}).PlanFailover(ctx, name, model.FailoverOptions{})
 		},
 		Promote: func(ctx context.Context) (map[drift.Kind]drift.Outcome, error) { return off.promotion(ctx, name) }, Logger: log})

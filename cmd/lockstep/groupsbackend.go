@@ -68,6 +68,7 @@ func (v groupView) group(s checkpoint.Summary) api.Group {
 		g.Partitions.ByState[string(state)] = n
 	}
 	g.LagRecords, g.LagSeconds, g.LagAtLeast = api.Known(s.LagRecords), api.Seconds(s.LagSeconds), s.LagAtLeast
+	g.Pipeline, g.WaitsFor = s.Rows[0].Pipeline, s.Waits()
 	if v.alarms != nil {
 		g.Alarms = apiAlarms(v.alarms.Of(s.Group))
 	}
@@ -91,6 +92,9 @@ func (v groupView) position(r checkpoint.Row) api.GroupPosition {
 	p := api.GroupPosition{Topic: r.Topic, Partition: r.Partition, TargetTopic: r.DstTopic, SourceOffset: api.Known(r.Source),
 		TranslatedOffset: api.Known(r.Translated), TargetOffset: api.Known(r.Target), Translation: api.OffsetUnknown,
 		State: string(r.State), Detail: r.Detail, Remedy: v.remedy(r.State, r.Group), Metadata: r.Metadata}
+	if r.Resume != nil {
+		p.HeldOffset = api.Known(r.Resume.Offset)
+	}
 	if r.Translated >= 0 {
 		p.Translation, p.RecordsAgain = r.Kind.String(), &r.Again
 		switch r.Kind {

@@ -289,6 +289,12 @@ func groupTable(g api.GroupDetail) *table {
 	if g.Remedy != "" {
 		t.addLines([]string{"what to do"}, wrap(g.Remedy, besideWidth))
 	}
+	if g.Pipeline {
+		t.addLines([]string{"pipeline"}, wrap("offsets are committed on the target after the group's output is copied", besideWidth))
+	}
+	if g.WaitsFor != "" {
+		t.addLines([]string{"newer offsets wait for"}, wrap(g.WaitsFor, besideWidth))
+	}
 	if g.TargetGroup != g.Group.Group {
 		t.add("name on the target", g.TargetGroup)
 	}

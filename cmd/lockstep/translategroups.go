@@ -37,15 +37,13 @@ func (l *link) groupStands(ctx context.Context, req api.TranslateRequest) ([]sta
 	return standsOfPass(l.cfg.Name, pass, req)
 }
 
-// standsNow asks a cluster where groups stand. known are the groups that there are, by their names on the source.
+// standsNow asks the target where groups stand. known are the groups that there are, by their names on the source.
 func standsNow(ctx context.Context, link string, c *kafka.Cluster, req api.TranslateRequest, known []string, rename func(string) string,
 	view *offsetsync.View) ([]stand, error) {
 	names := wantedGroups(req, known)
-	there := slices.Clone(names)
-	if req.Reverse {
-		for i, name := range names {
-			there[i] = rename(name)
-		}
+	there := make([]string, len(names))
+	for i, name := range names {
+		there[i] = rename(name)
 	}
 	at := time.Now()
 	return standsOfPicture(link, checkpoint.Reread(ctx, c, there), req, names, rename, linkKeys(view, req.Reverse), at)
@@ -65,7 +63,13 @@ func (o *offline) groupStands(ctx context.Context, name string, l *offlineLink, 
 		return standsNow(ctx, name, l.dst, req, known, filter.Target, l.view)
 	}
 	if src := o.sourceThatAnswers(ctx, cfg.Source); src != nil {
-		return standsNow(ctx, name, src, req, known, filter.Target, l.view)
+		names, at := wantedGroups(req, known), time.Now()
+		p, err := checkpoint.Resumable(ctx, src, checkpoint.Reread(ctx, src, names), checkpoint.ResumeOptions{Filter: filter, Bases: bases,
+			Lanes: checkpoint.StoredLanes(l.view), Selects: func(topic string) bool { ok, _ := cfg.Selects(topic); return ok }})
+		if err != nil {
+			return nil, err
+		}
+		return standsOfPicture(name, p, req, names, filter.Target, linkKeys(l.view, false), at)
 	}
 	return standsOfBases(name, bases, req, filter.Target)
 }

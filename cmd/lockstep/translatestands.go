@@ -72,7 +72,7 @@ func standsOfPass(link string, p checkpoint.Pass, req api.TranslateRequest) ([]s
 func standsOfRows(rows []checkpoint.Row, at time.Time) (out []stand) {
 	for _, r := range rows {
 		if r.Key != (checkpoint.Key{}) && (r.Source >= 0 || r.State == checkpoint.StateUnstable) {
-			out = append(out, stand{r.Group, r.DstGroup, r.Key, r.Source, true, api.FromService, at})
+			out = append(out, stand{r.Group, r.DstGroup, r.Key, r.ResumeAt(), true, api.FromService, at})
 		}
 	}
 	return out

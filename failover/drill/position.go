@@ -2,9 +2,13 @@ package drill
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/checkpoint"
 	"lockstep/offsetsync"
@@ -15,6 +19,18 @@ type position struct {
 	group string
 	checkpoint.Key
 	src int64
+}
+
+// resumable replaces committed offsets by those at which a failover would resume the groups.
+func (s *Sides) resumable(ctx context.Context, p checkpoint.Picture) (checkpoint.Picture, error) {
+	if err := s.View.Barrier(ctx); err != nil {
+		return p, err
+	}
+	o := checkpoint.ResumeOptions{Filter: s.Filter, Selects: s.Copied, Lanes: checkpoint.StoredLanes(s.View)}
+	if s.Bases != nil {
+		o.Bases = s.Bases()
+	}
+	return checkpoint.Resumable(ctx, s.Source, p, o)
 }
 
 // standing lists, in order, where groups stand in topics that the link copies. Positions elsewhere are only counted; groups and
@@ -32,8 +48,12 @@ func standing(p checkpoint.Picture, copied func(topic string) bool, f *findings)
 			out = append(out, position{name, k, c.Offset})
 		}
 		for k, err := range g.Unstable {
-			if copied(k.Topic) {
+			switch {
+			case !copied(k.Topic):
+			case errors.Is(err, kerr.UnstableOffsetCommit):
 				f.add(Warning, name, k.String(), fmt.Sprintf("an open transaction holds the position: %v", err))
+			default:
+				f.add(Warning, name, k.String(), fmt.Sprintf("there is no offset to resume at yet: %v", err))
 			}
 		}
 	}

@@ -36,6 +36,8 @@ type SidesOptions struct {
 	Planned func(ctx context.Context) (model.FailoverPlan, error)
 	Promote func(ctx context.Context) (map[drift.Kind]drift.Outcome, error)
 	Logger  *slog.Logger
+	// Bases returns the stored offsets of groups, at which pipelines resume while their output is not copied. It may be nil.
+	Bases func() map[string]map[checkpoint.Key]checkpoint.Base
 }
 
 // Sides are the real clusters of a link. They close nothing.
@@ -75,7 +77,7 @@ func (s *Sides) Groups(ctx context.Context) (checkpoint.Picture, error) {
 		}
 		steady(&p, checkpoint.Reread(ctx, s.Source, names))
 	}
-	return p, nil
+	return s.resumable(ctx, p)
 }
 
 func unstable(p checkpoint.Picture) (names []string) {

@@ -1,0 +1,221 @@
+package checkpoint
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// A pipeline is a group that writes to Kafka what it derives from what it reads. Its committed offsets say that this output
+// is on the source. On the target they may only say so once the output is copied. Nobody knows which topics the output is in,
+// so offsets wait for everything that the source held when they were read. DESIGN.md has the argument.
+
+// pipelineFilter is implemented by a Filter that knows groups.pipelines.
+type pipelineFilter interface {
+	Pipeline(group string) bool
+}
+
+// isPipeline reports whether a group's offsets are held until its output is copied.
+func isPipeline(f Filter, name string, g Group) bool {
+	named, ok := f.(pipelineFilter)
+	return g.Supported() && (g.Streams || ok && named.Pipeline(name))
+}
+
+// pipeline is what is known of one such group.
+type pipeline struct {
+	// seen are the newest stable offsets. The map is shared with observations and never changed.
+	seen map[Key]Committed
+	// safe are the newest offsets whose output is on the target. A partition may have none yet.
+	safe map[Key]Committed
+	// released says that an observation of the group has been passed since this process began to sync.
+	released bool
+}
+
+// observation is the offsets of all pipelines, and the high watermarks that were read after them.
+type observation struct {
+	at      time.Time
+	offsets map[string]map[Key]Committed
+	marks   watermarks
+}
+
+// maxObservations bounds the observations that wait. Each takes eight bytes per selected partition, besides changed offsets.
+const maxObservations = 32
+
+// pipelines are the pipelines of a link.
+type pipelines struct {
+	groups  map[string]*pipeline
+	waiting []observation // oldest first
+	waits   string        // what the oldest observation waits for
+}
+
+// see takes the source's offsets. Groups that could not be read stay as they were.
+func (ps *pipelines) see(source Picture, f Filter, bases map[string]map[Key]Base) {
+	for name := range ps.groups {
+		g, there := source.Groups[name]
+		if there && !isPipeline(f, name, g) || !there && source.Failed[name] == nil && source.Partial == nil {
+			delete(ps.groups, name)
+			for _, o := range ps.waiting {
+				delete(o.offsets, name)
+			}
+		}
+	}
+	for name, g := range source.Groups {
+		if isPipeline(f, name, g) {
+			ps.seeGroup(name, g, bases[name])
+		}
+	}
+}
+
+func (ps *pipelines) seeGroup(name string, g Group, bases map[Key]Base) {
+	p := ps.groups[name]
+	if p == nil {
+		p = &pipeline{safe: make(map[Key]Committed)}
+		if ps.groups == nil {
+			ps.groups = make(map[string]*pipeline)
+		}
+		ps.groups[name] = p
+	}
+	before := p.seen
+	p.seen = stableOffsets(g, before)
+	for k, was := range before {
+		if now, ok := p.seen[k]; !ok || now.Offset < was.Offset {
+			ps.rewound(name, k)
+		}
+	}
+	for k, now := range p.seen {
+		safe, ok := p.safe[k]
+		switch b, stored := bases[k]; {
+		case ok && safe.Offset == now.Offset:
+			p.safe[k] = now
+		case ok && safe.Offset < now.Offset, !stored, b.Source < 0:
+			if safe.Offset > now.Offset {
+				delete(p.safe, k)
+			}
+		case b.Source >= now.Offset: // an offset that is not beyond the stored one overtakes nothing
+			p.safe[k] = now
+		default:
+			p.safe[k] = Committed{Offset: b.Source, LeaderEpoch: -1}
+		}
+	}
+	maps.DeleteFunc(p.safe, func(k Key, _ Committed) bool { _, ok := p.seen[k]; return !ok })
+}
+
+// stableOffsets returns a group's offsets, with the previous ones where a transaction is about to change them.
+func stableOffsets(g Group, previous map[Key]Committed) map[Key]Committed {
+	if len(g.Unstable) == 0 {
+		return g.Offsets
+	}
+	out := make(map[Key]Committed, len(previous))
+	maps.Copy(out, g.Offsets)
+	for k := range g.Unstable {
+		if c, ok := previous[k]; ok {
+			out[k] = c
+		}
+	}
+	return out
+}
+
+// rewound takes a partition out of the waiting observations: the group will write its output again.
+func (ps *pipelines) rewound(name string, k Key) {
+	for _, o := range ps.waiting {
+		if _, ok := o.offsets[name][k]; ok {
+			o.offsets[name] = maps.Clone(o.offsets[name])
+			delete(o.offsets[name], k)
+		}
+	}
+}
+
+// holding reports whether any offset in a copied topic is held.
+func (ps *pipelines) holding(lanes map[Key]Lane) bool {
+	for _, p := range ps.groups {
+		for k := range p.seen {
+			if _, copied := lanes[k]; copied && p.holds(k) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (p *pipeline) holds(k Key) bool {
+	safe, ok := p.safe[k]
+	now, seen := p.seen[k]
+	return seen && (!ok || safe.Offset != now.Offset)
+}
+
+// observe adds the offsets that were seen last, with high watermarks that were read after them.
+func (ps *pipelines) observe(at time.Time, marks watermarks) {
+	o := observation{at: at, offsets: make(map[string]map[Key]Committed, len(ps.groups)), marks: marks}
+	for name, p := range ps.groups {
+		o.offsets[name] = p.seen
+	}
+	for _, older := range ps.waiting {
+		older.marks.complete(marks)
+	}
+	if ps.waiting = append(ps.waiting, o); len(ps.waiting) <= maxObservations {
+		return
+	}
+	// The oldest stays, or steady lag would let none be passed. So does the newest: older ones may wait for a deleted topic.
+	gap := func(i int) time.Duration { return ps.waiting[i+1].at.Sub(ps.waiting[i-1].at) }
+	closest := len(ps.waiting) - 2
+	for i := closest - 1; i > 0; i-- {
+		if gap(i) < gap(closest) {
+			closest = i
+		}
+	}
+	ps.waiting = slices.Delete(ps.waiting, closest, closest+1)
+}
+
+// release makes the offsets of the newest observation safe whose high watermarks the lanes have passed.
+func (ps *pipelines) release(lanes map[Key]Lane) {
+	for i, o := range slices.Backward(ps.waiting) {
+		if !o.marks.copied(lanes) {
+			continue
+		}
+		for name, offsets := range o.offsets {
+			maps.Copy(ps.groups[name].safe, offsets)
+			ps.groups[name].released = true
+		}
+		ps.waiting = slices.Delete(ps.waiting, 0, i+1)
+		break
+	}
+	if ps.waits = ""; !ps.holding(lanes) {
+		ps.waiting = nil
+	}
+	if len(ps.waiting) > 0 {
+		ps.waits = ps.waiting[0].marks.missing(lanes)
+	}
+}
+
+// hold replaces the offsets of pipelines by their safe ones.
+func (ps *pipelines) hold(r *resumption) {
+	for name, p := range ps.groups {
+		if _, ok := r.source.Groups[name]; !ok {
+			continue
+		}
+		for k, now := range p.seen {
+			if _, copied := r.lanes[k]; !copied {
+				continue
+			}
+			safe, ok := p.safe[k]
+			switch {
+			case !ok:
+				r.postpone(name, k, now, &HeldError{ps.waits}).waits = ps.waits
+			case safe.Offset != now.Offset:
+				e := r.replace(name, k, now, safe)
+				if e.waits = ps.waits; !p.released {
+					e.pending = &HeldError{ps.waits}
+				}
+			case r.source.Groups[name].Unstable[k] != nil:
+				r.replace(name, k, now, safe)
+			}
+		}
+	}
+}
+
+// HeldError says that a pipeline has no offset in a partition yet whose output is known to be on the target.
+type HeldError struct{ Waits string }
+
+func (e *HeldError) Error() string {
+	return "held until the group's output is copied; it waits for " + e.Waits
+}

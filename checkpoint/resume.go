@@ -1,0 +1,258 @@
+package checkpoint
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"time"
+
+	"lockstep/internal/kafka"
+	"lockstep/offsetsync"
+)
+
+// A group resumes on the target at its committed offset, with two exceptions: a pipeline is held at an earlier one
+// (pipeline.go), and an offset beyond a truncation is lowered (truncation.go). Plan is given these offsets, so they are what
+// bases store. The rows then get the committed offsets back, for lag and alarms.
+
+// Resume is a source offset below the committed one at which a group resumes on the target.
+type Resume struct {
+	Offset int64 // -1: there is none yet
+	// Waits is what has to be copied before a pipeline's offset advances; "" for an offset that is not held.
+	Waits string
+}
+
+// ResumeAt returns the source offset that Translated stands for, -1 when there is none.
+func (r Row) ResumeAt() int64 {
+	if r.Resume != nil {
+		return r.Resume.Offset
+	}
+	return r.Source
+}
+
+// resumption turns committed offsets into those to resume at.
+type resumption struct {
+	source  Picture // Groups is its own; the maps in a group are copied before the first change
+	lanes   map[Key]Lane
+	bases   map[string]map[Key]Base
+	own     map[string]bool
+	changed map[groupKey]*replaced
+}
+
+// replaced is a committed offset that a plan does not get as it is.
+type replaced struct {
+	committed Committed
+	waits     string
+	detail    string
+	lowered   bool  // its base was changed
+	pending   error // why the row is not synced, whatever the target has
+}
+
+func newResumption(source Picture, lanes map[Key]Lane, bases map[string]map[Key]Base) *resumption {
+	source.Groups = maps.Clone(source.Groups)
+	return &resumption{source: source, lanes: lanes, bases: maps.Clone(bases), own: map[string]bool{}, changed: map[groupKey]*replaced{}}
+}
+
+// change returns a group whose maps may be changed, and the note on one of its offsets.
+func (r *resumption) change(name string, k Key, committed Committed) (Group, *replaced) {
+	g := r.source.Groups[name]
+	if !r.own[name] {
+		offsets, unstable := make(map[Key]Committed, len(g.Offsets)), make(map[Key]error)
+		maps.Copy(offsets, g.Offsets)
+		maps.Copy(unstable, g.Unstable)
+		g.Offsets, g.Unstable = offsets, unstable
+		r.source.Groups[name], r.own[name] = g, true
+	}
+	id := groupKey{name, k}
+	if r.changed[id] == nil {
+		r.changed[id] = &replaced{committed: committed}
+	}
+	return g, r.changed[id]
+}
+
+// replace lets a group resume at another offset.
+func (r *resumption) replace(name string, k Key, committed, by Committed) *replaced {
+	g, e := r.change(name, k, committed)
+	g.Offsets[k] = by
+	delete(g.Unstable, k)
+	return e
+}
+
+// postpone leaves the target as it is. A plan does that for an unstable offset.
+func (r *resumption) postpone(name string, k Key, committed Committed, why error) *replaced {
+	g, e := r.change(name, k, committed)
+	delete(g.Offsets, k)
+	g.Unstable[k], e.pending = why, why
+	return e
+}
+
+// waits returns what a group's held offsets wait for; "" when none is held.
+func (r *resumption) waits(group string) string {
+	for id, e := range r.changed {
+		if id.group == group && e.waits != "" {
+			return e.waits
+		}
+	}
+	return ""
+}
+
+// saveLowered stores the bases that a truncation lowered, even if the target's offset stays: a failover resumes from them.
+func (r *resumption) saveLowered(rows []Row) {
+	for i := range rows {
+		if e := r.changed[groupKey{rows[i].Group, rows[i].Key}]; e != nil && e.lowered {
+			rows[i].Save = true
+		}
+	}
+}
+
+// show puts the committed offsets back into rows that were planned and written.
+func (r *resumption) show(rows []Row) {
+	for i := range rows {
+		row := &rows[i]
+		e := r.changed[groupKey{row.Group, row.Key}]
+		if e == nil {
+			continue
+		}
+		if row.Source != e.committed.Offset {
+			row.Resume, row.Source = &Resume{row.Source, e.waits}, e.committed.Offset
+		}
+		if e.detail != "" {
+			row.Detail = alsoSaying(e.detail, row.Detail)
+		}
+		if e.pending != nil && (row.State == StateSynced || row.State == StateUnstable) {
+			row.State, row.Detail = StatePending, e.pending.Error()
+		}
+		if m := r.lanes[row.Key].Map; m != nil && e.waits != "" && e.detail == "" && row.Translated >= 0 {
+			row.Again += m.Records(row.Translated, m.Translate(row.Source).Offset)
+		}
+	}
+}
+
+// holdPipelines observes the pipelines, and releases the offsets whose output is copied. While nothing is held it sends no
+// request.
+func (a *attempt) holdPipelines(ctx context.Context) error {
+	ps := &a.m.pipelines
+	ps.see(a.source, a.settings.Filter, a.bases)
+	if ps.holding(a.lanes) {
+		if err := a.listTopics(ctx); err != nil {
+			return err
+		}
+		ps.observe(a.at, readWatermarks(ctx, a.s.opt.Sides, a.m.topics.byName, a.selected(), a.lanes))
+	}
+	ps.release(a.lanes)
+	return nil
+}
+
+// selected returns a function that reports whether the link copies a topic.
+func (a *attempt) selected() func(topic string) bool {
+	if selects := a.s.opt.Selects; selects != nil {
+		return func(topic string) bool { _, ok := selects(topic); return ok }
+	}
+	withLanes := make(map[string]bool)
+	for k := range a.lanes {
+		withLanes[k.Topic] = true
+	}
+	return func(topic string) bool { return withLanes[topic] }
+}
+
+// resumable returns where some groups resume.
+func (a *attempt) resumable(ctx context.Context, names []string, bases map[string]map[Key]Base) *resumption {
+	r := newResumption(a.source.only(names), a.lanes, bases)
+	a.m.pipelines.hold(r)
+	if logs, ok := a.s.opt.Sides.(sourceLogs); ok {
+		a.m.truncations.validate(ctx, logs, r, a.m.source, a.at)
+	}
+	return r
+}
+
+// ResumeOptions are what Resumable needs to know of a link.
+type ResumeOptions struct {
+	Filter Filter
+	// Selects reports whether the link copies a topic of the source.
+	Selects func(topic string) bool
+	// Lanes need Map, SrcID and Held. StoredLanes returns them.
+	Lanes map[Key]Lane
+	Bases map[string]map[Key]Base
+}
+
+// Resumable takes groups that were just read from the source, and returns them with the offsets at which they may resume on the
+// target. It is for callers without a Syncer. A pipeline keeps its committed offsets if everything that the source holds is
+// copied, and otherwise gets the stored ones; a partition without one is in Unstable, with a HeldError. An offset beyond a
+// truncation is lowered to it.
+func Resumable(ctx context.Context, src *kafka.Cluster, p Picture, o ResumeOptions) (Picture, error) {
+	sides := clusters{src: src}
+	topics, err := sides.sourceTopics(ctx)
+	if err != nil {
+		return p, fmt.Errorf("list the source's topics: %w", err)
+	}
+	lanes := make(map[Key]Lane, len(o.Lanes))
+	maps.Copy(lanes, o.Lanes)
+	for _, g := range p.Groups {
+		for k := range g.Offsets {
+			if _, there := lanes[k]; !there && o.Selects(k.Topic) {
+				lanes[k] = Lane{}
+			}
+		}
+	}
+	r := newResumption(p, lanes, o.Bases)
+	MarkStreams(r.source.Groups, maps.Keys(topics))
+	var ps pipelines
+	if ps.see(r.source, o.Filter, o.Bases); ps.holding(lanes) {
+		ps.observe(time.Now(), readWatermarks(ctx, sides, topics, o.Selects, lanes))
+		ps.release(lanes)
+		ps.hold(r)
+	}
+	new(truncations).validate(ctx, sides, r, nil, time.Now())
+	return r.source, ctx.Err()
+}
+
+// StoredLanes returns the lanes whose maps the state topic holds and that may be used, for Resumable.
+func StoredLanes(view *offsetsync.View) map[Key]Lane {
+	out := make(map[Key]Lane)
+	for id, m := range view.Maps() {
+		if m.Fault == nil {
+			out[Key{id.Topic, id.Partition}] = Lane{DstTopic: m.Identity.DstTopic, SrcID: m.Identity.Src, Map: m.Map, Opening: m.Opening}
+		}
+	}
+	return out
+}
+
+// HeldOffsets returns, by source partition, the lowest source offset at which a pipeline is held or may be. The mirror has to
+// keep the records from there on, even if the source has deleted them, as Kafka Streams does in repartition topics. It reports
+// false before the first successful pass.
+func (p Pass) HeldOffsets() (map[Key]int64, bool) {
+	out := make(map[Key]int64)
+	for i := range p.Rows {
+		r := &p.Rows[i]
+		_, stale := p.Stale[r.Group]
+		if !r.Pipeline || r.Resume == nil && !stale && !unsettled(r.State) {
+			continue
+		}
+		at := max(r.ResumeAt(), 0)
+		if unsettled(r.State) { // the target may still have the offset before
+			at = min(at, max(p.sourceOf(r), 0))
+		}
+		if lowest, ok := out[r.Key]; !ok || at < lowest {
+			out[r.Key] = at
+		}
+	}
+	return out, !p.At.IsZero()
+}
+
+// sourceOf returns the source offset that a row's offset on the target stands for, -1 when there is none.
+func (p Pass) sourceOf(r *Row) int64 {
+	if m := p.Lanes[r.Key].Map; m != nil && r.Target >= 0 {
+		return m.Invert(r.Target).Offset
+	}
+	return -1
+}
+
+// Waits returns what a group's held offsets wait for; "" when none is held.
+func (s Summary) Waits() (waits string) {
+	for i := range s.Rows {
+		if r := s.Rows[i].Resume; r != nil {
+			waits = cmp.Or(waits, r.Waits)
+		}
+	}
+	return waits
+}
