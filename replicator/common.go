@@ -91,7 +91,7 @@ func (c comparer) same(ctx context.Context, srcOff, dstOff int64) (same, compare
 func recordIn(ctx context.Context, c cluster, codecs *batch.Codecs, p kafka.Part, off int64) (rec batch.Record, found bool, err error) {
 	for h, b := range Batches(ctx, c, p, off, off+1) {
 		switch {
-		case errors.Is(b.Err, kerr.OffsetOutOfRange):
+		case errors.Is(b.Err, kerr.OffsetOutOfRange), errors.Is(b.Err, errShort):
 			return rec, false, nil
 		case b.Err != nil:
 			return rec, false, fmt.Errorf("read a record of %s: %w", c.Name(), b.Err)

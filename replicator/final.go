@@ -102,16 +102,20 @@ func (f *finisher) finish(ctx context.Context, l Ending) (*offsetsync.Opening, e
 	if end < 0 {
 		end = log.end
 	}
+	dst, readTo := cluster(sealedLog{f.dst, l.End - 1}), end
+	if log.end < end { // the target lost the marker since it was stored
+		dst, readTo = f.dst, log.end
+	}
 	last, tail := end-min(1, l.End+1), offsetsync.Tailed{Cursor: st.Cursor} // the marker stands behind the last record
 	if last < st.Cursor.Dst && st.Cursor.Count > 0 {
 		tail.Cursor = certain(st, last) // the target lost its log's end: what is left counts
 	} else if end-1 != st.Cursor.Dst || l.End < 0 { // else only the marker stands behind what is stored
 		var err error
-		if tail, err = landed(ctx, f.dst, l.Part, st, log.start, end, nil); err != nil {
+		if tail, err = landed(ctx, dst, l.Part, st, log.start, readTo, nil); err != nil {
 			return nil, err
 		}
 	}
-	from, err := f.strangers(ctx, l.Part, tail, end)
+	from, err := f.strangers(ctx, l.Part, tail, readTo, end)
 	if err != nil {
 		return nil, err
 	}
@@ -123,11 +127,11 @@ func (f *finisher) finish(ctx context.Context, l Ending) (*offsetsync.Opening, e
 
 // strangers returns where a consumer goes on that has read all that was copied: at the first record of somebody else behind the
 // lane's last one, or behind the marker.
-func (f *finisher) strangers(ctx context.Context, p kafka.Part, tail offsetsync.Tailed, end int64) (int64, error) {
+func (f *finisher) strangers(ctx context.Context, p kafka.Part, tail offsetsync.Tailed, readTo, end int64) (int64, error) {
 	if tail.Foreign == 0 {
 		return end, nil
 	}
-	for h, err := range Headers(ctx, f.dst, p, tail.Cursor.Dst, end) {
+	for h, err := range Headers(ctx, f.dst, p, tail.Cursor.Dst, readTo) {
 		if err != nil {
 			return 0, err
 		}

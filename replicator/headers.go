@@ -3,6 +3,7 @@ package replicator
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"time"
 
@@ -19,8 +20,12 @@ const (
 	oneBatchFetch = 16 << 10
 )
 
+// errShort says that a log ends before the offset that a read has to reach.
+var errShort = errors.New("the log is shorter than expected")
+
 // Headers yields the headers of the batches from offset from up to, but not including, offset to, control batches and
-// uncommitted ones included. It ends early at the log's end, and after an error, which it yields last.
+// uncommitted ones included. It ends after an error, which it yields last. Without one it has yielded every batch of the range: a
+// log that ends before to is an error.
 func Headers(ctx context.Context, c cluster, p kafka.Part, from, to int64) iter.Seq2[batch.Header, error] {
 	return func(yield func(batch.Header, error) bool) {
 		for h, b := range Batches(ctx, c, p, from, to) {
@@ -56,12 +61,15 @@ func Batches(ctx context.Context, c cluster, p kafka.Part, from, to int64) iter.
 			}
 			next, more := yieldBatches(raw, from, to, yield)
 			switch {
-			case !more || len(raw) == 0 && end <= from:
+			case !more:
 				return
 			case next > from:
 				from = next
+			case len(raw) == 0 && end < to:
+				yield(batch.Header{}, Bytes{Err: fmt.Errorf("read %s up to offset %d: %w: it ends at offset %d", p, to, errShort, end)})
+				return
 			case len(raw) == 0:
-				return // nothing below the high watermark
+				return // compaction removed the rest: see [kafka.Cluster.ReadAt]
 			default:
 				size = min(size*2, 1<<29) // one batch larger than the read
 			}

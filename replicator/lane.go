@@ -315,8 +315,8 @@ func (l *lane) readable() int64 {
 	return l.srcStable
 }
 
-// idle notes that a poll brought nothing at all while the lane stood at off: the offsets between off and the readable
-// end hold no records.
+// idle notes that a poll brought nothing at all while the lane was at off: the offsets between off and the readable end may hold
+// no records.
 func (l *lane) idle(off int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -325,7 +325,7 @@ func (l *lane) idle(off int64) {
 	}
 }
 
-// reached reports whether the lane has nothing left to copy below end.
+// reached reports whether the lane has nothing left to copy below end, as far as its polls show. See [Manager.Reached].
 func (l *lane) reached(end int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

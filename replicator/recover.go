@@ -3,8 +3,10 @@ package replicator
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/failpoint"
 	"lockstep/internal/kafka"
@@ -75,7 +77,7 @@ func (m *Manager) join(ctx context.Context, e *entry, out term.Outcome) bool {
 		m.laterErr(e.lane, "ask the target leader for the log's end", err)
 		return false
 	}
-	tail, err := landed(ctx, e.dst, e.part, st, e.start, end, out.Was)
+	tail, err := landed(ctx, sealedLog{e.dst, out.Marker}, e.part, st, e.start, end, out.Was)
 	if err != nil {
 		m.joinFailed(e, err)
 		return false
@@ -94,6 +96,22 @@ func (m *Manager) join(ctx context.Context, e *entry, out term.Outcome) bool {
 		Origin: model.Cursor{Src: on.from.Src, Dst: end, Count: 0, SrcEpoch: on.from.SrcEpoch}, Epochs: on.epochs,
 		Closed: &offsetsync.Closed{Cursor: on.closed, Landings: tail.Landings}}
 	return true
+}
+
+// sealedLog reads one partition up to a seal's marker. A batch is known to be at that offset, so an empty response up to it is an
+// error even in a compacted log.
+type sealedLog struct {
+	cluster
+	marker int64 // negative: there is none
+}
+
+// ReadAt implements cluster.
+func (s sealedLog) ReadAt(ctx context.Context, p kafka.Part, off int64, maxBytes int32, committed bool) (kmsg.FetchResponseTopicPartition, error) {
+	got, err := s.cluster.ReadAt(ctx, p, off, maxBytes, committed)
+	if err == nil && len(got.RecordBatches) == 0 && off <= s.marker {
+		err = fmt.Errorf("read %s at %d: %w, although the seal's marker is at offset %d", p, off, kafka.ErrEmpty, s.marker)
+	}
+	return got, err
 }
 
 // sealedEnd is the target offset behind the marker, at or behind which nothing of an older term stands.

@@ -3,7 +3,6 @@ package replicator
 import (
 	"context"
 	"errors"
-	"maps"
 	"time"
 
 	"lockstep/internal/kafka"
@@ -30,7 +29,8 @@ func (s Start) offset(born bool) int64 {
 }
 
 // positions asks the source's leaders for offsets of its logs as this link may read them: at[i], a special offset or a time
-// stamp, is for parts[i]. A time behind every record gives the log's end.
+// stamp, is for parts[i]. A time after every record gives the log's end as it was before, so that records which arrive meanwhile
+// are not skipped.
 func (m *Manager) positions(ctx context.Context, parts []kafka.Part, at []int64) map[kafka.Part]kafka.Offset {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -40,16 +40,17 @@ func (m *Manager) positions(ctx context.Context, parts []kafka.Part, at []int64)
 		alike[at[i]] = append(alike[at[i]], p)
 		out[p] = kafka.Offset{Offset: -1, Err: errors.New("no answer")}
 	}
-	var behind []kafka.Part
 	for at, parts := range alike {
-		for p, o := range m.src.ListOffsets(ctx, parts, at, !m.opt.ReadUncommitted) {
-			if out[p] = o; o.Err == nil && o.Offset < 0 {
-				behind = append(behind, p)
-			}
+		var ends map[kafka.Part]kafka.Offset
+		if at != kafka.AtStart && at != kafka.AtEnd {
+			ends = m.src.ListOffsets(ctx, parts, kafka.AtEnd, !m.opt.ReadUncommitted)
 		}
-	}
-	if len(behind) > 0 {
-		maps.Copy(out, m.src.ListOffsets(ctx, behind, kafka.AtEnd, !m.opt.ReadUncommitted))
+		for p, o := range m.src.ListOffsets(ctx, parts, at, !m.opt.ReadUncommitted) {
+			if end, ok := ends[p]; ok && o.Err == nil && o.Offset < 0 {
+				o = end
+			}
+			out[p] = o
+		}
 	}
 	return out
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator/term"
 )
@@ -94,6 +95,7 @@ func (l *lane) countForms(into map[string]int64) {
 func (m *Manager) Reached(ends map[model.Lane]int64) (done bool, stopped []model.LaneStatus) {
 	done = true
 	now := m.now()
+	rest := make(map[kafka.Part]kafka.Read) // lanes before their end whose polls return nothing
 	for id, end := range ends {
 		l := m.lane(id)
 		if l == nil {
@@ -106,7 +108,31 @@ func (m *Manager) Reached(ends map[model.Lane]int64) (done bool, stopped []model
 			continue
 		case model.StateWaiting, model.StateOpening, model.StateCopying, model.StateRetrying, model.StateDraining:
 		}
-		done = done && l.reached(end)
+		next := l.fetchOffset() // first: a response that arrives after reached is not copied yet
+		if done = done && l.reached(end); next < end {
+			rest[l.srcPart()] = kafka.Read{Offset: next, MaxBytes: oneBatchFetch}
+		}
 	}
-	return done, stopped
+	return done && m.noRecords(rest), stopped
+}
+
+// noRecords reports whether source logs are proven to have no readable records from the given offsets on. A poll does not prove
+// that: it also returns nothing under a quota, or when a read from tiered storage is late.
+func (m *Manager) noRecords(from map[kafka.Part]kafka.Read) bool {
+	if len(from) == 0 {
+		return true
+	}
+	got := m.src.ReadMany(m.work, from, !m.opt.ReadUncommitted)
+	for p := range from {
+		if f, ok := got[p]; !ok || f.Err != nil || len(f.Partition.RecordBatches) > 0 {
+			return false
+		}
+	}
+	return true
+}
+
+func (l *lane) fetchOffset() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.fetchNext
 }

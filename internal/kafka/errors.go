@@ -168,6 +168,9 @@ func classifyClient(err error) (Action, model.Reason) {
 	if isSecurityErr(err) {
 		return Wait, model.ReasonNotAuthorized // files and secrets are read again for the next connection
 	}
+	if errors.Is(err, ErrEmpty) {
+		return Retry, model.ReasonLeaderUnavailable
+	}
 	if errors.Is(err, errNoAnswer) {
 		return Refresh, model.ReasonNetwork // before the context's own end, which it comes with
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,10 +30,12 @@ type Fetched struct {
 	Err       error
 }
 
-// ReadAt fetches once, without a session, from the partition's leader: whole batches from the one that holds offset
+// ReadAt fetches without a session, from the partition's leader: whole batches from the one that holds offset
 // off on, at most maxBytes of them (the first one always, however large), only committed data when committed is set.
-// It never waits for records to come: at the end the answer has none. The answer's offsets (high watermark, last
-// stable offset, log start) are set also when there is an error of the partition, which is returned as a kerr error.
+// It never waits for records to come. A result without records and without an error proves that the log has none from off up to
+// its high watermark, or its last stable offset when committed is set: other empty responses are retried, and then an [ErrEmpty].
+// The response's offsets (high watermark, last stable offset, log start) are set also when there is an error of the partition,
+// which is returned as a kerr error.
 //
 // The leader of an earlier call is tried first; when it moved, the new one is asked.
 func (c *Cluster) ReadAt(ctx context.Context, p Part, off int64, maxBytes int32, committed bool) (kmsg.FetchResponseTopicPartition, error) {
@@ -48,10 +51,17 @@ func (c *Cluster) ReadAt(ctx context.Context, p Part, off int64, maxBytes int32,
 func (c *Cluster) ReadMany(ctx context.Context, reads map[Part]Read, committed bool) map[Part]Fetched {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
+	out := c.readLeaders(ctx, reads, committed, 0)
+	c.retryEmpty(ctx, reads, committed, out)
+	return out
+}
+
+// readLeaders fetches from the partitions' leaders, again where a leader has moved. A broker may wait that long for records.
+func (c *Cluster) readLeaders(ctx context.Context, reads map[Part]Read, committed bool, wait time.Duration) map[Part]Fetched {
 	out := make(map[Part]Fetched, len(reads))
 	todo := slices.Collect(maps.Keys(reads))
 	for try := 0; try <= rounds && len(todo) > 0 && (try == 0 || ctx.Err() == nil); try++ {
-		got := c.readOnce(ctx, todo, reads, committed)
+		got := c.readOnce(ctx, todo, reads, committed, wait)
 		for _, p := range todo {
 			delete(out, p)
 		}
@@ -79,14 +89,14 @@ func leaderInDoubt(err error, try int) bool {
 }
 
 // readOnce sends one fetch to each leader. Partitions that did not fit are missing from the result.
-func (c *Cluster) readOnce(ctx context.Context, parts []Part, reads map[Part]Read, committed bool) map[Part]Fetched {
+func (c *Cluster) readOnce(ctx context.Context, parts []Part, reads map[Part]Read, committed bool, wait time.Duration) map[Part]Fetched {
 	out := make(map[Part]Fetched, len(parts))
 	byBroker, lost := c.cachedLeaders(ctx, parts)
 	for p, err := range lost {
 		out[p] = Fetched{kmsg.NewFetchResponseTopicPartition(), err}
 	}
 	fetch := func(ctx context.Context, broker int32, parts []located) (map[Part]Fetched, error) {
-		resp, err := c.read.Broker(int(broker)).Request(ctx, readManyRequest(parts, reads, committed))
+		resp, err := c.read.Broker(int(broker)).Request(ctx, readManyRequest(parts, reads, committed, wait))
 		if err != nil {
 			return nil, err
 		}
@@ -99,7 +109,7 @@ func (c *Cluster) readOnce(ctx context.Context, parts []Part, reads map[Part]Rea
 			switch f, ok := resp.parts[l.Part]; {
 			case !ok:
 				out[l.Part] = Fetched{kmsg.NewFetchResponseTopicPartition(), resp.reason()}
-			case !shared || f.Err != nil || hasBatch(f) || reads[l.Part].Offset >= f.Partition.HighWatermark:
+			case !shared || f.Err != nil || hasBatch(f) || reads[l.Part].Offset >= readable(f.Partition, committed):
 				out[l.Part] = f
 			}
 		}
@@ -123,10 +133,10 @@ func (l located) topicID() model.TopicID {
 	return l.ID
 }
 
-func readManyRequest(parts []located, reads map[Part]Read, committed bool) kmsg.Request {
+func readManyRequest(parts []located, reads map[Part]Read, committed bool, wait time.Duration) kmsg.Request {
 	req := kmsg.NewPtrFetchRequest()
 	req.ReplicaID = -1
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = 0, 1, readManyBytes
+	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(wait.Milliseconds()), 1, readManyBytes
 	req.SessionEpoch = sessionNone
 	if len(parts) == 1 {
 		req.MaxBytes = reads[parts[0].Part].MaxBytes

@@ -17,7 +17,7 @@ import (
 
 // readRequest is the request of ReadAt.
 func readRequest(p Part, l leaderInfo, off int64, maxBytes int32, committed bool) kmsg.Request {
-	return readManyRequest([]located{{p, l}}, map[Part]Read{p: {off, maxBytes}}, committed)
+	return readManyRequest([]located{{p, l}}, map[Part]Read{p: {off, maxBytes}}, committed, 0)
 }
 
 // leader returns the leader that ReadAt would use.

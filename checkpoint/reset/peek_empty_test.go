@@ -1,0 +1,29 @@
+package reset
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"lockstep/checkpoint"
+	"lockstep/config"
+	"lockstep/internal/kafka"
+	"lockstep/internal/kafkatest"
+)
+
+func TestPeek_EmptyResponseIsNotTheEnd(t *testing.T) {
+	t.Parallel()
+	fake := kafkatest.NewFake(t, kfake.NumBrokers(1))
+	topic := kafkatest.Topic(t, fake)
+	kafkatest.Produce(t, fake, topic, 0, kafkatest.Records(3, 1))
+	fake.EmptyFetches(t, topic, 2)
+	c, err := kafka.Dial(config.Cluster{Name: "primary", Brokers: fake.Brokers()}, kafka.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	at := Place{Key: checkpoint.Key{Topic: topic}, Offset: 1}
+	if r := Peek(t.Context(), c, []Place{at})[at]; r.End || r.Err != nil || r.Offset != 1 {
+		t.Errorf("the record at offset 1 is %+v", r)
+	}
+}

@@ -1,0 +1,29 @@
+package drill
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"lockstep/checkpoint"
+	"lockstep/config"
+	"lockstep/internal/kafka"
+	"lockstep/internal/kafkatest"
+)
+
+func TestRead_EmptyResponseIsNotTheEnd(t *testing.T) {
+	t.Parallel()
+	fake := kafkatest.NewFake(t, kfake.NumBrokers(1))
+	topic := kafkatest.Topic(t, fake)
+	kafkatest.Produce(t, fake, topic, 0, kafkatest.Records(3, 1))
+	fake.EmptyFetches(t, topic, 2)
+	c, err := kafka.Dial(config.Cluster{Name: "primary", Brokers: fake.Brokers()}, kafka.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	w, err := NewSides(SidesOptions{Source: c}).Read(t.Context(), Source, checkpoint.Key{Topic: topic}, 0, 0, 2)
+	if err != nil || len(w.Records) != 2 {
+		t.Errorf("read %d records, want 2: %v", len(w.Records), err)
+	}
+}
