@@ -24,8 +24,10 @@ func (l *lane) gap(key string, r laneRecord, value []byte) error {
 	same := func(o model.Gap) bool {
 		return o.From == g.From && o.To == g.To && o.Reason == g.Reason && o.DstFrom == g.DstFrom && o.DstTo == g.DstTo
 	}
-	if !slices.ContainsFunc(l.gaps, same) {
-		l.gaps = append(l.gaps, g)
+	if i := slices.IndexFunc(l.gaps, same); i >= 0 {
+		l.foundIn[i] = max(l.foundIn[i], v.Opening)
+	} else {
+		l.gaps, l.foundIn = append(l.gaps, g), append(l.foundIn, v.Opening)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"lockstep/internal/model"
 )
@@ -27,6 +28,11 @@ type lane struct {
 	fault  error
 	// dropped is the target's log start, as far as the map was told to forget what is below.
 	dropped int64
+	// oldest is the number of the oldest opening whose records the mirror may still hold. foundIn has, for each of gaps, the
+	// number of the opening that found it.
+	oldest   uint64
+	foundIn  []uint64
+	caughtUp time.Time // see LaneState.CaughtUp
 }
 
 // past is an opening that is joined to its end.
@@ -84,6 +90,7 @@ func (l *lane) open(o Opening) {
 	if last == nil || !same || o.Anew {
 		l.retire() // another topic, or copied anew: what was copied before never answers again
 		l.queue, l.m, l.behind = []*opened{n}, nil, nil
+		l.oldest = o.N
 		l.begin(n)
 	} else {
 		l.queue = append(l.queue, n)
@@ -135,7 +142,9 @@ func (o *opened) followedBy(n Opening) bool {
 // drop takes an opening's tombstone. Without its newest opening a lane has no state.
 func (l *lane) drop(id openingID) {
 	l.void = slices.DeleteFunc(l.void, func(v openingID) bool { return v == id })
-	l.past = slices.DeleteFunc(l.past, func(p past) bool { return p.openingID == id })
+	if i := slices.IndexFunc(l.past, func(p past) bool { return p.openingID == id }); i >= 0 {
+		l.past, l.oldest = slices.Delete(l.past, i, i+1), max(l.oldest, id.n+1)
+	}
 	i := slices.IndexFunc(l.queue, func(o *opened) bool { return o.id() == id })
 	if i < 0 {
 		return
@@ -209,7 +218,9 @@ func (l *lane) cursor(id openingID, c cursorValue) {
 	if o == nil || o.seen != nil && c.Count < o.seen.Count {
 		return
 	}
-	o.seen = &c
+	if o.seen = &c; c.CaughtUp != 0 {
+		l.caughtUp = time.UnixMilli(c.CaughtUp).UTC()
+	}
 	l.settle()
 }
 
@@ -408,6 +419,7 @@ func (l *lane) state() LaneState {
 	s := LaneState{
 		Opening: o.Opening, Cursor: o.Origin, Epochs: o.Epochs, Gaps: slices.Clip(l.gaps), Map: l.offsets(), Fault: l.fault,
 		Plan: jumps(o.plan.pts), Landings: landings(o.land.pts), planN: o.plan.total, landN: o.land.total,
+		CaughtUp: l.caughtUp, repaired: l.repaired(),
 	}
 	if o.good != nil {
 		s.Cursor, s.Clean = o.good.Cursor, o.good.Clean

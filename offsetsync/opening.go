@@ -2,6 +2,7 @@ package offsetsync
 
 import (
 	"slices"
+	"time"
 
 	"lockstep/internal/model"
 )
@@ -61,8 +62,12 @@ type LaneState struct {
 	// Fault is not nil when what is stored does not fit together; Map then ends before Cursor. While the state topic is
 	// still being read it may only mean that more is to come.
 	Fault error
+	// CaughtUp is the latest time at which the source is known to have had nothing readable from Cursor on; during a first copy,
+	// when that began. A tombstone that the mirror needs and has not got yet cannot have expired before delete.retention.ms later.
+	CaughtUp time.Time
 
-	planN, landN int64 // stored entries so far
+	planN, landN int64       // stored entries so far
+	repaired     []model.Gap // those of Gaps that no longer apply
 }
 
 // PlanSrc returns the source offset of record number count. The plan must reach back to it, as LaneState.Plan does for

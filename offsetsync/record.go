@@ -60,6 +60,8 @@ type cursorValue struct {
 	Clean bool  `json:"clean"`
 	// Epochs are the leader epochs of what was copied below Src.
 	Epochs []model.EpochStart `json:"epochs,omitempty"`
+	// CaughtUp is LaneState.CaughtUp in milliseconds since 1970. Without it the record's own timestamp counts.
+	CaughtUp int64 `json:"caught_up,omitempty"`
 }
 
 // trimValue says that entries below these indexes are no longer stored.

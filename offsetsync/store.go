@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
@@ -46,6 +47,8 @@ type Progress struct {
 	Clean    bool            // everything that was sent, plan writes included, has been answered
 	// Epochs are the source's leader epochs of what was copied below Cursor, as Opening.Epochs.
 	Epochs []model.EpochStart
+	// CaughtUp is as in LaneState.
+	CaughtUp time.Time
 }
 
 // Log is a link's state log: [statelog.Log] is one.

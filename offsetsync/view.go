@@ -146,7 +146,7 @@ func (v *View) applyLane(e statelog.Entry, r laneRecord) error {
 		l = &lane{}
 		v.lanes[r.lane] = l
 	}
-	known, err := l.apply(e.Key, r, e.Value)
+	known, err := l.apply(e.Key, r, e.Value, e.Time)
 	if !known {
 		v.unknown[kindLane+"/"+r.kind]++
 	}
@@ -165,7 +165,7 @@ func (v *View) applySeal(e statelog.Entry, r laneRecord) error {
 }
 
 // apply takes a record of the lane; a nil value means that it was removed. It reports false for a kind it does not know.
-func (l *lane) apply(key string, r laneRecord, value []byte) (known bool, err error) {
+func (l *lane) apply(key string, r laneRecord, value []byte, written time.Time) (known bool, err error) {
 	switch {
 	case r.kind == kindOpening && value == nil:
 		l.drop(r.id)
@@ -174,7 +174,9 @@ func (l *lane) apply(key string, r laneRecord, value []byte) (known bool, err er
 		if err != nil {
 			return true, err
 		}
-		l.open(o)
+		if l.open(o); l.oldest == o.N && l.newest().id() == r.id {
+			l.caughtUp = written
+		}
 	case (r.kind == kindPlan || r.kind == kindLand) && value == nil:
 		l.forget(r)
 	case r.kind == kindPlan, r.kind == kindLand:
@@ -182,7 +184,7 @@ func (l *lane) apply(key string, r laneRecord, value []byte) (known bool, err er
 			return true, named(key, err)
 		}
 	case r.kind == kindCursor:
-		var c cursorValue
+		c := cursorValue{CaughtUp: millis(written)}
 		return true, take(key, value, &c, func() error { return l.cursorSound(key, r.id, c) }, func() {})
 	case r.kind == kindTrim:
 		var t trimValue

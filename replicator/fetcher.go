@@ -52,12 +52,13 @@ type fetcher struct {
 	throttle throttle
 
 	// Of the run loop alone.
-	client  *kgo.Client
-	session *kafka.Session
-	window  fetchWindow
-	quiet   int               // responses in a row that named no partition, since arrange
-	asked   map[*lane]*wanted // the lanes that the session asks for
-	byPart  map[kafka.Part]*wanted
+	client     *kgo.Client
+	session    *kafka.Session
+	window     fetchWindow
+	observedAt time.Time         // see observed
+	quiet      int               // responses in a row that named no partition, since arrange
+	asked      map[*lane]*wanted // the lanes that the session asks for
+	byPart     map[kafka.Part]*wanted
 }
 
 func (f *fetcher) hasRoom() bool {
@@ -134,6 +135,7 @@ func (f *fetcher) run(ctx context.Context) {
 		backoff.reset()
 		took := f.m.now().Sub(sent)
 		size, backlog := f.answered(resp)
+		f.observed(sent, resp.ThrottleMillis > 0)
 		f.measured(size, took, backlog)
 		f.held.Store(true)
 		f.m.limit(ctx, size)

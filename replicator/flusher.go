@@ -113,11 +113,12 @@ func (l *lane) progress(clean bool) (offsetsync.Progress, bool) {
 	}
 	clean = l.endedWell || clean && l.drainedLocked()
 	// A clean end that is stored stays: whoever stores cursors afterwards must not take it back.
-	if l.cursor == l.saved && len(l.landings) == 0 && (l.savedEnd || !clean) {
+	caughtUp := l.caughtUp.asOf(l.cursor.Src)
+	if l.cursor == l.saved && len(l.landings) == 0 && (l.savedEnd || !clean && !l.caughtUp.due(caughtUp)) {
 		return offsetsync.Progress{}, false
 	}
 	return offsetsync.Progress{Lane: l.id, Opening: l.opening, Cursor: l.cursor, Clean: clean,
-		Landings: append([]model.Landing(nil), l.landings...), Epochs: l.epochsLocked()}, true
+		Landings: append([]model.Landing(nil), l.landings...), Epochs: l.epochsLocked(), CaughtUp: caughtUp}, true
 }
 
 // stored takes note of what is durable now.
@@ -129,7 +130,7 @@ func (l *lane) stored(p offsetsync.Progress) {
 	}
 	l.landings = l.landings[len(p.Landings):]
 	l.saved, l.savedEnd = p.Cursor, p.Clean
-	l.copied.sinceSave = 0
+	l.copied.sinceSave, l.caughtUp.stored = 0, p.CaughtUp
 }
 
 // drainedLocked reports whether everything that was sent and planned has been answered, so that nothing of it can land

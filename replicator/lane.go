@@ -46,6 +46,7 @@ type chunk struct {
 	aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction
 	buf     *buffer
 	at      time.Time // of the answer
+	holes   holes
 }
 
 // outgoing is one numbered batch. It keeps its bytes until it is settled, so that it can be sent again unchanged.
@@ -163,6 +164,7 @@ type lane struct {
 	held       int64 // bytes of in, out and inflight
 	preparing  bool
 	at         place
+	caughtUp   catchUp
 	inherited  []model.EpochStart // for the next opening
 
 	load
@@ -258,7 +260,7 @@ func (l *lane) position() (pos kafka.Position, gen uint32, ok, hold bool) {
 // accept takes a fetch answer's share and moves the fetch position behind its last whole batch. The chunk holds a
 // reference to its buffer.
 func (l *lane) accept(c chunk) {
-	next, epoch, largest := lastOffset(c.raw)
+	next, epoch, largest := c.scan()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if c.gen != l.gen || !l.open {
@@ -354,10 +356,12 @@ func (l *lane) dropBuffersLocked() {
 	l.countLocked()
 }
 
-// stands notes what the target's log holds at an opening.
+// stands notes what the target's log holds at an opening, and since when the lane is behind.
 func (l *lane) stands(marker int64, dstEpoch int32) {
+	st, _ := l.m.view.Lane(l.id)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.caughtUp.restore(st)
 	l.marker, l.dstEpoch = marker, dstEpoch
 }
 
@@ -494,11 +498,17 @@ func (l *lane) stopLocked(r model.Reason, detail string) {
 	}
 }
 
-// lastOffset walks the batches of a fetch response. It returns the offset after the last whole one, that batch's leader epoch,
-// and the size of the largest batch, which is 0 when none is whole.
-func lastOffset(raw []byte) (next int64, epoch int32, largest int64) {
+// scan walks the batches of a chunk and notes its holes. It returns the offset after the last whole batch, that batch's leader
+// epoch, and the size of the largest batch, which is 0 when none is whole.
+func (c *chunk) scan() (next int64, epoch int32, largest int64) {
 	epoch = -1
-	for h := range batch.Split(raw) {
+	for h := range batch.Split(c.raw) {
+		if expected := max(next, c.from); h.BaseOffset > expected {
+			c.holes.add(expected, h.BaseOffset)
+		}
+		if !h.Dense() && h.Magic == 2 && !h.Control() && h.Next() > c.from {
+			c.holes.add(max(h.BaseOffset, c.from), h.Next())
+		}
 		next, epoch, largest = h.Next(), h.LeaderEpoch, max(largest, int64(h.Size()))
 	}
 	return next, epoch, largest

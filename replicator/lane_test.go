@@ -64,6 +64,7 @@ func feedAged(t *testing.T, l *lane, age time.Duration, from int64, counts ...in
 		t.Fatal(err)
 	}
 	var raw []byte
+	first := from
 	for _, n := range counts {
 		rs := make([]batch.Record, n)
 		for i := range rs {
@@ -80,7 +81,7 @@ func feedAged(t *testing.T, l *lane, age time.Duration, from int64, counts ...in
 		raw = append(raw, b...)
 		from += int64(n)
 	}
-	l.accept(chunk{gen: l.gen, raw: raw, buf: newBuffer(l.m.budget, int64(len(raw))), at: l.m.now()})
+	l.accept(chunk{gen: l.gen, from: first, raw: raw, buf: newBuffer(l.m.budget, int64(len(raw))), at: l.m.now()})
 	for l.prepareNext() {
 	}
 }

@@ -38,4 +38,6 @@ type outside struct {
 	run    func(task func(context.Context))
 	pause  func(context.Context, time.Duration)
 	atOnce int // lanes that share requests; see inRounds
+
+	cleanups cleanups // of the source's topics
 }

@@ -40,6 +40,11 @@ func (l *lane) prepareNext() bool {
 		l.mu.Unlock()
 		return false
 	}
+	if !l.mayPassLocked(&l.in[0]) {
+		l.checkHolesLocked()
+		l.mu.Unlock()
+		return false
+	}
 	c := l.in[0]
 	l.in[0] = chunk{} // or its bytes, a whole fetch answer, would be kept for as long as the lane is idle
 	l.in = l.in[1:]
@@ -91,6 +96,7 @@ func (l *lane) preparedLocked(w *shaper) {
 	l.holdLocked(change)
 	l.out = append(l.out, w.out...)
 	l.at, l.refusal = w.at, w.refusal
+	l.caughtUp.holds = l.caughtUp.holds || len(w.out) > 0
 	l.transactional = l.transactional || w.transactional
 	if len(w.jumps) > 0 {
 		l.pendingJumps = append(l.pendingJumps, w.jumps...)

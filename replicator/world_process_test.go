@@ -144,6 +144,7 @@ func (w *world) newProc(owner string) *proc {
 		pause: func(context.Context, time.Duration) { p.step("pause"); w.now = w.now.Add(7 * time.Second) },
 	}
 	p.m.terms.ask = p.takeTerm
+	p.m.cleanups.newest.Store(&describedCleanups{w.now.AddDate(1000, 0, 0), map[string]kafka.Cleanup{"orders": {}}}) // its records are no tombstones
 	p.conns = []*conn{w.dial(p, 0)}
 	if p.m.stress = w.traits.stress; p.m.stress {
 		p.conns = append(p.conns, w.dial(p, 1))

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"lockstep/config"
 	"lockstep/failover"
@@ -39,7 +41,24 @@ func (j *job) turn(ctx context.Context, run *model.FailoverRun) (failover.Result
 	if err := j.back.Store.Turn(ctx, t, lanes); err != nil {
 		return failover.Result{}, err
 	}
-	return failover.Result{Detail: count(len(lanes), "lane")}, nil
+	return failover.Result{Detail: count(len(lanes), "lane")}, j.back.Store.Backdate(ctx, j.failedOver(lanes))
+}
+
+// failedOver returns when the topic of each lane was failed over: the reverse link is behind since then.
+func (j *job) failedOver(lanes []offsetsync.Turned) map[model.Lane]time.Time {
+	out := make(map[model.Lane]time.Time, len(lanes))
+	for _, s := range j.Forth.View.Stops() {
+		if s.Lifted || s.ID == BirthStop {
+			continue
+		}
+		for _, l := range lanes {
+			at, ok := out[l.Lane]
+			if (len(s.Topics) == 0 || slices.Contains(s.Topics, l.Lane.Topic)) && (!ok || s.At.Before(at)) {
+				out[l.Lane] = s.At
+			}
+		}
+	}
+	return out
 }
 
 // atRest makes sure that the old source is as it was when it was found at rest. If not, the run begins there anew when it is

@@ -154,10 +154,12 @@ type Gap struct {
 // the lane read them. Keys that were deleted on the source may still exist on the mirror.
 const GapTombstones = "tombstones_expired"
 
-// GapRemedy returns the command that repairs the mirror after a gap, or "" when there is none.
+// GapRemedy returns how to repair the mirror after a gap, ending with the command, or "" when there is none.
 func GapRemedy(g Gap) string {
 	if g.Reason == GapTombstones {
-		return "lockstep lanes rebuild " + g.Lane.String()
+		// Only a stopped lane is rebuilt, and Kafka deletes no records of a compacted topic on demand.
+		return "delete the mirror of " + g.Lane.Topic + " on the target (kafka-topics.sh --delete); when its lanes have stopped as target_lost, run " +
+			"lockstep lanes rebuild --link " + g.Lane.Link + " --all"
 	}
 	return ""
 }

@@ -1,0 +1,67 @@
+package offsetsync
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/internal/model"
+	"lockstep/internal/statelog"
+)
+
+// CurrentGaps returns the gaps that still apply to the mirror: all but those of expired tombstones that were recorded before the
+// lane was last copied from the start, or whose older records the mirror has deleted since.
+func (s LaneState) CurrentGaps() []model.Gap {
+	return slices.DeleteFunc(slices.Clone(s.Gaps), func(g model.Gap) bool { return slices.Contains(s.repaired, g) })
+}
+
+// repaired returns the gaps of expired tombstones that no longer apply.
+func (l *lane) repaired() (gaps []model.Gap) {
+	for i, g := range l.gaps {
+		if g.Reason == model.GapTombstones && l.foundIn[i] < l.oldest {
+			gaps = append(gaps, g)
+		}
+	}
+	return gaps
+}
+
+// CurrentGaps returns [LaneState.CurrentGaps] of all lanes, in the order of [View.Gaps].
+func (v *View) CurrentGaps() []model.Gap {
+	gaps := v.Gaps()
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return slices.DeleteFunc(gaps, func(g model.Gap) bool {
+		l := v.lanes[g.Lane]
+		return l != nil && g.Reason == model.GapTombstones && slices.Contains(l.repaired(), g)
+	})
+}
+
+// Backdate stores an earlier [LaneState.CaughtUp] for lanes that were just turned and have copied nothing yet: their sources have
+// been written to since the failover.
+func (s *Store) Backdate(ctx context.Context, caughtUp map[model.Lane]time.Time) error {
+	var entries []statelog.Entry
+	for l, at := range caughtUp {
+		st, ok := s.view.Lane(l)
+		if !ok || st.Cursor != st.Opening.Origin || !at.Before(st.CaughtUp) {
+			continue
+		}
+		c := cursorValue{V: recordVersion, Cursor: st.Cursor, CaughtUp: millis(at)}
+		entries = append(entries, s.laneEntry(l, openingKey(l, kindCursor, openingID{st.Opening.N, st.Opening.Nonce}), encodeJSON(c)))
+	}
+	if len(entries) == 0 {
+		return nil
+	}
+	if err := s.put(ctx, entries...); err != nil {
+		return fmt.Errorf("store since when lanes are behind: %w", err)
+	}
+	return nil
+}
+
+// millis is the stored form of a time; 0 stands for the zero time.
+func millis(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return t.UnixMilli()
+}

@@ -1,0 +1,242 @@
+package replicator
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/offsetsync"
+)
+
+// The log cleaner removes a tombstone delete.retention.ms after it first compacted it, at the earliest. A lane that is further
+// behind than that may find a hole where a tombstone was, and the deleted key stays on the mirror. A hole does not show what was in
+// it, so the lane records a gap before it passes one that late.
+//
+// How far a lane is behind is measured by this process's clock: record timestamps are the producer's.
+
+const (
+	// observeEvery is how often a fetcher tells its lanes that their view of the source's end is up to date.
+	observeEvery = 250 * time.Millisecond
+	// storeCaughtUpEvery is how often an idle lane stores that it is still caught up.
+	storeCaughtUpEvery = 10 * time.Minute
+	// firstCopyTime is how long a first copy may take over the holes that were there when it began, however short
+	// delete.retention.ms is. Without it a topic with a retention of seconds could never be copied without a gap.
+	firstCopyTime = time.Hour
+	// cleanupsMaxAge is how long the source topics' configs are cached.
+	cleanupsMaxAge = 30 * time.Second
+)
+
+// holes are the offsets of a chunk that compaction emptied, in or between its batches. The zero value is none.
+type holes struct {
+	from, to int64 // the first hole, or the batch that has it
+	end      int64 // the offset after the last one
+}
+
+func (h *holes) add(from, to int64) {
+	if h.end == 0 {
+		h.from, h.to = from, to
+	}
+	h.end = to
+}
+
+// catchUp tracks how far a lane is behind in time. It is guarded by lane.mu.
+type catchUp struct {
+	at       time.Time // see [offsetsync.LaneState.CaughtUp]
+	stored   time.Time // at, as it was last stored
+	next     time.Time // becomes at when the cursor reaches nextEnd; zero: none
+	nextEnd  int64
+	holds    bool      // the mirror has records of this lane
+	firstEnd int64     // the source's end when this process began the first copy
+	reported time.Time // when the newest gap of expired tombstones that still applies was recorded
+}
+
+// restore takes what the state topic says of a lane that is being opened.
+func (c *catchUp) restore(st offsetsync.LaneState) {
+	c.stored, c.next, c.reported = st.CaughtUp, time.Time{}, time.Time{}
+	c.advance(st.CaughtUp)
+	if c.holds = false; st.Map != nil {
+		_, c.holds = st.Map.Newest(st.Cursor.Src)
+	}
+	for _, g := range st.CurrentGaps() {
+		if g.Reason == model.GapTombstones && g.At.After(c.reported) {
+			c.reported = g.At
+		}
+	}
+}
+
+func (c *catchUp) advance(t time.Time) {
+	if t.After(c.at) {
+		c.at = t
+	}
+}
+
+// asOf returns the latest time at which the source is known to have had nothing readable from an offset on.
+func (c *catchUp) asOf(off int64) time.Time {
+	if c.nextEnd <= off && c.next.After(c.at) {
+		return c.next
+	}
+	return c.at
+}
+
+// due reports whether a newer time is worth storing although the cursor has not moved. One that ends a reported episode is.
+func (c *catchUp) due(at time.Time) bool {
+	return !c.stored.IsZero() && at.Sub(c.stored) >= storeCaughtUpEvery || c.reported.After(c.stored) && !c.reported.After(at)
+}
+
+// polled notes that a poll which was sent at a time has been answered: the source's end was then no higher than the lane knows it.
+// An observation that the cursor has not reached is kept, so that a lane with steady lag advances too.
+func (l *lane) polled(gen uint32, sent time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c, end := &l.caughtUp, l.readable()
+	if gen != l.gen || !l.open || end < 0 {
+		return
+	}
+	if c.next.IsZero() || c.nextEnd <= l.cursor.Src {
+		c.at = c.asOf(l.cursor.Src)
+		c.next, c.nextEnd = sent, end
+	}
+}
+
+// observed passes a successful poll on to the lanes. A throttled response says nothing about them.
+func (f *fetcher) observed(sent time.Time, throttled bool) {
+	if throttled || sent.Sub(f.observedAt) < observeEvery {
+		return
+	}
+	f.observedAt = sent
+	for _, w := range f.asked {
+		w.lane.polled(w.gen, sent)
+	}
+}
+
+// mayPassLocked reports whether a chunk can be prepared without a look at the source's configs or a gap being recorded first.
+func (l *lane) mayPassLocked(c *chunk) bool {
+	if !l.caughtUp.holds { // a key that was deleted before now has no value left to copy
+		l.caughtUp.advance(c.at)
+		l.caughtUp.firstEnd = l.readable()
+		return true
+	}
+	if c.holes.end == 0 {
+		return true
+	}
+	since := l.caughtUp.asOf(c.holes.from)
+	behind := c.at.Sub(since)
+	if behind <= 0 || l.caughtUp.reported.After(since) || c.holes.end <= l.caughtUp.firstEnd && behind <= firstCopyTime {
+		return true
+	}
+	cleanup, known := l.m.cleanups.cached(l.id.Topic, l.m.now())
+	return known && !mayHaveExpired(cleanup, behind)
+}
+
+func mayHaveExpired(c kafka.Cleanup, behind time.Duration) bool {
+	return c.Compacted && behind > c.DeleteRetention
+}
+
+// checkHolesLocked decides about the holes of the lane's oldest chunk. Nothing of the lane is prepared meanwhile.
+func (l *lane) checkHolesLocked() {
+	c := l.in[0]
+	gen, found, behind := c.gen, c.holes, c.at.Sub(l.caughtUp.asOf(c.holes.from))
+	l.preparing = true
+	l.m.spawn(func(ctx context.Context) {
+		reported, err := l.m.reportExpired(ctx, l, found, behind)
+		if err != nil {
+			l.m.pause(ctx, pauseForFault)
+		}
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.preparing = false
+		if reported {
+			l.caughtUp.reported = l.m.now()
+		}
+		if err == nil && gen == l.gen {
+			l.in[0].holes = holes{}
+		}
+		l.m.prepareQ.push(l)
+		l.turnLocked()
+	})
+}
+
+// reportExpired records a gap if tombstones may have expired in holes that a lane found while it was that far behind.
+func (m *Manager) reportExpired(ctx context.Context, l *lane, h holes, behind time.Duration) (reported bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	cleanup := m.cleanupOf(ctx, l.id.Topic)
+	if cleanup.Err != nil {
+		_, reason := kafka.Classify(cleanup.Err)
+		l.sourceTrouble(reason, cleanup.Err.Error())
+		return false, cleanup.Err
+	}
+	if !mayHaveExpired(cleanup, behind) {
+		return false, nil
+	}
+	g := model.Gap{Lane: l.id, From: h.from, To: h.to, Reason: model.GapTombstones, At: m.now()}
+	if err := m.store.Gap(ctx, g); err != nil {
+		l.trouble(model.ReasonStateTopic, "write gap: "+err.Error())
+		return false, err
+	}
+	m.metrics.gapRecords.WithLabelValues(m.opt.Link).Add(float64(g.To - g.From))
+	m.log.Warn("tombstones may have expired on the source before they were read; deleted keys may remain on the mirror",
+		"topic", l.id.Topic, "partition", l.id.Partition, "src_from", g.From, "behind", behind.Round(time.Millisecond),
+		"delete_retention", cleanup.DeleteRetention, "remedy", model.GapRemedy(g))
+	return true, nil
+}
+
+// cleanups caches the cleanup configs of a link's source topics. They are described only when a lane finds a hole.
+type cleanups struct {
+	describing sync.Mutex // held during the request, which serves all lanes that wait
+	newest     atomic.Pointer[describedCleanups]
+}
+
+type describedCleanups struct {
+	at     time.Time
+	topics map[string]kafka.Cleanup
+}
+
+// cached returns a topic's configs if they are known and recent.
+func (c *cleanups) cached(topic string, now time.Time) (kafka.Cleanup, bool) {
+	got, ok := c.within(cleanupsMaxAge, topic, now)
+	return got, ok && got.Err == nil
+}
+
+func (c *cleanups) within(age time.Duration, topic string, now time.Time) (kafka.Cleanup, bool) {
+	d := c.newest.Load()
+	if d == nil || now.Sub(d.at) > age {
+		return kafka.Cleanup{}, false
+	}
+	got, ok := d.topics[topic]
+	return got, ok
+}
+
+// cleanupOf returns a source topic's configs. Without the ACL to describe them, a topic with holes is taken to be compacted, with
+// Kafka's default retention of tombstones.
+func (m *Manager) cleanupOf(ctx context.Context, topic string) kafka.Cleanup {
+	c := &m.cleanups
+	c.describing.Lock()
+	defer c.describing.Unlock()
+	if got, ok := c.cached(topic, m.now()); ok {
+		return got
+	}
+	if failed, ok := c.within(pauseForFault, topic, m.now()); ok {
+		return failed
+	}
+	topics := []string{topic}
+	for _, l := range m.all() {
+		topics = append(topics, l.id.Topic)
+	}
+	slices.Sort(topics)
+	described := m.opt.Source.Cleanups(ctx, slices.Compact(topics))
+	for name, got := range described {
+		if errors.Is(got.Err, kerr.TopicAuthorizationFailed) {
+			described[name] = kafka.Cleanup{Compacted: true, DeleteRetention: kafka.DefaultDeleteRetention}
+		}
+	}
+	c.newest.Store(&describedCleanups{m.now(), described})
+	return described[topic]
+}
