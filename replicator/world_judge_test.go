@@ -466,6 +466,7 @@ func (w *world) judgeWhole(i int, st offsetsync.LaneState, end bool) {
 			w.failf("%s: source record %d is in the ledger of what was lost, and stands at %d", t.lane, tr.off, c.at)
 			return
 		case in || copied || !tr.committed || tr.compacted || tr.off >= st.Cursor.Src || tr.off < t.origin:
+		case tr.skipped: // see TestCase_TransactionAbortedOnOneReplicaAndCommittedOnTheOther
 		case tr.deleted:
 			w.failf("%s: source record %d was deleted before it was copied, and is not in the ledger", t.lane, tr.off)
 			return
@@ -517,6 +518,11 @@ func (t *target) opens(n uint64, origin int64) {
 		}
 	}
 	t.pending = nil
+	for _, c := range t.living() {
+		if c.cut && c.at < t.start && origin <= c.off { // neither cluster has it, so no gap needs to name it
+			t.orphans = append(t.orphans, model.Gap{From: c.off, To: c.off + 1, DstFrom: c.at, DstTo: c.at + 1})
+		}
+	}
 }
 
 // observeGap notes what the ledger says of copies that the source does not have any more. Where both logs hold a record, it
@@ -540,7 +546,7 @@ func (w *world) observeGap(t *target, from string, value []byte) {
 	for _, c := range t.living() {
 		switch {
 		case !t.within(g, c):
-		case !w.sources[t.part.Partition].holds(rec{c.off, c.id}):
+		case !w.sources[t.part.Partition].holds(rec{c.off, c.id}), c.unseen: // the entry may land after the next election
 			t.alone[c] = true
 		case !c.lost && t.holds(c):
 			w.failf("%s: the ledger says that the copy of source record %d at %d stands on the target only, and the source has it", t.lane, c.off, c.at)

@@ -379,6 +379,7 @@ func (s sourceSide) ThrottledSince(time.Time) bool { return false }
 func (s sourceSide) ReadAt(_ context.Context, part kafka.Part, off int64, _ int32, _ bool) (kmsg.FetchResponseTopicPartition, error) {
 	s.p.step("read source")
 	src := s.p.w.sourceOf(part)
+	src.read()
 	p := kmsg.NewFetchResponseTopicPartition()
 	if off < src.start || off > src.end {
 		return p, kerr.OffsetOutOfRange

@@ -118,7 +118,7 @@ func TestWorld_PromisesHold(t *testing.T) {
 
 // TestWorld_PromisesHoldInManyRuns takes half a minute of both cores. It makes the same runs each time, so that a
 // change is judged and not the seed; LOCKSTEP_WORLD_SEED makes one other run, LOCKSTEP_WORLD_FROM that many runs from
-// another seed on. Runs whose contradiction nobody has settled yet are named, and every other one is a fault.
+// another seed on.
 func TestWorld_PromisesHoldInManyRuns(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
@@ -129,7 +129,7 @@ func TestWorld_PromisesHoldInManyRuns(t *testing.T) {
 	if s, err := strconv.ParseUint(os.Getenv("LOCKSTEP_WORLD_SEED"), 10, 64); err == nil {
 		first, runs = s, 1
 	}
-	sh, open := newShared(t), openQuestions()
+	sh := newShared(t)
 	var next, failed atomic.Uint64
 	var wg sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
@@ -138,7 +138,7 @@ func TestWorld_PromisesHoldInManyRuns(t *testing.T) {
 				seed := first + i
 				c := newSeeded(seed)
 				why := live(newWorld(sh, c, noFault, traitsOf(c, seed)))
-				if known := open[seed]; why == "" || runs > 1 && known != "" && strings.HasPrefix(why, known) {
+				if why == "" {
 					continue
 				}
 				failed.Add(1)
@@ -148,20 +148,7 @@ func TestWorld_PromisesHoldInManyRuns(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	t.Logf("%d runs from seed %d on, %d of them known to be open", min(next.Load(), runs), first, len(open))
-}
-
-// openQuestions are runs that end in a contradiction which is not settled. In 342215, of a range further on, a transaction
-// is aborted on one branch of the source and committed on the other, with its records below the fork and in front of
-// others that were copied: they cannot be put in between any more, and the ledger does not name them. The two after it
-// truncate a compacted source more than once; whether product or model is wrong in them is not known. The texts are how
-// the contradictions begin.
-func openQuestions() map[uint64]string {
-	return map[uint64]string{
-		342215:  "dr:orders/0: source record 0 is missing, the cursor is 9",
-		1044665: "dr:orders/0: the ledger says that the copy of source record 0 at 2 stands on the target only, and the source has it",
-		2039360: "dr:orders/0: source record 0 stands behind 2",
-	}
+	t.Logf("%d runs from seed %d on", min(next.Load(), runs), first)
 }
 
 // faultCase says in which runs a fault shows, and within how many.

@@ -23,6 +23,8 @@ type truth struct {
 	deleted   bool // retention did
 	cut       bool // the source lost it in an unclean election
 	lost      bool // it did once, and may have found it again in another one
+	skipped   bool // a fetch returned it as aborted; another replica may have it as committed
+	unseen    bool // the leader did not have it when a recovery last read the source
 	landed    []int64
 }
 
@@ -243,6 +245,15 @@ func (s *source) holds(r rec) bool {
 	return r.off >= s.start && slices.ContainsFunc(s.log, func(b stored) bool { return slices.Contains(b.recs, r) })
 }
 
+// read notes which records a recovery that reads the log now cannot find.
+func (s *source) read() {
+	for _, tr := range s.w.truths {
+		if tr.lane == s.lane {
+			tr.unseen = tr.compacted && !s.holds(rec{tr.off, tr.id})
+		}
+	}
+}
+
 // endOf answers OffsetForLeaderEpoch: the newest epoch that is not above the asked one, and where it ends.
 func (s *source) endOf(epoch int32) (int32, int64) {
 	for i := len(s.epochs) - 1; i >= 0; i-- {
@@ -275,6 +286,14 @@ func (s *source) fetch(pos kafka.Position, most int) *kmsg.FetchResponseTopicPar
 		}
 	}
 	p.RecordBatches = served(s.log, pos.Offset, s.stable(), most)
+	for h := range batch.Split(p.RecordBatches) {
+		if slices.ContainsFunc(s.aborts, func(a abort) bool { return a.pid == h.PID && a.first <= h.BaseOffset && h.BaseOffset < a.end }) {
+			i := slices.IndexFunc(s.log, func(b stored) bool { return b.BaseOffset == h.BaseOffset })
+			for _, r := range s.log[i].recs {
+				s.w.truths[r.id].skipped = true
+			}
+		}
+	}
 	for _, a := range s.aborts {
 		if a.end >= pos.Offset && a.first < s.stable() {
 			t := kmsg.NewFetchResponseTopicPartitionAbortedTransaction()
