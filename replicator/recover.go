@@ -51,7 +51,7 @@ func (m *Manager) recover(ctx context.Context, es []*entry) []*entry {
 	joined := make([]bool, len(known))
 	inRounds(ctx, m.src, m.dst, m.atOnce, len(known), func(i int, src, dst cluster) {
 		e := known[i]
-		e.src, e.dst = src, dst
+		e.src, e.dst = src, sealedLog{dst, sealed[e.part].Marker}
 		joined[i] = m.joined(ctx, e, sealed[e.part])
 		e.src, e.dst = nil, nil
 	})
@@ -77,7 +77,7 @@ func (m *Manager) join(ctx context.Context, e *entry, out term.Outcome) bool {
 		m.laterErr(e.lane, "ask the target leader for the log's end", err)
 		return false
 	}
-	tail, err := landed(ctx, sealedLog{e.dst, out.Marker}, e.part, st, e.start, end, out.Was)
+	tail, err := landed(ctx, e.dst, e.part, st, e.start, end, out.Was)
 	if err != nil {
 		m.joinFailed(e, err)
 		return false

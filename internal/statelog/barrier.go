@@ -155,9 +155,21 @@ func (f *follower) await(ctx context.Context, ends []int64) error {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return context.Cause(ctx)
+			return f.behind(ends, context.Cause(ctx))
 		}
 	}
+}
+
+// behind adds to an error the first partition that has not been read to its end.
+func (f *follower) behind(ends []int64, err error) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for p, end := range ends {
+		if pos := f.pos[p]; pos >= 0 && pos < end {
+			return fmt.Errorf("partition %d is read to offset %d of %d: %w", p, pos, end, err)
+		}
+	}
+	return err
 }
 
 // look reports whether every position has reached its end, or else what to wait for.
