@@ -199,7 +199,10 @@ func checkGroupRename(text string) string {
 	return ""
 }
 
-// checkStart refuses times before 1970: in Kafka's protocol negative times have meanings of their own.
+// clockSkew is how far ahead of this machine's clock a start may be.
+const clockSkew = 5 * time.Minute
+
+// checkStart refuses times before 1970, which have meanings of their own in Kafka's protocol, and times in the future.
 func checkStart(text string) string {
 	if text == "earliest" || text == "latest" {
 		return ""
@@ -210,6 +213,9 @@ func checkStart(text string) string {
 	}
 	if t.UnixMilli() < 0 {
 		return quote(text) + " is before 1970"
+	}
+	if time.Until(t) > clockSkew {
+		return quote(text) + " is in the future, so no existing record would be copied; if that is meant, write latest"
 	}
 	return ""
 }

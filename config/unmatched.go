@@ -14,6 +14,11 @@ type Unmatched struct {
 	Hint string
 }
 
+// String returns the finding as one sentence.
+func (u Unmatched) String() string {
+	return strings.TrimSuffix(fmt.Sprintf("topics.include %q matches no topic: %s", u.Pattern, u.Hint), ": ")
+}
+
 // Unmatched returns the patterns of topics.include that match none of the source's topics, with what they may have been
 // meant for. A name that is spelt out and not there is one too.
 func (l Link) Unmatched(topics []string) (out []Unmatched) {
@@ -29,8 +34,66 @@ func (l Link) Unmatched(topics []string) (out []Unmatched) {
 	return out
 }
 
+// SelectionWarnings returns what else suggests that the link's patterns do not select the source's topics as they were meant
+// to, each as one sentence with its cause.
+func (l Link) SelectionWarnings(topics []string) (out []string) {
+	s, err := l.patterns()
+	if err != nil {
+		return nil
+	}
+	var copied, notIncluded []string
+	empty := "check topics.include, and that the user may describe the source's topics"
+	for _, t := range topics {
+		switch by, why := l.Excludes(t); {
+		case by == NotExcluded:
+			copied = append(copied, t)
+		case by == ExcludedInternal:
+		case slices.ContainsFunc(s.includes, func(re *regexp.Regexp) bool { return re.MatchString(t) }):
+			empty = fmt.Sprintf("%q is left out because %s", t, why)
+		default:
+			notIncluded = append(notIncluded, t)
+		}
+	}
+	for _, p := range s.include {
+		if t := asWildcard(p, notIncluded); t != "" {
+			out = append(out, fmt.Sprintf("topics.include %q does not match topic %q, which is not copied: %s", p, t, starHint))
+		}
+	}
+	for i, p := range s.exclude {
+		if t := asWildcard(p, copied); t != "" {
+			out = append(out, fmt.Sprintf("topics.exclude %q does not match topic %q, which is copied: %s", p, t, starHint))
+			continue
+		}
+		if slices.ContainsFunc(topics, s.excludes[i].MatchString) {
+			continue
+		}
+		if hint := nearMiss(p, copied); hint != "" {
+			out = append(out, fmt.Sprintf("topics.exclude %q matches no topic: %s", p, hint))
+		}
+	}
+	if len(copied) == 0 {
+		out = append(out, "no topic is selected: "+empty)
+	}
+	return out
+}
+
+// asWildcard returns a topic that a pattern such as orders* would match in a shell; "" if there is none.
+func asWildcard(pattern string, topics []string) string {
+	prefix, star := strings.CutSuffix(pattern, "*")
+	if !star || strings.HasSuffix(prefix, ".") || !legal(prefix) {
+		return ""
+	}
+	if i := slices.IndexFunc(topics, func(t string) bool { return strings.HasPrefix(t, prefix) }); i >= 0 {
+		return topics[i]
+	}
+	return ""
+}
+
 // nearMiss finds topics that a pattern would match if it were a little different.
 func nearMiss(pattern string, topics []string) string {
+	if listInPattern.MatchString(pattern) {
+		return "a topic name has no comma or space; " + listHint
+	}
 	for _, try := range []struct{ expr, says string }{
 		{`(?is)\A(?:` + pattern + `)\z`, "with other capitals it would match %q"},
 		{`(?s)\A(?:` + strings.ReplaceAll(pattern, `\`, "") + `)\z`, `without its backslashes it would match %q`},

@@ -1,6 +1,8 @@
 package topicsync
 
 import (
+	"log/slog"
+	"strings"
 	"testing"
 
 	"lockstep/config"
@@ -31,5 +33,26 @@ func TestSyncer_PatternThatMatchesNothing(t *testing.T) {
 	}
 	if got := s.Unmatched(); len(got) != 0 {
 		t.Errorf("after the topic came: %v", got)
+	}
+}
+
+// A link that copies nothing says why at its first pass, which is the only one of run --once, and does not repeat it.
+func TestSyncer_WarnsOfAnEmptySelection(t *testing.T) {
+	t.Parallel()
+	src, dst := kafkatest.FakePair(t)
+	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders"})
+	var log strings.Builder
+	s, _ := syncer(t, src, dst, func(o *Options) {
+		o.Link.Topics.Include, o.Logger = []string{"order"}, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	})
+	for range 3 {
+		if _, err := s.once(within(t)); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range []string{"no topic is selected", `topics.include \"order\" matches no topic`} {
+			if strings.Count(log.String(), want) != 1 {
+				t.Fatalf("want %q once in the log:\n%s", want, &log)
+			}
+		}
 	}
 }
