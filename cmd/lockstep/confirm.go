@@ -22,7 +22,10 @@ import (
 type change struct {
 	plan func(ctx context.Context) ([]model.OrderStep, error)
 	do   func(ctx context.Context) ([]model.OrderStep, error)
-	view view // nil: the plan is the table of its steps
+	// recheck runs after a prompt, and returns an error if do would no longer do what was shown. It is nil where do executes
+	// the plan itself.
+	recheck func(ctx context.Context) error
+	view    view // nil: the plan is the table of its steps
 }
 
 // view shows a change in words of its own, for people before it is done and after, and as JSON.
@@ -81,6 +84,11 @@ func (a *app) carryOut(cmd *cobra.Command, c *consent, ch change) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
+	if !c.yes && ch.recheck != nil {
+		if err := ch.recheck(ctx); err != nil {
+			return err
+		}
+	}
 	if steps, err = ch.do(ctx); err != nil {
 		return interrupted(ctx, err)
 	}

@@ -32,10 +32,8 @@ func (a *app) give(cmd *cobra.Command, c *consent, orders ...linkOrder) error {
 	for i := range orders {
 		orders[i].order.By, orders[i].order.Reason = by, c.reason
 	}
-	return a.carryOut(cmd, c, change{
-		plan: func(ctx context.Context) ([]model.OrderStep, error) { return giveAll(ctx, svc, orders, true) },
-		do:   func(ctx context.Context) ([]model.OrderStep, error) { return giveAll(ctx, svc, orders, false) },
-	})
+	o := &confirmedOrders{svc: svc, orders: orders}
+	return a.carryOut(cmd, c, change{plan: o.plan, recheck: o.recheck, do: o.do})
 }
 
 // giveAll sends the orders one after the other. Once one of them was carried out, the failure of a later one is a step
