@@ -246,3 +246,21 @@ dr: 2 more alarms of groups
 		t.Errorf("exit code %d: %s\n%s", code, errs, out)
 	}
 }
+
+// An idle consumer group says nothing about replication.
+func TestLagCheck_LanesAlone(t *testing.T) {
+	t.Parallel()
+	b := lagBackend{link: api.Link{Name: "dr", GroupsUnread: "the coordinator is loading"}, lanes: []api.Lane{laneBehind("orders", 0, 0)},
+		groups: []api.Group{groupBehind("idle", 500, 3600)}}
+	caughtUp := b.serve(t)
+	b.lanes = []api.Lane{laneBehind("orders", 10, 40)}
+	for _, c := range []struct {
+		args, url string
+		code      int
+	}{{"", caughtUp, pluginCritical}, {"--lanes", caughtUp, pluginOK}, {"--lanes", b.serve(t), pluginWarning}, {"--lanes --groups", caughtUp, pluginUnknown}} {
+		out, errs, code := lockstep(t, append(strings.Fields("lag --warn 30s --crit 5m "+c.args), "--server", c.url)...)
+		if code != c.code || c.args == "--lanes" && strings.Contains(out, "group") {
+			t.Errorf("%q: exit code %d, want %d: %s%s", c.args, code, c.code, out, errs)
+		}
+	}
+}

@@ -306,7 +306,7 @@ func (s *lagSeen) read(ctx context.Context, svc *api.Client, name string, w lagW
 		return err
 	}
 	if w.lanes() {
-		if err := s.readLanes(ctx, svc, link); err != nil {
+		if err := s.readLanes(ctx, svc, link); err != nil || w.lanesOnly {
 			return err
 		}
 	}

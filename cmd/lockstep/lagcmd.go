@@ -17,6 +17,7 @@ import (
 // lagWanted is what the lag command was asked for.
 type lagWanted struct {
 	link       string
+	lanesOnly  bool
 	groups     bool
 	group      string
 	top        int
@@ -36,11 +37,12 @@ func (a *app) lagCommand() *cobra.Command {
 What is not known comes before everything: it is not a lag of 0.
 
 With --warn or --crit it is a check for monitoring: one line with figures, and exit code 0 (OK), 1 (WARNING), 2 (CRITICAL) or 3
-(UNKNOWN: a lag is not known, or no service answers). It judges lanes and groups, or with --groups only groups. A threshold is
-a number of records ("10000"), or a duration with its unit ("30s", "5m"): a number without a unit is always records.`,
+(UNKNOWN: a lag is not known, or no service answers). It judges lanes and groups; with --lanes only replication, so that an idle
+consumer group raises nothing; with --groups only groups. A threshold is a number of records ("10000"), or a duration
+with its unit ("30s", "5m"): a number without a unit is always records.`,
 		Example: `  lockstep lag --groups --top 10
   lockstep lag --group billing
-  lockstep lag --warn 30s --crit 5m
+  lockstep lag --lanes --warn 30s --crit 5m
   lockstep lag --groups --warn 10000 --crit 100000`,
 		Args: cobra.ArbitraryArgs, // RunE refuses them: as a check with a code of its own
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -61,6 +63,7 @@ a number of records ("10000"), or a duration with its unit ("30s", "5m"): a numb
 	}
 	f := c.Flags()
 	f.StringVar(&w.link, "link", "", "only this link")
+	f.BoolVar(&w.lanesOnly, "lanes", false, "with --warn or --crit: check replication alone, without consumer groups")
 	f.BoolVar(&w.groups, "groups", false, "consumer groups instead of lanes")
 	f.StringVar(&w.group, "group", "", "the positions of this group")
 	f.IntVar(&w.top, "top", 0, "only so many, the worst (default all)")
@@ -86,6 +89,8 @@ func (w lagWanted) valid(args []string) error {
 		return fmt.Errorf("%q is no flag (see lockstep lag --help)", args[0])
 	case w.groups && w.group != "":
 		return errors.New("--groups and --group exclude each other")
+	case w.lanesOnly && !w.lanes():
+		return errors.New("--lanes excludes --groups and --group")
 	case w.top < 0:
 		return fmt.Errorf("--top %d: a number from 1 on", w.top)
 	}
