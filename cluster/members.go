@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,12 @@ func (n *Node) Status(now time.Time) []MemberStatus {
 		}
 		out = append(out, s)
 	}
+	for _, id := range voters { // a peer that has never started is in Raft's configuration only
+		if _, joined := v.Members[id]; !joined {
+			out = append(out, MemberStatus{Member: Member{ID: id, Raft: n.o.Peers[id]}, Leader: id == n.Leader().ID, Voter: true, Heard: -1})
+		}
+	}
+	slices.SortFunc(out, func(a, b MemberStatus) int { return cmp.Compare(a.ID, b.ID) })
 	return out
 }
 
@@ -147,6 +154,9 @@ func (n *Node) removeHere(id string) error {
 	}
 	if err := n.raft.RemoveServer(raft.ServerID(id), 0, callPatience).Error(); err != nil {
 		return fmt.Errorf("take node %s out: %w", id, err)
+	}
+	if v, _ := n.fsm.View(); v.Members[id].ID == "" {
+		return nil // it has never started
 	}
 	return n.applyHere(context.Background(), Command{Remove: id})
 }

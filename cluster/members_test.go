@@ -571,3 +571,21 @@ func TestScale_HundredThousandLanes(t *testing.T) {
 		t.Errorf("lanes: %v", got)
 	}
 }
+
+// A peer that has never started has a vote all the same: it is shown, and can be removed.
+func TestMembers_PeerThatNeverStarted(t *testing.T) {
+	t.Parallel()
+	r := newCalmRing(t)
+	r.start("n1", "n2")
+	leader := r.nodes[r.leader()]
+	all := leader.Status(time.Now())
+	if len(all) != 3 || all[2].ID != "n3" || all[2].Alive || !all[2].Voter || all[2].Raft != r.address("n3") || len(all[2].Conflict) > 0 {
+		t.Fatalf("members: %+v", all)
+	}
+	if err := leader.Remove(t.Context(), "n3"); err != nil {
+		t.Fatal(err)
+	}
+	if all := leader.Status(time.Now()); len(all) != 2 {
+		t.Errorf("after the removal: %+v", all)
+	}
+}

@@ -36,6 +36,9 @@ func (a *app) clusterMembersCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if w := quorumWarning(c); w != "" {
+				fmt.Fprintln(a.stderr, "warning:", w)
+			}
 			return a.print(c, membersTable(c))
 		},
 	}
