@@ -28,6 +28,8 @@ type Lane struct {
 	// TakenOver is the target offset from which on applications have written in between the lane's last records, since a
 	// failover's seal came late; nil where they have not. No group is moved beyond it.
 	TakenOver *int64
+	// Incomplete says that a failover ends the lane before all of the source's records are copied.
+	Incomplete bool
 }
 
 // Ages tells for how long records of the source have been readable, from points that the copying keeps.

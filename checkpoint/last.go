@@ -47,6 +47,8 @@ func OrLast(now Picture, err error, last Picture) (p Picture, unread error) {
 
 // KeepMetadata gives a row of a plan with LastSource the consumer's own text. A base does not hold it; the target does, as long as
 // the position stands on both sides as the base says.
+//
+// Deprecated: Plan does this itself, and drops metadata that would be wrong on the target. This function would restore it.
 func KeepMetadata(r *Row, b Base, target Picture) {
 	if r.Metadata == "" && r.Source == b.Source && r.Target == b.Next {
 		r.Metadata = target.Groups[r.DstGroup].Offsets[r.dstKey()].Metadata

@@ -50,7 +50,6 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	rows = checkpoint.Plan(in)
 	for i := range rows {
 		r := &rows[i]
-		checkpoint.KeepMetadata(r, bases[r.Group][r.Key], in.Target)
 		if !in.Accept[r.Group] {
 			checkpoint.Doubt(r, bases[r.Group][r.Key].Suspect)
 		}
@@ -92,7 +91,7 @@ func (s *Standby) groupLanes(ctx context.Context, lanes []Lane, frozen map[model
 	}
 	out := make(map[checkpoint.Key]checkpoint.Lane, len(lanes))
 	for _, l := range lanes {
-		g := checkpoint.Lane{DstTopic: l.Part.Topic, SrcStart: -1, SrcEnd: -1, DstStart: -1, DstEnd: -1, Readable: l.Readable}
+		g := checkpoint.Lane{DstTopic: l.Part.Topic, SrcStart: -1, SrcEnd: -1, DstStart: -1, DstEnd: -1, Readable: l.Readable, Incomplete: l.Missing() > 0}
 		if l.Found {
 			g.Map, g.Opening, g.SrcID = l.State.Map, l.State.Opening.N, l.State.Opening.Identity.Src
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +14,8 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
 	"lockstep/config"
+	"lockstep/internal/model"
+	"lockstep/offsetsync"
 )
 
 // maxImport bounds the file that is read into memory: some million positions.
@@ -148,6 +151,10 @@ func (a *app) translateFile(cmd *cobra.Command, link string, ps []reset.Position
 	if err != nil {
 		return nil, err
 	}
+	lanes, err := lanesWithMetadata(cmd.Context(), o, link, ps)
+	if err != nil {
+		return nil, err
+	}
 	out := make([]reset.Position, len(ps))
 	var errs []error
 	for i, t := range got {
@@ -158,9 +165,29 @@ func (a *app) translateFile(cmd *cobra.Command, link string, ps []reset.Position
 			continue
 		}
 		out[i].Topic, out[i].Offset, out[i].Note = t.TargetTopic, *t.TargetOffset, translationNote(t)
+		if st, ok := lanes[model.Lane{Link: link, Topic: ps[i].Topic, Partition: ps[i].Partition}]; ok && ps[i].Metadata != nil &&
+			!checkpoint.KeepsMetadata(*ps[i].Metadata, st.Map, ps[i].Offset, out[i].Offset) {
+			out[i].Metadata, out[i].Note = new(""), strings.TrimPrefix(out[i].Note+"; "+checkpoint.MetadataDropped, "; ")
+		}
 	}
 	if len(errs) > 0 {
 		return nil, refused(fmt.Errorf("nothing was done: %w", missingText(errs)))
 	}
 	return out, nil
+}
+
+// lanesWithMetadata returns the lanes in which offsets have commit metadata, with all records that are on the target.
+func lanesWithMetadata(ctx context.Context, o *offline, link string, ps []reset.Position) (map[model.Lane]offsetsync.LaneState, error) {
+	l, err := o.open(ctx, link)
+	if err != nil {
+		return nil, err
+	}
+	stored := make(map[model.Lane]offsetsync.LaneState)
+	for _, p := range ps {
+		id := model.Lane{Link: link, Topic: p.Topic, Partition: p.Partition}
+		if st, ok := l.view.Lane(id); ok && st.Fault == nil && p.Metadata != nil && *p.Metadata != "" {
+			stored[id] = st
+		}
+	}
+	return l.landed(ctx, stored)
 }

@@ -1,0 +1,80 @@
+package checkpoint
+
+import (
+	"strconv"
+	"strings"
+
+	"lockstep/offsetsync"
+)
+
+// MetadataDropped is part of the Detail of a row whose commit metadata is not committed on the target. The consumer may
+// then process records again that it had marked as done.
+const MetadataDropped = "commit metadata is dropped: it may count source offsets, which do not map one to one to the target's"
+
+// KeepsMetadata reports whether commit metadata still means the same when source offset src is committed as target offset
+// dst. Metadata that counts offsets makes a consumer skip records where the two logs differ.
+//
+// Kafka Streams stores timestamps, which always stay. The Parallel Consumer marks a known number of offsets, relative to the
+// committed one: all of them must be copied one to one. Other metadata may count any offset from the committed one on.
+func KeepsMetadata(metadata string, m *offsetsync.Map, src, dst int64) bool {
+	return Lane{Map: m}.keepsMetadata(metadata, src, dst)
+}
+
+func (l Lane) keepsMetadata(metadata string, src, dst int64) bool {
+	if metadata == "" || isStreamsMetadata(metadata) {
+		return true
+	}
+	n, all := l.Map.OneToOne(src, dst)
+	if counted, ok := parallelConsumerOffsets(metadata); ok {
+		return counted <= n
+	}
+	if l.Incomplete {
+		return false
+	}
+	if l.TakenOver != nil && dst >= *l.TakenOver { // the group had read all that was copied before the failover
+		return true
+	}
+	return all && (src == dst || !namesOffset(metadata, src+1, src+n))
+}
+
+// namesOffset reports whether a text has a decimal number in [from, to]. It may be an absolute offset, which even a
+// constant shift makes wrong.
+func namesOffset(text string, from, to int64) bool {
+	for digits := range strings.FieldsFuncSeq(text, func(r rune) bool { return r < '0' || r > '9' }) {
+		if n, err := strconv.ParseInt(digits, 10, 64); err == nil && from <= n && n <= to {
+			return true
+		}
+	}
+	return false
+}
+
+// carryMetadata decides which metadata goes with the row's translation, and commits the offset again where the target has
+// other metadata: holes that make it wrong may be copied after it was committed.
+func (q *place) carryMetadata() {
+	r := q.r
+	if r.Source < 0 || r.Translated < 0 || r.Write && r.State != StatePending { // the last: the target's own is committed again
+		return
+	}
+	onTarget := q.s.target.Offsets[r.dstKey()].Metadata
+	unmoved := q.mine && r.Source == q.base.Source && r.Target == q.base.Next
+	if unmoved && q.base.Home { // the consumer committed both offset and metadata on the target
+		r.Metadata = onTarget
+		return
+	}
+	if r.Metadata == "" && (unmoved || r.Target == r.Translated) { // bases do not store metadata, so LastSource has none
+		r.Metadata = onTarget
+	}
+	if q.lane.Map == nil {
+		return
+	}
+	if !q.lane.keepsMetadata(r.Metadata, r.Source, r.Translated) {
+		r.Metadata = ""
+		if r.Detail != "" {
+			r.Detail += "; "
+		}
+		r.Detail += MetadataDropped
+	}
+	if r.State == StateSynced && r.Metadata != onTarget && q.p.Rules.Sync {
+		r.State, r.Write = StatePending, true
+	}
+}
