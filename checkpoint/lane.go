@@ -30,6 +30,18 @@ type Lane struct {
 	TakenOver *int64
 	// Incomplete says that a failover ends the lane before all of the source's records are copied.
 	Incomplete bool
+	// Inverse is set where the link does not copy the partition, because it is an opposite link's mirror of DstTopic. Map is
+	// then the inverse of that link's map. See Opposites.
+	Inverse *Inverse
+
+	opposite *oppositeCommits // nil: no opposite link commits in the source partition
+}
+
+// Inverse describes a lane through which committed offsets go from a mirror to its original topic.
+type Inverse struct {
+	Link string // that writes the mirror; "" when not known
+	// Err is why the lane has no Map. With neither, the source is gone and the translations stored last are used.
+	Err error
 }
 
 // Ages tells for how long records of the source have been readable, from points that the copying keeps.

@@ -180,8 +180,7 @@ func (p *planner) position(s *subject, key Key) {
 	}
 	p.now = place{p: p, s: s, r: r, lane: lane, base: base, known: known,
 		mine: known && cmp.Or(base.DstGroup, s.name) == s.dst}
-	p.now.plan()
-	p.now.carryMetadata()
+	p.now.planEitherWay()
 	if p.now.fresh {
 		p.fresh = append(p.fresh, len(p.rows)-1)
 	}

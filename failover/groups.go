@@ -30,10 +30,17 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	in := checkpoint.Input{Now: time.Now(), Bases: bases, Lanes: s.groupLanes(ctx, lanes, frozen), Accept: map[string]bool{},
 		Rules: checkpoint.Rules{Link: s.Link.Name, Sync: true, MaxRewind: int64(s.Link.Groups.MaxRewind), RewindHold: time.Duration(s.Link.Groups.RewindHold), DstGroup: filter.Target}}
 	follow := func(string) bool { return o.Suspect == SuspectFollow }
+	observed := false
 	if in.Source = checkpoint.LastSource(bases, follow); o.Planned && live {
 		now, err := checkpoint.Observe(ctx, s.Src, func(g string) bool { return filter.Excludes(g) == "" })
 		in.Source, unread = checkpoint.OrLast(now, err, in.Source)
+		observed = err == nil
 		s.presentEnds(ctx, in.Lanes)
+	}
+	if len(o.Topics) == 0 { // a failover of some topics is about the link's own
+		if err := s.addInverseLanes(ctx, &in, observed); err != nil {
+			return nil, unread, err
+		}
 	}
 	for name, of := range bases {
 		for _, b := range of {

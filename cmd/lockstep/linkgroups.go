@@ -25,9 +25,11 @@ func (l *link) newGroups(cfg config.Link) error {
 	l.mirror = l.newMirror(cfg)
 	l.bases, l.history = checkpoint.NewBases(l.view, l.state), checkpoint.NewHistory(l.view, l.state)
 	l.alarms = checkpoint.NewAlarms()
+	lanes := groupLanes{l, checkpoint.NewOpposites(checkpoint.OppositeOptions{Source: l.src, Target: l.dst, Selects: l.selects,
+		Renames: cfg.TargetTopic("t") != "t", Topics: checkpoint.NewInverseTopics(l.view, l.state)})}
 	l.groups = checkpoint.New(checkpoint.Options{
-		Link: cfg.Name, Settings: set, Sides: checkpoint.NewSides(l.src, l.dst), Lanes: groupLanes{l}, Store: l.bases, History: l.history,
-		Barrier: l.view.Barrier, Hold: l.holdsGroups, SameSource: l.sameSource, Selects: l.selects, Listeners: l.listeners(), Logger: l.log,
+		Link: cfg.Name, Settings: set, Sides: checkpoint.NewSides(l.src, l.dst), Lanes: lanes, Store: l.bases, History: l.history,
+		Barrier: l.view.Barrier, Hold: l.holdsGroups, SameSource: lanes.afterSourceRead, Selects: l.selects, Listeners: l.listeners(), Logger: l.log,
 	})
 	return nil
 }
@@ -60,6 +62,7 @@ func (l *link) selects(topic string) (dst string, ok bool) {
 
 // keepGroups keeps the groups in step from the first look at the topics on: before it, lanes are not known.
 func (l *link) keepGroups(ctx context.Context) {
+	defer l.groups.CloseLanes()
 	if l.awaitReady(ctx) {
 		l.groups.Run(ctx)
 	}
@@ -102,6 +105,7 @@ func (l *link) acceptGroups(ctx context.Context, o model.Order) ([]model.OrderSt
 
 // syncGroupsOnce puts the groups right after everything was copied. Nothing that is left to do by itself stays undone.
 func (l *link) syncGroupsOnce(ctx context.Context) error {
+	defer l.groups.CloseLanes()
 	l.manager.Flush(ctx) // what was copied is translated up to its end
 	for range onceAttempts {
 		if err := l.groups.Once(ctx); err != nil && ctx.Err() != nil {
@@ -169,7 +173,24 @@ func (l *link) holdsGroups() (h checkpoint.Hold) {
 // groupLanes tells the link's lanes for its groups: the maps as they are stored, and what the manager knows of both
 // logs. Only lanes that this process has opened count: before that nobody has looked whether their topics are still the
 // same.
-type groupLanes struct{ l *link }
+type groupLanes struct {
+	l         *link
+	opposites *checkpoint.Opposites
+}
+
+// afterSourceRead checks the source's identity and reads what opposite links have stored on it.
+func (g groupLanes) afterSourceRead(ctx context.Context) error {
+	if err := g.l.sameSource(ctx); err != nil || g.l.cfg.ReverseOf != "" {
+		return err
+	}
+	if err := g.opposites.Refresh(ctx); err != nil {
+		return err
+	}
+	return g.opposites.Store(ctx)
+}
+
+// Close stops following the opposite links.
+func (g groupLanes) Close() { g.opposites.Close() }
 
 // Lanes implements checkpoint.Lanes.
 func (g groupLanes) Lanes() map[checkpoint.Key]checkpoint.Lane {
@@ -186,6 +207,7 @@ func (g groupLanes) Lanes() map[checkpoint.Key]checkpoint.Lane {
 			out[checkpoint.Key{Topic: s.Topic, Partition: s.Partition}] = groupLane(&s, g.l.view.Mapped(s.Lane))
 		}
 	}
+	g.opposites.AddTo(out)
 	return out
 }
 

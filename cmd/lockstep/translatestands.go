@@ -21,6 +21,7 @@ type stand struct {
 	copied          bool           // the topic is one of the link's
 	from            string         // a From… word
 	at              time.Time
+	inverse         *checkpoint.Lane // set where the topic is an opposite link's mirror
 }
 
 // laneKeys are the partitions of a link, by their names on the side from which positions come, and what they are called
@@ -61,7 +62,7 @@ func standsOfPass(link string, p checkpoint.Pass, req api.TranslateRequest) ([]s
 		if stale, ok := p.Stale[name]; ok {
 			at = stale
 		}
-		out = append(out, standsOfRows(rs, at)...)
+		out = append(out, standsOfRows(rs, p.Lanes, at)...)
 		if !req.AllGroups {
 			out = append(out, elsewhere(name, rs, p.Groups[name].Offsets, at)...)
 		}
@@ -69,10 +70,14 @@ func standsOfPass(link string, p checkpoint.Pass, req api.TranslateRequest) ([]s
 	return sorted(out), nil
 }
 
-func standsOfRows(rows []checkpoint.Row, at time.Time) (out []stand) {
+func standsOfRows(rows []checkpoint.Row, lanes map[checkpoint.Key]checkpoint.Lane, at time.Time) (out []stand) {
 	for _, r := range rows {
 		if r.Key != (checkpoint.Key{}) && (r.Source >= 0 || r.State == checkpoint.StateUnstable) {
-			out = append(out, stand{r.Group, r.DstGroup, r.Key, r.ResumeAt(), true, api.FromService, at})
+			s := stand{group: r.Group, dstGroup: r.DstGroup, key: r.Key, next: r.ResumeAt(), copied: true, from: api.FromService, at: at}
+			if lane := lanes[r.Key]; lane.Inverse != nil && lane.Map != nil && lane.Held == "" {
+				s.inverse = &lane
+			}
+			out = append(out, s)
 		}
 	}
 	return out
@@ -86,7 +91,7 @@ func elsewhere(group string, rows []checkpoint.Row, offsets map[checkpoint.Key]c
 	}
 	for k, c := range offsets {
 		if !have[k] {
-			out = append(out, stand{group, rows[0].DstGroup, k, c.Offset, false, api.FromService, at})
+			out = append(out, stand{group, rows[0].DstGroup, k, c.Offset, false, api.FromService, at, nil})
 		}
 	}
 	return out
@@ -145,7 +150,7 @@ func standsOfBases(link string, all map[string]map[checkpoint.Key]checkpoint.Bas
 			return nil, noGroup(link, name)
 		}
 		for k, b := range bases {
-			out = append(out, stand{name, rename(name), k, b.Source, true, api.FromStateTopic, b.At})
+			out = append(out, stand{name, rename(name), k, b.Source, true, api.FromStateTopic, b.At, nil})
 		}
 	}
 	return sorted(out), nil
@@ -181,7 +186,9 @@ func (s stand) translated(link string, reverse bool, lane laneReader) (api.Offse
 	p := api.Position{Topic: s.key.Topic, Partition: s.key.Partition, Offset: s.next}
 	var st offsetsync.LaneState
 	var known bool
-	if s.copied && s.next >= 0 {
+	if s.inverse != nil {
+		st.Map, st.Opening.Identity.DstTopic, known = s.inverse.Map, s.inverse.DstTopic, s.next >= 0
+	} else if s.copied && s.next >= 0 {
 		var err error
 		if st, known, err = lane(model.Lane{Link: link, Topic: p.Topic, Partition: p.Partition}); err != nil {
 			return api.Offset{}, err

@@ -1,0 +1,128 @@
+package checkpoint
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/statelog"
+	"lockstep/offsetsync"
+)
+
+const (
+	// oppositeTimeout bounds how long a pass waits for another link's state topic. Reading continues in the background.
+	oppositeTimeout = 5 * time.Second
+	// oppositeRetry is how long passes do not wait for a state topic that could not be read.
+	oppositeRetry = 10 * time.Second
+)
+
+// sourceLink is a link that has its state topic on this link's source. It is an opposite link if it copies from this link's
+// target.
+type sourceLink struct {
+	name    string
+	topicID model.TopicID // of the state topic
+
+	view  *offsetsync.View // nil while the state topic is not followed
+	bases *Bases
+	ended chan struct{} // closed when following has ended
+	stop  func()
+
+	unrelated bool  // it copies from another cluster
+	err       error // why the last read failed
+	retryAt   time.Time
+
+	// As of the last read that succeeded:
+	mirrors   map[Key]mirror    // by partition on this link's source; only those under another name than their originals
+	copies    map[string]string // the mirror of each topic that it copies
+	committed map[string]map[Key]Base
+}
+
+// mirror is a partition that an opposite link writes.
+type mirror struct {
+	original string
+	identity model.Identity
+	opening  uint64
+	inverse  *offsetsync.Map // nil with err
+	err      error
+}
+
+// read brings the link up to the end of its state topic.
+func (l *sourceLink) read(ctx context.Context, src *kafka.Cluster, targetID string) {
+	if l.unrelated || l.err != nil && time.Now().Before(l.retryAt) {
+		return
+	}
+	l.follow(ctx, src)
+	ctx, cancel := context.WithTimeoutCause(ctx, oppositeTimeout, errStateWait)
+	defer cancel()
+	if err := l.view.Barrier(ctx); err != nil {
+		if _, reason := kafka.Classify(err); reason == model.ReasonNotAuthorized {
+			err = fmt.Errorf("READ on topic %s of the source is needed: %w", statelog.Topic(l.name), err)
+		}
+		l.err, l.retryAt = err, time.Now().Add(oppositeRetry)
+		return
+	}
+	l.err = nil
+	switch claim, ok := l.view.Claim(); {
+	case !ok: // it has not started yet
+	case claim.SourceCluster != targetID:
+		l.close()
+		l.unrelated, l.mirrors, l.committed = true, nil, nil
+	default:
+		l.invert()
+		l.committed = l.bases.All()
+	}
+}
+
+// follow starts following the state topic, unless that is running. It runs until close.
+func (l *sourceLink) follow(ctx context.Context, src *kafka.Cluster) {
+	if l.view != nil {
+		select {
+		case <-l.ended:
+			l.close()
+		default:
+			return
+		}
+	}
+	log, ended := statelog.New(src, l.name, statelog.Options{}), make(chan struct{})
+	l.view = offsetsync.NewView(log)
+	l.bases = NewBases(l.view, log)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	followed := l.view.Start(ctx)
+	go func() {
+		defer close(ended)
+		_ = followed() // Barrier returns the error
+	}()
+	l.ended, l.stop = ended, func() { cancel(); <-ended; log.Close() }
+}
+
+func (l *sourceLink) close() {
+	if l.view != nil {
+		l.stop()
+		l.view, l.bases = nil, nil
+	}
+}
+
+// invert extends the inverse maps. Mirrors with the name of their original are left out: they belong to a standby, whose
+// commits must not reach the primary, or to a failback.
+func (l *sourceLink) invert() {
+	before := l.mirrors
+	l.mirrors, l.copies = make(map[Key]mirror, len(before)), make(map[string]string)
+	for id, m := range l.view.Maps() {
+		l.copies[id.Topic] = m.Identity.DstTopic
+		if m.Identity.DstTopic == id.Topic {
+			continue
+		}
+		k := Key{m.Identity.DstTopic, id.Partition}
+		now := mirror{original: id.Topic, identity: m.Identity, opening: m.Opening, err: m.Fault}
+		if now.err == nil {
+			var earlier *offsetsync.Map
+			if was := before[k]; was.opening == m.Opening && was.original == id.Topic {
+				earlier = was.inverse
+			}
+			now.inverse, now.err = m.Map.Inverse(earlier)
+		}
+		l.mirrors[k] = now
+	}
+}

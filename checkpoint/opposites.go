@@ -1,0 +1,258 @@
+package checkpoint
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+)
+
+// OppositeOptions are what Opposites work with.
+type OppositeOptions struct {
+	Source, Target *kafka.Cluster
+	// Selects tells the target's name of a source topic that the link copies itself. Such a topic gets no inverse lane.
+	Selects func(topic string) (dst string, ok bool)
+	// Renames says that the link gives topics other names, so an opposite link may commit in their originals at any time.
+	Renames bool
+	Topics  *InverseTopics
+}
+
+// Opposites follows the links that copy from a link's target to its source under other topic names. It finds them by their
+// state topics on the source, so they may run in any process. A group's offset in such a mirror is committed in the
+// original topic, through the inverse of the opposite link's offset map.
+type Opposites struct {
+	opt OppositeOptions
+
+	mu       sync.Mutex // guards the fields below
+	links    map[string]*sourceLink
+	listed   time.Time
+	targetID string
+	inverse  map[Key]Lane
+}
+
+// listEvery is how often a link looks for opposite links while it has nothing to do with any.
+const listEvery = 10 * time.Second
+
+// NewOpposites asks no broker. The caller closes the result.
+func NewOpposites(opt OppositeOptions) *Opposites {
+	return &Opposites{opt: opt, links: make(map[string]*sourceLink)}
+}
+
+// Close stops following state topics. A later Refresh starts again.
+func (o *Opposites) Close() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, l := range o.links {
+		l.close()
+	}
+	o.links, o.listed, o.inverse = make(map[string]*sourceLink), time.Time{}, nil
+}
+
+// Refresh reads the opposite links' state. Call it after reading the source's committed offsets: a link stores a base
+// before it commits, so its commits are all recognised then. A state topic that cannot be read is no error here; the lanes
+// that depend on it report it.
+func (o *Opposites) Refresh(ctx context.Context) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.opt.Renames && len(o.inverse) == 0 && time.Since(o.listed) < listEvery {
+		return nil
+	}
+	src, err := o.opt.Source.QuickMetadata(ctx)
+	if err != nil {
+		return fmt.Errorf("list the source's topics: %w", err)
+	}
+	if err := o.readLinks(ctx, src); err != nil {
+		return err
+	}
+	var dst kafka.Meta
+	if o.mayHaveMirrors(src) {
+		if dst, err = o.opt.Target.QuickMetadata(ctx); err != nil {
+			return fmt.Errorf("list the target's topics: %w", err)
+		}
+	}
+	o.inverse, o.listed = o.inverseLanes(src, dst), time.Now()
+	return nil
+}
+
+// readLinks reads every state topic of the source that is, or may be, an opposite link's.
+func (o *Opposites) readLinks(ctx context.Context, src kafka.Meta) error {
+	links := make(map[string]*sourceLink, len(o.links))
+	for topic, t := range src.Topics {
+		name, prefixed := strings.CutPrefix(topic, "lockstep.")
+		if name, suffixed := strings.CutSuffix(name, ".state"); prefixed && suffixed && name != "" {
+			if links[name] = o.links[name]; links[name] == nil || links[name].topicID != t.ID {
+				links[name] = &sourceLink{name: name, topicID: t.ID}
+			}
+		}
+	}
+	for name, l := range o.links {
+		if links[name] != l {
+			l.close()
+		}
+	}
+	if o.links = links; len(links) == 0 {
+		return nil
+	}
+	if o.targetID == "" {
+		id, err := o.opt.Target.ID(ctx)
+		if err != nil {
+			return fmt.Errorf("read the target's cluster id: %w", err)
+		}
+		o.targetID = id
+	}
+	var g errgroup.Group
+	g.SetLimit(8)
+	for _, l := range links {
+		g.Go(func() error { l.read(ctx, o.opt.Source, o.targetID); return ctx.Err() })
+	}
+	return g.Wait()
+}
+
+func (o *Opposites) mayHaveMirrors(src kafka.Meta) bool {
+	for _, l := range o.links {
+		if l.err != nil || len(l.mirrors) > 0 {
+			return true
+		}
+	}
+	for topic := range src.Topics {
+		if strings.HasPrefix(topic, o.opt.Target.Name()+".") {
+			return true
+		}
+	}
+	return false
+}
+
+// inverseLanes returns a lane for each partition of the source's topics that are, were or may be mirrors of the target's.
+func (o *Opposites) inverseLanes(src, dst kafka.Meta) map[Key]Lane {
+	lanes, known := make(map[Key]Lane), make(map[string]inverseRecord)
+	maps.Copy(known, o.opt.Topics.all())
+	var unread error
+	for _, name := range slices.Sorted(maps.Keys(o.links)) {
+		l := o.links[name]
+		unread = cmp.Or(unread, l.err)
+		for k, m := range l.mirrors {
+			// Of two links that wrote a topic of this name, the one counts that wrote the present topic.
+			if other, twice := lanes[k]; !twice || other.Held != "" {
+				lanes[k], known[k.Topic] = l.lane(m, src, dst), inverseRecord{Original: m.original, Link: name}
+			}
+		}
+	}
+	out := make(map[Key]Lane, len(lanes))
+	for topic, t := range src.Topics {
+		r, ok := known[topic]
+		if !ok {
+			r.Original, ok = o.likelyOriginal(topic, dst, unread != nil)
+		}
+		if !ok {
+			continue
+		}
+		if _, selected := o.opt.Selects(topic); selected {
+			continue
+		}
+		for _, p := range t.Parts {
+			k := Key{topic, p.Partition}
+			if out[k], ok = lanes[k]; !ok {
+				out[k] = inverseLane(r.Original, &Inverse{Link: r.Link, Err: o.whyNoMap(r.Link, unread)})
+			}
+		}
+	}
+	return out
+}
+
+// lane returns the inverse lane of one of the link's mirrors.
+func (l *sourceLink) lane(m mirror, src, dst kafka.Meta) Lane {
+	lane := inverseLane(m.original, &Inverse{Link: l.name, Err: cmp.Or(l.err, m.err)})
+	if lane.Inverse.Err != nil {
+		return lane
+	}
+	lane.Map, lane.Opening, lane.SrcID = m.inverse, m.opening, m.identity.Dst
+	lane.SrcStart, _ = m.inverse.Start()
+	lane.Readable, _ = m.inverse.End()
+	differs := func(now, was model.TopicID) bool { return !now.IsZero() && !was.IsZero() && now != was }
+	if differs(src.Topics[m.identity.DstTopic].ID, m.identity.Dst) || differs(dst.Topics[m.original].ID, m.identity.Src) {
+		lane.Held = model.ReasonRecreated
+	}
+	return lane
+}
+
+// likelyOriginal returns the target topic of which a source topic seems to be a mirror, by its name alone: the prefix is the
+// target cluster's name or, while a state topic cannot be read, any. A state topic that may not be described is not listed.
+func (o *Opposites) likelyOriginal(topic string, dst kafka.Meta, anyPrefix bool) (string, bool) {
+	for i, c := range topic {
+		if !strings.ContainsRune("._-", c) || !anyPrefix && topic[:i+1] != o.opt.Target.Name()+"." {
+			continue
+		}
+		original := topic[i+1:]
+		if _, exists := dst.Topics[original]; !exists {
+			continue
+		}
+		if own, selected := o.opt.Selects(original); !selected || own != original { // not this link's own mirror
+			return original, true
+		}
+	}
+	return "", false
+}
+
+func (o *Opposites) whyNoMap(link string, unread error) error {
+	switch l := o.links[link]; {
+	case l != nil:
+		return cmp.Or(l.err, fmt.Errorf("link %s has no offset map of this partition", link))
+	case link == "" && unread != nil:
+		return unread
+	}
+	return fmt.Errorf("cluster %s shows no state topic lockstep.%s.state of a link that writes this mirror: allow DESCRIBE and READ on it, "+
+		"or exclude the group with groups.exclude", o.opt.Source.Name(), cmp.Or(link, "*"))
+}
+
+// Store stores which topics have inverse lanes. Call it before offsets are committed through them.
+func (o *Opposites) Store(ctx context.Context) error {
+	o.mu.Lock()
+	records := make(map[string]inverseRecord)
+	for k, lane := range o.inverse {
+		if lane.Map != nil {
+			records[k.Topic] = inverseRecord{V: recordVersion, Original: lane.DstTopic, Link: lane.Inverse.Link}
+		}
+	}
+	o.mu.Unlock()
+	return o.opt.Topics.save(ctx, records)
+}
+
+// AddTo adds the inverse lanes to a link's own, and lets all of them recognise what opposite links committed.
+func (o *Opposites) AddTo(lanes map[Key]Lane) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for k, lane := range o.inverse {
+		if _, own := lanes[k]; !own {
+			lanes[k] = lane
+		}
+	}
+	commits := &oppositeCommits{groups: make(map[string][]oppositeGroup)}
+	for _, name := range slices.Sorted(maps.Keys(o.links)) {
+		commits.add(name, o.links[name].copies, o.links[name].committed)
+	}
+	if len(commits.groups) == 0 {
+		return
+	}
+	for k, lane := range lanes {
+		if lane.DstTopic != k.Topic {
+			lane.opposite = commits
+			lanes[k] = lane
+		}
+	}
+}
+
+// CloseLanes frees what the Syncer's Lanes hold between passes, if they have a Close method.
+func (s *Syncer) CloseLanes() {
+	if c, ok := s.opt.Lanes.(interface{ Close() }); ok {
+		c.Close()
+	}
+}

@@ -1,0 +1,89 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+
+	"lockstep/checkpoint"
+	"lockstep/internal/kafka"
+	"lockstep/internal/statelog"
+)
+
+// addInverseLanes adds lanes for the groups' offsets in mirrors of the target's own topics. With observed, the offsets were
+// just read on the source, and the opposite links' maps are read there too. Otherwise the stored translations are kept.
+func (s *Standby) addInverseLanes(ctx context.Context, in *checkpoint.Input, observed bool) error {
+	if s.Link.ReverseOf != "" {
+		return nil
+	}
+	stored := make(map[checkpoint.Key]bool) // have a base, and no lane of this link
+	for _, of := range in.Bases {
+		for k := range of {
+			if _, own := in.Lanes[k]; !own {
+				stored[k] = true
+			}
+		}
+	}
+	topics := &checkpoint.InverseTopics{}
+	if len(stored) > 0 {
+		log := statelog.New(s.Dst, s.Link.Name, statelog.Options{})
+		defer log.Close()
+		var err error
+		if topics, err = checkpoint.ReadInverseTopics(ctx, log); err != nil {
+			return fmt.Errorf("read which topics are mirrors of those of cluster %s: %w", s.Dst.Name(), err)
+		}
+	}
+	var unread error
+	if observed {
+		opposites := checkpoint.NewOpposites(checkpoint.OppositeOptions{Source: s.Src, Target: s.Dst, Topics: topics, Selects: func(topic string) (string, bool) {
+			ok, _ := s.Link.Selects(topic)
+			return s.Link.TargetTopic(topic), ok
+		}})
+		defer opposites.Close()
+		unread = opposites.Refresh(ctx)
+		opposites.AddTo(in.Lanes)
+	}
+	for k := range stored {
+		if _, added := in.Lanes[k]; added {
+			continue
+		}
+		if lane, ok := topics.Lane(k); ok {
+			lane.Inverse.Err = unread
+			in.Lanes[k] = lane
+		}
+	}
+	s.inverseEnds(ctx, in.Lanes)
+	return nil
+}
+
+// inverseEnds fills in the original topics' log start offsets, and the high watermarks of the mirrors whose maps were read.
+func (s *Standby) inverseEnds(ctx context.Context, lanes map[checkpoint.Key]checkpoint.Lane) {
+	var originals []kafka.Part
+	mapped := make(map[checkpoint.Key]checkpoint.Lane)
+	for k, l := range lanes {
+		if l.Inverse != nil {
+			originals = append(originals, kafka.Part{Topic: l.DstTopic, Partition: k.Partition})
+			if l.Map != nil {
+				mapped[k] = l
+			}
+		}
+	}
+	if len(originals) == 0 {
+		return
+	}
+	if len(mapped) > 0 {
+		s.presentEnds(ctx, mapped)
+	}
+	starts := s.Dst.ListOffsets(ctx, originals, kafka.AtStart, false)
+	for k, l := range lanes {
+		if l.Inverse == nil {
+			continue
+		}
+		if m, ok := mapped[k]; ok {
+			l = m
+		}
+		if at, ok := starts[kafka.Part{Topic: l.DstTopic, Partition: k.Partition}]; ok && at.Err == nil {
+			l.DstStart = at.Offset
+		}
+		lanes[k] = l
+	}
+}
