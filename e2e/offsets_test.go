@@ -212,7 +212,10 @@ func TestOffsets_ImportTranslated(t *testing.T) {
 	source := []int64{97, 180}
 	commitOffsets(t, src, group, topic, source...)
 	file := writeFile(t, "positions.json", s.command("offsets", "export", "--link", s.link(), "--side", "source", "--group", group, "-o", "json").want(t, 0).stdout)
-	s.command("offsets", "import", file, "--link", s.link(), "--translate", "--yes").want(t, 0).says(t, "written 2, verified 2")
+	s.command("offsets", "import", file, "--link", s.link(), "--translate", "--yes").want(t, 0).says(t, "written 2, verified 2", "commit metadata is dropped")
+	s.command("offsets", "import", file, "--link", s.link(), "--yes").want(t, 3).says(t, "--translate")
+	translated := writeFile(t, "target.json", s.command("offsets", "export", "--link", s.link(), "--group", "dr-"+group, "-o", "json").want(t, 0).stdout)
+	s.command("offsets", "import", translated, "--link", s.link(), "--translate", "--yes").want(t, 3).says(t, "without --translate")
 	ahead := writeFile(t, "ahead", fmt.Sprintf("%s,1,250\n", topic))
 	s.command("offsets", "import", ahead, "--group", group, "--link", s.link(), "--translate", "--dry-run").want(t, 0).
 		says(t, "it is 30 source offsets ahead of what was copied: where the copy ends")
@@ -224,7 +227,7 @@ func TestOffsets_ImportTranslated(t *testing.T) {
 	}
 	for p, from := range source {
 		at, ok := os.Lookup(topic, int32(p))
-		if !ok || at.At == from || at.Metadata != "mine" || at.LeaderEpoch != -1 {
+		if !ok || at.At == from || at.Metadata != "" || at.LeaderEpoch != -1 {
 			t.Errorf("partition %d: %+v", p, at)
 		}
 		want, got := nextRecord(t, src, topic, int32(p), from), nextRecord(t, dst, topic, int32(p), at.At)

@@ -37,11 +37,12 @@ func chatter(line string) bool {
 type columns struct {
 	topic                    int // where the group's column ends, in UTF-16 units, as Java pads
 	name, partition, current int // fields, counted from the topic on
+	end                      int // of LOG-END-OFFSET, -1 without one
 }
 
 // parseDescribe reads the tables of one or several groups. A position that the tool shows as "-" is none.
-func parseDescribe(text []byte) ([]Position, error) {
-	var out []Position
+func parseDescribe(text []byte) (File, error) {
+	out := File{LogEnds: make(map[checkpoint.Key]int64)}
 	var cols *columns
 	n := 0
 	for line := range strings.Lines(string(text)) {
@@ -49,22 +50,23 @@ func parseDescribe(text []byte) ([]Position, error) {
 		line = strings.TrimRight(line, "\r\n")
 		fields := strings.Fields(line)
 		switch {
-		case len(fields) == 0 || chatter(line):
+		case len(fields) == 0 || chatter(line) && !cols.fits(line):
 		case isHeader(fields):
 			var err error
 			if cols, err = readHeader(line, fields); err != nil {
-				return nil, at(n, "%w", err)
+				return File{}, at(n, "%w", err)
 			}
 		case cols == nil:
-			return nil, at(n, "%q stands before any header", line)
+			return File{}, at(n, "%q stands before any header", line)
 		default:
 			p, ok, err := cols.position(line)
 			if err != nil {
-				return nil, at(n, "%w", err)
+				return File{}, at(n, "%w", err)
 			}
 			if ok {
 				p.Line = n
-				out = append(out, p)
+				out.Positions = append(out.Positions, p)
+				out.LogEnds[p.Key] = max(out.LogEnds[p.Key], cols.logEnd(line))
 			}
 		}
 	}
@@ -80,6 +82,7 @@ func readHeader(line string, fields []string) (*columns, error) {
 	}
 	fields = fields[1:]
 	c := &columns{topic: strings.Index(line, "TOPIC"), name: 0, partition: slices.Index(fields, "PARTITION"), current: slices.Index(fields, "CURRENT-OFFSET")}
+	c.end = slices.Index(fields, "LOG-END-OFFSET")
 	if c.partition < 0 || c.current < 0 {
 		return nil, fmt.Errorf("the header %q has no PARTITION and CURRENT-OFFSET", line)
 	}
@@ -93,7 +96,7 @@ func (c *columns) position(line string) (Position, bool, error) {
 		return Position{}, false, fmt.Errorf("%q does not fit under its header", line)
 	}
 	fields := strings.Fields(rest)
-	if len(fields) <= max(c.partition, c.current) {
+	if len(fields) <= max(c.partition, c.current, c.end) { // without the next column, the offset itself may be cut off
 		return Position{}, false, fmt.Errorf("%q has fewer columns than its header", line)
 	}
 	if fields[c.current] == "-" || fields[c.name] == "-" {
@@ -117,6 +120,25 @@ func (c *columns) position(line string) (Position, bool, error) {
 	}
 	p := Position{Group: group, Key: checkpoint.Key{Topic: topic, Partition: partition}, Offset: off}
 	return p, true, nil
+}
+
+// fits reports whether a line is a row of the table: a group's name may begin like a log message.
+func (c *columns) fits(line string) bool {
+	if c == nil {
+		return false
+	}
+	_, ok, _ := c.position(line)
+	return ok
+}
+
+// logEnd returns the LOG-END-OFFSET of a line that position has read, 0 where the tool shows none.
+func (c *columns) logEnd(line string) int64 {
+	if c.end < 0 {
+		return 0
+	}
+	_, rest := cut(line, c.topic)
+	end, _ := parseOffset(strings.Fields(rest)[c.end]) // 0 for "-"
+	return end
 }
 
 // cut splits a line after n UTF-16 units.

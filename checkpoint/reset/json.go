@@ -16,7 +16,8 @@ const jsonSchema = 1
 // jsonFile is the file that export writes. Leader epochs are left out: they mean nothing on another cluster, and a
 // position without one is valid everywhere.
 type jsonFile struct {
-	Schema    int            `json:"schema"`
+	Schema int `json:"schema"`
+	Origin
 	Positions []jsonPosition `json:"positions"`
 }
 
@@ -28,9 +29,21 @@ type jsonPosition struct {
 	Metadata  string `json:"metadata,omitempty"`
 }
 
-// WriteJSON writes positions with their metadata.
-func WriteJSON(w io.Writer, ps []Position) error {
-	f := jsonFile{Schema: jsonSchema, Positions: make([]jsonPosition, len(ps))}
+// Origin is the cluster whose offsets a file has. Snapshots name it in the same fields. Older exports have none.
+type Origin struct {
+	Cluster   string `json:"cluster,omitempty"` // its name in the configuration
+	ClusterID string `json:"cluster_id,omitempty"`
+}
+
+// String names the cluster in messages.
+func (o Origin) String() string { return fmt.Sprintf("cluster %q (id %q)", o.Cluster, o.ClusterID) }
+
+// WriteJSON is Export without an origin.
+func WriteJSON(w io.Writer, ps []Position) error { return Export(w, Origin{}, ps) }
+
+// Export writes committed offsets as JSON, with their metadata and their cluster.
+func Export(w io.Writer, origin Origin, ps []Position) error {
+	f := jsonFile{Schema: jsonSchema, Origin: origin, Positions: make([]jsonPosition, len(ps))}
 	for i, p := range ps {
 		f.Positions[i] = jsonPosition{p.Group, p.Topic, p.Partition, p.Offset, text(p.Metadata)}
 	}
@@ -39,20 +52,21 @@ func WriteJSON(w io.Writer, ps []Position) error {
 	return enc.Encode(f)
 }
 
-func parseJSON(text []byte) ([]Position, error) {
+func parseJSON(text []byte) (File, error) {
 	var f struct {
-		Schema    int               `json:"schema"`
+		Schema int `json:"schema"`
+		Origin
 		Positions []json.RawMessage `json:"positions"`
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	if err := d.Decode(&f); err != nil {
-		return nil, jsonError(text, err)
+		return File{}, jsonError(text, err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("something follows the JSON value")
+		return File{}, errors.New("something follows the JSON value")
 	}
 	if f.Schema != jsonSchema || f.Positions == nil {
-		return nil, fmt.Errorf(`JSON of another kind: want {"schema": %d, "positions": […]}, as lockstep offsets export -o json writes it`, jsonSchema)
+		return File{}, fmt.Errorf(`JSON of another kind: want {"schema": %d, "positions": […]}, as lockstep offsets export -o json writes it`, jsonSchema)
 	}
 	out := make([]Position, len(f.Positions))
 	line, behind := 1, text
@@ -63,12 +77,12 @@ func parseJSON(text []byte) ([]Position, error) {
 		}
 		p, err := jsonOne(raw)
 		if err != nil {
-			return nil, at(line, "positions[%d]: %w", i, err)
+			return File{}, at(line, "positions[%d]: %w", i, err)
 		}
 		p.Line = line
 		out[i] = p
 	}
-	return out, nil
+	return File{Origin: f.Origin, Positions: out}, nil
 }
 
 // jsonOne reads one position. What is left out is an error, not 0: offset 0 is the whole topic again.

@@ -54,31 +54,44 @@ func Of(groups map[string]checkpoint.Group) []Position {
 //
 // Errors name the line. A position that is there twice is an error, unless both say the same.
 func Parse(text []byte, group string) ([]Position, error) {
+	f, err := ParseFile(text, group)
+	return f.Positions, err
+}
+
+// File is a file of committed offsets, and what it says about their cluster.
+type File struct {
+	Positions []Position
+	Origin    Origin                   // JSON only
+	LogEnds   map[checkpoint.Key]int64 // the LOG-END-OFFSET column of --describe
+}
+
+// ParseFile is Parse, and also returns what the file says about its cluster.
+func ParseFile(text []byte, group string) (f File, err error) {
 	text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))
-	var ps []Position
-	var err error
 	switch {
 	case bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):
-		ps, err = parseJSON(text)
+		f, err = parseJSON(text)
 	case isDescribe(text):
-		ps, err = parseDescribe(text)
+		f, err = parseDescribe(text)
 	default:
-		ps, err = parseCSV(text, group)
+		f.Positions, err = parseCSV(text, group)
 	}
 	if err != nil {
-		return nil, err
+		return File{}, err
 	}
+	ps := f.Positions
 	if group != "" {
 		all := len(ps)
 		ps = slices.DeleteFunc(ps, func(p Position) bool { return p.Group != group })
 		if all > 0 && len(ps) == 0 {
-			return nil, fmt.Errorf("no position of group %q in it, but %d of others", group, all)
+			return File{}, fmt.Errorf("no position of group %q in it, but %d of others", group, all)
 		}
 	}
 	if len(ps) == 0 {
-		return nil, errors.New("no positions in it")
+		return File{}, errors.New("no positions in it")
 	}
-	return distinct(ps)
+	f.Positions, err = distinct(ps)
+	return f, err
 }
 
 // distinct leaves out repetitions and refuses contradictions: nobody can say which one is meant.

@@ -16,8 +16,8 @@ func (a *app) offsetsExportCommand() *cobra.Command {
 		Use:   "export --link L (--group G | --all-groups) -o csv|json",
 		Short: "Write positions of groups to standard output",
 		Long: "Write positions of groups to standard output. The CSV is that of kafka-consumer-groups.sh, which reads it with --from-file: " +
-			"topic,partition,offset for one --group, otherwise the group before them, no header. JSON keeps the metadata of positions too. offsets " +
-			"import reads both.",
+			"topic,partition,offset for one --group, otherwise the group before them, no header. JSON also has the commit metadata, and names the " +
+			"cluster, so that offsets import rejects it for another one. offsets import reads both.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.exportOffsets(cmd, &f) },
 	}
 	f.addSide(c)
@@ -71,7 +71,11 @@ func (a *app) exportOffsets(cmd *cobra.Command, f *offsetsFlags) error {
 		}
 	}
 	if a.output == "json" {
-		return reset.WriteJSON(a.stdout, ps)
+		id, err := c.ID(cmd.Context())
+		if err != nil {
+			return fmt.Errorf("read the id of cluster %s: %w", c.Name(), err)
+		}
+		return reset.Export(a.stdout, reset.Origin{Cluster: c.Name(), ClusterID: id}, ps)
 	}
 	return reset.WriteCSV(a.stdout, ps, len(f.groups) == 1)
 }

@@ -30,7 +30,7 @@ func (a *app) offsetsImportCommand() *cobra.Command {
 		Short: "Write positions of groups that a file holds",
 		Long: "Write positions of groups that a file holds; - is standard input. It reads what offsets export writes, the CSV of kafka-consumer-groups.sh " +
 			"(topic,partition,offset with one --group, or the group before them), and what that tool prints with --describe.\n\nWith --translate the " +
-			"positions are the source's: each is translated by the link's offset map, and written to the target. The plan, what is refused and how it is " +
+			"positions are the source's: each is translated by the link's offset map, and written to the target. A JSON export of another cluster than the expected one is rejected. The plan, what is refused and how it is " +
 			"undone are those of offsets reset.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -51,6 +51,14 @@ type fileOffsets struct {
 	translate  bool
 }
 
+// label names the file in messages.
+func (f fileOffsets) label() string {
+	if f.name == "-" {
+		return "standard input"
+	}
+	return f.name
+}
+
 func (a *app) importOffsets(cmd *cobra.Command, c *consent, f *offsetsFlags, from fileOffsets) error {
 	if err := f.check(); err != nil {
 		return usage(err)
@@ -63,17 +71,24 @@ func (a *app) importOffsets(cmd *cobra.Command, c *consent, f *offsetsFlags, fro
 	case from.name == "-" && !c.yes && !c.dryRun:
 		return usage(errors.New("standard input holds the positions, so nobody can be asked: --yes goes ahead, --dry-run shows the plan"))
 	}
-	ps, err := a.readOffsets(from.name, f.groups)
+	file, err := a.readOffsets(from.name, f.groups)
 	if err != nil {
 		return usage(fmt.Errorf("%s: %w", from.name, err))
 	}
 	return a.moveOn(cmd, c, f, func(m *mover) {
 		m.does, m.whole = from.does, !from.translate
 		m.targets = func(ctx context.Context) ([]reset.Target, checkpoint.Picture, error) {
-			if from.translate {
-				if ps, err = a.translateFile(cmd, f.link, ps); err != nil {
-					return nil, checkpoint.Picture{}, err
-				}
+			ps, err := file.Positions, error(nil)
+			switch {
+			case from.translate:
+				ps, err = a.translateFile(cmd, f.link, from.label(), file)
+			case file.Origin.ClusterID != "":
+				err = checkOrigin(ctx, m.cluster, f.side, from.label(), file.Origin)
+			default:
+				m.warnings = unknownOrigin(ctx, m.cluster, from.label(), file)
+			}
+			if err != nil {
+				return nil, checkpoint.Picture{}, err
 			}
 			targets, groups, err := fileTargets(ctx, m, ps)
 			for i := range targets {
@@ -86,28 +101,28 @@ func (a *app) importOffsets(cmd *cobra.Command, c *consent, f *offsetsFlags, fro
 	})
 }
 
-func (a *app) readOffsets(name string, groups []string) ([]reset.Position, error) {
+func (a *app) readOffsets(name string, groups []string) (reset.File, error) {
 	in := a.stdin
 	if name != "-" {
 		file, err := os.Open(name)
 		if err != nil {
-			return nil, errors.Unwrap(err)
+			return reset.File{}, errors.Unwrap(err)
 		}
 		defer file.Close()
 		in = file
 	}
 	text, err := io.ReadAll(io.LimitReader(in, maxImport+1))
 	if err != nil {
-		return nil, err
+		return reset.File{}, err
 	}
 	if len(text) > maxImport {
-		return nil, fmt.Errorf("more than %s", humanBytes(maxImport))
+		return reset.File{}, fmt.Errorf("more than %s", humanBytes(maxImport))
 	}
 	group := ""
 	if len(groups) > 0 {
 		group = groups[0]
 	}
-	return reset.Parse(text, group)
+	return reset.ParseFile(text, group)
 }
 
 func fileTargets(ctx context.Context, m *mover, ps []reset.Position) ([]reset.Target, checkpoint.Picture, error) {
@@ -132,13 +147,17 @@ func translationNote(t api.Offset) string {
 }
 
 // translateFile makes positions of the target out of positions of the source, from what is on the target alone.
-func (a *app) translateFile(cmd *cobra.Command, link string, ps []reset.Position) ([]reset.Position, error) {
+func (a *app) translateFile(cmd *cobra.Command, link, name string, file reset.File) ([]reset.Position, error) {
 	cfg, err := a.load(cmd)
 	if err != nil {
 		return nil, err
 	}
 	o := newOffline(cmd.Context(), cfg, newLogger(a.stderr, config.Log{Level: "error"}))
 	defer o.close()
+	if err := checkSourceOrigin(cmd.Context(), o, link, name, file.Origin); err != nil {
+		return nil, err
+	}
+	ps := file.Positions
 	req := api.TranslateRequest{Offsets: make([]api.Position, len(ps))}
 	for i, p := range ps {
 		req.Offsets[i] = api.Position{Topic: p.Topic, Partition: p.Partition, Offset: p.Offset}

@@ -17,8 +17,8 @@ func (a *app) translateCommand() *cobra.Command {
 		Short: "Translate offsets of the source into offsets of the target, or back",
 		Long: "Translate offsets of the source into offsets of the target, or back.\n\nIt asks the running service; with -c and no service it " +
 			"reads the target alone: the state topic and the headers of the target's own logs. The answer is exact for every record that " +
-			"landed, also when the source and every lockstep process are gone.\n\n--stdin reads CSV lines topic,partition,offset without a " +
-			"header. --group, which may be repeated, and --all-groups translate where consumer groups stand on the source, with --reverse where " +
+			"landed, also when the source and every lockstep process are gone.\n\n--stdin reads CSV lines topic,partition,offset; empty input is an " +
+			"error. --group, which may be repeated, and --all-groups translate where consumer groups stand on the source, with --reverse where " +
 			"they stand on the target; the answer says as of when. Groups go by their names on the source.\n\nOutput besides table, json and csv:\n" +
 			"  csv        with groups: what kafka-consumer-groups.sh --reset-offsets --from-file reads, topic,partition,offset for one --group and\n" +
 			"             group,topic,partition,offset otherwise\n" +

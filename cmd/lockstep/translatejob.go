@@ -28,6 +28,9 @@ func (a *app) printJob(t translation) error {
 	}
 	notes := append(append(t.ages(), t.notes()...), t.lonely()...)
 	a.note(notes)
+	if len(places) == 0 { // an empty set of starting offsets would start the job at the earliest ones
+		return nil
+	}
 	var text string
 	switch a.output {
 	case formatFlink:

@@ -85,6 +85,9 @@ func (a *app) printTranslated(t translation) error {
 	}
 	if t.query.ofGroups() {
 		notes := t.ages()
+		if t.query.all && len(t.offsets) == 0 {
+			notes = append(notes, "warning: no group has a committed offset in a topic that the link copies")
+		}
 		if a.output == "csv" {
 			notes = append(notes, t.notes()...)
 		}
