@@ -144,7 +144,7 @@ func linkKeys() []Key {
 
 		{Path: "links[].topics", Type: TypeSection, Help: "Which topics are copied, and under which names."},
 		{Path: "links[].topics.include", Reload: ReloadLive, Type: TypeList, Required: true, Example: `[".*"]`, Allowed: patterns, check: checkInclude,
-			Help: "Topics to copy; internal ones (__.*, lockstep\\..*, mm2-.*, .*[-.]internal, heartbeats) only if named literally here."},
+			Help: "Topics to copy; internal ones (__.*, lockstep\\..*, MirrorMaker 2's own, heartbeats) only if named literally here."},
 		{Path: "links[].topics.exclude", Reload: ReloadLive, Type: TypeList, Default: "", Allowed: patterns, check: checkPattern,
 			Help: "Topics not to copy; wins over include."},
 		{Path: "links[].topics.rename", Type: TypeText, Default: topicVariable, check: checkRename,

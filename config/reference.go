@@ -27,7 +27,8 @@ const referenceHead = `# Every key of lockstep's configuration, with its default
 # "Reload" says what a changed key means for what runs; lanes that it does not concern are not disturbed.
 #
 # Never copied unless named literally in topics.include: __.*, lockstep\..*, and what MirrorMaker 2 keeps for itself:
-# mm2-.*, .*[-.]internal, heartbeats. The brokers' own topics, such as __consumer_offsets, are never copied.
+# mm2-offset-syncs.*internal, mm2-(configs|offsets|status)\..*\.internal, .*\.checkpoints\.internal, heartbeats.
+# The brokers' own topics, such as __consumer_offsets, are never copied.
 `
 
 // WriteReference writes every key as a YAML file with comments: help, what is allowed, unit, default, variable and

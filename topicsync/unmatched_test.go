@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"lockstep/config"
+	"lockstep/internal/kafka"
 	"lockstep/internal/kafkatest"
 )
 
@@ -53,6 +54,17 @@ func TestSyncer_WarnsOfAnEmptySelection(t *testing.T) {
 			if strings.Count(log.String(), want) != 1 {
 				t.Fatalf("want %q once in the log:\n%s", want, &log)
 			}
+		}
+	}
+}
+
+// Only a topic that the link selects is a fault when its name on the target would be too long.
+func TestSelect_LongNameThatIsNotSelected(t *testing.T) {
+	t.Parallel()
+	link := config.Link{Topics: config.Topics{Include: []string{"a.*"}, Rename: "dr.{topic}"}}
+	for letter, want := range map[string]bool{"a": true, "b": false} {
+		if why, fault := leftOut(link, kafka.TopicMeta{Name: strings.Repeat(letter, config.MaxTopicName)}, nil); fault != want || why == "" {
+			t.Errorf("a name of %s: fault %t, %q", letter, fault, why)
 		}
 	}
 }

@@ -51,8 +51,8 @@ func leftOut(link config.Link, t kafka.TopicMeta, collisions map[string]string) 
 	if t.Internal {
 		return "it belongs to the brokers and is never copied", false
 	}
-	if ok, why := link.Selects(t.Name); !ok {
-		return why, len(link.TargetTopic(t.Name)) > config.MaxTopicName
+	if by, why := link.Excludes(t.Name); by != config.NotExcluded {
+		return why, by == config.ExcludedNameTooLong
 	}
 	return collisions[t.Name], collisions[t.Name] != ""
 }

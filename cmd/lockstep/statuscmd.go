@@ -159,6 +159,9 @@ func (a *app) clusterTroubles(c *api.Cluster) {
 		fmt.Fprintf(a.stdout, "; %s without a node", plural(c.Unassigned, "lane"))
 	}
 	fmt.Fprintln(a.stdout)
+	if w := quorumWarning(*c); w != "" {
+		fmt.Fprintln(a.stdout, "  warning:", w)
+	}
 	for _, m := range c.Members {
 		switch {
 		case len(m.Conflict) > 0:

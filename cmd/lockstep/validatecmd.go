@@ -238,6 +238,11 @@ func (v *validator) link(ctx context.Context, l config.Link) {
 		return
 	}
 	v.topics(l, src, dst)
+	for _, w := range l.SelectionWarnings(sortedKeys(src.Topics)) {
+		if !strings.HasPrefix(w, "no topic is selected") { // v.topics has said so
+			v.add("link "+l.Name+" topics", resultWarning, w, "")
+		}
+	}
 	for _, u := range l.Unmatched(sortedKeys(src.Topics)) {
 		v.add("link "+l.Name+" topics", resultWarning, fmt.Sprintf("topics.include %q matches no topic of %s", u.Pattern, l.Source), u.Hint)
 	}

@@ -13,7 +13,8 @@
 # "Reload" says what a changed key means for what runs; lanes that it does not concern are not disturbed.
 #
 # Never copied unless named literally in topics.include: __.*, lockstep\..*, and what MirrorMaker 2 keeps for itself:
-# mm2-.*, .*[-.]internal, heartbeats. The brokers' own topics, such as __consumer_offsets, are never copied.
+# mm2-offset-syncs.*internal, mm2-(configs|offsets|status)\..*\.internal, .*\.checkpoints\.internal, heartbeats.
+# The brokers' own topics, such as __consumer_offsets, are never copied.
 
 # This process.
 node:
@@ -189,7 +190,7 @@ links:
     reverse_of: ""
     # Which topics are copied, and under which names.
     topics:
-      # Topics to copy; internal ones (__.*, lockstep\..*, mm2-.*, .*[-.]internal, heartbeats) only if named literally here.
+      # Topics to copy; internal ones (__.*, lockstep\..*, MirrorMaker 2's own, heartbeats) only if named literally here.
       # Allowed: a list of RE2 patterns, each for whole names.
       # Required. Variable: LOCKSTEP_LINKS__<N>__TOPICS__INCLUDE.
       # Reload: at once.
