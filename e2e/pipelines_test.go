@@ -61,7 +61,7 @@ func TestPipelines_StoppedLaneHolds(t *testing.T) {
 	if g.State != "synced" || g.Remedy != "" || len(g.Alarms) > 0 || g.LagRecords == nil || *g.LagRecords != 50 || *g.RecordsAgain != 130 {
 		t.Errorf("the held group is shown as %s", s.groupText(p.group))
 	}
-	s.command("groups", "show", p.group).want(t, 0).says(t, "newer offsets wait for", p.out+"/0")
+	s.command("groups", "show", p.group).want(t, 0).says(t, "newer offsets wait for", p.out+"/0", "paused")
 	if out := s.command("groups", "show", p.group, "-o", "json").want(t, 0).stdout; !strings.Contains(out, `"held_offset": 20`) || !strings.Contains(out, p.out+"/0") {
 		t.Errorf("the JSON lacks the held offset or the partition that it waits for: %s", out)
 	}

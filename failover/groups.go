@@ -32,7 +32,7 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	follow := func(string) bool { return o.Suspect == SuspectFollow }
 	observed := false
 	if in.Source = checkpoint.LastSource(bases, follow); o.Planned && live {
-		now, err := checkpoint.Observe(ctx, s.Src, func(g string) bool { return filter.Excludes(g) == "" })
+		now, err := s.observeResumable(ctx, filter, in)
 		in.Source, unread = checkpoint.OrLast(now, err, in.Source)
 		observed = err == nil
 		s.presentEnds(ctx, in.Lanes)

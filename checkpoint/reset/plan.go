@@ -166,7 +166,7 @@ func (in Input) refusal(group string) string {
 	case !ok:
 		return "" // a new group
 	case !g.Supported():
-		return fmt.Sprintf("it is a %s on cluster %s; only classic and consumer groups can be moved", typeName(g.Type), in.Cluster)
+		return fmt.Sprintf("it is a %s on cluster %s; only classic, consumer and streams groups can be moved", typeName(g.Type), in.Cluster)
 	case g.State == "":
 		return "it is not known whether the group has members; that counts as active"
 	case !g.Idle():

@@ -223,10 +223,10 @@ func (g groupLanes) statuses() (int, iter.Seq[model.LaneStatus]) {
 
 func groupLane(s *model.LaneStatus, m offsetsync.Mapped) checkpoint.Lane {
 	lane := checkpoint.Lane{DstTopic: s.DstTopic, SrcStart: s.SrcStart, SrcEnd: s.SrcEnd, DstStart: -1, DstEnd: s.DstEnd, Readable: s.Readable}
+	if s.Reason != model.ReasonNone {
+		lane.Waits = fmt.Sprintf("its lane is %s: %s", s.State, s.Reason)
+	}
 	if s.Opening == 0 || m.Map == nil || s.Opening > m.Opening { // the last: the map is that of the log before, for a moment
-		if s.Reason != model.ReasonNone {
-			lane.Waits = fmt.Sprintf("its lane is %s: %s", s.State, s.Reason)
-		}
 		return lane
 	}
 	lane.Map, lane.Opening, lane.SrcID, lane.Held = m.Map, m.Opening, m.Identity.Src, heldFor(s)

@@ -78,7 +78,7 @@ func (j journals) copied(t drift.Topic) bool {
 func (l *link) newTopics(cfg config.Link, all *config.Config, log *slog.Logger) {
 	j := newJournals(l.view, l.state)
 	l.copies = j.configs.Copies
-	l.trimmer = trim.New(trim.Options{Link: cfg.Name, Source: l.src, Target: l.dst, Maps: trim.Durable{View: l.view}, Topics: l.trimmable, Made: j.configs.Made, Logger: l.log})
+	l.trimmer = trim.New(trim.Options{Link: cfg.Name, Source: l.src, Target: l.dst, Maps: l.trimMaps(), Topics: l.trimmable, Made: j.configs.Made, Logger: l.log})
 	l.syncer = topicsync.New(topicsync.Options{Link: cfg, Links: all.Links, Src: l.src, Dst: l.dst, Lanes: l, Logger: log, Known: knownBy(l.view),
 		Journal: j.configs, Open: l.trimmer.CanNew})
 	parts := j.parts(partOptions{src: l.src, dst: l.dst, own: ownClients(all, cfg), canTrim: l.trimmer.Can, log: l.log})
