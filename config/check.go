@@ -61,7 +61,6 @@ func (l *loader) check() {
 	}
 	for i := range l.config.Links {
 		l.checkLink(i)
-		l.checkExcludes(i)
 		l.checkReverse(i)
 		l.checkDrill(i)
 	}

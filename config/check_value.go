@@ -199,10 +199,7 @@ func checkGroupRename(text string) string {
 	return ""
 }
 
-// clockSkew is how far ahead of this machine's clock a start may be.
-const clockSkew = 5 * time.Minute
-
-// checkStart refuses times before 1970, which have meanings of their own in Kafka's protocol, and times in the future.
+// checkStart refuses times before 1970: in Kafka's protocol negative times have meanings of their own.
 func checkStart(text string) string {
 	if text == "earliest" || text == "latest" {
 		return ""
@@ -213,9 +210,6 @@ func checkStart(text string) string {
 	}
 	if t.UnixMilli() < 0 {
 		return quote(text) + " is before 1970"
-	}
-	if time.Until(t) > clockSkew {
-		return quote(text) + " is in the future, so no existing record would be copied; if that is meant, write latest"
 	}
 	return ""
 }

@@ -41,6 +41,7 @@ func (l Link) SelectionWarnings(topics []string) (out []string) {
 	if err != nil {
 		return nil
 	}
+	out = l.mistakes()
 	var copied, notIncluded []string
 	empty := "check topics.include, and that the user may describe the source's topics"
 	for _, t := range topics {
@@ -60,6 +61,9 @@ func (l Link) SelectionWarnings(topics []string) (out []string) {
 		}
 	}
 	for i, p := range s.exclude {
+		if separatorStar.MatchString(p) || listInPattern.MatchString(p) {
+			continue // mistakes has named it
+		}
 		if t := asWildcard(p, copied); t != "" {
 			out = append(out, fmt.Sprintf("topics.exclude %q does not match topic %q, which is copied: %s", p, t, starHint))
 			continue

@@ -1,9 +1,0 @@
-clusters:
-  primary: {brokers: ["10.0.0.1:9092"]}
-  backup: {brokers: ["10.1.0.1:9092"]}
-links:
-  - name: dr
-    source: primary
-    target: backup
-    topics: {include: [x]}
-    start: 2162-01-01T00:00:00Z
