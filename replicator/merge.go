@@ -41,8 +41,10 @@ func (l *lane) mergeRuleLocked() (mergeRule, bool) {
 		return mergeRule{}, false
 	}
 	want := l.m.batchSize(window)
-	if l.losing {
-		want = maxMerged // responses take longer than the network explains: acks from replicas, or a slow broker
+	// A lane that falls behind although the network does not explain it waits for replicas or a slow broker, and larger batches
+	// help. Against a quota they do not, and a client under a fetch quota cannot read a batch that exceeds a whole window of it.
+	if l.losing && l.throttledLocked(l.m.now()) == "" {
+		want = maxMerged
 	}
 	// A broker pays for each request, and few busy lanes can fill one only with large batches.
 	fill := sendBytes / max(1, l.m.busy.Load())

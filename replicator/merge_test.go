@@ -41,7 +41,7 @@ func sendAll(l *lane, s *sender) (sent []*outgoing) {
 func TestMerge_NothingWithoutABacklog(t *testing.T) {
 	t.Parallel()
 	m, l, s := provenLane(t)
-	m.mergeCodecs = nil // whoever decodes panics
+	m.mergeCodecs = nil // any decoding panics
 	feed(t, l, 101, ones(maxInFlight)...)
 	if sent := takeAll(l, s); len(sent) != maxInFlight || len(l.merges) > 0 {
 		t.Fatalf("sent %d batches at once with %d merges waiting, want all %d as they came", len(sent), len(l.merges), maxInFlight)
@@ -101,11 +101,13 @@ func TestMerge_WhatIsSmallDependsOnTheRoundTrip(t *testing.T) {
 		roundTrip time.Duration
 		busy      int64
 		losing    bool
+		throttled int32 // milliseconds
 		merged    bool
 	}{
 		"8 KB near":                        {size: 8 << 10, merged: true},
 		"50 KB near":                       {size: 50 << 10},
 		"50 KB near, and falling behind":   {size: 50 << 10, losing: true, merged: true},
+		"50 KB near, behind under a quota": {size: 50 << 10, losing: true, throttled: 500},
 		"50 KB far":                        {size: 50 << 10, roundTrip: 70 * time.Millisecond, merged: true},
 		"50 KB far, among many busy lanes": {size: 50 << 10, roundTrip: 70 * time.Millisecond, busy: 100},
 		"600 KB far":                       {size: 600 << 10, roundTrip: 70 * time.Millisecond},
@@ -113,7 +115,8 @@ func TestMerge_WhatIsSmallDependsOnTheRoundTrip(t *testing.T) {
 		m, l, s := provenLane(t)
 		m.dstPath.nanos.Store(int64(c.roundTrip))
 		m.busy.Add(c.busy)
-		l.losing = c.losing
+		l.losing, l.via = c.losing, s
+		m.throttled(sideTarget, &s.throttle, c.throttled)
 		feed(t, l, 101, slices.Repeat([]int{recordsFor(c.size)}, 8)...)
 		if first := sendAll(l, s)[0]; (first.form == formMerge) != c.merged {
 			t.Errorf("%s: the first batch has the form %s", name, first.form)
@@ -172,7 +175,7 @@ func TestMerge_SentBatchesAreSentAgainByteForByte(t *testing.T) {
 	}
 }
 
-// Encoding anew would give damaged records a good checksum.
+// Encoding again would give damaged records a good checksum.
 func TestMerge_DamagedBatchGoesAloneAndStaysDamaged(t *testing.T) {
 	t.Parallel()
 	_, l, s := provenLane(t)
