@@ -30,6 +30,9 @@ func TestFailback_TopicsDeletedByPattern(t *testing.T) {
 		if i == 3 {
 			o.Configs["cleanup.policy"] = "compact"
 		}
+		if i == 5 {
+			o.Configs["message.timestamp.type"] = "LogAppendTime" // its records come back with the times that they had
+		}
 		gone = append(gone, kafkatest.Topic(t, src, o))
 		grant(t, src, mayWrite(o.Name))
 		for p := range o.Partitions {

@@ -18,7 +18,7 @@ const keptRetained = "retained"
 // whole are settings with which a topic keeps every record, and takes old ones where had, its own settings, would refuse them. What is
 // copied back has its old times, and nothing of it, nor of the copy, may go or be thinned before it is known where each record stands.
 func whole(had map[string]string) map[string]string {
-	out := map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
+	out := map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1", "message.timestamp.type": "CreateTime"}
 	for _, key := range []string{"message.timestamp.before.max.ms", "message.timestamp.difference.max.ms"} { // which of them there is depends on the version
 		if _, ok := had[key]; ok {
 			out[key] = "9223372036854775807"
