@@ -7,7 +7,7 @@ import (
 )
 
 // A pipeline is a group that writes to Kafka what it derives from what it reads. Its committed offsets say that this output
-// is on the source. On the target they may only say so once the output is copied. Nobody knows which topics the output is in,
+// is on the source. On the target they may only say so once the output is copied. Which topics the output is in is not known,
 // so offsets wait for everything that the source held when they were read. DESIGN.md has the argument.
 
 // pipelineFilter is implemented by a Filter that knows groups.pipelines.

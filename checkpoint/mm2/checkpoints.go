@@ -34,7 +34,7 @@ func due(last *written, c written, end int64) bool {
 	case last == nil, c.Upstream < last.Upstream, c.Downstream > last.Downstream:
 		return true
 	case c.Downstream == last.Downstream:
-		return false
+		return c.Metadata == "" && last.Metadata != "" // metadata that was dropped since must not stay
 	case last.opening != 0:
 		return c.opening != last.opening
 	}

@@ -147,7 +147,7 @@ func (o *offsetSyncs) take(ctx context.Context, p checkpoint.Pass) (faults, err 
 // moved returns the lanes that may have something new, in order.
 func (o *offsetSyncs) moved(p checkpoint.Pass) (out []checkpoint.Key) {
 	for k, lane := range p.Lanes {
-		if lane.Map == nil || lane.Held != "" {
+		if lane.Map == nil || lane.Held != "" || lane.Inverse != nil {
 			continue
 		}
 		if was, ok := o.taken[k]; !ok || was != progressOf(lane) {
