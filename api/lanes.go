@@ -20,7 +20,7 @@ func NewLane(s model.LaneStatus) Lane {
 		CopiedRecords:   s.Records, CopiedBytes: s.Bytes, Node: s.Node, Moved: s.Moved,
 		Bottleneck: newBottleneck(s.Bottleneck),
 	}
-	if s.Readable >= 0 {
+	if s.LagKnown() {
 		l.LagRecords = Known(s.LagRecords())
 		l.LagSeconds = Seconds(s.LagSeconds)
 	}
@@ -32,6 +32,7 @@ func NewGap(g model.Gap) Gap {
 	return Gap{
 		Link: g.Lane.Link, Topic: g.Lane.Topic, Partition: g.Lane.Partition,
 		From: g.From, To: g.To, Offsets: g.To - g.From, Reason: g.Reason, At: g.At.UTC(), TargetFrom: g.DstFrom, TargetTo: g.DstTo,
+		Remedy: model.GapRemedy(g),
 	}
 }
 
@@ -63,6 +64,9 @@ func Summarize(lanes []Lane) (state string, counts Counts, rpo RPO) {
 		counts.ByState[l.Shown()]++
 		states[model.State(l.State)]++
 		rpo.add(l)
+	}
+	if rpo.UnknownLanes > 0 && rpo.Records != nil && *rpo.Records == 0 {
+		rpo.Records, rpo.Seconds = nil, nil // zero would say that nothing is missing
 	}
 	return linkState(states, len(lanes)), counts, rpo
 }

@@ -147,6 +147,9 @@ const (
 type Safety struct {
 	Answer  string   `json:"answer"`
 	Because []string `json:"because"`
+	// Warnings and Notes are the findings of those levels (see model.Level). They do not speak against a failover.
+	Warnings []string `json:"warnings,omitempty"`
+	Notes    []string `json:"notes,omitempty"`
 }
 
 // SafetyUnknown is the answer where nobody has looked.
@@ -156,7 +159,7 @@ func SafetyUnknown() Safety {
 
 // RPO is what would be missing on the target if the source were gone now: source offsets not copied yet, and for how
 // long the oldest of them has waited. A figure that is not known is null. UnknownLanes counts the lanes that
-// the figures leave out because the source has not told their end.
+// the figures leave out because their lag is not known; with any of those the figures are null rather than zero.
 type RPO struct {
 	Records      *int64   `json:"records"`
 	Seconds      *float64 `json:"seconds"`
@@ -243,6 +246,8 @@ type Gap struct {
 	// TargetFrom and TargetTo are the target offsets that hold records of the range which the source lost afterwards.
 	TargetFrom int64 `json:"target_from,omitempty"`
 	TargetTo   int64 `json:"target_to,omitempty"`
+	// Remedy is the command that repairs the mirror, where there is one.
+	Remedy string `json:"remedy,omitempty"`
 }
 
 // TranslateRequest is the body of POST …/translate. Topic is the name on the source in both directions; Offset is an

@@ -22,11 +22,12 @@ type intent struct {
 	kind      model.OrderKind
 	reason    string
 	was       refusal // what the lane was stopped for
-	retried   bool    // it was not: it tried again and again
+	retried   bool    // it was not: it was retrying or copying
 	opening   uint64  // the lane's newest opening when it was ordered: a newer one has taken the order
 	to        int64   // skip: the source offset to go on at
 	behindGap bool    // retry: go on behind what the source has deleted
 	from      int64   // adopt: what to ask the source's leader for
+	logStart  int64   // adopt: the source's log start offset; what is not copied from there on is a gap
 	waits     bool    // rebuild: until the lane is offered with a target topic that is not the lost one
 	lost      model.TopicID
 	written   model.Gap  // what went to the ledger

@@ -99,11 +99,19 @@ func laneFigures() []laneFigure {
 		{"lockstep_lane_source_stable_offset", "Last stable offset of the source.", g, func(s *model.LaneStatus) float64 { return float64(s.SrcStable) }, true},
 		{"lockstep_lane_source_end_offset", "End of the source log.", g, func(s *model.LaneStatus) float64 { return float64(s.SrcEnd) }, true},
 		{"lockstep_lane_target_end_offset", "End of the target log as far as this process wrote it.", g, func(s *model.LaneStatus) float64 { return float64(s.DstEnd) }, true},
-		{"lockstep_lane_lag_records", "Source offsets that are readable and not copied yet.", g, func(s *model.LaneStatus) float64 { return float64(s.LagRecords()) }, true},
-		{"lockstep_lane_lag_seconds", "How long the oldest of them has been readable.", g, func(s *model.LaneStatus) float64 { return s.LagSeconds }, true},
+		{"lockstep_lane_lag_records", "Source offsets that are readable and not copied yet.", g, func(s *model.LaneStatus) float64 { return knownLag(s, float64(s.LagRecords())) }, true},
+		{"lockstep_lane_lag_seconds", "How long the oldest of them has been readable.", g, func(s *model.LaneStatus) float64 { return knownLag(s, s.LagSeconds) }, true},
 		{"lockstep_copied_records_total", "Records copied by this process.", c, func(s *model.LaneStatus) float64 { return float64(s.Records) }, false},
 		{"lockstep_copied_bytes_total", "Bytes of batches, as sent, copied by this process.", c, func(s *model.LaneStatus) float64 { return float64(s.Bytes) }, false},
 	}
+}
+
+// knownLag returns -1, which gives no series, for a lane whose lag is not known.
+func knownLag(s *model.LaneStatus, lag float64) float64 {
+	if s.Reason.HidesLag() {
+		return -1
+	}
+	return lag
 }
 
 // NewCollector returns a collector over the links that there are when it is asked; perLane adds topic and partition labels, else figures are summed, or
@@ -120,7 +128,7 @@ func NewCollector(perLane bool, links func() []LinkStatus) *Collector {
 	c.descs[stateMetric] = prometheus.NewDesc(stateMetric, "Lanes by state.", []string{"link", "state", "reason"}, nil)
 	c.descs[heldMetric] = prometheus.NewDesc(heldMetric, "1 while the link stands still as a whole, with the reason.", []string{"link", "reason"}, nil)
 	c.descs[unsealedMetric] = prometheus.NewDesc(unsealedMetric, "Lanes whose older term could not be ended yet.", []string{"link"}, nil)
-	c.descs[unknownMetric] = prometheus.NewDesc(unknownMetric, "Lanes whose lag is not known, as the source does not tell its ends. Sums leave them out.", []string{"link"}, nil)
+	c.descs[unknownMetric] = prometheus.NewDesc(unknownMetric, "Lanes whose lag is not known. Sums leave them out.", []string{"link"}, nil)
 	c.descs[formMetric] = prometheus.NewDesc(formMetric, "Batches acknowledged, by the form they were sent in.", []string{"link", "form"}, nil)
 	c.descs[roundTripMetric] = prometheus.NewDesc(roundTripMetric, "Network round trip to the farthest broker of the source or the target.", []string{"link", "side"}, nil)
 	c.descs[bottleneckMetric] = prometheus.NewDesc(bottleneckMetric, "Lanes that are behind, by the limit they meet.", []string{"link", "limit"}, nil)
@@ -175,7 +183,7 @@ func (c *Collector) states(ch chan<- prometheus.Metric, s LinkStatus) {
 		if s.Lanes[i].Reason == model.ReasonUnsealed {
 			unsealed++
 		}
-		if s.Lanes[i].SrcEnd < 0 && s.Lanes[i].State != model.StateClosed {
+		if (s.Lanes[i].SrcEnd < 0 || s.Lanes[i].Reason.HidesLag()) && s.Lanes[i].State != model.StateClosed {
 			unknown++
 		}
 	}

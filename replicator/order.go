@@ -230,7 +230,7 @@ func (m *Manager) give(ctx context.Context, o model.Order, l *lane, p picture) (
 	it = &intent{kind: o.Kind, reason: o.Reason, opening: p.stored.Opening.N, to: o.To, was: l.stoppedFor(), answer: make(chan error, 1)}
 	it.behindGap = o.Kind == model.OrderRetry && p.reason == model.ReasonGap
 	if o.Kind == model.OrderAdopt {
-		it.from = m.adoptFrom(o, p.born)
+		it.from, it.logStart = m.adoptFrom(o, p.born), p.src.start
 	}
 	if waits = o.Kind == model.OrderRebuild && p.reason == model.ReasonTargetLost && (p.mustRemake() || otherID(p.now.Dst, p.dstID)); waits {
 		if m.opt.Remake == nil {
@@ -238,7 +238,9 @@ func (m *Manager) give(ctx context.Context, o model.Order, l *lane, p picture) (
 		}
 		it.lost = p.now.Dst
 	}
-	it.retried = p.state == model.StateRetrying
+	if it.retried = p.state != model.StateStopped; p.state == model.StateCopying {
+		it.was = refusal{reason: model.ReasonDiverged, detail: "the mirror differs from the source, and an operator ordered a rebuild"}
+	}
 	if err = m.rest(ctx, l, it.was); err == nil {
 		err = m.handOver(l, it, waits)
 	}

@@ -183,9 +183,15 @@ func rebuildHelps(r model.Reason) bool {
 	return false
 }
 
+// damaged reports whether the mirror of a lane that copies has deleted records that the source still has.
+func (p picture) damaged() bool {
+	return p.found && p.state == model.StateCopying && p.src.err == nil && p.dst.err == nil &&
+		p.dst.start > 0 && firstHeld(p.stored, p.dstNow(), p.dst.start) > p.src.start
+}
+
 func planRebuild(s *model.OrderStep, p picture) {
 	switch {
-	case p.state != model.StateStopped:
+	case p.state != model.StateStopped && !p.damaged():
 		s.Refused = "it is not stopped"
 	case neverByOrder(p) != "":
 		s.Refused = neverByOrder(p)
@@ -263,5 +269,11 @@ func planAdopt(s *model.OrderStep, p picture) {
 		s.Refused = unknownEnds("target", p.dst.err)
 	default:
 		s.Does = fmt.Sprintf("copies from source offset %d, behind target offset %d; what the target holds stays", p.from, p.dst.end)
+		if s.Leaves = max(0, p.from-p.src.start); s.Leaves > 0 {
+			s.Does += fmt.Sprintf("; source offsets %d to %d are not copied, and a group whose committed offset is below %d skips them on the target", p.src.start, p.from-1, p.from)
+		}
+		if p.from < p.src.end {
+			s.Does += fmt.Sprintf("; any of source offsets %d to %d that the target holds already will be there twice", p.from, p.src.end-1)
+		}
 	}
 }

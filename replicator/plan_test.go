@@ -152,6 +152,10 @@ func TestPlan_Rebuild(t *testing.T) {
 		"source deleted":        {p: stopAt(model.ReasonSourceDeleted), o: o, refused: "keeps its copy"},
 		"copying":               {p: stopAt("").with(func(p *picture) { p.state = model.StateCopying }), o: o, refused: "not stopped"},
 		"source unknown":        {p: stopAt(model.ReasonDiverged).with(func(p *picture) { p.src.err = kerr.NotLeaderForPartition }), o: o, refused: "not known"},
+		"copying, and the mirror deleted what the source has": {p: stopAt("").with(func(p *picture) { p.state, p.dst.start = model.StateCopying, 15 }), o: o,
+			does: "copies anew from source offset 20", deletes: 35},
+		"copying, and both deleted the same": {p: stopAt("").with(func(p *picture) { p.state, p.src.start, p.dst.start = model.StateCopying, 115, 15 }), o: o,
+			refused: "not stopped"},
 	})
 }
 
@@ -165,6 +169,8 @@ func TestPlan_AcceptAndAdopt(t *testing.T) {
 		"target recreated too": {p: stopAt(model.ReasonRecreated).with(func(p *picture) { p.dstID = model.TopicID{9} }), o: accept, refused: "lanes rebuild"},
 		"not recreated":        {p: stopAt(model.ReasonTooLarge), o: accept, refused: "not stopped as recreated"},
 		"not empty":            {p: stopAt(model.ReasonNotEmpty).with(fresh), o: adopt, does: "copies from source offset 20, behind target offset 50"},
+		"from the start":       {p: stopAt(model.ReasonNotEmpty).with(fresh), o: adopt, does: "20 to 199 that the target holds already will be there twice"},
+		"from the end":         {p: stopAt(model.ReasonNotEmpty).with(fresh).with(func(p *picture) { p.from = 200 }), o: adopt, does: "20 to 199 are not copied", leaves: 180},
 		"another link's":       {p: stopAt(model.ReasonOtherLink).with(fresh), o: adopt, refused: "another link"},
 		"not stopped for that": {p: stopAt(model.ReasonDiverged), o: adopt, refused: "not_empty"},
 		"copied before":        {p: stopAt(model.ReasonNotEmpty), o: adopt, refused: "copied before"},

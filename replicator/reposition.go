@@ -104,8 +104,8 @@ func (m *Manager) joined(ctx context.Context, e *entry, out term.Outcome) bool {
 		return false
 	}
 	e.next = offsetsync.Opening{Lane: e.lane.id, N: 1, Term: e.term, Identity: e.ident, Origin: model.Cursor{Src: e.from, Dst: end, SrcEpoch: -1}}
-	if !e.found {
-		return true // adopted
+	if !e.found { // adopted
+		return e.from <= e.intent.logStart || m.enterLedger(ctx, e, model.Gap{Lane: e.lane.id, From: e.intent.logStart, To: e.from, Reason: model.GapAdopted})
 	}
 	closed, err := m.closed(ctx, e, end, out.Was)
 	if err != nil {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strconv"
 	"time"
 
@@ -34,7 +35,11 @@ func (a *app) gapsCommand() *cobra.Command {
 			if err != nil {
 				return orOffline(err)
 			}
-			return a.print(out, a.gapsTable(out.Gaps))
+			if err := a.print(out, a.gapsTable(out.Gaps)); err != nil || a.output != "table" {
+				return err
+			}
+			a.gapRemedies(out.Gaps)
+			return nil
 		},
 	}
 	c.Flags().StringVar(&link, "link", "", "only this link")
@@ -49,4 +54,16 @@ func (a *app) gapsTable(gaps []api.Gap) *table {
 			[]string{strconv.FormatInt(g.To, 10)}, []string{strconv.FormatInt(g.Offsets, 10)}, reason(g.Reason), []string{g.At.Format(time.RFC3339)})
 	}
 	return t
+}
+
+// gapRemedies prints each remedy once, below the table.
+func (a *app) gapRemedies(gaps []api.Gap) {
+	printed := map[string]bool{"": true}
+	for _, g := range gaps {
+		if !printed[g.Remedy] {
+			printed[g.Remedy] = true
+			fmt.Fprintf(a.stdout, "\n%s:%s/%d: %s\n", g.Link, g.Topic, g.Partition, harmless(g.Reason))
+			a.remedy(g.Remedy)
+		}
+	}
 }

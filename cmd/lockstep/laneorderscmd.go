@@ -18,7 +18,8 @@ func (a *app) lanesRebuildCommand() *cobra.Command {
 	return a.lanesOrderCommand(model.OrderRebuild, "rebuild", "Copy stopped lanes anew, into an emptied or new target partition",
 		"every lane of the link that stopped for what a rebuild helps against: target_lost, plan_lost, diverged, source_truncated",
 		"Copy stopped lanes anew from the start of their source logs. What the target partition holds is deleted first, and a target topic "+
-			"that is gone is made again. Offsets that were translated before have no answer any more.")
+			"that is gone is made again. Offsets that were translated before have no answer any more. A lane that is copying can be rebuilt only if "+
+			"its mirror has deleted records that the source still has.")
 }
 
 func (a *app) lanesOrderCommand(kind model.OrderKind, name, short, allHelp, long string) *cobra.Command {

@@ -90,7 +90,7 @@ func linkTable(l api.Link) *table {
 	t.add("seal", l.Seal)
 	t.add("behind", behindText(l.RPO.Records, l.RPO.Seconds, false))
 	if l.RPO.UnknownLanes > 0 {
-		t.add("", "without "+plural(l.RPO.UnknownLanes, "lane")+", as the source has not told where it ends")
+		t.add("", "without "+plural(l.RPO.UnknownLanes, "lane")+" whose lag is not known")
 	}
 	t.add("lanes", fmt.Sprintf("%d: %s", l.Lanes.Total, lanesText(l.Lanes)))
 	t.add("groups", fmt.Sprintf("%d: %s", l.Groups.Total, lanesText(l.Groups)))

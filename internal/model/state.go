@@ -67,7 +67,7 @@ func Remedy(r Reason, l Lane) string {
 	case ReasonNotEmpty:
 		return "lockstep topics adopt " + topic + " copies behind what the target holds; or give the topic another name there with topics.rename"
 	case ReasonOtherLink, ReasonCycle:
-		return "leave the topic out of one of the two links with topics.exclude, or rename it with topics.rename; then " + retry
+		return "leave the topic out of one of the two links with topics.exclude, or rename it with topics.rename; the lane resumes automatically"
 	case ReasonRecreated:
 		return "lockstep topics accept " + topic + " copies the new topic behind the old one's records"
 	case ReasonTooLarge:
@@ -99,7 +99,7 @@ func Remedy(r Reason, l Lane) string {
 	case ReasonFailedOver:
 		return "nothing to do; lockstep failback plan " + l.Link + " makes the old source the standby"
 	case ReasonStateLost:
-		return "restart lockstep; lockstep validate then names what each topic needs"
+		return "restart the service, then validate the configuration, which names what each topic needs; adopting a topic copies its records again"
 	case ReasonHangingTxn:
 		return "end the transaction on the source: kafka-transactions.sh find-hanging"
 	case ReasonInternal:
