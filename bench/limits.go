@@ -31,6 +31,7 @@ func limits() []limit {
 		{"wrong_password_seconds", "TestReal_Authentication", "internal/kafka", 5},
 		{"read_at_log_end_seconds", "TestReal_ReadAt", "internal/kafka", 1},
 		{"failover_seconds", "TestFailover_ThousandPartitions", "e2e", 5},
+		{"failover_plan_seconds", "TestFailover_PlanOfTenThousandLanes", "e2e", 5},
 		{"drill_added_delay_seconds", "TestDrill_UnderTraffic", "e2e", 0.01},
 
 		{"takeover_stall_seconds", "TestTrio_Killed", "e2e", 5},

@@ -71,7 +71,7 @@ func rank(s State) int {
 
 // Remedy tells the operator what brings a group of this link out of a state.
 func Remedy(s State, link, group string) string {
-	accept := fmt.Sprintf("lockstep groups accept %s --link %s", shellWord(group), shellWord(link))
+	accept := fmt.Sprintf("lockstep groups accept %s --link %s", ShellWord(group), ShellWord(link))
 	switch s {
 	case StateSynced, StateFailedOver:
 		return ""
@@ -94,16 +94,16 @@ func Remedy(s State, link, group string) string {
 	case StateSuspectSource:
 		return "look whether that is meant on the source; " + accept + " follows it"
 	case StateLaneHeld:
-		return "lockstep lanes list --link " + shellWord(link) + " tells why and what helps"
+		return "lockstep lanes list --link " + ShellWord(link) + " tells why and what helps"
 	case StateNotAuthorized:
 		return "give the missing permission (the detail names it); it goes on by itself"
 	}
 	return ""
 }
 
-// shellWord quotes a word for a shell where that is needed: group names may hold any character, also ones that a terminal
+// ShellWord quotes a word for a shell where that is needed: group names may hold any character, also ones that a terminal
 // would act upon.
-func shellWord(s string) string {
+func ShellWord(s string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-:/@+=", r)
 	}

@@ -65,3 +65,41 @@ func standingOf(names []string, g, perTopic int) stands {
 	}
 	return out
 }
+
+// The plan for 10,000 lanes and 1,000 groups, with the source and without it.
+func TestFailover_PlanOfTenThousandLanes(t *testing.T) {
+	kafkatest.Long(t)
+	const topics, perTopic, groups = 100, 100, 1000
+	cs := kafkatest.StartAll(t, kafkatest.Options{HeapMB: 1536}, kafkatest.Options{HeapMB: 1536})
+	src, dst := cs[0], cs[1]
+	prefix := kafkatest.TopicName(t)
+	names := make([]string, topics)
+	for i := range names {
+		names[i] = kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: fmt.Sprintf("%s-%02d", prefix, i), Partitions: perTopic})
+		kafkatest.Produce(t, src, names[i], int32(i), kafkatest.Records(100, uint64(i)))
+	}
+	for g := range groups {
+		var os kadm.Offsets
+		for p := range int32(perTopic / 10) {
+			os.Add(kadm.Offset{Topic: names[g%topics], Partition: int32(g/topics)*10 + p, LeaderEpoch: -1})
+		}
+		commit(t, src, fmt.Sprintf("%s-g%d", prefix, g), os)
+	}
+	c := groupsBetween(src, dst, prefix, nil)
+	c.links[0].include = []string{beginning(prefix)}
+	s := newService(t, c)
+	s.repeats = 1000
+	s.start()
+	kafkatest.Eventually(t, 3*time.Minute, func() (bool, string) {
+		l := s.linkStatus()
+		return l.Lanes.ByState["copying"] == topics*perTopic && l.Groups.ByState["synced"] == groups, fmt.Sprintf("%+v, %+v", l.Lanes, l.Groups)
+	})
+	s.awaitVerdicts("yes")
+	for _, file := range []string{s.file, s.withoutSource()} {
+		began := time.Now()
+		if j := s.planWith(file); j.safe != "yes" {
+			t.Errorf("the plan of a healthy link:\n%s", j)
+		}
+		kafkatest.Measure(t, "failover_plan_seconds", time.Since(began).Seconds())
+	}
+}

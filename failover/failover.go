@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"lockstep/internal/model"
 )
@@ -37,9 +36,14 @@ func Check(o model.FailoverOptions) error {
 type UnderwayError struct{ Run model.FailoverRun }
 
 // Error implements error.
-func (e *UnderwayError) Error() string {
-	return fmt.Sprintf("run %s of link %s began at %s and is %s: lockstep %s resume %s finishes it", e.Run.ID, e.Run.Plan.Link,
-		e.Run.Began.UTC().Format(time.RFC3339), e.Run.State, e.Run.Plan.Kind, e.Run.Plan.Link)
+func (e *UnderwayError) Error() string { return e.state() + ": " + e.remedy() }
+
+func (e *UnderwayError) state() string {
+	return fmt.Sprintf("run %s of link %s began at %s and is %s", e.Run.ID, e.Run.Plan.Link, timeText(e.Run.Began), e.Run.State)
+}
+
+func (e *UnderwayError) remedy() string {
+	return fmt.Sprintf("lockstep %s resume %s finishes it", e.Run.Plan.Kind, e.Run.Plan.Link)
 }
 
 // New looks at everything and plans a failover. It changes nothing.
@@ -52,15 +56,25 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		return nil, fmt.Errorf("link %s copies no topic %s", s.Link.Name, some(unknown))
 	}
 	j := &job{Standby: s, o: o, p: p}
-	f := j.asJob(s.plan(p, o, j.actions()), nil)
 	if run, ok := s.Journal.Open(); ok {
-		f.Plan.Safe = "no"
-		f.Plan.Because = append([]string{(&UnderwayError{run}).Error()}, f.Plan.Because...)
+		p.Problems = append(p.Problems, model.Finding{Level: model.LevelUnsafe, Kind: "run_open", Detail: (&UnderwayError{run}).state(), Remedy: (&UnderwayError{run}).remedy()})
 	} else if done, ok := s.over(o.Topics); ok {
-		f.Plan.Safe = "no"
-		f.Plan.Because = append([]string{fmt.Sprintf("link %s was failed over at %s (run %s)", s.Link.Name, done.Ended.UTC().Format(time.RFC3339), done.ID)}, f.Plan.Because...)
+		p.Problems = append(p.Problems, model.Finding{Level: model.LevelUnsafe, Kind: "failed_over",
+			Detail: fmt.Sprintf("link %s was failed over at %s (run %s)", s.Link.Name, timeText(done.Ended), done.ID), Remedy: "lockstep failback plan " + s.Link.Name + " shows how to reverse it"})
 	}
-	return f, nil
+	return j.asJob(plan(p, o, j.actions()), nil), nil
+}
+
+// plan says what a run would do with a picture, and whether that is safe.
+func plan(p Picture, o model.FailoverOptions, actions []Action) model.FailoverPlan {
+	found := Judge(p, o)
+	plan := model.FailoverPlan{Link: p.Link.Name, Kind: model.KindFailover, Options: o, At: p.At.UTC(), Safe: "yes", Because: model.Texts(found, model.LevelUnsafe),
+		Notes: append(model.Texts(found, model.LevelWarning), model.Texts(found, model.LevelNote)...), Findings: found,
+		Steps: Steps(actions), RPO: risks(p), Groups: outcomes(p.Groups)}
+	if len(plan.Because) > 0 {
+		plan.Safe = "no"
+	}
+	return plan
 }
 
 // over returns the run that has failed the link over already, if there is one and its stop is in force.

@@ -42,6 +42,7 @@ func (f *Job) Run(ctx context.Context, r Request, changed func(model.FailoverRun
 	if f.Unfinished != nil {
 		run = *f.Unfinished
 	} else {
+		run.Plan.Findings = nil // their items can outgrow a record; Because and Notes keep the sentences
 		for i := range run.Plan.Steps {
 			run.Plan.Steps[i].State = model.RunWaiting
 		}

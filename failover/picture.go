@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"lockstep/checkpoint"
+	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -32,6 +34,19 @@ type Picture struct {
 	Promotes map[drift.Kind]drift.Outcome
 	Way      term.Way // how the link seals, as far as that is known
 	Meta     kafka.Meta
+
+	Link      config.Link
+	Inventory Inventory
+	// TargetGroups are the target's groups with offsets in Inventory that are not in Groups, by their names on the source.
+	TargetGroups map[string]checkpoint.Group
+	// FailedOver are the topics that an earlier failover has ended.
+	FailedOver []string
+	// Reported is when a node last reported on the link. Silent says that a heartbeat was waited for and none came, Running that
+	// the picture is a running node's own.
+	Reported        time.Time
+	Silent, Running bool
+	// Problems are findings that were made elsewhere.
+	Problems []model.Finding
 }
 
 // Lane is one lane in a picture.
@@ -47,15 +62,26 @@ type Lane struct {
 	Readable int64
 	AsOf     time.Time
 	Lag      float64  // for how many seconds the oldest record that was not copied had waited; -1 when not known
-	Seen     Sighting // what a node of lockstep told last
+	Seen     Sighting // what a node of lockstep told last, updated with what the source says now
+	// TargetStart is the mirror's log start offset, 0 when it is not known.
+	TargetStart int64
+	Expires     bool // the mirror deletes records by a retention of its own
+	Extra       bool // the source has no such partition
 }
 
 // Missing is how many source offsets were readable and are not on the target; -1 when not known.
 func (l *Lane) Missing() int64 {
-	if l.Readable < 0 || !l.Found {
+	switch {
+	case l.Extra && !l.Found:
+		return 0
+	case l.Readable < 0 || l.Seen.Reason.HidesLag():
 		return -1
+	case l.Found:
+		return max(0, l.Readable-l.State.Cursor.Src)
+	case l.Seen.StartKnown:
+		return max(0, l.Readable-l.Seen.Start)
 	}
-	return max(0, l.Readable-l.State.Cursor.Src)
+	return -1
 }
 
 // sourcePatience bounds waiting for a source that may be gone: who fails over because of it has no time for it.
@@ -66,26 +92,95 @@ func (s *Standby) Look(ctx context.Context, o model.FailoverOptions) (Picture, e
 	if err := s.View.Barrier(ctx); err != nil {
 		return Picture{}, err
 	}
-	p := Picture{At: time.Now(), Way: replicator.SealWay(s.View)}
+	p := s.picture(o.Topics)
+	beat, _ := s.View.LastBeat()
 	parts, meta, err := s.lanes(ctx, o.Topics)
 	if err != nil {
 		return p, fmt.Errorf("look at the topics of cluster %s: %w", s.Dst.Name(), err)
 	}
 	p.Meta = meta
 	p.Lanes, p.Hidden = s.gather(parts, meta), s.hidden(parts, o.Topics)
-	var wg sync.WaitGroup
+	var wg, source sync.WaitGroup
 	defer wg.Wait()
-	ends := make(chan map[kafka.Part]kafka.Offset, 1)
+	var ends map[kafka.Part]kafka.Offset
+	var listed listing
 	src := sourceParts(p.Lanes)
-	wg.Go(func() { ends <- s.askSource(ctx, &p, src) })
+	source.Go(func() {
+		if ends = s.askSource(ctx, &p, src); p.Source == nil {
+			listed = s.listSource(ctx, src)
+		}
+	})
 	wg.Go(func() { p.Promotes = s.promotion(ctx, o, meta, true) })
 	s.land(ctx, p.Lanes)
-	s.sourceEnds(ctx, &p, <-ends)
+	s.targetStarts(ctx, p.Lanes)
+	source.Wait()
+	if p.copying() && listed.hasNews(&p, s.Inventory.Stored(), s.Bases.All()) { // that is lag only if a node is alive
+		p.Silent = !s.heartbeatAfter(ctx, beat, p.At.Add(heartbeatWait))
+	}
+	listed.apply(&p, o.Topics)
+	p.markExtra()
+	s.sourceEnds(ctx, &p, ends)
 	if p.Groups, p.Unread, err = s.planGroups(ctx, o, p.Lanes, nil, p.Source == nil); err != nil {
 		return p, err
 	}
+	if err := s.ownCommits(ctx, p.Groups); err != nil {
+		return p, err
+	}
+	p.TargetGroups = s.targetGroups(ctx, &p)
 	wg.Wait()
 	return p, ctx.Err()
+}
+
+// picture returns what the state topic says of the link as a whole. The inventory is narrowed to topics, unless that is empty.
+func (s *Standby) picture(topics []string) Picture {
+	p := Picture{At: time.Now(), Way: replicator.SealWay(s.View), Link: s.Link, Inventory: s.Inventory.Stored(), Reported: s.Seen.Reported(),
+		Problems: slices.Clone(s.Problems)}
+	if beat, ok := s.View.LastBeat(); ok && beat.At.After(p.Reported) {
+		p.Reported = beat.At
+	}
+	narrow(p.Inventory.Topics, topics)
+	for _, pause := range s.View.Pauses() {
+		if pause.Final {
+			p.FailedOver = append(p.FailedOver, pause.Topic)
+		}
+	}
+	return p
+}
+
+// narrow removes all but the named topics, or nothing if none is named.
+func narrow(all map[string]SourceTopic, topics []string) {
+	maps.DeleteFunc(all, func(name string, _ SourceTopic) bool { return len(topics) > 0 && !slices.Contains(topics, name) })
+}
+
+// markExtra marks the partitions that only the target has.
+func (p *Picture) markExtra() {
+	for i := range p.Lanes {
+		l := &p.Lanes[i]
+		n := p.Inventory.Topics[l.Topic].Partitions
+		l.Extra = n > 0 && int(l.Partition) >= n
+	}
+}
+
+// targetStarts reads the mirrors' log start offsets.
+func (s *Standby) targetStarts(ctx context.Context, lanes []Lane) {
+	var parts []kafka.Part
+	for _, l := range lanes {
+		if l.Found && l.Led {
+			parts = append(parts, l.Part)
+		}
+	}
+	if len(parts) == 0 {
+		return
+	}
+	starts := s.Dst.ListOffsets(ctx, parts, kafka.AtStart, false)
+	for i := range lanes {
+		l := &lanes[i]
+		if start, ok := starts[l.Part]; ok && start.Err == nil {
+			l.TargetStart = start.Offset
+		} else if ok && l.Err == nil {
+			l.Err = fmt.Errorf("read the log start offset: %w", start.Err)
+		}
+	}
 }
 
 // gather joins what the target's metadata, the state topic and the nodes say of lanes.
@@ -98,13 +193,27 @@ func (s *Standby) gather(parts map[model.Lane]kafka.Part, meta kafka.Meta) []Lan
 			l.Led = m.Leader >= 0
 		}
 		l.State, l.Found = s.View.Lane(id)
+		l.Expires = s.Expires != nil && s.Expires(id.Topic)
 		if x, ok := seen[id]; ok {
 			l.Seen, l.Readable, l.AsOf, l.Lag = x, x.End, x.At, x.Lag
+		}
+		if l.Found && otherTopic(l.State.Opening.Identity.Dst, part.ID) {
+			l.stopAs(model.ReasonTargetLost)
 		}
 		lanes = append(lanes, l)
 	}
 	slices.SortFunc(lanes, func(a, b Lane) int { return a.Lane.Compare(b.Lane) })
 	return lanes
+}
+
+// otherTopic reports whether two topic ids are known, and differ.
+func otherTopic(a, b model.TopicID) bool { return !a.IsZero() && !b.IsZero() && a != b }
+
+// stopAs records what a node would report of the lane, if none has yet.
+func (l *Lane) stopAs(r model.Reason) {
+	if l.Seen.State != model.StateStopped || l.Seen.Reason == model.ReasonSourceDeleted {
+		l.Seen.State, l.Seen.Reason, l.Seen.Since = model.StateStopped, r, time.Time{}
+	}
 }
 
 // hidden returns the topics whose lanes nodes told of last, and that are not among parts. A topic that the source lost is nobody's

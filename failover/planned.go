@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -122,17 +123,42 @@ func (j *job) unfence(ctx context.Context, run *model.FailoverRun) error {
 	return quota.Unslow(ctx, j.Fence, f.Limits)
 }
 
+// sourceLanes returns the source's partitions that the run has to wait for: its lanes, and selected topics and partitions that
+// have appeared since the plan.
+func (j *job) sourceLanes(ctx context.Context) (map[kafka.Part]model.Lane, error) {
+	meta, err := j.Src.Metadata(ctx, j.o.Topics...)
+	if err != nil {
+		return nil, fmt.Errorf("list the topics of cluster %s: %w", j.Src.Name(), err)
+	}
+	of := make(map[kafka.Part]model.Lane, len(j.p.Lanes))
+	selects := selector(j.Link)
+	for name, t := range meta.Topics {
+		if t.Internal || !selects(name) || slices.Contains(j.p.FailedOver, name) || j.p.Inventory.Topics[name].Problem != "" {
+			continue // the plan has named a topic with a problem
+		}
+		for _, p := range t.Parts {
+			of[kafka.Part{Topic: name, Partition: p.Partition}] = model.Lane{Link: j.Link.Name, Topic: name, Partition: p.Partition}
+		}
+	}
+	for _, l := range j.p.Lanes {
+		p := kafka.Part{Topic: l.Topic, Partition: l.Partition}
+		switch {
+		case l.Seen.Reason == model.ReasonSourceDeleted || replicator.Ended(l.State):
+			delete(of, p) // nothing more of it is copied
+		case !l.Extra && selects(l.Topic):
+			of[p] = l.Lane
+		}
+	}
+	return of, nil
+}
+
 // ends asks the source for the ends of the run's lanes: the logs' own, or where consumers can read up to.
 func (j *job) ends(ctx context.Context, committed bool) (map[model.Lane]int64, error) {
-	var parts []kafka.Part
-	of := make(map[kafka.Part]model.Lane, len(j.p.Lanes))
-	for _, l := range j.p.Lanes {
-		if l.Seen.Reason == model.ReasonSourceDeleted || replicator.Ended(l.State) {
-			continue // nothing more of it is copied
-		}
-		p := kafka.Part{Topic: l.Topic, Partition: l.Partition}
-		parts, of[p] = append(parts, p), l.Lane
+	of, err := j.sourceLanes(ctx)
+	if err != nil {
+		return nil, err
 	}
+	parts := slices.Collect(maps.Keys(of))
 	out := make(map[model.Lane]int64, len(parts))
 	for p, o := range j.Src.ListOffsets(ctx, parts, kafka.AtEnd, committed) {
 		if o.Err != nil {
@@ -150,7 +176,7 @@ func (j *job) quiet(ctx context.Context, _ *model.FailoverRun) (Result, error) {
 	for {
 		now, err := j.ends(ctx, false)
 		for id, end := range now {
-			if was, ok := last[id]; ok && was != end {
+			if was := last[id]; last != nil && was != end {
 				still, moved = time.Now(), fmt.Sprintf("%s/%d went from %d to %d", id.Topic, id.Partition, was, end)
 			}
 		}
@@ -216,7 +242,7 @@ func (j *job) behind(ctx context.Context) (string, error) {
 		switch {
 		case readable[id] < end:
 			open = append(open, name)
-		case ok && st.Cursor.Src >= end, !ok && end == 0:
+		case ok && st.Cursor.Src >= end, !ok && end == 0 && slices.ContainsFunc(j.p.Lanes, func(l Lane) bool { return l.Lane == id }):
 		default:
 			late = append(late, name)
 		}

@@ -33,6 +33,11 @@ type Sighting struct {
 	Lag float64 `json:"l,omitempty"`
 	// Bytes is the mean size of a copied record, 0 when not known.
 	Bytes int64 `json:"b,omitempty"`
+	// Start is the source's log start offset, if StartKnown.
+	Start      int64 `json:"f,omitempty"`
+	StartKnown bool  `json:"fk,omitempty"`
+	// Transactional says that the lane has ever copied transactional records.
+	Transactional bool `json:"x,omitempty"`
 	// State, Reason and Since tell of a lane that did not copy.
 	State  model.State  `json:"s,omitempty"`
 	Reason model.Reason `json:"r,omitempty"`
@@ -96,6 +101,18 @@ func (s *Sightings) All(link string) map[model.Lane]Sighting {
 	return out
 }
 
+// Reported returns when a node last stored sightings, the zero time if none ever did.
+func (s *Sightings) Reported() (at time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.of {
+		if r.At.After(at) {
+			at = r.At
+		}
+	}
+	return at
+}
+
 // NoteEvery returns how long to wait before these lanes are noted again: a second, and where there are many as long as keeps it at
 // some 20 KiB a second. Lanes whose source has not told its end yet are looked at again soon.
 func NoteEvery(lanes []model.LaneStatus) time.Duration {
@@ -141,30 +158,39 @@ func (s *Sightings) Note(ctx context.Context, node string, lanes []model.LaneSta
 	return nil
 }
 
-// sightingsOf puts into words what a node sees of its lanes. What the source told last of a lane that stands still, or of all
-// when it does not answer, is taken over from before.
+// sightingsOf returns the sightings of a node's lanes, in order.
 func sightingsOf(lanes []model.LaneStatus, answers bool, now time.Time, before map[model.Lane]Sighting) []Sighting {
 	out := slices.Grow([]Sighting(nil), len(lanes))
-	for _, l := range lanes {
-		s := Sighting{Topic: l.Topic, Partition: l.Partition, End: l.Readable, Lag: float64(int64(l.LagSeconds*10)) / 10}
-		if l.Records > 0 {
-			s.Bytes = l.Bytes / l.Records
-		}
-		if !l.Told.IsZero() && now.Sub(l.Told) > time.Second {
-			s.Told = l.Told.UTC().Truncate(time.Second)
-		}
-		old, ok := before[model.Lane{Topic: l.Topic, Partition: l.Partition}]
-		if ok && (l.Readable < 0 || l.Readable == old.End && (!answers || l.State != model.StateCopying)) {
-			s.End, s.Lag, s.Told = old.End, old.Lag, old.At
-			s.Bytes = cmp.Or(s.Bytes, old.Bytes)
-		}
-		if l.State != model.StateCopying {
-			s.State, s.Reason, s.Since = l.State, l.Reason, l.Since.UTC().Truncate(time.Second)
-		}
-		out = append(out, s)
+	for i := range lanes {
+		l := &lanes[i]
+		out = append(out, sightingOf(l, before[model.Lane{Topic: l.Topic, Partition: l.Partition}], answers, now))
 	}
 	slices.SortFunc(out, func(a, b Sighting) int {
 		return model.Lane{Topic: a.Topic, Partition: a.Partition}.Compare(model.Lane{Topic: b.Topic, Partition: b.Partition})
 	})
 	return out
+}
+
+// sightingOf returns a lane's sighting. For a lane that does not copy, and while the source is not reachable, what the source
+// reported last is kept from the old one, which is the zero value if there is none.
+func sightingOf(l *model.LaneStatus, old Sighting, answers bool, now time.Time) Sighting {
+	s := Sighting{Topic: l.Topic, Partition: l.Partition, End: l.Readable, Lag: float64(int64(l.LagSeconds*10)) / 10,
+		Start: old.Start, StartKnown: old.StartKnown, Transactional: l.Transactional || old.Transactional}
+	if l.Records > 0 {
+		s.Bytes = l.Bytes / l.Records
+	}
+	if l.SrcStart >= 0 {
+		s.Start, s.StartKnown = l.SrcStart, true
+	}
+	if !l.Told.IsZero() && now.Sub(l.Told) > time.Second {
+		s.Told = l.Told.UTC().Truncate(time.Second)
+	}
+	if old.Topic != "" && (l.Readable < 0 || l.Readable == old.End && (!answers || l.State != model.StateCopying)) {
+		s.End, s.Lag, s.Told = old.End, old.Lag, old.At
+		s.Bytes = cmp.Or(s.Bytes, old.Bytes)
+	}
+	if l.State != model.StateCopying {
+		s.State, s.Reason, s.Since = l.State, l.Reason, l.Since.UTC().Truncate(time.Second)
+	}
+	return s
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func status(topic string, partition int32, readable int64) model.LaneStatus {
-	return model.LaneStatus{Lane: model.Lane{Link: "dr", Topic: topic, Partition: partition}, State: model.StateCopying, Readable: readable, Records: 4, Bytes: 100}
+	return model.LaneStatus{Lane: model.Lane{Link: "dr", Topic: topic, Partition: partition}, State: model.StateCopying, SrcStart: -1, Readable: readable, Records: 4, Bytes: 100}
 }
 
 func TestSightings_TheNewestOfEachLane(t *testing.T) {

@@ -22,6 +22,12 @@ type Standby struct {
 	Bases    *checkpoint.Bases
 	Journal  *Journal
 	Seen     *Sightings
+	// Inventory has the source's topics and groups as they were stored last. Optional.
+	Inventory *InventoryLog
+	// Expires reports whether the mirror of a source topic deletes records by a retention of its own. Optional.
+	Expires func(topic string) bool
+	// Problems are findings about the link that come from outside this package.
+	Problems []model.Finding
 	// Copies returns the names on the target of the topics that the link made or looks after, by their names on the source.
 	Copies func() map[string]string
 	// Settings returns a source topic's own settings as they were seen last.

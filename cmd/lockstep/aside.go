@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
@@ -111,27 +110,5 @@ func (s *links) revive(ctx, hard context.Context, how runMode) {
 			s.n.log.Info("link starts again: a failover was undone, or a failback has released it", "link", cfg.Name)
 			s.begin(ctx, hard, false, list[i])
 		}
-	}
-}
-
-// sourceAnswers asks the source for next to nothing. That lanes have heard of no trouble yet is no answer: a network that loses
-// everything is noticed late.
-func (l *link) sourceAnswers(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	_, err := l.src.ID(ctx)
-	return err == nil
-}
-
-// noteSource stores, as long as this node copies, what it sees of the source: when both are gone that tells what was lost.
-func (l *link) noteSource(ctx context.Context, node config.Node) {
-	for wait := time.Second; pause.For(ctx, wait); {
-		n, own := l.manager.Lanes()
-		lanes := slices.AppendSeq(make([]model.LaneStatus, 0, n), own)
-		lanes = slices.DeleteFunc(lanes, func(s model.LaneStatus) bool { return s.State == model.StateClosed }) // others may have them now
-		if err := l.seen.Note(ctx, node.ID, lanes, l.sourceAnswers(ctx), time.Now().UTC()); err != nil && ctx.Err() == nil {
-			l.log.Debug("cannot store what was seen of the source", "error", err)
-		}
-		wait = failover.NoteEvery(lanes)
 	}
 }

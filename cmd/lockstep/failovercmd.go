@@ -181,7 +181,14 @@ func (a *app) consentToFailover(ctx context.Context, d api.FailoverKeeper, link 
 			return errors.Join(err, refused(fmt.Errorf("link %s has no run", link)))
 		}
 		writeSteps(a.stderr, runs[0].Plan.Steps, true)
-		return a.confirm(ctx)
+		if err := a.confirm(ctx); err != nil {
+			return err
+		}
+		now, err := d.FailoverRuns(ctx, link)
+		if err == nil && (len(now) == 0 || now[0].ID != runs[0].ID) {
+			return refused(fmt.Errorf("link %s has another run than %s, which was confirmed: nothing was done", link, runs[0].ID))
+		}
+		return err
 	}
 	plan, err := d.PlanFailover(ctx, link, c.req.Options)
 	if err != nil {
@@ -194,7 +201,33 @@ func (a *app) consentToFailover(ctx context.Context, d api.FailoverKeeper, link 
 	if plan.Safe != "yes" && !c.req.Force {
 		return refused(errors.New("it is not safe, for the reasons above: nothing was done; " + c.forced()))
 	}
-	return a.confirm(ctx)
+	if err := a.confirm(ctx); err != nil || !c.req.Force { // without --force the run itself rejects any new reason
+		return err
+	}
+	now, err := d.PlanFailover(ctx, link, c.req.Options)
+	if reason := newReason(plan, now); err == nil && reason != "" {
+		return refused(fmt.Errorf("a reason was added while the prompt was open, and nothing was done: %s", reason))
+	}
+	return err
+}
+
+// newReason returns an unsafe finding of a plan that the confirmed one did not have, or had for fewer items; "" if there is none.
+func newReason(confirmed, now model.FailoverPlan) string {
+	items := make(map[string]int)
+	for _, f := range confirmed.Findings {
+		if f.Level == model.LevelUnsafe {
+			items[f.Kind] += max(1, len(f.Items))
+		}
+	}
+	for _, f := range now.Findings {
+		if f.Level != model.LevelUnsafe {
+			continue
+		}
+		if items[f.Kind] -= max(1, len(f.Items)); items[f.Kind] < 0 {
+			return f.Detail
+		}
+	}
+	return ""
 }
 
 // failoverVerdict gives the end of a run its exit code.

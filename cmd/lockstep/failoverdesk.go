@@ -74,8 +74,12 @@ func (d *failoverDesk) plan(ctx context.Context, link string, o model.FailoverOp
 
 func (d *failoverDesk) planner(ctx context.Context, link string) (planner, error) {
 	s, err := d.o.standby(ctx, link)
-	if err != nil || d.kind != model.KindFailback {
-		return s, err
+	if err != nil {
+		return nil, err
+	}
+	if d.kind != model.KindFailback {
+		s.Problems = append(s.Problems, d.o.stateFindings(ctx, link)...)
+		return s, nil
 	}
 	return failback.Options{Forth: s, Links: d.o.cfg.Links, Open: d.o.wayBack, Export: d.export}, nil
 }
@@ -154,7 +158,8 @@ func (o *offline) standby(ctx context.Context, name string) (*failover.Standby, 
 		return r.Source
 	}
 	return &failover.Standby{Link: cfg, Src: src, Fence: fence, Dst: l.dst, View: l.view, Store: offsetsync.NewStore(l.state, l.view, uuid.NewString()[:8]),
-		Bases: l.bases, Journal: l.runs, Seen: l.seen, Copies: l.journals.configs.Copies, Settings: settings,
+		Bases: l.bases, Journal: l.runs, Seen: l.seen, Inventory: l.inventory, Expires: l.journals.configs.Expires, Problems: claimFindings(l.claims),
+		Copies: l.journals.configs.Copies, Settings: settings,
 		Parts: parts.all, Hooks: o.cfg.Hooks, Log: o.log}, nil
 }
 

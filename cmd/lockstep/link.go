@@ -53,6 +53,7 @@ type link struct {
 	history  *checkpoint.History
 	runs     *failover.Journal
 	seen     *failover.Sightings
+	facts    verdictFacts
 	node     config.Node
 	alarms   *checkpoint.Alarms
 	drills   *drill.Reports
@@ -105,6 +106,7 @@ func (n *node) newLink(cfg config.Link, all *config.Config, how runMode) (_ *lin
 	l.newTopics(cfg, all, n.log)
 	l.syncer.UseClaims(l.claims)
 	l.runs, l.seen, l.node = failover.NewJournal(l.view, l.state), failover.NewSightings(l.view, l.state), n.cfg.Node
+	l.facts.inventory = failover.NewInventoryLog(l.view, l.state)
 	if n.member != nil {
 		l.manager.KeepClaim() // the claim is the cluster's
 		l.crew = &crew{m: n.member, l: l, roster: n.roster}
@@ -289,11 +291,12 @@ func (l *link) copy(until, hard context.Context, once bool) error {
 		}
 		if once {
 			defer stop()
+			defer l.noteOnce(until)
 			return l.copyOnceFrom(until)
 		}
 		var noting sync.WaitGroup
 		defer noting.Wait()
-		noting.Go(func() { l.noteSource(until, l.node) })
+		noting.Go(func() { l.noteSource(until) })
 		noting.Go(func() { l.watchMovedTopics(until) })
 		err := l.attend(until)
 		if err != nil {
@@ -336,6 +339,7 @@ func (l *link) keep(ctx context.Context) error {
 	others.Go(func() { l.keepSettings(ctx) })
 	others.Go(func() { l.trimMirrors(ctx) })
 	others.Go(func() { l.keepDrills(ctx) })
+	others.Go(func() { l.keepInventory(ctx) })
 	return l.keepTopics(ctx)
 }
 

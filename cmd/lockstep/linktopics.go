@@ -77,7 +77,7 @@ func (j journals) copied(t drift.Topic) bool {
 // the view runs.
 func (l *link) newTopics(cfg config.Link, all *config.Config, log *slog.Logger) {
 	j := newJournals(l.view, l.state)
-	l.copies = j.configs.Copies
+	l.copies, l.facts.expires = j.configs.Copies, j.configs.Expires
 	l.trimmer = trim.New(trim.Options{Link: cfg.Name, Source: l.src, Target: l.dst, Maps: l.trimMaps(), Topics: l.trimmable, Made: j.configs.Made, Logger: l.log})
 	l.syncer = topicsync.New(topicsync.Options{Link: cfg, Links: all.Links, Src: l.src, Dst: l.dst, Lanes: l, Logger: log, Known: knownBy(l.view),
 		Journal: j.configs, Open: l.trimmer.CanNew})

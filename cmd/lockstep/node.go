@@ -62,7 +62,7 @@ func newNode(set *settings, log *slog.Logger, level *slog.LevelVar) (*node, erro
 	n.metrics = replicator.NewMetrics(n.registry)
 	n.links = newLinks(n)
 	n.registry.MustRegister(replicator.NewCollector(cfg.Metrics.PerLane, n.links.ownStatus))
-	n.registry.MustRegister(checkpoint.NewCollector(n.links.groups), topicsync.NewCollector(n.links.topics), asideCollector{n.links}, drill.NewCollector(n.links.drills))
+	n.registry.MustRegister(checkpoint.NewCollector(n.links.groups), topicsync.NewCollector(n.links.topics), asideCollector{n.links}, safetyCollector{n.links}, drill.NewCollector(n.links.drills))
 	n.snaps = newSnapshots(n)
 	n.registry.MustRegister(snapshot.NewCollector(n.snaps.status))
 	n.reload = newReloader(set, n.apply, n.registry, log)

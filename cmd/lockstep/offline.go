@@ -85,13 +85,14 @@ type offlineLink struct {
 	state *statelog.Log
 	view  *offsetsync.View
 
-	bases    *checkpoint.Bases
-	history  *checkpoint.History
-	journals journals
-	claims   *claims.Journal
-	runs     *failover.Journal
-	seen     *failover.Sightings
-	drills   *drill.Reports
+	bases     *checkpoint.Bases
+	history   *checkpoint.History
+	journals  journals
+	runs      *failover.Journal
+	seen      *failover.Sightings
+	inventory *failover.InventoryLog
+	drills    *drill.Reports
+	claims    *claims.Journal
 }
 
 var _ api.Backend = (*offline)(nil)
@@ -141,7 +142,7 @@ func (o *offline) openLocked(ctx context.Context, cfg config.Link) (*offlineLink
 	l.bases, l.history = checkpoint.NewBases(l.view, l.state), checkpoint.NewHistory(l.view, l.state)
 	l.journals, l.claims = newJournals(l.view, l.state), claims.NewJournal(l.view, l.state)
 	l.runs, l.seen = failover.NewJournal(l.view, l.state), failover.NewSightings(l.view, l.state)
-	l.drills = drill.NewReports(l.view, l.state)
+	l.drills, l.inventory = drill.NewReports(l.view, l.state), failover.NewInventoryLog(l.view, l.state)
 	failed := make(chan error, 1)
 	o.wg.Go(func() { failed <- l.view.Run(o.ctx) })
 	read := make(chan error, 1)

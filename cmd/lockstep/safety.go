@@ -1,34 +1,102 @@
 package main
 
 import (
-	"time"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"lockstep/api"
 	"lockstep/failover"
 	"lockstep/internal/model"
+	"lockstep/internal/statelog"
 	"lockstep/replicator"
+	"lockstep/topicsync/claims"
 )
 
-// safety answers whether a failover would be safe now, by what this node knows without asking anybody. lockstep failover plan
-// looks at everything anew.
+// verdictFacts are what a running link reads from the clusters only for the failover verdict.
+type verdictFacts struct {
+	inventory    *failover.InventoryLog
+	expires      func(topic string) bool
+	sourceErr    atomic.Pointer[error] // nil while the source is reachable
+	targetStarts atomic.Pointer[map[model.Lane]int64]
+}
+
+// safety answers whether a failover would be safe now, by the plan's judgement and from what this node knows without a request.
 func (r *running) safety(s replicator.LinkStatus) api.Safety {
-	if r.link == nil || !r.link.ready.Load() && r.link.attends() || len(s.Lanes) == 0 {
+	l := r.link
+	if l == nil || !l.ready.Load() && l.attends() || len(s.Lanes) == 0 && l.facts.inventory.Stored().Topics == nil {
 		return api.Safety{Answer: "unknown", Because: []string{"the link is not open yet"}}
 	}
-	p := failover.Picture{At: time.Now(), Way: s.Seal, Groups: r.link.groups.Last().Rows}
-	for _, l := range s.Lanes {
-		if l.State == model.StateClosed {
-			continue // its topic is gone, or not selected any more
+	known := failover.Known{Lanes: s.Lanes, Groups: l.groups.Last(), Outcomes: l.keeper.Report().Outcomes}
+	if err := l.facts.sourceErr.Load(); err != nil {
+		known.Source = *err
+	}
+	if starts := l.facts.targetStarts.Load(); starts != nil {
+		known.TargetStarts = *starts
+	}
+	standby := failover.Standby{Link: *l.selection.Load(), View: l.view, Seen: l.seen, Inventory: l.facts.inventory, Expires: l.facts.expires,
+		Problems: claimFindings(l.claims)}
+	for _, f := range l.findings() {
+		if f.Vital {
+			standby.Problems = append(standby.Problems, stateFinding(l.cfg.Name, f.Detail, f.Remedy))
 		}
-		p.Lanes = append(p.Lanes, failover.Lane{Lane: l.Lane, Led: true, Found: l.Opening > 0, Readable: l.Readable,
-			Seen: failover.Sighting{State: l.State, Reason: l.Reason, Since: l.Since}})
 	}
-	because := failover.Dangers(p)
-	if err := r.link.groups.Last().Err; err != nil {
-		because = append(because, "groups are not kept in step: "+err.Error())
+	found := failover.Judge(standby.FromNode(known), model.FailoverOptions{})
+	out := api.Safety{Answer: "yes", Because: model.Texts(found, model.LevelUnsafe), Warnings: model.Texts(found, model.LevelWarning), Notes: model.Texts(found, model.LevelNote)}
+	if len(out.Because) > 0 {
+		out.Answer = "no"
 	}
-	if len(because) > 0 {
-		return api.Safety{Answer: "no", Because: because}
+	return out
+}
+
+// claimFindings names the state topics of other links that could not be read.
+func claimFindings(j *claims.Journal) (out []model.Finding) {
+	for _, w := range j.Warnings() {
+		out = append(out, model.Finding{Level: model.LevelNote, Kind: "other_links_unknown", Detail: w.Detail, Remedy: w.Remedy})
 	}
-	return api.Safety{Answer: "yes", Because: []string{}}
+	return out
+}
+
+func stateFinding(link, detail, remedy string) model.Finding {
+	return model.Finding{Level: model.LevelUnsafe, Kind: "state_topic", Detail: detail,
+		Remedy: cmp.Or(remedy, "lockstep validate names the remedy") + "; or lockstep failover run " + link + " --force uses the state that is left"}
+}
+
+// stateFindings names configs of a link's state topic under which the broker may have deleted state. A user who may not read
+// them gets no finding: the link has checked them.
+func (o *offline) stateFindings(ctx context.Context, link string) (out []model.Finding) {
+	l, err := o.open(ctx, link)
+	if err == nil {
+		err = l.state.Check(ctx)
+	}
+	if wrong, ok := errors.AsType[*statelog.SettingsError](err); ok {
+		for _, w := range wrong.Wrong {
+			out = append(out, stateFinding(link, fmt.Sprintf("%s of state topic %s is %s, must be %s (%s)", w.Setting, l.state.Topic(), w.Is, w.Want, w.Why), w.Repair))
+		}
+	}
+	return out
+}
+
+var descFailoverSafe = prometheus.NewDesc("lockstep_failover_safe", "1 while a failover of the link would be safe, 0 while it would not.", []string{"link"}, nil)
+
+// safetyCollector exports the verdict of the links that this node looks after. It has no series where the verdict is unknown.
+type safetyCollector struct{ links *links }
+
+// Describe implements prometheus.Collector.
+func (c safetyCollector) Describe(ch chan<- *prometheus.Desc) { ch <- descFailoverSafe }
+
+// Collect implements prometheus.Collector.
+func (c safetyCollector) Collect(ch chan<- prometheus.Metric) {
+	for _, r := range c.links.now() {
+		if r.link == nil || !r.link.attends() || r.aside.Load() != nil {
+			continue
+		}
+		if safe, known := map[string]float64{"yes": 1, "no": 0}[r.safety(r.status()).Answer]; known {
+			ch <- prometheus.MustNewConstMetric(descFailoverSafe, prometheus.GaugeValue, safe, r.cfg.Name)
+		}
+	}
 }

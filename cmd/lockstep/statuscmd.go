@@ -179,8 +179,9 @@ const lanesWidth = 24
 func (a *app) statusTable(links []api.Link) *table {
 	t := &table{head: []string{"LINK", "FROM", "TO", "STATE", "BEHIND", "SECONDS", "LANES", "GROUPS", "TERM", "SEAL"}}
 	for _, l := range links {
-		t.addLines([]string{l.Name}, []string{l.Source}, []string{l.Target}, []string{l.State}, []string{offset(l.RPO.Records)},
-			[]string{seconds(l.RPO.Seconds)}, a.lanesLines(l.Lanes), []string{groupsText(l.Groups)}, []string{strconv.FormatUint(l.Term, 10)}, []string{l.Seal})
+		records, waited := behindCells(l.RPO, a.output == "csv")
+		t.addLines([]string{l.Name}, []string{l.Source}, []string{l.Target}, []string{l.State}, []string{records},
+			[]string{waited}, a.lanesLines(l.Lanes), []string{groupsText(l.Groups)}, []string{strconv.FormatUint(l.Term, 10)}, []string{l.Seal})
 	}
 	return t
 }
@@ -238,6 +239,7 @@ func (a *app) troubles(ctx context.Context, b api.Backend, links []api.Link) err
 		}
 		a.groupTroubles(link, groups)
 		a.groupAlarms(link, groups)
+		a.safetyLines(link)
 	}
 	return nil
 }

@@ -144,6 +144,9 @@ func validate(ctx context.Context, cfg *config.Config, probes bool, log *slog.Lo
 	}
 	for _, l := range cfg.Links {
 		v.link(ctx, l)
+		if _, ran := v.metas[l.Target].Topics[statelog.Topic(l.Name)]; ran {
+			v.found = append(v.found, verdictChecks(ctx, cfg, l.Name, log)...)
+		}
 	}
 	v.collisions()
 	return v.found, nil

@@ -16,6 +16,13 @@ groups:
         annotations:
           summary: "{{ $labels.link }} is {{ $value | humanizeDuration }} behind its source"
           description: Were the source lost now, this much would be missing. 60 s is an example, so set what you can afford to lose. lockstep lag shows the lanes, and lockstep status names their bottleneck.
+      - alert: LockstepFailoverUnsafe
+        expr: min by (link) (lockstep_failover_safe) == 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.link }}: a failover would not be safe now"
+          description: A consumer would skip records, or records are missing for another reason than lag. lockstep status names each reason and the command that clears it.
       - alert: LockstepLagUnknown
         expr: sum by (link) (lockstep_lanes_lag_unknown) > 0
         for: 5m

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
 
@@ -18,6 +19,9 @@ func (d *drill) plan(ctx context.Context, f *findings) (string, error) {
 	}
 	for _, why := range p.Because {
 		*f = append(*f, Finding{Result: Warning, Detail: why})
+	}
+	for _, w := range model.Texts(p.Findings, model.LevelWarning) {
+		*f = append(*f, Finding{Result: OK, Detail: w}) // named, but no reason against a failover
 	}
 	if p.Safe != "yes" {
 		return "a failover would not be safe now", nil
@@ -151,6 +155,9 @@ func (d *drill) promotion(ctx context.Context, f *findings) (string, error) {
 
 // needsPeople says what is wrong with an item that lockstep does not put right by itself; "" for nothing.
 func needsPeople(i drift.Item) string {
+	if i.Destroys {
+		return fmt.Sprintf("%s: %s", i.State, i.Effect)
+	}
 	switch i.State {
 	case drift.Missing:
 		return "it is missing on the target: " + i.Why

@@ -77,9 +77,11 @@ type FailoverPlan struct {
 	Safe    string          `json:"safe"`    // yes or no
 	Because []string        `json:"because"` // why it is not safe
 	Notes   []string        `json:"notes,omitempty"`
-	Steps   []FailoverStep  `json:"steps"`
-	RPO     []TopicRisk     `json:"rpo"`
-	Groups  []GroupOutcome  `json:"groups,omitempty"` // those that would not simply go on where they stood
+	// Findings are Because and Notes with levels, kinds and all their items. A stored run does not keep them.
+	Findings []Finding      `json:"findings,omitempty"`
+	Steps    []FailoverStep `json:"steps"`
+	RPO      []TopicRisk    `json:"rpo"`
+	Groups   []GroupOutcome `json:"groups,omitempty"` // those that would not simply go on where they stood
 }
 
 // GroupOutcome is what a run does, or did, about a consumer group that does not simply go on where it stood.

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"context"
 	"maps"
 
@@ -55,6 +56,18 @@ func same(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b
 func (j *Journal) Made(topic string, dst model.TopicID) bool {
 	r, ok := j.Of(topic)
 	return ok && r.Made && r.DstID == dst
+}
+
+// Expires reports whether the mirror of a source topic deletes records by time or size, or may.
+func (j *Journal) Expires(topic string) bool {
+	r, _ := j.Of(topic)
+	value := func(key string) string {
+		if b := r.Written[key]; b.Value != nil {
+			return *b.Value
+		}
+		return cmp.Or(r.Source[key], r.Inherited[key])
+	}
+	return value("retention.ms") != "-1" || cmp.Or(value("retention.bytes"), "-1") != "-1"
 }
 
 // prepared reports whether a pass has compared a topic's effective configs and finished its writes.

@@ -48,14 +48,14 @@ func TestJudge_NamesEachDanger(t *testing.T) {
 		"never copied, and empty":   {p: picture(lane("orders", 0, func(l *Lane) { l.Found, l.Readable = false, 0 }))},
 		"its end is not known":      {p: picture(lane("orders", 0, func(l *Lane) { l.Err = errDead })), want: []string{"where it ends is not known"}},
 		"planned without a source":  {p: picture(lane("orders", 0)), o: model.FailoverOptions{Planned: true}, want: []string{"needs the source"}},
-		"a topic that is not shown": {p: with(picture(lane("orders", 0)), func(p *Picture) { p.Hidden = []string{"payments"} }), want: []string{"does not show 1 topic that the link copies (payments)"}},
+		"a topic that is not shown": {p: with(picture(lane("orders", 0)), func(p *Picture) { p.Hidden = []string{"payments"} }), want: []string{"topic payments not shown by the target"}},
 		"the source's topic was deleted": {p: picture(lane("orders", 0, func(l *Lane) {
 			l.Seen = Sighting{State: model.StateStopped, Reason: model.ReasonSourceDeleted}
 		}))},
 		"no way to seal": {p: with(picture(lane("orders", 0)), func(p *Picture) { p.Way = term.WayNone }), want: []string{"allows no seal"}},
 		"a group nobody decided about": {p: with(picture(lane("orders", 0)), func(p *Picture) {
 			p.Groups = []checkpoint.Row{{Group: "billing", State: checkpoint.StateSuspectSource}}
-		}), want: []string{"billing; --suspect"}},
+		}), want: []string{"group billing went back far or vanished"}},
 		"a group somebody decided about": {p: with(picture(lane("orders", 0)), func(p *Picture) {
 			p.Groups = []checkpoint.Row{{Group: "billing", State: checkpoint.StateSuspectSource}}
 		}), o: model.FailoverOptions{Suspect: "hold"}},
@@ -65,13 +65,13 @@ func TestJudge_NamesEachDanger(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got := judge(c.p, c.o)
+			got := model.Texts(Judge(c.p, c.o), model.LevelUnsafe)
 			if len(got) != len(c.want) {
 				t.Fatalf("dangers are %q, want %q", got, c.want)
 			}
 			for i := range got {
-				if !strings.Contains(got[i], c.want[i]) {
-					t.Errorf("danger %d is %q, want %q in it", i, got[i], c.want[i])
+				if !strings.Contains(got[i], c.want[i]) || !strings.Contains(got[i], "lockstep ") {
+					t.Errorf("danger %d is %q, want %q and a command in it", i, got[i], c.want[i])
 				}
 			}
 		})
@@ -109,9 +109,9 @@ func TestNotes_TellWhatIsNotCounted(t *testing.T) {
 	}{
 		"source gone":  {picture(lane("orders", 0)), "seen last at 2026-03-01T12:30:00Z"},
 		"source lives": {Picture{Lanes: []Lane{lane("orders", 0)}}, "stop its writers first"},
-		"never seen":   {picture(lane("orders", 0, unseen)), "of 1 lane nobody has told where the source ends"},
+		"never seen":   {picture(lane("orders", 0, unseen)), "lane orders/0 without a known end offset"},
 	} {
-		if got := strings.Join(notes(c.p, model.FailoverOptions{}), "\n"); !strings.Contains(got, c.want) {
+		if got := strings.Join(model.Texts(Judge(c.p, model.FailoverOptions{}), model.LevelNote), "\n"); !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want %q in it", name, got, c.want)
 		}
 	}

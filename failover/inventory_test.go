@@ -1,0 +1,93 @@
+package failover
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"lockstep/checkpoint"
+	"lockstep/internal/statelog"
+	"lockstep/topicsync"
+)
+
+func anInventory() Inventory {
+	return Inventory{
+		Topics: map[string]SourceTopic{"orders": {Partitions: 3, Grown: t0, Problem: "policy violation", Remedy: "raise the limit"}},
+		Groups: map[string]SourceGroup{"a/b": {Streams: true, Unsynced: []SourceOffset{{"orders", 1, 5, checkpoint.StateExistsOnTarget}}}},
+	}
+}
+
+func TestInventoryLog_StoresOnlyChanges(t *testing.T) {
+	t.Parallel()
+	state := &topic{}
+	log, inv := NewInventoryLog(state.reader(), state), anInventory()
+	store := func(wantRecords int) {
+		t.Helper()
+		before := len(state.entries)
+		if err := log.Store(t.Context(), inv); err != nil {
+			t.Fatal(err)
+		}
+		other := state.reader()
+		read := NewInventoryLog(other, state)
+		if err := other.Barrier(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if d := cmp.Diff(inv, read.Stored()); d != "" || len(state.entries)-before != wantRecords {
+			t.Errorf("%d records were written, want %d; another process reads: %s", len(state.entries)-before, wantRecords, d)
+		}
+	}
+	store(3)
+	store(0)
+	inv.Topics["pay"] = SourceTopic{Partitions: 1}
+	delete(inv.Groups, "a/b")
+	store(2)
+}
+
+// The file holds what a release writes, one key and value a line. Later releases have to read it.
+func TestGolden_Inventory(t *testing.T) {
+	t.Parallel()
+	text, err := os.ReadFile(filepath.Join("testdata", "golden", "source.v1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	state := &topic{}
+	for line := range strings.Lines(string(text)) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		state.entries = append(state.entries, statelog.Entry{Key: key, Value: []byte(value)})
+	}
+	r := state.reader()
+	log := NewInventoryLog(r, state)
+	if err := r.Barrier(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if d := cmp.Diff(anInventory(), log.Stored()); d != "" {
+		t.Error(d)
+	}
+}
+
+func TestInventory_OnlyLaterTopicsAreNew(t *testing.T) {
+	t.Parallel()
+	copied := func(name string, partitions int) topicsync.TopicStatus {
+		return topicsync.TopicStatus{Topic: name, State: topicsync.TopicCopied, Partitions: partitions}
+	}
+	later := t0.Add(time.Hour)
+	inv := Inventory{}.WithTopics([]topicsync.TopicStatus{copied("same", 1), copied("grows", 1), copied("gone", 1), copied("__consumer_offsets", 50)}, t0).
+		WithTopics([]topicsync.TopicStatus{copied("same", 1), copied("grows", 2), copied("new", 1), {Topic: "gone", State: topicsync.TopicSourceDeleted}}, later)
+	want := map[string]SourceTopic{"same": {Partitions: 1}, "grows": {Partitions: 2, Grown: later}, "new": {Partitions: 1, Grown: later}}
+	if d := cmp.Diff(want, inv.Topics); d != "" {
+		t.Error(d)
+	}
+}
+
+func TestInventory_GroupsOutliveAFailedPass(t *testing.T) {
+	t.Parallel()
+	got := anInventory().WithGroups(checkpoint.Pass{At: t0, Err: errors.New("no coordinator")})
+	if d := cmp.Diff(anInventory().Groups, got.Groups); d != "" || got.GroupsError != "no coordinator" {
+		t.Errorf("the error is %q; %s", got.GroupsError, d)
+	}
+}

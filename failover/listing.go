@@ -1,0 +1,124 @@
+package failover
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"lockstep/checkpoint"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/offsetsync"
+)
+
+// listing is what a reachable source reports besides its end offsets. A part that could not be read is nil, and the stored
+// inventory stands in for it.
+type listing struct {
+	meta     *kafka.Meta
+	starts   map[kafka.Part]kafka.Offset
+	groups   *checkpoint.Picture
+	excluded []string // groups that the link does not sync
+}
+
+// listTimeout bounds listing a source that has just been reachable.
+const listTimeout = 4 * time.Second
+
+// listSource lists the source's topics and groups, and the log start offsets of parts.
+func (s *Standby) listSource(ctx context.Context, parts []kafka.Part) (l listing) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		if meta, err := s.Src.Metadata(ctx); err == nil {
+			l.meta = &meta
+		}
+	})
+	if len(parts) > 0 {
+		wg.Go(func() { l.starts = s.Src.ListOffsets(ctx, parts, kafka.AtStart, false) })
+	}
+	if filter, err := s.Link.Groups.Filter(); err == nil && s.Link.Groups.Sync && len(s.Link.Groups.Include) > 0 {
+		var mu sync.Mutex // guards l.excluded: brokers are listed concurrently
+		groups, err := checkpoint.Observe(ctx, s.Src, func(name string) bool {
+			if filter.Excludes(name) == "" {
+				return true
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			l.excluded = append(l.excluded, name)
+			return false
+		})
+		if err == nil {
+			l.groups = &groups
+		}
+	}
+	wg.Wait()
+	return l
+}
+
+// hasNews reports whether the source has something that the state topic knows nothing of: a selected partition, a group in one,
+// or a committed offset that went back.
+func (l listing) hasNews(p *Picture, stored Inventory, bases map[string]map[checkpoint.Key]checkpoint.Base) bool {
+	selects := selector(p.Link)
+	if l.meta != nil {
+		for name, t := range l.meta.Topics {
+			if len(t.Parts) > stored.Topics[name].Partitions && selects(name) {
+				return true
+			}
+		}
+	}
+	if l.groups == nil {
+		return false
+	}
+	for name, g := range l.groups.Groups {
+		for k, c := range g.Offsets {
+			if base, synced := bases[name][k]; (!synced || c.Offset < base.Source) && len(stored.Groups[name].Unsynced) == 0 && selects(k.Topic) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// heartbeatWait is longer than the three seconds between two heartbeats of a node.
+const heartbeatWait = 4 * time.Second
+
+// heartbeatAfter waits until deadline for a heartbeat that follows last.
+func (s *Standby) heartbeatAfter(ctx context.Context, last offsetsync.Beat, deadline time.Time) bool {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	for {
+		changed := s.View.Changed()
+		if beat, ok := s.View.LastBeat(); ok && !beat.Seen.Equal(last.Seen) {
+			return true
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// apply updates a picture that is about topics, or about the whole link if that is empty.
+func (l listing) apply(p *Picture, topics []string) {
+	if l.meta != nil {
+		var grown time.Time // without a running node, what is new will not arrive
+		if p.copying() {
+			grown = p.At
+		}
+		p.Inventory = p.Inventory.withMetadata(*l.meta, grown)
+		narrow(p.Inventory.Topics, topics)
+	}
+	if l.groups != nil {
+		p.Inventory = p.Inventory.withObserved(*l.groups, l.excluded, selector(p.Link))
+	}
+	for i := range p.Lanes {
+		lane := &p.Lanes[i]
+		if start, ok := l.starts[kafka.Part{Topic: lane.Topic, Partition: lane.Partition}]; ok && start.Err == nil {
+			lane.Seen.Start, lane.Seen.StartKnown = start.Offset, true
+		}
+		if l.meta != nil && lane.Found && otherTopic(lane.State.Opening.Identity.Src, l.meta.Topics[lane.Topic].ID) {
+			lane.stopAs(model.ReasonRecreated)
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package failover
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"lockstep/internal/model"
+)
+
+// risks sums up, topic by topic, what is missing on the target.
+func risks(p Picture) []model.TopicRisk {
+	out := []model.TopicRisk{}
+	for _, lanes := range byTopic(p.Lanes) {
+		r := model.TopicRisk{Topic: lanes[0].Topic}
+		records, bytes, size := int64(0), int64(0), meanSize(lanes)
+		lag, known, late := 0.0, true, true
+		for _, l := range lanes {
+			n := l.Missing()
+			if n < 0 {
+				known = false
+				continue
+			}
+			records += n
+			bytes += n * size
+			if n > 0 {
+				lag, late = max(lag, l.Lag), late && l.Lag >= 0
+			}
+			if !l.Extra && (r.AsOf.IsZero() || l.AsOf.Before(r.AsOf)) {
+				r.AsOf = l.AsOf.UTC()
+			}
+		}
+		if known {
+			r.Records = &records
+			if size > 0 || records == 0 {
+				r.Bytes = &bytes
+			}
+			if late {
+				r.Seconds = &lag
+			}
+		}
+		out = append(out, r)
+	}
+	return withAbsent(out, p)
+}
+
+// withAbsent marks the figures as unknown for selected topics of which the target lacks partitions, or everything.
+func withAbsent(risks []model.TopicRisk, p Picture) []model.TopicRisk {
+	have := make(map[string]int)
+	for _, l := range p.Lanes {
+		have[l.Topic]++
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.Inventory.Topics)) {
+		if selected, _ := p.Link.Selects(name); !selected || have[name] >= max(p.Inventory.Topics[name].Partitions, 1) || slices.Contains(p.FailedOver, name) {
+			continue
+		}
+		i, listed := slices.BinarySearchFunc(risks, name, func(r model.TopicRisk, name string) int { return strings.Compare(r.Topic, name) })
+		if !listed {
+			risks = slices.Insert(risks, i, model.TopicRisk{})
+		}
+		risks[i] = model.TopicRisk{Topic: name, AsOf: risks[i].AsOf}
+	}
+	return risks
+}
+
+func byTopic(lanes []Lane) (out [][]Lane) {
+	for from, i := 0, 1; i <= len(lanes); i++ {
+		if i == len(lanes) || lanes[i].Topic != lanes[from].Topic {
+			out = append(out, lanes[from:i])
+			from = i
+		}
+	}
+	return out
+}
+
+// meanSize is the mean size of a topic's records as far as nodes told it, 0 when none did.
+func meanSize(lanes []Lane) int64 {
+	sum, n := int64(0), int64(0)
+	for _, l := range lanes {
+		if l.Seen.Bytes > 0 {
+			sum, n = sum+l.Seen.Bytes, n+1
+		}
+	}
+	if n == 0 {
+		return 0
+	}
+	return sum / n
+}

@@ -1,0 +1,50 @@
+package failover
+
+import (
+	"lockstep/checkpoint"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/topicsync/drift"
+)
+
+// Known is what a running node knows of its link without a request to either cluster.
+type Known struct {
+	Source error // why the source is not reachable; nil when it is
+	Lanes  []model.LaneStatus
+	// TargetStarts are the mirrors' log start offsets, as they were read last.
+	TargetStarts map[model.Lane]int64
+	Groups       checkpoint.Pass
+	Outcomes     map[drift.Kind]drift.Outcome // of the last pass over topic configs, ACLs and quotas
+}
+
+// FromNode builds the picture that Look would, from what a running node knows. It does no I/O.
+func (s *Standby) FromNode(k Known) Picture {
+	p := s.picture(nil)
+	p.Running, p.Source, p.Groups = true, k.Source, k.Groups.Rows
+	p.Promotes = make(map[drift.Kind]drift.Outcome, len(k.Outcomes))
+	for kind, out := range k.Outcomes {
+		if k.Source != nil && (out.Condition == drift.Unreachable || out.Condition == drift.Partly) {
+			out.Condition = drift.OK // the pass needs the source, and a promotion does not
+		}
+		p.Promotes[kind] = out
+	}
+	seen := s.Seen.All(s.Link.Name)
+	for _, st := range k.Lanes {
+		if st.State == model.StateClosed && st.Reason != model.ReasonSourceDeleted {
+			continue // it is not selected any more, or was failed over
+		}
+		old := seen[st.Lane]
+		l := Lane{Lane: st.Lane, Part: kafka.Part{Topic: st.DstTopic, Partition: st.Partition}, Led: true, Seen: sightingOf(&st, old, k.Source == nil, p.At),
+			TargetStart: k.TargetStarts[st.Lane], Expires: s.Expires != nil && s.Expires(st.Topic)}
+		l.Readable, l.Lag, l.AsOf = l.Seen.End, l.Seen.Lag, l.Seen.Told
+		if l.AsOf.IsZero() {
+			l.AsOf = p.At
+		}
+		if l.State, l.Found = s.View.Lane(st.Lane); l.Found {
+			l.State.Cursor.Src = max(l.State.Cursor.Src, st.Cursor.Src) // the stored cursor is up to a second old
+			l.Err = l.State.Fault
+		}
+		p.Lanes = append(p.Lanes, l)
+	}
+	return p
+}

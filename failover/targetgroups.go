@@ -1,0 +1,61 @@
+package failover
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"lockstep/checkpoint"
+)
+
+// ownCommits corrects rows that take a commit of the running link for another client's: the link stored a newer base, and
+// committed it, between the reads of the bases and of the target.
+func (s *Standby) ownCommits(ctx context.Context, rows []checkpoint.Row) error {
+	foreign := func(r checkpoint.Row) bool {
+		return r.State == checkpoint.StateMovedOnTarget || r.State == checkpoint.StateExistsOnTarget
+	}
+	if !slices.ContainsFunc(rows, foreign) {
+		return nil
+	}
+	if err := s.View.Barrier(ctx); err != nil {
+		return err
+	}
+	bases := s.Bases.All()
+	for i := range rows {
+		r := &rows[i]
+		if b, ok := bases[r.Group][r.Key]; ok && foreign(*r) && !b.At.Equal(r.Base.At) {
+			r.Source, r.Translated, r.Target, r.Base = b.Source, b.Next, b.Next, b
+			r.State, r.Detail, r.Again = checkpoint.StateSynced, "", 0
+		}
+	}
+	return nil
+}
+
+// targetGroups reads from the target the groups that have committed offsets on the source which the plan does not write.
+func (s *Standby) targetGroups(ctx context.Context, p *Picture) map[string]checkpoint.Group {
+	filter, err := s.Link.Groups.Filter()
+	if err != nil || !s.Link.Groups.Sync {
+		return nil
+	}
+	planned := make(map[string]map[checkpoint.Key]bool)
+	for _, r := range p.Groups {
+		if planned[r.Group] == nil {
+			planned[r.Group] = make(map[checkpoint.Key]bool)
+		}
+		planned[r.Group][r.Key] = true
+	}
+	sources := make(map[string]string) // by the name on the target
+	for name, g := range p.Inventory.Groups {
+		if slices.ContainsFunc(g.Unsynced, func(o SourceOffset) bool { return !planned[name][o.key()] }) {
+			sources[filter.Target(name)] = name
+		}
+	}
+	if len(sources) == 0 {
+		return nil
+	}
+	out := make(map[string]checkpoint.Group)
+	for name, g := range checkpoint.Reread(ctx, s.Dst, slices.Collect(maps.Keys(sources))).Groups {
+		out[sources[name]] = g
+	}
+	return out
+}

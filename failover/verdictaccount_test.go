@@ -1,0 +1,179 @@
+package failover
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/checkpoint"
+	"lockstep/config"
+	"lockstep/internal/model"
+	"lockstep/offsetsync"
+	"lockstep/topicsync/drift"
+)
+
+// healthy is a link whose source is gone. It copied source offsets 0 to 89 of orders/0, of which billing has read 5.
+func healthy(t *testing.T) Picture {
+	t.Helper()
+	l := lane("orders", 0)
+	l.Part.Topic, l.Seen.StartKnown, l.State.Map = "orders", true, offsetsync.NewMap(0, 0)
+	if err := l.State.Map.Append(model.Span{N: 90}); err != nil {
+		t.Fatal(err)
+	}
+	p := picture(l)
+	p.Link = config.Link{Name: "dr", Topics: config.Topics{Include: []string{".*"}, Exclude: []string{"tmp-.*"}},
+		Groups: config.Groups{Sync: true, Include: []string{".*"}, Exclude: []string{"console-.*"}}}
+	p.Inventory = Inventory{Topics: map[string]SourceTopic{"orders": {Partitions: 1}}, Groups: map[string]SourceGroup{}}
+	p.Groups = []checkpoint.Row{{Group: "billing", Key: checkpoint.Key{Topic: "orders"}, Source: 5, Translated: 5, Target: 5, State: checkpoint.StateSynced}}
+	return p
+}
+
+type accountCase struct {
+	change func(*Picture)
+	want   []string // level, kind and items of each finding but the note that the source is down
+}
+
+func checkAccounts(t *testing.T, cases map[string]accountCase) {
+	t.Helper()
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := healthy(t)
+			c.change(&p)
+			var got []string
+			for _, f := range Judge(p, model.FailoverOptions{}) {
+				if f.Kind != "source_down" {
+					got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s %s", f.Level, f.Kind, strings.Join(f.Items, ", "))))
+				}
+				if f.Level == model.LevelUnsafe && !strings.Contains(f.Remedy, "lockstep ") {
+					t.Errorf("no command clears %q", f)
+				}
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("findings are %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+func TestJudge_AccountsForTopics(t *testing.T) {
+	t.Parallel()
+	has := func(name string, topic SourceTopic) func(*Picture) {
+		return func(p *Picture) { p.Inventory.Topics[name] = topic }
+	}
+	checkAccounts(t, map[string]accountCase{
+		"healthy":                {func(*Picture) {}, nil},
+		"excluded":               {has("tmp-1", SourceTopic{}), []string{"note topic_excluded tmp-1"}},
+		"left out by default":    {has("__audit", SourceTopic{}), []string{"note topic_excluded __audit"}},
+		"never created":          {has("pay", SourceTopic{Partitions: 3}), []string{"unsafe topic_missing pay"}},
+		"created a moment ago":   {has("pay", SourceTopic{Partitions: 3, Grown: t0.Add(-time.Second)}), []string{"note topic_new pay"}},
+		"created a minute ago":   {has("pay", SourceTopic{Partitions: 3, Grown: t0.Add(-time.Minute)}), []string{"unsafe topic_missing pay"}},
+		"new and rejected":       {has("pay", SourceTopic{Partitions: 3, Grown: t0, Problem: "policy violation"}), []string{"unsafe topic_missing pay"}},
+		"more on the source":     {has("orders", SourceTopic{Partitions: 3}), []string{"unsafe topic_missing orders (partitions 1 to 2)"}},
+		"state of the release":   {func(p *Picture) { p.Inventory = Inventory{} }, []string{"note not_listed"}},
+		"failed over on its own": {func(p *Picture) { has("pay", SourceTopic{Partitions: 1})(p); p.FailedOver = []string{"pay"} }, nil},
+		"more on the target": {func(p *Picture) {
+			p.Lanes = append(p.Lanes, lane("orders", 1, func(l *Lane) { l.Found, l.Readable = false, -1 }))
+			p.markExtra()
+		}, []string{"warning more_partitions orders (2, not 1)"}},
+	})
+}
+
+func TestJudge_AccountsForOffsetRanges(t *testing.T) {
+	t.Parallel()
+	on := func(change func(*Lane)) func(*Picture) { return func(p *Picture) { change(&p.Lanes[0]) } }
+	retrying := func(r model.Reason) func(*Picture) {
+		return on(func(l *Lane) { l.Seen.State, l.Seen.Reason = model.StateRetrying, r })
+	}
+	gap := func(reason string) func(*Picture) {
+		return on(func(l *Lane) { l.State.Gaps = []model.Gap{{Lane: l.Lane, From: 20, To: 30, Reason: reason}} })
+	}
+	checkAccounts(t, map[string]accountCase{
+		"both sides deleted the same": {on(func(l *Lane) { l.Seen.Start, l.TargetStart = 3, 3 }), nil},
+		"only the mirror deleted":     {on(func(l *Lane) { l.TargetStart = 3 }), []string{"unsafe records_deleted orders/0 offsets 0 to 2"}},
+		"by its own retention":        {on(func(l *Lane) { l.TargetStart, l.Expires = 3, true }), []string{"note records_expired orders/0 offsets 0 to 2"}},
+		"what a group has not read": {on(func(l *Lane) { l.TargetStart, l.Expires = 8, true }),
+			[]string{"unsafe group_records_deleted billing skips 3 offsets", "note records_expired orders/0 offsets 0 to 7"}},
+		"started at the latest offset": {func(p *Picture) { p.Link.Start, p.Lanes[0].State.Map = "latest", offsetsync.NewMap(90, 0) },
+			[]string{"warning group_before_start billing skips 85 offsets", "note started_later orders/0 offsets 0 to 89"}},
+		"the source is failing": {retrying(model.ReasonNetwork), nil},
+		"an ACL is missing":     {retrying(model.ReasonNotAuthorized), []string{"unsafe lane_blocked orders/0"}},
+		"a transaction hangs":   {retrying(model.ReasonHangingTxn), []string{"unsafe lane_blocked orders/0"}},
+		"paused":                {on(func(l *Lane) { l.Seen.State = model.StatePaused }), []string{"note paused orders/0"}},
+		"skipped":               {gap("skipped: too large"), []string{"note gap orders/0 offsets 20 to 29"}},
+		"tombstones":            {gap(model.GapTombstones), []string{"warning gap orders/0 offsets 20 to 29"}},
+		"a gap that both logs have left behind": {func(p *Picture) {
+			gap("retention")(p)
+			p.Lanes[0].Seen.Start, p.Lanes[0].TargetStart = 40, 40
+		}, nil},
+	})
+}
+
+func TestJudge_AccountsForGroups(t *testing.T) {
+	t.Parallel()
+	has := func(name string, g SourceGroup) func(*Picture) {
+		return func(p *Picture) { p.Inventory.Groups[name] = g }
+	}
+	unsynced := func(state checkpoint.State, theirs int64) func(*Picture) {
+		return func(p *Picture) {
+			p.Inventory.Groups["audit"] = SourceGroup{Unsynced: []SourceOffset{{Topic: "orders", Offset: 5, State: state}}}
+			if theirs >= 0 {
+				p.TargetGroups = map[string]checkpoint.Group{"audit": {State: "Empty", Offsets: map[checkpoint.Key]checkpoint.Committed{{Topic: "orders"}: {Offset: theirs}}}}
+			}
+		}
+	}
+	row := func(state checkpoint.State, again int64) func(*Picture) {
+		return func(p *Picture) { p.Groups[0].State, p.Groups[0].Again = state, again }
+	}
+	checkAccounts(t, map[string]accountCase{
+		"moved ahead on the target":  {row(checkpoint.StateMovedOnTarget, -45), []string{"unsafe group_skips billing skips 45 records"}},
+		"moved back on the target":   {row(checkpoint.StateMovedOnTarget, 3), nil},
+		"consuming on the target":    {row(checkpoint.StateActiveOnTarget, -45), []string{"note group_active billing"}},
+		"ahead before the link ran":  {unsynced(checkpoint.StateExistsOnTarget, 50), []string{"unsafe group_skips audit skips 45 records"}},
+		"behind before the link ran": {unsynced(checkpoint.StateExistsOnTarget, 2), nil},
+		"another type on the target": {unsynced(checkpoint.StateTypeConflict, -1), []string{"unsafe group_not_synced audit in orders/0"}},
+		"excluded by default":        {has("console-1", SourceGroup{}), []string{"note group_excluded console-1"}},
+		"a share group":              {has("jobs", SourceGroup{Type: checkpoint.TypeShare}), []string{"warning group_unsupported jobs"}},
+		"listed and never read":      {has("audit", SourceGroup{}), []string{"unsafe group_unreadable audit"}},
+		"not readable any more":      {func(p *Picture) { p.Unread = errors.New("no coordinator") }, []string{"warning groups_stale"}},
+		"never readable": {func(p *Picture) { p.Groups, p.Inventory.Groups, p.Inventory.GroupsError = nil, nil, "not authorized" },
+			[]string{"unsafe groups_unread"}},
+		"sync is off": {func(p *Picture) { p.Link.Groups.Sync, p.Groups[0].Target = false, -1 }, []string{"note groups_off"}},
+	})
+}
+
+func TestJudge_AccountsForConfigsAndACLs(t *testing.T) {
+	t.Parallel()
+	item := func(state drift.State, side drift.Side, destroys bool) func(*Picture) {
+		return func(p *Picture) {
+			p.Promotes = map[drift.Kind]drift.Outcome{drift.Config: {Condition: drift.OK, Items: []drift.Item{
+				{Kind: drift.Config, Topic: "orders", Name: "retention.ms", State: state, Side: side, Destroys: destroys, Effect: "it differs"}}}}
+		}
+	}
+	checkAccounts(t, map[string]accountCase{
+		"written at promotion":          {item(drift.Opened, "", false), nil},
+		"rejected by the target":        {item(drift.Refused, drift.Target, false), []string{"warning configs_differ orders retention.ms"}},
+		"deletes records":               {item(drift.Kept, drift.Target, true), []string{"unsafe configs_differ orders retention.ms"}},
+		"deletes them by configuration": {item(drift.Excluded, drift.Configuration, true), []string{"warning configs_differ orders retention.ms"}},
+		"ACLs are not synced": {func(p *Picture) { p.Promotes = map[drift.Kind]drift.Outcome{drift.ACL: {Condition: drift.Off}} },
+			[]string{"note acls_off"}},
+	})
+}
+
+func TestJudge_SentenceNamesTenAndItemsAll(t *testing.T) {
+	t.Parallel()
+	p := healthy(t)
+	for i := range 25 {
+		p.Inventory.Topics[fmt.Sprintf("pay-%02d", i)] = SourceTopic{Partitions: 1}
+	}
+	f := Judge(p, model.FailoverOptions{})[0]
+	if len(f.Items) != 25 || !strings.HasPrefix(f.Detail, "25 topics (pay-00, ") || !strings.Contains(f.Detail, "pay-09 and 15 more)") {
+		t.Errorf("%d items in %q", len(f.Items), f.Detail)
+	}
+	if rpo := risks(p); len(rpo) != 26 || rpo[1].Topic != "pay-00" || rpo[1].Records != nil {
+		t.Errorf("the missing records of topics that the target lacks are not unknown: %+v", rpo)
+	}
+}

@@ -1,0 +1,274 @@
+package failover
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"lockstep/checkpoint"
+	"lockstep/internal/model"
+)
+
+// groupOffset is one committed offset of the source, and what the target has of it after the failover.
+type groupOffset struct {
+	group string
+	checkpoint.Key
+	source, target int64 // target is -1 when the group has no committed offset there
+	state          checkpoint.State
+	skips          int64 // copied records that the group has not read on the source and would not read on the target
+}
+
+// checkGroups accounts for every group of the source.
+func (v *verdict) checkGroups() {
+	if v.Link.Name != "" && !v.Link.Groups.Sync {
+		v.add(entry{level: model.LevelNote, kind: "groups_off", text: "groups.sync is false: no committed offsets are synced, and consumers start where their auto.offset.reset says"}, "")
+	}
+	v.checkListing()
+	lanes := make(map[checkpoint.Key]*Lane, len(v.Lanes))
+	for i := range v.Lanes {
+		lanes[checkpoint.Key{Topic: v.Lanes[i].Topic, Partition: v.Lanes[i].Partition}] = &v.Lanes[i]
+	}
+	if v.options.Suspect == "" {
+		for _, name := range suspects(v.Groups) {
+			v.add(entry{level: model.LevelUnsafe, kind: "group_suspect", noun: "group", text: "went back far or vanished on the source, and no operator has decided about that",
+				remedy: "lockstep failover run " + v.link + " --suspect hold keeps the earlier offset, --suspect follow takes the new one"}, name)
+		}
+	}
+	if v.Link.Name == "" || v.Link.Groups.Sync {
+		for of := range eachGroupOf(v.groupOffsets(lanes)) {
+			v.checkGroup(of, lanes)
+		}
+	}
+	for _, r := range v.Groups {
+		if strings.Contains(r.Detail, checkpoint.MetadataDropped) {
+			v.add(entry{level: model.LevelNote, kind: "metadata_dropped", noun: "group", text: "without commit metadata on the target, where offsets do not map one to one: finished work may be repeated"}, r.Group)
+		}
+	}
+	v.checkTransactions()
+}
+
+// checkListing names the groups whose committed offsets lockstep does not read.
+func (v *verdict) checkListing() {
+	why := v.Inventory.GroupsError
+	if v.Unread != nil {
+		why = v.Unread.Error()
+	}
+	switch {
+	case why != "" && v.Inventory.Groups == nil && len(v.Groups) == 0 && v.Link.Groups.Sync:
+		v.add(entry{level: model.LevelUnsafe, kind: "groups_unread", text: "the source's groups have never been read, so consumers start where their auto.offset.reset says: " + why,
+			remedy: "lockstep validate names missing ACLs; groups.sync: false does without groups", needsSource: true}, "")
+	case why != "":
+		v.add(entry{level: model.LevelWarning, kind: "groups_stale", text: fmt.Sprintf("not all groups of the source can be read (%s): they resume at the offsets that were synced last", why)}, "")
+	}
+	filter, err := v.Link.Groups.Filter()
+	if err != nil {
+		return // a loaded configuration has valid patterns
+	}
+	for _, name := range slices.Sorted(maps.Keys(v.Inventory.Groups)) {
+		switch g, why := v.Inventory.Groups[name], filter.Excludes(name); {
+		case strings.HasPrefix(name, "lockstep."):
+		case why != "":
+			v.add(entry{level: model.LevelNote, kind: "group_excluded", key: why, noun: "group", text: "not synced (" + why + "): on the target, auto.offset.reset decides where to start"}, name)
+		case g.Type != "":
+			v.add(entry{level: model.LevelWarning, kind: "group_unsupported", key: string(g.Type), noun: "group",
+				text: "of type " + string(g.Type) + ", without committed offsets that could be synced: on the target, the group's reset policy decides where to start"}, name)
+		case g.equal(SourceGroup{}) && !v.planned(name):
+			v.add(entry{level: model.LevelUnsafe, kind: "group_unreadable", noun: "group", text: "never read from the source: on the target, auto.offset.reset decides where to start",
+				remedy: "lockstep groups show " + checkpoint.ShellWord(name) + " --link " + v.link + " has the cause; groups.exclude leaves it out", needsSource: true}, name)
+		}
+	}
+}
+
+// planned reports whether a committed offset of the group is known.
+func (v *verdict) planned(group string) bool {
+	i, found := slices.BinarySearchFunc(v.Groups, group, func(r checkpoint.Row, name string) int { return cmp.Compare(r.Group, name) })
+	return found && v.Groups[i].Topic != ""
+}
+
+// groupOffsets joins the plan's rows with the committed offsets that only the inventory knows, in the order of groups.
+func (v *verdict) groupOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
+	type id struct {
+		group string
+		checkpoint.Key
+	}
+	all, at := make([]groupOffset, 0, len(v.Groups)), make(map[id]int, len(v.Groups))
+	for _, r := range v.Groups {
+		if r.Topic == "" || r.Source < 0 {
+			continue
+		}
+		o := groupOffset{group: r.Group, Key: r.Key, source: r.Source, target: r.Target, state: r.State, skips: max(0, -r.Again)}
+		if r.Write {
+			o.target, o.skips = r.Translated, 0
+		}
+		at[id{r.Group, r.Key}] = len(all)
+		all = append(all, o)
+	}
+	for name, g := range v.Inventory.Groups {
+		for _, s := range g.Unsynced {
+			i, planned := at[id{name, s.key()}]
+			switch {
+			case !planned:
+				i, all = len(all), append(all, v.unplanned(name, s))
+			case all[i].state == checkpoint.StateSuspectSource:
+				continue // it has its own finding
+			case !overwritten(all[i].state) && (v.copying() || v.Source != nil):
+				continue // lockstep syncs it, so the row is newer than the inventory
+			}
+			o := &all[i]
+			o.source = s.Offset
+			if l := lanes[o.Key]; l != nil && l.State.Map != nil && o.target >= 0 {
+				o.skips = l.State.Map.Records(l.State.Map.Translate(o.source).Offset, o.target)
+			}
+		}
+	}
+	all = slices.DeleteFunc(all, func(o groupOffset) bool { return !v.covers(o.Topic) || slices.Contains(v.FailedOver, o.Topic) })
+	slices.SortFunc(all, func(a, b groupOffset) int { return cmp.Or(cmp.Compare(a.group, b.group), a.Key.Compare(b.Key)) })
+	return all
+}
+
+// overwritten reports whether the target's committed offset in this state is not, or may not stay, the one that lockstep wrote.
+func overwritten(s checkpoint.State) bool {
+	return s == checkpoint.StateMovedOnTarget || s == checkpoint.StateExistsOnTarget || s == checkpoint.StateActiveOnTarget || s == checkpoint.StateTypeConflict
+}
+
+// unplanned returns a committed offset that the failover does not write, with what the target has in its place.
+func (v *verdict) unplanned(group string, s SourceOffset) groupOffset {
+	o := groupOffset{group: group, Key: s.key(), source: s.Offset, target: -1, state: s.State}
+	theirs, exists := v.TargetGroups[group]
+	if c, ok := theirs.Offsets[checkpoint.Key{Topic: v.Link.TargetTopic(s.Topic), Partition: s.Partition}]; ok {
+		o.target = c.Offset
+	}
+	switch {
+	case exists && !theirs.Idle() && s.State != checkpoint.StateTypeConflict:
+		o.state = checkpoint.StateActiveOnTarget
+	case o.state != checkpoint.StateActiveOnTarget && (o.state != "" || v.copying()):
+	case o.target >= 0:
+		o.state = checkpoint.StateExistsOnTarget
+	default:
+		o.state = checkpoint.StatePending
+	}
+	return o
+}
+
+func eachGroupOf(all []groupOffset) func(func([]groupOffset) bool) {
+	return func(yield func([]groupOffset) bool) {
+		for from, i := 0, 1; i <= len(all); i++ {
+			if i < len(all) && all[i].group == all[from].group {
+				continue
+			}
+			if !yield(all[from:i]) {
+				return
+			}
+			from = i
+		}
+	}
+}
+
+// checkGroup judges the committed offsets of one group.
+func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*Lane) {
+	name := offsets[0].group
+	var skips, deleted, uncopied int64
+	var skipping, unplaced *groupOffset
+	var deletedIn *Lane
+	for i := range offsets {
+		o, l := &offsets[i], lanes[offsets[i].Key]
+		if o.state == checkpoint.StatePending && o.target < 0 && v.Source == nil && v.copying() {
+			o.state = "" // the running link commits it as soon as it may
+		}
+		switch o.state {
+		case checkpoint.StateActiveOnTarget:
+			v.add(entry{level: model.LevelNote, kind: "group_active", noun: "group", text: "with members on the target: the committed offsets there are left alone"}, name)
+			continue
+		case checkpoint.StateSuspectSource, checkpoint.StateFailedOver:
+			continue
+		case checkpoint.StateLaneHeld, checkpoint.StateNotYetCopied, "":
+			if o.target < 0 { // the lane's own finding says whether that is more than lag
+				v.add(entry{level: model.LevelNote, kind: "group_waiting", noun: "group", text: "with committed offsets that are not on the target yet: auto.offset.reset decides where to start in those partitions"}, name)
+			}
+			continue
+		}
+		if o.target < 0 && unplaced == nil {
+			unplaced = o
+		}
+		if skips += o.skips; o.skips > 0 && skipping == nil {
+			skipping = o
+		}
+		if l == nil {
+			continue
+		}
+		switch h, missing := v.missingHead(l); {
+		case !missing || o.source >= h.to || l.Expires && o.source < h.from:
+		case h.deleted:
+			deleted, deletedIn = deleted+h.to-max(o.source, h.from), l
+		default:
+			uncopied += h.to - max(o.source, h.from)
+		}
+	}
+	if unplaced != nil {
+		v.add(entry{level: model.LevelUnsafe, kind: "group_not_synced", key: string(unplaced.state), noun: "group", remedy: v.groupRemedy(unplaced), needsSource: true,
+			text: "without a committed offset on the target (" + string(unplaced.state) + "): auto.offset.reset would decide where to start, and may skip records"}, fmt.Sprintf("%s in %s", name, unplaced.Key))
+	}
+	if skipping != nil {
+		v.add(entry{level: model.LevelUnsafe, kind: "group_skips", noun: "group", text: "after a failover: the committed offset on the target is ahead of the source's",
+			remedy: v.skipRemedy(skipping, lanes[skipping.Key])}, fmt.Sprintf("%s skips %s", name, count(int(skips), "record")))
+	}
+	if deletedIn != nil {
+		v.add(entry{level: model.LevelUnsafe, kind: "group_records_deleted", noun: "group", text: "that the source still has and the mirror has deleted", needsSource: true,
+			remedy: "let the group catch up, or lockstep lanes rebuild " + deletedIn.Lane.String()}, fmt.Sprintf("%s skips %s", name, count(int(deleted), "offset")))
+	}
+	if uncopied > 0 {
+		v.add(entry{level: model.LevelWarning, kind: "group_before_start", noun: "group", text: "that were never copied, because the lane was started at a later offset"},
+			fmt.Sprintf("%s skips %s", name, count(int(uncopied), "offset")))
+	}
+}
+
+func (v *verdict) groupRemedy(o *groupOffset) string {
+	show := "lockstep groups show " + checkpoint.ShellWord(o.group) + " --link " + v.link + " has the cause"
+	switch {
+	case !v.copying():
+		return "lockstep run syncs it"
+	case o.state == checkpoint.StateTypeConflict:
+		return checkpoint.Remedy(o.state, v.link, o.group) + "; " + show
+	}
+	return show
+}
+
+// skipRemedy names the command that moves a group back. Only offsets reset works without the source and a running link.
+func (v *verdict) skipRemedy(o *groupOffset, l *Lane) string {
+	filter, err := v.Link.Groups.Filter()
+	if err != nil || l == nil || l.State.Map == nil || v.Source == nil && v.copying() {
+		return checkpoint.Remedy(checkpoint.StateMovedOnTarget, v.link, o.group)
+	}
+	return fmt.Sprintf("lockstep offsets reset --link %s --group=%s --topic %s:%d --to-offset %d moves it back", v.link, checkpoint.ShellWord(filter.Target(o.group)),
+		l.Part.Topic, o.Partition, max(l.State.Map.Translate(o.source).Offset, l.TargetStart))
+}
+
+// checkTransactions names what relies on exactly-once processing. Partitions are copied independently of each other, so an
+// unplanned failover can cut through a transaction.
+func (v *verdict) checkTransactions() {
+	var topics, apps []string
+	for _, lanes := range byTopic(v.Lanes) {
+		if slices.ContainsFunc(lanes, func(l Lane) bool { return l.Seen.Transactional }) {
+			topics = append(topics, lanes[0].Topic)
+		}
+	}
+	if v.options.Planned || len(topics) == 0 {
+		return
+	}
+	for _, topic := range topics {
+		v.add(entry{level: model.LevelNote, kind: "transactional_topics", noun: "topic", remedy: "--planned keeps it",
+			text: "written in transactions: exactly-once does not carry over an unplanned failover, and a transaction can be on the target in part"}, topic)
+	}
+	for name, g := range v.Inventory.Groups {
+		if g.Streams {
+			apps = append(apps, name)
+		}
+	}
+	slices.Sort(apps)
+	for _, name := range apps {
+		v.add(entry{level: model.LevelNote, kind: "streams_repeats", noun: "Kafka Streams application",
+			text: "would process some input again after an unplanned failover, also with exactly_once_v2: counts and sums can come out too high"}, name)
+	}
+}

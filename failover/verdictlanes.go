@@ -1,0 +1,180 @@
+package failover
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockstep/internal/model"
+	"lockstep/replicator"
+)
+
+// checkLanes accounts for every source offset from the log start to the end offset.
+func (v *verdict) checkLanes() {
+	recent := v.recent()
+	for i := range v.Lanes {
+		l := &v.Lanes[i]
+		if l.Found && replicator.Ended(l.State) {
+			continue // an earlier failover ended it
+		}
+		if v.checkState(l, recent(l.Topic)) {
+			v.checkLogStart(l)
+			v.checkGaps(l)
+		}
+		if l.Readable < 0 && !l.Extra {
+			v.add(entry{level: model.LevelNote, kind: "end_unknown", noun: "lane", text: "without a known end offset on the source: how much is missing is not known"}, l.name())
+		}
+	}
+}
+
+func (l *Lane) name() string { return fmt.Sprintf("%s/%d", l.Topic, l.Partition) }
+
+// checkState judges why a lane is not at the source's end offset. It reports whether the lane's offset map can be relied on.
+func (v *verdict) checkState(l *Lane, recent bool) bool {
+	unsafe := func(kind, key, text, remedy string) {
+		v.add(entry{level: model.LevelUnsafe, kind: kind, key: key, noun: "lane", text: text, remedy: remedy, needsSource: kind != "no_leader" && kind != "cursor_unknown"}, l.name())
+	}
+	reason, behind := l.Seen.Reason, l.Missing() != 0
+	switch {
+	case !l.Led:
+		unsafe("no_leader", "", "without a leader on the target, unsealed until there is one", "start the target's broker; or "+v.force()+", and lockstep failover resume "+v.link+" seals it later")
+	case l.Err != nil:
+		unsafe("cursor_unknown", "", "where it ends is not known: "+l.Err.Error(), "plan again; if it stays, lockstep lanes show "+l.Lane.String()+" names the remedy")
+	case reason == model.ReasonSourceDeleted:
+		v.add(entry{level: model.LevelNote, kind: "source_deleted", noun: "topic", text: "deleted on the source: the target keeps its copy"}, l.Topic)
+	case l.Seen.State == model.StateStopped:
+		unsafe("lane_stopped", string(reason), "stopped: "+string(reason)+sinceText(l), remedyOf(l))
+		return l.Found && !reason.HidesLag()
+	case !l.Found && (l.Extra || !behind && l.Readable >= 0 || l.Readable == 0 || v.Link.Name != "" && !v.selects(l.Topic)):
+	case !l.Found && recent:
+		v.add(entry{level: model.LevelNote, kind: "lane_new", noun: "lane", text: "created on the source seconds ago and not copied yet"}, l.name())
+	case !l.Found:
+		unsafe("never_copied", "", "never copied", v.copyIt())
+	case l.Seen.State == model.StatePaused && behind:
+		v.add(entry{level: model.LevelNote, kind: "paused", noun: "lane", text: "paused by an operator" + sinceText(l) + ": later records are missing", remedy: model.Remedy(model.ReasonPaused, l.Lane)}, l.name())
+		return true
+	case l.Seen.State == model.StateRetrying && behind && !causesLag(reason):
+		unsafe("lane_blocked", string(reason), "not copying: "+string(reason)+sinceText(l), remedyOf(l))
+		return true
+	default:
+		return true
+	}
+	return false
+}
+
+// causesLag reports whether a lane that retries for this reason is merely late. A source that fails looks like this.
+func causesLag(r model.Reason) bool {
+	return r == model.ReasonNetwork || r == model.ReasonLeaderUnavailable || r == model.ReasonThrottled || r == model.ReasonNone
+}
+
+func sinceText(l *Lane) string {
+	if l.Seen.Since.IsZero() {
+		return ""
+	}
+	return " since " + timeText(l.Seen.Since)
+}
+
+// remedyOf returns a remedy with a command in it for a lane that does not copy.
+func remedyOf(l *Lane) string {
+	show := "lockstep lanes show " + l.Lane.String() + " has the details"
+	switch remedy := model.Remedy(l.Seen.Reason, l.Lane); {
+	case strings.Contains(remedy, "lockstep "):
+		return remedy
+	case remedy == "by itself" || remedy == "":
+		return show
+	default:
+		return remedy + "; " + show
+	}
+}
+
+// head describes the records at the start of the source's log that the mirror lacks: source offsets [from, to).
+type head struct {
+	from, to int64
+	deleted  bool // the mirror had them
+}
+
+// missingHead compares the log starts of both sides. It reports false when the mirror reaches back as far as the source.
+func (v *verdict) missingHead(l *Lane) (head, bool) {
+	if !l.Found || l.State.Map == nil || !l.Seen.StartKnown || l.Seen.Reason.HidesLag() || l.Seen.Reason == model.ReasonSourceDeleted {
+		return head{}, false
+	}
+	held := l.State.Map
+	_, firstDst := held.Start()
+	if l.TargetStart > firstDst {
+		held = held.Clone()
+		held.DropBefore(l.TargetStart)
+	}
+	h := head{from: l.Seen.Start}
+	h.to, _ = held.Start()
+	// The map forgets what the target deleted, so where a link with a later start began can only be inferred.
+	untouched := l.TargetStart < firstDst || l.State.Opening.N == 1 && l.State.Opening.Origin.Src == h.to
+	h.deleted = l.TargetStart > 0 && (v.startsEarliest() || !untouched) && !adoptedFrom(l, h.to)
+	return h, h.from < h.to
+}
+
+// adoptedFrom reports whether an operator had the lane start at this source offset.
+func adoptedFrom(l *Lane, offset int64) bool {
+	return slices.ContainsFunc(l.State.Gaps, func(g model.Gap) bool { return g.Reason == model.GapAdopted && g.To == offset })
+}
+
+func (v *verdict) startsEarliest() bool { return v.Link.Start == "" || v.Link.Start == "earliest" }
+
+func (v *verdict) checkLogStart(l *Lane) {
+	h, missing := v.missingHead(l)
+	if !missing || adoptedFrom(l, h.to) {
+		return // checkGaps names what an adoption left out
+	}
+	e := entry{noun: "lane", remedy: "lockstep lanes rebuild " + l.Lane.String() + " copies the partition again", needsSource: true}
+	switch {
+	case h.deleted && l.Expires:
+		e.level, e.kind, e.remedy = model.LevelNote, "records_expired", ""
+		e.text = "deleted from a mirror that has a retention of its own, and still on the source"
+	case h.deleted:
+		e.level, e.kind, e.text = model.LevelUnsafe, "records_deleted", "deleted from the mirror and still on the source"
+	default:
+		e.level, e.kind, e.remedy = model.LevelNote, "started_later", ""
+		e.text = "on the source and never copied: the lane started at a later offset"
+	}
+	v.add(e, rangeText(l, h.from, h.to))
+}
+
+func rangeText(l *Lane, from, to int64) string {
+	if to <= from {
+		return fmt.Sprintf("%s at offset %d", l.name(), from)
+	}
+	return fmt.Sprintf("%s offsets %d to %d", l.name(), from, to-1)
+}
+
+// checkGaps names the recorded gaps that either cluster's log still reaches back to.
+func (v *verdict) checkGaps(l *Lane) {
+	for _, g := range l.State.CurrentGaps() {
+		if !gapMatters(l, g) {
+			continue
+		}
+		word, _, _ := strings.Cut(g.Reason, ":")
+		e := entry{level: model.LevelWarning, kind: "gap", key: word, noun: "lane", remedy: model.GapRemedy(g)}
+		switch word {
+		case "skipped", "rebuilt", model.GapAdopted:
+			e.level, e.text = model.LevelNote, "not copied by an operator's choice ("+word+"): consumers on the target do not get these records"
+		case "recreated":
+			e.level, e.text = model.LevelNote, "continued with a recreated source topic by an operator's choice: the mirror also holds the old topic's records"
+		case "retention":
+			e.text = "deleted on the source before lockstep read them (retention)"
+		case string(model.ReasonSourceTruncated):
+			e.text = "lost on the source after they were copied (source_truncated): the mirror still holds these records"
+		case model.GapTombstones:
+			e.text = "compacted on the source before lockstep read them (" + word + "): keys that were deleted there may still exist on the mirror"
+		default:
+			e.text = "not copied (" + g.Reason + ")"
+		}
+		v.add(e, rangeText(l, g.From, g.To))
+	}
+}
+
+// gapMatters reports whether a gap lies in what the mirror or the source still holds.
+func gapMatters(l *Lane, g model.Gap) bool {
+	if g.Reason == model.GapTombstones || l.State.Map == nil || !l.Seen.StartKnown || g.To > l.Seen.Start {
+		return true
+	}
+	return l.State.Map.Invert(max(l.TargetStart, 0)).Offset < max(g.To, g.From+1)
+}

@@ -1,0 +1,92 @@
+package failover
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/internal/model"
+)
+
+// newFor is how long a new topic or partition may take to reach the target and still count as lag.
+const newFor = 10 * time.Second
+
+// checkTopics accounts for every topic and partition of the source.
+func (v *verdict) checkTopics() {
+	for _, name := range v.Hidden {
+		v.add(entry{level: model.LevelUnsafe, kind: "mirror_missing", noun: "topic", needsSource: true,
+			text:   "not shown by the target: the mirror was deleted, or this user may not DESCRIBE it, and it cannot be sealed",
+			remedy: "grant DESCRIBE, or copy it again with lockstep lanes rebuild --link " + v.link + " --all"}, name)
+	}
+	onTarget := make(map[string]int)
+	for _, lanes := range byTopic(v.Lanes) {
+		onTarget[lanes[0].Topic] = len(lanes)
+	}
+	recent := v.recent()
+	for _, name := range slices.Sorted(maps.Keys(v.Inventory.Topics)) {
+		t, have := v.Inventory.Topics[name], onTarget[name]
+		switch {
+		case !v.covers(name), slices.Contains(v.Hidden, name), slices.Contains(v.FailedOver, name):
+		case !v.selects(name) && t.Problem == "":
+			v.excludedTopic(name, have > 0)
+		case have < max(t.Partitions, 1):
+			v.absentTopic(name, t, have, recent(name))
+		case have > t.Partitions && t.Partitions > 0:
+			v.add(entry{level: model.LevelWarning, kind: "more_partitions", noun: "topic",
+				text: "with more partitions on the target than on the source: after a failover, producers send keys to other partitions"},
+				fmt.Sprintf("%s (%d, not %d)", name, have, t.Partitions))
+		}
+	}
+}
+
+func (v *verdict) excludedTopic(name string, stale bool) {
+	_, why := v.Link.Selects(name)
+	e := entry{level: model.LevelNote, kind: "topic_excluded", key: why, noun: "topic", text: "not copied: " + why}
+	if stale {
+		e.key, e.text = "stale", "no longer selected by the configuration: the mirror lacks everything written since"
+	}
+	v.add(e, name)
+}
+
+// absentTopic names a selected topic of which the target has fewer partitions than the source.
+func (v *verdict) absentTopic(name string, t SourceTopic, have int, recent bool) {
+	item := name
+	if have > 0 {
+		item = fmt.Sprintf("%s (partitions %d to %d)", name, have, t.Partitions-1)
+	}
+	if recent {
+		v.add(entry{level: model.LevelNote, kind: "topic_new", noun: "topic", text: "created on the source seconds ago and not on the target yet"}, item)
+		return
+	}
+	e := entry{level: model.LevelUnsafe, kind: "topic_missing", noun: "topic", text: "missing on the target, with all its records", needsSource: true, remedy: v.copyIt()}
+	if t.Problem != "" {
+		e.key = strings.ReplaceAll(t.Problem, name, "")
+		e.text += ": " + t.Problem
+		e.remedy = cmp.Or(t.Remedy, "lockstep topics list "+v.link+" shows the cause") + "; or exclude it with topics.exclude"
+	}
+	v.add(e, item)
+}
+
+// copyIt is the remedy for what a running link would copy without further help.
+func (v *verdict) copyIt() string {
+	if v.copying() {
+		return "lockstep status shows what the link waits for"
+	}
+	return "lockstep run copies it"
+}
+
+// recent returns a function that reports whether a topic, or some of its partitions, had only just appeared when the source was
+// last seen.
+func (v *verdict) recent() func(topic string) bool {
+	seen := v.At
+	if v.Source != nil {
+		_, seen = v.asOf()
+	}
+	return func(topic string) bool {
+		t := v.Inventory.Topics[topic]
+		return t.Problem == "" && !t.Grown.IsZero() && !seen.IsZero() && seen.Sub(t.Grown) < newFor
+	}
+}
