@@ -148,9 +148,7 @@ func TestVerdict_BusyHealthyLink(t *testing.T) {
 	stand(t, src, prefix+"-busy", at(topic, 0, 1))
 	c := groupsBetween(src, dst, prefix, nil)
 	c.links[0].include = []string{beginning(prefix)}
-	s := newService(t, c)
-	s.repeats = 4 // one line for each topic
-	s.start()
+	s := newService(t, c).start()
 	s.awaitStands(dst, prefix+"-busy", at(topic, 0, 1))
 	s.awaitVerdicts("yes")
 	stop, stopped := make(chan struct{}), make(chan struct{})

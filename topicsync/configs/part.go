@@ -409,7 +409,7 @@ func (p *plan) undo(s subject, key string) {
 }
 
 func (r *pass) tell(as []*altering) {
-	done, topics := 0, 0
+	done, topics, first := 0, 0, ""
 	for _, a := range as {
 		n := 0
 		for _, err := range a.errs {
@@ -418,11 +418,11 @@ func (r *pass) tell(as []*altering) {
 			}
 		}
 		if done += n; n > 0 {
-			topics++
+			topics, first = topics+1, cmp.Or(first, a.topic)
 		}
 	}
 	if done > 0 {
-		r.log.Info("changed settings of target topics", "topics", topics, "settings", done)
+		r.log.Info("changed settings of target topics", "dst_topic", first, "topics", topics, "settings", done)
 	}
 }
 
