@@ -59,11 +59,11 @@ func TestCommands_Output(t *testing.T) {
 	s.command("gaps").want(t, 0).says(t, "FROM")
 	rows(t, s.command("gaps", "-o", "csv"), 0)
 	s.command("gaps", "-o", "json").want(t, 0).says(t, `"gaps": []`)
-	s.command("validate").want(t, 0).says(t, "cluster primary", "cluster backup", "has the right settings", "1 topic with 2 partitions")
+	s.command("validate").want(t, 0).says(t, "cluster primary", "cluster backup", "has the right settings", "1 topic with 2 partitions", "no other writer", "safe: yes")
 	s.command("validate", "-o", "json").want(t, 0).says(t, `"schema": 1`, `"checks"`)
 	// Permissions of both clusters are among the rows. On a busy machine a cluster can seem far: a warning and its remedy.
 	checks := s.command("validate", "-o", "csv")
-	rows(t, checks, 7+2*strings.Count(checks.stdout, " socket buffers,warning,"))
+	rows(t, checks, 9+2*strings.Count(checks.stdout, " socket buffers,warning,"))
 	s.refusals(t, lane)
 	s.overHTTP(t)
 	s.stop()

@@ -268,7 +268,7 @@ func (s *service) nonsense(t *testing.T, topic string) {
 	} {
 		ask(stdin).want(t, 2).says(t, says)
 	}
-	ask("").want(t, 0)
+	ask("").want(t, 2).says(t, "no offsets")
 	ask(topic+", 0, 1\n").want(t, 0).says(t, ",1,exact")
 	ask(topic+",0,1\nno-such,0,1\n").want(t, 5).says(t, ",1,exact", "unknown")
 }
