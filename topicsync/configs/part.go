@@ -63,6 +63,7 @@ type pass struct {
 	written map[string][]change // changes of effective configs that were made, by target topic
 
 	upstreamsRead bool
+	preparing     bool // the topics have no lanes yet
 }
 
 // Pass implements drift.Part. With configs.sync false it changes nothing before a promotion, but still stores the source's
@@ -75,7 +76,7 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	if s.Order != nil && len(s.Order.Topics) > 0 {
 		s.Topics = slices.DeleteFunc(slices.Clone(s.Topics), func(t drift.Topic) bool { return !s.Order.Covers(t.Src) })
 	}
-	r, err := p.run(ctx, s)
+	r, err := p.run(ctx, s, false)
 	switch {
 	case err != nil:
 		return drift.Outcome{Condition: drift.Unreachable, Why: err.Error()}
@@ -86,12 +87,12 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 }
 
 // run compares the topics of a scope.
-func (p *Part) run(ctx context.Context, s drift.Scope) (*pass, error) {
+func (p *Part) run(ctx context.Context, s drift.Scope, preparing bool) (*pass, error) {
 	follows, err := s.Link.Configs.Filter()
 	if err != nil {
 		return nil, err
 	}
-	r := &pass{Part: p, scope: s, exclude: func(key string) bool { return !follows(key) }, missed: make(map[string]error), written: make(map[string][]change)}
+	r := &pass{Part: p, scope: s, preparing: preparing, exclude: func(key string) bool { return !follows(key) }, missed: make(map[string]error), written: make(map[string][]change)}
 	if len(s.Topics) == 0 {
 		return r, nil
 	}
@@ -343,7 +344,14 @@ func (r *pass) write(ctx context.Context, subjects []subject, plans []plan) {
 	if err := r.o.Journal.put(ctx, landed); err != nil { // they are settled in the next pass
 		r.log.Debug("note that settings were written", "error", err)
 	}
-	r.tell(as)
+	var news []*altering
+	for n, a := range as {
+		if r.preparing && plans[of[n]].record.Made {
+			continue // these complete the topic's creation, which was logged
+		}
+		news = append(news, a)
+	}
+	r.tell(news)
 }
 
 // settle notes what became of one change.

@@ -16,7 +16,7 @@ func (p *Part) Prepare(ctx context.Context, s drift.Scope) map[string]error {
 	if len(s.Topics) == 0 {
 		return nil
 	}
-	r, err := p.run(ctx, s)
+	r, err := p.run(ctx, s, true)
 	if err != nil {
 		return nil // Pass reports it
 	}
