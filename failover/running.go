@@ -29,6 +29,7 @@ func (s *Standby) FromNode(k Known) Picture {
 		p.Promotes[kind] = out
 	}
 	seen := s.Seen.All(s.Link.Name)
+	p.Lanes = make([]Lane, 0, len(k.Lanes))
 	for _, st := range k.Lanes {
 		if st.State == model.StateClosed && st.Reason != model.ReasonSourceDeleted {
 			continue // it is not selected any more, or was failed over
