@@ -99,14 +99,15 @@ func TestMirrorMaker_CheckpointsFollowTheGroups(t *testing.T) {
 		return java.Run(t, questions, "org.apache.kafka.connect.mirror.Readers", strings.Join(dst.Brokers(), ","),
 			"org.apache.kafka.connect.mirror.DefaultReplicationPolicy", ".", "primary")
 	}
-	stands := func(at int64) {
+	// Commit metadata is dropped where transaction markers follow the offset, and kept at the end of the log.
+	stands := func(at int64, metadata string) {
 		t.Helper()
 		want := s.translateOne(topic, 0, at)
 		awaitCheckpoint(t, dst, group, there, at, want)
 		answers := ask(fmt.Sprintf("hops primary\nupstream\ntranslate primary %s\nregex primary %s-?\n", group, group))
 		for _, line := range []string{
-			"hops 1", fmt.Sprintf("translate %s %s/0 %d =kept", group, there, want), fmt.Sprintf("translate %s %s/1 0 =kept", group, there),
-			fmt.Sprintf("regex %s %s/0 %d =kept", group, there, want),
+			"hops 1", fmt.Sprintf("translate %s %s/0 %d =%s", group, there, want, metadata), fmt.Sprintf("translate %s %s/1 0 =kept", group, there),
+			fmt.Sprintf("regex %s %s/0 %d =%s", group, there, want, metadata),
 		} {
 			if !slices.Contains(answers, line) {
 				t.Errorf("Java does not say %q but\n%s", line, strings.Join(answers, "\n"))
@@ -117,9 +118,9 @@ func TestMirrorMaker_CheckpointsFollowTheGroups(t *testing.T) {
 		}
 		awaitCommitted(t, dst, group, there, 0, want, 30*time.Second)
 	}
-	stands(990)
+	stands(990, "")
 	moves(110) // a real rewind
-	stands(110)
+	stands(110, "")
 	before := checkpointsOf(t, dst, group)
 
 	s.stop()
@@ -131,7 +132,7 @@ func TestMirrorMaker_CheckpointsFollowTheGroups(t *testing.T) {
 	kafkatest.MustEqual(t, src, dst, same)
 	end := stableEnds(t, src, topic)[topic][0]
 	moves(end)
-	stands(end)
+	stands(end, "kept")
 	after := checkpointsOf(t, dst, group)
 	if diff := gocmp.Diff(before, after[:len(before)]); diff != "" {
 		t.Fatal(diff)
