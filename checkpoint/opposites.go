@@ -177,8 +177,7 @@ func (l *sourceLink) lane(m mirror, src, dst kafka.Meta) Lane {
 	lane.Map, lane.Opening, lane.SrcID = m.inverse, m.opening, m.identity.Dst
 	lane.SrcStart, _ = m.inverse.Start()
 	lane.Readable, _ = m.inverse.End()
-	differs := func(now, was model.TopicID) bool { return !now.IsZero() && !was.IsZero() && now != was }
-	if differs(src.Topics[m.identity.DstTopic].ID, m.identity.Dst) || differs(dst.Topics[m.original].ID, m.identity.Src) {
+	if src.Topics[m.identity.DstTopic].ID.Differs(m.identity.Dst) || dst.Topics[m.original].ID.Differs(m.identity.Src) {
 		lane.Held = model.ReasonRecreated
 	}
 	return lane

@@ -76,11 +76,7 @@ func (w watermarks) complete(later watermarks) {
 // cursor stops at the first open transaction and moves over markers, so every transaction that was open has then ended.
 func (t topicMarks) copied(partition int, l Lane) bool {
 	end := t.ends[partition]
-	return end == 0 || end > 0 && l.Held == "" && !t.recreated(l) && mapEnd(l) >= end
-}
-
-func (t topicMarks) recreated(l Lane) bool {
-	return !t.id.IsZero() && !l.SrcID.IsZero() && t.id != l.SrcID
+	return end == 0 || end > 0 && l.Held == "" && !t.id.Differs(l.SrcID) && mapEnd(l) >= end
 }
 
 // copied reports whether everything below the high watermarks is on the target.
@@ -132,7 +128,7 @@ func (t topicMarks) missing(partition int, l Lane) string {
 		why = l.Waits
 	case l.Map == nil:
 		why = "its lane has not started"
-	case t.recreated(l):
+	case t.id.Differs(l.SrcID):
 		why = "the topic was recreated"
 	}
 	return fmt.Sprintf("%s to be copied up to offset %d (%s)", k, end, why)

@@ -117,7 +117,7 @@ func (l listing) apply(p *Picture, topics []string) {
 		if start, ok := l.starts[kafka.Part{Topic: lane.Topic, Partition: lane.Partition}]; ok && start.Err == nil {
 			lane.Seen.Start, lane.Seen.StartKnown = start.Offset, true
 		}
-		if l.meta != nil && lane.Found && otherTopic(lane.State.Opening.Identity.Src, l.meta.Topics[lane.Topic].ID) {
+		if l.meta != nil && lane.Found && lane.State.Opening.Identity.Src.Differs(l.meta.Topics[lane.Topic].ID) {
 			lane.stopAs(model.ReasonRecreated)
 		}
 	}

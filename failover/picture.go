@@ -197,7 +197,7 @@ func (s *Standby) gather(parts map[model.Lane]kafka.Part, meta kafka.Meta) []Lan
 		if x, ok := seen[id]; ok {
 			l.Seen, l.Readable, l.AsOf, l.Lag = x, x.End, x.At, x.Lag
 		}
-		if l.Found && otherTopic(l.State.Opening.Identity.Dst, part.ID) {
+		if l.Found && l.State.Opening.Identity.Dst.Differs(part.ID) {
 			l.stopAs(model.ReasonTargetLost)
 		}
 		lanes = append(lanes, l)
@@ -205,9 +205,6 @@ func (s *Standby) gather(parts map[model.Lane]kafka.Part, meta kafka.Meta) []Lan
 	slices.SortFunc(lanes, func(a, b Lane) int { return a.Lane.Compare(b.Lane) })
 	return lanes
 }
-
-// otherTopic reports whether two topic ids are known, and differ.
-func otherTopic(a, b model.TopicID) bool { return !a.IsZero() && !b.IsZero() && a != b }
 
 // stopAs records what a node would report of the lane, if none has yet.
 func (l *Lane) stopAs(r model.Reason) {

@@ -102,7 +102,7 @@ func (l *lane) reenterLocked() {
 	if l.ident.DstTopic != l.offered.DstTopic {
 		l.unwantLocked()
 	}
-	if otherID(l.ident.Src, l.offered.Src) { // the old topic's ends say nothing about the new one's
+	if l.ident.Src.Differs(l.offered.Src) { // the old topic's ends say nothing about the new one's
 		l.unknownEndsLocked()
 		l.points = lagPoints{}
 	}
@@ -169,22 +169,19 @@ func (it *intent) repositions(e *entry, owner string) bool {
 	case model.OrderRebuild:
 		return e.found
 	case model.OrderAccept:
-		return e.found && otherID(was.Src, e.ident.Src) && sameTarget(was, e.ident)
+		return e.found && was.Src.Differs(e.ident.Src) && sameTarget(was, e.ident)
 	case model.OrderSkip:
 		back := it.to < e.state.Cursor.Src
-		return e.found && !otherID(was.Src, e.ident.Src) && sameTarget(was, e.ident) && (back || !e.clean(owner))
+		return e.found && !was.Src.Differs(e.ident.Src) && sameTarget(was, e.ident) && (back || !e.clean(owner))
 	case model.OrderRetry:
-		return it.behindGap && e.found && !otherID(was.Src, e.ident.Src) && sameTarget(was, e.ident) && !e.clean(owner)
+		return it.behindGap && e.found && !was.Src.Differs(e.ident.Src) && sameTarget(was, e.ident) && !e.clean(owner)
 	case model.OrderPause, model.OrderResume:
 	}
 	return false
 }
 
-// otherID reports whether two ids are known, and differ.
-func otherID(a, b model.TopicID) bool { return !a.IsZero() && !b.IsZero() && a != b }
-
 func sameTarget(was, now model.Identity) bool {
-	return was.DstTopic == now.DstTopic && !otherID(was.Dst, now.Dst)
+	return was.DstTopic == now.DstTopic && !was.Dst.Differs(now.Dst)
 }
 
 // lostEnd reports whether a lane's target log ends before what was copied, as far as that is stored.

@@ -79,9 +79,9 @@ func (l *lane) compareLocked(a Assignment) {
 		l.limits, l.born = a.Limits, a.Born
 		l.m.spawn(func(context.Context) { l.m.again(reason, l) })
 	case l.state == model.StateStopped && !back:
-	case otherID(was.Src, a.Identity.Src):
+	case was.Src.Differs(a.Identity.Src):
 		l.stopLocked(model.ReasonRecreated, fmt.Sprintf("source topic has id %s now, copied was %s", a.Identity.Src, was.Src))
-	case otherID(was.Dst, a.Identity.Dst):
+	case was.Dst.Differs(a.Identity.Dst):
 		l.stopLocked(model.ReasonTargetLost, fmt.Sprintf("target topic has id %s now, copied to was %s", a.Identity.Dst, was.Dst))
 	case back:
 		l.limits = a.Limits
@@ -139,14 +139,14 @@ func (m *Manager) earlierLanes() []model.Lane {
 func (m *Manager) movedAway(id model.Lane, dst model.TopicID) bool {
 	st, ok := m.view.Lane(id)
 	l := m.lane(id)
-	return ok && otherID(st.Opening.Identity.Dst, dst) && (l == nil || !otherID(st.Opening.Identity.Src, l.picture().now.Src))
+	return ok && st.Opening.Identity.Dst.Differs(dst) && (l == nil || !st.Opening.Identity.Src.Differs(l.picture().now.Src))
 }
 
 // outlived stops a lane that goes on copying into a topic which is another one now.
 func (l *lane) outlived(now model.Identity) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.state != model.StateStopped && !l.releasedLocked() && l.intent == nil && otherID(l.offered.Dst, now.Dst) {
+	if l.state != model.StateStopped && !l.releasedLocked() && l.intent == nil && l.offered.Dst.Differs(now.Dst) {
 		l.stopLocked(model.ReasonTargetLost, fmt.Sprintf("target topic has id %s now and lacks this partition, copied to was %s", now.Dst, l.offered.Dst))
 	}
 }

@@ -232,7 +232,7 @@ func (m *Manager) give(ctx context.Context, o model.Order, l *lane, p picture) (
 	if o.Kind == model.OrderAdopt {
 		it.from, it.logStart = m.adoptFrom(o, p.born), p.src.start
 	}
-	if waits = o.Kind == model.OrderRebuild && p.reason == model.ReasonTargetLost && (p.mustRemake() || otherID(p.now.Dst, p.dstID)); waits {
+	if waits = o.Kind == model.OrderRebuild && p.reason == model.ReasonTargetLost && (p.mustRemake() || p.now.Dst.Differs(p.dstID)); waits {
 		if m.opt.Remake == nil {
 			return nil, false, errors.New("nobody here makes target topics")
 		}

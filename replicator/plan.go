@@ -247,7 +247,7 @@ func planAccept(s *model.OrderStep, p picture) {
 		s.Refused = unknownEnds("source", p.src.err)
 	case p.dst.err != nil:
 		s.Refused = unknownEnds("target", p.dst.err)
-	case otherID(p.stored.Opening.Identity.Dst, p.dstID):
+	case p.stored.Opening.Identity.Dst.Differs(p.dstID):
 		s.Refused = "the target topic was made again too: delete it there, then lockstep lanes rebuild " + p.lane.String()
 	default:
 		s.Does = fmt.Sprintf("copies the new source topic from its offset %d, behind target offset %d; the old one's records stay, and what it held behind offset %d is unknown",

@@ -10,7 +10,7 @@ import (
 // prior is what an entry's next opening hands on of records that the target has already. A target that is copied anew, or another
 // one, has none of them.
 func (e *entry) prior() *offsetsync.Prior {
-	if !e.found || e.next.Anew || !sameTarget(e.state.Opening.Identity, e.ident) || otherID(e.state.Opening.Identity.Src, e.ident.Src) {
+	if !e.found || e.next.Anew || !sameTarget(e.state.Opening.Identity, e.ident) || e.state.Opening.Identity.Src.Differs(e.ident.Src) {
 		return nil
 	}
 	return e.state.Opening.Prior

@@ -29,7 +29,7 @@ func (l *lane) rejoins() bool {
 	}
 	st, ok := l.m.view.Lane(l.id)
 	was := st.Opening.Identity
-	return ok && was.Src == now.Src && !was.Src.IsZero() && !otherID(was.Dst, now.Dst)
+	return ok && was.Src == now.Src && !was.Src.IsZero() && !was.Dst.Differs(now.Dst)
 }
 
 func (l *lane) recreatedLocked() bool {

@@ -85,7 +85,7 @@ func leftBehind(v *cluster.View, ready []topicsync.Ready, target string) (lanes 
 	}
 	v.Each(func(id model.Lane, t *cluster.Topic, l cluster.Lane) {
 		dst, was := now[cluster.TopicKey{Link: id.Link, Topic: id.Topic}], t.Identity.Dst
-		other := !dst.IsZero() && !was.IsZero() && dst != was && !t.Outdated(target)
+		other := dst.Differs(was) && !t.Outdated(target)
 		if other && l.Offered && l.Gone == "" && !comes[id] {
 			lanes = append(lanes, id)
 		}

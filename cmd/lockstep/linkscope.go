@@ -42,5 +42,5 @@ func selects(l config.Link, topic string) bool {
 func (l *link) madeAgain(t drift.Topic) bool {
 	st, copied := l.view.Lane(model.Lane{Link: l.cfg.Name, Topic: t.Src})
 	was := st.Opening.Identity.Src
-	return copied && !was.IsZero() && !t.SrcID.IsZero() && was != t.SrcID
+	return copied && was.Differs(t.SrcID)
 }

@@ -225,7 +225,7 @@ func (m Meta) leaderOf(p Part) (leaderInfo, error) {
 		return leaderInfo{}, kerr.UnknownTopicOrPartition
 	case t.Err != nil:
 		return leaderInfo{}, t.Err
-	case !p.ID.IsZero() && !t.ID.IsZero() && p.ID != t.ID:
+	case p.ID.Differs(t.ID):
 		return leaderInfo{}, fmt.Errorf("topic %s has id %s, expected %s: %w: %w", p.Topic, t.ID, p.ID, ErrRecreated, kerr.UnknownTopicID)
 	}
 	pm, ok := t.Part(p.Partition)

@@ -31,6 +31,9 @@ type TopicID [16]byte
 // IsZero reports whether the id is not known.
 func (id TopicID) IsZero() bool { return id == TopicID{} }
 
+// Differs reports whether both ids are known and belong to different topics.
+func (id TopicID) Differs(other TopicID) bool { return !id.IsZero() && !other.IsZero() && id != other }
+
 // String returns the id as 32 hexadecimal digits.
 func (id TopicID) String() string { return hex.EncodeToString(id[:]) }
 

@@ -260,7 +260,7 @@ func (r *reader) found(e event) error {
 		return nil
 	}
 	t := e.meta.Topics[r.l.topic]
-	if !t.ID.IsZero() && !r.id.IsZero() && t.ID != r.id {
+	if t.ID.Differs(r.id) {
 		return fmt.Errorf("the topic was created again: %w", ErrLost)
 	}
 	if t.Err != nil && stands(t.Err) {

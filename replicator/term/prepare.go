@@ -83,7 +83,7 @@ func find(meta kafka.Meta, part kafka.Part) (kafka.PartMeta, error) {
 		return kafka.PartMeta{}, deniedTopic(topic.Err, "Describe", part.Topic)
 	case topic.Err != nil:
 		return kafka.PartMeta{}, topic.Err
-	case !part.ID.IsZero() && !topic.ID.IsZero() && part.ID != topic.ID:
+	case part.ID.Differs(topic.ID):
 		return kafka.PartMeta{}, fmt.Errorf("%w: the topic has id %s now, not %s", ErrUnknownPartition, topic.ID, part.ID)
 	}
 	if p, ok := topic.Part(part.Partition); ok {
