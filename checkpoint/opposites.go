@@ -14,6 +14,7 @@ import (
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/statelog"
 )
 
 // OppositeOptions are what Opposites work with.
@@ -87,8 +88,7 @@ func (o *Opposites) Refresh(ctx context.Context) error {
 func (o *Opposites) readLinks(ctx context.Context, src kafka.Meta) error {
 	links := make(map[string]*sourceLink, len(o.links))
 	for topic, t := range src.Topics {
-		name, prefixed := strings.CutPrefix(topic, "lockstep.")
-		if name, suffixed := strings.CutSuffix(name, ".state"); prefixed && suffixed && name != "" {
+		if name, ok := statelog.LinkOf(topic); ok {
 			if links[name] = o.links[name]; links[name] == nil || links[name].topicID != t.ID {
 				links[name] = &sourceLink{name: name, topicID: t.ID}
 			}

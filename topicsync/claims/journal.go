@@ -92,19 +92,6 @@ func (j *Journal) Refused(topic string) (r *Refusal, mirror string) {
 	return c.Refusal, c.Mirror
 }
 
-// Refusals returns all refusals, by source topic.
-func (j *Journal) Refusals() map[string]Refusal {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	out := make(map[string]Refusal)
-	for topic, c := range j.claims {
-		if c.Refusal != nil {
-			out[topic] = *c.Refusal
-		}
-	}
-	return out
-}
-
 func (j *Journal) changeCount() int {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -59,7 +58,7 @@ func (u *upstreams) refresh(ctx context.Context) {
 	}
 	logs := make(map[string]*upstreamLog)
 	for name, t := range meta.Topics {
-		if !strings.HasPrefix(name, "lockstep.") || !strings.HasSuffix(name, ".state") {
+		if _, ok := statelog.LinkOf(name); !ok {
 			continue
 		}
 		l := u.logs[name]
