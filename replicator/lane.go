@@ -5,8 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator/batch"
@@ -37,54 +35,6 @@ const (
 	fenced          // a newer term or owner stands on the target: look at the state, then reopen or stop
 	halt            // an operator has to act
 )
-
-// chunk is one partition's share of a fetch answer.
-type chunk struct {
-	gen     uint32
-	from    int64 // the position that was asked for: what lies before it in its first batch is not wanted, or deleted
-	raw     []byte
-	aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction
-	buf     *buffer
-	at      time.Time // of the answer
-	holes   holes
-}
-
-// outgoing is one numbered batch. It keeps its bytes until it is settled, so that it can be sent again unchanged.
-type outgoing struct {
-	lane     *lane
-	raw      []byte
-	count    int64 // records of the term before this batch
-	n        int64
-	srcFrom  int64 // its records' source offsets: [srcFrom, srcTo)
-	srcTo    int64
-	srcEnd   int64 // the cursor's Src once this batch has landed
-	srcEpoch int32
-	maxTS    int64
-	form     form
-	needPlan int // jumps that must be durable before it may be sent
-	buf      *buffer
-	fetched  time.Time
-	final    bool        // it is not to be merged: it was sent, has been through a merge, or must go alone
-	parts    []*outgoing // set while it has no bytes and stands for the merge of these
-}
-
-// outgoingBytes is about the memory that an outgoing takes besides its bytes. It counts where batches are tiny.
-const outgoingBytes = 192
-
-// size is what the batch adds to lane.held.
-func (o *outgoing) size() int64 { return int64(len(o.raw)) + outgoingBytes }
-
-// drop gives up the bytes: nobody may keep them beyond what the budget counts.
-func (o *outgoing) drop() {
-	for _, p := range o.parts {
-		p.drop()
-	}
-	o.raw, o.parts = nil, nil
-	if o.buf != nil {
-		o.buf.release()
-		o.buf = nil
-	}
-}
 
 // place is where the preparation of a lane stands: it runs ahead of the cursor.
 type place struct {
@@ -496,20 +446,4 @@ func (l *lane) stopLocked(r model.Reason, detail string) {
 	if !copied {
 		l.endedWell = l.endedWell && well // how it ended was decided before, or is what was to be found out
 	}
-}
-
-// scan walks the batches of a chunk and notes its holes. It returns the offset after the last whole batch, that batch's leader
-// epoch, and the size of the largest batch, which is 0 when none is whole.
-func (c *chunk) scan() (next int64, epoch int32, largest int64) {
-	epoch = -1
-	for h := range batch.Split(c.raw) {
-		if expected := max(next, c.from); h.BaseOffset > expected {
-			c.holes.add(expected, h.BaseOffset)
-		}
-		if !h.Dense() && h.Magic == 2 && !h.Control() && h.Next() > c.from {
-			c.holes.add(max(h.BaseOffset, c.from), h.Next())
-		}
-		next, epoch, largest = h.Next(), h.LeaderEpoch, max(largest, int64(h.Size()))
-	}
-	return next, epoch, largest
 }
