@@ -233,7 +233,7 @@ func splitExpired(all map[string]map[Key]Base) (live, expired map[string]map[Key
 	return all, expired
 }
 
-// basesOf returns the bases to plan a group with. An expired one counts again when the group has committed anew: it shows that
+// basesOf returns the bases to plan a group with. An expired one counts again when the group has a new commit: it shows that
 // the offset which the target may still have is lockstep's own.
 func (a *attempt) basesOf(group string) map[Key]Base {
 	back := make(map[Key]*Base)

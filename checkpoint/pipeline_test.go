@@ -148,7 +148,7 @@ func TestPipeline_FirstOffsetWaits(t *testing.T) {
 	r.wants("enrich", StateSynced, 50)
 }
 
-// A rewind is followed at once. What the group then reads again is held anew, whatever was observed before.
+// A rewind is followed at once. What the group then rereads is held again, whatever was observed before.
 func TestPipeline_Rewind(t *testing.T) {
 	t.Parallel()
 	r := newPipelineRig(t)

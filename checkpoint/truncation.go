@@ -11,7 +11,7 @@ import (
 // was truncated, and the records from there on are others than the group has read. The Java consumer then resumes at the
 // epoch's end (KIP-320), and so does the group on the target.
 
-// staleEpochAfter is how long a consumer may go on committing records that it fetched before a truncation: the default of
+// staleEpochAfter is how long a consumer may keep committing records that it fetched before a truncation: the default of
 // max.poll.interval.ms. One that still advances in an ended epoch after that does not keep its epoch up to date.
 const staleEpochAfter = 5 * time.Minute
 

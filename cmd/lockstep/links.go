@@ -158,7 +158,7 @@ func (s *links) make(cfg *config.Config, how runMode) error {
 }
 
 // run starts the links and copies until ctx ends, or with once until everything present has been copied. A link that
-// cannot start, or ends by itself, is shown as stopped while others are at work. Changes are taken over as they come.
+// cannot start, or ends without being told to, is shown as stopped while others run. Changes are taken over as they come.
 func (s *links) run(ctx, hard context.Context, how runMode) error {
 	for _, r := range s.now() {
 		s.begin(ctx, hard, how.once, r)

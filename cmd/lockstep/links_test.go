@@ -78,16 +78,16 @@ func TestLinks_Judge(t *testing.T) {
 		over bool
 		err  error
 	}{
-		"all at work":                         {[]*running{works()}, false, nil},
-		"refused at the start, others go on":  {[]*running{works(), linkThat("x", false, true, refusal)}, false, nil},
-		"the only one is refused":             {[]*running{linkThat("x", false, true, refusal)}, true, refusal},
-		"ended later, others go on":           {[]*running{works(), linkThat("x", true, true, refusal)}, false, nil},
-		"the last one ended":                  {[]*running{linkThat("x", true, true, refusal)}, true, refusal},
-		"copied once, one still at it":        {[]*running{works(), linkThat("x", true, true, nil)}, false, nil},
-		"copied once":                         {[]*running{linkThat("x", true, true, nil)}, true, nil},
-		"copied once, another only in part":   {[]*running{linkThat("x", true, true, nil), linkThat("y", true, true, refusal)}, true, refusal},
-		"the only one at work is not ready":   {[]*running{linkThat("x", false, false, nil)}, false, nil},
-		"one that could not be made, and one": {[]*running{works(), {cfg: config.Link{Name: "x"}, done: closed(), err: refusal}}, false, nil},
+		"all at work":                           {[]*running{works()}, false, nil},
+		"refused at the start, others continue": {[]*running{works(), linkThat("x", false, true, refusal)}, false, nil},
+		"the only one is refused":               {[]*running{linkThat("x", false, true, refusal)}, true, refusal},
+		"ended later, others continue":          {[]*running{works(), linkThat("x", true, true, refusal)}, false, nil},
+		"the last one ended":                    {[]*running{linkThat("x", true, true, refusal)}, true, refusal},
+		"copied once, one still at it":          {[]*running{works(), linkThat("x", true, true, nil)}, false, nil},
+		"copied once":                           {[]*running{linkThat("x", true, true, nil)}, true, nil},
+		"copied once, another only in part":     {[]*running{linkThat("x", true, true, nil), linkThat("y", true, true, refusal)}, true, refusal},
+		"the only one at work is not ready":     {[]*running{linkThat("x", false, false, nil)}, false, nil},
+		"one that could not be made, and one":   {[]*running{works(), {cfg: config.Link{Name: "x"}, done: closed(), err: refusal}}, false, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -46,7 +46,8 @@ func (a *app) validateCommand() *cobra.Command {
 		Long: "Check the configuration, and what it needs of both clusters; changes nothing. Permissions are checked for exactly what " +
 			"the configuration asks; what is missing is printed as lines of kafka-acls.sh, for an administrator to run as they are.\n\n" +
 			"It names each topic that lockstep run would not copy, with the remedy: its target topic already holds records, is another link's " +
-			"mirror or is gone, or the copy would return to a cluster that it came from.\n\n" +
+			"mirror or is gone, or the copy would return to a cluster that it came from. For a link that has run, it prints whether a " +
+			"failover would be safe now.\n\n" +
 			"It also measures the round trip to each cluster from this machine, and warns if the brokers' socket buffers limit one partition to " +
 			"less than about 10 MB/s at that distance. Warnings do not change the exit code.\n\nWith --probe it also makes a scratch topic on each " +
 			"target, tries there how the brokers treat sequences, epochs, markers and deletions, says which of lockstep's promises hold, and " +

@@ -81,7 +81,7 @@ type FailoverPlan struct {
 	Findings []Finding      `json:"findings,omitempty"`
 	Steps    []FailoverStep `json:"steps"`
 	RPO      []TopicRisk    `json:"rpo"`
-	Groups   []GroupOutcome `json:"groups,omitempty"` // those that would not simply go on where they stood
+	Groups   []GroupOutcome `json:"groups,omitempty"` // those that would not simply resume at their committed offsets
 }
 
 // GroupOutcome is what a run does, or did, about a consumer group that does not simply go on where it stood.

@@ -25,7 +25,7 @@ func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outco
 		o.Items = append(o.Items, remaining...)
 		return o
 	}
-	if partial(s) { // not noted as Lockstep's own: the link goes on, and would remove what is still staged for other topics
+	if partial(s) { // not noted as Lockstep's own: the link keeps running, and would remove what is still staged for other topics
 		_, err := p.carryOut(ctx, pl)
 		return outcome(s, pl, err)
 	}
@@ -98,7 +98,7 @@ func (p *Part) mayNotAlter(ctx context.Context) bool {
 	if err != nil || resp.ErrorCode != 0 {
 		return false
 	}
-	// Whoever has read the ACLs may describe the cluster: a response without that operation lists none.
+	// A principal that has read the ACLs may describe the cluster: a response without that operation lists none.
 	ops := resp.ClusterAuthorizedOperations
 	return ops&(1<<kmsg.ACLOperationDescribe) != 0 && ops&(1<<kmsg.ACLOperationAlter) == 0
 }

@@ -110,7 +110,7 @@ func TestPart_PromotionNamesAMissingAlter(t *testing.T) {
 	}
 }
 
-// A failover of one topic opens no mirror to producers, and the link that goes on takes nothing back.
+// A failover of one topic opens no mirror to producers, and the link that keeps running takes nothing back.
 func TestPart_PromotesOneTopic(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

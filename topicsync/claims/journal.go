@@ -120,7 +120,7 @@ func (j *Journal) all() map[string]claim {
 	return out
 }
 
-// stops counts the failovers of the whole link, and reports whether one is in force.
+// stops counts the failovers of the whole link, and reports whether one is active.
 func (j *Journal) stops() (n int, inForce bool) {
 	for _, s := range j.view.Stops() {
 		if len(s.Topics) == 0 {

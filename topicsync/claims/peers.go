@@ -79,7 +79,7 @@ func (ps *peers) changed(meta kafka.Meta) bool {
 	return false
 }
 
-// read reads every state topic to its high watermark, for at most timeout. Following goes on afterwards, so the next read
+// read reads every state topic to its high watermark, for at most timeout. The followers keep running, so the next read
 // continues from there.
 func (ps *peers) read(ctx context.Context, meta kafka.Meta, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
