@@ -1,7 +1,6 @@
 package replicator
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -9,6 +8,7 @@ import (
 	"fmt"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 	"lockstep/replicator/internal/logread"
@@ -58,21 +58,6 @@ func but(err, not error) error {
 	}
 	return err
 }
-
-func sameRecord(a, b batch.Record) bool {
-	if !sameBytes(a.Key, b.Key) || !sameBytes(a.Value, b.Value) || len(a.Headers) != len(b.Headers) {
-		return false
-	}
-	for i := range a.Headers {
-		if !bytes.Equal(a.Headers[i].Key, b.Headers[i].Key) || !sameBytes(a.Headers[i].Value, b.Headers[i].Value) {
-			return false
-		}
-	}
-	return true
-}
-
-// sameBytes tells null from empty.
-func sameBytes(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
 
 // digest stands for a record's key, value and headers.
 type digest [sha256.Size]byte
@@ -200,5 +185,5 @@ func (c comparer) same(ctx context.Context, srcOff, dstOff int64) (same, compare
 	if !ok || err != nil {
 		return false, false, but(err, logread.ErrMarker)
 	}
-	return sameRecord(a, b), true, nil
+	return logscan.SameContent(a, b), true, nil
 }
