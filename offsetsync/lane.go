@@ -421,6 +421,9 @@ func (l *lane) state() LaneState {
 		Plan: jumps(o.plan.pts), Landings: landings(o.land.pts), planN: o.plan.total, landN: o.land.total,
 		CaughtUp: l.caughtUp, repaired: l.repaired(),
 	}
+	if o.Adoption != nil {
+		s.AdoptedTo = o.Adoption.To
+	}
 	if o.good != nil {
 		s.Cursor, s.Clean = o.good.Cursor, o.good.Clean
 		if len(o.good.Epochs) > 0 {

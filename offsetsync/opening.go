@@ -34,6 +34,8 @@ type Opening struct {
 	Recreated bool
 	// Prior are records of the source that the target has already. Each opening hands it on to the next one.
 	Prior *Prior
+	// Adoption is nil unless the lane resumed after another program's copy. Store.Open hands it on.
+	Adoption *Adoption
 }
 
 // Closed is how an opening ended, as its successor found it. What the opening's own worker stores later is void.
@@ -67,6 +69,8 @@ type LaneState struct {
 	// CaughtUp is the latest time at which the source is known to have had nothing readable from Cursor on; during a first copy,
 	// when that began. A tombstone that the mirror needs and has not got yet cannot have expired before delete.retention.ms later.
 	CaughtUp time.Time
+	// AdoptedTo is the target offset below which another program wrote the lane's records; 0 if none did.
+	AdoptedTo int64
 
 	planN, landN int64       // stored entries so far
 	repaired     []model.Gap // those of Gaps that no longer apply

@@ -150,6 +150,9 @@ func (s *Store) complete(o *Opening) error {
 		if c.LandN == 0 {
 			c.LandN = st.landN
 		}
+		if o.Adoption == nil {
+			o.Adoption = st.Opening.inheritedBy(*o)
+		}
 	}
 	o.Closed = &c
 	return nil
