@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"lockstep/internal/input"
+	"time"
 )
 
 // missing reports what is required and was not given, or was given as nothing.
@@ -64,7 +65,8 @@ func (l *loader) check() {
 	for i := range l.config.Links {
 		l.checkLink(i)
 		l.checkReverse(i)
-		l.checkDrill(i)
+		l.checkEvery(i, "drill", l.config.Links[i].Drill.Every, leastDrill)
+		l.checkEvery(i, "verify", l.config.Links[i].Verify.Every, leastVerify)
 	}
 	l.checkLinkNames()
 	l.checkLoops()
@@ -190,5 +192,13 @@ func (l *loader) checkLinkNames() {
 			wrong = fmt.Sprintf("%s differs from %s of links[%d] only in dots and underscores, which Kafka treats as the same", quote(link.Name), quote(other), j)
 		}
 		l.fault(Fault{Place: l.place(at, l.whole()), What: wrong, Allowed: "a name that no other link has"}, at)
+	}
+}
+
+// checkEvery rejects a schedule of link i whose interval is shorter than least.
+func (l *loader) checkEvery(i int, section string, every Duration, least time.Duration) {
+	at := path{"links", index(i), section, "every"}
+	if l.ok(at) && every > 0 && time.Duration(every) < least {
+		l.fault(Fault{Place: l.place(at, l.whole()), What: every.String() + " is less than " + Duration(least).String(), Allowed: l.schema.at(at).allowed()}, at)
 	}
 }

@@ -80,6 +80,7 @@ type Link struct {
 	Groups            Groups      `yaml:"groups" json:"groups"`
 	MirrorMaker       MirrorMaker `yaml:"mirrormaker" json:"mirrormaker"`
 	Drill             Drill       `yaml:"drill" json:"drill"`
+	Verify            Verify      `yaml:"verify" json:"verify"`
 	Limits            LinkLimits  `yaml:"limits" json:"limits"`
 	Failover          Failover    `yaml:"failover" json:"failover"`
 

@@ -27,11 +27,3 @@ func drillKeys() []Key {
 			Help:    "Interval between automatic drills."},
 	}
 }
-
-// checkDrill refuses drills that would follow each other all the time.
-func (l *loader) checkDrill(i int) {
-	at := path{"links", index(i), "drill", "every"}
-	if every := l.config.Links[i].Drill.Every; l.ok(at) && every > 0 && time.Duration(every) < leastDrill {
-		l.fault(Fault{Place: l.place(at, l.whole()), What: every.String() + " is less than " + Duration(leastDrill).String(), Allowed: l.schema.at(at).allowed()}, at)
-	}
-}

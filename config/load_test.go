@@ -39,6 +39,7 @@ func TestLoad_SmallestFile(t *testing.T) {
 			Groups: Groups{Include: []string{".*"}, Exclude: []string{"console-consumer-.*", "connect-.*", "__.*"}, Rename: "{group}",
 				Interval: Duration(2 * time.Second), Sync: true, MaxRewind: 10_000, RewindHold: Duration(5 * time.Minute), Pipelines: []string{}},
 			MirrorMaker: MirrorMaker{OffsetSyncs: "target", Separator: "."},
+			Verify:      Verify{BytesPerSecond: 20_000_000},
 		}},
 		Snapshots: Snapshots{Clusters: []string{}, KeepLast: 10, KeepFor: Duration(30 * 24 * time.Hour)},
 	}
@@ -82,6 +83,7 @@ func TestLoad_EveryKey(t *testing.T) {
 				MaxRewind: 5, RewindHold: Duration(90 * time.Minute), Pipelines: []string{"g"}},
 			MirrorMaker: MirrorMaker{Topics: true, OffsetSyncs: "source", Separator: "__"},
 			Failover:    Failover{FenceAs: "a.b"}, Drill: Drill{Every: Duration(168 * time.Hour)},
+			Verify: Verify{Every: Duration(time.Hour), BytesPerSecond: 1_000_000},
 		}},
 		Snapshots: Snapshots{Store: "s3://bucket/folder?region=here", Every: Duration(time.Hour), Clusters: []string{"c"}, KeepLast: 3, KeepFor: Duration(48 * time.Hour)},
 	}

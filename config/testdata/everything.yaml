@@ -77,6 +77,9 @@ links:
       separator: "__"
     drill:
       every: 168h
+    verify:
+      every: 1h
+      bytes_per_second: 1MB/s
     limits:
       bytes_per_second: 5MB/s
     failover:

@@ -496,6 +496,18 @@ links:
       # Default: 0s. Variable: LOCKSTEP_LINKS__<N>__DRILL__EVERY.
       # Reload: immediately.
       every: "0s"
+    # Scheduled comparison of both clusters.
+    verify:
+      # Interval between runs; each resumes where the last stopped.
+      # Allowed: a duration with its unit, such as 1h, at least 1s; 0 for never.
+      # Default: 0s. Variable: LOCKSTEP_LINKS__<N>__VERIFY__EVERY.
+      # Reload: immediately.
+      every: "0s"
+      # Read limit for both clusters together; 0 is unlimited.
+      # Allowed: a number of bytes per second or a size such as 64MiB.
+      # Default: 20MB/s. Variable: LOCKSTEP_LINKS__<N>__VERIFY__BYTES_PER_SECOND.
+      # Reload: immediately.
+      bytes_per_second: 20MB/s
 
 # Programs that a failover runs, with the run as JSON on standard input.
 hooks:

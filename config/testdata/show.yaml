@@ -104,6 +104,9 @@ links:
       separator: __
     drill:
       every: 168h
+    verify:
+      every: 1h
+      bytes_per_second: 1000000
     limits:
       bytes_per_second: 5000000
     failover:
