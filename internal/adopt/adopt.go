@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
@@ -106,11 +107,11 @@ func (m *matcher) run(ctx context.Context) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	ahead, err := m.source.after(ctx, last.src+1, nearby)
+	ahead, aborted, err := m.source.after(ctx, last.src+1, nearby)
 	if err != nil {
 		return Result{}, err
 	}
-	mapped, err := m.align(ctx, last, ahead)
+	mapped, err := m.align(ctx, last, slices.Concat(ahead, aborted))
 	if err != nil {
 		return Result{}, err
 	}
@@ -131,7 +132,7 @@ func (m *matcher) afterRetention(ctx context.Context, newest entry, noMatch erro
 	if start == 0 || stored >= start {
 		return Result{}, noMatch
 	}
-	oldest, err := m.source.after(ctx, start, nearby)
+	oldest, _, err := m.source.after(ctx, start, nearby)
 	if err != nil {
 		return Result{}, err
 	}

@@ -109,20 +109,22 @@ func (s *side) lowestPossible(ctx context.Context, es []entry) (int64, error) {
 	return got.Offset, nil
 }
 
-// after returns the first n records from an offset on that are not aborted.
-func (s *side) after(ctx context.Context, from int64, n int) (out []entry, _ error) {
+// after returns the first n records from an offset on that are not aborted, and up to n aborted ones among them.
+func (s *side) after(ctx context.Context, from int64, n int) (records, aborted []entry, _ error) {
 	for e, err := range s.entries(ctx, from, s.End) {
-		if err != nil {
-			return nil, err
+		switch {
+		case err != nil:
+			return nil, nil, err
+		case !e.aborted:
+			records = append(records, e)
+		case len(aborted) < n:
+			aborted = append(aborted, e)
 		}
-		if !e.aborted {
-			out = append(out, e)
-		}
-		if len(out) == n {
+		if len(records) == n {
 			break
 		}
 	}
-	return out, nil
+	return records, aborted, nil
 }
 
 // before returns the last n records below an offset, in log order.
