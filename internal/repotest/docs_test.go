@@ -64,7 +64,7 @@ func TestDocs_NamedTestsExist(t *testing.T) {
 				t.Errorf("%s names %s, which does not exist", doc, q)
 			}
 		}
-		if doc == "docs/testing.md" && named == 0 {
+		if doc == promises && named == 0 {
 			t.Errorf("%s names no test: either it or this test is broken", doc)
 		}
 	}

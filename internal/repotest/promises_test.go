@@ -8,6 +8,8 @@ import (
 	"testing"
 )
 
+const promises = "e2e/PROMISES.md"
+
 // onlyLong starts the one promise that needs no test in the gate: Flink and Spark bring 370 MB of jars.
 const onlyLong = "jobs that keep offsets of their own"
 
@@ -23,10 +25,8 @@ func TestPromises_EachHasATestInTheGate(t *testing.T) {
 	long, exists := regexp.MustCompile(strings.TrimSpace(string(out))), testNames(t, repo)
 	inGate := func(name string) bool { return exists[name] && !long.MatchString(name) }
 
-	_, section, _ := strings.Cut(read(t, repo, "docs/testing.md"), "\n## Promises and their tests\n")
-	section, _, _ = strings.Cut(section, "\n## ")
 	excepted := false
-	for line := range strings.Lines(section) {
+	for line := range strings.Lines(read(t, repo, promises)) {
 		row, ok := strings.CutPrefix(line, "| ")
 		promise, tests, _ := strings.Cut(row, " |")
 		switch {
@@ -38,6 +38,6 @@ func TestPromises_EachHasATestInTheGate(t *testing.T) {
 		}
 	}
 	if !excepted {
-		t.Errorf("docs/testing.md has no promise %q: either its table or this test is out of date", onlyLong)
+		t.Errorf("%s has no promise %q: either its table or this test is out of date", promises, onlyLong)
 	}
 }
