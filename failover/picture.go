@@ -17,6 +17,7 @@ import (
 	"lockstep/replicator"
 	"lockstep/replicator/term"
 	"lockstep/topicsync/drift"
+	"lockstep/verify"
 )
 
 // Picture is how a link stands: everything that a plan depends on. Nothing of it is changed.
@@ -49,6 +50,8 @@ type Picture struct {
 	// the picture is a running node's own.
 	Reported        time.Time
 	Silent, Running bool
+	// Mismatches are what verifications found.
+	Mismatches []verify.Mismatch
 	// Problems are findings that were made elsewhere.
 	Problems []model.Finding
 }
@@ -163,6 +166,9 @@ func (s *Standby) picture(topics []string) Picture {
 		Problems: slices.Clone(s.Problems)}
 	if beat, ok := s.View.LastBeat(); ok && beat.At.After(p.Reported) {
 		p.Reported = beat.At
+	}
+	if s.Verified != nil {
+		p.Mismatches = s.Verified.Mismatches()
 	}
 	narrow(p.Inventory.Topics, topics)
 	for _, pause := range s.View.Pauses() {

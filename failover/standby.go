@@ -10,6 +10,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/topicsync/drift"
+	"lockstep/verify"
 )
 
 // Standby is the target of a link with everything that its state topic tells, which a run works on. The view has to be running.
@@ -24,6 +25,8 @@ type Standby struct {
 	Seen     *Sightings
 	// Inventory has the source's topics and groups as they were stored last. Optional.
 	Inventory *InventoryLog
+	// Verified has the mismatches that verifications found. Optional.
+	Verified *verify.Results
 	// Expires reports whether the mirror of a source topic deletes records by a retention of its own. Optional.
 	Expires func(topic string) bool
 	// Problems are findings about the link that come from outside this package.

@@ -22,6 +22,7 @@ func Judge(p Picture, o model.FailoverOptions) []model.Finding {
 	v.checkRequests()
 	v.checkTopics()
 	v.checkLanes()
+	v.checkMismatches()
 	v.checkGroups()
 	v.checkPromotion()
 	return v.findings()

@@ -219,6 +219,15 @@ func (v *View) Lane(l model.Lane) (LaneState, bool) {
 	return s.state(), true
 }
 
+// Holds reports whether a lane's mirror may still hold records of opening n or an earlier one. It is false after a rebuild, after
+// either topic was recreated, and once those openings were trimmed.
+func (v *View) Holds(l model.Lane, n uint64) bool {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	s := v.lanes[l]
+	return s != nil && len(s.queue) > 0 && s.oldest <= n
+}
+
 // Lanes returns all lanes that have been opened, in order.
 func (v *View) Lanes() []model.Lane {
 	v.mu.RLock()

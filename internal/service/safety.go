@@ -35,7 +35,7 @@ func (r *running) safety(s replicator.LinkStatus) api.Safety {
 		known.TargetStarts = *starts
 	}
 	target := failover.Standby{Link: *l.selection.Load(), View: l.View, Seen: l.Seen, Inventory: l.Inventory, Expires: l.Configs.Expires,
-		Problems: standby.ClaimFindings(l.Claims)}
+		Verified: l.Verified, Problems: standby.ClaimFindings(l.Claims)}
 	for _, f := range l.findings() {
 		if f.Vital {
 			target.Problems = append(target.Problems, standby.StateFinding(l.cfg.Name, f.Detail, f.Remedy))
@@ -137,4 +137,7 @@ func (l *link) readTargetStarts(ctx context.Context, ids []model.Lane) {
 		}
 	}
 	l.facts.targetStarts.Store(&starts)
+	if err := l.Verified.Expire(ctx, starts); err != nil && ctx.Err() == nil {
+		l.log.Debug("cannot remove expired mismatches", "error", err)
+	}
 }

@@ -193,7 +193,7 @@ func (o *Offline) ForFailover(ctx context.Context, name string) (*failover.Stand
 	}
 	return &failover.Standby{Link: cfg, Src: src, Fence: fence, Dst: l.Dst, View: l.View, Store: l.NewStore(),
 		Bases: l.Bases, Journal: l.Runs, Seen: l.Seen, Inventory: l.Inventory, Expires: l.Configs.Expires, Problems: ClaimFindings(l.Claims),
-		Copies: l.Configs.Copies, Settings: settings,
+		Copies: l.Configs.Copies, Settings: settings, Verified: l.Verified,
 		Parts: parts, Hooks: o.cfg.Hooks, Log: o.log}, nil
 }
 

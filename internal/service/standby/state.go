@@ -19,6 +19,7 @@ import (
 	"lockstep/topicsync/configs"
 	"lockstep/topicsync/drift"
 	"lockstep/topicsync/quota"
+	"lockstep/verify"
 )
 
 // State is what a link has stored in its state topic. A running link and a command read it the same way.
@@ -34,6 +35,7 @@ type State struct {
 	Seen      *failover.Sightings
 	Inventory *failover.InventoryLog
 	Drills    *drill.Reports
+	Verified  *verify.Results
 	Claims    *claims.Journal
 	acls      *acl.Journal
 	quotas    *quota.Journal
@@ -47,7 +49,7 @@ func NewState(dst *kafka.Cluster, link string, logger *slog.Logger) State {
 	return State{Dst: dst, StateLog: log, View: view, Bases: checkpoint.NewBases(view, log), History: checkpoint.NewHistory(view, log),
 		Configs: configs.NewJournal(view, log), acls: acl.NewJournal(view, log), quotas: quota.NewJournal(view, log),
 		Runs: failover.NewJournal(view, log), Seen: failover.NewSightings(view, log), Inventory: failover.NewInventoryLog(view, log),
-		Drills: drill.NewReports(view, log), Claims: claims.NewJournal(view, log)}
+		Drills: drill.NewReports(view, log), Verified: verify.NewResults(view, log), Claims: claims.NewJournal(view, log)}
 }
 
 // NewStore returns a writer of the state that has an id of its own.

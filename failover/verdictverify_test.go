@@ -1,0 +1,43 @@
+package failover
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"lockstep/internal/model"
+	"lockstep/verify"
+)
+
+func TestJudge_Mismatches(t *testing.T) {
+	t.Parallel()
+	const found = "record range orders/0 (1 changed record at source offset 7 and target offset 9) verified as different on source and target"
+	for name, c := range map[string]struct {
+		change       func(*Picture)
+		topics       []string
+		unsafe, note string
+	}{
+		"source down": {unsafe: found + "; lockstep verify dr --acknowledge --reason TEXT accepts the difference"},
+		"source up": {change: func(p *Picture) { p.Source = nil },
+			unsafe: found + "; lockstep lanes rebuild dr:orders/0 copies the partition again; or lockstep verify dr --acknowledge --reason TEXT accepts the difference"},
+		"its topic":             {topics: []string{"orders"}, unsafe: found + "; lockstep verify dr --topics orders --acknowledge --reason TEXT accepts the difference"},
+		"another topic":         {topics: []string{"payments"}},
+		"deleted by the target": {change: func(p *Picture) { p.Lanes[0].TargetStart = 10 }},
+		"acknowledged": {change: func(p *Picture) { p.Mismatches[0].Ack = &verify.Ack{By: "ann@ops", Reason: "a test record", At: t0} },
+			note: found + ", acknowledged by ann@ops at " + timeText(t0) + ": a test record"},
+	} {
+		p := picture(lane("orders", 0), lane("payments", 0))
+		p.Mismatches = []verify.Mismatch{{Lane: p.Lanes[0].Lane,
+			Finding: verify.Finding{Kind: verify.Changed, Source: verify.Range{From: 7, To: 8}, Target: verify.Range{From: 9, To: 10}, Records: 1}}}
+		if c.change != nil {
+			c.change(&p)
+		}
+		findings := Judge(p, model.FailoverOptions{Topics: c.topics})
+		if got := strings.Join(model.Texts(findings, model.LevelUnsafe), "\n"); got != c.unsafe {
+			t.Errorf("%s: unsafe: %s\nwant: %s", name, got, c.unsafe)
+		}
+		if notes := model.Texts(findings, model.LevelNote); c.note != "" && !slices.Contains(notes, c.note) {
+			t.Errorf("%s: notes: %q", name, notes)
+		}
+	}
+}

@@ -1,0 +1,174 @@
+package verify
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"lockstep/internal/model"
+	"lockstep/internal/phrase"
+	"lockstep/internal/statelog"
+	"lockstep/offsetsync"
+)
+
+// The parts of keys in the state topic. DESIGN.md lists the records.
+const (
+	keyVerify   = "verify"
+	keyRun      = "run"
+	keyPosition = "position"
+	keyMismatch = "mismatch"
+	keyAck      = "ack"
+
+	storedVersion = 1
+)
+
+// The kinds that only stored mismatches have.
+const (
+	kindSeveral    Kind = "several"    // findings of any kind within the ranges, for which a list had no room
+	kindUnreadable Kind = "unreadable" // the stored record is damaged, or from a newer release
+)
+
+// Mismatch is a stored finding.
+type Mismatch struct {
+	Lane model.Lane `json:"-"`
+	Finding
+	// Opening is the lane's newest opening at the time of the finding. The mismatch is void once the mirror holds none of it.
+	Opening uint64    `json:"opening"`
+	At      time.Time `json:"at"`
+	// Ack is nil while the mismatch is open.
+	Ack *Ack `json:"-"`
+
+	id   string
+	read uint64 // the value of Results.reads when its record was read
+}
+
+// Ack is an operator's acknowledgement of a mismatch.
+type Ack struct {
+	By     string    `json:"by"`
+	Reason string    `json:"reason"`
+	At     time.Time `json:"at"`
+}
+
+// LastRun is the latest run that reached the end of all lanes.
+type LastRun struct {
+	At time.Time `json:"at"`
+	// Failed lanes could not be read; Error is the cause for the first of them.
+	Failed int    `json:"failed,omitempty"`
+	Error  string `json:"error,omitempty"`
+	// Succeeded is when the latest run without a failed lane ended.
+	Succeeded time.Time `json:"succeeded,omitzero"`
+}
+
+type (
+	mismatchValue struct {
+		V int `json:"v"`
+		Mismatch
+	}
+	ackValue struct {
+		V int `json:"v"`
+		Ack
+	}
+	positionValue struct {
+		V int `json:"v"`
+		Position
+		Opening uint64 `json:"opening"`
+	}
+	runValue struct {
+		V int `json:"v"`
+		LastRun
+	}
+)
+
+// newMismatch gives a finding an id that every process derives alike.
+func newMismatch(l model.Lane, f Finding, opening uint64, at time.Time) Mismatch {
+	h := fnv.New64a()
+	fmt.Fprintln(h, f.Kind, f.Source.From, f.Source.To, f.Target.From, f.Target.To, f.Records, opening)
+	return Mismatch{Lane: l, Finding: f, Opening: opening, At: at, id: strconv.FormatUint(h.Sum64(), 16)}
+}
+
+// decodeMismatch never fails: skipping a record would turn the failover verdict to yes.
+func decodeMismatch(e statelog.Entry) Mismatch {
+	var v mismatchValue
+	if offsetsync.DecodeJSON(e.Key, e.Value, &v) != nil || v.Records < 1 {
+		all := Range{0, math.MaxInt64}
+		return Mismatch{Finding: Finding{Kind: kindUnreadable, Source: all, Target: all, Records: 1}, Opening: math.MaxUint64, At: e.Time}
+	}
+	return v.Mismatch
+}
+
+// String names the lane, the kind and the offsets.
+func (m Mismatch) String() string {
+	return fmt.Sprintf("%s/%d: %s", m.Lane.Topic, m.Lane.Partition, m.Detail())
+}
+
+// Detail names the kind and the offsets.
+func (m Mismatch) Detail() string {
+	what := string(m.Kind)
+	switch m.Kind {
+	case kindUnreadable:
+		return "a stored mismatch that this release cannot read"
+	case kindSeveral:
+		what = "more differing"
+	}
+	var where []string
+	for i, r := range []Range{m.Source, m.Target} {
+		side := []string{"source", "target"}[i]
+		if r.Len() == 1 {
+			where = append(where, fmt.Sprintf("%s offset %d", side, r.From))
+		} else if r.Len() > 1 {
+			where = append(where, fmt.Sprintf("%s offsets %d to %d", side, r.From, r.To-1))
+		}
+	}
+	return phrase.Count(m.Records, what+" record") + " at " + strings.Join(where, " and ")
+}
+
+// Deleted reports whether a mirror with this log start offset has deleted the place of the mismatch.
+func (m Mismatch) Deleted(targetStart int64) bool {
+	return targetStart > max(m.Target.From, m.Target.To-1)
+}
+
+func (m Mismatch) compare(o Mismatch) int {
+	return cmp.Or(m.Lane.Compare(o.Lane), cmp.Compare(m.Target.From, o.Target.From), cmp.Compare(m.Source.From, o.Source.From), cmp.Compare(m.id, o.id))
+}
+
+// AcknowledgeCommand returns the command that acknowledges the open mismatches of some topics, or of all.
+func AcknowledgeCommand(link string, topics []string) string {
+	only := ""
+	if len(topics) > 0 {
+		only = " --topics " + phrase.ShellWord(strings.Join(topics, ","))
+	}
+	return "lockstep verify " + link + only + " --acknowledge --reason TEXT"
+}
+
+// Remedy says how an open mismatch of a lane is removed. The acknowledgement is limited to topics, unless that is empty.
+func Remedy(l model.Lane, topics []string) string {
+	return "lockstep lanes rebuild " + l.String() + " copies the partition again; or " + AcknowledgeCommand(l.Link, topics) + " accepts the difference"
+}
+
+// laneEntry returns the tombstone of one of a lane's records.
+func laneEntry(l model.Lane, kind string, id ...string) statelog.Entry {
+	key := statelog.Key(append([]string{keyVerify, kind, l.Topic, strconv.Itoa(int(l.Partition))}, id...)...)
+	return statelog.Entry{Partition: statelog.PartitionOf(l.Topic, l.Partition), Key: key}
+}
+
+func (m Mismatch) entry() statelog.Entry {
+	return withValue(laneEntry(m.Lane, keyMismatch, m.id), mismatchValue{storedVersion, m})
+}
+
+func (m Mismatch) tombstones() []statelog.Entry {
+	return []statelog.Entry{laneEntry(m.Lane, keyMismatch, m.id), laneEntry(m.Lane, keyAck, m.id)}
+}
+
+func (r LastRun) entry() statelog.Entry {
+	return withValue(statelog.Entry{Partition: statelog.LinkPartition, Key: statelog.Key(keyVerify, keyRun)}, runValue{storedVersion, r})
+}
+
+func withValue[V mismatchValue | ackValue | positionValue | runValue](e statelog.Entry, v V) statelog.Entry {
+	e.Value, _ = json.Marshal(v) // fails only for a year above 9999
+	return e
+}
