@@ -288,6 +288,9 @@ type Offset struct {
 	// NeverCopied is the number of source offsets between the one asked for and the first that was copied
 	// (before_start only).
 	NeverCopied int64 `json:"never_copied,omitempty"`
+	// Unmapped is set with before_start when the topic was adopted and its offset map does not reach back so far. The result is
+	// then the log start offset, so that no record is skipped.
+	Unmapped bool `json:"unmapped,omitempty"`
 	// Ahead is how far the offset asked for lies beyond what was copied (ahead only).
 	Ahead int64 `json:"ahead,omitempty"`
 	// Group is whose position was asked for, where that is a group's; TargetGroup its name on the target. PositionFrom

@@ -19,6 +19,7 @@ type Row struct {
 	Translated int64 // its translation, -1 none
 	Kind       offsetsync.Kind
 	Off        int64 // of the translation: offsets never copied (before_start), or beyond the cursor (ahead)
+	Unmapped   bool  // see offsetsync.Map.Unmapped
 	Target     int64 // committed on the target, -1 none
 	Metadata   string
 

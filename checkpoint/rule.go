@@ -129,7 +129,9 @@ func (q *place) translate() {
 		r.Detail = truncatedAt(end, r.Source)
 	}
 	r.Kind, r.Off, r.Translated = t.Kind, t.Off, q.raise(t.Offset)
-	switch {
+	switch r.Unmapped = q.lane.Map.Unmapped(t); {
+	case r.Unmapped:
+		r.Detail = fmt.Sprintf("the offset map of the adopted topic starts at source offset %d, so the group resumes at the target's log start and reads records again", r.Source+t.Off)
 	case r.Translated > t.Offset:
 		r.Detail = fmt.Sprintf("target offsets %d to %d are no longer in the target's log", t.Offset, min(q.lane.DstStart, r.Translated)-1)
 	case t.Kind == offsetsync.BeforeStart:
@@ -147,8 +149,12 @@ func (q *place) raise(dst int64) int64 {
 		return dst
 	}
 	m := q.lane.Map
+	first := m.Invert(q.lane.DstStart)
+	if m.Unmapped(first) {
+		return q.lane.DstStart
+	}
 	_, end := m.End()
-	return min(max(m.Translate(m.Invert(q.lane.DstStart).Offset).Offset, q.lane.DstStart), end)
+	return min(max(m.Translate(first.Offset).Offset, q.lane.DstStart), end)
 }
 
 // decide is the three-way rule: base is what lockstep wrote last, theirs what the target has, ours what it should have.
@@ -166,6 +172,8 @@ func (q *place) decide() {
 		q.synced()
 	case q.s.accept:
 		q.write("accepted")
+	case theirs >= 0 && !q.mine && q.adopted(theirs, ours):
+		q.write(fmt.Sprintf("replaces offset %d, which was committed before the topic was adopted", theirs))
 	case theirs >= 0 && !q.mine:
 		r.State, r.Detail = StateExistsOnTarget, fmt.Sprintf("the target had committed offset %d before lockstep wrote anything", theirs)
 	case theirs >= 0 && !q.base.wrote(theirs, q.p.Now):
@@ -175,6 +183,13 @@ func (q *place) decide() {
 	default:
 		q.write("")
 	}
+}
+
+// adopted reports whether an offset on the target counts as a commit of the program whose copy the lane adopted. An offset that
+// is ahead of ours counts only in a group that never had members there: consumers may have got that far themselves.
+func (q *place) adopted(theirs, ours int64) bool {
+	to, ok := q.lane.Map.AdoptedTo()
+	return ok && theirs <= to && (theirs < ours || q.s.target.Protocol == "")
 }
 
 // synced is where the target has what it should. A base that says otherwise is brought in line: somebody else wrote the

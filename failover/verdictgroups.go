@@ -201,6 +201,10 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		if l == nil {
 			continue
 		}
+		if unmapped(l, o.source) {
+			v.add(entry{level: model.LevelWarning, kind: "group_unmapped", noun: "group",
+				text: "before the offset map of an adopted topic: consumers resume at the mirror's log start and read records again"}, fmt.Sprintf("%s in %s", name, o.Key))
+		}
 		switch h, missing := v.missingHead(l); {
 		case !missing || o.source >= h.to || l.Expires && o.source < h.from:
 		case h.deleted:

@@ -19,6 +19,7 @@ func (v *verdict) checkLanes() {
 		}
 		if v.checkState(l, recent(l.Topic) || v.newerThanInventory(l)) {
 			v.checkLogStart(l)
+			v.checkUnmapped(l)
 			v.checkGaps(l)
 		}
 		if l.Readable < 0 && !l.Extra {
@@ -106,9 +107,12 @@ func (v *verdict) missingHead(l *Lane) (head, bool) {
 	}
 	held := l.State.Map
 	_, firstDst := held.Start()
-	if l.TargetStart > firstDst {
+	if l.TargetStart > firstDst || held.HasUnmapped() {
 		held = held.Clone()
 		held.DropBefore(l.TargetStart)
+	}
+	if held.HasUnmapped() {
+		return head{}, false // checkUnmapped says that it is not known
 	}
 	h := head{from: l.Seen.Start}
 	h.to, _ = held.Start()
@@ -142,6 +146,22 @@ func (v *verdict) checkLogStart(l *Lane) {
 		e.text = "on the source and never copied: the lane started at a later offset"
 	}
 	v.add(e, rangeText(l, h.from, h.to))
+}
+
+// checkUnmapped names the source offsets of an adopted lane that were not compared with the mirror.
+func (v *verdict) checkUnmapped(l *Lane) {
+	if !l.Seen.StartKnown || !unmapped(l, l.Seen.Start) {
+		return
+	}
+	to, _ := l.State.Map.Start()
+	v.add(entry{level: model.LevelNote, kind: "adopted_unmapped", noun: "lane",
+		text: "adopted, with older records that another program copied and lockstep has not compared"}, rangeText(l, l.Seen.Start, to))
+}
+
+// unmapped reports whether a source offset is before the map of an adopted lane whose mirror still holds older records.
+func unmapped(l *Lane, src int64) bool {
+	m := l.State.Map
+	return m != nil && m.Unmapped(m.Translate(src)) && m.Unmapped(m.Invert(l.TargetStart))
 }
 
 func rangeText(l *Lane, from, to int64) string {

@@ -1,15 +1,127 @@
 package offsetsync
 
-// Adoption says that a lane resumed after records that another program had copied.
+import (
+	"context"
+	"fmt"
+	"iter"
+
+	"lockstep/internal/model"
+)
+
+// Adoption says that a lane resumed after what another program had copied.
 type Adoption struct {
 	// To is the target offset below which the other program wrote.
 	To int64 `json:"to"`
 }
 
-// inheritedBy returns the adoption that the opening after prev carries on. A rebuild or another topic ends it.
-func (o Opening) inheritedBy(next Opening) *Adoption {
-	if _, same := merge(o.Identity, next.Identity); !same || next.Anew || next.Recreated {
+// Unmapped describes copies that the target holds before the map's start: those of source offsets [SrcFrom, SrcTo), from target
+// offset DstFrom on. Which record is where is not known.
+type Unmapped struct {
+	SrcFrom int64 `json:"src_from"`
+	SrcTo   int64 `json:"src_to"`
+	DstFrom int64 `json:"dst_from"`
+}
+
+// AdoptedTo returns the target offset below which another program wrote. It reports false for a lane that was not adopted.
+func (m *Map) AdoptedTo() (int64, bool) {
+	if m.adoption == nil {
+		return 0, false
+	}
+	return m.adoption.To, true
+}
+
+// HasUnmapped reports whether the target holds copies before the map's start.
+func (m *Map) HasUnmapped() bool { return m.unmapped != nil }
+
+// Unmapped reports whether a translation of m is for an offset before such copies end. Its result is then the first of them, so
+// that a consumer reads records again and skips none.
+func (m *Map) Unmapped(t Translation) bool { return t.Kind == BeforeStart && m.unmapped != nil }
+
+// from returns what is left when the target's log starts at dst, of copies that end at target offset end.
+func (u *Unmapped) from(dst, end int64) *Unmapped {
+	switch {
+	case u == nil || dst >= end:
+		return nil
+	case dst <= u.DstFrom:
+		return u
+	}
+	return &Unmapped{u.SrcFrom, u.SrcTo, dst}
+}
+
+// inverseUnmapped returns the unmapped copies for a map that goes the other way.
+func (m *Map) inverseUnmapped() *Unmapped {
+	if m == nil || m.unmapped == nil || m.unmapped.SrcFrom >= m.start.Src {
 		return nil
 	}
-	return o.Adoption
+	return &Unmapped{SrcFrom: m.unmapped.DstFrom, SrcTo: m.Translate(m.start.Src).Offset, DstFrom: m.unmapped.SrcFrom}
+}
+
+// inherit carries on what the opening before knew of an adoption. A rebuild or another topic ends it.
+func (o *Opening) inherit(prev Opening) {
+	if _, same := merge(prev.Identity, o.Identity); !same || o.Anew || o.Recreated {
+		return
+	}
+	if o.Adoption == nil {
+		o.Adoption = prev.Adoption
+	}
+	if o.Unmapped == nil {
+		o.Unmapped = prev.Unmapped
+	}
+}
+
+// First returns o as the first opening of a lane for which Lane reports false. An adoption that was not finished may be stored,
+// which o then replaces.
+func (v *View) First(o Opening) Opening {
+	o.N, o.Prev, o.Closed = 1, "", nil
+	if st, ok := v.stored(o.Lane); ok && st.Opening.Provisional {
+		o.N, o.Prev = st.Opening.N+1, st.Opening.Nonce
+	}
+	return o
+}
+
+// IsProvisional reports whether the lane's newest opening is the provisional one with this nonce.
+func (v *View) IsProvisional(l model.Lane, nonce string) bool {
+	st, ok := v.stored(l)
+	return ok && st.Opening.Provisional && st.Opening.Nonce == nonce
+}
+
+// Adopt stores the map of what another program copied, in a provisional opening. The lane has no state until the returned
+// opening is stored too, so a map that was stored in part is never used. The caller adds the term, and may raise the origin's
+// target offset. unmapped may be nil.
+func (s *Store) Adopt(ctx context.Context, l model.Lane, ident model.Identity, m *Map, unmapped *Unmapped) (Opening, error) {
+	start := model.Cursor{Src: m.start.Src, Dst: m.start.Dst, SrcEpoch: -1}
+	first := s.view.First(Opening{Lane: l, Identity: ident, Origin: start, Provisional: true})
+	if err := s.openAll(ctx, []Opening{first}); err != nil {
+		return Opening{}, fmt.Errorf("store the offset map: %w", err)
+	}
+	defer s.Forget(l)
+	st, _ := s.view.stored(l)
+	if st.Opening.N != first.N {
+		return Opening{}, fmt.Errorf("store the offset map: %w", &LaneError{l, ErrForestalled})
+	}
+	w := &spanWalk{at: start}
+	w.next, w.stop = iter.Pull(m.records())
+	defer w.stop()
+	if err := s.writeSpans(ctx, map[model.Lane]*spanWalk{l: w}); err != nil {
+		return Opening{}, fmt.Errorf("store the offset map: %w", err)
+	}
+	if err := s.view.Barrier(ctx); err != nil { // Open counts the entries that the view shows
+		return Opening{}, fmt.Errorf("read the offset map back: %w", err)
+	}
+	end := model.Cursor{Src: m.stop.Src, Dst: m.stop.Dst, SrcEpoch: -1}
+	closed := end
+	closed.Count = w.at.Count
+	return Opening{Lane: l, N: first.N + 1, Prev: st.Opening.Nonce, Identity: ident, Origin: end, Closed: &Closed{Cursor: closed},
+		Adoption: &Adoption{To: end.Dst}, Unmapped: unmapped}, nil
+}
+
+// records yields the spans that hold records.
+func (m *Map) records() iter.Seq[model.Span] {
+	return func(yield func(model.Span) bool) {
+		for s := range m.Spans() {
+			if s.N > 0 && !yield(s) {
+				return
+			}
+		}
+	}
 }

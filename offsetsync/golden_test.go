@@ -49,10 +49,15 @@ func goldenEntries(t *testing.T) map[string]statelog.Entry {
 		t.Fatal(err)
 	}
 	behind := int64(10_003)
+	adopted, provisional := goldenOpening(), goldenOpening()
+	adopted.Adoption, adopted.Unmapped = &Adoption{To: 12_000}, &Unmapped{SrcFrom: 100, SrcTo: adopted.Origin.Src, DstFrom: 70}
+	provisional.Provisional = true
 	out := map[string]statelog.Entry{
-		"opening":       s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(o)),
-		"opening_prior": s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(turned)),
-		"trim":          s.laneEntry(theLane, openingKey(theLane, kindTrim, openingID{o.N, o.Nonce}), encodeJSON(trimValue{V: recordVersion, PlanN: 900, LandN: 12, Dst: 10_000})),
+		"opening_adopted":     s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(adopted)),
+		"opening_provisional": s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(provisional)),
+		"opening":             s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(o)),
+		"opening_prior":       s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(turned)),
+		"trim":                s.laneEntry(theLane, openingKey(theLane, kindTrim, openingID{o.N, o.Nonce}), encodeJSON(trimValue{V: recordVersion, PlanN: 900, LandN: 12, Dst: 10_000})),
 		"trim_behind": s.laneEntry(theLane, openingKey(theLane, kindTrim, openingID{o.N, o.Nonce}),
 			encodeJSON(trimValue{V: recordVersion, PlanN: 900, LandN: 12, Dst: 12_340, Behind: &behind})),
 	}

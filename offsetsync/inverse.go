@@ -22,5 +22,6 @@ func (m *Map) Inverse(earlier *Map) (*Map, error) {
 		return nil, fmt.Errorf("invert offset map: %w", err)
 	}
 	inv.DropBefore(m.start.Src)
+	inv.unmapped = m.inverseUnmapped()
 	return inv, nil
 }

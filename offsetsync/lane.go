@@ -61,6 +61,9 @@ func (l *lane) newest() *opened {
 	return l.queue[len(l.queue)-1]
 }
 
+// started reports whether the lane has state: an opening that is not provisional.
+func (l *lane) started() bool { return l != nil && len(l.queue) > 0 && !l.newest().Provisional }
+
 // find returns a valid opening that is not joined to its end.
 func (l *lane) find(id openingID) *opened {
 	for _, o := range l.queue {
@@ -87,7 +90,7 @@ func (l *lane) open(o Opening) {
 	n := &opened{chained: chained, Opening: o, plan: newLine(point{o.Origin.Count, o.Origin.Src}), land: newLine(point{o.Origin.Count, o.Origin.Dst})}
 	known, same := merge(l.ident, o.Identity)
 	l.ident = known
-	if last == nil || !same || o.Anew || o.Recreated {
+	if last == nil || !same || o.Anew || o.Recreated || last.Provisional && o.Closed == nil {
 		l.retire() // another topic, or copied anew: what was copied before never answers again
 		l.queue, l.m, l.behind = []*opened{n}, nil, nil
 		l.oldest = o.N
@@ -407,9 +410,14 @@ func (l *lane) startMap(src, dst int64) {
 // offsets returns a picture of the map, which knows what is elsewhere as long as the target's log holds any of it.
 func (l *lane) offsets() *Map {
 	m := l.m.Clone()
-	if p := l.newest().Prior; p != nil && p.Where.stop.Dst > l.dropped {
+	o := l.newest()
+	if p := o.Prior; p != nil && p.Where.stop.Dst > l.dropped {
 		m.prior = p
 	}
+	if u := o.Unmapped; u != nil && m.start.Src <= u.SrcTo { // a later start means that the target has deleted mapped records too
+		m.unmapped = u.from(l.dropped, m.start.Dst)
+	}
+	m.adoption = o.Adoption
 	return m
 }
 

@@ -26,6 +26,10 @@ type Map struct {
 	last   model.Span   // the newest span, which still grows; only if some
 	some   bool         // last is set
 	prior  *Prior       // what stands elsewhere than the spans say; only Translate and Invert know it
+
+	// Pictures of an adopted lane have these.
+	adoption *Adoption
+	unmapped *Unmapped
 }
 
 // NewMap returns an empty map that starts at the given offsets: what is below is answered as before_start.
@@ -98,12 +102,12 @@ func (m *Map) SetEnd(src, dst int64) error {
 // DropBefore forgets what stands below a target offset, the target's log start. The records that it forgets are
 // before_start from then on; source offsets behind them, of which nothing was copied, are not.
 func (m *Map) DropBefore(dst int64) {
-	if dst <= m.start.Dst {
+	if m.unmapped = m.unmapped.from(dst, m.start.Dst); dst <= m.start.Dst {
 		return
 	}
 	if dst >= m.stop.Dst {
 		stop := m.stop
-		*m = Map{begun: true, start: position{m.behind(stop.Src), stop.Dst}, stop: stop}
+		*m = Map{begun: true, start: position{m.behind(stop.Src), stop.Dst}, stop: stop, adoption: m.adoption}
 		return
 	}
 	at, next := m.find(dst-1, byDst)

@@ -34,9 +34,9 @@ func (v *View) Mapped(id model.Lane) Mapped {
 }
 
 func (l *lane) mapped() Mapped {
-	o := l.newest()
-	if o == nil {
+	if !l.started() {
 		return Mapped{}
 	}
+	o := l.newest()
 	return Mapped{Identity: o.Identity, Opening: o.N, Map: l.offsets(), Fault: l.fault}
 }

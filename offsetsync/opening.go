@@ -36,6 +36,10 @@ type Opening struct {
 	Prior *Prior
 	// Adoption is nil unless the lane resumed after another program's copy. Store.Open hands it on.
 	Adoption *Adoption
+	// Unmapped is nil unless the target holds copies before the map's start. Store.Open hands it on.
+	Unmapped *Unmapped
+	// Provisional says that the opening only holds a map: see Store.Adopt. While it is the newest, the lane has no state.
+	Provisional bool
 }
 
 // Closed is how an opening ended, as its successor found it. What the opening's own worker stores later is void.

@@ -42,8 +42,10 @@ type openingValue struct {
 	Epochs []model.EpochStart `json:"epochs,omitempty"`
 	Prior  *priorValue        `json:"prior,omitempty"`
 
-	Recreated bool      `json:"recreated,omitempty"`
-	Adoption  *Adoption `json:"adoption,omitempty"`
+	Recreated   bool      `json:"recreated,omitempty"`
+	Adoption    *Adoption `json:"adoption,omitempty"`
+	Unmapped    *Unmapped `json:"unmapped,omitempty"`
+	Provisional bool      `json:"provisional,omitempty"`
 }
 
 // closedValue is the stored form of Closed. Landings are encoded as one segment.
@@ -135,7 +137,8 @@ func checkVersion(key string, b []byte) error {
 
 func encodeOpening(o Opening) []byte {
 	v := openingValue{V: recordVersion, Prev: o.Prev, Term: o.Term, Identity: o.Identity, Rules: o.Rules, Origin: o.Origin,
-		Assigned: o.Assigned, Anew: o.Anew, Epochs: o.Epochs, Prior: o.Prior.value(), Recreated: o.Recreated, Adoption: o.Adoption}
+		Assigned: o.Assigned, Anew: o.Anew, Epochs: o.Epochs, Prior: o.Prior.value(), Recreated: o.Recreated,
+		Adoption: o.Adoption, Unmapped: o.Unmapped, Provisional: o.Provisional}
 	if c := o.Closed; c != nil {
 		v.Closed = &closedValue{Cursor: c.Cursor, PlanN: c.PlanN, LandN: c.LandN}
 		if len(c.Landings) > 0 {
@@ -152,7 +155,8 @@ func decodeOpening(key string, r laneRecord, b []byte) (Opening, error) {
 	}
 	o := Opening{
 		Lane: r.lane, N: r.id.n, Nonce: r.id.nonce, Prev: v.Prev, Term: v.Term, Identity: v.Identity,
-		Rules: v.Rules, Origin: v.Origin, Assigned: v.Assigned, Anew: v.Anew, Epochs: v.Epochs, Recreated: v.Recreated, Adoption: v.Adoption,
+		Rules: v.Rules, Origin: v.Origin, Assigned: v.Assigned, Anew: v.Anew, Epochs: v.Epochs, Recreated: v.Recreated,
+		Adoption: v.Adoption, Unmapped: v.Unmapped, Provisional: v.Provisional,
 	}
 	prior, err := v.Prior.prior()
 	if o.Prior = prior; err != nil {

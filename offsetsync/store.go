@@ -125,7 +125,7 @@ func (s *Store) Open(ctx context.Context, openings []Opening) (won []bool, err e
 	}
 	won = make([]bool, len(openings))
 	for i, o := range openings {
-		if st, ok := s.view.Lane(o.Lane); ok && st.Opening.N == o.N && st.Opening.Nonce == o.Nonce {
+		if st, ok := s.view.stored(o.Lane); ok && st.Opening.N == o.N && st.Opening.Nonce == o.Nonce {
 			won[i] = true
 			s.begin(o)
 		}
@@ -143,16 +143,14 @@ func (s *Store) complete(o *Opening) error {
 		return nil
 	}
 	c := *o.Closed
-	if st, ok := s.view.Lane(o.Lane); ok && st.Opening.N+1 == o.N && st.Opening.Nonce == o.Prev {
+	if st, ok := s.view.stored(o.Lane); ok && st.Opening.N+1 == o.N && st.Opening.Nonce == o.Prev {
 		if c.PlanN == 0 {
 			c.PlanN = st.planN
 		}
 		if c.LandN == 0 {
 			c.LandN = st.landN
 		}
-		if o.Adoption == nil {
-			o.Adoption = st.Opening.inheritedBy(*o)
-		}
+		o.inherit(st.Opening)
 	}
 	o.Closed = &c
 	return nil

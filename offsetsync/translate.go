@@ -15,7 +15,7 @@ const (
 	Exact Kind = iota
 	// Hole: no record was copied from this offset; the answer is the start of what comes next.
 	Hole
-	// BeforeStart: before everything that the map covers; the answer is where it begins.
+	// BeforeStart: before everything that the map covers; the answer is where it begins, or see Map.Unmapped.
 	BeforeStart
 	// Ahead: not copied yet; the answer is the cursor's, of the same picture.
 	Ahead
@@ -70,6 +70,8 @@ func (m *Map) Translate(src int64) Translation {
 		return Translation{Offset: m.stop.Dst, Kind: Ahead, Off: src - m.stop.Src}
 	case src == m.stop.Src:
 		return Translation{Offset: m.stop.Dst}
+	case src < m.start.Src && m.unmapped != nil:
+		return Translation{Offset: m.unmapped.DstFrom, Kind: BeforeStart, Off: m.start.Src - src}
 	case src < m.start.Src:
 		return Translation{Offset: m.Translate(m.start.Src).Offset, Kind: BeforeStart, Off: m.start.Src - src}
 	}
@@ -116,6 +118,8 @@ func (m *Map) Invert(dst int64) Translation {
 		return Translation{Offset: m.stop.Src, Kind: Ahead, Off: dst - m.stop.Dst}
 	case dst == m.stop.Dst:
 		return Translation{Offset: m.stop.Src}
+	case dst < m.start.Dst && m.unmapped != nil:
+		return Translation{Offset: min(m.unmapped.SrcFrom, m.start.Src), Kind: BeforeStart, Off: m.start.Dst - dst}
 	case dst < m.start.Dst:
 		return Translation{Offset: m.Invert(m.start.Dst).Offset, Kind: BeforeStart, Off: m.start.Dst - dst}
 	}

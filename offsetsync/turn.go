@@ -50,7 +50,7 @@ func (s *Store) Turn(ctx context.Context, t model.Term, lanes []Turned) error {
 func (s *Store) turn(ctx context.Context, t model.Term, lanes []Turned) error {
 	var maps, ends []Opening
 	var todo []Turned
-	writing := make(map[model.Lane]*backwards)
+	writing := make(map[model.Lane]*spanWalk)
 	defer func() {
 		for _, b := range writing {
 			b.stop()
@@ -70,13 +70,16 @@ func (s *Store) turn(ctx context.Context, t model.Term, lanes []Turned) error {
 	if err := s.openAll(ctx, maps); err != nil {
 		return err
 	}
-	if err := s.writeBackwards(ctx, writing); err != nil {
+	if err := s.writeSpans(ctx, writing); err != nil {
 		return err
 	}
 	for _, l := range todo {
 		// Its records are counted anew: no batch bears a number of the map's opening, and none ever will.
 		end := s.following(l, t, model.Cursor{Src: l.At.Src, Dst: l.At.Dst, SrcEpoch: -1})
 		end.Prior, end.Anew = l.Prior.after(end.Prior, l.At.Src), l.Anew
+		if !l.Anew {
+			end.Unmapped = l.Forth.inverseUnmapped()
+		}
 		if b := writing[l.Lane]; b != nil {
 			end.Recreated = false // the opening with the map says it
 			end.Closed.Cursor = model.Cursor{Src: l.At.Src, Dst: l.At.Dst, Count: b.at.Count, SrcEpoch: -1}
@@ -100,7 +103,7 @@ func (l Turned) isDone(st LaneState, t model.Term) bool {
 
 // following is the next opening of a lane, as the view shows it.
 func (s *Store) following(l Turned, t model.Term, at model.Cursor) Opening {
-	o := Opening{Lane: l.Lane, N: 1, Term: t, Identity: l.Identity, Origin: at, Recreated: l.Recreated}
+	o := s.view.First(Opening{Lane: l.Lane, Term: t, Identity: l.Identity, Origin: at, Recreated: l.Recreated})
 	if st, ok := s.view.Lane(l.Lane); ok {
 		o.N, o.Prev, o.Closed = st.Opening.N+1, st.Opening.Nonce, &Closed{Cursor: st.Cursor}
 		if _, same := merge(st.Opening.Identity, l.Identity); same && !l.Anew && !l.Recreated {
@@ -124,8 +127,8 @@ func (s *Store) openAll(ctx context.Context, openings []Opening) error {
 	return nil
 }
 
-// writeBackwards writes maps as the plans and landings of their openings, some spans of each at a time.
-func (s *Store) writeBackwards(ctx context.Context, lanes map[model.Lane]*backwards) error {
+// writeSpans writes maps as the plans and landings of their openings, some spans of each at a time.
+func (s *Store) writeSpans(ctx context.Context, lanes map[model.Lane]*spanWalk) error {
 	for {
 		adds := make(map[model.Lane]PlanAdd)
 		var progress []Progress
@@ -148,17 +151,16 @@ func (s *Store) writeBackwards(ctx context.Context, lanes map[model.Lane]*backwa
 	}
 }
 
-// backwards walks through a map from its target to its source.
-type backwards struct {
-	first model.Span
-	begun bool
+// spanWalk goes through the spans of a map that is being stored.
+type spanWalk struct {
+	first *model.Span // taken from next already, and not walked through yet
 	next  func() (model.Span, bool)
 	stop  func()
 	at    model.Cursor // behind what was walked through
 }
 
 // newBackwards begins where the other lane's map tells more than is known already. It reports false when it tells nothing.
-func newBackwards(l Turned, st LaneState, found bool) (*backwards, bool) {
+func newBackwards(l Turned, st LaneState, found bool) (*spanWalk, bool) {
 	if l.Forth == nil || l.Anew {
 		return nil, false
 	}
@@ -172,17 +174,14 @@ func newBackwards(l Turned, st LaneState, found bool) (*backwards, bool) {
 		stop()
 		return nil, false
 	}
-	return &backwards{first: first, next: next, stop: stop, at: model.Cursor{Src: first.Src, Dst: first.Dst, SrcEpoch: -1}}, true
+	return &spanWalk{first: &first, next: next, stop: stop, at: model.Cursor{Src: first.Src, Dst: first.Dst, SrcEpoch: -1}}, true
 }
 
 // more returns up to n spans as entries of a plan and of landings.
-func (b *backwards) more(n int) (jumps []model.Jump, landings []model.Landing) {
+func (b *spanWalk) more(n int) (jumps []model.Jump, landings []model.Landing) {
 	for len(jumps) < n {
-		s, ok := b.first, !b.begun
+		s, ok := b.take()
 		if !ok {
-			s, ok = b.next()
-		}
-		if b.begun = true; !ok {
 			break
 		}
 		jumps = append(jumps, model.Jump{Count: b.at.Count, Src: s.Src})
@@ -191,6 +190,14 @@ func (b *backwards) more(n int) (jumps []model.Jump, landings []model.Landing) {
 		b.at.Count += s.N
 	}
 	return jumps, landings
+}
+
+func (b *spanWalk) take() (model.Span, bool) {
+	if s := b.first; s != nil {
+		b.first = nil
+		return *s, true
+	}
+	return b.next()
 }
 
 // behindKnown returns the source offset of m from on which it tells more than have, which goes the other way: behind the last

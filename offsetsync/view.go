@@ -210,6 +210,14 @@ func (l *lane) apply(key string, r laneRecord, value []byte, written time.Time) 
 
 // Lane returns the picture of a lane. It reports false for one that never was opened.
 func (v *View) Lane(l model.Lane) (LaneState, bool) {
+	if st, ok := v.stored(l); ok && !st.Opening.Provisional {
+		return st, true
+	}
+	return LaneState{}, false
+}
+
+// stored is Lane, also for a provisional opening.
+func (v *View) stored(l model.Lane) (LaneState, bool) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	s := v.lanes[l]
@@ -234,7 +242,7 @@ func (v *View) Lanes() []model.Lane {
 	defer v.mu.RUnlock()
 	out := make([]model.Lane, 0, len(v.lanes))
 	for l, s := range v.lanes {
-		if len(s.queue) > 0 {
+		if s.started() {
 			out = append(out, l)
 		}
 	}
@@ -263,7 +271,7 @@ func (v *View) Invert(l model.Lane, dst int64) (Translation, bool) {
 func (v *View) offsets(l model.Lane) *Map {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	if s := v.lanes[l]; s != nil && len(s.queue) > 0 {
+	if s := v.lanes[l]; s.started() {
 		return s.offsets()
 	}
 	return nil
@@ -273,7 +281,7 @@ func (v *View) offsets(l model.Lane) *Map {
 func (v *View) DropBefore(l model.Lane, dst int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if s := v.lanes[l]; s != nil && len(s.queue) > 0 {
+	if s := v.lanes[l]; s.started() {
 		if dst > s.dropped {
 			v.version++
 		}

@@ -24,6 +24,9 @@ func harmless(m *offsetsync.Map, s OffsetSync) bool {
 // for what is before all records: whatever is asked for then leads to where the map begins.
 func reset(m *offsetsync.Map, k checkpoint.Key) OffsetSync {
 	_, dst := m.Start()
+	if t := m.Translate(-1); m.Unmapped(t) {
+		dst = t.Offset
+	}
 	return OffsetSync{Key: k, Upstream: -1, Downstream: dst - 1}
 }
 

@@ -94,10 +94,13 @@ func (l Lane) agree(src, dst Window) (equal int, differences []string) {
 func (l Lane) copied(r *kgo.Record, src Window, at map[int64]*kgo.Record) (same bool, wrong string) {
 	_, first := l.Map.Start()
 	_, end := l.Map.End()
+	adopted, _ := l.Map.AdoptedTo()
 	off, ok := l.Map.Original(r.Offset)
 	switch {
 	case r.Offset < first, l.isLost(r.Offset):
 		return false, "" // the target had it before, or the source lost it
+	case !ok && r.Offset < adopted:
+		return false, "" // a duplicate or an aborted record that the other program copied
 	case !ok || r.Offset >= end:
 		return false, fmt.Sprintf("the record at target offset %d is no copy: another producer wrote it", r.Offset)
 	case !src.covers(off):

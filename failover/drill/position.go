@@ -87,6 +87,10 @@ func translate(ps []position, lanes map[checkpoint.Key]Lane, f *findings) (good 
 			f.add(Warning, p.group, p.String(), fmt.Sprintf("the group is %d offsets ahead of what has been copied, and would resume at the end of the copy", t.Off))
 			continue
 		case offsetsync.BeforeStart:
+			if l.Map.Unmapped(t) {
+				f.add(Warning, p.group, p.String(), "the offset map of the adopted topic does not reach back to the group: it would resume at the target's log start")
+				continue
+			}
 			f.add(Warning, p.group, p.String(), fmt.Sprintf("%d offsets from %d on are on the source only: the group would miss them", t.Off, max(p.src, l.SrcStart)))
 			n.before++
 		case offsetsync.Hole:

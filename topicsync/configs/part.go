@@ -25,7 +25,9 @@ type Options struct {
 	TrimForbidden func(dst string) error
 	// Copied reports whether the link has started to copy to a topic. Optional.
 	Copied func(drift.Topic) bool
-	Logger *slog.Logger
+	// Adopted reports whether the link took a topic over from another program. Optional.
+	Adopted func(drift.Topic) bool
+	Logger  *slog.Logger
 }
 
 // Part keeps topics' settings. It implements drift.Part.
@@ -341,6 +343,7 @@ func (r *pass) subject(ctx context.Context, t drift.Topic, source, target Settin
 	s.stale = !ok || stored.DstID != rec.DstID || stored.Intent != nil
 	s.overwrite = r.scope.Link.Configs.Force || r.scope.Order != nil && r.scope.Order.Takeover && r.scope.Order.Covers(t.Src)
 	s.reverse = r.scope.Link.ReverseOf != ""
+	s.adopted = r.scope.Link.Configs.Sync && r.o.Adopted != nil && r.o.Adopted(t)
 	s.refused = func(key string, value *string) string { return r.refused.of(t.Dst, key, value) }
 	s.mirror.existing = existing{inherited: seen.inherited, target: target.Effective, fallback: make(values), foreign: !rec.Made, unsynced: !r.scope.Link.Configs.Sync,
 		refusals: r.refused, topic: t.Dst}

@@ -21,6 +21,8 @@ type subject struct {
 	upstream Upstream
 	// reverse says that the target is the former primary: its timestamp configs were chosen for a primary, not for a mirror.
 	reverse bool
+	// adopted says that another program kept the topic's configs in sync before: those that are in sync become lockstep's.
+	adopted bool
 	server  string // a broker of the target, for commands that are printed
 }
 
@@ -99,6 +101,9 @@ func (p *plan) wanted(s subject, i drift.Item, w Want) {
 		}
 		if ours && base.Pending && same(base.Value, i.Target) {
 			p.note(i.Name, &Base{Value: i.Target}) // it landed; what somebody set by hand stays theirs
+		}
+		if !ours && s.adopted && i.Target != nil {
+			p.note(i.Name, &Base{Value: i.Target})
 		}
 	case s.refusal(i.Name, i.Wanted) != "" && w.State == drift.Opened && i.Source == nil:
 		i.State, i.Why = drift.Excluded, s.refusal(i.Name, i.Wanted) // nobody asked for it but lockstep

@@ -109,6 +109,9 @@ func (t translation) special(o api.Offset) string {
 	case api.OffsetNotCopied:
 		return "not copied by the link, skipped: " + at
 	case api.OffsetBeforeStart:
+		if o.Unmapped {
+			return fmt.Sprintf("before_start: %s is before the offset map of the adopted topic; using the log start offset, so records are read again", at)
+		}
 		return fmt.Sprintf("before_start: %s is %s before the first copied record; using that record", at, phrase.GroupedCount(o.NeverCopied, "offset"))
 	case api.OffsetAhead:
 		return fmt.Sprintf("ahead: %s is %s beyond what was copied; using the end of the copy", at, phrase.GroupedCount(o.Ahead, "offset"))

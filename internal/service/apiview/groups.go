@@ -100,7 +100,9 @@ func (v Groups) position(r checkpoint.Row) api.GroupPosition {
 		p.Translation, p.RecordsAgain = r.Kind.String(), &r.Again
 		switch r.Kind {
 		case offsetsync.BeforeStart:
-			p.NeverCopied = r.Off
+			if !r.Unmapped { // its detail explains it
+				p.NeverCopied = r.Off
+			}
 		case offsetsync.Ahead:
 			p.Ahead = r.Off
 		case offsetsync.Exact, offsetsync.Hole:

@@ -54,7 +54,9 @@ func translated(link string, p api.Position, reverse bool, st offsetsync.LaneSta
 	*answer, o.State = &t.Offset, t.Kind.String()
 	switch t.Kind {
 	case offsetsync.BeforeStart:
-		o.NeverCopied = t.Off
+		if o.Unmapped = st.Map.Unmapped(t); !o.Unmapped {
+			o.NeverCopied = t.Off
+		}
 	case offsetsync.Ahead:
 		o.Ahead = t.Off
 	case offsetsync.Exact, offsetsync.Hole:

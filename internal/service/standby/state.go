@@ -79,7 +79,8 @@ func (l *State) EndedTopics() map[string]bool {
 // Parts returns what syncs a link's partition counts, topic configs, ACLs and quotas, and among them the part for configs.
 func (l *State) Parts(src *kafka.Cluster, all *config.Config, link config.Link, canTrim func(dst string) bool, trimForbidden func(dst string) error,
 	log *slog.Logger) ([]drift.Part, *configs.Part) {
-	c := configs.New(configs.Options{Source: src, Target: l.Dst, Journal: l.Configs, CanTrim: canTrim, TrimForbidden: trimForbidden, Copied: l.Copied, Logger: log})
+	c := configs.New(configs.Options{Source: src, Target: l.Dst, Journal: l.Configs, CanTrim: canTrim, TrimForbidden: trimForbidden, Copied: l.Copied,
+		Adopted: l.adopted, Logger: log})
 	own := []string{all.Clusters[link.Source].ClientID, all.Clusters[link.Target].ClientID}
 	return []drift.Part{
 		topicsync.Sizes{}, c,
@@ -100,6 +101,18 @@ func (l *State) Copied(t drift.Topic) bool {
 	for p := range int32(t.DstPartitions) {
 		if st, ok := l.View.Lane(model.Lane{Link: l.StateLog.Link(), Topic: t.Src, Partition: p}); ok && st.Opening.Identity.Dst == t.DstID {
 			return true
+		}
+	}
+	return false
+}
+
+// adopted reports whether a lane of the topic resumed after another program's copy.
+func (l *State) adopted(t drift.Topic) bool {
+	for p := range int32(t.DstPartitions) {
+		if m := l.View.Mapped(model.Lane{Link: l.StateLog.Link(), Topic: t.Src, Partition: p}); m.Map != nil && m.Identity.Dst == t.DstID {
+			if _, ok := m.Map.AdoptedTo(); ok {
+				return true
+			}
 		}
 	}
 	return false
