@@ -62,8 +62,10 @@ func (l *loader) check() {
 	for _, name := range l.clusters {
 		l.checkCluster(l.config.Clusters[name])
 	}
+	l.relateLinks()
 	for i := range l.config.Links {
 		l.checkLink(i)
+		l.checkMirrorMaker(i)
 		l.checkReverse(i)
 		l.checkEvery(i, "drill", l.config.Links[i].Drill.Every, leastDrill)
 		l.checkEvery(i, "verify", l.config.Links[i].Verify.Every, leastVerify)

@@ -61,8 +61,6 @@ func checkName(text string) string {
 // checkSeparator serves names of topics that MirrorMaker 2 would make.
 func checkSeparator(text string) string {
 	switch {
-	case text == "":
-		return "is empty"
 	case !legal(text):
 		return quote(text) + " has characters that a topic name cannot have"
 	case len(text) > maxSeparator:

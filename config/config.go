@@ -85,6 +85,11 @@ type Link struct {
 	Failover          Failover    `yaml:"failover" json:"failover"`
 
 	selector *selector // compiled patterns; nil on a Link that Load did not make
+	clusters []string  // the names of all clusters, for a link with mirrormaker.policy
+	// forward is the link whose names a reverse link inverts, nil if that one keeps all names. upstream are the links that
+	// write to the reverse link's target.
+	forward  *Link
+	upstream []Link
 }
 
 // Equal reports whether both links have the same settings.
@@ -134,13 +139,8 @@ type Groups struct {
 	RewindHold Duration `yaml:"rewind_hold" json:"rewind_hold"`
 	// Pipelines are patterns of groups that write to Kafka what they derive from what they read.
 	Pipelines []string `yaml:"pipelines" json:"pipelines"`
-}
 
-// MirrorMaker says whether a link writes what MirrorMaker 2 would have written for its readers, and where.
-type MirrorMaker struct {
-	Topics      bool   `yaml:"topics" json:"topics"`
-	OffsetSyncs string `yaml:"offset_syncs" json:"offset_syncs"` // source, target
-	Separator   string `yaml:"separator" json:"separator"`       // between the parts of the topics' names; "" is a dot
+	forwardRename string // in a reverse link, the forward link's Rename
 }
 
 // Failover says how this link's source is left.

@@ -19,11 +19,12 @@ type GroupFilter struct {
 	pipelines        []*regexp.Regexp
 	excludes         []string // the texts that exclude was made from
 	rename           string
+	forwardRename    string // of a reverse link: its patterns are for the names from which this template made the source's
 }
 
 // Filter compiles the patterns. The error names one that is not a regular expression; a configuration from Load has none.
 func (g Groups) Filter() (*GroupFilter, error) {
-	f := &GroupFilter{excludes: slices.Clone(g.Exclude), rename: g.Rename}
+	f := &GroupFilter{excludes: slices.Clone(g.Exclude), rename: g.Rename, forwardRename: g.forwardRename}
 	var err error
 	if f.include, err = compileAll("groups.include", g.Include); err != nil {
 		return nil, err
@@ -51,9 +52,14 @@ func compileAll(key string, patterns []string) ([]*regexp.Regexp, error) {
 
 // Excludes says why a source group is left out; "" is that it is not. groups.exclude wins over groups.include.
 func (f *GroupFilter) Excludes(group string) string {
-	if strings.HasPrefix(group, ownGroups) || strings.HasPrefix(group, DrillGroups) {
+	original, ok := invert(f.forwardRename, groupVariable, group)
+	switch {
+	case ownGroup(group) || ok && ownGroup(original):
 		return "the group is lockstep's own"
+	case !ok:
+		return fmt.Sprintf("its name does not match the forward link's groups.rename %q", f.forwardRename)
 	}
+	group = original
 	for i, re := range f.exclude {
 		if re.MatchString(group) {
 			return fmt.Sprintf("groups.exclude %q matches", f.excludes[i])
@@ -65,15 +71,29 @@ func (f *GroupFilter) Excludes(group string) string {
 	return ""
 }
 
+func ownGroup(name string) bool {
+	return strings.HasPrefix(name, ownGroups) || strings.HasPrefix(name, DrillGroups)
+}
+
 // Pipeline reports whether a source group matches groups.pipelines.
 func (f *GroupFilter) Pipeline(group string) bool {
-	return slices.ContainsFunc(f.pipelines, func(re *regexp.Regexp) bool { return re.MatchString(group) })
+	original, ok := invert(f.forwardRename, groupVariable, group)
+	return ok && slices.ContainsFunc(f.pipelines, func(re *regexp.Regexp) bool { return re.MatchString(original) })
 }
 
 // Target returns the name that a source group has on the target.
 func (f *GroupFilter) Target(group string) string {
-	if f.rename == "" {
-		return group
+	if original, ok := invert(f.forwardRename, groupVariable, group); ok {
+		group = original
 	}
-	return strings.Replace(f.rename, groupVariable, group, 1)
+	return apply(f.rename, groupVariable, group)
+}
+
+// Source is the inverse of Target. ok is false for a name that the link gives to no group.
+func (f *GroupFilter) Source(group string) (src string, ok bool) {
+	original, ok := invert(f.rename, groupVariable, group)
+	if !ok {
+		return "", false
+	}
+	return apply(f.forwardRename, groupVariable, original), true
 }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"math"
+	"strings"
 	"time"
 )
 
@@ -42,6 +43,8 @@ type Key struct {
 	pairs     bool   // a list of name=value, which a file may also write as a section
 
 	check func(text string) string // what is wrong with a text, or with one entry of a list of texts; "" is nothing
+	// mayBeEmpty says that an empty text is a value of its own, although the default is another.
+	mayBeEmpty bool
 }
 
 const namesAllowed = "letters, digits, dots, underscores and hyphens, at most 100 characters"
@@ -180,9 +183,17 @@ func mirrorMakerKeys() []Key {
 			Help: "Write checkpoints, offset syncs and heartbeats."},
 		{Path: "links[].mirrormaker.offset_syncs", Type: TypeEnum, Default: "target", Values: []string{"target", "source"},
 			Help: "Cluster for the offset syncs; MirrorMaker 2 defaults to source."},
-		{Path: "links[].mirrormaker.separator", Type: TypeText, Default: ".", check: checkSeparator,
-			Allowed: "letters, digits, dots, underscores and hyphens, at least one, at most 20",
+		{Path: "links[].mirrormaker.separator", Type: TypeText, Default: ".", check: checkSeparator, mayBeEmpty: true,
+			Allowed: "letters, digits, dots, underscores and hyphens, at most 20; empty only with mirrormaker.policy",
 			Help:    "Same as MirrorMaker 2's replication.policy.separator."},
+		{Path: "links[].mirrormaker.policy", Type: TypeText, Default: "", check: oneOf(PolicyDefault, PolicyIdentity), Allowed: "default, identity, or empty",
+			Help: "Replication policy whose rules for cycles and heartbeats apply; default also needs topics.rename."},
+		{Path: "links[].mirrormaker.skip", Type: TypeList, Default: "", check: oneOf(mirrorMakerParts...),
+			Allowed: "a list of " + strings.Join(mirrorMakerParts, ", "), Help: "What not to write."},
+		{Path: "links[].mirrormaker.checkpoints_topic", Type: TypeText, Default: "", check: checkMirrorMakerTopic,
+			Allowed: "a name such as primary.checkpoints.internal, or empty", Help: "Overrides the topic's name."},
+		{Path: "links[].mirrormaker.offset_syncs_topic", Type: TypeText, Default: "", check: checkMirrorMakerTopic,
+			Allowed: "a name such as mm2-offset-syncs.backup.internal, or empty", Help: "Overrides the topic's name."},
 	}
 }
 

@@ -21,7 +21,7 @@ func (l *loader) checkLoops() {
 	}
 }
 
-// checkReverse makes sure that a link which is another one's way back joins the same clusters, under the same names.
+// checkReverse makes sure that a link which is another one's way back joins the same clusters, and has no names of its own.
 func (l *loader) checkReverse(i int) {
 	back, at := l.config.Links[i], path{"links", index(i), "reverse_of"}
 	if back.ReverseOf == "" || !l.ok(at) {
@@ -39,17 +39,12 @@ func (l *loader) checkReverse(i int) {
 		wrong = fmt.Sprintf("link %s leads from %s to %s", back.ReverseOf, l.config.Links[j].Source, l.config.Links[j].Target)
 	case twice < i:
 		wrong = fmt.Sprintf("link %s is already its reverse link", l.config.Links[twice].Name)
-	case back.Renames() || l.config.Links[j].Renames():
-		wrong = "topics and groups have other names on the target; a reverse link needs the same names"
+	case (Link{Topics: back.Topics, Groups: back.Groups}).Renames():
+		wrong = fmt.Sprintf("a reverse link restores the names that link %s changed: remove its topics.rename and groups.rename", back.ReverseOf)
 	}
 	if wrong != "" {
 		l.fault(Fault{Place: l.place(at, l.whole()), What: wrong, Allowed: l.schema.at(at).allowed()}, at)
 	}
-}
-
-// Renames reports whether topics or groups have other names on the target.
-func (l Link) Renames() bool {
-	return l.TargetTopic("t") != "t" || l.Groups.Rename != "" && l.Groups.Rename != groupVariable
 }
 
 // checkState refuses to copy a topic onto the state topic of a link that ends on the same cluster.
@@ -61,23 +56,6 @@ func (l *loader) checkState(link Link, topic string, links []Link) {
 		i := slices.IndexFunc(l.config.Links, link.Equal)
 		at := path{"links", index(i), "topics", "include"}
 		l.fault(Fault{Place: l.place(at, l.whole()), What: fmt.Sprintf("%s would overwrite the state topic of link %s", quote(topic), other.Name), Allowed: "any other topic"}, at)
-	}
-}
-
-// checkHeartbeats refuses links that would copy a topic onto the heartbeats that they, or others, write themselves.
-func (l *loader) checkHeartbeats() {
-	links := l.wholeLinks()
-	for i, link := range l.config.Links {
-		at := path{"links", index(i), "mirrormaker", "topics"}
-		if !link.MirrorMaker.Topics || !l.ok(at) {
-			continue
-		}
-		for _, other := range links {
-			if ok, _ := other.Selects(heartbeatsTopic); ok && other.Target == link.Target && other.TargetTopic(heartbeatsTopic) == heartbeatsTopic {
-				l.fault(Fault{Place: l.place(at, l.whole()), What: fmt.Sprintf("link %s copies %s from %s, and both would write the topic of that name on %s", other.Name, heartbeatsTopic, other.Source, link.Target),
-					Allowed: fmt.Sprintf("false, or topics.rename of that link such as %s.{topic}", other.Source)}, at)
-			}
-		}
 	}
 }
 

@@ -22,6 +22,11 @@ func samples(l Link) []string {
 			names = append(names, matches(re, filler)...)
 		}
 	}
+	if l.forward != nil {
+		for i, name := range names {
+			names[i] = l.forward.TargetTopic(name)
+		}
+	}
 	slices.Sort(names)
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
 		ok, _ := l.Selects(name)

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"regexp/syntax"
@@ -43,11 +42,12 @@ const (
 const remoteLogTopic = "__remote_log_metadata"
 
 // mirrorMakerState matches MirrorMaker 2's offset syncs, with any separator, and the topics of its Connect workers.
-var mirrorMakerState = regexp.MustCompile(`\Amm2-(offset-syncs.+|(configs|offsets|status)\..+\.)internal\z`)
+var mirrorMakerState = regexp.MustCompile(`\Amm2-(offset-syncs.*|(configs|offsets|status)\..+\.)internal\z`)
 
 // builtIn returns the built-in rule that leaves a topic out unless topics.include names it literally, and what the topic is.
 func (l Link) builtIn(topic string) (Exclusion, string) {
-	sep := cmp.Or(l.MirrorMaker.Separator, ".")
+	sep := l.MirrorMaker.Sep()
+	internal := strings.HasPrefix(topic, "mm2") && strings.HasSuffix(topic, sep+"internal")
 	switch {
 	case topic == remoteLogTopic:
 		return ExcludedInternal, "the brokers' metadata of tiered storage"
@@ -55,7 +55,7 @@ func (l Link) builtIn(topic string) (Exclusion, string) {
 		return ExcludedByDefault, "named like an internal topic of Kafka or of a tool (__.*)"
 	case strings.HasPrefix(topic, "lockstep."):
 		return ExcludedInternal, `state of lockstep (lockstep\..*)`
-	case mirrorMakerState.MatchString(topic):
+	case mirrorMakerState.MatchString(topic), l.MirrorMaker.HasPolicy() && (internal || strings.HasPrefix(topic, ".")):
 		return ExcludedInternal, "state of MirrorMaker 2"
 	case strings.HasSuffix(topic, ".checkpoints.internal"), strings.HasSuffix(topic, sep+"checkpoints"+sep+"internal"):
 		return ExcludedInternal, "a checkpoints topic of MirrorMaker 2"
@@ -133,17 +133,21 @@ func (l Link) Selects(topic string) (bool, string) {
 
 // Excludes is Selects with the kind of reason, which tells the operator's choice from a built-in default.
 func (l Link) Excludes(topic string) (Exclusion, string) {
-	if slices.Contains(brokerTopics, topic) {
+	if slices.Contains(brokerTopics, topic) || l.forward != nil && slices.Contains(brokerTopics, l.TargetTopic(topic)) {
 		return ExcludedInternal, "it belongs to the brokers and is never copied"
 	}
 	s, err := l.patterns()
 	if err != nil {
 		return ExcludedByConfig, fmt.Sprintf("the link's topic patterns are not valid: %v", err)
 	}
-	if why := s.refuses(topic); why != "" {
+	name, by, why := l.original(topic)
+	if by != NotExcluded {
+		return by, why
+	}
+	if why := s.refuses(name); why != "" {
 		return ExcludedByConfig, why
 	}
-	if by, what := l.builtIn(topic); by != NotExcluded && !s.literals[topic] {
+	if by, what := l.builtIn(name); by != NotExcluded && !s.literals[name] {
 		return by, fmt.Sprintf("it is %s; to copy it, name it literally in topics.include", what)
 	}
 	if target := l.TargetTopic(topic); len(target) > MaxTopicName {
@@ -169,14 +173,6 @@ func (s *selector) refuses(topic string) string {
 		return "no pattern of topics.include matches"
 	}
 	return ""
-}
-
-// TargetTopic returns the name that the source topic has on the target.
-func (l Link) TargetTopic(src string) string {
-	if l.Topics.Rename == "" {
-		return src
-	}
-	return strings.ReplaceAll(l.Topics.Rename, topicVariable, src)
 }
 
 // Filter returns a function that reports whether a topic setting of that name follows the source. The error names a

@@ -26,12 +26,26 @@ func (l Link) Unmatched(topics []string) (out []Unmatched) {
 	if err != nil {
 		return nil
 	}
+	topics = l.originals(topics)
 	for i, re := range s.includes {
 		if !slices.ContainsFunc(topics, re.MatchString) {
 			out = append(out, Unmatched{s.include[i], nearMiss(s.include[i], topics)})
 		}
 	}
 	return out
+}
+
+// originals returns the names that the link's patterns are matched against.
+func (l Link) originals(topics []string) (names []string) {
+	if l.forward == nil {
+		return topics
+	}
+	for _, t := range topics {
+		if name, ok := l.forward.SourceTopic(t); ok {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // SelectionWarnings returns what else suggests that the link's patterns do not select the source's topics as they were meant
@@ -41,7 +55,9 @@ func (l Link) SelectionWarnings(topics []string) (out []string) {
 	if err != nil {
 		return nil
 	}
-	out = l.mistakes()
+	if out = l.mistakes(); l.forward != nil {
+		return out // its patterns are for the names on the forward link's source, and are checked there
+	}
 	var copied, notIncluded []string
 	empty := "check topics.include, and that the user may describe the source's topics"
 	for _, t := range topics {

@@ -163,7 +163,7 @@ func (k Key) judgeText(text string) string {
 		return ""
 	}
 	if text == "" {
-		if k.Required || k.Default != "" {
+		if (k.Required || k.Default != "") && !k.mayBeEmpty {
 			return "is empty"
 		}
 		return ""

@@ -43,36 +43,46 @@ func (b *board) end(ctx context.Context, which int64) (int64, error) {
 	return o.Offset, nil
 }
 
+// bounds returns the topic's log start offset and high watermark.
+func (b *board) bounds(ctx context.Context) (start, end int64, err error) {
+	if start, err = b.end(ctx, kafka.AtStart); err != nil {
+		return 0, 0, err
+	}
+	end, err = b.end(ctx, kafka.AtEnd)
+	return start, end, err
+}
+
 // read gives all records that the topic has now to fn, in order.
 func (b *board) read(ctx context.Context, fn func(*kgo.Record)) error {
-	pos, err := b.end(ctx, kafka.AtStart)
-	if err != nil {
-		return err
+	start, end, err := b.bounds(ctx)
+	if err == nil {
+		_, err = b.readRange(ctx, start, end, fn)
 	}
-	end, err := b.end(ctx, kafka.AtEnd)
-	if err != nil {
-		return err
-	}
+	return err
+}
+
+// readRange gives the records from pos up to at least end to fn, and returns the offset after them.
+func (b *board) readRange(ctx context.Context, pos, end int64, fn func(*kgo.Record)) (int64, error) {
 	part := kafka.Part{Topic: b.topic}
 	for pos < end {
 		resp, err := b.cluster.ReadAt(ctx, part, pos, readBytes, false)
 		if err != nil {
-			return err
+			return 0, err
 		}
 		opts := kgo.ProcessFetchPartitionOpts{Offset: pos, Topic: b.topic}
 		got, next := kgo.ProcessFetchPartition(opts, &resp, kgo.DefaultDecompressor(), nil)
 		if got.Err != nil {
-			return fmt.Errorf("read topic %s at %d: %w", b.topic, pos, got.Err)
+			return 0, fmt.Errorf("read topic %s at %d: %w", b.topic, pos, got.Err)
 		}
 		if next <= pos {
-			return fmt.Errorf("read topic %s at %d: the fetch response is empty, although the end offset is %d", b.topic, pos, end)
+			return 0, fmt.Errorf("read topic %s at %d: the fetch response is empty, although the end offset is %d", b.topic, pos, end)
 		}
 		for _, r := range got.Records {
 			fn(r)
 		}
 		pos = next
 	}
-	return nil
+	return pos, nil
 }
 
 // write appends records and tells of each whether it was stored. The error is the first that came.

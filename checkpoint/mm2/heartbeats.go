@@ -13,19 +13,22 @@ type beat struct {
 	*board
 	names  Names
 	copied func() bool // nil: nobody else writes the topic
+	made   bool        // the topic is known to exist
 }
 
 // once makes sure of the topic, unless it is made, and writes a heartbeat.
-func (b *beat) once(ctx context.Context, made bool) error {
+func (b *beat) once(ctx context.Context) error {
 	if b.copied != nil && b.copied() {
 		return nil
 	}
-	if !made {
+	if !b.made {
 		if err := b.ensure(ctx); err != nil {
 			return err
 		}
 	}
-	return b.at(ctx, time.Now())
+	err := b.at(ctx, time.Now())
+	b.made = err == nil
+	return err
 }
 
 // at writes the heartbeat of a time.
@@ -39,16 +42,13 @@ func (b *beat) at(ctx context.Context, now time.Time) error {
 	return err
 }
 
-// run writes a heartbeat every so often until ctx ends, and notes what becomes of it.
-func (b *beat) run(ctx context.Context, every time.Duration, note func(error)) {
-	tick := time.NewTicker(every)
+// repeat calls once at every beat until ctx ends, and notes the result as the board's status.
+func (w *Writer) repeat(ctx context.Context, b *board, once func(context.Context) error) {
+	tick := time.NewTicker(w.opts.Beat)
 	defer tick.Stop()
-	made := false
 	for {
-		err := b.once(ctx, made)
-		made = err == nil
-		if !errors.Is(err, context.Canceled) {
-			note(err)
+		if err := once(ctx); !errors.Is(err, context.Canceled) {
+			w.note(b, err)
 		}
 		select {
 		case <-tick.C:

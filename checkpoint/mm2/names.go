@@ -1,21 +1,38 @@
 package mm2
 
+import (
+	"cmp"
+
+	"lockstep/config"
+)
+
 // Names makes the topics' names as MirrorMaker 2's replication policies do: DefaultReplicationPolicy and
 // IdentityReplicationPolicy name their own topics alike.
 type Names struct {
 	Source, Target string // the clusters' names, which are MirrorMaker's aliases
 	Separator      string // replication.policy.separator; "" is a dot
+	NoSeparator    bool   // it is empty
+	// CheckpointsTopic and OffsetSyncsTopic replace the names that the policies make.
+	CheckpointsTopic, OffsetSyncsTopic string
+}
+
+// NamesOf returns the names of a link's topics.
+func NamesOf(l config.Link) Names {
+	m := l.MirrorMaker
+	return Names{Source: l.Source, Target: l.Target, Separator: m.Sep(), NoSeparator: m.Sep() == "", CheckpointsTopic: m.CheckpointsTopic, OffsetSyncsTopic: m.OffsetSyncsTopic}
 }
 
 func (n Names) sep() string {
-	if n.Separator == "" {
-		return "."
+	if n.NoSeparator {
+		return ""
 	}
-	return n.Separator
+	return cmp.Or(n.Separator, ".")
 }
 
 // Checkpoints is the topic, on the target, that says where groups of the source stand.
-func (n Names) Checkpoints() string { return n.Source + n.sep() + "checkpoints" + n.sep() + "internal" }
+func (n Names) Checkpoints() string {
+	return cmp.Or(n.CheckpointsTopic, n.Source+n.sep()+"checkpoints"+n.sep()+"internal")
+}
 
 // OffsetSyncs is the topic of offset syncs. It carries the name of the cluster that it is not on.
 func (n Names) OffsetSyncs(onSource bool) string {
@@ -23,7 +40,7 @@ func (n Names) OffsetSyncs(onSource bool) string {
 	if onSource {
 		other = n.Target
 	}
-	return "mm2-offset-syncs" + n.sep() + other + n.sep() + "internal"
+	return cmp.Or(n.OffsetSyncsTopic, "mm2-offset-syncs"+n.sep()+other+n.sep()+"internal")
 }
 
 // Heartbeats is the topic, on the target, into which the link says that it lives. No separator changes it.

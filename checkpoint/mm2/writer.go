@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/checkpoint"
+	"lockstep/config"
 	"lockstep/internal/kafka"
 )
 
@@ -18,7 +20,12 @@ import (
 type Options struct {
 	Names         Names
 	Src, Dst      *kafka.Cluster
-	SyncsOnSource bool // offset syncs go to the source; else nothing is written there
+	SyncsOnSource bool // offset syncs go to the source
+	// Writes says which of the parts that config.MirrorMaker.Writes knows are written. Nil: all but the source's heartbeats.
+	Writes func(part string) bool
+	// Copies returns the target's name of each source topic whose heartbeats are to be copied. Nil: the link's own heartbeats
+	// are written to Names.RemoteHeartbeats instead.
+	Copies func(topic string) (dst string, ok bool)
 	// HeartbeatsCopied is asked before each heartbeat whether the link itself copies the source's heartbeats to
 	// Names.RemoteHeartbeats, which then is not ours to write to. Nil: it does not.
 	HeartbeatsCopied func() bool
@@ -38,39 +45,71 @@ type Status struct {
 
 // Writer keeps MirrorMaker 2's topics of one link. It implements checkpoint.Listener.
 type Writer struct {
-	opts        Options
-	log         *slog.Logger
-	checkpoints *checkpoints
-	syncs       *offsetSyncs
-	beats       []*beat
-	passes      []inbox // one for each keeper
+	opts   Options
+	boards []*board
+	jobs   []func(context.Context) // one for each board
+	passes []inbox                 // one for each keeper
 
-	mu     sync.Mutex        // guards the fields below
-	order  []string          // topics
-	status map[string]Status // by topic; one that was not tried yet is missing
+	mu     sync.Mutex        // guards status
+	status map[*board]Status // one that was not tried yet is missing
 }
 
 // New prepares a writer. It asks no broker.
 func New(o Options) *Writer {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.Beat = cmp.Or(o.Beat, time.Second)
-	w := &Writer{opts: o, log: o.Logger, status: map[string]Status{}, passes: []inbox{newInbox(), newInbox()}}
-	syncsOn := o.Dst
-	if o.SyncsOnSource {
-		syncsOn = o.Src
+	if o.Writes == nil {
+		o.Writes = config.MirrorMaker{Topics: true}.Writes
 	}
-	w.checkpoints = &checkpoints{board: w.board(o.Names.Checkpoints(), o.Dst)}
-	w.syncs = &offsetSyncs{board: w.board(o.Names.OffsetSyncs(o.SyncsOnSource), syncsOn)}
-	w.beats = []*beat{
-		{board: w.board(o.Names.Heartbeats(), o.Dst), names: o.Names},
-		{board: w.board(o.Names.RemoteHeartbeats(), o.Dst), names: o.Names, copied: o.HeartbeatsCopied},
+	w := &Writer{opts: o, status: map[*board]Status{}}
+	if o.Writes(config.Checkpoints) {
+		b := w.board(o.Names.Checkpoints(), o.Dst)
+		w.addKeeper(b, &checkpoints{board: b})
 	}
+	if o.Writes(config.OffsetSyncs) {
+		on := o.Dst
+		if o.SyncsOnSource {
+			on = o.Src
+		}
+		b := w.board(o.Names.OffsetSyncs(o.SyncsOnSource), on)
+		w.addKeeper(b, &offsetSyncs{board: b})
+	}
+	w.addHeartbeats(o)
 	return w
 }
 
 func (w *Writer) board(topic string, c *kafka.Cluster) *board {
-	w.order = append(w.order, topic)
-	return &board{topic: topic, cluster: c, log: w.log.With("topic", topic)}
+	b := &board{topic: topic, cluster: c, log: w.opts.Logger.With("topic", topic)}
+	w.boards = append(w.boards, b)
+	return b
+}
+
+func (w *Writer) addKeeper(b *board, k keeper) {
+	in := newInbox()
+	w.passes = append(w.passes, in)
+	w.jobs = append(w.jobs, func(ctx context.Context) { w.keep(ctx, k, b, in) })
+}
+
+func (w *Writer) addHeartbeats(o Options) {
+	add := func(b *board, once func(context.Context) error) {
+		w.jobs = append(w.jobs, func(ctx context.Context) { w.repeat(ctx, b, once) })
+	}
+	if o.Writes(config.Heartbeats) {
+		b := w.board(o.Names.Heartbeats(), o.Dst)
+		add(b, (&beat{board: b, names: o.Names}).once)
+	}
+	if o.Writes(config.SourceHeartbeats) { // MirrorMaker 2 writes these even if the opposite flow is not enabled
+		b := w.board(o.Names.Heartbeats(), o.Src)
+		add(b, (&beat{board: b, names: Names{Source: o.Names.Target, Target: o.Names.Source}}).once)
+	}
+	if !o.Writes(config.HeartbeatCopies) {
+		return
+	}
+	if b := w.board(o.Names.RemoteHeartbeats(), o.Dst); o.Copies != nil {
+		add(b, (&relay{src: o.Src, dst: b, copies: o.Copies}).once)
+	} else {
+		add(b, (&beat{board: b, names: o.Names, copied: o.HeartbeatsCopied}).once)
+	}
 }
 
 // Passed implements checkpoint.Listener: it hands the pass over and returns. A pass that nobody has looked at yet gives way
@@ -85,10 +124,10 @@ func (w *Writer) Passed(p checkpoint.Pass) {
 func (w *Writer) Status() []Status {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	out := make([]Status, len(w.order))
-	for i, topic := range w.order {
-		out[i] = w.status[topic]
-		out[i].Topic = topic
+	out := make([]Status, len(w.boards))
+	for i, b := range w.boards {
+		out[i] = w.status[b]
+		out[i].Topic = b.topic
 	}
 	return out
 }
@@ -96,7 +135,7 @@ func (w *Writer) Status() []Status {
 // Run keeps the topics until ctx ends; what fails is repeated. It fails only when it cannot make a client.
 func (w *Writer) Run(ctx context.Context) error {
 	for _, c := range []*kafka.Cluster{w.opts.Dst, w.opts.Src} {
-		if c != w.opts.Dst && !w.opts.SyncsOnSource {
+		if !slices.ContainsFunc(w.boards, func(b *board) bool { return b.cluster == c }) {
 			continue
 		}
 		cl, err := newWriter(c)
@@ -107,10 +146,8 @@ func (w *Writer) Run(ctx context.Context) error {
 		w.use(cl, c)
 	}
 	var wg sync.WaitGroup
-	wg.Go(func() { w.keep(ctx, w.checkpoints, w.checkpoints.board, w.passes[0]) })
-	wg.Go(func() { w.keep(ctx, w.syncs, w.syncs.board, w.passes[1]) })
-	for _, b := range w.beats {
-		wg.Go(func() { b.run(ctx, w.opts.Beat, func(err error) { w.note(b.board, err) }) })
+	for _, job := range w.jobs {
+		wg.Go(func() { job(ctx) })
 	}
 	wg.Wait()
 	return nil
@@ -118,11 +155,7 @@ func (w *Writer) Run(ctx context.Context) error {
 
 // use gives the client to all boards of its cluster.
 func (w *Writer) use(cl *kgo.Client, c *kafka.Cluster) {
-	boards := []*board{w.checkpoints.board, w.syncs.board}
-	for _, b := range w.beats {
-		boards = append(boards, b.board)
-	}
-	for _, b := range boards {
+	for _, b := range w.boards {
 		if b.cluster == c {
 			b.writer = cl
 		}
@@ -183,7 +216,7 @@ func (w *Writer) turn(ctx context.Context, k keeper, loaded bool, pass *checkpoi
 func (w *Writer) note(b *board, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	was := w.status[b.topic]
+	was := w.status[b]
 	now := Status{Topic: b.topic, Err: err, Since: was.Since}
 	switch {
 	case err == nil:
@@ -191,7 +224,7 @@ func (w *Writer) note(b *board, err error) {
 	case was.Err == nil:
 		now.Since = time.Now()
 	}
-	w.status[b.topic] = now
+	w.status[b] = now
 	switch {
 	case err != nil && (was.Err == nil || was.Err.Error() != err.Error()):
 		b.log.Warn("topic for readers of MirrorMaker 2 is not in sync", "error", err)

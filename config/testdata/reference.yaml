@@ -471,10 +471,30 @@ links:
       # Reload: automatic link restart.
       offset_syncs: target
       # Same as MirrorMaker 2's replication.policy.separator.
-      # Allowed: letters, digits, dots, underscores and hyphens, at least one, at most 20.
+      # Allowed: letters, digits, dots, underscores and hyphens, at most 20; empty only with mirrormaker.policy.
       # Default: .. Variable: LOCKSTEP_LINKS__<N>__MIRRORMAKER__SEPARATOR.
       # Reload: automatic link restart.
       separator: .
+      # Replication policy whose rules for cycles and heartbeats apply; default also needs topics.rename.
+      # Allowed: none, default, identity.
+      # Default: none. Variable: LOCKSTEP_LINKS__<N>__MIRRORMAKER__POLICY.
+      # Reload: automatic link restart.
+      policy: none
+      # What not to write.
+      # Allowed: a list of checkpoints, offset_syncs, heartbeats, source_heartbeats, heartbeat_copies.
+      # Default: empty. Variable: LOCKSTEP_LINKS__<N>__MIRRORMAKER__SKIP.
+      # Reload: automatic link restart.
+      skip: []
+      # Overrides the topic's name.
+      # Allowed: a name such as primary.checkpoints.internal, or empty.
+      # Default: empty. Variable: LOCKSTEP_LINKS__<N>__MIRRORMAKER__CHECKPOINTS_TOPIC.
+      # Reload: automatic link restart.
+      checkpoints_topic: ""
+      # Overrides the topic's name.
+      # Allowed: a name such as mm2-offset-syncs.backup.internal, or empty.
+      # Default: empty. Variable: LOCKSTEP_LINKS__<N>__MIRRORMAKER__OFFSET_SYNCS_TOPIC.
+      # Reload: automatic link restart.
+      offset_syncs_topic: ""
     # Limits for this link.
     limits:
       # Throughput limit per node; 0 is unlimited.

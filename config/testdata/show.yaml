@@ -102,6 +102,10 @@ links:
       topics: true
       offset_syncs: source
       separator: __
+      policy: none
+      skip: []
+      checkpoints_topic: ""
+      offset_syncs_topic: ""
     drill:
       every: 168h
     verify:

@@ -25,6 +25,8 @@ type Own struct {
 	State, TransactionalID string
 	// Written are topics for readers of MirrorMaker 2 that are only written, Kept those that are read back too.
 	Written, Kept []string
+	// Read are heartbeats topics that the link copies.
+	Read []string
 	// Scratch begins the names of what a probe makes; "" without one.
 	Scratch string
 	// Snapshots are taken of the whole cluster, at set times.
@@ -74,14 +76,15 @@ func (n *list) option(r Resource, names []Name, what string, op Operation) {
 var cluster = []Name{{}}
 
 func (n *list) source(l config.Link) {
-	topics := topicsOf(l)
+	topics, _ := topicsOf(l)
+	groups, _ := groupsOf(l)
 	n.add(Topic, topics, "copying its records", Describe, Read)
 	if l.Configs.Sync {
 		n.add(Topic, topics, "copying its configs", DescribeConfigs)
 	}
-	n.add(Group, groupsOf(l), "reading its committed offsets", Describe)
-	n.option(Group, groupsOf(l), "lockstep offsets reset, import and undo with --side source", Read)
-	n.option(Group, groupsOf(l), "lockstep offsets undo of a change that created an offset on the source", Delete)
+	n.add(Group, groups, "reading its committed offsets", Describe)
+	n.option(Group, groups, "lockstep offsets reset, import and undo with --side source", Read)
+	n.option(Group, groups, "lockstep offsets undo of a change that created an offset on the source", Delete)
 	if l.ACLs.Sync {
 		n.add(Cluster, cluster, "reading ACLs and user names", Describe)
 	}
@@ -92,7 +95,7 @@ func (n *list) source(l config.Link) {
 }
 
 func (n *list) target(l config.Link) {
-	topics := renamed(topicsOf(l), l.Topics.Rename, "{topic}")
+	_, topics := topicsOf(l)
 	n.add(Topic, topics, "creating the topic", Create)
 	n.add(Topic, topics, "adding partitions", Alter)
 	n.add(Topic, topics, "writing the copy", Write)
@@ -119,7 +122,7 @@ func (n *list) target(l config.Link) {
 }
 
 func (n *list) targetGroups(l config.Link) {
-	groups := renamed(groupsOf(l), l.Groups.Rename, "{group}")
+	_, groups := groupsOf(l)
 	n.add(Group, groups, "reading its committed offsets", Describe)
 	if l.Groups.Sync {
 		n.add(Group, groups, "committing its offsets", Read)
@@ -202,6 +205,7 @@ func firstTopic(grants []Grant) (out []Grant) {
 func (n *list) boards(own Own) {
 	written, kept := literals(own.Written), literals(own.Kept)
 	n.add(Topic, slices.Concat(written, kept), "writing for readers of MirrorMaker 2 (mirrormaker.topics)", Create, Write, Describe)
+	n.add(Topic, literals(own.Read), "copying heartbeats (mirrormaker.policy)", Describe, Read)
 	n.add(Topic, kept, "reading back what was written for readers of MirrorMaker 2", Read)
 	n.option(Topic, slices.Concat(written, kept), "a warning when a topic for readers of MirrorMaker 2 is not compacted", DescribeConfigs)
 }
@@ -214,10 +218,18 @@ func literals(texts []string) []Name {
 	return out
 }
 
-// topicsOf returns what topics.include stands for on the source.
-func topicsOf(l config.Link) []Name { return included(l.Topics.Include, l.Topics.Exclude) }
+// topicsOf returns what topics.include stands for on the source and on the target.
+func topicsOf(l config.Link) (src, dst []Name) {
+	names := included(l.Topics.Include, l.Topics.Exclude)
+	source, target := l.TopicTemplates()
+	return renamed(names, source, "{topic}"), renamed(names, target, "{topic}")
+}
 
-func groupsOf(l config.Link) []Name { return included(l.Groups.Include, l.Groups.Exclude) }
+func groupsOf(l config.Link) (src, dst []Name) {
+	names := included(l.Groups.Include, l.Groups.Exclude)
+	source, target := l.Groups.Templates()
+	return renamed(names, source, "{group}"), renamed(names, target, "{group}")
+}
 
 // included returns what include stands for without the single names that exclude spells out.
 func included(include, exclude []string) []Name {

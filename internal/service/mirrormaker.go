@@ -14,15 +14,19 @@ func (l *link) newMirror(cfg config.Link) *mm2.Writer {
 	if !cfg.MirrorMaker.Topics {
 		return nil
 	}
-	names := mm2.Names{Source: cfg.Source, Target: cfg.Target, Separator: cfg.MirrorMaker.Separator}
-	copied := func() bool {
+	names := mm2.NamesOf(cfg)
+	o := mm2.Options{Names: names, Src: l.src, Dst: l.Dst, SyncsOnSource: cfg.MirrorMaker.OffsetSyncs == "source", Writes: cfg.MirrorMaker.Writes, Logger: l.log}
+	o.HeartbeatsCopied = func() bool {
 		dst, ok := l.selects(names.Heartbeats())
 		return ok && dst == names.RemoteHeartbeats()
 	}
-	return mm2.New(mm2.Options{
-		Names: names, Src: l.src, Dst: l.Dst, SyncsOnSource: cfg.MirrorMaker.OffsetSyncs == "source",
-		HeartbeatsCopied: copied, Logger: l.log,
-	})
+	if cfg.MirrorMaker.HasPolicy() {
+		o.Copies = func(topic string) (string, bool) {
+			now := l.selection.Load()
+			return now.TargetTopic(topic), now.CopiesHeartbeats(topic)
+		}
+	}
+	return mm2.New(o)
 }
 
 // keepMirror writes for readers of MirrorMaker 2 until ctx ends.

@@ -245,6 +245,8 @@ func newWorld(s drift.Scope, source, target []string) (World, error) {
 	for _, t := range s.Topics {
 		topics[t.Src] = t.Dst
 	}
+	srcTopic, dstTopic := link.TopicTemplates()
+	srcGroup, dstGroup := link.Groups.Templates()
 	w := World{Topics: topics, ForeignTopics: foreign(s), Groups: make(map[string]string), WithGroups: link.ACLs.Groups && link.Groups.Sync,
 		orphans: s.Orphans, groupExcluded: groups.Excludes,
 		Topic: func(name string) (string, bool) {
@@ -252,8 +254,8 @@ func newWorld(s drift.Scope, source, target []string) (World, error) {
 			return link.TargetTopic(name), ok
 		},
 		Group:       func(name string) (string, bool) { return groups.Target(name), groups.Excludes(name) == "" },
-		TopicPrefix: func(p string) (string, bool) { return renamePrefix(link.Topics.Rename, "{topic}", p) },
-		GroupPrefix: func(p string) (string, bool) { return renamePrefix(link.Groups.Rename, "{group}", p) },
+		TopicPrefix: func(p string) (string, bool) { return renamePrefix(srcTopic, dstTopic, "{topic}", p) },
+		GroupPrefix: func(p string) (string, bool) { return renamePrefix(srcGroup, dstGroup, "{group}", p) },
 	}
 	copies := make(map[string]bool)
 	for _, g := range source {
@@ -276,13 +278,13 @@ func foreign(s drift.Scope) []string {
 	return slices.Concat(s.Foreign, s.Own)
 }
 
-// renamePrefix returns the beginning that renamed names have in common when their names on the source begin with p.
-func renamePrefix(template, variable, p string) (string, bool) {
-	if template == "" {
-		return p, true
-	}
-	before, _, ok := strings.Cut(template, variable)
-	return before + p, ok
+// renamePrefix returns the beginning that renamed names have in common when their names on the source begin with p. src and dst
+// are the templates of the names on both sides.
+func renamePrefix(src, dst, variable, p string) (string, bool) {
+	removed, _, _ := strings.Cut(src, variable)
+	added, _, _ := strings.Cut(dst, variable)
+	p, ok := strings.CutPrefix(p, removed)
+	return added + p, ok
 }
 
 func unique(bs []Binding) []Binding {

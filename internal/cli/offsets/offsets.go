@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -115,32 +114,22 @@ func (s *sides) cluster(side string) (*kafka.Cluster, error) {
 // onTarget returns the target's name of a source topic, and onSource the reverse, "" when there is none.
 func (s *sides) onTarget(topic string) string { return s.link.TargetTopic(topic) }
 
-func (s *sides) onSource(topic string) string { return unnamed(s.link.Topics.Rename, "{topic}", topic) }
+func (s *sides) onSource(topic string) string {
+	src, _ := s.link.SourceTopic(topic)
+	return src
+}
 
 // groupOn returns what a group is called on a side that is called name on the other; "" when there is no such name.
 func (s *sides) groupOn(side, name string) (string, error) {
-	if side == sideSource {
-		return unnamed(s.link.Groups.Rename, "{group}", name), nil
-	}
 	filter, err := s.link.Groups.Filter()
 	if err != nil {
 		return "", err
 	}
+	if side == sideSource {
+		src, _ := filter.Source(name)
+		return src, nil
+	}
 	return filter.Target(name), nil
-}
-
-// unnamed takes what stands for the variable out of a name that a template made; "" when it did not make it.
-func unnamed(template, variable, name string) string {
-	before, after, ok := strings.Cut(template, variable)
-	if !ok { // left out: the name stays
-		return name
-	}
-	rest, had := strings.CutPrefix(name, before)
-	inner, ends := strings.CutSuffix(rest, after)
-	if !had || !ends {
-		return ""
-	}
-	return inner
 }
 
 // observe reads the groups that the flags name; none when no flag names any.

@@ -3,6 +3,7 @@ package validate
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -38,13 +39,22 @@ func (v *validator) permissions(ctx context.Context, p *pair) {
 	v.permissionsOn(ctx, p, grants.Target, l.Target, own)
 }
 
-// sourceOwn is what the link keeps on its source: MirrorMaker's offset syncs, where they are to be there.
+// sourceOwn is what the link keeps on its source for readers of MirrorMaker 2.
 func (v *validator) sourceOwn(l config.Link, topics []string) grants.Own {
-	own := grants.Own{Existing: topics}
-	if l.MirrorMaker.Topics && l.MirrorMaker.OffsetSyncs == "source" {
-		own.Kept = []string{mirrorNames(l).OffsetSyncs(true)}
+	own, names := grants.Own{Existing: topics, Read: v.copiedHeartbeats(l)}, mm2.NamesOf(l)
+	if l.MirrorMaker.Writes(config.OffsetSyncs) && l.MirrorMaker.OffsetSyncs == "source" {
+		own.Kept = []string{names.OffsetSyncs(true)}
+	}
+	if l.MirrorMaker.Writes(config.SourceHeartbeats) {
+		own.Written = []string{names.Heartbeats()}
 	}
 	return own
+}
+
+// copiedHeartbeats returns the source's heartbeats topics that the link copies. The first may not exist yet.
+func (v *validator) copiedHeartbeats(l config.Link) []string {
+	topics := slices.AppendSeq([]string{mm2.NamesOf(l).Heartbeats()}, maps.Keys(v.metas[l.Source].Topics))
+	return slices.DeleteFunc(topics, func(t string) bool { return !l.CopiesHeartbeats(t) })
 }
 
 func (v *validator) targetOwn(ctx context.Context, l config.Link, topics []string) grants.Own {
@@ -52,19 +62,23 @@ func (v *validator) targetOwn(ctx context.Context, l config.Link, topics []strin
 	if v.probes {
 		own.Scratch = probe.TopicPrefix
 	}
-	if l.MirrorMaker.Topics {
-		names := mirrorNames(l)
-		own.Written = []string{names.Heartbeats(), names.RemoteHeartbeats()}
-		own.Kept = []string{names.Checkpoints()}
-		if l.MirrorMaker.OffsetSyncs != "source" {
-			own.Kept = append(own.Kept, names.OffsetSyncs(false))
-		}
+	m, names := l.MirrorMaker, mm2.NamesOf(l)
+	if m.Writes(config.Heartbeats) {
+		own.Written = append(own.Written, names.Heartbeats())
+	}
+	if m.Writes(config.HeartbeatCopies) && !m.HasPolicy() {
+		own.Written = append(own.Written, names.RemoteHeartbeats())
+	}
+	for _, topic := range v.copiedHeartbeats(l) {
+		own.Written = append(own.Written, l.TargetTopic(topic))
+	}
+	if m.Writes(config.Checkpoints) {
+		own.Kept = append(own.Kept, names.Checkpoints())
+	}
+	if m.Writes(config.OffsetSyncs) && m.OffsetSyncs != "source" {
+		own.Kept = append(own.Kept, names.OffsetSyncs(false))
 	}
 	return own
-}
-
-func mirrorNames(l config.Link) mm2.Names {
-	return mm2.Names{Source: l.Source, Target: l.Target, Separator: l.MirrorMaker.Separator}
 }
 
 // old reports whether a cluster has brokers before Kafka 2.8, which know no DescribeCluster.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
@@ -43,10 +42,9 @@ func noState(ctx context.Context, dst *kafka.Cluster, l config.Link) error {
 
 // mayMirror reports whether a target topic has the name that the link gives to a topic which it selects.
 func mayMirror(l config.Link, name string) bool {
-	before, after, _ := strings.Cut(l.Topics.Rename, "{topic}")
-	topic := strings.TrimSuffix(strings.TrimPrefix(name, before), after)
+	topic, named := l.SourceTopic(name)
 	selected, _ := l.Selects(topic)
-	return selected && l.TargetTopic(topic) == name
+	return named && selected
 }
 
 // StateLostRemedy says how a link resumes without its state topic.
