@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"lockstep/internal/kafka"
@@ -29,7 +30,7 @@ type sourceLink struct {
 	ended chan struct{} // closed when following has ended
 	stop  func()
 
-	unrelated bool  // it copies from another cluster
+	unrelated bool  // it copies from another cluster, or is a reverse link, whose mirrors are on a standby
 	err       error // why the last read failed
 	retryAt   time.Time
 
@@ -37,6 +38,7 @@ type sourceLink struct {
 	mirrors   map[Key]mirror    // by partition on this link's source; only those under another name than their originals
 	copies    map[string]string // the mirror of each topic that it copies
 	committed map[string]map[Key]Base
+	reversed  bool // a failback has handed its mirrors to its reverse link, which syncs the offsets in them
 }
 
 // mirror is a partition that an opposite link writes.
@@ -64,14 +66,16 @@ func (l *sourceLink) read(ctx context.Context, src *kafka.Cluster, targetID stri
 		return
 	}
 	l.err = nil
+	stops := l.view.Stops()
 	switch claim, ok := l.view.Claim(); {
 	case !ok: // it has not started yet
-	case claim.SourceCluster != targetID:
+	case claim.SourceCluster != targetID, slices.ContainsFunc(stops, func(s offsetsync.Stop) bool { return s.ID == offsetsync.BirthStop }):
 		l.close()
 		l.unrelated, l.mirrors, l.committed = true, nil, nil
 	default:
 		l.invert()
 		l.committed = l.bases.All()
+		l.reversed = slices.ContainsFunc(stops, func(s offsetsync.Stop) bool { return s.Reversed && !s.Lifted })
 	}
 }
 

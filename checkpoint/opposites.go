@@ -155,7 +155,7 @@ func (o *Opposites) inverseLanes(src, dst kafka.Meta) map[Key]Lane {
 		if !ok {
 			continue
 		}
-		if _, selected := o.opt.Selects(topic); selected {
+		if _, selected := o.opt.Selects(topic); selected || o.reversed(topic) {
 			continue
 		}
 		for _, p := range t.Parts {
@@ -166,6 +166,16 @@ func (o *Opposites) inverseLanes(src, dst kafka.Meta) map[Key]Lane {
 		}
 	}
 	return out
+}
+
+// reversed reports whether a reverse link copies a source topic back to the target.
+func (o *Opposites) reversed(topic string) bool {
+	for _, l := range o.links {
+		if _, mirror := l.mirrors[Key{Topic: topic}]; l.reversed && mirror {
+			return true
+		}
+	}
+	return false
 }
 
 // lane returns the inverse lane of one of the link's mirrors.

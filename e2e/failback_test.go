@@ -22,6 +22,7 @@ type round struct {
 	src, dst *kafkatest.Cluster
 	topic    string
 	groups   string // what the names of its groups begin with
+	prefix   string // of the names of the topic and the groups on dst
 	s        *service
 	made     int
 }
@@ -44,6 +45,14 @@ func (r *round) back() *service {
 	return &s
 }
 
+// on returns the name that the round's topic, or one of its groups, has on a cluster.
+func (r *round) on(c *kafkatest.Cluster, name string) string {
+	if c == r.dst {
+		return r.prefix + name
+	}
+	return name
+}
+
 // write produces records that no other call makes, with holes between their offsets.
 func (r *round) write(c *kafkatest.Cluster, partition int32, n int) {
 	r.t.Helper()
@@ -53,16 +62,16 @@ func (r *round) write(c *kafkatest.Cluster, partition int32, n int) {
 		rs[i] = &kgo.Record{Key: fmt.Append(nil, i), Value: fmt.Appendf(nil, "record-%d", r.made)}
 	}
 	half := n / 2
-	kafkatest.Produce(r.t, c, r.topic, partition, rs[:half], kafkatest.ProduceOptions{Txn: kafkatest.Commit, BatchRecords: 7})
-	kafkatest.Produce(r.t, c, r.topic, partition, []*kgo.Record{{Value: []byte("aborted")}}, kafkatest.ProduceOptions{Txn: kafkatest.Abort})
-	kafkatest.Produce(r.t, c, r.topic, partition, rs[half:])
+	kafkatest.Produce(r.t, c, r.on(c, r.topic), partition, rs[:half], kafkatest.ProduceOptions{Txn: kafkatest.Commit, BatchRecords: 7})
+	kafkatest.Produce(r.t, c, r.on(c, r.topic), partition, []*kgo.Record{{Value: []byte("aborted")}}, kafkatest.ProduceOptions{Txn: kafkatest.Abort})
+	kafkatest.Produce(r.t, c, r.on(c, r.topic), partition, rs[half:])
 }
 
 // holds returns the values of a partition's records, and where each stands.
 func (r *round) holds(c *kafkatest.Cluster, partition int32) (values []string, at map[string]int64) {
 	r.t.Helper()
 	at = make(map[string]int64)
-	for _, rec := range kafkatest.Read(r.t, c, r.topic, partition, true) {
+	for _, rec := range kafkatest.Read(r.t, c, r.on(c, r.topic), partition, true) {
 		values = append(values, string(rec.Value))
 		at[string(rec.Value)] = rec.Offset
 	}
@@ -95,7 +104,7 @@ func (r *round) goesOn(from, to *kafkatest.Cluster, partition int32) (values []s
 // exact checks that the service knows, of every record that both clusters hold, where it stands on the other one.
 func (r *round) exact(s *service, from, to *kafkatest.Cluster) {
 	r.t.Helper()
-	for p := range partitions(r.t, from, r.topic) {
+	for p := range partitions(r.t, from, r.on(from, r.topic)) {
 		_, at := r.holds(from, p)
 		values, next, itself := r.goesOn(from, to, p)
 		offsets := make([]int64, len(values))
@@ -103,7 +112,7 @@ func (r *round) exact(s *service, from, to *kafkatest.Cluster) {
 			offsets[i] = at[v]
 		}
 		wrong := 0
-		for i, o := range s.translate(false, r.topic, p, offsets...) {
+		for i, o := range s.translate(false, r.on(from, r.topic), p, offsets...) {
 			want := next[values[i]]
 			if o.TargetOffset == nil || *o.TargetOffset != want || want == itself[values[i]] && o.State != "exact" {
 				if wrong++; wrong < 5 {
@@ -129,6 +138,11 @@ func TestFailback_EveryTail(t *testing.T) {
 			src, dst := pair(t)
 			failsBackBetween(t, src, dst, mode)
 		})
+		t.Run(mode+" with a prefix", func(t *testing.T) {
+			t.Parallel()
+			src, dst := pair(t)
+			failsBackBetween(t, src, dst, mode, func(c *conf) { c.links[0].rename = "primary.{topic}" })
+		})
 	}
 }
 
@@ -136,6 +150,9 @@ func failsBackBetween(t *testing.T, src, dst *kafkatest.Cluster, mode string, ch
 	r, c := newRound(t, src, dst, 2)
 	for _, change := range changes {
 		change(&c)
+	}
+	if r.prefix = strings.TrimSuffix(c.links[0].rename, "{topic}"); r.prefix != "" {
+		c.links[0].more = []string{keeping(r.groups, "rename: '"+r.prefix+"{group}'")}
 	}
 	r.s = newService(t, c)
 	r.write(r.src, 0, 300)
@@ -160,7 +177,7 @@ func failsBackBetween(t *testing.T, src, dst *kafkatest.Cluster, mode string, ch
 	r.write(r.dst, 0, 100)
 	now, there := r.holds(r.dst, 0)
 	fresh := now[300:]
-	commitAt(t, r.dst, moves, r.topic, 0, there[fresh[30]])
+	commitAt(t, r.dst, r.prefix+moves, r.prefix+r.topic, 0, there[fresh[30]])
 
 	export := t.TempDir() + "/tail-%s.jsonl"
 	switch args := []string{"run", r.s.link(), "--tail", mode, "--quiet", "0.5", "--export", export}; mode {
@@ -174,7 +191,7 @@ func failsBackBetween(t *testing.T, src, dst *kafkatest.Cluster, mode string, ch
 	r.tailIsListed(tail, export)
 	r.write(r.dst, 0, 20)
 	r.s.start()
-	r.back().reached(stableEnds(t, r.dst, r.topic))
+	r.back().reached(stableEnds(t, r.dst, r.prefix+r.topic))
 
 	now, there = r.holds(r.dst, 0)
 	want := slices.Concat(copied, tail, now[300:])
@@ -200,7 +217,7 @@ func failsBackBetween(t *testing.T, src, dst *kafkatest.Cluster, mode string, ch
 		awaitCommitted(t, r.src, ahead, r.topic, 0, at[tail[5]], groupPatience)
 	}
 	last := now[len(now)-5]
-	commitAt(t, r.dst, moves, r.topic, 0, there[last])
+	commitAt(t, r.dst, r.prefix+moves, r.prefix+r.topic, 0, there[last])
 	awaitCommitted(t, r.src, moves, r.topic, 0, at[last], groupPatience)
 	r.goesHome(moves)
 }
@@ -269,7 +286,7 @@ func (r *round) goesHome(group string) {
 	r.s.reached(stableEnds(t, r.src, r.topic)) // the running service goes on by itself
 	r.exact(r.s, r.src, r.dst)
 	_, there := r.holds(r.dst, 0)
-	awaitCommitted(t, r.dst, group, r.topic, 0, there[home[len(home)-10]], groupPatience)
+	awaitCommitted(t, r.dst, r.prefix+group, r.prefix+r.topic, 0, there[home[len(home)-10]], groupPatience)
 	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
 		l, err := r.s.client.Links(t.Context())
 		i := slices.IndexFunc(l, func(l api.Link) bool { return l.Name == r.back().link() })

@@ -59,7 +59,12 @@ type Stop struct {
 	Reason string    `json:"reason"`
 	At     time.Time `json:"at"`
 	Lifted bool      `json:"lifted,omitempty"`
+	// Reversed says that a failback has handed the mirrors to the reverse link. Only links that rename have it.
+	Reversed bool `json:"reversed,omitempty"`
 }
+
+// BirthStop is the id of the stop that every reverse link starts with, and no other link has.
+const BirthStop = "reverse"
 
 type claimValue struct {
 	V int `json:"v"`

@@ -65,9 +65,6 @@ type MissingError struct{ Forth config.Link }
 // Error implements error. It has the lines to add.
 func (e *MissingError) Error() string {
 	l := e.Forth
-	if l.Renames() {
-		return fmt.Sprintf("link %s renames topics or groups, so it cannot fail back: a reverse link needs the same names on both clusters", l.Name)
-	}
 	quoted := func(texts []string) string {
 		out := make([]string, len(texts))
 		for i, t := range texts {
@@ -79,7 +76,7 @@ func (e *MissingError) Error() string {
 	if len(l.Topics.Exclude) > 0 {
 		topics += ", exclude: " + quoted(l.Topics.Exclude)
 	}
-	return fmt.Sprintf("link %[1]s has no reverse link. Add this line under links, also in the service's file, with any other keys that %[1]s sets:\n"+
+	return fmt.Sprintf("link %[1]s has no reverse link. Add this line under links, also in the service's file, with any other keys that %[1]s sets except rename and mirrormaker:\n"+
 		"  - {name: %[1]s-back, source: %[2]s, target: %[3]s, reverse_of: %[1]s, topics: {%[4]s}}", l.Name, l.Target, l.Source, topics)
 }
 

@@ -10,37 +10,35 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
 	"lockstep/failover"
+	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/phrase"
 	"lockstep/internal/statelog"
 )
 
-// wants reports whether a group follows on the way back.
-func (j *job) wants() (func(string) bool, error) {
-	filter, err := j.Back.Groups.Filter()
-	return func(group string) bool { return filter.Excludes(group) == "" }, err
-}
-
-// byKey returns the lanes that are turned round, as positions of groups name them.
-func (j *job) byKey() map[checkpoint.Key]*lane {
+// byKey returns the lanes that are turned round, by their partitions on one of the clusters.
+func (j *job) byKey(side func(*lane) kafka.Part) map[checkpoint.Key]*lane {
 	out := make(map[checkpoint.Key]*lane)
 	for _, l := range j.turning() {
-		out[checkpoint.Key{Topic: l.Topic, Partition: l.Partition}] = l
+		out[checkpoint.Key{Topic: side(l).Topic, Partition: l.Partition}] = l
 	}
 	return out
 }
 
 // positions keeps where groups stand on the old source, so that an operator can bring them back there.
 func (j *job) positions(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
-	want, err := j.wants()
+	filter, err := j.Back.Groups.Filter()
 	if err != nil {
 		return failover.Result{}, err
 	}
-	p, err := checkpoint.Observe(ctx, j.Forth.Src, want)
+	p, err := checkpoint.Observe(ctx, j.Forth.Src, func(group string) bool {
+		name, ok := filter.Source(group)
+		return ok && filter.Excludes(name) == ""
+	})
 	if err != nil {
 		return failover.Result{}, fmt.Errorf("read the groups of cluster %s: %w", j.Forth.Src.Name(), err)
 	}
-	lanes := j.byKey()
+	lanes := j.byKey(func(l *lane) kafka.Part { return l.old })
 	var kept []reset.KeptPosition
 	for _, name := range slices.Sorted(maps.Keys(p.Groups)) {
 		for k, c := range p.Groups[name].Offsets {
@@ -73,20 +71,24 @@ func (j *job) groups(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	if !j.Back.Groups.Sync {
 		return failover.Result{Detail: fmt.Sprintf("groups.sync of link %s is false", j.Back.Name), Skipped: true}, nil
 	}
-	want, err := j.wants()
+	filter, err := j.Back.Groups.Filter()
 	if err != nil {
 		return failover.Result{}, err
 	}
-	now, err := checkpoint.Observe(ctx, j.Forth.Dst, want)
+	now, err := checkpoint.Observe(ctx, j.Forth.Dst, func(group string) bool { return filter.Excludes(group) == "" })
 	if err != nil {
 		return failover.Result{}, fmt.Errorf("read the groups of cluster %s: %w", j.Forth.Dst.Name(), err)
 	}
-	names := slices.Sorted(maps.Keys(now.Groups))
+	var names []string
+	for _, name := range slices.Sorted(maps.Keys(now.Groups)) {
+		names = append(names, filter.Target(name))
+	}
 	old := reset.Cluster{C: j.Forth.Src}.Reread(ctx, names) // one that was built anew has no coordinator yet
 	if err := firstErr(now.Partial, old.Partial); err != nil {
 		return failover.Result{}, fmt.Errorf("not all groups are known: %w", err)
 	}
-	rows, active := follow(now, old, j.Forth.Bases.All(), j.byKey(), j.o.Tail != TailRebuild, time.Now())
+	f := following{forth: j.Forth.Bases.All(), lanes: j.byKey(func(l *lane) kafka.Part { return l.now }), oldGroup: filter.Target, whole: j.o.Tail != TailRebuild}
+	rows, active := f.follow(now, old, time.Now())
 	run.Plan.Groups = nil
 	for _, name := range active {
 		run.Plan.Groups = append(run.Plan.Groups, model.GroupOutcome{Group: name, State: string(checkpoint.StateActiveOnTarget),
@@ -98,11 +100,20 @@ func (j *job) groups(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	return failover.Result{Detail: phrase.Count(len(rows), "committed offset")}, j.back.Bases.Save(ctx, rows)
 }
 
-// follow decides what the way back has to know of positions that groups have on the old source. forth are the positions that the
-// failover left on what took over. Groups with members on the old source are returned apart: nothing is decided about them.
-func follow(now, old checkpoint.Picture, forth map[string]map[checkpoint.Key]checkpoint.Base, lanes map[checkpoint.Key]*lane, whole bool, at time.Time) (rows []checkpoint.Row, active []string) {
+// following is what joins the groups of both clusters.
+type following struct {
+	forth    map[string]map[checkpoint.Key]checkpoint.Base // what the failover left on what took over, by the old source's names
+	lanes    map[checkpoint.Key]*lane                      // by the names on what took over
+	oldGroup func(string) string                           // a group's name on the old source
+	whole    bool                                          // the old source keeps its records
+}
+
+// follow decides what the way back has to know of positions that groups have on the old source. Groups with members on the old
+// source are returned apart: nothing is decided about them.
+func (f following) follow(now, old checkpoint.Picture, at time.Time) (rows []checkpoint.Row, active []string) {
 	for _, name := range slices.Sorted(maps.Keys(now.Groups)) {
-		was, there := old.Groups[name]
+		oldName := f.oldGroup(name)
+		was, there := old.Groups[oldName]
 		if !there {
 			continue
 		}
@@ -111,16 +122,23 @@ func follow(now, old checkpoint.Picture, forth map[string]map[checkpoint.Key]che
 			continue
 		}
 		for _, k := range slices.SortedFunc(maps.Keys(now.Groups[name].Offsets), checkpoint.Key.Compare) {
-			theirs, ok := was.Offsets[k]
-			l := lanes[k]
-			if !ok || l == nil {
+			l := f.lanes[k]
+			if l == nil {
+				continue
+			}
+			oldKey := checkpoint.Key{Topic: l.Topic, Partition: l.Partition}
+			theirs, ok := was.Offsets[oldKey]
+			if !ok {
 				continue
 			}
 			stands := now.Groups[name].Offsets[k].Offset
-			put, known := forth[name][k]
+			put, known := f.forth[oldName][oldKey]
 			b := checkpoint.Base{Source: stands, Next: theirs.Offset, At: at}
-			b.Home = whole && !l.Lost && !l.remade && known && put.Next == stands
-			rows = append(rows, checkpoint.Row{Group: name, DstGroup: name, Key: k, Base: b, Save: true})
+			b.Home = f.whole && !l.Lost && !l.remade && known && put.Next == stands
+			if oldName != name {
+				b.DstGroup = oldName
+			}
+			rows = append(rows, checkpoint.Row{Group: name, DstGroup: oldName, Key: k, Base: b, Save: true})
 		}
 	}
 	return rows, active

@@ -1,13 +1,16 @@
 package failback
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -15,7 +18,7 @@ import (
 	"lockstep/replicator"
 )
 
-// picture is how both clusters stand. Topics have the same names on both.
+// picture is how both clusters stand.
 type picture struct {
 	at     time.Time
 	source error // why the old source cannot be looked at; nil when it can
@@ -23,6 +26,8 @@ type picture struct {
 	lanes  []*lane
 	run    string // the run that ended the link; "" when none did
 	partly bool   // only some of its topics were ended
+	// unnamed are topics of what took over that stay there alone, since the link gives no topic such a name.
+	unnamed []string
 }
 
 // lane is one partition that the link copies, on one of the clusters or both.
@@ -81,7 +86,7 @@ func (j *job) look(ctx context.Context) (picture, error) {
 	}
 	claim, ok := j.Forth.View.Claim()
 	p.other = ok && claim.SourceCluster != old.ClusterID
-	p.lanes = j.gather(old, now)
+	p.lanes, p.unnamed = j.gather(old, now), j.unnamed(now)
 	if err := j.markRecreated(ctx, p.lanes); err != nil {
 		return p, err
 	}
@@ -104,9 +109,9 @@ func (j *job) gather(old, now kafka.Meta) (lanes []*lane) {
 	for id := range ids {
 		l := &lane{Lane: id}
 		l.T, l.P = id.Topic, id.Partition
-		l.old, l.there = partOf(old, id)
-		l.now, l.here = partOf(now, id)
 		l.state, l.found = j.Forth.View.Lane(id)
+		l.old, l.there = partOf(old, id.Topic, id.Partition)
+		l.now, l.here = partOf(now, cmp.Or(l.state.Opening.Identity.DstTopic, j.Forth.Link.TargetTopic(id.Topic)), id.Partition)
 		was := l.state.Opening.Identity.Src
 		l.remade = l.found && l.there && was.Differs(l.old.ID)
 		if d := l.state.Opening.Identity.Dst; l.found && l.here && d.Differs(l.now.ID) {
@@ -140,10 +145,29 @@ func (j *job) markRecreated(ctx context.Context, lanes []*lane) error {
 	return nil
 }
 
-func partOf(m kafka.Meta, id model.Lane) (kafka.Part, bool) {
-	t := m.Topics[id.Topic]
-	_, ok := t.Part(id.Partition)
-	return kafka.Part{Topic: id.Topic, ID: t.ID, Partition: id.Partition}, ok && t.Err == nil
+// unnamed returns the topics of what took over that the link's patterns match, but that lack its prefix, and that no other link
+// copies to the old source.
+func (j *job) unnamed(now kafka.Meta) (names []string) {
+	forth := j.Forth.Link
+	for _, name := range slices.Sorted(maps.Keys(now.Topics)) {
+		_, named := forth.SourceTopic(name)
+		if selected, _ := forth.Selects(name); named || !selected {
+			continue
+		}
+		if !slices.ContainsFunc(j.Links, func(l config.Link) bool {
+			selected, _ := l.Selects(name)
+			return selected && l.Source == forth.Target && l.Target == forth.Source
+		}) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func partOf(m kafka.Meta, topic string, partition int32) (kafka.Part, bool) {
+	t := m.Topics[topic]
+	_, ok := t.Part(partition)
+	return kafka.Part{Topic: topic, ID: t.ID, Partition: partition}, ok && t.Err == nil
 }
 
 // readAtOnce is how many logs are read at a time.

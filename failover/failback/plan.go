@@ -64,11 +64,27 @@ func (j *job) tailDoes(tail int) string {
 // turning are the lanes that the way back copies from now on.
 func (j *job) turning() (out []*lane) {
 	for _, l := range j.p.lanes {
-		if ok, _ := j.Back.Selects(l.Topic); ok && l.here {
+		if l.here && j.returns(l) {
 			out = append(out, l)
 		}
 	}
 	return out
+}
+
+// returns reports whether the reverse link copies a lane's mirror into the topic that it came from.
+func (j *job) returns(l *lane) bool {
+	ok, _ := j.Back.Selects(l.now.Topic)
+	return ok && j.Back.TargetTopic(l.now.Topic) == l.Topic
+}
+
+// misnamed returns a lane whose mirror has another name than the configuration gives it now.
+func (j *job) misnamed() (*lane, bool) {
+	for _, l := range j.p.lanes {
+		if selected, _ := j.Forth.Link.Selects(l.Topic); selected && l.here && l.now.Topic != j.Forth.Link.TargetTopic(l.Topic) {
+			return l, true
+		}
+	}
+	return nil, false
 }
 
 // tail counts the offsets that never arrived.
@@ -130,6 +146,10 @@ func (j *job) judge(ctx context.Context) []string {
 	if j.back != nil && j.copies() {
 		out = append(out, fmt.Sprintf("link %s is still copying: no failover has stopped it", j.Back.Name))
 	}
+	if l, ok := j.misnamed(); ok {
+		out = append(out, fmt.Sprintf("link %s copied topic %s to %s, but the configuration now names it %s: restore the former topics.rename",
+			link, l.Topic, l.now.Topic, j.Forth.Link.TargetTopic(l.Topic)))
+	}
 	var open, remade []string
 	for _, l := range j.p.lanes {
 		name := fmt.Sprintf("%s/%d", l.Topic, l.Partition)
@@ -160,7 +180,7 @@ func (j *job) away() (names []string) {
 	}
 	for _, id := range j.back.View.Lanes() {
 		st, _ := j.back.View.Lane(id)
-		forth, _ := j.Forth.Link.Selects(id.Topic)
+		forth, _ := j.Forth.Link.Selects(j.Back.TargetTopic(id.Topic))
 		back, _ := j.Back.Selects(id.Topic)
 		if back && !forth && replicator.Ended(st) && !slices.Contains(names, id.Topic) {
 			names = append(names, id.Topic)
@@ -200,9 +220,8 @@ func (j *job) notes() (out []string) {
 	var gone, lost, left []string
 	for _, l := range j.p.lanes {
 		name := fmt.Sprintf("%s/%d", l.Topic, l.Partition)
-		ok, _ := j.Back.Selects(l.Topic)
 		switch {
-		case l.here && !ok:
+		case l.here && !j.returns(l):
 			left = append(left, name)
 		case l.here && !l.there:
 			gone = append(gone, name)
@@ -219,6 +238,10 @@ func (j *job) notes() (out []string) {
 	}
 	if len(left) > 0 {
 		out = append(out, fmt.Sprintf("link %s does not select %s (%s): they stay as they are", j.Back.Name, phrase.Count(len(left), "partition"), phrase.List(left)))
+	}
+	if names := j.p.unnamed; len(names) > 0 {
+		out = append(out, fmt.Sprintf("link %s does not copy %s of cluster %s (%s): it copies only names such as %s", j.Back.Name,
+			phrase.Count(len(names), "topic"), j.Forth.Dst.Name(), phrase.List(names), j.Forth.Link.TargetTopic(names[0])))
 	}
 	return out
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // BirthStop is the id of the stop that a way back begins with.
-const BirthStop = "reverse"
+const BirthStop = offsetsync.BirthStop
 
 // Withhold ends a way back that never was in force, or makes sure that it is ended: it copies nothing before a failback releases
 // it. Any node of lockstep and any failback may do so at the same time.
@@ -26,6 +26,24 @@ func Withhold(ctx context.Context, view *offsetsync.View, store *offsetsync.Stor
 }
 
 func inForce(s offsetsync.Stop) bool { return !s.Lifted }
+
+// markReversed tells links in the opposite direction to stop translating offsets through the failed-over link's map. That map
+// ends at the failover, and the reverse link commits the same offsets from now on.
+func (j *job) markReversed(ctx context.Context) error {
+	if !j.Forth.Link.Renames() {
+		return nil
+	}
+	for _, s := range j.Forth.View.Stops() {
+		if s.ID != j.p.run || s.Reversed {
+			continue
+		}
+		s.Reversed = true
+		if err := j.Forth.Store.PutStop(ctx, s); err != nil {
+			return fmt.Errorf("store that link %s is reversed: %w", j.Forth.Link.Name, err)
+		}
+	}
+	return nil
+}
 
 // release lets the way back copy.
 func (j *job) release(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {

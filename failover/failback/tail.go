@@ -18,6 +18,9 @@ func (j *job) doTail(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	if err := j.atRest(ctx, run); err != nil { // it may be resumed days later
 		return failover.Result{}, fmt.Errorf("%w: %w", failover.ErrNotBegun, err)
 	}
+	if err := j.markReversed(ctx); err != nil {
+		return failover.Result{}, err
+	}
 	switch {
 	case j.o.Tail == TailRebuild:
 		return j.empty(ctx, run)
@@ -29,14 +32,14 @@ func (j *job) doTail(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	return failover.Result{Detail: "it stays", Skipped: true}, nil
 }
 
-// forwarded are the lanes whose tail can be appended to what took over.
+// forwarded are the lanes whose tail can be appended to what took over, and their topics there.
 func (j *job) forwarded() (lanes []*lane, topics []string) {
 	for _, l := range j.turning() {
 		if l.tail() == 0 {
 			continue
 		}
-		if lanes = append(lanes, l); len(topics) == 0 || topics[len(topics)-1] != l.Topic {
-			topics = append(topics, l.Topic)
+		if lanes = append(lanes, l); len(topics) == 0 || topics[len(topics)-1] != l.now.Topic {
+			topics = append(topics, l.now.Topic)
 		}
 	}
 	return lanes, topics

@@ -55,7 +55,7 @@ func (j *job) failedOver(lanes []offsetsync.Turned) map[model.Lane]time.Time {
 		}
 		for _, l := range lanes {
 			at, ok := out[l.Lane]
-			if (len(s.Topics) == 0 || slices.Contains(s.Topics, l.Lane.Topic)) && (!ok || s.At.Before(at)) {
+			if (len(s.Topics) == 0 || slices.Contains(s.Topics, l.Identity.DstTopic)) && (!ok || s.At.Before(at)) {
 				out[l.Lane] = s.At
 			}
 		}
@@ -119,7 +119,7 @@ func (j *job) turned(ctx context.Context, run *model.FailoverRun, made ready) ([
 	out := make([]offsetsync.Turned, 0, len(lanes))
 	for _, l := range lanes {
 		t := offsetsync.Turned{
-			Lane:     model.Lane{Link: j.Back.Name, Topic: l.Topic, Partition: l.Partition},
+			Lane:     model.Lane{Link: j.Back.Name, Topic: l.now.Topic, Partition: l.Partition},
 			Identity: model.Identity{DstTopic: l.Topic, Src: l.now.ID, Dst: l.old.ID}, At: model.Cursor{Src: l.Next, Dst: l.End},
 		}
 		first := starts[l.now]

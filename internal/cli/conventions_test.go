@@ -251,12 +251,6 @@ func TestFailback_PrintedLinkLoads(t *testing.T) {
 			p.Await("dr:orders/0 copying")
 			commandOf(t, p, ui.ExitOK, "failover", "run", "-y", "--force")
 			said := commandOf(t, p, ui.ExitFailed, "failback", "plan", "--width", "80")
-			if name == "renamed" { // no line would load
-				if strings.Contains(said, "reverse_of") || !strings.Contains(said, "cannot fail back") {
-					t.Error(said)
-				}
-				return
-			}
 			p.Reload(link + said[strings.Index(said, "  - {"):])
 			if plan := commandOf(t, p, ui.ExitOK, "failback", "plan", "dr"); !strings.Contains(plan, "safe: yes") {
 				t.Error(plan)

@@ -139,19 +139,24 @@ func TestFailback_ThereAndHomeAgain(t *testing.T) {
 	} {
 		t.Run(tail, func(t *testing.T) {
 			t.Parallel()
-			thereAndHome(t, tail, want.src, want.dst)
+			thereAndHome(t, tail, "", want.src, want.dst)
+		})
+		t.Run(tail+" with a prefix", func(t *testing.T) {
+			t.Parallel()
+			thereAndHome(t, tail, "a.", want.src, want.dst)
 		})
 	}
 }
 
-func thereAndHome(t *testing.T, tail string, src, dst []string) {
-	links := "  - {name: dr, source: a, target: b, topics: {include: [orders]}, groups: {interval: 500ms}}\n"
+func thereAndHome(t *testing.T, tail, prefix string, src, dst []string) {
+	links := "  - {name: dr, source: a, target: b, topics: {include: [orders], rename: '" + prefix + "{topic}'}, groups: {interval: 500ms, rename: '" + prefix + "{group}'}}\n"
+	mirror := prefix + "orders"
 	p := servicetest.Start(t, links+"  - {name: dr-back, source: b, target: a, reverse_of: dr, topics: {include: [orders]}, groups: {interval: 500ms}}\n")
 	kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
 	written := make(map[string][]string)
-	put := func(c kafkatest.Target, what string, n int) {
+	put := func(c kafkatest.Target, topic, what string, n int) {
 		rs, names := numbered(what, n)
-		kafkatest.Produce(t, c, "orders", 0, rs)
+		kafkatest.Produce(t, c, topic, 0, rs)
 		written[what] = names
 	}
 	all := func(of ...string) (out []string) {
@@ -160,13 +165,13 @@ func thereAndHome(t *testing.T, tail string, src, dst []string) {
 		}
 		return out
 	}
-	put(p.Src, "old", 20)
+	put(p.Src, "orders", "old", 20)
 	p.Await("dr:orders/0 copying")
 	commitOne(t, p.Src, "g", "orders", 10)
-	awaitAt(t, p.Dst, "g", "orders", 10)
+	awaitAt(t, p.Dst, prefix+"g", mirror, 10)
 	commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--yes")
-	put(p.Src, "tail", 3)
-	put(p.Dst, "new", 5)
+	put(p.Src, "orders", "tail", 3)
+	put(p.Dst, mirror, "new", 5)
 	if told := commandOf(t, p, ui.ExitRefused, "failback", "run", "dr-back", "--yes"); !strings.Contains(told, "was not failed over") {
 		t.Errorf("to turn the other link round is refused with: %s", told)
 	}
@@ -178,15 +183,15 @@ func thereAndHome(t *testing.T, tail string, src, dst []string) {
 	}
 	commandOf(t, p, ui.ExitOK, append([]string{"failback", "run", "--yes"}, args...)...)
 	holds(t, p.Src, "orders", all(src...)...)
-	holds(t, p.Dst, "orders", all(dst...)...)
+	holds(t, p.Dst, mirror, all(dst...)...)
 	begins := map[string]int64{"rebuild": 24}[tail] // emptied, a log goes on behind where it ended, and behind the marker of a new term
 	awaitAt(t, p.Src, "g", "orders", begins+10)
 	// A group that has read one of the new records, which begin behind a marker at 20, and of the tail nothing.
-	commitOne(t, p.Dst, "late", "orders", 22)
+	commitOne(t, p.Dst, prefix+"late", mirror, 22)
 	late := map[string]int64{"keep": 25, "forward": 20, "rebuild": 45}[tail]
 	awaitAt(t, p.Src, "late", "orders", late)
 	// One that has read the last record from before the failover, and nothing since.
-	commitOne(t, p.Dst, "between", "orders", 20)
+	commitOne(t, p.Dst, prefix+"between", mirror, 20)
 	between := map[string]int64{"keep": 24, "forward": 20, "rebuild": 44}[tail]
 	awaitAt(t, p.Src, "between", "orders", between)
 	if found, err := filepath.Glob(strings.ReplaceAll(export, "%s", "*")); len(found) != 1 {
@@ -198,9 +203,34 @@ func thereAndHome(t *testing.T, tail string, src, dst []string) {
 	if told := commandOf(t, p, ui.ExitRefused, "failback", "run", "dr", "--yes"); !strings.Contains(told, "lockstep failback run dr-back") {
 		t.Errorf("to make the live cluster a standby is refused with: %s", told)
 	}
-	put(p.Src, "home", 4)
+	put(p.Src, "orders", "home", 4)
 	commandOf(t, p, ui.ExitOK, "failback", "run", "dr-back", "--quiet", "0.5", "--yes", "--export", export)
-	holds(t, p.Dst, "orders", all(append(dst, "home")...)...)
+	holds(t, p.Dst, mirror, all(append(dst, "home")...)...)
+}
+
+// The plan names what the reverse link would leave behind, and does not guess when the names have changed since the copy.
+func TestFailback_PlanChecksNames(t *testing.T) {
+	t.Parallel()
+	links := "  - {name: dr, source: a, target: b, topics: {include: ['.*'], rename: 'a.{topic}'}}\n" +
+		"  - {name: dr-back, source: b, target: a, reverse_of: dr, topics: {include: ['.*']}}\n"
+	p := servicetest.Start(t, links)
+	kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders", Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}})
+	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.KeyedRecords(5, 5, 1))
+	p.Await("dr:orders/0 copying")
+	commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--yes", "--force")
+	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.KeyedRecords(5, 5, 2))
+	kafkatest.Topic(t, p.Dst, kafkatest.TopicOptions{Name: "returns"})
+	says := func(want string, args ...string) {
+		t.Helper()
+		out, errs, _ := lockstep(t, append([]string{"failback", "plan", "dr", "-c", p.File}, args...)...)
+		if !strings.Contains(strings.Join(strings.Fields(out+errs), " "), want) {
+			t.Errorf("the plan does not say %q:\n%s%s", want, out, errs)
+		}
+	}
+	says("does not copy 1 topic of cluster b (returns): it copies only names such as a.returns")
+	says("(a.orders): they are compacted", "--tail", "forward")
+	p.Reload(strings.Replace(links, "a.{topic}", "old.{topic}", 1))
+	says("copied topic orders to a.orders, but the configuration now names it old.orders")
 }
 
 func TestNoState_DependsOnTheTargetsTopics(t *testing.T) {
