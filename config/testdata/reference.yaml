@@ -476,10 +476,10 @@ links:
       # Reload: automatic link restart.
       separator: .
       # Replication policy whose rules for cycles and heartbeats apply; default also needs topics.rename.
-      # Allowed: none, default, identity.
-      # Default: none. Variable: LOCKSTEP_LINKS__<N>__MIRRORMAKER__POLICY.
+      # Allowed: default, identity, or empty.
+      # Default: empty. Variable: LOCKSTEP_LINKS__<N>__MIRRORMAKER__POLICY.
       # Reload: automatic link restart.
-      policy: none
+      policy: ""
       # What not to write.
       # Allowed: a list of checkpoints, offset_syncs, heartbeats, source_heartbeats, heartbeat_copies.
       # Default: empty. Variable: LOCKSTEP_LINKS__<N>__MIRRORMAKER__SKIP.

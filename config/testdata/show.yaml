@@ -102,7 +102,7 @@ links:
       topics: true
       offset_syncs: source
       separator: __
-      policy: none
+      policy: ""
       skip: []
       checkpoints_topic: ""
       offset_syncs_topic: ""

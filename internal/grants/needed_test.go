@@ -244,3 +244,27 @@ func TestNeeded_TargetWithoutASealNeedsNoTransactionalID(t *testing.T) {
 		}
 	}
 }
+
+func TestNeeded_ReverseLinkReadsTheMirrors(t *testing.T) {
+	t.Parallel()
+	c, err := config.Load(config.Source{Text: []byte(`
+clusters: {a: {brokers: ["a:1"]}, b: {brokers: ["b:1"]}}
+links:
+  - {name: dr, source: a, target: b, topics: {include: [orders], rename: "a.{topic}"}, groups: {rename: "dr-{group}"}}
+  - {name: back, source: b, target: a, reverse_of: dr, topics: {include: [orders]}, groups: {include: [billing]}}`)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for side, want := range map[Side][]string{Source: {"a.orders", "dr-billing"}, Target: {"billing", "orders"}} {
+		var names []string
+		for _, g := range Needed(c.Links[1], side, Own{State: "lockstep.back.state"}) {
+			if g.Resource != Cluster && !strings.HasPrefix(g.Name.Text, "lockstep") {
+				names = append(names, g.Name.Text)
+			}
+		}
+		slices.Sort(names)
+		if diff := cmp.Diff(want, slices.Compact(names)); diff != "" {
+			t.Errorf("side %v: %s", side, diff)
+		}
+	}
+}

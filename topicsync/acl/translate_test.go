@@ -247,3 +247,27 @@ func TestTranslate_DrillsChangeNothing(t *testing.T) {
 		t.Errorf("before %q, during %q", texts(before), texts(during))
 	}
 }
+
+func TestTranslate_ReverseLinkRestoresNames(t *testing.T) {
+	t.Parallel()
+	c, err := config.Load(config.Source{Text: []byte(`
+clusters: {a: {brokers: ["a:1"]}, b: {brokers: ["b:1"]}}
+links:
+  - {name: dr, source: a, target: b, topics: {include: [".*"], rename: "a.{topic}"}, groups: {rename: "dr-{group}"}}
+  - {name: back, source: b, target: a, reverse_of: dr, topics: {include: [".*"]}, acls: {sync: true}}`)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	now, _ := Translate([]Binding{
+		on(topicType, "a.orders", literal, "one", read), on(topicType, "a.ord", prefixed, "some", read), on(topicType, "a.", prefixed, "mirrors", read),
+		on(topicType, "orders", literal, "local", read), on(topicType, "ord", prefixed, "local", read),
+		on(groupType, "dr-billing", literal, "one", read), on(groupType, "dr-bill", prefixed, "some", read), on(groupType, "billing", literal, "local", read),
+	}, world(t, scope(c.Links[1], []string{"a.orders"}), []string{"dr-billing", "billing"}, nil), "dr")
+	want := unique([]Binding{
+		on(topicType, "orders", literal, "one", read), on(topicType, "ord", prefixed, "some", read), on(topicType, "orders", literal, "mirrors", read),
+		on(groupType, "billing", literal, "one", read), on(groupType, "bill", prefixed, "some", read),
+	})
+	if diff := cmp.Diff(texts(want), texts(now)); diff != "" {
+		t.Error(diff)
+	}
+}
