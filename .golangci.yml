@@ -37,7 +37,7 @@ linters:
           list-mode: strict
           allow: [$gostd]
         raft-stays-in-cluster:
-          files: ["**/replicator/*.go", "**/replicator/**/*.go", "**/offsetsync/*.go", "**/checkpoint/*.go", "**/topicsync/*.go", "**/failover/**/*.go"]
+          files: ["**/replicator/*.go", "**/replicator/**/*.go", "**/offsetsync/*.go", "**/checkpoint/*.go", "**/topicsync/*.go", "**/failover/**/*.go", "**/verify/*.go"]
           deny:
             - {pkg: github.com/hashicorp, desc: "meets the cluster through interfaces declared on this side"}
             - {pkg: go.etcd.io, desc: "meets the cluster through interfaces declared on this side"}

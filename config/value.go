@@ -88,6 +88,15 @@ func parseSize(text, unit string) (any, string) {
 	return scale(text, m[1], factor)
 }
 
+// ParseSize reads a number of bytes as the configuration writes it, such as 512MiB or 10GB.
+func ParseSize(text string) (int64, error) {
+	v, wrong := parseSize(text, "bytes")
+	if n, ok := v.(int64); ok {
+		return n, nil
+	}
+	return 0, errors.New(wrong)
+}
+
 func sizeUnits() map[string]int64 {
 	return map[string]int64{
 		"": 1, "b": 1,

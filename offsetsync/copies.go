@@ -40,3 +40,17 @@ func (m *Map) Original(dst int64) (src int64, ok bool) {
 	d := dst - at.Dst
 	return at.Src + d, d < at.N && dst >= m.start.Dst
 }
+
+// SpanFrom returns the first copied records at or after source offset src, as far as they are consecutive on both sides. If there
+// are none, it returns the map's end as a span of no records. Records in a Prior are not covered.
+func (m *Map) SpanFrom(src int64) model.Span { return m.from(max(src, m.start.Src)) }
+
+// SpanFromTarget is SpanFrom for a target offset.
+func (m *Map) SpanFromTarget(dst int64) model.Span {
+	dst = max(dst, m.start.Dst)
+	at, next := m.find(dst, byDst)
+	if d := dst - at.Dst; d < at.N {
+		return model.Span{Src: at.Src + d, Dst: dst, N: at.N - d}
+	}
+	return m.copied(next)
+}

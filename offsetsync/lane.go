@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/internal/model"
@@ -32,7 +33,8 @@ type lane struct {
 	// number of the opening that found it.
 	oldest   uint64
 	foundIn  []uint64
-	caughtUp time.Time // see LaneState.CaughtUp
+	caughtUp time.Time    // see LaneState.CaughtUp
+	turned   model.Cursor // see LaneState.Turned
 }
 
 // past is an opening that is joined to its end.
@@ -93,10 +95,13 @@ func (l *lane) open(o Opening) {
 	if last == nil || !same || o.Anew || o.Recreated || last.Provisional && o.Closed == nil {
 		l.retire() // another topic, or copied anew: what was copied before never answers again
 		l.queue, l.m, l.behind = []*opened{n}, nil, nil
-		l.oldest = o.N
+		l.oldest, l.turned = o.N, model.Cursor{}
 		l.begin(n)
 	} else {
 		l.queue = append(l.queue, n)
+	}
+	if strings.HasPrefix(o.Term.Owner, FailbackOwner) {
+		l.turned = o.Origin
 	}
 	l.settle()
 }
@@ -427,7 +432,7 @@ func (l *lane) state() LaneState {
 	s := LaneState{
 		Opening: o.Opening, Cursor: o.Origin, Epochs: o.Epochs, Gaps: slices.Clip(l.gaps), Map: l.offsets(), Fault: l.fault,
 		Plan: jumps(o.plan.pts), Landings: landings(o.land.pts), planN: o.plan.total, landN: o.land.total,
-		CaughtUp: l.caughtUp, repaired: l.repaired(),
+		CaughtUp: l.caughtUp, Turned: l.turned, repaired: l.repaired(),
 	}
 	if o.Adoption != nil {
 		s.AdoptedTo = o.Adoption.To

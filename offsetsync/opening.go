@@ -73,6 +73,9 @@ type LaneState struct {
 	// CaughtUp is the latest time at which the source is known to have had nothing readable from Cursor on; during a first copy,
 	// when that began. A tombstone that the mirror needs and has not got yet cannot have expired before delete.retention.ms later.
 	CaughtUp time.Time
+	// Turned is where the copy resumed after the newest failback; zero if there was none. The map below it is that of the other
+	// direction, so both logs may hold records there that were never copied.
+	Turned model.Cursor
 	// AdoptedTo is the target offset below which another program wrote the lane's records; 0 if none did.
 	AdoptedTo int64
 

@@ -32,6 +32,9 @@ const (
 	turnSpans = 2000
 )
 
+// FailbackOwner is the prefix of the owner of a term in which a failback turns lanes.
+const FailbackOwner = "failback/"
+
 // ErrForestalled says that another opening came first: somebody else works on the lane.
 var ErrForestalled = errors.New("another start of the lane was stored first")
 

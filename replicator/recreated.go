@@ -219,4 +219,4 @@ func copiedBy(h batch.Header, off int64, terms []model.Term, st offsetsync.LaneS
 }
 
 // FailbackOwner is how the owner of a term begins in which a failback stored the offset map of the other direction.
-const FailbackOwner = "failback/"
+const FailbackOwner = offsetsync.FailbackOwner

@@ -8,7 +8,7 @@ import (
 
 // Options select what a run compares. The zero value compares everything.
 type Options struct {
-	// Topics are names on the source; empty means all that the link copies.
+	// Topics are names on the source, or regular expressions; empty means all that the link copies.
 	Topics []string
 	// Since starts each lane at its first source record with this timestamp or a later one.
 	Since time.Time
@@ -16,7 +16,7 @@ type Options struct {
 	Sample float64
 	// Resume has the Lane.Next of earlier runs. Lanes without a position start at the source's log start.
 	Resume map[model.Lane]Position
-	// MaxBytes ends the run when so much was fetched from both clusters together; 0 is no limit. A compacted partition that was
+	// MaxBytes ends the run when so much was read from both clusters together; 0 is no limit. A compacted partition that was
 	// started is finished.
 	MaxBytes int64
 	// BytesPerSecond limits the rate of fetching from both clusters together; 0 is no limit.

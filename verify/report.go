@@ -27,7 +27,7 @@ type Report struct {
 	Ended  time.Time `json:"ended"`
 	Since  time.Time `json:"since,omitzero"`
 	Sample float64   `json:"sample,omitempty"`
-	// Records is the number of equal records, and Bytes what was fetched from both clusters together.
+	// Records is the number of equal records, and Bytes what was read from both clusters together.
 	Records int64  `json:"records"`
 	Bytes   int64  `json:"bytes"`
 	Counts  Counts `json:"counts"`
@@ -114,6 +114,11 @@ type Counts struct {
 // Total returns the sum of all kinds.
 func (c Counts) Total() int64 { return c.Missing + c.Extra + c.Changed + c.Reordered }
 
+// Plus returns the sum of two counts.
+func (c Counts) Plus(o Counts) Counts {
+	return Counts{c.Missing + o.Missing, c.Extra + o.Extra, c.Changed + o.Changed, c.Reordered + o.Reordered}
+}
+
 func (c *Counts) add(k Kind, n int64) {
 	switch k {
 	case Missing:
@@ -137,7 +142,7 @@ const (
 	RecordedGap   Reason = "gap"            // lockstep gaps lists it
 	SourceDeleted Reason = "source_deleted" // the source deleted the records, or their topic
 	TargetDeleted Reason = "target_deleted" // the target deleted the records
-	FailedOver    Reason = "failed_over"    // not copied before a failover, or written after it
+	FailedOver    Reason = "failed_over"    // not copied before a failover, or written to the target after it
 	ByteLimit     Reason = "byte_limit"     // Options.MaxBytes was reached
 	Failed        Reason = "error"          // see Lane.Error
 )

@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/cli/recovery"
 	"lockstep/internal/cli/snapshots"
 	"lockstep/internal/cli/validate"
+	"lockstep/internal/cli/verification"
 	"lockstep/internal/ui"
 )
 
@@ -70,7 +71,7 @@ with only one link, neither is needed.`,
 	root.SetHelpFunc(printHelp)
 	a.addGlobalFlags(root)
 	addGroup(root, "Set up and run", a.demoCommand(), validate.Command(e), a.runCommand(), a.configCommand())
-	addGroup(root, "Monitor", a.statusCommand(), a.lagCommand(), a.gapsCommand(), a.readyCommand())
+	addGroup(root, "Monitor", a.statusCommand(), a.lagCommand(), a.gapsCommand(), verification.Command(e), a.readyCommand())
 	addGroup(root, "Inspect and repair", a.linksCommand(), a.topicsCommand(), a.lanesCommand(), a.groupsCommand(), a.clusterCommand())
 	addGroup(root, "Disaster recovery", recovery.FailoverCommand(e), recovery.FailbackCommand(e), recovery.DrillCommand(e))
 	addGroup(root, "Committed offsets", offsets.Command(e), offsets.TranslateCommand(e), snapshots.Command(e))

@@ -41,7 +41,7 @@ var rules = []rule{
 	},
 	{
 		name: "the copy plane meets Raft through its own interfaces", tests: true,
-		of:   []string{"replicator", "offsetsync", "checkpoint", "topicsync", "failover"},
+		of:   []string{"replicator", "offsetsync", "checkpoint", "topicsync", "failover", "verify"},
 		deny: []string{"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "go.etcd.io/bbolt", self + "/cluster"},
 	},
 	{
@@ -58,7 +58,7 @@ var rules = []rule{
 	},
 	{
 		name: "copying does not know of failovers: they meet in the state topic", tests: true,
-		of:   []string{"replicator", "offsetsync", "checkpoint", "topicsync"},
+		of:   []string{"replicator", "offsetsync", "checkpoint", "topicsync", "verify"},
 		deny: []string{self + "/failover"},
 	},
 	{
@@ -79,7 +79,7 @@ var rules = []rule{
 	},
 	{
 		name: "internal packages and the copy plane do not know who joins them", tests: true,
-		of:     []string{"internal", "config", "replicator", "offsetsync", "checkpoint", "topicsync", "failover"},
+		of:     []string{"internal", "config", "replicator", "offsetsync", "checkpoint", "topicsync", "failover", "verify"},
 		except: []string{"internal/cli", "internal/ui", "internal/demo", "internal/service"},
 		deny:   []string{self + "/cmd", self + "/api", self + "/bench", self + "/e2e", self + "/internal/cli", self + "/internal/ui", self + "/internal/demo", self + "/internal/service"},
 	},
@@ -98,7 +98,7 @@ var rules = []rule{
 	},
 	{
 		name: "groups of commands share only command and move",
-		of:   []string{"internal/cli/offsets", "internal/cli/snapshots", "internal/cli/recovery", "internal/cli/validate", "internal/demo"},
+		of:   []string{"internal/cli/offsets", "internal/cli/snapshots", "internal/cli/recovery", "internal/cli/validate", "internal/cli/verification", "internal/demo"},
 		deny: []string{self + "/internal/cli"}, allow: []string{self + "/internal/cli/command", self + "/internal/cli/move"},
 	},
 	{

@@ -29,6 +29,17 @@ func (c *Codecs) Decode(b []byte, fn func(Record) error) error {
 	return decodeBody(h, body, fn)
 }
 
+// Visit is Decode for a caller that keeps nothing of a record after fn returns, which lets it reuse memory.
+func (c *Codecs) Visit(b []byte, fn func(Record) error) error {
+	s := c.scratch.Get().(*scratch)
+	defer c.scratch.Put(s)
+	h, body, err := c.open(b, s)
+	if err != nil {
+		return err
+	}
+	return decodeBody(h, body, fn)
+}
+
 // AppendRecords appends the records of b at source offsets from on to rs. It is Decode into a slice; on an error
 // rs is returned as it was.
 func (c *Codecs) AppendRecords(rs []Record, b []byte, from int64) ([]Record, error) {

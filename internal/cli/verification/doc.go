@@ -1,0 +1,2 @@
+// Package verification holds lockstep verify.
+package verification

@@ -1,0 +1,215 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+)
+
+// findLanes returns the selected lanes with their state, topics and offsets, in a few requests for all of them.
+//
+// The order of the reads matters beside a live link. The maps are read before the end offsets, so that both logs reach the
+// cursor. Terms and stops are read after them, so that they explain every record below the target's end.
+func (r *run) findLanes(ctx context.Context) ([]*lane, error) {
+	srcMeta, err := r.src.Metadata(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.link.State.Barrier(ctx); err != nil {
+		return nil, fmt.Errorf("read the state topic: %w", err)
+	}
+	lanes, err := r.selectLanes(srcMeta)
+	if err != nil || len(lanes) == 0 {
+		return nil, err
+	}
+	var g errgroup.Group
+	g.Go(func() error { return r.describeSources(ctx, lanes) })
+	g.Go(func() error { return r.describeTargets(ctx, lanes) })
+	if err := g.Wait(); err != nil {
+		return nil, err
+	}
+	if err := r.link.State.Barrier(ctx); err != nil {
+		return nil, fmt.Errorf("read the state topic: %w", err)
+	}
+	r.own = make(map[int64]bool)
+	for _, t := range r.link.State.Terms() {
+		r.own[t.PID] = true
+	}
+	for _, s := range r.link.State.Stops() {
+		for _, l := range lanes {
+			l.failedOver = l.failedOver || !s.Lifted && (len(s.Topics) == 0 || slices.Contains(s.Topics, l.id.Topic))
+		}
+	}
+	return lanes, nil
+}
+
+// selectLanes returns the selected lanes of the state topic, and the selected source partitions that have none.
+func (r *run) selectLanes(srcMeta kafka.Meta) ([]*lane, error) {
+	ids := r.link.State.Lanes()
+	for name, t := range srcMeta.Topics {
+		for _, p := range t.Parts {
+			ids = append(ids, model.Lane{Link: r.link.Name, Topic: name, Partition: p.Partition})
+		}
+	}
+	slices.SortFunc(ids, model.Lane.Compare)
+	ids = slices.Compact(ids)
+	selected := make(map[string]bool)
+	for _, id := range ids {
+		selected[id.Topic] = true
+	}
+	maps.DeleteFunc(selected, func(topic string, _ bool) bool { return !r.link.Selects(topic) })
+	if len(r.o.Topics) > 0 {
+		var err error
+		if selected, err = r.matching(selected); err != nil {
+			return nil, err
+		}
+	}
+	var lanes []*lane
+	for _, id := range ids {
+		if selected[id.Topic] {
+			lanes = append(lanes, newLane(r, id))
+		}
+	}
+	return lanes, nil
+}
+
+// matching returns those of the link's topics that Options.Topics selects. A topic's name is not read as an expression.
+func (r *run) matching(topics map[string]bool) (map[string]bool, error) {
+	out := make(map[string]bool)
+	for _, pattern := range r.o.Topics {
+		if topics[pattern] {
+			out[pattern] = true
+			continue
+		}
+		if _, err := regexp.Compile(pattern); err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrTopics, err)
+		}
+		re, err := regexp.Compile("^(?:" + pattern + ")$")
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrTopics, err)
+		}
+		found := false
+		for topic := range topics {
+			if re.MatchString(topic) {
+				out[topic], found = true, true
+			}
+		}
+		if !found {
+			return nil, fmt.Errorf("%w: %q matches no source topic that link %s copies", ErrTopics, pattern, r.link.Name)
+		}
+	}
+	return out, nil
+}
+
+func (r *run) describeSources(ctx context.Context, lanes []*lane) error {
+	logs := make([]*partition, len(lanes))
+	for i, l := range lanes {
+		logs[i] = &l.src
+	}
+	logs, err := describe(ctx, r.src, logs)
+	if err != nil || r.o.Since.IsZero() {
+		return err
+	}
+	at := r.src.ListOffsets(ctx, partsOf(logs), max(0, r.o.Since.UnixMilli()), false)
+	for _, p := range logs {
+		if p.since = p.offset(at); p.since < 0 {
+			p.since = p.log.To
+		}
+	}
+	return nil
+}
+
+func (r *run) describeTargets(ctx context.Context, lanes []*lane) error {
+	var logs []*partition
+	for _, l := range lanes {
+		if l.m != nil {
+			logs = append(logs, &l.dst)
+		}
+	}
+	_, err := describe(ctx, r.dst, logs)
+	return err
+}
+
+// partition is one side of a lane.
+type partition struct {
+	cluster *remote
+	part    kafka.Part
+	gone    bool  // it does not exist
+	log     Range // from the log start offset to the high watermark
+	since   int64 // the offset of Options.Since
+	cleanup kafka.Cleanup
+	err     error
+}
+
+// describe fills in partitions of one cluster, and returns those that exist.
+func describe(ctx context.Context, c *remote, all []*partition) ([]*partition, error) {
+	if len(all) == 0 {
+		return nil, nil
+	}
+	names := make(map[string]bool)
+	for _, p := range all {
+		names[p.part.Topic] = true
+	}
+	topics := slices.Sorted(maps.Keys(names))
+	// By name, since a list of all topics omits those that lack an ACL as it omits deleted ones.
+	meta, err := c.Metadata(ctx, topics...)
+	if err != nil {
+		return nil, err
+	}
+	var found []*partition
+	for _, p := range all {
+		t := meta.Topics[p.part.Topic]
+		switch _, ok := t.Part(p.part.Partition); {
+		case ok:
+			p.part.ID, found = t.ID, append(found, p)
+		case t.Err == nil || errors.Is(t.Err, kerr.UnknownTopicOrPartition):
+			p.gone = true
+		default:
+			p.err = fmt.Errorf("describe topic %s on cluster %s: %w", p.part.Topic, c.Name(), t.Err)
+		}
+	}
+	parts := partsOf(found)
+	cleanups, starts, ends := c.Cleanups(ctx, topics), c.ListOffsets(ctx, parts, kafka.AtStart, false), c.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	for _, p := range found {
+		p.cleanup, p.log = cleanups[p.part.Topic], Range{p.offset(starts), p.offset(ends)}
+	}
+	return found, nil
+}
+
+func partsOf(all []*partition) []kafka.Part {
+	parts := make([]kafka.Part, len(all))
+	for i, p := range all {
+		parts[i] = p.part
+	}
+	return parts
+}
+
+// offset returns the partition's offset in a response, and keeps the first error in p.err.
+func (p *partition) offset(listed map[kafka.Part]kafka.Offset) int64 {
+	o := listed[p.part]
+	if o.Err != nil {
+		p.err = cmp.Or(p.err, fmt.Errorf("list the offsets of %s on cluster %s: %w", p.part, p.cluster.Name(), o.Err))
+	}
+	return o.Offset
+}
+
+// refresh reads the log's offsets again.
+func (p *partition) refresh(ctx context.Context) (now Range, err error) {
+	if p.gone {
+		return Range{}, nil
+	}
+	parts := []kafka.Part{p.part}
+	now = Range{p.offset(p.cluster.ListOffsets(ctx, parts, kafka.AtStart, false)), p.offset(p.cluster.ListOffsets(ctx, parts, kafka.AtEnd, false))}
+	p.log.From = max(p.log.From, now.From)
+	return now, p.err
+}
