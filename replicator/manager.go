@@ -45,6 +45,8 @@ type Options struct {
 	Remake func(topic string)
 	// Refusal returns why the link may not write the mirror of a source topic. It is called under a lane's lock. Optional.
 	Refusal func(topic string) Refusal
+	// Differs reports whether a verification found a mismatch in a lane's mirror, which allows its rebuild. Optional.
+	Differs func(model.Lane) bool
 
 	TakeOver bool // claim the link at once, whoever owns it
 	Wait     bool // stand by while another instance owns the link

@@ -23,6 +23,7 @@ type laneSnapshot struct {
 	born     bool                 // see Assignment
 	stored   offsetsync.LaneState // if found
 	found    bool
+	differs  bool   // a verification found a mismatch
 	held     string // the pause that holds its topic, in words
 	src, dst logread.Bounds
 	// dstID is the id of the target topic as it is now; zero when there is none.
@@ -180,10 +181,10 @@ func rebuildHelps(r model.Reason) bool {
 	return false
 }
 
-// damaged reports whether the mirror of a lane that copies has deleted records that the source still has.
+// damaged reports whether the mirror of a lane that copies differs from the source, or has deleted records that the source still has.
 func (p laneSnapshot) damaged() bool {
 	return p.found && p.state == model.StateCopying && p.src.Err == nil && p.dst.Err == nil &&
-		p.dst.Start > 0 && firstHeld(p.stored, p.dstNow(), p.dst.Start) > p.src.Start
+		(p.differs || p.dst.Start > 0 && firstHeld(p.stored, p.dstNow(), p.dst.Start) > p.src.Start)
 }
 
 func planRebuild(s *model.OrderStep, p laneSnapshot) {
@@ -293,6 +294,7 @@ func (m *Manager) snapshots(ctx context.Context, lanes []*lane, o model.Order) (
 	for i, l := range lanes {
 		ps[i] = l.snapshot()
 		ps[i].stored, ps[i].found = m.view.Lane(l.id)
+		ps[i].differs = m.opt.Differs != nil && m.opt.Differs(l.id)
 		if p, ok := held.of(l.id.Topic); ok {
 			ps[i].held = pauseText(p)
 		}

@@ -19,8 +19,8 @@ func (a *app) lanesRebuildCommand() *cobra.Command {
 	return a.lanesOrderCommand(model.OrderRebuild, "rebuild", "Empty the target partitions of lanes and copy them again",
 		"every lane stopped as target_lost, plan_lost, diverged or source_truncated",
 		"Copy stopped lanes again from the log start offset. The target partition's records are deleted first, and a missing target topic "+
-			"is recreated. Earlier offset translations become invalid. A running lane can be rebuilt only if the target has deleted "+
-			"records that the source still has.")
+			"is recreated. Earlier offset translations become invalid. A running lane can be rebuilt only if lockstep verify found a mismatch in it, "+
+			"or the target has deleted records that the source still has.")
 }
 
 func (a *app) lanesOrderCommand(kind model.OrderKind, name, short, allHelp, long string) *cobra.Command {
