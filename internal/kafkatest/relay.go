@@ -32,6 +32,7 @@ type Relay struct {
 	limits        map[int16]int16 // highest versions by request key
 	sent          map[kmsg.Key]int
 	transactional int
+	fetched       int64
 }
 
 // NewRelay starts a relay, closed by t.Cleanup.
@@ -66,6 +67,13 @@ func (r *Relay) Sent() map[kmsg.Key]int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return maps.Clone(r.sent)
+}
+
+// Fetched returns the bytes of all Fetch responses.
+func (r *Relay) Fetched() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.fetched
 }
 
 // Transactional returns how many requests asked for the producer id of a transactional id, or were part of a transaction.
@@ -171,7 +179,7 @@ func forwardFrames(dst io.Writer, src io.Reader, change func([]byte) []byte) {
 	}
 }
 
-// request counts a request, and notes it in waiting if its response has to be changed. A hidden one closes the connection,
+// request counts a request, and notes it in waiting if its response is changed or counted. A hidden one closes the connection,
 // as it would on a broker.
 func (r *Relay) request(frame []byte, waiting *sync.Map) []byte {
 	b := kbin.Reader{Src: frame}
@@ -184,7 +192,7 @@ func (r *Relay) request(frame []byte, waiting *sync.Map) []byte {
 	req.SetVersion(version)
 	transactional := key == kmsg.EndTxn
 	switch key {
-	case kmsg.ApiVersions, kmsg.Metadata, kmsg.FindCoordinator, kmsg.DescribeCluster:
+	case kmsg.ApiVersions, kmsg.Metadata, kmsg.FindCoordinator, kmsg.DescribeCluster, kmsg.Fetch:
 		waiting.Store(id, req)
 	case kmsg.InitProducerID:
 		if b.NullableString(); req.IsFlexible() { // the client id
@@ -200,8 +208,14 @@ func (r *Relay) request(frame []byte, waiting *sync.Map) []byte {
 	return frame
 }
 
-// response removes the hidden requests from a response, and replaces the brokers' addresses.
+// response removes the hidden requests from a response, and replaces the brokers' addresses. It counts a fetch's bytes.
 func (r *Relay) response(req kmsg.Request, frame []byte) []byte {
+	if req.Key() == kmsg.Fetch.Int16() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.fetched += int64(len(frame))
+		return frame
+	}
 	b := kbin.Reader{Src: frame[4:]}
 	if req.Key() == kmsg.ApiVersions.Int16() { // its header never has tags
 		if binary.BigEndian.Uint16(b.Src) != 0 {
