@@ -83,6 +83,8 @@ type Link struct {
 	Pauses []Pause `json:"pauses,omitempty"`
 	// Drill tells of the link's rehearsals of a failover; absent before the first one.
 	Drill *Drill `json:"drill,omitempty"`
+	// Verification is absent while the link has no verify.every and no stored result.
+	Verification *Verification `json:"verification,omitempty"`
 	// Unmatched are patterns of topics.include that match no topic of the source.
 	Unmatched []Unmatched `json:"unmatched,omitempty"`
 	// Problems are topics that the link should copy, or write for readers of MirrorMaker 2, and cannot. They may have no lanes

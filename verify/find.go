@@ -70,7 +70,7 @@ func (r *run) selectLanes(srcMeta kafka.Meta) ([]*lane, error) {
 	maps.DeleteFunc(selected, func(topic string, _ bool) bool { return !r.link.Selects(topic) })
 	if len(r.o.Topics) > 0 {
 		var err error
-		if selected, err = r.matching(selected); err != nil {
+		if selected, err = matching(r.link.Name, r.o.Topics, selected); err != nil {
 			return nil, err
 		}
 	}
@@ -83,10 +83,10 @@ func (r *run) selectLanes(srcMeta kafka.Meta) ([]*lane, error) {
 	return lanes, nil
 }
 
-// matching returns those of the link's topics that Options.Topics selects. A topic's name is not read as an expression.
-func (r *run) matching(topics map[string]bool) (map[string]bool, error) {
+// matching returns those of the link's topics that patterns select. A topic's name is not read as an expression.
+func matching(link string, patterns []string, topics map[string]bool) (map[string]bool, error) {
 	out := make(map[string]bool)
-	for _, pattern := range r.o.Topics {
+	for _, pattern := range patterns {
 		if topics[pattern] {
 			out[pattern] = true
 			continue
@@ -105,7 +105,7 @@ func (r *run) matching(topics map[string]bool) (map[string]bool, error) {
 			}
 		}
 		if !found {
-			return nil, fmt.Errorf("%w: %q matches no source topic that link %s copies", ErrTopics, pattern, r.link.Name)
+			return nil, fmt.Errorf("%w: %q matches no source topic that link %s copies", ErrTopics, pattern, link)
 		}
 	}
 	return out, nil

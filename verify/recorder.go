@@ -111,7 +111,9 @@ func (u laneUpdate) entries(known []Mismatch) (out []statelog.Entry, doubtful bo
 	var again []Finding
 	var fresh []Mismatch
 	unlisted, unexplained := u.got.Counts.Total(), u.got.Counts.Total()
+	rest := Finding{Kind: kindSeveral, Source: u.got.Source, Target: u.got.Target}
 	for _, f := range u.got.Findings {
+		rest.Target = rest.Target.join(f.Target) // it may lie after the cursor
 		if unlisted -= f.Records; covered(f, known) {
 			again = append(again, f)
 		} else {
@@ -121,19 +123,19 @@ func (u laneUpdate) entries(known []Mismatch) (out []statelog.Entry, doubtful bo
 	var kept, removed, rewritten []Mismatch
 	for _, k := range known {
 		found := slices.ContainsFunc(again, k.includes)
-		if !found && unlisted == 0 && k.read <= u.reads && u.compared(k.Finding) {
+		if !found && (slices.ContainsFunc(fresh, k.partOf) || unlisted == 0 && k.read <= u.reads && u.compared(k.Finding)) {
 			removed = append(removed, k)
 			continue
 		}
 		if kept = append(kept, k); found && k.Kind != kindUnreadable {
 			rewritten = append(rewritten, k) // so that a clean run which started earlier leaves it alone
 		}
-		if found || unlisted > 0 && (k.Source.meets(u.got.Source) || k.Target.meets(u.got.Target)) {
+		if found || unlisted > 0 && (k.Source.meets(rest.Source) || k.Target.meets(rest.Target)) {
 			unexplained -= k.Records
 		}
 	}
-	if unexplained > 0 {
-		fresh = append(fresh, newMismatch(u.lane, Finding{Kind: kindSeveral, Source: u.got.Source, Target: u.got.Target, Records: unexplained}, u.opening, u.at))
+	if rest.Records = unexplained; unexplained > 0 {
+		fresh = append(fresh, newMismatch(u.lane, rest, u.opening, u.at))
 	}
 	doubtful = unlisted > 0 && len(fresh) == 0
 	joined, dropped := u.limit(slices.Concat(kept, fresh))
@@ -177,6 +179,11 @@ func (u laneUpdate) compared(f Finding) bool {
 		return false
 	}
 	return !slices.ContainsFunc(u.got.NotCompared, func(n NotCompared) bool { return n.Source.meets(f.Source) || n.Target.meets(f.Target) })
+}
+
+// partOf reports whether the difference has grown into another mismatch, as it does while another producer writes to a mirror.
+func (m Mismatch) partOf(o Mismatch) bool {
+	return m.Kind == o.Kind && m.Source.within(o.Source) && m.Target.within(o.Target)
 }
 
 func (m Mismatch) same(o Mismatch) bool { return m.id == o.id }

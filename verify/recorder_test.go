@@ -203,6 +203,17 @@ func TestRecorder_StoresLittleOfManyFindings(t *testing.T) {
 	}
 }
 
+func TestRecorder_GrowingMismatchIsCountedOnce(t *testing.T) {
+	t.Parallel()
+	p, _ := openedState(t)
+	for n := int64(1); n <= 2*maxOpen; n++ {
+		p.store(Options{Resume: p.Positions()}, readRange(100, 100, Finding{Kind: Extra, Source: Range{100, 100}, Target: Range{1100, 1100 + n}, Records: n}))
+		if p.wantRecords(n, 0); n%4 == 0 {
+			p.acknowledgeAll()
+		}
+	}
+}
+
 func TestRecorder_TwoWritersAtOnce(t *testing.T) {
 	t.Parallel()
 	service, target := openedState(t)

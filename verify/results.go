@@ -104,6 +104,20 @@ func (r *Results) void(m Mismatch) bool { return !r.view.Holds(m.Lane, m.Opening
 // Mismatches returns the open and the acknowledged mismatches, by lane and offset.
 func (r *Results) Mismatches() []Mismatch { return slices.DeleteFunc(r.stored(), r.void) }
 
+// Open returns the open mismatches of the topics that patterns select, as [Options.Topics] does.
+func (r *Results) Open(patterns []string) (_ []Mismatch, err error) {
+	topics := make(map[string]bool)
+	for _, l := range r.view.Lanes() {
+		topics[l.Topic] = true
+	}
+	if len(patterns) > 0 {
+		if topics, err = matching(r.log.Link(), patterns, topics); err != nil {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(r.Mismatches(), func(m Mismatch) bool { return m.Ack != nil || !topics[m.Lane.Topic] }), nil
+}
+
 // Differs reports whether a lane has an open or an acknowledged mismatch.
 func (r *Results) Differs(l model.Lane) bool {
 	return slices.ContainsFunc(r.Mismatches(), func(m Mismatch) bool { return m.Lane == l })

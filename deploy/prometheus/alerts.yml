@@ -184,6 +184,22 @@ groups:
           summary: "{{ $labels.link }}: {{ $value }} checks of the newest drill failed"
           description: A failover would not go as it should. lockstep drill show names the groups and the places.
 
+  - name: lockstep-verify
+    rules:
+      - alert: LockstepVerifyMismatch
+        expr: max by (link) (lockstep_verify_mismatches{state="open"}) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.link }}: the target differs from the source in {{ $value }} records"
+          description: The failover verdict is no. lockstep status names the offsets and the remedy; see docs/verify.md.
+      - alert: LockstepVerifyOverdue
+        expr: time() - max by (link) (lockstep_verify_last_success_timestamp_seconds) > 2 * max by (link) (lockstep_verify_interval_seconds) + 3600 or max by (link) (lockstep_verify_failed_lanes) > 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.link }}: verification is overdue, or cannot read some lanes"
+          description: lockstep status names a lane that cannot be read. If lockstep_verify_unverified_offsets grows, raise links[].verify.bytes_per_second; see docs/verify.md.
+
   - name: lockstep-snapshots
     rules:
       - alert: LockstepSnapshotsOld

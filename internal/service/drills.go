@@ -7,7 +7,6 @@ import (
 	"lockstep/api"
 	"lockstep/config"
 	"lockstep/failover/drill"
-	"lockstep/internal/pause"
 	"lockstep/internal/service/standby"
 )
 
@@ -19,18 +18,9 @@ const (
 
 // keepDrills rehearses the link's failover as often as it is set, until ctx ends.
 func (l *link) keepDrills(ctx context.Context) {
-	for tried := time.Now(); pause.For(ctx, drillLook); {
-		every := time.Duration(l.selection.Load().Drill.Every)
-		if drillDue(every, l.Drills.History().Last.At, tried, time.Now()) && l.holdsSettings() == "" {
-			l.runDrill(ctx)
-			tried = time.Now()
-		}
-	}
-}
-
-// drillDue reports whether it is time for a drill. Whoever made the last one, it counts.
-func drillDue(every time.Duration, last, tried, now time.Time) bool {
-	return every > 0 && now.Sub(last) >= every && now.Sub(tried) >= drillAgain
+	l.follow(ctx, schedule{poll: drillLook, retry: drillAgain, run: l.runDrill,
+		every: func() time.Duration { return time.Duration(l.selection.Load().Drill.Every) },
+		last:  func() time.Time { return l.Drills.History().Last.At }})
 }
 
 // runDrill makes a drill and logs how it went.

@@ -44,6 +44,7 @@ type link struct {
 	groups     *checkpoint.Syncer
 	mirror     *mm2.Writer // nil: nothing is written for readers of MirrorMaker 2
 	facts      verdictFacts
+	verified   verifyTotals
 	node       config.Node
 	alarms     *checkpoint.Alarms
 	clusters   map[string]config.Cluster // of the configuration, for drills, which have clients of their own
@@ -80,7 +81,7 @@ func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, 
 	l.manager, err = replicator.New(replicator.Options{
 		Link: cfg.Name, Source: l.src, Target: l.Dst, Log: l.StateLog, View: l.View, Owner: n.owner(), Process: n.process,
 		Budget: n.budget, Metrics: n.metrics, ReadUncommitted: cfg.Isolation == "read_uncommitted",
-		Limits: l.limits, Remake: l.remake, Refusal: l.refusal, Tuning: tuning, Rack: l.src.Rack(), Logger: n.log,
+		Limits: l.limits, Remake: l.remake, Refusal: l.refusal, Differs: l.Verified.Differs, Tuning: tuning, Rack: l.src.Rack(), Logger: n.log,
 		TakeOver: how.TakeOver, Wait: how.Wait, Shared: n.member != nil,
 	})
 	if err != nil {
@@ -311,7 +312,7 @@ func (l *link) keep(ctx context.Context) error {
 				return
 			}
 		}
-		for _, task := range []func(context.Context){l.groups.Run, l.keeper.Run, l.trimmer.Run, l.keepDrills, l.keepInventory} {
+		for _, task := range []func(context.Context){l.groups.Run, l.keeper.Run, l.trimmer.Run, l.keepDrills, l.keepVerified, l.keepInventory} {
 			others.Go(func() { task(ctx) })
 		}
 	})

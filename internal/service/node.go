@@ -27,6 +27,7 @@ import (
 	"lockstep/replicator"
 	"lockstep/snapshot"
 	"lockstep/topicsync"
+	"lockstep/verify"
 )
 
 // Node is one running process: its clients, its links and its listeners.
@@ -78,6 +79,7 @@ func New(set *Settings, o Options) (*Node, error) {
 	n.links = newLinks(n)
 	n.registry.MustRegister(replicator.NewCollector(cfg.Metrics.PerLane, n.links.ownStatus))
 	n.registry.MustRegister(checkpoint.NewCollector(n.links.groups), topicsync.NewCollector(n.links.topics), failoverCollector{n.links}, drill.NewCollector(n.links.drills))
+	n.registry.MustRegister(verify.NewCollector(n.links.verifications))
 	n.snaps = newSnapshots(n)
 	n.registry.MustRegister(snapshot.NewCollector(n.snaps.status))
 	n.reload = newReloader(set, n.apply, n.registry, log)

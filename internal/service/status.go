@@ -52,7 +52,7 @@ func linkStatus(f linkFacts) api.Link {
 		}
 		a.Since = f.stop.At.UTC()
 		a.SafeToFailOver = api.Safety{Answer: "no", Because: []string{why + a.Since.UTC().Format(time.RFC3339)}}
-		a.GroupsUnread, a.Kept, a.Alarms = "", nil, api.AlarmCounts{} // they are no longer synced
+		a.GroupsUnread, a.Kept, a.Alarms, a.Verification = "", nil, api.AlarmCounts{}, nil // they are no longer synced
 	} else if i := f.intruder; i != nil { // only its topic was failed over
 		a.Problems = append(slices.Clip(a.Problems), api.TopicProblem{Topic: i.Topic, State: api.SplitBrain, Detail: i.String(),
 			Remedy: "point that producer at cluster " + a.Target + " now; what it wrote from that offset on is on no other cluster"})
@@ -93,6 +93,7 @@ func (r *running) show() api.Link {
 			a.Unmatched = append(a.Unmatched, api.Unmatched{Pattern: u.Pattern, Hint: u.Hint})
 		}
 		a.Kept, a.GroupsUnread, a.Drill = apiview.Kept(l.keeper.Report()), groupsUnread(l.groups.Last()), apiDrill(l.Drills.History(), time.Now())
+		a.Verification = l.apiVerification()
 	}
 	f := linkFacts{figures: s, details: a, intruder: r.splitBrain()}
 	if over := r.failedOver.Load(); over != nil {

@@ -1,6 +1,7 @@
 package verification
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,8 @@ type app struct{ *command.Env }
 type flags struct {
 	topics                           command.Patterns
 	since, sample, maxBytes, maxRate string
+	acknowledge                      bool
+	consent                          ui.Consent
 }
 
 // Command returns lockstep verify.
@@ -45,20 +48,29 @@ side has counts only if it is the latest of its key.
 The command reads both clusters in the configuration, and works with or without a running service.
 What is not copied yet, what retention has deleted and recorded gaps are listed as not compared.
 
+The outcome is stored in the state topic. A difference makes the failover verdict no, until a run
+finds those offsets equal, the lane is rebuilt, the target deletes them, or --acknowledge accepts
+it. --acknowledge compares nothing and needs only the target. The service compares on a schedule if
+links[].verify.every is set.
+
 Exit codes: 0 equal; 1 there are differences, or the comparison could not start; 5 no difference was
 found, but a partition could not be compared, --max-bytes was reached, or there was no record to
 compare.`,
 		Example: `  lockstep verify dr
   lockstep verify dr --topics orders --since 24h
-  lockstep verify dr --sample 1% --max-rate 20MiB/s -o json`,
+  lockstep verify dr --sample 1% --max-rate 20MiB/s -o json
+  lockstep verify dr --acknowledge --reason "test records, written by hand"`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o, err := given.options(cmd.Flags().Changed, time.Now())
-			if err != nil {
+			if err = cmp.Or(err, given.checkAcknowledge(cmd.Flags().Changed)); err != nil {
 				return ui.Usage(err)
 			}
 			cfg, err := a.config(cmd, command.Link(cmd))
 			if err != nil {
 				return err
+			}
+			if given.acknowledge {
+				return a.acknowledge(cmd, cfg, &given)
 			}
 			return a.verify(cmd.Context(), cfg, command.Link(cmd), o)
 		},
@@ -69,6 +81,8 @@ compare.`,
 	f.StringVar(&given.sample, "sample", "", "compare only this share of each partition, in random ranges: 1%")
 	f.StringVar(&given.maxBytes, "max-bytes", "", "stop after reading this much from both clusters together: 10GiB")
 	f.StringVar(&given.maxRate, "max-rate", "", "read no faster than this from both clusters together: 20MiB/s")
+	f.BoolVar(&given.acknowledge, "acknowledge", false, "accept the stored differences; needs --reason")
+	given.consent.AddFlags(cmd)
 	return a.OneLink(cmd)
 }
 
@@ -165,6 +179,12 @@ func (a *app) verify(ctx context.Context, cfg *config.Config, link string, o ver
 	})
 	off := standby.NewOffline(ctx, cfg, command.NewLogger(progress.LogWriter(), config.Log{Level: "error"}))
 	defer off.Close()
+	state, err := off.Open(ctx, link)
+	if err != nil {
+		stop()
+		return err
+	}
+	recorder := state.Verified.NewRecorder(o)
 	r, err := off.Verify(ctx, link, o)
 	stop()
 	if errors.Is(err, verify.ErrTopics) {
@@ -173,6 +193,7 @@ func (a *app) verify(ctx context.Context, cfg *config.Config, link string, o ver
 	if err != nil {
 		return err
 	}
+	stored := store(ctx, state.Verified, recorder, r) // first, since a closed pipe ends the process
 	if a.Output == "json" {
 		err = a.Print(answer{api.Schema, r}, nil)
 	} else {
@@ -181,6 +202,7 @@ func (a *app) verify(ctx context.Context, cfg *config.Config, link string, o ver
 	if err != nil {
 		return err
 	}
+	ui.Printf(a.Stderr, "%s", stored)
 	return a.conclude(r)
 }
 

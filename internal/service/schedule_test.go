@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestDrillDue(t *testing.T) {
+func TestSchedule_Due(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	ago := func(d time.Duration) time.Time { return now.Add(-d) }
@@ -19,10 +19,12 @@ func TestDrillDue(t *testing.T) {
 		"the first, right after a start":   {week, time.Time{}, ago(time.Minute), false},
 		"the first":                        {week, time.Time{}, ago(drillAgain), true},
 		"somebody made one":                {week, ago(time.Hour), ago(week), false},
+		"the last one is years ahead":      {week, ago(-200 * week), ago(week), true},
 		"a week later":                     {week, ago(week), ago(week), true},
 		"right after one without a report": {week, ago(week), ago(time.Minute), false},
 	} {
-		if got := drillDue(c.every, c.last, c.tried, now); got != c.want {
+		s := schedule{retry: drillAgain, every: func() time.Duration { return c.every }, last: func() time.Time { return c.last }}
+		if got := s.due(c.tried, now); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
