@@ -60,10 +60,10 @@ linters:
         config-reads-settings-only:
           files: ["**/config/*.go", "!$test"]
           list-mode: lax
-          allow: [lockstep/internal/when, lockstep/internal/input, lockstep/internal/properties]
+          allow: [lockstep/internal/when, lockstep/internal/input, lockstep/internal/properties, lockstep/internal/mm2config]
           deny:
             - {pkg: github.com/twmb, desc: "config does not know Kafka"}
-            - {pkg: lockstep, desc: "config knows no other package than when, input and properties"}
+            - {pkg: lockstep, desc: "config knows no other package than when, input, properties and mm2config"}
         service-knows-no-commands:
           files: ["**/internal/service/*.go", "**/internal/service/**/*.go"]
           deny:

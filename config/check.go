@@ -149,7 +149,7 @@ func (l *loader) checkEnd(at path, name string) (known bool) {
 		return l.ok(path{"clusters", name})
 	}
 	if !l.bad[path{"clusters", name}.key()] {
-		l.fault(Fault{Place: l.place(at, l.whole()), What: "there is no cluster " + quote(name), Allowed: strings.Join(l.clusters, ", "), Nearest: nearest(name, l.clusters)}, at)
+		l.fault(Fault{Place: l.place(at, l.whole()), What: "there is no cluster " + quote(name), Allowed: strings.Join(l.clusters, ", "), Nearest: input.Nearest(name, l.clusters)}, at)
 	}
 	return false
 }

@@ -124,7 +124,7 @@ func (s section) atMostOne(keys ...string) {
 // readable makes sure that the files and secrets are there.
 func (s section) readable() {
 	for _, key := range s.l.schema.at(s.at).names() {
-		if !s.set(key) || !s.l.ok(s.at.add(key)) {
+		if s.l.importing || !s.set(key) || !s.l.ok(s.at.add(key)) {
 			continue
 		}
 		var err error

@@ -20,7 +20,7 @@ type Cluster struct {
 
 	// Properties is a Java client.properties file. Load has copied its settings into the fields above.
 	Properties string `yaml:"properties,omitempty" json:"properties,omitempty"`
-	// PropertiesFiles are Properties and the files that its config providers read.
+	// PropertiesFiles are Properties and the files that its config providers read, or the further files that Source.MM2 needs.
 	PropertiesFiles []string `yaml:"-" json:"-"`
 }
 

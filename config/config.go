@@ -16,6 +16,9 @@ type Config struct {
 	Links    []Link             `yaml:"links" json:"links"`
 
 	Snapshots Snapshots `yaml:"snapshots" json:"snapshots"`
+
+	// Warnings are about keys in the files of MirrorMaker 2 that probably do not do what was meant.
+	Warnings []Fault `yaml:"-" json:"-"`
 }
 
 // Link returns the link of a name.

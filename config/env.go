@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/knadh/koanf/providers/env/v2"
+
+	"lockstep/internal/input"
 )
 
 // envPrefix begins every environment variable that is a setting; envLevel stands between its levels.
@@ -135,7 +137,7 @@ func (e *envReader) linkSegment(word string) (string, Fault) {
 	allowed := "a link's number from 0, or its name in the file"
 	switch {
 	case word == "" || len(found) == 0:
-		return "", Fault{What: fmt.Sprintf("there is no link %s in the file", quote(word)), Allowed: allowed, Nearest: nearest(word, e.names.links)}
+		return "", Fault{What: fmt.Sprintf("there is no link %s in the file", quote(word)), Allowed: allowed, Nearest: input.Nearest(word, e.names.links)}
 	case len(found) > 1:
 		return "", Fault{What: fmt.Sprintf("%s could be the link %s", quote(word), strings.Join(found, " or ")), Allowed: allowed}
 	}

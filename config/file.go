@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"lockstep/internal/input"
+	"lockstep/internal/mm2config"
 )
 
 const (
@@ -41,6 +42,10 @@ func (r *reader) readFile(name string, data []byte) (l layer, ok bool) {
 	}
 	if javaProperty.MatchString(text) {
 		r.faults = append(r.faults, Fault{Place: Place{File: name, Line: 1}, What: propertiesFault})
+		return layer{}, false
+	}
+	if mm2config.IsResource(text) {
+		r.faults = append(r.faults, Fault{Place: Place{File: name, Line: 1}, What: "this is a configuration of MirrorMaker 2: " + mm2Remedy})
 		return layer{}, false
 	}
 	f := &fileReader{reader: r, name: name, layer: layer{}}

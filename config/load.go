@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"lockstep/internal/input"
+	"lockstep/internal/mm2config"
 )
 
 // Source is where the configuration comes from. Everything is optional, but a configuration needs clusters and links
@@ -22,6 +23,10 @@ type Source struct {
 	Text  []byte         // when not nil it is used instead of reading File, which then only names it in messages
 	Env   []string       // NAME=value, normally os.Environ(); also for secrets from "env:NAME"
 	Flags *pflag.FlagSet // parsed; see AddFlags
+
+	// MM2 says that File and MoreFiles are a configuration of MirrorMaker 2, in any of its formats.
+	MM2       bool
+	MoreFiles []string
 }
 
 // Load reads the configuration: defaults, then the file, then LOCKSTEP_ variables, then flags; the later one wins
@@ -66,6 +71,12 @@ type loader struct {
 
 	secrets []Secret            // from properties files, by secretNumber
 	sources map[string][]string // by cluster: its properties file, and the files that this names
+
+	// For the files of MirrorMaker 2.
+	imported  *mm2config.Result
+	warnings  []Fault
+	inline    []inlineSecret
+	importing bool // secrets and certificates need not be there
 }
 
 // whole is the place of what is missing altogether.
@@ -87,7 +98,9 @@ func (l *loader) fileName() string {
 func (l *loader) read() (ok bool) {
 	text, ok := l.text()
 	fileLayer := layer{}
-	if ok && text != nil {
+	if ok && l.source.MM2 {
+		fileLayer, ok = l.readMM2(text)
+	} else if ok && text != nil {
 		fileLayer, ok = l.readFile(l.fileName(), text)
 	}
 	l.given = koanf.New(delim)
@@ -139,6 +152,7 @@ func (l *loader) names(file layer) names {
 func (l *loader) complete() {
 	l.clusters = l.names(nil).clusters
 	l.readProperties()
+	l.readInlineSecrets()
 	l.countLinks()
 	l.missing()
 	settings := koanf.New(delim)
@@ -228,7 +242,7 @@ func (l *loader) defaults() layer {
 
 // decode fills the Config. Keys at fault are absent from the settings, and keep their zero value.
 func (l *loader) decode(settings *koanf.Koanf) error {
-	l.config = &Config{Clusters: map[string]Cluster{}, Links: make([]Link, l.links)}
+	l.config = &Config{Clusters: map[string]Cluster{}, Links: make([]Link, l.links), Warnings: l.warnings}
 	var failed []error
 	into := func(p path, out any) {
 		if settings.Exists(p.key()) {

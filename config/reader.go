@@ -3,6 +3,8 @@ package config
 import (
 	"slices"
 	"strings"
+
+	"lockstep/internal/input"
 )
 
 // maxFaults is the number of faults after which a file is read no further.
@@ -120,9 +122,9 @@ func (r *reader) note(p path, place Place) {
 func nearestValue(k Key, text string) string {
 	switch {
 	case k.Type == TypeEnum:
-		return nearest(text, k.Values)
+		return input.Nearest(text, k.Values)
 	case k.Path == "links[].start":
-		return nearest(text, []string{"earliest", "latest"})
+		return input.Nearest(text, []string{"earliest", "latest"})
 	}
 	return ""
 }
@@ -131,7 +133,7 @@ func nearestValue(k Key, text string) string {
 func (r *reader) unknown(parent *node, at path, place Place, spell func(path) string) {
 	word := at[len(at)-1]
 	f := Fault{Place: place, What: "unknown key", Allowed: strings.Join(parent.names(), ", ")}
-	if near := nearest(word, parent.names()); near != "" {
+	if near := input.Nearest(word, parent.names()); near != "" {
 		f.Nearest = spell(at[:len(at)-1].add(near))
 	} else if elsewhere := r.elsewhere(at); elsewhere != nil {
 		f.Nearest = spell(elsewhere)
@@ -145,7 +147,7 @@ func (r *reader) elsewhere(at path) path {
 	var found path
 	shared := -1
 	r.schema.walk(func(n *node) {
-		if n.parent == nil || bare(n.segment) != bare(at[len(at)-1]) {
+		if n.parent == nil || input.Bare(n.segment) != input.Bare(at[len(at)-1]) {
 			return
 		}
 		if p, s := concrete(n.path(), at); s > shared {

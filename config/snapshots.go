@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"lockstep/internal/input"
 )
 
 // Snapshots says where dated copies of what clusters hold are kept, and how often a running service takes them.
@@ -86,7 +88,7 @@ func (l *loader) checkSnapshots() {
 	for _, name := range l.config.Snapshots.Clusters {
 		if !slices.Contains(l.clusters, name) && !l.bad[path{"clusters", name}.key()] {
 			l.fault(Fault{Place: l.place(at, l.whole()), What: fmt.Sprintf("there is no cluster %s", quote(name)), Allowed: strings.Join(l.clusters, ", "),
-				Nearest: nearest(name, l.clusters)}, at)
+				Nearest: input.Nearest(name, l.clusters)}, at)
 			return
 		}
 	}

@@ -19,9 +19,11 @@ var (
 	tabIndent    = regexp.MustCompile(`(?m)^ *\t[ \t]*[^#\s]`)
 )
 
-const propertiesFault = "this is a Java properties file, as MirrorMaker 2 and Kafka's clients read it; Lockstep reads YAML. " +
-	"Name a client's file in clusters.NAME.properties. Otherwise, bootstrap.servers is clusters.NAME.brokers, ssl.* is clusters.NAME.tls, sasl.* is clusters.NAME.sasl, and a flow A->B is an entry of links. " +
-	"lockstep config reference explains every key"
+const (
+	mm2Remedy       = "give it with --mm2 in place of -c, or convert it with lockstep import mm2"
+	propertiesFault = "this is a Java properties file, and Lockstep reads YAML. If it is MirrorMaker 2's, " + mm2Remedy + ". " +
+		"Name a client's file in clusters.NAME.properties; bootstrap.servers is clusters.NAME.brokers, and lockstep config reference explains every key"
+)
 
 // syntaxFault turns an error of the YAML library into a fault that names the usual causes. The library's message may quote an
 // anchor, which could be an unquoted password; the fault does not.

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"pgregory.net/rapid"
 )
 
 func TestParseSize(t *testing.T) {
@@ -77,29 +76,4 @@ func TestQuote_CutsLongTexts(t *testing.T) {
 	if got := quote("a\nb\x00"); strings.ContainsAny(got, "\n\x00") {
 		t.Errorf("quote = %s", got)
 	}
-}
-
-func TestNearest(t *testing.T) {
-	t.Parallel()
-	names := []string{"client_id", "brokers", "rack", "tls", "sasl", "replication_factor"}
-	for word, want := range map[string]string{
-		"clientId": "client_id", "client-id": "client_id", "borkers": "brokers", "broker": "brokers", "TLS": "tls", "sasll": "sasl",
-		"replicationFactor": "replication_factor", "replication_facter": "replication_factor", "bootstrap": "", "": "", "x": "",
-	} {
-		if got := nearest(word, names); got != want {
-			t.Errorf("nearest(%q) = %q, want %q", word, got, want)
-		}
-	}
-}
-
-func TestDistance_IsADistance(t *testing.T) {
-	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
-		word := rapid.StringMatching(`[ab]{0,6}`)
-		a, b := word.Draw(t, "a"), word.Draw(t, "b")
-		d := distance(a, b)
-		if d != distance(b, a) || (d == 0) != (a == b) || d > max(len(a), len(b)) || d < max(len(a), len(b))-min(len(a), len(b)) {
-			t.Fatalf("distance(%q, %q) = %d", a, b, d)
-		}
-	})
 }

@@ -70,7 +70,7 @@ with only one link, neither is needed.`,
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpFunc(printHelp)
 	a.addGlobalFlags(root)
-	addGroup(root, "Set up and run", a.demoCommand(), validate.Command(e), a.runCommand(), a.configCommand())
+	addGroup(root, "Set up and run", a.demoCommand(), validate.Command(e), a.runCommand(), a.configCommand(), a.importCommand())
 	addGroup(root, "Monitor", a.statusCommand(), a.lagCommand(), a.gapsCommand(), verification.Command(e), a.readyCommand())
 	addGroup(root, "Inspect and repair", a.linksCommand(), a.topicsCommand(), a.lanesCommand(), a.groupsCommand(), a.clusterCommand())
 	addGroup(root, "Disaster recovery", recovery.FailoverCommand(e), recovery.FailbackCommand(e), recovery.DrillCommand(e))
@@ -88,6 +88,7 @@ func (a *app) addGlobalFlags(root *cobra.Command) {
 	var width int
 	f := root.PersistentFlags()
 	f.StringVarP(&a.ConfigFile, "config", "c", "", "configuration file (default ./lockstep.yaml)")
+	f.StringArrayVar(&a.MM2Files, "mm2", nil, "MirrorMaker 2's configuration `file`, in place of -c; repeatable")
 	f.StringVar(&a.Server, "server", "", "running service, as http://host:port (default: api.listen)")
 	f.StringVarP(&a.Output, "output", "o", "table", "table, json or csv")
 	f.IntVar(&width, "width", 0, "columns to fit; 0 is no limit (default: the terminal's width)")

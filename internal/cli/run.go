@@ -37,6 +37,7 @@ stops writing, and exits with code 3 if that was its last link.
 A changed configuration file is applied within seconds, or at once on SIGHUP, without disturbing
 other lanes. An invalid file is not applied.`,
 		Example: `  lockstep run -c lockstep.yaml
+  lockstep run --mm2 mm2.properties
   lockstep run --once`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			source, err := a.Source(cmd)

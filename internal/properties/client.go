@@ -20,13 +20,21 @@ type Setting struct {
 type Overrides struct {
 	TLS, SASL bool   // turned on, whatever security.protocol says
 	Mechanism string // as Lockstep names it; "" leaves it to the file
+
+	// KeepSecrets leaves the variables of config providers in the values of secrets, so that they need not be readable.
+	KeepSecrets bool
+}
+
+// IsSecret reports whether the Key of a Setting is one whose value must not be shown.
+func IsSecret(key string) bool {
+	return strings.HasSuffix(key, "password") || strings.HasSuffix(key, "_pem") || key == "sasl.client_secret" || key == "sasl.token"
 }
 
 // Client returns the settings with which a client connects, and the further files that config providers read for them. It knows
 // the keys of Kafka's Java client and those of librdkafka. A security key that Lockstep cannot honour gives a Setting with Err.
 // All other keys are ignored.
 func Client(f File, o Overrides, lookupEnv func(string) (string, bool)) (settings []Setting, files []string) {
-	c := &client{file: f, providers: providers{file: f, lookupEnv: lookupEnv}}
+	c := &client{file: f, providers: NewProviders(f, lookupEnv), keepSecrets: o.KeepSecrets}
 	c.brokers()
 	tls, sasl := c.protocol(o)
 	if tls {
@@ -44,8 +52,10 @@ func Client(f File, o Overrides, lookupEnv func(string) (string, bool)) (setting
 // client translates one file.
 type client struct {
 	file      File
-	providers providers
+	providers *Providers
 	settings  []Setting
+
+	keepSecrets bool
 }
 
 // refusal is a Setting's Err.
@@ -79,13 +89,19 @@ func (c *client) get(name, key string) (e Entry, ok bool) {
 	if e, ok = c.file.Lookup(name); !ok {
 		return e, false
 	}
-	value, err := c.providers.expand(e.Value)
+	return c.expand(e, key, c.keepSecrets && IsSecret(key))
+}
+
+// expand replaces the variables of an entry, or with keep only checks them.
+func (c *client) expand(e Entry, key string, keep bool) (_ Entry, ok bool) {
+	err := c.providers.check(e.Value)
+	if !keep {
+		e.Value, err = c.providers.Expand(e.Value)
+	}
 	if err != nil {
 		c.refuse(e, key, err.Error())
-		return e, false
 	}
-	e.Value = value
-	return e, true
+	return e, err == nil
 }
 
 // rename says that the value of a file's key, or of a login module's option, is that of a setting.

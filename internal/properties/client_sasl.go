@@ -174,7 +174,10 @@ func (c *client) refuseClass(e Entry, l *login, class string) {
 
 // module translates sasl.jaas.config. As in Java, the mechanism decides what the options mean, and not the module's class.
 func (c *client) module(l *login) {
-	e, ok := c.get("sasl.jaas.config", l.secret)
+	e, _ := c.file.Lookup("sasl.jaas.config")
+	_, err := parseJAAS(e.Value)
+	byOption := c.keepSecrets && err == nil // else a variable may stand for several options
+	e, ok := c.expand(e, l.secret, byOption)
 	if !ok || e.Value == "" {
 		return
 	}
@@ -189,6 +192,10 @@ func (c *client) module(l *login) {
 	}
 	var extensions []string
 	for _, o := range m.options {
+		if key := keyOf(l.options, o.Key); byOption && !IsSecret(key) {
+			option, _ := c.expand(Entry{Key: e.Key, Value: o.Value, Line: e.Line}, key, false)
+			o.Value = option.Value
+		}
 		extension, isExtension := cutAnyPrefix(o.Key, "extension_", "oauth.sasl.extension.")
 		switch key := keyOf(l.options, o.Key); {
 		case key != "":

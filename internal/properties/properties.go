@@ -48,11 +48,16 @@ func Read(path string) (File, error) {
 // Parse reads the format of java.util.Properties, in any encoding that input.Text knows or in ISO 8859-1. Unlike Java, it
 // continues a line whose final backslash is followed by blanks. An error in one line is an *input.LineError.
 func Parse(data []byte) (File, error) {
+	f, _, err := ParseWritten(data)
+	return f, err
+}
+
+// ParseWritten is Parse that also returns the lines of each entry as they are written.
+func ParseWritten(data []byte) (f File, written []string, err error) {
 	text, err := decode(data)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	var f File
 	lines := strings.Split(text, "\n")
 	for i := 0; i < len(lines); i++ {
 		line, first := input.Trim(lines[i]), i+1
@@ -69,13 +74,13 @@ func Parse(data []byte) (File, error) {
 		joined.WriteString(line)
 		e, err := parseEntry(joined.String())
 		if err != nil {
-			return nil, &input.LineError{Line: first, Problem: err.Error()}
+			return nil, nil, &input.LineError{Line: first, Problem: err.Error()}
 		}
 		if e.Line = first; e.Key != "" {
-			f = append(f, e)
+			f, written = append(f, e), append(written, strings.Join(lines[first-1:min(i+1, len(lines))], "\n"))
 		}
 	}
-	return f, nil
+	return f, written, nil
 }
 
 func decode(data []byte) (string, error) {

@@ -16,19 +16,57 @@ var (
 	variable = regexp.MustCompile(`\$\{([^}:]*):(?:([^}:]*):)?([^}]*)\}`)
 	// placeholder matches what a shell, a template or the reader of a cloud console's sample should have replaced.
 	placeholder = regexp.MustCompile(`\$\{[A-Za-z_]\w*\}|\{\{ *\.?[A-Za-z_][\w.]* *\}\}`)
+
+	variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 )
 
-// providers replaces the variables of Kafka's config providers for files, directories and the environment.
-type providers struct {
+// Providers replaces the variables of Kafka's config providers for files, directories and the environment.
+type Providers struct {
 	file      File // has the config.providers keys
 	lookupEnv func(string) (string, bool)
 	read      []string // the files that variables named
 }
 
-// expand returns a value with its variables replaced.
-func (p *providers) expand(value string) (string, error) {
+// NewProviders returns the providers that the config.providers keys of f declare.
+func NewProviders(f File, lookupEnv func(string) (string, bool)) *Providers {
+	return &Providers{file: f, lookupEnv: lookupEnv}
+}
+
+// Files returns the files that Expand has read, or tried to.
+func (p *Providers) Files() []string { return p.read }
+
+// check returns the errors of Expand that do not depend on a file or on the environment.
+func (p *Providers) check(value string) error {
 	if placeholder.MatchString(value) {
-		return "", errors.New("has a placeholder such as ${NAME} or {{ NAME }}: put the value in its place, or write ${env:NAME}")
+		return errors.New("has a placeholder such as ${NAME} or {{ NAME }}: put the value in its place, or write ${env:NAME}")
+	}
+	for _, m := range variable.FindAllStringSubmatch(value, -1) {
+		if _, err := p.kind(m[1]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Reference returns env:NAME or file:PATH for a value that is one variable of the environment or of a directory, and else "".
+func (p *Providers) Reference(value string) string {
+	m := variable.FindStringSubmatch(value)
+	if m == nil || m[0] != value {
+		return ""
+	}
+	switch kind, _ := p.kind(m[1]); {
+	case kind == "env" && variableName.MatchString(m[3]):
+		return "env:" + m[3]
+	case kind == "directory" && m[2] != "":
+		return "file:" + filepath.Join(m[2], m[3])
+	}
+	return ""
+}
+
+// Expand returns a value with its variables replaced. The error is a predicate whose subject is the value's key.
+func (p *Providers) Expand(value string) (string, error) {
+	if err := p.check(value); err != nil {
+		return "", err
 	}
 	var failed error
 	value = variable.ReplaceAllStringFunc(value, func(match string) string {
@@ -44,7 +82,7 @@ func (p *providers) expand(value string) (string, error) {
 
 // kind returns file, directory or env for the providers that Kafka ships. Under these names they need no declaration, because
 // that is often in the configuration of a Connect worker.
-func (p *providers) kind(name string) (string, error) {
+func (p *Providers) kind(name string) (string, error) {
 	class, declared := p.file.Lookup("config.providers." + name + ".class")
 	if !declared {
 		if slices.Contains([]string{"file", "directory", "env"}, name) {
@@ -64,7 +102,7 @@ func (p *providers) kind(name string) (string, error) {
 		shownClass(class.Value), class.Line)
 }
 
-func (p *providers) get(name, path, key string) (string, error) {
+func (p *Providers) get(name, path, key string) (string, error) {
 	kind, err := p.kind(name)
 	switch {
 	case err != nil:
@@ -83,7 +121,7 @@ func (p *providers) get(name, path, key string) (string, error) {
 	return p.keyInFile(path, key)
 }
 
-func (p *providers) wholeFile(path string) (string, error) {
+func (p *Providers) wholeFile(path string) (string, error) {
 	p.note(path)
 	data, err := input.ReadRegular(path, input.MaxConfig)
 	var text string
@@ -96,7 +134,7 @@ func (p *providers) wholeFile(path string) (string, error) {
 	return strings.TrimRight(text, "\n"), nil
 }
 
-func (p *providers) keyInFile(path, key string) (string, error) {
+func (p *Providers) keyInFile(path, key string) (string, error) {
 	p.note(path)
 	f, err := Read(path)
 	if err != nil {
@@ -109,7 +147,7 @@ func (p *providers) keyInFile(path, key string) (string, error) {
 	return e.Value, nil
 }
 
-func (p *providers) note(path string) {
+func (p *Providers) note(path string) {
 	if !slices.Contains(p.read, path) {
 		p.read = append(p.read, path)
 	}

@@ -36,6 +36,7 @@ type reloader struct {
 	last    string // hash of the content that was seen last
 	tried   string // hash of the content that was loaded last, with or without success
 	waiting string // hash of the content that waits for other nodes to have the same
+	warned  []config.Fault
 
 	mu     sync.Mutex // guards status
 	status api.ConfigStatus
@@ -53,6 +54,7 @@ func newReloader(set *Settings, apply func(context.Context, *config.Config, []co
 	}
 	reg.MustRegister(r.success, r.failed)
 	r.loaded(set.content, nil)
+	r.warn(set.First)
 	return r
 }
 
@@ -106,6 +108,7 @@ func (r *reloader) take(ctx context.Context, seen fileContent, asked bool) {
 		r.refuse(seen, err, asked)
 		return
 	}
+	r.warn(loaded)
 	next := config.InForce(r.inForce, loaded)
 	if r.agreed != nil && !r.agreed(next) {
 		r.wait(seen)
@@ -132,6 +135,16 @@ func (r *reloader) take(ctx context.Context, seen fileContent, asked bool) {
 		r.log.Warn("setting changes at the next start; the old value stays active until then", "key", c.Key, "old", c.Old, "new", c.New)
 	}
 	r.loaded(seen, waits)
+}
+
+// warn logs the warnings that the previous configuration did not have.
+func (r *reloader) warn(cfg *config.Config) {
+	for _, w := range cfg.Warnings {
+		if !slices.Contains(r.warned, w) {
+			r.log.Warn("warning about the configuration", "warning", w.String())
+		}
+	}
+	r.warned = cfg.Warnings
 }
 
 // wait leaves what is in force as it is until all nodes have the same file: it is looked at again.

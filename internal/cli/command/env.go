@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,6 +12,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/input"
+	"lockstep/internal/phrase"
 	"lockstep/internal/ui"
 )
 
@@ -26,6 +28,7 @@ func NewEnv(stdout, stderr io.Writer) *Env {
 type Env struct {
 	ui.Terminal
 	ConfigFile    string
+	MM2Files      []string // of MirrorMaker 2, in place of ConfigFile
 	Server        string
 	Version       string
 	Args          []string // the command line
@@ -53,6 +56,12 @@ func (e *Env) Load(cmd *cobra.Command) (*config.Config, error) {
 
 // Source returns where the configuration comes from.
 func (e *Env) Source(cmd *cobra.Command) (config.Source, error) {
+	if len(e.MM2Files) > 0 {
+		if e.ConfigFile != "" || slices.Contains(e.MM2Files, "") {
+			return config.Source{}, ui.Usage(errors.New("--mm2 takes a file in place of -c: give one of them, and further settings as LOCKSTEP_ variables or flags"))
+		}
+		return config.Source{File: e.MM2Files[0], MM2: true, MoreFiles: e.MM2Files[1:], Env: os.Environ(), Flags: cmd.Flags()}, nil
+	}
 	file := e.ConfigFile
 	if file == "" {
 		if _, err := os.Stat(defaultConfigFile); err == nil {
@@ -60,15 +69,26 @@ func (e *Env) Source(cmd *cobra.Command) (config.Source, error) {
 		}
 	}
 	if file == "" && !hasEnvConfig() {
-		return config.Source{}, ui.Usage(fmt.Errorf("no configuration: name a file with -c, or create %s (lockstep config reference shows every key)", defaultConfigFile))
+		return config.Source{}, ui.Usage(fmt.Errorf("no configuration: name a file with -c or --mm2, or create %s (lockstep config reference shows every key)", defaultConfigFile))
 	}
 	return config.Source{File: file, Env: os.Environ(), Flags: cmd.Flags()}, nil
 }
 
-// hasConfig reports whether -c, the default file or the environment gives a configuration.
+// ConfigFlags returns the flags that name the configuration, each after a space, for a command line that is printed.
+func (e *Env) ConfigFlags() (flags string) {
+	if e.ConfigFile != "" {
+		flags = " -c " + phrase.ShellWord(e.ConfigFile)
+	}
+	for _, file := range e.MM2Files {
+		flags += " --mm2 " + phrase.ShellWord(file)
+	}
+	return flags
+}
+
+// hasConfig reports whether a flag, the default file or the environment gives a configuration.
 func (e *Env) hasConfig() bool {
 	_, err := os.Stat(defaultConfigFile)
-	return e.ConfigFile != "" || err == nil || hasEnvConfig()
+	return e.ConfigFlags() != "" || err == nil || hasEnvConfig()
 }
 
 func hasEnvConfig() bool {

@@ -21,7 +21,7 @@ func (e *Env) Backend(cmd *cobra.Command, link string) (b api.Backend, done func
 		return svc, func() {}, err
 	}
 	cfg, err := e.Load(cmd)
-	if err != nil && e.ConfigFile == "" { // the service runs with its last valid configuration
+	if err != nil && e.ConfigFlags() == "" { // the service runs with its last valid configuration
 		svc, err := e.Service(cmd)
 		return svc, func() {}, err
 	}
@@ -32,7 +32,7 @@ func (e *Env) Backend(cmd *cobra.Command, link string) (b api.Backend, done func
 	if err != nil {
 		return nil, nil, err
 	}
-	if links, err := svc.Links(cmd.Context()); err == nil && (e.ConfigFile == "" || serves(links, cfg, link)) {
+	if links, err := svc.Links(cmd.Context()); err == nil && (e.ConfigFlags() == "" || serves(links, cfg, link)) {
 		return svc, func() {}, nil
 	}
 	fmt.Fprintln(e.Stderr, "no service answers at", cfg.API.Listen+": reading the clusters directly")
@@ -80,7 +80,7 @@ func (e *Env) Service(cmd *cobra.Command) (*api.Client, error) {
 		return api.NewClient("http://"+cfg.API.Listen, nil)
 	case errors.As(err, &bad):
 		return e.serviceDespite(cmd, bad)
-	case ui.ExitCode(err) == ui.ExitUsage && e.ConfigFile == "":
+	case ui.ExitCode(err) == ui.ExitUsage && e.ConfigFlags() == "":
 		return api.NewClient("", nil)
 	}
 	return nil, err

@@ -15,7 +15,6 @@ import (
 	"lockstep/internal/cli/command"
 	"lockstep/internal/cli/move"
 	"lockstep/internal/kafka"
-	"lockstep/internal/phrase"
 	"lockstep/internal/ui"
 	"lockstep/internal/when"
 )
@@ -173,10 +172,7 @@ func (a *app) newMover(s *sides, side string) (*move.Mover, error) {
 	if err != nil {
 		return nil, err
 	}
-	again := "lockstep offsets undo --link " + s.link.Name
-	if a.ConfigFile != "" {
-		again += " -c " + phrase.ShellWord(a.ConfigFile)
-	}
+	again := "lockstep offsets undo --link " + s.link.Name + a.ConfigFlags()
 	return &move.Mover{Cluster: cluster, Keep: move.KeepInState(s.link.Name, dst), Again: again}, nil
 }
 

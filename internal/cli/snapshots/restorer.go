@@ -42,10 +42,7 @@ func (a *app) restore(cmd *cobra.Command, c *ui.Consent, with func(*archive) (*r
 	if err != nil {
 		return err
 	}
-	r.Reason, r.store, r.Keep, r.Again = c.Reason, v.opened, r.keepInStore, "lockstep snapshot undo"
-	if a.ConfigFile != "" {
-		r.Again += " -c " + a.ConfigFile
-	}
+	r.Reason, r.store, r.Keep, r.Again = c.Reason, v.opened, r.keepInStore, "lockstep snapshot undo"+a.ConfigFlags()
 	return a.CarryOut(cmd, c, ui.Change{Plan: r.look, Do: r.do, View: r})
 }
 

@@ -78,6 +78,9 @@ topic of each target, and deletes that topic. The topic and its transactional id
 			if err != nil {
 				return err
 			}
+			for _, w := range cfg.Warnings {
+				ui.Printf(a.Stderr, "warning: %s\n", w)
+			}
 			if tries && a.Output == "csv" {
 				return ui.Usage(errors.New("--probe prints table, json"))
 			}

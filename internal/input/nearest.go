@@ -1,24 +1,28 @@
-package config
+package input
 
 import "strings"
 
-// nearest returns the candidate that a mistyped word most probably means, or "" when none is near. Capitals, hyphens
+// longestWord bounds the work of Nearest.
+const longestWord = 200
+
+// Nearest returns the candidate that a mistyped word most probably means, or "" when none is near. Capitals, hyphens
 // and underscores do not count, so that clientId finds client_id.
-func nearest(word string, candidates []string) string {
-	w := bare(word)
+func Nearest(word string, candidates []string) string {
+	w := Bare(word)
 	best, bestDistance := "", max(1, min(3, len(w)/3))+1
-	if len(word) > 2*maxName {
+	if len(word) > longestWord {
 		return ""
 	}
 	for _, c := range candidates {
-		if d := distance(w, bare(c)); d < bestDistance {
+		if d := distance(w, Bare(c)); d < bestDistance {
 			best, bestDistance = c, d
 		}
 	}
 	return best
 }
 
-func bare(word string) string {
+// Bare returns a word as Nearest compares it.
+func Bare(word string) string {
 	return strings.NewReplacer("-", "", "_", "", " ", "").Replace(strings.ToLower(word))
 }
 
