@@ -44,7 +44,7 @@ func (r *reader) readFile(name string, data []byte) (l layer, ok bool) {
 		r.faults = append(r.faults, Fault{Place: Place{File: name, Line: 1}, What: propertiesFault})
 		return layer{}, false
 	}
-	if mm2config.IsResource(text) {
+	if mm2config.Recognize(text) {
 		r.faults = append(r.faults, Fault{Place: Place{File: name, Line: 1}, What: "this is a configuration of MirrorMaker 2: " + mm2Remedy})
 		return layer{}, false
 	}

@@ -48,8 +48,10 @@ func (l *loader) readMM2(first []byte) (values layer, ok bool) {
 			l.warnings = append(l.warnings, f)
 		}
 	}
+	slices.SortStableFunc(l.warnings, func(a, b Fault) int { return a.Place.compare(b.Place) })
 	ok = len(l.faults) == 0 // what a refused key lacks is not reported again
 	for _, c := range l.imported.Clusters {
+		l.note(path{"clusters", c.Name}, placeOf(c.Place))
 		l.addImported(values, path{"clusters", c.Name}, c.Settings, ok)
 	}
 	for i, link := range l.imported.Links {

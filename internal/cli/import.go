@@ -28,7 +28,10 @@ running the files with --mm2, and keeps the links' state.
 A file holds properties, Strimzi's KafkaMirrorMaker2, or connectors in JSON; the connectors of a
 flow may be in several files. Secrets are not printed: the YAML names a variable or a file for
 each. The keys of a Kubernetes Secret are read from /etc/lockstep/secrets/SECRET/KEY, or from the
-directory that LOCKSTEP_SECRETS_DIR names.`,
+directory that LOCKSTEP_SECRETS_DIR names.
+
+A flow from A to B is the link A-to-B. With LOCKSTEP_MM2_FAILBACK=true each link also gets the idle
+reverse link that a failback needs, and with it a state topic on its source.`,
 		Example: `  lockstep import mm2 mm2.properties > lockstep.yaml
   lockstep import mm2 source.json checkpoint.json`,
 		Args: cobra.MinimumNArgs(1),

@@ -16,6 +16,8 @@ var (
 	notInName  = regexp.MustCompile(`[^A-Za-z0-9._-]`)
 	notInPlain = regexp.MustCompile(`[^A-Za-z0-9_-]`)
 	notInWord  = regexp.MustCompile(`[^A-Za-z0-9]`)
+
+	loginInAddress = regexp.MustCompile(`@|client_secret`)
 )
 
 // maxName is the longest name of a cluster or link, with room for the suffix of a reverse link.
@@ -130,10 +132,13 @@ func (c *converter) clientSettings(k *connector, cluster string, client keys) (s
 	for _, p := range found {
 		e := cmp.Or(client[p.Origin], client.inLine(p.Line), k.at)
 		if p.Err != nil {
-			e.refuse("%v", p.Err)
-			if client[p.Origin] == nil {
-				e.hideOddName()
+			if e.refuse("%v", p.Err); client[p.Origin] == nil {
+				e.name = "" // Client does not show it either
 			}
+			continue
+		}
+		if (p.Key == "brokers" || p.Key == "sasl.token_url") && loginInAddress.MatchString(p.Value+strings.Join(p.List, "")) {
+			e.refuse("has a login in an address, which is not shown: give the login in sasl.jaas.config")
 			continue
 		}
 		s := Setting{Place: e.Place, Key: p.Key, Value: p.Value, List: p.List}

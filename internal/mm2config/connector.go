@@ -191,7 +191,7 @@ func (k *connector) checkPlugins() {
 			e.refuse("Lockstep copies records unchanged and cannot apply a transform: keep these topics on MirrorMaker 2, or remove the transform")
 		case slices.Contains([]string{"topic.filter.class", "group.filter.class", "config.property.filter.class"}, name):
 			if class := k.text(e, ""); !strings.HasPrefix(class, mirrorPackage+"Default") {
-				e.refuse("names %s, and Lockstep cannot run Java classes: remove the key, and select by patterns", shownClass(class))
+				e.refuse("names %s, and Lockstep cannot run Java classes: remove the key, and select by patterns", shownClass(e.value))
 			}
 		case name == "forwarding.admin.class" && simpleName(e.value) != "ForwardingAdmin":
 			e.warn("Lockstep cannot run %s, and sends its admin requests to the brokers itself", shownClass(e.value))

@@ -10,7 +10,6 @@
 package mm2config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -34,6 +33,10 @@ const (
 	SecretsVariable = "LOCKSTEP_SECRETS_DIR"
 	DefaultSecrets  = "/etc/lockstep/secrets"
 )
+
+// FailbackVariable, set to true, adds an idle reverse link to each link. That is not the default, because a reverse link needs
+// write access to the source, which MirrorMaker 2's user may lack.
+const FailbackVariable = "LOCKSTEP_MM2_FAILBACK"
 
 // File is one input file.
 type File struct {
@@ -125,8 +128,6 @@ func Convert(files []File, lookupEnv func(string) (string, bool)) *Result {
 		c.result.Notes = append(c.result.Notes, Note{Place: Place{files[0].Name, 1}, Verdict: Refused,
 			Text: "no flow is enabled: there is neither SOURCE->TARGET.enabled = true nor a MirrorSourceConnector"})
 	}
-	order := func(n Note) int { return slices.IndexFunc(files, func(f File) bool { return f.Name == n.File }) }
-	slices.SortStableFunc(c.result.Notes, func(a, b Note) int { return cmp.Or(order(a)-order(b), a.Line-b.Line) })
 	return &c.result
 }
 
@@ -145,11 +146,12 @@ var (
 	startsAsJSON   = regexp.MustCompile(`\A\s*[{\[]`)
 	hasYAMLSection = regexp.MustCompile(`(?m)^[\s-]*"?(apiVersion|kind)"?:\s|^\w+:\s*\{|^\w+:[ \t]*\n[ \t-]+[\w.]+:`)
 	hasClusters    = regexp.MustCompile(`(?m)^clusters[ \t]*=`)
-	namesConnector = regexp.MustCompile(`(?m)^[\s-]*"?kind"?:\s*["']?KafkaMirrorMaker2|(connector\.class|\bclass)"?:\s*["']?[\w.]*Mirror\w+Connector|"kind":\s*"KafkaMirrorMaker2`)
+	// ofMirrorMaker matches the kind of the resource, the class of a connector, or the key of a flow, outside of comments.
+	ofMirrorMaker = regexp.MustCompile(`(?m)^[^#\n]*(\bkind"?:\s*["']?KafkaMirrorMaker2|\bclass"?:\s*["']?[\w.]*Mirror\w+Connector)|^[\w.-]+->[\w.-]+\.enabled\b`)
 )
 
-// IsResource reports whether a text is Strimzi's resource or the JSON of a connector.
-func IsResource(text string) bool { return namesConnector.MatchString(text) }
+// Recognize reports whether a text is evidently a configuration of MirrorMaker 2.
+func Recognize(text string) bool { return ofMirrorMaker.MatchString(text) }
 
 func (c *converter) read(f File) {
 	text, _ := input.Text(f.Data) // a properties file may be in ISO 8859-1, and its reader reports other errors
@@ -233,10 +235,7 @@ func (e *entry) report() (notes []Note) {
 	return notes
 }
 
-var (
-	trailingComment = regexp.MustCompile(`\s[#!]|\s//`)
-	joinedSecret    = regexp.MustCompile(`(?i)(password|secret|jaas\.config|keystore\.key)\s*[=:]`)
-)
+var trailingComment = regexp.MustCompile(`\s[#!]|\s//`)
 
 const commentRemedy = "has a comment after its value, which Java reads as part of the value: put the comment on a line of its own"
 

@@ -217,6 +217,7 @@ func TestMM2_SecretsAreUsedAndNeverPrinted(t *testing.T) {
 		oneFlow + "a.ssl.keystore.key=-----BEGIN KEY-----\nplanted+A/==\nplanted+A/==\n",
 		oneFlow + "a.ssl.key.pasword=planted\nc.ssl.key.password=planted\nx.y=planted\nx.y=planted2\n",
 		oneFlow + "b.bootstrap.servers=user:planted@b:1\n",
+		oneFlow + "a.security.protocol=SASL_SSL\na.sasl.mechanism=OAUTHBEARER\na.sasl.oauthbearer.token.endpoint.url=https://u:planted@h/\n",
 		oneFlow + "a.ssl.keystore.location=x\\\na.ssl.keystore.password=planted\na.security.protocol=SSL\n",
 		`{"connector.class": "MirrorSourceConnector", "source.cluster.ssl.key.password": planted}`,
 		"kind: KafkaMirrorMaker2\nspec: {target: {config: {ssl.key.password: *planted}}}\n",
@@ -282,6 +283,22 @@ func TestMM2_SeveralFilesAndVariables(t *testing.T) {
 	}
 }
 
+func TestMM2_ReverseLinksOnRequest(t *testing.T) {
+	t.Parallel()
+	for _, file := range fixtures(t, "runs") {
+		forward := load(t, file).Links
+		cfg, err := config.Load(config.Source{File: file, MM2: true, Env: append([]string{mm2config.FailbackVariable + "=true"}, env...)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, l := range forward {
+			if back, _ := cfg.Link(l.Name + "-back"); l.ReverseOf != "" || back.ReverseOf != l.Name || !slices.Equal(back.Topics.Include, l.Topics.Include) {
+				t.Errorf("%s: link %s has the reverse link %+v", file, l.Name, back)
+			}
+		}
+	}
+}
+
 func TestMM2_FileGivenAsYAMLPointsToTheFlag(t *testing.T) {
 	t.Parallel()
 	for _, file := range fixtures(t, "runs") {
@@ -303,7 +320,7 @@ func linkName(t interface{ Fatalf(string, ...any) }, source, target string) stri
 
 func TestMM2_LinkNamesAreStableAndDistinct(t *testing.T) {
 	t.Parallel()
-	for want, aliases := range map[string][2]string{"primary-to-backup": {"primary", "backup"}, "HASHED": {"us.west", "hub"}} {
+	for want, aliases := range map[string][2]string{"primary-to-backup": {"primary", "backup"}, "us_west-to-hub.6e93b842df80": {"us.west", "hub"}} {
 		if got := linkName(t, aliases[0], aliases[1]); got != want {
 			t.Errorf("%q: link %q, want %q: a link that changes its name loses its state", aliases, got, want)
 		}

@@ -78,6 +78,28 @@ func (c *converter) links() {
 			f.heartbeat.at.ignore("heartbeats are written only between clusters that a link joins")
 		}
 	}
+	if value, _ := c.lookupEnv(FailbackVariable); strings.EqualFold(value, "true") {
+		for _, link := range c.result.Links {
+			c.result.Links = append(c.result.Links, link.reverse())
+		}
+	}
+}
+
+// reverse returns the link that a failback uses.
+func (s Section) reverse() Section {
+	back := Section{Place: s.Place, Name: s.Name + reverseSuffix, Settings: []Setting{{Place: s.Place, Key: "reverse_of", Value: s.Name}}}
+	for _, setting := range s.Settings {
+		switch setting.Comment = ""; {
+		case setting.Key == "source":
+			setting.Value = s.find("target").Value
+		case setting.Key == "target":
+			setting.Value = s.find("source").Value
+		case setting.Key == "start", setting.Key == "topics.rename", strings.HasPrefix(setting.Key, "mirrormaker."):
+			continue
+		}
+		back.Settings = append(back.Settings, setting)
+	}
+	return back
 }
 
 func (c *converter) addLink(f, back *flow) {

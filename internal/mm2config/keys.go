@@ -135,8 +135,9 @@ func otherReason(key string) string {
 
 func knows(key string) bool { return connectorKeys[key] != "" || otherReason(key) != "" }
 
+// hideOddName keeps a name that is not formed like a key of Kafka's out of the notes.
 func (e *entry) hideOddName() {
-	if !keyForm.MatchString(e.name) && !knows(e.key) {
+	if !keyForm.MatchString(e.key) && !keyForm.MatchString(e.prefix+e.key) && !knows(e.key) {
 		e.name = ""
 	}
 }

@@ -46,16 +46,24 @@ func (c *converter) readProperties(f File) error {
 const notMirrorMaker = "is no configuration of MirrorMaker 2: expected properties with the key clusters, a KafkaMirrorMaker2 resource, " +
 	"or connectors with the key connector.class. Lockstep's own YAML is given with -c"
 
-var blankAfterBackslash = regexp.MustCompile(`\\[ \t]+\n`)
+var (
+	blankAfterBackslash = regexp.MustCompile(`\\[ \t]+\n`)
+	holdsSecret         = regexp.MustCompile(`(password|secret|jaas\.config|keystore\.key|certificates|certificate\.chain)$`)
+	joinedSecret        = regexp.MustCompile(`(?i)(password|secret|jaas\.config|keystore\.key)\s*[=:]`)
+)
 
 // checkContinuation refuses lines that are joined by mistake, and those that only Lockstep would join.
 func checkContinuation(e *entry) {
 	switch {
-	case isSecurityKey(e.name) || !strings.Contains(e.written, "\n"):
+	case holdsSecret.MatchString(e.name) || !strings.Contains(e.written, "\n"):
+		return
 	case blankAfterBackslash.MatchString(e.written):
 		e.refuse("has blanks after the backslash at the end of a line, so Java does not read the next line as part of it: remove the blanks")
 	case joinedSecret.MatchString(e.value):
 		e.refuse("ends in a backslash, which makes the next key part of its value: remove the backslash")
+	}
+	if joinedSecret.MatchString(e.value) {
+		e.value = ""
 	}
 }
 

@@ -88,21 +88,18 @@ func (s *section) require(e *entry, name string) bool {
 // end refuses the fields that were not read. Kubernetes would drop them silently.
 func (s *section) end() {
 	for _, n := range s.n.items() {
-		if right := input.Nearest(n.key, s.known); n.isRead {
+		if n.isRead || n.isNull { // YAML makes a field without a value of what follows a comma in an unquoted secret
 			continue
-		} else if slices.Contains(s.known, "sourceConnector") {
-			s.refuseField(n, cmp.Or(misplaced[n.key], right))
-		} else {
-			s.refuseField(n, right)
 		}
-	}
-}
-
-func (s *section) refuseField(n *node, right string) {
-	if right == "" {
-		s.c.entry(n).refuse("is not a field here; the fields are %s", strings.Join(s.known, ", "))
-	} else {
-		s.c.entry(n).refuse("is not a field here; did you mean %s?", right)
+		e, right := s.c.entry(n), input.Nearest(n.key, s.known)
+		if slices.Contains(s.known, "sourceConnector") {
+			right = cmp.Or(misplaced[n.key], right)
+		}
+		if right == "" {
+			e.refuse("is not a field here; the fields are %s", strings.Join(s.known, ", "))
+		} else {
+			e.refuse("is not a field here; did you mean %s?", right)
+		}
 	}
 }
 

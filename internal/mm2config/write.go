@@ -1,6 +1,7 @@
 package mm2config
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -17,7 +18,8 @@ func (r *Result) YAML() string {
 	var b strings.Builder
 	b.WriteString("# Imported from MirrorMaker 2. What became of each key, by line:\n")
 	file := ""
-	for _, n := range r.Notes {
+	byPlace := func(a, b Note) int { return cmp.Or(cmp.Compare(a.File, b.File), a.Line-b.Line) }
+	for _, n := range slices.SortedStableFunc(slices.Values(r.Notes), byPlace) {
 		if n.File != file {
 			file = n.File
 			fmt.Fprintf(&b, "#\n# %s\n", oneLine(file))
