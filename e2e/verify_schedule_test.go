@@ -194,7 +194,7 @@ func TestVerifyManual_MismatchLastsAsLongAsTheRecord(t *testing.T) {
 	kafkatest.Produce(t, src, topic, 0, kafkatest.Records(100, 3))
 	s.copied(src, topic, other)
 	s.stop()
-	t.Log(s.command("verify").want(t, 1).says(t, "--acknowledge"))
+	s.command("verify").want(t, 1).says(t, "the failover verdict is no", "--acknowledge")
 
 	s.binary = releasedProgram(t)
 	kafkatest.Produce(t, src, other, 0, kafkatest.Records(10, 4))
@@ -204,7 +204,7 @@ func TestVerifyManual_MismatchLastsAsLongAsTheRecord(t *testing.T) {
 
 	s.command("verify", "--topics", other).want(t, 0)
 	deleteBefore(t, src, topic, 0, 150)
-	s.command("verify").want(t, 0)
+	s.command("verify").want(t, 0).says(t, "that this run did not compare")
 	if j := s.verdict(); j.safe != "no" || !j.names("1 extra record") {
 		t.Errorf("the target still has the record, and the verdict is %s", j)
 	}
@@ -240,5 +240,5 @@ func TestVerifyManual_WithoutWriteAccess(t *testing.T) {
 	kafkatest.AwaitApplied(t, dst)
 	c = s.conf
 	c.backupUser = "auditor"
-	t.Log(lockstep(t, "verify", "-c", c.write(t)).want(t, 0).says(t, "no difference", "warning: the result is not stored", "WRITE"))
+	lockstep(t, "verify", "-c", c.write(t)).want(t, 0).says(t, "no difference", "warning: the result is not stored", "WRITE")
 }

@@ -247,6 +247,9 @@ func TestResults_VoidAfterARebuildOrARecreatedTopic(t *testing.T) {
 			t.Parallel()
 			p, target := openedState(t)
 			p.store(Options{}, readRange(0, 100, changedAt(40, 41)))
+			if !p.Differs(storedLane) {
+				t.Error("the lane does not differ before the change")
+			}
 			underway := p.NewRecorder(Options{})
 			p.open(change)
 			p.check(underway.Store(t.Context(), Report{Lanes: []Lane{readRange(0, 200, changedAt(150, 151))}}))

@@ -120,7 +120,15 @@ func (r *Results) Open(patterns []string) (_ []Mismatch, err error) {
 
 // Differs reports whether a lane has an open or an acknowledged mismatch.
 func (r *Results) Differs(l model.Lane) bool {
-	return slices.ContainsFunc(r.Mismatches(), func(m Mismatch) bool { return m.Lane == l })
+	var newest uint64
+	r.mu.Lock()
+	for key, m := range r.mismatches {
+		if key.lane == l {
+			newest = max(newest, m.Opening)
+		}
+	}
+	r.mu.Unlock()
+	return newest > 0 && r.view.Holds(l, newest)
 }
 
 // LastRun returns the zero value before the first run over all lanes.

@@ -97,7 +97,7 @@ func store(ctx context.Context, results *verify.Results, recorder *verify.Record
 // withACL names the missing ACL in an error of writing to the state topic.
 func withACL(err error) error {
 	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		return fmt.Errorf("%w; this user needs WRITE on the state topic", err)
+		return fmt.Errorf("this user needs WRITE on the state topic: %w", err)
 	}
 	return err
 }
