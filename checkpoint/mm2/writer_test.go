@@ -454,7 +454,7 @@ func awaitInSync(t *testing.T, w *Writer) {
 		tried := len(w.status)
 		w.mu.Unlock()
 		bad := slices.ContainsFunc(w.Status(), func(s Status) bool { return s.Err != nil })
-		return tried == len(w.boards) && !bad, fmt.Sprintf("%d of %d tried: %+v", tried, len(w.order), w.Status())
+		return tried == len(w.boards) && !bad, fmt.Sprintf("%d of %d tried: %+v", tried, len(w.boards), w.Status())
 	})
 }
 

@@ -215,7 +215,7 @@ func TestFailback_PlanChecksNames(t *testing.T) {
 		"  - {name: dr-back, source: b, target: a, reverse_of: dr, topics: {include: ['.*']}}\n"
 	p := servicetest.Start(t, links)
 	kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders", Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}})
-	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.KeyedRecords(5, 5, 1))
+	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.KeyedRecords(20, 5, 1))
 	p.Await("dr:orders/0 copying")
 	commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--yes", "--force")
 	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.KeyedRecords(5, 5, 2))
