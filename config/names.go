@@ -91,14 +91,14 @@ func (l Link) original(topic string) (string, Exclusion, string) {
 		if by, why := l.forward.policyExcludes(topic); by == ExcludedInternal {
 			return "", by, why
 		}
-		return "", ExcludedByConfig, fmt.Sprintf("link %s gives no topic this name; to have it copied to %s, name it %s", l.ReverseOf, l.Target, l.forward.TargetTopic(topic))
+		return "", ExcludedByConfig, fmt.Sprintf("its name does not match topics.rename %q of link %s", l.forward.topicTemplate(topic), l.ReverseOf)
 	}
 	if by, why := l.forward.policyExcludes(original); by != NotExcluded {
 		return "", by, why
 	}
 	for _, other := range l.upstream {
 		if src, ok := other.SourceTopic(original); ok && other.asksFor(src) {
-			return "", ExcludedByConfig, fmt.Sprintf("link %s writes topic %s on %s", other.Name, original, l.Target)
+			return "", ExcludedByConfig, fmt.Sprintf("link %s writes its original on %s", other.Name, l.Target)
 		}
 	}
 	return original, NotExcluded, ""
