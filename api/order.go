@@ -88,6 +88,9 @@ func orderForms() map[model.OrderKind]orderForm {
 // checkOrder refuses an order whose subjects do not fit its kind: what it would do must never be a guess.
 func checkOrder(o model.Order) *Error {
 	f, ok := orderForms()[o.Kind]
+	if o.Match && o.Kind == model.OrderAdopt && len(o.Lanes) > 0 {
+		f = orderForm{lanes: true, from: true}
+	}
 	switch {
 	case !ok:
 		return BadRequest("kinds are pause, resume, accept, retry, skip, rebuild, adopt, sync", "there is no operation of kind %q", o.Kind)
@@ -117,6 +120,10 @@ func checkOrderFields(o model.Order, f orderForm) *Error {
 		return BadRequest("omit the field \"to\"", "%s takes no offset", o.Kind)
 	case o.To < 0:
 		return BadRequest("an offset is a number, 0 or greater", "offset %d is not allowed", o.To)
+	case o.Match && o.Kind != model.OrderAdopt:
+		return BadRequest("omit the field \"match\"", "%s compares no records", o.Kind)
+	case o.Match && o.From == "latest":
+		return BadRequest("earliest maps the entire log; without it, as far back as groups need", "a match cannot start at latest")
 	case o.From != "" && !f.from:
 		return BadRequest("omit the field \"from\"", "%s takes no starting point", o.Kind)
 	case o.From != "" && o.From != "earliest" && o.From != "latest":

@@ -85,6 +85,7 @@ type controlState struct {
 	assigned     uint64         // see Assignment.Epoch
 	outranked    uint64         // a later assignment under which another worker opened the lane; 0: none is known
 	intent       *intent        // an operator's command for the next opening
+	match        *matchJob      // the newest match of its target's records; nil once the lane has started
 	leave        *departure     // the state to take once it has drained
 	returns      bool           // it restarts as soon as it has drained
 	wasOffered   bool           // it was not only shown
@@ -249,7 +250,7 @@ func (l *lane) begin(opening uint64, term model.Term, origin model.Cursor, now t
 	stopped := l.state == model.StateStopped
 	l.dropBuffersLocked()
 	l.opening.n, l.opening.term, l.opening.termAbove, l.opening.checkOwner, l.opening.pending = opening, term, 0, false, false
-	l.opening.local = true
+	l.opening.local, l.control.match = true, nil
 	l.landing.cursor, l.landing.saved, l.landing.savedClean = origin, origin, false
 	l.opening.unsealed = false
 	l.send.unsureTo, l.landing.exact = origin.Count, false

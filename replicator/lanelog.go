@@ -92,7 +92,7 @@ func (m *Manager) logState(l *lane, from model.State) {
 	attrs := []any{"topic", l.id.Topic, "partition", l.id.Partition, "state", l.state, "was", from,
 		"src_next", l.landing.cursor.Src, "dst_next", l.landing.cursor.Dst}
 	if l.reason != model.ReasonNone {
-		attrs = append(attrs, "reason", l.reason, "detail", l.detail, "remedy", model.Remedy(l.reason, l.id))
+		attrs = append(attrs, "reason", l.reason, "detail", l.detail, "remedy", l.remedyLocked())
 	}
 	tell := func(level slog.Level, msg string) {
 		m.logLimited(event{level, msg, "reason", string(l.reason)}, attrs...)

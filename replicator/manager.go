@@ -48,6 +48,8 @@ type Options struct {
 	// Differs reports whether a verification found a mismatch in a lane's mirror, which allows its rebuild. Optional.
 	Differs func(model.Lane) bool
 
+	Adopting Adopting
+
 	TakeOver bool // claim the link at once, whoever owns it
 	Wait     bool // stand by while another instance owns the link
 	Shared   bool // other workers of this owner have lanes of the link too
@@ -97,6 +99,7 @@ type Manager struct {
 	prepareQ, openQ, repairQ, checkQ *queue
 	mergeQ                           *queue
 	planQs                           [statelog.Partitions]*queue
+	matchSlots                       chan struct{} // holds an element for each comparison that runs
 	flushNow                         chan struct{}
 	flushing                         chan struct{} // held while cursors are being stored
 	unstored                         bool          // the last attempt to store cursors failed; for who holds flushing
@@ -166,6 +169,7 @@ func newManager(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *Man
 		flushNow: make(chan struct{}, 1), flushing: make(chan struct{}, 1), fatal: make(chan error, 1), owned: make(chan struct{}),
 		lanes: make(map[model.Lane]*lane), senders: make(map[route]*sender), fetchers: make(map[int32][]*fetcher),
 		unrouted: make(map[*lane]struct{}), unled: make(map[parked]struct{}), ordering: make(map[string]bool),
+		matchSlots: make(chan struct{}, MatchesAtOnce),
 	}
 	m.delay = m.metrics.delay.WithLabelValues(opt.Link)
 	m.work, m.stopWork = context.WithCancelCause(context.Background())

@@ -198,7 +198,7 @@ func (m *Manager) enter(ctx context.Context, lanes []*lane) {
 	m.commit(ctx, m.recover(ctx, dirty))
 }
 
-// notEmpty stops lanes whose target holds something, unless the state tells by now who wrote it.
+// notEmpty stops or matches lanes whose target holds something, unless the state tells by now who wrote it.
 func (m *Manager) notEmpty(ctx context.Context, es []*entry) {
 	if len(es) == 0 {
 		return
@@ -207,14 +207,20 @@ func (m *Manager) notEmpty(ctx context.Context, es []*entry) {
 		m.laterAll(es, "read the state topic", err)
 		return
 	}
+	var jobs []*matchJob
 	for _, e := range es {
 		if _, found := m.view.Lane(e.lane.id); found {
 			m.later(e.lane, model.ReasonSuperseded, "another start of the lane was stored first")
 			continue
 		}
-		_, reason, detail := decide(e, m.opt.Owner)
-		e.lane.stop(reason, detail)
+		if !m.opt.Adopting.Automatic {
+			_, reason, detail := decide(e, m.opt.Owner)
+			e.lane.stop(reason, detail)
+		} else if j := e.lane.matchAutomatically(); j != nil {
+			jobs = append(jobs, j)
+		}
 	}
+	m.startMatches(jobs)
 }
 
 // entries returns the lanes that still need to be opened. see says that one of them was fenced.
@@ -376,8 +382,11 @@ func (m *Manager) first(ctx context.Context, es []*entry) []*entry {
 			m.laterErr(e.lane, "query the source leader for the offset to start at", from.Err)
 			continue
 		}
-		e.next = offsetsync.Opening{Lane: e.lane.id, N: 1, Term: t, Identity: e.ident,
-			Origin: model.Cursor{Src: from.Offset, Dst: e.end, Count: firstCount(), SrcEpoch: -1}}
+		e.next = m.view.First(offsetsync.Opening{Lane: e.lane.id, Term: t, Identity: e.ident,
+			Origin: model.Cursor{Src: from.Offset, Dst: e.end, Count: firstCount(), SrcEpoch: -1}})
+		if m.opt.Adopting.Automatic { // the other program may have committed offsets in an empty partition too
+			e.next.Adoption = &offsetsync.Adoption{To: e.end}
+		}
 		ready = append(ready, e)
 	}
 	return ready
@@ -426,6 +435,9 @@ func (m *Manager) commit(ctx context.Context, es []*entry) {
 		e.lane.knows(e.prior())
 		e.lane.beginNames(e)
 		e.lane.begin(e.next.N, e.next.Term, e.next.Origin, m.now())
+		if e.ordered && e.intent != nil && e.intent.adoption != nil {
+			m.logAdopted(e.lane.id, e.intent.adoption.Match)
+		}
 		e.lane.answer(e.intent, nil)
 		m.watchLeaders([]*lane{e.lane})
 	}

@@ -67,8 +67,15 @@ func (m *Manager) ended(subject string) {
 // subjects returns the lanes that an order is about.
 func (m *Manager) subjects(o model.Order) ([]*lane, error) {
 	switch o.Kind {
-	case model.OrderAccept, model.OrderAdopt:
+	case model.OrderAccept:
 		return m.ofTopics(o)
+	case model.OrderAdopt:
+		if o.Match && m.opt.Adopting.Prepare == nil {
+			return nil, errors.New("this process does not match records")
+		}
+		if !o.Match || len(o.Lanes) == 0 {
+			return m.ofTopics(o)
+		}
 	case model.OrderSkip:
 		if len(o.Lanes) != 1 || o.All {
 			return nil, errors.New("skip is for one lane at a time")
@@ -186,7 +193,9 @@ func (m *Manager) orderLanes(ctx context.Context, o model.Order, lanes []*lane) 
 	for i, p := range pictures {
 		planned[i] = planLane(o, p)
 	}
-	if !o.DryRun {
+	if o.Match {
+		m.orderMatch(ctx, o, mine, pictures, planned)
+	} else if !o.DryRun {
 		m.carryOut(ctx, o, mine, pictures, planned)
 	}
 	return append(planned, steps...), nil

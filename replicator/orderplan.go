@@ -54,7 +54,7 @@ func planLane(o model.Order, p laneSnapshot) model.OrderStep {
 	case model.OrderAccept:
 		planAccept(&s, p)
 	case model.OrderAdopt:
-		planAdopt(&s, p)
+		planAdopt(&s, o, p)
 	case model.OrderPause, model.OrderResume:
 	}
 	return s
@@ -255,7 +255,7 @@ func planAccept(s *model.OrderStep, p laneSnapshot) {
 	}
 }
 
-func planAdopt(s *model.OrderStep, p laneSnapshot) {
+func planAdopt(s *model.OrderStep, o model.Order, p laneSnapshot) {
 	switch {
 	case p.state == model.StateStopped && (p.reason == model.ReasonOtherLink || p.reason == model.ReasonCycle):
 		s.Refused = "another link writes to the target topic: " + model.Remedy(p.reason, p.lane)
@@ -267,6 +267,7 @@ func planAdopt(s *model.OrderStep, p laneSnapshot) {
 		s.Refused = unknownEnds("source", p.src.Err)
 	case p.dst.Err != nil:
 		s.Refused = unknownEnds("target", p.dst.Err)
+	case o.Match: // the match says what it does
 	default:
 		s.Does = fmt.Sprintf("copies from source offset %d, after target offset %d; the target's existing records stay", p.from, p.dst.End)
 		if s.Leaves = max(0, p.from-p.src.Start); s.Leaves > 0 {

@@ -24,17 +24,20 @@ import (
 //   - rebuild: ledger entry, marker, opening that is copied anew, deletion, then the first record. An opening anew promises
 //     that its target log begins at its origin; whoever takes the lane up next keeps the promise first (see emptied).
 //   - accept and adopt: marker, ledger entry, opening. Before the opening the lane is what it was, afterwards it is done.
+//     An adopt that has matched records stores its map first, which counts only with that opening.
 type intent struct {
 	kind      model.OrderKind
 	reason    string
-	was       refusal // what the lane was stopped for
-	retried   bool    // it was not: it was retrying or copying
-	opening   uint64  // the lane's newest opening when it was ordered: a newer one has taken the order
-	to        int64   // skip: the source offset to go on at
-	behindGap bool    // retry: go on behind what the source has deleted
-	from      int64   // adopt: what to ask the source's leader for
-	logStart  int64   // adopt: the source's log start offset; what is not copied from there on is a gap
-	waits     bool    // rebuild: until the lane is offered with a target topic that is not the lost one
+	was       refusal   // what the lane was stopped for
+	retried   bool      // it was not: it was retrying or copying
+	opening   uint64    // the lane's newest opening when it was ordered: a newer one has taken the order
+	to        int64     // skip: the source offset to go on at
+	behindGap bool      // retry: go on behind what the source has deleted
+	from      int64     // adopt: what to ask the source's leader for
+	logStart  int64     // adopt: the source's log start offset; what is not copied from there on is a gap
+	adoption  *adoption // adopt: the match to resume after; nil: at from
+	automatic bool      // adopt: no command waits for it
+	waits     bool      // rebuild: until the lane is offered with a target topic that is not the lost one
 	lost      model.TopicID
 	written   model.Gap  // what went to the ledger
 	answer    chan error // one element: nil once the lane goes, or why it does not
@@ -120,7 +123,7 @@ func (m *Manager) stillOrdered(e *entry) bool {
 // asks returns the special offset or the time stamp that the source's leader is asked for; false when the intent needs none.
 func (it *intent) asks() (at int64, ok bool) {
 	switch {
-	case it == nil:
+	case it == nil, it.adoption != nil:
 		return 0, false
 	case it.kind == model.OrderAdopt:
 		return it.from, true
@@ -278,7 +281,10 @@ func (m *Manager) joined(ctx context.Context, e *entry, out term.Outcome) bool {
 		m.laterErr(e.lane, "query the target leader for the end offset", err)
 		return false
 	}
-	e.next = offsetsync.Opening{Lane: e.lane.id, N: 1, Term: e.term, Identity: e.ident, Origin: model.Cursor{Src: e.from, Dst: end, SrcEpoch: -1}}
+	if e.intent.adoption != nil {
+		return m.adopted(ctx, e, end)
+	}
+	e.next = m.view.First(offsetsync.Opening{Lane: e.lane.id, Term: e.term, Identity: e.ident, Origin: model.Cursor{Src: e.from, Dst: end, SrcEpoch: -1}})
 	if !e.found { // adopted
 		return e.from <= e.intent.logStart || m.enterLedger(ctx, e, model.Gap{Lane: e.lane.id, From: e.intent.logStart, To: e.from, Reason: model.GapAdopted})
 	}

@@ -62,7 +62,7 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 	defer l.mu.Unlock()
 	s := model.LaneStatus{
 		Lane: l.id, DstTopic: l.ident.DstTopic, State: l.state, Reason: l.reason, Detail: l.detail, Since: l.since,
-		Remedy: model.Remedy(l.reason, l.id), Term: l.opening.term.N, Opening: l.opening.n, Cursor: l.landing.cursor,
+		Remedy: l.remedyLocked(), Term: l.opening.term.N, Opening: l.opening.n, Cursor: l.landing.cursor,
 		SrcStart: l.source.start, SrcStable: l.source.stable, SrcEnd: l.source.end, Readable: l.readable(), DstEnd: l.target.end,
 		Records: l.landing.copied.records, Bytes: l.landing.copied.bytes, Transactional: l.source.transactional,
 	}

@@ -23,6 +23,7 @@ import (
 
 func (a *app) runCommand() *cobra.Command {
 	var how service.Mode
+	var dryRun bool
 	c := &cobra.Command{
 		Use:   "run",
 		Short: "Run the service: replicate until stopped",
@@ -33,6 +34,10 @@ seals the lanes (fences older producers) and finds their offsets in the target's
 One instance owns a link. While another is alive, run exits with code 3; it takes over once the
 other has released the link or been silent for 30 seconds. With --take-over the other instance
 stops writing, and exits with code 3 if that was its last link.
+
+With --adopt, a target partition that holds a copy of the source (from MirrorMaker 2, or from before
+the state topic was lost) is not copied again: once its producer has stopped, the lane resumes after
+its last record. Add --dry-run to see every partition first.
 
 A changed configuration file is applied within seconds, or at once on SIGHUP, without disturbing
 other lanes. An invalid file is not applied.`,
@@ -48,6 +53,12 @@ other lanes. An invalid file is not applied.`,
 			if err != nil {
 				return err
 			}
+			if dryRun && !how.Adopt {
+				return ui.Usage(errors.New("--dry-run shows what --adopt would do: give both, or run lockstep validate"))
+			}
+			if dryRun {
+				return a.planAdoption(cmd, set.First)
+			}
 			if how.TakeOver && how.Wait {
 				return ui.Usage(errors.New("--take-over does not wait, --wait does: give one of them"))
 			}
@@ -60,6 +71,8 @@ other lanes. An invalid file is not applied.`,
 	c.Flags().BoolVar(&how.Once, "once", false, "copy up to the source's current end offsets, then exit")
 	c.Flags().BoolVar(&how.TakeOver, "take-over", false, "take links from another instance, even a live one; never use it in a unit file")
 	c.Flags().BoolVar(&how.Wait, "wait", false, "stand by while another instance owns a link")
+	c.Flags().BoolVar(&how.Adopt, "adopt", false, "resume after the records that another program has copied")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "with --adopt: show where each partition would resume, and write nothing")
 	config.AddFlags(c.Flags())
 	return c
 }

@@ -11,7 +11,9 @@ type Order struct {
 	All    bool      `json:"all,omitempty"`    // retry, rebuild: every lane that is stopped
 	To     int64     `json:"to,omitempty"`     // skip: the source offset to go on at
 	From   string    `json:"from,omitempty"`   // adopt: earliest or latest; "" is the link's own start
-	Kinds  []string  `json:"kinds,omitempty"`  // sync: partitions, configs, acls, quotas; empty is all of them
+	// Match has an adopt compare records and resume after the target's last one. It also takes lanes; from earliest maps the entire log.
+	Match bool     `json:"match,omitempty"`
+	Kinds []string `json:"kinds,omitempty"` // sync: partitions, configs, acls, quotas; empty is all of them
 	// Confirm is the number of removals on the target that a sync may do; it does none if there are more.
 	Confirm int    `json:"confirm,omitempty"`
 	By      string `json:"by,omitempty"`     // who asks
@@ -58,6 +60,9 @@ type OrderStep struct {
 	Refused string `json:"refused,omitempty"` // why it cannot be done
 	Done    bool   `json:"done"`              // it has been done
 	Error   string `json:"error,omitempty"`   // doing it failed
+	// Match is set once an adopt has matched the lane. Matching says that it is still at it: send the same order again.
+	Match    *Match `json:"match,omitempty"`
+	Matching bool   `json:"matching,omitempty"`
 }
 
 // Pause holds a link, or one topic of it, until it is lifted.

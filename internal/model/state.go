@@ -65,7 +65,8 @@ func Remedy(r Reason, l Lane) string {
 	switch r {
 	case ReasonNone:
 	case ReasonNotEmpty:
-		return "lockstep topics adopt " + topic + " copies after the records that the target holds; or give the topic another name there with topics.rename"
+		return "if the target's records are an earlier copy of the source, lockstep topics adopt --match " + topic + " resumes after it (run --adopt does so for all topics); " +
+			"otherwise lockstep topics adopt " + topic + " appends after them, or give the topic another name there with topics.rename"
 	case ReasonOtherLink, ReasonCycle:
 		return "leave the topic out of one of the two links with topics.exclude, or rename it with topics.rename; the lane resumes automatically"
 	case ReasonRecreated:
@@ -99,7 +100,7 @@ func Remedy(r Reason, l Lane) string {
 	case ReasonFailedOver:
 		return "nothing to do; lockstep failback plan " + l.Link + " makes the old source the standby"
 	case ReasonStateLost:
-		return "restart the service, then validate the configuration, which names what each topic needs; adopting a topic copies its records again"
+		return "restart the service as lockstep run --adopt, which compares records to find where each lane resumes; nothing is copied twice"
 	case ReasonHangingTxn:
 		return "end the transaction on the source: kafka-transactions.sh find-hanging"
 	case ReasonInternal:

@@ -57,7 +57,7 @@ type Options struct {
 }
 
 // Mode says how a node runs: the flags of the same names.
-type Mode struct{ Once, TakeOver, Wait bool }
+type Mode struct{ Once, TakeOver, Wait, Adopt bool }
 
 // New takes the data directory. It asks no broker.
 func New(set *Settings, o Options) (*Node, error) {

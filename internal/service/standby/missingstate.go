@@ -49,9 +49,9 @@ func mayMirror(l config.Link, name string) bool {
 
 // StateLostRemedy says how a link resumes without its state topic.
 func StateLostRemedy(link string) string {
-	return "restart lockstep, which creates an empty state topic; lockstep validate then names each mirror that holds records. " +
-		"Delete such a mirror before the restart to copy it from the start, or run lockstep topics adopt " + link + ":TOPIC; " + AdoptCopiesAgain
+	return "restart the service as lockstep run --adopt: it creates an empty state topic and compares records to find where each lane resumes, " +
+		"so nothing is copied twice. After a plain restart, lockstep topics adopt --match " + link + ":TOPIC does the same for one topic"
 }
 
-// AdoptCopiesAgain belongs to every remedy that leads to topics adopt.
-const AdoptCopiesAgain = "topics adopt copies records again that the mirror already holds; with --from latest it skips those that the mirror lacks"
+// AdoptCopiesAgain belongs to every remedy that leads to topics adopt without --match.
+const AdoptCopiesAgain = "without --match, topics adopt copies records again that the mirror already holds; with --from latest it skips those that the mirror lacks"

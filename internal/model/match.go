@@ -1,0 +1,28 @@
+package model
+
+// Match is what comparing a lane's source with another program's copy has found.
+type Match struct {
+	ResumeAt   int64       `json:"resume_at"`   // the source offset after the target's last record
+	SourceEnd  int64       `json:"source_end"`  // the source's high watermark
+	TargetEnd  int64       `json:"target_end"`  // the target's high watermark
+	MappedFrom int64       `json:"mapped_from"` // the first source offset that translates exactly
+	BytesRead  int64       `json:"bytes_read"`  // from both clusters
+	Notes      []MatchNote `json:"notes"`
+}
+
+// MatchNote describes records in which the other program's copy is not exact. Each range is the offsets from its first number
+// up to, but not including, its second.
+type MatchNote struct {
+	Kind    string   `json:"kind"` // again, duplicate, aborted, missing, unknown, older, expired or groups
+	Source  [2]int64 `json:"source,omitzero"`
+	Target  [2]int64 `json:"target,omitzero"`
+	Records int64    `json:"records"`
+	Text    string   `json:"text"`
+}
+
+// UnmatchedRemedy returns what an operator does about a lane whose target records could not be matched with the source's.
+func UnmatchedRemedy(l Lane) string {
+	topic := l.Link + ":" + l.Topic
+	return "to copy the topic from the start, stop lockstep and delete the target topic; to keep its records, lockstep topics adopt " + topic +
+		" --from earliest appends all of the source after them, or set topics.rename"
+}

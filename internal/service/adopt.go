@@ -1,0 +1,18 @@
+package service
+
+import (
+	"lockstep/config"
+	"lockstep/internal/takeover"
+	"lockstep/replicator"
+)
+
+// adopting returns how the link adopts other programs' copies. The target of a reverse link holds the original records, so only
+// an operator's command adopts those.
+func (l *link) adopting(how Mode) replicator.Adopting {
+	matcher := takeover.New(l.src, l.Dst, func() config.Link { return *l.selection.Load() })
+	a := replicator.Adopting{Prepare: matcher.Prepare, Automatic: how.Adopt && l.cfg.ReverseOf == ""}
+	if how.Once {
+		a.Patience = replicator.TransactionPatience
+	}
+	return a
+}

@@ -1,0 +1,90 @@
+package takeover
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"lockstep/checkpoint"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/pause"
+	"lockstep/internal/phrase"
+)
+
+// An offset that an open transaction is about to change cannot be read, so its group is read again so often, and so soon.
+const (
+	unstableRetries = 10
+	unstableRetry   = 100 * time.Millisecond
+)
+
+// groupOffsets is what the link's groups have committed on the source.
+type groupOffsets struct {
+	lowest   map[checkpoint.Key]int64
+	unstable map[checkpoint.Key][]string // groups whose offset there could not be read
+	failed   []string                    // groups of which nothing could be read
+}
+
+// readGroups reads the groups that the link selects, also if it does not sync them: checkpoints and translations need the map too.
+func (m *Matcher) readGroups(ctx context.Context) (groupOffsets, error) {
+	g := groupOffsets{lowest: make(map[checkpoint.Key]int64), unstable: make(map[checkpoint.Key][]string)}
+	filter, err := m.link().Groups.Filter()
+	if err != nil {
+		return g, err
+	}
+	p, err := checkpoint.Observe(ctx, m.src, func(group string) bool { return filter.Excludes(group) == "" })
+	if err == nil {
+		err = p.Partial
+	}
+	if kafka.Unsupported(err) {
+		return g, nil
+	}
+	if err != nil {
+		return g, fmt.Errorf("read the committed offsets that the offset map must reach: %w", err)
+	}
+	g.failed = slices.Sorted(maps.Keys(p.Failed))
+	for name, group := range p.Groups {
+		for k := range group.Unstable {
+			g.unstable[k] = append(g.unstable[k], name)
+		}
+	}
+	g.add(p)
+	for try := 0; try < unstableRetries && len(g.unstable) > 0 && pause.For(ctx, unstableRetry); try++ {
+		g.add(checkpoint.Reread(ctx, m.src, slices.Concat(slices.Collect(maps.Values(g.unstable))...)))
+	}
+	return g, nil
+}
+
+func (g groupOffsets) add(p checkpoint.Picture) {
+	for name, group := range p.Groups {
+		for k, c := range group.Offsets {
+			if c.Offset < 0 || group.Unstable[k] != nil {
+				continue
+			}
+			g.lowest[k] = g.oldest(k, c.Offset)
+			if g.unstable[k] = slices.DeleteFunc(g.unstable[k], func(n string) bool { return n == name }); len(g.unstable[k]) == 0 {
+				delete(g.unstable, k)
+			}
+		}
+	}
+}
+
+// oldest returns the lowest committed offset in a partition, at most end.
+func (g groupOffsets) oldest(k checkpoint.Key, end int64) int64 {
+	if offset, ok := g.lowest[k]; ok {
+		return min(offset, end)
+	}
+	return end
+}
+
+// notes names the groups that the map of a partition may not reach.
+func (g groupOffsets) notes(k checkpoint.Key) []model.MatchNote {
+	unread := slices.Concat(g.unstable[k], g.failed)
+	if len(unread) == 0 {
+		return []model.MatchNote{}
+	}
+	return []model.MatchNote{{Kind: "groups", Text: fmt.Sprintf("the committed offsets of %s, such as %q, could not be read; a group before the offset map resumes at the target's log start",
+		phrase.GroupedCount(len(unread), "group"), slices.Min(unread))}}
+}

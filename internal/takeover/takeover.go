@@ -1,0 +1,200 @@
+// Package takeover decides whether a lane may resume after another program's copy, and where. It checks that the program has
+// stopped, finds how far back the link's groups need the offset map, and has package adopt compare the records. It only reads.
+package takeover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"lockstep/checkpoint"
+	"lockstep/config"
+	"lockstep/internal/adopt"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/offsetsync"
+	"lockstep/replicator"
+	"lockstep/replicator/batch"
+)
+
+const (
+	// requestTimeout bounds one round of requests, or the reading of one of Kafka Connect's topics.
+	requestTimeout = 30 * time.Second
+	// maxDecompressed is the largest batch that is decoded, as on the copy path.
+	maxDecompressed = 1 << 30
+)
+
+// Matcher matches the lanes of one link. Its methods may be called by many goroutines at once.
+type Matcher struct {
+	src, dst *kafka.Cluster
+	link     func() config.Link
+	codecs   func() (*batch.Codecs, error)
+	quiet    time.Duration // see checkWriters
+
+	groups recent[groupOffsets]
+	stored recent[map[checkpoint.Key]int64]
+}
+
+// New returns a matcher. link returns the link's current configuration.
+func New(src, dst *kafka.Cluster, link func() config.Link) *Matcher {
+	codecs := sync.OnceValues(func() (*batch.Codecs, error) { return batch.NewCodecs(maxDecompressed) })
+	return &Matcher{src: src, dst: dst, link: link, codecs: codecs, quiet: quietFor}
+}
+
+// Prepare checks the targets of lanes, with requests that all of them share, and returns one result for each.
+func (m *Matcher) Prepare(ctx context.Context, reqs []replicator.MatchRequest) []replicator.PreparedMatch {
+	out := make([]replicator.PreparedMatch, len(reqs))
+	compacted := sync.OnceValue(func() map[string]bool { return m.compacted(ctx, reqs) })
+	for i, t := range m.checkWriters(ctx, reqs) {
+		if out[i].Err = t.err; t.end >= 0 {
+			out[i].Run = func(ctx context.Context) (replicator.Match, error) {
+				return m.match(ctx, reqs[i], t.end, compacted()[reqs[i].Lane.Topic])
+			}
+		}
+	}
+	return out
+}
+
+func srcPart(r replicator.MatchRequest) kafka.Part {
+	return kafka.Part{Topic: r.Lane.Topic, ID: r.Identity.Src, Partition: r.Lane.Partition}
+}
+
+func dstPart(r replicator.MatchRequest) kafka.Part {
+	return kafka.Part{Topic: r.Identity.DstTopic, ID: r.Identity.Dst, Partition: r.Lane.Partition}
+}
+
+// compacted returns the source topics of which either side is compacted. A topic whose configs cannot be read counts as not
+// compacted: its missing records are then listed.
+func (m *Matcher) compacted(ctx context.Context, reqs []replicator.MatchRequest) map[string]bool {
+	mirrors := make(map[string]string)
+	for _, r := range reqs {
+		mirrors[r.Lane.Topic] = r.Identity.DstTopic
+	}
+	src, dst := m.src.Cleanups(ctx, slices.Collect(maps.Keys(mirrors))), m.dst.Cleanups(ctx, slices.Collect(maps.Values(mirrors)))
+	out := make(map[string]bool, len(mirrors))
+	for topic, mirror := range mirrors {
+		out[topic] = src[topic].Compacted || dst[mirror].Compacted
+	}
+	return out
+}
+
+// match compares one partition whose target ends at dstEnd.
+func (m *Matcher) match(ctx context.Context, r replicator.MatchRequest, dstEnd int64, compacted bool) (replicator.Match, error) {
+	codecs, err := m.codecs()
+	if err != nil {
+		return replicator.Match{}, fmt.Errorf("set up codecs: %w", err)
+	}
+	req := adopt.Request{Codecs: codecs, Compacted: compacted, Uncommitted: m.link().Isolation == "read_uncommitted", Stored: -1}
+	if req.Source, req.Target, err = m.logs(ctx, r, dstEnd); err != nil {
+		return replicator.Match{}, err
+	}
+	key, notes := checkpoint.Key{Topic: r.Lane.Topic, Partition: r.Lane.Partition}, []model.MatchNote{}
+	if req.From = req.Source.Start; !r.Whole {
+		groups, err := m.groups.get(ctx, m.readGroups)
+		if err != nil {
+			return replicator.Match{}, err
+		}
+		req.From, notes = max(req.From, groups.oldest(key, req.Source.End)), groups.notes(key)
+	}
+	stored, _ := m.stored.get(ctx, m.readStoredOffsets) // only a hint
+	if offset, ok := stored[key]; ok {
+		req.Stored = offset
+	}
+	res, err := adopt.Match(ctx, req)
+	if errors.Is(err, adopt.ErrNoMatch) || errors.Is(err, adopt.ErrAmbiguous) {
+		return replicator.Match{}, fmt.Errorf("target %s %w: %w", req.Target.Part, replicator.ErrUnmatched, err)
+	}
+	if err != nil {
+		return replicator.Match{}, fmt.Errorf("compare records: %w", err)
+	}
+	return matchOf(req, res, notes), nil
+}
+
+// logs lists the bounds of both logs just before they are read, since retention moves them.
+func (m *Matcher) logs(ctx context.Context, r replicator.MatchRequest, dstEnd int64) (src, dst adopt.Log, err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	src, dst = adopt.Log{Cluster: m.src, Part: srcPart(r)}, adopt.Log{Cluster: m.dst, Part: dstPart(r), End: dstEnd}
+	list := func(l adopt.Log, at int64) int64 {
+		o := l.Cluster.ListOffsets(ctx, []kafka.Part{l.Part}, at, false)[l.Part]
+		if o.Err != nil {
+			err = cmp.Or(err, fmt.Errorf("list the offsets of %s on cluster %s: %w", l.Part, l.Cluster.Name(), o.Err))
+		}
+		return o.Offset
+	}
+	dst.Start, src.Start, src.End = min(list(dst, kafka.AtStart), dstEnd), list(src, kafka.AtStart), list(src, kafka.AtEnd)
+	return src, dst, err
+}
+
+func matchOf(req adopt.Request, res adopt.Result, notes []model.MatchNote) replicator.Match {
+	srcFrom, dstFrom := res.Map.Start()
+	out := replicator.Match{Map: res.Map,
+		Match: model.Match{ResumeAt: res.Next, SourceEnd: req.Source.End, TargetEnd: req.Target.End, MappedFrom: srcFrom, BytesRead: res.Bytes, Notes: notes}}
+	for _, n := range res.Notes {
+		out.Notes = append(out.Notes, model.MatchNote{Kind: string(n.Kind), Source: [2]int64{n.Source.From, n.Source.To},
+			Target: [2]int64{n.Target.From, n.Target.To}, Records: n.Records, Text: n.String()})
+	}
+	nothingOlder := slices.ContainsFunc(res.Notes, func(n adopt.Note) bool { return n.Kind == adopt.Older })
+	if req.Target.Start < dstFrom && !nothingOlder {
+		out.Unmapped = &offsetsync.Unmapped{SrcFrom: req.Source.Start, SrcTo: srcFrom, DstFrom: req.Target.Start}
+	}
+	return out
+}
+
+// recentFor is how long lanes share what was read for one of them.
+const recentFor = 10 * time.Second
+
+// recent holds the result of a read that is costly and the same for all lanes.
+type recent[T any] struct {
+	mu      sync.Mutex // guards reading
+	reading *reading[T]
+}
+
+type reading[T any] struct {
+	done  chan struct{} // closed when the fields below are set
+	value T
+	err   error
+	until time.Time
+}
+
+// get returns the result of a read that is under way or has just ended, or else calls read.
+func (r *recent[T]) get(ctx context.Context, read func(context.Context) (T, error)) (value T, _ error) {
+	g, mine := r.join()
+	if mine {
+		within, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		began := time.Now()
+		if g.value, g.err = read(within); g.err == nil {
+			g.until = time.Now().Add(max(recentFor, 10*time.Since(began))) // at most a tenth of the time goes to reading
+		}
+		close(g.done)
+	}
+	select {
+	case <-g.done:
+		return g.value, g.err
+	case <-ctx.Done():
+		return value, context.Cause(ctx)
+	}
+}
+
+func (r *recent[T]) join() (g *reading[T], mine bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if g = r.reading; g != nil {
+		select {
+		case <-g.done:
+			if time.Now().Before(g.until) {
+				return g, false
+			}
+		default:
+			return g, false
+		}
+	}
+	r.reading = &reading[T]{done: make(chan struct{})}
+	return r.reading, true
+}

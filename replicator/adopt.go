@@ -1,0 +1,148 @@
+package replicator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"lockstep/internal/failpoint"
+	"lockstep/internal/model"
+	"lockstep/offsetsync"
+	"lockstep/replicator/internal/logread"
+)
+
+const (
+	// matchPoll is how long an order waits for matches. They continue afterwards, and the same order finds their results.
+	matchPoll = 10 * time.Second
+	// failureKept is how long the error of a match is kept for the order that started it.
+	failureKept = time.Minute
+)
+
+// adoption is a match whose map is stored, and the opening that makes it count.
+type adoption struct {
+	model.Match
+	opening offsetsync.Opening
+}
+
+// storeMatch stores a match's map, and returns the intent with which the opener adopts the lane.
+func (m *Manager) storeMatch(ctx context.Context, req MatchRequest, match Match) (*intent, error) {
+	failpoint.Pass("before_adopted_map")
+	next, err := m.store.Adopt(ctx, req.Lane, req.Identity, match.Map, match.Unmapped)
+	if err != nil {
+		return nil, err
+	}
+	failpoint.Pass("after_adopted_map")
+	return &intent{kind: model.OrderAdopt, adoption: &adoption{match.Match, next}, answer: make(chan error, 1)}, nil
+}
+
+// adopted makes the opening of a matched lane whose target was sealed below offset end, if the match still holds.
+func (m *Manager) adopted(ctx context.Context, e *entry, end int64) bool {
+	it, a := e.intent, e.intent.adoption
+	written, err := logread.HoldsRecords(ctx, e.dst, e.part, min(max(a.TargetEnd, e.start), end), end)
+	var outdated string
+	switch {
+	case err != nil:
+		m.laterErr(e.lane, "read what the target holds", err)
+		return false
+	case written:
+		outdated = fmt.Sprintf("another producer wrote to target %s at offset %d or later, after the records were matched", e.part, a.TargetEnd)
+	case e.end < a.TargetEnd:
+		outdated = fmt.Sprintf("target %s was truncated from offset %d to %d after the records were matched", e.part, a.TargetEnd, e.end)
+	case a.opening.Identity != e.ident:
+		outdated = "a topic was recreated after the records were matched"
+	case !m.view.IsProvisional(e.lane.id, a.opening.Prev):
+		outdated = "another start of the lane was stored first"
+	default:
+		e.next = a.opening
+		e.next.Term, e.next.Origin.Dst = e.term, end
+		return true
+	}
+	if it.automatic {
+		e.lane.answer(it, nil)
+		m.later(e.lane, model.ReasonNotEmpty, outdated)
+	} else {
+		e.lane.stop(model.ReasonNotEmpty, outdated)
+	}
+	return false
+}
+
+// orderMatch matches the lanes whose steps are not refused and, unless the order is a dry run, adopts them.
+func (m *Manager) orderMatch(ctx context.Context, o model.Order, lanes []*lane, ps []laneSnapshot, steps []model.OrderStep) {
+	wait := matchPoll
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)*3/4)
+	}
+	polling, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	var fresh []*matchJob
+	var working sync.WaitGroup
+	for i, l := range lanes {
+		if steps[i].Refused != "" {
+			continue
+		}
+		j, isNew := l.matchFor(ps[i], o.From == "earliest")
+		if isNew {
+			fresh = append(fresh, j)
+		}
+		working.Go(func() {
+			select {
+			case <-j.done:
+			case <-polling.Done():
+			}
+			switch s := &steps[i]; {
+			case j.describe(s) && !o.DryRun:
+				*s = m.done(o, *s, m.adoptMatched(ctx, j))
+			case s.Matching && !o.DryRun:
+				s.Error = "the match has not finished, and continues; run the command again"
+			}
+		})
+	}
+	m.startMatches(fresh)
+	working.Wait()
+}
+
+// matchFor returns the lane's job for an operator's order: the last one if that is under way or its result still holds.
+func (l *lane) matchFor(p laneSnapshot, whole bool) (j *matchJob, isNew bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch j = l.control.match; {
+	case j == nil || j.automatic || j.req != MatchRequest{l.id, p.now, whole}:
+	case j.ended.IsZero(),
+		j.err == nil && j.match.TargetEnd == p.dst.End,
+		j.err != nil && !j.reported && l.m.now().Sub(j.ended) < failureKept:
+		return j, false
+	}
+	return l.newMatchLocked(p.now, whole, false), true
+}
+
+// describe fills in an order's step, and reports whether the lane is matched.
+func (j *matchJob) describe(s *model.OrderStep) bool {
+	j.lane.mu.Lock()
+	defer j.lane.mu.Unlock()
+	switch {
+	case j.ended.IsZero():
+		s.Matching, s.Does = true, j.activity
+	case errors.Is(j.err, ErrUnmatched):
+		s.Refused, j.reported = j.err.Error()+"; "+model.UnmatchedRemedy(j.req.Lane), true
+	case j.err != nil:
+		s.Refused, j.reported = j.err.Error(), true
+	default:
+		s.Match, s.Does = new(j.match.Match), MatchText(j.match.Match)
+	}
+	return s.Match != nil
+}
+
+// adoptMatched has the stopped lane of a finished job resume after the copy.
+func (m *Manager) adoptMatched(ctx context.Context, j *matchJob) error {
+	it, err := m.storeMatch(ctx, j.req, j.match)
+	if err != nil {
+		return err
+	}
+	it.was = j.lane.stoppedFor()
+	if err := m.handOver(j.lane, it, false); err != nil {
+		return err
+	}
+	return m.await(ctx, j.lane, it)
+}

@@ -1,0 +1,282 @@
+package replicator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/pause"
+	"lockstep/offsetsync"
+)
+
+// A lane whose target holds another program's copy is matched outside of the opener, since that can take hours. Matching only
+// reads; adopt.go stores the result.
+
+var (
+	// ErrWriterActive says that another program may still write the target partition.
+	ErrWriterActive = errors.New("another producer is active")
+	// ErrOpenTransaction says that the target partition has an open transaction.
+	ErrOpenTransaction = errors.New("a transaction is open")
+	// ErrUnmatched says that the records do not show where to resume, and that a retry would not change that.
+	ErrUnmatched = errors.New("cannot be adopted")
+)
+
+const (
+	// MatchesAtOnce is how many partitions of a link one process compares at a time.
+	MatchesAtOnce = 8
+	// TransactionPatience outlasts the transaction of a killed producer with Kafka's defaults: a timeout of one minute, which the
+	// coordinator checks every ten seconds.
+	TransactionPatience = 90 * time.Second
+	// matchRetry is the pause before a match is tried again.
+	matchRetry = 2 * time.Second
+)
+
+// MatchRequest names a lane to match.
+type MatchRequest struct {
+	Lane     model.Lane
+	Identity model.Identity
+	Whole    bool // map the entire log, not only as far back as groups need
+}
+
+// PreparedMatch is a lane whose target was checked. Err says why it must not be adopted now; Run is nil if it cannot be
+// compared either.
+type PreparedMatch struct {
+	Err error
+	Run func(context.Context) (Match, error)
+}
+
+// Match is where a lane resumes, with the map of the range that was compared.
+type Match struct {
+	model.Match
+	Map      *offsetsync.Map
+	Unmapped *offsetsync.Unmapped
+}
+
+// Adopting configures the adoption of other programs' copies.
+type Adopting struct {
+	// Prepare returns one result for each request. Without it no lane can be matched.
+	Prepare func(context.Context, []MatchRequest) []PreparedMatch
+	// Automatic matches and adopts every lane that would stop as not_empty.
+	Automatic bool
+	// Patience is how long such a lane waits for the other program to stop; 0 is without limit.
+	Patience time.Duration
+}
+
+// matchJob is one match of a lane.
+type matchJob struct {
+	lane      *lane
+	req       MatchRequest
+	automatic bool
+	began     time.Time
+	done      chan struct{}
+
+	// The lane's lock guards the fields below.
+	activity string
+	ended    time.Time // zero until done is closed
+	match    Match
+	err      error
+	reported bool // an operator has seen err
+}
+
+const (
+	checkingTarget   = "checking that no other producer writes the target partition"
+	comparingRecords = "comparing the target's records with the source's"
+)
+
+func (l *lane) newMatchLocked(ident model.Identity, whole, automatic bool) *matchJob {
+	j := &matchJob{lane: l, req: MatchRequest{l.id, ident, whole}, automatic: automatic, began: l.m.now(), done: make(chan struct{})}
+	l.control.match = j
+	j.showLocked(model.StateOpening, model.ReasonNone, checkingTarget)
+	return j
+}
+
+// matchAutomatically returns a new job for a lane in the opener, or nil if one is under way.
+func (l *lane) matchAutomatically() *matchJob {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if j := l.control.match; l.control.intent != nil || j != nil && j.automatic && j.ended.IsZero() && j.req.Identity == l.ident {
+		return nil
+	}
+	return l.newMatchLocked(l.ident, false, true)
+}
+
+// wantedLocked reports whether the lane still waits for the job. Once it does not, it never will.
+func (j *matchJob) wantedLocked() bool {
+	l := j.lane
+	waits := l.state == model.StateStopped && l.reason == model.ReasonNotEmpty
+	if j.automatic {
+		waits = l.opening.pending && !l.draining && l.state != model.StateStopped
+	}
+	if !waits && l.control.match == j {
+		l.control.match = nil
+	}
+	return l.control.match == j
+}
+
+func (j *matchJob) wanted() bool {
+	j.lane.mu.Lock()
+	defer j.lane.mu.Unlock()
+	return j.wantedLocked()
+}
+
+func (j *matchJob) show(s model.State, r model.Reason, activity string) {
+	j.lane.mu.Lock()
+	defer j.lane.mu.Unlock()
+	j.showLocked(s, r, activity)
+}
+
+// showLocked notes what the job does. A lane that an operator has matched stays stopped meanwhile.
+func (j *matchJob) showLocked(s model.State, r model.Reason, activity string) {
+	if j.activity = activity; j.automatic && j.wantedLocked() {
+		j.lane.fault.since = time.Time{}
+		j.lane.setLocked(s, r, activity, j.lane.m.now())
+	}
+}
+
+// startMatches runs jobs in the background. They share the requests that check their targets.
+func (m *Manager) startMatches(jobs []*matchJob) {
+	if len(jobs) == 0 {
+		return
+	}
+	m.spawn(func(ctx context.Context) {
+		for jobs = m.prepareMatches(ctx, jobs); len(jobs) > 0 && pause.For(ctx, matchRetry); {
+			jobs = m.prepareMatches(ctx, jobs)
+		}
+	})
+}
+
+// prepareMatches starts the comparison of the jobs whose target is ready, and returns those that wait.
+func (m *Manager) prepareMatches(ctx context.Context, jobs []*matchJob) (waiting []*matchJob) {
+	var reqs []MatchRequest
+	jobs = slices.DeleteFunc(jobs, func(j *matchJob) bool {
+		if !j.wanted() {
+			j.end(Match{}, errReleased)
+			return true
+		}
+		reqs = append(reqs, j.req)
+		return false
+	})
+	if len(jobs) == 0 {
+		return nil
+	}
+	for i, p := range m.opt.Adopting.Prepare(ctx, reqs) {
+		switch j := jobs[i]; {
+		case ctx.Err() != nil:
+			return nil
+		case p.Err == nil:
+			j.show(model.StateOpening, model.ReasonNone, comparingRecords)
+			m.spawn(func(ctx context.Context) { m.runMatch(ctx, j, p.Run) })
+		case m.waitsOut(j, p.Err):
+			j.show(model.StateRetrying, model.ReasonNotEmpty, p.Err.Error())
+			waiting = append(waiting, j)
+		default:
+			j.end(Match{}, p.Err)
+		}
+	}
+	return waiting
+}
+
+// waitsOut reports whether a job is prepared again after an error.
+func (m *Manager) waitsOut(j *matchJob, err error) bool {
+	waited, patience := m.now().Sub(j.began), m.opt.Adopting.Patience
+	if !j.automatic {
+		return errors.Is(err, ErrOpenTransaction) && waited < TransactionPatience
+	}
+	return !endsMatch(err) && (patience == 0 || waited < patience)
+}
+
+// endsMatch reports whether an error of matching needs an operator.
+func endsMatch(err error) bool {
+	if errors.Is(err, ErrWriterActive) || errors.Is(err, ErrOpenTransaction) || errors.Is(err, offsetsync.ErrForestalled) {
+		return false
+	}
+	action, _ := kafka.Classify(err)
+	return action == kafka.Stop || errors.Is(err, ErrUnmatched)
+}
+
+// runMatch compares a lane when its turn has come, and gives up if the lane is paused or moves to another node.
+func (m *Manager) runMatch(ctx context.Context, j *matchJob, run func(context.Context) (Match, error)) {
+	select {
+	case m.matchSlots <- struct{}{}:
+	case <-ctx.Done():
+		return
+	}
+	watched, cancel := context.WithCancel(ctx)
+	defer cancel()
+	m.spawn(func(context.Context) {
+		for j.wanted() && pause.For(watched, time.Second) {
+		}
+		cancel()
+	})
+	match, err := run(watched)
+	<-m.matchSlots
+	var it *intent
+	if err == nil && j.automatic && j.wanted() {
+		it, err = m.storeMatch(watched, j.req, match)
+	}
+	switch {
+	case ctx.Err() != nil:
+	case it != nil:
+		j.handToOpener(it)
+	case err != nil && j.wanted() && j.automatic && m.waitsOut(j, err):
+		j.show(model.StateRetrying, model.ReasonNotEmpty, err.Error())
+		m.after(matchRetry, func() { m.startMatches([]*matchJob{j}) })
+	default:
+		j.end(match, err)
+	}
+}
+
+// end records a job's result. The lane of an automatic one stops on an error.
+func (j *matchJob) end(match Match, err error) {
+	l := j.lane
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	j.match, j.err, j.ended = match, err, l.m.now()
+	close(j.done)
+	if j.automatic && err != nil && j.wantedLocked() {
+		j.reported = true
+		l.stopLocked(model.ReasonNotEmpty, err.Error())
+	}
+}
+
+// handToOpener ends an automatic job whose map is stored.
+func (j *matchJob) handToOpener(it *intent) {
+	l := j.lane
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if j.wantedLocked() {
+		it.automatic = true
+		l.control.match, l.control.intent = nil, it
+		l.m.openQ.push(l)
+	}
+}
+
+// remedyLocked returns the remedy of the lane's reason.
+func (l *lane) remedyLocked() string {
+	switch j := l.control.match; {
+	case j == nil || l.reason != model.ReasonNotEmpty:
+	case l.state != model.StateStopped:
+		return "stop the program that writes the target topic, if it still runs; the lane resumes automatically"
+	case errors.Is(j.err, ErrUnmatched):
+		return model.UnmatchedRemedy(l.id)
+	}
+	return model.Remedy(l.reason, l.id)
+}
+
+// logAdopted logs every note without a limit: nothing else keeps them.
+func (m *Manager) logAdopted(id model.Lane, match model.Match) {
+	log := m.log.With("topic", id.Topic, "partition", id.Partition)
+	log.Info("lane adopted", "src_next", match.ResumeAt, "dst_next", match.TargetEnd, "mapped_from", match.MappedFrom, "bytes_read", match.BytesRead)
+	for _, n := range match.Notes {
+		log.Warn("the adopted copy is not exact", "kind", n.Kind, "detail", n.Text)
+	}
+}
+
+// MatchText says what adopting does after a match.
+func MatchText(m model.Match) string {
+	return fmt.Sprintf("resumes at source offset %d and target offset %d; offsets translate exactly from source offset %d on", m.ResumeAt, m.TargetEnd, m.MappedFrom)
+}
