@@ -57,7 +57,7 @@ func (m *Manager) adopted(ctx context.Context, e *entry, end int64) bool {
 	default:
 		e.next = a.opening
 		e.next.Term, e.next.Origin.Dst = e.term, end
-		return true
+		return m.recordMissing(ctx, e, a.Notes)
 	}
 	if it.automatic {
 		e.lane.answer(it, nil)
@@ -66,6 +66,17 @@ func (m *Manager) adopted(ctx context.Context, e *entry, end int64) bool {
 		e.lane.stop(model.ReasonNotEmpty, outdated)
 	}
 	return false
+}
+
+// recordMissing records as gaps what the other program did not copy.
+func (m *Manager) recordMissing(ctx context.Context, e *entry, notes []model.MatchNote) bool {
+	for _, n := range notes {
+		g := model.Gap{Lane: e.lane.id, From: n.Source[0], To: n.Source[1], Reason: "missing: the adopted copy lacks records of this range"}
+		if n.Kind == model.NoteMissing && !m.enterLedger(ctx, e, g) {
+			return false
+		}
+	}
+	return true
 }
 
 // orderMatch matches the lanes whose steps are not refused and, unless the order is a dry run, adopts them.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/internal/kafka"
@@ -267,12 +268,16 @@ func (l *lane) remedyLocked() string {
 	return model.Remedy(l.reason, l.id)
 }
 
-// logAdopted logs every note without a limit: nothing else keeps them.
+// logAdopted logs a lane's match, with one line for each kind of note. It is not limited, since nothing else keeps the notes.
 func (m *Manager) logAdopted(id model.Lane, match model.Match) {
 	log := m.log.With("topic", id.Topic, "partition", id.Partition)
 	log.Info("lane adopted", "src_next", match.ResumeAt, "dst_next", match.TargetEnd, "mapped_from", match.MappedFrom, "bytes_read", match.BytesRead)
-	for _, n := range match.Notes {
-		log.Warn("the adopted copy is not exact", "kind", n.Kind, "detail", n.Text)
+	var texts []string
+	for i, n := range match.Notes {
+		if texts = append(texts, n.Text); i+1 == len(match.Notes) || match.Notes[i+1].Kind != n.Kind {
+			log.Warn("the adopted copy is not exact", "kind", n.Kind, "detail", strings.Join(texts, "; "))
+			texts = nil
+		}
 	}
 }
 

@@ -74,6 +74,7 @@ func TestExitCodes(t *testing.T) {
 		"retry of a link":            {[]string{"lanes", "rebuild", "--link", "dr", "--yes"}, ui.ExitUsage, "--all"},
 		"skip to nowhere":            {[]string{"lanes", "skip", "dr:orders/3", "--yes"}, ui.ExitUsage, "--to"},
 		"skip of two":                {[]string{"lanes", "skip", "dr:orders/3", "dr:orders/4", "--to", "1"}, ui.ExitUsage, "arg"},
+		"match from the end":         {[]string{"topics", "adopt", "dr:orders", "--match", "--from", "latest"}, ui.ExitUsage, "no --from latest"},
 		"adopt from the middle":      {[]string{"topics", "adopt", "dr:orders", "--from", "middle"}, ui.ExitUsage, "earliest or latest"},
 		"change as CSV":              {[]string{"links", "pause", "dr", "-o", "csv"}, ui.ExitUsage, "table, json"},
 		"change without time":        {[]string{"links", "pause", "dr", "--yes", "--timeout", "0s"}, ui.ExitUsage, "--timeout"},
