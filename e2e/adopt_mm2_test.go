@@ -124,7 +124,7 @@ func (x *takeoverScene) takeOver(policy string) {
 	for group, at := range groups {
 		commitAt(t, src, group, "orders", 0, at)
 	}
-	s := x.service(policy)
+	s := x.service()
 
 	first := x.startMirrorMaker()
 	kafkatest.Eventually(t, mirrorMakerPatience, func() (bool, string) {
@@ -150,30 +150,39 @@ func (x *takeoverScene) takeOver(policy string) {
 	}) {
 		t.Errorf("the plan lists no duplicates around the group: %+v", plan[0].Match)
 	}
-	s.start()
+	x.start(s)
 	x.write(20)
 	s.copied(src, "orders")
 	for p, step := range plan {
 		readTakenOver(t, src, dst, "orders", x.mirror, int32(p)).checkRecords(step.Match)
 	}
 	x.checkGroups(policy, groups)
+	t.Log(s.command("verify", s.link()))
 	x.handBack(s)
 }
 
-func (x *takeoverScene) service(policy string) *service {
-	c := linkBetween(x.src, x.dst, []string{"orders"}, "mirrormaker: {topics: true, offset_syncs: source}")
-	if policy == "DefaultReplicationPolicy" {
-		c.links[0].rename = "primary.{topic}"
-	}
+// service runs MirrorMaker 2's own file, while its commands get the imported one.
+func (x *takeoverScene) service() *service {
+	c := linkBetween(x.src, x.dst, nil)
+	c.links[0].name = "primary-to-backup"
 	s := newService(x.t, c)
-	s.flags = []string{"--adopt"}
+	imported := lockstep(x.t, "import", "mm2", x.file).want(x.t, 0).stdout
+	if err := os.WriteFile(s.file, fmt.Appendf(nil, "%s\napi: {listen: %q}\n", imported, s.conf.listen), 0o600); err != nil {
+		x.t.Fatal(err)
+	}
 	return s
+}
+
+func (x *takeoverScene) start(s *service) {
+	env := []string{"LOCKSTEP_API__LISTEN=" + s.conf.listen, "LOCKSTEP_NODE__DATA_DIR=" + s.conf.dataDir}
+	s.runs = append(s.runs, startProcess(x.t, filepath.Join(s.logs, "run.log"), env, "run", "--mm2", x.file, "--adopt"))
+	s.awaitReady(s.now())
 }
 
 // plan returns the steps of a dry run, by partition.
 func (x *takeoverScene) plan(s *service, codes ...int) (plan []model.OrderStep) {
 	x.t.Helper()
-	r := s.command("run", "--adopt", "--dry-run", "-o", "json")
+	r := lockstep(x.t, "run", "--mm2", x.file, "--adopt", "--dry-run", "-o", "json")
 	if !slices.Contains(codes, r.code) {
 		x.t.Fatalf("want an exit code of %v: %s", codes, r)
 	}
