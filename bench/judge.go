@@ -80,6 +80,16 @@ func judgeDelay(l *latency) []check {
 	return checks
 }
 
+func judgeVerify(all []verification) (checks []check) {
+	for _, v := range all {
+		if v.CopyRate > 0 {
+			checks = append(checks, atLeast(caseVerify, v.Name+", speed against the copy's", v.Rate/v.CopyRate, 1))
+		}
+		checks = append(checks, under(caseVerify, v.Name+", peak memory in MB", v.RSS/1e6, 200))
+	}
+	return checks
+}
+
 func judgeIdle(i *idle) []check {
 	return []check{
 		under(caseIdle, "peak memory in MB", i.RSS/1e6, 300),

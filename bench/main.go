@@ -109,6 +109,13 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 		if res.Latency, err = s.delay(ctx); err == nil {
 			res.Checks = append(res.Checks, judgeDelay(res.Latency)...)
 		}
+	case caseVerify:
+		if !slices.Contains(s.copiers, lockstep) {
+			return nil
+		}
+		if res.Verify, err = s.verifications(ctx); err == nil {
+			res.Checks = append(res.Checks, judgeVerify(res.Verify)...)
+		}
 	case caseIdle:
 		if !slices.Contains(s.copiers, lockstep) {
 			return nil

@@ -13,22 +13,23 @@ import (
 
 // result is the content of the JSON file.
 type result struct {
-	Schema   int           `json:"schema"`
-	At       time.Time     `json:"at"`
-	Kafka    string        `json:"kafka"` // also the version of MirrorMaker 2
-	Go       string        `json:"go"`
-	CPUs     int           `json:"cpus"`
-	CPUModel string        `json:"cpu_model"`
-	Memory   float64       `json:"memory_bytes"`
-	Rounds   int           `json:"rounds"`
-	Cases    []*throughput `json:"cases,omitempty"`
-	Large    *throughput   `json:"large,omitempty"` // the case near-50k again
-	Small    *throughput   `json:"small,omitempty"` // the case near-8k again
-	Live     *latency      `json:"live,omitempty"`
-	Latency  *latency      `json:"latency,omitempty"`
-	Idle     *idle         `json:"idle,omitempty"`
-	Checks   []check       `json:"checks"`
-	Failures []string      `json:"failures,omitempty"` // cases without a result, and missed time limits
+	Schema   int            `json:"schema"`
+	At       time.Time      `json:"at"`
+	Kafka    string         `json:"kafka"` // also the version of MirrorMaker 2
+	Go       string         `json:"go"`
+	CPUs     int            `json:"cpus"`
+	CPUModel string         `json:"cpu_model"`
+	Memory   float64        `json:"memory_bytes"`
+	Rounds   int            `json:"rounds"`
+	Cases    []*throughput  `json:"cases,omitempty"`
+	Large    *throughput    `json:"large,omitempty"` // the case near-50k again
+	Small    *throughput    `json:"small,omitempty"` // the case near-8k again
+	Live     *latency       `json:"live,omitempty"`
+	Latency  *latency       `json:"latency,omitempty"`
+	Verify   []verification `json:"verify,omitempty"`
+	Idle     *idle          `json:"idle,omitempty"`
+	Checks   []check        `json:"checks"`
+	Failures []string       `json:"failures,omitempty"` // cases without a result, and missed time limits
 }
 
 // throughput is one case: its backlog, every run, and the ratios of the medians. A ratio is 0 when a copier did not run.

@@ -210,6 +210,7 @@ func failsBackBetween(t *testing.T, src, dst *kafkatest.Cluster, mode string, ch
 		t.Errorf("the old source holds %d records, want %d: %s", len(home), len(want), firstDifference(home, want))
 	}
 	r.exact(r.back(), r.dst, r.src)
+	r.back().comparesEqual(r.dst, r.prefix+r.topic)
 	_, next, _ := r.goesOn(r.dst, r.src, 0)
 	awaitCommitted(t, r.src, moves, r.topic, 0, next[fresh[30]], groupPatience)
 	awaitCommitted(t, r.src, rests, r.topic, 0, at[copied[60]], groupPatience)
@@ -220,6 +221,7 @@ func failsBackBetween(t *testing.T, src, dst *kafkatest.Cluster, mode string, ch
 	commitAt(t, r.dst, r.prefix+moves, r.prefix+r.topic, 0, there[last])
 	awaitCommitted(t, r.src, moves, r.topic, 0, at[last], groupPatience)
 	r.goesHome(moves)
+	r.s.compared(0)
 }
 
 func firstDifference(a, b []string) string {

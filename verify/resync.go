@@ -58,7 +58,7 @@ func firstMapped(src, dst []entry) (a anchor, ok bool) {
 }
 
 // nearest returns the anchor that skips the fewest entries. Among those it prefers the one that more equal entries follow, and
-// then one that skips as many on both sides.
+// then one that skips as many on both sides, or more on the source.
 func (w *walk) nearest(src, dst []entry) (best anchor, ok bool) {
 	hash := (*entry).fingerprint
 	if w.l.st.AdoptedTo > 0 || w.l.st.Turned.Src > 0 { // timestamps may differ
@@ -78,7 +78,7 @@ func (w *walk) nearest(src, dst []entry) (best anchor, ok bool) {
 			run = longRun // equal as far as can be seen
 		}
 		closer := cmp.Or(cmp.Compare(max(best.src, best.dst), max(a.src, a.dst)), cmp.Compare(run, bestRun))
-		if run > 0 && (!ok || closer > 0 || closer == 0 && a.src == a.dst) {
+		if run > 0 && (!ok || closer > 0 || closer == 0 && a.src >= a.dst) {
 			best, bestRun, ok = a, run, true
 		}
 	}

@@ -83,6 +83,7 @@ func benchProperties() map[string]string {
 		"num.network.threads":             "3",
 		"num.io.threads":                  "8",
 		"log.cleaner.backoff.ms":          "15000",
+		"log.cleaner.dedupe.buffer.size":  "134217728",
 		"log.retention.check.interval.ms": "300000",
 		"replica.lag.time.max.ms":         "30000",
 		"broker.heartbeat.interval.ms":    "2000",

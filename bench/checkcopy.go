@@ -1,0 +1,50 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/internal/kafkatest"
+)
+
+// verifyCopy checks a complete or partial copy of a backlog. No partition may hold more records than the source, and its
+// last record must be the source's record with the same number, which a lost or duplicated record would shift.
+func verifyCopy(ctx context.Context, dst kafkatest.Target, topic string, b *backlog) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	ends, err := listOffsets(ctx, dst.Admin(), topic, b.partitions, -1)
+	if err != nil {
+		return err
+	}
+	last := map[int32]kgo.Offset{}
+	for p, end := range ends {
+		if end > b.partitionRecords() {
+			return fmt.Errorf("broken copy: %s/%d has %d records, the source has %d", topic, p, end, b.partitionRecords())
+		}
+		if end > 0 {
+			last[int32(p)] = kgo.NewOffset().At(end - 1)
+		}
+	}
+	cl, err := kgo.NewClient(kgo.SeedBrokers(dst.Brokers()...), kgo.DisableClientMetrics(), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: last}))
+	if err != nil {
+		return fmt.Errorf("create consumer: %w", err)
+	}
+	defer cl.Close()
+	for checked := map[int32]bool{}; len(checked) < len(last); {
+		fetches := cl.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return fmt.Errorf("read the last records of %s: %w", topic, err)
+		}
+		for r := range fetches.RecordsAll() {
+			if !bytes.Equal(r.Value, b.value(r.Partition, r.Offset)) {
+				return fmt.Errorf("broken copy: record %d of %s/%d differs from the source's", r.Offset, topic, r.Partition)
+			}
+			checked[r.Partition] = true
+		}
+	}
+	return nil
+}
