@@ -44,7 +44,8 @@ func (s *stage) verifications(ctx context.Context) (out []verification, err erro
 			if err := errors.Join(err, s.clearTarget(ctx)); err != nil {
 				return nil, err
 			}
-			say("%s of %s, round %d: %8.0f records/s, %4.0f MB; the copy: %8.0f records/s", caseVerify, c.name, round, r.rate(), r.RSS/1e6, copied.rate())
+			say("%s of %s, round %d: %8.0f records/s, %.2f µs CPU/record, %4.0f MB; the copy: %8.0f records/s, %.2f µs", caseVerify, c.name, round,
+				r.rate(), r.cpuPerRecord(), r.RSS/1e6, copied.rate(), copied.cpuPerRecord())
 			rates, copyRates, v.RSS = append(rates, r.rate()), append(copyRates, copied.rate()), max(v.RSS, r.RSS)
 		}
 		v.Rate, v.CopyRate = median(rates), median(copyRates)
@@ -109,6 +110,7 @@ func (s *stage) verifyOnce(ctx context.Context, copied *job, records int64) (r r
 	if v := answer.Verify; err != nil || !p.cmd.ProcessState.Success() || v.Records != records || r.RSS == 0 {
 		return r, fmt.Errorf("lockstep verify (%s) found %d of %d records equal; see %s", p.cmd.ProcessState, v.Records, records, p.log)
 	}
+	r.CPU = (p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()).Seconds()
 	r.Records, r.Wall = records, answer.Verify.Ended.Sub(answer.Verify.Began).Seconds()
 	return r, nil
 }
@@ -141,7 +143,7 @@ func (s *stage) verifyCompacted(ctx context.Context) (verification, error) {
 		return v, err
 	}
 	r, err := s.verifyOnce(ctx, j, manyKeys)
-	say("%s of %s: %8.0f records/s, %4.0f MB", caseVerify, v.Name, r.rate(), r.RSS/1e6)
+	say("%s of %s: %8.0f records/s, %.2f µs CPU/record, %4.0f MB", caseVerify, v.Name, r.rate(), r.cpuPerRecord(), r.RSS/1e6)
 	v.Rate, v.RSS = r.rate(), r.RSS
 	return v, err
 }

@@ -111,7 +111,8 @@ func (r *reader) ReadAt(ctx context.Context, _ kafka.Part, offset int64, maxByte
 		}
 		r.last = got
 	}
-	if next := r.last.offsets.To; next > offset {
+	// A batch larger than the fetch comes whole, and takes the memory of the next response too.
+	if next := r.last.offsets.To; next > offset && int64(len(r.last.got.RecordBatches)) <= 2*r.run.fetchShare() {
 		r.fetchAhead(ctx, next, committed)
 	}
 	return r.last.got, r.last.err
@@ -130,13 +131,15 @@ func (r *reader) fetchAhead(ctx context.Context, offset int64, committed bool) {
 	go func() { ahead <- r.fetch(ctx, offset, size, committed) }()
 }
 
+func (r *run) fetchShare() int64 { return fetchBudget / max(1, r.active.Load()) }
+
 // size returns how much to fetch: about what is left to read, within the lane's share of the memory and of the limits.
 func (r *reader) size(offset int64) int32 {
 	perRecord := int64(guessedRecord)
 	if n := r.last.offsets.Len(); n > 0 {
 		perRecord = int64(len(r.last.got.RecordBatches))/n + 1
 	}
-	size := min(min(r.until-offset, fetchBudget)*perRecord*5/4, fetchBudget/max(1, r.run.active.Load()))
+	size := min(min(r.until-offset, fetchBudget)*perRecord*5/4, r.run.fetchShare())
 	for _, limit := range []int64{r.run.o.MaxBytes, r.run.o.BytesPerSecond} {
 		if limit > 0 {
 			size = min(size, limit/(2*lanesAtOnce))

@@ -192,6 +192,15 @@ func (it *item) String() string {
 func conclusion(r verify.Report) string {
 	read := fmt.Sprintf("%s equal in %s (%s read in %s)", phrase.GroupedCount(r.Records, "record"), phrase.GroupedCount(len(r.Lanes), "partition"),
 		ui.HumanBytes(float64(r.Bytes)), ui.Seconds(new(r.Ended.Sub(r.Began).Seconds())))
+	var skipped int64
+	for _, l := range r.Lanes {
+		for _, n := range l.NotCompared {
+			skipped += n.Source.Len()
+		}
+	}
+	if skipped > 0 {
+		read += ", " + phrase.GroupedCount(skipped, "source offset") + " not compared"
+	}
 	scope := "link " + r.Link
 	if r.Sample > 0 {
 		scope += ", sample of " + strconv.FormatFloat(r.Sample*100, 'g', 6, 64) + "%"
