@@ -12,8 +12,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"lockstep/internal/kafkatest"
 )
 
 // manyKeys is more than lockstep verify keeps in memory at a time.

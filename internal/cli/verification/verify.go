@@ -167,7 +167,6 @@ type answer struct {
 }
 
 func (a *app) verify(ctx context.Context, cfg *config.Config, link string, o verify.Options) error {
-	a.LowerPriority()
 	progress := ui.NewProgress(a.Stderr)
 	var latest atomic.Pointer[verify.Progress]
 	o.Progress = func(p verify.Progress) { latest.Store(&p) }
