@@ -116,6 +116,12 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 		if res.Verify, err = s.verifications(ctx); err == nil {
 			res.Checks = append(res.Checks, judgeVerify(res.Verify)...)
 		}
+	case caseAdopt:
+		if slices.Contains(s.copiers, lockstep) {
+			var checks []check
+			checks, err = s.adopt(ctx)
+			res.Checks = append(res.Checks, checks...)
+		}
 	case caseIdle:
 		if !slices.Contains(s.copiers, lockstep) {
 			return nil

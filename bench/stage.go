@@ -13,6 +13,7 @@ import (
 // stage is the two clusters that all cases share.
 type stage struct {
 	options
+	host     *host
 	src, dst *cluster
 	dir      string           // temporary
 	loaded   map[string]int64 // sizes of the backlogs in bytes, by topic
@@ -28,7 +29,7 @@ type cluster struct {
 
 // newStage starts both brokers. Closing h stops them.
 func newStage(ctx context.Context, h *host, o options) (*stage, error) {
-	s := &stage{options: o, src: &cluster{}, dst: &cluster{}, dir: h.dir, loaded: map[string]int64{}}
+	s := &stage{options: o, host: h, src: &cluster{}, dst: &cluster{}, dir: h.dir, loaded: map[string]int64{}}
 	say("starting two Kafka %s brokers", kafkatest.Kafka4)
 	clusters := []*cluster{s.src, s.dst}
 	listeners := make([][]kafkatest.Listener, len(clusters))
