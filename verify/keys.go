@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// Every lane may keep fewSuspects keys, and one at a time maxSuspects, which take about 40 MB.
+	// Every lane may keep fewSuspects keys, and one at a time maxSuspects, which take 20 to 40 MB.
 	fewSuspects = 25_000
-	maxSuspects = 1_500_000
+	maxSuspects = 850_000
 	// tailRounds is how often the source's end is read again while suspects remain. Compaction may have replaced the record that
 	// clears a suspect by a newer one.
 	tailRounds = 3
@@ -160,19 +160,23 @@ func (l *lane) clearSuperseded(ctx context.Context, k *suspects) error {
 }
 
 // judgeTarget reports keys that have a value on the target and none on the source. It clears keys that the target has newer records
-// of after the cursor.
+// of after the cursor, or among the unmapped records of an adoption or a failback.
 func (l *lane) judgeTarget(ctx context.Context, k *suspects) error {
 	now, err := l.dst.refresh(ctx)
 	if err != nil {
 		return err
 	}
-	from := l.whole.to.dst
+	from, unmappedTo := l.whole.to.dst, max(l.st.AdoptedTo, l.st.Turned.Dst)
 	for _, s := range k.byKey {
 		switch s.kind() {
 		case tombstoneOnSource: // the target may have removed it, but only after all older values of the key
 			from = 0
 		case valueOnTarget:
 			from = min(from, s.offset())
+		case valueOnSource:
+			if dst := l.m.SpanFrom(s.offset()).Dst; dst < unmappedTo {
+				from = min(from, dst)
+			}
 		}
 	}
 	err = l.dstLog.scanRecords(ctx, Range{from, now.To}, func(r record) {
@@ -182,6 +186,9 @@ func (l *lane) judgeTarget(ctx context.Context, k *suspects) error {
 		case r.Offset >= l.whole.to.dst:
 			k.clear(key)
 		case s.kind() == valueOnSource:
+			if r.Offset < unmappedTo && r.Offset > l.m.SpanFrom(s.offset()).Dst {
+				k.clear(key)
+			}
 		case r.Value == nil:
 			k.byKey[key] = s &^ live
 		case s.kind() == tombstoneOnSource || s.offset() == r.Offset:
@@ -216,6 +223,7 @@ func (l *lane) judgeSource(ctx context.Context, k *suspects) error {
 // reportSuspects reports the suspects that one log still has, unless retention has deleted their counterparts.
 func (l *lane) reportSuspects(ctx context.Context, k *suspects, log *reader, offsets Range) error {
 	l.found.separate()
+	offsets.To = min(offsets.To, log.p.log.To) // a log that lost records ends before the cursor
 	return log.scanRecords(ctx, offsets, func(r record) {
 		s, ok := k.byKey[hashBytes(r.Key)]
 		if !ok || s.offset() != r.Offset || (s.kind() == valueOnTarget) != (log == l.dstLog) {

@@ -117,6 +117,20 @@ func TestRun_Cases(t *testing.T) {
 			m.dst.logAppend, m.st.AdoptedTo = true, m.dst.end
 			m.dst.recs[7].value = nil
 		}, Different, []string{"changed 1 {7 8} {7 8}[value]"}, "1 record below target offset 106"},
+		"adopted, and compaction kept a duplicate": {func(m *memLink) {
+			m.dst.add(numbered(99))
+			m.st.AdoptedTo, m.source.cleanup.Compacted = m.dst.end, true
+			m.copyNumbered(5)
+			m.dst.compact(m.dst.end, 0)
+		}, Equal, nil, "1 record below target offset 101"},
+		"compacted, and a deleted key is still on the target": {func(m *memLink) {
+			m.source.cleanup.Compacted, m.src.recs = true, slices.Delete(m.src.recs, 7, 8)
+		}, Different, []string{"extra 1 {7 7} {7 8}[]"}, ""},
+		"compacted, dropped and swapped": {func(m *memLink) {
+			m.source.cleanup.Compacted = true
+			m.rewriteTarget(swapped(20, 21))
+			m.rewriteTarget(dropped(50, 51))
+		}, Different, []string{"reordered 1 {20 21} {21 22}[]", "missing 1 {50 51} {50 50}[]"}, ""},
 		"retention on the source": {func(m *memLink) { m.src.start = 35 }, Equal, nil, ""},
 		"trimmed":                 {func(m *memLink) { m.src.start, m.dst.start = 35, 35; m.st.Map.DropBefore(35) }, Equal, nil, ""},
 		"retention on the target": {func(m *memLink) { m.dst.start = 35 }, Equal, []string{"target_deleted {0 35} {0 35}"}, ""},
@@ -208,8 +222,12 @@ func TestRun_SinceSampleAndTopics(t *testing.T) {
 	t.Parallel()
 	m := newMemLink(t)
 	m.copyNumbered(1000)
-	if r := m.verify(Options{Sample: 0.1}); r.Result != Equal || r.Records != 100 || r.Lanes[0].Complete || r.Lanes[0].Next != nil {
+	var last Progress
+	if r := m.verify(Options{Sample: 0.1, Progress: func(p Progress) { last = p }}); r.Result != Equal || r.Records != 100 || r.Lanes[0].Complete || r.Lanes[0].Next != nil {
 		t.Errorf("sample: %+v", r)
+	}
+	if last.Done != 100 || last.Total != 100 || last.Bytes == 0 {
+		t.Errorf("the last progress is %+v", last)
 	}
 	m.dst.recs[10].value = nil
 	if r := m.verify(Options{Since: time.UnixMilli(1500), Topics: []string{"t|u"}}); r.Result != Equal || r.Records != 500 || r.Lanes[0].Complete {

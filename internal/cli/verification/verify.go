@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"runtime"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -183,6 +186,7 @@ func (a *app) verify(ctx context.Context, cfg *config.Config, link string, o ver
 		stop()
 		return err
 	}
+	defer limitMemory()()
 	recorder := state.Verified.NewRecorder(o)
 	r, err := off.Verify(ctx, link, o)
 	stop()
@@ -203,6 +207,19 @@ func (a *app) verify(ctx context.Context, cfg *config.Config, link string, o ver
 	}
 	ui.Printf(a.Stderr, "%s", stored)
 	return a.conclude(r)
+}
+
+// limitMemory makes the garbage collector keep the comparison within a fixed amount beside the link's state, which has been
+// read. By default the heap grows to twice what is in use. It returns what undoes this.
+func limitMemory() (undo func()) {
+	const forComparing = 120 << 20
+	if os.Getenv("GOMEMLIMIT") != "" {
+		return func() {}
+	}
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	before := debug.SetMemoryLimit(int64(m.Sys-m.HeapReleased) + forComparing)
+	return func() { debug.SetMemoryLimit(before) }
 }
 
 // conclude prints the last line of an equal run, or returns it as an error with its exit code.
