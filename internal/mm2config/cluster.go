@@ -148,7 +148,7 @@ func (c *converter) clientSettings(k *connector, cluster string, client keys) (s
 		case properties.IsSecret(p.Key):
 			if s.Value = k.providers.Reference(p.Value); s.Value == "" {
 				s.Secret = func() (string, error) { return k.providers.Expand(p.Value) }
-				s.Comment = "set this variable to the value that " + e.where() + " gives"
+				s.Comment = "set this variable to the secret of " + e.where()
 			}
 		}
 		e.mapTo("clusters." + cluster + "." + s.Key)

@@ -154,6 +154,8 @@ func (c *converter) explain(e *entry) {
 		e.ignore(unused)
 	case reason == unused && e.scope == clusterScope:
 		e.warn("MirrorMaker 2 ignores it among the keys of a cluster, and so does Lockstep: it belongs to a flow or connector")
+	case e.key == "enabled" && strings.EqualFold(e.value, "false"):
+		e.ignore("the flow is disabled")
 	case reason != "":
 		e.ignore("%s", reason)
 	case slices.Contains(readingKeys, name) && (e.scope == topScope || !strings.HasSuffix(client, "consumer.") || strings.Contains(client, "cluster.")):
@@ -190,7 +192,7 @@ func (c *converter) explainUnknown(e *entry) {
 			e.hideOddName()
 		}
 	case right != "":
-		e.refuse("is not a key, and MirrorMaker 2 ignores it; did you mean %s? Correcting it changes what is done; removing it does not", right)
+		e.refuse("is not a key, and MirrorMaker 2 ignores it; did you mean %s? Correct it, or remove it to keep what MirrorMaker 2 did", right)
 	case e.scope == topScope && strings.Contains(e.name, "->"):
 		e.warn("is not a flow between two aliases of the key clusters; MirrorMaker 2 ignores it, and so does Lockstep")
 		if _, key, _ := strings.Cut(e.name, "."); !knows(key) {

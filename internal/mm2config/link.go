@@ -96,9 +96,9 @@ func (b *linkBuilder) topics() (passesHeartbeats bool) {
 		from.warn("selects no topic")
 	}
 	b.setList(from, "topics.include", include).unlessGiven(from, mirrorMakerDefault)
-	comment := "with what MirrorMaker 2 takes for internal; before Kafka 4.0, that was also '.*[-.]internal'"
+	comment := "if MirrorMaker 2 is older than 4.0, add '.*[-.]internal'"
 	if k.version != nil && beforeKafka4.MatchString(k.version.value) {
-		exclude, comment = append(exclude, `.*[-.]internal`), "with what MirrorMaker 2 takes for internal before Kafka 4.0"
+		exclude, comment = append(exclude, `.*[-.]internal`), "with the internal topics of MirrorMaker 2 before 4.0"
 		b.uses("topics.exclude", k.version)
 	}
 	b.setList(without, "topics.exclude", union(exclude, b.naming.internal())).Comment = comment
@@ -249,6 +249,17 @@ func (b *linkBuilder) mirrorMaker(passesHeartbeats bool) {
 	for _, other := range []*connector{b.flow.checkpoint, b.flow.heartbeat, b.back.heartbeat} {
 		if other != nil && other.at.scope != topScope && other.at.key != "enabled" && other.at != k.at {
 			other.at.mapTo("link " + b.Name)
+			other.explainClusters(k)
+		}
+	}
+}
+
+// explainClusters notes that a link connects as its source connector does, whatever the flow's other connectors say.
+func (k *connector) explainClusters(source *connector) {
+	for name, e := range k.config {
+		rest := name[len(clientOf.FindString(name)):]
+		if e.scope == connectorScope && source.config[name] != e && (rest == "alias" || rest == "bootstrap.servers" || rest == "security.protocol") {
+			e.ignore("Lockstep connects as the source connector does")
 		}
 	}
 }

@@ -106,7 +106,7 @@ func (s *section) end() {
 // specOf returns the spec of a resource.
 func (c *converter) specOf(resource *node) *section {
 	s := c.section(resource)
-	s.ignore(forKubernetes, resourceFields...)
+	s.ignore("it describes the resource to Kubernetes", resourceFields...)
 	spec := c.section(s.field("spec"))
 	if s.end(); spec.n == nil {
 		c.entry(resource.field("kind")).refuse("has no spec")

@@ -1,0 +1,67 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"lockstep/internal/kafkatest"
+)
+
+// MirrorMaker 2's file runs as it is and is reloaded. The YAML imported from it continues from the same state.
+func TestMM2File_RunsAndItsImportResumes(t *testing.T) {
+	t.Parallel()
+	src, dst := pair(t)
+	first, second, some := kafkatest.Topic(t, src), kafkatest.Topic(t, src), sequel()
+	east, west := "east"+kafkatest.Nonce(6), "west"+kafkatest.Nonce(6)
+	s := newService(t, conf{primary: src.Brokers(), backup: dst.Brokers(), links: []linkConf{{name: east + "-to-" + west}}})
+	file := filepath.Join(t.TempDir(), "mm2.properties")
+	write := func(file, text string) {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	properties := fmt.Sprintf("clusters = %[1]s, %[2]s\n%[1]s.bootstrap.servers = %[3]s\n%[2]s.bootstrap.servers = %[4]s\n%[1]s->%[2]s.enabled = true\n"+
+		"replication.factor = 1\nemit.heartbeats.enabled = false\nheartbeats.replication.enabled = false\ntopics = ",
+		east, west, strings.Join(src.Brokers(), ", "), strings.Join(dst.Brokers(), ", "))
+	equal := func(topics ...string) {
+		t.Helper()
+		s.copied(src, topics...)
+		for _, topic := range topics {
+			kafkatest.RequireEqual(t, src, dst, kafkatest.Pair{Src: topic, Dst: east + "." + topic})
+		}
+	}
+	for _, topic := range []string{first, second} {
+		kafkatest.Produce(t, src, topic, 0, some(20), kafkatest.ProduceOptions{Txn: kafkatest.Commit})
+	}
+
+	write(file, properties+first+"\n")
+	s.env = []string{"LOCKSTEP_API__LISTEN=" + s.conf.listen}
+	s.flags = []string{"--node.data_dir", s.conf.dataDir}
+	p := startProcess(t, filepath.Join(s.logs, "run-1.log"), s.env, append([]string{"run", "--mm2", file}, s.flags...)...)
+	s.runs = append(s.runs, p)
+	s.awaitReady(p)
+	equal(first)
+
+	write(file, properties+first+", "+second+"\n")
+	p.signal(t, syscall.SIGHUP)
+	equal(first, second)
+	if n := strings.Count(p.log(), "mm2.properties:5: replication.factor"); n != 1 {
+		t.Errorf("the warning is logged %d times:\n%s", n, p.log())
+	}
+	s.stop()
+	lockstep(t, "translate", "--mm2", file, "--topic", first, "--partition", "0", "--offset", "21").want(t, 0).says(t, "20")
+
+	write(s.file, lockstep(t, "import", "mm2", file).want(t, 0).stdout)
+	kafkatest.Produce(t, src, first, 0, some(5))
+	s.start()
+	equal(first, second)
+	s.stop()
+
+	write(file, properties+first+"\ntransforms = mask\n")
+	lockstep(t, "import", "mm2", file).want(t, 2).says(t, "mm2.properties:9: transforms")
+	lockstep(t, "run", "--mm2", file).want(t, 2).says(t, "mm2.properties:9: transforms")
+}
