@@ -156,7 +156,8 @@ func (w *ways) follow(at spot, way *step) {
 	w.seen[at] = false
 	w.visited++
 	for _, l := range w.from[at.cluster] {
-		if w.over || !l.asksFor(at.topic) {
+		// In a mesh of clusters a topic takes more ways than can be followed. MirrorMaker 2's default policy ends each of them.
+		if w.over || w.visited > maxSpots && l.MirrorMaker.Policy == PolicyDefault || !l.asksFor(at.topic) {
 			continue
 		}
 		hop := Hop{Link: l.Name, Cluster: at.cluster, Topic: at.topic, Target: l.TargetTopic(at.topic)}

@@ -51,8 +51,8 @@ func (r *reader) readFile(name string, data []byte) (l layer, ok bool) {
 	f := &fileReader{reader: r, name: name, layer: layer{}}
 	ok = f.document(text)
 	if len(r.faults) > 0 {
-		if fault, found := blankFault(name, text); found {
-			r.faults, ok = []Fault{fault}, false
+		if bad := input.UnusualBlank(text); bad != nil {
+			r.faults, ok = []Fault{lineFault(name, bad)}, false
 		}
 	}
 	return f.layer, ok
@@ -72,7 +72,7 @@ func (f *fileReader) document(text string) (ok bool) {
 		}
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		f.report(syntaxFault(f.name, err, text))
+		f.report(lineFault(f.name, input.YAMLError(err, text)))
 		return false
 	}
 	f.container(f.schema, nil, doc.Content[0])

@@ -31,12 +31,15 @@ func TestMM2File_RunsAndItsImportResumes(t *testing.T) {
 		t.Helper()
 		s.copied(src, topics...)
 		for _, topic := range topics {
-			kafkatest.RequireEqual(t, src, dst, kafkatest.Pair{Src: topic, Dst: east + "." + topic})
+			kafkatest.MustEqual(t, src, dst, []kafkatest.Pair{{Src: topic, Dst: east + "." + topic}})
 		}
 	}
 	for _, topic := range []string{first, second} {
 		kafkatest.Produce(t, src, topic, 0, some(20), kafkatest.ProduceOptions{Txn: kafkatest.Commit})
+		whole.tidy.note(t, east+"."+topic)
 	}
+	whole.tidy.note(t, east+".checkpoints.internal")
+	whole.tidy.note(t, "mm2-offset-syncs."+west+".internal")
 
 	write(file, properties+first+"\n")
 	s.env = []string{"LOCKSTEP_API__LISTEN=" + s.conf.listen}
@@ -53,7 +56,7 @@ func TestMM2File_RunsAndItsImportResumes(t *testing.T) {
 		t.Errorf("the warning is logged %d times:\n%s", n, p.log())
 	}
 	s.stop()
-	lockstep(t, "translate", "--mm2", file, "--topic", first, "--partition", "0", "--offset", "21").want(t, 0).says(t, "20")
+	lockstep(t, "verify", "--mm2", file).want(t, 0)
 
 	write(s.file, lockstep(t, "import", "mm2", file).want(t, 0).stdout)
 	kafkatest.Produce(t, src, first, 0, some(5))

@@ -1,6 +1,6 @@
 // Package input reads the files and streams that users give Lockstep. It holds the size limit of each kind of input, and the one
-// decoder that turns text as editors, shells and spreadsheets save it into UTF-8. It knows no file format but PEM. Nearest finds
-// the word that a mistyped one means.
+// decoder that turns text as editors, shells and spreadsheets save it into UTF-8. It parses no file format but PEM. It also explains
+// errors in YAML, and finds the word that a mistyped one means.
 package input
 
 import (

@@ -143,7 +143,7 @@ type converter struct {
 var (
 	// startsAsJSON and hasYAMLSection tell the formats apart. A properties file may have colons too, but no key without a value
 	// above an indented one.
-	startsAsJSON   = regexp.MustCompile(`\A\s*[{\[]`)
+	startsAsJSON   = regexp.MustCompile(`\A(\s*(//|#|/\*).*\n)*\s*(\{|\[\s*[\[{\]])`)
 	hasYAMLSection = regexp.MustCompile(`(?m)^[\s-]*"?(apiVersion|kind)"?:\s|^\w+:\s*\{|^\w+:[ \t]*\n[ \t-]+[\w.]+:`)
 	hasClusters    = regexp.MustCompile(`(?m)^clusters[ \t]*=`)
 	// ofMirrorMaker matches the kind of the resource, the class of a connector, or the key of a flow, outside of comments.
@@ -160,6 +160,10 @@ func (c *converter) read(f File) {
 	}
 	var err error
 	switch {
+	case input.Trim(text) == "":
+		err = errors.New("is empty")
+	case strings.HasPrefix(input.Trim(text), "```"):
+		err = errors.New("starts with a Markdown code fence: remove the lines with ```")
 	case startsAsJSON.MatchString(text):
 		err = c.readDocuments(f, parseJSON)
 	case hasYAMLSection.MatchString(text) && !hasClusters.MatchString(text):

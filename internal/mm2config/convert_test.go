@@ -343,6 +343,35 @@ func TestMM2_LinkNamesAreStableAndDistinct(t *testing.T) {
 	}
 }
 
+func TestMM2_PastedTextNamesTheCause(t *testing.T) {
+	t.Parallel()
+	resource, connector := string(read(t, "testdata/runs/strimzi-old.yaml")), string(read(t, "testdata/runs/flat.json"))
+	for text, want := range map[string]string{
+		"\n":                              "f:1: is empty",
+		"```json\n" + connector + "```\n": "f:1: starts with a Markdown code fence",
+		"// for the backup\n" + connector: "f:1: is not valid JSON",
+		connector[:len(connector)/2]:      "cut off",
+		strings.Replace(resource, "kind: ", "kind:\u00a0", 1):    "f:2: has the blank U+00A0",
+		strings.Replace(resource, "  replicas", "\treplicas", 1): "f:5: not valid YAML: the line is indented with a tab",
+	} {
+		if _, err := config.Load(config.Source{File: "f", Text: []byte(text), MM2: true}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%.40q: %v, want %q", text, err, want)
+		}
+	}
+}
+
+// A topic takes a million paths through ten clusters, which the check for cycles must not follow.
+func TestMM2_FullMeshLoads(t *testing.T) {
+	t.Parallel()
+	text := "enabled=true\nclusters=a,b,c,d,e,f,g,h,i,j\n"
+	for _, alias := range "abcdefghij" {
+		text += fmt.Sprintf("%c.bootstrap.servers=%[1]c:1\n", alias)
+	}
+	if links := load(t, write(t, text)).Links; len(links) != 90 {
+		t.Errorf("%d links, want 90", len(links))
+	}
+}
+
 func TestMM2_LimitsAreNamed(t *testing.T) {
 	t.Parallel()
 	aliases, bomb := "", "kind: List\na0: &a0 [x]\n"

@@ -1,13 +1,12 @@
 package mm2config
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -87,8 +86,6 @@ func (r *treeReader) visit(line, depth int) (*node, error) {
 	return &node{Place: Place{r.file, line}}, nil
 }
 
-var yamlProblem = regexp.MustCompile(`^yaml: line ([0-9]+): ([\w ,:'-]+)$`)
-
 func parseYAML(file, text string) (documents []*node, err error) {
 	r, decoder := &treeReader{file: file}, yaml.NewDecoder(strings.NewReader(text))
 	for {
@@ -96,12 +93,7 @@ func parseYAML(file, text string) (documents []*node, err error) {
 		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
 			return documents, nil
 		} else if err != nil {
-			bad := &input.LineError{Line: 1, Problem: "is not valid YAML"} // other messages may quote a secret
-			if m := yamlProblem.FindStringSubmatch(err.Error()); m != nil {
-				bad.Line, _ = strconv.Atoi(m[1]) // the pattern has digits only
-				bad.Problem += ": " + m[2]
-			}
-			return nil, bad
+			return nil, cmp.Or(input.UnusualBlank(text), input.YAMLError(err, text))
 		}
 		n, err := r.fromYAML(document.Content[0], document.Content[0].Line, 0)
 		if err != nil {

@@ -27,16 +27,16 @@
 #   15  connector.class: mapped to link old-to-new
 #   16  source.cluster.alias: mapped to the name of the source cluster
 #   16  target.cluster.alias: mapped to the name of the target cluster
-#   17  source.cluster.bootstrap.servers: no effect here: another key overrides it, or no enabled flow uses it
-#   17  target.cluster.bootstrap.servers: no effect here: another key overrides it, or no enabled flow uses it
+#   17  source.cluster.bootstrap.servers: no effect here: Lockstep connects as the source connector does
+#   17  target.cluster.bootstrap.servers: no effect here: Lockstep connects as the source connector does
 #   18  groups: mapped to links[old-to-new].groups.include
 #   19  sync.group.offsets.enabled: mapped to links[old-to-new].groups.sync
 #   20  name: no effect here: it is not part of a configuration
 #   21  connector.class: mapped to link old-to-new
-#   22  source.cluster.alias: no effect here: another key overrides it, or no enabled flow uses it
-#   22  target.cluster.alias: no effect here: another key overrides it, or no enabled flow uses it
-#   23  source.cluster.bootstrap.servers: no effect here: another key overrides it, or no enabled flow uses it
-#   23  target.cluster.bootstrap.servers: no effect here: another key overrides it, or no enabled flow uses it
+#   22  source.cluster.alias: no effect here: Lockstep connects as the source connector does
+#   22  target.cluster.alias: no effect here: Lockstep connects as the source connector does
+#   23  source.cluster.bootstrap.servers: no effect here: Lockstep connects as the source connector does
+#   23  target.cluster.bootstrap.servers: no effect here: Lockstep connects as the source connector does
 
 clusters:
   old:
@@ -44,7 +44,7 @@ clusters:
     sasl:
       mechanism: plain
       username: u
-      password: 'env:KAFKA_OLD_SASL_PASSWORD'  # set this variable to the value that source.cluster.sasl.jaas.config (testdata/runs/list.json:8) gives
+      password: 'env:KAFKA_OLD_SASL_PASSWORD'  # set this variable to the secret of source.cluster.sasl.jaas.config (testdata/runs/list.json:8)
   new:
     brokers: ['n1:9092']
 
@@ -54,7 +54,7 @@ links:
     target: new
     topics:
       include: [orders, 'audit\..*']
-      exclude: ['mm2.*\.internal', '.*\.replica', '__.*', '\..*', '.*\.checkpoints\.internal']  # with what MirrorMaker 2 takes for internal; before Kafka 4.0, that was also '.*[-.]internal'
+      exclude: ['mm2.*\.internal', '.*\.replica', '__.*', '\..*', '.*\.checkpoints\.internal']  # if MirrorMaker 2 is older than 4.0, add '.*[-.]internal'
       rename: 'old.{topic}'  # MirrorMaker 2's default
     isolation: read_committed  # unlike MirrorMaker 2 by default, aborted records are not copied; read_uncommitted copies them
     replication_factor: 2  # MirrorMaker 2's default

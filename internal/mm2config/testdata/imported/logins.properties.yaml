@@ -23,12 +23,12 @@ clusters:
     brokers: ['s1:9096']
     tls:
       truststore_file: 'testdata/secrets/a-ca/ca.crt'
-      truststore_password: 'env:KAFKA_SRC_TLS_TRUSTSTORE_PASSWORD'  # set this variable to the value that src.ssl.truststore.password (testdata/runs/logins.properties:12) gives
+      truststore_password: 'env:KAFKA_SRC_TLS_TRUSTSTORE_PASSWORD'  # set this variable to the secret of src.ssl.truststore.password (testdata/runs/logins.properties:12)
       skip_hostname_verification: true
     sasl:
       mechanism: scram-sha-512
       username: u
-      password: 'env:KAFKA_SRC_SASL_PASSWORD'  # set this variable to the value that src.sasl.jaas.config (testdata/runs/logins.properties:9) gives
+      password: 'env:KAFKA_SRC_SASL_PASSWORD'  # set this variable to the secret of src.sasl.jaas.config (testdata/runs/logins.properties:9)
   dst:
     brokers: ['d1:9098']
     tls: {}
@@ -41,7 +41,7 @@ links:
     target: dst
     topics:
       include: [orders, 'pay.*']
-      exclude: ['mm2.*\.internal', '.*\.replica', '__.*', '\..*', '.*\.checkpoints\.internal']  # with what MirrorMaker 2 takes for internal; before Kafka 4.0, that was also '.*[-.]internal'
+      exclude: ['mm2.*\.internal', '.*\.replica', '__.*', '\..*', '.*\.checkpoints\.internal']  # if MirrorMaker 2 is older than 4.0, add '.*[-.]internal'
       rename: 'src.{topic}'  # MirrorMaker 2's default
     isolation: read_committed  # unlike MirrorMaker 2 by default, aborted records are not copied; read_uncommitted copies them
     replication_factor: 2  # MirrorMaker 2's default

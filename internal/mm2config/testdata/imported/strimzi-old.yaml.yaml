@@ -1,9 +1,9 @@
 # Imported from MirrorMaker 2. What became of each key, by line:
 #
 # testdata/runs/strimzi-old.yaml
-#    1  apiVersion: no effect here: it configures the deployment on Kubernetes
-#    2  kind: no effect here: it configures the deployment on Kubernetes
-#    3  metadata: no effect here: it configures the deployment on Kubernetes
+#    1  apiVersion: no effect here: it describes the resource to Kubernetes
+#    2  kind: no effect here: it describes the resource to Kubernetes
+#    3  metadata: no effect here: it describes the resource to Kubernetes
 #    5  spec.replicas: no effect here: it configures the deployment on Kubernetes
 #    6  spec.connectCluster: no effect here: it configures Kafka Connect, which Lockstep does not use
 #    8  spec.clusters[0].alias: mapped to the name of the source cluster
@@ -48,7 +48,7 @@ links:
     target: b
     topics:
       include: ['orders|pay.*']
-      exclude: ['.*-tmp', '__.*', '\..*', 'mm2.*\.internal', '.*\.checkpoints\.internal']  # with what MirrorMaker 2 takes for internal; before Kafka 4.0, that was also '.*[-.]internal'
+      exclude: ['.*-tmp', '__.*', '\..*', 'mm2.*\.internal', '.*\.checkpoints\.internal']  # if MirrorMaker 2 is older than 4.0, add '.*[-.]internal'
     isolation: read_committed  # unlike MirrorMaker 2 by default, aborted records are not copied; read_uncommitted copies them
     replication_factor: -1
     configs:
