@@ -10,10 +10,14 @@ import (
 // to show it, whatever topics there are. What only the real topics decide is left to Collisions at run time.
 func (l *loader) checkLoops() {
 	links := l.wholeLinks()
-	reported := map[string]bool{}
+	reported, followed := map[string]bool{}, map[spot]bool{}
 	for _, link := range links {
 		for _, topic := range samples(link) {
 			l.checkState(link, topic, links)
+			if followed[spot{link.Source, topic}] {
+				continue
+			}
+			followed[spot{link.Source, topic}] = true
 			for _, c := range Collisions(links, map[string][]string{link.Source: {topic}}) {
 				l.collision(c, reported)
 			}

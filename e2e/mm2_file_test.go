@@ -42,6 +42,7 @@ func TestMM2File_RunsAndItsImportResumes(t *testing.T) {
 	whole.tidy.note(t, "mm2-offset-syncs."+west+".internal")
 
 	write(file, properties+first+"\n")
+	lockstep(t, "validate", "--mm2", file, "--api.listen", s.conf.listen).want(t, 0).says(t, "warning:", "mm2.properties:5")
 	s.env = []string{"LOCKSTEP_API__LISTEN=" + s.conf.listen}
 	s.flags = []string{"--node.data_dir", s.conf.dataDir}
 	p := startProcess(t, filepath.Join(s.logs, "run-1.log"), s.env, append([]string{"run", "--mm2", file}, s.flags...)...)
@@ -56,7 +57,10 @@ func TestMM2File_RunsAndItsImportResumes(t *testing.T) {
 		t.Errorf("the warning is logged %d times:\n%s", n, p.log())
 	}
 	s.stop()
-	lockstep(t, "verify", "--mm2", file).want(t, 0)
+	verify := startProcess(t, filepath.Join(t.TempDir(), "verify.log"), s.env, "verify", "--mm2", file)
+	if code, ended := verify.wait(copyPatience); !ended || code != 0 {
+		t.Errorf("verify: exit code %d\n%s", code, verify.log())
+	}
 
 	write(s.file, lockstep(t, "import", "mm2", file).want(t, 0).stdout)
 	kafkatest.Produce(t, src, first, 0, some(5))
@@ -66,5 +70,5 @@ func TestMM2File_RunsAndItsImportResumes(t *testing.T) {
 
 	write(file, properties+first+"\ntransforms = mask\n")
 	lockstep(t, "import", "mm2", file).want(t, 2).says(t, "mm2.properties:9: transforms")
-	lockstep(t, "run", "--mm2", file).want(t, 2).says(t, "mm2.properties:9: transforms")
+	lockstep(t, "run", "--mm2", file, "--api.listen", s.conf.listen).want(t, 2).says(t, "mm2.properties:9: transforms")
 }

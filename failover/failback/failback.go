@@ -76,12 +76,12 @@ func (e *MissingError) Error() string {
 	if len(l.Topics.Exclude) > 0 {
 		topics += ", exclude: " + quoted(l.Topics.Exclude)
 	}
-	withMM2 := ""
+	add := "Add"
 	if l.MirrorMaker.HasPolicy() {
-		withMM2 = " With --mm2, set LOCKSTEP_MM2_FAILBACK=true for this command and for the service, and restart the service. With YAML:"
+		add = "With --mm2, set LOCKSTEP_MM2_FAILBACK=true for this command and for the service, and restart the service. With YAML, add"
 	}
-	return fmt.Sprintf("link %[1]s has no reverse link.%[5]s Add this line under links, also in the service's file, with any other keys that %[1]s sets except rename and mirrormaker:\n"+
-		"  - {name: %[1]s-back, source: %[2]s, target: %[3]s, reverse_of: %[1]s, topics: {%[4]s}}", l.Name, l.Target, l.Source, topics, withMM2)
+	return fmt.Sprintf("link %[1]s has no reverse link. %[5]s this line under links, also in the service's file, with any other keys that %[1]s sets except rename and mirrormaker:\n"+
+		"  - {name: %[1]s-back, source: %[2]s, target: %[3]s, reverse_of: %[1]s, topics: {%[4]s}}", l.Name, l.Target, l.Source, topics, add)
 }
 
 // Reverse returns the link that leads back from where a link leads to: its reverse_of, or the link that it is the reverse of.

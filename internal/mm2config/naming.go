@@ -63,10 +63,11 @@ func (n naming) clusters(declared pair) pair {
 	return pair{cmp.Or(n.source, declared.source), cmp.Or(n.target, declared.target)}
 }
 
-// internal returns patterns for the topics that MirrorMaker 2 does not copy, whatever its filter says.
+// internal returns patterns for the topics that MirrorMaker 2 does not copy, whatever its filter says. mirrormaker.policy
+// excludes those that start with a dot.
 func (n naming) internal() []string {
 	inner := regexp.QuoteMeta(n.inner)
-	return []string{`__.*`, `\..*`, `mm2.*` + inner + `internal`, `.*` + inner + `checkpoints` + inner + `internal`}
+	return []string{`__.*`, `mm2.*` + inner + `internal`, `.*` + inner + `checkpoints` + inner + `internal`}
 }
 
 func (n naming) checkpointsTopic() string {

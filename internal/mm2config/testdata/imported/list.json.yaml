@@ -54,7 +54,7 @@ links:
     target: new
     topics:
       include: [orders, 'audit\..*']
-      exclude: ['mm2.*\.internal', '.*\.replica', '__.*', '\..*', '.*\.checkpoints\.internal']  # if MirrorMaker 2 is older than 4.0, add '.*[-.]internal'
+      exclude: ['mm2.*\.internal', '.*\.replica', '__.*', '.*\.checkpoints\.internal']  # if MirrorMaker 2 is older than 4.0, add '.*[-.]internal'
       rename: 'old.{topic}'  # MirrorMaker 2's default
     isolation: read_committed  # unlike MirrorMaker 2 by default, aborted records are not copied; read_uncommitted copies them
     replication_factor: 2  # MirrorMaker 2's default

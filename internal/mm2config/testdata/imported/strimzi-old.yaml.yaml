@@ -48,7 +48,7 @@ links:
     target: b
     topics:
       include: ['orders|pay.*']
-      exclude: ['.*-tmp', '__.*', '\..*', 'mm2.*\.internal', '.*\.checkpoints\.internal']  # if MirrorMaker 2 is older than 4.0, add '.*[-.]internal'
+      exclude: ['.*-tmp', '__.*', 'mm2.*\.internal', '.*\.checkpoints\.internal']  # if MirrorMaker 2 is older than 4.0, add '.*[-.]internal'
     isolation: read_committed  # unlike MirrorMaker 2 by default, aborted records are not copied; read_uncommitted copies them
     replication_factor: -1
     configs:
