@@ -83,6 +83,9 @@ func (l Link) policyExcludes(topic string) (Exclusion, string) {
 	if _, ok := l.heartbeatAliases(topic); ok {
 		return ExcludedInternal, "it is a heartbeats topic of MirrorMaker 2"
 	}
+	if by, what := l.builtIn(topic); by == ExcludedInternal && strings.HasSuffix(topic, "internal") {
+		return by, "it is " + what
+	}
 	if l.cycles(topic) {
 		return ExcludedByConfig, fmt.Sprintf("by its name it came from cluster %s, and mirrormaker.policy prevents cycles", l.Target)
 	}

@@ -283,6 +283,17 @@ func TestMM2_SeveralFilesAndVariables(t *testing.T) {
 	}
 }
 
+// A failover lists the topics that the configuration leaves out, which MirrorMaker 2's own are not.
+func TestMM2_InternalTopicsAreNoChoiceOfTheUser(t *testing.T) {
+	t.Parallel()
+	link := load(t, write(t, oneFlow)).Links[0]
+	for _, topic := range []string{"mm2-offset-syncs.b.internal", "mm2-offsets.b.internal", "b.checkpoints.internal"} {
+		if by, why := link.Excludes(topic); by != config.ExcludedInternal {
+			t.Errorf("%s: %s", topic, why)
+		}
+	}
+}
+
 func TestMM2_ReverseLinksOnRequest(t *testing.T) {
 	t.Parallel()
 	for _, file := range fixtures(t, "runs") {
