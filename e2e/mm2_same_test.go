@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/checkpoint/mm2"
 	"lockstep/internal/kafkatest"
@@ -119,11 +120,54 @@ func TestMirrorMaker_SameFileSameTopics(t *testing.T) {
 	}
 }
 
-// start starts the clusters and a program, whose last argument is the file.
-func (s mirrorShape) start(t *testing.T, argv []string) (clusters map[string]*kafkatest.Cluster, file string) {
+// With flows in both directions and their heartbeats running, the applications of A move to B and back, by the file alone. Unlike
+// MirrorMaker 2, Lockstep writes checkpoints for a group that reads a mirror.
+func TestMirrorMaker_FailbackByTheirFile(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	shape := mirrorShapes["both directions"]
+	shape.properties += "sync.group.offsets.enabled = true\n"
+	clusters, command := shape.start(t, []string{program(t), "run", "--mm2"}, "LOCKSTEP_MM2_FAILBACK=true")
+	a, b := clusters["A"], clusters["B"]
+	shape.await(t, clusters)
+	commitAt(t, b, "moved", "A.t", 0, 6)
+	awaitCommitted(t, a, "moved", "t", 0, 6, groupPatience)
+	kafkatest.Eventually(t, groupPatience, func() (bool, string) {
+		got := topicsWithKeys(t, a)
+		return len(got) > 0 && strings.Contains(got[0], " moved:t/0"), fmt.Sprint(got)
+	})
+
+	for _, leg := range []struct {
+		link       string
+		live, idle *kafkatest.Cluster
+		from, to   string
+	}{{"A-to-B", b, a, "A.t", "t"}, {"A-to-B-back", a, b, "t", "A.t"}} {
+		command("failover", "run", leg.link, "--planned", "--quiet", "0.5", "--yes").show(t).want(t, 0)
+		kafkatest.Produce(t, leg.live, leg.from, 0, ofKeys(leg.link, 5))
+		command("failback", "run", leg.link, "--quiet", "0.5", "--yes").show(t).want(t, 0)
+		want := kafkatest.Read(t, leg.live, leg.from, 0, true)
+		var got []*kgo.Record
+		kafkatest.Eventually(t, copyPatience, func() (bool, string) {
+			got = kafkatest.Read(t, leg.idle, leg.to, 0, true)
+			return len(got) == len(want), fmt.Sprintf("%d of %d records", len(got), len(want))
+		})
+		commitAt(t, leg.live, "on-A", leg.from, 0, want[len(want)-2].Offset)
+		awaitCommitted(t, leg.idle, "on-A", leg.to, 0, got[len(got)-2].Offset, groupPatience)
+	}
+	kafkatest.MustEqual(t, a, b, []kafkatest.Pair{{Src: "t", Dst: "A.t"}, {Src: "B.t", Dst: "t"}})
+	for alias, c := range clusters {
+		name := func(line, want string) bool { return strings.Fields(line)[0] == strings.Fields(want)[0] }
+		if got := topicsWithKeys(t, c); !slices.EqualFunc(got, shape.topics[alias], name) {
+			t.Errorf("cluster %s has %q", alias, got)
+		}
+	}
+}
+
+// start starts the clusters and a program, whose last argument is the file. command runs lockstep with that file.
+func (s mirrorShape) start(t *testing.T, argv []string, env ...string) (clusters map[string]*kafkatest.Cluster, command func(args ...string) result) {
 	t.Helper()
 	aliases, dir := slices.Sorted(maps.Keys(s.topics)), t.TempDir()
-	clusters, file = make(map[string]*kafkatest.Cluster), filepath.Join(dir, "mm2.properties")
+	clusters, file := make(map[string]*kafkatest.Cluster), filepath.Join(dir, "mm2.properties")
 	text := "clusters = " + strings.Join(aliases, ", ") + smallClusters + s.properties
 	for i, c := range kafkatest.StartAll(t, make([]kafkatest.Options, len(aliases))...) {
 		clusters[aliases[i]] = c
@@ -137,7 +181,7 @@ func (s mirrorShape) start(t *testing.T, argv []string) (clusters map[string]*ka
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	env := []string{"LOCKSTEP_API__LISTEN=" + kafkatest.Address(t), "LOCKSTEP_NODE__DATA_DIR=" + filepath.Join(dir, "data")}
+	env = append(env, "LOCKSTEP_API__LISTEN="+kafkatest.Address(t), "LOCKSTEP_NODE__DATA_DIR="+filepath.Join(dir, "data"))
 	p := startBinary(t, argv[0], filepath.Join(dir, "log"), env, slices.Concat(argv[1:], []string{file})...)
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -147,7 +191,7 @@ func (s mirrorShape) start(t *testing.T, argv []string) (clusters map[string]*ka
 			p.kill(t)
 		}
 	})
-	return clusters, file
+	return clusters, func(args ...string) result { return lockstep(t, slices.Concat(env, args, []string{"--mm2", file})...) }
 }
 
 func (s mirrorShape) await(t *testing.T, clusters map[string]*kafkatest.Cluster) {
