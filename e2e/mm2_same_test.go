@@ -121,12 +121,16 @@ func TestMirrorMaker_SameFileSameTopics(t *testing.T) {
 }
 
 // With flows in both directions and their heartbeats running, the applications of A move to B and back, by the file alone. Unlike
-// MirrorMaker 2, Lockstep writes checkpoints for a group that reads a mirror.
+// MirrorMaker 2, Lockstep writes checkpoints for a group with offsets in a mirror, under the original topic's name.
 func TestMirrorMaker_FailbackByTheirFile(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
 	shape := mirrorShapes["both directions"]
 	shape.properties += "sync.group.offsets.enabled = true\n"
+	shape.topics = map[string][]string{
+		"A": slices.Concat([]string{"B.checkpoints.internal on-A:t/0 on-B:B.t/0"}, shape.topics["A"][1:]),
+		"B": slices.Concat([]string{"A.checkpoints.internal on-A:A.t/0 on-B:t/0"}, shape.topics["B"][1:]),
+	}
 	clusters, command := shape.start(t, []string{program(t), "run", "--mm2"}, "LOCKSTEP_MM2_FAILBACK=true")
 	a, b := clusters["A"], clusters["B"]
 	shape.await(t, clusters)

@@ -77,6 +77,9 @@ func lockstepReading(t testing.TB, stdin string, args ...string) result {
 	if point, ok := strings.CutPrefix(args[0], failsAt); ok {
 		cmd.Env, cmd.Args = append(cmd.Env, "LOCKSTEP_FAILPOINT="+point), slices.Delete(cmd.Args, 1, 2)
 	}
+	for len(cmd.Args) > 1 && strings.HasPrefix(cmd.Args[1], "LOCKSTEP_") { // variables before the command, as in a shell
+		cmd.Env, cmd.Args = append(cmd.Env, cmd.Args[1]), slices.Delete(cmd.Args, 1, 2)
+	}
 	cmd.Stdin = strings.NewReader(stdin)
 	var stdout, stderr strings.Builder
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
