@@ -135,8 +135,9 @@ func (x *takeoverScene) takeOver(policy string) {
 		t.Errorf("while MirrorMaker 2 runs idle, the plan is %+v", step)
 	}
 	first.kill(t)
+	x.storeOffset(0, 999) // as an earlier flush would have; the other partition is replayed from its start
 	second := x.startMirrorMaker()
-	x.writeUntil(kafkatest.End(t, src, "orders", 0))
+	x.writeUntil(1200)
 	second.kill(t)
 	x.write(20)
 
@@ -150,6 +151,9 @@ func (x *takeoverScene) takeOver(policy string) {
 	}) {
 		t.Errorf("the plan lists no duplicates around the group: %+v", plan[0].Match)
 	}
+	if !slices.ContainsFunc(plan[1].Match.Notes, func(n model.MatchNote) bool { return n.Kind == "not_compared" }) {
+		t.Errorf("the plan does not mention the replay before the map: %+v", plan[1].Match)
+	}
 	x.start(s)
 	x.write(20)
 	s.copied(src, "orders")
@@ -157,7 +161,7 @@ func (x *takeoverScene) takeOver(policy string) {
 		readTakenOver(t, src, dst, "orders", x.mirror, int32(p)).checkRecords(step.Match)
 	}
 	x.checkGroups(policy, groups)
-	t.Log(s.command("verify", s.link()))
+	s.command("verify", s.link()).want(t, 0).says(t, "no difference", "before the topic was adopted")
 	x.handBack(s)
 }
 
@@ -213,21 +217,13 @@ func (x *takeoverScene) checkGroups(policy string, groups map[string]int64) {
 // handBack returns to MirrorMaker 2 as the manual says: with the lanes' offsets in its offsets topic, it copies nothing twice.
 func (x *takeoverScene) handBack(s *service) {
 	t := x.t
-	s.stop()
+	s.command("links", "pause", s.link(), "--yes").want(t, 0)
 	var listed struct{ Lanes []api.Lane }
 	decode(t, s.command("lanes", "list", "-o", "json").want(t, 0), &listed)
-	cl, err := kgo.NewClient(kgo.SeedBrokers(x.dst.Brokers()...), kgo.DisableClientMetrics()) // it partitions keys as Java does
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
+	s.stop()
 	resumed := kafkatest.CompareOptions{SrcUncommitted: true, SrcFrom: make(map[int32]int64), DstFrom: make(map[int32]int64)}
 	for _, l := range listed.Lanes {
-		key := fmt.Appendf(nil, `["MirrorSourceConnector",{"cluster":"primary","partition":%d,"topic":%q}]`, l.Partition, l.Topic)
-		stored := &kgo.Record{Topic: "mm2-offsets.primary.internal", Key: key, Value: fmt.Appendf(nil, `{"offset":%d}`, l.SourceOffset-1)}
-		if err := cl.ProduceSync(t.Context(), stored).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
+		x.storeOffset(l.Partition, l.SourceOffset-1)
 		resumed.SrcFrom[l.Partition], resumed.DstFrom[l.Partition] = kafkatest.End(t, x.src, "orders", l.Partition), kafkatest.End(t, x.dst, x.mirror, l.Partition)
 	}
 	x.write(7) // and 3 aborted records
@@ -241,4 +237,19 @@ func (x *takeoverScene) handBack(s *service) {
 		t.Fatalf("lanes list shows %+v", listed.Lanes)
 	}
 	kafkatest.MustEqual(t, x.src, x.dst, []kafkatest.Pair{{Src: "orders", Dst: x.mirror}}, resumed)
+}
+
+// storeOffset writes the last source offset that MirrorMaker 2 is to take as copied.
+func (x *takeoverScene) storeOffset(partition int32, offset int64) {
+	x.t.Helper()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(x.dst.Brokers()...), kgo.DisableClientMetrics()) // it partitions keys as Java does
+	if err != nil {
+		x.t.Fatal(err)
+	}
+	defer cl.Close()
+	key := fmt.Appendf(nil, `["MirrorSourceConnector",{"cluster":"primary","partition":%d,"topic":"orders"}]`, partition)
+	stored := &kgo.Record{Topic: "mm2-offsets.primary.internal", Key: key, Value: fmt.Appendf(nil, `{"offset":%d}`, offset)}
+	if err := cl.ProduceSync(x.t.Context(), stored).FirstErr(); err != nil {
+		x.t.Fatal(err)
+	}
 }

@@ -100,7 +100,7 @@ func Remedy(r Reason, l Lane) string {
 	case ReasonFailedOver:
 		return "nothing to do; lockstep failback plan " + l.Link + " makes the old source the standby"
 	case ReasonStateLost:
-		return "restart the service as lockstep run --adopt, which compares records to find where each lane resumes; nothing is copied twice"
+		return "restart the service with the flag --adopt, which compares records to find where each lane resumes; nothing is copied twice"
 	case ReasonHangingTxn:
 		return "end the transaction on the source: kafka-transactions.sh find-hanging"
 	case ReasonInternal:

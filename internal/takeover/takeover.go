@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/adopt"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/phrase"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
 	"lockstep/replicator/batch"
@@ -142,6 +143,11 @@ func matchOf(req adopt.Request, res adopt.Result, notes []model.MatchNote) repli
 	nothingOlder := slices.ContainsFunc(res.Notes, func(n adopt.Note) bool { return n.Kind == adopt.Older })
 	if req.Target.Start < dstFrom && !nothingOlder {
 		out.Unmapped = &offsetsync.Unmapped{SrcFrom: req.Source.Start, SrcTo: srcFrom, DstFrom: req.Target.Start}
+	}
+	if surplus := (dstFrom - req.Target.Start) - (srcFrom - req.Source.Start); out.Unmapped != nil && surplus > 0 {
+		out.Notes = append(out.Notes, model.MatchNote{Kind: "not_compared", Target: [2]int64{req.Target.Start, dstFrom},
+			Text: fmt.Sprintf("target offsets %d to %d were not compared; they are %s more than the source has before offset %d, so they may hold duplicates or records that it has deleted",
+				req.Target.Start, dstFrom-1, phrase.Grouped(surplus), srcFrom)})
 	}
 	return out
 }

@@ -21,7 +21,7 @@ type subject struct {
 	upstream Upstream
 	// reverse says that the target is the former primary: its timestamp configs were chosen for a primary, not for a mirror.
 	reverse bool
-	// adopted says that another program kept the topic's configs in sync before: those that are in sync become lockstep's.
+	// adopted says that another program kept the topic's configs in sync before: those that are in sync, or were at the last pass, become lockstep's.
 	adopted bool
 	server  string // a broker of the target, for commands that are printed
 }
@@ -91,6 +91,10 @@ func follows(key string) bool {
 // wanted plans a setting that the mirror is to have.
 func (p *plan) wanted(s subject, i drift.Item, w Want) {
 	base, ours := p.record.Written[i.Name]
+	if !ours && s.adopted && i.Target != nil && (equivalent(i.Name, i.Target, i.Wanted) || same(i.Target, valueOf(s.record.Source, i.Name))) {
+		base, ours = Base{Value: i.Target}, true
+		p.note(i.Name, &base)
+	}
 	i.State = w.State
 	// The promotion of a reverse link restores a value that the source has too.
 	overwrite := s.overwrite || s.reverse && follows(i.Name) && i.Target != nil && same(i.Target, valueOf(merged(s.source, s.mirror.inherited), i.Name))
@@ -101,9 +105,6 @@ func (p *plan) wanted(s subject, i drift.Item, w Want) {
 		}
 		if ours && base.Pending && same(base.Value, i.Target) {
 			p.note(i.Name, &Base{Value: i.Target}) // it landed; what somebody set by hand stays theirs
-		}
-		if !ours && s.adopted && i.Target != nil {
-			p.note(i.Name, &Base{Value: i.Target})
 		}
 	case s.refusal(i.Name, i.Wanted) != "" && w.State == drift.Opened && i.Source == nil:
 		i.State, i.Why = drift.Excluded, s.refusal(i.Name, i.Wanted) // nobody asked for it but lockstep
