@@ -154,7 +154,7 @@ func texts(t *testing.T) (out []string) {
 var (
 	// printedCommand is a command in a message, up to the end of its clause.
 	printedCommand = regexp.MustCompile(`lockstep ([a-z]+(?: [^\s;,]+)*)`)
-	printedFlag    = regexp.MustCompile(`^--([a-z][a-z.-]*[a-z])`)
+	printedFlag    = regexp.MustCompile(`^--([a-z][a-z0-9.-]*[a-z0-9])`)
 )
 
 // Each flag that a message prints after a command is a flag of that command.
