@@ -145,10 +145,12 @@ func (a *aligner) survey(ctx context.Context, wanted []entry) error {
 	for _, s := range wanted {
 		a.lowest[s.fingerprint] = -1
 	}
-	reader, err := a.reader, error(nil)
-	if reader.floor, err = a.target.lowestPossible(ctx, wanted); err != nil {
+	floor, err := a.target.lowestPossible(ctx, wanted)
+	if err != nil {
 		return err
 	}
+	reader := a.reader
+	reader.floor = floor
 	older, err := a.olderRecords(ctx)
 	for chunk := a.loaded; err == nil && len(chunk) > 0; chunk, err = reader.next(ctx, chunkOffsets) {
 		for _, t := range slices.Backward(chunk) {
