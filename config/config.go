@@ -101,6 +101,9 @@ func (l Link) Equal(o Link) bool {
 	return reflect.DeepEqual(l, o)
 }
 
+// StartsEarliest reports whether the first copy of a topic starts at the source's log start.
+func (l Link) StartsEarliest() bool { return l.Start == "" || l.Start == "earliest" }
+
 // Topics says which topics a link copies, and under which names. Patterns are RE2 and match whole names.
 type Topics struct {
 	Include []string `yaml:"include" json:"include"`

@@ -2,7 +2,6 @@ package failover
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"lockstep/internal/model"
@@ -98,6 +97,7 @@ func remedyOf(l *Lane) string {
 type head struct {
 	from, to int64
 	deleted  bool // the mirror had them
+	chosen   bool // an operator left them out
 }
 
 // missingHead compares the log starts of both sides. It reports false when the mirror reaches back as far as the source.
@@ -105,33 +105,13 @@ func (v *verdict) missingHead(l *Lane) (head, bool) {
 	if !l.Found || l.State.Map == nil || !l.Seen.StartKnown || l.Seen.Reason.HidesLag() || l.Seen.Reason == model.ReasonSourceDeleted {
 		return head{}, false
 	}
-	held := l.State.Map
-	_, firstDst := held.Start()
-	if l.TargetStart > firstDst || held.HasUnmapped() {
-		held = held.Clone()
-		held.DropBefore(l.TargetStart)
-	}
-	if held.HasUnmapped() {
-		return head{}, false // checkUnmapped says that it is not known
-	}
-	h := head{from: l.Seen.Start}
-	h.to, _ = held.Start()
-	// The map forgets what the target deleted, so where a link with a later start began can only be inferred.
-	untouched := l.TargetStart < firstDst || l.State.Opening.N == 1 && l.State.Opening.Origin.Src == h.to
-	h.deleted = l.TargetStart > 0 && (v.startsEarliest() || !untouched) && !adoptedFrom(l, h.to)
-	return h, h.from < h.to
+	h, known := l.State.Head(l.TargetStart, v.Link.StartsEarliest()) // if not, checkUnmapped says so
+	return head{from: l.Seen.Start, to: h.From, deleted: h.Deleted, chosen: h.Chosen}, known && l.Seen.Start < h.From
 }
-
-// adoptedFrom reports whether an operator had the lane start at this source offset.
-func adoptedFrom(l *Lane, offset int64) bool {
-	return slices.ContainsFunc(l.State.Gaps, func(g model.Gap) bool { return g.Reason == model.GapAdopted && g.To == offset })
-}
-
-func (v *verdict) startsEarliest() bool { return v.Link.Start == "" || v.Link.Start == "earliest" }
 
 func (v *verdict) checkLogStart(l *Lane) {
 	h, missing := v.missingHead(l)
-	if !missing || adoptedFrom(l, h.to) {
+	if !missing || h.chosen {
 		return // checkGaps names what an adoption left out
 	}
 	e := entry{noun: "lane", remedy: "lockstep lanes rebuild " + l.Lane.String() + " copies the partition again", needsSource: true}

@@ -220,7 +220,7 @@ func (m *memLink) Lane(id model.Lane) (offsetsync.LaneState, bool) {
 }
 
 func (m *memLink) link() Link {
-	return Link{Name: "dr", Source: m.source, Target: m.target, State: m, Selects: func(string) bool { return true }}
+	return Link{Name: "dr", Source: m.source, Target: m.target, State: m, StartsEarliest: true, Selects: func(string) bool { return true }}
 }
 
 func (m *memLink) verify(o Options) Report {

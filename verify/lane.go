@@ -67,8 +67,9 @@ func (l *lane) compare(ctx context.Context) {
 	}()
 	w := newWalk(l, l.m)
 	w.at = l.whole.from
-	var err error
+	err := l.checkHead(ctx)
 	switch {
+	case err != nil:
 	case l.run.limited() && (l.work() > 0 || l.dst.log.To > l.whole.from.dst):
 		err = errLimit
 	case l.out.ByKey:

@@ -58,6 +58,8 @@ type Link struct {
 	Selects func(topic string) bool
 	// Uncommitted is set if the link copies aborted records too.
 	Uncommitted bool
+	// StartsEarliest is set if the link starts new lanes at the source's log start.
+	StartsEarliest bool
 }
 
 // run is what the lanes of one run share.
@@ -174,13 +176,15 @@ func (r *run) limited() bool { return r.o.MaxBytes > 0 && r.bytes.Load() >= r.o.
 func (r *run) report(began time.Time, lanes []*lane) Report {
 	out := Report{Link: r.link.Name, Result: Equal, Began: began, Ended: time.Now().UTC(), Since: r.o.Since, Sample: r.o.Sample,
 		Bytes: r.bytes.Load(), Lanes: make([]Lane, 0, len(lanes))}
-	failed := false
+	// A link without any record is equal. A resumed run may have nothing new.
+	failed, expectsRecords := false, len(lanes) == 0 || !r.o.Since.IsZero()
 	for _, l := range lanes {
 		out.Lanes = append(out.Lanes, l.out)
 		out.Records += l.out.Records
 		out.Counts = out.Counts.Plus(l.out.Counts)
 		out.Limited = out.Limited || l.limited
 		failed = failed || l.out.Error != ""
+		expectsRecords = expectsRecords || len(l.out.NotCompared) > 0
 	}
 	slices.SortFunc(out.Lanes, func(a, b Lane) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
@@ -188,7 +192,7 @@ func (r *run) report(began time.Time, lanes []*lane) Report {
 	switch {
 	case out.Counts.Total() > 0:
 		out.Result = Different
-	case failed || out.Limited || out.Records == 0 && len(r.o.Resume) == 0: // a resumed run may have nothing new
+	case failed || out.Limited || out.Records == 0 && expectsRecords && len(r.o.Resume) == 0:
 		out.Result = Incomplete
 	}
 	return out

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 )
@@ -131,10 +132,20 @@ func TestRun_Cases(t *testing.T) {
 			m.rewriteTarget(swapped(20, 21))
 			m.rewriteTarget(dropped(50, 51))
 		}, Different, []string{"reordered 1 {20 21} {21 22}[]", "missing 1 {50 51} {50 50}[]"}, ""},
-		"retention on the source": {func(m *memLink) { m.src.start = 35 }, Equal, nil, ""},
-		"trimmed":                 {func(m *memLink) { m.src.start, m.dst.start = 35, 35; m.st.Map.DropBefore(35) }, Equal, nil, ""},
-		"retention on the target": {func(m *memLink) { m.dst.start = 35 }, Equal, []string{"target_deleted {0 35} {0 35}"}, ""},
-		"before the map":          {func(m *memLink) { m.st.Map.DropBefore(35) }, Equal, []string{"no_map {0 35} {0 0}"}, ""},
+		"retention on the source":         {func(m *memLink) { m.src.start = 35 }, Equal, nil, ""},
+		"trimmed":                         {func(m *memLink) { m.src.start, m.dst.start = 35, 35; m.st.Map.DropBefore(35) }, Equal, nil, ""},
+		"retention by size on the target": {func(m *memLink) { m.dst.start, m.target.cleanup.SizeLimited = 35, true }, Equal, []string{"target_deleted {0 35} {0 35}"}, ""},
+		"retention by time on the target": {func(m *memLink) {
+			m.dst.start, m.target.cleanup = 35, kafka.Cleanup{TimeLimited: true, Retention: time.Hour}
+		},
+			Equal, []string{"target_deleted {0 35} {0 35}"}, ""},
+		"deleted on the target before they expired": {func(m *memLink) {
+			m.dst.start, m.target.cleanup = 35, kafka.Cleanup{TimeLimited: true, Retention: 200 * 365 * 24 * time.Hour}
+		}, Different, []string{"missing 35 {0 35} {35 35}[]"}, ""},
+		"deleted on the target": {func(m *memLink) { m.dst.start = 1 }, Different, []string{"missing 1 {0 1} {1 1}[]"}, ""},
+		"deleted on the target, and trimmed from the map": {func(m *memLink) { m.dst.start = 35; m.st.Map.DropBefore(35) },
+			Different, []string{"missing 35 {0 35} {35 35}[]"}, ""},
+		"before the map": {func(m *memLink) { m.st.Map.DropBefore(35) }, Equal, []string{"no_map {0 35} {0 0}"}, ""},
 		"retention during the run": {func(m *memLink) {
 			m.source.fetchSize = 1
 			m.source.onFetch = func(offset int64) error {
@@ -145,7 +156,7 @@ func TestRun_Cases(t *testing.T) {
 			}
 			m.dst.recs[80].value = nil
 		}, Different, []string{"changed 1 {80 81} {80 81}[value]", "source_deleted {30 55} {30 55}"}, ""},
-		"all deleted on the target": {func(m *memLink) { m.dst.start = 100 }, Incomplete, []string{"target_deleted {0 100} {0 100}"}, ""},
+		"all deleted on the target": {func(m *memLink) { m.dst.start, m.target.cleanup.SizeLimited = 100, true }, Incomplete, []string{"target_deleted {0 100} {0 100}"}, ""},
 		"mirror deleted":            {func(m *memLink) { m.target.topicErr = kerr.UnknownTopicOrPartition }, Different, []string{"missing 100 {0 100} {0 0}[]"}, "does not exist"},
 		"source recreated":          {func(m *memLink) { m.source.id[0]++ }, Incomplete, []string{"no_map {0 100} {0 0}"}, "recreated"},
 		"source truncated":          {func(m *memLink) { m.src.recs, m.src.end = m.src.recs[:90], 90 }, Different, []string{"extra 10 {90 90} {90 100}[]"}, ""},
@@ -170,6 +181,13 @@ func TestRun_Cases(t *testing.T) {
 				t.Errorf("notes and error are %q, want %q", text, c.note)
 			}
 		})
+	}
+}
+
+func TestRun_EmptyTopicIsEqual(t *testing.T) {
+	t.Parallel()
+	if r := newMemLink(t).verify(Options{}); r.Result != Equal || len(r.Lanes) != 1 {
+		t.Errorf("%+v", r)
 	}
 }
 

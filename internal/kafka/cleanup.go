@@ -14,6 +14,8 @@ import (
 const (
 	keyCleanupPolicy   = "cleanup.policy"
 	keyDeleteRetention = "delete.retention.ms"
+	keyRetentionTime   = "retention.ms"
+	keyRetentionSize   = "retention.bytes"
 	keyRemoteStorage   = "remote.storage.enable"
 
 	cleanupsPerRequest = 500
@@ -27,6 +29,9 @@ type Cleanup struct {
 	Compacted       bool
 	DeleteRetention time.Duration
 	Tiered          bool
+	TimeLimited     bool // records are deleted after Retention
+	Retention       time.Duration
+	SizeLimited     bool  // records are deleted by size
 	Err             error // then the rest is zero
 }
 
@@ -36,7 +41,8 @@ func (c *Cluster) Cleanups(ctx context.Context, topics []string) map[string]Clea
 	defer cancel()
 	out := make(map[string]Cleanup, len(topics))
 	for chunk := range slices.Chunk(topics, cleanupsPerRequest) {
-		described, err := c.DescribeTopics(ctx, AnyBroker, chunk, keyCleanupPolicy, keyDeleteRetention, keyRemoteStorage)
+		described, err := c.DescribeTopics(ctx, AnyBroker, chunk, keyCleanupPolicy, keyDeleteRetention, keyRemoteStorage,
+			keyRetentionTime, keyRetentionSize)
 		for _, d := range described {
 			out[d.Name] = cleanupOf(d)
 		}
@@ -58,6 +64,14 @@ func cleanupOf(d Configs) Cleanup {
 		DeleteRetention: DefaultDeleteRetention}
 	if ms, err := strconv.ParseInt(values[keyDeleteRetention], 10, 64); err == nil {
 		c.DeleteRetention = time.Duration(min(ms, maxMillis)) * time.Millisecond
+	}
+	if strings.Contains(values[keyCleanupPolicy], "delete") {
+		ms, err := strconv.ParseInt(values[keyRetentionTime], 10, 64)
+		if c.TimeLimited = err == nil && ms >= 0; c.TimeLimited {
+			c.Retention = time.Duration(min(ms, maxMillis)) * time.Millisecond
+		}
+		size, err := strconv.ParseInt(values[keyRetentionSize], 10, 64)
+		c.SizeLimited = err == nil && size >= 0
 	}
 	return c
 }

@@ -57,8 +57,8 @@ it. --acknowledge compares nothing and needs only the target. The service compar
 links[].verify.every is set.
 
 Exit codes: 0 equal; 1 there are differences, or the comparison could not start; 5 no difference was
-found, but a partition could not be compared, --max-bytes was reached, or there was no record to
-compare.`,
+found, but a partition could not be compared, --max-bytes was reached, or no record was in the
+range to compare.`,
 		Example: `  lockstep verify dr
   lockstep verify dr --topics orders --since 24h
   lockstep verify dr --sample 1% --max-rate 20MiB/s -o json

@@ -1,0 +1,56 @@
+package verify
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"lockstep/internal/kafka"
+)
+
+// clockSkew is by how much a broker's clock may be ahead of this machine's.
+const clockSkew = time.Minute
+
+// checkHead reports as missing the source records whose copies the mirror has deleted, unless its retention explains that. A
+// resumed run leaves them to the failover verdict, which compares the log start offsets itself.
+func (l *lane) checkHead(ctx context.Context) error {
+	head, known := l.st.Head(l.dst.log.From, l.run.link.StartsEarliest)
+	lost := Range{max(l.src.log.From, l.src.since), min(head.From, l.src.log.To)}
+	// Below Turned, and after a failover, the mirror has had the retention of a primary.
+	if !known || !head.Deleted || lost.From >= lost.To || l.resumed || l.failedOver || l.dst.log.From <= l.st.Turned.Dst {
+		return nil
+	}
+	if expired, err := l.expired(ctx, lost.To); expired || err != nil {
+		return err
+	}
+	if l.run.o.Sample > 0 {
+		lost.To = min(lost.To, lost.From+sampleRangeLen)
+	}
+	l.out.NotCompared = slices.DeleteFunc(l.out.NotCompared, func(n NotCompared) bool {
+		return (n.Reason == NoMap || n.Reason == TargetDeleted) && n.Source.within(lost)
+	})
+	l.out.Source.From = lost.From
+	defer l.found.separate()
+	return l.srcLog.scan(ctx, lost, func(b batchAt) error {
+		if l.run.limited() {
+			return errLimit
+		}
+		return l.srcLog.damaged(l.run.codecs.Visit(b.Raw, func(r record) error {
+			if lost.holds(r.Offset) && !l.excusedOnSource(r.Offset) {
+				l.found.missing(newEntry(r), l.dst.log.From)
+			}
+			return nil
+		}))
+	})
+}
+
+// expired reports whether the mirror's retention may have deleted the copies of all source records below an offset.
+func (l *lane) expired(ctx context.Context, below int64) (bool, error) {
+	c := l.dst.cleanup
+	if c.Err != nil || c.SizeLimited || !c.TimeLimited {
+		return c.Err != nil || c.SizeLimited, nil
+	}
+	cutoff := max(0, time.Now().Add(clockSkew).Add(-c.Retention).UnixMilli())
+	firstKept := l.src.offset(l.src.cluster.ListOffsets(ctx, []kafka.Part{l.src.part}, cutoff, false))
+	return firstKept < 0 || firstKept >= below, l.src.err
+}
