@@ -50,7 +50,7 @@ func mayMirror(l config.Link, name string) bool {
 // StateLostRemedy says how a link resumes without its state topic.
 func StateLostRemedy(link string) string {
 	return "restart the service as lockstep run --adopt: it creates an empty state topic and compares records to find where each lane resumes, " +
-		"so nothing is copied twice. After a plain restart, lockstep topics adopt --match " + link + ":TOPIC does the same for one topic"
+		"so nothing is copied twice. After a plain restart, lockstep topics adopt --match " + link + ":TOPIC does the same for one topic; " + AdoptCopiesAgain
 }
 
 // AdoptCopiesAgain belongs to every remedy that leads to topics adopt without --match.
