@@ -168,6 +168,8 @@ func same(a, b any) bool {
 		return x.Equal(b.(Secret))
 	case []string:
 		return slices.Equal(x, b.([]string))
+	case *[]string:
+		return reflect.DeepEqual(a, b)
 	}
 	return a == b
 }

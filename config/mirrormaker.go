@@ -30,8 +30,9 @@ type MirrorMaker struct {
 	OffsetSyncs string `yaml:"offset_syncs" json:"offset_syncs"` // source, target
 	Separator   string `yaml:"separator" json:"separator"`       // between the parts of the topics' names; see Sep
 	// Policy is PolicyDefault or PolicyIdentity for a link that follows MirrorMaker 2's rules for cycles and heartbeats.
-	Policy string   `yaml:"policy" json:"policy"`
-	Skip   []string `yaml:"skip" json:"skip"`
+	Policy string `yaml:"policy" json:"policy"`
+	// Skip is nil if nothing is skipped. It is a pointer so that MirrorMaker stays comparable.
+	Skip *[]string `yaml:"skip" json:"skip"`
 	// CheckpointsTopic and OffsetSyncsTopic replace the names made from the clusters' names and the separator.
 	CheckpointsTopic string `yaml:"checkpoints_topic" json:"checkpoints_topic"`
 	OffsetSyncsTopic string `yaml:"offset_syncs_topic" json:"offset_syncs_topic"`
@@ -50,7 +51,7 @@ func (m MirrorMaker) Sep() string {
 
 // Writes reports whether the link writes one of the parts that mirrormaker.skip can name.
 func (m MirrorMaker) Writes(part string) bool {
-	return m.Topics && !slices.Contains(m.Skip, part) && (part != SourceHeartbeats || m.HasPolicy())
+	return m.Topics && (m.Skip == nil || !slices.Contains(*m.Skip, part)) && (part != SourceHeartbeats || m.HasPolicy())
 }
 
 // CopiesHeartbeats reports whether the link appends the heartbeats in a source topic to TargetTopic(topic). Such a topic has

@@ -108,6 +108,9 @@ func (l Link) original(topic string) (string, Exclusion, string) {
 func (l *loader) relateLinks() {
 	links := l.config.Links
 	for i := range links {
+		if m := &links[i].MirrorMaker; m.Skip != nil && len(*m.Skip) == 0 {
+			m.Skip = nil
+		}
 		if links[i].MirrorMaker.HasPolicy() {
 			links[i].clusters = l.clusters
 		}

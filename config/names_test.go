@@ -150,3 +150,19 @@ func TestReverse_RestoresGroupNames(t *testing.T) {
 		t.Error("groups.pipelines is not matched against the original names")
 	}
 }
+
+func TestMirrorMaker_SkipIsComparedByValue(t *testing.T) {
+	t.Parallel()
+	load := func(skip string) *Config {
+		return loadText(t, threeClusters+"  - {name: dr, source: A, target: B, topics: {include: [t]}, mirrormaker: {topics: true, skip: ["+skip+"]}}")
+	}
+	if changes := Diff(load("heartbeats"), load("heartbeats")); len(changes) > 0 {
+		t.Errorf("the same list differs: %v", changes)
+	}
+	if changes := Diff(load(""), load("heartbeats")); len(changes) != 1 {
+		t.Errorf("changes: %v", changes)
+	}
+	if _, ok := load("").Digest()["links[dr].mirrormaker.skip"]; ok {
+		t.Error("the default is in the digest, so nodes of the release would disagree")
+	}
+}

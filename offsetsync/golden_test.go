@@ -82,6 +82,7 @@ func goldenEntries(t *testing.T) map[string]statelog.Entry {
 	add("beat", s.PutBeat(ctx, Beat{Claim: "9f", Owner: "c1f0", Node: "n1", Seq: 77, At: goldenTime}))
 	add("term", s.PutTerm(ctx, model.Term{N: 9, PID: 4001, Epoch: 3, Owner: "c1f0"}))
 	add("stop", s.PutStop(ctx, Stop{ID: "run-1", By: "failover", Reason: "drill on the backup", At: goldenTime}))
+	add("stop_reversed", s.PutStop(ctx, Stop{ID: "run-1", By: "failover", Reason: "drill on the backup", At: goldenTime, Reversed: true}))
 	add("stop_lifted", s.PutStop(ctx, Stop{ID: "run-1", At: goldenTime, Lifted: true}))
 	add("seal", s.PutSeal(ctx, Seal{Lane: theLane, Term: model.Term{N: 9, PID: 4001, Epoch: 3, Owner: "c1f0"}, DstTopic: "staging.orders", Confirmed: true, Marker: 12_339, LeaderEpoch: 2, Way: "direct", At: goldenTime}))
 	return out

@@ -84,7 +84,7 @@ func TestWriter_WritesOnlyWhatIsNotSkipped(t *testing.T) {
 	all := []string{"B Acheckpointsinternal", "B mm2-offset-syncs.A.internal", "B heartbeats", "A heartbeats", "B Aheartbeats"}
 	src, dst := kafkatest.FakePair(t)
 	for i, part := range parts {
-		m := config.MirrorMaker{Topics: true, Policy: config.PolicyDefault, Skip: []string{part}, OffsetSyncsTopic: "mm2-offset-syncs.A.internal"}
+		m := config.MirrorMaker{Topics: true, Policy: config.PolicyDefault, Skip: &[]string{part}, OffsetSyncsTopic: "mm2-offset-syncs.A.internal"}
 		w := New(Options{Names: NamesOf(config.Link{Source: "A", Target: "B", MirrorMaker: m}), Src: dial(t, "A", src), Dst: dial(t, "B", dst), Writes: m.Writes})
 		var got []string
 		for _, b := range w.boards {
