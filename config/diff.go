@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -169,7 +170,7 @@ func same(a, b any) bool {
 	case []string:
 		return slices.Equal(x, b.([]string))
 	case *[]string:
-		return reflect.DeepEqual(a, b)
+		return slices.Equal(*cmp.Or(x, skipNothing), *cmp.Or(b.(*[]string), skipNothing))
 	}
 	return a == b
 }

@@ -24,6 +24,9 @@ const (
 
 var mirrorMakerParts = []string{Checkpoints, OffsetSyncs, Heartbeats, SourceHeartbeats, HeartbeatCopies}
 
+// skipNothing is the Skip of every loaded link without one, so that equal sections compare as equal.
+var skipNothing = &[]string{}
+
 // MirrorMaker says whether a link writes what MirrorMaker 2 would have written for its readers, and where.
 type MirrorMaker struct {
 	Topics      bool   `yaml:"topics" json:"topics"`
@@ -31,7 +34,7 @@ type MirrorMaker struct {
 	Separator   string `yaml:"separator" json:"separator"`       // between the parts of the topics' names; see Sep
 	// Policy is PolicyDefault or PolicyIdentity for a link that follows MirrorMaker 2's rules for cycles and heartbeats.
 	Policy string `yaml:"policy" json:"policy"`
-	// Skip is nil if nothing is skipped. It is a pointer so that MirrorMaker stays comparable.
+	// Skip may be nil. It is a pointer so that MirrorMaker stays comparable.
 	Skip *[]string `yaml:"skip" json:"skip"`
 	// CheckpointsTopic and OffsetSyncsTopic replace the names made from the clusters' names and the separator.
 	CheckpointsTopic string `yaml:"checkpoints_topic" json:"checkpoints_topic"`
@@ -51,7 +54,7 @@ func (m MirrorMaker) Sep() string {
 
 // Writes reports whether the link writes one of the parts that mirrormaker.skip can name.
 func (m MirrorMaker) Writes(part string) bool {
-	return m.Topics && (m.Skip == nil || !slices.Contains(*m.Skip, part)) && (part != SourceHeartbeats || m.HasPolicy())
+	return m.Topics && !slices.Contains(*cmp.Or(m.Skip, skipNothing), part) && (part != SourceHeartbeats || m.HasPolicy())
 }
 
 // CopiesHeartbeats reports whether the link appends the heartbeats in a source topic to TargetTopic(topic). Such a topic has

@@ -109,7 +109,7 @@ func (l *loader) relateLinks() {
 	links := l.config.Links
 	for i := range links {
 		if m := &links[i].MirrorMaker; m.Skip != nil && len(*m.Skip) == 0 {
-			m.Skip = nil
+			m.Skip = skipNothing
 		}
 		if links[i].MirrorMaker.HasPolicy() {
 			links[i].clusters = l.clusters
