@@ -187,7 +187,7 @@ func mirrorMakerKeys() []Key {
 			Allowed: "letters, digits, dots, underscores and hyphens, at most 20; empty only with mirrormaker.policy",
 			Help:    "Same as MirrorMaker 2's replication.policy.separator."},
 		{Path: "links[].mirrormaker.policy", Type: TypeText, Default: "", check: oneOf(PolicyDefault, PolicyIdentity), Allowed: "default, identity, or empty",
-			Help: "Replication policy whose rules for cycles and heartbeats apply; default also needs topics.rename."},
+			Help: "Replication policy whose rules for cycles, heartbeats and new mirrors' configs apply; default also needs topics.rename."},
 		{Path: "links[].mirrormaker.skip", Type: TypeList, Default: "", check: oneOf(mirrorMakerParts...),
 			Allowed: "a list of " + strings.Join(mirrorMakerParts, ", "), Help: "What not to write."},
 		{Path: "links[].mirrormaker.checkpoints_topic", Type: TypeText, Default: "", check: checkMirrorMakerTopic,

@@ -51,6 +51,21 @@ func TestConfigs_BrokerDefaultsDiffer(t *testing.T) {
 	kafkatest.MustEqual(t, src, dst, same(topics...))
 }
 
+// MirrorMaker 2 creates a mirror with the source's configs even if it does not sync them. A failover leaves them.
+func TestConfigs_NotSyncedUnderAPolicy(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	src, dst := pair(t)
+	want := map[string]string{"cleanup.policy": "compact,delete", "retention.ms": "9000000000"}
+	topic := kafkatest.Topic(t, src, kafkatest.TopicOptions{Configs: want})
+	kafkatest.Produce(t, src, topic, 0, []*kgo.Record{{Key: []byte("k"), Value: []byte("v")}})
+	s := newService(t, linkBetween(src, dst, []string{topic}, "configs: {sync: false}", "mirrormaker: {policy: identity}")).start()
+	s.equal(src, dst, topic)
+	hasConfigs(t, dst, topic, want)
+	s.command("failover", "run", s.link(), "--planned", "--quiet", "0.5", "--yes").want(t, 0)
+	hasConfigs(t, dst, topic, want)
+}
+
 // In a chain A -> B -> C, C is promoted with A's configs when A and B are gone.
 func TestConfigs_Chain(t *testing.T) {
 	kafkatest.Long(t)

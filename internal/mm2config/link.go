@@ -137,9 +137,6 @@ func (b *linkBuilder) metadata() {
 
 	on, from := k.task("sync.topic.configs", true)
 	b.set(from, "configs.sync", strconv.FormatBool(on))
-	if !on {
-		from.warn("unlike MirrorMaker 2, Lockstep then also creates new mirrors without the source's configs")
-	}
 	from = k.first("config.properties.exclude", "config.properties.blacklist")
 	b.setList(from, "configs.exclude", k.patterns(from, defaultConfigExclude...)).unlessGiven(from, mirrorMakerDefault)
 	b.set(nil, "configs.retention", "source").Comment = "as MirrorMaker 2 does; with open, mirrors keep each record as long as the source does"
