@@ -475,7 +475,7 @@ links:
       # Default: .. Variable: LOCKSTEP_LINKS__<N>__MIRRORMAKER__SEPARATOR.
       # Reload: automatic link restart.
       separator: .
-      # Replication policy whose rules for cycles and heartbeats apply; default also needs topics.rename.
+      # Replication policy whose rules for cycles, heartbeats and new mirrors' configs apply; default also needs topics.rename.
       # Allowed: default, identity, or empty.
       # Default: empty. Variable: LOCKSTEP_LINKS__<N>__MIRRORMAKER__POLICY.
       # Reload: automatic link restart.

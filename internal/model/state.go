@@ -65,7 +65,7 @@ func Remedy(r Reason, l Lane) string {
 	switch r {
 	case ReasonNone:
 	case ReasonNotEmpty:
-		return "if the target's records are an earlier copy of the source, lockstep topics adopt " + topic + " --match resumes after it (run --adopt does so for all topics); " +
+		return "if the target's records are an earlier copy of the source, lockstep topics adopt " + topic + " --match resumes after it; lockstep run --adopt does so for all topics; " +
 			"otherwise lockstep topics adopt " + topic + " appends after them, or give the topic another name there with topics.rename"
 	case ReasonOtherLink, ReasonCycle:
 		return "leave the topic out of one of the two links with topics.exclude, or rename it with topics.rename; the lane resumes automatically"
