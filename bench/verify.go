@@ -25,16 +25,16 @@ type verification struct {
 	RSS      float64 `json:"rss_bytes"`               // peak
 }
 
-// verifications measures the backlogs of the near cases, and a compacted topic.
+// verifications measures the backlogs of the near cases and of two with a distant source, and a compacted topic.
 func (s *stage) verifications(ctx context.Context) (out []verification, err error) {
 	for _, c := range throughputCases() {
-		if c.src != near || c.dst != near {
+		if (c.src != near || c.dst != near) && c.name != "source-far-50k" && c.name != "capped-source" {
 			continue
 		}
 		v := verification{Name: c.name}
 		var rates, copyRates []float64
 		for round := 1; round <= s.rounds; round++ {
-			j, copied, err := s.copyAll(ctx, c.backlog, fmt.Sprintf("%s-%s-%d", caseVerify, c.name, round))
+			j, copied, err := s.copyAll(ctx, c, fmt.Sprintf("%s-%s-%d", caseVerify, c.name, round))
 			if err != nil {
 				return nil, err
 			}
@@ -54,11 +54,12 @@ func (s *stage) verifications(ctx context.Context) (out []verification, err erro
 }
 
 // copyAll has Lockstep copy a whole backlog, and measures that as a throughput case does.
-func (s *stage) copyAll(ctx context.Context, b *backlog, label string) (*job, run, error) {
+func (s *stage) copyAll(ctx context.Context, c throughputCase, label string) (*job, run, error) {
+	b := c.backlog
 	if _, err := s.load(ctx, b); err != nil {
 		return nil, run{}, err
 	}
-	j, err := s.plan(ctx, lockstep, task{label: label, topics: b.topic, partitions: b.partitions})
+	j, err := s.plan(ctx, lockstep, task{label: label, topics: b.topic, partitions: b.partitions, src: c.src, dst: c.dst})
 	if err != nil {
 		return nil, run{}, err
 	}

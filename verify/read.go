@@ -19,7 +19,8 @@ import (
 
 const (
 	// fetchBudget is shared by the fetches of all active lanes from one cluster. Each lane holds two responses of each cluster.
-	fetchBudget   = 8 << 20
+	fetchBudget   = 16 << 20
+	largestFetch  = 8 << 20
 	smallestFetch = 64 << 10
 	// guessedRecord is the size of a record as long as none was fetched.
 	guessedRecord = 512
@@ -131,7 +132,7 @@ func (r *reader) fetchAhead(ctx context.Context, offset int64, committed bool) {
 	go func() { ahead <- r.fetch(ctx, offset, size, committed) }()
 }
 
-func (r *run) fetchShare() int64 { return fetchBudget / max(1, r.active.Load()) }
+func (r *run) fetchShare() int64 { return min(fetchBudget/max(1, r.active.Load()), largestFetch) }
 
 // size returns how much to fetch: about what is left to read, within the lane's share of the memory and of the limits.
 func (r *reader) size(offset int64) int32 {

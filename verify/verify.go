@@ -22,7 +22,7 @@ import (
 
 const (
 	// lanesAtOnce is how many lanes are compared at the same time.
-	lanesAtOnce = 8
+	lanesAtOnce = 16
 	// maxDecompressed is the copy's limit, so that every batch that was copied can be compared.
 	maxDecompressed = 1 << 30
 	progressEvery   = 200 * time.Millisecond

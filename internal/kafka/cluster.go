@@ -60,8 +60,8 @@ type Cluster struct {
 	connections          *connections
 	logins               *failedLogins
 
-	commits      ways
-	capabilities atomic.Pointer[Capabilities] // nil until they were asked for
+	commits, bulk ways
+	capabilities  atomic.Pointer[Capabilities] // nil until they were asked for
 
 	mu      sync.Mutex             // guards the fields below
 	leaders map[partKey]leaderInfo // for ReadAt only; a wrong entry costs one repetition
@@ -112,10 +112,11 @@ func (c *Cluster) dialRoles() (err error) {
 	if c.admin, err = c.NewClient("admin"); err != nil {
 		return err
 	}
-	c.commits.all = []*way{{cl: c.admin}}
+	c.commits.all, c.commits.most = []*way{{cl: c.admin}}, commitWays
 	if c.read, err = c.NewClient("read"); err != nil {
 		return err
 	}
+	c.bulk.all, c.bulk.most = []*way{{cl: c.read}}, bulkWays
 	c.produce, err = c.NewClient("produce")
 	return err
 }
@@ -187,6 +188,7 @@ func (c *Cluster) clientID() string {
 // Close closes the cluster's own clients. What NewFetch and NewClient returned stays open, but its tokens are not renewed.
 func (c *Cluster) Close() {
 	c.commits.close()
+	c.bulk.close()
 	for _, cl := range []*kgo.Client{c.admin, c.read, c.produce} {
 		if cl != nil {
 			cl.Close()

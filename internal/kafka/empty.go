@@ -51,7 +51,7 @@ func (c *Cluster) retryEmpty(ctx context.Context, reads map[Part]Read, committed
 	}
 	for try := 0; try < emptyRetries && len(empty) > 0; try++ {
 		wait, began := min(firstWait<<try, longestWait), time.Now()
-		got := c.readLeaders(ctx, empty, committed, wait)
+		got := c.readLeaders(ctx, c.read, empty, committed, wait)
 		if ctx.Err() != nil {
 			break
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/model"
@@ -49,19 +50,23 @@ func (c *Cluster) ReadAt(ctx context.Context, p Part, off int64, maxBytes int32,
 // whose first batch does not fit. Such a partition is missing from the result and has to be read again. At least one partition
 // is always in the result.
 func (c *Cluster) ReadMany(ctx context.Context, reads map[Part]Read, committed bool) map[Part]Fetched {
+	return c.readMany(ctx, c.read, reads, committed)
+}
+
+func (c *Cluster) readMany(ctx context.Context, cl *kgo.Client, reads map[Part]Read, committed bool) map[Part]Fetched {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
-	out := c.readLeaders(ctx, reads, committed, 0)
+	out := c.readLeaders(ctx, cl, reads, committed, 0)
 	c.retryEmpty(ctx, reads, committed, out)
 	return out
 }
 
 // readLeaders fetches from the partitions' leaders, again where a leader has moved. A broker may wait that long for records.
-func (c *Cluster) readLeaders(ctx context.Context, reads map[Part]Read, committed bool, wait time.Duration) map[Part]Fetched {
+func (c *Cluster) readLeaders(ctx context.Context, cl *kgo.Client, reads map[Part]Read, committed bool, wait time.Duration) map[Part]Fetched {
 	out := make(map[Part]Fetched, len(reads))
 	todo := slices.Collect(maps.Keys(reads))
 	for try := 0; try <= rounds && len(todo) > 0 && (try == 0 || ctx.Err() == nil); try++ {
-		got := c.readOnce(ctx, todo, reads, committed, wait)
+		got := c.readOnce(ctx, cl, todo, reads, committed, wait)
 		for _, p := range todo {
 			delete(out, p)
 		}
@@ -89,14 +94,14 @@ func leaderInDoubt(err error, try int) bool {
 }
 
 // readOnce sends one fetch to each leader. Partitions that did not fit are missing from the result.
-func (c *Cluster) readOnce(ctx context.Context, parts []Part, reads map[Part]Read, committed bool, wait time.Duration) map[Part]Fetched {
+func (c *Cluster) readOnce(ctx context.Context, cl *kgo.Client, parts []Part, reads map[Part]Read, committed bool, wait time.Duration) map[Part]Fetched {
 	out := make(map[Part]Fetched, len(parts))
 	byBroker, lost := c.cachedLeaders(ctx, parts)
 	for p, err := range lost {
 		out[p] = Fetched{kmsg.NewFetchResponseTopicPartition(), err}
 	}
 	fetch := func(ctx context.Context, broker int32, parts []located) (map[Part]Fetched, error) {
-		resp, err := c.read.Broker(int(broker)).Request(ctx, readManyRequest(parts, reads, committed, wait))
+		resp, err := cl.Broker(int(broker)).Request(ctx, readManyRequest(parts, reads, committed, wait))
 		if err != nil {
 			return nil, err
 		}

@@ -6,11 +6,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// maxWays is over how many connections commits go to one broker at most: it serves one request of a connection at a time.
-const maxWays = 4
+// The most connections to one broker, which serves one request of a connection at a time.
+const (
+	commitWays = 4
+	bulkWays   = 16
+)
 
 // ways are clients for requests that are many at a time. The first one is there, the others are made when they are needed.
 type ways struct {
+	most int
+
 	mu    sync.Mutex // guards the fields below
 	all   []*way
 	ended bool
@@ -32,7 +37,7 @@ func (w *ways) take(make func() (*kgo.Client, error)) *way {
 			least = o
 		}
 	}
-	if least.busy > 0 && len(w.all) < maxWays && !w.ended {
+	if least.busy > 0 && len(w.all) < w.most && !w.ended {
 		if cl, err := make(); err == nil { // without it the others do
 			least = &way{cl: cl}
 			w.all = append(w.all, least)

@@ -14,7 +14,7 @@ func TestWays_LeastBusyAndNoMoreThanNeeded(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer first.Close()
-	w := &ways{all: []*way{{cl: first}}}
+	w := &ways{most: commitWays, all: []*way{{cl: first}}}
 	dial := func() (*kgo.Client, error) { return kgo.NewClient() }
 	for range 5 { // one after the other
 		o := w.take(dial)
@@ -24,11 +24,11 @@ func TestWays_LeastBusyAndNoMoreThanNeeded(t *testing.T) {
 		w.give(o)
 	}
 	var taken []*way
-	for range 3 * maxWays {
+	for range 3 * commitWays {
 		taken = append(taken, w.take(dial))
 	}
-	if len(w.all) != maxWays {
-		t.Errorf("%d clients, want %d", len(w.all), maxWays)
+	if len(w.all) != commitWays {
+		t.Errorf("%d clients, want %d", len(w.all), commitWays)
 	}
 	for _, o := range w.all {
 		if o.busy != 3 {
@@ -39,7 +39,7 @@ func TestWays_LeastBusyAndNoMoreThanNeeded(t *testing.T) {
 		w.give(o)
 	}
 	w.close()
-	w = &ways{all: []*way{{cl: first, busy: 1}}}
+	w = &ways{most: commitWays, all: []*way{{cl: first, busy: 1}}}
 	if o := w.take(func() (*kgo.Client, error) { return nil, errors.New("refused") }); o.cl != first {
 		t.Error("without a further client the first one is not used")
 	}

@@ -120,7 +120,8 @@ func (m *Matcher) match(ctx context.Context, r replicator.MatchRequest, dstEnd i
 func (m *Matcher) logs(ctx context.Context, r replicator.MatchRequest, dstEnd int64) (src, dst adopt.Log, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	src, dst = adopt.Log{Cluster: m.src, Part: srcPart(r)}, adopt.Log{Cluster: m.dst, Part: dstPart(r), End: dstEnd}
+	src = adopt.Log{Cluster: kafka.Bulk{Cluster: m.src}, Part: srcPart(r)}
+	dst = adopt.Log{Cluster: kafka.Bulk{Cluster: m.dst}, Part: dstPart(r), End: dstEnd}
 	list := func(l adopt.Log, at int64) int64 {
 		o := l.Cluster.ListOffsets(ctx, []kafka.Part{l.Part}, at, false)[l.Part]
 		if o.Err != nil {

@@ -10,8 +10,9 @@ import (
 
 // Verify compares the records of a link's source and target. The caller runs View.
 func (l *State) Verify(ctx context.Context, src *kafka.Cluster, link config.Link, o verify.Options) (verify.Report, error) {
-	return verify.Run(ctx, verify.Link{Name: link.Name, Source: src, Target: l.Dst, State: l.View, Uncommitted: link.Isolation == "read_uncommitted",
-		StartsEarliest: link.StartsEarliest(), Selects: func(topic string) bool { ok, _ := link.Selects(topic); return ok }}, o)
+	return verify.Run(ctx, verify.Link{Name: link.Name, Source: kafka.Bulk{Cluster: src}, Target: kafka.Bulk{Cluster: l.Dst}, State: l.View,
+		Uncommitted: link.Isolation == "read_uncommitted", StartsEarliest: link.StartsEarliest(),
+		Selects: func(topic string) bool { ok, _ := link.Selects(topic); return ok }}, o)
 }
 
 // Verify is [State.Verify] for a link of the configuration.
