@@ -104,22 +104,53 @@ func TestAdopt_RunningMirrorMaker(t *testing.T) {
 	kafkatest.Long(t)
 	for policy, mirror := range map[string]string{"DefaultReplicationPolicy": "primary.orders", "IdentityReplicationPolicy": "orders"} {
 		t.Run(policy, func(t *testing.T) {
-			o := kafkatest.SharedOptions(kafkatest.Kafka4, 1)
-			both := kafkatest.StartAll(t, o, o)
-			x := &takeoverScene{t: t, src: both[0], dst: both[1], file: filepath.Join(t.TempDir(), "mm2.properties"), mirror: mirror, some: sequel()}
-			text := fmt.Sprintf(takeoverProperties, strings.Join(x.src.Brokers(), ","), strings.Join(x.dst.Brokers(), ","), policy)
-			if err := os.WriteFile(x.file, []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			x.takeOver(policy)
+			newTakeoverScene(t, policy, mirror, "").takeOver(policy)
 		})
 	}
 }
 
+func newTakeoverScene(t *testing.T, policy, mirror, more string) *takeoverScene {
+	o := kafkatest.SharedOptions(kafkatest.Kafka4, 1)
+	both := kafkatest.StartAll(t, o, o)
+	x := &takeoverScene{t: t, src: both[0], dst: both[1], file: filepath.Join(t.TempDir(), "mm2.properties"), mirror: mirror, some: sequel()}
+	text := fmt.Sprintf(takeoverProperties, strings.Join(x.src.Brokers(), ","), strings.Join(x.dst.Brokers(), ","), policy)
+	if err := os.WriteFile(x.file, []byte(text+more), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	kafkatest.Topic(t, x.src, kafkatest.TopicOptions{Name: "orders", Partitions: ordersPartitions})
+	x.write(2000)
+	return x
+}
+
+// With exactly-once, the mirror holds MirrorMaker 2's transactions and markers, and no duplicate.
+func TestAdopt_ExactlyOnceMirrorMaker(t *testing.T) {
+	kafkatest.Long(t)
+	const policy = "DefaultReplicationPolicy"
+	x := newTakeoverScene(t, policy, "primary.orders", "backup.exactly.once.source.support = enabled\nprimary.consumer.isolation.level = read_committed\n")
+	commitAt(t, x.src, "behind", "orders", 0, 150)
+	s, mirrorMaker := x.service(), x.startMirrorMaker()
+	kafkatest.Eventually(t, mirrorMakerPatience, func() (bool, string) {
+		return committedAt(t, x.dst, "behind", x.mirror, 0) >= 0, "MirrorMaker 2 has not synced the group"
+	})
+	x.writeUntil(50)
+	mirrorMaker.kill(t)
+	if !slices.ContainsFunc(kafkatest.Headers(t, x.dst, x.mirror, 0, 0), kafkatest.Batch.Control) {
+		t.Fatal("MirrorMaker 2 has used no transaction")
+	}
+	x.write(20)
+	kafkatest.Eventually(t, mirrorMakerPatience, func() (bool, string) {
+		plan := x.plan(s, 0, 3)
+		return plan[0].Refused == "" && plan[1].Refused == "", fmt.Sprintf("%+v", plan)
+	})
+	x.start(s)
+	s.copied(x.src, "orders")
+	kafkatest.MustEqual(t, x.src, x.dst, []kafkatest.Pair{{Src: "orders", Dst: x.mirror}})
+	awaitCommitted(t, x.dst, "behind", x.mirror, 0, readTakenOver(t, x.src, x.dst, "orders", x.mirror, 0).lastCopy(150), 30*time.Second)
+	s.command("verify", s.link()).want(t, 0).says(t, "no difference")
+}
+
 func (x *takeoverScene) takeOver(policy string) {
 	t, src, dst := x.t, x.src, x.dst
-	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders", Partitions: ordersPartitions})
-	x.write(2000)
 	groups := map[string]int64{"behind": 150, "replayed": 1900}
 	for group, at := range groups {
 		commitAt(t, src, group, "orders", 0, at)

@@ -117,10 +117,10 @@ func TestProperty_CompactedByLatestValue(t *testing.T) {
 			continue
 		}
 		i := max(0, len(m.dst.recs)-1-r.IntN(keys))
-		key := string(m.dst.recs[i].key)
+		key := m.dst.recs[i].key
 		m.dst.recs = slices.Delete(m.dst.recs, i, i+1)
 		want := int64(0)
-		if !superseded[key] && m.src.latestValues()[key] != m.dst.latestValues()[key] {
+		if !superseded[string(key)] && m.src.latestValues()[string(key)] != m.dst.latestValues()[string(key)] {
 			want = 1
 			differences++
 		}

@@ -34,7 +34,7 @@ const (
 	DefaultSecrets  = "/etc/lockstep/secrets"
 )
 
-// FailbackVariable, set to true, adds an idle reverse link to each link. That is not the default, because a reverse link needs
+// FailbackVariable adds an idle reverse link to each link when it is true. That is not the default, because a reverse link needs
 // write access to the source, which MirrorMaker 2's user may lack.
 const FailbackVariable = "LOCKSTEP_MM2_FAILBACK"
 
