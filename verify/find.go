@@ -8,6 +8,8 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
@@ -179,9 +181,18 @@ func describe(ctx context.Context, c *remote, all []*partition) ([]*partition, e
 		}
 	}
 	parts := partsOf(found)
-	cleanups, starts, ends := c.Cleanups(ctx, topics), c.ListOffsets(ctx, parts, kafka.AtStart, false), c.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	var cleanups map[string]kafka.Cleanup
+	var starts map[kafka.Part]kafka.Offset
+	var wg sync.WaitGroup
+	wg.Go(func() { cleanups = c.Cleanups(ctx, topics) })
+	wg.Go(func() { starts = c.ListOffsets(ctx, parts, kafka.AtStart, false) })
+	asked := time.Now()
+	ends := c.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	c.roundTrip = min(time.Since(asked), 30*nearby)
+	wg.Wait()
 	for _, p := range found {
-		p.cleanup, p.log = cleanups[p.part.Topic], Range{p.offset(starts), p.offset(ends)}
+		start := p.offset(starts)
+		p.cleanup, p.log = cleanups[p.part.Topic], Range{start, max(start, p.offset(ends))}
 	}
 	return found, nil
 }

@@ -18,9 +18,11 @@ import (
 )
 
 const (
-	// fetchBudget is shared by the fetches of all active lanes from one cluster. Each lane holds two responses of each cluster.
-	fetchBudget   = 16 << 20
-	largestFetch  = 8 << 20
+	// fetchBudget is shared by the fetches of all active lanes from both clusters. Each lane holds two responses of each cluster.
+	fetchBudget  = 40 << 20
+	largestFetch = 10 << 20
+	// nearby is added to both round trips when they divide the budget, so that neither cluster gets too little.
+	nearby        = 10 * time.Millisecond
 	smallestFetch = 64 << 10
 	// guessedRecord is the size of a record as long as none was fetched.
 	guessedRecord = 512
@@ -38,6 +40,7 @@ const (
 // remote is a cluster, and whether it is reachable.
 type remote struct {
 	Cluster
+	roundTrip time.Duration // of a request for offsets; set before the first fetch
 
 	mu           sync.Mutex // guards the fields below
 	failingSince time.Time  // zero after a fetch that got a response
@@ -113,7 +116,7 @@ func (r *reader) ReadAt(ctx context.Context, _ kafka.Part, offset int64, maxByte
 		r.last = got
 	}
 	// A batch larger than the fetch comes whole, and takes the memory of the next response too.
-	if next := r.last.offsets.To; next > offset && int64(len(r.last.got.RecordBatches)) <= 2*r.run.fetchShare() {
+	if next := r.last.offsets.To; next > offset && int64(len(r.last.got.RecordBatches)) <= 2*r.fetchShare() {
 		r.fetchAhead(ctx, next, committed)
 	}
 	return r.last.got, r.last.err
@@ -132,7 +135,11 @@ func (r *reader) fetchAhead(ctx context.Context, offset int64, committed bool) {
 	go func() { ahead <- r.fetch(ctx, offset, size, committed) }()
 }
 
-func (r *run) fetchShare() int64 { return min(fetchBudget/max(1, r.active.Load()), largestFetch) }
+// fetchShare returns the reader's part of the budget. The more distant cluster needs larger fetches for the same rate.
+func (r *reader) fetchShare() int64 {
+	part := float64(r.p.cluster.roundTrip+nearby) / float64(r.run.src.roundTrip+r.run.dst.roundTrip+2*nearby)
+	return min(int64(part*fetchBudget)/max(1, r.run.active.Load()), largestFetch)
+}
 
 // size returns how much to fetch: about what is left to read, within the lane's share of the memory and of the limits.
 func (r *reader) size(offset int64) int32 {
@@ -140,7 +147,7 @@ func (r *reader) size(offset int64) int32 {
 	if n := r.last.offsets.Len(); n > 0 {
 		perRecord = int64(len(r.last.got.RecordBatches))/n + 1
 	}
-	size := min(min(r.until-offset, fetchBudget)*perRecord*5/4, r.run.fetchShare())
+	size := min(min(r.until-offset, fetchBudget)*perRecord*5/4, r.fetchShare())
 	for _, limit := range []int64{r.run.o.MaxBytes, r.run.o.BytesPerSecond} {
 		if limit > 0 {
 			size = min(size, limit/(2*lanesAtOnce))
