@@ -78,9 +78,11 @@ func (l *lane) start() point {
 	if from >= first.src {
 		return l.retained(l.at(from))
 	}
-	// Trimming removes the map of what the target has deleted.
-	l.skip(NotCompared{Reason: NoMap, Source: Range{from, min(first.src, l.src.log.To)},
-		Detail: "before the offset map starts: never copied by this link, or deleted on the target"})
+	why := "never copied by this link, or deleted on the target" // trimming removes the map of what the target has deleted
+	if l.m.HasUnmapped() {
+		why = "copied by another program before the topic was adopted"
+	}
+	l.skip(NotCompared{Reason: NoMap, Source: Range{from, min(first.src, l.src.log.To)}, Detail: "before the offset map starts: " + why})
 	return l.retained(first)
 }
 
