@@ -53,8 +53,8 @@ $(NFPM):
 # The gate. It leaves out the tests that call kafkatest.Long. Simulations and bulk data run without the race detector,
 # which makes them ten times slower and has little concurrency to check there. The tests in e2e and releasetest build
 # lockstep themselves, which go test's cache cannot see.
-NO_RACE := ^Test(World_|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|Backlog_HasTheStatedShape)
-NO_RACE_PACKAGES := ./replicator ./cluster ./checkpoint ./checkpoint/reset ./bench
+NO_RACE := ^Test(World_|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|Backlog_HasTheStatedShape|Property_(OneFault|Compacted))
+NO_RACE_PACKAGES := ./replicator ./cluster ./checkpoint ./checkpoint/reset ./bench ./verify
 GATE = go test -vet=off -p $(TEST_P) -timeout 10m $(TESTFLAGS)
 # Property tests draw the same cases each time, so that the gate judges the change. RAPID_SEED=0 draws other ones.
 test: export RAPID_SEED ?= 1

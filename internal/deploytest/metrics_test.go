@@ -31,16 +31,18 @@ func documented(t *testing.T) map[string]family {
 		"process_cpu_seconds_total":     {counter: true},
 		"process_resident_memory_bytes": {},
 	}
-	for _, m := range metricRow.FindAllStringSubmatch(readFile(t, root+"/docs/http.md"), -1) {
+	page := readFile(t, root+"/docs/http.md")
+	_, ofProcess, _ := strings.Cut(page, "| metric of the process |")
+	for _, m := range metricRow.FindAllStringSubmatch(page, -1) {
 		f := family{labels: map[string]bool{"link": true}, counter: strings.HasSuffix(m[1], "_total"), histogram: strings.Contains(m[3], "(histogram)")}
-		if strings.Contains(m[2], "no `link`") {
+		if strings.Contains(ofProcess, m[0]) {
 			delete(f.labels, "link")
 		}
 		if strings.Contains(m[2], "lane") {
 			maps.Copy(f.labels, set("topic", "partition"))
 		}
 		for _, q := range quoted.FindAllStringSubmatch(m[2], -1) {
-			f.labels[q[1]] = f.labels[q[1]] || q[1] != "link"
+			f.labels[q[1]] = true
 		}
 		out[m[1]] = f
 	}

@@ -65,8 +65,8 @@ func Remedy(r Reason, l Lane) string {
 	switch r {
 	case ReasonNone:
 	case ReasonNotEmpty:
-		return "if the target's records are an earlier copy of the source, lockstep topics adopt " + topic + " --match resumes after it; lockstep run --adopt does so for all topics; " +
-			"otherwise lockstep topics adopt " + topic + " appends after them, or give the topic another name there with topics.rename"
+		return "if the target holds an earlier copy of the source, restart with run --adopt, or use lockstep topics adopt " + topic + " --match; " +
+			"otherwise lockstep topics adopt " + topic + " appends after its records, or topics.rename gives the mirror another name"
 	case ReasonOtherLink, ReasonCycle:
 		return "leave the topic out of one of the two links with topics.exclude, or rename it with topics.rename; the lane resumes automatically"
 	case ReasonRecreated:
