@@ -59,10 +59,10 @@ func TestCommands_Output(t *testing.T) {
 	s.command("gaps").want(t, 0).says(t, "FROM")
 	rows(t, s.command("gaps", "-o", "csv"), 0)
 	s.command("gaps", "-o", "json").want(t, 0).says(t, `"gaps": []`)
-	s.command("validate").want(t, 0).says(t, "cluster primary", "cluster backup", "has the right settings", "1 topic with 2 partitions", "no other writer", "safe: yes")
+	s.validated().want(t, 0).says(t, "cluster primary", "cluster backup", "has the right settings", "1 topic with 2 partitions", "no other writer", "safe: yes")
 	s.command("validate", "-o", "json").want(t, 0).says(t, `"schema": 1`, `"checks"`)
 	// Permissions of both clusters are among the rows. On a busy machine a cluster can seem far: a warning and its remedy.
-	checks := s.command("validate", "-o", "csv")
+	checks := s.validated("-o", "csv")
 	rows(t, checks, 14+2*strings.Count(checks.stdout, " socket buffers,warning,"))
 	s.refusals(t, lane)
 	s.overHTTP(t)
@@ -226,4 +226,14 @@ func TestCommands_ClusterNotThere(t *testing.T) {
 			t.Errorf("want exit code 1 or 4, the cluster and its address: %s", r)
 		}
 	}
+}
+
+// validated runs validate once no other test is creating or deleting a state topic, which it rightly warns of.
+func (s *service) validated(args ...string) (r result) {
+	s.t.Helper()
+	kafkatest.Eventually(s.t, copyPatience, func() (bool, string) {
+		r = s.command(append([]string{"validate"}, args...)...)
+		return !strings.Contains(r.stdout, "cannot be read at present"), r.stdout
+	})
+	return r
 }

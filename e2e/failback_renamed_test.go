@@ -195,6 +195,7 @@ func TestFailback_RestoresRenamedTopics(t *testing.T) {
 		}
 		s.stopsAs(topic, 0, string(model.ReasonSourceDeleted))
 		s.command("failback", "run", s.link(), "--topics", exactly(topic), "--yes").show(t).want(t, 0)
+		kafkatest.AwaitApplied(t, c)
 		if now := settingsOf(t, c, []string{topic}); !slices.Equal(now, settings) {
 			t.Errorf("the settings were %q and are %q", settings, now)
 		}
