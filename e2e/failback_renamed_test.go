@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"lockstep/api"
@@ -211,5 +212,8 @@ func TestFailback_RestoresRenamedTopics(t *testing.T) {
 	r.serve(false, func() { r.run("failback", "run", r.forth.link()) })
 	restore(r.back, r.dst, r.groupThere, tripPrefix+r.topics[1])
 	r.serve(false, func() {})
+	if log := r.forth.now().log(); strings.Contains(log, "split_brain") {
+		t.Errorf("restored records count as another producer's:\n%s", log)
+	}
 	r.forth.stop()
 }

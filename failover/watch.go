@@ -50,6 +50,9 @@ func NewWatch(src *kafka.Cluster, view *offsetsync.View, runs *Journal, link str
 // Look returns the first record that it finds which was written since a stop, to a topic that the stop has ended; nil when there is
 // none, or a failback has turned the link round. A source that does not answer is an error.
 func (w *Watch) Look(ctx context.Context, stop offsetsync.Stop) (*Intruder, error) {
+	if run, ok := w.runs.Run(stop.ID); ok && run.Plan.Kind == model.KindFailback {
+		return nil, nil // the restore of deleted topics writes to them itself
+	}
 	cursors := w.cursors(stop)
 	if len(cursors) == 0 || w.runs.Returning(stop) {
 		return nil, nil
