@@ -133,8 +133,6 @@ type Manager struct {
 	source    replacement
 }
 
-const maxDecompressed = 1 << 30
-
 // New returns a manager; Run starts it. It does no I/O.
 func New(opt Options) (*Manager, error) {
 	if opt.Logger == nil {
@@ -143,7 +141,7 @@ func New(opt Options) (*Manager, error) {
 	if opt.Now == nil {
 		opt.Now = time.Now
 	}
-	codecs, err := batch.NewCodecs(maxDecompressed)
+	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {
 		return nil, fmt.Errorf("set up codecs: %w", err)
 	}

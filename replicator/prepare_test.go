@@ -27,7 +27,7 @@ func TestLane_EveryStoredFormat(t *testing.T) {
 		}
 		files = append(files, found...)
 	}
-	codecs, err := batch.NewCodecs(maxDecompressed)
+	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {
 		t.Fatal(err)
 	}

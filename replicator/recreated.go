@@ -47,7 +47,7 @@ func CompareSources(ctx context.Context, src, dst *kafka.Cluster, copies []Copy)
 	if len(copies) == 0 {
 		return out
 	}
-	codecs, err := batch.NewCodecs(maxDecompressed)
+	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {
 		return slices.Repeat([]Comparison{{Err: err}}, len(copies))
 	}

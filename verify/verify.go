@@ -22,10 +22,8 @@ import (
 
 const (
 	// lanesAtOnce is how many lanes are compared at the same time.
-	lanesAtOnce = 16
-	// maxDecompressed is the copy's limit, so that every batch that was copied can be compared.
-	maxDecompressed = 1 << 30
-	progressEvery   = 200 * time.Millisecond
+	lanesAtOnce   = 16
+	progressEvery = 200 * time.Millisecond
 )
 
 // ErrTopics is wrapped by the error for an entry of Options.Topics that selects nothing.
@@ -92,7 +90,7 @@ func Run(ctx context.Context, link Link, o Options) (Report, error) {
 }
 
 func newRun(link Link, o Options) (*run, error) {
-	codecs, err := batch.NewCodecs(maxDecompressed)
+	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {
 		return nil, err
 	}

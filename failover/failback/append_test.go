@@ -35,7 +35,7 @@ func TestAppender_FrozenTryIsShutOut(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		codecs, err := batch.NewCodecs(maxDecompressed)
+		codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -105,11 +105,8 @@ type job struct {
 	hold   *failover.Hold // nil in a plan
 }
 
-// maxDecompressed bounds what one batch may take in memory.
-const maxDecompressed = 1 << 30
-
 func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, error) {
-	codecs, err := batch.NewCodecs(maxDecompressed)
+	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {
 		return nil, err
 	}

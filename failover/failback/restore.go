@@ -67,7 +67,7 @@ func (o Options) newRestore(ctx context.Context, patterns []string) (*failover.J
 
 // restore gathers what making the topics anew that c names works on.
 func (o Options) restore(ctx context.Context, c model.FailoverOptions) (*restorer, error) {
-	codecs, err := batch.NewCodecs(maxDecompressed)
+	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {
 		return nil, err
 	}

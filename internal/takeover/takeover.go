@@ -23,12 +23,8 @@ import (
 	"lockstep/replicator/batch"
 )
 
-const (
-	// requestTimeout bounds one round of requests, or the reading of one of Kafka Connect's topics.
-	requestTimeout = 30 * time.Second
-	// maxDecompressed is the largest batch that is decoded, as on the copy path.
-	maxDecompressed = 1 << 30
-)
+// requestTimeout bounds one round of requests, or the reading of one of Kafka Connect's topics.
+const requestTimeout = 30 * time.Second
 
 // Matcher matches the lanes of one link. Its methods may be called by many goroutines at once.
 type Matcher struct {
@@ -43,7 +39,7 @@ type Matcher struct {
 
 // New returns a matcher. link returns the link's current configuration.
 func New(src, dst *kafka.Cluster, link func() config.Link) *Matcher {
-	codecs := sync.OnceValues(func() (*batch.Codecs, error) { return batch.NewCodecs(maxDecompressed) })
+	codecs := sync.OnceValues(func() (*batch.Codecs, error) { return batch.NewCodecs(batch.MaxDecompressed) })
 	return &Matcher{src: src, dst: dst, link: link, codecs: codecs, quiet: quietFor}
 }
 

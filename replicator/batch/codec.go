@@ -31,6 +31,9 @@ type scratch struct {
 	inflated []byte // the records of the batch that a merge is reading
 }
 
+// MaxDecompressed is the copy's limit for one batch. Whatever reads copied records uses it too, so that it can decode them all.
+const MaxDecompressed = 1 << 30
+
 // NewCodecs prepares the codecs. No batch is decompressed to more than maxDecompressed bytes, and none is encoded
 // from more, so that what was written can be read again. zstd asks for a window that the producer's level decides,
 // 128 MiB for the highest, however small the batch is: with a lower limit such batches are not decoded.
