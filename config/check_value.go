@@ -14,6 +14,8 @@ import (
 	"unicode"
 
 	"lockstep/internal/when"
+
+	"lockstep/internal/input"
 )
 
 // maxName keeps "lockstep.<link>.state" and the transactional id well below Kafka's limits.
@@ -143,7 +145,7 @@ func checkLoopback(text string) string {
 
 // checkPattern compiles a pattern. A wildcard of the shell is the usual mistake, so the message says how to write it.
 func checkPattern(text string) string {
-	_, err := compileWhole(text)
+	_, err := input.CompileWhole(text)
 	if err == nil {
 		return ""
 	}

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"lockstep/internal/input"
 )
 
 // groupVariable stands in groups.rename for the source group's name.
@@ -41,7 +43,7 @@ func (g Groups) Filter() (*GroupFilter, error) {
 func compileAll(key string, patterns []string) ([]*regexp.Regexp, error) {
 	out := make([]*regexp.Regexp, 0, len(patterns))
 	for _, p := range patterns {
-		re, err := compileWhole(p)
+		re, err := input.CompileWhole(p)
 		if err != nil {
 			return nil, fmt.Errorf("compile %s %q: %w", key, p, err)
 		}

@@ -6,6 +6,8 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strings"
+
+	"lockstep/internal/input"
 )
 
 // MaxTopicName is the longest name that Kafka accepts for a topic.
@@ -78,7 +80,7 @@ type selector struct {
 func newSelector(t Topics) (*selector, error) {
 	s := &selector{include: slices.Clone(t.Include), exclude: slices.Clone(t.Exclude), literals: map[string]bool{}}
 	for _, p := range t.Include {
-		re, err := compileWhole(p)
+		re, err := input.CompileWhole(p)
 		if err != nil {
 			return nil, err
 		}
@@ -89,22 +91,13 @@ func newSelector(t Topics) (*selector, error) {
 		}
 	}
 	for _, p := range t.Exclude {
-		re, err := compileWhole(p)
+		re, err := input.CompileWhole(p)
 		if err != nil {
 			return nil, err
 		}
 		s.excludes = append(s.excludes, re)
 	}
 	return s, nil
-}
-
-// compileWhole compiles a pattern so that it matches whole names only, of any characters: a group may have line breaks. It is compiled alone first, so that a closing
-// parenthesis in it cannot end our group.
-func compileWhole(pattern string) (*regexp.Regexp, error) {
-	if _, err := regexp.Compile(pattern); err != nil {
-		return nil, err
-	}
-	return regexp.Compile(`(?s)\A(?:` + pattern + `)\z`)
 }
 
 // literalName returns the only name that a pattern matches, such as "a.b" for `a\.b`.
@@ -180,7 +173,7 @@ func (s *selector) refuses(topic string) string {
 func (c Configs) Filter() (func(setting string) bool, error) {
 	var excludes []*regexp.Regexp
 	for _, p := range c.Exclude {
-		re, err := compileWhole(p)
+		re, err := input.CompileWhole(p)
 		if err != nil {
 			return nil, fmt.Errorf("compile configs.exclude %q: %w", p, err)
 		}

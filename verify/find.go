@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
 
+	"lockstep/internal/input"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -93,10 +93,7 @@ func matching(link string, patterns []string, topics map[string]bool) (map[strin
 			out[pattern] = true
 			continue
 		}
-		if _, err := regexp.Compile(pattern); err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrTopics, err)
-		}
-		re, err := regexp.Compile("^(?:" + pattern + ")$")
+		re, err := input.CompileWhole(pattern)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrTopics, err)
 		}
