@@ -30,8 +30,8 @@ const (
 
 // Range is the offsets from From up to, but not including, To.
 type Range struct {
-	From int64 `json:"from"`
-	To   int64 `json:"to"`
+	From int64
+	To   int64
 }
 
 // String names the first and the last offset.
@@ -51,10 +51,10 @@ func (r Range) union(o Range) Range {
 
 // Note describes records in which the target differs from an exact copy. The ranges cover them, and may hold other records too.
 type Note struct {
-	Kind    Kind  `json:"kind"`
-	Source  Range `json:"source,omitzero"`
-	Target  Range `json:"target,omitzero"`
-	Records int64 `json:"records"`
+	Kind    Kind
+	Source  Range
+	Target  Range
+	Records int64
 }
 
 // String is the note as a sentence for the operator.

@@ -11,16 +11,16 @@ import (
 
 // SameContent reports whether two records have the same key, value and headers. Null is not the same as empty.
 func SameContent(a, b batch.Record) bool {
-	return SameBytes(a.Key, b.Key) && SameBytes(a.Value, b.Value) && SameHeaders(a.Headers, b.Headers)
+	return sameBytes(a.Key, b.Key) && sameBytes(a.Value, b.Value) && sameHeaders(a.Headers, b.Headers)
 }
 
-// SameHeaders reports whether two records have the same headers in the same order.
-func SameHeaders(a, b []batch.RecordHeader) bool {
-	return slices.EqualFunc(a, b, func(x, y batch.RecordHeader) bool { return bytes.Equal(x.Key, y.Key) && SameBytes(x.Value, y.Value) })
+// sameHeaders reports whether two records have the same headers in the same order.
+func sameHeaders(a, b []batch.RecordHeader) bool {
+	return slices.EqualFunc(a, b, func(x, y batch.RecordHeader) bool { return bytes.Equal(x.Key, y.Key) && sameBytes(x.Value, y.Value) })
 }
 
-// SameBytes is bytes.Equal, but null is not the same as empty.
-func SameBytes(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
+// sameBytes is bytes.Equal, but null is not the same as empty.
+func sameBytes(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
 
 var seed = maphash.MakeSeed()
 
