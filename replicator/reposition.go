@@ -31,8 +31,8 @@ type intent struct {
 	was       refusal   // what the lane was stopped for
 	retried   bool      // it was not: it was retrying or copying
 	opening   uint64    // the lane's newest opening when it was ordered: a newer one has taken the order
-	to        int64     // skip: the source offset to go on at
-	behindGap bool      // retry: go on behind what the source has deleted
+	to        int64     // skip: the source offset to resume at
+	behindGap bool      // retry: resume after what the source has deleted
 	from      int64     // adopt: what to ask the source's leader for
 	logStart  int64     // adopt: the source's log start offset; what is not copied from there on is a gap
 	adoption  *adoption // adopt: the match to resume after; nil: at from

@@ -59,7 +59,7 @@ func (rec *Recorder) Store(ctx context.Context, report Report) error {
 			continue // rebuilt during the run
 		}
 		u := laneUpdate{lane: l, got: got, opening: st.Opening.N, at: report.Ended.UTC(), sampled: rec.sampled(), reads: rec.reads}
-		// Mismatches come first: whoever sees the position must see what lies before it.
+		// Mismatches come first: a reader that sees the position must see what lies before it.
 		changes, doubtful := u.entries(known[l])
 		entries = append(entries, changes...)
 		if old, ok := positions[l]; got.Next != nil && (!ok || rec.advances(old, *got.Next, doubtful)) {

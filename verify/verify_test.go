@@ -53,7 +53,7 @@ func TestRun_Cases(t *testing.T) {
 		"dropped":           {func(m *memLink) { m.rewriteTarget(dropped(50, 51)) }, Different, []string{"missing 1 {50 51} {50 50}[]"}, ""},
 		"dropped many":      {func(m *memLink) { m.rewriteTarget(dropped(20, 60)) }, Different, []string{"missing 40 {20 60} {20 20}[]"}, ""},
 		"dropped last":      {func(m *memLink) { m.rewriteTarget(dropped(99, 100)) }, Different, []string{"missing 1 {99 100} {99 99}[]"}, ""},
-		"dropped, and the link goes on": {func(m *memLink) {
+		"dropped, and the link continues": {func(m *memLink) {
 			m.src.add(numbered(100))
 			m.dst.add(numbered(100))
 			m.rewriteTarget(dropped(99, 100))
