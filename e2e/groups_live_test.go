@@ -110,7 +110,9 @@ func TestGroups_JoinBetweenLookAndWrite(t *testing.T) {
 	src, dst := pair(t)
 	prefix := kafkatest.TopicName(t) + "-"
 	s, topic, group := halves(t, src, dst, prefix)
-	for round := range int64(12) {
+	const rounds = 12
+	s.repeats = rounds // each round moves the group on the target again, which is logged if a pass sees it
+	for round := range int64(rounds) {
 		stand(t, src, group, at(topic, 0, 510+round)) // something to write
 		m := join(t, dst, group, topic, round%2 == 1)
 		reader := readsOn(t, []*kgo.Client{m})
