@@ -98,6 +98,7 @@ func (r *reader) take(f *fetched) error {
 			}
 			clean = clean && ok
 			if ok {
+				r.parts[t.Partitions[i].Partition].readable = true
 				entries = append(entries, es...)
 				next[t.Partitions[i].Partition] = r.parts[t.Partitions[i].Partition].pos
 			}

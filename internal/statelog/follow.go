@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -88,7 +89,8 @@ type reader struct {
 	outstanding int
 	looking     bool          // a metadata request is outstanding
 	delay       time.Duration // before the next metadata request
-	faults      int           // in a row; the first one is logged
+	faults      int           // in a row
+	warned      bool          // a fault is logged, and its end is not
 }
 
 // part is where the reader stands in one partition.
@@ -99,6 +101,7 @@ type part struct {
 	epoch     int32 // of the leader, -1 unknown
 	lastEpoch int32 // of the batch before pos, -1 unknown
 	fetching  bool
+	readable  bool  // its latest fetch succeeded
 	end       int64 // high watermark as last seen, -1 unknown
 }
 
@@ -198,7 +201,7 @@ func (r *reader) launch(ctx context.Context) {
 		switch pt := &r.parts[p]; {
 		case pt.fetching:
 		case pt.leader < 0:
-			lost = true
+			lost, pt.readable = true, false
 		case !r.busy[pt.leader]:
 			byBroker[pt.leader] = append(byBroker[pt.leader], int32(p))
 		}
@@ -279,18 +282,20 @@ func (r *reader) found(e event) error {
 	return nil
 }
 
-// fault makes the next look-up wait longer, and logs the first of a row of faults.
+// fault makes the next look-up wait longer, and logs the first fault since all partitions were readable.
 func (r *reader) fault(err error) {
-	if r.faults == 0 {
+	if !r.warned {
+		r.warned = true
 		r.l.log.Warn("the state topic cannot be read completely at present", "error", err)
 	}
 	r.delay = newBackoff().Delay(r.faults)
 	r.faults++
 }
 
-// healthy ends a row of faults.
+// healthy ends a row of faults after a good response from any broker.
 func (r *reader) healthy() {
-	if r.faults > 0 {
+	if r.warned && !slices.ContainsFunc(r.parts, func(p part) bool { return !p.readable }) {
+		r.warned = false
 		r.l.log.Info("the state topic can be read again")
 	}
 	r.faults, r.delay = 0, 0

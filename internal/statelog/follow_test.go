@@ -1,9 +1,12 @@
 package statelog
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 
@@ -224,6 +227,42 @@ func TestFollow_BrokerErrorsPass(t *testing.T) {
 	f := follow(t, l)
 	barrier(t, l)
 	equal(t, "partition 0", f.keys(0), []string{"a"})
+}
+
+// The other brokers' responses are no sign that the partitions of a failing broker can be read again.
+func TestFollow_OneFailingBrokerIsLoggedOnce(t *testing.T) {
+	t.Parallel()
+	l, fake := ready(t, kfake.NumBrokers(2))
+	for p := range int32(Partitions) {
+		if err := fake.MoveTopicPartition(l.topic, p, p%2); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var logged bytes.Buffer
+	l.log = slog.New(slog.NewTextHandler(&logged, nil))
+	const failures = 2
+	failed, over := 0, make(chan struct{})
+	fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		fake.KeepControl()
+		if fake.CurrentNode() != 1 || failed == failures {
+			return nil, nil, false
+		}
+		if failed++; failed == failures {
+			close(over)
+		}
+		return refuseFetch(req.(*kmsg.FetchRequest), kerr.KafkaStorageError), nil, true
+	})
+	f := follow(t, l)
+	<-over
+	put(t, l, Entry{Partition: 0, Key: "a", Value: []byte("v")}, Entry{Partition: 1, Key: "b", Value: []byte("v")})
+	barrier(t, l)
+	f.stop()
+	<-f.err
+	for _, line := range []string{"cannot be read completely", "can be read again"} {
+		if n := strings.Count(logged.String(), line); n != 1 {
+			t.Errorf("%q is logged %d times, want once:\n%s", line, n, &logged)
+		}
+	}
 }
 
 func refuseFetch(r *kmsg.FetchRequest, e *kerr.Error) kmsg.Response {
