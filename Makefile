@@ -25,6 +25,10 @@ GOLANGCI_VERSION := v2.15.0
 GOLANGCI := $(CACHE)/bin/golangci-lint-$(GOLANGCI_VERSION)
 NFPM_VERSION := v2.45.2
 NFPM := $(CACHE)/bin/nfpm-$(NFPM_VERSION)
+KUBECONFORM_VERSION := v0.8.0
+KUBECONFORM := $(CACHE)/kubeconform-$(KUBECONFORM_VERSION)/kubeconform
+# Tests find their tools in PATH. .ci/tools installs missing ones to $(CACHE)/bin.
+export PATH := $(dir $(KUBECONFORM)):$(PATH):$(CACHE)/bin
 
 GOFILES = $(shell find . -name .cache -prune -o -name '*.go' -print)
 
@@ -58,7 +62,7 @@ NO_RACE_PACKAGES := ./replicator ./cluster ./checkpoint ./checkpoint/reset ./ben
 GATE = go test -vet=off -p $(TEST_P) -timeout 10m $(TESTFLAGS)
 # Property tests draw the same cases each time, so that the gate judges the change. RAPID_SEED=0 draws other ones.
 test: export RAPID_SEED ?= 1
-test: check
+test: check $(KUBECONFORM)
 	$(GATE) -run '$(NO_RACE)' -skip "$$(go run ./internal/testlist long)" $(NO_RACE_PACKAGES)
 	CGO_ENABLED=1 $(GATE) -race -skip "$(NO_RACE)|$$(go run ./internal/testlist long)" $$(go list ./... | grep -Ev '/(e2e|releasetest)$$')
 	$(GATE) -count=1 -skip "$$(go run ./internal/testlist long)" ./e2e ./internal/releasetest
@@ -67,7 +71,7 @@ test: check
 # with the race detector. RUN=pattern selects tests by name, without those scenarios.
 RUN ?=
 RACE_SCENARIOS := ^Test(Kill_AtEachFailPoint|Copy_TransactionsInterleaved|Groups_StandAtTheSameRecord|Orders_SkipARecord|Reload_RefusedLinkStopsAlone|Trio_SharesAndOutlivesAWorker|Failover_SourceGone)$$
-e2e:
+e2e: $(KUBECONFORM)
 	@selection=$$(go run ./internal/testlist e2e '$(value RUN)'); status=0; export LOCKSTEP_E2E=1; \
 	go test -vet=off -p $(TEST_P) -count=1 -timeout 90m $(TESTFLAGS) $$selection || status=1; \
 	$(if $(RUN),,LOCKSTEP_RACE=1 go test -vet=off -count=1 $(TESTFLAGS) -run '$(RACE_SCENARIOS)' ./e2e || status=1;) \
@@ -98,6 +102,9 @@ $(GOLANGCI):
 	@mkdir -p $(CACHE)/bin
 	GOBIN=$(CACHE)/bin go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
 	@mv $(CACHE)/bin/golangci-lint $@
+
+$(KUBECONFORM):
+	GOBIN=$(@D) go install github.com/yannh/kubeconform/cmd/kubeconform@$(KUBECONFORM_VERSION)
 
 # CASE is a regular expression over the case names in bench/cases.go. CASE=tcp needs root and iproute2.
 # For tuning: ROUNDS=1, COPIERS=lockstep (of floor,lockstep,mm2), BINARY=path/to/lockstep.
