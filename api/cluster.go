@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"io"
 	"net/http"
 
@@ -74,33 +73,33 @@ type ClusterKeeper interface {
 	Backup(ctx context.Context, w io.Writer) error
 }
 
-func (h *handler) clusterRoutes(mux *http.ServeMux) {
-	k, ok := h.backend.(ClusterKeeper)
+const clusterOrderHint = `send {"kind":"drain","member":"n1"}`
+
+type clusterHandler struct {
+	*handler
+	keeper ClusterKeeper
+}
+
+func (h clusterHandler) members(w http.ResponseWriter, r *http.Request) {
+	c, err := h.keeper.Cluster(r.Context())
+	c.Schema, c.Members = Schema, full(c.Members)
+	h.answer(w, r, c, err)
+}
+
+func (h clusterHandler) order(w http.ResponseWriter, r *http.Request) {
+	o, ok := readBody[ClusterOrder](h.handler, w, r, clusterOrderHint)
 	if !ok {
 		return
 	}
-	mux.HandleFunc("GET /api/v1/cluster", func(w http.ResponseWriter, r *http.Request) {
-		c, err := k.Cluster(r.Context())
-		c.Schema, c.Members = Schema, full(c.Members)
-		h.answer(w, r, c, err)
-	})
-	mux.HandleFunc("POST /api/v1/cluster/orders", func(w http.ResponseWriter, r *http.Request) {
-		var o ClusterOrder
-		d := json.NewDecoder(r.Body)
-		d.DisallowUnknownFields()
-		if err := d.Decode(&o); err != nil {
-			h.fail(w, r, BadRequest(`send {"kind":"drain","member":"n1"}`, "read request: %v", err))
-			return
-		}
-		steps, err := k.ClusterOrder(r.Context(), o)
-		h.answer(w, r, OrderAnswer{Schema: Schema, Steps: full(steps)}, err)
-	})
-	mux.HandleFunc("GET /api/v1/cluster/backup", func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/gzip")
-		if err := k.Backup(r.Context(), w); err != nil {
-			h.fail(w, r, err) // nothing was written yet: a backup is made before it is sent
-		}
-	})
+	steps, err := h.keeper.ClusterOrder(r.Context(), o)
+	h.answer(w, r, OrderAnswer{Schema: Schema, Steps: full(steps)}, err)
+}
+
+func (h clusterHandler) backup(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Type", "application/gzip")
+	if err := h.keeper.Backup(r.Context(), w); err != nil {
+		h.fail(w, r, err) // nothing was written yet: a backup is made before it is sent
+	}
 }
 
 // Cluster returns the nodes of the service.

@@ -26,6 +26,10 @@ const (
 	CodeNotReady         = "not_ready"
 	CodeTimeout          = "timeout"
 	CodeRefused          = "refused"
+	CodeUnauthorized     = "unauthorized"
+	CodeForbidden        = "forbidden"
+	CodeRateLimited      = "rate_limited"
+	CodeTooLarge         = "too_large"
 	CodeInternal         = "internal"
 )
 

@@ -59,24 +59,21 @@ type FailoverKeeper interface {
 // failoverWait bounds waiting for a run's answer; the run itself goes on.
 const failoverWait = 10 * time.Minute
 
-func (h *handler) failoverRoutes(mux *http.ServeMux) {
-	k, ok := h.backend.(FailoverKeeper)
-	if !ok {
-		return
-	}
-	mux.HandleFunc("GET /api/v1/links/{link}/failover", func(w http.ResponseWriter, r *http.Request) {
-		runs, err := k.FailoverRuns(r.Context(), r.PathValue("link"))
-		h.answer(w, r, FailoverRuns{Schema: Schema, Runs: full(runs)}, err)
-	})
-	mux.HandleFunc("POST /api/v1/links/{link}/failover", func(w http.ResponseWriter, r *http.Request) { h.failover(w, r, k) })
+const failoverHint = `send {"dry_run":true} for the plan, {} to start the failover`
+
+type failoverHandler struct {
+	*handler
+	keeper FailoverKeeper
 }
 
-func (h *handler) failover(w http.ResponseWriter, r *http.Request, k FailoverKeeper) {
-	var req FailoverRequest
-	d := json.NewDecoder(r.Body)
-	d.DisallowUnknownFields()
-	if err := d.Decode(&req); err != nil {
-		h.fail(w, r, BadRequest(`send {"dry_run":true} for the plan, {} to start the failover`, "read request: %v", err))
+func (h failoverHandler) runs(w http.ResponseWriter, r *http.Request) {
+	runs, err := h.keeper.FailoverRuns(r.Context(), r.PathValue("link"))
+	h.answer(w, r, FailoverRuns{Schema: Schema, Runs: full(runs)}, err)
+}
+
+func (h failoverHandler) failover(w http.ResponseWriter, r *http.Request) {
+	req, ok := readBody[FailoverRequest](h.handler, w, r, failoverHint)
+	if !ok {
 		return
 	}
 	if req.Resume && req.Abort || req.DryRun && (req.Resume || req.Abort) {
@@ -89,12 +86,12 @@ func (h *handler) failover(w http.ResponseWriter, r *http.Request, k FailoverKee
 	defer cancel()
 	link := r.PathValue("link")
 	if req.DryRun {
-		plan, err := k.PlanFailover(ctx, link, req.Options)
+		plan, err := h.keeper.PlanFailover(ctx, link, req.Options)
 		h.answer(w, r, FailoverPlan{Schema: Schema, Plan: plan}, err)
 		return
 	}
 	h.log.Warn("failover", "link", link, "by", req.By, "reason", req.Reason, "resume", req.Resume, "abort", req.Abort)
-	run, err := k.Failover(ctx, link, req)
+	run, err := h.keeper.Failover(ctx, link, req)
 	h.answer(w, r, FailoverRunAnswer{Schema: Schema, Run: run}, err)
 }
 

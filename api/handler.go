@@ -8,67 +8,59 @@ import (
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
 // maxBody bounds a request's body: room for some 50,000 positions to translate.
 const maxBody = 4 << 20
 
+// Options are what a handler needs besides its Backend. All are optional.
+type Options struct {
+	Metrics prometheus.Gatherer // nil leaves /metrics out
+	Log     *slog.Logger
+	Console http.Handler // serves GET / and GET /assets/…, without a token
+	// Forward may send a request to another node instead of own. It sees only requests that passed the guards.
+	Forward func(own http.Handler) http.Handler
+}
+
 // Handler serves the JSON interface, health and metrics of one instance. It refuses requests whose Host is not this
 // machine, so it belongs behind ListenLoopback. A nil gatherer leaves /metrics out; a nil logger
 // logs nothing. Each of wrap gets what is inside of it, and sees only requests that passed the guards.
 func Handler(b Backend, metrics prometheus.Gatherer, log *slog.Logger, wrap ...func(http.Handler) http.Handler) http.Handler {
-	h := &handler{backend: b, log: orDiscard(log)}
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /api/v1/status", h.status)
-	mux.HandleFunc("GET /api/v1/links/{link}", h.link)
-	mux.HandleFunc("GET /api/v1/links/{link}/lanes", h.lanes)
-	mux.HandleFunc("GET /api/v1/links/{link}/lanes/{topic}/{partition}", h.lane)
-	mux.HandleFunc("GET /api/v1/links/{link}/groups", h.groups)
-	mux.HandleFunc("GET /api/v1/links/{link}/groups/{group}", h.group)
-	mux.HandleFunc("GET /api/v1/links/{link}/groups/{group}/history", h.groupHistory)
-	mux.HandleFunc("GET /api/v1/links/{link}/topics", h.topics)
-	mux.HandleFunc("GET /api/v1/links/{link}/diff", h.diff)
-	mux.HandleFunc("GET /api/v1/links/{link}/gaps", h.gaps)
-	mux.HandleFunc("GET /api/v1/links/{link}/lag", h.lag)
-	mux.HandleFunc("POST /api/v1/links/{link}/translate", h.translate)
-	mux.HandleFunc("POST /api/v1/links/{link}/orders", h.order)
-	h.failoverRoutes(mux)
-	h.clusterRoutes(mux)
-	h.monitoring(mux, metrics)
-	inner := h.errorsAsJSON(mux)
-	for _, w := range wrap {
-		inner = w(inner)
-	}
-	return h.localOnly(h.sameOrigin(http.MaxBytesHandler(inner, maxBody)))
+	return NewHandler(b, Options{Metrics: metrics, Log: log, Forward: func(inner http.Handler) http.Handler {
+		for _, w := range wrap {
+			inner = w(inner)
+		}
+		return inner
+	}})
+}
+
+// NewHandler is Handler with all options.
+func NewHandler(b Backend, o Options) http.Handler {
+	h := &handler{backend: b, ready: b, metrics: o.Metrics, console: o.Console, log: orDiscard(o.Log)}
+	return newGate(h, o)
 }
 
 // MonitoringHandler serves /healthz, /readyz and /metrics only, to any address: what a scraper or an orchestrator on
 // another machine needs, and nothing about topics beyond the metrics' labels.
 func MonitoringHandler(r Readiness, metrics prometheus.Gatherer, log *slog.Logger) http.Handler {
-	h := &handler{ready: r, log: orDiscard(log)}
+	h := &handler{ready: r, metrics: metrics, log: orDiscard(log)}
+	return http.MaxBytesHandler(h.errorsAsJSON(newMux(h.monitoringRoutes())), maxBody)
+}
+
+func newMux(routes []route) *http.ServeMux {
 	mux := http.NewServeMux()
-	h.monitoring(mux, metrics)
-	return http.MaxBytesHandler(h.errorsAsJSON(mux), maxBody)
+	for _, r := range routes {
+		mux.Handle(r.key(), r.serve)
+	}
+	return mux
 }
 
 type handler struct {
 	backend Backend
-	ready   Readiness // nil: the backend
+	ready   Readiness
+	metrics prometheus.Gatherer
+	console http.Handler
 	log     *slog.Logger
-}
-
-func (h *handler) monitoring(mux *http.ServeMux, metrics prometheus.Gatherer) {
-	if h.ready == nil {
-		h.ready = h.backend
-	}
-	mux.HandleFunc("GET /healthz", h.healthz)
-	mux.HandleFunc("GET /readyz", h.readyz)
-	if metrics != nil {
-		mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{
-			ErrorLog: slog.NewLogLogger(h.log.Handler(), slog.LevelWarn),
-		}))
-	}
 }
 
 // healthz says that the process serves requests; it asks nobody, so that a broken cluster does not get this instance
@@ -174,11 +166,8 @@ func (h *handler) lag(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h *handler) translate(w http.ResponseWriter, r *http.Request) {
-	var req TranslateRequest
-	d := json.NewDecoder(r.Body)
-	d.DisallowUnknownFields()
-	if err := d.Decode(&req); err != nil {
-		h.fail(w, r, BadRequest(`send {"offsets":[{"topic":"orders","partition":0,"offset":12345}]}`, "read request: %v", err))
+	req, ok := readBody[TranslateRequest](h, w, r, `send {"offsets":[{"topic":"orders","partition":0,"offset":12345}]}`)
+	if !ok {
 		return
 	}
 	offsets, err := h.backend.Translate(r.Context(), r.PathValue("link"), req)

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
@@ -25,14 +24,13 @@ type OrderAnswer struct {
 	Steps  []model.OrderStep `json:"steps"`
 }
 
+const orderHint = `send {"kind":"retry","lanes":[{"topic":"orders","partition":0}]}`
+
 // order carries out what an operator orders, or with dry_run plans it. The query timeout (60s, "2m") bounds how long
 // subjects may take; those that did not get there in time have an error in the answer that says so.
 func (h *handler) order(w http.ResponseWriter, r *http.Request) {
-	var o model.Order
-	d := json.NewDecoder(r.Body)
-	d.DisallowUnknownFields()
-	if err := d.Decode(&o); err != nil {
-		h.fail(w, r, BadRequest(`send {"kind":"retry","lanes":[{"topic":"orders","partition":0}]}`, "read request: %v", err))
+	o, ok := readBody[model.Order](h, w, r, orderHint)
+	if !ok {
 		return
 	}
 	timeout, bad := orderTimeout(r.URL.Query().Get("timeout"))

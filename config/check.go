@@ -57,6 +57,7 @@ func (l *loader) absent(n *node, p path) string {
 
 // check looks at everything that needs more than one value or something outside of the configuration.
 func (l *loader) check() {
+	l.checkAPI()
 	l.checkListeners()
 	l.checkMembers()
 	for _, name := range l.clusters {

@@ -125,21 +125,6 @@ func checkListen(text string) string {
 	return wrong
 }
 
-// checkLoopback refuses what another machine could reach. A name other than localhost could lead anywhere.
-func checkLoopback(text string) string {
-	host, _, wrong := splitAddress(text)
-	if wrong != "" {
-		return wrong
-	}
-	if host == "localhost" {
-		return ""
-	}
-	if ip, err := netip.ParseAddr(host); err == nil && ip.IsLoopback() {
-		return ""
-	}
-	return quote(text) + " can be reached from other machines, and TLS and tokens for it are not available yet"
-}
-
 // checkPattern compiles a pattern. A wildcard of the shell is the usual mistake, so the message says how to write it.
 func checkPattern(text string) string {
 	_, err := input.CompileWhole(text)

@@ -17,7 +17,7 @@ type Config struct {
 
 	Snapshots Snapshots `yaml:"snapshots" json:"snapshots"`
 
-	// Warnings are about keys in the files of MirrorMaker 2 that probably do not do what was meant.
+	// Warnings are about keys that probably do not do what was meant.
 	Warnings []Fault `yaml:"-" json:"-"`
 }
 
@@ -35,11 +35,6 @@ func (c *Config) Link(name string) (Link, bool) {
 type Node struct {
 	ID      string `yaml:"id" json:"id"`
 	DataDir string `yaml:"data_dir" json:"data_dir"`
-}
-
-// API is the HTTP interface.
-type API struct {
-	Listen string `yaml:"listen" json:"listen"` // host:port of a loopback address
 }
 
 // Metrics is the separate listener for /metrics, /healthz and /readyz.

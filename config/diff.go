@@ -169,6 +169,8 @@ func same(a, b any) bool {
 		return x.Equal(b.(Secret))
 	case []string:
 		return slices.Equal(x, b.([]string))
+	case *[]APIToken:
+		return slices.EqualFunc(API{Tokens: x}.TokenList(), API{Tokens: b.(*[]APIToken)}.TokenList(), APIToken.equal)
 	case *[]string:
 		return slices.Equal(*cmp.Or(x, skipNothing), *cmp.Or(b.(*[]string), skipNothing))
 	}

@@ -56,25 +56,24 @@ const namesAllowed = "letters, digits, dots, underscores and hyphens, at most 10
 // Keys returns the table, sections before what is in them. Every key of the product has exactly one row.
 func Keys() []Key {
 	var rows []Key
-	for _, part := range [][]Key{processKeys(), memberKeys(), clusterKeys(), linkKeys(), renameKeys(), ruleKeys(), schemasKeys(), groupKeys(), mirrorMakerKeys(), limitKeys(), failoverKeys(), drillKeys(), verifyKeys(), snapshotKeys()} {
+	for _, part := range [][]Key{nodeKeys(), apiKeys(), processKeys(), memberKeys(), clusterKeys(), linkKeys(), renameKeys(), ruleKeys(), schemasKeys(), groupKeys(), mirrorMakerKeys(), limitKeys(), failoverKeys(), drillKeys(), verifyKeys(), snapshotKeys()} {
 		rows = append(rows, part...)
 	}
 	return rows
 }
 
-func processKeys() []Key {
+func nodeKeys() []Key {
 	return []Key{
 		{Path: "node", Reload: ReloadRestart, Type: TypeSection, Help: "This process."},
 		{Path: "node.id", Type: TypeText, Default: "n1", Allowed: namesAllowed, check: checkName,
 			Help: "Name of this node, unique in its cluster."},
 		{Path: "node.data_dir", Type: TypeText, Default: "./data", Allowed: "a folder",
 			Help: "Directory for this node's files, created if missing."},
+	}
+}
 
-		{Path: "api", Reload: ReloadRestart, Type: TypeSection, Help: "The HTTP API, which the command line also uses."},
-		{Path: "api.listen", Type: TypeText, Default: "127.0.0.1:7480", check: checkLoopback, addresses: true,
-			Allowed: "host:port with a loopback host (127.0.0.1, [::1], localhost); port 0 takes a free one",
-			Help:    "Address of the API, which has no authentication."},
-
+func processKeys() []Key {
+	return []Key{
 		{Path: "metrics", Reload: ReloadRestart, Type: TypeSection, Help: "A second listener, for monitoring."},
 		{Path: "metrics.listen", Type: TypeText, Default: "", check: checkListen, addresses: true,
 			Allowed: "host:port, or empty for off; port 0 takes a free one",

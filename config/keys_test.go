@@ -18,9 +18,10 @@ func fields(typ reflect.Type, at string) map[string]reflect.Type {
 			continue
 		}
 		path, inner := strings.TrimPrefix(at+"."+name, "."), f.Type
-		switch {
-		case inner.Kind() == reflect.Pointer:
+		if inner.Kind() == reflect.Pointer {
 			inner = inner.Elem()
+		}
+		switch {
 		case inner.Kind() == reflect.Map:
 			path, inner = path+".*", inner.Elem()
 		case inner.Kind() == reflect.Slice && inner.Elem().Kind() == reflect.Struct:
@@ -124,7 +125,7 @@ func TestAddFlags_OneForEachFixedKey(t *testing.T) {
 	AddFlags(fs)
 	var got []string
 	fs.VisitAll(func(f *pflag.Flag) { got = append(got, f.Name) })
-	want := []string{"api.listen", "cluster.listen", "cluster.peers", "cluster.tls.ca_file", "cluster.tls.cert_file", "cluster.tls.key_file", "hooks.after_failover", "hooks.before_failover", "hooks.timeout", "limits.buffer_bytes", "log.format", "log.level", "metrics.listen", "metrics.per_lane", "node.data_dir", "node.id",
+	want := []string{"api.listen", "api.tls.cert_file", "api.tls.key_file", "cluster.listen", "cluster.peers", "cluster.tls.ca_file", "cluster.tls.cert_file", "cluster.tls.key_file", "hooks.after_failover", "hooks.before_failover", "hooks.timeout", "limits.buffer_bytes", "log.format", "log.level", "metrics.listen", "metrics.per_lane", "node.data_dir", "node.id",
 		"snapshots.clusters", "snapshots.every", "snapshots.keep_for", "snapshots.keep_last", "snapshots.store"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("flags (-want +got):\n%s", diff)

@@ -53,7 +53,7 @@ func Listen(s Source) (addr string, ok bool) {
 	}
 	l.read()
 	n := l.schema.child("api").child("listen")
-	if addr, _ = l.given.Get("api" + delim + "listen").(string); addr == "" || n.check(addr) != "" {
+	if addr, _ = l.given.Get("api" + delim + "listen").(string); addr == "" || !isLoopback(addr) {
 		addr = n.Default
 	}
 	return addr, true

@@ -57,7 +57,7 @@ func (n *node) step(segment string) *node {
 
 func (n *node) leaf() bool { return !n.container() }
 
-// innerList reports whether the node is a list of sections inside a link. Its entries have numbers and no names.
+// innerList reports whether the node is a list of sections inside a section or link. Its entries have numbers and no names.
 func (n *node) innerList() bool { return n.Type == TypeSeq && n.parent.parent != nil }
 
 func (n *node) container() bool {

@@ -61,8 +61,8 @@ func TestCheckLoopback(t *testing.T) {
 		":7480": false, "0.0.0.0:1": false, "[::]:1": false, "10.0.0.1:1": false, "localhost.evil.example:1": false, "localhost": false,
 		"127.0.0.1": false, "127.0.0.1:http": false, "127.0.0.1:65536": false, "127.0.0.1:-1": false, "127.1:1": false, "::1:80": false,
 	} {
-		if wrong := checkLoopback(text); (wrong == "") != right {
-			t.Errorf("checkLoopback(%q) = %q, want right = %v", text, wrong, right)
+		if got := isLoopback(text); got != right {
+			t.Errorf("isLoopback(%q) = %v", text, got)
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"os"
 	"runtime/debug"
 	"sync"
@@ -216,14 +215,14 @@ func (n *Node) Run(ctx, hard context.Context, asked <-chan os.Signal, how Mode) 
 // serve answers requests until ctx ends.
 func (n *Node) serve(ctx context.Context, ls listeners) *errgroup.Group {
 	b := &nodeBackend{n: n, ClusterKeeper: noCluster{}}
-	var wrap []func(http.Handler) http.Handler
+	o := api.Options{Metrics: n.registry, Log: n.log}
 	if n.member != nil {
 		b.ClusterKeeper = n.member
 		n.member.ServeCalls(api.Handler(b, n.registry, n.log), b.memberLink)
-		wrap = append(wrap, n.member.ToLeader)
+		o.Forward = n.member.ToLeader
 	}
 	serving := new(errgroup.Group)
-	serving.Go(func() error { return api.Serve(ctx, ls.api, api.Handler(b, n.registry, n.log, wrap...), n.log) })
+	serving.Go(func() error { return api.Serve(ctx, ls.api, api.NewHandler(b, o), n.log) })
 	if ls.metrics != nil {
 		serving.Go(func() error {
 			return api.Serve(ctx, ls.metrics, api.MonitoringHandler(b, n.registry, n.log), n.log)

@@ -1,0 +1,52 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"slices"
+)
+
+// Role says what a caller may do. Each role includes the ones before it.
+type Role string
+
+// The roles.
+const (
+	rolePublic   Role = "public"   // of routes that need no token
+	RoleViewer   Role = "viewer"   // reads, dry runs and translations
+	RoleOperator Role = "operator" // changes that delete nothing
+	RoleAdmin    Role = "admin"    // failovers, whatever deletes, backups and profiles
+)
+
+// includes reports whether r may do what needs least. An unknown role includes none, and none includes it.
+func (r Role) includes(least Role) bool {
+	order := []Role{rolePublic, RoleViewer, RoleOperator, RoleAdmin}
+	needed := slices.Index(order, least)
+	return needed >= 0 && slices.Index(order, r) >= needed
+}
+
+// Caller is who sent a request. Without tokens, every caller is an admin without a name.
+type Caller struct {
+	Name string `json:"name"` // of the token
+	Role Role   `json:"role"`
+}
+
+type callerKey struct{}
+
+// CallerFrom returns the caller of the request that ctx belongs to, or the zero Caller outside of a request.
+func CallerFrom(ctx context.Context) Caller {
+	c, _ := ctx.Value(callerKey{}).(Caller)
+	return c
+}
+
+// WhoAmI is the response of GET /api/v1/whoami.
+type WhoAmI struct {
+	Schema int    `json:"schema"`
+	Name   string `json:"name"`
+	Role   Role   `json:"role"`
+	Tokens bool   `json:"tokens"` // whether this node asks for tokens
+}
+
+func (h *handler) whoami(w http.ResponseWriter, r *http.Request) {
+	c := CallerFrom(r.Context())
+	h.answer(w, r, WhoAmI{Schema: Schema, Name: c.Name, Role: c.Role, Tokens: c.Name != ""}, nil)
+}

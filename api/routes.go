@@ -1,0 +1,80 @@
+package api
+
+import (
+	"log/slog"
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+)
+
+// route is one row of the table of routes.
+type route struct {
+	method, pattern string
+	role            Role // the least; intent may ask for more
+	serve           http.HandlerFunc
+	// intent reads the body of a request that may change something. It is nil for reads.
+	intent intentReader
+	// local routes are answered by the node that was asked, and never forwarded to the leader.
+	local bool
+	// long routes bound their own time. The context of the others ends after readDeadline.
+	long bool
+}
+
+// routes returns every route that this handler serves.
+func (h *handler) routes() []route {
+	const get, post, v1, link = http.MethodGet, http.MethodPost, "/api/v1", "/api/v1/links/{link}"
+	all := append(h.monitoringRoutes(), []route{
+		{method: get, pattern: v1 + "/whoami", role: RoleViewer, serve: h.whoami, local: true},
+		{method: get, pattern: v1 + "/status", role: RoleViewer, serve: h.status},
+		{method: get, pattern: link, role: RoleViewer, serve: h.link},
+		{method: get, pattern: link + "/lanes", role: RoleViewer, serve: h.lanes},
+		{method: get, pattern: link + "/lanes/{topic}/{partition}", role: RoleViewer, serve: h.lane},
+		{method: get, pattern: link + "/groups", role: RoleViewer, serve: h.groups},
+		{method: get, pattern: link + "/groups/{group}", role: RoleViewer, serve: h.group},
+		{method: get, pattern: link + "/groups/{group}/history", role: RoleViewer, serve: h.groupHistory},
+		{method: get, pattern: link + "/topics", role: RoleViewer, serve: h.topics},
+		{method: get, pattern: link + "/diff", role: RoleViewer, serve: h.diff},
+		{method: get, pattern: link + "/gaps", role: RoleViewer, serve: h.gaps},
+		{method: get, pattern: link + "/lag", role: RoleViewer, serve: h.lag},
+		{method: post, pattern: link + "/translate", role: RoleViewer, serve: h.translate},
+		{method: post, pattern: link + "/orders", role: RoleViewer, serve: h.order, intent: intentOf(orderHint, orderIntent), long: true},
+	}...)
+	if k, ok := h.backend.(FailoverKeeper); ok {
+		f := failoverHandler{h, k}
+		all = append(all, []route{
+			{method: get, pattern: link + "/failover", role: RoleViewer, serve: f.runs},
+			{method: post, pattern: link + "/failover", role: RoleViewer, serve: f.failover, intent: intentOf(failoverHint, failoverIntent), long: true},
+		}...)
+	}
+	if k, ok := h.backend.(ClusterKeeper); ok {
+		c := clusterHandler{h, k}
+		all = append(all, []route{
+			{method: get, pattern: v1 + "/cluster", role: RoleViewer, serve: c.members},
+			{method: post, pattern: v1 + "/cluster/orders", role: RoleViewer, serve: c.order, intent: intentOf(clusterOrderHint, clusterOrderIntent), long: true},
+			{method: get, pattern: v1 + "/cluster/backup", role: RoleAdmin, serve: c.backup},
+		}...)
+	}
+	if h.console != nil {
+		all = append(all, []route{
+			{method: get, pattern: "/{$}", role: rolePublic, serve: h.console.ServeHTTP, local: true},
+			{method: get, pattern: "/assets/", role: rolePublic, serve: h.console.ServeHTTP, local: true},
+		}...)
+	}
+	return all
+}
+
+// monitoringRoutes are the routes that metrics.listen serves too, there without a token.
+func (h *handler) monitoringRoutes() []route {
+	all := []route{
+		{method: http.MethodGet, pattern: "/healthz", role: rolePublic, serve: h.healthz},
+		{method: http.MethodGet, pattern: "/readyz", role: rolePublic, serve: h.readyz},
+	}
+	if h.metrics != nil {
+		metrics := promhttp.HandlerFor(h.metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(h.log.Handler(), slog.LevelWarn)})
+		all = append(all, route{method: http.MethodGet, pattern: "/metrics", role: RoleViewer, serve: metrics.ServeHTTP})
+	}
+	return all
+}
+
+// key is the route as http.ServeMux takes it.
+func (r route) key() string { return r.method + " " + r.pattern }
