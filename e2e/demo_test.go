@@ -1,10 +1,66 @@
 package e2e
 
-import "testing"
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"lockstep/api"
+	"lockstep/internal/kafkatest"
+	"lockstep/internal/model"
+)
 
 // The groups have read on since lockstep last wrote down where the source ends: that makes none of them a suspect. There and home
 // again they go on at the very next record.
 func TestDemo_Once(t *testing.T) {
 	t.Parallel()
 	lockstep(t, "demo", "--once").want(t, 0).says(t, "safe: yes", "the very next record in each of the 5 partitions", "Every check held").show(t)
+}
+
+// Without a terminal, and with its input at an end, the demo keeps running. A signal kills the primary, the applications follow a
+// failover, and nothing is left afterwards.
+func TestDemo_Web(t *testing.T) {
+	t.Parallel()
+	tmp, addr := t.TempDir(), kafkatest.Address(t)
+	p := startProcess(t, filepath.Join(t.TempDir(), "demo.log"), []string{"TMPDIR=" + tmp}, "demo", "--web", "--listen", addr)
+	t.Cleanup(func() {
+		p.signal(t, syscall.SIGTERM) // not SIGKILL: the demo has to stop its service
+		p.wait(stopPatience)
+	})
+	says := func(text string) {
+		t.Helper()
+		kafkatest.Eventually(t, copyPatience, func() (bool, string) { return strings.Contains(p.log(), text), p.log() })
+	}
+	says("Console: http://" + addr + "/")
+	says(fmt.Sprint("kill -USR1 ", p.cmd.Process.Pid))
+	client, err := api.NewClient("http://"+addr, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	kafkatest.Eventually(t, copyPatience, func() (bool, string) {
+		l, err := client.Link(t.Context(), "dr")
+		return err == nil && l.Groups.ByState["synced"] == 4, fmt.Sprintf("%+v, %v", l, err)
+	})
+
+	p.signal(t, syscall.SIGUSR1)
+	says("The primary is down")
+	if run, err := client.Failover(t.Context(), "dr", api.FailoverRequest{}); err != nil || run.State != model.RunDone {
+		t.Fatalf("the failover is %q: %v", run.State, err)
+	}
+	says("The backup has taken over")
+	says("stock-changes/1")
+
+	p.signal(t, os.Interrupt)
+	if code, ended := p.wait(stopPatience); !ended || code != 0 {
+		t.Fatalf("after Ctrl-C: ended %v, exit code %d\n%s", ended, code, p.log())
+	}
+	if left, err := os.ReadDir(tmp); err != nil || len(left) > 0 {
+		t.Errorf("the demo left %v, %v", left, err)
+	}
+	if _, err := client.Links(t.Context()); err == nil {
+		t.Error("the demo's service still runs")
+	}
 }

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"errors"
+
 	"github.com/spf13/cobra"
 
 	"lockstep/internal/demo"
@@ -8,7 +10,8 @@ import (
 )
 
 func (a *app) demoCommand() *cobra.Command {
-	var once bool
+	var once, web bool
+	var listen string
 	waits := func() bool { return !once && a.Interactive && ui.IsTerminal(a.Stdout) }
 	c := &cobra.Command{
 		Use:   "demo",
@@ -19,8 +22,17 @@ fails back. What Lockstep prints is the output of its real commands.
 
 On a terminal it waits for Enter between the steps. It exits with 0 only if every check passed.`,
 		Example: `  lockstep demo
-  lockstep demo --once`,
+  lockstep demo --once
+  lockstep demo --web`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			switch {
+			case web && once:
+				return ui.Usage(errors.New("--web runs until Ctrl-C, so it cannot be combined with --once"))
+			case web:
+				return demo.RunWeb(cmd.Context(), a.Stdin, a.Stdout, waits(), listen)
+			case listen != "":
+				return ui.Usage(errors.New("--listen needs --web"))
+			}
 			return demo.Run(cmd.Context(), a.Stdin, a.Stdout, waits())
 		},
 	}
@@ -35,6 +47,8 @@ On a terminal it waits for Enter between the steps. It exits with 0 only if ever
 	for _, each := range []*cobra.Command{c, staging} {
 		each.Flags().BoolVar(&once, "once", false, "run to the end without waiting")
 	}
+	c.Flags().BoolVar(&web, "web", false, "serve the web console until Ctrl-C")
+	c.Flags().StringVar(&listen, "listen", "", "loopback address for --web (default 127.0.0.1:7490, or a free port)")
 	c.AddCommand(staging)
 	return c
 }

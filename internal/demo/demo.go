@@ -23,7 +23,22 @@ func Run(ctx context.Context, in io.Reader, out io.Writer, waits bool) error {
 }
 
 // play sets up a demo in a temporary directory, and plays its chapters.
-func play(ctx context.Context, t *talk, open func(d *demo, dir string) error, story func(*demo) []chapter) (err error) {
+func play(ctx context.Context, t *talk, open func(d *demo, dir string) error, story func(*demo) []chapter) error {
+	return inTempDir(t, func(d *demo, dir string) error {
+		if err := open(d, dir); err != nil {
+			return err
+		}
+		for _, c := range story(d) {
+			if err := d.tell(ctx, c); err != nil {
+				return d.explain(ctx, err)
+			}
+		}
+		return nil
+	})
+}
+
+// inTempDir calls fn with a new demo, and afterwards stops what fn started and deletes the directory.
+func inTempDir(t *talk, fn func(d *demo, dir string) error) (err error) {
 	dir, err := os.MkdirTemp("", "lockstep-demo-")
 	if err != nil {
 		return err
@@ -31,15 +46,7 @@ func play(ctx context.Context, t *talk, open func(d *demo, dir string) error, st
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	d := &demo{talk: t}
 	defer d.close()
-	if err := open(d, dir); err != nil {
-		return err
-	}
-	for _, c := range story(d) {
-		if err := d.tell(ctx, c); err != nil {
-			return d.explain(ctx, err)
-		}
-	}
-	return nil
+	return fn(d, dir)
 }
 
 // run shows what one of lockstep's commands says.
@@ -52,15 +59,23 @@ func (d *demo) run(ctx context.Context, args ...string) error {
 	return nil
 }
 
-// open builds the stage.
-func (d *demo) open(dir string) (err error) {
+// open prepares both clusters, and a service that can fail back.
+func (d *demo) open(dir string) error {
+	port, err := demoPort()
+	if err != nil {
+		return err
+	}
+	return d.openWith(dir, loopback(port), forwardLink+reverseLink)
+}
+
+func (d *demo) openWith(dir, addr, links string) (err error) {
 	if d.primary, err = newDemoCluster("primary", dir); err != nil {
 		return err
 	}
 	if d.backup, err = newDemoCluster("backup", dir); err != nil {
 		return err
 	}
-	d.copier, err = newCopier(dir, d.primary.brokers, d.backup.brokers)
+	d.copier, err = newCopier(dir, addr, links, d.primary.brokers, d.backup.brokers)
 	return err
 }
 

@@ -19,6 +19,9 @@ import (
 const (
 	demoLink    = "dr"
 	demoWayBack = "dr-back"
+
+	forwardLink = "  - {name: " + demoLink + `, source: primary, target: backup, topics: {include: [".*"]}}` + "\n"
+	reverseLink = "  - {name: " + demoWayBack + ", source: backup, target: primary, reverse_of: " + demoLink + `, topics: {include: [".*"]}}` + "\n"
 )
 
 // copier is the lockstep service that the demonstration runs, as a process that can be killed.
@@ -28,21 +31,15 @@ type copier struct {
 	cmd    *exec.Cmd
 }
 
-func newCopier(dir string, src, dst []string) (*copier, error) {
-	port, err := demoPort()
-	if err != nil {
-		return nil, err
-	}
-	addr := loopback(port)
+// newCopier writes the configuration of a service whose API listens at addr. links is the YAML of its links.
+func newCopier(dir, addr, links string, src, dst []string) (*copier, error) {
 	text := fmt.Sprintf(`clusters:
   primary: {brokers: [%q]}
   backup:  {brokers: [%q]}
 links:
-  - {name: %s, source: primary, target: backup, topics: {include: [".*"]}}
-  - {name: %s, source: backup, target: primary, reverse_of: %s, topics: {include: [".*"]}}
-node: {data_dir: %q}
+%snode: {data_dir: %q}
 api: {listen: %q}
-`, src[0], dst[0], demoLink, demoWayBack, demoLink, filepath.Join(dir, "data"), addr)
+`, src[0], dst[0], links, filepath.Join(dir, "data"), addr)
 	if err := os.WriteFile(filepath.Join(dir, "lockstep.yaml"), []byte(text), 0o600); err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,9 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// writer writes orders, and payments in transactions of which every fifth is aborted and tried again. It numbers the records of
+// writer writes every topic of a workload, payments in transactions of which every fifth is aborted and tried again. It numbers the records of
 // each partition, so that anybody can tell which one comes next.
 type writer struct {
+	load       workload
 	plain, txn *kgo.Client
 	last       map[demoPart]int // number that was given last
 	rounds     atomic.Int64     // that were written
@@ -24,8 +26,8 @@ type writer struct {
 }
 
 // startWriter begins to write to a cluster, with the numbers after those that were given.
-func startWriter(brokers []string, last map[demoPart]int) (w *writer, err error) {
-	w = &writer{last: maps.Clone(last), quit: make(chan struct{}), done: make(chan error, 1)}
+func startWriter(brokers []string, load workload, last map[demoPart]int) (w *writer, err error) {
+	w = &writer{load: load, last: maps.Clone(last), quit: make(chan struct{}), done: make(chan error, 1)}
 	if w.plain, err = kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner())); err != nil {
 		return nil, err
 	}
@@ -60,21 +62,24 @@ func (w *writer) writes(ctx context.Context, n int64) error {
 	return poll(ctx, pollTimeout, "records are written", func() (bool, error) { return w.rounds.Load() >= until, nil })
 }
 
-const writeEvery = 20 * time.Millisecond
-
 func (w *writer) write(ctx context.Context) error {
-	tick := time.NewTicker(writeEvery)
-	defer tick.Stop()
 	for n := 1; ; n++ {
-		if err := w.plain.ProduceSync(ctx, w.batch(ordersTopic, "order")...).FirstErr(); err != nil {
-			return fmt.Errorf("write orders: %w", err)
+		next := time.After(w.load.pause())
+		var records []*kgo.Record
+		for _, g := range w.load.groups {
+			if g.topic != paymentsTopic {
+				records = append(records, w.batch(g.topic)...)
+			}
+		}
+		if err := w.plain.ProduceSync(ctx, records...).FirstErr(); err != nil {
+			return fmt.Errorf("write records: %w", err)
 		}
 		if err := w.transaction(ctx, n%5 != 0); err != nil {
 			return fmt.Errorf("write payments: %w", err)
 		}
 		w.rounds.Add(1)
 		select {
-		case <-tick.C:
+		case <-next:
 		case <-w.quit:
 			return nil
 		}
@@ -88,7 +93,7 @@ func (w *writer) transaction(ctx context.Context, commit bool) error {
 	if err := w.txn.BeginTransaction(); err != nil {
 		return err
 	}
-	if err := w.txn.ProduceSync(ctx, w.batch(paymentsTopic, "payment")...).FirstErr(); err != nil {
+	if err := w.txn.ProduceSync(ctx, w.batch(paymentsTopic)...).FirstErr(); err != nil {
 		return err
 	}
 	if err := w.txn.EndTransaction(ctx, kgo.TransactionEndTry(commit)); err != nil || commit {
@@ -106,8 +111,9 @@ func (w *writer) betweenTransactions(fn func()) {
 }
 
 // batch returns the next few records of each partition of a topic.
-func (w *writer) batch(topic, what string) (out []*kgo.Record) {
-	for p := range demoTopics()[topic] {
+func (w *writer) batch(topic string) (out []*kgo.Record) {
+	what := strings.TrimSuffix(topic, "s")
+	for p := range partitionCount(topic) {
 		part := demoPart{topic, p}
 		for range 1 + rand.IntN(7) {
 			w.last[part]++

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // demoPart is a partition of one of the demonstration's topics.
@@ -17,13 +18,17 @@ func (p demoPart) String() string { return fmt.Sprintf("%s/%d", p.topic, p.parti
 const (
 	ordersTopic   = "orders"
 	paymentsTopic = "payments"
+	viewsTopic    = "page-views"
+	stockTopic    = "stock-changes"
 )
 
-// demoTopics are the topics of the demonstration with their partitions.
-func demoTopics() map[string]int32 { return map[string]int32{ordersTopic: 3, paymentsTopic: 2} }
+// partitionCount returns the number of partitions of one of the shop's topics.
+func partitionCount(topic string) int32 {
+	return map[string]int32{ordersTopic: 3, paymentsTopic: 2, viewsTopic: 4, stockTopic: 2}[topic]
+}
 
 func demoParts(topic string) (out []demoPart) {
-	for p := range demoTopics()[topic] {
+	for p := range partitionCount(topic) {
 		out = append(out, demoPart{topic, p})
 	}
 	return out
@@ -38,6 +43,25 @@ func demoGroups() []demoGroup {
 	return []demoGroup{{"shipping", ordersTopic}, {"billing", paymentsTopic}}
 }
 
+// workload is what a shop does. Each group has a topic of its own.
+type workload struct {
+	groups []demoGroup
+	pause  func() time.Duration // between two rounds of writes
+}
+
+func steadyWorkload() workload {
+	return workload{demoGroups(), func() time.Duration { return 20 * time.Millisecond }}
+}
+
+func (w workload) createTopics(c *demoCluster, configs map[string]string) error {
+	for _, g := range w.groups {
+		if err := c.fake.CreateTopic(g.topic, partitionCount(g.topic), configs); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // shop is all that works with one cluster: who writes, and the groups that read.
 type shop struct {
 	at      *demoCluster
@@ -47,9 +71,9 @@ type shop struct {
 }
 
 // openShop opens it on a cluster; numbers are those that records were given last.
-func openShop(at *demoCluster, numbers map[demoPart]int) (*shop, error) {
+func openShop(at *demoCluster, load workload, numbers map[demoPart]int) (*shop, error) {
 	s := &shop{at: at}
-	for _, g := range demoGroups() {
+	for _, g := range load.groups {
 		r, err := startReader(at.brokers, g)
 		if err != nil {
 			s.die()
@@ -58,7 +82,7 @@ func openShop(at *demoCluster, numbers map[demoPart]int) (*shop, error) {
 		s.readers = append(s.readers, r)
 	}
 	var err error
-	if s.writer, err = startWriter(at.brokers, numbers); err != nil {
+	if s.writer, err = startWriter(at.brokers, load, numbers); err != nil {
 		s.die()
 		return nil, err
 	}

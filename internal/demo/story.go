@@ -44,15 +44,13 @@ func (d *demo) story() []chapter {
 
 // ordinaryDay lets everything run until there is something to see.
 func (d *demo) ordinaryDay(ctx context.Context) (err error) {
-	for topic, n := range demoTopics() {
-		if err := d.primary.fake.CreateTopic(topic, n, nil); err != nil {
-			return err
-		}
+	if err := steadyWorkload().createTopics(d.primary, nil); err != nil {
+		return err
 	}
 	if err := d.copier.start(ctx); err != nil {
 		return err
 	}
-	if d.shop, err = openShop(d.primary, map[demoPart]int{}); err != nil {
+	if d.shop, err = openShop(d.primary, steadyWorkload(), map[demoPart]int{}); err != nil {
 		return err
 	}
 	if err := d.copier.copied(ctx, demoLink, func(l api.Lane) bool { return l.CopiedRecords >= 500 }); err != nil {
@@ -123,7 +121,7 @@ func (d *demo) openAgain(ctx context.Context) error {
 // moveShop opens the shop on another cluster, and checks that each group goes on there at the record after its last one.
 func (d *demo) moveShop(ctx context.Context, to *demoCluster) (err error) {
 	before := d.shop
-	if d.shop, err = openShop(to, before.writer.last); err != nil {
+	if d.shop, err = openShop(to, steadyWorkload(), before.writer.last); err != nil {
 		return err
 	}
 	rows := &ui.Table{Head: []string{"GROUP", "PARTITION", "LAST ON " + strings.ToUpper(before.at.name), "OFFSET", "NEXT ON " + strings.ToUpper(to.name), "OFFSET"}}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"lockstep/internal/ui"
 )
@@ -77,6 +78,17 @@ func (t *talk) wait(ctx context.Context) error {
 	case <-ctx.Done():
 		fmt.Fprintln(t.out)
 		return ctx.Err()
+	}
+}
+
+// discardInput drops the lines that were entered before anything asked for them.
+func (t *talk) discardInput() {
+	for open := t.enter != nil; open; {
+		select {
+		case _, open = <-t.enter:
+		case <-time.After(10 * time.Millisecond):
+			return
+		}
 	}
 }
 

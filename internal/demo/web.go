@@ -1,0 +1,280 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"os"
+	"os/signal"
+	"strconv"
+	"syscall"
+	"time"
+
+	"lockstep/internal/model"
+	"lockstep/internal/ui"
+)
+
+const (
+	webPort     = 7490
+	servicePort = 7480 // where commands look for a real service
+)
+
+// webDemo keeps a demo running while the user works in the console.
+type webDemo struct {
+	*demo
+	addr        string
+	load        workload
+	kill        chan os.Signal
+	killCommand string
+	run         model.FailoverRun // the failover as it was last handled
+}
+
+// RunWeb serves the console of a service between two simulated clusters until ctx ends. listen is its address, or "" for the
+// default. With waits, a line from in kills the primary.
+func RunWeb(ctx context.Context, in io.Reader, out io.Writer, waits bool, listen string) error {
+	addr, err := webAddress(listen)
+	if err != nil {
+		return err
+	}
+	if !signal.Ignored(syscall.SIGHUP) { // the service outlives a closed terminal unless the demo stops it
+		var stop context.CancelFunc
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+		defer stop()
+	}
+	w := &webDemo{addr: addr, load: varyingWorkload(), kill: make(chan os.Signal, 1)}
+	w.killCommand = notifyKill(w.kill)
+	defer signal.Stop(w.kill)
+	return inTempDir(newTalk(in, out, waits), func(d *demo, dir string) error {
+		w.demo = d
+		if err := d.openWith(dir, addr, forwardLink); err != nil {
+			return err
+		}
+		if err := w.serve(ctx); ctx.Err() == nil {
+			return d.explain(ctx, err)
+		}
+		return nil
+	})
+}
+
+// webAddress returns a free loopback address for the console.
+func webAddress(listen string) (string, error) {
+	if listen == "" {
+		if addr, err := freeAddress(loopback(webPort)); err == nil {
+			return addr, nil
+		}
+		listen = loopback(0)
+	}
+	host, port, err := net.SplitHostPort(listen)
+	number, notPort := strconv.ParseUint(port, 10, 16)
+	switch {
+	case err != nil || notPort != nil:
+		return "", ui.Usage(fmt.Errorf("--listen %q is not a host and a port, such as %s", listen, loopback(webPort)))
+	case host != "localhost" && !net.ParseIP(host).IsLoopback():
+		return "", ui.Usage(fmt.Errorf("--listen %q is not a loopback address, and the demo has no TLS or tokens", listen))
+	case number == servicePort:
+		return "", ui.Usage(fmt.Errorf("--listen %q: commands would mistake the demo for a real service on port %d; choose another port", listen, servicePort))
+	}
+	addr, err := freeAddress(listen)
+	if err != nil {
+		return "", fmt.Errorf("--listen: %w", err)
+	}
+	return addr, nil
+}
+
+// freeAddress checks that addr can be bound, and replaces port 0 with a free port.
+func freeAddress(addr string) (string, error) {
+	if host, port, _ := net.SplitHostPort(addr); port == "0" {
+		free, err := demoPort()
+		if err != nil {
+			return "", err
+		}
+		addr = net.JoinHostPort(host, strconv.Itoa(free))
+	}
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return "", err
+	}
+	return l.Addr().String(), l.Close()
+}
+
+// varyingWorkload writes between about 100 and 500 records a second.
+func varyingWorkload() workload {
+	began := time.Now()
+	groups := append(demoGroups(), demoGroup{"analytics", viewsTopic}, demoGroup{"warehouse", stockTopic})
+	return workload{groups, func() time.Duration {
+		t := time.Since(began).Seconds()
+		rounds := 7 + 3*math.Sin(t/10) + 1.5*math.Sin(t/3)
+		return time.Duration(float64(time.Second) / rounds)
+	}}
+}
+
+// serve starts everything, and then follows what the user does. It returns only with an error.
+func (w *webDemo) serve(ctx context.Context) error {
+	if err := w.start(ctx); err != nil {
+		return err
+	}
+	check, clean := time.NewTicker(500*time.Millisecond), time.NewTicker(time.Minute)
+	defer check.Stop()
+	defer clean.Stop()
+	for enter := w.enter; ; {
+		var err error
+		select {
+		case <-ctx.Done():
+			err = ctx.Err()
+		case _, open := <-enter:
+			if open {
+				err = w.killPrimary()
+			} else {
+				enter = nil
+			}
+		case <-w.kill:
+			err = w.killPrimary()
+		case <-check.C:
+			err = w.followFailover(ctx)
+		case <-clean.C:
+			w.cleanLogs()
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (w *webDemo) start(ctx context.Context) (err error) {
+	w.say("Starting two simulated Kafka clusters, a shop that writes and reads, and Lockstep.")
+	if err := w.load.createTopics(w.primary, map[string]string{"retention.ms": "600000", "segment.bytes": "1048576"}); err != nil {
+		return err
+	}
+	if w.shop, err = openShop(w.primary, w.load, map[demoPart]int{}); err != nil {
+		return err
+	}
+	if err := w.copier.start(ctx); err != nil {
+		return err
+	}
+	w.discardInput()
+	text := "Console: http://" + w.addr + "/\n\n"
+	if w.enter != nil {
+		text += "Press Enter to kill the primary.\n"
+	}
+	if w.killCommand != "" {
+		text += "To kill the primary from another shell: " + w.killCommand + "\n"
+	}
+	w.show(text + "Ctrl-C stops the demo and deletes its data.")
+	return nil
+}
+
+// cleanLogs applies retention and compaction, which bound the clusters' memory and files. The backup goes first, so that it
+// never lacks a record that the primary still has.
+func (w *webDemo) cleanLogs() {
+	if w.shop.closed {
+		return // nothing grows, and the backup keeps its records however long the user waits
+	}
+	w.backup.fake.Compact()
+	if w.primary.fake != nil {
+		w.primary.fake.Compact()
+	}
+}
+
+// killPrimary stops the primary's brokers, and the shop if it runs there.
+func (w *webDemo) killPrimary() error {
+	if w.primary.fake == nil {
+		w.say("The primary is already down.")
+		return nil
+	}
+	if w.shop.at == w.primary && !w.shop.closed {
+		if err := w.shop.pause(); err != nil {
+			return err
+		}
+		w.shop.writer.betweenTransactions(w.primary.crash)
+		w.shop.die()
+	}
+	w.primary.crash()
+	if w.shop.at == w.backup {
+		w.say("The primary is down. The shop keeps running on the backup.")
+		return nil
+	}
+	w.say("The primary is down, and the shop with it. Fail over in the console:")
+	w.show("http://" + w.addr + "/#/failover?link=" + demoLink)
+	return nil
+}
+
+// followFailover does with the shop what an operator would: it stops it when a failover starts, and starts it on the cluster that
+// is in charge afterwards.
+func (w *webDemo) followFailover(ctx context.Context) error {
+	var runs []model.FailoverRun
+	err := poll(ctx, pollTimeout, "the service responds", func() (_ bool, err error) {
+		runs, err = w.copier.client.FailoverRuns(ctx, demoLink)
+		return true, err
+	})
+	if err != nil || len(runs) == 0 || w.shop.at == w.backup || runs[0].ID == w.run.ID && runs[0].State == w.run.State {
+		return err
+	}
+	w.run = runs[0]
+	if !w.shop.closed {
+		w.say("A failover has started, so the shop stops on the primary.")
+		if err := w.shop.close(); err != nil {
+			w.say("Its last requests failed: %v", err) // expected behind a fence
+		}
+	}
+	switch state := w.run.State; {
+	case state == model.RunAborted && w.primary.fake != nil:
+		w.say("The failover was aborted. The shop runs on the primary again.")
+		return w.reopenShop(w.primary)
+	case state == model.RunFailed || state == model.RunInterrupted:
+		w.say("The failover did not finish. Resume or abort it in the console.")
+	case state != model.RunDone && state != model.RunPartly:
+	case w.someTopicsRemain(runs):
+		w.say("Only some topics have failed over. The shop needs them all: fail over the rest.")
+	default:
+		return w.moveToBackup(ctx)
+	}
+	return nil
+}
+
+// someTopicsRemain reports whether the failovers so far leave one of the shop's topics on the primary.
+func (w *webDemo) someTopicsRemain(runs []model.FailoverRun) bool {
+	moved := map[string]bool{}
+	for _, r := range runs {
+		if r.State != model.RunDone && r.State != model.RunPartly {
+			continue
+		}
+		if len(r.Plan.Options.Topics) == 0 {
+			return false
+		}
+		for _, topic := range r.Plan.Options.Topics {
+			moved[topic] = true
+		}
+	}
+	return len(moved) < len(w.load.groups)
+}
+
+func (w *webDemo) reopenShop(at *demoCluster) (err error) {
+	w.shop, err = openShop(at, w.load, w.shop.writer.last)
+	return err
+}
+
+// moveToBackup starts the shop on the backup, and shows where each group resumes.
+func (w *webDemo) moveToBackup(ctx context.Context) error {
+	before := w.shop
+	if err := w.reopenShop(w.backup); err != nil {
+		return err
+	}
+	rows := &ui.Table{Head: []string{"GROUP", "PARTITION", "LAST ON PRIMARY", "NEXT ON BACKUP"}}
+	for i, r := range w.shop.readers {
+		next, err := r.awaitFirst(ctx)
+		if err != nil {
+			return err
+		}
+		for _, p := range demoParts(r.topic) {
+			last := "nothing"
+			if record := before.readers[i].last[p]; record != nil {
+				last = string(record.Value)
+			}
+			rows.Add(r.name, p.String(), last, string(next[p].Value))
+		}
+	}
+	w.say("The backup has taken over, and the shop now runs there. Each group resumed at its last synced offset:")
+	return w.showTable(rows)
+}
