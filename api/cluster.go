@@ -19,6 +19,7 @@ type Cluster struct {
 	// Unassigned counts lanes that no living node has.
 	Unassigned int             `json:"lanes_unassigned"`
 	Members    []ClusterMember `json:"members"`
+	Warnings   []string        `json:"warnings,omitempty"` // about the cluster's configuration
 }
 
 // The states of a member, the worst first.

@@ -22,10 +22,13 @@ type Options struct {
 	Dir     string            // a folder that this process holds, see Open
 	Listen  string            // host:port
 	Peers   map[string]string // by id, this node included: host:port of its cluster.listen
-	TLS     *TLS              // nil: connections between members are plain
+	TLS     *TLS              // nil, and no Secrets: connections between members are plain
 	Timing  Timing
 	Logger  *slog.Logger
 	Serving http.Handler // what other members ask this one beyond the cluster's own calls; optional
+
+	// Secrets replaces TLS: two members connect if they have a secret in common. It is called for each connection.
+	Secrets func() ([]string, error)
 }
 
 // Timing is how fast members notice each other's silence. Zero values mean defaults.
@@ -96,13 +99,10 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	n := &Node{o: o, log: o.Logger.With("node", o.Member.ID), fsm: newFSM(), boot: uuid.NewString(), doing: make(chan struct{}, 1), told: make(chan struct{}, 1), saying: make(chan struct{}, 1), reports: newReports()}
 	n.duties.recess = make(chan recess)
 	n.wire = &wire{id: o.Member.ID, address: n.addressOf, cluster: n.clusterID, member: n.isMember, log: n.log}
-	if o.TLS != nil {
-		n.wire.tls = &memberTLS{*o.TLS}
-		if err := n.wire.tls.check(o.Member.ID); err != nil {
-			return nil, err
-		}
-	}
 	var err error
+	if n.wire.tls, err = newCredentials(o); err != nil {
+		return nil, err
+	}
 	if n.disk, err = openDisk(o.Dir, n.log); err != nil {
 		return nil, err
 	}

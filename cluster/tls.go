@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"lockstep/internal/input"
@@ -18,9 +19,89 @@ type TLS struct {
 	CAFile, CertFile, KeyFile string
 }
 
-// memberTLS makes connections between members secret, and proves each side to the other: certificates are of one
-// authority, and name the member's id as DNS name.
+// credentials configure the TLS of each connection between members.
+type credentials interface {
+	key() string // of the configuration
+	check(id string) error
+	server() (*tls.Config, error)
+	client(id string) (*tls.Config, error)
+	// validFor checks that a client's verified certificate may be used by that node.
+	validFor(cert *x509.Certificate, id string) error
+}
+
+// newCredentials returns nil if connections are plain.
+func newCredentials(o Options) (credentials, error) {
+	var c credentials
+	switch {
+	case o.TLS != nil && o.Secrets != nil:
+		return nil, errors.New("cluster.secret and cluster.tls exclude each other")
+	case o.TLS != nil:
+		c = &memberTLS{*o.TLS}
+	case o.Secrets != nil:
+		c = &secretTLS{read: o.Secrets}
+	default:
+		return nil, nil
+	}
+	return c, c.check(o.Member.ID)
+}
+
+// acceptTLS runs the server's side of the handshake.
+func acceptTLS(ctx context.Context, conn net.Conn, c credentials) (*tls.Conn, error) {
+	cfg, err := c.server()
+	if err != nil {
+		return nil, err
+	}
+	secure := tls.Server(conn, cfg)
+	err = secure.HandshakeContext(ctx)
+	if isPlain(err) {
+		_ = writeLine(conn, welcome{Refused: "it has " + c.key() + ", and this node has neither cluster.secret nor cluster.tls"}) // for the peer's log
+		return nil, plainPeer(c)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("TLS with %s: %w", c.key(), err)
+	}
+	return secure, nil
+}
+
+// connectTLS runs the client's side of the handshake with the node of that id.
+func connectTLS(ctx context.Context, conn net.Conn, c credentials, id string) (net.Conn, error) {
+	cfg, err := c.client(id)
+	if err != nil {
+		return nil, err
+	}
+	secure := tls.Client(conn, cfg)
+	err = secure.HandshakeContext(ctx)
+	switch {
+	case err == nil:
+		return secure, nil
+	case isPlain(err):
+		return nil, &refusedError{plainPeer(c).Error()}
+	case isAlert(err):
+		return nil, &refusedError{fmt.Sprintf("its %s differs from this node's, or it has none; its log says which (%v)", c.key(), err)}
+	}
+	return nil, fmt.Errorf("TLS with %s: %w", c.key(), err)
+}
+
+// isPlain reports whether a handshake failed because the peer's first bytes were not TLS.
+func isPlain(err error) bool {
+	header, ok := errors.AsType[tls.RecordHeaderError](err)
+	return ok && header.Conn != nil
+}
+
+// isAlert reports whether the peer rejected a handshake. crypto/tls has no type for that.
+func isAlert(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "remote error"
+}
+
+func plainPeer(c credentials) error {
+	return fmt.Errorf("this node has %s, but the peer has neither cluster.secret nor cluster.tls", c.key())
+}
+
+// memberTLS is mutual TLS with certificates of one CA, which have the member's id as DNS name.
 type memberTLS struct{ files TLS }
+
+func (t *memberTLS) key() string { return "cluster.tls" }
 
 // check reads the files, and that the certificate is one for this member.
 func (t *memberTLS) check(id string) error {
@@ -54,35 +135,36 @@ func (t *memberTLS) load() (tls.Certificate, *x509.CertPool, error) {
 	return cert, roots, nil
 }
 
-// accept makes a connection of somebody who called secret, and returns the nodes that its
-// certificate names.
-func (t *memberTLS) accept(ctx context.Context, conn net.Conn) (net.Conn, []string, error) {
-	cert, roots, err := t.load()
-	if err != nil {
-		return nil, nil, err
-	}
-	c := tls.Server(conn, &tls.Config{Certificates: []tls.Certificate{cert}, ClientCAs: roots, ClientAuth: tls.RequireAndVerifyClientCert, MinVersion: tls.VersionTLS13})
-	if err := c.HandshakeContext(ctx); err != nil {
-		return nil, nil, fmt.Errorf("TLS: %w", err)
-	}
-	names := c.ConnectionState().PeerCertificates[0].DNSNames
-	if len(names) == 0 {
-		return nil, nil, errors.New("TLS: the certificate names no node: it needs the node's id as DNS name")
-	}
-	return c, names, nil
-}
-
-// connect makes a connection to a member secret, and sees that it is that member.
-func (t *memberTLS) connect(ctx context.Context, conn net.Conn, id string) (net.Conn, error) {
+func (t *memberTLS) server() (*tls.Config, error) {
 	cert, roots, err := t.load()
 	if err != nil {
 		return nil, err
 	}
-	c := tls.Client(conn, &tls.Config{Certificates: []tls.Certificate{cert}, RootCAs: roots, ServerName: id, MinVersion: tls.VersionTLS13})
-	if err := c.HandshakeContext(ctx); err != nil {
-		return nil, fmt.Errorf("TLS: %w", err)
+	return &tls.Config{Certificates: []tls.Certificate{cert}, ClientCAs: roots, ClientAuth: tls.RequireAndVerifyClientCert, MinVersion: tls.VersionTLS13,
+		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			if offersSecret(hello) {
+				return nil, errors.New("this node has cluster.tls, but the peer has cluster.secret")
+			}
+			return nil, nil
+		}}, nil
+}
+
+func (t *memberTLS) client(id string) (*tls.Config, error) {
+	cert, roots, err := t.load()
+	if err != nil {
+		return nil, err
 	}
-	return c, nil
+	return &tls.Config{Certificates: []tls.Certificate{cert}, RootCAs: roots, ServerName: id, MinVersion: tls.VersionTLS13}, nil
+}
+
+func (t *memberTLS) validFor(cert *x509.Certificate, id string) error {
+	switch {
+	case len(cert.DNSNames) == 0:
+		return errors.New("the certificate names no node: it needs the node's id as DNS name")
+	case !slices.Contains(cert.DNSNames, id):
+		return fmt.Errorf("a certificate for %s is not valid for node %s", cert.DNSNames, id)
+	}
+	return nil
 }
 
 func verify(leaf *x509.Certificate, between *x509.CertPool, roots *x509.CertPool, id string) error {

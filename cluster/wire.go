@@ -3,13 +3,13 @@ package cluster
 import (
 	"bufio"
 	"context"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -47,6 +47,8 @@ const (
 	maxGreeting = 4 << 10
 	// greetPatience bounds the handshake of a connection.
 	greetPatience = 5 * time.Second
+	// tlsHandshake is the first byte that a TLS client sends.
+	tlsHandshake = 0x16
 )
 
 // wire is the one port of a member. Others connect to it for Raft and for calls.
@@ -55,7 +57,7 @@ type wire struct {
 	address func(id string) (string, error) // of another member
 	cluster func() string                   // this member's, "" while it has none
 	member  func(id string) bool            // whether somebody may connect
-	tls     *memberTLS                      // nil: connections are plain
+	tls     credentials                     // nil: connections are plain
 	log     *slog.Logger
 
 	ln       net.Listener
@@ -122,20 +124,24 @@ func (w *wire) serve(ctx context.Context, conn net.Conn) {
 // greet reads a caller's greeting and answers it.
 func (w *wire) greet(ctx context.Context, conn net.Conn) (net.Conn, greeting, error) {
 	_ = conn.SetDeadline(time.Now().Add(greetPatience))
-	var proven []string
+	var cert *x509.Certificate
 	if w.tls != nil {
-		secure, names, err := w.tls.accept(ctx, conn)
+		secure, err := acceptTLS(ctx, conn, w.tls)
 		if err != nil {
 			return nil, greeting{}, err
 		}
-		conn, proven = secure, names
+		conn, cert = secure, secure.ConnectionState().PeerCertificates[0]
 	}
 	in := bufio.NewReaderSize(conn, maxGreeting)
+	if first, err := in.Peek(1); err == nil && first[0] == tlsHandshake {
+		_ = writeLine(conn, welcome{Refused: "no TLS"}) // the peer sees that this is not TLS
+		return nil, greeting{}, errors.New("the peer has cluster.secret or cluster.tls, but this node has neither")
+	}
 	var g greeting
 	if err := readLine(in, &g); err != nil {
 		return nil, g, fmt.Errorf("read greeting: %w", err)
 	}
-	why := w.refuse(g, proven)
+	why := w.refuse(g, cert)
 	if err := writeLine(conn, welcome{Refused: why}); err != nil {
 		return nil, g, fmt.Errorf("respond to greeting: %w", err)
 	}
@@ -145,9 +151,13 @@ func (w *wire) greet(ctx context.Context, conn net.Conn) (net.Conn, greeting, er
 	return &greetedConn{Conn: conn, in: in}, g, conn.SetDeadline(time.Time{})
 }
 
-// refuse says why a caller may not come in, "" when it may. proven are the names in its certificate.
-func (w *wire) refuse(g greeting, proven []string) string {
+// refuse says why a caller may not come in, "" when it may. cert is its certificate, nil without TLS.
+func (w *wire) refuse(g greeting, cert *x509.Certificate) string {
 	ours := w.cluster()
+	var invalid error
+	if w.tls != nil {
+		invalid = w.tls.validFor(cert, g.From)
+	}
 	switch {
 	case g.V != wireVersion:
 		return fmt.Sprintf("%s uses version %d of the protocol between members, this node %d", g.From, g.V, wireVersion)
@@ -155,8 +165,8 @@ func (w *wire) refuse(g greeting, proven []string) string {
 		return fmt.Sprintf("connections for %q are not known", g.Purpose)
 	case g.To != w.id:
 		return fmt.Sprintf("this is node %s, not %s: check cluster.peers of %s", w.id, g.To, g.From)
-	case w.tls != nil && !slices.Contains(proven, g.From):
-		return fmt.Sprintf("a certificate for %s is not valid for node %s", proven, g.From)
+	case invalid != nil:
+		return invalid.Error()
 	case !w.member(g.From):
 		return fmt.Sprintf("node %s is not in cluster.peers of %s", g.From, w.id)
 	case g.Cluster != "" && ours != "" && g.Cluster != ours:
@@ -186,7 +196,7 @@ func (w *wire) introduce(ctx context.Context, conn net.Conn, id string, p purpos
 	deadline, _ := ctx.Deadline()
 	_ = conn.SetDeadline(deadline)
 	if w.tls != nil {
-		secure, err := w.tls.connect(ctx, conn, id)
+		secure, err := connectTLS(ctx, conn, w.tls, id)
 		if err != nil {
 			return nil, err
 		}

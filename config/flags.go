@@ -22,8 +22,9 @@ func AddFlags(fs *pflag.FlagSet) {
 	})
 }
 
+// hasFlag is false for secrets: other users can read a process's command line.
 func (n *node) hasFlag() bool {
-	return n.parent != nil && n.leaf() && !strings.ContainsAny(n.Path, "*[")
+	return n.parent != nil && n.leaf() && n.Type != TypeSecret && !strings.ContainsAny(n.Path, "*[")
 }
 
 // readFlags returns koanf's provider of the flags' values. Flags that are not keys belong to the command and are

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"lockstep/internal/input"
 )
 
 // Members is how this process works together with others. Without peers it works alone.
@@ -15,6 +17,38 @@ type Members struct {
 	Listen string      `yaml:"listen" json:"listen"` // host:port that the others reach this process at
 	Peers  []string    `yaml:"peers" json:"peers"`   // id=host:port of every process, this one included
 	TLS    *MembersTLS `yaml:"tls,omitempty" json:"tls,omitempty"`
+	Secret Secret      `yaml:"secret,omitempty" json:"secret,omitzero"` // see Secrets
+}
+
+// Unsecured reports whether there are peers, but neither cluster.secret nor cluster.tls.
+func (m Members) Unsecured() bool { return len(m.Peers) > 0 && m.TLS == nil && !m.Secret.IsSet() }
+
+// UnsecuredWarning is the warning about a cluster that is [Members.Unsecured].
+const UnsecuredWarning = "neither cluster.secret nor cluster.tls is set: any client that reaches cluster.listen controls the cluster"
+
+// minClusterSecret is the least length of a cluster.secret, in bytes.
+const minClusterSecret = 32
+
+// Secrets reads cluster.secret, which holds one secret, or two during a rotation. Errors never contain them.
+func (m Members) Secrets() ([]string, error) {
+	place, data, err := m.Secret.read(input.MaxSecret)
+	if err != nil {
+		return nil, err
+	}
+	text, err := input.Text(data)
+	if err != nil {
+		return nil, fmt.Errorf("read secret: %s: %w", place, err)
+	}
+	secrets := strings.Fields(text)
+	switch {
+	case len(secrets) == 0:
+		return nil, fmt.Errorf("%s is empty", place)
+	case len(secrets) > 2:
+		return nil, fmt.Errorf("%s has %d words or lines: it must hold one secret, or two during a rotation", place, len(secrets))
+	case slices.ContainsFunc(secrets, func(s string) bool { return len(s) < minClusterSecret }):
+		return nil, fmt.Errorf("%s has a secret of fewer than %d characters", place, minClusterSecret)
+	}
+	return secrets, nil
 }
 
 // MembersTLS proves the processes to each other: certificates of one authority, each naming its node's id as DNS name.
@@ -34,6 +68,8 @@ func (m Members) Addresses() map[string]string {
 	return out
 }
 
+const clusterSecretAllowed = "env:NAME, file:PATH or the value: at least 32 random characters, such as the output of: openssl rand -hex 32"
+
 func memberKeys() []Key {
 	return []Key{
 		{Path: "cluster", Reload: ReloadRestart, Type: TypeSection, Help: "Nodes that share the work; omit it for a single node."},
@@ -41,8 +77,9 @@ func memberKeys() []Key {
 			Allowed: "host:port such as 10.0.0.11:7481, or empty without peers", Help: "Address on which this node listens for its peers."},
 		{Path: "cluster.peers", Type: TypeList, Default: "", check: checkPeer, addresses: true,
 			Allowed: "a list of id=host:port such as n1=10.0.0.11:7481", Help: "All nodes, including this one."},
-		{Path: "cluster.tls", Type: TypeSection, Optional: true,
-			Help: "Mutual TLS between nodes; without it, anyone who reaches cluster.listen controls the cluster."},
+		{Path: "cluster.secret", Type: TypeSecret, Allowed: clusterSecretAllowed,
+			Help: "Authenticates and encrypts connections between nodes."},
+		{Path: "cluster.tls", Type: TypeSection, Optional: true, Help: "Certificates, in place of cluster.secret."},
 		{Path: "cluster.tls.ca_file", Type: TypeText, Required: true, Example: "/etc/lockstep/ca.pem", Allowed: "a PEM file",
 			Help: "CA that signs only the nodes' certificates."},
 		{Path: "cluster.tls.cert_file", Type: TypeText, Required: true, Example: "/etc/lockstep/n1.pem", Allowed: "a PEM file",
@@ -94,6 +131,19 @@ func (l *loader) checkMembers() {
 	l.checkMembersPort(c.Listen)
 	if t := c.TLS; t != nil {
 		l.checkTLS(at.add("tls"), TLS{CAFile: t.CAFile, CertFile: t.CertFile, KeyFile: t.KeyFile})
+	}
+	l.checkClusterSecret()
+}
+
+func (l *loader) checkClusterSecret() {
+	c, at := l.config.Members, path{"cluster", "secret"}
+	if !c.Secret.IsSet() {
+		return
+	}
+	if c.TLS != nil {
+		l.reject(at, "is given together with cluster.tls", "one of them")
+	} else if _, err := c.Secrets(); err != nil {
+		l.reject(at, err.Error(), clusterSecretAllowed)
 	}
 }
 

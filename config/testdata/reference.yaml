@@ -83,7 +83,12 @@ cluster:
   # Default: empty. Variable: LOCKSTEP_CLUSTER__PEERS. Flag: --cluster.peers.
   # Reload: needs a restart.
   peers: []
-  # # Mutual TLS between nodes; without it, anyone who reaches cluster.listen controls the cluster.
+  # Authenticates and encrypts connections between nodes.
+  # Allowed: env:NAME, file:PATH or the value: at least 32 random characters, such as the output of: openssl rand -hex 32.
+  # Default: empty. Variable: LOCKSTEP_CLUSTER__SECRET.
+  # Reload: needs a restart.
+  secret: ""
+  # # Certificates, in place of cluster.secret.
   # tls:
     # # CA that signs only the nodes' certificates.
     # # Allowed: a PEM file.

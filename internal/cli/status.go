@@ -122,6 +122,9 @@ func (a *app) clusterTroubles(c *api.Cluster) {
 	if c == nil {
 		return
 	}
+	for _, w := range c.Warnings {
+		ui.Printf(a.Stdout, "\nwarning: %s\n", w)
+	}
 	if c.Leader == "" {
 		ui.Printf(a.Stdout, "\nno leader: lanes continue on their nodes but cannot move; this is the view of node %s\n", c.Node)
 		return

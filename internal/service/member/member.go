@@ -30,6 +30,7 @@ type Member struct {
 	log        *slog.Logger
 	serving    atomic.Pointer[http.ServeMux]     // what other members ask this one
 	digest     atomic.Pointer[map[string]string] // of the settings that this node works by
+	unsecured  bool                              // see config.Members.Unsecured
 	leaving    atomic.Bool
 	ended      chan struct{} // closed when the node has ended; then err is set
 	err        error
@@ -49,7 +50,7 @@ type Options struct {
 // Start opens the port and the data of this node's part in the cluster, and takes part from then on.
 func Start(ctx context.Context, opts Options) (*Member, error) {
 	c := opts.Config.Members
-	m := &Member{leadership: newLeadership(), log: opts.Log, ended: make(chan struct{})}
+	m := &Member{unsecured: c.Unsecured(), leadership: newLeadership(), log: opts.Log, ended: make(chan struct{})}
 	digest := opts.Digest
 	m.digest.Store(&digest)
 	o := cluster.Options{
@@ -60,12 +61,15 @@ func Start(ctx context.Context, opts Options) (*Member, error) {
 	if c.TLS != nil {
 		o.TLS = &cluster.TLS{CAFile: c.TLS.CAFile, CertFile: c.TLS.CertFile, KeyFile: c.TLS.KeyFile}
 	}
+	if c.Secret.IsSet() {
+		o.Secrets = c.Secrets
+	}
 	var err error
 	if m.node, err = cluster.Start(ctx, o); err != nil {
 		return nil, err
 	}
-	if c.TLS == nil {
-		opts.Log.Warn("connections between the nodes are not encrypted: any client that reaches cluster.listen can control the cluster; see cluster.tls", "listen", c.Listen)
+	if c.Unsecured() {
+		opts.Log.Warn(config.UnsecuredWarning, "listen", c.Listen)
 	}
 	opts.Registry.MustRegister(m.node.Collector())
 	m.node.Lead(m.lead)
