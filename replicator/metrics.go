@@ -71,6 +71,11 @@ func (m *Metrics) Forget(link string) {
 	m.foreign.DeletePartialMatch(of)
 	m.throttle.DeletePartialMatch(of)
 	m.lastSave.DeletePartialMatch(of)
+	m.sourceGone.DeletePartialMatch(of)
+	m.truncations.DeletePartialMatch(of)
+	m.orphans.DeletePartialMatch(of)
+	m.openTxn.DeletePartialMatch(of)
+	m.rebuilt.DeletePartialMatch(of)
 }
 
 // landed counts an acknowledged batch.

@@ -125,3 +125,18 @@ func TestCollector_RoundTripsAndBottlenecks(t *testing.T) {
 		t.Error(d)
 	}
 }
+
+// A series that outlived its link would keep an alert firing.
+func TestMetrics_ForgetDropsEverySeriesOfALink(t *testing.T) {
+	t.Parallel()
+	reg := prometheus.NewRegistry()
+	m := NewMetrics(reg)
+	m.openTxn.WithLabelValues("dr").Set(1000)
+	for _, c := range []*prometheus.CounterVec{m.gapRecords, m.sourceGone, m.truncations, m.orphans, m.rebuilt} {
+		c.WithLabelValues("dr").Inc()
+	}
+	m.Forget("dr")
+	if left, err := reg.Gather(); err != nil || len(left) > 0 {
+		t.Errorf("left: %v, %v", left, err)
+	}
+}
