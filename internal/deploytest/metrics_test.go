@@ -30,6 +30,7 @@ func documented(t *testing.T) map[string]family {
 		"ALERTS":                        {labels: set("alertname", "alertstate", "severity")},
 		"process_cpu_seconds_total":     {counter: true},
 		"process_resident_memory_bytes": {},
+		"process_start_time_seconds":    {},
 	}
 	page := readFile(t, root+"/docs/http.md")
 	_, ofProcess, _ := strings.Cut(page, "| metric of the process |")

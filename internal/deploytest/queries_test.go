@@ -15,7 +15,10 @@ import (
 )
 
 // query is one expression of the rules or of the dashboard.
-type query struct{ where, expr string }
+type query struct {
+	where, expr string
+	alert       bool // promtool evaluates it, so only its names are checked here
+}
 
 // ruleFile is Prometheus' format of rules.
 type ruleFile struct {
@@ -81,21 +84,21 @@ func queries(t *testing.T) []query {
 	var out []query
 	for _, g := range rules(t).Groups {
 		for _, r := range g.Rules {
-			out = append(out, query{"alert " + r.Alert, r.Expr})
+			out = append(out, query{where: "alert " + r.Alert, expr: r.Expr, alert: true})
 		}
 	}
 	for name, d := range dashboards(t) {
 		for _, p := range d.Panels {
 			for _, q := range p.Targets {
-				out = append(out, query{fmt.Sprintf("%s, panel %q", name, p.Title), q.Expr})
+				out = append(out, query{where: fmt.Sprintf("%s, panel %q", name, p.Title), expr: q.Expr})
 			}
 		}
 		for _, v := range d.Templating.List {
 			metric, _, _ := strings.Cut(strings.TrimPrefix(v.Definition, "label_values("), ",")
-			out = append(out, query{name + ", variable " + v.Name, metric})
+			out = append(out, query{where: name + ", variable " + v.Name, expr: metric})
 		}
 		for _, a := range d.Annotations.List {
-			out = append(out, query{name + ", annotation " + a.Name, a.Expr})
+			out = append(out, query{where: name + ", annotation " + a.Name, expr: a.Expr})
 		}
 	}
 	for i := range out {
@@ -123,7 +126,7 @@ func (q query) check(known map[string]family) (wrong []string) {
 	metricsql.VisitAll(e, func(e metricsql.Expr) {
 		switch e := e.(type) {
 		case *metricsql.FuncExpr:
-			if !functions[strings.ToLower(e.Name)] {
+			if !q.alert && !functions[strings.ToLower(e.Name)] {
 				bad("%s is no function of Prometheus that this test knows", e.Name)
 			}
 			if ofSeries[e.Name] {
@@ -139,7 +142,7 @@ func (q query) check(known map[string]family) (wrong []string) {
 				raw[over.Expr] = true
 			}
 		case *metricsql.AggrFuncExpr:
-			if !functions[e.Name] {
+			if !q.alert && !functions[e.Name] {
 				bad("%s is no aggregation of Prometheus that this test knows", e.Name)
 			}
 		case *metricsql.BinaryOpExpr:
@@ -157,7 +160,7 @@ func (q query) check(known map[string]family) (wrong []string) {
 		switch {
 		case f.labels == nil:
 			bad("the metric %s does not exist", name)
-		case f.counter && !raw[e]:
+		case f.counter && !raw[e] && !q.alert:
 			bad("the counter %s is used without rate or increase", name)
 		}
 		maps.Copy(seen, f.labels)
