@@ -75,3 +75,8 @@ type Carer interface {
 type Readiness interface {
 	Ready(ctx context.Context) error
 }
+
+// Joiner is a Readiness that also says whether this node has joined its cluster: nil, or what it waits for.
+type Joiner interface {
+	Joined(ctx context.Context) error
+}

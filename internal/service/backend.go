@@ -163,6 +163,14 @@ func (b *nodeBackend) Ready(context.Context) error {
 	return errors.Join(waiting...)
 }
 
+// Joined implements api.Joiner.
+func (b *nodeBackend) Joined(context.Context) error {
+	if b.n.member == nil {
+		return nil
+	}
+	return b.n.member.Joined()
+}
+
 // ready returns what keeps the link from its work, nil once its first pass is done.
 func (r *running) ready() error {
 	switch {

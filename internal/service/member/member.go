@@ -303,8 +303,21 @@ func (m *Member) End(hard context.Context, clean bool) error {
 
 // Ready returns what keeps the node from its part in the cluster.
 func (m *Member) Ready() error {
+	if err := m.Joined(); err != nil {
+		return err
+	}
 	v, _ := m.node.View()
-	self, known := v.Members[m.node.ID()]
+	if self := v.Members[m.node.ID()]; !v.Agrees(self) {
+		return fmt.Errorf("config_conflict: this node's file differs from the active configuration in %v; the node gets no lanes", v.Conflict(self))
+	}
+	return nil
+}
+
+// Joined returns nil if the node is a member and knows the leader. A node in config_conflict has joined: it votes, and a
+// rolling restart ends the conflict only by continuing.
+func (m *Member) Joined() error {
+	v, _ := m.node.View()
+	_, known := v.Members[m.node.ID()]
 	switch {
 	case m.leaving.Load():
 		return errors.New("the node is stopping")
@@ -314,8 +327,6 @@ func (m *Member) Ready() error {
 		return errors.New("the cluster has no leader: lanes continue on their nodes, and none can move")
 	case !known:
 		return errors.New("the node is not a member yet")
-	case !v.Agrees(self):
-		return fmt.Errorf("config_conflict: this node's file differs from the active configuration in %v; the node gets no lanes", v.Conflict(self))
 	}
 	return nil
 }
