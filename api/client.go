@@ -61,11 +61,9 @@ type LaneFilter struct {
 	Topics, States []string
 }
 
-func (f LaneFilter) apply(lanes []Lane) []Lane {
-	return slices.DeleteFunc(slices.Clone(lanes), func(l Lane) bool {
-		return len(f.Topics) > 0 && !slices.Contains(f.Topics, l.Topic) ||
-			len(f.States) > 0 && !slices.Contains(f.States, l.State) && !slices.Contains(f.States, l.Shown())
-	})
+func (f LaneFilter) selects(l *Lane) bool {
+	return (len(f.Topics) == 0 || slices.Contains(f.Topics, l.Topic)) &&
+		(len(f.States) == 0 || slices.Contains(f.States, l.State) || slices.Contains(f.States, l.Shown()))
 }
 
 // Status returns the links as the service sees them, and its configuration.

@@ -6,6 +6,8 @@ import "time"
 type Groups struct {
 	Schema int     `json:"schema"`
 	Groups []Group `json:"groups"`
+	// Total counts the groups on all pages.
+	Total int `json:"total"`
 }
 
 // Group is one consumer group of the source, and how it stands on the target. Its state is the worst of its positions'.
@@ -50,6 +52,8 @@ const (
 type GroupAnswer struct {
 	Schema int         `json:"schema"`
 	Group  GroupDetail `json:"group"`
+	// Total counts the group's positions on all pages.
+	Total int `json:"total"`
 }
 
 // GroupDetail is a group with each of its positions.

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"cmp"
+	"context"
 	"encoding/json"
 	"log/slog"
 	"net/http"
@@ -88,17 +88,25 @@ func (h *handler) readyz(w http.ResponseWriter, r *http.Request) {
 func (h *handler) status(w http.ResponseWriter, r *http.Request) {
 	links, err := h.backend.Links(r.Context())
 	s := Status{Schema: Schema, Links: full(links)}
-	if b, ok := h.backend.(ConfigReader); ok && err == nil {
-		s.Config = new(ConfigStatus)
-		*s.Config, err = b.Config(r.Context())
-	}
-	if k, ok := h.backend.(ClusterKeeper); ok && err == nil {
-		if c, none := k.Cluster(r.Context()); none == nil {
-			c.Schema = Schema
-			s.Cluster = &c
-		}
+	if err == nil {
+		s.Config, s.Cluster, err = h.service(r.Context())
 	}
 	h.answer(w, r, s, err)
+}
+
+// service returns the configuration and the nodes, each where the backend has them.
+func (h *handler) service(ctx context.Context) (config *ConfigStatus, cluster *Cluster, err error) {
+	if b, ok := h.backend.(ConfigReader); ok {
+		config = new(ConfigStatus)
+		*config, err = b.Config(ctx)
+	}
+	if k, ok := h.backend.(ClusterKeeper); ok && err == nil {
+		if c, none := k.Cluster(ctx); none == nil {
+			c.Schema, c.Members = Schema, full(c.Members)
+			cluster = &c
+		}
+	}
+	return config, cluster, err
 }
 
 func (h *handler) link(w http.ResponseWriter, r *http.Request) {
@@ -109,13 +117,6 @@ func (h *handler) link(w http.ResponseWriter, r *http.Request) {
 	}
 	l, err := findLink(links, r.PathValue("link"))
 	h.answer(w, r, LinkStatus{Schema: Schema, Link: l}, err)
-}
-
-// lanes lists the lanes of a link; the queries topic and state, each allowed more than once, choose among them.
-func (h *handler) lanes(w http.ResponseWriter, r *http.Request) {
-	lanes, err := h.backend.Lanes(r.Context(), r.PathValue("link"))
-	q := r.URL.Query()
-	h.answer(w, r, Lanes{Schema: Schema, Lanes: full(LaneFilter{Topics: q["topic"], States: q["state"]}.apply(lanes))}, err)
 }
 
 func (h *handler) lane(w http.ResponseWriter, r *http.Request) {
@@ -129,43 +130,9 @@ func (h *handler) lane(w http.ResponseWriter, r *http.Request) {
 	h.answer(w, r, LaneAnswer{Schema: Schema, Lane: d}, err)
 }
 
-// groups lists the groups of a link. The query state, allowed more than once, chooses among them; without it, all=true
-// adds those that are left out or have nothing to do with the link.
-func (h *handler) groups(w http.ResponseWriter, r *http.Request) {
-	q := r.URL.Query()
-	all, bad := allParam(r)
-	if bad != nil {
-		h.fail(w, r, bad)
-		return
-	}
-	groups, err := h.backend.Groups(r.Context(), r.PathValue("link"))
-	h.answer(w, r, Groups{Schema: Schema, Groups: full(GroupFilter{States: q["state"], All: all}.Apply(groups))}, err)
-}
-
-// allParam reads all=true or false; without it, it is false.
-func allParam(r *http.Request) (bool, *Error) {
-	text := r.URL.Query().Get("all")
-	all, err := strconv.ParseBool(cmp.Or(text, "false"))
-	if err != nil {
-		return false, BadRequest("true or false", "all %q is not allowed", text)
-	}
-	return all, nil
-}
-
-func (h *handler) group(w http.ResponseWriter, r *http.Request) {
-	d, err := h.backend.Group(r.Context(), r.PathValue("link"), r.PathValue("group"))
-	d.Positions = full(d.Positions)
-	h.answer(w, r, GroupAnswer{Schema: Schema, Group: d}, err)
-}
-
 func (h *handler) groupHistory(w http.ResponseWriter, r *http.Request) {
-	moments, err := h.backend.GroupHistory(r.Context(), r.PathValue("link"), r.PathValue("group"))
+	moments, err := h.backend.GroupHistory(r.Context(), r.PathValue("link"), groupOf(r))
 	h.answer(w, r, GroupHistory{Schema: Schema, History: full(moments)}, err)
-}
-
-func (h *handler) gaps(w http.ResponseWriter, r *http.Request) {
-	gaps, err := h.backend.Gaps(r.Context(), r.PathValue("link"))
-	h.answer(w, r, Gaps{Schema: Schema, Gaps: full(gaps)}, err)
 }
 
 func (h *handler) lag(w http.ResponseWriter, r *http.Request) {

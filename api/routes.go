@@ -46,6 +46,26 @@ func (h *handler) routes() []route {
 			{method: post, pattern: link + "/failover", role: RoleViewer, serve: f.failover, intent: intentOf(failoverHint, failoverIntent), long: true},
 		}...)
 	}
+	if b, ok := h.backend.(OverviewReader); ok {
+		all = append(all, route{method: get, pattern: v1 + "/overview", role: RoleViewer, serve: overviewHandler{h, b}.overview})
+	}
+	if k, ok := h.backend.(DrillKeeper); ok {
+		d := drillHandler{h, k}
+		all = append(all, []route{
+			{method: get, pattern: link + "/drills", role: RoleViewer, serve: d.list},
+			{method: get, pattern: link + "/drills/{id}", role: RoleViewer, serve: d.show},
+			{method: post, pattern: link + "/drills", role: RoleOperator, serve: d.run, intent: intentOf(drillHint, drillIntent), long: true},
+		}...)
+	}
+	if k, ok := h.backend.(Verifier); ok {
+		v := verifyHandler{h, k}
+		all = append(all, []route{
+			{method: get, pattern: link + "/verification", role: RoleViewer, serve: v.results},
+			{method: post, pattern: link + "/verification", role: RoleOperator, serve: v.start, intent: intentOf(verifyHint, verifyIntent)},
+			{method: post, pattern: link + "/verification/cancel", role: RoleOperator, serve: v.cancel, intent: intentOf("send {}", cancelIntent)},
+			{method: post, pattern: link + "/verification/acknowledge", role: RoleViewer, serve: v.acknowledge, intent: intentOf(acknowledgeHint, acknowledgeIntent)},
+		}...)
+	}
 	if k, ok := h.backend.(ClusterKeeper); ok {
 		c := clusterHandler{h, k}
 		all = append(all, []route{

@@ -10,6 +10,8 @@ import (
 type Topics struct {
 	Schema int     `json:"schema"`
 	Topics []Topic `json:"topics"`
+	// Total counts the topics on all pages.
+	Total int `json:"total"`
 }
 
 // Topic is one topic of the source: copied, or why not.
@@ -73,20 +75,6 @@ type Diff struct {
 	Schema      int          `json:"schema"`
 	Kinds       []Kept       `json:"kinds"`
 	Differences []Difference `json:"differences"`
-}
-
-// topics answers GET …/topics; topics that the link leaves out show with all=true.
-func (h *handler) topics(w http.ResponseWriter, r *http.Request) {
-	all, bad := allParam(r)
-	if bad != nil {
-		h.fail(w, r, bad)
-		return
-	}
-	topics, err := h.backend.Topics(r.Context(), r.PathValue("link"))
-	if !all {
-		topics = slices.DeleteFunc(topics, func(t Topic) bool { return t.State == TopicSkipped })
-	}
-	h.answer(w, r, Topics{Schema: Schema, Topics: full(topics)}, err)
 }
 
 // diff answers GET …/diff: the topics that are named, or everything.

@@ -192,6 +192,8 @@ type Counts struct {
 type Lanes struct {
 	Schema int    `json:"schema"`
 	Lanes  []Lane `json:"lanes"`
+	// Total counts the lanes on all pages.
+	Total int `json:"total"`
 }
 
 // Lane is one lane's figures. Offsets are "next to read"; one that is not known is null.
@@ -225,6 +227,8 @@ type Lane struct {
 	// works alone.
 	Node  string `json:"node,omitempty"`
 	Moved string `json:"moved,omitempty"`
+	// Actions are the remedies of a stopped or paused lane that are orders.
+	Actions *[]LaneAction `json:"actions,omitempty"` // a pointer keeps Lane comparable
 }
 
 // LaneAnswer is the answer of GET …/lanes/{topic}/{partition}.
@@ -248,6 +252,8 @@ type LaneDetail struct {
 type Gaps struct {
 	Schema int   `json:"schema"`
 	Gaps   []Gap `json:"gaps"`
+	// Total counts the gaps on all pages.
+	Total int `json:"total"`
 }
 
 // Gap is a source range [From, To) that could not be copied. Offsets is To minus From: the range may hold fewer

@@ -37,6 +37,7 @@ else reads the state topic on the target.`,
 			if err != nil {
 				return command.OrOffline(err)
 			}
+			out.Total = len(out.Gaps)
 			if err := a.Print(out, a.gapsTable(out.Gaps)); err != nil || a.Output != "table" {
 				return err
 			}

@@ -60,6 +60,7 @@ after a failover now. AGE is the time since its committed offsets were fetched.`
 				return err
 			}
 			slices.SortStableFunc(out.Groups, compare)
+			out.Total = len(out.Groups)
 			if err := a.Print(out, a.groupsTable(out.Groups)); err != nil || len(out.Groups) > 0 || a.Output != "table" {
 				return err
 			}
@@ -232,7 +233,7 @@ func (a *app) printGroups(name string, groups []api.GroupDetail) error {
 	case len(groups) == 0:
 		return ui.Usage(fmt.Errorf("no group %q on any link: lockstep groups list --all shows the groups", name))
 	case a.Output == "json" && len(groups) == 1:
-		return a.Print(api.GroupAnswer{Schema: api.Schema, Group: groups[0]}, nil)
+		return a.Print(api.GroupAnswer{Schema: api.Schema, Group: groups[0], Total: len(groups[0].Positions)}, nil)
 	case a.Output == "json":
 		return ui.Usage(fmt.Errorf("%d links have a group %q: name one with --link", len(groups), name))
 	case a.Output == "csv":

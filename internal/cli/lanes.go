@@ -43,6 +43,7 @@ func (a *app) lanesListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			out.Total = len(out.Lanes)
 			return a.Print(out, a.lanesTable(out.Lanes))
 		},
 	}

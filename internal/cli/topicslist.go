@@ -50,6 +50,7 @@ target; lockstep topics diff shows them. Excluded topics are listed with --all, 
 			if missing := missingTopics(orders, out.Topics); len(missing) > 0 {
 				return ui.Usage(fmt.Errorf("the source has no topic %s: lockstep topics list --all shows its topics", strings.Join(missing, ", ")))
 			}
+			out.Total = len(out.Topics)
 			return a.Print(out, a.topicsTable(out.Topics))
 		},
 	}

@@ -1,10 +1,12 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"lockstep/api"
 	"lockstep/internal/model"
@@ -59,21 +61,18 @@ func (b *nodeBackend) Lanes(_ context.Context, name string) ([]api.Lane, error) 
 	if err != nil {
 		return nil, err
 	}
-	return apiview.Lanes(r.status().Lanes), nil
+	return r.withActions(apiview.Lanes(r.status().Lanes)), nil
 }
 
-func (b *nodeBackend) Lane(ctx context.Context, name, topic string, partition int32) (api.LaneDetail, error) {
-	lanes, err := b.Lanes(ctx, name)
+func (b *nodeBackend) Lane(_ context.Context, name, topic string, partition int32) (api.LaneDetail, error) {
+	r, err := b.running(name)
 	if err != nil {
 		return api.LaneDetail{}, err
 	}
-	for _, a := range lanes {
-		if a.Topic == topic && a.Partition == partition {
-			l, err := b.link(name)
-			if err != nil {
-				return api.LaneDetail{}, err
-			}
-			return apiview.LaneDetail(a, l.View), nil
+	lanes := r.status().Lanes // none unless r.link is set
+	for i := range lanes {
+		if lanes[i].Topic == topic && lanes[i].Partition == partition {
+			return apiview.LaneDetail(r.withActions(apiview.Lanes(lanes[i : i+1]))[0], r.link.View), nil
 		}
 	}
 	return api.LaneDetail{}, api.NotFound("lockstep lanes list shows the lanes", "no lane %s:%s/%d", name, topic, partition)
@@ -283,10 +282,17 @@ func (b *nodeBackend) Failover(ctx context.Context, link string, r api.FailoverR
 }
 
 // FailoverRuns implements api.FailoverKeeper.
-func (b *nodeBackend) FailoverRuns(ctx context.Context, link string) ([]model.FailoverRun, error) {
-	d := b.runner(ctx)
-	defer d.Offline.Close()
-	return d.FailoverRuns(ctx, link)
+func (b *nodeBackend) FailoverRuns(ctx context.Context, link string) (runs []model.FailoverRun, err error) {
+	r, err := b.running(link)
+	if err = cmp.Or(err, standby.RefuseStaging(b.n.links.config(), link)); err != nil {
+		return nil, err
+	}
+	err = b.withState(ctx, r, func(s *standby.State) error {
+		runs = s.Runs.Runs()
+		return nil
+	})
+	slices.Reverse(runs)
+	return runs, err
 }
 
 // runner has clients of its own: what it works on must not end with the link that it ends.

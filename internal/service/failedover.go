@@ -49,6 +49,7 @@ func (r *running) watchOldSource(ctx context.Context, stop offsetsync.Stop) erro
 	defer wg.Wait()
 	defer done()
 	followed := l.View.Start(following)
+	l.followed.Store(true)
 	wg.Go(func() {
 		_ = followed() // whatever ends it is shown by the next start
 		for pause.For(following, watchEvery) {

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"lockstep/api"
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/mm2"
 	"lockstep/config"
@@ -46,6 +47,9 @@ type link struct {
 	registry     *schemas.Syncer // nil: schemas are not synced
 	facts        verdictFacts
 	verified     verifyTotals
+	verifying    chan struct{}              // holds an element during a scheduled step or a requested run
+	requested    chan func(context.Context) // see runRequested
+	followed     atomic.Bool                // View has been started for copying, or to watch the old source
 	node         config.Node
 	alarms       *checkpoint.Alarms
 	clusters     map[string]config.Cluster // of the configuration, for drills, which have clients of their own
@@ -60,11 +64,14 @@ type link struct {
 	found     atomic.Pointer[[]linkFinding]     // by the newest check of the state topic
 	lacks     atomic.Pointer[[]kafka.Lack]      // requests that the clusters do not offer; set by check
 	stateLost atomic.Pointer[error]             // set once the state topic is gone
+	drilling  atomic.Pointer[api.DrillProgress] // nil unless this node runs a drill
+	verifyRun atomic.Pointer[verifyRun]         // the latest verification that was requested here
 }
 
 // newLink prepares a link of a configuration. It asks no broker.
 func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, err error) {
-	l := &link{cfg: cfg, log: n.log.With("link", cfg.Name), clients: n.clients, firstRefresh: how.Refresh}
+	l := &link{cfg: cfg, log: n.log.With("link", cfg.Name), clients: n.clients, firstRefresh: how.Refresh,
+		verifying: make(chan struct{}, 1), requested: make(chan func(context.Context))}
 	defer func() {
 		if err != nil {
 			l.close()
@@ -148,6 +155,7 @@ func (l *link) run(ctx, hard context.Context, once bool) error {
 	copying, stopCopying := context.WithCancel(ctx)
 	defer stopCopying()
 	followed := l.View.Start(following)
+	l.followed.Store(true)
 	var g errgroup.Group
 	g.Go(func() error {
 		defer stopCopying()
@@ -306,7 +314,7 @@ func (l *link) keep(ctx context.Context) error {
 				return
 			}
 		}
-		for _, task := range []func(context.Context){l.groups.Run, l.keeper.Run, l.trimmer.Run, l.keepDrills, l.keepVerified, l.keepInventory, l.keepRestored} {
+		for _, task := range []func(context.Context){l.groups.Run, l.keeper.Run, l.trimmer.Run, l.keepDrills, l.keepVerified, l.keepInventory, l.keepRestored, l.runRequested} {
 			others.Go(func() { task(ctx) })
 		}
 	})

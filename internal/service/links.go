@@ -35,6 +35,7 @@ type running struct {
 	noted bool        // its end has been told; used by links.run only
 
 	failedOver atomic.Pointer[failedOver] // set once the target has taken over
+	traffic    traffic                    // guarded by overviews.mu
 
 	stop context.CancelFunc
 	done chan struct{} // closed when it has ended; then the fields below are set

@@ -40,6 +40,8 @@ type Node struct {
 	clients   *standby.Pool
 	links     *links
 	snaps     *snapshots
+	overviews overviews
+	stored    storedReader
 	reload    *reloader
 	registry  *prometheus.Registry
 	budget    *replicator.Budget
@@ -117,6 +119,7 @@ func (n *Node) Lanes() (out []model.LaneStatus) {
 
 // Close closes the clients and unlocks the data directory.
 func (n *Node) Close() error {
+	n.stored.close()
 	n.links.close()
 	return n.home.Close()
 }

@@ -40,6 +40,8 @@ type placement interface {
 	// Lanes returns the lanes of all nodes in order, and WithOthers the same with own for those of this node.
 	Lanes() (int, iter.Seq[model.LaneStatus])
 	WithOthers(own []model.LaneStatus) []model.LaneStatus
+	// CopiedByOthers returns a new map of what the other nodes have copied, as they reported last.
+	CopiedByOthers(now time.Time) map[string]model.Copied
 	// Age returns for how long a source offset has been readable.
 	Age(id model.Lane, src int64) (age time.Duration, atLeast bool)
 }
@@ -62,6 +64,8 @@ func (p *local) Tidy(context.Context)                                 {}
 func (p *local) Retire(context.Context)                               {}
 func (p *local) Remake(_ context.Context, topic string)               { p.remake(topic) }
 func (p *local) WithOthers(own []model.LaneStatus) []model.LaneStatus { return own }
+
+func (p *local) CopiedByOthers(time.Time) map[string]model.Copied { return map[string]model.Copied{} }
 
 func (p *local) Offer(_ context.Context, ready []topicsync.Ready) error {
 	as := make([]replicator.Assignment, len(ready))

@@ -21,6 +21,7 @@ import (
 // linkFacts is everything that decides how a link is shown.
 type linkFacts struct {
 	figures  replicator.LinkStatus // with the lanes of all nodes
+	lanes    []api.Lane            // the same lanes
 	details  api.Link              // what does not depend on the link's state: names, groups, problems, the failover verdict
 	stop     *offsetsync.Stop      // set once the target has taken over
 	reversed bool                  // with stop: the link in the other direction copies
@@ -43,7 +44,7 @@ func linkStatus(f linkFacts) api.Link {
 	a, s := f.details, f.figures
 	a.Owner, a.Term, a.Seal = s.Owner, s.Term, cmp.Or(string(s.Seal), "unknown")
 	a.Reason, a.Detail, a.Remedy, a.Since = string(s.Reason), s.Detail, s.Remedy, s.Since
-	a.State, a.Lanes, a.RPO = api.Summarize(apiview.Lanes(s.Lanes))
+	a.State, a.Lanes, a.RPO = api.Summarize(f.lanes)
 	a.SourceRoundTripSeconds, a.TargetRoundTripSeconds = api.RoundTripSeconds(s.SourceRoundTrip), api.RoundTripSeconds(s.TargetRoundTrip)
 	a.Bottlenecks, a.Rules = api.Bottlenecks(s.Lanes), api.CountRules(s.Lanes...)
 	if f.stop != nil {
@@ -81,9 +82,14 @@ func linkStatus(f linkFacts) api.Link {
 	return a
 }
 
-// show collects the facts of a link and returns its status.
+// show returns the status of a link.
 func (r *running) show() api.Link {
 	s := r.status()
+	return r.describe(s, apiview.Lanes(s.Lanes))
+}
+
+// describe collects the facts of a link beside its figures, and returns its status.
+func (r *running) describe(s replicator.LinkStatus, lanes []api.Lane) api.Link {
 	a := api.Link{Name: r.cfg.Name, Source: r.cfg.Source, Target: r.cfg.Target, SafeToFailOver: r.safety(s), Groups: api.Counts{ByState: map[string]int{}}}
 	a.Staging = r.cfg.Staging()
 	if l := r.link; l != nil {
@@ -98,7 +104,7 @@ func (r *running) show() api.Link {
 		a.Kept, a.GroupsUnread, a.Drill = apiview.Kept(l.keeper.Report()), groupsUnread(l.groups.Last()), apiDrill(l.Drills.History(), time.Now())
 		a.Verification, a.Schemas = l.apiVerification(), l.schemaStatus()
 	}
-	f := linkFacts{figures: s, details: a, intruder: r.splitBrain()}
+	f := linkFacts{figures: s, lanes: lanes, details: a, intruder: r.splitBrain()}
 	if over := r.failedOver.Load(); over != nil {
 		f.stop, f.reversed = &over.stop, over.rests()
 	}
@@ -146,8 +152,9 @@ const (
 func (r *running) failed() bool { return r.over() && r.err != nil }
 
 // status returns the link's figures, with the lanes of all nodes.
-func (r *running) status() replicator.LinkStatus {
-	s := r.ownStatus()
+func (r *running) status() replicator.LinkStatus { return r.withOthers(r.ownStatus()) }
+
+func (r *running) withOthers(s replicator.LinkStatus) replicator.LinkStatus {
 	if r.link != nil {
 		s.Lanes = r.link.placement.WithOthers(s.Lanes)
 	}

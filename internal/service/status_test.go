@@ -9,6 +9,7 @@ import (
 	"lockstep/api"
 	"lockstep/failover"
 	"lockstep/internal/model"
+	"lockstep/internal/service/apiview"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
 )
@@ -41,6 +42,7 @@ func TestLinkStatus_Precedence(t *testing.T) {
 		f := c.facts
 		f.figures = replicator.LinkStatus{Reason: c.held, Lanes: []model.LaneStatus{{State: c.lane}}}
 		f.details = api.Link{Name: "dr", Problems: make([]api.TopicProblem, c.problems), SafeToFailOver: api.Safety{Answer: "yes"}, Alarms: api.AlarmCounts{Warning: 1}}
+		f.lanes = apiview.Lanes(f.figures.Lanes)
 		got := linkStatus(f)
 		if got.State != c.state || got.Reason != c.reason || got.SafeToFailOver.Answer != c.safe || len(got.Problems) != c.problems+c.added {
 			t.Errorf("%s: state %q, reason %q, safe %q, %d problems", name, got.State, got.Reason, got.SafeToFailOver.Answer, len(got.Problems))

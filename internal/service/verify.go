@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -10,6 +9,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/pause"
+	"lockstep/internal/service/apiview"
 	"lockstep/internal/service/standby"
 	"lockstep/verify"
 )
@@ -45,7 +45,7 @@ func (l *link) keepVerified(ctx context.Context) {
 		},
 		last: func() time.Time { return l.Verified.LastRun().At },
 		run: func(ctx context.Context) {
-			problem, err := l.verifyStep(ctx)
+			problem, err := l.scheduledStep(ctx)
 			if err != nil {
 				problem = err.Error()
 			}
@@ -59,43 +59,61 @@ func (l *link) keepVerified(ctx context.Context) {
 	})
 }
 
-// verifyStep compares the next part of a run and stores the outcome. The run stays due until a step reaches the end of every lane.
-// The first result says why a lane could not be read.
-func (l *link) verifyStep(ctx context.Context) (string, error) {
-	cfg := *l.selection.Load()
-	o := verify.Options{Resume: l.Verified.Positions(), BytesPerSecond: cfg.Verify.BytesPerSecond, MaxBytes: verifyStepBytes}
-	if rate := o.BytesPerSecond; rate > 0 && rate < verifyStepBytes/verifyStepSeconds {
-		o.MaxBytes = rate * verifyStepSeconds
+// scheduledStep compares the next part of the scheduled run, which stays due until a step reaches the end of every lane. The
+// first result says why a lane could not be read.
+func (l *link) scheduledStep(ctx context.Context) (string, error) {
+	select {
+	case l.verifying <- struct{}{}:
+		defer func() { <-l.verifying }()
+	default:
+		return "", nil // a requested run has the rate to itself
 	}
+	cfg := l.selection.Load().Verify
 	reading, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer stop()
 	wg.Go(func() { // a compacted partition can make a step long
 		defer stop()
-		for l.selection.Load().Verify == cfg.Verify && l.holdsSettings() == "" && pause.For(reading, verifyPoll) {
+		for l.selection.Load().Verify == cfg && l.holdsSettings() == "" && pause.For(reading, verifyPoll) {
 		}
 	})
-	recorder, before := l.Verified.NewRecorder(o), l.Verified.Mismatches()
-	report, err := l.Verify(reading, l.src, cfg, l.manager.Rules(), o)
-	if reading.Err() != nil {
-		return "", nil
-	}
-	if err != nil {
-		return "", err
-	}
+	report, err := l.verifyStep(ctx, reading, verify.Options{Resume: l.Verified.Positions()})
 	l.verified.records.Add(report.Records)
 	l.verified.bytes.Add(report.Bytes)
+	if err != nil && reading.Err() != nil {
+		return "", nil
+	}
+	return laneError(report), err
+}
+
+// verifyStep compares as much as one step may, at the configured rate, until reading ends, and stores the outcome.
+func (l *link) verifyStep(ctx, reading context.Context, o verify.Options) (verify.Report, error) {
+	cfg := *l.selection.Load()
+	o.BytesPerSecond, o.MaxBytes = cfg.Verify.BytesPerSecond, verifyStepBytes
+	if rate := o.BytesPerSecond; rate > 0 && rate < verifyStepBytes/verifyStepSeconds {
+		o.MaxBytes = rate * verifyStepSeconds
+	}
+	recorder, before := l.Verified.NewRecorder(o), l.Verified.Mismatches()
+	report, err := l.Verify(reading, l.src, cfg, l.manager.Rules(), o)
+	if err != nil {
+		return report, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
 	if err := recorder.Store(ctx, report); err != nil {
-		return "", err
+		return report, err
 	}
 	l.logMismatches(before)
+	return report, nil
+}
+
+// laneError says why the first lane that failed could not be read; "" if none did.
+func laneError(report verify.Report) string {
 	if i := slices.IndexFunc(report.Lanes, func(l verify.Lane) bool { return l.Error != "" }); i >= 0 {
-		return report.Lanes[i].Error, nil
+		return report.Lanes[i].Error
 	}
-	return "", nil
+	return ""
 }
 
 // logMismatches logs the first open mismatch of a link that had none.
@@ -113,8 +131,7 @@ func (l *link) verifySummary() (verify.Summary, bool) {
 	if cfg.Verify.Every == 0 && l.Verified.Empty() {
 		return verify.Summary{}, false
 	}
-	ended := l.EndedTopics()
-	return l.Verified.Summary(func(topic string) bool { ok, _ := cfg.Selects(topic); return ok && !ended[topic] }), true
+	return l.VerifySummary(*cfg), true
 }
 
 // verifications returns the metrics of the links that this node leads.
@@ -141,25 +158,5 @@ func (l *link) apiVerification() *api.Verification {
 	if !ok {
 		return nil
 	}
-	out := &api.Verification{At: s.LastRun.At, FailedLanes: s.LastRun.Failed, Error: s.LastRun.Error, UnverifiedOffsets: s.Unverified,
-		Open: s.Open, Acknowledged: s.Acknowledged}
-	rank := func(m verify.Mismatch) int {
-		if m.Ack == nil {
-			return 0
-		}
-		return 1
-	}
-	slices.SortStableFunc(s.Mismatches, func(a, b verify.Mismatch) int { return cmp.Compare(rank(a), rank(b)) })
-	if s.Open > 0 {
-		out.Remedy = verify.Remedy(s.Mismatches[0].Lane, nil)
-	}
-	for _, m := range s.Mismatches[:min(len(s.Mismatches), shownMismatches)] {
-		a := api.Mismatch{Topic: m.Lane.Topic, Partition: m.Lane.Partition, Kind: string(m.Kind), Detail: m.Detail(), FoundAt: m.At.UTC(),
-			SourceFrom: m.Source.From, SourceTo: m.Source.To, TargetFrom: m.Target.From, TargetTo: m.Target.To}
-		if m.Ack != nil {
-			a.AcknowledgedBy, a.AcknowledgedAt, a.Reason = m.Ack.By, m.Ack.At.UTC(), m.Ack.Reason
-		}
-		out.Mismatches = append(out.Mismatches, a)
-	}
-	return out
+	return new(apiview.Verification(s, shownMismatches))
 }

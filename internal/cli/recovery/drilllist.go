@@ -12,6 +12,7 @@ import (
 	"lockstep/config"
 	"lockstep/failover/drill"
 	"lockstep/internal/cli/command"
+	"lockstep/internal/service/apiview"
 	"lockstep/internal/service/standby"
 	"lockstep/internal/ui"
 	"lockstep/internal/when"
@@ -73,26 +74,8 @@ func (a *app) drillsOf(ctx context.Context, cfg *config.Config, link string) ([]
 	return l.Drills.All(), nil
 }
 
-// drillsAnswer lists drills as JSON, the newest of each link first.
-type drillsAnswer struct {
-	Schema int         `json:"schema"`
-	Drills []drillLine `json:"drills"`
-}
-
-// drillLine is a drill at a glance.
-type drillLine struct {
-	ID      string       `json:"id"`
-	Link    string       `json:"link"`
-	At      time.Time    `json:"at"`
-	By      string       `json:"by"`
-	Result  drill.Result `json:"result"`
-	Seconds float64      `json:"seconds"`
-	RPO     drill.RPO    `json:"rpo"`
-	RTO     *float64     `json:"rto_seconds"`
-}
-
 func (a *app) drillList(ctx context.Context, cfg *config.Config, only string) error {
-	out := drillsAnswer{Schema: api.Schema, Drills: []drillLine{}}
+	out := api.Drills{Schema: api.Schema, Drills: []api.DrillSummary{}}
 	t := &ui.Table{Head: []string{"ID", "LINK", "AT", "RESULT", "BEHIND", "FAILOVER", "BY"}}
 	for _, l := range cfg.Links {
 		if only != "" && l.Name != only {
@@ -103,7 +86,7 @@ func (a *app) drillList(ctx context.Context, cfg *config.Config, only string) er
 			return err
 		}
 		for _, r := range all {
-			out.Drills = append(out.Drills, drillLine{r.ID, r.Link, r.At, r.By, r.Result, r.Seconds, r.RPO, r.RTO.Seconds})
+			out.Drills = append(out.Drills, apiview.Drill(r).Summary())
 			t.Add(r.ID, r.Link, when.Text(r.At.Truncate(time.Second)), r.Result.String(), recordsText(r.RPO.Records), partTime(r.RTO.Seconds), r.By)
 		}
 	}

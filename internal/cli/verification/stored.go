@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/api"
 	"lockstep/config"
 	"lockstep/internal/cli/command"
 	"lockstep/internal/model"
@@ -19,9 +20,6 @@ import (
 	"lockstep/internal/ui"
 	"lockstep/verify"
 )
-
-// maxReason is the longest --reason in bytes. It is stored with each mismatch.
-const maxReason = 500
 
 // checkAcknowledge rejects the flags of a comparison with --acknowledge, and those of an acknowledgement without it.
 func (f flags) checkAcknowledge(changed func(name string) bool) error {
@@ -34,8 +32,8 @@ func (f flags) checkAcknowledge(changed func(name string) bool) error {
 		return fmt.Errorf("--%s %s", wrong[i], why)
 	case f.acknowledge && !f.consent.DryRun && strings.TrimSpace(f.consent.Reason) == "":
 		return errors.New("--acknowledge needs --reason, which says why the difference is acceptable")
-	case len(f.consent.Reason) > maxReason:
-		return fmt.Errorf("--reason has %d bytes; the limit is %d", len(f.consent.Reason), maxReason)
+	case len(f.consent.Reason) > api.MaxAcknowledgeReason:
+		return fmt.Errorf("--reason has %d bytes; the limit is %d", len(f.consent.Reason), api.MaxAcknowledgeReason)
 	}
 	return nil
 }
@@ -46,12 +44,6 @@ func (a *app) acknowledge(cmd *cobra.Command, cfg *config.Config, given *flags) 
 	defer off.Close()
 	var state *standby.State
 	var open []verify.Mismatch
-	steps := func(done bool) (out []model.OrderStep) {
-		for _, m := range open {
-			out = append(out, model.OrderStep{Subject: m.Lane.String(), State: "mismatch", Does: "accepts " + m.Detail(), Done: done})
-		}
-		return out
-	}
 	return a.CarryOut(cmd, &given.consent, ui.Change{
 		Plan: func(ctx context.Context) (_ []model.OrderStep, err error) {
 			if state, err = off.Open(ctx, command.Link(cmd)); err != nil {
@@ -60,11 +52,11 @@ func (a *app) acknowledge(cmd *cobra.Command, cfg *config.Config, given *flags) 
 			if open, err = state.Verified.Open(given.topics); err != nil {
 				return nil, ui.Usage(err)
 			}
-			return steps(false), nil
+			return standby.AcknowledgeSteps(open, false), nil
 		},
 		Do: func(ctx context.Context) ([]model.OrderStep, error) {
 			err := state.Verified.Acknowledge(ctx, open, verify.Ack{By: standby.Operator(), Reason: given.consent.Reason, At: time.Now().UTC()})
-			return steps(true), withACL(err)
+			return standby.AcknowledgeSteps(open, true), withACL(err)
 		},
 	})
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/api"
+
 	"lockstep/internal/cli/command"
 )
 
@@ -14,7 +16,7 @@ func TestAcknowledge_RejectsWrongFlags(t *testing.T) {
 		"--acknowledge":                         "needs --reason",
 		"--reason why":                          "--reason needs --acknowledge",
 		"--acknowledge --reason why --since 1h": "--since cannot be used with --acknowledge",
-		"--acknowledge --reason " + strings.Repeat("x", maxReason+1): "the limit is 500",
+		"--acknowledge --reason " + strings.Repeat("x", api.MaxAcknowledgeReason+1): "the limit is 500",
 	} {
 		cmd := Command(command.NewEnv(io.Discard, io.Discard))
 		cmd.SetOut(io.Discard)

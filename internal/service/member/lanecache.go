@@ -28,6 +28,7 @@ type laneCache struct {
 type answer struct {
 	lanes map[model.Lane]model.LaneStatus
 	at    time.Time
+	total model.Copied
 }
 
 const (
@@ -73,6 +74,7 @@ func (r *laneCache) refresh(ctx context.Context, link string) (whole bool) {
 				r.told[link] = make(map[string]answer)
 			}
 			a := answer{lanes: make(map[model.Lane]model.LaneStatus, len(lanes)), at: time.Now()}
+			a.total = model.SumCopied(lanes, a.at)
 			for _, l := range lanes {
 				a.lanes[l.Lane] = l
 			}
@@ -96,6 +98,19 @@ func (r *laneCache) copying(ctx context.Context, link string) (lanes []model.Lan
 		}
 	}
 	return lanes, whole
+}
+
+// copied returns the totals of the nodes whose figures are not stale.
+func (r *laneCache) copied(link string, now time.Time) map[string]model.Copied {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	out := make(map[string]model.Copied)
+	for id, a := range r.told[link] {
+		if now.Sub(a.at) < staleAfter {
+			out[id] = a.total
+		}
+	}
+	return out
 }
 
 // lanes returns a link's lanes in order, each as its owner told. One whose owner has not told of it is waiting.

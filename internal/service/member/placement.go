@@ -74,6 +74,11 @@ func (c *Placement) WithOthers(own []model.LaneStatus) []model.LaneStatus {
 	return c.m.cache.merge(c.l.Name, own, time.Now())
 }
 
+// CopiedByOthers returns what the other nodes have copied of the link, without those that have not reported lately.
+func (c *Placement) CopiedByOthers(now time.Time) map[string]model.Copied {
+	return c.m.cache.copied(c.l.Name, now)
+}
+
 // Lanes returns the number of the link's lanes on all nodes and their statuses, in order. It also records their end offsets for Age.
 func (c *Placement) Lanes() (int, iter.Seq[model.LaneStatus]) {
 	status := c.m.cache.lanes(c.l.Name, time.Now())

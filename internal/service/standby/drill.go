@@ -19,7 +19,7 @@ import (
 func Drill(ctx context.Context, cfg *config.Config, name string, o drill.Options, log *slog.Logger) (drill.Report, error) {
 	off := NewOffline(ctx, cfg, log)
 	defer off.Close()
-	if err := off.refuseStaging(name); err != nil {
+	if err := RefuseStaging(cfg, name); err != nil {
 		return drill.Report{}, err
 	}
 	l, err := off.Open(ctx, name)

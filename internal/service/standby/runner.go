@@ -173,7 +173,7 @@ func (d *Runner) FailoverRuns(ctx context.Context, link string) ([]model.Failove
 
 // ForFailover returns what a failover of a link works on.
 func (o *Offline) ForFailover(ctx context.Context, name string) (*failover.Standby, error) {
-	if err := o.refuseStaging(name); err != nil {
+	if err := RefuseStaging(o.cfg, name); err != nil {
 		return nil, err
 	}
 	l, err := o.Open(ctx, name)
@@ -212,9 +212,9 @@ func (o *Offline) rulesIfAny(link config.Link) *rules.Set {
 	return set
 }
 
-// refuseStaging returns the refusal of a failover, failback or drill for a staging link. It needs no cluster.
-func (o *Offline) refuseStaging(name string) error {
-	if link, _ := o.cfg.Link(name); link.Staging() {
+// RefuseStaging returns the refusal of a failover, failback or drill for a staging link. It needs no cluster.
+func RefuseStaging(cfg *config.Config, name string) error {
+	if link, _ := cfg.Link(name); link.Staging() {
 		return api.Refused("use a link with purpose: standby", "link %s has purpose: staging, so its target is not a standby: failover, failback and drills are refused", name)
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/internal/schemas"
 	"lockstep/verify"
@@ -33,4 +34,25 @@ func (o *Offline) Verify(ctx context.Context, name string, opts verify.Options) 
 		return verify.Report{}, err
 	}
 	return l.Verify(ctx, src, link, set, opts)
+}
+
+// VerifySummary summarizes the stored results of the topics that the link still copies.
+func (l *State) VerifySummary(link config.Link) verify.Summary {
+	ended, known := l.EndedTopics(), make(map[string]bool)
+	return l.Verified.Summary(func(topic string) bool {
+		selected, ok := known[topic]
+		if !ok { // once for all its lanes
+			selected, _ = link.Selects(topic)
+			known[topic] = selected
+		}
+		return selected && !ended[topic]
+	})
+}
+
+// AcknowledgeSteps returns the plan for acknowledging mismatches, or with done its outcome.
+func AcknowledgeSteps(open []verify.Mismatch, done bool) (steps []model.OrderStep) {
+	for _, m := range open {
+		steps = append(steps, model.OrderStep{Subject: m.Lane.String(), State: "mismatch", Does: "accepts " + m.Detail(), Done: done})
+	}
+	return steps
 }

@@ -1,0 +1,64 @@
+package api
+
+import (
+	"math"
+	"net/http"
+	"strconv"
+	"strings"
+)
+
+// maxLimit is the largest page that can be asked for. Without a limit, a list is complete.
+const maxLimit = 10_000
+
+// page is the part of a list that a request asks for with q, offset and limit.
+type page struct {
+	search        string // in lower case
+	offset, limit int
+}
+
+func pageOf(r *http.Request) (page, *Error) {
+	q := r.URL.Query()
+	p := page{search: strings.ToLower(q.Get("q")), limit: math.MaxInt32}
+	var err error
+	if text := q.Get("offset"); q.Has("offset") {
+		if p.offset, err = strconv.Atoi(text); err != nil || p.offset < 0 {
+			return p, BadRequest("an offset is a number, 0 or greater", "offset %q is not allowed", text)
+		}
+	}
+	if text := q.Get("limit"); q.Has("limit") {
+		if p.limit, err = strconv.Atoi(text); err != nil || p.limit < 1 || p.limit > maxLimit {
+			return p, BadRequest("a limit is a number from 1 to "+strconv.Itoa(maxLimit)+"; omit it for the entire list", "limit %q is not allowed", text)
+		}
+	}
+	return p, nil
+}
+
+// finds reports whether one of the names contains the search text, in any case.
+func (p page) finds(names ...string) bool {
+	for _, name := range names {
+		if p.search == "" || strings.Contains(strings.ToLower(name), p.search) {
+			return true
+		}
+	}
+	return false
+}
+
+// findsPartition is finds for "topic/partition" and the topic's name on the target.
+func (p page) findsPartition(topic string, partition int32, target string) bool {
+	return p.search == "" || p.finds(topic+"/"+strconv.Itoa(int(partition)), target)
+}
+
+// pick returns a page of the items that keep accepts, and how many it accepts in all. It leaves items unchanged.
+func pick[T any](p page, items []T, keep func(*T) bool) (shown []T, total int) {
+	shown = []T{}
+	for i := range items {
+		if !keep(&items[i]) {
+			continue
+		}
+		if total >= p.offset && len(shown) < p.limit {
+			shown = append(shown, items[i])
+		}
+		total++
+	}
+	return shown, total
+}
