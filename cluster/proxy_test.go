@@ -46,14 +46,24 @@ func (w *network) cut(off bool, ids ...string) {
 	}
 }
 
+// record copies all bytes of later connections to out.
+func (w *network) record(out io.Writer) {
+	for _, p := range w.proxies {
+		p.mu.Lock()
+		p.copyTo = out
+		p.mu.Unlock()
+	}
+}
+
 // proxy passes connections on.
 type proxy struct {
 	ln net.Listener
 	to func() string
 
-	mu    sync.Mutex // guards the fields below
-	off   bool
-	conns map[net.Conn]bool
+	mu     sync.Mutex // guards the fields below
+	off    bool
+	copyTo io.Writer
+	conns  map[net.Conn]bool
 }
 
 func newProxy(t *testing.T, to func() string) *proxy {
@@ -62,7 +72,7 @@ func newProxy(t *testing.T, to func() string) *proxy {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &proxy{ln: ln, to: to, conns: map[net.Conn]bool{}}
+	p := &proxy{ln: ln, to: to, copyTo: io.Discard, conns: map[net.Conn]bool{}}
 	var tasks sync.WaitGroup
 	tasks.Go(func() {
 		for {
@@ -110,10 +120,13 @@ func (p *proxy) pass(in net.Conn) {
 		return
 	}
 	defer p.drop(out)
+	p.mu.Lock()
+	copyTo := p.copyTo
+	p.mu.Unlock()
 	done := make(chan struct{}, 2)
 	for _, way := range [][2]net.Conn{{in, out}, {out, in}} {
 		go func() {
-			_, _ = io.Copy(way[0], way[1])
+			_, _ = io.Copy(way[0], io.TeeReader(way[1], copyTo))
 			done <- struct{}{}
 		}()
 	}

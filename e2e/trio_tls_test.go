@@ -34,7 +34,7 @@ func TestTrio_TLS(t *testing.T) {
 	stranger := c.nodes[2].now()
 	kafkatest.Eventually(t, copyPatience, func() (bool, string) {
 		log := stranger.log()
-		return strings.Contains(log, "TLS: ") && strings.Contains(log, "certificate"), log
+		return strings.Contains(log, "TLS with cluster.tls: ") && strings.Contains(log, "certificate"), log
 	})
 	if keys, _ := c.nodes[2].copies(); len(keys) > 0 {
 		t.Errorf("a node with a certificate of another authority copies %v", keys)
