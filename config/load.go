@@ -27,6 +27,9 @@ type Source struct {
 	// MM2 says that File and MoreFiles are a configuration of MirrorMaker 2, in any of its formats.
 	MM2       bool
 	MoreFiles []string
+
+	// Running is set for a reload: the configuration that the process started with. Its keys that need a restart stay active.
+	Running *Config
 }
 
 // Load reads the configuration: defaults, then the file, then LOCKSTEP_ variables, then flags; the later one wins

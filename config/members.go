@@ -133,6 +133,7 @@ func (l *loader) checkMembers() {
 		l.checkTLS(at.add("tls"), TLS{CAFile: t.CAFile, CertFile: t.CertFile, KeyFile: t.KeyFile})
 	}
 	l.checkClusterSecret()
+	l.checkTokensBesidePeers()
 }
 
 func (l *loader) checkClusterSecret() {
@@ -144,6 +145,18 @@ func (l *loader) checkClusterSecret() {
 		l.reject(at, "is given together with cluster.tls", "one of them")
 	} else if _, err := c.Secrets(); err != nil {
 		l.reject(at, err.Error(), clusterSecretAllowed)
+	}
+}
+
+// checkTokensBesidePeers rejects tokens while the port for peers, which serves the API without them, is open to anyone.
+func (l *loader) checkTokensBesidePeers() {
+	at := path{"api", "tokens"}
+	switch running := l.source.Running; {
+	case len(l.config.API.TokenList()) == 0 || !l.ok(path{"cluster", "secret"}) || !l.ok(path{"cluster", "tls"}):
+	case l.config.Members.Unsecured():
+		l.reject(at, "need cluster.secret or cluster.tls: without one, cluster.listen serves the API with no token", "")
+	case running != nil && running.Members.Unsecured():
+		l.reject(at, "need a restart: this node was started without cluster.secret or cluster.tls, so cluster.listen serves the API with no token", "")
 	}
 }
 

@@ -1,6 +1,9 @@
 package config
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -62,5 +65,82 @@ func TestMembers_Addresses(t *testing.T) {
 	c := loadText(t, "cluster: {listen: 'h:7', peers: ['n1=h:7', 'n2=g:8']}\n"+membersBase)
 	if got := c.Members.Addresses(); len(got) != 2 || got["n1"] != "h:7" || got["n2"] != "g:8" {
 		t.Errorf("addresses %v", got)
+	}
+}
+
+const (
+	securedPeers = "cluster: {listen: 'h:7', peers: ['n1=h:7'], secret: 'env:S'}\n"
+	plainPeers   = "cluster: {listen: 'h:7', peers: ['n1=h:7']}\n"
+	longSecret   = "hunter2-hunter2-hunter2-hunter2-"
+)
+
+func TestMembers_Secrets(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		longSecret: longSecret,
+		"\ufeff" + longSecret + "a \r\n\r\n" + longSecret + "b\n": longSecret + "a," + longSecret + "b",
+		" \n":                              "is empty",
+		longSecret[1:]:                     "fewer than 32 characters",
+		longSecret + "\nhunter2":           "fewer than 32 characters",
+		"# the new one\n" + longSecret:     "has 5 words or lines",
+		strings.Repeat(longSecret+"\n", 3): "has 3 words or lines",
+	} {
+		c, err := Load(Source{File: "f.yaml", Text: []byte(securedPeers + membersBase), Env: []string{"S=" + text}})
+		if err != nil {
+			if got := err.Error(); !strings.HasPrefix(got, "f.yaml:1: cluster.secret: ") || !strings.Contains(got, want) || strings.Contains(got, "hunter") {
+				t.Errorf("%q: %v, want %q", text, err, want)
+			}
+			continue
+		}
+		if got, err := c.Members.Secrets(); strings.Join(got, ",") != want {
+			t.Errorf("%q: got %q, %v, want %q", text, got, err, want)
+		}
+	}
+}
+
+func TestMembers_SecretIsNeitherComparedNorPrinted(t *testing.T) {
+	t.Parallel()
+	plain, c := loadText(t, plainPeers+membersBase), loadText(t, strings.Replace(securedPeers, "env:S", longSecret, 1)+membersBase)
+	if Fingerprint(c.Digest()) != Fingerprint(plain.Digest()) {
+		t.Error("cluster.secret changes the digest")
+	}
+	var out strings.Builder
+	if err := errors.Join(c.WriteYAML(&out), json.NewEncoder(&out).Encode(c)); err != nil {
+		t.Fatal(err)
+	}
+	if fmt.Fprintf(&out, "%+v %v", c, Diff(plain, c)); strings.Contains(out.String(), longSecret) || !strings.Contains(out.String(), "cluster.secret: ") {
+		t.Error(out.String())
+	}
+}
+
+func TestMembers_TokensNeedSecuredPeers(t *testing.T) {
+	t.Parallel()
+	const (
+		tokens = "api: {tokens: [{name: a, role: admin, token: 0123456789abcdef}]}\n"
+		tls    = "tls: {ca_file: members.go, cert_file: members.go, key_file: members.go}"
+	)
+	withTLS := strings.Replace(securedPeers, "secret: 'env:S'", tls, 1)
+	for name, c := range map[string]struct{ running, text, want string }{
+		"one node":         {text: tokens},
+		"no tokens":        {text: plainPeers},
+		"secret":           {text: securedPeers + tokens},
+		"tls":              {text: withTLS + tokens},
+		"both":             {text: strings.Replace(securedPeers, "secret:", tls+", secret:", 1), want: "f.yaml:1: cluster.secret: is given together with cluster.tls"},
+		"neither":          {text: plainPeers + tokens, want: "f.yaml:2: api.tokens: need cluster.secret or cluster.tls"},
+		"reload, secured":  {running: securedPeers, text: securedPeers + tokens},
+		"reload, plain":    {running: plainPeers, text: securedPeers + tokens, want: "f.yaml:2: api.tokens: need a restart"},
+		"reload, no peers": {running: plainPeers, text: tokens, want: "f.yaml:1: api.tokens: need a restart"},
+	} {
+		source := Source{File: "f.yaml", Text: []byte(c.running + membersBase), Env: []string{"S=" + longSecret}}
+		var err error
+		if c.running != "" {
+			if source.Running, err = Load(source); err != nil {
+				t.Fatal(err)
+			}
+		}
+		source.Text = []byte(c.text + membersBase)
+		if _, err = Load(source); (err == nil) != (c.want == "") || err != nil && !strings.HasPrefix(err.Error(), c.want) {
+			t.Errorf("%s: %v, want %q", name, err, c.want)
+		}
 	}
 }

@@ -249,7 +249,7 @@ func (s *Settings) load(seen fileContent) (*config.Config, error) {
 		return nil, &config.Errors{Faults: []config.Fault{{Place: config.Place{File: s.source.File}, What: "cannot be read: " + seen.err.Error()}}}
 	}
 	source := s.source
-	source.Text = seen.text
+	source.Text, source.Running = seen.text, s.First
 	cfg, err := config.Load(source)
 	if err != nil {
 		return nil, err

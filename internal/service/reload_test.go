@@ -361,3 +361,20 @@ func TestFates(t *testing.T) {
 func equalFates(a, b fate) bool {
 	return slices.Equal(a.end, b.end) && slices.Equal(a.again, b.again) && slices.Equal(a.keep, b.keep) && slices.Equal(a.start, b.start)
 }
+
+// cluster.secret needs a restart, and until then the port for peers would serve the API without a token.
+func TestReloader_RejectsTokensWhilePeersArePlain(t *testing.T) {
+	t.Parallel()
+	const peers = "cluster: {listen: 'h:7', peers: ['n1=h:7']"
+	w := newWatched(t, config.Source{}, with(reloadBase, peers+"}"))
+	secured := with(reloadBase, peers+", secret: "+strings.Repeat("s", 32)+"}")
+	w.write(secured)
+	w.polls(2)
+	w.puts([]string{})
+	w.write(with(secured, "api: {tokens: [{name: a, role: admin, token: 0123456789abcdef}]}"))
+	w.polls(2)
+	w.puts()
+	if f := w.Status().Failed; f == nil || !strings.Contains(f.Faults[0], "lockstep.yaml:5: api.tokens: need a restart") {
+		t.Errorf("failure %+v", f)
+	}
+}
