@@ -12,6 +12,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/cli/command"
+	"lockstep/internal/cli/keygen"
 	"lockstep/internal/cli/manpage"
 	"lockstep/internal/cli/offsets"
 	"lockstep/internal/cli/preview"
@@ -71,7 +72,7 @@ with only one link, neither is needed.`,
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpFunc(printHelp)
 	a.addGlobalFlags(root)
-	addGroup(root, "Set up and run", a.demoCommand(), validate.Command(e), preview.Command(e), a.runCommand(), a.configCommand(), a.importCommand())
+	addGroup(root, "Set up and run", a.demoCommand(), keygen.Command(e), validate.Command(e), preview.Command(e), a.runCommand(), a.configCommand(), a.importCommand())
 	addGroup(root, "Monitor", a.statusCommand(), a.lagCommand(), a.gapsCommand(), verification.Command(e), a.readyCommand())
 	addGroup(root, "Inspect and repair", a.linksCommand(), a.topicsCommand(), a.lanesCommand(), a.groupsCommand(), a.clusterCommand())
 	addGroup(root, "Disaster recovery", recovery.FailoverCommand(e), recovery.FailbackCommand(e), recovery.DrillCommand(e))

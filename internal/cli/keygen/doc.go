@@ -1,0 +1,2 @@
+// Package keygen is the command that creates the certificate, tokens and cluster secret of a first secured installation.
+package keygen
