@@ -1,0 +1,116 @@
+// The failover page. It shows runs as the service has stored them, so a reload or a dropped request loses nothing.
+
+import { by, get, linkPath, messageOf, outcomeUnknown, post } from '../api.js';
+import { confirmChange } from '../dialog.js';
+import { announce, h, patch } from '../dom.js';
+import { watch } from '../list.js';
+import { live, notStandby } from '../live.js';
+import { advice, button, card, choice, failure, input, notice } from '../widgets.js';
+import { failoverForm } from './failoverform.js';
+import { canAbort, isOver, runTable, runView } from './failoverview.js';
+
+/** @param {Page} page */
+export function showFailover(page) {
+  if (live.link(page.link)?.staging) {
+    patch(page.root, notice('plain', notStandby(live.link(page.link))));
+    return page.ready();
+  }
+  const path = linkPath(page.link, 'failover');
+  const top = h('div', { class: 'stack', tabindex: -1 });
+  const earlier = h('div');
+  const form = failoverForm(page, send);
+  page.root.append(top, form.element, earlier);
+
+  /** @type {Run[] | undefined} */
+  let runs;
+  let followed = ''; // the run that stays on the page when it is over
+  let requests = 0; // POSTs that wait
+  let latest = 0; // counts POSTs: one that a later one took over fails, which is no news
+  let planned = false;
+  /** @type {{message: string, dropped: boolean} | undefined} */
+  let problem;
+
+  /** @param {object} request */
+  async function send(request) {
+    const mine = ++latest;
+    requests++;
+    problem = undefined;
+    draw();
+    top.focus();
+    refresh();
+    try {
+      /** @type {{run: Run}} */
+      const { run } = await post(path, { ...request, by: by() });
+      followed = run.id;
+      runs = [run, ...(runs ?? []).filter((r) => r.id !== run.id)];
+    } catch (error) {
+      if (mine === latest) problem = { message: messageOf(error), dropped: outcomeUnknown(error) };
+    }
+    requests--;
+    if (page.signal.aborted) return;
+    draw();
+    refresh();
+  }
+
+  /** @param {Run} run @param {'Resume' | 'Abort'} verb */
+  function confirmOn(run, verb) {
+    const takeOver = input('take-over', { type: 'checkbox' });
+    confirmChange({
+      title: `${verb} failover ${run.id}`,
+      body: [
+        h('p', {}, verb === 'Resume' ? 'The remaining steps run with the original options.' : 'The steps so far are undone, and replication resumes.'),
+        run.state === 'running' && choice('Take the run over, even if a process is still working on it', takeOver),
+      ],
+      async run() {
+        /** @type {{runs: Run[]}} */
+        const now = await get(path);
+        if (now.runs[0]?.id !== run.id) throw new Error('Another run has replaced this one. Nothing was done.');
+        send({ [verb.toLowerCase()]: true, take_over: takeOver.checked });
+      },
+    });
+  }
+
+  /** @param {Run} run */
+  function actions(run) {
+    if (isOver(run)) return null;
+    if (run.plan.kind === 'failback') return h('p', {}, 'A failback runs on the command line: ', h('code', {}, `lockstep failback resume ${page.link}`));
+    return h('div', { class: 'actions' },
+      requests === 0 && button('Resume', 'admin', () => confirmOn(run, 'Resume')),
+      canAbort(run) && button('Abort', 'admin', () => confirmOn(run, 'Abort')));
+  }
+
+  function draw() {
+    if (!runs) return;
+    const link = live.link(page.link);
+    const newest = runs.at(0);
+    const open = newest !== undefined && !isOver(newest);
+    if (open) followed = newest.id;
+    if (open && problem?.dropped) problem = undefined; // the run is there, and its steps say more
+    const current = newest?.id === followed || link?.state === 'failed_over' ? newest : undefined;
+    const promoted = current?.state === 'done' && !current.plan.options?.topics;
+    patch(top,
+      problem && failure(problem.dropped ? `The request ended early: ${problem.message}. If the run has started, it continues and is shown here.` : problem.message),
+      link?.reason === 'split_brain' && notice('bad', h('strong', {}, 'split_brain'), advice(link)),
+      requests > 0 && !open && notice('busy', 'Starting…'),
+      current ? runView(current, actions(current)) : notStandby(link) && notice('plain', notStandby(link)));
+    if (current) announce(`Failover ${current.state}. ${current.plan.steps.find((step) => step.state === 'running')?.name ?? ''}`);
+    const others = runs.filter((run) => run !== current);
+    patch(earlier, others.length > 0 && card('Earlier runs', runTable(others)));
+
+    const hidden = open || promoted || requests > 0 || notStandby(link) !== '';
+    if (hidden && !form.element.hidden) form.dropPlan();
+    form.element.hidden = hidden;
+    if (!hidden && !planned) form.makePlan();
+    planned = true;
+  }
+
+  const refresh = watch(page, () => get(path), (/** @type {{runs: Run[]}} */ response) => {
+    if (runs && response.runs[0] && response.runs[0].id !== runs[0]?.id) { // it may have begun and ended between two polls
+      followed = response.runs[0].id;
+      if (problem?.dropped) problem = undefined;
+    }
+    runs = response.runs;
+    draw();
+  }, () => (requests > 0 || runs?.[0]?.state === 'running' ? 500 : 3000));
+  live.subscribe(page.signal, draw);
+}

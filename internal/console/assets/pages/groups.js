@@ -1,0 +1,84 @@
+// The consumer groups of a link, and one group's committed offsets.
+
+import { linkPath } from '../api.js';
+import { orderButton } from '../dialog.js';
+import { h, patch } from '../dom.js';
+import { count, number, offset, seconds } from '../format.js';
+import { pagedList, stateOptions } from '../list.js';
+import { live } from '../live.js';
+import { advice, badge, facts, href, laneLink, name, notice, select, table, toneOf } from '../widgets.js';
+
+/** The states that an accept clears. */
+const ACCEPTABLE = ['suspect_source', 'moved_on_target', 'exists_on_target'];
+
+/** @param {Group} group */
+const lagTime = (group) => (group.lag_at_least ? 'at least ' : '') + seconds(group.lag_seconds);
+
+/** @param {Page} page */
+export function showGroups(page) {
+  const unread = page.root.appendChild(h('div'));
+  live.subscribe(page.signal, () => {
+    const why = live.link(page.link)?.groups_unread;
+    patch(unread, why && notice('warn', `The source's groups are not known: ${why}`));
+  });
+  pagedList(page, {
+    path: linkPath(page.link, 'groups'),
+    search: 'Group',
+    filters: [['State', select('state', stateOptions(['synced', 'pending', 'excluded', 'no_mirrored_topics'], live.link(page.link)?.groups))]],
+    empty: 'No group is known to have committed offsets in the topics of this link.',
+    draw: (/** @type {{total: number, groups: Group[]}} */ { groups }) => table('Groups', groups, (g) => g.group, [
+      { title: 'Group', cell: (g) => h('a', { href: href('group', { link: page.link, group: g.group }) }, name(g.group)) },
+      { title: 'State', cell: (g) => [badge(g.state), g.alarms?.map((a) => [' ', badge(a.severity, `alarm: ${a.kind}`)]), advice(g)] },
+      { title: 'Partitions', numeric: true, cell: (g) => number(g.partitions.total) },
+      { title: 'Lag (records)', numeric: true, cell: (g) => number(g.lag_records) },
+      { title: 'Lag (time)', numeric: true, cell: lagTime },
+      { title: 'Would read again', numeric: true, cell: (g) => number(g.records_again) },
+    ]),
+  });
+}
+
+/** @param {Page} page */
+export function showGroup(page) {
+  const id = page.params.get('group') ?? '';
+  const plain = /^\w[\w.-]*$/.test(id); // browsers and proxies rewrite path segments such as ".." and "a%2Fb"
+  const head = page.root.appendChild(h('div'));
+  /** @type {() => void} */
+  const refresh = pagedList(page, {
+    path: linkPath(page.link, 'groups', plain ? id : '-'),
+    query: plain ? {} : { name: id },
+    search: 'Topic',
+    empty: 'This group has no committed offsets in the topics of this link.',
+    draw(/** @type {{total: number, group: Group & {positions: GroupOffset[]}}} */ { group }) {
+      patch(head, summary(page.link, group, refresh));
+      return table('Committed offsets', group.positions, (p) => `${p.topic}/${p.partition}`, [
+        { title: 'Lane', cell: (p) => laneLink(page.link, p) },
+        { title: 'State', cell: (p) => [badge(p.state), p.detail !== group.detail && advice(p)] },
+        { title: 'Translation', cell: (p) => p.translation },
+        { title: 'Source offset', numeric: true, cell: (p) => offset(p.source_offset) },
+        { title: 'Translated offset', numeric: true, cell: (p) => offset(p.translated_offset) },
+        { title: 'Target offset', numeric: true, cell: (p) => offset(p.target_offset) },
+        { title: 'Lag (records)', numeric: true, cell: (p) => number(p.lag_records) },
+      ]);
+    },
+  });
+}
+
+/** @param {string} link @param {Group} group @param {() => void} refresh */
+function summary(link, group, refresh) {
+  /** @type {Action} */
+  const accept = { kind: 'accept', label: 'Accept source offsets', role: 'operator', order: { kind: 'accept', groups: [group.group] } };
+  return h('section', { class: 'card padded' },
+    h('div', { class: 'link-title' }, h('h2', {}, name(group.group)), badge(group.state)),
+    advice(group),
+    ACCEPTABLE.includes(group.state) && h('div', { class: 'actions' }, orderButton(link, accept, refresh)),
+    group.alarms?.map((alarm) => notice(toneOf(alarm.severity), h('strong', {}, `${alarm.kind}: `), alarm.detail)),
+    facts([
+      ['Name on the target', group.target_group !== group.group && name(group.target_group)],
+      ['On the source', group.source_state],
+      ['On the target', group.target_state],
+      ['Consumer lag', group.lag_records == null ? 'unknown' : `${count(group.lag_records, 'record')}, ${lagTime(group)}`],
+      ['Would read again', group.records_again == null ? 'unknown' : count(group.records_again, 'record')],
+      ['Offsets fetched', group.age_seconds == null ? 'unknown' : `${seconds(group.age_seconds)} ago`],
+      ['Waits for', group.waits_for],
+    ]));
+}

@@ -1,0 +1,178 @@
+// The first page: for each link, whether a failover is safe now and what it would lose.
+
+import { chart } from '../chart.js';
+import { announce, h, patch } from '../dom.js';
+import { byState, bytes, compact, count, number, seconds, time } from '../format.js';
+import { isIdle, live } from '../live.js';
+import { advice, badge, facts, headline, href, icon, muted, name, notice } from '../widgets.js';
+import { laneTable } from './lanes.js';
+import { clusterNotices } from './nodes.js';
+
+const HEALTHY_LANES_SHOWN = 5;
+const PROBLEMS_SHOWN = 5;
+
+/** @param {Page} page */
+export function showOverview(page) {
+  const top = h('div', { class: 'stack' });
+  const list = h('div', { class: 'stack' });
+  const idle = h('div');
+  page.root.append(top, list, idle);
+  /** @type {Map<string, ReturnType<typeof linkCard>>} */
+  const cards = new Map();
+
+  live.subscribe(page.signal, () => {
+    const { links } = live.overview;
+    const active = links.filter((link) => !isIdle(link));
+    patch(top, configNotices(live.overview), clusterNotices(live.overview.cluster),
+      active.length > 1 && summary(active), links.length === 0 && muted('No links are configured.'));
+    const elements = active.map((link) => {
+      const card = cards.get(link.name) ?? linkCard(link.name, page.signal);
+      cards.set(link.name, card);
+      card.update(link);
+      return card.element;
+    });
+    if (elements.length !== list.children.length || elements.some((e, i) => e !== list.children[i])) list.replaceChildren(...elements);
+    patch(idle, links.filter(isIdle).map((link) => muted(name(link.name), ' (', direction(link), ') is idle while the other direction copies.')));
+  });
+  page.ready();
+}
+
+/** @param {Overview} overview */
+function configNotices({ config, warnings }) {
+  return [
+    config?.failed && notice('bad', h('strong', {}, 'The configuration file is invalid, so the previous one stays active.'), bullets(config.failed.faults)),
+    config?.pending && notice('warn', `These changes need a restart: ${config.pending.map((change) => change.key).join(', ')}.`),
+    [...warnings ?? [], ...config?.warnings ?? []].map((warning) => notice('warn', warning)),
+  ];
+}
+
+/** @param {string[]} texts */
+const bullets = (texts) => texts.length > 0 && h('ul', {}, texts.map((text) => h('li', {}, text)));
+
+/** @param {Link} link */
+const direction = (link) => [name(link.source), ' → ', name(link.target)];
+
+/**
+ * Decides what to say about a failover. Old or partial data never give "yes".
+ * @param {Link} link
+ * @returns {{answer: string, tone: Tone, text: string, because: string[]}}
+ */
+function verdictOf(link) {
+  const { answer, because } = link.safe_to_fail_over;
+  const unknown = (/** @type {string[]} */ why) => ({ answer: 'unknown', tone: /** @type {Tone} */ ('warn'), text: 'Unknown', because: why });
+  if (link.staging) return { answer: 'not_applicable', tone: 'plain', text: 'Not a standby', because: ['A staging link cannot fail over.'] };
+  if (live.stale()) return unknown([`The last response from Lockstep is ${seconds(live.ageSeconds())} old.`]);
+  if (link.state === 'failed_over') {
+    return { answer: 'failed_over', tone: 'plain', text: 'Already failed over', because: [`${link.target} took over at ${time(link.since)}.`] };
+  }
+  if (live.partial()) return unknown([`This node cannot reach a leader and knows only its own lanes. Run: lockstep failover plan ${link.name}`]);
+  if (answer === 'yes') return { answer, tone: 'good', text: 'Yes', because: [`Consumers would resume on ${link.target} without skipping a copied record.`] };
+  if (answer === 'no') return { answer, tone: 'bad', text: 'No', because: because ?? [] };
+  return unknown(because ?? []);
+}
+
+/** Returns what a failover would lose, and a sentence about it. @param {Link} link @returns {[string, string]} */
+function lossOf(link) {
+  const { records, seconds: lag, unknown_lanes: unknownLanes } = link.rpo;
+  if (live.stale() || live.partial()) return ['Unknown', 'There are no current figures for all lanes.'];
+  const unknown = unknownLanes ? `The lag of ${count(unknownLanes, 'lane')} is not known. The failover plan has the last known figures.` : '';
+  if (records == null) return ['Unknown', unknown || 'No lane has reported its lag.'];
+  if (unknown) return [`At least ${count(records, 'record')}`, unknown];
+  if (records === 0) return ['0 records', 'Every lane has caught up: 0 s of lag.'];
+  return [count(records, 'record'), `The oldest has waited ${seconds(lag)} to be copied.`];
+}
+
+/** With several links, their answers come first, so that none is below the fold. @param {Link[]} links */
+function summary(links) {
+  return h('ul', { class: 'summary', 'aria-label': 'Can I fail over now?' }, links.map((link) => {
+    const verdict = verdictOf(link);
+    const atRisk = !link.staging && link.state !== 'failed_over';
+    return h('li', { class: 'card', 'data-key': link.name }, name(link.name),
+      h('span', { class: `badge ${verdict.tone}` }, icon(), atRisk && 'Can fail over: ', verdict.text),
+      atRisk && h('span', { class: 'muted' }, `Would lose: ${lossOf(link)[0].toLowerCase()}`));
+  }));
+}
+
+/** @param {string} linkName @param {AbortSignal} signal */
+function linkCard(linkName, signal) {
+  const charts = [
+    chart(signal, {
+      title: 'Throughput', value: (s) => s.records_per_second, tick: (n) => `${compact(n)}/s`,
+      describe: (s) => `${number(s.records_per_second)} records/s · ${bytes(s.bytes_per_second)}/s`,
+    }),
+    chart(signal, {
+      title: 'Lag', value: (s) => s.lag_seconds, tick: seconds,
+      describe: (s) => (s.lag_records == null ? 'unknown' : `${seconds(s.lag_seconds)} · ${count(s.lag_records, 'record')}`),
+    }),
+  ];
+  const head = h('div', { class: 'stack' });
+  const traffic = h('div', { class: 'pair' }, charts.map((c) => c.element));
+  const lanes = h('div');
+  const element = h('section', { class: 'card padded', 'data-link': linkName, 'aria-label': `Link ${linkName}` }, head, traffic, lanes);
+  let said = '';
+
+  /** @param {Link} link */
+  function update(link) {
+    const verdict = verdictOf(link);
+    const copies = link.state !== 'failed_over';
+    if (said && said !== verdict.text) announce(`Can ${link.name} fail over? ${verdict.text}.`);
+    said = verdict.text;
+    patch(head, title(link), answers(link, verdict), linkNotices(link), copies && linkFacts(link));
+    traffic.hidden = !copies;
+    for (const c of charts) c.update(link.traffic ?? []);
+    patch(lanes, copies && worstLanes(link));
+  }
+  return { element, update };
+}
+
+/** @param {Link} link */
+function title(link) {
+  return h('div', { class: 'link-title', 'data-key': 'title' },
+    h('h2', {}, name(link.name)), h('span', { class: 'direction' }, direction(link)), badge(link.state),
+    !link.staging && h('a', { class: 'button', href: href('failover', { link: link.name }) }, link.state === 'failed_over' ? 'Show failover' : 'Plan failover'));
+}
+
+/** @param {Link} link @param {ReturnType<typeof verdictOf>} verdict */
+function answers(link, verdict) {
+  const [loss, explanation] = lossOf(link);
+  return h('div', { class: 'pair', 'data-key': 'answers' },
+    headline({ class: `panel verdict ${verdict.tone}`, 'data-answer': verdict.answer }, 'Can I fail over now?', [icon(), verdict.text],
+      verdict.because.length > 1 ? bullets(verdict.because) : h('p', {}, verdict.because)),
+    link.state !== 'failed_over' && headline({ class: 'panel loss' }, link.staging ? 'What is not copied yet?' : 'What would I lose?', loss, h('p', {}, explanation)));
+}
+
+/** @param {Link} link */
+function linkNotices(link) {
+  const { warnings = [], notes = [] } = link.safe_to_fail_over;
+  const problems = link.problems ?? [];
+  const held = link.reason === 'paused' ? 'warn' : link.reason === 'failed_over' ? 'plain' : 'bad';
+  return [
+    link.reason && notice(held, h('strong', {}, link.reason), advice(link)),
+    problems.slice(0, PROBLEMS_SHOWN).map((p) => notice('bad', h('strong', {}, 'Topic ', name(p.topic), `: ${p.state}`), advice(p))),
+    problems.length > PROBLEMS_SHOWN && muted(h('a', { href: href('topics', { link: link.name }) }, `${count(problems.length, 'topic')} have problems`)),
+    warnings.map((warning) => notice('warn', warning)),
+    link.unmatched?.map((u) => notice('warn', 'The pattern ', name(u.pattern), ` matches no topic. ${u.hint}`)),
+    link.bottlenecks?.map((b) => notice('plain', h('strong', {}, `${count(b.lanes, 'lane')} limited by ${b.limit}`), advice(b))),
+    notes.length > 0 && h('details', {}, h('summary', {}, `${count(notes.length, 'note')} on a failover`), bullets(notes)),
+  ];
+}
+
+/** @param {Link} link */
+function linkFacts(link) {
+  const to = (/** @type {string} */ page, /** @type {string} */ text) => h('a', { href: href(page, { link: link.name }) }, text);
+  const { drill, verification: v } = link;
+  const alarms = link.alarms.warning + link.alarms.critical;
+  const verified = v?.at ? `${v.failed_lanes ? 'incomplete' : 'no open mismatches'}, ${live.ago(v.at)}` : 'never';
+  return facts([
+    ['Lanes', to('lanes', byState(link.lanes) || 'none')],
+    ['Groups', to('groups', link.groups_unread ? 'unknown' : (byState(link.groups) || 'none') + (alarms ? `, ${count(alarms, 'alarm')}` : ''))],
+    ['Last drill', !link.staging && to('drills', drill ? `${drill.result}, ${live.ago(drill.at)}` : 'never')],
+    ['Last verification', to('verification', v?.open_mismatches ? count(v.open_mismatches, 'open mismatch', 'open mismatches') : verified)],
+  ]);
+}
+
+/** @param {Link} link */
+function worstLanes(link) {
+  const lanes = (link.worst_lanes ?? []).filter((lane, i) => i < HEALTHY_LANES_SHOWN || lane.state !== 'copying');
+  return lanes.length > 0 && [h('h3', {}, 'Worst lanes'), laneTable('Worst lanes', lanes, () => {})];
+}
