@@ -19,6 +19,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/cluster"
 	"lockstep/config"
+	"lockstep/internal/console"
 	"lockstep/failover/drill"
 	"lockstep/internal/model"
 	"lockstep/internal/schemas"
@@ -218,7 +219,7 @@ func (n *Node) Run(ctx, hard context.Context, asked <-chan os.Signal, how Mode) 
 // serve answers requests until ctx ends.
 func (n *Node) serve(ctx context.Context, ls listeners) *errgroup.Group {
 	b := &nodeBackend{n: n, ClusterKeeper: noCluster{}}
-	o := api.Options{Metrics: n.registry, Log: n.log}
+	o := api.Options{Metrics: n.registry, Log: n.log, Console: console.Handler()}
 	if n.member != nil {
 		b.ClusterKeeper = n.member
 		n.member.ServeCalls(api.Handler(b, n.registry, n.log), b.memberLink)
