@@ -31,11 +31,40 @@ node:
 
 # The HTTP API, which the command line also uses.
 api:
-  # Address of the API, which has no authentication.
-  # Allowed: host:port with a loopback host (127.0.0.1, [::1], localhost); port 0 takes a free one.
+  # Address of the API; any but loopback needs tls and tokens.
+  # Allowed: host:port; port 0 takes a free one.
   # Default: 127.0.0.1:7480. Variable: LOCKSTEP_API__LISTEN. Flag: --api.listen.
   # Reload: needs a restart.
   listen: "127.0.0.1:7480"
+  # # HTTPS.
+  # tls:
+    # # Certificate, reloaded when it changes.
+    # # Allowed: a PEM file.
+    # # Required. Variable: LOCKSTEP_API__TLS__CERT_FILE. Flag: --api.tls.cert_file.
+    # # Reload: needs a restart.
+    # cert_file: /etc/lockstep/api.pem
+    # # Its private key.
+    # # Allowed: a PEM file.
+    # # Required. Variable: LOCKSTEP_API__TLS__KEY_FILE. Flag: --api.tls.key_file.
+    # # Reload: needs a restart.
+    # key_file: /etc/lockstep/api.key
+  # # Bearer tokens.
+  # tokens:
+    # # Name in the audit log.
+    # # Allowed: letters, digits, dots, underscores and hyphens, at most 100 characters.
+    # # Required. Variable: LOCKSTEP_API__TOKENS__<N>__NAME.
+    # # Reload: immediately.
+    # - name: oncall
+      # # Its role.
+      # # Allowed: viewer, operator, admin.
+      # # Required. Variable: LOCKSTEP_API__TOKENS__<N>__ROLE.
+      # # Reload: immediately.
+      # role: operator
+      # # At least 16 characters.
+      # # Allowed: env:NAME, file:PATH (reloaded when it changes), or the token itself.
+      # # Required. Variable: LOCKSTEP_API__TOKENS__<N>__TOKEN.
+      # # Reload: immediately.
+      # token: "file:/etc/lockstep/oncall.token"
 
 # A second listener, for monitoring.
 metrics:
