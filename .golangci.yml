@@ -49,7 +49,7 @@ linters:
             - {pkg: lockstep/internal/kafka$, desc: "cluster must not know Kafka"}
             - {pkg: lockstep/internal/statelog, desc: "cluster must not know Kafka"}
         tls-and-sasl-only-in-internal-kafka:
-          files: ["!**/internal/kafka/*.go", "!**/internal/kafka/**/*.go", "!**/internal/kafkatest/*.go", "!**/cluster/*.go", "!**/bench/*.go", "!$test"]
+          files: ["!**/internal/kafka/*.go", "!**/internal/kafka/**/*.go", "!**/internal/kafkatest/*.go", "!**/cluster/*.go", "!**/internal/apitls/*.go", "!**/bench/*.go", "!$test"]
           deny:
             - {pkg: crypto/tls, desc: "internal/kafka is the only place that knows TLS"}
             - {pkg: github.com/twmb/franz-go/pkg/sasl, desc: "internal/kafka is the only place that knows SASL"}

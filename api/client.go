@@ -29,6 +29,7 @@ const maxAnswer = 256 << 20
 type Client struct {
 	base  *url.URL // without a login, so that errors can name it
 	login *url.Userinfo
+	token func() string // nil is none; a function, so that printing the client does not show it
 	http  *http.Client
 }
 
@@ -36,6 +37,9 @@ var _ Backend = (*Client)(nil)
 
 // ErrNoService means that nobody listens where a service was asked.
 var ErrNoService = errors.New("no service answers")
+
+// ErrNeedsTLS means that a service with api.tls was asked over plain HTTP.
+var ErrNeedsTLS = errors.New("the service accepts only HTTPS")
 
 // NewClient returns a client of the service at server ("http://127.0.0.1:7480"; empty: DefaultServer). It does no I/O.
 // A nil hc is a client of its own; a question may take 30 seconds, an order longer.
@@ -322,15 +326,6 @@ func (c *Client) do(ctx context.Context, method, target string, body io.Reader, 
 	return decode(target, answer, out)
 }
 
-// send sends a request, with the login of the server's URL if it had one.
-func (c *Client) send(req *http.Request) (*http.Response, error) {
-	if c.login != nil {
-		password, _ := c.login.Password()
-		req.SetBasicAuth(c.login.Username(), password)
-	}
-	return c.http.Do(req)
-}
-
 // unheard says that no answer came. Where nobody listens the reader needs to know where that is, not how it was asked.
 func (c *Client) unheard(ctx context.Context, err error) error {
 	var asking *url.Error
@@ -366,6 +361,9 @@ func decode(target string, answer []byte, out any) error {
 
 // refusal turns an answer other than 200 into an error, the service's own one where it sent one.
 func refusal(target string, status int, answer []byte) error {
+	if status == http.StatusBadRequest && bytes.HasPrefix(answer, []byte("Client sent an HTTP request to an HTTPS server")) { // by net/http
+		return fmt.Errorf("request %s: %w: give its configuration with -c, or --server with https:// and --ca-file", target, ErrNeedsTLS)
+	}
 	var e errorAnswer
 	if err := json.Unmarshal(answer, &e); err != nil || e.Error == nil {
 		return fmt.Errorf("request %s: the server responded %d %s, which is not a Lockstep response", target, status, http.StatusText(status))

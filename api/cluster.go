@@ -92,7 +92,9 @@ func (h clusterHandler) order(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	steps, err := h.keeper.ClusterOrder(r.Context(), o)
+	ctx, cancel := allowTime(w, r, maxOrderTimeout)
+	defer cancel()
+	steps, err := h.keeper.ClusterOrder(ctx, o)
 	h.answer(w, r, OrderAnswer{Schema: Schema, Steps: full(steps)}, err)
 }
 

@@ -80,9 +80,7 @@ func (h failoverHandler) failover(w http.ResponseWriter, r *http.Request) {
 		h.fail(w, r, BadRequest("set at most one of resume, abort and dry_run", "resume, abort and dry_run exclude each other"))
 		return
 	}
-	end, conn := time.Now().Add(failoverWait+answerGrace), http.NewResponseController(w)
-	_, _ = conn.SetReadDeadline(end), conn.SetWriteDeadline(end) // a writer without deadlines has no limits
-	ctx, cancel := context.WithTimeout(r.Context(), failoverWait)
+	ctx, cancel := allowTime(w, r, failoverWait)
 	defer cancel()
 	link := r.PathValue("link")
 	if req.DryRun {
@@ -90,7 +88,6 @@ func (h failoverHandler) failover(w http.ResponseWriter, r *http.Request) {
 		h.answer(w, r, FailoverPlan{Schema: Schema, Plan: plan}, err)
 		return
 	}
-	h.log.Warn("failover", "link", link, "by", req.By, "reason", req.Reason, "resume", req.Resume, "abort", req.Abort)
 	run, err := h.keeper.Failover(ctx, link, req)
 	h.answer(w, r, FailoverRunAnswer{Schema: Schema, Run: run}, err)
 }

@@ -1,27 +1,187 @@
 package api
 
 import (
+	"bytes"
 	"context"
+	"errors"
+	"fmt"
+	"io"
 	"net/http"
+	"time"
 )
+
+// readDeadline ends the context of a route that is not long, early enough for the error to be sent within writeTimeout.
+const readDeadline = writeTimeout - answerGrace
+
+// gate stands before the routes. It finds the caller, applies limits and roles, and logs changes. The node that accepts a
+// request does all of that before it forwards it, since the leader may be an older version that knows no roles.
+type gate struct {
+	*handler
+	tokens       func() Tokens
+	peer         bool
+	mux          *http.ServeMux
+	table        map[string]route // by key
+	own, forward http.Handler
+	limits       *limits
+	audit        *audit
+}
 
 func newGate(h *handler, o Options) http.Handler {
 	routes := h.routes()
-	mux, local := newMux(routes), map[string]bool{}
+	g := &gate{handler: h, tokens: o.Tokens, peer: o.Peer, mux: newMux(routes), table: make(map[string]route, len(routes)),
+		limits: newLimits(), audit: newAudit(h.log)}
 	for _, r := range routes {
-		local[r.key()] = r.local
+		g.table[r.key()] = r
 	}
-	own := h.errorsAsJSON(mux)
-	forward := own
+	g.own = h.errorsAsJSON(g.mux)
+	g.forward = g.own
 	if o.Forward != nil {
-		forward = o.Forward(own)
+		g.forward = o.Forward(g.own)
 	}
-	return h.localOnly(h.sameOrigin(http.MaxBytesHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r = r.WithContext(context.WithValue(r.Context(), callerKey{}, Caller{Role: RoleAdmin}))
-		if _, pattern := mux.Handler(r); local[pattern] {
-			own.ServeHTTP(w, r)
+	return h.sameOrigin(http.MaxBytesHandler(g, maxBody))
+}
+
+// call is what the gate knows about a request.
+type call struct {
+	route     route
+	known     bool // false if no route matches
+	caller    Caller
+	forwarded bool // by a node that applied the limits and writes the audit line
+	intent    intent
+}
+
+func (g *gate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var c call
+	_, key := g.mux.Handler(r)
+	if c.route, c.known = g.table[key]; !c.known {
+		c.route.role = RoleViewer
+	}
+	if bad := g.identify(w, r, &c); bad != nil {
+		g.reject(w, r, c, bad)
+		return
+	}
+	if c.caller.Name != "" && !c.forwarded {
+		release, ok := g.limits.admit(c.caller.Name, c.route.intent != nil)
+		if !ok {
+			g.reject(w, r, c, rateLimited(w, "token "+c.caller.Name+" sends too many requests", "send fewer, or give each client its own token"))
 			return
 		}
-		forward.ServeHTTP(w, r)
-	}), maxBody)))
+		defer release()
+	}
+	r = r.WithContext(context.WithValue(r.Context(), callerKey{}, c.caller))
+	if bad := authorize(r, &c); bad != nil {
+		g.reject(w, r, c, bad)
+		return
+	}
+	if !c.route.long {
+		ctx, cancel := context.WithTimeout(r.Context(), readDeadline)
+		defer cancel()
+		r = r.WithContext(ctx)
+	}
+	if c.audited() {
+		seen := &recorder{ResponseWriter: w}
+		defer g.audit.served(r, c, seen) // deferred, because a proxy panics when its client has gone
+		w = seen
+	}
+	// A newer leader may know a path that this node does not, and then its role is not known here.
+	if c.route.local || !c.known && c.caller.Name != "" {
+		g.own.ServeHTTP(w, r)
+		return
+	}
+	g.forward.ServeHTTP(w, r)
+}
+
+// audited reports whether the request is a change, or a read that only an admin's token allows.
+func (c call) audited() bool {
+	return !c.forwarded && (c.route.intent != nil && !c.intent.dryRun || c.route.role == RoleAdmin && c.caller.Name != "")
+}
+
+func (g *gate) reject(w http.ResponseWriter, r *http.Request, c call, e *Error) {
+	g.audit.rejected(r, c, e)
+	g.fail(w, r, e)
+}
+
+// identify sets the caller.
+func (g *gate) identify(w http.ResponseWriter, r *http.Request, c *call) *Error {
+	if g.peer {
+		c.caller, c.forwarded = forwardedCaller(r)
+		return nil
+	}
+	var tokens Tokens
+	if g.tokens != nil {
+		tokens = g.tokens()
+	}
+	switch {
+	case !tokens.Required:
+		c.caller = Caller{Role: RoleAdmin}
+		return foreignHost(r)
+	case c.route.role == rolePublic:
+		c.caller = Caller{Role: rolePublic}
+		return nil
+	}
+	token, found := bearerToken(r), false
+	if c.caller, found = tokens.find(token); found {
+		return nil
+	}
+	const hint = `send it as "Authorization: Bearer TOKEN"; commands take --token-file`
+	message := "this request needs a token"
+	if token != "" {
+		if !g.limits.failedLogin(hostOnly(r.RemoteAddr)) {
+			return rateLimited(w, "too many requests with a token that is not valid", hint)
+		}
+		message = "the token is not valid"
+	}
+	w.Header().Set("WWW-Authenticate", `Bearer realm="lockstep"`)
+	return &Error{Status: http.StatusUnauthorized, Code: CodeUnauthorized, Message: message, Hint: hint}
+}
+
+// authorize checks the caller's role against the route and the body. It replaces r.Body with what it has checked.
+func authorize(r *http.Request, c *call) *Error {
+	if !c.caller.Role.includes(c.route.role) {
+		return forbidden(c.caller, c.route.role)
+	}
+	if c.route.method != http.MethodPost {
+		return nil
+	}
+	body, bad := wholeBody(r)
+	if bad == nil && c.route.intent != nil {
+		c.intent, body, bad = c.route.intent(body, c.caller)
+	}
+	if bad != nil {
+		return bad
+	}
+	if c.route.intent != nil && !c.intent.dryRun && !c.caller.Role.includes(c.intent.role) {
+		return forbidden(c.caller, c.intent.role)
+	}
+	r.Body, r.ContentLength, r.TransferEncoding = io.NopCloser(bytes.NewReader(body)), int64(len(body)), nil
+	return nil
+}
+
+func forbidden(c Caller, least Role) *Error {
+	return &Error{Status: http.StatusForbidden, Code: CodeForbidden,
+		Message: fmt.Sprintf("token %s has the role %s, and this request needs %s", c.Name, c.Role, least),
+		Hint:    "use another token; commands take --token-file"}
+}
+
+func wholeBody(r *http.Request) ([]byte, *Error) {
+	tooLarge := &Error{Status: http.StatusRequestEntityTooLarge, Code: CodeTooLarge,
+		Message: fmt.Sprintf("the request is larger than the limit of %d MiB", maxBody>>20), Hint: "split it into several"}
+	if r.ContentLength > maxBody {
+		return nil, tooLarge
+	}
+	body, err := io.ReadAll(r.Body)
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return nil, tooLarge
+	}
+	if err != nil {
+		return nil, BadRequest("retry the request", "read request: %v", err)
+	}
+	return body, nil
+}
+
+// allowTime gives the request of a long route its own time limit, in place of the connection's.
+func allowTime(w http.ResponseWriter, r *http.Request, limit time.Duration) (context.Context, context.CancelFunc) {
+	end, conn := time.Now().Add(limit+answerGrace), http.NewResponseController(w)
+	_, _ = conn.SetReadDeadline(end), conn.SetWriteDeadline(end) // a writer without deadlines has no limits
+	return context.WithTimeout(r.Context(), limit)
 }

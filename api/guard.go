@@ -7,20 +7,17 @@ import (
 	"strings"
 )
 
-// localOnly refuses requests whose Host is not this machine's loopback. A page on the web can make its own name resolve
+// foreignHost refuses requests whose Host is not this machine's loopback. A page on the web can make its own name resolve
 // to 127.0.0.1 and then read a loopback service through the browser (DNS rebinding); such requests carry the page's name
-// in Host, and nothing else tells them apart.
-func (h *handler) localOnly(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !isLoopback(hostOnly(r.Host)) {
-			h.fail(w, r, &Error{
-				Status: http.StatusForbidden, Code: CodeForbiddenHost,
-				Message: "host " + r.Host + " is not this machine", Hint: "use 127.0.0.1, [::1] or localhost",
-			})
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
+// in Host, and without tokens nothing else tells them apart.
+func foreignHost(r *http.Request) *Error {
+	if isLoopback(hostOnly(r.Host)) {
+		return nil
+	}
+	return &Error{
+		Status: http.StatusForbidden, Code: CodeForbiddenHost,
+		Message: "host " + r.Host + " is not this machine", Hint: "use 127.0.0.1, [::1] or localhost",
+	}
 }
 
 // sameOrigin refuses requests that a browser sends on behalf of another site's page and that may change something.

@@ -18,6 +18,11 @@ type Options struct {
 	Metrics prometheus.Gatherer // nil leaves /metrics out
 	Log     *slog.Logger
 	Console http.Handler // serves GET / and GET /assets/…, without a token
+	// Tokens is called for each request. While it is nil or requires none, only requests whose Host is this machine are served.
+	Tokens func() Tokens
+	// Peer makes a handler for requests that other nodes forward. It believes the caller that they name with ForwardCaller,
+	// so only those nodes may be able to reach it.
+	Peer bool
 	// Forward may send a request to another node instead of own. It sees only requests that passed the guards.
 	Forward func(own http.Handler) http.Handler
 }

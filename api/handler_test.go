@@ -164,8 +164,12 @@ func TestHandler_ForeignPageCannotPost(t *testing.T) {
 func TestHandler_TooLargeBodyIsRefused(t *testing.T) {
 	t.Parallel()
 	body := `{"offsets":[` + strings.Repeat(" ", maxBody) + `]}`
-	if w := ask(t, Handler(newFake(), nil, nil), "POST", "/api/v1/links/dr/translate", body); w.Code != 400 {
-		t.Errorf("status %d, want 400", w.Code)
+	if w := ask(t, Handler(newFake(), nil, nil), "POST", "/api/v1/links/dr/translate", body); w.Code != 413 {
+		t.Errorf("status %d, want 413", w.Code)
+	}
+	unknownLength := func(r *http.Request) { r.ContentLength = -1 }
+	if w := ask(t, Handler(newFake(), nil, nil), "POST", "/api/v1/links/dr/orders", body, unknownLength); w.Code != 413 || errorCode(t, w) != CodeTooLarge {
+		t.Errorf("without a length: status %d, %s", w.Code, w.Body)
 	}
 }
 

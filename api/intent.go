@@ -13,12 +13,13 @@ import (
 
 // intent is what the body of a request asks for, as far as roles and the audit log need it.
 type intent struct {
-	role    Role   // the least, unless it is a dry run
-	dryRun  bool   // changes nothing, so the route's own role is enough
-	action  string // such as "retry"
-	subject string // within the link of the path, if there is one
-	reason  string
-	by      *string // the body's field that is stored with the change; nil if it has none
+	role      Role   // the least, unless it is a dry run
+	dryRun    bool   // changes nothing, so the route's own role is enough
+	action    string // such as "retry"
+	subject   string // within the link of the path, if there is one
+	reason    string
+	claimedBy string  // what the client wrote in by
+	by        *string // the body's field that is stored with the change; nil if it has none
 }
 
 // intentReader returns the intent of a body, and the body to go on with, in which "by" names the caller's token.
@@ -32,6 +33,9 @@ func intentOf[T any](hint string, describe func(*T) intent) intentReader {
 			return intent{}, nil, bad
 		}
 		in := describe(&v)
+		if in.by != nil {
+			in.claimedBy = *in.by
+		}
 		if c.Name == "" {
 			return in, body, nil
 		}

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"net/http"
 	"slices"
 	"strings"
@@ -41,16 +40,9 @@ func (h *handler) order(w http.ResponseWriter, r *http.Request) {
 		h.fail(w, r, bad)
 		return
 	}
-	// The connection's own limits are for questions, which take no time. A writer without deadlines has no limits.
-	end, conn := time.Now().Add(timeout+answerGrace), http.NewResponseController(w)
-	_, _ = conn.SetReadDeadline(end), conn.SetWriteDeadline(end)
-	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	ctx, cancel := allowTime(w, r, timeout)
 	defer cancel()
-	link := r.PathValue("link")
-	if !o.DryRun {
-		h.log.Info("order", "link", link, "kind", o.Kind, "by", o.By, "reason", o.Reason, "lanes", len(o.Lanes), "topics", len(o.Topics), "groups", len(o.Groups), "all", o.All)
-	}
-	steps, err := h.backend.Order(ctx, link, o)
+	steps, err := h.backend.Order(ctx, r.PathValue("link"), o)
 	h.answer(w, r, OrderAnswer{Schema: Schema, Steps: full(steps)}, err)
 }
 

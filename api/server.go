@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 )
 
@@ -22,20 +23,20 @@ const (
 )
 
 // ListenLoopback opens addr ("127.0.0.1:7480"; port 0 takes a free one) and refuses an address that other machines
-// reach: the interface has neither TLS nor tokens yet. The caller closes the listener, or hands it to Serve.
+// reach: it is for a handler without TLS or tokens. The caller closes the listener, or hands it to Serve.
 func ListenLoopback(ctx context.Context, addr string) (net.Listener, error) {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return nil, fmt.Errorf("listen on %q: want host:port, for example 127.0.0.1:7480: %w", addr, err)
 	}
 	if !isLoopback(host) {
-		return nil, fmt.Errorf("listen on %q: only a loopback address is allowed, since this release has neither TLS nor tokens; "+
+		return nil, fmt.Errorf("listen on %q: without TLS and tokens only a loopback address is allowed; "+
 			"for a scraper on another machine set metrics.listen", addr)
 	}
 	return Listen(ctx, addr)
 }
 
-// Listen opens addr, whatever it is. It is for MonitoringHandler only.
+// Listen opens addr, whatever it is. It is for MonitoringHandler, and for a handler with TLS and tokens.
 func Listen(ctx context.Context, addr string) (net.Listener, error) {
 	var lc net.ListenConfig
 	l, err := lc.Listen(ctx, "tcp", addr)
@@ -55,7 +56,7 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger
 		WriteTimeout:      writeTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
-		ErrorLog:          slog.NewLogLogger(orDiscard(log).Handler(), slog.LevelWarn),
+		ErrorLog:          slog.NewLogLogger(quietHandshakes{orDiscard(log).Handler()}, slog.LevelWarn),
 	}
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve(l) }()
@@ -78,4 +79,17 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger
 		return fmt.Errorf("shut down http on %s: %w", l.Addr(), err)
 	}
 	return nil
+}
+
+// quietHandshakes logs failed TLS handshakes at debug level: every port scan and every TCP health check is one.
+type quietHandshakes struct{ slog.Handler }
+
+func (q quietHandshakes) Handle(ctx context.Context, r slog.Record) error {
+	if strings.HasPrefix(r.Message, "http: TLS handshake error") {
+		r.Level = slog.LevelDebug
+	}
+	if !q.Enabled(ctx, r.Level) {
+		return nil
+	}
+	return q.Handler.Handle(ctx, r)
 }

@@ -81,7 +81,7 @@ func apiKeys() []Key {
 			Help: "Name in the audit log."},
 		{Path: "api.tokens[].role", Type: TypeEnum, Required: true, Example: "operator", Values: []string{"viewer", "operator", "admin"},
 			Help: "Its role."},
-		{Path: "api.tokens[].token", Type: TypeSecret, Required: true, Example: "file:/etc/lockstep/oncall.token",
+		{Path: "api.tokens[].token", Type: TypeSecret, Required: true, Example: "env:ONCALL_TOKEN",
 			Allowed: "env:NAME, file:PATH (reloaded when it changes), or the token itself", Help: "At least 16 characters."},
 	}
 }

@@ -78,7 +78,7 @@ func TestEnv_Faults(t *testing.T) {
 	alike := "clusters:\n  a.b: {brokers: [\"a:1\"]}\n  a-b: {brokers: [\"b:1\"]}\nlinks:\n  - {name: x.y, source: a.b, target: a-b, topics: {include: [a]}}\n  - {name: x-y, source: a.b, target: a-b, topics: {include: [b]}}\n"
 	for _, c := range []struct{ name, text, env, want string }{
 		{"unknown key", twoClusters, "LOCKSTEP_API__LISTN=x",
-			`LOCKSTEP_API__LISTN: api.listn: unknown key; allowed: listen; did you mean "LOCKSTEP_API__LISTEN"?`},
+			`LOCKSTEP_API__LISTN: api.listn: unknown key; allowed: listen, tls, tokens; did you mean "LOCKSTEP_API__LISTEN"?`},
 		{"unknown section", twoClusters, "LOCKSTEP_APIS__LISTEN=x",
 			`LOCKSTEP_APIS__LISTEN: apis: unknown key; allowed: node, api, metrics, log, limits, cluster, clusters, links, hooks, snapshots; did you mean "LOCKSTEP_API__LISTEN"?`},
 		{"other section", twoClusters, "LOCKSTEP_LINKS__DR_A__INCLUDE=x",
@@ -90,7 +90,7 @@ func TestEnv_Faults(t *testing.T) {
 		{"a section that is not optional", twoClusters, "LOCKSTEP_LINKS__DR_A__TOPICS={}",
 			`LOCKSTEP_LINKS__DR_A__TOPICS: links[0].topics: is a section; allowed: one of the keys in it: include, exclude, rename, renames`},
 		{"bad value", twoClusters, "LOCKSTEP_API__LISTEN=:7480",
-			`LOCKSTEP_API__LISTEN: api.listen: ":7480" can be reached from other machines, and TLS and tokens for it are not available yet; allowed: host:port with a loopback host (127.0.0.1, [::1], localhost); port 0 takes a free one`},
+			`LOCKSTEP_API__LISTEN: api.listen: ":7480" can be reached from other machines, so it needs api.tls and api.tokens; allowed: without them, a loopback host (127.0.0.1, [::1], localhost)`},
 		{"bad entry", twoClusters, "LOCKSTEP_CLUSTERS__BACKUP__BROKERS=a:1,b",
 			`LOCKSTEP_CLUSTERS__BACKUP__BROKERS: clusters.backup.brokers[1]: "b" is not host:port (missing port in address); allowed: a list of host:port`},
 		{"bad list", twoClusters, `LOCKSTEP_CLUSTERS__BACKUP__BROKERS=["a:1"`,

@@ -50,16 +50,24 @@ func Load(s Source) (*Config, error) {
 // of it, and the service goes on with the configuration from before them. It is the default where none can be read. ok is
 // false when there is no such file.
 func Listen(s Source) (addr string, ok bool) {
+	a, ok := Endpoint(s)
+	return a.Listen, ok
+}
+
+// Endpoint is Listen with api.tls.cert_file, if there is one.
+func Endpoint(s Source) (a API, ok bool) {
 	l := &loader{reader: newReader(), source: s, lookup: lookupIn(s.Env)}
 	if _, ok = l.text(); !ok {
-		return "", false
+		return a, false
 	}
 	l.read()
-	n := l.schema.child("api").child("listen")
-	if addr, _ = l.given.Get("api" + delim + "listen").(string); addr == "" || !isLoopback(addr) {
-		addr = n.Default
+	if file := l.given.String(path{"api", "tls", "cert_file"}.key()); file != "" {
+		a.TLS = &APITLS{CertFile: file}
 	}
-	return addr, true
+	if a.Listen = l.given.String(path{"api", "listen"}.key()); a.Listen == "" || a.TLS == nil && !isLoopback(a.Listen) {
+		a.Listen = l.schema.child("api").child("listen").Default
+	}
+	return a, true
 }
 
 // loader joins the layers and makes the configuration of them.

@@ -91,7 +91,9 @@ func (a *app) addGlobalFlags(root *cobra.Command) {
 	f := root.PersistentFlags()
 	f.StringVarP(&a.ConfigFile, "config", "c", "", "configuration file (default ./lockstep.yaml)")
 	f.StringArrayVar(&a.MM2Files, "mm2", nil, "MirrorMaker 2's configuration `file`, in place of -c; repeatable")
-	f.StringVar(&a.Server, "server", "", "running service, as http://host:port (default: api.listen)")
+	f.StringVar(&a.Server, "server", "", "running service, as http[s]://host:port (default: api.listen)")
+	f.StringVar(&a.TokenFile, "token-file", "", "`file` with an API token (default: $LOCKSTEP_TOKEN_FILE)")
+	f.StringVar(&a.CAFile, "ca-file", "", "PEM `file` with the CA of the service's certificate")
 	f.StringVarP(&a.Output, "output", "o", "table", "table, json or csv")
 	f.IntVar(&width, "width", 0, "columns to fit; 0 is no limit (default: the terminal's width)")
 	root.PersistentPreRun = func(*cobra.Command, []string) {

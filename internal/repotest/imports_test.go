@@ -36,7 +36,7 @@ var rules = []rule{
 		deny: []string{"github.com/knadh/koanf"},
 	},
 	{
-		name: "only internal/kafka and cluster know TLS and SASL", except: []string{"internal/kafka", "internal/kafkatest", "cluster"},
+		name: "only internal/kafka, cluster and apitls know TLS or SASL", except: []string{"internal/kafka", "internal/kafkatest", "cluster", "internal/apitls"},
 		deny: []string{"crypto/tls", "github.com/twmb/franz-go/pkg/sasl"},
 	},
 	{
@@ -187,7 +187,7 @@ func TestImports_EveryRuleBites(t *testing.T) {
 		"internal/model is standard library only":                          {"internal/model/x.go", "github.com/google/uuid"},
 		"config reads settings and knows nothing of Kafka":                 {"config/x.go", "lockstep/internal/kafka"},
 		"only config imports koanf":                                        {"cmd/lockstep/x.go", "github.com/knadh/koanf/v2"},
-		"only internal/kafka and cluster know TLS and SASL":                {"internal/statelog/x.go", "crypto/tls"},
+		"only internal/kafka, cluster and apitls know TLS or SASL":         {"internal/statelog/x.go", "crypto/tls"},
 		"the copy plane meets Raft through its own interfaces":             {"replicator/term/x.go", "github.com/hashicorp/raft"},
 		"cluster knows no Kafka":                                           {"cluster/assign/x.go", "github.com/twmb/franz-go/pkg/kgo"},
 		"replicator/batch does no I/O":                                     {"replicator/batch/x.go", "os"},

@@ -79,11 +79,7 @@ func (l *link) acceptGroups(ctx context.Context, o model.Order) ([]model.OrderSt
 	if err := l.atWork(); err != nil {
 		return nil, err
 	}
-	steps, err := l.groups.Accept(ctx, o.Groups, o.DryRun)
-	if !o.DryRun && err == nil {
-		l.log.Info("groups accepted", "groups", o.Groups, "by", o.By, "reason", o.Reason, "positions", len(steps))
-	}
-	return steps, err
+	return l.groups.Accept(ctx, o.Groups, o.DryRun)
 }
 
 // syncGroupsOnce puts the groups right after everything was copied. Nothing that is left to do by itself stays undone.

@@ -19,8 +19,9 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/cluster"
 	"lockstep/config"
-	"lockstep/internal/console"
 	"lockstep/failover/drill"
+	"lockstep/internal/apitls"
+	"lockstep/internal/console"
 	"lockstep/internal/model"
 	"lockstep/internal/schemas"
 	"lockstep/internal/service/member"
@@ -44,6 +45,7 @@ type Node struct {
 	overviews overviews
 	stored    storedReader
 	reload    *reloader
+	tokens    *tokens
 	registry  *prometheus.Registry
 	budget    *replicator.Budget
 	heapFloor []byte // see heapFloorBytes
@@ -94,6 +96,8 @@ func New(set *Settings, o Options) (*Node, error) {
 	n.snaps = newSnapshots(n)
 	n.registry.MustRegister(snapshot.NewCollector(n.snaps.status))
 	n.reload = newReloader(set, n.apply, n.registry, log)
+	n.tokens = &tokens{log: log, cfg: cfg}
+	n.reload.local = n.tokens.apply
 	log.Info("lockstep starts", "version", o.Version, "owner", home.ID, "links", len(cfg.Links))
 	return n, nil
 }
@@ -173,8 +177,8 @@ func (n *Node) apply(ctx context.Context, next *config.Config, rules ruleSets, w
 type listeners struct{ api, metrics net.Listener }
 
 func (n *Node) listen(ctx context.Context) (ls listeners, err error) {
-	if ls.api, err = api.ListenLoopback(ctx, n.cfg.API.Listen); err != nil {
-		return ls, fmt.Errorf("api.listen: %w", err)
+	if ls.api, err = n.listenAPI(ctx); err != nil {
+		return ls, err
 	}
 	if n.cfg.Metrics.Listen == "" {
 		return ls, nil
@@ -183,6 +187,25 @@ func (n *Node) listen(ctx context.Context) (ls listeners, err error) {
 		return ls, errors.Join(fmt.Errorf("metrics.listen: %w", err), ls.close())
 	}
 	return ls, nil
+}
+
+func (n *Node) listenAPI(ctx context.Context) (net.Listener, error) {
+	c, listen := n.cfg.API, api.ListenLoopback
+	if c.TLS != nil && len(c.TokenList()) > 0 {
+		listen = api.Listen
+	}
+	l, err := listen(ctx, c.Listen)
+	if err != nil {
+		return nil, fmt.Errorf("api.listen: %w", err)
+	}
+	if c.TLS == nil {
+		return l, nil
+	}
+	cert, err := apitls.Load(c.TLS.CertFile, c.TLS.KeyFile, n.log)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("api.tls: %w", err), l.Close())
+	}
+	return cert.Listener(l), nil
 }
 
 func (l listeners) close() error {
@@ -206,6 +229,7 @@ func (n *Node) Run(ctx, hard context.Context, asked <-chan os.Signal, how Mode) 
 	defer stopServing()
 	serving := n.serve(serveCtx, ls)
 	serving.Go(func() error { n.limitMemory(serveCtx); return nil })
+	serving.Go(func() error { n.tokens.watch(serveCtx, n.reload.set); return nil })
 	n.log.Info("listening", "api", ls.api.Addr().String())
 	if n.member == nil {
 		err = n.work(ctx, hard, asked, how)
@@ -219,10 +243,10 @@ func (n *Node) Run(ctx, hard context.Context, asked <-chan os.Signal, how Mode) 
 // serve answers requests until ctx ends.
 func (n *Node) serve(ctx context.Context, ls listeners) *errgroup.Group {
 	b := &nodeBackend{n: n, ClusterKeeper: noCluster{}}
-	o := api.Options{Metrics: n.registry, Log: n.log, Console: console.Handler()}
+	o := api.Options{Metrics: n.registry, Log: n.log, Console: console.Handler(), Tokens: n.tokens.current}
 	if n.member != nil {
 		b.ClusterKeeper = n.member
-		n.member.ServeCalls(api.Handler(b, n.registry, n.log), b.memberLink)
+		n.member.ServeCalls(api.NewHandler(b, api.Options{Metrics: n.registry, Log: n.log, Peer: true}), b.memberLink)
 		o.Forward = n.member.ToLeader
 	}
 	serving := new(errgroup.Group)

@@ -25,8 +25,10 @@ type reloader struct {
 	apply func(context.Context, *config.Config, ruleSets, []config.Change) error
 	// agreed tells other nodes of a changed configuration, and reports whether it may be put in force. nil: nobody is asked.
 	agreed func(digest map[string]string) bool
-	log    *slog.Logger
-	now    func() time.Time
+	// local applies what needs no agreement of other nodes.
+	local func(loaded *config.Config)
+	log   *slog.Logger
+	now   func() time.Time
 
 	success prometheus.Gauge
 	failed  prometheus.Counter
@@ -44,7 +46,7 @@ type reloader struct {
 
 func newReloader(set *Settings, apply func(context.Context, *config.Config, ruleSets, []config.Change) error, reg prometheus.Registerer, log *slog.Logger) *reloader {
 	r := &reloader{
-		set: set, look: set.look, apply: apply, log: log, now: time.Now, inForce: set.First, last: set.content.version(), tried: set.content.version(),
+		set: set, look: set.look, apply: apply, local: func(*config.Config) {}, log: log, now: time.Now, inForce: set.First, last: set.content.version(), tried: set.content.version(),
 		success: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "lockstep_config_reload_success_timestamp_seconds", Help: "When the active configuration was loaded.",
 		}),
@@ -109,6 +111,7 @@ func (r *reloader) take(ctx context.Context, seen fileContent, asked bool) {
 		return
 	}
 	r.warn(loaded)
+	r.local(loaded)
 	next := config.InForce(r.inForce, loaded)
 	rules, err := openRules(next)
 	if err != nil {

@@ -78,9 +78,6 @@ func (l *link) syncTopics(ctx context.Context, o model.Order) ([]model.OrderStep
 	if err != nil {
 		return nil, err
 	}
-	if !o.DryRun {
-		l.log.Info("topics synced", "topics", o.Topics, "kinds", o.Kinds, "by", o.By, "reason", o.Reason)
-	}
 	return syncSteps(l.cfg.Name, r), nil
 }
 

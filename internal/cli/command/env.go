@@ -30,12 +30,15 @@ type Env struct {
 	ConfigFile    string
 	MM2Files      []string // of MirrorMaker 2, in place of ConfigFile
 	Server        string
+	TokenFile     string
+	CAFile        string
 	Version       string
 	Args          []string // the command line
 	LowerPriority func()   // lowers the priority of the process; it does nothing where other code shares the process
 
 	loaded    *config.Config // a pipe given as -c can be read only once
 	loadedFor *cobra.Command
+	token     string // of TokenFile, which may be a pipe too
 }
 
 const defaultConfigFile = "lockstep.yaml"

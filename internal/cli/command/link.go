@@ -161,7 +161,7 @@ func (e *Env) links(cmd *cobra.Command) (names []string, err error) {
 		return nil, err
 	}
 	links, err := svc.Links(cmd.Context())
-	if err != nil && invalid != nil {
+	if err != nil && invalid != nil && !denied(err) {
 		return nil, invalid
 	}
 	for _, l := range links {

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/config"
+	"lockstep/internal/apitls"
 	"lockstep/internal/phrase"
 	"lockstep/internal/service/standby"
 	"lockstep/internal/ui"
@@ -28,11 +29,15 @@ func (e *Env) Backend(cmd *cobra.Command, link string) (b api.Backend, done func
 	if err != nil {
 		return nil, nil, err
 	}
-	svc, err := api.NewClient("http://"+cfg.API.Listen, nil)
+	svc, err := e.configuredClient(cmd.Context(), cfg.API)
 	if err != nil {
 		return nil, nil, err
 	}
-	if links, err := svc.Links(cmd.Context()); err == nil && (e.ConfigFlags() == "" || serves(links, cfg, link)) {
+	links, err := svc.Links(cmd.Context())
+	if denied(err) {
+		return nil, nil, err
+	}
+	if err == nil && (e.ConfigFlags() == "" || serves(links, cfg, link)) {
 		return svc, func() {}, nil
 	}
 	fmt.Fprintln(e.Stderr, "no service answers at", cfg.API.Listen+": reading the clusters directly")
@@ -67,21 +72,17 @@ func serves(links []api.Link, cfg *config.Config, only string) bool {
 // before them, and its status tells them.
 func (e *Env) Service(cmd *cobra.Command) (*api.Client, error) {
 	if e.Server != "" {
-		svc, err := api.NewClient(e.Server, nil)
-		if err != nil {
-			return nil, ui.Usage(fmt.Errorf("--server: %w", err))
-		}
-		return svc, nil
+		return e.client(cmd.Context(), e.Server, apitls.Trust{})
 	}
 	cfg, err := e.Load(cmd)
 	var bad *config.Errors
 	switch {
 	case err == nil:
-		return api.NewClient("http://"+cfg.API.Listen, nil)
+		return e.configuredClient(cmd.Context(), cfg.API)
 	case errors.As(err, &bad):
 		return e.serviceDespite(cmd, bad)
 	case ui.ExitCode(err) == ui.ExitUsage && e.ConfigFlags() == "":
-		return api.NewClient("", nil)
+		return e.client(cmd.Context(), "", apitls.Trust{})
 	}
 	return nil, err
 }
@@ -92,10 +93,10 @@ func (e *Env) serviceDespite(cmd *cobra.Command, bad *config.Errors) (*api.Clien
 	if err != nil {
 		return nil, err
 	}
-	addr, ok := config.Listen(source)
+	endpoint, ok := config.Endpoint(source)
 	if !ok {
 		return nil, bad
 	}
-	fmt.Fprintf(e.Stderr, "the configuration has %s (lockstep validate lists them); querying the service at %s\n", phrase.GroupedCount(len(bad.Faults), "error"), addr)
-	return api.NewClient("http://"+addr, nil)
+	fmt.Fprintf(e.Stderr, "the configuration has %s (lockstep validate lists them); querying the service at %s\n", phrase.GroupedCount(len(bad.Faults), "error"), endpoint.Listen)
+	return e.configuredClient(cmd.Context(), endpoint)
 }

@@ -374,7 +374,7 @@ func (a *app) runner(cmd *cobra.Command, of standby.RunOptions) (api.FailoverKee
 		return nil, nil, ui.Usage(errors.New("a failback writes a file on this machine: leave --server out, and name the configuration with --config"))
 	}
 	if a.Server != "" {
-		c, err := api.NewClient(a.Server, nil)
+		c, err := a.Service(cmd)
 		return c, func() {}, err
 	}
 	cfg, err := a.Load(cmd)

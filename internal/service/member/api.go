@@ -80,7 +80,6 @@ func (m *Member) ClusterOrder(ctx context.Context, o api.ClusterOrder) ([]model.
 	if err != nil {
 		step.Error = err.Error()
 	}
-	m.log.Info("cluster command", "kind", o.Kind, "member", o.Member, "by", o.By, "reason", o.Reason, "done", step.Done, "error", step.Error)
 	return []model.OrderStep{step}, nil
 }
 

@@ -74,6 +74,7 @@ func (m *Member) passOn(w http.ResponseWriter, r *http.Request, leader string, f
 			p.SetURL(&url.URL{Scheme: "http", Host: "127.0.0.1"})
 			p.Out.Host = "127.0.0.1" // the API answers its own machine only, and this came over the members' port
 			p.Out.Header.Set(passedOn, m.node.ID())
+			api.ForwardCaller(p.Out)
 		},
 		Transport:     m.node.Client(leader).Transport,
 		FlushInterval: -1,

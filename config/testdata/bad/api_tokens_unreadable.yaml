@@ -1,0 +1,7 @@
+clusters:
+  primary: {brokers: ["10.0.0.1:9092"]}
+  backup: {brokers: ["10.1.0.1:9092"]}
+links:
+  - {name: dr, source: primary, target: backup, topics: {include: [".*"]}}
+api:
+  tokens: [{name: ann, role: admin, token: "file:testdata/files/none.token"}]
