@@ -54,7 +54,7 @@ func TestWriteReference_OptionalSectionsLoad(t *testing.T) {
 	text := regexp.MustCompile(`(?m)^( +)# ((?:# .*|(?:- )?[a-z_]+:.*))$`).ReplaceAll(referenceText(t), []byte("$1$2"))
 	text = bytes.Replace(text, []byte("purpose: standby"), []byte("purpose: staging"), 1)
 	text = regexp.MustCompile(`/etc/lockstep/[a-z0-9]+.(pem|key)`).ReplaceAll(text, []byte("testdata/files/ca.pem")) // files that are there
-	c, err := Load(Source{File: "reference.yaml", Text: text, Env: []string{"KAFKA_PASSWORD=x"}})
+	c, err := Load(Source{File: "reference.yaml", Text: text, Env: []string{"KAFKA_PASSWORD=x", "ONCALL_TOKEN=0123456789abcdef"}})
 	if err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}

@@ -64,7 +64,7 @@ api:
       # # Allowed: env:NAME, file:PATH (reloaded when it changes), or the token itself.
       # # Required. Variable: LOCKSTEP_API__TOKENS__<N>__TOKEN.
       # # Reload: immediately.
-      # token: "file:/etc/lockstep/oncall.token"
+      # token: "env:ONCALL_TOKEN"
 
 # A second listener, for monitoring.
 metrics:
