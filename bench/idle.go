@@ -20,7 +20,7 @@ const (
 
 func idleTopic(n int) string { return fmt.Sprintf("idle-%d", n) }
 
-// idle measures what 10,000 lanes without traffic cost, and how long it takes after kill -9 until each has copied a new
+// idle measures what 10,000 lanes without traffic cost, without and with a console, and how long it takes after kill -9 until each has copied a new
 // record.
 func (s *stage) idle(ctx context.Context) (*idle, error) {
 	ctx, cancel := context.WithTimeout(ctx, idleCaseLimit)
@@ -54,6 +54,9 @@ func (s *stage) idle(ctx context.Context) (*idle, error) {
 		return nil, err
 	}
 	say("idle: %.1f %% of a core, %.0f MB", out.Cores*100, out.RSS/1e6)
+	if err := out.openConsole(ctx, first); err != nil {
+		return nil, err
+	}
 
 	// The process is frozen while the new records are written, so that it copies none of them and writing them is not timed.
 	if err := errors.Join(first.cmd.Process.Signal(syscall.SIGSTOP), s.produceToIdleLanes(ctx)); err != nil {

@@ -101,6 +101,8 @@ func judgeIdle(i *idle) []check {
 		under(caseIdle, "peak memory in MB", i.RSS/1e6, 300),
 		under(caseIdle, "CPU in % of a core", i.Cores*100, 5),
 		atMost(caseIdle, "seconds until all lanes copy after kill -9", i.Resume, 10),
+		under(caseIdle, "first page of the console in ms", i.FirstPage*1000, 200),
+		under(caseIdle, "CPU for an open console in % of a core", i.ConsoleCores*100, 2),
 	}
 }
 

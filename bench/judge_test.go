@@ -65,6 +65,9 @@ func TestJudge_OtherCases(t *testing.T) {
 		{judgeIdle(&idle{RSS: 300e6}), "memory"},
 		{judgeIdle(&idle{Cores: 0.05}), "CPU"},
 		{judgeIdle(&idle{Resume: 10.1}), "kill -9"},
+		{judgeIdle(&idle{FirstPage: 0.199, ConsoleCores: 0.019}), ""},
+		{judgeIdle(&idle{FirstPage: 0.2}), "first page"},
+		{judgeIdle(&idle{ConsoleCores: 0.02}), "open console"},
 	} {
 		wantMissed(t, &result{Checks: tc.checks}, tc.missed)
 	}

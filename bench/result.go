@@ -83,6 +83,9 @@ type idle struct {
 	RSS    float64 `json:"rss_bytes"` // peak, before and after the restart
 	Cores  float64 `json:"cores"`
 	Resume float64 `json:"resume_seconds"` // from kill -9 until every lane has copied a new record
+	// FirstPage is the slowest response for the console's first page, and ConsoleCores what an open console adds to Cores.
+	FirstPage    float64 `json:"first_page_seconds"`
+	ConsoleCores float64 `json:"console_cores"`
 }
 
 func newResult(rounds int) *result {

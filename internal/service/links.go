@@ -35,6 +35,7 @@ type running struct {
 	noted bool        // its end has been told; used by links.run only
 
 	failedOver atomic.Pointer[failedOver] // set once the target has taken over
+	assessed   assessment                 // guarded by overviews.mu
 	traffic    traffic                    // guarded by overviews.mu
 
 	stop context.CancelFunc

@@ -2,24 +2,30 @@ package service
 
 import (
 	"context"
+	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"lockstep/api"
 	"lockstep/internal/model"
 	"lockstep/internal/service/apiview"
+	"lockstep/verify"
 )
 
-// An overview is reused for overviewShare times as long as it took to make, and at most for overviewAge, which is less than the
-// interval of a console. So any number of consoles costs about as much as one, and a small link is always shown as it is now.
+// What takes long for large links is reused for a time that grows with their size, the number of lanes and committed offsets. A
+// small link is always shown as it is now.
 const (
-	overviewShare = 200
-	overviewAge   = 1800 * time.Millisecond
+	// overviewAge is less than the interval of a console, so several consoles cost about as much as one.
+	overviewAge, overviewAgeEach = 1800 * time.Millisecond, 200 * time.Microsecond
+	// An assessment is made again sooner if the link's state changes.
+	assessmentAge, assessmentAgeEach = 10 * time.Second, time.Millisecond
 )
 
 // overviews holds the latest overview. Nothing is computed unless one is requested.
 type overviews struct {
-	mu        sync.Mutex // guards the fields below, and running.traffic
+	mu        sync.Mutex // guards the fields below, and running.traffic and running.assessed
 	links     []api.LinkOverview
 	at, until time.Time
 }
@@ -33,10 +39,12 @@ func (b *nodeBackend) Overview(context.Context) ([]api.LinkOverview, time.Time, 
 	defer o.mu.Unlock()
 	if now := time.Now(); !now.Before(o.until) {
 		o.links = nil
+		var size time.Duration
 		for _, r := range b.n.links.now() {
-			o.links = append(o.links, r.overview())
+			link := r.overview()
+			o.links, size = append(o.links, link), size+r.size(link.Link)
 		}
-		o.at, o.until = now, now.Add(min(overviewShare*time.Since(now), overviewAge))
+		o.at, o.until = now, now.Add(min(size*overviewAgeEach, overviewAge))
 	}
 	return o.links, o.at, nil
 }
@@ -46,7 +54,16 @@ func (r *running) overview() api.LinkOverview {
 	own := model.SumCopied(s.Lanes, now)
 	s = r.withOthers(s)
 	lanes := apiview.Lanes(s.Lanes)
-	o := api.LinkOverview{Link: r.describe(s, lanes), WorstLanes: r.withActions(api.WorstLanes(lanes))}
+	f := r.facts(s, lanes)
+	o := api.LinkOverview{Link: linkStatus(f), WorstLanes: r.withActions(api.WorstLanes(lanes))}
+	if f.stop == nil { // after a failover, linkStatus has the verdict
+		a := &r.assessed
+		if state := r.stateText(o.Link); state != a.state || !now.Before(a.until) {
+			a.state, a.until = state, now.Add(min(r.size(o.Link)*assessmentAgeEach, assessmentAge))
+			a.safety, a.verification = r.assess(s)
+		}
+		o.SafeToFailOver, o.Verification = a.safety, a.verification
+	}
 	if l := r.link; l != nil && l.placement.Leads() { // other nodes know only their own lanes
 		copied := l.placement.CopiedByOthers(now)
 		copied[""] = own
@@ -54,6 +71,38 @@ func (r *running) overview() api.LinkOverview {
 	}
 	o.Traffic = r.traffic.recent(now)
 	return o
+}
+
+// size counts a link's lanes and committed offsets, as a factor for durations.
+func (r *running) size(a api.Link) time.Duration {
+	if r.link == nil {
+		return 0
+	}
+	return time.Duration(a.Lanes.Total + len(r.link.groups.Last().Rows))
+}
+
+// assessment is a result of running.assess.
+type assessment struct {
+	safety       api.Safety
+	verification *api.Verification
+	state        string // the link's stateText at that time
+	until        time.Time
+}
+
+// stateText changes with the inputs of the failover verdict that are cheap to read, but not with traffic. So an overview never
+// shows a stopped lane or a mismatch beside a verdict from before it.
+func (r *running) stateText(a api.Link) string {
+	text := fmt.Sprintln(a.State, a.Reason, a.Lanes, slices.Sorted(maps.Keys(a.Groups.ByState)), a.GroupsUnread, a.Problems, a.Pauses, a.Kept)
+	if s := a.Schemas; s != nil {
+		text += fmt.Sprintln(s.Error, s.Missing, s.Refused, s.OtherIDs)
+	}
+	if l := r.link; l != nil {
+		all := l.Verified.Mismatches()
+		open := slices.DeleteFunc(all, func(m verify.Mismatch) bool { return m.Ack != nil })
+		text += fmt.Sprintf("%p", l.selection.Load())
+		text += fmt.Sprintln(l.ready.Load(), l.placement.Leads(), l.facts.sourceErr.Load() == nil, len(l.findings()), len(all), len(open))
+	}
+	return text
 }
 
 // withActions adds the orders that stopped and paused lanes would accept now.

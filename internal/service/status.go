@@ -85,12 +85,22 @@ func linkStatus(f linkFacts) api.Link {
 // show returns the status of a link.
 func (r *running) show() api.Link {
 	s := r.status()
-	return r.describe(s, apiview.Lanes(s.Lanes))
+	f := r.facts(s, apiview.Lanes(s.Lanes))
+	f.details.SafeToFailOver, f.details.Verification = r.assess(s)
+	return linkStatus(f)
 }
 
-// describe collects the facts of a link beside its figures, and returns its status.
-func (r *running) describe(s replicator.LinkStatus, lanes []api.Lane) api.Link {
-	a := api.Link{Name: r.cfg.Name, Source: r.cfg.Source, Target: r.cfg.Target, SafeToFailOver: r.safety(s), Groups: api.Counts{ByState: map[string]int{}}}
+// assess returns the parts of a link's status that read the stored state of every lane, and so take most of the time.
+func (r *running) assess(s replicator.LinkStatus) (api.Safety, *api.Verification) {
+	if r.link == nil {
+		return r.safety(s), nil
+	}
+	return r.safety(s), r.link.apiVerification()
+}
+
+// facts collects the facts of a link, apart from those of assess.
+func (r *running) facts(s replicator.LinkStatus, lanes []api.Lane) linkFacts {
+	a := api.Link{Name: r.cfg.Name, Source: r.cfg.Source, Target: r.cfg.Target, Groups: api.Counts{ByState: map[string]int{}}}
 	a.Staging = r.cfg.Staging()
 	if l := r.link; l != nil {
 		a.WithoutRule = l.withoutRule()
@@ -102,13 +112,13 @@ func (r *running) describe(s replicator.LinkStatus, lanes []api.Lane) api.Link {
 			a.Unmatched = append(a.Unmatched, api.Unmatched{Pattern: u.Pattern, Hint: u.Hint})
 		}
 		a.Kept, a.GroupsUnread, a.Drill = apiview.Kept(l.keeper.Report()), groupsUnread(l.groups.Last()), apiDrill(l.Drills.History(), time.Now())
-		a.Verification, a.Schemas = l.apiVerification(), l.schemaStatus()
+		a.Schemas = l.schemaStatus()
 	}
 	f := linkFacts{figures: s, lanes: lanes, details: a, intruder: r.splitBrain()}
 	if over := r.failedOver.Load(); over != nil {
 		f.stop, f.reversed = &over.stop, over.rests()
 	}
-	return linkStatus(f)
+	return f
 }
 
 // ownStatus returns the link's figures with the lanes of this node. Those of a link that has ended copy nothing, whatever they

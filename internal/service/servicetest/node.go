@@ -22,7 +22,7 @@ import (
 
 // Node is a node of this test over two simulated clusters, with its configuration file.
 type Node struct {
-	t        *testing.T
+	t        testing.TB
 	Src, Dst *kafkatest.Fake
 	File     string
 	Listen   string
@@ -63,20 +63,20 @@ func (p *Node) Claims(link string) (n int) {
 }
 
 // Start runs a node with the given links between two new fake clusters, a and b, until the test ends.
-func Start(t *testing.T, links string) *Node {
+func Start(t testing.TB, links string) *Node {
 	t.Helper()
 	src, dst := kafkatest.FakePair(t)
 	return StartBetween(t, src, dst, links)
 }
 
 // StartBetween is startNode with the test's own clusters.
-func StartBetween(t *testing.T, src, dst *kafkatest.Fake, links string) *Node {
+func StartBetween(t testing.TB, src, dst *kafkatest.Fake, links string) *Node {
 	t.Helper()
 	return start(t, src, dst, links, "", "")
 }
 
 // StartCluster runs a cluster of nodes named n0, n1 and so on.
-func StartCluster(t *testing.T, src, dst *kafkatest.Fake, links string, size int) []*Node {
+func StartCluster(t testing.TB, src, dst *kafkatest.Fake, links string, size int) []*Node {
 	t.Helper()
 	addrs, peers, nodes := make([]string, size), make([]string, size), make([]*Node, size)
 	for i := range size {
@@ -89,7 +89,7 @@ func StartCluster(t *testing.T, src, dst *kafkatest.Fake, links string, size int
 	return nodes
 }
 
-func start(t *testing.T, src, dst *kafkatest.Fake, links, nodeKeys, clusterKeys string) *Node {
+func start(t testing.TB, src, dst *kafkatest.Fake, links, nodeKeys, clusterKeys string) *Node {
 	t.Helper()
 	p := &Node{t: t, nodeKeys: nodeKeys, clusterKeys: clusterKeys, Src: src, Dst: dst, File: filepath.Join(t.TempDir(), "lockstep.yaml"), asked: make(chan os.Signal)}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
