@@ -2,6 +2,7 @@
 #
 #   docker compose --profile traffic up --build --wait    # with a producer and a consumer on the primary cluster
 #   docker compose exec lockstep-1 lockstep status
+#   docker compose cp lockstep-1:/keys/admin.token .      # to sign in to the console at https://localhost:7480
 #
 # docs/compose.md has the tour. Ports are open to this machine only.
 name: lockstep
@@ -49,19 +50,22 @@ x-traffic: &traffic
   depends_on:
     kafka-primary: {condition: service_healthy}
 
-x-lockstep: &lockstep
+x-image: &image
   image: lockstep:compose
   build:
     context: .
     dockerfile: deploy/Dockerfile
     args: {VERSION: compose}
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+x-lockstep: &lockstep
+  <<: *image
   command: [run]
   restart: unless-stopped
   # Longer than lockstep takes for a clean end; cut short, the next start seals and recovers what was open.
   stop_grace_period: 1m
-  read_only: true
-  cap_drop: [ALL]
-  security_opt: ["no-new-privileges:true"]
   mem_limit: 512m
   ulimits: {nofile: 65536}
   healthcheck:
@@ -74,6 +78,7 @@ x-lockstep: &lockstep
   depends_on:
     kafka-primary: {condition: service_healthy}
     kafka-backup: {condition: service_healthy}
+    keygen: {condition: service_completed_successfully}
 
 services:
   kafka-primary:
@@ -101,20 +106,32 @@ services:
     ports: ["127.0.0.1:29092:29092"]
     volumes: ["kafka-backup:/var/lib/kafka/data"]
 
+  # Creates the API's certificate, the tokens and the cluster secret at the first start, and keeps them afterwards.
+  keygen:
+    <<: *image
+    command: [keygen, /keys]
+    restart: "no"
+    network_mode: none
+    volumes: ["keys:/keys"]
+
+  # LOCKSTEP_TOKEN_FILE is for the commands of docker compose exec. Every node serves the console.
   lockstep-1:
     <<: *lockstep
-    environment: {LOCKSTEP_NODE__ID: n1}
-    volumes: ["./deploy/lockstep:/etc/lockstep:ro", "lockstep-1:/var/lib/lockstep"]
+    environment: {LOCKSTEP_NODE__ID: n1, LOCKSTEP_TOKEN_FILE: /keys/admin.token}
+    ports: ["127.0.0.1:7480:7480"]
+    volumes: ["./deploy/lockstep:/etc/lockstep:ro", "keys:/keys:ro", "lockstep-1:/var/lib/lockstep"]
 
   lockstep-2:
     <<: *lockstep
-    environment: {LOCKSTEP_NODE__ID: n2}
-    volumes: ["./deploy/lockstep:/etc/lockstep:ro", "lockstep-2:/var/lib/lockstep"]
+    environment: {LOCKSTEP_NODE__ID: n2, LOCKSTEP_TOKEN_FILE: /keys/admin.token}
+    ports: ["127.0.0.1:17480:7480"]
+    volumes: ["./deploy/lockstep:/etc/lockstep:ro", "keys:/keys:ro", "lockstep-2:/var/lib/lockstep"]
 
   lockstep-3:
     <<: *lockstep
-    environment: {LOCKSTEP_NODE__ID: n3}
-    volumes: ["./deploy/lockstep:/etc/lockstep:ro", "lockstep-3:/var/lib/lockstep"]
+    environment: {LOCKSTEP_NODE__ID: n3, LOCKSTEP_TOKEN_FILE: /keys/admin.token}
+    ports: ["127.0.0.1:27480:7480"]
+    volumes: ["./deploy/lockstep:/etc/lockstep:ro", "keys:/keys:ro", "lockstep-3:/var/lib/lockstep"]
 
   prometheus:
     image: prom/prometheus:v3.15.0
@@ -197,6 +214,7 @@ services:
 volumes:
   kafka-primary:
   kafka-backup:
+  keys:
   lockstep-1:
   lockstep-2:
   lockstep-3:

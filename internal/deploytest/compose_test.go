@@ -51,7 +51,7 @@ func TestCompose_PortsAreThisMachinesOnly(t *testing.T) {
 	}
 }
 
-// What a service keeps is in a volume of its own, what it is given is there and cannot be written.
+// Each volume has one service that writes it. Mounted files exist and cannot be written.
 func TestCompose_Volumes(t *testing.T) {
 	t.Parallel()
 	p := project(t)
@@ -64,8 +64,11 @@ func TestCompose_Volumes(t *testing.T) {
 					t.Errorf("%s: %s: read only %v, %v", s.Name, v.Source, v.ReadOnly, err)
 				}
 			case types.VolumeTypeVolume:
+				if v.ReadOnly {
+					continue
+				}
 				if other := users[v.Source]; v.Source == "" || other != "" {
-					t.Errorf("%s: volume %q is used by %q too", s.Name, v.Source, other)
+					t.Errorf("%s: volume %q is written by %q too", s.Name, v.Source, other)
 				}
 				users[v.Source] = s.Name
 			}
@@ -73,7 +76,7 @@ func TestCompose_Volumes(t *testing.T) {
 	}
 	for name := range p.Volumes {
 		if users[name] == "" {
-			t.Errorf("nobody uses the volume %s", name)
+			t.Errorf("no service writes the volume %s", name)
 		}
 	}
 }
@@ -82,11 +85,14 @@ func TestCompose_ServicesAreChecked(t *testing.T) {
 	t.Parallel()
 	p := project(t)
 	for _, s := range p.Services {
+		if s.Name == keygenService {
+			continue // see TestCompose_KeygenRunsOnceBeforeTheNodes
+		}
 		if h := s.HealthCheck; len(s.Profiles) == 0 && (h == nil || len(h.Test) < 2 || h.Test[0] != "CMD" || h.Interval == nil || h.Timeout == nil) {
 			t.Errorf("%s: no health check, or one that needs a shell: %+v", s.Name, h)
 		}
 		for other, d := range s.DependsOn {
-			if d.Condition != types.ServiceConditionHealthy || p.Services[other].HealthCheck == nil {
+			if other != keygenService && (d.Condition != types.ServiceConditionHealthy || p.Services[other].HealthCheck == nil) {
 				t.Errorf("%s waits for %s to be %s", s.Name, other, d.Condition)
 			}
 		}

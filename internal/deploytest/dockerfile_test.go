@@ -9,6 +9,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -75,9 +76,13 @@ func TestDockerfile_NoRootNoShell(t *testing.T) {
 	if !pinned.MatchString(img.from[0]) {
 		t.Errorf("built with %q, which has no whole version", img.from[0])
 	}
-	for _, s := range named(t, project(t), "lockstep-") {
+	p := project(t)
+	for _, s := range append(named(t, p, "lockstep-"), p.Services[keygenService]) {
 		for _, v := range s.Volumes {
-			if v.Type == types.VolumeTypeVolume && !strings.Contains(strings.Join(img.copied, "\n"), "--chown="+img.user) {
+			owned := func(line string) bool {
+				return strings.Contains(line, "--chown="+img.user) && strings.HasSuffix(line, " "+v.Target)
+			}
+			if v.Type == types.VolumeTypeVolume && !slices.ContainsFunc(img.copied, owned) {
 				t.Errorf("%s: nobody but root can write %s", s.Name, v.Target)
 			}
 		}

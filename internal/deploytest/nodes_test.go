@@ -27,9 +27,11 @@ func nodes(t *testing.T, src, dst kafkatest.Target) []*container {
 	p, img := project(t), dockerfile(t)
 	rootfs := buildImage(t, img, root)
 	n := newNetwork(t, p, map[string]string{"kafka-primary:9092": src.Brokers()[0], "kafka-backup:9092": dst.Brokers()[0]})
+	keys := runKeygen(t, newContainer(t, p.Services[keygenService], img, rootfs, n))
 	var cs []*container
 	for _, s := range named(t, p, "lockstep-") {
 		c := newContainer(t, s, img, rootfs, n)
+		c.shareVolumes(keys)
 		c.staysHere()
 		if c.healthy() == nil {
 			t.Fatalf("%s is healthy before it runs", s.Name)
@@ -94,6 +96,7 @@ func TestCompose_NodesCopy(t *testing.T) {
 	shareTheWork(t, cs)
 	commit(t, src, "billing", topic)
 	everyDocumentedCommand(t, cs)
+	checkConsole(t, cs)
 	for _, c := range cs {
 		_, exposed := c.get("/metrics")
 		asDocumented(t, c.service.Name, exposed)
