@@ -6,7 +6,10 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -45,6 +48,17 @@ func requestsByRoute() map[string][]request {
 		"GET " + v1 + "/cluster":                     {{v1 + "/cluster", "", RoleViewer}},
 		"GET " + v1 + "/cluster/backup":              {{v1 + "/cluster/backup", "", RoleAdmin}},
 		"POST " + link + "/translate":                {{dr + "/translate", `{}`, RoleViewer}},
+		"GET " + v1 + "/overview":                    {{v1 + "/overview", "", RoleViewer}},
+		"GET " + link + "/drills":                    {{dr + "/drills", "", RoleViewer}},
+		"GET " + link + "/drills/{id}":               {{dr + "/drills/d1", "", RoleViewer}},
+		"POST " + link + "/drills":                   {{dr + "/drills", `{}`, RoleOperator}},
+		"GET " + link + "/verification":              {{dr + "/verification", "", RoleViewer}},
+		"POST " + link + "/verification":             {{dr + "/verification", `{}`, RoleOperator}},
+		"POST " + link + "/verification/cancel":      {{dr + "/verification/cancel", `{}`, RoleOperator}},
+		"POST " + link + "/verification/acknowledge": {
+			{dr + "/verification/acknowledge", `{"reason":"known"}`, RoleOperator},
+			{dr + "/verification/acknowledge", `{"dry_run":true}`, RoleViewer},
+		},
 		"POST " + link + "/orders": {
 			{dr + "/orders", `{"kind":"pause"}`, RoleOperator},
 			{dr + "/orders", `{"kind":"resume"}`, RoleOperator},
@@ -86,6 +100,29 @@ func (wholeBackend) ClusterOrder(context.Context, ClusterOrder) ([]model.OrderSt
 	return []model.OrderStep{{Done: true}}, nil
 }
 
+func (wholeBackend) Overview(context.Context) ([]LinkOverview, time.Time, error) {
+	return nil, since, nil
+}
+
+func (wholeBackend) Drills(context.Context, string) ([]DrillReport, *DrillProgress, error) {
+	return []DrillReport{{ID: "d1"}}, nil, nil
+}
+
+func (wholeBackend) Drill(context.Context, string, DrillRequest) (DrillReport, error) {
+	return DrillReport{ID: "d1", Result: "warning"}, nil
+}
+
+func (wholeBackend) Verification(context.Context, string) (Verification, *VerificationRun, error) {
+	return Verification{}, nil, nil
+}
+
+func (wholeBackend) StartVerification(context.Context, string, VerificationRequest) error { return nil }
+func (wholeBackend) CancelVerification(context.Context, string) error                     { return nil }
+
+func (wholeBackend) Acknowledge(context.Context, string, AcknowledgeRequest) ([]model.OrderStep, error) {
+	return nil, nil
+}
+
 func secretOf(role Role) string { return "planted-secret-of-" + string(role) }
 
 // securedOptions have one token for each role, with a name such as "the-admin".
@@ -119,7 +156,12 @@ func errorCode(t *testing.T, w *httptest.ResponseRecorder) string {
 func TestRoutes_EveryRouteAndRole(t *testing.T) {
 	t.Parallel()
 	requests, o := requestsByRoute(), securedOptions()
-	for _, route := range (&handler{backend: wholeBackend{newFake()}, metrics: o.Metrics, console: o.Console, log: orDiscard(nil)}).routes() {
+	routes := (&handler{backend: wholeBackend{newFake()}, metrics: o.Metrics, console: o.Console, log: orDiscard(nil)}).routes()
+	source, err := os.ReadFile("routes.go")
+	if rows := strings.Count(string(source), "{method: "); err != nil || rows != len(routes) {
+		t.Errorf("routes.go has %d rows (%v), and wholeBackend gets %d: it lacks an interface", rows, err, len(routes))
+	}
+	for _, route := range routes {
 		if len(requests[route.key()]) == 0 {
 			t.Errorf("%s has no entry in requestsByRoute", route.key())
 		}

@@ -19,6 +19,7 @@ type conf struct {
 	node            string // its id; default: the program's
 	dataDir         string // default: a folder of the test
 	listen          string // default: a free port
+	apiMore         string // further settings of api, such as ", tls: {…}"
 	primaryMore     string // further settings of the cluster primary, such as ", sasl: {…}"
 	backupMore      string // the same for the cluster backup
 	clusters        string // further lines of clusters
@@ -77,7 +78,7 @@ func (c conf) complete(t testing.TB) conf {
 // yaml is the file as an operator would write it.
 func (c conf) yaml() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "node: {%sdata_dir: %q}\napi: {listen: %q}\n", c.nodeID(), c.dataDir, c.listen)
+	fmt.Fprintf(&b, "node: {%sdata_dir: %q}\napi: {listen: %q%s}\n", c.nodeID(), c.dataDir, c.listen, c.apiMore)
 	fmt.Fprintf(&b, "clusters:\n  primary: {brokers: [%s]%s}\n  backup: {brokers: [%s]%s}\n", quoted(c.primary), c.primaryMore, quoted(c.backup), sasl(c.backupUser)+c.backupMore)
 	b.WriteString(c.clusters + "links:\n")
 	for _, l := range c.links {

@@ -22,7 +22,7 @@ type Certificate struct {
 	failing bool
 }
 
-// Load reads a certificate and its key for the first time.
+// Load reads a certificate and its key for the first time. Only its listener uses log.
 func Load(certFile, keyFile string, log *slog.Logger) (*Certificate, error) {
 	c := &Certificate{certFile: certFile, keyFile: keyFile, log: log}
 	if _, err := c.read(); err != nil {

@@ -89,7 +89,7 @@ func (t *tokens) watch(ctx context.Context, set *Settings) {
 			continue
 		}
 		source := set.source
-		source.Text = seen.text
+		source.Text, source.Running = seen.text, set.First
 		if loaded, err := config.Load(source); err == nil { // the reloader reports errors
 			t.apply(loaded)
 			applied = seen.hash

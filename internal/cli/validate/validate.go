@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/config"
+	"lockstep/internal/apitls"
 	"lockstep/internal/cli/command"
 	"lockstep/internal/grants"
 	"lockstep/internal/kafka"
@@ -80,6 +81,11 @@ topic of each target, and deletes that topic. The topic and its transactional id
 			}
 			for _, w := range cfg.Warnings {
 				ui.Printf(a.Stderr, "warning: %s\n", w)
+			}
+			if t := cfg.API.TLS; t != nil {
+				if _, err := apitls.Load(t.CertFile, t.KeyFile, nil); err != nil {
+					return ui.Usage(fmt.Errorf("api.tls: %w", err))
+				}
 			}
 			if tries && a.Output == "csv" {
 				return ui.Usage(errors.New("--probe prints table, json"))
