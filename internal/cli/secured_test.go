@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"log"
@@ -14,8 +15,16 @@ import (
 	"lockstep/api"
 	"lockstep/internal/apitls"
 	"lockstep/internal/kafkatest"
+	"lockstep/internal/model"
 	"lockstep/internal/ui"
 )
+
+// planningBackend has a plan for every order.
+type planningBackend struct{ cannedBackend }
+
+func (planningBackend) Order(_ context.Context, link string, o model.Order) ([]model.OrderStep, error) {
+	return []model.OrderStep{{Subject: link, Does: string(o.Kind), CanUndo: true, Done: !o.DryRun}}, nil
+}
 
 func TestCommands_ReachASecuredService(t *testing.T) {
 	t.Parallel()
@@ -37,7 +46,7 @@ func TestCommands_ReachASecuredService(t *testing.T) {
 		t.Fatal(err)
 	}
 	tokens := api.Tokens{Required: true, Valid: []api.Token{api.NewToken(api.Caller{Name: "ann", Role: api.RoleViewer}, token)}}
-	h := api.NewHandler(cannedBackend{}, api.Options{Tokens: func() api.Tokens { return tokens }})
+	h := api.NewHandler(planningBackend{}, api.Options{Tokens: func() api.Tokens { return tokens }})
 	srv, plain := httptest.NewUnstartedServer(h), httptest.NewServer(h)
 	srv.Listener, srv.Config.ErrorLog = cert.Listener(srv.Listener), log.New(io.Discard, "", 0)
 	srv.Start()
@@ -87,5 +96,22 @@ api: {tokens: [{name: ann, role: viewer, token: `+token+`}], `+keys+"}")
 		if code != c.code || !strings.Contains(all, c.says) || strings.Contains(all, "planted") || strings.Contains(all, "no service answers") {
 			t.Errorf("%s: exit code %d, want %d and %q:\n%s", c.line, code, c.code, c.says, all)
 		}
+	}
+}
+
+func TestCommands_TakeTheTokenFileFromTheEnvironment(t *testing.T) {
+	tokens := api.Tokens{Required: true, Valid: []api.Token{api.NewToken(api.Caller{Name: "ann", Role: api.RoleViewer}, "the-token-of-ann")}}
+	srv := httptest.NewServer(api.NewHandler(cannedBackend{}, api.Options{Tokens: func() api.Tokens { return tokens }}))
+	defer srv.Close()
+	file := filepath.Join(t.TempDir(), "token")
+	t.Setenv("LOCKSTEP_TOKEN_FILE", file)
+	if _, errs, code := lockstep(t, "gaps", "--server", srv.URL); code != ui.ExitUsage || !strings.Contains(errs, "LOCKSTEP_TOKEN_FILE: ") {
+		t.Errorf("without the file: exit code %d: %s", code, errs)
+	}
+	if err := os.WriteFile(file, []byte("the-token-of-ann\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, errs, code := lockstep(t, "gaps", "--server", srv.URL); code != ui.ExitOK {
+		t.Errorf("exit code %d: %s", code, errs)
 	}
 }
