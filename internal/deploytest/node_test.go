@@ -232,7 +232,10 @@ func (c *container) staysHere() {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	addresses := []string{cfg.API.Listen, cfg.Metrics.Listen, cfg.Members.Listen}
+	addresses := []string{cfg.API.Listen, cfg.Metrics.Listen}
+	if cfg.Members.Listen != "" {
+		addresses = append(addresses, cfg.Members.Listen)
+	}
 	for _, a := range cfg.Members.Addresses() {
 		addresses = append(addresses, a)
 	}
