@@ -28,7 +28,6 @@ const memberTimeout = 6 * time.Second
 
 func startReader(brokers []string, g demoGroup) (*reader, error) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumerGroup(g.name), kgo.ConsumeTopics(g.topic),
-		kgo.FetchMaxWait(500*time.Millisecond),
 		kgo.SessionTimeout(memberTimeout), kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
 		return nil, err

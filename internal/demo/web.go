@@ -184,11 +184,9 @@ func (w *webDemo) killPrimary() error {
 		return nil
 	}
 	if w.shop.at == w.primary && !w.shop.closed {
-		if err := w.shop.pause(); err != nil {
+		if err := w.shop.close(); err != nil { // first: clients take seconds to give up on dead brokers
 			return err
 		}
-		w.shop.writer.betweenTransactions(w.primary.crash)
-		w.shop.die()
 	}
 	w.primary.crash()
 	if w.shop.at == w.backup {
