@@ -1,0 +1,334 @@
+package e2e
+
+import (
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"lockstep/internal/kafkatest"
+)
+
+// sharedConsoleScene is a scene with one group on the shared clusters.
+func sharedConsoleScene(t *testing.T) (c *consoleScene, group string) {
+	t.Helper()
+	src, dst := pair(t)
+	group = groupName("billing")
+	return newConsoleScene(t, src, dst, []string{group}, nil), group
+}
+
+func TestConsole_RepairsAStoppedLane(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	c, _ := sharedConsoleScene(t)
+	b := c.keys.signIn(c.service, "operator")
+	b.answers("Yes")
+	repair := c.stopLane()
+	b.answers("No")
+	b.shows("main table", laneKey(c.topic, 1), "stopped: too_large", "Remedy:")
+	b.screenshot("stopped")
+
+	repair()
+	b.click("button", "Retry")
+	b.shows("dialog", laneKey(c.topic, 1), "resumes at source offset 0")
+	b.screenshot("dialog")
+	b.click("button", "Cancel")
+	if l := c.lane(c.topic, 1); l.State != "stopped" {
+		t.Fatalf("the lane is %s after a retry that was cancelled", l.State)
+	}
+	b.confirm("Retry", "resumes at source offset 0")
+	b.closeDone()
+	b.showsRow(row{"Lane": laneKey(c.topic, 1), "State": "copying", "Source offset": "1"})
+	b.answers("Yes")
+	if got := recordAt(t, c.dst, c.topic, 1, 0); !slices.Equal(got.Value, noise(200_000, 1)) {
+		t.Errorf("the target has a record of %d bytes, not the one that it had rejected", len(got.Value))
+	}
+}
+
+// Every page is visited in a state in which it offers changes.
+func TestConsole_ViewerCanChangeNothing(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	c, _ := sharedConsoleScene(t)
+	c.stopLane()
+	b := c.keys.signIn(c.service, "viewer")
+	for _, page := range [][2]string{
+		{"Topics"}, {"Groups"}, {"Gaps"}, {"Nodes"}, {"Overview", "Retry"}, {"Lanes", "Retry"}, {laneKey(c.topic, 1), "Retry"},
+		{"Verification", "Run verification"}, {"Drills", "Run drill"}, {"Failover", "Fail over"},
+	} {
+		link, offered := page[0], page[1]
+		b.click("link", link)
+		b.shows("main[aria-busy=false] :is(h1, h2)", link)
+		if offered != "" {
+			b.control("button", offered)
+			b.shows("main", "Needs the")
+		}
+		b.offersNoChange()
+	}
+	b.screenshot("failover")
+
+	defer b.expectFailures("/api/v1/whoami", "status of 401")()
+	b.click("button", "Sign out")
+	act(b, chromedp.Reload())
+	b.shows("h1", "Sign in")
+}
+
+func (b *browser) offersNoChange() {
+	b.t.Helper()
+	harmless := []string{"Sign out", "Dark theme", "Light theme", "Previous", "Next", "Plan again"}
+	for _, c := range b.controls("button") {
+		if !c.disabled && !slices.Contains(harmless, c.name) {
+			b.t.Errorf("the page %s has an enabled button %q", b.text("h1"), c.name)
+		}
+	}
+}
+
+func TestConsole_OnAFollower(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	src, dst := pair(t)
+	topic, group, keys := kafkatest.Topic(t, src, kafkatest.TopicOptions{Partitions: 9}), groupName("billing"), newAPIKeys(t)
+	for p := range int32(9) {
+		kafkatest.Produce(t, src, topic, p, kafkatest.Records(10+int(p), 1))
+	}
+	stand(t, src, group, at(topic, 8, 7))
+	base := groupsBetween(src, dst, group, []string{topic})
+	base.links[0].name, base.apiMore = linkName(), keys.settings()
+	c, secret := &trio{t: t, src: src, dst: dst}, rand.Text()+rand.Text()
+	c.filesOf(base)
+	for i, s := range c.nodes {
+		c.rewrite(i, func(f *conf) { f.more = strings.TrimSuffix(f.more, "}") + fmt.Sprintf(", secret: %q}", secret) })
+		keys.connect(s)
+	}
+	c.start(0, 1, 2)
+	leader := c.leader(0, 1, 2)
+	follower := c.nodes[others(leader)[0]]
+
+	viewer := keys.signIn(follower, "viewer")
+	viewer.visit("Nodes")
+	viewer.control("button", "Drain")
+	viewer.offersNoChange()
+
+	b := keys.signIn(follower, "admin")
+	b.answers("Yes")
+	b.shows("main", "9 copying", "1 synced", "What would I lose? 0 records")
+	b.visit("Lanes")
+	for p := range int32(9) {
+		b.showsRow(row{"Lane": laneKey(topic, p), "State": "copying", "Source offset": fmt.Sprint(10 + p)})
+	}
+	b.visit("Nodes")
+	b.showsRow(row{"Node": nodeName(leader), "Role": "leader"})
+	for i := range c.nodes {
+		b.showsRow(row{"Node": nodeName(i), "State": "alive", "Lanes": "3"})
+	}
+	b.screenshot("nodes")
+	b.confirm("Drain", "Drain node n1")
+	b.closeDone()
+	b.showsRow(row{"Node": "n1", "State": "draining", "Lanes": "0"})
+
+	b.visit("Verification")
+	b.confirm("Run verification")
+	b.shows("main", "Result: equal. 126 records compared")
+	b.visit("Drills")
+	b.confirm("Run drill")
+	b.showsRow(row{"Check": "groups", "Result": "ok"})
+
+	b.visit("Failover")
+	b.fill("textbox", follower.confirmLabel(), follower.link())
+	b.click("button", "Fail over")
+	b.shows("main", "It is complete.", "by the-admin")
+	stillStands(t, dst, group, at(topic, 8, 7))
+}
+
+// Hooks hold the run at its first and its last step, so the page must show steps while the request still waits.
+func TestConsole_FailsOverWithoutTheSource(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	_, dst := pair(t)
+	src, group, dir := kafkatest.Start(t, kafkatest.Options{}), groupName("billing"), t.TempDir()
+	hook := func(step string) string {
+		return quoted([]string{"sh", "-c", `while [ -d "$0" ] && [ ! -e "$0/$1" ]; do sleep 0.1; done`, dir, step})
+	}
+	c := newConsoleScene(t, src, dst, []string{group}, func(f *conf) {
+		f.more = fmt.Sprintf("hooks: {before_failover: [%s], after_failover: [%s]}", hook("hook_before"), hook("hook_after"))
+	})
+	next := recordAt(t, src, c.topic, 0, 150).Value
+	b := c.keys.signIn(c.service, "admin")
+	b.answers("Yes")
+
+	src.Kill(t, 1)
+	b.shows("main table", "retrying")
+	b.screenshot("overview")
+	for page, text := range map[string]string{"Topics": c.topic, "Lanes": c.topic, "Groups": group, "Gaps": c.topic} {
+		b.visit(page)
+		b.shows("main table", text)
+	}
+	b.visit("Failover")
+	b.shows("main", "Is this failover safe? Yes", "the source does not")
+	b.screenshot("plan")
+	b.fill("textbox", c.confirmLabel(), c.link())
+	b.click("button", "Fail over")
+	stepIs := func(step, state string) { t.Helper(); b.shows("#run [data-step="+step+"] .badge", state) }
+	release := func(step string) {
+		if err := os.WriteFile(filepath.Join(dir, step), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	stepIs("hook_before", "running")
+	stepIs("seal", "waiting")
+	b.control("button", "Abort")
+	release("hook_before")
+	stepIs("hook_after", "running")
+	stepIs("seal", "done")
+	b.screenshot("running")
+
+	act(b, chromedp.Reload()) // drops the request
+	stepIs("hook_after", "running")
+	release("hook_after")
+	b.shows("main", "It is complete.")
+	b.screenshot("done")
+	c.resumesAt(group, next)
+}
+
+// A page that kept its last "Yes" would mislead. The service first hangs with its connections open, and then exits.
+func TestConsole_SaysThatItsDataAreStale(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	c, _ := sharedConsoleScene(t)
+	b := c.keys.signIn(c.service, "viewer")
+	stale := func() {
+		t.Helper()
+		b.shows("body", "The data below are", "Can I fail over now? Unknown", "What would I lose? Unknown")
+	}
+	current := func() {
+		t.Helper()
+		b.answers("Yes")
+		if text := b.text("body"); strings.Contains(text, "The data below are") {
+			t.Errorf("the warning stays: %s", text)
+		}
+	}
+	current()
+	c.now().freeze(t)
+	stale()
+	c.now().thaw(t)
+	current()
+
+	b.expectFailures("/api/v1/", "net::ERR_")
+	c.stop()
+	stale()
+	b.shows("[role=alert]", "Lockstep is not responding")
+	b.screenshot("stale")
+	c.start()
+	current()
+}
+
+func TestConsole_ByKeyboardOnly(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	c, group := sharedConsoleScene(t)
+	c.stopLane()()
+	b, signedIn := c.keys.open(c.service)
+	use := func(role, name string) { t.Helper(); b.tabTo(role, name); b.press(kb.Enter) }
+	b.press(c.keys.tokens["admin"] + kb.Enter)
+	b.showsPage("Overview")
+	signedIn()
+	for _, page := range []string{"Topics", "Gaps", "Verification", "Drills", "Nodes", "Groups"} {
+		use("link", page)
+		b.showsPage(page)
+	}
+	use("link", group)
+	b.showsRow(row{"Source offset": "150", "Target offset": "120"})
+
+	use("link", "Lanes")
+	b.tabTo("searchbox", "Search")
+	b.press("/1")
+	b.shows("main", "1–1 of 1")
+	use("button", "Retry")
+	b.shows("dialog", "resumes at")
+	b.press(kb.Escape)
+	b.await("the focus to return to the button", func() bool { return b.control("button", "Retry").focused })
+	b.press(kb.Enter)
+	use("button", "Confirm")
+	b.shows("dialog", "Done")
+	use("button", "Close")
+	c.opensAgain(c.topic, 1)
+
+	use("link", "Overview")
+	b.answers("Yes")
+	use("link", "Plan failover")
+	b.tabTo("textbox", c.confirmLabel())
+	b.press("wrong" + kb.Enter)
+	if runs, err := c.client.FailoverRuns(t.Context(), c.link()); err != nil || len(runs) > 0 {
+		t.Fatalf("Enter after a wrong name started %+v, %v", runs, err)
+	}
+	b.press(strings.Repeat(kb.Backspace, len("wrong")) + c.link() + kb.Enter)
+	b.shows("main", "It is complete.")
+}
+
+// The console follows the system's theme until the user chooses one. This service has no tokens, so nothing asks for one.
+func TestConsole_DarkTheme(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	src, dst := pair(t)
+	c := newConsoleScene(t, src, dst, []string{groupName("billing")}, func(f *conf) { f.apiMore = "" })
+	b := newBrowser(t, "http://"+c.conf.listen, "")
+	scheme := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}}}
+	if _, err := call(b, emulation.SetEmulatedMedia, scheme); err != nil {
+		t.Fatal(err)
+	}
+	act(b, chromedp.Navigate(b.origin+"/"))
+	b.showsPage("Overview")
+	c.drawsCharts(b)
+	c.stopLane()
+	b.answers("No")
+	readable := func(theme string) {
+		t.Helper()
+		for _, page := range []string{"Topics", "Lanes", "Groups", "Gaps", "Verification", "Drills", "Nodes", "Failover", "Overview"} {
+			b.visit(page)
+			if page == "Failover" {
+				b.shows("main", "Is this failover safe? No")
+			}
+			got := evaluate[colours](b, coloursScript)
+			if got.Dark != (theme == "dark") || len(got.Faint) > 0 {
+				t.Errorf("%s in the %s theme: dark background %v, too little contrast in %q", page, theme, got.Dark, got.Faint)
+			}
+			b.screenshot(theme + "-" + strings.ToLower(page))
+		}
+	}
+	readable("dark")
+	b.click("button", "Light theme")
+	act(b, chromedp.Reload())
+	readable("light")
+}
+
+// colours is the result of coloursScript.
+type colours struct {
+	Dark  bool     `json:"dark"`
+	Faint []string `json:"faint"` // texts below the contrast of 4.5 that WCAG 2 asks for at level AA
+}
+
+const coloursScript = `(() => {
+	const pixel = new OffscreenCanvas(1, 1).getContext("2d", {willReadFrequently: true});
+	function luminance(colours) {
+		for (const colour of ["white", ...colours]) {
+			pixel.fillStyle = colour;
+			pixel.fillRect(0, 0, 1, 1);
+		}
+		const [r, g, b] = [...pixel.getImageData(0, 0, 1, 1).data].map(v => v / 255).map(v => v <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4);
+		return 0.2126 * r + 0.7152 * g + 0.0722 * b;
+	}
+	const backgrounds = e => e ? [...backgrounds(e.parentElement), getComputedStyle(e).backgroundColor] : [];
+	const hasText = e => [...e.childNodes].some(n => n.nodeType == Node.TEXT_NODE && n.data.trim());
+	const faint = [...document.body.querySelectorAll("*")].filter(e => hasText(e) && e.checkVisibility() && !e.disabled).filter(e => {
+		const [a, b] = [luminance(backgrounds(e)), luminance([...backgrounds(e), getComputedStyle(e).color])];
+		return (Math.max(a, b) + 0.05) / (Math.min(a, b) + 0.05) < 4.5;
+	});
+	return {dark: luminance(backgrounds(document.body)) < 0.1, faint: faint.map(e => e.textContent)};
+})()`
