@@ -30,7 +30,7 @@ import (
 )
 
 // pageTimeout bounds one command of the browser, and each wait for a page to show something.
-const pageTimeout = 40 * time.Second
+const pageTimeout = 15 * time.Second
 
 // browser is one tab of headless Chromium. Its test fails on a console error, an uncaught exception, a violation of the content
 // security policy, a request to another origin or a JavaScript dialog.
@@ -210,7 +210,7 @@ type control struct {
 // controls returns the elements of an ARIA role that a user can perceive: not those that are hidden, or behind a modal dialog.
 func (b *browser) controls(role string) (found []control) {
 	b.t.Helper()
-	root := evaluate[*runtime.RemoteObject](b, "document.body")
+	root := evaluate[*runtime.RemoteObject](b, "document")
 	tree, err := call(b, accessibility.QueryAXTree, accessibility.QueryAXTreeParams{ObjectID: root.ObjectID, Role: role})
 	if err != nil {
 		b.t.Fatalf("read the accessibility tree: %v", err)
