@@ -37,13 +37,13 @@ func TestConsole_RepairsAStoppedLane(t *testing.T) {
 
 	repair()
 	b.click("button", "Retry")
-	b.shows("dialog", laneKey(c.topic, 1), "resumes at source offset 0")
+	b.shows("dialog", laneKey(c.topic, 1), "resume at source offset 0")
 	b.screenshot("dialog")
 	b.click("button", "Cancel")
 	if l := c.lane(c.topic, 1); l.State != "stopped" {
 		t.Fatalf("the lane is %s after a retry that was cancelled", l.State)
 	}
-	b.confirm("Retry", "resumes at source offset 0")
+	b.confirm("Retry", "resume at source offset 0")
 	b.closeDone()
 	b.showsRow(row{"Lane": laneKey(c.topic, 1), "State": "copying", "Source offset": "1"})
 	b.answers("Yes")
@@ -251,7 +251,7 @@ func TestConsole_ByKeyboardOnly(t *testing.T) {
 	b.press("/1")
 	b.shows("main", "1–1 of 1")
 	use("button", "Retry")
-	b.shows("dialog", "resumes at")
+	b.shows("dialog", "resume at")
 	b.press(kb.Escape)
 	b.await("the focus to return to the button", func() bool { return b.control("button", "Retry").focused })
 	b.press(kb.Enter)
