@@ -164,7 +164,7 @@ func TestConsole_FailsOverWithoutTheSource(t *testing.T) {
 	b.answers("Yes")
 
 	src.Kill(t, 1)
-	b.shows("main table", "retrying")
+	b.shows("main", "retrying", "Can I fail over now? Yes", "later writes is unknown")
 	b.screenshot("overview")
 	for page, text := range map[string]string{"Topics": c.topic, "Lanes": c.topic, "Groups": group, "Gaps": c.topic} {
 		b.visit(page)

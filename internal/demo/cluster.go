@@ -29,7 +29,8 @@ func newDemoCluster(name, dir string) (*demoCluster, error) {
 		}
 		c.brokers = append(c.brokers, loopback(ports[i]))
 	}
-	c.opts = []kfake.Opt{kfake.Ports(ports...), kfake.ClusterID("demo-" + name), kfake.DataDir(filepath.Join(dir, name))}
+	c.opts = []kfake.Opt{kfake.Ports(ports...), kfake.ClusterID("demo-" + name), kfake.DataDir(filepath.Join(dir, name)),
+		kfake.BrokerConfigs(map[string]string{"log.segment.bytes": "262144"})} // only whole segments are deleted
 	return c, c.start()
 }
 

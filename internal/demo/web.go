@@ -38,11 +38,13 @@ func RunWeb(ctx context.Context, in io.Reader, out io.Writer, waits bool, listen
 	if err != nil {
 		return err
 	}
-	if !signal.Ignored(syscall.SIGHUP) { // the service outlives a closed terminal unless the demo stops it
-		var stop context.CancelFunc
-		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
-		defer stop()
+	// Neither a closed terminal nor a repeated SIGTERM may end the demo before it has stopped its service and deleted its files.
+	signals := []os.Signal{syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) {
+		signals = append(signals, syscall.SIGHUP)
 	}
+	ctx, stop := signal.NotifyContext(ctx, signals...)
+	defer stop()
 	w := &webDemo{addr: addr, load: varyingWorkload(), kill: make(chan os.Signal, 1)}
 	w.killCommand = notifyKill(w.kill)
 	defer signal.Stop(w.kill)
@@ -144,7 +146,7 @@ func (w *webDemo) serve(ctx context.Context) error {
 
 func (w *webDemo) start(ctx context.Context) (err error) {
 	w.say("Starting two simulated Kafka clusters, a shop that writes and reads, and Lockstep.")
-	if err := w.load.createTopics(w.primary, map[string]string{"retention.ms": "600000", "segment.bytes": "1048576"}); err != nil {
+	if err := w.load.createTopics(w.primary, map[string]string{"retention.ms": "300000"}); err != nil {
 		return err
 	}
 	if w.shop, err = openShop(w.primary, w.load, map[demoPart]int{}); err != nil {
@@ -165,12 +167,9 @@ func (w *webDemo) start(ctx context.Context) (err error) {
 	return nil
 }
 
-// cleanLogs applies retention and compaction, which bound the clusters' memory and files. The backup goes first, so that it
-// never lacks a record that the primary still has.
+// cleanLogs applies retention and compaction, which bound the clusters' memory and files. Until a failover, Lockstep itself
+// deletes the backup's old records.
 func (w *webDemo) cleanLogs() {
-	if w.shop.closed {
-		return // nothing grows, and the backup keeps its records however long the user waits
-	}
 	w.backup.fake.Compact()
 	if w.primary.fake != nil {
 		w.primary.fake.Compact()
