@@ -108,7 +108,7 @@ func (w *wire) serve(ctx context.Context, conn net.Conn) {
 	greeted, g, err := w.greet(ctx, conn)
 	if err != nil {
 		host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
-		if w.refusals.ok(host+" "+g.From, time.Now()) {
+		if ctx.Err() == nil && w.refusals.ok(host+" "+g.From, time.Now()) {
 			w.log.Warn("a connection was refused", "from", conn.RemoteAddr().String(), "error", err)
 		}
 		_ = conn.Close()
