@@ -202,7 +202,7 @@ groups:
           description: lockstep topics list shows the cause and the remedy for each. A mirror that is target_lost needs lockstep lanes rebuild.
           runbook_url: https://lockstep.example/docs/topics.md#topics-configs-acls-and-quotas
       - alert: LockstepTopicsNotCompared
-        expr: time() - max by (link) (lockstep_topic_pass_timestamp_seconds) > 600
+        expr: time() - max by (link) (lockstep_topic_pass_timestamp_seconds) > 600 unless on (link) lockstep_link_held > 0
         for: 1m
         labels: {severity: ticket}
         annotations:

@@ -126,6 +126,7 @@ tests:
       - {series: 'lockstep_link_held{instance="n1", link="dr", reason="paused"}', values: 1x70}
       - {series: 'lockstep_lane_source_stable_offset{instance="n1", link="dr"}', values: 0+100x70}
       - {series: 'lockstep_lane_lag_records{instance="n1", link="dr"}', values: 0+100x70}
+      - {series: 'lockstep_topic_pass_timestamp_seconds{instance="n1", link="dr"}', values: 0x70}
       - {series: 'lockstep_schemas_listed_timestamp_seconds{instance="n1", link="dr"}', values: -100000x70}
     promql_expr_test:
       - {eval_time: 55m, expr: *fired}
