@@ -246,9 +246,9 @@ func (c *Client) post(ctx context.Context, in, out any, path ...string) error {
 	return c.do(ctx, http.MethodPost, c.url(nil, path...), bytes.NewReader(body), out)
 }
 
-// copyTo writes an answer that is no JSON to w.
-func (c *Client) copyTo(ctx context.Context, w io.Writer, path ...string) error {
-	target := c.url(nil, path...)
+// Fetch writes a response that is not JSON, such as the metrics or a profile, to w. Only ctx limits its time.
+func (c *Client) Fetch(ctx context.Context, w io.Writer, query url.Values, path ...string) error {
+	target := c.url(query, path...)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target, http.NoBody)
 	if err != nil {
 		return fmt.Errorf("build request: %w", err)

@@ -121,5 +121,5 @@ func (c *Client) ClusterOrder(ctx context.Context, o ClusterOrder) ([]model.Orde
 
 // Backup writes what the nodes agreed on to w.
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
-	return c.copyTo(ctx, w, "api", "v1", "cluster", "backup")
+	return c.Fetch(ctx, w, nil, "api", "v1", "cluster", "backup")
 }

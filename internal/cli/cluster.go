@@ -5,12 +5,12 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"lockstep/api"
+	"lockstep/internal/cli/command"
 	"lockstep/internal/model"
 	"lockstep/internal/service/standby"
 	"lockstep/internal/ui"
@@ -152,8 +152,8 @@ cluster/restore.snapshot, and start all nodes.`,
 			if err != nil {
 				return err
 			}
-			if err := writeBackup(to, func(w io.Writer) error { return svc.Backup(cmd.Context(), w) }); err != nil {
-				return err
+			if err := command.WriteNewFile(to, func(w io.Writer) error { return svc.Backup(cmd.Context(), w) }); err != nil {
+				return fmt.Errorf("write backup: %w", err)
 			}
 			fmt.Fprintf(a.Stderr, "wrote %s\n", to)
 			return nil
@@ -162,25 +162,4 @@ cluster/restore.snapshot, and start all nodes.`,
 	cmd.Flags().StringVar(&to, "to", "", "file to create; it must not exist")
 	_ = cmd.MarkFlagRequired("to") // the flag is there
 	return cmd
-}
-
-// writeBackup writes a new file, whole or not at all.
-func writeBackup(path string, write func(io.Writer) error) (err error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return fmt.Errorf("write backup: %w", err)
-	}
-	if err := write(f); err != nil {
-		_ = f.Close()
-		_ = os.Remove(path) // half a backup is worse than none
-		return err
-	}
-	if err := f.Sync(); err != nil {
-		_ = f.Close()
-		return fmt.Errorf("write backup: %w", err)
-	}
-	if err := f.Close(); err != nil {
-		return fmt.Errorf("write backup: %w", err)
-	}
-	return nil
 }
