@@ -17,8 +17,8 @@ interface Counts { total: number; by_state: Record<string, number> }
 interface Loss { records: number | null; seconds: number | null; unknown_lanes?: number }
 interface Advice { detail?: string; remedy?: string }
 
-interface Overview { at: string; links: Link[]; config?: Config; cluster?: Cluster; warnings?: string[] }
-interface Config { pending?: { key: string }[]; failed?: { faults: string[] }; warnings?: string[] }
+interface Overview { at: string; links: Link[]; config?: Config; cluster?: Cluster }
+interface Config { pending?: { key: string }[]; failed?: { faults: string[] } }
 interface Cluster { node: string; leader: string; lanes_unassigned: number; members: Member[]; warnings?: string[] }
 interface Member {
   id: string; state: string; leader: boolean; voter: boolean; address: string; version: string; lanes: number;

@@ -65,9 +65,9 @@ export function chart(signal, { title, value, tick, describe }) {
       y: { range: (/** @type {Plot} */ _, /** @type {number} */ _min, /** @type {number | null} */ max) => [0, Math.max(1, (max ?? 0) * 1.15)] },
     },
     axes: [
-      { ...axis, size: 24, space: 90, grid: { show: false }, incrs: [10, 15, 30, 60, 120, 300, 900, 3600, 21600, 86400],
+      { ...axis, size: 28, gap: 10, space: 90, grid: { show: false }, incrs: [10, 15, 30, 60, 120, 300, 900, 3600, 21600, 86400],
         values: (/** @type {Plot} */ _, /** @type {number[]} */ ticks) => ticks.map(clock) },
-      { ...axis, size: 54, space: 28, grid: { stroke: colour('border-top-color'), width: 1 },
+      { ...axis, size: 62, space: 28, grid: { stroke: colour('border-top-color'), width: 1 },
         values: (/** @type {Plot} */ _, /** @type {number[]} */ ticks) => ticks.map(tick) },
     ],
     series: [{}, { stroke: colour('border-left-color'), fill: colour('border-right-color'), width: 2, points: { show: false } }],

@@ -85,7 +85,7 @@ function report(drill) {
     ])),
     rto.parts && card('Time of a failover', table('Time of a failover', rto.parts, (p) => p.part, [
       { title: 'Part', cell: (p) => p.part },
-      { title: 'Measured by', cell: (p) => p.how },
+      { title: 'Basis', cell: (p) => p.how },
       { title: 'Time', numeric: true, cell: (p) => seconds(p.seconds) },
     ])),
   ];

@@ -15,7 +15,10 @@ export const findingsOf = (plan, level) => plan.findings?.filter((finding) => fi
 /** @param {Plan} plan @param {string} outdated Why the plan's verdict may no longer hold, or ''. */
 export function planView(plan, outdated) {
   const safe = plan.safe === 'yes';
-  const notes = findingsOf(plan, 'note');
+  // Whether the source is up decides whether to fail over at all, so it stands apart from the other notes.
+  const aboutSource = (/** @type {Finding} */ f) => f.kind === 'source_alive' || f.kind === 'source_down';
+  const notes = findingsOf(plan, 'note').filter((f) => !aboutSource(f));
+  const warnings = [...findingsOf(plan, 'note').filter(aboutSource), ...findingsOf(plan, 'warning')];
   const [tone, answer] = !safe ? ['bad', 'No'] : outdated ? ['warn', 'Unknown'] : ['good', 'Yes'];
   return [
     h('div', { class: 'pair', 'data-key': 'answers' },
@@ -23,9 +26,9 @@ export function planView(plan, outdated) {
         h('p', {}, `Planned at ${time(plan.at)}. ${outdated}`)),
       lossPanel(plan, 'What would I lose?')),
     findingsOf(plan, 'unsafe').map((f) => notice('bad', h('strong', {}, f.kind), advice(f))),
-    findingsOf(plan, 'warning').map((f) => notice('warn', h('strong', {}, f.kind), advice(f))),
-    notes.length > 0 && [h('h3', {}, 'Notes'), h('ul', {}, notes.map((f) => h('li', {}, advice(f))))],
+    warnings.map((f) => notice('warn', h('strong', {}, f.kind), advice(f))),
     lossTables(plan),
+    notes.length > 0 && [h('h3', {}, 'Notes'), h('ul', {}, notes.map((f) => h('li', {}, advice(f))))],
     h('h3', {}, 'Steps'),
     stepList(plan.steps),
     plan.clients && notice('plain', h('strong', {}, 'Afterwards: '), plan.clients),
@@ -44,7 +47,7 @@ function lossPanel(plan, question) {
     unknown > 0 && h('p', {}, `The loss in ${count(unknown, 'topic')} is not known.`),
     h('p', {}, old
       ? `As of ${time(asOf)}, when the source was last reachable. Later writes are not counted.`
-      : `In ${count(risks.length, 'topic')}, compared with the source at ${time(plan.at)}.`),
+      : `${count(risks.length, 'topic')} compared with the source at ${time(plan.at)}.`),
     plan.options?.planned && records > 0 && h('p', {}, 'A planned failover copies them first.'));
 }
 

@@ -38,11 +38,10 @@ export function showOverview(page) {
 }
 
 /** @param {Overview} overview */
-function configNotices({ config, warnings }) {
+function configNotices({ config }) {
   return [
     config?.failed && notice('bad', h('strong', {}, 'The configuration file is invalid, so the previous one stays active.'), bullets(config.failed.faults)),
     config?.pending && notice('warn', `These changes need a restart: ${config.pending.map((change) => change.key).join(', ')}.`),
-    [...warnings ?? [], ...config?.warnings ?? []].map((warning) => notice('warn', warning)),
   ];
 }
 
