@@ -161,6 +161,14 @@ type Safety struct {
 	// Warnings and Notes are the findings of those levels (see model.Level). They do not speak against a failover.
 	Warnings []string `json:"warnings,omitempty"`
 	Notes    []string `json:"notes,omitempty"`
+	// SourceDown is absent while the source responds.
+	SourceDown *SourceDown `json:"source_down,omitempty"`
+}
+
+// SourceDown is what was missing on the target when the source last responded. Later writes are not counted.
+type SourceDown struct {
+	LastSeen time.Time `json:"last_seen,omitzero"`
+	Records  *int64    `json:"records"` // source offsets; null unless known for every lane
 }
 
 // SafetyNotApplicable is the answer for a staging link.

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"lockstep/internal/model"
 )
@@ -61,6 +62,20 @@ func withAbsent(risks []model.TopicRisk, p Picture) []model.TopicRisk {
 		risks[i] = model.TopicRisk{Topic: name, AsOf: risks[i].AsOf}
 	}
 	return risks
+}
+
+// Missing returns how many source offsets are not on the target, or nil if that is not known for every lane. asOf is when the
+// oldest of the source's end offsets was read.
+func (p *Picture) Missing() (records *int64, asOf time.Time) {
+	asOf, _ = p.asOf()
+	var sum int64
+	for _, r := range risks(*p) {
+		if r.Records == nil {
+			return nil, asOf
+		}
+		sum += *r.Records
+	}
+	return &sum, asOf
 }
 
 func byTopic(lanes []Lane) (out [][]Lane) {

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -18,6 +19,7 @@ import (
 // verdictFacts are what a running link reads from the clusters only for the failover verdict.
 type verdictFacts struct {
 	sourceErr    atomic.Pointer[error] // nil while the source is reachable
+	targetErr    atomic.Pointer[error] // nil while the target is reachable
 	targetStarts atomic.Pointer[map[model.Lane]int64]
 }
 
@@ -44,12 +46,35 @@ func (r *running) safety(s replicator.LinkStatus) api.Safety {
 			target.Problems = append(target.Problems, standby.StateFinding(l.cfg.Name, f.Detail, f.Remedy))
 		}
 	}
-	found := failover.Judge(target.FromNode(known), model.FailoverOptions{})
+	picture := target.FromNode(known)
+	found := failover.Judge(picture, model.FailoverOptions{})
 	out := api.Safety{Answer: "yes", Because: model.Texts(found, model.LevelUnsafe), Warnings: model.Texts(found, model.LevelWarning), Notes: model.Texts(found, model.LevelNote)}
+	if known.Source != nil {
+		records, asOf := picture.Missing()
+		out.SourceDown = &api.SourceDown{LastSeen: asOf.UTC(), Records: records}
+	}
+	if err := l.facts.targetErr.Load(); err != nil {
+		out.Because = slices.Insert(out.Because, 0, fmt.Sprintf("target cluster %s does not respond: %v; a failover needs it", l.cfg.Target, *err))
+	}
 	if len(out.Because) > 0 {
 		out.Answer = "no"
 	}
 	return out
+}
+
+// watchTarget checks until ctx ends that the target responds. Lanes notice an outage only when they have records to write.
+func (l *link) watchTarget(ctx context.Context) {
+	const every, timeout = 5 * time.Second, 10 * time.Second
+	for !l.cfg.Staging() && pause.For(ctx, every) {
+		request, cancel := context.WithTimeout(ctx, timeout)
+		_, err := l.Dst.ID(request)
+		cancel()
+		if err == nil || ctx.Err() != nil {
+			l.facts.targetErr.Store(nil)
+		} else {
+			l.facts.targetErr.Store(&err)
+		}
+	}
 }
 
 // noteSource stores, as long as this node copies, what it sees of the source: when both are gone that tells what was lost.

@@ -1,0 +1,57 @@
+package service_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/api"
+	"lockstep/internal/kafkatest"
+	"lockstep/internal/service/servicetest"
+)
+
+// startSafeLink runs a link that has copied everything and is safe to fail over.
+func startSafeLink(t *testing.T) *servicetest.Node {
+	t.Helper()
+	p := servicetest.Start(t, servicetest.LinkLine("dr", "orders"))
+	kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
+	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(20, 1))
+	p.Await("dr:orders/0 copying")
+	awaitLink(t, p, func(l api.Link) bool {
+		return l.SafeToFailOver.Answer == "yes" && l.SafeToFailOver.SourceDown == nil && l.RPO.Records != nil && *l.RPO.Records == 0
+	})
+	return p
+}
+
+func awaitLink(t *testing.T, p *servicetest.Node, want func(api.Link) bool) {
+	t.Helper()
+	kafkatest.Eventually(t, 40*time.Second, func() (bool, string) {
+		l, err := p.Client.Link(t.Context(), "dr")
+		return err == nil && want(l), fmt.Sprintf("%+v, %+v, %v", l.SafeToFailOver, l.SafeToFailOver.SourceDown, err)
+	})
+}
+
+func TestSafety_ReportsTheLastKnownLossWhileTheSourceIsDown(t *testing.T) {
+	t.Parallel()
+	kafkatest.Long(t)
+	began := time.Now().Truncate(time.Second)
+	p := startSafeLink(t)
+	p.Src.Close()
+	awaitLink(t, p, func(l api.Link) bool {
+		down := l.SafeToFailOver.SourceDown
+		return l.SafeToFailOver.Answer == "yes" && down != nil && !down.LastSeen.Before(began) && down.Records != nil && *down.Records == 0
+	})
+}
+
+// The link is idle, so no lane notices the outage.
+func TestSafety_IsNoWhileTheTargetIsDown(t *testing.T) {
+	t.Parallel()
+	kafkatest.Long(t)
+	p := startSafeLink(t)
+	p.Dst.Close()
+	awaitLink(t, p, func(l api.Link) bool {
+		s := l.SafeToFailOver
+		return s.Answer == "no" && strings.Contains(s.Because[0], "target cluster b does not respond")
+	})
+}
