@@ -27,7 +27,7 @@ interface Member {
 interface Sample { at: string; records_per_second: number; bytes_per_second: number; lag_records: number | null; lag_seconds: number | null }
 interface Link extends Advice {
   name: string; source: string; target: string; state: string; reason?: string; since?: string; staging?: boolean;
-  safe_to_fail_over: { answer: string; because: string[] | null; warnings?: string[]; notes?: string[] };
+  safe_to_fail_over: { answer: string; because: string[] | null; warnings?: string[]; notes?: string[]; source_down?: { last_seen?: string; records: number | null } };
   rpo: Loss; lanes: Counts; groups: Counts; groups_unread?: string; alarms: { warning: number; critical: number };
   bottlenecks?: (Advice & { limit: string; lanes: number })[];
   problems?: (Advice & { topic: string; state: string })[];

@@ -25,10 +25,11 @@ const clock = (unixSeconds) => new Date(unixSeconds * 1000).toISOString().slice(
  * @param {object} spec
  * @param {string} spec.title
  * @param {(sample: Sample) => number | null} spec.value
+ * @param {number} spec.minTop The axis reaches at least this far, so that noise looks small.
  * @param {(value: number) => string} spec.tick
  * @param {(sample: Sample) => string} spec.describe
  */
-export function chart(signal, { title, value, tick, describe }) {
+export function chart(signal, { title, value, minTop, tick, describe }) {
   const reading = h('span', { class: 'reading' });
   const area = h('div', { class: 'plot', 'aria-hidden': 'true' });
   const element = h('figure', { class: `chart ${title.toLowerCase()}` }, h('figcaption', {}, h('h3', {}, title), reading), area);
@@ -62,12 +63,12 @@ export function chart(signal, { title, value, tick, describe }) {
           return [Math.min(points[0]?.at ?? last, last - MIN_WINDOW_S), last];
         },
       },
-      y: { range: (/** @type {Plot} */ _, /** @type {number} */ _min, /** @type {number | null} */ max) => [0, Math.max(1, (max ?? 0) * 1.15)] },
+      y: { range: (/** @type {Plot} */ _, /** @type {number} */ _min, /** @type {number | null} */ max) => [0, Math.max(minTop, (max ?? 0) * 1.15)] },
     },
     axes: [
       { ...axis, size: 28, gap: 10, space: 90, grid: { show: false }, incrs: [10, 15, 30, 60, 120, 300, 900, 3600, 21600, 86400],
         values: (/** @type {Plot} */ _, /** @type {number[]} */ ticks) => ticks.map(clock) },
-      { ...axis, size: 62, space: 28, grid: { stroke: colour('border-top-color'), width: 1 },
+      { ...axis, size: 66, space: 28, grid: { stroke: colour('border-top-color'), width: 1 },
         values: (/** @type {Plot} */ _, /** @type {number[]} */ ticks) => ticks.map(tick) },
     ],
     series: [{}, { stroke: colour('border-left-color'), fill: colour('border-right-color'), width: 2, points: { show: false } }],

@@ -13,9 +13,10 @@ const MAX_STEPS = 50;
  * @param {Child} [change.body]
  * @param {HTMLInputElement} [change.planInput] An input that the plan depends on.
  * @param {() => Promise<Step[]>} [change.plan] The dry run.
+ * @param {boolean} [change.skipsGrow] What it skips grows with the traffic, which is no change of the plan.
  * @param {() => Promise<Step[] | void>} change.run Without steps to show, the dialog closes.
  */
-export function confirmChange({ title, body, planInput, plan, run }) {
+export function confirmChange({ title, body, planInput, plan, skipsGrow = false, run }) {
   const result = h('div', { class: 'stack', 'aria-live': 'polite' });
   const confirm = h('button', { id: 'confirm', class: 'primary' }, 'Confirm');
   const preview = h('button', { type: 'button', hidden: !planInput, onclick: () => showPlan() }, 'Show plan');
@@ -52,7 +53,7 @@ export function confirmChange({ title, body, planInput, plan, run }) {
     // The service plans again when it executes, and the dialog may have been open for long.
     const now = (await plan?.()) ?? [];
     if (!dialog.open) return;
-    if (!now.every((step) => step.refused || wasShown(step, shown))) {
+    if (!now.every((step) => step.refused || wasShown(step, shown, skipsGrow))) {
       fields.disabled = false;
       return offer(now, notice('warn', 'The plan has changed, and nothing was done. Review it and confirm again.'));
     }
@@ -88,13 +89,14 @@ export function confirmChange({ title, body, planInput, plan, run }) {
 }
 
 /**
- * Reports whether a step does what a shown one does, at no higher cost. Offsets move with the traffic, and with them what
- * an adopt from the source's end skips, so numbers in the text are ignored.
- * @param {Step} step @param {Step[]} shown
+ * Reports whether a step does what a shown one does, at no higher cost. Offsets move with the traffic, so numbers in the
+ * text are ignored.
+ * @param {Step} step @param {Step[]} shown @param {boolean} skipsGrow
  */
-function wasShown(step, shown) {
+function wasShown(step, shown, skipsGrow) {
   const words = (/** @type {Step} */ s) => s.does.replace(/\b\d+\b/g, '');
-  return shown.some((s) => !s.refused && s.subject === step.subject && words(s) === words(step) && step.leaves <= s.leaves && step.deletes <= s.deletes);
+  return shown.some((s) => !s.refused && s.subject === step.subject && words(s) === words(step) &&
+    (step.leaves <= s.leaves || (skipsGrow && s.leaves > 0)) && step.deletes <= s.deletes);
 }
 
 /** @param {Step[]} steps @param {boolean} executed */
@@ -129,7 +131,7 @@ export async function postSteps(path, body) {
 
 /** Returns the button for an order. @param {string} link @param {Action} action @param {() => void} refresh */
 export const orderButton = (link, action, refresh) => button(action.label, action.role, () => {
-  const to = action.needs_offset ? input('to', { inputmode: 'numeric', pattern: '[0-9]{1,15}', required: true, value: action.order.to }) : undefined;
+  const to = action.needs_offset ? input('to', { inputmode: 'numeric', pattern: '[0-9]{1,15}', required: true }) : undefined;
   const reason = input('reason', { maxlength: 200 });
   const send = (/** @type {boolean} */ dryRun) =>
     postSteps(linkPath(link, 'orders'), { ...action.order, ...(to && { to: Number(to.value) }), reason: reason.value, dry_run: dryRun });
@@ -138,6 +140,7 @@ export const orderButton = (link, action, refresh) => button(action.label, actio
     body: [to && field('Source offset to resume at', to), field('Reason (optional)', reason)],
     planInput: to,
     plan: () => send(true),
+    skipsGrow: action.kind === 'adopt',
     async run() {
       let steps = await send(false);
       while (steps.some((step) => step.matching)) steps = await send(false); // each request waits for its timeout

@@ -42,7 +42,7 @@ export const failure = (message) => message && h('div', { class: 'notice bad', r
 /** What is wrong, and what to do about it. @param {Advice} about */
 export const advice = ({ detail, remedy }) => [
   detail && h('p', { class: 'detail' }, detail),
-  remedy && h('p', { class: 'detail' }, h('strong', {}, 'Remedy: '), remedy),
+  remedy && h('p', { class: 'detail' }, h('strong', {}, 'Remedy: '), remedy === 'by itself' ? 'none needed; Lockstep retries automatically' : remedy),
 ];
 
 /** @param {string} title @param {Child[]} children */

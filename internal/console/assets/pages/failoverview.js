@@ -40,10 +40,13 @@ function lossPanel(plan, question) {
   const risks = plan.rpo ?? [];
   const records = risks.reduce((sum, r) => sum + (r.records ?? 0), 0);
   const unknown = risks.filter((r) => r.records == null).length;
-  const total = unknown === 0 && risks.length > 0 ? count(records, 'record') : records ? `At least ${count(records, 'record')}` : 'Unknown';
   const asOf = risks.flatMap((r) => r.as_of ?? []).reduce((a, b) => (Date.parse(b) < Date.parse(a) ? b : a), plan.at);
   const old = asOf !== plan.at;
-  return headline({ class: 'panel loss' }, question, old && unknown === 0 ? `At least ${total}` : total,
+  let total = count(records, 'record');
+  if (records > 0 && (old || unknown > 0)) total = `At least ${total}`;
+  else if (unknown > 0 || risks.length === 0) total = 'Unknown';
+  else if (old) total = 'No known loss';
+  return headline({ class: 'panel loss' }, question, total,
     unknown > 0 && h('p', {}, `The loss in ${count(unknown, 'topic')} is not known.`),
     h('p', {}, old
       ? `As of ${time(asOf)}, when the source was last reachable. Later writes are not counted.`
@@ -91,12 +94,12 @@ export const canAbort = (run) => run.plan.steps.every((step) => step.can_undo ||
 
 /** @type {Record<string, string>} */
 const OUTCOMES = {
-  running: 'It continues if you close this page. If its process has died, resume it.',
-  done: 'It is complete.',
-  partly: 'It is complete except for what the steps name. Move the applications, fix the cause, and resume it.',
-  failed: 'A step failed. Fix the cause, and resume it.',
-  interrupted: 'It was interrupted, and can be resumed.',
-  aborted: 'It was undone, and replication resumes.',
+  running: 'The run continues if you close this page. If its process has died, resume it.',
+  done: 'The run is complete.',
+  partly: 'The run is complete except for what the steps name. Move the applications, fix the cause, and resume it.',
+  failed: 'A step failed. Fix the cause, and resume the run.',
+  interrupted: 'The run was interrupted, and can be resumed.',
+  aborted: 'The run was undone, and replication resumes.',
 };
 
 /** @param {Run} run @param {Child} actions */
@@ -113,7 +116,7 @@ export function runView(run, actions) {
     promoted && plan.clients && notice('warn', h('strong', {}, 'What to do next: '), plan.clients),
     unsealed && notice('warn', `${count(unsealed.length, 'partition')} not sealed, so a stale Lockstep process could still write there: `,
       name(unsealed.slice(0, MAX_ROWS).join(', '))),
-    stepList(plan.steps),
+    run.state !== 'aborted' && stepList(plan.steps), // its steps keep the states from before
     promoted && [lossPanel(plan, 'What was lost?'), lossTables(plan), muted('Keep the old cluster. Once it responds, ',
       h('code', {}, `lockstep failover status ${plan.link}`), ' reports exactly which records never arrived.')]);
 }

@@ -12,7 +12,7 @@ export function clusterNotices(cluster) {
   const troubled = cluster.members.filter((m) => toneOf(m.state) === 'bad');
   return [
     live.partial() && notice('bad', h('strong', {}, 'Node ', name(cluster.node), ' cannot reach a leader. '),
-      'It reports only its own lanes and rejects changes. A majority of the nodes must be up. ', h('code', {}, 'lockstep failover'), ' works without them.'),
+      'It reports only its own lanes and rejects orders. A majority of the nodes must be up; a failover does not need them.'),
     cluster.lanes_unassigned > 0 && notice('bad', `No live node has ${count(cluster.lanes_unassigned, 'lane')}.`),
     troubled.map((m) => notice('warn', 'Node ', name(m.id), m.state === 'silent' ? ' is not responding.' : ' gets no lanes, because its configuration differs.')),
     cluster.warnings?.map((warning) => notice('warn', warning)),

@@ -8,7 +8,7 @@ import { advice, badge, facts, headline, href, icon, muted, name, notice } from 
 import { laneTable } from './lanes.js';
 import { clusterNotices } from './nodes.js';
 
-const HEALTHY_LANES_SHOWN = 5;
+const LANES_SHOWN = 5; // and every stopped one that the overview has
 const PROBLEMS_SHOWN = 5;
 
 /** @param {Page} page */
@@ -64,7 +64,11 @@ function verdictOf(link) {
   if (link.state === 'failed_over') {
     return { answer: 'failed_over', tone: 'plain', text: 'Already failed over', because: [`${link.target} took over at ${time(link.since)}.`] };
   }
-  if (live.partial()) return unknown([`This node cannot reach a leader and knows only its own lanes. Run: lockstep failover plan ${link.name}`]);
+  if (live.partial()) return unknown(['This node cannot reach a leader and knows only its own lanes. Plan a failover to check.']);
+  const stalled = (link.lanes.by_state.retrying ?? 0) + (link.lanes.by_state.waiting ?? 0);
+  if (answer === 'yes' && stalled > 0 && !link.safe_to_fail_over.source_down) { // only a plan checks the leaders of the target's partitions
+    return unknown([`${count(stalled, 'lane')} cannot copy although the source responds. Plan a failover to check the target.`]);
+  }
   if (answer === 'yes') return { answer, tone: 'good', text: 'Yes', because: [`Consumers would resume on ${link.target} without skipping a copied record.`] };
   if (answer === 'no') return { answer, tone: 'bad', text: 'No', because: because ?? [] };
   return unknown(because ?? []);
@@ -74,6 +78,10 @@ function verdictOf(link) {
 function lossOf(link) {
   const { records, seconds: lag, unknown_lanes: unknownLanes } = link.rpo;
   if (live.stale() || live.partial()) return ['Unknown', 'There are no current figures for all lanes.'];
+  const down = link.safe_to_fail_over.source_down;
+  if (down?.records === 0) return ['No known loss', `Everything up to ${time(down.last_seen)} was copied. Whether the source accepted later writes is unknown.`];
+  if (down?.records) return [`At least ${count(down.records, 'record')}`, `As of ${time(down.last_seen)}. Later writes to the source are not counted.`];
+  if (down) return ['Unknown', 'The source does not respond. The failover plan has the last known figures by topic.'];
   const unknown = unknownLanes ? `The lag of ${count(unknownLanes, 'lane')} is not known. The failover plan has the last known figures.` : '';
   if (records == null) return ['Unknown', unknown || 'No lane has reported its lag.'];
   if (unknown) return [`At least ${count(records, 'record')}`, unknown];
@@ -88,7 +96,7 @@ function summary(links) {
     const atRisk = !link.staging && link.state !== 'failed_over';
     return h('li', { class: 'card', 'data-key': link.name }, name(link.name),
       h('span', { class: `badge ${verdict.tone}` }, icon(), atRisk && 'Can fail over: ', verdict.text),
-      atRisk && h('span', { class: 'muted' }, `Would lose: ${lossOf(link)[0].toLowerCase()}`));
+      atRisk && h('span', { class: 'muted' }, `Loss: ${lossOf(link)[0].toLowerCase()}`));
   }));
 }
 
@@ -96,11 +104,11 @@ function summary(links) {
 function linkCard(linkName, signal) {
   const charts = [
     chart(signal, {
-      title: 'Throughput', value: (s) => s.records_per_second, tick: (n) => `${compact(n)}/s`,
+      title: 'Throughput', value: (s) => s.records_per_second, minTop: 10, tick: (n) => `${compact(n)}/s`,
       describe: (s) => `${number(s.records_per_second)} records/s · ${bytes(s.bytes_per_second)}/s`,
     }),
     chart(signal, {
-      title: 'Lag', value: (s) => s.lag_seconds, tick: seconds,
+      title: 'Lag', value: (s) => s.lag_seconds, minTop: 0.2, tick: seconds,
       describe: (s) => (s.lag_records == null ? 'unknown' : `${seconds(s.lag_seconds)} · ${count(s.lag_records, 'record')}`),
     }),
   ];
@@ -142,10 +150,11 @@ function answers(link, verdict) {
 
 /** @param {Link} link */
 function linkNotices(link) {
-  const { warnings = [], notes = [] } = link.safe_to_fail_over;
+  const { warnings = [], notes = [], source_down: down } = link.safe_to_fail_over;
   const problems = link.problems ?? [];
   const held = link.reason === 'paused' ? 'warn' : link.reason === 'failed_over' ? 'plain' : 'bad';
   return [
+    down && notice('bad', h('strong', {}, 'The source, ', name(link.source), ', does not respond. '), down.last_seen && `It was last seen ${live.ago(down.last_seen)}.`),
     link.reason && notice(held, h('strong', {}, link.reason), advice(link)),
     problems.slice(0, PROBLEMS_SHOWN).map((p) => notice('bad', h('strong', {}, 'Topic ', name(p.topic), `: ${p.state}`), advice(p))),
     problems.length > PROBLEMS_SHOWN && muted(h('a', { href: href('topics', { link: link.name }) }, `${count(problems.length, 'topic')} have problems`)),
@@ -172,6 +181,6 @@ function linkFacts(link) {
 
 /** @param {Link} link */
 function worstLanes(link) {
-  const lanes = (link.worst_lanes ?? []).filter((lane, i) => i < HEALTHY_LANES_SHOWN || lane.state !== 'copying');
+  const lanes = (link.worst_lanes ?? []).filter((lane, i) => i < LANES_SHOWN || lane.state === 'stopped');
   return lanes.length > 0 && [h('h3', {}, 'Worst lanes'), laneTable('Worst lanes', lanes, () => {})];
 }
