@@ -13,9 +13,9 @@ import (
 	"lockstep/internal/model"
 )
 
-// hook runs a program of the operator's. What it prints last is the step's detail.
+// hook runs a program of the operator's. What it prints last is the step's detail. The plan omits its arguments, which may be secret.
 func (j *job) hook(name string, args []string, undo bool) Action {
-	return Action{Name: name, Does: "runs " + strings.Join(args, " "), CanUndo: undo, Once: true,
+	return Action{Name: name, Does: "runs " + args[0], CanUndo: undo, Once: true,
 		Do: func(ctx context.Context, run *model.FailoverRun) (Result, error) {
 			out, err := runHook(ctx, args, *run, time.Duration(j.Hooks.Timeout))
 			return Result{Detail: out}, err
