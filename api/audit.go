@@ -75,7 +75,7 @@ func auditAttrs(r *http.Request, c call, result string) (attrs []slog.Attr) {
 	}
 	for _, a := range [][2]string{
 		{"token", c.caller.Name}, {"role", string(c.caller.Role)}, {"remote", r.RemoteAddr}, {"route", route}, {"action", c.intent.action},
-		{"subject", c.intent.subject}, {"by", c.intent.claimedBy}, {"reason", c.intent.reason}, {"result", result},
+		{"subject", c.intent.subject}, {"claimed_by", c.intent.claimedBy}, {"reason", c.intent.reason}, {"result", result},
 	} {
 		if key, text := a[0], a[1]; len(text) > maxLogged {
 			attrs = append(attrs, slog.String(key, strings.ToValidUTF8(text[:maxLogged], "")+"…"))

@@ -101,7 +101,7 @@ func TestGate_ChangeAtAFollowerIsLoggedOnceAndStoredWithTheToken(t *testing.T) {
 		if got := f.orders[len(f.orders)-1].By; got != "the-operator" {
 			t.Errorf("%s: stored by %q", name, got)
 		}
-		const want = `msg=audit token=the-operator role=operator remote=192.0.2.1:1234 route="POST /api/v1/links/dr/orders" action=retry subject=orders/0 by=the-admin reason="a\nb" result=done`
+		const want = `msg=audit token=the-operator role=operator remote=192.0.2.1:1234 route="POST /api/v1/links/dr/orders" action=retry subject=orders/0 claimed_by=the-admin reason="a\nb" result=done`
 		if strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), want) {
 			t.Errorf("%s: logged\n%swant\n%s", name, log, want)
 		}
