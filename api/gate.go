@@ -113,8 +113,11 @@ func (g *gate) identify(w http.ResponseWriter, r *http.Request, c *call) *Error 
 	}
 	switch {
 	case !tokens.Required:
+		if bad := foreignHost(r); bad != nil {
+			return bad
+		}
 		c.caller = Caller{Role: RoleAdmin}
-		return foreignHost(r)
+		return nil
 	case c.route.role == rolePublic:
 		c.caller = Caller{Role: rolePublic}
 		return nil
