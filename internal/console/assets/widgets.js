@@ -42,7 +42,7 @@ export const failure = (message) => message && h('div', { class: 'notice bad', r
 /** What is wrong, and what to do about it. @param {Advice} about */
 export const advice = ({ detail, remedy }) => [
   detail && h('p', { class: 'detail' }, detail),
-  remedy && h('p', { class: 'detail' }, h('strong', {}, 'Remedy: '), remedy === 'by itself' ? 'none needed; Lockstep retries automatically' : remedy),
+  remedy && h('p', { class: 'detail' }, h('strong', {}, 'Remedy: '), remedy === 'by itself' ? 'nothing; Lockstep retries automatically' : remedy),
 ];
 
 /** @param {string} title @param {Child[]} children */
@@ -84,9 +84,15 @@ export const progress = (done, total, text) => notice('busy', h('p', {}, text), 
  */
 export function table(label, rows, keyOf, columns) {
   const shown = columns.filter((column) => column !== false);
+  /** @param {Row} row */
+  function tableRow(row) {
+    const tr = h('tr', { 'data-key': keyOf(row) }, shown.map((c) => h('td', { class: c.numeric && 'numeric' }, c.cell(row))));
+    for (const b of tr.querySelectorAll('button')) b.setAttribute('aria-description', keyOf(row)); // all rows have the same labels
+    return tr;
+  }
   return h('div', { class: 'scroll', 'data-key': label }, h('table', { 'aria-label': label },
     h('thead', {}, h('tr', {}, shown.map((c) => h('th', { scope: 'col', class: c.numeric && 'numeric' }, c.title)))),
-    h('tbody', {}, rows.map((row) => h('tr', { 'data-key': keyOf(row) }, shown.map((c) => h('td', { class: c.numeric && 'numeric' }, c.cell(row))))))));
+    h('tbody', {}, rows.map(tableRow))));
 }
 
 /** A question with a large answer. @param {Attributes} attributes @param {string} question @param {Child} answer @param {Child[]} more */

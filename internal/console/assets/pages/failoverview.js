@@ -24,7 +24,7 @@ export function planView(plan, outdated) {
     h('div', { class: 'pair', 'data-key': 'answers' },
       headline({ class: `panel verdict ${tone}`, 'data-answer': answer.toLowerCase() }, 'Is this failover safe?', [icon(), answer],
         h('p', {}, `Planned at ${time(plan.at)}. ${outdated}`)),
-      lossPanel(plan, 'What would I lose?')),
+      lossPanel(plan, false)),
     findingsOf(plan, 'unsafe').map((f) => notice('bad', h('strong', {}, f.kind), advice(f))),
     warnings.map((f) => notice('warn', h('strong', {}, f.kind), advice(f))),
     lossTables(plan),
@@ -35,23 +35,24 @@ export function planView(plan, outdated) {
   ];
 }
 
-/** @param {Plan} plan @param {string} question */
-function lossPanel(plan, question) {
+/** @param {Plan} plan @param {boolean} executed */
+function lossPanel(plan, executed) {
   const risks = plan.rpo ?? [];
   const records = risks.reduce((sum, r) => sum + (r.records ?? 0), 0);
   const unknown = risks.filter((r) => r.records == null).length;
   const asOf = risks.flatMap((r) => r.as_of ?? []).reduce((a, b) => (Date.parse(b) < Date.parse(a) ? b : a), plan.at);
   const old = asOf !== plan.at;
+  const incomplete = old || (executed && !plan.options?.planned); // an unplanned run does not wait for the source's producers
   let total = count(records, 'record');
-  if (records > 0 && (old || unknown > 0)) total = `At least ${total}`;
+  if (records > 0 && (incomplete || unknown > 0)) total = `At least ${total}`;
   else if (unknown > 0 || risks.length === 0) total = 'Unknown';
-  else if (old) total = 'No known loss';
-  return headline({ class: 'panel loss' }, question, total,
+  else if (incomplete) total = 'No known loss';
+  return headline({ class: 'panel loss' }, executed ? 'What was lost?' : 'What would I lose?', total,
     unknown > 0 && h('p', {}, `The loss in ${count(unknown, 'topic')} is not known.`),
     h('p', {}, old
       ? `As of ${time(asOf)}, when the source was last reachable. Later writes are not counted.`
-      : `${count(risks.length, 'topic')} compared with the source at ${time(plan.at)}.`),
-    plan.options?.planned && records > 0 && h('p', {}, 'A planned failover copies them first.'));
+      : `${count(risks.length, 'topic')} compared with the source at ${time(plan.at)}.${incomplete ? ' Later writes may be lost too.' : ''}`),
+    !executed && plan.options?.planned && records > 0 && h('p', {}, 'A planned failover copies them first.'));
 }
 
 /** @param {Plan} plan */
@@ -95,8 +96,8 @@ export const canAbort = (run) => run.plan.steps.every((step) => step.can_undo ||
 /** @type {Record<string, string>} */
 const OUTCOMES = {
   running: 'The run continues if you close this page. If its process has died, resume it.',
-  done: 'The run is complete.',
-  partly: 'The run is complete except for what the steps name. Move the applications, fix the cause, and resume it.',
+  done: 'It is complete.',
+  partly: 'It is complete except for what the steps name. Move the applications, fix the cause, and resume it.',
   failed: 'A step failed. Fix the cause, and resume the run.',
   interrupted: 'The run was interrupted, and can be resumed.',
   aborted: 'The run was undone, and replication resumes.',
@@ -117,7 +118,7 @@ export function runView(run, actions) {
     unsealed && notice('warn', `${count(unsealed.length, 'partition')} not sealed, so a stale Lockstep process could still write there: `,
       name(unsealed.slice(0, MAX_ROWS).join(', '))),
     run.state !== 'aborted' && stepList(plan.steps), // its steps keep the states from before
-    promoted && [lossPanel(plan, 'What was lost?'), lossTables(plan), muted('Keep the old cluster. Once it responds, ',
+    promoted && [lossPanel(plan, true), lossTables(plan), muted('Keep the old cluster. Once it responds, ',
       h('code', {}, `lockstep failover status ${plan.link}`), ' reports exactly which records never arrived.')]);
 }
 

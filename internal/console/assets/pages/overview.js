@@ -85,7 +85,12 @@ function lossOf(link) {
   const unknown = unknownLanes ? `The lag of ${count(unknownLanes, 'lane')} is not known. The failover plan has the last known figures.` : '';
   if (records == null) return ['Unknown', unknown || 'No lane has reported its lag.'];
   if (unknown) return [`At least ${count(records, 'record')}`, unknown];
-  if (records === 0) return ['0 records', 'Every lane has caught up: 0 s of lag.'];
+  const { retrying, copying } = link.lanes.by_state;
+  if (retrying) {
+    return [records ? `At least ${count(records, 'record')}` : 'No known loss',
+      `With ${count(retrying, 'lane')} retrying, this is as of the last contact. Whether the source accepted later writes is unknown.`];
+  }
+  if (records === 0) return ['0 records', copying === link.lanes.total ? 'Every lane has caught up: 0 s of lag.' : 'No records are waiting, but not every lane is copying.'];
   return [count(records, 'record'), `The oldest has waited ${seconds(lag)} to be copied.`];
 }
 
