@@ -140,9 +140,7 @@ func (h drillHandler) run(w http.ResponseWriter, r *http.Request) {
 		h.fail(w, r, bad)
 		return
 	}
-	end, conn := time.Now().Add(drillWait+answerGrace), http.NewResponseController(w)
-	_, _ = conn.SetReadDeadline(end), conn.SetWriteDeadline(end) // a writer without deadlines has no limits
-	ctx, cancel := context.WithTimeout(r.Context(), drillWait)
+	ctx, cancel := allowTime(w, r, drillWait)
 	defer cancel()
 	report, err := h.keeper.Drill(ctx, r.PathValue("link"), req)
 	h.answer(w, r, DrillAnswer{Schema: Schema, Drill: report}, err)

@@ -48,6 +48,7 @@ func requestsByRoute() map[string][]request {
 		"GET " + v1 + "/cluster":                     {{v1 + "/cluster", "", RoleViewer}},
 		"GET " + v1 + "/cluster/backup":              {{v1 + "/cluster/backup", "", RoleAdmin}},
 		"GET " + v1 + "/profiles/{name}":             {{v1 + "/profiles/heap", "", RoleAdmin}},
+		"GET " + v1 + "/openapi.json":                {{v1 + "/openapi.json", "", RoleViewer}},
 		"POST " + link + "/translate":                {{dr + "/translate", `{}`, RoleViewer}},
 		"GET " + v1 + "/overview":                    {{v1 + "/overview", "", RoleViewer}},
 		"GET " + link + "/drills":                    {{dr + "/drills", "", RoleViewer}},

@@ -26,6 +26,7 @@ func (h *handler) routes() []route {
 	all := append(h.monitoringRoutes(), []route{
 		{method: get, pattern: v1 + "/whoami", role: RoleViewer, serve: h.whoami, local: true},
 		{method: get, pattern: v1 + "/profiles/{name}", role: RoleAdmin, serve: h.profile, local: true},
+		{method: get, pattern: v1 + "/openapi.json", role: RoleViewer, serve: serveOpenAPI, local: true},
 		{method: get, pattern: v1 + "/status", role: RoleViewer, serve: h.status},
 		{method: get, pattern: link, role: RoleViewer, serve: h.link},
 		{method: get, pattern: link + "/lanes", role: RoleViewer, serve: h.lanes},

@@ -1,0 +1,273 @@
+package api
+
+import (
+	"reflect"
+
+	"lockstep/internal/model"
+)
+
+const (
+	apiDescription = "Shows and operates a running Lockstep. With several nodes, any node forwards a request to the leader. Without a leader, a " +
+		"node reports only its own lanes and rejects changes.\n\n" +
+		"Responses are the JSON that commands print with `-o json`. They carry `\"schema\": 1` and may gain fields. A request with an " +
+		"unknown field is rejected, and so is one above 4 MiB. Offsets are the next to read, `topic` is the source's name, and unknown " +
+		"values are `null`.\n\n" +
+		"A link copies a source cluster to a target, and a lane is the replication of one partition."
+	tokenDescription = "A token of `api.tokens`. Each operation names the least role, also as `x-role`: `viewer`, `operator` or `admin`, each " +
+		"including those before it. Some bodies need a higher role, as their operation says. A change is stored and logged with the " +
+		"token's name in place of `by`. Without `api.tokens`, only loopback is served and no token is needed."
+)
+
+// routeText is what the table of routes does not know about a route.
+type routeText struct {
+	id, summary, description string
+	query                    []parameter
+	body                     reflect.Type
+	example                  string // of the body
+	status                   int    // 0 is 200
+	responses                []reflect.Type
+	media                    string // of a response without a Go type
+}
+
+func returns[T any]() []reflect.Type { return []reflect.Type{reflect.TypeFor[T]()} }
+
+func query(name string, s *schema, description string) parameter {
+	return parameter{Name: name, In: "query", Schema: s, Description: description}
+}
+
+func words(enum ...string) *schema { return &schema{Type: typeList{"string"}, Enum: enum} }
+func repeated() *schema            { return &schema{Type: typeList{"array"}, Items: typed("string")} }
+
+// paged returns the parameters of a list in which q searches the given names.
+func paged(names string, more ...parameter) []parameter {
+	return append(more,
+		query("q", typed("string"), "Only those with this text in "+names+", in any case."),
+		query("offset", &schema{Type: typeList{"integer"}, Minimum: new(0)}, "How many to skip."),
+		query("limit", &schema{Type: typeList{"integer"}, Minimum: new(1), Maximum: new(maxLimit)}, "How many to return at most; all by default."))
+}
+
+func pathParameters() map[string]parameter {
+	text := typed("string")
+	return map[string]parameter{
+		"link":      {Schema: text, Description: "The link's name."},
+		"topic":     {Schema: text, Description: "The topic's name on the source."},
+		"partition": {Schema: &schema{Type: typeList{"integer"}, Minimum: new(0)}, Description: "The partition's number."},
+		"group":     {Schema: text, Description: "The group's name on the source."},
+		"id":        {Schema: text, Description: "The drill's id."},
+		"name":      {Schema: words("cpu", "goroutine", "heap"), Description: "The kind of profile."},
+		"file":      {Schema: text, Description: "The file's name."},
+	}
+}
+
+func routeTexts() map[string]routeText {
+	const v1, link = " /api/v1", " /api/v1/links/{link}"
+	const partitionNames = "`topic/partition` or the topic's name on the target"
+	groupName := query("name", typed("string"), "Overrides the group in the path, where browsers cannot send `.` or `..`.")
+	return map[string]routeText{
+		"GET /healthz": {id: "getHealth", summary: "Check that the process runs", media: "text/plain",
+			description: "Returns 200 while the process runs. `metrics.listen` serves it too."},
+		"GET /readyz": {id: "getReadiness", summary: "Check that the links have started", media: "text/plain",
+			description: "Returns 200 once every link has started, and otherwise 503 with the reason. `metrics.listen` serves it too.",
+			query:       []parameter{query("only", words("cluster"), "Ignores the links: 200 once the node is a member of a cluster with a leader, or works alone.")}},
+		"GET /metrics": {id: "getMetrics", summary: "Get this node's metrics", media: "text/plain",
+			description: "In Prometheus's text format. `metrics.listen` serves them without a token."},
+		"GET /{$}":     {id: "getConsole", summary: "Open the web console", media: "text/html", description: "The console uses only this API."},
+		"GET /assets/": {id: "getAsset", summary: "Get a file of the web console", media: "*/*", description: "Its scripts and styles."},
+
+		"GET" + v1 + "/openapi.json": {id: "getOpenAPI", summary: "Get this document", media: "application/json", description: "It describes the node that is asked."},
+		"GET" + v1 + "/whoami": {id: "whoAmI", summary: "Show the caller's name and role", responses: returns[WhoAmI](),
+			description: "Without `api.tokens`, every caller is an admin without a name."},
+		"GET" + v1 + "/profiles/{name}": {id: "getProfile", summary: "Take a pprof profile", media: "application/octet-stream",
+			description: "Of the node that is asked; it is never forwarded. A second CPU profile at the same time gets 409.",
+			query:       []parameter{query("seconds", &schema{Type: typeList{"integer"}, Minimum: new(1), Maximum: new(30)}, "The length of a CPU profile; 5 by default.")}},
+		"GET" + v1 + "/status": {id: "getStatus", summary: "Show all links", responses: returns[Status](),
+			description: "With the active configuration, and the nodes if there are several."},
+		"GET" + v1 + "/overview": {id: "getOverview", summary: "Show all links with their traffic and worst lanes", responses: returns[Overview](),
+			description: "Made for polling every two seconds. Small links are always current. With 10,000 lanes, the response may be 2 s old, and " +
+				"`safe_to_fail_over` and `verification` 10 s unless a state has changed."},
+		"GET" + link: {id: "getLink", summary: "Show one link", responses: returns[LinkStatus](), description: "Its state, failover verdict and lag."},
+
+		"GET" + link + "/lanes": {id: "listLanes", summary: "List lanes", responses: returns[Lanes](), description: "The lanes of all nodes, with offsets and lag.",
+			query: paged(partitionNames, query("topic", repeated(), "Only these topics."), query("state", repeated(), "Only these states, or reasons of stopped lanes."),
+				query("sort", words("name", "worst"), "`name` by default. `worst` lists stopped lanes, those with unknown lag, then the others by lag."))},
+		"GET" + link + "/lanes/{topic}/{partition}": {id: "getLane", summary: "Show one lane", responses: returns[LaneAnswer](), description: "With its topic ids and gaps."},
+		"GET" + link + "/topics": {id: "listTopics", summary: "List the source's topics", responses: returns[Topics](), description: "Each is copied, or says why not.",
+			query: paged("the name on either cluster", query("state", repeated(), "Only these states."), query("all", typed("boolean"), "Includes skipped topics."))},
+		"GET" + link + "/diff": {id: "getDiff", summary: "Compare topics on both clusters", responses: returns[Diff](),
+			description: "Differences in partition counts, topic configs, ACLs and quotas.", query: []parameter{query("topic", repeated(), "Only these topics.")}},
+		"GET" + link + "/groups": {id: "listGroups", summary: "List consumer groups", responses: returns[Groups](), description: "The source's groups, with their sync state and lag.",
+			query: paged("the name on either cluster", query("state", repeated(), "Only these states."),
+				query("all", typed("boolean"), "Includes excluded groups, and those without offsets in the link's topics."))},
+		"GET" + link + "/groups/{group}": {id: "getGroup", summary: "Show one group", responses: returns[GroupAnswer](),
+			description: "With its source, translated and target offset in each partition. Paging applies to these.", query: paged(partitionNames, groupName)},
+		"GET" + link + "/groups/{group}/history": {id: "getGroupHistory", summary: "Show a group's earlier offsets", responses: returns[GroupHistory](),
+			description: "Oldest first.", query: []parameter{groupName}},
+		"GET" + link + "/lag": {id: "getLag", summary: "Show the lag of each lane", responses: returns[LagAnswer](), description: "In offsets and in seconds."},
+		"GET" + link + "/gaps": {id: "listGaps", summary: "List gaps", responses: returns[Gaps](),
+			description: "Source offsets that were not copied, oldest first.", query: paged("`topic/partition`")},
+
+		"POST" + link + "/translate": {id: "translate", summary: "Translate offsets", body: reflect.TypeFor[TranslateRequest](), responses: returns[Offsets](),
+			example:     `{"offsets":[{"topic":"orders","partition":0,"offset":12345}]}`,
+			description: "Send `offsets`, `groups` or `all_groups`. The results for `offsets` come first, in the same order."},
+		"POST" + link + "/orders": {id: "sendOrder", summary: "Run an operator's command", body: reflect.TypeFor[model.Order](), responses: returns[OrderAnswer](),
+			example: `{"kind":"retry","lanes":[{"topic":"orders","partition":3}],"by":"ann@ops","reason":"limit raised"}`,
+			description: "An order is a command such as `lockstep lanes retry`. A dry run needs `viewer`; `rebuild`, `refresh` and a `sync` with `confirm` " +
+				"need `admin`; the others need `operator`. Check each step's `refused`, `error` and `done`.",
+			query: []parameter{query("timeout", typed("string"), "`60s` by default, at most `10m`. Steps not done by then are withdrawn and can be repeated.")}},
+
+		"GET" + link + "/failover": {id: "listFailovers", summary: "List failovers and failbacks", responses: returns[FailoverRuns](),
+			description: "Newest first, with the state of each step. Poll it to follow a run. It needs only the target."},
+		"POST" + link + "/failover": {id: "failOver", summary: "Plan, run, resume or abort a failover", body: reflect.TypeFor[FailoverRequest](),
+			example:   `{"options":{"planned":false,"topics":[],"suspect":"hold"},"by":"ann@ops","reason":"primary lost"}`,
+			responses: append(returns[FailoverPlan](), returns[FailoverRunAnswer]()...),
+			description: "A dry run needs `viewer` and returns a `plan`. Anything else needs `admin` and returns a `run`. An unsafe plan gets 409 unless " +
+				"`force` is set. The request waits up to 10 minutes, and the run continues if the client disconnects."},
+
+		"GET" + link + "/drills": {id: "listDrills", summary: "List drills", responses: returns[Drills](),
+			description: "The stored drills, newest first, and the one that the service runs now."},
+		"GET" + link + "/drills/{id}": {id: "getDrill", summary: "Show a drill's report", responses: returns[DrillAnswer](), description: "As `lockstep drill show` prints it."},
+		"POST" + link + "/drills": {id: "runDrill", summary: "Test a failover without disturbing the link", body: reflect.TypeFor[DrillRequest](), example: `{}`,
+			responses: returns[DrillAnswer](),
+			description: "The request waits for the report, up to 15 minutes. The drill continues and is stored if the client disconnects. It gets 409 " +
+				"while the service runs another drill of the link, for a staging link, and during or after a failover."},
+
+		"GET" + link + "/verification": {id: "getVerification", summary: "Show the results of verifications", responses: returns[VerificationAnswer](),
+			description: "The stored results, and the latest requested run. Paging applies to the mismatches, open ones first.", query: paged("`topic/partition`")},
+		"POST" + link + "/verification": {id: "startVerification", summary: "Start comparing the records of source and target", status: 202,
+			body: reflect.TypeFor[VerificationRequest](), example: `{"from_start":true,"topics":["orders"]}`, responses: returns[VerificationAnswer](),
+			description: "Returns at once, without listing mismatches; poll GET. The leader compares what no run has compared yet, at the link's " +
+				"`verify.bytes_per_second`, and stores its progress as it goes. A run ends after 24 hours or when the leader changes, and the next one resumes. " +
+				"It gets 409 while another requested run of the link is running."},
+		"POST" + link + "/verification/cancel": {id: "cancelVerification", summary: "Stop the requested verification", body: reflect.TypeFor[cancelRequest](), example: `{}`,
+			responses: returns[VerificationAnswer](), description: "Its stored progress is kept. It gets 409 if none is running."},
+		"POST" + link + "/verification/acknowledge": {id: "acknowledgeMismatches", summary: "Accept the open mismatches", body: reflect.TypeFor[AcknowledgeRequest](),
+			example: `{"reason":"test records, written by hand"}`, responses: returns[OrderAnswer](),
+			description: "They then no longer make the failover verdict `no`. A dry run needs `viewer`, and anything else `operator`. It needs only the target."},
+
+		"GET" + v1 + "/cluster": {id: "getCluster", summary: "List the nodes", responses: returns[Cluster](), description: "A node that works alone returns 404."},
+		"GET" + v1 + "/cluster/backup": {id: "getBackup", summary: "Back up the Raft state", media: "application/gzip",
+			description: "The file that `lockstep cluster backup` writes."},
+		"POST" + v1 + "/cluster/orders": {id: "sendClusterOrder", summary: "Drain, undrain or remove a node", body: reflect.TypeFor[ClusterOrder](),
+			example: `{"kind":"drain","member":"n1"}`, responses: returns[OrderAnswer](),
+			description: "A dry run needs `viewer`, `remove` needs `admin`, and the others need `operator`."},
+	}
+}
+
+// requiredInRequests lists the types that clients send, each with the fields that it must have.
+func requiredInRequests() map[string][]string {
+	return map[string][]string{"Order": {"kind"}, "ClusterOrder": {"kind", "member"}, "TranslateRequest": nil, "FailoverRequest": nil}
+}
+
+// enums are the values that a request may have. Responses have none, since they may gain values.
+func enums() map[string][]string {
+	return map[string][]string{
+		"Order.kind":        {"pause", "resume", "refresh", "accept", "retry", "rebuild", "skip", "adopt", "sync"},
+		"Order.from":        {"earliest", "latest"},
+		"ClusterOrder.kind": {ClusterDrain, ClusterUndrain, ClusterRemove},
+	}
+}
+
+// fieldNotes describe types and their fields.
+func fieldNotes() map[string]string {
+	const (
+		total, sometimes = "How many there are on all pages, after the filters.", "Absent when there is nothing to show."
+		by, reason       = "Who asks. A token's name replaces it.", "A note that is stored with the change."
+		dryRun, patterns = "Returns only the plan.", "Names on the source or regular expressions; all by default."
+		held             = "Set for a link that is `paused`, `stopped`, `not_owned` or `failed_over`."
+		drillResult      = "`ok`, `warning`, `not_run` or `failed`."
+	)
+	return map[string]string{
+		"Error.code": "`bad_request` (400), `unauthorized` (401), `forbidden`, `forbidden_host` or `forbidden_origin` (403), `not_found` (404), " +
+			"`method_not_allowed` (405), `refused` (409), `too_large` (413), `rate_limited` (429), `internal` (500), `not_ready` (502, 503) or `timeout` (504).",
+		"Error.hint":  "What to do about it.",
+		"Lanes.total": total, "Topics.total": total, "Groups.total": total, "Gaps.total": total, "GroupAnswer.total": total, "VerificationAnswer.total": total,
+
+		"Link.state": "The worst of its lanes' states: `stopped`, `retrying`, `opening`, `paused`, `copying`, `finished` or `closed`. It is `degraded` if only " +
+			"some lanes have stopped, `not_owned` if another instance has the link, and `failed_over` after a failover.",
+		"Link.reason": held, "Link.detail": held, "Link.remedy": held, "Link.since": held,
+		"Link.bottlenecks": sometimes, "Link.drill": sometimes, "Link.verification": sometimes, "Link.schemas": sometimes,
+		"Safety":               "Whether a failover would be safe now.",
+		"Safety.answer":        "`yes`, `no`, `unknown` or, for a staging link, `not_applicable`.",
+		"Safety.because":       "Why the answer is not `yes`.",
+		"RPO":                  "What would be lost if the source failed at that moment: source offsets, and the age of the oldest.",
+		"RPO.unknown_lanes":    "Lanes that are not counted because their lag is unknown.",
+		"Counts.by_state":      "A stopped lane counts under its reason.",
+		"ConfigStatus.pending": "Changes that need a restart.",
+		"ConfigStatus.failed":  "Present while the configuration file is invalid.",
+		"ClusterMember.state":  "`alive`, `draining`, `leaving`, `config_conflict`, `silent` or, without a leader, `unknown`.",
+		"Cluster.leader":       "Empty while there is none.",
+
+		"LinkOverview.traffic": "Oldest first, from the last five minutes. The leader takes a sample when the overview is requested, at most one a second. " +
+			"The first request, and the first after a pause of 30 s, adds none.",
+		"LinkOverview.worst_lanes": "At most 10: stopped lanes, those with unknown lag, then the others by lag.",
+		"Lane.state":               "`waiting`, `opening`, `copying`, `retrying`, `stopped`, `draining`, `paused`, `finished` or `closed`.",
+		"Lane.copied_records":      "Since its node started the link.",
+		"Lane.actions":             "The remedies of a stopped or paused lane that are orders. " + sometimes,
+		"LaneAction.role":          "The least role that may send the order.",
+		"LaneAction.needs_offset":  "The caller sets the order's `to`.",
+		"LaneAction.order":         "The body for `POST /api/v1/links/{link}/orders`.",
+		"Gap":                      "Source offsets from `from` up to, but not including, `to`.",
+
+		"TranslateRequest.reverse":    "The offsets, or the groups' committed offsets, are those of the target.",
+		"TranslateRequest.groups":     "Translates the committed offsets of these groups.",
+		"TranslateRequest.all_groups": "Translates the committed offsets of all groups.",
+		"Offset.state": "`exact`: the same record. `hole`: no record has that offset, so the result is the next record. `before_start`, `ahead`: outside " +
+			"the copied range, so the result is its start or end. `unknown`, `not_copied`: there is no translation.",
+		"Offset.position_from": "For a group, where its committed offset was read: `service`, `cluster` or `state_topic`.",
+		"Offset.as_of":         "For a group, when its committed offset was read.",
+
+		"Order.kind": "- `pause`: stops copying the link or `topics`, also across restarts.\n" +
+			"- `resume`: lifts the pause of the link or `topics`.\n" +
+			"- `refresh`: empties the mirrors of a staging link or of its `topics`, and copies them again.\n" +
+			"- `accept`: accepts the link's replaced source, recreated `topics`, or the source's committed offsets for `groups`.\n" +
+			"- `retry`: checks again whether `lanes`, or `all` stopped ones, can resume.\n" +
+			"- `rebuild`: deletes the target's records of `lanes`, or of `all` that need it, and copies them again.\n" +
+			"- `skip`: resumes one of `lanes` at the source offset `to`, and records a gap.\n" +
+			"- `adopt`: copies `topics` after the records that the target already has. It takes `from` and `match`; repeat it while a step is `matching`.\n" +
+			"- `sync`: syncs partition counts, topic configs, ACLs and quotas of the link or `topics` now. It takes `kinds` and `confirm`.",
+		"Order.all":     "For `retry` and `rebuild`, in place of `lanes`.",
+		"Order.to":      "For `skip`: the source offset at which to resume.",
+		"Order.from":    "For `adopt`: where to start; the link's `start` by default.",
+		"Order.match":   "For `adopt`: compares records, and resumes after the target's last one.",
+		"Order.kinds":   "For `sync`: any of `partitions`, `configs`, `acls` and `quotas`; all by default.",
+		"Order.confirm": "For `sync`: how many removals on the target it may do. It does none if there are more.",
+		"Order.by":      by, "Order.reason": reason, "Order.dry_run": dryRun,
+		"OrderStep.leaves":   "Source offsets that are skipped.",
+		"OrderStep.deletes":  "Target records that are deleted.",
+		"OrderStep.refused":  "Why the step cannot be done.",
+		"OrderStep.matching": "The adoption is still comparing records: send the order again.",
+		"ClusterOrder.kind":  "`drain` moves a node's lanes to the others, `undrain` lets it have lanes again, and `remove` takes it out of the cluster.",
+		"ClusterOrder.by":    by, "ClusterOrder.reason": reason, "ClusterOrder.dry_run": dryRun,
+
+		"FailoverRequest.by": by, "FailoverRequest.reason": reason, "FailoverRequest.dry_run": dryRun,
+		"FailoverRequest.force":     "Fails over even if the plan is not safe.",
+		"FailoverRequest.take_over": "Takes the run from another machine, even if that one is alive.",
+		"FailoverRequest.resume":    "Continues the unfinished run, with its own options.",
+		"FailoverRequest.abort":     "Undoes the unfinished run, if that is still possible.",
+		"FailoverOptions.planned":   "The source is reachable: waits until its producers have stopped, so that nothing is lost.",
+		"FailoverOptions.topics":    patterns,
+		"FailoverOptions.suspect":   "For committed offsets that moved far back or were deleted: `hold` keeps the earlier ones, and `follow` takes the new ones.",
+		"FailoverOptions.fence":     "How a planned failover blocks the source's producers: `acl` or `quota`.",
+		"FailoverOptions.quiet":     "For how many seconds the source must have had no writes in a planned failover; 10 by default.",
+		"FailoverOptions.tail":      "Only in a failback.", "FailoverOptions.reverse": "Only in a failback.",
+		"FailoverRun.state":  "`running`, `done`, `partly`, `failed`, `interrupted` or `aborted`.",
+		"FailoverStep.state": "As for a run, or `waiting` or `skipped`. Absent in a plan.",
+
+		"DrillRequest.by":        by,
+		"DrillRequest.positions": "The most committed offsets to compare on both clusters; 200 by default.",
+		"DrillRequest.groups":    "The most groups to copy and test on the target; 10 by default.",
+		"DrillRequest.seed":      "Repeats an earlier drill's sample.",
+		"DrillReport.result":     "The worst of its checks: " + drillResult, "DrillSummary.result": drillResult,
+		"RTO": "How long a failover would take, without decisions, hooks and restarts of applications.",
+
+		"Verification.open_mismatches":    "Differing records that make the failover verdict `no`.",
+		"Verification.unverified_offsets": "Copied source offsets that no run has compared yet.",
+		"VerificationAnswer.run":          "The latest run that was requested from the present leader.",
+		"VerificationRun.state":           "`running`, `failed`, or the result for the records that this run compared: `equal`, `different` or `incomplete`.",
+		"VerificationRequest.from_start":  "Also compares the records that earlier runs have compared.",
+		"VerificationRequest.by":          by, "VerificationRequest.topics": patterns,
+		"AcknowledgeRequest.reason":      "Why the difference is acceptable, in at most 500 bytes. Required, except in a dry run.",
+		"AcknowledgeRequest.found_until": "Leaves the mismatches open whose `found_at` is later.",
+		"AcknowledgeRequest.by":          by, "AcknowledgeRequest.topics": patterns, "AcknowledgeRequest.dry_run": dryRun,
+	}
+}
