@@ -84,16 +84,17 @@ func (l typeList) MarshalJSON() ([]byte, error) {
 
 func typed(name string) *schema { return &schema{Type: typeList{name}} }
 
-// generator makes schemas of Go types. It deletes each note that it uses.
+// generator makes schemas of Go types.
 type generator struct {
 	t       *testing.T
 	schemas map[string]*schema
 	types   map[string]reflect.Type
 	notes   map[string]string
+	unused  map[string]string // of notes
 }
 
 func (g *generator) note(key string) string {
-	defer delete(g.notes, key)
+	delete(g.unused, key)
 	return g.notes[key]
 }
 
@@ -138,29 +139,33 @@ func (g *generator) component(t reflect.Type) string {
 	}
 	s := &schema{Type: typeList{"object"}, Description: g.note(name), Properties: map[string]*schema{}}
 	g.types[name], g.schemas[name] = t, s
-	notes := fieldNotes()
-	for _, f := range reflect.VisibleFields(t) {
-		field, options, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if f.Anonymous && field == "" || field == "-" || !f.IsExported() {
-			continue
-		}
-		p, key := g.schemaOf(f.Type), name+"."+field
-		if len(f.Index) > 1 { // of an embedded type
-			key = t.Field(f.Index[0]).Name + "." + field
-		}
-		// Package api sends empty lists as [], and internal/model may send them as null.
-		if k := f.Type.Kind(); options == "" && (k == reflect.Pointer || k == reflect.Slice && path.Base(t.PkgPath()) == "model") && p.Ref == "" {
-			p.Type = append(p.Type, "null")
-		}
-		p.Description, p.Enum, s.Properties[field] = notes[key], enums()[key], p
-		if g.note(key); options == "" {
-			s.Required = append(s.Required, field)
-		}
-	}
+	g.addFields(s, t, name)
 	if required, isRequest := requiredInRequests()[name]; isRequest {
 		s.Required = required
 	}
 	return name
+}
+
+func (g *generator) addFields(s *schema, t reflect.Type, name string) {
+	for i := range t.NumField() {
+		f := t.Field(i)
+		field, options, _ := strings.Cut(f.Tag.Get("json"), ",")
+		if f.Anonymous && field == "" {
+			g.addFields(s, f.Type, f.Name)
+		}
+		if field == "" || field == "-" {
+			continue
+		}
+		p, key := g.schemaOf(f.Type), name+"."+field
+		// Package api sends empty lists as [], and internal/model may send them as null.
+		if k := f.Type.Kind(); options == "" && (k == reflect.Pointer || k == reflect.Slice && path.Base(t.PkgPath()) == "model") && p.Ref == "" {
+			p.Type = append(p.Type, "null")
+		}
+		p.Description, p.Enum, s.Properties[field] = g.note(key), enums()[key], p
+		if options == "" {
+			s.Required = append(s.Required, field)
+		}
+	}
 }
 
 func (g *generator) operation(r route, text routeText) operation {
@@ -214,7 +219,7 @@ func servedRoutes() []route {
 }
 
 func generateOpenAPI(t *testing.T) document {
-	g := &generator{t: t, schemas: map[string]*schema{}, types: map[string]reflect.Type{}, notes: fieldNotes()}
+	g := &generator{t: t, schemas: map[string]*schema{}, types: map[string]reflect.Type{}, notes: fieldNotes(), unused: fieldNotes()}
 	d := document{OpenAPI: "3.1.0", Info: map[string]string{"title": "Lockstep", "version": strconv.Itoa(Schema), "description": apiDescription},
 		Servers: []map[string]string{{"url": DefaultServer, "description": "api.listen; the scheme is https with api.tls"}},
 		Paths:   map[string]map[string]operation{}, Components: components{Schemas: g.schemas,
@@ -232,8 +237,8 @@ func generateOpenAPI(t *testing.T) document {
 		}
 		d.Paths[p][strings.ToLower(r.method)] = g.operation(r, text)
 	}
-	if len(texts)+len(g.notes) > 0 {
-		t.Errorf("described, but not served: %v %v", slices.Sorted(maps.Keys(texts)), slices.Sorted(maps.Keys(g.notes)))
+	if len(texts)+len(g.unused) > 0 {
+		t.Errorf("described, but not served: %v %v", slices.Sorted(maps.Keys(texts)), slices.Sorted(maps.Keys(g.unused)))
 	}
 	return d
 }

@@ -8,7 +8,7 @@ import (
 
 const (
 	apiDescription = "Shows and operates a running Lockstep. With several nodes, any node forwards a request to the leader. Without a leader, a " +
-		"node reports only its own lanes and rejects changes.\n\n" +
+		"node reports only its own lanes, its failover verdict is `unknown`, and it rejects changes other than a failover.\n\n" +
 		"Responses are the JSON that commands print with `-o json`. They carry `\"schema\": 1` and may gain fields. A request with an " +
 		"unknown field is rejected, and so is one above 4 MiB. Offsets are the next to read, `topic` is the source's name, and unknown " +
 		"values are `null`.\n\n" +
@@ -189,6 +189,7 @@ func fieldNotes() map[string]string {
 		"Safety":               "Whether a failover would be safe now.",
 		"Safety.answer":        "`yes`, `no`, `unknown` or, for a staging link, `not_applicable`.",
 		"Safety.because":       "Why the answer is not `yes`.",
+		"SourceDown":           "Present while the source does not respond: the source offsets that were missing on the target when it last did.",
 		"RPO":                  "What would be lost if the source failed at that moment: source offsets, and the age of the oldest.",
 		"RPO.unknown_lanes":    "Lanes that are not counted because their lag is unknown.",
 		"Counts.by_state":      "A stopped lane counts under its reason.",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -66,6 +67,30 @@ func await[T any](t *testing.T, p *servicetest.Node, path string, done func(T) b
 		return status == 200 && done(out), fmt.Sprintf("%s: status %d: %s\n%s", path, status, text, p.Log())
 	})
 	return out
+}
+
+func TestOverview_WithoutALeaderIsUnknown(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	src, dst := kafkatest.FakePair(t)
+	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders", Partitions: 3})
+	nodes := servicetest.StartCluster(t, src, dst, servicetest.LinkLine("dr", "orders"), 3)
+	leader := await(t, nodes[0], "/overview", func(o api.Overview) bool {
+		return len(o.Links) == 1 && o.Links[0].SafeToFailOver.Answer == "yes" && o.Links[0].Lanes.ByState["copying"] == 3 &&
+			!slices.ContainsFunc(o.Cluster.Members, func(m api.ClusterMember) bool { return m.Lanes != 1 })
+	}).Cluster.Leader
+	var last *servicetest.Node // the former leader, which has seen all topics and groups
+	for i, n := range nodes {
+		if fmt.Sprintf("n%d", i) == leader {
+			last = n
+		} else {
+			n.Kill()
+		}
+	}
+	l := await(t, last, "/overview", func(o api.Overview) bool { return o.Cluster.Leader == "" && o.Links[0].RPO.UnknownLanes > 0 }).Links[0]
+	if l.SafeToFailOver.Answer != "unknown" || l.RPO.Records != nil || l.RPO.Seconds != nil {
+		t.Errorf("verdict %+v, RPO %+v", l.SafeToFailOver, l.RPO)
+	}
 }
 
 func TestRoutes_OneNode(t *testing.T) {
@@ -257,13 +282,17 @@ func TestVerification_IsLimitedAndOneAtATime(t *testing.T) {
 
 // The hooks hold the run before the link stops, and after it. The second node started when the source was already down.
 func TestFailover_StepsAreLiveWithoutTheSource(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	hook := func(name string) string {
 		return fmt.Sprintf("[sh, -c, 'until [ -e %s ] || [ ! -d %s ]; do sleep 0.05; done']", filepath.Join(dir, name), dir)
 	}
 	p := startWithOrders(t, 1, "hooks: {before_failover: "+hook(failover.StepBefore)+", after_failover: "+hook(failover.StepAfter)+"}\n")
-	p.Src.Close()
+	p.Src.Control(func(kmsg.Request) (kmsg.Response, error, bool) {
+		p.Src.KeepControl()
+		return nil, net.ErrClosed, true
+	})
 	late := servicetest.StartBetween(t, p.Src, p.Dst, servicetest.LinkLine("dr", "orders"))
 	var connections atomic.Int64
 	p.Dst.ControlKey(int16(kmsg.ApiVersions), func(kmsg.Request) (kmsg.Response, error, bool) {

@@ -29,7 +29,10 @@ func (r *running) safety(s replicator.LinkStatus) api.Safety {
 		return api.SafetyNotApplicable()
 	}
 	l := r.link
-	if l == nil || !l.ready.Load() && l.placement.Leads() || len(s.Lanes) == 0 && l.Inventory.Stored().Topics == nil {
+	if l != nil && !l.placement.Leads() { // it was asked because no leader is reachable
+		return api.Safety{Answer: "unknown", Because: []string{"no leader is reachable, and this node knows only its own lanes; lockstep failover plan " + r.cfg.Name + " checks without one"}}
+	}
+	if l == nil || !l.ready.Load() || len(s.Lanes) == 0 && l.Inventory.Stored().Topics == nil {
 		return api.Safety{Answer: "unknown", Because: []string{"the link has not started yet"}}
 	}
 	known := failover.Known{Lanes: s.Lanes, Topics: l.syncer.Topics(), Groups: l.groups.Last(), Outcomes: l.keeper.Report().Outcomes, Lacks: l.lacking()}

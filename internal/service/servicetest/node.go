@@ -28,6 +28,7 @@ type Node struct {
 	Listen   string
 	Client   *api.Client
 	Service  *service.Node
+	Kill     func() // stops it without handing over its lanes
 	asked    chan os.Signal
 
 	nodeKeys, clusterKeys string // YAML that makes it a member of a cluster
@@ -113,11 +114,13 @@ func start(t testing.TB, src, dst *kafkatest.Fake, links, nodeKeys, clusterKeys 
 	p.Service = n
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	hard := context.WithoutCancel(ctx) // the test's own ends before its clean-ups, and what is under way is to be answered
+	hard, kill := context.WithCancel(context.WithoutCancel(ctx)) // the test's own ends before its clean-ups, and what is under way is to be answered
 	go func() { ended <- n.Run(ctx, hard, p.asked, service.Mode{}) }()
+	p.Kill = func() { kill(); stop() }
 	t.Cleanup(func() {
+		defer kill()
 		stop()
-		if err := errors.Join(<-ended, n.Close()); err != nil {
+		if err := errors.Join(<-ended, n.Close()); err != nil && hard.Err() == nil {
 			t.Errorf("end: %v\n%s", err, p.logged.String())
 		}
 	})
