@@ -29,7 +29,7 @@ const maxAnswer = 256 << 20
 type Client struct {
 	base  *url.URL // without a login, so that errors can name it
 	login *url.Userinfo
-	token func() string // nil is none; a function, so that printing the client does not show it
+	token *string // nil is none; a pointer, so that printing the client does not show it
 	http  *http.Client
 }
 

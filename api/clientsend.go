@@ -28,7 +28,7 @@ func (c *Client) WithToken(token string) (*Client, error) {
 	}
 	hc := *c.http
 	hc.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &Client{base: c.base, http: &hc, token: func() string { return token }}, nil
+	return &Client{base: c.base, http: &hc, token: &token}, nil
 }
 
 // send sends a request with the client's credentials, and again when the server has asked it to wait.
@@ -38,7 +38,7 @@ func (c *Client) send(req *http.Request) (*http.Response, error) {
 		req.SetBasicAuth(c.login.Username(), password)
 	}
 	if c.token != nil {
-		req.Header.Set("Authorization", "Bearer "+c.token())
+		req.Header.Set("Authorization", "Bearer "+*c.token)
 	}
 	ctx := req.Context()
 	for retries := 0; ; retries++ {

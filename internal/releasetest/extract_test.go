@@ -94,6 +94,9 @@ var (
 func constantNames(p *packages.Package) (names []string) {
 	for _, file := range p.Syntax {
 		ast.Inspect(file, func(n ast.Node) bool {
+			if row := routeOf(p.TypesInfo, n); routeName.MatchString(row) {
+				names = append(names, "route "+row)
+			}
 			expr, _ := n.(ast.Expr)
 			text := stringOf(p.TypesInfo.Types[expr].Value)
 			switch {
@@ -113,6 +116,21 @@ func constantNames(p *packages.Package) (names []string) {
 		}
 	}
 	return names
+}
+
+// routeOf returns the method and pattern of a row of the table of routes, and no route for any other node.
+func routeOf(info *types.Info, n ast.Node) string {
+	row, ok := n.(*ast.CompositeLit)
+	if !ok {
+		return ""
+	}
+	fields := map[string]string{}
+	for _, element := range row.Elts {
+		if field, ok := element.(*ast.KeyValueExpr); ok {
+			fields[types.ExprString(field.Key)] = stringOf(info.Types[field.Value].Value)
+		}
+	}
+	return fields["method"] + " " + fields["pattern"]
 }
 
 func stringOf(v constant.Value) string {
