@@ -4,7 +4,7 @@
 #   docker compose exec lockstep-1 lockstep status
 #   docker compose cp lockstep-1:/keys/admin.token .      # to sign in to the console at https://localhost:7480
 #
-# docs/compose.md has the tour. Ports are open to this machine only.
+# docs/deploy.md has the tour. Ports are open to this machine only.
 name: lockstep
 
 x-kafka: &kafka

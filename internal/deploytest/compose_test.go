@@ -167,7 +167,7 @@ func TestCompose_LockstepMayEndCleanly(t *testing.T) {
 			t.Errorf("%s: stop_grace_period %s is too short for a clean end, which may take %s", s.Name, grace, takes)
 		}
 	}
-	if text := readFile(t, root+"/docs/compose.md"); !strings.Contains(text, fmt.Sprintf("%.0f seconds", takes.Seconds())) {
-		t.Errorf("docs/compose.md does not say that a clean end may take %s", takes)
+	if text := readFile(t, root+"/docs/deploy.md"); !strings.Contains(text, fmt.Sprintf("%.0f seconds", takes.Seconds())) {
+		t.Errorf("docs/deploy.md does not say that a clean end may take %s", takes)
 	}
 }

@@ -123,7 +123,7 @@ var execLine = regexp.MustCompile("docker compose exec (lockstep-[0-9]) (lockste
 func everyDocumentedCommand(t *testing.T, cs []*container) {
 	t.Helper()
 	ran := 0
-	for _, file := range []string{"docs/compose.md", "docker-compose.yml", "deploy/lockstep/lockstep.yaml"} {
+	for _, file := range []string{"docs/deploy.md", "docker-compose.yml", "deploy/lockstep/lockstep.yaml"} {
 		for _, m := range execLine.FindAllStringSubmatch(readFile(t, root+"/"+file), -1) {
 			i := slices.IndexFunc(cs, func(c *container) bool { return c.service.Name == m[1] })
 			if i < 0 {
@@ -147,9 +147,9 @@ func everyDocumentedCommand(t *testing.T, cs []*container) {
 func TestCompose_DocumentedServicesExist(t *testing.T) {
 	t.Parallel()
 	p := project(t)
-	for _, m := range regexp.MustCompile("docker compose (?:kill|stop|start|pause|exec) ([a-z0-9-]+)").FindAllStringSubmatch(readFile(t, root+"/docs/compose.md"), -1) {
+	for _, m := range regexp.MustCompile("docker compose (?:kill|stop|start|pause|exec) ([a-z0-9-]+)").FindAllStringSubmatch(readFile(t, root+"/docs/deploy.md"), -1) {
 		if _, ok := p.Services[m[1]]; !ok {
-			t.Errorf("docs/compose.md names the service %s, which does not exist", m[1])
+			t.Errorf("docs/deploy.md names the service %s, which does not exist", m[1])
 		}
 	}
 }
