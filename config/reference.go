@@ -194,10 +194,8 @@ func (n *node) markdownDefault() string {
 		return "(required)"
 	case n.Optional:
 		return "(off)"
-	case n.container() && !n.innerList():
+	case n.container() && !n.innerList(), n.Default == "":
 		return ""
-	case n.Default == "":
-		return "(empty)"
 	}
 	return "`" + n.Default + "`"
 }

@@ -18,7 +18,7 @@ var (
 	testName    = regexp.MustCompile(`^(Test|Fuzz|Benchmark|Example)[A-Z]\w*$`)
 	filePath    = regexp.MustCompile(`^[\w.-]+(/[\w.-]+)*\.(go|md|yaml|yml)$`)
 	metricName  = regexp.MustCompile(`^lockstep(_[a-z]+){2,}$`)
-	tableModule = regexp.MustCompile("(?m)^\\| `([^`]+)` \\|")
+	tableModule = regexp.MustCompile("(?m)^\\| (`[^|]+`) \\|")
 	mdLink      = regexp.MustCompile(`\]\(([^)#\s]+)(#[^)\s]*)?\)`)
 )
 
@@ -95,7 +95,7 @@ func TestDocs_EveryDependencyIsExplained(t *testing.T) {
 	used := directModules(t, repo)
 	var explained []string
 	for _, m := range tableModule.FindAllStringSubmatch(read(t, repo, "docs/dependencies.md"), -1) {
-		explained = append(explained, m[1])
+		explained = append(explained, quoted(m[1])...)
 	}
 	for _, module := range used {
 		if !slices.Contains(explained, module) {
