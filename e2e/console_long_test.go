@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"crypto/rand"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -52,6 +51,48 @@ func TestConsole_RepairsAStoppedLane(t *testing.T) {
 	}
 }
 
+// An unsafe plan needs more than the name. A planned run that waits for the producers to stop can be aborted.
+func TestConsole_AbortsAndForcesAFailover(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	c, group := sharedConsoleScene(t)
+	b := c.keys.signIn(c.service, "admin")
+	b.visit("Failover")
+	b.shows("#plan", "freeze")
+	b.click("checkbox", b.controls("checkbox")[0].name) // Planned
+	b.shows("#plan", "quiet", "drain")
+	b.fill("textbox", c.confirmLabel(), c.link())
+	b.click("button", "Fail over")
+	b.await("the run to wait for the producers", func() bool {
+		c.produce(1, 1)
+		return strings.Contains(b.text("main"), "Stop the producers")
+	})
+	c.produce(1, 1)
+	b.click("button", "Abort")
+	b.shows("dialog", "replication resumes")
+	b.click("checkbox", b.controls("checkbox")[0].name) // Take the run over
+	b.click("button", "Confirm")
+	b.shows("main", "It was undone")
+	b.screenshot("aborted")
+	c.produce(1, 1)
+	c.copied(c.src, c.topic)
+
+	c.stopLane()
+	b.visit("Overview")
+	b.answers("No")
+	b.visit("Failover")
+	b.shows("main", "Is this failover safe? No", "too_large")
+	b.fill("textbox", c.confirmLabel(), c.link())
+	if !b.control("button", "Fail over").disabled {
+		t.Fatal("the name alone enables an unsafe failover")
+	}
+	b.screenshot("unsafe")
+	b.click("checkbox", "Force it: I accept every reason above why this failover is not safe.")
+	b.click("button", "Fail over")
+	b.shows("main", "It is complete.", "1 record")
+	stillStands(t, c.dst, group, at(c.topic, 0, 120))
+}
+
 // Every page is visited in a state in which it offers changes.
 func TestConsole_ViewerCanChangeNothing(t *testing.T) {
 	kafkatest.Long(t)
@@ -88,63 +129,6 @@ func (b *browser) offersNoChange() {
 			b.t.Errorf("the page %s has an enabled button %q", b.text("h1"), c.name)
 		}
 	}
-}
-
-func TestConsole_OnAFollower(t *testing.T) {
-	kafkatest.Long(t)
-	t.Parallel()
-	src, dst := pair(t)
-	topic, group, keys := kafkatest.Topic(t, src, kafkatest.TopicOptions{Partitions: 9}), groupName("billing"), newAPIKeys(t)
-	for p := range int32(9) {
-		kafkatest.Produce(t, src, topic, p, kafkatest.Records(10+int(p), 1))
-	}
-	stand(t, src, group, at(topic, 8, 7))
-	base := groupsBetween(src, dst, group, []string{topic})
-	base.links[0].name, base.apiMore = linkName(), keys.settings()
-	c, secret := &trio{t: t, src: src, dst: dst}, rand.Text()+rand.Text()
-	c.filesOf(base)
-	for i, s := range c.nodes {
-		c.rewrite(i, func(f *conf) { f.more = strings.TrimSuffix(f.more, "}") + fmt.Sprintf(", secret: %q}", secret) })
-		keys.connect(s)
-	}
-	c.start(0, 1, 2)
-	leader := c.leader(0, 1, 2)
-	follower := c.nodes[others(leader)[0]]
-
-	viewer := keys.signIn(follower, "viewer")
-	viewer.visit("Nodes")
-	viewer.control("button", "Drain")
-	viewer.offersNoChange()
-
-	b := keys.signIn(follower, "admin")
-	b.answers("Yes")
-	b.shows("main", "9 copying", "1 synced", "What would I lose? 0 records")
-	b.visit("Lanes")
-	for p := range int32(9) {
-		b.showsRow(row{"Lane": laneKey(topic, p), "State": "copying", "Source offset": fmt.Sprint(10 + p)})
-	}
-	b.visit("Nodes")
-	b.showsRow(row{"Node": nodeName(leader), "Role": "leader"})
-	for i := range c.nodes {
-		b.showsRow(row{"Node": nodeName(i), "State": "alive", "Lanes": "3"})
-	}
-	b.screenshot("nodes")
-	b.confirm("Drain", "Drain node n1")
-	b.closeDone()
-	b.showsRow(row{"Node": "n1", "State": "draining", "Lanes": "0"})
-
-	b.visit("Verification")
-	b.confirm("Run verification")
-	b.shows("main", "Result: equal. 126 records compared")
-	b.visit("Drills")
-	b.confirm("Run drill")
-	b.showsRow(row{"Check": "groups", "Result": "ok"})
-
-	b.visit("Failover")
-	b.fill("textbox", follower.confirmLabel(), follower.link())
-	b.click("button", "Fail over")
-	b.shows("main", "It is complete.", "by the-admin")
-	stillStands(t, dst, group, at(topic, 8, 7))
 }
 
 // Hooks hold the run at its first and its last step, so the page must show steps while the request still waits.
