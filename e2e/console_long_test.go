@@ -68,6 +68,7 @@ func TestConsole_AbortsAndForcesAFailover(t *testing.T) {
 		return strings.Contains(b.text("main"), "Stop the producers")
 	})
 	c.produce(1, 1)
+	b.expectFailures("/api/v1/links/"+c.link()+"/failover", "status of 409") // the request that started the run
 	b.click("button", "Abort")
 	b.shows("dialog", "replication resumes")
 	b.click("checkbox", b.controls("checkbox")[0].name) // Take the run over

@@ -35,8 +35,8 @@ func (e *BusyError) Error() string {
 	return fmt.Sprintf("run %s is under way on %s since %s: wait for it, stop it there, or take it over with --take-over", e.Run, e.Host, e.Since.UTC().Format(time.RFC3339))
 }
 
-// errTaken ends a run that another machine has taken over.
-var errTaken = errors.New("another machine has taken the run over")
+// ErrTaken ends a run that another machine has taken over.
+var ErrTaken = errors.New("another machine has taken the run over")
 
 // Hold is the right to be at a link's runs. It lasts until Close, or until somebody else takes it.
 type Hold struct {
@@ -137,7 +137,7 @@ func (h *Hold) beat(ctx context.Context, lost context.CancelCauseFunc) {
 // Check returns an error when somebody else is at the link's runs now, as far as the state topic was read.
 func (h *Hold) Check() error {
 	if now, _, _ := h.j.newest(); now.ID != h.id {
-		return fmt.Errorf("%w: %s", errTaken, now.Host)
+		return fmt.Errorf("%w: %s", ErrTaken, now.Host)
 	}
 	return nil
 }

@@ -55,10 +55,10 @@ func TestHold_PassesOn(t *testing.T) {
 					t.Error(err)
 				}
 				pause.For(t.Context(), 2*beatEvery) // of the bubble's clock
-				if err := h.Save(t.Context(), model.FailoverRun{ID: "one", State: model.RunDone, Host: "first"}); !errors.Is(err, errTaken) {
+				if err := h.Save(t.Context(), model.FailoverRun{ID: "one", State: model.RunDone, Host: "first"}); !errors.Is(err, ErrTaken) {
 					t.Errorf("the first one stores a run that is not its any more: %v", err)
 				}
-				if c.takeOver && !errors.Is(context.Cause(first), errTaken) {
+				if c.takeOver && !errors.Is(context.Cause(first), ErrTaken) {
 					t.Errorf("the work of the first one goes on: %v", context.Cause(first))
 				}
 			})

@@ -123,7 +123,7 @@ func (r *Runner) end(ctx context.Context, h *Hold, run *model.FailoverRun, err e
 	default:
 		run.State = model.RunFailed
 	}
-	if errors.Is(err, errTaken) {
+	if errors.Is(err, ErrTaken) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTime)

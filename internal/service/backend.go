@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"lockstep/api"
+	"lockstep/failover"
 	"lockstep/internal/model"
 	"lockstep/internal/service/apiview"
 	"lockstep/internal/service/standby"
@@ -268,7 +269,9 @@ func (b *nodeBackend) Failover(ctx context.Context, link string, r api.FailoverR
 		d := b.runner(context.WithoutCancel(ctx))
 		defer d.Offline.Close()
 		run, err := d.Failover(context.WithoutCancel(ctx), link, r)
-		if err != nil && !d.Offline.LinkConfig(link).Staging() {
+		if errors.Is(err, failover.ErrTaken) { // by an abort or a resume, which reports the outcome
+			err = api.Refused("lockstep failover status "+link+" shows what became of it", "%v", err)
+		} else if err != nil && !d.Offline.LinkConfig(link).Staging() {
 			b.n.log.Error("failover stopped", "link", link, "run", run.ID, "error", err)
 		}
 		done <- answer{run, err}
