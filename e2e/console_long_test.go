@@ -73,7 +73,7 @@ func TestConsole_AbortsAndForcesAFailover(t *testing.T) {
 	b.shows("dialog", "replication resumes")
 	b.click("checkbox", b.controls("checkbox")[0].name) // Take the run over
 	b.click("button", "Confirm")
-	b.shows("main", "It was undone")
+	b.shows("main", "was undone")
 	b.screenshot("aborted")
 	c.produce(1, 1)
 	c.copied(c.src, c.topic)
