@@ -86,7 +86,6 @@ func TestConsole_FailsOverWithoutAQuorum(t *testing.T) {
 	b := keys.signIn(s, "admin")
 	b.shows("main", "Can I fail over now? Yes", "9 copying", "What would I lose? 0 records")
 
-	b.expectFailures("/api/v1/", "status of 503") // until the node notices that its leader is gone
 	for _, i := range others(last) {
 		c.nodes[i].kill()
 	}
