@@ -42,10 +42,10 @@ func newAudit(log *slog.Logger) *audit {
 	return &audit{log: log, anonymous: rejections{rate: limit()}, named: rejections{rate: limit()}}
 }
 
-// served logs a request that was allowed, at any log level.
-func (a *audit) served(r *http.Request, c call, seen *recorder) {
+// allowed logs a request that was allowed, at any log level.
+func (a *audit) allowed(r *http.Request, c call, result string) {
 	line := slog.NewRecord(time.Now(), slog.LevelInfo, "audit", 0)
-	line.AddAttrs(auditAttrs(r, c, seen.result())...)
+	line.AddAttrs(auditAttrs(r, c, result)...)
 	_ = a.log.Handler().Handle(context.WithoutCancel(r.Context()), line) // a log that fails has nowhere to say so
 }
 

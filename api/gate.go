@@ -79,8 +79,11 @@ func (g *gate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r = r.WithContext(ctx)
 	}
 	if c.audited() {
+		if c.intent.role == RoleAdmin { // it may take minutes and cannot be undone, and the process may die meanwhile
+			g.audit.allowed(r, c, "started")
+		}
 		seen := &recorder{ResponseWriter: w}
-		defer g.audit.served(r, c, seen) // deferred, because a proxy panics when its client has gone
+		defer func() { g.audit.allowed(r, c, seen.result()) }() // deferred, because a proxy panics when its client has gone
 		w = seen
 	}
 	// A newer leader may know a path that this node does not, and then its role is not known here.

@@ -108,6 +108,17 @@ func TestGate_ChangeAtAFollowerIsLoggedOnceAndStoredWithTheToken(t *testing.T) {
 	}
 }
 
+func TestGate_AdminChangeIsLoggedBeforeItRuns(t *testing.T) {
+	t.Parallel()
+	o, log := logged()
+	var before string
+	o.Forward = forwardTo(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { before = log.String() }))
+	ask(t, NewHandler(newFake(), o), "POST", ordersPath, `{"kind":"rebuild","all":true}`, as(RoleAdmin))
+	if !strings.Contains(before, "token=the-admin") || !strings.Contains(before, "result=started") {
+		t.Errorf("logged before the change: %q", before)
+	}
+}
+
 func TestAudit_Result(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
