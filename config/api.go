@@ -88,10 +88,12 @@ func apiKeys() []Key {
 
 func (l *loader) checkAPI() {
 	a, at := l.config.API, path{"api"}
-	if a.TLS != nil {
-		section{l, at.add("tls"), reflect.ValueOf(*a.TLS)}.readable()
+	if !l.source.Client {
+		if a.TLS != nil {
+			section{l, at.add("tls"), reflect.ValueOf(*a.TLS)}.readable()
+		}
+		l.checkTokens()
 	}
-	l.checkTokens()
 	var lacks []string
 	if a.TLS == nil && l.ok(at.add("tls")) {
 		lacks = append(lacks, "api.tls")

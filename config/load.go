@@ -30,6 +30,8 @@ type Source struct {
 
 	// Running is set for a reload: the configuration that the process started with. Its keys that need a restart stay active.
 	Running *Config
+	// Client is set by commands that open no listener. They work without read access to the service's own keys and tokens.
+	Client bool
 }
 
 // Load reads the configuration: defaults, then the file, then LOCKSTEP_ variables, then flags; the later one wins

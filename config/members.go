@@ -129,7 +129,7 @@ func (l *loader) checkMembers() {
 		fault(peers, fmt.Sprintf("does not have %s, which is this process's node.id", quote(l.config.Node.ID)), "all processes, this one included")
 	}
 	l.checkMembersPort(c.Listen)
-	if t := c.TLS; t != nil {
+	if t := c.TLS; t != nil && !l.source.Client {
 		l.checkTLS(at.add("tls"), TLS{CAFile: t.CAFile, CertFile: t.CertFile, KeyFile: t.KeyFile})
 	}
 	l.checkClusterSecret()
@@ -143,7 +143,7 @@ func (l *loader) checkClusterSecret() {
 	}
 	if c.TLS != nil {
 		l.reject(at, "is given together with cluster.tls", "one of them")
-	} else if _, err := c.Secrets(); err != nil {
+	} else if _, err := c.Secrets(); err != nil && !l.source.Client {
 		l.reject(at, err.Error(), clusterSecretAllowed)
 	}
 }

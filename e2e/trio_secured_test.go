@@ -132,7 +132,7 @@ func startSecuredTrio(t *testing.T) *securedTrio {
 }
 
 // Every request arrives at a follower. Roles hold, the token's name is stored and logged once, tokens and the certificate
-// rotate (also without a quorum), and no secret appears anywhere.
+// rotate, a failover needs no quorum, and no secret appears anywhere.
 func TestTrio_SecuredAPI(t *testing.T) {
 	kafkatest.Long(t)
 	c := startSecuredTrio(t)
@@ -168,10 +168,6 @@ func TestTrio_SecuredAPI(t *testing.T) {
 	for _, line := range []string{"ready", "status", "status -o json", "config show", "config show -o json"} {
 		c.command(follower, "viewer", strings.Fields(line)...).want(t, 0)
 	}
-	code, text := c.send(follower, tokenOf("admin"), http.MethodPost, path+"/failover", `{"force":true,"by":"somebody"}`)
-	if code != http.StatusOK || !strings.Contains(text, `"by":"the-admin"`) {
-		t.Errorf("failover: %d %s", code, text)
-	}
 
 	for _, i := range others(follower) {
 		c.nodes[i].kill()
@@ -179,6 +175,14 @@ func TestTrio_SecuredAPI(t *testing.T) {
 	c.secure(follower, "viewer", "admin")
 	c.awaitStatus(follower, tokenOf("operator"), http.StatusUnauthorized)
 	c.awaitStatus(follower, tokenOf("admin"), http.StatusOK)
+	kafkatest.Eventually(t, copyPatience, func() (bool, string) {
+		_, text := c.send(follower, tokenOf("admin"), http.MethodGet, "/api/v1/cluster", "")
+		return strings.Contains(text, `"leader":""`), text
+	})
+	code, text := c.send(follower, tokenOf("admin"), http.MethodPost, path+"/failover", `{"force":true,"by":"somebody"}`)
+	if code != http.StatusOK || !strings.Contains(text, `"by":"the-admin"`) || !strings.Contains(text, `"state":"done","by"`) {
+		t.Errorf("failover without a quorum: %d %s", code, text)
+	}
 	c.checkOutputs(follower)
 }
 
@@ -186,7 +190,7 @@ func (c *securedTrio) checkOutputs(follower int) {
 	for i, s := range c.nodes {
 		log := s.now().log()
 		c.outputs.WriteString(log)
-		if got, want := strings.Count(log, "msg=audit "), map[bool]int{true: 3}[i == follower]; got != want {
+		if got, want := strings.Count(log, "msg=audit "), map[bool]int{true: 4}[i == follower]; got != want { // pause, resume, and the failover's start and end
 			c.t.Errorf("%s logged %d changes, want %d", nodeName(i), got, want)
 		}
 	}

@@ -17,7 +17,7 @@ func (a *app) configCommand() *cobra.Command {
 		Short:   "Print the effective configuration, without secrets",
 		Example: `  lockstep config show -c lockstep.yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg, err := a.Load(cmd)
+			cfg, err := a.LoadAsService(cmd)
 			if err != nil {
 				return err
 			}

@@ -11,11 +11,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"lockstep/api"
 	"lockstep/internal/apitls"
 	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/service/servicetest"
 	"lockstep/internal/ui"
 )
 
@@ -75,7 +77,8 @@ api: {tokens: [{name: ann, role: viewer, token: `+token+`}], `+keys+"}")
 		{"status" + good + withToken, ui.ExitOK, "dr"},
 		{"status" + server + withToken + " --ca-file " + ca, ui.ExitOK, "dr"},
 		{"status --server " + plain.URL + withToken, ui.ExitOK, "dr"},
-		{"status" + configured("no-key.yaml", secured(":"+port, own.CertFile, "none.key")) + withToken, ui.ExitOK, "the configuration has 1 error"},
+		{"status" + configured("no-key.yaml", secured(":"+port, own.CertFile, "none.key")) + withToken, ui.ExitOK, "dr"},
+		{"status" + configured("typo.yaml", "typo: 1, "+secured(":"+port, own.CertFile, own.KeyFile)) + withToken, ui.ExitOK, "the configuration has 1 error"},
 		{"status" + good, ui.ExitFailed, "--token-file"},
 		{"gaps" + good, ui.ExitFailed, "--token-file"},
 		{"gaps" + good + " --token-file " + file("wrong", "planted-wrong-token"), ui.ExitFailed, "the token is not valid"},
@@ -95,6 +98,32 @@ api: {tokens: [{name: ann, role: viewer, token: `+token+`}], `+keys+"}")
 		all := out + errs
 		if code != c.code || !strings.Contains(all, c.says) || strings.Contains(all, "planted") || strings.Contains(all, "no service answers") {
 			t.Errorf("%s: exit code %d, want %d and %q:\n%s", c.line, code, c.code, c.says, all)
+		}
+	}
+}
+
+// Only the service's user can read its keys, and a failover must work from any machine that has the configuration.
+func TestFailover_NeedsNoKeyOfTheService(t *testing.T) {
+	t.Parallel()
+	p := servicetest.Start(t, servicetest.LinkLine("dr", "orders"))
+	text, err := os.ReadFile(p.File)
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "lockstep.yaml")
+	secured := strings.Replace(string(text), "api: {", `cluster: {listen: "127.0.0.1:1", peers: ["n1=127.0.0.1:1"], secret: "file:none"}
+api: {tls: {cert_file: none, key_file: none}, tokens: [{name: ann, role: admin, token: "file:none"}], `, 1)
+	if err := os.WriteFile(file, []byte(secured), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	kafkatest.Eventually(t, time.Minute, func() (bool, string) {
+		out, errs, _ := lockstep(t, "failover", "plan", "dr", "-c", file)
+		return strings.Contains(out, "failover of link dr"), out + errs
+	})
+	_, errs, code := lockstep(t, "validate", "-c", file)
+	for _, key := range []string{"api.tls.key_file", "api.tokens[0].token", "cluster.secret"} {
+		if code != ui.ExitUsage || !strings.Contains(errs, key) {
+			t.Errorf("validate exits with %d, and must name %s:\n%s", code, key, errs)
 		}
 	}
 }

@@ -43,15 +43,23 @@ type Env struct {
 
 const defaultConfigFile = "lockstep.yaml"
 
-// Load reads the configuration that the command line names.
+// Load reads the configuration that the command line names. The service's own keys and tokens need not be readable.
 func (e *Env) Load(cmd *cobra.Command) (*config.Config, error) {
 	if e.loaded != nil && e.loadedFor == cmd {
 		return e.loaded, nil
 	}
+	return e.load(cmd, true)
+}
+
+// LoadAsService reads the configuration with every check that the service makes.
+func (e *Env) LoadAsService(cmd *cobra.Command) (*config.Config, error) { return e.load(cmd, false) }
+
+func (e *Env) load(cmd *cobra.Command, client bool) (*config.Config, error) {
 	source, err := e.Source(cmd)
 	if err != nil {
 		return nil, err
 	}
+	source.Client = client
 	e.loaded, err = input.Await(cmd.Context(), func() (*config.Config, error) { return config.Load(source) })
 	e.loadedFor = cmd
 	return e.loaded, err

@@ -75,7 +75,7 @@ topic of each target, and deletes that topic. The topic and its transactional id
 			if err := a.CheckOutput("table", "json", "csv"); err != nil {
 				return err
 			}
-			cfg, err := a.Load(cmd)
+			cfg, err := a.LoadAsService(cmd)
 			if err != nil {
 				return err
 			}

@@ -17,14 +17,14 @@ import (
 const passedOn = "Lockstep-Passed-On-By"
 
 // ToLeader has requests answered by the node that leads, which knows of all lanes, topics and groups. Without a leader
-// questions are answered with what this node knows, and orders are refused. A failover works through the state topic and needs no leader.
+// questions are answered with what this node knows, failovers run here, and other changes are refused.
 func (m *Member) ToLeader(own http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		leader := m.node.Leader().ID
 		switch {
 		case !strings.HasPrefix(r.URL.Path, "/api/"), strings.HasPrefix(r.URL.Path, "/api/v1/config"), leader == m.node.ID():
 			own.ServeHTTP(w, r)
-		case leader == "" && r.Method != http.MethodGet && !strings.HasSuffix(r.URL.Path, "/translate") && !strings.HasSuffix(r.URL.Path, "/failover"):
+		case leader == "" && needsLeader(r):
 			api.WriteError(w, &api.Error{Status: http.StatusServiceUnavailable, Code: api.CodeNotReady, Message: "the cluster has no leader now",
 				Hint: "lockstep cluster members shows the nodes; a majority of them must be up"})
 		case leader == "":
@@ -33,6 +33,12 @@ func (m *Member) ToLeader(own http.Handler) http.Handler {
 			m.passOn(w, r, leader, func(err error) { m.unanswered(w, r, leader, own, err) })
 		}
 	})
+}
+
+// needsLeader reports whether a request cannot be served without a quorum. A failover needs only the state topic, and the
+// outage that calls for it may have taken the other nodes too.
+func needsLeader(r *http.Request) bool {
+	return r.Method != http.MethodGet && !strings.HasSuffix(r.URL.Path, "/translate") && !strings.HasSuffix(r.URL.Path, "/failover")
 }
 
 // unanswered is what becomes of a request that the leader does not take. A question waits a moment for another leader, and is
