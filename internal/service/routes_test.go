@@ -70,7 +70,6 @@ func await[T any](t *testing.T, p *servicetest.Node, path string, done func(T) b
 }
 
 func TestOverview_WithoutALeaderIsUnknown(t *testing.T) {
-	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
 	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders", Partitions: 3})
