@@ -125,8 +125,9 @@ func (g *gate) identify(w http.ResponseWriter, r *http.Request, c *call) *Error 
 		c.caller = Caller{Role: rolePublic}
 		return nil
 	}
-	token, found := bearerToken(r), false
-	if c.caller, found = tokens.find(token); found {
+	token := bearerToken(r)
+	if caller, found := tokens.find(token); found {
+		c.caller = caller
 		return nil
 	}
 	const hint = `send it as "Authorization: Bearer TOKEN"; commands take --token-file`

@@ -27,13 +27,13 @@ func (i *idle) openConsole(ctx context.Context, c *child) error {
 		return err
 	}
 	start := time.Now()
-	for n := range idleWindow / consolePoll {
+	for elapsed := consolePoll; elapsed <= idleWindow; elapsed += consolePoll {
 		sent := time.Now()
 		if err := getOverview(ctx, addr, i.Lanes); err != nil {
 			return err
 		}
 		i.FirstPage = max(i.FirstPage, time.Since(sent).Seconds())
-		if err := pause(ctx, time.Until(start.Add((n+1)*consolePoll))); err != nil {
+		if err := pause(ctx, time.Until(start.Add(elapsed))); err != nil {
 			return err
 		}
 	}

@@ -39,12 +39,12 @@ func (b *nodeBackend) Overview(context.Context) ([]api.LinkOverview, time.Time, 
 	defer o.mu.Unlock()
 	if now := time.Now(); !now.Before(o.until) {
 		o.links = nil
-		var size time.Duration
+		size := 0
 		for _, r := range b.n.links.now() {
 			link := r.overview()
 			o.links, size = append(o.links, link), size+r.size(link.Link)
 		}
-		o.at, o.until = now, now.Add(min(size*overviewAgeEach, overviewAge))
+		o.at, o.until = now, now.Add(min(time.Duration(size)*overviewAgeEach, overviewAge))
 	}
 	return o.links, o.at, nil
 }
@@ -59,7 +59,7 @@ func (r *running) overview() api.LinkOverview {
 	if f.stop == nil { // after a failover, linkStatus has the verdict
 		a := &r.assessed
 		if state := r.stateText(o.Link); state != a.state || !now.Before(a.until) {
-			a.state, a.until = state, now.Add(min(r.size(o.Link)*assessmentAgeEach, assessmentAge))
+			a.state, a.until = state, now.Add(min(time.Duration(r.size(o.Link))*assessmentAgeEach, assessmentAge))
 			a.safety, a.verification = r.assess(s)
 		}
 		o.SafeToFailOver, o.Verification = a.safety, a.verification
@@ -73,12 +73,12 @@ func (r *running) overview() api.LinkOverview {
 	return o
 }
 
-// size counts a link's lanes and committed offsets, as a factor for durations.
-func (r *running) size(a api.Link) time.Duration {
+// size counts a link's lanes and committed offsets.
+func (r *running) size(a api.Link) int {
 	if r.link == nil {
 		return 0
 	}
-	return time.Duration(a.Lanes.Total + len(r.link.groups.Last().Rows))
+	return a.Lanes.Total + len(r.link.groups.Last().Rows)
 }
 
 // assessment is a result of running.assess.

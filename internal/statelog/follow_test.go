@@ -257,7 +257,9 @@ func TestFollow_OneFailingBrokerIsLoggedOnce(t *testing.T) {
 	put(t, l, Entry{Partition: 0, Key: "a", Value: []byte("v")}, Entry{Partition: 1, Key: "b", Value: []byte("v")})
 	barrier(t, l)
 	f.stop()
-	<-f.err
+	if err := <-f.err; !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
 	for _, line := range []string{"cannot be read completely", "can be read again"} {
 		if n := strings.Count(logged.String(), line); n != 1 {
 			t.Errorf("%q is logged %d times, want once:\n%s", line, n, &logged)

@@ -69,7 +69,7 @@ func Start(ctx context.Context, opts Options) (*Member, error) {
 		return nil, err
 	}
 	if c.Unsecured() {
-		opts.Log.Warn(config.UnsecuredWarning, "listen", c.Listen)
+		opts.Log.Warn("the peer port is not secured", "detail", config.UnsecuredWarning, "listen", c.Listen)
 	}
 	opts.Registry.MustRegister(m.node.Collector())
 	m.node.Lead(m.lead)

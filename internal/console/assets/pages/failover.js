@@ -93,7 +93,7 @@ export function showFailover(page) {
       link?.reason === 'split_brain' && notice('bad', h('strong', {}, 'split_brain'), advice(link)),
       requests > 0 && !open && notice('busy', 'Starting…'),
       current ? runView(current, actions(current)) : notStandby(link) && notice('plain', notStandby(link)));
-    if (current) announce(`Failover ${current.state}. ${current.plan.steps.find((step) => step.state === 'running')?.name ?? ''}`);
+    if (current) announce(`Failover ${current.state}. ${(open && current.plan.steps.find((step) => step.state === 'running')?.name) || ''}`);
     const others = runs.filter((run) => run !== current);
     patch(earlier, others.length > 0 && card('Earlier runs', runTable(others)));
 
