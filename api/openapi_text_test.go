@@ -84,7 +84,7 @@ func routeTexts() map[string]routeText {
 			description: "With the active configuration, and the nodes if there are several."},
 		"GET" + v1 + "/overview": {id: "getOverview", summary: "Show all links with their traffic and worst lanes", responses: returns[Overview](),
 			description: "Made for polling every two seconds. Small links are always current. With 10,000 lanes, the response may be 2 s old, and " +
-				"`safe_to_fail_over` and `verification` 10 s unless a state has changed."},
+				"`safe_to_fail_over` and `verification` 30 s unless a state has changed."},
 		"GET" + link: {id: "getLink", summary: "Show one link", responses: returns[LinkStatus](), description: "Its state, failover verdict and lag."},
 
 		"GET" + link + "/lanes": {id: "listLanes", summary: "List lanes", responses: returns[Lanes](), description: "The lanes of all nodes, with offsets and lag.",

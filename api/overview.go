@@ -10,7 +10,7 @@ import (
 type Overview struct {
 	Schema int `json:"schema"`
 	// At is when the links were read. With very many lanes, that is up to two seconds before the request, and
-	// safe_to_fail_over and verification are up to ten seconds old, unless a state has changed.
+	// safe_to_fail_over and verification are up to 30 seconds old, unless a state has changed.
 	At      time.Time      `json:"at"`
 	Links   []LinkOverview `json:"links"`
 	Config  *ConfigStatus  `json:"config,omitempty"`

@@ -250,6 +250,20 @@ func (v *View) Lanes() []model.Lane {
 	return out
 }
 
+// SealedLanes returns those of Lanes that have a seal, in order.
+func (v *View) SealedLanes() []model.Lane {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	var out []model.Lane
+	for l := range v.seals {
+		if s := v.lanes[l]; s != nil && s.started() {
+			out = append(out, l)
+		}
+	}
+	slices.SortFunc(out, model.Lane.Compare)
+	return out
+}
+
 // Translate translates a source offset of a lane by the newest picture. It reports false for an unknown lane.
 func (v *View) Translate(l model.Lane, src int64) (Translation, bool) {
 	m := v.offsets(l)

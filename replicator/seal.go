@@ -118,11 +118,10 @@ func (m *Manager) sealWay() term.Way {
 	return w
 }
 
-// SealWay is how a link seals, as its newest seal says that was confirmed, or that was not allowed: the ways must not be mixed. It goes through all lanes, and so
-// is asked once.
+// SealWay is how a link seals, as its newest seal says that was confirmed, or that was not allowed: the ways must not be mixed.
 func SealWay(view *offsetsync.View) term.Way {
 	newest, way := uint64(0), term.WayUnknown
-	for _, id := range view.Lanes() {
+	for _, id := range view.SealedLanes() {
 		for _, s := range view.Seals(id) {
 			if (s.Confirmed || s.Way == string(term.WayNone)) && s.Term.N >= newest {
 				newest, way = s.Term.N, term.Way(s.Way)

@@ -29,7 +29,10 @@ type LinkStatus struct {
 }
 
 // Status returns the present state of the link and of all its lanes, in order.
-func (m *Manager) Status() LinkStatus {
+func (m *Manager) Status() LinkStatus { return m.StatusInto(nil) }
+
+// StatusInto is Status for a caller that polls: the result's Lanes overwrite buffer, if it is large enough.
+func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 	if b := m.Standby(); b != nil {
 		return LinkStatus{Link: m.opt.Link, Owner: b.Owner, Seal: m.sealWay(), Batches: map[string]int64{}, Reason: model.ReasonSuperseded, Since: b.Since,
 			Detail: fmt.Sprintf("standing by: instance %s owns the link since %s", b.Owner, b.Claimed.UTC().Format(time.RFC3339)),
@@ -45,14 +48,20 @@ func (m *Manager) Status() LinkStatus {
 	}
 	s.Remedy = model.Remedy(s.Reason, model.Lane{Link: m.opt.Link})
 	lanes := m.all()
-	s.Lanes = slices.Grow(s.Lanes, len(lanes))
+	s.Lanes = slices.Grow(buffer[:0], len(lanes))
+	var forms [formCount]int64
 	for _, l := range lanes {
 		ls := l.status(now)
 		if p, ok := held.of(l.id.Topic); ok && ls.Reason == model.ReasonPaused {
 			ls.Remedy = resumes(p, l.id)
 		}
 		s.Lanes = append(s.Lanes, ls)
-		l.countForms(s.Batches)
+		l.countForms(&forms)
+	}
+	for f := range formCount {
+		if len(lanes) > 0 {
+			s.Batches[f.String()] = forms[f]
+		}
 	}
 	return s
 }
@@ -84,11 +93,11 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 	return s
 }
 
-func (l *lane) countForms(into map[string]int64) {
+func (l *lane) countForms(into *[formCount]int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for f := range formCount {
-		into[f.String()] += l.landing.forms[f]
+		into[f] += l.landing.forms[f]
 	}
 }
 

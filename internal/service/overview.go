@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"time"
+	"weak"
 
 	"lockstep/api"
 	"lockstep/internal/model"
@@ -20,7 +21,7 @@ const (
 	// overviewAge is less than the interval of a console, so several consoles cost about as much as one.
 	overviewAge, overviewAgeEach = 1800 * time.Millisecond, 200 * time.Microsecond
 	// An assessment is made again sooner if the link's state changes.
-	assessmentAge, assessmentAgeEach = 10 * time.Second, time.Millisecond
+	assessmentAge, assessmentAgeEach = 30 * time.Second, 3 * time.Millisecond
 )
 
 // overviews holds the latest overview. Nothing is computed unless one is requested.
@@ -28,6 +29,23 @@ type overviews struct {
 	mu        sync.Mutex // guards the fields below, and running.traffic and running.assessed
 	links     []api.LinkOverview
 	at, until time.Time
+	buffers   weak.Pointer[laneBuffers]
+}
+
+// laneBuffers are reused from one overview to the next, until a garbage collection frees them. With many lanes, new lists for
+// each poll would cause collections that cost more than the overview.
+type laneBuffers struct {
+	own   []model.LaneStatus
+	shown []api.Lane
+}
+
+func (o *overviews) laneBuffers() *laneBuffers {
+	b := o.buffers.Value()
+	if b == nil {
+		b = new(laneBuffers)
+		o.buffers = weak.Make(b)
+	}
+	return b
 }
 
 var _ api.OverviewReader = (*nodeBackend)(nil)
@@ -41,7 +59,7 @@ func (b *nodeBackend) Overview(context.Context) ([]api.LinkOverview, time.Time, 
 		o.links = nil
 		size := 0
 		for _, r := range b.n.links.now() {
-			link := r.overview()
+			link := r.overview(o.laneBuffers())
 			o.links, size = append(o.links, link), size+r.size(link.Link)
 		}
 		o.at, o.until = now, now.Add(min(time.Duration(size)*overviewAgeEach, overviewAge))
@@ -49,13 +67,16 @@ func (b *nodeBackend) Overview(context.Context) ([]api.LinkOverview, time.Time, 
 	return o.links, o.at, nil
 }
 
-func (r *running) overview() api.LinkOverview {
-	s, now := r.ownStatus(), time.Now()
+func (r *running) overview(b *laneBuffers) api.LinkOverview {
+	s, now := r.ownStatusInto(b.own), time.Now()
+	if cap(s.Lanes) > cap(b.own) {
+		b.own = s.Lanes
+	}
 	own := model.SumCopied(s.Lanes, now)
 	s = r.withOthers(s)
-	lanes := apiview.Lanes(s.Lanes)
-	f := r.facts(s, lanes)
-	o := api.LinkOverview{Link: linkStatus(f), WorstLanes: r.withActions(api.WorstLanes(lanes))}
+	b.shown = apiview.AppendLanes(b.shown[:0], s.Lanes)
+	f := r.facts(s, b.shown)
+	o := api.LinkOverview{Link: linkStatus(f), WorstLanes: r.withActions(api.WorstLanes(b.shown))}
 	if f.stop == nil { // after a failover, linkStatus has the verdict
 		a := &r.assessed
 		if state := r.stateText(o.Link); state != a.state || !now.Before(a.until) {

@@ -123,10 +123,12 @@ func (r *running) facts(s replicator.LinkStatus, lanes []api.Lane) linkFacts {
 
 // ownStatus returns the link's figures with the lanes of this node. Those of a link that has ended copy nothing, whatever they
 // did last.
-func (r *running) ownStatus() (s replicator.LinkStatus) {
+func (r *running) ownStatus() replicator.LinkStatus { return r.ownStatusInto(nil) }
+
+func (r *running) ownStatusInto(buffer []model.LaneStatus) (s replicator.LinkStatus) {
 	s.Link = r.cfg.Name
 	if r.link != nil {
-		s = r.link.manager.Status()
+		s = r.link.manager.StatusInto(buffer)
 	}
 	if r.link != nil && slices.ContainsFunc(r.link.lacking(), kafka.Lack.NoSeal) {
 		s.Seal = term.WayNone // known before the first seal is needed

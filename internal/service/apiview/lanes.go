@@ -1,6 +1,8 @@
 package apiview
 
 import (
+	"slices"
+
 	"lockstep/api"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -8,9 +10,14 @@ import (
 
 // Lanes returns the API's form of lanes.
 func Lanes(ss []model.LaneStatus) []api.Lane {
-	out := make([]api.Lane, len(ss))
-	for i, s := range ss {
-		out[i] = api.NewLane(s)
+	return AppendLanes(make([]api.Lane, 0, len(ss)), ss)
+}
+
+// AppendLanes appends the API's form of lanes to out.
+func AppendLanes(out []api.Lane, ss []model.LaneStatus) []api.Lane {
+	out = slices.Grow(out, len(ss))
+	for i := range ss {
+		out = append(out, api.NewLane(ss[i]))
 	}
 	return out
 }

@@ -121,22 +121,29 @@ func (r *laneCache) lanes(link string, now time.Time) []model.LaneStatus {
 // merge is lanes with the given statuses for the lanes of this node.
 func (r *laneCache) merge(link string, here []model.LaneStatus, now time.Time) []model.LaneStatus {
 	v, _ := r.node.View()
-	own := make(map[model.Lane]model.LaneStatus)
-	for _, l := range here {
-		own[l.Lane] = l
+	own := make(map[model.Lane]*model.LaneStatus, len(here))
+	for i := range here {
+		own[here[i].Lane] = &here[i]
 	}
 	r.mu.Lock()
 	told := maps.Clone(r.told[link])
 	r.mu.Unlock()
-	var out []model.LaneStatus
+	n := len(here)
+	for _, t := range told {
+		n += len(t.lanes)
+	}
+	out := slices.Grow([]model.LaneStatus(nil), n)
 	v.Each(func(id model.Lane, t *cluster.Topic, l cluster.Lane) {
 		if id.Link != link || !l.Offered {
 			return
 		}
-		s, ok := own[id]
+		var s model.LaneStatus
+		ok := false
 		if l.Owner != r.node.ID() {
 			s, ok = told[l.Owner].lanes[id]
 			ok = ok && now.Sub(told[l.Owner].at) < staleAfter
+		} else if mine := own[id]; mine != nil {
+			s, ok = *mine, true
 		}
 		if !ok || s.State == model.StateClosed {
 			s = unheard(id, t, l)
