@@ -55,17 +55,18 @@ $(NFPM):
 	@mv $(CACHE)/bin/nfpm $@
 
 # The gate. It leaves out the tests that call kafkatest.Long. Simulations and bulk data run without the race detector,
-# which makes them ten times slower and has little concurrency to check there. The tests in e2e and releasetest build
-# lockstep themselves, which go test's cache cannot see.
-NO_RACE := ^Test(World_|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|Backlog_HasTheStatedShape|Property_(OneFault|Compacted))
+# which makes them ten times slower and has little concurrency to check there. The tests in e2e, releasetest and deploytest build
+# lockstep themselves, which go test's cache cannot see. The other PLAIN_PACKAGES parse files and start no goroutines.
+NO_RACE := ^Test(World_|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|Backlog_HasTheStatedShape|ParseRows_Limits|Secret_(Rotates|Mismatch)|Property_(OneFault|Compacted))
 NO_RACE_PACKAGES := ./replicator ./cluster ./checkpoint ./checkpoint/reset ./bench ./verify
+PLAIN_PACKAGES := e2e internal/releasetest internal/deploytest internal/repotest internal/mm2config config
 GATE = go test -vet=off -p $(TEST_P) -timeout 10m $(TESTFLAGS)
 # Property tests draw the same cases each time, so that the gate judges the change. RAPID_SEED=0 draws other ones.
 test: export RAPID_SEED ?= 1
 test: check $(KUBECONFORM)
 	$(GATE) -run '$(NO_RACE)' -skip "$$(go run ./internal/testlist long)" $(NO_RACE_PACKAGES)
-	CGO_ENABLED=1 $(GATE) -race -skip "$(NO_RACE)|$$(go run ./internal/testlist long)" $$(go list ./... | grep -Ev '/(e2e|releasetest)$$')
-	$(GATE) -count=1 -skip "$$(go run ./internal/testlist long)" ./e2e ./internal/releasetest
+	CGO_ENABLED=1 $(GATE) -race -skip "$(NO_RACE)|$$(go run ./internal/testlist long)" $$(go list ./... | grep -vxF $(PLAIN_PACKAGES:%=-e lockstep/%))
+	$(GATE) -count=1 -skip "$$(go run ./internal/testlist long)" $(PLAIN_PACKAGES:%=./%)
 
 # What the gate leaves out: the long tests, the Kafka 3.9.1 half of the others, and a few scenarios with a lockstep built
 # with the race detector. RUN=pattern selects tests by name, without those scenarios.
