@@ -22,7 +22,7 @@ type intent struct {
 	by        *string // the body's field that is stored with the change; nil if it has none
 }
 
-// intentReader returns the intent of a body, and the body to go on with, in which "by" names the caller's token.
+// intentReader returns the intent of a body, and the body to pass on, in which "by" names the caller's token.
 type intentReader func(body []byte, c Caller) (intent, []byte, *Error)
 
 // intentOf makes the intentReader for bodies of type T. hint shows a valid body.

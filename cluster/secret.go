@@ -19,7 +19,7 @@ import (
 // Nodes of all versions must derive the same key and protocol name from a secret, so these never change.
 const (
 	secretSalt = "lockstep cluster.secret v1"
-	// secretRounds makes guessing slow: whoever records a handshake can test guesses offline.
+	// secretRounds makes guessing slow: a recorded handshake allows testing guesses offline.
 	secretRounds   = 600_000
 	secretProtocol = "lockstep-secret/"
 )
