@@ -179,7 +179,7 @@ func TestTrio_SecuredAPI(t *testing.T) {
 		_, text := c.send(follower, tokenOf("admin"), http.MethodGet, "/api/v1/cluster", "")
 		return strings.Contains(text, `"leader":""`), text
 	})
-	code, text := c.send(follower, tokenOf("admin"), http.MethodPost, path+"/failover", `{"force":true,"by":"somebody"}`)
+	code, text := c.send(follower, tokenOf("admin"), http.MethodPost, path+"/failover", `{"force":true,"by":"the-viewer"}`)
 	if code != http.StatusOK || !strings.Contains(text, `"by":"the-admin"`) || !strings.Contains(text, `"state":"done","by"`) {
 		t.Errorf("failover without a quorum: %d %s", code, text)
 	}
