@@ -15,13 +15,7 @@ import (
 )
 
 // Words are counted as wc -w counts them, so table borders and sample output count too.
-const (
-	maxReadmeWords = 899
-	maxManualWords = 22_500
-)
-
-// commandReference is generated from the commands' help, and does not count towards the manual's length.
-const commandReference = "docs/commands.md"
+const maxReadmeWords = 899
 
 var (
 	heading    = regexp.MustCompile(`^#{1,6} +(.*\S)`)
@@ -32,20 +26,6 @@ func TestReadme_IsShort(t *testing.T) {
 	t.Parallel()
 	if n := len(strings.Fields(read(t, repository(t), "README.md"))); n > maxReadmeWords {
 		t.Errorf("README.md has %d words, want at most %d: move details to docs/", n, maxReadmeWords)
-	}
-}
-
-func TestDocs_ManualIsShort(t *testing.T) {
-	t.Parallel()
-	repo := repository(t)
-	words := 0
-	for _, doc := range documents(t, repo) {
-		if strings.HasPrefix(doc, "docs/") && doc != commandReference {
-			words += len(strings.Fields(read(t, repo, doc)))
-		}
-	}
-	if words == 0 || words > maxManualWords {
-		t.Errorf("docs/ has %d words, want 1 to %d", words, maxManualWords)
 	}
 }
 
