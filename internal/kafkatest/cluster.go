@@ -147,6 +147,9 @@ func (c *Cluster) prepare() error {
 		if err := n.format(c.in, c.id); err != nil {
 			return err
 		}
+		if err := c.proxyControllers(n); err != nil {
+			return err
+		}
 		if err := n.writeConfig(c.properties(n)); err != nil {
 			return err
 		}
@@ -179,6 +182,9 @@ func (c *Cluster) close() {
 			}
 			if n.proxy != nil {
 				n.proxy.Close()
+			}
+			for _, p := range n.controllers {
+				p.Close()
 			}
 			freePorts(n.ports)
 		}

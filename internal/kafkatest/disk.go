@@ -100,12 +100,7 @@ func (c *Cluster) Wipe(t testing.TB) {
 	}
 	c.id = newUUID()
 	for _, n := range c.nodes {
-		if err := os.RemoveAll(n.dataDir()); err != nil {
-			t.Fatalf("wipe node %d: %v", n.id, err)
-		}
-		if err := n.format(c.in, c.id); err != nil {
-			t.Fatalf("wipe node %d: %v", n.id, err)
-		}
+		c.EmptyDisk(t, n.id)
 		if err := n.start(c.in, c.opts.HeapMB); err != nil {
 			t.Fatalf("wipe node %d: %v", n.id, err)
 		}
@@ -119,3 +114,18 @@ func (c *Cluster) Wipe(t testing.TB) {
 
 // DataDir returns the directory with a node's partitions and metadata log.
 func (c *Cluster) DataDir(node int32) string { return c.node(node).dataDir() }
+
+// EmptyDisk replaces the disk of a node that was killed or stopped with a newly formatted one. Restart brings it back.
+func (c *Cluster) EmptyDisk(t testing.TB, node int32) {
+	t.Helper()
+	n := c.node(node)
+	if !n.proc.exited() {
+		t.Fatalf("empty the disk of node %d: it still runs", node)
+	}
+	if err := os.RemoveAll(n.dataDir()); err != nil {
+		t.Fatalf("empty the disk of node %d: %v", node, err)
+	}
+	if err := n.format(c.in, c.id); err != nil {
+		t.Fatalf("empty the disk of node %d: %v", node, err)
+	}
+}

@@ -17,7 +17,9 @@ type node struct {
 	ports []port
 	proxy *Proxy // nil unless Options.Proxied
 	proc  *process
-	away  atomic.Bool // a test ended or froze it
+	away  atomic.Bool // a test ended it, froze it or cut it off
+
+	controllers map[int32]*Proxy // to the other nodes' controllers; nil unless Options.ControllerProxies
 }
 
 func (n *node) dataDir() string { return filepath.Join(n.dir, "data") }
@@ -46,6 +48,9 @@ func (n *node) format(in *install, clusterID string) error {
 // start runs the broker's process; it does not wait until the broker answers.
 func (n *node) start(in *install, heapMB int) error {
 	argv := append([]string{in.java}, in.jvmFlags(n.dir, heapMB)...)
+	if n.controllers != nil {
+		argv = append(argv, "-Djdk.net.hosts.file="+n.hostsFile())
+	}
 	argv = append(argv, "-cp", in.classPath(), "kafka.Kafka", n.conf())
 	p, err := startProcess(n.logFile(), argv...)
 	if err != nil {

@@ -25,6 +25,13 @@ func (c *Cluster) properties(n *node) string {
 	if onZooKeeper(c.opts.Version) {
 		c.useZooKeeper(n, p)
 	}
+	if c.opts.Racks {
+		p["broker.rack"] = Rack(n.id)
+		p["replica.selector.class"] = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
+	}
+	if c.opts.ControllerProxies {
+		p["advertised.listeners"] += ",CONTROLLER://" + c.controllerAddress(n)
+	}
 	maps.Copy(p, c.opts.Properties)
 	var b strings.Builder
 	for _, k := range slices.Sorted(maps.Keys(p)) {
@@ -33,11 +40,14 @@ func (c *Cluster) properties(n *node) string {
 	return b.String()
 }
 
+// Rack returns a node's rack with Options.Racks.
+func Rack(node int32) string { return "rack-" + strconv.Itoa(int(node)) }
+
 // identity holds who the node is and where it and the others listen.
 func (c *Cluster) identity(n *node) map[string]string {
 	var voters []string
 	for _, m := range c.nodes {
-		voters = append(voters, fmt.Sprintf("%d@%s", m.id, m.ports[listenController].addr()))
+		voters = append(voters, fmt.Sprintf("%d@%s", m.id, c.controllerAddress(m)))
 	}
 	client, internal := n.ports[listenClient].addr(), n.ports[listenInternal].addr()
 	advertised := client

@@ -44,8 +44,10 @@ func NewProxy(t testing.TB, upstream string) *Proxy {
 	return p
 }
 
-func newProxy(upstream string) (*Proxy, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+func newProxy(upstream string) (*Proxy, error) { return newProxyAt("127.0.0.1:0", upstream) }
+
+func newProxyAt(address, upstream string) (*Proxy, error) {
+	l, err := net.Listen("tcp", address)
 	if err != nil {
 		return nil, err
 	}
