@@ -1,4 +1,4 @@
-# Targets: build install uninstall dist test e2e model lint fmt bench demo fuzz cover clean.
+# Targets: build install uninstall dist test e2e soak model lint fmt bench demo fuzz cover clean.
 # `make test` is what to run before a change is proposed.
 
 SHELL := /usr/bin/env bash
@@ -32,7 +32,7 @@ export PATH := $(dir $(KUBECONFORM)):$(PATH):$(CACHE)/bin
 
 GOFILES = $(shell find . -name .cache -prune -o -name '*.go' -print)
 
-.PHONY: build install uninstall dist test e2e model check fmt fmt-check vet lint bench demo fuzz cover clean
+.PHONY: build install uninstall dist test e2e soak model check fmt fmt-check vet lint bench demo fuzz cover clean
 
 build bin/lockstep: go.mod go.sum $(GOFILES)
 	@command -v go >/dev/null || { echo "Go is not in PATH. Install Go 1.26 or newer. With sudo, run make build first."; exit 1; }
@@ -69,14 +69,25 @@ test: check $(KUBECONFORM)
 	$(GATE) -count=1 -skip "$$(go run ./internal/testlist long)" $(PLAIN_PACKAGES:%=./%)
 
 # What the gate leaves out: the long tests, the Kafka 3.9.1 half of the others, and a few scenarios with a lockstep built
-# with the race detector. RUN=pattern selects tests by name, without those scenarios.
+# with the race detector. PART='name ...' selects parts of internal/testlist/parts.go, and RUN=pattern tests by name.
+PART ?=
 RUN ?=
-RACE_SCENARIOS := ^Test(Kill_AtEachFailPoint|Copy_TransactionsInterleaved|Groups_StandAtTheSameRecord|Orders_SkipARecord|Reload_RefusedLinkStopsAlone|Trio_SharesAndOutlivesAWorker|Failover_SourceGone)$$
 e2e: $(KUBECONFORM)
-	@selection=$$(go run ./internal/testlist e2e '$(value RUN)'); status=0; export LOCKSTEP_E2E=1; \
-	go test -vet=off -p $(TEST_P) -count=1 -timeout 90m $(TESTFLAGS) $$selection || status=1; \
-	$(if $(RUN),,LOCKSTEP_RACE=1 go test -vet=off -count=1 $(TESTFLAGS) -run '$(RACE_SCENARIOS)' ./e2e || status=1;) \
-	exit $$status
+	@parts=$$(go run ./internal/testlist e2e '$(PART)' '$(value RUN)'); status=0; summary=; export LOCKSTEP_E2E=1; \
+	while read -r -u 3 part selection; do \
+		echo "== part $$part"; SECONDS=0; result=passed; race=$${LOCKSTEP_RACE:-}; [[ $$part != race ]] || race=1; \
+		LOCKSTEP_RACE=$$race go test -vet=off -p $(TEST_P) -count=1 -timeout 40m $(TESTFLAGS) $$selection || { status=1; result=FAILED; }; \
+		line="== part $$part $$result in $$((SECONDS / 60)) min $$((SECONDS % 60)) s"; echo "$$line"; summary+=$$'\n'$$line; \
+	done 3<<<"$$parts"; \
+	[[ $$parts != *$$'\n'* ]] || echo "$$summary"; exit $$status
+
+# Three nodes between three-broker clusters, under random faults that SEED determines. RACK=1 has them fetch from followers.
+SEED ?= 1
+MINUTES ?= 6
+RACK ?=
+soak:
+	LOCKSTEP_E2E=1 LOCKSTEP_SOAK_SEED='$(SEED)' LOCKSTEP_SOAK_MINUTES='$(MINUTES)' LOCKSTEP_SOAK_RACK='$(RACK)' \
+		go test -vet=off -v -count=1 -timeout $$(($(MINUTES) + 30))m $(TESTFLAGS) -run '^TestSoak_Seed$$' ./e2e
 
 # All runs of the copy plane's model, of which make e2e has the first ones.
 model:

@@ -1,9 +1,10 @@
 // Command testlist tells the Makefile which tests belong to `make e2e`. It reads the test files below the current
 // directory.
 //
-//	testlist long          prints a pattern for the tests that call kafkatest.Long
-//	testlist e2e PATTERN   prints flags and packages for go test that select, among the tests that match PATTERN,
-//	                       the long ones, and the Kafka 3 half of those that `make test` runs on Kafka 4
+//	testlist long                prints a pattern for the tests that call kafkatest.Long
+//	testlist e2e PARTS PATTERN   prints a line for each of the parts: its name, and flags and packages for go test. They select
+//	                             its long tests, and the Kafka 3 half of those that `make test` runs on Kafka 4. An empty
+//	                             PARTS or PATTERN means all.
 package main
 
 import (
@@ -22,7 +23,7 @@ import (
 )
 
 func main() {
-	out, err := run(os.DirFS("."), os.Args[1:])
+	out, err := run(os.DirFS("."), parts(), os.Args[1:])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "testlist:", err)
 		os.Exit(1)
@@ -30,37 +31,59 @@ func main() {
 	fmt.Fprintln(os.Stdout, out)
 }
 
-func run(repo fs.FS, args []string) (string, error) {
+func run(repo fs.FS, parts []part, args []string) (string, error) {
 	tests, err := findTests(repo)
 	switch {
 	case err != nil:
 		return "", err
 	case len(args) == 1 && args[0] == "long":
 		return pattern(tests, func(t test) bool { return t.long }), nil
-	case len(args) == 2 && args[0] == "e2e":
-		return e2eArgs(tests, args[1])
+	case len(args) == 3 && args[0] == "e2e":
+		return e2eLines(tests, parts, args[1], args[2])
 	default:
-		return "", errors.New("usage: testlist long | testlist e2e PATTERN")
+		return "", errors.New("usage: testlist long | testlist e2e PARTS PATTERN")
 	}
 }
 
-func e2eArgs(tests []test, match string) (string, error) {
+// e2eLines leaves out parts without a matching test. With a pattern, the race part runs only if it is named.
+func e2eLines(tests []test, parts []part, names, match string) (string, error) {
 	wanted, err := regexp.Compile(match)
 	if err != nil {
 		return "", err
 	}
-	selected := func(t test) bool { return (t.long || t.versioned) && wanted.MatchString(t.name) }
+	chosen, err := named(parts, names)
+	if err != nil {
+		return "", err
+	}
+	assigned, err := assign(tests, parts)
+	if err != nil {
+		return "", err
+	}
+	if names == "" && match != "" {
+		delete(assigned, racePart)
+	}
+	var lines []string
+	for _, p := range chosen {
+		selected := slices.DeleteFunc(assigned[p.name], func(t test) bool { return !wanted.MatchString(t.name) })
+		if len(selected) > 0 {
+			lines = append(lines, p.name+" "+goTestArgs(selected))
+		}
+		delete(assigned, p.name) // a part that is named twice runs once
+	}
+	if len(lines) == 0 {
+		return "", fmt.Errorf("no test of make e2e matches PART=%q RUN=%q", names, match)
+	}
+	return strings.Join(lines, "\n"), nil
+}
+
+func goTestArgs(tests []test) string {
 	packages := map[string]bool{}
 	for _, t := range tests {
-		if selected(t) {
-			packages["./"+t.dir] = true
-		}
+		packages["./"+t.dir] = true
 	}
-	if len(packages) == 0 {
-		return "", fmt.Errorf("no test of make e2e matches %q", match)
-	}
-	gateRunsKafka4 := pattern(tests, func(t test) bool { return selected(t) && !t.long })
-	return fmt.Sprintf(`-run %s -skip %s/^4\. %s`, pattern(tests, selected), gateRunsKafka4, strings.Join(slices.Sorted(maps.Keys(packages)), " ")), nil
+	all := pattern(tests, func(test) bool { return true })
+	gateRunsKafka4 := pattern(tests, func(t test) bool { return t.versioned && !t.long })
+	return fmt.Sprintf(`-run %s -skip %s/^4\. %s`, all, gateRunsKafka4, strings.Join(slices.Sorted(maps.Keys(packages)), " "))
 }
 
 // pattern matches exactly the names of the tests that keep accepts.
