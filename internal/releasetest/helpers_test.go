@@ -15,6 +15,9 @@ const root = "../.."
 // released returns the path of a file that the released commit made.
 func released(name string) string { return filepath.Join("testdata", "released", name) }
 
+// storedBy returns the path of the archive with what a release stored.
+func storedBy(commit string) string { return filepath.Join("testdata", "stored", commit[:7]+".zip") }
+
 // updating reports whether the files of the released commit are to be made again.
 func updating() bool { return os.Getenv("UPDATE_RELEASED") != "" }
 

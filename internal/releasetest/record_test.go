@@ -33,9 +33,8 @@ const (
 	byteRate  = 1048576
 )
 
-// The files in stored.zip. Each node's data directory is there too, under the node's name.
+// The files in a release's archive. Each node's data directory is there too, under the node's name.
 const (
-	storedFile   = "stored.zip"
 	stateFile    = "state.json"  // []stateRecord
 	copiesFile   = "copies.json" // []copied
 	snapshotsDir = "snapshots"
@@ -63,7 +62,7 @@ type copied struct {
 type recording struct {
 	t        *testing.T
 	program  string
-	dir, out string // the working directory, and the one that becomes stored.zip
+	dir, out string // the working directory, and the one that becomes the archive
 	src, dst *kafkatest.Fake
 	nodes    []*exec.Cmd
 }
@@ -92,16 +91,17 @@ func record(t *testing.T) {
 		check(t, os.CopyFS(filepath.Join(r.out, node), os.DirFS(filepath.Join(r.dir, node))))
 	}
 	check(t, os.CopyFS(filepath.Join(r.out, snapshotsDir), os.DirFS(filepath.Join(r.dir, snapshotsDir))))
-	r.saveCopies()
+	r.saveCopies(copiesFile, copied{Topic: orders}, copied{Topic: orders, Partition: 1}, copied{Topic: audit})
 	r.src.Close()
 	r.lockstep("failover", "run", link, "--yes", "--force")
-	r.saveState()
+	saveJSON(t, filepath.Join(r.out, stateFile), readState(t, r.dst, link))
+	recordFeatures(t, r.program, r.out)
 
 	var b bytes.Buffer
 	w := zip.NewWriter(&b)
 	check(t, w.AddFS(os.DirFS(r.out)))
 	check(t, w.Close())
-	writeFile(t, released(storedFile), b.Bytes())
+	writeFile(t, storedBy(Commit), b.Bytes())
 }
 
 func (r *recording) fillSource() {
@@ -173,14 +173,17 @@ func (r *recording) await(text string, times int, args ...string) {
 	})
 }
 
+func (r *recording) startNode(node string, flags ...string) {
+	cmd := command(r.t, r.dir, r.program, append([]string{"run", "-c", node + ".yaml"}, flags...)...)
+	cmd.Stderr = r.t.Output()
+	check(r.t, cmd.Start())
+	r.t.Cleanup(func() { _ = cmd.Wait() }) // after a failure: the test's context has killed it
+	r.nodes = append(r.nodes, cmd)
+}
+
 func (r *recording) start() {
-	r.nodes = nil
 	for _, node := range nodeNames() {
-		cmd := command(r.t, r.dir, r.program, "run", "-c", node+".yaml")
-		cmd.Stderr = r.t.Output()
-		check(r.t, cmd.Start())
-		r.t.Cleanup(func() { _ = cmd.Wait() }) // after a failure: the test's context has killed it
-		r.nodes = append(r.nodes, cmd)
+		r.startNode(node)
 	}
 	r.await("alive", 3, "cluster", "members", "-o", "csv")
 	r.await("copying", 3, "lanes", "list", "-o", "csv")
@@ -192,6 +195,7 @@ func (r *recording) stop() {
 		check(r.t, cmd.Process.Signal(syscall.SIGTERM))
 		check(r.t, cmd.Wait())
 	}
+	r.nodes = nil
 }
 
 // restoreCluster restarts the nodes from a backup. That gives each a Raft snapshot, which otherwise takes ten minutes.
@@ -222,9 +226,9 @@ func (r *recording) makeGap() {
 	})
 }
 
-func (r *recording) saveCopies() {
+func (r *recording) saveCopies(file string, partitions ...copied) {
 	var all []copied
-	for _, c := range []copied{{Topic: orders}, {Topic: orders, Partition: 1}, {Topic: audit}} {
+	for _, c := range partitions {
 		copies := kafkatest.Read(r.t, r.dst, c.Topic, c.Partition, true)
 		for _, src := range kafkatest.Read(r.t, r.src, c.Topic, c.Partition, true) {
 			i := slices.IndexFunc(copies, func(dst *kgo.Record) bool { return bytes.Equal(dst.Value, src.Value) })
@@ -235,17 +239,17 @@ func (r *recording) saveCopies() {
 			all = append(all, c)
 		}
 	}
-	saveJSON(r.t, filepath.Join(r.out, copiesFile), all)
+	saveJSON(r.t, filepath.Join(r.out, file), all)
 }
 
-func (r *recording) saveState() {
-	var all []stateRecord
+func readState(t *testing.T, dst *kafkatest.Fake, link string) (all []stateRecord) {
+	t.Helper()
 	for p := range int32(statelog.Partitions) {
-		for _, rec := range kafkatest.Read(r.t, r.dst, statelog.Topic(link), p, false) {
+		for _, rec := range kafkatest.Read(t, dst, statelog.Topic(link), p, false) {
 			all = append(all, stateRecord{p, rec.Timestamp.UTC(), string(rec.Key), rec.Value})
 		}
 	}
-	saveJSON(r.t, filepath.Join(r.out, stateFile), all)
+	return all
 }
 
 func saveJSON[T any](t *testing.T, file string, list []T) {

@@ -1,8 +1,9 @@
 // Package releasetest checks that this tree stays compatible with the released commit: its commands, flags, configuration
 // keys, routes, JSON fields, metrics, state names and exported Go names still exist, and what it stored still opens.
 //
-// The tests compare with files in testdata/released, so they need no git history. Those files are made by the released
-// commit's own code, never by this tree's. To make them again, or after changing [Commit], run in a full clone:
+// The tests compare with files in testdata/released and testdata/stored, so they need no git history. Those files are made by a
+// released commit's own code, never by this tree's. What older releases stored stays in testdata/stored. To make
+// those of the newest release again, or after changing [Commit], run in a full clone:
 //
 //	UPDATE_RELEASED=1 go test -count=1 ./internal/releasetest
 package releasetest
@@ -16,7 +17,7 @@ import (
 )
 
 // Commit is the newest release.
-const Commit = "6d1c006a6fc56e7f3454b5b09068785fed6cc1e1"
+const Commit = "88a1d64afc358b26b3b5105e823f5d29c5d046d1"
 
 // Export writes the files of [Commit] from the git repository at root into dir, which must exist.
 func Export(ctx context.Context, root, dir string) error {

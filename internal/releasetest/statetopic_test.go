@@ -1,7 +1,6 @@
 package releasetest
 
 import (
-	"context"
 	"encoding/json"
 	"log/slog"
 	"maps"
@@ -23,15 +22,17 @@ import (
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
 	"lockstep/topicsync/acl"
+	"lockstep/topicsync/claims"
 	"lockstep/topicsync/configs"
 	"lockstep/topicsync/drift"
 	"lockstep/topicsync/quota"
+	"lockstep/verify"
 )
 
 func testStateTopic(t *testing.T, dir string) {
 	src, dst := kafkatest.FakePair(t)
 	records := loadJSON[stateRecord](t, filepath.Join(dir, stateFile))
-	log := restoreStateTopic(t, dst, records)
+	log := restoreStateTopic(t, dst, link, records)
 	undo, err := reset.ReadKept(t.Context(), log)
 	check(t, err)
 	if len(undo) != 1 || !undo[0].Whole || len(undo[0].Positions) != 2 || undo[0].Positions[1].Became != 3 {
@@ -42,10 +43,11 @@ func testStateTopic(t *testing.T, dir string) {
 	bases, history := checkpoint.NewBases(view, log), checkpoint.NewHistory(view, log)
 	topics, acls, quotas := configs.NewJournal(view, log), acl.NewJournal(view, log), quota.NewJournal(view, log)
 	runs, seen, drills := failover.NewJournal(view, log), failover.NewSightings(view, log), drill.NewReports(view, log)
-	ctx, cancel := context.WithCancel(t.Context())
-	wait := view.Start(ctx)
-	defer func() { cancel(); _ = wait() }() // Barrier reports a record that cannot be read
-	check(t, view.Barrier(ctx))
+	claims.NewJournal(view, log)
+	failover.NewInventoryLog(view, log)
+	verify.NewResults(view, log)
+	follow(t, view)
+	ctx := t.Context()
 	equal(t, "kinds of records that the view does not read", slices.Sorted(maps.Keys(view.Unknown())), []string{"undo"})
 
 	copies := loadJSON[copied](t, filepath.Join(dir, copiesFile))
@@ -86,6 +88,14 @@ func testStateTopic(t *testing.T, dir string) {
 	}
 }
 
+// follow runs a view until the test ends, and returns when it has read every record.
+func follow(t *testing.T, view *offsetsync.View) {
+	t.Helper()
+	wait := view.Start(t.Context())
+	t.Cleanup(func() { _ = wait() }) // Barrier reports a record that cannot be read
+	check(t, view.Barrier(t.Context()))
+}
+
 func checkLanes(t *testing.T, view *offsetsync.View, copies []copied) {
 	t.Helper()
 	equal(t, "lanes", view.Lanes(), recordedLanes())
@@ -122,7 +132,7 @@ func dial(t *testing.T, fake *kafkatest.Fake) *kafka.Cluster {
 }
 
 // restoreStateTopic writes the records with their partitions, order and timestamps.
-func restoreStateTopic(t *testing.T, dst *kafkatest.Fake, records []stateRecord) *statelog.Log {
+func restoreStateTopic(t *testing.T, dst *kafkatest.Fake, link string, records []stateRecord) *statelog.Log {
 	t.Helper()
 	log := statelog.New(dial(t, dst), link, statelog.Options{})
 	t.Cleanup(log.Close)

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,28 +25,45 @@ import (
 	"lockstep/snapshot"
 )
 
-// Everything that one run of the released binary stored opens with its content; see record.
+// Everything that a run of each released binary stored opens with its content; see record.
 func TestStored_OpensWhatTheReleaseWrote(t *testing.T) {
 	t.Parallel()
 	if updating() {
 		record(t)
 	}
-	for name, test := range map[string]func(*testing.T, string){
-		"state topic":    testStateTopic,
-		"data directory": testDataDirectories,
-		"cluster backup": testClusterBackup,
-		"snapshot":       testSnapshot,
-		"offset exports": testExports,
+	type checks = map[string]func(t *testing.T, dir string)
+	all := checks{}
+	for _, release := range []struct {
+		commit string
+		added  checks // for what the releases before it could not store
+	}{
+		{"6d1c006", checks{
+			"state topic":    testStateTopic,
+			"data directory": testDataDirectories,
+			"cluster backup": testClusterBackup,
+			"snapshot":       testSnapshot,
+			"offset exports": testExports,
+		}},
+		{Commit[:7], checks{
+			"adoption":      testAdoption,
+			"verification":  testVerification,
+			"other links":   testOtherLinks,
+			"source lists":  testSourceLists,
+			"staging slice": testStagingSlice,
+		}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			stored, err := zip.OpenReader(released(storedFile))
-			check(t, err)
-			defer stored.Close()
-			dir := t.TempDir()
-			check(t, os.CopyFS(dir, stored))
-			test(t, dir)
-		})
+		maps.Copy(all, release.added)
+		for name, test := range all {
+			t.Run(release.commit+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				stored, err := zip.OpenReader(storedBy(release.commit))
+				check(t, err)
+				defer stored.Close()
+				dir := t.TempDir()
+				check(t, os.CopyFS(dir, stored))
+				test(t, dir)
+			})
+		}
 	}
 }
 
