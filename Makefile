@@ -32,7 +32,7 @@ export PATH := $(dir $(KUBECONFORM)):$(PATH):$(CACHE)/bin
 
 GOFILES = $(shell find . -name .cache -prune -o -name '*.go' -print)
 
-.PHONY: build install uninstall dist test e2e soak model check fmt fmt-check vet lint bench demo fuzz cover clean
+.PHONY: build install uninstall dist test test-lint test-race test-plain e2e soak model check fmt fmt-check vet lint bench demo fuzz cover clean
 
 build bin/lockstep: go.mod go.sum $(GOFILES)
 	@command -v go >/dev/null || { echo "Go is not in PATH. Install Go 1.26 or newer. With sudo, run make build first."; exit 1; }
@@ -54,19 +54,40 @@ $(NFPM):
 	GOBIN=$(CACHE)/bin go install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)
 	@mv $(CACHE)/bin/nfpm $@
 
-# The gate. It leaves out the tests that call kafkatest.Long. Simulations and bulk data run without the race detector,
-# which makes them ten times slower and has little concurrency to check there. The tests in e2e, releasetest and deploytest build
-# lockstep themselves, which go test's cache cannot see. The other PLAIN_PACKAGES parse files and start no goroutines.
-NO_RACE := ^Test(World_|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|Backlog_HasTheStatedShape|ParseRows_Limits|Secret_(Rotates|Mismatch)|Property_(OneFault|Compacted))
-NO_RACE_PACKAGES := ./replicator ./cluster ./checkpoint ./checkpoint/reset ./bench ./verify
-PLAIN_PACKAGES := e2e internal/releasetest internal/deploytest internal/repotest internal/mm2config config
-GATE = go test -vet=off -p $(TEST_P) -timeout 10m $(TESTFLAGS)
+# The gate. It leaves out the tests that call kafkatest.Long. Tests wait more than they compute, so its three jobs run at once.
+# The linter is the only one without deadlines: it gets the processor time that the tests leave.
+test: fmt-check $(KUBECONFORM)
+	@$(MAKE) --no-print-directory -k -j3 $(if $(filter output-sync,$(.FEATURES)),-Orecurse) test-lint test-race test-plain
+
+# The race detector makes tests ten times slower, so it runs only on the product's packages that start goroutines, and on
+# offsetsync, whose view is read by many.
+PACKAGES = $(patsubst lockstep/%,./%,$(shell go list ./...))
+STARTS_GOROUTINE := ^[[:space:]]*go |\.Go\(
+CONCURRENT = $(patsubst %/,%,$(dir $(shell grep -lE '$(STARTS_GOROUTINE)' $(filter-out %_test.go,$(GOFILES)))))
+RACE_PACKAGES = $(filter-out ./bench ./internal/kafkatest,$(filter $(CONCURRENT) ./offsetsync,$(PACKAGES)))
+# Their simulations and bulk data run without it: those have little concurrency to check.
+NO_RACE := ^Test(World_|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|ParseRows_Limits|Secret_(Rotates|Mismatch)|Property_(OneFault|Compacted))
+NO_RACE_PACKAGES := ./replicator ./cluster ./checkpoint ./checkpoint/reset ./verify
+# Some tests read the repository or build lockstep, which go test's cache cannot see.
+GATE = go test -vet=off -count=1 -timeout 15m $(TESTFLAGS)
 # Property tests draw the same cases each time, so that the gate judges the change. RAPID_SEED=0 draws other ones.
-test: export RAPID_SEED ?= 1
-test: check $(KUBECONFORM)
-	$(GATE) -run '$(NO_RACE)' -skip "$$(go run ./internal/testlist long)" $(NO_RACE_PACKAGES)
-	CGO_ENABLED=1 $(GATE) -race -skip "$(NO_RACE)|$$(go run ./internal/testlist long)" $$(go list ./... | grep -vxF $(PLAIN_PACKAGES:%=-e lockstep/%))
-	$(GATE) -count=1 -skip "$$(go run ./internal/testlist long)" $(PLAIN_PACKAGES:%=./%)
+test-race test-plain: export RAPID_SEED ?= 1
+
+# $(call phase,NAME,COMMAND) runs a command and prints its duration. If it fails, the recipe continues and fails at its end.
+phase = SECONDS=0; $(2) || status=1; echo "== phase $(1) took $$SECONDS s"
+
+test-lint:
+	@$(call phase,lint,nice -n 15 $(MAKE) -k vet lint); exit $${status:-0}
+
+test-race:
+	@long=$$(go run ./internal/testlist long); \
+	$(call phase,race,CGO_ENABLED=1 $(GATE) -race -p $(TEST_P) -skip "$(NO_RACE)|$$long" $(RACE_PACKAGES)); exit $${status:-0}
+
+test-plain:
+	@long=$$(go run ./internal/testlist long); \
+	$(call phase,scenarios,$(GATE) -skip "$$long" ./e2e); \
+	$(call phase,plain,$(GATE) -p $(TEST_P) -skip "$$long" $(filter-out ./e2e $(RACE_PACKAGES),$(PACKAGES))); \
+	$(call phase,simulations,$(GATE) -p $(TEST_P) -run '$(NO_RACE)' -skip "$$long" $(NO_RACE_PACKAGES)); exit $${status:-0}
 
 # What the gate leaves out: the long tests, the Kafka 3.9.1 half of the others, and a few scenarios with a lockstep built
 # with the race detector. PART='name ...' selects parts of internal/testlist/parts.go, and RUN=pattern tests by name.
@@ -102,12 +123,13 @@ fmt-check:
 	@bad=$$(gofmt -s -l $(GOFILES)); if [[ -n $$bad ]]; then \
 		echo "not formatted (make fmt):"; echo "$$bad"; exit 1; fi
 
+# The linter runs go vet with the failpoint tag. These are the packages with files that it does not see.
 vet:
-	go vet ./...
+	go vet $(sort $(dir $(shell grep -l '^//go:build.*!failpoint' $(GOFILES))))
 
-# The linter includes go vet, so between them the two targets cover the code with and without the failpoint tag.
+# Its results are kept in the user's cache directory, like Go's, so that another clone need not analyse the dependencies again.
 lint: $(GOLANGCI)
-	GOLANGCI_LINT_CACHE=$(CACHE)/golangci $(GOLANGCI) run ./...
+	$(GOLANGCI) run --timeout 30m ./...
 
 # The tool is built with this Go, from its module, into the project's own cache folder.
 $(GOLANGCI):
