@@ -160,6 +160,7 @@ func TestCopy_LogAppendTime(t *testing.T) {
 }
 
 func TestCopy_FiveMiBRecords(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	topic := kafkatest.Topic(t, src, kafkatest.TopicOptions{Partitions: 2, Configs: map[string]string{"max.message.bytes": "6291456"}})

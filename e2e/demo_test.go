@@ -16,6 +16,7 @@ import (
 // The groups have read on since lockstep last wrote down where the source ends: that makes none of them a suspect. There and home
 // again they go on at the very next record.
 func TestDemo_Once(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	lockstep(t, "demo", "--once").want(t, 0).says(t, "safe: yes", "the very next record in each of the 5 partitions", "Every check held").show(t)
 }
@@ -23,6 +24,7 @@ func TestDemo_Once(t *testing.T) {
 // Without a terminal, and with its input at an end, the demo keeps running. A signal kills the primary, the applications follow a
 // failover, and nothing is left afterwards.
 func TestDemo_Web(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	tmp, addr := t.TempDir(), kafkatest.Address(t)
 	p := startProcess(t, filepath.Join(t.TempDir(), "demo.log"), []string{"TMPDIR=" + tmp}, "demo", "--web", "--listen", addr)

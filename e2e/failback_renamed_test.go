@@ -123,6 +123,7 @@ func (r *renamedTrip) serve(onPrimary bool, during func()) {
 // Applications move to the backup, where topics and groups have a prefix, and back. Both failbacks run under traffic. Records,
 // offsets, topic configs, ACLs and new topics arrive under the names of each cluster.
 func TestFailback_RenamedRoundTrip(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	r := newRenamedTrip(t, false)
 	plain, added, unprefixed := r.topics[0], r.base+"added", r.base+"unprefixed"

@@ -33,6 +33,7 @@ func (s *service) aftermath() (a api.FailoverRunAnswer) {
 
 // What was on the source before the failover is a loss, and no split brain, whatever time its writer gave it.
 func TestFailover_ClocksHideNoLoss(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	const ahead = 30 * time.Minute // brokers refuse more than an hour
 	for name, c := range map[string]struct{ copied, tail time.Duration }{
@@ -58,6 +59,7 @@ func TestFailover_ClocksHideNoLoss(t *testing.T) {
 // A transaction that was open at the failover is aborted afterwards. That marker is nobody's record; the next record is, however
 // old it says it is.
 func TestFailover_MarkersAreNoSplitBrain(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	topic := kafkatest.Topic(t, src)

@@ -12,6 +12,7 @@ import (
 // The main walk through groups: in the middle of a topic of transactions, where every commit marker takes an offset that
 // the target does not have, groups stand on the target at the very record where they stand on the source.
 func TestGroups_StandWhereTheyStandOnTheSource(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	topic := kafkatest.Topic(t, src)

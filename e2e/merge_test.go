@@ -37,6 +37,7 @@ func TestMerge_BacklogArrivesInFewBatchesAndTranslatesExactly(t *testing.T) {
 
 // A target topic with a compression.type of its own applies max.message.bytes to the batch that the broker makes.
 func TestMerge_TargetThatRecompresses(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	topic := kafkatest.Topic(t, src, kafkatest.TopicOptions{})

@@ -13,6 +13,7 @@ import (
 
 // MirrorMaker 2's file runs as it is and is reloaded. The YAML imported from it continues from the same state.
 func TestMM2File_RunsAndItsImportResumes(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	first, second, some := kafkatest.Topic(t, src), kafkatest.Topic(t, src), sequel()

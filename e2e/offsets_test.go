@@ -208,6 +208,7 @@ func TestOffsets_ActiveGroupsAreRefused(t *testing.T) {
 // Positions of the source, imported on the target with --translate, read the same records there; the target's log has
 // other offsets, since the source's has markers of transactions and a deleted beginning.
 func TestOffsets_ImportTranslated(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	topic := kafkatest.Topic(t, src, kafkatest.TopicOptions{Partitions: 2})

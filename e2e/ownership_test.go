@@ -86,6 +86,7 @@ func nothingStale(t testing.TB, dst kafkatest.Target, topics ...string) {
 
 // A living owner is not touched, and the refusal names both ways out; --take-over takes the link from it at once.
 func TestTakeOver_FromALivingOwner(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	r := newRivals(t, src, dst, "")

@@ -11,6 +11,7 @@ import (
 
 // Two links that write one topic: refused by the configuration, and by the second process when each has its own.
 func TestRefuse_SecondLinkOnSameTarget(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	some := sequel()

@@ -14,6 +14,7 @@ import (
 // Records, a group's offset and ACLs arrive under the new names. Topics that would get the name of a mirror are refused, and the
 // mirror keeps its records, its offsets and its ACLs.
 func TestRenames_FollowedAndCollisionsRefused(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	base, group, user := kafkatest.TopicName(t)+"-", groupName("renamed"), groupName("reader")

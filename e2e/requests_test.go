@@ -104,6 +104,7 @@ func (h hiding) seal() string {
 }
 
 func TestRequests_TargetWithoutMarkers(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	keys := []kmsg.Key{kmsg.WriteTxnMarkers}

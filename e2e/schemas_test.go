@@ -52,6 +52,7 @@ func (s *service) awaitSchemas(copied, refused int) {
 }
 
 func TestSchemas_AreCopiedAndCountInTheVerdict(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	topic := kafkatest.Topic(t, src)

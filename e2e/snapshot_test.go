@@ -65,6 +65,7 @@ func (h held) permission() *kadm.ACLBuilder {
 // A snapshot brings back, to the byte, where groups stood, and settings and permissions too. A restore can be undone, and so
 // can that. A group with members is refused with the reason, and nothing of it changes.
 func TestSnapshot_RestoreAndUndo(t *testing.T) {
+	kafkatest.Long(t)
 	// Not parallel: a snapshot of the shared cluster is incomplete if another test deletes its topics meanwhile.
 	src, c := pair(t)
 	topic := kafkatest.Topic(t, c, kafkatest.TopicOptions{Partitions: 3})

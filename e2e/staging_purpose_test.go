@@ -14,6 +14,7 @@ import (
 // Staging's own applications write into a mirror, also in transactions, and consume it. Nothing reports them, their offsets
 // stay theirs, the copy and its translation stay exact across a kill, and every kind of failover is refused.
 func TestStaging_SharesItsMirrorsAndRefusesFailover(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	some, topic, ran, idle := sequel(), kafkatest.Topic(t, src), groupName("ran"), groupName("idle")

@@ -82,6 +82,7 @@ func TestStateTopic_GoneWhileRunning(t *testing.T) {
 
 // A link whose state topic is refused at the start stops alone.
 func TestStateTopic_RefusedAtStartStopsOneLink(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	topic, other := kafkatest.Topic(t, src), kafkatest.Topic(t, src)

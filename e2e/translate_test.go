@@ -162,6 +162,7 @@ func check(t testing.TB, what string, from, to []int64, got []api.Offset, early 
 
 // What was said of an offset once stays true over clean restarts, deaths, and the terms that they bring.
 func TestTranslate_AfterRestartsAndTerms(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	some := sequel()

@@ -13,6 +13,7 @@ import (
 
 // A committed offset on the target that is ahead of the source's makes the verdict "no" everywhere, and the printed command clears it.
 func TestVerdict_GroupAheadOnTheTarget(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	topic, group := kafkatest.Topic(t, src), groupName("billing")
@@ -43,6 +44,7 @@ func TestVerdict_GroupAheadOnTheTarget(t *testing.T) {
 
 // Adopting a topic names its consequence in the adopt plan, in gaps and in the failover plan.
 func TestVerdict_AdoptedFromLatest(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	topic, group := kafkatest.Topic(t, src), groupName("billing")
@@ -121,6 +123,7 @@ func recreateTopic(t testing.TB, c kafkatest.Target, topic string, partitions in
 
 // An unplanned failover names the topics with transactions and the Kafka Streams application; a planned one has no need to.
 func TestVerdict_ExactlyOnceIsNamed(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	app := kafkatest.TopicName(t)

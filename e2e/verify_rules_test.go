@@ -16,6 +16,7 @@ import (
 // The command and the schedule find nothing in a masked copy that staging writes to, compare only what the present key made, and
 // find a mirror that holds the records unmasked.
 func TestVerify_UnderRules(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	topic, key := kafkatest.Topic(t, src), newMaskKey(t)

@@ -59,6 +59,7 @@ func slowTopic(t *testing.T, src kafkatest.Target, partitions int32) string {
 // A scheduled run finds a record that the source does not have. The verdict is no, also without the source, until an operator uses
 // one of the printed remedies.
 func TestVerifySchedule_MismatchDecidesTheVerdict(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	src, dst := pair(t)
 	topic, other := kafkatest.Topic(t, src), kafkatest.Topic(t, src)

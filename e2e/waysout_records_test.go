@@ -122,6 +122,7 @@ func allBut(t testing.TB, src, dst kafkatest.Target, topic string, partition int
 // A batch that is damaged where the source stores it, in the middle of a lane that copies: once by its checksum, once by what
 // is compressed in it. The detail says up to where it reaches; `lanes skip --to` goes on behind it.
 func TestWayOut_CorruptBatch(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	for name, damage := range map[string]func(batch []byte){
 		"checksum":      func(b []byte) { b[len(b)-1] ^= 1 },

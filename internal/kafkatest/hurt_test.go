@@ -11,6 +11,7 @@ import (
 )
 
 func TestCluster_KillRestartKeepsData(t *testing.T) {
+	kafkatest.Long(t)
 	c := kafkatest.Start(t, kafkatest.Options{})
 	topic := kafkatest.Topic(t, c)
 	recs := kafkatest.Records(50, 1)

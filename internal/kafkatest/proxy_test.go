@@ -242,6 +242,7 @@ func TestProxy_MuteSwallowsAnswersOnly(t *testing.T) {
 }
 
 func TestProxy_IsWhatTheBrokerAdvertises(t *testing.T) {
+	kafkatest.Long(t)
 	c := kafkatest.Start(t, kafkatest.Options{Proxied: true})
 	topic := kafkatest.Topic(t, c)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Brokers()...), kgo.DefaultProduceTopic(topic), kgo.RecordRetries(20))
