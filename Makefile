@@ -79,6 +79,8 @@ phase = SECONDS=0; $(2) || status=1; echo "== phase $(1) took $$SECONDS s"
 test-lint:
 	@$(call phase,lint,nice -n 15 $(MAKE) -k vet lint); exit $${status:-0}
 
+# By default every process of a race build waits a second before it exits.
+test-race: export GORACE ?= atexit_sleep_ms=0
 test-race:
 	@long=$$(go run ./internal/testlist long); \
 	$(call phase,race,CGO_ENABLED=1 $(GATE) -race -p $(TEST_P) -skip "$(NO_RACE)|$$long" $(RACE_PACKAGES)); exit $${status:-0}
