@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
 
+	"lockstep/internal/grace"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
@@ -107,7 +108,7 @@ type Manager struct {
 	matchSlots                       chan struct{} // holds an element for each comparison that runs
 	flushNow                         chan struct{}
 	flushing                         chan struct{} // held while cursors are being stored
-	unstored                         bool          // the last attempt to store cursors failed; for who holds flushing
+	unstored                         grace.Failure // of storing cursors; guarded by flushing
 	closing                          atomic.Bool   // no further lanes are taken
 	opening                          atomic.Int64  // groups of lanes that are being opened or repaired
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"lockstep/internal/grace"
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
 	"lockstep/offsetsync"
@@ -190,20 +191,19 @@ func (m *Manager) guard(ctx context.Context) error {
 func (m *Manager) beat(ctx context.Context) error {
 	tick := time.NewTicker(beatEvery)
 	defer tick.Stop()
-	failing := false
+	var failure grace.Failure
 	for n := uint64(1); ; n++ {
 		claim, _ := m.view.Claim()
 		b := offsetsync.Beat{Claim: claim.ID, Owner: m.opt.Owner, Node: m.opt.Process, Seq: n, At: m.now()}
 		err := m.store.PutBeat(ctx, b)
-		switch {
+		switch report, recovered := failure.Observe(m.now(), err); {
 		case ctx.Err() != nil:
 			return nil
-		case err != nil && !failing:
+		case report:
 			m.log.Warn("write heartbeat", "error", err)
-		case err == nil && failing:
+		case recovered:
 			m.log.Info("heartbeats are written again")
 		}
-		failing = err != nil
 		select {
 		case <-tick.C:
 		case <-ctx.Done():

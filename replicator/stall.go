@@ -39,7 +39,7 @@ func (m *Manager) leaveHung(l *lane, now time.Time) {
 	}
 	m.dstLeaders.Refresh()
 	if leader, ok := m.dstLeaders.Lookup(l.dstPart()); ok && leader.Broker != s.broker {
-		m.log.Warn("a broker does not respond and is no longer the partition leader", "broker", s.broker, "lane", l.id.String())
+		m.log.Info("a broker does not respond and is no longer the partition leader", "broker", s.broker, "lane", l.id.String())
 		m.leave(s)
 	}
 }

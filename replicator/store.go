@@ -181,15 +181,14 @@ func (m *Manager) save(ctx context.Context, of []*lane, clean bool) {
 	m.metrics.lastSave.WithLabelValues(m.opt.Link).Set(float64(m.now().Unix()))
 }
 
-// noteSave logs when storing starts to fail, and when it works again. The caller holds flushing.
+// noteSave logs when storing has failed for the grace period, and when it works again. The caller holds flushing.
 func (m *Manager) noteSave(err error) {
-	switch {
-	case err != nil && !m.unstored:
+	switch report, recovered := m.unstored.Observe(m.now(), err); {
+	case report:
 		m.log.Warn("cursors cannot be stored at present; retrying until they are", "error", err)
-	case err == nil && m.unstored:
+	case recovered:
 		m.log.Info("cursors are stored again")
 	}
-	m.unstored = err != nil
 }
 
 // saveGood stores progress and returns what is durable. A lane that was reopened meanwhile, or whose landing contradicts the

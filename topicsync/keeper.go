@@ -61,6 +61,8 @@ const (
 	restAtLeast = time.Second
 	// firstKeep is how soon a Keeper looks again whether there is something to look after.
 	firstKeep = 200 * time.Millisecond
+	// retryKeep is how soon a pass is repeated that failed for a reason that may be transient.
+	retryKeep = 2 * time.Second
 )
 
 // NewKeeper returns a Keeper. It does no I/O.
@@ -74,10 +76,13 @@ func NewKeeper(o KeeperOptions) *Keeper {
 
 // Run makes passes until ctx ends.
 func (k *Keeper) Run(ctx context.Context) {
+	failures := make(passFailures)
 	for ctx.Err() == nil {
 		wait := k.o.Interval
-		if !k.once(ctx) {
+		if !k.once(ctx, failures) {
 			wait = firstKeep
+		} else if failures.pending() {
+			wait = min(wait, retryKeep)
 		}
 		if !k.rest(ctx, wait) {
 			return
@@ -100,7 +105,7 @@ func (k *Keeper) Wake() {
 
 // Once makes one pass. It returns an error when the topics were not looked at yet, or ctx ended first.
 func (k *Keeper) Once(ctx context.Context) error {
-	if !k.once(ctx) {
+	if !k.once(ctx, nil) {
 		return errors.Join(errNoTopics, context.Cause(ctx))
 	}
 	return nil
@@ -108,8 +113,9 @@ func (k *Keeper) Once(ctx context.Context) error {
 
 var errNoTopics = errors.New("the topics have not been checked yet")
 
-// once makes an ordinary pass, and returns false when there was nothing to go by.
-func (k *Keeper) once(ctx context.Context) bool {
+// once makes an ordinary pass, and returns false when there was nothing to go by. Without failures, every outcome is
+// reported at once.
+func (k *Keeper) once(ctx context.Context, failures passFailures) bool {
 	if !k.take(ctx) {
 		return false
 	}
@@ -124,6 +130,7 @@ func (k *Keeper) once(ctx context.Context) bool {
 	}
 	k.mu.Lock()
 	was := k.last
+	failures.holdBack(was, r)
 	k.last = r
 	k.mu.Unlock()
 	k.tell(was, r)
@@ -171,7 +178,7 @@ func (k *Keeper) pass(ctx context.Context, s drift.Scope) Report {
 func (k *Keeper) tell(was, now Report) {
 	for _, kind := range slices.Sorted(maps.Keys(now.Outcomes)) {
 		a, b := was.Outcomes[kind], now.Outcomes[kind]
-		if a.Condition == b.Condition && a.Why == b.Why || a.Condition == "" && (b.Condition == drift.OK || b.Condition == drift.Off) {
+		if a.Condition == b.Condition && (a.Why == b.Why || transient(a) && transient(b)) || a.Condition == "" && (b.Condition == drift.OK || b.Condition == drift.Off) {
 			continue
 		}
 		switch b.Condition {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/grace"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
@@ -155,7 +156,7 @@ func New(o Options) *Syncer {
 // Run makes passes until ctx ends and then returns nil. What goes wrong in a pass is logged, shown by Topics and tried
 // again; only ErrClusterChanged ends Run.
 func (s *Syncer) Run(ctx context.Context) error {
-	var said string
+	var failure grace.Failure
 	backoff := pause.Backoff{First: firstPause, Max: s.o.Interval}
 	for {
 		began := time.Now()
@@ -166,7 +167,7 @@ func (s *Syncer) Run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		said = s.logPass(err, said)
+		s.logPass(&failure, err)
 		wait := backoff.Next()
 		if open == 0 {
 			wait = max(s.o.Interval, min(time.Duration(s.listed.Load())*pausePerPartition, longestIdlePause))
@@ -178,18 +179,14 @@ func (s *Syncer) Run(ctx context.Context) error {
 	}
 }
 
-// logPass logs a failed pass when it is news, and that it is over.
-func (s *Syncer) logPass(err error, said string) string {
-	switch {
-	case err != nil && err.Error() != said:
+// logPass logs that passes fail, once for each reason, and that they work again.
+func (s *Syncer) logPass(failure *grace.Failure, err error) {
+	switch _, reason := kafka.Classify(err); {
+	case err != nil && failure.Failed(time.Now(), string(reason), kafka.Transient(err)):
 		s.log.Warn("cannot check topics", "error", err)
-	case err == nil && said != "":
+	case err == nil && failure.Ended(time.Now()) > 0:
 		s.log.Info("topics can be checked again")
 	}
-	if err == nil {
-		return ""
-	}
-	return err.Error()
 }
 
 // Once makes passes until every lane that the link should have is offered or its topic has an error, which Topics

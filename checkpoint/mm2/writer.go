@@ -13,6 +13,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/config"
+	"lockstep/internal/grace"
 	"lockstep/internal/kafka"
 )
 
@@ -50,8 +51,9 @@ type Writer struct {
 	jobs   []func(context.Context) // one for each board
 	passes []inbox                 // one for each keeper
 
-	mu     sync.Mutex        // guards status
-	status map[*board]Status // one that was not tried yet is missing
+	mu       sync.Mutex        // guards status and failures
+	status   map[*board]Status // one that was not tried yet is missing
+	failures map[*board]grace.Failure
 }
 
 // New prepares a writer. It asks no broker.
@@ -61,7 +63,7 @@ func New(o Options) *Writer {
 	if o.Writes == nil {
 		o.Writes = config.MirrorMaker{Topics: true}.Writes
 	}
-	w := &Writer{opts: o, status: map[*board]Status{}}
+	w := &Writer{opts: o, status: map[*board]Status{}, failures: map[*board]grace.Failure{}}
 	if o.Writes(config.Checkpoints) {
 		b := w.board(o.Names.Checkpoints(), o.Dst)
 		w.addKeeper(b, &checkpoints{board: b})
@@ -225,12 +227,14 @@ func (w *Writer) note(b *board, err error) {
 		now.Since = time.Now()
 	}
 	w.status[b] = now
-	switch {
-	case err != nil && (was.Err == nil || was.Err.Error() != err.Error()):
+	failure := w.failures[b]
+	switch _, reason := kafka.Classify(err); {
+	case err != nil && failure.Failed(time.Now(), string(reason), kafka.Transient(err)):
 		b.log.Warn("topic for readers of MirrorMaker 2 is not in sync", "error", err)
-	case err == nil && was.Err != nil:
+	case err == nil && failure.Ended(time.Now()) > 0:
 		b.log.Info("topic for readers of MirrorMaker 2 is in sync again")
 	}
+	w.failures[b] = failure
 }
 
 // inbox holds the newest pass until somebody takes it.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/internal/grace"
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
 )
@@ -20,12 +21,12 @@ const (
 // out to be wrong, and from hints in produce and fetch answers. A leader of an older epoch never replaces a newer one,
 // unless the topic was created again. All methods may be called by any goroutine.
 type Leaders struct {
-	c    *Cluster
-	log  *slog.Logger
-	rate time.Duration
-	each time.Duration
-	kick chan struct{}
-	deaf bool // the last question got no answer, which has been logged; for Run only
+	c       *Cluster
+	log     *slog.Logger
+	rate    time.Duration
+	each    time.Duration
+	kick    chan struct{}
+	failure grace.Failure // of the metadata requests; for Run only
 
 	mu      sync.Mutex // guards the fields below
 	parts   map[partKey]*tracked
@@ -198,13 +199,12 @@ func (l *Leaders) refresh(ctx context.Context) (missing bool) {
 
 // tell logs that the leaders became unknown, or known again.
 func (l *Leaders) tell(err error) {
-	switch {
-	case err != nil && !l.deaf:
+	switch report, recovered := l.failure.Observe(time.Now(), err); {
+	case report:
 		l.log.Warn("partition leaders are currently unknown", "error", err)
-	case err == nil && l.deaf:
+	case recovered:
 		l.log.Info("partition leaders are known again")
 	}
-	l.deaf = err != nil
 }
 
 // begin lists the wanted topics and numbers the refresh.

@@ -3,6 +3,8 @@ package kafka
 import (
 	"context"
 	"log/slog"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -48,6 +50,9 @@ func (a *logAdapter) Level() kgo.LogLevel {
 
 // Log implements kgo.Logger.
 func (a *logAdapter) Log(level kgo.LogLevel, msg string, keyvals ...any) {
+	if level == kgo.LogLevelError && lostConnection(msg, keyvals) {
+		level = kgo.LogLevelWarn
+	}
 	dropped, due := a.due(msg)
 	if !due {
 		return
@@ -57,6 +62,15 @@ func (a *logAdapter) Log(level kgo.LogLevel, msg string, keyvals ...any) {
 	}
 	//nolint:sloglint // the library's messages are passed on as they are
 	a.log.Log(context.Background(), slogLevel(level), msg, keyvals...)
+}
+
+// lostConnection reports whether the library failed to set up a connection because it broke or timed out, as it does to a broker
+// that is stopping or starting.
+func lostConnection(msg string, keyvals []any) bool {
+	return strings.HasPrefix(msg, "unable to ") && slices.ContainsFunc(keyvals, func(v any) bool {
+		err, ok := v.(error)
+		return ok && Transient(err)
+	})
 }
 
 // due says whether a message may be logged now, and how many of its kind were not since the last one.

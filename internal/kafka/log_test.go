@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"io"
 	"log/slog"
 	"strings"
 	"testing"
@@ -19,6 +20,7 @@ func TestLogAdapter_RepeatsAreCountedAndRanksLowered(t *testing.T) {
 		a.Log(kgo.LogLevelWarn, "unable to open connection", "addr", "h:1")
 	}
 	a.Log(kgo.LogLevelError, "unable to initialize sasl")
+	a.Log(kgo.LogLevelError, "unable to request api versions", "err", io.EOF)
 	a.Log(kgo.LogLevelInfo, "metadata update triggered")
 	now = now.Add(logEvery)
 	a.Log(kgo.LogLevelWarn, "unable to open connection", "addr", "h:2")
@@ -30,6 +32,7 @@ func TestLogAdapter_RepeatsAreCountedAndRanksLowered(t *testing.T) {
 	want := []string{
 		`level=INFO msg="unable to open connection" addr=h:1`,
 		`level=WARN msg="unable to initialize sasl"`,
+		`level=INFO msg="unable to request api versions" err=EOF`,
 		`level=DEBUG msg="metadata update triggered"`,
 		`level=INFO msg="unable to open connection" addr=h:2 repeated=4`,
 	}

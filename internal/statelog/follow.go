@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"lockstep/internal/grace"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
@@ -90,7 +91,7 @@ type reader struct {
 	looking     bool          // a metadata request is outstanding
 	delay       time.Duration // before the next metadata request
 	faults      int           // in a row
-	warned      bool          // a fault is logged, and its end is not
+	failure     grace.Failure // lasts until all partitions are readable
 }
 
 // part is where the reader stands in one partition.
@@ -282,10 +283,9 @@ func (r *reader) found(e event) error {
 	return nil
 }
 
-// fault makes the next look-up wait longer, and logs the first fault since all partitions were readable.
+// fault makes the next look-up wait longer, and logs once when faults have lasted for the grace period.
 func (r *reader) fault(err error) {
-	if !r.warned {
-		r.warned = true
+	if r.failure.Failed(r.l.now(), "", true) {
 		r.l.log.Warn("the state topic cannot be read completely at present", "error", err)
 	}
 	r.delay = newBackoff().Delay(r.faults)
@@ -294,8 +294,7 @@ func (r *reader) fault(err error) {
 
 // healthy ends a row of faults after a good response from any broker.
 func (r *reader) healthy() {
-	if r.warned && !slices.ContainsFunc(r.parts, func(p part) bool { return !p.readable }) {
-		r.warned = false
+	if !slices.ContainsFunc(r.parts, func(p part) bool { return !p.readable }) && r.failure.Ended(r.l.now()) > 0 {
 		r.l.log.Info("the state topic can be read again")
 	}
 	r.faults, r.delay = 0, 0

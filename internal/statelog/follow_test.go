@@ -9,11 +9,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/grace"
 )
 
 func TestFollow_FromTheStartInOrder(t *testing.T) {
@@ -240,7 +243,9 @@ func TestFollow_OneFailingBrokerIsLoggedOnce(t *testing.T) {
 	}
 	var logged bytes.Buffer
 	l.log = slog.New(slog.NewTextHandler(&logged, nil))
-	const failures = 2
+	now := time.Now()
+	l.now = func() time.Time { now = now.Add(grace.Period); return now } // the second failure is a lasting one
+	const failures = 3
 	failed, over := 0, make(chan struct{})
 	fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()

@@ -49,6 +49,7 @@ type Log struct {
 	topic  string
 	opts   Options
 	log    *slog.Logger
+	now    func() time.Time
 	follow follower
 	// backlog is how many entries may be outstanding before Put is refused.
 	backlog int64
@@ -66,8 +67,8 @@ func New(dst *kafka.Cluster, link string, opts Options) *Log {
 	topic := Topic(link)
 	return &Log{
 		dst: dst, link: link, topic: topic, opts: opts,
-		log:    opts.Logger.With("link", link, "topic", topic),
-		follow: newFollower(), backlog: maxBacklog,
+		log: opts.Logger.With("link", link, "topic", topic),
+		now: time.Now, follow: newFollower(), backlog: maxBacklog,
 	}
 }
 

@@ -1,0 +1,41 @@
+package topicsync
+
+import (
+	"lockstep/internal/grace"
+	"lockstep/topicsync/drift"
+)
+
+// passFailures tracks, for each kind, the Keeper's passes that failed in a row.
+type passFailures map[drift.Kind]grace.Failure
+
+// transient reports whether a pass failed in a way that names nothing for an operator to do.
+func transient(o drift.Outcome) bool { return o.Blocks() && o.Remedy == "" }
+
+// holdBack replaces the transient failures in now by the outcomes of was until they have lasted for the grace period, so that a
+// broker's restart shows neither in the log nor in the failover verdict. A nil passFailures replaces nothing.
+func (fs passFailures) holdBack(was, now Report) {
+	if fs == nil {
+		return
+	}
+	for kind, o := range now.Outcomes {
+		if !transient(o) {
+			delete(fs, kind)
+			continue
+		}
+		f := fs[kind]
+		f.Failed(now.At, "", true)
+		fs[kind] = f
+		if before, known := was.Outcomes[kind]; known && f.Pending() {
+			now.Outcomes[kind] = before
+		}
+	}
+}
+
+func (fs passFailures) pending() bool {
+	for _, f := range fs {
+		if f.Pending() {
+			return true
+		}
+	}
+	return false
+}
