@@ -102,7 +102,7 @@ var rules = []rule{
 		deny: []string{self + "/internal/cli"}, allow: []string{self + "/internal/cli/command", self + "/internal/cli/move"},
 	},
 	{
-		name: "kafkatest cannot inherit a fault of the product", of: []string{"internal/kafkatest"},
+		name: "kafkatest and soakcheck cannot inherit a fault of the product", of: []string{"internal/kafkatest", "internal/soakcheck"},
 		deny: []string{self},
 	},
 	{
@@ -202,7 +202,7 @@ func TestImports_EveryRuleBites(t *testing.T) {
 		"the parts of the service do not import it or each other":          {"internal/service/member/x.go", "lockstep/internal/service/standby"},
 		"terminal output knows no brokers and no service":                  {"internal/ui/x.go", "lockstep/internal/service"},
 		"groups of commands share only command and move":                   {"internal/cli/snapshots/x.go", "lockstep/internal/cli/offsets"},
-		"kafkatest cannot inherit a fault of the product":                  {"internal/kafkatest/x.go", "lockstep/replicator/batch"},
+		"kafkatest and soakcheck cannot inherit a fault of the product":    {"internal/kafkatest/x.go", "lockstep/replicator/batch"},
 		"test brokers stay in tests, the demo and the benchmark":           {"topicsync/x.go", "github.com/twmb/franz-go/pkg/kfake"},
 		"the bare loop of the benchmark is independent of the product":     {"bench/x.go", "lockstep/internal/kafka"},
 	}

@@ -1,0 +1,115 @@
+package soakcheck
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// History is what happened before the failover.
+type History struct {
+	Source, Target map[Lane][]Record
+	Deleted        map[string]time.Time // when topics were deleted on the source
+	Moments        []Moment             // in order
+	Reports        []Report
+}
+
+// Moment is what really was at one poll of both clusters.
+type Moment struct {
+	At time.Time
+	// Disturbed says that lanes may have to wait: Kafka still counts on a broker that is away, a leader has just moved, or a
+	// node has just left or returned.
+	Disturbed  bool
+	TargetDown bool // a failover could not finish
+	Leaderless bool // a broker that responds names no leader for some partition
+	NodeAway   bool
+	Routine    bool // nothing but a rolling restart of brokers or an election is under way
+}
+
+// wait is the time for which a record certainly was readable on the source and not on the target.
+type wait struct {
+	offset      int64
+	from, until time.Time
+}
+
+// waits returns one for each record that the source had. A record that compaction removed waits until a later one arrives.
+func (h *History) waits(lane Lane) []wait {
+	end := h.Moments[len(h.Moments)-1].At
+	if deleted, ok := h.Deleted[lane.Topic]; ok {
+		end = deleted
+	}
+	absent := map[int]time.Time{}
+	for _, r := range slices.Backward(h.Target[lane]) {
+		absent[r.ID] = r.Absent
+	}
+	waits := make([]wait, len(h.Source[lane]))
+	for i, r := range slices.Backward(h.Source[lane]) {
+		if at, ok := absent[r.ID]; ok && at.Before(end) {
+			end = at
+		}
+		waits[i] = wait{offset: r.Offset, from: r.Seen, until: end}
+	}
+	return waits
+}
+
+// between returns the moments from one time to another, both included.
+func (h *History) between(from, until time.Time) []Moment {
+	search := func(t time.Time) int {
+		i, _ := slices.BinarySearchFunc(h.Moments, t, func(m Moment, t time.Time) int { return m.At.Compare(t) })
+		return i
+	}
+	i := search(from)
+	return h.Moments[i:max(i, search(until.Add(1)))]
+}
+
+// undisturbed returns the longest run of moments without a disturbance between two times.
+func (h *History) undisturbed(from, until time.Time) (longest []Moment) {
+	ms, start := h.between(from, until), 0
+	for i, m := range ms {
+		if m.Disturbed {
+			start = i + 1
+		} else if run := ms[start : i+1]; span(run) > span(longest) {
+			longest = run
+		}
+	}
+	return longest
+}
+
+func span(ms []Moment) time.Duration {
+	if len(ms) == 0 {
+		return 0
+	}
+	return ms[len(ms)-1].At.Sub(ms[0].At)
+}
+
+// Stall is a time in which a lane did not copy a record although both clusters were ready for it.
+type Stall struct {
+	Lane     Lane
+	Offset   int64
+	From     time.Time
+	Duration time.Duration
+}
+
+func (s Stall) String() string {
+	return fmt.Sprintf("%s did not copy offset %d for %s from %s", s.Lane, s.Offset, s.Duration.Round(100*time.Millisecond), clock(s.From))
+}
+
+// LongestStalls returns the longest stall while all nodes ran, and the longest while one was away. Each can be too short by two
+// intervals between polls.
+func (h *History) LongestStalls() (allNodes, nodeAway Stall) {
+	for lane := range h.Source {
+		for _, w := range h.waits(lane) {
+			run := h.undisturbed(w.from, w.until)
+			longest := &allNodes
+			if slices.ContainsFunc(run, func(m Moment) bool { return m.NodeAway }) {
+				longest = &nodeAway
+			}
+			if span(run) > longest.Duration {
+				*longest = Stall{Lane: lane, Offset: w.offset, From: run[0].At, Duration: span(run)}
+			}
+		}
+	}
+	return allNodes, nodeAway
+}
+
+func clock(t time.Time) string { return t.Format("15:04:05.000") }

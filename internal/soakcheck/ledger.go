@@ -1,0 +1,120 @@
+package soakcheck
+
+import (
+	"cmp"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// idHeader holds a record's number in the ledger. It is a header because tombstones have no value.
+const idHeader = "ledger-id"
+
+// Record is what the checks need of a record in a log.
+type Record struct {
+	ID     int // 0 if it is not from the ledger
+	Offset int64
+	Key    string
+	Sum    uint64 // of key, value, headers and timestamp
+
+	// The record became readable between these two polls of its partition.
+	Absent, Seen time.Time
+}
+
+// RecordOf summarises a record.
+func RecordOf(r *kgo.Record) Record {
+	out := Record{Offset: r.Offset, Key: string(r.Key)}
+	h := fnv.New64a()
+	fmt.Fprintf(h, "%d %t %q %t %q", r.Timestamp.UnixMilli(), r.Key == nil, r.Key, r.Value == nil, r.Value)
+	for _, header := range r.Headers {
+		fmt.Fprintf(h, " %q %q", header.Key, header.Value)
+		if header.Key == idHeader {
+			out.ID, _ = strconv.Atoi(string(header.Value)) // anything else is not from the ledger
+		}
+	}
+	out.Sum = h.Sum64()
+	return out
+}
+
+// Outcome is what a producer knows of a record that it sent.
+type Outcome int
+
+// A record is in doubt until its producer, or the log it was sent to, shows otherwise.
+const (
+	InDoubt Outcome = iota
+	Committed
+	Aborted
+)
+
+// Entry is a record as its producer sent it.
+type Entry struct {
+	Record
+	Lane    Lane
+	Phase   int // how many failovers came before; Offset is that of the cluster which was active then
+	Outcome Outcome
+}
+
+// Ledger lists every record that the producers sent. The zero value is ready to use, from any goroutine.
+type Ledger struct {
+	mu      sync.Mutex
+	entries []Entry // by ID, from 1
+}
+
+// Add gives a record its id and timestamp, before it is produced.
+func (l *Ledger) Add(phase int, r *kgo.Record) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r.Timestamp = time.Now()
+	r.Headers = append(r.Headers, kgo.RecordHeader{Key: idHeader, Value: strconv.AppendInt(nil, int64(len(l.entries)+1), 10)})
+	l.entries = append(l.entries, Entry{Record: RecordOf(r), Lane: Lane{r.Topic, r.Partition}, Phase: phase})
+}
+
+// Resolve stores the outcome of records, and the offsets that the broker gave them.
+func (l *Ledger) Resolve(outcome Outcome, records ...*kgo.Record) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, r := range records {
+		e := l.entryLocked(RecordOf(r).ID)
+		e.Outcome, e.Offset = outcome, r.Offset
+	}
+}
+
+// Confirm resolves the doubts of one phase from committed records of the cluster that they were sent to.
+func (l *Ledger) Confirm(phase int, log []Record) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, r := range log {
+		if e := l.entryLocked(r.ID); e != nil && e.Phase == phase && e.Outcome == InDoubt {
+			e.Outcome, e.Offset = Committed, r.Offset
+		}
+	}
+}
+
+func (l *Ledger) entryLocked(id int) *Entry {
+	if id < 1 || id > len(l.entries) {
+		return nil
+	}
+	return &l.entries[id-1]
+}
+
+// Committed returns the committed records of each lane, in the order of their phases and offsets.
+func (l *Ledger) Committed() map[Lane][]Entry {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	lanes := map[Lane][]Entry{}
+	for _, e := range l.entries {
+		if e.Outcome == Committed {
+			lanes[e.Lane] = append(lanes[e.Lane], e)
+		}
+	}
+	for es := range maps.Values(lanes) {
+		slices.SortFunc(es, func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Phase, b.Phase), cmp.Compare(a.Offset, b.Offset)) })
+	}
+	return lanes
+}

@@ -1,0 +1,131 @@
+package soakcheck
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Report is what a node or a command told the operator.
+type Report struct {
+	Asked, Answered time.Time
+	By              string
+	Verdict         string // yes, no or unknown
+	Because         []string
+	SuspectGroups   int
+	LagRecords      *int64 // of the link; nil if unknown
+	Lanes           []LaneReport
+}
+
+// LaneReport is the status of a lane.
+type LaneReport struct {
+	Lane
+	State, Reason, Detail string
+	SourceOffset          int64  // the next one to copy
+	LagRecords            *int64 // nil if unknown
+}
+
+// How long Lockstep may take to notice something.
+const (
+	VerdictGrace = 15 * time.Second // that the target cannot finish a failover
+	lagGrace     = 20 * time.Second // records on the source; it calls lag unknown after 15 seconds without an end offset
+	statusGrace  = 25 * time.Second // that a lane is stalled, or has a leader again
+	// A new leader's high watermark can be behind the old one's for a moment.
+	watermarkGrace = 5 * time.Second
+)
+
+// CheckReports compares every report with what really was.
+func (h *History) CheckReports() []Problem {
+	var p problems
+	waits := map[Lane][]wait{}
+	for lane := range h.Source {
+		waits[lane] = h.waits(lane)
+	}
+	for _, r := range h.Reports {
+		add := func(kind Kind, detail string) { p.add(kind, fmt.Sprintf("%s at %s: %s", r.By, clock(r.Asked), detail)) }
+		h.checkVerdict(r, add)
+		var overdue int64
+		for _, l := range r.Lanes {
+			overdue += h.checkLag(r, l, waits[l.Lane], add)
+			h.checkState(r, l, waits[l.Lane], add)
+		}
+		if r.LagRecords != nil && *r.LagRecords < overdue {
+			add(FalseLag, fmt.Sprintf("the link lags by %d records, but %d have waited for %s", *r.LagRecords, overdue, lagGrace))
+		}
+	}
+	return p.list
+}
+
+func (h *History) checkVerdict(r Report, add func(Kind, string)) {
+	if r.Verdict == "yes" && h.throughout(r.Asked.Add(-VerdictGrace), r.Answered, func(m Moment) bool { return m.TargetDown }) {
+		add(FalseYes, fmt.Sprintf("safe to fail over, but the target has been below min ISR for %s", VerdictGrace))
+	}
+	if r.Verdict != "yes" && h.throughout(r.Asked, r.Answered, func(m Moment) bool { return m.Routine }) {
+		add(FalseAlarm, fmt.Sprintf("the verdict is %q in a routine step: %q", r.Verdict, r.Because))
+	}
+	if r.SuspectGroups > 0 {
+		add(FalseAlarm, "a group is suspect, but none rewound")
+	}
+}
+
+// throughout reports whether a condition held between two times, and at the polls just before and after.
+func (h *History) throughout(from, until time.Time, holds func(Moment) bool) bool {
+	first := slices.IndexFunc(h.Moments, func(m Moment) bool { return m.At.After(from) }) - 1
+	last := slices.IndexFunc(h.Moments, func(m Moment) bool { return !m.At.Before(until) })
+	return first >= 0 && last >= 0 && !slices.ContainsFunc(h.Moments[first:last+1], func(m Moment) bool { return !holds(m) })
+}
+
+// pending returns the waits of the records that were not on the target when the report was made.
+func pending(waits []wait, r Report) []wait {
+	i, _ := slices.BinarySearchFunc(waits, r.Answered, func(w wait, t time.Time) int { return w.until.Compare(t) })
+	return waits[i:]
+}
+
+// checkLag returns how many records of the lane have waited for so long that Lockstep must know of them.
+func (h *History) checkLag(r Report, l LaneReport, waits []wait, add func(Kind, string)) (overdue int64) {
+	waits = pending(waits, r)
+	for _, w := range waits {
+		if r.Asked.Sub(w.from) < lagGrace {
+			break
+		}
+		if w.offset >= l.SourceOffset {
+			overdue++
+		}
+	}
+	if l.LagRecords != nil && *l.LagRecords < overdue {
+		add(FalseLag, fmt.Sprintf("%s lags by %d records, but %d have waited for %s", l.Lane, *l.LagRecords, overdue, lagGrace))
+	}
+	for _, w := range waits {
+		if w.offset >= l.SourceOffset {
+			break
+		}
+		if span(h.undisturbed(r.Answered, w.until)) > watermarkGrace {
+			add(FalseStatus, fmt.Sprintf("%s is at source offset %d, but the target lacks offset %d", l.Lane, l.SourceOffset, w.offset))
+			break
+		}
+	}
+	return overdue
+}
+
+func (h *History) checkState(r Report, l LaneReport, waits []wait, add func(Kind, string)) {
+	if at, deleted := h.Deleted[l.Topic]; deleted && at.Before(r.Answered) {
+		return
+	}
+	said := fmt.Sprintf("%s is %s (%s: %s)", l.Lane, l.State, l.Reason, l.Detail)
+	since := r.Asked.Add(-statusGrace)
+	recent := h.between(since, r.Answered.Add(watermarkGrace))
+	if l.State == "stopped" {
+		add(FalseAlarm, said+", but no fault of the soak needs an operator")
+	}
+	if strings.Contains(l.Detail, "no known leader") && !slices.ContainsFunc(recent, func(m Moment) bool { return m.Leaderless }) {
+		add(FalseStatus, said+", but every partition has a leader")
+	}
+	left := pending(waits, r)
+	copied := waits[:len(waits)-len(left)]
+	stalled := len(left) > 0 && left[0].from.Before(since) && (len(copied) == 0 || copied[len(copied)-1].until.Before(since))
+	moved := slices.ContainsFunc(recent, func(m Moment) bool { return m.NodeAway }) // its new node counts from the start
+	if l.State == "copying" && stalled && !moved {
+		add(FalseStatus, fmt.Sprintf("%s, but it has not copied offset %d for %s", said, left[0].offset, statusGrace))
+	}
+}

@@ -1,0 +1,73 @@
+package soakcheck
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+func second(n int) time.Time { return time.Unix(int64(1000+n), 0) }
+
+// outage is 100 seconds with one record in each. The target is down from second 20 to 60, and the lane resumes at 67.
+// From 80 on there is a routine step.
+func outage() *History {
+	h := &History{Source: map[Lane][]Record{}, Target: map[Lane][]Record{}}
+	for s := range 100 {
+		down := s >= 20 && s < 60
+		h.Moments = append(h.Moments, Moment{At: second(s), Disturbed: down, TargetDown: down, Routine: s >= 80})
+		arrives := s
+		if s >= 20 {
+			arrives = max(s, 67)
+		}
+		h.Source[orders] = append(h.Source[orders], Record{ID: s + 1, Offset: int64(s), Seen: second(s)})
+		h.Target[orders] = append(h.Target[orders], Record{ID: s + 1, Offset: int64(s), Absent: second(arrives), Seen: second(arrives + 1)})
+	}
+	return h
+}
+
+func TestCheckReports_FindsPlantedFaults(t *testing.T) {
+	t.Parallel()
+	lane := func(state, detail string, offset int64, lag *int64) []LaneReport {
+		return []LaneReport{{Lane: orders, State: state, Detail: detail, SourceOffset: offset, LagRecords: lag}}
+	}
+	for _, c := range []struct {
+		name   string
+		at     int
+		report Report
+		want   []Kind
+	}{
+		{"yes on a good day", 10, Report{Verdict: "yes", Lanes: lane("copying", "", 10, new(int64(0)))}, nil},
+		{"yes just after the target fell", 25, Report{Verdict: "yes", Lanes: lane("copying", "", 20, new(int64(0)))}, nil},
+		{"the truth in an outage", 50, Report{Verdict: "no", Lanes: lane("retrying", "", 20, new(int64(30)))}, nil},
+		{"unknown in an outage", 50, Report{Verdict: "unknown", Lanes: lane("retrying", "", 20, nil)}, nil},
+		{"yes in an outage", 40, Report{Verdict: "yes"}, []Kind{FalseYes}},
+		{"no in a routine step", 90, Report{Verdict: "no"}, []Kind{FalseAlarm}},
+		{"a suspect group", 10, Report{Verdict: "yes", SuspectGroups: 1}, []Kind{FalseAlarm}},
+		{"a stopped lane", 10, Report{Verdict: "no", Lanes: lane("stopped", "", 10, nil)}, []Kind{FalseAlarm}},
+		{"a lane without lag", 50, Report{Verdict: "no", Lanes: lane("retrying", "", 20, new(int64(0)))}, []Kind{FalseLag}},
+		{"a link without lag", 50, Report{Verdict: "no", LagRecords: new(int64(0)), Lanes: lane("retrying", "", 20, nil)}, []Kind{FalseLag}},
+		{"copying while stalled", 50, Report{Verdict: "no", Lanes: lane("copying", "", 20, nil)}, []Kind{FalseStatus}},
+		{"further than the target", 50, Report{Verdict: "no", Lanes: lane("retrying", "", 50, new(int64(0)))}, []Kind{FalseStatus}},
+		{"a leader denied", 50, Report{Verdict: "no", Lanes: lane("retrying", "it has no known leader", 20, nil)}, []Kind{FalseStatus}},
+	} {
+		h := outage()
+		c.report.Asked, c.report.Answered = second(c.at), second(c.at).Add(time.Millisecond)
+		h.Reports = []Report{c.report}
+		if got := h.CheckReports(); !slices.Equal(kinds(got), c.want) {
+			t.Errorf("%s: found %v, want %v", c.name, got, c.want)
+		}
+	}
+}
+
+func TestLongestStalls_CountFromWhenKafkaWasReady(t *testing.T) {
+	t.Parallel()
+	h := outage()
+	want := Stall{Lane: orders, Offset: 20, From: second(60), Duration: 7 * time.Second}
+	if allNodes, nodeAway := h.LongestStalls(); allNodes != want || nodeAway.Duration != 0 {
+		t.Errorf("found %v and %v, want %v and none", allNodes, nodeAway, want)
+	}
+	h.Moments[62].NodeAway = true
+	if _, nodeAway := h.LongestStalls(); nodeAway != want {
+		t.Errorf("with a node away, found %v, want %v", nodeAway, want)
+	}
+}
