@@ -1,0 +1,221 @@
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/api"
+	"lockstep/internal/kafkatest"
+	"lockstep/internal/soakcheck"
+)
+
+// awaitHealthy waits until all replicas are in sync, the target has what the source had, and every node says so.
+func (s *soak) awaitHealthy() {
+	s.t.Helper()
+	s.source.awaitInSync()
+	s.target.awaitInSync()
+	had := s.observer.history()
+	kafkatest.Eventually(s.t, 20*time.Second, func() (bool, string) {
+		for lane, records := range had.Source {
+			if _, deleted := had.Deleted[lane.Topic]; deleted || len(records) == 0 {
+				continue
+			}
+			// Ids rise in a partition, except among transactions, which the final comparison covers.
+			if copied := s.observer.target.of(lane).records; len(copied) == 0 || copied[len(copied)-1].ID < records[len(records)-1].ID {
+				return false, fmt.Sprintf("%s has not copied offset %d\n%s", lane, records[len(records)-1].Offset, s.nodes[0].command("status"))
+			}
+		}
+		for i, node := range s.nodes {
+			if why := s.unhealthy(node, had); why != "" {
+				return false, nodeName(i) + ": " + why
+			}
+		}
+		return true, ""
+	})
+	s.step("  all is healthy")
+}
+
+// unhealthy returns what a node reports that it should not on a good day.
+func (s *soak) unhealthy(node *service, h *soakcheck.History) string {
+	link, err := node.client.Link(s.t.Context(), soakLink)
+	if err != nil {
+		return err.Error()
+	}
+	if link.SafeToFailOver.Answer != "yes" || link.Groups.ByState["synced"] != 1 {
+		return fmt.Sprintf("the verdict is %+v, and groups are %v", link.SafeToFailOver, link.Groups.ByState)
+	}
+	lanes, err := node.client.Lanes(s.t.Context(), soakLink)
+	if err != nil {
+		return err.Error()
+	}
+	for lane := range h.Source {
+		i := slices.IndexFunc(lanes, func(l api.Lane) bool { return l.Topic == lane.Topic && l.Partition == lane.Partition })
+		switch _, deleted := h.Deleted[lane.Topic]; {
+		case deleted:
+		case i < 0:
+			return lane.String() + " is not listed"
+		case lanes[i].State != "copying" || lanes[i].LagRecords == nil:
+			return fmt.Sprintf("%+v", lanes[i])
+		}
+	}
+	return ""
+}
+
+func (s *soak) logSizes() (sizes [3]int) {
+	for i, node := range s.nodes {
+		sizes[i] = len(node.now().log())
+	}
+	return sizes
+}
+
+func (s *soak) checkNoWarnings(since [3]int) {
+	for i, node := range s.nodes {
+		for line := range strings.Lines(node.now().log()[since[i]:]) {
+			if strings.Contains(line, " level=WARN ") || strings.Contains(line, " level=ERROR ") {
+				s.t.Errorf("%s warned in a routine step: %s", nodeName(i), line)
+			}
+		}
+	}
+}
+
+// checkDurability wants three replicas and min ISR 2 for every mirror and the state topic, whenever they were created.
+func (s *soak) checkDurability() {
+	for lane, p := range s.target.view(s.t.Context()).partitions {
+		if len(p.Replicas) != 3 {
+			s.t.Errorf("%s has the replicas %v on the target, want three", lane, p.Replicas)
+		}
+		if lane.Partition == 0 && !strings.HasPrefix(lane.Topic, "__") {
+			if got := setting(s.t, s.dst, lane.Topic, "min.insync.replicas"); got != "2" {
+				s.t.Errorf("%s has min ISR %s on the target, want 2", lane.Topic, got)
+			}
+		}
+	}
+}
+
+// groupPlace holds, for each partition, the id of the last record before the group's committed offset.
+// A single producer writes the group's topic, so ids rise with offsets.
+type groupPlace [soakPartitions]int
+
+func (s *soak) groupPlace(logs *soakLogs) (place groupPlace, err error) {
+	offsets, err := logs.c.Kadm().FetchOffsets(s.t.Context(), soakGroup)
+	if err != nil {
+		return place, err
+	}
+	for p := range int32(soakPartitions) {
+		o, ok := offsets.Lookup(soakPlain, p)
+		if !ok || o.Err != nil || o.At < 0 {
+			return place, fmt.Errorf("the group has no committed offset for partition %d on the %s: %+v", p, logs.c.name, o)
+		}
+		for _, r := range logs.of(soakcheck.Lane{Topic: soakPlain, Partition: p}).records {
+			if r.Offset < o.At {
+				place[p] = r.ID
+			}
+		}
+	}
+	return place, nil
+}
+
+// checkGroupFollows waits until the group's offsets on the target reach those that it has on the source now. They must never
+// be after a record that it has not read.
+func (s *soak) checkGroupFollows() {
+	var want groupPlace
+	kafkatest.Eventually(s.t, 10*time.Second, func() (bool, string) {
+		var err error
+		want, err = s.groupPlace(s.observer.source)
+		return err == nil, fmt.Sprint(err)
+	})
+	kafkatest.Eventually(s.t, 10*time.Second, func() (bool, string) {
+		got, err := s.groupPlace(s.observer.target)
+		for p, id := range got {
+			if read, _ := s.apps.hasRead(id); id > 0 && !read {
+				s.t.Fatalf("on the target the group would skip record %d of partition %d", id, p)
+			}
+			if id < want[p] {
+				return false, fmt.Sprintf("the group is after records %v on the target, and %v on the source (%v)", got, want, err)
+			}
+		}
+		return true, ""
+	})
+}
+
+// checkMerged shows that the bursts did their job.
+func (s *soak) checkMerged() {
+	for p := range int32(soakPartitions) {
+		lane := soakcheck.Lane{Topic: soakBursts, Partition: p}
+		if s.observer.target.of(lane).largestBatch > s.observer.source.of(lane).largestBatch {
+			return
+		}
+	}
+	s.t.Error("no lane merged the batches of a burst")
+}
+
+// readAgain reads a cluster from the start, so that records which vanished after their first reading are missed too.
+func (s *soak) readAgain(c *soakCluster) *soakLogs {
+	s.t.Helper()
+	logs := newSoakLogs(c)
+	kafkatest.Eventually(s.t, 30*time.Second, func() (bool, string) {
+		return logs.poll(s.t.Context(), c.view(s.t.Context())), "the " + c.name + " cannot be read up to its high watermarks"
+	})
+	return logs
+}
+
+// compare checks a cluster's records against those of the ledger that keep accepts. keep may be nil.
+func (s *soak) compare(logs *soakLogs, keep func(soakcheck.Entry) bool) (problems []soakcheck.Problem) {
+	deleted, committed, records := s.observer.history().Deleted, s.ledger.Committed(), logs.records()
+	for lane := range committed {
+		if _, ok := records[lane]; !ok {
+			records[lane] = nil // the cluster lacks the partition
+		}
+	}
+	for lane, log := range records {
+		expect := soakcheck.All
+		if _, ok := deleted[lane.Topic]; ok {
+			expect = soakcheck.Prefix
+		} else if lane.Topic == soakCompacted {
+			expect = soakcheck.LatestPerKey
+		}
+		want := slices.DeleteFunc(committed[lane], func(e soakcheck.Entry) bool { return keep != nil && !keep(e) })
+		for _, p := range s.ledger.Compare(lane, want, log, expect) {
+			p.Detail = "on the " + logs.c.name + ", " + p.Detail
+			problems = append(problems, p)
+		}
+	}
+	return problems
+}
+
+// confirm resolves the ledger's doubts from the cluster that the producers of a phase wrote to.
+func (s *soak) confirm(phase int, logs *soakLogs) {
+	for _, log := range logs.records() {
+		s.ledger.Confirm(phase, log)
+	}
+}
+
+// checkNoGaps wants no gap in a topic that the source still has: no fault of the soak loses a record.
+func (s *soak) checkNoGaps(link string) {
+	var answer api.Gaps
+	decode(s.t, s.nodes[0].command("gaps", link, "-o", "json"), &answer)
+	for _, gap := range answer.Gaps {
+		if _, deleted := s.observer.history().Deleted[gap.Topic]; !deleted {
+			s.t.Errorf("gaps lists %+v, but every record was copied", gap)
+		}
+	}
+}
+
+// Figures of the soak: the longest time that a lane did not copy although Kafka was ready.
+const (
+	soakBrokerStall = "soak_broker_stall_seconds"
+	soakNodeStall   = "soak_node_stall_seconds"
+)
+
+func (s *soak) checkStalls(h *soakcheck.History) {
+	allNodes, nodeAway := h.LongestStalls()
+	for figure, stall := range map[string]soakcheck.Stall{soakBrokerStall: allNodes, soakNodeStall: nodeAway} {
+		kafkatest.Measure(s.t, figure, stall.Duration.Seconds())
+		s.t.Log(stall)
+		if stall.Duration >= hungAfter {
+			s.t.Errorf("a lane hung: %s", stall)
+		}
+	}
+}

@@ -1,0 +1,131 @@
+package e2e
+
+import (
+	"context"
+	"encoding/binary"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/kafkatest"
+	"lockstep/internal/soakcheck"
+)
+
+// soakLogs reads the committed records of the soak's topics on one cluster, from the leaders that a view names.
+type soakLogs struct {
+	c *soakCluster
+
+	mu    sync.Mutex // guards lanes
+	lanes map[soakcheck.Lane]*soakLog
+}
+
+type soakLog struct {
+	records      []soakcheck.Record
+	next         int64     // to fetch
+	complete     time.Time // when the latest fetch that reached the last stable offset was sent
+	largestBatch int
+}
+
+func newSoakLogs(c *soakCluster) *soakLogs {
+	return &soakLogs{c: c, lanes: map[soakcheck.Lane]*soakLog{}}
+}
+
+// poll fetches once from every leader, and reports whether all partitions are read up to their high watermarks.
+func (l *soakLogs) poll(ctx context.Context, v clusterView) (done bool) {
+	done = v.err == nil
+	byLeader := map[int32][]soakcheck.Lane{}
+	for lane, p := range v.partitions {
+		if strings.HasPrefix(lane.Topic, soakPrefix) {
+			byLeader[p.Leader] = append(byLeader[p.Leader], lane)
+		}
+	}
+	for leader, lanes := range byLeader {
+		done = slices.Contains(v.present, leader) && l.fetch(ctx, v, leader, lanes) && done
+	}
+	return done
+}
+
+func (l *soakLogs) fetch(ctx context.Context, v clusterView, leader int32, lanes []soakcheck.Lane) (done bool) {
+	req := kmsg.NewPtrFetchRequest()
+	req.MaxBytes, req.IsolationLevel = 32<<20, 1
+	names := map[[16]byte]string{}
+	for _, lane := range lanes {
+		p, rp := v.partitions[lane], kmsg.NewFetchRequestTopicPartition()
+		rp.Partition, rp.CurrentLeaderEpoch, rp.FetchOffset, rp.PartitionMaxBytes = lane.Partition, p.LeaderEpoch, l.of(lane).next, 8<<20
+		req.Topics = append(req.Topics, kmsg.FetchRequestTopic{TopicID: p.topicID, Partitions: []kmsg.FetchRequestTopicPartition{rp}})
+		names[p.topicID] = lane.Topic
+	}
+	sent := time.Now()
+	resp, err := l.c.request(ctx, leader, req)
+	if err != nil {
+		return false
+	}
+	read := 0
+	for _, t := range resp.(*kmsg.FetchResponse).Topics {
+		for _, p := range t.Partitions {
+			if l.add(soakcheck.Lane{Topic: names[t.TopicID], Partition: p.Partition}, &p, sent) {
+				read++
+			}
+		}
+	}
+	return read == len(lanes)
+}
+
+// add keeps the records of a response, and reports whether they reach the high watermark.
+func (l *soakLogs) add(lane soakcheck.Lane, p *kmsg.FetchResponseTopicPartition, sent time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	log := l.lanes[lane]
+	if log == nil {
+		log = &soakLog{}
+		l.lanes[lane] = log
+	}
+	if p.ErrorCode == kerr.OffsetOutOfRange.Code && log.next == 0 { // the log's first records were deleted
+		log.next = kafkatest.LogStart(l.c.t, l.c, lane.Topic, lane.Partition)
+		return false
+	}
+	options := kgo.ProcessFetchPartitionOpts{Offset: log.next, Topic: lane.Topic, Partition: lane.Partition, IsolationLevel: kgo.ReadCommitted()}
+	fetched, next := kgo.ProcessFetchPartition(options, p, kgo.DefaultDecompressor(), nil)
+	if fetched.Err != nil {
+		return false
+	}
+	now := time.Now()
+	for _, r := range fetched.Records {
+		record := soakcheck.RecordOf(r)
+		record.Absent, record.Seen = log.complete, now
+		log.records = append(log.records, record)
+	}
+	for raw := p.RecordBatches; len(raw) >= 12; {
+		size := 12 + int(binary.BigEndian.Uint32(raw[8:]))
+		log.largestBatch, raw = max(log.largestBatch, size), raw[min(size, len(raw)):]
+	}
+	if log.next = next; next >= p.LastStableOffset {
+		log.complete = sent
+	}
+	return next >= p.HighWatermark
+}
+
+// of returns what has been read of a lane. Its records are only ever appended to.
+func (l *soakLogs) of(lane soakcheck.Lane) soakLog {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if log := l.lanes[lane]; log != nil {
+		return *log
+	}
+	return soakLog{}
+}
+
+func (l *soakLogs) records() map[soakcheck.Lane][]soakcheck.Record {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	out := map[soakcheck.Lane][]soakcheck.Record{}
+	for lane, log := range l.lanes {
+		out[lane] = log.records
+	}
+	return out
+}

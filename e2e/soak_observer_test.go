@@ -1,0 +1,150 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"lockstep/api"
+	"lockstep/internal/soakcheck"
+)
+
+// soakObserver records what really is on both clusters, and what the nodes report.
+type soakObserver struct {
+	s              *soak
+	source, target *soakLogs
+	stop           func()
+
+	mu        sync.Mutex // guards the fields below
+	h         soakcheck.History
+	nodeAway  [3]bool
+	nodeMoved bool // one left or returned since the last moment
+	routine   bool
+}
+
+const (
+	soakPollEvery = 400 * time.Millisecond
+	soakAskEvery  = 700 * time.Millisecond
+)
+
+func startSoakObserver(s *soak) *soakObserver {
+	o := &soakObserver{s: s, source: newSoakLogs(s.source), target: newSoakLogs(s.target)}
+	o.h.Deleted = map[string]time.Time{}
+	ctx, cancel := context.WithCancel(s.t.Context())
+	var wg sync.WaitGroup
+	wg.Go(func() { o.pollClusters(ctx) })
+	wg.Go(func() {
+		for node := 0; ctx.Err() == nil; node = (node + 1) % 3 {
+			o.ask(ctx, node)
+			rest(ctx, soakAskEvery)
+		}
+	})
+	o.stop = func() { cancel(); wg.Wait() }
+	s.t.Cleanup(o.stop)
+	return o
+}
+
+func (o *soakObserver) pollClusters(ctx context.Context) {
+	var srcBefore, dstBefore clusterView
+	for ; ctx.Err() == nil; rest(ctx, soakPollEvery) {
+		src, dst := o.s.source.view(ctx), o.s.target.view(ctx)
+		o.source.poll(ctx, src)
+		o.target.poll(ctx, dst)
+		o.mu.Lock()
+		o.h.Moments = append(o.h.Moments, soakcheck.Moment{
+			At:         time.Now(),
+			Disturbed:  !src.ready() || !dst.ready() || src.leaderMoved(srcBefore) || dst.leaderMoved(dstBefore) || o.nodeMoved,
+			TargetDown: len(dst.present) < 2,
+			Leaderless: src.leaderless || dst.leaderless,
+			NodeAway:   o.nodeMoved || slices.Contains(o.nodeAway[:], true),
+			Routine:    o.routine,
+		})
+		o.nodeMoved = false
+		o.mu.Unlock()
+		srcBefore, dstBefore = src, dst
+	}
+}
+
+// ask records one node's status. A node that the soak has broken is not asked, and one that does not respond tells nothing false.
+func (o *soakObserver) ask(ctx context.Context, node int) {
+	o.mu.Lock()
+	away := o.nodeAway[node]
+	o.mu.Unlock()
+	if away {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	client, asked := o.s.nodes[node].client, time.Now()
+	link, err := client.Link(ctx, soakLink)
+	if err != nil {
+		return
+	}
+	lanes, err := client.Lanes(ctx, soakLink)
+	if err != nil {
+		return
+	}
+	r := soakcheck.Report{
+		Asked: asked, Answered: time.Now(), By: nodeName(node), Verdict: link.SafeToFailOver.Answer, Because: link.SafeToFailOver.Because,
+		SuspectGroups: link.Groups.ByState["suspect_source"], LagRecords: link.RPO.Records,
+	}
+	for _, l := range lanes {
+		r.Lanes = append(r.Lanes, soakcheck.LaneReport{
+			Lane:  soakcheck.Lane{Topic: l.Topic, Partition: l.Partition},
+			State: l.State, Reason: l.Reason, Detail: l.Detail, SourceOffset: l.SourceOffset, LagRecords: l.LagRecords,
+		})
+	}
+	o.note(r)
+}
+
+// askForPlan records the verdict of `failover plan`. It must end with a plan or with an error that it explains.
+func (o *soakObserver) askForPlan() {
+	asked := time.Now()
+	got := o.s.nodes[0].command("failover", "plan", soakLink, "-o", "json")
+	r := soakcheck.Report{Asked: asked, Answered: time.Now(), By: "failover plan", Verdict: "unknown", Because: []string{got.stderr}}
+	var answer api.FailoverPlan
+	if json.Unmarshal([]byte(got.stdout), &answer) == nil && answer.Plan.Safe != "" {
+		r.Verdict, r.Because = answer.Plan.Safe, answer.Plan.Because
+	} else if got.code == 0 || got.stderr == "" {
+		o.s.t.Errorf("neither a plan nor an error: %s", got)
+	}
+	o.s.step("  failover plan says " + r.Verdict + " after " + r.Answered.Sub(asked).Round(100*time.Millisecond).String())
+	o.note(r)
+}
+
+func (o *soakObserver) note(r soakcheck.Report) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.h.Reports = append(o.h.Reports, r)
+}
+
+func (o *soakObserver) setNodeAway(node int, away bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.nodeAway[node], o.nodeMoved = away, true
+}
+
+func (o *soakObserver) setRoutine(on bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.routine = on
+}
+
+func (o *soakObserver) setDeleted(topic string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.h.Deleted[topic] = time.Now()
+}
+
+// history returns what has been recorded so far.
+func (o *soakObserver) history() *soakcheck.History {
+	o.mu.Lock()
+	h := o.h
+	h.Deleted = maps.Clone(h.Deleted)
+	o.mu.Unlock()
+	h.Source, h.Target = o.source.records(), o.target.records() // later than the moments, so that no arrival before them is missed
+	return &h
+}

@@ -1,0 +1,186 @@
+package e2e
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/internal/kafkatest"
+	"lockstep/internal/soakcheck"
+)
+
+// soak is three nodes that copy between two clusters of three brokers while faults happen. docs/testing.md describes it.
+type soak struct {
+	*trio
+	source, target *soakCluster
+	features       []soakFeature
+	ledger         soakcheck.Ledger
+	apps           *soakApps
+	observer       *soakObserver
+	steps          []string // so far, for a failure's report
+}
+
+// soakFeature adds a feature's configuration and checks to the soak. Each function may be nil.
+type soakFeature struct {
+	configure      func(node int, c *conf) // links[0] is the link, and links[1] its reverse link
+	afterRound     func(*soak)             // everything is healthy again, and traffic runs
+	beforeFailover func(*soak)             // traffic is paused and copied
+	afterFailback  func(*soak)
+}
+
+// soakFeatures are part of every soak.
+func soakFeatures() []soakFeature {
+	return []soakFeature{
+		{afterRound: (*soak).checkDurability},
+		{afterRound: (*soak).checkGroupFollows},
+		{beforeFailover: (*soak).checkMerged},
+	}
+}
+
+// withRack lets each node fetch from the replica in a rack of its own.
+func withRack() soakFeature {
+	return soakFeature{configure: func(node int, c *conf) {
+		rack := ", rack: " + kafkatest.Rack(int32(node+1))
+		c.primaryMore, c.backupMore = c.primaryMore+rack, c.backupMore+rack
+	}}
+}
+
+const (
+	soakLink  = "dr"
+	soakBack  = "dr-back"
+	soakGroup = "app-reader"
+)
+
+// startSoak returns when the three nodes copy the traffic and a failover is safe.
+func startSoak(t *testing.T, seed uint64, more ...soakFeature) *soak {
+	t.Helper()
+	options := kafkatest.Options{Nodes: 3, Racks: true, Proxied: true, ControllerProxies: true, HeapMB: 384, Properties: map[string]string{
+		"default.replication.factor": "3", "min.insync.replicas": "2", "log.cleaner.backoff.ms": "3000",
+		"broker.session.timeout.ms": "6000",
+	}}
+	clusters := kafkatest.StartAll(t, options, options)
+	s := &soak{
+		trio:     &trio{t: t, src: clusters[0], dst: clusters[1], rand: rand.New(rand.NewPCG(seed, 1))},
+		features: append(soakFeatures(), more...),
+	}
+	s.source, s.target = newSoakCluster(s, "source", s.src), newSoakCluster(s, "target", s.dst)
+	t.Cleanup(func() { // runs after the nodes have printed their logs
+		if t.Failed() {
+			t.Logf("the soak with seed %d failed after these steps:\n%s", seed, strings.Join(s.steps, "\n"))
+		}
+	})
+	s.apps = newSoakApps(s, seed)
+	s.writeFiles()
+	s.observer = startSoakObserver(s)
+	s.apps.start(s.source)
+	s.apps.burst()
+	s.start(0, 1, 2)
+	s.awaitHealthy()
+	return s
+}
+
+func (s *soak) writeFiles() {
+	include, groups := []string{beginning(soakPrefix)}, fmt.Sprintf("groups: {include: ['%s']}", soakGroup)
+	s.filesOf(conf{primary: s.src.Brokers(), backup: s.dst.Brokers(), links: []linkConf{
+		{name: soakLink, include: include, more: []string{groups}},
+		{name: soakBack, include: include, more: []string{groups, "reverse_of: " + soakLink}, back: true},
+	}})
+	for i, node := range s.nodes {
+		node.repeats = 10 * trioRepeats
+		for _, f := range s.features {
+			if f.configure != nil {
+				s.rewrite(i, func(c *conf) { f.configure(i, c) })
+			}
+		}
+	}
+}
+
+// step logs what the soak does next.
+func (s *soak) step(text string) {
+	s.t.Helper()
+	line := time.Now().Format("15:04:05.000 ") + text
+	s.steps = append(s.steps, line)
+	s.t.Log(line)
+}
+
+// each runs one kind of check of all features.
+func (s *soak) each(kind func(soakFeature) func(*soak)) {
+	for _, f := range s.features {
+		if check := kind(f); check != nil {
+			check(s)
+		}
+	}
+}
+
+// run injects the faults of a round, changes a topic while they last, and checks everything once they are over.
+func (s *soak) run(r soakRound) {
+	s.step("round: " + r.String())
+	logs := s.logSizes()
+	s.observer.setRoutine(r.routine())
+	meanwhile := func() {
+		s.apps.changeTopics(r.topics)
+		s.apps.burst()
+		s.observer.askForPlan()
+	}
+	for _, f := range r.faults {
+		inner := meanwhile
+		meanwhile = func() { f.inject(s, f.victim, inner) }
+	}
+	meanwhile()
+	s.awaitHealthy()
+	s.observer.setRoutine(false)
+	if r.routine() {
+		s.checkNoWarnings(logs)
+	}
+	s.each(func(f soakFeature) func(*soak) { return f.afterRound })
+	s.report(s.observer.history().CheckReports())
+	if s.t.Failed() {
+		s.t.FailNow()
+	}
+}
+
+func (s *soak) report(problems []soakcheck.Problem) {
+	s.t.Helper()
+	for _, p := range problems {
+		s.t.Error(p)
+	}
+}
+
+// soakSetting reads a number from the environment.
+func soakSetting(t *testing.T, name string, usual uint64) uint64 {
+	t.Helper()
+	n, err := strconv.ParseUint(cmp.Or(os.Getenv(name), fmt.Sprint(usual)), 10, 64)
+	if err != nil {
+		t.Fatalf("%s must be a whole number: %v", name, err)
+	}
+	return n
+}
+
+// The test of `make soak`. The seed decides the rounds and the ending; how many rounds fit depends on the machine.
+func TestSoak_Seed(t *testing.T) {
+	kafkatest.Long(t)
+	seed, minutes := soakSetting(t, "LOCKSTEP_SOAK_SEED", 1), soakSetting(t, "LOCKSTEP_SOAK_MINUTES", 6)
+	only, err := regexp.Compile(os.Getenv("LOCKSTEP_SOAK_FAULTS"))
+	faults := slices.DeleteFunc(soakFaults(), func(f soakFault) bool { return err != nil || !only.MatchString(f.name) })
+	if len(faults) == 0 {
+		t.Fatalf("LOCKSTEP_SOAK_FAULTS must be a pattern that matches the name of a fault: %v", cmp.Or(err, os.ErrNotExist))
+	}
+	var features []soakFeature
+	if soakSetting(t, "LOCKSTEP_SOAK_RACK", 0) == 1 {
+		features = append(features, withRack())
+	}
+	plan := newSoakPlan(seed, faults)
+	ending := plan.ending()
+	s := startSoak(t, seed, features...)
+	for end := time.Now().Add(time.Duration(minutes) * time.Minute); time.Now().Before(end); {
+		s.run(plan.next())
+	}
+	s.finish(ending)
+}
