@@ -89,7 +89,10 @@ func (o *soakObserver) ask(ctx context.Context, node int) {
 	}
 	r := soakcheck.Report{
 		Asked: asked, Answered: time.Now(), By: nodeName(node), Verdict: link.SafeToFailOver.Answer, Because: link.SafeToFailOver.Because,
-		SuspectGroups: link.Groups.ByState["suspect_source"], LagRecords: link.RPO.Records,
+		SuspectGroups: link.Groups.ByState["suspect_source"],
+	}
+	if link.RPO.UnknownLanes == 0 && link.Lanes.Total == len(lanes) { // otherwise it is a sum over fewer lanes
+		r.LagRecords = link.RPO.Records
 	}
 	for _, l := range lanes {
 		r.Lanes = append(r.Lanes, soakcheck.LaneReport{
