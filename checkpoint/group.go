@@ -3,6 +3,8 @@ package checkpoint
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 )
 
 // Key names a partition that a group has a position in. In pictures of the source it is the source's topic, in pictures
@@ -69,4 +71,13 @@ type Picture struct {
 	Failed map[string]error
 	// Partial says why the list itself is incomplete: a broker did not answer. Groups that are missing in it may exist.
 	Partial error
+}
+
+// Incomplete says why groups may be missing from Groups; nil if none is.
+func (p Picture) Incomplete() error {
+	if len(p.Failed) == 0 {
+		return p.Partial
+	}
+	name := slices.Min(slices.Collect(maps.Keys(p.Failed)))
+	return fmt.Errorf("group %s: %w", name, p.Failed[name])
 }

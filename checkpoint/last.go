@@ -1,7 +1,6 @@
 package checkpoint
 
 import (
-	"fmt"
 	"maps"
 )
 
@@ -31,15 +30,11 @@ func OrLast(now Picture, err error, last Picture) (p Picture, unread error) {
 	if err != nil {
 		return last, err
 	}
-	p, unread = Picture{Groups: maps.Clone(now.Groups)}, now.Partial
+	p, unread = Picture{Groups: maps.Clone(now.Groups)}, now.Incomplete()
 	for name, g := range last.Groups {
 		_, listed := now.Groups[name]
-		failed := now.Failed[name]
-		if failed != nil || !listed && now.Partial != nil {
+		if now.Failed[name] != nil || !listed && now.Partial != nil {
 			p.Groups[name] = g
-		}
-		if failed != nil {
-			unread = fmt.Errorf("group %s: %w", name, failed)
 		}
 	}
 	return p, unread

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/grace"
 	"lockstep/offsetsync"
 )
 
@@ -29,14 +30,18 @@ type memory struct {
 	at              time.Time // of the last successful look at the source
 	retention       time.Duration
 	asked           time.Time // when the target's retention was asked for
-	passes, history condition
+	now             time.Time // when the present pass began
+	passes, history grace.Failure
 	changes         changes // since they were told
 }
 
 // known is one group's rows, as they were decided last.
 type known struct {
-	rows  []Row
-	state State
+	rows []Row
+	// lasting is rows, or what they were before a read failure that is still in its grace period. state is the worst of lasting.
+	lasting []Row
+	state   State
+	unread  grace.Failure
 	// open says that the next pass has to decide again, whatever has changed.
 	open bool
 	// ahead are positions behind what was copied: they are decided again when more has been.
@@ -58,11 +63,18 @@ func (m *memory) put(group string, rows []Row) {
 		m.names = nil
 	}
 	state, _ := worst(rows)
-	m.changes.note(group, k.state, state)
-	k.state, k.stale = state, time.Time{}
-	k.open, k.ahead = false, nil
+	if slices.ContainsFunc(rows, Row.unread) {
+		k.unread.Failed(m.now, "", state != StateNotAuthorized)
+	} else {
+		k.unread.Ended(m.now)
+	}
+	if !k.unread.Pending() {
+		m.changes.note(group, k.state, state)
+		k.state, k.lasting = state, rows
+	}
+	k.stale, k.open, k.ahead = time.Time{}, false, nil
 	for i := range rows {
-		k.open = k.open || unsettled(rows[i].State) || rows[i].Resume != nil
+		k.open = k.open || unsettled(rows[i].State) || rows[i].TargetUnknown || rows[i].Resume != nil
 		if rows[i].Kind == offsetsync.Ahead || rows[i].Base.Ahead {
 			k.ahead = append(k.ahead, rows[i].Key)
 		}
@@ -71,6 +83,11 @@ func (m *memory) put(group string, rows []Row) {
 		m.rows = nil
 	}
 	k.rows = rows // also when they look the same: the bases in them may be newer
+}
+
+// unread reports whether one of the clusters could not be read for the row.
+func (r Row) unread() bool {
+	return r.TargetUnknown || r.State == StateTargetUnreadable || r.State == StateSourceUnreadable
 }
 
 // excluded reports whether the group is only shown as left out.
@@ -97,7 +114,7 @@ func unsettled(s State) bool {
 // sameRow reports whether two rows show the same.
 func sameRow(a, b Row) bool {
 	return a.Group == b.Group && a.DstGroup == b.DstGroup && a.Key == b.Key && a.DstTopic == b.DstTopic && a.Source == b.Source &&
-		a.Translated == b.Translated && a.Kind == b.Kind && a.Off == b.Off && a.Target == b.Target && a.Metadata == b.Metadata &&
+		a.Translated == b.Translated && a.Kind == b.Kind && a.Off == b.Off && a.Target == b.Target && a.TargetUnknown == b.TargetUnknown && a.Metadata == b.Metadata &&
 		a.State == b.State && a.Detail == b.Detail && a.Again == b.Again && a.Write == b.Write && a.Backwards == b.Backwards &&
 		a.Pipeline == b.Pipeline && (a.Resume == b.Resume || a.Resume != nil && b.Resume != nil && *a.Resume == *b.Resume)
 }
@@ -119,6 +136,17 @@ func (m *memory) all() []Row {
 		m.rows = append(m.rows, m.groups[name].rows...)
 	}
 	return m.rows
+}
+
+// lasting is all without the read failures that are in their grace period. It returns false if there is none. It follows all.
+func (m *memory) lasting() (rows []Row, differs bool) {
+	if !slices.ContainsFunc(m.names, func(name string) bool { return m.groups[name].unread.Pending() }) {
+		return nil, false
+	}
+	for _, name := range m.names {
+		rows = append(rows, m.groups[name].lasting...)
+	}
+	return rows, true
 }
 
 // stale tells when the positions of groups were read that the newest pass could not read.

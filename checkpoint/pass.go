@@ -66,7 +66,7 @@ func (s *Syncer) pass(ctx context.Context) Pass {
 
 func (s *Syncer) begin() *attempt {
 	a := &attempt{s: s, m: &s.state, settings: s.current(), hold: s.opt.Hold(), began: s.now()}
-	a.chosen = newChosen(a.settings.Filter)
+	a.chosen, a.m.now = newChosen(a.settings.Filter), a.began
 	return a
 }
 
@@ -307,7 +307,8 @@ func (a *attempt) remember(names []string, rows []Row) {
 func (a *attempt) rememberUnread(name string, err error) {
 	k := a.m.groups[name]
 	if k == nil {
-		a.m.put(name, []Row{{Group: name, DstGroup: a.settings.Filter.Target(name), Source: -1, Translated: -1, Target: -1}})
+		a.m.put(name, []Row{{Group: name, DstGroup: a.settings.Filter.Target(name), Source: -1, Translated: -1, Target: -1,
+			State: StateSourceUnreadable}})
 		k = a.m.groups[name]
 	}
 	since := k.stale
@@ -350,12 +351,19 @@ func (a *attempt) dropOthers() {
 
 // result is the pass as it is shown.
 func (a *attempt) result() Pass {
-	return Pass{At: a.at, Took: a.s.now().Sub(a.began), Groups: a.source.Groups, Target: a.listed.Groups, Rows: a.m.all(), Lanes: a.lanes, Stale: a.m.stale()}
+	p := Pass{At: a.at, Took: a.s.now().Sub(a.began), Groups: a.source.Groups, Target: a.listed.Groups, Rows: a.m.all(), Lanes: a.lanes, Stale: a.m.stale(),
+		Partial: a.source.Partial}
+	if rows, differs := a.m.lasting(); differs {
+		steady := p
+		steady.Rows, steady.Partial = rows, cmp.Or(p.Partial, a.source.Incomplete())
+		p.Steady = &steady
+	}
+	return p
 }
 
 // failed is the pass before, with what is known about it now.
 func (a *attempt) failed(err error) Pass {
-	p := *a.s.last.Load()
+	p := a.s.last.Load().Lasting()
 	p.Err, p.Took = err, a.s.now().Sub(a.began)
 	if len(p.Rows) > 0 {
 		p.Rows, p.Stale = troubled(p.Rows, stateOf(err), err), allStale(p)

@@ -22,6 +22,8 @@ type Row struct {
 	Unmapped   bool  // see offsetsync.Map.Unmapped
 	Target     int64 // committed on the target, -1 none
 	Metadata   string
+	// TargetUnknown says that the target could not be read: Target is -1 then, whatever the group has committed there.
+	TargetUnknown bool
 
 	State  State
 	Detail string // what was seen, with positions
@@ -107,13 +109,26 @@ type Pass struct {
 	Stale map[string]time.Time
 	// Err is why the pass could not do its whole work; Rows are then the last known ones with what is known about it.
 	Err error
+	// Partial says why the source's list of groups was incomplete.
+	Partial error
+	// Steady is set while a cluster or group has been unreadable for less than the grace period; see Lasting.
+	Steady *Pass
+}
+
+// Lasting returns the pass without the read failures that may only be a coordinator's move: for the grace period, the affected
+// groups have the rows that were read last.
+func (p Pass) Lasting() Pass {
+	if p.Steady != nil {
+		return *p.Steady
+	}
+	return p
 }
 
 const movedOver = "the target has taken over: the group continues there"
 
 // FailedOver returns the pass as it stands once the target has taken over: nobody looks at the source's positions any more.
 func (p Pass) FailedOver() Pass {
-	p.Rows, p.Err, p.Stale = slices.Clone(p.Rows), nil, nil
+	p.Rows, p.Err, p.Stale, p.Steady = slices.Clone(p.Rows), nil, nil, nil
 	for i := range p.Rows {
 		switch r := &p.Rows[i]; r.State {
 		case StateExcluded, StateNoMirroredTopics, StateUnsupportedType, StateTypeConflict: // nothing was kept of them

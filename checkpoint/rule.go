@@ -27,6 +27,7 @@ type place struct {
 func (q *place) plan() {
 	r := q.r
 	r.Target, q.unseen = q.s.target.theirs(Key{q.lane.DstTopic, r.Partition})
+	r.TargetUnknown = q.unseen != nil || q.s.blocked == StateTargetUnreadable
 	switch {
 	case q.lane.Map == nil:
 		r.State = StateNotYetCopied
@@ -50,7 +51,7 @@ func (q *place) plan() {
 // settle says what the row means for the group, and holds writes back where nothing is to be written.
 func (q *place) settle() {
 	r := q.r
-	if r.State != StateSynced && r.Translated >= 0 && q.lane.Map != nil {
+	if r.State != StateSynced && r.Translated >= 0 && q.lane.Map != nil && !r.TargetUnknown {
 		r.Again = q.again()
 	}
 	if q.p.Rules.Sync {

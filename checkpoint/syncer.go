@@ -186,19 +186,34 @@ func (s *Syncer) give() { s.turn <- struct{}{} }
 
 // publish shows a pass and tells it to those who listen.
 func (s *Syncer) publish(ctx context.Context, p Pass) {
+	s.logPass(p)
+	if s.state.passes.Pending() {
+		steady := s.Last().Lasting()
+		p.Steady = &steady
+	}
 	s.last.Store(&p)
-	begins, ended := s.state.passes.take(s.now(), p.Err, string(stateOf(p.Err)))
-	if begins && stateOf(p.Err) != StateLaneHeld { // which the link tells for all of its parts
-		s.log.Warn("groups cannot be kept in step", "error", p.Err)
-	}
-	if ended > 0 {
-		s.log.Info("groups are kept in step again", "after", ended.String())
-	}
 	s.tellChanges(s.state.changes)
 	s.state.changes = changes{}
 	s.note(ctx, p)
 	for _, l := range s.opt.Listeners {
 		l.Passed(p)
+	}
+}
+
+// logPass logs that passes fail, once for each side, and that they work again.
+func (s *Syncer) logPass(p Pass) {
+	failure, now, state := &s.state.passes, s.now(), stateOf(p.Err)
+	if p.Err == nil {
+		if lasted := failure.Ended(now); lasted > 0 {
+			s.log.Info("groups are kept in step again", "after", lasted.String())
+		}
+		return
+	}
+	transient := state == StateSourceUnreadable || state == StateTargetUnreadable
+	// A pass that ran into a timeout has been failing since it began.
+	report := failure.Failed(now.Add(-p.Took), string(state), transient) || failure.Failed(now, string(state), transient)
+	if report && state != StateLaneHeld { // which the link logs for all of its parts
+		s.log.Warn("groups cannot be kept in step", "error", p.Err)
 	}
 }
 
@@ -213,12 +228,11 @@ func (s *Syncer) note(ctx context.Context, p Pass) {
 	if ctx.Err() != nil {
 		return
 	}
-	begins, ended := s.state.history.take(s.now(), err, "")
-	if begins {
+	switch report, recovered := s.state.history.Observe(s.now(), err); {
+	case report:
 		s.log.Warn("the history of committed offsets cannot be stored", "error", err)
-	}
-	if ended > 0 {
-		s.log.Info("the history of committed offsets is being stored again", "after", ended.String())
+	case recovered:
+		s.log.Info("the history of committed offsets is being stored again")
 	}
 }
 

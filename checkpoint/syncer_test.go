@@ -145,7 +145,7 @@ func TestSyncer_SourceAway(t *testing.T) {
 	r.sides.put("src", "billing", 500)
 	good := r.pass()
 	r.sides.srcErr = errors.New("connection refused")
-	for range 5 {
+	for range 10 {
 		r.pass()
 	}
 	s := r.wants("billing", StateSourceUnreadable, 490)
@@ -159,7 +159,7 @@ func TestSyncer_SourceAway(t *testing.T) {
 	r.wants("billing", StateSynced, 491)
 	r.logged("groups are kept in step again", 1)
 	r.sides.dstErr = errors.New("broken pipe")
-	r.pass()
+	r.passes()
 	r.wants("billing", StateTargetUnreadable, 491)
 	r.sides.srcErr, r.sides.dstErr = errors.New("refused"), nil
 	r.pass()
