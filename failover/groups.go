@@ -57,7 +57,7 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	for name := range in.Source.Groups {
 		names = append(names, filter.Target(name))
 	}
-	in.Target = checkpoint.Reread(ctx, s.Dst, names)
+	in.Target = s.readTargetGroups(ctx, names)
 	rows = checkpoint.Plan(in)
 	for i := range rows {
 		r := &rows[i]

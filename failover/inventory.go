@@ -121,6 +121,10 @@ func (inv Inventory) WithGroups(pass checkpoint.Pass) Inventory {
 	}
 	next := make(map[string]SourceGroup)
 	for _, r := range pass.Rows {
+		if was, ok := inv.Groups[r.Group]; ok && r.Topic == "" && unreadable(r.State) {
+			next[r.Group] = was // as an earlier process read it
+			continue
+		}
 		seen := pass.Groups[r.Group]
 		g := next[r.Group]
 		g.Streams = seen.Streams && r.State != checkpoint.StateNoMirroredTopics
@@ -134,6 +138,11 @@ func (inv Inventory) WithGroups(pass checkpoint.Pass) Inventory {
 			continue
 		}
 		next[r.Group] = g
+	}
+	for name, was := range inv.Groups {
+		if _, listed := pass.Groups[name]; !listed && pass.Partial != nil && next[name].equal(SourceGroup{}) {
+			next[name] = was
+		}
 	}
 	inv.Groups = next
 	return inv
@@ -179,6 +188,11 @@ func (inv Inventory) withObserved(now checkpoint.Picture, excluded []string, cop
 		for _, k := range slices.SortedFunc(maps.Keys(seen.Offsets), checkpoint.Key.Compare) {
 			if copied(k.Topic) || states[k] != "" {
 				g.Unsynced = append(g.Unsynced, SourceOffset{k.Topic, k.Partition, seen.Offsets[k].Offset, states[k]})
+			}
+		}
+		for _, o := range was.Unsynced {
+			if _, read := seen.Offsets[o.key()]; !read && seen.Unstable[o.key()] != nil {
+				g.Unsynced = append(g.Unsynced, o)
 			}
 		}
 		if delete(next, name); !g.equal(SourceGroup{}) {

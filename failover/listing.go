@@ -19,7 +19,7 @@ type listing struct {
 	starts   map[kafka.Part]kafka.Offset
 	groups   *checkpoint.Picture
 	excluded []string // groups that the link does not sync
-	// metaErr and groupsErr say why meta and groups are nil.
+	// metaErr and groupsErr say why meta and groups are nil, or groups is incomplete.
 	metaErr, groupsErr error
 }
 
@@ -52,7 +52,7 @@ func (s *Standby) listSource(ctx context.Context, parts []kafka.Part) (l listing
 			return false
 		})
 		if l.groupsErr = err; err == nil {
-			l.groups = &groups
+			l.groups, l.groupsErr = &groups, groups.Incomplete()
 		}
 	}
 	wg.Wait()

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,7 @@ type Picture struct {
 	At time.Time
 	// Source says why the source does not answer; nil when it does.
 	Source error
+	Target TargetHealth
 	Lanes  []Lane // in order
 	// Hidden are topics that nodes copy and that the target does not show to this user.
 	Hidden []string
@@ -81,7 +83,7 @@ type Lane struct {
 // Missing is how many source offsets were readable and are not on the target; -1 when not known.
 func (l *Lane) Missing() int64 {
 	switch {
-	case l.Extra && !l.Found:
+	case l.Extra && !l.Found, l.deletedUncopied() && l.Readable < 0:
 		return 0
 	case l.Readable < 0 || l.Seen.Reason.HidesLag():
 		return -1
@@ -97,7 +99,25 @@ func (l *Lane) Missing() int64 {
 const sourcePatience = 2 * time.Second
 
 // Look takes a picture of the link, or of some of its topics. It writes nothing. The source is asked, and need not answer.
-func (s *Standby) Look(ctx context.Context, o model.FailoverOptions) (Picture, error) {
+func (s *Standby) Look(ctx context.Context, o model.FailoverOptions) (p Picture, err error) {
+	confirm(ctx, func() bool {
+		p, err = s.lookOnce(ctx, o)
+		return err != nil || !p.Target.OK() || !p.failedRead()
+	})
+	return p, cmp.Or(err, ctx.Err())
+}
+
+// failedRead reports whether a request to the target failed that may only have met a leader's move.
+func (p *Picture) failedRead() bool {
+	for _, out := range p.Promotes {
+		if out.Blocks() && out.Remedy == "" {
+			return true
+		}
+	}
+	return slices.ContainsFunc(p.Lanes, func(l Lane) bool { return !l.Led || l.State.Fault == nil && kafka.Transient(l.Err) })
+}
+
+func (s *Standby) lookOnce(ctx context.Context, o model.FailoverOptions) (Picture, error) {
 	if err := s.View.Barrier(ctx); err != nil {
 		return Picture{}, err
 	}
@@ -122,6 +142,8 @@ func (s *Standby) Look(ctx context.Context, o model.FailoverOptions) (Picture, e
 			srcLacks = s.lacks(ctx, s.Src, kafka.Source)
 		}
 	})
+	var health TargetHealth
+	wg.Go(func() { health = s.CheckTarget(ctx, o.Topics) })
 	wg.Go(func() { dstLacks = s.lacks(ctx, s.Dst, kafka.Target) })
 	wg.Go(func() { p.Promotes = s.promotion(ctx, o, meta, true) })
 	if s.Registry != nil {
@@ -143,6 +165,7 @@ func (s *Standby) Look(ctx context.Context, o model.FailoverOptions) (Picture, e
 	}
 	p.markExtra()
 	s.sourceEnds(ctx, &p, ends)
+	p.markDeleted(ends)
 	if p.Groups, p.Unread, err = s.planGroups(ctx, o, p.Lanes, nil, p.Source == nil); err != nil {
 		return p, err
 	}
@@ -151,7 +174,7 @@ func (s *Standby) Look(ctx context.Context, o model.FailoverOptions) (Picture, e
 	}
 	p.TargetGroups = s.targetGroups(ctx, &p)
 	wg.Wait()
-	p.Lacks, p.Schemas = slices.Concat(srcLacks, dstLacks), schemaStatus
+	p.Target, p.Lacks, p.Schemas = health, slices.Concat(srcLacks, dstLacks), schemaStatus
 	return p, ctx.Err()
 }
 

@@ -13,6 +13,7 @@ import (
 // Known is what a running node knows of its link without a request to either cluster.
 type Known struct {
 	Source error // why the source is not reachable; nil when it is
+	Target TargetHealth
 	Lanes  []model.LaneStatus
 	Topics []topicsync.TopicStatus
 	// TargetStarts are the mirrors' log start offsets, as they were read last.
@@ -25,7 +26,7 @@ type Known struct {
 // FromNode builds the picture that Look would, from what a running node knows. It does no I/O.
 func (s *Standby) FromNode(k Known) Picture {
 	p := s.picture(nil)
-	p.Running, p.Source, p.Groups, p.Lacks = true, k.Source, k.Groups.Rows, k.Lacks
+	p.Running, p.Source, p.Target, p.Groups, p.Lacks = true, k.Source, k.Target, k.Groups.Lasting().Rows, k.Lacks
 	p.Promotes = make(map[drift.Kind]drift.Outcome, len(k.Outcomes))
 	for kind, out := range k.Outcomes {
 		if k.Source != nil && (out.Condition == drift.Unreachable || out.Condition == drift.Partly) {

@@ -44,6 +44,8 @@ type Sighting struct {
 	State  model.State  `json:"s,omitempty"`
 	Reason model.Reason `json:"r,omitempty"`
 	Since  time.Time    `json:"at,omitzero"`
+	// AtSource says that a retrying lane could not fetch from the source.
+	AtSource bool `json:"as,omitempty"`
 
 	At time.Time `json:"-"` // Told, or when the record was written
 }
@@ -214,7 +216,7 @@ func sightingOf(l *model.LaneStatus, old Sighting, answers bool, now time.Time) 
 		s.Bytes = cmp.Or(s.Bytes, old.Bytes)
 	}
 	if l.State != model.StateCopying {
-		s.State, s.Reason, s.Since = l.State, l.Reason, l.Since.UTC().Truncate(time.Second)
+		s.State, s.Reason, s.Since, s.AtSource = l.State, l.Reason, l.Since.UTC().Truncate(time.Second), l.AtSource
 	}
 	return s
 }

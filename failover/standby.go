@@ -2,7 +2,11 @@ package failover
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/checkpoint"
 	"lockstep/config"
@@ -85,6 +89,9 @@ func (s *Standby) lanes(ctx context.Context, topics []string) (map[model.Lane]ka
 	}
 	for src, dst := range copies {
 		t := meta.Topics[dst]
+		if kafka.Transient(t.Err) && !errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
+			return nil, meta, fmt.Errorf("topic %s: %w", dst, t.Err) // it may exist, and would stay unsealed
+		}
 		for _, p := range t.Parts {
 			out[model.Lane{Link: s.Link.Name, Topic: src, Partition: p.Partition}] = kafka.Part{Topic: dst, ID: t.ID, Partition: p.Partition}
 		}

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,8 +11,10 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/grace"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/pause"
 	"lockstep/internal/phrase"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
@@ -137,8 +140,21 @@ func (j *job) goOn(ctx context.Context, run *model.FailoverRun) error {
 	return j.Store.PutStop(ctx, offsetsync.Stop{ID: run.ID, Lifted: true, At: time.Now()})
 }
 
-// groups puts groups where they go on. Whoever works on the target already is left alone.
+// groups commits the groups' offsets, and retries for the grace period those that a moving coordinator may have rejected.
 func (j *job) groups(ctx context.Context, run *model.FailoverRun) (Result, error) {
+	for until := time.Now().Add(grace.Period); ; {
+		res, err := j.commitGroups(ctx, run)
+		rejected := slices.ContainsFunc(run.Plan.Groups, func(o model.GroupOutcome) bool {
+			return o.State == string(checkpoint.StatePending) || o.State == string(checkpoint.StateTargetUnreadable)
+		})
+		if err != nil || !rejected || time.Now().After(until) || !pause.For(ctx, coordinatorRetry) {
+			return res, cmp.Or(err, ctx.Err())
+		}
+	}
+}
+
+// commitGroups commits the offsets at which groups resume. Groups that are active on the target are left alone.
+func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (Result, error) {
 	if err := j.View.Barrier(ctx); err != nil {
 		return Result{}, err
 	}

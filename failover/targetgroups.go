@@ -1,11 +1,16 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/grace"
+	"lockstep/internal/kafka"
+	"lockstep/internal/pause"
 )
 
 // ownCommits corrects rows that take a commit of the running link for another client's: the link stored a newer base, and
@@ -31,6 +36,23 @@ func (s *Standby) ownCommits(ctx context.Context, rows []checkpoint.Row) error {
 	return nil
 }
 
+// coordinatorRetry is the pause before a request to a group coordinator is repeated.
+const coordinatorRetry = 500 * time.Millisecond
+
+// readTargetGroups reads groups from the target, and retries for the grace period while their coordinators move.
+func (s *Standby) readTargetGroups(ctx context.Context, names []string) checkpoint.Picture {
+	for until := time.Now().Add(grace.Period); ; {
+		p := checkpoint.Reread(ctx, s.Dst, names)
+		moving := slices.ContainsFunc(names, func(name string) bool {
+			_, read := p.Groups[name]
+			return !read && kafka.Transient(cmp.Or(p.Failed[name], p.Partial))
+		})
+		if !moving || time.Now().After(until) || !pause.For(ctx, coordinatorRetry) {
+			return p
+		}
+	}
+}
+
 // targetGroups reads from the target the groups that have committed offsets on the source which the plan does not write.
 func (s *Standby) targetGroups(ctx context.Context, p *Picture) checkpoint.Picture {
 	filter, err := s.Link.Groups.Filter()
@@ -53,7 +75,7 @@ func (s *Standby) targetGroups(ctx context.Context, p *Picture) checkpoint.Pictu
 	if len(sources) == 0 {
 		return checkpoint.Picture{}
 	}
-	read := checkpoint.Reread(ctx, s.Dst, slices.Collect(maps.Keys(sources)))
+	read := s.readTargetGroups(ctx, slices.Collect(maps.Keys(sources)))
 	out := checkpoint.Picture{Groups: make(map[string]checkpoint.Group), Failed: make(map[string]error)}
 	for name, g := range read.Groups {
 		out.Groups[sources[name]] = g

@@ -18,6 +18,7 @@ func Judge(p Picture, o model.FailoverOptions) []model.Finding {
 	if v.link == "" && len(p.Lanes) > 0 {
 		v.link = p.Lanes[0].Link
 	}
+	v.checkTarget()
 	v.checkLink()
 	v.checkRequests()
 	v.checkTopics()
@@ -40,6 +41,8 @@ type verdict struct {
 	options model.FailoverOptions
 	link    string
 	selects func(topic string) bool
+	// leaderless are the lanes that checkTarget has named for lack of a leader.
+	leaderless map[string]bool
 
 	found []entry
 	index map[string]int // of found, by entry.key
@@ -74,7 +77,6 @@ const namedItems = 10
 
 func (v *verdict) findings() []model.Finding {
 	out := make([]model.Finding, 0, len(v.found)+len(v.Problems))
-	out = append(out, v.Problems...)
 	for _, e := range v.found {
 		f := model.Finding{Level: e.level, Kind: e.kind, Items: e.items, Detail: e.text, Remedy: e.remedy}
 		switch n := len(e.items); {
@@ -88,6 +90,11 @@ func (v *verdict) findings() []model.Finding {
 		}
 		out = append(out, f)
 	}
+	first := 0
+	if v.Target.Err != nil {
+		first = 1 // the cause of most others
+	}
+	out = slices.Insert(out, first, v.Problems...)
 	levels := []model.Level{model.LevelUnsafe, model.LevelWarning, model.LevelNote}
 	slices.SortStableFunc(out, func(a, b model.Finding) int {
 		return cmp.Compare(slices.Index(levels, a.Level), slices.Index(levels, b.Level))

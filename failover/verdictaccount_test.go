@@ -153,7 +153,7 @@ func TestJudge_AccountsForGroups(t *testing.T) {
 		"new, and not readable on the target": {func(p *Picture) {
 			unsynced("", -1)(p)
 			p.Running, p.TargetGroups.Failed = true, map[string]error{"audit": errors.New("no coordinator")}
-		}, []string{"unsafe group_not_synced audit in orders/0"}},
+		}, []string{"unsafe group_unknown audit"}},
 		"sync is off": {func(p *Picture) { p.Link.Groups.Sync, p.Groups[0].Target = false, -1 }, []string{"note groups_off"}},
 	})
 }

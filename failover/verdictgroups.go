@@ -19,6 +19,8 @@ type groupOffset struct {
 	source, target int64 // target is -1 when the group has no committed offset there
 	state          checkpoint.State
 	skips          int64 // copied records that the group has not read on the source and would not read on the target
+	unknown        bool  // target could not be read, and says nothing
+	detail         string
 }
 
 // checkGroups accounts for every group of the source.
@@ -99,7 +101,8 @@ func (v *verdict) groupOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 		if r.Topic == "" || r.Source < 0 {
 			continue
 		}
-		o := groupOffset{group: r.Group, Key: r.Key, source: r.Source, target: r.Target, state: r.State, skips: max(0, -r.Again)}
+		o := groupOffset{group: r.Group, Key: r.Key, source: r.Source, target: r.Target, state: r.State, skips: max(0, -r.Again),
+			unknown: r.TargetUnknown || r.State == checkpoint.StateTargetUnreadable, detail: r.Detail}
 		if r.Write {
 			o.target, o.skips = r.Translated, 0
 		}
@@ -138,12 +141,14 @@ func overwritten(s checkpoint.State) bool {
 func (v *verdict) unplanned(group string, s SourceOffset) groupOffset {
 	o := groupOffset{group: group, Key: s.key(), source: s.Offset, target: -1, state: s.State}
 	theirs, exists := v.TargetGroups.Groups[group]
-	if c, ok := theirs.Offsets[checkpoint.Key{Topic: v.Link.TargetTopic(s.Topic), Partition: s.Partition}]; ok {
+	key := checkpoint.Key{Topic: v.Link.TargetTopic(s.Topic), Partition: s.Partition}
+	if c, ok := theirs.Offsets[key]; ok {
 		o.target = c.Offset
 	}
-	switch {
-	case v.TargetGroups.Failed[group] != nil:
-		o.state = checkpoint.StateTargetUnreadable // its offset there may be ahead
+	o.unknown = v.Running // a node reads from the target only the groups of its last pass
+	switch err := cmp.Or(v.TargetGroups.Failed[group], theirs.Unstable[key]); {
+	case err != nil:
+		o.state, o.unknown, o.detail = checkpoint.StateTargetUnreadable, true, err.Error() // its offset there may be ahead
 	case exists && !theirs.Idle() && s.State != checkpoint.StateTypeConflict:
 		o.state = checkpoint.StateActiveOnTarget
 	case o.state != checkpoint.StateActiveOnTarget && (o.state != "" || v.copying()):
@@ -187,9 +192,14 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		case checkpoint.StateSuspectSource, checkpoint.StateFailedOver:
 			continue
 		case checkpoint.StateLaneHeld, checkpoint.StateNotYetCopied, "":
-			if o.target < 0 { // the lane's own finding says whether that is more than lag
+			if o.target < 0 && !o.unknown { // the lane's own finding says whether that is more than lag
 				v.add(entry{level: model.LevelNote, kind: "group_waiting", noun: "group", text: "with committed offsets that are not on the target yet: auto.offset.reset decides where to start in those partitions"}, name)
 			}
+			continue
+		}
+		if o.unknown {
+			v.add(entry{level: model.LevelUnsafe, kind: "group_unknown", noun: "group", remedy: v.unknownRemedy(name),
+				text: strings.TrimSuffix("with committed offsets on the target that are not known: "+o.detail, ": ")}, name)
 			continue
 		}
 		if o.target < 0 && unplaced == nil {
@@ -229,6 +239,10 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		v.add(entry{level: model.LevelWarning, kind: "group_before_start", noun: "group", text: "that were never copied, because the lane was started at a later offset"},
 			fmt.Sprintf("%s skips %s", name, phrase.Count(int(uncopied), "offset")))
 	}
+}
+
+func (v *verdict) unknownRemedy(group string) string {
+	return "check the group's coordinator and ACLs on the target; lockstep groups show " + checkpoint.GroupArgument(group) + " --link " + v.link + " has the details"
 }
 
 func (v *verdict) groupRemedy(o *groupOffset) string {

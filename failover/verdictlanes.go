@@ -3,6 +3,7 @@ package failover
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"lockstep/internal/model"
 	"lockstep/replicator"
@@ -22,7 +23,7 @@ func (v *verdict) checkLanes() {
 			v.checkMasked(l)
 			v.checkGaps(l)
 		}
-		if l.Readable < 0 && !l.Extra {
+		if l.Readable < 0 && !l.Extra && !l.deletedUncopied() {
 			v.add(entry{level: model.LevelNote, kind: "end_unknown", noun: "lane", text: "without a known end offset on the source: how much is missing is not known"}, l.name())
 		}
 	}
@@ -43,10 +44,13 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 	}
 	reason, behind := l.Seen.Reason, l.Missing() != 0
 	switch {
+	case v.leaderless[l.name()]: // checkTarget names it with the brokers
 	case !l.Led:
-		unsafe("no_leader", "", "without a leader on the target, unsealed until there is one", "start the target's broker; or "+v.force()+", and lockstep failover resume "+v.link+" seals it later")
+		unsafe("no_leader", "", unsealedText, v.unsealedRemedy())
 	case l.Err != nil:
 		unsafe("cursor_unknown", "", "where it ends is not known: "+l.Err.Error(), "plan again; if it stays, lockstep lanes show "+l.Lane.String()+" names the remedy")
+	case l.deletedUncopied():
+		v.add(entry{level: model.LevelNote, kind: "source_deleted", key: "uncopied", noun: "topic", text: "deleted on the source before copying had started: the mirror lacks its records"}, l.Topic)
 	case reason == model.ReasonSourceDeleted:
 		v.add(entry{level: model.LevelNote, kind: "source_deleted", noun: "topic", text: "deleted on the source: the target keeps its copy"}, l.Topic)
 	case l.Seen.State == model.StateStopped:
@@ -64,9 +68,33 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 		unsafe("lane_blocked", string(reason), "not copying: "+string(reason)+sinceText(l), remedyOf(l))
 		return true
 	default:
+		v.checkStalled(l)
 		return true
 	}
 	return false
+}
+
+// stalledAfter is how long a lane may be waiting, opening or retrying before the verdict names it. A lane is retrying only after
+// ten seconds of errors.
+const stalledAfter = 20 * time.Second
+
+// checkStalled names a lane of a running link that has not copied for long. Whether it is behind is not known, since it does not
+// fetch. That is only a warning if the source is the cause: a failing source is what a failover is for.
+func (v *verdict) checkStalled(l *Lane) {
+	s := l.Seen
+	stalled := s.State == model.StateWaiting || s.State == model.StateOpening || s.State == model.StateRetrying
+	if !stalled || s.Since.IsZero() || v.At.Sub(s.Since) < stalledAfter || !v.copying() || v.Source != nil && s.AtSource {
+		return
+	}
+	e := entry{level: model.LevelUnsafe, kind: "lane_stalled", key: string(s.State) + string(s.Reason), noun: "lane", remedy: remedyOf(l),
+		text: strings.TrimSuffix("still "+string(s.State)+sinceText(l)+": "+string(s.Reason), ": ")}
+	if s.AtSource {
+		e.key, e.text = e.key+"source", e.text+" on the source"
+	}
+	if s.AtSource || v.Source != nil || !causesLag(s.Reason) && s.State == model.StateRetrying || s.Reason == model.ReasonThrottled {
+		e.level = model.LevelWarning // with another reason, a lane that is behind is lane_blocked
+	}
+	v.add(e, l.name())
 }
 
 // causesLag reports whether a lane that retries for this reason is merely late. A source that fails looks like this.

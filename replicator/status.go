@@ -74,7 +74,7 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 		Remedy: l.remedyLocked(), Term: l.opening.term.N, Opening: l.opening.n, Cursor: l.landing.cursor,
 		SrcStart: l.source.start, SrcStable: l.source.stable, SrcEnd: l.source.end, Readable: l.readable(), DstEnd: l.target.end,
 		Records: l.landing.copied.records, Bytes: l.landing.copied.bytes, Transactional: l.source.transactional,
-		Rules: l.ruleStatusLocked(),
+		Rules: l.ruleStatusLocked(), AtSource: l.state == model.StateRetrying && l.fault.atSource,
 	}
 	if s.Told = l.source.updatedAt; l.asksLocked(now) {
 		s.Told = now

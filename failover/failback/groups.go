@@ -35,7 +35,7 @@ func (j *job) positions(ctx context.Context, run *model.FailoverRun) (failover.R
 		name, ok := filter.Source(group)
 		return ok && filter.Excludes(name) == ""
 	})
-	if err != nil {
+	if err = firstErr(err, p.Incomplete()); err != nil {
 		return failover.Result{}, fmt.Errorf("read the groups of cluster %s: %w", j.Forth.Src.Name(), err)
 	}
 	lanes := j.byKey(func(l *lane) kafka.Part { return l.old })
@@ -84,7 +84,7 @@ func (j *job) groups(ctx context.Context, run *model.FailoverRun) (failover.Resu
 		names = append(names, filter.Target(name))
 	}
 	old := reset.Cluster{C: j.Forth.Src}.Reread(ctx, names) // one that was built anew has no coordinator yet
-	if err := firstErr(now.Partial, old.Partial); err != nil {
+	if err := firstErr(now.Incomplete(), old.Partial); err != nil {
 		return failover.Result{}, fmt.Errorf("not all groups are known: %w", err)
 	}
 	f := following{forth: j.Forth.Bases.All(), lanes: j.byKey(func(l *lane) kafka.Part { return l.now }), oldGroup: filter.Target, whole: j.o.Tail != TailRebuild}

@@ -56,6 +56,7 @@ type Cluster struct {
 	auth *auth
 
 	admin, read, produce *kgo.Client
+	probe                *kgo.Client
 	throttles            *throttles
 	connections          *connections
 	logins               *failedLogins
@@ -117,6 +118,9 @@ func (c *Cluster) dialRoles() (err error) {
 		return err
 	}
 	c.bulk.all, c.bulk.most = []*way{{cl: c.read}}, bulkWays
+	if c.probe, err = c.NewClient("probe"); err != nil {
+		return err
+	}
 	c.produce, err = c.NewClient("produce")
 	return err
 }
@@ -189,7 +193,7 @@ func (c *Cluster) clientID() string {
 func (c *Cluster) Close() {
 	c.commits.close()
 	c.bulk.close()
-	for _, cl := range []*kgo.Client{c.admin, c.read, c.produce} {
+	for _, cl := range []*kgo.Client{c.admin, c.read, c.produce, c.probe} {
 		if cl != nil {
 			cl.Close()
 		}

@@ -42,6 +42,7 @@ func copyUses() []Use {
 			Without: "a lane stops as plan_lost if the target deletes its newest records between a crash and the next start"},
 		{Key: kmsg.WriteTxnMarkers, Sides: Target, Effect: Weaker, Without: WithoutSeal},
 		{Key: kmsg.FindCoordinator, Sides: Target, Without: noTransaction},
+		{Key: kmsg.DescribeQuorum, Sides: Target, Without: "the failover verdict does not notice that no controller is active"},
 		{Key: kmsg.AddPartitionsToTxn, Sides: Target, Without: noTransaction},
 		{Key: kmsg.EndTxn, Sides: Target, Without: noTransaction},
 	}

@@ -128,6 +128,8 @@ type LaneStatus struct {
 	Detail   string // what was seen, with positions
 	Since    time.Time
 	Remedy   string
+	// AtSource says that a lane which is retrying cannot fetch from the source.
+	AtSource bool `json:",omitempty"`
 	Term     uint64
 	Opening  uint64
 	Cursor   Cursor

@@ -306,6 +306,7 @@ func (l *link) keep(ctx context.Context) error {
 	defer others.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	others.Go(func() { l.watchTarget(ctx) })
 	others.Go(func() { l.keepMirror(ctx) })
 	others.Go(func() { l.keepSchemas(ctx) })
 	others.Go(func() {
@@ -314,7 +315,7 @@ func (l *link) keep(ctx context.Context) error {
 				return
 			}
 		}
-		for _, task := range []func(context.Context){l.groups.Run, l.keeper.Run, l.trimmer.Run, l.keepDrills, l.keepVerified, l.keepInventory, l.watchTarget, l.keepRestored, l.runRequested} {
+		for _, task := range []func(context.Context){l.groups.Run, l.keeper.Run, l.trimmer.Run, l.keepDrills, l.keepVerified, l.keepInventory, l.keepRestored, l.runRequested} {
 			others.Go(func() { task(ctx) })
 		}
 	})

@@ -80,7 +80,7 @@ func (r *running) overview(b *laneBuffers) api.LinkOverview {
 	if f.stop == nil { // after a failover, linkStatus has the verdict
 		a := &r.assessed
 		if state := r.stateText(o.Link); state != a.state || !now.Before(a.until) {
-			a.state, a.until = state, now.Add(min(time.Duration(r.size(o.Link))*assessmentAgeEach, assessmentAge))
+			a.state, a.until = state, now.Add(min(time.Duration(r.size(o.Link))*assessmentAgeEach, maxAssessmentAge(o.Link)))
 			a.safety, a.verification = r.assess(s)
 		}
 		o.SafeToFailOver, o.Verification = a.safety, a.verification
@@ -92,6 +92,16 @@ func (r *running) overview(b *laneBuffers) api.LinkOverview {
 	}
 	o.Traffic = r.traffic.recent(now)
 	return o
+}
+
+// maxAssessmentAge is shorter while lanes are not copying, since the verdict then changes as time passes.
+func maxAssessmentAge(a api.Link) time.Duration {
+	for _, state := range []model.State{model.StateWaiting, model.StateOpening, model.StateRetrying} {
+		if a.Lanes.ByState[string(state)] > 0 {
+			return assessmentAge / 6
+		}
+	}
+	return assessmentAge
 }
 
 // size counts a link's lanes and committed offsets.
@@ -122,7 +132,7 @@ func (r *running) stateText(a api.Link) string {
 		open := slices.DeleteFunc(all, func(m verify.Mismatch) bool { return m.Ack != nil })
 		text += fmt.Sprintf("%p", l.selection.Load())
 		text += fmt.Sprintln(l.ready.Load(), l.placement.Leads(), len(l.findings()), len(all), len(open))
-		text += fmt.Sprintln(l.facts.sourceErr.Load() == nil, l.facts.targetErr.Load() == nil)
+		text += l.inputsText(time.Now())
 	}
 	return text
 }

@@ -2,12 +2,11 @@ package service
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"lockstep/api"
+	"lockstep/checkpoint"
 	"lockstep/failover"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -15,13 +14,6 @@ import (
 	"lockstep/internal/service/standby"
 	"lockstep/replicator"
 )
-
-// verdictFacts are what a running link reads from the clusters only for the failover verdict.
-type verdictFacts struct {
-	sourceErr    atomic.Pointer[error] // nil while the source is reachable
-	targetErr    atomic.Pointer[error] // nil while the target is reachable
-	targetStarts atomic.Pointer[map[model.Lane]int64]
-}
 
 // safety answers whether a failover would be safe now, by the plan's judgement and from what this node knows without a request.
 func (r *running) safety(s replicator.LinkStatus) api.Safety {
@@ -35,6 +27,9 @@ func (r *running) safety(s replicator.LinkStatus) api.Safety {
 	if l == nil || !l.ready.Load() || len(s.Lanes) == 0 && l.Inventory.Stored().Topics == nil {
 		return api.Safety{Answer: "unknown", Because: []string{"the link has not started yet"}}
 	}
+	if why := l.missingInput(); why != "" && !r.over() && l.stateLost.Load() == nil {
+		return api.Safety{Answer: "unknown", Because: []string{why}}
+	}
 	known := failover.Known{Lanes: s.Lanes, Topics: l.syncer.Topics(), Groups: l.groups.Last(), Outcomes: l.keeper.Report().Outcomes, Lacks: l.lacking()}
 	if err := l.facts.sourceErr.Load(); err != nil {
 		known.Source = *err
@@ -42,8 +37,11 @@ func (r *running) safety(s replicator.LinkStatus) api.Safety {
 	if starts := l.facts.targetStarts.Load(); starts != nil {
 		known.TargetStarts = *starts
 	}
-	target := failover.Standby{Link: *l.selection.Load(), View: l.View, Seen: l.Seen, Inventory: l.Inventory, Expires: l.Configs.Expires,
-		Verified: l.Verified, Registry: l.registry, Problems: standby.ClaimFindings(l.Claims)}
+	if check := l.facts.target.Load(); check != nil {
+		known.Target = check.health
+	}
+	target := l.Standby(*l.selection.Load())
+	target.Registry, target.Problems = l.registry, append(target.Problems, l.oldInputs(time.Now())...)
 	for _, f := range l.findings() {
 		if f.Vital {
 			target.Problems = append(target.Problems, standby.StateFinding(l.cfg.Name, f.Detail, f.Remedy))
@@ -56,28 +54,10 @@ func (r *running) safety(s replicator.LinkStatus) api.Safety {
 		records, asOf := picture.Missing()
 		out.SourceDown = &api.SourceDown{LastSeen: asOf.UTC(), Records: records}
 	}
-	if err := l.facts.targetErr.Load(); err != nil {
-		out.Because = slices.Insert(out.Because, 0, fmt.Sprintf("target cluster %s does not respond: %v; a failover needs it", l.cfg.Target, *err))
-	}
 	if len(out.Because) > 0 {
 		out.Answer = "no"
 	}
 	return out
-}
-
-// watchTarget checks until ctx ends that the target responds. Lanes notice an outage only when they have records to write.
-func (l *link) watchTarget(ctx context.Context) {
-	const every, timeout = 5 * time.Second, 10 * time.Second
-	for !l.cfg.Staging() && pause.For(ctx, every) {
-		request, cancel := context.WithTimeout(ctx, timeout)
-		_, err := l.Dst.ID(request)
-		cancel()
-		if err == nil || ctx.Err() != nil {
-			l.facts.targetErr.Store(nil)
-		} else {
-			l.facts.targetErr.Store(&err)
-		}
-	}
 }
 
 // noteSource stores, as long as this node copies, what it sees of the source: when both are gone that tells what was lost.
@@ -106,7 +86,7 @@ func (l *link) noteOnce(ctx context.Context) {
 		return
 	}
 	l.noteLanes(ctx)
-	if err := l.storeInventory(ctx); err != nil && ctx.Err() == nil {
+	if err := l.storeInventory(ctx, l.groups.Last()); err != nil && ctx.Err() == nil {
 		l.log.Warn("cannot store the source's topics and groups", "error", err)
 	}
 }
@@ -116,7 +96,7 @@ func (l *link) keepInventory(ctx context.Context) {
 	var startsDue time.Time
 	for ctx.Err() == nil {
 		began := time.Now()
-		if err := l.storeInventory(ctx); err != nil && ctx.Err() == nil {
+		if err := l.storeInventory(ctx, l.groups.Last().Lasting()); err != nil && ctx.Err() == nil {
 			l.log.Debug("cannot store the source's topics and groups", "error", err)
 		}
 		if began.After(startsDue) {
@@ -130,13 +110,13 @@ func (l *link) keepInventory(ctx context.Context) {
 }
 
 // storeInventory stores the source's topics and groups as the link saw them last.
-func (l *link) storeInventory(ctx context.Context) error {
+func (l *link) storeInventory(ctx context.Context, groups checkpoint.Pass) error {
 	if l.cfg.Staging() {
 		return nil // only a failover reads it
 	}
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
-	inv := l.Inventory.Stored().WithTopics(l.syncer.Topics(), time.Now().UTC().Truncate(time.Second)).WithGroups(l.groups.Last())
+	inv := l.Inventory.Stored().WithTopics(l.syncer.Topics(), time.Now().UTC().Truncate(time.Second)).WithGroups(groups)
 	// Asked afterwards: errors that were seen because the source is failing must not replace what it had.
 	if err := l.sourceWithin(ctx, 3*time.Second); err != nil {
 		l.facts.sourceErr.Store(&err)
@@ -164,10 +144,12 @@ func (l *link) readTargetStarts(ctx context.Context, ids []model.Lane) {
 	if len(parts) == 0 {
 		return
 	}
-	starts := make(map[model.Lane]int64)
+	starts, before := make(map[model.Lane]int64), l.facts.targetStarts.Load()
 	for p, o := range l.Dst.ListOffsets(ctx, parts, kafka.AtStart, false) {
 		if o.Err == nil && o.Offset > 0 {
 			starts[lanes[p]] = o.Offset
+		} else if o.Err != nil && before != nil && (*before)[lanes[p]] > 0 {
+			starts[lanes[p]] = (*before)[lanes[p]] // a failed request brings no deleted record back
 		}
 	}
 	l.facts.targetStarts.Store(&starts)

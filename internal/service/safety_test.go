@@ -3,8 +3,12 @@ package service_test
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/api"
 	"lockstep/internal/kafkatest"
@@ -54,4 +58,28 @@ func TestSafety_IsNoWhileTheTargetIsDown(t *testing.T) {
 		s := l.SafeToFailOver
 		return s.Answer == "no" && strings.Contains(s.Because[0], "target cluster b does not respond")
 	})
+}
+
+// The brokers are healthy and accept heartbeats, so only the reader's position shows that this node's state is old.
+func TestSafety_IsNoWhileTheStateReaderStalls(t *testing.T) {
+	t.Parallel()
+	kafkatest.Long(t)
+	p := startSafeLink(t)
+	var stalled atomic.Bool
+	stalled.Store(true)
+	p.Dst.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		p.Dst.KeepControl()
+		if !stalled.Load() {
+			return nil, nil, false
+		}
+		resp := req.ResponseKind().(*kmsg.FetchResponse)
+		resp.ErrorCode = kerr.UnknownServerError.Code
+		return resp, nil, true
+	})
+	awaitLink(t, p, func(l api.Link) bool {
+		s := l.SafeToFailOver
+		return s.Answer == "no" && strings.Contains(strings.Join(s.Because, "\n"), "has not read the state topic to its end")
+	})
+	stalled.Store(false)
+	awaitLink(t, p, func(l api.Link) bool { return l.SafeToFailOver.Answer == "yes" })
 }

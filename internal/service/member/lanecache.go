@@ -20,8 +20,10 @@ type laneCache struct {
 	ask  func(ctx context.Context, member, link string) ([]model.LaneStatus, error)
 	own  func(link string) []model.LaneStatus
 
-	mu   sync.Mutex // guards told
+	mu   sync.Mutex // guards told and unreported
 	told map[string]map[string]answer
+	// unreported is, by link, since when the owners of lanes have not reported on them.
+	unreported map[string]map[model.Lane]time.Time
 }
 
 // answer is what a node told of a link's lanes, and when.
@@ -40,6 +42,9 @@ const (
 
 // run keeps the cache fresh until ctx ends.
 func (r *laneCache) run(ctx context.Context, links func() []string) {
+	r.mu.Lock()
+	clear(r.unreported) // no node reports to one that does not lead
+	r.mu.Unlock()
 	for ctx.Err() == nil {
 		began := time.Now()
 		for _, link := range links() {
@@ -126,8 +131,9 @@ func (r *laneCache) merge(link string, here []model.LaneStatus, now time.Time) [
 		own[here[i].Lane] = &here[i]
 	}
 	r.mu.Lock()
-	told := maps.Clone(r.told[link])
+	told, before := maps.Clone(r.told[link]), r.unreported[link]
 	r.mu.Unlock()
+	unreported := make(map[model.Lane]time.Time)
 	n := len(here)
 	for _, t := range told {
 		n += len(t.lanes)
@@ -147,10 +153,18 @@ func (r *laneCache) merge(link string, here []model.LaneStatus, now time.Time) [
 		}
 		if !ok || s.State == model.StateClosed {
 			s = unheard(id, t, l)
+			s.Since = cmp.Or(before[id], now)
+			unreported[id] = s.Since
 		}
 		s.Node, s.Moved = l.Owner, string(l.Why)
 		out = append(out, s)
 	})
+	r.mu.Lock()
+	if r.unreported == nil {
+		r.unreported = make(map[string]map[model.Lane]time.Time)
+	}
+	r.unreported[link] = unreported
+	r.mu.Unlock()
 	slices.SortFunc(out, func(a, b model.LaneStatus) int { return cmp.Or(a.Lane.Compare(b.Lane)) })
 	return out
 }

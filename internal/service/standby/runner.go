@@ -191,15 +191,21 @@ func (o *Offline) ForFailover(ctx context.Context, name string) (*failover.Stand
 			return nil, err
 		}
 	}
-	parts, _ := l.Parts(src, o.cfg, cfg, func(string) bool { return true }, nil, o.log)
+	s := l.Standby(cfg)
+	s.Src, s.Fence, s.Store, s.Hooks, s.Log = src, fence, l.NewStore(), o.cfg.Hooks, o.log
+	s.Registry, s.Rules = schemas.NewSyncer(o.cfg, cfg, l.Schemas), o.rulesIfAny(cfg)
+	s.Parts, _ = l.Parts(src, o.cfg, cfg, func(string) bool { return true }, nil, o.log)
+	return s, nil
+}
+
+// Standby returns the link's target with everything of the state that the verdict reads. A run needs the source and a store too.
+func (l *State) Standby(link config.Link) *failover.Standby {
 	settings := func(topic string) map[string]string {
 		r, _ := l.Configs.Of(topic)
 		return r.Source
 	}
-	return &failover.Standby{Link: cfg, Src: src, Fence: fence, Dst: l.Dst, View: l.View, Store: l.NewStore(),
-		Bases: l.Bases, Journal: l.Runs, Seen: l.Seen, Inventory: l.Inventory, Expires: l.Configs.Expires, Problems: ClaimFindings(l.Claims),
-		Copies: l.Configs.Copies, Settings: settings, Verified: l.Verified, Registry: schemas.NewSyncer(o.cfg, cfg, l.Schemas),
-		Parts: parts, Rules: o.rulesIfAny(cfg), Hooks: o.cfg.Hooks, Log: o.log}, nil
+	return &failover.Standby{Link: link, Dst: l.Dst, View: l.View, Bases: l.Bases, Journal: l.Runs, Seen: l.Seen, Inventory: l.Inventory,
+		Expires: l.Configs.Expires, Copies: l.Configs.Copies, Settings: settings, Verified: l.Verified, Problems: ClaimFindings(l.Claims)}
 }
 
 // rulesIfAny returns a link's rules, or nil if they cannot be opened: that must not prevent a failover.

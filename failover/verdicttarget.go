@@ -1,0 +1,48 @@
+package failover
+
+import (
+	"fmt"
+
+	"lockstep/internal/model"
+)
+
+// Reasons returns the sentences that the verdict has for the target's health.
+func (h TargetHealth) Reasons(link, target string) []string {
+	v := &verdict{Picture: Picture{Target: h}, link: link, index: make(map[string]int)}
+	v.Link.Target = target
+	v.checkTarget()
+	return model.Texts(v.findings(), model.LevelUnsafe)
+}
+
+// checkTarget judges whether the target would accept a failover's writes now.
+func (v *verdict) checkTarget() {
+	again := "lockstep failover plan " + v.link + " checks again"
+	if err := v.Target.Err; err != nil {
+		v.add(entry{level: model.LevelUnsafe, kind: "target_down", text: fmt.Sprintf("target cluster %s does not respond: %v", v.Link.Target, err), remedy: "a failover needs it"}, "")
+	}
+	if v.Target.NoController {
+		v.add(entry{level: model.LevelUnsafe, kind: "no_controller", remedy: "restore its controller quorum; " + again,
+			text: fmt.Sprintf("target cluster %s has no active controller, so a failover could not change its topic configs, ACLs or quotas", v.Link.Target)}, "")
+	}
+	nouns := map[PartitionRole]string{RoleMirror: "lane", RoleState: "state topic partition", RoleGroups: "group coordinator partition",
+		RoleTransactions: "transaction coordinator partition"}
+	v.leaderless = make(map[string]bool)
+	for _, f := range v.Target.Faults {
+		e := entry{level: model.LevelUnsafe, kind: "below_min_isr", key: string(f.Role) + f.Cause, noun: nouns[f.Role], text: "below min ISR on the target, with " + f.Cause,
+			remedy: "bring the brokers back in sync, or lower the topic's min.insync.replicas; " + again}
+		switch {
+		case f.NoLeader && f.Role == RoleMirror:
+			v.leaderless[f.Name] = true
+			e.kind, e.text, e.remedy = "no_leader", unsealedText+": "+f.Cause, v.unsealedRemedy()
+		case f.NoLeader:
+			e.kind, e.text, e.remedy = "no_leader", "without a leader on the target: "+f.Cause, "start the target's broker; "+again
+		}
+		v.add(e, f.Name)
+	}
+}
+
+const unsealedText = "without a leader on the target, unsealed until there is one"
+
+func (v *verdict) unsealedRemedy() string {
+	return "start the target's broker; or " + v.force() + ", and lockstep failover resume " + v.link + " seals it later"
+}
