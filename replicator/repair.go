@@ -61,10 +61,11 @@ func (l *lane) mended() (int64, model.Term) {
 }
 
 var (
-	errEnded    = errors.New("the lane no longer waits for this repair")
-	errOutrun   = errors.New("the target log holds a newer epoch")
-	errNotOurs  = errors.New("the target holds other batches of this term than were sent")
-	errMismatch = errors.New("source and target hold different records")
+	errEnded     = errors.New("the lane no longer waits for this repair")
+	errOutrun    = errors.New("the target log holds a newer epoch")
+	errNotOurs   = errors.New("the target holds other batches of this term than were sent")
+	errCompacted = errors.New("compaction has removed a batch that was written but not acknowledged")
+	errMismatch  = errors.New("source and target hold different records")
 )
 
 // mend settles the lane's oldest unacknowledged batch if h is its header. Markers and other producers' batches only move
@@ -85,14 +86,34 @@ func (l *lane) mend(h batch.Header, t model.Term) error {
 	if l.verdict != mending || l.opening.term != t {
 		return errEnded
 	}
-	if len(l.send.queue) == 0 || l.send.queue[0].parts != nil || h.BaseSeq != model.Seq(l.send.queue[0].count) || int64(h.Count) != l.send.queue[0].n {
+	if h.Next() <= l.landing.cursor.Dst {
+		return nil // a repair at another broker has settled it meanwhile
+	}
+	switch skipped := l.sentBeforeLocked(h); {
+	case skipped < 0, h.BaseOffset-l.landing.cursor.Dst < skipped:
 		return fmt.Errorf("%w: at target offset %d, sequence %d", errNotOurs, h.BaseOffset, h.BaseSeq)
+	case skipped > 0:
+		return errCompacted
 	}
 	o := l.send.queue[0]
 	l.send.queue[0] = nil
 	l.send.queue = l.send.queue[1:]
 	l.landLocked(o, h.BaseOffset)
 	return nil
+}
+
+// sentBeforeLocked returns how many unacknowledged records precede the batch whose header h is, or -1 if it is none of the lane's.
+// Compaction lowers a batch's record count, but keeps its range of offsets.
+func (l *lane) sentBeforeLocked(h batch.Header) int64 {
+	for _, o := range l.send.queue {
+		if o.parts != nil {
+			break
+		}
+		if h.BaseSeq == model.Seq(o.count) && int64(h.LastOffsetDelta)+1 == o.n {
+			return o.count - l.send.queue[0].count
+		}
+	}
+	return -1
 }
 
 // resume ends a repair: the lane continues with a window of one, or needs a new term.
@@ -106,6 +127,8 @@ func (l *lane) resume(err error) {
 	switch {
 	case errors.Is(err, errOutrun):
 		l.verdict = fenced
+	case errors.Is(err, errCompacted): // only a recovery can tell where its records were
+		l.verdict = reopen
 	case err != nil:
 		l.m.log.Warn("target log disagrees", "lane", l.id.String(), "error", err)
 		l.verdict = reopen

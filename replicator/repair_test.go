@@ -54,7 +54,7 @@ func TestLane_RepairMeetsWhatItNeverSent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h.Count, h.LastOffsetDelta = 1, 0
+	h.BaseOffset, h.Count, h.LastOffsetDelta = 10, 1, 0
 	err = l.mend(h, testTerm)
 	if !errors.Is(err, errNotOurs) {
 		t.Fatalf("mend: %v", err)
@@ -91,5 +91,41 @@ func TestLane_RepairOfAnEarlierOpeningSettlesNothing(t *testing.T) {
 	l.resume(l.mend(h, term))
 	if o = l.take(s); o == nil || o.srcFrom != 102 || l.landing.cursor.Src != 102 {
 		t.Fatalf("the cursor is %+v and %+v is sent next: records of the new opening were never sent", l.landing.cursor, o)
+	}
+}
+
+// While a process was frozen, the target compacted batches whose responses it never read. That is no disagreement.
+func TestLane_RepairMeetsItsOwnBatchesCompacted(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		batch   int
+		base    int64
+		want    error
+		dstNext int64
+	}{
+		"the first has lost records":          {0, 11, nil, 14},
+		"the first is gone":                   {1, 14, errCompacted, 11},
+		"the first is missing without a hole": {1, 11, errNotOurs, 11},
+		"it was settled before":               {0, 8, nil, 11},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			_, l, s := newOpenLane(t)
+			withoutMerging(l)
+			feed(t, l, 100, 1, 3, 3)
+			l.settle(l.take(s), 10, nil)
+			sent := takeAll(l, s)
+			h, err := batch.Parse(sent[c.batch].raw)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, o := range sent {
+				l.settle(o, -1, errors.New("connection cut"))
+			}
+			h.BaseOffset, h.Count = c.base, 1
+			if err := l.mend(h, testTerm); !errors.Is(err, c.want) || l.landing.cursor.Dst != c.dstNext {
+				t.Errorf("mend: %v, and the cursor is %+v; want %v and target offset %d", err, l.landing.cursor, c.want, c.dstNext)
+			}
+		})
 	}
 }
