@@ -74,6 +74,9 @@ func (l *lane) bottleneckLocked(now time.Time) model.Bottleneck {
 
 func (l *lane) sendBottleneckLocked(now time.Time) model.Bottleneck {
 	m, s := l.m, l.send.via
+	if len(l.send.inflight) == 0 && l.waitsForPlanLocked() {
+		return model.Bottleneck{Limit: model.LimitTarget, Detail: "the lane waits for a write to the state topic", Remedy: checkTarget}
+	}
 	if rate, slow := s.usage.slowRate(now); slow {
 		return m.dstPath.bottleneck(sideTarget, s.broker, rate)
 	}
@@ -81,10 +84,17 @@ func (l *lane) sendBottleneckLocked(now time.Time) model.Bottleneck {
 		return model.Bottleneck{Limit: model.LimitCPU, Detail: "batches wait to be merged",
 			Remedy: "give Lockstep more cores or add nodes; larger producer batches (linger.ms) need no merging"}
 	}
-	return model.Bottleneck{Limit: model.LimitTarget,
-		Detail: fmt.Sprintf("the lane waits for produce responses of target broker %d; the round trip is %s", s.broker, shortTime(m.dstPath.roundTrip())),
-		Remedy: "check the target broker's load and replication; over a distance, raise the topic's max.message.bytes or run Lockstep near the target"}
+	roundTrip := m.dstPath.roundTrip()
+	b := model.Bottleneck{Limit: model.LimitTarget, Remedy: checkTarget,
+		Detail: fmt.Sprintf("the lane waits for produce responses of target broker %d; the round trip is %s", s.broker, shortTime(roundTrip))}
+	// Larger batches help only if the round trip explains the wait, so that responses keep coming.
+	if roundTrip >= requestEvery && len(l.send.inflight) > 0 && now.Sub(l.send.sentAt) < 2*roundTrip+queueTime {
+		b.Remedy += "; over a distance, raise the topic's max.message.bytes or run Lockstep near the target"
+	}
+	return b
 }
+
+const checkTarget = "check the target broker's load and replication"
 
 // bottleneck explains a connection that is slow at a rate. Linux doubles a socket buffer's size and uses part of that for its own
 // bookkeeping, so what is in flight lies between half and twice the configured value.

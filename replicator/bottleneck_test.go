@@ -51,7 +51,10 @@ func TestBottleneck_NamesTheLimit(t *testing.T) {
 		}, model.LimitLinkRate, []string{"5 MB/s", "limits.bytes_per_second"}},
 		"all cores":    {func(_ *testing.T, m *Manager, _ *lane) { m.cpu.milliCores.Store(int64(runtime.GOMAXPROCS(0)) * 950) }, model.LimitCPU, nil},
 		"small budget": {func(_ *testing.T, m *Manager, _ *lane) { m.budget.SetLimit(8 << 20) }, model.LimitBuffer, []string{"limits.buffer_bytes"}},
-		"full window":  {func(t *testing.T, _ *Manager, l *lane) { sending(t, l) }, model.LimitTarget, []string{"max.message.bytes"}},
+		"full window": {func(t *testing.T, m *Manager, l *lane) {
+			m.dstPath.nanos.Store(int64(farAway))
+			sending(t, l)
+		}, model.LimitTarget, []string{"max.message.bytes"}},
 		"nothing else": {func(*testing.T, *Manager, *lane) {}, model.LimitSource, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -74,5 +77,20 @@ func TestBottleneck_NamesTheLimit(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A leader that waits for its followers is not helped by larger batches, however far away it is.
+func TestBottleneck_LateResponseAdvisesNoLargerBatches(t *testing.T) {
+	t.Parallel()
+	m, l, pass := clocked(t)
+	m.budget.SetLimit(128 << 20)
+	m.dstPath.nanos.Store(int64(farAway))
+	l.observe(0, 1e6, 1e6, m.now())
+	feed(t, l, 100, 1, 1)
+	l.take(&sender{m: m})
+	pass(behindAfter + time.Second)
+	if b := l.status(m.now()).Bottleneck; b.Limit != model.LimitTarget || strings.Contains(b.Remedy, "max.message.bytes") {
+		t.Errorf("names %+v", b)
 	}
 }

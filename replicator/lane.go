@@ -1,6 +1,7 @@
 package replicator
 
 import (
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -163,6 +164,7 @@ type sendState struct {
 	lastTS   int64       // largest timestamp of the last acknowledged batch
 	sentAt   time.Time
 
+	failures              int   // rounds of sending that failed since a batch was acknowledged
 	sequenceErrors        int   // in a row
 	corrupt, serverErrors int   // checksum errors and UNKNOWN_SERVER_ERRORs in a row at corruptAt
 	corruptAt             int64 // a source offset
@@ -192,7 +194,8 @@ type targetState struct {
 	end         int64     // offset after the last batch that this process wrote; -1: none
 	unchecked   []stretch // offsets that another producer took and that are not inspected yet
 	inspecting  bool
-	foreignSeen bool // another producer's records have been logged
+	belowMinISR string // how the partition that the lane waits for falls short of min.insync.replicas; see watchISRs
+	foreignSeen bool   // another producer's records have been logged
 }
 
 func newLane(m *Manager, a Assignment, now time.Time) *lane {
@@ -318,7 +321,8 @@ func (l *lane) troubleLocked(r model.Reason, detail string, now time.Time) {
 // overdueLocked shows a fault that has lasted.
 func (l *lane) overdueLocked(now time.Time) {
 	if !l.fault.since.IsZero() && now.Sub(l.fault.since) >= retryingAfter && l.state != model.StateStopped && !l.releasedLocked() {
-		l.setLocked(model.StateRetrying, l.fault.cause.reason, l.fault.cause.detail, now)
+		reason, detail := l.causeLocked()
+		l.setLocked(model.StateRetrying, reason, detail, now)
 	}
 }
 
@@ -328,7 +332,7 @@ func (l *lane) overdue(now time.Time) {
 	defer l.mu.Unlock()
 	if l.fault.since.IsZero() && len(l.send.inflight) > 0 && now.Sub(l.send.sentAt) > retryingAfter && l.throttledLocked(now) == "" {
 		l.fault.since = l.send.sentAt
-		l.fault.cause = refusal{reason: model.ReasonLeaderUnavailable, detail: "the target leader does not answer"}
+		l.fault.cause = refusal{reason: model.ReasonLeaderUnavailable, detail: fmt.Sprintf("target broker %d does not respond to a produce request", l.send.via.broker)}
 	}
 	l.overdueLocked(now)
 }

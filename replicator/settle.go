@@ -86,7 +86,8 @@ func (l *lane) landLocked(o *outgoing, base int64) {
 	}
 	l.landing.cursor = model.Cursor{Src: o.srcEnd, Dst: base + o.n, Count: o.count + o.n, SrcEpoch: o.srcEpoch}
 	l.target.end = max(l.target.end, l.landing.cursor.Dst)
-	l.send.proven, l.send.sequenceErrors, l.send.lastTS = true, 0, o.maxTS
+	l.send.proven, l.send.failures, l.send.sequenceErrors, l.send.lastTS = true, 0, 0, o.maxTS
+	l.target.belowMinISR = ""
 	l.holdLocked(-o.size())
 	l.landing.copied.records += o.n
 	l.landing.copied.bytes += int64(len(o.raw))
@@ -111,6 +112,7 @@ func (l *lane) judgeLocked(o *outgoing, base int64, err error) {
 	if l.verdict != goOn {
 		return
 	}
+	l.send.failures++
 	detail := fmt.Sprintf("batch of %d records, source offsets %d to %d, at count %d (target offset %d): %v",
 		o.n, o.srcFrom, o.srcTo-1, o.count, l.landing.cursor.Dst, err)
 	switch {
@@ -144,6 +146,7 @@ func (l *lane) judgeClassLocked(o *outgoing, err error, detail string) {
 		l.haltLocked(reason, detail)
 		return
 	}
+	l.fault.atSource = false // a fetch does not end this fault
 	l.troubleLocked(reason, explainDenied(err, "WRITE", l.ident.DstTopic, l.m.dst.Name(), detail), l.m.now())
 	if kafka.Outcome(err) == kafka.OutcomeUnknown && (l.agedLocked() || l.old(o.maxTS)) {
 		l.verdict = reopen // the broker may have forgotten the sequence, so sending again could write it twice
@@ -240,7 +243,7 @@ func (l *lane) turnLocked() {
 		l.send.queue = append(l.send.failed, l.send.queue...)
 		l.send.failed = nil
 		l.verdict = mending
-		l.queueRepairLocked()
+		l.queueLocked(l.m.repairQ)
 	case reopen, fenced:
 		l.enterLocked(l.opening.term.N, l.verdict == fenced)
 	case halt:
@@ -248,15 +251,15 @@ func (l *lane) turnLocked() {
 	}
 }
 
-// queueRepairLocked queues the lane for a repair, after a backoff if the target throttles it: each retry counts against the quota.
-func (l *lane) queueRepairLocked() {
-	if l.fault.cause.reason != model.ReasonThrottled {
-		l.m.repairQ.push(l)
+// queueLocked queues the lane for a repair or an opening. The first retry of a batch is immediate, as after a change of leader,
+// unless the target throttles the lane: each retry counts against the quota. Further ones back off.
+func (l *lane) queueLocked(q *queue) {
+	throttled := l.send.failures > 0 && l.fault.cause.reason == model.ReasonThrottled
+	if l.send.failures <= 1 && !throttled || l.control.intent != nil {
+		q.push(l)
 		return
 	}
-	l.fault.attempts++
-	backoff := newBackoff()
-	l.m.after(backoff.Delay(l.fault.attempts), func() { l.m.repairQ.push(l) })
+	l.m.after(newBackoff().Delay(l.send.failures), func() { q.push(l) })
 }
 
 // endLocked releases what a stopped lane holds. If the outcome of every batch is known, its cursor is a clean end, and the next
@@ -285,7 +288,7 @@ func (l *lane) enterLocked(above uint64, seeStop bool) {
 	l.opening.termAbove, l.opening.checkOwner = above, seeStop
 	l.dropBuffersLocked()
 	l.setLocked(model.StateOpening, model.ReasonNone, "", l.m.now())
-	l.m.openQ.push(l)
+	l.queueLocked(l.m.openQ)
 }
 
 // refusedLocked stops the lane once everything before a record that cannot be sent has been acknowledged.

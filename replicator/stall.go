@@ -3,10 +3,13 @@ package replicator
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/pause"
 )
 
 // watchEvery is how often waiting lanes are checked. It has its own loop, because what they wait for may block the others.
@@ -14,11 +17,14 @@ const watchEvery = time.Second
 
 // watch shows faults that have lasted, and disconnects from hung brokers.
 func (m *Manager) watch(context.Context) {
-	now := m.now()
-	for _, l := range m.all() {
+	now, lanes, hung := m.now(), m.all(), false
+	for _, l := range lanes {
 		l.overdue(now)
 		l.noticeOtherWorker(m.view)
-		m.leaveHung(l, now)
+		hung = m.leaveHung(l, now) || hung
+	}
+	if hung { // a lane may be queued at that broker's sender, although it has another leader by now
+		m.wakeSender(slices.DeleteFunc(slices.Clone(lanes), func(l *lane) bool { return !l.sendable() })...)
 	}
 	m.logSuppressed(now.Add(-logWindow))
 }
@@ -31,17 +37,41 @@ const hungAfter = 3 * time.Second
 const targetLeaderAge = 2 * time.Millisecond
 
 // leaveHung disconnects from a broker that has not responded to a lane whose leader has changed: a frozen broker keeps its
-// connections open. The batches that were sent to it are looked for in the new leaders' logs.
-func (m *Manager) leaveHung(l *lane, now time.Time) {
+// connections open. The batches that were sent to it are looked for in the new leaders' logs. It reports whether the lane's
+// response is overdue.
+func (m *Manager) leaveHung(l *lane, now time.Time) bool {
 	s := l.waitsFor(now)
 	if s == nil {
-		return
+		return false
 	}
 	m.dstLeaders.Refresh()
 	if leader, ok := m.dstLeaders.Lookup(l.dstPart()); ok && leader.Broker != s.broker {
 		m.log.Info("a broker does not respond and is no longer the partition leader", "broker", s.broker, "lane", l.id.String())
 		m.leave(s)
 	}
+	return true
+}
+
+// repairWhileLeader repairs lanes of one target broker. If that takes long and one of them gets another leader, it gives up, and the
+// lanes are queued again.
+func (m *Manager) repairWhileLeader(ctx context.Context, lanes []*lane) {
+	first, _ := m.dstLeaders.Lookup(lanes[0].dstPart())
+	moved := func(l *lane) bool {
+		leader, ok := m.dstLeaders.Lookup(l.dstPart())
+		return ok && leader.Broker != first.Broker
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for wait := hungAfter; pause.For(ctx, wait); wait = watchEvery {
+			if m.dstLeaders.Refresh(); slices.ContainsFunc(lanes, moved) {
+				cancel()
+			}
+		}
+	})
+	m.repair(ctx, lanes)
+	cancel()
+	wg.Wait()
 }
 
 // waitsFor returns the sender whose response to the lane is overdue, or nil.

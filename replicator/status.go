@@ -86,7 +86,9 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 		if detail := l.throttledLocked(now); detail != "" {
 			s.Reason, s.Detail, s.Remedy = model.ReasonThrottled, detail, model.Remedy(model.ReasonThrottled, l.id)
 		}
-		if s.LagSeconds >= behindAfter.Seconds() && l.fault.since.IsZero() {
+		if detail := l.target.belowMinISR; detail != "" {
+			s.Reason, s.Detail, s.Remedy = model.ReasonMinISR, detail, model.Remedy(model.ReasonMinISR, l.id)
+		} else if s.LagSeconds >= behindAfter.Seconds() && l.fault.since.IsZero() {
 			s.Bottleneck = l.bottleneckLocked(now)
 		}
 	}

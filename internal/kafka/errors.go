@@ -128,7 +128,7 @@ func classifyLeader(e *kerr.Error) (Action, model.Reason) {
 	case kerr.PreferredLeaderNotAvailable, kerr.EligibleLeadersNotAvailable:
 		return Wait, model.ReasonLeaderUnavailable // no replica that could lead is alive
 	case kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend:
-		return Wait, model.ReasonLeaderUnavailable // too few replicas are alive for acks=all
+		return Wait, model.ReasonMinISR // too few replicas are alive for acks=all
 	}
 	return None, model.ReasonNone
 }

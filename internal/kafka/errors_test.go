@@ -39,7 +39,7 @@ func TestClassify(t *testing.T) {
 		{kerr.FencedLeaderEpoch, Refresh, model.ReasonLeaderUnavailable},
 		{kerr.KafkaStorageError, Refresh, model.ReasonLeaderUnavailable},
 		{kerr.UnknownLeaderEpoch, Retry, model.ReasonLeaderUnavailable},
-		{kerr.NotEnoughReplicas, Wait, model.ReasonLeaderUnavailable},
+		{kerr.NotEnoughReplicas, Wait, model.ReasonMinISR},
 		{kerr.RequestTimedOut, Refresh, model.ReasonNetwork},
 		{kerr.OffsetOutOfRange, Reopen, model.ReasonGap},
 		{kerr.OutOfOrderSequenceNumber, Reopen, model.ReasonDiverged},

@@ -43,6 +43,7 @@ const (
 	ReasonSuperseded        Reason = "superseded"          // another owner or a stop was found in the state topic
 	ReasonPlanLost          Reason = "plan_lost"           // the headers on the target are gone and nothing else tells the position
 	ReasonLeaderUnavailable Reason = "leader_unavailable"  // no leader, or it does not answer
+	ReasonMinISR            Reason = "min_isr"             // a target partition has fewer in-sync replicas than min.insync.replicas
 	ReasonNetwork           Reason = "network"             // connections break
 	ReasonThrottled         Reason = "throttled"           // a quota holds the lane back
 	ReasonStateTopic        Reason = "state_topic"         // the state topic cannot be written
@@ -89,6 +90,8 @@ func Remedy(r Reason, l Lane) string {
 		return "compare the source and target offsets; " + rebuild + " copies the partition again, " + skip + " resumes at another offset"
 	case ReasonNotAuthorized:
 		return "grant the missing ACL (the detail names it); the lane resumes automatically"
+	case ReasonMinISR:
+		return "start the target brokers that are out of sync, or find out why they lag; the lane resumes automatically"
 	case ReasonGap:
 		return retry + " resumes after the lost range, which is recorded as a gap"
 	case ReasonSourceTruncated:

@@ -1,0 +1,124 @@
+package replicator
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/statelog"
+)
+
+const (
+	// isrEvery is how often the ISRs are checked of lanes that wait for the target. Other lanes cost no request.
+	isrEvery = 2 * time.Second
+	// isrTimeout bounds one such check.
+	isrTimeout = 5 * time.Second
+
+	keyMinISR = "min.insync.replicas"
+)
+
+// watchISRs finds out whether lanes wait for a partition that is below min.insync.replicas. Produce responses do not say which
+// replicas are missing, and a leader that cannot shrink its ISR sends none at all.
+func (m *Manager) watchISRs(ctx context.Context) {
+	waits, topics := make(map[*lane][]kafka.Part), make(map[string]bool)
+	now := m.now()
+	for _, l := range m.all() {
+		for _, p := range l.awaitedParts(now) {
+			waits[l], topics[p.Topic] = append(waits[l], p), true
+		}
+	}
+	if len(waits) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, isrTimeout)
+	defer cancel()
+	// Without metadata nothing is found: an earlier finding must not hide that the cluster is gone.
+	meta, _ := m.opt.Target.QuickMetadata(ctx, slices.Collect(maps.Keys(topics))...)
+	minISR := m.minISRs(ctx, meta)
+	for l, parts := range waits {
+		text := ""
+		for _, p := range parts {
+			if part, ok := meta.Topics[p.Topic].Part(p.Partition); ok && text == "" {
+				text = belowMinISR(p.Topic, part, minISR[p.Topic])
+			}
+		}
+		l.noteISR(text)
+	}
+}
+
+// awaitedParts returns the target partitions that the lane cannot write: its mirror's, and its partition of the state topic.
+func (l *lane) awaitedParts(now time.Time) (parts []kafka.Part) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	fails := !l.fault.since.IsZero() && !l.fault.atSource && l.state != model.StateStopped && !l.releasedLocked()
+	if fails || len(l.send.inflight) > 0 && now.Sub(l.send.sentAt) >= hungAfter {
+		parts = append(parts, l.dstPart())
+	}
+	if l.plan.writes > 0 && l.waitsForPlanLocked() && l.waitedLocked(now) >= hungAfter || fails && l.fault.cause.reason == model.ReasonStateTopic {
+		parts = append(parts, kafka.Part{Topic: statelog.Topic(l.id.Link), Partition: statelog.PartitionOf(l.id.Topic, l.id.Partition)})
+	}
+	if len(parts) == 0 {
+		l.target.belowMinISR = ""
+	}
+	return parts
+}
+
+// waitsForPlanLocked reports whether the next batch waits for a write to the state topic.
+func (l *lane) waitsForPlanLocked() bool {
+	return len(l.send.queue) > 0 && l.send.queue[0].needPlan > l.plan.durable
+}
+
+// minISRs returns min.insync.replicas of the topics that have a replica out of sync, as far as it can be read.
+func (m *Manager) minISRs(ctx context.Context, meta kafka.Meta) map[string]int {
+	var topics []string
+	broker := kafka.AnyBroker
+	for name, t := range meta.Topics {
+		if i := slices.IndexFunc(t.Parts, func(p kafka.PartMeta) bool { return p.Leader >= 0 && len(p.ISR) < len(p.Replicas) }); i >= 0 {
+			topics, broker = append(topics, name), t.Parts[i].Leader // unlike any broker, it is not one of those that are missing
+		}
+	}
+	described, _ := m.opt.Target.DescribeTopics(ctx, broker, topics, keyMinISR) // without it the broker's own error stays
+	out := make(map[string]int, len(described))
+	for _, d := range described {
+		value, _ := d.Value(keyMinISR)
+		out[d.Name], _ = strconv.Atoi(value)
+	}
+	return out
+}
+
+// belowMinISR says how a partition with a leader falls short of minISR, or "" if it does not.
+func belowMinISR(topic string, p kafka.PartMeta, minISR int) string {
+	missing := slices.DeleteFunc(slices.Sorted(slices.Values(p.Replicas)), func(id int32) bool { return slices.Contains(p.ISR, id) })
+	if p.Leader < 0 || len(p.ISR) >= minISR || len(missing) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("target %s/%d has %d of %d replicas in sync, below %s=%d: %s",
+		topic, p.Partition, len(p.ISR), len(p.Replicas), keyMinISR, minISR, kafka.BrokersAre(missing, "out of sync"))
+}
+
+func (l *lane) noteISR(belowMinISR string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.target.belowMinISR = belowMinISR
+}
+
+// causeLocked returns why a lane retries. A partition below min.insync.replicas explains the errors that it can cause.
+func (l *lane) causeLocked() (model.Reason, string) {
+	c := l.fault.cause
+	if l.target.belowMinISR == "" || l.fault.atSource {
+		return c.reason, c.detail
+	}
+	switch c.reason {
+	case model.ReasonMinISR, model.ReasonLeaderUnavailable, model.ReasonNetwork:
+		return model.ReasonMinISR, l.target.belowMinISR
+	case model.ReasonStateTopic, model.ReasonUnsealed:
+		return c.reason, c.detail + "; " + l.target.belowMinISR
+	default:
+		return c.reason, c.detail
+	}
+}
