@@ -108,9 +108,7 @@ func (s *Standby) scope(topics []string, meta kafka.Meta, dryRun bool) drift.Sco
 			continue
 		}
 		d := drift.Topic{Src: src, Dst: dst, DstID: t.ID, DstPartitions: len(t.Parts)}
-		if len(t.Parts) > 0 {
-			d.DstReplicas = len(t.Parts[0].Replicas)
-		}
+		d.DstReplicas, d.DstInSync = t.Replicas()
 		if st, ok := s.View.Lane(model.Lane{Link: s.Link.Name, Topic: src}); ok {
 			d.SrcID = st.Opening.Identity.Src
 		}

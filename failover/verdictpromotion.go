@@ -31,10 +31,25 @@ func (v *verdict) checkPromotion() {
 			v.add(entry{level: model.LevelNote, kind: "acls_off", text: "no ACLs are synced: " + out.Why}, "")
 		}
 		for _, i := range out.Items {
-			if kind != drift.Partitions && (i.Topic == "" || v.covers(i.Topic)) {
+			switch {
+			case i.Topic != "" && !v.covers(i.Topic):
+			case i.Kind == drift.Replication:
+				v.checkReplicas(i)
+			case kind != drift.Partitions:
 				v.checkItem(i, diff)
 			}
 		}
+	}
+}
+
+// checkReplicas notes a mirror or state topic with fewer replicas than the source's topics.
+func (v *verdict) checkReplicas(i drift.Item) {
+	e := entry{level: model.LevelNote, kind: "replicas_missing", key: i.Why, noun: "topic", text: "with " + i.Why + " can survive fewer broker failures", remedy: i.Remedy}
+	if i.State != drift.Missing {
+		e.kind, e.text = "replicas_limited", "cannot have as many replicas as on the source: "+i.Why
+	}
+	if i.Effect != "" {
+		v.add(e, cmp.Or(i.Topic, i.DstTopic))
 	}
 }
 

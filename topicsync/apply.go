@@ -67,10 +67,25 @@ func (c creator) apply(ctx context.Context, actions []Action) []Result {
 		}
 		halving(chunk, c.batch, func(rs []*Result) { growOnce(ctx, c.dst, rs) }, func(*Result) bool { return false })
 	}
+	c.explainShortage(ctx, withErr(slices.Concat(creates, grows), kafka.LacksBrokers))
 	for i := range results {
 		results[i].finish(c.dst.Name())
 	}
 	return results
+}
+
+// explainShortage names the brokers that topics wait for.
+func (c creator) explainShortage(ctx context.Context, rs []*Result) {
+	if len(rs) == 0 {
+		return
+	}
+	all, err := c.dst.AllBrokers(ctx)
+	if err != nil {
+		return // the broker's own message stays
+	}
+	for _, r := range rs {
+		r.Err = all.ExplainShortage(r.Err, int(r.Replication))
+	}
 }
 
 // finish gives an error its operation and hint, and forgives what is no error.
@@ -94,6 +109,10 @@ func (r *Result) finish(cluster string) {
 func (r *Result) explain(e *TopicError) *TopicError {
 	policy := errors.Is(e.Err, kerr.PolicyViolation)
 	switch {
+	case errors.Is(e.Err, kafka.ErrBrokersDown) && r.Kind == Create:
+		e.Hint = "start the brokers; if the target stays smaller, set the link's replication_factor"
+	case errors.Is(e.Err, kafka.ErrBrokersDown):
+		e.Hint = "start the brokers"
 	case kafka.Unsupported(e.Err) && r.Kind == Create:
 		e.Hint = fmt.Sprintf("create it with the cluster's own tools, with %d partitions", r.Partitions)
 	case kafka.Unsupported(e.Err):

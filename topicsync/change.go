@@ -17,7 +17,8 @@ func (s *Syncer) change(ctx context.Context, l *look) {
 		Link: l.link, Brokers: len(l.dst.Brokers), Refused: s.refused(), Mirror: s.mirror(ctx, l),
 		Lost: make(map[string]bool),
 	}
-	for name, err := range in.readSource(ctx, s.o.Src, s.missing(l, now)) {
+	missing := s.missing(l, now)
+	for name, err := range in.readSource(ctx, s.o.Src, missing) {
 		l.fail(name, err)
 	}
 	for _, w := range l.wanted {
@@ -26,6 +27,12 @@ func (s *Syncer) change(ctx context.Context, l *look) {
 		}
 		in.Wanted = append(in.Wanted, w)
 		in.Lost[w.Dst.Name] = l.errs[w.Src.Name] != nil
+	}
+	if err := in.countBrokers(ctx, s.o.Dst); err != nil {
+		for _, name := range missing {
+			l.fail(name, err)
+		}
+		clear(in.Explicit) // so that nothing is created
 	}
 	actions := Plan(in)
 	if len(actions) == 0 {

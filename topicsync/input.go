@@ -13,7 +13,7 @@ import (
 	"lockstep/topicsync/configs"
 )
 
-// Preview returns what a link would create and grow on the target, which has that many brokers, and what the target would
+// Preview returns what a link would create and grow on the target, where that many brokers are up, and what the target would
 // reject of it. It sends only validate-only requests.
 func Preview(ctx context.Context, link config.Link, src, dst *kafka.Cluster, wanted []Wanted, brokers int) []Result {
 	in := Input{Link: link, Wanted: wanted, Brokers: brokers, Mirror: newMirror(ctx, link, dst, configs.NewBrokerDefault(dst), true)}
@@ -24,6 +24,13 @@ func Preview(ctx context.Context, link config.Link, src, dst *kafka.Cluster, wan
 		}
 	}
 	errs := in.readSource(ctx, src, missing)
+	if err := in.countBrokers(ctx, dst); err != nil {
+		clear(in.Explicit) // so that nothing is created
+		errs = make(map[string]error, len(missing))
+		for _, name := range missing {
+			errs[name] = err
+		}
+	}
 	results := creator{dst: dst, batch: new(topicsPerRequest), validateOnly: true}.apply(ctx, Plan(in))
 	for _, name := range missing {
 		if errs[name] != nil {
@@ -31,6 +38,34 @@ func Preview(ctx context.Context, link config.Link, src, dst *kafka.Cluster, wan
 		}
 	}
 	return results
+}
+
+// countBrokers adds the brokers that are down to Brokers, if a topic that is to be created needs more than are up.
+func (in *Input) countBrokers(ctx context.Context, dst *kafka.Cluster) (err error) {
+	most, name := 0, ""
+	for _, w := range in.Wanted {
+		if _, creates := in.Explicit[w.Src.Name]; creates && replicas(w.Src) > most {
+			most, name = replicas(w.Src), w.Dst.Name
+		}
+	}
+	if in.Link.ReplicationFactor == 0 && most > in.Brokers {
+		in.Brokers, err = dst.ReplicationFor(ctx, name, most, in.Brokers)
+	}
+	return err
+}
+
+// MostReplicas returns the highest replication factor that a link wants for its mirrors; 0 if it leaves that to the target.
+func MostReplicas(ctx context.Context, link config.Link, src *kafka.Cluster) (most int, err error) {
+	if link.ReplicationFactor != 0 {
+		return max(link.ReplicationFactor, 0), nil
+	}
+	meta, err := src.Metadata(ctx)
+	wanted, _ := Select(link, meta.Topics, nil, nil)
+	for _, w := range wanted {
+		n, _ := w.Src.Replicas()
+		most = max(most, n)
+	}
+	return most, err
 }
 
 // newMirror says what the configs of new topics depend on. mayTrim says that no deletion of records has been denied.

@@ -40,7 +40,7 @@ type Action struct {
 type Input struct {
 	Link   config.Link
 	Wanted []Wanted
-	// Brokers is the number of the target's brokers.
+	// Brokers is the number of the target's brokers, those that are down included. It may be lower if no new topic needs as many.
 	Brokers int
 	// Explicit holds the explicit settings of source topics. A topic that is to be created and is not in it waits.
 	Explicit map[string]map[string]string

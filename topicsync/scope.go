@@ -44,8 +44,10 @@ func scopeOf(l *look) drift.Scope {
 }
 
 func (w Wanted) topic() drift.Topic {
+	src, _ := w.Src.Replicas()
+	dst, inSync := w.Dst.Replicas()
 	return drift.Topic{Src: w.Src.Name, Dst: w.Dst.Name, SrcID: w.Src.ID, DstID: w.Dst.ID,
-		Partitions: len(w.Src.Parts), DstPartitions: len(w.Dst.Parts), Replicas: replicas(w.Src), DstReplicas: replicas(w.Dst)}
+		Partitions: len(w.Src.Parts), DstPartitions: len(w.Dst.Parts), Replicas: src, DstReplicas: dst, DstInSync: inSync}
 }
 
 // own reports whether a topic is the brokers' or lockstep's.

@@ -5,25 +5,32 @@ import (
 	"fmt"
 	"strconv"
 
+	"lockstep/internal/kafka"
+	"lockstep/topicsync/configs"
 	"lockstep/topicsync/drift"
 )
 
 // Sizes shows partitions and replicas that differ. It implements drift.Part; making topics grow is the Syncer's.
-type Sizes struct{}
+type Sizes struct {
+	// Target is queried for its brokers and the state topic. Without it, no topic is found to have too few replicas.
+	Target *kafka.Cluster
+	// Journal has the source's replication factors, for a scope without them. Optional.
+	Journal *configs.Journal
+}
 
 // Kind implements drift.Part.
 func (Sizes) Kind() drift.Kind { return drift.Partitions }
 
-// Pass implements drift.Part. It asks nobody.
-func (Sizes) Pass(_ context.Context, s drift.Scope) drift.Outcome {
+// Pass implements drift.Part.
+func (z Sizes) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	o := drift.Outcome{Condition: drift.OK}
 	for _, t := range s.Topics {
 		if i, differs := partitionsOf(t); differs {
 			o.Items = append(o.Items, i)
 		}
-		if i, differs := replicationOf(t, s.Link.ReplicationFactor); differs && s.Full {
-			o.Items = append(o.Items, i)
-		}
+	}
+	if !s.Promotes() || s.DryRun() {
+		o.Items = append(o.Items, z.replicaItems(ctx, s)...)
 	}
 	return o
 }
@@ -42,16 +49,6 @@ func partitionsOf(t drift.Topic) (drift.Item, bool) {
 		return i, false
 	}
 	return i, true
-}
-
-func replicationOf(t drift.Topic, configured int) (drift.Item, bool) {
-	i := sizeItem(drift.Replication, t, t.Replicas, t.DstReplicas)
-	i.State, i.Side = drift.Excluded, drift.Target
-	i.Why = "the replication factor of an existing topic is not changed"
-	if configured > 0 && configured == t.DstReplicas {
-		i.Why, i.Side = fmt.Sprintf("the link's replication_factor is %d", configured), ""
-	}
-	return i, t.Replicas != t.DstReplicas && t.Replicas > 0 && t.DstReplicas > 0
 }
 
 func sizeItem(k drift.Kind, t drift.Topic, source, target int) drift.Item {

@@ -29,7 +29,7 @@ func (b *board) ensure(ctx context.Context) error {
 		err = meta.Topics[b.topic].Err
 	}
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		err = b.create(ctx, max(1, min(maxReplication, len(meta.Brokers))))
+		err = b.create(ctx, len(meta.Brokers))
 		if err == nil {
 			err = b.awaitLeader(ctx)
 		}
@@ -48,7 +48,11 @@ func settings() map[string]string {
 }
 
 // create creates the topic, compacted and with those of its other configs that the cluster allows.
-func (b *board) create(ctx context.Context, replicas int) error {
+func (b *board) create(ctx context.Context, liveBrokers int) error {
+	replicas, err := b.cluster.ReplicationFor(ctx, b.topic, maxReplication, liveBrokers)
+	if err != nil {
+		return err
+	}
 	created, err := b.cluster.CreateFitted(ctx, false, kafka.TopicSpec{Required: []string{policyKey},
 		NewTopic: kafka.NewTopic{Name: b.topic, Partitions: 1, Replication: int16(replicas), Configs: settings()}})
 	switch {

@@ -40,7 +40,7 @@ func (r *restorer) makeTopics(ctx context.Context, run *model.FailoverRun) (fail
 	return failover.Result{Detail: phrase.Count(len(r.topics), "topic")}, r.led(ctx)
 }
 
-func (r *restorer) makeTopic(ctx context.Context, t restored, brokers int) error {
+func (r *restorer) makeTopic(ctx context.Context, t restored, liveBrokers int) error {
 	if t.copy.Err != nil {
 		return fmt.Errorf("describe the topic's mirror: %w", t.copy.Err)
 	}
@@ -53,9 +53,12 @@ func (r *restorer) makeTopic(ctx context.Context, t restored, brokers int) error
 	if insync, err := strconv.Atoi(known["min.insync.replicas"]); err == nil {
 		replicas = max(replicas, insync) // fewer would take no records
 	}
-	replicas = min(replicas, brokers)
+	replicas, err := r.Forth.Src.ReplicationFor(ctx, t.name, replicas, liveBrokers)
+	if err != nil {
+		return err
+	}
 	// The configs are those that this cluster had, so only the replication factor, which is a guess, may change.
-	_, err := r.Forth.Src.CreateFitted(ctx, false, kafka.TopicSpec{Required: slices.Collect(maps.Keys(settings)),
+	_, err = r.Forth.Src.CreateFitted(ctx, false, kafka.TopicSpec{Required: slices.Collect(maps.Keys(settings)),
 		NewTopic: kafka.NewTopic{Name: t.name, Partitions: parts, Replication: int16(replicas), Configs: settings}})
 	if !errors.Is(err, kerr.TopicAlreadyExists) {
 		return err

@@ -21,7 +21,7 @@ func (a *app) topicsCommand() *cobra.Command {
 		Example: `  lockstep topics list`,
 	}
 	c.AddCommand(
-		a.topicsListCommand(), a.topicsDiffCommand(), a.topicsSyncCommand(),
+		a.topicsListCommand(), a.topicsDiffCommand(), a.topicsSyncCommand(), a.topicsRepairCommand(),
 		a.topicsAcceptCommand(), a.topicsAdoptCommand(),
 		a.topicsOrderCommand(model.OrderPause, "pause", "Stop copying topics until they are resumed",
 			"Stop copying topics until they are resumed; the link's other topics continue. Requests in flight are finished, "+

@@ -87,6 +87,9 @@ func Classify(err error) (Action, model.Reason) {
 		// One lagging broker must not stop a lane; topicsync compares ids and stops it when they differ lastingly.
 		return Refresh, model.ReasonRecreated
 	}
+	if errors.Is(err, ErrBrokersDown) {
+		return Wait, model.ReasonLeaderUnavailable
+	}
 	if produce, ok := errors.AsType[*RefusedError](err); ok && produce.Err == kerr.PolicyViolation {
 		// Apache Kafka has no policy for produce requests. Event Hubs responds so when it throttles one beyond its timeout.
 		return Wait, model.ReasonThrottled

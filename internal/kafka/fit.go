@@ -52,16 +52,21 @@ type Fitted struct {
 	Err      error
 }
 
-// Rejects reports whether a cluster rejected a request for the values in it, so that other values may succeed.
+// Rejects reports whether a cluster rejected a request for the values in it, so that other values may succeed. A lack of brokers
+// is no such rejection: a lower replication factor would outlast the outage.
 func Rejects(err error) bool {
 	return errors.Is(err, kerr.PolicyViolation) || errors.Is(err, kerr.InvalidConfig) || errors.Is(err, kerr.InvalidRequest) ||
-		errors.Is(err, kerr.InvalidReplicationFactor)
+		errors.Is(err, kerr.InvalidReplicationFactor) && !LacksBrokers(err)
 }
 
 // CreateFitted creates a topic with as much of spec as the cluster accepts, or with validateOnly finds out how much that is.
 // A cluster that accepts all of it gets one request.
 func (c *Cluster) CreateFitted(ctx context.Context, validateOnly bool, spec TopicSpec) (Fitted, error) {
 	err := c.CreateTopic(ctx, validateOnly, spec.NewTopic)
+	if LacksBrokers(err) {
+		all, _ := c.AllBrokers(ctx) // without them the broker's own message stays
+		err = all.ExplainShortage(err, int(spec.Replication))
+	}
 	if !Rejects(err) {
 		return Fitted{NewTopic: spec.NewTopic, Err: err}, err
 	}

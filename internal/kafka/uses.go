@@ -92,14 +92,17 @@ func commandUses() []Use {
 		members = "the members of a group are not named when they prevent a reset"
 		drill   = "a drill cannot consume with copies of groups"
 		metrics = "the brokers get no client metrics"
+		repair  = "replicas have to be added with the cluster's own tools"
 		login   = "SASL logins fail"
 	)
 	return []Use{
-		{Key: kmsg.DescribeCluster, Sides: Source | Target, Without: "fewer ACLs on the cluster are checked in advance"},
+		{Key: kmsg.DescribeCluster, Sides: Source | Target, Without: "fewer ACLs on the cluster are checked in advance, and brokers that are down are found in replica lists"},
 		{Key: kmsg.DescribeGroups, Sides: Source | Target, Without: members},
 		{Key: kmsg.ConsumerGroupDescribe, Sides: Source | Target, Without: members},
 		{Key: kmsg.StreamsGroupDescribe, Sides: Source | Target, Without: members},
 		{Key: kmsg.OffsetDelete, Sides: Source | Target, Without: "an undo cannot remove a committed offset that did not exist before"},
+		{Key: kmsg.AlterPartitionAssignments, Sides: Target, Without: repair},
+		{Key: kmsg.ListPartitionReassignments, Sides: Target, Without: repair},
 		{Key: kmsg.DeleteGroups, Sides: Target, Without: "the groups of a drill stay until their offsets expire"},
 
 		// The client library sends these automatically.

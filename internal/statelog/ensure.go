@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -17,8 +18,8 @@ import (
 )
 
 const (
-	// maxReplication is the replication factor where the target has that many brokers.
-	maxReplication = 3
+	// MinReplicas is the state topic's replication factor, unless mirrors have more replicas or the target has fewer brokers.
+	MinReplicas = 3
 	// answerWait bounds one request.
 	answerWait = 30 * time.Second
 )
@@ -26,12 +27,22 @@ const (
 // Ensure creates the state topic, or checks the one that is there. A topic whose settings would lose state is refused
 // with a [*SettingsError]; settings that only cost time or space are repaired, or warned about where that is not allowed.
 func (l *Log) Ensure(ctx context.Context) error {
+	return l.EnsureFor(ctx, func(context.Context) (int, error) { return 0, nil })
+}
+
+// EnsureFor is Ensure for a topic that is to have as many replicas as the link's mirrors. mirrors returns their highest
+// replication factor, and is called only if the topic has to be created.
+func (l *Log) EnsureFor(ctx context.Context, mirrors func(context.Context) (int, error)) error {
 	t, ok, err := l.describe(ctx)
 	if err != nil {
 		return err
 	}
 	if !ok {
-		if t, err = l.create(ctx); err != nil {
+		replicas, err := mirrors(ctx)
+		if err != nil {
+			return l.errorf("create", err)
+		}
+		if t, err = l.create(ctx, t, replicas); err != nil {
 			return err
 		}
 	}
@@ -43,8 +54,22 @@ func (l *Log) Ensure(ctx context.Context) error {
 type found struct {
 	kafka.TopicMeta
 	cluster string // its id
-	brokers int    // how many there are
+	brokers int    // how many are up
 	address string // for hints
+}
+
+func (t found) replicas() int {
+	assigned, _ := t.Replicas()
+	return assigned
+}
+
+// compare returns the configs that differ from those for the topic's replication factor. A higher min.insync.replicas is the
+// operator's choice, as long as one replica may fail.
+func (t found) compare(is map[string]string) (vital, lesser []Wrong) {
+	vital, lesser = compare(settingsFor(t.replicas()), is)
+	return vital, slices.DeleteFunc(lesser, func(w Wrong) bool {
+		return w.Setting == keyMinISR && lower(w.Want, w.Is) && lower(w.Is, strconv.Itoa(t.replicas()))
+	})
 }
 
 // describe looks the topic up; false means that it does not exist.
@@ -71,16 +96,12 @@ func (l *Log) bootstrap(meta kafka.Meta) string {
 		return l.opts.Bootstrap
 	}
 	addrs := slices.Sorted(maps.Values(meta.Brokers))
-	return cmp.Or(strings.Join(addrs[:min(len(addrs), maxReplication)], ","), "HOST:PORT")
+	return cmp.Or(strings.Join(addrs[:min(len(addrs), MinReplicas)], ","), "HOST:PORT")
 }
 
 // create makes the topic and waits until brokers know it. Losing the race against another instance is success.
-func (l *Log) create(ctx context.Context) (found, error) {
-	f, _, err := l.describe(ctx)
-	if err != nil {
-		return f, err
-	}
-	created, err := l.dst.CreateFitted(ctx, false, specFor(l.topic, f.brokers))
+func (l *Log) create(ctx context.Context, f found, mirrorReplicas int) (found, error) {
+	created, err := l.fit(ctx, false, f, mirrorReplicas)
 	switch {
 	case errors.Is(err, kerr.TopicAlreadyExists):
 	case err != nil:
@@ -94,12 +115,23 @@ func (l *Log) create(ctx context.Context) (found, error) {
 	return l.awaitTopic(ctx)
 }
 
+// fit creates the topic with what the cluster allows, or with validateOnly finds out what that is.
+func (l *Log) fit(ctx context.Context, validateOnly bool, f found, mirrorReplicas int) (kafka.Fitted, error) {
+	replicas, err := l.dst.ReplicationFor(ctx, l.topic, max(MinReplicas, mirrorReplicas), f.brokers)
+	if err != nil {
+		return kafka.Fitted{}, err
+	}
+	return l.dst.CreateFitted(ctx, validateOnly, specFor(l.topic, replicas))
+}
+
 // createError adds the remedy to an error of CreateTopics.
 func (l *Log) createError(f found, tried kafka.Fitted, err error) error {
 	needs := fmt.Sprintf("%d partitions and compaction as its only cleanup policy", Partitions)
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
 		err = fmt.Errorf("%w; create it manually (only the partition count and cleanup.policy are required): %s", err, createLine(f.address, l.topic, int(tried.Replication)))
+	case errors.Is(err, kafka.ErrBrokersDown):
+		err = fmt.Errorf("%w; if the cluster stays smaller, create it manually: %s", err, createLine(f.address, l.topic, f.brokers))
 	case kafka.Unsupported(err):
 		err = fmt.Errorf("%w; create it with the cluster's own tools, with %s", err, needs)
 	case kafka.Rejects(err):
@@ -119,7 +151,7 @@ func (l *Log) Preview(ctx context.Context) (kafka.Fitted, error) {
 		_, err = l.judge(ctx, t)
 		return kafka.Fitted{}, err
 	}
-	fitted, err := l.dst.CreateFitted(ctx, true, specFor(l.topic, t.brokers))
+	fitted, err := l.fit(ctx, true, t, 0)
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return fitted, l.createError(t, fitted, err)
 	}
@@ -171,11 +203,10 @@ func (l *Log) check(ctx context.Context, t found) error {
 	if err != nil {
 		return err
 	}
-	is, want := len(t.Parts[0].Replicas), max(1, min(maxReplication, t.brokers))
-	if is < want {
-		l.log.Warn("the state topic has fewer replicas than it should", "is", is, "want", want)
+	if is, want := t.replicas(), min(MinReplicas, t.brokers); is < want {
+		l.log.Warn("the state topic has fewer replicas than it should", "is", is, "want", want, "remedy", "lockstep topics repair "+l.link)
 	}
-	l.repair(ctx, t, lesser)
+	l.repair(ctx, t, slices.DeleteFunc(lesser, t.blocksWrites))
 	return nil
 }
 
@@ -190,7 +221,7 @@ func (l *Log) judge(ctx context.Context, t found) (lesser []Wrong, err error) {
 	} else if err != nil {
 		return nil, l.errorf("read configs of", err)
 	}
-	vital, lesser := compare(settingsFor(len(t.Parts[0].Replicas)), is)
+	vital, lesser := t.compare(is)
 	for i, w := range vital {
 		vital[i].Repair = alterConfigLine(t.address, l.topic, w.Setting, w.Want)
 		if kafka.Rejects(l.alter(ctx, true, w.Setting, w.Want)) { // some services fix cleanup.policy at creation

@@ -21,15 +21,14 @@ type setting struct {
 	fallbacks []string
 }
 
+// MinISR returns min.insync.replicas for a state topic with that many replicas: half of them, rounded up.
+func MinISR(replicas int) int { return max(1, (replicas+1)/2) }
+
 // settingsFor returns the wanted settings of a state topic with the given replication factor.
 func settingsFor(replication int) []setting {
-	minISR := "1"
-	if replication >= 3 {
-		minISR = "2"
-	}
 	return []setting{
 		{"cleanup.policy", "compact", true, "with any other policy the cluster deletes state that is still needed", nil},
-		{keyMinISR, minISR, false, "an acknowledged entry has to outlive one broker", nil},
+		{keyMinISR, strconv.Itoa(MinISR(replication)), false, "an acknowledged entry has to outlive one broker", nil},
 		{"segment.bytes", strconv.Itoa(4 << 20), false, "only closed segments are compacted, and a failover has to read everything that is not compacted",
 			[]string{strconv.Itoa(16 << 20), strconv.Itoa(50 << 20), strconv.Itoa(100 << 20)}},
 		{"segment.ms", strconv.Itoa(10 * 60 * 1000), false, "only closed segments are compacted",
@@ -38,9 +37,8 @@ func settingsFor(replication int) []setting {
 	}
 }
 
-// specFor returns the state topic to create on a cluster with that many brokers.
-func specFor(topic string, brokers int) kafka.TopicSpec {
-	replication := max(1, min(maxReplication, brokers))
+// specFor returns the state topic to create.
+func specFor(topic string, replication int) kafka.TopicSpec {
 	spec := kafka.TopicSpec{Fallbacks: map[string][]string{},
 		NewTopic: kafka.NewTopic{Name: topic, Partitions: Partitions, Replication: int16(replication), Configs: map[string]string{}}}
 	for _, s := range settingsFor(replication) {

@@ -123,7 +123,7 @@ func (w *Watch) Check(ctx context.Context) ([]Finding, error) {
 	} else if err != nil {
 		return nil, l.errorf("read configs of", err)
 	}
-	vital, lesser := compare(settingsFor(len(t.Parts[0].Replicas)), is)
+	vital, lesser := t.compare(is)
 	w.noteIgnored(lesser)
 	out = append(out, w.repair(ctx, t, vital, true)...)
 	out = append(out, w.repair(ctx, t, slices.DeleteFunc(lesser, t.blocksWrites), false)...)

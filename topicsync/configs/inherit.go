@@ -1,8 +1,10 @@
 package configs
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"lockstep/topicsync/drift"
 )
@@ -27,6 +29,9 @@ type existing struct {
 	foreign  bool // Lockstep did not create the target topic
 	occupied bool // it holds records, and this link has never copied to it
 	unsynced bool // configs.sync is false: a promotion only takes back standby values
+
+	srcReplicas int  // the source topic's replication factor; 0: not known
+	setsMinISR  bool // the target topic does not take min.insync.replicas from its brokers
 
 	refusals *refusals // what the target is known to reject; may be nil
 	topic    string    // on the target
@@ -64,6 +69,29 @@ func (m Mirror) withDefaults(explicit map[string]string) map[string]string {
 		}
 	}
 	return out
+}
+
+// inheritMinISR adds the source brokers' default of min.insync.replicas where the target's is lower. A mirror with fewer replicas
+// than its source keeps one to spare, or any broker's restart would block its writes.
+func (m Mirror) inheritMinISR(want map[string]Want) {
+	source, err := strconv.Atoi(m.inherited[KeyMinISR])
+	if _, explicit := want[KeyMinISR]; explicit || err != nil || m.unsynced || m.Exclude(KeyMinISR) {
+		return
+	}
+	fallback := m.MinISR
+	if !m.setsMinISR {
+		fallback, _ = strconv.Atoi(m.target[KeyMinISR]) // 0 is not known
+	}
+	n, why := min(source, m.Replicas), ""
+	if m.srcReplicas == 0 || m.Replicas < m.srcReplicas {
+		n = min(source, m.Replicas-1)
+	}
+	if n < source {
+		why = fmt.Sprintf("the source requires %d, and the mirror has no more than %d replicas", source, m.Replicas)
+	}
+	if n > max(fallback, 1) {
+		want[KeyMinISR] = Want{Value: strconv.Itoa(n), State: drift.Pending, Why: why}
+	}
 }
 
 // needs reports whether the target topic has to set a value that the source topic takes from its brokers. A standby sets all

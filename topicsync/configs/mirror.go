@@ -67,6 +67,7 @@ func (m Mirror) Wanted(source map[string]string) (want map[string]Want, left map
 			want[key] = Want{Value: value, State: drift.Pending}
 		}
 	}
+	m.inheritMinISR(want)
 	m.minISR(want)
 	if !m.Promoted {
 		m.open(want)

@@ -3,6 +3,7 @@ package configs
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -346,7 +347,7 @@ func (r *pass) subject(ctx context.Context, t drift.Topic, source, target Settin
 	s.adopted = r.scope.Link.Configs.Sync && r.o.Adopted != nil && r.o.Adopted(t)
 	s.refused = func(key string, value *string) string { return r.refused.of(t.Dst, key, value) }
 	s.mirror.existing = existing{inherited: seen.inherited, target: target.Effective, fallback: make(values), foreign: !rec.Made, unsynced: !r.scope.Link.Configs.Sync,
-		refusals: r.refused, topic: t.Dst}
+		refusals: r.refused, topic: t.Dst, srcReplicas: cmp.Or(t.Replicas, rec.Replicas), setsMinISR: values(target.Explicit).has(KeyMinISR)}
 	for key := range recordConfigs {
 		from := values(target.Effective)
 		if values(target.Explicit).has(key) {
@@ -359,12 +360,33 @@ func (r *pass) subject(ctx context.Context, t drift.Topic, source, target Settin
 		}
 	}
 	s.mirror = r.mirror(s, r.scope.Promotes())
-	for _, key := range []string{KeyRetention, KeyRetentionBytes} {
-		if why := s.mirror.rejection(key, Forever); why != "" && s.mirror.Open && r.limited == nil {
-			r.limited = fmt.Errorf("cluster %s rejects %s=%s for topic %s: %s", r.o.Target.Name(), key, Forever, t.Dst, why)
-		}
+	s.limited = r.forbidsOpening(s)
+	if s.limited != "" && r.limited == nil && (!r.scope.Promotes() || r.scope.DryRun()) {
+		r.limited = errors.New(s.limited)
 	}
 	return s
+}
+
+// forbidsOpening says why the target's policy keeps a mirror from having unlimited retention, "" if it does not. A promotion tries
+// neither that nor DeleteRecords, and so goes by what a running link has stored.
+func (r *pass) forbidsOpening(s subject) string {
+	switch link := r.scope.Link.Configs; {
+	case !link.Sync || link.Retention != "open" || !s.record.Made:
+		return ""
+	case r.scope.Promotes():
+		return s.record.Limited
+	}
+	if r.o.TrimForbidden != nil {
+		if err := r.o.TrimForbidden(s.Dst); err != nil {
+			return err.Error()
+		}
+	}
+	for _, key := range []string{KeyRetention, KeyRetentionBytes} {
+		if why := s.mirror.rejection(key, Forever); why != "" && s.mirror.Open {
+			return fmt.Sprintf("cluster %s rejects %s=%s for topic %s: %s", r.o.Target.Name(), key, Forever, s.Dst, why)
+		}
+	}
+	return ""
 }
 
 // mirror returns what the configs of a subject depend on, as a standby or once it is promoted.

@@ -3,6 +3,7 @@ package configs
 import (
 	"fmt"
 	"maps"
+	"strconv"
 
 	"lockstep/topicsync/drift"
 )
@@ -23,6 +24,7 @@ type subject struct {
 	reverse bool
 	// adopted says that another program kept the topic's configs in sync before: those that are in sync, or were at the last pass, become lockstep's.
 	adopted bool
+	limited string // see Record
 	server  string // a broker of the target, for commands that are printed
 }
 
@@ -43,7 +45,8 @@ type plan struct {
 // differs reports whether the record is another one than that which is stored.
 func (p *plan) differs(s subject) bool {
 	return s.stale || s.record.Source == nil || !maps.Equal(s.record.Source, s.source) ||
-		!maps.Equal(s.record.Inherited, p.record.Inherited) || s.record.Upstream != s.upstream || !maps.EqualFunc(s.record.Written, p.record.Written, Base.equal)
+		!maps.Equal(s.record.Inherited, p.record.Inherited) || s.record.Upstream != s.upstream || s.record.Replicas != p.record.Replicas || s.record.Limited != s.limited ||
+		!maps.EqualFunc(s.record.Written, p.record.Written, Base.equal)
 }
 
 // plan compares a topic. It is pure.
@@ -51,7 +54,8 @@ func (s subject) plan() plan {
 	want, left := s.mirror.Wanted(s.source)
 	p := plan{record: s.record}
 	p.record.Written, p.record.Source = maps.Clone(s.record.Written), s.source
-	p.record.Inherited, p.record.Upstream = s.mirror.inherited, s.upstream
+	p.record.Inherited, p.record.Replicas, p.record.Upstream = s.mirror.inherited, s.mirror.srcReplicas, s.upstream
+	p.record.Limited = s.limited
 	for _, key := range keys(want, s.record.Written, left) {
 		w, wanted := want[key]
 		i := drift.Item{Kind: drift.Config, Topic: s.Src, DstTopic: s.Dst, Name: key, Source: valueOf(s.source, key), Target: valueOf(s.theirs, key)}
@@ -103,7 +107,8 @@ func (p *plan) wanted(s subject, i drift.Item, w Want) {
 		if w.State == drift.Pending {
 			i.State = drift.InSync
 		}
-		if ours && base.Pending && same(base.Value, i.Target) {
+		// `topics repair` raises min.insync.replicas without a record.
+		if ours && (base.Pending && same(base.Value, i.Target) || i.Name == KeyMinISR) {
 			p.note(i.Name, &Base{Value: i.Target}) // it landed; what somebody set by hand stays theirs
 		}
 	case s.refusal(i.Name, i.Wanted) != "" && w.State == drift.Opened && i.Source == nil:
@@ -114,12 +119,19 @@ func (p *plan) wanted(s subject, i drift.Item, w Want) {
 		i = kept(i, s)
 	case !overwrite && !ours && i.Target != nil:
 		i = kept(i, s)
+	case i.Name == KeyMinISR && s.blocksWrites(w.Value):
+		i.Why = "a partition has fewer in-sync replicas now, and would reject writes"
 	default:
 		i.Does = fmt.Sprintf("set %s to %s", i.Name, w.Value)
 		p.write(i, i.Wanted)
 		return
 	}
 	p.items = append(p.items, i)
+}
+
+// blocksWrites reports whether a value would raise min.insync.replicas above a partition's ISR, as while new replicas catch up.
+func (s subject) blocksWrites(minISR string) bool {
+	return s.DstInSync > 0 && less(strconv.Itoa(s.DstInSync), minISR) && less(s.mirror.target[KeyMinISR], minISR)
 }
 
 // kept is an item that somebody else wrote, or took away.

@@ -83,3 +83,27 @@ func TestPart_TargetWithoutDeleteRecords(t *testing.T) {
 		t.Errorf("the mirror has %v; %+v", got, o)
 	}
 }
+
+// A failover plan runs in another process than the link, and sends nothing that the policy would reject.
+func TestPart_PlanReportsWhatThePolicyForbids(t *testing.T) {
+	t.Parallel()
+	for want, arrange := range map[string]func(*rig, *kafkatest.Fake){
+		"rejects retention.ms=-1": func(_ *rig, dst *kafkatest.Fake) { forbid(dst, Forever) },
+		"POLICY_VIOLATION": func(r *rig, _ *kafkatest.Fake) {
+			r.trims, r.part.o.TrimForbidden = false, func(string) error { return kerr.PolicyViolation }
+		},
+	} {
+		r, dst := fakeRig(t)
+		r.both("orders", "orders", map[string]string{KeyRetention: "60000"}, nil)
+		r.made("orders", nil, nil)
+		arrange(r, dst)
+		r.pass()
+		r.part = New(Options{Source: r.part.o.Source, Target: r.part.o.Target, Journal: r.state.replay(t), CanTrim: func(string) bool { return true }})
+		if o := r.order(drift.Order{Promote: true, DryRun: true}); !o.Lasting || o.Blocks() || !strings.Contains(o.Why, want) {
+			t.Errorf("the plan lacks %q: %+v", want, o)
+		}
+		if o := r.order(drift.Order{Promote: true}); o.Condition != drift.OK {
+			t.Errorf("the promotion: %+v", o)
+		}
+	}
+}

@@ -28,6 +28,10 @@ type Record struct {
 	// Inherited are the configs that the source topic took from its brokers; nil in a record of an earlier version, and until the
 	// first pass over a new topic.
 	Inherited map[string]string `json:"inherited,omitzero"`
+	// Replicas is the source topic's replication factor; 0 where Inherited is nil, and in a record of an earlier version.
+	Replicas int `json:"replicas,omitempty"`
+	// Limited says why the target forbids the mirror's unlimited retention, so that a failover plan can report it.
+	Limited string `json:"limited,omitempty"`
 	// Upstream is set when the source topic is itself a mirror.
 	Upstream Upstream `json:"upstream,omitzero"`
 }
@@ -85,7 +89,7 @@ func (j *Journal) Intend(ctx context.Context, creations []Creation) error {
 	for _, c := range creations {
 		r, _ := j.Of(c.Topic)
 		r.Dst, r.DstID, r.Made, r.Written, r.Intent, r.Source = c.Dst, model.TopicID{}, false, nil, c.Settings, c.Source
-		r.Inherited, r.Upstream = nil, Upstream{}
+		r.Inherited, r.Replicas, r.Upstream = nil, 0, Upstream{}
 		if r.Intent == nil {
 			r.Intent = map[string]string{}
 		}
@@ -130,7 +134,7 @@ func (j *Journal) recordOf(topic, dst string, id model.TopicID, theirs map[strin
 	case r.Intent != nil && maps.Equal(r.Intent, theirs):
 		return made(Creation{Topic: topic, Dst: dst, Settings: r.Intent, Source: r.Source, ID: id})
 	case r.DstID.Differs(id), r.Intent != nil && r.DstID.IsZero():
-		return Record{Dst: dst, DstID: id, Source: r.Source, Inherited: r.Inherited, Upstream: r.Upstream}
+		return Record{Dst: dst, DstID: id, Source: r.Source, Inherited: r.Inherited, Replicas: r.Replicas, Upstream: r.Upstream}
 	}
 	r.Intent, r.DstID = nil, cmp.Or(id, r.DstID)
 	return r

@@ -40,8 +40,10 @@ type Topic struct {
 	Src, Dst                  string
 	SrcID, DstID              model.TopicID
 	Partitions, DstPartitions int
-	// Replicas and DstReplicas are replication factors; 0 is not known.
+	// Replicas and DstReplicas are replication factors, the lowest of any partition; 0 is not known.
 	Replicas, DstReplicas int
+	// DstInSync is the size of the smallest ISR on the target; 0 is not known.
+	DstInSync int
 }
 
 // Order makes a pass do more than it does by itself.

@@ -62,9 +62,28 @@ func (c *mirrorCheck) creation(ctx context.Context, wanted []topicsync.Wanted) {
 			c.pair.limited = append(c.pair.limited, r.Topic)
 		}
 	}
+	c.fewerReplicas(wanted, results)
 	for _, key := range command.SortedKeys(topics) {
 		c.add(c.what, resultWarning, fmt.Sprintf("%s of %s is not copied: %s", key, phrase.List(topics[key]), why[key]),
 			"add it to configs.exclude to accept that")
+	}
+}
+
+// fewerReplicas notes new mirrors that get fewer replicas than their source topics, although the link does not ask for that.
+func (c *mirrorCheck) fewerReplicas(wanted []topicsync.Wanted, results []topicsync.Result) {
+	source := make(map[string]int, len(wanted))
+	for _, w := range wanted {
+		source[w.Src.Name], _ = w.Src.Replicas()
+	}
+	var topics []string
+	most := int16(0)
+	for _, r := range results {
+		if r.Err == nil && !r.FixedReplication && r.Replication > 0 && int(r.Replication) < source[r.Topic] {
+			topics, most = append(topics, r.Topic), max(most, r.Replication)
+		}
+	}
+	if len(topics) > 0 {
+		c.add("link "+c.link.Name+" replicas", resultOK, fmt.Sprintf("the target allows a replication factor of only %d, which is lower than that of %s", most, phrase.List(topics)), "")
 	}
 }
 

@@ -34,6 +34,9 @@ func verdictChecks(ctx context.Context, cfg *config.Config, link string, log *sl
 		case model.LevelWarning:
 			out = append(out, finding{What: what, Result: resultWarning, Detail: f.Detail, Remedy: f.Remedy})
 		case model.LevelNote:
+			if f.Kind == "replicas_missing" {
+				out = append(out, finding{What: "link " + link + " replicas", Result: resultWarning, Detail: f.Detail, Remedy: f.Remedy})
+			}
 		}
 	}
 	return out

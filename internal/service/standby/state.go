@@ -88,7 +88,7 @@ func (l *State) Parts(src *kafka.Cluster, all *config.Config, link config.Link, 
 		Adopted: l.adopted, Logger: log})
 	own := []string{all.Clusters[link.Source].ClientID, all.Clusters[link.Target].ClientID}
 	return []drift.Part{
-		topicsync.Sizes{}, c,
+		topicsync.Sizes{Target: l.Dst, Journal: l.Configs}, c,
 		acl.New(acl.Options{Source: src, Target: l.Dst, Journal: l.acls, Logger: log}),
 		quota.New(quota.Options{Source: src, Target: l.Dst, Journal: l.quotas, Own: own, Logger: log}),
 		quota.NewUsers(quota.Options{Source: src, Target: l.Dst, Own: own, Logger: log}),

@@ -1,0 +1,48 @@
+package configs
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"lockstep/internal/kafkatest"
+	"lockstep/topicsync/drift"
+)
+
+func TestPart_MinISRFollowsTheSourcesDefault(t *testing.T) {
+	t.Parallel()
+	src := kafkatest.NewFake(t, kfake.BrokerConfigs(map[string]string{KeyMinISR: "2"}))
+	r := newRig(t, src, kafkatest.NewFake(t))
+	cases := map[string]struct {
+		source, replicas, inSync int
+		want                     string
+	}{
+		"equal":       {3, 3, 3, "2"},
+		"one-down":    {3, 3, 2, "2"},
+		"catching-up": {3, 3, 1, ""},
+		"smaller":     {3, 2, 2, ""},
+		"both-small":  {2, 2, 2, "2"},
+		"single":      {1, 1, 1, ""},
+	}
+	for name, c := range cases {
+		r.both(name, name, nil, nil)
+		topic := &r.scope.Topics[len(r.scope.Topics)-1]
+		topic.Replicas, topic.DstReplicas, topic.DstInSync = c.source, c.replicas, c.inSync
+	}
+	check := func(when string) {
+		for name, c := range cases {
+			if got := explicit(t, r.dst, name)[KeyMinISR]; got != c.want {
+				t.Errorf("%s, %s has %s=%q, want %q", when, name, KeyMinISR, got, c.want)
+			}
+		}
+	}
+	if got := states(r.pass().Items)["catching-up "+KeyMinISR]; got != drift.Pending {
+		t.Errorf("a value that waits for the ISR is %q", got)
+	}
+	check("as a standby")
+	for i := range r.scope.Topics {
+		r.scope.Topics[i].Replicas = 0 // a promotion does not query the source
+	}
+	r.order(drift.Order{Promote: true})
+	check("after the promotion")
+}

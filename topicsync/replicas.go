@@ -1,0 +1,95 @@
+package topicsync
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"lockstep/internal/phrase"
+	"lockstep/internal/statelog"
+	"lockstep/topicsync/drift"
+)
+
+// replicasTimeout bounds what a comparison of replicas requests from the target.
+const replicasTimeout = 5 * time.Second
+
+// replicaItems returns the mirrors whose replication factor differs from the source's, and the state topic if it has too few
+// replicas. Those that `lockstep topics repair` can fix are drift.Missing, and their Wanted is the factor to get.
+func (z Sizes) replicaItems(ctx context.Context, s drift.Scope) (items []drift.Item) {
+	topics := make([]drift.Topic, len(s.Topics))
+	most := statelog.MinReplicas
+	for n, t := range s.Topics {
+		if z.Journal != nil && t.Replicas == 0 { // a promotion does not query the source
+			r, _ := z.Journal.Of(t.Src)
+			t.Replicas = r.Replicas
+		}
+		topics[n], most = t, max(most, wantedReplicas(s, t))
+	}
+	state, brokers := z.describe(ctx, s.Link.Name, most)
+	for _, t := range topics {
+		i, differs := replicationOf(t, s.Link.ReplicationFactor)
+		switch want := wantedReplicas(s, t); {
+		case t.DstReplicas > 0 && t.DstReplicas < min(want, brokers):
+			items = append(items, tooFew(i, s.Link.Name, t.DstReplicas, min(want, brokers)))
+		case differs && t.DstReplicas == brokers && brokers < want && (s.Full || s.Promotes()):
+			i.Why, i.Effect = "the target has only "+phrase.Count(brokers, "broker"), fewerFailures
+			items = append(items, i)
+		case differs && s.Full:
+			items = append(items, i)
+		}
+	}
+	if want := min(most, brokers); state > 0 && state < want && (s.Order.Covers("") || s.Order == nil || s.Promotes()) {
+		name := statelog.Topic(s.Link.Name)
+		items = append(items, tooFew(drift.Item{Kind: drift.Replication, DstTopic: name, Name: name, Target: drift.Text(strconv.Itoa(state))}, s.Link.Name, state, want))
+	}
+	return items
+}
+
+const fewerFailures = "the topic survives fewer broker failures"
+
+// wantedReplicas returns a mirror's replication factor on a target with enough brokers; less than 1 if any will do.
+func wantedReplicas(s drift.Scope, t drift.Topic) int {
+	return cmp.Or(s.Link.ReplicationFactor, t.Replicas)
+}
+
+func tooFew(i drift.Item, link string, has, want int) drift.Item {
+	i.State, i.Side, i.Wanted = drift.Missing, drift.Target, drift.Text(strconv.Itoa(want))
+	i.Why, i.Effect = fmt.Sprintf("%s instead of %d", phrase.Count(has, "replica"), want), fewerFailures
+	i.Remedy = "lockstep topics repair " + link
+	return i
+}
+
+// describe returns the state topic's replication factor and the target's brokers, counted until there are enough. 0 is not known.
+func (z Sizes) describe(ctx context.Context, link string, enough int) (state, brokers int) {
+	if z.Target == nil {
+		return 0, 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, replicasTimeout)
+	defer cancel()
+	meta, err := z.Target.QuickMetadata(ctx, statelog.Topic(link))
+	if err != nil {
+		return 0, 0
+	}
+	state, _ = meta.Topics[statelog.Topic(link)].Replicas()
+	if brokers = len(meta.Brokers); brokers < enough {
+		all, _ := z.Target.AllBrokers(ctx) // if that fails, those that are up count
+		brokers = max(brokers, len(all))
+	}
+	return state, brokers
+}
+
+// replicationOf compares a mirror's replication factor with its source's.
+func replicationOf(t drift.Topic, configured int) (drift.Item, bool) {
+	i := sizeItem(drift.Replication, t, t.Replicas, t.DstReplicas)
+	if t.Replicas == 0 {
+		i.Source = nil
+	}
+	i.State, i.Side = drift.Excluded, drift.Target
+	i.Why = "the replication factor of an existing topic is not changed"
+	if configured > 0 && configured == t.DstReplicas {
+		i.Why, i.Side = fmt.Sprintf("the link's replication_factor is %d", configured), ""
+	}
+	return i, t.Replicas != t.DstReplicas && t.Replicas > 0 && t.DstReplicas > 0
+}

@@ -1,0 +1,78 @@
+package topicsync
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/config"
+	"lockstep/internal/kafkatest"
+	"lockstep/internal/statelog"
+	"lockstep/topicsync/drift"
+)
+
+// withFencedBroker returns a cluster of brokers 0 and 1 that lists broker 2 as fenced.
+func withFencedBroker(t *testing.T) *kafkatest.Fake {
+	t.Helper()
+	c := kafkatest.NewFake(t, kfake.NumBrokers(2), kfake.ClusterID("fake-target"))
+	c.ControlKey(kmsg.DescribeCluster.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		resp := req.ResponseKind().(*kmsg.DescribeClusterResponse)
+		resp.Brokers = []kmsg.DescribeClusterResponseBroker{{NodeID: 0}, {NodeID: 1}, {NodeID: 2, IsFenced: true}}
+		return resp, nil, true
+	})
+	return c
+}
+
+// A target that cannot place all replicas now gets no topic with fewer, nor one with its default factor.
+func TestSyncer_WaitsForBrokersThatAreDown(t *testing.T) {
+	t.Parallel()
+	src, dst := kafkatest.NewFake(t), withFencedBroker(t)
+	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders", Replicas: 3})
+	var others atomic.Int32
+	picky(dst, func(_ *kmsg.CreateTopicsRequest, topic kmsg.CreateTopicsRequestTopic) (*kerr.Error, string) {
+		if topic.ReplicationFactor != 3 {
+			others.Add(1)
+			return nil, ""
+		}
+		return kerr.InvalidReplicationFactor, "Replication factor: 3 larger than available brokers: 2."
+	})
+	s, _ := syncer(t, src, dst, nil)
+	running(t, s)
+	if st := await(t, s, "orders", TopicWaiting); !strings.Contains(st.Detail, "broker 2 is down") || others.Load() > 0 {
+		t.Errorf("%d requests for another factor; %+v", others.Load(), st)
+	}
+	err := statelog.New(s.o.Dst, "dr", statelog.Options{}).Ensure(within(t))
+	if err == nil || !passing(err) || !strings.Contains(err.Error(), "broker 2 is down") || others.Load() > 0 {
+		t.Errorf("%d requests for another factor; the state topic: %v", others.Load(), err)
+	}
+}
+
+func TestSizes_ReportsTooFewReplicas(t *testing.T) {
+	t.Parallel()
+	dst := withFencedBroker(t)
+	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: statelog.Topic("dr"), Replicas: 2})
+	sizes := Sizes{Target: dial(t, "dst", dst, "")}
+	topics := []drift.Topic{{Src: "weak", Replicas: 3, DstReplicas: 2}, {Src: "equal", Replicas: 2, DstReplicas: 2}, {Src: "capped", Replicas: 5, DstReplicas: 3}}
+	const state = "lockstep.dr.state missing: 2 replicas instead of 3"
+	for factor, want := range map[int][]string{
+		0:  {"weak missing: 2 replicas instead of 3", "capped excluded: the target has only 3 brokers", state},
+		2:  {state},
+		-1: {state},
+	} {
+		var got []string
+		scope := drift.Scope{Link: config.Link{Name: "dr", ReplicationFactor: factor}, Topics: topics, Order: &drift.Order{Promote: true, DryRun: true}}
+		for _, i := range sizes.Pass(within(t), scope).Items {
+			got = append(got, fmt.Sprintf("%s%s %s: %s", i.Topic, i.Name, i.State, i.Why))
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("replication_factor %d: %q, want %q", factor, got, want)
+		}
+	}
+}
