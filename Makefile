@@ -13,6 +13,8 @@ TAGS := grpcnotrace
 # Real brokers are started by tests of several packages and share the machine's cores with them: two packages at a
 # time keep both cores busy and leave the brokers fast enough for the tests' patience.
 TEST_P ?= 2
+# Tests of one package that run at once in the gate. Many of them only wait for a timer. The scenarios set their own number.
+TEST_PARALLEL ?= 3
 # Further flags for go test; .ci/run passes -v, which its count needs.
 TESTFLAGS ?=
 
@@ -64,12 +66,15 @@ test: fmt-check $(KUBECONFORM)
 PACKAGES = $(patsubst lockstep/%,./%,$(shell go list ./...))
 STARTS_GOROUTINE := ^[[:space:]]*go |\.Go\(
 CONCURRENT = $(patsubst %/,%,$(dir $(shell grep -lE '$(STARTS_GOROUTINE)' $(filter-out %_test.go,$(GOFILES)))))
-RACE_PACKAGES = $(filter-out ./bench ./internal/kafkatest,$(filter $(CONCURRENT) ./offsetsync,$(PACKAGES)))
+# The slowest start first, so that they do not run alone at the end.
+SLOWEST := ./replicator ./internal/cli
+RACE_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) ./bench ./internal/kafkatest,$(filter $(CONCURRENT) ./offsetsync,$(PACKAGES)))
 # Their simulations and bulk data run without it: those have little concurrency to check.
 NO_RACE := ^Test(World_|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|ParseRows_Limits|Secret_(Rotates|Mismatch)|Property_(OneFault|Compacted))
 NO_RACE_PACKAGES := ./replicator ./cluster ./checkpoint ./checkpoint/reset ./verify
 # Some tests read the repository or build lockstep, which go test's cache cannot see.
 GATE = go test -vet=off -count=1 -timeout 15m $(TESTFLAGS)
+AT_ONCE = -p $(TEST_P) -parallel $(TEST_PARALLEL)
 # Property tests draw the same cases each time, so that the gate judges the change. RAPID_SEED=0 draws other ones.
 test-race test-plain: export RAPID_SEED ?= 1
 
@@ -83,13 +88,13 @@ test-lint:
 test-race: export GORACE ?= atexit_sleep_ms=0
 test-race:
 	@long=$$(go run ./internal/testlist long); \
-	$(call phase,race,CGO_ENABLED=1 $(GATE) -race -p $(TEST_P) -skip "$(NO_RACE)|$$long" $(RACE_PACKAGES)); exit $${status:-0}
+	$(call phase,race,CGO_ENABLED=1 $(GATE) -race $(AT_ONCE) -skip "$(NO_RACE)|$$long" $(RACE_PACKAGES)); exit $${status:-0}
 
 test-plain:
 	@long=$$(go run ./internal/testlist long); \
 	$(call phase,scenarios,$(GATE) -skip "$$long" ./e2e); \
-	$(call phase,plain,$(GATE) -p $(TEST_P) -skip "$$long" $(filter-out ./e2e $(RACE_PACKAGES),$(PACKAGES))); \
-	$(call phase,simulations,$(GATE) -p $(TEST_P) -run '$(NO_RACE)' -skip "$$long" $(NO_RACE_PACKAGES)); exit $${status:-0}
+	$(call phase,plain,$(GATE) $(AT_ONCE) -skip "$$long" $(filter-out ./e2e $(RACE_PACKAGES),$(PACKAGES))); \
+	$(call phase,simulations,$(GATE) $(AT_ONCE) -run '$(NO_RACE)' -skip "$$long" $(NO_RACE_PACKAGES)); exit $${status:-0}
 
 # What the gate leaves out: the long tests, the Kafka 3.9.1 half of the others, and a few scenarios with a lockstep built
 # with the race detector. PART='name ...' selects parts of internal/testlist/parts.go, and RUN=pattern tests by name.
