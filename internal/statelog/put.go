@@ -58,7 +58,10 @@ func (l *Log) Queue(ctx context.Context, entries ...Entry) (wait func(context.Co
 		// with it the entries of other callers.
 		cl.Produce(context.WithoutCancel(ctx), l.record(e), func(r *kgo.Record, err error) { b.settle(string(r.Key), err) })
 	}
-	return func(ctx context.Context) error { return l.wait(ctx, cl, b) }, nil
+	return func(ctx context.Context) error {
+		defer refreshWhileOverdue(cl)()
+		return l.wait(ctx, cl, b)
+	}, nil
 }
 
 func (l *Log) record(e Entry) *kgo.Record {

@@ -1,0 +1,29 @@
+package statelog
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// overdueAfter is how long a write waits before the producer looks for another leader, and between two such lookups.
+const overdueAfter = 2 * time.Second
+
+// refreshWhileOverdue has a producer request metadata until stop is called. By itself it does so only after a produce request
+// has timed out, and meanwhile connects to the frozen leader again.
+func refreshWhileOverdue(cl *kgo.Client) (stop func()) {
+	var stopped atomic.Bool
+	var refresh func()
+	refresh = func() {
+		if !stopped.Load() {
+			cl.ForceMetadataRefresh()
+			time.AfterFunc(overdueAfter, refresh)
+		}
+	}
+	first := time.AfterFunc(overdueAfter, refresh)
+	return func() {
+		stopped.Store(true)
+		first.Stop()
+	}
+}
