@@ -118,7 +118,7 @@ func (n *list) target(l config.Link) {
 		n.option(Topic, topics, "lockstep links refresh of a compacted topic", AlterConfigs)
 	}
 	n.add(Cluster, cluster, "reading producer.id.expiration.ms and offsets.retention.minutes", DescribeConfigs)
-	n.option(Cluster, cluster, "seals by direct markers from Kafka 3.8 on; without it lanes are sealed by transaction, which takes longer", Alter)
+	n.option(Cluster, cluster, "lockstep topics repair, and seals by direct markers from Kafka 3.8 on; without it lanes are sealed by transaction, which takes longer", Alter)
 	n.targetGroups(l)
 	n.drills(l)
 	if l.ACLs.Sync {

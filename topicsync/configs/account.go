@@ -62,8 +62,8 @@ func (s subject) explain(i drift.Item, p plan) drift.Item {
 		i.State, i.Side, i.Why, i.Remedy = drift.Excluded, drift.Configuration, "configs.exclude names it", "remove "+i.Name+" from configs.exclude"
 	case never != "":
 		i.State, i.Why, i.Remedy = drift.Excluded, never, "to accept it, set configs.exclude: [\""+i.Name+"\"]"
-	case i.Name == KeyMinISR && planned.Wanted != nil && planned.State == drift.Pending && planned.Does == "":
-		i.State, i.Why = drift.Excluded, planned.Why // it waits for the ISR
+	case planned.Why == whyISRTooSmall:
+		i.State, i.Why = drift.Excluded, planned.Why
 	case i.Name == KeyMinISR && planned.Wanted != nil && planned.Why != "" && planned.State != drift.Kept:
 		i.State, i.Why, i.Remedy = drift.Excluded, planned.Why, "with enough target brokers and no lower replication_factor, lockstep topics repair "+s.mirror.Link+" adds replicas"
 	case planned.State == drift.Kept, planned.State == drift.Excluded:

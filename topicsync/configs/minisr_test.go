@@ -46,3 +46,22 @@ func TestPart_MinISRFollowsTheSourcesDefault(t *testing.T) {
 	r.order(drift.Order{Promote: true})
 	check("after the promotion")
 }
+
+// A mirror with one replica has min.insync.replicas=1 under any default. That stays until its new replicas have caught up.
+func TestPart_MinISRWaitsForNewReplicas(t *testing.T) {
+	t.Parallel()
+	src, dst := kafkatest.FakePair(t, kfake.BrokerConfigs(map[string]string{KeyMinISR: "2"}))
+	r := newRig(t, src, dst)
+	r.both("orders", "orders", nil, nil)
+	for _, step := range []struct {
+		replicas, inSync int
+		want             string
+	}{{1, 1, "1"}, {3, 1, "1"}, {3, 3, ""}} {
+		topic := &r.scope.Topics[0]
+		topic.Replicas, topic.DstReplicas, topic.DstInSync = 3, step.replicas, step.inSync
+		r.pass()
+		if got := explicit(t, dst, "orders")[KeyMinISR]; got != step.want {
+			t.Errorf("with %d of %d replicas in sync the mirror sets %q, want %q", step.inSync, step.replicas, got, step.want)
+		}
+	}
+}

@@ -120,7 +120,7 @@ func (p *plan) wanted(s subject, i drift.Item, w Want) {
 	case !overwrite && !ours && i.Target != nil:
 		i = kept(i, s)
 	case i.Name == KeyMinISR && s.blocksWrites(w.Value):
-		i.Why = "a partition has fewer in-sync replicas now, and would reject writes"
+		i.Why = whyISRTooSmall
 	default:
 		i.Does = fmt.Sprintf("set %s to %s", i.Name, w.Value)
 		p.write(i, i.Wanted)
@@ -128,6 +128,8 @@ func (p *plan) wanted(s subject, i drift.Item, w Want) {
 	}
 	p.items = append(p.items, i)
 }
+
+const whyISRTooSmall = "a partition has too few in-sync replicas now, and would reject writes"
 
 // blocksWrites reports whether a value would raise min.insync.replicas above a partition's ISR, as while new replicas catch up.
 func (s subject) blocksWrites(minISR string) bool {
@@ -170,6 +172,8 @@ func (p *plan) unwanted(s subject, i drift.Item) {
 		return
 	case ours && base.is(i.Target) && s.refusal(i.Name, nil) != "":
 		i = refusedItem(i, s.refusal(i.Name, nil))
+	case ours && base.is(i.Target) && i.Name == KeyMinISR && s.blocksWrites(strconv.Itoa(s.mirror.MinISR)):
+		i.State, i.Why = drift.Pending, whyISRTooSmall
 	case ours && base.is(i.Target):
 		i.State, i.Does = drift.Pending, "remove "+i.Name
 		if i.Why = "the source does not set it any more"; s.mirror.Promoted {

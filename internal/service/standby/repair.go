@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -38,8 +39,9 @@ type Repair struct {
 type weakness struct {
 	subject   string
 	replicas  int  // that it is to have; 0 if it has enough
-	minISR    int  // to which min.insync.replicas is to be raised now; 0 if not
-	minISRDue bool // it is to be raised, perhaps only when more replicas are in sync
+	minISRDue bool // min.insync.replicas is to be raised, perhaps only when more replicas are in sync
+	// minISR is the change that raises it, if that can be done now. It may remove the topic's value, so that the default applies.
+	minISR *configs.Setting
 }
 
 // Plan returns a step for each topic that needs one.
@@ -63,8 +65,8 @@ func (r *Repair) Plan(ctx context.Context) ([]model.OrderStep, error) {
 				phrase.Count(len(a.Assign), "partition"), w.replicas, phrase.ListUpTo(10, a.Brokers))
 		case adds:
 			step.State, step.Does = "being reassigned", "waits for the new replicas; then raises min.insync.replicas, if it is too low"
-		case w.minISR > 0:
-			step.State, step.Does = "min ISR too low", fmt.Sprintf("sets min.insync.replicas to %d", w.minISR)
+		case w.minISR != nil:
+			step.State, step.Does = "min ISR too low", "raises min.insync.replicas to "+*cmp.Or(w.minISR.Value, new("the brokers' default"))
 		default:
 			continue
 		}
@@ -112,8 +114,8 @@ func (r *Repair) raiseMinISR(ctx context.Context, topics []string) map[string]er
 			switch w := found[name]; {
 			case err != nil:
 				errs[name] = err
-			case w.minISR > 0:
-				settings = append(settings, configs.Setting{Topic: name, Key: configs.KeyMinISR, Value: new(strconv.Itoa(w.minISR))})
+			case w.minISR != nil:
+				settings = append(settings, *w.minISR)
 			case (w.minISRDue || w.replicas > 0) && time.Now().Before(deadline):
 				again = append(again, name)
 			case w.minISRDue:
@@ -163,14 +165,14 @@ func (r *Repair) inspect(ctx context.Context) (map[string]weakness, error) {
 	}
 	for _, i := range report.Items() {
 		w, ok := found[i.DstTopic]
-		switch want := number(i.Wanted); {
+		switch {
 		case !ok:
 			continue
 		case i.Kind == drift.Replication && i.State == drift.Missing:
-			w.replicas = want
-		case i.Name == configs.KeyMinISR && i.State == drift.Pending && scope.Link.Configs.Sync && want > number(i.Target):
+			w.replicas = number(i.Wanted)
+		case i.Name == configs.KeyMinISR && i.State == drift.Pending && scope.Link.Configs.Sync && number(cmp.Or(i.Wanted, i.Source)) > number(i.Target):
 			if w.minISRDue = true; i.Does != "" {
-				w.minISR = want
+				w.minISR = &configs.Setting{Topic: i.DstTopic, Key: i.Name, Value: i.Wanted}
 			}
 		}
 		found[i.DstTopic] = w
@@ -194,7 +196,7 @@ func (r *Repair) stateTopic(ctx context.Context) (weakness, error) {
 	want := statelog.MinISR(assigned)
 	w := weakness{subject: name, minISRDue: known && number(&has) < want}
 	if w.minISRDue && inSync >= want {
-		w.minISR = want
+		w.minISR = &configs.Setting{Topic: name, Key: configs.KeyMinISR, Value: new(strconv.Itoa(want))}
 	}
 	return w, nil
 }
