@@ -34,12 +34,12 @@ func askLeaders[T any](ctx context.Context, c *Cluster, parts []Part, call func(
 		for p, err := range lost {
 			out[p] = failed(err)
 		}
-		for broker, answers := range askBrokers(ctx, byBroker, call) {
+		for broker, answers := range askBrokers(ctx, c, byBroker, call) {
 			for _, l := range byBroker[broker] {
 				if t, ok := answers.parts[l.Part]; ok {
 					out[l.Part] = t
 				} else {
-					out[l.Part] = failed(fmt.Errorf("query broker %d about %s: %w", broker, l.Part, answers.reason()))
+					out[l.Part] = failed(fmt.Errorf("query %s about %s: %w", c.BrokerName(broker), l.Part, answers.reason()))
 				}
 			}
 		}
@@ -102,7 +102,7 @@ func (a brokerAnswer[T]) reason() error {
 	return errOmitted
 }
 
-func askBrokers[T any](ctx context.Context, byBroker map[int32][]located, call func(context.Context, int32, []located) (map[Part]T, error)) map[int32]brokerAnswer[T] {
+func askBrokers[T any](ctx context.Context, c *Cluster, byBroker map[int32][]located, call func(context.Context, int32, []located) (map[Part]T, error)) map[int32]brokerAnswer[T] {
 	var (
 		wg  sync.WaitGroup
 		mu  sync.Mutex
@@ -110,7 +110,11 @@ func askBrokers[T any](ctx context.Context, byBroker map[int32][]located, call f
 	)
 	for broker, parts := range byBroker {
 		wg.Go(func() {
-			answers, err := call(ctx, broker, parts)
+			var answers map[Part]T
+			err := c.whileLeader(ctx, broker, parts, func(ctx context.Context) (err error) {
+				answers, err = call(ctx, broker, parts)
+				return err
+			})
 			if err != nil {
 				err = withCause(ctx, err)
 			}

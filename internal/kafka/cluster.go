@@ -61,11 +61,14 @@ type Cluster struct {
 	connections          *connections
 	logins               *failedLogins
 
+	roster roster
+	epochs seenEpochs
+
 	commits, bulk ways
 	capabilities  atomic.Pointer[Capabilities] // nil until they were asked for
 
-	mu      sync.Mutex             // guards the fields below
-	leaders map[partKey]leaderInfo // for ReadAt only; a wrong entry costs one repetition
+	mu      sync.Mutex               // guards the fields below
+	leaders map[partKey]cachedLeader // for ReadAt only; a wrong entry costs one repetition
 }
 
 // partKey finds a partition whether or not its topic's id is known.
@@ -98,7 +101,7 @@ func Dial(cfg config.Cluster, opts Options) (*Cluster, error) {
 	}
 	c := &Cluster{
 		cfg: cfg, opts: opts, log: log, auth: a,
-		leaders: map[partKey]leaderInfo{}, throttles: &throttles{},
+		leaders: map[partKey]cachedLeader{}, throttles: &throttles{},
 		connections: &connections{failed: map[string]error{}},
 	}
 	c.logins = &failedLogins{c, newLogAdapter(log)}
@@ -170,7 +173,7 @@ func (c *Cluster) baseOpts(role string, dials *failedDials) []kgo.Opt {
 		kgo.ConnIdleTimeout(connIdle),
 		// Below the deadline of a call, so that its error is what really failed and not the deadline.
 		kgo.RetryTimeout(c.opts.Timeout * 3 / 4),
-		kgo.WithHooks(append([]kgo.Hook{dials, c.throttles, c.connections}, c.opts.Hooks...)...),
+		kgo.WithHooks(append([]kgo.Hook{dials, c.throttles, c.connections, &c.roster}, c.opts.Hooks...)...),
 	}
 	if c.auth.login != nil {
 		opts = append(opts, kgo.SASL(c.auth.login.Mechanism()), kgo.WithHooks(c.logins))

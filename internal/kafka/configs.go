@@ -44,7 +44,13 @@ const AnyBroker int32 = -1
 // DescribeTopics returns configs of topics as a broker knows them; without keys, all of them. A topic that the response
 // omits is missing. It needs DESCRIBE_CONFIGS on the topics.
 func (c *Cluster) DescribeTopics(ctx context.Context, broker int32, topics []string, keys ...string) ([]Configs, error) {
-	return c.describeConfigs(ctx, broker, kmsg.ConfigResourceTypeTopic, topics, keys)
+	ask := func(ctx context.Context, broker int32) ([]Configs, error) {
+		return c.describeConfigs(ctx, broker, kmsg.ConfigResourceTypeTopic, topics, keys)
+	}
+	if broker == AnyBroker {
+		return anyLiveBroker(ctx, c, ask)
+	}
+	return ask(ctx, broker)
 }
 
 // DescribeTopic is DescribeTopics for one topic. It returns the zero Configs if the response omits the topic.
@@ -131,10 +137,18 @@ func (c *Cluster) BrokerConfig(ctx context.Context, name string) (string, bool, 
 	if err != nil {
 		return "", false, err
 	}
-	for id := range meta.Brokers {
-		return c.BrokerConfigOf(ctx, id, name)
+	brokers := slices.Concat(c.roster.order(meta.Brokers))
+	value, err := firstResponse(ctx, &c.roster, brokers[:min(len(brokers), mostAsked)], hedgeAfter, func(ctx context.Context, broker int32) (*string, error) {
+		value, ok, err := c.BrokerConfigOf(ctx, broker, name)
+		if !ok {
+			return nil, err
+		}
+		return &value, nil
+	})
+	if value == nil {
+		return "", false, err
 	}
-	return "", false, fmt.Errorf("query cluster %s for %s: its metadata lists no broker", c.Name(), name)
+	return *value, true, nil
 }
 
 // BrokerConfigOf returns the value of one broker's config, and false if it does not have it.

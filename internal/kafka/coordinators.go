@@ -21,7 +21,14 @@ func (c *Cluster) Coordinators(ctx context.Context, groups []string) (map[string
 	lost := func(group string, err error) {
 		failed[group] = fmt.Errorf("find coordinator of group %s on cluster %s: %w", group, c.Name(), withCause(ctx, err))
 	}
-	shards, err := hedged(ctx, func(ctx context.Context) ([]kgo.ResponseShard, error) { return c.findCoordinators(ctx, groups) })
+	var shards []kgo.ResponseShard
+	var err error
+	for range mostAsked { // a fenced broker still names itself
+		shards, err = hedged(ctx, func(ctx context.Context) ([]kgo.ResponseShard, error) { return c.findCoordinators(ctx, groups) })
+		if err != nil || !c.namesFenced(shards) {
+			break
+		}
+	}
 	err = c.explain(NameRequest(kmsg.FindCoordinator, err))
 	for _, shard := range shards {
 		if shard.Err != nil {
@@ -45,6 +52,21 @@ func (c *Cluster) Coordinators(ctx context.Context, groups []string) (map[string
 	}
 	return found, failed
 }
+
+// namesFenced reports whether a response names a coordinator that the newest metadata omits.
+func (c *Cluster) namesFenced(shards []kgo.ResponseShard) bool {
+	live := c.roster.live()
+	for _, shard := range shards {
+		for _, g := range shard.Resp.(*kmsg.FindCoordinatorResponse).Coordinators {
+			if _, ok := live[g.NodeID]; !ok && g.ErrorCode == 0 && len(live) > 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (c *Cluster) coordinatorName(broker int32) string { return "coordinator " + c.BrokerName(broker) }
 
 // findCoordinators asks once, old brokers group by group. The error is why some answers are missing.
 func (c *Cluster) findCoordinators(ctx context.Context, groups []string) ([]kgo.ResponseShard, error) {

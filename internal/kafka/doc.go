@@ -6,7 +6,7 @@
 // Every call has a deadline of its own, with two exceptions. Admin requests (admin.go, configs.go) run under their
 // caller's. The produce and fetch loops have none, because a request whose context ends closes the connection with
 // everything that is in flight on it. Metadata always comes from a broker and never from the client library's cache,
-// which may be seconds old.
+// which may be seconds old. On a cluster of several brokers it is checked against a second broker: see current.go.
 //
 // Goroutines: each kgo.Client runs its own, and a login renews its tokens until the Cluster is closed;
 // Leaders.Run and Pipeline.Run are blocking loops of their caller; a

@@ -34,7 +34,7 @@ func (c *Cluster) FetchOffsets(ctx context.Context, broker int32, groups []strin
 		return c.admin.Broker(int(broker)).Request(ctx, Pinned{Request: req, Max: fetchByName})
 	})
 	if err != nil {
-		return nil, fmt.Errorf("fetch offsets of groups from broker %d of cluster %s: %w", broker, c.Name(), NameRequest(kmsg.OffsetFetch, err))
+		return nil, fmt.Errorf("fetch offsets of groups from %s of cluster %s: %w", c.coordinatorName(broker), c.Name(), NameRequest(kmsg.OffsetFetch, err))
 	}
 	r := resp.(*kmsg.OffsetFetchResponse)
 	if r.Version < fetchManyGroups {
@@ -66,9 +66,10 @@ func (c *Cluster) CommitOffsets(ctx context.Context, broker int32, req *kmsg.Off
 	defer cancel()
 	way := c.commits.take(func() (*kgo.Client, error) { return c.NewClient("commit") })
 	defer c.commits.give(way)
+	Discover(ctx, way.cl)
 	resp, err := way.cl.Broker(int(broker)).Request(ctx, Pinned{Request: req, Max: commitByName})
 	if err != nil {
-		return nil, fmt.Errorf("commit offsets of group %s to broker %d of cluster %s: %w", req.Group, broker, c.Name(), withCause(ctx, NameRequest(kmsg.OffsetCommit, err)))
+		return nil, fmt.Errorf("commit offsets of group %s to %s of cluster %s: %w", req.Group, c.coordinatorName(broker), c.Name(), withCause(ctx, NameRequest(kmsg.OffsetCommit, err)))
 	}
 	return resp.(*kmsg.OffsetCommitResponse), nil
 }
@@ -83,7 +84,7 @@ func (c *Cluster) DeleteOffsets(ctx context.Context, broker int32, req *kmsg.Off
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("delete offsets of group %s at broker %d of cluster %s: %w", req.Group, broker, c.Name(), withCause(ctx, NameRequest(kmsg.OffsetDelete, err)))
+		return nil, fmt.Errorf("delete offsets of group %s at %s of cluster %s: %w", req.Group, c.coordinatorName(broker), c.Name(), withCause(ctx, NameRequest(kmsg.OffsetDelete, err)))
 	}
 	return resp, nil
 }

@@ -50,8 +50,11 @@ func (c *Cluster) listGroups(ctx context.Context, broker int32) (*kmsg.ListGroup
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
+	if err == nil {
+		err = c.checkReached(ctx, broker) // another broker would have listed its own groups, without an error
+	}
 	if err != nil {
-		return nil, fmt.Errorf("list groups of broker %d of cluster %s: %w", broker, c.Name(), NameRequest(kmsg.ListGroups, err))
+		return nil, fmt.Errorf("list groups of %s of cluster %s: %w", c.BrokerName(broker), c.Name(), NameRequest(kmsg.ListGroups, err))
 	}
 	return resp, nil
 }
@@ -85,7 +88,7 @@ func (c *Cluster) describeStates(ctx context.Context, broker int32, groups []Gro
 		return req.RequestWith(ctx, c.admin.Broker(int(broker)))
 	})
 	if err != nil {
-		return fmt.Errorf("describe groups of broker %d of cluster %s: %w", broker, c.Name(), NameRequest(kmsg.DescribeGroups, err))
+		return fmt.Errorf("describe groups of %s of cluster %s: %w", c.BrokerName(broker), c.Name(), NameRequest(kmsg.DescribeGroups, err))
 	}
 	for _, g := range resp.Groups {
 		if l := at[g.Group]; l != nil && g.ErrorCode == 0 {

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -9,8 +10,8 @@ import (
 // broker for it.
 const hedgeAfter = 300 * time.Millisecond
 
-// hedged asks, and asks a second time when there is no answer soon: the first broker may hang. It returns the first good
-// answer, or the last error.
+// hedged asks, and asks up to twice more while there is no answer: the first broker may hang, and the library may choose it
+// again by its configured address. It returns the first good answer, or the last error.
 func hedged[T any](ctx context.Context, ask func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -18,7 +19,7 @@ func hedged[T any](ctx context.Context, ask func(context.Context) (T, error)) (T
 		t   T
 		err error
 	}
-	answers := make(chan answer, 2)
+	answers := make(chan answer, mostAsked)
 	start := func() {
 		t, err := ask(ctx)
 		answers <- answer{t, err}
@@ -29,7 +30,9 @@ func hedged[T any](ctx context.Context, ask func(context.Context) (T, error)) (T
 	for asked, got := 1, 0; ; {
 		select {
 		case <-late.C:
-			asked++
+			if asked++; asked < mostAsked {
+				late.Reset(hedgeAfter)
+			}
 			go start()
 		case a := <-answers:
 			if got++; a.err == nil || got == asked {
@@ -39,8 +42,61 @@ func hedged[T any](ctx context.Context, ask func(context.Context) (T, error)) (T
 	}
 }
 
-// QuickMetadata is Metadata for those who must not wait for a broker that hangs: when one does not answer soon, another
-// is asked as well.
+// firstResponse sends a request to the first broker, and to the next whenever one fails or has not responded after delay. It
+// returns the first good response, or the last error. Brokers that were overtaken or timed out are avoided for a while.
+func firstResponse[T any](ctx context.Context, r *roster, brokers []int32, delay time.Duration, ask func(context.Context, int32) (T, error)) (T, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type response struct {
+		t    T
+		from int32
+		err  error
+	}
+	responses := make(chan response, len(brokers))
+	late := time.NewTimer(delay)
+	defer late.Stop()
+	var pending []int32 // in the order of sending
+	for {
+		if len(brokers) > 0 && (ctx.Err() == nil || len(pending) == 0) {
+			broker := brokers[0]
+			brokers, pending = brokers[1:], append(pending, broker)
+			late.Reset(delay)
+			go func() {
+				t, err := ask(ctx, broker)
+				responses <- response{t, broker, err}
+			}()
+		}
+		select {
+		case <-late.C:
+		case got := <-responses:
+			if got.err == nil {
+				r.avoid(pending[:slices.Index(pending, got.from)]...)
+				return got.t, nil
+			}
+			err := withCause(ctx, got.err)
+			if isTimeout(err) {
+				r.avoid(got.from)
+			}
+			if pending = without(pending, got.from); len(pending) == 0 && (len(brokers) == 0 || ctx.Err() != nil) {
+				return got.t, err
+			}
+		}
+	}
+}
+
+// anyLiveBroker sends a request of the admin client that changes nothing to a broker that is neither fenced nor known to hang.
+// Where there is no choice, ask gets AnyBroker.
+func anyLiveBroker[T any](ctx context.Context, c *Cluster, ask func(context.Context, int32) (T, error)) (T, error) {
+	if c.roster.size() < 2 {
+		return ask(ctx, AnyBroker)
+	}
+	Discover(ctx, c.admin)
+	const delay = 2 * time.Second // the response may be large
+	brokers := slices.Concat(c.roster.order(c.roster.live()))
+	return firstResponse(ctx, &c.roster, append(brokers[:min(len(brokers), mostAsked)], AnyBroker), delay, ask)
+}
+
+// QuickMetadata is Metadata.
 func (c *Cluster) QuickMetadata(ctx context.Context, topics ...string) (Meta, error) {
-	return hedged(ctx, func(ctx context.Context) (Meta, error) { return c.Metadata(ctx, topics...) })
+	return c.Metadata(ctx, topics...)
 }

@@ -3,9 +3,14 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/internal/grace"
 	"lockstep/internal/model"
@@ -32,12 +37,15 @@ type Leaders struct {
 	parts   map[partKey]*tracked
 	tick    uint64 // grows with each refresh that is sent
 	changed chan struct{}
+	lastErr error // of the last refresh
 }
 
 // tracked is what is known of one wanted partition.
 type tracked struct {
 	leader Leader // Broker -1 while there is none
 	id     model.TopicID
+	isr    []int32
+	err    error  // why the metadata names no leader
 	wants  int    // how many Want calls are not yet undone by Drop
 	stale  uint64 // 0, or the first refresh whose answer may be believed again
 }
@@ -103,6 +111,30 @@ func (l *Leaders) Lookup(p Part) (Leader, bool) {
 	return t.leader, true
 }
 
+// InSync reports whether a broker is in a wanted partition's ISR, as far as the newest metadata tells.
+func (l *Leaders) InSync(p Part, broker int32) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t := l.parts[p.key()]
+	return t != nil && slices.Contains(t.isr, broker)
+}
+
+// Missing says why Lookup gives no leader. It returns nil while the leader is only being looked up, for the first time or again.
+func (l *Leaders) Missing(p Part) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch t := l.parts[p.key()]; {
+	case l.lastErr != nil:
+		return l.lastErr
+	case t == nil || t.err == nil:
+		return nil
+	case errors.Is(t.err, kerr.LeaderNotAvailable):
+		return fmt.Errorf("%s has no leader on cluster %s: no in-sync replica is available", p, l.c.Name())
+	default:
+		return fmt.Errorf("find the leader of %s on cluster %s: %w", p, l.c.Name(), t.err)
+	}
+}
+
 // Await waits until a wanted partition has a leader. It reports false when ctx has ended before.
 func (l *Leaders) Await(ctx context.Context, p Part) bool {
 	for {
@@ -135,7 +167,7 @@ func (l *Leaders) Stale(p Part, epoch int32) {
 	l.Refresh()
 }
 
-// Changed returns a channel that is closed at the next change of any answer of Lookup. Take it before looking up.
+// Changed returns a channel that is closed at the next change of any answer of Lookup, InSync or Missing. Take it before looking up.
 func (l *Leaders) Changed() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -190,11 +222,22 @@ func (l *Leaders) refresh(ctx context.Context) (missing bool) {
 	if ctx.Err() != nil {
 		return true
 	}
+	l.noteError(err)
 	l.tell(err)
 	if err != nil {
 		return true
 	}
 	return l.learn(meta, tick)
+}
+
+// noteError records the outcome of a refresh for Missing.
+func (l *Leaders) noteError(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if (err == nil) != (l.lastErr == nil) {
+		l.notifyLocked()
+	}
+	l.lastErr = err
 }
 
 // tell logs that the leaders became unknown, or known again.
@@ -229,9 +272,9 @@ func (l *Leaders) learn(meta Meta, tick uint64) (missing bool) {
 	defer l.mu.Unlock()
 	changed := false
 	for key, t := range l.parts {
-		was, usable := t.leader, t.usable()
+		was, usable := *t, t.usable()
 		t.learn(meta, key, tick)
-		changed = changed || was != t.leader || usable != t.usable()
+		changed = changed || was.leader != t.leader || usable != t.usable() || !slices.Equal(was.isr, t.isr) || (was.err == nil) != (t.err == nil)
 		missing = missing || !t.usable()
 	}
 	if changed {
@@ -246,12 +289,16 @@ func (t *tracked) learn(meta Meta, key partKey, tick uint64) {
 	switch again := info.id.Differs(t.id) || (t.id.IsZero() || info.id.IsZero()) && !t.usable(); {
 	case err != nil:
 		// The epoch stays: an older leader must not come back with a broker that lags.
-		t.leader.Broker = -1
+		t.leader.Broker, t.err = -1, err
 		return
 	case !again && info.Epoch >= 0 && info.Epoch < t.leader.Epoch:
 		return // this broker has not heard of the newer leader yet
 	}
-	t.leader, t.id = info.Leader, info.id
+	part, _ := meta.Topics[key.topic].Part(key.partition)
+	t.leader, t.id, t.err = info.Leader, info.id, nil
+	if !slices.Equal(t.isr, part.ISR) {
+		t.isr = part.ISR
+	}
 	if tick >= t.stale {
 		t.stale = 0
 	}

@@ -69,6 +69,7 @@ func (c *Cluster) ID(ctx context.Context) (string, error) {
 
 // Metadata asks a broker for the named topics, or for all topics when none is named. Topics are never created by
 // asking. What is wrong with one topic or partition is in its Err; the returned error means that nothing was learnt.
+// A broker that the controllers have fenced, or that has older leader epochs than were seen before, is not believed.
 func (c *Cluster) Metadata(ctx context.Context, topics ...string) (Meta, error) {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
@@ -78,14 +79,22 @@ func (c *Cluster) Metadata(ctx context.Context, topics ...string) (Meta, error) 
 	return c.metadata(ctx, c.admin, topics)
 }
 
+// MetadataWith is Metadata for the named topics by a client of NewClient, which so learns the brokers' present addresses.
+func (c *Cluster) MetadataWith(ctx context.Context, cl *kgo.Client, topics ...string) (Meta, error) {
+	ctx, cancel := c.deadline(ctx)
+	defer cancel()
+	return c.metadata(ctx, cl, topics)
+}
+
 // metadata asks with the given client, which so learns the brokers' present addresses too. Nil topics means all of
 // them, an empty list none. The context needs a deadline: the client repeats the question until then.
 func (c *Cluster) metadata(ctx context.Context, cl *kgo.Client, topics []string) (Meta, error) {
-	req := metadataRequest(topics)
 	var err error
 	for try := range metadataTries {
 		var m Meta
-		if m, err = askMetadata(ctx, cl, req, metadataPatience<<try); err == nil {
+		if m, err = c.askMetadata(ctx, cl, topics, metadataPatience<<try); err == nil {
+			c.roster.list(m.Brokers)
+			c.epochs.note(m)
 			c.connections.worked.Store(true)
 			return m, nil
 		}
@@ -100,12 +109,34 @@ func (c *Cluster) metadata(ctx context.Context, cl *kgo.Client, topics []string)
 // and calls every topic unknown.
 var errNoMetadata = fmt.Errorf("the broker has no metadata yet: %w", kerr.BrokerNotAvailable)
 
-// askMetadata puts the question once. The library asks any broker; one that hangs must not hold the answer back that
-// the others would give at once.
-func askMetadata(ctx context.Context, cl *kgo.Client, req *kmsg.MetadataRequest, patience time.Duration) (Meta, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// askMetadata requests metadata once. A broker that hangs must not hold back the response that the others would give at once.
+func (c *Cluster) askMetadata(ctx context.Context, cl *kgo.Client, topics []string, patience time.Duration) (Meta, error) {
+	first, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	resp, err := requestMetadata(ctx, cl, req)
+	known := clientBrokers(first, cl)
+	if len(known.Brokers) < 2 {
+		ask := func(ctx context.Context) (Meta, error) { return c.metadataOf(ctx, cl, AnyBroker, topics) }
+		var err error
+		if len(c.cfg.Brokers) > 1 {
+			known, err = hedged(first, ask)
+		} else {
+			known, err = ask(first)
+		}
+		if err != nil || len(known.Brokers) < 2 || noTopics(topics) {
+			return known, err
+		}
+	}
+	m, err := c.currentMetadata(ctx, cl, known, topics, patience)
+	if err == nil && !sameBrokers(known, m) {
+		teachBrokers(ctx, cl, m)
+	}
+	return m, err
+}
+
+// noTopics reports whether a request is for the brokers alone; nil means all topics.
+func noTopics(topics []string) bool { return topics != nil && len(topics) == 0 }
+
+func checkedMeta(resp *kmsg.MetadataResponse, err error) (Meta, error) {
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
@@ -129,20 +160,26 @@ func requestMetadata(ctx context.Context, cl *kgo.Client, req *kmsg.MetadataRequ
 	if err != nil {
 		return nil, err
 	}
-	if resp := raw.(*kmsg.MetadataResponse); resp.ErrorCode == 0 && knowsBrokers(ctx, cl, resp) {
+	if resp := raw.(*kmsg.MetadataResponse); resp.ErrorCode == 0 && sameBrokers(clientBrokers(ctx, cl), readBrokers(resp)) {
 		return resp, nil
 	}
 	return req.RequestWith(ctx, cl)
 }
 
-// knowsBrokers reports whether the client has the cluster id and the brokers of a response.
-func knowsBrokers(ctx context.Context, cl *kgo.Client, resp *kmsg.MetadataResponse) bool {
+// clientBrokers returns the cluster id and the brokers that a client knows, without a request.
+func clientBrokers(ctx context.Context, cl *kgo.Client) Meta {
+	if len(cl.DiscoveredBrokers()) == 0 {
+		return Meta{}
+	}
 	cached, err := cl.RequestCachedMetadata(ctx, metadataRequest([]string{}), 0) // from memory while it knows any broker
 	if err != nil {
-		return false
+		return Meta{}
 	}
-	known, now := readBrokers(cached), readBrokers(resp)
-	return known.ClusterID == now.ClusterID && maps.Equal(known.Brokers, now.Brokers)
+	return readBrokers(cached)
+}
+
+func sameBrokers(a, b Meta) bool {
+	return a.ClusterID == b.ClusterID && maps.Equal(a.Brokers, b.Brokers)
 }
 
 // The library gives up at once when the broker that it chose refuses the connection and its next choice is the same

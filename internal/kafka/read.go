@@ -72,6 +72,9 @@ func (c *Cluster) readLeaders(ctx context.Context, cl *kgo.Client, reads map[Par
 		}
 		todo = todo[:0]
 		for p, f := range got {
+			if try == 0 && f.Err == nil && len(f.Partition.RecordBatches) == 0 && c.forgetOldLeader(p) {
+				todo = append(todo, p) // a former leader that does not know of its successor lacks the newest records
+			}
 			if f.Err != nil {
 				if leaderInDoubt(f.Err, try) {
 					c.forgetLeader(p)
@@ -101,19 +104,20 @@ func (c *Cluster) readOnce(ctx context.Context, cl *kgo.Client, parts []Part, re
 		out[p] = Fetched{kmsg.NewFetchResponseTopicPartition(), err}
 	}
 	fetch := func(ctx context.Context, broker int32, parts []located) (map[Part]Fetched, error) {
+		Discover(ctx, cl)
 		resp, err := cl.Broker(int(broker)).Request(ctx, readManyRequest(parts, reads, committed, wait))
 		if err != nil {
 			return nil, err
 		}
 		return readResponse(resp.(*kmsg.FetchResponse), parts)
 	}
-	for broker, resp := range askBrokers(ctx, byBroker, fetch) {
+	for broker, resp := range askBrokers(ctx, c, byBroker, fetch) {
 		// Without a batch anywhere in the response, each partition got what it would have got alone.
 		shared := slices.ContainsFunc(byBroker[broker], func(l located) bool { return hasBatch(resp.parts[l.Part]) })
 		for _, l := range byBroker[broker] {
 			switch f, ok := resp.parts[l.Part]; {
 			case !ok:
-				out[l.Part] = Fetched{kmsg.NewFetchResponseTopicPartition(), resp.reason()}
+				out[l.Part] = Fetched{kmsg.NewFetchResponseTopicPartition(), fmt.Errorf("%s: %w", c.BrokerName(broker), resp.reason())}
 			case !shared || f.Err != nil || hasBatch(f) || reads[l.Part].Offset >= readable(f.Partition, committed):
 				out[l.Part] = f
 			}
@@ -198,7 +202,7 @@ func (c *Cluster) cachedLeaders(ctx context.Context, parts []Part) (byBroker map
 	c.mu.Lock()
 	for _, p := range parts {
 		if l, ok := c.leaders[p.key()]; ok && (p.ID.IsZero() || l.id == p.ID) {
-			byBroker[l.Broker] = append(byBroker[l.Broker], located{p, l})
+			byBroker[l.Broker] = append(byBroker[l.Broker], located{p, l.leaderInfo})
 		} else {
 			unknown = append(unknown, p)
 		}
@@ -214,10 +218,29 @@ func (c *Cluster) cachedLeaders(ctx context.Context, parts []Part) (byBroker map
 	for broker, ls := range found {
 		byBroker[broker] = append(byBroker[broker], ls...)
 		for _, l := range ls {
-			c.leaders[l.key()] = l.leader
+			c.leaders[l.key()] = cachedLeader{l.leader, time.Now()}
 		}
 	}
 	return byBroker, lost
+}
+
+// cachedLeader is a partition's leader, and when metadata named it.
+type cachedLeader struct {
+	leaderInfo
+	at time.Time
+}
+
+// forgetOldLeader forgets a leader that metadata has not named for a while, if another broker could have taken over, and reports
+// whether it did.
+func (c *Cluster) forgetOldLeader(p Part) bool {
+	brokers := c.roster.size()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if brokers < 2 || time.Since(c.leaders[p.key()].at) < leaderCheckEvery {
+		return false
+	}
+	delete(c.leaders, p.key())
+	return true
 }
 
 func (c *Cluster) forgetLeader(p Part) {

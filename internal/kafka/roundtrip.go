@@ -45,7 +45,7 @@ func (c *Cluster) RoundTrip(ctx context.Context) (time.Duration, error) {
 
 // brokerIDs lists the cluster's brokers without waiting for one that hangs.
 func (c *Cluster) brokerIDs(ctx context.Context) ([]int32, error) {
-	meta, err := hedged(ctx, func(ctx context.Context) (Meta, error) { return c.metadata(ctx, c.admin, []string{}) })
+	meta, err := c.metadata(ctx, c.admin, []string{})
 	return slices.Collect(maps.Keys(meta.Brokers)), err
 }
 

@@ -1,0 +1,207 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/pause"
+)
+
+// A broker does not say its id in a response. Behind a load balancer, a request for one broker may reach another, which lists its
+// own groups without an error and serves fetches as a follower.
+
+// AddressRemedy says how to fix an [AddressError].
+const AddressRemedy = "give each broker an address of its own in advertised.listeners, and route that address to that broker only"
+
+// AddressError says that the address that a broker advertises leads to another broker, or may do so.
+type AddressError struct {
+	Broker  int32
+	Address string
+	Why     string
+}
+
+// Error implements error.
+func (e *AddressError) Error() string {
+	return fmt.Sprintf("address %s does not lead to broker %d alone: %s", e.Address, e.Broker, e.Why)
+}
+
+// identity is the result of checking which broker responds at an address.
+type identity struct {
+	at        time.Time // zero: it was never checked
+	connects  int       // member.connects at that time
+	confirmed bool      // it is the right broker
+	wrong     string    // how it showed that it is another one; "" if it did not
+}
+
+const (
+	// The broker behind a connection never changes. So an identity holds until a connection is opened, apart from these limits.
+	identityValid, wrongIdentityValid = 10 * time.Minute, 5 * time.Second
+	// electionSettles is the pause before a broker's denial to be the leader is confirmed.
+	electionSettles = 500 * time.Millisecond
+)
+
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (r *roster) OnBrokerConnect(meta kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if err == nil && meta.NodeID >= 0 {
+		r.update(meta.NodeID, func(m *member) { m.connects++ })
+	}
+}
+
+// WrongAddresses checks that each broker's address leads to that broker, and returns those that do not. Brokers that do not
+// respond within a second of the others are not judged. A repeated call sends little: only new connections are checked.
+func (c *Cluster) WrongAddresses(ctx context.Context) []*AddressError {
+	ctx, cancel := c.deadline(ctx)
+	defer cancel()
+	meta, err := c.metadata(ctx, c.admin, []string{})
+	if err != nil || len(meta.Brokers) < 2 {
+		return nil
+	}
+	ids := slices.Sorted(maps.Keys(meta.Brokers))
+	var mu sync.Mutex // guards why
+	why := map[int32]string{}
+	c.EachBroker(ctx, ids, witnessWait, func(ctx context.Context, broker int32, heard func()) {
+		found := sharedAddress(meta.Brokers, broker)
+		if found == "" {
+			found = c.identify(ctx, broker, heard).wrong
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		why[broker] = found
+	})
+	var out []*AddressError
+	for _, id := range ids {
+		if why[id] != "" {
+			out = append(out, &AddressError{id, meta.Brokers[id], why[id]})
+		}
+	}
+	return out
+}
+
+// checkReached returns an [AddressError] if the admin client's last response from a broker may have come from another one.
+func (c *Cluster) checkReached(ctx context.Context, broker int32) error {
+	live := c.roster.live()
+	if len(live) < 2 {
+		return nil
+	}
+	id := c.identify(ctx, broker, func() {})
+	why := id.wrong
+	if why == "" && !id.confirmed {
+		why = sharedAddress(live, broker)
+	}
+	if why == "" {
+		return context.Cause(ctx)
+	}
+	return &AddressError{broker, live[broker], why}
+}
+
+// sharedAddress names another broker that advertises the same address, or returns "".
+func sharedAddress(brokers map[int32]string, broker int32) string {
+	for _, id := range slices.Sorted(maps.Keys(brokers)) {
+		if id != broker && brokers[id] == brokers[broker] {
+			return fmt.Sprintf("broker %d advertises it too", id)
+		}
+	}
+	return ""
+}
+
+// identify finds out whether the admin client's connection to a broker ends at that broker.
+func (c *Cluster) identify(ctx context.Context, broker int32, heard func()) identity {
+	var was identity
+	var connects int
+	c.roster.update(broker, func(m *member) { was, connects = m.identity, m.connects })
+	valid := identityValid
+	if was.wrong != "" {
+		valid = wrongIdentityValid
+	}
+	if was.connects == connects && time.Since(was.at) < valid {
+		return was
+	}
+	id, err := c.identifyByConfig(ctx, broker)
+	if heard(); err == nil && !id.confirmed && id.wrong == "" {
+		id, err = c.identifyByLeader(ctx, broker, heard)
+	}
+	if err != nil {
+		return identity{wrong: was.wrong}
+	}
+	id.at, id.connects = time.Now(), connects
+	c.roster.update(broker, func(m *member) { m.identity = id })
+	return id
+}
+
+// identifyByConfig describes a config of the broker, which any other broker rejects. Without DESCRIBE_CONFIGS on the cluster it
+// learns nothing.
+func (c *Cluster) identifyByConfig(ctx context.Context, broker int32) (identity, error) {
+	got, err := twice(ctx, func() (Configs, error) {
+		return only(c.describeConfigs(ctx, broker, kmsg.ConfigResourceTypeBroker, []string{strconv.Itoa(int(broker))}, []string{"broker.id"}))
+	})
+	switch {
+	case Unsupported(err):
+		return identity{}, nil
+	case err != nil:
+		return identity{}, err
+	case errors.Is(got.Err, kerr.InvalidRequest) && strings.Contains(got.Message, "Unexpected broker id"):
+		return identity{wrong: "another broker responds there"}, nil
+	}
+	value, _ := got.Value("broker.id")
+	return identity{confirmed: value == strconv.Itoa(int(broker))}, nil
+}
+
+// identifyByLeader needs only DESCRIBE on a topic. A broker whose own metadata names broker N as a partition's leader, and which
+// denies being that leader, is not broker N. It has to do so twice, because an election reaches its metadata before its logs.
+func (c *Cluster) identifyByLeader(ctx context.Context, broker int32, heard func()) (identity, error) {
+	var topics []string // all, until one is chosen
+	var denied located
+	for range mostAsked {
+		meta, err := c.metadataOf(ctx, c.admin, broker, topics)
+		if heard(); err != nil {
+			return identity{}, err
+		}
+		p, ok := ledBy(meta, broker)
+		if !ok {
+			break
+		}
+		parts := []located{p}
+		resp, err := listOffsetsRequest(parts, AtStart, false).RequestWith(ctx, c.admin.Broker(int(broker)))
+		if heard(); err != nil {
+			return identity{}, err
+		}
+		got, ok := readOffsets(resp, parts)[p.Part]
+		switch {
+		case !errors.Is(got.Err, kerr.NotLeaderForPartition):
+			return identity{confirmed: ok && got.Err == nil}, nil
+		case denied == p:
+			return identity{wrong: fmt.Sprintf("the broker that responds there is not the leader of %s", p.Part)}, nil
+		}
+		if topics, denied = []string{p.Topic}, p; !pause.For(ctx, electionSettles) {
+			return identity{}, context.Cause(ctx)
+		}
+	}
+	return identity{}, nil
+}
+
+// ledBy returns a partition that a broker leads. One with a follower in sync is preferred: its log is known to be open.
+func ledBy(meta Meta, broker int32) (found located, ok bool) {
+	for _, name := range slices.Sorted(maps.Keys(meta.Topics)) {
+		for _, p := range meta.Topics[name].Parts {
+			if p.Leader == broker && (!ok || len(p.ISR) > 1) {
+				found, ok = located{Part{Topic: name, Partition: p.Partition}, leaderInfo{Leader: Leader{broker, p.Epoch}}}, true
+				if len(p.ISR) > 1 {
+					return found, true
+				}
+			}
+		}
+	}
+	return found, ok
+}
