@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/kafka"
-	"lockstep/internal/model"
 )
 
 const (
@@ -60,29 +59,6 @@ func (r *reader) fetch(ctx context.Context, broker int32, req kmsg.Request, ps [
 	e.fetch.resp = resp.(*kmsg.FetchResponse)
 	e.err = kerr.ErrorForCode(e.fetch.resp.ErrorCode)
 	return e
-}
-
-// leaders asks for the topic's metadata with the given client.
-func (l *Log) leaders(ctx context.Context, cl *kgo.Client) (kafka.Meta, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	t := kmsg.NewMetadataRequestTopic()
-	t.Topic = kmsg.StringPtr(l.topic)
-	req.Topics = append(req.Topics, t)
-	resp, err := req.RequestWith(ctx, cl)
-	if err != nil {
-		return kafka.Meta{}, err
-	}
-	m := kafka.Meta{Topics: map[string]kafka.TopicMeta{}}
-	for _, t := range resp.Topics {
-		tm := kafka.TopicMeta{Name: l.topic, ID: model.TopicID(t.TopicID), Err: kerr.ErrorForCode(t.ErrorCode), Parts: make([]kafka.PartMeta, len(t.Partitions))}
-		for _, p := range t.Partitions {
-			if int(p.Partition) < len(tm.Parts) {
-				tm.Parts[p.Partition] = kafka.PartMeta{Partition: p.Partition, Leader: p.Leader, Epoch: p.LeaderEpoch, Err: kerr.ErrorForCode(p.ErrorCode)}
-			}
-		}
-		m.Topics[l.topic] = tm
-	}
-	return m, nil
 }
 
 // take delivers an answer: first the entries of all its partitions, then the new positions.

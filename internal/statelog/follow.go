@@ -30,6 +30,10 @@ var ErrLost = errors.New("records that were already read are no longer in the lo
 // metadataAge is the least time between two metadata requests.
 const metadataAge = 100 * time.Millisecond
 
+// leadersEvery is how often the leaders are looked up while all fetches succeed. A leader that has lost its controllers keeps
+// responding, without the records that its successor gets.
+const leadersEvery = 2 * time.Second
+
 func newBackoff() pause.Backoff { return pause.Backoff{First: metadataAge, Max: 2 * time.Second} }
 
 // Follow reads the whole log from its start and then what is added, until ctx ends. It calls fn from one goroutine with
@@ -66,7 +70,7 @@ func (l *Log) followOnce(ctx context.Context, fn func([]Entry)) error {
 	}
 	defer cl.Close()
 	ctx, cancel := context.WithCancel(ctx)
-	r := &reader{l: l, cl: cl, fn: fn, events: make(chan event), busy: map[int32]bool{}}
+	r := &reader{l: l, cl: cl, fn: fn, events: make(chan event), busy: map[int32]*fetching{}}
 	err = r.run(ctx)
 	cancel()
 	r.drain()
@@ -85,7 +89,7 @@ type reader struct {
 
 	id          model.TopicID
 	parts       []part
-	busy        map[int32]bool // brokers with an outstanding fetch
+	busy        map[int32]*fetching // by broker
 	events      chan event
 	outstanding int
 	looking     bool          // a metadata request is outstanding
@@ -106,6 +110,12 @@ type part struct {
 	end       int64 // high watermark as last seen, -1 unknown
 }
 
+// fetching is an outstanding fetch.
+type fetching struct {
+	cancel    context.CancelFunc
+	abandoned bool // one of its partitions has another leader now
+}
+
 // event is the end of one outstanding request.
 type event struct {
 	broker int32
@@ -118,9 +128,13 @@ func (r *reader) run(ctx context.Context) error {
 	if err := r.locate(ctx); err != nil {
 		return err
 	}
+	tick := time.NewTicker(leadersEvery)
+	defer tick.Stop()
 	for {
 		r.launch(ctx)
 		select {
+		case <-tick.C:
+			r.lookUp(ctx, 0)
 		case e := <-r.events:
 			r.outstanding--
 			if err := r.handle(ctx, e); err != nil {
@@ -203,18 +217,25 @@ func (r *reader) launch(ctx context.Context) {
 		case pt.fetching:
 		case pt.leader < 0:
 			lost, pt.readable = true, false
-		case !r.busy[pt.leader]:
+		case r.busy[pt.leader] == nil:
 			byBroker[pt.leader] = append(byBroker[pt.leader], int32(p))
 		}
 	}
 	for broker, ps := range byBroker {
-		r.busy[broker] = true
+		ctx, cancel := context.WithCancel(ctx)
+		r.busy[broker] = &fetching{cancel: cancel}
 		req := r.request(ps)
 		r.goDo(func() event { return r.fetch(ctx, broker, req, ps) })
 	}
-	if lost && !r.looking {
+	if lost {
+		r.lookUp(ctx, r.delay)
+	}
+}
+
+// lookUp starts a metadata request, unless one is outstanding.
+func (r *reader) lookUp(ctx context.Context, wait time.Duration) {
+	if !r.looking {
 		r.looking = true
-		wait := r.delay
 		r.goDo(func() event { return r.look(ctx, wait) })
 	}
 }
@@ -225,9 +246,7 @@ func (r *reader) look(ctx context.Context, wait time.Duration) event {
 	if wait > 0 && !pause.For(ctx, wait) {
 		return event{err: context.Cause(ctx), meta: &kafka.Meta{}}
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerWait)
-	defer cancel()
-	meta, err := r.l.leaders(ctx, r.cl)
+	meta, err := r.l.dst.MetadataWith(ctx, r.cl, r.l.topic)
 	return event{meta: &meta, err: err}
 }
 
@@ -236,15 +255,20 @@ func (r *reader) handle(ctx context.Context, e event) error {
 		r.looking = false
 		return r.found(e)
 	}
+	f := r.busy[e.broker]
+	f.cancel()
 	delete(r.busy, e.broker)
 	for _, p := range e.fetch.parts {
 		r.parts[p].fetching = false
+	}
+	if f.abandoned {
+		return nil
 	}
 	if e.err != nil {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		r.fault(fmt.Errorf("fetch from broker %d: %w", e.broker, e.err))
+		r.fault(fmt.Errorf("fetch from %s: %w", r.l.dst.BrokerName(e.broker), e.err))
 		for _, p := range e.fetch.parts {
 			r.parts[p].leader = -1
 		}
@@ -256,6 +280,9 @@ func (r *reader) handle(ctx context.Context, e event) error {
 // found takes over the leaders that metadata names.
 func (r *reader) found(e event) error {
 	if e.err != nil {
+		if !slices.ContainsFunc(r.parts, func(p part) bool { return p.leader < 0 }) {
+			return nil // a routine look-up, and the fetches work
+		}
 		if stands(e.err) {
 			return e.err
 		}
@@ -270,17 +297,38 @@ func (r *reader) found(e event) error {
 		return t.Err
 	}
 	for p := range r.parts {
-		if r.parts[p].leader >= 0 {
-			continue
-		}
-		pm, ok := t.Part(int32(p))
-		if !ok || pm.Leader < 0 {
+		pt := &r.parts[p]
+		switch pm, ok := t.Part(int32(p)); {
+		case pt.leader >= 0 && (!ok || pm.Epoch <= pt.epoch):
+		case t.Err != nil:
+			r.fault(t.Err)
+		case !ok || pm.Leader < 0:
+			r.move(pt, -1, pt.epoch)
 			r.fault(fmt.Errorf("partition %d has no leader", p))
-			continue
+		default:
+			r.move(pt, pm.Leader, pm.Epoch)
 		}
-		r.parts[p].leader, r.parts[p].epoch = pm.Leader, pm.Epoch
 	}
 	return nil
+}
+
+// move sets a partition's leader, and cancels its fetch from the former one, which may never respond.
+func (r *reader) move(pt *part, leader, epoch int32) {
+	if f := r.busy[pt.leader]; f != nil && pt.fetching && leader != pt.leader {
+		f.abandoned = true
+		f.cancel()
+		r.l.refreshProducer()
+	}
+	pt.leader, pt.epoch = leader, epoch
+}
+
+// refreshProducer makes the producing client look up the leaders, which it does by itself only after a write has timed out.
+func (l *Log) refreshProducer() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.producer != nil {
+		l.producer.ForceMetadataRefresh()
+	}
 }
 
 // fault makes the next look-up wait longer, and logs once when faults have lasted for the grace period.
