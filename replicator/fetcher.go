@@ -3,6 +3,7 @@ package replicator
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -56,6 +57,7 @@ type fetcher struct {
 	client     *kgo.Client
 	session    *kafka.Session
 	window     fetchWindow
+	rack       string            // "" while one of its lanes has to stay at the leader
 	observedAt time.Time         // see observed
 	quiet      int               // responses in a row that named no partition, since arrange
 	asked      map[*lane]*wanted // the lanes that the session asks for
@@ -125,10 +127,7 @@ func (f *fetcher) run(ctx context.Context) {
 		sent := f.m.now()
 		resp, err := f.poll(ctx, f.responseLimit(room, busy), f.beginPoll(unchanged, hold))
 		f.closed.Store(false)
-		if aerr := f.session.Answer(resp, err); err == nil {
-			err = aerr
-		}
-		if err != nil {
+		if err = f.session.Answer(resp, err); err != nil {
 			f.quiet = 0
 			f.failed(ctx, err, &backoff)
 			continue
@@ -183,7 +182,8 @@ func (f *fetcher) unchanged() bool {
 func (f *fetcher) arrange() (busy int64, hold bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.quiet = 0
+	f.quiet, f.rack = 0, f.m.opt.Rack
+	now := f.m.now()
 	for l, w := range f.asked {
 		if _, ok := f.lanes[l]; !ok {
 			f.forget(w)
@@ -192,6 +192,9 @@ func (f *fetcher) arrange() (busy int64, hold bool) {
 	for l := range f.lanes {
 		pos, gen, ok, later := l.position()
 		hold = hold || later
+		if f.rack != "" && l.wantsLeader(now) {
+			f.rack = ""
+		}
 		if ok && l.load.busy.Load() {
 			busy++
 		}
@@ -261,7 +264,8 @@ func (f *fetcher) beginPoll(unchanged, hold bool) time.Duration {
 }
 
 func (f *fetcher) poll(ctx context.Context, limit int32, wait time.Duration) (*kmsg.FetchResponse, error) {
-	req := f.session.Next(wait, limit, !f.m.opt.ReadUncommitted, f.m.opt.Rack)
+	req := f.session.Next(wait, limit, !f.m.opt.ReadUncommitted, f.rack)
+	kafka.Discover(ctx, f.client)
 	ask, cancel := context.WithTimeout(ctx, f.m.fetchPatience)
 	defer cancel()
 	resp, err := f.client.Broker(int(f.broker)).Request(ask, req)
@@ -285,9 +289,12 @@ func (f *fetcher) failed(ctx context.Context, err error, b *pause.Backoff) {
 	}
 	f.window.failed()
 	_, reason := kafka.Classify(err)
+	detail := fmt.Sprintf("source %s: %v", f.m.opt.Source.BrokerName(f.broker), err)
 	for _, w := range f.asked {
-		w.lane.sourceTrouble(reason, "fetch from source broker: "+err.Error())
-		f.m.srcLeaders.Stale(w.lane.srcPart(), -1)
+		if !w.lane.leftFetcher(f) && !f.m.leaveReplica(w.lane, "a fetch from the follower failed") {
+			w.lane.sourceTrouble(reason, detail)
+			f.m.srcLeaders.Stale(w.lane.srcPart(), -1)
+		}
 	}
 	f.m.log.Debug("fetch failed", "broker", f.broker, "error", err)
 	b.Wait(ctx)
@@ -323,7 +330,9 @@ func (f *fetcher) answered(resp *kmsg.FetchResponse) (size int64, backlog bool) 
 	}
 	if size == 0 && f.quiet == 0 {
 		for _, w := range f.asked {
-			w.lane.idle(w.pos.Offset)
+			if !w.lane.leftFetcher(f) {
+				w.lane.idle(w.pos.Offset)
+			}
 		}
 	}
 	if f.quiet++; len(resp.Topics) > 0 {
@@ -357,13 +366,14 @@ func (f *fetcher) measured(size int64, took time.Duration, backlog bool) {
 func (f *fetcher) deliver(w wanted, p *kmsg.FetchResponseTopicPartition, buf *buffer) {
 	err := kerr.ErrorForCode(p.ErrorCode)
 	switch {
+	case w.lane.leftFetcher(f): // a former leader or a follower; the lane's new fetcher requests the same offset
 	case err != nil:
-		f.m.fetchError(w.lane, w, err)
+		f.m.fetchError(w.lane, w, f.broker, err)
 	case kafka.Diverged(p):
-		f.m.readFrom(w.lane, -1)
+		f.m.leaveReplica(w.lane, "the follower's log has diverged")
 		f.m.lookAt(w.lane, w)
 	case p.PreferredReadReplica >= 0:
-		f.m.readFrom(w.lane, p.PreferredReadReplica)
+		f.readFrom(w.lane, p.PreferredReadReplica)
 	case !w.lane.current(w.gen): // a poll of before the lane was opened again says nothing of whether it can be read now
 	default:
 		w.lane.observe(p.LogStartOffset, p.LastStableOffset, p.HighWatermark, f.m.now())

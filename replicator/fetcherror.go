@@ -25,8 +25,8 @@ const (
 )
 
 // fetchError handles a partition's error in a fetch response.
-func (m *Manager) fetchError(l *lane, w wanted, err error) {
-	m.readFrom(l, -1)
+func (m *Manager) fetchError(l *lane, w wanted, broker int32, err error) {
+	m.leaveReplica(l, "the follower responded with an error")
 	switch {
 	case errors.Is(err, kerr.OffsetOutOfRange):
 		m.lookAt(l, w)
@@ -42,7 +42,8 @@ func (m *Manager) fetchError(l *lane, w wanted, err error) {
 	} else {
 		l.pauseAgain(pauseForFault)
 	}
-	l.sourceTrouble(reason, explainDenied(err, "READ", l.id.Topic, m.src.Name(), fmt.Sprintf("fetch at source offset %d: %v", w.pos.Offset, err)))
+	l.sourceTrouble(reason, explainDenied(err, "READ", l.id.Topic, m.src.Name(),
+		fmt.Sprintf("fetch at source offset %d from source %s: %v", w.pos.Offset, m.opt.Source.BrokerName(broker), err)))
 }
 
 // pauseAgain omits the lane from fetches, twice as long with each error in a row.
@@ -89,7 +90,7 @@ func (m *Manager) lookAt(l *lane, w wanted) {
 // resolve queries the leader. An offset on another branch or after the log's end means a truncation, and one before the log
 // start offset a gap. If the leader has the offset, the error came from a lagging replica.
 func (m *Manager) resolve(ctx context.Context, l *lane, w wanted, opening, term uint64) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), askTimeout)
 	defer cancel()
 	f, ferr := m.lookForFork(ctx, l, w.pos.Offset, w.pos.LastEpoch)
 	log := logread.ListBounds(ctx, m.src, []kafka.Part{l.srcPart()})[l.srcPart()]

@@ -198,7 +198,7 @@ func (m *Manager) watchEnds(ctx context.Context) {
 	if len(parts) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), askTimeout)
 	defer cancel()
 	logs, stable := logread.ListBounds(ctx, m.src, parts), m.src.ListOffsets(ctx, parts, kafka.AtEnd, true)
 	for p, l := range deaf {
@@ -217,7 +217,7 @@ func (l *lane) needsEnds(now time.Time) bool {
 	switch {
 	case l.opening.n == 0 && l.state != model.StatePaused, l.state == model.StateClosed:
 		return false // without a position there is no lag
-	case now.Sub(l.source.updatedAt) < lookEach/2:
+	case now.Sub(l.source.updatedAt) < lookEach/2 && !l.fetch.replica.inUse: // watchReplicas lists only the readable end
 		return false
 	}
 	return l.source.end < 0 || !l.fault.since.IsZero() || !l.asksLocked(now)

@@ -1,7 +1,6 @@
 package replicator
 
 import (
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -117,7 +116,7 @@ type openingState struct {
 // fetchState is the lane's place in its fetcher's session.
 type fetchState struct {
 	via         *fetcher
-	replica     int32 // the preferred read replica that the source's leader named; -1: none
+	replica     replicaState
 	next        int64 // source offset to fetch
 	epoch       int32 // leader epoch of the batch before next
 	maxBytes    int32
@@ -201,7 +200,7 @@ type targetState struct {
 func newLane(m *Manager, a Assignment, now time.Time) *lane {
 	l := &lane{m: m, id: a.Lane, limits: a.Limits, born: a.Born, state: model.StateWaiting, since: now,
 		control: controlState{offered: a.Identity, assigned: a.Epoch}, opening: openingState{marker: -1},
-		fetch: fetchState{maxBytes: laneFetch, idleAt: -1, replica: -1}, source: sourceState{start: -1, stable: -1, end: -1},
+		fetch: fetchState{maxBytes: laneFetch, idleAt: -1, replica: replicaState{broker: -1}}, source: sourceState{start: -1, stable: -1, end: -1},
 		load: loadState{perOffset: firstPerOffset}, target: targetState{end: -1}}
 	l.joinsLocked(a.Identity)
 	return l
@@ -332,7 +331,7 @@ func (l *lane) overdue(now time.Time) {
 	defer l.mu.Unlock()
 	if l.fault.since.IsZero() && len(l.send.inflight) > 0 && now.Sub(l.send.sentAt) > retryingAfter && l.throttledLocked(now) == "" {
 		l.fault.since = l.send.sentAt
-		l.fault.cause = refusal{reason: model.ReasonLeaderUnavailable, detail: fmt.Sprintf("target broker %d does not respond to a produce request", l.send.via.broker)}
+		l.fault.cause = refusal{reason: model.ReasonLeaderUnavailable, detail: l.send.via.name() + " does not respond to a produce request"}
 	}
 	l.overdueLocked(now)
 }

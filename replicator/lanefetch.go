@@ -106,7 +106,11 @@ func (l *lane) observe(start, stable, end int64, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.fetch.respondedAt = now
-	l.endsLocked(start, stable, end, now)
+	if l.fetch.replica.inUse {
+		l.raiseEndsLocked(start, stable, end, now)
+	} else {
+		l.endsLocked(start, stable, end, now)
+	}
 	if l.fault.atSource && l.open && l.verdict == goOn {
 		l.healthyLocked(now)
 	}

@@ -97,6 +97,7 @@ type Manager struct {
 	keeps          atomic.Bool // the claim outlives Run
 	hadStop        atomic.Bool // the link has or had a stop_at
 	mirrorsByName  atomic.Bool // a lane was opened whose mirror has no id
+	followers      atomic.Bool // a source leader has named a follower to fetch from
 	producerExpiry time.Duration
 	fetchPatience  time.Duration
 	srcLeaders     *kafka.Leaders
@@ -270,6 +271,7 @@ func (m *Manager) loops(ctx context.Context, g *errgroup.Group) {
 	g.Go(func() error { every(ctx, isrEvery, m.watchISRs); return nil })
 	g.Go(func() error { every(ctx, watchEvery, m.FinishLanes); return nil })
 	g.Go(func() error { every(ctx, lookEach, m.watchEnds); return nil })
+	g.Go(func() error { every(ctx, lookEach, m.watchReplicas); return nil })
 	g.Go(func() error { every(ctx, quietEvery, m.watchQuiet); return nil })
 	g.Go(func() error { every(ctx, mirrorsEvery, m.watchMirrors); return nil })
 	g.Go(func() error { every(ctx, compactionEvery, m.watchCompaction); return nil })

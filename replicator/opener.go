@@ -59,7 +59,7 @@ func (m *Manager) openAt(ctx context.Context, q *queue, work func(context.Contex
 		slices.SortFunc(lanes, compareLanes) // metadata is requested by topic, so a group should span few topics
 		for group := range slices.Chunk(lanes, openGroup) {
 			m.opening.Add(1)
-			work(ctx, group)
+			work(kafka.SkipSilent(ctx), group) // the group may have lanes of a source broker that hangs
 			m.opening.Add(-1)
 		}
 	}
@@ -96,7 +96,9 @@ func (m *Manager) leaderOrPark(l *lane, q *queue) (kafka.Leader, bool) {
 	m.sendMu.Unlock()
 	if !ok {
 		m.knowUnsealed(l)
-		l.trouble(model.ReasonLeaderUnavailable, "the target partition has no known leader")
+		if reason, detail := l.missingLeader(m.dstLeaders, l.dstPart(), "target"); detail != "" {
+			l.trouble(reason, detail)
+		}
 	}
 	return leader, ok
 }

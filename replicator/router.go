@@ -47,50 +47,59 @@ func (m *Manager) reroute() {
 	}
 }
 
-// place gives an open lane to a fetcher of its source leader.
+// place gives an open lane to a fetcher of its source leader, or of the follower that the leader named.
 func (m *Manager) place(l *lane) {
 	if m.holdReplaced(l) {
 		return
 	}
 	leader, ok := m.srcLeaders.Lookup(l.srcPart())
 	if !ok {
-		l.sourceTrouble(model.ReasonLeaderUnavailable, "the source partition has no known leader")
+		if reason, detail := l.missingLeader(m.srcLeaders, l.srcPart(), "source"); detail != "" {
+			l.sourceTrouble(reason, detail)
+		}
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now, replica := l.fetcher()
-	if replica >= 0 {
-		leader.Broker = replica
-	}
-	if now != nil && now.broker == leader.Broker {
+	now, broker := l.fetcher(), l.chooseBroker(leader.Broker)
+	if now != nil && now.broker == broker {
 		now.signal()
 		return
 	}
 	if now != nil {
 		now.remove(l)
 	}
-	f := m.fetcherLocked(leader.Broker)
+	f := m.fetcherLocked(broker)
 	if l.setFetcher(f); f != nil {
 		f.add(l)
 	}
 }
 
-func (l *lane) fetcher() (f *fetcher, replica int32) {
+func (l *lane) fetcher() *fetcher {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.fetch.via, l.fetch.replica
+	return l.fetch.via
 }
 
-// readFrom moves a lane to the preferred read replica that the leader named, or with -1 back to the leader.
-func (m *Manager) readFrom(l *lane, replica int32) {
-	l.mu.Lock()
-	was := l.fetch.replica
-	l.fetch.replica = replica
-	l.mu.Unlock()
-	if was != replica {
-		m.spawn(func(context.Context) { m.place(l) })
+// leftFetcher reports whether the lane has moved to another fetcher than f.
+func (l *lane) leftFetcher(f *fetcher) bool {
+	now := l.fetcher()
+	return now != nil && now != f
+}
+
+// missingLeader returns why Lookup gives no leader for one of the lane's partitions. It returns "" if the leader is only being
+// looked up again after a fault, which names the real cause.
+func (l *lane) missingLeader(leaders *kafka.Leaders, p kafka.Part, side string) (model.Reason, string) {
+	if err := leaders.Missing(p); err != nil {
+		_, reason := kafka.Classify(err)
+		return reason, err.Error()
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.fault.since.IsZero() {
+		return model.ReasonNone, ""
+	}
+	return model.ReasonLeaderUnavailable, "waiting for the " + side + " cluster to name the partition's leader"
 }
 
 func (l *lane) setFetcher(f *fetcher) {
@@ -183,6 +192,14 @@ func (m *Manager) startSenderLocked(r route, client *kgo.Client) *sender {
 		}
 	})
 	return s
+}
+
+// name names the sender's broker in a message. s may be nil.
+func (s *sender) name() string {
+	if s == nil || s.m.opt.Target == nil {
+		return "the target leader"
+	}
+	return "target " + s.m.opt.Target.BrokerName(s.broker)
 }
 
 // leave ends a sender; the next batch for its broker starts another one.

@@ -76,7 +76,7 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 		Records: l.landing.copied.records, Bytes: l.landing.copied.bytes, Transactional: l.source.transactional,
 		Rules: l.ruleStatusLocked(), AtSource: l.state == model.StateRetrying && l.fault.atSource,
 	}
-	if s.Told = l.source.updatedAt; l.asksLocked(now) {
+	if s.Told = l.source.updatedAt; l.asksLocked(now) && !l.fetch.replica.inUse && !l.fault.atSource {
 		s.Told = now
 	}
 	if s.AfterStop = l.afterStopLocked(); l.opening.n > 0 && (s.AfterStop == 0 || s.LagRecords() > 0) {

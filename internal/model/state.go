@@ -116,6 +116,10 @@ func Remedy(r Reason, l Lane) string {
 		return "fix the link's rules or its list of unmasked topics, and the lane resumes"
 	case ReasonRegistry:
 		return "check the cluster's schema_registry; the lane resumes automatically"
+	case ReasonNetwork:
+		return "check that the broker is running, and that this node can reach its advertised address; the lane resumes automatically"
+	case ReasonLeaderUnavailable:
+		return "check the brokers that hold the partition; the lane resumes automatically"
 	case ReasonInternal:
 		return retry + ", and please report this with the log"
 	}

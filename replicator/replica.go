@@ -1,0 +1,168 @@
+package replicator
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"lockstep/internal/kafka"
+)
+
+// With a rack, a source leader may name a follower to fetch from. A follower keeps responding when it has stopped replicating, and
+// its high watermark is its own. So such a lane gets the source's offsets from the leader, and returns there when the follower
+// fails, stalls or leaves the ISR.
+
+const (
+	// replicaFor is how long a lane fetches from a follower before it lets the leader choose again.
+	replicaFor = 5 * time.Minute
+	// leaderFor is how long a lane stays at the leader after a follower failed it. The leader would name the same one again.
+	leaderFor = time.Minute
+	// replicaStall is how long a follower may withhold records that the leader has. It learns the high watermark with its next
+	// fetch, which takes up to replica.fetch.wait.max.ms.
+	replicaStall = 1500 * time.Millisecond
+)
+
+// replicaState is a lane's use of a preferred read replica.
+type replicaState struct {
+	broker      int32 // the follower that the leader named; -1: none
+	namedBy     int32 // that leader
+	since       time.Time
+	inUse       bool      // the lane's fetcher reads from a follower
+	leaderUntil time.Time // until then the lane wants no follower
+	behindAt    int64     // the fetch offset at behindSince
+	behindSince time.Time // when the leader was seen to have records from that offset on; zero: it had none
+}
+
+// readFrom moves a lane to the follower that the fetcher's broker named.
+func (f *fetcher) readFrom(l *lane, replica int32) {
+	m, now := f.m, f.m.now()
+	m.followers.Store(true)
+	l.mu.Lock()
+	r := &l.fetch.replica
+	held := now.Before(r.leaderUntil)
+	if held && f.rack == "" { // a custom replica selector needs no rack, and leaves no choice
+		held, l.fetch.pauseUntil, l.fetch.pauseShort = false, now.Add(pauseForFault), false
+	}
+	if r.broker != replica && !held {
+		r.broker, r.namedBy, r.since, r.behindSince = replica, f.broker, now, time.Time{}
+	}
+	l.mu.Unlock()
+	m.spawn(func(context.Context) { m.place(l) })
+}
+
+// leaveReplica sends a lane back to the leader, and reports whether it was fetching from a follower.
+func (m *Manager) leaveReplica(l *lane, why string) bool {
+	l.mu.Lock()
+	was := l.fetch.replica.broker >= 0
+	if was {
+		l.leaveReplicaLocked(why)
+	}
+	l.mu.Unlock()
+	if was {
+		m.spawn(func(context.Context) { m.place(l) })
+	}
+	return was
+}
+
+func (l *lane) leaveReplicaLocked(why string) {
+	r := &l.fetch.replica
+	l.m.logLimited(event{slog.LevelInfo, "fetching from the leader instead of a follower", "why", why},
+		"topic", l.id.Topic, "partition", l.id.Partition, "broker", r.broker, "why", why)
+	r.broker, r.leaderUntil = -1, l.m.now().Add(leaderFor)
+}
+
+// chooseBroker returns the broker that the lane is to fetch from, given the partition's leader.
+func (l *lane) chooseBroker(leader int32) int32 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r := &l.fetch.replica
+	switch {
+	case r.broker < 0:
+	case r.namedBy != leader || l.m.now().Sub(r.since) >= replicaFor:
+		r.broker = -1
+	case !l.m.srcLeaders.InSync(l.srcPart(), r.broker):
+		l.leaveReplicaLocked("the follower is not in the ISR")
+	}
+	if r.inUse = r.broker >= 0 && r.broker != leader; r.inUse {
+		return r.broker
+	}
+	return leader
+}
+
+// wantsLeader reports whether the lane's fetches must name no rack.
+func (l *lane) wantsLeader(now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return now.Before(l.fetch.replica.leaderUntil)
+}
+
+func (l *lane) usesReplica() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.fetch.replica.inUse
+}
+
+// watchReplicas lists the leaders' readable ends for lanes that fetch from followers, with one request for each leader.
+func (m *Manager) watchReplicas(ctx context.Context) {
+	if !m.followers.Load() {
+		return
+	}
+	lanes := make(map[kafka.Part]*lane)
+	var parts []kafka.Part
+	for _, l := range m.all() {
+		if l.usesReplica() && !l.closed() {
+			lanes[l.srcPart()], parts = l, append(parts, l.srcPart())
+		}
+	}
+	if replaced, _ := m.Replaced(); len(parts) == 0 || replaced != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), askTimeout)
+	defer cancel()
+	for p, end := range m.src.ListOffsets(ctx, parts, kafka.AtEnd, !m.opt.ReadUncommitted) {
+		switch l := lanes[p]; {
+		case end.Err != nil:
+			l.forgetEnds(m.now())
+		case l.checkReplica(end.Offset, m.now()):
+			m.place(l)
+		}
+	}
+}
+
+// checkReplica records the leader's readable end. It reports whether the lane is to leave its follower.
+func (l *lane) checkReplica(readable int64, now time.Time) (leave bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r := &l.fetch.replica
+	if !r.inUse {
+		return false
+	}
+	if s := l.source; s.end >= 0 { // else watchEnds lists all three offsets
+		if !l.m.opt.ReadUncommitted {
+			s.stable = max(s.stable, readable)
+		}
+		// The follower may have reported higher offsets since the request. A truncation comes with another leader.
+		l.endsLocked(s.start, s.stable, max(s.end, readable), now)
+	}
+	switch {
+	case r.broker < 0:
+	case l.fetch.next >= readable || !l.asksLocked(now):
+		r.behindSince = time.Time{}
+	case r.behindSince.IsZero() || r.behindAt != l.fetch.next:
+		r.behindAt, r.behindSince = l.fetch.next, now
+	case now.Sub(r.behindSince) >= replicaStall:
+		l.leaveReplicaLocked("the follower does not send records that the leader has")
+	}
+	return r.broker < 0 || now.Sub(r.since) >= replicaFor
+}
+
+// raiseEndsLocked records a follower's offsets. The leader's are at least as high, so they never lower or renew what is known.
+func (l *lane) raiseEndsLocked(start, stable, end int64, now time.Time) {
+	if s := l.source; s.end >= 0 {
+		if stable < 0 {
+			stable = end
+		}
+		l.endsLocked(max(s.start, start), max(s.stable, stable), max(s.end, end), now)
+		l.source.updatedAt = s.updatedAt
+	}
+}
