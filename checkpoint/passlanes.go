@@ -76,9 +76,16 @@ func (a *attempt) refreshEnds(ctx context.Context, names []string) {
 	if len(beyond) == 0 {
 		return
 	}
-	for k, end := range a.s.opt.Sides.Ends(ctx, slices.Collect(maps.Keys(beyond))) {
+	ctx, cancel := context.WithTimeout(ctx, logWait)
+	defer cancel()
+	ends := a.s.opt.Sides.Ends(ctx, slices.Collect(maps.Keys(beyond)))
+	for k := range beyond {
 		lane := a.lanes[k]
-		lane.SrcEnd = max(lane.SrcEnd, end)
+		if end, ok := ends[k]; ok {
+			lane.SrcEnd = max(lane.SrcEnd, end)
+		} else {
+			lane.SrcEnd = -1 // only the leader can show that an offset is beyond its log
+		}
 		a.setLane(k, lane)
 	}
 }
