@@ -135,15 +135,18 @@ func (s *Standby) lookOnce(ctx context.Context, o model.FailoverOptions) (Pictur
 	var listed listing
 	var schemaStatus model.SchemaStatus
 	var srcLacks, dstLacks []kafka.Lack
+	var srcAddresses, dstAddresses []model.Finding
 	src := sourceParts(p.Lanes)
 	source.Go(func() {
 		if ends = s.askSource(ctx, &p, src); p.Source == nil {
+			wg.Go(func() { srcAddresses = AddressFindings(ctx, s.Src) })
 			listed = s.listSource(ctx, src)
 			srcLacks = s.lacks(ctx, s.Src, kafka.Source)
 		}
 	})
 	var health TargetHealth
 	wg.Go(func() { health = s.CheckTarget(ctx, o.Topics) })
+	wg.Go(func() { dstAddresses = AddressFindings(ctx, s.Dst) })
 	wg.Go(func() { dstLacks = s.lacks(ctx, s.Dst, kafka.Target) })
 	wg.Go(func() { p.Promotes = s.promotion(ctx, o, meta, true) })
 	if s.Registry != nil {
@@ -174,6 +177,7 @@ func (s *Standby) lookOnce(ctx context.Context, o model.FailoverOptions) (Pictur
 	}
 	p.TargetGroups = s.targetGroups(ctx, &p)
 	wg.Wait()
+	p.Problems = slices.Concat(p.Problems, srcAddresses, dstAddresses)
 	p.Target, p.Lacks, p.Schemas = health, slices.Concat(srcLacks, dstLacks), schemaStatus
 	return p, ctx.Err()
 }

@@ -47,6 +47,9 @@ func (r *running) safety(s replicator.LinkStatus) api.Safety {
 			target.Problems = append(target.Problems, standby.StateFinding(l.cfg.Name, f.Detail, f.Remedy))
 		}
 	}
+	if found := l.facts.wrongAddresses.Load(); found != nil {
+		target.Problems = append(target.Problems, *found...)
+	}
 	picture := target.FromNode(known)
 	found := failover.Judge(picture, model.FailoverOptions{})
 	out := api.Safety{Answer: "yes", Because: model.Texts(found, model.LevelUnsafe), Warnings: model.Texts(found, model.LevelWarning), Notes: model.Texts(found, model.LevelNote)}

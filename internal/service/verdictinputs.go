@@ -16,10 +16,11 @@ import (
 
 // verdictFacts are what a running link reads from the clusters only for the failover verdict.
 type verdictFacts struct {
-	sourceErr    atomic.Pointer[error]       // nil while the source is reachable
-	target       atomic.Pointer[targetCheck] // nil before the first check
-	stateErr     atomic.Pointer[error]       // nil while the state topic is read to its end
-	targetStarts atomic.Pointer[map[model.Lane]int64]
+	sourceErr      atomic.Pointer[error]       // nil while the source is reachable
+	target         atomic.Pointer[targetCheck] // nil before the first check
+	stateErr       atomic.Pointer[error]       // nil while the state topic is read to its end
+	wrongAddresses atomic.Pointer[[]model.Finding]
+	targetStarts   atomic.Pointer[map[model.Lane]int64]
 }
 
 // targetCheck is the result of one check of the target.

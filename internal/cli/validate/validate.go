@@ -249,6 +249,9 @@ func (v *validator) cluster(ctx context.Context, name string) {
 	for _, err := range v.clusters[name].Unreachable(ctx, meta) {
 		v.add("cluster "+name+" brokers", resultWarning, err.Error(), "start that broker, or check its advertised.listeners and the network to it")
 	}
+	for _, wrong := range v.clusters[name].WrongAddresses(ctx) {
+		v.add("cluster "+name+" addresses", resultFailed, wrong.Error(), kafka.AddressRemedy)
+	}
 	detail := fmt.Sprintf("id %s, %s, %s visible", meta.ClusterID, phrase.GroupedCount(len(meta.Brokers), "broker"), phrase.GroupedCount(len(meta.Topics), "topic"))
 	v.found = append(v.found, v.distance(ctx, name, finding{What: "cluster " + name, Result: resultOK, Detail: detail})...)
 }

@@ -1,0 +1,22 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+)
+
+// AddressFindings returns a finding for each broker address of a cluster that leads to another broker. Groups and offsets that are
+// read through such an address are incomplete or old, without any error.
+func AddressFindings(ctx context.Context, c *kafka.Cluster) []model.Finding {
+	ctx, cancel := context.WithTimeout(ctx, kafka.BrokerPatience)
+	defer cancel()
+	var out []model.Finding
+	for _, wrong := range c.WrongAddresses(ctx) {
+		out = append(out, model.Finding{Level: model.LevelUnsafe, Kind: "wrong_broker", Items: []string{wrong.Address},
+			Detail: fmt.Sprintf("on cluster %s, %v", c.Name(), wrong), Remedy: kafka.AddressRemedy})
+	}
+	return out
+}
