@@ -32,6 +32,8 @@ func limits() []limit {
 		{"read_at_log_end_seconds", "TestReal_ReadAt", "internal/kafka", 1},
 		{"failover_seconds", "TestFailover_ThousandPartitions", "e2e", 5},
 		{"failover_plan_seconds", "TestFailover_PlanOfTenThousandLanes", "e2e", 5},
+		{"leader_move_stall_seconds", "TestUnhealthy_SourceBroker", "e2e", 10},
+		{"leader_move_stall_seconds", "TestUnhealthy_TargetBroker", "e2e", 10},
 		{"drill_added_delay_seconds", "TestDrill_UnderTraffic", "e2e", 0.01},
 
 		{"takeover_stall_seconds", "TestTrio_Killed", "e2e", 5},

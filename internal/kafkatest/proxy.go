@@ -146,7 +146,8 @@ func (p *Proxy) Lead(upstream string) {
 	p.Cut()
 }
 
-func (p *Proxy) leadsTo() string {
+// Upstream returns the address that new connections go to.
+func (p *Proxy) Upstream() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.upstream
@@ -186,7 +187,7 @@ func (p *Proxy) serve(client net.Conn) {
 		return
 	}
 	defer p.untrack(client)
-	broker, err := net.Dial("tcp", p.leadsTo())
+	broker, err := net.Dial("tcp", p.Upstream())
 	if err != nil {
 		return
 	}
