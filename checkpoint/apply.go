@@ -33,7 +33,7 @@ func Apply(ctx context.Context, c *kafka.Cluster, rows []Row) []Row {
 		return out
 	}
 	a := applier{c: c, now: Reread(ctx, c, slices.Sorted(maps.Keys(writes)))}
-	a.topics, a.topicsErr = c.QuickMetadata(ctx, topicsOf(writes)...)
+	a.topics, a.topicsErr = c.Metadata(ctx, topicsOf(writes)...)
 	a.write(ctx, writes)
 	return out
 }

@@ -151,7 +151,7 @@ type coordinators struct {
 
 // coordination asks who coordinates groups. Where the topic of offsets cannot be seen, any broker may.
 func coordination(ctx context.Context, c *kafka.Cluster) (coordinators, error) {
-	meta, err := c.QuickMetadata(ctx, offsetsTopic)
+	meta, err := c.Metadata(ctx, offsetsTopic)
 	if err != nil {
 		return coordinators{}, err
 	}

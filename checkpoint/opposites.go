@@ -67,7 +67,7 @@ func (o *Opposites) Refresh(ctx context.Context) error {
 	if !o.opt.Renames && len(o.inverse) == 0 && time.Since(o.listed) < listEvery {
 		return nil
 	}
-	src, err := o.opt.Source.QuickMetadata(ctx)
+	src, err := o.opt.Source.Metadata(ctx)
 	if err != nil {
 		return fmt.Errorf("list the source's topics: %w", err)
 	}
@@ -76,7 +76,7 @@ func (o *Opposites) Refresh(ctx context.Context) error {
 	}
 	var dst kafka.Meta
 	if o.mayHaveMirrors(src) {
-		if dst, err = o.opt.Target.QuickMetadata(ctx); err != nil {
+		if dst, err = o.opt.Target.Metadata(ctx); err != nil {
 			return fmt.Errorf("list the target's topics: %w", err)
 		}
 	}

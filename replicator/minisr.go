@@ -38,7 +38,7 @@ func (m *Manager) watchISRs(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, isrTimeout)
 	defer cancel()
 	// Without metadata nothing is found: an earlier finding must not hide that the cluster is gone.
-	meta, _ := m.opt.Target.QuickMetadata(ctx, slices.Collect(maps.Keys(topics))...)
+	meta, _ := m.opt.Target.Metadata(ctx, slices.Collect(maps.Keys(topics))...)
 	minISR := m.minISRs(ctx, meta)
 	for l, parts := range waits {
 		text := ""

@@ -68,7 +68,7 @@ func (z Sizes) describe(ctx context.Context, link string, enough int) (state, br
 	}
 	ctx, cancel := context.WithTimeout(ctx, replicasTimeout)
 	defer cancel()
-	meta, err := z.Target.QuickMetadata(ctx, statelog.Topic(link))
+	meta, err := z.Target.Metadata(ctx, statelog.Topic(link))
 	if err != nil {
 		return 0, 0
 	}

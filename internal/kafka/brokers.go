@@ -81,7 +81,7 @@ func (c *Cluster) AllBrokers(ctx context.Context) (Brokers, error) {
 	if all, ok := c.registered(ctx); ok {
 		return all, nil
 	}
-	meta, err := c.QuickMetadata(ctx)
+	meta, err := c.Metadata(ctx)
 	return meta.AllBrokers(), err
 }
 
@@ -126,7 +126,7 @@ func (c *Cluster) ReplicationFor(ctx context.Context, topic string, want, live i
 	if all, ok := c.registered(ctx); ok {
 		return min(want, max(len(all), live)), nil
 	}
-	meta, err := c.QuickMetadata(ctx)
+	meta, err := c.Metadata(ctx)
 	if err != nil {
 		return 0, err
 	}

@@ -95,8 +95,3 @@ func anyLiveBroker[T any](ctx context.Context, c *Cluster, ask func(context.Cont
 	brokers := slices.Concat(c.roster.order(c.roster.live()))
 	return firstResponse(ctx, &c.roster, append(brokers[:min(len(brokers), mostAsked)], AnyBroker), delay, ask)
 }
-
-// QuickMetadata is Metadata.
-func (c *Cluster) QuickMetadata(ctx context.Context, topics ...string) (Meta, error) {
-	return c.Metadata(ctx, topics...)
-}

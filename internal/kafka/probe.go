@@ -20,7 +20,7 @@ import (
 func (c *Cluster) ProbeBrokers(ctx context.Context, topics []string) (Meta, map[int32]error, error) {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
-	meta, err := hedged(ctx, func(ctx context.Context) (Meta, error) { return c.metadata(ctx, c.probe, topics) })
+	meta, err := c.metadata(ctx, c.probe, topics)
 	if err != nil {
 		return meta, nil, err
 	}
