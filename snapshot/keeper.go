@@ -95,6 +95,8 @@ const (
 	toldAgainIn = time.Hour // a failure that lasts
 )
 
+var errIncomplete = errors.New("the snapshot is incomplete")
+
 // round takes a snapshot if one is due, and returns when to look again.
 func (k *Keeper) round(ctx context.Context, cluster string) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, patience)
@@ -108,7 +110,8 @@ func (k *Keeper) round(ctx context.Context, cluster string) time.Duration {
 		return due
 	}
 	s := k.change(cluster, func(s *Status) { s.Failures++ })
-	if time.Since(s.told) > toldAgainIn {
+	// One incomplete snapshot may only have met a leader or coordinator that was moving.
+	if lasting := s.Failures > 1 || !errors.Is(err, errIncomplete); lasting && time.Since(s.told) > toldAgainIn {
 		k.change(cluster, func(s *Status) { s.told = time.Now() })
 		k.log.Error("no good snapshot was taken; retrying", "cluster", cluster, "error", err, "failures", s.Failures, "last_good", s.Good)
 	}
@@ -182,7 +185,7 @@ func lacking(s Summary) error {
 			out = append(out, fmt.Sprintf("%s: %s", m.Part, m.Why))
 		}
 	}
-	return fmt.Errorf("the snapshot is incomplete: %s", strings.Join(out, "; "))
+	return fmt.Errorf("%w: %s", errIncomplete, strings.Join(out, "; "))
 }
 
 // good notes a good snapshot. What the cluster never tells is told with the first one.

@@ -147,7 +147,11 @@ func (s *Syncer) withLimits(ctx context.Context, ready []Ready) []Ready {
 	}
 	limits, errs := ReadLimits(ctx, s.o.Dst, sorted(names))
 	for name, err := range errs {
-		s.log.Warn("limits of target topic not known", "dst_topic", name, "error", err)
+		if kafka.Transient(err) { // a lane reads them again if a batch is rejected as too large
+			s.log.Debug("limits of target topic not known", "dst_topic", name, "error", err)
+		} else {
+			s.log.Warn("limits of target topic not known", "dst_topic", name, "error", err)
+		}
 	}
 	for i := range ready {
 		ready[i].Limits = limits[ready[i].Identity.DstTopic]

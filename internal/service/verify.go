@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/api"
+	"lockstep/internal/grace"
 	"lockstep/internal/pause"
 	"lockstep/internal/service/apiview"
 	"lockstep/internal/service/standby"
@@ -34,7 +35,7 @@ type verifyTotals struct{ records, bytes atomic.Int64 }
 func (l *link) keepVerified(ctx context.Context) {
 	every := func() time.Duration { return time.Duration(l.selection.Load().Verify.Every) }
 	pause.For(ctx, min(every(), verifySettle))
-	var failing string
+	var failure grace.Failure
 	l.follow(ctx, schedule{
 		poll: verifyPoll,
 		every: func() time.Duration {
@@ -49,10 +50,12 @@ func (l *link) keepVerified(ctx context.Context) {
 			if err != nil {
 				problem = err.Error()
 			}
-			if problem != "" && failing == "" && ctx.Err() == nil {
+			if problem == "" {
+				failure.Ended(time.Now())
+			} else if failure.Failed(time.Now(), "", true) && ctx.Err() == nil {
 				l.log.Warn("scheduled verification is incomplete", "error", problem)
 			}
-			if failing = problem; err != nil {
+			if err != nil {
 				pause.For(ctx, min(every(), verifyRetry))
 			}
 		},
