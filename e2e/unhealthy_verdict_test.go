@@ -20,7 +20,11 @@ import (
 // One node and a cluster of three each run a link while every broker of both clusters restarts.
 func TestUnhealthy_RollingRestartChangesNoVerdictAndLogsNoWarning(t *testing.T) {
 	kafkatest.Long(t)
-	both := kafkatest.StartAll(t, threeNodes(), threeNodes())
+	options := threeNodes()
+	// On a busy machine the usual short timeouts fence a second broker, and then the verdict is rightly no.
+	options.Properties["broker.session.timeout.ms"], options.Properties["replica.lag.time.max.ms"] = "30000", "30000"
+	options.Properties["controller.quorum.fetch.timeout.ms"] = "6000"
+	both := kafkatest.StartAll(t, options, options)
 	src, dst := both[0], both[1]
 	var topics, groups []string
 	for i := range 2 {

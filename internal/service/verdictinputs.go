@@ -68,12 +68,14 @@ func (l *link) watchTargetHealth(ctx context.Context) {
 	}
 }
 
+// watchStateReader tries more than once before it reports a stall: a broker that is starting accepts connections and does not respond.
 func (l *link) watchStateReader(ctx context.Context) {
+	var failure grace.Failure
 	for pause.For(ctx, checkEvery) {
 		request, cancel := context.WithTimeout(ctx, grace.Period)
 		err := l.View.Barrier(request)
 		cancel()
-		if err == nil || ctx.Err() != nil {
+		if failure.Observe(time.Now(), err); err == nil || failure.Pending() {
 			l.facts.stateErr.Store(nil)
 		} else {
 			l.facts.stateErr.Store(&err)
@@ -102,7 +104,7 @@ func (l *link) oldInputs(now time.Time) (out []model.Finding) {
 		old("the target was last checked at %s", check.at.UTC().Format(time.RFC3339))
 	}
 	if err := l.facts.stateErr.Load(); err != nil {
-		old("this node has not read the state topic to its end for %s: %v", grace.Period, *err)
+		old("this node has not read the state topic to its end for more than %s: %v", grace.Period, *err)
 	}
 	cfg, groups := l.selection.Load().Groups, l.groups.Last()
 	overdue := now.Sub(groups.At) > groupsLate+time.Duration(cfg.Interval)+2*groups.Took
