@@ -103,8 +103,8 @@ func (r *recording) fillForFeatures() {
 	check(t, err)
 
 	kafkatest.CreateTopic(t, r.src, kafkatest.TopicOptions{Name: users, Configs: map[string]string{"cleanup.policy": "compact"}})
-	for _, hours := range []time.Duration{60, 40, 30, 1} { // the slice has the second and the third
-		user := &kgo.Record{Key: fmt.Append(nil, int(hours)), Value: []byte(`{"email":"a@example.com"}`), Timestamp: time.Now().Add(-hours * time.Hour)}
+	for _, hours := range []int{60, 40, 30, 1} { // the slice has the second and the third
+		user := &kgo.Record{Key: fmt.Append(nil, hours), Value: []byte(`{"email":"a@example.com"}`), Timestamp: time.Now().Add(-time.Duration(hours) * time.Hour)}
 		kafkatest.Produce(t, r.src, users, 0, []*kgo.Record{user})
 	}
 
