@@ -40,6 +40,7 @@ var requestOutcomes = []struct {
 	{kmsg.AddPartitionsToTxn, unaffected, unaffected},
 	{kmsg.EndTxn, unaffected, unaffected},
 	{kmsg.DescribeCluster, unaffected, unaffected},
+	{kmsg.DescribeQuorum, unaffected, unaffected},
 
 	{kmsg.FindCoordinator, stated, refusedGroups},
 	{kmsg.ListGroups, refusedGroups, unaffected},
