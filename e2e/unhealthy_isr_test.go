@@ -25,7 +25,7 @@ func TestUnhealthy_TargetLosesBrokers(t *testing.T) {
 
 // However a target broker goes away, every lane copies soon after Kafka has moved its leaders.
 func oneTargetBrokerAway(t *testing.T, src kafkatest.Target, dst *kafkatest.Cluster) {
-	h := &hurt{t: t, dst: dst, topics: trafficTopics(t, src, 1)}
+	h := &hurt{topics: trafficTopics(t, src, 1)}
 	h.traffic = startTraffic(t, src, h.topics, seeded(t))
 	h.s = newService(t, linkBetween(src, dst, h.topics, "replication_factor: 3"))
 	h.s.repeats = 60
@@ -39,7 +39,7 @@ func oneTargetBrokerAway(t *testing.T, src kafkatest.Target, dst *kafkatest.Clus
 		h.s.reached(stableEnds(t, src, h.topics...))
 		node := dst.Leader(t, h.topics[1], int32(n%2))
 		fault.away(t, node)
-		kafkatest.Eventually(t, time.Minute, func() (bool, string) { return h.allMoved(dst, node), "the broker still leads" })
+		kafkatest.Eventually(t, time.Minute, func() (bool, string) { return leadsNoPartition(t, dst, node) })
 		moved := time.Now()
 		want, last := stableEnds(t, src, h.topics...), ""
 		kafkatest.Eventually(t, time.Minute, func() (bool, string) {
@@ -56,6 +56,22 @@ func oneTargetBrokerAway(t *testing.T, src kafkatest.Target, dst *kafkatest.Clus
 	h.traffic.end()
 	h.s.equal(src, dst, h.topics...)
 	h.s.stop()
+}
+
+// leadsNoPartition queries another broker: a request to a frozen one would hide when its leaders moved.
+func leadsNoPartition(t *testing.T, c *kafkatest.Cluster, node int32) (bool, string) {
+	meta, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), kafkatest.Broker(c, node%3+1))
+	if err != nil {
+		return false, err.Error()
+	}
+	for _, topic := range meta.Topics {
+		for _, p := range topic.Partitions {
+			if p.Leader == node {
+				return false, fmt.Sprintf("it leads %s/%d", *topic.Topic, p.Partition)
+			}
+		}
+	}
+	return true, ""
 }
 
 // Lanes back off while their mirror is below min.insync.replicas, say so, and resume when the replicas are back.

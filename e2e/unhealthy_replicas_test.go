@@ -50,7 +50,14 @@ func awaitDurability(t *testing.T, c *kafkatest.Cluster, topic string, partition
 				return false, fmt.Sprintf("%s/%d has replicas %v, want %d", topic, p.Partition, p.Replicas, replicas)
 			}
 		}
-		got := setting(t, c, topic, "min.insync.replicas")
+		configs, _ := c.Kadm().DescribeTopicConfigs(t.Context(), topic) // a broker that has just started may not know the topic
+		described, _ := configs.On(topic, nil)
+		got := ""
+		for _, config := range described.Configs {
+			if config.Key == "min.insync.replicas" {
+				got = config.MaybeValue()
+			}
+		}
 		return got == minISR, fmt.Sprintf("%s has min.insync.replicas=%s, want %s", topic, got, minISR)
 	})
 }
