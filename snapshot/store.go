@@ -20,6 +20,7 @@ import (
 	"gocloud.dev/gcerrors"
 
 	"lockstep/internal/input"
+	"lockstep/internal/waiting"
 )
 
 // Store keeps snapshots in one place. Its methods may be called from any goroutine.
@@ -101,6 +102,10 @@ func openS3(ctx context.Context, place string) (*Store, error) {
 	return &Store{bucket: b}, nil
 }
 
+func (s *Store) beginWait(ctx context.Context) *waiting.Wait {
+	return waiting.Begin(ctx, "the snapshot store "+s.place, nil)
+}
+
 // Close frees what the store holds.
 func (s *Store) Close() error { return s.bucket.Close() }
 
@@ -129,7 +134,9 @@ func (s *Store) Put(ctx context.Context, snap *Snapshot) (string, error) {
 	at := snap.TakenAt
 	for {
 		name := nameOf(at, snap.Cluster)
+		wait := s.beginWait(ctx)
 		taken, err := s.bucket.Exists(ctx, name+suffix)
+		wait.End(ctx)
 		if err == nil && taken {
 			at = at.Add(time.Millisecond)
 			continue
@@ -146,6 +153,7 @@ func (s *Store) Put(ctx context.Context, snap *Snapshot) (string, error) {
 
 // write stores a file so that it outlives a loss of power, and compares what is stored.
 func (s *Store) write(ctx context.Context, key string, file []byte) error {
+	defer s.beginWait(ctx).End(ctx)
 	if err := s.bucket.WriteAll(ctx, key, file, &blob.WriterOptions{ContentType: "application/gzip", BeforeWrite: private}); err != nil {
 		return err
 	}
@@ -201,6 +209,7 @@ func (s *Store) Get(ctx context.Context, name string) (*Snapshot, error) {
 
 // read returns a file, unless it is larger than any snapshot.
 func (s *Store) read(ctx context.Context, key string) ([]byte, error) {
+	defer s.beginWait(ctx).End(ctx)
 	r, err := s.bucket.NewReader(ctx, key, nil)
 	if err != nil {
 		return nil, err
@@ -216,6 +225,7 @@ func (s *Store) read(ctx context.Context, key string) ([]byte, error) {
 
 // Remove deletes a snapshot.
 func (s *Store) Remove(ctx context.Context, name string) error {
+	defer s.beginWait(ctx).End(ctx)
 	if err := s.bucket.Delete(ctx, name+suffix); err != nil && gcerrors.Code(err) != gcerrors.NotFound {
 		return fmt.Errorf("remove snapshot %s from %s: %w", name, s.place, err)
 	}
@@ -244,7 +254,9 @@ func (s *Store) List(ctx context.Context, cluster string) ([]Entry, error) {
 	var out []Entry
 	all := s.bucket.List(nil)
 	for {
+		wait := s.beginWait(ctx)
 		o, err := all.Next(ctx)
+		wait.End(ctx)
 		if errors.Is(err, io.EOF) {
 			break
 		}
@@ -278,6 +290,7 @@ func (s *Store) List(ctx context.Context, cluster string) ([]Entry, error) {
 
 // look reads a file's summary. Its error is the store's; what is wrong with the file is in the entry.
 func (s *Store) look(ctx context.Context, e *Entry) error {
+	defer s.beginWait(ctx).End(ctx)
 	r, err := s.bucket.NewRangeReader(ctx, e.Name+suffix, 0, maxHead, nil)
 	if err == nil {
 		defer r.Close()

@@ -23,7 +23,13 @@ const (
 // had a group the question itself makes the first one.
 func (c Cluster) Reread(ctx context.Context, groups []string) (p checkpoint.Picture) {
 	for try := range rereads {
-		if p = checkpoint.Reread(ctx, c.C, groups); !onTheirWay(p) || !pause.For(ctx, rereadPause<<try) {
+		if p = checkpoint.Reread(ctx, c.C, groups); !onTheirWay(p) {
+			break
+		}
+		if try == 0 {
+			defer c.C.AwaitCoordinators(ctx).End(ctx)
+		}
+		if !pause.For(ctx, rereadPause<<try) {
 			break
 		}
 	}

@@ -60,6 +60,7 @@ type Cluster struct {
 	throttles            *throttles
 	connections          *connections
 	logins               *failedLogins
+	waits                *waits
 
 	roster roster
 	epochs seenEpochs
@@ -100,7 +101,7 @@ func Dial(cfg config.Cluster, opts Options) (*Cluster, error) {
 		return nil, fmt.Errorf("dial cluster %s: %w", cfg.Name, err)
 	}
 	c := &Cluster{
-		cfg: cfg, opts: opts, log: log, auth: a,
+		cfg: cfg, opts: opts, log: log, auth: a, waits: newWaits(),
 		leaders: map[partKey]cachedLeader{}, throttles: &throttles{},
 		connections: &connections{failed: map[string]error{}},
 	}
@@ -167,13 +168,13 @@ func (c *Cluster) baseOpts(role string, dials *failedDials) []kgo.Opt {
 		kgo.WithLogger(newLogAdapter(c.log.With("role", role))),
 		kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
 			c.connections.dialing(addr)
-			return c.auth.dial(ctx, network, addr)
+			return c.dialWatched(ctx, role, network, addr)
 		}),
 		kgo.BrokerMaxReadBytes(maxAnswerBytes),
 		kgo.ConnIdleTimeout(connIdle),
 		// Below the deadline of a call, so that its error is what really failed and not the deadline.
 		kgo.RetryTimeout(c.opts.Timeout * 3 / 4),
-		kgo.WithHooks(append([]kgo.Hook{dials, c.throttles, c.connections, &c.roster}, c.opts.Hooks...)...),
+		kgo.WithHooks(append([]kgo.Hook{dials, c.throttles, c.waits, c.connections, &c.roster}, c.opts.Hooks...)...),
 	}
 	if c.auth.login != nil {
 		opts = append(opts, kgo.SASL(c.auth.login.Mechanism()), kgo.WithHooks(c.logins))
@@ -206,9 +207,14 @@ func (c *Cluster) Close() {
 	}
 }
 
-// deadline bounds a call that asks something. It keeps the earlier of the two ends.
+// deadline bounds a call that asks something, and counts it as a wait. It keeps the earlier of the two ends.
 func (c *Cluster) deadline(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, c.opts.Timeout, errNoAnswer)
+	wait := c.beginWait(c.waits.trackerOf(ctx))
+	ctx, cancel := context.WithTimeoutCause(ctx, c.opts.Timeout, errNoAnswer)
+	return ctx, func() {
+		wait.End(ctx)
+		cancel()
+	}
 }
 
 // errNoAnswer is the cause when a call's own deadline passes: no broker answered in time.

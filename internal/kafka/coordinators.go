@@ -12,6 +12,7 @@ import (
 // Coordinators asks which brokers coordinate groups, whether those exist or not. Every group is in one of the two
 // results. The client library would remember coordinators, also one that hangs and has long been replaced; this asks.
 func (c *Cluster) Coordinators(ctx context.Context, groups []string) (map[string]int32, map[string]error) {
+	defer c.AwaitCoordinators(ctx).End(ctx)
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
 	found, failed := make(map[string]int32, len(groups)), map[string]error{}

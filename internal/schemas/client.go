@@ -18,6 +18,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
+	"lockstep/internal/waiting"
 )
 
 const (
@@ -94,6 +95,7 @@ func (c *client) do(ctx context.Context, what, method, path string, in, out any)
 func (c *client) roundTrip(ctx context.Context, method, path string, in, out any) (err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, fmt.Errorf("no response within %s", requestTimeout))
 	defer cancel()
+	defer waiting.Begin(ctx, "the schema registry of "+c.cluster, nil).End(ctx)
 	var body []byte
 	if in != nil {
 		if body, err = json.Marshal(in); err != nil {

@@ -2,30 +2,48 @@ package statelog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"lockstep/internal/kafka"
+	"lockstep/internal/waiting"
 )
 
 // Barrier returns when Follow has delivered everything that stood in the log when Barrier was called; Follow has to run,
 // or to be started soon for the first time. It asks each partition's leader for its end and waits until the reader's position is there: a
 // position moves over offsets that compaction emptied too. It returns Follow's error if that ends first.
 func (l *Log) Barrier(ctx context.Context) error {
-	ends, err := l.ends(ctx)
+	wait := l.beginWait(ctx, "a read of")
+	defer wait.End(ctx)
+	ends, err := l.ends(ctx, wait)
 	if err != nil {
+		if cause := context.Cause(ctx); cause != nil && !errors.Is(err, cause) {
+			err = fmt.Errorf("%w: %w", cause, err)
+		}
 		return l.errorf("find the end of", err)
 	}
-	if err := l.follow.await(ctx, ends); err != nil {
+	if err := l.follow.await(ctx, ends, wait); err != nil {
 		return l.errorf("read", err)
 	}
 	return nil
 }
 
+// beginWait starts a wait for the state topic; what is "a read of" or "a write to".
+func (l *Log) beginWait(ctx context.Context, what string) *waiting.Wait {
+	if waiting.From(ctx) == nil {
+		return nil
+	}
+	return waiting.Begin(ctx, fmt.Sprintf("%s state topic %s on cluster %s", what, l.topic, l.dst.Name()), l.dst.TopicsCause(l.topic))
+}
+
 // ends asks until every leader has answered.
-func (l *Log) ends(ctx context.Context) ([]int64, error) {
+func (l *Log) ends(ctx context.Context, wait *waiting.Wait) ([]int64, error) {
+	defer wait.Because("")
 	backoff := newBackoff()
 	for {
 		ends, err := l.offsets(ctx, kafka.AtEnd)
@@ -34,6 +52,9 @@ func (l *Log) ends(ctx context.Context) ([]int64, error) {
 		}
 		if ended := l.follow.ended(); ended != nil {
 			return nil, ended
+		}
+		if code, ok := errors.AsType[*kerr.Error](err); ok {
+			wait.Because(code.Message)
 		}
 		if !backoff.Wait(ctx) {
 			return nil, err
@@ -153,8 +174,19 @@ func (f *follower) delivered(next map[int32]int64, entries []Entry, caughtUp boo
 }
 
 // await waits until every position has reached its end.
-func (f *follower) await(ctx context.Context, ends []int64) error {
+func (f *follower) await(ctx context.Context, ends []int64, wait *waiting.Wait) error {
+	var last []int64
 	for {
+		if wait != nil { // only positions below the ends count: other partitions may grow while one cannot be read
+			now := f.positions()
+			for p := range now {
+				now[p] = min(now[p], ends[p])
+			}
+			if !slices.Equal(now, last) {
+				wait.Progress()
+			}
+			last = now
+		}
 		reached, changed, err := f.look(ends)
 		if reached || err != nil {
 			return err

@@ -91,6 +91,7 @@ func (b *pending) settle(key string, err error) {
 }
 
 func (l *Log) wait(ctx context.Context, cl *kgo.Client, b *pending) error {
+	defer l.beginWait(ctx, "a write to").End(ctx)
 	select {
 	case <-b.done:
 	case <-ctx.Done():

@@ -1,0 +1,143 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/internal/waiting"
+)
+
+// silentAfter is how long a broker may take before it is named as the cause of a wait.
+const silentAfter = time.Second
+
+// waits connects a cluster to the tracker of a command. It watches the connections too, because the client library sends
+// some requests without the caller's context, and callers send others through Admin.
+type waits struct {
+	tracker atomic.Pointer[waiting.Tracker] // of the latest call that had one
+
+	mu    sync.Mutex // guards the fields below
+	conns map[*watchedConn]struct{}
+	ids   map[string]int32 // of brokers, by address
+}
+
+func newWaits() *waits {
+	return &waits{conns: make(map[*watchedConn]struct{}), ids: make(map[string]int32)}
+}
+
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (w *waits) OnBrokerConnect(meta kgo.BrokerMetadata, _ time.Duration, _ net.Conn, _ error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if meta.NodeID >= 0 { // seed brokers have no id
+		w.ids[net.JoinHostPort(meta.Host, strconv.Itoa(int(meta.Port)))] = meta.NodeID
+	}
+}
+
+// trackerOf returns the tracker of ctx, and remembers it for the connections.
+func (w *waits) trackerOf(ctx context.Context) *waiting.Tracker {
+	t := waiting.From(ctx)
+	if t != nil {
+		w.tracker.Store(t)
+	}
+	return t
+}
+
+// beginWait starts a wait for the cluster.
+func (c *Cluster) beginWait(t *waiting.Tracker) *waiting.Wait {
+	if t == nil {
+		return nil
+	}
+	return t.Begin("cluster "+c.Name(), func(context.Context) string { return c.Unresponsive() })
+}
+
+// dialWatched opens a connection for a client. Roles that poll are not watched: a broker delays their responses on request.
+func (c *Cluster) dialWatched(ctx context.Context, role, network, addr string) (net.Conn, error) {
+	defer c.beginWait(c.waits.trackerOf(ctx)).End(ctx)
+	conn, err := c.auth.dial(ctx, network, addr)
+	if err != nil || c.waits.tracker.Load() == nil || slices.Contains([]string{"fetch", "state-follow", "drill", "probe"}, role) {
+		return conn, err
+	}
+	watched := &watchedConn{Conn: conn, cluster: c, addr: addr}
+	c.waits.mu.Lock()
+	defer c.waits.mu.Unlock()
+	c.waits.conns[watched] = struct{}{}
+	return watched, nil
+}
+
+// watchedConn counts each Read as a wait. The client library reads only while a response is outstanding.
+type watchedConn struct {
+	net.Conn
+	cluster *Cluster
+	addr    string
+	reading atomic.Pointer[time.Time] // since when; nil between reads
+}
+
+// Read implements net.Conn.
+func (c *watchedConn) Read(p []byte) (int, error) {
+	if wait := c.cluster.beginWait(c.cluster.waits.tracker.Load()); wait != nil {
+		defer wait.End(context.Background())
+		c.reading.Store(new(time.Now()))
+		defer c.reading.Store(nil)
+	}
+	return c.Conn.Read(p)
+}
+
+// Close implements net.Conn.
+func (c *watchedConn) Close() error {
+	w := c.cluster.waits
+	w.mu.Lock()
+	delete(w.conns, c)
+	w.mu.Unlock()
+	return c.Conn.Close()
+}
+
+// Unresponsive names the brokers that cannot be connected to or owe a response, with their addresses; "" if there are none.
+// It sends no request.
+func (c *Cluster) Unresponsive() string {
+	failed := c.connections.failures()
+	c.waits.mu.Lock()
+	defer c.waits.mu.Unlock()
+	for conn := range c.waits.conns {
+		if since := conn.reading.Load(); since != nil && time.Since(*since) >= silentAfter && failed[conn.addr] == nil {
+			failed[conn.addr] = errNoAnswer
+		}
+	}
+	const most = 3
+	var out []string
+	for _, addr := range slices.Sorted(maps.Keys(failed)) {
+		if len(out) == most {
+			return fmt.Sprintf("%s; %d more brokers fail", strings.Join(out, "; "), len(failed)-most)
+		}
+		broker := "the broker at " + addr
+		if id, ok := c.waits.ids[addr]; ok {
+			broker = fmt.Sprintf("broker %d at %s", id, addr)
+		}
+		out = append(out, c.connectionProblem(broker, failed[addr]))
+	}
+	return strings.Join(out, "; ")
+}
+
+func (c *Cluster) connectionProblem(broker string, err error) string {
+	if cause, remedy := c.diagnose(err); cause != "" {
+		return fmt.Sprintf("%s: %s (%s)", broker, cause, remedy)
+	}
+	if isTimeout(err) {
+		return broker + " does not respond"
+	}
+	if call, ok := errors.AsType[*os.SyscallError](err); ok {
+		err = call.Err // without the address again
+	}
+	return fmt.Sprintf("%s is unreachable (%v)", broker, err)
+}
