@@ -252,10 +252,14 @@ var _ api.Backend = (*nodeBackend)(nil)
 var _ api.ConfigReader = (*nodeBackend)(nil)
 
 // PlanFailover implements api.FailoverKeeper.
-func (b *nodeBackend) PlanFailover(ctx context.Context, link string, o model.FailoverOptions) (model.FailoverPlan, error) {
+func (b *nodeBackend) PlanFailover(ctx context.Context, link string, o model.FailoverOptions) (plan model.FailoverPlan, err error) {
 	d := b.runner(ctx)
 	defer d.Offline.Close()
-	return d.PlanFailover(ctx, link, o)
+	err = limitWaits(ctx, requestStall, func(ctx context.Context) (err error) {
+		plan, err = d.PlanFailover(ctx, link, o)
+		return err
+	})
+	return plan, err
 }
 
 // Failover implements api.FailoverKeeper. The run goes on when nobody waits for its answer any more.
@@ -268,7 +272,11 @@ func (b *nodeBackend) Failover(ctx context.Context, link string, r api.FailoverR
 	go func() {
 		d := b.runner(context.WithoutCancel(ctx))
 		defer d.Offline.Close()
-		run, err := d.Failover(context.WithoutCancel(ctx), link, r)
+		var run model.FailoverRun
+		err := limitWaits(context.WithoutCancel(ctx), runStall, func(ctx context.Context) (err error) {
+			run, err = d.Failover(ctx, link, r)
+			return err
+		})
 		if errors.Is(err, failover.ErrTaken) { // by an abort or a resume, which reports the outcome
 			err = api.Refused("lockstep failover status "+link+" shows what became of it", "%v", err)
 		} else if err != nil && !d.Offline.LinkConfig(link).Staging() {

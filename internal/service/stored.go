@@ -9,6 +9,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/service/standby"
+	"lockstep/internal/waiting"
 )
 
 // withState calls use with a link's state, as the state topic has it now. It is the link's own, unless the link does not follow
@@ -16,6 +17,10 @@ import (
 func (b *nodeBackend) withState(ctx context.Context, r *running, use func(*standby.State) error) error {
 	ctx, cancel := context.WithTimeout(ctx, stateWait)
 	defer cancel()
+	return limitWaits(ctx, requestStall, func(ctx context.Context) error { return b.useState(ctx, r, use) })
+}
+
+func (b *nodeBackend) useState(ctx context.Context, r *running, use func(*standby.State) error) error {
 	if l := r.link; l != nil && l.followed.Load() && !r.over() {
 		if err := l.View.Barrier(ctx); err == nil {
 			return use(&l.State)
@@ -50,7 +55,7 @@ func (s *storedReader) with(ctx context.Context, cfg *config.Config, link string
 	}
 	if s.off == nil || s.cfg != cfg {
 		s.closeLocked()
-		following, stop := context.WithCancel(context.WithoutCancel(ctx))
+		following, stop := context.WithCancel(waiting.Untracked(context.WithoutCancel(ctx)))
 		s.off, s.stop, s.cfg, s.idle = standby.NewOffline(following, cfg, log), stop, cfg, time.AfterFunc(storedIdle, s.close)
 	}
 	s.idle.Stop()

@@ -72,7 +72,7 @@ func (o *Offline) Open(ctx context.Context, name string) (*State, error) {
 }
 
 // follow reads the state topic to its end, and goes on reading it until o is closed.
-func (o *Offline) follow(ctx context.Context, l *State, cfg config.Link) error {
+func (o *Offline) follow(ctx context.Context, l *State, cfg config.Link) (err error) {
 	exists, err := l.StateLog.Exists(ctx)
 	if err != nil {
 		return fmt.Errorf("reach cluster %s: %w", cfg.Target, err)
@@ -80,10 +80,22 @@ func (o *Offline) follow(ctx context.Context, l *State, cfg config.Link) error {
 	if !exists {
 		return noStateError{noState(ctx, l.Dst, cfg)}
 	}
+	following, stop := context.WithCancel(o.ctx)
+	defer func() {
+		if err != nil {
+			stop()
+		}
+	}()
 	failed := make(chan error, 1)
-	o.wg.Go(func() { failed <- l.View.Run(o.ctx) })
+	o.wg.Go(func() {
+		defer stop()
+		failed <- l.View.Run(following)
+	})
 	read := make(chan error, 1)
-	o.wg.Go(func() { read <- l.View.Barrier(o.ctx) })
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(o.ctx, cancel)()
+	o.wg.Go(func() { read <- l.View.Barrier(ctx) })
 	select {
 	case err = <-failed:
 	case err = <-read:
