@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
 	"lockstep/internal/statelog"
+	"lockstep/internal/waiting"
 )
 
 const (
@@ -22,6 +23,8 @@ const (
 	beatEvery   = time.Second
 	silentAfter = 6 * time.Second
 	lookEvery   = 100 * time.Millisecond
+	// closeTime bounds letting go. If that is not stored, the next holder waits for silentAfter.
+	closeTime = 3 * time.Second
 )
 
 // BusyError says that somebody else is at a run of the link.
@@ -71,7 +74,7 @@ func (j *Journal) Hold(ctx context.Context, run string, takeOver bool) (context.
 		return nil, nil, &BusyError{Run: now.Run, Host: now.Host, Since: now.At}
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
-	beating, stop := context.WithCancel(context.WithoutCancel(ctx))
+	beating, stop := context.WithCancel(waiting.Untracked(context.WithoutCancel(ctx)))
 	h.stop = stop
 	go func() { defer close(h.done); h.beat(beating, cancel) }()
 	return ctx, h, nil
@@ -89,6 +92,7 @@ func Host() string {
 // judge returns a BusyError as soon as the holder shows that it lives, and nil once it has let go or was silent for long
 // enough.
 func (j *Journal) judge(ctx context.Context, last holdRecord) error {
+	defer waiting.BeginUnlimited(ctx, fmt.Sprintf("a heartbeat of %s, which had run %s, for up to %s", last.Host, last.Run, silentAfter)).End(ctx)
 	for since, first := j.now(), j.beatOf(last.ID); ; {
 		now := j.beatOf(last.ID)
 		switch {
@@ -182,6 +186,8 @@ func (h *Hold) Close(ctx context.Context) {
 	if h.Check() != nil {
 		return
 	}
+	ctx, cancel := context.WithTimeout(waiting.Untracked(ctx), closeTime)
+	defer cancel()
 	_ = h.j.put(ctx, statelog.Key(kindRun, keyBeat, h.id), beatRecord{V: recordVersion, Over: true, At: h.j.now()})
 	if old := h.j.old(); len(old) > 0 {
 		_ = h.j.log.Put(ctx, old...)

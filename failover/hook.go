@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"lockstep/internal/model"
+	"lockstep/internal/waiting"
 )
 
 // hook runs a program of the operator's. What it prints last is the step's detail. The plan omits its arguments, which may be secret.
@@ -34,6 +35,7 @@ func runHook(ctx context.Context, args []string, run model.FailoverRun, timeout 
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	defer waiting.BeginUnlimited(ctx, "the hook "+args[0]).End(ctx)
 	var out bytes.Buffer
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = bytes.NewReader(in), &out, &out, hookGrace

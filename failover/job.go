@@ -49,7 +49,9 @@ func (f *Job) Run(ctx context.Context, r Request, changed func(model.FailoverRun
 	}
 	journal := f.Standby.Journal
 	ctx, hold, err := journal.Hold(ctx, run.ID, r.TakeOver)
-	if err != nil {
+	if err != nil && f.Unfinished == nil {
+		return model.FailoverRun{}, err // nothing is stored that could be resumed
+	} else if err != nil {
 		return run, err
 	}
 	defer hold.Close(context.WithoutCancel(ctx))

@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
 	"lockstep/internal/phrase"
+	"lockstep/internal/waiting"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
 	"lockstep/topicsync/acl"
@@ -179,7 +180,9 @@ func (j *job) ends(ctx context.Context, of map[kafka.Part]model.Lane, committed 
 func (j *job) quiet(ctx context.Context, _ *model.FailoverRun) (Result, error) {
 	var last map[model.Lane]int64
 	began, still, moved := time.Now(), time.Now(), "no response yet"
-	for {
+	wait := waiting.BeginUnlimited(ctx, fmt.Sprintf("%s without writes on cluster %s", QuietFor(j.o), j.Src.Name()))
+	defer wait.End(ctx)
+	for poll := pause.NewPoll(watchEvery); ; {
 		var now map[model.Lane]int64
 		of, err := j.sourceLanes(ctx)
 		if err == nil {
@@ -188,20 +191,24 @@ func (j *job) quiet(ctx context.Context, _ *model.FailoverRun) (Result, error) {
 		for id, end := range now {
 			if was := last[id]; last != nil && was != end {
 				still, moved = time.Now(), fmt.Sprintf("%s/%d went from %d to %d", id.Topic, id.Partition, was, end)
+				wait.Because(moved)
 			}
 		}
 		switch {
 		case err != nil:
 			last, still, moved = nil, time.Now(), err.Error()
+			wait.Because(moved)
 		case last != nil && time.Since(still) >= QuietFor(j.o):
 			return Result{Detail: "no writes for " + QuietFor(j.o).String()}, nil
 		default:
 			last = now
 		}
-		if time.Since(began) > quietWithin+QuietFor(j.o) {
+		if late := time.Since(began) > quietWithin+QuietFor(j.o); late && err != nil {
+			return Result{}, fmt.Errorf("%w; resume the run once cluster %s responds, or abort it", err, j.Src.Name())
+		} else if late {
 			return Result{}, fmt.Errorf("producers still write to cluster %s: %s; stop them, then resume the run", j.Src.Name(), moved)
 		}
-		if !pause.For(ctx, watchEvery) {
+		if !poll.Wait(ctx, err) {
 			return Result{}, context.Cause(ctx)
 		}
 	}
@@ -209,8 +216,14 @@ func (j *job) quiet(ctx context.Context, _ *model.FailoverRun) (Result, error) {
 
 // drain waits until all that the source holds was copied, up to where its logs end.
 func (j *job) drain(ctx context.Context, _ *model.FailoverRun) (Result, error) {
-	for began := time.Now(); ; {
+	wait := waiting.BeginUnlimited(ctx, "the copy to cluster "+j.Dst.Name())
+	defer wait.End(ctx)
+	for began, poll := time.Now(), pause.NewPoll(watchEvery); ; {
 		left, err := j.behind(ctx)
+		if err != nil {
+			left = err.Error()
+		}
+		wait.Because(left)
 		if err == nil && left == "" {
 			return Result{Detail: "everything is on " + j.Dst.Name()}, nil
 		}
@@ -220,7 +233,7 @@ func (j *job) drain(ctx context.Context, _ *model.FailoverRun) (Result, error) {
 			}
 			return Result{}, fmt.Errorf("%w; lockstep lag shows more; resume the run once the link copies", err)
 		}
-		if !pause.For(ctx, watchEvery) {
+		if !poll.Wait(ctx, err) {
 			return Result{}, context.Cause(ctx)
 		}
 	}

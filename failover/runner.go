@@ -79,9 +79,11 @@ func (r *Runner) Run(ctx context.Context, h *Hold, run model.FailoverRun, action
 }
 
 func (r *Runner) step(ctx context.Context, h *Hold, run *model.FailoverRun, s *model.FailoverStep, a Action) error {
-	before := s.State
+	was := *s
+	before := was.State
 	s.State, s.Began, s.Ended, s.Detail = model.RunRunning, r.clock(), time.Time{}, ""
 	if err := r.save(ctx, h, run); err != nil {
+		*s = was // it has not begun
 		return err
 	}
 	failpoint.Pass("failover_" + a.Name)
@@ -166,6 +168,11 @@ func (r *Runner) Abort(ctx context.Context, h *Hold, run model.FailoverRun, acti
 		}
 	}
 	run.State, run.Ended = model.RunAborted, r.clock()
+	for i, s := range run.Plan.Steps {
+		if s.State == model.RunRunning { // its process died or was taken over, and it has nothing to undo
+			run.Plan.Steps[i].State = model.RunAborted
+		}
+	}
 	return run, r.save(ctx, h, &run)
 }
 

@@ -100,8 +100,12 @@ func TestRunner_StopsWhenItCannotStore(t *testing.T) {
 		defer h.Close(t.Context())
 		l.breakWith(errors.New("the target is gone"))
 		r := recorder{}
-		if _, err := (&Runner{}).Run(ctx, h, aRun("one", r.actions()), r.actions()); err == nil || len(r.did) > 0 {
+		run, err := (&Runner{}).Run(ctx, h, aRun("one", r.actions()), r.actions())
+		if err == nil || len(r.did) > 0 {
 			t.Errorf("without a journal it did %v, with error %v", r.did, err)
+		}
+		if s := run.Step("hook"); s.State == model.RunRunning {
+			t.Errorf("a step that never began is %s", s.State)
 		}
 	})
 }
@@ -188,6 +192,25 @@ func TestJob_AbortGoesByWhatTheJournalSaysNow(t *testing.T) {
 		j = Job{Standby: &Standby{Journal: l.machine(t)}, Unfinished: &run, Actions: func(*Hold) []Action { return again.actions() }}
 		if now, err := j.Run(t.Context(), Request{}, nil); err != nil || now.State != model.RunDone || len(again.did) > 0 {
 			t.Errorf("a run that another machine has finished did %v, is %s, with error %v", again.did, now.State, err)
+		}
+	})
+}
+
+func TestRunner_AbortLeavesNoStepRunning(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := &topic{}
+		j := l.machine(t)
+		ctx, h := hold(t, j, "one", false)
+		defer h.Close(t.Context())
+		actions := []Action{{Name: StepQuiet, CanUndo: true}}
+		run := aRun("one", actions)
+		run.Step(StepQuiet).State = model.RunRunning // as a killed process left it
+		if _, err := (&Runner{}).Abort(ctx, h, run, actions); err != nil {
+			t.Fatal(err)
+		}
+		if stored, _ := l.machine(t).Run("one"); stored.Step(StepQuiet).State != model.RunAborted {
+			t.Errorf("the step is stored as %s", stored.Step(StepQuiet).State)
 		}
 	})
 }

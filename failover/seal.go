@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
 	"lockstep/internal/phrase"
+	"lockstep/internal/waiting"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
 	"lockstep/replicator/term"
@@ -19,8 +20,9 @@ import (
 
 const (
 	// sealFor bounds repeating seals that failed for a passing reason; what is left then, a resumed run seals.
-	sealFor   = 15 * time.Second
-	sealAgain = 200 * time.Millisecond
+	sealFor      = 15 * time.Second
+	sealAgain    = 200 * time.Millisecond // doubles up to sealAgainMax
+	sealAgainMax = 2 * time.Second
 	// sealAll bounds one try at all partitions, termWithin taking the term for it.
 	sealAll    = 2 * time.Minute
 	termWithin = 30 * time.Second
@@ -39,7 +41,9 @@ func (j *job) seal(ctx context.Context, run *model.FailoverRun) (Result, error) 
 	}
 	sealer := term.NewSealer(j.Dst, j.Link.Name, term.Options{Logger: j.Log, Way: j.p.Way, Timeout: sealAll})
 	began, lanes, last := time.Now(), slices.Clone(todo), map[kafka.Part]term.Outcome{}
-	for {
+	wait := waiting.Begin(ctx, "the seals on cluster "+j.Dst.Name(), j.Dst.TopicsCause(topicsOf(todo)...))
+	defer wait.End(ctx)
+	for backoff := (pause.Backoff{First: sealAgain, Max: sealAgainMax}); ; {
 		out, err := replicator.Shut(ctx, j.Store, j.View, sealer, t, todo, time.Now())
 		if err != nil {
 			return Result{}, err
@@ -52,9 +56,10 @@ func (j *job) seal(ctx context.Context, run *model.FailoverRun) (Result, error) 
 			return out[s.Part].Sealed() || errors.Is(out[s.Part].Err, term.ErrNoSeal)
 		})
 		final := !slices.ContainsFunc(todo, func(s replicator.Shutting) bool { return !denied(last[s.Part].Err) })
-		if len(todo) == 0 || final || time.Since(began) > sealFor || !pause.For(ctx, sealAgain) {
+		if len(todo) == 0 || final || time.Since(began) > sealFor || !backoff.Wait(ctx) {
 			break
 		}
+		wait.Because(fmt.Sprintf("%s: %v", todo[0].Part, last[todo[0].Part].Err))
 	}
 	run.Unsealed = nil
 	for _, s := range lanes {
@@ -71,6 +76,15 @@ func (j *job) seal(ctx context.Context, run *model.FailoverRun) (Result, error) 
 		return Result{Detail: fmt.Sprintf("%d of %s have no seal, because %s does not offer WriteTxnMarkers", len(run.Unsealed), all, j.Dst.Name())}, ctx.Err()
 	}
 	return Result{Detail: fmt.Sprintf("%s, %s", all, sealer.Way())}, ctx.Err()
+}
+
+func topicsOf(lanes []replicator.Shutting) []string {
+	topics := make([]string, len(lanes))
+	for i, s := range lanes {
+		topics[i] = s.Part.Topic
+	}
+	slices.Sort(topics)
+	return slices.Compact(topics)
 }
 
 func denied(err error) bool { return errors.Is(err, term.ErrDenied) || errors.Is(err, term.ErrOldID) }
@@ -95,12 +109,14 @@ func (j *job) take(ctx context.Context, run *model.FailoverRun) (model.Term, err
 func TakeTerm(ctx context.Context, c *kafka.Cluster, link string, view *offsetsync.View, store *offsetsync.Store, owner string) (model.Term, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, termWithin, errors.New("the cluster returns no producer epoch; check that its transaction coordinators are available"))
 	defer cancel()
-	for {
+	for backoff := (pause.Backoff{First: 10 * time.Millisecond, Max: time.Second, Jitter: 0.5}); ; backoff.Wait(ctx) {
 		var last model.Term
 		if all := view.Terms(); len(all) > 0 {
 			last = all[len(all)-1]
 		}
+		wait := waiting.Begin(ctx, "the transaction coordinator of cluster "+c.Name(), c.TopicsCause("__transaction_state"))
 		t, err := term.Next(ctx, c, link, last, owner, term.Options{Way: replicator.SealWay(view)})
+		wait.End(ctx)
 		if err == nil {
 			err = store.PutTerm(ctx, t)
 		}

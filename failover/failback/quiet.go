@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
 	"lockstep/internal/phrase"
+	"lockstep/internal/waiting"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/quota"
 )
@@ -85,7 +86,9 @@ func (j *job) admit(ctx context.Context) ([]string, error) {
 func (j *job) quiet(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	began, still := time.Now(), time.Now()
 	var last map[kafka.Part]int64
-	for why := "no response yet"; ; {
+	wait := waiting.BeginUnlimited(ctx, fmt.Sprintf("%s without writes on cluster %s", failover.QuietFor(j.o), j.Forth.Src.Name()))
+	defer wait.End(ctx)
+	for why, poll := "", pause.NewPoll(watchEvery); ; {
 		now, open, err := j.oldEnds(ctx)
 		switch {
 		case err != nil:
@@ -103,10 +106,13 @@ func (j *job) quiet(ctx context.Context, run *model.FailoverRun) (failover.Resul
 		if now != nil {
 			last = now
 		}
-		if time.Since(began) > max(quietWithin, 2*failover.QuietFor(j.o)) {
+		wait.Because(why)
+		if late := time.Since(began) > max(quietWithin, 2*failover.QuietFor(j.o)); late && err != nil {
+			return failover.Result{}, fmt.Errorf("%w; resume once cluster %s responds", err, j.Forth.Src.Name())
+		} else if late {
 			return failover.Result{}, fmt.Errorf("cluster %s still receives writes: %s; stop its producers, then resume", j.Forth.Src.Name(), why)
 		}
-		if !pause.For(ctx, watchEvery) {
+		if !poll.Wait(ctx, err) {
 			return failover.Result{}, context.Cause(ctx)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
 	"lockstep/internal/phrase"
+	"lockstep/internal/waiting"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
 	"lockstep/topicsync/acl"
@@ -112,7 +113,7 @@ func (r *restorer) permissions(ctx context.Context, _ *model.FailoverRun) (failo
 
 // led waits until every partition's leader answers: it refuses records before.
 func (r *restorer) led(ctx context.Context) error {
-	for try := 0; ; try++ {
+	return awaitLeaders(ctx, r.Forth.Src, func() error {
 		lanes, err := r.lanes(ctx)
 		var parts []kafka.Part
 		for _, m := range lanes {
@@ -121,10 +122,23 @@ func (r *restorer) led(ctx context.Context) error {
 		for _, o := range r.Forth.Src.ListOffsets(ctx, parts, kafka.AtEnd, false) {
 			err = firstErr(err, o.Err)
 		}
-		if err == nil || try == leaderTries {
+		return err
+	})
+}
+
+// leadersWithin bounds waiting for the leaders of new topics.
+const leadersWithin = 30 * time.Second
+
+// awaitLeaders repeats a request to the leaders of new topics until it succeeds.
+func awaitLeaders(ctx context.Context, c *kafka.Cluster, request func() error) error {
+	wait := waiting.Begin(ctx, "the leaders of new topics on cluster "+c.Name(), nil)
+	defer wait.End(ctx)
+	for began, poll := time.Now(), pause.NewPoll(watchEvery); ; {
+		err := request()
+		if err == nil || time.Since(began) > leadersWithin {
 			return err
 		}
-		if !pause.For(ctx, watchEvery) {
+		if wait.Because(err.Error()); !poll.Wait(ctx, err) {
 			return context.Cause(ctx)
 		}
 	}

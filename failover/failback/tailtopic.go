@@ -12,7 +12,6 @@ import (
 
 	"lockstep/failover"
 	"lockstep/internal/kafka"
-	"lockstep/internal/pause"
 	"lockstep/replicator/batch"
 	"lockstep/topicsync"
 )
@@ -27,9 +26,6 @@ const (
 
 // tailTopic is where what never arrived is exported to, on what took over.
 func (j *job) tailTopic() string { return "lockstep." + j.Forth.Link.Name + ".tail" }
-
-// leaderTries is how often a new topic's leader is asked.
-const leaderTries = 50
 
 // tailWriter writes to the topic for what never arrived, each record once.
 type tailWriter struct {
@@ -74,12 +70,12 @@ func (j *job) makeTailTopic(ctx context.Context) error {
 // exported finds out what an earlier try of this run has written already.
 func (j *job) exported(ctx context.Context, w *tailWriter) error {
 	p := kafka.Part{Topic: w.topic}
-	end := j.Forth.Dst.ListOffsets(ctx, []kafka.Part{p}, kafka.AtEnd, false)[p]
-	for try := 0; end.Err != nil; try++ { // a new topic's leader does not answer at once
-		if try == leaderTries || !pause.For(ctx, watchEvery) {
-			return fmt.Errorf("read topic %s: %w", w.topic, end.Err)
-		}
+	var end kafka.Offset
+	if err := awaitLeaders(ctx, j.Forth.Dst, func() error {
 		end = j.Forth.Dst.ListOffsets(ctx, []kafka.Part{p}, kafka.AtEnd, false)[p]
+		return end.Err
+	}); err != nil {
+		return fmt.Errorf("read topic %s: %w", w.topic, err)
 	}
 	began, err := failover.KeptOf[int64](j.Forth.Journal, w.run, keptExport)
 	if err != nil || len(began) == 0 {

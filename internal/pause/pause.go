@@ -52,3 +52,22 @@ func (b *Backoff) Wait(ctx context.Context) bool { return For(ctx, b.Next()) }
 
 // Reset starts again at First.
 func (b *Backoff) Reset() { b.retries = 0 }
+
+// Poll paces a loop that polls: at a fixed interval, and with a backoff while its requests fail.
+type Poll struct{ backoff Backoff }
+
+// maxPollDelay bounds the backoff of a Poll.
+const maxPollDelay = 2 * time.Second
+
+// NewPoll returns a Poll with the given interval.
+func NewPoll(every time.Duration) *Poll {
+	return &Poll{Backoff{First: every, Max: max(every, maxPollDelay)}}
+}
+
+// Wait is [For] with the delay that follows a poll whose error was err.
+func (p *Poll) Wait(ctx context.Context, err error) bool {
+	if err == nil {
+		p.backoff.Reset()
+	}
+	return p.backoff.Wait(ctx)
+}
