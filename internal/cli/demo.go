@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockstep/internal/cli/command"
 	"lockstep/internal/demo"
 	"lockstep/internal/ui"
 )
@@ -49,6 +50,6 @@ On a terminal it waits for Enter between the steps. It exits with 0 only if ever
 	}
 	c.Flags().BoolVar(&web, "web", false, "serve the web console until Ctrl-C")
 	c.Flags().StringVar(&listen, "listen", "", "loopback address for --web (default 127.0.0.1:7490, or a free port)")
-	c.AddCommand(staging)
-	return c
+	c.AddCommand(command.TrackItself(staging)) // the demo causes outages, and has time limits of its own
+	return command.TrackItself(c)
 }

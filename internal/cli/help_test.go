@@ -78,6 +78,7 @@ const commandsIntro = `# Commands
 
 - The link is the first argument or '--link'. With one link, neither is needed.
 - A command that changes something prints its plan and prompts. It takes '--yes' ('-y'), '--dry-run', '--reason' and '--timeout'.
+- A command that waits says so on standard error within five seconds, and [gives up](#waiting-and-timeouts) after '--timeout'.
 - 'run', 'validate' and 'config show' take configuration keys as flags, such as '--log.level debug'.
 - Tables fit the terminal. In a pipe each row is one line with whole values.
 - Control characters in names are escaped. In CSV with a header, an apostrophe precedes a name that a spreadsheet would run as a formula.
@@ -87,6 +88,28 @@ const commandsIntro = `# Commands
 |---|---|
 `
 
+const commandsWaiting = `
+## Waiting and timeouts
+
+'''console
+$ lockstep failover plan dr --timeout 20s
+waiting 3s for cluster backup: broker 2 at b2.example:9092 does not respond
+'''
+
+A command that gives up names what it waited for, and exits with 4. Time at a prompt does not count.
+
+| Command | '--timeout' limits | Default |
+|---|---|---|
+| Commands that only read, and the plan before a prompt | each wait without progress, so a long 'verify' is not cut off | 1m |
+| Commands that change something | the change | 1m; 10m for 'topics adopt --match' |
+| 'failover' and 'failback': 'run', 'resume', 'abort' | the run, which can be resumed afterwards | 1h |
+| 'run --once', 'run --dry-run' | the time in which no lane advances, and each wait | 10m; none with '--once' and '--adopt' or '--wait' |
+| 'drill run', 'support-bundle', 'ready' | the whole command | see '--help' |
+
+A single request to a broker fails after 15 seconds, and most requests to a service after 30, even with a longer '--timeout'.
+With '--server', a command reports only that it waits for the service; after 20 seconds the service responds with the cause.
+`
+
 // commandsPage has a table for each group of commands. Flags that the introduction names are left out of the rows.
 func commandsPage(root *cobra.Command) string {
 	var b strings.Builder
@@ -94,6 +117,7 @@ func commandsPage(root *cobra.Command) string {
 	root.PersistentFlags().VisitAll(func(f *pflag.Flag) {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.TrimPrefix("-"+f.Shorthand+", --"+f.Name, "-, "), f.Usage)
 	})
+	b.WriteString(strings.ReplaceAll(commandsWaiting, "'", "`"))
 	keys := pflag.NewFlagSet("", pflag.ContinueOnError)
 	config.AddFlags(keys)
 	for _, g := range root.Groups() {

@@ -7,14 +7,17 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockstep/internal/cli/command"
 	"lockstep/internal/ui"
+	"lockstep/internal/waiting"
 )
 
 // readyTimeout bounds the question: a service that does not answer by then is not ready.
 const readyTimeout = 10 * time.Second
 
 func (a *app) readyCommand() *cobra.Command {
-	return &cobra.Command{
+	var timeout time.Duration
+	c := &cobra.Command{
 		Use:   "ready",
 		Short: "Check that the service is ready, for health checks",
 		Long: `Check that the service is ready, as GET /readyz does. Exit codes: 0 ready, 1 not ready, 4 no
@@ -28,7 +31,8 @@ response in time. --server takes the address of api.listen or of metrics.listen.
 			if err != nil {
 				return err
 			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), readyTimeout)
+			waiting.LiftLimit(cmd.Context())
+			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
 			if err := svc.Ready(ctx); err != nil {
 				return fmt.Errorf("not ready: %w", err)
@@ -38,4 +42,6 @@ response in time. --server takes the address of api.listen or of metrics.listen.
 			return a.Print(map[string]any{"schema": 1, "ready": true}, t)
 		},
 	}
+	c.Flags().DurationVar(&timeout, command.TimeoutFlag, readyTimeout, "how long to wait for the response")
+	return c
 }

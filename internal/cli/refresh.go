@@ -82,7 +82,7 @@ func (r *refreshRun) Order(ctx context.Context, link string, o model.Order) ([]m
 	}
 	refresh := &service.Refresh{Link: link, Order: o, Timeout: r.consent.Timeout}
 	// ctx ends with --timeout, which does not bound the copy.
-	err = r.app.serve(r.cmd.Context(), set, service.Mode{Once: true, Refresh: refresh})
+	err = r.app.serve(r.cmd.Context(), set, service.Mode{Once: true, Refresh: refresh}, 0)
 	if refresh.Steps == nil {
 		return nil, err
 	}

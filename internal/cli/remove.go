@@ -21,6 +21,7 @@ import (
 	"lockstep/internal/service/standby"
 	"lockstep/internal/statelog"
 	"lockstep/internal/ui"
+	"lockstep/internal/waiting"
 	"lockstep/offsetsync"
 )
 
@@ -221,13 +222,14 @@ func (r *remover) do(ctx context.Context) ([]model.OrderStep, error) {
 	}
 	r.stop()
 	err := r.deleteTopic(ctx)
-	for err == nil {
+	defer waiting.Begin(ctx, "the deletion of topic "+r.state.Topic(), nil).End(ctx)
+	for backoff := (pause.Backoff{First: 100 * time.Millisecond, Max: time.Second}); err == nil; {
 		exists, eerr := r.exists(ctx)
 		if eerr != nil || !exists {
 			err = eerr
 			break
 		}
-		if !pause.For(ctx, 100*time.Millisecond) {
+		if !backoff.Wait(ctx) {
 			return []model.OrderStep{r.step}, nil // ordered, not seen to be done
 		}
 	}

@@ -31,6 +31,7 @@ func Run(a *command.Env, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop)
+	a.Stderr = ui.Synchronized(a.Stderr) // waits are reported from another goroutine
 	root := newRoot(a)
 	root.SetArgs(args)
 	a.Args = args
@@ -82,6 +83,7 @@ with only one link, neither is needed.`,
 	root.AddCommand(manpage.Command(e.Version))
 	addCobraCommands(root, "Other")
 	for _, c := range allCommands(root) {
+		e.TrackWaits(c)
 		applyConventions(c)
 	}
 	return root
@@ -96,6 +98,7 @@ func (a *app) addGlobalFlags(root *cobra.Command) {
 	f.StringVar(&a.TokenFile, "token-file", "", "`file` with an API token (default: $LOCKSTEP_TOKEN_FILE)")
 	f.StringVar(&a.CAFile, "ca-file", "", "PEM `file` with the CA of the service's certificate")
 	f.StringVarP(&a.Output, "output", "o", "table", "table, json or csv")
+	f.Duration(command.TimeoutFlag, command.DefaultTimeout, "how long to wait for a broker or service without progress")
 	f.IntVar(&width, "width", 0, "columns to fit; 0 is no limit (default: the terminal's width)")
 	root.PersistentPreRun = func(*cobra.Command, []string) {
 		if f.Changed("width") {

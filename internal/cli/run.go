@@ -27,6 +27,7 @@ import (
 func (a *app) runCommand() *cobra.Command {
 	var how service.Mode
 	var dryRun bool
+	var timeout time.Duration
 	c := &cobra.Command{
 		Use:   "run",
 		Short: "Run the service: replicate until stopped",
@@ -63,7 +64,13 @@ other lanes. An invalid file is not applied.`,
 				return ui.Usage(fmt.Errorf("--adopt: %w", takeover.ErrRules))
 			}
 			if dryRun {
-				return a.planAdoption(cmd, set.First)
+				return a.Waiting(cmd, timeout, func() error { return a.planAdoption(cmd, set.First) })
+			}
+			switch given := cmd.Flags().Changed(command.TimeoutFlag); {
+			case given && (!how.Once || timeout <= 0):
+				return ui.Usage(errors.New("--timeout needs --once or --dry-run, and a duration above 0: the service waits for as long as it takes"))
+			case !given && (how.Adopt || how.Wait): // comparing and standing by advance no lane
+				timeout = 0
 			}
 			if how.TakeOver && how.Wait {
 				return ui.Usage(errors.New("--take-over does not wait, --wait does: give one of them"))
@@ -71,7 +78,7 @@ other lanes. An invalid file is not applied.`,
 			if how.Once && len(set.First.Members.Peers) > 0 {
 				return ui.Usage(errors.New("--once is for one node alone: leave cluster.peers out"))
 			}
-			return a.serve(cmd.Context(), set, how)
+			return a.serve(cmd.Context(), set, how, timeout)
 		},
 	}
 	c.Flags().BoolVar(&how.Once, "once", false, "copy up to the source's current end offsets, then exit")
@@ -79,11 +86,13 @@ other lanes. An invalid file is not applied.`,
 	c.Flags().BoolVar(&how.Wait, "wait", false, "stand by while another instance owns a link")
 	c.Flags().BoolVar(&how.Adopt, "adopt", false, "resume after the records that another program has copied")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "with --adopt: show where each partition would resume, and write nothing")
+	c.Flags().DurationVar(&timeout, command.TimeoutFlag, onceTimeout, "with --once or --dry-run: how long to wait without progress")
 	config.AddFlags(c.Flags())
-	return c
+	return command.TrackItself(c)
 }
 
-func (a *app) serve(ctx context.Context, set *service.Settings, how service.Mode) error {
+// serve runs the service. With how.Once it gives up after timeout without progress, unless that is 0.
+func (a *app) serve(ctx context.Context, set *service.Settings, how service.Mode, timeout time.Duration) error {
 	asked := make(chan os.Signal, 1)
 	if !how.Once {
 		signal.Notify(asked, syscall.SIGHUP) // before anything takes time: without it the signal would end the process
@@ -99,7 +108,7 @@ func (a *app) serve(ctx context.Context, set *service.Settings, how service.Mode
 	defer cancel()
 	started := time.Now()
 	stop := show.Start(ctx, func() ui.Work { return ui.LaneWork(n.Lanes()) })
-	err = n.Run(ctx, hard, asked, how)
+	err = runLoggingWaits(ctx, log, how.Once, timeout, n.Lanes, func(ctx context.Context) error { return n.Run(ctx, hard, asked, how) })
 	stop()
 	lanes, took := n.Lanes(), time.Since(started)
 	err = errors.Join(err, n.Close())

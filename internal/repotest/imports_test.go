@@ -94,7 +94,7 @@ var rules = []rule{
 	},
 	{
 		name: "terminal output knows no brokers and no service", of: []string{"internal/ui"},
-		deny: []string{self, "github.com/twmb"}, allow: []string{self + "/api", self + "/config", self + "/internal/model", self + "/internal/phrase", self + "/internal/when"},
+		deny: []string{self, "github.com/twmb"}, allow: []string{self + "/api", self + "/config", self + "/internal/model", self + "/internal/phrase", self + "/internal/waiting", self + "/internal/when"},
 	},
 	{
 		name: "groups of commands share only command and move",

@@ -14,6 +14,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/model"
+	"lockstep/internal/waiting"
 )
 
 // Change is something that a command is about to change. plan looks and changes nothing; do does it and returns the same
@@ -91,6 +92,7 @@ func (tty *Terminal) Proceed(ctx context.Context, c *Consent, recheck, do func(c
 			return err
 		}
 	}
+	waiting.LiftLimit(ctx)
 	ctx, cancel := context.WithTimeoutCause(ctx, c.Timeout, fmt.Errorf("--timeout %s is over: %w", c.Timeout, context.DeadlineExceeded))
 	defer cancel()
 	if !c.Yes && recheck != nil {
@@ -155,6 +157,7 @@ func (ch Change) answer(steps []model.OrderStep) any {
 
 // confirm prompts, and returns nil only for a yes. Whatever else happens, nothing has been done.
 func (tty *Terminal) confirm(ctx context.Context) error {
+	defer waiting.Mute(ctx)()
 	fmt.Fprintf(tty.Stderr, "Go ahead? [y/N] ")
 	answer := make(chan string, 1)
 	go func() { // stays behind when ctx ends first: a read of a terminal cannot be ended, the process ends instead

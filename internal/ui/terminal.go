@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"io"
 	"os"
+	"sync"
 
 	"golang.org/x/term"
 )
@@ -39,6 +40,28 @@ func WithWidth(w io.Writer, columns int) io.Writer { return fixedWidth{w, column
 type fixedWidth struct {
 	io.Writer
 	columns int
+}
+
+// Synchronized returns w for use by several goroutines.
+func Synchronized(w io.Writer) io.Writer {
+	switch w := w.(type) {
+	case *os.File:
+		return w
+	case fixedWidth:
+		return fixedWidth{Synchronized(w.Writer), w.columns}
+	}
+	return &lockedWriter{w: w}
+}
+
+type lockedWriter struct {
+	mu sync.Mutex // guards w
+	w  io.Writer
+}
+
+func (l *lockedWriter) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.w.Write(p)
 }
 
 // Terminal is where a command prints and prompts.

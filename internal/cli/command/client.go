@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/apitls"
 	"lockstep/internal/input"
 	"lockstep/internal/ui"
+	"lockstep/internal/waiting"
 )
 
 // tokenFileVariable stands in for --token-file, so that the commands that Lockstep prints as remedies work as they are.
@@ -37,6 +38,7 @@ func (e *Env) client(ctx context.Context, server string, trust apitls.Trust) (*a
 	if err != nil {
 		return nil, ui.Usage(fmt.Errorf("--ca-file: %w", err))
 	}
+	hc.Transport = trackedTransport{hc.Transport}
 	svc, err := api.NewClient(server, hc)
 	if err != nil {
 		return nil, ui.Usage(fmt.Errorf("--server: %w", err))
@@ -49,7 +51,9 @@ func (e *Env) client(ctx context.Context, server string, trust apitls.Trust) (*a
 		return svc, nil
 	}
 	if e.token == "" {
+		wait := waiting.BeginUnlimited(ctx, "the file of "+from)
 		e.token, err = input.Await(ctx, func() (string, error) { return readToken(file) })
+		wait.End(ctx)
 	}
 	if err == nil {
 		svc, err = svc.WithToken(e.token)

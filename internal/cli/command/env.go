@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/input"
 	"lockstep/internal/phrase"
 	"lockstep/internal/ui"
+	"lockstep/internal/waiting"
 )
 
 // CompleteWithin bounds a completion's questions: somebody waits at the keyboard.
@@ -60,6 +61,7 @@ func (e *Env) load(cmd *cobra.Command, client bool) (*config.Config, error) {
 		return nil, err
 	}
 	source.Client = client
+	defer waiting.BeginUnlimited(cmd.Context(), "the configuration to be read").End(cmd.Context())
 	e.loaded, err = input.Await(cmd.Context(), func() (*config.Config, error) { return config.Load(source) })
 	e.loadedFor = cmd
 	return e.loaded, err

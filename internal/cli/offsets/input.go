@@ -9,6 +9,7 @@ import (
 	"lockstep/checkpoint/reset"
 	"lockstep/internal/input"
 	"lockstep/internal/ui"
+	"lockstep/internal/waiting"
 )
 
 // stdinName is the file name that stands for standard input.
@@ -24,6 +25,7 @@ func fileLabel(name string) string {
 
 // readOffsets reads and parses a file of offsets, and prints a warning for each line that was skipped in doubt.
 func (a *app) readOffsets(ctx context.Context, name string, parse func([]byte) (reset.File, error)) (reset.File, error) {
+	defer waiting.BeginUnlimited(ctx, "the end of "+fileLabel(name)).End(ctx)
 	file, err := input.Await(ctx, func() (reset.File, error) {
 		var data []byte
 		var err error

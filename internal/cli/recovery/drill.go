@@ -16,6 +16,7 @@ import (
 	"lockstep/internal/phrase"
 	"lockstep/internal/service/standby"
 	"lockstep/internal/ui"
+	"lockstep/internal/waiting"
 )
 
 // DrillCommand returns lockstep drill.
@@ -57,6 +58,7 @@ Exit codes: 0 all checks passed; 1 a check failed; 5 a check has warnings or cou
 			if err != nil {
 				return err
 			}
+			waiting.LiftLimit(cmd.Context())
 			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
 			return a.drillRun(ctx, cfg, command.Link(cmd), o)

@@ -189,6 +189,9 @@ func (a *app) execute(ctx context.Context, d api.FailoverKeeper, link string, re
 	run, err := d.Failover(ctx, link, req)
 	stop()
 	if _, answered := errors.AsType[*api.Error](err); answered || run.ID == "" && err != nil {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			return ui.WithExitCode(ui.ExitTimeout, err)
+		}
 		return err
 	}
 	if shown := a.showFailoverRun(run); shown != nil {

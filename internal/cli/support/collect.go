@@ -23,6 +23,7 @@ import (
 	"lockstep/internal/service/apiview"
 	"lockstep/internal/service/standby"
 	"lockstep/internal/ui"
+	"lockstep/internal/waiting"
 )
 
 const (
@@ -44,6 +45,7 @@ type linkReader interface {
 // collect fills the bundle. Queries run side by side, so that one that hangs costs only its own file. An interrupt ends them
 // like the time limit does.
 func collect(cmd *cobra.Command, e *command.Env, o options, b *bundle) {
+	waiting.LiftLimit(cmd.Context())
 	ctx, cancel := context.WithTimeout(cmd.Context(), o.timeout)
 	defer cancel()
 	cfg := collectConfig(cmd, e, b)

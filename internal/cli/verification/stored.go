@@ -23,7 +23,7 @@ import (
 
 // checkAcknowledge rejects the flags of a comparison with --acknowledge, and those of an acknowledgement without it.
 func (f flags) checkAcknowledge(changed func(name string) bool) error {
-	wrong, why := []string{"yes", "dry-run", "reason", "timeout"}, "needs --acknowledge"
+	wrong, why := []string{"yes", "dry-run", "reason"}, "needs --acknowledge"
 	if f.acknowledge {
 		wrong, why = []string{"since", "sample", "max-bytes", "max-rate"}, "cannot be used with --acknowledge, which compares nothing"
 	}

@@ -86,6 +86,7 @@ range to compare.`,
 	f.StringVar(&given.maxRate, "max-rate", "", "read no faster than this from both clusters together: 20MiB/s")
 	f.BoolVar(&given.acknowledge, "acknowledge", false, "accept the stored differences; needs --reason")
 	given.consent.AddFlags(cmd)
+	cmd.Flag(command.TimeoutFlag).Usage = "how long to wait without progress; with --acknowledge, until it is done"
 	return a.OneLink(cmd)
 }
 

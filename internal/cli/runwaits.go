@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"lockstep/internal/cli/command"
+	"lockstep/internal/model"
+	"lockstep/internal/pause"
+	"lockstep/internal/service/standby"
+	"lockstep/internal/waiting"
+)
+
+// onceTimeout is the default of run's --timeout. A copy has to outlast the restart of a broker.
+const onceTimeout = 10 * time.Minute
+
+// runLoggingWaits calls run with a context whose waits are logged. With once, it ends after timeout without progress, unless
+// that is 0. A service logs only its first waits: once those have timed out, its own log and status say what it waits for.
+func runLoggingWaits(ctx context.Context, log *slog.Logger, once bool, timeout time.Duration, lanes func() []model.LaneStatus, run func(context.Context) error) error {
+	o := waiting.Options{Report: func(what string, waited time.Duration) {
+		log.Info("waiting", "for", what, "waited", waited.Round(time.Second).String())
+	}}
+	if once {
+		o.Limit = timeout
+	}
+	defer waiting.Mute(ctx)() // the tracker of links refresh
+	ctx, stop := waiting.Track(ctx, o)
+	defer stop()
+	if !once {
+		defer time.AfterFunc(standby.RequestTimeout, stop).Stop()
+		return run(ctx)
+	}
+	defer trackCopy(ctx, lanes)()
+	return command.ExplainTimeout(ctx, run(ctx))
+}
+
+// trackCopy counts it as a wait while there are lanes and none of them advances.
+func trackCopy(ctx context.Context, lanes func() []model.LaneStatus) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		wait := waiting.Begin(ctx, "the copy to advance", func(context.Context) string { return slowestLane(lanes()) })
+		defer wait.End(ctx)
+		for last := int64(-1); pause.For(ctx, time.Second); {
+			all, sum := lanes(), int64(0)
+			for _, l := range all {
+				sum += l.Cursor.Src
+			}
+			if sum != last || len(all) == 0 {
+				wait.Progress()
+			}
+			last = sum
+		}
+	})
+	return func() {
+		cancel()
+		wg.Wait()
+	}
+}
+
+// slowestLane describes a lane that holds the copy up; "" if none has a reason.
+func slowestLane(lanes []model.LaneStatus) string {
+	for _, l := range lanes {
+		if l.State != model.StateStopped && l.Detail != "" {
+			return fmt.Sprintf("lane %s is %s: %s", l.Lane, l.State, l.Detail)
+		}
+	}
+	return ""
+}
