@@ -7,7 +7,6 @@ import (
 	"iter"
 	"log/slog"
 	"slices"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -17,7 +16,6 @@ import (
 	"lockstep/replicator"
 	"lockstep/replicator/batch"
 	"lockstep/replicator/term"
-	"lockstep/topicsync"
 )
 
 // appending is a try to append records of one cluster to topics of the other. It is kept before anything is sent: the batches of
@@ -27,6 +25,9 @@ type appending struct {
 	// Ends are where partitions ended before it that no earlier try had appended to.
 	Ends []partEnd `json:"ends,omitempty"`
 }
+
+// endsPerTry keeps an appending within a record of the journal. A try with more partitions is stored as several.
+const endsPerTry = 1000
 
 type partEnd struct {
 	T   string `json:"t"`
@@ -69,7 +70,7 @@ func (a *appender) shut(ctx context.Context, all []moved) error {
 		return err
 	}
 	sealer := term.NewSealer(a.to, a.run, term.Options{Logger: a.log})
-	for _, t := range tries {
+	for _, t := range slices.CompactFunc(tries, func(a, b appending) bool { return a.Producer == b.Producer }) {
 		targets := make([]term.Target, len(all))
 		for i, m := range all {
 			targets[i] = term.Target{Part: m.to, Ends: model.Term{N: 1, PID: t.Producer}}
@@ -100,12 +101,12 @@ func (a *appender) all(ctx context.Context, all []moved) (n int, err error) {
 			topics = append(topics, m.to.Topic)
 		}
 	}
-	limits, errs := topicsync.ReadLimits(ctx, a.to, topics)
-	most := func(topic string) int32 { return limits[topic].Batch().MaxBytes }
+	limits, err := batchLimits(ctx, a.to, topics)
+	if err != nil {
+		return 0, err
+	}
+	most := func(topic string) int { return limits[topic] }
 	for len(topics) > 0 { // topics that take batches of the same size go together
-		if err := errs[topics[0]]; err != nil {
-			return n, fmt.Errorf("read the configs of topic %s of cluster %s: %w", topics[0], a.to.Name(), err)
-		}
 		size := most(topics[0])
 		now, err := a.some(ctx, all, func(m moved) bool { return most(m.to.Topic) == size }, size)
 		if n += now; err != nil {
@@ -117,17 +118,16 @@ func (a *appender) all(ctx context.Context, all []moved) (n int, err error) {
 }
 
 // some appends to topics that take batches of the same size.
-func (a *appender) some(ctx context.Context, all []moved, mine func(moved) bool, size int32) (n int, err error) {
-	cl, err := a.producer(size)
+func (a *appender) some(ctx context.Context, all []moved, mine func(moved) bool, size int) (n int, err error) {
+	cl, err := newProducer(a.to, size)
 	if err != nil {
 		return 0, err
 	}
 	defer cl.Close()
-	tries, err := a.begin(ctx, all, cl)
+	tries, err := a.begin(ctx, all, cl.Client)
 	if err != nil {
 		return 0, err
 	}
-	var sent outcome
 	for _, m := range all {
 		if !mine(m) {
 			continue
@@ -137,7 +137,7 @@ func (a *appender) some(ctx context.Context, all []moved, mine func(moved) bool,
 			return n, err
 		}
 		for r, err := range a.progress.counting(a.records(ctx, m), m.first, m.end) {
-			if err = firstErr(err, sent.failed()); err != nil {
+			if err != nil {
 				return n, err
 			}
 			if n++; there.n > 0 {
@@ -146,21 +146,12 @@ func (a *appender) some(ctx context.Context, all []moved, mine func(moved) bool,
 			}
 			rec := recordOf(r)
 			rec.Topic, rec.Partition = m.to.Topic, m.to.Partition
-			cl.Produce(ctx, rec, func(_ *kgo.Record, err error) { sent.note(err) })
+			if err := cl.put(ctx, rec); err != nil {
+				return n, err
+			}
 		}
 	}
-	return n, firstErr(cl.Flush(ctx), sent.failed())
-}
-
-// producer is the client of one try, for topics that take batches of a size; 0 is the client's own.
-func (a *appender) producer(size int32) (*kgo.Client, error) {
-	// One request at a time: a partition that does not know the producer yet takes any first sequence, so that of several on
-	// their way a later one could stand in a refused one's place.
-	opts := []kgo.Opt{kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MaxProduceRequestsInflightPerBroker(1), kgo.StopProducerOnDataLossDetected()}
-	if size > 0 {
-		opts = append(opts, kgo.ProducerBatchMaxBytes(min(size, tailBytes)))
-	}
-	return a.to.NewClient("tail", opts...)
+	return n, cl.flush(ctx)
 }
 
 // begin keeps the producer id of a new try, and where partitions end now that none has appended to yet.
@@ -184,6 +175,9 @@ func (a *appender) begin(ctx context.Context, all []moved, cl *kgo.Client) ([]ap
 		for p, o := range a.to.ListOffsets(ctx, fresh, kafka.AtEnd, false) {
 			if o.Err != nil {
 				return nil, o.Err
+			}
+			if len(next.Ends) == endsPerTry {
+				tries, next = append(tries, next), appending{Producer: pid}
 			}
 			next.Ends = append(next.Ends, partEnd{p.Topic, p.Partition, o.Offset})
 		}
@@ -257,22 +251,4 @@ func (a *appender) joined(ctx context.Context, m moved, there standing) (out []m
 		return nil, fmt.Errorf("%s has lost records since they were copied, so the offsets of the others cannot be mapped", m.from)
 	}
 	return out, ctx.Err()
-}
-
-// outcome keeps the first error of records that were sent.
-type outcome struct {
-	mu  sync.Mutex // guards err
-	err error
-}
-
-func (o *outcome) note(err error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.err = firstErr(o.err, err)
-}
-
-func (o *outcome) failed() error {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.err
 }

@@ -43,12 +43,12 @@ func TestAppender_FrozenTryIsShutOut(t *testing.T) {
 		a := &appender{from: c, to: c, codecs: codecs, committed: true, journal: journal, run: "run", hold: hold, log: slog.New(slog.DiscardHandler)}
 		tail := []moved{{from: kafka.Part{Topic: from}, to: kafka.Part{Topic: to}, end: records}}
 
-		frozen, err := a.producer(0)
+		frozen, err := newProducer(c, defaultMessageBytes)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer frozen.Close()
-		if _, err := a.begin(ctx, tail, frozen); err != nil {
+		if _, err := a.begin(ctx, tail, frozen.Client); err != nil {
 			t.Fatal(err)
 		}
 		var rs []*kgo.Record

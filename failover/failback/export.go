@@ -33,6 +33,11 @@ func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	if j.tail() == 0 {
 		return failover.Result{Detail: "all records were copied", Skipped: true}, nil
 	}
+	if j.o.Tail == TailForward && run.Step(StepTail).State == model.RunWaiting { // the tail may have grown since the plan
+		if err := j.canForward(ctx); err != nil {
+			return failover.Result{}, fmt.Errorf("%w; or abort the run", err)
+		}
+	}
 	name := j.file(run.ID)
 	if j.o.Tail == TailRebuild && run.Step(StepTail).State != model.RunWaiting {
 		name += time.Now().UTC().Format(".20060102T150405") // what was deleted since is in the first one alone
@@ -46,7 +51,7 @@ func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	if err != nil {
 		return failover.Result{}, err
 	}
-	defer topic.close()
+	defer topic.Close()
 	out := bufio.NewWriter(file)
 	progress(j.Progress).expect(int64(j.tail()))
 	total, of := 0, make(map[string]int64)
@@ -67,7 +72,11 @@ func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	if err := os.Rename(name+".part", name); err != nil {
 		return failover.Result{}, err
 	}
-	return failover.Result{Detail: fmt.Sprintf("%s, in %s and in topic %s", phrase.Count(total, "record"), name, j.tailTopic())}, nil
+	detail := fmt.Sprintf("%s, in %s and in topic %s", phrase.Count(total, "record"), name, j.tailTopic())
+	if topic.omitted > 0 {
+		detail += fmt.Sprintf("; the topic omits the content of %s larger than its limit of %d bytes: keep the file", phrase.Count(topic.omitted, "record"), topic.limit)
+	}
+	return failover.Result{Detail: detail}, nil
 }
 
 func (j *job) exportLane(ctx context.Context, l *lane, out *bufio.Writer, topic *tailWriter) (n int, err error) {
@@ -80,7 +89,7 @@ func (j *job) exportLane(ctx context.Context, l *lane, out *bufio.Writer, topic 
 			err = enc.Encode(lineOf(l, r))
 		}
 		if err == nil {
-			err = topic.put(ctx, l, r)
+			err = topic.export(ctx, l, r)
 		}
 		if err != nil {
 			return n, err

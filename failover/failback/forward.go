@@ -2,6 +2,7 @@ package failback
 
 import (
 	"context"
+	"fmt"
 
 	"lockstep/failover"
 	"lockstep/internal/model"
@@ -28,3 +29,33 @@ func (j *job) forward(ctx context.Context, run *model.FailoverRun) (failover.Res
 	n, err := j.forwarding(run).all(ctx, tails)
 	return failover.Result{Detail: phrase.Count(n, "record") + " appended"}, err
 }
+
+// canForward reads the tail, and returns an error for the first record that is too large for the topic it would be appended to.
+func (j *job) canForward(ctx context.Context) error {
+	lanes, topics := j.forwarded()
+	if len(lanes) == 0 {
+		return nil
+	}
+	limits, err := batchLimits(ctx, j.Forth.Dst, topics)
+	if err != nil {
+		return err
+	}
+	for _, l := range lanes {
+		for r, err := range j.tailOf(ctx, l) {
+			if err != nil {
+				return fmt.Errorf("read the uncopied records of %s: %w", l.old, err)
+			}
+			if rec, limit := recordOf(r), limits[l.now.Topic]; !fits(rec, limit) {
+				return &tooLargeError{fmt.Sprintf("--tail forward cannot append offset %d of %s: it needs about %d bytes, and topic %s on cluster %s accepts %d; "+
+					"raise max.message.bytes, segment.bytes or socket.request.max.bytes there, or use --tail keep",
+					r.Offset, l.old, batchHeaderBytes+sizeBound(rec), l.now.Topic, j.Forth.Dst.Name(), limit)}
+			}
+		}
+	}
+	return nil
+}
+
+// tooLargeError says that a record of the tail cannot be forwarded.
+type tooLargeError struct{ text string }
+
+func (e *tooLargeError) Error() string { return e.text }

@@ -128,9 +128,10 @@ func (j *job) oldTopics() (names []string) {
 
 // plan says what a run would do now, and whether that is safe.
 func (j *job) plan(ctx context.Context) model.FailoverPlan {
-	because := j.judge(ctx)
+	unfit, notes := j.checkTailTopic(ctx)
+	because := append(j.judge(ctx), unfit...)
 	plan := model.FailoverPlan{Link: j.Forth.Link.Name, Kind: model.KindFailback, Options: j.o, At: j.p.at.UTC(), Safe: "yes", Because: because,
-		Notes: j.notes(), Steps: failover.Steps(j.actions()), RPO: j.risks()}
+		Notes: append(j.notes(), notes...), Steps: failover.Steps(j.actions()), RPO: j.risks()}
 	if len(because) > 0 {
 		plan.Safe = "no"
 	}

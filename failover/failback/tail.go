@@ -2,6 +2,7 @@ package failback
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"lockstep/failover"
@@ -69,6 +70,10 @@ func (j *job) objections(ctx context.Context) (out []string) {
 	if len(compacted) > 0 {
 		out = append(out, fmt.Sprintf("--tail forward would put old values over newer ones in %s (%s): they are compacted; with --tail keep, write by hand what is needed of the export",
 			phrase.Count(len(compacted), "topic"), phrase.List(compacted)))
+	}
+	// A tail that cannot be read yet, as behind an open transaction, is checked by the export, before anything changes.
+	if tooLarge, ok := errors.AsType[*tooLargeError](j.canForward(ctx)); ok {
+		out = append(out, tooLarge.Error())
 	}
 	return out
 }

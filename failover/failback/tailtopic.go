@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,6 +23,8 @@ const (
 	headerTopic     = "lockstep.topic"
 	headerPartition = "lockstep.partition"
 	headerOffset    = "lockstep.offset"
+	// headerOmitted marks a record that is too large for the topic, and is only in the file. The value is the reason.
+	headerOmitted = "lockstep.omitted"
 )
 
 // tailTopic is where what never arrived is exported to, on what took over.
@@ -29,42 +32,86 @@ func (j *job) tailTopic() string { return "lockstep." + j.Forth.Link.Name + ".ta
 
 // tailWriter writes to the topic for what never arrived, each record once.
 type tailWriter struct {
+	*producer
 	run, topic string
-	cl         *kgo.Client
 	done       map[string]int64 // by topic/partition: the last offset that stands there
-	sent       outcome
+	omitted    int              // records that are only in the file
 }
 
-// tailBytes bounds a record of the topic.
-const tailBytes = 32 << 20
+const (
+	keyMaxMessage = "max.message.bytes"
+	// tailBytes is the least max.message.bytes that is requested for the topic, tailHeadroom what it gets more than the topics
+	// whose records it takes: they get further headers.
+	tailBytes    = 33 << 20
+	tailHeadroom = 1 << 20
+)
 
 func (j *job) newTailWriter(ctx context.Context, run string) (*tailWriter, error) {
 	w := &tailWriter{run: run, topic: j.tailTopic(), done: make(map[string]int64)}
-	if err := j.makeTailTopic(ctx); err != nil {
+	size := j.tailTopicBytes(ctx)
+	created, err := j.Forth.Dst.CreateFitted(ctx, false, j.tailTopicSpec(size))
+	if errors.Is(err, kerr.TopicAlreadyExists) {
+		j.growTailTopic(ctx, size)
+	} else if err != nil {
 		return nil, fmt.Errorf("create topic %s on cluster %s: %w", w.topic, j.Forth.Dst.Name(), err)
 	}
 	if err := j.exported(ctx, w); err != nil {
 		return nil, err
 	}
-	batchBytes := int32(tailBytes)
-	limits, _ := topicsync.ReadLimits(ctx, j.Forth.Dst, []string{w.topic}) // a policy may have allowed less than was requested
-	if limit := limits[w.topic].MaxMessageBytes; limit > 0 {
-		batchBytes = min(batchBytes, limit)
+	limit := defaultMessageBytes
+	if limits, readErr := batchLimits(ctx, j.Forth.Dst, []string{w.topic}); readErr == nil {
+		limit = limits[w.topic]
+	} else if n, _ := strconv.Atoi(created.Configs[keyMaxMessage]); n > 0 && err == nil { // the user may not describe its configs
+		limit = min(n, defaultRequestBytes-requestOverhead)
 	}
-	var err error
-	w.cl, err = j.Forth.Dst.NewClient("tail", kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytes(batchBytes))
+	w.producer, err = newProducer(j.Forth.Dst, limit)
 	return w, err
 }
 
-func (j *job) makeTailTopic(ctx context.Context) error {
-	const size = tailBytes + 1<<20
-	_, err := j.Forth.Dst.CreateFitted(ctx, false, kafka.TopicSpec{Fallbacks: map[string][]string{"max.message.bytes": kafka.SizeCapsBelow(size)},
-		NewTopic: kafka.NewTopic{Name: j.tailTopic(), Partitions: 1, Replication: -1, Configs: map[string]string{
-			"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1", "max.message.bytes": strconv.Itoa(size)}}})
-	if errors.Is(err, kerr.TopicAlreadyExists) {
-		return nil
+// tailTopicBytes returns the max.message.bytes with which the topic takes the records of the old source.
+func (j *job) tailTopicBytes(ctx context.Context) int {
+	size := tailBytes
+	limits, _ := topicsync.ReadLimits(ctx, j.Forth.Src, j.tailTopics()) // what is too large after all is omitted
+	for _, l := range limits {
+		size = max(size, min(int(l.MaxMessageBytes)+tailHeadroom, clientBytes))
 	}
-	return err
+	return size
+}
+
+func (j *job) tailTopicSpec(size int) kafka.TopicSpec {
+	return kafka.TopicSpec{Fallbacks: map[string][]string{keyMaxMessage: kafka.SizeCapsBelow(size)},
+		NewTopic: kafka.NewTopic{Name: j.tailTopic(), Partitions: 1, Replication: -1, Configs: map[string]string{
+			"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1", keyMaxMessage: strconv.Itoa(size)}}}
+}
+
+// growTailTopic raises the limit of a topic that an earlier run has created, if it may. Otherwise large records are omitted.
+func (j *job) growTailTopic(ctx context.Context, size int) {
+	limits, _ := topicsync.ReadLimits(ctx, j.Forth.Dst, []string{j.tailTopic()})
+	if had := int(limits[j.tailTopic()].MaxMessageBytes); had > 0 && had < size {
+		_ = alterTopics(ctx, j.Forth.Dst, setting(map[string]string{keyMaxMessage: strconv.Itoa(size)}), j.tailTopic())
+	}
+}
+
+// checkTailTopic returns why the topic cannot be created, or else a note if it will keep less than the file.
+func (j *job) checkTailTopic(ctx context.Context) (because, notes []string) {
+	if j.tail() == 0 {
+		return nil, nil
+	}
+	f, err := j.Forth.Dst.CreateFitted(ctx, true, j.tailTopicSpec(j.tailTopicBytes(ctx)))
+	if errors.Is(err, kerr.TopicAuthorizationFailed) { // creating is rejected also for a topic that exists
+		if meta, _ := j.Forth.Dst.Metadata(ctx, j.tailTopic()); len(meta.Topics[j.tailTopic()].Parts) > 0 {
+			return nil, nil
+		}
+	}
+	if kafka.Rejects(err) || errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return []string{fmt.Sprintf("topic %s cannot be created on cluster %s for the export: %v", j.tailTopic(), j.Forth.Dst.Name(), err)}, nil
+	}
+	for _, r := range f.Rejected {
+		if r.Key == keyMaxMessage || strings.HasPrefix(r.Key, "retention.") {
+			notes = append(notes, fmt.Sprintf("cluster %s rejects %s for topic %s, so large or old records may be only in the exported file", j.Forth.Dst.Name(), r, j.tailTopic()))
+		}
+	}
+	return nil, notes
 }
 
 // exported finds out what an earlier try of this run has written already.
@@ -96,17 +143,21 @@ func (j *job) exported(ctx context.Context, w *tailWriter) error {
 	return nil
 }
 
-func (w *tailWriter) put(ctx context.Context, l *lane, r batch.Record) error {
+// export writes a record with the headers that say where it stood. Of one that does not fit it writes only those.
+func (w *tailWriter) export(ctx context.Context, l *lane, r batch.Record) error {
+	var origin []kgo.RecordHeader
+	for _, h := range [][2]string{{headerRun, w.run}, {headerTopic, l.Topic}, {headerPartition, strconv.Itoa(int(l.Partition))}, {headerOffset, strconv.FormatInt(r.Offset, 10)}} {
+		origin = append(origin, kgo.RecordHeader{Key: h[0], Value: []byte(h[1])})
+	}
+	rec := recordOf(r)
+	if rec.Topic, rec.Headers = w.topic, append(rec.Headers, origin...); !fits(rec, w.limit) {
+		rec.Key, rec.Value, rec.Headers = nil, nil, append(origin, kgo.RecordHeader{Key: headerOmitted, Value: []byte("too_large")})
+		w.omitted++
+	}
 	if last, ok := w.done[fmt.Sprintf("%s/%d", l.Topic, l.Partition)]; ok && r.Offset <= last {
 		return nil
 	}
-	rec := recordOf(r)
-	rec.Topic = w.topic
-	for _, h := range [][2]string{{headerRun, w.run}, {headerTopic, l.Topic}, {headerPartition, strconv.Itoa(int(l.Partition))}, {headerOffset, strconv.FormatInt(r.Offset, 10)}} {
-		rec.Headers = append(rec.Headers, kgo.RecordHeader{Key: h[0], Value: []byte(h[1])})
-	}
-	w.cl.Produce(ctx, rec, func(_ *kgo.Record, err error) { w.sent.note(err) })
-	return w.failed()
+	return w.put(ctx, rec)
 }
 
 // recordOf is a record as a client sends it.
@@ -120,14 +171,3 @@ func recordOf(r batch.Record) *kgo.Record {
 	}
 	return out
 }
-
-func (w *tailWriter) failed() error {
-	if err := w.sent.failed(); err != nil {
-		return fmt.Errorf("write to topic %s: %w", w.topic, err)
-	}
-	return nil
-}
-
-func (w *tailWriter) flush(ctx context.Context) error { return firstErr(w.cl.Flush(ctx), w.failed()) }
-
-func (w *tailWriter) close() { w.cl.Close() }

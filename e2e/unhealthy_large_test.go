@@ -1,0 +1,69 @@
+package e2e
+
+import (
+	"bytes"
+	"crypto/rand"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/internal/kafkatest"
+)
+
+// The tail has a record of 34 MB in a topic that allows 50 MB, and one of 3 MB that fits into a topic of 1 MB only compressed.
+func TestUnhealthy_FailbackOfTheLargestRecords(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	both := kafkatest.StartAll(t, kafkatest.Options{}, kafkatest.Options{})
+	huge := make([]byte, 34<<20)
+	_, _ = rand.Read(huge)
+	for _, mode := range []string{"keep", "forward", "rebuild"} { // one after the other: the brokers' heaps are small
+		t.Run(mode, func(t *testing.T) { failsBackLarge(t, both[0], both[1], mode, huge) })
+	}
+}
+
+func failsBackLarge(t *testing.T, src, dst *kafkatest.Cluster, mode string, huge []byte) {
+	r, c := newRound(t, src, dst, 1)
+	large := kafkatest.Topic(t, src, kafkatest.TopicOptions{Configs: map[string]string{"max.message.bytes": "52428800"}})
+	for i := range c.links {
+		c.links[i].include = []string{exactly(r.topic), exactly(large)}
+	}
+	r.s = newService(t, c)
+	tails := map[string][]byte{large: huge, r.topic: bytes.Repeat([]byte("compressible "), 3<<20/13)}
+	for topic := range tails {
+		kafkatest.Produce(t, src, topic, 0, kafkatest.Records(1, 1))
+	}
+	r.s.once(0)
+	for topic, value := range tails {
+		cl := ownClient(t, src, kgo.ProducerBatchMaxBytes(50<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+		put(t, cl, topic, 0, []*kgo.Record{{Value: value}})
+	}
+	r.turns("failover", "run", r.s.link(), "--force")
+
+	if mode == "forward" {
+		setTopic(t, dst, large, map[string]string{"max.message.bytes": "1000000"})
+		kafkatest.AwaitApplied(t, dst)
+		r.s.command("failback", "plan", r.s.link(), "--tail", mode).says(t, "safe: no", "cannot append offset 1 of "+large+"/0")
+		setTopic(t, dst, large, map[string]string{"max.message.bytes": "52428800"})
+		kafkatest.AwaitApplied(t, dst)
+	}
+	file := filepath.Join(t.TempDir(), "tail.jsonl")
+	r.turns("failback", "run", r.s.link(), "--tail", mode, "--quiet", "0.5", "--export", file)
+
+	if text, err := os.ReadFile(file); err != nil || bytes.Count(text, []byte("\n")) != 2 || len(text) < len(huge) {
+		t.Errorf("the file has %d bytes: %v", len(text), err)
+	}
+	exported := kafkatest.Read(t, dst, "lockstep."+r.s.link()+".tail", 0, true)
+	for topic, value := range tails {
+		isTail := func(r *kgo.Record) bool { return bytes.Equal(r.Value, value) }
+		if !slices.ContainsFunc(exported, isTail) {
+			t.Errorf("the tail topic lacks the record of %d bytes", len(value))
+		}
+		if got := slices.ContainsFunc(kafkatest.Read(t, dst, topic, 0, true), isTail); got != (mode == "forward") {
+			t.Errorf("the record of %d bytes is on the new source: %v", len(value), got)
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package failback
+
+import (
+	"bytes"
+	"crypto/rand"
+	"strconv"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/config"
+	"lockstep/internal/kafka"
+	"lockstep/internal/kafkatest"
+	"lockstep/internal/model"
+	"lockstep/replicator/batch"
+)
+
+func noise(n int) []byte {
+	b := make([]byte, n)
+	_, _ = rand.Read(b)
+	return b
+}
+
+func TestFits_IsExactAtTheLimit(t *testing.T) {
+	t.Parallel()
+	// The record has 11 bytes around its value: its length (3), attributes, two deltas, a null key, the value's length (3), no headers.
+	r := &kgo.Record{Value: noise(100_000)}
+	if size := batchHeaderBytes + 100_011; !fits(r, size) || fits(r, size-1) {
+		t.Errorf("fits %d: %v; fits one byte less: %v", size, fits(r, size), fits(r, size-1))
+	}
+}
+
+func TestTailWriter_KeepsBatchesWithinTheLimit(t *testing.T) {
+	t.Parallel()
+	const limit = 20_000
+	fake := kafkatest.NewFake(t)
+	topic := kafkatest.Topic(t, fake, kafkatest.TopicOptions{Partitions: 1, Configs: map[string]string{keyMaxMessage: strconv.Itoa(limit)}})
+	c, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: fake.Brokers()}, kafka.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	w := &tailWriter{run: "run", topic: topic}
+	if w.producer, err = newProducer(c, limit); err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	// Snappy cannot compress the fourth enough, and nothing can the last.
+	values := [][]byte{noise(9000), noise(9000), noise(9000), bytes.Repeat([]byte("a"), 1<<20), noise(10), noise(limit)}
+	for i, v := range values {
+		if err := w.export(t.Context(), &lane{Lane: model.Lane{Topic: "orders"}}, batch.Record{Offset: int64(i), Timestamp: -1, Value: v}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := w.flush(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	got := kafkatest.Read(t, fake, topic, 0, true)
+	if len(got) != len(values) || w.omitted != 1 {
+		t.Fatalf("%d records, %d omitted", len(got), w.omitted)
+	}
+	for i, r := range got {
+		omitted := r.Headers[len(r.Headers)-1].Key == headerOmitted
+		if last := i == len(values)-1; omitted != last || !last && !bytes.Equal(r.Value, values[i]) {
+			t.Errorf("record %d has %d bytes, omitted %v", i, len(r.Value), omitted)
+		}
+	}
+	_, raws := kafkatest.ParseBatches(kafkatest.FetchRaw(t, fake, topic, 0, 0, true).RecordBatches)
+	for _, raw := range raws {
+		if len(raw) > limit {
+			t.Errorf("a batch of %d bytes", len(raw))
+		}
+	}
+}
