@@ -19,6 +19,8 @@ type Lane struct {
 	Map *offsetsync.Map
 	// Gaps are the lane's part of the ledger.
 	Gaps []model.Gap
+	// Turned is where the copy resumed after a failback. Below it, either side may hold records that were never copied.
+	Turned model.Cursor
 	// SrcStart is where the source's log begins, -1 when it is not known.
 	SrcStart int64
 	// Compacted says that records may be gone from either side. It is known of a single lane only.
@@ -86,6 +88,7 @@ func (l Lane) agree(src, dst Window) (equal int, differences []string) {
 		to, copied := l.Map.Copy(r.Offset)
 		switch {
 		case r.Offset >= end, l.Map.Translate(r.Offset).Kind == offsetsync.BeforeStart:
+		case !copied && r.Offset < l.Turned.Src:
 		case !copied && !l.inLedger(r.Offset):
 			differences = append(differences, fmt.Sprintf("the record at source offset %d was not copied", r.Offset))
 		case copied && dst.covers(to) && !there[to] && !l.Compacted:
@@ -106,6 +109,8 @@ func (l Lane) copied(r *kgo.Record, src Window, at map[int64]*kgo.Record) (same 
 		return false, "" // the target had it before, or the source lost it
 	case !ok && r.Offset < adopted:
 		return false, "" // a duplicate or an aborted record that the other program copied
+	case !ok && r.Offset < l.Turned.Dst:
+		return false, "" // it was never copied before a failover, and the failback left it there
 	case !ok || r.Offset >= end:
 		return false, fmt.Sprintf("the record at target offset %d is no copy: another producer wrote it", r.Offset)
 	case !src.covers(off), src.incomparable[off]:

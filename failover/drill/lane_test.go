@@ -70,6 +70,12 @@ func TestLane_Agree(t *testing.T) {
 		"not copied":                        {src: window(12, 18, map[int64]int{12: 2, 13: 3, 14: 4, 16: 6, 17: 7}), dst: window(2, 7, map[int64]int{2: 2, 3: 3, 5: 6, 6: 7}), equal: 4, says: "source offset 14 was not copied"},
 		"not copied, as the ledger has it":  {src: window(12, 18, map[int64]int{12: 2, 13: 3, 14: 4, 16: 6, 17: 7}), dst: window(2, 7, map[int64]int{2: 2, 3: 3, 5: 6, 6: 7}), equal: 4, lane: func(l *Lane) { l.Gaps = []model.Gap{{From: 14, To: 16}} }},
 		"lost by the source, in the ledger": {src: src, dst: window(2, 7, map[int64]int{2: 2, 3: 3, 4: 9, 5: 6, 6: 7}), equal: 4, lane: func(l *Lane) { l.Gaps = []model.Gap{{From: 14, To: 15, DstFrom: 4, DstTo: 5}} }},
+		"left on the target by a failback": {src: src, dst: window(2, 7, map[int64]int{2: 2, 3: 3, 4: 9, 5: 6, 6: 7}), equal: 4,
+			lane: func(l *Lane) { l.Turned = model.Cursor{Src: 16, Dst: 5} }},
+		"left on the source by a failback": {src: window(12, 18, map[int64]int{12: 2, 13: 3, 14: 4, 16: 6, 17: 7}), dst: window(2, 7, map[int64]int{2: 2, 3: 3, 5: 6, 6: 7}), equal: 4,
+			lane: func(l *Lane) { l.Turned = model.Cursor{Src: 16, Dst: 5} }},
+		"somebody wrote after a failback": {src: src, dst: window(2, 7, map[int64]int{2: 2, 3: 3, 4: 9, 5: 6, 6: 7}), equal: 4, says: "target offset 4 is no copy",
+			lane: func(l *Lane) { l.Turned = model.Cursor{Src: 14, Dst: 4} }},
 		"what a shifted map would say": {src: src, dst: window(2, 7, map[int64]int{2: 2, 3: 3, 5: 6, 6: 7}), says: "differ in their key",
 			lane: func(l *Lane) { l.Map = copied(t, model.Span{Src: 9, Dst: 0, N: 20}).Map }},
 	} {

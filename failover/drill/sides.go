@@ -214,7 +214,7 @@ func (s *Sides) bounded(ctx context.Context, states map[checkpoint.Key]offsetsyn
 	srcStarts, dstStarts := s.Source.ListOffsets(ctx, src, kafka.AtStart, false), s.Target.ListOffsets(ctx, dst, kafka.AtStart, false)
 	out := make(map[checkpoint.Key]Lane, len(states))
 	for k, st := range states {
-		l := Lane{DstTopic: st.Opening.Identity.DstTopic, Map: st.Map, Gaps: st.Gaps, SrcStart: -1, Fault: st.Fault}
+		l := Lane{DstTopic: st.Opening.Identity.DstTopic, Map: st.Map, Gaps: st.Gaps, Turned: st.Turned, SrcStart: -1, Fault: st.Fault}
 		from, to := srcStarts[srcPart(k, st)], dstStarts[dstPart(k, st)]
 		if from.Err == nil {
 			l.SrcStart = from.Offset
