@@ -151,7 +151,11 @@ func (h *Hold) Save(ctx context.Context, run model.FailoverRun) error {
 	if err := h.Check(); err != nil {
 		return err
 	}
-	if err := h.j.put(ctx, statelog.Key(kindRun, keyState, run.ID, h.id), stateRecord{recordVersion, run}); err != nil {
+	rec, err := h.recordOf(ctx, run)
+	if err == nil {
+		err = h.j.put(ctx, statelog.Key(kindRun, keyState, run.ID, h.id), rec)
+	}
+	if err != nil {
 		return fmt.Errorf("store run %s: %w", run.ID, err)
 	}
 	if err := h.j.view.Barrier(ctx); err != nil {

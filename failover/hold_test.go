@@ -111,7 +111,7 @@ func TestJournal_TheLastValidHolderIsBelieved(t *testing.T) {
 		defer now.Close(t.Context())
 		mustSave(t, now, model.RunPartly)
 		// As if it had been on its way for long.
-		if err := old.j.put(t.Context(), "run/state/one/"+old.id, stateRecord{recordVersion, model.FailoverRun{ID: "one", State: model.RunDone}}); err != nil {
+		if err := old.j.put(t.Context(), "run/state/one/"+old.id, stateRecord{V: recordVersion, Run: model.FailoverRun{ID: "one", State: model.RunDone}}); err != nil {
 			t.Fatal(err)
 		}
 		run, ok := l.machine(t).Run("one")

@@ -71,6 +71,8 @@ type beatRecord struct {
 type stateRecord struct {
 	V   int               `json:"v"`
 	Run model.FailoverRun `json:"run"`
+	// Lists is the name under which the run keeps its [runLists]; "" if Run has them.
+	Lists string `json:"lists,omitempty"`
 }
 
 // Journal keeps the runs of one link. Its methods may be called from any goroutine.
@@ -113,7 +115,7 @@ func (j *Journal) read(e statelog.Entry) error {
 			if j.runs[parts[2]] == nil {
 				j.runs[parts[2]] = map[string]model.FailoverRun{}
 			}
-			j.runs[parts[2]][parts[3]] = s.Run
+			j.runs[parts[2]][parts[3]] = j.withListsLocked(s)
 		}, func() { delete(j.runs[parts[2]], parts[3]) })
 	case parts[1] == keyKept && len(parts) == 5:
 		j.keepLocked(keptName(parts[2], parts[3]), parts[4], e.Value)
@@ -212,6 +214,10 @@ func (j *Journal) Open() (model.FailoverRun, bool) {
 func (j *Journal) Kept(run, name string) [][]byte {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	return j.keptLocked(run, name)
+}
+
+func (j *Journal) keptLocked(run, name string) [][]byte {
 	of := j.kept[keptName(run, name)]
 	var out [][]byte
 	for i := range len(of) {

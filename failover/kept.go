@@ -4,21 +4,28 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 )
 
-// perRecord is how many elements of a list one record of the journal holds.
+// recordBytes bounds the value of a record of the journal. Kafka's and the client's default limits are about 1 MB.
+const recordBytes = 900_000
+
+// perRecord is how many elements of a list one record of the journal holds at most.
 const perRecord = 2000
 
 // KeepAll keeps a list with a run, as JSON in parts. The error is that of [Hold.Keep].
 func KeepAll[T any](ctx context.Context, h *Hold, name string, all []T) error {
 	var parts [][]byte
-	for some := range slices.Chunk(all, perRecord) {
-		b, err := json.Marshal(some)
+	for len(all) > 0 {
+		n := min(len(all), perRecord)
+		b, err := json.Marshal(all[:n])
+		for err == nil && len(b) > recordBytes && n > 1 {
+			n /= 2
+			b, err = json.Marshal(all[:n])
+		}
 		if err != nil {
 			return err
 		}
-		parts = append(parts, b)
+		parts, all = append(parts, b), all[n:]
 	}
 	return h.Keep(ctx, name, parts)
 }

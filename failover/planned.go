@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -95,7 +96,7 @@ func (j *job) fence(ctx context.Context, run *model.FailoverRun) (Result, error)
 		if err != nil {
 			return Result{}, err
 		}
-		if err := j.hold.Keep(ctx, keptFenced, [][]byte{b}); err != nil {
+		if err := j.hold.Keep(ctx, keptFenced, slices.Collect(slices.Chunk(b, recordBytes))); err != nil {
 			return Result{}, err
 		}
 	}
@@ -107,7 +108,7 @@ func (j *job) fence(ctx context.Context, run *model.FailoverRun) (Result, error)
 
 func (j *job) fencedBy(run *model.FailoverRun) (f fenced, known bool) {
 	parts := j.Journal.Kept(run.ID, keptFenced)
-	return f, len(parts) == 1 && json.Unmarshal(parts[0], &f) == nil
+	return f, json.Unmarshal(bytes.Join(parts, nil), &f) == nil
 }
 
 func (j *job) unfence(ctx context.Context, run *model.FailoverRun) error {

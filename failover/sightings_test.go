@@ -179,7 +179,7 @@ func TestGolden_JournalAndSightings(t *testing.T) {
 	}
 	put("run/hold/9a", holdRecord{V: recordVersion, ID: "9a", Run: run.ID, Host: "n1:77", At: t0})
 	put("run/beat/9a", beatRecord{V: recordVersion, Seq: 3, At: t0})
-	put("run/state/e0e7dc9f/9a", stateRecord{recordVersion, run})
+	put("run/state/e0e7dc9f/9a", stateRecord{V: recordVersion, Run: run})
 	put("run/kept/e0e7dc9f/frozen/0", frozen)
 	stopped := status("orders", 1, 20)
 	stopped.State, stopped.Reason, stopped.Since = model.StateStopped, model.ReasonGap, t0

@@ -1,0 +1,49 @@
+package failover
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"lockstep/internal/model"
+)
+
+// runLists are the fields of a run that grow with the link. If the run does not fit into one record, they are stored before it,
+// in parts, and its record names them.
+type runLists struct {
+	RPO      []model.TopicRisk    `json:"rpo"`
+	Groups   []model.GroupOutcome `json:"groups,omitempty"`
+	Unsealed []string             `json:"unsealed,omitempty"`
+}
+
+// recordOf returns the record of a run, after it has stored the lists that do not fit.
+func (h *Hold) recordOf(ctx context.Context, run model.FailoverRun) (stateRecord, error) {
+	rec := stateRecord{V: recordVersion, Run: run}
+	if whole, err := json.Marshal(rec); err != nil || len(whole) <= recordBytes {
+		return rec, err
+	}
+	lists, err := json.Marshal(runLists{run.Plan.RPO, run.Plan.Groups, run.Unsealed})
+	if err != nil {
+		return rec, err
+	}
+	// The name changes with the content, so parts are never overwritten, and precede the run's record even after compaction.
+	rec.Lists = fmt.Sprintf("lists-%s-%.8x", h.id, sha256.Sum256(lists))
+	rec.Run.Plan.RPO, rec.Run.Plan.Groups, rec.Run.Unsealed = []model.TopicRisk{}, nil, nil
+	if bytes.Equal(bytes.Join(h.j.Kept(h.run, rec.Lists), nil), lists) {
+		return rec, nil
+	}
+	return rec, h.Keep(ctx, rec.Lists, slices.Collect(slices.Chunk(lists, recordBytes)))
+}
+
+// withListsLocked returns the run of a record, with the lists that were stored apart.
+func (j *Journal) withListsLocked(rec stateRecord) model.FailoverRun {
+	run := rec.Run
+	var lists runLists
+	if rec.Lists != "" && json.Unmarshal(bytes.Join(j.keptLocked(run.ID, rec.Lists), nil), &lists) == nil {
+		run.Plan.RPO, run.Plan.Groups, run.Unsealed = lists.RPO, lists.Groups, lists.Unsealed
+	}
+	return run
+}
