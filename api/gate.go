@@ -126,6 +126,9 @@ func (g *gate) identify(w http.ResponseWriter, r *http.Request, c *call) *Error 
 		return nil
 	}
 	token := bearerToken(r)
+	if token != "" {
+		g.limits.delayGuess(hostOnly(r.RemoteAddr))
+	}
 	if caller, found := tokens.find(token); found {
 		c.caller = caller
 		return nil

@@ -146,8 +146,13 @@ func TestGate_FailedLoginsAreLimitedAndLockNoTokenOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, log := logged()
 		h, seen := NewHandler(newFake(), o), map[int]int{}
+		responses := make(chan *httptest.ResponseRecorder, 100)
+		for range 100 { // without waiting for delayed responses
+			go func() { responses <- ask(t, h, "GET", "/api/v1/status", "", bearing("planted-wrong-token")) }()
+			synctest.Wait()
+		}
 		for range 100 {
-			w := ask(t, h, "GET", "/api/v1/status", "", bearing("planted-wrong-token"))
+			w := <-responses
 			if seen[w.Code]++; w.Code == 429 && (w.Header().Get("Retry-After") != "1" || errorCode(t, w) != CodeRateLimited) {
 				t.Fatalf("%v %s", w.Header(), w.Body)
 			}

@@ -3,6 +3,7 @@ package api
 import (
 	"net/http"
 	"sync"
+	"time"
 
 	"golang.org/x/time/rate"
 )
@@ -15,6 +16,9 @@ const (
 
 	failedLoginsPerSecond, failedLoginBurst = 1, 20 // per remote address
 	maxAddresses                            = 4096
+	// guessDelay comes before each token of an address past its limit is compared. If only wrong tokens were delayed, a client
+	// could take the absence of a quick response for a failure and go on at once.
+	guessDelay = 250 * time.Millisecond
 )
 
 // limits counts requests. Each token has one quota for reads and one for changes, so that no reader delays a failover.
@@ -62,7 +66,7 @@ func (l *limits) admit(token string, change bool) (release func(), ok bool) {
 }
 
 // failedLogin counts a wrong token; ok is false past the limit. Valid tokens from the same address, which may
-// be that of a proxy, are not affected.
+// be that of a proxy, are only delayed.
 func (l *limits) failedLogin(address string) (ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -73,6 +77,17 @@ func (l *limits) failedLogin(address string) (ok bool) {
 		l.addresses[address] = rate.NewLimiter(failedLoginsPerSecond, failedLoginBurst)
 	}
 	return l.addresses[address].Allow()
+}
+
+// delayGuess waits for guessDelay if the address is past its limit of wrong tokens.
+func (l *limits) delayGuess(address string) {
+	l.mu.Lock()
+	failures := l.addresses[address]
+	l.mu.Unlock()
+	if failures == nil || failures.Tokens() >= 1 {
+		return
+	}
+	<-time.After(guessDelay) // not until the request's context ends: a client can end that and still read the response
 }
 
 func rateLimited(w http.ResponseWriter, message, hint string) *Error {

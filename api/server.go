@@ -56,6 +56,7 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger
 		WriteTimeout:      writeTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
+		ConnState:         (&connections{limit: maxConnections}).changed,
 		ErrorLog:          slog.NewLogLogger(quietHandshakes{orDiscard(log).Handler()}, slog.LevelWarn),
 	}
 	served := make(chan error, 1)
