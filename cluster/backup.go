@@ -49,12 +49,12 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 
 // agreed asks the leader for the newest view that the members agreed on.
 func (n *Node) agreed(ctx context.Context) (asOf, error) {
-	for {
+	for backoff := (pause.Backoff{First: doEvery, Max: time.Second}); ; {
 		at, err := n.agreedHere()
 		if nl := (*notLeaderError)(nil); errors.As(err, &nl) && nl.leader != "" && nl.leader != n.o.Member.ID {
 			err = n.rpc.call(ctx, nl.leader, pathAgreed, nil, &at)
 		}
-		if err == nil || !pause.For(ctx, doEvery) {
+		if err == nil || !backoff.Wait(ctx) {
 			return at, err
 		}
 	}

@@ -29,7 +29,8 @@ func (n *Node) enter(ctx context.Context) error {
 	if err != nil || !empty {
 		return err
 	}
-	for said := ""; ctx.Err() == nil; pause.For(ctx, enterEvery) {
+	backoff := pause.Backoff{First: enterEvery, Max: time.Second}
+	for said := ""; ctx.Err() == nil; backoff.Wait(ctx) {
 		hellos, errs := n.askAll(ctx)
 		if has := slices.IndexFunc(hellos, Hello.hasCluster); has >= 0 {
 			if err := n.askIn(ctx, hellos); err == nil {

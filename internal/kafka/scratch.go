@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/internal/pause"
+	"lockstep/internal/waiting"
 )
 
 const (
@@ -28,11 +29,12 @@ func (c *Cluster) MakeScratch(ctx context.Context, topic string, partitions int3
 	if _, err = c.CreateFitted(ctx, false, TopicSpec{NewTopic: n}); err != nil {
 		return nil, false, err
 	}
-	for {
+	defer waiting.Begin(ctx, "the leaders of topic "+topic+" on cluster "+c.Name(), c.TopicsCause(topic)).End(ctx)
+	for backoff := (pause.Backoff{First: scratchPause, Max: time.Second}); ; {
 		if parts, err = c.answering(ctx, topic, partitions); err == nil {
 			return parts, true, nil
 		}
-		if errors.Is(err, kerr.TopicAuthorizationFailed) || !pause.For(ctx, scratchPause) {
+		if errors.Is(err, kerr.TopicAuthorizationFailed) || !backoff.Wait(ctx) {
 			return nil, true, fmt.Errorf("wait for the leaders of %s: %w", topic, err)
 		}
 	}

@@ -118,8 +118,8 @@ func (c *Placement) orderPause(ctx context.Context, o model.Order) ([]model.Orde
 		c.m.cache.refresh(ctx, c.l.Name)
 		return steps, nil
 	}
-	for len(c.elsewhere(o)) > 0 {
-		if !pause.For(ctx, 100*time.Millisecond) {
+	for backoff := (pause.Backoff{First: 100 * time.Millisecond, Max: time.Second}); len(c.elsewhere(o)) > 0; {
+		if !backoff.Wait(ctx) {
 			for i := range steps {
 				steps[i].Done, steps[i].Error = false, "some lanes on other nodes have not stopped yet: they are still stopping"
 			}

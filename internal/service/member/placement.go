@@ -182,14 +182,14 @@ func (c *Placement) Leave(ctx context.Context, topics []string) {
 		c.l.Log.Warn("cannot withdraw topics from the cluster yet; their lanes stop later", "topics", topics, "error", err)
 		return
 	}
-	for {
+	for backoff := (pause.Backoff{First: 50 * time.Millisecond, Max: time.Second}); ; {
 		lanes, whole := c.m.cache.copying(ctx, c.l.Name)
 		if whole && !slices.ContainsFunc(lanes, func(s model.LaneStatus) bool {
 			return slices.Contains(topics, s.Topic) && s.State != model.StateClosed
 		}) {
 			return
 		}
-		if !pause.For(ctx, 50*time.Millisecond) {
+		if !backoff.Wait(ctx) {
 			return
 		}
 	}
