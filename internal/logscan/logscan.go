@@ -20,6 +20,7 @@ const (
 	// Fetches grow from firstFetch to largestFetch, so that a short range costs little and a long one few round trips.
 	firstFetch   = 256 << 10
 	largestFetch = 4 << 20
+	largestBatch = 1 << 29
 	// A read of committed records waits so often, and so long each time, for an open transaction to end.
 	transactionWaits = 30
 	transactionWait  = 500 * time.Millisecond
@@ -91,8 +92,11 @@ func (l Log) Batches(ctx context.Context, from, to int64) iter.Seq2[Batch, error
 				return
 			case next > from:
 				from, size = next, min(size*2, largestFetch)
+			case len(got.RecordBatches) > 0 && size < largestBatch:
+				size *= 2 // one batch larger than the fetch
 			case len(got.RecordBatches) > 0:
-				size = min(size*2, 1<<29) // one batch larger than the fetch
+				yield(Batch{}, fmt.Errorf("read %s at %d: cluster %s returns no complete batch with that or a later offset", l.Part, from, l.Cluster.Name()))
+				return
 			case got.HighWatermark < to:
 				yield(Batch{}, fmt.Errorf("read %s up to offset %d: the log on cluster %s ends at offset %d", l.Part, to, l.Cluster.Name(), got.HighWatermark))
 				return
