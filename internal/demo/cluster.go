@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -21,13 +22,15 @@ type demoCluster struct {
 
 func newDemoCluster(name, dir string) (*demoCluster, error) {
 	c := &demoCluster{name: name}
-	ports := make([]int, 3)
-	for i := range ports {
-		var err error
-		if ports[i], err = demoPort(); err != nil {
+	var ports []int
+	for len(ports) < 3 {
+		port, err := demoPort()
+		if err != nil {
 			return nil, err
 		}
-		c.brokers = append(c.brokers, loopback(ports[i]))
+		if !slices.Contains(ports, port) { // none of them is bound yet
+			ports, c.brokers = append(ports, port), append(c.brokers, loopback(port))
+		}
 	}
 	c.opts = []kfake.Opt{kfake.Ports(ports...), kfake.ClusterID("demo-" + name), kfake.DataDir(filepath.Join(dir, name)),
 		kfake.BrokerConfigs(map[string]string{"log.segment.bytes": "262144"})} // only whole segments are deleted
@@ -38,7 +41,7 @@ func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.It
 
 // demoPort returns a free port that stays free while nobody listens there: it lies below those that connections are given.
 func demoPort() (port int, err error) {
-	const first, n = 20_000, 10_000
+	const first, n = 12_000, 8_000 // test clusters take theirs from 20,000 on, and would take those of a crashed primary
 	for range 100 {
 		port = first + rand.IntN(n)
 		l, lerr := net.Listen("tcp", loopback(port))
