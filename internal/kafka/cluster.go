@@ -174,7 +174,7 @@ func (c *Cluster) baseOpts(role string, dials *failedDials) []kgo.Opt {
 		kgo.ConnIdleTimeout(connIdle),
 		// Below the deadline of a call, so that its error is what really failed and not the deadline.
 		kgo.RetryTimeout(c.opts.Timeout * 3 / 4),
-		kgo.WithHooks(append([]kgo.Hook{dials, c.throttles, c.waits, c.connections, &c.roster}, c.opts.Hooks...)...),
+		kgo.WithHooks(append([]kgo.Hook{dials, c.throttles, c.connections, &c.roster}, c.opts.Hooks...)...),
 	}
 	if c.auth.login != nil {
 		opts = append(opts, kgo.SASL(c.auth.login.Mechanism()), kgo.WithHooks(c.logins))

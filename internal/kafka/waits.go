@@ -8,13 +8,10 @@ import (
 	"net"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/internal/waiting"
 )
@@ -27,22 +24,12 @@ const silentAfter = time.Second
 type waits struct {
 	tracker atomic.Pointer[waiting.Tracker] // of the latest call that had one
 
-	mu    sync.Mutex // guards the fields below
+	mu    sync.Mutex // guards conns
 	conns map[*watchedConn]struct{}
-	ids   map[string]int32 // of brokers, by address
 }
 
 func newWaits() *waits {
-	return &waits{conns: make(map[*watchedConn]struct{}), ids: make(map[string]int32)}
-}
-
-// OnBrokerConnect implements kgo.HookBrokerConnect.
-func (w *waits) OnBrokerConnect(meta kgo.BrokerMetadata, _ time.Duration, _ net.Conn, _ error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if meta.NodeID >= 0 { // seed brokers have no id
-		w.ids[net.JoinHostPort(meta.Host, strconv.Itoa(int(meta.Port)))] = meta.NodeID
-	}
+	return &waits{conns: make(map[*watchedConn]struct{})}
 }
 
 // trackerOf returns the tracker of ctx, and remembers it for the connections.
@@ -120,13 +107,21 @@ func (c *Cluster) Unresponsive() string {
 		if len(out) == most {
 			return fmt.Sprintf("%s; %d more brokers fail", strings.Join(out, "; "), len(failed)-most)
 		}
-		broker := "the broker at " + addr
-		if id, ok := c.waits.ids[addr]; ok {
-			broker = fmt.Sprintf("broker %d at %s", id, addr)
-		}
-		out = append(out, c.connectionProblem(broker, failed[addr]))
+		out = append(out, c.connectionProblem(c.brokerAt(addr), failed[addr]))
 	}
 	return strings.Join(out, "; ")
+}
+
+// brokerAt names the broker at an address, with its id if metadata has listed it.
+func (c *Cluster) brokerAt(addr string) string {
+	c.roster.mu.Lock()
+	defer c.roster.mu.Unlock()
+	for id, m := range c.roster.brokers {
+		if m.address == addr {
+			return fmt.Sprintf("broker %d at %s", id, addr)
+		}
+	}
+	return "the broker at " + addr
 }
 
 func (c *Cluster) connectionProblem(broker string, err error) string {
