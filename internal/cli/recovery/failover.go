@@ -214,8 +214,11 @@ func (a *app) tellPlan(p model.FailoverPlan, r api.FailoverRequest) {
 // previewUnfinished shows the run that would be resumed or aborted. recheck fails if another run has replaced it.
 func (a *app) previewUnfinished(ctx context.Context, d api.FailoverKeeper, link string, c failoverConsent) (recheck func(context.Context) error, err error) {
 	runs, err := d.FailoverRuns(ctx, link)
-	if err != nil || len(runs) == 0 {
-		return nil, errors.Join(err, ui.Refused(fmt.Errorf("link %s has no run", link)))
+	if err != nil {
+		return nil, err
+	}
+	if len(runs) == 0 {
+		return nil, ui.Refused(fmt.Errorf("link %s has no run", link))
 	}
 	if c.DryRun {
 		return nil, a.showFailoverRun(runs[0])
