@@ -30,7 +30,7 @@ func (a *app) snapshotDiffCommand() *cobra.Command {
 		Long: `Compare two snapshots or clusters; A and B each name a snapshot or a cluster of the
 configuration. Deletions, recreated topics and offsets that moved back come first. New records
 are not a difference.`,
-		Example: `  lockstep snapshot diff primary-20260131-080000 primary
+		Example: `  lockstep snapshot diff 20260131-080000.000-primary primary
   lockstep snapshot diff primary backup --what configs,acls`,
 		Args: cobra.ExactArgs(2),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, part string) ([]string, cobra.ShellCompDirective) {

@@ -41,7 +41,7 @@ the log; --partial restores its other offsets. Offsets that the snapshot lacks a
 
 --what configs,acls,quotas restores those as well, and removes what was added since. A snapshot
 of the current state is taken first, for lockstep snapshot undo.`,
-		Example:           `  lockstep snapshot restore primary-20260131-080000 --cluster primary --dry-run`,
+		Example:           `  lockstep snapshot restore 20260131-080000.000-primary --cluster primary --dry-run`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: a.completeSnapshots,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -42,7 +42,7 @@ func (a *app) snapshotShowCommand() *cobra.Command {
 		Long: `Show an overview of a snapshot, or with --group or --topic its committed offsets. -o json prints
 the whole snapshot. -o csv prints the offsets as kafka-consumer-groups.sh --from-file reads
 them. lockstep offsets import reads both.`,
-		Example:           `  lockstep snapshot show primary-20260131-080000 --group billing`,
+		Example:           `  lockstep snapshot show 20260131-080000.000-primary --group billing`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: a.completeSnapshots,
 		RunE: func(cmd *cobra.Command, args []string) error {
