@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/api"
+	"lockstep/internal/cli/command"
 	"lockstep/internal/ui"
 )
 
@@ -52,6 +53,7 @@ records (10000) or a duration with a unit (30s, 5m).`,
 			}
 			err := w.valid(args)
 			if w.checks() {
+				command.KeepExitCode(cmd)
 				return a.lagCheck(cmd, w, err)
 			}
 			if err != nil {

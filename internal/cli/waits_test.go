@@ -130,7 +130,7 @@ func judgeWait(c *cobra.Command, silent []string, out, errs string, code int) (p
 	switch {
 	case !slices.ContainsFunc(lines, reports):
 		return "does not say what it waits for"
-	case strings.Contains(out, "waiting "):
+	case slices.ContainsFunc(strings.Split(out, "\n"), reports):
 		return "reports on standard output"
 	case c.Name() == "support-bundle" && code == ui.ExitOK: // its index lists what is missing
 		return ""

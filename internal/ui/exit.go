@@ -38,12 +38,6 @@ func Refused(err error) error { return &exitError{ExitRefused, err} }
 // Usage gives err the exit code of a wrong command line.
 func Usage(err error) error { return &exitError{ExitUsage, err} }
 
-// HasExitCode reports whether err was given an exit code.
-func HasExitCode(err error) bool {
-	_, ok := errors.AsType[*exitError](err)
-	return ok
-}
-
 // ExitCode returns the exit code of a command that failed with err.
 func ExitCode(err error) int {
 	var e *exitError

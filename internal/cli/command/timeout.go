@@ -20,15 +20,23 @@ const TimeoutFlag = "timeout"
 // DefaultTimeout is how long a command waits for one thing without progress.
 const DefaultTimeout = time.Minute
 
-// tracksItself is the annotation that TrackItself sets.
-const tracksItself = "tracks-itself"
+// Annotations of commands.
+const (
+	tracksItself  = "tracks-itself"
+	keepsExitCode = "keeps-exit-code"
+)
 
 // TrackItself exempts a command from TrackWaits. It calls [Env.Waiting], or has waits of another kind.
-func TrackItself(cmd *cobra.Command) *cobra.Command {
+func TrackItself(cmd *cobra.Command) *cobra.Command { return annotate(cmd, tracksItself) }
+
+// KeepExitCode leaves the error of a running command as it is after a timeout. Monitoring checks have exit codes of their own.
+func KeepExitCode(cmd *cobra.Command) { annotate(cmd, keepsExitCode) }
+
+func annotate(cmd *cobra.Command, key string) *cobra.Command {
 	if cmd.Annotations == nil {
 		cmd.Annotations = make(map[string]string)
 	}
-	cmd.Annotations[tracksItself] = "true"
+	cmd.Annotations[key] = "true"
 	return cmd
 }
 
@@ -60,17 +68,16 @@ func (e *Env) Waiting(cmd *cobra.Command, limit time.Duration, run func() error)
 	cmd.SetContext(ctx)
 	err := run()
 	stop()
+	if cmd.Annotations[keepsExitCode] != "" {
+		return err
+	}
 	return ExplainTimeout(ctx, err)
 }
 
 // ExplainTimeout returns the error of a command whose context has a tracker: a timeout names what was waited for.
 func ExplainTimeout(ctx context.Context, err error) error {
 	if limit, ok := errors.AsType[*waiting.LimitError](context.Cause(ctx)); ok {
-		gaveUp := fmt.Errorf("%w; --timeout sets the limit", limit)
-		if ui.HasExitCode(err) && ui.ExitCode(err) != ui.ExitFailed {
-			return ui.WithExitCode(ui.ExitCode(err), gaveUp) // a monitoring check has codes of its own
-		}
-		return gaveUp // err only says that the context has ended
+		return fmt.Errorf("%w; --timeout sets the limit", limit) // err only follows from that
 	}
 	if err == nil || ui.ExitCode(err) != ui.ExitTimeout {
 		return err
