@@ -55,21 +55,38 @@ type healthyNodes struct {
 func (h healthyNodes) Brokers() []string  { return h.brokers }
 func (h healthyNodes) Admin() *kgo.Client { return h.client }
 
-// awaitFenced waits until the healthy brokers no longer list badNode, which is when Kafka has moved its leaders.
-func awaitFenced(t *testing.T, c *kafkatest.Cluster) (rest healthyNodes, moved time.Time) {
+// awaitListed waits until the healthy brokers list each other, and badNode only if it is wanted.
+func awaitListed(t *testing.T, c *kafkatest.Cluster, wanted bool) {
 	t.Helper()
+	brokers := 2
+	if wanted {
+		brokers = 3
+	}
 	kafkatest.Eventually(t, time.Minute, func() (bool, string) {
 		for _, node := range []int32{1, 2} {
 			resp, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), kafkatest.Broker(c, node))
 			if err != nil {
 				return false, err.Error()
 			}
-			if len(resp.Brokers) != 2 || slices.ContainsFunc(resp.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == badNode }) {
+			if len(resp.Brokers) != brokers || wanted != slices.ContainsFunc(resp.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == badNode }) {
 				return false, fmt.Sprintf("node %d lists %+v", node, resp.Brokers)
 			}
 		}
 		return true, ""
 	})
+}
+
+// awaitWhole waits until badNode is back. Its own metadata may still show a cluster in sync while it is fenced.
+func awaitWhole(t *testing.T, c *kafkatest.Cluster) {
+	t.Helper()
+	awaitListed(t, c, true)
+	awaitInSync(t, c)
+}
+
+// awaitFenced waits until the healthy brokers no longer list badNode, which is when Kafka has moved its leaders.
+func awaitFenced(t *testing.T, c *kafkatest.Cluster) (rest healthyNodes, moved time.Time) {
+	t.Helper()
+	awaitListed(t, c, false)
 	rest.brokers = c.Brokers()[:2]
 	var err error
 	if rest.client, err = kgo.NewClient(kgo.SeedBrokers(rest.brokers...), kgo.MetadataMinAge(100*time.Millisecond)); err != nil {

@@ -23,9 +23,12 @@ type sourceScene struct {
 // newSourceScene starts the link and waits until it copies. more continues the source's configuration.
 func newSourceScene(t *testing.T, src, dst *kafkatest.Cluster, more string) *sourceScene {
 	t.Helper()
-	awaitInSync(t, src)
+	awaitWhole(t, src)
 	x := &sourceScene{t: t, src: src, dst: dst, prefix: "stale-" + kafkatest.Nonce(8)}
 	x.topic = assignedTopic(t, src, x.prefix+"-first", []int32{1, 2, 3}, []int32{2, 1, 3}, []int32{3, 1, 2})
+	if leader := src.Leader(t, x.topic, 2); leader != badNode {
+		t.Fatalf("node %d leads partition 2, want node %d", leader, badNode)
+	}
 	x.s = newService(t, conf{primary: src.Brokers(), backup: dst.Brokers(), primaryMore: more, links: []linkConf{{include: []string{beginning(x.prefix)}}}}).start()
 	x.s.repeats = 20
 	x.s.reached(produceToAll(t, src, x.topic))
@@ -197,7 +200,7 @@ func TestUnhealthy_TargetBroker(t *testing.T) {
 		{"FreezesWhileLanesRecover", targetFreezesWhileLanesRecover},
 	} {
 		t.Run(scenario.name, func(t *testing.T) {
-			awaitInSync(t, dst)
+			awaitWhole(t, dst)
 			x := &targetScene{t: t, src: src, dst: dst, prefix: "stale-" + kafkatest.Nonce(8)}
 			x.topic = kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: x.prefix + "-first", Partitions: 6})
 			link := linkConf{include: []string{beginning(x.prefix)}, more: []string{"replication_factor: 3"}}
