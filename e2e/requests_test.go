@@ -63,6 +63,8 @@ var requestOutcomes = []struct {
 	{kmsg.AlterConfigs, unaffected, unaffected},
 	{kmsg.CreateTopics, unaffected, stated},
 	{kmsg.CreatePartitions, unaffected, stated},
+	{kmsg.AlterPartitionAssignments, unaffected, unaffected},
+	{kmsg.ListPartitionReassignments, unaffected, unaffected},
 	{kmsg.DeleteTopics, unaffected, unaffected},
 	{kmsg.DeleteRecords, unaffected, stated},
 	{kmsg.DescribeACLs, stated, stated},
