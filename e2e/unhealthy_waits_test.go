@@ -36,7 +36,7 @@ func TestUnhealthy_CommandsSayWhatTheyWaitFor(t *testing.T) {
 		})
 	}
 	r := s.command("failover", "run", s.link(), "--yes", "--force", "--timeout", "8s").show(t).want(t, 4)
-	if !namesCause(tail(strings.TrimSpace(r.stderr), 2)) {
+	if !namesCause(r.stderr[max(0, strings.LastIndex(r.stderr, "lockstep: ")):]) {
 		t.Errorf("the run gave up without the cause: %s", r)
 	}
 	for name, p := range commands {

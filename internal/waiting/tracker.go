@@ -115,7 +115,7 @@ func (t *Tracker) begin(w *Wait) *Wait {
 	return w
 }
 
-// TimedOut describes the wait that a deadline has just ended; "" if there is none.
+// TimedOut describes the wait that a deadline has just ended, or that was just reported; "" if there is none.
 func (t *Tracker) TimedOut(ctx context.Context) string {
 	t.mu.Lock()
 	w, text := t.timedOut, ""
@@ -213,6 +213,9 @@ func (t *Tracker) reportDue(ctx context.Context, slow []slowWait) {
 		named := s.cause != "" && slices.ContainsFunc(due[:i], func(older slowWait) bool { return strings.Contains(older.cause, s.cause) })
 		if !named && ctx.Err() == nil && !t.isMuted() {
 			t.report(s.text, time.Since(s.since))
+			t.mu.Lock()
+			t.timedOut, t.timedOutAt = s.wait, time.Now() // a wait on a connection does not know the deadline that ends it
+			t.mu.Unlock()
 		}
 	}
 }

@@ -124,3 +124,17 @@ func TestTracker_NamesTheWaitThatADeadlineEnded(t *testing.T) {
 		t.Errorf("at once %q, later %q", soon, later)
 	}
 }
+
+func TestTracker_NamesTheLatestReportAfterATimeout(t *testing.T) {
+	t.Parallel()
+	var got string
+	_, _ = tracked(t, func(ctx context.Context) {
+		w := Begin(ctx, "cluster b", brokerDown)
+		pause.For(ctx, 8*time.Second)
+		w.End(context.Background())
+		got = From(ctx).TimedOut(ctx)
+	})
+	if got != "cluster b: broker 2 is down" {
+		t.Errorf("got %q", got)
+	}
+}
