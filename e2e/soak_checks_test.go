@@ -209,7 +209,15 @@ const (
 	soakNodeStall   = "soak_node_stall_seconds"
 )
 
-func (s *soak) checkStalls(h *soakcheck.History) {
+// checkHistory judges the reports and the stalls up to the failover.
+func (s *soak) checkHistory() {
+	h := s.observer.history()
+	if len(h.Reports) == 0 || len(h.Moments) == 0 {
+		s.t.Error("the soak observed nothing")
+		return
+	}
+	s.t.Logf("checking %d reports against %d polls of both clusters", len(h.Reports), len(h.Moments))
+	s.report(h.CheckReports())
 	allNodes, nodeAway := h.LongestStalls()
 	for figure, stall := range map[string]soakcheck.Stall{soakBrokerStall: allNodes, soakNodeStall: nodeAway} {
 		kafkatest.Measure(s.t, figure, stall.Duration.Seconds())

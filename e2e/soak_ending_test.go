@@ -14,7 +14,7 @@ import (
 	"lockstep/internal/soakcheck"
 )
 
-// finish checks the copy and the history, fails over, moves the applications, and fails back.
+// finish checks the copy, fails over, moves the applications, and fails back.
 func (s *soak) finish(e soakEnding) {
 	s.step("traffic pauses")
 	s.apps.producers.stop()
@@ -23,10 +23,6 @@ func (s *soak) finish(e soakEnding) {
 	s.checkVerify(soakLink)
 	s.each(func(f soakFeature) func(*soak) { return f.beforeFailover })
 	s.observer.stop()
-	h := s.observer.history()
-	s.report(h.CheckReports())
-	s.checkStalls(h)
-	s.t.Logf("checked %d reports against %d polls of both clusters", len(h.Reports), len(h.Moments))
 
 	s.apps.startProducers()
 	if e.down > 0 {

@@ -27,6 +27,7 @@ func TestSoak_CatchesPlantedFaults(t *testing.T) {
 		}
 	}
 
+	s.observer.stop()
 	h := s.observer.history()
 	h.Reports = slices.Clone(h.Reports)
 	for i := range h.Reports {
@@ -46,6 +47,8 @@ func TestSoak_CatchesPlantedFaults(t *testing.T) {
 	if _, err := s.dst.Kadm().DeleteRecords(t.Context(), lost); err != nil {
 		t.Fatal(err)
 	}
-	kafkatest.Eventually(t, 10*time.Second, func() (bool, string) { return kafkatest.LogStart(t, s.dst, soakPlain, 1) > 0, "the record is still there" })
+	kafkatest.Eventually(t, 10*time.Second, func() (bool, string) {
+		return kafkatest.LogStart(t, s.dst, soakPlain, 1) > 0, "the record is still there"
+	})
 	finds(soakcheck.Missing, s.compare(s.readAgain(s.target), nil))
 }

@@ -79,6 +79,7 @@ func startSoak(t *testing.T, seed uint64, more ...soakFeature) *soak {
 	s.apps = newSoakApps(s, seed)
 	s.writeFiles()
 	s.observer = startSoakObserver(s)
+	t.Cleanup(s.checkHistory) // also after a failure that ends the soak early
 	s.apps.start(s.source)
 	s.apps.burst()
 	s.start(0, 1, 2)
@@ -140,10 +141,6 @@ func (s *soak) run(r soakRound) {
 		s.checkNoWarnings(logs)
 	}
 	s.each(func(f soakFeature) func(*soak) { return f.afterRound })
-	s.report(s.observer.history().CheckReports())
-	if s.t.Failed() {
-		s.t.FailNow()
-	}
 }
 
 func (s *soak) report(problems []soakcheck.Problem) {

@@ -42,13 +42,19 @@ func (h *History) CheckReports() []Problem {
 	for lane := range h.Source {
 		waits[lane] = h.waits(lane)
 	}
+	copyingSince := map[Lane]time.Time{}
 	for _, r := range h.Reports {
 		add := func(kind Kind, detail string) { p.add(kind, fmt.Sprintf("%s at %s: %s", r.By, clock(r.Asked), detail)) }
 		h.checkVerdict(r, add)
 		var overdue int64
 		for _, l := range r.Lanes {
 			overdue += h.checkLag(r, l, waits[l.Lane], add)
-			h.checkState(r, l, waits[l.Lane], add)
+			h.checkState(r, l, add)
+			if since, ok := copyingSince[l.Lane]; !ok || l.State != "copying" {
+				copyingSince[l.Lane] = r.Asked
+			} else if r.Asked.Sub(since) >= statusGrace {
+				h.checkCopying(r, l, waits[l.Lane], add)
+			}
 		}
 		if r.LagRecords != nil && *r.LagRecords < overdue {
 			add(FalseLag, fmt.Sprintf("the link lags by %d records, but %d have waited for %s", *r.LagRecords, overdue, lagGrace))
@@ -108,24 +114,32 @@ func (h *History) checkLag(r Report, l LaneReport, waits []wait, add func(Kind, 
 	return overdue
 }
 
-func (h *History) checkState(r Report, l LaneReport, waits []wait, add func(Kind, string)) {
+// recently reports whether a condition held at any poll in the grace period before a report.
+func (h *History) recently(r Report, held func(Moment) bool) bool {
+	return slices.ContainsFunc(h.between(r.Asked.Add(-statusGrace), r.Answered.Add(watermarkGrace)), held)
+}
+
+func (h *History) checkState(r Report, l LaneReport, add func(Kind, string)) {
 	if at, deleted := h.Deleted[l.Topic]; deleted && at.Before(r.Answered) {
 		return
 	}
 	said := fmt.Sprintf("%s is %s (%s: %s)", l.Lane, l.State, l.Reason, l.Detail)
-	since := r.Asked.Add(-statusGrace)
-	recent := h.between(since, r.Answered.Add(watermarkGrace))
 	if l.State == "stopped" {
 		add(FalseAlarm, said+", but no fault of the soak needs an operator")
 	}
-	if strings.Contains(l.Detail, "no known leader") && !slices.ContainsFunc(recent, func(m Moment) bool { return m.Leaderless }) {
+	deniesLeader := strings.Contains(l.Detail, "no known leader") || strings.Contains(l.Detail, "has no leader")
+	if deniesLeader && !h.recently(r, func(m Moment) bool { return m.Leaderless }) {
 		add(FalseStatus, said+", but every partition has a leader")
 	}
-	left := pending(waits, r)
+}
+
+// checkCopying checks a lane that has been shown as copying for the whole grace period.
+func (h *History) checkCopying(r Report, l LaneReport, waits []wait, add func(Kind, string)) {
+	since, left := r.Asked.Add(-statusGrace), pending(waits, r)
 	copied := waits[:len(waits)-len(left)]
 	stalled := len(left) > 0 && left[0].from.Before(since) && (len(copied) == 0 || copied[len(copied)-1].until.Before(since))
-	moved := slices.ContainsFunc(recent, func(m Moment) bool { return m.NodeAway }) // its new node counts from the start
-	if l.State == "copying" && stalled && !moved {
-		add(FalseStatus, fmt.Sprintf("%s, but it has not copied offset %d for %s", said, left[0].offset, statusGrace))
+	moved := h.recently(r, func(m Moment) bool { return m.NodeAway }) // its new node counts from the start
+	if stalled && !moved {
+		add(FalseStatus, fmt.Sprintf("%s is copying, but it has not copied offset %d for %s", l.Lane, left[0].offset, statusGrace))
 	}
 }

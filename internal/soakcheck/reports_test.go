@@ -52,7 +52,7 @@ func TestCheckReports_FindsPlantedFaults(t *testing.T) {
 	} {
 		h := outage()
 		c.report.Asked, c.report.Answered = second(c.at), second(c.at).Add(time.Millisecond)
-		h.Reports = []Report{c.report}
+		h.Reports = []Report{{Asked: second(1), Answered: second(1), Verdict: "yes", Lanes: lane("copying", "", 1, nil)}, c.report}
 		if got := h.CheckReports(); !slices.Equal(kinds(got), c.want) {
 			t.Errorf("%s: found %v, want %v", c.name, got, c.want)
 		}
