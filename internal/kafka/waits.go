@@ -56,7 +56,7 @@ func (c *Cluster) dialWatched(ctx context.Context, role, network, addr string) (
 	if err != nil || c.waits.tracker.Load() == nil || slices.Contains([]string{"fetch", "state-follow", "drill", "probe"}, role) {
 		return conn, err
 	}
-	watched := &watchedConn{Conn: conn, cluster: c, addr: addr}
+	watched := &watchedConn{Conn: conn, cluster: c, addr: addr, writes: slices.Contains([]string{"produce", "state", "tail"}, role)}
 	c.waits.mu.Lock()
 	defer c.waits.mu.Unlock()
 	c.waits.conns[watched] = struct{}{}
@@ -68,6 +68,7 @@ type watchedConn struct {
 	net.Conn
 	cluster *Cluster
 	addr    string
+	writes  bool                      // its client produces, so a healthy broker may be waiting for another one
 	reading atomic.Pointer[time.Time] // since when; nil between reads
 }
 
@@ -93,13 +94,21 @@ func (c *watchedConn) Close() error {
 // Unresponsive names the brokers that cannot be connected to or owe a response, with their addresses; "" if there are none.
 // It sends no request.
 func (c *Cluster) Unresponsive() string {
-	failed := c.connections.failures()
+	failed, writing := c.connections.failures(), map[string]error{}
 	c.waits.mu.Lock()
 	defer c.waits.mu.Unlock()
 	for conn := range c.waits.conns {
-		if since := conn.reading.Load(); since != nil && time.Since(*since) >= silentAfter && failed[conn.addr] == nil {
+		if since := conn.reading.Load(); since == nil || time.Since(*since) < silentAfter || failed[conn.addr] != nil {
+			continue
+		}
+		if conn.writes {
+			writing[conn.addr] = errUnacknowledged
+		} else {
 			failed[conn.addr] = errNoAnswer
 		}
+	}
+	if len(failed) == 0 { // otherwise those brokers explain the writes
+		failed = writing
 	}
 	const most = 3
 	var out []string
@@ -124,7 +133,12 @@ func (c *Cluster) brokerAt(addr string) string {
 	return "the broker at " + addr
 }
 
+var errUnacknowledged = errors.New("has not acknowledged a write; it may be waiting for a replica")
+
 func (c *Cluster) connectionProblem(broker string, err error) string {
+	if errors.Is(err, errUnacknowledged) {
+		return broker + " " + err.Error()
+	}
 	if cause, remedy := c.diagnose(err); cause != "" {
 		return fmt.Sprintf("%s: %s (%s)", broker, cause, remedy)
 	}
