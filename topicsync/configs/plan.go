@@ -107,8 +107,7 @@ func (p *plan) wanted(s subject, i drift.Item, w Want) {
 		if w.State == drift.Pending {
 			i.State = drift.InSync
 		}
-		// `topics repair` raises min.insync.replicas without a record.
-		if ours && (base.Pending && same(base.Value, i.Target) || i.Name == KeyMinISR) {
+		if ours && base.Pending && same(base.Value, i.Target) {
 			p.note(i.Name, &Base{Value: i.Target}) // it landed; what somebody set by hand stays theirs
 		}
 	case s.refusal(i.Name, i.Wanted) != "" && w.State == drift.Opened && i.Source == nil:
