@@ -87,9 +87,10 @@ func (s *soak) checkDurability() {
 			s.t.Errorf("%s has the replicas %v on the target, want three", lane, p.Replicas)
 		}
 		if lane.Partition == 0 && !strings.HasPrefix(lane.Topic, "__") {
-			if got := setting(s.t, s.dst, lane.Topic, "min.insync.replicas"); got != "2" {
-				s.t.Errorf("%s has min ISR %s on the target, want 2", lane.Topic, got)
-			}
+			kafkatest.Eventually(s.t, 10*time.Second, func() (bool, string) { // that of the state topic follows a reassignment
+				got := setting(s.t, s.dst, lane.Topic, "min.insync.replicas")
+				return got == "2", fmt.Sprintf("%s has min ISR %s on the target, want 2", lane.Topic, got)
+			})
 		}
 	}
 }

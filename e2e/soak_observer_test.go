@@ -3,8 +3,10 @@ package e2e
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -23,6 +25,7 @@ type soakObserver struct {
 	nodeAway  [3]bool
 	nodeMoved bool // one left or returned since the last moment
 	routine   bool
+	started   bool // the first round has; the nodes' own start is no stall
 }
 
 const (
@@ -56,7 +59,7 @@ func (o *soakObserver) pollClusters(ctx context.Context) {
 		o.mu.Lock()
 		o.h.Moments = append(o.h.Moments, soakcheck.Moment{
 			At:         time.Now(),
-			Disturbed:  !src.ready() || !dst.ready() || src.leaderMoved(srcBefore) || dst.leaderMoved(dstBefore) || o.nodeMoved,
+			Disturbed:  !src.ready() || !dst.ready() || src.leaderMoved(srcBefore) || dst.leaderMoved(dstBefore) || o.nodeMoved || !o.started,
 			TargetDown: len(dst.present) < 2,
 			Leaderless: src.leaderless || dst.leaderless,
 			NodeAway:   o.nodeMoved || slices.Contains(o.nodeAway[:], true),
@@ -114,7 +117,11 @@ func (o *soakObserver) askForPlan() {
 	} else if got.code == 0 || got.stderr == "" {
 		o.s.t.Errorf("neither a plan nor an error: %s", got)
 	}
-	o.s.step("  failover plan says " + r.Verdict + " after " + r.Answered.Sub(asked).Round(100*time.Millisecond).String())
+	took := r.Answered.Sub(asked).Round(100 * time.Millisecond)
+	o.s.step(strings.TrimRight(fmt.Sprintf("  failover plan says %s after %s\n%s", r.Verdict, took, got.stderr), "\n"))
+	if took >= hungAfter/2 && !strings.Contains(got.stderr, "waiting ") {
+		o.s.t.Errorf("failover plan took %s and did not say what it waited for", took)
+	}
 	o.note(r)
 }
 
@@ -130,10 +137,11 @@ func (o *soakObserver) setNodeAway(node int, away bool) {
 	o.nodeAway[node], o.nodeMoved = away, true
 }
 
+// setRoutine is called at the start and the end of each round.
 func (o *soakObserver) setRoutine(on bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.routine = on
+	o.routine, o.started = on, true
 }
 
 func (o *soakObserver) setDeleted(topic string) {
