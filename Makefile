@@ -70,7 +70,7 @@ CONCURRENT = $(patsubst %/,%,$(dir $(shell grep -lE '$(STARTS_GOROUTINE)' $(filt
 SLOWEST := ./replicator ./internal/cli
 RACE_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) ./bench ./internal/kafkatest,$(filter $(CONCURRENT) ./offsetsync,$(PACKAGES)))
 # Their simulations and bulk data run without it: those have little concurrency to check.
-NO_RACE := ^Test(World_|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|ParseRows_Limits|Secret_(Rotates|Mismatch)|Property_(OneFault|Compacted))
+NO_RACE := ^Test(World_|Sizes_QuietLanes|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|ParseRows_Limits|Secret_(Rotates|Mismatch)|Property_(OneFault|Compacted))
 NO_RACE_PACKAGES := ./replicator ./cluster ./checkpoint ./checkpoint/reset ./verify
 # Some tests read the repository or build lockstep, which go test's cache cannot see.
 GATE = go test -vet=off -count=1 -timeout 15m $(TESTFLAGS)
@@ -119,7 +119,7 @@ soak:
 
 # All runs of the copy plane's model, of which make e2e has the first ones.
 model:
-	LOCKSTEP_E2E=1 LOCKSTEP_WORLD_RUNS=30000 go test -count=1 -timeout 60m $(TESTFLAGS) -run InManyRuns ./replicator
+	LOCKSTEP_E2E=1 LOCKSTEP_WORLD_RUNS=30000 go test -count=1 -timeout 60m $(TESTFLAGS) -run 'InManyRuns|FindsEveryFault' ./replicator
 
 check: fmt-check vet lint
 

@@ -207,6 +207,7 @@ func faultCases() []faultCase {
 }
 
 func TestWorld_FindsEveryFault(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	for _, c := range faultCases() {
 		t.Run(strings.ReplaceAll(string(c.fault), " ", "_"), func(t *testing.T) {

@@ -29,11 +29,11 @@ var (
 // What texts of the program and pages tell an operator to type exists: commands, flags and, in blocks of code, as many arguments.
 func TestTexts_NameCommandsThatExist(t *testing.T) {
 	t.Parallel()
-	seen := 0
+	seen, root := 0, newRoot(&command.Env{})
 	for _, text := range texts(t) {
 		for _, m := range mentioned.FindAllStringSubmatch(text, -1) {
 			seen++
-			if c, rest, err := newRoot(&command.Env{}).Find(m[1:]); err != nil || c.HasSubCommands() && len(rest) > 0 {
+			if c, rest, err := root.Find(m[1:]); err != nil || c.HasSubCommands() && len(rest) > 0 {
 				t.Errorf("%q names lockstep %s %s, which is no command", text, m[1], m[2])
 			}
 		}

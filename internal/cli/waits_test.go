@@ -107,7 +107,7 @@ func TestEveryCommand_SaysWhatItWaitsForAndGivesUp(t *testing.T) {
 					args = append(args, "--link", "dr")
 				}
 				wg.Go(func() {
-					out, errs, code := lockstep(t, append(args, "-c", filepath.Join(dir, "lockstep.yaml"), "--timeout", "5s")...)
+					out, errs, code := lockstep(t, append(args, "-c", filepath.Join(dir, "lockstep.yaml"), "--timeout", timeoutOf(c))...)
 					if service != silent[0] && code == ui.ExitFailed && strings.Contains(errs, "no service answers at http://"+service) {
 						return // it needs the service, and did not wait
 					}
@@ -119,6 +119,14 @@ func TestEveryCommand_SaysWhatItWaitsForAndGivesUp(t *testing.T) {
 		}
 	}
 	wg.Wait()
+}
+
+// timeoutOf leaves a command time for a report. Where --timeout limits the whole command, it also has to cover the start.
+func timeoutOf(c *cobra.Command) string {
+	if slices.Contains([]string{"lockstep support-bundle", "lockstep ready", "lockstep drill run"}, c.CommandPath()) {
+		return "14s"
+	}
+	return "5s"
 }
 
 func judgeWait(c *cobra.Command, silent []string, out, errs string, code int) (problem string) {
