@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"lockstep/internal/waiting"
 )
 
@@ -144,6 +146,9 @@ func (c *Cluster) connectionProblem(broker string, err error) string {
 	}
 	if isTimeout(err) {
 		return broker + " does not respond"
+	}
+	if _, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok { // the library guesses at TLS, which diagnose has not confirmed
+		return broker + " closes new connections at once"
 	}
 	if call, ok := errors.AsType[*os.SyscallError](err); ok {
 		err = call.Err // without the address again
