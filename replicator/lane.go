@@ -174,6 +174,8 @@ type planState struct {
 	pending []model.Jump
 	durable int // how many jumps of this opening are
 	writes  int // in flight
+
+	awaitedSince time.Time // when the next batch was first seen to wait for a write; zero if it does not
 }
 
 // landingState is what the target has acknowledged, and how much of that is stored in the state topic.
@@ -325,13 +327,22 @@ func (l *lane) overdueLocked(now time.Time) {
 	}
 }
 
-// overdue checks whether a fault has lasted, or a produce response is late.
+// overdue checks whether a fault has lasted, or the response to a batch or to a write of its jumps is late.
 func (l *lane) overdue(now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fault.since.IsZero() && len(l.send.inflight) > 0 && now.Sub(l.send.sentAt) > retryingAfter && l.throttledLocked(now) == "" {
 		l.fault.since = l.send.sentAt
 		l.fault.cause = refusal{reason: model.ReasonLeaderUnavailable, detail: l.send.via.name() + " does not respond to a produce request"}
+	}
+	switch {
+	case !l.waitsForPlanLocked():
+		l.plan.awaitedSince = time.Time{}
+	case l.plan.awaitedSince.IsZero():
+		l.plan.awaitedSince = now
+	case l.fault.since.IsZero() && now.Sub(l.plan.awaitedSince) > retryingAfter:
+		l.fault.since = l.plan.awaitedSince
+		l.fault.cause = refusal{reason: model.ReasonStateTopic, detail: "the target has not acknowledged a write to the state topic"}
 	}
 	l.overdueLocked(now)
 }

@@ -87,3 +87,34 @@ func TestLane_NamesTheBrokersOutOfSync(t *testing.T) {
 		t.Errorf("after the response the lane is %s %s: %s", got.State, got.Reason, got.Detail)
 	}
 }
+
+// The client retries a write to the state topic without end, so the lane gets no error from it.
+func TestLane_RetriesWhileItsJumpsAreNotStored(t *testing.T) {
+	t.Parallel()
+	m, l, pass := clocked(t)
+	l.healthyLocked(m.now())
+	after := func(d time.Duration) model.LaneStatus {
+		l.overdue(m.now())
+		pass(d)
+		l.overdue(m.now())
+		return l.status(m.now())
+	}
+	feed(t, l, 105, 1)
+	first := l.takeJumps()
+	feed(t, l, 110, 1)
+	after(retryingAfter - time.Second)
+	l.jumpsDurable(first)
+	l.settle(l.take(&sender{m: m}), 10, nil)
+	second := l.takeJumps()
+	if got := after(retryingAfter - time.Second); got.State != model.StateCopying {
+		t.Errorf("after two slow writes the lane is %s %s", got.State, got.Reason)
+	}
+	if got := after(2 * time.Second); got.State != model.StateRetrying || got.Reason != model.ReasonStateTopic {
+		t.Errorf("while a write hangs the lane is %s %s", got.State, got.Reason)
+	}
+	l.jumpsDurable(second)
+	l.settle(l.take(&sender{m: m}), 11, nil)
+	if got := after(time.Minute); got.State != model.StateCopying {
+		t.Errorf("after the write the lane is %s %s: %s", got.State, got.Reason, got.Detail)
+	}
+}

@@ -113,7 +113,7 @@ func (l *lane) jumpsDurable(p planned) {
 	defer l.mu.Unlock()
 	l.plan.writes--
 	if p.gen == l.gen {
-		l.plan.durable += len(p.jumps)
+		l.plan.durable, l.plan.awaitedSince = l.plan.durable+len(p.jumps), time.Time{}
 	}
 	l.m.wakeSender(l)
 	l.turnLocked()
