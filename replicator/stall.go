@@ -17,16 +17,50 @@ const watchEvery = time.Second
 
 // watch shows faults that have lasted, and disconnects from hung brokers.
 func (m *Manager) watch(context.Context) {
-	now, lanes, hung := m.now(), m.all(), false
+	now, lanes, hung := m.now(), m.all(), map[*sender]bool{}
 	for _, l := range lanes {
 		l.overdue(now)
 		l.noticeOtherWorker(m.view)
-		hung = m.leaveHung(l, now) || hung
+		if s := m.leaveHung(l, now); s != nil {
+			hung[s] = true
+		}
 	}
-	if hung { // a lane may be queued at that broker's sender, although it has another leader by now
-		m.wakeSender(slices.DeleteFunc(slices.Clone(lanes), func(l *lane) bool { return !l.sendable() })...)
+	m.sendMu.Lock()
+	unrouted := len(m.unrouted) > 0
+	m.sendMu.Unlock()
+	if len(hung) > 0 || unrouted {
+		ready := slices.DeleteFunc(slices.Clone(lanes), func(l *lane) bool { return !l.sendable() })
+		m.wakeSender(ready...) // a lane may be queued at a hung broker's sender, although it has another leader by now
+		for _, l := range ready {
+			m.noteUnsent(l, hung, now)
+		}
 	}
 	m.logSuppressed(now.Add(-logWindow))
+}
+
+// noteUnsent records a fault for a lane that is ready to send, but has no leader or waits behind the requests of other lanes at a
+// hung broker. It has no request of its own that could fail.
+func (m *Manager) noteUnsent(l *lane, hung map[*sender]bool, now time.Time) {
+	leader, ok := m.dstLeaders.Lookup(l.dstPart())
+	if !ok {
+		if reason, detail := l.missingLeader(m.dstLeaders, l.dstPart(), "target"); detail != "" {
+			l.trouble(reason, detail)
+		}
+		return
+	}
+	for s := range hung {
+		if s.route == (route{broker: leader.Broker, slot: l.slot.Load()}) && s.throttle.recent(now) == 0 {
+			l.troubleUnsent(s, now)
+		}
+	}
+}
+
+func (l *lane) troubleUnsent(s *sender, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.fault.since.IsZero() && len(l.send.inflight) == 0 && l.sendableLocked() {
+		l.troubleLocked(model.ReasonLeaderUnavailable, s.name()+" does not respond to a produce request", now)
+	}
 }
 
 // hungAfter is how long a lane waits for the response of a broker that is no longer its leader.
@@ -37,19 +71,19 @@ const hungAfter = 3 * time.Second
 const targetLeaderAge = 2 * time.Millisecond
 
 // leaveHung disconnects from a broker that has not responded to a lane whose leader has changed: a frozen broker keeps its
-// connections open. The batches that were sent to it are looked for in the new leaders' logs. It reports whether the lane's
-// response is overdue.
-func (m *Manager) leaveHung(l *lane, now time.Time) bool {
+// connections open. The batches that were sent to it are looked for in the new leaders' logs. It returns the sender whose
+// response to the lane is overdue, or nil.
+func (m *Manager) leaveHung(l *lane, now time.Time) *sender {
 	s := l.waitsFor(now)
 	if s == nil {
-		return false
+		return nil
 	}
 	m.dstLeaders.Refresh()
 	if leader, ok := m.dstLeaders.Lookup(l.dstPart()); ok && leader.Broker != s.broker {
 		m.log.Info("a broker does not respond and is no longer the partition leader", "broker", s.broker, "lane", l.id.String())
 		m.leave(s)
 	}
-	return true
+	return s
 }
 
 // repairWhileLeader repairs lanes of one target broker. If that takes long and one of them gets another leader, it gives up, and the

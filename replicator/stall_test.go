@@ -128,3 +128,26 @@ func TestLane_BehindAndQuietIsStuck(t *testing.T) {
 		t.Error("a lane whose fetcher waits for memory or its limit counts as quiet")
 	}
 }
+
+// Such a lane has no request of its own that could fail.
+func TestLane_RetriesWhileItCannotSend(t *testing.T) {
+	t.Parallel()
+	for detail, watch := range map[string]func(*Manager, *lane){
+		"to name the partition's leader":        func(m *Manager, l *lane) { m.noteUnsent(l, nil, m.now()) },
+		"does not respond to a produce request": func(m *Manager, l *lane) { l.troubleUnsent(&sender{m: m}, m.now()) },
+	} {
+		m, l, pass := clocked(t)
+		l.healthyLocked(m.now())
+		feed(t, l, 100, 1)
+		watch(m, l)
+		pass(retryingAfter + time.Second)
+		l.overdue(m.now())
+		if got := l.status(m.now()); got.State != model.StateRetrying || !strings.Contains(got.Detail, detail) {
+			t.Errorf("the lane is %s: %q, want retrying: %q", got.State, got.Detail, detail)
+		}
+		l.settle(l.take(&sender{m: m}), 10, nil)
+		if got := l.status(m.now()); got.State != model.StateCopying {
+			t.Errorf("after a response the lane is %s: %q", got.State, got.Detail)
+		}
+	}
+}
