@@ -103,7 +103,7 @@ func Dial(cfg config.Cluster, opts Options) (*Cluster, error) {
 	c := &Cluster{
 		cfg: cfg, opts: opts, log: log, auth: a, waits: newWaits(),
 		leaders: map[partKey]cachedLeader{}, throttles: &throttles{},
-		connections: &connections{failed: map[string]error{}},
+		connections: newConnections(),
 	}
 	c.logins = &failedLogins{c, newLogAdapter(log)}
 	if err := c.dialRoles(); err != nil {

@@ -45,35 +45,61 @@ func (e *ConnectError) Unwrap() error { return e.Err }
 type connections struct {
 	worked atomic.Bool // the cluster has responded with this configuration
 
-	mu     sync.Mutex       // guards failed
-	failed map[string]error // by address, until a connection succeeds; errNoAnswer while the first attempt is pending
+	mu      sync.Mutex       // guards the fields below
+	failed  map[string]error // by address, until a connection succeeds
+	pending map[string]pendingDials
+}
+
+// pendingDials are the attempts to connect to one address that have not ended.
+type pendingDials struct {
+	n     int
+	since time.Time // of the first one, or of the latest connection that succeeded
+}
+
+func newConnections() *connections {
+	return &connections{failed: map[string]error{}, pending: map[string]pendingDials{}}
 }
 
 func (c *connections) dialing(addr string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.failed[addr] == nil {
-		c.failed[addr] = errNoAnswer
+	p := c.pending[addr]
+	if p.n++; p.n == 1 {
+		p.since = time.Now()
 	}
+	c.pending[addr] = p
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect. err includes failures of the login.
-func (c *connections) OnBrokerConnect(meta kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+func (c *connections) OnBrokerConnect(meta kgo.BrokerMetadata, took time.Duration, _ net.Conn, err error) {
 	addr := net.JoinHostPort(meta.Host, fmt.Sprint(meta.Port))
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	p := c.pending[addr]
 	switch {
 	case err == nil:
+		p.since = time.Now()
 		delete(c.failed, addr)
 	case !isTimeout(err) && !errors.Is(err, context.Canceled):
 		c.failed[addr] = err
+	case c.failed[addr] == nil && (took >= silentAfter || isTimeout(err)): // a request that another broker served cancels its dial
+		c.failed[addr] = errNoAnswer
 	}
+	p.n = max(0, p.n-1)
+	c.pending[addr] = p
 }
 
-func (c *connections) failures() map[string]error {
+// failures returns why connections fail, by address. An attempt that has been pending for patience counts as errNoAnswer.
+func (c *connections) failures(patience time.Duration) map[string]error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return maps.Clone(c.failed)
+	failed := maps.Clone(c.failed)
+	for addr, p := range c.pending {
+		if p.n > 0 && failed[addr] == nil && time.Since(p.since) >= patience {
+			failed[addr] = errNoAnswer
+		}
+	}
+	return failed
 }
 
 func isTimeout(err error) bool {
@@ -97,7 +123,7 @@ func (c *Cluster) explain(err error) error {
 	if !isTimeout(err) {
 		return err
 	}
-	failed := c.connections.failures()
+	failed := c.connections.failures(0)
 	addrs := slices.Sorted(maps.Keys(failed))
 	for _, addr := range addrs {
 		if cause, remedy := c.diagnose(failed[addr]); cause != "" {

@@ -96,7 +96,7 @@ func (c *watchedConn) Close() error {
 // Unresponsive names the brokers that cannot be connected to or owe a response, with their addresses; "" if there are none.
 // It sends no request.
 func (c *Cluster) Unresponsive() string {
-	failed, writing := c.connections.failures(), map[string]error{}
+	failed, writing := c.connections.failures(silentAfter), map[string]error{}
 	c.waits.mu.Lock()
 	defer c.waits.mu.Unlock()
 	for conn := range c.waits.conns {

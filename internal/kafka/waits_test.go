@@ -1,8 +1,12 @@
 package kafka
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -34,8 +38,33 @@ func TestUnresponsive_DoesNotBlameALeaderThatWaitsForReplicas(t *testing.T) {
 	t.Cleanup(cl.Close)
 	cl.Produce(ctx, &kgo.Record{Topic: "t"}, nil)
 
-	eventually(t, "a cause", func() bool { return c.Unresponsive() != "" })
-	if got := c.Unresponsive(); !strings.Contains(got, fake.ListenAddrs()[0]+" has not acknowledged a write") {
-		t.Errorf("the cause is %q, want an unacknowledged write", got)
-	}
+	eventually(t, "an unacknowledged write as the cause", func() bool {
+		return strings.Contains(c.Unresponsive(), fake.ListenAddrs()[0]+" has not acknowledged a write")
+	})
+}
+
+func TestConnections_BlameOnlyADialThatLasts(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, broker := newConnections(), kgo.BrokerMetadata{Host: "b", Port: 1}
+		want := func(when string, want error) {
+			t.Helper()
+			if got := c.failures(silentAfter)["b:1"]; !errors.Is(got, want) {
+				t.Errorf("%s the failure is %v, want %v", when, got, want)
+			}
+		}
+		c.dialing("b:1")
+		want("as a dial starts", nil)
+		c.OnBrokerConnect(broker, time.Millisecond, nil, context.Canceled)
+		time.Sleep(silentAfter)
+		want("after a dial was cancelled early", nil)
+		c.dialing("b:1")
+		time.Sleep(silentAfter)
+		want("while a dial hangs", errNoAnswer)
+		c.OnBrokerConnect(broker, silentAfter, nil, context.Canceled)
+		want("after a hanging dial was cancelled", errNoAnswer)
+		c.dialing("b:1")
+		c.OnBrokerConnect(broker, time.Millisecond, nil, nil)
+		want("after a connection succeeded", nil)
+	})
 }
