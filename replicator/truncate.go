@@ -151,7 +151,8 @@ func (m *Manager) beyond(ctx context.Context, e *entry, tail offsetsync.Tailed, 
 
 // commonOffset returns the source offset below which what was copied in [from, to) and what the source holds are the same.
 // Without an election since the newest known epoch there is no other branch. After one, what compaction or retention took
-// from one side behind the last record that both have may have been another one: it is copied again rather than missed.
+// from one side behind the last batch that both have may have been other records. Unless the epochs rule that out, it is copied
+// again rather than missed.
 func (m *Manager) commonOffset(ctx context.Context, e *entry, tail offsetsync.Tailed, log logread.Epochs, from, to int64) (int64, error) {
 	if log.End >= to {
 		compared, err := m.matched(ctx, e, tail)
@@ -162,17 +163,28 @@ func (m *Manager) commonOffset(ctx context.Context, e *entry, tail offsetsync.Ta
 			return to, nil
 		}
 	}
-	to = min(to, log.End)
-	same, other, err := m.compared(ctx, e, tail, min(from, to), to)
+	end := min(to, log.End)
+	same, other, err := m.compared(ctx, e, tail, min(from, end), end)
 	switch {
 	case err != nil:
-		return to, err
+		return end, err
 	case log.Leader < 0: // it knows no epochs
 		return other, nil
 	case same >= tail.Cursor.Src:
-		return to, nil
+		return end, nil
 	}
-	return same, nil
+	equal := int64(0) // an offset after a record that was found on both sides
+	if same > from {
+		equal = same
+	}
+	if other < to || !log.CannotDiverge(equal, to) {
+		return same, nil
+	}
+	p := e.lane.srcPart()
+	if start := e.src.ListOffsets(ctx, []kafka.Part{p}, kafka.AtStart, false)[p]; start.Err != nil || start.Offset >= to {
+		return same, start.Err
+	}
+	return to, nil
 }
 
 // cutAt lets a lane go on at the common offset of a truncated source. The last common record is compared first: epochs say
@@ -228,7 +240,8 @@ func recordsFrom(m *offsetsync.Map, off int64) (n int64) {
 
 // compared compares what was copied in [from, to) with what the source holds there now, record by record. It returns the
 // source offset behind the last record that is the same on both sides, from if there is none, and that of the first one
-// behind it that is not, to if there is none. A record that one side does not have any more tells nothing.
+// behind it that is not, to if there is none. A record that one side does not have any more tells nothing, but it counts as the
+// same if another one of its batch is: Kafka truncates whole batches.
 func (m *Manager) compared(ctx context.Context, e *entry, tail offsetsync.Tailed, from, to int64) (same, other int64, err error) {
 	same, other = from, to
 	whole, err := e.state.Extend(tail)
@@ -266,6 +279,9 @@ func (m *Manager) compared(ctx context.Context, e *entry, tail offsetsync.Tailed
 		})
 		if err != nil || other < h.Next() {
 			return same, other, err
+		}
+		if same > max(from, h.BaseOffset) {
+			same = min(h.Next(), to)
 		}
 	}
 	return same, other, nil

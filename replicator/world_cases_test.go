@@ -483,12 +483,14 @@ func TestCase_OlderReplicaHasARecordThatTheLedgerCallsLost(t *testing.T) {
 	w.sources[0].append(-1, 1)
 	p.copy(0, 1)
 	p.flushed()
-	w.sources[0].append(-1, 2)
-	p.copy(0, 1)
+	w.sources[0].append(-1, 1)
+	w.sources[0].append(-1, 1)
+	p.copy(0, 2)
 	p.end("crash before the cursor was stored")
 	w.sources[0].append(-1, 2)
 	w.sources[0].truncate(3)
-	w.sources[0].compact(1, func(r rec) bool { return r.off == 2 }) // on this replica alone
+	w.sources[0].elect()                                            // the epoch before is not in this log
+	w.sources[0].compact(2, func(r rec) bool { return r.off == 2 }) // on this replica alone
 	p = w.opened("a")
 	w.orphansAre(t, model.Gap{From: 2, To: 3, DstFrom: 2, DstTo: 3})
 	p.end("crash")
@@ -648,6 +650,7 @@ func TestCase_OtherReplicaBringsBackWhatTheCleanerTook(t *testing.T) {
 	p.copy(0, 2)
 	p.copy(0, 2)
 	p.end("crash before the cursor was stored")
+	s.elect() // the epoch before is not in this log
 	s.append(-1, 3)
 	s.compact(1, func(rec) bool { return true })
 	w.opened("a")

@@ -46,6 +46,7 @@ func TestCase_UncleanedReplicaLeadsWhileAGapIsStored(t *testing.T) {
 	p.end("crash before the cursor was stored")
 	s.append(-1, 2)
 	s.truncate(1)
+	s.elect()                                    // the epoch before is not in this log, so its leader may have had other records
 	s.compact(0, func(rec) bool { return true }) // on this replica alone
 	p = w.runWorker("a")
 	p.finishTask("own")
@@ -82,5 +83,52 @@ func TestCase_SourceLosesWhatTheTargetHasDeleted(t *testing.T) {
 		if len(tr.landed) != 1 {
 			t.Fatalf("source record %d was copied %d times\n%s", tr.off, len(tr.landed), w.story())
 		}
+	}
+}
+
+// A process crashes before it has stored its cursor, the source elects a leader that has every record, and that leader's cleaner
+// removes the last copied ones. Nothing was truncated, so there is no gap, and a replica that still has them is not copied again.
+func TestCase_CleanElectionAndCompactionAfterACrash(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		electedBefore, electionsAfter int
+		compactedFrom                 int64
+	}{
+		"the only new epoch starts after the copy":   {electionsAfter: 1, compactedFrom: 1},
+		"the copy has a record of the current epoch": {electedBefore: 2, compactedFrom: 3},
+		"a record of the last batch is left":         {electionsAfter: 2, compactedFrom: 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := calmWorld(t)
+			s, p := w.sources[0], w.opened("a")
+			s.append(-1, 1)
+			p.copy(0, 1)
+			p.flushed()
+			for range c.electedBefore {
+				s.elect()
+			}
+			s.append(-1, 2)
+			s.append(-1, 2)
+			p.copy(0, 2)
+			p.end("crash before the cursor was stored")
+			for range c.electionsAfter {
+				s.elect()
+			}
+			s.append(-1, 1)
+			s.aside = s.replica()
+			for _, i := range []int{2, 1} {
+				s.compact(i, func(r rec) bool { return r.off >= c.compactedFrom })
+			}
+			w.opened("a")
+			s.swap()
+			w.mustRest(t)
+			w.orphansAre(t)
+			for _, tr := range w.truths {
+				if len(tr.landed) != 1 {
+					t.Fatalf("source record %d was copied %d times\n%s", tr.off, len(tr.landed), w.story())
+				}
+			}
+		})
 	}
 }

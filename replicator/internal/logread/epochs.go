@@ -119,6 +119,20 @@ type Epochs struct {
 	Starts []model.EpochStart // of the epochs after Known, oldest first
 }
 
+// CannotDiverge reports whether every leader that had this log's records below offset same also had them below offset to. That
+// holds if this log has each later epoch, and none of them starts below to. The log start offset must be below to, because a
+// leader reports it as the start of its oldest epoch.
+func (e Epochs) CannotDiverge(same, to int64) bool {
+	epoch := max(e.Known, 0)
+	for _, s := range e.Starts {
+		if s.Epoch > epoch && s.Src >= same && (s.Epoch > epoch+1 || s.Src < to) {
+			return false
+		}
+		epoch = s.Epoch
+	}
+	return epoch == e.Leader && e.End >= to
+}
+
 // mostEpochs bounds how many epochs EpochsAfter requests.
 const mostEpochs = 1000
 
