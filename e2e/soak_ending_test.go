@@ -165,6 +165,10 @@ func (s *soak) failBack(planned bool) {
 		return e.Phase > 0 || !lost || e.Offset < from
 	}
 
+	kafkatest.Eventually(s.t, 15*time.Second, func() (bool, string) { // a failback leaves a group with members alone
+		groups, err := s.src.Kadm().DescribeGroups(s.t.Context(), soakGroup)
+		return err == nil && groups[soakGroup].State == "Empty", fmt.Sprintf("on the old source the group is %s (%v)", groups[soakGroup].State, err)
+	})
 	s.step("failback")
 	export := filepath.Join(s.t.TempDir(), "tail.jsonl")
 	s.nodes[0].command("failback", "run", soakLink, "--quiet", "1", "--export", export, "--yes").want(s.t, 0)

@@ -118,7 +118,7 @@ func (o *soakObserver) askForPlan() {
 		o.s.t.Errorf("neither a plan nor an error: %s", got)
 	}
 	took := r.Answered.Sub(asked).Round(100 * time.Millisecond)
-	o.s.step(strings.TrimRight(fmt.Sprintf("  failover plan says %s after %s\n%s", r.Verdict, took, got.stderr), "\n"))
+	o.s.step(strings.TrimRight(fmt.Sprintf("  failover plan says %s after %s %s\n%s", r.Verdict, took, strings.Join(answer.Plan.Because, "; "), got.stderr), "\n"))
 	if took >= hungAfter/2 && !strings.Contains(got.stderr, "waiting ") {
 		o.s.t.Errorf("failover plan took %s and did not say what it waited for", took)
 	}
