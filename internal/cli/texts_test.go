@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -118,7 +120,7 @@ func (l commandLine) check() error {
 	return nil
 }
 
-// texts are all string literals of the program, and their concatenations.
+// texts are the string literals of the program, and their concatenations, that may name a command.
 func texts(t *testing.T) (out []string) {
 	t.Helper()
 	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
@@ -130,7 +132,11 @@ func texts(t *testing.T) (out []string) {
 		case d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 			return nil
 		}
-		f, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
+		source, err := os.ReadFile(path)
+		if err != nil || !bytes.Contains(source, []byte("lockstep ")) {
+			return err
+		}
+		f, err := parser.ParseFile(token.NewFileSet(), path, source, parser.SkipObjectResolution)
 		if err != nil {
 			return err
 		}
@@ -148,12 +154,13 @@ func texts(t *testing.T) (out []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return out
+	return slices.DeleteFunc(out, func(text string) bool { return !strings.Contains(text, "lockstep ") })
 }
 
 var (
 	// printedCommand is a command in a message, up to the end of its clause.
 	printedCommand = regexp.MustCompile(`lockstep ([a-z]+(?: [^\s;,]+)*)`)
+	clauseEnd      = regexp.MustCompile(`\. | \| `)
 	printedFlag    = regexp.MustCompile(`^--([a-z][a-z0-9.-]*[a-z0-9])`)
 )
 
@@ -162,7 +169,7 @@ func TestTexts_NameFlagsThatExist(t *testing.T) {
 	t.Parallel()
 	root, seen := newRoot(&command.Env{}), 0
 	for _, text := range texts(t) {
-		for _, clause := range regexp.MustCompile(`\. | \| `).Split(text, -1) {
+		for _, clause := range clauseEnd.Split(text, -1) {
 			for _, m := range printedCommand.FindAllStringSubmatch(clause, -1) {
 				words := strings.Fields(m[1])
 				c, _, err := root.Find(words[:min(2, len(words))])
