@@ -16,6 +16,8 @@ const (
 	reportAfter = 3 * time.Second
 	checkEvery  = 200 * time.Millisecond
 	causeTime   = time.Second
+	// firstReportAfter is when a command that has spent most of its time in short waits reports one of them. It has the same bound.
+	firstReportAfter = reportAfter + 3*checkEvery
 	// Reports of the same thing are repeatFirst apart at first, and then twice as far each time, up to repeatMax.
 	repeatFirst = 10 * time.Second
 	repeatMax   = time.Minute
@@ -55,6 +57,7 @@ type Tracker struct {
 	open       map[*Wait]struct{}
 	limit      time.Duration
 	muted      int
+	spoke      bool // there has been a report or a prompt
 	timedOut   *Wait
 	timedOutAt time.Time
 }
@@ -137,6 +140,7 @@ func (t *Tracker) TimedOut(ctx context.Context) string {
 func (t *Tracker) run(ctx context.Context) error {
 	tick := time.NewTicker(checkEvery)
 	defer tick.Stop()
+	began, balance := time.Now(), 0 // checks that found a wait, less those that found none
 	for {
 		select {
 		case <-tick.C:
@@ -145,12 +149,44 @@ func (t *Tracker) run(ctx context.Context) error {
 		}
 		slow, limit := t.slow()
 		t.reportDue(ctx, slow)
+		if w := t.unreported(); w == nil {
+			balance--
+		} else if balance++; balance > 0 && time.Since(began) >= firstReportAfter {
+			t.reportFirst(ctx, w, began)
+		}
 		if i := slices.IndexFunc(slow, func(s slowWait) bool { return s.exceeds }); i >= 0 {
 			if err := t.confirm(ctx, slow[i], limit); err != nil {
 				return err
 			}
 		}
 	}
+}
+
+// unreported returns the oldest wait of a command that has not reported any yet, or nil.
+func (t *Tracker) unreported() (oldest *Wait) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.spoke || t.report == nil {
+		return nil
+	}
+	for w := range t.open {
+		if oldest == nil || w.since.Before(oldest.since) {
+			oldest = w
+		}
+	}
+	return oldest
+}
+
+// reportFirst reports a wait that is not slow itself: many short ones in a row leave a command silent too.
+func (t *Tracker) reportFirst(ctx context.Context, w *Wait, began time.Time) {
+	asking, cancel := context.WithTimeout(ctx, causeTime)
+	defer cancel()
+	if text, _ := w.describe(asking); ctx.Err() == nil && !t.isMuted() {
+		t.report(text, time.Since(began))
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.spoke = true
 }
 
 // slowWait is a wait as one check found it.
@@ -214,6 +250,7 @@ func (t *Tracker) reportDue(ctx context.Context, slow []slowWait) {
 		if !named && ctx.Err() == nil && !t.isMuted() {
 			t.report(s.text, time.Since(s.since))
 			t.mu.Lock()
+			t.spoke = true
 			t.timedOut, t.timedOutAt = s.wait, time.Now() // a wait on a connection does not know the deadline that ends it
 			t.mu.Unlock()
 		}

@@ -59,20 +59,42 @@ func TestTracker_SlowCauseDoesNotDelayTheReport(t *testing.T) {
 	}
 }
 
+func TestTracker_ReportsManyShortWaitsOnce(t *testing.T) {
+	t.Parallel()
+	reports, _ := tracked(t, func(ctx context.Context) {
+		for range 30 {
+			w := Begin(ctx, "cluster b", brokerDown)
+			pause.For(ctx, 950*time.Millisecond)
+			w.End(ctx)
+		}
+	})
+	if diff := cmp.Diff([]string{"3s cluster b: broker 2 is down"}, reports); diff != "" {
+		t.Error(diff)
+	}
+}
+
 func TestTracker_DoesNotCutOff(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		do      func(ctx context.Context)
 		reports bool
 	}{
-		"many short waits": {do: func(ctx context.Context) {
+		"many short waits": {reports: true, do: func(ctx context.Context) {
 			for range 100 {
 				w := Begin(ctx, "cluster b", nil)
 				pause.For(ctx, 2*time.Second)
 				w.End(ctx)
 			}
 		}},
-		"progress": {do: func(ctx context.Context) {
+		"a short wait now and then": {do: func(ctx context.Context) {
+			for range 100 {
+				w := Begin(ctx, "the service", nil)
+				pause.For(ctx, 300*time.Millisecond)
+				w.End(ctx)
+				pause.For(ctx, 2*time.Second)
+			}
+		}},
+		"progress": {reports: true, do: func(ctx context.Context) {
 			w := Begin(ctx, "cluster b", nil)
 			for range 100 {
 				pause.For(ctx, 2*time.Second)

@@ -90,6 +90,7 @@ func Mute(ctx context.Context) (unmute func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.muted++
+	t.spoke = true
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
