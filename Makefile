@@ -69,11 +69,14 @@ CONCURRENT = $(patsubst %/,%,$(dir $(shell grep -lE '$(STARTS_GOROUTINE)' $(filt
 # The slowest start first, so that they do not run alone at the end.
 SLOWEST := ./replicator ./internal/cli
 RACE_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) ./bench ./internal/kafkatest,$(filter $(CONCURRENT) ./offsetsync,$(PACKAGES)))
-# Their simulations and bulk data run without it: those have little concurrency to check.
-NO_RACE := ^Test(World_|Sizes_QuietLanes|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|ParseRows_Limits|Secret_(Rotates|Mismatch)|Property_(OneFault|Compacted))
-NO_RACE_PACKAGES := ./replicator ./cluster ./checkpoint ./checkpoint/reset ./verify
+# Their simulations and bulk data run without it: those have little concurrency to check. So do two long tests of commands,
+# whose steps are also in shorter tests.
+NO_RACE := ^Test(World_|Sizes_QuietLanes|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|ParseRows_Limits|Secret_(Rotates|Mismatch)|Property_(OneFault|Compacted)|Failback_ThereAndHomeAgain|Demo_OnceHoldsEveryCheck)
+NO_RACE_PACKAGES := ./replicator ./internal/cli ./cluster ./checkpoint ./checkpoint/reset ./verify
+# The compiler, the linker and the linter take a quarter less time with rarer garbage collections. Tests keep the default.
+TOOL_GC := GOGC=300
 # Some tests read the repository or build lockstep, which go test's cache cannot see.
-GATE = go test -vet=off -count=1 -timeout 15m $(TESTFLAGS)
+GATE = go test -toolexec 'env $(TOOL_GC)' -vet=off -count=1 -timeout 15m $(TESTFLAGS)
 AT_ONCE = -p $(TEST_P) -parallel $(TEST_PARALLEL)
 # Property tests draw the same cases each time, so that the gate judges the change. RAPID_SEED=0 draws other ones.
 test-race test-plain: export RAPID_SEED ?= 1
@@ -136,7 +139,7 @@ vet:
 
 # Its results are kept in the user's cache directory, like Go's, so that another clone need not analyse the dependencies again.
 lint: $(GOLANGCI)
-	$(GOLANGCI) run --timeout 30m ./...
+	$(TOOL_GC) GOMEMLIMIT=4GiB $(GOLANGCI) run --timeout 30m ./...
 
 # The tool is built with this Go, from its module, into the project's own cache folder.
 $(GOLANGCI):

@@ -83,7 +83,7 @@ func killAtUnder(t *testing.T, passes map[string]int, settings []string, equal f
 	src, dst := pair(t)
 	topics := trafficTopics(t, src, 1)
 	late := kafkatest.TopicName(t) + "-late-"
-	x := startTraffic(t, src, topics, seeded(t)).dense()
+	x := startTraffic(t, src, topics, seeded(t))
 	c := linkBetween(src, dst, topics, settings...)
 	c.links[0].include = append(c.links[0].include, beginning(late))
 	s := newService(t, c)
@@ -95,6 +95,7 @@ func killAtUnder(t *testing.T, passes map[string]int, settings []string, equal f
 	s.kill() // so that the next start has to seal
 	for name, pass := range passes {
 		point := fmt.Sprintf("%s:%d", name, pass)
+		x.rush()
 		s.launch("LOCKSTEP_FAILPOINT=" + point)
 		if pass == 2 { // a second opening needs another topic
 			s.awaitReady(s.now())
