@@ -54,20 +54,6 @@ func (in *Input) countBrokers(ctx context.Context, dst *kafka.Cluster) (err erro
 	return err
 }
 
-// MostReplicas returns the highest replication factor that a link wants for its mirrors; 0 if it leaves that to the target.
-func MostReplicas(ctx context.Context, link config.Link, src *kafka.Cluster) (most int, err error) {
-	if link.ReplicationFactor != 0 {
-		return max(link.ReplicationFactor, 0), nil
-	}
-	meta, err := src.Metadata(ctx)
-	wanted, _ := Select(link, meta.Topics, nil, nil)
-	for _, w := range wanted {
-		n, _ := w.Src.Replicas()
-		most = max(most, n)
-	}
-	return most, err
-}
-
 // newMirror says what the configs of new topics depend on. mayTrim says that no deletion of records has been denied.
 func newMirror(ctx context.Context, link config.Link, dst *kafka.Cluster, defaults *configs.BrokerDefault, mayTrim bool) configs.Mirror {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)

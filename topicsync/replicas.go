@@ -7,13 +7,45 @@ import (
 	"strconv"
 	"time"
 
+	"lockstep/config"
+	"lockstep/internal/kafka"
 	"lockstep/internal/phrase"
 	"lockstep/internal/statelog"
+	"lockstep/topicsync/configs"
 	"lockstep/topicsync/drift"
 )
 
 // replicasTimeout bounds what a comparison of replicas requests from the target.
 const replicasTimeout = 5 * time.Second
+
+// Durability returns the most that a link wants for a mirror. Replicas is 0 if it leaves that to the target. MinISR is read only
+// above statelog.MinReplicas, where it can matter to the state topic, and only as far as the source shows it to this user.
+func Durability(ctx context.Context, link config.Link, src *kafka.Cluster) (d statelog.Durability, err error) {
+	if d.Replicas = max(link.ReplicationFactor, 0); link.ReplicationFactor != 0 && d.Replicas <= statelog.MinReplicas {
+		return d, nil
+	}
+	meta, err := src.Metadata(ctx)
+	wanted, _ := Select(link, meta.Topics, nil, nil)
+	var names []string
+	for _, w := range wanted {
+		n, _ := w.Src.Replicas()
+		if n = cmp.Or(link.ReplicationFactor, n); n > statelog.MinReplicas {
+			names = append(names, w.Src.Name)
+		}
+		d.Replicas = max(d.Replicas, n)
+	}
+	if err != nil || len(names) == 0 {
+		return d, err
+	}
+	for name, s := range configs.Read(ctx, src, names, []string{configs.KeyMinISR}, true) {
+		if kafka.Transient(s.Err) {
+			return d, topicError("read configs of", name, src.Name(), "DescribeConfigs", s.Err)
+		}
+		n, _ := strconv.Atoi(s.Effective[configs.KeyMinISR])
+		d.MinISR = max(d.MinISR, n)
+	}
+	return d, nil
+}
 
 // replicaItems returns the mirrors whose replication factor differs from the source's, and the state topic if it has too few
 // replicas. Those that `lockstep topics repair` can fix are drift.Missing, and their Wanted is the factor to get.

@@ -191,8 +191,8 @@ func (l *link) prepare(ctx context.Context, once bool) error {
 	for said, n := "", 0; ; n++ {
 		err := l.check(ctx)
 		if err == nil {
-			err = refusedIf[*statelog.SettingsError](l.StateLog.EnsureFor(ctx, func(ctx context.Context) (int, error) {
-				return topicsync.MostReplicas(ctx, l.cfg, l.src)
+			err = refusedIf[*statelog.SettingsError](l.StateLog.EnsureFor(ctx, func(ctx context.Context) (statelog.Durability, error) {
+				return topicsync.Durability(ctx, l.cfg, l.src)
 			}))
 		}
 		if action, _ := kafka.Classify(err); err == nil || once || model.IsRefused(err) || action == kafka.Stop {

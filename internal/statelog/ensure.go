@@ -27,22 +27,21 @@ const (
 // Ensure creates the state topic, or checks the one that is there. A topic whose settings would lose state is refused
 // with a [*SettingsError]; settings that only cost time or space are repaired, or warned about where that is not allowed.
 func (l *Log) Ensure(ctx context.Context) error {
-	return l.EnsureFor(ctx, func(context.Context) (int, error) { return 0, nil })
+	return l.EnsureFor(ctx, func(context.Context) (Durability, error) { return Durability{}, nil })
 }
 
-// EnsureFor is Ensure for a topic that is to have as many replicas as the link's mirrors. mirrors returns their highest
-// replication factor, and is called only if the topic has to be created.
-func (l *Log) EnsureFor(ctx context.Context, mirrors func(context.Context) (int, error)) error {
+// EnsureFor is Ensure for a topic that is to be as durable as the link's mirrors. mirrors is called only if the topic has to be created.
+func (l *Log) EnsureFor(ctx context.Context, mirrors func(context.Context) (Durability, error)) error {
 	t, ok, err := l.describe(ctx)
 	if err != nil {
 		return err
 	}
 	if !ok {
-		replicas, err := mirrors(ctx)
+		d, err := mirrors(ctx)
 		if err != nil {
 			return l.errorf("create", err)
 		}
-		if t, err = l.create(ctx, t, replicas); err != nil {
+		if t, err = l.create(ctx, t, d); err != nil {
 			return err
 		}
 	}
@@ -64,9 +63,9 @@ func (t found) replicas() int {
 }
 
 // compare returns the configs that differ from those for the topic's replication factor. A higher min.insync.replicas is the
-// operator's choice, as long as one replica may fail.
+// mirrors' or the operator's choice, as long as one replica may fail.
 func (t found) compare(is map[string]string) (vital, lesser []Wrong) {
-	vital, lesser = compare(settingsFor(t.replicas()), is)
+	vital, lesser = compare(Durability{}.settingsFor(t.replicas()), is)
 	return vital, slices.DeleteFunc(lesser, func(w Wrong) bool {
 		return w.Setting == keyMinISR && lower(w.Want, w.Is) && lower(w.Is, strconv.Itoa(t.replicas()))
 	})
@@ -100,8 +99,8 @@ func (l *Log) bootstrap(meta kafka.Meta) string {
 }
 
 // create makes the topic and waits until brokers know it. Losing the race against another instance is success.
-func (l *Log) create(ctx context.Context, f found, mirrorReplicas int) (found, error) {
-	created, err := l.fit(ctx, false, f, mirrorReplicas)
+func (l *Log) create(ctx context.Context, f found, mirrors Durability) (found, error) {
+	created, err := l.fit(ctx, false, f, mirrors)
 	switch {
 	case errors.Is(err, kerr.TopicAlreadyExists):
 	case err != nil:
@@ -116,12 +115,12 @@ func (l *Log) create(ctx context.Context, f found, mirrorReplicas int) (found, e
 }
 
 // fit creates the topic with what the cluster allows, or with validateOnly finds out what that is.
-func (l *Log) fit(ctx context.Context, validateOnly bool, f found, mirrorReplicas int) (kafka.Fitted, error) {
-	replicas, err := l.dst.ReplicationFor(ctx, l.topic, max(MinReplicas, mirrorReplicas), f.brokers)
+func (l *Log) fit(ctx context.Context, validateOnly bool, f found, mirrors Durability) (kafka.Fitted, error) {
+	replicas, err := l.dst.ReplicationFor(ctx, l.topic, max(MinReplicas, mirrors.Replicas), f.brokers)
 	if err != nil {
 		return kafka.Fitted{}, err
 	}
-	return l.dst.CreateFitted(ctx, validateOnly, specFor(l.topic, replicas))
+	return l.dst.CreateFitted(ctx, validateOnly, mirrors.specFor(l.topic, replicas))
 }
 
 // createError adds the remedy to an error of CreateTopics.
@@ -151,7 +150,7 @@ func (l *Log) Preview(ctx context.Context) (kafka.Fitted, error) {
 		_, err = l.judge(ctx, t)
 		return kafka.Fitted{}, err
 	}
-	fitted, err := l.fit(ctx, true, t, 0)
+	fitted, err := l.fit(ctx, true, t, Durability{})
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return fitted, l.createError(t, fitted, err)
 	}

@@ -21,14 +21,20 @@ type setting struct {
 	fallbacks []string
 }
 
-// MinISR returns min.insync.replicas for a state topic with that many replicas: half of them, rounded up.
-func MinISR(replicas int) int { return max(1, (replicas+1)/2) }
+// Durability is the highest replication factor and min.insync.replicas among a link's topics. 0 is not known.
+type Durability struct{ Replicas, MinISR int }
+
+// StateMinISR returns min.insync.replicas for a state topic with that many replicas: half of them, rounded up, or the topics' if that
+// is higher. One replica may always fail.
+func (d Durability) StateMinISR(replicas int) int {
+	return max(1, (replicas+1)/2, min(d.MinISR, replicas-1))
+}
 
 // settingsFor returns the wanted settings of a state topic with the given replication factor.
-func settingsFor(replication int) []setting {
+func (d Durability) settingsFor(replication int) []setting {
 	return []setting{
 		{"cleanup.policy", "compact", true, "with any other policy the cluster deletes state that is still needed", nil},
-		{keyMinISR, strconv.Itoa(MinISR(replication)), false, "an acknowledged entry has to outlive one broker", nil},
+		{keyMinISR, strconv.Itoa(d.StateMinISR(replication)), false, "an acknowledged entry has to outlive one broker", nil},
 		{"segment.bytes", strconv.Itoa(4 << 20), false, "only closed segments are compacted, and a failover has to read everything that is not compacted",
 			[]string{strconv.Itoa(16 << 20), strconv.Itoa(50 << 20), strconv.Itoa(100 << 20)}},
 		{"segment.ms", strconv.Itoa(10 * 60 * 1000), false, "only closed segments are compacted",
@@ -38,10 +44,10 @@ func settingsFor(replication int) []setting {
 }
 
 // specFor returns the state topic to create.
-func specFor(topic string, replication int) kafka.TopicSpec {
+func (d Durability) specFor(topic string, replication int) kafka.TopicSpec {
 	spec := kafka.TopicSpec{Fallbacks: map[string][]string{},
 		NewTopic: kafka.NewTopic{Name: topic, Partitions: Partitions, Replication: int16(replication), Configs: map[string]string{}}}
-	for _, s := range settingsFor(replication) {
+	for _, s := range d.settingsFor(replication) {
 		spec.Configs[s.name], spec.Fallbacks[s.name] = s.want, s.fallbacks
 		if s.vital {
 			spec.Required = append(spec.Required, s.name)
@@ -135,7 +141,7 @@ func deleteLine(bootstrap, topic string) string {
 func createLine(bootstrap, topic string, replication int) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "kafka-topics.sh --bootstrap-server %s --create --topic %s --partitions %d --replication-factor %d", bootstrap, topic, Partitions, replication)
-	for _, s := range settingsFor(replication) {
+	for _, s := range (Durability{}).settingsFor(replication) {
 		fmt.Fprintf(&b, " --config %s=%s", s.name, s.want)
 	}
 	return b.String()

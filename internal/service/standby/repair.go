@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
@@ -16,6 +17,7 @@ import (
 	"lockstep/internal/replicas"
 	"lockstep/internal/service/apiview"
 	"lockstep/internal/statelog"
+	"lockstep/topicsync"
 	"lockstep/topicsync/configs"
 	"lockstep/topicsync/drift"
 )
@@ -159,7 +161,7 @@ func (r *Repair) inspect(ctx context.Context) (map[string]weakness, error) {
 		}
 	}
 	if len(r.Topics) == 0 {
-		if found[statelog.Topic(r.Link)], err = r.stateTopic(ctx); err != nil {
+		if found[statelog.Topic(r.Link)], err = r.stateTopic(ctx, scope.Link); err != nil {
 			return nil, err
 		}
 	}
@@ -180,8 +182,16 @@ func (r *Repair) inspect(ctx context.Context) (map[string]weakness, error) {
 	return found, nil
 }
 
-// stateTopic compares the state topic's min.insync.replicas with that for its replication factor.
-func (r *Repair) stateTopic(ctx context.Context) (weakness, error) {
+// stateTopic compares the state topic's min.insync.replicas with that for its replication factor and the link's topics.
+func (r *Repair) stateTopic(ctx context.Context, link config.Link) (weakness, error) {
+	src, err := r.Offline.clusters.Named(link.Source)
+	if err != nil {
+		return weakness{}, err
+	}
+	mirrors, err := topicsync.Durability(ctx, link, src)
+	if err != nil {
+		return weakness{}, err
+	}
 	name := statelog.Topic(r.Link)
 	meta, err := r.dst.Metadata(ctx, name)
 	if err != nil {
@@ -193,7 +203,7 @@ func (r *Repair) stateTopic(ctx context.Context) (weakness, error) {
 	}
 	assigned, inSync := meta.Topics[name].Replicas()
 	has, known := s.Effective[configs.KeyMinISR]
-	want := statelog.MinISR(assigned)
+	want := mirrors.StateMinISR(assigned)
 	w := weakness{subject: name, minISRDue: known && number(&has) < want}
 	if w.minISRDue && inSync >= want {
 		w.minISR = &configs.Setting{Topic: name, Key: configs.KeyMinISR, Value: new(strconv.Itoa(want))}
