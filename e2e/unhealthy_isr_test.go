@@ -79,8 +79,9 @@ func targetBelowMinISR(t *testing.T, src kafkatest.Target, dst *kafkatest.Cluste
 	awaitInSync(t, dst)
 	relay := kafkatest.NewRelay(t, dst)
 	some := sequel()
-	strict := both(t, src, dst, kafkatest.TopicOptions{Partitions: 3, Replicas: 3, Configs: map[string]string{"min.insync.replicas": "3"}})
-	usual := both(t, src, dst, kafkatest.TopicOptions{Partitions: 3, Replicas: 3})
+	name := kafkatest.TopicName(t) // status details the first lanes by name, and the usual topic is the second to fail
+	strict := both(t, src, dst, kafkatest.TopicOptions{Name: name + "-b", Partitions: 3, Replicas: 3, Configs: map[string]string{"min.insync.replicas": "3"}})
+	usual := both(t, src, dst, kafkatest.TopicOptions{Name: name + "-a", Partitions: 3, Replicas: 3})
 	write := func(topic string) {
 		for p := range int32(3) {
 			kafkatest.Produce(t, src, topic, p, some(20))

@@ -81,9 +81,10 @@ func followerStopsReplicating(x *sourceScene) {
 	admin := kadm.NewClient(rest.client)
 	var order kadm.AlterPartitionAssignmentsReq
 	order.Assign(x.topic, 0, []int32{2, 1, 3})
-	if _, err := admin.AlterPartitionAssignments(x.t.Context(), order); err != nil {
-		x.t.Fatal(err)
-	}
+	kafkatest.Eventually(x.t, time.Minute, func() (bool, string) { // brokers may still forward to the controller that was cut off
+		_, err := admin.AlterPartitionAssignments(x.t.Context(), order)
+		return err == nil, fmt.Sprint(err)
+	})
 	kafkatest.Eventually(x.t, 30*time.Second, func() (bool, string) {
 		_, err := admin.ElectLeaders(x.t.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{x.topic: {0: {}}})
 		topics, _ := admin.ListTopics(x.t.Context(), x.topic)
