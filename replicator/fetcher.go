@@ -265,10 +265,10 @@ func (f *fetcher) beginPoll(unchanged, hold bool) time.Duration {
 
 func (f *fetcher) poll(ctx context.Context, limit int32, wait time.Duration) (*kmsg.FetchResponse, error) {
 	req := f.session.Next(wait, limit, !f.m.opt.ReadUncommitted, f.rack)
-	kafka.Discover(ctx, f.client)
+	broker := kafka.BrokerOf(ctx, f.client, f.broker)
 	ask, cancel := context.WithTimeout(ctx, f.m.fetchPatience)
 	defer cancel()
-	resp, err := f.client.Broker(int(f.broker)).Request(ask, req)
+	resp, err := broker.Request(ask, req)
 	if err != nil {
 		f.stale.Store(ask.Err() != nil && ctx.Err() == nil)
 		f.usage.failed.Store(true)

@@ -177,10 +177,17 @@ func learnBrokers(ctx context.Context, cl *kgo.Client) {
 	})
 }
 
-// Discover prepares a client for requests to a broker by its id. A new client would look that broker up at one of the configured
-// addresses, and wait ten seconds if that one does not respond.
-func Discover(ctx context.Context, cl *kgo.Client) {
-	if len(cl.DiscoveredBrokers()) == 0 && len(cl.SeedBrokers()) > 1 {
+// BrokerOf returns a client's handle for requests to a broker. A client does not know that broker if it is new, or last read the
+// metadata while the broker was down. The library would then query one other broker, and wait ten seconds if that one hangs.
+func BrokerOf(ctx context.Context, cl *kgo.Client, id int32) *kgo.Broker {
+	broker := cl.Broker(int(id))
+	discover(ctx, cl, func(b *kgo.Broker) bool { return *b == *broker })
+	return broker
+}
+
+// discover makes a client request the list of brokers, unless it knows a wanted one or has only one to query.
+func discover(ctx context.Context, cl *kgo.Client, wanted func(*kgo.Broker) bool) {
+	if known := cl.DiscoveredBrokers(); !slices.ContainsFunc(known, wanted) && (len(known) > 1 || len(cl.SeedBrokers()) > 1) {
 		ctx, cancel := context.WithTimeout(ctx, metadataPatience)
 		defer cancel()
 		learnBrokers(ctx, cl)

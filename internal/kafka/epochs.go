@@ -27,7 +27,7 @@ func (c *Cluster) EpochEnds(ctx context.Context, epochs map[Part]int32) map[Part
 		parts = append(parts, p)
 	}
 	call := func(ctx context.Context, broker int32, parts []located) (map[Part]EpochEnd, error) {
-		resp, err := epochEndsRequest(parts, epochs).RequestWith(ctx, c.admin.Broker(int(broker)))
+		resp, err := epochEndsRequest(parts, epochs).RequestWith(ctx, BrokerOf(ctx, c.admin, broker))
 		if err != nil {
 			return nil, NameRequest(kmsg.OffsetForLeaderEpoch, err)
 		}

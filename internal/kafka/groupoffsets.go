@@ -66,8 +66,7 @@ func (c *Cluster) CommitOffsets(ctx context.Context, broker int32, req *kmsg.Off
 	defer cancel()
 	way := c.commits.take(func() (*kgo.Client, error) { return c.NewClient("commit") })
 	defer c.commits.give(way)
-	Discover(ctx, way.cl)
-	resp, err := way.cl.Broker(int(broker)).Request(ctx, Pinned{Request: req, Max: commitByName})
+	resp, err := BrokerOf(ctx, way.cl, broker).Request(ctx, Pinned{Request: req, Max: commitByName})
 	if err != nil {
 		return nil, fmt.Errorf("commit offsets of group %s to %s of cluster %s: %w", req.Group, c.coordinatorName(broker), c.Name(), withCause(ctx, NameRequest(kmsg.OffsetCommit, err)))
 	}

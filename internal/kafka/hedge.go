@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // hedgeAfter is when a question that any broker can answer goes to a second one too. The client library takes another
@@ -90,7 +92,7 @@ func anyLiveBroker[T any](ctx context.Context, c *Cluster, ask func(context.Cont
 	if c.roster.size() < 2 {
 		return ask(ctx, AnyBroker)
 	}
-	Discover(ctx, c.admin)
+	discover(ctx, c.admin, func(*kgo.Broker) bool { return true })
 	const delay = 2 * time.Second // the response may be large
 	brokers := slices.Concat(c.roster.order(c.roster.live()))
 	return firstResponse(ctx, &c.roster, append(brokers[:min(len(brokers), mostAsked)], AnyBroker), delay, ask)

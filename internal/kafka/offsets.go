@@ -28,7 +28,7 @@ type Offset struct {
 func (c *Cluster) ListOffsets(ctx context.Context, parts []Part, at int64, committed bool) map[Part]Offset {
 	call := func(ctx context.Context, broker int32, parts []located) (map[Part]Offset, error) {
 		req := listOffsetsRequest(parts, at, committed)
-		resp, err := req.RequestWith(ctx, c.admin.Broker(int(broker)))
+		resp, err := req.RequestWith(ctx, BrokerOf(ctx, c.admin, broker))
 		if err != nil {
 			return nil, err
 		}

@@ -113,8 +113,7 @@ func (p *Pipeline) enqueue(c *call) bool {
 }
 
 func (p *Pipeline) do(c *call, req kmsg.Request) {
-	Discover(p.ctx, p.cl)
-	c.resp, c.err = p.cl.Broker(int(p.broker)).Request(p.ctx, req)
+	c.resp, c.err = BrokerOf(p.ctx, p.cl, p.broker).Request(p.ctx, req)
 	close(c.ended)
 }
 

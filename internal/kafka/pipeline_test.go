@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -390,5 +391,46 @@ func TestPipeline_RefusedByTheBroker(t *testing.T) {
 	// kfake answers base offset 0, which on a real broker says that the batch was appended.
 	if got := Outcome(j.errs[0]); got == OutcomeWritten {
 		t.Errorf("outcome %v with base offset %d", got, j.bases[0])
+	}
+}
+
+// A client forgets a broker that is down. When that one is back, the library would look it up at a single broker, which may hang.
+func TestPipeline_FindsABrokerThatIsBackWhileAnotherHangs(t *testing.T) {
+	t.Parallel()
+	fake, ctx := newFake(t, kfake.NumBrokers(2)), testContext(t)
+	cl, err := kgo.NewClient(kgo.SeedBrokers(fake.ListenAddrs()...), kgo.RequestTimeoutOverhead(15*time.Minute))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cl.Close)
+	learnBrokers(ctx, cl)
+	back, _, err := fake.AddNode(-1, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	release := make(chan struct{})
+	defer close(release)
+	var hung atomic.Bool
+	fake.ControlKey(kmsg.Metadata.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		if !hung.Swap(true) {
+			fake.SleepControl(func() { <-release })
+		}
+		return nil, nil, false
+	})
+	p := NewPipeline(cl, back, 1)
+	runPipeline(t, p)
+	responded := make(chan error, 1)
+	go func() {
+		if err := p.Send(ctx, kmsg.NewPtrListGroupsRequest(), func(_ kmsg.Response, err error) { responded <- err }); err != nil {
+			responded <- err
+		}
+	}()
+	select {
+	case err = <-responded:
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	if err != nil {
+		t.Error(err)
 	}
 }

@@ -104,8 +104,7 @@ func (c *Cluster) readOnce(ctx context.Context, cl *kgo.Client, parts []Part, re
 		out[p] = Fetched{kmsg.NewFetchResponseTopicPartition(), err}
 	}
 	fetch := func(ctx context.Context, broker int32, parts []located) (map[Part]Fetched, error) {
-		Discover(ctx, cl)
-		resp, err := cl.Broker(int(broker)).Request(ctx, readManyRequest(parts, reads, committed, wait))
+		resp, err := BrokerOf(ctx, cl, broker).Request(ctx, readManyRequest(parts, reads, committed, wait))
 		if err != nil {
 			return nil, err
 		}

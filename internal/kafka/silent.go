@@ -89,7 +89,7 @@ func (c *Cluster) watchLeader(ctx context.Context, broker int32, parts []located
 // isSilent probes a broker. The request needs no work by the broker, and goes over a connection that carries no
 // slow ones, so a slow read or a quota is not taken for silence.
 func (c *Cluster) isSilent(ctx context.Context, broker int32) (silent bool) {
-	Discover(ctx, c.read)
+	BrokerOf(ctx, c.read, broker) // a lookup is not the broker's silence
 	began := time.Now()
 	request, cancel := context.WithTimeout(ctx, BrokerPatience)
 	defer cancel()

@@ -51,7 +51,7 @@ func (r *reader) fetch(ctx context.Context, broker int32, req kmsg.Request, ps [
 	ctx, cancel := context.WithTimeout(ctx, answerWait+r.l.opts.Poll)
 	defer cancel()
 	e := event{broker: broker, fetch: &fetched{parts: ps}}
-	resp, err := r.cl.Broker(int(broker)).Request(ctx, req)
+	resp, err := kafka.BrokerOf(ctx, r.cl, broker).Request(ctx, req)
 	if err != nil {
 		e.err = err
 		return e

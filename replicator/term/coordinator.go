@@ -132,7 +132,7 @@ func ask[R kmsg.Response](ctx context.Context, c *coordinator, req kmsg.Request)
 		}
 		c.node = node
 	}
-	resp, err := c.cl.Broker(int(c.node)).Request(ctx, req)
+	resp, err := kafka.BrokerOf(ctx, c.cl, c.node).Request(ctx, req)
 	if err != nil {
 		return none, fmt.Errorf("request to broker %d: %w", c.node, err)
 	}

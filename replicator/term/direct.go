@@ -80,7 +80,7 @@ func (s *Sealer) writeMarkers(ctx context.Context, jobs []*job) {
 func (s *Sealer) writeChunk(ctx context.Context, leader int32, jobs []*job) {
 	var resp kmsg.Response
 	err := attempt(ctx, func(ctx context.Context) (err error) {
-		resp, err = s.dst.Admin().Broker(int(leader)).Request(ctx, markerRequest(jobs))
+		resp, err = kafka.BrokerOf(ctx, s.dst.Admin(), leader).Request(ctx, markerRequest(jobs))
 		return err
 	})
 	if err != nil {

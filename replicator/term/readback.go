@@ -117,7 +117,7 @@ func (s *Sealer) fetch(ctx context.Context, leader int32, jobs []*job) (map[part
 	var resp kmsg.Response
 	err := attempt(ctx, func(ctx context.Context) (err error) {
 		req := kafka.Pinned{Request: fetchRequest(jobs), Max: kafka.FetchByID - 1}
-		resp, err = s.dst.Read().Broker(int(leader)).Request(ctx, req)
+		resp, err = kafka.BrokerOf(ctx, s.dst.Read(), leader).Request(ctx, req)
 		return err
 	})
 	if err != nil {
