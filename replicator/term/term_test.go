@@ -215,8 +215,12 @@ func TestTerm_ForgottenTransactionalID(t *testing.T) {
 	}})
 	dst := dial(t, c)
 	topic := kafkatest.Topic(t, c, kafkatest.TopicOptions{Partitions: 2})
-	first := mustTake(t, dst, "dr", model.Term{})
+	var first model.Term
 	old := mustTake(t, dst, "dr", first)
+	kafkatest.Eventually(t, 40*time.Second, func() (bool, string) { // on a busy machine the id expires between two terms
+		first, old = old, mustTake(t, dst, "dr", old)
+		return !OtherID(first, old), fmt.Sprintf("term %+v after %+v", old, first)
+	})
 	mustWrite(t, c, topic, 0, first, 0, 3)
 	stranger := old
 	stranger.Epoch += 5 // an epoch that somebody got without our knowing
