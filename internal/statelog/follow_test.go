@@ -155,6 +155,18 @@ func TestPut_RefusedWhileTooMuchIsOutstanding(t *testing.T) {
 	}
 }
 
+func TestPut_PausesBetweenRetriesBelowMinISR(t *testing.T) {
+	t.Parallel()
+	l, fake := ready(t)
+	put(t, l, Entry{Key: "first", Value: []byte("v")})
+	failProduces(fake, kerr.NotEnoughReplicas, 4)
+	began := time.Now()
+	put(t, l, Entry{Key: "second", Value: []byte("v")})
+	if took := time.Since(began); took < time.Second {
+		t.Errorf("four retries in %s", took)
+	}
+}
+
 func TestPut_WritesOnUnderAnotherProducer(t *testing.T) {
 	t.Parallel()
 	l, fake := ready(t)

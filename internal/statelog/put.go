@@ -142,7 +142,7 @@ func (l *Log) producerLocked() (*kgo.Client, error) {
 		kgo.RequestTimeoutOverhead(produceOverhead),
 		kgo.StopProducerOnDataLossDetected(),
 		kgo.MaxBufferedRecords(maxBuffered),
-		kgo.MetadataMinAge(metadataAge),
+		kgo.MetadataMinAge(retryEvery),
 	)
 	if err != nil {
 		return nil, l.errorf("open", err)
@@ -156,6 +156,9 @@ const (
 	produceWait     = 5 * time.Second
 	produceOverhead = 3 * time.Second
 )
+
+// retryEvery is the least time between the retries of a rejected write: the library refreshes its metadata before each one.
+const retryEvery = 500 * time.Millisecond
 
 // A Put is refused when maxBacklog entries are outstanding, so that the library's own limit is never reached: at that
 // limit queueing would block, with the lock held.
