@@ -101,7 +101,7 @@ A command that gives up names what it waited for, and exits with 4. Time at a pr
 | Command | '--timeout' limits | Default |
 |---|---|---|
 | Commands that only read, and the plan before a prompt | each wait without progress, so a long 'verify' is not cut off | 1m |
-| Commands that change something | the change | 1m; 10m for 'topics adopt --match' |
+| Commands that change something | the change | 1m; 10m for 'topics repair' and 'topics adopt --match' |
 | 'failover' and 'failback': 'run', 'resume', 'abort' | the run, which can be resumed afterwards | 1h |
 | 'run --once', 'run --dry-run' | the time in which no lane advances, and each wait | 10m; none with '--once' and '--adopt' or '--wait' |
 | 'drill run', 'support-bundle', 'ready' | the whole command | see '--help' |
