@@ -124,7 +124,7 @@ func (w *offsetsWorld) lockstep(code int, args ...string) (stdout, stderr string
 	if got := Run(a, append([]string{"offsets", "-c", w.file}, args...)); got != code {
 		w.t.Fatalf("lockstep offsets %q: exit code %d, want %d\n%s%s", args, got, code, out.String(), errs.String())
 	}
-	return out.String(), errs.String()
+	return out.String(), withoutWaits(errs.String())
 }
 
 func (w *offsetsWorld) wantPositions(c kafkatest.Target, group, want string) {

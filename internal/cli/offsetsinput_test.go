@@ -165,7 +165,7 @@ func TestSignal_EndsACommandThatWaitsForInput(t *testing.T) {
 					t.Fatal(err)
 				}
 				_ = cmd.Wait()
-				if code := cmd.ProcessState.ExitCode(); code != ui.ExitFailed || errs.String() != "lockstep: interrupted\n" {
+				if code := cmd.ProcessState.ExitCode(); code != ui.ExitFailed || withoutWaits(errs.String()) != "lockstep: interrupted\n" {
 					t.Errorf("exit code %d: %s", code, &errs)
 				}
 			})

@@ -142,7 +142,7 @@ func TestChange_PlanAndResult(t *testing.T) {
 		}
 	}
 	result, shown, code := lockstep(t, append(args, "--yes")...)
-	if code != ui.ExitPartial || !strings.HasPrefix(shown, plan) {
+	if code != ui.ExitPartial || !strings.HasPrefix(withoutWaits(shown), plan) {
 		t.Errorf("exit code %d, the plan is not shown first:\n%s", code, shown)
 	}
 	goldenText(t, "result.txt", result)

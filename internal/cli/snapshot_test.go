@@ -25,7 +25,7 @@ func (w *offsetsWorld) snapshot(code int, args ...string) (stdout, stderr string
 	if got := Run(a, append([]string{"snapshot", "-c", w.file}, args...)); got != code {
 		w.t.Fatalf("lockstep snapshot %q: exit code %d, want %d\n%s%s", args, got, code, out.String(), errs.String())
 	}
-	return out.String(), errs.String()
+	return out.String(), withoutWaits(errs.String())
 }
 
 // snapshotWorld is a world that keeps snapshots.

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -43,6 +44,11 @@ func silentServer(t *testing.T) (addr string) {
 
 // localCommands connect to no configured cluster or service.
 var localCommands = []string{"completion", "config", "demo", "help", "import", "keygen", "man", "version"}
+
+var waitReport = regexp.MustCompile(`(?m)^waiting \d\w* for .*\n`)
+
+// withoutWaits removes the reports of waits from standard error. On a busy machine any command may print one.
+func withoutWaits(stderr string) string { return waitReport.ReplaceAllString(stderr, "") }
 
 // waitingLines returns command lines that make c connect: its first example, unless that needs files or other names.
 func waitingLines(c *cobra.Command, dir string) []string {
