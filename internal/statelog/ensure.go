@@ -104,7 +104,7 @@ func (l *Log) create(ctx context.Context, f found, mirrors Durability) (found, e
 	switch {
 	case errors.Is(err, kerr.TopicAlreadyExists):
 	case err != nil:
-		return f, l.createError(f, created, err)
+		return f, l.createError(f, mirrors, created, err)
 	case len(created.Rejected) > 0:
 		l.log.Info("state topic created with what the cluster allows", "replication_factor", created.Replication, "partitions", Partitions,
 			"configs", created.Configs, "rejected", fmt.Sprint(created.Rejected))
@@ -124,13 +124,13 @@ func (l *Log) fit(ctx context.Context, validateOnly bool, f found, mirrors Durab
 }
 
 // createError adds the remedy to an error of CreateTopics.
-func (l *Log) createError(f found, tried kafka.Fitted, err error) error {
+func (l *Log) createError(f found, mirrors Durability, tried kafka.Fitted, err error) error {
 	needs := fmt.Sprintf("%d partitions and compaction as its only cleanup policy", Partitions)
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
-		err = fmt.Errorf("%w; create it manually (only the partition count and cleanup.policy are required): %s", err, createLine(f.address, l.topic, int(tried.Replication)))
+		err = fmt.Errorf("%w; create it manually (only the partition count and cleanup.policy are required): %s", err, mirrors.createLine(f.address, l.topic, int(tried.Replication)))
 	case errors.Is(err, kafka.ErrBrokersDown):
-		err = fmt.Errorf("%w; if the cluster stays smaller, create it manually: %s", err, createLine(f.address, l.topic, f.brokers))
+		err = fmt.Errorf("%w; if the cluster stays smaller, create it manually: %s", err, mirrors.createLine(f.address, l.topic, f.brokers))
 	case kafka.Unsupported(err):
 		err = fmt.Errorf("%w; create it with the cluster's own tools, with %s", err, needs)
 	case kafka.Rejects(err):
@@ -152,7 +152,7 @@ func (l *Log) Preview(ctx context.Context) (kafka.Fitted, error) {
 	}
 	fitted, err := l.fit(ctx, true, t, Durability{})
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
-		return fitted, l.createError(t, fitted, err)
+		return fitted, l.createError(t, Durability{}, fitted, err)
 	}
 	return fitted, nil
 }

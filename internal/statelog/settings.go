@@ -138,10 +138,10 @@ func deleteLine(bootstrap, topic string) string {
 }
 
 // createLine is the command that makes the topic by hand, for clusters on which lockstep may not.
-func createLine(bootstrap, topic string, replication int) string {
+func (d Durability) createLine(bootstrap, topic string, replication int) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "kafka-topics.sh --bootstrap-server %s --create --topic %s --partitions %d --replication-factor %d", bootstrap, topic, Partitions, replication)
-	for _, s := range (Durability{}).settingsFor(replication) {
+	for _, s := range d.settingsFor(replication) {
 		fmt.Fprintf(&b, " --config %s=%s", s.name, s.want)
 	}
 	return b.String()
