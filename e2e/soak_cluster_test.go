@@ -118,6 +118,17 @@ func (v clusterView) ready() bool {
 	return v.err == nil && !v.unreachable && len(v.present) >= 2
 }
 
+// belowMinISR reports whether a partition may have fewer than two replicas in sync that respond.
+func (v clusterView) belowMinISR() bool {
+	isAway := func(id int32) bool { return !slices.Contains(v.present, id) }
+	for _, p := range v.partitions {
+		if len(slices.DeleteFunc(slices.Clone(p.ISR), isAway)) < 2 {
+			return true
+		}
+	}
+	return v.err != nil
+}
+
 // leaderMoved reports whether a partition of an earlier view has another leader now.
 func (v clusterView) leaderMoved(before clusterView) bool {
 	for lane, p := range v.partitions {

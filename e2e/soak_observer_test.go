@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"lockstep/api"
 	"lockstep/internal/soakcheck"
 )
@@ -20,12 +22,13 @@ type soakObserver struct {
 	source, target *soakLogs
 	stop           func()
 
-	mu        sync.Mutex // guards the fields below
-	h         soakcheck.History
-	nodeAway  [3]bool
-	nodeMoved bool // one left or returned since the last moment
-	routine   bool
-	started   bool // the first round has; the nodes' own start is no stall
+	mu           sync.Mutex // guards the fields below
+	h            soakcheck.History
+	nodeAway     [3]bool
+	nodeMoved    bool // one left or returned since the last moment
+	routine      bool
+	noController bool
+	started      bool // the first round has; the nodes' own start is no stall
 }
 
 const (
@@ -35,10 +38,12 @@ const (
 
 func startSoakObserver(s *soak) *soakObserver {
 	o := &soakObserver{s: s, source: newSoakLogs(s.source), target: newSoakLogs(s.target)}
-	o.h.Deleted = map[string]time.Time{}
+	o.h.Deleted, o.h.Mirrored = map[string]time.Time{}, map[soakcheck.Lane]time.Time{}
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { o.pollClusters(ctx) })
+	brokers := ownClient(s.t, s.dst).SeedBrokers() // a request that waits for the controller holds up its connection
+	wg.Go(func() { o.pollController(ctx, brokers) })
 	wg.Go(func() {
 		for node := 0; ctx.Err() == nil; node = (node + 1) % 3 {
 			o.ask(ctx, node)
@@ -58,16 +63,39 @@ func (o *soakObserver) pollClusters(ctx context.Context) {
 		o.target.poll(ctx, dst)
 		o.mu.Lock()
 		o.h.Moments = append(o.h.Moments, soakcheck.Moment{
-			At:         time.Now(),
-			Disturbed:  !src.ready() || !dst.ready() || src.leaderMoved(srcBefore) || dst.leaderMoved(dstBefore) || o.nodeMoved || !o.started,
-			TargetDown: len(dst.present) < 2,
-			Leaderless: src.leaderless || dst.leaderless,
-			NodeAway:   o.nodeMoved || slices.Contains(o.nodeAway[:], true),
-			Routine:    o.routine,
+			At:           time.Now(),
+			Disturbed:    !src.ready() || !dst.ready() || src.leaderMoved(srcBefore) || dst.leaderMoved(dstBefore) || o.nodeMoved || !o.started,
+			TargetDown:   len(dst.present) < 2,
+			BelowMinISR:  dst.belowMinISR(),
+			NoController: o.noController,
+			Leaderless:   src.leaderless || dst.leaderless,
+			NodeAway:     o.nodeMoved || slices.Contains(o.nodeAway[:], true),
+			Routine:      o.routine,
 		})
+		for lane := range dst.partitions {
+			if _, ok := o.h.Mirrored[lane]; !ok {
+				o.h.Mirrored[lane] = time.Now()
+			}
+		}
 		o.nodeMoved = false
 		o.mu.Unlock()
 		srcBefore, dstBefore = src, dst
+	}
+}
+
+// pollController finds out whether every target broker that is present reaches the active controller.
+func (o *soakObserver) pollController(ctx context.Context, brokers []*kgo.Broker) {
+	for ; ctx.Err() == nil; rest(ctx, time.Second) {
+		present, _ := o.s.target.present()
+		fails := slices.ContainsFunc(present, func(id int32) bool {
+			ctx, cancel := context.WithTimeout(ctx, time.Second)
+			defer cancel()
+			_, err := activeController(ctx, brokers[id-1])
+			return err != nil
+		})
+		o.mu.Lock()
+		o.noController = fails
+		o.mu.Unlock()
 	}
 }
 
@@ -154,7 +182,7 @@ func (o *soakObserver) setDeleted(topic string) {
 func (o *soakObserver) history() *soakcheck.History {
 	o.mu.Lock()
 	h := o.h
-	h.Deleted = maps.Clone(h.Deleted)
+	h.Deleted, h.Mirrored = maps.Clone(h.Deleted), maps.Clone(h.Mirrored)
 	o.mu.Unlock()
 	h.Source, h.Target = o.source.records(), o.target.records() // later than the moments, so that no arrival before them is missed
 	return &h

@@ -21,8 +21,9 @@ func (v *verdict) checkTarget() {
 		v.add(entry{level: model.LevelUnsafe, kind: "target_down", text: fmt.Sprintf("target cluster %s does not respond: %v", v.Link.Target, err), remedy: "a failover needs it"}, "")
 	}
 	if v.Target.NoController {
-		v.add(entry{level: model.LevelUnsafe, kind: "no_controller", remedy: "restore its controller quorum; " + again,
-			text: fmt.Sprintf("target cluster %s has no active controller, so a failover could not change its topic configs, ACLs or quotas", v.Link.Target)}, "")
+		v.add(entry{level: model.LevelUnsafe, kind: "no_controller",
+			remedy: "brokers take 30 seconds to turn from a controller that hangs to the next one; if it lasts longer, restore the controller quorum; " + again,
+			text:   fmt.Sprintf("target cluster %s has no active controller that its brokers reach, so a failover could not change its topic configs, ACLs or quotas", v.Link.Target)}, "")
 	}
 	nouns := map[PartitionRole]string{RoleMirror: "lane", RoleState: "state topic partition", RoleGroups: "group coordinator partition",
 		RoleTransactions: "transaction coordinator partition"}

@@ -164,7 +164,7 @@ func (s *Sides) deleteGroups(ctx context.Context, groups []string) map[string]er
 func deleteGroup(ctx context.Context, c *kafka.Cluster, broker int32, group string) error {
 	req := kmsg.NewPtrDeleteGroupsRequest()
 	req.Groups = []string{group}
-	resp, err := req.RequestWith(ctx, c.Admin().Broker(int(broker)))
+	resp, err := req.RequestWith(ctx, kafka.BrokerOf(ctx, c.Admin(), broker))
 	if err != nil {
 		return kafka.NameRequest(kmsg.DeleteGroups, err)
 	}

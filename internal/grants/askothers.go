@@ -19,7 +19,7 @@ const (
 
 // send asks the broker that takes what is asked of none in particular. It is not repeated elsewhere.
 func (a *asker) send(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	return a.c.Admin().Broker(int(a.broker)).Request(ctx, req)
+	return kafka.BrokerOf(ctx, a.c.Admin(), a.broker).Request(ctx, req)
 }
 
 // askGroup asks what may be done with a group. Its coordinator lists it; any other broker refuses what may not be done

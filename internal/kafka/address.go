@@ -173,7 +173,7 @@ func (c *Cluster) identifyByLeader(ctx context.Context, broker int32, heard func
 			break
 		}
 		parts := []located{p}
-		resp, err := listOffsetsRequest(parts, AtStart, false).RequestWith(ctx, c.admin.Broker(int(broker)))
+		resp, err := listOffsetsRequest(parts, AtStart, false).RequestWith(ctx, BrokerOf(ctx, c.admin, broker))
 		if heard(); err != nil {
 			return identity{}, err
 		}

@@ -73,7 +73,7 @@ func (c *Cluster) CreateTopics(ctx context.Context, timeout time.Duration, valid
 		}
 		req.Topics = append(req.Topics, t)
 	}
-	resp, err := req.RequestWith(ctx, c.admin)
+	resp, err := req.RequestWith(ctx, c.Controller())
 	if err != nil {
 		return nil, NameRequest(kmsg.CreateTopics, err)
 	}
@@ -106,7 +106,7 @@ func (c *Cluster) CreatePartitions(ctx context.Context, timeout time.Duration, c
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
 		req.Topics = append(req.Topics, kmsg.CreatePartitionsRequestTopic{Topic: name, Count: counts[name]})
 	}
-	resp, err := req.RequestWith(ctx, c.admin)
+	resp, err := req.RequestWith(ctx, c.Controller())
 	if err != nil {
 		return nil, NameRequest(kmsg.CreatePartitions, err)
 	}
@@ -125,7 +125,7 @@ func (c *Cluster) DeleteTopic(ctx context.Context, topic string) error {
 	req.TopicNames, req.Topics = []string{topic}, []kmsg.DeleteTopicsRequestTopic{t}
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
-	resp, err := req.RequestWith(ctx, c.admin)
+	resp, err := req.RequestWith(ctx, c.Controller())
 	if err != nil {
 		return NameRequest(kmsg.DeleteTopics, withCause(ctx, err))
 	}
@@ -154,7 +154,7 @@ func (c *Cluster) DescribeACLs(ctx context.Context, kind kmsg.ACLResourceType, p
 func (c *Cluster) AlterQuotas(ctx context.Context, validateOnly bool, entries ...kmsg.AlterClientQuotasRequestEntry) (*kmsg.AlterClientQuotasResponse, error) {
 	req := kmsg.NewPtrAlterClientQuotasRequest()
 	req.ValidateOnly, req.Entries = validateOnly, entries
-	resp, err := req.RequestWith(ctx, c.admin)
+	resp, err := req.RequestWith(ctx, c.Controller())
 	return resp, NameRequest(kmsg.AlterClientQuotas, err)
 }
 

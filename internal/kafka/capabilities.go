@@ -120,7 +120,7 @@ const offersPatience = time.Second
 func (c *Cluster) brokerOffers(ctx context.Context, broker int32) (map[int16]offer, error) {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "lockstep", "1"
-	resp, err := req.RequestWith(ctx, c.admin.Broker(int(broker)))
+	resp, err := req.RequestWith(ctx, BrokerOf(ctx, c.admin, broker))
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}

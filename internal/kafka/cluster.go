@@ -56,7 +56,7 @@ type Cluster struct {
 	auth *auth
 
 	admin, read, produce *kgo.Client
-	probe                *kgo.Client
+	probe, controller    *kgo.Client
 	throttles            *throttles
 	connections          *connections
 	logins               *failedLogins
@@ -125,6 +125,9 @@ func (c *Cluster) dialRoles() (err error) {
 	if c.probe, err = c.NewClient("probe"); err != nil {
 		return err
 	}
+	if c.controller, err = c.NewClient(controllerRole); err != nil {
+		return err
+	}
 	c.produce, err = c.NewClient("produce")
 	return err
 }
@@ -135,7 +138,7 @@ func (c *Cluster) Name() string { return c.cfg.Name }
 // Rack returns the rack that fetch requests name, "" for none.
 func (c *Cluster) Rack() string { return c.cfg.Rack }
 
-// Admin returns the client for metadata, offsets, groups, configs and ACLs.
+// Admin returns the client for metadata, offsets and groups, and for reading configs and ACLs.
 func (c *Cluster) Admin() *kgo.Client { return c.admin }
 
 // Read returns the client for single reads; long polls do not belong on it.
@@ -197,7 +200,7 @@ func (c *Cluster) clientID() string {
 func (c *Cluster) Close() {
 	c.commits.close()
 	c.bulk.close()
-	for _, cl := range []*kgo.Client{c.admin, c.read, c.produce, c.probe} {
+	for _, cl := range []*kgo.Client{c.admin, c.read, c.produce, c.probe, c.controller} {
 		if cl != nil {
 			cl.Close()
 		}

@@ -81,7 +81,7 @@ func (c *Cluster) describeConfigs(ctx context.Context, broker int32, kind kmsg.C
 	}
 	via := kmsg.Requestor(c.admin)
 	if broker != AnyBroker {
-		via = c.admin.Broker(int(broker))
+		via = BrokerOf(ctx, c.admin, broker)
 	}
 	resp, err := req.RequestWith(ctx, via)
 	if err != nil {
@@ -115,7 +115,7 @@ func (c *Cluster) AlterTopics(ctx context.Context, validateOnly bool, changes ..
 		}
 		req.Resources = append(req.Resources, r)
 	}
-	resp, err := req.RequestWith(ctx, c.admin)
+	resp, err := req.RequestWith(ctx, c.Controller())
 	if Unsupported(err) {
 		return c.replaceConfigs(ctx, validateOnly, changes)
 	}

@@ -17,7 +17,7 @@ func (c *Cluster) DeleteRecords(ctx context.Context, before map[Part]int64) map[
 		parts = append(parts, p)
 	}
 	call := func(ctx context.Context, broker int32, parts []located) (map[Part]Offset, error) {
-		resp, err := deleteRecordsRequest(parts, before).RequestWith(ctx, c.admin.Broker(int(broker)))
+		resp, err := deleteRecordsRequest(parts, before).RequestWith(ctx, BrokerOf(ctx, c.admin, broker))
 		if err != nil {
 			return nil, NameRequest(kmsg.DeleteRecords, err)
 		}

@@ -31,7 +31,7 @@ func (c *Cluster) FetchOffsets(ctx context.Context, broker int32, groups []strin
 		req.Groups[i].Group = g
 	}
 	resp, err := twice(ctx, func() (kmsg.Response, error) {
-		return c.admin.Broker(int(broker)).Request(ctx, Pinned{Request: req, Max: fetchByName})
+		return BrokerOf(ctx, c.admin, broker).Request(ctx, Pinned{Request: req, Max: fetchByName})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("fetch offsets of groups from %s of cluster %s: %w", c.coordinatorName(broker), c.Name(), NameRequest(kmsg.OffsetFetch, err))
@@ -78,7 +78,7 @@ func (c *Cluster) CommitOffsets(ctx context.Context, broker int32, req *kmsg.Off
 func (c *Cluster) DeleteOffsets(ctx context.Context, broker int32, req *kmsg.OffsetDeleteRequest) (*kmsg.OffsetDeleteResponse, error) {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
-	resp, err := req.RequestWith(ctx, c.admin.Broker(int(broker)))
+	resp, err := req.RequestWith(ctx, BrokerOf(ctx, c.admin, broker))
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}

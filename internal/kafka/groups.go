@@ -45,7 +45,7 @@ func (c *Cluster) ListGroups(ctx context.Context, broker int32, want func(string
 
 func (c *Cluster) listGroups(ctx context.Context, broker int32) (*kmsg.ListGroupsResponse, error) {
 	resp, err := twice(ctx, func() (*kmsg.ListGroupsResponse, error) {
-		return kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.admin.Broker(int(broker)))
+		return kmsg.NewPtrListGroupsRequest().RequestWith(ctx, BrokerOf(ctx, c.admin, broker))
 	})
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
@@ -85,7 +85,7 @@ func (c *Cluster) describeStates(ctx context.Context, broker int32, groups []Gro
 		at[groups[i].Name] = &groups[i]
 	}
 	resp, err := twice(ctx, func() (*kmsg.DescribeGroupsResponse, error) {
-		return req.RequestWith(ctx, c.admin.Broker(int(broker)))
+		return req.RequestWith(ctx, BrokerOf(ctx, c.admin, broker))
 	})
 	if err != nil {
 		return fmt.Errorf("describe groups of %s of cluster %s: %w", c.BrokerName(broker), c.Name(), NameRequest(kmsg.DescribeGroups, err))

@@ -22,7 +22,7 @@ func (c *Cluster) Members(ctx context.Context, coordinator int32, group, groupTy
 	case "streams":
 		req = &kmsg.StreamsGroupDescribeRequest{Groups: []string{group}}
 	}
-	resp, err := twice(ctx, func() (kmsg.Response, error) { return c.admin.Broker(int(coordinator)).Request(ctx, req) })
+	resp, err := twice(ctx, func() (kmsg.Response, error) { return BrokerOf(ctx, c.admin, coordinator).Request(ctx, req) })
 	var members []Member
 	if err == nil {
 		members, err = membersIn(resp)

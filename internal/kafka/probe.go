@@ -29,7 +29,7 @@ func (c *Cluster) ProbeBrokers(ctx context.Context, topics []string) (Meta, map[
 	c.EachBroker(ctx, slices.Collect(maps.Keys(meta.Brokers)), BrokerPatience, func(ctx context.Context, broker int32, _ func()) {
 		req := kmsg.NewPtrApiVersionsRequest()
 		req.ClientSoftwareName, req.ClientSoftwareVersion = "lockstep", "1"
-		if _, err := twice(ctx, func() (kmsg.Response, error) { return c.probe.Broker(int(broker)).Request(ctx, req) }); err != nil {
+		if _, err := twice(ctx, func() (kmsg.Response, error) { return BrokerOf(ctx, c.probe, broker).Request(ctx, req) }); err != nil {
 			mu.Lock()
 			defer mu.Unlock()
 			failed[broker] = err
@@ -74,7 +74,7 @@ func (c *Cluster) LacksController(ctx context.Context, brokers []int32) bool {
 func (c *Cluster) missesController(ctx context.Context, broker int32) bool {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
-	resp, err := req.RequestWith(ctx, c.probe.Broker(int(broker)))
+	resp, err := req.RequestWith(ctx, BrokerOf(ctx, c.controller, broker))
 	if err != nil {
 		return ctx.Err() != nil
 	}

@@ -38,7 +38,7 @@ func (p Producers) Find(pid int64) (Producer, bool) {
 // Every partition is in the result, with its producers or an Err.
 func (c *Cluster) DescribeProducers(ctx context.Context, parts []Part) map[Part]Producers {
 	call := func(ctx context.Context, broker int32, parts []located) (map[Part]Producers, error) {
-		resp, err := describeProducersRequest(parts).RequestWith(ctx, c.admin.Broker(int(broker)))
+		resp, err := describeProducersRequest(parts).RequestWith(ctx, BrokerOf(ctx, c.admin, broker))
 		if err != nil {
 			return nil, NameRequest(kmsg.DescribeProducers, err)
 		}

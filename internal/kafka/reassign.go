@@ -19,7 +19,7 @@ func (c *Cluster) Reassign(ctx context.Context, topic string, replicas map[int32
 	req.TimeoutMillis, req.Topics = int32(topicTime.Milliseconds()), append(req.Topics, t)
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
-	resp, err := req.RequestWith(ctx, c.admin)
+	resp, err := req.RequestWith(ctx, c.Controller())
 	if err != nil {
 		return NameRequest(kmsg.AlterPartitionAssignments, withCause(ctx, err))
 	}
@@ -42,7 +42,7 @@ func (c *Cluster) Reassignments(ctx context.Context) (map[string]map[int32]Reass
 	req.TimeoutMillis = int32(topicTime.Milliseconds())
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
-	resp, err := req.RequestWith(ctx, c.admin)
+	resp, err := req.RequestWith(ctx, c.Controller())
 	if err != nil {
 		return nil, NameRequest(kmsg.ListPartitionReassignments, withCause(ctx, err))
 	}

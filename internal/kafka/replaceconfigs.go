@@ -40,7 +40,7 @@ func (c *Cluster) replaceConfigs(ctx context.Context, validateOnly bool, changes
 	if len(req.Resources) == 0 {
 		return out, nil
 	}
-	resp, err := req.RequestWith(ctx, c.admin)
+	resp, err := req.RequestWith(ctx, c.Controller())
 	if err != nil {
 		return nil, NameRequest(kmsg.AlterConfigs, err)
 	}

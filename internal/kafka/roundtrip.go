@@ -55,7 +55,7 @@ func (c *Cluster) roundTripTo(ctx context.Context, broker int32, heard func()) (
 		req := kmsg.NewPtrApiVersionsRequest()
 		req.ClientSoftwareName, req.ClientSoftwareVersion = "lockstep", "1" // from version 3 on, brokers reject empty ones
 		sent := time.Now()
-		if _, err := c.admin.Broker(int(broker)).Request(ctx, req); err != nil {
+		if _, err := BrokerOf(ctx, c.admin, broker).Request(ctx, req); err != nil {
 			return 0, withCause(ctx, err)
 		}
 		samples = append(samples, max(time.Since(sent), time.Microsecond))

@@ -58,11 +58,27 @@ func (c *Cluster) dialWatched(ctx context.Context, role, network, addr string) (
 	if err != nil || c.waits.tracker.Load() == nil || slices.Contains([]string{"fetch", "state-follow", "drill", "probe"}, role) {
 		return conn, err
 	}
-	watched := &watchedConn{Conn: conn, cluster: c, addr: addr, writes: slices.Contains([]string{"produce", "state", "tail"}, role)}
+	watched := &watchedConn{Conn: conn, cluster: c, addr: addr, late: lateResponse(role)}
 	c.waits.mu.Lock()
 	defer c.waits.mu.Unlock()
 	c.waits.conns[watched] = struct{}{}
 	return watched, nil
+}
+
+var (
+	errUnacknowledged = errors.New("has not acknowledged a write; it may be waiting for a replica")
+	errForwarded      = errors.New("has not completed an admin request; it may be waiting for the active controller")
+)
+
+// lateResponse returns what a late response means for a client's role. For some, a healthy broker waits for another node.
+func lateResponse(role string) error {
+	switch role {
+	case "produce", "state", "tail":
+		return errUnacknowledged
+	case controllerRole:
+		return errForwarded
+	}
+	return errNoAnswer
 }
 
 // watchedConn counts each Read as a wait. The client library reads only while a response is outstanding.
@@ -70,7 +86,7 @@ type watchedConn struct {
 	net.Conn
 	cluster *Cluster
 	addr    string
-	writes  bool                      // its client produces, so a healthy broker may be waiting for another one
+	late    error                     // see lateResponse
 	reading atomic.Pointer[time.Time] // since when; nil between reads
 }
 
@@ -96,21 +112,21 @@ func (c *watchedConn) Close() error {
 // Unresponsive names the brokers that cannot be connected to or owe a response, with their addresses; "" if there are none.
 // It sends no request.
 func (c *Cluster) Unresponsive() string {
-	failed, writing := c.connections.failures(silentAfter), map[string]error{}
+	failed, waitsForOthers := c.connections.failures(silentAfter), map[string]error{}
 	c.waits.mu.Lock()
 	defer c.waits.mu.Unlock()
 	for conn := range c.waits.conns {
 		if since := conn.reading.Load(); since == nil || time.Since(*since) < silentAfter || failed[conn.addr] != nil {
 			continue
 		}
-		if conn.writes {
-			writing[conn.addr] = errUnacknowledged
+		if errors.Is(conn.late, errNoAnswer) {
+			failed[conn.addr] = conn.late
 		} else {
-			failed[conn.addr] = errNoAnswer
+			waitsForOthers[conn.addr] = conn.late
 		}
 	}
-	if len(failed) == 0 { // otherwise those brokers explain the writes
-		failed = writing
+	if len(failed) == 0 { // otherwise those brokers explain the rest
+		failed = waitsForOthers
 	}
 	const most = 3
 	var out []string
@@ -135,10 +151,8 @@ func (c *Cluster) brokerAt(addr string) string {
 	return "the broker at " + addr
 }
 
-var errUnacknowledged = errors.New("has not acknowledged a write; it may be waiting for a replica")
-
 func (c *Cluster) connectionProblem(broker string, err error) string {
-	if errors.Is(err, errUnacknowledged) {
+	if errors.Is(err, errUnacknowledged) || errors.Is(err, errForwarded) {
 		return broker + " " + err.Error()
 	}
 	if cause, remedy := c.diagnose(err); cause != "" {

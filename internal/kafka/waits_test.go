@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,9 +39,48 @@ func TestUnresponsive_DoesNotBlameALeaderThatWaitsForReplicas(t *testing.T) {
 	t.Cleanup(cl.Close)
 	cl.Produce(ctx, &kgo.Record{Topic: "t"}, nil)
 
-	eventually(t, "an unacknowledged write as the cause", func() bool {
-		return strings.Contains(c.Unresponsive(), fake.ListenAddrs()[0]+" has not acknowledged a write")
+	eventually(t, "an unacknowledged write as the only cause", func() bool {
+		return strings.HasSuffix(c.Unresponsive(), " at "+fake.ListenAddrs()[0]+" "+errUnacknowledged.Error())
 	})
+}
+
+// A broker serves one request of a connection at a time, and one that it forwards may take half a minute.
+func TestController_ForwardedRequestsHoldUpNoOthers(t *testing.T) {
+	t.Parallel()
+	fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
+	held, release := make(chan struct{}, 2), make(chan struct{})
+	defer close(release)
+	for _, key := range []kmsg.Key{kmsg.IncrementalAlterConfigs, kmsg.CreateTopics} {
+		fake.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			held <- struct{}{}
+			fake.SleepControl(func() { <-release })
+			return nil, nil, false
+		})
+	}
+	c := dialFake(t, fake, Options{})
+	ctx, stop := waiting.Track(testContext(t), waiting.Options{})
+	defer stop()
+	if _, err := c.Metadata(ctx, "t"); err != nil {
+		t.Fatal(err)
+	}
+	forwarded, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+	wg.Go(func() { _, _ = c.AlterTopics(forwarded, true, TopicChange{Topic: "t"}) })
+	wg.Go(func() { _, _ = c.CreateTopics(forwarded, time.Minute, true, NewTopic{Name: "u", Partitions: 1, Replication: 1}) })
+	<-held
+	<-held
+
+	soon, cancelSoon := context.WithTimeout(ctx, 8*time.Second) // the library drops a silent connection after ten
+	defer cancelSoon()
+	if _, err := c.Metadata(soon, "t"); err != nil {
+		t.Errorf("metadata: %v", err)
+	}
+	if _, err := c.DescribeTopic(soon, "t"); err != nil {
+		t.Errorf("configs: %v", err)
+	}
+	eventually(t, "the controller as the cause", func() bool { return strings.HasSuffix(c.Unresponsive(), errForwarded.Error()) })
 }
 
 func TestConnections_BlameOnlyADialThatLasts(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 type History struct {
 	Source, Target map[Lane][]Record
 	Deleted        map[string]time.Time // when topics were deleted on the source
+	Mirrored       map[Lane]time.Time   // when the target first had each partition
 	Moments        []Moment             // in order
 	Reports        []Report
 }
@@ -21,9 +22,13 @@ type Moment struct {
 	// node has just left or returned.
 	Disturbed  bool
 	TargetDown bool // a failover could not finish
-	Leaderless bool // a broker that responds names no leader for some partition
-	NodeAway   bool
-	Routine    bool // nothing but a rolling restart of brokers or an election is under way
+	// BelowMinISR says that a partition of the target has fewer than two replicas in sync that respond.
+	BelowMinISR bool
+	// NoController says that a target broker cannot forward requests to the active controller, so no topic may be created.
+	NoController bool
+	Leaderless   bool // a broker that responds names no leader for some partition
+	NodeAway     bool
+	Routine      bool // nothing but a rolling restart of brokers or an election is under way
 }
 
 // wait is the time for which a record certainly was readable on the source and not on the target.
@@ -62,11 +67,12 @@ func (h *History) between(from, until time.Time) []Moment {
 	return h.Moments[i:max(i, search(until.Add(1)))]
 }
 
-// undisturbed returns the longest run of moments without a disturbance between two times.
-func (h *History) undisturbed(from, until time.Time) (longest []Moment) {
+// undisturbed returns the longest run of moments between two times in which nothing kept a lane from copying.
+func (h *History) undisturbed(lane Lane, from, until time.Time) (longest []Moment) {
 	ms, start := h.between(from, until), 0
+	mirrored, ok := h.Mirrored[lane]
 	for i, m := range ms {
-		if m.Disturbed {
+		if m.Disturbed || m.NoController && (!ok || m.At.Before(mirrored)) {
 			start = i + 1
 		} else if run := ms[start : i+1]; span(run) > span(longest) {
 			longest = run
@@ -99,7 +105,7 @@ func (s Stall) String() string {
 func (h *History) LongestStalls() (allNodes, nodeAway Stall) {
 	for lane := range h.Source {
 		for _, w := range h.waits(lane) {
-			run := h.undisturbed(w.from, w.until)
+			run := h.undisturbed(lane, w.from, w.until)
 			longest := &allNodes
 			if slices.ContainsFunc(run, func(m Moment) bool { return m.NodeAway }) {
 				longest = &nodeAway

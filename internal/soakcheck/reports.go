@@ -70,6 +70,10 @@ func (h *History) checkVerdict(r Report, add func(Kind, string)) {
 	if r.Verdict != "yes" && h.throughout(r.Asked, r.Answered, func(m Moment) bool { return m.Routine }) {
 		add(FalseAlarm, fmt.Sprintf("the verdict is %q in a routine step: %q", r.Verdict, r.Because))
 	}
+	claimsMinISR := slices.ContainsFunc(r.Because, func(s string) bool { return strings.Contains(s, "below min ISR on the target") })
+	if claimsMinISR && !h.recently(r, func(m Moment) bool { return m.BelowMinISR }) {
+		add(FalseAlarm, fmt.Sprintf("every partition has two replicas in sync, but the verdict says %q", r.Because))
+	}
 	if r.SuspectGroups > 0 {
 		add(FalseAlarm, "a group is suspect, but none rewound")
 	}
@@ -106,7 +110,7 @@ func (h *History) checkLag(r Report, l LaneReport, waits []wait, add func(Kind, 
 		if w.offset >= l.SourceOffset {
 			break
 		}
-		if span(h.undisturbed(r.Answered, w.until)) > watermarkGrace {
+		if span(h.undisturbed(l.Lane, r.Answered, w.until)) > watermarkGrace {
 			add(FalseStatus, fmt.Sprintf("%s is at source offset %d, but the target lacks offset %d", l.Lane, l.SourceOffset, w.offset))
 			break
 		}

@@ -14,7 +14,7 @@ func outage() *History {
 	h := &History{Source: map[Lane][]Record{}, Target: map[Lane][]Record{}}
 	for s := range 100 {
 		down := s >= 20 && s < 60
-		h.Moments = append(h.Moments, Moment{At: second(s), Disturbed: down, TargetDown: down, Routine: s >= 80})
+		h.Moments = append(h.Moments, Moment{At: second(s), Disturbed: down, TargetDown: down, BelowMinISR: down, Routine: s >= 80})
 		arrives := s
 		if s >= 20 {
 			arrives = max(s, 67)
@@ -42,6 +42,8 @@ func TestCheckReports_FindsPlantedFaults(t *testing.T) {
 		{"unknown in an outage", 50, Report{Verdict: "unknown", Lanes: lane("retrying", "", 20, nil)}, nil},
 		{"yes in an outage", 40, Report{Verdict: "yes"}, []Kind{FalseYes}},
 		{"no in a routine step", 90, Report{Verdict: "no"}, []Kind{FalseAlarm}},
+		{"below min ISR in an outage", 50, Report{Verdict: "no", Because: []string{"1 lane below min ISR on the target"}}, nil},
+		{"below min ISR on a good day", 10, Report{Verdict: "no", Because: []string{"1 lane below min ISR on the target"}}, []Kind{FalseAlarm}},
 		{"a suspect group", 10, Report{Verdict: "yes", SuspectGroups: 1}, []Kind{FalseAlarm}},
 		{"a stopped lane", 10, Report{Verdict: "no", Lanes: lane("stopped", "", 10, nil)}, []Kind{FalseAlarm}},
 		{"a lane without lag", 50, Report{Verdict: "no", Lanes: lane("retrying", "", 20, new(int64(0)))}, []Kind{FalseLag}},
@@ -69,5 +71,19 @@ func TestLongestStalls_CountFromWhenKafkaWasReady(t *testing.T) {
 	h.Moments[62].NodeAway = true
 	if _, nodeAway := h.LongestStalls(); nodeAway != want {
 		t.Errorf("with a node away, found %v, want %v", nodeAway, want)
+	}
+}
+
+func TestLongestStalls_OnlyALaneWithoutAMirrorNeedsAController(t *testing.T) {
+	t.Parallel()
+	h := outage()
+	for s := 60; s < 65; s++ {
+		h.Moments[s].NoController = true
+	}
+	for mirrored, want := range map[int]time.Duration{0: 7 * time.Second, 66: 2 * time.Second} {
+		h.Mirrored = map[Lane]time.Time{orders: second(mirrored)}
+		if got, _ := h.LongestStalls(); got.Duration != want {
+			t.Errorf("with a mirror from second %d on, found %v, want %s", mirrored, got, want)
+		}
 	}
 }

@@ -45,7 +45,7 @@ func (p *prober) produce(ctx context.Context, b []byte) (int64, error) {
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks, req.TimeoutMillis = -1, int32(adminTimeout.Milliseconds())
 	req.Topics = append(req.Topics, rt)
-	resp, err := p.dst.Produce().Broker(int(p.leader)).Request(ctx, kafka.Pinned{Request: req, Max: kafka.ProduceByID - 1})
+	resp, err := kafka.BrokerOf(ctx, p.dst.Produce(), p.leader).Request(ctx, kafka.Pinned{Request: req, Max: kafka.ProduceByID - 1})
 	if err != nil {
 		return -1, err
 	}

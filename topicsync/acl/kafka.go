@@ -57,7 +57,7 @@ func create(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 			x.Principal, x.Host, x.Operation, x.PermissionType = b.Principal, b.Host, b.Operation, permission(b)
 			req.Creations = append(req.Creations, x)
 		}
-		resp, err := req.RequestWith(ctx, c.Admin())
+		resp, err := req.RequestWith(ctx, c.Controller())
 		if err != nil {
 			return kafka.NameRequest(kmsg.CreateACLs, err)
 		}
@@ -80,7 +80,7 @@ func remove(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 			f.Principal, f.Host, f.Operation, f.PermissionType = kmsg.StringPtr(b.Principal), kmsg.StringPtr(b.Host), b.Operation, permission(b)
 			req.Filters = append(req.Filters, f)
 		}
-		resp, err := req.RequestWith(ctx, c.Admin())
+		resp, err := req.RequestWith(ctx, c.Controller())
 		if err != nil {
 			return kafka.NameRequest(kmsg.DeleteACLs, err)
 		}
