@@ -3,7 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
-	"maps"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -18,17 +18,29 @@ func (c *Cluster) Controller() kmsg.Requestor { return viaController{c} }
 
 type viaController struct{ c *Cluster }
 
-// Request implements kmsg.Requestor. The client is seldom used, so it may still know a broker that has been fenced since.
+// Request implements kmsg.Requestor.
 func (v viaController) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	c := v.c
-	if c.roster.size() > 1 && !maps.Equal(clientBrokers(ctx, c.controller).Brokers, c.roster.live()) {
-		learning, cancel := context.WithTimeout(ctx, metadataPatience)
-		learnBrokers(learning, c.controller)
-		cancel()
-	}
-	resp, err := c.controller.Request(ctx, req)
+	resp, err := v.c.forward(ctx, req)
 	if isTimeout(err) {
 		err = fmt.Errorf("a broker or the active controller does not respond: %w", err)
 	}
 	return resp, err
+}
+
+// forward keeps a request away from a fenced broker, which has no controller to forward it to.
+func (c *Cluster) forward(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if c.roster.size() < 2 {
+		return c.controller.Request(ctx, req)
+	}
+	teachBrokers(ctx, c.controller, clientBrokers(ctx, c.admin))
+	if _, ok := req.(kmsg.AdminRequest); ok { // the library sends it to the broker that metadata names as the controller
+		return c.controller.Request(ctx, req)
+	}
+	const never = time.Hour // a change goes to a second broker only after it has failed
+	return firstResponse(ctx, &c.roster, c.roster.candidates(), never, func(ctx context.Context, broker int32) (kmsg.Response, error) {
+		if broker == AnyBroker {
+			return c.controller.Request(ctx, req)
+		}
+		return BrokerOf(ctx, c.controller, broker).Request(ctx, req)
+	})
 }

@@ -94,6 +94,5 @@ func anyLiveBroker[T any](ctx context.Context, c *Cluster, ask func(context.Cont
 	}
 	discover(ctx, c.admin, func(*kgo.Broker) bool { return true })
 	const delay = 2 * time.Second // the response may be large
-	brokers := slices.Concat(c.roster.order(c.roster.live()))
-	return firstResponse(ctx, &c.roster, append(brokers[:min(len(brokers), mostAsked)], AnyBroker), delay, ask)
+	return firstResponse(ctx, &c.roster, c.roster.candidates(), delay, ask)
 }

@@ -101,6 +101,12 @@ func (r *roster) order(brokers map[int32]string) (good, avoided []int32) {
 	return good, avoided
 }
 
+// candidates returns the brokers to try in turn with a request that any of them can serve. The last is AnyBroker.
+func (r *roster) candidates() []int32 {
+	brokers := slices.Concat(r.order(r.live()))
+	return append(brokers[:min(len(brokers), mostAsked)], AnyBroker)
+}
+
 // timed records how long a metadata response took.
 func (r *roster) timed(d time.Duration) {
 	r.mu.Lock()

@@ -98,6 +98,32 @@ func TestMetadata_FencedBrokerIsNotBelieved(t *testing.T) {
 	}
 }
 
+// A fenced broker has no controller to forward a request to, and may name itself as the one to send it to.
+func TestController_AvoidsAFencedBroker(t *testing.T) {
+	t.Parallel()
+	f := newSplitCluster(t)
+	f.was.ControllerID = 0
+	f.outdate(t, true)
+	for _, key := range []kmsg.Key{kmsg.IncrementalAlterConfigs, kmsg.CreateTopics} {
+		f.ControlKey(key.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			if f.KeepControl(); f.CurrentNode() == 0 {
+				t.Errorf("the fenced broker got %s", key.Name())
+			}
+			return req.ResponseKind(), nil, true
+		})
+	}
+	c := dialFake(t, f.Cluster, Options{})
+	leaderOfT(t, c)
+	for range 12 {
+		if _, err := c.CreateTopics(testContext(t), time.Second, true, NewTopic{Name: "u"}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.AlterTopics(testContext(t), true, TopicChange{Topic: "t"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 func TestMetadata_NeverReturnsToAnOlderEpoch(t *testing.T) {
 	t.Parallel()
 	f := newSplitCluster(t)
