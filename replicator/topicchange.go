@@ -103,6 +103,20 @@ func (m *Manager) Gone(lanes []model.Lane, why model.Reason) {
 	if why == model.ReasonSourceDeleted {
 		m.countDeleted(lanes)
 	}
+	m.showGone(lanes, why, (*lane).stop)
+}
+
+// DeletedEarlier is Gone for lanes that move here after their source topic was deleted. That was logged and counted then.
+func (m *Manager) DeletedEarlier(lanes []model.Lane) {
+	m.showGone(lanes, model.ReasonSourceDeleted, func(l *lane, why model.Reason, detail string) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.state, l.reason, l.since = model.StateStopped, why, m.now() // only a change of state is logged
+		l.stopLocked(why, detail)
+	})
+}
+
+func (m *Manager) showGone(lanes []model.Lane, why model.Reason, stop func(l *lane, why model.Reason, detail string)) {
 	for _, id := range lanes {
 		a, detail := Assignment{Lane: id}, "the topic does not exist any more"
 		if refusedMirror(why) {
@@ -120,7 +134,7 @@ func (m *Manager) Gone(lanes []model.Lane, why model.Reason) {
 		if !found && known {
 			l.show(st)
 		}
-		l.stop(why, detail)
+		stop(l, why, detail)
 	}
 }
 

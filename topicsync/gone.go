@@ -20,6 +20,33 @@ const goneAfter = 2
 func (s *Syncer) gone(ctx context.Context, l *look) {
 	s.endLanes(ctx, s.o.Src, s.srcMissing(l), model.ReasonSourceDeleted)
 	s.endLanes(ctx, s.o.Dst, s.dstMissing(l), model.ReasonTargetLost)
+	s.endAssigned(ctx, l)
+}
+
+// endAssigned ends the lanes of source topics that were deleted before this Syncer saw them, as while the leader changed.
+func (s *Syncer) endAssigned(ctx context.Context, l *look) {
+	if s.o.Assigned == nil {
+		return
+	}
+	byTopic := make(map[string][]model.Lane)
+	for _, lane := range s.o.Assigned(func(name string) bool { _, ok := l.src.Topics[name]; return !ok && !s.hasOffered(name) }) {
+		byTopic[lane.Topic] = append(byTopic[lane.Topic], lane)
+	}
+	var lanes []model.Lane
+	unseen := make(map[string]int)
+	for _, name := range unknown(ctx, s.o.Src, sorted(byTopic)) {
+		if unseen[name] = s.unseen[name] + 1; unseen[name] >= goneAfter {
+			lanes = append(lanes, byTopic[name]...)
+		}
+	}
+	s.unseen = unseen
+	s.end(ctx, s.o.Src, lanes, model.ReasonSourceDeleted)
+}
+
+func (s *Syncer) hasOffered(name string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.topics[name] != nil && len(s.topics[name].offered) > 0
 }
 
 // srcMissing returns offered topics that the source's answer lacks, by themselves. Those that it has count anew.
@@ -59,6 +86,11 @@ func (s *Syncer) endLanes(ctx context.Context, c *kafka.Cluster, missing map[str
 	for _, name := range unknown(ctx, c, sorted(missing)) {
 		lanes = append(lanes, s.countMissing(missing[name], why)...)
 	}
+	s.end(ctx, c, lanes, why)
+}
+
+// end reports lanes whose topics a cluster no longer has.
+func (s *Syncer) end(ctx context.Context, c *kafka.Cluster, lanes []model.Lane, why model.Reason) {
 	if len(lanes) == 0 {
 		return
 	}

@@ -62,6 +62,9 @@ type Options struct {
 	// Known tells which topics a lane joined in earlier runs, from the state topic. Without it, a target topic that
 	// vanished while lockstep was down is created again.
 	Known func(model.Lane) (model.Identity, bool)
+	// Assigned returns the lanes that nodes copy of the topics that match accepts. Another node's Syncer may have offered them.
+	// Optional.
+	Assigned func(match func(topic string) bool) []model.Lane
 	// Journal is told what is created, before and after. Optional.
 	Journal Journal
 	// Open reports whether new topics keep records until the source dropped them. Optional.
@@ -99,7 +102,8 @@ type Syncer struct {
 	defaults *configs.BrokerDefault // of the target
 	claims   *claims.Journal        // nil: mirrors are not claimed; see UseClaims
 	claimer  *claims.Claimer
-	listed   atomic.Int64 // partitions of both clusters in the last pass
+	unseen   map[string]int // for topics that only Assigned knows, the responses in a row without them
+	listed   atomic.Int64   // partitions of both clusters in the last pass
 
 	mu      sync.Mutex         // guards the fields below; never held across I/O
 	link    config.Link        // in force from the next pass on

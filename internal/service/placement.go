@@ -28,6 +28,8 @@ type placement interface {
 	Offer(ctx context.Context, ready []topicsync.Ready) error
 	Gone(ctx context.Context, lanes []model.Lane, why model.Reason)
 	Leave(ctx context.Context, topics []string)
+	// Assigned returns the lanes that any leader has offered and not stopped, of the topics that match accepts.
+	Assigned(match func(topic string) bool) []model.Lane
 	// Tidy withdraws lanes that an earlier leader offered and the link does not select. Retire withdraws all, after a failover.
 	Tidy(ctx context.Context)
 	Retire(ctx context.Context)
@@ -64,6 +66,9 @@ func (p *local) Tidy(context.Context)                                 {}
 func (p *local) Retire(context.Context)                               {}
 func (p *local) Remake(_ context.Context, topic string)               { p.remake(topic) }
 func (p *local) WithOthers(own []model.LaneStatus) []model.LaneStatus { return own }
+
+// Assigned returns nothing: the node's own topic sync offered every lane.
+func (p *local) Assigned(func(string) bool) []model.Lane { return nil }
 
 func (p *local) CopiedByOthers(time.Time) map[string]model.Copied { return map[string]model.Copied{} }
 

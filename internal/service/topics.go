@@ -23,7 +23,8 @@ import (
 func (l *link) newTopics(cfg config.Link, all *config.Config, log *slog.Logger) {
 	l.trimmer = trim.New(trim.Options{Link: cfg.Name, Source: l.src, Target: l.Dst, Maps: heldMaps{trim.Durable{View: l.View}, l.groups.Last}, Topics: l.trimmable, Made: l.Configs.Made, Logger: l.log})
 	l.syncer = topicsync.New(topicsync.Options{Link: cfg, Links: all.Links, Src: l.src, Dst: l.Dst, Lanes: l, Logger: log, Known: l.Known,
-		Journal: l.Configs, Open: l.trimmer.CanNew})
+		Journal: l.Configs, Open: l.trimmer.CanNew,
+		Assigned: func(match func(string) bool) []model.Lane { return l.placement.Assigned(match) }})
 	var parts []drift.Part
 	parts, l.configSync = l.Parts(l.src, all, cfg, l.trimmer.Can, l.trimmer.Forbidden, l.log)
 	l.keeper = topicsync.NewKeeper(topicsync.KeeperOptions{Parts: parts, Scope: l.scope, Held: l.holdsSettings, Logger: l.log})

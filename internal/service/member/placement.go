@@ -176,6 +176,22 @@ func (c *Placement) Gone(ctx context.Context, lanes []model.Lane, why model.Reas
 	}
 }
 
+// Assigned returns the lanes that are offered and not gone, of the topics that match accepts.
+func (c *Placement) Assigned(match func(topic string) bool) (lanes []model.Lane) {
+	v, _ := c.m.node.View()
+	for key, t := range v.Topics {
+		if key.Link != c.l.Name || t.Outdated(c.target) || !match(key.Topic) {
+			continue
+		}
+		for p, l := range t.Lanes {
+			if l.Offered && l.Gone == "" {
+				lanes = append(lanes, model.Lane{Link: key.Link, Topic: key.Topic, Partition: int32(p)})
+			}
+		}
+	}
+	return lanes
+}
+
 // Leave takes topics away from all nodes, and waits until none copies them any more.
 func (c *Placement) Leave(ctx context.Context, topics []string) {
 	if err := c.withdraw(ctx, topics); err != nil {

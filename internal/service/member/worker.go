@@ -85,7 +85,7 @@ func (w *worker) align(v *cluster.View) {
 	self, applies := w.node.ID(), w.member.applies(v, w.link)
 	mine := make(map[model.Lane]bool)
 	var offers []replicator.Assignment
-	var leave []model.Lane
+	var leave, deletedEarlier []model.Lane
 	var ready, released []cluster.LaneEpoch
 	next := make(map[cluster.LaneEpoch]bool)
 	gone := make(map[model.Reason][]model.Lane)
@@ -108,10 +108,15 @@ func (w *worker) align(v *cluster.View) {
 		case l.Owner == self:
 			mine[id] = true
 			now := toldOf(t, l)
-			if w.given[id] == now || !applies {
+			was, had := w.given[id]
+			if was == now || !applies {
 				break
 			}
 			w.given[id] = now
+			if !had && l.Gone == string(model.ReasonSourceDeleted) {
+				deletedEarlier = append(deletedEarlier, id)
+				break
+			}
 			if l.Gone != "" {
 				gone[model.Reason(l.Gone)] = append(gone[model.Reason(l.Gone)], id)
 				break
@@ -138,6 +143,7 @@ func (w *worker) align(v *cluster.View) {
 	for why, lanes := range gone {
 		w.m.Gone(lanes, why)
 	}
+	w.m.DeletedEarlier(deletedEarlier)
 	w.letGo(v, leave)
 	w.expectOnly(next)
 	if !slices.Equal(ready, w.ready) || !slices.Equal(released, w.released) {
