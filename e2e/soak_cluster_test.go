@@ -193,6 +193,19 @@ func (c *soakCluster) withReplicas(change func([]int32) []int32, meanwhile func(
 		meanwhile()
 		meanwhile = func() {}
 	}
+	// Kafka gives a new partition as many replicas as the first one of its topic has at that moment.
+	for lane, p := range c.view(c.t.Context()).partitions {
+		if len(p.Replicas) < 3 && !strings.HasPrefix(lane.Topic, "__") && before.lacksPartition(lane) {
+			c.assign(lane, []int32{1, 2, 3})
+		}
+	}
+}
+
+// lacksPartition reports whether the view has a lane's topic without that partition.
+func (v clusterView) lacksPartition(lane soakcheck.Lane) bool {
+	_, hadTopic := v.partitions[soakcheck.Lane{Topic: lane.Topic}]
+	_, hadPartition := v.partitions[lane]
+	return hadTopic && !hadPartition
 }
 
 func (c *soakCluster) assign(lane soakcheck.Lane, replicas []int32) {
