@@ -176,6 +176,7 @@ func TestByName_DeletedSourceIsRestored(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s, lost, _ := twoTopicsBetween(t, src, dst, 1)
+			s.awaitStoredCursor(lost, 0) // the command compares the records up to it
 			if refill < 0 {
 				deleteTopic(t, src, lost)
 				s.stopsAs(lost, 0, "source_deleted")
@@ -189,6 +190,15 @@ func TestByName_DeletedSourceIsRestored(t *testing.T) {
 			s.translates(src, dst, lost, 0, 0)
 		})
 	}
+}
+
+// awaitStoredCursor waits until the state topic says that a partition's first 100 records are copied.
+func (s *service) awaitStoredCursor(topic string, partition int32) {
+	s.t.Helper()
+	kafkatest.Eventually(s.t, copyPatience, func() (bool, string) {
+		got := s.translate(false, topic, partition, 99)[0]
+		return got.State == "exact", shortly(got)
+	})
 }
 
 // A mirror without an id is deleted or recreated. Its lanes stop, and `lanes rebuild` copies it again.
@@ -207,10 +217,7 @@ func TestByName_MirrorRecreated(t *testing.T) {
 			src, _ := pair(t)
 			dst := oldKafka(t)
 			s, lost, healthy := twoTopicsBetween(t, src, dst, 2)
-			kafkatest.Eventually(t, copyPatience, func() (bool, string) { // until the cursors are stored
-				got := s.translate(false, lost, 1, 99)[0]
-				return got.State == "exact", shortly(got)
-			})
+			s.awaitStoredCursor(lost, 1)
 			comeBack := ways[c.away](s)
 			if c.partitions == 0 {
 				deleteTopic(t, dst, lost)
