@@ -68,7 +68,9 @@ func TestController_ForwardedRequestsHoldUpNoOthers(t *testing.T) {
 	defer wg.Wait()
 	defer cancel()
 	wg.Go(func() { _, _ = c.AlterTopics(forwarded, true, TopicChange{Topic: "t"}) })
-	wg.Go(func() { _, _ = c.CreateTopics(forwarded, time.Minute, true, NewTopic{Name: "u", Partitions: 1, Replication: 1}) })
+	wg.Go(func() {
+		_, _ = c.CreateTopics(forwarded, time.Minute, true, NewTopic{Name: "u", Partitions: 1, Replication: 1})
+	})
 	<-held
 	<-held
 
