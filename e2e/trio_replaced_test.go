@@ -10,7 +10,6 @@ import (
 // The target is another, empty cluster all of a sudden. Nothing that a node knows of it is true any more: each ends as a node
 // alone does, whether it leads or not, and the next start copies everything again.
 func TestTrio_TargetIsAnotherCluster(t *testing.T) {
-	kafkatest.Long(t)
 	t.Parallel()
 	src, _ := pair(t)
 	dst := kafkatest.Start(t, kafkatest.Options{})
