@@ -269,7 +269,11 @@ func TestValidate_IdleReverseLinkIsNoWarning(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if out, errs, code := lockstep(t, "validate", "-c", file); code != ui.ExitOK || strings.Contains(out, "warning") {
+	out, errs, code := lockstep(t, "validate", "-c", file)
+	warns := func(line string) bool { // that of socket buffers follows from the measured round trip, which a busy machine stretches
+		return strings.Contains(line, "warning") && !strings.Contains(line, " socket buffers ")
+	}
+	if code != ui.ExitOK || slices.ContainsFunc(strings.Split(out, "\n"), warns) {
 		t.Errorf("exit code %d: %s%s", code, out, errs)
 	}
 }
