@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"bytes"
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -201,7 +202,7 @@ func TestAuth_MutualTLSReadsItsFilesForEachConnection(t *testing.T) {
 	cut := newCutter()
 	c := dialConfig(t, config.Cluster{Name: "mtls", Brokers: fake.ListenAddrs(), TLS: &config.TLS{
 		CAFile: write(t, dir, "ca.pem", ca.pem()), CertFile: cert, KeyFile: key,
-	}}, Options{Dialer: cut.dial, Timeout: 2 * time.Second})
+	}}, Options{Dialer: cut.dial})
 	ask := func() error { _, err := c.ID(testContext(t)); return err }
 	for range 3 { // the first goes to the seed, the next ones to the broker that it named
 		if err := ask(); err != nil {
@@ -214,6 +215,7 @@ func TestAuth_MutualTLSReadsItsFilesForEachConnection(t *testing.T) {
 	}
 	cut.cut("")
 	checkNotAuthorized(t, ask())
+	checkNotAuthorized(t, c.explain(context.DeadlineExceeded)) // a request whose retries outlast its deadline
 	write(t, dir, "c.pem", []byte("half written"))
 	checkNotAuthorized(t, ask())
 	install(ca)

@@ -111,8 +111,8 @@ func isClosed(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
-// explain wraps the error of a request in a *ConnectError if the cause is the connection or the login. Classify gives the same
-// result for both.
+// explain wraps the error of a request in a *ConnectError if the cause is the connection or the login. A request that timed out
+// after such a failure wraps that failure too, so that Classify agrees with the message.
 func (c *Cluster) explain(err error) error {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return err
@@ -127,7 +127,7 @@ func (c *Cluster) explain(err error) error {
 	addrs := slices.Sorted(maps.Keys(failed))
 	for _, addr := range addrs {
 		if cause, remedy := c.diagnose(failed[addr]); cause != "" {
-			return &ConnectError{cause, remedy, err}
+			return &ConnectError{cause, remedy, fmt.Errorf("%w: %w", err, failed[addr])}
 		}
 	}
 	if len(addrs) == 0 { // the connections are open
