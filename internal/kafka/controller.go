@@ -22,7 +22,7 @@ type viaController struct{ c *Cluster }
 func (v viaController) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	resp, err := v.c.forward(ctx, req)
 	if isTimeout(err) {
-		err = fmt.Errorf("a broker or the active controller does not respond: %w", err)
+		err = fmt.Errorf("a broker or the active controller does not respond (Kafka needs up to 30 s to replace a controller): %w", err)
 	}
 	return resp, err
 }

@@ -58,8 +58,7 @@ func (c *Cluster) currentMetadata(ctx context.Context, cl *kgo.Client, known Met
 	defer cancel()
 	good, avoided := c.roster.order(known.Brokers)
 	all := slices.Concat(good, avoided)
-	// The library's choice comes last: it includes the configured addresses, in case all brokers have moved.
-	brokers := append(slices.Clone(all[:min(len(all), mostAsked)]), AnyBroker)
+	brokers := toTry(all)
 	if noTopics(topics) {
 		v, err := c.askFirst(first, cl, brokers, topics)
 		return v.Meta, err

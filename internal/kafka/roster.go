@@ -101,10 +101,13 @@ func (r *roster) order(brokers map[int32]string) (good, avoided []int32) {
 	return good, avoided
 }
 
-// candidates returns the brokers to try in turn with a request that any of them can serve. The last is AnyBroker.
-func (r *roster) candidates() []int32 {
-	brokers := slices.Concat(r.order(r.live()))
-	return append(brokers[:min(len(brokers), mostAsked)], AnyBroker)
+// candidates returns the brokers to try in turn with a request that any of them can serve.
+func (r *roster) candidates() []int32 { return toTry(slices.Concat(r.order(r.live()))) }
+
+// toTry returns the first few brokers, and then AnyBroker: the library's choice includes the configured addresses, in case all
+// brokers have moved.
+func toTry(brokers []int32) []int32 {
+	return append(slices.Clone(brokers[:min(len(brokers), mostAsked)]), AnyBroker)
 }
 
 // timed records how long a metadata response took.

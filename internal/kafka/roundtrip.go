@@ -51,11 +51,12 @@ func (c *Cluster) brokerIDs(ctx context.Context) ([]int32, error) {
 
 func (c *Cluster) roundTripTo(ctx context.Context, broker int32, heard func()) (time.Duration, error) {
 	var samples []time.Duration
+	to := BrokerOf(ctx, c.admin, broker)
 	for range roundTripSamples {
 		req := kmsg.NewPtrApiVersionsRequest()
 		req.ClientSoftwareName, req.ClientSoftwareVersion = "lockstep", "1" // from version 3 on, brokers reject empty ones
 		sent := time.Now()
-		if _, err := BrokerOf(ctx, c.admin, broker).Request(ctx, req); err != nil {
+		if _, err := to.Request(ctx, req); err != nil {
 			return 0, withCause(ctx, err)
 		}
 		samples = append(samples, max(time.Since(sent), time.Microsecond))
