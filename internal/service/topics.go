@@ -12,6 +12,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/model"
+	"lockstep/internal/rules"
 	"lockstep/internal/service/apiview"
 	"lockstep/topicsync"
 	"lockstep/topicsync/drift"
@@ -26,7 +27,7 @@ func (l *link) newTopics(cfg config.Link, all *config.Config, log *slog.Logger) 
 		Journal: l.Configs, Open: l.trimmer.CanNew,
 		Assigned: func(match func(string) bool) []model.Lane { return l.placement.Assigned(match) }})
 	var parts []drift.Part
-	parts, l.configSync = l.Parts(l.src, all, cfg, l.trimmer.Can, l.trimmer.Forbidden, l.log)
+	parts, l.configSync = l.Parts(l.src, all, cfg, l.trimmer.Can, l.trimmer.Forbidden, func() *rules.Set { return l.manager.Rules() }, l.log)
 	l.keeper = topicsync.NewKeeper(topicsync.KeeperOptions{Parts: parts, Scope: l.scope, Held: l.holdsSettings, Logger: l.log})
 }
 

@@ -28,7 +28,10 @@ type Options struct {
 	Copied func(drift.Topic) bool
 	// Adopted reports whether the link took a topic over from another program. Optional.
 	Adopted func(drift.Topic) bool
-	Logger  *slog.Logger
+	// Recreated compares source topics that have no id with their mirrors. It returns, by name, nil for those that were recreated and
+	// the error for those that cannot be compared. Optional.
+	Recreated func(context.Context, []drift.Topic) map[string]error
+	Logger    *slog.Logger
 }
 
 // Part keeps topics' settings. It implements drift.Part.
@@ -203,7 +206,7 @@ func (r *pass) failed(err error, remedy string, topics ...drift.Topic) {
 // compare looks at some topics, writes what is to be written, and adds how they stand. With mayRepeat it leaves out, and
 // returns, the topics whose retention has to be planned again at once because the target has rejected what it depends on.
 func (r *pass) compare(ctx context.Context, topics []drift.Topic, mayRepeat bool) (again []drift.Topic) {
-	subjects := r.read(ctx, topics)
+	subjects := r.withoutRecreated(ctx, r.read(ctx, topics))
 	r.markOccupied(ctx, subjects)
 	plans := make([]plan, len(subjects))
 	records := make(map[string]Record)

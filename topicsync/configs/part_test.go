@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"lockstep/internal/kafkatest"
+	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
 
@@ -97,6 +98,39 @@ func TestPart_UnchangedPassWritesNothing(t *testing.T) {
 	}
 	if len(r.logged.warn) > 0 {
 		t.Errorf("warnings %q", r.logged.warn)
+	}
+}
+
+// Without a topic id, changed configs may be those of another topic. They are applied only after its records were compared.
+func TestPart_ChangedConfigsOfATopicWithoutAnID(t *testing.T) {
+	t.Parallel()
+	r, dst := fakeRig(t)
+	alters := picky(dst, takesAll)
+	r.both("orders", "orders", nil, nil)
+	r.scope.Topics[0].SrcID = model.TopicID{}
+	var found map[string]error
+	checks := 0
+	r.part.o.Recreated = func(context.Context, []drift.Topic) map[string]error { checks++; return found }
+	r.pass()
+	if r.pass(); checks > 0 {
+		t.Errorf("%d comparisons of records although no config has changed", checks)
+	}
+	before := alters.Load()
+	set(t, r.src, "orders", map[string]*string{"segment.ms": new("60000")})
+	for _, c := range []struct {
+		name      string
+		found     map[string]error
+		condition drift.Condition
+		alters    int32
+	}{
+		{"recreated", map[string]error{"orders": nil}, drift.OK, 0},
+		{"not compared", map[string]error{"orders": kerr.LeaderNotAvailable}, drift.Unreachable, 0},
+		{"the same topic", nil, drift.OK, 1},
+	} {
+		found = c.found
+		if o := r.pass(); o.Condition != c.condition || alters.Load()-before != c.alters {
+			t.Errorf("%s: %s (%s) after %d changes, want %s after %d", c.name, o.Condition, o.Why, alters.Load()-before, c.condition, c.alters)
+		}
 	}
 }
 

@@ -1,7 +1,9 @@
 package standby
 
 import (
+	"context"
 	"log/slog"
+	"maps"
 
 	"github.com/google/uuid"
 
@@ -11,10 +13,12 @@ import (
 	"lockstep/failover/drill"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/rules"
 	"lockstep/internal/schemas"
 	"lockstep/internal/slicelog"
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
+	"lockstep/replicator"
 	"lockstep/topicsync"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/claims"
@@ -83,9 +87,12 @@ func (l *State) EndedTopics() map[string]bool {
 
 // Parts returns what syncs a link's partition counts, topic configs, ACLs and quotas, and among them the part for configs.
 func (l *State) Parts(src *kafka.Cluster, all *config.Config, link config.Link, canTrim func(dst string) bool, trimForbidden func(dst string) error,
-	log *slog.Logger) ([]drift.Part, *configs.Part) {
+	ruleSet func() *rules.Set, log *slog.Logger) ([]drift.Part, *configs.Part) {
+	recreated := func(ctx context.Context, topics []drift.Topic) map[string]error {
+		return l.recreated(ctx, src, ruleSet(), topics)
+	}
 	c := configs.New(configs.Options{Source: src, Target: l.Dst, Journal: l.Configs, CanTrim: canTrim, TrimForbidden: trimForbidden, Copied: l.Copied,
-		Adopted: l.adopted, Logger: log})
+		Adopted: l.adopted, Recreated: recreated, Logger: log})
 	own := []string{all.Clusters[link.Source].ClientID, all.Clusters[link.Target].ClientID}
 	return []drift.Part{
 		topicsync.Sizes{Target: l.Dst, Journal: l.Configs}, c,
@@ -93,6 +100,35 @@ func (l *State) Parts(src *kafka.Cluster, all *config.Config, link config.Link, 
 		quota.New(quota.Options{Source: src, Target: l.Dst, Journal: l.quotas, Own: own, Logger: log}),
 		quota.NewUsers(quota.Options{Source: src, Target: l.Dst, Own: own, Logger: log}),
 	}, c
+}
+
+// recreated is configs.Options.Recreated. One partition that can be compared is enough to tell that a topic is the copied one.
+func (l *State) recreated(ctx context.Context, src *kafka.Cluster, set *rules.Set, topics []drift.Topic) map[string]error {
+	var copies []replicator.Copy
+	for _, t := range topics {
+		for p := range int32(t.DstPartitions) {
+			id := model.Lane{Link: l.StateLog.Link(), Topic: t.Src, Partition: p}
+			if st, ok := l.View.Lane(id); ok {
+				copies = append(copies, replicator.CopyOf(id, st).Under(set))
+			}
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
+	defer cancel()
+	found, compared, recreated := make(map[string]error), make(map[string]bool), make(map[string]error)
+	for i, got := range replicator.CompareSources(ctx, src, l.Dst, copies) {
+		switch topic := copies[i].Src.Topic; {
+		case got.Recreated != "":
+			recreated[topic] = nil
+		case got.Err != nil:
+			found[topic] = got.Err
+		default:
+			compared[topic] = true
+		}
+	}
+	maps.DeleteFunc(found, func(topic string, _ error) bool { return compared[topic] })
+	maps.Copy(found, recreated)
+	return found
 }
 
 // Known returns the topics that a lane joined when it was opened last.

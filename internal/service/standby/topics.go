@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"lockstep/api"
+	"lockstep/internal/rules"
 	"lockstep/internal/service/apiview"
 	"lockstep/topicsync"
 )
@@ -74,7 +75,7 @@ func (o *Offline) look(ctx context.Context, name string) (*topicsync.Syncer, *to
 	if err := s.Look(ctx); err != nil {
 		return nil, nil, fmt.Errorf("%w; without a service both clusters must be reachable", err)
 	}
-	parts, _ := l.Parts(src, o.cfg, cfg, func(string) bool { return true }, nil, o.log)
+	parts, _ := l.Parts(src, o.cfg, cfg, func(string) bool { return true }, nil, func() *rules.Set { return o.rulesIfAny(cfg) }, o.log)
 	return s, topicsync.NewKeeper(topicsync.KeeperOptions{Parts: parts, Scope: s.Scope, Logger: o.log}), nil
 }
 

@@ -1,0 +1,35 @@
+package configs
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"lockstep/topicsync/drift"
+)
+
+// withoutRecreated leaves out the topics whose changed configs are those of a new topic with the same name. Without an id only the
+// records show that, and the topic's lanes may not have fetched yet. The check follows the reading of the configs, so that it covers it.
+func (r *pass) withoutRecreated(ctx context.Context, subjects []subject) []subject {
+	if r.o.Recreated == nil || r.preparing || r.scope.Promotes() {
+		return subjects
+	}
+	var changed []drift.Topic
+	for _, s := range subjects {
+		if s.SrcID.IsZero() && s.record.Source != nil && !maps.Equal(s.record.Source, s.source) {
+			changed = append(changed, s.Topic)
+		}
+	}
+	if len(changed) == 0 {
+		return subjects
+	}
+	found := r.o.Recreated(ctx, changed)
+	return slices.DeleteFunc(subjects, func(s subject) bool {
+		err, ok := found[s.Src]
+		if err != nil {
+			r.failed(fmt.Errorf("check that topic %q was not recreated: %w", s.Src, err), "", s.Topic)
+		}
+		return ok
+	})
+}
