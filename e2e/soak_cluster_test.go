@@ -107,11 +107,12 @@ func (c *soakCluster) view(ctx context.Context) clusterView {
 	return v
 }
 
+func (v clusterView) isAway(broker int32) bool { return !slices.Contains(v.present, broker) }
+
 // ready reports whether every partition accepts writes without waiting for a broker that is away.
 func (v clusterView) ready() bool {
-	isAway := func(id int32) bool { return !slices.Contains(v.present, id) }
 	for _, p := range v.partitions {
-		if isAway(p.Leader) || len(p.ISR) < 2 || slices.ContainsFunc(p.ISR, isAway) {
+		if v.isAway(p.Leader) || len(p.ISR) < 2 || slices.ContainsFunc(p.ISR, v.isAway) {
 			return false
 		}
 	}
@@ -120,9 +121,8 @@ func (v clusterView) ready() bool {
 
 // belowMinISR reports whether a partition may have fewer than two replicas in sync that respond.
 func (v clusterView) belowMinISR() bool {
-	isAway := func(id int32) bool { return !slices.Contains(v.present, id) }
 	for _, p := range v.partitions {
-		if len(slices.DeleteFunc(slices.Clone(p.ISR), isAway)) < 2 {
+		if len(slices.DeleteFunc(slices.Clone(p.ISR), v.isAway)) < 2 {
 			return true
 		}
 	}

@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"lockstep/internal/kafkatest"
@@ -13,12 +15,7 @@ func TestTrio_TopicDeletedWhileTheLeaderChanges(t *testing.T) {
 	src, dst := pair(t)
 	topic := kafkatest.Topic(t, src, kafkatest.TopicOptions{Partitions: sharedLanes})
 	deleted := kafkatest.Topic(t, src, kafkatest.TopicOptions{Partitions: 3})
-	c := &trio{t: t, src: src, dst: dst, topics: []string{topic, deleted}, steady: topic}
-	base := linkBetween(src, dst, c.topics)
-	base.links[0].name = linkName()
-	c.filesOf(base)
-	c.start(0, 1, 2)
-	c.awaitShared(0, 1, 2)
+	c := startQuietTrio(t, src, dst, topic, linkBetween(src, dst, []string{topic, deleted}), deleted)
 	first := c.leader(0, 1, 2)
 	second, third := c.nodes[(first+1)%3], c.nodes[(first+2)%3]
 	awaitStopped := func(s *service) {
@@ -31,6 +28,14 @@ func TestTrio_TopicDeletedWhileTheLeaderChanges(t *testing.T) {
 	c.nodes[first].kill()
 	deleteTopic(t, src, deleted)
 	awaitStopped(second)
+	kafkatest.Eventually(t, wayOutPatience, func() (bool, string) {
+		const gone = "lockstep_source_topics_gone_total"
+		n := max(0, second.metric(gone, second.link())) + max(0, third.metric(gone, third.link()))
+		return n == 1, fmt.Sprintf("%s is %v on all nodes together, want 1", gone, n)
+	})
+	if out := second.command("topics", "list", second.link()).want(t, 0).stdout; !strings.Contains(out, "source_deleted") {
+		t.Errorf("topics list does not show the deleted topic:\n%s", out)
+	}
 
 	c.start(first)
 	second.stop()

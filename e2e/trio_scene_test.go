@@ -72,9 +72,9 @@ func newTrioBetween(t testing.TB, src, dst *kafkatest.Cluster, lanes int32, more
 }
 
 // startQuietTrio starts three nodes that share the lanes of one topic, to which nobody but the test writes.
-func startQuietTrio(t testing.TB, src, dst *kafkatest.Cluster, topic string, base conf) *trio {
+func startQuietTrio(t testing.TB, src, dst *kafkatest.Cluster, topic string, base conf, more ...string) *trio {
 	t.Helper()
-	c := &trio{t: t, src: src, dst: dst, topics: []string{topic}, steady: topic}
+	c := &trio{t: t, src: src, dst: dst, topics: append([]string{topic}, more...), steady: topic}
 	base.links[0].name = cmp.Or(base.links[0].name, linkName())
 	c.filesOf(base)
 	c.start(0, 1, 2)

@@ -100,13 +100,13 @@ func (l *lane) outlived(now model.Identity) {
 // Gone stops lanes whose topic does not exist any more or whose mirror is refused, also lanes that were never offered: they
 // are shown.
 func (m *Manager) Gone(lanes []model.Lane, why model.Reason) {
-	if why == model.ReasonSourceDeleted {
-		m.countDeleted(lanes)
+	if why == model.ReasonSourceDeleted && !m.opt.Shared {
+		m.CountDeleted(lanes)
 	}
 	m.showGone(lanes, why, (*lane).stop)
 }
 
-// DeletedEarlier is Gone for lanes that move here after their source topic was deleted. That was logged and counted then.
+// DeletedEarlier is Gone for lanes that move here after their source topic was deleted. The leader logged that then.
 func (m *Manager) DeletedEarlier(lanes []model.Lane) {
 	m.showGone(lanes, model.ReasonSourceDeleted, func(l *lane, why model.Reason, detail string) {
 		l.mu.Lock()
@@ -216,8 +216,9 @@ func (v *deletionAlarm) note(now time.Time, n int) (lately int, alarm bool) {
 	return len(v.at), before <= alarmAbove && len(v.at) > alarmAbove
 }
 
-// countDeleted counts the topics of lanes that stop because their source topics were deleted.
-func (m *Manager) countDeleted(lanes []model.Lane) {
+// CountDeleted counts the topics of lanes that stop because their source topics were deleted. Gone does that itself, unless the
+// lanes are shared: then the leader calls it, so that a topic counts once.
+func (m *Manager) CountDeleted(lanes []model.Lane) {
 	topics := make(map[string]bool)
 	for _, l := range lanes {
 		topics[l.Topic] = true

@@ -18,35 +18,28 @@ const goneAfter = 2
 
 // gone ends the lanes of topics that are gone on the source or on the target.
 func (s *Syncer) gone(ctx context.Context, l *look) {
+	s.noteAssigned(l)
 	s.endLanes(ctx, s.o.Src, s.srcMissing(l), model.ReasonSourceDeleted)
 	s.endLanes(ctx, s.o.Dst, s.dstMissing(l), model.ReasonTargetLost)
-	s.endAssigned(ctx, l)
 }
 
-// endAssigned ends the lanes of source topics that were deleted before this Syncer saw them, as while the leader changed.
-func (s *Syncer) endAssigned(ctx context.Context, l *look) {
+// noteAssigned counts the lanes that another node has offered as offered, if the source lacks their topic: it may have been deleted
+// before this Syncer saw it, as while the leader changed.
+func (s *Syncer) noteAssigned(l *look) {
 	if s.o.Assigned == nil {
 		return
 	}
-	byTopic := make(map[string][]model.Lane)
-	for _, lane := range s.o.Assigned(func(name string) bool { _, ok := l.src.Topics[name]; return !ok && !s.hasOffered(name) }) {
-		byTopic[lane.Topic] = append(byTopic[lane.Topic], lane)
+	for _, lane := range s.o.Assigned(func(name string) bool { _, ok := l.src.Topics[name]; return !ok }) {
+		s.with(lane.Topic, func(t *topic) {
+			if t.status.Topic == "" {
+				t.status = TopicStatus{Link: lane.Link, Topic: lane.Topic, DstTopic: l.link.TargetTopic(lane.Topic), State: TopicWaiting,
+					Detail: "the source does not list the topic", Since: time.Now()}
+			}
+			if _, ok := t.offered[lane.Partition]; !ok {
+				t.offered[lane.Partition] = model.Identity{} // covers no topic, so the lane is offered if the topic is listed again
+			}
+		})
 	}
-	var lanes []model.Lane
-	unseen := make(map[string]int)
-	for _, name := range unknown(ctx, s.o.Src, sorted(byTopic)) {
-		if unseen[name] = s.unseen[name] + 1; unseen[name] >= goneAfter {
-			lanes = append(lanes, byTopic[name]...)
-		}
-	}
-	s.unseen = unseen
-	s.end(ctx, s.o.Src, lanes, model.ReasonSourceDeleted)
-}
-
-func (s *Syncer) hasOffered(name string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.topics[name] != nil && len(s.topics[name].offered) > 0
 }
 
 // srcMissing returns offered topics that the source's answer lacks, by themselves. Those that it has count anew.
@@ -86,16 +79,11 @@ func (s *Syncer) endLanes(ctx context.Context, c *kafka.Cluster, missing map[str
 	for _, name := range unknown(ctx, c, sorted(missing)) {
 		lanes = append(lanes, s.countMissing(missing[name], why)...)
 	}
-	s.end(ctx, c, lanes, why)
-}
-
-// end reports lanes whose topics a cluster no longer has.
-func (s *Syncer) end(ctx context.Context, c *kafka.Cluster, lanes []model.Lane, why model.Reason) {
 	if len(lanes) == 0 {
 		return
 	}
 	slices.SortFunc(lanes, model.Lane.Compare)
-	s.log.Warn("topics are gone", "cluster", c.Name(), "lanes", len(lanes), "reason", why)
+	s.log.Warn("topics are gone", "cluster", c.Name(), "first", lanes[0].Topic, "lanes", len(lanes), "reason", why)
 	s.o.Lanes.Gone(ctx, lanes, why)
 }
 

@@ -102,8 +102,7 @@ type Syncer struct {
 	defaults *configs.BrokerDefault // of the target
 	claims   *claims.Journal        // nil: mirrors are not claimed; see UseClaims
 	claimer  *claims.Claimer
-	unseen   map[string]int // for topics that only Assigned knows, the responses in a row without them
-	listed   atomic.Int64   // partitions of both clusters in the last pass
+	listed   atomic.Int64 // partitions of both clusters in the last pass
 
 	mu      sync.Mutex         // guards the fields below; never held across I/O
 	link    config.Link        // in force from the next pass on

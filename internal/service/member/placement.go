@@ -172,6 +172,8 @@ func (c *Placement) Gone(ctx context.Context, lanes []model.Lane, why model.Reas
 		g := cluster.Gone{Link: c.l.Name, Topic: topic, Partitions: partitions, Why: string(why)}
 		if err := c.m.node.Do(ctx, cluster.Command{Gone: &g}); err != nil {
 			c.l.Log.Warn("cannot report a deleted topic to the cluster", "topic", topic, "error", err)
+		} else if why == model.ReasonSourceDeleted {
+			c.l.Manager.CountDeleted([]model.Lane{{Link: c.l.Name, Topic: topic}})
 		}
 	}
 }
