@@ -140,8 +140,8 @@ func (l *Log) createError(f found, mirrors Durability, tried kafka.Fitted, err e
 	return l.errorf("create", err)
 }
 
-// Preview is Ensure by validate-only requests. It returns the topic that Ensure would create, or nothing if the topic exists.
-func (l *Log) Preview(ctx context.Context) (kafka.Fitted, error) {
+// Preview is EnsureFor by validate-only requests. It returns the topic that would be created, or nothing if the topic exists.
+func (l *Log) Preview(ctx context.Context, mirrors Durability) (kafka.Fitted, error) {
 	t, ok, err := l.describe(ctx)
 	if err != nil {
 		return kafka.Fitted{}, err
@@ -150,9 +150,9 @@ func (l *Log) Preview(ctx context.Context) (kafka.Fitted, error) {
 		_, err = l.judge(ctx, t)
 		return kafka.Fitted{}, err
 	}
-	fitted, err := l.fit(ctx, true, t, Durability{})
+	fitted, err := l.fit(ctx, true, t, mirrors)
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
-		return fitted, l.createError(t, Durability{}, fitted, err)
+		return fitted, l.createError(t, mirrors, fitted, err)
 	}
 	return fitted, nil
 }

@@ -59,6 +59,15 @@ func quietAfterOneCheck(t *testing.T, l *Log, alters *atomic.Int32) {
 	}
 }
 
+func TestPreview_IsAsDurableAsTheMirrors(t *testing.T) {
+	t.Parallel()
+	l, _ := newLog(t, kfake.NumBrokers(5))
+	got, err := l.Preview(testContext(t), Durability{Replicas: 5, MinISR: 4})
+	if err != nil || got.Replication != 5 || got.Configs[keyMinISR] != "4" {
+		t.Errorf("preview %+v, %v; want 5 replicas and min ISR 4", got, err)
+	}
+}
+
 func TestEnsure_CreatesWhatThePolicyAllows(t *testing.T) {
 	t.Parallel()
 	l, fake := newLog(t)
@@ -66,7 +75,7 @@ func TestEnsure_CreatesWhatThePolicyAllows(t *testing.T) {
 		n, _ := strconv.Atoi(value)
 		return key == "cleanup.policy" || key == keyMinISR || key == "replicas" && n == -1 || key == "segment.bytes" && n >= 50<<20
 	})
-	preview, err := l.Preview(testContext(t))
+	preview, err := l.Preview(testContext(t), Durability{})
 	if exists, _ := l.Exists(testContext(t)); err != nil || exists || preview.Replication != -1 || len(preview.Rejected) != 4 {
 		t.Fatalf("preview %+v, %v; the topic exists: %t", preview, err, exists)
 	}

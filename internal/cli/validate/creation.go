@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/config"
 	"lockstep/internal/cli/command"
 	"lockstep/internal/kafka"
 	"lockstep/internal/phrase"
@@ -17,8 +18,13 @@ import (
 
 // newStateTopic adds what the target says to validate-only requests for a missing state topic. It reports whether the link would
 // get one.
-func (v *validator) newStateTopic(ctx context.Context, what string, log *statelog.Log) bool {
-	fitted, err := log.Preview(ctx)
+func (v *validator) newStateTopic(ctx context.Context, what string, l config.Link, log *statelog.Log) bool {
+	mirrors, err := topicsync.Durability(ctx, l, v.clusters[l.Source])
+	if err != nil {
+		v.add(what, resultFailed, err.Error(), "")
+		return false
+	}
+	fitted, err := log.Preview(ctx, mirrors)
 	if err != nil {
 		v.add(what, resultFailed, err.Error(), "")
 		return false

@@ -368,7 +368,7 @@ func (v *validator) stateTopic(ctx context.Context, l config.Link) (usable bool)
 		v.add(what, resultFailed, err.Error(), "")
 		return false
 	case !exists:
-		return v.newStateTopic(ctx, what, log)
+		return v.newStateTopic(ctx, what, l, log)
 	}
 	var wrong *statelog.SettingsError
 	switch err := log.Check(ctx); {
