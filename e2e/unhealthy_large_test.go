@@ -23,6 +23,37 @@ func TestUnhealthy_FailbackOfTheLargestRecords(t *testing.T) {
 	for _, mode := range []string{"keep", "forward", "rebuild"} { // one after the other: the brokers' heaps are small
 		t.Run(mode, func(t *testing.T) { failsBackLarge(t, both[0], both[1], mode, huge) })
 	}
+	t.Run("deleted topics", func(t *testing.T) { restoresLarge(t, both[0], both[1], huge) })
+}
+
+// largest returns a value for a topic that allows 50 MB, and one that fits into an ordinary topic only compressed.
+func largest(large, ordinary string, huge []byte) map[string][]byte {
+	return map[string][]byte{large: huge, ordinary: bytes.Repeat([]byte("compressible "), 3<<20/13)}
+}
+
+func putLarge(t *testing.T, c *kafkatest.Cluster, values map[string][]byte) {
+	t.Helper()
+	for topic, value := range values {
+		cl := ownClient(t, c, kgo.ProducerBatchMaxBytes(50<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+		put(t, cl, topic, 0, []*kgo.Record{{Value: value}})
+	}
+}
+
+func restoresLarge(t *testing.T, src, dst *kafkatest.Cluster, huge []byte) {
+	large := kafkatest.Topic(t, src, kafkatest.TopicOptions{Configs: map[string]string{"max.message.bytes": "52428800"}})
+	ordinary := kafkatest.Topic(t, src, kafkatest.TopicOptions{})
+	values := largest(large, ordinary, huge)
+	putLarge(t, src, values)
+	s := newService(t, linkBetween(src, dst, []string{large, ordinary}))
+	s.once(0)
+	deleteTopic(t, src, large)
+	deleteTopic(t, src, ordinary)
+	s.command("failback", "run", s.link(), "--topics", exactly(large)+"|"+exactly(ordinary), "--yes").show(t).want(t, 0)
+	for topic, value := range values {
+		if got := kafkatest.Read(t, src, topic, 0, true); len(got) != 1 || !bytes.Equal(got[0].Value, value) {
+			t.Errorf("the restored topic has %d records, want the one of %d bytes", len(got), len(value))
+		}
+	}
 }
 
 func failsBackLarge(t *testing.T, src, dst *kafkatest.Cluster, mode string, huge []byte) {
@@ -32,15 +63,12 @@ func failsBackLarge(t *testing.T, src, dst *kafkatest.Cluster, mode string, huge
 		c.links[i].include = []string{exactly(r.topic), exactly(large)}
 	}
 	r.s = newService(t, c)
-	tails := map[string][]byte{large: huge, r.topic: bytes.Repeat([]byte("compressible "), 3<<20/13)}
+	tails := largest(large, r.topic, huge)
 	for topic := range tails {
 		kafkatest.Produce(t, src, topic, 0, kafkatest.Records(1, 1))
 	}
 	r.s.once(0)
-	for topic, value := range tails {
-		cl := ownClient(t, src, kgo.ProducerBatchMaxBytes(50<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
-		put(t, cl, topic, 0, []*kgo.Record{{Value: value}})
-	}
+	putLarge(t, src, tails)
 	r.turns("failover", "run", r.s.link(), "--force")
 
 	if mode == "forward" {
