@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"strings"
@@ -53,6 +54,9 @@ func (a *logAdapter) Log(level kgo.LogLevel, msg string, keyvals ...any) {
 	if level == kgo.LogLevelError && lostConnection(msg, keyvals) {
 		level = kgo.LogLevelWarn
 	}
+	if guessesCause(msg, keyvals) {
+		level = kgo.LogLevelInfo
+	}
 	dropped, due := a.due(msg)
 	if !due {
 		return
@@ -71,6 +75,17 @@ func lostConnection(msg string, keyvals []any) bool {
 		err, ok := v.(error)
 		return ok && Transient(err)
 	})
+}
+
+// guessesCause reports whether the library blames TLS or SASL for a closed connection. A broker that is starting closes connections
+// too; Cluster.diagnose can tell the two apart.
+func guessesCause(msg string, keyvals []any) bool {
+	return strings.HasSuffix(msg, "(is TLS misconfigured?)") || strings.HasSuffix(msg, "(is SASL missing?)") ||
+		slices.ContainsFunc(keyvals, func(v any) bool {
+			err, _ := v.(error)
+			_, closed := errors.AsType[*kgo.ErrFirstReadEOF](err)
+			return closed
+		})
 }
 
 // due says whether a message may be logged now, and how many of its kind were not since the last one.

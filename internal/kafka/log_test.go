@@ -3,11 +3,14 @@ package kafka
 import (
 	"io"
 	"log/slog"
+	"net"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/config"
 )
 
 func TestLogAdapter_RepeatsAreCountedAndRanksLowered(t *testing.T) {
@@ -38,6 +41,28 @@ func TestLogAdapter_RepeatsAreCountedAndRanksLowered(t *testing.T) {
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("logged:\n%s", strings.Join(got, "\n"))
+	}
+}
+
+// A broker that is starting accepts connections and closes them.
+func TestLogAdapter_ClosedConnectionsAreNotBlamedOnTLSOrSASL(t *testing.T) {
+	t.Parallel()
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	go func() {
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+			_, _ = conn.Read(make([]byte, 1024))
+			_ = conn.Close()
+		}
+	}()
+	out := &lockedBuffer{}
+	err = ping(t, config.Cluster{Name: "x", Brokers: []string{listener.Addr().String()}},
+		Options{Timeout: time.Second, Logger: slog.New(slog.NewTextHandler(out, nil))})
+	if log := out.String(); err == nil || strings.Contains(log, "TLS") || strings.Contains(log, "SASL") {
+		t.Errorf("error %v, log:\n%s", err, log)
 	}
 }
 
