@@ -82,7 +82,8 @@ func (c *connections) OnBrokerConnect(meta kgo.BrokerMetadata, took time.Duratio
 		delete(c.failed, addr)
 	case !isTimeout(err) && !errors.Is(err, context.Canceled):
 		c.failed[addr] = err
-	case c.failed[addr] == nil && (took >= silentAfter || isTimeout(err)): // a request that another broker served cancels its dial
+	// A dial also ends early when another broker has served its request, or has used up the request's time.
+	case c.failed[addr] == nil && (took >= silentAfter || isTimeout(err) && took >= hedgeAfter):
 		c.failed[addr] = errNoAnswer
 	}
 	p.n = max(0, p.n-1)
