@@ -157,7 +157,8 @@ func (s *soak) readAgain(c *soakCluster) *soakLogs {
 	s.t.Helper()
 	logs := newSoakLogs(c)
 	kafkatest.Eventually(s.t, 30*time.Second, func() (bool, string) {
-		return logs.poll(s.t.Context(), c.view(s.t.Context())), "the " + c.name + " cannot be read up to its high watermarks"
+		v := c.view(s.t.Context())
+		return c.listsEnds(s.t.Context(), v) && logs.poll(s.t.Context(), v), "the " + c.name + " cannot be read up to its high watermarks"
 	})
 	return logs
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,6 +28,8 @@ type soakCluster struct {
 	name    string
 	step    func(string)
 	brokers []*kgo.Broker // by id, from 1
+
+	starting atomic.Bool // brokers that count as away may be in sync already
 
 	mu          sync.Mutex // guards the fields below
 	away        [3]bool
@@ -55,6 +58,7 @@ func (c *soakCluster) setUnreachable(on bool) {
 // clusterView is a cluster's metadata at one moment.
 type clusterView struct {
 	present     []int32 // brokers that are not away
+	starting    bool    // one of the others is starting
 	unreachable bool
 	err         error // one of them did not respond
 	leaderless  bool  // one of them names no leader for a partition
@@ -87,6 +91,7 @@ func (c *soakCluster) request(ctx context.Context, id int32, req kmsg.Request) (
 // view asks every broker that is not away, and keeps the newest leader epoch of each partition.
 func (c *soakCluster) view(ctx context.Context) clusterView {
 	v := clusterView{partitions: map[soakcheck.Lane]partitionView{}}
+	v.starting = c.starting.Load()
 	v.present, v.unreachable = c.present()
 	for _, id := range v.present {
 		resp, err := c.request(ctx, id, kmsg.NewPtrMetadataRequest())

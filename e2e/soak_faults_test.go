@@ -89,6 +89,8 @@ func (c *soakCluster) roll(victim int32, meanwhile func()) {
 }
 
 func (c *soakCluster) bringBack(ids ...int32) {
+	c.starting.Store(true)
+	defer c.starting.Store(false)
 	c.Restart(c.t, ids...)
 	for _, id := range ids {
 		c.setAway(id, "")

@@ -50,6 +50,26 @@ func (l *soakLogs) poll(ctx context.Context, v clusterView) (done bool) {
 	return done
 }
 
+// listsEnds reports whether every leader responds to ListOffsets. A new leader rejects that while its high watermark is below its
+// predecessor's; a fetch response would just have the lower one.
+func (c *soakCluster) listsEnds(ctx context.Context, v clusterView) bool {
+	for lane, p := range v.partitions {
+		if !strings.HasPrefix(lane.Topic, soakPrefix) {
+			continue
+		}
+		if !slices.Contains(v.present, p.Leader) {
+			return false
+		}
+		req, rp := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
+		rp.Partition, rp.CurrentLeaderEpoch, rp.Timestamp = lane.Partition, p.LeaderEpoch, -1
+		req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: lane.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{rp}}}
+		if resp, err := c.request(ctx, p.Leader, req); err != nil || resp.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].ErrorCode != 0 {
+			return false
+		}
+	}
+	return true
+}
+
 func (l *soakLogs) fetch(ctx context.Context, v clusterView, leader int32, lanes []soakcheck.Lane) (done bool) {
 	req := kmsg.NewPtrFetchRequest()
 	req.MaxBytes, req.IsolationLevel = 32<<20, 1

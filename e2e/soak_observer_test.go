@@ -65,7 +65,7 @@ func (o *soakObserver) pollClusters(ctx context.Context) {
 		o.h.Moments = append(o.h.Moments, soakcheck.Moment{
 			At:           time.Now(),
 			Disturbed:    !src.ready() || !dst.ready() || src.leaderMoved(srcBefore) || dst.leaderMoved(dstBefore) || o.nodeMoved || !o.started,
-			TargetDown:   len(dst.present) < 2,
+			TargetDown:   len(dst.present) < 2 && !dst.starting,
 			BelowMinISR:  dst.belowMinISR(),
 			NoController: o.noController,
 			Leaderless:   src.leaderless || dst.leaderless,
