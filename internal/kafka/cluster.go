@@ -64,6 +64,7 @@ type Cluster struct {
 
 	roster roster
 	epochs seenEpochs
+	outage outage
 
 	commits, bulk ways
 	capabilities  atomic.Pointer[Capabilities] // nil until they were asked for

@@ -92,7 +92,7 @@ func (c *Cluster) metadata(ctx context.Context, cl *kgo.Client, topics []string)
 	var err error
 	for try := range metadataTries {
 		var m Meta
-		if m, err = c.askMetadata(ctx, cl, topics, metadataPatience<<try); err == nil {
+		if m, err = c.loadedMetadata(ctx, cl, topics, metadataPatience<<try); err == nil {
 			c.roster.list(m.Brokers)
 			c.epochs.note(m)
 			c.connections.worked.Store(true)
