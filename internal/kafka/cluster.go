@@ -57,6 +57,7 @@ type Cluster struct {
 
 	admin, read, produce *kgo.Client
 	probe, controller    *kgo.Client
+	offsets              *kgo.Client
 	throttles            *throttles
 	connections          *connections
 	logins               *failedLogins
@@ -118,7 +119,10 @@ func (c *Cluster) dialRoles() (err error) {
 	if c.admin, err = c.NewClient("admin"); err != nil {
 		return err
 	}
-	c.commits.all, c.commits.most = []*way{{cl: c.admin}}, commitWays
+	if c.offsets, err = c.NewClient(offsetsRole); err != nil {
+		return err
+	}
+	c.commits.all, c.commits.most = []*way{{cl: c.offsets}}, commitWays
 	if c.read, err = c.NewClient("read"); err != nil {
 		return err
 	}
@@ -201,7 +205,7 @@ func (c *Cluster) clientID() string {
 func (c *Cluster) Close() {
 	c.commits.close()
 	c.bulk.close()
-	for _, cl := range []*kgo.Client{c.admin, c.read, c.produce, c.probe, c.controller} {
+	for _, cl := range []*kgo.Client{c.admin, c.read, c.produce, c.probe, c.controller, c.offsets} {
 		if cl != nil {
 			cl.Close()
 		}

@@ -18,6 +18,18 @@ const (
 	commitByName = 9
 )
 
+// offsetsRole is the client for requests that read or write committed offsets. From Kafka 4.0 on a coordinator responds even to a
+// stable read only when all in-sync replicas have its latest write, and no other request may wait behind that.
+const offsetsRole = "offsets"
+
+// coordinator is BrokerOf for a client of offsetsRole, which sends no metadata requests that would show it a changed address.
+func (c *Cluster) coordinator(ctx context.Context, cl *kgo.Client, broker int32) *kgo.Broker {
+	if c.roster.size() > 1 {
+		teachBrokers(ctx, cl, clientBrokers(ctx, c.admin))
+	}
+	return BrokerOf(ctx, cl, broker)
+}
+
 // FetchOffsets asks a coordinator for all committed offsets of groups, in one request. Partitions whose offset an open
 // transaction is about to change have UNSTABLE_OFFSET_COMMIT. A broker older than Kafka 3.0 answers for the first group
 // only: then there is one result. At least one group must be named.
@@ -31,7 +43,7 @@ func (c *Cluster) FetchOffsets(ctx context.Context, broker int32, groups []strin
 		req.Groups[i].Group = g
 	}
 	resp, err := twice(ctx, func() (kmsg.Response, error) {
-		return BrokerOf(ctx, c.admin, broker).Request(ctx, Pinned{Request: req, Max: fetchByName})
+		return c.coordinator(ctx, c.offsets, broker).Request(ctx, Pinned{Request: req, Max: fetchByName})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("fetch offsets of groups from %s of cluster %s: %w", c.coordinatorName(broker), c.Name(), NameRequest(kmsg.OffsetFetch, err))
@@ -64,9 +76,9 @@ func onlyGroup(name string, r *kmsg.OffsetFetchResponse) kmsg.OffsetFetchRespons
 func (c *Cluster) CommitOffsets(ctx context.Context, broker int32, req *kmsg.OffsetCommitRequest) (*kmsg.OffsetCommitResponse, error) {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
-	way := c.commits.take(func() (*kgo.Client, error) { return c.NewClient("commit") })
+	way := c.commits.take(func() (*kgo.Client, error) { return c.NewClient(offsetsRole) })
 	defer c.commits.give(way)
-	resp, err := BrokerOf(ctx, way.cl, broker).Request(ctx, Pinned{Request: req, Max: commitByName})
+	resp, err := c.coordinator(ctx, way.cl, broker).Request(ctx, Pinned{Request: req, Max: commitByName})
 	if err != nil {
 		return nil, fmt.Errorf("commit offsets of group %s to %s of cluster %s: %w", req.Group, c.coordinatorName(broker), c.Name(), withCause(ctx, NameRequest(kmsg.OffsetCommit, err)))
 	}
@@ -78,7 +90,7 @@ func (c *Cluster) CommitOffsets(ctx context.Context, broker int32, req *kmsg.Off
 func (c *Cluster) DeleteOffsets(ctx context.Context, broker int32, req *kmsg.OffsetDeleteRequest) (*kmsg.OffsetDeleteResponse, error) {
 	ctx, cancel := c.deadline(ctx)
 	defer cancel()
-	resp, err := req.RequestWith(ctx, BrokerOf(ctx, c.admin, broker))
+	resp, err := req.RequestWith(ctx, c.coordinator(ctx, c.offsets, broker))
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}

@@ -67,6 +67,7 @@ func (c *Cluster) dialWatched(ctx context.Context, role, network, addr string) (
 
 var (
 	errUnacknowledged = errors.New("has not acknowledged a write; it may be waiting for a replica")
+	errOffsetsHeld    = errors.New("has not completed a request for committed offsets; it may be waiting for a replica")
 	errForwarded      = errors.New("has not completed an admin request; it may be waiting for the active controller")
 )
 
@@ -75,6 +76,8 @@ func lateResponse(role string) error {
 	switch role {
 	case "produce", "state", "tail":
 		return errUnacknowledged
+	case offsetsRole:
+		return errOffsetsHeld
 	case controllerRole:
 		return errForwarded
 	}
@@ -152,7 +155,7 @@ func (c *Cluster) brokerAt(addr string) string {
 }
 
 func (c *Cluster) connectionProblem(broker string, err error) string {
-	if errors.Is(err, errUnacknowledged) || errors.Is(err, errForwarded) {
+	if errors.Is(err, errUnacknowledged) || errors.Is(err, errOffsetsHeld) || errors.Is(err, errForwarded) {
 		return broker + " " + err.Error()
 	}
 	if cause, remedy := c.diagnose(err); cause != "" {

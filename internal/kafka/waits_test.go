@@ -44,6 +44,38 @@ func TestUnresponsive_DoesNotBlameALeaderThatWaitsForReplicas(t *testing.T) {
 	})
 }
 
+// A coordinator holds commits and stable reads of committed offsets back while a dead follower is still in the ISR.
+func TestCommittedOffsets_WaitForReplicasAndHoldUpNoOthers(t *testing.T) {
+	t.Parallel()
+	for key, send := range map[kmsg.Key]func(context.Context, *Cluster){
+		kmsg.OffsetFetch: func(ctx context.Context, c *Cluster) { _, _ = c.FetchOffsets(ctx, 0, []string{"g"}) },
+		kmsg.OffsetCommit: func(ctx context.Context, c *Cluster) {
+			_, _ = c.CommitOffsets(ctx, 0, &kmsg.OffsetCommitRequest{Group: "g"})
+		},
+	} {
+		t.Run(key.Name(), func(t *testing.T) {
+			t.Parallel()
+			fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
+			release := make(chan struct{})
+			defer close(release)
+			fake.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+				fake.SleepControl(func() { <-release })
+				return nil, nil, false
+			})
+			c := dialFake(t, fake, Options{})
+			ctx, stop := waiting.Track(testContext(t), waiting.Options{})
+			defer stop()
+			go send(ctx, c)
+			eventually(t, "a replica as the only cause", func() bool {
+				return strings.HasSuffix(c.Unresponsive(), " at "+fake.ListenAddrs()[0]+" "+errOffsetsHeld.Error())
+			})
+			if _, err := c.Metadata(ctx, "t"); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
 // A broker serves one request of a connection at a time, and one that it forwards may take half a minute.
 func TestController_ForwardedRequestsHoldUpNoOthers(t *testing.T) {
 	t.Parallel()
