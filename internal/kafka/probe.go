@@ -74,7 +74,10 @@ func (c *Cluster) LacksController(ctx context.Context, brokers []int32) bool {
 func (c *Cluster) missesController(ctx context.Context, broker int32) bool {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
-	resp, err := req.RequestWith(ctx, BrokerOf(ctx, c.controller, broker))
+	// The client closes a connection when an earlier request on it times out, also one that its sender has given up.
+	resp, err := twice(ctx, func() (*kmsg.DescribeQuorumResponse, error) {
+		return req.RequestWith(ctx, BrokerOf(ctx, c.controller, broker))
+	})
 	if err != nil {
 		return ctx.Err() != nil
 	}

@@ -1,0 +1,55 @@
+package kafka
+
+import (
+	"io"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestLacksController(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		closes int32 // connections, before the first response
+		code   int16
+		lacks  bool
+	}{
+		"a controller responds":             {},
+		"a controller denies the request":   {code: kerr.ClusterAuthorizationFailed.Code},
+		"the broker reaches none":           {code: kerr.RequestTimedOut.Code, lacks: true},
+		"one connection is lost first":      {closes: 1, code: kerr.RequestTimedOut.Code, lacks: true},
+		"a service closes every connection": {closes: 100},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			fake := newFake(t, kfake.NumBrokers(1))
+			offered, err := (&kmsg.ApiVersionsRequest{ClientSoftwareName: "test", ClientSoftwareVersion: "1"}).RequestWith(testContext(t), dialFake(t, fake, Options{}).Admin())
+			if err != nil {
+				t.Fatal(err)
+			}
+			offered.ApiKeys = append(offered.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: kmsg.DescribeQuorum.Int16()})
+			fake.ControlKey(kmsg.ApiVersions.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				fake.KeepControl()
+				resp := req.ResponseKind().(*kmsg.ApiVersionsResponse)
+				resp.ApiKeys = offered.ApiKeys
+				return resp, nil, true
+			})
+			var requests atomic.Int32
+			fake.ControlKey(kmsg.DescribeQuorum.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				fake.KeepControl()
+				if requests.Add(1) <= c.closes {
+					return nil, io.EOF, true
+				}
+				resp := req.ResponseKind().(*kmsg.DescribeQuorumResponse)
+				resp.ErrorCode = c.code
+				return resp, nil, true
+			})
+			if got := dialFake(t, fake, Options{}).LacksController(testContext(t), []int32{0}); got != c.lacks || requests.Load() == 0 {
+				t.Errorf("LacksController = %t after %d requests, want %t", got, requests.Load(), c.lacks)
+			}
+		})
+	}
+}
