@@ -170,7 +170,7 @@ func TestChange_ExitCodes(t *testing.T) {
 		"one failed":            {ends(isDone, isFailed), nil, ui.ExitPartial, "1 of 2 steps", 1},
 		"all refused":           {ends(isRefused, isRefused), nil, ui.ExitRefused, "all 2 steps are refused", 0},
 		"one alone refused":     {ends(isRefused), nil, ui.ExitRefused, "dr:orders/1 is refused", 0},
-		"failed":                {ends(isFailed, isRefused), nil, ui.ExitFailed, "nothing is done", 1},
+		"failed":                {ends(isFailed, isRefused), nil, ui.ExitFailed, "no step is complete", 1},
 		"not in time":           {ends(isPending, isDone), nil, ui.ExitTimeout, "1 of 2 steps were not done in time", 1},
 		"the service refuses":   {ends(isDone), api.Refused("wait", "not owned here"), ui.ExitRefused, "not owned here", 1},
 		"the service times out": {ends(isDone), context.DeadlineExceeded, ui.ExitTimeout, "deadline", 1},

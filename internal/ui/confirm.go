@@ -231,7 +231,7 @@ func verdict(steps []model.OrderStep, late bool) error {
 	case pending > 0 || failed > 0 && late:
 		return WithExitCode(ExitTimeout, fmt.Errorf("%d of %d steps were not done in time; check lockstep status, then run the command again", pending+failed, len(steps)))
 	case failed > 0:
-		return fmt.Errorf("nothing is done: %d of %d steps failed", failed, len(steps))
+		return fmt.Errorf("no step is complete: %d of %d failed", failed, len(steps))
 	}
 	return Refused(fmt.Errorf("%s: nothing was done", refusedText(steps)))
 }

@@ -63,8 +63,8 @@ func (r *Repair) Plan(ctx context.Context) ([]model.OrderStep, error) {
 		w, step := found[name], model.OrderStep{Subject: found[name].subject, State: "too few replicas"}
 		switch a, adds := r.additions[name]; {
 		case adds && len(a.Assign) > 0:
-			step.Does = fmt.Sprintf("raises the replicas of %s to %d, on brokers %s; then min.insync.replicas, if it is too low",
-				phrase.Count(len(a.Assign), "partition"), w.replicas, phrase.ListUpTo(10, a.Brokers))
+			step.Does = fmt.Sprintf("raises the replicas of %s to %d, using %s (id %s); then min.insync.replicas, if it is too low",
+				phrase.Count(len(a.Assign), "partition"), w.replicas, phrase.Count(len(a.Brokers), "broker"), phrase.ListUpTo(10, a.Brokers))
 		case adds:
 			step.State, step.Does = "being reassigned", "waits for the new replicas; then raises min.insync.replicas, if it is too low"
 		case w.minISR != nil:
