@@ -72,7 +72,7 @@ func TestFailover_ThreeNodeClusters(t *testing.T) {
 	kafkatest.Produce(t, dst, solo, 0, kafkatest.Records(3, 1))
 
 	src.Restart(t, 1, 2, 3)
-	c.x.cancel()
+	c.x.drain()
 	for _, topic := range c.topics {
 		kafkatest.AwaitLeaders(t, src, topic)
 	}

@@ -48,7 +48,7 @@ func TestFailover_SourceGone(t *testing.T) {
 	}
 	kafkatest.Produce(t, dst, topics[0], 0, kafkatest.Records(3, 1))
 	src.Restart(t, 1)
-	x.cancel()
+	x.drain()
 	for _, topic := range topics {
 		kafkatest.AwaitLeaders(t, src, topic)
 	}

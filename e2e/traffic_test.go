@@ -221,11 +221,16 @@ func (x *traffic) paused(f func()) {
 	f()
 }
 
+// drain stops the traffic, and waits for the writes that are in progress or being retried.
+func (x *traffic) drain() {
+	x.cancel()
+	x.wg.Wait()
+}
+
 // end stops the traffic; the test fails if the source refused any of it.
 func (x *traffic) end() {
 	x.t.Helper()
-	x.cancel()
-	x.wg.Wait()
+	x.drain()
 	for _, err := range x.errs {
 		x.t.Errorf("traffic: %v", err)
 	}
