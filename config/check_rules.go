@@ -144,8 +144,13 @@ func checkKeep(text string) string {
 	return ""
 }
 
-// checkMask checks that a mask has the parameter that it needs, and no other.
+// checkMask checks that a mask has a field or a tag, and the parameter that it needs, and no other.
 func (l *loader) checkMask(at path, m Mask) {
+	s := section{l, at, reflect.ValueOf(m)}
+	if s.absent("tag") {
+		s.require("field")
+	}
+	s.atMostOne("field", "tag")
 	if m.With == "" {
 		return // reported as missing or unknown
 	}

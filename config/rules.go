@@ -25,12 +25,16 @@ type Rule struct {
 	Mask      []Mask   `yaml:"mask,omitempty" json:"mask,omitempty"`
 }
 
-// Mask replaces one field of a record.
+// Mask replaces the fields of a record that Field or Tag names.
 type Mask struct {
 	Field string `yaml:"field" json:"field"`
 	With  string `yaml:"with" json:"with"`   // remove, constant, last, hash
 	Value string `yaml:"value" json:"value"` // for constant
 	N     int    `yaml:"n" json:"n"`         // for last
+
+	// Unset, these are left out of the JSON, so that Config.Digest agrees with versions that lack them.
+	Tag      string `yaml:"tag,omitempty" json:"tag,omitempty"`           // in place of Field: the fields that have this tag in their schema
+	Optional bool   `yaml:"optional,omitempty" json:"optional,omitempty"` // a schema may lack Field
 }
 
 // Limits of a link's rules. The number of rules has the limit of every list, maxEntries.
@@ -65,12 +69,14 @@ func ruleKeys() []Key {
 			Help: "Mask every field but these."},
 		{Path: rule + ".mask", Type: TypeSeq, Allowed: "at most 200", Help: "Fields to mask."},
 		{Path: mask, Type: TypeSection, Help: "One mask."},
-		{Path: mask + ".field", Type: TypeText, Required: true, Example: "value.email", Allowed: "a path such as key, headers.ip or value.cards[*].no",
-			check: checkField, Help: "The field."},
+		{Path: mask + ".field", Type: TypeText, Example: "value.email", Allowed: "a path such as key, headers.ip, value.cards[*].no or value.**.email",
+			check: checkField, Help: "The field; required without tag."},
 		{Path: mask + ".with", Type: TypeEnum, Required: true, Example: "remove", Values: []string{"remove", "constant", "last", "hash"},
 			Help: "The mask."},
 		{Path: mask + ".value", Type: TypeText, Allowed: "text, number or boolean", Help: "For constant."},
 		{Path: mask + ".n", Type: TypeInt, Default: "0", Min: 0, Max: 1000, Allowed: "1 to 1000", Help: "Characters that last keeps."},
+		{Path: mask + ".tag", Type: TypeText, Allowed: "a schema's tag such as PII", Help: "Mask the fields with this tag."},
+		{Path: mask + ".optional", Type: TypeBool, Default: "false", Help: "Copy records whose schema lacks the field."},
 	}
 }
 

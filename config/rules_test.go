@@ -211,3 +211,15 @@ func TestLoad_StagingIsNotTrimmedByDefault(t *testing.T) {
 		t.Errorf("configs.retention is %s by default, and %s if set to open", a, b)
 	}
 }
+
+// Nodes of different versions share lanes only if their digests are equal.
+func TestDigest_OfMasksWithoutTagOrOptionalIsAsReleased(t *testing.T) {
+	t.Parallel()
+	const released = "1c5eb2102fca"
+	for keys, same := range map[string]bool{"field: value.email": true, "field: value.email, optional: false": true, "field: value.email, optional: true": false, "tag: PII": false} {
+		got := Fingerprint(mustLoadRules(t, strings.Replace(rulesBase, "field: value.email", keys, 1)).Digest())
+		if (got == released) != same {
+			t.Errorf("with %s the fingerprint is %s; the released one is %s", keys, got, released)
+		}
+	}
+}

@@ -620,9 +620,9 @@ links:
         # allow: []
         # # Fields to mask.
         # mask:
-          # # The field.
-          # # Allowed: a path such as key, headers.ip or value.cards[*].no.
-          # # Required. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__FIELD.
+          # # The field; required without tag.
+          # # Allowed: a path such as key, headers.ip, value.cards[*].no or value.**.email.
+          # # Default: empty. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__FIELD.
           # # Reload: immediately.
           # - field: value.email
             # # The mask.
@@ -640,6 +640,16 @@ links:
             # # Default: 0. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__N.
             # # Reload: immediately.
             # n: 0
+            # # Mask the fields with this tag.
+            # # Allowed: a schema's tag such as PII.
+            # # Default: empty. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__TAG.
+            # # Reload: immediately.
+            # tag: ""
+            # # Copy records whose schema lacks the field.
+            # # Allowed: true, false.
+            # # Default: false. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__OPTIONAL.
+            # # Reload: immediately.
+            # optional: false
     # Schemas.
     schemas:
       # Copy schemas to the target's registry.

@@ -16,3 +16,6 @@ links:
           - {field: value.c, with: remove, n: 4}
           - {field: value.d, with: last}
           - {field: value.e, with: constant}
+          - {field: value.f, tag: PII, with: remove}
+          - {field: value.g, with: remove, optional: perhaps}
+          - {field: "", tag: "", with: remove}
