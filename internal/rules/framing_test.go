@@ -12,7 +12,7 @@ import (
 
 type oneSchema format.Schema
 
-func (s *oneSchema) Schema(context.Context, int32) (*format.Schema, error) {
+func (s *oneSchema) Schema(context.Context, format.Ref) (*format.Schema, error) {
 	return (*format.Schema)(s), nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/internal/rules/format"
 	"lockstep/internal/rules/mask"
 	"lockstep/replicator/batch"
 )
@@ -31,7 +32,7 @@ func (t *Topic) sampled(ctx context.Context, r batch.Record) (bool, error) {
 	if r.Key == nil {
 		values = fmt.Appendf(nil, "%d %d", r.Offset, r.Timestamp)
 	} else if len(r.Key) > 0 {
-		key, err := t.keyFormat(r.Key).Decode(ctx, r.Key, nil)
+		key, err := t.keyFormat(r.Key).Decode(ctx, format.Input{Data: r.Key}, nil)
 		if err != nil {
 			return false, t.in(mask.RootKey, err)
 		}

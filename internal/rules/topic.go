@@ -169,12 +169,12 @@ func (t *Topic) keeps(ctx context.Context, r batch.Record) (bool, error) {
 	in := keep.Input{Timestamp: r.Timestamp}
 	var err error
 	if f.Key.Read && r.Key != nil {
-		if in.Key, err = t.keyFormat(r.Key).Decode(ctx, r.Key, f.Key.Fields); err != nil {
+		if in.Key, err = t.keyFormat(r.Key).Decode(ctx, format.Input{Data: r.Key}, f.Key.Fields); err != nil {
 			return false, t.in(mask.RootKey, err)
 		}
 	}
 	if f.Value.Read {
-		if in.Value, err = t.valueFormat().Decode(ctx, r.Value, f.Value.Fields); err != nil {
+		if in.Value, err = t.valueFormat().Decode(ctx, format.Input{Data: r.Value}, f.Value.Fields); err != nil {
 			return false, t.in(mask.RootValue, err)
 		}
 	}
@@ -202,7 +202,7 @@ func (t *Topic) maskPart(ctx context.Context, root string, f format.Format, data
 	if len(data) == 0 {
 		return data, nil
 	}
-	out, err := f.Mask(ctx, data, n, m)
+	out, err := f.Mask(ctx, format.Input{Data: data}, n, m)
 	return out, t.in(root, err)
 }
 

@@ -45,7 +45,7 @@ func decoded(ctx context.Context, f format.Format, data []byte) any {
 	if data == nil {
 		return nil
 	}
-	if v, err := f.Decode(ctx, data, nil); err == nil {
+	if v, err := f.Decode(ctx, format.Input{Data: data}, nil); err == nil {
 		return v
 	}
 	return format.DecodeText(data)

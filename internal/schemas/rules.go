@@ -39,8 +39,8 @@ func OpenRules(cfg *config.Config, link config.Link) (*rules.Set, error) {
 type sourceSchemas struct{ cache *cache[int32, *format.Schema] }
 
 // Schema implements format.Schemas.
-func (s sourceSchemas) Schema(ctx context.Context, id int32) (*format.Schema, error) {
-	return s.cache.get(ctx, id)
+func (s sourceSchemas) Schema(ctx context.Context, ref format.Ref) (*format.Schema, error) {
+	return s.cache.get(ctx, ref.ID)
 }
 
 // resolve reads a schema with all that it refers to, and returns the bytes of their texts.

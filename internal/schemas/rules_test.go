@@ -110,25 +110,25 @@ func TestSchema_IsReadOnceWithItsReferences(t *testing.T) {
 	source := sourceOf(t, config.SchemaRegistry{URL: src.URL})
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := source.Schema(cancelled, 4); !errors.Is(err, context.Canceled) {
+	if _, err := source.Schema(cancelled, format.Ref{ID: 4}); !errors.Is(err, context.Canceled) {
 		t.Errorf("with a cancelled context: %v", err)
 	}
 	var wg sync.WaitGroup
 	for range 20 {
 		wg.Go(func() {
-			if s, err := source.Schema(t.Context(), 4); err != nil || s.Type != format.TypeAvro || !strings.Contains(s.References[0].Schema.References[0].Schema.Text, "cents") {
+			if s, err := source.Schema(t.Context(), format.Ref{ID: 4}); err != nil || s.Type != format.TypeAvro || !strings.Contains(s.References[0].Schema.References[0].Schema.Text, "cents") {
 				t.Errorf("schema %+v, %v", s, err)
 			}
 		})
 	}
 	wg.Wait()
-	if _, err := source.Schema(cancelled, 4); err != nil || len(src.TakeRequests()) != 3 {
+	if _, err := source.Schema(cancelled, format.Ref{ID: 4}); err != nil || len(src.TakeRequests()) != 3 {
 		t.Errorf("a cached schema: %v, or other than 3 requests", err)
 	}
-	if _, err := source.Schema(t.Context(), 99); !errors.Is(err, format.ErrUnknownSchema) {
+	if _, err := source.Schema(t.Context(), format.Ref{ID: 99}); !errors.Is(err, format.ErrUnknownSchema) {
 		t.Errorf("an unknown id: %v", err)
 	}
-	if _, err := sourceOf(t, config.SchemaRegistry{URL: src.URL + "/wrong"}).Schema(t.Context(), 4); err == nil || errors.Is(err, format.ErrUnknownSchema) {
+	if _, err := sourceOf(t, config.SchemaRegistry{URL: src.URL + "/wrong"}).Schema(t.Context(), format.Ref{ID: 4}); err == nil || errors.Is(err, format.ErrUnknownSchema) {
 		t.Errorf("a wrong URL: %v, want a temporary error", err)
 	}
 }
@@ -155,7 +155,7 @@ func TestClient_Logins(t *testing.T) {
 		id := src.Register("a", avro("A", nil))
 		read := func(url string, tls *config.TLS) error {
 			login.URL, login.TLS = url, tls
-			_, err := sourceOf(t, login).Schema(t.Context(), id)
+			_, err := sourceOf(t, login).Schema(t.Context(), format.Ref{ID: id})
 			return err
 		}
 		if err := read(src.URL, tls); err != nil {

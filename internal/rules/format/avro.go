@@ -22,15 +22,15 @@ func NewAvro(schemas Schemas) *Avro {
 }
 
 // Decode implements Format. Enums are their symbols, decimals are numbers, and dates and timestamps are times.
-func (a *Avro) Decode(ctx context.Context, data []byte, only mask.Fields) (any, error) {
-	t, err := a.compiler.schemaOf(ctx, data)
+func (a *Avro) Decode(ctx context.Context, in Input, only mask.Fields) (any, error) {
+	t, f, err := a.compiler.schemaOf(ctx, &in)
 	if err != nil {
 		return nil, err
 	}
 	if t.kind == avroBytes { // Confluent's serializer writes these without a length
-		return t.decodeScalar(avroScalar{bytes: data[FrameBytes:]})
+		return t.decodeScalar(avroScalar{bytes: in.Data[f.start:]})
 	}
-	r := avroReader{limits: limitsFor(data), data: data, at: FrameBytes}
+	r := avroReader{limits: limitsFor(in.Data), data: in.Data, at: f.start}
 	v, err := r.decode(t, only, 0)
 	if err != nil {
 		return nil, err
@@ -39,18 +39,18 @@ func (a *Avro) Decode(ctx context.Context, data []byte, only mask.Fields) (any, 
 }
 
 // Mask implements Format.
-func (a *Avro) Mask(ctx context.Context, data []byte, n *mask.Node, m *mask.Masker) ([]byte, error) {
-	t, err := a.compiler.schemaOf(ctx, data)
+func (a *Avro) Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
+	t, f, err := a.compiler.schemaOf(ctx, &in)
 	if err != nil {
 		return nil, err
 	}
-	w := avroMasker{avroReader: avroReader{limits: limitsFor(data), data: data, at: FrameBytes}, masker: m}
-	w.out = append(make([]byte, 0, len(data)+64), data[:FrameBytes]...)
+	w := avroMasker{avroReader: avroReader{limits: limitsFor(in.Data), data: in.Data, at: f.start}, masker: m}
+	w.out = append(make([]byte, 0, len(in.Data)+64), in.Data[:f.start]...)
 	if t.kind == avroBytes {
 		if n, err = scalarNode(n, m); n == nil {
-			return data, err
+			return in.Data, err
 		}
-		b, err := w.maskBytes(t, data[FrameBytes:], n)
+		b, err := w.maskBytes(t, in.Data[f.start:], n)
 		return append(w.out, b...), err
 	}
 	if err := w.mask(t, n, 0); err != nil {
@@ -110,7 +110,7 @@ func (w *avroMasker) mask(declared *avroType, n *mask.Node, depth int) error {
 
 func (w *avroMasker) maskRecord(t *avroType, n *mask.Node, depth int) error {
 	for _, f := range t.fields {
-		child, err := n.FieldByAny(f.names)
+		child, err := n.Declared(&f.Label)
 		if err == nil {
 			err = w.mask(f.typ, child, depth+1)
 		}

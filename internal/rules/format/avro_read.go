@@ -191,7 +191,7 @@ func (r *avroReader) decode(t *avroType, only mask.Fields, depth int) (any, erro
 func (r *avroReader) decodeRecord(t *avroType, only mask.Fields, depth int) (_ any, err error) {
 	object := map[string]any{}
 	for _, f := range t.fields {
-		if name := f.names[0]; only.Has(name) {
+		if name := f.Names[0]; only.Has(name) {
 			object[name], err = r.decode(f.typ, nil, depth+1)
 		} else {
 			err = r.skip(f.typ, depth+1)

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"lockstep/internal/rules/mask"
 )
 
 type avroKind int
@@ -62,8 +64,8 @@ type avroType struct {
 }
 
 type avroField struct {
-	names []string // the name, then the aliases
-	typ   *avroType
+	mask.Label // with the aliases
+	typ        *avroType
 }
 
 // avroNames are the named types so far, by their full names.
@@ -180,10 +182,10 @@ func (names avroNames) parseFields(t *avroType, fields any, namespace string) er
 		if err != nil {
 			return fmt.Errorf("field %q: %w", name, err)
 		}
-		t.fields, taken[name] = append(t.fields, avroField{append([]string{name}, texts(s["aliases"])...), typ}), true
+		t.fields, taken[name] = append(t.fields, avroField{mask.Label{Names: append([]string{name}, texts(s["aliases"])...)}, typ}), true
 	}
 	for i, f := range t.fields {
-		t.fields[i].names = withoutTaken(f.names, taken)
+		t.fields[i].Names = withoutTaken(f.Names, taken)
 	}
 	return nil
 }

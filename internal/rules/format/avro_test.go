@@ -161,7 +161,7 @@ func TestAvro_MalformedIsUnreadable(t *testing.T) {
 		"broken big-decimal": {`{"type": "bytes", "logicalType": "big-decimal"}`, framed(1, []byte(secret)), "malformed big-decimal"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := avroOf(tc.schema).Decode(t.Context(), tc.data, nil)
+			_, err := avroOf(tc.schema).Decode(t.Context(), Input{Data: tc.data}, nil)
 			wantUnreadable(t, err, tc.want)
 			_, err = masking(avroOf(tc.schema), tc.data, "value hash")
 			wantUnreadable(t, err, tc.want)

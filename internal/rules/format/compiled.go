@@ -2,27 +2,60 @@ package format
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"sync"
+	"weak"
 
-	"golang.org/x/sync/singleflight"
+	"github.com/google/uuid"
 
 	"lockstep/internal/rules/mask"
 )
 
-// maxCompiled is how many compiled schemas a format holds.
-const maxCompiled = 2000
+// A format holds maxCompiled schemas, which maxRefs ids and subjects share.
+const (
+	maxCompiled = 2000
+	maxRefs     = 20_000
+)
 
-// compiler compiles the registry's schemas of one type, once for each id.
+// cache is a map that evicts entries at random.
+type cache[K comparable, V any] struct {
+	mu      sync.RWMutex
+	entries map[K]V
+}
+
+func (c *cache[K, V]) get(key K) (V, bool) {
+	c.mu.RLock()
+	v, ok := c.entries[key]
+	c.mu.RUnlock()
+	return v, ok
+}
+
+func (c *cache[K, V]) put(key K, v V, limit int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.entries == nil {
+		c.entries = map[K]V{}
+	}
+	for other := range c.entries {
+		if len(c.entries) < limit {
+			break
+		}
+		delete(c.entries, other)
+	}
+	c.entries[key] = v
+}
+
+// compiler compiles the registry's schemas of one type, each once.
 type compiler[T any] struct {
 	schemas    Schemas
 	schemaType string
 	compile    func(*Schema) (T, error)
-	running    singleflight.Group
 
-	mu   sync.RWMutex
-	byID map[int32]compiled[T]
+	compiling sync.Mutex
+	byContent cache[[sha256.Size]byte, *compiled[T]]
+	byRef     cache[Ref, weak.Pointer[compiled[T]]] // weak, so that byContent alone bounds the memory
 }
 
 type compiled[T any] struct {
@@ -30,56 +63,61 @@ type compiled[T any] struct {
 	err    error
 }
 
-// schemaOf returns the schema that a record's framing names. An unknown id is not shown: it may be four bytes of something else.
-func (c *compiler[T]) schemaOf(ctx context.Context, data []byte) (none T, err error) {
-	id, framed := SchemaID(data)
-	if !framed {
-		return none, mask.Unreadablef("it does not start with a zero byte and a schema id")
+// schemaOf returns the schema of a key or value. An unknown id is not shown: it may be four bytes of something else.
+func (c *compiler[T]) schemaOf(ctx context.Context, in *Input) (none T, _ framing, _ error) {
+	f, framed := in.framing()
+	switch {
+	case !framed && in.Header != nil:
+		return none, f, mask.Unreadablef("its schema id header holds neither a GUID nor an id")
+	case !framed:
+		return none, f, mask.Unreadablef("it does not start with a zero byte and a schema id")
 	}
-	if done, ok := c.cached(id); ok {
-		return done.schema, done.err
+	held, _ := c.byRef.get(f.ref)
+	done := held.Value()
+	if done == nil {
+		s, err := LookUp(ctx, c.schemas, f.ref)
+		if err != nil {
+			return none, f, err
+		}
+		done = c.add(s)
+		c.byRef.put(f.ref, weak.Make(done), maxRefs)
 	}
-	s, err := c.schemas.Schema(ctx, id)
+	switch {
+	case done.err == nil:
+		return done.schema, f, nil
+	case f.ref.ID == 0:
+		return none, f, mask.Unreadablef("its schema %s %v", uuid.UUID(f.ref.GUID), done.err)
+	}
+	return none, f, mask.Unreadablef("its schema %d %v", f.ref.ID, done.err)
+}
+
+// LookUp returns the schema of a record, which is unreadable if the registry does not have it.
+func LookUp(ctx context.Context, schemas Schemas, ref Ref) (*Schema, error) {
+	s, err := schemas.Schema(ctx, ref)
 	if errors.Is(err, ErrUnknownSchema) {
-		return none, mask.Unreadablef("the source's registry does not have its schema id")
+		return nil, mask.Unreadablef("the source's registry does not have its schema id")
 	}
-	if err != nil {
-		return none, err
-	}
-	shared, _, _ := c.running.Do(fmt.Sprint(id), func() (any, error) { return c.add(id, s), nil })
-	done := shared.(compiled[T])
-	return done.schema, done.err
+	return s, err
 }
 
-func (c *compiler[T]) cached(id int32) (compiled[T], bool) {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	done, ok := c.byID[id]
-	return done, ok
-}
-
-func (c *compiler[T]) add(id int32, s *Schema) compiled[T] {
-	done, ok := c.cached(id)
+func (c *compiler[T]) add(s *Schema) *compiled[T] {
+	var content []byte
+	for _, r := range withReferences(s) {
+		content = fmt.Appendf(content, "%q %q %q %q", r.Name, r.Schema.Type, r.Schema.Text, r.Schema.Tags)
+	}
+	sum := sha256.Sum256(content)
+	c.compiling.Lock()
+	defer c.compiling.Unlock()
+	done, ok := c.byContent.get(sum)
 	if ok {
 		return done
 	}
-	if s.Type != c.schemaType {
-		done.err = mask.Unreadablef("its schema %d has type %s, not %s", id, s.Type, c.schemaType)
+	if done = new(compiled[T]); s.Type != c.schemaType {
+		done.err = fmt.Errorf("has type %s, not %s", s.Type, c.schemaType)
 	} else if done.schema, done.err = c.compile(s); done.err != nil {
-		done.err = mask.Unreadablef("its schema %d does not compile: %v", id, done.err)
+		done.err = fmt.Errorf("does not compile: %w", done.err)
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.byID == nil {
-		c.byID = map[int32]compiled[T]{}
-	}
-	for other := range c.byID { // evicts one at random
-		if len(c.byID) < maxCompiled {
-			break
-		}
-		delete(c.byID, other)
-	}
-	c.byID[id] = done
+	c.byContent.put(sum, done, maxCompiled)
 	return done
 }
 

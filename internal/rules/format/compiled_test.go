@@ -13,33 +13,33 @@ import (
 	"lockstep/internal/rules/mask"
 )
 
-// countingRegistry has the same schema under every id.
+// countingRegistry has a schema under every id.
 type countingRegistry struct {
 	requests int
 	down     error
 }
 
-func (r *countingRegistry) Schema(context.Context, int32) (*Schema, error) {
+func (r *countingRegistry) Schema(_ context.Context, ref Ref) (*Schema, error) {
 	r.requests++
-	return &Schema{Type: TypeAvro, Text: `"null"`}, r.down
+	return &Schema{Type: TypeAvro, Text: fmt.Sprintf(`{"type": "null", "doc": "%d"}`, ref.ID)}, r.down
 }
 
 func TestCompiler_RemembersSchemasButNoOutage(t *testing.T) {
 	t.Parallel()
 	r := &countingRegistry{down: errors.New("connection refused")}
 	f := NewAvro(r)
-	if _, err := f.Decode(t.Context(), framed(1), nil); !errors.Is(err, r.down) {
+	if _, err := f.Decode(t.Context(), Input{Data: framed(1)}, nil); !errors.Is(err, r.down) {
 		t.Fatalf("got %v, want the registry's error", err)
 	}
 	r.down = nil
 	for id := range uint32(maxCompiled + 10) {
-		must(f.Decode(t.Context(), framed(id+1), nil))
-		must(f.Decode(t.Context(), framed(id+1), nil))
+		must(f.Decode(t.Context(), Input{Data: framed(id + 1)}, nil))
+		must(f.Decode(t.Context(), Input{Data: framed(id + 1)}, nil))
 	}
-	if r.requests != maxCompiled+11 || len(f.compiler.byID) != maxCompiled {
-		t.Errorf("%d requests, %d schemas held", r.requests, len(f.compiler.byID))
+	if r.requests != maxCompiled+11 || len(f.compiler.byContent.entries) != maxCompiled {
+		t.Errorf("%d requests, %d schemas held", r.requests, len(f.compiler.byContent.entries))
 	}
-	_, err := NewProtobuf(r).Decode(t.Context(), firstMessage(), nil)
+	_, err := NewProtobuf(r).Decode(t.Context(), Input{Data: firstMessage()}, nil)
 	wantUnreadable(t, err, "has type AVRO, not PROTOBUF")
 }
 
@@ -70,7 +70,7 @@ func FuzzSchema(f *testing.F) {
 	f.Add(legacyProto, protoRecord(library(legacyProto), legacyProtoFields)[FrameBytes:])
 	f.Fuzz(func(t *testing.T, schema string, body []byte) {
 		for _, format := range []Format{avroOf(schema), protobufOf(schema)} {
-			_, decodeErr := format.Decode(t.Context(), framed(1, body), nil)
+			_, decodeErr := format.Decode(t.Context(), Input{Data: framed(1, body)}, nil)
 			_, maskErr := masking(format, framed(1, body), "value hash")
 			for _, err := range []error{decodeErr, maskErr} {
 				if _, ok := errors.AsType[*mask.Unreadable](err); err != nil && !ok {

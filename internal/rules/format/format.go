@@ -13,16 +13,66 @@ import (
 type Format interface {
 	// Decode returns data as nil, bool, int64, uint64, float64, string, []byte, time.Time, []any and map[string]any. Fields that
 	// are not in only may be left out.
-	Decode(ctx context.Context, data []byte, only mask.Fields) (any, error)
+	Decode(ctx context.Context, in Input, only mask.Fields) (any, error)
 	// Mask returns data with the node's masks applied, and checks that all of it is well formed. It does not change data, but may
 	// return it.
-	Mask(ctx context.Context, data []byte, n *mask.Node, m *mask.Masker) ([]byte, error)
+	Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error)
+}
+
+// Input is a key or a value.
+type Input struct {
+	Data    []byte
+	Subject string // as in Ref
+	// Header is the record's header that names the schema, or nil. With one, Data has no framing.
+	Header []byte
+	// Undeclared has Decode return the Protobuf fields that the schema lacks, under names such as #3.
+	Undeclared bool
+}
+
+// framing says which schema an Input has.
+type framing struct {
+	ref     Ref
+	start   int    // of the content in Data
+	indexes []byte // starts with Protobuf's message indexes
+}
+
+// guidMagic is the first byte of a header that holds a GUID.
+const guidMagic = 1
+
+func (in *Input) framing() (f framing, ok bool) {
+	f.ref.Subject = in.Subject
+	from := in.Header
+	switch {
+	case from == nil:
+		from, f.start = in.Data, FrameBytes
+	case len(from) > len(f.ref.GUID) && from[0] == guidMagic:
+		f.indexes = from[1+copy(f.ref.GUID[:], from[1:]):]
+		return f, true
+	}
+	if f.ref.ID, ok = SchemaID(from); ok {
+		f.indexes = from[FrameBytes:]
+	}
+	return f, ok
+}
+
+// Ref returns the schema that the header or the framing names.
+func (in *Input) Ref() (Ref, bool) {
+	f, ok := in.framing()
+	return f.ref, ok
 }
 
 // Schemas looks up schemas in the source's registry.
 type Schemas interface {
 	// Schema returns ErrUnknownSchema if the registry has no such id. Any other error is temporary.
-	Schema(ctx context.Context, id int32) (*Schema, error)
+	Schema(ctx context.Context, ref Ref) (*Schema, error)
+}
+
+// Ref names a schema by its id or its GUID.
+type Ref struct {
+	ID   int32
+	GUID [16]byte
+	// Subject is TOPIC-key or TOPIC-value. Each context of a registry has its own ids, and the subject shows which is meant.
+	Subject string
 }
 
 // ErrUnknownSchema says that the registry has no schema of an id.
@@ -40,6 +90,7 @@ type Schema struct {
 	Type       string
 	Text       string
 	References []Reference
+	Tags       map[string][]string // from the registry's metadata, by a pattern for the full names of fields
 }
 
 // Reference is a named type of Avro or an import of Protobuf.

@@ -20,7 +20,8 @@ const secret = "s3cr3t"
 // registry holds schemas with the ids 1, 2, and so on.
 type registry []*Schema
 
-func (r registry) Schema(_ context.Context, id int32) (*Schema, error) {
+func (r registry) Schema(_ context.Context, ref Ref) (*Schema, error) {
+	id := ref.ID
 	if int(id) > len(r) {
 		return nil, ErrUnknownSchema
 	}
@@ -62,7 +63,7 @@ func masking(f Format, data []byte, rule ...string) ([]byte, error) {
 			masks = append(masks, mask.Mask{Path: must(mask.ParsePath(words[0])), Kind: mask.Kind(words[1]), Value: words[2], N: n})
 		}
 	}
-	return f.Mask(context.Background(), data, must(mask.NewTree(masks, allow)).Field(mask.RootValue), m)
+	return f.Mask(context.Background(), Input{Data: data}, must(mask.NewTree(masks, allow)).Field(mask.RootValue), m)
 }
 
 func masked(t fataler, f Format, data []byte, rule ...string) []byte {
@@ -80,7 +81,7 @@ func masked(t fataler, f Format, data []byte, rule ...string) []byte {
 
 func decoded(t fataler, f Format, data []byte) map[string]any {
 	t.Helper()
-	v, err := f.Decode(context.Background(), data, nil)
+	v, err := f.Decode(context.Background(), Input{Data: data}, nil)
 	if err != nil {
 		t.Fatalf("decode: %v", err)
 	}
@@ -121,7 +122,7 @@ func fuzzFormat(f *testing.F, format Format, seed []byte, valid func([]byte) err
 	}
 	f.Fuzz(func(t *testing.T, body []byte, choice uint8) {
 		data := framed(1, body)
-		if _, err := format.Decode(t.Context(), data, nil); err != nil {
+		if _, err := format.Decode(t.Context(), Input{Data: data}, nil); err != nil {
 			wantUnreadable(t, err, "")
 		}
 		out, err := masking(format, data, rules[int(choice)%len(rules)]...)

@@ -122,12 +122,12 @@ func (r *jsonReader) unquote(raw []byte) []byte {
 }
 
 // Mask implements Format.
-func (JSON) Mask(_ context.Context, data []byte, n *mask.Node, m *mask.Masker) ([]byte, error) {
-	r := openJSON(data, m)
+func (JSON) Mask(_ context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
+	r := openJSON(in.Data, m)
 	err := r.maskValue(n)
-	out := data
+	out := in.Data
 	if r.out != nil {
-		out = append(r.out, data[r.copied:]...)
+		out = append(r.out, in.Data[r.copied:]...)
 	}
 	return out, r.close(err)
 }
@@ -221,8 +221,8 @@ func sameType(v jsontext.Value, kind jsontext.Kind) bool {
 }
 
 // Decode implements Format. Of repeated names the last counts.
-func (JSON) Decode(_ context.Context, data []byte, only mask.Fields) (any, error) {
-	r := openJSON(data, nil)
+func (JSON) Decode(_ context.Context, in Input, only mask.Fields) (any, error) {
+	r := openJSON(in.Data, nil)
 	v, err := r.decode(only)
 	return v, r.close(err)
 }

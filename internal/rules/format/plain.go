@@ -12,8 +12,8 @@ import (
 type Text struct{}
 
 // Decode implements Format.
-func (Text) Decode(_ context.Context, data []byte, _ mask.Fields) (any, error) {
-	return DecodeText(data), nil
+func (Text) Decode(_ context.Context, in Input, _ mask.Fields) (any, error) {
+	return DecodeText(in.Data), nil
 }
 
 // DecodeText returns data as a string if it is UTF-8, and otherwise as it is.
@@ -25,12 +25,12 @@ func DecodeText(data []byte) any {
 }
 
 // Mask implements Format.
-func (Text) Mask(_ context.Context, data []byte, n *mask.Node, m *mask.Masker) ([]byte, error) {
+func (Text) Mask(_ context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
 	n, err := scalarNode(n, m)
 	if n == nil {
-		return data, err
+		return in.Data, err
 	}
-	return m.Bytes(n, data), nil
+	return m.Bytes(n, in.Data), nil
 }
 
 // scalarNode returns the node that masks a single value, or nil if there is none.
@@ -55,18 +55,18 @@ func (i Integer) read(data []byte) (int64, error) {
 }
 
 // Decode implements Format.
-func (i Integer) Decode(_ context.Context, data []byte, _ mask.Fields) (any, error) {
-	return i.read(data)
+func (i Integer) Decode(_ context.Context, in Input, _ mask.Fields) (any, error) {
+	return i.read(in.Data)
 }
 
 // Mask implements Format.
-func (i Integer) Mask(_ context.Context, data []byte, n *mask.Node, m *mask.Masker) ([]byte, error) {
-	v, err := i.read(data)
+func (i Integer) Mask(_ context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
+	v, err := i.read(in.Data)
 	if err != nil {
 		return nil, err
 	}
 	if n, err = scalarNode(n, m); n == nil {
-		return data, err
+		return in.Data, err
 	}
 	v, err = m.Int(n, v, 8*i.Bytes)
 	return binary.BigEndian.AppendUint64(nil, uint64(v))[8-i.Bytes:], err

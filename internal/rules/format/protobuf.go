@@ -22,54 +22,66 @@ func NewProtobuf(schemas Schemas) *Protobuf {
 }
 
 // open returns a record's message type, and where the message starts.
-func (p *Protobuf) open(ctx context.Context, data []byte) (t *protoMessage, start int, err error) {
-	if t, err = p.compiler.schemaOf(ctx, data); err != nil {
+func (p *Protobuf) open(ctx context.Context, in *Input) (_ *protoMessage, start int, _ error) {
+	file, f, err := p.compiler.schemaOf(ctx, in)
+	if err != nil {
 		return nil, 0, err
 	}
-	count, size := binary.Varint(data[FrameBytes:])
-	start = FrameBytes + size
-	if size > 0 && count == 0 && len(t.nested) > 0 { // short for the first message
-		return t.nested[0], start, nil
+	t, size := file.byIndexes(f.indexes)
+	switch {
+	case t == nil:
+		return nil, 0, mask.Unreadablef("its message indexes name no message of its Protobuf schema")
+	case in.Header != nil:
+		return t, 0, nil
 	}
-	for size > 0 && count > 0 {
-		var index int64
-		if index, size = binary.Varint(data[start:]); size <= 0 || index < 0 || index >= int64(len(t.nested)) {
-			break
-		}
-		t, start, count = t.nested[index], start+size, count-1
-		if count == 0 {
-			return t, start, nil
-		}
+	return t, f.start + size, nil
+}
+
+// byIndexes returns the message that the indexes at the start of data name, or nil, and where they end.
+func (t *protoMessage) byIndexes(data []byte) (_ *protoMessage, end int) {
+	count, end := binary.Varint(data)
+	if end <= 0 || count < 0 || len(t.nested) == 0 {
+		return nil, 0
 	}
-	return nil, 0, mask.Unreadablef("its message indexes name no message of its Protobuf schema")
+	if count == 0 { // short for the first message
+		return t.nested[0], end
+	}
+	for range count {
+		index, size := binary.Varint(data[end:])
+		if size <= 0 || index < 0 || index >= int64(len(t.nested)) {
+			return nil, 0
+		}
+		t, end = t.nested[index], end+size
+	}
+	return t, end
 }
 
 // Decode implements Format. An absent field is zero if it has no presence, and otherwise left out. Enums are their names; Timestamp,
 // Struct, the wrappers and Confluent's Decimal are the values that they stand for.
-func (p *Protobuf) Decode(ctx context.Context, data []byte, only mask.Fields) (any, error) {
-	t, start, err := p.open(ctx, data)
+func (p *Protobuf) Decode(ctx context.Context, in Input, only mask.Fields) (any, error) {
+	t, start, err := p.open(ctx, &in)
 	if err != nil {
 		return nil, err
 	}
-	r := protoReader{limitsFor(data)}
-	return r.decodeMessage(t, data[start:], only, 0)
+	r := protoReader{limitsFor(in.Data)}
+	return r.decodeMessage(t, in.Data[start:], only, 0)
 }
 
 // Mask implements Format.
-func (p *Protobuf) Mask(ctx context.Context, data []byte, n *mask.Node, m *mask.Masker) ([]byte, error) {
-	t, start, err := p.open(ctx, data)
+func (p *Protobuf) Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
+	t, start, err := p.open(ctx, &in)
 	if err != nil {
 		return nil, err
 	}
-	w := protoMasker{protoReader: protoReader{limitsFor(data)}, masker: m}
+	w := protoMasker{protoReader: protoReader{limitsFor(in.Data)}, masker: m}
 	if n, err = w.nodeFor(t, n); err != nil {
 		return nil, err
 	}
 	if n == nil {
-		return data, w.checkMessage(t, data[start:], 0)
+		return in.Data, w.checkMessage(t, in.Data[start:], 0)
 	}
-	w.out = append(make([]byte, 0, len(data)+64), data[:start]...)
-	err = w.maskMessage(t, data[start:], n, 0)
+	w.out = append(make([]byte, 0, len(in.Data)+64), in.Data[:start]...)
+	err = w.maskMessage(t, in.Data[start:], n, 0)
 	return w.out, err
 }
 
@@ -109,7 +121,7 @@ func (p *protoMasker) maskMessage(t *protoMessage, data []byte, n *mask.Node, de
 		case t.shape == shapeWrapper || t.shape == shapeValue:
 			child = n
 		default:
-			child, err = n.FieldByAny(f.names)
+			child, err = n.Declared(&f.Label)
 		}
 		if err == nil && w.field == nil {
 			err = p.maskUnknown(w, n, child, depth+1)

@@ -205,7 +205,7 @@ func (r *protoReader) decodeMessage(t *protoMessage, data []byte, only mask.Fiel
 	case shapeWrapper, shapeValue:
 		delete(object, "null_value")
 		for _, f := range t.fields {
-			if v, ok := object[f.names[0]]; ok {
+			if v, ok := object[f.Names[0]]; ok {
 				return v, nil
 			}
 		}
@@ -234,7 +234,7 @@ func (r *protoReader) decodeFields(t *protoMessage, data []byte, only mask.Field
 	if err != nil {
 		return nil, err
 	}
-	wanted := func(f *protoField) bool { return f != nil && only.Has(f.names[0]) }
+	wanted := func(f *protoField) bool { return f != nil && only.Has(f.Names[0]) }
 	object := map[string]any{}
 	for _, f := range t.fields {
 		if !f.repeated || !wanted(f) {
@@ -243,9 +243,9 @@ func (r *protoReader) decodeFields(t *protoMessage, data []byte, only mask.Field
 		if err := r.build(depth + 1); err != nil {
 			return nil, err
 		}
-		object[f.names[0]] = []any{}
+		object[f.Names[0]] = []any{}
 		if f.isMap() {
-			object[f.names[0]] = map[string]any{}
+			object[f.Names[0]] = map[string]any{}
 		}
 	}
 	for _, w := range list {
@@ -262,7 +262,7 @@ func (r *protoReader) decodeFields(t *protoMessage, data []byte, only mask.Field
 }
 
 func (r *protoReader) decodeInto(object map[string]any, w wireField, depth int) (err error) {
-	name := w.field.names[0]
+	name := w.field.Names[0]
 	if entries, ok := object[name].(map[string]any); ok && w.field.isMap() {
 		if _, w, name, err = r.entry(w, depth); err != nil {
 			return err

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/internal/rules/mask"
+
 	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -23,19 +25,19 @@ type protoMessage struct {
 }
 
 type protoField struct {
-	names    []string // the name, then the JSON name or an extension's full name
-	number   protowire.Number
-	kind     protoreflect.Kind
-	repeated bool
-	required bool
-	implicit bool // absent means zero
-	editions bool // a message may be written as a group
-	oneof    int  // counted from 1
-	message  *protoMessage
-	symbols  []string // of an enum
-	numbers  []int32  // of the symbols
-	bounds   *bounds
-	numeric  bool // a string that holds a number
+	mask.Label // with the JSON name or an extension's full name
+	number     protowire.Number
+	kind       protoreflect.Kind
+	repeated   bool
+	required   bool
+	implicit   bool // absent means zero
+	editions   bool // a message may be written as a group
+	oneof      int  // counted from 1
+	message    *protoMessage
+	symbols    []string // of an enum
+	numbers    []int32  // of the symbols
+	bounds     *bounds
+	numeric    bool // a string that holds a number
 }
 
 // protoLinker resolves the names of types in parsed files. The registry accepts and returns schemas that protoc rejects, such as
@@ -153,14 +155,14 @@ func (l *protoLinker) link(name string) (*protoMessage, error) {
 		if t.byNumber[f.number] != nil {
 			return nil, fmt.Errorf("message %s has two fields with number %d", name[1:], f.number)
 		}
-		if taken[f.names[0]] { // an extension
-			f.names = f.names[1:]
+		if taken[f.Names[0]] { // an extension
+			f.Names = f.Names[1:]
 		}
-		f.bounds, f.numeric = boundsOf(name, f.names[0]), name == ".google.type.Decimal"
-		t.fields, t.byNumber[f.number], taken[f.names[0]] = append(t.fields, f), f, true
+		f.bounds, f.numeric = boundsOf(name, f.Names[0]), name == ".google.type.Decimal"
+		t.fields, t.byNumber[f.number], taken[f.Names[0]] = append(t.fields, f), f, true
 	}
 	for _, f := range t.fields {
-		f.names = withoutTaken(f.names, taken)
+		f.Names = withoutTaken(f.Names, taken)
 	}
 	t.mapEntry = m.proto.GetOptions().GetMapEntry() || option(m.proto.GetOptions().GetUninterpretedOption(), "map_entry") == "true"
 	if t.mapEntry && (len(t.fields) != 2 || t.byNumber[1] == nil || t.byNumber[2] == nil || t.byNumber[1].message != nil ||
@@ -188,13 +190,14 @@ func (l *protoLinker) linkField(d protoDeclaration[*descriptorpb.FieldDescriptor
 	p, options := d.proto, d.proto.GetOptions().GetUninterpretedOption()
 	presence := cmp.Or(option(options, "features.field_presence"), option(d.file.GetOptions().GetUninterpretedOption(), "features.field_presence"))
 	f = &protoField{
-		names: []string{p.GetName(), cmp.Or(option(options, "json_name"), p.GetJsonName())}, number: protowire.Number(p.GetNumber()),
-		kind: protoreflect.Kind(p.GetType()), repeated: p.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_REPEATED,
+		Label:  mask.Label{Names: []string{p.GetName(), cmp.Or(option(options, "json_name"), p.GetJsonName())}},
+		number: protowire.Number(p.GetNumber()),
+		kind:   protoreflect.Kind(p.GetType()), repeated: p.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_REPEATED,
 		required: p.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_REQUIRED || presence == "LEGACY_REQUIRED",
 		editions: d.file.GetSyntax() == "editions",
 	}
 	if p.Extendee != nil {
-		f.names[1] = (d.scope + "." + p.GetName())[1:]
+		f.Names[1] = (d.scope + "." + p.GetName())[1:]
 	}
 	if p.OneofIndex != nil {
 		f.oneof = int(p.GetOneofIndex()) + 1

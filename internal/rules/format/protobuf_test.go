@@ -192,11 +192,11 @@ func TestProtobuf_Decodes(t *testing.T) {
 		"wallet": map[string]any{"7": map[string]any{"no": secret, "brand": ""}}, "seen": time.Unix(253402300799, 999999999), "note": secret,
 		"extra": map[string]any{"city": secret, "l": []any{nil, 123.0}},
 	}
-	if diff := cmp.Diff(want, must(protobufOf(userProto).Decode(t.Context(), data, only))); diff != "" {
+	if diff := cmp.Diff(want, must(protobufOf(userProto).Decode(t.Context(), Input{Data: data}, only))); diff != "" {
 		t.Error(diff)
 	}
 	want = map[string]any{"id": int64(0), "tier": "NONE", "cards": []any{}}
-	if diff := cmp.Diff(want, must(protobufOf(userProto).Decode(t.Context(), firstMessage(), mask.Fields{"id": nil, "tier": nil, "cards": nil, "nick": nil}))); diff != "" {
+	if diff := cmp.Diff(want, must(protobufOf(userProto).Decode(t.Context(), Input{Data: firstMessage()}, mask.Fields{"id": nil, "tier": nil, "cards": nil, "nick": nil}))); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -258,7 +258,7 @@ func TestProtobuf_MalformedIsUnreadable(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := protobufOf(userProto)
-			_, err := f.Decode(t.Context(), tc.data, nil)
+			_, err := f.Decode(t.Context(), Input{Data: tc.data}, nil)
 			wantUnreadable(t, err, tc.want)
 			for _, rule := range []string{"value hash", "value.id hash", "value.id allow"} {
 				_, err = masking(f, tc.data, rule)

@@ -91,3 +91,13 @@ func (m *Masker) hashInt(v int64) int64 {
 	}
 	return int64(m.permute(uint64(v), false))
 }
+
+// Within maps a number in [low, high] to another one there, and no two to the same.
+func (m *Masker) Within(v, low, high int64) int64 {
+	last, at := uint64(high-low), uint64(v-low)
+	for {
+		if at = m.feistel(at, bits.Len64(last), low < 0); at <= last {
+			return low + int64(at)
+		}
+	}
+}

@@ -18,7 +18,11 @@ import (
 )
 
 // Unreadable says that a rule cannot be applied to a record. Its text never holds any of the record's content.
-type Unreadable struct{ Why string }
+type Unreadable struct {
+	Why string
+	// Missing names the masks whose path the record's schemas lack. The fault is then the rule's.
+	Missing []string
+}
 
 func (u *Unreadable) Error() string { return u.Why }
 
@@ -38,11 +42,14 @@ func IsUnreadable(err error) bool {
 type Masker struct {
 	// Distinct says that different values must stay different, as in the key of a compacted topic.
 	Distinct bool
-	// Matched, unless nil, has an entry for each mask and then each allowed field of the tree, which is set when it is found.
+	// DeclaredOnly removes the fields that a record's schema does not declare.
+	DeclaredOnly bool
+	// Matched has an entry for each mask and then each allowed field of the tree, which is set when it is found. It may be shorter.
 	Matched []bool
 
 	key     *Key
 	mac     hash.Hash
+	text    []byte
 	scratch [sha256.Size]byte
 }
 
@@ -54,19 +61,23 @@ func (m *Masker) Touches(n *Node) bool {
 	if n == nil {
 		return false
 	}
-	if m.Matched != nil {
-		for _, i := range n.ends {
+	m.match(n.ends)
+	return n.mask != nil || n.inner
+}
+
+func (m *Masker) match(paths []int) {
+	for _, i := range paths {
+		if i < len(m.Matched) {
 			m.Matched[i] = true
 		}
 	}
-	return n.mask != nil || n.inner
 }
 
 // hashBytes is the length of a hash of text or bytes.
 const hashBytes = 16
 
 // Text masks a string. The hash of an integer's digits is the hash of that integer, so that the key "42" joins the field 42. The
-// hash of a UUID is a UUID.
+// hash of a UUID is a UUID, and that of a date is a date.
 func (m *Masker) Text(n *Node, s string) string {
 	switch n.mask.Kind {
 	case Constant:
@@ -77,9 +88,14 @@ func (m *Masker) Text(n *Node, s string) string {
 		if digits, ok := m.hashDigits(s); ok {
 			return digits
 		}
-		sum := m.sum([]byte(s))[:hashBytes]
+		if date, ok := m.hashDate(s); ok {
+			return date
+		}
+		m.text = append(m.text[:0], s...)
+		sum := m.sum(m.text)[:hashBytes]
 		if len(s) != 36 || uuid.Validate(s) != nil {
-			return hex.EncodeToString(sum)
+			m.text = hex.AppendEncode(m.text[:0], sum)
+			return string(m.text)
 		}
 		sum[6], sum[8] = sum[6]&0x0f|0x40, sum[8]&0x3f|0x80 // version 4, variant 1
 		return uuid.UUID(sum).String()

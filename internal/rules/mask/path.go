@@ -4,6 +4,7 @@ package mask
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -18,7 +19,7 @@ const (
 // MaxDepth is how deep objects and lists may be nested in a record, and how many steps a path may have.
 const MaxDepth = 100
 
-// Path selects fields: value.email, value.cards[*].no, value["a.b"], key, headers.trace-id.
+// Path selects fields: value.email, value.cards[*].no, value["a.b"], value.**.email, key, headers.trace-id.
 type Path struct {
 	text  string
 	steps []step // the first one is the root
@@ -27,6 +28,31 @@ type Path struct {
 type step struct {
 	name  string
 	every bool // [*]: each element of a list, or each value of a map
+	deep  bool // after **: any number of objects may come first
+	tag   bool // name is a tag of the field
+}
+
+// TagPath selects the fields of the key and the value that their schema gives a tag.
+func TagPath(tag string) Path {
+	return Path{text: "tag " + tag, steps: []step{{}, {name: tag, deep: true, tag: true}}}
+}
+
+// Child returns the text of a path that selects a named field of parent. A name that no path can hold becomes [*].
+func Child(parent, name string) string {
+	switch {
+	case name != "" && !strings.ContainsFunc(name, unusual) && (parent == RootHeaders || !strings.Contains(name, ".")):
+		return parent + "." + name
+	case !strings.Contains(name, `"]`):
+		return parent + `["` + name + `"]`
+	case !strings.Contains(name, "']"):
+		return parent + "['" + name + "']"
+	}
+	return parent + "[*]"
+}
+
+// unusual reports whether a name with the character needs quotes. A mask with a stray one would leave its field unmasked.
+func unusual(r rune) bool {
+	return strings.ContainsRune(`*[]"',`, r) || unicode.IsSpace(r) || !unicode.IsPrint(r)
 }
 
 // ParsePath reads a path. All that follows "headers." is one header's name.
@@ -62,6 +88,13 @@ func cutName(text string) (name, rest string) {
 
 func parseStep(text string, header bool) (s step, rest string, err error) {
 	switch {
+	case strings.HasPrefix(text, ".**") && !header:
+		if text = text[3:]; text == "" || strings.HasPrefix(text, ".**") || strings.HasPrefix(text, "[*]") {
+			return step{}, "", errors.New("a name must follow **, as in value.**.email")
+		}
+		s, rest, err = parseStep(text, header)
+		s.deep = true
+		return s, rest, err
 	case strings.HasPrefix(text, "[*]"):
 		return step{every: true}, text[3:], nil
 	case strings.HasPrefix(text, `["`), strings.HasPrefix(text, "['"):
@@ -77,10 +110,6 @@ func parseStep(text string, header bool) (s step, rest string, err error) {
 	if header {
 		name, rest = text[1:], ""
 	}
-	// A mask with a stray character would match nothing, and leave its field unmasked.
-	unusual := func(r rune) bool {
-		return strings.ContainsRune(`*[]"',`, r) || unicode.IsSpace(r) || !unicode.IsPrint(r)
-	}
 	switch {
 	case name == "":
 		return step{}, "", errors.New("a name is missing after the dot")
@@ -93,14 +122,27 @@ func parseStep(text string, header bool) (s step, rest string, err error) {
 // String returns the path as it was written.
 func (p Path) String() string { return p.text }
 
-// Root returns RootKey, RootValue or RootHeaders.
+// Root returns RootKey, RootValue or RootHeaders, and "" for a tag.
 func (p Path) Root() string { return p.steps[0].name }
 
 // Whole reports whether the path selects its root and not a part of it.
 func (p Path) Whole() bool { return len(p.steps) == 1 }
 
-// Overlaps reports whether one path can select the other's field, or something that contains it.
+// AnyDepth reports whether the path has ** or is a tag's.
+func (p Path) AnyDepth() bool {
+	return slices.ContainsFunc(p.steps, func(s step) bool { return s.deep })
+}
+
+func (p Path) startsAt(root string) bool {
+	return p.Root() == root || p.Root() == "" && root != RootHeaders
+}
+
+// Overlaps reports whether one path can select the other's field, or something that contains it. A path of any depth gives way
+// to others, so it overlaps only itself.
 func (p Path) Overlaps(o Path) bool {
+	if p.AnyDepth() || o.AnyDepth() {
+		return slices.Equal(p.steps, o.steps)
+	}
 	for i := range min(len(p.steps), len(o.steps)) {
 		if a, b := p.steps[i], o.steps[i]; !a.every && !b.every && a.name != b.name {
 			return false

@@ -1,0 +1,128 @@
+package mask
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// Outline is what a schema declares about a value, in any format. Recursive types point to themselves.
+type Outline struct {
+	Type     string // of a single value, such as string or date
+	Fields   []OutlineField
+	Items    *Outline   // of a list
+	Values   *Outline   // of a map, whose names are data
+	Branches []*Outline // of a union
+	Open     bool       // the schema says nothing about the content
+
+	checked sync.Map // from the *Node of a key or value to its *coverage
+}
+
+// OutlineField is a named field of an object.
+type OutlineField struct {
+	Label
+	*Outline
+}
+
+// presence says whether a schema has a path.
+type presence int
+
+const (
+	absent   presence = iota
+	possible          // only a record can show it
+	declared
+)
+
+// pathSearch looks for one path in an outline.
+type pathSearch struct {
+	steps []step
+	seen  map[searched]bool
+}
+
+type searched struct {
+	outline *Outline
+	step    int
+}
+
+func (o *Outline) has(steps []step) presence {
+	return pathSearch{steps, map[searched]bool{}}.from(o, 0)
+}
+
+func (p pathSearch) from(o *Outline, i int) (best presence) {
+	switch {
+	case o == nil || p.seen[searched{o, i}]:
+		return absent
+	case i == len(p.steps):
+		return declared
+	case o.Open:
+		return possible
+	}
+	p.seen[searched{o, i}] = true
+	s := p.steps[i]
+	for _, branch := range o.Branches {
+		best = max(best, p.from(branch, i))
+	}
+	for _, f := range o.Fields {
+		if s.every || s.tag && slices.Contains(f.Tags, s.name) || !s.tag && slices.Contains(f.Names, s.name) {
+			best = max(best, p.from(f.Outline, i+1))
+		}
+		if s.deep {
+			best = max(best, p.from(f.Outline, i))
+		}
+	}
+	if s.every {
+		return max(best, p.from(o.Items, i+1), p.from(o.Values, i+1))
+	}
+	if s.deep {
+		best = max(best, p.from(o.Values, i))
+	}
+	return max(best, p.from(o.Items, i), min(possible, p.from(o.Values, i+1)))
+}
+
+// coverage is how the masks of a key or value relate to one schema.
+type coverage struct {
+	declared []int
+	err      error
+}
+
+// Check returns an *Unreadable with Missing if a schema lacks the path of a mask that needs it. n is the node of the key or value.
+// Masks that the schema declares count as matched: the field may be null, or in an empty list.
+func (m *Masker) Check(o *Outline, n *Node) error {
+	if n == nil || len(n.rooted) == 0 {
+		return nil
+	}
+	stored, ok := o.checked.Load(n)
+	if !ok {
+		stored, _ = o.checked.LoadOrStore(n, o.cover(n.rooted))
+	}
+	c := stored.(*coverage)
+	m.match(c.declared)
+	return c.err
+}
+
+func (o *Outline) cover(masks []indexedMask) *coverage {
+	c := &coverage{}
+	var missing []string
+	hint := ""
+	for _, m := range masks {
+		switch steps := m.Path.steps[1:]; o.has(steps) {
+		case declared:
+			c.declared = append(c.declared, m.index)
+		case absent:
+			if m.MayMiss() {
+				continue
+			}
+			missing = append(missing, m.Path.text)
+			if root := m.Path.Root(); o.has(append([]step{{name: "payload"}}, steps...)) == declared {
+				hint = " (it has " + root + ".payload" + m.Path.text[len(root):] + ")"
+			}
+		case possible:
+		}
+	}
+	if len(missing) > 0 {
+		c.err = &Unreadable{Missing: missing, Why: fmt.Sprintf(
+			"its schema has no field %s%s; correct the mask, or give it optional: true if only some schemas have the field", strings.Join(missing, ", "), hint)}
+	}
+	return c
+}
