@@ -16,7 +16,7 @@ func (s *oneSchema) Schema(context.Context, format.Ref) (*format.Schema, error) 
 	return (*format.Schema)(s), nil
 }
 
-func TestApply_SchemaIDInAHeaderIsUnreadable(t *testing.T) {
+func TestApply_SchemaIDInAnApicurioHeaderIsUnreadable(t *testing.T) {
 	link := config.Link{Name: "staging", Rules: []config.Rule{{Topics: []string{"t"}, Format: "avro", Mask: masks("remove", "value.email")}}}
 	set, err := New(link, Options{Schemas: &oneSchema{Type: format.TypeAvro,
 		Text: `{"type": "record", "name": "R", "fields": [{"name": "email", "type": "string"}]}`}})
@@ -31,7 +31,7 @@ func TestApply_SchemaIDInAHeaderIsUnreadable(t *testing.T) {
 	if out, _, err := topic.Apply(t.Context(), record("k", framing+"\x06ada")); err != nil || string(out.Value) != framing+"\x00" {
 		t.Errorf("without a header: got %q, %v", out.Value, err)
 	}
-	for _, header := range []string{"__value_schema_id=x", "__key_schema_id=x", "apicurio.value.globalId=x"} {
+	for _, header := range []string{"apicurio.key.contentId=x", "apicurio.value.globalId=x"} {
 		if _, _, err := topic.Apply(t.Context(), record("k", framing+"\x06ada", header)); !mask.IsUnreadable(err) || !strings.Contains(err.Error(), "in a header") {
 			t.Errorf("with %s: got %v", header, err)
 		}

@@ -38,10 +38,11 @@ func (s *Set) withIDs(t *Topic, topic string) *Topic {
 }
 
 func (t *Topic) rewriteIDs(ctx context.Context, r batch.Record) (_ batch.Record, err error) {
-	if t.rewrites.Key {
+	// Data whose schema is named in a header has no framing, even if it starts like one.
+	if t.rewrites.Key && lastHeader(r.Headers, keySchemaHeader) == nil {
 		r.Key, err = t.rewriteID(ctx, "key", r.Key)
 	}
-	if t.rewrites.Value && err == nil {
+	if t.rewrites.Value && err == nil && lastHeader(r.Headers, valueSchemaHeader) == nil {
 		r.Value, err = t.rewriteID(ctx, "value", r.Value)
 	}
 	return r, err

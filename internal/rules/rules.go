@@ -19,7 +19,7 @@ import (
 
 // Options are what rules need besides the link's configuration.
 type Options struct {
-	Schemas format.Schemas // for Avro and Protobuf
+	Schemas format.Schemas // nil without a registry
 	IDs     IDs            // nil unless schema ids are rewritten
 }
 
@@ -27,6 +27,7 @@ type Options struct {
 type Set struct {
 	link    config.Link
 	ids     IDs
+	schemas format.Schemas
 	key     *mask.Key
 	formats map[string]format.Format
 	rules   []*rule
@@ -40,14 +41,19 @@ type rule struct {
 	keep  *keep.Filter
 	masks []mask.Mask
 	allow []mask.Path
-	tree  *mask.Node
-	// plain and compacted serve all topics of the rule whose schema ids stay.
+	// The nodes of a record's parts.
+	key, value, headers    *mask.Node
+	valueFormat, keyFormat format.Format // keyFormat is nil if it is detected
+	masksKey               bool          // by a path
+	infos                  []MaskInfo
+	optional               []string // the names of those masks, sorted
+	// plain and compacted are copied for each topic of the rule.
 	plain, compacted *Topic
 }
 
 // New compiles a link's rules, and reads its mask key.
 func New(link config.Link, opt Options) (*Set, error) {
-	s := &Set{link: link, ids: opt.IDs, formats: formats(opt.Schemas)}
+	s := &Set{link: link, ids: opt.IDs, schemas: opt.Schemas, formats: formats(opt.Schemas)}
 	s.maskers.New = func() any { return mask.NewMasker(s.key) }
 	if link.MaskKey.IsSet() {
 		secret, err := link.MaskKey.Reveal()
@@ -72,7 +78,7 @@ func New(link config.Link, opt Options) (*Set, error) {
 // formats returns the formats by their names in the configuration.
 func formats(schemas format.Schemas) map[string]format.Format {
 	all := map[string]format.Format{
-		"text": format.Text{}, "json": format.JSON{}, "int": format.Integer{Bytes: 4}, "long": format.Integer{Bytes: 8},
+		"text": format.Text{}, "json": format.NewJSON(schemas), "int": format.Integer{Bytes: 4}, "long": format.Integer{Bytes: 8},
 	}
 	if schemas != nil {
 		all["avro"], all["protobuf"] = format.NewAvro(schemas), format.NewProtobuf(schemas)
@@ -81,7 +87,8 @@ func formats(schemas format.Schemas) map[string]format.Format {
 }
 
 func (s *Set) compile(r *rule) (err error) {
-	if s.formats[r.Format] == nil || r.KeyFormat != "" && s.formats[r.KeyFormat] == nil {
+	r.valueFormat, r.keyFormat = s.formats[r.Format], s.formats[r.KeyFormat]
+	if r.valueFormat == nil || r.KeyFormat != "" && r.keyFormat == nil {
 		return errors.New("its format is unknown, or needs the source's schema_registry")
 	}
 	if r.Keep != "" {
@@ -90,12 +97,11 @@ func (s *Set) compile(r *rule) (err error) {
 		}
 	}
 	for _, m := range r.Mask {
-		p, err := mask.ParsePath(m.Field)
-		if err != nil {
-			return fmt.Errorf("field %q: %w", m.Field, err)
+		if err := r.addMask(m); err != nil {
+			return err
 		}
-		r.masks = append(r.masks, mask.Mask{Path: p, Kind: mask.Kind(m.With), Value: m.Value, N: m.N})
 	}
+	slices.Sort(r.optional)
 	for _, field := range r.Allow {
 		p, err := mask.ParsePath(field)
 		if err != nil {
@@ -106,8 +112,24 @@ func (s *Set) compile(r *rule) (err error) {
 	if s.key == nil && mask.NeedsKey(r.masks, r.allow) {
 		return errors.New("it hashes, and the link has no mask_key")
 	}
-	r.tree, err = mask.NewTree(r.masks, r.allow)
+	tree, err := mask.NewTree(r.masks, r.allow)
+	r.key, r.value, r.headers = tree.Field(mask.RootKey), tree.Field(mask.RootValue), tree.Field(mask.RootHeaders)
 	return err
+}
+
+func (r *rule) addMask(c config.Mask) (err error) {
+	m := mask.Mask{Path: mask.TagPath(c.Tag), Kind: mask.Kind(c.With), Value: c.Value, N: c.N, Optional: c.Optional}
+	if c.Tag == "" {
+		if m.Path, err = mask.ParsePath(c.Field); err != nil {
+			return fmt.Errorf("field %q: %w", c.Field, err)
+		}
+	}
+	r.masks, r.infos = append(r.masks, m), append(r.infos, MaskInfo{m.Path.String(), m.MayMiss()})
+	r.masksKey = r.masksKey || m.Path.Root() == mask.RootKey
+	if m.Optional {
+		r.optional = append(r.optional, m.Path.String())
+	}
+	return nil
 }
 
 // KeyFingerprint tells mask keys apart, and may be shown. It is empty without a key.
@@ -132,13 +154,13 @@ func (s *Set) For(topic string, compacted bool) (*Topic, error) {
 	}
 	r := s.rules[i]
 	if !compacted {
-		return s.withIDs(r.plain, topic), nil
+		return s.withIDs(r.plain.named(topic), topic), nil
 	}
 	if j := slices.IndexFunc(r.masks, func(m mask.Mask) bool { return m.Path.Root() == mask.RootKey && m.Kind != mask.Hash }); j >= 0 {
 		return nil, fmt.Errorf("topic %s is compacted, so its key can only be hashed, but rules[%d] masks %s with %s",
 			topic, r.index, r.masks[j].Path, r.masks[j].Kind)
 	}
-	return s.withIDs(r.compacted, topic), nil
+	return s.withIDs(r.compacted.named(topic), topic), nil
 }
 
 // Matching returns the rules of a source topic if they have the fingerprint under which records were copied, whether the topic was
@@ -155,7 +177,7 @@ func (s *Set) Matching(topic string, fingerprint uint64) (*Topic, bool) {
 // newTopic returns the rule's Topic. Both kinds of topic get an equal one, unless compaction can change the outcome.
 func (s *Set) newTopic(r *rule, compacted bool) *Topic {
 	t := &Topic{set: s, rule: r}
-	t.compacted = compacted && (r.keep != nil || mask.NewMasker(nil).Touches(r.tree.Field(mask.RootKey)))
+	t.compacted = compacted && (r.keep != nil || mask.NewMasker(nil).Touches(r.key))
 	parts := []string{r.Format, r.KeyFormat, r.Keep, fmt.Sprint(r.sample(), r.OnError == "drop", t.compacted)}
 	var fields []string // in any order they give the same records
 	for _, m := range r.masks {

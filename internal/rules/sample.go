@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 
-	"lockstep/internal/rules/format"
 	"lockstep/internal/rules/mask"
 	"lockstep/replicator/batch"
 )
@@ -32,7 +31,11 @@ func (t *Topic) sampled(ctx context.Context, r batch.Record) (bool, error) {
 	if r.Key == nil {
 		values = fmt.Appendf(nil, "%d %d", r.Offset, r.Timestamp)
 	} else if len(r.Key) > 0 {
-		key, err := t.keyFormat(r.Key).Decode(ctx, format.Input{Data: r.Key}, nil)
+		p := t.keyOf(&r)
+		if payload, ok := p.payload(); ok { // the schema names the table
+			p.Data = payload
+		}
+		key, err := p.format.Decode(ctx, p.Input, nil)
 		if err != nil {
 			return false, t.in(mask.RootKey, err)
 		}

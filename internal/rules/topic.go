@@ -1,10 +1,12 @@
 package rules
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"lockstep/internal/rules/format"
 	"lockstep/internal/rules/keep"
@@ -39,9 +41,35 @@ type Topic struct {
 	rewrites    Rewrites
 	name        string // of the source topic, if ids are rewritten
 	fingerprint uint64
+
+	keySubject, valueSubject string
 }
 
-// Fingerprint changes with everything that decides what Apply returns. It is 0 for a nil Topic.
+func (t Topic) named(topic string) *Topic {
+	t.keySubject, t.valueSubject = topic+"-key", topic+"-value"
+	return &t
+}
+
+// MaskInfo describes one mask of a rule.
+type MaskInfo struct {
+	Name    string // its path, or such as "tag PII"
+	MayMiss bool   // it is optional, has ** or is a tag's
+}
+
+// Masks returns the rule's masks in their order. The caller must not change them.
+func (t *Topic) Masks() []MaskInfo {
+	if t == nil || t.rule == nil {
+		return nil
+	}
+	return t.rule.infos
+}
+
+// Same reports whether both give the same records and stop at the same ones.
+func (t *Topic) Same(o *Topic) bool {
+	return t.Fingerprint() == o.Fingerprint() && (t.Masks() == nil || slices.Equal(t.rule.optional, o.rule.optional))
+}
+
+// Fingerprint changes with everything that decides what a copied record holds, which optional does not. It is 0 for a nil Topic.
 func (t *Topic) Fingerprint() uint64 {
 	if t == nil {
 		return 0
@@ -52,18 +80,31 @@ func (t *Topic) Fingerprint() uint64 {
 // Apply returns the record for the target, if the outcome is Copied. It does not change r's bytes, but may return them. An error
 // is a *mask.Unreadable, or else temporary. ctx is used only to ask a registry.
 func (t *Topic) Apply(ctx context.Context, r batch.Record) (batch.Record, Outcome, error) {
+	return t.ApplyMatching(ctx, r, nil)
+}
+
+// ApplyMatching is Apply, and sets matched[i] if the record or its schema has the field of Masks()[i].
+func (t *Topic) ApplyMatching(ctx context.Context, r batch.Record, matched []bool) (batch.Record, Outcome, error) {
 	if t == nil {
 		return r, Kept, nil
 	}
-	out, outcome, err := t.apply(ctx, r, nil)
+	out, outcome, err := t.apply(ctx, r, matched)
 	if t.drops(err) {
 		return batch.Record{}, Dropped, nil
 	}
 	return out, outcome, err
 }
 
+// drops reports whether on_error drops a record. A mask that its schema lacks would drop every record of that schema.
 func (t *Topic) drops(err error) bool {
-	return err != nil && t.rule != nil && t.rule.OnError == "drop" && mask.IsUnreadable(err)
+	return err != nil && t.rule != nil && t.rule.OnError == "drop" && mask.IsUnreadable(err) && missing(err) == nil
+}
+
+func missing(err error) []string {
+	if u, ok := errors.AsType[*mask.Unreadable](err); ok {
+		return u.Missing
+	}
+	return nil
 }
 
 func (t *Topic) apply(ctx context.Context, r batch.Record, matched []bool) (batch.Record, Outcome, error) {
@@ -84,7 +125,7 @@ func (t *Topic) apply(ctx context.Context, r batch.Record, matched []bool) (batc
 }
 
 func (t *Topic) applyRule(ctx context.Context, r batch.Record, matched []bool) (batch.Record, Outcome, error) {
-	if err := t.checkFraming(r.Headers); err != nil {
+	if err := t.checkFraming(&r); err != nil {
 		return r, Dropped, err
 	}
 	if in, err := t.sampled(ctx, r); !in || err != nil {
@@ -95,56 +136,68 @@ func (t *Topic) applyRule(ctx context.Context, r batch.Record, matched []bool) (
 	case err != nil, !keeps && (!t.compacted || r.Key == nil):
 		return r, Filtered, err
 	case !keeps:
-		r.Value, r.Headers, outcome = nil, nil, Tombstoned
+		r.Value, r.Headers, outcome = nil, keySchemaHeaders(r.Headers), Tombstoned
 	}
 	m := t.set.maskers.Get().(*mask.Masker)
 	defer t.set.maskers.Put(m)
-	var err error
-	m.Matched, m.Distinct = matched, t.compacted
-	if r.Key, err = t.maskPart(ctx, mask.RootKey, t.keyFormat(r.Key), r.Key, m); err != nil {
-		return r, Dropped, err
+	m.Matched, m.DeclaredOnly = matched, len(t.rule.masks) > 0
+	err := t.mask(ctx, &r, m)
+	return r, outcome, err
+}
+
+func (t *Topic) mask(ctx context.Context, r *batch.Record, m *mask.Masker) error {
+	key, keyErr := r.Key, error(nil)
+	if m.Distinct = t.compacted; t.rule.key != nil {
+		if key, keyErr = t.maskPart(ctx, t.keyOf(r), m); keyErr != nil && missing(keyErr) == nil {
+			return keyErr
+		}
 	}
 	m.Distinct = false
-	if r.Value, err = t.maskPart(ctx, mask.RootValue, t.valueFormat(), r.Value, m); err != nil {
-		return r, Dropped, err
+	value, err := t.maskPart(ctx, t.valueOf(r), m)
+	if keyErr != nil && missing(err) != nil {
+		return &mask.Unreadable{Why: keyErr.Error() + "; " + err.Error(), Missing: slices.Concat(missing(keyErr), missing(err))}
 	}
-	r.Headers = maskHeaders(r.Headers, t.rule.tree.Field(mask.RootHeaders), m)
-	return r, outcome, nil
+	r.Headers = t.maskHeaders(r.Headers, t.masksKey(r.Key, key), m)
+	r.Key, r.Value = key, value
+	return cmp.Or(keyErr, err)
 }
 
-// checkFraming rejects Avro and Protobuf whose schema is named in a header. Such data has no framing, but may start with bytes
-// that look like it, and would then be masked under the wrong schema.
-func (t *Topic) checkFraming(headers []batch.RecordHeader) error {
-	needsSchema := func(name string) bool { return name == "avro" || name == "protobuf" }
-	for _, h := range headers {
-		root, name := mask.RootValue, t.rule.Format
-		switch string(h.Key) {
-		case "__value_schema_id", "apicurio.value.globalId", "apicurio.value.contentId":
-		case "__key_schema_id", "apicurio.key.globalId", "apicurio.key.contentId":
-			root, name = mask.RootKey, cmp.Or(t.rule.KeyFormat, name)
-		default:
-			continue
-		}
-		if needsSchema(name) {
-			return t.in(root, mask.Unreadablef("its schema id is in a header, which is not supported"))
-		}
-	}
-	return nil
+func (t *Topic) masksKey(source, masked []byte) bool {
+	return t.rule.masksKey || !bytes.Equal(source, masked)
 }
 
-func (t *Topic) valueFormat() format.Format { return t.set.formats[t.rule.Format] }
+// part is the key or the value of a record.
+type part struct {
+	format.Input
+	root   string
+	format format.Format
+	node   *mask.Node
+}
 
-// keyFormat returns the configured format of keys. Without one, a key that starts like the rule's format has that, and any other
-// is text.
-func (t *Topic) keyFormat(key []byte) format.Format {
-	name := t.rule.KeyFormat
-	if name == "" {
-		name = "text"
-		if _, framed := format.SchemaID(key); framed || t.rule.Format == "json" && format.LooksLikeJSON(key) {
-			name = t.rule.Format
+func (t *Topic) valueOf(r *batch.Record) part {
+	in := format.Input{Data: r.Value, Subject: t.valueSubject, Header: lastHeader(r.Headers, valueSchemaHeader)}
+	return part{in, mask.RootValue, t.rule.valueFormat, t.rule.value}
+}
+
+// keyOf gives the key its configured format. Without one, a key that starts like the rule's format has that, and any other is text.
+func (t *Topic) keyOf(r *batch.Record) part {
+	in := format.Input{Data: r.Key, Subject: t.keySubject, Header: lastHeader(r.Headers, keySchemaHeader)}
+	p := part{in, mask.RootKey, t.rule.keyFormat, t.rule.key}
+	if p.format == nil {
+		p.format = format.Text{Guessed: true}
+		if _, framed := in.Ref(); framed && t.rule.Format != "text" || t.rule.Format == "json" && format.LooksLikeJSON(r.Key) {
+			p.format = t.rule.valueFormat
 		}
 	}
-	return t.set.formats[name]
+	return p
+}
+
+// payload returns what Connect's JSON envelope holds, if the part is one.
+func (p part) payload() ([]byte, bool) {
+	if j, ok := p.format.(*format.JSON); ok {
+		return j.Payload(p.Data)
+	}
+	return nil, false
 }
 
 // in adds to an error which part of the record it is about.
@@ -152,6 +205,9 @@ func (t *Topic) in(root string, err error) error {
 	u, ok := errors.AsType[*mask.Unreadable](err)
 	if !ok {
 		return err
+	}
+	if u.Missing != nil {
+		return &mask.Unreadable{Why: fmt.Sprintf("rules[%d] cannot mask the %s: %s", t.rule.index, root, u.Why), Missing: u.Missing}
 	}
 	why := fmt.Sprintf("rules[%d] cannot read the %s: %s", t.rule.index, root, u.Why)
 	if root == mask.RootKey && t.rule.KeyFormat == "" {
@@ -169,12 +225,14 @@ func (t *Topic) keeps(ctx context.Context, r batch.Record) (bool, error) {
 	in := keep.Input{Timestamp: r.Timestamp}
 	var err error
 	if f.Key.Read && r.Key != nil {
-		if in.Key, err = t.keyFormat(r.Key).Decode(ctx, format.Input{Data: r.Key}, f.Key.Fields); err != nil {
+		p := t.keyOf(&r)
+		if in.Key, err = p.format.Decode(ctx, p.Input, f.Key.Fields); err != nil {
 			return false, t.in(mask.RootKey, err)
 		}
 	}
 	if f.Value.Read {
-		if in.Value, err = t.valueFormat().Decode(ctx, format.Input{Data: r.Value}, f.Value.Fields); err != nil {
+		p := t.valueOf(&r)
+		if in.Value, err = p.format.Decode(ctx, p.Input, f.Value.Fields); err != nil {
 			return false, t.in(mask.RootValue, err)
 		}
 	}
@@ -191,37 +249,32 @@ func (t *Topic) keeps(ctx context.Context, r batch.Record) (bool, error) {
 }
 
 // maskPart masks a key or a value. One that is removed need not be readable.
-func (t *Topic) maskPart(ctx context.Context, root string, f format.Format, data []byte, m *mask.Masker) ([]byte, error) {
-	n := t.rule.tree.Field(root)
-	if data == nil || !m.Touches(n) {
-		return data, nil
-	}
-	if n.Removes() {
+func (t *Topic) maskPart(ctx context.Context, p part, m *mask.Masker) ([]byte, error) {
+	if p.Data == nil {
 		return nil, nil
 	}
-	if len(data) == 0 {
-		return data, nil
+	switch touched := m.Touches(p.node); {
+	case p.node.Removes():
+		return nil, nil
+	case len(p.Data) == 0:
+	case touched:
+		out, err := p.format.Mask(ctx, p.Input, p.node, m)
+		return out, t.in(p.root, err)
+	case m.DeclaredOnly && p.root == mask.RootValue && t.rule.Format != "avro":
+		return p.withoutUndeclared(ctx, m)
 	}
-	out, err := f.Mask(ctx, format.Input{Data: data}, n, m)
-	return out, t.in(root, err)
+	return p.Data, nil
 }
 
-// maskHeaders masks each header as text, repeated ones too.
-func maskHeaders(headers []batch.RecordHeader, n *mask.Node, m *mask.Masker) []batch.RecordHeader {
-	if len(headers) == 0 || !m.Touches(n) {
-		return headers
+// withoutUndeclared removes the fields that its schema lacks from a value that no mask touches. Such a value need not be readable.
+func (p part) withoutUndeclared(ctx context.Context, m *mask.Masker) ([]byte, error) {
+	out := p.Data
+	outline, err := p.format.Outline(ctx, p.Input)
+	if outline != nil {
+		out, err = p.format.Mask(ctx, p.Input, nil, m)
 	}
-	var out []batch.RecordHeader
-	for _, h := range headers {
-		at := n.FieldBytes(h.Key)
-		touched := m.Touches(at)
-		if at.Removes() {
-			continue
-		}
-		if touched && h.Value != nil {
-			h.Value = m.Bytes(at, h.Value)
-		}
-		out = append(out, h)
+	if mask.IsUnreadable(err) {
+		return p.Data, nil
 	}
-	return out
+	return out, err
 }

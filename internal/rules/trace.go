@@ -2,26 +2,33 @@ package rules
 
 import (
 	"context"
+	"encoding/binary"
+	"slices"
 
 	"lockstep/internal/rules/format"
+	"lockstep/internal/rules/mask"
 	"lockstep/replicator/batch"
 )
 
-// Trace is what a rule made of one record, for people. It holds nothing that would not arrive.
+// Trace is what a rule made of one record, for people. Except in Fields, it holds nothing that would not arrive.
 type Trace struct {
 	Record  batch.Record
 	Outcome Outcome
 	Why     string // of Dropped
 	// Key and Value are Record's, decoded as by format.Format.
 	Key, Value any
-	// Masks and Allowed say for each mask and allowed field of the rule whether the record has the field.
+	// Masks and Allowed say for each mask and allowed field of the rule whether the record has the field; for masks, or its schema.
 	Masks, Allowed []bool
+	// Fields are the source's, if the record is copied.
+	Fields []Field
+	// Unchecked says that JSON names a schema which cannot be looked up.
+	Unchecked bool
 }
 
 // Trace is Apply with an explanation. The record keeps the source's schema ids, so that no target is needed.
 func (t *Topic) Trace(ctx context.Context, r batch.Record) (Trace, error) {
 	if t == nil || t.rule == nil {
-		return Trace{Record: r, Outcome: Kept, Key: decoded(ctx, format.Text{}, r.Key), Value: decoded(ctx, format.Text{}, r.Value)}, nil
+		return Trace{Record: r, Outcome: Kept, Key: asText(r.Key), Value: asText(r.Value)}, nil
 	}
 	matched := make([]bool, len(t.rule.masks)+len(t.rule.allow))
 	trace := Trace{Masks: matched[:len(t.rule.masks)], Allowed: matched[len(t.rule.masks):]}
@@ -33,20 +40,58 @@ func (t *Topic) Trace(ctx context.Context, r batch.Record) (Trace, error) {
 		return trace, err
 	case outcome.Copied():
 		trace.Record, trace.Outcome = out, outcome
-		trace.Key, trace.Value = decoded(ctx, t.keyFormat(r.Key), out.Key), decoded(ctx, t.valueFormat(), out.Value)
+		key, value := t.keyOf(&r), t.valueOf(&r)
+		trace.Key, trace.Value = key.decoded(ctx, out.Key), value.decoded(ctx, out.Value)
+		trace.Unchecked = t.unchecked(key, r.Headers) || t.unchecked(value, r.Headers)
+		trace.Fields, err = t.fields(ctx, r, t.masksKey(r.Key, out.Key), outcome)
+		return trace, err
 	default:
 		trace.Outcome = outcome
 	}
 	return trace, nil
 }
 
-// decoded decodes data in its format, or else as text: a part that no mask touches need not be readable.
-func decoded(ctx context.Context, f format.Format, data []byte) any {
+func (t *Topic) unchecked(p part, headers []batch.RecordHeader) bool {
+	_, isJSON := p.format.(*format.JSON)
+	_, named := p.Ref()
+	return isJSON && (named && t.set.schemas == nil || slices.ContainsFunc(headers, func(h batch.RecordHeader) bool { return apicurioID(h) == p.root }))
+}
+
+// decoded decodes data in the part's format, or else as text: a part that no mask touches need not be readable.
+func (p part) decoded(ctx context.Context, data []byte) any {
+	if p.Data, p.Undeclared = data, true; data != nil {
+		if v, err := p.format.Decode(ctx, p.Input, nil); err == nil {
+			return v
+		}
+	}
+	return asText(data)
+}
+
+func asText(data []byte) any {
 	if data == nil {
 		return nil
 	}
-	if v, err := f.Decode(ctx, format.Input{Data: data}, nil); err == nil {
-		return v
-	}
 	return format.DecodeText(data)
+}
+
+// MissingIn returns the masks of the key or the value that would stop a lane at a schema of the registry. Of Protobuf it checks
+// the first message.
+func (t *Topic) MissingIn(ctx context.Context, root string, id int32) ([]string, error) {
+	if len(t.Masks()) == 0 {
+		return nil, nil
+	}
+	framing := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)), 0)
+	r := batch.Record{Key: framing, Value: framing}
+	p := t.valueOf(&r)
+	if root == mask.RootKey {
+		p = t.keyOf(&r)
+	}
+	if p.node == nil {
+		return nil, nil
+	}
+	outline, err := p.format.Outline(ctx, p.Input)
+	if outline == nil {
+		return nil, err
+	}
+	return missing(mask.NewMasker(nil).Check(outline, p.node)), nil
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -38,9 +37,21 @@ func (a *Avro) Decode(ctx context.Context, in Input, only mask.Fields) (any, err
 	return v, r.end()
 }
 
+// Outline implements Format.
+func (a *Avro) Outline(ctx context.Context, in Input) (*mask.Outline, error) {
+	t, _, err := a.compiler.schemaOf(ctx, &in)
+	if err != nil {
+		return nil, err
+	}
+	return t.outline, nil
+}
+
 // Mask implements Format.
 func (a *Avro) Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
 	t, f, err := a.compiler.schemaOf(ctx, &in)
+	if err == nil {
+		err = m.Check(t.outline, n)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -109,8 +120,9 @@ func (w *avroMasker) mask(declared *avroType, n *mask.Node, depth int) error {
 }
 
 func (w *avroMasker) maskRecord(t *avroType, n *mask.Node, depth int) error {
-	for _, f := range t.fields {
-		child, err := n.Declared(&f.Label)
+	for i := range t.fields {
+		f := &t.fields[i]
+		child, err := w.masker.Field(n, &f.Label)
 		if err == nil {
 			err = w.mask(f.typ, child, depth+1)
 		}
@@ -169,7 +181,7 @@ func (w *avroMasker) maskScalar(t *avroType, s avroScalar, n *mask.Node) (err er
 		i, err = w.masker.Symbol(n, t.symbols)
 		w.out = binary.AppendVarint(w.out, int64(i))
 	case avroInt, avroLong:
-		s.integer, err = w.maskInteger(t, s.integer, n)
+		s.integer, err = t.maskInteger(s.integer, 32<<bit(t.kind == avroLong), n, w.masker)
 		w.out = binary.AppendVarint(w.out, s.integer)
 	case avroFloat:
 		s.float, err = w.masker.Float(n, decodeFloat32(float32(s.float)))
@@ -194,39 +206,12 @@ func bit(b bool) uint64 {
 	return 0
 }
 
-// hashedTimes is how far from 1970 the hash of a date or timestamp can be. Many readers fail on years of five digits.
-const hashedTimes = math.MaxInt32 * time.Second
-
-func (w *avroMasker) maskInteger(t *avroType, v int64, n *mask.Node) (int64, error) {
-	width := 64
-	if t.kind == avroInt {
-		width = 32
-	}
-	if t.logical == logicalNone {
-		return w.masker.Int(n, v, width)
-	}
-	v, err := w.masker.Int(n, v, width)
-	if c, ok := constantTime(n); ok {
-		v, err = int64(c.Sub(time.Unix(0, 0))/t.unit), nil
-		if c.Year() < 1678 || c.Year() > 2261 {
-			err = n.Misfit("a time; write one outside the years 1678 to 2261 as a number")
-		}
-	}
-	switch {
-	case err != nil:
-		return 0, err
-	case t.logical == logicalTimeOfDay:
-		return bounds{0, int64(day/t.unit) - 1}.fit(v, n, w.masker)
-	case n.Mask().Kind == mask.Hash && !w.masker.Distinct:
-		return bounds{0, int64(hashedTimes / t.unit)}.fit(v, n, w.masker)
-	}
-	return v, nil
-}
-
 func (w *avroMasker) maskBytes(t *avroType, b []byte, n *mask.Node) ([]byte, error) {
 	switch {
-	case t.logical == logicalDecimal:
+	case t.logical == logicalDecimal, t.logical == logicalUnscaled:
 		return t.decimal.mask(b, t.size, n, w.masker)
+	case t.logical == logicalOpaque:
+		return t.maskOpaque(n, w.masker)
 	case t.logical == logicalBigDecimal:
 		d, unscaled, err := bigDecimal(b)
 		if err == nil {
@@ -242,7 +227,8 @@ func (w *avroMasker) maskBytes(t *avroType, b []byte, n *mask.Node) ([]byte, err
 	case t.kind == avroFixed:
 		return w.masker.Fixed(n, b)
 	case t.kind == avroString:
-		return []byte(w.masker.Text(n, string(b))), nil
+		s, err := t.text.mask(string(b), n, w.masker)
+		return []byte(s), err
 	}
 	return w.masker.Bytes(n, b), nil
 }

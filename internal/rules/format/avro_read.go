@@ -3,7 +3,6 @@ package format
 import (
 	"encoding/binary"
 	"math"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -216,7 +215,9 @@ func (t *avroType) decodeScalar(s avroScalar) (any, error) {
 	case t.logical == logicalUUID && t.kind == avroFixed:
 		return uuid.UUID(s.bytes).String(), nil
 	case t.logical == logicalTimestamp:
-		return t.decodeTimestamp(s.integer), nil
+		if at, ok := t.timeOf(s.integer); ok {
+			return at, nil
+		}
 	}
 	switch t.kind {
 	case avroNull:
@@ -235,18 +236,6 @@ func (t *avroType) decodeScalar(s avroScalar) (any, error) {
 		return t.symbols[s.integer], nil
 	}
 	return s.bytes, nil
-}
-
-// decodeTimestamp returns a time, or the number itself outside the years 1 to 9999.
-func (t *avroType) decodeTimestamp(v int64) any {
-	seconds, nanos := v*int64(t.unit/time.Second), int64(0)
-	if perSecond := int64(time.Second / t.unit); perSecond > 0 {
-		seconds, nanos = v/perSecond, v%perSecond*int64(t.unit)
-	}
-	if seconds < minSeconds || seconds > maxSeconds {
-		return v
-	}
-	return time.Unix(seconds, nanos).UTC()
 }
 
 // bigDecimal splits the bytes of a big-decimal, which hold the unscaled value as bytes and the scale as an int.

@@ -1,6 +1,7 @@
 package format
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,32 +36,18 @@ const (
 // avroPrimitives are the names of the first kinds.
 var avroPrimitives = []string{"null", "boolean", "int", "long", "float", "double", "bytes", "string"}
 
-// avroLogical is a logical type that not every value of the underlying type satisfies, or that is decoded differently.
-type avroLogical int
-
-const (
-	logicalNone avroLogical = iota
-	logicalDecimal
-	logicalBigDecimal
-	logicalUUID
-	logicalTimestamp // also a date
-	logicalTimeOfDay
-)
-
-const day = 24 * time.Hour
-
 // avroType is a compiled schema. Recursive types point to themselves.
 type avroType struct {
 	kind     avroKind
+	fullName string      // record, enum, fixed
 	fields   []avroField // record
 	items    *avroType   // array, map
 	branches []*avroType // union
 	symbols  []string    // enum
 	size     int         // fixed
+	logicalType
 
-	logical avroLogical
-	decimal decimal
-	unit    time.Duration // of a timestamp or time of day
+	outline *mask.Outline
 }
 
 type avroField struct {
@@ -87,6 +74,7 @@ func compileAvro(s *Schema) (t *avroType, err error) {
 			return nil, err
 		}
 	}
+	t.buildOutline(newTagger(s))
 	return t, nil
 }
 
@@ -152,7 +140,9 @@ func (names avroNames) parseObject(s map[string]any, namespace string) (t *avroT
 			return t, err // a named type keeps its own logical type
 		}
 	}
-	t.setLogical(s)
+	if t.setLogical(s); t.logical == logicalNone && err == nil {
+		t.setConnect(s)
+	}
 	return t, err
 }
 
@@ -165,7 +155,8 @@ func (names avroNames) define(t *avroType, s map[string]any, namespace string) s
 	if i := strings.LastIndexByte(name, '.'); i >= 0 {
 		namespace, name = name[:i], name[i+1:]
 	}
-	names[strings.TrimPrefix(namespace+"."+name, ".")] = t
+	t.fullName = strings.TrimPrefix(namespace+"."+name, ".")
+	names[t.fullName] = t
 	return namespace
 }
 
@@ -182,7 +173,8 @@ func (names avroNames) parseFields(t *avroType, fields any, namespace string) er
 		if err != nil {
 			return fmt.Errorf("field %q: %w", name, err)
 		}
-		t.fields, taken[name] = append(t.fields, avroField{mask.Label{Names: append([]string{name}, texts(s["aliases"])...)}, typ}), true
+		label := mask.Label{Names: append([]string{name}, texts(s["aliases"])...), Tags: texts(s[tagsKeyword])}
+		t.fields, taken[name] = append(t.fields, avroField{label, typ}), true
 	}
 	for i, f := range t.fields {
 		t.fields[i].Names = withoutTaken(f.Names, taken)
@@ -218,6 +210,31 @@ func (t *avroType) setLogical(s map[string]any) {
 	case name == "time-millis" && t.kind == avroInt, name == "time-micros" && t.kind == avroLong:
 		t.logical = logicalTimeOfDay
 	}
+	if t.logical != logicalNone {
+		t.name = strings.Replace(base, "big", "decimal", 1)
+	}
+}
+
+// setConnect reads the properties in which Confluent's AvroConverter stores a Connect schema.
+func (t *avroType) setConnect(s map[string]any) {
+	name, _ := s["connect.name"].(string)
+	connectType := map[avroKind]string{avroInt: "int32", avroLong: "int64", avroBytes: "bytes", avroString: "string"}[t.kind]
+	if narrow := s["connect.type"]; t.kind == avroInt && (narrow == "int8" || narrow == "int16") {
+		connectType = narrow.(string)
+	}
+	if t.kind != avroRecord {
+		t.logicalType = connectLogical(connectType, name, textsByName(s["connect.parameters"]))
+		return
+	}
+	var parts map[string]logicalType
+	t.name, parts = connectStruct(cmp.Or(name, t.fullName))
+	for _, f := range t.fields {
+		for _, branch := range append([]*avroType{f.typ}, f.typ.branches...) {
+			if l, ok := parts[f.Names[0]]; ok && (branch.kind == avroInt || branch.kind == avroBytes) {
+				branch.logicalType = l
+			}
+		}
+	}
 }
 
 // natural returns a JSON number, or -1 if it is not a 32-bit integer.
@@ -235,6 +252,15 @@ func texts(v any) (out []string) {
 	for _, item := range list {
 		text, _ := item.(string)
 		out = append(out, text)
+	}
+	return out
+}
+
+func textsByName(v any) map[string]string {
+	object, _ := v.(map[string]any)
+	out := make(map[string]string, len(object))
+	for name, value := range object {
+		out[name] = fmt.Sprint(value)
 	}
 	return out
 }

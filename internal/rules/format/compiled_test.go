@@ -52,7 +52,7 @@ func TestHash_IsTheSameInEveryFormat(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		id, name := rapid.Int64().Draw(t, "id"), rapid.StringMatching(`[a-zä0-9]{0,5}`).Draw(t, "name")
 		small := rapid.Int64Range(0, math.MaxInt8).Draw(t, "small")
-		want := decoded(t, JSON{}, masked(t, JSON{}, fmt.Appendf(nil, `{"id": %d, "name": %q, "small": %d}`, id, name, small), "value hash"))
+		want := decoded(t, NewJSON(nil), masked(t, NewJSON(nil), fmt.Appendf(nil, `{"id": %d, "name": %q, "small": %d}`, id, name, small), "value hash"))
 		for f, data := range map[Format][]byte{
 			inAvro:     framed(1, long(id), avroText(name), long(1), []byte{byte(small)}),
 			inProtobuf: protoRecord(d, fmt.Sprintf("id: %d name: %q small: %d", id, name, small)),

@@ -17,7 +17,11 @@ type Format interface {
 	// Mask returns data with the node's masks applied, and checks that all of it is well formed. It does not change data, but may
 	// return it.
 	Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error)
+	// Outline returns what the data's schema declares, or nil if it has none.
+	Outline(ctx context.Context, in Input) (*mask.Outline, error)
 }
+
+var errUndeclaredInKey = mask.Unreadablef("it has a field that its schema lacks; without it, different keys of this compacted topic could become equal")
 
 // Input is a key or a value.
 type Input struct {

@@ -46,7 +46,7 @@ func must[T any](v T, err error) T {
 }
 
 // masking applies a rule to a value. Its lines are "PATH allow", "PATH remove", "PATH hash", "PATH last N", "PATH constant TEXT",
-// and "distinct" for the key of a compacted topic.
+// and "distinct" for the key of a compacted topic. The masks are optional.
 func masking(f Format, data []byte, rule ...string) ([]byte, error) {
 	m := mask.NewMasker(must(mask.NewKey([]byte("a key for tests"))))
 	var masks []mask.Mask
@@ -60,7 +60,7 @@ func masking(f Format, data []byte, rule ...string) ([]byte, error) {
 			allow = append(allow, must(mask.ParsePath(words[0])))
 		default:
 			n, _ := strconv.Atoi(words[2])
-			masks = append(masks, mask.Mask{Path: must(mask.ParsePath(words[0])), Kind: mask.Kind(words[1]), Value: words[2], N: n})
+			masks = append(masks, mask.Mask{Path: must(mask.ParsePath(words[0])), Kind: mask.Kind(words[1]), Value: words[2], N: n, Optional: true})
 		}
 	}
 	return f.Mask(context.Background(), Input{Data: data}, must(mask.NewTree(masks, allow)).Field(mask.RootValue), m)

@@ -3,297 +3,196 @@ package format
 import (
 	"bytes"
 	"context"
-	"errors"
-	"io"
-	"slices"
-	"strconv"
-	"sync"
-	"unicode/utf8"
+	"crypto/sha256"
 
 	"github.com/go-json-experiment/json/jsontext"
 
 	"lockstep/internal/rules/mask"
 )
 
-// JSON is one JSON value, which may follow a byte order mark or Confluent's framing. Masking changes only the masked values and
-// keeps every other byte.
-type JSON struct{}
-
-// jsonReader reads one document, and builds its masked copy.
-type jsonReader struct {
-	dec    jsontext.Decoder
-	buf    bytes.Buffer
-	name   []byte
-	data   []byte
-	start  int // of the JSON text in data
-	out    []byte
-	copied int // data up to here is in out, or was left out
-	masker *mask.Masker
+// JSON is one JSON value, which may follow a byte order mark or Confluent's framing. Its schema, if it has one, is a JSON Schema in
+// the registry or that of Connect's envelope. Masking changes only the masked values and keeps every other byte.
+type JSON struct {
+	compiler compiler[*jsonSchema]
+	connect  cache[[sha256.Size]byte, *jsonSchema] // nil for a text that is no Connect schema
 }
 
-var (
-	jsonReaders = sync.Pool{New: func() any { return new(jsonReader) }}
-	// Repeated names are masked each time. Strings that were cut inside a character are common.
-	jsonOptions = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
-)
+// NewJSON returns the format. Without a registry, schemas is nil and schema ids are ignored.
+func NewJSON(schemas Schemas) *JSON {
+	return &JSON{compiler: compiler[*jsonSchema]{schemas: schemas, schemaType: TypeJSON, compile: compileJSONSchema}}
+}
 
-const byteOrderMark = "\xef\xbb\xbf"
+// jsonDocument is the part of a key or value that masks apply to.
+type jsonDocument struct {
+	schema     *jsonSchema // nil if there is none
+	start, end int
+	payload    bool // of Connect's envelope
+}
 
-// jsonStart returns where the JSON text starts in data.
-func jsonStart(data []byte) int {
-	if _, framed := SchemaID(data); framed {
-		return FrameBytes
+func (j *JSON) open(ctx context.Context, in *Input) (d jsonDocument, err error) {
+	d.start, d.end = jsonStart(in.Data), len(in.Data)
+	if j.compiler.schemas != nil && (in.Header != nil || d.start == FrameBytes) {
+		d.schema, _, err = j.compiler.schemaOf(ctx, in)
+	} else if payload := j.payloadOf(in.Data); payload.schema != nil {
+		d = payload
 	}
-	return len(data) - len(bytes.TrimPrefix(data, []byte(byteOrderMark)))
+	return d, err
 }
 
-// LooksLikeJSON reports whether data starts as a JSON object, list or string does, or has Confluent's framing.
-func LooksLikeJSON(data []byte) bool {
-	if _, framed := SchemaID(data); framed {
-		return true
-	}
-	text := bytes.TrimLeft(data[jsonStart(data):], " \t\r\n")
-	return len(text) > 0 && bytes.IndexByte([]byte(`{["`), text[0]) >= 0
+// Decode implements Format. Of repeated names the last counts.
+func (*JSON) Decode(_ context.Context, in Input, only mask.Fields) (any, error) {
+	return decodeJSON(in.Data, jsonStart(in.Data), only)
 }
 
-func openJSON(data []byte, m *mask.Masker) *jsonReader {
-	r := jsonReaders.Get().(*jsonReader)
-	r.data, r.start, r.masker = data, jsonStart(data), m
-	r.buf = *bytes.NewBuffer(data[r.start:]) // the decoder reads a Buffer's bytes in place
-	r.dec.Reset(&r.buf, jsonOptions...)
-	return r
-}
-
-// close checks that nothing follows the value, and replaces the decoder's errors, which quote the document.
-func (r *jsonReader) close(err error) error {
-	if err == nil {
-		if _, end := r.dec.ReadToken(); !errors.Is(end, io.EOF) {
-			err = mask.Unreadablef("it has more after the end of its JSON value")
-		}
-	} else if !mask.IsUnreadable(err) {
-		err = mask.Unreadablef("it is not valid JSON after byte %d", r.offset())
-	}
-	r.buf = bytes.Buffer{}
-	r.dec.Reset(&r.buf)
-	r.data, r.out, r.copied, r.masker = nil, nil, 0, nil
-	jsonReaders.Put(r)
-	return err
-}
-
-// offset returns the end of the last token in data.
-func (r *jsonReader) offset() int { return r.start + int(r.dec.InputOffset()) }
-
-// enter reads the start of an object or list.
-func (r *jsonReader) enter() error {
-	if r.dec.StackDepth() >= mask.MaxDepth {
-		return mask.Unreadablef("it is nested more than %d levels deep", mask.MaxDepth)
-	}
-	_, err := r.dec.ReadToken()
-	return err
-}
-
-func (r *jsonReader) leave() error {
-	_, err := r.dec.ReadToken()
-	return err
-}
-
-// readName returns a member's name without escapes, valid until the next call.
-func (r *jsonReader) readName() ([]byte, error) {
-	raw, err := r.dec.ReadValue()
-	if err != nil {
+// Outline implements Format. Of Connect's envelope it has only the payload.
+func (j *JSON) Outline(ctx context.Context, in Input) (*mask.Outline, error) {
+	d, err := j.open(ctx, &in)
+	if d.schema == nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(raw, func(c byte) bool { return c == '\\' || c >= utf8.RuneSelf }) {
-		return raw[1 : len(raw)-1], nil
-	}
-	if !utf8.Valid(raw) { // a lenient reader might take it for the name of a masked field
-		return nil, mask.Unreadablef("the name before byte %d is not UTF-8", r.offset())
-	}
-	return r.unquote(raw), nil
-}
-
-// unquote returns a string's content, valid until the next call.
-func (r *jsonReader) unquote(raw []byte) []byte {
-	if bytes.IndexByte(raw, '\\') < 0 {
-		return raw[1 : len(raw)-1]
-	}
-	r.name, _ = jsontext.AppendUnquote(r.name[:0], raw) // the decoder has checked all but the encoding; bad characters become U+FFFD
-	return r.name
+	return d.schema.outline, nil
 }
 
 // Mask implements Format.
-func (JSON) Mask(_ context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
-	r := openJSON(in.Data, m)
-	err := r.maskValue(n)
-	out := in.Data
-	if r.out != nil {
-		out = append(r.out, in.Data[r.copied:]...)
+func (j *JSON) Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
+	d, err := j.open(ctx, &in)
+	if d.payload && n.MasksByName(EnvelopeSchema) { // the rule gives up the envelope
+		d = jsonDocument{start: jsonStart(in.Data), end: len(in.Data)}
 	}
-	return out, r.close(err)
+	var t *jsonType
+	if d.schema != nil {
+		t, err = d.schema.root, m.Check(d.schema.outline, n)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if d.payload {
+		m.Touches(n.Field(EnvelopeSchema))
+		n = n.Field(envelopePayload)
+	}
+	w := jsonMasker{jsonReader: openJSON(in.Data[:d.end], d.start), masker: m}
+	if err := w.close(w.maskValue(t, n)); err != nil || w.out == nil {
+		return in.Data, err
+	}
+	out := append(w.out, in.Data[w.copied:]...)
+	if w.unsure {
+		err = d.schema.validate(in.Data[d.start:], out[d.start:])
+	}
+	return out, err
+}
+
+// jsonMasker reads one document, and builds its masked copy.
+type jsonMasker struct {
+	*jsonReader
+	masker *mask.Masker
+	out    []byte
+	copied int  // data up to here is in out, or was left out
+	unsure bool // only validation can show that the copy satisfies its JSON Schema
 }
 
 // cut leaves data[from:to] out of the copy.
-func (r *jsonReader) cut(from, to int) {
-	if r.out == nil {
-		r.out = make([]byte, 0, len(r.data)+64)
+func (w *jsonMasker) cut(from, to int) {
+	if w.out == nil {
+		w.out = make([]byte, 0, len(w.data)+128)
 	}
-	r.out, r.copied = append(r.out, r.data[r.copied:from]...), to
+	w.out, w.copied = append(w.out, w.data[w.copied:from]...), to
 }
 
-func (r *jsonReader) maskValue(n *mask.Node) error {
-	touched, kind := r.masker.Touches(n), r.dec.PeekKind()
-	if k := n.Mask(); touched && (kind == '{' || kind == '[') && (k == nil || k.Kind == mask.Hash || k.Kind == mask.Last) {
-		return r.maskContainer(n, kind)
+// maskValue masks the next value, whose type is nil if no schema describes it.
+func (w *jsonMasker) maskValue(t *jsonType, n *mask.Node) (err error) {
+	if !w.masker.Touches(n) {
+		if n = nil; t == nil || !t.nests() || !w.masker.DeclaredOnly {
+			_, err = w.dec.ReadValue()
+			return err
+		}
 	}
-	raw, err := r.dec.ReadValue()
-	if err != nil || !touched || kind == 'n' {
+	before := w.copied
+	if kind := w.dec.PeekKind(); (kind == '{' || kind == '[') && !t.replacedBy(n.Mask(), kind) {
+		err = w.maskContainer(t, n, kind)
+	} else {
+		err = w.replace(t, n)
+	}
+	w.unsure = w.unsure || t != nil && t.limits != nil && w.copied != before
+	return err
+}
+
+// replace masks the next value as a whole.
+func (w *jsonMasker) replace(t *jsonType, n *mask.Node) error {
+	raw, err := w.dec.ReadValue()
+	if err != nil || raw[0] == 'n' {
 		return err
 	}
 	if n, err = n.AtScalar(); n == nil {
 		return err
 	}
-	r.cut(r.offset()-len(raw), r.offset())
-	return r.appendMasked(n, raw)
+	w.cut(w.offset()-len(raw), w.offset())
+	if t == nil || t.nullable && n.Removes() {
+		return w.appendMasked(n, raw)
+	}
+	return w.appendTyped(t, n, raw)
+}
+
+// jsonMember is what happens to a member of an object or list.
+type jsonMember struct {
+	typ  *jsonType
+	node *mask.Node
+	omit bool
 }
 
 // maskContainer masks what an object or list holds. A removed member goes with the comma before it, or after it if it is the first.
-func (r *jsonReader) maskContainer(n *mask.Node, kind jsontext.Kind) error {
-	if err := r.enter(); err != nil {
-		return err
-	}
-	kept, removed := false, false
-	for k := r.dec.PeekKind(); k != '}' && k != ']'; k = r.dec.PeekKind() {
-		previous, child := r.offset(), n.Element()
-		if kind == '{' {
-			name, err := r.readName()
-			if err != nil {
-				return err
-			}
-			child = n.FieldBytes(name)
+func (w *jsonMasker) maskContainer(t *jsonType, n *mask.Node, kind jsontext.Kind) error {
+	err := w.enter()
+	kept, removed := 0, false
+	for err == nil {
+		if k := w.dec.PeekKind(); k == '}' || k == ']' {
+			return w.leave()
 		}
-		if child.Removes() {
-			r.masker.Touches(child)
-			if _, err := r.dec.ReadValue(); err != nil {
-				return err
-			}
-			r.cut(previous, r.offset())
+		previous, member := w.offset(), jsonMember{}
+		if kind == '[' {
+			member = t.element(n.Element(), kept)
+		} else if member, err = w.readMember(t, n); err != nil {
+			break
+		}
+		if member.omit {
+			w.masker.Touches(member.node)
+			_, err = w.dec.ReadValue()
+			w.cut(previous, w.offset())
 			removed = true
 			continue
 		}
-		if removed && !kept {
-			r.cut(previous, previous+bytes.IndexByte(r.data[previous:], ',')+1)
+		if removed && kept == 0 {
+			w.cut(previous, previous+bytes.IndexByte(w.data[previous:], ',')+1)
 		}
-		kept = true
-		if err := r.maskValue(child); err != nil {
-			return err
-		}
+		kept++
+		err = w.maskValue(member.typ, member.node)
 	}
-	return r.leave()
+	return err
 }
 
-// appendMasked appends the replacement of a value. A constant keeps the value's type if it can be read as one of that type.
-func (r *jsonReader) appendMasked(n *mask.Node, raw jsontext.Value) error {
-	k, kind := n.Mask(), raw.Kind()
-	switch {
-	case k.Kind == mask.Remove:
-		r.out = append(r.out, "null"...)
-	case k.Kind == mask.Constant && kind != '"' && sameType(jsontext.Value(k.Value), kind):
-		r.out = append(r.out, k.Value...)
-	case k.Kind == mask.Constant:
-		r.out, _ = jsontext.AppendQuote(r.out, k.Value) // bad characters become U+FFFD
-	case kind == '"':
-		r.out, _ = jsontext.AppendQuote(r.out, r.masker.Text(n, string(r.unquote(raw))))
-	case kind == '0':
-		number, err := r.masker.Number(n, string(raw))
-		r.out = append(r.out, number...)
-		return err
-	default:
-		b, err := r.masker.Bool(n)
-		r.out = strconv.AppendBool(r.out, b)
-		return err
-	}
-	return nil
-}
-
-func sameType(v jsontext.Value, kind jsontext.Kind) bool {
-	isBool := func(k jsontext.Kind) bool { return k == 't' || k == 'f' }
-	return (v.Kind() == kind || isBool(v.Kind()) && isBool(kind)) && v.IsValid()
-}
-
-// Decode implements Format. Of repeated names the last counts.
-func (JSON) Decode(_ context.Context, in Input, only mask.Fields) (any, error) {
-	r := openJSON(in.Data, nil)
-	v, err := r.decode(only)
-	return v, r.close(err)
-}
-
-func (r *jsonReader) decode(only mask.Fields) (any, error) {
-	switch r.dec.PeekKind() {
-	case '{':
-		return r.decodeObject(only)
-	case '[':
-		return r.decodeList(only)
-	}
-	raw, err := r.dec.ReadValue()
+// readMember reads the name of an object's member.
+func (w *jsonMasker) readMember(t *jsonType, n *mask.Node) (m jsonMember, err error) {
+	name, err := w.readName()
 	if err != nil {
-		return nil, err
+		return m, err
 	}
-	switch raw.Kind() {
-	case '"':
-		return string(r.unquote(raw)), nil
-	case '0':
-		return decodeNumber(string(raw)), nil
-	case 'n':
-		return nil, nil
-	}
-	return raw.Kind() == 't', nil
-}
-
-func decodeNumber(text string) any {
-	if v, err := strconv.ParseInt(text, 10, 64); err == nil {
-		return v
-	}
-	if v, err := strconv.ParseUint(text, 10, 64); err == nil {
-		return v
-	}
-	v, _ := strconv.ParseFloat(text, 64) // out of range gives infinity
-	return v
-}
-
-func (r *jsonReader) decodeObject(only mask.Fields) (any, error) {
-	if err := r.enter(); err != nil {
-		return nil, err
-	}
-	object := map[string]any{}
-	for r.dec.PeekKind() != '}' {
-		name, err := r.readName()
-		if err != nil {
-			return nil, err
-		}
-		if below, ok := only[string(name)]; ok || only == nil {
-			key := string(name)
-			object[key], err = r.decode(below)
-		} else {
-			_, err = r.dec.ReadValue()
-		}
-		if err != nil {
-			return nil, err
+	if t != nil {
+		if f := t.fields[string(name)]; f != nil {
+			m.node, err = w.masker.Field(n, &f.Label)
+			return jsonMember{f.typ, m.node, m.node.Removes() && !f.required}, err
 		}
 	}
-	return object, r.leave()
-}
-
-func (r *jsonReader) decodeList(only mask.Fields) (any, error) {
-	if err := r.enter(); err != nil {
-		return nil, err
+	m.node = n.FieldBytes(name)
+	if string(name) == "data_base64" && m.node.Mask() == nil && !m.node.Selected() && n.MasksByName("data") && bytes.Contains(w.data, []byte(`"specversion"`)) {
+		return m, mask.Unreadablef("it is a CloudEvent whose data is in data_base64, which the masks of data do not reach; mask that field too")
 	}
-	list := []any{}
-	for r.dec.PeekKind() != ']' {
-		v, err := r.decode(only)
-		if err != nil {
-			return nil, err
+	if m.omit = m.node.Removes(); t == nil {
+		return m, nil
+	}
+	var declared bool
+	if m.typ, declared = t.other(name); !declared && w.masker.Omits(m.node) {
+		if m.omit = true; w.masker.Distinct {
+			err = errUndeclaredInKey
 		}
-		list = append(list, v)
 	}
-	return list, r.leave()
+	return m, err
 }

@@ -2,7 +2,7 @@ package format
 
 import (
 	"fmt"
-	"math/big"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -12,88 +12,116 @@ import (
 	"lockstep/internal/rules/mask"
 )
 
-// The limits of a decimal that is masked or decoded.
+// logicalKind is a logical type that not every value of the underlying type satisfies, or that is decoded differently.
+type logicalKind int
+
 const (
-	maxDecimalBytes = 1024
-	maxDecimalScale = 2000
+	logicalNone logicalKind = iota
+	logicalDecimal
+	logicalBigDecimal
+	logicalUUID
+	logicalTimestamp // also a date
+	logicalTimeOfDay
+	// The others are decoded as their underlying types.
+	logicalDebeziumTimestamp // also a date
+	logicalRange             // an integer within bounds
+	logicalUnscaled          // the digits of a decimal whose scale is in another field
+	logicalUnit              // that scale, or a geometry's reference system
+	logicalOpaque            // bytes that no hash would leave valid
 )
 
-// decimal is the type of a number whose unscaled value is stored in two's complement. Precision 0 is unlimited.
-type decimal struct{ precision, scale int }
+const day = 24 * time.Hour
 
-func (d decimal) unscaled(b []byte) (*big.Int, error) {
-	if len(b) > maxDecimalBytes || d.scale < -maxDecimalScale || d.scale > maxDecimalScale {
-		return nil, mask.Unreadablef("it has a decimal of more than %d bytes or with a scale beyond %d", maxDecimalBytes, maxDecimalScale)
+// logicalType is what a schema says about a single value besides its encoding.
+type logicalType struct {
+	logical logicalKind
+	name    string // for people; "" if the underlying type says it all
+	decimal decimal
+	unit    time.Duration // of a timestamp or time of day
+	bounds  bounds        // of logicalRange
+	zero    []byte        // of logicalOpaque
+	text    *textType
+}
+
+// hashedTimes is how far from 1970 the hash of a date or timestamp can be. Many readers fail on years of five digits.
+const hashedTimes = math.MaxInt32 * time.Second
+
+// maskInteger masks an integer of 32 or 64 bits.
+func (t *logicalType) maskInteger(v int64, width int, n *mask.Node, m *mask.Masker) (int64, error) {
+	kind := n.Mask().Kind
+	if t.logical == logicalUnit {
+		if kind == mask.Remove || kind == mask.Constant {
+			v = 0
+		}
+		return v, nil
 	}
-	v := new(big.Int).SetBytes(b)
-	if len(b) > 0 && b[0] >= 0x80 {
-		v.Sub(v, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
+	if kind == mask.Hash {
+		if hashed, ok := t.permute(v, n, m); ok {
+			return hashed, nil
+		}
+	}
+	v, err := m.Int(n, v, width)
+	if t.logical == logicalNone {
+		return v, err
+	}
+	if c, ok := constantTime(n); ok && t.unit > 0 {
+		v, err = int64(c.Sub(time.Unix(0, 0))/t.unit), nil
+		if c.Year() < 1678 || c.Year() > 2261 {
+			err = n.Misfit("a time; write one outside the years 1678 to 2261 as a number")
+		}
+	}
+	switch {
+	case err != nil:
+		return 0, err
+	case t.logical == logicalRange:
+		return t.bounds.fit(v, n, m)
+	case t.logical == logicalTimeOfDay:
+		return bounds{0, int64(day/t.unit) - 1}.fit(v, n, m)
+	case kind == mask.Hash && t.unit > 0:
+		return bounds{0, int64(hashedTimes / t.unit)}.fit(v, n, m)
 	}
 	return v, nil
 }
 
-// decode returns the number as JSON's would be decoded.
-func (d decimal) decode(b []byte) (any, error) {
-	v, err := d.unscaled(b)
-	if err != nil {
-		return nil, err
+// permute hashes a value without collisions, so that a valid one stays valid. ok is false if the type is hashed in another way.
+func (t *logicalType) permute(v int64, n *mask.Node, m *mask.Masker) (_ int64, ok bool) {
+	switch {
+	case t.logical == logicalRange && t.bounds.has(v) && v < 0:
+		return m.Within(v, t.bounds.low, -1), true
+	case t.logical == logicalRange && t.bounds.has(v):
+		return m.Within(v, max(0, t.bounds.low), t.bounds.high), true
+	case t.logical != logicalDebeziumTimestamp && (t.logical != logicalTimestamp || !m.Distinct):
+		return 0, false
 	}
-	if d.scale == 0 {
-		return decodeNumber(v.String()), nil
+	_, valid := t.timeOf(v)
+	if valid && t.unit == day {
+		return m.Date(v, 1)
 	}
-	return decodeNumber(fmt.Sprintf("%de%d", v, -d.scale)), nil
-}
-
-// mask masks the unscaled value as an integer, and cuts it to the precision. The result has at least size bytes.
-func (d decimal) mask(b []byte, size int, n *mask.Node, m *mask.Masker) ([]byte, error) {
-	v, err := d.unscaled(b)
-	if err != nil {
-		return nil, err
+	if !valid && !m.Distinct { // such as PostgreSQL's infinity
+		return 0, false
 	}
-	digits := "0"
-	switch k := n.Mask(); k.Kind {
-	case mask.Constant:
-		digits, err = d.constant(n)
-	case mask.Hash, mask.Last:
-		digits, err = m.Number(n, v.String())
-	}
-	if err != nil {
-		return nil, err
-	}
-	if d.exceededBy(digits) {
-		if m.Distinct && d.precision < 20 { // 20 digits hold 64 bits
-			return nil, n.TooFewBits(fmt.Sprintf("a decimal of %d digits", d.precision))
-		}
-		digits = digits[len(digits)-d.precision:]
-	}
-	v.SetString(digits, 10)
-	return twosComplement(v, size), nil
-}
-
-func (d decimal) exceededBy(digits string) bool {
-	return d.precision > 0 && len(strings.TrimPrefix(digits, "-")) > d.precision
-}
-
-func (d decimal) constant(n *mask.Node) (digits string, err error) {
-	c, ok := new(big.Rat).SetString(fmt.Sprintf("%se%d", n.Mask().Value, d.scale))
-	if !ok || !c.IsInt() || d.exceededBy(c.Num().String()) {
-		return "", n.Misfit(fmt.Sprintf("a decimal with precision %d and scale %d", d.precision, d.scale))
-	}
-	return c.Num().String(), nil
-}
-
-func twosComplement(v *big.Int, size int) []byte {
-	negative := v.Sign() < 0
-	if negative {
-		v = new(big.Int).Not(v)
-	}
-	b := v.FillBytes(make([]byte, max(size, v.BitLen()/8+1)))
-	if negative {
-		for i := range b {
-			b[i] = ^b[i]
+	for { // it ends, at the latest at v itself
+		v, _ = m.Int(n, v, 64)
+		if _, ok := t.timeOf(v); ok == valid {
+			return v, true
 		}
 	}
-	return b
+}
+
+// timeOf returns a date or timestamp, and whether it is in the years 1 to 9999.
+func (t *logicalType) timeOf(v int64) (time.Time, bool) {
+	seconds, nanos := v*int64(t.unit/time.Second), int64(0)
+	if perSecond := int64(time.Second / t.unit); perSecond > 0 {
+		seconds, nanos = v/perSecond, v%perSecond*int64(t.unit)
+	}
+	return time.Unix(seconds, nanos).UTC(), minSeconds <= seconds && seconds <= maxSeconds
+}
+
+func (t *logicalType) maskOpaque(n *mask.Node, m *mask.Masker) ([]byte, error) {
+	if m.Distinct {
+		return nil, n.TooFewBits("a field of type " + t.name)
+	}
+	return t.zero, nil
 }
 
 // maskUUID masks the text of a UUID so that it stays one. What Last hides becomes zeros.
@@ -134,10 +162,12 @@ const (
 // bounds are the lowest and the highest value of an integer field.
 type bounds struct{ low, high int64 }
 
+func (b bounds) has(v int64) bool { return b.low <= v && v <= b.high }
+
 // fit brings a masked value within the bounds.
 func (b bounds) fit(v int64, n *mask.Node, m *mask.Masker) (int64, error) {
 	switch {
-	case b.low <= v && v <= b.high:
+	case b.has(v):
 		return v, nil
 	case n.Mask().Kind == mask.Constant && b.low < b.high:
 		return 0, n.Misfit(fmt.Sprintf("between %d and %d", b.low, b.high))

@@ -3,13 +3,25 @@ package format
 import (
 	"context"
 	"encoding/binary"
+	"slices"
 	"unicode/utf8"
 
 	"lockstep/internal/rules/mask"
 )
 
 // Text is data without structure.
-type Text struct{}
+type Text struct {
+	// Guessed says that the data is text only for lack of a configured format. Binary data is then not masked.
+	Guessed bool
+}
+
+// IsBinary reports whether data is not UTF-8, or has control characters other than tabs and line ends.
+func IsBinary(data []byte) bool {
+	return !utf8.Valid(data) || slices.ContainsFunc(data, func(c byte) bool { return c < ' ' && c != '\t' && c != '\n' && c != '\r' })
+}
+
+// Outline implements Format.
+func (Text) Outline(context.Context, Input) (*mask.Outline, error) { return nil, nil }
 
 // Decode implements Format.
 func (Text) Decode(_ context.Context, in Input, _ mask.Fields) (any, error) {
@@ -25,10 +37,13 @@ func DecodeText(data []byte) any {
 }
 
 // Mask implements Format.
-func (Text) Mask(_ context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
+func (t Text) Mask(_ context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
 	n, err := scalarNode(n, m)
 	if n == nil {
 		return in.Data, err
+	}
+	if t.Guessed && IsBinary(in.Data) {
+		return nil, mask.Unreadablef("it is %d bytes of binary data, which its consumers could not decode if it were masked as text", len(in.Data))
 	}
 	return m.Bytes(n, in.Data), nil
 }
@@ -43,6 +58,9 @@ func scalarNode(n *mask.Node, m *mask.Masker) (*mask.Node, error) {
 
 // Integer is what Kafka's IntegerSerializer and LongSerializer write.
 type Integer struct{ Bytes int }
+
+// Outline implements Format.
+func (Integer) Outline(context.Context, Input) (*mask.Outline, error) { return nil, nil }
 
 func (i Integer) read(data []byte) (int64, error) {
 	switch {

@@ -63,25 +63,41 @@ func (p *Protobuf) Decode(ctx context.Context, in Input, only mask.Fields) (any,
 	if err != nil {
 		return nil, err
 	}
-	r := protoReader{limitsFor(in.Data)}
+	r := protoReader{limits: limitsFor(in.Data), decodeUndeclared: in.Undeclared}
 	return r.decodeMessage(t, in.Data[start:], only, 0)
+}
+
+// Outline implements Format.
+func (p *Protobuf) Outline(ctx context.Context, in Input) (*mask.Outline, error) {
+	t, _, err := p.open(ctx, &in)
+	if err != nil {
+		return nil, err
+	}
+	return &t.outline, nil
 }
 
 // Mask implements Format.
 func (p *Protobuf) Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
 	t, start, err := p.open(ctx, &in)
+	if err == nil {
+		err = m.Check(&t.outline, n)
+	}
 	if err != nil {
 		return nil, err
 	}
-	w := protoMasker{protoReader: protoReader{limitsFor(in.Data)}, masker: m}
+	w := protoMasker{protoReader: protoReader{limits: limitsFor(in.Data)}, masker: m}
 	if n, err = w.nodeFor(t, n); err != nil {
 		return nil, err
 	}
-	if n == nil {
-		return in.Data, w.checkMessage(t, in.Data[start:], 0)
-	}
 	w.out = append(make([]byte, 0, len(in.Data)+64), in.Data[:start]...)
-	err = w.maskMessage(t, in.Data[start:], n, 0)
+	if n != nil {
+		err = w.maskMessage(t, in.Data[start:], n, 0)
+		return w.out, err
+	}
+	if err = w.checkMessage(t, in.Data[start:], 0); err != nil || w.undeclared == 0 || !m.DeclaredOnly {
+		return in.Data, err
+	}
+	err = w.copyDeclared(t, in.Data[start:])
 	return w.out, err
 }
 
@@ -121,7 +137,7 @@ func (p *protoMasker) maskMessage(t *protoMessage, data []byte, n *mask.Node, de
 		case t.shape == shapeWrapper || t.shape == shapeValue:
 			child = n
 		default:
-			child, err = n.Declared(&f.Label)
+			child, err = p.masker.Field(n, &f.Label)
 		}
 		if err == nil && w.field == nil {
 			err = p.maskUnknown(w, n, child, depth+1)
@@ -181,12 +197,39 @@ func (p *protoMasker) maskWellKnown(t *protoMessage, data []byte, n *mask.Node, 
 // its number, which a reader with another schema might take it for.
 func (p *protoMasker) maskUnknown(w wireField, n, named *mask.Node, depth int) error {
 	switch {
-	case n.Unnamed() == nil && !p.masker.Touches(named):
+	case !p.masker.DeclaredOnly && n.Unnamed() == nil && !p.masker.Touches(named):
 		p.out = append(p.out, w.raw...)
 	case p.masker.Distinct:
-		return mask.Unreadablef("it has a field that its schema lacks; without it, different keys of this compacted topic could become equal")
+		return errUndeclaredInKey
 	}
 	return p.check(w, depth)
+}
+
+// copyField appends a field that no mask touches.
+func (p *protoMasker) copyField(w wireField, depth int) error {
+	before := p.undeclared
+	if err := p.check(w, depth); err != nil || p.undeclared == before || !p.masker.DeclaredOnly {
+		p.out = append(p.out, w.raw...)
+		return err
+	}
+	return p.nest(w, func() error { return p.copyDeclared(w.field.message, w.bytes) })
+}
+
+// copyDeclared appends a message that checkMessage has accepted, without the fields that its schema lacks.
+func (p *protoMasker) copyDeclared(t *protoMessage, data []byte) (err error) {
+	if p.masker.Distinct {
+		return errUndeclaredInKey
+	}
+	for w := (wireField{}); len(data) > 0 && err == nil; data = data[len(w.raw):] {
+		switch w, err = t.next(data); {
+		case w.field == nil:
+		case w.field.message != nil:
+			err = p.nest(w, func() error { return p.copyDeclared(w.field.message, w.bytes) })
+		default:
+			p.out = append(p.out, w.raw...)
+		}
+	}
+	return err
 }
 
 func (p *protoMasker) maskField(w wireField, n *mask.Node, depth int) (err error) {
@@ -201,8 +244,7 @@ func (p *protoMasker) maskField(w wireField, n *mask.Node, depth int) (err error
 	}
 	switch {
 	case n == nil:
-		p.out = append(p.out, w.raw...)
-		return p.check(w, depth)
+		return p.copyField(w, depth)
 	case n.Removes() && !f.required:
 		return p.check(w, depth)
 	case f.isMap():

@@ -109,7 +109,11 @@ func (w wireField) eachValue(read func(wireField) error) error {
 }
 
 // protoReader reads one record.
-type protoReader struct{ limits }
+type protoReader struct {
+	limits
+	undeclared       int // fields that check found and the schema lacks
+	decodeUndeclared bool
+}
 
 // check reads a field's content only to see that it is well formed.
 func (r *protoReader) check(w wireField, depth int) error {
@@ -118,7 +122,8 @@ func (r *protoReader) check(w wireField, depth int) error {
 		return r.checkMessage(w.field.message, w.bytes, depth)
 	case w.field != nil:
 		return w.eachValue(func(wireField) error { return nil })
-	case w.typ == protowire.StartGroupType:
+	}
+	if r.undeclared++; w.typ == protowire.StartGroupType {
 		return r.checkMessage(&protoMessage{}, w.bytes, depth)
 	}
 	return nil
@@ -249,6 +254,9 @@ func (r *protoReader) decodeFields(t *protoMessage, data []byte, only mask.Field
 		}
 	}
 	for _, w := range list {
+		if w.field == nil && r.decodeUndeclared {
+			w.decodeUndeclared(object)
+		}
 		if wanted(w.field) {
 			err = w.eachValue(func(value wireField) error { return r.decodeInto(object, value, depth+1) })
 		} else {
@@ -259,6 +267,16 @@ func (r *protoReader) decodeFields(t *protoMessage, data []byte, only mask.Field
 		}
 	}
 	return object, nil
+}
+
+// decodeUndeclared adds a field to the list under its number.
+func (w wireField) decodeUndeclared(object map[string]any) {
+	name, v := fmt.Sprintf("#%d", w.number), DecodeText(w.bytes)
+	if w.bytes == nil {
+		v = w.bits
+	}
+	list, _ := object[name].([]any)
+	object[name] = append(list, v)
 }
 
 func (r *protoReader) decodeInto(object map[string]any, w wireField, depth int) (err error) {

@@ -22,6 +22,7 @@ type protoMessage struct {
 	nested   []*protoMessage // as message indexes count them
 	mapEntry bool
 	shape    protoShape
+	outline  mask.Outline
 }
 
 type protoField struct {
@@ -48,6 +49,7 @@ type protoLinker struct {
 	extensions map[string]protoDeclaration[*descriptorpb.FieldDescriptorProto]
 	extending  []string // the keys of extensions, in a fixed order
 	linked     map[string]*protoMessage
+	tags       tagger
 }
 
 type protoDeclaration[T any] struct {
@@ -59,7 +61,7 @@ type protoDeclaration[T any] struct {
 func compileProtobuf(s *Schema) (*protoMessage, error) {
 	l := &protoLinker{
 		messages: map[string]protoDeclaration[*descriptorpb.DescriptorProto]{}, enums: map[string]*descriptorpb.EnumDescriptorProto{},
-		extensions: map[string]protoDeclaration[*descriptorpb.FieldDescriptorProto]{}, linked: map[string]*protoMessage{},
+		extensions: map[string]protoDeclaration[*descriptorpb.FieldDescriptorProto]{}, linked: map[string]*protoMessage{}, tags: newTagger(s),
 	}
 	var sources []Reference
 	for _, text := range protoBuiltIn { // first, so that a reference replaces them
@@ -82,7 +84,13 @@ func compileProtobuf(s *Schema) (*protoMessage, error) {
 		l.declare(file, scope, &descriptorpb.DescriptorProto{NestedType: file.MessageType, EnumType: file.EnumType, Extension: file.Extension})
 	}
 	root := &protoMessage{}
-	return root, l.linkNested(root, scope, &descriptorpb.DescriptorProto{NestedType: file.MessageType})
+	if err := l.linkNested(root, scope, &descriptorpb.DescriptorProto{NestedType: file.MessageType}); err != nil {
+		return nil, err
+	}
+	for _, t := range l.linked {
+		t.buildOutline()
+	}
+	return root, nil
 }
 
 func (l *protoLinker) declare(file *descriptorpb.FileDescriptorProto, scope string, in *descriptorpb.DescriptorProto) {
@@ -196,8 +204,10 @@ func (l *protoLinker) linkField(d protoDeclaration[*descriptorpb.FieldDescriptor
 		required: p.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_REQUIRED || presence == "LEGACY_REQUIRED",
 		editions: d.file.GetSyntax() == "editions",
 	}
+	fullName := (d.scope + "." + p.GetName())[1:]
+	f.Tags = append(protoTags(options), l.tags.of(fullName)...)
 	if p.Extendee != nil {
-		f.Names[1] = (d.scope + "." + p.GetName())[1:]
+		f.Names[1] = fullName
 	}
 	if p.OneofIndex != nil {
 		f.oneof = int(p.GetOneofIndex()) + 1

@@ -65,6 +65,9 @@ func (m *Masker) Touches(n *Node) bool {
 	return n.mask != nil || n.inner
 }
 
+// Omits reports whether DeclaredOnly removes a named field that its schema lacks: it does unless the rule masks or names it.
+func (m *Masker) Omits(n *Node) bool { return m.DeclaredOnly && n.Mask() == nil && !n.Selected() }
+
 func (m *Masker) match(paths []int) {
 	for _, i := range paths {
 		if i < len(m.Matched) {

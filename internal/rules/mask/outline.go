@@ -1,6 +1,7 @@
 package mask
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ type Outline struct {
 	Values   *Outline   // of a map, whose names are data
 	Branches []*Outline // of a union
 	Open     bool       // the schema says nothing about the content
+	Compound bool       // the fields together are one value of Type
 
 	checked sync.Map // from the *Node of a key or value to its *coverage
 }
@@ -23,6 +25,59 @@ type Outline struct {
 type OutlineField struct {
 	Label
 	*Outline
+}
+
+// Merged returns one outline for all branches of a union. That of nil is open.
+func (o *Outline) Merged() *Outline {
+	if o == nil {
+		return &Outline{Open: true}
+	}
+	if len(o.Branches) == 0 {
+		return o
+	}
+	all := &Outline{}
+	for _, b := range o.Branches {
+		b = b.Merged()
+		all.Type, all.Open, all.Items, all.Values = cmp.Or(all.Type, b.Type), all.Open || b.Open, either(all.Items, b.Items), either(all.Values, b.Values)
+		if len(b.Fields) > 0 {
+			all.Compound = b.Compound && len(all.Fields) == 0
+		}
+		for _, f := range b.Fields {
+			i := slices.IndexFunc(all.Fields, func(other OutlineField) bool { return other.Names[0] == f.Names[0] })
+			if i < 0 {
+				all.Fields = append(all.Fields, f)
+				continue
+			}
+			both := &all.Fields[i] // a tag that one branch lacks does not always mask the field
+			both.Outline = either(both.Outline, f.Outline)
+			both.Tags = slices.DeleteFunc(slices.Clone(both.Tags), func(tag string) bool { return !slices.Contains(f.Tags, tag) })
+		}
+	}
+	return all
+}
+
+// either returns the union of two outlines, which may be nil.
+func either(a, b *Outline) *Outline {
+	if a == nil || b == nil {
+		return cmp.Or(a, b)
+	}
+	union := &Outline{}
+	for _, o := range []*Outline{a, b} {
+		for _, branch := range o.Alternatives() {
+			if !slices.Contains(union.Branches, branch) {
+				union.Branches = append(union.Branches, branch)
+			}
+		}
+	}
+	return union
+}
+
+// Alternatives returns the branches of a union, or else the outline itself.
+func (o *Outline) Alternatives() []*Outline {
+	if o != nil && len(o.Branches) > 0 {
+		return o.Branches
+	}
+	return []*Outline{o}
 }
 
 // presence says whether a schema has a path.

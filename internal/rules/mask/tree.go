@@ -76,14 +76,22 @@ func (n *Node) FieldBytes(name []byte) *Node {
 	return n.other
 }
 
+// Other returns the node of the members that no path names.
+func (n *Node) Other() *Node {
+	if n == nil {
+		return nil
+	}
+	return n.other
+}
+
 // Label is what a schema calls a field.
 type Label struct {
 	Names []string // paths may use any one; the first is the usual one
 	Tags  []string
 }
 
-// Declared is Field for a field of a schema. A mask by name comes before one by tag.
-func (n *Node) Declared(l *Label) (*Node, error) {
+// Field returns the node of a field of a schema. A mask by name comes before one by tag.
+func (m *Masker) Field(n *Node, l *Label) (*Node, error) {
 	if n == nil {
 		return nil, nil
 	}
@@ -99,6 +107,10 @@ func (n *Node) Declared(l *Label) (*Node, error) {
 	}
 	for _, tagged := range n.tagged {
 		if slices.Contains(l.Tags, tagged.mask.Path.steps[1].name) && (found.Mask() == nil || !found.Selected()) {
+			if m.Distinct && tagged.mask.Kind != Hash {
+				return nil, Unreadablef("its field %s has %s, but the key of a compacted topic can only be hashed; add a mask that hashes the field",
+					l.Names[0], tagged.mask.Path)
+			}
 			return tagged, nil
 		}
 	}

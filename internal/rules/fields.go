@@ -1,0 +1,205 @@
+package rules
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"lockstep/internal/rules/format"
+	"lockstep/internal/rules/mask"
+	"lockstep/replicator/batch"
+)
+
+// Field is a single value of a source record, or a field that only its schema has. Value is in clear, and so may be names in Path.
+type Field struct {
+	Path     string // as masks write it; it repeats for the elements of a list
+	Name     string // the last one in Path
+	Type     string // such as string, integer or date
+	Tags     []string
+	Value    string    // "" if it is null or absent
+	Declared bool      // by a schema; otherwise names in Path come from the record
+	InMap    bool      // a [*] in Path stands for names, which are data, and not for the elements of a list
+	With     mask.Kind // what the rule does to it; "" if it stays in clear
+	Mask     string    // the name of the mask that does it, if one does
+}
+
+// maxAbsent bounds the places that only a record's schema has. Types that contain each other have very many.
+const maxAbsent = 20_000
+
+// fields lists a record's fields, without Connect's schema and the headers that name schemas.
+func (t *Topic) fields(ctx context.Context, r batch.Record, keyMasked bool, outcome Outcome) ([]Field, error) {
+	l := lister{masker: mask.NewMasker(nil)}
+	l.masker.DeclaredOnly = len(t.rule.masks) > 0 && l.masker.Touches(t.rule.key)
+	if err := l.part(ctx, t.keyOf(&r)); err != nil {
+		return nil, err
+	}
+	ofKey := len(l.fields)
+	l.masker.DeclaredOnly = len(t.rule.masks) > 0
+	if err := l.part(ctx, t.valueOf(&r)); err != nil {
+		return nil, err
+	}
+	for _, h := range r.Headers {
+		if name := string(h.Key); schemaHeaders[name] == "" {
+			n, omit := t.headerNode(h, keyMasked, l.masker)
+			l.add(place{Field: Field{Path: mask.Child(mask.RootHeaders, name), Name: name}, node: n, omitted: omit}, asText(h.Value))
+		}
+	}
+	for i := ofKey; outcome == Tombstoned && i < len(l.fields); i++ {
+		l.fields[i].With = mask.Remove
+	}
+	return l.fields, nil
+}
+
+// lister walks a decoded value together with its schema and its masks.
+type lister struct {
+	masker   *mask.Masker
+	fields   []Field
+	protobuf bool
+	within   []*mask.Outline // the schemas of the enclosing values
+	absent   int
+}
+
+// place is where the walk is.
+type place struct {
+	Field
+	node    *mask.Node
+	omitted bool // although node does not say so
+}
+
+func (p place) child(name string, n *mask.Node) place {
+	p.Path, p.Name, p.node = mask.Child(p.Path, name), name, n
+	p.InMap = p.InMap || strings.HasSuffix(p.Path, "[*]")
+	return p
+}
+
+func (p place) every(n *mask.Node) place {
+	p.Path, p.node = p.Path+"[*]", n
+	return p
+}
+
+func (l *lister) part(ctx context.Context, p part) error {
+	if p.Data == nil || p.format == nil {
+		return nil
+	}
+	outline, err := p.format.Outline(ctx, p.Input)
+	if err != nil && !mask.IsUnreadable(err) {
+		return err
+	}
+	v := p.decoded(ctx, p.Data)
+	_, enveloped := p.payload()
+	if object, _ := v.(map[string]any); enveloped && p.node.MasksByName(format.EnvelopeSchema) {
+		outline = nil
+	} else if enveloped {
+		delete(object, format.EnvelopeSchema)
+	}
+	_, l.protobuf = p.format.(*format.Protobuf)
+	l.walk(place{Field: Field{Path: p.root, Name: p.root, Declared: outline != nil}, node: p.node}, outline, v)
+	return nil
+}
+
+func (l *lister) walk(at place, declared *mask.Outline, v any) {
+	if v == nil && declared != nil {
+		same := func(o *mask.Outline) bool { return slices.Equal(o.Alternatives(), declared.Alternatives()) }
+		if l.absent++; l.absent > maxAbsent || slices.ContainsFunc(l.within, same) {
+			return
+		}
+	}
+	l.within = append(l.within, declared)
+	defer func() { l.within = l.within[:len(l.within)-1] }()
+	o, before := declared.Merged(), len(l.fields)
+	object, isObject := v.(map[string]any)
+	list, isList := v.([]any)
+	if at.Type = o.Type; o.Compound && !l.selectsField(at.node, o) {
+		l.add(at, v)
+		return
+	}
+	l.walkObject(at, o, object)
+	if len(list) == 0 && o.Items != nil {
+		list = []any{nil}
+	}
+	for _, element := range list {
+		l.walk(at.every(at.node.Element()), o.Items, element)
+	}
+	switch {
+	case o.Compound:
+	case v != nil && !isObject && !isList, v == nil && o.Type != "", o.Open && len(l.fields) == before:
+		l.add(at, v)
+	}
+}
+
+func (l *lister) selectsField(n *mask.Node, o *mask.Outline) bool {
+	return n.Mask() == nil && slices.ContainsFunc(o.Fields, func(f mask.OutlineField) bool { return n.Field(f.Names[0]).Selected() })
+}
+
+func (l *lister) walkObject(at place, o *mask.Outline, object map[string]any) {
+	for _, f := range o.Fields {
+		n, _ := l.masker.Field(at.node, &f.Label) // with an error, a record that has the field is not copied
+		child := at.child(f.Names[0], n)
+		child.Tags = slices.Concat(at.Tags, f.Tags)
+		l.walk(child, f.Outline, object[f.Names[0]])
+		delete(object, f.Names[0])
+	}
+	isMap := o.Values != nil && !o.Values.Open
+	entry := at
+	entry.InMap = true
+	if o.Values != nil && len(object) == 0 {
+		l.walk(entry.every(at.node.Other()), o.Values, nil)
+	}
+	for _, name := range slices.Sorted(maps.Keys(object)) {
+		if isMap {
+			l.walk(entry.every(at.node.Field(name)), o.Values, object[name])
+			continue
+		}
+		child := at.child(name, at.node.Field(name))
+		switch child.Declared = false; {
+		case o.Open || o.Values != nil:
+		case l.protobuf:
+			child.node, child.omitted = nil, l.masker.DeclaredOnly || at.node.Unnamed() != nil
+		default:
+			child.omitted = l.masker.Omits(child.node)
+		}
+		l.walk(child, nil, object[name])
+	}
+}
+
+func (l *lister) add(at place, v any) {
+	f := at.Field
+	typeName, text := describeValue(v)
+	f.Type, f.Value = cmp.Or(f.Type, typeName), text
+	if n := at.node.Unnamed(); n != nil {
+		if f.With = n.Mask().Kind; n.Selected() {
+			f.Mask = n.Mask().Path.String()
+		}
+	}
+	if at.omitted {
+		f.With = mask.Remove
+	}
+	l.fields = append(l.fields, f)
+}
+
+func describeValue(decoded any) (typeName, text string) {
+	switch v := decoded.(type) {
+	case nil:
+		return "null", ""
+	case string:
+		return "string", v
+	case []byte:
+		return "bytes", string(v)
+	case bool:
+		return "boolean", strconv.FormatBool(v)
+	case float64:
+		return "number", strconv.FormatFloat(v, 'f', -1, 64)
+	case time.Time:
+		return "timestamp", v.Format(time.RFC3339Nano)
+	case []any:
+		return "list", ""
+	case map[string]any:
+		return "object", ""
+	}
+	return "integer", fmt.Sprint(decoded)
+}

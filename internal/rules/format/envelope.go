@@ -1,0 +1,207 @@
+package format
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"slices"
+
+	"lockstep/internal/rules/mask"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// The two members of the envelope that Kafka Connect's JsonConverter writes with schemas.enable.
+const (
+	EnvelopeSchema  = "schema"
+	envelopePayload = "payload"
+)
+
+// Payload returns the payload of Connect's envelope, if data is one.
+func (j *JSON) Payload(data []byte) ([]byte, bool) {
+	d := j.payloadOf(data)
+	return data[d.start:d.end], d.schema != nil
+}
+
+// payloadOf returns a document without a schema if data is no envelope.
+func (j *JSON) payloadOf(data []byte) jsonDocument {
+	// The schema is most of a record. In JsonConverter's own layout, a known one need not be parsed.
+	if rest, ok := bytes.CutPrefix(data, []byte(`{"schema":`)); ok && data[len(data)-1] == '}' {
+		text, payload, _ := bytes.Cut(rest[:len(rest)-1], []byte(`,"payload":`))
+		if s, _ := j.connect.get(sha256.Sum256(text)); s != nil && jsontext.Value(payload).IsValid(jsonOptions...) {
+			return jsonDocument{s, len(data) - 1 - len(payload), len(data) - 1, true}
+		}
+	}
+	first := bytes.TrimLeft(data[jsonStart(data):], "{ \t\r\n")
+	if !bytes.HasPrefix(first, []byte(`"schema"`)) && (!bytes.HasPrefix(first, []byte(`"payload"`)) || !bytes.Contains(first, []byte(`"schema"`))) {
+		return jsonDocument{}
+	}
+	r := openJSON(data, jsonStart(data))
+	d, err := j.readEnvelope(r)
+	if r.close(err) != nil {
+		return jsonDocument{}
+	}
+	return d
+}
+
+var errNoEnvelope = mask.Unreadablef("it is no envelope")
+
+func (j *JSON) readEnvelope(r *jsonReader) (d jsonDocument, _ error) {
+	if r.dec.PeekKind() != '{' || r.enter() != nil {
+		return d, errNoEnvelope
+	}
+	for range 2 {
+		name, _ := r.readName()
+		isPayload := string(name) == envelopePayload
+		if !isPayload && string(name) != EnvelopeSchema {
+			return d, errNoEnvelope
+		}
+		raw, err := r.dec.ReadValue()
+		switch {
+		case err != nil:
+			return d, err
+		case isPayload:
+			d.start, d.end, d.payload = r.offset()-len(raw), r.offset(), true
+		default:
+			if d.schema = j.connectSchema(raw); d.schema == nil {
+				return d, errNoEnvelope
+			}
+		}
+	}
+	if !d.payload || r.dec.PeekKind() != '}' {
+		return d, errNoEnvelope
+	}
+	return d, r.leave()
+}
+
+// connectSchema returns nil if text is neither a Connect schema nor null, which stands for a payload without one.
+func (j *JSON) connectSchema(text []byte) *jsonSchema {
+	sum := sha256.Sum256(text)
+	s, ok := j.connect.get(sum)
+	if ok {
+		return s
+	}
+	var parsed *connectSchema
+	if json.Unmarshal(text, &parsed) == nil && (parsed == nil || parsed.valid()) {
+		var envelope jsonType
+		s = &jsonSchema{root: parsed.compile(), outline: &envelope.outline}
+		envelope.addField(&jsonField{Label: mask.Label{Names: []string{envelopePayload}}, typ: s.root})
+	}
+	j.connect.put(sum, s, maxCompiled)
+	return s
+}
+
+// connectSchema is a schema as JsonConverter writes it.
+type connectSchema struct {
+	Type       string            `json:"type"`
+	Optional   bool              `json:"optional"`
+	Name       string            `json:"name"`
+	Parameters map[string]string `json:"parameters"`
+	Field      string            `json:"field"` // its name in a struct
+	Fields     []*connectSchema  `json:"fields"`
+	Items      *connectSchema    `json:"items"`
+	Keys       *connectSchema    `json:"keys"`
+	Values     *connectSchema    `json:"values"`
+}
+
+var connectTypeNames = map[string]string{
+	"int8": "integer", "int16": "integer", "int32": "integer", "int64": "integer", "float": "number", "double": "number",
+	"boolean": "boolean", "string": "string", "bytes": "bytes",
+}
+
+func (s *connectSchema) valid() bool {
+	switch {
+	case s == nil:
+		return false
+	case s.Type == "struct":
+		return s.Fields != nil && !slices.ContainsFunc(s.Fields, func(f *connectSchema) bool { return !f.valid() })
+	case s.Type == "array":
+		return s.Items.valid()
+	case s.Type == "map":
+		return s.Keys.valid() && s.Values.valid()
+	}
+	return connectTypeNames[s.Type] != ""
+}
+
+func (s *connectSchema) compile() *jsonType {
+	if s == nil {
+		return nil
+	}
+	t := &jsonType{logicalType: connectLogical(s.Type, s.Name, s.Parameters), nullable: s.Optional, connectType: s.Type, inEnvelope: true}
+	switch {
+	case s.Type == "struct":
+		t.fields = map[string]*jsonField{}
+		for _, f := range s.Fields {
+			t.addField(&jsonField{mask.Label{Names: []string{f.Field}}, f.compile(), !f.Optional})
+		}
+		t.setStruct(s.Name)
+	case s.Type == "array":
+		t.items = s.Items.compile()
+	case s.Type == "map" && s.Keys.Type == "string":
+		t.isMap, t.values = true, s.Values.compile()
+		t.outline.Values = t.values.outlined()
+	case s.Type == "map": // a list of pairs
+		key, value := s.Keys.compile(), s.Values.compile()
+		t.items = &jsonType{tuple: []*jsonType{key, value}, minItems: 2, connectType: "array", inEnvelope: true}
+		t.items.outline.Items = &mask.Outline{Branches: []*mask.Outline{value.outlined(), key.outlined()}}
+	}
+	if t.items != nil {
+		t.outline.Items = t.items.outlined()
+	}
+	t.outline.Type = cmp.Or(t.name, connectTypeNames[s.Type])
+	return t
+}
+
+// setStruct gives the fields of a struct the logical types that its name implies.
+func (t *jsonType) setStruct(name string) {
+	var parts map[string]logicalType
+	t.name, parts = connectStruct(name)
+	t.outline.Compound = t.name != ""
+	for field, l := range parts {
+		if f := t.fields[field]; f != nil && f.typ != nil {
+			f.typ.logicalType = l
+		}
+	}
+}
+
+// holdsText reports whether a JSON text is a value of a Connect type.
+func (t *jsonType) holdsText(text string) bool {
+	v, err := decodeJSON([]byte(text), 0, nil)
+	return err == nil && v != nil && t.holds(v)
+}
+
+func (t *jsonType) holds(decoded any) bool {
+	switch v := decoded.(type) {
+	case nil:
+		return t.nullable
+	case bool:
+		return t.connectType == "boolean"
+	case string:
+		return t.connectType == "string" && (t.text == nil || t.text.valid(v)) || t.connectType == "bytes" && isBase64(v)
+	case []any:
+		ok := t.items != nil || len(v) == len(t.tuple) && t.tuple != nil
+		for i, element := range v {
+			ok = ok && t.element(nil, i).typ.holds(element)
+		}
+		return ok
+	case map[string]any:
+		return t.holdsObject(v)
+	case int64:
+		if w := t.width(); w > 0 {
+			return v>>(w-1) == v>>63
+		}
+	}
+	return connectTypeNames[t.connectType] == "number" || t.logical == logicalDecimal
+}
+
+func (t *jsonType) holdsObject(object map[string]any) bool {
+	ok := t.fields != nil || t.isMap
+	for name, f := range t.fields {
+		ok = ok && f.typ.holds(object[name])
+	}
+	for _, v := range object {
+		ok = ok && (!t.isMap || t.values.holds(v))
+	}
+	return ok
+}
