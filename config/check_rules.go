@@ -101,6 +101,13 @@ func (l *loader) checkRule(link Link, at path, r Rule) {
 // checkPaths checks the paths of a rule against its formats and each other, and returns those without a fault.
 func (l *loader) checkPaths(at path, r Rule) (masks []mask.Mask, allow []mask.Path) {
 	for k, m := range r.Mask {
+		if m.Tag != "" {
+			l.checkTag(at.add("mask", index(k), "tag"), r, k)
+			if l.ok(at.add("mask", index(k), "tag")) {
+				masks = append(masks, mask.Mask{Path: mask.TagPath(m.Tag), Kind: mask.Kind(m.With)})
+			}
+			continue
+		}
 		here := at.add("mask", index(k), "field")
 		p, err := mask.ParsePath(m.Field)
 		if err != nil || !l.checkHasFields(here, r, p) {
@@ -120,10 +127,22 @@ func (l *loader) checkPaths(at path, r Rule) (masks []mask.Mask, allow []mask.Pa
 	return masks, allow
 }
 
+// checkTag checks the tag of a rule's mask k.
+func (l *loader) checkTag(at path, r Rule, k int) {
+	switch tag := r.Mask[k].Tag; {
+	case !hasFields(r.Format) && !hasFields(cmp.Or(r.KeyFormat, r.Format)):
+		l.reject(at, "needs a schema, but neither the key's nor the value's format has one", "field, or the format json, avro or protobuf")
+	case slices.ContainsFunc(r.Mask[:k], func(m Mask) bool { return m.Tag == tag }):
+		l.reject(at, quote(tag)+" is the tag of an earlier mask", "one mask for each tag")
+	}
+}
+
+func hasFields(format string) bool { return !slices.Contains([]string{"text", "int", "long"}, format) }
+
 // checkHasFields rejects a path into a key or a value whose format has no fields.
 func (l *loader) checkHasFields(at path, r Rule, p mask.Path) (ok bool) {
 	format := map[string]string{mask.RootValue: r.Format, mask.RootKey: cmp.Or(r.KeyFormat, r.Format)}[p.Root()]
-	if p.Whole() || !slices.Contains([]string{"text", "int", "long"}, format) {
+	if p.Whole() || hasFields(format) {
 		return true
 	}
 	l.reject(at, fmt.Sprintf("%s names a field, but a %s of format %s has none", quote(p.String()), p.Root(), format), p.Root()+" as a whole, or another format")
@@ -135,6 +154,13 @@ func checkField(text string) string {
 		return fmt.Sprintf("%s is not a path: %v", quote(text), err)
 	}
 	return ""
+}
+
+func checkAllowed(text string) string {
+	if p, err := mask.ParsePath(text); err == nil && p.AnyDepth() {
+		return quote(text) + " has **, which would also allow fields that are added later"
+	}
+	return checkField(text)
 }
 
 func checkKeep(text string) string {

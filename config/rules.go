@@ -65,7 +65,7 @@ func ruleKeys() []Key {
 		{Path: rule + ".sample", Type: TypeFraction, Default: "1", Help: "Fraction of keys to copy."},
 		{Path: rule + ".on_error", Type: TypeEnum, Default: "stop", Values: []string{"stop", "drop"},
 			Help: "What an unreadable record causes."},
-		{Path: rule + ".allow", Type: TypeList, Allowed: "at most 1000 paths such as value.id", check: checkField,
+		{Path: rule + ".allow", Type: TypeList, Allowed: "at most 1000 paths such as value.id", check: checkAllowed,
 			Help: "Mask every field but these."},
 		{Path: rule + ".mask", Type: TypeSeq, Allowed: "at most 200", Help: "Fields to mask."},
 		{Path: mask, Type: TypeSection, Help: "One mask."},
