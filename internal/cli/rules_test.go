@@ -65,7 +65,7 @@ func TestRulesTest_ShowsOnlyWhatWouldArrive(t *testing.T) {
 	file := stagingFile(t, personalSource(t), "", `
       - topics: [users, user]
         keep: value.country == "DE"
-        mask: [{field: value.email, with: constant, value: x}, {field: value.emial, with: remove}, {field: headers.ip, with: remove}]
+        mask: [{field: value.email, with: constant, value: x}, {field: value.emial, with: remove, optional: true}, {field: headers.ip, with: remove}]
       - {topics: [broken], on_error: drop, allow: [value.id]}`)
 	out, errs, code := lockstep(t, "rules", "test", "staging", "--records", "2", "-c", file)
 	for _, want := range []string{

@@ -15,10 +15,11 @@ import (
 
 // The size limits, in bytes.
 const (
-	MaxSecret  = 64 << 10
-	MaxConfig  = 4 << 20
-	MaxPEM     = 16 << 20
-	MaxOffsets = 256 << 20
+	MaxSecret   = 64 << 10
+	MaxConfig   = 4 << 20
+	MaxPEM      = 16 << 20
+	MaxOffsets  = 256 << 20
+	MaxReviewed = 64 << 20
 )
 
 // MaxSnapshot returns the limit of an uncompressed snapshot: 4 GiB, or a sixth of the address space where that is limited

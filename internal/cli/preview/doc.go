@@ -1,2 +1,2 @@
-// Package preview holds lockstep rules test, which applies a link's rules to recent records of the source.
+// Package preview holds lockstep rules suggest and rules test, which work on recent records of a link's source.
 package preview

@@ -2,10 +2,8 @@ package preview
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"lockstep/api"
 	"lockstep/config"
@@ -16,68 +14,58 @@ import (
 	"lockstep/replicator/batch"
 )
 
-const (
-	topicsAtOnce = 4
-	topicTimeout = 2 * time.Minute
-)
-
-// tester applies a link's rules to records of its source.
-type tester struct {
-	options
-	link   config.Link
-	rules  *rules.Set
-	source *kafka.Cluster
-	codecs *batch.Codecs
-}
-
-func (t *tester) run(ctx context.Context) (report, error) {
-	meta, err := t.source.Metadata(ctx)
-	if err != nil {
-		return report{}, fmt.Errorf("list the topics of cluster %s: %w", t.link.Source, err)
-	}
-	all := command.SortedKeys(meta.Topics)
-	names, err := t.chosen(all)
+// test applies the link's rules to recent records.
+func (s *sampler) test(ctx context.Context) (report, error) {
+	all := command.SortedKeys(s.meta.Topics)
+	names, err := s.chosen(all)
 	if err != nil {
 		return report{}, err
 	}
-	r := report{Schema: api.Schema, Link: t.link.Name, Topics: t.classify(names), Warnings: t.warnings(all)}
+	r := report{Schema: api.Schema, Link: s.link.Name, Topics: s.classify(names), Warnings: s.warnings(all)}
+	if err := s.testTopics(ctx, r.Topics); err != nil {
+		return r, err
+	}
+	return r, context.Cause(ctx)
+}
+
+// testTopics fills in the reports of the topics that have a rule.
+func (s *sampler) testTopics(ctx context.Context, topics []topicReport) error {
+	set, err := s.registry.Rules(s.link)
+	if err != nil {
+		return err
+	}
 	var ruled []string
-	for _, topic := range r.Topics {
+	for _, topic := range topics {
 		if topic.Copied == byRule {
 			ruled = append(ruled, topic.Topic)
 		}
 	}
-	cleanups := t.source.Cleanups(ctx, ruled)
-	var g errgroup.Group
-	g.SetLimit(topicsAtOnce)
-	for i := range r.Topics {
-		if topic := &r.Topics[i]; topic.Copied == byRule {
-			g.Go(func() error {
-				if err := t.test(ctx, topic, meta.Topics[topic.Topic], cleanups[topic.Topic]); err != nil {
-					topic.Error = err.Error()
-				}
-				return nil
-			})
+	cleanups := s.source.Cleanups(ctx, ruled)
+	eachTopic(ctx, topics, func(ctx context.Context, topic *topicReport) {
+		if topic.Copied != byRule {
+			return
 		}
-	}
-	_ = g.Wait() // the topics hold the errors
-	return r, context.Cause(ctx)
+		if err := s.testTopic(ctx, topic, set, cleanups[topic.Topic]); err != nil {
+			topic.Error = err.Error()
+		}
+	})
+	return nil
 }
 
 // classify says how each topic is copied. Topics that the link's patterns leave out are listed only if --topics names them.
-func (t *tester) classify(names []string) []topicReport {
+func (s *sampler) classify(names []string) []topicReport {
 	out := []topicReport{}
 	for _, name := range names {
 		r := topicReport{Topic: name}
-		switch by, why := t.link.Excludes(name); {
-		case len(t.topics) == 0 && (by == config.ExcludedByConfig || by == config.ExcludedInternal):
+		switch by, why := s.link.Excludes(name); {
+		case len(s.topics) == 0 && (by == config.ExcludedByConfig || by == config.ExcludedInternal):
 			continue
 		case by != config.NotExcluded:
 			r.Copied, r.Why = notCopied, why
-		case t.link.Unchanged(name):
-			r.Copied, r.TargetTopic = unmasked, t.link.TargetTopic(name)
+		case s.link.Unchanged(name):
+			r.Copied, r.TargetTopic, r.ClearFields = unmasked, s.link.TargetTopic(name), whollyClear
 		default:
-			r.Copied, r.TargetTopic, r.Rule = byRule, t.link.TargetTopic(name), new(t.link.RuleIndex(name))
+			r.Copied, r.TargetTopic, r.Rule = byRule, s.link.TargetTopic(name), new(s.link.RuleIndex(name))
 		}
 		out = append(out, r)
 	}
@@ -85,51 +73,37 @@ func (t *tester) classify(names []string) []topicReport {
 }
 
 // warnings returns what is doubtful about the link as a whole.
-func (t *tester) warnings(topics []string) []string {
+func (s *sampler) warnings(topics []string) []string {
 	out := []string{}
-	if !t.link.HasRules() {
+	if !s.link.HasRules() {
 		out = append(out, "the link has no rules, so every selected topic is copied unmasked")
 	}
-	for _, u := range t.link.Unmatched(topics) {
+	for _, u := range s.link.Unmatched(topics) {
 		out = append(out, u.String())
 	}
-	return append(out, t.link.RuleWarnings(topics)...)
+	return append(out, s.link.RuleWarnings(topics)...)
 }
 
-// test applies a topic's rule to its recent records, and fills in r.
-func (t *tester) test(ctx context.Context, r *topicReport, meta kafka.TopicMeta, cleanup kafka.Cleanup) error {
-	ctx, cancel := context.WithTimeout(ctx, topicTimeout)
-	defer cancel()
-	apply, err := t.rulesOf(r.Topic, cleanup)
+// testTopic applies a topic's rule to its recent records, and fills in r.
+func (s *sampler) testTopic(ctx context.Context, r *topicReport, set *rules.Set, cleanup kafka.Cleanup) error {
+	apply, err := rulesOf(set, r.Topic, cleanup)
 	if err != nil {
 		return err
 	}
-	rule := t.link.Rules[*r.Rule]
-	counted := newTally(r, rule, t.show)
-	err = t.readRecent(ctx, meta, func(partition int32, record batch.Record) error {
+	counted := newTally(r, s.link.Rules[*r.Rule], apply.Masks(), s.show)
+	err = s.readRecent(ctx, r.Topic, func(partition int32, record batch.Record) error {
 		trace, err := apply.Trace(ctx, record)
-		if mask.IsUnreadable(err) {
-			counted.stops(partition, record.Offset, err)
+		if why, ok := errors.AsType[*mask.Unreadable](err); ok {
+			counted.stops(partition, record.Offset, why)
 			return nil
 		} else if err != nil {
 			return fmt.Errorf("partition %d, offset %d: %w", partition, record.Offset, err)
 		}
-		return counted.add(partition, record.Offset, trace)
+		return counted.add(partition, record, trace)
 	})
-	if err == nil {
-		r.Warnings = counted.warnings()
+	if err != nil {
+		return err
 	}
-	return err
-}
-
-// rulesOf returns the rule of a topic. Like a lane, it needs cleanup.policy only if the outcome depends on it.
-func (t *tester) rulesOf(topic string, cleanup kafka.Cleanup) (*rules.Topic, error) {
-	apply, err := t.rules.For(topic, cleanup.Compacted)
-	if err != nil || cleanup.Err == nil {
-		return apply, err
-	}
-	if other, err := t.rules.For(topic, true); err != nil || other.Fingerprint() != apply.Fingerprint() {
-		return nil, fmt.Errorf("its rule depends on whether it is compacted: %w", cleanup.Err)
-	}
-	return apply, nil
+	r.versionWarnings = s.checkVersions(ctx, r, apply)
+	return counted.finish(cleanup.Compacted)
 }

@@ -50,7 +50,7 @@ const (
 type app struct{ *command.Env }
 
 // Command returns lockstep validate.
-func Command(e *command.Env) *cobra.Command {
+func Command(e *command.Env, masks MaskCheck) *cobra.Command {
 	a := &app{e}
 	var tries bool
 	c := &cobra.Command{
@@ -59,7 +59,8 @@ func Command(e *command.Env) *cobra.Command {
 		Long: `Check the configuration and what it needs from both clusters. Missing ACLs are printed as
 kafka-acls.sh commands. Each topic that would not be copied is named with its remedy. For a link
 that has run, it prints whether a failover would be safe now. The configs of a missing state topic
-and of missing mirrors are tried in validate-only requests.
+and of missing mirrors are tried in validate-only requests. Masks are tried on a few recent records
+and on the registry's schemas, to name those that need optional: true.
 
 A second table says what each link's clusters give: exactly-once, seal, re-creation detection,
 trimming and ACLs. Each is yes, weaker, no or unknown, and none changes the exit code.
@@ -91,7 +92,7 @@ topic of each target, and deletes that topic. The topic and its transactional id
 			if tries && a.Output == "csv" {
 				return ui.Usage(errors.New("--probe prints table, json"))
 			}
-			found, err := validate(cmd.Context(), cfg, tries, command.NewLogger(a.Stderr, config.Log{Level: "error"}))
+			found, err := validate(cmd.Context(), cfg, tries, masks, command.NewLogger(a.Stderr, config.Log{Level: "error"}))
 			if err != nil {
 				return err
 			}
@@ -170,7 +171,7 @@ func failedChecks(found []finding) error {
 
 // validate looks at every cluster and link; probes is that what --probe does is to be allowed too. Its error means that it
 // could not look at all.
-func validate(ctx context.Context, cfg *config.Config, probes bool, log *slog.Logger) (report, error) {
+func validate(ctx context.Context, cfg *config.Config, probes bool, masks MaskCheck, log *slog.Logger) (report, error) {
 	clusters, err := dialAll(cfg, log)
 	if err != nil {
 		return report{}, err
@@ -191,6 +192,7 @@ func validate(ctx context.Context, cfg *config.Config, probes bool, log *slog.Lo
 		p := &pair{link: l, src: clusters[l.Source], dst: clusters[l.Target], acls: make(map[grants.Side]grants.Report)}
 		v.link(ctx, p)
 		v.schemas(ctx, l)
+		v.masks(ctx, l, masks)
 		guarantees = append(guarantees, p.guarantees(ctx)...)
 		if _, ran := v.metas[l.Target].Topics[statelog.Topic(l.Name)]; ran && !l.Staging() {
 			v.found = append(v.found, verdictChecks(ctx, cfg, l.Name, log)...)

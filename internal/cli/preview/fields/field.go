@@ -1,0 +1,108 @@
+package fields
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"lockstep/internal/rules"
+)
+
+// How much of a field's values is remembered.
+const (
+	maxValues     = 500
+	maxValueBytes = 256
+)
+
+// Field is what a topic's sample holds at one path.
+type Field struct {
+	Path     string // without record content
+	Clear    bool   // the rule left it unchanged in some record
+	Masked   bool   // a mask changed it in some record
+	InMap    bool   // names in its path are data
+	Encloses bool   // other records have fields in it
+	Twin     *Field // before.X of after.X in a change event, and the reverse
+	Unseen   bool   // only Twin was in the sample
+
+	types, tags, kinds []string // sorted; kinds are those of personalValue
+	values             map[string]bool
+	count              int // of values that are not empty
+	shapes             shape
+	envelope           envelope
+	repeats            []*Field // between a key's field and those that always equal it
+	inferred           string   // why other fields make it personal
+}
+
+func union(sorted []string, more ...string) []string {
+	for _, s := range more {
+		if i, found := slices.BinarySearch(sorted, s); !found && s != "" {
+			sorted = slices.Insert(sorted, i, s)
+		}
+	}
+	return sorted
+}
+
+var (
+	// plainTypes cannot hold text.
+	plainTypes = set(`integer number boolean enum decimal date time timestamp duration`)
+	// emptyTypes are those of places without content or schema.
+	emptyTypes = set(`null object list`)
+)
+
+func (f *Field) add(seen rules.Field) {
+	f.types, f.tags = union(f.types, seen.Type), union(f.tags, seen.Tags...)
+	f.Clear, f.Masked, f.InMap = f.Clear || seen.With == "", f.Masked || seen.Mask != "", f.InMap || seen.InMap
+	if seen.Value == "" {
+		return
+	}
+	if f.count++; !plainTypes[seen.Type] && !f.values[seen.Value] {
+		f.shapes, f.kinds = f.shapes|shapeOf(seen.Value), union(f.kinds, personalValue(seen.Value))
+	}
+	f.remember(seen.Value)
+}
+
+func (f *Field) remember(value string) {
+	if f.values == nil {
+		f.values = map[string]bool{}
+	}
+	if len(f.values) < maxValues {
+		f.values[strings.Clone(value[:min(len(value), maxValueBytes)])] = true
+	}
+}
+
+// learn adds what is known of another field's content.
+func (f *Field) learn(o *Field) {
+	f.types, f.tags, f.kinds = union(f.types, o.types...), union(f.tags, o.tags...), union(f.kinds, o.kinds...)
+	f.count, f.shapes, f.InMap = max(f.count, o.count), f.shapes|o.shapes, f.InMap || o.InMap
+	for _, value := range o.Values() {
+		f.remember(value)
+	}
+}
+
+// Values returns some of the field's distinct values, sorted. Long ones are cut.
+func (f *Field) Values() []string { return slices.Sorted(maps.Keys(f.values)) }
+
+func (f *Field) contentTypes() []string {
+	return slices.DeleteFunc(slices.Clone(f.types), func(t string) bool { return emptyTypes[t] })
+}
+
+// Empty reports whether the field has no schema, and was always null, {} or [].
+func (f *Field) Empty() bool { return len(f.contentTypes()) == 0 }
+
+// Type returns such as "string" or "integer|string".
+func (f *Field) Type() string {
+	if f.Empty() {
+		return strings.Join(f.types, "|")
+	}
+	return strings.Join(f.contentTypes(), "|")
+}
+
+// name returns the last name in the path.
+func (f *Field) name() string {
+	for _, step := range slices.Backward(Steps(f.Path)) {
+		if step != Every {
+			return Name(step)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,108 @@
+package fields
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+func set(words string) map[string]bool {
+	out := map[string]bool{}
+	for word := range strings.FieldsSeq(words) {
+		out[word] = true
+	}
+	return out
+}
+
+var (
+	// personalWords match one word of a name, or several that follow each other.
+	personalWords = set(`mail tel mobile cell fax msisdn contact login nick alias handle initials signature fname lname
+		addr city town zip postal housenumber lat lon lng geo gps location coordinates ip ipv mac imei imsi useragent cookie
+		dob born age gender sex race ethnicity religion nationality citizenship marital pregnant disability diagnosis medication allergy
+		ssn sin nino tin socialsecurity license licence plate vin insurance iban pan card cc cvv cvc accountnumber accountno bankaccount
+		taxnumber vatnumber idnumber salary income wage pin pwd passwd secret token apikey authorization credential photo avatar`)
+	// personalParts also match inside a word, as in HOMEPHONE.
+	personalParts = regexp.MustCompile(`email|phone|address|street|zipcode|postcode|postalcode|birth|passport|password|latitude|longitude|` +
+		`creditcard|cardn|cardholder|(first|last|full|given|family|middle|maiden|sur|fore|nick|user|display|customer|contact)name`)
+	// personalIDs end in a qualifier and are personal all the same.
+	personalIDs = regexp.MustCompile(`(tax|vat|national|passport|government|citizen|device|session|advertising|mail|login)id$|maritalstatus$|bloodtype$|bornat$`)
+	// qualifiers end a name that is about a personal field, such as address_id or email_verified.
+	qualifiers = set(`id uuid type kind status count verified confirmed enabled format version at`)
+	// things have names that are not a person's.
+	things = set(`product item event table column schema db database topic service app application class type field queue category
+		brand plan connector metric method country currency`)
+	// roles name a person if their value is text.
+	roles        = set(`user customer owner author sender recipient buyer seller employee patient person member manager assignee holder by`)
+	freeText     = set(`note comment description message msg text body content remark bio summary subject title reason query sql memo feedback details`)
+	personalTags = set(`pii phi pci gdpr personal private sensitive confidential restricted secret`)
+)
+
+// words splits a name of any case style into words in lower case. Digits are left out.
+func words(name string) []string {
+	var b strings.Builder
+	runes := []rune(name)
+	for i, r := range runes {
+		if i > 0 && unicode.IsUpper(r) && (unicode.IsLower(runes[i-1]) || i+1 < len(runes) && unicode.IsLower(runes[i+1])) {
+			b.WriteByte(' ')
+		}
+		b.WriteRune(unicode.ToLower(r))
+	}
+	return strings.FieldsFunc(b.String(), func(r rune) bool { return !unicode.IsLetter(r) })
+}
+
+func has(set map[string]bool, word string) bool {
+	return set[word] || set[strings.TrimSuffix(word, "s")]
+}
+
+func endsIn(set map[string]bool, name string) bool {
+	w := words(name)
+	return len(w) > 0 && has(set, w[len(w)-1])
+}
+
+// personalName reports whether a name suggests personal data. outer is the name of the enclosing field.
+func personalName(outer, name string) bool {
+	w := words(name)
+	if personalIDs.MatchString(strings.Join(w, "")) {
+		return true
+	}
+	if endsIn(qualifiers, name) {
+		return false
+	}
+	for i, word := range w {
+		if has(personalWords, word) || i > 0 && has(personalWords, w[i-1]+word) || (word == "name" || word == "names") && !endsIn(things, outer) {
+			return true
+		}
+		outer = word
+	}
+	return personalParts.MatchString(strings.Join(w, ""))
+}
+
+// personalPath reports whether the name of a field, or of one that encloses it, suggests personal data.
+func personalPath(path string) bool {
+	personal, outer := false, ""
+	for _, step := range Steps(path)[1:] {
+		if name := Name(step); name != "" {
+			personal, outer = personalName(outer, name) || personal && !endsIn(qualifiers, name), name
+		}
+	}
+	return personal
+}
+
+func personalTag(tag string) bool {
+	w := words(tag)
+	if len(w) == 0 || w[0] == "non" || w[0] == "not" || w[0] == "no" {
+		return false
+	}
+	return slices.ContainsFunc(w, func(word string) bool { return personalTags[word] }) || personalName("", tag)
+}
+
+var (
+	idLike     = regexp.MustCompile(`^[\d\pP\pS ]*\d[\d\pP\pS ]*$|\d{4}|\pL[-:#]\d+$|^\pL\d{3}$|(\d+\pL+){3}|.@.|://`)
+	personLike = regexp.MustCompile(`^\p{Lu}\p{Ll}+,?( \p{Lu}[\pL.'-]*)+$`)
+)
+
+// dataName reports whether a name that no schema declares looks like data, such as an id or an email address.
+func dataName(name string) bool {
+	return len(name) > maxCode || idLike.MatchString(name) || personalValue(name) != "" || personLike.MatchString(name) && !personalName("", name)
+}
