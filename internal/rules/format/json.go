@@ -106,12 +106,11 @@ func (w *jsonMasker) maskValue(t *jsonType, n *mask.Node) (err error) {
 			return err
 		}
 	}
-	before := w.copied
-	if kind := w.dec.PeekKind(); (kind == '{' || kind == '[') && !t.replacedBy(n.Mask(), kind) {
-		err = w.maskContainer(t, n, kind)
-	} else {
-		err = w.replace(t, n)
+	kind, before := w.dec.PeekKind(), w.copied
+	if kind != '{' && kind != '[' || t.replacedBy(n.Mask(), kind) {
+		return w.replace(t, n)
 	}
+	err = w.maskContainer(t, n, kind)
 	w.unsure = w.unsure || t != nil && t.limits != nil && w.copied != before
 	return err
 }
@@ -129,7 +128,11 @@ func (w *jsonMasker) replace(t *jsonType, n *mask.Node) error {
 	if t == nil || t.nullable && n.Removes() {
 		return w.appendMasked(n, raw)
 	}
-	return w.appendTyped(t, n, raw)
+	start := len(w.out)
+	if err = w.appendTyped(t, n, raw); err == nil && !t.inEnvelope && (t.limits != nil || n.Mask().Kind == mask.Constant) {
+		w.unsure = w.unsure || !t.accepts(w.out[start:])
+	}
+	return err
 }
 
 // jsonMember is what happens to a member of an object or list.

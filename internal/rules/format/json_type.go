@@ -21,9 +21,10 @@ type jsonType struct {
 	logicalType
 	outline     mask.Outline
 	nullable    bool
-	connectType string      // such as int16 or bytes
-	inEnvelope  bool        // from Connect's envelope, and not from a JSON Schema
-	limits      *jsonLimits // nil if the schema demands only a type and required fields
+	connectType string               // such as int16 or bytes
+	inEnvelope  bool                 // from Connect's envelope, and not from a JSON Schema
+	schemas     []*jsonschema.Schema // of a JSON Schema: those that apply to the value
+	limits      *jsonLimits          // nil if the schema demands only a type and required fields
 
 	fields   map[string]*jsonField
 	isMap    bool                // names that are not in fields are declared too

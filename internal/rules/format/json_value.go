@@ -61,7 +61,6 @@ func (w *jsonMasker) appendTyped(t *jsonType, n *mask.Node, raw jsontext.Value) 
 	case k.Kind == mask.Constant && t.inEnvelope && !t.holdsText(k.Value):
 		err = n.Misfit("of type " + t.connectType)
 	default:
-		w.unsure = w.unsure || k.Kind == mask.Constant && !t.inEnvelope
 		err = w.appendMasked(n, raw)
 	}
 	return err

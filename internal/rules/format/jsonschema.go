@@ -122,7 +122,8 @@ func (c *jsonSchemaCompiler) build(schemas []*jsonschema.Schema, path string) *j
 	if t, ok := c.types[id]; ok || len(all) == 0 || c.built > maxJSONTypes {
 		return t
 	}
-	t := &jsonType{nullable: !slices.ContainsFunc(schemas, func(s *jsonschema.Schema) bool { return s != nil && s.Validate(nil) != nil })}
+	t := &jsonType{schemas: schemas}
+	t.nullable = t.accepts([]byte("null"))
 	c.types[id] = t
 	if c.built++; len(c.tags) > 0 { // its tags depend on the path, so only the values in it may share it
 		defer delete(c.types, id)
@@ -203,7 +204,7 @@ var jsonFormats = map[string]*textType{
 func (c *jsonSchemaCompiler) buildScalar(t *jsonType, all []*jsonschema.Schema, kinds []string) {
 	for _, s := range all {
 		keywords := c.keywords(s)
-		if limitsValue(keywords) && t.limits == nil {
+		if limitsValue(s, keywords) && t.limits == nil {
 			t.limits = newJSONLimits(all, slices.Contains(kinds, "integer"))
 		}
 		// Confluent's JsonSchemaConverter writes the name of a Connect schema as the title.

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"lockstep/internal/phrase"
 	"lockstep/internal/rules/mask"
 
@@ -23,8 +25,17 @@ var limitingKeywords = strings.Fields(`enum const format pattern minLength maxLe
 	multipleOf uniqueItems contains minProperties patternProperties dependencies dependentRequired dependentSchemas
 	allOf anyOf oneOf not if $dynamicRef $recursiveRef`)
 
-func limitsValue(keywords map[string]any) bool {
-	return slices.ContainsFunc(limitingKeywords, func(name string) bool { return keywords[name] != nil })
+func limitsValue(s *jsonschema.Schema, keywords map[string]any) bool {
+	return slices.ContainsFunc(limitingKeywords, func(name string) bool {
+		return keywords[name] != nil && (name != "oneOf" || !orNull(s.OneOf)) && (name != "anyOf" || !orNull(s.AnyOf))
+	})
+}
+
+// orNull reports whether alternatives only make a type optional.
+func orNull(alternatives []*jsonschema.Schema) bool {
+	return len(alternatives) == 2 && slices.ContainsFunc(alternatives, func(s *jsonschema.Schema) bool {
+		return s.Types != nil && slices.Equal(s.Types.ToStrings(), []string{"null"})
+	})
 }
 
 // jsonLimits are the demands of a JSON Schema that a masked value is fitted to. Validation checks these and all others.
@@ -99,6 +110,8 @@ func (l *jsonLimits) fitNumber(number string, n *mask.Node, m *mask.Masker) (str
 		steps.Add(l.low, steps.Mod(steps, count.Add(count, big.NewInt(1))))
 	case below:
 		steps.Add(l.low, steps.Abs(steps))
+	case above && l.high.Sign() >= 0: // it stays positive
+		steps.Mod(steps, new(big.Int).Add(l.high, big.NewInt(1)))
 	case above:
 		steps.Sub(l.high, steps.Abs(steps))
 	}
@@ -141,6 +154,19 @@ func compilePattern(pattern string) (jsonschema.Regexp, error) {
 		return re, nil
 	}
 	return unsupportedPattern(pattern), nil
+}
+
+// accepts reports whether a masked value satisfies its own subschemas, which is much faster than validating the document.
+func (t *jsonType) accepts(masked []byte) bool {
+	var v any
+	switch masked[0] {
+	case '"':
+		text, _ := jsontext.AppendUnquote(nil, masked)
+		v = string(text)
+	default:
+		v, _ = decodeJSON(masked, 0, nil)
+	}
+	return !hasInfinity(v) && !slices.ContainsFunc(t.schemas, func(s *jsonschema.Schema) bool { return s != nil && s.Validate(v) != nil })
 }
 
 // validate rejects a masked document that breaks a keyword which its source does not break: producers often do not validate.

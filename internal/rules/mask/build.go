@@ -23,6 +23,7 @@ func NewTree(masks []Mask, allow []Path) (*Node, error) {
 		if len(allow) > 0 {
 			rest = masked(&Mask{Path: Path{text: root, steps: []step{{name: root}}}, Kind: kind}, nil)
 		}
+		record.nameBits |= nameBit(root)
 		record.fields[root] = b.root(root, rest)
 	}
 	if len(b.nodes) > maxNodes {
@@ -128,6 +129,7 @@ func (b *builder) children(n *Node, open []position) {
 		case s.tag:
 			n.tagged = append(n.tagged, masked(&b.masks[p.path], []int{p.path}))
 		case !done:
+			n.nameBits |= nameBit(s.name)
 			n.fields[s.name] = b.node(b.advance(open, func(o step) bool { return o.every || !o.tag && o.name == s.name }), n.rest)
 		}
 		inList = append(inList, p)

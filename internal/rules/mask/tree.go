@@ -37,16 +37,17 @@ func (m Mask) MayMiss() bool { return m.Optional || m.Path.AnyDepth() }
 //
 // A nil Node touches nothing.
 type Node struct {
-	mask    *Mask // of this value and everything in it
-	ends    []int // paths that end here: indexes of masks, then of allowed fields
-	fields  map[string]*Node
-	other   *Node // for names that are not in fields
-	element *Node
-	inner   bool          // paths continue below
-	expects *Mask         // one whose path continues below
-	rest    *Node         // for a value that no path selects
-	tagged  []*Node       // for fields with a tag, in the order of the masks
-	rooted  []indexedMask // in the node of a key or value: the masks that start there
+	mask     *Mask // of this value and everything in it
+	ends     []int // paths that end here: indexes of masks, then of allowed fields
+	fields   map[string]*Node
+	nameBits uint64 // the nameBit of each of them, which saves most lookups
+	other    *Node  // for names that are not in fields
+	element  *Node
+	inner    bool          // paths continue below
+	expects  *Mask         // one whose path continues below
+	rest     *Node         // for a value that no path selects
+	tagged   []*Node       // for fields with a tag, in the order of the masks
+	rooted   []indexedMask // in the node of a key or value: the masks that start there
 }
 
 type indexedMask struct {
@@ -54,26 +55,24 @@ type indexedMask struct {
 	index int
 }
 
-// Field returns the node of an object's member or of a map's value.
-func (n *Node) Field(name string) *Node {
-	if n == nil {
-		return nil
+func nameBit[T string | []byte](name T) uint64 {
+	if len(name) == 0 {
+		return 1
 	}
-	if f, ok := n.fields[name]; ok {
-		return f
-	}
-	return n.other
+	return 1 << ((11*byte(len(name)) + name[len(name)-1]) % 64)
 }
+
+// Field returns the node of an object's member or of a map's value.
+func (n *Node) Field(name string) *Node { return n.FieldBytes([]byte(name)) }
 
 // FieldBytes is Field for a name that is not a string yet.
 func (n *Node) FieldBytes(name []byte) *Node {
-	if n == nil {
-		return nil
+	if n != nil && n.nameBits&nameBit(name) != 0 {
+		if f, ok := n.fields[string(name)]; ok {
+			return f
+		}
 	}
-	if f, ok := n.fields[string(name)]; ok {
-		return f
-	}
-	return n.other
+	return n.Other()
 }
 
 // Other returns the node of the members that no path names.
@@ -97,6 +96,9 @@ func (m *Masker) Field(n *Node, l *Label) (*Node, error) {
 	}
 	found, by := n.other, ""
 	for _, name := range l.Names {
+		if n.nameBits&nameBit(name) == 0 {
+			continue
+		}
 		switch f, ok := n.fields[name]; {
 		case !ok, by != "" && (f == found || found.Mask() != nil && f.masksAtAnyDepth() || f.Mask() == nil && found.masksAtAnyDepth()):
 		case by == "", f.masksAtAnyDepth(), found.masksAtAnyDepth():
