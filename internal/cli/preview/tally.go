@@ -96,10 +96,10 @@ func (t *tally) finish(compacted bool) error {
 		return err
 	}
 	t.report.ClearFields = clearFields(all)
-	t.checkMatches()
+	t.checkMatches(all)
 	t.report.Warnings = append(t.report.Warnings, t.report.versionWarnings...)
 	t.checkLeaks()
-	t.checkTwins(all)
+	t.checkFields(all)
 	if compacted && t.rule.Keep != "" {
 		t.checkTombstones()
 	}

@@ -15,8 +15,8 @@ func (t *tally) warn(format string, args ...any) {
 	t.report.Warnings = append(t.report.Warnings, fmt.Sprintf(format, args...))
 }
 
-// checkMatches names the masks and allowed fields that no copied record had.
-func (t *tally) checkMatches() {
+// checkMatches names the masks and allowed fields that neither a copied record nor its schema had.
+func (t *tally) checkMatches(all []*fields.Field) {
 	kept := t.report.Outcomes[rules.Kept.String()]
 	switch {
 	case t.report.Read == 0:
@@ -35,7 +35,7 @@ func (t *tally) checkMatches() {
 			}
 		}
 		for i, field := range t.rule.Allow {
-			if !t.allowed[i] {
+			if !t.allowed[i] && !slices.ContainsFunc(all, func(f *fields.Field) bool { return fields.Within(f.Path, field) }) {
 				t.warn("allowed field %s %s", field, among)
 			}
 		}
@@ -54,10 +54,13 @@ func (t *tally) checkLeaks() {
 	}
 }
 
-func (t *tally) checkTwins(all []*fields.Field) {
+func (t *tally) checkFields(all []*fields.Field) {
 	for _, f := range all {
 		if f.Masked && !f.Clear && f.Twin != nil && f.Twin.Clear {
 			t.warn("%s is masked, but %s is not: change events carry the column in both", f.Path, f.Twin.Path)
+		}
+		if f.InMap && f.Replaced && t.rule.Format == "json" {
+			t.warn("the names in %s stay in clear; remove the object if they are personal data", f.Path)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"lockstep/internal/rules"
+	"lockstep/internal/rules/mask"
 )
 
 // How much of a field's values is remembered.
@@ -19,6 +20,7 @@ type Field struct {
 	Path     string // without record content
 	Clear    bool   // the rule left it unchanged in some record
 	Masked   bool   // a mask changed it in some record
+	Replaced bool   // it arrived with another value in some record
 	InMap    bool   // names in its path are data
 	Encloses bool   // other records have fields in it
 	Twin     *Field // before.X of after.X in a change event, and the reverse
@@ -52,6 +54,7 @@ var (
 func (f *Field) add(seen rules.Field) {
 	f.types, f.tags = union(f.types, seen.Type), union(f.tags, seen.Tags...)
 	f.Clear, f.Masked, f.InMap = f.Clear || seen.With == "", f.Masked || seen.Mask != "", f.InMap || seen.InMap
+	f.Replaced = f.Replaced || seen.With != "" && seen.With != mask.Remove
 	if seen.Value == "" {
 		return
 	}

@@ -12,7 +12,7 @@ import (
 func TestPersonalPath(t *testing.T) {
 	for want, paths := range map[bool]string{
 		true: `email eMail E_MAIL emailAddress HOMEPHONE first-name FirstName name customer.name clientIP IPAddress ipv4 date_of_birth DOB tax_id
-			address.line1 cards[*].no accountNumber`,
+			address.line1 cards[*].no accountNumber aliases[*] allergies device`,
 		false: `id description shipping page company address_id address.id email_verified product_name items[*].name created_at last_login_at latency`,
 	} {
 		for path := range strings.FieldsSeq(paths) {
@@ -73,6 +73,18 @@ func TestInventory_HidesNamesThatAreData(t *testing.T) {
 		}
 		if strings.Join(got, " ") != want {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestDoubt_TextThatVariesAndIsNoID(t *testing.T) {
+	var records []string
+	for i := range 10 {
+		records = append(records, fmt.Sprintf("value.known_as=fox%d;value.order_id=o-%[1]d;value.tier=t%d", i, i%3))
+	}
+	for _, f := range sample(records...) {
+		if (f.Doubt() != "") != (f.Path == "value.known_as") {
+			t.Errorf("%s: the doubt is %q", f.Path, f.Doubt())
 		}
 	}
 }

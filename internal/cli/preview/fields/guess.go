@@ -49,8 +49,8 @@ func (f *Field) Opaque() string {
 	return ""
 }
 
-// minWords is how many different capitalized words can be people's names.
-const minWords = 5
+// minVaried is from how many different values text is not taken for a fixed set of choices.
+const minVaried = 5
 
 // Doubt returns why the field might hold personal data even if none was recognized, or "".
 func (f *Field) Doubt() string {
@@ -62,8 +62,8 @@ func (f *Field) Doubt() string {
 		return "no value seen"
 	case f.shapes&(shapeFree|shapeEncoded) != 0, endsIn(freeText, f.name()), f.Path == mask.RootValue && f.shapes != shapeID:
 		return "free text"
-	case f.shapes&shapeWord != 0 && len(f.values) >= max(minWords, min(f.count, maxValues)/4):
-		return "words that may be names"
+	case f.shapes&shapeCode != 0 && !endsIn(codeNames, f.name()) && len(f.values) >= max(minVaried, min(f.count, maxValues)/4):
+		return "text with many different values"
 	}
 	return ""
 }

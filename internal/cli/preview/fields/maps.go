@@ -52,7 +52,7 @@ func (n *node) merge(o *node) {
 		n.field = o.field
 	} else if o.field != nil {
 		f.learn(o.field)
-		f.Clear, f.Masked = f.Clear || o.field.Clear, f.Masked || o.field.Masked
+		f.Clear, f.Masked, f.Replaced = f.Clear || o.field.Clear, f.Masked || o.field.Masked, f.Replaced || o.field.Replaced
 	}
 	for step, c := range o.children {
 		n.child(step).merge(c)

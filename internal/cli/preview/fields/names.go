@@ -25,13 +25,15 @@ var (
 	// personalParts also match inside a word, as in HOMEPHONE.
 	personalParts = regexp.MustCompile(`email|phone|address|street|zipcode|postcode|postalcode|birth|passport|password|latitude|longitude|` +
 		`creditcard|cardn|cardholder|(first|last|full|given|family|middle|maiden|sur|fore|nick|user|display|customer|contact)name`)
-	// personalIDs end in a qualifier and are personal all the same.
-	personalIDs = regexp.MustCompile(`(tax|vat|national|passport|government|citizen|device|session|advertising|mail|login)id$|maritalstatus$|bloodtype$|bornat$`)
+	// personalIDs match the end of a name, and win over qualifiers.
+	personalIDs = regexp.MustCompile(`(tax|vat|national|passport|government|citizen|device|session|advertising|mail|login)id$|^device$|maritalstatus$|bloodtype$|bornat$`)
 	// qualifiers end a name that is about a personal field, such as address_id or email_verified.
 	qualifiers = set(`id uuid type kind status count verified confirmed enabled format version at`)
 	// things have names that are not a person's.
 	things = set(`product item event table column schema db database topic service app application class type field queue category
 		brand plan connector metric method country currency`)
+	// codeNames end the names of text that has many values and is no person's.
+	codeNames = set(`id uuid guid key payload code sku no number ref reference type kind status state version country currency category traceparent`)
 	// roles name a person if their value is text.
 	roles        = set(`user customer owner author sender recipient buyer seller employee patient person member manager assignee holder by`)
 	freeText     = set(`note comment description message msg text body content remark bio summary subject title reason query sql memo feedback details`)
@@ -51,8 +53,10 @@ func words(name string) []string {
 	return strings.FieldsFunc(b.String(), func(r rune) bool { return !unicode.IsLetter(r) })
 }
 
+// has reports whether a set has a word or its singular.
 func has(set map[string]bool, word string) bool {
-	return set[word] || set[strings.TrimSuffix(word, "s")]
+	return set[word] || set[strings.TrimSuffix(word, "s")] || strings.HasSuffix(word, "ses") && set[strings.TrimSuffix(word, "es")] ||
+		strings.HasSuffix(word, "ies") && set[strings.TrimSuffix(word, "ies")+"y"]
 }
 
 func endsIn(set map[string]bool, name string) bool {

@@ -24,11 +24,10 @@ var (
 	card       = regexp.MustCompile(`^[2-6]\d{3}([ -]?\d){10,12}$`)
 	macAddress = regexp.MustCompile(`^([[:xdigit:]]{2}[:-]){5}[[:xdigit:]]{2}$`)
 
-	number      = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
-	uuid        = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
-	instant     = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T ]\d\d:[\d:.]+ ?(Z|[+-][\d:]+)?)?$`)
-	code        = regexp.MustCompile(`^([\w.:+-]+/?)+$`)
-	capitalized = regexp.MustCompile(`^\p{Lu}\p{Ll}+$`)
+	number  = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
+	uuid    = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
+	instant = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T ]\d\d:[\d:.]+ ?(Z|[+-][\d:]+)?)?$`)
+	code    = regexp.MustCompile(`^([\w.:+-]+/?)+$`)
 )
 
 // personalValue returns the kind of personal data that text seems to hold, or "".
@@ -108,7 +107,6 @@ type shape uint8
 
 const (
 	shapeID   shape = 1 << iota // a number, a UUID or a time
-	shapeWord                   // one capitalized word
 	shapeCode                   // other short text without spaces
 	shapeFree
 	shapeEncoded // JSON, base64 or bytes
@@ -128,8 +126,6 @@ func shapeOf(text string) shape {
 		return shapeEncoded
 	case !code.MatchString(text):
 		return shapeFree
-	case capitalized.MatchString(text):
-		return shapeWord
 	}
 	return shapeCode
 }
