@@ -123,7 +123,10 @@ func (w *avroMasker) maskRecord(t *avroType, n *mask.Node, depth int) error {
 	for i := range t.fields {
 		f := &t.fields[i]
 		child, err := w.masker.Field(n, &f.Label)
-		if err == nil {
+		if start := w.at; err == nil && child == nil {
+			err = w.skip(f.typ, depth+1)
+			w.out = append(w.out, w.data[start:w.at]...)
+		} else if err == nil {
 			err = w.mask(f.typ, child, depth+1)
 		}
 		if err != nil {

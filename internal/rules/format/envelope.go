@@ -8,8 +8,6 @@ import (
 	"slices"
 
 	"lockstep/internal/rules/mask"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // The two members of the envelope that Kafka Connect's JsonConverter writes with schemas.enable.
@@ -24,15 +22,20 @@ func (j *JSON) Payload(data []byte) ([]byte, bool) {
 	return data[d.start:d.end], d.schema != nil
 }
 
+// afterKnownSchema returns what follows a known schema in JsonConverter's own layout, which saves parsing most of the record. It is
+// the payload if it is valid JSON.
+func (j *JSON) afterKnownSchema(data []byte) jsonDocument {
+	rest, ok := bytes.CutPrefix(data, []byte(`{"schema":`))
+	if !ok || data[len(data)-1] != '}' {
+		return jsonDocument{}
+	}
+	text, payload, _ := bytes.Cut(rest[:len(rest)-1], []byte(`,"payload":`))
+	s, _ := j.connect.get(sha256.Sum256(text))
+	return jsonDocument{s, len(data) - 1 - len(payload), len(data) - 1, true}
+}
+
 // payloadOf returns a document without a schema if data is no envelope.
 func (j *JSON) payloadOf(data []byte) jsonDocument {
-	// The schema is most of a record. In JsonConverter's own layout, a known one need not be parsed.
-	if rest, ok := bytes.CutPrefix(data, []byte(`{"schema":`)); ok && data[len(data)-1] == '}' {
-		text, payload, _ := bytes.Cut(rest[:len(rest)-1], []byte(`,"payload":`))
-		if s, _ := j.connect.get(sha256.Sum256(text)); s != nil && jsontext.Value(payload).IsValid(jsonOptions...) {
-			return jsonDocument{s, len(data) - 1 - len(payload), len(data) - 1, true}
-		}
-	}
 	first := bytes.TrimLeft(data[jsonStart(data):], "{ \t\r\n")
 	if !bytes.HasPrefix(first, []byte(`"schema"`)) && (!bytes.HasPrefix(first, []byte(`"payload"`)) || !bytes.Contains(first, []byte(`"schema"`))) {
 		return jsonDocument{}

@@ -55,9 +55,21 @@ func (j *JSON) Outline(ctx context.Context, in Input) (*mask.Outline, error) {
 
 // Mask implements Format.
 func (j *JSON) Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
+	if d := j.afterKnownSchema(in.Data); d.schema != nil && in.Header == nil {
+		if out, err := d.mask(in.Data, n, m); err == nil {
+			return out, nil
+		}
+	}
 	d, err := j.open(ctx, &in)
+	if err != nil {
+		return nil, err
+	}
+	return d.mask(in.Data, n, m)
+}
+
+func (d jsonDocument) mask(data []byte, n *mask.Node, m *mask.Masker) (_ []byte, err error) {
 	if d.payload && n.MasksByName(EnvelopeSchema) { // the rule gives up the envelope
-		d = jsonDocument{start: jsonStart(in.Data), end: len(in.Data)}
+		d = jsonDocument{start: jsonStart(data), end: len(data)}
 	}
 	var t *jsonType
 	if d.schema != nil {
@@ -70,13 +82,13 @@ func (j *JSON) Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Masker)
 		m.Touches(n.Field(EnvelopeSchema))
 		n = n.Field(envelopePayload)
 	}
-	w := jsonMasker{jsonReader: openJSON(in.Data[:d.end], d.start), masker: m}
+	w := jsonMasker{jsonReader: openJSON(data[:d.end], d.start), masker: m}
 	if err := w.close(w.maskValue(t, n)); err != nil || w.out == nil {
-		return in.Data, err
+		return data, err
 	}
-	out := append(w.out, in.Data[w.copied:]...)
+	out := append(w.out, data[w.copied:]...)
 	if w.unsure {
-		err = d.schema.validate(in.Data[d.start:], out[d.start:])
+		err = d.schema.validate(data[d.start:], out[d.start:])
 	}
 	return out, err
 }

@@ -177,7 +177,8 @@ func (o *Outline) cover(masks []indexedMask) *coverage {
 	}
 	if len(missing) > 0 {
 		c.err = &Unreadable{Missing: missing, Why: fmt.Sprintf(
-			"its schema has no field %s%s; correct the mask, or give it optional: true if only some schemas have the field", strings.Join(missing, ", "), hint)}
+			"its schema has no field %s%s; if the field has another name now, mask that; a mask that only some schemas have needs optional: true",
+			strings.Join(missing, ", "), hint)}
 	}
 	return c
 }
