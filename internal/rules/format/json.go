@@ -162,7 +162,8 @@ func (w *jsonMasker) maskContainer(t *jsonType, n *mask.Node, kind jsontext.Kind
 		if k := w.dec.PeekKind(); k == '}' || k == ']' {
 			return w.leave()
 		}
-		previous, member := w.offset(), jsonMember{}
+		var member jsonMember
+		previous := w.offset()
 		if kind == '[' {
 			member = t.element(n.Element(), kept)
 		} else if member, err = w.readMember(t, n); err != nil {
