@@ -19,6 +19,7 @@ type RegistryOptions struct {
 	FirstID        int           // of the schemas that are registered without an id; 0 is 1
 	ImmutableModes bool          // mode.mutability=false: no import
 	NoSchemaList   bool          // GET /schemas does not exist, as in some compatible registries
+	Before8        bool          // as before version 8.0: no GUIDs, and the schema of an id comes without its subject
 	PageLimit      int           // schema.search.max.limit; 0 is 1000
 	Authorization  string        // if set, the header that every request needs
 	Certs          *Certs        // if set, it serves TLS and requires a client certificate
@@ -33,8 +34,8 @@ type Registry struct {
 
 	mu        sync.Mutex // guards the fields below
 	subjects  map[string][]*storedSchema
-	ids       map[int]RegistrySchema
-	maxID     int
+	ids       map[contextID]RegistrySchema
+	maxID     map[string]int    // by context
 	modes     map[string]string // by subject; "" is the global one
 	levels    map[string]string
 	requests  []string
@@ -44,7 +45,7 @@ type Registry struct {
 // NewRegistry starts a registry on loopback, which stops with the test.
 func NewRegistry(t testing.TB, opt RegistryOptions) *Registry {
 	t.Helper()
-	r := &Registry{opt: opt, subjects: map[string][]*storedSchema{}, ids: map[int]RegistrySchema{}, maxID: max(opt.FirstID, 1) - 1,
+	r := &Registry{opt: opt, subjects: map[string][]*storedSchema{}, ids: map[contextID]RegistrySchema{}, maxID: map[string]int{},
 		modes: map[string]string{"": "READWRITE"}, levels: map[string]string{"": "BACKWARD"}}
 	routes := r.routes()
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {

@@ -60,6 +60,7 @@ func (r *Registry) routes() *http.ServeMux {
 	mux := http.NewServeMux()
 	for pattern, handle := range map[string]func(*registryRequest) registryResponse{
 		"GET /schemas": r.listSchemas, "GET /schemas/ids/{id}": r.schemaByID, "GET /schemas/ids/{id}/versions": r.versionsOfID,
+		"GET /schemas/guids/{guid}": r.schemaByGUID, "GET /schemas/guids/{guid}/ids": r.idsOfGUID, "GET /contexts": r.listContexts,
 		"GET /subjects": r.listSubjects, "POST /subjects/{subject}": r.lookUp, "DELETE /subjects/{subject}": r.deleteSubject,
 		"GET /subjects/{subject}/versions": r.listVersions, "POST /subjects/{subject}/versions": r.register,
 		"GET /subjects/{subject}/versions/{version}": r.getVersion, "DELETE /subjects/{subject}/versions/{version}": r.deleteVersion,
@@ -67,8 +68,8 @@ func (r *Registry) routes() *http.ServeMux {
 		"GET /config": r.getLevel, "GET /config/{subject}": r.getLevel, "PUT /config": r.setLevel, "PUT /config/{subject}": r.setLevel,
 		"/": func(*registryRequest) registryResponse { return failure(404, "HTTP 404 Not Found") },
 	} {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) {
-			q := &registryRequest{Request: req, subject: req.PathValue("subject")}
+		serve := func(w http.ResponseWriter, req *http.Request) {
+			q := &registryRequest{Request: req, subject: qualify(urlContext(req), req.PathValue("subject"))}
 			if (req.Method == http.MethodPost || req.Method == http.MethodPut) && json.NewDecoder(req.Body).Decode(&q.body) != nil {
 				respond(w, failure(400, "Unrecognized request body"))
 				return
@@ -80,7 +81,9 @@ func (r *Registry) routes() *http.ServeMux {
 			response := handle(q)
 			r.mu.Unlock()
 			respond(w, response)
-		})
+		}
+		mux.HandleFunc(pattern, serve)
+		mux.HandleFunc(strings.Replace(pattern, "/", "/contexts/{context}/", 1), serve)
 	}
 	return mux
 }
@@ -109,33 +112,10 @@ func (r *Registry) listSchemas(q *registryRequest) registryResponse {
 	if most := cmp.Or(r.opt.PageLimit, 1000); limit <= 0 || limit > most {
 		limit = most
 	}
-	all, out := r.all(q.flag("deleted")), []RegistrySchema{}
+	all := slices.DeleteFunc(r.all(q.flag("deleted")), func(s *storedSchema) bool { return s.context() != urlContext(q.Request) })
+	out := []RegistrySchema{}
 	for _, s := range all[min(offset, len(all)):min(offset+limit, len(all))] {
 		out = append(out, s.RegistrySchema)
-	}
-	return success(out)
-}
-
-func (r *Registry) schemaByID(q *registryRequest) registryResponse {
-	id, _ := strconv.Atoi(q.PathValue("id"))
-	s, ok := r.ids[id]
-	if !ok {
-		return failure(40403, "Schema %d not found", id)
-	}
-	s.Subject, s.Version, s.ID = "", 0, 0
-	return success(s)
-}
-
-func (r *Registry) versionsOfID(q *registryRequest) registryResponse {
-	id, _ := strconv.Atoi(q.PathValue("id"))
-	if _, ok := r.ids[id]; !ok {
-		return failure(40403, "Schema not found")
-	}
-	out := []map[string]any{}
-	for _, s := range r.all(q.flag("deleted")) {
-		if s.ID == id {
-			out = append(out, map[string]any{"subject": s.Subject, "version": s.Version})
-		}
 	}
 	return success(out)
 }
@@ -205,11 +185,11 @@ func (r *Registry) rejects(s RegistrySchema) (registryResponse, bool) {
 		return failure(42201, "Empty schema"), true
 	}
 	for _, ref := range s.References {
-		if found, _ := r.find(ref.Subject, strconv.Itoa(ref.Version), s.ID > 0); found == nil {
+		if found, _ := r.find(qualify(s.context(), ref.Subject), strconv.Itoa(ref.Version), s.ID > 0); found == nil {
 			return failure(42201, "No schema reference found for subject %q and version %d", ref.Subject, ref.Version), true
 		}
 	}
-	if other, ok := r.ids[s.ID]; ok && !other.sameContent(s) {
+	if other, ok := r.ids[s.contextID()]; ok && !other.sameContent(s) {
 		return failure(42205, "Overwrite new schema with id %d is not permitted.", s.ID), true
 	}
 	return registryResponse{}, false
@@ -234,14 +214,14 @@ func (r *Registry) register(q *registryRequest) registryResponse {
 		return failure(42201, "Version is not one more than previous version")
 	}
 	if !imported {
-		for id, other := range r.ids {
-			if other.sameContent(s) {
-				s.ID = max(s.ID, id)
+		for _, other := range r.ids {
+			if other.sameContent(s) && other.context() == s.context() {
+				s.ID = max(s.ID, other.ID)
 			}
 		}
-		s.ID = cmp.Or(s.ID, r.maxID+1)
+		s.ID = cmp.Or(s.ID, max(r.maxID[s.context()]+1, r.opt.FirstID))
 	}
-	r.ids[s.ID], r.maxID = s, max(r.maxID, s.ID)
+	r.ids[s.contextID()], r.maxID[s.context()] = s, max(r.maxID[s.context()], s.ID)
 	// As in Confluent's registry, an import overwrites the version, and an older deleted version of the same id is removed.
 	all := append(slices.DeleteFunc(r.subjects[s.Subject], func(old *storedSchema) bool {
 		return old.Version == s.Version || old.deleted && old.ID == s.ID && old.Version < s.Version && !r.referenced(old, true)
@@ -253,7 +233,9 @@ func (r *Registry) register(q *registryRequest) registryResponse {
 
 func (r *Registry) referenced(s *storedSchema, byDeleted bool) bool {
 	return slices.ContainsFunc(r.all(byDeleted), func(o *storedSchema) bool {
-		return slices.ContainsFunc(o.References, func(ref RegistryReference) bool { return ref.Subject == s.Subject && ref.Version == s.Version })
+		return slices.ContainsFunc(o.References, func(ref RegistryReference) bool {
+			return qualify(o.context(), ref.Subject) == s.Subject && ref.Version == s.Version
+		})
 	})
 }
 
@@ -298,8 +280,8 @@ func (r *Registry) delete(q *registryRequest, versions []*storedSchema, body any
 	for _, s := range versions {
 		if s.deleted = true; permanent {
 			r.subjects[q.subject] = slices.DeleteFunc(r.subjects[q.subject], func(o *storedSchema) bool { return o == s })
-			if !slices.ContainsFunc(r.all(true), func(o *storedSchema) bool { return o.ID == s.ID }) {
-				delete(r.ids, s.ID)
+			if !slices.ContainsFunc(r.all(true), func(o *storedSchema) bool { return o.contextID() == s.contextID() }) {
+				delete(r.ids, s.contextID())
 			}
 		}
 	}

@@ -55,14 +55,11 @@ func (t *targetIDs) find(ctx context.Context, k topicID) (int32, error) {
 
 // copiedVersion returns a version that has the id and that the link copies: one of the topic's own subjects, or else the first.
 func (t *targetIDs) copiedVersion(ctx context.Context, k topicID) (chosen version, _ error) {
-	schema, err := t.src.byID(ctx, k.id)
-	if notFound(err) {
-		return chosen, format.ErrUnknownSchema
+	schema, err := t.inDefaultContext(ctx, k)
+	if err != nil {
+		return chosen, err
 	}
-	var keys []versionKey
-	if err == nil {
-		err = t.src.get(ctx, fmt.Sprintf("list the subjects of schema %d", k.id), fmt.Sprintf("/schemas/ids/%d/versions?deleted=true", k.id), &keys)
-	}
+	keys, err := t.src.versionsOfID(ctx, k.id, "")
 	if err != nil {
 		return chosen, err
 	}
@@ -82,6 +79,32 @@ func (t *targetIDs) copiedVersion(ctx context.Context, k topicID) (chosen versio
 		return chosen, fmt.Errorf("schema %d is in subject %q, which the link does not copy: add it to schemas.include, and check schemas.exclude", k.id, keys[0].Subject)
 	}
 	return chosen, nil
+}
+
+// inDefaultContext returns the schema of an id, unless the topic's consumers find another one under that id in another context.
+func (t *targetIDs) inDefaultContext(ctx context.Context, k topicID) (content, error) {
+	schema, err := t.src.byID(ctx, k.id)
+	unknown := notFound(err)
+	if err != nil && !unknown {
+		return schema, err
+	}
+	parts := t.Rewrites(k.topic)
+	for subject, rewritten := range map[string]bool{k.topic + "-key": parts.Key, k.topic + "-value": parts.Value} {
+		if !rewritten {
+			continue
+		}
+		switch own, err := t.src.byRef(ctx, format.Ref{ID: k.id, Subject: subject}); {
+		case notFound(err):
+		case err != nil:
+			return schema, err
+		case own.digest() != schema.digest():
+			return schema, fmt.Errorf("schema %d of subject %q is not in the default context, and other contexts are not copied", k.id, subject)
+		}
+	}
+	if unknown {
+		return schema, format.ErrUnknownSchema
+	}
+	return schema, nil
 }
 
 // onTarget returns the copy of a version. As in the sync, one with the same number and id comes before others of equal content.

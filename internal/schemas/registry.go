@@ -186,6 +186,17 @@ func (c *client) byID(ctx context.Context, id int32) (content, error) {
 	return out, err
 }
 
+// versionsOfID lists the versions that have an id. subject, which may be empty or only a context, chooses the context.
+func (c *client) versionsOfID(ctx context.Context, id int32, subject string) ([]versionKey, error) {
+	path := fmt.Sprintf("/schemas/ids/%d/versions?deleted=true", id)
+	if subject != "" {
+		path += "&subject=" + url.QueryEscape(subject)
+	}
+	var keys []versionKey
+	err := c.get(ctx, fmt.Sprintf("list the subjects of schema %d", id), path, &keys)
+	return keys, err
+}
+
 // lookUp asks which version of a subject has a schema. It changes nothing.
 func (c *client) lookUp(ctx context.Context, subject string, schema content) (v version, found bool, err error) {
 	err = c.do(ctx, fmt.Sprintf("look up a schema in %q", subject), http.MethodPost, subjectPath(subject)+"?deleted=true", schema, &v)

@@ -2,6 +2,7 @@ package schemas
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -12,6 +13,7 @@ import (
 
 const (
 	schemaCacheBytes = 32 << 20
+	refCacheBytes    = 32 << 20 // about 100,000 pairs of subject and id
 	// maxReferences bounds the versions that one schema refers to, directly or not.
 	maxReferences = 1000
 )
@@ -21,7 +23,7 @@ func OpenRules(cfg *config.Config, link config.Link) (*rules.Set, error) {
 	var opt rules.Options
 	src, dst := newClient(cfg.Clusters[link.Source]), newClient(cfg.Clusters[link.Target])
 	if src != nil {
-		opt.Schemas = sourceSchemas{newCache(schemaCacheBytes, src.resolve)}
+		opt.Schemas = newSourceSchemas(src)
 	}
 	if link.Schemas.Rewrites() {
 		if src == nil || dst == nil {
@@ -36,38 +38,69 @@ func OpenRules(cfg *config.Config, link config.Link) (*rules.Set, error) {
 	return rules.New(link, opt)
 }
 
-type sourceSchemas struct{ cache *cache[int32, *format.Schema] }
-
-// Schema implements format.Schemas.
-func (s sourceSchemas) Schema(ctx context.Context, ref format.Ref) (*format.Schema, error) {
-	return s.cache.get(ctx, ref.ID)
+// sourceSchemas holds each schema once, however many topics use it.
+type sourceSchemas struct {
+	src     *client
+	digests *cache[format.Ref, digest]
+	schemas *cache[digest, *format.Schema]
 }
 
-// resolve reads a schema with all that it refers to, and returns the bytes of their texts.
-func (c *client) resolve(ctx context.Context, id int32) (_ *format.Schema, size int, _ error) {
-	root, err := c.byID(ctx, id)
+func newSourceSchemas(src *client) *sourceSchemas {
+	s := &sourceSchemas{src: src, schemas: newCache[digest, *format.Schema](schemaCacheBytes, nil)}
+	s.digests = newCache(refCacheBytes, s.load)
+	return s
+}
+
+// Schema implements format.Schemas.
+func (s *sourceSchemas) Schema(ctx context.Context, ref format.Ref) (*format.Schema, error) {
+	for {
+		d, err := s.digests.get(ctx, ref)
+		if err != nil {
+			return nil, err
+		}
+		if schema, ok := s.schemas.peek(d); ok {
+			return schema, nil
+		}
+		s.digests.remove(ref) // its schema was evicted
+	}
+}
+
+// load adds a record's schema to s.schemas, and returns its key there.
+func (s *sourceSchemas) load(ctx context.Context, ref format.Ref) (d digest, weight int, _ error) {
+	root, err := s.src.byRef(ctx, ref)
 	if notFound(err) {
-		return nil, 0, format.ErrUnknownSchema
+		return d, 0, format.ErrUnknownSchema
 	}
 	if err != nil {
-		return nil, 0, err
+		return d, 0, err
 	}
-	build := func(c content, referenced []*format.Schema) *format.Schema {
-		size += len(c.Schema)
-		s := &format.Schema{Type: c.schemaType(), Text: c.Schema}
-		for i, r := range c.References {
+	d = root.digest()
+	_, err = s.schemas.getWith(ctx, d, func(ctx context.Context, _ digest) (*format.Schema, int, error) { return s.src.resolve(ctx, root) })
+	return d, len(ref.Subject), err
+}
+
+// resolve reads all that a schema refers to, and returns the bytes of their texts.
+func (c *client) resolve(ctx context.Context, root content) (_ *format.Schema, size int, _ error) {
+	build := func(v version, referenced []*format.Schema) (*format.Schema, error) {
+		size += len(v.Schema) + len(v.Metadata)
+		var metadata struct {
+			Tags map[string][]string `json:"tags"`
+		}
+		if len(v.Metadata) > 0 && json.Unmarshal(v.Metadata, &metadata) != nil {
+			return nil, fmt.Errorf("schema registry of %s: a schema's metadata.tags are not lists of tags", c.cluster)
+		}
+		s := &format.Schema{Type: v.schemaType(), Text: v.Schema, Tags: metadata.Tags}
+		for i, r := range v.References {
 			s.References = append(s.References, format.Reference{Name: r.Name, Schema: referenced[i]})
 		}
-		return s
+		return s, nil
 	}
-	referenced, err := foldReferences(ctx, c, root, func(v version, referenced []*format.Schema) (*format.Schema, error) {
-		return build(v.content, referenced), nil
-	})
+	referenced, err := foldReferences(ctx, c, root, build)
 	if err != nil {
 		return nil, 0, err
 	}
-	s := build(root, referenced)
-	return s, size, nil
+	s, err := build(version{content: root}, referenced)
+	return s, size, err
 }
 
 // foldReferences reads each version that root refers to, directly or not, and calls f with it and with the results for its own
@@ -88,7 +121,7 @@ func foldReferences[T any](ctx context.Context, c *client, root content, f func(
 			if err != nil {
 				return nil, err
 			}
-			referenced, err := visit(v.content)
+			referenced, err := visit(v.inContext(contextOf(r.Subject)))
 			if err != nil {
 				return nil, err
 			}

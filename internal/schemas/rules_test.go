@@ -97,10 +97,10 @@ func TestRewrite_WaitsForTheSchemaThenUsesTheTargetsID(t *testing.T) {
 	}
 }
 
-func sourceOf(t *testing.T, r config.SchemaRegistry) sourceSchemas {
+func sourceOf(t *testing.T, r config.SchemaRegistry) *sourceSchemas {
 	c := newClient(config.Cluster{Name: "a", SchemaRegistry: &r})
 	t.Cleanup(c.http.CloseIdleConnections)
-	return sourceSchemas{newCache(schemaCacheBytes, c.resolve)}
+	return newSourceSchemas(c)
 }
 
 func TestSchema_IsReadOnceWithItsReferences(t *testing.T) {

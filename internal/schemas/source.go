@@ -18,7 +18,7 @@ type Source struct {
 func OpenSource(cluster config.Cluster) *Source {
 	s := &Source{client: newClient(cluster)}
 	if s.client != nil {
-		s.opt.Schemas = sourceSchemas{newCache(schemaCacheBytes, s.client.resolve)}
+		s.opt.Schemas = newSourceSchemas(s.client)
 	}
 	return s
 }
