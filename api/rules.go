@@ -32,3 +32,23 @@ func CountRules(lanes ...model.LaneStatus) (sum *RuleCounts) {
 	}
 	return sum
 }
+
+// MaskCount says how often a mask has found its field in a topic, since the processes that copy it started.
+type MaskCount struct {
+	Link    string `json:"link"`
+	Topic   string `json:"topic"`   // the name on the source
+	Mask    string `json:"mask"`    // its path, or "tag NAME"
+	Checked int64  `json:"checked"` // kept records; for a mask of the value, without tombstones
+	Matched int64  `json:"matched"` // those that have the field, or whose schema has it
+	Warning bool   `json:"warning"` // records were checked, and none matched
+}
+
+// CountMasks adds up the lanes' counts for each topic and mask.
+func CountMasks(lanes []model.LaneStatus) (out []MaskCount) {
+	for _, t := range model.RulesByTopic(lanes) {
+		for _, m := range t.Masks {
+			out = append(out, MaskCount{Link: t.Link, Topic: t.Topic, Mask: m.Mask, Checked: m.Checked, Matched: m.Matched, Warning: m.Checked > 0 && m.Matched == 0})
+		}
+	}
+	return out
+}

@@ -79,6 +79,8 @@ type Link struct {
 	Bottlenecks []LinkBottleneck `json:"bottlenecks,omitempty"`
 	// Rules is absent unless a lane has rules.
 	Rules *RuleCounts `json:"rules,omitempty"`
+	// Masks has an entry for each mask of each topic. An overview leaves it out, to stay small with many topics.
+	Masks []MaskCount `json:"masks,omitempty"`
 	// Kept tells how partitions, settings, permissions, quotas and users are kept in step; empty before the first look.
 	Kept []Kept `json:"kept,omitempty"`
 	// Pauses are in force.

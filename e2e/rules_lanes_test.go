@@ -204,6 +204,45 @@ func TestRules_UnreadableRecordStopsTheLane(t *testing.T) {
 	}
 }
 
+// Without a schema, a mask that misses is a warning. With one, it stops the lane until it is optional.
+func TestRules_MaskThatMissesWarnsOrStops(t *testing.T) {
+	t.Parallel()
+	src, dst := pair(t)
+	plain, typed, key := kafkatest.Topic(t, src), kafkatest.Topic(t, src), newMaskKey(t)
+	produce := func(column string) {
+		kafkatest.Produce(t, src, plain, 0, customers(0, 3))
+		kafkatest.Produce(t, src, typed, 0, []*kgo.Record{{Value: fmt.Appendf(nil,
+			`{"schema":{"type":"struct","fields":[{"type":"string","field":%q}]},"payload":{%[1]q:"text"}}`, column)}})
+	}
+	settings := func(optional bool) []string {
+		return underRules(key, fmt.Sprintf(`{topics: ['%s'], mask: [{field: value.email, with: hash}, {field: value.phone, with: hash}]}`, exactly(plain)),
+			fmt.Sprintf(`{topics: ['%s'], on_error: drop, mask: [{field: value.payload.email, with: hash, optional: %t}]}`, exactly(typed), optional))
+	}
+	const warning = "warning: mask value.phone has matched nothing"
+	produce("email")
+	s := newService(t, linkBetween(src, dst, []string{plain, typed}, settings(false)...))
+	s.once(0).says(t, "MATCHED", "value.payload.email", warning)
+
+	produce("note")
+	l := s.start().stopsFor(typed, 0, "unreadable")
+	if text := l.Detail + l.Remedy; !strings.Contains(l.Detail, "value.payload.email") || !strings.Contains(l.Remedy, "optional: true") ||
+		strings.Contains(text, "skip") || strings.Contains(text, "on_error") {
+		t.Errorf("the lane says %q, with the remedy %q", l.Detail, l.Remedy)
+	}
+	s.reconfigure(func(c *conf) { c.links[0].more = settings(true) })
+	s.awaitLane(typed, 0, copyPatience, func(l api.LaneDetail) bool { return l.SourceOffset == 2 })
+	if s.lane(typed, 0).Rules.OlderLanes > 0 {
+		t.Error("the first record counts as copied under other rules")
+	}
+	s.copied(src, plain)
+	s.command("status").want(t, 0).says(t, warning)
+	for _, labels := range []string{`mask="value.email",outcome="matched"`, `mask="value.phone",outcome="unmatched"`} {
+		if n := s.metric("lockstep_mask_records_total", labels); n != 3 {
+			t.Errorf("%s counts %v records, want 3", labels, n)
+		}
+	}
+}
+
 // After a kill at each failpoint the mirrors hold exactly what the rules keep.
 func TestRules_KillAtEachFailPoint(t *testing.T) {
 	kafkatest.Long(t)

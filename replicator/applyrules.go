@@ -37,6 +37,8 @@ type ruleRun struct {
 	counts    model.RuleStatus
 	countedTo int64
 	waitsFor  *batch.Record
+	matched   []bool // for each mask, of the last record
+	missing   bool   // the run ended at a schema that lacks a mask's field
 
 	kept   *keptRecords
 	first  batch.Header // of the batch that the first kept record is from
@@ -88,7 +90,8 @@ func (l *lane) newRunLocked() *ruleRun {
 	if !ok {
 		kept = new(keptRecords)
 	}
-	return &ruleRun{topic: l.rules.topic, countedTo: l.rules.countedTo, kept: kept}
+	masks := maskCounts(l.rules.topic, nil)
+	return &ruleRun{topic: l.rules.topic, counts: model.RuleStatus{Masks: masks}, matched: make([]bool, len(masks)), countedTo: l.rules.countedTo, kept: kept}
 }
 
 // halted reports whether the rest of the chunk must be left.
@@ -137,22 +140,23 @@ func (w *shaper) applyTo(ctx context.Context, r batch.Record) error {
 		ctx, cancel = context.WithTimeout(w.lane.m.work, registryTimeout)
 		defer cancel()
 	}
-	out, outcome, err := apply(ctx, w.run.topic, r)
+	clear(w.run.matched)
+	out, outcome, err := apply(ctx, w.run.topic, r, w.run.matched)
 	if err != nil {
 		return err
 	}
 	if outcome.Copied() {
 		w.run.kept.add(out)
 	}
-	w.run.count(r.Offset, outcome)
+	w.run.count(r, outcome)
 	return nil
 }
 
-func (r *ruleRun) count(off int64, o rules.Outcome) {
-	if off < r.countedTo {
+func (r *ruleRun) count(rec batch.Record, o rules.Outcome) {
+	if rec.Offset < r.countedTo {
 		return
 	}
-	r.countedTo = off + 1
+	r.countedTo = rec.Offset + 1
 	switch o {
 	case rules.Filtered:
 		r.counts.Filtered++
@@ -163,6 +167,7 @@ func (r *ruleRun) count(off int64, o rules.Outcome) {
 	case rules.Dropped:
 		r.counts.Dropped++
 	case rules.Kept:
+		r.countMatches(rec)
 	}
 }
 
@@ -192,7 +197,10 @@ func (w *shaper) stopAt(h batch.Header, r batch.Record, err error) {
 		w.lane.m.log.Error("bug in Lockstep: applying a rule panicked; please report it", "lane", w.lane.id.String(), "source_offset", r.Offset,
 			"panic", p.what, "stack", p.stack)
 		w.refuse(model.ReasonInternal, fmt.Sprintf("source offset %d: %v", r.Offset, p))
-	} else if mask.IsUnreadable(err) {
+	} else if u, ok := errors.AsType[*mask.Unreadable](err); ok && len(u.Missing) > 0 {
+		w.run.missing = true
+		w.refuse(model.ReasonUnreadable, fmt.Sprintf("source offset %d: %v", r.Offset, err))
+	} else if ok {
 		w.refuse(model.ReasonUnreadable, fmt.Sprintf("source offset %d: %v; --to %d skips the record", r.Offset, err, r.Offset+1))
 	} else {
 		w.run.waitsFor = &r
@@ -211,7 +219,7 @@ func cloneRecord(r batch.Record) batch.Record {
 func (l *lane) finishRunLocked(w *shaper) {
 	s, run := l.rules, w.run
 	s.counts.Add(run.counts)
-	s.countedTo = run.countedTo
+	s.countedTo, s.missing = run.countedTo, run.missing
 	if run.waitsFor == nil {
 		return
 	}
@@ -230,7 +238,7 @@ func (l *lane) awaitSchema(ctx context.Context, gen uint32, r batch.Record) {
 		topic := l.rules.topic
 		l.mu.Unlock()
 		ask, cancel := context.WithTimeout(ctx, askTimeout)
-		_, _, err := apply(ask, topic, r)
+		_, _, err := apply(ask, topic, r, nil)
 		cancel()
 		if !l.stillWaits(gen, r.Offset, err) {
 			return
@@ -262,14 +270,14 @@ type panicError struct{ what, stack string }
 
 func (e *panicError) Error() string { return "bug in Lockstep while applying a rule: " + e.what }
 
-// apply is t.Apply, and returns a panic as a *panicError.
-func apply(ctx context.Context, t *rules.Topic, r batch.Record) (_ batch.Record, _ rules.Outcome, err error) {
+// apply is t.ApplyMatching, and returns a panic as a *panicError.
+func apply(ctx context.Context, t *rules.Topic, r batch.Record, matched []bool) (_ batch.Record, _ rules.Outcome, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = &panicError{panicText(p), string(debug.Stack())}
 		}
 	}()
-	return t.Apply(ctx, r)
+	return t.ApplyMatching(ctx, r, matched)
 }
 
 func temporary(err error) bool {

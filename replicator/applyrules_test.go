@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -135,7 +136,8 @@ func TestRules_RecordsThatAreFetchedAgainCountOnce(t *testing.T) {
 		l.begin(2+n, testTerm, model.Cursor{Src: 100, SrcEpoch: -1}, l.m.now())
 		feedValues(t, l, append(numbered(0, 6), "hidden"))
 	}
-	if got := *l.status(l.m.now()).Rules; got != (model.RuleStatus{Filtered: 3, Dropped: 1}) {
+	want := model.RuleStatus{Filtered: 3, Dropped: 1, Masks: model.MaskCounts{{Mask: "value.secret", Checked: 3, Matched: 3}}}
+	if got := *l.status(l.m.now()).Rules; !reflect.DeepEqual(got, want) {
 		t.Errorf("counted %+v", got)
 	}
 }

@@ -259,6 +259,8 @@ func (j *matchJob) handToOpener(it *intent) {
 // remedyLocked returns the remedy of the lane's reason.
 func (l *lane) remedyLocked() string {
 	switch j := l.control.match; {
+	case l.reason == model.ReasonUnreadable && l.rules != nil && l.rules.missing:
+		return model.MissingFieldRemedy
 	case j == nil || l.reason != model.ReasonNotEmpty:
 	case l.state != model.StateStopped:
 		return "stop the program that writes the target topic, if it still runs; the lane resumes automatically"

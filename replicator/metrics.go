@@ -139,11 +139,13 @@ func NewCollector(perLane bool, links func() []LinkStatus) *Collector {
 	c.descs[roundTripMetric] = prometheus.NewDesc(roundTripMetric, "Network round trip to the farthest broker of the source or the target.", []string{"link", "side"}, nil)
 	c.descs[bottleneckMetric] = prometheus.NewDesc(bottleneckMetric, "Lanes that are behind, by the limit they meet.", []string{"link", "limit"}, nil)
 	c.descs[ruledMetric] = prometheus.NewDesc(ruledMetric, "Records that rules filtered, did not sample, turned into tombstones, or dropped as unreadable.", []string{"link", "topic", "outcome"}, nil)
+	c.descs[maskMetric] = prometheus.NewDesc(maskMetric, "Kept records, by whether a mask found its field.", []string{"link", "topic", "mask", "outcome"}, nil)
 	return c
 }
 
 const (
 	ruledMetric = "lockstep_rule_records_total"
+	maskMetric  = "lockstep_mask_records_total"
 
 	stateMetric = "lockstep_lane_state"
 	formMetric  = "lockstep_batches_total"
@@ -233,19 +235,15 @@ func (c *Collector) bottlenecks(ch chan<- prometheus.Metric, s LinkStatus) {
 	}
 }
 
-// ruled exports the outcomes of each topic that has rules.
+// ruled exports the outcomes and the masks' matches of each topic that has rules.
 func (c *Collector) ruled(ch chan<- prometheus.Metric, s LinkStatus) {
-	topics := make(map[string]model.RuleStatus)
-	for i := range s.Lanes {
-		if l := &s.Lanes[i]; l.Rules != nil {
-			sum := topics[l.Topic]
-			sum.Add(*l.Rules)
-			topics[l.Topic] = sum
+	for _, n := range model.RulesByTopic(s.Lanes) {
+		for _, m := range n.Masks {
+			ch <- prometheus.MustNewConstMetric(c.descs[maskMetric], prometheus.CounterValue, float64(m.Matched), s.Link, n.Topic, m.Mask, "matched")
+			ch <- prometheus.MustNewConstMetric(c.descs[maskMetric], prometheus.CounterValue, float64(m.Checked-m.Matched), s.Link, n.Topic, m.Mask, "unmatched")
 		}
-	}
-	for topic, n := range topics {
 		for outcome, v := range map[rules.Outcome]int64{rules.Filtered: n.Filtered, rules.NotSampled: n.NotSampled, rules.Tombstoned: n.Tombstoned, rules.Dropped: n.Dropped} {
-			ch <- prometheus.MustNewConstMetric(c.descs[ruledMetric], prometheus.CounterValue, float64(v), s.Link, topic, outcome.String())
+			ch <- prometheus.MustNewConstMetric(c.descs[ruledMetric], prometheus.CounterValue, float64(v), s.Link, n.Topic, outcome.String())
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"lockstep/internal/kafka"
@@ -30,9 +31,9 @@ func chooseRules(set *rules.Set, topic string, compacted bool) laneRules {
 	return laneRules{topic: t, compacted: compacted}
 }
 
-// same reports whether both give the same records.
+// same reports whether both give the same records, and stop at the same ones.
 func (r laneRules) same(o laneRules) bool {
-	return r.topic.Fingerprint() == o.topic.Fingerprint() && r.refused == o.refused
+	return r.topic.Same(o.topic) && r.refused == o.refused
 }
 
 // ruleState is what a lane knows of its rules. A lane that never had any has none.
@@ -41,6 +42,7 @@ type ruleState struct {
 	counts    model.RuleStatus
 	countedTo int64 // records below this source offset are in counts, and may be fetched again
 	olderEnd  int64 // the target offset after the last record that was copied under other rules; 0: there is none
+	missing   bool  // the last chunk ended at a schema that lacks a mask's field
 }
 
 func (s *ruleState) chosen() laneRules {
@@ -56,6 +58,7 @@ func (l *lane) ruleStatusLocked() *model.RuleStatus {
 		return nil
 	}
 	s := l.rules.counts
+	s.Masks = slices.Clone(s.Masks)
 	s.Older = l.rules.olderEnd > l.target.start
 	return &s
 }
@@ -131,10 +134,10 @@ func (l *lane) setRulesLocked(r laneRules) {
 	if l.rules == nil {
 		l.rules = new(ruleState)
 	}
-	if !l.rules.same(r) {
+	if l.rules.topic.Fingerprint() != r.topic.Fingerprint() {
 		l.rules.countedTo = 0
 	}
-	l.rules.laneRules = r
+	l.rules.laneRules, l.rules.counts.Masks = r, maskCounts(r.topic, l.rules.counts.Masks)
 }
 
 // beginRules sets the rules of an entry's opening, which is stored.

@@ -118,7 +118,13 @@ func (a *app) serve(ctx context.Context, set *service.Settings, how service.Mode
 	case errors.Is(err, replicator.ErrForced):
 		log.Warn("lockstep stopped with produce requests in flight; the next start seals and recovers those lanes")
 	}
-	if how.Once && how.Refresh == nil && (err == nil || ui.ExitCode(err) == ui.ExitPartial) {
+	summary := how.Once && how.Refresh == nil && (err == nil || ui.ExitCode(err) == ui.ExitPartial)
+	if how.Once && (!summary || a.Output == "json") { // no table shows them
+		for _, warning := range maskWarnings(api.CountMasks(lanes)) {
+			log.Warn("a mask has no matches", "detail", warning, "remedy", unmatchedMaskRemedy)
+		}
+	}
+	if summary {
 		err = errors.Join(err, a.printSummary(lanes, took))
 	}
 	return err
@@ -131,17 +137,19 @@ type onceSummary struct {
 	Records int64   `json:"records"`
 	Bytes   int64   `json:"bytes"`
 	Seconds float64 `json:"seconds"`
+
+	Masks []api.MaskCount `json:"masks,omitempty"`
 }
 
 func (a *app) printSummary(lanes []model.LaneStatus, took time.Duration) error {
 	w := ui.LaneWork(lanes)
-	s := onceSummary{api.Schema, len(lanes), w.Done, w.Bytes, took.Seconds()}
+	s := onceSummary{api.Schema, len(lanes), w.Done, w.Bytes, took.Seconds(), api.CountMasks(lanes)}
 	if a.Output == "json" {
 		return a.Print(s, nil)
 	}
 	ui.Printf(a.Stdout, "copied %s (%s) on %s in %s, %s records/s\n", phrase.GroupedCount(s.Records, "record"), ui.HumanBytes(float64(s.Bytes)),
 		w.Label, ui.Seconds(&s.Seconds), phrase.Grouped(int64(float64(s.Records)/s.Seconds)))
-	return nil
+	return a.maskLines(s.Masks)
 }
 
 // secondSignal returns a context that ends when a signal arrives after ctx has ended.

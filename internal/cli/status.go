@@ -211,6 +211,9 @@ func (a *app) troubles(ctx context.Context, b api.Backend, links []api.Link) err
 		a.laneTroubles(link, lanes)
 		a.bottleneckLines(link)
 		a.ruleLines(link)
+		if err := a.maskLines(link.Masks); err != nil {
+			return err
+		}
 		groups, err := b.Groups(ctx, link.Name)
 		if err != nil {
 			return err

@@ -168,6 +168,7 @@ type RuleStatus struct {
 	Dropped    int64 // unreadable, under on_error: drop
 	// Older says that the mirror holds records that were copied before the rules or the key last changed.
 	Older bool
+	Masks MaskCounts `json:",omitempty"`
 }
 
 // Gap is a source range [From, To) that could not be copied. It never leaves the ledger.
@@ -208,4 +209,5 @@ func (s *RuleStatus) Add(o RuleStatus) {
 	s.NotSampled += o.NotSampled
 	s.Tombstoned += o.Tombstoned
 	s.Dropped += o.Dropped
+	s.Masks.Add(o.Masks)
 }

@@ -77,6 +77,7 @@ func (r *running) overview(b *laneBuffers) api.LinkOverview {
 	b.shown = apiview.AppendLanes(b.shown[:0], s.Lanes)
 	f := r.facts(s, b.shown)
 	o := api.LinkOverview{Link: linkStatus(f), WorstLanes: r.withActions(api.WorstLanes(b.shown))}
+	o.Masks = nil
 	if f.stop == nil { // after a failover, linkStatus has the verdict
 		a := &r.assessed
 		if state := r.stateText(o.Link); state != a.state || !now.Before(a.until) {

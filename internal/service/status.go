@@ -46,7 +46,7 @@ func linkStatus(f linkFacts) api.Link {
 	a.Reason, a.Detail, a.Remedy, a.Since = string(s.Reason), cmp.Or(s.Detail, a.Detail), s.Remedy, s.Since
 	a.State, a.Lanes, a.RPO = api.Summarize(f.lanes)
 	a.SourceRoundTripSeconds, a.TargetRoundTripSeconds = api.RoundTripSeconds(s.SourceRoundTrip), api.RoundTripSeconds(s.TargetRoundTrip)
-	a.Bottlenecks, a.Rules = api.Bottlenecks(s.Lanes), api.CountRules(s.Lanes...)
+	a.Bottlenecks, a.Rules, a.Masks = api.Bottlenecks(s.Lanes), api.CountRules(s.Lanes...), api.CountMasks(s.Lanes)
 	if f.stop != nil {
 		why := "the link was failed over at "
 		if f.reversed {

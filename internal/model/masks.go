@@ -1,0 +1,63 @@
+package model
+
+import (
+	"maps"
+	"slices"
+)
+
+// MaskCount says how often a mask has found its field.
+type MaskCount struct {
+	Mask    string // its path, or "tag NAME"
+	Checked int64  // kept records; for a mask of the value, without tombstones
+	Matched int64  // those that have the field, or whose schema has it
+}
+
+// MaskCounts has one entry for each mask, in the rule's order.
+type MaskCounts []MaskCount
+
+// Index returns the position of a mask, or -1.
+func (c MaskCounts) Index(mask string) int {
+	return slices.IndexFunc(c, func(m MaskCount) bool { return m.Mask == mask })
+}
+
+// Add adds the counts of o by name, since lanes of one topic have different masks during a reload.
+func (c *MaskCounts) Add(o MaskCounts) {
+	for i, m := range o {
+		if i >= len(*c) || (*c)[i].Mask != m.Mask {
+			i = c.Index(m.Mask)
+		}
+		if i < 0 {
+			*c = append(*c, m)
+			continue
+		}
+		(*c)[i].Checked += m.Checked
+		(*c)[i].Matched += m.Matched
+	}
+}
+
+// TopicRules is the sum of the counts of a topic's lanes.
+type TopicRules struct {
+	Link, Topic string
+	RuleStatus
+}
+
+// RulesByTopic adds up the lanes that have rules, in order of link and topic.
+func RulesByTopic(lanes []LaneStatus) (out []TopicRules) {
+	sums := make(map[Lane]RuleStatus)
+	for i := range lanes {
+		if l := &lanes[i]; l.Rules != nil {
+			topic := Lane{Link: l.Link, Topic: l.Topic}
+			sum := sums[topic]
+			sum.Add(*l.Rules)
+			sums[topic] = sum
+		}
+	}
+	for _, topic := range slices.SortedFunc(maps.Keys(sums), Lane.Compare) {
+		out = append(out, TopicRules{topic.Link, topic.Topic, sums[topic]})
+	}
+	return out
+}
+
+// MissingFieldRemedy is the remedy of ReasonUnreadable if a schema lacks a mask's field. Skipping does not help there, because the
+// next records have the same schema.
+const MissingFieldRemedy = "if the field was renamed, mask its new name too; give optional: true to each mask whose field some schemas lack, and the lane resumes"
