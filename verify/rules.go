@@ -53,7 +53,7 @@ func (r *reader) expected(ctx context.Context, rec record) (_ record, copied boo
 // targetKey returns the hash of the key that a record of this log has on the target, or would have if its value were readable.
 // It is 0 for a key that is never copied.
 func (r *reader) targetKey(ctx context.Context, rec record) (uint64, error) {
-	rec.Value, rec.Headers = nil, nil
+	rec.Value = nil // the headers stay: one may hold the key's schema id
 	rec, _, err := r.expected(ctx, rec)
 	return hashBytes(rec.Key), err
 }

@@ -13,6 +13,8 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
+	"lockstep/internal/rules/format"
+	"lockstep/replicator/batch"
 )
 
 const maskingRule = `{topics: [t], keep: 'value.keep', on_error: drop, mask: [{field: key, with: hash}, {field: value.email, with: hash}]`
@@ -209,5 +211,22 @@ func TestProperty_CompactedUnderRules(t *testing.T) {
 		if l := m.verify(Options{}).Lanes[0]; l.Counts != (Counts{Missing: 1}) {
 			t.Fatalf("seed %d: %q, want one missing record", seed, describeLane(l))
 		}
+	}
+}
+
+// oneSchema is a registry with one schema for every id.
+type oneSchema struct{}
+
+func (oneSchema) Schema(context.Context, format.Ref) (*format.Schema, error) {
+	return &format.Schema{Type: format.TypeJSON, Text: `{"type":"object","properties":{"id":{"type":"string"},"name":{"type":"string"}},"required":["name"]}`}, nil
+}
+
+func TestTargetKey_WithItsSchemaIDInAHeader(t *testing.T) {
+	t.Parallel()
+	r := &reader{rules: newMemLink(t).withRule(`{topics: [t], mask: [{field: key.name, with: remove}]}`, rules.Options{Schemas: oneSchema{}})}
+	source := record{Key: []byte(`{"id":"a","name":"b"}`), Value: []byte("{}"),
+		Headers: []batch.RecordHeader{{Key: []byte("__key_schema_id"), Value: []byte{0, 0, 0, 0, 1}}}}
+	if got, err := r.targetKey(t.Context(), source); err != nil || got != hashBytes([]byte(`{"id":"a","name":""}`)) {
+		t.Errorf("the key is not masked under its schema: %v", err)
 	}
 }
