@@ -20,6 +20,11 @@ type process struct {
 // startProcess starts argv with its output appended to logPath. The child is killed by the kernel when this test
 // process dies, however that happens.
 func startProcess(logPath string, argv ...string) (*process, error) {
+	return startProcessAs(nil, logPath, argv...)
+}
+
+// startProcessAs is startProcess as another user; nil is the test's own.
+func startProcessAs(user *syscall.Credential, logPath string, argv ...string) (*process, error) {
 	out, err := os.OpenFile(logPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return nil, fmt.Errorf("open log of %s: %w", argv[0], err)
@@ -27,6 +32,7 @@ func startProcess(logPath string, argv ...string) (*process, error) {
 	p := &process{cmd: exec.Command(argv[0], argv[1:]...), done: make(chan struct{})}
 	p.cmd.Stdout, p.cmd.Stderr = out, out
 	p.cmd.SysProcAttr = childAttr()
+	p.cmd.SysProcAttr.Credential = user
 	started := make(chan error, 1)
 	go p.run(out, started)
 	if err := <-started; err != nil {

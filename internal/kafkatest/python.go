@@ -1,0 +1,51 @@
+package kafkatest
+
+import (
+	_ "embed" // for the program and its requirements
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+var (
+	//go:embed python/requirements.txt
+	pythonRequirements string
+	//go:embed python/read_avro.py
+	pythonReadAvro string
+)
+
+// ReadAvroInPython is ReadConnectJSON for Avro in Confluent's framing, with the AvroDeserializer of confluent-kafka for Python.
+func ReadAvroInPython(t testing.TB, registry RegistryClient, records []*kgo.Record) []*kgo.Record {
+	t.Helper()
+	out := execute(t, partLines(records), loadPython(t), "-I", "-c", pythonReadAvro, registry.URL)
+	return withParts(t, records, strings.Split(strings.TrimSpace(out), "\n"))
+}
+
+// loadPython returns the interpreter of a virtual environment with the requirements, installing them on the first use on this machine.
+func loadPython(t testing.TB) string {
+	t.Helper()
+	dir, unlock, err := lockCache("python")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unlock()
+	venv := filepath.Join(dir, "venv")
+	python, ready := filepath.Join(venv, "bin", "python"), filepath.Join(venv, "ready")
+	_, gone := os.Stat(python) // a link to an interpreter that may have been removed
+	if of, err := os.ReadFile(ready); err == nil && gone == nil && string(of) == pythonRequirements {
+		return python
+	}
+	if exec.Command("python3", "-c", "import ensurepip, sys; sys.exit(sys.version_info < (3, 11))").Run() != nil {
+		cannotRun(t, "this test needs python3 (3.11 or newer) with its venv module: apt-get install python3-venv")
+	}
+	execute(t, "", "python3", "-m", "venv", "--clear", venv)
+	execute(t, pythonRequirements, python, "-m", "pip", "install", "--quiet", "--requirement=/dev/stdin")
+	if err := os.WriteFile(ready, []byte(pythonRequirements), 0o644); err != nil { // last, so that an interrupted install starts over
+		t.Fatal(err)
+	}
+	return python
+}
