@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"lockstep/config"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
@@ -50,5 +52,16 @@ func TestMaskCounts_TombstonesDoNotCountForTheValue(t *testing.T) {
 	want := model.MaskCounts{{Mask: "value.a"}, {Mask: "key.a", Checked: 1, Matched: 1}, {Mask: "key.b", Checked: 1}, {Mask: "headers.a", Checked: 1}}
 	if got := w.run.counts.Masks; !slices.Equal(got, want) {
 		t.Errorf("counted %+v, want %+v", got, want)
+	}
+}
+
+// A path from an environment variable may hold any bytes, but a label may not.
+func TestMaskCounts_MetricOfAPathThatIsNotUTF8(t *testing.T) {
+	t.Parallel()
+	l, _ := newRuledLane(t, removing(t, false, "value.\xe4", "value.\xf6"))
+	metrics := prometheus.NewRegistry()
+	metrics.MustRegister(NewCollector(false, func() []LinkStatus { return []LinkStatus{{Lanes: []model.LaneStatus{l.status(l.m.now())}}} }))
+	if _, err := metrics.Gather(); err != nil {
+		t.Error(err)
 	}
 }

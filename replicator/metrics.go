@@ -3,6 +3,7 @@ package replicator
 import (
 	"strconv"
 	"time"
+	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -239,6 +240,9 @@ func (c *Collector) bottlenecks(ch chan<- prometheus.Metric, s LinkStatus) {
 func (c *Collector) ruled(ch chan<- prometheus.Metric, s LinkStatus) {
 	for _, n := range model.RulesByTopic(s.Lanes) {
 		for _, m := range n.Masks {
+			if !utf8.ValidString(m.Mask) {
+				m.Mask = strconv.Quote(m.Mask)
+			}
 			ch <- prometheus.MustNewConstMetric(c.descs[maskMetric], prometheus.CounterValue, float64(m.Matched), s.Link, n.Topic, m.Mask, "matched")
 			ch <- prometheus.MustNewConstMetric(c.descs[maskMetric], prometheus.CounterValue, float64(m.Checked-m.Matched), s.Link, n.Topic, m.Mask, "unmatched")
 		}
