@@ -2,7 +2,6 @@ package format
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"sync"
@@ -54,8 +53,8 @@ type compiler[T any] struct {
 	compile    func(*Schema) (T, error)
 
 	compiling sync.Mutex
-	byContent cache[[sha256.Size]byte, *compiled[T]]
-	byRef     cache[Ref, weak.Pointer[compiled[T]]] // weak, so that byContent alone bounds the memory
+	bySchema  cache[*Schema, *compiled[T]]
+	byRef     cache[Ref, weak.Pointer[compiled[T]]] // weak, so that bySchema alone bounds the memory
 }
 
 type compiled[T any] struct {
@@ -101,14 +100,9 @@ func LookUp(ctx context.Context, schemas Schemas, ref Ref) (*Schema, error) {
 }
 
 func (c *compiler[T]) add(s *Schema) *compiled[T] {
-	var content []byte
-	for _, r := range withReferences(s) {
-		content = fmt.Appendf(content, "%q %q %q %q", r.Name, r.Schema.Type, r.Schema.Text, r.Schema.Tags)
-	}
-	sum := sha256.Sum256(content)
 	c.compiling.Lock()
 	defer c.compiling.Unlock()
-	done, ok := c.byContent.get(sum)
+	done, ok := c.bySchema.get(s)
 	if ok {
 		return done
 	}
@@ -117,7 +111,7 @@ func (c *compiler[T]) add(s *Schema) *compiled[T] {
 	} else if done.schema, done.err = c.compile(s); done.err != nil {
 		done.err = fmt.Errorf("does not compile: %w", done.err)
 	}
-	c.byContent.put(sum, done, maxCompiled)
+	c.bySchema.put(s, done, maxCompiled)
 	return done
 }
 

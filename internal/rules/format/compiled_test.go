@@ -36,8 +36,8 @@ func TestCompiler_RemembersSchemasButNoOutage(t *testing.T) {
 		must(f.Decode(t.Context(), Input{Data: framed(id + 1)}, nil))
 		must(f.Decode(t.Context(), Input{Data: framed(id + 1)}, nil))
 	}
-	if r.requests != maxCompiled+11 || len(f.compiler.byContent.entries) != maxCompiled {
-		t.Errorf("%d requests, %d schemas held", r.requests, len(f.compiler.byContent.entries))
+	if r.requests != maxCompiled+11 || len(f.compiler.bySchema.entries) != maxCompiled {
+		t.Errorf("%d requests, %d schemas held", r.requests, len(f.compiler.bySchema.entries))
 	}
 	_, err := NewProtobuf(r).Decode(t.Context(), Input{Data: firstMessage()}, nil)
 	wantUnreadable(t, err, "has type AVRO, not PROTOBUF")

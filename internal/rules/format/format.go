@@ -67,7 +67,8 @@ func (in *Input) Ref() (Ref, bool) {
 
 // Schemas looks up schemas in the source's registry.
 type Schemas interface {
-	// Schema returns ErrUnknownSchema if the registry has no such id. Any other error is temporary.
+	// Schema returns ErrUnknownSchema if the registry has no such id. Any other error is temporary. Refs that get the
+	// same pointer share one compiled schema.
 	Schema(ctx context.Context, ref Ref) (*Schema, error)
 }
 
