@@ -70,3 +70,20 @@ func FuzzJSONSchema(f *testing.F) {
 		"patternProperties":{"^b":{"oneOf":[{"format":"time","maxLength":9},{"enum":[1]}]}}}`, `{"a":[1.5,{"a":1e9}],"b":"01:02:03Z"}`)
 	f.Fuzz(func(t *testing.T, schema, doc string) { checkJSONStaysJSON(t, schema, framing, doc) })
 }
+
+func TestJSONSchema_CompilesWhatGeneratorsWrite(t *testing.T) {
+	for _, c := range []struct{ root, field string }{
+		{`"$schema":"https://json-schema.org/draft-07/schema","$id":"http://example.com/root.json"`, `"$id":"#/properties/f"`},
+		{`"$schema":"http://json-schema.org/schema#","$id":"User"`, `"examples":["a"]`},
+		{`"$schema":"http://json-schema.org/draft-04/schema#","id":"urn:jsonschema:shop:User"`, `"id":"urn:jsonschema:shop:Mail"`},
+		{`"$schema":"https://json-schema.org/draft/2020-12/schema","unevaluatedProperties":false`, `"format":"password"`},
+		{`"$schema":"http://json-schema.org/draft-07/schema#","$id":"#root"`, `"$id":"#root/f"`},
+		{`"$schema":"http://json-schema.org/draft-04/schema#","required":[]`, `"description":null`},
+		{`"$schema":"http://example.com/own-dialect"`, `"examples":"a"`},
+		{`"$schema":"https://json-schema.org/draft/2019-09/schema"`, `"$id":"#/properties/f"`},
+		{`"title":"OpenAPI"`, `"required":true,"nullable":true`},
+	} {
+		schema := jsonSchema(`{` + c.root + `,"properties":{"f":{"type":"string",` + c.field + `}}}`)
+		wantValue(t, under(config.Rule{Mask: masks("hash", "value.f")}, schema), framing+`{"f":"ada@example.com"}`, framing+`{"f":"`+ada+`"}`)
+	}
+}

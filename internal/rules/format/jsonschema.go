@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"lockstep/internal/rules/mask"
@@ -15,29 +13,19 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-const (
-	// jsonSchemaBase is the address that a schema without an $id has. Nothing is loaded from it, or from any other.
-	jsonSchemaBase = "registry:///"
-	maxJSONTypes   = 50_000
-)
+const maxJSONTypes = 50_000
 
 // jsonSchemaCompiler turns a JSON Schema into jsonTypes. A value gets one type for all subschemas that may apply to it.
 type jsonSchemaCompiler struct {
-	references []Reference
-	documents  map[string]any // by address
-	tags       tagger
-	types      map[string]*jsonType // by the locations of their subschemas
-	built      int
+	jsonDocuments
+	tags  tagger
+	types map[string]*jsonType // by the locations of their subschemas
+	built int
 }
 
 func compileJSONSchema(s *Schema) (*jsonSchema, error) {
-	c := &jsonSchemaCompiler{references: withReferences(s), documents: map[string]any{}, tags: newTagger(s), types: map[string]*jsonType{}}
-	library := jsonschema.NewCompiler()
-	library.DefaultDraft(jsonschema.Draft7) // as in Confluent's registry
-	library.AssertFormat()
-	library.UseLoader(c)
-	library.UseRegexpEngine(compilePattern)
-	validator, err := library.Compile(jsonSchemaBase)
+	c := &jsonSchemaCompiler{jsonDocuments: jsonDocuments{withReferences(s), map[string]any{}}, tags: newTagger(s), types: map[string]*jsonType{}}
+	validator, err := c.compile()
 	if err != nil {
 		return nil, errors.New(strings.Join(strings.Fields(err.Error()), " "))
 	}
@@ -46,41 +34,6 @@ func compileJSONSchema(s *Schema) (*jsonSchema, error) {
 		return nil, fmt.Errorf("its subschemas combine to more than %d types", maxJSONTypes)
 	}
 	return &jsonSchema{root: root, outline: root.outlined(), validator: validator}, nil
-}
-
-// Load implements jsonschema.URLLoader. A reference's name is what $ref says, so it is the end of the resolved address.
-func (c *jsonSchemaCompiler) Load(address string) (_ any, err error) {
-	var found *Reference
-	for _, r := range c.references {
-		name := strings.TrimSuffix(strings.TrimLeft(r.Name, "./"), "#")
-		matches := address == jsonSchemaBase+name || name != "" && strings.HasSuffix("/"+address, "/"+name)
-		if matches && (found == nil || len(r.Name) > len(found.Name)) {
-			found = &r
-		}
-	}
-	if found == nil {
-		return nil, errors.New("it is not among the schema's references")
-	}
-	c.documents[address], err = jsonschema.UnmarshalJSON(strings.NewReader(found.Schema.Text))
-	return c.documents[address], err
-}
-
-// keywords returns a subschema as it is written, with the keywords that the library ignores.
-func (c *jsonSchemaCompiler) keywords(s *jsonschema.Schema) map[string]any {
-	address, pointer, _ := strings.Cut(s.Location, "#")
-	at := c.documents[address]
-	for _, token := range strings.Split(pointer, "/")[1:] {
-		token, _ = url.PathUnescape(token)
-		switch v := at.(type) {
-		case map[string]any:
-			at = v[strings.ReplaceAll(strings.ReplaceAll(token, "~1", "/"), "~0", "~")]
-		case []any:
-			i, _ := strconv.Atoi(token) // the library has followed the same pointer
-			at = v[i]
-		}
-	}
-	object, _ := at.(map[string]any)
-	return object
 }
 
 // applicable appends the schemas, and all others that they apply to the same value.

@@ -3,7 +3,6 @@ package format
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"math/big"
@@ -192,11 +191,8 @@ func (s *jsonSchema) brokenBy(document []byte) (keywords []string, _ error) {
 	if hasInfinity(v) {
 		return nil, errHugeNumber
 	}
-	invalid, ok := errors.AsType[*jsonschema.ValidationError](s.validator.Validate(v))
-	for queue := []*jsonschema.ValidationError{invalid}; ok && len(queue) > 0; queue = append(queue[1:], queue[0].Causes...) {
-		if e := queue[0]; len(e.Causes) == 0 {
-			keywords = append(keywords, strings.TrimPrefix(e.SchemaURL, jsonSchemaBase)+"/"+strings.Join(e.ErrorKind.KeywordPath(), "/"))
-		}
+	for _, e := range causesOf(s.validator.Validate(v)) {
+		keywords = append(keywords, strings.TrimPrefix(e.SchemaURL, jsonSchemaBase)+"/"+strings.Join(e.ErrorKind.KeywordPath(), "/"))
 	}
 	return keywords, nil
 }
