@@ -14,7 +14,7 @@ import (
 	"lockstep/internal/rules/mask"
 )
 
-const optionalRemedy = "correct its path, or set optional: true if the field may be absent"
+const optionalRemedy = "correct its path, or set optional: true if the field may be absent; mask a renamed field under both names"
 
 // checkedRecords is how many records of a topic CheckMasks reads.
 const checkedRecords = 20
