@@ -3,8 +3,8 @@ package format
 import (
 	"bytes"
 	"cmp"
-	"crypto/sha256"
 	"encoding/json"
+	"hash/maphash"
 	"slices"
 
 	"lockstep/internal/rules/mask"
@@ -30,7 +30,7 @@ func (j *JSON) afterKnownSchema(data []byte) jsonDocument {
 		return jsonDocument{}
 	}
 	text, payload, _ := bytes.Cut(rest[:len(rest)-1], []byte(`,"payload":`))
-	s, _ := j.connect.get(sha256.Sum256(text))
+	s, _ := j.knownSchema(text)
 	return jsonDocument{s, len(data) - 1 - len(payload), len(data) - 1, true}
 }
 
@@ -78,20 +78,29 @@ func (j *JSON) readEnvelope(r *jsonReader) (d jsonDocument, _ error) {
 	return d, r.leave()
 }
 
+var schemaSeed = maphash.MakeSeed()
+
+func (j *JSON) knownSchema(text []byte) (*jsonSchema, bool) {
+	s, ok := j.connect.get(maphash.Bytes(schemaSeed, text))
+	if s != nil && s.text != string(text) {
+		return nil, false
+	}
+	return s, ok
+}
+
 // connectSchema returns nil if text is neither a Connect schema nor null, which stands for a payload without one.
 func (j *JSON) connectSchema(text []byte) *jsonSchema {
-	sum := sha256.Sum256(text)
-	s, ok := j.connect.get(sum)
+	s, ok := j.knownSchema(text)
 	if ok {
 		return s
 	}
 	var parsed *connectSchema
 	if json.Unmarshal(text, &parsed) == nil && (parsed == nil || parsed.valid()) {
 		var envelope jsonType
-		s = &jsonSchema{root: parsed.compile(), outline: &envelope.outline}
+		s = &jsonSchema{root: parsed.compile(), outline: &envelope.outline, text: string(text)}
 		envelope.addField(&jsonField{Label: mask.Label{Names: []string{envelopePayload}}, typ: s.root})
 	}
-	j.connect.put(sum, s, maxCompiled)
+	j.connect.put(maphash.Bytes(schemaSeed, text), s, maxCompiled)
 	return s
 }
 

@@ -3,7 +3,6 @@ package format
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -14,7 +13,7 @@ import (
 // the registry or that of Connect's envelope. Masking changes only the masked values and keeps every other byte.
 type JSON struct {
 	compiler compiler[*jsonSchema]
-	connect  cache[[sha256.Size]byte, *jsonSchema] // nil for a text that is no Connect schema
+	connect  cache[uint64, *jsonSchema] // by the hash of the text; nil for a text that is no Connect schema
 }
 
 // NewJSON returns the format. Without a registry, schemas is nil and schema ids are ignored.
@@ -179,8 +178,11 @@ func (w *jsonMasker) maskContainer(t *jsonType, n *mask.Node, kind jsontext.Kind
 		if removed && kept == 0 {
 			w.cut(previous, previous+bytes.IndexByte(w.data[previous:], ',')+1)
 		}
-		kept++
-		err = w.maskValue(member.typ, member.node)
+		if kept++; member.node == nil && (member.typ == nil || !member.typ.nests()) {
+			_, err = w.dec.ReadValue()
+		} else {
+			err = w.maskValue(member.typ, member.node)
+		}
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 type jsonSchema struct {
 	root      *jsonType
 	outline   *mask.Outline
+	text      string             // of a Connect schema
 	validator *jsonschema.Schema // of a JSON Schema
 }
 

@@ -148,7 +148,7 @@ func (r *protoReader) fields(t *protoMessage, data []byte, depth int) ([]wireFie
 		return nil, err
 	}
 	list := make([]wireField, 0, min(len(t.fields), 32))
-	places := map[int]int{} // in list, by the field's number or the negated oneof
+	places := make([]int, len(t.fields)) // in list, counted from 1, by the field's slot
 	for len(data) > 0 {
 		w, err := t.next(data)
 		if err != nil {
@@ -159,13 +159,10 @@ func (r *protoReader) fields(t *protoMessage, data []byte, depth int) ([]wireFie
 			list = append(list, w)
 			continue
 		}
-		slot := int(w.number)
-		if w.field.oneof > 0 {
-			slot = -w.field.oneof
-		}
-		switch i, again := places[slot]; {
-		case !again:
-			places[slot], list = len(list), append(list, w)
+		switch i := places[w.field.slot] - 1; {
+		case i < 0:
+			list = append(list, w)
+			places[w.field.slot] = len(list)
 		case list[i].field == w.field && w.field.message != nil:
 			list[i].raw, list[i].bytes = append(list[i].raw, w.raw...), append(list[i].bytes, w.bytes...)
 		default:
@@ -173,7 +170,7 @@ func (r *protoReader) fields(t *protoMessage, data []byte, depth int) ([]wireFie
 		}
 	}
 	for _, f := range t.fields {
-		if _, present := places[int(f.number)]; !present && (f.implicit || t.mapEntry) {
+		if places[f.slot] == 0 && (f.implicit || t.mapEntry) {
 			list = append(list, f.zero())
 		}
 	}

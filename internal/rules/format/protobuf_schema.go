@@ -34,6 +34,7 @@ type protoField struct {
 	implicit   bool // absent means zero
 	editions   bool // a message may be written as a group
 	oneof      int  // counted from 1
+	slot       int  // its index in the message, or that of the first field of its oneof
 	message    *protoMessage
 	symbols    []string // of an enum
 	numbers    []int32  // of the symbols
@@ -169,12 +170,15 @@ func (l *protoLinker) link(name string) (*protoMessage, error) {
 		f.bounds, f.numeric = boundsOf(name, f.Names[0]), name == ".google.type.Decimal"
 		t.fields, t.byNumber[f.number], taken[f.Names[0]] = append(t.fields, f), f, true
 	}
-	for _, f := range t.fields {
+	for i, f := range t.fields {
+		if f.slot = i; i > 0 && f.oneof > 0 && f.oneof == t.fields[i-1].oneof {
+			f.slot = t.fields[i-1].slot
+		}
 		f.Names = withoutTaken(f.Names, taken)
 	}
 	t.mapEntry = m.proto.GetOptions().GetMapEntry() || option(m.proto.GetOptions().GetUninterpretedOption(), "map_entry") == "true"
 	if t.mapEntry && (len(t.fields) != 2 || t.byNumber[1] == nil || t.byNumber[2] == nil || t.byNumber[1].message != nil ||
-		t.byNumber[1].repeated || t.byNumber[2].repeated) {
+		t.byNumber[1].repeated || t.byNumber[2].repeated || t.fields[1].slot == 0) {
 		return nil, fmt.Errorf("message %s is not a valid map entry", name[1:])
 	}
 	return t, l.linkNested(t, name, m.proto)
