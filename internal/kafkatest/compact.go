@@ -10,13 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+const compactedSegment = 100 * time.Millisecond
+
 // CompactedTopic creates a topic that the cleaner takes up at once. Tombstones stay for a day, as by default, and the
 // cleaner marks their batches with a delete horizon (AttrDeleteHorizon); with delete.retention.ms=0 they would vanish
 // at any time, also between a copy and its comparison.
 func CompactedTopic(t testing.TB, c Target, o TopicOptions) string {
 	t.Helper()
 	configs := map[string]string{
-		"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0.0001",
+		"cleanup.policy": "compact", "segment.ms": fmt.Sprint(compactedSegment.Milliseconds()), "min.cleanable.dirty.ratio": "0.0001",
 		"min.compaction.lag.ms": "0",
 	}
 	maps.Copy(configs, o.Configs)
@@ -46,7 +48,12 @@ func Compact(t testing.TB, c Target, topic string, partition int32) {
 	t.Helper()
 	end := End(t, c, topic, partition)
 	keys, _ := keysBelow(t, c, topic, partition, end)
-	Produce(t, c, topic, partition, []*kgo.Record{{Key: []byte("kafkatest.roll"), Value: []byte("x"), Timestamp: time.Now()}})
+	// The broker rolls a segment for a record that is more than segment.ms newer than the segment's first, which may be of just now.
+	roll := &kgo.Record{Key: []byte("kafkatest.roll"), Value: []byte("x"), Timestamp: time.Now().Add(2 * compactedSegment)}
+	Eventually(t, time.Minute, func() (bool, string) {
+		return time.Now().After(roll.Timestamp), "the segment is not old enough to roll"
+	})
+	Produce(t, c, topic, partition, []*kgo.Record{roll})
 	Eventually(t, time.Minute, func() (bool, string) {
 		_, left := keysBelow(t, c, topic, partition, end)
 		return left <= keys, fmt.Sprintf("%d records left below %d, of %d keys", left, end, keys)
