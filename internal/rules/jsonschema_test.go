@@ -68,6 +68,8 @@ func TestJSONSchema_LoadsOnlyItsReferences(t *testing.T) {
 func FuzzJSONSchema(f *testing.F) {
 	f.Add(`{"required":["a"],"properties":{"a":{"items":[{"minimum":1,"multipleOf":0.5},{"$ref":"#"}],"minItems":2}},
 		"patternProperties":{"^b":{"oneOf":[{"format":"time","maxLength":9},{"enum":[1]}]}}}`, `{"a":[1.5,{"a":1e9}],"b":"01:02:03Z"}`)
+	f.Add("0", "1")
+	f.Add(`{"multipleOf":1e9999999}`, "1")
 	f.Fuzz(func(t *testing.T, schema, doc string) { checkJSONStaysJSON(t, schema, framing, doc) })
 }
 

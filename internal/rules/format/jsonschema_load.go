@@ -23,7 +23,12 @@ type jsonDocuments struct {
 }
 
 // compile ignores malformed keywords, such as "required": true. A registered schema cannot be corrected for the records that have it.
-func (c jsonDocuments) compile() (*jsonschema.Schema, error) {
+func (c jsonDocuments) compile() (_ *jsonschema.Schema, err error) {
+	defer func() {
+		if recover() != nil { // as the library does for a document that is no object, or a number such as 1e9999999
+			err = errors.New("it is not a valid JSON Schema")
+		}
+	}()
 	for attempt := 0; ; attempt++ {
 		library := jsonschema.NewCompiler()
 		library.DefaultDraft(jsonschema.Draft7) // as in Confluent's registry
