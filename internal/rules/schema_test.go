@@ -129,6 +129,8 @@ func inClear(value string) func(Field) bool {
 
 func TestApply_CloudEventInBase64IsUnreadable(t *testing.T) {
 	const event = `{"specversion":"1.0","data_base64":"e30="}`
+	declared := jsonSchema(`{"properties":{"specversion":{},"data":{},"data_base64":{"type":"string"}}}`)
+	wantStop(t, under(config.Rule{Mask: masks("hash", "value.data.email")}, declared), record("-", framing+event), "data_base64")
 	wantStop(t, topicOf(t, config.Rule{Mask: masks("hash", "value.data.email")}, false), record("-", event), "data_base64")
 	wantValue(t, topicOf(t, config.Rule{Mask: masks("remove", "value.data.email", "value.data_base64")}, false), event, `{"specversion":"1.0"}`)
 }

@@ -193,6 +193,14 @@ func (w *jsonMasker) readMember(t *jsonType, n *mask.Node) (m jsonMember, err er
 	if err != nil {
 		return m, err
 	}
+	m, err = w.member(t, n, name)
+	if string(name) == "data_base64" && m.node.Mask() == nil && !m.node.Selected() && n.MasksByName("data") && bytes.Contains(w.data, []byte(`"specversion"`)) {
+		return m, mask.Unreadablef("it is a CloudEvent whose data is in data_base64, which the masks of data do not reach; mask that field too")
+	}
+	return m, err
+}
+
+func (w *jsonMasker) member(t *jsonType, n *mask.Node, name []byte) (m jsonMember, err error) {
 	if t != nil {
 		if f := t.fields[string(name)]; f != nil {
 			m.node, err = w.masker.Field(n, &f.Label)
@@ -200,9 +208,6 @@ func (w *jsonMasker) readMember(t *jsonType, n *mask.Node) (m jsonMember, err er
 		}
 	}
 	m.node = n.FieldBytes(name)
-	if string(name) == "data_base64" && m.node.Mask() == nil && !m.node.Selected() && n.MasksByName("data") && bytes.Contains(w.data, []byte(`"specversion"`)) {
-		return m, mask.Unreadablef("it is a CloudEvent whose data is in data_base64, which the masks of data do not reach; mask that field too")
-	}
 	if m.omit = m.node.Removes(); t == nil {
 		return m, nil
 	}
