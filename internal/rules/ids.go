@@ -28,11 +28,11 @@ func (s *Set) withIDs(t *Topic, topic string) *Topic {
 	if s.ids == nil || s.ids.Rewrites(topic) == (Rewrites{}) {
 		return t
 	}
-	with := Topic{set: s}
+	with := Topic{set: s, name: topic}
 	if t != nil {
 		with = *t
 	}
-	with.rewrites, with.name = s.ids.Rewrites(topic), topic
+	with.rewrites = s.ids.Rewrites(topic)
 	with.fingerprint = fingerprint("ids", fmt.Sprint(t.Fingerprint(), with.rewrites))
 	return &with
 }

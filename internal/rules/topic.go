@@ -39,14 +39,14 @@ type Topic struct {
 	rule        *rule // nil if only schema ids change
 	compacted   bool
 	rewrites    Rewrites
-	name        string // of the source topic, if ids are rewritten
+	name        string // of the source topic
 	fingerprint uint64
 
 	keySubject, valueSubject string
 }
 
 func (t Topic) named(topic string) *Topic {
-	t.keySubject, t.valueSubject = topic+"-key", topic+"-value"
+	t.name, t.keySubject, t.valueSubject = topic, topic+"-key", topic+"-value"
 	return &t
 }
 
@@ -239,9 +239,7 @@ func (t *Topic) keeps(ctx context.Context, r batch.Record) (bool, error) {
 	if f.Headers {
 		in.Headers = make(map[string]any, len(r.Headers))
 		for _, h := range r.Headers {
-			if in.Headers[string(h.Key)] = nil; h.Value != nil {
-				in.Headers[string(h.Key)] = format.DecodeText(h.Value)
-			}
+			in.Headers[string(h.Key)] = asText(h.Value)
 		}
 	}
 	keeps, err := f.Keeps(&in)

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/uuid"
+
 	"lockstep/internal/rules/format"
 )
 
@@ -93,8 +95,7 @@ func (c *client) contextOfID(ctx context.Context, ref format.Ref, found content)
 }
 
 func (c *client) byGUID(ctx context.Context, ref format.Ref) (content, error) {
-	g := ref.GUID[:]
-	at := fmt.Sprintf("/schemas/guids/%x-%x-%x-%x-%x", g[:4], g[4:6], g[6:8], g[8:10], g[10:])
+	at := "/schemas/guids/" + uuid.UUID(ref.GUID).String()
 	var found content
 	if err := c.get(ctx, "read a schema by its GUID", at, &found); err != nil || len(found.References) == 0 || c.urlNamesContext() {
 		return found, err
