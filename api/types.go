@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"lockstep/internal/model"
+)
 
 // Schema is the version of every JSON answer. It grows when a field changes its meaning or goes away; new fields do
 // not change it.
@@ -100,7 +104,12 @@ type Link struct {
 	// Problems are topics that the link should copy, or write for readers of MirrorMaker 2, and cannot. They may have no lanes
 	// that would show it.
 	Problems []TopicProblem `json:"problems,omitempty"`
+	// Causes explain the link's lanes, groups and verdict, the worst first. A healthy link has none.
+	Causes []Cause `json:"causes,omitempty"`
 }
+
+// Cause is one thing that is wrong with a link, with its cost and its remedy.
+type Cause = model.Cause
 
 // Drill is the newest rehearsal of a link's failover, and when one was good last.
 type Drill struct {
