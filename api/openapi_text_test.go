@@ -174,6 +174,7 @@ func fieldNotes() map[string]string {
 		by, reason       = "Who asks. A token's name replaces it.", "A note that is stored with the change."
 		dryRun, patterns = "Returns only the plan.", "Names on the source or regular expressions; all by default."
 		held             = "Set for a link that is `paused`, `stopped`, `not_owned` or `failed_over`."
+		brokers          = "The bootstrap addresses in Lockstep's configuration. Applications may use another listener."
 		drillResult      = "`ok`, `warning`, `not_run` or `failed`."
 	)
 	return map[string]string{
@@ -185,6 +186,7 @@ func fieldNotes() map[string]string {
 		"Link.state": "The worst of its lanes' states: `stopped`, `retrying`, `opening`, `paused`, `copying`, `finished` or `closed`. It is `degraded` if only " +
 			"some lanes have stopped, `not_owned` if another instance has the link, and `failed_over` after a failover.",
 		"Link.reason": held, "Link.detail": held, "Link.remedy": held, "Link.since": held,
+		"Link.source_brokers": brokers, "Link.target_brokers": brokers,
 		"Link.bottlenecks": sometimes, "Link.drill": sometimes, "Link.verification": sometimes, "Link.schemas": sometimes,
 		"Safety":               "Whether a failover would be safe now.",
 		"Safety.answer":        "`yes`, `no`, `unknown` or, for a staging link, `not_applicable`.",

@@ -76,6 +76,9 @@ type Link struct {
 	// SourceID and TargetID are the clusters' own ids, as the link's claim names them.
 	SourceID string `json:"source_id,omitempty"`
 	TargetID string `json:"target_id,omitempty"`
+	// SourceBrokers and TargetBrokers are the bootstrap addresses in the configuration, each host:port.
+	SourceBrokers []string `json:"source_brokers,omitempty"`
+	TargetBrokers []string `json:"target_brokers,omitempty"`
 	// SourceRoundTripSeconds and TargetRoundTripSeconds are the network round trips to the clusters; absent while unknown.
 	SourceRoundTripSeconds float64 `json:"source_round_trip_seconds,omitempty"`
 	TargetRoundTripSeconds float64 `json:"target_round_trip_seconds,omitempty"`

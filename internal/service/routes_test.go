@@ -111,6 +111,9 @@ func checkRoutes(t *testing.T, p *servicetest.Node, lanes int) {
 		dr + "/groups/billing", dr + "/lag", dr + "/gaps", dr + "/failover", dr + "/drills", dr + "/verification"} {
 		expect[struct{}](t, p, 200, path, "")
 	}
+	if l := expect[api.LinkStatus](t, p, 200, dr, "").Link; !slices.Equal(l.SourceBrokers, p.Src.Brokers()) || !slices.Equal(l.TargetBrokers, p.Dst.Brokers()) {
+		t.Errorf("bootstrap addresses %v and %v", l.SourceBrokers, l.TargetBrokers)
+	}
 	await(t, p, dr+"/groups/billing/history", func(api.GroupHistory) bool { return true })
 	expect[struct{}](t, p, 200, dr+"/translate", `{"offsets":[{"topic":"orders","partition":9,"offset":1}],"all_groups":true}`)
 	expect[struct{}](t, p, 200, dr+"/failover", `{"dry_run":true}`)

@@ -106,6 +106,7 @@ func (r *running) facts(s replicator.LinkStatus, lanes []api.Lane) linkFacts {
 		if why := l.waits.Load(); why != nil {
 			a.Detail = "the link cannot start yet: " + *why
 		}
+		a.SourceBrokers, a.TargetBrokers = l.clusters[a.Source].Brokers, l.clusters[a.Target].Brokers
 		a.WithoutRule = l.withoutRule()
 		claim, _ := l.View.Claim()
 		a.SourceID, a.TargetID, a.Pauses = claim.SourceCluster, claim.TargetCluster, apiPauses(l.View.Pauses())
