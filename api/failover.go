@@ -33,7 +33,7 @@ type FailoverRuns struct {
 	Runs   []model.FailoverRun `json:"runs"`
 }
 
-// FailoverRequest is the body of POST …/failover.
+// FailoverRequest is the body of POST …/failover and …/failback.
 type FailoverRequest struct {
 	Options model.FailoverOptions `json:"options"`
 	// DryRun asks for the plan alone. Resume and Abort are about the run that is not over; options do not count then.
@@ -59,11 +59,12 @@ type FailoverKeeper interface {
 // failoverWait bounds waiting for a run's answer; the run itself goes on.
 const failoverWait = 10 * time.Minute
 
-const failoverHint = `send {"dry_run":true} for the plan, {} to start the failover`
+const failoverHint = `send {"dry_run":true} for the plan, {} to start the run`
 
 type failoverHandler struct {
 	*handler
 	keeper FailoverKeeper
+	kind   model.FailoverKind
 }
 
 func (h failoverHandler) runs(w http.ResponseWriter, r *http.Request) {
@@ -80,6 +81,10 @@ func (h failoverHandler) failover(w http.ResponseWriter, r *http.Request) {
 		h.fail(w, r, BadRequest("set at most one of resume, abort and dry_run", "resume, abort and dry_run exclude each other"))
 		return
 	}
+	if h.kind == model.KindFailback && (req.Force || req.Options.Planned || req.Options.Suspect != "") {
+		h.fail(w, r, BadRequest("its options are tail, fence, quiet and topics", "a failback takes no force, planned or suspect"))
+		return
+	}
 	ctx, cancel := allowTime(w, r, failoverWait)
 	defer cancel()
 	link := r.PathValue("link")
@@ -94,15 +99,23 @@ func (h failoverHandler) failover(w http.ResponseWriter, r *http.Request) {
 
 // PlanFailover implements FailoverKeeper.
 func (c *Client) PlanFailover(ctx context.Context, link string, o model.FailoverOptions) (model.FailoverPlan, error) {
+	return c.planRun(ctx, model.KindFailover, link, o)
+}
+
+func (c *Client) planRun(ctx context.Context, kind model.FailoverKind, link string, o model.FailoverOptions) (model.FailoverPlan, error) {
 	var out FailoverPlan
-	err := c.postFailover(ctx, link, FailoverRequest{Options: o, DryRun: true}, &out)
+	err := c.postRun(ctx, kind, link, FailoverRequest{Options: o, DryRun: true}, &out)
 	return out.Plan, err
 }
 
 // Failover implements FailoverKeeper.
 func (c *Client) Failover(ctx context.Context, link string, r FailoverRequest) (model.FailoverRun, error) {
+	return c.run(ctx, model.KindFailover, link, r)
+}
+
+func (c *Client) run(ctx context.Context, kind model.FailoverKind, link string, r FailoverRequest) (model.FailoverRun, error) {
 	var out FailoverRunAnswer
-	err := c.postFailover(ctx, link, r, &out)
+	err := c.postRun(ctx, kind, link, r, &out)
 	return out.Run, err
 }
 
@@ -113,12 +126,12 @@ func (c *Client) FailoverRuns(ctx context.Context, link string) ([]model.Failove
 	return out.Runs, err
 }
 
-func (c *Client) postFailover(ctx context.Context, link string, r FailoverRequest, out any) error {
+func (c *Client) postRun(ctx context.Context, kind model.FailoverKind, link string, r FailoverRequest, out any) error {
 	body, err := json.Marshal(r)
 	if err != nil {
 		return fmt.Errorf("encode request: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, failoverWait+answerGrace)
 	defer cancel()
-	return c.do(ctx, http.MethodPost, c.url(nil, "api", "v1", "links", link, "failover"), bytes.NewReader(body), out)
+	return c.do(ctx, http.MethodPost, c.url(nil, "api", "v1", "links", link, string(kind)), bytes.NewReader(body), out)
 }

@@ -94,15 +94,15 @@ func orderIntent(o *model.Order) intent {
 	return intent{role: OrderRole(*o), dryRun: o.DryRun, action: string(o.Kind), subject: someOf(subjects), reason: o.Reason, by: &o.By}
 }
 
-func failoverIntent(f *FailoverRequest) intent {
-	action := "failover"
+func (h failoverHandler) intent(f *FailoverRequest) intent {
+	action := string(h.kind)
 	switch {
 	case f.Resume:
-		action = "failover resume"
+		action += " resume"
 	case f.Abort:
-		action = "failover abort"
+		action += " abort"
 	case f.Force:
-		action = "forced failover"
+		action = "forced " + action
 	}
 	return intent{role: RoleAdmin, dryRun: f.DryRun, action: action, subject: someOf(f.Options.Topics), reason: f.Reason, by: &f.By}
 }

@@ -122,6 +122,12 @@ func routeTexts() map[string]routeText {
 			responses: append(returns[FailoverPlan](), returns[FailoverRunAnswer]()...),
 			description: "A dry run needs `viewer` and returns a `plan`. Anything else needs `admin` and returns a `run`. An unsafe plan gets 409 unless " +
 				"`force` is set. The request waits up to 10 minutes, and the run continues if the client disconnects."},
+		"POST" + link + "/failback": {id: "failBack", summary: "Plan, run, resume or abort a failback", body: reflect.TypeFor[FailoverRequest](),
+			example:   `{"options":{"tail":"keep"},"by":"ann@ops","reason":"primary is back"}`,
+			responses: append(returns[FailoverPlan](), returns[FailoverRunAnswer]()...),
+			description: "Makes the old source of a link that was failed over the standby. Roles, responses and waiting are as for a failover, but it takes no " +
+				"`force`, `planned` or `suspect`. An unsafe run, or a link without a reverse link, gets 409. Records that were never copied are exported to " +
+				"a topic and to a file in the leader's data directory; the step `export` names the topic, the node and the file."},
 
 		"GET" + link + "/drills": {id: "listDrills", summary: "List drills", responses: returns[Drills](),
 			description: "The stored drills, newest first, and the one that the service runs now."},
@@ -250,11 +256,12 @@ func fieldNotes() map[string]string {
 		"FailoverOptions.planned":   "The source is reachable: waits until its producers have stopped, so that nothing is lost.",
 		"FailoverOptions.topics":    patterns,
 		"FailoverOptions.suspect":   "For committed offsets that moved far back or were deleted: `hold` keeps the earlier ones, and `follow` takes the new ones.",
-		"FailoverOptions.fence":     "How a planned failover blocks the source's producers: `acl` or `quota`.",
-		"FailoverOptions.quiet":     "For how many seconds the source must have had no writes in a planned failover; 10 by default.",
-		"FailoverOptions.tail":      "Only in a failback.", "FailoverOptions.reverse": "Only in a failback.",
-		"FailoverRun.state":  "`running`, `done`, `partly`, `failed`, `interrupted` or `aborted`.",
-		"FailoverStep.state": "As for a run, or `waiting` or `skipped`. Absent in a plan.",
+		"FailoverOptions.fence":     "How a planned failover blocks the source's producers: `acl` or `quota`. A failback takes `acl`.",
+		"FailoverOptions.quiet":     "For how many seconds the source must have had no writes in a planned failover or a failback; 10 by default.",
+		"FailoverOptions.tail":      "What a failback does with records that were never copied: `keep` (default), `forward` or `rebuild`.",
+		"FailoverOptions.reverse":   "The reverse link of a failback; the service sets it.",
+		"FailoverRun.state":         "`running`, `done`, `partly`, `failed`, `interrupted` or `aborted`.",
+		"FailoverStep.state":        "As for a run, or `waiting` or `skipped`. Absent in a plan.",
 
 		"DrillRequest.by":        by,
 		"DrillRequest.positions": "The most committed offsets to compare on both clusters; 200 by default.",

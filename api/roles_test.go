@@ -83,6 +83,12 @@ func requestsByRoute() map[string][]request {
 			{dr + "/failover", `{"abort":true}`, RoleAdmin},
 			{dr + "/failover", `{"dry_run":true}`, RoleViewer},
 		},
+		"POST " + link + "/failback": {
+			{dr + "/failback", `{}`, RoleAdmin},
+			{dr + "/failback", `{"resume":true}`, RoleAdmin},
+			{dr + "/failback", `{"abort":true}`, RoleAdmin},
+			{dr + "/failback", `{"dry_run":true}`, RoleViewer},
+		},
 		"POST " + v1 + "/cluster/orders": {
 			{v1 + "/cluster/orders", `{"kind":"drain","member":"n1"}`, RoleOperator},
 			{v1 + "/cluster/orders", `{"kind":"undrain","member":"n1"}`, RoleOperator},
@@ -101,6 +107,8 @@ func (wholeBackend) Backup(context.Context, io.Writer) error  { return nil }
 func (wholeBackend) ClusterOrder(context.Context, ClusterOrder) ([]model.OrderStep, error) {
 	return []model.OrderStep{{Done: true}}, nil
 }
+
+func (b wholeBackend) Failbacks() FailoverKeeper { return b }
 
 func (wholeBackend) Overview(context.Context) ([]LinkOverview, time.Time, error) {
 	return nil, since, nil

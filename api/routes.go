@@ -5,6 +5,8 @@ import (
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"lockstep/internal/model"
 )
 
 // route is one row of the table of routes.
@@ -42,11 +44,15 @@ func (h *handler) routes() []route {
 		{method: post, pattern: link + "/orders", role: RoleViewer, serve: h.order, intent: intentOf(orderHint, orderIntent), long: true},
 	}...)
 	if k, ok := h.backend.(FailoverKeeper); ok {
-		f := failoverHandler{h, k}
+		f := failoverHandler{h, k, model.KindFailover}
 		all = append(all, []route{
 			{method: get, pattern: link + "/failover", role: RoleViewer, serve: f.runs},
-			{method: post, pattern: link + "/failover", role: RoleViewer, serve: f.failover, intent: intentOf(failoverHint, failoverIntent), long: true},
+			{method: post, pattern: link + "/failover", role: RoleViewer, serve: f.failover, intent: intentOf(failoverHint, f.intent), long: true},
 		}...)
+	}
+	if k, ok := h.backend.(FailbackKeeper); ok {
+		f := failoverHandler{h, k.Failbacks(), model.KindFailback}
+		all = append(all, route{method: post, pattern: link + "/failback", role: RoleViewer, serve: f.failover, intent: intentOf(failoverHint, f.intent), long: true})
 	}
 	if b, ok := h.backend.(OverviewReader); ok {
 		all = append(all, route{method: get, pattern: v1 + "/overview", role: RoleViewer, serve: overviewHandler{h, b}.overview})

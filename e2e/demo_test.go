@@ -22,7 +22,7 @@ func TestDemo_Once(t *testing.T) {
 }
 
 // Without a terminal, and with its input at an end, the demo keeps running. A signal kills the primary, the applications follow a
-// failover, and nothing is left afterwards.
+// failover there and back, and nothing is left afterwards.
 func TestDemo_Web(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
@@ -54,6 +54,23 @@ func TestDemo_Web(t *testing.T) {
 	}
 	says("The backup has taken over")
 	says("stock-changes/1")
+
+	failBack := func(link, reverse string) {
+		t.Helper()
+		args := []string{"failback", "run", link, "--quiet", "1", "--yes", "--server", "http://" + addr}
+		lockstep(t, append(args, "--export", "tail.jsonl")...).want(t, 2).says(t, "cannot be combined")
+		lockstep(t, args...).want(t, 0).show(t)
+		kafkatest.Eventually(t, copyPatience, func() (bool, string) {
+			l, err := client.Link(t.Context(), reverse)
+			return l.SafeToFailOver.Answer == "yes" && l.Groups.ByState["synced"] == 4, fmt.Sprintf("%+v, %v", l, err)
+		})
+	}
+	p.signal(t, syscall.SIGUSR1)
+	says("The primary is back")
+	failBack("dr", "dr-back")
+	lockstep(t, "failover", "run", "dr-back", "--planned", "--quiet", "1", "--yes", "--server", "http://"+addr).want(t, 0)
+	says("The primary has taken over")
+	failBack("dr-back", "dr")
 
 	p.signal(t, os.Interrupt)
 	if code, ended := p.wait(stopPatience); !ended || code != 0 {

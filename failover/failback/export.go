@@ -20,6 +20,14 @@ import (
 // file is where it is exported to on this machine.
 func (j *job) file(run string) string { return strings.ReplaceAll(j.Export, "%s", run) }
 
+// located names a file for an operator, who may be on another machine than a service.
+func (j *job) located(file string) string {
+	if j.Node == "" {
+		return file
+	}
+	return file + " on node " + j.Node
+}
+
 // tailOf yields what of a lane never arrived.
 func (j *job) tailOf(ctx context.Context, l *lane) func(func(batch.Record, error) bool) {
 	return records(ctx, j.Forth.Src, j.codecs, l.old, max(l.From, l.start), l.End, j.Forth.Link.Isolation != "read_uncommitted")
@@ -43,9 +51,16 @@ func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Resu
 		name += time.Now().UTC().Format(".20060102T150405") // what was deleted since is in the first one alone
 	}
 	file, err := os.OpenFile(name+".part", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
+	if err != nil && j.Node != "" {
+		return failover.Result{}, fmt.Errorf("%w: make the data directory of node %s writable, and resume the failback", err, j.Node)
+	} else if err != nil {
 		return failover.Result{}, fmt.Errorf("%w: name another file with --export", err)
 	}
+	defer func() {
+		if ctx.Err() == nil { // otherwise the process that took the run over may be writing it
+			_ = os.Remove(name + ".part") // a failed export must not keep the disk full
+		}
+	}()
 	defer file.Close()
 	topic, err := j.newTailWriter(ctx, run.ID)
 	if err != nil {
@@ -72,7 +87,7 @@ func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	if err := os.Rename(name+".part", name); err != nil {
 		return failover.Result{}, err
 	}
-	detail := fmt.Sprintf("%s, in %s and in topic %s", phrase.Count(total, "record"), name, j.tailTopic())
+	detail := fmt.Sprintf("%s, in %s and in topic %s", phrase.Count(total, "record"), j.located(name), j.tailTopic())
 	if topic.omitted > 0 {
 		detail += fmt.Sprintf("; the topic omits the content of %s larger than its limit of %d bytes: keep the file", phrase.Count(topic.omitted, "record"), topic.limit)
 	}

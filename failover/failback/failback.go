@@ -32,6 +32,8 @@ type Options struct {
 	Open func(ctx context.Context, back config.Link, create bool) (*State, error)
 	// Export is the file that the tail is written to; the run's id stands for %s.
 	Export string
+	// Node is the node of a service that writes Export to its data directory; "" in a command.
+	Node string
 	// Progress is called with records that a step has handled since the last call, and with records that it finds to handle. Optional.
 	Progress func(done, total int64)
 }

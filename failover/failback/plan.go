@@ -36,7 +36,7 @@ func (j *job) actions() []failover.Action {
 	}
 	exports := "nothing: all records of " + old + " were copied"
 	if tail > 0 {
-		exports = fmt.Sprintf("exports up to %s of %s that were never copied, to %s and to topic %s of %s", phrase.Count(tail, "record"), phrase.Count(len(topics), "topic"), j.file("RUN"), j.tailTopic(), now)
+		exports = fmt.Sprintf("exports up to %s of %s that were never copied, to %s and to topic %s of %s", phrase.Count(tail, "record"), phrase.Count(len(topics), "topic"), j.located(j.file("RUN")), j.tailTopic(), now)
 	}
 	return append(out,
 		failover.Action{Name: StepQuiet, CanUndo: true, Do: j.quiet, Does: fmt.Sprintf("waits until %s has had no writes for %s", old, failover.QuietFor(j.o))},

@@ -65,17 +65,17 @@ func (d *demo) open(dir string) error {
 	if err != nil {
 		return err
 	}
-	return d.openWith(dir, loopback(port), forwardLink+reverseLink)
+	return d.openAt(dir, loopback(port))
 }
 
-func (d *demo) openWith(dir, addr, links string) (err error) {
+func (d *demo) openAt(dir, addr string) (err error) {
 	if d.primary, err = newDemoCluster("primary", dir); err != nil {
 		return err
 	}
 	if d.backup, err = newDemoCluster("backup", dir); err != nil {
 		return err
 	}
-	d.copier, err = newCopier(dir, addr, links, d.primary.brokers, d.backup.brokers)
+	d.copier, err = newCopier(dir, addr, forwardLink+reverseLink, d.primary.brokers, d.backup.brokers)
 	return err
 }
 

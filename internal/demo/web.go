@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -32,7 +33,7 @@ type webDemo struct {
 }
 
 // RunWeb serves the console of a service between two simulated clusters until ctx ends. listen is its address, or "" for the
-// default. With waits, a line from in kills the primary.
+// default. With waits, a line from in kills the primary, or starts it again.
 func RunWeb(ctx context.Context, in io.Reader, out io.Writer, waits bool, listen string) error {
 	addr, err := webAddress(listen)
 	if err != nil {
@@ -50,7 +51,7 @@ func RunWeb(ctx context.Context, in io.Reader, out io.Writer, waits bool, listen
 	defer signal.Stop(w.kill)
 	return inTempDir(newTalk(in, out, waits), func(d *demo, dir string) error {
 		w.demo = d
-		if err := d.openWith(dir, addr, forwardLink); err != nil {
+		if err := d.openAt(dir, addr); err != nil {
 			return err
 		}
 		if err := w.serve(ctx); ctx.Err() == nil {
@@ -127,12 +128,12 @@ func (w *webDemo) serve(ctx context.Context) error {
 			err = ctx.Err()
 		case _, open := <-enter:
 			if open {
-				err = w.killPrimary()
+				err = w.togglePrimary(ctx)
 			} else {
 				enter = nil
 			}
 		case <-w.kill:
-			err = w.killPrimary()
+			err = w.togglePrimary(ctx)
 		case <-check.C:
 			err = w.followFailover(ctx)
 		case <-clean.C:
@@ -158,10 +159,10 @@ func (w *webDemo) start(ctx context.Context) (err error) {
 	w.discardInput()
 	text := "Console: http://" + w.addr + "/\n\n"
 	if w.enter != nil {
-		text += "Press Enter to kill the primary.\n"
+		text += "Press Enter to kill the primary, and again to bring it back.\n"
 	}
 	if w.killCommand != "" {
-		text += "To kill the primary from another shell: " + w.killCommand + "\n"
+		text += "To kill or restart the primary from another shell: " + w.killCommand + "\n"
 	}
 	w.show(text + "Ctrl-C stops the demo and deletes its data.")
 	return nil
@@ -176,12 +177,27 @@ func (w *webDemo) cleanLogs() {
 	}
 }
 
+// togglePrimary kills the primary, or starts it again with the data that it had.
+func (w *webDemo) togglePrimary(ctx context.Context) error {
+	if err := w.followFailover(ctx); err != nil { // one may have started since the last check
+		return err
+	}
+	if w.primary.fake != nil {
+		return w.killPrimary()
+	}
+	if err := w.primary.start(); err != nil {
+		return err
+	}
+	w.say("The primary is back.")
+	if w.shop.at == w.primary && (w.run.ID == "" || w.run.State == model.RunAborted) {
+		w.say("The shop runs there again.")
+		return w.reopenShop(w.primary)
+	}
+	return nil
+}
+
 // killPrimary stops the primary's brokers, and the shop if it runs there.
 func (w *webDemo) killPrimary() error {
-	if w.primary.fake == nil {
-		w.say("The primary is already down.")
-		return nil
-	}
 	if w.shop.at == w.primary && !w.shop.closed {
 		if err := w.shop.close(); err != nil { // first: clients take seconds to give up on dead brokers
 			return err
@@ -200,37 +216,56 @@ func (w *webDemo) killPrimary() error {
 // followFailover does with the shop what an operator would: it stops it when a failover starts, and starts it on the cluster that
 // is in charge afterwards.
 func (w *webDemo) followFailover(ctx context.Context) error {
+	link, from, to := demoLink, w.primary, w.backup
+	if w.shop.at == w.backup {
+		link, from, to = demoWayBack, to, from
+	}
+	if to.fake == nil { // it has the link's runs
+		return nil
+	}
 	var runs []model.FailoverRun
 	err := poll(ctx, pollTimeout, "the service responds", func() (_ bool, err error) {
-		runs, err = w.copier.client.FailoverRuns(ctx, demoLink)
+		runs, err = w.copier.client.FailoverRuns(ctx, link)
 		return true, err
 	})
-	if err != nil || len(runs) == 0 || w.shop.at == w.backup || runs[0].ID == w.run.ID && runs[0].State == w.run.State {
+	if runs = sinceFailback(runs); err != nil || len(runs) == 0 || runs[0].ID == w.run.ID && runs[0].State == w.run.State {
 		return err
 	}
 	w.run = runs[0]
 	if !w.shop.closed {
-		w.say("A failover has started, so the shop stops on the primary.")
+		w.say("A failover has started, so the shop stops on the %s.", from.name)
 		if err := w.shop.close(); err != nil {
 			w.say("Its last requests failed: %v", err) // expected behind a fence
 		}
 	}
 	switch state := w.run.State; {
-	case state == model.RunAborted && w.primary.fake != nil:
-		w.say("The failover was aborted. The shop runs on the primary again.")
-		return w.reopenShop(w.primary)
+	case state == model.RunAborted && from.fake != nil:
+		w.say("The failover was aborted. The shop runs on the %s again.", from.name)
+		return w.reopenShop(from)
 	case state == model.RunFailed || state == model.RunInterrupted:
 		w.say("The failover did not finish. Resume or abort it in the console.")
 	case state != model.RunDone && state != model.RunPartly:
 	case w.someTopicsRemain(runs):
 		w.say("Only some topics have failed over. The shop needs them all: fail over the rest.")
 	default:
-		return w.moveToBackup(ctx)
+		return w.moveTo(ctx, to, link)
 	}
 	return nil
 }
 
-// someTopicsRemain reports whether the failovers so far leave one of the shop's topics on the primary.
+// sinceFailback returns the failovers of a link since it was last reversed. Runs are newest first.
+func sinceFailback(runs []model.FailoverRun) (failovers []model.FailoverRun) {
+	for _, r := range runs {
+		if r.Plan.Kind == model.KindFailover {
+			failovers = append(failovers, r)
+		} else if len(r.Plan.Options.Topics) == 0 { // with topics, it only restores them
+			break
+		}
+	}
+	return failovers
+}
+
+// someTopicsRemain reports whether the failovers so far leave one of the shop's topics on the source.
 func (w *webDemo) someTopicsRemain(runs []model.FailoverRun) bool {
 	moved := map[string]bool{}
 	for _, r := range runs {
@@ -252,13 +287,14 @@ func (w *webDemo) reopenShop(at *demoCluster) (err error) {
 	return err
 }
 
-// moveToBackup starts the shop on the backup, and shows where each group resumes.
-func (w *webDemo) moveToBackup(ctx context.Context) error {
+// moveTo starts the shop on the target of a link, and shows where each group resumes.
+func (w *webDemo) moveTo(ctx context.Context, to *demoCluster, link string) error {
 	before := w.shop
-	if err := w.reopenShop(w.backup); err != nil {
+	w.run = model.FailoverRun{}
+	if err := w.reopenShop(to); err != nil {
 		return err
 	}
-	rows := &ui.Table{Head: []string{"GROUP", "PARTITION", "LAST ON PRIMARY", "NEXT ON BACKUP"}}
+	rows := &ui.Table{Head: []string{"GROUP", "PARTITION", "LAST ON " + strings.ToUpper(before.at.name), "NEXT ON " + strings.ToUpper(to.name)}}
 	for i, r := range w.shop.readers {
 		next, err := r.awaitFirst(ctx)
 		if err != nil {
@@ -272,6 +308,13 @@ func (w *webDemo) moveToBackup(ctx context.Context) error {
 			rows.Add(r.name, p.String(), last, string(next[p].Value))
 		}
 	}
-	w.say("The backup has taken over, and the shop now runs there. Each group resumed at its last synced offset:")
-	return w.showTable(rows)
+	w.say("The %s has taken over, and the shop now runs there. Each group resumed at its last synced offset:", to.name)
+	if err := w.showTable(rows); err != nil {
+		return err
+	}
+	if before.at.fake == nil {
+		w.say("Bring the primary back in the same way that you killed it.")
+	}
+	w.say("To make the %s the standby, fail back link %s in the console.", before.at.name, link)
+	return nil
 }

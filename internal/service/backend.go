@@ -1,18 +1,14 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 
 	"lockstep/api"
-	"lockstep/failover"
 	"lockstep/internal/model"
 	"lockstep/internal/service/apiview"
-	"lockstep/internal/service/standby"
 	"lockstep/internal/takeover"
 	"lockstep/offsetsync"
 )
@@ -20,6 +16,7 @@ import (
 // nodeBackend shows a running node.
 type nodeBackend struct {
 	api.ClusterKeeper
+	api.FailoverKeeper
 	n *Node
 }
 
@@ -254,65 +251,3 @@ func (b *nodeBackend) Diff(ctx context.Context, name string, topics []string) (a
 var _ api.Backend = (*nodeBackend)(nil)
 
 var _ api.ConfigReader = (*nodeBackend)(nil)
-
-// PlanFailover implements api.FailoverKeeper.
-func (b *nodeBackend) PlanFailover(ctx context.Context, link string, o model.FailoverOptions) (plan model.FailoverPlan, err error) {
-	d := b.runner(ctx)
-	defer d.Offline.Close()
-	err = limitWaits(ctx, requestStall, func(ctx context.Context) (err error) {
-		plan, err = d.PlanFailover(ctx, link, o)
-		return err
-	})
-	return plan, err
-}
-
-// Failover implements api.FailoverKeeper. The run goes on when nobody waits for its answer any more.
-func (b *nodeBackend) Failover(ctx context.Context, link string, r api.FailoverRequest) (model.FailoverRun, error) {
-	type answer struct {
-		run model.FailoverRun
-		err error
-	}
-	done := make(chan answer, 1)
-	go func() {
-		d := b.runner(context.WithoutCancel(ctx))
-		defer d.Offline.Close()
-		var run model.FailoverRun
-		err := limitWaits(context.WithoutCancel(ctx), runStall, func(ctx context.Context) (err error) {
-			run, err = d.Failover(ctx, link, r)
-			return err
-		})
-		if errors.Is(err, failover.ErrTaken) { // by an abort or a resume, which reports the outcome
-			err = api.Refused("lockstep failover status "+link+" shows what became of it", "%v", err)
-		} else if err != nil && !d.Offline.LinkConfig(link).Staging() {
-			b.n.log.Error("failover stopped", "link", link, "run", run.ID, "error", err)
-		}
-		done <- answer{run, err}
-	}()
-	select {
-	case a := <-done:
-		return a.run, a.err
-	case <-ctx.Done():
-		return model.FailoverRun{}, fmt.Errorf("the run continues; lockstep failover status %s shows it: %w", link, context.Cause(ctx))
-	}
-}
-
-// FailoverRuns implements api.FailoverKeeper.
-func (b *nodeBackend) FailoverRuns(ctx context.Context, link string) (runs []model.FailoverRun, err error) {
-	r, err := b.running(link)
-	if err = cmp.Or(err, standby.RefuseStaging(b.n.links.config(), link)); err != nil {
-		return nil, err
-	}
-	err = b.withState(ctx, r, func(s *standby.State) error {
-		runs = s.Runs.Runs()
-		return nil
-	})
-	slices.Reverse(runs)
-	return runs, err
-}
-
-// runner has clients of its own: what it works on must not end with the link that it ends.
-func (b *nodeBackend) runner(ctx context.Context) *standby.Runner {
-	return &standby.Runner{Offline: standby.NewOffline(ctx, b.n.links.config(), b.n.log)}
-}
-
-var _ api.FailoverKeeper = (*nodeBackend)(nil)

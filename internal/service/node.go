@@ -243,6 +243,7 @@ func (n *Node) Run(ctx, hard context.Context, asked <-chan os.Signal, how Mode) 
 // serve answers requests until ctx ends.
 func (n *Node) serve(ctx context.Context, ls listeners) *errgroup.Group {
 	b := &nodeBackend{n: n, ClusterKeeper: noCluster{}}
+	b.FailoverKeeper = runKeeper{b, model.KindFailover}
 	o := api.Options{Metrics: n.registry, Log: n.log, Console: console.Handler(), Tokens: n.tokens.current}
 	if n.member != nil {
 		b.ClusterKeeper = n.member

@@ -43,7 +43,7 @@ func addFailbackOptions(cmd *cobra.Command, o *model.FailoverOptions) {
 
 func addExport(cmd *cobra.Command, of *standby.RunOptions) {
 	of.Kind = model.KindFailback
-	cmd.Flags().StringVar(&of.Export, "export", "lockstep-tail-%s.jsonl", "file for the records that were never copied; %s is the run's ID")
+	cmd.Flags().StringVar(&of.Export, "export", standby.ExportName, "file for the records that were never copied; %s is the run's ID")
 }
 
 func (a *app) failbackPlanCommand() *cobra.Command {

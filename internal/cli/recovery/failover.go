@@ -376,11 +376,14 @@ func chosenRun(runs []model.FailoverRun, link string, args []string) (model.Fail
 
 // runner returns who plans and carries out runs for the command line: the service that --server names, else this process.
 func (a *app) runner(cmd *cobra.Command, of standby.RunOptions) (api.FailoverKeeper, func(), error) {
-	if a.Server != "" && of.Kind == model.KindFailback {
-		return nil, nil, ui.Usage(errors.New("a failback writes a file on this machine: leave --server out, and name the configuration with --config"))
+	if a.Server != "" && cmd.Flags().Changed("export") {
+		return nil, nil, ui.Usage(errors.New("--export cannot be combined with --server: the service exports to its data directory"))
 	}
 	if a.Server != "" {
 		c, err := a.Service(cmd)
+		if err == nil && of.Kind == model.KindFailback {
+			return c.Failbacks(), func() {}, nil
+		}
 		return c, func() {}, err
 	}
 	cfg, err := a.Load(cmd)

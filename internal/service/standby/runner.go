@@ -24,7 +24,11 @@ import (
 type RunOptions struct {
 	Kind   model.FailoverKind
 	Export string // of a failback: see failback.Options
+	Node   string // likewise
 }
+
+// ExportName is the default name of a failback's file; %s is the run's ID.
+const ExportName = "lockstep-tail-%s.jsonl"
 
 // Forced says how to go ahead although a plan is not safe.
 func (of RunOptions) Forced() string {
@@ -118,7 +122,7 @@ func (d *Runner) planner(ctx context.Context, link string) (planner, error) {
 		s.Problems = append(s.Problems, d.Offline.stateFindings(ctx, link)...)
 		return s, nil
 	}
-	return failback.Options{Forth: s, Links: d.Offline.cfg.Links, Open: d.Offline.reverseState, Export: d.Export, Progress: d.Progress}, nil
+	return failback.Options{Forth: s, Links: d.Offline.cfg.Links, Open: d.Offline.reverseState, Export: d.Export, Node: d.Node, Progress: d.Progress}, nil
 }
 
 // Failover implements api.FailoverKeeper.
