@@ -32,24 +32,6 @@ func writeFailoverPlan(w io.Writer, p model.FailoverPlan) {
 	writeSteps(w, p.Steps, false)
 }
 
-func writeAnswer(w io.Writer, p model.FailoverPlan) {
-	if p.Safe == "yes" {
-		fmt.Fprintln(w, "safe: yes")
-	} else {
-		fmt.Fprintln(w, "safe: no, because")
-		for _, b := range p.Because {
-			ui.WriteItem(w, b)
-		}
-	}
-	if len(p.Notes) > 0 && p.Safe != "yes" {
-		fmt.Fprintln(w, "notes:")
-	}
-	for _, n := range p.Notes {
-		ui.WriteItem(w, n)
-	}
-	fmt.Fprintln(w)
-}
-
 // writeRisks shows what would be missing, the topics that lose nothing only as a number. At is when that was looked at: a
 // source that was gone by then had told its ends before, and may have taken more since.
 func writeRisks(w io.Writer, rs []model.TopicRisk, at time.Time) {
