@@ -67,9 +67,7 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 }
 
 // restartClients is part of every plan, because a consumer that uses assign() may be unknown to the brokers.
-const restartClients = "stop all consumers and producers before their bootstrap address leads to the target, then restart them: " +
-	"a running consumer that uses assign() keeps its source offsets and skips or repeats records without an error, " +
-	"other consumers can fail or stall, and a producer keeps its producer id from the source"
+const restartClients = "stop all consumers and producers before they can reach the target; a running consumer can skip or repeat records there without an error"
 
 // plan says what a run would do with a picture, and whether that is safe.
 func plan(p Picture, o model.FailoverOptions, actions []Action) model.FailoverPlan {

@@ -70,7 +70,7 @@ func (j *job) actions() []Action {
 		Action{Name: StepSeal, Does: seals, Lanes: lanes, Do: j.seal},
 		Action{Name: StepSettle, Does: "reads each lane's last copied offset from " + j.Dst.Name(), Lanes: lanes, Do: j.settle},
 		Action{Name: StepGroups, Does: "commits the offsets of " + phrase.Count(countGroups(j.p.Groups), "group"), Do: j.groups},
-		Action{Name: StepPromote, Does: "makes " + j.Dst.Name() + " the primary: " + promotions(j.p.Promotes), Do: j.promote})
+		Action{Name: StepPromote, Does: "prepares " + j.Dst.Name() + " for clients: " + promotions(j.p.Promotes), Do: j.promote})
 	if len(j.Hooks.AfterFailover) > 0 {
 		out = append(out, j.hook(StepAfter, j.Hooks.AfterFailover, false))
 	}
@@ -79,7 +79,7 @@ func (j *job) actions() []Action {
 
 // promotions says in words what a promotion would change.
 func promotions(of map[drift.Kind]drift.Outcome) string {
-	names := map[drift.Kind]string{drift.Config: "setting", drift.ACL: "ACL", drift.Quota: "quota"}
+	names := map[drift.Kind]string{drift.Config: "topic config", drift.ACL: "ACL", drift.Quota: "quota"}
 	var out []string
 	for _, kind := range []drift.Kind{drift.Config, drift.ACL, drift.Quota} {
 		n := 0
@@ -132,7 +132,7 @@ func (j *job) stop(ctx context.Context, run *model.FailoverRun) (Result, error) 
 	if !slices.ContainsFunc(j.View.Stops(), func(x offsetsync.Stop) bool { return x.ID == run.ID && !x.Lifted }) {
 		return Result{}, fmt.Errorf("the run is half undone: lockstep failover abort %s finishes undoing it, then start a new run", j.Link.Name)
 	}
-	return Result{Detail: "a running service stops when it reads this"}, nil
+	return Result{}, nil
 }
 
 // goOn lifts the stop.

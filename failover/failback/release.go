@@ -66,9 +66,9 @@ func (j *job) release(ctx context.Context, run *model.FailoverRun) (failover.Res
 			return failover.Result{}, fmt.Errorf("release link %s: %w", j.Back.Name, err)
 		}
 	}
-	detail := fmt.Sprintf("link %s copies as soon as lockstep run has it in its configuration; lockstep failover run %[1]s --planned lets the applications return to %[2]s", j.Back.Name, j.Forth.Src.Name())
+	detail := ""
 	if len(taken) > 0 {
-		detail += fmt.Sprintf("; the ACL that denied writes to %s was removed, because it would block lockstep too", phrase.Count(len(taken), "topic"))
+		detail = fmt.Sprintf("the ACL that denied writes to %s was removed, because it would block lockstep too", phrase.Count(len(taken), "topic"))
 	}
 	return failover.Result{Detail: detail}, j.back.View.Barrier(ctx)
 }

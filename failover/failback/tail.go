@@ -30,7 +30,7 @@ func (j *job) doTail(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	case j.o.Tail == TailForward:
 		return j.forward(ctx, run)
 	}
-	return failover.Result{Detail: "it stays", Skipped: true}, nil
+	return failover.Result{Detail: "leaves the uncopied records on " + j.Forth.Src.Name(), Skipped: true}, nil
 }
 
 // forwarded are the lanes whose tail can be appended to what took over, and their topics there.

@@ -27,7 +27,7 @@ func TestFailover_SaysWhichClientsMustRestart(t *testing.T) {
 	}
 	for _, args := range [][]string{{"plan"}, {"run", "--yes"}} {
 		out, errs, code := lockstep(t, append([]string{"failover", "-c", file}, args...)...)
-		if code != ui.ExitOK || !strings.Contains(out, "clients:\n  - "+advice) {
+		if code != ui.ExitOK || strings.Count(out+errs, "clients: "+advice) != 1 {
 			t.Errorf("%v: exit code %d: %s%s", args, code, out, errs)
 		}
 	}

@@ -26,6 +26,18 @@ var leading = regexp.MustCompile(`^ *(- )?`)
 // WriteItem prints a sentence as an item of a list.
 func WriteItem(w io.Writer, text string) { Printf(w, "  - %s\n", text) }
 
+// WriteHanging prints text after lead. Further lines are indented as far as the first.
+func WriteHanging(w io.Writer, lead, text string) {
+	for line := range strings.SplitSeq(Harmless(text), "\n") {
+		lines := []string{lead + line}
+		if width := Width(w); width > 0 {
+			lines = hang(lead, line, width)
+		}
+		fmt.Fprintln(w, strings.Join(lines, "\n"))
+		lead = strings.Repeat(" ", len(lead))
+	}
+}
+
 // hang wraps text after lead, and indents the following lines as far.
 func hang(lead, text string, width int) []string {
 	if strings.HasPrefix(text, "{") { // a line of configuration

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -89,7 +90,7 @@ func (a *app) planRun(cmd *cobra.Command, link string, of standby.RunOptions, o 
 		if err != nil {
 			return err
 		}
-		return a.showFailoverPlan(plan)
+		return a.showFailoverPlan(cmd, plan)
 	})
 }
 
@@ -162,53 +163,83 @@ func (a *app) failOver(cmd *cobra.Command, link string, c failoverConsent) error
 	c.req.By, c.req.Reason = standby.Operator(), c.Reason
 	return a.withRunner(cmd, c.RunOptions, func(d api.FailoverKeeper) (err error) {
 		var recheck func(context.Context) error
+		view := new(runView)
 		own, local := d.(*standby.Runner)
 		switch {
 		case c.Yes && !c.DryRun: // planning twice would cost time in an outage
-			if local {
-				own.Planned = func(p model.FailoverPlan) { a.tellPlan(p, c.req) }
+			if local && !c.req.Resume && !c.req.Abort {
+				own.Planned = func(p model.FailoverPlan) { view.writePlan(a.Stderr, p) }
 			}
 		case c.req.Resume || c.req.Abort:
 			recheck, err = a.previewUnfinished(cmd.Context(), d, link, c)
 		default:
-			recheck, err = a.previewNew(cmd.Context(), d, link, c)
+			recheck, err = a.previewNew(cmd, d, link, c, view)
 		}
 		if err != nil || c.DryRun {
 			return err
 		}
-		return a.Proceed(cmd.Context(), &c.Consent, recheck, func(ctx context.Context) error { return a.execute(ctx, d, link, c.req) })
+		return a.Proceed(cmd.Context(), &c.Consent, recheck, func(ctx context.Context) error { return a.execute(ctx, cmd, d, link, c.req, view) })
 	})
 }
 
-func (a *app) execute(ctx context.Context, d api.FailoverKeeper, link string, req api.FailoverRequest) error {
+func (a *app) execute(ctx context.Context, cmd *cobra.Command, d api.FailoverKeeper, link string, req api.FailoverRequest, view *runView) error {
 	steps := newStepReporter(a.Stderr)
-	if own, local := d.(*standby.Runner); local {
+	own, local := d.(*standby.Runner)
+	if local {
 		own.Changed, own.Progress = steps.report, steps.count
 	}
 	stop := steps.progress.Start(ctx, steps.work)
 	run, err := d.Failover(ctx, link, req)
 	stop()
+	if view.plan.Safe == "no" && !req.Force {
+		return notSafe(view.plan)
+	}
 	if _, answered := errors.AsType[*api.Error](err); answered || run.ID == "" && err != nil {
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			return ui.WithExitCode(ui.ExitTimeout, err)
 		}
 		return err
 	}
-	if shown := a.showFailoverRun(run); shown != nil {
-		return shown
+	w := a.Stdout
+	if a.Output == "json" {
+		if err := a.showFailoverRun(run); err != nil {
+			return err
+		}
+		w = a.Stderr
+	} else {
+		if !local { // a service does not report steps as they start
+			writeSteps(w, run.Plan.Steps, true)
+		}
+		fmt.Fprintln(w)
+		view.writeOutcome(w, run)
 	}
-	ui.Printf(a.Stderr, "%s\n", runSummary(run))
+	a.writeRunResult(w, run, a.clustersOf(ctx, cmd, link))
 	return failoverVerdict(ctx, run, err)
 }
 
-// tellPlan shows what is about to be done: a plan, or how far the run came that is gone on with or undone.
-func (a *app) tellPlan(p model.FailoverPlan, r api.FailoverRequest) {
-	if !r.Resume && !r.Abort {
-		writeFailoverPlan(a.Stderr, p)
-		return
+// clustersOf returns a link with its clusters' names and the target's brokers. A failure only makes the result less specific.
+func (a *app) clustersOf(ctx context.Context, cmd *cobra.Command, name string) api.Link {
+	if a.Server == "" {
+		if cfg, err := a.Load(cmd); err == nil {
+			l, _ := cfg.Link(name)
+			return api.Link{Source: l.Source, Target: l.Target, TargetBrokers: cfg.Clusters[l.Target].Brokers}
+		}
+	} else if svc, err := a.Service(cmd); err == nil {
+		links, _ := svc.Links(ctx)
+		if i := slices.IndexFunc(links, func(l api.Link) bool { return l.Name == name }); i >= 0 {
+			return links[i]
+		}
 	}
-	writeSteps(a.Stderr, p.Steps, true)
-	fmt.Fprintln(a.Stderr)
+	return api.Link{Source: "the source", Target: "the target"}
+}
+
+// notSafe rejects a run whose plan was printed.
+func notSafe(p model.FailoverPlan) error {
+	text := "it is not safe, for the reasons above: nothing was done"
+	if canStart(p) {
+		text += "; --force overrides that"
+	}
+	return ui.Refused(errors.New(text))
 }
 
 // previewUnfinished shows the run that would be resumed or aborted. recheck fails if another run has replaced it.
@@ -224,6 +255,11 @@ func (a *app) previewUnfinished(ctx context.Context, d api.FailoverKeeper, link 
 		return nil, a.showFailoverRun(runs[0])
 	}
 	writeSteps(a.Stderr, runs[0].Plan.Steps, true)
+	verb := "resumes"
+	if c.req.Abort {
+		verb = "undoes"
+	}
+	ui.Printf(a.Stderr, "\nthis %s %s %s of link %s\n", verb, runs[0].Plan.Kind, runs[0].ID, link)
 	return func(ctx context.Context) error {
 		now, err := d.FailoverRuns(ctx, link)
 		if err == nil && (len(now) == 0 || now[0].ID != runs[0].ID) {
@@ -234,18 +270,19 @@ func (a *app) previewUnfinished(ctx context.Context, d api.FailoverKeeper, link 
 }
 
 // previewNew shows the plan of a new run. recheck fails if --force would override a reason that was not shown.
-func (a *app) previewNew(ctx context.Context, d api.FailoverKeeper, link string, c failoverConsent) (recheck func(context.Context) error, err error) {
-	plan, err := d.PlanFailover(ctx, link, c.req.Options)
+func (a *app) previewNew(cmd *cobra.Command, d api.FailoverKeeper, link string, c failoverConsent, view *runView) (recheck func(context.Context) error, err error) {
+	plan, err := d.PlanFailover(cmd.Context(), link, c.req.Options)
 	if err != nil {
 		return nil, err
 	}
 	if c.DryRun {
-		return nil, a.showFailoverPlan(plan)
+		return nil, a.showFailoverPlan(cmd, plan)
 	}
-	writeFailoverPlan(a.Stderr, plan)
+	view.writePlan(a.Stderr, plan)
 	if plan.Safe != "yes" && !c.req.Force {
-		return nil, ui.Refused(errors.New("it is not safe, for the reasons above: nothing was done; " + c.Forced()))
+		return nil, notSafe(plan)
 	}
+	writeDecision(a.Stderr, plan)
 	if !c.req.Force { // the run itself rejects any new reason
 		return nil, nil
 	}

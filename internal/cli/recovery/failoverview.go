@@ -3,33 +3,30 @@ package recovery
 import (
 	"fmt"
 	"io"
-	"strings"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"lockstep/api"
 	"lockstep/failover"
+	"lockstep/internal/cli/command"
 	"lockstep/internal/model"
 	"lockstep/internal/phrase"
 	"lockstep/internal/ui"
 )
 
 // showFailoverPlan prints a plan as the answer of a command.
-func (a *app) showFailoverPlan(p model.FailoverPlan) error {
+func (a *app) showFailoverPlan(cmd *cobra.Command, p model.FailoverPlan) error {
 	if a.Output == "json" {
 		return a.Print(api.FailoverPlan{Schema: api.Schema, Plan: p}, nil)
 	}
-	writeFailoverPlan(a.Stdout, p)
+	new(runView).writePlan(a.Stdout, p)
+	if canStart(p) {
+		writeSteps(a.Stdout, p.Steps, false)
+		fmt.Fprintln(a.Stdout)
+	}
+	a.writePlanResult(a.Stdout, p, command.GivenFlags(cmd.LocalFlags(), "dry-run", "yes", "force", "timeout"))
 	return nil
-}
-
-// writeFailoverPlan tells a tired person first whether it is safe, then what is lost, and then what happens.
-func writeFailoverPlan(w io.Writer, p model.FailoverPlan) {
-	ui.Printf(w, "%s of link %s\n\n", p.Kind, p.Link)
-	writeAnswer(w, p)
-	writeRisks(w, p.RPO, p.At)
-	writeGroups(w, p.Groups)
-	writeClients(w, p.Clients)
-	writeSteps(w, p.Steps, false)
 }
 
 // writeRisks shows what would be missing, the topics that lose nothing only as a number. At is when that was looked at: a
@@ -55,14 +52,16 @@ func writeRisks(w io.Writer, rs []model.TopicRisk, at time.Time) {
 			t.Add(r.Topic, countOrUnknown(r.Records), bytesOrUnknown(r.Bytes), ui.Seconds(r.Seconds))
 		}
 	}
+	noun := "topic"
 	if len(t.Rows) > 0 {
+		noun = "other topic"
 		_ = t.Write(w) // a terminal that is gone misses nothing
 	}
 	switch {
 	case whole > 0 && last.Before(at):
-		ui.Printf(w, "%s complete up to %s, when the source was last reachable\n", phrase.GroupedCount(whole, "topic"), last.UTC().Format(time.RFC3339))
+		ui.Printf(w, "%s complete up to %s, when the source was last reachable\n", phrase.GroupedCount(whole, noun), last.UTC().Format(time.RFC3339))
 	case whole > 0:
-		fmt.Fprintln(w, phrase.GroupedCount(whole, "topic")+" complete: no records are missing")
+		fmt.Fprintln(w, phrase.GroupedCount(whole, noun)+" complete")
 	}
 	fmt.Fprintln(w)
 }
@@ -103,8 +102,7 @@ func writeClients(w io.Writer, clients string) {
 	if clients == "" {
 		return
 	}
-	fmt.Fprintln(w, "clients:")
-	ui.WriteItem(w, clients)
+	ui.WriteHanging(w, "clients: ", clients)
 	fmt.Fprintln(w)
 }
 
@@ -165,13 +163,5 @@ func writeRun(w io.Writer, run model.FailoverRun) {
 	ui.Printf(w, "\n\n")
 	writeSteps(w, run.Plan.Steps, true)
 	fmt.Fprintln(w)
-	if len(run.Unsealed) > 0 {
-		ui.WriteItem(w, fmt.Sprintf("not sealed, so that a stale lockstep process could still write to them: %s", strings.Join(run.Unsealed[:min(len(run.Unsealed), ui.MaxSteps)], ", ")))
-		fmt.Fprintln(w)
-	}
-	writeRisks(w, run.Plan.RPO, run.Plan.At)
-	writeGroups(w, run.Plan.Groups)
-	if run.State == model.RunDone || run.State == model.RunPartly {
-		writeClients(w, run.Plan.Clients)
-	}
+	new(runView).writeOutcome(w, run)
 }

@@ -3,6 +3,7 @@ package recovery
 import (
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
@@ -10,7 +11,7 @@ import (
 	"lockstep/internal/ui"
 )
 
-// stepReporter prints a line when a step of a run starts or finishes, and shows the progress of the running one.
+// stepReporter prints a line when a step of a run starts, and shows the progress of the running one.
 type stepReporter struct {
 	progress *ui.Progress
 	w        io.Writer
@@ -32,16 +33,31 @@ func (r *stepReporter) report(run model.FailoverRun) {
 			continue
 		}
 		r.last[s.Name] = s.State
-		switch now := time.Now().UTC().Format(time.RFC3339); {
+		switch now := time.Now().UTC().Format(time.RFC3339) + "  "; {
 		case s.State == model.RunRunning:
 			r.mu.Lock()
 			r.current = ui.Work{Label: fmt.Sprintf("step %d of %d: %s", i+1, len(run.Plan.Steps), s.Name), Unit: "records"}
 			r.mu.Unlock()
-			ui.Printf(r.w, "%s  %s: %s\n", now, s.Name, s.Does)
-		case was != "" && s.State != model.RunWaiting:
-			ui.Printf(r.w, "%s  %s: %s after %s  %s\n", now, s.Name, s.State, tookText(s.Began, s.Ended), s.Detail)
+			ui.WriteHanging(r.w, now, s.Name+": "+s.Does)
+		case s.State == model.RunAborted:
+			ui.WriteHanging(r.w, now, s.Name+": aborted")
+		case was == model.RunRunning && stepOutcome(s) != "":
+			ui.WriteHanging(r.w, strings.Repeat(" ", len(now)+2), stepOutcome(s))
 		}
 	}
+}
+
+// stepOutcome returns what a finished step adds to its first line, if anything. The command's error explains a failure.
+func stepOutcome(s model.FailoverStep) string {
+	switch {
+	case s.State == model.RunPartly:
+		return "partly: " + s.Detail
+	case s.State != model.RunDone && s.State != model.RunSkipped:
+		return string(s.State)
+	case strings.Contains(" "+s.Does, " "+s.Detail):
+		return ""
+	}
+	return s.Detail
 }
 
 // count adds to the records that the running step has handled, and to those that it has to handle.
@@ -56,19 +72,4 @@ func (r *stepReporter) work() ui.Work {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.current
-}
-
-// runSummary is the last line of a run.
-func runSummary(run model.FailoverRun) string {
-	done := 0
-	for _, s := range run.Plan.Steps {
-		if s.State == model.RunDone || s.State == model.RunSkipped {
-			done++
-		}
-	}
-	text := fmt.Sprintf("%s of link %s: %s, %d of %d steps", run.Plan.Kind, run.Plan.Link, run.State, done, len(run.Plan.Steps))
-	if !run.Ended.IsZero() {
-		text += " in " + tookText(run.Began, run.Ended)
-	}
-	return text
 }

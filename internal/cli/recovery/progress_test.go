@@ -21,8 +21,8 @@ func TestStepReporter_PrintsTimesThatLockstepAccepts(t *testing.T) {
 	end := time.Now()
 
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
-	if len(lines) != 2 {
-		t.Fatalf("want a line for the step's start and one for its end:\n%s", &out)
+	if len(lines) != 1 {
+		t.Fatalf("want one line for the step:\n%s", &out)
 	}
 	for _, line := range lines {
 		printed, _, _ := strings.Cut(line, "  ")

@@ -30,8 +30,8 @@ type RunOptions struct {
 // ExportName is the default name of a failback's file; %s is the run's ID.
 const ExportName = "lockstep-tail-%s.jsonl"
 
-// Forced says how to go ahead although a plan is not safe.
-func (of RunOptions) Forced() string {
+// forced says how to go ahead although a plan is not safe.
+func (of RunOptions) forced() string {
 	if of.Kind == model.KindFailback {
 		return "fix them first"
 	}
@@ -135,7 +135,7 @@ func (d *Runner) Failover(ctx context.Context, link string, r api.FailoverReques
 		d.Planned(job.Plan)
 	}
 	if !r.Resume && !r.Abort && job.Plan.Safe != "yes" && !r.Force {
-		return model.FailoverRun{}, api.Refused(d.Forced(), "it is not safe, because %s: nothing was done", job.Plan.Because[0])
+		return model.FailoverRun{}, api.Refused(d.forced(), "it is not safe, because %s: nothing was done", job.Plan.Because[0])
 	}
 	do := job.Run
 	if r.Abort {
