@@ -23,6 +23,8 @@ const (
 	maxLogged = 500
 	// maxRecorded bounds the response that is read for a change's result: the steps of 50,000 lanes fit.
 	maxRecorded = 16 << 20
+	// resultStarted is the result of a change that has no response yet.
+	resultStarted = "started"
 )
 
 // audit logs who asked for a change, and which requests were rejected.
@@ -77,13 +79,18 @@ func auditAttrs(r *http.Request, c call, result string) (attrs []slog.Attr) {
 		{"token", c.caller.Name}, {"role", string(c.caller.Role)}, {"remote", r.RemoteAddr}, {"route", route}, {"action", c.intent.action},
 		{"subject", c.intent.subject}, {"claimed_by", c.intent.claimedBy}, {"reason", c.intent.reason}, {"result", result},
 	} {
-		if key, text := a[0], a[1]; len(text) > maxLogged {
-			attrs = append(attrs, slog.String(key, strings.ToValidUTF8(text[:maxLogged], "")+"…"))
-		} else if text != "" {
-			attrs = append(attrs, slog.String(key, text))
+		if key, text := a[0], a[1]; text != "" {
+			attrs = append(attrs, slog.String(key, clipped(text)))
 		}
 	}
 	return attrs
+}
+
+func clipped(text string) string {
+	if len(text) > maxLogged {
+		return strings.ToValidUTF8(text[:maxLogged], "") + "…"
+	}
+	return text
 }
 
 // recorder keeps a JSON response while it is sent, whichever node made it.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync"
 	"time"
 )
 
@@ -78,12 +79,18 @@ func (g *gate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		defer cancel()
 		r = r.WithContext(ctx)
 	}
+	seen := &recorder{ResponseWriter: w}
+	result := sync.OnceValue(seen.result)
 	if c.audited() {
 		if c.intent.role == RoleAdmin { // it may take minutes and cannot be undone, and the process may die meanwhile
-			g.audit.allowed(r, c, "started")
+			g.audit.allowed(r, c, resultStarted)
 		}
-		seen := &recorder{ResponseWriter: w}
-		defer func() { g.audit.allowed(r, c, seen.result()) }() // deferred, because a proxy panics when its client has gone
+		defer func() { g.audit.allowed(r, c, result()) }() // deferred, because a proxy panics when its client has gone
+		w = seen
+	}
+	if c.changes() {
+		end := g.changes.begin(r, c)
+		defer func() { end(result()) }()
 		w = seen
 	}
 	// A newer leader may know a path that this node does not, and then its role is not known here.
@@ -94,9 +101,11 @@ func (g *gate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g.forward.ServeHTTP(w, r)
 }
 
+func (c call) changes() bool { return c.route.intent != nil && !c.intent.dryRun }
+
 // audited reports whether the request is a change, or a read that only an admin's token allows.
 func (c call) audited() bool {
-	return !c.forwarded && (c.route.intent != nil && !c.intent.dryRun || c.route.role == RoleAdmin && c.caller.Name != "")
+	return !c.forwarded && (c.changes() || c.route.role == RoleAdmin && c.caller.Name != "")
 }
 
 func (g *gate) reject(w http.ResponseWriter, r *http.Request, c call, e *Error) {
@@ -160,7 +169,7 @@ func authorize(r *http.Request, c *call) *Error {
 	if bad != nil {
 		return bad
 	}
-	if c.route.intent != nil && !c.intent.dryRun && !c.caller.Role.includes(c.intent.role) {
+	if c.changes() && !c.caller.Role.includes(c.intent.role) {
 		return forbidden(c.caller, c.intent.role)
 	}
 	r.Body, r.ContentLength, r.TransferEncoding = io.NopCloser(bytes.NewReader(body)), int64(len(body)), nil

@@ -23,6 +23,8 @@ type Group struct {
 	TargetState string `json:"target_state"` // and on the target, "" when not known or not there
 	// Partitions counts the group's positions in topics of the link, by state.
 	Partitions Counts `json:"partitions"`
+	// Topics are the source topics of those positions.
+	Topics []string `json:"topics,omitempty"`
 	// LagRecords and LagSeconds are how far the group is behind on the source: all records together, and the oldest
 	// record's wait. LagAtLeast says that the wait may be longer than is remembered.
 	LagRecords *int64   `json:"lag_records"`

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"log/slog"
@@ -23,6 +24,8 @@ type Options struct {
 	// Peer makes a handler for requests that other nodes forward. It believes the caller that they name with ForwardCaller,
 	// so only those nodes may be able to reach it.
 	Peer bool
+	// Changes lets the handlers of one node share their list for /audit, so that a leader also lists forwarded changes.
+	Changes *RecentChanges
 	// Forward may send a request to another node instead of own. It sees only requests that passed the guards.
 	Forward func(own http.Handler) http.Handler
 }
@@ -42,6 +45,7 @@ func Handler(b Backend, metrics prometheus.Gatherer, log *slog.Logger, wrap ...f
 // NewHandler is Handler with all options.
 func NewHandler(b Backend, o Options) http.Handler {
 	h := &handler{backend: b, ready: b, metrics: o.Metrics, console: o.Console, log: orDiscard(o.Log)}
+	h.changes = cmp.Or(o.Changes, new(RecentChanges))
 	return newGate(h, o)
 }
 
@@ -65,6 +69,7 @@ type handler struct {
 	ready   Readiness
 	metrics prometheus.Gatherer
 	console http.Handler
+	changes *RecentChanges
 	log     *slog.Logger
 }
 

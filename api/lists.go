@@ -34,7 +34,7 @@ func (h *handler) lanes(w http.ResponseWriter, r *http.Request) {
 	h.answer(w, r, Lanes{Schema: Schema, Lanes: values(shown), Total: total}, err)
 }
 
-// topics lists the topics of a link's source. Those that the link skips need all=true, or their state.
+// topics lists the topics of a link's source. Those that the link skips need all=true, their state or their name.
 func (h *handler) topics(w http.ResponseWriter, r *http.Request) {
 	p, badPage := pageOf(r)
 	all, bad := allParam(r)
@@ -45,8 +45,9 @@ func (h *handler) topics(w http.ResponseWriter, r *http.Request) {
 	topics, err := h.backend.Topics(r.Context(), r.PathValue("link"))
 	states, out := r.URL.Query()["state"], Topics{Schema: Schema}
 	out.Topics, out.Total = pick(p, topics, func(t *Topic) bool {
-		selected := slices.Contains(states, t.State) || len(states) == 0 && (all || t.State != TopicSkipped)
-		return selected && p.finds(t.Topic, t.TargetTopic)
+		selected := slices.Contains(states, t.State) || t.Replication != nil && slices.Contains(states, t.Replication.State) ||
+			len(states) == 0 && (all || len(p.topics) > 0 || t.State != TopicSkipped)
+		return selected && p.hasTopic(t.Topic) && p.finds(t.Topic, t.TargetTopic)
 	})
 	h.answer(w, r, out, err)
 }
@@ -61,7 +62,7 @@ func (h *handler) groups(w http.ResponseWriter, r *http.Request) {
 	}
 	groups, err := h.backend.Groups(r.Context(), r.PathValue("link"))
 	groups, out := GroupFilter{States: r.URL.Query()["state"], All: all}.Apply(groups), Groups{Schema: Schema}
-	out.Groups, out.Total = pick(p, groups, func(g *Group) bool { return p.finds(g.Group, g.TargetGroup) })
+	out.Groups, out.Total = pick(p, groups, func(g *Group) bool { return p.hasTopic(g.Topics...) && p.finds(g.Group, g.TargetGroup) })
 	h.answer(w, r, out, err)
 }
 
@@ -98,6 +99,6 @@ func (h *handler) gaps(w http.ResponseWriter, r *http.Request) {
 	}
 	gaps, err := h.backend.Gaps(r.Context(), r.PathValue("link"))
 	out := Gaps{Schema: Schema}
-	out.Gaps, out.Total = pick(p, gaps, func(g *Gap) bool { return p.findsPartition(g.Topic, g.Partition, "") })
+	out.Gaps, out.Total = pick(p, gaps, func(g *Gap) bool { return p.hasTopic(g.Topic) && p.findsPartition(g.Topic, g.Partition, "") })
 	h.answer(w, r, out, err)
 }

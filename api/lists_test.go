@@ -15,7 +15,7 @@ import (
 func TestLists_SearchAndPages(t *testing.T) {
 	t.Parallel()
 	f := newFake()
-	f.groups = append(f.groups, Group{Group: "..", TargetGroup: "dr-Dots", State: "synced"})
+	f.groups = append(f.groups, Group{Group: "..", TargetGroup: "dr-Dots", State: "synced", Topics: []string{"clicks", "views"}})
 	h := Handler(f, nil, nil)
 	for path, want := range map[string]string{
 		"lanes":                          "2: orders/0 orders/3",
@@ -36,6 +36,10 @@ func TestLists_SearchAndPages(t *testing.T) {
 		"groups/-?name=..&limit=10000":   "1: orders/3",
 		"gaps?q=orders/0":                "1: orders/0",
 		"gaps?q=payments":                "0:",
+		"gaps?topic=orders":              "1: orders/0",
+		"gaps?topic=order":               "0:",
+		"groups?topic=views":             "1: ..",
+		"topics?topic=__secret":          "1: __secret/0",
 		"lanes?limit=0":                  CodeBadRequest,
 		"lanes?sort=best":                CodeBadRequest,
 		"topics?limit=10001":             CodeBadRequest,

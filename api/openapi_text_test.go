@@ -62,6 +62,7 @@ func pathParameters() map[string]parameter {
 func routeTexts() map[string]routeText {
 	const v1, link = " /api/v1", " /api/v1/links/{link}"
 	const partitionNames = "`topic/partition` or the topic's name on the target"
+	topics := query("topic", repeated(), "Only these topics.")
 	groupName := query("name", typed("string"), "Overrides the group in the path, where browsers cannot send `.` or `..`.")
 	return map[string]routeText{
 		"GET /healthz": {id: "getHealth", summary: "Check that the process runs", media: "text/plain",
@@ -85,18 +86,24 @@ func routeTexts() map[string]routeText {
 		"GET" + v1 + "/overview": {id: "getOverview", summary: "Show all links with their traffic and worst lanes", responses: returns[Overview](),
 			description: "Made for polling every two seconds. Small links are always current. With 10,000 lanes, the response may be 2 s old, and " +
 				"`safe_to_fail_over` and `verification` 30 s unless a state has changed."},
+		"GET" + v1 + "/audit": {id: "listChanges", summary: "List recent changes", responses: returns[Changes](), query: paged("`by`, `link`, `action`, `subject` or `reason`"),
+			description: "The last 200 changes that reached the present leader through the API, newest first. They are kept in memory; the nodes' logs have all."},
+		"GET" + link + "/traffic": {id: "getTraffic", summary: "Show a day of throughput and lag", responses: returns[TrafficHistory](),
+			description: "Oldest first. Each entry has the mean rates and the highest known lag of the interval that starts at `at`. They are kept in " +
+				"memory, so intervals are missing before the present leader started, and while another node led."},
 		"GET" + link: {id: "getLink", summary: "Show one link", responses: returns[LinkStatus](), description: "Its state, failover verdict and lag."},
 
 		"GET" + link + "/lanes": {id: "listLanes", summary: "List lanes", responses: returns[Lanes](), description: "The lanes of all nodes, with offsets and lag.",
-			query: paged(partitionNames, query("topic", repeated(), "Only these topics."), query("state", repeated(), "Only these states, or reasons of stopped lanes."),
+			query: paged(partitionNames, topics, query("state", repeated(), "Only these states, or reasons of stopped lanes."),
 				query("sort", words("name", "worst"), "`name` by default. `worst` lists stopped lanes, those with unknown lag, then the others by lag."))},
 		"GET" + link + "/lanes/{topic}/{partition}": {id: "getLane", summary: "Show one lane", responses: returns[LaneAnswer](), description: "With its topic ids and gaps."},
 		"GET" + link + "/topics": {id: "listTopics", summary: "List the source's topics", responses: returns[Topics](), description: "Each is copied, or says why not.",
-			query: paged("the name on either cluster", query("state", repeated(), "Only these states."), query("all", typed("boolean"), "Includes skipped topics."))},
+			query: paged("the name on either cluster", topics, query("state", repeated(), "Only these states, of the topic or of its `replication`."),
+				query("all", typed("boolean"), "Includes skipped topics."))},
 		"GET" + link + "/diff": {id: "getDiff", summary: "Compare topics on both clusters", responses: returns[Diff](),
-			description: "Differences in partition counts, topic configs, ACLs and quotas.", query: []parameter{query("topic", repeated(), "Only these topics.")}},
+			description: "Differences in partition counts, topic configs, ACLs and quotas.", query: []parameter{topics}},
 		"GET" + link + "/groups": {id: "listGroups", summary: "List consumer groups", responses: returns[Groups](), description: "The source's groups, with their sync state and lag.",
-			query: paged("the name on either cluster", query("state", repeated(), "Only these states."),
+			query: paged("the name on either cluster", query("state", repeated(), "Only these states."), query("topic", repeated(), "Only groups with offsets in these topics."),
 				query("all", typed("boolean"), "Includes excluded groups, and those without offsets in the link's topics."))},
 		"GET" + link + "/groups/{group}": {id: "getGroup", summary: "Show one group", responses: returns[GroupAnswer](),
 			description: "With its source, translated and target offset in each partition. Paging applies to these.", query: paged(partitionNames, groupName)},
@@ -104,7 +111,7 @@ func routeTexts() map[string]routeText {
 			description: "Oldest first.", query: []parameter{groupName}},
 		"GET" + link + "/lag": {id: "getLag", summary: "Show the lag of each lane", responses: returns[LagAnswer](), description: "In offsets and in seconds."},
 		"GET" + link + "/gaps": {id: "listGaps", summary: "List gaps", responses: returns[Gaps](),
-			description: "Source offsets that were not copied, oldest first.", query: paged("`topic/partition`")},
+			description: "Source offsets that were not copied, oldest first.", query: paged("`topic/partition`", topics)},
 
 		"POST" + link + "/translate": {id: "translate", summary: "Translate offsets", body: reflect.TypeFor[TranslateRequest](), responses: returns[Offsets](),
 			example:     `{"offsets":[{"topic":"orders","partition":0,"offset":12345}]}`,
@@ -186,8 +193,8 @@ func fieldNotes() map[string]string {
 	return map[string]string{
 		"Error.code": "`bad_request` (400), `unauthorized` (401), `forbidden`, `forbidden_host` or `forbidden_origin` (403), `not_found` (404), " +
 			"`method_not_allowed` (405), `refused` (409), `too_large` (413), `rate_limited` (429), `internal` (500), `not_ready` (502, 503) or `timeout` (504).",
-		"Error.hint":  "What to do about it.",
-		"Lanes.total": total, "Topics.total": total, "Groups.total": total, "Gaps.total": total, "GroupAnswer.total": total, "VerificationAnswer.total": total,
+		"Error.hint":    "What to do about it.",
+		"Changes.total": total, "Lanes.total": total, "Topics.total": total, "Groups.total": total, "Gaps.total": total, "GroupAnswer.total": total, "VerificationAnswer.total": total,
 
 		"Link.state": "The worst of its lanes' states: `stopped`, `retrying`, `opening`, `paused`, `copying`, `finished` or `closed`. It is `degraded` if only " +
 			"some lanes have stopped, `not_owned` if another instance has the link, and `failed_over` after a failover.",
@@ -206,16 +213,20 @@ func fieldNotes() map[string]string {
 		"ClusterMember.state":  "`alive`, `draining`, `leaving`, `config_conflict`, `silent` or, without a leader, `unknown`.",
 		"Cluster.leader":       "Empty while there is none.",
 
-		"LinkOverview.traffic": "Oldest first, from the last five minutes. The leader takes a sample when the overview is requested, at most one a second. " +
-			"The first request, and the first after a pause of 30 s, adds none.",
-		"LinkOverview.worst_lanes": "At most 10: stopped lanes, those with unknown lag, then the others by lag.",
-		"Lane.state":               "`waiting`, `opening`, `copying`, `retrying`, `stopped`, `draining`, `paused`, `finished` or `closed`.",
-		"Lane.copied_records":      "Since its node started the link.",
-		"Lane.actions":             "The remedies of a stopped or paused lane that are orders. " + sometimes,
-		"LaneAction.role":          "The least role that may send the order.",
-		"LaneAction.needs_offset":  "The caller sets the order's `to`.",
-		"LaneAction.order":         "The body for `POST /api/v1/links/{link}/orders`.",
-		"Gap":                      "Source offsets from `from` up to, but not including, `to`.",
+		"LinkOverview.traffic":            "Oldest first, from the last five minutes. The leader takes a sample every 10 seconds, and up to one a second while the overview is requested.",
+		"Topic.replication":               "The sum of the topic's lanes. Absent if it has none.",
+		"TopicReplication.state":          "`stopped`, `degraded` (some lanes have stopped), `retrying`, `opening`, `paused`, `copying`, `finished` or `closed`.",
+		"TopicReplication.copied_records": "By each lane's present node, since it started the link.",
+		"Change.by":                       "The token's name. Without tokens, the request's `by`.",
+		"Change.result":                   "`started` until there is a response, then `done`, the state of a run, or the error.",
+		"LinkOverview.worst_lanes":        "At most 10: stopped lanes, those with unknown lag, then the others by lag.",
+		"Lane.state":                      "`waiting`, `opening`, `copying`, `retrying`, `stopped`, `draining`, `paused`, `finished` or `closed`.",
+		"Lane.copied_records":             "Since its node started the link.",
+		"Lane.actions":                    "The remedies of a stopped or paused lane that are orders. " + sometimes,
+		"LaneAction.role":                 "The least role that may send the order.",
+		"LaneAction.needs_offset":         "The caller sets the order's `to`.",
+		"LaneAction.order":                "The body for `POST /api/v1/links/{link}/orders`.",
+		"Gap":                             "Source offsets from `from` up to, but not including, `to`.",
 
 		"TranslateRequest.reverse":    "The offsets, or the groups' committed offsets, are those of the target.",
 		"TranslateRequest.groups":     "Translates the committed offsets of these groups.",

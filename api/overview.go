@@ -20,7 +20,7 @@ type Overview struct {
 // LinkOverview is a link with its recent traffic and its worst lanes.
 type LinkOverview struct {
 	Link
-	// Traffic is oldest first. Samples are taken only while the overview is requested.
+	// Traffic is oldest first. Samples are more frequent while the overview is requested.
 	Traffic []Traffic `json:"traffic"`
 	// WorstLanes are at most 10: stopped lanes, then those with unknown lag, then the others by lag.
 	WorstLanes []Lane `json:"worst_lanes"`

@@ -3,6 +3,7 @@ package api
 import (
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -10,15 +11,16 @@ import (
 // maxLimit is the largest page that can be asked for. Without a limit, a list is complete.
 const maxLimit = 10_000
 
-// page is the part of a list that a request asks for with q, offset and limit.
+// page is the part of a list that a request asks for with q, topic, offset and limit.
 type page struct {
 	search        string // in lower case
+	topics        []string
 	offset, limit int
 }
 
 func pageOf(r *http.Request) (page, *Error) {
 	q := r.URL.Query()
-	p := page{search: strings.ToLower(q.Get("q")), limit: math.MaxInt32}
+	p := page{search: strings.ToLower(q.Get("q")), topics: q["topic"], limit: math.MaxInt32}
 	var err error
 	if text := q.Get("offset"); q.Has("offset") {
 		if p.offset, err = strconv.Atoi(text); err != nil || p.offset < 0 {
@@ -41,6 +43,11 @@ func (p page) finds(names ...string) bool {
 		}
 	}
 	return false
+}
+
+// hasTopic reports whether the request names one of the topics, or none at all.
+func (p page) hasTopic(topics ...string) bool {
+	return len(p.topics) == 0 || slices.ContainsFunc(topics, func(t string) bool { return slices.Contains(p.topics, t) })
 }
 
 // findsPartition is finds for "topic/partition" and the topic's name on the target.

@@ -51,6 +51,8 @@ func requestsByRoute() map[string][]request {
 		"GET " + v1 + "/openapi.json":                {{v1 + "/openapi.json", "", RoleViewer}},
 		"POST " + link + "/translate":                {{dr + "/translate", `{}`, RoleViewer}},
 		"GET " + v1 + "/overview":                    {{v1 + "/overview", "", RoleViewer}},
+		"GET " + v1 + "/audit":                       {{v1 + "/audit", "", RoleOperator}},
+		"GET " + link + "/traffic":                   {{dr + "/traffic", "", RoleViewer}},
 		"GET " + link + "/drills":                    {{dr + "/drills", "", RoleViewer}},
 		"GET " + link + "/drills/{id}":               {{dr + "/drills/d1", "", RoleViewer}},
 		"POST " + link + "/drills":                   {{dr + "/drills", `{}`, RoleOperator}},
@@ -113,6 +115,8 @@ func (b wholeBackend) Failbacks() FailoverKeeper { return b }
 func (wholeBackend) Overview(context.Context) ([]LinkOverview, time.Time, error) {
 	return nil, since, nil
 }
+
+func (wholeBackend) Traffic(context.Context, string) ([]Traffic, error) { return nil, nil }
 
 func (wholeBackend) Drills(context.Context, string) ([]DrillReport, *DrillProgress, error) {
 	return []DrillReport{{ID: "d1"}}, nil, nil

@@ -30,6 +30,7 @@ func (h *handler) routes() []route {
 		{method: get, pattern: v1 + "/profiles/{name}", role: RoleAdmin, serve: h.profile, local: true},
 		{method: get, pattern: v1 + "/openapi.json", role: RoleViewer, serve: serveOpenAPI, local: true},
 		{method: get, pattern: v1 + "/status", role: RoleViewer, serve: h.status},
+		{method: get, pattern: v1 + "/audit", role: RoleOperator, serve: h.recentChanges},
 		{method: get, pattern: link, role: RoleViewer, serve: h.link},
 		{method: get, pattern: link + "/lanes", role: RoleViewer, serve: h.lanes},
 		{method: get, pattern: link + "/lanes/{topic}/{partition}", role: RoleViewer, serve: h.lane},
@@ -56,6 +57,9 @@ func (h *handler) routes() []route {
 	}
 	if b, ok := h.backend.(OverviewReader); ok {
 		all = append(all, route{method: get, pattern: v1 + "/overview", role: RoleViewer, serve: overviewHandler{h, b}.overview})
+	}
+	if b, ok := h.backend.(TrafficReader); ok {
+		all = append(all, route{method: get, pattern: link + "/traffic", role: RoleViewer, serve: h.traffic(b)})
 	}
 	if k, ok := h.backend.(DrillKeeper); ok {
 		d := drillHandler{h, k}

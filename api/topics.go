@@ -28,6 +28,18 @@ type Topic struct {
 	Since            time.Time `json:"since"`
 	// Differs counts, by state, what of the topic differs on the target; see Difference.
 	Differs Counts `json:"differs"`
+	// Replication is absent for a topic without lanes, and without a running service.
+	Replication *TopicReplication `json:"replication,omitempty"`
+}
+
+// TopicReplication sums up the lanes of a topic. Its state and lag follow from them as those of a link do.
+type TopicReplication struct {
+	State         string   `json:"state"` // a LinkState… word
+	Lanes         Counts   `json:"lanes"`
+	LagRecords    *int64   `json:"lag_records"`
+	LagSeconds    *float64 `json:"lag_seconds"`
+	CopiedRecords int64    `json:"copied_records"` // by the present processes
+	CopiedBytes   int64    `json:"copied_bytes"`
 }
 
 // TopicSkipped is the state of a topic that the link does not copy.

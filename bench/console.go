@@ -29,8 +29,14 @@ func (i *idle) openConsole(ctx context.Context, c *child) error {
 	start := time.Now()
 	for elapsed := consolePoll; elapsed <= idleWindow; elapsed += consolePoll {
 		sent := time.Now()
-		if err := getOverview(ctx, addr, i.Lanes); err != nil {
+		link, err := getOverview(ctx, addr, i.Lanes)
+		if err != nil {
 			return err
+		}
+		if elapsed == consolePoll { // the console loads the history when it opens
+			if err := getHistory(ctx, addr, link); err != nil {
+				return err
+			}
 		}
 		i.FirstPage = max(i.FirstPage, time.Since(sent).Seconds())
 		if err := pause(ctx, time.Until(start.Add(elapsed))); err != nil {
@@ -57,28 +63,48 @@ func (c *child) apiAddress() (string, error) {
 	return string(found[1]), nil
 }
 
-// getOverview requests the first page's data, and checks that they cover all lanes and have a verdict.
-func getOverview(ctx context.Context, addr string, lanes int) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/api/v1/overview", http.NoBody)
-	if err != nil {
-		return err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	var got struct {
+// getOverview requests the first page's data, checks that they cover all lanes and have a verdict, and returns the link's name.
+func getOverview(ctx context.Context, addr string, lanes int) (string, error) {
+	got, err := getJSON[struct {
 		Links []struct {
+			Name  string
 			Lanes struct{ Total int }
 			Safe  struct{ Answer string } `json:"safe_to_fail_over"`
 		}
-	}
-	if err := json.NewDecoder(resp.Body).Decode(&got); err != nil {
-		return fmt.Errorf("read the overview (%s): %w", resp.Status, err)
+	}](ctx, addr, "overview")
+	if err != nil {
+		return "", err
 	}
 	if len(got.Links) != 1 || got.Links[0].Lanes.Total != lanes || got.Links[0].Safe.Answer != "yes" && got.Links[0].Safe.Answer != "no" {
-		return fmt.Errorf("the overview (%s) has %+v, want one link with %d lanes and a verdict", resp.Status, got.Links, lanes)
+		return "", fmt.Errorf("the overview has %+v, want one link with %d lanes and a verdict", got.Links, lanes)
 	}
-	return nil
+	return got.Links[0].Name, nil
+}
+
+// getHistory requests the charts' data. That there are some shows that the idle CPU use includes their sampling.
+func getHistory(ctx context.Context, addr, link string) error {
+	got, err := getJSON[struct{ Traffic []struct{} }](ctx, addr, "links/"+link+"/traffic")
+	if err == nil && len(got.Traffic) == 0 {
+		return errors.New("the idle service has recorded no traffic history")
+	}
+	return err
+}
+
+func getJSON[T any](ctx context.Context, addr, path string) (out T, err error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/api/v1/"+path, http.NoBody)
+	if err != nil {
+		return out, err
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return out, err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return out, fmt.Errorf("get %s: %s", path, resp.Status)
+	}
+	if err := json.NewDecoder(resp.Body).Decode(&out); err != nil {
+		return out, fmt.Errorf("read %s: %w", path, err)
+	}
+	return out, nil
 }

@@ -226,12 +226,13 @@ func (b *nodeBackend) GroupHistory(_ context.Context, name, group string) ([]api
 }
 
 // Topics implements api.TopicReader.
-func (b *nodeBackend) Topics(_ context.Context, name string) ([]api.Topic, error) {
+func (b *nodeBackend) Topics(ctx context.Context, name string) ([]api.Topic, error) {
 	l, err := b.link(name)
 	if err != nil {
 		return nil, err
 	}
-	return apiview.Topics{Link: name, Topics: l.syncer.Topics(), Report: l.keeper.Report()}.All(), nil
+	lanes, err := b.Lanes(ctx, name)
+	return apiview.Topics{Link: name, Topics: l.syncer.Topics(), Report: l.keeper.Report(), Lanes: lanes}.All(), err
 }
 
 // Diff implements api.TopicReader.

@@ -17,3 +17,6 @@ func OverviewOfFirstLink(n *Node) api.LinkOverview {
 	r.assessed = assessment{}
 	return r.overview(n.overviews.laneBuffers())
 }
+
+// RecordTraffic takes the samples that a node takes while no console is open.
+func RecordTraffic(n *Node) { n.overviews.record(n.links.now()) }

@@ -244,10 +244,10 @@ func (n *Node) Run(ctx, hard context.Context, asked <-chan os.Signal, how Mode) 
 func (n *Node) serve(ctx context.Context, ls listeners) *errgroup.Group {
 	b := &nodeBackend{n: n, ClusterKeeper: noCluster{}}
 	b.FailoverKeeper = runKeeper{b, model.KindFailover}
-	o := api.Options{Metrics: n.registry, Log: n.log, Console: console.Handler(), Tokens: n.tokens.current}
+	o := api.Options{Metrics: n.registry, Log: n.log, Console: console.Handler(), Tokens: n.tokens.current, Changes: new(api.RecentChanges)}
 	if n.member != nil {
 		b.ClusterKeeper = n.member
-		n.member.ServeCalls(api.NewHandler(b, api.Options{Metrics: n.registry, Log: n.log, Peer: true}), b.memberLink)
+		n.member.ServeCalls(api.NewHandler(b, api.Options{Metrics: n.registry, Log: n.log, Peer: true, Changes: o.Changes}), b.memberLink)
 		o.Forward = n.member.ToLeader
 	}
 	serving := new(errgroup.Group)
@@ -271,14 +271,15 @@ func (n *Node) work(ctx, hard context.Context, asked <-chan os.Signal, how Mode)
 			n.reload.run(ctx, asked)
 		}
 	}()
-	var snapping sync.WaitGroup
+	var periodic sync.WaitGroup
 	if !how.Once {
-		snapping.Go(func() { n.takeSnapshots(ctx) })
+		periodic.Go(func() { n.recordTraffic(ctx) })
+		periodic.Go(func() { n.takeSnapshots(ctx) })
 	}
 	err := n.links.run(ctx, hard, how)
 	stop()
 	<-reloading
-	snapping.Wait()
+	periodic.Wait()
 	return err
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/model"
-	"lockstep/internal/service/apiview"
 	"lockstep/verify"
 )
 
@@ -24,12 +23,13 @@ const (
 	assessmentAge, assessmentAgeEach = 30 * time.Second, 3 * time.Millisecond
 )
 
-// overviews holds the latest overview. Nothing is computed unless one is requested.
+// overviews holds the latest overview, which is computed only on request, and the links' traffic.
 type overviews struct {
 	mu        sync.Mutex // guards the fields below, and running.traffic and running.assessed
 	links     []api.LinkOverview
 	at, until time.Time
 	buffers   weak.Pointer[laneBuffers]
+	histories map[string]*trafficHistory // by link, so that they outlast its restarts
 }
 
 // laneBuffers are reused from one overview to the next, until a garbage collection frees them. With many lanes, new lists for
@@ -68,13 +68,7 @@ func (b *nodeBackend) Overview(context.Context) ([]api.LinkOverview, time.Time, 
 }
 
 func (r *running) overview(b *laneBuffers) api.LinkOverview {
-	s, now := r.ownStatusInto(b.own), time.Now()
-	if cap(s.Lanes) > cap(b.own) {
-		b.own = s.Lanes
-	}
-	own := model.SumCopied(s.Lanes, now)
-	s = r.withOthers(s)
-	b.shown = apiview.AppendLanes(b.shown[:0], s.Lanes)
+	s, now := r.sample(b), time.Now()
 	f := r.facts(s, b.shown)
 	o := api.LinkOverview{Link: linkStatus(f), WorstLanes: r.withActions(api.WorstLanes(b.shown))}
 	o.Masks = nil
@@ -85,11 +79,6 @@ func (r *running) overview(b *laneBuffers) api.LinkOverview {
 			a.safety, a.verification = r.assess(s)
 		}
 		o.SafeToFailOver, o.Verification = a.safety, a.verification
-	}
-	if l := r.link; l != nil && l.placement.Leads() { // other nodes know only their own lanes
-		copied := l.placement.CopiedByOthers(now)
-		copied[""] = own
-		r.traffic.add(now, copied, o.RPO)
 	}
 	o.Traffic = r.traffic.recent(now)
 	return o

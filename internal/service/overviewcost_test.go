@@ -21,8 +21,16 @@ func BenchmarkOverview_TenThousandLanes(b *testing.B) {
 		l, err := p.Client.Link(b.Context(), "dr")
 		return l.Lanes.ByState["copying"] == topics*partitions && l.SafeToFailOver.Answer == "yes", fmt.Sprint(l.Lanes, l.SafeToFailOver, err)
 	})
-	b.ReportAllocs()
-	for b.Loop() {
-		service.OverviewOfFirstLink(p.Service)
-	}
+	b.Run("overview", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			service.OverviewOfFirstLink(p.Service)
+		}
+	})
+	b.Run("history", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			service.RecordTraffic(p.Service)
+		}
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -108,7 +109,7 @@ func TestRoutes_AtAFollower(t *testing.T) {
 
 func checkRoutes(t *testing.T, p *servicetest.Node, lanes int) {
 	for _, path := range []string{"/whoami", "/status", dr, dr + "/lanes", dr + "/lanes/orders/0", dr + "/topics", dr + "/diff", dr + "/groups",
-		dr + "/groups/billing", dr + "/lag", dr + "/gaps", dr + "/failover", dr + "/drills", dr + "/verification"} {
+		dr + "/groups/billing", dr + "/lag", dr + "/traffic", dr + "/gaps", dr + "/failover", dr + "/drills", dr + "/verification"} {
 		expect[struct{}](t, p, 200, path, "")
 	}
 	if l := expect[api.LinkStatus](t, p, 200, dr, "").Link; !slices.Equal(l.SourceBrokers, p.Src.Brokers()) || !slices.Equal(l.TargetBrokers, p.Dst.Brokers()) {
@@ -117,7 +118,7 @@ func checkRoutes(t *testing.T, p *servicetest.Node, lanes int) {
 	await(t, p, dr+"/groups/billing/history", func(api.GroupHistory) bool { return true })
 	expect[struct{}](t, p, 200, dr+"/translate", `{"offsets":[{"topic":"orders","partition":9,"offset":1}],"all_groups":true}`)
 	expect[struct{}](t, p, 200, dr+"/failover", `{"dry_run":true}`)
-	for _, path := range []string{"/links/nope/drills", "/links/nope/verification", "/links/nope/failover", dr + "/drills/nope"} {
+	for _, path := range []string{"/links/nope/drills", "/links/nope/verification", "/links/nope/failover", "/links/nope/traffic", dr + "/drills/nope"} {
 		expect[struct{}](t, p, 404, path, "")
 	}
 
@@ -127,6 +128,13 @@ func checkRoutes(t *testing.T, p *servicetest.Node, lanes int) {
 	v := await(t, p, dr+"/verification", func(v api.VerificationAnswer) bool { return v.Run.State != "running" })
 	if v.Run.State != "equal" || v.Verification.At.IsZero() || v.Total != 0 {
 		t.Errorf("run %+v, results %+v", v.Run, v.Verification)
+	}
+
+	if c := expect[api.Changes](t, p, 200, "/audit", "").Changes; len(c) != 1 || c[0].Action != "verify" || c[0].Link != "dr" {
+		t.Errorf("changes %+v", c)
+	}
+	if g := expect[api.Groups](t, p, 200, dr+"/groups?topic=orders", "").Groups; len(g) != 1 || !slices.Equal(g[0].Topics, []string{"orders"}) {
+		t.Errorf("groups of the topic: %+v", g)
 	}
 
 	// The rates, times their intervals, add up to what was produced since the first sample.
@@ -149,6 +157,66 @@ func checkRoutes(t *testing.T, p *servicetest.Node, lanes int) {
 	if lanes == 1 && sum > want*1.01 { // other nodes report at other times
 		t.Errorf("the rates add up to %v records, want %v", sum, want)
 	}
+}
+
+func TestTraffic_IsRecordedWithoutAConsole(t *testing.T) {
+	t.Parallel()
+	src, dst := kafkatest.FakePair(t)
+	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
+	p := servicetest.StartBetween(t, src, dst, servicetest.LinkLine("dr", "orders"))
+	await(t, p, dr, func(l api.LinkStatus) bool { return l.Link.State == api.LinkStateCopying })
+	kafkatest.Produce(t, src, "orders", 0, kafkatest.Records(20, 1))
+	copied := func(h api.TrafficHistory) bool {
+		return slices.ContainsFunc(h.Traffic, func(s api.Traffic) bool { return s.RecordsPerSecond > 0 && s.LagRecords != nil })
+	}
+	await(t, p, dr+"/traffic", copied)
+
+	p.Reload("  - {name: dr, source: a, target: b, isolation: read_uncommitted, topics: {include: [orders]}}\n")
+	kafkatest.Eventually(t, time.Minute, func() (bool, string) { return strings.Contains(p.Log(), "automatic link restart"), p.Log() })
+	if h := expect[api.TrafficHistory](t, p, 200, dr+"/traffic", ""); !copied(h) {
+		t.Errorf("after the link's restart: %+v", h)
+	}
+}
+
+func TestTopics_ShowTheirLanes(t *testing.T) {
+	t.Parallel()
+	src, dst := kafkatest.FakePair(t)
+	for _, topic := range []string{"clicks", "orders"} {
+		kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: topic, Partitions: 2})
+		kafkatest.Produce(t, src, topic, 0, kafkatest.Records(20, 1))
+		kafkatest.Produce(t, src, topic, 1, kafkatest.Records(20, 1))
+	}
+	p := servicetest.StartBetween(t, src, dst, servicetest.LinkLine("dr", "clicks, orders"))
+	shows := func(topic, state string, lag int64) {
+		t.Helper()
+		await(t, p, dr+"/topics?topic="+topic+"&state="+state, func(got api.Topics) bool {
+			if got.Total != 1 {
+				return false
+			}
+			r := got.Topics[0].Replication
+			return got.Topics[0].State == "copied" && r.Lanes.ByState[state] == 2 && r.CopiedRecords == 40 && r.LagRecords != nil && *r.LagRecords == lag
+		})
+	}
+	shows("clicks", "copying", 0)
+	expect[struct{}](t, p, 200, dr+"/orders", `{"kind":"pause","topics":["clicks"]}`)
+	kafkatest.Produce(t, src, "clicks", 1, kafkatest.Records(7, 2))
+	shows("clicks", "paused", 7)
+	shows("orders", "copying", 0)
+}
+
+func TestMismatch_IsRepairedByARebuild(t *testing.T) {
+	t.Parallel()
+	p := startWithOrders(t, 1, "")
+	const path = dr + "/verification"
+	kafkatest.Produce(t, p.Dst, "orders", 0, []*kgo.Record{{Value: []byte("by another producer")}})
+	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 2))
+	await(t, p, path, func(v api.VerificationAnswer) bool { return v.Verification.UnverifiedOffsets == 25 })
+	expect[struct{}](t, p, 202, path, `{}`)
+	await(t, p, path, func(v api.VerificationAnswer) bool { return v.Run.State == "different" })
+	if s := expect[api.OrderAnswer](t, p, 200, dr+"/orders", `{"kind":"rebuild","lanes":[{"topic":"orders","partition":0}]}`).Steps; !s[0].Done {
+		t.Fatalf("steps %+v", s)
+	}
+	await(t, p, path, func(v api.VerificationAnswer) bool { return v.Verification.Open == 0 })
 }
 
 // press sends the order of a lane's only action.

@@ -7,6 +7,8 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/model"
+	"lockstep/internal/service/apiview"
+	"lockstep/replicator"
 )
 
 const (
@@ -44,9 +46,13 @@ func (t *traffic) add(now time.Time, copied map[string]model.Copied, lag api.RPO
 		s.BytesPerSecond += n.bytes
 	}
 	if t.at, t.nodes = now, nodes; known {
-		s.RecordsPerSecond, s.BytesPerSecond = math.Round(s.RecordsPerSecond*100)/100, math.Round(s.BytesPerSecond)
-		t.samples = append(t.samples[max(0, len(t.samples)+1-trafficSamples):], s)
+		t.samples = append(t.samples[max(0, len(t.samples)+1-trafficSamples):], rounded(s))
 	}
+}
+
+func rounded(s api.Traffic) api.Traffic {
+	s.RecordsPerSecond, s.BytesPerSecond = math.Round(s.RecordsPerSecond*100)/100, math.Round(s.BytesPerSecond)
+	return s
 }
 
 func (n nodeTraffic) next(c model.Copied) nodeTraffic {
@@ -66,3 +72,24 @@ func (n nodeTraffic) next(c model.Copied) nodeTraffic {
 func (t *traffic) recent(now time.Time) []api.Traffic {
 	return slices.DeleteFunc(append([]api.Traffic{}, t.samples...), func(s api.Traffic) bool { return now.Sub(s.At) > trafficAge })
 }
+
+// sample reads the lanes of all nodes into b, adds them to the link's traffic, and returns the link's figures.
+func (r *running) sample(b *laneBuffers) replicator.LinkStatus {
+	s, now := r.ownStatusInto(b.own), time.Now()
+	if cap(s.Lanes) > cap(b.own) {
+		b.own = s.Lanes
+	}
+	own := model.SumCopied(s.Lanes, now)
+	s = r.withOthers(s)
+	b.shown = apiview.AppendLanes(b.shown[:0], s.Lanes)
+	if r.leads() {
+		copied := r.link.placement.CopiedByOthers(now)
+		copied[""] = own
+		_, _, lag := api.Summarize(b.shown)
+		r.traffic.add(now, copied, lag)
+	}
+	return s
+}
+
+// leads reports whether this node knows all lanes of the link. Other nodes know only their own.
+func (r *running) leads() bool { return r.link != nil && r.link.placement.Leads() }

@@ -68,6 +68,11 @@ func (v Groups) group(s checkpoint.Summary) api.Group {
 		g.Partitions.Total += n
 		g.Partitions.ByState[string(state)] = n
 	}
+	for i := range s.Rows {
+		if topic := s.Rows[i].Topic; topic != "" && (i == 0 || topic != s.Rows[i-1].Topic) {
+			g.Topics = append(g.Topics, topic)
+		}
+	}
 	g.LagRecords, g.LagSeconds, g.LagAtLeast = api.Known(s.LagRecords), api.Seconds(s.LagSeconds), s.LagAtLeast
 	g.Pipeline, g.WaitsFor = s.Rows[0].Pipeline, s.Waits()
 	if v.Alarms != nil {

@@ -14,6 +14,7 @@ type Topics struct {
 	Link   string
 	Topics []topicsync.TopicStatus
 	Report topicsync.Report
+	Lanes  []api.Lane // ordered by topic; none without a running service
 }
 
 // All returns every topic.
@@ -27,6 +28,7 @@ func (v Topics) All() []api.Topic {
 		count(&c, i)
 		differs[i.Topic] = c
 	}
+	replication := replicationByTopic(v.Lanes)
 	out := make([]api.Topic, 0, len(v.Topics))
 	for _, t := range v.Topics {
 		c := differs[t.Topic]
@@ -34,7 +36,23 @@ func (v Topics) All() []api.Topic {
 			c.ByState = map[string]int{}
 		}
 		out = append(out, api.Topic{Link: v.Link, Topic: t.Topic, TargetTopic: t.DstTopic, State: string(t.State), Detail: t.Detail, Remedy: t.Remedy,
-			Partitions: t.Partitions, TargetPartitions: t.DstPartitions, Since: t.Since.UTC(), Differs: c})
+			Partitions: t.Partitions, TargetPartitions: t.DstPartitions, Since: t.Since.UTC(), Differs: c, Replication: replication[t.Topic]})
+	}
+	return out
+}
+
+func replicationByTopic(lanes []api.Lane) map[string]*api.TopicReplication {
+	out := make(map[string]*api.TopicReplication)
+	for len(lanes) > 0 {
+		r, n := new(api.TopicReplication), 0
+		for ; n < len(lanes) && lanes[n].Topic == lanes[0].Topic; n++ {
+			r.CopiedRecords += lanes[n].CopiedRecords
+			r.CopiedBytes += lanes[n].CopiedBytes
+		}
+		var lag api.RPO
+		r.State, r.Lanes, lag = api.Summarize(lanes[:n])
+		r.LagRecords, r.LagSeconds = lag.Records, lag.Seconds
+		out[lanes[0].Topic], lanes = r, lanes[n:]
 	}
 	return out
 }
