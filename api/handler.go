@@ -18,7 +18,7 @@ const maxBody = 4 << 20
 type Options struct {
 	Metrics prometheus.Gatherer // nil leaves /metrics out
 	Log     *slog.Logger
-	Console http.Handler // serves GET / and GET /assets/…, without a token
+	Console http.Handler // serves GET /, /assets/… and /docs/…, without a token
 	// Tokens is called for each request. While it is nil or requires none, only requests whose Host is this machine are served.
 	Tokens func() Tokens
 	// Peer makes a handler for requests that other nodes forward. It believes the caller that they name with ForwardCaller,

@@ -73,6 +73,7 @@ func routeTexts() map[string]routeText {
 		"GET /metrics": {id: "getMetrics", summary: "Get this node's metrics", media: "text/plain",
 			description: "In Prometheus's text format. `metrics.listen` serves them without a token."},
 		"GET /{$}":     {id: "getConsole", summary: "Open the web console", media: "text/html", description: "The console uses only this API."},
+		"GET /docs/":   {id: "getManualPage", summary: "Read a page of the manual", media: "*/*", description: "For example source-down. Without a name, the list of runbooks."},
 		"GET /assets/": {id: "getAsset", summary: "Get a file of the web console", media: "*/*", description: "Its scripts and styles."},
 
 		"GET" + v1 + "/openapi.json": {id: "getOpenAPI", summary: "Get this document", media: "application/json", description: "It describes the node that is asked."},

@@ -30,6 +30,7 @@ func requestsByRoute() map[string][]request {
 		"GET /healthz":           {{"/healthz", "", rolePublic}},
 		"GET /readyz":            {{"/readyz", "", rolePublic}},
 		"GET /{$}":               {{"/", "", rolePublic}},
+		"GET /docs/":             {{"/docs/source-down", "", rolePublic}},
 		"GET /assets/":           {{"/assets/app.js", "", rolePublic}},
 		"GET /metrics":           {{"/metrics", "", RoleViewer}},
 		"GET " + v1 + "/whoami":  {{v1 + "/whoami", "", RoleViewer}},

@@ -89,6 +89,7 @@ func (h *handler) routes() []route {
 	if h.console != nil {
 		all = append(all, []route{
 			{method: get, pattern: "/{$}", role: rolePublic, serve: h.console.ServeHTTP, local: true},
+			{method: get, pattern: "/docs/", role: rolePublic, serve: h.console.ServeHTTP, local: true},
 			{method: get, pattern: "/assets/", role: rolePublic, serve: h.console.ServeHTTP, local: true},
 		}...)
 	}

@@ -43,7 +43,7 @@ func silentServer(t *testing.T) (addr string) {
 }
 
 // localCommands connect to no configured cluster or service.
-var localCommands = []string{"completion", "config", "demo", "help", "import", "keygen", "man", "version"}
+var localCommands = []string{"completion", "config", "demo", "help", "import", "keygen", "man", "runbook", "version"}
 
 var waitReport = regexp.MustCompile(`(?m)^waiting \d\w* for .*\n`)
 

@@ -4,6 +4,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"embed"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"path"
 	"strings"
 	"time"
+
+	"lockstep/internal/manual"
 )
 
 //go:embed index.html assets
@@ -21,20 +24,16 @@ var files embed.FS
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
-// Handler serves the page at / and its files under /assets/. They hold no data, so they need no token.
+// Handler serves the page at /, its files under /assets/ and the manual under /docs/. They hold no data, so they need no token.
 func Handler() http.Handler { return http.HandlerFunc(serve) }
 
 func serve(w http.ResponseWriter, r *http.Request) {
-	name := strings.TrimPrefix(r.URL.Path, "/")
-	if name == "" {
-		name = "index.html"
-	}
 	h := w.Header()
 	h.Set("Content-Security-Policy", policy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
-	body, err := files.ReadFile(name)
+	name, body, err := read(r.URL.Path)
 	if err != nil {
 		http.NotFound(w, r)
 		return
@@ -46,6 +45,15 @@ func serve(w http.ResponseWriter, r *http.Request) {
 	http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(body))
 }
 
+func read(urlPath string) (name string, body []byte, err error) {
+	if page, ok := strings.CutPrefix(urlPath, "/docs/"); ok {
+		return manual.File(page)
+	}
+	name = cmp.Or(strings.TrimPrefix(urlPath, "/"), "index.html")
+	body, err = files.ReadFile(name)
+	return name, body, err
+}
+
 // contentType does not use package mime, whose result depends on the host: browsers refuse a module of another type.
 func contentType(name string) string {
 	switch path.Ext(name) {
@@ -55,6 +63,8 @@ func contentType(name string) string {
 		return "text/javascript; charset=utf-8"
 	case ".css":
 		return "text/css; charset=utf-8"
+	case ".png":
+		return "image/png"
 	case ".svg":
 		return "image/svg+xml"
 	default:
