@@ -138,14 +138,20 @@ func planSkip(s *model.OrderStep, o model.Order, p laneSnapshot) {
 }
 
 func skipDoes(s *model.OrderStep, to int64, at model.Cursor, back, lost bool) {
-	s.Does = fmt.Sprintf("resumes at source offset %d; the lane is at %d", to, at.Src)
-	s.Leaves = max(0, to-at.Src)
+	s.Leaves = to - at.Src
 	switch {
 	case back:
-		s.Does += ", which the source does not have any more"
+		s.Does = fmt.Sprintf("goes back to source offset %d from %d, which the source does not have any more", to, at.Src)
 		s.Leaves = at.Src - to
-	case lost:
-		s.Does += fmt.Sprintf(", since the target lost the end of its log after target offset %d", at.Dst)
+	case s.Leaves == 0:
+		s.Does = fmt.Sprintf("resumes at source offset %d, and skips nothing", to)
+	case s.Leaves == 1:
+		s.Does = fmt.Sprintf("skips source offset %d, and resumes at %d", at.Src, to)
+	default:
+		s.Does = fmt.Sprintf("skips source offsets %d to %d, and resumes at %d", at.Src, to-1, to)
+	}
+	if lost && !back {
+		s.Does += fmt.Sprintf("; the target lost the end of its log after target offset %d", at.Dst)
 	}
 }
 

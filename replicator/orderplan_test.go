@@ -96,8 +96,8 @@ func TestPlan_Skip(t *testing.T) {
 	to := func(n int64) model.Order { return model.Order{Kind: model.OrderSkip, To: n} }
 	lost := func(p *laneSnapshot) { p.dst.End = 30 } // 20 copied records are gone
 	checkPlans(t, map[string]planCase{
-		"one record":                {p: stopAt(model.ReasonTooLarge), o: to(151), does: "resumes at source offset 151", leaves: 1},
-		"up to the source's end":    {p: stopAt(model.ReasonCorrupt), o: to(200), leaves: 50},
+		"one record":                {p: stopAt(model.ReasonTooLarge), o: to(151), does: "skips source offset 150, and resumes at 151", leaves: 1},
+		"up to the source's end":    {p: stopAt(model.ReasonCorrupt), o: to(200), does: "skips source offsets 150 to 199, and resumes at 200", leaves: 50},
 		"behind the source's end":   {p: stopAt(model.ReasonCorrupt), o: to(201), refused: "ends at offset 200"},
 		"before the source's start": {p: stopAt(model.ReasonCorrupt), o: to(19), refused: "starts at offset 20"},
 		"where it stands":           {p: stopAt(model.ReasonCorrupt), o: to(150), refused: "lanes retry dr:orders/1"},
@@ -106,7 +106,7 @@ func TestPlan_Skip(t *testing.T) {
 			o: to(161), leaves: 1},
 		"retrying, further than stored": {p: stopAt(model.ReasonCorrupt).with(func(p *laneSnapshot) { p.state, p.cursor.Src, p.cursor.Dst = model.StateRetrying, 160, 60 }),
 			o: to(155), refused: "twice"},
-		"diverged, where it stands":       {p: stopAt(model.ReasonDiverged), o: to(150)},
+		"diverged, where it stands":       {p: stopAt(model.ReasonDiverged), o: to(150), does: "resumes at source offset 150, and skips nothing"},
 		"target lost its end":             {p: stopAt(model.ReasonDiverged).with(lost), o: to(130), does: "after target offset 30"},
 		"target lost its end, further on": {p: stopAt(model.ReasonDiverged).with(lost), o: to(155), leaves: 25},
 		"target lost its end, too far":    {p: stopAt(model.ReasonDiverged).with(lost), o: to(129), refused: "may go back to source offset 130"},
@@ -203,5 +203,15 @@ func TestPlan_Pause(t *testing.T) {
 				t.Errorf("step %+v", s)
 			}
 		})
+	}
+}
+
+func TestSkipped_WithoutAReason(t *testing.T) {
+	t.Parallel()
+	for _, reason := range []string{"", " "} {
+		e := &entry{lane: &lane{}, intent: &intent{kind: model.OrderSkip, reason: reason}}
+		if got := skipped(e, model.Cursor{Src: 10}, 11).Reason; got != "skipped: no reason given" {
+			t.Errorf("reason %q gives %q", reason, got)
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -249,7 +250,7 @@ func (m *Manager) moved(ctx context.Context, e *entry) bool {
 func skipped(e *entry, at model.Cursor, to int64) model.Gap {
 	g := model.Gap{Lane: e.lane.id, From: at.Src, To: to, Reason: byRetention}
 	if e.intent.kind == model.OrderSkip {
-		g.Reason = "skipped: " + e.intent.reason
+		g.Reason = "skipped: " + cmp.Or(strings.TrimSpace(e.intent.reason), "no reason given")
 	}
 	if to < at.Src {
 		g.From, g.To = to, at.Src
