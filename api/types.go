@@ -107,9 +107,16 @@ type Link struct {
 	// Problems are topics that the link should copy, or write for readers of MirrorMaker 2, and cannot. They may have no lanes
 	// that would show it.
 	Problems []TopicProblem `json:"problems,omitempty"`
-	// Causes explain the link's lanes, groups and verdict, the worst first. A healthy link has none.
-	Causes []Cause `json:"causes,omitempty"`
+	// Causes explain the link's lanes, groups and verdict, the worst first. A healthy link has none. It is nil in the response of an
+	// older version.
+	Causes []Cause `json:"causes,omitzero"`
 }
+
+// GroupsNotReadYet is Link.GroupsUnread until the first attempt has ended.
+const GroupsNotReadYet = "the source's groups were not read yet"
+
+// Idle reports whether the link waits for a failback to make it the active direction.
+func (l Link) Idle() bool { return l.Reason == "other_direction" }
 
 // Cause is one thing that is wrong with a link, with its cost and its remedy.
 type Cause = model.Cause

@@ -24,7 +24,7 @@ func TestCommands_Output(t *testing.T) {
 	s.equal(src, dst, topic)
 	lane := s.link() + ":" + topic + "/0"
 
-	s.command("status").want(t, 0).says(t, "LINK", s.link(), "primary", "backup", "copying", "2 copying")
+	s.command("status", "--verbose").want(t, 0).says(t, "LINK", s.link(), "primary", "backup", "copying", "2 copying")
 	var status api.Status
 	decode(t, s.command("status", "-o", "json").want(t, 0), &status)
 	if l := status.Links[0]; status.Schema != 1 || l.State != "copying" || l.Lanes.Total != 2 || l.RPO.Records == nil || *l.RPO.Records != 0 || l.Owner == "" || l.Term == 0 {

@@ -34,7 +34,7 @@ func TestFailover_SomeTopics(t *testing.T) {
 		ps := s.linkStatus().Problems
 		return len(ps) == 1 && ps[0].Topic == gone && ps[0].State == "split_brain" && s.metric("lockstep_link_split_brain") == 1, fmt.Sprintf("%+v", ps)
 	})
-	s.command("status").says(t, "split_brain").show(t)
+	s.status().says(t, "split brain")
 	stand(t, src, group, stands{laneKey(gone, 0): 20, laneKey(stays, 0): 20})
 	s.awaitStands(dst, group, stands{laneKey(gone, 0): 10, laneKey(stays, 0): 20})
 	s.stop()

@@ -92,7 +92,7 @@ func TestGroups_WhatOthersDoOnTheTarget(t *testing.T) {
 	commitAt(t, src, moved, topic, 0, 160)
 	s.awaitGroupState(active, "active_on_target", 10*time.Second)
 	s.awaitGroupState(moved, "moved_on_target", 10*time.Second)
-	s.command("status").want(t, 0).says(t, "GROUPS", moved, "moved_on_target", "lockstep groups accept "+moved)
+	s.status().says(t, "GROUPS", moved, "moved_on_target", "lockstep groups accept "+moved)
 
 	s.stop()
 	s.start()

@@ -76,7 +76,7 @@ sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginMo
 	x.end()
 	s.equal(src, dst, topics...)
 
-	output := fmt.Sprint(validated, s.command("config", "show").want(t, 0), s.command("status").want(t, 0), s.metrics())
+	output := fmt.Sprint(validated, s.command("config", "show").want(t, 0), s.command("status", "--verbose").want(t, 0), s.metrics())
 	s.stop()
 	if output += s.now().log(); strings.Contains(output, "hunter2") || strings.Contains(output, kafkatest.TokenStart) {
 		t.Errorf("a secret shows in:\n%s", output)

@@ -91,7 +91,7 @@ func TestLost_TargetTopicDeleted(t *testing.T) {
 			if topicExists(t, dst, lost) {
 				t.Error("the target topic was made again, without what it held")
 			}
-			s.command("status").want(t, 0).says(t, "degraded", "1 target_lost")
+			s.status().says(t, "degraded", "/0 stopped: target_lost")
 			if !strings.Contains(s.now().log(), "target_lost") {
 				t.Error("the log does not say that the target topic is lost")
 			}

@@ -253,7 +253,7 @@ var refusals = regexp.MustCompile(`(?i)[a-z_]*(authorization_failed|not_authoriz
 // nothingRefused looks for refusals wherever they would show.
 func (p *permitted) nothingRefused(t *testing.T) {
 	t.Helper()
-	places := []string{p.command("status").want(t, 0).stdout, p.command("groups", "list").want(t, 0).stdout}
+	places := []string{p.command("status", "--verbose").want(t, 0).stdout, p.command("groups", "list").want(t, 0).stdout}
 	for _, run := range p.runs {
 		places = append(places, run.log())
 	}

@@ -200,7 +200,7 @@ func (p *planted) people(t *testing.T, topic string, decode func([]byte) (person
 
 func (p *planted) runCommands(t *testing.T) {
 	lane := p.link() + ":" + laneKey(p.clicks, 0)
-	for _, line := range []string{"status", "status -o json", "lanes list -o json", "lanes show " + lane, "gaps -o json", "topics list --all",
+	for _, line := range []string{"status --verbose", "status -o json", "lanes list -o json", "lanes show " + lane, "gaps -o json", "topics list --all",
 		"groups show " + p.prefix + "group", "verify -o json", "rules test --show 100", "lanes skip --dry-run --to 41 " + lane} {
 		code := 0
 		if strings.HasPrefix(line, "rules test") {

@@ -190,14 +190,14 @@ func TestRules_UnreadableRecordStopsTheLane(t *testing.T) {
 	if n := len(customersIn(t, dst, topic)); n != 2 || l.SourceOffset != 5 || !strings.Contains(l.Detail, "source offset 5") {
 		t.Errorf("%d records were copied, and the lane is at %d: %s", n, l.SourceOffset, l.Detail)
 	}
-	s.follow(l, "lanes skip", "6")
+	s.follow(l, "lanes skip")
 	s.awaitLane(topic, 0, copyPatience, func(l api.LaneDetail) bool { return l.Reason == "unreadable" && l.SourceOffset == 8 })
 	s.reconfigure(func(c *conf) { c.links[0].more = underRules(key, germansOnly(topic, "on_error: drop")) })
 	s.awaitLane(topic, 0, copyPatience, func(l api.LaneDetail) bool { return l.SourceOffset == 12 })
 	if n := len(customersIn(t, dst, topic)); n != 4 || s.metric("lockstep_rule_records_total", `outcome="dropped"`) != 1 {
 		t.Errorf("%d records were copied, and the lane shows %+v", n, s.lane(topic, 0).Rules)
 	}
-	s.command("status").want(t, 0).says(t, "6 filtered", "1 dropped as unreadable")
+	s.command("status", "--verbose").want(t, 0).says(t, "6 filtered", "1 dropped as unreadable")
 	s.stop()
 	if log := s.now().log(); strings.Contains(log, "person") {
 		t.Errorf("the log has content of a record:\n%s", log)

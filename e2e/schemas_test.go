@@ -48,7 +48,7 @@ func (s *service) awaitSchemas(copied, refused int) {
 		got := s.linkStatus().Schemas
 		return got != nil && got.Versions == copied+refused && got.Missing == refused && got.Refused == refused && len(got.Importing) == 0, fmt.Sprintf("%+v", got)
 	})
-	s.command("status").says(s.t, fmt.Sprintf("%d of %d schema versions copied", copied, copied+refused))
+	s.command("status", "--verbose").says(s.t, fmt.Sprintf("%d of %d schema versions copied", copied, copied+refused))
 }
 
 func TestSchemas_AreCopiedAndCountInTheVerdict(t *testing.T) {

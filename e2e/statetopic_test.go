@@ -17,7 +17,7 @@ func (s *service) awaitStatus(text string) (r result) {
 		l, err := s.client.Link(s.t.Context(), s.link())
 		return err == nil && strings.Contains(fmt.Sprint(l), text), fmt.Sprintf("%+v, %v", l, err)
 	})
-	return s.command("status").says(s.t, text)
+	return s.status().says(s.t, text)
 }
 
 func TestStateTopic_ChangedWhileRunning(t *testing.T) {

@@ -189,7 +189,7 @@ func TestUnhealthy_TargetWasScaledDown(t *testing.T) {
 	old.command("validate").want(t, 1).says(t, remedy)
 	old.launch()
 	kafkatest.Eventually(t, 30*time.Second, func() (bool, string) {
-		out := strings.Join(strings.Fields(old.command("status").stdout), " ")
+		out := strings.Join(strings.Fields(old.command("status", "--verbose").stdout), " ")
 		return strings.Contains(out, cause[0]) && strings.Contains(out, remedy), out
 	})
 	setTopic(t, dst, stateTopic(old.link()), map[string]string{"min.insync.replicas": "1"})

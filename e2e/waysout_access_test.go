@@ -69,7 +69,7 @@ func deniedAndGranted(t *testing.T, src, dst, guarded *kafkatest.Cluster, op kad
 	if n := s.metric("lockstep_lane_state", `reason="not_authorized"`, `state="retrying"`); n != 1 {
 		t.Errorf("lockstep_lane_state counts %v lanes as not_authorized", n)
 	}
-	s.command("status").want(t, 0).says(t, "not_authorized", l.Remedy)
+	s.status().says(t, "not_authorized", l.Remedy)
 	s.goesOn(src, dst, healthy)
 	revoke(t, guarded, deny())
 	s.equal(src, dst, held, healthy)

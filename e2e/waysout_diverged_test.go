@@ -166,7 +166,7 @@ func TestWayOut_SourceReplaced(t *testing.T) {
 				t.Errorf("the log says %d times that the source was replaced, want once", n)
 			}
 			was.unchanged(t, logEnds(t, dst, a, b))
-			s.command("status").want(t, 0).says(t, link.Remedy)
+			s.status().says(t, "source_replaced", "lockstep links accept "+s.link(), "lockstep runbook source-restored")
 			args := adviceOn(t, link.Remedy, "links accept")
 			s.command(append(args, "--dry-run")...).want(t, 0)
 			if s.ownLink().Reason != "source_replaced" {

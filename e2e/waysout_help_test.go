@@ -10,6 +10,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/kafkatest"
+	"lockstep/internal/ui"
 )
 
 // What can happen to a lane is driven in, seen wherever somebody could look, and driven out with the very command that
@@ -27,8 +28,9 @@ func (s *service) stopsFor(topic string, partition int32, reason string) laneDet
 		s.t.Errorf("%s stopped as %s without saying what was seen, or since when: %+v", laneKey(topic, partition), reason, l.Lane)
 	}
 	checkRemedy(s.t, l.Remedy)
-	if advice := s.advice(s.laneName(topic, partition)); advice != l.Remedy {
-		s.t.Errorf("lockstep status says %q, the interface %q", advice, l.Remedy)
+	shown := s.status().says(s.t, map[bool]string{false: reason, true: "deleted on the source"}[reason == "source_deleted"], "lockstep runbook ")
+	for _, m := range advised.FindAllStringSubmatch(l.Remedy, -1) {
+		shown.says(s.t, "  lockstep "+strings.Join(strings.Fields(m[1])[:2], " "))
 	}
 	link := s.ownLink()
 	if link.Lanes.ByState[reason] < 1 || link.State != "degraded" && link.State != "stopped" {
@@ -57,20 +59,32 @@ func (s *service) laneName(topic string, partition int32) string {
 	return s.link() + ":" + laneKey(topic, partition)
 }
 
-// advice is what `lockstep status` tells an operator to do about a lane.
-func (s *service) advice(lane string) string {
+// status runs lockstep status in a terminal of 24 by 80, checks that it fits, and joins the lines that were wrapped.
+func (s *service) status() result {
 	s.t.Helper()
-	shown := s.command("status").want(s.t, 0)
-	_, block, ok := strings.Cut(shown.stdout, "\n"+lane+" ")
-	_, text, told := strings.Cut(block, "what to do: ")
-	if !ok || !told {
-		s.t.Fatalf("lockstep status does not say what to do about %s: %s", lane, shown)
+	r := s.command("status", "--width", "80").want(s.t, 0).show(s.t)
+	if rows := ui.Rows(r.stdout, 80); rows > 24 {
+		s.t.Errorf("status takes %d rows", rows)
 	}
-	line, _, _ := strings.Cut(text, "\n")
-	return line
+	r.stdout = wrapped.ReplaceAllString(r.stdout, " $1")
+	return r
 }
 
-var advised = regexp.MustCompile(`lockstep ((?:links|lanes|topics) [a-z]+ [^\s;,]+(?: --to OFFSET)?)`)
+var wrapped = regexp.MustCompile(`\n(?: {2}| {11})(\S)`)
+
+// advice is what `lockstep lanes show` tells an operator to do about a lane.
+func (s *service) advice(lane string) string {
+	s.t.Helper()
+	shown := s.command("lanes", "show", lane).want(s.t, 0)
+	_, text, told := strings.Cut(shown.stdout, "what to do ")
+	if !told {
+		s.t.Fatalf("lockstep lanes show does not say what to do about %s: %s", lane, shown)
+	}
+	line, _, _ := strings.Cut(text, "\n")
+	return strings.TrimSpace(line)
+}
+
+var advised = regexp.MustCompile(`lockstep ((?:links|lanes|topics) [a-z]+ [^\s;,]+(?: --to \w+)?)`)
 
 // adviceOn returns the arguments of the command in a remedy that begins with words, as "lanes retry".
 func adviceOn(t testing.TB, remedy, words string) []string {

@@ -62,7 +62,7 @@ func TestWayOut_RecordRefused(t *testing.T) {
 			}
 			s.othersGoOn(src, dst, topic, 2)
 
-			step := s.follow(s.lane(topic, 0), "lanes skip", "13").Steps[0]
+			step := s.follow(s.lane(topic, 0), "lanes skip").Steps[0]
 			if step.Leaves != 1 {
 				t.Errorf("the step leaves %d offsets, want 1: %+v", step.Leaves, step)
 			}
@@ -144,7 +144,7 @@ func TestWayOut_CorruptBatch(t *testing.T) {
 				t.Errorf("the lane stands at source offset %d, and its detail %q does not say that offsets 200 to 202 are damaged", l.SourceOffset, l.Detail)
 			}
 			s.othersGoOn(src, dst, topic, 1)
-			s.follow(l, "lanes skip", "203")
+			s.follow(l, "lanes skip")
 			s.reached(ends{topic: {223}})
 			s.wantGaps(topic + "/0 200-203 skipped: because of a test")
 			var got []string

@@ -116,7 +116,7 @@ func (s *Standby) Resume(ctx context.Context) (*Job, error) {
 }
 
 func (j *job) asJob(plan model.FailoverPlan, run *model.FailoverRun) *Job {
-	return &Job{Plan: plan, Standby: j.Standby, Unfinished: run, Actions: func(h *Hold) []Action {
+	return &Job{Plan: plan, Standby: j.Standby, Picture: &j.p, Unfinished: run, Actions: func(h *Hold) []Action {
 		j.hold = h
 		return j.actions()
 	}}

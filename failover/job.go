@@ -14,6 +14,8 @@ import (
 type Job struct {
 	Plan    model.FailoverPlan
 	Standby *Standby
+	// Picture is what the plan of a failover was made from; nil for a failback.
+	Picture *Picture
 	// Unfinished is the run that is resumed, nil for a new one.
 	Unfinished *model.FailoverRun
 	// Actions returns the steps, which may keep what they need with the run.

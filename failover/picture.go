@@ -49,6 +49,8 @@ type Picture struct {
 	TargetGroups checkpoint.Picture
 	// FailedOver are the topics that an earlier failover has ended.
 	FailedOver []string
+	// Pauses are those of operators.
+	Pauses []model.Pause
 	// Reported is when a node last reported on the link. Silent says that a heartbeat was waited for and none came, Running that
 	// the picture is a running node's own.
 	Reported        time.Time
@@ -215,6 +217,8 @@ func (s *Standby) picture(topics []string) Picture {
 	for _, pause := range s.View.Pauses() {
 		if pause.Final {
 			p.FailedOver = append(p.FailedOver, pause.Topic)
+		} else {
+			p.Pauses = append(p.Pauses, pause)
 		}
 	}
 	return p

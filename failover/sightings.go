@@ -46,6 +46,8 @@ type Sighting struct {
 	Since  time.Time    `json:"at,omitzero"`
 	// AtSource says that a retrying lane could not fetch from the source.
 	AtSource bool `json:"as,omitempty"`
+	// SkipTo is model.LaneStatus.SkipTo.
+	SkipTo int64 `json:"st,omitempty"`
 
 	At time.Time `json:"-"` // Told, or when the record was written
 }
@@ -217,6 +219,7 @@ func sightingOf(l *model.LaneStatus, old Sighting, answers bool, now time.Time) 
 	}
 	if l.State != model.StateCopying {
 		s.State, s.Reason, s.Since, s.AtSource = l.State, l.Reason, l.Since.UTC().Truncate(time.Second), l.AtSource
+		s.SkipTo = l.SkipTo
 	}
 	return s
 }

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -156,6 +157,25 @@ func (p *Picture) asOf() (oldest, newest time.Time) {
 		}
 	}
 	return oldest, newest
+}
+
+// LastSeen returns when the source last reported an end offset, or the zero time.
+func (p *Picture) LastSeen() time.Time {
+	_, newest := p.asOf()
+	return newest
+}
+
+// SourceReplaced reports whether another cluster responds at the source's address.
+func (p *Picture) SourceReplaced() bool { return errors.Is(p.Source, errOtherSource) }
+
+// PauseOf returns the pause that holds a topic, the link's before its own.
+func (p *Picture) PauseOf(topic string) (model.Pause, bool) {
+	for _, name := range []string{"", topic} {
+		if i := slices.IndexFunc(p.Pauses, func(pause model.Pause) bool { return pause.Topic == name }); i >= 0 {
+			return p.Pauses[i], true
+		}
+	}
+	return model.Pause{}, false
 }
 
 // runningFor is how long after its last report a link still counts as running. Nodes report at least every ten seconds.

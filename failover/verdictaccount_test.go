@@ -75,6 +75,7 @@ func TestJudge_AccountsForTopics(t *testing.T) {
 		"opening for a minute":    {opening(time.Minute), []string{"unsafe never_copied pay/0"}},
 		"healthy":                 {func(*Picture) {}, nil},
 		"excluded":                {has("tmp-1", SourceTopic{}), []string{"note topic_excluded tmp-1"}},
+		"lockstep's own":          {has("lockstep.dr-back.state", SourceTopic{}), nil},
 		"left out by default":     {has("__audit", SourceTopic{}), []string{"note topic_excluded __audit"}},
 		"never created":           {has("pay", SourceTopic{Partitions: 3}), []string{"unsafe topic_missing pay"}},
 		"created a moment ago":    {has("pay", SourceTopic{Partitions: 3, Grown: t0.Add(-time.Second)}), []string{"note topic_new pay"}},

@@ -279,7 +279,7 @@ func (v *verdict) checkTransactions() {
 		return
 	}
 	for _, topic := range topics {
-		v.add(entry{level: model.LevelNote, kind: "transactional_topics", noun: "topic", remedy: "--planned keeps it",
+		v.add(entry{level: model.LevelNote, kind: "transactional_topics", noun: "topic", remedy: "a planned failover (--planned) avoids that",
 			text: "written in transactions: exactly-once does not carry over an unplanned failover, and a transaction can be on the target in part"}, topic)
 	}
 	for name, g := range v.Inventory.Groups {

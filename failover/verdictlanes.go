@@ -54,7 +54,7 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 	case reason == model.ReasonSourceDeleted:
 		v.add(entry{level: model.LevelNote, kind: "source_deleted", noun: "topic", text: "deleted on the source: the target keeps its copy"}, l.Topic)
 	case l.Seen.State == model.StateStopped:
-		unsafe("lane_stopped", string(reason), "stopped: "+string(reason)+sinceText(l), remedyOf(l))
+		unsafe("lane_stopped", string(reason), "stopped: "+string(reason)+sinceText(l), l.Remedy())
 		return l.Found && !reason.HidesLag()
 	case !l.Found && (l.Extra || !behind && l.Readable >= 0 || l.Readable == 0 || v.Link.Name != "" && !v.selects(l.Topic)):
 	case !l.Found && recent:
@@ -62,10 +62,14 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 	case !l.Found:
 		unsafe("never_copied", "", "never copied", v.copyIt())
 	case l.Seen.State == model.StatePaused && behind:
-		v.add(entry{level: model.LevelNote, kind: "paused", noun: "lane", text: "paused by an operator" + sinceText(l) + ": later records are missing", remedy: model.Remedy(model.ReasonPaused, l.Lane)}, l.name())
+		e := entry{level: model.LevelNote, kind: "paused", noun: "lane", text: "paused by an operator" + sinceText(l) + ": later records are missing"}
+		if pause, ok := v.PauseOf(l.Topic); ok {
+			e.remedy = pause.Remedy(v.link)
+		}
+		v.add(e, l.name())
 		return true
 	case l.Seen.State == model.StateRetrying && behind && !causesLag(reason):
-		unsafe("lane_blocked", string(reason), "not copying: "+string(reason)+sinceText(l), remedyOf(l))
+		unsafe("lane_blocked", string(reason), "not copying: "+string(reason)+sinceText(l), l.Remedy())
 		return true
 	default:
 		v.checkStalled(l)
@@ -86,7 +90,7 @@ func (v *verdict) checkStalled(l *Lane) {
 	if !stalled || s.Since.IsZero() || v.At.Sub(s.Since) < stalledAfter || !v.copying() || v.Source != nil && s.AtSource {
 		return
 	}
-	e := entry{level: model.LevelUnsafe, kind: "lane_stalled", key: string(s.State) + string(s.Reason), noun: "lane", remedy: remedyOf(l),
+	e := entry{level: model.LevelUnsafe, kind: "lane_stalled", key: string(s.State) + string(s.Reason), noun: "lane", remedy: l.Remedy(),
 		text: strings.TrimSuffix("still "+string(s.State)+sinceText(l)+": "+string(s.Reason), ": ")}
 	if s.AtSource {
 		e.key, e.text = e.key+"source", e.text+" on the source"
@@ -109,10 +113,10 @@ func sinceText(l *Lane) string {
 	return " since " + timeText(l.Seen.Since)
 }
 
-// remedyOf returns a remedy with a command in it for a lane that does not copy.
-func remedyOf(l *Lane) string {
+// Remedy returns a remedy with a command in it for a lane that does not copy.
+func (l *Lane) Remedy() string {
 	show := "lockstep lanes show " + l.Lane.String() + " has the details"
-	switch remedy := model.Remedy(l.Seen.Reason, l.Lane); {
+	switch remedy := model.WithSkipOffset(model.Remedy(l.Seen.Reason, l.Lane), l.Seen.SkipTo); {
 	case strings.Contains(remedy, "lockstep "):
 		return remedy
 	case remedy == "by itself" || remedy == "":

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/config"
 	"lockstep/internal/model"
 )
 
@@ -43,7 +44,10 @@ func (v *verdict) checkTopics() {
 }
 
 func (v *verdict) excludedTopic(name string, stale bool) {
-	_, why := v.Link.Selects(name)
+	by, why := v.Link.Excludes(name)
+	if by == config.ExcludedInternal && !stale {
+		return
+	}
 	e := entry{level: model.LevelNote, kind: "topic_excluded", key: why, noun: "topic", text: "not copied: " + why}
 	if stale {
 		e.key, e.text = "stale", "no longer selected by the configuration: the mirror lacks everything written since"
@@ -72,6 +76,9 @@ func (v *verdict) absentTopic(name string, t SourceTopic, have int, recent bool)
 
 // copyIt is the remedy for what a running link would copy without further help.
 func (v *verdict) copyIt() string {
+	if v.Running {
+		return "wait for the link to copy it; if it does not, lockstep validate checks the clusters"
+	}
 	if v.copying() {
 		return "lockstep status shows what the link waits for"
 	}

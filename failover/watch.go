@@ -23,7 +23,7 @@ type Intruder struct {
 
 // String tells an intruder in one line.
 func (i Intruder) String() string {
-	text := fmt.Sprintf("somebody wrote to %s/%d at offset %d of the old source", i.Topic, i.Partition, i.Offset)
+	text := fmt.Sprintf("a producer wrote to %s/%d at offset %d of the old source", i.Topic, i.Partition, i.Offset)
 	if !i.At.IsZero() {
 		text += " (record of " + i.At.UTC().Format(time.RFC3339) + ")"
 	}

@@ -196,12 +196,12 @@ func (w *shaper) stopAt(h batch.Header, r batch.Record, err error) {
 	if p, ok := errors.AsType[*panicError](err); ok {
 		w.lane.m.log.Error("bug in Lockstep: applying a rule panicked; please report it", "lane", w.lane.id.String(), "source_offset", r.Offset,
 			"panic", p.what, "stack", p.stack)
-		w.refuse(model.ReasonInternal, fmt.Sprintf("source offset %d: %v", r.Offset, p))
+		w.refuse(model.ReasonInternal, 0, fmt.Sprintf("source offset %d: %v", r.Offset, p))
 	} else if u, ok := errors.AsType[*mask.Unreadable](err); ok && len(u.Missing) > 0 {
 		w.run.missing = true
-		w.refuse(model.ReasonUnreadable, fmt.Sprintf("source offset %d: %v", r.Offset, err))
+		w.refuse(model.ReasonUnreadable, 0, fmt.Sprintf("source offset %d: %v", r.Offset, err))
 	} else if ok {
-		w.refuse(model.ReasonUnreadable, fmt.Sprintf("source offset %d: %v; --to %d skips the record", r.Offset, err, r.Offset+1))
+		w.refuse(model.ReasonUnreadable, r.Offset+1, fmt.Sprintf("source offset %d: %v; --to %d skips the record", r.Offset, err, r.Offset+1))
 	} else {
 		w.run.waitsFor = &r
 	}

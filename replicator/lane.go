@@ -49,6 +49,7 @@ type lane struct {
 	state    model.State
 	reason   model.Reason
 	detail   string
+	skipTo   int64 // see haltAtLocked
 	since    time.Time
 	open     bool // it has an opening and is replicating
 	draining bool // it sends nothing new
@@ -306,7 +307,7 @@ func (l *lane) setLocked(s model.State, r model.Reason, detail string, now time.
 		return
 	}
 	from := l.state
-	l.state, l.reason, l.detail, l.since = s, r, detail, now
+	l.state, l.reason, l.detail, l.since, l.skipTo = s, r, detail, now, 0
 	l.m.logState(l, from)
 }
 

@@ -73,14 +73,6 @@ func pauseText(p model.Pause) string {
 	return text
 }
 
-// resumes is the remedy of a lane that a pause holds: it lifts the pause of its topic where the link is not paused.
-func resumes(p model.Pause, l model.Lane) string {
-	if p.Topic == "" {
-		return model.Remedy(model.ReasonPaused, l)
-	}
-	return "lockstep topics resume " + l.Link + ":" + l.Topic
-}
-
 // hold shows a lane as paused that was not opened, with its stored figures.
 func (l *lane) hold(v *offsetsync.View, p model.Pause) {
 	if st, ok := v.Lane(l.id); ok {

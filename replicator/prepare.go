@@ -17,6 +17,7 @@ import (
 type refusal struct {
 	reason model.Reason
 	detail string
+	next   int64        // the source offset after the records, 0 if it is not known
 	final  bool         // it was tried again often enough
 	limits batch.Limits // that the record was checked against, without Now
 }
@@ -87,7 +88,7 @@ func (w *shaper) shapeOrRefuse() {
 			o.drop()
 		}
 		w.out, w.jumps, w.at = nil, nil, before // nothing of the chunk is half done
-		w.refuse(model.ReasonInternal, fmt.Sprintf("bug in Lockstep while processing the records from source offset %d on: %s", before.src, panicText(r)))
+		w.refuse(model.ReasonInternal, 0, fmt.Sprintf("bug in Lockstep while processing the records from source offset %d on: %s", before.src, panicText(r)))
 	}()
 	w.shape()
 	w.encodeKept()
@@ -181,7 +182,7 @@ func (w *shaper) shape() {
 		w.pass(h, h.Next())
 	}
 	if fault != nil && w.refusal == nil {
-		w.refuse(model.ReasonCorrupt, fmt.Sprintf("from source offset %d on, and where the damage ends is not known: %v", w.at.src, fault))
+		w.refuse(model.ReasonCorrupt, 0, fmt.Sprintf("from source offset %d on, and where the damage ends is not known: %v", w.at.src, fault))
 	}
 }
 
@@ -229,7 +230,7 @@ func (w *shaper) encodeAll(rs []batch.Record, h batch.Header) {
 }
 
 func (w *shaper) undecodable(h batch.Header, err error) {
-	w.refuse(model.ReasonCorrupt, fmt.Sprintf("source offsets %d to %d: %v", h.BaseOffset, h.Next()-1, err))
+	w.refuse(model.ReasonCorrupt, h.Next(), fmt.Sprintf("source offsets %d to %d: %v", h.BaseOffset, h.Next()-1, err))
 }
 
 // encode makes batches of records, up to the first that the target would refuse.
@@ -239,7 +240,7 @@ func (w *shaper) encode(rs []batch.Record, h batch.Header) {
 		w.encodeGood(good, h)
 	}
 	if err != nil && w.refusal == nil {
-		w.refuse(refusalReason(err), err.Error())
+		w.refuse(refusalReason(err), rs[len(good)].Offset+1, err.Error())
 	}
 }
 
@@ -259,7 +260,7 @@ func (w *shaper) encodeGood(rs []batch.Record, h batch.Header) {
 
 func (w *shaper) emitBuilt(h batch.Header, part batch.Built) {
 	if part.TooLarge {
-		w.refuse(model.ReasonTooLarge, fmt.Sprintf("record at source offset %d takes %d bytes, the target accepts %d",
+		w.refuse(model.ReasonTooLarge, part.Runs[0].Src+1, fmt.Sprintf("record at source offset %d takes %d bytes, the target accepts %d",
 			part.Runs[0].Src, len(part.Bytes), w.limits.MaxBytes))
 		return
 	}
@@ -270,7 +271,7 @@ func (w *shaper) emitBuilt(h batch.Header, part batch.Built) {
 func (w *shaper) emit(raw []byte, runs []model.Run, h batch.Header, maxTS int64, f form) {
 	batch.Stamp(raw, w.term.PID, w.term.Epoch, model.Seq(w.at.count))
 	if err := batch.Check(raw, w.limits); err != nil {
-		w.refuse(refusalReason(err), fmt.Sprintf("source offset %d: %v", runs[0].Src, err))
+		w.refuse(refusalReason(err), 0, fmt.Sprintf("source offset %d: %v", runs[0].Src, err))
 		return
 	}
 	o := w.newOutgoing()
@@ -304,8 +305,8 @@ func (w *shaper) newOutgoing() *outgoing {
 	return o
 }
 
-func (w *shaper) refuse(r model.Reason, detail string) {
-	w.refusal = &refusal{reason: r, detail: detail, limits: w.limits}
+func (w *shaper) refuse(r model.Reason, next int64, detail string) {
+	w.refusal = &refusal{next: next, reason: r, detail: detail, limits: w.limits}
 	w.refusal.limits.Now = 0
 }
 

@@ -52,12 +52,12 @@ func (l *lane) awaitsRecheckLocked(r model.Reason) bool {
 
 // rejectedLocked handles a record that the target rejected. After each check it is sent again unchanged, since only the leader
 // knows which configs it applies.
-func (l *lane) rejectedLocked(r model.Reason, detail string) {
+func (l *lane) rejectedLocked(r model.Reason, next int64, detail string) {
 	if l.awaitsRecheckLocked(r) {
 		l.verdict = repair
 		return
 	}
-	l.haltLocked(r, detail)
+	l.haltAtLocked(r, next, detail)
 }
 
 // runRechecks checks the queued lanes until ctx ends, those of one topic together.

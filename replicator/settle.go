@@ -113,8 +113,10 @@ func (l *lane) judgeLocked(o *outgoing, base int64, err error) {
 		return
 	}
 	l.send.failures++
-	detail := fmt.Sprintf("batch of %d records, source offsets %d to %d, at count %d (target offset %d): %v",
-		o.n, o.srcFrom, o.srcTo-1, o.count, l.landing.cursor.Dst, err)
+	detail := fmt.Sprintf("source offsets %d to %d, at target offset %d: %v", o.srcFrom, o.srcTo-1, l.landing.cursor.Dst, err)
+	if o.n == 1 {
+		detail = fmt.Sprintf("record at source offset %d: %v", o.srcFrom, err)
+	}
 	switch {
 	case err == nil: // base below what is expected: the broker took it for a repetition of something else
 		l.verdict = reopen
@@ -124,9 +126,12 @@ func (l *lane) judgeLocked(o *outgoing, base int64, err error) {
 	case errors.Is(err, kerr.InvalidProducerEpoch), errors.Is(err, kerr.ProducerFenced):
 		l.verdict = fenced
 	case errors.Is(err, kerr.MessageTooLarge), errors.Is(err, kerr.RecordListTooLarge):
-		l.tooLargeLocked(o, detail)
+		code, _ := errors.AsType[*kerr.Error](err)
+		l.tooLargeLocked(o, code)
+	case errors.Is(err, kerr.CorruptMessage) && o.form == formMerge: // a skip would leave out intact batches too
+		l.corruptLocked(0, detail)
 	case errors.Is(err, kerr.CorruptMessage):
-		l.corruptLocked(fmt.Sprintf("source offsets %d to %d: %s", o.srcFrom, o.srcTo-1, detail))
+		l.corruptLocked(o.srcTo, detail)
 	default:
 		l.judgeClassLocked(o, err, detail)
 	}
@@ -143,7 +148,7 @@ func (l *lane) judgeClassLocked(o *outgoing, err error, detail string) {
 		l.verdict = reopen
 		return
 	case action == kafka.Stop && refusedForRecord(err):
-		l.rejectedLocked(reason, detail)
+		l.rejectedLocked(reason, o.srcFrom+1, detail)
 		return
 	case action == kafka.Stop:
 		l.haltLocked(reason, detail)
@@ -190,9 +195,9 @@ func (l *lane) sequenceLocked(detail string) {
 	}
 }
 
-func (l *lane) tooLargeLocked(o *outgoing, detail string) {
+func (l *lane) tooLargeLocked(o *outgoing, code *kerr.Error) {
 	if o.n == 1 {
-		l.rejectedLocked(model.ReasonTooLarge, fmt.Sprintf("%s; it takes %d bytes", detail, len(o.raw)))
+		l.rejectedLocked(model.ReasonTooLarge, o.srcFrom+1, fmt.Sprintf("record at source offset %d takes %d bytes, more than the target accepts (%s)", o.srcFrom, len(o.raw), code.Message))
 		return
 	}
 	// Batches are cut differently in a new opening.
@@ -209,13 +214,13 @@ func (l *lane) tooLargeLocked(o *outgoing, detail string) {
 // corruptTries is how often a batch with a bad checksum is fetched again before the lane stops.
 const corruptTries = 3
 
-func (l *lane) corruptLocked(detail string) {
+func (l *lane) corruptLocked(next int64, detail string) {
 	if l.send.corruptAt != l.landing.cursor.Src {
 		l.send.corruptAt, l.send.corrupt, l.send.serverErrors = l.landing.cursor.Src, 0, 0
 	}
 	l.send.corrupt++
 	if l.send.corrupt >= corruptTries {
-		l.haltLocked(model.ReasonCorrupt, detail)
+		l.haltAtLocked(model.ReasonCorrupt, next, detail)
 		return
 	}
 	l.verdict = reopen
@@ -226,6 +231,12 @@ func (l *lane) haltLocked(r model.Reason, detail string) {
 	l.open = false
 	l.answerLocked(l.control.intent, stopError(r, detail))
 	l.setLocked(model.StateStopped, r, detail, l.m.now())
+}
+
+// haltAtLocked stops the lane at records that an operator can skip. next is the source offset after them, or 0 if that is not known.
+func (l *lane) haltAtLocked(r model.Reason, next int64, detail string) {
+	l.haltLocked(r, detail)
+	l.skipTo = next
 }
 
 // turnLocked acts on the verdict once the lane has no request in flight.
@@ -306,11 +317,11 @@ func (l *lane) refusedLocked() {
 		return // the next opening may have other rules
 	}
 	if r.reason == model.ReasonCorrupt && !r.final {
-		l.corruptLocked(r.detail)
+		l.corruptLocked(r.next, r.detail)
 		return
 	}
 	if !l.awaitsRecheckLocked(r.reason) {
-		l.haltLocked(r.reason, r.detail)
+		l.haltAtLocked(r.reason, r.next, r.detail)
 	}
 }
 

@@ -53,7 +53,7 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 	for _, l := range lanes {
 		ls := l.status(now)
 		if p, ok := held.of(l.id.Topic); ok && ls.Reason == model.ReasonPaused {
-			ls.Remedy = resumes(p, l.id)
+			ls.Remedy = p.Remedy(l.id.Link)
 		}
 		s.Lanes = append(s.Lanes, ls)
 		l.countForms(&forms)
@@ -75,6 +75,9 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 		SrcStart: l.source.start, SrcStable: l.source.stable, SrcEnd: l.source.end, Readable: l.readable(), DstEnd: l.target.end,
 		Records: l.landing.copied.records, Bytes: l.landing.copied.bytes, Transactional: l.source.transactional,
 		Rules: l.ruleStatusLocked(), AtSource: l.state == model.StateRetrying && l.fault.atSource,
+	}
+	if l.state == model.StateStopped {
+		s.SkipTo, s.Remedy = l.skipTo, model.WithSkipOffset(s.Remedy, l.skipTo)
 	}
 	if s.Told = l.source.updatedAt; l.asksLocked(now) && !l.fetch.replica.inUse && !l.fault.atSource {
 		s.Told = now

@@ -16,6 +16,33 @@
 groups:
   - name: lockstep-data
     rules:
+      - alert: LockstepSourceDown
+        expr: |
+          max by (link) (lockstep_link_cluster_up{side="source"}) == 0
+            unless on (link) lockstep_link_failed_over > 0
+            unless on (link) lockstep_link_staging
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.link }}: the source is down, or no Lockstep node can reach it"
+          description: A network cut or a rejected login looks the same, so check the source from its own network before you fail over. lockstep status has the error and the next command.
+          runbook_url: https://lockstep.example/docs/runbooks/source-down.md#the-source-is-down
+      - alert: LockstepTargetDown
+        expr: max by (link) (lockstep_link_cluster_up{side="target"}) == 0 unless on (link) lockstep_link_staging
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.link }}: the target is down, or no Lockstep node can reach it"
+          description: Nothing is copied and no failover is possible. Repair it before the source's retention deletes uncopied records. lockstep status has the error.
+          runbook_url: https://lockstep.example/docs/runbooks/target-down.md#the-target-is-down
+      - alert: LockstepNoStandby
+        expr: max by (link) (lockstep_link_failed_over) > 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.link }}: there has been no standby since the failover"
+          description: New records exist on one cluster only. Once the old source responds, lockstep failback run makes it the standby. If it is retired, remove the link.
+          runbook_url: https://lockstep.example/docs/runbooks/source-down.md#fail-back
       - alert: LockstepBehind
         expr: max by (link) (lockstep_lane_lag_seconds) > 60 unless on (link) lockstep_link_staging
         for: 2m

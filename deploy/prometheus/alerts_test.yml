@@ -95,6 +95,31 @@ tests:
           - {value: 1, labels: '{alertname="LockstepThrottled", link="dr", side="target"}'}
           - {value: 1, labels: '{alertname="LockstepLinkHeld", link="replaced", reason="source_replaced"}'}
 
+  - name: a cluster is down only if no node reaches it, and the old source may stay down after a failover
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="dr", side="source"}', values: 1x4 0x65}
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="dr", side="target"}', values: 0x70}
+      - {series: 'lockstep_link_cluster_up{instance="n2", link="dr", side="target"}', values: 1x70}
+      - {series: 'lockstep_link_failed_over{instance="n1", link="dr"}', values: 0x70}
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="eu", side="source"}', values: 1 0 1x68}
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="eu", side="target"}', values: 1x4 0x65}
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="over", side="source"}', values: 0x70}
+      - {series: 'lockstep_link_failed_over{instance="n1", link="over"}', values: 1x70}
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="stage", side="source"}', values: 0x70}
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="stage", side="target"}', values: 0x70}
+      - {series: 'lockstep_link_staging{instance="n1", link="stage"}', values: 1x70}
+    promql_expr_test:
+      - eval_time: 7m
+        expr: *fired
+        exp_samples:
+          - &source {value: 1, labels: '{alertname="LockstepSourceDown", link="dr"}'}
+          - &target {value: 1, labels: '{alertname="LockstepTargetDown", link="eu"}'}
+      - eval_time: 65m
+        expr: *fired
+        exp_samples: [*source, *target, {value: 1, labels: '{alertname="LockstepNoStandby", link="over"}'}]
+
   - name: a deleted source topic has no lag, and pages no operator
     interval: 1m
     input_series:

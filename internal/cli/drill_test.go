@@ -43,7 +43,7 @@ func TestDrill_OfARunningLink(t *testing.T) {
 	mustContain(t, command(ui.ExitUsage, "drill", "show", "dr"), "had no drill yet")
 	mustContain(t, command(ui.ExitOK, "drill", "run", "dr"), "a to b: ok", "3 committed offsets of 3 groups: 3 exact", "copies of 3 of 3 groups", "a failover would take")
 	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-		out := command(ui.ExitOK, "status")
+		out := command(ui.ExitOK, "status", "--verbose")
 		return strings.Contains(out, "the last good drill was "), out
 	})
 
@@ -66,8 +66,8 @@ func TestDrill_OfARunningLink(t *testing.T) {
 	mustContain(t, command(ui.ExitOK, "drill", "show", "dr", list.Drills[1].ID), "to b: ok")
 	mustContain(t, command(ui.ExitOK, "drill", "show", "dr"), "to b: failed")
 	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-		out := command(ui.ExitOK, "status")
-		return strings.Contains(out, "result of the latest drill: failed (lockstep drill show dr "+list.Drills[0].ID), out
+		out := command(ui.ExitOK, "status", "--verbose")
+		return strings.Contains(out, "result of the latest drill: failed") && strings.Contains(out, "lockstep drill show dr "+list.Drills[0].ID), out
 	})
 }
 

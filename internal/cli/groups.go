@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -393,29 +392,4 @@ func withGroupFlag(cmd *cobra.Command) *cobra.Command {
 	cmd.Args = func(cmd *cobra.Command, args []string) error { return valid(cmd, slices.Concat(args, *groups)) }
 	cmd.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, slices.Concat(args, *groups)) }
 	return cmd
-}
-
-// groupTroubles prints the states that want somebody, each with some of the groups in it.
-func (a *app) groupTroubles(link api.Link, groups []api.Group) {
-	of := make(map[checkpoint.State][]api.Group)
-	for _, g := range groups {
-		if s := checkpoint.State(g.State); s.Wanting() && (!link.Staging || !s.CommittedOnTarget()) {
-			of[s] = append(of[s], g)
-		}
-	}
-	states := slices.SortedFunc(maps.Keys(of), func(a, b checkpoint.State) int { return b.Compare(a) })
-	for _, s := range states {
-		same := of[s]
-		shown := same
-		if len(same) > shownPerReason+1 {
-			shown = same[:shownPerReason]
-		}
-		for _, g := range shown {
-			ui.Printf(a.Stdout, "\n%s: group %s: %s\n  %s\n", link.Name, ui.Printable(g.Group), g.State, g.Detail)
-			a.remedy(g.Remedy)
-		}
-		if n := len(same) - len(shown); n > 0 {
-			ui.Printf(a.Stdout, "\n%s: %s more groups: %s\n  lockstep groups list --link %s --state %s\n", link.Name, phrase.Grouped(int64(n)), s, link.Name, s)
-		}
-	}
 }

@@ -230,20 +230,8 @@ func TestStatus_ShowsTheWorstAlarms(t *testing.T) {
 		groups = append(groups, g)
 	}
 	out, errs, code := lockstep(t, "status", "--server", lagBackend{link: api.Link{Name: "dr"}, groups: groups}.serve(t))
-	want := `
-dr: group group-e: stalled critical, since 2026-11-30 11:56:00Z
-  stands still
-
-dr: group group-b: stalled critical, since 2026-11-30 11:59:00Z
-  stands still
-
-dr: group group-d: stalled warning, since 2026-11-30 11:57:00Z
-  stands still
-
-dr: 2 more group alarms
-  lockstep lag --groups --link dr
-`
-	if code != ui.ExitOK || !strings.HasSuffix(out, want) {
+	critical, warning := strings.Index(out, "2 groups: stalled critical (group-e, group-b)"), strings.Index(out, "3 groups: stalled warning (group-d, group-c, group-a)")
+	if code != ui.ExitOK || critical < 0 || warning < critical || !strings.Contains(out, "lockstep lag --groups --link dr") {
 		t.Errorf("exit code %d: %s\n%s", code, errs, out)
 	}
 }

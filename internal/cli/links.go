@@ -74,10 +74,10 @@ func (a *app) linksShowCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := a.Print(api.LinkStatus{Schema: api.Schema, Link: l}, linkTable(l)); err != nil || a.Output != "table" {
-				return err
+			if a.Output != "table" {
+				return a.Print(api.LinkStatus{Schema: api.Schema, Link: l}, nil)
 			}
-			return a.troubles(cmd.Context(), svc, []api.Link{l})
+			return a.writeStatus(cmd.Context(), svc, api.Status{Links: []api.Link{l}}, true)
 		},
 	})
 }
@@ -89,6 +89,10 @@ func linkTable(l api.Link) *ui.Table {
 	if l.Staging {
 		t.Add("purpose", "staging")
 	}
+	if l.Idle() {
+		t.Add("state", "idle until a failback makes it the active direction")
+		return t
+	}
 	t.Add("round trip", roundTripsText(l))
 	state := l.State
 	if !l.Since.IsZero() {
@@ -97,7 +101,9 @@ func linkTable(l api.Link) *ui.Table {
 	t.Add("state", state)
 	t.Add("owner", cmp.Or(l.Owner, "-"))
 	t.Add("term", strconv.FormatUint(l.Term, 10))
-	t.Add("seal", sealText(l.Seal, "table"))
+	if l.Seal != "unknown" { // a healthy link may never need a seal
+		t.Add("seal", l.Seal)
+	}
 	t.Add("behind", ui.BehindText(l.RPO.Records, l.RPO.Seconds, false))
 	if l.RPO.UnknownLanes > 0 {
 		t.Add("", "without "+phrase.GroupedCount(l.RPO.UnknownLanes, "lane")+" whose lag is not known")

@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -337,7 +338,7 @@ func TestStatus_ManyLanesOfOneReasonAreToldOnce(t *testing.T) {
 	if code != ui.ExitOK {
 		t.Fatalf("exit code %d: %s", code, errs)
 	}
-	goldenText(t, "status_troubled.txt", out)
+	goldenText(t, "status_troubled.txt", regexp.MustCompile(` \(\w+ ago\)| --server \S+`).ReplaceAllString(out, ""))
 	shown, _, _ := lockstep(t, "links", "show", "dr", "--server", srv.URL)
 	for _, want := range []string{"primary, cluster id A", "backup, cluster id T", "c1f0", "topic orders, by ann@ops", "ticket 7", "1999 target_lost", "lockstep links accept dr"} {
 		if !strings.Contains(shown, want) {

@@ -201,7 +201,7 @@ func TestTables_FitATerminalAndNameWhatToDo(t *testing.T) {
 		}
 	}
 	out, _, _ := lockstep(t, "status", "--server", url)
-	for _, want := range []string{"too_large", "raise max.message.bytes", "record at source offset 9", "1 copying, 1 too_large"} {
+	for _, want := range []string{"too_large", "raise max.message.bytes", "record at source offset 9", "1 of 2", "stopped: too_large"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("status lacks %q:\n%s", want, out)
 		}
@@ -257,7 +257,7 @@ func TestStatus_TellsAConfigurationThatIsNotInForce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var out bytes.Buffer
-			(&app{&command.Env{Terminal: ui.Terminal{Stdout: &out}}}).configTroubles(c.config)
+			configTroubles(&out, c.config)
 			if out.String() != c.want {
 				t.Errorf("said %q, want %q", out.String(), c.want)
 			}

@@ -2,7 +2,9 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"slices"
+	"strings"
 
 	"lockstep/api"
 	"lockstep/internal/phrase"
@@ -17,8 +19,18 @@ const (
 
 const unmatchedMaskRemedy = "the field may have been copied in clear under another name; lockstep rules test LINK lists the fields"
 
-// maskLines prints the matches of masks, those with a warning first, and then the warnings.
+// maskLines prints the matches of masks and their warnings at the end of run --once.
 func (a *app) maskLines(masks []api.MaskCount) error {
+	err := writeMasks(a.Stdout, masks)
+	if warnings := maskWarnings(masks); len(warnings) > 0 {
+		ui.Printf(a.Stdout, "\nwarning: %s\n", strings.Join(warnings, "\nwarning: "))
+		a.remedy(unmatchedMaskRemedy)
+	}
+	return err
+}
+
+// writeMasks prints the matches of masks, those with a warning first.
+func writeMasks(w io.Writer, masks []api.MaskCount) error {
 	var unmatched, matched []api.MaskCount
 	for _, m := range masks {
 		if m.Warning {
@@ -35,19 +47,12 @@ func (a *app) maskLines(masks []api.MaskCount) error {
 	for _, m := range rows[:min(len(rows), shownMaskRows)] {
 		t.Add(m.Link+":"+m.Topic, m.Mask, phrase.Grouped(m.Matched), phrase.Grouped(m.Checked))
 	}
-	ui.Printf(a.Stdout, "\n")
-	if err := t.Write(a.Stdout); err != nil {
+	ui.Printf(w, "\n")
+	if err := t.Write(w); err != nil {
 		return err
 	}
 	if n := len(rows) - shownMaskRows; n > 0 {
-		ui.Printf(a.Stdout, "and %s more; -o json lists all\n", phrase.Grouped(int64(n)))
-	}
-	if len(unmatched) > 0 {
-		ui.Printf(a.Stdout, "\n")
-		for _, warning := range maskWarnings(unmatched) {
-			ui.Printf(a.Stdout, "warning: %s\n", warning)
-		}
-		a.remedy(unmatchedMaskRemedy)
+		ui.Printf(w, "and %s more; -o json lists all\n", phrase.Grouped(int64(n)))
 	}
 	return nil
 }

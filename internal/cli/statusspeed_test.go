@@ -8,11 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"lockstep/api"
-	"lockstep/internal/cli/command"
 	"lockstep/internal/model"
 	"lockstep/internal/service/apiview"
 	"lockstep/internal/ui"
@@ -63,23 +61,11 @@ func (limitedBackend) Groups(context.Context, string) ([]api.Group, error) { ret
 
 func TestStatus_RoundTripsAndBottlenecks(t *testing.T) {
 	t.Parallel()
-	want := `LINK  FROM     TO      STATE    BEHIND  SECONDS  LANES      GROUPS  TERM  SEAL
-dr    primary  backup  copying  6000    12s      4 copying  none    7     direct
-
-dr: round trip to primary 0.4 ms, to backup 70 ms
-
-dr: 2 lanes behind, bottleneck: socket_buffers (furthest behind: dr:orders/3)
-  a connection to target broker 1 carries 1.5 MB/s
-  what to do: set socket.receive.buffer.bytes=-1
-
-dr: 1 lane behind, bottleneck: quota (dr:orders/1)
-  source broker 2 throttles fetches
-  what to do: raise consumer_byte_rate
-`
 	out, errs, code := lockstep(t, "status", "--server", serveLimited(t))
-	if d := cmp.Diff(want, out); d != "" || code != ui.ExitOK {
-		t.Errorf("exit code %d: %s\n%s", code, errs, d)
+	if code != ui.ExitOK {
+		t.Errorf("exit code %d: %s", code, errs)
 	}
+	goldenText(t, "status_bottlenecks.txt", out)
 }
 
 func TestBottlenecks_InOtherCommands(t *testing.T) {
@@ -115,16 +101,14 @@ func TestBottlenecks_InOtherCommands(t *testing.T) {
 	}
 }
 
-func TestRoundTripLines_NeverShowZero(t *testing.T) {
+func TestRoundTrips_NeverShowZero(t *testing.T) {
 	t.Parallel()
-	var out strings.Builder
-	(&app{&command.Env{Terminal: ui.Terminal{Stdout: &out}}}).roundTripLines([]api.Link{
-		{Name: "new"},
-		{Name: "a", Source: "primary", Target: "backup", TargetRoundTripSeconds: 0.00002},
-		{Name: "b", Source: "primary", Target: "backup", SourceRoundTripSeconds: 1.25},
-	})
-	want := "\na: round trip to primary unknown, to backup <0.1 ms\nb: round trip to primary 1250 ms, to backup unknown\n"
-	if d := cmp.Diff(want, out.String()); d != "" {
-		t.Error(d)
+	for want, l := range map[string]api.Link{
+		"to primary unknown, to backup <0.1 ms": {Source: "primary", Target: "backup", TargetRoundTripSeconds: 0.00002},
+		"to primary 1250 ms, to backup unknown": {Source: "primary", Target: "backup", SourceRoundTripSeconds: 1.25},
+	} {
+		if got := roundTripsText(l); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

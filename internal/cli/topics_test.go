@@ -64,8 +64,8 @@ func TestTopics_ListDiffAndStatus(t *testing.T) {
 		"diff JSON":    {[]string{"topics", "diff", "dr", "-o", "json"}, ui.ExitFailed, []string{`"schema": 1`, `"target": null`}, nil},
 		"sync what":    {[]string{"topics", "sync", "dr", "--kinds", "users"}, ui.ExitUsage, []string{"partitions, configs, acls, quotas"}, nil},
 		"sync fewer":   {[]string{"topics", "sync", "dr", "--confirm", "-1"}, ui.ExitUsage, []string{"--confirm"}, nil},
-		"status": {[]string{"status"}, ui.ExitOK, []string{`topics.include "order\\.v1" matches no topic of primary`, `there is a topic "orders.v1"`, "configs: ok, 2 kept",
-			"quotas: unavailable", "CLUSTER_AUTHORIZATION_FAILED", "grant it"}, []string{"acls", "partitions: ok"}},
+		"status": {[]string{"status", "--verbose"}, ui.ExitOK, []string{`topics.include "order\\.v1" matches no topic of primary`, `there is a topic "orders.v1"`, "configs: 2 kept",
+			"quotas are not fully synced: unavailable", "CLUSTER_AUTHORIZATION_FAILED", "grant it"}, []string{"acls", "partitions: ok"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -37,6 +37,9 @@ func (e *ConnectError) Error() string {
 	return e.Cause + ": " + e.Remedy
 }
 
+// Rejected reports whether the cause is the TLS handshake or the login. A closed connection may also be a proxy whose broker is down.
+func (e *ConnectError) Rejected() bool { return e.Remedy != "" && !isClosed(e.Err) }
+
 // Unwrap returns the client library's error.
 func (e *ConnectError) Unwrap() error { return e.Err }
 

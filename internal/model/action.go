@@ -1,12 +1,15 @@
 package model
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+)
 
 // Action is a part of a lane's remedy that is an order.
 type Action struct {
 	Label       string
 	Order       Order
-	NeedsOffset bool // the operator chooses Order.To
+	NeedsOffset bool // the operator chooses or confirms Order.To
 }
 
 // Actions returns the orders for the commands that the text of a lane's remedy names, in the same sequence. They are taken from
@@ -40,6 +43,7 @@ func actionOf(text string, l Lane) (Action, bool) {
 		a.Label = "Retry"
 	case command == "lanes skip":
 		a.Label, a.NeedsOffset = "Skip", true
+		_, _ = fmt.Sscanf(rest, "--to %d", &a.Order.To) // it stays 0 if the text has no offset
 	case command == "lanes rebuild":
 		a.Label = "Rebuild"
 	case command == "topics accept":

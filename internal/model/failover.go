@@ -83,7 +83,7 @@ type FailoverPlan struct {
 	RPO      []TopicRisk    `json:"rpo"`
 	Groups   []GroupOutcome `json:"groups,omitempty"` // those that would not simply resume at their committed offsets
 	// Causes explain the findings that an operator can act on, the worst first. A stored run does not keep them.
-	Causes []Cause `json:"causes,omitempty"`
+	Causes []Cause `json:"causes,omitzero"`
 	// Clients says which applications must be restarted after a failover. It does not affect Safe.
 	Clients string `json:"clients,omitempty"`
 }

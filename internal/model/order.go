@@ -78,3 +78,11 @@ type Pause struct {
 	// Final says that a failover ended the topic: nobody resumes it.
 	Final bool `json:"-"`
 }
+
+// Remedy returns the command that lifts the pause.
+func (p Pause) Remedy(link string) string {
+	if p.Topic == "" {
+		return Remedy(ReasonPaused, Lane{Link: link})
+	}
+	return "lockstep topics resume " + link + ":" + p.Topic
+}

@@ -1,6 +1,10 @@
 package model
 
-import "time"
+import (
+	"strconv"
+	"strings"
+	"time"
+)
 
 // State says what a lane does now.
 type State string
@@ -97,7 +101,7 @@ func Remedy(r Reason, l Lane) string {
 	case ReasonSourceTruncated:
 		return "compare the source and target offsets; " + rebuild + " copies the partition again, " + skip + " resumes at another offset"
 	case ReasonSourceReplaced:
-		return "look whether this is the right source; lockstep links accept " + l.Link + " goes on with it"
+		return "if this is the right source, lockstep links accept " + l.Link + " resumes with it"
 	case ReasonSourceDeleted:
 		return "the target keeps its copy; if that was a mistake, lockstep failback plan " + l.Link + " --topics " + l.Topic + " shows how to restore it"
 	case ReasonSuperseded:
@@ -105,7 +109,7 @@ func Remedy(r Reason, l Lane) string {
 	case ReasonPaused:
 		return "lockstep links resume " + l.Link
 	case ReasonFailedOver:
-		return "nothing to do; lockstep failback plan " + l.Link + " makes the old source the standby"
+		return "lockstep failback plan " + l.Link + " shows how the old source becomes the standby"
 	case ReasonStateLost:
 		return "restart the service with the flag --adopt, which compares records to find where each lane resumes; nothing is copied twice"
 	case ReasonHangingTxn:
@@ -126,6 +130,14 @@ func Remedy(r Reason, l Lane) string {
 	return "by itself"
 }
 
+// WithSkipOffset puts the offset into a remedy's skip command, unless it is 0.
+func WithSkipOffset(remedy string, to int64) string {
+	if to == 0 {
+		return remedy
+	}
+	return strings.Replace(remedy, "--to OFFSET", "--to "+strconv.FormatInt(to, 10), 1)
+}
+
 // LaneStatus is a lane's present figures, for status, metrics and the log.
 type LaneStatus struct {
 	Lane
@@ -135,6 +147,8 @@ type LaneStatus struct {
 	Detail   string // what was seen, with positions
 	Since    time.Time
 	Remedy   string
+	// SkipTo is the source offset after the records that have stopped the lane; 0 if that is not known.
+	SkipTo int64 `json:",omitempty"`
 	// AtSource says that a lane which is retrying cannot fetch from the source.
 	AtSource bool `json:",omitempty"`
 	Term     uint64

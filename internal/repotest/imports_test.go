@@ -89,8 +89,8 @@ var rules = []rule{
 	},
 	{
 		name: "the parts of the service do not import it or each other", tests: true,
-		of:   []string{"internal/service/standby", "internal/service/member", "internal/service/apiview"},
-		deny: []string{self + "/internal/service"}, allow: []string{self + "/internal/service/apiview"},
+		of:   []string{"internal/service/standby", "internal/service/member", "internal/service/apiview", "internal/service/diagnosis"},
+		deny: []string{self + "/internal/service"}, allow: []string{self + "/internal/service/apiview", self + "/internal/service/diagnosis"},
 	},
 	{
 		name: "terminal output knows no brokers and no service", of: []string{"internal/ui"},

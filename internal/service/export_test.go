@@ -14,7 +14,7 @@ func OverviewOfFirstLink(n *Node) api.LinkOverview {
 	n.overviews.mu.Lock()
 	defer n.overviews.mu.Unlock()
 	r := n.links.now()[0]
-	r.assessed = assessment{}
+	r.assessed = cachedAssessment{}
 	return r.overview(n.overviews.laneBuffers())
 }
 

@@ -140,7 +140,7 @@ func (l *link) lookForIntruder(ctx context.Context, w *failover.Watch, stop offs
 // splitBrain returns the first record that was written to the old source since a failover; nil while there is none, and once a
 // failback has dealt with it.
 func (r *running) splitBrain() *failover.Intruder {
-	if a := r.failedOver.Load(); r.link == nil || a != nil && a.rests() {
+	if r.link == nil || r.idle() {
 		return nil
 	}
 	return r.link.intruder.Load()
@@ -150,6 +150,7 @@ var (
 	descFailedOver   = prometheus.NewDesc("lockstep_link_failed_over", "1 once the link's target has taken over from the source, else 0.", []string{"link"}, nil)
 	descSplitBrain   = prometheus.NewDesc("lockstep_link_split_brain", "1 once a producer wrote to the old source after its target had taken over, else 0.", []string{"link"}, nil)
 	descStaging      = prometheus.NewDesc("lockstep_link_staging", "1 for a link with purpose: staging; otherwise the series is absent.", []string{"link"}, nil)
+	descClusterUp    = prometheus.NewDesc("lockstep_link_cluster_up", "1 while this node can read the metadata of the link's source or target, else 0. Absent for an idle or stopped link.", []string{"link", "side"}, nil)
 	descFailoverSafe = prometheus.NewDesc("lockstep_failover_safe", "1 while a failover of the link would be safe, 0 while it would not.", []string{"link"}, nil)
 )
 
@@ -162,6 +163,7 @@ func (c failoverCollector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- descSplitBrain
 	ch <- descFailoverSafe
 	ch <- descStaging
+	ch <- descClusterUp
 }
 
 // Collect implements prometheus.Collector.
@@ -176,6 +178,11 @@ func (c failoverCollector) Collect(ch chan<- prometheus.Metric) {
 		}
 		ch <- prometheus.MustNewConstMetric(descFailedOver, prometheus.GaugeValue, over, r.cfg.Name)
 		ch <- prometheus.MustNewConstMetric(descSplitBrain, prometheus.GaugeValue, split, r.cfg.Name)
+		for side, probe := range map[string]*clusterProbe{"source": &r.source, "target": &r.target} {
+			if up, known := probe.up(); known && !r.presumedIdle() {
+				ch <- prometheus.MustNewConstMetric(descClusterUp, prometheus.GaugeValue, up, r.cfg.Name, side)
+			}
+		}
 		if r.cfg.Staging() {
 			ch <- prometheus.MustNewConstMetric(descStaging, prometheus.GaugeValue, 1, r.cfg.Name)
 			continue
@@ -183,7 +190,8 @@ func (c failoverCollector) Collect(ch chan<- prometheus.Metric) {
 		if !r.syncs() {
 			continue
 		}
-		if safe, known := map[string]float64{"yes": 1, "no": 0}[r.safety(r.status()).Answer]; known {
+		verdict, _ := r.safety(r.status())
+		if safe, known := map[string]float64{"yes": 1, "no": 0}[verdict.Answer]; known {
 			ch <- prometheus.MustNewConstMetric(descFailoverSafe, prometheus.GaugeValue, safe, r.cfg.Name)
 		}
 	}

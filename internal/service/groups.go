@@ -128,10 +128,12 @@ func (l *link) sameSource(ctx context.Context) error {
 		return err
 	}
 	if claim, ok := l.View.Claim(); ok && claim.SourceCluster != "" && claim.SourceCluster != id {
-		return fmt.Errorf("cluster %s has id %s, but the link copied from the cluster with id %s", l.src.Name(), id, claim.SourceCluster)
+		return fmt.Errorf("cluster %s has id %s, but %w with id %s", l.src.Name(), id, errOtherSource, claim.SourceCluster)
 	}
 	return nil
 }
+
+var errOtherSource = errors.New("the link copied from another cluster")
 
 // holdsGroups says what keeps the link from its groups.
 func (l *link) holdsGroups() (h checkpoint.Hold) {

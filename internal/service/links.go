@@ -35,8 +35,11 @@ type running struct {
 	noted bool        // its end has been told; used by links.run only
 
 	failedOver atomic.Pointer[failedOver] // set once the target has taken over
-	assessed   assessment                 // guarded by overviews.mu
-	traffic    traffic                    // guarded by overviews.mu
+	assessed   cachedAssessment           // guarded by overviews.mu
+
+	source, target clusterProbe
+	all            *links  // set before the probes start
+	traffic        traffic // guarded by overviews.mu
 
 	stop context.CancelFunc
 	done chan struct{} // closed when it has ended; then the fields below are set
@@ -194,12 +197,18 @@ func (s *links) run(ctx, hard context.Context, how Mode) error {
 func (s *links) begin(ctx, hard context.Context, once bool, r *running) {
 	ctx, r.stop = context.WithCancel(ctx)
 	go func() {
+		stopProbes := func() {}
+		if !once {
+			r.all = s
+			stopProbes = r.probeClusters(ctx)
+		}
 		err := r.link.run(ctx, hard, once)
 		if stop := failoverStop(err); stop != nil && !once {
 			err = r.watchOldSource(ctx, *stop)
 		} else if stop != nil && (stop.ID == failback.BirthStop || r.link.Runs.Returning(*stop)) {
 			err = nil // the other direction is the one that copies
 		}
+		stopProbes()
 		r.close(err)
 		select {
 		case s.ended <- struct{}{}:

@@ -71,15 +71,17 @@ func (r *running) overview(b *laneBuffers) api.LinkOverview {
 	s, now := r.sample(b), time.Now()
 	f := r.facts(s, b.shown)
 	o := api.LinkOverview{Link: linkStatus(f), WorstLanes: r.withActions(api.WorstLanes(b.shown))}
-	o.Masks = nil
+	var current assessment
 	if f.stop == nil { // after a failover, linkStatus has the verdict
 		a := &r.assessed
 		if state := r.stateText(o.Link); state != a.state || !now.Before(a.until) {
 			a.state, a.until = state, now.Add(min(time.Duration(r.size(o.Link))*assessmentAgeEach, maxAssessmentAge(o.Link)))
-			a.safety, a.verification = r.assess(s)
+			a.assessment = r.assess(s, o.Link)
 		}
-		o.SafeToFailOver, o.Verification = a.safety, a.verification
+		current, o.SafeToFailOver, o.Verification = a.assessment, a.safety, a.verification
 	}
+	o.Causes = r.causes(o.Link, b.shown, current)
+	o.Masks = nil
 	o.Traffic = r.traffic.recent(now)
 	return o
 }
@@ -102,18 +104,17 @@ func (r *running) size(a api.Link) int {
 	return a.Lanes.Total + len(r.link.groups.Last().Rows)
 }
 
-// assessment is a result of running.assess.
-type assessment struct {
-	safety       api.Safety
-	verification *api.Verification
-	state        string // the link's stateText at that time
-	until        time.Time
+// cachedAssessment is the latest assessment for the overview.
+type cachedAssessment struct {
+	assessment
+	state string // the link's stateText at that time
+	until time.Time
 }
 
 // stateText changes with the inputs of the failover verdict that are cheap to read, but not with traffic. So an overview never
 // shows a stopped lane or a mismatch beside a verdict from before it.
 func (r *running) stateText(a api.Link) string {
-	text := fmt.Sprintln(a.State, a.Reason, a.Lanes, slices.Sorted(maps.Keys(a.Groups.ByState)), a.GroupsUnread, a.Problems, a.Pauses, a.Kept)
+	text := fmt.Sprintln(a.State, a.Reason, a.Lanes, slices.Sorted(maps.Keys(a.Groups.ByState)), a.GroupsUnread, a.Problems, a.Pauses, a.Kept, a.Alarms)
 	if s := a.Schemas; s != nil {
 		text += fmt.Sprintln(s.Error, s.Missing, s.Refused, s.OtherIDs)
 	}

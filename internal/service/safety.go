@@ -16,19 +16,19 @@ import (
 )
 
 // safety answers whether a failover would be safe now, by the plan's judgement and from what this node knows without a request.
-func (r *running) safety(s replicator.LinkStatus) api.Safety {
+func (r *running) safety(s replicator.LinkStatus) (api.Safety, []model.Finding) {
 	if r.cfg.Staging() {
-		return api.SafetyNotApplicable()
+		return api.SafetyNotApplicable(), nil
 	}
 	l := r.link
 	if l != nil && !l.placement.Leads() { // it was asked because no leader is reachable
-		return api.Safety{Answer: "unknown", Because: []string{"no leader is reachable, and this node knows only its own lanes; lockstep failover plan " + r.cfg.Name + " checks without one"}}
+		return api.Safety{Answer: "unknown", Because: []string{"no leader is reachable, and this node knows only its own lanes; lockstep failover plan " + r.cfg.Name + " checks without one"}}, nil
 	}
 	if l == nil || !l.ready.Load() || len(s.Lanes) == 0 && l.Inventory.Stored().Topics == nil {
-		return api.Safety{Answer: "unknown", Because: []string{"the link has not started yet"}}
+		return api.Safety{Answer: "unknown", Because: []string{"the link has not started yet"}}, nil
 	}
 	if why := l.missingInput(); why != "" && !r.over() && l.stateLost.Load() == nil {
-		return api.Safety{Answer: "unknown", Because: []string{why}}
+		return api.Safety{Answer: "unknown", Because: []string{why}}, nil
 	}
 	known := failover.Known{Lanes: s.Lanes, Topics: l.syncer.Topics(), Groups: l.groups.Last(), Outcomes: l.keeper.Report().Outcomes, Lacks: l.lacking()}
 	if err := l.facts.sourceErr.Load(); err != nil {
@@ -60,7 +60,7 @@ func (r *running) safety(s replicator.LinkStatus) api.Safety {
 	if len(out.Because) > 0 {
 		out.Answer = "no"
 	}
-	return out
+	return out, found
 }
 
 // noteSource stores, as long as this node copies, what it sees of the source: when both are gone that tells what was lost.

@@ -86,16 +86,14 @@ func linkStatus(f linkFacts) api.Link {
 func (r *running) show() api.Link {
 	s := r.status()
 	f := r.facts(s, apiview.Lanes(s.Lanes))
-	f.details.SafeToFailOver, f.details.Verification = r.assess(s)
-	return linkStatus(f)
-}
-
-// assess returns the parts of a link's status that read the stored state of every lane, and so take most of the time.
-func (r *running) assess(s replicator.LinkStatus) (api.Safety, *api.Verification) {
-	if r.link == nil {
-		return r.safety(s), nil
+	shown := linkStatus(f)
+	var a assessment
+	if f.stop == nil { // after a failover, linkStatus has the verdict
+		a = r.assess(s, shown)
+		shown.SafeToFailOver, shown.Verification = a.safety, a.verification
 	}
-	return r.safety(s), r.link.apiVerification()
+	shown.Causes = r.causes(shown, f.lanes, a)
+	return shown
 }
 
 // facts collects the facts of a link, apart from those of assess.
@@ -258,5 +256,5 @@ func groupsUnread(p checkpoint.Pass) string {
 	case p.Err != nil:
 		return p.Err.Error()
 	}
-	return "the source's groups were not read yet"
+	return api.GroupsNotReadYet
 }

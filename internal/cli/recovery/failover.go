@@ -45,7 +45,7 @@ func (a *app) withRunner(cmd *cobra.Command, of standby.RunOptions, do func(api.
 		return err
 	}
 	defer done()
-	return do(d)
+	return explainTarget(a.Stderr, do(d))
 }
 
 // topicsGiven refuses --topics of a script whose variable is empty: it is not to mean the whole link.
@@ -168,7 +168,7 @@ func (a *app) failOver(cmd *cobra.Command, link string, c failoverConsent) error
 		switch {
 		case c.Yes && !c.DryRun: // planning twice would cost time in an outage
 			if local && !c.req.Resume && !c.req.Abort {
-				own.Planned = func(p model.FailoverPlan) { view.writePlan(a.Stderr, p) }
+				own.Planned = func(p model.FailoverPlan) { view.writePlan(a.Stderr, a.addressed(p)) }
 			}
 		case c.req.Resume || c.req.Abort:
 			recheck, err = a.previewUnfinished(cmd.Context(), d, link, c)
@@ -278,7 +278,7 @@ func (a *app) previewNew(cmd *cobra.Command, d api.FailoverKeeper, link string, 
 	if c.DryRun {
 		return nil, a.showFailoverPlan(cmd, plan)
 	}
-	view.writePlan(a.Stderr, plan)
+	view.writePlan(a.Stderr, a.addressed(plan))
 	if plan.Safe != "yes" && !c.req.Force {
 		return nil, notSafe(plan)
 	}

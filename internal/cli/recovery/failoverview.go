@@ -20,7 +20,7 @@ func (a *app) showFailoverPlan(cmd *cobra.Command, p model.FailoverPlan) error {
 	if a.Output == "json" {
 		return a.Print(api.FailoverPlan{Schema: api.Schema, Plan: p}, nil)
 	}
-	new(runView).writePlan(a.Stdout, p)
+	new(runView).writePlan(a.Stdout, a.addressed(p))
 	if canStart(p) {
 		writeSteps(a.Stdout, p.Steps, false)
 		fmt.Fprintln(a.Stdout)

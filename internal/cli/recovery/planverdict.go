@@ -1,27 +1,63 @@
 package recovery
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"lockstep/internal/model"
+	"lockstep/internal/service/diagnosis"
+	"lockstep/internal/service/standby"
 	"lockstep/internal/ui"
 )
 
+// addressed returns a plan whose causes have commands for this command's configuration or service.
+func (a *app) addressed(p model.FailoverPlan) model.FailoverPlan {
+	if p.Causes == nil { // from a service of an older version
+		p.Causes = diagnosis.OfSentences(p)
+	}
+	p.Causes = a.Addressed(p.Causes...)
+	return p
+}
+
+// writeAnswer prints a plan's causes, its verdict and its notes.
 func writeAnswer(w io.Writer, p model.FailoverPlan) {
-	if p.Safe == "yes" {
-		fmt.Fprintln(w, "safe: yes")
-	} else {
-		fmt.Fprintln(w, "safe: no, because")
-		for _, b := range p.Because {
-			ui.WriteItem(w, b)
+	verdict := "safe: " + p.Safe
+	if p.Safe != "yes" {
+		verdict += ", because of what is marked UNSAFE"
+	}
+	var notes []model.Cause
+	for _, c := range p.Causes {
+		if c.Severity == model.SeverityInfo {
+			notes = append(notes, c)
+			continue
+		}
+		writeCause(w, c)
+		if diagnosis.IsOutage(c) && p.Safe == "yes" {
+			verdict += ", if no producer can still write to the source"
 		}
 	}
-	if len(p.Notes) > 0 && p.Safe != "yes" {
-		fmt.Fprintln(w, "notes:")
-	}
-	for _, n := range p.Notes {
-		ui.WriteItem(w, n)
+	fmt.Fprintln(w, verdict)
+	for _, c := range notes {
+		ui.WriteCause(w, "note", c)
 	}
 	fmt.Fprintln(w)
+}
+
+func writeCause(w io.Writer, c model.Cause) {
+	label := strings.ToUpper(string(c.Severity))
+	if c.Unsafe {
+		label = "UNSAFE"
+	}
+	ui.WriteCause(w, label, c)
+	fmt.Fprintln(w)
+}
+
+// explainTarget prints the cause of a command that failed because the target does not respond, and returns err.
+func explainTarget(w io.Writer, err error) error {
+	if e, ok := errors.AsType[*standby.TargetError](err); ok {
+		writeCause(w, e.Cause)
+	}
+	return err
 }

@@ -71,6 +71,8 @@ func (a *app) writePlanResult(w io.Writer, p model.FailoverPlan, flags []string)
 	switch {
 	case p.Safe == "yes" && hasFinding(p, "source_alive") && !hasFinding(p, "not_running"):
 		ui.WriteNext(w, "to lose nothing", run("--planned"))
+	case p.Safe == "yes" && hasFinding(p, "source_down"):
+		ui.WriteNext(w, "only if the source is down for its applications too", run())
 	case p.Safe == "yes":
 		ui.WriteNext(w, "", run())
 	case hasFinding(p, "failed_over"):
@@ -85,6 +87,9 @@ func (a *app) writePlanResult(w io.Writer, p model.FailoverPlan, flags []string)
 // writeDecision repeats, right above the prompt, what the operator agrees to.
 func writeDecision(w io.Writer, p model.FailoverPlan) {
 	ui.Printf(w, "%s\n", planSummary(p))
+	if hasFinding(p, "source_down") {
+		ui.Printf(w, "if only the network is cut, both clusters will accept writes\n")
+	}
 	if i := slices.IndexFunc(p.Steps, func(s model.FailoverStep) bool { return !s.CanUndo }); i >= 0 {
 		ui.Printf(w, "it cannot be undone from step %s on (%s)\n", p.Steps[i].Name, p.Steps[i].Does)
 	}

@@ -23,7 +23,8 @@ import (
 // Node is a node of this test over two simulated clusters, with its configuration file.
 type Node struct {
 	t        testing.TB
-	Src, Dst *kafkatest.Fake
+	Src, Dst *kafkatest.Fake // nil for a real cluster
+	src, dst kafkatest.Target
 	File     string
 	Listen   string
 	Client   *api.Client
@@ -71,7 +72,7 @@ func Start(t testing.TB, links string) *Node {
 }
 
 // StartBetween is startNode with the test's own clusters.
-func StartBetween(t testing.TB, src, dst *kafkatest.Fake, links string) *Node {
+func StartBetween(t testing.TB, src, dst kafkatest.Target, links string) *Node {
 	t.Helper()
 	return start(t, src, dst, links, "", "")
 }
@@ -90,9 +91,11 @@ func StartCluster(t testing.TB, src, dst *kafkatest.Fake, links string, size int
 	return nodes
 }
 
-func start(t testing.TB, src, dst *kafkatest.Fake, links, nodeKeys, clusterKeys string) *Node {
+func start(t testing.TB, src, dst kafkatest.Target, links, nodeKeys, clusterKeys string) *Node {
 	t.Helper()
-	p := &Node{t: t, nodeKeys: nodeKeys, clusterKeys: clusterKeys, Src: src, Dst: dst, File: filepath.Join(t.TempDir(), "lockstep.yaml"), asked: make(chan os.Signal)}
+	p := &Node{t: t, nodeKeys: nodeKeys, clusterKeys: clusterKeys, src: src, dst: dst, File: filepath.Join(t.TempDir(), "lockstep.yaml"), asked: make(chan os.Signal)}
+	p.Src, _ = src.(*kafkatest.Fake)
+	p.Dst, _ = dst.(*kafkatest.Fake)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -131,7 +134,7 @@ func (p *Node) writeConfig(links string) {
 	p.t.Helper()
 	dir := filepath.Dir(p.File)
 	text := fmt.Sprintf(p.clusterKeys+"node: {data_dir: %q"+p.nodeKeys+"}\napi: {listen: %q}\nclusters: {a: {brokers: %q}, b: {brokers: %q}}\nlinks:\n%s", dir, p.Listen,
-		p.Src.Brokers(), p.Dst.Brokers(), links)
+		p.src.Brokers(), p.dst.Brokers(), links)
 	if err := os.WriteFile(p.File, []byte(strings.ReplaceAll(text, `" "`, `", "`)), 0o600); err != nil {
 		p.t.Fatal(err)
 	}

@@ -75,7 +75,7 @@ func (o *Offline) Open(ctx context.Context, name string) (*State, error) {
 func (o *Offline) follow(ctx context.Context, l *State, cfg config.Link) (err error) {
 	exists, err := l.StateLog.Exists(ctx)
 	if err != nil {
-		return fmt.Errorf("reach cluster %s: %w", cfg.Target, err)
+		return o.targetError(ctx, cfg, fmt.Errorf("reach cluster %s: %w", cfg.Target, err))
 	}
 	if !exists {
 		return noStateError{noState(ctx, l.Dst, cfg)}

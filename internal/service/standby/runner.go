@@ -63,7 +63,7 @@ func (d *Runner) PlanFailover(ctx context.Context, link string, o model.Failover
 	if err != nil {
 		return model.FailoverPlan{}, err
 	}
-	return job.Plan, nil
+	return d.withCauses(ctx, job), nil
 }
 
 func (d *Runner) plan(ctx context.Context, link string, o model.FailoverOptions) (*failover.Job, error) {
@@ -132,7 +132,7 @@ func (d *Runner) Failover(ctx context.Context, link string, r api.FailoverReques
 		return model.FailoverRun{}, err
 	}
 	if d.Planned != nil {
-		d.Planned(job.Plan)
+		d.Planned(d.withCauses(ctx, job))
 	}
 	if !r.Resume && !r.Abort && job.Plan.Safe != "yes" && !r.Force {
 		return model.FailoverRun{}, api.Refused(d.forced(), "it is not safe, because %s: nothing was done", job.Plan.Because[0])

@@ -1,0 +1,63 @@
+package diagnosis
+
+import (
+	"slices"
+
+	"lockstep/api"
+	"lockstep/failover"
+	"lockstep/internal/model"
+	"lockstep/replicator"
+)
+
+// OfSentences returns the causes of a plan from its sentences alone. A failback's plan has no findings.
+func OfSentences(plan model.FailoverPlan) []model.Cause {
+	kind := string(plan.Kind)
+	return Diagnose(Facts{Link: api.Link{Name: plan.Link}, plan: true,
+		Findings: append(FromTexts(plan.Link, kind, model.LevelUnsafe, plan.Because), FromTexts(plan.Link, kind, model.LevelNote, plan.Notes)...)})
+}
+
+// OfFailover returns the causes of a failover's plan. f has the findings, and what the picture lacks: the link's brokers, an
+// unfinished run, and the state of a link that has failed over.
+func OfFailover(f Facts, p *failover.Picture) []model.Cause {
+	f.plan = true
+	if p.Target.Err != nil {
+		f.Target = &Outage{Err: p.Target.Err}
+	}
+	switch {
+	case p.SourceReplaced():
+		if f.Link.Reason == "" {
+			f.Link.Reason, f.Link.Detail = string(model.ReasonSourceReplaced), p.Source.Error()
+		}
+	case p.Source != nil:
+		records, _ := p.Missing()
+		f.Source, f.Link.SafeToFailOver.SourceDown = &Outage{Since: p.LastSeen(), Err: p.Source}, &api.SourceDown{Records: records}
+	}
+	if f.Link.State == api.LinkStateFailedOver {
+		f.Findings = slices.DeleteFunc(slices.Clone(f.Findings), func(found model.Finding) bool { return found.Level != model.LevelUnsafe })
+	}
+	for _, pause := range p.Pauses {
+		f.Link.Pauses = append(f.Link.Pauses, api.Pause{Topic: pause.Topic, By: pause.By, Reason: pause.Reason, At: pause.At})
+		if pause.Topic == "" && f.Link.Reason == "" {
+			f.Link.Reason, f.Link.Since, f.Link.Remedy = string(model.ReasonPaused), pause.At, pause.Remedy(f.Link.Name)
+		}
+	}
+	for i := range p.Lanes {
+		if l := storedLane(p, &p.Lanes[i]); l.Reason != "" {
+			f.Lanes = append(f.Lanes, l)
+		}
+	}
+	return Diagnose(f)
+}
+
+// storedLane returns a lane as its node reported it last. Pauses are stored at once, and so are newer than that report.
+func storedLane(p *failover.Picture, l *failover.Lane) api.Lane {
+	out := api.Lane{Link: l.Link, Topic: l.Topic, Partition: l.Partition, LagRecords: api.Known(l.Missing())}
+	switch pause, paused := p.PauseOf(l.Topic); {
+	case l.Found && replicator.Ended(l.State):
+	case paused && l.Seen.State != model.StateStopped:
+		out.State, out.Reason, out.Since, out.Remedy = string(model.StatePaused), string(model.ReasonPaused), pause.At, pause.Remedy(l.Link)
+	case l.Seen.Reason != model.ReasonNone && l.Seen.State != model.StatePaused:
+		out.State, out.Reason, out.Since, out.Remedy = string(l.Seen.State), string(l.Seen.Reason), l.Seen.Since, l.Remedy()
+	}
+	return out
+}

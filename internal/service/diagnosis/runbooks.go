@@ -1,0 +1,40 @@
+package diagnosis
+
+// runbooks has the kinds of causes with a more specific page than the tables of lanes, groups and findings.
+var runbooks = map[string]string{
+	"source_deleted":    "topics-deleted",
+	"recreated":         "topics-deleted",
+	"source_truncated":  "disk-lost",
+	"source_replaced":   "source-restored",
+	"target_lost":       "target-down#when-the-target-returns",
+	"min_isr":           "target-down",
+	"below_min_isr":     "target-down",
+	"no_leader":         "target-down",
+	"no_controller":     "target-down",
+	"state_lost":        "state-topic",
+	"state_topic":       "state-topic",
+	"other_link":        "two-links",
+	"cycle":             "two-links",
+	"suspect_source":    "offsets-lost",
+	"group_suspect":     "offsets-lost",
+	"source_unreadable": "offsets-topic",
+	"not_authorized":    "permissions#replication",
+	"superseded":        "lanes#two-instances",
+	"paused":            "lanes#pauses",
+	"gap":               "lanes#gaps",
+	"wrong_broker":      "lanes#brokers-that-respond-wrongly",
+	"mismatch":          "verify#after-a-mismatch",
+	"split_brain":       "failover#afterwards",
+	"run_open":          "failover#interrupted-runs",
+	"configs_differ":    "topics#differences-between-the-clusters",
+	"acls_differ":       "topics#acls",
+	"quotas_differ":     "topics#quotas",
+}
+
+// cautions precede a remedy that would make an accident permanent.
+var cautions = map[string]string{
+	"recreated":        "if it was deleted by mistake, stop its producers and restore it as the runbook says",
+	"source_replaced":  "if it was restored from a backup, stop the producers and read the runbook first",
+	"source_truncated": "the mirror may hold the only copy of what the source lost, and a rebuild deletes it",
+	"suspect_source":   "if the offsets were lost, stop the consumers and restore them as the runbook says",
+}
