@@ -25,7 +25,8 @@ func (b topicsBackend) Links(ctx context.Context) ([]api.Link, error) {
 func (topicsBackend) Topics(context.Context, string) ([]api.Topic, error) {
 	none := api.Counts{ByState: map[string]int{}}
 	return []api.Topic{
-		{Link: "dr", Topic: "orders", TargetTopic: "orders", State: "copied", Partitions: 6, TargetPartitions: 6, Differs: api.Counts{Total: 1, ByState: map[string]int{"kept": 1}}},
+		{Link: "dr", Topic: "orders", TargetTopic: "orders", State: "copied", Partitions: 6, TargetPartitions: 6, Differs: api.Counts{Total: 1, ByState: map[string]int{"kept": 1}},
+			Replication: &api.TopicReplication{State: "paused", Lanes: api.Counts{Total: 6, ByState: map[string]int{"paused": 6}}}},
 		{Link: "dr", Topic: "payments", TargetTopic: "staging.payments", State: "failed", Detail: "create topic: refused", Remedy: "start more brokers", Partitions: 3, TargetPartitions: 2, Differs: none},
 		{Link: "dr", Topic: "secret", TargetTopic: "secret", State: api.TopicSkipped, Detail: `topics.exclude "secret" matches`, Differs: none},
 	}, nil
@@ -54,7 +55,7 @@ func TestTopics_ListDiffAndStatus(t *testing.T) {
 		says  []string
 		lacks []string
 	}{
-		"list":         {[]string{"topics", "list"}, ui.ExitOK, []string{"dr:orders", "1 kept", "staging.payments", "3, target 2", "start more brokers"}, []string{"secret"}},
+		"list":         {[]string{"topics", "list"}, ui.ExitOK, []string{"dr:orders", "1 kept", "lanes: 6 paused", "staging.payments", "3, target 2", "start more brokers"}, []string{"secret"}},
 		"list all":     {[]string{"topics", "list", "--all"}, ui.ExitOK, []string{"secret", "skipped", `topics.exclude "secret" matches`}, nil},
 		"list one":     {[]string{"topics", "list", "dr:secret"}, ui.ExitOK, []string{"topics.exclude"}, []string{"orders"}},
 		"list none":    {[]string{"topics", "list", "dr:nope"}, ui.ExitUsage, []string{"dr:nope"}, nil},
