@@ -52,7 +52,7 @@ func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	}
 	file, err := os.OpenFile(name+".part", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil && j.Node != "" {
-		return failover.Result{}, fmt.Errorf("%w: make the data directory of node %s writable, and resume the failback", err, j.Node)
+		return failover.Result{}, fmt.Errorf("%w: make the data directory of node %s writable", err, j.Node)
 	} else if err != nil {
 		return failover.Result{}, fmt.Errorf("%w: name another file with --export", err)
 	}

@@ -56,10 +56,12 @@ func (k runKeeper) Failover(ctx context.Context, link string, r api.FailoverRequ
 		if errors.Is(err, failover.ErrTaken) { // by an abort or a resume, which reports the outcome
 			err = api.Refused(status+" shows what became of it", "%v", err)
 		} else if err != nil && !d.Offline.LinkConfig(link).Staging() {
-			k.b.n.log.Error(string(k.kind)+" stopped", "link", link, "run", run.ID, "error", err)
+			k.b.n.log.Error("failover stopped", "kind", k.kind, "link", link, "run", run.ID, "error", err)
 		}
 		if run.ID == "" {
 			err = asRefusal(err)
+		} else if _, told := errors.AsType[*api.Error](err); err != nil && !told && k.kind == model.KindFailback && !r.Abort {
+			err = &api.Error{Code: api.CodeInternal, Message: err.Error(), Hint: "fix the cause, then resume the failback"}
 		}
 		done <- answer{run, err}
 	}()

@@ -42,7 +42,7 @@ func TestFailback_OverHTTP(t *testing.T) {
 	}
 	fail := func() {
 		t.Helper()
-		if e := expect[failure](t, p, 500, path, `{"options":{"quiet":0.1}}`).Error; !strings.Contains(e.Message, "data directory of node n1") {
+		if e := expect[failure](t, p, 500, path, `{"options":{"quiet":0.1}}`).Error; !strings.Contains(e.Message, "data directory of node n1") || !strings.Contains(e.Hint, "resume") {
 			t.Errorf("error %+v", e)
 		}
 	}
@@ -68,6 +68,19 @@ func TestFailback_OverHTTP(t *testing.T) {
 	if !strings.Contains(p.Log(), `action="failback resume" result=done`) {
 		t.Errorf("no audit line in\n%s", p.Log())
 	}
+}
+
+func TestFailback_AtAFollower(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	p := startWithOrders(t, 3, reverseLine)
+	failOverWithTail(t, p)
+	run := expect[api.FailoverRunAnswer](t, p, 200, dr+"/failback", `{"options":{"quiet":0.1}}`).Run
+	leader := expect[api.Cluster](t, p, 200, "/cluster", "").Leader
+	if run.State != model.RunDone || !strings.Contains(run.Step(failback.StepExport).Detail, "on node "+leader) {
+		t.Errorf("with leader %s: %+v", leader, run)
+	}
+	await(t, p, "/links/dr-back", func(l api.LinkStatus) bool { return l.Link.Lanes.ByState["copying"] == 3 })
 }
 
 func TestFailback_RejectedRequests(t *testing.T) {
