@@ -109,10 +109,13 @@ func (r *jsonReader) document() error {
 		if err != nil {
 			return err
 		}
-		switch name, _ := key.(string); strings.ToLower(name) {
+		name, _ := key.(string)
+		line, want := r.lineAt(int(r.dec.InputOffset())), "text in double quotes"
+		switch strings.ToLower(name) {
 		case "schema":
+			want = fmt.Sprintf("the number %d, without quotes or a decimal point", jsonSchema)
 			if err = r.dec.Decode(&schema); err == nil && schema != jsonSchema {
-				return errOtherJSON
+				return at(line, "%w", errOtherJSON)
 			}
 		case "cluster":
 			err = r.dec.Decode(&r.file.Origin.Cluster)
@@ -123,8 +126,11 @@ func (r *jsonReader) document() error {
 		default: // a snapshot has more
 			err = r.dec.Decode(&ignored{})
 		}
-		if _, wrongType := errors.AsType[*json.UnmarshalTypeError](err); wrongType {
-			return errOtherJSON
+		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+			if wrong.Value == "object" || wrong.Value == "array" {
+				return at(line, "%w", errOtherJSON)
+			}
+			return at(line, "%q must be %s", name, want)
 		}
 		if err != nil {
 			return err

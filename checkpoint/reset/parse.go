@@ -72,6 +72,9 @@ func distinct(ps []Position) ([]Position, error) {
 			seen[groupKey{p.Group, p.Key}] = len(out)
 			out = append(out, p)
 		} else if was := out[i]; was.Offset != p.Offset || text(was.Metadata) != text(p.Metadata) {
+			if p.Group == "" {
+				return nil, at(p.Line, "the group is empty here and in line %d, and both lines have %s: fill in the groups", was.Line, p.Key)
+			}
 			return nil, at(p.Line, "%s of group %q is there twice, at %d and at %d (line %d)", p.Key, p.Group, p.Offset, was.Offset, was.Line)
 		}
 	}
