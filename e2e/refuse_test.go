@@ -104,7 +104,7 @@ func TestRefuse_TargetNotEmpty(t *testing.T) {
 		t.Errorf("the target's end moved from 7 to %d", end)
 	}
 	s.stop()
-	if r := s.once(5); !strings.Contains(r.stderr, "1 lanes or topics could not be copied") {
+	if r := s.once(5); !strings.Contains(r.stderr, "1 lane could not be copied:\n  - "+s.link()+":"+full+"/0") {
 		t.Errorf("run --once does not say that one lane was not copied\n%s", r)
 	}
 }

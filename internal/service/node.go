@@ -230,7 +230,7 @@ func (n *Node) Run(ctx, hard context.Context, asked <-chan os.Signal, how Mode) 
 	serving := n.serve(serveCtx, ls)
 	serving.Go(func() error { n.limitMemory(serveCtx); return nil })
 	serving.Go(func() error { n.tokens.watch(serveCtx, n.reload.set); return nil })
-	n.log.Info("listening", "api", ls.api.Addr().String())
+	n.log.Info("listening", "api", ls.api.Addr().String(), "console", consoleURL(ls.api.Addr(), n.cfg.API.TLS != nil), "data_dir", n.cfg.Node.DataDir)
 	if n.member == nil {
 		err = n.work(ctx, hard, asked, how)
 	} else {

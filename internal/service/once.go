@@ -1,12 +1,16 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/phrase"
 	"lockstep/internal/service/standby"
 	"lockstep/topicsync"
 )
@@ -41,10 +45,7 @@ func (l *link) copyOnce(ctx context.Context) error {
 			if err := l.syncGroupsOnce(ctx); err != nil {
 				return model.Partial(err)
 			}
-			if n := len(stopped) + failed; n > 0 {
-				return model.Partial(fmt.Errorf("%d lanes or topics could not be copied: lockstep's log and status name them", n))
-			}
-			return nil
+			return notCopied(failed, stopped)
 		}
 		select {
 		case <-tick.C:
@@ -88,15 +89,38 @@ func (l *link) presentEnds(ctx context.Context) (map[model.Lane]int64, error) {
 	return ends, nil
 }
 
-// failedTopics counts topics that should be copied and are not.
-func (l *link) failedTopics() (n int) {
+// failedTopics describes the topics that should be copied and are not.
+func (l *link) failedTopics() (failed []string) {
 	for _, t := range l.syncer.Topics() {
 		switch t.State {
 		case topicsync.TopicFailed, topicsync.TopicWaiting, topicsync.TopicTargetLost:
 			l.log.Error("topic not copied", "topic", t.Topic, "state", t.State, "detail", t.Detail, "remedy", t.Remedy)
-			n++
+			failed = append(failed, fmt.Sprintf("%s:%s (%s): %s", l.cfg.Name, t.Topic, t.State, t.Detail))
 		case topicsync.TopicCopied, topicsync.TopicSkipped, topicsync.TopicSourceDeleted:
 		}
 	}
-	return n
+	return failed
+}
+
+// notCopied returns an error that lists the first topics and lanes with their reasons, or nil if there are none.
+func notCopied(topics []string, lanes []model.LaneStatus) error {
+	const shown = 10
+	var counts []string
+	if len(topics) > 0 {
+		counts = append(counts, phrase.GroupedCount(len(topics), "topic"))
+	}
+	if len(lanes) > 0 {
+		counts = append(counts, phrase.GroupedCount(len(lanes), "lane"))
+	}
+	if len(counts) == 0 {
+		return nil
+	}
+	items := slices.Clone(topics)
+	for _, s := range lanes {
+		items = append(items, strings.TrimSuffix(fmt.Sprintf("%s (%s): %s", s.Lane, cmp.Or(string(s.Reason), string(s.State)), s.Detail), ": "))
+	}
+	if slices.Sort(items); len(items) > shown {
+		items = append(items[:shown], fmt.Sprintf("%d more, which the log names", len(items)-shown))
+	}
+	return model.Partial(fmt.Errorf("%s could not be copied:\n  - %s", strings.Join(counts, " and "), strings.Join(items, "\n  - ")))
 }
