@@ -65,6 +65,7 @@ func (l *loader) checkSASL(at path, sasl SASL) {
 		}
 	case sasl.Mechanism != "":
 		s.only("mechanism "+sasl.Mechanism, passwordKeys)
+		s.checkJAAS()
 		s.require(passwordKeys...)
 	case l.has(at.add("username")) || l.has(at.add("password")): // the mechanism is missing or misspelt
 		s.require(passwordKeys...)

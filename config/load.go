@@ -122,6 +122,7 @@ func (l *loader) read() (ok bool) {
 	if l.source.Flags != nil {
 		l.load(l.readFlags(l.source.Flags))
 	}
+	l.locateFiles()
 	return ok
 }
 
@@ -165,6 +166,7 @@ func (l *loader) names(file layer) names {
 func (l *loader) complete() {
 	l.clusters = l.names(nil).clusters
 	l.readProperties()
+	l.locateFiles() // those that the properties name
 	l.readInlineSecrets()
 	l.links = l.entries(path{"links"})
 	l.refuseHoles()
@@ -179,6 +181,7 @@ func (l *loader) complete() {
 		l.faults = append(l.faults, Fault{Place: l.whole(), What: fmt.Sprintf("decode configuration: %v", err)})
 		return
 	}
+	l.locateDirectories()
 	l.check()
 }
 

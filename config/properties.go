@@ -52,6 +52,7 @@ func (l *loader) readPropertiesOf(cluster path, file string) {
 	}
 	settings, read := properties.Client(f, properties.Overrides{
 		TLS: l.has(cluster.add("tls")), SASL: l.has(cluster.add("sasl")), Mechanism: l.given.String(cluster.add("sasl", "mechanism").key()),
+		Beside: []string{l.source.File, file},
 	}, l.lookup)
 	l.sources[cluster[1]] = append([]string{file}, read...)
 	if !slices.ContainsFunc(f, func(e properties.Entry) bool { return isClientKey(e.Key) }) {
@@ -76,6 +77,21 @@ func (l *loader) readPropertiesOf(cluster path, file string) {
 	if refused {
 		l.bad[cluster.key()] = true
 	}
+}
+
+// checkJAAS reports a missing login in the terms of the properties file that names the mechanism.
+func (s section) checkJAAS() {
+	named := s.place("mechanism")
+	inProperties := named.File != "" && (s.l.source.MM2 || named.File != s.l.fileName())
+	if !inProperties || !s.absent("username") || !s.absent("password") {
+		return
+	}
+	module := "scram.ScramLoginModule"
+	if field(s.values, "mechanism").String() == "plain" {
+		module = "plain.PlainLoginModule"
+	}
+	s.l.fault(Fault{Place: named, What: "sasl.mechanism needs a login, and the file has none: add sasl.jaas.config=org.apache.kafka.common.security." +
+		module + ` required username="USER" password="PASSWORD";`}, s.at)
 }
 
 func isClientKey(key string) bool {
@@ -115,7 +131,7 @@ func (l *loader) replaced(cluster path, key string) bool {
 func (l *loader) addSetting(values layer, cluster path, s properties.Setting, place Place) {
 	secret := literalSecret(s.Value)
 	if s.Key == properties.TokenFile {
-		s.Key, secret = "sasl.token", newSecret("file:"+s.Value, l.lookup)
+		s.Key, secret = "sasl.token", newSecret("file:"+l.locate(s.Value, place), l.lookup)
 	}
 	at := cluster.add(strings.Split(s.Key, ".")...)
 	switch n := l.schema.at(at); {

@@ -152,3 +152,15 @@ func TestDigest_HasNoNewKeyForAnOldConfiguration(t *testing.T) {
 		t.Errorf("keys %q, want %q", keys, want)
 	}
 }
+
+func TestProperties_WithoutJAAS(t *testing.T) {
+	t.Parallel()
+	const text = "bootstrap.servers=a:1\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\n"
+	_, err := withProperties(t, text, "")
+	if got := fmt.Sprint(err); !strings.Contains(got, "client.properties:3") || !strings.Contains(got, "sasl.jaas.config=") || strings.Contains(got, "\n") {
+		t.Errorf("want one error that names the missing key, got %s", got)
+	}
+	if _, err := withProperties(t, text, "sasl: {username: u, password: env:PW}"); err != nil {
+		t.Error(err)
+	}
+}

@@ -21,6 +21,11 @@ func (a *app) configCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			for _, hook := range [][]string{cfg.Hooks.BeforeFailover, cfg.Hooks.AfterFailover} {
+				for i := 1; i < len(hook); i++ { // arguments often hold a token
+					hook[i] = config.Redacted
+				}
+			}
 			return cfg.WriteYAML(a.Stdout)
 		},
 	}

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/input"
+	"lockstep/internal/mm2config"
 	"lockstep/internal/ui"
 )
 
@@ -31,7 +32,8 @@ each. The keys of a Kubernetes Secret are read from /etc/lockstep/secrets/SECRET
 directory that LOCKSTEP_SECRETS_DIR names.
 
 A flow from A to B is the link A-to-B. With LOCKSTEP_MM2_FAILBACK=true each link also gets the idle
-reverse link that a failback needs, and with it a state topic on its source.`,
+reverse link that a failback needs, and with it a state topic on its source. Otherwise that link
+is printed as a comment.`,
 		Example: `  lockstep import mm2 mm2.properties > lockstep.yaml
   lockstep import mm2 source.json checkpoint.json`,
 		Args: cobra.MinimumNArgs(1),
@@ -48,6 +50,9 @@ reverse link that a failback needs, and with it a state topic on its source.`,
 			_, err = io.WriteString(a.Stdout, text)
 			for _, w := range warnings {
 				ui.Printf(a.Stderr, "warning: %s\n", w)
+			}
+			if refused == nil && !mm2config.WantsFailback(os.LookupEnv) {
+				ui.Printf(a.Stderr, "note: to be able to fail back, uncomment the reverse link at the end of the YAML\n")
 			}
 			return errors.Join(err, refused)
 		},

@@ -127,7 +127,7 @@ func (c *converter) clientSettings(k *connector, cluster string, client keys) (s
 	for _, name := range client.names() {
 		file = append(file, properties.Entry{Key: name, Value: client[name].value, Line: client[name].Line})
 	}
-	found, read := properties.Client(file, properties.Overrides{KeepSecrets: true}, c.lookupEnv)
+	found, read := properties.Client(file, properties.Overrides{KeepSecrets: true, Beside: c.files}, c.lookupEnv)
 	c.result.read = append(c.result.read, read...)
 	for _, p := range found {
 		e := cmp.Or(client[p.Origin], client.inLine(p.Line), k.at)

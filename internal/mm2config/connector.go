@@ -66,7 +66,7 @@ func (c *converter) addConnector(k *connector) {
 			e.value = c.withSecretFiles(e.value, k.declared)
 		}
 	}
-	k.providers = properties.NewProviders(k.declared, c.lookupEnv)
+	k.providers = properties.NewProviders(k.declared, c.lookupEnv, c.files)
 	c.result.providers = append(c.result.providers, k.providers)
 	c.connectors = append(c.connectors, k)
 }

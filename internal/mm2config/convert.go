@@ -95,6 +95,7 @@ type Result struct {
 	Clusters, Links []Section
 	Notes           []Note
 
+	reverse   []Section // the links that FailbackVariable would add
 	providers []*properties.Providers
 	read      []string // by other providers
 }
@@ -112,6 +113,7 @@ func (r *Result) Files() []string {
 func Convert(files []File, lookupEnv func(string) (string, bool)) *Result {
 	c := &converter{lookupEnv: lookupEnv, variables: map[string]bool{}}
 	for _, f := range files {
+		c.files = append(c.files, f.Name)
 		c.read(f)
 	}
 	if len(c.entries) > maxKeys {
@@ -133,6 +135,7 @@ func Convert(files []File, lookupEnv func(string) (string, bool)) *Result {
 
 type converter struct {
 	lookupEnv  func(string) (string, bool)
+	files      []string // read so far
 	entries    []*entry
 	connectors []*connector
 	variables  map[string]bool // names given to inline secrets

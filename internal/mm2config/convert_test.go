@@ -163,6 +163,8 @@ func TestMM2_RefusalsNameTheLine(t *testing.T) {
 		"identity-both-ways.properties":     {"7 circle"},
 		"bad-broker.properties":             {"5 is not host:port"},
 		"continuation.properties":           {"5 blanks after the backslash", "7 next key"},
+		"no-clusters.properties":            {"1 lacks the key clusters"},
+		"quoted-clusters.properties":        {"1 has quotes"},
 		"no-flow.properties":                {"1 no flow is enabled"},
 		"policies.json":                     {"6 differs from replication.policy.class (testdata/refused/policies.json:2)"},
 		"syntax.json":                       {"2 not valid JSON"},

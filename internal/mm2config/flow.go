@@ -78,11 +78,18 @@ func (c *converter) links() {
 			f.heartbeat.at.ignore("heartbeats are written only between clusters that a link joins")
 		}
 	}
-	if value, _ := c.lookupEnv(FailbackVariable); strings.EqualFold(value, "true") {
-		for _, link := range c.result.Links {
-			c.result.Links = append(c.result.Links, link.reverse())
-		}
+	for _, link := range c.result.Links {
+		c.result.reverse = append(c.result.reverse, link.reverse())
 	}
+	if WantsFailback(c.lookupEnv) {
+		c.result.Links, c.result.reverse = append(c.result.Links, c.result.reverse...), nil
+	}
+}
+
+// WantsFailback reports whether FailbackVariable is true.
+func WantsFailback(lookupEnv func(string) (string, bool)) bool {
+	value, _ := lookupEnv(FailbackVariable)
+	return strings.EqualFold(value, "true")
 }
 
 // reverse returns the link that a failback uses.

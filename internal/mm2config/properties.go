@@ -36,6 +36,9 @@ func (c *converter) readProperties(f File) error {
 		c.readDedicated(all, c.entries[first:])
 	case all["connector.class"] != nil:
 		c.readConnector(all["connector.class"], all)
+	case slices.ContainsFunc(parsed, func(p properties.Entry) bool { return Recognize(p.Key) }):
+		c.entries = c.entries[:first]
+		c.add(Place{f.Name, 1}, "", "").refuse("lacks the key clusters, which lists the aliases of its flows: add a line such as clusters = primary, backup")
 	default:
 		c.entries = c.entries[:first]
 		c.add(Place{f.Name, 1}, "", "").refuse("%s", notMirrorMaker)
@@ -82,7 +85,7 @@ func (c *converter) readDedicated(all keys, entries []*entry) {
 	for name, e := range all.below("config.providers.") {
 		declared.declared = append(declared.declared, properties.Entry{Key: "config.providers." + name, Value: e.value, Line: e.Line})
 	}
-	declared.providers = properties.NewProviders(declared.declared, c.lookupEnv)
+	declared.providers = properties.NewProviders(declared.declared, c.lookupEnv, c.files)
 	c.result.providers = append(c.result.providers, declared.providers)
 	var aliases []string
 	for _, alias := range splitList(declared.text(list, "")) {
@@ -90,9 +93,14 @@ func (c *converter) readDedicated(all keys, entries []*entry) {
 			aliases = append(aliases, alias)
 		}
 	}
+	quoted := func(alias string) bool {
+		return strings.ContainsAny(alias, `"'[]`) && all[alias+".bootstrap.servers"] == nil
+	}
 	switch {
 	case len(aliases) > maxClusters:
 		list.refuse("has more than the limit of %d clusters", maxClusters)
+	case slices.ContainsFunc(aliases, quoted):
+		list.refuse("has quotes or brackets, which Java reads as part of the aliases: remove them, also around other values")
 	case len(aliases) < 2 && !list.has(Refused):
 		list.refuse("needs two aliases or more, separated by commas")
 	}
@@ -106,9 +114,6 @@ func (c *converter) readDedicated(all keys, entries []*entry) {
 	d := dedicated{all: all, clusters: map[string]keys{}}
 	for _, alias := range aliases {
 		d.clusters[alias] = d.cluster(alias)
-		if strings.ContainsAny(alias, `"'[]`) && all[alias+".bootstrap.servers"] == nil {
-			list.refuse("has quotes or brackets, which Java reads as part of the aliases: remove them")
-		}
 	}
 	for _, source := range aliases {
 		for _, target := range aliases {

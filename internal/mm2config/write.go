@@ -44,8 +44,19 @@ func (r *Result) YAML() string {
 		fmt.Fprintf(&b, "  %s:\n", scalar(s.Name))
 		writeSettings(&b, s.Settings)
 	}
-	b.WriteString("\nlinks:\n")
-	for _, s := range r.Links {
+	b.WriteString("\nlinks:\n" + linksYAML(r.Links))
+	if len(r.reverse) > 0 {
+		b.WriteString("\n# A failback needs a reverse link: remove the first # of each line below.\n# It is idle until then, but has a state topic on the original source.\n")
+	}
+	for line := range strings.Lines(linksYAML(r.reverse)) {
+		b.WriteString("#" + line)
+	}
+	return b.String()
+}
+
+func linksYAML(links []Section) string {
+	var b strings.Builder
+	for _, s := range links {
 		fmt.Fprintf(&b, "  - name: %s  # names the link's state topic: do not change it\n", scalar(s.Name))
 		writeSettings(&b, s.Settings)
 	}

@@ -23,6 +23,8 @@ type Overrides struct {
 
 	// KeepSecrets leaves the variables of config providers in the values of secrets, so that they need not be readable.
 	KeepSecrets bool
+	// Beside is passed to NewProviders.
+	Beside []string
 }
 
 // IsSecret reports whether the Key of a Setting is one whose value must not be shown.
@@ -34,7 +36,7 @@ func IsSecret(key string) bool {
 // the keys of Kafka's Java client and those of librdkafka. A security key that Lockstep cannot honour gives a Setting with Err.
 // All other keys are ignored.
 func Client(f File, o Overrides, lookupEnv func(string) (string, bool)) (settings []Setting, files []string) {
-	c := &client{file: f, providers: NewProviders(f, lookupEnv), keepSecrets: o.KeepSecrets}
+	c := &client{file: f, providers: NewProviders(f, lookupEnv, o.Beside), keepSecrets: o.KeepSecrets}
 	c.brokers()
 	tls, sasl := c.protocol(o)
 	if tls {

@@ -24,12 +24,14 @@ var (
 type Providers struct {
 	file      File // has the config.providers keys
 	lookupEnv func(string) (string, bool)
+	beside    []string
 	read      []string // the files that variables named
 }
 
-// NewProviders returns the providers that the config.providers keys of f declare.
-func NewProviders(f File, lookupEnv func(string) (string, bool)) *Providers {
-	return &Providers{file: f, lookupEnv: lookupEnv}
+// NewProviders returns the providers that the config.providers keys of f declare. They look for a relative path in the current
+// directory, and then beside the given files.
+func NewProviders(f File, lookupEnv func(string) (string, bool), beside []string) *Providers {
+	return &Providers{file: f, lookupEnv: lookupEnv, beside: beside}
 }
 
 // Files returns the files that Expand has read, or tried to.
@@ -116,9 +118,9 @@ func (p *Providers) get(name, path, key string) (string, error) {
 	case path == "":
 		return "", fmt.Errorf("has a variable without a path: write ${%s:PATH:KEY}", name)
 	case kind == "directory":
-		return p.wholeFile(filepath.Join(path, key))
+		return p.wholeFile(input.Locate(filepath.Join(path, key), p.beside...))
 	}
-	return p.keyInFile(path, key)
+	return p.keyInFile(input.Locate(path, p.beside...), key)
 }
 
 func (p *Providers) wholeFile(path string) (string, error) {

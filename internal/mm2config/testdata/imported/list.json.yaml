@@ -75,3 +75,27 @@ links:
       policy: default
       offset_syncs: source  # MirrorMaker 2's default; target needs no write access to the source
       skip: [source_heartbeats]
+
+# A failback needs a reverse link: remove the first # of each line below.
+# It is idle until then, but has a state topic on the original source.
+#  - name: old-to-new-back  # names the link's state topic: do not change it
+#    reverse_of: old-to-new
+#    source: new
+#    target: old
+#    topics:
+#      include: [orders, 'audit\..*']
+#      exclude: ['mm2.*\.internal', '.*\.replica', '__.*', '.*\.checkpoints\.internal']
+#    isolation: read_committed
+#    replication_factor: 2
+#    configs:
+#      sync: true
+#      exclude: ['min\.insync\.replicas', 'unclean\.leader\.election\.enable']
+#      retention: source
+#    acls:
+#      sync: true
+#      mode: dr
+#      groups: false
+#    groups:
+#      include: ['app_.*']
+#      exclude: ['console-consumer-.*', 'connect-.*', '__.*']
+#      sync: true

@@ -62,3 +62,27 @@ links:
       policy: default
       offset_syncs: source  # MirrorMaker 2's default; target needs no write access to the source
       skip: []
+
+# A failback needs a reverse link: remove the first # of each line below.
+# It is idle until then, but has a state topic on the original source.
+#  - name: src-to-dst-back  # names the link's state topic: do not change it
+#    reverse_of: src-to-dst
+#    source: dst
+#    target: src
+#    topics:
+#      include: [orders, 'pay.*']
+#      exclude: ['mm2.*\.internal', '.*\.replica', '__.*', '.*\.checkpoints\.internal']
+#    isolation: read_committed
+#    replication_factor: 2
+#    configs:
+#      sync: true
+#      exclude: ['min\.insync\.replicas', 'unclean\.leader\.election\.enable']
+#      retention: source
+#    acls:
+#      sync: true
+#      mode: dr
+#      groups: false
+#    groups:
+#      include: ['.*']
+#      exclude: ['console-consumer-.*', 'connect-.*', '__.*']
+#      sync: false

@@ -66,3 +66,25 @@ links:
       policy: identity
       offset_syncs: source  # MirrorMaker 2's default; target needs no write access to the source
       skip: [source_heartbeats]
+
+# A failback needs a reverse link: remove the first # of each line below.
+# It is idle until then, but has a state topic on the original source.
+#  - name: a-to-b-back  # names the link's state topic: do not change it
+#    reverse_of: a-to-b
+#    source: b
+#    target: a
+#    topics:
+#      include: ['orders|pay.*']
+#      exclude: ['.*-tmp', '__.*', 'mm2.*\.internal', '.*\.checkpoints\.internal']
+#    isolation: read_committed
+#    replication_factor: -1
+#    configs:
+#      sync: true
+#      exclude: ['min\.insync\.replicas', 'unclean\.leader\.election\.enable']
+#      retention: source
+#    acls:
+#      sync: false
+#    groups:
+#      include: ['.*']
+#      exclude: ['console-consumer-.*', 'connect-.*', '__.*']
+#      sync: true
