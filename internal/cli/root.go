@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/cli/offsets"
 	"lockstep/internal/cli/preview"
 	"lockstep/internal/cli/recovery"
+	"lockstep/internal/cli/setup"
 	"lockstep/internal/cli/snapshots"
 	"lockstep/internal/cli/support"
 	"lockstep/internal/cli/validate"
@@ -63,6 +64,7 @@ A link copies topics and committed offsets from a source cluster to a target clu
 the replication of one partition. Commands take the link as their first argument or as --link;
 with only one link, neither is needed.`,
 		Example: `  lockstep demo
+  lockstep init
   lockstep validate -c lockstep.yaml
   lockstep status`,
 		Version:       cmp.Or(e.Version, "unknown"),
@@ -74,7 +76,7 @@ with only one link, neither is needed.`,
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpFunc(printHelp)
 	a.addGlobalFlags(root)
-	addGroup(root, "Set up and run", a.demoCommand(), keygen.Command(e), validate.Command(e, preview.CheckMasks), preview.Command(e), a.runCommand(), a.configCommand(), a.importCommand())
+	addGroup(root, "Set up and run", a.demoCommand(), setup.Command(e), keygen.Command(e), validate.Command(e, preview.CheckMasks), preview.Command(e), a.runCommand(), a.configCommand(), a.importCommand())
 	addGroup(root, "Monitor", a.statusCommand(), a.lagCommand(), a.gapsCommand(), verification.Command(e), a.readyCommand(), support.Command(e))
 	addGroup(root, "Inspect and repair", a.linksCommand(), a.topicsCommand(), a.lanesCommand(), a.groupsCommand(), a.clusterCommand())
 	addGroup(root, "Disaster recovery", recovery.FailoverCommand(e), recovery.FailbackCommand(e), recovery.DrillCommand(e), a.runbookCommand())
@@ -97,7 +99,7 @@ func (a *app) addGlobalFlags(root *cobra.Command) {
 	f.StringVar(&a.Server, "server", "", "running service, as http[s]://host:port (default: api.listen)")
 	f.StringVar(&a.TokenFile, "token-file", "", "`file` with an API token (default: $LOCKSTEP_TOKEN_FILE)")
 	f.StringVar(&a.CAFile, "ca-file", "", "PEM `file` with the CA of the service's certificate")
-	f.StringVarP(&a.Output, "output", "o", "table", "table, json or csv")
+	f.StringVarP(&a.Output, "output", "o", "table", "table or json; commands that list also print csv")
 	f.Duration(command.TimeoutFlag, command.DefaultTimeout, "how long to wait for a broker or service without progress")
 	f.IntVar(&width, "width", 0, "columns to fit; 0 is no limit (default: the terminal's width)")
 	root.PersistentPreRun = func(*cobra.Command, []string) {

@@ -51,11 +51,12 @@ var waitReport = regexp.MustCompile(`(?m)^waiting \d\w* for .*\n`)
 func withoutWaits(stderr string) string { return waitReport.ReplaceAllString(stderr, "") }
 
 // waitingLines returns command lines that make c connect: its first example, unless that needs files or other names.
-func waitingLines(c *cobra.Command, dir string) []string {
+func waitingLines(c *cobra.Command, dir string, silent []string) []string {
 	path := strings.TrimPrefix(c.CommandPath(), "lockstep ")
 	if lines, ok := map[string][]string{
 		"cluster backup": {"cluster backup --to " + filepath.Join(dir, "backup")},
 		"failover run":   {"failover run dr --dry-run", "failover run dr --yes"},
+		"init":           {"init --source " + silent[0] + " --target " + silent[1]},
 		"offsets import": {"offsets import dr --dry-run " + filepath.Join(dir, "offsets.csv")},
 		"run":            {"run --once", "run --adopt --dry-run"},
 		"support-bundle": {"support-bundle --cpu-seconds 0 --to " + filepath.Join(dir, "bundle")},
@@ -104,7 +105,7 @@ func TestEveryCommand_SaysWhatItWaitsForAndGivesUp(t *testing.T) {
 		}
 		for _, service := range []string{silent[0], kafkatest.Address(t)} {
 			dir := silentSetup(t, silent, service)
-			for _, line := range waitingLines(c, dir) {
+			for _, line := range waitingLines(c, dir, silent) {
 				if line == "run --once" && service == silent[0] {
 					continue // it would listen there
 				}
@@ -113,6 +114,9 @@ func TestEveryCommand_SaysWhatItWaitsForAndGivesUp(t *testing.T) {
 					args = append(args, "--link", "dr")
 				}
 				args = append(args, "-c", filepath.Join(dir, "lockstep.yaml"), "--timeout", timeoutOf(c))
+				if c.Name() == "init" {
+					args = append(args, "-c", filepath.Join(dir, "new.yaml"))
+				}
 				wg.Go(func() {
 					out, errs, code := lockstep(t, args...)
 					if service != silent[0] && code == ui.ExitFailed && strings.Contains(errs, "no service answers at http://"+service) {

@@ -98,7 +98,7 @@ var rules = []rule{
 	},
 	{
 		name: "groups of commands share only command and move",
-		of:   []string{"internal/cli/keygen", "internal/cli/offsets", "internal/cli/snapshots", "internal/cli/support", "internal/cli/recovery", "internal/cli/validate", "internal/cli/verification", "internal/demo"},
+		of:   []string{"internal/cli/keygen", "internal/cli/offsets", "internal/cli/setup", "internal/cli/snapshots", "internal/cli/support", "internal/cli/recovery", "internal/cli/validate", "internal/cli/verification", "internal/demo"},
 		deny: []string{self + "/internal/cli"}, allow: []string{self + "/internal/cli/command", self + "/internal/cli/move"},
 	},
 	{

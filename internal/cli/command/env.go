@@ -42,7 +42,8 @@ type Env struct {
 	token     string // of TokenFile, which may be a pipe too
 }
 
-const defaultConfigFile = "lockstep.yaml"
+// DefaultConfigFile is the configuration without -c.
+const DefaultConfigFile = "lockstep.yaml"
 
 // Load reads the configuration that the command line names. The service's own keys and tokens need not be readable.
 func (e *Env) Load(cmd *cobra.Command) (*config.Config, error) {
@@ -77,12 +78,12 @@ func (e *Env) Source(cmd *cobra.Command) (config.Source, error) {
 	}
 	file := e.ConfigFile
 	if file == "" {
-		if _, err := os.Stat(defaultConfigFile); err == nil {
-			file = defaultConfigFile
+		if _, err := os.Stat(DefaultConfigFile); err == nil {
+			file = DefaultConfigFile
 		}
 	}
 	if file == "" && !hasEnvConfig() {
-		return config.Source{}, ui.Usage(fmt.Errorf("no configuration: name a file with -c or --mm2, or create %s (lockstep config reference shows every key)", defaultConfigFile))
+		return config.Source{}, ui.Usage(fmt.Errorf("no configuration: name a file with -c or --mm2, or create %s with lockstep init", DefaultConfigFile))
 	}
 	return config.Source{File: file, Env: os.Environ(), Flags: cmd.Flags()}, nil
 }
@@ -100,7 +101,7 @@ func (e *Env) ConfigFlags() (flags string) {
 
 // hasConfig reports whether a flag, the default file or the environment gives a configuration.
 func (e *Env) hasConfig() bool {
-	_, err := os.Stat(defaultConfigFile)
+	_, err := os.Stat(DefaultConfigFile)
 	return e.ConfigFlags() != "" || err == nil || hasEnvConfig()
 }
 
