@@ -373,13 +373,18 @@ func (s *Standby) sourceEnds(ctx context.Context, p *Picture, ends map[kafka.Par
 		if l.Lag = 0; l.Missing() <= 0 {
 			continue
 		}
+		sinceSeen := max(0, p.At.Sub(l.Seen.At).Seconds())
+		if l.Seen.End > l.State.Cursor.Src { // a node has seen the record, so this is the lag that it reports
+			l.Lag = l.Seen.Lag + sinceSeen
+			continue
+		}
 		slots <- struct{}{}
-		wg.Go(func() {
+		wg.Go(func() { // the record was written after the last sighting, whatever its timestamp says
 			defer func() { <-slots }()
 			l.Lag = -1
 			for h, err := range replicator.Headers(ctx, s.Src, part, l.State.Cursor.Src, end.Offset) {
 				if err == nil && h.MaxTimestamp > 0 {
-					l.Lag = max(0, p.At.Sub(time.UnixMilli(h.BaseTimestamp)).Seconds())
+					l.Lag = min(sinceSeen, max(0, p.At.Sub(time.UnixMilli(h.BaseTimestamp)).Seconds()))
 				}
 				return
 			}
