@@ -123,6 +123,9 @@ func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, err
 		return nil, fmt.Errorf("the run reverses link %s with link %s, but the configuration names link %s", o.Forth.Link.Name, c.Reverse, j.Back.Name)
 	}
 	j.o.Reverse = j.Back.Name
+	if err := o.checkSource(ctx); err != nil {
+		return nil, err
+	}
 	if err := o.Forth.View.Barrier(ctx); err != nil {
 		return nil, err
 	}
@@ -140,6 +143,9 @@ func (o Options) New(ctx context.Context, c model.FailoverOptions) (*failover.Jo
 			l.Name, TailForward, TailKeep, TailRebuild))
 	}
 	if len(c.Topics) > 0 {
+		if err := o.checkSource(ctx); err != nil {
+			return nil, err
+		}
 		return o.newRestore(ctx, c.Topics)
 	}
 	j, err := o.newJob(ctx, c)
@@ -156,6 +162,9 @@ func (o Options) Resume(ctx context.Context) (*failover.Job, error) {
 		return nil, err
 	}
 	if len(run.Plan.Options.Topics) > 0 {
+		if err := o.checkSource(ctx); err != nil {
+			return nil, err
+		}
 		r, err := o.restore(ctx, run.Plan.Options)
 		if err != nil {
 			return nil, err

@@ -65,7 +65,7 @@ func on(r grants.Resource, names []string, step string, ops ...grants.Operation)
 
 // checkNeeds checks what a failback needs from its tail step on.
 func (j *job) checkNeeds(ctx context.Context) (f findings) {
-	if _, left := j.left(); left || j.p.run == "" || j.p.partly || j.p.source != nil {
+	if _, left := j.left(); left || j.p.run == "" || j.p.partly {
 		return f // there is nothing to reverse
 	}
 	old := on(grants.Topic, []string{statelog.Topic(j.Back.Name)}, StepTurn, grants.Read, grants.Write)

@@ -3,6 +3,7 @@ package failback
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,8 +22,7 @@ import (
 // picture is how both clusters stand.
 type picture struct {
 	at     time.Time
-	source error // why the old source cannot be looked at; nil when it can
-	other  bool  // what answers there is another cluster than the one that was copied
+	other  bool // what answers there is another cluster than the one that was copied
 	lanes  []*lane
 	run    string // the run that ended the link; "" when none did
 	partly bool   // only some of its topics were ended
@@ -63,6 +63,16 @@ func (l *lane) tail() int64 { return max(0, l.End-max(l.From, l.start)) }
 // sourcePatience bounds waiting for an old source that does not take connections.
 const sourcePatience = 5 * time.Second
 
+// checkSource fails if the old source is down: every failback reads it and writes to it.
+func (o Options) checkSource(ctx context.Context) error {
+	reach, cancel := context.WithTimeoutCause(ctx, sourcePatience, errors.New("no broker accepts connections"))
+	defer cancel()
+	if err := o.Forth.Src.Reachable(reach); err != nil {
+		return fmt.Errorf("cluster %s must be back before a failback: start it, then try again (%w)", o.Forth.Src.Name(), err)
+	}
+	return nil
+}
+
 // look takes a picture. It writes nothing.
 func (j *job) look(ctx context.Context) (picture, error) {
 	p := picture{at: time.Now()}
@@ -70,11 +80,6 @@ func (j *job) look(ctx context.Context) (picture, error) {
 		if !s.Lifted && s.ID != BirthStop { // a way back that was never in force was not failed over
 			p.run, p.partly = s.ID, len(s.Topics) > 0
 		}
-	}
-	reach, cancel := context.WithTimeout(ctx, sourcePatience)
-	defer cancel()
-	if p.source = j.Forth.Src.Reachable(reach); p.source != nil {
-		return p, nil
 	}
 	now, err := j.Forth.Dst.Metadata(ctx)
 	if err != nil {

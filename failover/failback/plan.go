@@ -150,8 +150,6 @@ func (j *job) judge(ctx context.Context) []string {
 		return append(out, fmt.Sprintf("link %s was not failed over: cluster %s is still its target", link, j.Forth.Dst.Name()))
 	case j.p.partly:
 		return append(out, fmt.Sprintf("only some topics of link %s were failed over: the link still copies the others, and cannot be reversed", link))
-	case j.p.source != nil:
-		return append(out, fmt.Sprintf("cluster %s is unreachable: %v", j.Forth.Src.Name(), j.p.source))
 	}
 	if run, ok := j.left(); ok {
 		return append(out, fmt.Sprintf("cluster %s has taken over again since, by failover %s of link %s: lockstep failback run %[3]s makes cluster %s its standby",
