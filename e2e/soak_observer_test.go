@@ -147,7 +147,7 @@ func (o *soakObserver) askForPlan() {
 	}
 	took := r.Answered.Sub(asked).Round(100 * time.Millisecond)
 	o.s.step(strings.TrimRight(fmt.Sprintf("  failover plan says %s after %s %s\n%s", r.Verdict, took, strings.Join(answer.Plan.Because, "; "), got.stderr), "\n"))
-	if took >= hungAfter/2 && !strings.Contains(got.stderr, "waiting ") {
+	if took >= hungAfter/2 && !strings.Contains(got.stderr, "waiting ") && !strings.Contains(got.stderr, "working for ") {
 		o.s.t.Errorf("failover plan took %s and did not say what it waited for", took)
 	}
 	o.note(r)

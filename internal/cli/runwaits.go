@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
 	"lockstep/internal/service/standby"
+	"lockstep/internal/ui"
 	"lockstep/internal/waiting"
 )
 
@@ -24,6 +26,9 @@ func runLoggingWaits(ctx context.Context, log *slog.Logger, once bool, timeout t
 		log.Info("waiting", "for", what, "waited", waited.Round(time.Second).String())
 	}}
 	if once {
+		o.Working = func(progress string, took time.Duration) {
+			log.Info("working", "progress", cmp.Or(progress, "starting"), "took", took.Round(time.Second).String())
+		}
 		o.Limit = timeout
 	}
 	defer waiting.Mute(ctx)() // the tracker of links refresh
@@ -51,6 +56,9 @@ func trackCopy(ctx context.Context, lanes func() []model.LaneStatus) (stop func(
 			}
 			if sum != last || len(all) == 0 {
 				wait.Progress()
+			}
+			if w := ui.LaneWork(all); sum != last && w.Done > 0 {
+				waiting.Advanced(ctx, fmt.Sprintf("%d of %d records", w.Done, w.Total))
 			}
 			last = sum
 		}

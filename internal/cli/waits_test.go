@@ -45,7 +45,7 @@ func silentServer(t *testing.T) (addr string) {
 // localCommands connect to no configured cluster or service.
 var localCommands = []string{"completion", "config", "demo", "help", "import", "keygen", "man", "runbook", "version"}
 
-var waitReport = regexp.MustCompile(`(?m)^waiting \d\w* for .*\n`)
+var waitReport = regexp.MustCompile(`(?m)^(waiting \d\w* for |working for \d).*\n`)
 
 // withoutWaits removes the reports of waits from standard error. On a busy machine any command may print one.
 func withoutWaits(stderr string) string { return waitReport.ReplaceAllString(stderr, "") }

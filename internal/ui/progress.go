@@ -9,9 +9,10 @@ import (
 
 	"lockstep/internal/model"
 	"lockstep/internal/phrase"
+	"lockstep/internal/waiting"
 )
 
-// Progress shows one line that is rewritten during long work. Without a terminal it is silent.
+// Progress shows one line that is rewritten during long work. Without a terminal the command's tracker of waits reports it.
 type Progress struct {
 	w    io.Writer
 	live bool
@@ -55,7 +56,7 @@ type Work struct {
 
 // Start shows progress until ctx is cancelled or stop is called. stop returns when the line is cleared.
 func (p *Progress) Start(ctx context.Context, work func() Work) (stop func()) {
-	if !p.live {
+	if !p.live && waiting.From(ctx) == nil {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -67,9 +68,20 @@ func (p *Progress) Start(ctx context.Context, work func() Work) (stop func()) {
 		for {
 			select {
 			case <-tick.C:
-				p.show(meter.line(work(), time.Now()))
+				w := work()
+				advanced := w.Total > 0 && w != meter.last
+				line := meter.line(w, time.Now())
+				if p.live {
+					p.show(line)
+					line = ""
+				}
+				if advanced {
+					waiting.Advanced(ctx, line)
+				}
 			case <-ctx.Done():
-				p.show("")
+				if p.live {
+					p.show("")
+				}
 				return
 			}
 		}

@@ -18,6 +18,8 @@ const (
 	causeTime   = time.Second
 	// firstReportAfter is when a command that has spent most of its time in short waits reports one of them. It has the same bound.
 	firstReportAfter = reportAfter + 3*checkEvery
+	// briefWait is how long a wait without a known cause counts as ordinary work.
+	briefWait = time.Second
 	// Reports of the same thing are repeatFirst apart at first, and then twice as far each time, up to repeatMax.
 	repeatFirst = 10 * time.Second
 	repeatMax   = time.Minute
@@ -29,6 +31,8 @@ const (
 type Options struct {
 	// Report is given the description of a wait that takes long. Optional.
 	Report func(description string, waited time.Duration)
+	// Working is told that a command takes long although nothing holds it up, with its progress if that is known. Optional.
+	Working func(progress string, took time.Duration)
 	// Limit is how long one wait may last without progress. 0 is no limit.
 	Limit time.Duration
 }
@@ -50,6 +54,7 @@ func (e *LimitError) Unwrap() error { return context.DeadlineExceeded }
 // Tracker knows the waits of one command. A nil Tracker does nothing.
 type Tracker struct {
 	report  func(string, time.Duration)
+	working func(string, time.Duration)
 	stopped atomic.Bool
 	repeats map[string]repeat // by what is waited for; only the tracker's goroutine uses it
 
@@ -60,6 +65,8 @@ type Tracker struct {
 	spoke      bool // there has been a report or a prompt
 	timedOut   *Wait
 	timedOutAt time.Time
+	advancedAt time.Time
+	progress   string // from Advanced
 }
 
 // repeat says when something may be reported again.
@@ -73,7 +80,7 @@ type trackerKey struct{}
 // Track returns a context whose waits are reported, and which ends with a [LimitError] when one exceeds the limit. After stop
 // has returned, nothing is reported. stop does not end the context.
 func Track(ctx context.Context, o Options) (_ context.Context, stop func()) {
-	t := &Tracker{report: o.Report, limit: o.Limit, open: make(map[*Wait]struct{}), repeats: make(map[string]repeat)}
+	t := &Tracker{report: o.Report, working: o.Working, limit: o.Limit, open: make(map[*Wait]struct{}), repeats: make(map[string]repeat)}
 	running, cancel := context.WithCancel(Untracked(ctx))
 	ctx, giveUp := context.WithCancelCause(context.WithValue(ctx, trackerKey{}, t))
 	var wg sync.WaitGroup
@@ -149,6 +156,7 @@ func (t *Tracker) run(ctx context.Context) error {
 		}
 		slow, limit := t.slow()
 		t.reportDue(ctx, slow)
+		t.reportProgress(began)
 		if w := t.unreported(); w == nil {
 			balance--
 		} else if balance++; balance > 0 && time.Since(began) >= firstReportAfter {
@@ -181,7 +189,14 @@ func (t *Tracker) unreported() (oldest *Wait) {
 func (t *Tracker) reportFirst(ctx context.Context, w *Wait, began time.Time) {
 	asking, cancel := context.WithTimeout(ctx, causeTime)
 	defer cancel()
-	if text, _ := w.describe(asking); ctx.Err() == nil && !t.isMuted() {
+	t.mu.Lock()
+	brief := time.Since(w.since) < briefWait
+	t.mu.Unlock()
+	switch text, cause := w.describe(asking); {
+	case ctx.Err() != nil, t.isMuted(), cause == "" && t.advancing():
+	case cause == "" && brief && t.working != nil:
+		t.working("", time.Since(began))
+	default:
 		t.report(text, time.Since(began))
 	}
 	t.mu.Lock()
@@ -247,7 +262,7 @@ func (t *Tracker) reportDue(ctx context.Context, slow []slowWait) {
 	wg.Wait()
 	for i, s := range due {
 		named := s.cause != "" && slices.ContainsFunc(due[:i], func(older slowWait) bool { return strings.Contains(older.cause, s.cause) })
-		if !named && ctx.Err() == nil && !t.isMuted() {
+		if !named && (s.cause != "" || !t.advancing()) && ctx.Err() == nil && !t.isMuted() {
 			t.report(s.text, time.Since(s.since))
 			t.mu.Lock()
 			t.spoke = true

@@ -64,6 +64,8 @@ func (e *Env) Waiting(cmd *cobra.Command, limit time.Duration, run func() error)
 	w := ui.NewProgress(e.Stderr).LogWriter()
 	ctx, stop := waiting.Track(cmd.Context(), waiting.Options{Limit: limit, Report: func(what string, waited time.Duration) {
 		ui.Printf(w, "waiting %s for %s\n", waited.Round(time.Second), what)
+	}, Working: func(progress string, took time.Duration) {
+		ui.Printf(w, "%s\n", strings.TrimSuffix(fmt.Sprintf("working for %s: %s", took.Round(time.Second), progress), ": "))
 	}})
 	cmd.SetContext(ctx)
 	err := run()
