@@ -13,13 +13,16 @@ import (
 func Printf(w io.Writer, format string, args ...any) {
 	lines, width := strings.Split(Harmless(fmt.Sprintf(format, args...)), "\n"), Width(w)
 	for i, line := range lines {
-		if width > 0 && length(line) > width {
+		if width > 0 && length(line) > width && !strings.HasPrefix(line, CommandIndent+"lockstep ") {
 			lead := leading.FindString(line)
 			lines[i] = strings.Join(hang(lead, line[len(lead):], width), "\n")
 		}
 	}
 	_, _ = io.WriteString(w, strings.Join(lines, "\n")) // there is nowhere to report the error
 }
+
+// CommandIndent precedes a command on a line of its own, which Printf does not wrap.
+const CommandIndent = "    "
 
 var leading = regexp.MustCompile(`^ *(- )?`)
 

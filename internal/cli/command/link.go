@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/config"
-	"lockstep/internal/phrase"
 	"lockstep/internal/ui"
 )
 
@@ -22,6 +21,9 @@ func Link(cmd *cobra.Command) string { return cmd.Flag(linkFlag).Value.String() 
 // OneLink lets cmd take its link as the first argument or as --link, and use the only link if neither is given. cmd.Args and
 // cmd.RunE see only the other arguments; the link is the value of --link.
 func (e *Env) OneLink(cmd *cobra.Command) *cobra.Command {
+	if !changes(cmd) {
+		return e.takeLink(cmd, "link name (default: the only active link)", e.OnlyLink)
+	}
 	return e.takeLink(cmd, "link name (default: the only link)", e.OnlyLink)
 }
 
@@ -103,7 +105,8 @@ func (e *Env) startsWithLink(cmd *cobra.Command, args []string, valid cobra.Posi
 	return err != nil || slices.Contains(links, args[0]) // the command reports the error
 }
 
-// OnlyLink returns the link that --link names, or else the only link there is.
+// OnlyLink returns the link that --link names, or else the only link there is. For a command that only reads, an idle link
+// does not count.
 func (e *Env) OnlyLink(cmd *cobra.Command) (string, error) {
 	if cmd.Flags().Changed(linkFlag) {
 		if Link(cmd) == "" {
@@ -118,7 +121,7 @@ func (e *Env) OnlyLink(cmd *cobra.Command) (string, error) {
 	case len(links) == 0:
 		return "", ui.Usage(errors.New("there is no link: add one under links in the configuration"))
 	case len(links) > 1:
-		return "", ui.Usage(fmt.Errorf("there are %d links (%s): name one with --link", len(links), phrase.List(links)))
+		return e.chooseLink(cmd, links)
 	}
 	return links[0], nil
 }

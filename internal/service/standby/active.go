@@ -1,0 +1,64 @@
+package standby
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+
+	"lockstep/config"
+	"lockstep/offsetsync"
+)
+
+// ActiveOfPair returns the name of a reverse link or of the link that it reverses, whichever is not idle. A link that was failed
+// over is active until its failback. Each of the two state topics decides that alone, so one cluster is enough.
+func ActiveOfPair(ctx context.Context, cfg *config.Config, reverse config.Link) (string, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	names := [2]string{reverse.ReverseOf, reverse.Name}
+	var idle [2]bool
+	var errs [2]error
+	var wg sync.WaitGroup
+	for i, name := range names {
+		wg.Go(func() {
+			if idle[i], errs[i] = isIdle(ctx, cfg, name); errs[i] == nil {
+				cancel()
+			}
+		})
+	}
+	wg.Wait()
+	if i := slices.Index(errs[:], nil); i >= 0 {
+		if idle[i] {
+			i = 1 - i
+		}
+		return names[i], nil
+	}
+	for _, err := range errs {
+		if _, missing := errors.AsType[noStateError](err); !missing {
+			return "", err
+		}
+	}
+	return names[0], nil // neither has run yet
+}
+
+func isIdle(ctx context.Context, cfg *config.Config, name string) (bool, error) {
+	o := NewOffline(ctx, cfg, slog.New(slog.DiscardHandler))
+	defer o.Close()
+	link := o.LinkConfig(name)
+	dst, err := o.clusters.Named(link.Target)
+	if err != nil {
+		return false, err
+	}
+	if err := dst.Reachable(ctx); err != nil {
+		return false, err
+	}
+	l, err := o.Open(ctx, name)
+	if err != nil {
+		return false, err
+	}
+	stops := l.View.Stops()
+	return link.ReverseOf != "" && len(stops) == 0 || slices.ContainsFunc(stops, func(s offsetsync.Stop) bool {
+		return !s.Lifted && len(s.Topics) == 0 && (s.ID == offsetsync.BirthStop || l.Runs.Returning(s))
+	}), nil
+}
