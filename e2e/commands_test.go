@@ -32,7 +32,7 @@ func TestCommands_Output(t *testing.T) {
 	}
 	rows(t, s.command("status", "-o", "csv"), 1)
 
-	s.command("lag").want(t, 0).says(t, "RECORDS", "SECONDS", topic)
+	s.command("lag").want(t, 0).says(t, "RECORDS", "LAG-TIME", topic)
 	var lag api.LagAnswer
 	decode(t, s.command("lag", "-o", "json", "--link", s.link()).want(t, 0), &lag)
 	if len(lag.Lag) != 2 || lag.Lag[0].Records == nil || *lag.Lag[0].Records != 0 {
@@ -59,7 +59,7 @@ func TestCommands_Output(t *testing.T) {
 	s.command("gaps").want(t, 0).says(t, "FROM")
 	rows(t, s.command("gaps", "-o", "csv"), 0)
 	s.command("gaps", "-o", "json").want(t, 0).says(t, `"gaps": []`)
-	s.validated().want(t, 0).says(t, "cluster primary", "cluster backup", "has the right settings", "1 topic with 2 partitions", "no other writer", "safe: yes")
+	s.validated("--verbose").want(t, 0).says(t, "cluster primary", "cluster backup", "has the right settings", "1 topic with 2 partitions", "no other writer", "safe: yes")
 	s.command("validate", "-o", "json").want(t, 0).says(t, `"schema": 1`, `"checks"`)
 	// Permissions of both clusters are among the rows. On a busy machine a cluster can seem far: a warning and its remedy.
 	checks := s.validated("-o", "csv")

@@ -50,7 +50,7 @@ sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginMo
 	cfg.backupMore = fmt.Sprintf(", sasl: {mechanism: oauthbearer, token: %q}", "file:"+tokenFile)
 	s := newService(t, cfg)
 	s.repeats = 50 // each client reports the outage
-	validated := s.command("validate").want(t, 0)
+	validated := s.command("validate", "--verbose").want(t, 0)
 	x := startTraffic(t, src, topics, seeded(t)).dense()
 	s.start()
 	was := s.opened(src, topics...)

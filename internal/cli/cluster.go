@@ -132,7 +132,7 @@ func (a *app) orderCluster(cmd *cobra.Command, c *ui.Consent, kind, member strin
 			return svc.ClusterOrder(ctx, o)
 		}
 	}
-	return a.CarryOut(cmd, c, ui.Change{Plan: give(true), Do: give(false)})
+	return a.CarryOut(cmd, c, ui.Change{Plan: give(true), Do: give(false), Next: a.Line("cluster members")})
 }
 
 func (a *app) clusterBackupCommand() *cobra.Command {

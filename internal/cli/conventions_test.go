@@ -60,12 +60,13 @@ func TestLink_ArgumentFlagAndDefaultAreTheSame(t *testing.T) {
 		var first string
 		for i, form := range forms {
 			b := &orderBackend{steps: []model.OrderStep{skipStep(isDone)}}
-			args := append(strings.Fields(form), "--server", b.serve(t))
+			url := b.serve(t)
+			args := append(strings.Fields(form), "--server", url)
 			if c, _, _ := newRoot(&command.Env{}).Find(args); c.Flags().Lookup("yes") != nil {
 				args = append(args, "-y")
 			}
 			out, errs, code := lockstep(t, args...)
-			got := fmt.Sprintf("%s%+v", out, b.done())
+			got := fmt.Sprintf("%s%+v", strings.ReplaceAll(out, url, "URL"), b.done())
 			if i == 0 {
 				first = got
 			}
@@ -271,7 +272,7 @@ func TestValidate_IdleReverseLinkIsNoWarning(t *testing.T) {
 	}
 	out, errs, code := lockstep(t, "validate", "-c", file)
 	warns := func(line string) bool { // that of socket buffers follows from the measured round trip, which a busy machine stretches
-		return strings.Contains(line, "warning") && !strings.Contains(line, " socket buffers ")
+		return strings.HasPrefix(line, "warning") && !strings.Contains(line, " socket buffers: ")
 	}
 	if code != ui.ExitOK || slices.ContainsFunc(strings.Split(out, "\n"), warns) {
 		t.Errorf("exit code %d: %s%s", code, out, errs)

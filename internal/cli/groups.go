@@ -37,7 +37,7 @@ func (a *app) groupsListCommand() *cobra.Command {
 		Use:   "list [LINK]",
 		Short: "List the source's consumer groups and their sync state",
 		Long: `List the source's consumer groups and their sync state. LAG is the number of unread source
-offsets, and LAG-TIME the age of the oldest. AGAIN is how many records a group would read twice
+offsets, and LAG-TIME the age of the oldest. REREAD is how many records a group would read twice
 after a failover now. AGE is the time since its committed offsets were fetched.` + offlineGroups,
 		Example: `  lockstep groups list --sort lag
   lockstep groups list --state moved_on_target`,
@@ -167,7 +167,7 @@ func (a *app) groupsTable(groups []api.Group) *ui.Table {
 	if a.Output == "csv" {
 		return groupsCSV(groups)
 	}
-	t := &ui.Table{Head: []string{"GROUP", "STATE", "TYPE", "PARTS", "LAG", "LAG-TIME", "AGAIN", "AGE"}}
+	t := &ui.Table{Head: []string{"GROUP", "STATE", "TYPE", "PARTS", "LAG", "LAG-TIME", "REREAD", "AGE"}}
 	several := slices.ContainsFunc(groups, func(g api.Group) bool { return g.Link != groups[0].Link })
 	for _, g := range groups {
 		name := g.Group
@@ -284,7 +284,7 @@ func groupTable(g api.GroupDetail) *ui.Table {
 }
 
 func positionsTable(groups ...api.GroupDetail) *ui.Table {
-	t := &ui.Table{Head: []string{"TOPIC", "PARTITION", "SOURCE", "TRANSLATED", "TARGET", "STATE", "LAG", "AGAIN"}}
+	t := &ui.Table{Head: []string{"TOPIC", "PARTITION", "SOURCE", "TRANSLATED", "TARGET", "STATE", "LAG", "AGAIN"}, Labels: map[string]string{"AGAIN": "REREAD"}}
 	for _, g := range groups {
 		for _, p := range g.Positions {
 			t.Add(p.Topic, strconv.Itoa(int(p.Partition)), ui.Offset(p.SourceOffset), ui.Offset(p.TranslatedOffset), ui.Offset(p.TargetOffset), p.State,

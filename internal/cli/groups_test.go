@@ -24,7 +24,7 @@ func TestGroups_ListFits80Columns(t *testing.T) {
 			t.Errorf("line of %d characters: %s", len(line), line)
 		}
 	}
-	for _, want := range []string{"GROUP", "LAG-TIME", "AGAIN", "billing", "1234567", ">1h2m5s", "moved_on_target", "a-service-with-a-long-name.and-a-suffix"} {
+	for _, want := range []string{"GROUP", "LAG-TIME", "REREAD", "billing", "1234567", ">1h2m5s", "moved_on_target", "a-service-with-a-long-name.and-a-suffix"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("lacks %q:\n%s", want, out)
 		}

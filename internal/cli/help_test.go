@@ -76,7 +76,7 @@ const commandsIntro = `# Commands
 
 'lockstep help' followed by a command explains that command and its flags in full.
 
-- The link is the first argument or '--link'. With one link, neither is needed.
+- The link is the first argument or '--link'. With one link, neither is needed. Commands that do not prompt ignore [an idle direction](failback.md).
 - A command that changes something prints its plan and prompts. It takes '--yes' ('-y'), '--dry-run', '--reason' and '--timeout'.
 - A command that waits says so on standard error within five seconds, and [gives up](#waiting-and-timeouts) after '--timeout'.
 - 'run', 'validate' and 'config show' take configuration keys as flags, such as '--log.level debug'.
@@ -96,6 +96,7 @@ $ lockstep failover plan dr --timeout 20s
 waiting 3s for cluster backup: broker 2 at b2.example:9092 does not respond
 '''
 
+A command that advances shows its progress instead. Without a terminal, those lines start with 'working for'.
 A command that gives up names what it waited for, and exits with 4. Time at a prompt does not count.
 
 | Command | '--timeout' limits | Default |

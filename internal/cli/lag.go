@@ -161,19 +161,19 @@ func orZero[N int64 | float64](p *N) N {
 func lagTable(w lagWanted, out api.LagAnswer) *ui.Table {
 	switch {
 	case w.group != "":
-		t := &ui.Table{Head: []string{"LINK", "GROUP", "TOPIC", "PARTITION", "STATE", "RECORDS", "SECONDS"}}
+		t := &ui.Table{Head: []string{"LINK", "GROUP", "TOPIC", "PARTITION", "STATE", "RECORDS", "SECONDS"}, Labels: lagLabels}
 		for _, g := range out.Groups {
 			t.Add(g.Link, g.Group, g.Topic, strconv.Itoa(int(*g.Partition)), g.State, ui.Offset(g.Records), ui.LagTime(g.Seconds, g.AtLeast))
 		}
 		return t
 	case w.groups:
-		t := &ui.Table{Head: []string{"LINK", "GROUP", "STATE", "RECORDS", "SECONDS", "ALARMS"}}
+		t := &ui.Table{Head: []string{"LINK", "GROUP", "STATE", "RECORDS", "SECONDS", "ALARMS"}, Labels: lagLabels}
 		for _, g := range out.Groups {
 			t.Add(g.Link, g.Group, g.State, ui.Offset(g.Records), ui.LagTime(g.Seconds, g.AtLeast), alarmsText(g.Alarms))
 		}
 		return t
 	}
-	t := &ui.Table{Head: []string{"LINK", "TOPIC", "PARTITION", "STATE", "RECORDS", "SECONDS"}}
+	t := &ui.Table{Head: []string{"LINK", "TOPIC", "PARTITION", "STATE", "RECORDS", "SECONDS"}, Labels: lagLabels}
 	for _, l := range out.Lag {
 		t.Add(l.Link, l.Topic, strconv.Itoa(int(l.Partition)), l.State, ui.Offset(l.Records), ui.Seconds(l.Seconds))
 	}
@@ -187,3 +187,5 @@ func alarmsText(as []api.Alarm) string {
 	}
 	return strings.Join(parts, ", ")
 }
+
+var lagLabels = map[string]string{"SECONDS": "LAG-TIME"}

@@ -71,7 +71,7 @@ func TestLag_WorstFirstAndUnknownBeforeIt(t *testing.T) {
 			{Link: "dr", Group: "shared", State: "unsupported_type"}, {Link: "dr", Group: "new", State: "source_unreadable"}},
 	}.serve(t)
 	for _, c := range []struct{ args, want string }{
-		{"lag", `LINK  TOPIC     PARTITION  STATE     RECORDS  SECONDS
+		{"lag", `LINK  TOPIC     PARTITION  STATE     RECORDS  LAG-TIME
 dr    deaf      0          retrying  -        -
 dr    payments  0          copying   900      12s
 dr    orders    0          copying   3        0.2s
@@ -80,12 +80,12 @@ dr    orders    0          copying   3        0.2s
 dr,deaf,0,retrying,-,-
 dr,payments,0,copying,900,12s
 `},
-		{"lag --groups", `LINK  GROUP    STATE              RECORDS  SECONDS  ALARMS
+		{"lag --groups", `LINK  GROUP    STATE              RECORDS  LAG-TIME  ALARMS
 dr    new      source_unreadable  -        -
-dr    billing  synced             20000    >1m15s   lag critical, skew warning
+dr    billing  synced             20000    >1m15s    lag critical, skew warning
 dr    audit    synced             7        1.0s
 `},
-		{"lag --group billing", `LINK  GROUP    TOPIC   PARTITION  STATE   RECORDS  SECONDS
+		{"lag --group billing", `LINK  GROUP    TOPIC   PARTITION  STATE   RECORDS  LAG-TIME
 dr    billing  orders  1          synced  20000    >1m15s
 dr    billing  orders  0          synced  0        0.0s
 `},

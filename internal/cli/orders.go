@@ -35,7 +35,7 @@ func (a *app) give(cmd *cobra.Command, c *ui.Consent, orders ...linkOrder) error
 		orders[i].order.By, orders[i].order.Reason = by, c.Reason
 	}
 	o := &confirmedOrders{svc: svc, orders: orders}
-	return a.CarryOut(cmd, c, ui.Change{Plan: o.plan, Recheck: o.recheck, Do: o.do})
+	return a.CarryOut(cmd, c, ui.Change{Plan: o.plan, Recheck: o.recheck, Do: o.do, Next: a.Line("status")})
 }
 
 // giveAll sends the orders one after the other. Once one of them was carried out, the failure of a later one is a step

@@ -144,7 +144,7 @@ func TestChange_PlanAndResult(t *testing.T) {
 	}
 	result, shown, code := lockstep(t, append(args, "--yes")...)
 	before, _, found := strings.Cut(shown, plan)
-	if code != ui.ExitPartial || !found || before != "" && !strings.HasPrefix(before, "waiting ") { // --width wraps a report of a wait
+	if code != ui.ExitPartial || !found || before != "" && !waitReport.MatchString(before) { // --width wraps a report of a wait
 		t.Errorf("exit code %d, the plan is not shown first:\n%s", code, shown)
 	}
 	goldenText(t, "result.txt", result)

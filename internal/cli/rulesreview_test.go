@@ -134,6 +134,6 @@ func TestMasksThatNeedOptional_AreNamedByValidateAndRulesTest(t *testing.T) {
 	check(ui.ExitOK, hashing(avro, "value.id", "value.email, optional: true"), "!would stop")
 
 	p.registry.TakeRequests()
-	out, _ := p.run(ui.ExitOK, "rules: [{topics: [users], format: avro, allow: [value.id]}]", "validate")
+	out, _ := p.run(ui.ExitOK, "rules: [{topics: [users], format: avro, allow: [value.id]}]", "validate --verbose")
 	p.says(out+strings.Join(p.registry.TakeRequests(), " "), "!staging masks", "!/schemas/ids", "!/versions")
 }

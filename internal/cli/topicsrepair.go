@@ -53,7 +53,7 @@ continue after --timeout. The command needs both clusters, and ALTER on the targ
 			offline := standby.NewOffline(cmd.Context(), cfg, command.NewLogger(a.Stderr, config.Log{Level: "warn"}))
 			defer offline.Close()
 			r := &standby.Repair{Offline: offline, Link: orders[0].link, Topics: orders[0].order.Topics, Progress: a.replicaProgress()}
-			return a.CarryOut(cmd, &c, ui.Change{Plan: r.Plan, Do: r.Do})
+			return a.CarryOut(cmd, &c, ui.Change{Plan: r.Plan, Do: r.Do, Next: a.Line("validate")})
 		},
 	}
 	a.AddLinkFlag(cmd, "link name (default: the only link)")

@@ -99,7 +99,7 @@ func TestValidate_GuaranteesInEveryFormat(t *testing.T) {
 	src, dst := kafkatest.FakePair(t, kfake.SeedTopics(1, "orders"))
 	file := configFor(t, src, dst)
 	got, _ := validateJSON(t, file, ui.ExitOK)
-	table, _, _ := lockstep(t, "validate", "-c", file)
+	table, _, _ := lockstep(t, "validate", "--verbose", "-c", file)
 	t.Log("\n" + table)
 	text, _, _ := lockstep(t, "validate", "-o", "csv", "-c", file)
 	rows, err := csv.NewReader(strings.NewReader(text)).ReadAll()
@@ -107,7 +107,7 @@ func TestValidate_GuaranteesInEveryFormat(t *testing.T) {
 		t.Fatalf("%v: %+v", err, got.Guarantees)
 	}
 	for _, g := range got.Guarantees {
-		if want := strings.Join([]string{"dr", g.Name, g.Result, g.Detail}, " "); !strings.Contains(strings.Join(strings.Fields(table), " "), want) {
+		if want := g.Result + " " + g.Name + ": " + g.Detail; !strings.Contains(strings.Join(strings.Fields(table), " "), want) {
 			t.Errorf("the table lacks %q", want)
 		}
 		want := []string{"link dr guarantee " + g.Name, g.Result, g.Detail}

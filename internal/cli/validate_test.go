@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -150,7 +151,7 @@ func TestValidate_FarClusters(t *testing.T) {
 			text, errs, code := lockstep(t, "validate", "-c", file)
 			t.Log("\n" + text)
 			words := strings.Join(strings.Fields(text), " ")
-			if code != ui.ExitOK || strings.Count(words, "visible; round trip ") != 2 || strings.Count(words, "socket buffers warning") != len(c.warnings) {
+			if code != ui.ExitOK || strings.Count(words, "visible; round trip ") != 2 || len(regexp.MustCompile(`warning cluster \w+ socket buffers:`).FindAllString(words, -1)) != len(c.warnings) {
 				t.Errorf("exit code %d: %s", code, errs)
 			}
 
@@ -183,7 +184,7 @@ func TestValidate_FarClusters(t *testing.T) {
 func TestValidate_PermissionsOfFakes(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
-	out, errs, code := lockstep(t, "validate", "-c", configFor(t, src, dst))
+	out, errs, code := lockstep(t, "validate", "--verbose", "-c", configFor(t, src, dst))
 	if code != ui.ExitOK || !strings.Contains(out, "permissions on cluster primary") || !strings.Contains(out, "permissions on cluster backup") {
 		t.Errorf("exit code %d: %s\n%s", code, errs, out)
 	}

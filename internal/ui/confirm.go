@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/model"
+	"lockstep/internal/phrase"
 	"lockstep/internal/waiting"
 )
 
@@ -25,7 +27,8 @@ type Change struct {
 	// Recheck runs after a prompt, and returns an error if do would no longer do what was shown. It is nil where do executes
 	// the plan itself.
 	Recheck func(ctx context.Context) error
-	View    View // nil: the plan is the table of its steps
+	View    View   // nil: the plan is the table of its steps
+	Next    string // the command to suggest when all is done; optional
 }
 
 // View shows a change in words of its own, for people before it is done and after, and as JSON.
@@ -73,11 +76,12 @@ func (tty *Terminal) CarryOut(cmd *cobra.Command, c *Consent, ch Change) error {
 		return err
 	}
 	return tty.Proceed(ctx, c, ch.Recheck, func(ctx context.Context) error {
+		planned := steps
 		steps, err := ch.Do(ctx)
 		if err != nil {
 			return interrupted(ctx, err)
 		}
-		if err := tty.printResult(ch, steps); err != nil {
+		if err := tty.printResult(ch, planned, steps); err != nil {
 			return err
 		}
 		return verdict(steps, errors.Is(ctx.Err(), context.DeadlineExceeded))
@@ -140,12 +144,26 @@ func showPlan(w io.Writer, ch Change, steps []model.OrderStep) error {
 	return nil
 }
 
-// printResult prints how a change ended.
-func (tty *Terminal) printResult(ch Change, steps []model.OrderStep) error {
-	if ch.View != nil && tty.Output != "json" {
+// printResult prints how a change ended. If all went as planned, it does not repeat the steps.
+func (tty *Terminal) printResult(ch Change, planned, steps []model.OrderStep) error {
+	switch {
+	case tty.Output == "json":
+		return tty.Print(ch.answer(steps), nil)
+	case ch.View != nil:
 		return ch.View.ShowResult(tty.Stdout)
 	}
-	return tty.Print(ch.answer(steps), resultTable(steps))
+	if !slices.EqualFunc(planned, steps, func(p, s model.OrderStep) bool { return s.Done && s.Subject == p.Subject && s.Does == p.Does }) {
+		if err := resultTable(steps).Write(tty.Stdout); err != nil {
+			return err
+		}
+	}
+	if verdict(steps, false) == nil { // otherwise the error is the result
+		WriteResult(tty.Stdout, phrase.GroupedCount(len(steps), "step")+" done")
+		if ch.Next != "" {
+			WriteNext(tty.Stdout, "", ch.Next)
+		}
+	}
+	return nil
 }
 
 func (ch Change) answer(steps []model.OrderStep) any {
@@ -227,7 +245,7 @@ func verdict(steps []model.OrderStep, late bool) error {
 	case done == len(steps):
 		return nil
 	case done > 0 && refusals+failed > 0:
-		return WithExitCode(ExitPartial, fmt.Errorf("%d of %d steps are done", done, len(steps)))
+		return WithExitCode(ExitPartial, fmt.Errorf("%d of %d steps are done; the others say above why not", done, len(steps)))
 	case pending > 0 || failed > 0 && late:
 		return WithExitCode(ExitTimeout, fmt.Errorf("%d of %d steps were not done in time; check lockstep status, then run the command again", pending+failed, len(steps)))
 	case failed > 0:

@@ -34,7 +34,7 @@ const MaxSteps = 20
 
 // planTable shows what is going to happen.
 func planTable(steps []model.OrderStep) *Table {
-	t := &Table{Head: []string{"SUBJECT", "STATE", "DOES", "LEAVES", "DELETES"}}
+	t := &Table{Head: []string{"SUBJECT", "STATE", "DOES", "SKIPS", "DELETES"}}
 	shown := steps[:min(len(steps), MaxSteps)]
 	for _, s := range shown {
 		does, costs := s.Does, []string{phrase.Grouped(s.Leaves), phrase.Grouped(s.Deletes)}

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"bufio"
+	"cmp"
 	"io"
 	"slices"
 	"strings"
@@ -12,6 +13,8 @@ import (
 type Table struct {
 	Head []string
 	Rows [][]string
+	// Labels replace headings for people. CSV keeps those of Head.
+	Labels map[string]string
 }
 
 // Add adds a row.
@@ -25,7 +28,11 @@ const (
 // Write prints the table with aligned columns. In a pipe each row is one line. On a terminal sentences are wrapped; a name
 // that is too wide for its column stays whole, and the row continues on the next line.
 func (t *Table) Write(w io.Writer) error {
-	rows := slices.Concat([][]string{t.Head}, t.Rows)
+	head := make([]string, len(t.Head))
+	for i, h := range t.Head {
+		head[i] = cmp.Or(t.Labels[h], h)
+	}
+	rows := slices.Concat([][]string{head}, t.Rows)
 	l := layout{limit: Width(w), gap: 2, widths: make([]int, len(t.Head)), text: make([]bool, len(t.Head))}
 	for i, row := range rows {
 		rows[i] = make([]string, len(row))
@@ -39,7 +46,7 @@ func (t *Table) Write(w io.Writer) error {
 		}
 	}
 	if l.limit > 0 {
-		l.fit(t.Head)
+		l.fit(head)
 	}
 	out := bufio.NewWriter(w)
 	for _, row := range rows {

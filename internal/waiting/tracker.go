@@ -18,7 +18,7 @@ const (
 	causeTime   = time.Second
 	// firstReportAfter is when a command that has spent most of its time in short waits reports one of them. It has the same bound.
 	firstReportAfter = reportAfter + 3*checkEvery
-	// briefWait is how long a wait without a known cause counts as ordinary work.
+	// briefWait is how long after its latest request a command counts as working, unless a wait has a known cause.
 	briefWait = time.Second
 	// Reports of the same thing are repeatFirst apart at first, and then twice as far each time, up to repeatMax.
 	repeatFirst = 10 * time.Second
@@ -65,6 +65,7 @@ type Tracker struct {
 	spoke      bool // there has been a report or a prompt
 	timedOut   *Wait
 	timedOutAt time.Time
+	begunAt    time.Time // of the latest wait
 	advancedAt time.Time
 	progress   string // from Advanced
 }
@@ -122,6 +123,7 @@ func (t *Tracker) begin(w *Wait) *Wait {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	w.tracker, w.since, t.open[w] = t, time.Now(), struct{}{}
+	t.begunAt = w.since
 	return w
 }
 
@@ -190,7 +192,7 @@ func (t *Tracker) reportFirst(ctx context.Context, w *Wait, began time.Time) {
 	asking, cancel := context.WithTimeout(ctx, causeTime)
 	defer cancel()
 	t.mu.Lock()
-	brief := time.Since(w.since) < briefWait
+	brief := time.Since(t.begunAt) < briefWait
 	t.mu.Unlock()
 	switch text, cause := w.describe(asking); {
 	case ctx.Err() != nil, t.isMuted(), cause == "" && t.advancing():

@@ -113,8 +113,12 @@ func (a *app) drillRun(ctx context.Context, cfg *config.Config, link string, o d
 	if err != nil {
 		return err
 	}
-	ui.Printf(a.Stderr, "\ndrill of link %s: %s, %s in %s\n", link, r.Result, phrase.Count(len(r.Checks), "check"), ui.Seconds(&r.Seconds))
-	return drillVerdict(r)
+	fmt.Fprintln(a.Stderr)
+	if err := drillVerdict(r); err != nil {
+		return fmt.Errorf("%w\nnext: fix the findings above, then repeat it:\n%s", err, ui.CommandIndent+a.Line("drill run", link, "--seed", fmt.Sprint(r.Seed)))
+	}
+	ui.WriteResult(a.Stderr, fmt.Sprintf("link %s passed all %s", link, phrase.Count(len(r.Checks), "check")))
+	return nil
 }
 
 // drillAnswer is a report as JSON.

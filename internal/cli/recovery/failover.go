@@ -194,9 +194,12 @@ func (a *app) execute(ctx context.Context, cmd *cobra.Command, d api.FailoverKee
 	if view.plan.Safe == "no" && !req.Force {
 		return notSafe(view.plan)
 	}
-	if _, answered := errors.AsType[*api.Error](err); answered || run.ID == "" && err != nil {
+	if answer, answered := errors.AsType[*api.Error](err); answered || run.ID == "" && err != nil {
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			return ui.WithExitCode(ui.ExitTimeout, err)
+		}
+		if answered && answer.Code == api.CodeInternal { // a service sends no run with the error of a step
+			return fmt.Errorf("%w\nnext: see whether a run is left to resume:\n%s", err, ui.CommandIndent+a.Line("failover status", link))
 		}
 		return err
 	}

@@ -89,7 +89,8 @@ func (c *mirrorCheck) fewerReplicas(wanted []topicsync.Wanted, results []topicsy
 		}
 	}
 	if len(topics) > 0 {
-		c.add("link "+c.link.Name+" replicas", resultOK, fmt.Sprintf("the target allows a replication factor of only %d, which is lower than that of %s", most, phrase.List(topics)), "")
+		c.found = append(c.found, finding{What: "link " + c.link.Name + " replicas", Result: resultOK, main: true,
+			Detail: fmt.Sprintf("the target allows a replication factor of only %d, which is lower than that of %s", most, phrase.List(topics))})
 	}
 }
 

@@ -64,8 +64,13 @@ func (c *mirrorCheck) run(ctx context.Context, claimer *claims.Claimer) error {
 		return err
 	}
 	stops := c.view.Stops()
-	if c.link.ReverseOf != "" && len(stops) == 0 || slices.ContainsFunc(stops, func(s offsetsync.Stop) bool { return !s.Lifted && len(s.Topics) == 0 }) {
-		c.add(c.what, resultOK, "the link copies nothing: it was failed over, or waits for a failback", "")
+	switch i := slices.IndexFunc(stops, func(s offsetsync.Stop) bool { return !s.Lifted && len(s.Topics) == 0 }); {
+	case i >= 0 && stops[i].ID != offsetsync.BirthStop:
+		c.found = append(c.found, finding{What: c.what, Result: resultOK, Detail: "the link was failed over, and copies nothing", main: true})
+		return nil
+	case i >= 0, c.link.ReverseOf != "" && len(stops) == 0:
+		c.pair.idle = true
+		c.found = append(c.found, finding{What: c.what, Result: resultOK, Detail: "idle until a failback of link " + c.link.ReverseOf, main: true})
 		return nil
 	}
 	if owner, ok := c.view.Claim(); ok {

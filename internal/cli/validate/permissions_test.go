@@ -64,7 +64,7 @@ func TestPrintFindings_CommandsCanBeCopied(t *testing.T) {
 	}
 	for _, output := range []string{"table", "json", "csv"} {
 		var out bytes.Buffer
-		a := &app{&command.Env{Terminal: ui.Terminal{Stdout: &out, Output: output}}}
+		a := &app{Env: &command.Env{Terminal: ui.Terminal{Stdout: &out, Output: output}}}
 		if err := a.printReport(report{Checks: []finding{f}}); err != nil {
 			t.Fatal(err)
 		}

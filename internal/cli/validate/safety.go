@@ -25,7 +25,7 @@ func verdictChecks(ctx context.Context, cfg *config.Config, link string, log *sl
 		return nil // the link has nothing left to fail over
 	}
 	if plan.Safe == "yes" {
-		out = append(out, finding{What: what, Result: resultOK, Detail: "safe: yes"})
+		out = append(out, finding{What: what, Result: resultOK, Detail: "safe: yes", main: true})
 	}
 	for _, f := range plan.Findings {
 		switch f.Level {

@@ -38,6 +38,8 @@ type finding struct {
 	Commands []string      `json:"commands,omitempty"`
 	Grants   []grants.Line `json:"-"`
 	Options  []grants.Line `json:"options,omitempty"`
+
+	main bool // it is printed without --verbose even if it is ok
 }
 
 const (
@@ -47,11 +49,14 @@ const (
 )
 
 // app holds the commands of this package.
-type app struct{ *command.Env }
+type app struct {
+	*command.Env
+	verbose bool
+}
 
 // Command returns lockstep validate.
 func Command(e *command.Env, masks MaskCheck) *cobra.Command {
-	a := &app{e}
+	a := &app{Env: e}
 	var tries bool
 	c := &cobra.Command{
 		Use:   "validate",
@@ -62,7 +67,7 @@ that has run, it prints whether a failover would be safe now. The configs of a m
 and of missing mirrors are tried in validate-only requests. Masks are tried on a few recent records
 and on the registry's schemas, to name those that need optional: true.
 
-A second table says what each link's clusters give: exactly-once, seal, re-creation detection,
+It also says what each link's clusters give: exactly-once, seal, re-creation detection,
 trimming and ACLs. Each is yes, weaker, no or unknown, and none changes the exit code.
 
 It warns if the brokers' socket buffers limit a partition to less than about 10 MB/s at the
@@ -97,12 +102,13 @@ topic of each target, and deletes that topic. The topic and its transactional id
 				return err
 			}
 			if tries {
-				return a.probeAndPrint(cmd.Context(), cfg, found)
+				return a.conclude(found, a.probeAndPrint(cmd.Context(), cfg, found))
 			}
-			return errors.Join(a.printReport(found), failedChecks(found.Checks))
+			return a.conclude(found, errors.Join(a.printReport(found), failedChecks(found.Checks)))
 		},
 	}
 	c.Flags().BoolVar(&tries, "probe", false, "test each target's brokers on a scratch topic")
+	c.Flags().BoolVar(&a.verbose, "verbose", false, "also print each check that passed")
 	config.AddFlags(c.Flags())
 	return c
 }
@@ -113,22 +119,17 @@ type report struct {
 	Guarantees []guarantee    `json:"guarantees"`
 	Probes     []probe.Report `json:"probes,omitempty"`
 	Schema     int            `json:"schema"`
+
+	hasRun bool // a link has a state topic
 }
 
-// printReport prints the guarantees as a table of their own, and in CSV as further rows of the checks.
 func (a *app) printReport(r report) error {
-	checks, guarantees := a.findingTable(r.Checks), &ui.Table{Head: []string{"LINK", "GUARANTEE", "RESULT", "DETAIL"}}
-	for _, g := range r.Guarantees {
-		guarantees.Add(g.Link, g.Name, g.Result, ui.OneLine(g.Detail))
-		if a.Output == "csv" {
-			checks.Add("link "+g.Link+" guarantee "+g.Name, g.Result, ui.OneLine(g.Detail))
-		}
+	if a.Output != "table" {
+		return a.Print(r, csvTable(r))
 	}
-	if err := a.Print(r, checks); err != nil || a.Output != "table" {
-		return err
-	}
-	fmt.Fprintln(a.Stdout)
-	return errors.Join(guarantees.Write(a.Stdout), a.printGrants(r.Checks), a.printProbes(r.Probes))
+	writeChecks(a.Stdout, r.Checks, a.verbose)
+	writeGuarantees(a.Stdout, r.Guarantees, a.verbose)
+	return errors.Join(a.printGrants(r.Checks), a.printProbes(r.Probes))
 }
 
 // probeAndPrint probes even if checks have failed, because the brokers may allow more than the checks could see.
@@ -140,33 +141,22 @@ func (a *app) probeAndPrint(ctx context.Context, cfg *config.Config, r report) (
 	return brokenPromises(r.Probes)
 }
 
-func (a *app) findingTable(found []finding) *ui.Table {
+// csvTable has the guarantees as further rows of the checks.
+func csvTable(r report) *ui.Table {
 	t := &ui.Table{Head: []string{"CHECK", "RESULT", "DETAIL"}}
-	for _, f := range found {
+	for _, f := range r.Checks {
 		t.Add(f.What, f.Result, ui.OneLine(f.Detail))
 		if f.Remedy != "" {
 			t.Add("", "what to do", f.Remedy)
 		}
-		if a.Output == "csv" {
-			for _, line := range f.Commands {
-				t.Add("", "what to do", line)
-			}
+		for _, line := range f.Commands {
+			t.Add("", "what to do", line)
 		}
+	}
+	for _, g := range r.Guarantees {
+		t.Add("link "+g.Link+" guarantee "+g.Name, g.Result, ui.OneLine(g.Detail))
 	}
 	return t
-}
-
-func failedChecks(found []finding) error {
-	failed := 0
-	for _, f := range found {
-		if f.Result == resultFailed {
-			failed++
-		}
-	}
-	if failed > 0 {
-		return fmt.Errorf("%d of %d checks failed", failed, len(found))
-	}
-	return nil
 }
 
 // validate looks at every cluster and link; probes is that what --probe does is to be allowed too. Its error means that it
@@ -188,18 +178,21 @@ func validate(ctx context.Context, cfg *config.Config, probes bool, masks MaskCh
 		v.registry(ctx, name)
 	}
 	var guarantees []guarantee
+	hasRun := false
 	for _, l := range cfg.Links {
 		p := &pair{link: l, src: clusters[l.Source], dst: clusters[l.Target], acls: make(map[grants.Side]grants.Report)}
 		v.link(ctx, p)
 		v.schemas(ctx, l)
 		v.masks(ctx, l, masks)
 		guarantees = append(guarantees, p.guarantees(ctx)...)
-		if _, ran := v.metas[l.Target].Topics[statelog.Topic(l.Name)]; ran && !l.Staging() {
+		_, ran := v.metas[l.Target].Topics[statelog.Topic(l.Name)]
+		hasRun = hasRun || ran
+		if ran && !l.Staging() && !p.idle {
 			v.found = append(v.found, verdictChecks(ctx, cfg, l.Name, log)...)
 		}
 	}
 	v.collisions()
-	return report{Schema: 1, Checks: v.found, Guarantees: guarantees}, nil
+	return report{Schema: 1, Checks: v.found, Guarantees: guarantees, hasRun: hasRun}, nil
 }
 
 // dialAll prepares the clients of all clusters.
@@ -263,7 +256,7 @@ func (v *validator) cluster(ctx context.Context, name string) {
 		v.add("cluster "+name+" addresses", result, wrong.Error(), kafka.AddressRemedy)
 	}
 	detail := fmt.Sprintf("id %s, %s, %s visible", meta.ClusterID, phrase.GroupedCount(len(meta.Brokers), "broker"), phrase.GroupedCount(len(meta.Topics), "topic"))
-	v.found = append(v.found, v.distance(ctx, name, finding{What: "cluster " + name, Result: resultOK, Detail: detail})...)
+	v.found = append(v.found, v.distance(ctx, name, finding{What: "cluster " + name, Result: resultOK, Detail: detail, main: true})...)
 }
 
 // requests adds a finding for each request that a cluster of the link lacks, if that stops the link or weakens a promise.
@@ -359,7 +352,7 @@ func (v *validator) topics(l config.Link, src, dst kafka.Meta) {
 		v.add("link "+l.Name+" topics", resultWarning, detail, "check topics.include and topics.exclude, and that the user may describe the topics on "+l.Source)
 		return
 	}
-	v.add("link "+l.Name+" topics", resultOK, detail, "")
+	v.found = append(v.found, finding{What: "link " + l.Name + " topics", Result: resultOK, Detail: detail, main: l.ReverseOf == ""})
 }
 
 // stateTopic looks at the state topic without creating or changing it. It reports whether a link would start with it.

@@ -45,6 +45,7 @@ func (a *app) acknowledge(cmd *cobra.Command, cfg *config.Config, given *flags) 
 	var state *standby.State
 	var open []verify.Mismatch
 	return a.CarryOut(cmd, &given.consent, ui.Change{
+		Next: a.Line("status"),
 		Plan: func(ctx context.Context) (_ []model.OrderStep, err error) {
 			if state, err = off.Open(ctx, command.Link(cmd)); err != nil {
 				return nil, err

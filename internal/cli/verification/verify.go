@@ -227,11 +227,11 @@ func limitMemory() (undo func()) {
 func (a *app) conclude(r verify.Report) error {
 	switch line := conclusion(r); r.Result {
 	case verify.Equal:
-		ui.Printf(a.Stderr, "%s\n", line)
+		ui.WriteResult(a.Stderr, line)
 		return nil
 	case verify.Incomplete:
-		return ui.WithExitCode(ui.ExitPartial, errors.New(line))
+		return ui.WithExitCode(ui.ExitPartial, errors.New(line+"\nnext: "+afterIncomplete(r)))
 	default:
-		return errors.New(line)
+		return errors.New(line + "\nnext: lockstep runbook verify#after-a-mismatch")
 	}
 }

@@ -223,3 +223,14 @@ func conclusion(r verify.Report) string {
 	}
 	return fmt.Sprintf("%s: incomplete: %s; %s", scope, cmp.Or(strings.Join(gaps, ", and "), "there was no record to compare"), read)
 }
+
+// afterIncomplete says how to get a complete comparison.
+func afterIncomplete(r verify.Report) string {
+	switch {
+	case slices.ContainsFunc(r.Lanes, func(l verify.Lane) bool { return l.Error != "" }):
+		return "fix the errors above, then verify again"
+	case r.Limited:
+		return "raise --max-bytes, or compare less with --sample or --since"
+	}
+	return "verify again when records of this range are copied"
+}
