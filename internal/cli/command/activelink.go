@@ -67,7 +67,7 @@ func (e *Env) activeOfTwo(cmd *cobra.Command) (string, error) {
 		return "", err
 	}
 	links, err := svc.Links(ctx)
-	if links = slices.DeleteFunc(links, func(l api.Link) bool { return l.Reason == "other_direction" }); len(links) != 1 {
+	if links = slices.DeleteFunc(links, api.Link.Idle); len(links) != 1 {
 		return "", err
 	}
 	return links[0].Name, nil

@@ -69,10 +69,12 @@ func (a *app) writePlanResult(w io.Writer, p model.FailoverPlan, flags []string)
 	}
 	ui.WriteResult(w, planSummary(p))
 	switch {
-	case p.Safe == "yes" && hasFinding(p, "source_alive") && !hasFinding(p, "not_running"):
-		ui.WriteNext(w, "to lose nothing", run("--planned"))
-	case p.Safe == "yes" && hasFinding(p, "source_down"):
-		ui.WriteNext(w, "only if the source is down for its applications too", run())
+	case p.Safe == "yes" && hasFinding(p, "source_alive"):
+		text := "to lose nothing"
+		if hasFinding(p, "not_running", "paused") { // a planned failover waits for the copy
+			text += ", let the link copy again, and then"
+		}
+		ui.WriteNext(w, text, run("--planned"))
 	case p.Safe == "yes":
 		ui.WriteNext(w, "", run())
 	case hasFinding(p, "failed_over"):
