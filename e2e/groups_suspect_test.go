@@ -41,6 +41,7 @@ func TestGroups_SuspectSource(t *testing.T) {
 		s.groupIs(name, "suspect_source")
 	}
 	s.groupIs(gone, "suspect_source")
+	s.status().says(t, "suspect_source", "lockstep runbook offsets-lost")
 	s.kill()
 	s.start()
 	s.pass(src, dst, prefix, topic)

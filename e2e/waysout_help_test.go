@@ -28,7 +28,7 @@ func (s *service) stopsFor(topic string, partition int32, reason string) laneDet
 		s.t.Errorf("%s stopped as %s without saying what was seen, or since when: %+v", laneKey(topic, partition), reason, l.Lane)
 	}
 	checkRemedy(s.t, l.Remedy)
-	shown := s.status().says(s.t, map[bool]string{false: reason, true: "deleted on the source"}[reason == "source_deleted"], "lockstep runbook ")
+	shown := s.status().says(s.t, reason, "lockstep runbook ")
 	for _, m := range advised.FindAllStringSubmatch(l.Remedy, -1) {
 		shown.says(s.t, "  lockstep "+strings.Join(strings.Fields(m[1])[:2], " "))
 	}

@@ -77,6 +77,7 @@ func TestWayOut_SourceDeleted(t *testing.T) {
 	for i, topic := range topics[:5] {
 		deleteTopic(t, src, topic)
 		l := s.awaitLane(topic, 0, wayOutPatience, func(l laneDetail) bool { return l.Reason == "source_deleted" })
+		s.status().says(t, "deleted on the source", "lockstep runbook topics-deleted")
 		if n := s.stopLines(topic, 0, "source_deleted"); l.State != "stopped" || n != 1 || !strings.Contains(l.Remedy, "target keeps its copy") {
 			t.Errorf("the lane is %+v, the log has %d lines about it", l.Lane, n)
 		}

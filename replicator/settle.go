@@ -113,7 +113,7 @@ func (l *lane) judgeLocked(o *outgoing, base int64, err error) {
 		return
 	}
 	l.send.failures++
-	detail := fmt.Sprintf("source offsets %d to %d, at target offset %d: %v", o.srcFrom, o.srcTo-1, l.landing.cursor.Dst, err)
+	detail := fmt.Sprintf("batch of source offsets %d to %d: %v", o.srcFrom, o.srcTo-1, err)
 	if o.n == 1 {
 		detail = fmt.Sprintf("record at source offset %d: %v", o.srcFrom, err)
 	}
@@ -122,7 +122,7 @@ func (l *lane) judgeLocked(o *outgoing, base int64, err error) {
 		l.verdict = reopen
 		l.m.log.Warn("target acknowledged a batch at an older offset", "lane", l.id.String(), "dst", base, "dst_next", l.landing.cursor.Dst)
 	case errors.Is(err, kerr.OutOfOrderSequenceNumber), errors.Is(err, kerr.UnknownProducerID):
-		l.sequenceLocked(detail)
+		l.sequenceLocked(fmt.Sprintf("%s (sequence %d, target offset %d)", detail, model.Seq(o.count), l.landing.cursor.Dst))
 	case errors.Is(err, kerr.InvalidProducerEpoch), errors.Is(err, kerr.ProducerFenced):
 		l.verdict = fenced
 	case errors.Is(err, kerr.MessageTooLarge), errors.Is(err, kerr.RecordListTooLarge):

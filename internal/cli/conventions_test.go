@@ -66,7 +66,7 @@ func TestLink_ArgumentFlagAndDefaultAreTheSame(t *testing.T) {
 				args = append(args, "-y")
 			}
 			out, errs, code := lockstep(t, args...)
-			got := fmt.Sprintf("%s%+v", strings.ReplaceAll(out, url, "URL"), b.done())
+			got := fmt.Sprintf("%s%+v", withoutAges(strings.ReplaceAll(out, url, "URL")), b.done())
 			if i == 0 {
 				first = got
 			}

@@ -338,7 +338,7 @@ func TestStatus_ManyLanesOfOneReasonAreToldOnce(t *testing.T) {
 	if code != ui.ExitOK {
 		t.Fatalf("exit code %d: %s", code, errs)
 	}
-	goldenText(t, "status_troubled.txt", regexp.MustCompile(` \(\w+ ago\)| --server \S+`).ReplaceAllString(out, ""))
+	goldenText(t, "status_troubled.txt", withoutAges(strings.ReplaceAll(out, " --server "+srv.URL, "")))
 	shown, _, _ := lockstep(t, "links", "show", "dr", "--server", srv.URL)
 	for _, want := range []string{"primary, cluster id A", "backup, cluster id T", "c1f0", "topic orders, by ann@ops", "ticket 7", "1999 target_lost", "lockstep links accept dr"} {
 		if !strings.Contains(shown, want) {
@@ -366,4 +366,8 @@ func TestCompletion_NamesOfARunningService(t *testing.T) {
 	if out, _, code := lockstep(t, "__complete", "--server", "http://127.0.0.1:1", "links", "pause", ""); code != ui.ExitOK || out != ":4\n" {
 		t.Errorf("without a service: %q, exit code %d", out, code)
 	}
+}
+
+func withoutAges(out string) string {
+	return regexp.MustCompile(` \(\w+ ago\)`).ReplaceAllString(out, "")
 }

@@ -54,6 +54,7 @@ func Diagnose(f Facts) []model.Cause {
 		d.targetOutage()
 		d.unfinishedRun()
 		d.wholeLink()
+		d.targetBrokers()
 		d.lanes()
 		d.topics()
 		d.groups()

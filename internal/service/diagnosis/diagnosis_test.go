@@ -53,7 +53,7 @@ func TestDiagnose_EachCauseOnce(t *testing.T) {
 			[]string{"source_down", "target_down!"}},
 		"a deleted mirror": {Facts{Lanes: stopped, Link: api.Link{Problems: []api.TopicProblem{{Topic: "b", State: "target_lost"}}},
 			Groups: []api.Group{groupIn("g", checkpoint.StateLaneHeld)}, Findings: []model.Finding{unsafe("mirror_missing", "b")}}, []string{"target_lost!"}},
-		"a target broker": {Facts{Lanes: retrying[:1], Findings: []model.Finding{unsafe("below_min_isr", "a/0"), unsafe("lane_blocked", "a/0")}}, []string{"below_min_isr!"}},
+		"a target broker": {Facts{Lanes: retrying[:1], Findings: []model.Finding{unsafe("below_min_isr", "a/0"), unsafe("no_leader", "__consumer_offsets/3"), unsafe("lane_blocked", "a/0")}}, []string{"below_min_isr!"}},
 		"a moved group": {Facts{Groups: []api.Group{groupIn("x skips y", checkpoint.StateMovedOnTarget)}, Findings: []model.Finding{unsafe("group_skips", "x skips y skips 4 records")}},
 			[]string{"moved_on_target!"}},
 		"a finding about another lane stays": {Facts{Lanes: stopped, Findings: []model.Finding{unsafe("lane_stopped", "b/0", "c/0")}}, []string{"target_lost", "lane_stopped!"}},

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -39,12 +40,6 @@ func (d *diagnosis) addFinding(f *model.Finding) *model.Cause {
 	switch {
 	case f.Kind == "gap" && strings.Contains(f.Detail, "("+string(model.ReasonSourceTruncated)+")"):
 		c.Kind = string(model.ReasonSourceTruncated)
-	case f.Kind == "no_leader", f.Kind == "below_min_isr":
-		for _, name := range f.Items {
-			if d.ofLane[name] == nil {
-				d.ofLane[name] = c
-			}
-		}
 	case f.Level == model.LevelNote:
 	case f.Kind == string(model.KindFailback):
 		c.Runbook = "failback"
@@ -62,8 +57,10 @@ func (d *diagnosis) explaining(f *model.Finding) *model.Cause {
 		return d.find(sourceDown, sourceLogin, string(model.ReasonSourceReplaced))
 	case "groups_stale":
 		return d.find(sourceDown, sourceLogin, targetDown, targetLogin, "groups_unread", "source_unreadable")
-	case targetDown, "inputs_old", "promotion_blocked", "no_leader", "below_min_isr":
+	case targetDown, "promotion_blocked":
 		return target
+	case "inputs_old", "no_leader", "below_min_isr":
+		return cmp.Or(target, d.find(unwritable...))
 	case "lane_stalled", "lane_stopped", "lane_blocked", "never_copied":
 		if f.Kind == "lane_stalled" && d.outage() != nil {
 			return d.outage()

@@ -16,23 +16,14 @@ func laneName(l *api.Lane) string { return l.Topic + "/" + strconv.Itoa(int(l.Pa
 
 // lanes adds one cause for all lanes with the same state and reason, unless another cause explains them.
 func (d *diagnosis) lanes() {
-	unwritable := make(map[string]bool) // the finding names the target's brokers
-	for _, f := range d.Findings {
-		if f.Kind == "no_leader" || f.Kind == "below_min_isr" {
-			for _, name := range f.Items {
-				unwritable[name] = true
-			}
-		}
-	}
 	outage, link := d.outage(), d.find(d.Link.Reason)
 	for _, same := range groupBy(d.Lanes, func(l *api.Lane) string {
 		switch {
-		case l.Reason == "", l.Reason == string(model.ReasonFailedOver):
+		case l.Reason == "", l.Reason == string(model.ReasonFailedOver), d.ofLane[laneName(l)] != nil:
 		case l.Reason == d.Link.Reason:
 			d.ofLane[laneName(l)] = link
 		case outage != nil && waitsForBroker(l):
 			d.ofLane[laneName(l)] = outage
-		case waitsForBroker(l) && unwritable[laneName(l)]:
 		default:
 			return l.State + " " + l.Reason
 		}
