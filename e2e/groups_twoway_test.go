@@ -153,6 +153,7 @@ func TestTwoWay_UnreadableInverseMap(t *testing.T) {
 	allow("admin", kadm.OpRead)
 	w.aToB.start()
 	says("source_unreadable", "shows no state topic")
+	w.aToB.status().says(t, "source_unreadable", "lockstep runbook offsets-topic")
 	allow("lockstep", kadm.OpDescribe)
 	says("not_authorized", "READ on topic "+stateTopic(w.bToA.link()))
 	allow("lockstep", kadm.OpRead)

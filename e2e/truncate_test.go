@@ -204,6 +204,7 @@ func (s *service) healed(src, dst *kafkatest.Cluster, topic string, bs []branch)
 			t.Errorf("entry %d is %+v, want source_truncated %+v", i, g, b)
 		}
 	}
+	s.status().says(t, "source_truncated", "lockstep runbook disk-lost")
 	if len(ours) != len(theirs)+int(orphanedBy(bs)) {
 		t.Errorf("the target holds %d records, want the %d of the source and %d of old branches", len(ours), len(theirs), orphanedBy(bs))
 	}

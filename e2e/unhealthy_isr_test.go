@@ -110,12 +110,14 @@ func targetBelowMinISR(t *testing.T, src kafkatest.Target, dst *kafkatest.Cluste
 		if t.Logf("%d produce requests in %s", sent, window); sent > most {
 			t.Errorf("that is over %d", most)
 		}
-		l, status := s.lane(topic, 0), strings.Join(strings.Fields(s.command("status").stdout), " ")
+		l := s.lane(topic, 0)
 		for _, text := range append(texts, "min_isr") {
-			if !strings.Contains(l.Reason+l.Detail, text) || !strings.Contains(status, text) || !strings.Contains(s.now().log(), text) {
-				t.Errorf("%q is missing from the lane (%s: %s), the log, or the status: %s", text, l.Reason, l.Detail, status)
+			if !strings.Contains(l.Reason+l.Detail, text) || !strings.Contains(s.now().log(), text) {
+				t.Errorf("%q is missing from the lane (%s: %s) or the log", text, l.Reason, l.Detail)
 			}
 		}
+		s.status().says(t, "min_isr", "broker 3", "lockstep runbook target-down")
+		s.command("status", "--verbose").says(t, strings.Replace(texts[0], "=", " is ", 1), topic+"/0")
 	}
 	dst.Stop(t, 3)
 	waits(strict, "min.insync.replicas=3", "broker 3 is out of sync")
