@@ -263,7 +263,7 @@ func TestReload_RefusedLinkStopsAlone(t *testing.T) {
 		l, err := s.client.Link(t.Context(), bad.name)
 		return err == nil && l.State == api.LinkStateStopped && strings.Contains(l.Detail, "cleanup.policy is delete"), fmt.Sprintf("%+v, %v", l, err)
 	})
-	s.command("status").want(t, 0).says(t, bad.name+": the link has stopped", "SIGHUP", "--alter --add-config cleanup.policy=compact")
+	s.command("status").want(t, 0).says(t, bad.name+": the link has stopped: state_topic", "SIGHUP", "--alter --add-config cleanup.policy=compact")
 	if err := s.client.Ready(t.Context()); err == nil || !strings.Contains(err.Error(), bad.name) {
 		t.Errorf("ready while a link has stopped: %v", err)
 	}

@@ -79,7 +79,9 @@ func fitCauses(causes []linkCause, rows, width int) string {
 	for len(causes) > 0 {
 		var block strings.Builder
 		c, reserved := causes[0], 0
-		c.Detail = ui.Clip(c.Detail, detailLength)
+		if !strings.Contains(c.Detail, " --") { // a part of a command could do harm
+			c.Detail = ui.Clip(c.Detail, detailLength)
+		}
 		writeCauses(ui.WithWidth(&block, width), []linkCause{c})
 		if len(causes) > 1 {
 			reserved = min(len(causes)-1, headlines) + lastRows

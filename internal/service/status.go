@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/service/apiview"
+	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
 	"lockstep/replicator/term"
@@ -187,10 +188,11 @@ func clearSpeed(s *replicator.LinkStatus) {
 func stopReason(err error) model.Reason {
 	var owned *replicator.OwnedError
 	var newer *offsetsync.NewerFormatError
+	var configs *statelog.SettingsError
 	switch {
 	case errors.As(err, &owned):
 		return model.ReasonSuperseded
-	case errors.As(err, &newer), errors.Is(err, offsetsync.ErrMalformed):
+	case errors.As(err, &newer), errors.As(err, &configs), errors.Is(err, offsetsync.ErrMalformed):
 		return model.ReasonStateTopic
 	case errors.Is(err, topicsync.ErrClusterChanged): // the target: a replaced source ends no link
 		return model.ReasonTargetLost

@@ -58,6 +58,8 @@ func TestDiagnose_EachCauseOnce(t *testing.T) {
 			[]string{"moved_on_target!"}},
 		"a finding about another lane stays": {Facts{Lanes: stopped, Findings: []model.Finding{unsafe("lane_stopped", "b/0", "c/0")}}, []string{"target_lost", "lane_stopped!"}},
 		"the worst first":                    {Facts{Lanes: slices.Concat(lanesOf("a", 2, model.StatePaused, model.ReasonPaused), stopped)}, []string{"target_lost", "paused"}},
+		"a lost state topic": {Facts{Lanes: lanesOf("a", 2, model.StateStopped, model.ReasonStateLost), Findings: []model.Finding{unsafe("state_topic")},
+			Link: api.Link{Problems: []api.TopicProblem{{Topic: "lockstep.dr.state", State: api.TopicNotInSync}}}}, []string{"state_lost!"}},
 		"a failed failback": {Facts{Link: api.Link{State: api.LinkStateFailedOver}, Source: down, Run: &model.FailoverRun{State: model.RunFailed}},
 			[]string{"run_open", "no_standby"}},
 	} {

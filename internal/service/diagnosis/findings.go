@@ -76,6 +76,9 @@ func (d *diagnosis) explaining(f *model.Finding) *model.Cause {
 	case "configs_differ":
 		return d.stoppedBy(f)
 	case "state_topic":
+		if i := slices.IndexFunc(d.causes, func(c *model.Cause) bool { return c.Summary == f.Detail }); i >= 0 {
+			return d.causes[i]
+		}
 		return d.find(string(model.ReasonStateLost))
 	case "schemas_missing":
 		return d.find("schema_missing")
@@ -139,14 +142,10 @@ func (d *diagnosis) stoppedBy(f *model.Finding) *model.Cause {
 
 // FromTexts returns findings for the sentences of a failback's plan, or of the verdict of an older service.
 func FromTexts(link, kind string, level model.Level, texts []string) (findings []model.Finding) {
+	commands := commandPattern(link)
 	for _, text := range texts {
-		f := model.Finding{Level: level, Kind: kind, Detail: text}
-		if at := commandPattern(link).FindStringIndex(text); at != nil {
-			if end := max(strings.LastIndex(text[:at[0]], "; "), strings.LastIndex(text[:at[0]], ": ")); end > 0 {
-				f.Detail, f.Remedy = text[:end], text[end+2:]
-			}
-		}
-		findings = append(findings, f)
+		detail, remedy := cutRemedy(commands, text)
+		findings = append(findings, model.Finding{Level: level, Kind: kind, Detail: detail, Remedy: remedy})
 	}
 	return findings
 }

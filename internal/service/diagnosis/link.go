@@ -12,10 +12,14 @@ import (
 // wholeLink adds what keeps the whole link from copying.
 func (d *diagnosis) wholeLink() {
 	l := &d.Link
+	if l.Reason == "" && l.Detail == "" {
+		return
+	}
+	detail, repair := cutRemedy(commandPattern(l.Name), l.Detail) // the error may name the command that ends it
 	if l.Reason == "" {
-		if l.Detail != "" && d.outage() == nil {
-			d.add(model.Cause{Kind: "not_started", Severity: model.SeverityCritical, Summary: l.Detail, Cost: "nothing is copied", Runbook: "lanes#stopped-links",
-				Next: []model.NextStep{{Text: "check the clusters and ACLs", Command: "lockstep validate"}}})
+		if d.outage() == nil {
+			d.add(model.Cause{Kind: "not_started", Severity: model.SeverityCritical, Summary: detail, Cost: "nothing is copied", Runbook: "lanes#stopped-links",
+				Next: d.steps(cmp.Or(repair, "check the clusters and ACLs: lockstep validate"))})
 		}
 		return
 	}
@@ -26,6 +30,8 @@ func (d *diagnosis) wholeLink() {
 		c.Severity, c.Summary, c.Detail = model.SeverityWarning, "the link is paused", cmp.Or(d.pausedBy(""), l.Detail)
 	case string(model.ReasonSuperseded):
 		c.Severity, c.Summary, c.Cost = model.SeverityInfo, "another instance owns the link", ""
+	default:
+		c.Detail, c.Next = detail, append(d.steps(repair), c.Next...)
 	}
 }
 

@@ -22,8 +22,24 @@ func commandPattern(link string) *regexp.Regexp {
 	own := `(?: ` + regexp.QuoteMeta(link) + `(?::[\w./-]+|\b))?`
 	return regexp.MustCompile(kafkaTool + `|lockstep (?:` +
 		`(?:groups (?:accept|show)|links remove|fail(?:over|back) [a-z]+) ` + shellWord + `|` +
-		`(?:(?:lanes|links|topics|groups|offsets|rules) [a-z]+|verify\b)` + own + `|` +
+		`(?:(?:lanes|links|topics|groups|offsets|rules) [a-z]+|verify\b)(?: --match)?` + own + `|` +
 		`(?:validate|run|status|gaps|lag)\b)` + flags)
+}
+
+// cutRemedy splits a sentence before the clause with its first command.
+func cutRemedy(commands *regexp.Regexp, text string) (detail, remedy string) {
+	at := commands.FindStringIndex(text)
+	if at == nil {
+		return text, ""
+	}
+	end := strings.LastIndex(text[:at[0]], "; ")
+	if end < 0 {
+		end = strings.LastIndex(text[:at[0]], ": ")
+	}
+	if end <= 0 {
+		return text, ""
+	}
+	return text[:end], text[end+2:]
 }
 
 // remedy returns the steps of a remedy, after the caution for its kind of cause.
@@ -70,7 +86,7 @@ func (d *diagnosis) steps(remedy string) (steps []model.NextStep) {
 // action returns the order that does what a command does, or nil.
 func (d *diagnosis) action(command string) *model.StepAction {
 	words := strings.Fields(command)
-	if len(words) < 4 {
+	if len(words) < 4 || strings.Contains(command, ":TOPIC") {
 		return nil
 	}
 	_, name, _ := strings.Cut(words[3], ":")

@@ -9,6 +9,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/model"
 	"lockstep/internal/phrase"
+	"lockstep/internal/statelog"
 )
 
 const topicNotCopied = "topic_not_copied"
@@ -19,13 +20,17 @@ func (d *diagnosis) topics() {
 		lane := d.ofLane[p.Topic+"/0"]
 		switch {
 		case lane != nil && (lane.Kind == p.State || lane.Detail == p.Detail):
-		case d.outage() != nil && (p.State == "waiting" || p.State == api.TopicNotInSync):
+		case d.outage() != nil && (p.State == "waiting" || p.State == api.TopicNotInSync) && p.Topic != statelog.Topic(d.Link.Name):
 		default:
 			return p.State + strings.ReplaceAll(p.Detail, p.Topic, "")
 		}
 		return ""
 	}) {
 		first := same[0]
+		if first.Topic == statelog.Topic(d.Link.Name) {
+			d.stateTopic(first)
+			continue
+		}
 		c := d.add(model.Cause{Kind: topicNotCopied, Severity: model.SeverityCritical, Detail: first.Detail, Next: d.steps(first.Remedy), Runbook: "topics"})
 		for _, p := range same {
 			c.Items = append(c.Items, p.Topic)
@@ -39,6 +44,17 @@ func (d *diagnosis) topics() {
 			c.Summary, c.Cost = summary("topic", c.Items, " not copied: "+first.State), "the target lacks those records"
 		}
 	}
+}
+
+// stateTopic adds a problem of the link's state topic. If it has stopped the lanes, their cause gets its remedy.
+func (d *diagnosis) stateTopic(p *api.TopicProblem) {
+	c := d.find(string(model.ReasonStateLost))
+	if c == nil {
+		c = d.add(model.Cause{Kind: string(model.ReasonStateTopic), Severity: model.SeverityCritical, Summary: p.Detail})
+	} else {
+		c.Summary, c.Detail, c.Cost = "the link has stopped: "+c.Kind, p.Detail, "nothing is copied, and offsets cannot be translated"
+	}
+	c.Next = d.steps(p.Remedy)
 }
 
 // differences adds the configs, ACLs and quotas that are not synced, and that no finding has named.

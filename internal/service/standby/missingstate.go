@@ -42,8 +42,8 @@ func noState(ctx context.Context, dst *kafka.Cluster, l config.Link) error {
 
 // StateLostRemedy says how a link resumes without its state topic.
 func StateLostRemedy(link string) string {
-	return "restart the service as lockstep run --adopt: it creates an empty state topic and compares records to find where each lane resumes, " +
-		"so nothing is copied twice. After a plain restart, lockstep topics adopt --match " + link + ":TOPIC does the same for one topic; " + AdoptCopiesAgain
+	return "restart the service with --adopt, which compares records so that nothing is copied twice: lockstep run --adopt; " +
+		"after a plain restart, do that for each topic: lockstep topics adopt " + link + ":TOPIC --match; " + AdoptCopiesAgain
 }
 
 // AdoptCopiesAgain belongs to every remedy that leads to topics adopt without --match.
