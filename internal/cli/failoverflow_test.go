@@ -31,18 +31,16 @@ func startPair(t *testing.T) *servicetest.Node {
 	return p
 }
 
-// withAddresses returns a copy of the node's configuration in which some clusters are at another address.
-func withAddresses(t *testing.T, p *servicetest.Node, addr string, clusters ...*kafkatest.Fake) string {
+// withAddresses returns a copy of the node's configuration in which a cluster is at another address.
+func withAddresses(t *testing.T, p *servicetest.Node, addr string, c *kafkatest.Fake) string {
 	t.Helper()
 	raw, err := os.ReadFile(p.File)
 	if err != nil {
 		t.Fatal(err)
 	}
 	text, file := string(raw), filepath.Join(t.TempDir(), "lockstep.yaml")
-	for _, c := range clusters {
-		for _, broker := range c.Brokers() {
-			text = strings.ReplaceAll(text, broker, addr)
-		}
+	for _, broker := range c.Brokers() {
+		text = strings.ReplaceAll(text, broker, addr)
 	}
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -130,15 +128,16 @@ func TestActiveLink_OnlyForCommandsThatRead(t *testing.T) {
 	commandOf(t, p, ui.ExitRefused, "failover", "run", "dr", "-y")
 	saysOnce(t, commandOf(t, p, ui.ExitRefused, "failover", "status"), "link dr-back was never failed over")
 
-	p.Src.Close()
-	p.Dst.Close()
-	saysOnce(t, commandOf(t, p, ui.ExitUsage, "failover", "plan"), "cannot tell which link is active", "--link dr-back")
+	cutOff := &servicetest.Node{File: withAddresses(t, p, silent, p.Src)}
+	cutOff.File = withAddresses(t, cutOff, silentServer(t), p.Dst)
+	saysOnce(t, commandOf(t, cutOff, ui.ExitUsage, "failover", "plan"), "cannot tell which link is active", "--link dr-back")
 }
 
 func TestFailback_SaysThatTheOldSourceMustBeBack(t *testing.T) {
 	t.Parallel()
-	p := startPair(t)
-	p.Src.Close()
+	pair, down := startPair(t), kafkatest.NewFake(t)
+	p := &servicetest.Node{File: withAddresses(t, pair, down.Brokers()[0], pair.Src)}
+	down.Close()
 	saysOnce(t, commandOf(t, p, ui.ExitOK, "failover", "plan"), "next: lockstep failover run dr -c")
 	commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "-y", "--force")
 	for _, line := range []string{"failback plan", "failback run dr -y", "failback run dr -y --topics orders"} {
