@@ -1,6 +1,8 @@
 package config
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -10,8 +12,8 @@ import (
 	"lockstep/internal/input"
 )
 
-// identityFile marks a data directory. Package cluster writes it.
-const identityFile = "cluster-id"
+// Package cluster writes these files into a data directory.
+const identityFile, lockFile = "cluster-id", "lock"
 
 // locate finds a file to read: in the current directory, beside the configuration, or beside the file that names it. The
 // paths of variables and flags count only from the current directory.
@@ -61,8 +63,18 @@ func (l *loader) locateDirectory(at path, dir, inUse, mark string) string {
 	switch {
 	case dir == "" || dir == inUse || l.places[at.key()].Name != "":
 		return dir
-	case beside == inUse, !input.Exists(dir) && input.Exists(beside+"/"+mark) && unix.Access(beside, unix.W_OK) == nil:
+	case beside == inUse, !input.Exists(dir) && input.Exists(beside+"/"+mark) && unix.Access(beside, unix.W_OK) == nil && (l.source.Client || !locked(beside)):
 		return beside
 	}
 	return dir
+}
+
+// locked reports whether another process runs with a data directory. A second instance then keeps to its own.
+func locked(dir string) bool {
+	f, err := os.Open(filepath.Join(dir, lockFile))
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	return unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) != nil
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/sys/unix"
 )
 
 const relativeConfig = `
@@ -91,6 +92,19 @@ func TestRelativePaths_DataDirectory(t *testing.T) {
 	running := load(nil)
 	if got := load(nil, "LOCKSTEP_NODE__DATA_DIR=data").Node.DataDir; got != "data" {
 		t.Errorf("a variable's path became %s", got)
+	}
+	lock, err := os.Create(dir + "/data/lock")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
+		t.Fatal(err)
+	}
+	if got := load(nil).Node.DataDir; got != "./data" {
+		t.Errorf("took %s, which a running instance has", got)
+	}
+	if err := lock.Close(); err != nil {
+		t.Fatal(err)
 	}
 	if err := os.Remove(dir + "/data/cluster-id"); err != nil {
 		t.Fatal(err)
