@@ -191,3 +191,15 @@ func TestJudge_SentenceNamesTenAndItemsAll(t *testing.T) {
 		t.Errorf("the missing records of topics that the target lacks are not unknown: %+v", rpo)
 	}
 }
+
+func TestJudge_PausedTopic(t *testing.T) {
+	t.Parallel()
+	p := healthy(t)
+	p.Lanes[0].Seen.State, p.Pauses = model.StatePaused, []model.Pause{{Topic: "orders"}}
+	for planned, want := range map[bool]model.Level{false: model.LevelNote, true: model.LevelUnsafe} {
+		found := Judge(p, model.FailoverOptions{Planned: planned})
+		if !slices.ContainsFunc(found, func(f model.Finding) bool { return f.Level == want && f.Remedy == "lockstep topics resume dr:orders" }) {
+			t.Errorf("planned %v: %+v", planned, found)
+		}
+	}
+}

@@ -64,7 +64,9 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 	case l.Seen.State == model.StatePaused && behind:
 		e := entry{level: model.LevelNote, kind: "paused", noun: "lane", text: "paused by an operator" + sinceText(l) + ": later records are missing"}
 		if pause, ok := v.PauseOf(l.Topic); ok {
-			e.remedy = pause.Remedy(v.link)
+			if e.remedy = pause.Remedy(v.link); v.options.Planned {
+				e.level, e.text = model.LevelUnsafe, e.text+", and a planned failover would wait for them with the producers stopped"
+			}
 		}
 		v.add(e, l.name())
 		return true

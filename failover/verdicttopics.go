@@ -45,7 +45,7 @@ func (v *verdict) checkTopics() {
 
 func (v *verdict) excludedTopic(name string, stale bool) {
 	by, why := v.Link.Excludes(name)
-	if by == config.ExcludedInternal && !stale {
+	if !stale && (by == config.ExcludedInternal || strings.HasPrefix(name, "lockstep.")) {
 		return
 	}
 	e := entry{level: model.LevelNote, kind: "topic_excluded", key: why, noun: "topic", text: "not copied: " + why}
