@@ -119,7 +119,7 @@ func (i *incident) shows(name string, planFlags ...string) (status, plan string)
 
 func (i *incident) golden(name string, args ...string) (out string) {
 	i.t.Helper()
-	const settled = 20 * time.Second // nodes store their lanes every ten seconds
+	const settled = 40 * time.Second // topic configs are compared every 30 seconds
 	file, began := filepath.Join("testdata", "oncall", name), time.Now()
 	kafkatest.Eventually(i.t, time.Minute, func() (bool, string) {
 		out = i.output(args...)

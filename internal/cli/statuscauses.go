@@ -56,8 +56,8 @@ func diagnoseOlder(ctx context.Context, b api.Backend, l api.Link) (_ []model.Ca
 	if verdict.SourceDown != nil && l.Reason != string(model.ReasonSourceReplaced) {
 		f.Source = &diagnosis.Outage{Since: verdict.SourceDown.LastSeen}
 	}
-	if f.Findings = diagnosis.FromTexts(l.Name, "verdict", model.LevelWarning, verdict.Warnings); verdict.Answer == "no" {
-		f.Findings = append(f.Findings, diagnosis.FromTexts(l.Name, "verdict", model.LevelUnsafe, verdict.Because)...)
+	if f.Findings = diagnosis.FromTexts("verdict", model.LevelWarning, verdict.Warnings); verdict.Answer == "no" {
+		f.Findings = append(f.Findings, diagnosis.FromTexts("verdict", model.LevelUnsafe, verdict.Because)...)
 	}
 	return diagnosis.Diagnose(f), nil
 }

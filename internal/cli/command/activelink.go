@@ -19,13 +19,13 @@ import (
 // activeWithin bounds the search for the active link: typing the name is faster.
 const activeWithin = 10 * time.Second
 
-// changes reports whether cmd needs confirmation. Such a command never defaults to the active link: repeated after a failback,
+// changes reports whether cmd changes something. Such a command never defaults to the active link: repeated after a failback,
 // it would act in the other direction.
 func changes(cmd *cobra.Command) bool {
 	if f := cmd.Flags().Lookup("acknowledge"); f != nil { // verify only reads without it
 		return f.Changed
 	}
-	return cmd.Flags().Lookup("yes") != nil
+	return cmd.Flags().Lookup("yes") != nil || cmd.Name() == "run" // a drill has no prompt, but writes to both clusters
 }
 
 // chooseLink returns the only active one of several links for a command that reads, and otherwise asks for the name.

@@ -38,7 +38,7 @@ func (d *diagnosis) schemas() {
 	if len(s.Problems) > 0 {
 		p := s.Problems[0]
 		c := d.add(model.Cause{Kind: "schema_missing", Severity: model.SeverityCritical, Summary: "the target lacks " + phrase.GroupedCount(s.Missing, "schema version"),
-			Detail: p.Name() + ": " + p.Detail, Cost: "consumers there cannot decode some records", Next: d.steps(p.Remedy), Runbook: "schemas"})
+			Detail: p.Name() + ": " + p.Detail, Cost: "consumers there cannot decode some records", Next: asText(p.Remedy), Runbook: "schemas"})
 		if p.Subject == "" {
 			c.Summary, c.Detail = "the target lacks schemas", p.Detail
 		}

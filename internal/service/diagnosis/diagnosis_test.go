@@ -13,8 +13,10 @@ import (
 
 	"lockstep/api"
 	"lockstep/checkpoint"
+	"lockstep/internal/grants"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/topicsync/drift"
 )
 
 func lanesOf(topic string, n int32, state model.State, reason model.Reason) (out []api.Lane) {
@@ -112,16 +114,18 @@ func TestSteps_CommandsEndWhereTheProseResumes(t *testing.T) {
 	lane := model.Lane{Link: "dr", Topic: "a.b-c.", Partition: 3}
 	const alter = "kafka-configs.sh --bootstrap-server b:9092 --alter --entity-type topics --entity-name a --add-config 'cleanup.policy=[compact,delete]'"
 	for remedy, want := range map[string][]string{
-		model.WithSkipOffset(model.Remedy(model.ReasonTooLarge, lane), 8):      {"lockstep lanes retry dr:a.b-c./3", "lockstep lanes skip dr:a.b-c./3 --to 8"},
-		model.Remedy(model.ReasonDiverged, lane):                               {"lockstep lanes rebuild dr:a.b-c./3", "lockstep lanes skip dr:a.b-c./3 --to OFFSET"},
-		model.Remedy(model.ReasonNotEmpty, lane):                               {"lockstep topics adopt dr:a.b-c. --match", "lockstep topics adopt dr:a.b-c."},
-		model.Remedy(model.ReasonSourceDeleted, lane):                          {"lockstep failback plan dr --topics a.b-c."},
-		"lockstep run copies it":                                               {"lockstep run"},
-		"make sure that no lockstep process runs":                              nil,
-		"lockstep topics sync dr --kinds acls --confirm 4 removes them, if so": {"lockstep topics sync dr --kinds acls --confirm 4"},
-		"if unused: lockstep links remove old --target b":                      {"lockstep links remove old --target b"},
-		alter + "; or lockstep failover run dr --force accepts it":             {alter, "lockstep failover run dr --force"},
-		"kafka-configs.sh --bootstrap-server b:1 --alter --delete-config x":    {"kafka-configs.sh --bootstrap-server b:1 --alter --delete-config x"},
+		model.WithSkipOffset(model.Remedy(model.ReasonTooLarge, lane), 8):         {"lockstep lanes retry dr:a.b-c./3", "lockstep lanes skip dr:a.b-c./3 --to 8"},
+		model.Remedy(model.ReasonDiverged, lane):                                  {"lockstep lanes rebuild dr:a.b-c./3", "lockstep lanes skip dr:a.b-c./3 --to OFFSET"},
+		model.Remedy(model.ReasonNotEmpty, lane):                                  {"lockstep topics adopt dr:a.b-c. --match", "lockstep topics adopt dr:a.b-c."},
+		model.Remedy(model.ReasonSourceDeleted, lane):                             {"lockstep failback plan dr --topics a.b-c."},
+		drift.Grant("Describe", "--cluster") + "; see the log":                    {grants.Hint("Describe", "--cluster")},
+		drift.Grant("Read", "--resource-pattern-type prefixed --topic lockstep."): {grants.Hint("Read", "--resource-pattern-type prefixed --topic lockstep.")},
+		"lockstep run copies it":                                                  {"lockstep run"},
+		"make sure that no lockstep process runs":                                 nil,
+		"lockstep topics sync dr --kinds acls --confirm 4 removes them, if so":    {"lockstep topics sync dr --kinds acls --confirm 4"},
+		"if unused: lockstep links remove old --target b":                         {"lockstep links remove old --target b"},
+		alter + "; or lockstep failover run dr --force accepts it":                {alter, "lockstep failover run dr --force"},
+		"kafka-configs.sh --bootstrap-server b:1 --alter --delete-config x":       {"kafka-configs.sh --bootstrap-server b:1 --alter --delete-config x"},
 	} {
 		if d := cmp.Diff(want, commandsOf(remedy)); d != "" {
 			t.Errorf("%s: -want +got\n%s", remedy, d)
@@ -153,5 +157,19 @@ func TestLanes_AllOnlyIfNoOtherLaneHasStopped(t *testing.T) {
 	want := model.Order{Kind: model.OrderRebuild, Lanes: []model.LaneRef{{Topic: "a"}}}
 	if next := Diagnose(f)[0].Next; !cmp.Equal(next[0].Action.Order, want) || next[1].Command != "lockstep lanes list --link dr --state target_lost" {
 		t.Errorf("%+v %+v", next, next[0].Action)
+	}
+}
+
+func TestSteps_NoCommandFromASubjectOrASentence(t *testing.T) {
+	t.Parallel()
+	const text = "x; lockstep lanes rebuild dr:a/0"
+	finding := []model.Finding{{Level: model.LevelUnsafe, Kind: "schema_missing", Remedy: "delete " + text}}
+	causes := slices.Concat(OfSentences(model.FailoverPlan{Link: "dr", Because: []string{"group " + text}}),
+		Diagnose(Facts{Link: api.Link{Name: "dr"}, Findings: finding}),
+		Diagnose(Facts{Link: api.Link{Name: "dr", Schemas: &api.Schemas{Problems: []model.SchemaProblem{{Remedy: "delete " + text}}}}}))
+	for _, c := range causes {
+		if len(causes) != 3 || slices.ContainsFunc(c.Next, func(s model.NextStep) bool { return s.Command != "" }) {
+			t.Errorf("%+v", causes)
+		}
 	}
 }

@@ -27,7 +27,7 @@ func (d *diagnosis) findings() {
 		if c == nil {
 			c = d.addFinding(f)
 		} else if f.Level == model.LevelUnsafe && d.Source != nil && c != d.outage() && !slices.Contains([]string{"run_open", "failed_over"}, f.Kind) {
-			c.Next = d.remedy(c.Kind, f.Remedy) // the verdict knows what works without the source
+			c.Next = d.remedyOf(c.Kind, f) // the verdict knows what works without the source
 		}
 		if f.Level == model.LevelUnsafe {
 			c.Unsafe, c.Severity = true, model.SeverityCritical
@@ -36,7 +36,7 @@ func (d *diagnosis) findings() {
 }
 
 func (d *diagnosis) addFinding(f *model.Finding) *model.Cause {
-	c := d.add(model.Cause{Kind: f.Kind, Severity: severities[f.Level], Summary: f.Detail, Items: f.Items, Next: d.steps(f.Remedy)})
+	c := d.add(model.Cause{Kind: f.Kind, Severity: severities[f.Level], Summary: f.Detail, Items: f.Items, Next: d.remedyOf(f.Kind, f)})
 	switch {
 	case f.Kind == "gap" && strings.Contains(f.Detail, "("+string(model.ReasonSourceTruncated)+")"):
 		c.Kind = string(model.ReasonSourceTruncated)
@@ -47,6 +47,13 @@ func (d *diagnosis) addFinding(f *model.Finding) *model.Cause {
 		c.Runbook = "failover#the-verdict"
 	}
 	return c
+}
+
+func (d *diagnosis) remedyOf(kind string, f *model.Finding) []model.NextStep {
+	if f.Kind == "schema_missing" {
+		return asText(f.Remedy)
+	}
+	return d.remedy(kind, f.Remedy)
 }
 
 // explaining returns the cause that says all that a finding says, or nil.
@@ -61,7 +68,7 @@ func (d *diagnosis) explaining(f *model.Finding) *model.Cause {
 		return target
 	case "inputs_old", "no_leader", "below_min_isr":
 		return cmp.Or(target, d.find(unwritable...))
-	case "lane_stalled", "lane_stopped", "lane_blocked", "never_copied":
+	case "lane_stalled", "lane_stopped", "lane_blocked", "never_copied", "paused":
 		if f.Kind == "lane_stalled" && d.outage() != nil {
 			return d.outage()
 		}
@@ -141,11 +148,10 @@ func (d *diagnosis) stoppedBy(f *model.Finding) *model.Cause {
 }
 
 // FromTexts returns findings for the sentences of a failback's plan, or of the verdict of an older service.
-func FromTexts(link, kind string, level model.Level, texts []string) (findings []model.Finding) {
-	commands := commandPattern(link)
+// No command is taken from them, since they name groups without quotes.
+func FromTexts(kind string, level model.Level, texts []string) (findings []model.Finding) {
 	for _, text := range texts {
-		detail, remedy := cutRemedy(commands, text)
-		findings = append(findings, model.Finding{Level: level, Kind: kind, Detail: detail, Remedy: remedy})
+		findings = append(findings, model.Finding{Level: level, Kind: kind, Detail: text})
 	}
 	return findings
 }

@@ -13,7 +13,7 @@ import (
 func OfSentences(plan model.FailoverPlan) []model.Cause {
 	kind := string(plan.Kind)
 	return Diagnose(Facts{Link: api.Link{Name: plan.Link}, plan: true,
-		Findings: append(FromTexts(plan.Link, kind, model.LevelUnsafe, plan.Because), FromTexts(plan.Link, kind, model.LevelNote, plan.Notes)...)})
+		Findings: append(FromTexts(kind, model.LevelUnsafe, plan.Because), FromTexts(kind, model.LevelNote, plan.Notes)...)})
 }
 
 // OfFailover returns the causes of a failover's plan. f has the findings, and what the picture lacks: the link's brokers, an

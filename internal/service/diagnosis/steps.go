@@ -14,7 +14,7 @@ import (
 const (
 	shellWord = `(?:\$'(?:[^'\\]|\\.)*'|'[^']*'|\\'|[\w.:/@+=-]|,\b)+`
 	flags     = `(?: --(?:link|to|to-offset|from|topics?|kinds|confirm|reason|suspect|target|state|tail) ` + shellWord + `| --[a-z-]*[a-z](?:=` + shellWord + `)?)*`
-	kafkaTool = `kafka-[a-z-]+\.sh(?: [a-z]+)? --bootstrap-server ` + shellWord + `(?: --(?:alter|create|delete|add)\b(?:-config ` + shellWord + `)?| --[a-z-]+ ` + shellWord + `)*`
+	kafkaTool = `kafka-[a-z-]+\.sh(?: [a-z]+)? --bootstrap-server ` + shellWord + `(?: --(?:alter|create|delete|add|cluster)\b(?:-config ` + shellWord + `)?| --[a-z-]+ ` + shellWord + `)*`
 )
 
 // commandPattern matches the commands in the remedies of a link.
@@ -40,6 +40,14 @@ func cutRemedy(commands *regexp.Regexp, text string) (detail, remedy string) {
 		return text, ""
 	}
 	return text[:end], text[end+2:]
+}
+
+// asText returns a remedy as one step. It is for remedies with names that others chose, and that are not quoted for a shell.
+func asText(remedy string) []model.NextStep {
+	if remedy == "" {
+		return nil
+	}
+	return []model.NextStep{{Text: remedy}}
 }
 
 // remedy returns the steps of a remedy, after the caution for its kind of cause.
