@@ -28,7 +28,8 @@ func (s *service) stopsFor(topic string, partition int32, reason string) laneDet
 		s.t.Errorf("%s stopped as %s without saying what was seen, or since when: %+v", laneKey(topic, partition), reason, l.Lane)
 	}
 	checkRemedy(s.t, l.Remedy)
-	shown := s.status().says(s.t, reason, "lockstep runbook ")
+	s.status().says(s.t, reason, "next:", "lockstep runbook ")
+	shown := s.command("status", "--verbose").want(s.t, 0)
 	for _, m := range advised.FindAllStringSubmatch(l.Remedy, -1) {
 		shown.says(s.t, "  lockstep "+strings.Join(strings.Fields(m[1])[:2], " "))
 	}

@@ -70,34 +70,57 @@ func writeCauses(w io.Writer, causes []linkCause) {
 	}
 }
 
-// fitCauses returns the causes in about that many rows: the worst always in full, then as many as fit, then only headlines. A
-// width of 0 wraps no lines.
-func fitCauses(causes []linkCause, rows, width int) string {
-	const detailLength, headlines, lastRows = 330, 3, 2
-	columns := cmp.Or(width, screenColumns)
+// text returns the cause in full. A width of 0 wraps no lines.
+func (c linkCause) text(width int) string {
 	var out strings.Builder
-	for len(causes) > 0 {
-		var block strings.Builder
-		c, reserved := causes[0], 0
-		if !strings.Contains(c.Detail, " --") { // a part of a command could do harm
-			c.Detail = ui.Clip(c.Detail, detailLength)
-		}
-		writeCauses(ui.WithWidth(&block, width), []linkCause{c})
+	writeCauses(ui.WithWidth(&out, width), []linkCause{c})
+	return out.String()
+}
+
+// shorten clips a long detail, or else drops the last step after the first command. It reports whether it has done either.
+func (c *linkCause) shorten() bool {
+	const twoLines = 130
+	switch clipped := ui.Clip(c.Detail, twoLines); {
+	case clipped != c.Detail && !strings.Contains(clipped, " --"): // a part of a command could do harm
+		c.Detail = clipped
+	case len(c.Next) > 1 && slices.ContainsFunc(c.Next[:len(c.Next)-1], func(s model.NextStep) bool { return s.Command != "" }):
+		c.Next = c.Next[:len(c.Next)-1]
+	default:
+		return false
+	}
+	return true
+}
+
+// fitCauses returns the causes in that many rows: as many as fit in full, then only headlines. The worst one is always printed.
+func fitCauses(causes []linkCause, rows, width int) string {
+	const headlines, hintRows = 3, 2
+	columns := cmp.Or(width, screenColumns)
+	out, hint := "", "--verbose shows the rest"
+	for ; len(causes) > 0; causes = causes[1:] {
+		longer, reserved := out+causes[0].text(width), 0
 		if len(causes) > 1 {
-			reserved = min(len(causes)-1, headlines) + lastRows
+			reserved = min(len(causes)-1, headlines) + hintRows
 		}
-		if out.Len() > 0 && ui.Rows(out.String()+block.String(), columns)+reserved > rows {
+		if ui.Rows(longer, columns)+reserved > rows {
 			break
 		}
-		out.WriteString(block.String())
-		causes = causes[1:]
+		out = longer
 	}
 	if len(causes) == 0 {
-		return out.String()
+		return out
 	}
-	room := max(0, rows-ui.Rows(out.String(), columns)-lastRows)
-	for _, c := range causes[:min(len(causes), room)] {
-		out.WriteString(ui.Clip(ui.CauseHeadline(c.label(), c.Cause), columns) + "\n")
+	if out == "" {
+		worst := causes[0]
+		for out = worst.text(width); ui.Rows(out, columns)+hintRows > rows && worst.shorten(); {
+			out = worst.text(width)
+		}
+		causes = causes[1:]
 	}
-	return out.String() + "--verbose explains " + phrase.GroupedCount(len(causes), "more cause") + "\n\n"
+	for ; len(causes) > 0 && ui.Rows(out, columns)+hintRows < rows; causes = causes[1:] {
+		out += ui.Clip(ui.CauseHeadline(causes[0].label(), causes[0].Cause), columns) + "\n"
+	}
+	if len(causes) > 0 {
+		hint += ", with " + phrase.GroupedCount(len(causes), "more cause")
+	}
+	return out + hint + "\n\n"
 }

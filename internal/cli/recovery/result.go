@@ -75,6 +75,8 @@ func (a *app) writePlanResult(w io.Writer, p model.FailoverPlan, flags []string)
 			text += ", let the link copy again, and then"
 		}
 		ui.WriteNext(w, text, run("--planned"))
+	case p.Safe == "yes" && hasFinding(p, "source_down"):
+		ui.WriteNext(w, "only if the source is down for its applications too", run())
 	case p.Safe == "yes":
 		ui.WriteNext(w, "", run())
 	case hasFinding(p, "failed_over"):

@@ -110,7 +110,12 @@ func summary(noun string, items []string, text string) string {
 	if len(items) == 1 {
 		return noun + " " + items[0] + text
 	}
-	return phrase.GroupedCount(len(items), noun) + text + " (" + phrase.List(items) + ")"
+	const oneLine = 70
+	names := phrase.List(items)
+	if len(names) > oneLine {
+		names = phrase.ListUpTo(1, items)
+	}
+	return phrase.GroupedCount(len(items), noun) + text + " (" + names + ")"
 }
 
 // groupBy groups the items whose key is not "", in the order of each key's first item.
