@@ -31,7 +31,7 @@ func TestConsole_RepairsAStoppedLane(t *testing.T) {
 	b.answers("Yes")
 	repair := c.stopLane()
 	b.answers("No")
-	b.shows("main table", laneKey(c.topic, 1), "stopped: too_large", "Remedy:")
+	b.shows(".cause.bad", laneKey(c.topic, 1), "stopped: too_large", "lockstep lanes retry", "Runbook")
 	b.screenshot("stopped")
 
 	repair()
@@ -44,8 +44,9 @@ func TestConsole_RepairsAStoppedLane(t *testing.T) {
 	}
 	b.confirm("Retry", "resume at source offset 0")
 	b.closeDone()
-	b.showsRow(row{"Lane": laneKey(c.topic, 1), "State": "copying", "Source offset": "1"})
 	b.answers("Yes")
+	b.visit("Lanes")
+	b.showsRow(row{"Lane": laneKey(c.topic, 1), "State": "copying", "Source offset": "1"})
 	if got := recordAt(t, c.dst, c.topic, 1, 0); !slices.Equal(got.Value, noise(200_000, 1)) {
 		t.Errorf("the target has a record of %d bytes, not the one that it had rejected", len(got.Value))
 	}
@@ -58,8 +59,6 @@ func TestConsole_AbortsAndForcesAFailover(t *testing.T) {
 	c, group := sharedConsoleScene(t)
 	b := c.keys.signIn(c.service, "admin")
 	b.visit("Failover")
-	b.shows("#plan", "freeze")
-	b.click("checkbox", b.controls("checkbox")[0].name) // Planned
 	b.shows("#plan", "quiet", "drain")
 	b.fill("textbox", c.confirmLabel(), c.link())
 	b.click("button", "Fail over")
@@ -82,6 +81,7 @@ func TestConsole_AbortsAndForcesAFailover(t *testing.T) {
 	b.visit("Overview")
 	b.answers("No")
 	b.visit("Failover")
+	b.planUnplanned()
 	b.shows("main", "Is this failover safe? No", "too_large")
 	b.fill("textbox", c.confirmLabel(), c.link())
 	if !b.control("button", "Fail over").disabled {
@@ -102,7 +102,8 @@ func TestConsole_ViewerCanChangeNothing(t *testing.T) {
 	c.stopLane()
 	b := c.keys.signIn(c.service, "viewer")
 	for _, page := range [][2]string{
-		{"Topics"}, {"Groups"}, {"Gaps"}, {"Nodes"}, {"Overview", "Retry"}, {"Lanes", "Retry"}, {laneKey(c.topic, 1), "Retry"},
+		{"Topics"}, {c.topic, "Sync"}, {"Groups"}, {"Gaps"}, {"Changes"}, {"Nodes"},
+		{"Overview", "Retry"}, {"Lanes", "Retry"}, {laneKey(c.topic, 1), "Retry"},
 		{"Verification", "Run verification"}, {"Drills", "Run drill"}, {"Failover", "Fail over"},
 	} {
 		link, offered := page[0], page[1]
@@ -124,7 +125,7 @@ func TestConsole_ViewerCanChangeNothing(t *testing.T) {
 
 func (b *browser) offersNoChange() {
 	b.t.Helper()
-	harmless := []string{"Sign out", "Dark theme", "Light theme", "Previous", "Next", "Plan again"}
+	harmless := []string{"Sign out", "Dark theme", "Light theme", "Previous", "Next", "Plan again", "Compare again", "Copy", "5 minutes", "1 hour", "24 hours"}
 	for _, c := range b.controls("button") {
 		if !c.disabled && !slices.Contains(harmless, c.name) {
 			b.t.Errorf("the page %s has an enabled button %q", b.text("h1"), c.name)
@@ -150,13 +151,15 @@ func TestConsole_FailsOverWithoutTheSource(t *testing.T) {
 
 	src.Kill(t, 1)
 	b.shows("main", "retrying", "Can I fail over now? Yes", "later writes is unknown")
+	b.showsSourceDownFirst()
 	b.screenshot("overview")
 	for page, text := range map[string]string{"Topics": c.topic, "Lanes": c.topic, "Groups": group, "Gaps": c.topic} {
 		b.visit(page)
 		b.shows("main table", text)
 	}
 	b.visit("Failover")
-	b.shows("main", "Is this failover safe? Yes", "the source does not")
+	b.shows("main", "Is this failover safe? Yes")
+	b.showsSourceDownFirst()
 	b.screenshot("plan")
 	b.fill("textbox", c.confirmLabel(), c.link())
 	b.click("button", "Fail over")
@@ -180,6 +183,16 @@ func TestConsole_FailsOverWithoutTheSource(t *testing.T) {
 	b.shows("main", "It is complete.")
 	b.screenshot("done")
 	c.resumesAt(group, next)
+}
+
+// showsSourceDownFirst checks that one card, above the verdict, stands for all lanes that cannot reach the source.
+func (b *browser) showsSourceDownFirst() {
+	b.t.Helper()
+	b.shows(".cause.bad:first-of-type", "The source, primary, does not respond", "network cut")
+	above, below, _ := strings.Cut(b.text("main"), "? Yes")
+	if strings.Count(above, "does not respond") != 1 || strings.Contains(below, "connection refused") {
+		b.t.Errorf("the page shows %q above the verdict, and %q below it", above, below)
+	}
 }
 
 // A page that kept its last "Yes" would mislead. The service first hangs with its connections open, and then exits.
@@ -254,7 +267,7 @@ func TestConsole_ByKeyboardOnly(t *testing.T) {
 		t.Fatalf("Enter after a wrong name started %+v, %v", runs, err)
 	}
 	b.press(strings.Repeat(kb.Backspace, len("wrong")) + c.link() + kb.Enter)
-	b.shows("main", "It is complete.")
+	b.completesRun()
 }
 
 // The console follows the system's theme until the user chooses one. This service has no tokens, so nothing asks for one.
@@ -275,7 +288,7 @@ func TestConsole_DarkTheme(t *testing.T) {
 	b.answers("No")
 	readable := func(theme string) {
 		t.Helper()
-		for _, page := range []string{"Topics", "Lanes", "Groups", "Gaps", "Verification", "Drills", "Nodes", "Failover", "Overview"} {
+		for _, page := range []string{"Topics", "Lanes", "Groups", "Gaps", "Verification", "Drills", "Changes", "Nodes", "Failover", "Overview"} {
 			b.visit(page)
 			if page == "Failover" {
 				b.shows("main", "Is this failover safe? No")

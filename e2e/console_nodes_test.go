@@ -72,7 +72,8 @@ func TestConsole_OnAFollower(t *testing.T) {
 	b.visit("Failover")
 	b.fill("textbox", follower.confirmLabel(), follower.link())
 	b.click("button", "Fail over")
-	b.shows("main", "It is complete.", "by the-admin")
+	b.completesRun()
+	b.shows("#run", "by the-admin")
 	stillStands(t, c.dst, group, at(topic, 8, 7))
 }
 
@@ -94,6 +95,7 @@ func TestConsole_FailsOverWithoutAQuorum(t *testing.T) {
 	b.visit("Failover")
 	b.fill("textbox", s.confirmLabel(), s.link())
 	b.click("button", "Fail over")
-	b.shows("main", "It is complete.", "by the-admin")
+	b.completesRun()
+	b.shows("#run", "by the-admin")
 	stillStands(t, c.dst, group, at(c.steady, 8, 7))
 }

@@ -121,6 +121,14 @@ func (b *browser) closeDone() {
 	b.click("button", "Close")
 }
 
+// planUnplanned clears Planned, which is the default while the source responds.
+func (b *browser) planUnplanned() {
+	b.t.Helper()
+	b.shows("#plan", "quiet", "drain")
+	b.click("checkbox", b.controls("checkbox")[0].name)
+	b.shows("#plan .cause.warn", "Without Planned")
+}
+
 // answers waits for the answer to whether a failover is safe.
 func (b *browser) answers(answer string) {
 	b.t.Helper()

@@ -28,8 +28,10 @@ func TestConsole_EveryPageAndAFailover(t *testing.T) {
 	b.shows("header", "the-admin")
 
 	b.visit("Topics")
-	b.showsRow(row{"Topic": wide, "State": "copied", "Source partitions": "50", "Target partitions": "50"})
+	b.showsRow(row{"Topic": wide, "State": "copying", "Source partitions": "50", "Target partitions": "50"})
 	b.screenshot("topics")
+	b.click("link", wide)
+	b.shows("main", "50 copying", "All 50 lanes", "No known difference")
 
 	b.visit("Lanes")
 	for _, step := range []struct {
@@ -93,6 +95,7 @@ func TestConsole_EveryPageAndAFailover(t *testing.T) {
 	b.screenshot("overview")
 
 	b.click("link", "Plan failover")
+	b.planUnplanned()
 	b.shows("main", "Is this failover safe? Yes")
 	for _, wrong := range []string{"", c.link()[1:], strings.ToUpper(c.link()), c.link() + "x"} {
 		b.fill("textbox", c.confirmLabel(), wrong)
@@ -110,6 +113,9 @@ func TestConsole_EveryPageAndAFailover(t *testing.T) {
 	b.screenshot("failover-done")
 	b.visit("Overview")
 	b.answers("Already failed over")
+	b.shows(".cause.bad", "no standby")
+	b.visit("Changes")
+	b.showsRow(row{"By": "the-admin", "Action": "failover", "Reason": "<b>a test</b>"})
 
 	if runs, err := c.client.FailoverRuns(t.Context(), c.link()); err != nil || len(runs) != 1 || runs[0].State != model.RunDone {
 		t.Errorf("the service has the runs %+v, %v; want one that is done", runs, err)

@@ -3,7 +3,7 @@
 //   cd internal/console && npx -p typescript@5 tsc --allowJs --checkJs --noEmit --strict --target es2023 --module esnext types.d.ts assets/main.js
 
 type Child = Node | string | false | null | undefined | Child[];
-type Attributes = Record<string, string | number | boolean | null | undefined | (() => void)>;
+type Attributes = Record<string, string | number | boolean | null | undefined | ((event: Event) => void)>;
 type Query = Record<string, string | number | undefined>;
 type Tone = 'good' | 'warn' | 'bad' | 'busy' | 'plain';
 type Role = 'viewer' | 'operator' | 'admin';
@@ -27,18 +27,21 @@ interface Member {
 interface Sample { at: string; records_per_second: number; bytes_per_second: number; lag_records: number | null; lag_seconds: number | null }
 interface Link extends Advice {
   name: string; source: string; target: string; state: string; reason?: string; since?: string; staging?: boolean;
-  safe_to_fail_over: { answer: string; because: string[] | null; warnings?: string[]; notes?: string[]; source_down?: { last_seen?: string; records: number | null } };
+  safe_to_fail_over: { answer: string; because: string[] | null; source_down?: { last_seen?: string; records: number | null } };
   rpo: Loss; lanes: Counts; groups: Counts; groups_unread?: string; alarms: { warning: number; critical: number };
-  bottlenecks?: (Advice & { limit: string; lanes: number })[];
-  problems?: (Advice & { topic: string; state: string })[];
-  unmatched?: { pattern: string; hint: string }[];
+  causes?: Cause[]; pauses?: { topic: string; by: string; reason: string }[]; target_brokers?: string[];
   drill?: { id: string; at: string; result: string };
   verification?: Verification;
   traffic: Sample[]; worst_lanes: Lane[];
 }
 
-interface Order { kind: string; to?: number; groups?: string[] }
-interface Action { kind: string; label: string; role: Role; needs_offset?: boolean; order: Order }
+interface Cause {
+  kind: string; severity: string; summary: string; since?: string; detail?: string; cost?: string; unsafe?: boolean;
+  items?: string[]; count?: number; next?: { text?: string; command?: string; action?: Action }[]; runbook?: string;
+}
+interface Order { kind: string; to?: number; lanes?: { topic: string; partition: number }[]; topics?: string[]; groups?: string[] }
+interface Action { label: string; role: Role; needs_offset?: boolean; order: Order }
+interface Change { at: string; by: string; link: string; action: string; subject: string; reason: string; result: string }
 interface Step {
   subject: string; state: string; does: string; leaves: number; deletes: number; can_undo: boolean; done: boolean;
   refused?: string; error?: string; matching?: boolean;
@@ -50,7 +53,15 @@ interface Lane extends Advice {
   copied_records: number; copied_bytes: number; term: number; bottleneck?: Advice & { limit: string }; actions?: Action[];
 }
 interface Gap { link: string; topic: string; partition: number; from: number; to: number; offsets: number; reason: string; at: string; remedy?: string }
-interface Topic extends Advice { topic: string; target_topic: string; state: string; partitions: number; target_partitions: number; differs: Counts }
+interface Topic extends Advice {
+  topic: string; target_topic: string; state: string; partitions: number; target_partitions: number; differs: Counts;
+  replication?: { state: string; lanes: Counts; lag_records: number | null; lag_seconds: number | null; copied_records: number };
+}
+interface Difference {
+  kind: string; topic: string; name: string; source: string | null; target: string | null; state: string; why: string; remedy: string;
+  effect?: string; destroys?: boolean;
+}
+interface Diff { kinds: { kind: string; condition: string; why: string; remedy: string }[]; differences: Difference[] }
 interface Group extends Advice {
   group: string; target_group: string; state: string; source_state: string; target_state: string; partitions: Counts;
   lag_records: number | null; lag_seconds: number | null; lag_at_least?: boolean; records_again: number | null; age_seconds: number | null;
@@ -67,7 +78,7 @@ interface Mismatch {
 }
 interface Verification {
   at?: string; failed_lanes: number; error?: string; unverified_offsets: number; open_mismatches: number;
-  acknowledged_mismatches: number; mismatches?: Mismatch[]; remedy?: string;
+  acknowledged_mismatches: number; mismatches?: Mismatch[];
 }
 interface VerificationRun { state: string; by: string; began: string; records: number; offsets_done: number; offsets_total: number; error?: string }
 interface DrillSummary { id: string; at: string; by: string; result: string; seconds: number; rpo: Loss; rto_seconds: number | null }
@@ -78,13 +89,16 @@ interface Drill {
   rto: { seconds: number | null; parts: { part: string; seconds: number | null; how: string }[] | null };
 }
 
-interface FailoverOptions { planned?: boolean; topics?: string[]; suspect?: string; fence?: string }
+type RunKind = 'failover' | 'failback';
+interface FailoverOptions { planned?: boolean; topics?: string[]; suspect?: string; fence?: string; tail?: string; reverse?: string }
+/** adjust changes a default that does not fit a plan, and reports whether it did. */
+interface OptionsForm { form: HTMLFormElement; read(): FailoverOptions; adjust?(plan: Plan): boolean }
 interface Finding extends Advice { level: string; kind: string; items?: string[] }
 interface FailoverStep { name: string; does: string; can_undo: boolean; state?: string; detail?: string; began?: string; ended?: string }
 interface Risk { topic: string; records: number | null; bytes: number | null; seconds: number | null; as_of?: string }
 interface Plan {
-  link: string; kind: string; at: string; safe: string; options?: FailoverOptions; findings?: Finding[]; steps: FailoverStep[];
-  rpo: Risk[] | null; groups?: { group: string; state: string; detail: string; again?: number }[]; clients?: string;
+  link: string; kind: RunKind; at: string; safe: string; options?: FailoverOptions; findings?: Finding[]; causes?: Cause[]; steps: FailoverStep[];
+  because: string[] | null; rpo: Risk[] | null; groups?: { group: string; state: string; detail: string; again?: number }[]; clients?: string;
 }
 interface Run { id: string; state: string; by?: string; reason?: string; began: string; ended?: string; plan: Plan; unsealed?: string[] }
 

@@ -1,10 +1,9 @@
-// A line chart of a link's recent traffic.
+// A line chart of a link's traffic.
 
 import { h, patch } from './dom.js';
 
 const HEIGHT = 132;
 const MIN_WINDOW_S = 30;
-const MAX_SAMPLE_GAP_S = 10;
 
 /** @returns {Promise<PlotClass>} */
 async function loadPlot() {
@@ -66,7 +65,7 @@ export function chart(signal, { title, value, minTop, tick, describe }) {
       y: { range: (/** @type {Plot} */ _, /** @type {number} */ _min, /** @type {number | null} */ max) => [0, Math.max(minTop, (max ?? 0) * 1.15)] },
     },
     axes: [
-      { ...axis, size: 28, gap: 10, space: 90, grid: { show: false }, incrs: [10, 15, 30, 60, 120, 300, 900, 3600, 21600, 86400],
+      { ...axis, size: 28, gap: 10, space: 90, grid: { show: false }, incrs: [10, 15, 30, 60, 120, 300, 900, 1800, 3600, 10800, 21600, 86400],
         values: (/** @type {Plot} */ _, /** @type {number[]} */ ticks) => ticks.map(clock) },
       { ...axis, size: 66, space: 28, grid: { stroke: colour('border-top-color'), width: 1 },
         values: (/** @type {Plot} */ _, /** @type {number[]} */ ticks) => ticks.map(tick) },
@@ -85,14 +84,9 @@ export function chart(signal, { title, value, minTop, tick, describe }) {
     });
   }, () => patch(area, 'The chart could not be loaded. Reload the page.'));
 
-  /** @param {Sample[]} samples */
-  function update(samples) {
-    points = [];
-    for (const sample of samples) {
-      const at = Date.parse(sample.at) / 1000;
-      if (at - (points.at(-1)?.at ?? at) > MAX_SAMPLE_GAP_S) points.push({ at: at - 1 }); // no line where nothing was measured
-      points.push({ at, sample });
-    }
+  /** @param {typeof points} next */
+  function update(next) {
+    points = next;
     plot?.setData(data());
     caption();
   }

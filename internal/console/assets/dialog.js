@@ -1,9 +1,9 @@
 // The dialog that confirms a change. Where the API has a dry run, it shows that first and executes only what it showed.
 
-import { by, linkPath, messageOf, outcomeUnknown, post } from './api.js';
+import { by, messageOf, outcomeUnknown, post } from './api.js';
 import { h, onSubmit, patch } from './dom.js';
 import { count, number } from './format.js';
-import { button, failure, field, input, muted, name, notice } from './widgets.js';
+import { failure, muted, name, notice } from './widgets.js';
 
 const MAX_STEPS = 50;
 
@@ -85,7 +85,7 @@ export function confirmChange({ title, body, planInput, plan, skipsGrow = false,
   document.body.append(dialog);
   dialog.showModal();
   confirm.disabled = plan !== undefined;
-  if (!planInput) showPlan();
+  if (planInput?.value !== '') showPlan();
 }
 
 /**
@@ -128,24 +128,3 @@ export async function postSteps(path, body) {
   const response = await post(path, { ...body, by: by() });
   return response.steps;
 }
-
-/** Returns the button for an order. @param {string} link @param {Action} action @param {() => void} refresh */
-export const orderButton = (link, action, refresh) => button(action.label, action.role, () => {
-  const to = action.needs_offset ? input('to', { inputmode: 'numeric', pattern: '[0-9]{1,15}', required: true }) : undefined;
-  const reason = input('reason', { maxlength: 200 });
-  const send = (/** @type {boolean} */ dryRun) =>
-    postSteps(linkPath(link, 'orders'), { ...action.order, ...(to && { to: Number(to.value) }), reason: reason.value, dry_run: dryRun });
-  confirmChange({
-    title: action.label,
-    body: [to && field('Source offset to resume at', to), field('Reason (optional)', reason)],
-    planInput: to,
-    plan: () => send(true),
-    skipsGrow: action.kind === 'adopt',
-    async run() {
-      let steps = await send(false);
-      while (steps.some((step) => step.matching)) steps = await send(false); // each request waits for its timeout
-      refresh();
-      return steps;
-    },
-  });
-});

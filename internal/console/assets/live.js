@@ -60,11 +60,13 @@ export const live = {
     draw();
   },
   notify: () => void changes.dispatchEvent(new Event('change')),
+  /** Requests the overview at once. */
+  refresh() {},
 
   /** Keeps the overview current until signal is aborted. @param {AbortSignal} signal */
   start(signal) {
     Object.assign(live, { overview: { at: '', links: [] }, receivedAt: 0, error: '' });
-    poll(signal, () => OVERVIEW_EVERY_MS, async () => {
+    live.refresh = poll(signal, () => OVERVIEW_EVERY_MS, async () => {
       const update = await get('overview').then(
         (overview) => ({ overview, receivedAt: Date.now(), error: '' }),
         (error) => ({ error: messageOf(error) }),
@@ -81,13 +83,13 @@ export const live = {
   },
 };
 
-/** Reports whether a link only waits for a failback while the other direction copies. @param {Link} link */
+/** Reports whether a link only waits for a failback. @param {Link} link */
 export const isIdle = (link) => link.reason === 'other_direction';
 
 /** Returns why a link has no failover or drill now, or ''. @param {Link | undefined} link */
 export function notStandby(link) {
   if (!link) return 'This link is no longer configured.';
   if (link.staging) return 'This is a staging link, so its target is not a standby.';
-  if (isIdle(link)) return 'This link is idle while the other direction copies.';
+  if (isIdle(link)) return 'This link is idle until a failback starts it.';
   return link.state === 'failed_over' ? `This link has failed over to ${link.target}.` : '';
 }

@@ -4,25 +4,29 @@ import { get, messageOf, session } from './api.js';
 import { byId, h, patch } from './dom.js';
 import { seconds } from './format.js';
 import { isIdle, live, poll } from './live.js';
+import { showChanges } from './pages/changes.js';
+import { showDifferences } from './pages/differences.js';
 import { showDrill, showDrills } from './pages/drills.js';
-import { showFailover } from './pages/failover.js';
+import { showFailback, showFailover } from './pages/failover.js';
 import { showGaps } from './pages/gaps.js';
 import { showGroup, showGroups } from './pages/groups.js';
 import { showLane, showLanes } from './pages/lanes.js';
 import { showNodes } from './pages/nodes.js';
 import { showOverview } from './pages/overview.js';
 import { signInForm } from './pages/signin.js';
-import { showTopics } from './pages/topics.js';
+import { showTopic, showTopics } from './pages/topics.js';
 import { showVerification } from './pages/verification.js';
 import { failure, field, href, muted, name, select } from './widgets.js';
 
 /**
- * A route with a parent shows one item of the parent's list. A global one is not about one link.
+ * A route with a parent is reached from that page, not from the navigation. A global one is not about one link.
  * @type {{path: string, title: string, show: (page: Page) => void, parent?: string, global?: boolean}[]}
  */
 const ROUTES = [
   { path: '', title: 'Overview', show: showOverview, global: true },
   { path: 'topics', title: 'Topics', show: showTopics },
+  { path: 'topic', title: 'Topic', show: showTopic, parent: 'topics' },
+  { path: 'differences', title: 'Differences', show: showDifferences, parent: 'topics' },
   { path: 'lanes', title: 'Lanes', show: showLanes },
   { path: 'lane', title: 'Lane', show: showLane, parent: 'lanes' },
   { path: 'groups', title: 'Groups', show: showGroups },
@@ -32,6 +36,8 @@ const ROUTES = [
   { path: 'drills', title: 'Drills', show: showDrills },
   { path: 'drill', title: 'Drill', show: showDrill, parent: 'drills' },
   { path: 'failover', title: 'Failover', show: showFailover },
+  { path: 'failback', title: 'Failback', show: showFailback, parent: 'failover' },
+  { path: 'changes', title: 'Changes', show: showChanges, global: true },
   { path: 'nodes', title: 'Nodes', show: showNodes, global: true },
 ];
 
@@ -55,7 +61,8 @@ function navigate() {
   const route = ROUTES.find((r) => r.path === path) ?? ROUTES[0];
   const section = route.parent ?? route.path;
   const { links } = live.overview;
-  const link = params.get('link') ?? (live.link(lastLink) ?? links.find((l) => !isIdle(l)) ?? links.at(0))?.name ?? '';
+  const active = links.filter((l) => !isIdle(l));
+  const link = params.get('link') ?? (active.find((l) => l.name === lastLink) ?? active.at(0) ?? links.at(0))?.name ?? '';
   if (live.link(link)) lastLink = link;
   if (!route.global && !params.has('link')) { // a reload must show the same link
     params.set('link', link);

@@ -9,7 +9,8 @@ const STATES = {
   bad: ['stopped', 'failed', 'not_owned', 'target_lost', 'silent', 'config_conflict', 'split_brain', 'different', 'open', 'critical',
     'suspect_source', 'lane_held', 'not_authorized', 'type_conflict'],
   busy: ['opening', 'running', 'pending', 'not_yet_copied', 'draining', 'leaving', 'unstable'],
-  plain: ['closed', 'skipped', 'waiting', 'excluded', 'no_mirrored_topics', 'aborted', 'acknowledged', 'failed_over', 'active_on_target'],
+  plain: ['closed', 'skipped', 'waiting', 'excluded', 'no_mirrored_topics', 'aborted', 'acknowledged', 'active_on_target',
+    'staged', 'opened', 'default'],
 };
 
 /** Returns the tone of a state. One that is not listed deserves a look. @param {string} state @returns {Tone} */
@@ -33,16 +34,22 @@ export const href = (page, query = {}) => `#/${page}${queryString(query)}`;
 /** @param {string} link @param {{topic: string, partition: number}} lane */
 export const laneLink = (link, { topic, partition }) => h('a', { href: href('lane', { link, topic, partition }) }, name(`${topic}/${partition}`));
 
+/** @param {string} link @param {string} topic */
+export const topicLink = (link, topic) => h('a', { href: href('topic', { link, topic }) }, name(topic));
+
 /** @param {Tone} tone @param {Child[]} children */
 export const notice = (tone, ...children) => h('div', { class: `notice ${tone}` }, icon(), h('div', {}, children));
 
 /** @param {string} message */
 export const failure = (message) => message && h('div', { class: 'notice bad', role: 'alert' }, icon(), h('div', {}, message));
 
+/** Keeps each flag in a text on one line. @param {string} text */
+export const withFlags = (text) => text.split(/(?<= )(--[a-z-]+)/).map((part, i) => (i % 2 ? h('span', { class: 'flag' }, part) : part));
+
 /** What is wrong, and what to do about it. @param {Advice} about */
 export const advice = ({ detail, remedy }) => [
   detail && h('p', { class: 'detail' }, detail),
-  remedy && h('p', { class: 'detail' }, h('strong', {}, 'Remedy: '), remedy === 'by itself' ? 'nothing; Lockstep retries automatically' : remedy),
+  remedy && remedy !== 'by itself' && h('p', { class: 'detail' }, h('strong', {}, 'Remedy: '), withFlags(remedy)),
 ];
 
 /** @param {string} title @param {Child[]} children */

@@ -1,24 +1,33 @@
-// The failover page. It shows runs as the service has stored them, so a reload or a dropped request loses nothing.
+// The failover and failback pages. They show runs as the service has stored them, so a reload or a dropped request loses nothing.
 
 import { by, get, linkPath, messageOf, outcomeUnknown, post } from '../api.js';
+import { causeCards } from '../causes.js';
 import { confirmChange } from '../dialog.js';
 import { announce, h, patch } from '../dom.js';
 import { watch } from '../list.js';
-import { live, notStandby } from '../live.js';
-import { advice, button, card, choice, failure, input, notice } from '../widgets.js';
+import { isIdle, live, notStandby } from '../live.js';
+import { button, card, choice, failure, input, notice } from '../widgets.js';
 import { failoverForm } from './failoverform.js';
 import { canAbort, isOver, runTable, runView } from './failoverview.js';
 
 /** @param {Page} page */
-export function showFailover(page) {
-  if (live.link(page.link)?.staging) {
-    patch(page.root, notice('plain', notStandby(live.link(page.link))));
+export const showFailover = (page) => showRuns(page, 'failover', notStandby);
+
+/** @param {Page} page */
+export const showFailback = (page) => showRuns(page, 'failback',
+  (link) => (link?.state === 'failed_over' ? '' : notStandby(link) || 'This link has not failed over, so it needs no failback.'));
+
+/** @param {Page} page @param {RunKind} kind @param {(link: Link | undefined) => string} obstacle Why no run can start, or ''. */
+function showRuns(page, kind, obstacle) {
+  const opened = live.link(page.link);
+  if (!opened || opened.staging) {
+    patch(page.root, notice('plain', obstacle(opened)));
     return page.ready();
   }
-  const path = linkPath(page.link, 'failover');
+  const path = linkPath(page.link, 'failover'); // lists the runs of both kinds
   const top = h('div', { class: 'stack', tabindex: -1 });
   const earlier = h('div');
-  const form = failoverForm(page, send);
+  const form = failoverForm(page, opened, kind, (request) => send(kind, request));
   page.root.append(top, form.element, earlier);
 
   /** @type {Run[] | undefined} */
@@ -30,8 +39,8 @@ export function showFailover(page) {
   /** @type {{message: string, dropped: boolean} | undefined} */
   let problem;
 
-  /** @param {object} request */
-  async function send(request) {
+  /** @param {RunKind} route @param {object} request */
+  async function send(route, request) {
     const mine = ++latest;
     requests++;
     problem = undefined;
@@ -40,13 +49,14 @@ export function showFailover(page) {
     refresh();
     try {
       /** @type {{run: Run}} */
-      const { run } = await post(path, { ...request, by: by() });
+      const { run } = await post(linkPath(page.link, route), { ...request, by: by() });
       followed = run.id;
       runs = [run, ...(runs ?? []).filter((r) => r.id !== run.id)];
     } catch (error) {
       if (mine === latest) problem = { message: messageOf(error), dropped: outcomeUnknown(error) };
     }
     requests--;
+    live.refresh();
     if (page.signal.aborted) return;
     draw();
     refresh();
@@ -56,16 +66,17 @@ export function showFailover(page) {
   function confirmOn(run, verb) {
     const takeOver = input('take-over', { type: 'checkbox' });
     confirmChange({
-      title: `${verb} failover ${run.id}`,
+      title: `${verb} ${run.plan.kind} ${run.id}`,
       body: [
-        h('p', {}, verb === 'Resume' ? 'The remaining steps run with the original options.' : 'The steps so far are undone, and replication resumes.'),
+        h('p', {}, verb === 'Resume' ? 'The remaining steps run with the original options.'
+          : `The steps so far are undone${run.plan.kind === 'failover' ? ', and replication resumes' : ''}.`),
         run.state === 'running' && choice('Take the run over, even if a process is still working on it', takeOver),
       ],
       async run() {
         /** @type {{runs: Run[]}} */
         const now = await get(path);
         if (now.runs[0]?.id !== run.id) throw new Error('Another run has replaced this one. Nothing was done.');
-        send({ [verb.toLowerCase()]: true, take_over: takeOver.checked });
+        send(run.plan.kind, { [verb.toLowerCase()]: true, take_over: takeOver.checked });
       },
     });
   }
@@ -73,7 +84,6 @@ export function showFailover(page) {
   /** @param {Run} run */
   function actions(run) {
     if (isOver(run)) return null;
-    if (run.plan.kind === 'failback') return h('p', {}, 'A failback runs on the command line: ', h('code', {}, `lockstep failback resume ${page.link}`));
     return h('div', { class: 'actions' },
       requests === 0 && button('Resume', 'admin', () => confirmOn(run, 'Resume')),
       canAbort(run) && button('Abort', 'admin', () => confirmOn(run, 'Abort')));
@@ -83,27 +93,30 @@ export function showFailover(page) {
     if (!runs) return;
     const link = live.link(page.link);
     const newest = runs.at(0);
-    const open = newest !== undefined && !isOver(newest);
+    // A failback may follow a failover that is only partly done.
+    const open = newest !== undefined && !isOver(newest) && !(kind === 'failback' && newest.plan.kind === 'failover' && newest.state === 'partly');
     if (open) followed = newest.id;
     if (open && problem?.dropped) problem = undefined; // the run is there, and its steps say more
-    const current = newest?.id === followed || link?.state === 'failed_over' ? newest : undefined;
-    const promoted = current?.state === 'done' && !current.plan.options?.topics;
+    const failover = kind === 'failover' && link?.state === 'failed_over' ? runs.find((run) => run.plan.kind === kind) : undefined;
+    const current = newest?.id === followed || (link && isIdle(link)) ? newest : failover;
+    const finished = current?.state === 'done' && current.plan.kind === kind && !current.plan.options?.topics;
     patch(top,
       problem && failure(problem.dropped ? `The request ended early: ${problem.message}. If the run has started, it continues and is shown here.` : problem.message),
-      link?.reason === 'split_brain' && notice('bad', h('strong', {}, 'split_brain'), advice(link)),
+      causeCards(page.link, link?.causes?.filter((c) => c.kind === 'split_brain')),
       requests > 0 && !open && notice('busy', 'Starting…'),
-      current ? runView(current, actions(current)) : notStandby(link) && notice('plain', notStandby(link)));
-    if (current) announce(`Failover ${current.state}. ${(open && current.plan.steps.find((step) => step.state === 'running')?.name) || ''}`);
+      link && current ? runView(link, current, actions(current)) : obstacle(link) && notice('plain', obstacle(link)));
+    if (current) announce(`${current.plan.kind} ${current.state}. ${(open && current.plan.steps.find((step) => step.state === 'running')?.name) || ''}`);
     const others = runs.filter((run) => run !== current);
     patch(earlier, others.length > 0 && card('Earlier runs', runTable(others)));
 
-    const hidden = open || promoted || requests > 0 || notStandby(link) !== '';
+    const hidden = open || finished || requests > 0 || obstacle(link) !== '';
     if (hidden && !form.element.hidden) form.dropPlan();
     form.element.hidden = hidden;
     if (!hidden && !planned) form.makePlan();
-    planned = true;
+    planned ||= !hidden || open; // a link that has just failed over or back is ready a moment later
   }
 
+  /** @type {() => void} */
   const refresh = watch(page, () => get(path), (/** @type {{runs: Run[]}} */ response) => {
     if (runs && response.runs[0] && response.runs[0].id !== runs[0]?.id) { // it may have begun and ended between two polls
       followed = response.runs[0].id;

@@ -1,23 +1,27 @@
-// Plans a failover and asks for confirmation. Only the plan that is on the screen can be started.
+// Plans a failover or a failback, and asks for confirmation. Only the plan that is on the screen can be started.
 
 import { denied, linkPath, messageOf, post } from '../api.js';
 import { h, onSubmit, patch } from '../dom.js';
 import { live } from '../live.js';
-import { choice, failure, field, input, muted, select } from '../widgets.js';
-import { findingsOf, planView } from './failoverview.js';
+import { choice, failure, field, input, muted } from '../widgets.js';
+import { failbackOptions, failoverOptions } from './failoveroptions.js';
+import { planView } from './failoverview.js';
 
 const PLAN_OLD_AFTER_MS = 60_000;
 
 /**
  * @param {Page} page
- * @param {(request: {options: FailoverOptions, force: boolean, reason: string}) => void} start
+ * @param {Link} link
+ * @param {RunKind} kind
+ * @param {(request: {options: FailoverOptions, force?: boolean, reason: string}) => void} start
  */
-export function failoverForm(page, start) {
-  const choices = optionsForm();
+export function failoverForm(page, link, kind, start) {
+  const back = kind === 'failback';
+  const choices = back ? failbackOptions(link) : failoverOptions(link);
   const reason = input('reason', { maxlength: 200 });
   const force = input('force', { type: 'checkbox' });
   const typed = input('confirm-name');
-  const submit = h('button', { id: 'fail-over', class: 'danger' }, 'Fail over');
+  const submit = h('button', { class: 'danger' }, back ? 'Fail back' : 'Fail over');
   const forceChoice = choice(h('strong', {}, 'Force it: I accept every reason above why this failover is not safe.'), force);
   const status = h('div', { role: 'status' });
   const planCard = h('div');
@@ -34,20 +38,21 @@ export function failoverForm(page, start) {
   let checking = false;
 
   /** @param {FailoverOptions} options @returns {Promise<Plan>} */
-  const dryRun = async (options) => /** @type {{plan: Plan}} */ (await post(linkPath(page.link, 'failover'), { options, dry_run: true })).plan;
+  const dryRun = async (options) => /** @type {{plan: Plan}} */ (await post(linkPath(page.link, kind), { options, dry_run: true })).plan;
 
   function obstacle() {
-    if (plan?.safe !== 'yes' && !force.checked) return denied('admin') || 'This plan is not safe. Fix its reasons and plan again, or force it.';
+    if (plan?.safe !== 'yes' && !force.checked) return denied('admin') || `This plan is not safe. Fix its reasons and plan again${back ? '' : ', or force it'}.`;
     return denied('admin') || (checking ? 'Checking the plan again…' : typed.value.trim() !== page.link ? "Type the link's name to enable the button." : '');
   }
 
   function draw() {
     confirmation.hidden = !plan;
     const outdated = live.stale() ? 'Lockstep is not responding.' : Date.now() - plannedAt > PLAN_OLD_AFTER_MS ? 'It was safe then; plan again for current figures.' : '';
-    patch(planCard, plan && h('section', { id: 'plan', class: 'card padded' }, h('h2', {}, 'Plan'), planView(plan, plan.safe === 'yes' ? outdated : '')));
-    const link = live.link(page.link);
-    patch(scope, link && `${link.target} takes over from ${link.source} for ${plan?.options?.topics?.join(', ') ?? 'every topic of this link'}.`);
-    forceChoice.hidden = plan?.safe === 'yes';
+    patch(planCard, plan && h('section', { id: 'plan', class: 'card padded' }, h('h2', {}, 'Plan'), planView(plan, plan.safe === 'yes' ? outdated : '', makePlan)));
+    patch(scope, back
+      ? `${link.source} becomes the standby of ${link.target}.`
+      : `${link.target} takes over from ${link.source} for ${plan?.options?.topics?.join(', ') ?? 'every topic of this link'}.`);
+    forceChoice.hidden = back || plan?.safe === 'yes';
     reason.disabled = typed.disabled = force.disabled = denied('admin') !== '';
     submit.disabled = obstacle() !== '';
     patch(blocked, obstacle());
@@ -67,10 +72,11 @@ export function failoverForm(page, start) {
   async function makePlan() {
     const mine = show(undefined, muted('Planning…'));
     try {
-      const next = await dryRun(choices.read());
+      let next = await dryRun(choices.read());
+      if (mine === version && choices.adjust?.(next)) next = await dryRun(choices.read());
       if (mine === version) show(next);
     } catch (error) {
-      if (mine === version) show(undefined, failure(`The failover could not be planned: ${messageOf(error)}`));
+      if (mine === version) show(undefined, failure(`The ${kind} could not be planned: ${messageOf(error)}`));
     }
   }
 
@@ -86,7 +92,7 @@ export function failoverForm(page, start) {
       if (added) return refuse(now, `A reason was added since the plan was shown, and nothing was done: ${added}`);
     }
     show(undefined);
-    start({ options, force: forced, reason: reason.value });
+    start({ options, force: forced || undefined, reason: reason.value });
   }
 
   /** @param {Plan | undefined} next @param {string} message */
@@ -97,7 +103,7 @@ export function failoverForm(page, start) {
 
   onSubmit(choices.form, makePlan);
   choices.form.addEventListener('input', (event) => {
-    if (event.target === choices.topics) show(undefined, muted('The options have changed. Plan again.'));
+    if (event.target instanceof HTMLInputElement && event.target.type === 'text') show(undefined, muted('The options have changed. Plan again.'));
     else makePlan();
   });
   confirmation.addEventListener('input', draw);
@@ -113,32 +119,12 @@ export function failoverForm(page, start) {
   return { element, makePlan, dropPlan: () => void show(undefined) };
 }
 
-function optionsForm() {
-  const planned = input('planned', { type: 'checkbox' });
-  const topics = input('topics', { placeholder: 'All topics' });
-  const suspect = select('suspect', [['', 'Not chosen'], ['hold', 'Hold the previous offset'], ['follow', 'Follow the source']]);
-  const fence = select('fence', [['', 'None: I stop them'], ['acl', 'Deny by ACL'], ['quota', 'Throttle by quota']]);
-  fence.disabled = true;
-  planned.addEventListener('input', () => {
-    fence.disabled = !planned.checked;
-  });
-  const form = h('form', { class: 'card padded' },
-    choice([h('strong', {}, 'Planned. '), 'The source is up: wait until its producers stop and everything is copied.'], planned),
-    h('div', { class: 'form-row' }, field('Topics (names or patterns, comma-separated)', topics), field('Suspect group offsets', suspect),
-      field('Fence for producers', fence), h('button', {}, 'Plan again')));
-
-  /** @returns {FailoverOptions} */
-  function read() {
-    const patterns = topics.value.split(/,(?![^{]*})/).map((pattern) => pattern.trim()).filter(Boolean); // not the comma of a{1,2}
-    if (topics.value !== '' && patterns.length === 0) throw new Error('the field "Topics" names no topic; empty it for the whole link');
-    return { planned: planned.checked, topics: patterns, suspect: suspect.value, fence: planned.checked ? fence.value : '' };
-  }
-  return { form, topics, read };
-}
+/** @param {Plan} plan */
+const reasons = (plan) => plan.findings?.filter((finding) => finding.level === 'unsafe') ?? [];
 
 /** Returns an unsafe finding that the confirmed plan did not have, or had for fewer items. @param {Plan} confirmed @param {Plan} now */
 function newReason(confirmed, now) {
   const items = (/** @type {Plan} */ plan, /** @type {string} */ kind) =>
-    findingsOf(plan, 'unsafe').reduce((sum, f) => sum + (f.kind === kind ? f.items?.length || 1 : 0), 0);
-  return findingsOf(now, 'unsafe').find((f) => items(now, f.kind) > items(confirmed, f.kind))?.detail;
+    reasons(plan).reduce((sum, f) => sum + (f.kind === kind ? f.items?.length || 1 : 0), 0);
+  return reasons(now).find((f) => items(now, f.kind) > items(confirmed, f.kind))?.detail;
 }

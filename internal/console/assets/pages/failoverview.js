@@ -1,44 +1,66 @@
-// How a failover's plan and run are shown.
+// How the plan and the run of a failover or a failback are shown.
 
+import { causeCards } from '../causes.js';
+import { copyable } from '../copy.js';
 import { h } from '../dom.js';
 import { between, bytes, count, number, seconds, time } from '../format.js';
-import { advice, badge, headline, icon, muted, name, notice, table, toneOf } from '../widgets.js';
+import { live } from '../live.js';
+import { advice, badge, headline, href, icon, muted, name, notice, table, toneOf } from '../widgets.js';
 
 const MAX_ROWS = 20;
+const SOURCE_ALIVE = 'The source responds. Without Planned, what its producers still write is lost';
 
 /** @param {unknown[]} rows */
 const more = (rows) => rows.length > MAX_ROWS && muted(`And ${number(rows.length - MAX_ROWS)} more.`);
 
-/** @param {Plan} plan @param {string} level */
-export const findingsOf = (plan, level) => plan.findings?.filter((finding) => finding.level === level) ?? [];
-
-/** @param {Plan} plan @param {string} outdated Why the plan's verdict may no longer hold, or ''. */
-export function planView(plan, outdated) {
+/** @param {Plan} plan @param {string} outdated Why the plan's verdict may no longer hold, or ''. @param {() => void} planAgain */
+export function planView(plan, outdated, planAgain) {
   const safe = plan.safe === 'yes';
-  // Whether the source is up decides whether to fail over at all, so it stands apart from the other notes.
-  const aboutSource = (/** @type {Finding} */ f) => f.kind === 'source_alive' || f.kind === 'source_down';
-  const notes = findingsOf(plan, 'note').filter((f) => !aboutSource(f));
-  const warnings = [...findingsOf(plan, 'note').filter(aboutSource), ...findingsOf(plan, 'warning')];
-  const [tone, answer] = !safe ? ['bad', 'No'] : outdated ? ['warn', 'Unknown'] : ['good', 'Yes'];
+  const causes = causesOf(plan);
+  const urgent = causes.filter((c) => c.severity !== 'info');
+  const [tone, answer] = !safe ? ['bad', 'No'] : outdated ? ['warn', 'Unknown'] : [urgent.length ? 'warn' : 'good', 'Yes'];
   return [
+    causeCards(plan.link, urgent, planAgain),
     h('div', { class: 'pair', 'data-key': 'answers' },
-      headline({ class: `panel verdict ${tone}`, 'data-answer': answer.toLowerCase() }, 'Is this failover safe?', [icon(), answer],
-        h('p', {}, `Planned at ${time(plan.at)}. ${outdated}`)),
-      lossPanel(plan, false)),
-    findingsOf(plan, 'unsafe').map((f) => notice('bad', h('strong', {}, f.kind), advice(f))),
-    warnings.map((f) => notice('warn', h('strong', {}, f.kind), advice(f))),
-    lossTables(plan),
-    notes.length > 0 && [h('h3', {}, 'Notes'), h('ul', {}, notes.map((f) => h('li', {}, advice(f))))],
+      headline({ class: `panel verdict ${tone}`, 'data-answer': answer.toLowerCase() }, `Is this ${plan.kind} safe?`, [icon(), answer],
+        h('p', {}, `Checked at ${time(plan.at)}. ${outdated}`)),
+      plan.kind === 'failback' ? tailPanel(plan) : lossPanel(plan, false)),
+    !copiesAll(plan) && missingTable(plan),
+    groupTable(plan),
+    causeCards(plan.link, causes.filter((c) => c.severity === 'info'), planAgain),
     h('h3', {}, 'Steps'),
     stepList(plan.steps),
     plan.clients && notice('plain', h('strong', {}, 'Afterwards: '), plan.clients),
   ];
 }
 
+/** @param {Plan} plan @returns {Cause[]} */
+function causesOf({ causes, because }) {
+  if (!causes) return because?.map((summary) => ({ kind: 'unsafe', severity: 'critical', summary })) ?? []; // the leader may be of an older version
+  // Producers that still write to the source lose records, so that note counts as a warning.
+  return causes.map((c) => (c.kind === 'source_alive' ? { kind: c.kind, severity: 'warning', summary: SOURCE_ALIVE } : c));
+}
+
+/** Reports whether the run would copy what is missing before it promotes the target. @param {Plan} plan */
+const copiesAll = (plan) => plan.safe === 'yes' && plan.options?.planned === true;
+
+/** @param {Plan} plan */
+const missing = (plan) => (plan.rpo ?? []).reduce((sum, r) => sum + (r.records ?? 0), 0);
+
+/** A plan that is not safe may not have read the old source. @param {Plan} plan */
+const tailPanel = (plan) => headline({ class: 'panel loss' }, 'What was never copied?',
+  missing(plan) > 0 ? `Up to ${count(missing(plan), 'record')}` : plan.safe === 'yes' ? '0 records' : 'Unknown',
+  missing(plan) > 0 && h('p', {}, 'The failback exports them first.'));
+
 /** @param {Plan} plan @param {boolean} executed */
 function lossPanel(plan, executed) {
   const risks = plan.rpo ?? [];
-  const records = risks.reduce((sum, r) => sum + (r.records ?? 0), 0);
+  const records = missing(plan);
+  if (!executed && copiesAll(plan)) {
+    return headline({ class: 'panel loss' }, 'What would I lose?', '0 records',
+      h('p', {}, `A planned failover first copies what is waiting${records > 0 ? `, now ${count(records, 'record')}` : ''}.`),
+      plan.causes?.some((c) => c.kind === 'paused') && h('p', {}, h('strong', {}, 'Resume what is paused first, or it cannot copy that.')));
+  }
   const unknown = risks.filter((r) => r.records == null).length;
   const asOf = risks.flatMap((r) => r.as_of ?? []).reduce((a, b) => (Date.parse(b) < Date.parse(a) ? b : a), plan.at);
   const old = asOf !== plan.at;
@@ -51,23 +73,27 @@ function lossPanel(plan, executed) {
     unknown > 0 && h('p', {}, `The loss in ${count(unknown, 'topic')} is not known.`),
     h('p', {}, old
       ? `As of ${time(asOf)}, when the source was last reachable. Later writes are not counted.`
-      : `${count(risks.length, 'topic')} compared with the source at ${time(plan.at)}.${incomplete ? ' Later writes may be lost too.' : ''}`),
-    !executed && plan.options?.planned && records > 0 && h('p', {}, 'A planned failover copies them first.'));
+      : `${count(risks.length, 'topic')} compared with the source at ${time(plan.at)}.${incomplete ? ' Later writes may be lost too.' : ''}`));
 }
 
 /** @param {Plan} plan */
-function lossTables(plan) {
+function missingTable(plan) {
   const size = (/** @type {Risk} */ r) => r.records ?? Number.MAX_SAFE_INTEGER;
   const risks = (plan.rpo ?? []).filter((r) => r.records !== 0).sort((a, b) => size(b) - size(a));
-  const groups = plan.groups ?? [];
   return [
     risks.length > 0 && table('Missing records', risks.slice(0, MAX_ROWS), (r) => r.topic, [
       { title: 'Topic', cell: (r) => name(r.topic) },
       { title: 'Missing records', numeric: true, cell: (r) => number(r.records) },
-      { title: 'Size', numeric: true, cell: (r) => bytes(r.bytes) },
-      { title: 'Lag', numeric: true, cell: (r) => seconds(r.seconds) },
+      plan.kind === 'failover' && { title: 'Size', numeric: true, cell: (r) => bytes(r.bytes) },
+      plan.kind === 'failover' && { title: 'Lag', numeric: true, cell: (r) => seconds(r.seconds) },
     ]),
     more(risks),
+  ];
+}
+
+/** @param {Plan} plan */
+function groupTable({ groups = [] }) {
+  return [
     groups.length > 0 && table('Groups that do not resume at their committed offsets', groups.slice(0, MAX_ROWS), (g) => g.group, [
       { title: 'Group', cell: (g) => name(g.group) },
       { title: 'State', cell: (g) => [badge(g.state), advice(g)] },
@@ -100,11 +126,11 @@ const OUTCOMES = {
   partly: 'It is complete except for what the steps name. Move the applications, fix the cause, and resume it.',
   failed: 'A step failed. Fix the cause, and resume the run.',
   interrupted: 'The run was interrupted, and can be resumed.',
-  aborted: 'The run was undone, and replication resumes.',
+  aborted: 'The run was undone.',
 };
 
-/** @param {Run} run @param {Child} actions */
-export function runView(run, actions) {
+/** @param {Link} link @param {Run} run @param {Child} actions */
+export function runView(link, run, actions) {
   const { plan, unsealed } = run;
   const promoted = plan.kind === 'failover' && (run.state === 'done' || run.state === 'partly');
   const quiet = run.state === 'running' && plan.steps.some((step) => step.name === 'quiet' && step.state === 'running');
@@ -113,14 +139,26 @@ export function runView(run, actions) {
     muted(`Started ${time(run.began)}`, run.by && [' by ', name(run.by)], run.reason && `: ${run.reason}`),
     plan.options?.topics && muted(`Only ${count(plan.options.topics.length, 'topic')}: `, name(plan.options.topics.slice(0, MAX_ROWS).join(', '))),
     notice(toneOf(run.state), OUTCOMES[run.state] ?? run.state, actions),
-    quiet && notice('warn', h('strong', {}, 'Stop the producers on the source now.')),
+    quiet && notice('warn', h('strong', {}, `Stop the producers on ${link.source} now.`)),
     promoted && plan.clients && notice('warn', h('strong', {}, 'What to do next: '), plan.clients),
+    promoted && bootstrapPanel(link),
+    promoted && causeCards(link.name, link.causes?.filter((c) => c.kind === 'no_standby')),
+    plan.kind === 'failback' && run.state === 'done' && afterFailback(live.link(plan.options?.reverse ?? '')),
     unsealed && notice('warn', `${count(unsealed.length, 'partition')} not sealed, so a stale Lockstep process could still write there: `,
       name(unsealed.slice(0, MAX_ROWS).join(', '))),
     run.state !== 'aborted' && stepList(plan.steps), // its steps keep the states from before
-    promoted && [lossPanel(plan, true), lossTables(plan), muted('Keep the old cluster. Once it responds, ',
-      h('code', {}, `lockstep failover status ${plan.link}`), ' reports exactly which records never arrived.')]);
+    promoted && [lossPanel(plan, true), missingTable(plan), groupTable(plan),
+      muted('Keep the old cluster. While it responds, this reports exactly which records never arrived:'), copyable(`lockstep failover status ${plan.link}`)]);
 }
+
+/** Where applications connect after a failover. @param {Link} link */
+export const bootstrapPanel = (link) => h('div', { class: 'panel bootstrap', 'data-key': 'bootstrap' },
+  h('p', { class: 'question' }, 'Point the applications at ', name(link.target)), link.target_brokers && copyable(link.target_brokers.join(',')));
+
+/** @param {Link | undefined} reverse */
+const afterFailback = (reverse) => reverse && reverse.state !== 'failed_over' && notice('plain',
+  h('p', {}, name(reverse.target), ' is the standby now, and link ', name(reverse.name), ' copies to it. A planned failover of that link returns the applications there.'),
+  h('div', { class: 'actions' }, h('a', { class: 'button', href: href('failover', { link: reverse.name }) }, 'Plan failover')));
 
 /** @param {Run[]} runs */
 export const runTable = (runs) => table('Earlier runs', runs.slice(0, MAX_ROWS), (r) => r.id, [

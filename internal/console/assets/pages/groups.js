@@ -1,11 +1,11 @@
 // The consumer groups of a link, and one group's committed offsets.
 
 import { linkPath } from '../api.js';
-import { orderButton } from '../dialog.js';
 import { h, patch } from '../dom.js';
 import { count, number, offset, seconds } from '../format.js';
 import { pagedList, stateOptions } from '../list.js';
 import { live } from '../live.js';
+import { orderButton } from '../orders.js';
 import { advice, badge, facts, href, laneLink, name, notice, select, table, toneOf } from '../widgets.js';
 
 /** The states that an accept clears. */
@@ -13,6 +13,16 @@ const ACCEPTABLE = ['suspect_source', 'moved_on_target', 'exists_on_target'];
 
 /** @param {Group} group */
 const lagTime = (group) => (group.lag_at_least ? 'at least ' : '') + seconds(group.lag_seconds);
+
+/** @param {string} link @param {Group[]} groups */
+export const groupTable = (link, groups) => table('Groups', groups, (g) => g.group, [
+  { title: 'Group', cell: (g) => h('a', { href: href('group', { link: link, group: g.group }) }, name(g.group)) },
+  { title: 'State', cell: (g) => [badge(g.state), g.alarms?.map((a) => [' ', badge(a.severity, `alarm: ${a.kind}`)]), advice(g)] },
+  { title: 'Partitions', numeric: true, cell: (g) => number(g.partitions.total) },
+  { title: 'Lag (records)', numeric: true, cell: (g) => number(g.lag_records) },
+  { title: 'Lag (time)', numeric: true, cell: lagTime },
+  { title: 'Would read again', numeric: true, cell: (g) => number(g.records_again) },
+]);
 
 /** @param {Page} page */
 export function showGroups(page) {
@@ -26,14 +36,7 @@ export function showGroups(page) {
     search: 'Group',
     filters: [['State', select('state', stateOptions(['synced', 'pending', 'excluded', 'no_mirrored_topics'], live.link(page.link)?.groups))]],
     empty: 'No group is known to have committed offsets in the topics of this link.',
-    draw: (/** @type {{total: number, groups: Group[]}} */ { groups }) => table('Groups', groups, (g) => g.group, [
-      { title: 'Group', cell: (g) => h('a', { href: href('group', { link: page.link, group: g.group }) }, name(g.group)) },
-      { title: 'State', cell: (g) => [badge(g.state), g.alarms?.map((a) => [' ', badge(a.severity, `alarm: ${a.kind}`)]), advice(g)] },
-      { title: 'Partitions', numeric: true, cell: (g) => number(g.partitions.total) },
-      { title: 'Lag (records)', numeric: true, cell: (g) => number(g.lag_records) },
-      { title: 'Lag (time)', numeric: true, cell: lagTime },
-      { title: 'Would read again', numeric: true, cell: (g) => number(g.records_again) },
-    ]),
+    draw: (/** @type {{total: number, groups: Group[]}} */ { groups }) => groupTable(page.link, groups),
   });
 }
 
@@ -66,7 +69,7 @@ export function showGroup(page) {
 /** @param {string} link @param {Group} group @param {() => void} refresh */
 function summary(link, group, refresh) {
   /** @type {Action} */
-  const accept = { kind: 'accept', label: 'Accept source offsets', role: 'operator', order: { kind: 'accept', groups: [group.group] } };
+  const accept = { label: 'Accept source offsets', role: 'operator', order: { kind: 'accept', groups: [group.group] } };
   return h('section', { class: 'card padded' },
     h('div', { class: 'link-title' }, h('h2', {}, name(group.group)), badge(group.state)),
     advice(group),

@@ -1,27 +1,27 @@
 // The lanes of a link, and one lane.
 
 import { get, linkPath } from '../api.js';
-import { orderButton } from '../dialog.js';
 import { h, patch } from '../dom.js';
 import { bytes, count, number, offset, seconds, time } from '../format.js';
 import { pagedList, stateOptions, watch } from '../list.js';
 import { live } from '../live.js';
-import { advice, badge, card, facts, href, laneLink, muted, name, notice, select, table } from '../widgets.js';
+import { orderButton } from '../orders.js';
+import { advice, badge, card, facts, href, laneLink, muted, name, notice, select, table, topicLink } from '../widgets.js';
 import { gapTable } from './gaps.js';
 
 /** @param {Lane} lane */
 const state = (lane) => badge(lane.state, lane.reason && lane.reason !== lane.state ? `${lane.state}: ${lane.reason}` : lane.state);
 
 /** @param {Lane} lane @param {() => void} refresh */
-const remedy = (lane, refresh) => [
-  advice(lane),
-  lane.actions && h('div', { class: 'actions' }, lane.actions.map((action) => orderButton(lane.link, action, refresh))),
-];
+const buttons = (lane, refresh) => lane.actions && h('div', { class: 'actions' }, lane.actions.map((action) => orderButton(lane.link, action, refresh)));
 
-/** @param {string} label @param {Lane[]} lanes @param {() => void} refresh */
+/**
+ * A remedy is the same for many lanes, so only a lane's own page has it.
+ * @param {string} label @param {Lane[]} lanes @param {() => void} [refresh] With it, a stopped lane has its error and its buttons.
+ */
 export const laneTable = (label, lanes, refresh) => table(label, lanes, (l) => `${l.topic}/${l.partition}`, [
   { title: 'Lane', cell: (l) => laneLink(l.link, l) },
-  { title: 'State', cell: (l) => [state(l), remedy(l, refresh)] },
+  { title: 'State', cell: (l) => [state(l), refresh && l.state === 'stopped' && [advice({ detail: l.detail }), buttons(l, refresh)]] },
   lanes.some((l) => l.node) && { title: 'Node', cell: (l) => name(l.node ?? '') },
   { title: 'Lag (records)', numeric: true, cell: (l) => number(l.lag_records) },
   { title: 'Lag (time)', numeric: true, cell: (l) => seconds(l.lag_seconds) },
@@ -55,7 +55,8 @@ export function showLane(page) {
   const refresh = watch(page, () => get(path), (/** @type {{lane: Lane & {gaps: Gap[]}}} */ { lane }) => patch(content,
     h('section', { class: 'card padded' },
       h('div', { class: 'link-title' }, h('h2', {}, name(`${lane.topic}/${lane.partition}`)), state(lane)),
-      remedy(lane, refresh),
+      advice(lane),
+      buttons(lane, refresh),
       lane.bottleneck && notice('plain', h('strong', {}, `Limited by ${lane.bottleneck.limit}`), advice(lane.bottleneck)),
       facts([
         ['Lag', lane.lag_records == null ? 'unknown' : `${count(lane.lag_records, 'record')}, ${seconds(lane.lag_seconds)}`],
@@ -64,6 +65,7 @@ export function showLane(page) {
         ['Node', lane.node && name(lane.node)],
       ])),
     card('Source', facts([
+      ['Topic', topicLink(page.link, lane.topic)],
       ['Log start offset', offset(lane.source_start_offset)],
       ['Next offset to copy', offset(lane.source_offset)],
       ['Last stable offset', offset(lane.source_stable_offset)],

@@ -1,15 +1,19 @@
-// The first page: for each link, whether a failover is safe now and what it would lose.
+// The first page: for each link, what is wrong, whether a failover is safe now, and what it would lose.
 
-import { chart } from '../chart.js';
+import { causeCards } from '../causes.js';
 import { announce, h, patch } from '../dom.js';
-import { byState, bytes, compact, count, number, seconds, time } from '../format.js';
+import { byState, count, seconds, time } from '../format.js';
 import { isIdle, live } from '../live.js';
-import { advice, badge, facts, headline, href, icon, muted, name, notice } from '../widgets.js';
+import { pauseButton } from '../orders.js';
+import { trafficCharts } from '../traffic.js';
+import { badge, facts, headline, href, icon, muted, name, notice, toneOf } from '../widgets.js';
+import { bootstrapPanel } from './failoverview.js';
 import { laneTable } from './lanes.js';
 import { clusterNotices } from './nodes.js';
 
-const LANES_SHOWN = 5; // and every stopped one that the overview has
-const PROBLEMS_SHOWN = 5;
+const LANES_SHOWN = 5;
+const BEHIND_S = 5; // less lag is normal
+const SEVERITIES = ['info', 'warning', 'critical'];
 
 /** @param {Page} page */
 export function showOverview(page) {
@@ -22,7 +26,7 @@ export function showOverview(page) {
 
   live.subscribe(page.signal, () => {
     const { links } = live.overview;
-    const active = links.filter((link) => !isIdle(link));
+    const active = links.filter((link) => !isIdle(link) || link.causes?.length).sort((a, b) => urgency(b) - urgency(a));
     patch(top, configNotices(live.overview), clusterNotices(live.overview.cluster),
       active.length > 1 && summary(active), links.length === 0 && muted('No links are configured.'));
     const elements = active.map((link) => {
@@ -32,10 +36,16 @@ export function showOverview(page) {
       return card.element;
     });
     if (elements.length !== list.children.length || elements.some((e, i) => e !== list.children[i])) list.replaceChildren(...elements);
-    patch(idle, links.filter(isIdle).map((link) => muted(name(link.name), ' (', direction(link), ') is idle while the other direction copies.')));
+    patch(idle, links.filter((link) => !active.includes(link)).map((link) => muted(name(link.name), ' (', direction(link), ') is idle until a failback starts it.')));
   });
   page.ready();
 }
+
+/** @param {Link} link */
+const urgency = (link) => SEVERITIES.indexOf(link.causes?.[0]?.severity ?? '');
+
+/** @param {Link} link */
+const copies = (link) => link.state !== 'failed_over' && !isIdle(link);
 
 /** @param {Overview} overview */
 function configNotices({ config }) {
@@ -69,8 +79,12 @@ function verdictOf(link) {
   if (answer === 'yes' && stalled > 0 && !link.safe_to_fail_over.source_down) { // only a plan checks the leaders of the target's partitions
     return unknown([`${count(stalled, 'lane')} cannot copy although the source responds. Plan a failover to check the target.`]);
   }
+  if (answer === 'yes' && link.safe_to_fail_over.source_down) {
+    return { answer, tone: 'warn', text: 'Yes', because: [`First make sure that ${link.source} is down for its applications too.`] };
+  }
   if (answer === 'yes') return { answer, tone: 'good', text: 'Yes', because: [`Consumers would resume on ${link.target} without skipping a copied record.`] };
-  if (answer === 'no') return { answer, tone: 'bad', text: 'No', because: because ?? [] };
+  const unsafe = link.causes?.filter((cause) => cause.unsafe).length;
+  if (answer === 'no') return { answer, tone: 'bad', text: 'No', because: unsafe ? [`See ${unsafe === 1 ? 'the cause' : `the ${unsafe} causes`} marked "unsafe" above.`] : because ?? [] };
   return unknown(because ?? []);
 }
 
@@ -98,7 +112,7 @@ function lossOf(link) {
 function summary(links) {
   return h('ul', { class: 'summary', 'aria-label': 'Can I fail over now?' }, links.map((link) => {
     const verdict = verdictOf(link);
-    const atRisk = !link.staging && link.state !== 'failed_over';
+    const atRisk = !link.staging && copies(link);
     return h('li', { class: 'card', 'data-key': link.name }, name(link.name),
       h('span', { class: `badge ${verdict.tone}` }, icon(), atRisk && 'Can fail over: ', verdict.text),
       atRisk && h('span', { class: 'muted' }, `Loss: ${lossOf(link)[0].toLowerCase()}`));
@@ -107,32 +121,21 @@ function summary(links) {
 
 /** @param {string} linkName @param {AbortSignal} signal */
 function linkCard(linkName, signal) {
-  const charts = [
-    chart(signal, {
-      title: 'Throughput', value: (s) => s.records_per_second, minTop: 10, tick: (n) => `${compact(n)}/s`,
-      describe: (s) => `${number(s.records_per_second)} records/s · ${bytes(s.bytes_per_second)}/s`,
-    }),
-    chart(signal, {
-      title: 'Lag', value: (s) => s.lag_seconds, minTop: 0.2, tick: seconds,
-      describe: (s) => (s.lag_records == null ? 'unknown' : `${seconds(s.lag_seconds)} · ${count(s.lag_records, 'record')}`),
-    }),
-  ];
+  const traffic = trafficCharts(linkName, signal);
   const head = h('div', { class: 'stack' });
-  const traffic = h('div', { class: 'pair' }, charts.map((c) => c.element));
   const lanes = h('div');
-  const element = h('section', { class: 'card padded', 'data-link': linkName, 'aria-label': `Link ${linkName}` }, head, traffic, lanes);
+  const element = h('section', { class: 'card padded', 'data-link': linkName, 'aria-label': `Link ${linkName}` }, head, traffic.element, lanes);
   let said = '';
 
   /** @param {Link} link */
   function update(link) {
     const verdict = verdictOf(link);
-    const copies = link.state !== 'failed_over';
     if (said && said !== verdict.text) announce(`Can ${link.name} fail over? ${verdict.text}.`);
     said = verdict.text;
-    patch(head, title(link), answers(link, verdict), linkNotices(link), copies && linkFacts(link));
-    traffic.hidden = !copies;
-    for (const c of charts) c.update(link.traffic ?? []);
-    patch(lanes, copies && worstLanes(link));
+    patch(head, title(link), causeCards(link.name, link.causes), !isIdle(link) && answers(link, verdict), copies(link) && linkFacts(link));
+    traffic.element.hidden = !copies(link);
+    traffic.draw();
+    patch(lanes, copies(link) && lanesBehind(link));
   }
   return { element, update };
 }
@@ -140,8 +143,10 @@ function linkCard(linkName, signal) {
 /** @param {Link} link */
 function title(link) {
   return h('div', { class: 'link-title', 'data-key': 'title' },
-    h('h2', {}, name(link.name)), h('span', { class: 'direction' }, direction(link)), badge(link.state),
-    !link.staging && h('a', { class: 'button', href: href('failover', { link: link.name }) }, link.state === 'failed_over' ? 'Show failover' : 'Plan failover'));
+    h('h2', {}, name(link.name)), h('span', { class: 'direction' }, direction(link)), badge(link.reason === 'split_brain' ? link.reason : link.state),
+    h('div', { class: 'actions' },
+      copies(link) && link.reason !== 'paused' && pauseButton(link, ''), // the cause of a paused link has Resume
+      !link.staging && h('a', { class: 'button', href: href('failover', { link: link.name }) }, copies(link) ? 'Plan failover' : 'Show failover')));
 }
 
 /** @param {Link} link @param {ReturnType<typeof verdictOf>} verdict */
@@ -150,42 +155,32 @@ function answers(link, verdict) {
   return h('div', { class: 'pair', 'data-key': 'answers' },
     headline({ class: `panel verdict ${verdict.tone}`, 'data-answer': verdict.answer }, 'Can I fail over now?', [icon(), verdict.text],
       verdict.because.length > 1 ? bullets(verdict.because) : h('p', {}, verdict.because)),
-    link.state !== 'failed_over' && headline({ class: 'panel loss' }, link.staging ? 'What is not copied yet?' : 'What would I lose?', loss, h('p', {}, explanation)));
-}
-
-/** @param {Link} link */
-function linkNotices(link) {
-  const { warnings = [], notes = [], source_down: down } = link.safe_to_fail_over;
-  const problems = link.problems ?? [];
-  const held = link.reason === 'paused' ? 'warn' : link.reason === 'failed_over' ? 'plain' : 'bad';
-  return [
-    down && notice('bad', h('strong', {}, 'The source, ', name(link.source), ', does not respond. '), down.last_seen && `It was last seen ${live.ago(down.last_seen)}.`),
-    link.reason && notice(held, h('strong', {}, link.reason), advice(link)),
-    problems.slice(0, PROBLEMS_SHOWN).map((p) => notice('bad', h('strong', {}, 'Topic ', name(p.topic), `: ${p.state}`), advice(p))),
-    problems.length > PROBLEMS_SHOWN && muted(h('a', { href: href('topics', { link: link.name }) }, `${count(problems.length, 'topic')} have problems`)),
-    warnings.map((warning) => notice('warn', warning)),
-    link.unmatched?.map((u) => notice('warn', 'The pattern ', name(u.pattern), ` matches no topic. ${u.hint}`)),
-    link.bottlenecks?.map((b) => notice('plain', h('strong', {}, `${count(b.lanes, 'lane')} limited by ${b.limit}`), advice(b))),
-    notes.length > 0 && h('details', {}, h('summary', {}, `${count(notes.length, 'note')} on a failover`), bullets(notes)),
-  ];
+    link.state === 'failed_over' ? bootstrapPanel(link)
+      : headline({ class: 'panel loss' }, link.staging ? 'What is not copied yet?' : 'What would I lose?', loss, h('p', {}, explanation)));
 }
 
 /** @param {Link} link */
 function linkFacts(link) {
-  const to = (/** @type {string} */ page, /** @type {string} */ text) => h('a', { href: href(page, { link: link.name }) }, text);
+  /** A link that has the colour of its worst state. @param {string} page @param {string} text @param {string[]} states */
+  function to(page, text, states) {
+    const tone = ['bad', 'warn'].find((worst) => states.some((state) => toneOf(state) === worst));
+    return h('a', { href: href(page, { link: link.name }), class: tone }, tone && icon(), text);
+  }
   const { drill, verification: v } = link;
   const alarms = link.alarms.warning + link.alarms.critical;
   const verified = v?.at ? `${v.failed_lanes ? 'incomplete' : 'no open mismatches'}, ${live.ago(v.at)}` : 'never';
   return facts([
-    ['Lanes', to('lanes', byState(link.lanes) || 'none')],
-    ['Groups', to('groups', link.groups_unread ? 'unknown' : (byState(link.groups) || 'none') + (alarms ? `, ${count(alarms, 'alarm')}` : ''))],
-    ['Last drill', !link.staging && to('drills', drill ? `${drill.result}, ${live.ago(drill.at)}` : 'never')],
-    ['Last verification', to('verification', v?.open_mismatches ? count(v.open_mismatches, 'open mismatch', 'open mismatches') : verified)],
+    ['Lanes', to('lanes', byState(link.lanes) || 'none', Object.keys(link.lanes.by_state))],
+    ['Groups', to('groups', link.groups_unread ? 'unknown' : (byState(link.groups) || 'none') + (alarms ? `, ${count(alarms, 'alarm')}` : ''),
+      [...Object.keys(link.groups.by_state), link.alarms.critical ? 'critical' : alarms || link.groups_unread ? 'warning' : 'ok'])],
+    ['Last drill', !link.staging && to('drills', drill ? `${drill.result}, ${live.ago(drill.at)}` : 'never', drill ? [drill.result] : [])],
+    ['Last verification', to('verification', v?.open_mismatches ? count(v.open_mismatches, 'open mismatch', 'open mismatches') : verified,
+      [v?.open_mismatches ? 'critical' : v?.failed_lanes ? 'warning' : 'ok'])],
   ]);
 }
 
 /** @param {Link} link */
-function worstLanes(link) {
-  const lanes = (link.worst_lanes ?? []).filter((lane, i) => i < LANES_SHOWN || lane.state === 'stopped');
-  return lanes.length > 0 && [h('h3', {}, 'Worst lanes'), laneTable('Worst lanes', lanes, () => {})];
+function lanesBehind(link) {
+  const lanes = (link.worst_lanes ?? []).filter((lane) => lane.state === 'stopped' || (lane.lag_seconds ?? 0) >= BEHIND_S).slice(0, LANES_SHOWN);
+  return lanes.length > 0 && [h('h3', {}, 'Lanes furthest behind'), laneTable('Lanes furthest behind', lanes)];
 }

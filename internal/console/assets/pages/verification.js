@@ -6,6 +6,7 @@ import { h, patch } from '../dom.js';
 import { count, time } from '../format.js';
 import { pagedList } from '../list.js';
 import { live } from '../live.js';
+import { orderButton } from '../orders.js';
 import { advice, badge, button, choice, facts, field, input, laneLink, muted, name, notice, progress, table, toneOf } from '../widgets.js';
 
 /** @typedef {{total: number, verification: Verification, run?: VerificationRun}} Result */
@@ -62,7 +63,7 @@ export function showVerification(page) {
           running ? button('Stop', 'operator', stop) : button('Run verification', 'operator', start)),
         run && runNotice(run),
         summary(v));
-      return mismatchTable(page.link, v.mismatches ?? []);
+      return mismatchTable(page.link, v.mismatches ?? [], refresh);
     },
   });
 }
@@ -83,17 +84,20 @@ const summary = (v) => h('section', { class: 'card padded' },
     ['Not verified yet', count(v.unverified_offsets, 'offset')],
   ]),
   v.failed_lanes > 0 && notice('warn', `${count(v.failed_lanes, 'lane')} could not be read: ${v.error}`),
-  advice({ remedy: v.remedy }));
+  v.open_mismatches > 0 && notice('bad', h('strong', {}, 'Open mismatches make a failover unsafe. '),
+    'Rebuild repairs a lane: it deletes the records of the target partition and copies them again. Acknowledge accepts the difference.'));
 
 /** @param {number} from @param {number} to Exclusive. */
 const range = (from, to) => (to <= from ? '–' : to === from + 1 ? String(from) : `${from}–${to - 1}`);
 
-/** @param {string} link @param {Mismatch[]} mismatches */
-const mismatchTable = (link, mismatches) => table('Mismatches', mismatches, (m) => `${m.topic}/${m.partition}/${m.source_from}/${m.target_from}`, [
+/** @param {string} link @param {Mismatch[]} mismatches @param {() => void} refresh */
+const mismatchTable = (link, mismatches, refresh) => table('Mismatches', mismatches, (m) => `${m.topic}/${m.partition}/${m.source_from}/${m.target_from}`, [
   { title: 'Lane', cell: (m) => laneLink(link, m) },
   { title: 'State', cell: (m) => (m.acknowledged_at ? [badge('acknowledged'), muted(name(m.acknowledged_by ?? ''), `: ${m.reason}`)] : badge('open')) },
   { title: 'Kind', cell: (m) => [m.kind, advice(m)] },
   { title: 'Found', cell: (m) => time(m.found_at) },
   { title: 'Source offsets', numeric: true, cell: (m) => range(m.source_from, m.source_to) },
   { title: 'Target offsets', numeric: true, cell: (m) => range(m.target_from, m.target_to) },
+  { title: 'Repair', cell: ({ topic, partition, acknowledged_at: acknowledged }) => !acknowledged &&
+    orderButton(link, { label: 'Rebuild', role: 'admin', order: { kind: 'rebuild', lanes: [{ topic, partition }] } }, refresh) },
 ]);
