@@ -16,6 +16,11 @@ func hasFinding(p model.FailoverPlan, kinds ...string) bool {
 	return slices.ContainsFunc(p.Findings, func(f model.Finding) bool { return slices.Contains(kinds, f.Kind) })
 }
 
+// withoutSource reports whether an unplanned failover's source does not respond. The finding source_down needs stored end offsets.
+func withoutSource(p model.FailoverPlan) bool {
+	return p.Kind == model.KindFailover && !p.Options.Planned && !hasFinding(p, "source_alive")
+}
+
 // canStart reports whether a run of the plan can start, if only with --force.
 func canStart(p model.FailoverPlan) bool {
 	return p.Safe == "yes" || p.Kind == model.KindFailover && !hasFinding(p, "failed_over", "run_open", "source_needed", "target_down", "no_topics")
@@ -75,7 +80,7 @@ func (a *app) writePlanResult(w io.Writer, p model.FailoverPlan, flags []string)
 			text += ", let the link copy again, and then"
 		}
 		ui.WriteNext(w, text, run("--planned"))
-	case p.Safe == "yes" && hasFinding(p, "source_down"):
+	case p.Safe == "yes" && withoutSource(p):
 		ui.WriteNext(w, "only if the source is down for its applications too", run())
 	case p.Safe == "yes":
 		ui.WriteNext(w, "", run())
@@ -91,7 +96,7 @@ func (a *app) writePlanResult(w io.Writer, p model.FailoverPlan, flags []string)
 // writeDecision repeats, right above the prompt, what the operator agrees to.
 func writeDecision(w io.Writer, p model.FailoverPlan) {
 	ui.Printf(w, "%s\n", planSummary(p))
-	if hasFinding(p, "source_down") {
+	if withoutSource(p) {
 		ui.Printf(w, "if only the network is cut, both clusters will accept writes\n")
 	}
 	if i := slices.IndexFunc(p.Steps, func(s model.FailoverStep) bool { return !s.CanUndo }); i >= 0 {
