@@ -63,12 +63,15 @@ func (l *lane) tail() int64 { return max(0, l.End-max(l.From, l.start)) }
 // sourcePatience bounds waiting for an old source that does not take connections.
 const sourcePatience = 5 * time.Second
 
+// ErrSourceDown says that the old source accepts no connections.
+var ErrSourceDown = errors.New("must be back before a failback")
+
 // checkSource fails if the old source is down: every failback reads it and writes to it.
 func (o Options) checkSource(ctx context.Context) error {
 	reach, cancel := context.WithTimeoutCause(ctx, sourcePatience, errors.New("no broker accepts connections"))
 	defer cancel()
 	if err := o.Forth.Src.Reachable(reach); err != nil {
-		return fmt.Errorf("cluster %s must be back before a failback: start it, then try again (%w)", o.Forth.Src.Name(), err)
+		return fmt.Errorf("cluster %s %w: start it, then try again (%w)", o.Forth.Src.Name(), ErrSourceDown, err)
 	}
 	return nil
 }

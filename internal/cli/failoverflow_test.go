@@ -32,7 +32,7 @@ func startPair(t *testing.T) *servicetest.Node {
 }
 
 // withAddresses returns a copy of the node's configuration in which a cluster is at another address.
-func withAddresses(t *testing.T, p *servicetest.Node, addr string, c *kafkatest.Fake) string {
+func withAddresses(t *testing.T, p *servicetest.Node, addr string, c kafkatest.Target) string {
 	t.Helper()
 	raw, err := os.ReadFile(p.File)
 	if err != nil {
@@ -138,11 +138,13 @@ func TestFailback_SaysThatTheOldSourceMustBeBack(t *testing.T) {
 	pair, down := startPair(t), kafkatest.NewFake(t)
 	p := &servicetest.Node{File: withAddresses(t, pair, down.Brokers()[0], pair.Src)}
 	down.Close()
-	saysOnce(t, commandOf(t, p, ui.ExitOK, "failover", "plan"), "next: lockstep failover run dr -c")
+	saysOnce(t, commandOf(t, p, ui.ExitOK, "failover", "plan"), "down for its applications too:", "lockstep failover run dr -c")
 	commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "-y", "--force")
 	for _, line := range []string{"failback plan", "failback run dr -y", "failback run dr -y --topics orders"} {
 		saysOnce(t, commandOf(t, p, ui.ExitFailed, strings.Fields(line)...), "cluster a must be back before a failback")
 	}
+	pair.Src.Close()
+	saysOnce(t, commandOf(t, pair, ui.ExitRefused, "failback", "plan", "dr", "--server", "http://"+pair.Listen), "cluster a must be back before a failback")
 }
 
 func TestFailover_PlanHasTheLagOfTheService(t *testing.T) {

@@ -80,9 +80,9 @@ func (k runKeeper) withDefaults(o model.FailoverOptions) model.FailoverOptions {
 	return o
 }
 
-// asRefusal keeps a plan that the configuration does not allow from being reported as an internal error.
+// asRefusal keeps a plan that the configuration or an outage does not allow from being reported as an internal error.
 func asRefusal(err error) error {
-	if _, missing := errors.AsType[*failback.MissingError](err); missing || model.IsRefused(err) {
+	if _, missing := errors.AsType[*failback.MissingError](err); missing || errors.Is(err, failback.ErrSourceDown) || model.IsRefused(err) {
 		return api.Refused("", "%v", err) // the message has the remedy
 	}
 	return err
