@@ -111,7 +111,7 @@ func TestClaims_RefusedUntilReleased(t *testing.T) {
 	checkRemedy(t, second.stopsAs(other, 2, "other_link").Remedy)
 	second.command("lanes", "retry", "--link", second.link(), "--all", "--yes").says(t, "already writes")
 	second.stopsAs(other, 0, "other_link")
-	second.status().says(t, "not copied: failed", "lockstep links remove "+first.link())
+	second.status().says(t, "stopped: other_link", "lockstep runbook two-links", "lockstep links remove "+first.link())
 	if n, size := partitions(t, dst, mirror), setting(t, dst, mirror, "max.message.bytes"); n != 1 || size == "123456" {
 		t.Errorf("the refused link changed the mirror: %d partitions, max.message.bytes=%s", n, size)
 	}

@@ -154,7 +154,7 @@ func shownAsTooLarge(t *testing.T, s *service, topic string) {
 		t.Errorf("status shows %+v", l)
 	}
 	s.command("lanes", "list").want(t, 0).says(t, topic+"/0", "too_large")
-	shown := s.command("status").want(t, 0).says(t, "degraded", "stopped: too_large", "source offset 72", "--to 73")
+	shown := s.command("status", "--verbose").want(t, 0).says(t, "degraded", "stopped: too_large", "source offset 72", "--to 73")
 	checkRemedy(t, s.lane(topic, 0).Remedy)
 	s.command("lag", "-o", "csv").want(t, 0).says(t, topic+",0,too_large,")
 	if n := s.metric("lockstep_lane_state", `reason="too_large"`, `state="stopped"`); n != 1 {

@@ -235,7 +235,7 @@ func TestRules_MaskThatMissesWarnsOrStops(t *testing.T) {
 		t.Error("the first record counts as copied under other rules")
 	}
 	s.copied(src, plain)
-	s.command("status").want(t, 0).says(t, warning)
+	s.command("status").want(t, 0).says(t, strings.Replace(warning, "warning", "WARNING "+s.link(), 1))
 	for _, labels := range []string{`mask="value.email",outcome="matched"`, `mask="value.phone",outcome="unmatched"`} {
 		if n := s.metric("lockstep_mask_records_total", labels); n != 3 {
 			t.Errorf("%s counts %v records, want 3", labels, n)

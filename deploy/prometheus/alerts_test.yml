@@ -111,6 +111,7 @@ tests:
       - {series: 'lockstep_link_cluster_up{instance="n1", link="stage", side="target"}', values: 0x70}
       - {series: 'lockstep_link_staging{instance="n1", link="stage"}', values: 1x70}
     promql_expr_test:
+      - {eval_time: 4m, expr: *fired}
       - eval_time: 7m
         expr: *fired
         exp_samples:

@@ -119,7 +119,7 @@ func (i *incident) shows(name string, planFlags ...string) (status, plan string)
 
 func (i *incident) golden(name string, args ...string) (out string) {
 	i.t.Helper()
-	const settled = 40 * time.Second // topic configs are compared every 30 seconds
+	const settled = 20 * time.Second // nodes store their lanes every ten seconds
 	file, began := filepath.Join("testdata", "oncall", name), time.Now()
 	kafkatest.Eventually(i.t, time.Minute, func() (bool, string) {
 		out = i.output(args...)
@@ -226,6 +226,10 @@ func TestOnCall_StoppedLane(t *testing.T) {
 				i.orders = append(i.orders, string(large))
 			}
 			i.writeOrders(i.src, "behind")
+			kafkatest.Eventually(t, time.Minute, func() (bool, string) { // topic configs are compared every 30 seconds
+				l, err := i.Client.Link(t.Context(), "dr")
+				return len(l.SafeToFailOver.Warnings) > 0, fmt.Sprint(l.SafeToFailOver, err)
+			})
 			if status, plan := i.shows("stopped-lane"); remedy == "sync" {
 				i.run("lockstep topics sync", status, plan)
 				i.run("lockstep lanes retry", status, plan)
@@ -279,9 +283,10 @@ func TestOnCall_SourceDown(t *testing.T) {
 	clusters := kafkatest.StartAll(t, kafkatest.Options{}, kafkatest.Options{})
 	src := clusters[0]
 	i := newIncident(t, src, clusters[1])
-	kafkatest.Eventually(t, time.Minute, func() (bool, string) {
-		out := i.output("failover", "plan", "dr", "-o", "json")
-		return !strings.Contains(out, "not_listed"), out
+	withoutSource := withAddresses(t, i.Node, kafkatest.Address(t), src)
+	kafkatest.Eventually(t, time.Minute, func() (bool, string) { // until the node has stored what it sees of the source
+		out := i.output("failover", "plan", "dr", "-o", "json", "-c", withoutSource)
+		return strings.Count(out, `"records": 0`) == 2 && !strings.Contains(out, "not_listed"), out
 	})
 	src.Kill(t, 1)
 	status, plan := i.shows("source-down")

@@ -27,7 +27,7 @@ func TestSocketSide_Warning(t *testing.T) {
 		Detail: "one connection to this target, and so one partition, is limited to about 1.5 MB/s of compressed data: the round trip is 70 ms and socket.receive.buffer.bytes is 102400",
 		Remedy: "if a partition needs more, set socket.receive.buffer.bytes=-1 (the kernel sizes it) on the brokers of c and restart them; or set it to 7340032 and raise net.core.rmem_max to match"}
 	got, _ := target.warning("c", 70*time.Millisecond, kafka.DefaultSocketBuffer, true)
-	if d := cmp.Diff(want, got); d != "" {
+	if d := cmp.Diff(want, got, cmp.AllowUnexported(finding{})); d != "" {
 		t.Error(d)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"lockstep/api"
+	"lockstep/failover"
 	"lockstep/internal/model"
 )
 
@@ -80,6 +81,9 @@ func (d *diagnosis) unfinishedRun() {
 		Next: []model.NextStep{{Text: "finish it", Command: fmt.Sprintf("lockstep %s resume %s", r.Plan.Kind, d.Link.Name)}}})
 	for _, s := range r.Plan.Steps {
 		if s.State != model.RunDone && s.State != model.RunSkipped {
+			if s.Name == failover.StepBefore || s.Name == failover.StepAfter { // a hook's output may hold secrets
+				s.Detail = "lockstep failover status " + d.Link.Name + " has its output"
+			}
 			c.Detail = strings.TrimSuffix("step "+s.Name+": "+s.Detail, ": ")
 			break
 		}

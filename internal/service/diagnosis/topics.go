@@ -19,7 +19,9 @@ func (d *diagnosis) topics() {
 	for _, same := range groupBy(d.Link.Problems, func(p *api.TopicProblem) string {
 		lane := d.ofLane[p.Topic+"/0"]
 		switch {
-		case lane != nil && (lane.Kind == p.State || lane.Detail == p.Detail):
+		case lane != nil && lane.Kind == p.State:
+		case lane != nil && lane.Detail == p.Detail:
+			lane.Next = d.steps(p.Remedy) // it names the other link, which the lane's remedy does not
 		case d.outage() != nil && (p.State == "waiting" || p.State == api.TopicNotInSync) && p.Topic != statelog.Topic(d.Link.Name):
 		default:
 			return p.State + strings.ReplaceAll(p.Detail, p.Topic, "")
