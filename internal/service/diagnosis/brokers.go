@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,6 +12,9 @@ import (
 
 // unwritable are the kinds of findings about target partitions that accept no writes.
 var unwritable = []string{"no_leader", "below_min_isr"}
+
+// brokerState matches what those findings say of one broker.
+var brokerState = regexp.MustCompile(`broker \d+ (at \S+ )?(is down|does not respond|is out of sync)`)
 
 // targetBrokers adds one cause for all those partitions, and for the lanes that wait for them. One failed broker affects mirrors,
 // the state topic and coordinators alike.
@@ -47,4 +51,8 @@ func (d *diagnosis) targetBrokers() {
 		}
 	}
 	c.Detail = strings.Join(details, "; ")
+	if brokers := brokerState.FindAllString(c.Detail, -1); brokers != nil {
+		slices.Sort(brokers)
+		c.Summary += " (" + phrase.List(slices.Compact(brokers)) + ")"
+	}
 }

@@ -173,3 +173,12 @@ func TestSteps_NoCommandFromASubjectOrASentence(t *testing.T) {
 		}
 	}
 }
+
+func TestTargetBrokers_SummaryNamesEachBrokerOnce(t *testing.T) {
+	t.Parallel()
+	f := model.Finding{Level: model.LevelUnsafe, Kind: "no_leader", Items: []string{"a/0"}, Detail: "without a leader: broker 2 at b:1 does not respond, broker 3 is down"}
+	got := Diagnose(Facts{Link: api.Link{Target: "backup"}, Findings: []model.Finding{f, f}})[0].Summary
+	if want := "backup rejects writes to 2 partitions: no_leader (broker 2 at b:1 does not respond, broker 3 is down)"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
