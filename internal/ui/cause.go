@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"fmt"
 	"io"
 	"strings"
 	"time"
@@ -23,14 +24,10 @@ func WriteCause(w io.Writer, label string, c model.Cause) {
 		lines = hang("  ", lines[0], width)
 		lines[0] = lines[0][2:]
 	}
+	fmt.Fprintln(w, strings.Join(lines, "\n"))
 	field := func(name, text string) {
-		lead := "  " + name + strings.Repeat(" ", column-2-len(name))
-		switch text = Harmless(strings.ReplaceAll(text, "\n", " ")); {
-		case text == "":
-		case width > 0:
-			lines = append(lines, hang(lead, text, width)...)
-		default:
-			lines = append(lines, lead+text)
+		if text != "" {
+			WriteHanging(w, fmt.Sprintf("%-*s", column, "  "+name), strings.ReplaceAll(text, "\n", " "))
 		}
 	}
 	if !c.Since.IsZero() {
@@ -53,13 +50,12 @@ func WriteCause(w io.Writer, label string, c model.Cause) {
 			if width > 0 && indent+length(command) > width {
 				indent = 4
 			}
-			lines = append(lines, strings.Repeat(" ", indent)+command)
+			fmt.Fprintln(w, strings.Repeat(" ", indent)+command)
 		}
 	}
 	if c.Runbook != "" {
 		field("runbook:", "lockstep runbook "+phrase.ShellWord(c.Runbook))
 	}
-	_, _ = io.WriteString(w, strings.Join(lines, "\n")+"\n") // there is nowhere to report the error
 }
 
 // Clip shortens text to at most n characters.
