@@ -76,7 +76,7 @@ const commandsIntro = `# Commands
 
 'lockstep help' followed by a command explains that command and its flags in full.
 
-- The link is the first argument or '--link'. With one link, neither is needed. Commands that do not prompt ignore [an idle direction](failback.md).
+- The link is the first argument or '--link'. With one link, neither is needed. Commands that only read ignore [an idle direction](failback.md).
 - A command that changes something prints its plan and prompts. It takes '--yes' ('-y'), '--dry-run', '--reason' and '--timeout'.
 - A command that waits says so on standard error within five seconds, and [gives up](#waiting-and-timeouts) after '--timeout'.
 - 'run', 'validate' and 'config show' take configuration keys as flags, such as '--log.level debug'.

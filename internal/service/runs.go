@@ -37,7 +37,7 @@ func (k runKeeper) PlanFailover(ctx context.Context, link string, o model.Failov
 	return plan, asRefusal(err)
 }
 
-// Failover implements api.FailoverKeeper. The run goes on when nobody waits for its answer any more.
+// Failover implements api.FailoverKeeper. The run continues if the caller disconnects.
 func (k runKeeper) Failover(ctx context.Context, link string, r api.FailoverRequest) (model.FailoverRun, error) {
 	type answer struct {
 		run model.FailoverRun
