@@ -13,6 +13,9 @@ import (
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 	"lockstep/topicsync"
+	"lockstep/topicsync/acl"
+	"lockstep/topicsync/configs"
+	"lockstep/topicsync/quota"
 )
 
 // What becomes of the records on the old source that never arrived.
@@ -44,6 +47,10 @@ type State struct {
 	Store *offsetsync.Store
 	Bases *checkpoint.Bases
 	Made  topicsync.Journal // which topics lockstep made there
+	// Configs, ACLs and Quotas record what it may change there. Without them it takes over nothing.
+	Configs *configs.Journal
+	ACLs    *acl.Journal
+	Quotas  *quota.Journal
 }
 
 // Check returns what is wrong with an operator's choices, before anything is asked.

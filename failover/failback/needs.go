@@ -12,6 +12,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/internal/grants"
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 	"lockstep/internal/phrase"
 	"lockstep/internal/statelog"
 	"lockstep/topicsync"
@@ -21,7 +22,10 @@ import (
 // validate-only requests.
 
 // findings are the reasons against a run, and what its operator should know.
-type findings struct{ because, notes []string }
+type findings struct {
+	because, notes []string
+	changes        []model.Finding // since the failover
+}
 
 func (f *findings) fail(err error) {
 	if err != nil {
@@ -81,6 +85,7 @@ func (j *job) checkNeeds(ctx context.Context) (f findings) {
 	f.fail(j.checkGoneTopics(ctx))
 	j.checkGroups(ctx, &f)
 	j.checkFence(ctx, &f)
+	j.checkChanges(ctx, &f)
 	return f
 }
 

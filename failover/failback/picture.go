@@ -104,7 +104,7 @@ func (j *job) look(ctx context.Context) (picture, error) {
 // gather joins what both clusters have with what the link knows.
 func (j *job) gather(old, now kafka.Meta) (lanes []*lane) {
 	ids := make(map[model.Lane]bool)
-	for _, id := range j.Forth.View.Lanes() {
+	for _, id := range slices.Concat(j.Forth.View.Lanes(), j.lostMirrors(old)) {
 		ids[id] = true
 	}
 	for name, t := range old.Topics {

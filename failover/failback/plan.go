@@ -136,7 +136,7 @@ func (j *job) plan(ctx context.Context) model.FailoverPlan {
 	if len(because) > 0 {
 		plan.Safe = "no"
 	}
-	return plan
+	return withChanges(plan, needs.changes)
 }
 
 // judge lists why a failback is not possible, or not safe, now.

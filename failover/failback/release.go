@@ -3,6 +3,7 @@ package failback
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -57,6 +58,10 @@ func (j *job) release(ctx context.Context, run *model.FailoverRun) (failover.Res
 	if err := j.claim(ctx, run); err != nil {
 		return failover.Result{}, err
 	}
+	details, err := j.takeOver(ctx)
+	if err != nil {
+		return failover.Result{}, err
+	}
 	// The one of its birth may be written by a node that starts at this moment.
 	for _, s := range append(j.back.View.Stops(), offsetsync.Stop{ID: BirthStop}) {
 		if s.Lifted {
@@ -66,11 +71,10 @@ func (j *job) release(ctx context.Context, run *model.FailoverRun) (failover.Res
 			return failover.Result{}, fmt.Errorf("release link %s: %w", j.Back.Name, err)
 		}
 	}
-	detail := ""
 	if len(taken) > 0 {
-		detail = fmt.Sprintf("the ACL that denied writes to %s was removed, because it would block lockstep too", phrase.Count(len(taken), "topic"))
+		details = append(details, fmt.Sprintf("the ACL that denied writes to %s was removed, because it would block lockstep too", phrase.Count(len(taken), "topic")))
 	}
-	return failover.Result{Detail: detail}, j.back.View.Barrier(ctx)
+	return failover.Result{Detail: strings.Join(details, "; ")}, j.back.View.Barrier(ctx)
 }
 
 // claim notes which clusters the way back joins: what appears on its source from now on is copied from its beginning. One of them may have

@@ -15,8 +15,8 @@ func CauseHeadline(label string, c model.Cause) string {
 	return label + ": " + Harmless(strings.ReplaceAll(c.Summary, "\n", `\n`))
 }
 
-// WriteCause prints a cause. Each command has a line of its own, so that it can be copied.
-func WriteCause(w io.Writer, label string, c model.Cause) {
+// WriteCause prints a cause. Each command has a line of its own, so that it can be copied. items are listed below the headline.
+func WriteCause(w io.Writer, label string, c model.Cause, items ...string) {
 	const column = 11
 	width := Width(w)
 	lines := []string{CauseHeadline(label, c)}
@@ -25,6 +25,9 @@ func WriteCause(w io.Writer, label string, c model.Cause) {
 		lines[0] = lines[0][2:]
 	}
 	fmt.Fprintln(w, strings.Join(lines, "\n"))
+	for _, item := range items {
+		WriteHanging(w, "  - ", Harmless(strings.ReplaceAll(item, "\n", `\n`)))
+	}
 	field := func(name, text string) {
 		if text != "" {
 			WriteHanging(w, fmt.Sprintf("%-*s", column, "  "+name), strings.ReplaceAll(text, "\n", " "))

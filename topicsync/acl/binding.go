@@ -1,8 +1,8 @@
 // Package acl keeps permissions on what a link copies: translated to the names that things have on the target, never wider
 // than on the source, and with those to write held back until the promotion unless the link is a migration.
 //
-// A permission belongs to lockstep when lockstep created it; only those are ever removed. What was created, and what is
-// held back, is in the link's state topic, so that a promotion needs no source.
+// A permission belongs to lockstep when lockstep created it, or took it over at a failback; only those are ever removed. What was
+// created, and what is held back, is in the link's state topic, so that a promotion needs no source.
 package acl
 
 import (

@@ -238,6 +238,6 @@ func (p *Part) noteFindings(ctx context.Context, s drift.Scope, found findings) 
 }
 
 // sortedBindings returns the keys in order.
-func sortedBindings[V mark | reason](m map[Binding]V) []Binding {
+func sortedBindings[V mark | reason | bool](m map[Binding]V) []Binding {
 	return slices.SortedFunc(maps.Keys(m), Binding.compare)
 }

@@ -27,6 +27,10 @@ type record struct {
 	Staged []entry `json:"staged,omitempty"`
 	// Away are those that lockstep created and somebody else removed.
 	Away []entry `json:"away,omitempty"`
+	// Inherited are those that the link took over at a failback.
+	Inherited []entry `json:"inherited,omitempty"`
+	// Shared are the source's ACLs that the target has from another client.
+	Shared []entry `json:"shared,omitempty"`
 
 	// Differs are ACLs on which source and target will disagree after a promotion.
 	Differs []differing `json:"differs,omitempty"`
@@ -46,7 +50,7 @@ var clusterResource = resource{kmsg.ACLResourceTypeCluster, "kafka-cluster", kms
 
 // lists returns the record's entries by mark.
 func (r *record) lists() map[mark]*[]entry {
-	return map[mark]*[]entry{created: &r.Created, pending: &r.Pending, staged: &r.Staged, away: &r.Away}
+	return map[mark]*[]entry{created: &r.Created, pending: &r.Pending, staged: &r.Staged, away: &r.Away, inherited: &r.Inherited}
 }
 
 // entry is a permission without its resource: principal, host, operation, and whether it denies.
@@ -67,10 +71,11 @@ func (b Binding) entry() entry { return entry{b.Principal, b.Host, b.Operation, 
 type mark int
 
 const (
-	created mark = iota + 1 // it created it
-	pending                 // it was about to
-	staged                  // it holds it back until the promotion
-	away                    // it created it, and somebody else removed it
+	created   mark = iota + 1 // it created it
+	pending                   // it was about to
+	staged                    // it holds it back until the promotion
+	away                      // it created it, and somebody else removed it
+	inherited                 // it took it over at a failback: it is removed when the source loses it, but never staged
 )
 
 // Journal keeps what lockstep wrote of permissions, in the state topic of a link. Its methods may be called from any
@@ -106,7 +111,8 @@ func resourceOf(key string) (r resource, ok bool) {
 type findings struct {
 	read    *reason // nil: no pass has reached the source
 	differs map[Binding]reason
-	synced  map[string]bool // groups, by their names on the source
+	synced  map[string]bool  // groups, by their names on the source
+	shared  map[Binding]bool // see record
 }
 
 // all returns every permission that lockstep has to do with.
@@ -124,10 +130,13 @@ func (j *Journal) all() map[Binding]mark {
 
 // findings returns what was stored last.
 func (j *Journal) findings() findings {
-	f := findings{differs: make(map[Binding]reason), synced: make(map[string]bool)}
+	f := findings{differs: make(map[Binding]reason), synced: make(map[string]bool), shared: make(map[Binding]bool)}
 	for r, rec := range j.records.All() {
 		for _, d := range rec.Differs {
 			f.differs[d.on(r)] = d.reason
+		}
+		for _, e := range rec.Shared {
+			f.shared[e.on(r)] = true
 		}
 		if rec.Synced {
 			f.synced[r.Name] = true
@@ -176,6 +185,10 @@ func recordsOf(marks map[Binding]mark, f findings) map[resource]*record {
 	for _, b := range sortedBindings(f.differs) {
 		r := of(b.resource())
 		r.Differs = append(r.Differs, differing{b.entry(), f.differs[b]})
+	}
+	for _, b := range sortedBindings(f.shared) {
+		r := of(b.resource())
+		r.Shared = append(r.Shared, b.entry())
 	}
 	for group := range f.synced {
 		of(resource{kmsg.ACLResourceTypeGroup, group, kmsg.ACLResourcePatternTypeLiteral}).Synced = true

@@ -97,6 +97,7 @@ func (p *Part) follow(ctx context.Context, s drift.Scope, in input) drift.Outcom
 	}
 	in.none, in.source = len(source) == 0, w.onTarget(source, s.Link.ACLs.Mode)
 	in.now, in.staged = Translate(source, w, s.Link.ACLs.Mode)
+	in.keepInherited(w, source)
 	in.keepOrphans(slices.Concat(s.Orphans, p.justDeleted(ctx, in)))
 	if partial(s) {
 		in.keepOtherTopics()
@@ -114,7 +115,7 @@ func (p *Part) follow(ctx context.Context, s drift.Scope, in input) drift.Outcom
 	case fault != nil:
 		found.read = &reason{Cause: groupsUnread, Detail: fault.Error()}
 	default:
-		found = findings{read: &reason{}, differs: w.leftOut(source, s.Link), synced: synced}
+		found = findings{read: &reason{}, differs: w.leftOut(source, s.Link), synced: synced, shared: in.shared()}
 		maps.Copy(found.differs, w.targetDiffers(in, pl))
 	}
 	return outcome(s, pl, cmp.Or(errors.Join(err, p.o.Journal.store(ctx, done, found)), fault))

@@ -53,7 +53,7 @@ func (in input) plan() plan {
 		case wanted[b]:
 		case m == staged && !later[b], m == away && !later[b]:
 			p.notes[b] = 0
-		case m == staged, m == away, later[b] && !there[b]:
+		case m == staged, m == away, later[b] && (!there[b] || m == inherited):
 		case there[b]:
 			gone = append(gone, b)
 		default:
@@ -78,8 +78,8 @@ func (p *plan) wanted(in input, b Binding, there bool) {
 			p.notes[b] = 0 // somebody else made it: it is theirs
 		}
 		return
-	case (m == created || m == away) && !in.takeover:
-		if m == created {
+	case (m == created || m == inherited || m == away) && !in.takeover:
+		if m != away {
 			p.notes[b] = away
 		}
 		i.State, i.Side, i.Why = drift.Kept, drift.Target, "another client removed it on the target"
@@ -105,6 +105,10 @@ func (p *plan) staged(in input, b Binding, there bool) {
 	if there {
 		return
 	}
+	if m := in.marks[b]; (m == inherited || m == away) && !in.takeover { // or the promotion would grant what was revoked
+		p.wanted(in, b, there)
+		return
+	}
 	if in.marks[b] != staged {
 		p.notes[b] = staged
 	}
@@ -124,7 +128,7 @@ func (p *plan) removals(in input, gone []Binding) {
 	}
 	ours := 0
 	for _, m := range in.marks {
-		if m == created || m == pending {
+		if m == created || m == pending || m == inherited {
 			ours++
 		}
 	}

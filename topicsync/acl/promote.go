@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,7 +30,9 @@ func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outco
 		_, err := p.carryOut(ctx, pl)
 		return outcome(s, pl, err)
 	}
-	if err := p.o.Journal.note(ctx, pl.notes); err != nil {
+	found := p.o.Journal.findings()
+	maps.Copy(found.shared, in.shared())
+	if err := p.o.Journal.store(ctx, pl.notes, found); err != nil {
 		return outcome(s, pl, err)
 	}
 	done, err := p.carryOut(ctx, pl)

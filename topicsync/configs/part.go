@@ -349,7 +349,7 @@ func (r *pass) subject(ctx context.Context, t drift.Topic, source, target Settin
 	s.reverse = r.scope.Link.ReverseOf != ""
 	s.adopted = r.scope.Link.Configs.Sync && r.o.Adopted != nil && r.o.Adopted(t)
 	s.refused = func(key string, value *string) string { return r.refused.of(t.Dst, key, value) }
-	s.mirror.existing = existing{inherited: seen.inherited, target: target.Effective, fallback: make(values), foreign: !rec.Made, unsynced: !r.scope.Link.Configs.Sync,
+	s.mirror.existing = existing{inherited: seen.inherited, target: target.Effective, fallback: make(values), foreign: !rec.Made && !rec.Returned, unsynced: !r.scope.Link.Configs.Sync,
 		refusals: r.refused, topic: t.Dst, srcReplicas: cmp.Or(t.Replicas, rec.Replicas), setsMinISR: values(target.Explicit).has(KeyMinISR)}
 	for key := range recordConfigs {
 		from := values(target.Effective)

@@ -46,7 +46,7 @@ type plan struct {
 func (p *plan) differs(s subject) bool {
 	return s.stale || s.record.Source == nil || !maps.Equal(s.record.Source, s.source) ||
 		!maps.Equal(s.record.Inherited, p.record.Inherited) || s.record.Upstream != s.upstream || s.record.Replicas != p.record.Replicas || s.record.Limited != s.limited ||
-		!maps.EqualFunc(s.record.Written, p.record.Written, Base.equal)
+		!maps.EqualFunc(s.record.Written, p.record.Written, Base.equal) || !maps.Equal(s.record.Others, p.record.Others)
 }
 
 // plan compares a topic. It is pure.
@@ -84,6 +84,7 @@ func (s subject) plan() plan {
 			p.unwanted(s, i)
 		}
 	}
+	p.record.Others = s.others(p)
 	return p
 }
 

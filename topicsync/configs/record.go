@@ -19,9 +19,13 @@ type Record struct {
 	DstID model.TopicID `json:"dst_id"`
 	// Made says that lockstep created it.
 	Made bool `json:"made,omitempty"`
+	// Returned says that it is the former source, and was in sync at the failback: its retention is synced also when that shortens it.
+	Returned bool `json:"returned,omitempty"`
+	// Others are the configs that other clients had set on it when it was promoted; nil while it is a mirror.
+	Others map[string]string `json:"others,omitzero"`
 	// Intent are the settings of a topic that is about to be created; nil when none is.
 	Intent map[string]string `json:"intent"`
-	// Written are the settings that lockstep wrote.
+	// Written are the settings that lockstep wrote, or took over at a failback.
 	Written map[string]Base `json:"written,omitempty"`
 	// Source are the source topic's explicit settings as they were last seen; nil before they were.
 	Source map[string]string `json:"source"`

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"lockstep/internal/model"
@@ -33,24 +34,35 @@ func writeAnswer(w io.Writer, p model.FailoverPlan) {
 			notes = append(notes, c)
 			continue
 		}
-		writeCause(w, c)
+		writeCause(w, c, listed(p, c)...)
 		if diagnosis.IsOutage(c) && p.Safe == "yes" {
 			verdict += ", if no producer can still write to the source"
 		}
 	}
 	fmt.Fprintln(w, verdict)
 	for _, c := range notes {
-		ui.WriteCause(w, "note", c)
+		ui.WriteCause(w, "note", c, listed(p, c)...)
 	}
 	fmt.Fprintln(w)
 }
 
-func writeCause(w io.Writer, c model.Cause) {
+// listed returns the items to print with a cause. A failback's summaries only count theirs.
+func listed(p model.FailoverPlan, c model.Cause) []string {
+	if p.Kind != model.KindFailback {
+		return nil
+	}
+	if more := c.Count - len(c.Items); more > 0 {
+		return append(slices.Clone(c.Items), fmt.Sprintf("and %d more; the plan with -o json has all, under findings", more))
+	}
+	return c.Items
+}
+
+func writeCause(w io.Writer, c model.Cause, items ...string) {
 	label := strings.ToUpper(string(c.Severity))
 	if c.Unsafe {
 		label = "UNSAFE"
 	}
-	ui.WriteCause(w, label, c)
+	ui.WriteCause(w, label, c, items...)
 	fmt.Fprintln(w)
 }
 

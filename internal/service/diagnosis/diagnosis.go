@@ -22,7 +22,8 @@ type Facts struct {
 	// Run is a failover or failback that is not over.
 	Run *model.FailoverRun
 	// plan adds the notes that matter only to an operator who is about to fail over.
-	plan bool
+	plan     bool
+	failback bool // that plan is a failback's
 }
 
 // diagnosis collects the causes of one link. Those that explain others are added first.

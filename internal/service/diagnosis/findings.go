@@ -43,6 +43,8 @@ func (d *diagnosis) addFinding(f *model.Finding) *model.Cause {
 	case f.Level == model.LevelNote:
 	case f.Kind == string(model.KindFailback):
 		c.Runbook = "failback"
+	case d.failback:
+		c.Runbook = "failback#changes-since-the-failover"
 	default:
 		c.Runbook = "failover#the-verdict"
 	}

@@ -9,11 +9,12 @@ import (
 	"lockstep/replicator"
 )
 
-// OfSentences returns the causes of a plan from its sentences alone. A failback's plan has no findings.
+// OfSentences returns the causes of a plan that needs no other facts, as a failback's. Without findings, its sentences count.
 func OfSentences(plan model.FailoverPlan) []model.Cause {
-	kind := string(plan.Kind)
-	return Diagnose(Facts{Link: api.Link{Name: plan.Link}, plan: true,
-		Findings: append(FromTexts(kind, model.LevelUnsafe, plan.Because), FromTexts(kind, model.LevelNote, plan.Notes)...)})
+	if kind := string(plan.Kind); plan.Findings == nil {
+		plan.Findings = append(FromTexts(kind, model.LevelUnsafe, plan.Because), FromTexts(kind, model.LevelNote, plan.Notes)...)
+	}
+	return Diagnose(Facts{Link: api.Link{Name: plan.Link}, plan: true, failback: plan.Kind == model.KindFailback, Findings: plan.Findings})
 }
 
 // OfFailover returns the causes of a failover's plan. f has the findings, and what the picture lacks: the link's brokers, an

@@ -257,7 +257,7 @@ func (o *Offline) reverseState(ctx context.Context, link config.Link, create boo
 	if err != nil {
 		return nil, err
 	}
-	return &failback.State{View: l.View, Store: l.NewStore(), Bases: l.Bases, Made: l.Configs}, nil
+	return &failback.State{View: l.View, Store: l.NewStore(), Bases: l.Bases, Made: l.Configs, Configs: l.Configs, ACLs: l.acls, Quotas: l.quotas}, nil
 }
 
 // ClaimFindings names the state topics of other links that could not be read.

@@ -1,0 +1,130 @@
+package failback
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockstep/internal/grants"
+	"lockstep/internal/model"
+	"lockstep/internal/phrase"
+	"lockstep/topicsync/drift"
+)
+
+var nouns = map[drift.Kind]string{drift.Config: "topic config", drift.ACL: "ACL", drift.Quota: "quota"}
+
+// checkChanges lists what was changed on either cluster since the failover, and what the failback does about it.
+func (j *job) checkChanges(ctx context.Context, f *findings) {
+	if j.back != nil && j.copies() {
+		return
+	}
+	all, err := j.handOver(ctx, true)
+	f.fail(err)
+	for _, h := range all {
+		if h.unread != nil {
+			f.changes = append(f.changes, j.unread(h))
+		}
+		of := make(map[drift.State][]string)
+		for _, i := range h.items {
+			of[i.State] = append(of[i.State], describe(i))
+		}
+		for _, state := range []drift.State{drift.Pending, drift.Excluded, drift.Kept, drift.Missing, drift.Unavailable} {
+			if len(of[state]) > 0 {
+				f.changes = append(f.changes, j.finding(h.kind, state, of[state]))
+			}
+		}
+		if h.kind == drift.ACL && slices.ContainsFunc(h.items, func(i drift.Item) bool { return i.State == drift.Pending && i.Source == nil }) {
+			f.require(ctx, j.Forth.Src, grants.Grant{Resource: grants.Cluster, Operation: grants.Alter, For: StepRelease})
+		}
+		if h.unread == nil && len(of[drift.Excluded]) == 0 && j.stopsSyncing(h.kind) {
+			f.changes = append(f.changes, model.Finding{Level: model.LevelWarning, Kind: string(h.kind) + "_not_synced", Remedy: j.syncRemedy(h.kind),
+				Detail: fmt.Sprintf("link %s does not sync %ss, so changes on %s will not reach %s", j.Back.Name, nouns[h.kind], j.Forth.Dst.Name(), j.Forth.Src.Name())})
+		}
+	}
+	f.changes = append(f.changes, j.deletedTopics()...)
+}
+
+// stopsSyncing reports whether the link syncs a kind and the reverse link does not.
+func (j *job) stopsSyncing(kind drift.Kind) bool {
+	forth, back := j.Forth.Link, j.Back
+	return map[drift.Kind]bool{drift.Config: forth.Configs.Sync && !back.Configs.Sync, drift.ACL: forth.ACLs.Sync && !back.ACLs.Sync,
+		drift.Quota: forth.Quotas.Sync && !back.Quotas.Sync}[kind]
+}
+
+func (j *job) syncRemedy(kind drift.Kind) string {
+	switch {
+	case j.stopsSyncing(kind):
+		return fmt.Sprintf("set %s.sync: true on link %s", kind, j.Back.Name)
+	case kind == drift.ACL:
+		return "set acls.groups and groups.sync to true on link " + j.Back.Name
+	}
+	return "remove them from configs.exclude of link " + j.Back.Name
+}
+
+// describe words an item as a change of the old source.
+func describe(i drift.Item) string {
+	unset := drift.Text("unset")
+	switch {
+	case i.State == drift.Unavailable:
+		return i.DstTopic
+	case i.State == drift.Missing:
+		return i.Name + ", through " + i.Why
+	case i.Kind != drift.ACL:
+		return fmt.Sprintf("%s: %s to %s", strings.TrimSpace(i.DstTopic+" "+i.Name), *cmp.Or(i.Target, unset), *cmp.Or(i.Source, unset))
+	case i.Source == nil:
+		return "remove " + i.Name
+	}
+	return "add " + i.Name
+}
+
+// finding words the items of one kind and state; see drift.Handover.
+func (j *job) finding(kind drift.Kind, state drift.State, items []string) model.Finding {
+	old, now, changes := j.Forth.Src.Name(), j.Forth.Dst.Name(), phrase.Count(len(items), nouns[kind]+" change")
+	f := model.Finding{Level: model.LevelWarning, Items: items}
+	switch state {
+	case drift.Pending:
+		f.Level, f.Kind, f.Detail = model.LevelNote, "changed", fmt.Sprintf("%s gets %s from %s", old, changes, now)
+	case drift.Excluded:
+		f.Kind, f.Detail, f.Remedy = "not_synced", fmt.Sprintf("link %s does not sync %s from %s to %s", j.Back.Name, changes, now, old), j.syncRemedy(kind)
+	case drift.Kept:
+		f.Kind, f.Detail = "kept", fmt.Sprintf("%s keeps what another client set or removed there, and does not get %s from %s", old, changes, now)
+		f.Remedy = "make them the same on both clusters before the failback"
+	case drift.Missing:
+		f.Kind, f.Detail = "covered", fmt.Sprintf("%s removed on %s will still apply on %s", phrase.Count(len(items), "ACL"), now, old)
+		f.Remedy = "narrow or delete the broader ACL on " + old
+	default:
+		f.Kind, f.Detail = "unread", fmt.Sprintf("changes to the configs of %s may not reach %s", phrase.Count(len(items), "topic"), old)
+		f.Remedy = "grant DESCRIBE_CONFIGS on them on both clusters before the failback"
+	}
+	f.Kind = string(kind) + "_" + f.Kind
+	return f
+}
+
+func (j *job) unread(h handed) model.Finding {
+	f := model.Finding{Level: model.LevelWarning, Kind: string(h.kind) + "_unread",
+		Detail: fmt.Sprintf("%ss that were changed or removed on %s may stay as they are on %s: %v", nouns[h.kind], j.Forth.Dst.Name(), j.Forth.Src.Name(), h.unread)}
+	if drift.Denied(h.unread) {
+		f.Remedy = "grant DESCRIBE and DESCRIBE_CONFIGS on both clusters before the failback"
+	}
+	return f
+}
+
+// withChanges adds findings to a plan. Their notes name the first items, since a stored run keeps only the notes.
+func withChanges(plan model.FailoverPlan, changes []model.Finding) model.FailoverPlan {
+	for _, text := range plan.Because {
+		plan.Findings = append(plan.Findings, model.Finding{Level: model.LevelUnsafe, Kind: string(plan.Kind), Detail: text})
+	}
+	for _, text := range plan.Notes {
+		plan.Findings = append(plan.Findings, model.Finding{Level: model.LevelNote, Kind: string(plan.Kind), Detail: text})
+	}
+	plan.Findings = append(plan.Findings, changes...)
+	for _, f := range changes {
+		if len(f.Items) > 0 {
+			f.Detail += " (" + phrase.List(f.Items) + ")"
+		}
+		plan.Notes = append(plan.Notes, f.String())
+	}
+	return plan
+}

@@ -1,0 +1,52 @@
+package failback
+
+import (
+	"fmt"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/phrase"
+)
+
+// deletedTopics names the old source's topics whose mirrors were deleted since they were copied.
+func (j *job) deletedTopics() (out []model.Finding) {
+	var deleted, recreated []string
+	for _, l := range j.p.lanes {
+		switch {
+		case l.Partition != 0, !l.there, !j.returns(l):
+		case l.found && !l.here:
+			deleted = append(deleted, l.Topic)
+		case !l.found && l.remade:
+			recreated = append(recreated, l.Topic)
+		}
+	}
+	old, now := j.Forth.Src.Name(), j.Forth.Dst.Name()
+	if len(deleted) > 0 {
+		out = append(out, model.Finding{Level: model.LevelWarning, Kind: "topics_deleted", Items: deleted, Remedy: "to retire a topic, delete it on " + old + " too",
+			Detail: fmt.Sprintf("%s deleted on %s will stay on %s, and be copied to %[2]s again after the failback of link %[4]s",
+				phrase.Count(len(deleted), "topic"), now, old, j.Back.Name)})
+	}
+	if len(recreated) > 0 {
+		f := model.Finding{Level: model.LevelWarning, Kind: "topics_recreated", Items: recreated,
+			Detail: fmt.Sprintf("%s still has the former version of %s deleted and created again on %s", old, phrase.Count(len(recreated), "topic"), now)}
+		f.Remedy = "if a former topic is not needed, delete it on " + old + ", and the failback copies the new one"
+		out = append(out, f)
+	}
+	return out
+}
+
+// lostMirrors returns lanes for the partitions that the reverse link had copied before its own failover, and that were deleted on the
+// old source since. The link that failed over may never have seen them, and the reverse link would stop at them as target_lost.
+func (j *job) lostMirrors(old kafka.Meta) (ids []model.Lane) {
+	if j.back == nil {
+		return nil
+	}
+	for _, id := range j.back.View.Lanes() {
+		mirror := j.Back.TargetTopic(id.Topic)
+		selected, _ := j.Back.Selects(id.Topic)
+		if _, there := partOf(old, mirror, id.Partition); selected && !there {
+			ids = append(ids, model.Lane{Link: j.Forth.Link.Name, Topic: mirror, Partition: id.Partition})
+		}
+	}
+	return ids
+}
