@@ -1,11 +1,13 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -31,6 +33,8 @@ const (
 	groupBytes    = 1 << 20
 	smallestShare = 8 << 10
 
+	// fetchTime is how long a fetch should take at most, well below the request timeout.
+	fetchTime = 3 * time.Second
 	// A fetch is tried again so often, after pauses that double from retryPause on.
 	fetchRetries = 4
 	retryPause   = time.Second
@@ -41,11 +45,19 @@ const (
 // remote is a cluster, and whether it is reachable.
 type remote struct {
 	Cluster
-	roundTrip time.Duration // of a request for offsets; set before the first fetch
+	roundTrip  time.Duration // of a request for offsets; set before the first fetch
+	fetchLimit atomic.Int64  // the bytes that arrive within fetchTime; 0 while that is not known
 
 	mu           sync.Mutex // guards the fields below
 	failingSince time.Time  // zero after a fetch that got a response
 	failure      error
+}
+
+// noteSpeed sizes later fetches by one that returned n bytes. Small responses mostly measure the round trip.
+func (c *remote) noteSpeed(n int, took time.Duration) {
+	if n >= groupBytes/2 && took > 0 {
+		c.fetchLimit.Store(max(groupBytes, int64(float64(n)*fetchTime.Seconds()/took.Seconds())))
+	}
 }
 
 // unreachable returns an error if no fetch has got a response for a long time.
@@ -149,7 +161,7 @@ func (r *reader) size(offset int64) int32 {
 	if n := r.last.offsets.Len(); n > 0 {
 		perRecord = int64(len(r.last.got.RecordBatches))/n + 1
 	}
-	size := min(min(r.until-offset, fetchBudget)*perRecord*5/4, r.fetchShare())
+	size := min(min(r.until-offset, fetchBudget)*perRecord*5/4, r.fetchShare(), cmp.Or(r.p.cluster.fetchLimit.Load(), largestFetch))
 	for _, limit := range []int64{r.run.o.MaxBytes, r.run.o.BytesPerSecond} {
 		if limit > 0 {
 			size = min(size, limit/(2*lanesAtOnce))
@@ -166,7 +178,9 @@ func (r *reader) fetch(ctx context.Context, offset int64, size int32, committed 
 		err := c.unreachable()
 		retry := false
 		if err == nil {
+			began := time.Now()
 			got, err = c.ReadAt(ctx, r.p.part, offset, size, committed)
+			c.noteSpeed(len(got.RecordBatches), time.Since(began))
 			action, _ := kafka.Classify(err)
 			if retry = action == kafka.Retry || action == kafka.Refresh; ctx.Err() == nil && (err == nil || retry) {
 				c.observe(err)

@@ -67,6 +67,7 @@ func (c *Cluster) readLeaders(ctx context.Context, cl *kgo.Client, reads map[Par
 	todo := slices.Collect(maps.Keys(reads))
 	for try := 0; try <= rounds && len(todo) > 0 && (try == 0 || ctx.Err() == nil); try++ {
 		got := c.readOnce(ctx, cl, todo, reads, committed, wait)
+		reads = smallerAfterTimeout(reads, got)
 		for _, p := range todo {
 			delete(out, p)
 		}
@@ -86,6 +87,19 @@ func (c *Cluster) readLeaders(ctx context.Context, cl *kgo.Client, reads map[Par
 		}
 	}
 	return out
+}
+
+// smallerAfterTimeout returns the reads for a retry. A response that a slow network could not deliver in time would never arrive at
+// the same size. Reads stay large enough for a batch of the default maximum size, which old brokers would cut.
+func smallerAfterTimeout(reads map[Part]Read, got map[Part]Fetched) map[Part]Read {
+	const smallest = 1100 << 10
+	for p, f := range got {
+		if r := reads[p]; r.MaxBytes > smallest && isTimeout(f.Err) {
+			reads = maps.Clone(reads)
+			reads[p] = Read{r.Offset, max(r.MaxBytes/4, smallest)}
+		}
+	}
+	return reads
 }
 
 // leaderInDoubt reports whether a failed read may succeed with fresh metadata.

@@ -93,6 +93,9 @@ type watchedConn struct {
 	reading atomic.Pointer[time.Time] // since when; nil between reads
 }
 
+// largeRead is the size from which a response may take long merely to arrive.
+const largeRead = 256 << 10
+
 // Read implements net.Conn.
 func (c *watchedConn) Read(p []byte) (int, error) {
 	if wait := c.cluster.beginWait(c.cluster.waits.tracker.Load()); wait != nil {
@@ -100,7 +103,11 @@ func (c *watchedConn) Read(p []byte) (int, error) {
 		c.reading.Store(new(time.Now()))
 		defer c.reading.Store(nil)
 	}
-	return c.Conn.Read(p)
+	n, err := c.Conn.Read(p)
+	if n > 0 && len(p) >= largeRead {
+		c.cluster.waits.tracker.Load().Receiving()
+	}
+	return n, err
 }
 
 // Close implements net.Conn.

@@ -18,6 +18,15 @@ func Advanced(ctx context.Context, line string) {
 	}
 }
 
+// Receiving says that a part of a large response has arrived. A command that is advancing then continues to.
+func (t *Tracker) Receiving() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if time.Since(t.advancedAt) < advancingFor {
+		t.advancedAt = time.Now()
+	}
+}
+
 func (t *Tracker) advancing() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
