@@ -2,6 +2,7 @@ package api
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"lockstep/internal/model"
@@ -59,9 +60,12 @@ func LagOf(lanes []Lane) []Lag {
 // missing if the source were gone now.
 func Summarize(lanes []Lane) (state string, counts Counts, rpo RPO) {
 	counts = Counts{Total: len(lanes), ByState: map[string]int{}}
-	states := map[model.State]int{}
+	states, others := map[model.State]int{}, !AllSourceDeleted(lanes)
 	for _, l := range lanes {
 		counts.ByState[l.Shown()]++
+		if l.SourceDeleted() && others {
+			l.State = string(model.StateClosed)
+		}
 		states[model.State(l.State)]++
 		rpo.add(l)
 	}
@@ -69,6 +73,14 @@ func Summarize(lanes []Lane) (state string, counts Counts, rpo RPO) {
 		rpo.Records, rpo.Seconds = nil, nil // zero would say that nothing is missing
 	}
 	return linkState(states, len(lanes)), counts, rpo
+}
+
+// SourceDeleted reports whether the lane's source partition is gone. Such a lane has no lag, and waits for no operator.
+func (l *Lane) SourceDeleted() bool { return l.Reason == string(model.ReasonSourceDeleted) }
+
+// AllSourceDeleted reports whether no lane that is not closed has a source partition. That is an outage, not a retired topic.
+func AllSourceDeleted(lanes []Lane) bool {
+	return !slices.ContainsFunc(lanes, func(l Lane) bool { return !l.SourceDeleted() && l.State != string(model.StateClosed) })
 }
 
 // linkState: a lane that waits for an operator weighs more than one that a fault holds back, and that more than one

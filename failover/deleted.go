@@ -1,7 +1,9 @@
 package failover
 
 import (
+	"context"
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -9,7 +11,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// markDeleted marks the lanes whose source topic is gone although no node reports that: a node has no lane for a mirror whose topic
+// markDeleted marks the lanes whose source partition is gone although no node reports that: a node has no lane for a mirror whose topic
 // was deleted before the lane opened, or while no node ran. ends are the source's responses, if it is reachable.
 func (p *Picture) markDeleted(ends map[kafka.Part]kafka.Offset) {
 	if p.Inventory.Topics == nil {
@@ -18,7 +20,7 @@ func (p *Picture) markDeleted(ends map[kafka.Part]kafka.Offset) {
 	_, lastSeen := p.asOf()
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
-		if _, listed := p.Inventory.Topics[l.Topic]; listed {
+		if _, listed := p.Inventory.Topics[l.Topic]; listed && !(l.Extra && l.Found && p.Source == nil) {
 			continue
 		}
 		// A listing also omits the topics that this user may not describe, and the stored one those of the last seconds.
@@ -34,3 +36,28 @@ func (p *Picture) markDeleted(ends map[kafka.Part]kafka.Offset) {
 
 // deletedUncopied reports whether the lane's source topic was deleted before the lane ever opened.
 func (l *Lane) deletedUncopied() bool { return !l.Found && l.Seen.Reason == model.ReasonSourceDeleted }
+
+// markDropped marks a running node's lanes of partitions that a recreated source topic does not have.
+func (p *Picture) markDropped() {
+	for i := range p.Lanes {
+		if l := &p.Lanes[i]; l.Seen.Reason == model.ReasonSourceDeleted {
+			n := p.Inventory.Topics[l.Topic].Partitions
+			l.Extra = n > 0 && int(l.Partition) >= n
+		}
+	}
+}
+
+// dropRetired removes from p.Hidden the topics that both clusters report as unknown. No node has retired them yet.
+func (s *Standby) dropRetired(ctx context.Context, p *Picture) {
+	if len(p.Hidden) == 0 || p.Source != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, sourcePatience)
+	defer cancel()
+	src, err := s.Src.Metadata(ctx, p.Hidden...)
+	mirrors := s.copies(p.Hidden)
+	p.Hidden = slices.DeleteFunc(p.Hidden, func(topic string) bool {
+		return err == nil && errors.Is(src.Topics[topic].Err, kerr.UnknownTopicOrPartition) &&
+			errors.Is(p.Meta.Topics[mirrors[topic]].Err, kerr.UnknownTopicOrPartition)
+	})
+}

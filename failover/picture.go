@@ -175,6 +175,7 @@ func (s *Standby) lookOnce(ctx context.Context, o model.FailoverOptions) (Pictur
 	p.markExtra()
 	s.sourceEnds(ctx, &p, ends)
 	p.markDeleted(ends)
+	s.dropRetired(ctx, &p)
 	if p.Groups, p.Unread, err = s.planGroups(ctx, o, p.Lanes, nil, p.Source == nil); err != nil {
 		return p, err
 	}
@@ -293,10 +294,11 @@ func (l *Lane) stopAs(r model.Reason) {
 // hidden returns the topics whose lanes nodes told of last, and that are not among parts. A topic that the source lost is nobody's
 // concern if its copy is gone too.
 func (s *Standby) hidden(parts map[model.Lane]kafka.Part, topics []string) (names []string) {
+	selects := selector(s.Link)
 	for id, x := range s.Seen.All(s.Link.Name) {
 		_, shown := parts[id]
 		_, copied := s.View.Lane(id)
-		if copied && !shown && x.Reason != model.ReasonSourceDeleted && !slices.Contains(names, id.Topic) && (len(topics) == 0 || slices.Contains(topics, id.Topic)) {
+		if copied && !shown && selects(id.Topic) && x.Reason != model.ReasonSourceDeleted && !slices.Contains(names, id.Topic) && (len(topics) == 0 || slices.Contains(topics, id.Topic)) {
 			names = append(names, id.Topic)
 		}
 	}

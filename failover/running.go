@@ -53,6 +53,7 @@ func (s *Standby) FromNode(k Known) Picture {
 		}
 		p.Lanes = append(p.Lanes, l)
 	}
+	p.markDropped()
 	p.addExtra(k.Topics)
 	return p
 }

@@ -49,6 +49,7 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 		unsafe("no_leader", "", unsealedText, v.unsealedRemedy())
 	case l.Err != nil:
 		unsafe("cursor_unknown", "", "where it ends is not known: "+l.Err.Error(), "plan again; if it stays, lockstep lanes show "+l.Lane.String()+" names the remedy")
+	case l.Extra && reason == model.ReasonSourceDeleted: // the source topic was recreated without it; checkTopics names that
 	case l.deletedUncopied():
 		v.add(entry{level: model.LevelNote, kind: "source_deleted", key: "uncopied", noun: "topic", text: "deleted on the source before copying had started: the mirror lacks its records"}, l.Topic)
 	case reason == model.ReasonSourceDeleted:

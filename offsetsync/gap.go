@@ -6,13 +6,15 @@ import (
 	"lockstep/internal/model"
 )
 
-// gap takes a record of the gap ledger. A gap never leaves it: a tombstone is ignored. A writer that was not sure
+// gap takes a record of the gap ledger. A gap leaves it only with its lane, not by a tombstone. A writer that was not sure
 // whether its record arrived writes it again, with another nonce. A worker that had been replaced when it wrote is not
 // believed: its successor may still have read what the source lost since.
 func (l *lane) gap(key string, r laneRecord, value []byte) error {
 	if value == nil {
+		l.gapKeys = slices.DeleteFunc(l.gapKeys, func(k string) bool { return k == key })
 		return nil
 	}
+	l.gapKeys = append(l.gapKeys, key)
 	var v gapValue
 	if err := DecodeJSON(key, value, &v); err != nil {
 		return err

@@ -33,6 +33,7 @@ type lane struct {
 	// number of the opening that found it.
 	oldest   uint64
 	foundIn  []uint64
+	gapKeys  []string     // of the gaps that are still in the log
 	caughtUp time.Time    // see LaneState.CaughtUp
 	turned   model.Cursor // see LaneState.Turned
 }
@@ -99,6 +100,9 @@ func (l *lane) open(o Opening) {
 		l.begin(n)
 	} else {
 		l.queue = append(l.queue, n)
+	}
+	if o.retires() {
+		l.gaps, l.foundIn = nil, nil
 	}
 	if strings.HasPrefix(o.Term.Owner, FailbackOwner) {
 		l.turned = o.Origin

@@ -133,6 +133,7 @@ type Manager struct {
 	mu       sync.Mutex // guards the maps below; taken before a fetcher's lock and a lane's, never while holding one
 	lanes    map[model.Lane]*lane
 	inOrder  []*lane // see all
+	removed  removedCounts
 	fetchers map[int32][]*fetcher
 	ordering map[string]bool // subjects of orders that are being carried out
 
@@ -384,6 +385,10 @@ func (m *Manager) Abort(reason model.Reason, err error) {
 func (m *Manager) all() []*lane {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	return m.allLocked()
+}
+
+func (m *Manager) allLocked() []*lane {
 	if len(m.inOrder) != len(m.lanes) {
 		m.inOrder = slices.SortedFunc(maps.Values(m.lanes), compareLanes)
 	}

@@ -21,6 +21,9 @@ func (m *Manager) watch(context.Context) {
 	for _, l := range lanes {
 		l.overdue(now)
 		l.noticeOtherWorker(m.view)
+		if m.opt.Shared {
+			m.removeIfRetired(l)
+		}
 		if s := m.leaveHung(l, now); s != nil {
 			hung[s] = true
 		}

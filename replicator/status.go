@@ -26,6 +26,8 @@ type LinkStatus struct {
 	Batches map[string]int64 // by form
 	// SourceRoundTrip and TargetRoundTrip are the network round trips to the clusters; 0 while one is not known.
 	SourceRoundTrip, TargetRoundTrip time.Duration
+
+	removed map[string]float64 // see removedCounts
 }
 
 // Status returns the present state of the link and of all its lanes, in order.
@@ -47,9 +49,9 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 		s.Reason, s.Detail, s.Since = model.ReasonPaused, pauseText(p), p.At
 	}
 	s.Remedy = model.Remedy(s.Reason, model.Lane{Link: m.opt.Link})
-	lanes := m.all()
-	s.Lanes = slices.Grow(buffer[:0], len(lanes))
-	var forms [formCount]int64
+	lanes, removed := m.allAndRemoved()
+	s.Lanes, s.removed = slices.Grow(buffer[:0], len(lanes)), removed.figures
+	forms := removed.forms
 	for _, l := range lanes {
 		ls := l.status(now)
 		if p, ok := held.of(l.id.Topic); ok && ls.Reason == model.ReasonPaused {

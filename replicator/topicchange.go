@@ -106,7 +106,7 @@ func (m *Manager) Gone(lanes []model.Lane, why model.Reason) {
 	m.showGone(lanes, why, (*lane).stop)
 }
 
-// DeletedEarlier is Gone for lanes that move here after their source topic was deleted. The leader logged that then.
+// DeletedEarlier is Gone for lanes whose source topic was deleted before this process had them. It logs and counts nothing.
 func (m *Manager) DeletedEarlier(lanes []model.Lane) {
 	m.showGone(lanes, model.ReasonSourceDeleted, func(l *lane, why model.Reason, detail string) {
 		l.mu.Lock()

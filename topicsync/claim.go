@@ -18,6 +18,7 @@ func (s *Syncer) UseClaims(j *claims.Journal) {
 
 // Close stops following the state topics of other links. No pass may be under way; a later one starts following again.
 func (s *Syncer) Close() {
+	s.recalled = false
 	if s.claimer != nil {
 		s.claimer.Close()
 	}
@@ -41,7 +42,11 @@ func (s *Syncer) claim(ctx context.Context, l *look) {
 		return
 	}
 	l.unclaimed = s.claimer.Claim(ctx, claims.Request{Link: l.link, Src: l.src, Dst: l.dst, Topics: ClaimsOf(l.wanted),
-		Selected: func(topic string) bool { return stillSelects(l.link, l.next, topic) }})
+		Selected: func(topic string) bool {
+			_, hasSource := l.src.Topics[topic]
+			_, hasMirror := l.dst.Topics[l.link.TargetTopic(topic)]
+			return stillSelects(l.link, l.next, topic) && (hasSource || hasMirror || s.hasState(topic))
+		}})
 	stop := make(map[model.Reason][]model.Lane)
 	for _, w := range l.wanted {
 		err := l.unclaimed[w.Src.Name]
@@ -96,4 +101,13 @@ func refusedClaim(err error) bool {
 // stillSelects reports whether a link selects a topic, and will after the change to next, if one is under way.
 func stillSelects(link config.Link, next *config.Link, topic string) bool {
 	return selects(link, topic) && (next == nil || selects(*next, topic))
+}
+
+// hasState reports whether the link has copied a topic and not retired it, or cannot tell.
+func (s *Syncer) hasState(topic string) bool {
+	if s.o.Known == nil {
+		return true
+	}
+	_, ok := s.o.Known(model.Lane{Link: s.o.Link.Name, Topic: topic})
+	return ok
 }

@@ -124,13 +124,11 @@ func (s *Syncer) countMissing(name string, why model.Reason) (lanes []model.Lane
 			t.lost = true
 			return
 		}
-		if t.status.State == TopicSkipped || len(lanes) == 0 {
+		if t.status.State == TopicSkipped || len(lanes) == 0 && !t.lost {
 			delete(s.topics, name)
 			return
 		}
-		t.status.State, t.status.Since = TopicSourceDeleted, time.Now()
-		t.status.Ready, t.status.Err, t.status.Detail = 0, nil, "the source topic is gone; the target keeps its copy"
-		t.status.Remedy = ""
+		t.status.sourceDeleted()
 	})
 	return lanes
 }

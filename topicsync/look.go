@@ -21,6 +21,7 @@ func (s *Syncer) Look(ctx context.Context) error {
 			}
 		}
 	}
+	s.recallDeleted(ctx, l)
 	s.keepScope(l)
 	s.publish(l)
 	return nil

@@ -2,6 +2,7 @@ package topicsync
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -44,11 +45,20 @@ func (s *Syncer) once(ctx context.Context) (open int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	r, retires := s.o.Lanes.(Retirer)
+	if retires {
+		if err := errors.Join(s.retire(ctx, l, r), r.Abandon(ctx, l.wanted, l.dst)); err != nil {
+			return 0, fmt.Errorf("retire topics: %w", err)
+		}
+	}
 	s.claim(ctx, l)
 	s.markLost(ctx, l)
 	s.change(ctx, l)
 	s.offer(ctx, l)
 	s.gone(ctx, l)
+	if retires {
+		r.DeletedEarlier(ctx, s.recallDeleted(ctx, l))
+	}
 	s.shrunk(ctx, l)
 	s.keepScope(l)
 	s.noteUnmatched(l)

@@ -6,19 +6,17 @@ import (
 	"lockstep/internal/model"
 )
 
-// shrunk ends the lanes of partitions that a topic without an id no longer has. Kafka removes no partitions, so the topic was
-// recreated. The lanes of its other partitions find that out from their records.
+// shrunk ends the lanes of partitions that a topic no longer has. Kafka removes no partitions, so the topic was recreated.
+// The lanes of its other partitions find that out from its id, or from their records.
 func (s *Syncer) shrunk(ctx context.Context, l *look) {
 	for _, w := range l.wanted {
-		if _, ok := w.Identity(); !ok || !w.Src.ID.IsZero() && !w.Dst.ID.IsZero() {
+		if _, ok := w.Identity(); !ok {
 			continue
 		}
 		parts, why := len(w.Src.Parts), model.ReasonSourceDeleted
 		var known []model.Lane
 		if s.dstShrunk(w) {
 			parts, why, known = len(w.Dst.Parts), model.ReasonTargetLost, s.knownLanes(w)
-		} else if !w.Src.ID.IsZero() {
-			continue
 		}
 		if lanes := s.countShrunk(w, parts, known); len(lanes) > 0 {
 			s.o.Lanes.Gone(ctx, lanes, why)
@@ -38,8 +36,9 @@ func (s *Syncer) dstShrunk(w Wanted) bool {
 // countShrunk counts one more response in which a topic has only so many partitions, and returns the lanes that end by it.
 func (s *Syncer) countShrunk(w Wanted, parts int, known []model.Lane) (lanes []model.Lane) {
 	s.with(w.Src.Name, func(t *topic) {
-		for p := range t.offered {
-			if int(p) >= parts {
+		for p, was := range t.offered {
+			stale := int(p) >= len(w.Src.Parts) && !was.Src.IsZero() && was.Src == w.Src.ID // the response is older than the partition
+			if int(p) >= parts && !stale {
 				lanes = append(lanes, s.lane(w, p))
 			}
 		}

@@ -72,3 +72,8 @@ func statusOf(link string, w Wanted, ready int, err error) TopicStatus {
 	}
 	return s
 }
+
+func (s *TopicStatus) sourceDeleted() {
+	s.State, s.Since, s.Ready, s.Err = TopicSourceDeleted, time.Now(), 0, nil
+	s.Detail, s.Remedy = "the source topic is gone; the target keeps its copy", ""
+}

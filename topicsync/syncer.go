@@ -62,6 +62,8 @@ type Options struct {
 	// Known tells which topics a lane joined in earlier runs, from the state topic. Without it, a target topic that
 	// vanished while lockstep was down is created again.
 	Known func(model.Lane) (model.Identity, bool)
+	// Stored returns what Known does, for all lanes that match accepts. Optional.
+	Stored func(match func(model.Lane, model.Identity) bool) map[model.Lane]model.Identity
 	// Assigned returns the lanes that nodes copy of the topics that match accepts. Another node's Syncer may have offered them.
 	// Optional.
 	Assigned func(match func(topic string) bool) []model.Lane
@@ -102,7 +104,9 @@ type Syncer struct {
 	defaults *configs.BrokerDefault // of the target
 	claims   *claims.Journal        // nil: mirrors are not claimed; see UseClaims
 	claimer  *claims.Claimer
-	listed   atomic.Int64 // partitions of both clusters in the last pass
+	hidden   map[string]time.Time // see hiddenPause
+	recalled bool                 // recallDeleted has run
+	listed   atomic.Int64         // partitions of both clusters in the last pass
 
 	mu      sync.Mutex         // guards the fields below; never held across I/O
 	link    config.Link        // in force from the next pass on
@@ -152,7 +156,7 @@ func New(o Options) *Syncer {
 		pass: make(chan struct{}, 1), wake: make(chan struct{}, 1),
 		link: o.Link, links: o.Links, batch: topicsPerRequest, defaults: configs.NewBrokerDefault(o.Dst),
 		o: o, log: o.Logger.With("link", o.Link.Name),
-		topics: make(map[string]*topic), refuse: make(map[string]string),
+		topics: make(map[string]*topic), refuse: make(map[string]string), hidden: make(map[string]time.Time),
 	}
 }
 

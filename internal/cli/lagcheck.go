@@ -320,8 +320,9 @@ func (s *lagSeen) readLanes(ctx context.Context, svc *api.Client, link api.Link)
 	if err != nil {
 		return err
 	}
+	others := !api.AllSourceDeleted(lanes)
 	for _, l := range lanes {
-		if l.State == string(model.StateClosed) {
+		if l.State == string(model.StateClosed) || l.SourceDeleted() && others {
 			continue // its topic is gone: it owes nothing
 		}
 		s.lanes = append(s.lanes, lagSubject{name: fmt.Sprintf("lane %s:%s/%d", l.Link, l.Topic, l.Partition), state: l.Shown(),

@@ -103,7 +103,7 @@ func Remedy(r Reason, l Lane) string {
 	case ReasonSourceReplaced:
 		return "if this is the right source, lockstep links accept " + l.Link + " resumes with it"
 	case ReasonSourceDeleted:
-		return "the target keeps its copy; if that was a mistake, lockstep failback plan " + l.Link + " --topics " + l.Topic + " shows how to restore it"
+		return "the target keeps its copy until you delete it there; if that was a mistake, lockstep failback plan " + l.Link + " --topics " + l.Topic + " shows how to restore it"
 	case ReasonSuperseded:
 		return "another instance owns the link; this one stops"
 	case ReasonPaused:

@@ -68,6 +68,10 @@ type link struct {
 	stateLost atomic.Pointer[error]             // set once the state topic is gone
 	drilling  atomic.Pointer[api.DrillProgress] // nil unless this node runs a drill
 	verifyRun atomic.Pointer[verifyRun]         // the latest verification that was requested here
+
+	// Only passes over the topics use these.
+	continuous bool            // the link runs until it is stopped, not once
+	abandoned  map[string]bool // the mirrors that Abandon has handled
 }
 
 // newLink prepares a link of a configuration. It asks no broker.

@@ -27,8 +27,9 @@ func (l *link) newTopics(cfg config.Link, all *config.Config, log *slog.Logger) 
 	l.trimmer = trim.New(trim.Options{Link: cfg.Name, Source: l.src, Target: l.Dst, Maps: heldMaps{trim.Durable{View: l.View}, l.groups.Last}, Topics: l.trimmable,
 		Made: l.Configs.Made, Opened: l.Configs.Opened, Logger: l.log})
 	l.syncer = topicsync.New(topicsync.Options{Link: cfg, Links: all.Links, Src: l.src, Dst: l.Dst, Lanes: l, Logger: log, Known: l.Known,
-		Journal: l.Configs, Open: l.trimmer.CanNew,
+		Stored: l.stored, Journal: l.Configs, Open: l.trimmer.CanNew,
 		Assigned: func(match func(string) bool) []model.Lane { return l.placement.Assigned(match) }})
+	l.abandoned = make(map[string]bool)
 	var parts []drift.Part
 	parts, l.configSync = l.Parts(l.src, all, cfg, l.trimmer.Can, l.trimmer.Forbidden, func() *rules.Set { return l.manager.Rules() }, l.log)
 	l.keeper = topicsync.NewKeeper(topicsync.KeeperOptions{Parts: parts, Scope: l.scope, Held: l.holdsSettings, Logger: l.log})
@@ -203,6 +204,7 @@ func (l *link) mayBeRecreated(s *model.LaneStatus) bool {
 // what it has must not get mixed with that.
 func (l *link) keepTopics(ctx context.Context) error {
 	defer l.syncer.Close()
+	l.continuous = true
 	for ctx.Err() == nil {
 		replaced, changed := l.manager.Replaced()
 		if replaced != nil {

@@ -58,7 +58,7 @@ func rounded(s api.Traffic) api.Traffic {
 func (n nodeTraffic) next(c model.Copied) nodeTraffic {
 	elapsed := c.At.Sub(n.At)
 	switch {
-	case n.At.IsZero() || elapsed > trafficPause:
+	case n.At.IsZero() || elapsed > trafficPause || c.Lanes < n.Lanes:
 		return nodeTraffic{Copied: c}
 	case elapsed <= 0:
 		return n // it has not reported since

@@ -17,9 +17,16 @@ func laneName(l *api.Lane) string { return l.Topic + "/" + strconv.Itoa(int(l.Pa
 // lanes adds one cause for all lanes with the same state and reason, unless another cause explains them.
 func (d *diagnosis) lanes() {
 	outage, link := d.outage(), d.find(d.Link.Reason)
+	deleted := make(map[string]bool)
+	for i := range d.Lanes {
+		if l := &d.Lanes[i]; l.Partition == 0 && l.SourceDeleted() {
+			deleted[l.Topic] = true
+		}
+	}
 	for _, same := range groupBy(d.Lanes, func(l *api.Lane) string {
 		switch {
 		case l.Reason == "", l.Reason == string(model.ReasonFailedOver), d.ofLane[laneName(l)] != nil:
+		case l.SourceDeleted() && !deleted[l.Topic]: // the topic was recreated with fewer partitions, which the verdict reports
 		case l.Reason == d.Link.Reason:
 			d.ofLane[laneName(l)] = link
 		case outage != nil && waitsForBroker(l):

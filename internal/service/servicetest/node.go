@@ -30,6 +30,7 @@ type Node struct {
 	Client   *api.Client
 	Service  *service.Node
 	Kill     func() // stops it without handing over its lanes
+	Stop     func() // stops it cleanly, and waits for that
 	asked    chan os.Signal
 
 	nodeKeys, clusterKeys string // YAML that makes it a member of a cluster
@@ -96,6 +97,14 @@ func start(t testing.TB, src, dst kafkatest.Target, links, nodeKeys, clusterKeys
 	p := &Node{t: t, nodeKeys: nodeKeys, clusterKeys: clusterKeys, src: src, dst: dst, File: filepath.Join(t.TempDir(), "lockstep.yaml"), asked: make(chan os.Signal)}
 	p.Src, _ = src.(*kafkatest.Fake)
 	p.Dst, _ = dst.(*kafkatest.Fake)
+	p.Run(links)
+	return p
+}
+
+// Run starts the node with the given links, on a new port. After Stop, that is a restart.
+func (p *Node) Run(links string) {
+	t := p.t
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -120,14 +129,14 @@ func start(t testing.TB, src, dst kafkatest.Target, links, nodeKeys, clusterKeys
 	hard, kill := context.WithCancel(context.WithoutCancel(ctx)) // the test's own ends before its clean-ups, and what is under way is to be answered
 	go func() { ended <- n.Run(ctx, hard, p.asked, service.Mode{}) }()
 	p.Kill = func() { kill(); stop() }
-	t.Cleanup(func() {
+	p.Stop = sync.OnceFunc(func() {
 		defer kill()
 		stop()
 		if err := errors.Join(<-ended, n.Close()); err != nil && hard.Err() == nil {
 			t.Errorf("end: %v\n%s", err, p.logged.String())
 		}
 	})
-	return p
+	t.Cleanup(p.Stop)
 }
 
 func (p *Node) writeConfig(links string) {

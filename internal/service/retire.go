@@ -1,0 +1,78 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"time"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/service/standby"
+	"lockstep/topicsync"
+	"lockstep/topicsync/drift"
+)
+
+var _ topicsync.Retirer = (*link)(nil)
+
+// stored is topicsync.Options.Stored. A failback needs the state of topics that were failed over, and a refresh deletes mirrors itself.
+func (l *link) stored(match func(model.Lane, model.Identity) bool) map[model.Lane]model.Identity {
+	lanes := l.View.Identities(match)
+	ended, refreshing := l.EndedTopics(), l.Slices.Configs()
+	maps.DeleteFunc(lanes, func(id model.Lane, _ model.Identity) bool {
+		return ended[""] || ended[id.Topic] || refreshing[id.Topic].Mirror != ""
+	})
+	return lanes
+}
+
+// Retire implements topicsync.Retirer.
+func (l *link) Retire(ctx context.Context, lanes []model.Lane) error {
+	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
+	defer cancel()
+	if err := l.manager.Retire(ctx, lanes); err != nil {
+		return err
+	}
+	var topics []string
+	for _, id := range lanes {
+		if id.Partition == 0 { // a later partition can end alone
+			topics = append(topics, id.Topic)
+		}
+	}
+	return l.Configs.Forget(ctx, topics)
+}
+
+// DeletedEarlier implements topicsync.Retirer. A cluster has these lanes in its Raft log, and run --once has nothing to copy for them.
+func (l *link) DeletedEarlier(_ context.Context, lanes []model.Lane) {
+	if l.continuous && !l.placement.Shared() {
+		l.manager.DeletedEarlier(lanes)
+	}
+}
+
+// Abandon implements topicsync.Retirer. Nothing trims such a mirror any more, so it must not keep its unlimited retention.
+func (l *link) Abandon(ctx context.Context, wanted []topicsync.Wanted, dst kafka.Meta) error {
+	scope := drift.Scope{Link: *l.selection.Load(), Now: time.Now(), Order: &drift.Order{Promote: true}}
+	for _, w := range wanted {
+		r, _ := l.Configs.Of(w.Src.Name)
+		if old, ok := dst.Topics[r.Dst]; ok && r.Dst != w.Dst.Name && l.Configs.Made(w.Src.Name, old.ID) && !l.abandoned[r.Dst] {
+			t := drift.Topic{Src: w.Src.Name, Dst: r.Dst, DstID: old.ID, DstPartitions: len(old.Parts)}
+			t.DstReplicas, t.DstInSync = old.Replicas()
+			scope.Topics = append(scope.Topics, t)
+		}
+	}
+	if len(scope.Topics) == 0 {
+		return nil
+	}
+	out := l.configSync.Pass(ctx, scope)
+	if out.Blocks() && out.Remedy == "" {
+		return errors.New(out.Why)
+	}
+	for _, t := range scope.Topics {
+		l.abandoned[t.Dst] = true
+	}
+	log := l.log.With("dst_topic", scope.Topics[0].Dst, "topics", len(scope.Topics))
+	if out.Blocks() {
+		log = log.With("error", out.Why)
+	}
+	log.Warn("a changed rename leaves mirrors behind", "remedy", "delete them when no consumer needs them")
+	return nil
+}

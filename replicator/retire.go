@@ -1,0 +1,60 @@
+package replicator
+
+import (
+	"context"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/internal/model"
+)
+
+// removedCounts are the counters of removed lanes. They stay in the link's sums, where a decrease would look like a restart.
+type removedCounts struct {
+	figures map[string]float64 // by metric; replaced, never changed
+	forms   [formCount]int64
+}
+
+// Retire removes the stored state of closed lanes whose topics exist on neither cluster.
+func (m *Manager) Retire(ctx context.Context, lanes []model.Lane) error {
+	if err := m.Superseded(); err != nil {
+		return err
+	}
+	err := m.store.Retire(ctx, lanes)
+	for _, l := range m.all() {
+		m.removeIfRetired(l)
+	}
+	return err
+}
+
+// removeIfRetired removes a closed lane that has no stored state, whichever node has retired it.
+func (m *Manager) removeIfRetired(l *lane) {
+	if !l.closed() || m.view.Mapped(l.id).Map != nil {
+		return
+	}
+	m.offers.Lock() // an offer would open the lane again
+	defer m.offers.Unlock()
+	s := l.status(m.now())
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if s.State != model.StateClosed || s.Reason != model.ReasonNone || m.lanes[l.id] != l {
+		return
+	}
+	delete(m.lanes, l.id)
+	m.inOrder = nil
+	m.store.Forget(l.id)
+	figures := make(map[string]float64)
+	for _, f := range laneFigures() {
+		if f.kind == prometheus.CounterValue {
+			figures[f.name] = m.removed.figures[f.name] + f.value(&s)
+		}
+	}
+	m.removed.figures = figures
+	l.countForms(&m.removed.forms)
+}
+
+// allAndRemoved returns the lanes, and the counters of exactly those that are not among them.
+func (m *Manager) allAndRemoved() ([]*lane, removedCounts) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.allLocked(), m.removed
+}
