@@ -3,10 +3,14 @@ package failover
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/checkpoint"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -28,8 +32,8 @@ func (p *Picture) markDeleted(ends map[kafka.Part]kafka.Offset) {
 		if p.Source != nil {
 			deleted = !l.Found && (l.Seen.Since.IsZero() || lastSeen.Sub(l.Seen.Since) >= newFor)
 		}
-		if deleted {
-			l.stopAs(model.ReasonSourceDeleted)
+		if deleted { // it replaces any other reason, as on a node
+			l.Seen.State, l.Seen.Reason, l.Seen.Since = model.StateStopped, model.ReasonSourceDeleted, time.Time{}
 		}
 	}
 }
@@ -60,4 +64,31 @@ func (s *Standby) dropRetired(ctx context.Context, p *Picture) {
 		return err == nil && errors.Is(src.Topics[topic].Err, kerr.UnknownTopicOrPartition) &&
 			errors.Is(p.Meta.Topics[mirrors[topic]].Err, kerr.UnknownTopicOrPartition)
 	})
+}
+
+// withoutDeletedSuspects returns the bases without the suspicion of committed offsets that Kafka deleted along with their topic. A
+// node may see them vanish before it sees that the topic is gone.
+func withoutDeletedSuspects(bases map[string]map[checkpoint.Key]checkpoint.Base, lanes []Lane) map[string]map[checkpoint.Key]checkpoint.Base {
+	deleted := make(map[checkpoint.Key]bool)
+	for i := range lanes {
+		if l := &lanes[i]; l.Seen.Reason == model.ReasonSourceDeleted || l.Seen.Reason == model.ReasonRecreated {
+			deleted[checkpoint.Key{Topic: l.Topic, Partition: l.Partition}] = true
+		}
+	}
+	for group, of := range bases {
+		own := sync.OnceValue(func() map[checkpoint.Key]checkpoint.Base { return maps.Clone(of) })
+		for k, b := range of {
+			if deleted[k] && b.Suspect != nil && b.Suspect.Source < 0 {
+				b.Suspect = nil
+				bases[group], own()[k] = own(), b
+			}
+		}
+	}
+	return bases
+}
+
+// missingIn reports whether the source's list of topics lacks the lane's partition.
+func (l *Lane) missingIn(meta kafka.Meta) bool {
+	t := meta.Topics[l.Topic]
+	return t.Err == nil && int(l.Partition) >= len(t.Parts)
 }

@@ -24,7 +24,7 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	if err != nil || !s.Link.Groups.Sync {
 		return nil, nil, err
 	}
-	bases := s.Bases.All()
+	bases := withoutDeletedSuspects(s.Bases.All(), lanes)
 	in := checkpoint.Input{Now: time.Now(), Bases: bases, Lanes: s.groupLanes(ctx, lanes, frozen), Accept: map[string]bool{},
 		Rules: checkpoint.Rules{Link: s.Link.Name, Sync: true, MaxRewind: int64(s.Link.Groups.MaxRewind), RewindHold: time.Duration(s.Link.Groups.RewindHold), DstGroup: filter.Target}}
 	follow := func(string) bool { return o.Suspect == SuspectFollow }

@@ -9,7 +9,7 @@ import (
 	"lockstep/replicator"
 )
 
-// recreatedKeys returns the source partitions whose topic is not the copied one. Called after the committed offsets were read, it
+// recreatedKeys returns the source partitions that are gone, or whose topic is not the copied one. Called after the committed offsets were read, it
 // also covers a topic that was recreated meanwhile.
 func (s *Standby) recreatedKeys(ctx context.Context, lanes []Lane) (map[checkpoint.Key]bool, error) {
 	meta, err := s.Src.Metadata(ctx)
@@ -18,7 +18,7 @@ func (s *Standby) recreatedKeys(ctx context.Context, lanes []Lane) (map[checkpoi
 	}
 	out := make(map[checkpoint.Key]bool)
 	for i := range lanes {
-		if l := &lanes[i]; l.Found && l.State.Opening.Identity.Src.Differs(meta.Topics[l.Topic].ID) {
+		if l := &lanes[i]; l.Found && (l.State.Opening.Identity.Src.Differs(meta.Topics[l.Topic].ID) || l.missingIn(meta)) {
 			out[checkpoint.Key{Topic: l.Topic, Partition: l.Partition}] = true
 		}
 	}

@@ -16,9 +16,6 @@ type removedCounts struct {
 
 // Retire removes the stored state of closed lanes whose topics exist on neither cluster.
 func (m *Manager) Retire(ctx context.Context, lanes []model.Lane) error {
-	if err := m.Superseded(); err != nil {
-		return err
-	}
 	err := m.store.Retire(ctx, lanes)
 	for _, l := range m.all() {
 		m.removeIfRetired(l)

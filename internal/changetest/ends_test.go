@@ -54,6 +54,7 @@ func (w *world) endsCleanly() {
 	w.t.Helper()
 	w.await(w.hasLanes(2), w.shows("copying", "yes", ""), w.lagIsKnown)
 	w.src.create(old, 1)
+	w.await(w.hasLanes(3), w.shows("copying", "yes", "")) // the old topic's group has no offset in it
 	w.src.use(old)
 	w.await(w.copied, w.hasLanes(3), w.shows("copying", "yes", ""))
 	w.must("verify", w.link)
@@ -87,6 +88,7 @@ func TestEnd_OnTheSourceOnly(t *testing.T) {
 	w := newWorld(t, old).start()
 	w.src.remove(old)
 	w.await(w.shows("copying", "yes", "source_deleted"), w.lagIsKnown)
+	w.must("failover", "plan", w.link, "--planned")
 	w.node.Stop()
 	w.must("run", "--once")
 	if out := w.must("topics", "list", w.link); !strings.Contains(out, "source_deleted") {
@@ -151,7 +153,6 @@ func TestEnd_RenameGivesTheOldMirrorItsRetention(t *testing.T) {
 	}
 	w.start().await(retention(steady, "-1"))
 	w.node.Reload(strings.Replace(w.links, "topics: {", "topics: {rename: 'new.{topic}', ", 1))
-	w.await(retention(steady, "86400000"), retention("new."+steady, "-1"), w.shows("stopped", "no", "target_lost"))
-	w.must("lanes", "rebuild", "--link", w.link, "--all", "--yes")
-	w.await(w.shows("copying", "yes", ""))
+	w.await(retention(steady, "86400000"), retention("new."+steady, "-1"))
+	w.await(w.followRemedies, w.shows("copying", "yes", ""))
 }

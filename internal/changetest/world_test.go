@@ -157,7 +157,7 @@ func (w *world) shows(state, safe, causes string) func() error {
 }
 
 func (w *world) lagIsKnown() error {
-	_, err := w.run("lag", "--link", w.link, "--crit", "1h")
+	_, err := w.run("lag", "--link", w.link, "--crit", "1000")
 	return err
 }
 

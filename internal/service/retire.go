@@ -6,6 +6,7 @@ import (
 	"maps"
 	"time"
 
+	"lockstep/checkpoint"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/service/standby"
@@ -29,16 +30,20 @@ func (l *link) stored(match func(model.Lane, model.Identity) bool) map[model.Lan
 func (l *link) Retire(ctx context.Context, lanes []model.Lane) error {
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
-	if err := l.manager.Retire(ctx, lanes); err != nil {
-		return err
-	}
 	var topics []string
+	keys := make(map[checkpoint.Key]bool, len(lanes))
 	for _, id := range lanes {
-		if id.Partition == 0 { // a later partition can end alone
+		if keys[checkpoint.Key{Topic: id.Topic, Partition: id.Partition}] = true; id.Partition == 0 { // a later partition can end alone
 			topics = append(topics, id.Topic)
 		}
 	}
-	return l.Configs.Forget(ctx, topics)
+	if err := l.manager.Superseded(); err != nil {
+		return err
+	}
+	if err := errors.Join(l.groups.Forget(ctx, keys), l.Configs.Forget(ctx, topics)); err != nil {
+		return err
+	}
+	return l.manager.Retire(ctx, lanes) // last, since the next pass finds the rest by the lanes
 }
 
 // DeletedEarlier implements topicsync.Retirer. A cluster has these lanes in its Raft log, and run --once has nothing to copy for them.
