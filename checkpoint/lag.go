@@ -20,6 +20,9 @@ func Lag(r Row, l Lane, ages Ages) (records int64, age time.Duration, atLeast, k
 
 // behind returns how many offsets a position is behind. What retention took from the source is no record that waits.
 func behind(r *Row, l *Lane) (records int64, known bool) {
+	if l.Held == model.ReasonSourceDeleted {
+		return 0, true // nothing is left to read
+	}
 	if r.Source < 0 || r.State == StateSourceUnreadable || l.Readable < 0 || otherTopic(l.Held) {
 		return 0, false
 	}
@@ -29,5 +32,5 @@ func behind(r *Row, l *Lane) (records int64, known bool) {
 // otherTopic reports whether a lane is held because the source's offsets are of another topic than before. What else holds
 // lanes says nothing about the source.
 func otherTopic(r model.Reason) bool {
-	return r == model.ReasonRecreated || r == model.ReasonSourceReplaced || r == model.ReasonSourceDeleted
+	return r == model.ReasonRecreated || r == model.ReasonSourceReplaced
 }

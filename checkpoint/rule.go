@@ -34,6 +34,8 @@ func (q *place) plan() {
 		q.stay()
 	case q.lane.Held == model.ReasonFailedOver:
 		q.keep(StateFailedOver, movedOver)
+	case q.lane.Held == model.ReasonSourceDeleted && q.mine && r.Target == q.base.Next:
+		q.keep(StateSynced, "the source partition was deleted; the target keeps the last committed offset")
 	case q.lane.Held != "":
 		q.keep(StateLaneHeld, string(q.lane.Held))
 	case q.s.unreadable != nil:

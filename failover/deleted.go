@@ -32,19 +32,22 @@ func (p *Picture) markDeleted(ends map[kafka.Part]kafka.Offset) {
 		if p.Source != nil {
 			deleted = !l.Found && (l.Seen.Since.IsZero() || lastSeen.Sub(l.Seen.Since) >= newFor)
 		}
-		if deleted { // it replaces any other reason, as on a node
+		if deleted && !l.deleted() { // it replaces any other reason, as on a node
 			l.Seen.State, l.Seen.Reason, l.Seen.Since = model.StateStopped, model.ReasonSourceDeleted, time.Time{}
 		}
 	}
 }
 
+// deleted reports whether the lane's source partition is gone.
+func (l *Lane) deleted() bool { return l.Seen.Reason == model.ReasonSourceDeleted }
+
 // deletedUncopied reports whether the lane's source topic was deleted before the lane ever opened.
-func (l *Lane) deletedUncopied() bool { return !l.Found && l.Seen.Reason == model.ReasonSourceDeleted }
+func (l *Lane) deletedUncopied() bool { return !l.Found && l.deleted() }
 
 // markDropped marks a running node's lanes of partitions that a recreated source topic does not have.
 func (p *Picture) markDropped() {
 	for i := range p.Lanes {
-		if l := &p.Lanes[i]; l.Seen.Reason == model.ReasonSourceDeleted {
+		if l := &p.Lanes[i]; l.deleted() {
 			n := p.Inventory.Topics[l.Topic].Partitions
 			l.Extra = n > 0 && int(l.Partition) >= n
 		}
@@ -71,7 +74,7 @@ func (s *Standby) dropRetired(ctx context.Context, p *Picture) {
 func withoutDeletedSuspects(bases map[string]map[checkpoint.Key]checkpoint.Base, lanes []Lane) map[string]map[checkpoint.Key]checkpoint.Base {
 	deleted := make(map[checkpoint.Key]bool)
 	for i := range lanes {
-		if l := &lanes[i]; l.Seen.Reason == model.ReasonSourceDeleted || l.Seen.Reason == model.ReasonRecreated {
+		if l := &lanes[i]; l.deleted() || l.Seen.Reason == model.ReasonRecreated {
 			deleted[checkpoint.Key{Topic: l.Topic, Partition: l.Partition}] = true
 		}
 	}

@@ -86,7 +86,7 @@ type Lane struct {
 // Missing is how many source offsets were readable and are not on the target; -1 when not known.
 func (l *Lane) Missing() int64 {
 	switch {
-	case l.Extra && !l.Found, l.deletedUncopied() && l.Readable < 0:
+	case l.Extra && !l.Found, l.deleted() && l.Readable < 0:
 		return 0
 	case l.Readable < 0 || l.Seen.Reason.HidesLag():
 		return -1

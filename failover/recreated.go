@@ -2,6 +2,8 @@ package failover
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"lockstep/checkpoint"
 	"lockstep/internal/model"
@@ -33,6 +35,11 @@ func (s *Standby) recreatedKeys(ctx context.Context, lanes []Lane) (map[checkpoi
 func keepLast(now, last checkpoint.Picture, recreated map[checkpoint.Key]bool) {
 	if len(recreated) == 0 {
 		return
+	}
+	for name, g := range last.Groups { // Kafka deletes a group with the last topic that it has offsets in
+		if _, listed := now.Groups[name]; !listed && slices.ContainsFunc(slices.Collect(maps.Keys(g.Offsets)), func(k checkpoint.Key) bool { return recreated[k] }) {
+			now.Groups[name] = checkpoint.Group{Name: g.Name, Type: g.Type}
+		}
 	}
 	for name, g := range now.Groups {
 		offsets := make(map[checkpoint.Key]checkpoint.Committed, len(g.Offsets))

@@ -27,6 +27,9 @@ func risks(p Picture) []model.TopicRisk {
 			if n > 0 {
 				lag, late = max(lag, l.Lag), late && l.Lag >= 0
 			}
+			if l.deleted() {
+				l.AsOf = p.At // nothing can have been written since
+			}
 			if !l.Extra && (r.AsOf.IsZero() || l.AsOf.Before(r.AsOf)) {
 				r.AsOf = l.AsOf.UTC()
 			}

@@ -147,7 +147,7 @@ func (v *verdict) checkLink() {
 func (p *Picture) asOf() (oldest, newest time.Time) {
 	for i := range p.Lanes {
 		switch at := p.Lanes[i].AsOf; {
-		case at.IsZero():
+		case at.IsZero(), p.Lanes[i].deleted():
 		case oldest.IsZero():
 			oldest, newest = at, at
 		case at.Before(oldest):

@@ -23,7 +23,7 @@ func (v *verdict) checkLanes() {
 			v.checkMasked(l)
 			v.checkGaps(l)
 		}
-		if l.Readable < 0 && !l.Extra && !l.deletedUncopied() {
+		if l.Readable < 0 && !l.Extra && !l.deleted() {
 			v.add(entry{level: model.LevelNote, kind: "end_unknown", noun: "lane", text: "without a known end offset on the source: how much is missing is not known"}, l.name())
 		}
 	}

@@ -88,7 +88,9 @@ func TestEnd_OnTheSourceOnly(t *testing.T) {
 	w := newWorld(t, old).start()
 	w.src.remove(old)
 	w.await(w.shows("copying", "yes", "source_deleted"), w.lagIsKnown)
-	w.must("failover", "plan", w.link, "--planned")
+	if out := w.must("failover", "plan", w.link, "--planned"); !strings.Contains(out, "safe: yes") || !strings.Contains(out, "2 topics complete\n") {
+		t.Errorf("a planned failover:\n%s", out)
+	}
 	w.node.Stop()
 	w.must("run", "--once")
 	if out := w.must("topics", "list", w.link); !strings.Contains(out, "source_deleted") {
@@ -119,6 +121,7 @@ func TestEnd_RecreatedBetweenTwoSingleRuns(t *testing.T) {
 func TestEnd_OfAPartition(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, old).start()
+	w.discard(old)
 	w.src.remove(old)
 	w.src.create(old, 1)
 	w.src.use(old)

@@ -65,6 +65,9 @@ func (w *world) change(rnd *rand.Rand, c *cluster, topic string) {
 		what = "create"
 	}
 	w.t.Logf("%s %s on the source: %t (%d)", what, topic, c == w.src, partitions)
+	if c == w.src && (what == "delete" || what == "recreate") {
+		w.discard(topic)
+	}
 	switch what {
 	case "grow":
 		c.grow(topic)
@@ -97,7 +100,7 @@ func (w *world) switchSides(rnd *rand.Rand, topics []string) {
 		w.change(rnd, w.src, topic)
 	}
 	args := []string{"failback", "run", w.link, "--quiet", "0.1", "--yes", "--export", filepath.Join(w.t.TempDir(), "tail")}
-	if plan, err := w.run("failback", "plan", w.link); err != nil && strings.Contains(plan, "--tail rebuild") {
+	if strings.Contains(w.must("failback", "plan", w.link), "--tail rebuild") {
 		args = append(args, "--tail", "rebuild")
 	}
 	w.must(args...)

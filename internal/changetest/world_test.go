@@ -37,6 +37,7 @@ type world struct {
 	links         string
 	link, reverse string
 	src, dst      *cluster
+	deleted       []string // the values in topics that were deleted on the active cluster; a mirror may keep them
 }
 
 // newWorld returns two fake clusters, of which the source has steady and the given topics.
@@ -161,7 +162,7 @@ func (w *world) lagIsKnown() error {
 	return err
 }
 
-// copied checks, without the node, that each mirror ends with the records of its source topic, and that the topic's group would
+// copied checks, without the node, that each mirror has the records of its source topic, and that the topic's group would
 // read the same records on both clusters.
 func (w *world) copied() error {
 	mirrors := w.dst.topics()
@@ -170,8 +171,8 @@ func (w *world) copied() error {
 			return fmt.Errorf("the mirror of %s has %d of %d partitions", topic, mirrors[topic], partitions)
 		}
 		for p := range partitions {
-			want, got := w.src.values(topic, p, 0), w.dst.values(topic, p, 0)
-			if len(got) < len(want) || !slices.Equal(got[len(got)-len(want):], want) {
+			want, got := w.current(w.src.values(topic, p, 0)), w.current(w.dst.values(topic, p, 0))
+			if !slices.Equal(got, want) {
 				return fmt.Errorf("%s/%d has %q on the target and %q on the source", topic, p, got, want)
 			}
 		}
@@ -182,4 +183,15 @@ func (w *world) copied() error {
 		}
 	}
 	return nil
+}
+
+// discard notes that a source topic is about to be deleted.
+func (w *world) discard(topic string) {
+	for p := range w.src.topics()[topic] {
+		w.deleted = append(w.deleted, w.src.values(topic, p, 0)...)
+	}
+}
+
+func (w *world) current(values []string) []string {
+	return slices.DeleteFunc(values, func(v string) bool { return slices.Contains(w.deleted, v) })
 }
