@@ -199,6 +199,7 @@ func (r *Row) settle(state State, detail string) {
 		r.Again = 0
 	}
 	r.State, r.Detail = state, detail
+	r.Blocked = (state == StateActiveOnTarget || state == StateTypeConflict) && r.Target != r.Translated
 }
 
 func (r Row) dstKey() Key { return Key{r.DstTopic, r.Partition} }

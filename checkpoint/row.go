@@ -30,6 +30,9 @@ type Row struct {
 	// Again is how many records the group would read on the target, if it moved now, that it had read on the source;
 	// negative where it would leave some out; 0 when it is synced.
 	Again int64
+	// Blocked says that Translated should be committed, but the group has members on the target or is of another type there.
+	Blocked   bool
+	Committer Committer // of Target
 	// Write says that Translated is to be committed; Base is stored before that. A position that is pending is synced then;
 	// one in another state keeps it: it is only written again so that the target does not forget it.
 	Write bool

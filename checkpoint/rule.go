@@ -55,6 +55,7 @@ func (q *place) settle() {
 	r := q.r
 	if r.State != StateSynced && r.Translated >= 0 && q.lane.Map != nil && !r.TargetUnknown {
 		r.Again = q.again()
+		r.Blocked, r.Committer = q.blocked(), q.committer()
 	}
 	if q.p.Rules.Sync {
 		return

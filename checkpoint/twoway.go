@@ -116,5 +116,6 @@ func (q *place) planWithoutInverseMap() {
 	q.settle()
 	if r.State != StateSynced && r.Translated >= 0 {
 		r.Again = r.Translated - max(r.Target, q.lane.DstStart, 0) // in offsets: without a map, holes are not known
+		r.Blocked, r.Committer = !r.TargetUnknown && q.blocked(), q.committer()
 	}
 }

@@ -57,9 +57,10 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		return nil, fmt.Errorf("link %s copies no topic %s", s.Link.Name, phrase.List(unknown))
 	}
 	j := &job{Standby: s, o: o, p: p}
-	if run, ok := s.Journal.Open(); ok {
+	done, over := s.over(o.Topics)
+	if run, ok := s.Journal.Open(); ok && (over || !onlyGroupsLeft(run)) {
 		p.Problems = append(p.Problems, model.Finding{Level: model.LevelUnsafe, Kind: "run_open", Detail: (&UnderwayError{run}).state(), Remedy: (&UnderwayError{run}).remedy()})
-	} else if done, ok := s.over(o.Topics); ok {
+	} else if over {
 		p.Problems = append(p.Problems, model.Finding{Level: model.LevelUnsafe, Kind: "failed_over",
 			Detail: fmt.Sprintf("link %s was failed over at %s (run %s)", s.Link.Name, timeText(done.Ended), done.ID), Remedy: "lockstep failback plan " + s.Link.Name + " shows how to reverse it"})
 	}
@@ -101,17 +102,21 @@ func unknownTopics(p Picture, topics []string) (unknown []string) {
 	return unknown
 }
 
-// Resume looks at everything and returns the link's unfinished run, to be gone on with.
+// Resume looks at everything and returns the link's newest unfinished failover. Running it resumes the earlier ones too.
 func (s *Standby) Resume(ctx context.Context) (*Job, error) {
 	run, err := s.Unfinished(ctx, model.KindFailover)
 	if err != nil {
 		return nil, err
 	}
+	return s.resume(ctx, run)
+}
+
+func (s *Standby) resume(ctx context.Context, run model.FailoverRun) (*Job, error) {
 	p, err := s.Look(ctx, run.Plan.Options)
 	if err != nil {
 		return nil, err
 	}
-	j := &job{Standby: s, o: run.Plan.Options, p: p}
+	j := &job{Standby: s, o: run.Plan.Options, p: p, resumed: true}
 	return j.asJob(run.Plan, &run), nil
 }
 

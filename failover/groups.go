@@ -2,6 +2,7 @@ package failover
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/phrase"
 )
 
 // What becomes of groups whose newest position on the source was not believed.
@@ -28,9 +30,15 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	in := checkpoint.Input{Now: time.Now(), Bases: bases, Lanes: s.groupLanes(ctx, lanes, frozen), Accept: map[string]bool{},
 		Rules: checkpoint.Rules{Link: s.Link.Name, Sync: true, MaxRewind: int64(s.Link.Groups.MaxRewind), RewindHold: time.Duration(s.Link.Groups.RewindHold), DstGroup: filter.Target}}
 	follow := func(string) bool { return o.Suspect == SuspectFollow }
+	kept, err := s.Journal.uncommitted()
+	if err != nil {
+		return nil, nil, err
+	}
+	kept = usable(kept, in, filter)
+	newest := withOffsets(bases, append(usable(s.Inventory.Stored().uncommitted(), in, filter), kept...))
 	observed := false
-	if in.Source = checkpoint.LastSource(bases, follow); o.Planned && live {
-		now, err := s.observeResumable(ctx, filter, in)
+	if in.Source = checkpoint.LastSource(newest, follow); o.Planned && live {
+		now, err := s.observeResumable(ctx, filter, in.Lanes, newest)
 		var recreated map[checkpoint.Key]bool
 		if err == nil {
 			recreated, err = s.recreatedKeys(ctx, lanes)
@@ -40,6 +48,7 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 		observed = err == nil
 		s.presentEnds(ctx, in.Lanes, recreated)
 		keepLast(in.Source, last, recreated)
+		restoreOffsets(in.Source, kept)
 	}
 	if len(o.Topics) == 0 { // a failover of some topics is about the link's own
 		if err := s.addInverseLanes(ctx, &in, observed); err != nil {
@@ -47,8 +56,8 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 		}
 	}
 	for name, of := range bases {
-		for _, b := range of {
-			if b.Suspect != nil && o.Suspect == SuspectFollow {
+		for k, b := range of {
+			if _, covered := in.Lanes[k]; covered && b.Suspect != nil && o.Suspect == SuspectFollow {
 				in.Accept[name] = true
 			}
 		}
@@ -64,11 +73,21 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 		if !in.Accept[r.Group] {
 			checkpoint.Doubt(r, bases[r.Group][r.Key].Suspect)
 		}
+		keepOwnCommit(r, in)
+		r.Blocked = r.Blocked && filter.Excludes(r.Group) == ""
 	}
 	if len(o.Topics) > 0 {
 		rows = slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return !slices.Contains(o.Topics, r.Topic) })
 	}
 	return rows, unread, ctx.Err()
+}
+
+// keepOwnCommit takes back a write that would rewind what the group's members have committed on the target.
+func keepOwnCommit(r *checkpoint.Row, in checkpoint.Input) {
+	if r.Write && r.Translated < r.Target && r.Committer != checkpoint.NoMember {
+		r.Write, r.Save, r.Base = false, false, in.Bases[r.Group][r.Key]
+		r.State, r.Detail = checkpoint.StateMovedOnTarget, fmt.Sprintf("the group has committed %d on the target", r.Target)
+	}
 }
 
 // presentEnds asks where the source's logs end, except in recreated topics. It has to come after the groups' positions, which
@@ -138,8 +157,9 @@ func outcomes(rows []checkpoint.Row) []model.GroupOutcome {
 		}
 		o, known := worst[r.Group]
 		again := o.Again + max(0, r.Again)
-		if !known || checkpoint.State(o.State).Compare(r.State) < 0 {
-			o = model.GroupOutcome{Group: r.Group, State: string(r.State), Detail: r.Detail}
+		skips := r.Again < 0 && r.Committer != checkpoint.Member
+		if order := checkpoint.State(o.State).Compare(r.State); !known || order < 0 || order == 0 && skips {
+			o = model.GroupOutcome{Group: r.Group, State: string(r.State), Detail: outcomeDetail(r)}
 		}
 		o.Again = again
 		worst[r.Group] = o
@@ -149,6 +169,17 @@ func outcomes(rows []checkpoint.Row) []model.GroupOutcome {
 		out = append(out, worst[name])
 	}
 	return out
+}
+
+// outcomeDetail explains a row's state, and says how far the group is ahead on the target.
+func outcomeDetail(r checkpoint.Row) string {
+	switch ahead := phrase.Count(int(-r.Again), "record"); {
+	case r.AheadBy(checkpoint.Member):
+		return fmt.Sprintf("it has read %s ahead in %s", ahead, r.Key)
+	case r.Again < 0:
+		return fmt.Sprintf("%s; it may skip %s of %s, from offset %d", r.Detail, ahead, r.Key, r.Translated)
+	}
+	return r.Detail
 }
 
 // suspects returns the groups whose newest position was not believed, and that nobody has decided about.

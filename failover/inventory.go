@@ -51,6 +51,7 @@ type SourceOffset struct {
 	Partition int32            `json:"p"`
 	Offset    int64            `json:"o"`
 	State     checkpoint.State `json:"s,omitempty"` // "" for one that the running link has not seen yet
+	Resume    ResumeOffset     `json:"r,omitzero"`
 }
 
 func (o SourceOffset) key() checkpoint.Key {
@@ -133,7 +134,7 @@ func (inv Inventory) WithGroups(pass checkpoint.Pass) Inventory {
 			g.Type = seen.Type
 		case r.State == checkpoint.StateExcluded, r.Topic == "" && unreadable(r.State):
 		case r.Topic != "" && r.Source >= 0 && !describedByBase(r):
-			g.Unsynced = append(g.Unsynced, SourceOffset{r.Topic, r.Partition, r.Source, r.State})
+			g.Unsynced = append(g.Unsynced, SourceOffset{r.Topic, r.Partition, r.Source, r.State, resumeOffsetOf(r)})
 		case !g.Streams:
 			continue
 		}
@@ -157,7 +158,7 @@ func describedByBase(r checkpoint.Row) bool {
 	switch r.State {
 	case checkpoint.StateSynced, checkpoint.StateSyncOff, checkpoint.StateFailedOver:
 		return true
-	case checkpoint.StateMovedOnTarget, checkpoint.StateActiveOnTarget, checkpoint.StateTypeConflict:
+	case checkpoint.StateMovedOnTarget, checkpoint.StateActiveOnTarget, checkpoint.StateTypeConflict, checkpoint.StateTargetUnreadable:
 		return false // the base is not updated while the source moves on
 	}
 	return !r.Base.At.IsZero()
@@ -187,7 +188,7 @@ func (inv Inventory) withObserved(now checkpoint.Picture, excluded []string, cop
 		}
 		for _, k := range slices.SortedFunc(maps.Keys(seen.Offsets), checkpoint.Key.Compare) {
 			if copied(k.Topic) || states[k] != "" {
-				g.Unsynced = append(g.Unsynced, SourceOffset{k.Topic, k.Partition, seen.Offsets[k].Offset, states[k]})
+				g.Unsynced = append(g.Unsynced, SourceOffset{Topic: k.Topic, Partition: k.Partition, Offset: seen.Offsets[k].Offset, State: states[k]})
 			}
 		}
 		for _, o := range was.Unsynced {

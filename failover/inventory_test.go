@@ -19,7 +19,7 @@ import (
 func anInventory() Inventory {
 	return Inventory{
 		Topics: map[string]SourceTopic{"orders": {Partitions: 3, Grown: t0, Problem: "policy violation", Remedy: "raise the limit"}},
-		Groups: map[string]SourceGroup{"a/b": {Streams: true, Unsynced: []SourceOffset{{"orders", 1, 5, checkpoint.StateExistsOnTarget}}}},
+		Groups: map[string]SourceGroup{"a/b": {Streams: true, Unsynced: []SourceOffset{{Topic: "orders", Partition: 1, Offset: 5, State: checkpoint.StateExistsOnTarget}}}},
 	}
 }
 

@@ -38,8 +38,32 @@ func (s *Standby) Unfinished(ctx context.Context, kind model.FailoverKind) (mode
 }
 
 // Run carries the run out, or goes on with it. changed is called whenever a step begins or ends. The run that is returned tells
-// how far it came; with an error it can be resumed.
+// how far it came; with an error it can be resumed. A resumed failover also resumes the link's other unfinished ones, and returns
+// one that is still unfinished, if any is.
 func (f *Job) Run(ctx context.Context, r Request, changed func(model.FailoverRun)) (model.FailoverRun, error) {
+	result, err := f.run(ctx, r, changed)
+	if err != nil || f.Unfinished == nil || f.Plan.Kind != model.KindFailover {
+		return result, err
+	}
+	for _, run := range f.Standby.Journal.unfinished() {
+		if run.ID == f.Unfinished.ID || run.Plan.Kind != model.KindFailover {
+			continue
+		}
+		earlier, err := f.Standby.resume(ctx, run)
+		if err != nil {
+			return run, err
+		}
+		if run, err = earlier.run(ctx, r, changed); err != nil {
+			return run, err
+		}
+		if result.State.Over() && !run.State.Over() {
+			result = run
+		}
+	}
+	return result, nil
+}
+
+func (f *Job) run(ctx context.Context, r Request, changed func(model.FailoverRun)) (model.FailoverRun, error) {
 	run := model.FailoverRun{ID: uuid.NewString()[:8], By: r.By, Reason: r.Reason, Began: time.Now().UTC(), Plan: f.Plan}
 	if f.Unfinished != nil {
 		run = *f.Unfinished

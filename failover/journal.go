@@ -198,18 +198,6 @@ func (j *Journal) runLocked(id string) (model.FailoverRun, bool) {
 	return model.FailoverRun{}, false
 }
 
-// Open returns the link's newest run that is not over, if there is one.
-func (j *Journal) Open() (model.FailoverRun, bool) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	for _, h := range slices.Backward(j.holds) { // by the order of the log: clocks of machines differ
-		if r, ok := j.runLocked(h.Run); ok {
-			return r, !r.State.Over()
-		}
-	}
-	return model.FailoverRun{}, false
-}
-
 // Kept returns what a step of a run has kept under a name, in parts, nil when there is nothing.
 func (j *Journal) Kept(run, name string) [][]byte {
 	j.mu.Lock()
@@ -241,9 +229,12 @@ func (j *Journal) newest() (holdRecord, beatRecord, bool) {
 	return h, j.beats[h.ID], true
 }
 
-// old returns tombstones for all that is kept of runs which are not among the newest. Holds stay: their successors name them.
+// old returns tombstones for all that is kept of runs which are neither open nor among the newest. Holds stay: their successors name them.
 func (j *Journal) old() (entries []statelog.Entry) {
-	runs := j.Runs()
+	open := j.unfinished()
+	runs := slices.DeleteFunc(j.Runs(), func(r model.FailoverRun) bool {
+		return slices.ContainsFunc(open, func(o model.FailoverRun) bool { return o.ID == r.ID })
+	})
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, r := range runs[:max(0, len(runs)-keepRuns)] {

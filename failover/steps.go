@@ -1,24 +1,17 @@
 package failover
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"lockstep/checkpoint"
-	"lockstep/internal/grace"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 	"lockstep/internal/phrase"
 	"lockstep/offsetsync"
-	"lockstep/replicator"
-	"lockstep/replicator/term"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/drift"
 )
@@ -41,9 +34,10 @@ const (
 // job is one failover under way, or planned.
 type job struct {
 	*Standby
-	o    model.FailoverOptions
-	p    Picture
-	hold *Hold // nil in a plan
+	o       model.FailoverOptions
+	p       Picture
+	hold    *Hold // nil in a plan
+	resumed bool
 }
 
 // actions are the steps of a failover, in order.
@@ -70,7 +64,7 @@ func (j *job) actions() []Action {
 		Action{Name: StepSeal, Does: seals, Lanes: lanes, Do: j.seal},
 		Action{Name: StepSettle, Does: "reads each lane's last copied offset from " + j.Dst.Name(), Lanes: lanes, Do: j.settle},
 		Action{Name: StepGroups, Does: "commits the offsets of " + phrase.Count(countGroups(j.p.Groups), "group"), Do: j.groups},
-		Action{Name: StepPromote, Does: "prepares " + j.Dst.Name() + " for clients: " + promotions(j.p.Promotes), Do: j.promote})
+		Action{Name: StepPromote, Does: "prepares " + j.Dst.Name() + " for clients: " + promotions(j.p.Promotes), Once: true, Do: j.promote})
 	if len(j.Hooks.AfterFailover) > 0 {
 		out = append(out, j.hook(StepAfter, j.Hooks.AfterFailover, false))
 	}
@@ -110,6 +104,9 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 		}
 		j.p = p
 	}
+	if err := j.keepUncommitted(ctx, j.p.Groups); err != nil { // the inventory drops them once the link is stopped
+		return Result{}, err
+	}
 	var all []Frozen
 	for _, l := range j.p.Lanes {
 		all = append(all, Frozen{Topic: l.Topic, Partition: l.Partition, Src: l.State.Cursor.Src, Dst: l.State.Cursor.Dst, Readable: l.Readable})
@@ -138,61 +135,6 @@ func (j *job) stop(ctx context.Context, run *model.FailoverRun) (Result, error) 
 // goOn lifts the stop.
 func (j *job) goOn(ctx context.Context, run *model.FailoverRun) error {
 	return j.Store.PutStop(ctx, offsetsync.Stop{ID: run.ID, Lifted: true, At: time.Now()})
-}
-
-// groups commits the groups' offsets, and retries for the grace period those that a moving coordinator may have rejected.
-func (j *job) groups(ctx context.Context, run *model.FailoverRun) (Result, error) {
-	for until := time.Now().Add(grace.Period); ; {
-		res, err := j.commitGroups(ctx, run)
-		rejected := slices.ContainsFunc(run.Plan.Groups, func(o model.GroupOutcome) bool {
-			return o.State == string(checkpoint.StatePending) || o.State == string(checkpoint.StateTargetUnreadable)
-		})
-		if err != nil || !rejected || time.Now().After(until) || !pause.For(ctx, coordinatorRetry) {
-			return res, cmp.Or(err, ctx.Err())
-		}
-	}
-}
-
-// commitGroups commits the offsets at which groups resume. Groups that are active on the target are left alone.
-func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (Result, error) {
-	if err := j.View.Barrier(ctx); err != nil {
-		return Result{}, err
-	}
-	lanes := slices.Clone(j.p.Lanes)
-	for i := range lanes {
-		l := &lanes[i]
-		if l.State, l.Found = j.View.Lane(l.Lane); l.Found && (replicator.Ended(l.State) || errors.Is(l.Err, term.ErrNoLeader)) {
-			l.Err = l.State.Fault
-		}
-	}
-	rows, _, err := j.planGroups(ctx, j.o, lanes, j.Journal.Frozen(j.Link.Name, run.ID), true)
-	if err != nil {
-		return Result{}, err
-	}
-	if err := j.Bases.Save(ctx, rows); err != nil {
-		return Result{}, err
-	}
-	rows = checkpoint.Apply(ctx, j.Dst, rows)
-	run.Plan.Groups = outcomes(rows)
-	held := 0
-	var waiting []string
-	for _, o := range run.Plan.Groups {
-		switch checkpoint.State(o.State) {
-		case checkpoint.StatePending, checkpoint.StateTargetUnreadable, checkpoint.StateNotAuthorized, checkpoint.StateLaneHeld, checkpoint.StateNotYetCopied:
-			waiting = append(waiting, o.Group)
-		default:
-			held++
-		}
-	}
-	all := countGroups(rows)
-	if len(waiting) > 0 {
-		return Result{Left: fmt.Sprintf("the offsets of %d of %s could not be committed: %s", len(waiting), phrase.Count(all, "group"), phrase.List(waiting))}, ctx.Err()
-	}
-	detail := phrase.Count(all, "group")
-	if held > 0 {
-		detail += fmt.Sprintf(", %d of them keep their committed offsets on %s", held, j.Dst.Name())
-	}
-	return Result{Detail: detail, Skipped: all == 0}, ctx.Err()
 }
 
 // promote makes topics ready for work. What the target rejects is named and does not keep the run open: a retry cannot change it.

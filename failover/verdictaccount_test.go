@@ -138,10 +138,19 @@ func TestJudge_AccountsForGroups(t *testing.T) {
 	row := func(state checkpoint.State, again int64) func(*Picture) {
 		return func(p *Picture) { p.Groups[0].State, p.Groups[0].Again = state, again }
 	}
+	ahead := func(state checkpoint.State, by checkpoint.Committer) func(*Picture) {
+		return func(p *Picture) { p.Groups[0].State, p.Groups[0].Again, p.Groups[0].Committer = state, -45, by }
+	}
 	checkAccounts(t, map[string]accountCase{
-		"moved ahead on the target":  {row(checkpoint.StateMovedOnTarget, -45), []string{"unsafe group_skips billing skips 45 records"}},
-		"moved back on the target":   {row(checkpoint.StateMovedOnTarget, 3), nil},
-		"consuming on the target":    {row(checkpoint.StateActiveOnTarget, -45), []string{"note group_active billing"}},
+		"moved ahead on the target": {row(checkpoint.StateMovedOnTarget, -45), []string{"unsafe group_skips billing skips 45 records"}},
+		"moved back on the target":  {row(checkpoint.StateMovedOnTarget, 3), nil},
+		"consuming on the target":   {ahead(checkpoint.StateActiveOnTarget, checkpoint.Member), []string{"note group_read_ahead billing"}},
+		"consuming, or reset":       {ahead(checkpoint.StateActiveOnTarget, checkpoint.MaybeMember), []string{"warning group_ahead billing"}},
+		"stopped, or reset":         {ahead(checkpoint.StateMovedOnTarget, checkpoint.MaybeMember), []string{"unsafe group_skips billing skips 45 records"}},
+		"active, source rewound":    {ahead(checkpoint.StateActiveOnTarget, checkpoint.NoMember), []string{"unsafe group_skips billing skips 45 records"}},
+		"active and in sync":        {row(checkpoint.StateActiveOnTarget, 0), []string{"note group_active billing"}},
+		"active and behind": {func(p *Picture) { p.Groups[0].State, p.Groups[0].Blocked = checkpoint.StateActiveOnTarget, true },
+			[]string{"warning group_blocked billing"}},
 		"ahead before the link ran":  {unsynced(checkpoint.StateExistsOnTarget, 50), []string{"unsafe group_skips audit skips 45 records"}},
 		"behind before the link ran": {unsynced(checkpoint.StateExistsOnTarget, 2), nil},
 		"another type on the target": {unsynced(checkpoint.StateTypeConflict, -1), []string{"unsafe group_not_synced audit in orders/0"}},

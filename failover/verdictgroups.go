@@ -21,6 +21,8 @@ type groupOffset struct {
 	skips          int64 // copied records that the group has not read on the source and would not read on the target
 	unknown        bool  // target could not be read, and says nothing
 	detail         string
+	blocked        bool // see checkpoint.Row
+	committer      checkpoint.Committer
 }
 
 // checkGroups accounts for every group of the source.
@@ -102,7 +104,7 @@ func (v *verdict) groupOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 			continue
 		}
 		o := groupOffset{group: r.Group, Key: r.Key, source: r.Source, target: r.Target, state: r.State, skips: max(0, -r.Again),
-			unknown: r.TargetUnknown || r.State == checkpoint.StateTargetUnreadable, detail: r.Detail}
+			unknown: r.TargetUnknown || r.State == checkpoint.StateTargetUnreadable, detail: r.Detail, blocked: r.Blocked, committer: r.Committer}
 		if r.Write {
 			o.target, o.skips = r.Translated, 0
 		}
@@ -124,6 +126,8 @@ func (v *verdict) groupOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 			o.source = s.Offset
 			if l := lanes[o.Key]; l != nil && l.State.Map != nil && o.target >= 0 {
 				o.skips = l.State.Map.Records(l.State.Map.Translate(o.source).Offset, o.target)
+				behind := l.State.Map.Records(o.target, l.State.Map.Translate(o.source).Offset) > 0
+				o.blocked = o.blocked || behind && o.state == checkpoint.StateActiveOnTarget && o.committer == checkpoint.NoMember
 			}
 		}
 	}
@@ -144,6 +148,9 @@ func (v *verdict) unplanned(group string, s SourceOffset) groupOffset {
 	key := checkpoint.Key{Topic: v.Link.TargetTopic(s.Topic), Partition: s.Partition}
 	if c, ok := theirs.Offsets[key]; ok {
 		o.target = c.Offset
+		if theirs.Protocol != "" || !theirs.Idle() {
+			o.committer = checkpoint.MaybeMember
+		}
 	}
 	o.unknown = v.Running // a node reads from the target only the groups of its last pass
 	switch err := cmp.Or(v.TargetGroups.Failed[group], theirs.Unstable[key]); {
@@ -187,8 +194,9 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		}
 		switch o.state {
 		case checkpoint.StateActiveOnTarget:
-			v.add(entry{level: model.LevelNote, kind: "group_active", noun: "group", text: "with members on the target: the committed offsets there are left alone"}, name)
-			continue
+			if v.checkActive(o) {
+				continue
+			}
 		case checkpoint.StateSuspectSource, checkpoint.StateFailedOver:
 			continue
 		case checkpoint.StateLaneHeld, checkpoint.StateNotYetCopied, "":
@@ -200,6 +208,10 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		if o.unknown {
 			v.add(entry{level: model.LevelUnsafe, kind: "group_unknown", noun: "group", remedy: v.unknownRemedy(name),
 				text: strings.TrimSuffix("with committed offsets on the target that are not known: "+o.detail, ": ")}, name)
+			continue
+		}
+		if o.skips > 0 && o.committer == checkpoint.Member {
+			v.add(entry{level: model.LevelNote, kind: "group_read_ahead", noun: "group", text: "with consumers that have read ahead on the target: their committed offsets stay"}, name)
 			continue
 		}
 		if o.target < 0 && unplaced == nil {
@@ -224,12 +236,12 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		}
 	}
 	if unplaced != nil {
-		v.add(entry{level: model.LevelUnsafe, kind: "group_not_synced", key: string(unplaced.state), noun: "group", remedy: v.groupRemedy(unplaced), needsSource: true,
+		v.add(entry{level: model.LevelUnsafe, kind: "group_not_synced", key: string(unplaced.state), noun: "group", remedy: v.groupRemedy(unplaced), needsSource: unplaced.state != checkpoint.StateActiveOnTarget,
 			text: "without a committed offset on the target (" + string(unplaced.state) + "): auto.offset.reset would decide where to start, and may skip records"}, fmt.Sprintf("%s in %s", name, unplaced.Key))
 	}
 	if skipping != nil {
 		v.add(entry{level: model.LevelUnsafe, kind: "group_skips", noun: "group", text: "after a failover: the committed offset on the target is ahead of the source's",
-			remedy: v.skipRemedy(skipping, lanes[skipping.Key])}, fmt.Sprintf("%s skips %s", name, phrase.Count(int(skips), "record")))
+			remedy: v.skipRemedy(skipping, lanes[skipping.Key], offsets)}, fmt.Sprintf("%s skips %s", name, phrase.Count(int(skips), "record")))
 	}
 	if deletedIn != nil {
 		v.add(entry{level: model.LevelUnsafe, kind: "group_records_deleted", noun: "group", text: "that the source still has and the mirror has deleted", needsSource: true,
@@ -241,6 +253,27 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 	}
 }
 
+// stopMembers is the remedy for an offset that cannot be committed because its group is active on the target.
+const stopMembers = "stop the group's members on the target until the failover is done"
+
+// checkActive judges one partition of a group that has members on the target. It returns false if the partition is to be judged
+// like one of a group without members.
+func (v *verdict) checkActive(o *groupOffset) bool {
+	switch {
+	case !o.unknown && (o.target < 0 || o.skips > 0 && o.committer != checkpoint.MaybeMember):
+		return false
+	case o.skips > 0:
+		v.add(entry{level: model.LevelWarning, kind: "group_ahead", noun: "group", text: "with members on the target, ahead of the source: it is not known whether they read or skipped the records between",
+			remedy: "lockstep groups show " + checkpoint.GroupArgument(o.group) + " --link " + v.link + " has the offsets"}, o.group)
+	case o.blocked:
+		v.add(entry{level: model.LevelWarning, kind: "group_blocked", noun: "group", text: "with members on the target, where newer offsets cannot be committed: a failover would be incomplete",
+			remedy: stopMembers}, o.group)
+	default:
+		v.add(entry{level: model.LevelNote, kind: "group_active", noun: "group", text: "with members on the target: what they commit there stays"}, o.group)
+	}
+	return true
+}
+
 func (v *verdict) unknownRemedy(group string) string {
 	return "check the group's coordinator and ACLs on the target; lockstep groups show " + checkpoint.GroupArgument(group) + " --link " + v.link + " has the details"
 }
@@ -248,6 +281,8 @@ func (v *verdict) unknownRemedy(group string) string {
 func (v *verdict) groupRemedy(o *groupOffset) string {
 	show := "lockstep groups show " + checkpoint.GroupArgument(o.group) + " --link " + v.link + " has the cause"
 	switch {
+	case o.state == checkpoint.StateActiveOnTarget:
+		return stopMembers
 	case !v.copying():
 		return "lockstep run syncs it"
 	case o.state == checkpoint.StateTypeConflict:
@@ -256,10 +291,24 @@ func (v *verdict) groupRemedy(o *groupOffset) string {
 	return show
 }
 
-// skipRemedy names the command that moves a group back. Only offsets reset works without the source and a running link.
-func (v *verdict) skipRemedy(o *groupOffset, l *Lane) string {
+// skipRemedy says what to do about offset o of a group, which is ahead on the target.
+func (v *verdict) skipRemedy(o *groupOffset, l *Lane, group []groupOffset) string {
+	read := slices.ContainsFunc(group, func(o groupOffset) bool { return o.committer != checkpoint.NoMember })
+	command := v.rewindCommand(o, l, read || len(v.options.Topics) > 0)
+	switch {
+	case o.state == checkpoint.StateActiveOnTarget:
+		return "stop the group's members on the target; then " + command
+	case o.committer == checkpoint.MaybeMember:
+		return "if its consumers have read that far on the target, start them there again; if not, " + command
+	}
+	return command
+}
+
+// rewindCommand names the command that moves a group back. Only offsets reset works without the source and a running link, and
+// for one partition alone.
+func (v *verdict) rewindCommand(o *groupOffset, l *Lane, alone bool) string {
 	filter, err := v.Link.Groups.Filter()
-	if err != nil || l == nil || l.State.Map == nil || v.Source == nil && v.copying() {
+	if err != nil || l == nil || l.State.Map == nil || !alone && v.Source == nil && v.copying() {
 		return checkpoint.Remedy(checkpoint.StateMovedOnTarget, v.link, o.group)
 	}
 	return fmt.Sprintf("lockstep offsets reset --link %s --group=%s --topic %s:%d --to-offset %d moves it back", v.link, checkpoint.ShellWord(filter.Target(o.group)),

@@ -64,6 +64,11 @@ func (j *job) groups(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	if !j.Back.Groups.Sync {
 		return failover.Result{Detail: fmt.Sprintf("groups.sync of link %s is false", j.Back.Name), Skipped: true}, nil
 	}
+	released := run.Step(StepRelease).State == model.RunDone
+	if _, returned := j.left(); released && (returned || j.p.run == "") {
+		run.Plan.Groups = nil
+		return failover.Result{Detail: "cluster " + j.Forth.Src.Name() + " has taken over again since", Skipped: true}, nil
+	}
 	filter, err := j.Back.Groups.Filter()
 	if err != nil {
 		return failover.Result{}, err
@@ -73,17 +78,35 @@ func (j *job) groups(ctx context.Context, run *model.FailoverRun) (failover.Resu
 		return failover.Result{}, err
 	}
 	f := following{forth: j.Forth.Bases.All(), lanes: j.byKey(func(l *lane) kafka.Part { return l.now }), oldGroup: filter.Target, whole: j.o.Tail != TailRebuild}
-	rows, active := f.follow(now, old, time.Now())
+	if released { // the reverse link syncs the other groups already
+		f.back, f.since = j.back.Bases.All(), run.Began
+		maps.DeleteFunc(now.Groups, func(name string, _ checkpoint.Group) bool {
+			return !slices.ContainsFunc(run.Plan.Groups, func(o model.GroupOutcome) bool { return o.Group == name || o.Group == filter.Target(name) })
+		})
+	}
+	rows, left := f.follow(now, old, time.Now())
+	if err := j.back.Bases.Save(ctx, rows); err != nil {
+		return failover.Result{}, err
+	}
 	run.Plan.Groups = nil
-	for _, name := range active {
+	for _, name := range left {
 		run.Plan.Groups = append(run.Plan.Groups, model.GroupOutcome{Group: name, State: string(checkpoint.StateActiveOnTarget),
-			Detail: fmt.Sprintf("the group has members on %s: stop them, then lockstep groups accept %s --link %s", j.Forth.Src.Name(), checkpoint.GroupArgument(name), j.Back.Name)})
+			Detail: fmt.Sprintf("the group has members on %s: stop them, then resume", j.Forth.Src.Name())})
 	}
 	for _, g := range denied {
 		run.Plan.Groups = append(run.Plan.Groups, model.GroupOutcome{Group: g.name, State: string(checkpoint.StateNotAuthorized),
 			Detail: fmt.Sprintf("skipped: DESCRIBE on the group is missing on cluster %s", g.cluster)})
+		if len(f.forth[j.oldName(g, filter)]) > 0 {
+			left = append(left, g.name)
+		}
 	}
-	return failover.Result{Detail: phrase.Count(len(rows), "committed offset")}, j.back.Bases.Save(ctx, rows)
+	switch {
+	case len(left) > 0:
+		return failover.Result{Left: fmt.Sprintf("the offsets of %s cannot be committed on %s: %s", phrase.Count(len(left), "group"), j.Forth.Src.Name(), phrase.List(left))}, nil
+	case released:
+		return failover.Result{Detail: "link " + j.Back.Name + " commits the remaining offsets"}, nil
+	}
+	return failover.Result{Detail: phrase.Count(len(rows), "committed offset")}, nil
 }
 
 // following is what joins the groups of both clusters.
@@ -92,10 +115,13 @@ type following struct {
 	lanes    map[checkpoint.Key]*lane                      // by the names on what took over
 	oldGroup func(string) string                           // a group's name on the old source
 	whole    bool                                          // the old source keeps its records
+	// back are the reverse link's bases once it is released. Those stored after since belong to this failback, and stay.
+	back  map[string]map[checkpoint.Key]checkpoint.Base
+	since time.Time
 }
 
-// follow decides what the way back has to know of positions that groups have on the old source. Groups with members on the old
-// source are returned apart: nothing is decided about them.
+// follow decides what the way back has to know of positions that groups have on the old source. It also returns the groups whose
+// members there keep an offset from being committed.
 func (f following) follow(now, old checkpoint.Picture, at time.Time) (rows []checkpoint.Row, active []string) {
 	for _, name := range slices.Sorted(maps.Keys(now.Groups)) {
 		oldName := f.oldGroup(name)
@@ -103,10 +129,7 @@ func (f following) follow(now, old checkpoint.Picture, at time.Time) (rows []che
 		if !there {
 			continue
 		}
-		if len(was.Offsets) > 0 && !was.Idle() {
-			active = append(active, name)
-			continue
-		}
+		due := false
 		for _, k := range slices.SortedFunc(maps.Keys(now.Groups[name].Offsets), checkpoint.Key.Compare) {
 			l := f.lanes[k]
 			if l == nil {
@@ -115,9 +138,14 @@ func (f following) follow(now, old checkpoint.Picture, at time.Time) (rows []che
 			oldKey := checkpoint.Key{Topic: l.Topic, Partition: l.Partition}
 			theirs, ok := was.Offsets[oldKey]
 			if !ok {
+				due = true
 				continue
 			}
 			stands := now.Groups[name].Offsets[k].Offset
+			if b := f.back[name][k]; b.At.After(f.since) {
+				due = due || theirs.Offset == b.Next && !(b.Home && b.Source == stands)
+				continue
+			}
 			put, known := f.forth[oldName][oldKey]
 			b := checkpoint.Base{Source: stands, Next: theirs.Offset, At: at}
 			b.Home = f.whole && !l.Lost && !l.remade && known && put.Next == stands
@@ -125,6 +153,10 @@ func (f following) follow(now, old checkpoint.Picture, at time.Time) (rows []che
 				b.DstGroup = oldName
 			}
 			rows = append(rows, checkpoint.Row{Group: name, DstGroup: oldName, Key: k, Base: b, Save: true})
+			due = due || !b.Home
+		}
+		if due && !was.Idle() {
+			active = append(active, name)
 		}
 	}
 	return rows, active

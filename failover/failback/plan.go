@@ -46,7 +46,7 @@ func (j *job) actions() []failover.Action {
 		failover.Action{Name: StepTurn, Lanes: len(lanes), Do: j.turn,
 			Does: fmt.Sprintf("stores for link %s the offset map from %s to %s, and where to resume", j.Back.Name, now, old)},
 		failover.Action{Name: StepGroups, Do: j.groups, Does: "syncs committed offsets from " + now + " to " + old},
-		failover.Action{Name: StepRelease, Do: j.release, Does: fmt.Sprintf("lets link %s copy from %s to %s", j.Back.Name, now, old)})
+		failover.Action{Name: StepRelease, Once: true, Do: j.release, Does: fmt.Sprintf("lets link %s copy from %s to %s", j.Back.Name, now, old)})
 }
 
 func (j *job) tailDoes(tail int) string {

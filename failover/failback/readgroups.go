@@ -13,8 +13,10 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
+	"lockstep/failover"
 	"lockstep/internal/grace"
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 	"lockstep/internal/pause"
 	"lockstep/internal/phrase"
 )
@@ -74,6 +76,9 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 	if !j.Back.Groups.Sync {
 		return
 	}
+	if run, ok := j.Forth.Journal.Open(); ok && run.Plan.Kind == model.KindFailover && run.Step(failover.StepGroups).State == model.RunPartly {
+		f.notes = append(f.notes, fmt.Sprintf("failover %s has offsets left to commit, and cannot be resumed after a failback: lockstep failover resume %s commits them", run.ID, j.Forth.Link.Name))
+	}
 	var denied []deniedGroup
 	filter, err := j.Back.Groups.Filter()
 	if err == nil {
@@ -86,11 +91,7 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 	synced := j.Forth.Bases.All() // by the old source's names
 	var ours, others []string
 	for _, g := range denied {
-		oldName := g.name
-		if g.cluster == j.Forth.Dst.Name() {
-			oldName = filter.Target(g.name)
-		}
-		if len(synced[oldName]) > 0 {
+		if len(synced[j.oldName(g, filter)]) > 0 {
 			ours = append(ours, g.name+" on "+g.cluster)
 		} else {
 			others = append(others, g.name+" on "+g.cluster)
@@ -103,6 +104,14 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 	if len(others) > 0 {
 		f.notes = append(f.notes, fmt.Sprintf("%s may not be described, and will be skipped (%s): %s", phrase.Count(len(others), "group"), phrase.List(others), remedy))
 	}
+}
+
+// oldName returns a group's name on the old source. filter is the reverse link's.
+func (j *job) oldName(g deniedGroup, filter checkpoint.Filter) string {
+	if g.cluster == j.Forth.Dst.Name() {
+		return filter.Target(g.name)
+	}
+	return g.name
 }
 
 // whileMoving repeats a read of groups for a few seconds while their coordinators move, so that a rolling restart does not fail a plan.

@@ -298,7 +298,6 @@ func (r *restorer) positions(ctx context.Context) (rows []checkpoint.Row, active
 		g, there := now.Groups[name]
 		if there && !g.Idle() {
 			active = append(active, name)
-			continue
 		}
 		for _, k := range slices.SortedFunc(maps.Keys(of[name]), checkpoint.Key.Compare) {
 			row := checkpoint.Row{Group: name, DstGroup: name, Key: k, DstTopic: k.Topic, Target: -1, Base: of[name][k]}
@@ -320,9 +319,6 @@ func (r *restorer) groups(ctx context.Context, run *model.FailoverRun) (failover
 	if err != nil {
 		return failover.Result{}, err
 	}
-	if len(active) > 0 {
-		return failover.Result{}, errors.New(activeText(r.Forth.Src.Name(), active) + "; then resume")
-	}
 	for i := range rows {
 		row := &rows[i]
 		j := r.joins[model.Lane{Link: r.Forth.Link.Name, Topic: row.Topic, Partition: row.Partition}]
@@ -336,6 +332,12 @@ func (r *restorer) groups(ctx context.Context, run *model.FailoverRun) (failover
 		// Somebody else's records were read by nobody yet.
 		row.Translated, row.Write, row.Save = min(back.Translate(row.Base.Next).Offset, j.alone), true, true
 		row.Base = checkpoint.Base{Source: row.Translated, Next: row.Base.Next, At: time.Now(), DstGroup: row.Base.DstGroup}
+	}
+	if err := r.keepOwnCommits(ctx, run, rows); err != nil {
+		return failover.Result{}, err
+	}
+	if len(active) > 0 {
+		return failover.Result{}, errors.New(activeText(r.Forth.Src.Name(), active) + "; then resume")
 	}
 	if err := r.Forth.Bases.Save(ctx, rows); err != nil {
 		return failover.Result{}, err

@@ -15,6 +15,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/cli/command"
 	"lockstep/internal/model"
+	"lockstep/internal/phrase"
 	"lockstep/internal/service/standby"
 	"lockstep/internal/ui"
 )
@@ -254,6 +255,12 @@ func (a *app) previewUnfinished(ctx context.Context, d api.FailoverKeeper, link 
 	if len(runs) == 0 {
 		return nil, ui.Refused(fmt.Errorf("link %s has no run", link))
 	}
+	newest := runs[0].ID
+	if open := failover.OpenRuns(runs); len(open) > 0 && !c.req.Abort {
+		runs = open
+	} else {
+		runs = runs[:1]
+	}
 	if c.DryRun {
 		return nil, a.showFailoverRun(runs[0])
 	}
@@ -263,9 +270,12 @@ func (a *app) previewUnfinished(ctx context.Context, d api.FailoverKeeper, link 
 		verb = "undoes"
 	}
 	ui.Printf(a.Stderr, "\nthis %s %s %s of link %s\n", verb, runs[0].Plan.Kind, runs[0].ID, link)
+	if len(runs) > 1 && runs[0].Plan.Kind == model.KindFailover {
+		ui.Printf(a.Stderr, "and %s\n", phrase.Count(len(runs)-1, "earlier failover"))
+	}
 	return func(ctx context.Context) error {
 		now, err := d.FailoverRuns(ctx, link)
-		if err == nil && (len(now) == 0 || now[0].ID != runs[0].ID) {
+		if err == nil && (len(now) == 0 || now[0].ID != newest) {
 			return ui.Refused(fmt.Errorf("link %s has another run than %s, which was confirmed: nothing was done", link, runs[0].ID))
 		}
 		return err

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"lockstep/api"
+	"lockstep/failover"
 	"lockstep/internal/model"
 	"lockstep/internal/phrase"
 	"lockstep/internal/ui"
@@ -113,7 +114,7 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link) {
 		ui.WriteNext(w, "", a.Line("status"))
 	case p.Kind == model.KindFailover && (run.State == model.RunDone || run.State == model.RunPartly):
 		a.writeFailedOver(w, p, l)
-	case run.State != model.RunDone:
+	case run.State != model.RunDone && run.State != model.RunPartly:
 	case len(p.Options.Topics) > 0:
 		ui.WriteNext(w, "start the consumers of the restored topics on "+l.Source, "")
 	default:
@@ -129,6 +130,9 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 		what, clients = " "+phrase.GroupedCount(n, "topic"), "their clients"
 	}
 	ui.Printf(w, "  %s has taken over%s, with no standby; it lacks %s\n", l.Target, what, missing(p))
+	if slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.Name == failover.StepGroups && s.State == model.RunPartly }) {
+		ui.WriteNext(w, "before the groups named above start, commit their offsets", a.Line("failover resume", p.Link))
+	}
 	if len(l.TargetBrokers) == 0 {
 		ui.WriteNext(w, "restart "+clients+" on "+l.Target, "")
 	} else {

@@ -34,7 +34,7 @@ public class Consume {
                     if (left-- <= 0)
                         break;
                     String value = r.value() == null ? "" : Base64.getEncoder().encodeToString(r.value());
-                    next.put(new TopicPartition(r.topic(), r.partition()), new OffsetAndMetadata(r.offset() + 1));
+                    next.put(new TopicPartition(r.topic(), r.partition()), new OffsetAndMetadata(r.offset() + 1, r.leaderEpoch(), ""));
                     System.out.println("> " + r.topic() + " " + r.partition() + " " + r.offset() + " =" + value);
                 }
             }

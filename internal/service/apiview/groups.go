@@ -51,7 +51,7 @@ func (v Groups) One(name string) (api.GroupDetail, error) {
 	d := api.GroupDetail{Group: v.group(s), Positions: []api.GroupPosition{}}
 	for _, r := range s.Rows {
 		if r.Key != (checkpoint.Key{}) {
-			d.Positions = append(d.Positions, v.position(r))
+			d.Positions = append(d.Positions, v.position(s, r))
 		}
 	}
 	return d, nil
@@ -63,7 +63,7 @@ func noGroup(link, name string) error {
 
 func (v Groups) group(s checkpoint.Summary) api.Group {
 	g := api.Group{Link: v.Link, Group: s.Group, TargetGroup: s.DstGroup, Type: string(s.Type), State: string(s.State), Detail: s.Detail,
-		Remedy: v.remedy(s.State, s.Group), SourceState: s.SrcState, TargetState: s.DstState, Partitions: api.Counts{ByState: map[string]int{}}}
+		Remedy: v.remedy(s.State, s), SourceState: s.SrcState, TargetState: s.DstState, Partitions: api.Counts{ByState: map[string]int{}}}
 	for state, n := range s.Positions {
 		g.Partitions.Total += n
 		g.Partitions.ByState[string(state)] = n
@@ -87,17 +87,17 @@ func (v Groups) group(s checkpoint.Summary) api.Group {
 	return g
 }
 
-func (v Groups) remedy(state checkpoint.State, group string) string {
+func (v Groups) remedy(state checkpoint.State, group checkpoint.Summary) string {
 	if state == checkpoint.StateSyncOff && v.Paused {
 		return model.Remedy(model.ReasonPaused, model.Lane{Link: v.Link})
 	}
-	return checkpoint.Remedy(state, v.Link, group)
+	return group.Remedy(state, v.Link)
 }
 
-func (v Groups) position(r checkpoint.Row) api.GroupPosition {
+func (v Groups) position(group checkpoint.Summary, r checkpoint.Row) api.GroupPosition {
 	p := api.GroupPosition{Topic: r.Topic, Partition: r.Partition, TargetTopic: r.DstTopic, SourceOffset: api.Known(r.Source),
 		TranslatedOffset: api.Known(r.Translated), TargetOffset: api.Known(r.Target), Translation: api.OffsetUnknown,
-		State: string(r.State), Detail: r.Detail, Remedy: v.remedy(r.State, r.Group), Metadata: r.Metadata}
+		State: string(r.State), Detail: r.Detail, Remedy: v.remedy(r.State, group), Metadata: r.Metadata}
 	if r.Resume != nil {
 		p.HeldOffset = api.Known(r.Resume.Offset)
 	}

@@ -27,7 +27,7 @@ func (d *diagnosis) groups() {
 	}
 	byState := groupBy(d.Groups, func(g *api.Group) string {
 		switch s := checkpoint.State(g.State); {
-		case !s.Wanting(), d.Link.Staging && s.CommittedOnTarget():
+		case !s.Wanting(), d.Link.Staging && s.CommittedOnTarget(), g.Remedy == checkpoint.ReadAheadRemedy:
 		case s == checkpoint.StateLaneHeld && len(d.ofLane) > 0:
 		case s == checkpoint.StateSourceUnreadable && d.find(sourceDown, sourceLogin, string(model.ReasonSourceReplaced)) != nil:
 		case s == checkpoint.StateTargetUnreadable && d.Target != nil:

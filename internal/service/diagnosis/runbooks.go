@@ -25,6 +25,8 @@ var runbooks = map[string]string{
 	"wrong_broker":      "lanes#brokers-that-respond-wrongly",
 	"mismatch":          "verify#after-a-mismatch",
 	"split_brain":       "failover#afterwards",
+	"group_blocked":     "failover#groups",
+	"group_ahead":       "failover#groups",
 	"run_open":          "failover#interrupted-runs",
 	"configs_differ":    "topics#differences-between-the-clusters",
 	"acls_differ":       "topics#acls",

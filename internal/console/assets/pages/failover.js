@@ -92,7 +92,9 @@ function showRuns(page, kind, obstacle) {
   function draw() {
     if (!runs) return;
     const link = live.link(page.link);
-    const newest = runs.at(0);
+    // A failover stays open while later ones move other topics, until a failback reverses the link.
+    const reversal = runs.findIndex((run) => run.plan.kind === 'failback' && !run.plan.options?.topics && run.state !== 'aborted');
+    const newest = (reversal < 0 ? runs : runs.slice(0, reversal)).find((run) => !isOver(run)) ?? runs.at(0);
     // A failback may follow a failover that is only partly done.
     const open = newest !== undefined && !isOver(newest) && !(kind === 'failback' && newest.plan.kind === 'failover' && newest.state === 'partly');
     if (open) followed = newest.id;

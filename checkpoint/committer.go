@@ -1,0 +1,58 @@
+package checkpoint
+
+import "slices"
+
+// Committer says who committed an offset on the target that is not lockstep's. Kafka does not record that, so it is inferred.
+type Committer int
+
+const (
+	// NoMember is for lockstep's own offsets, and for those of a group that never had members on the target.
+	NoMember Committer = iota
+	// MaybeMember is for a group that has had members there. The offset may also stem from a tool or from auto.offset.reset.
+	MaybeMember
+	// Member is for a consumer that started at a synced offset. Its commit has the leader epoch of a record, which a reset's lacks.
+	Member
+)
+
+// foreign reports whether the target has an offset that lockstep did not commit.
+func (q *place) foreign() bool {
+	return q.r.Target >= 0 && !(q.mine && q.base.wrote(q.r.Target, q.p.Now))
+}
+
+func (q *place) committer() Committer {
+	switch {
+	case !q.foreign() || q.s.target.Protocol == "" && q.s.blocked != StateActiveOnTarget:
+		return NoMember
+	case q.mine && q.s.target.Offsets[q.r.dstKey()].LeaderEpoch >= 0:
+		return Member
+	}
+	return MaybeMember
+}
+
+// blocked reports whether only the group's members or its type on the target keep the offset from being committed.
+func (q *place) blocked() bool {
+	r := q.r
+	return (r.State == StateActiveOnTarget || r.State == StateTypeConflict) && !q.foreign() && (r.Target < 0 || r.Again != 0)
+}
+
+// AheadBy reports whether the group is further on the target than on the source, by a commit of c.
+func (r Row) AheadBy(c Committer) bool { return r.Again < 0 && r.Committer == c }
+
+// ReadAheadRemedy is the remedy for a group whose consumers have moved to the target before its producers.
+const ReadAheadRemedy = "none: the group has read ahead on the target, and keeps its offsets there"
+
+// Remedy is [Remedy] for the group or one of its partitions, except that it does not rewind consumers that have read ahead.
+func (s Summary) Remedy(state State, link string) string {
+	remedy := Remedy(state, link, s.Group)
+	switch {
+	case !state.CommittedOnTarget():
+	case slices.ContainsFunc(s.Rows, func(r Row) bool { return r.AheadBy(Member) }):
+		if slices.ContainsFunc(s.Rows, func(r Row) bool { return r.Again < 0 && r.Committer != Member }) {
+			return "it has read ahead only in some partitions; lockstep failover plan " + ShellWord(link) + " has the remedy for the others"
+		}
+		return ReadAheadRemedy
+	case slices.ContainsFunc(s.Rows, func(r Row) bool { return r.AheadBy(MaybeMember) }):
+		return "unless its consumers have read that far on the target, " + remedy
+	}
+	return remedy
+}

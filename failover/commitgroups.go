@@ -1,0 +1,94 @@
+package failover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/checkpoint"
+	"lockstep/internal/grace"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/pause"
+	"lockstep/internal/phrase"
+	"lockstep/replicator"
+	"lockstep/replicator/term"
+)
+
+// groups commits the groups' offsets, and retries for the grace period those that a moving coordinator may have rejected.
+func (j *job) groups(ctx context.Context, run *model.FailoverRun) (Result, error) {
+	for until := time.Now().Add(grace.Period); ; {
+		rows, unread, err := j.commitGroups(ctx, run)
+		if err != nil {
+			return Result{}, err
+		}
+		run.Plan.Groups = outcomes(rows)
+		retry := checkpoint.IsMoving(unread) || slices.ContainsFunc(rows, func(r checkpoint.Row) bool {
+			return r.State == checkpoint.StatePending || r.State == checkpoint.StateTargetUnreadable || r.State == checkpoint.StateUnstable
+		})
+		if !retry || time.Now().After(until) || !pause.For(ctx, coordinatorRetry) {
+			return j.groupsResult(rows, unread), ctx.Err()
+		}
+	}
+}
+
+// commitGroups commits the offsets at which groups resume, and keeps with the run those that it cannot. For unread, see planGroups.
+func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (rows []checkpoint.Row, unread, err error) {
+	if err := j.View.Barrier(ctx); err != nil {
+		return nil, nil, err
+	}
+	lanes := slices.Clone(j.p.Lanes)
+	for i := range lanes {
+		l := &lanes[i]
+		if l.State, l.Found = j.View.Lane(l.Lane); l.Found && (replicator.Ended(l.State) || errors.Is(l.Err, term.ErrNoLeader)) {
+			l.Err = l.State.Fault
+		}
+	}
+	rows, unread, err = j.planGroups(ctx, j.o, lanes, j.Journal.Frozen(j.Link.Name, run.ID), !j.resumed || j.p.Source == nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := j.Bases.Save(ctx, rows); err != nil {
+		return nil, nil, err
+	}
+	rows = checkpoint.Apply(ctx, j.Dst, rows)
+	return rows, unread, j.keepUncommitted(ctx, rows)
+}
+
+// keepUncommitted stores the offsets that are still to be committed. An older list may stay: newer bases make it out of date.
+func (j *job) keepUncommitted(ctx context.Context, rows []checkpoint.Row) error {
+	if left := uncommittedOf(rows); len(left) > 0 {
+		return KeepAll(ctx, j.hold, keptUncommitted, left)
+	}
+	return nil
+}
+
+// groupsResult names each group with an offset that is not committed, and the first such partition.
+func (j *job) groupsResult(rows []checkpoint.Row, unread error) Result {
+	var left []string
+	var last, remedy string
+	for _, r := range rows {
+		if !outstanding(r) {
+			continue
+		}
+		if r.Group != last {
+			left, last = append(left, fmt.Sprintf("%s in %s (%s)", r.Group, r.Key, r.State)), r.Group
+		}
+		if r.State == checkpoint.StateActiveOnTarget {
+			remedy = "; stop the members on " + j.Dst.Name() + ", and resume before consumers of these partitions start"
+		}
+	}
+	all := countGroups(rows)
+	detail := phrase.Count(all, "group")
+	switch held := len(outcomes(rows)); {
+	case len(left) > 0:
+		return Result{Left: fmt.Sprintf("the offsets of %d of %s could not be committed: %s%s", len(left), detail, phrase.List(left), remedy)}
+	case kafka.Transient(unread):
+		return Result{Left: fmt.Sprintf("the newest offsets could not be read from %s, so groups have those that were synced last: %v", j.Src.Name(), unread)}
+	case held > 0:
+		detail += fmt.Sprintf(", %d of them keep their committed offsets on %s", held, j.Dst.Name())
+	}
+	return Result{Detail: detail, Skipped: all == 0}
+}

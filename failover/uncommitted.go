@@ -1,0 +1,134 @@
+package failover
+
+import (
+	"maps"
+
+	"lockstep/checkpoint"
+)
+
+// A base is not updated while the target accepts no commit for its group. The newer source offset is stored in the inventory while
+// the link runs, and then with the failover, so that it can be committed without the source.
+
+// keptUncommitted is the name under which a run keeps its list of [uncommitted].
+const keptUncommitted = "uncommitted"
+
+// ResumeOffset is the source offset at which a group is to resume, where its stored base has an older one.
+type ResumeOffset struct {
+	Offset int64 `json:"o"`
+	// Synced is the base's source offset, -1 without a base. Once the base has another one, Offset is out of date.
+	Synced int64 `json:"synced"`
+}
+
+func resumeOffsetOf(r checkpoint.Row) ResumeOffset {
+	return ResumeOffset{Offset: r.ResumeAt(), Synced: syncedOffset(r.Base)}
+}
+
+func syncedOffset(b checkpoint.Base) int64 {
+	if b.At.IsZero() || !b.Expired.IsZero() {
+		return -1
+	}
+	return b.Source
+}
+
+// replaces reports whether the offset is newer than a base, or is the base's own.
+func (o ResumeOffset) replaces(b checkpoint.Base) bool {
+	return o.Offset >= 0 && b.Suspect == nil && (syncedOffset(b) == o.Synced || syncedOffset(b) == o.Offset)
+}
+
+// uncommitted is a source offset that the target does not have yet.
+type uncommitted struct {
+	Group     string `json:"group"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	ResumeOffset
+}
+
+func (u uncommitted) key() checkpoint.Key {
+	return checkpoint.Key{Topic: u.Topic, Partition: u.Partition}
+}
+
+// uncommittedOf returns the offsets of the rows that are still to be committed.
+func uncommittedOf(rows []checkpoint.Row) (out []uncommitted) {
+	for _, r := range rows {
+		if outstanding(r) {
+			out = append(out, uncommitted{r.Group, r.Topic, r.Partition, resumeOffsetOf(r)})
+		}
+	}
+	return out
+}
+
+// outstanding reports whether a row's offset is still to be committed. One that another client committed on the target stays.
+func outstanding(r checkpoint.Row) bool {
+	switch r.State {
+	case checkpoint.StatePending, checkpoint.StateUnstable, checkpoint.StateTargetUnreadable, checkpoint.StateNotAuthorized,
+		checkpoint.StateLaneHeld, checkpoint.StateNotYetCopied:
+		return true
+	}
+	return r.Blocked
+}
+
+// uncommitted returns the offsets that the link could not sync.
+func (inv Inventory) uncommitted() (out []uncommitted) {
+	for name, g := range inv.Groups {
+		for _, o := range g.Unsynced {
+			out = append(out, uncommitted{name, o.Topic, o.Partition, o.Resume})
+		}
+	}
+	return out
+}
+
+// uncommitted returns the offsets that the unfinished runs have to commit, the newest run's last.
+func (j *Journal) uncommitted() (out []uncommitted, err error) {
+	for _, run := range j.unfinished() {
+		kept, err := KeptOf[uncommitted](j, run.ID, keptUncommitted)
+		if err != nil {
+			return nil, err
+		}
+		out = append(kept, out...)
+	}
+	return out, nil
+}
+
+// usable returns the offsets that are newer than their bases and can be translated. One beyond the copy is lowered to its end.
+func usable(offsets []uncommitted, in checkpoint.Input, filter checkpoint.Filter) (out []uncommitted) {
+	for _, u := range offsets {
+		base, m := in.Bases[u.Group][u.key()], in.Lanes[u.key()].Map
+		if m != nil && u.replaces(base) && filter.Excludes(u.Group) == "" {
+			copied, _ := m.End()
+			u.Offset = min(u.Offset, max(copied, base.Source))
+			out = append(out, u)
+		}
+	}
+	return out
+}
+
+// withOffsets returns a copy of the bases with newer source offsets.
+func withOffsets(bases map[string]map[checkpoint.Key]checkpoint.Base, offsets []uncommitted) map[string]map[checkpoint.Key]checkpoint.Base {
+	changed := make(map[string]map[checkpoint.Key]checkpoint.Base)
+	for _, u := range offsets {
+		if changed[u.Group] == nil {
+			changed[u.Group] = make(map[checkpoint.Key]checkpoint.Base)
+			maps.Copy(changed[u.Group], bases[u.Group])
+		}
+		b := changed[u.Group][u.key()]
+		b.Source = u.Offset
+		changed[u.Group][u.key()] = b
+	}
+	out := maps.Clone(bases)
+	maps.Copy(out, changed)
+	return out
+}
+
+// restoreOffsets puts back the offsets that were deleted or reset on the source after their topics were failed over.
+func restoreOffsets(source checkpoint.Picture, offsets []uncommitted) {
+	for _, u := range offsets {
+		g := source.Groups[u.Group]
+		if g.Offsets == nil {
+			g = checkpoint.Group{Name: u.Group, Type: checkpoint.TypeClassic, Offsets: make(map[checkpoint.Key]checkpoint.Committed)}
+			source.Groups[u.Group] = g
+		}
+		if c, ok := g.Offsets[u.key()]; !ok || c.Offset < u.Offset {
+			g.Offsets[u.key()] = checkpoint.Committed{Offset: u.Offset, LeaderEpoch: -1}
+		}
+	}
+}

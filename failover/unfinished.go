@@ -1,0 +1,53 @@
+package failover
+
+import (
+	"slices"
+
+	"lockstep/internal/model"
+)
+
+// OpenRuns returns those of a link's runs that can be resumed. Both lists have the newest run first. A failover stays open while
+// later ones move other topics, until a failback reverses the link.
+func OpenRuns(runs []model.FailoverRun) (open []model.FailoverRun) {
+	for i, r := range runs {
+		if !r.State.Over() && (i == 0 || r.Plan.Kind == model.KindFailover) {
+			open = append(open, r)
+		}
+		if r.Plan.Kind == model.KindFailback && len(r.Plan.Options.Topics) == 0 && r.State != model.RunAborted {
+			break
+		}
+	}
+	return open
+}
+
+// unfinished returns the runs that can be resumed, the newest first.
+func (j *Journal) unfinished() []model.FailoverRun {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	var runs []model.FailoverRun
+	seen := make(map[string]bool)
+	for _, h := range j.holds { // by the order of the log: clocks of machines differ
+		if seen[h.Run] || len(j.runs[h.Run]) == 0 {
+			continue
+		}
+		if r, ok := j.runLocked(h.Run); ok {
+			runs, seen[h.Run] = append(runs, r), true
+		}
+	}
+	slices.Reverse(runs)
+	return OpenRuns(runs)
+}
+
+// Open returns the link's newest run that can be resumed, if there is one.
+func (j *Journal) Open() (model.FailoverRun, bool) {
+	if open := j.unfinished(); len(open) > 0 {
+		return open[0], true
+	}
+	return model.FailoverRun{}, false
+}
+
+// onlyGroupsLeft reports whether a run is done except for committed offsets.
+func onlyGroupsLeft(run model.FailoverRun) bool {
+	return run.State == model.RunPartly &&
+		!slices.ContainsFunc(run.Plan.Steps, func(s model.FailoverStep) bool { return s.State == model.RunPartly && s.Name != StepGroups })
+}
