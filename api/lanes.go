@@ -49,9 +49,11 @@ func (l Lane) Shown() string {
 func LagOf(lanes []Lane) []Lag {
 	out := make([]Lag, 0, len(lanes))
 	for _, l := range lanes {
-		out = append(out, Lag{
-			Link: l.Link, Topic: l.Topic, Partition: l.Partition, State: l.Shown(), Records: l.LagRecords, Seconds: l.LagSeconds,
-		})
+		lag := Lag{Link: l.Link, Topic: l.Topic, Partition: l.Partition, State: l.Shown(), Records: l.LagRecords, Seconds: l.LagSeconds}
+		if l.State == string(model.StatePaused) && l.Reason == string(model.ReasonFailedOver) {
+			lag.State = TopicFailedOver
+		}
+		out = append(out, lag)
 	}
 	return out
 }
@@ -107,9 +109,9 @@ func linkState(states map[model.State]int, total int) string {
 	}
 }
 
-// add takes one lane into the figures. A lane that ended cleanly owes nothing: its topic is gone.
+// add takes one lane into the figures. A lane that ended cleanly owes nothing: its topic is gone, or failed over.
 func (r *RPO) add(l Lane) {
-	if l.State == string(model.StateClosed) {
+	if l.State == string(model.StateClosed) || l.Reason == string(model.ReasonFailedOver) {
 		return
 	}
 	if l.LagRecords == nil {

@@ -19,7 +19,7 @@ type Topic struct {
 	Link        string `json:"link"`
 	Topic       string `json:"topic"`
 	TargetTopic string `json:"target_topic"`
-	State       string `json:"state"` // copied, waiting, failed, skipped, source_deleted, target_lost
+	State       string `json:"state"` // copied, waiting, failed, skipped, source_deleted, target_lost, failed_over
 	Detail      string `json:"detail"`
 	Remedy      string `json:"remedy"`
 	Partitions  int    `json:"partitions"`
@@ -41,6 +41,9 @@ type TopicReplication struct {
 	CopiedRecords int64    `json:"copied_records"` // by the present processes
 	CopiedBytes   int64    `json:"copied_bytes"`
 }
+
+// TopicFailedOver is the state of a topic that was failed over alone, and so has no standby.
+const TopicFailedOver = "failed_over"
 
 // TopicSkipped is the state of a topic that the link does not copy.
 const TopicSkipped = "skipped"

@@ -143,6 +143,8 @@ type Pause struct {
 	By     string    `json:"by"`
 	Reason string    `json:"reason"`
 	At     time.Time `json:"at"`
+	// FailedOver says that the topic was failed over alone: it has no standby, and cannot be resumed.
+	FailedOver bool `json:"failed_over,omitempty"`
 }
 
 // TopicNotInSync is the state of a topic that is written for readers of MirrorMaker 2 and misses something.

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/internal/model"
 	"lockstep/internal/phrase"
+	"lockstep/offsetsync"
 )
 
 // Request is what an operator asks for.
@@ -57,12 +58,14 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 		return nil, fmt.Errorf("link %s copies no topic %s", s.Link.Name, phrase.List(unknown))
 	}
 	j := &job{Standby: s, o: o, p: p}
-	done, over := s.over(o.Topics)
-	if run, ok := s.Journal.Open(); ok && (over || !onlyGroupsLeft(run)) {
+	done, over := s.over()
+	if run, ok := s.Journal.Open(); ok && (over || len(s.repeated(o.Topics)) > 0 || !onlyGroupsLeft(run)) {
 		p.Problems = append(p.Problems, model.Finding{Level: model.LevelUnsafe, Kind: "run_open", Detail: (&UnderwayError{run}).state(), Remedy: (&UnderwayError{run}).remedy()})
 	} else if over {
 		p.Problems = append(p.Problems, model.Finding{Level: model.LevelUnsafe, Kind: "failed_over",
 			Detail: fmt.Sprintf("link %s was failed over at %s (run %s)", s.Link.Name, timeText(done.Ended), done.ID), Remedy: "lockstep failback plan " + s.Link.Name + " shows how to reverse it"})
+	} else {
+		p.Problems = append(p.Problems, s.waveFindings(o)...)
 	}
 	return j.asJob(plan(p, o, j.actions()), nil), nil
 }
@@ -82,13 +85,20 @@ func plan(p Picture, o model.FailoverOptions, actions []Action) model.FailoverPl
 	return plan
 }
 
-// over returns the run that has failed the link over already, if there is one and its stop is in force.
-func (s *Standby) over(topics []string) (model.FailoverRun, bool) {
-	for _, st := range s.View.Stops() {
-		if st.Lifted || len(st.Topics) > 0 && !slices.ContainsFunc(topics, func(t string) bool { return slices.Contains(st.Topics, t) }) {
-			continue
+// LinkStop returns the stop that has ended a whole link, if one is in force.
+func LinkStop(view *offsetsync.View) (offsetsync.Stop, bool) {
+	for _, s := range view.Stops() {
+		if !s.Lifted && len(s.Topics) == 0 {
+			return s, true
 		}
-		return s.Journal.Run(st.ID)
+	}
+	return offsetsync.Stop{}, false
+}
+
+// over returns the run that has failed over the whole link, if its stop is in force.
+func (s *Standby) over() (model.FailoverRun, bool) {
+	if stop, ok := LinkStop(s.View); ok {
+		return s.Journal.Run(stop.ID)
 	}
 	return model.FailoverRun{}, false
 }

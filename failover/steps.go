@@ -116,7 +116,7 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 
 // stop ends the link, durably and before a term is taken: whoever takes a newer term sees it.
 func (j *job) stop(ctx context.Context, run *model.FailoverRun) (Result, error) {
-	s := offsetsync.Stop{ID: run.ID, By: "failover " + run.ID, Reason: run.Reason, At: run.Stopped(), Topics: run.Plan.Options.Topics}
+	s := offsetsync.Stop{ID: run.ID, By: string(run.Plan.Kind) + " " + run.ID, Reason: run.Reason, At: run.Stopped(), Topics: run.Plan.Options.Topics}
 	if s.Reason == "" {
 		s.Reason = "failover"
 	}

@@ -143,7 +143,7 @@ const watchPatience = 5 * time.Second
 func (j *Journal) Returning(stop offsetsync.Stop) bool {
 	for _, r := range j.Runs() {
 		s := r.Step("release")
-		if r.Plan.Kind == model.KindFailback && r.Began.After(stop.At) && s != nil && s.State != "" && s.State != model.RunWaiting {
+		if r.Plan.Kind == model.KindFailback && len(r.Plan.Options.Topics) == 0 && r.Began.After(stop.At) && s != nil && s.State != "" && s.State != model.RunWaiting {
 			return true
 		}
 	}

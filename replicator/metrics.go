@@ -113,9 +113,9 @@ func laneFigures() []laneFigure {
 	}
 }
 
-// knownLag returns -1, which gives no series, for a lane whose lag is not known.
+// knownLag returns -1, which gives no series, for a lane whose lag is not known, or that was failed over.
 func knownLag(s *model.LaneStatus, lag float64) float64 {
-	if s.Reason.HidesLag() {
+	if s.Reason.HidesLag() || s.Reason == model.ReasonFailedOver {
 		return -1
 	}
 	return lag
@@ -196,7 +196,8 @@ func (c *Collector) states(ch chan<- prometheus.Metric, s LinkStatus) {
 		if s.Lanes[i].Reason == model.ReasonUnsealed {
 			unsealed++
 		}
-		if (s.Lanes[i].SrcEnd < 0 || s.Lanes[i].Reason.HidesLag()) && s.Lanes[i].State != model.StateClosed && s.Lanes[i].State != model.StateFinished {
+		if (s.Lanes[i].SrcEnd < 0 || s.Lanes[i].Reason.HidesLag()) && s.Lanes[i].State != model.StateClosed && s.Lanes[i].State != model.StateFinished &&
+			s.Lanes[i].Reason != model.ReasonFailedOver {
 			unknown++
 		}
 	}

@@ -25,6 +25,7 @@ type laneSnapshot struct {
 	found    bool
 	differs  bool   // a verification found a mismatch
 	held     string // the pause that holds its topic, in words
+	ended    string // the remedy, if that pause cannot be resumed
 	src, dst logread.Bounds
 	// dstID is the id of the target topic as it is now; zero when there is none.
 	dstID    model.TopicID
@@ -39,6 +40,10 @@ func planLane(o model.Order, p laneSnapshot) model.OrderStep {
 	s := model.OrderStep{Subject: p.lane.String(), State: string(p.state)}
 	if p.reason != model.ReasonNone {
 		s.State += ": " + string(p.reason)
+	}
+	if p.ended != "" {
+		s.Refused = "a failover has stopped its replication; " + p.ended
+		return s
 	}
 	if p.held != "" {
 		s.Refused = "the lane is " + p.held + "; resume it first"
@@ -305,7 +310,9 @@ func (m *Manager) snapshots(ctx context.Context, lanes []*lane, o model.Order) (
 		ps[i].stored, ps[i].found = m.view.Lane(l.id)
 		ps[i].differs = m.opt.Differs != nil && m.opt.Differs(l.id)
 		if p, ok := held.of(l.id.Topic); ok {
-			ps[i].held = pauseText(p)
+			if ps[i].held = pauseText(p); p.Final {
+				ps[i].ended = p.Remedy(l.id.Link)
+			}
 		}
 	}
 	if err := m.describeTopics(ctx, ps); err != nil {

@@ -27,14 +27,16 @@ func (ps pauses) link() (model.Pause, bool) { return ps.find("") }
 
 // of returns the pause that holds a topic's lanes.
 func (ps pauses) of(topic string) (model.Pause, bool) {
-	if p, ok := ps.link(); ok {
+	if p, ok := ps.link(); ok && !ps.final(topic) {
 		return p, true
 	}
 	return ps.find(topic)
 }
 
+// find returns a topic's own pause, a failover's before an operator's.
 func (ps pauses) find(topic string) (model.Pause, bool) {
-	i := slices.IndexFunc(ps, func(p model.Pause) bool { return p.Topic == topic })
+	final := ps.final(topic)
+	i := slices.IndexFunc(ps, func(p model.Pause) bool { return p.Topic == topic && p.Final == final })
 	if i < 0 {
 		return model.Pause{}, false
 	}
@@ -146,7 +148,7 @@ func (m *Manager) pauseOne(ctx context.Context, o model.Order, topic, subject st
 		step.Refused = "the link has no lane of this topic"
 	}
 	if held != nil && held.Final {
-		step.Refused = "a failover has stopped its replication; lockstep failback plan " + m.opt.Link + " shows how to fail back"
+		step.Refused = "a failover has stopped its replication; " + held.Remedy(m.opt.Link)
 	}
 	if o.DryRun || step.Refused != "" {
 		return step

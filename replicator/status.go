@@ -54,8 +54,11 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 	forms := removed.forms
 	for _, l := range lanes {
 		ls := l.status(now)
-		if p, ok := held.of(l.id.Topic); ok && ls.Reason == model.ReasonPaused {
+		if p, ok := held.of(l.id.Topic); ok && (ls.Reason == model.ReasonPaused || p.Final) {
 			ls.Remedy = p.Remedy(l.id.Link)
+			if p.Final && ls.State == model.StatePaused { // an operator may have paused it first
+				ls.Reason, ls.Detail = model.ReasonFailedOver, pauseText(p)
+			}
 		}
 		s.Lanes = append(s.Lanes, ls)
 		l.countForms(&forms)

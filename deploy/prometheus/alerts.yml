@@ -43,6 +43,14 @@ groups:
           summary: "{{ $labels.link }}: there has been no standby since the failover"
           description: New records exist on one cluster only. Once the old source responds, lockstep failback run makes it the standby. If it is retired, remove the link.
           runbook_url: https://lockstep.example/docs/runbooks/source-down.md#fail-back
+      - alert: LockstepTopicsWithoutStandby
+        expr: max by (link) (lockstep_topics_failed_over) > 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.link }}: {{ $value }} topics were failed over alone, and have no standby"
+          description: Their new records exist on one cluster only, until the rest of the link has failed over and a failback has run. lockstep status has the commands.
+          runbook_url: https://lockstep.example/docs/migration.md#go-back
       - alert: LockstepBehind
         expr: max by (link) (lockstep_lane_lag_seconds) > 60 unless on (link) lockstep_link_staging
         for: 2m

@@ -121,6 +121,16 @@ tests:
         expr: *fired
         exp_samples: [*source, *target, {value: 1, labels: '{alertname="LockstepNoStandby", link="over"}'}]
 
+  - name: topics were failed over alone
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_topics_failed_over{instance="n1", link="dr"}', values: 2x70}
+      - {series: 'lockstep_topics_failed_over{instance="n1", link="eu"}', values: 0x70}
+    promql_expr_test:
+      - {eval_time: 55m, expr: *fired}
+      - {eval_time: 65m, expr: *fired, exp_samples: [{value: 1, labels: '{alertname="LockstepTopicsWithoutStandby", link="dr"}'}]}
+
   - name: a deleted source topic has no lag, and pages no operator
     interval: 1m
     input_series:

@@ -55,7 +55,7 @@ func (j *job) blocked(ctx context.Context) ([]string, error) {
 
 // admit lets Lockstep write to the old source: it restores the throttled quotas, and returns the topics that it unblocks.
 func (j *job) admit(ctx context.Context) ([]string, error) {
-	if limits := j.Forth.Journal.Throttled(j.p.run); len(limits) > 0 {
+	if limits := j.throttled(); len(limits) > 0 {
 		if err := quota.Unslow(ctx, j.Forth.Fence, limits); err != nil {
 			return nil, err
 		}

@@ -130,7 +130,7 @@ func (j *job) checkGoneTopics(ctx context.Context) error {
 
 // checkFence names the ACLs that the last step deletes, which may be an operator's, and checks that it may remove the fence.
 func (j *job) checkFence(ctx context.Context, f *findings) {
-	if len(j.Forth.Journal.Throttled(j.p.run)) > 0 {
+	if len(j.throttled()) > 0 {
 		f.require(ctx, j.Forth.Fence, grants.Grant{Resource: grants.Cluster, Operation: grants.AlterConfigs, For: StepRelease})
 	}
 	blocked, err := j.blocked(ctx)

@@ -80,10 +80,11 @@ func (o Options) checkSource(ctx context.Context) error {
 func (j *job) look(ctx context.Context) (picture, error) {
 	p := picture{at: time.Now()}
 	for _, s := range j.Forth.View.Stops() {
-		if !s.Lifted && s.ID != BirthStop { // a way back that was never in force was not failed over
-			p.run, p.partly = s.ID, len(s.Topics) > 0
+		if !s.Lifted && s.ID != BirthStop && len(s.Topics) == 0 { // a way back that was never in force was not failed over
+			p.run = s.ID
 		}
 	}
+	p.partly = p.run == "" && len(j.Forth.WaveTopics()) > 0
 	now, err := j.Forth.Dst.Metadata(ctx)
 	if err != nil {
 		return p, fmt.Errorf("describe the topics of cluster %s: %w", j.Forth.Dst.Name(), err)

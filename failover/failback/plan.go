@@ -146,10 +146,10 @@ func (j *job) judge(ctx context.Context) []string {
 		out = append(out, fmt.Sprintf("%s %s of link %s is %s: lockstep %s resume %s finishes it", run.Plan.Kind, run.ID, link, run.State, run.Plan.Kind, link))
 	}
 	switch {
-	case j.p.run == "":
+	case j.p.run == "" && !j.p.partly:
 		return append(out, fmt.Sprintf("link %s was not failed over: cluster %s is still its target", link, j.Forth.Dst.Name()))
 	case j.p.partly:
-		return append(out, fmt.Sprintf("only some topics of link %s were failed over: the link still copies the others, and cannot be reversed", link))
+		return append(out, j.onlyWaves(j.Forth.WaveTopics()))
 	}
 	if run, ok := j.left(); ok {
 		return append(out, fmt.Sprintf("cluster %s has taken over again since, by failover %s of link %s: lockstep failback run %[3]s makes cluster %s its standby",

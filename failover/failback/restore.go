@@ -135,6 +135,7 @@ func (o Options) lost(ctx context.Context, patterns []string) ([]string, error) 
 	if len(names) == 0 {
 		return nil, fmt.Errorf("link %s has copied no topic that matches %s", o.Forth.Link.Name, phrase.List(patterns))
 	}
+	moved := slices.DeleteFunc(o.Forth.WaveTopics(), func(t string) bool { return !slices.Contains(names, t) })
 	old, err := o.Forth.Src.Metadata(ctx, names...)
 	if err != nil {
 		return nil, fmt.Errorf("describe the topics of cluster %s: %w", o.Forth.Src.Name(), err)
@@ -144,7 +145,9 @@ func (o Options) lost(ctx context.Context, patterns []string) ([]string, error) 
 		was, now := st.Opening.Identity.Src, old.Topics[name]
 		return !errors.Is(now.Err, kerr.UnknownTopicOrPartition) && !was.Differs(now.ID) && !(was.IsZero() && o.recreated(ctx, name))
 	})
-	if len(names) == 0 {
+	if len(names) == 0 && len(moved) > 0 {
+		return nil, model.Refused(errors.New(o.onlyWaves(moved)))
+	} else if len(names) == 0 {
 		return nil, fmt.Errorf("cluster %s has every topic of link %s that matches %s: there is nothing to recreate", o.Forth.Src.Name(), o.Forth.Link.Name, phrase.List(patterns))
 	}
 	slices.Sort(names)
@@ -228,7 +231,7 @@ func (r *restorer) judge(ctx context.Context) ([]string, error) {
 		case len(s.Topics) == 0:
 			out = append(out, fmt.Sprintf("link %s was failed over: lockstep failback run %[1]s without --topics recreates the missing topics", link))
 		case slices.ContainsFunc(r.o.Topics, func(t string) bool { return slices.Contains(s.Topics, t) }):
-			out = append(out, "some of the topics were failed over: "+r.Forth.Dst.Name()+" is their primary now")
+			out = append(out, r.stopped(s))
 		}
 	}
 	for _, t := range r.topics {

@@ -63,7 +63,11 @@ records (10000) or a duration with a unit (30s, 5m).`,
 			if err != nil {
 				return err
 			}
-			return a.Print(out, lagTable(w, out))
+			err = a.Print(out, lagTable(w, out))
+			if a.Output == "table" && slices.ContainsFunc(out.Lag, func(l api.Lag) bool { return l.State == api.TopicFailedOver }) {
+				ui.Printf(a.Stderr, "failed_over lanes have no standby; lockstep status shows what to do\n")
+			}
+			return err
 		},
 	}
 	f := c.Flags()

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/api"
+	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/internal/model"
 	"lockstep/internal/phrase"
@@ -134,8 +135,8 @@ type lagSeen struct {
 func (s lagSeen) verdict(warn, crit *threshold) *api.LagCheck {
 	c := &api.LagCheck{Warn: warn.String(), Crit: crit.String(), Findings: slices.Clone(s.missing)}
 	codes := make([]int, 0, len(s.missing))
-	for range s.missing {
-		codes = append(codes, pluginUnknown)
+	for _, f := range s.missing {
+		codes = append(codes, pluginCode(f.Status))
 	}
 	for _, subject := range s.worstFirst(warn, crit) {
 		code, detail := judge(subject, warn, crit)
@@ -307,6 +308,9 @@ func (s *lagSeen) read(ctx context.Context, svc *api.Client, name string, w lagW
 	if err != nil {
 		return err
 	}
+	if link.Idle() && w.link == "" {
+		return nil // the other direction is checked
+	}
 	if w.lanes() {
 		if err := s.readLanes(ctx, svc, link); err != nil || w.lanesOnly {
 			return err
@@ -320,10 +324,24 @@ func (s *lagSeen) readLanes(ctx context.Context, svc *api.Client, link api.Link)
 	if err != nil {
 		return err
 	}
+	noStandby := func(subject string) {
+		s.missing = append(s.missing, api.LagFinding{Status: pluginWord(pluginWarning), Subject: subject, Detail: "failed over to " + link.Target + ", with no standby"})
+	}
+	if link.State == api.LinkStateFailedOver {
+		noStandby("link " + link.Name)
+		return nil
+	}
+	moved := make(map[string]bool)
+	for _, p := range link.Pauses {
+		if p.FailedOver {
+			moved[p.Topic] = true
+			noStandby("topic " + link.Name + ":" + p.Topic)
+		}
+	}
 	others := !api.AllSourceDeleted(lanes)
 	for _, l := range lanes {
-		if l.State == string(model.StateClosed) || l.SourceDeleted() && others {
-			continue // its topic is gone: it owes nothing
+		if l.State == string(model.StateClosed) || l.SourceDeleted() && others || moved[l.Topic] {
+			continue // its topic is gone or failed over: it owes nothing
 		}
 		s.lanes = append(s.lanes, lagSubject{name: fmt.Sprintf("lane %s:%s/%d", l.Link, l.Topic, l.Partition), state: l.Shown(),
 			records: l.LagRecords, seconds: l.LagSeconds, why: l.Reason})
@@ -350,7 +368,7 @@ func (s *lagSeen) readGroups(ctx context.Context, svc *api.Client, link api.Link
 		s.missing = append(s.missing, unknown("groups of link "+link.Name, "the groups cannot be read: "+link.GroupsUnread))
 	}
 	for _, g := range api.GroupLagOf(groups) {
-		if only != "" && g.Group != only || g.State == api.GroupActiveOnTarget {
+		if only != "" && g.Group != only || g.State == api.GroupActiveOnTarget || g.State == string(checkpoint.StateFailedOver) {
 			continue
 		}
 		s.groups = append(s.groups, lagSubject{name: fmt.Sprintf("group %s:%s", g.Link, ui.Printable(g.Group)), state: g.State,

@@ -115,7 +115,11 @@ func linkTable(l api.Link) *ui.Table {
 		if p.Topic != "" {
 			what = "topic " + p.Topic
 		}
-		t.Add("paused", fmt.Sprintf("%s, by %s at %s: %s", what, cmp.Or(p.By, "an operator"), p.At.UTC().Format("2006-01-02 15:04:05Z"), cmp.Or(p.Reason, "no reason given")))
+		label := "paused"
+		if p.FailedOver {
+			label = "no standby"
+		}
+		t.Add(label, fmt.Sprintf("%s, by %s at %s: %s", what, cmp.Or(p.By, "an operator"), p.At.UTC().Format("2006-01-02 15:04:05Z"), cmp.Or(p.Reason, "no reason given")))
 	}
 	return t
 }

@@ -83,12 +83,13 @@ func chooseTopics(topics []api.Topic, names []string, all bool) []api.Topic {
 
 func (a *app) topicsTable(topics []api.Topic) *ui.Table {
 	t := &ui.Table{Head: []string{"TOPIC", "TARGET", "STATE", "PARTITIONS", "DIFFERS", "DETAIL"}}
-	for _, x := range topics {
+	for i, x := range topics {
 		if r := x.Replication; r != nil && r.State != api.LinkStateCopying && x.Detail == "" && a.Output == "table" {
 			x.Detail = "lanes: " + strings.Join(lanesParts(r.Lanes), ", ")
 		}
 		t.Add(x.Link+":"+ui.Printable(x.Topic), targetName(x), x.State, partitionsText(x), strings.Join(lanesParts(x.Differs), ", "), x.Detail)
-		if x.Remedy != "" && a.Output == "table" {
+		repeated := i+1 < len(topics) && x.State == api.TopicFailedOver && topics[i+1].Remedy == x.Remedy
+		if x.Remedy != "" && a.Output == "table" && !repeated {
 			t.Add("", "", "what to do", ui.Harmless(remedyText(x.Remedy)))
 		}
 	}

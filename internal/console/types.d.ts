@@ -29,7 +29,7 @@ interface Link extends Advice {
   name: string; source: string; target: string; state: string; reason?: string; since?: string; staging?: boolean;
   safe_to_fail_over: { answer: string; because: string[] | null; source_down?: { last_seen?: string; records: number | null } };
   rpo: Loss; lanes: Counts; groups: Counts; groups_unread?: string; alarms: { warning: number; critical: number };
-  causes?: Cause[]; pauses?: { topic: string; by: string; reason: string }[]; target_brokers?: string[];
+  causes?: Cause[]; pauses?: { topic: string; by: string; reason: string; failed_over?: boolean }[]; target_brokers?: string[];
   drill?: { id: string; at: string; result: string };
   verification?: Verification;
   traffic: Sample[]; worst_lanes: Lane[];

@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // Order is what an operator asks of a link, of topics or of lanes.
 type Order struct {
@@ -81,6 +84,12 @@ type Pause struct {
 
 // Remedy returns the command that lifts the pause.
 func (p Pause) Remedy(link string) string {
+	if p.Final && strings.HasPrefix(p.By, string(KindFailback)) {
+		return "the topic is being restored: lockstep failback resume " + link + " finishes that"
+	}
+	if p.Final {
+		return WaveRemedy(link)
+	}
 	if p.Topic == "" {
 		return Remedy(ReasonPaused, Lane{Link: link})
 	}

@@ -225,3 +225,9 @@ func (s *RuleStatus) Add(o RuleStatus) {
 	s.Dropped += o.Dropped
 	s.Masks.Add(o.Masks)
 }
+
+// WaveRemedy says how topics that were failed over alone get a standby again.
+func WaveRemedy(link string) string {
+	return "a topic cannot fail back alone; once the rest of the link can move too: lockstep failover run " + link + " --planned; " +
+		"then make the old source the standby: lockstep failback run " + link
+}

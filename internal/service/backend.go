@@ -232,7 +232,7 @@ func (b *nodeBackend) Topics(ctx context.Context, name string) ([]api.Topic, err
 		return nil, err
 	}
 	lanes, err := b.Lanes(ctx, name)
-	return apiview.Topics{Link: name, Topics: l.syncer.Topics(), Report: l.keeper.Report(), Lanes: lanes}.All(), err
+	return apiview.Topics{Link: name, Topics: l.syncer.Topics(), Report: l.keeper.Report(), Lanes: lanes, Pauses: l.Pauses()}.All(), err
 }
 
 // Diff implements api.TopicReader.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"lockstep/api"
 	"lockstep/failover"
 	"lockstep/failover/failback"
 	"lockstep/internal/pause"
@@ -148,6 +149,7 @@ func (r *running) splitBrain() *failover.Intruder {
 
 var (
 	descFailedOver   = prometheus.NewDesc("lockstep_link_failed_over", "1 once the link's target has taken over from the source, else 0.", []string{"link"}, nil)
+	descWaveTopics   = prometheus.NewDesc("lockstep_topics_failed_over", "Topics that were failed over without the rest of the link, and so have no standby.", []string{"link"}, nil)
 	descSplitBrain   = prometheus.NewDesc("lockstep_link_split_brain", "1 once a producer wrote to the old source after its target had taken over, else 0.", []string{"link"}, nil)
 	descStaging      = prometheus.NewDesc("lockstep_link_staging", "1 for a link with purpose: staging; otherwise the series is absent.", []string{"link"}, nil)
 	descClusterUp    = prometheus.NewDesc("lockstep_link_cluster_up", "1 while this node can read the metadata of the link's source or target, else 0. Absent for an idle or stopped link.", []string{"link", "side"}, nil)
@@ -160,6 +162,7 @@ type failoverCollector struct{ links *links }
 // Describe implements prometheus.Collector.
 func (c failoverCollector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- descFailedOver
+	ch <- descWaveTopics
 	ch <- descSplitBrain
 	ch <- descFailoverSafe
 	ch <- descStaging
@@ -178,6 +181,10 @@ func (c failoverCollector) Collect(ch chan<- prometheus.Metric) {
 		}
 		ch <- prometheus.MustNewConstMetric(descFailedOver, prometheus.GaugeValue, over, r.cfg.Name)
 		ch <- prometheus.MustNewConstMetric(descSplitBrain, prometheus.GaugeValue, split, r.cfg.Name)
+		if r.link != nil {
+			moved := slices.DeleteFunc(r.link.Pauses(), func(p api.Pause) bool { return !p.FailedOver })
+			ch <- prometheus.MustNewConstMetric(descWaveTopics, prometheus.GaugeValue, float64(len(moved)), r.cfg.Name)
+		}
 		for side, probe := range map[string]*clusterProbe{"source": &r.source, "target": &r.target} {
 			if up, known := probe.up(); known && !r.presumedIdle() {
 				ch <- prometheus.MustNewConstMetric(descClusterUp, prometheus.GaugeValue, up, r.cfg.Name, side)

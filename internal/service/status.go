@@ -108,7 +108,7 @@ func (r *running) facts(s replicator.LinkStatus, lanes []api.Lane) linkFacts {
 		a.SourceBrokers, a.TargetBrokers = l.clusters[a.Source].Brokers, l.clusters[a.Target].Brokers
 		a.WithoutRule = l.withoutRule()
 		claim, _ := l.View.Claim()
-		a.SourceID, a.TargetID, a.Pauses = claim.SourceCluster, claim.TargetCluster, apiPauses(l.View.Pauses())
+		a.SourceID, a.TargetID, a.Pauses = claim.SourceCluster, claim.TargetCluster, l.Pauses()
 		a.Problems = append(problems(l.syncer.Topics(), time.Now()), l.mirrorProblems(time.Now())...)
 		a.Groups, a.Alarms = l.groupView().Counts(), countAlarms(l.alarms.All())
 		for _, u := range l.syncer.Unmatched() {
@@ -201,13 +201,6 @@ func stopReason(err error) model.Reason {
 		return reason
 	}
 	return model.ReasonRefused
-}
-
-func apiPauses(ps []model.Pause) (out []api.Pause) {
-	for _, p := range ps {
-		out = append(out, api.Pause{Topic: p.Topic, By: p.By, Reason: p.Reason, At: p.At.UTC()})
-	}
-	return out
 }
 
 // waitsLong is after how long a topic that should be over its wait is shown as a problem.

@@ -87,6 +87,11 @@ func (l *link) syncTopics(ctx context.Context, o model.Order) ([]model.OrderStep
 	if err := l.atWork(); err != nil {
 		return nil, err
 	}
+	for _, p := range l.Pauses() {
+		if p.FailedOver && slices.Contains(o.Topics, p.Topic) {
+			return nil, fmt.Errorf("topic %s was failed over; %s", p.Topic, model.WaveRemedy(l.cfg.Name))
+		}
+	}
 	scope, _ := l.scope()
 	if unknown := apiview.NotCopied(scope, o.Topics); len(unknown) > 0 {
 		return nil, fmt.Errorf("topics %q are not copied by link %s; lockstep topics list --all shows why", unknown, l.cfg.Name)

@@ -18,6 +18,7 @@ func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outco
 	if partial(s) {
 		in.onlyFor(s.Topics)
 	}
+	earlier := in.without(s.Orphans)
 	in.promote()
 	pl := in.plan()
 	if s.DryRun() {
@@ -32,6 +33,7 @@ func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outco
 	}
 	found := p.o.Journal.findings()
 	maps.Copy(found.shared, in.shared())
+	maps.Copy(found.shared, earlier)
 	if err := p.o.Journal.store(ctx, pl.notes, found); err != nil {
 		return outcome(s, pl, err)
 	}
@@ -48,6 +50,20 @@ func (in *input) promote() {
 			in.marks[b] = 0
 		}
 	}
+}
+
+// without leaves out the ACLs on topics that were promoted earlier, since they may have been revoked there. It returns those that
+// the earlier promotion created.
+func (in *input) without(topics []string) map[Binding]bool {
+	promoted := make(map[Binding]bool)
+	for b, m := range in.marks {
+		if b.onOneOf(topics) {
+			if delete(in.marks, b); m == staged {
+				promoted[b] = true
+			}
+		}
+	}
+	return promoted
 }
 
 // onlyFor limits a promotion to some topics. A staged ACL on many topics is created for these by name, since the others are

@@ -26,7 +26,7 @@ type Scope struct {
 	// Foreign are the target's topics that are no copies of this link's, without the brokers' own and lockstep's own, which
 	// are Own.
 	Foreign, Own []string
-	// Orphans are copies, by their names on the target, whose source topics are gone. They stay as they are.
+	// Orphans are copies, by their names on the target, whose source topics are gone or failed over. They stay as they are.
 	Orphans []string
 	Now     time.Time
 	// Full asks for everything that differs, brokers' defaults included.

@@ -89,6 +89,19 @@ func Slow(ctx context.Context, c *kafka.Cluster, limits []Slowed) error {
 	return change(ctx, c, limits, func(Slowed) *float64 { return &rate })
 }
 
+// Original reduces the changes of several fences, the oldest first, to one for each quota: the last value that no fence had set.
+func Original(changes []Slowed) (out []Slowed) {
+	index := make(map[limit]int)
+	for _, s := range changes {
+		if i, seen := index[s.limit()]; !seen {
+			index[s.limit()], out = len(out), append(out, s)
+		} else if s.Was == nil || *s.Was != trickle {
+			out[i] = s
+		}
+	}
+	return out
+}
+
 // Unslow restores the quotas that Slow changed. One that an operator has given another value since stays.
 func Unslow(ctx context.Context, c *kafka.Cluster, limits []Slowed) error {
 	have, err := observe(ctx, c)

@@ -35,6 +35,8 @@ func planSummary(p model.FailoverPlan) string {
 	}
 	text := fmt.Sprintf("a %s of link %s is %s", p.Kind, p.Link, verdict)
 	switch {
+	case hasFinding(p, "failed_over") && len(p.Options.Topics) > 0:
+		return "--topics names a topic that is already failed over"
 	case hasFinding(p, "failed_over"):
 		return "link " + p.Link + " is already failed over"
 	case !canStart(p) || len(p.RPO) == 0:
@@ -138,9 +140,12 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 	} else {
 		ui.WriteNext(w, "restart "+clients+" with", "bootstrap.servers="+strings.Join(l.TargetBrokers, ","))
 	}
-	if len(p.Options.Topics) == 0 { // a part of a link cannot be failed back
-		ui.WriteNext(w, "when "+l.Source+" is up, make it the standby", a.Line("failback run", p.Link))
+	when := "when " + l.Source + " is up, make it the standby"
+	if len(p.Options.Topics) > 0 {
+		ui.WriteNext(w, "after the last topics, or to go back, fail over the rest of the link", a.Line("failover run", p.Link, "--planned"))
+		when = "then make " + l.Source + " the standby"
 	}
+	ui.WriteNext(w, when, a.Line("failback run", p.Link))
 }
 
 func runSummary(run model.FailoverRun) string {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/api"
+	"lockstep/internal/model"
 	"lockstep/topicsync"
 	"lockstep/topicsync/drift"
 )
@@ -15,6 +16,7 @@ type Topics struct {
 	Topics []topicsync.TopicStatus
 	Report topicsync.Report
 	Lanes  []api.Lane // ordered by topic; none without a running service
+	Pauses []api.Pause
 }
 
 // All returns every topic.
@@ -38,7 +40,24 @@ func (v Topics) All() []api.Topic {
 		out = append(out, api.Topic{Link: v.Link, Topic: t.Topic, TargetTopic: t.DstTopic, State: string(t.State), Detail: t.Detail, Remedy: t.Remedy,
 			Partitions: t.Partitions, TargetPartitions: t.DstPartitions, Since: t.Since.UTC(), Differs: c, Replication: replication[t.Topic]})
 	}
+	v.markFailedOver(out)
 	return out
+}
+
+// markFailedOver sets the state of the topics that were failed over alone.
+func (v Topics) markFailedOver(topics []api.Topic) {
+	waves := make(map[string]api.Pause)
+	for _, p := range v.Pauses {
+		if p.FailedOver {
+			waves[p.Topic] = p
+		}
+	}
+	for i := range topics {
+		t := &topics[i]
+		if p, ok := waves[t.Topic]; ok && t.State != api.TopicSkipped {
+			t.State, t.Since, t.Detail, t.Remedy = api.TopicFailedOver, p.At, "no standby", model.WaveRemedy(v.Link)
+		}
+	}
 }
 
 func replicationByTopic(lanes []api.Lane) map[string]*api.TopicReplication {

@@ -56,6 +56,7 @@ func Diagnose(f Facts) []model.Cause {
 		d.unfinishedRun()
 		d.wholeLink()
 		d.targetBrokers()
+		d.waves()
 		d.lanes()
 		d.topics()
 		d.groups()

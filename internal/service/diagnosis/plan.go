@@ -17,7 +17,7 @@ func OfSentences(plan model.FailoverPlan) []model.Cause {
 	return Diagnose(Facts{Link: api.Link{Name: plan.Link}, plan: true, failback: plan.Kind == model.KindFailback, Findings: plan.Findings})
 }
 
-// OfFailover returns the causes of a failover's plan. f has the findings, and what the picture lacks: the link's brokers, an
+// OfFailover returns the causes of a failover's plan. f has the findings, and what the picture lacks: the link's brokers and pauses, an
 // unfinished run, and the state of a link that has failed over.
 func OfFailover(f Facts, p *failover.Picture) []model.Cause {
 	f.plan = true
@@ -37,7 +37,6 @@ func OfFailover(f Facts, p *failover.Picture) []model.Cause {
 		f.Findings = slices.DeleteFunc(slices.Clone(f.Findings), func(found model.Finding) bool { return found.Level != model.LevelUnsafe })
 	}
 	for _, pause := range p.Pauses {
-		f.Link.Pauses = append(f.Link.Pauses, api.Pause{Topic: pause.Topic, By: pause.By, Reason: pause.Reason, At: pause.At})
 		if pause.Topic == "" && f.Link.Reason == "" {
 			f.Link.Reason, f.Link.Since, f.Link.Remedy = string(model.ReasonPaused), pause.At, pause.Remedy(f.Link.Name)
 		}

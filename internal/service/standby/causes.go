@@ -23,6 +23,7 @@ func (d *Runner) withCauses(ctx context.Context, job *failover.Job) model.Failov
 		plan.Causes = diagnosis.OfSentences(plan)
 	default:
 		f := diagnosis.Facts{Findings: plan.Findings, Link: d.Offline.named(s.Link)}
+		f.Link.Pauses = shownPauses(s.View, s.Journal)
 		if run, open := s.Journal.Open(); open {
 			f.Run = &run
 		}

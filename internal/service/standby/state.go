@@ -67,14 +67,7 @@ func (l *State) NewStore() *offsetsync.Store {
 }
 
 // FailedOver returns the stop with which the target took over the whole link, if it did.
-func (l *State) FailedOver() (offsetsync.Stop, bool) {
-	for _, s := range l.View.Stops() {
-		if !s.Lifted && len(s.Topics) == 0 {
-			return s, true
-		}
-	}
-	return offsetsync.Stop{}, false
-}
+func (l *State) FailedOver() (offsetsync.Stop, bool) { return failover.LinkStop(l.View) }
 
 // EndedTopics returns the topics that a failover has ended; "" stands for the whole link.
 func (l *State) EndedTopics() map[string]bool {

@@ -20,7 +20,11 @@ func (o *Offline) Topics(ctx context.Context, name string) ([]api.Topic, error) 
 	if err != nil {
 		return nil, err
 	}
-	return apiview.Topics{Link: name, Topics: s.Topics()}.All(), nil
+	l, err := o.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return apiview.Topics{Link: name, Topics: s.Topics(), Pauses: l.Pauses()}.All(), nil
 }
 
 // topicsWithoutState lists the topics of a link that has not run: none is copied yet.

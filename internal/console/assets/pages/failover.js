@@ -15,7 +15,12 @@ export const showFailover = (page) => showRuns(page, 'failover', notStandby);
 
 /** @param {Page} page */
 export const showFailback = (page) => showRuns(page, 'failback',
-  (link) => (link?.state === 'failed_over' ? '' : notStandby(link) || 'This link has not failed over, so it needs no failback.'));
+  (link) => (link?.state === 'failed_over' ? '' : notStandby(link) || noFailback(link)));
+
+/** @param {Link | undefined} link */
+const noFailback = (link) => (link?.pauses?.some((pause) => pause.failed_over)
+  ? 'Some topics have failed over, and have no standby. They cannot fail back alone: run a planned failover of the whole link first.'
+  : 'This link has not failed over, so it needs no failback.');
 
 /** @param {Page} page @param {RunKind} kind @param {(link: Link | undefined) => string} obstacle Why no run can start, or ''. */
 function showRuns(page, kind, obstacle) {

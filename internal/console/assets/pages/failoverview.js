@@ -142,7 +142,7 @@ export function runView(link, run, actions) {
     quiet && notice('warn', h('strong', {}, `Stop the producers on ${link.source} now.`)),
     promoted && plan.clients && notice('warn', h('strong', {}, 'What to do next: '), plan.clients),
     promoted && bootstrapPanel(link),
-    promoted && causeCards(link.name, link.causes?.filter((c) => c.kind === 'no_standby')),
+    promoted && causeCards(link.name, link.causes?.filter((c) => c.kind === 'no_standby' || c.kind === 'topics_failed_over')),
     plan.kind === 'failback' && run.state === 'done' && afterFailback(live.link(plan.options?.reverse ?? '')),
     unsealed && notice('warn', `${count(unsealed.length, 'partition')} not sealed, so a stale Lockstep process could still write there: `,
       name(unsealed.slice(0, MAX_ROWS).join(', '))),

@@ -44,7 +44,7 @@ export function showTopics(page) {
   pagedList(page, {
     path: linkPath(page.link, 'topics'),
     search: 'Topic',
-    filters: [['State', select('state', stateOptions(['copying', 'paused', 'stopped', 'degraded', 'retrying', 'waiting', 'failed', 'source_deleted', 'target_lost', 'skipped']))]],
+    filters: [['State', select('state', stateOptions(['copying', 'paused', 'stopped', 'degraded', 'retrying', 'waiting', 'failed', 'source_deleted', 'target_lost', 'failed_over', 'skipped']))]],
     empty: 'This link copies no topics.',
     draw: (/** @type {{total: number, topics: Topic[]}} */ { topics }) => table('Topics', topics, (t) => t.topic, [
       { title: 'Topic', cell: (t) => topicLink(page.link, t.topic) },
@@ -98,8 +98,8 @@ function summary(linkName, t, rate, refresh) {
   const pause = link && pauseOf(link, t.topic);
   return h('section', { class: 'card padded' },
     h('div', { class: 'link-title', 'data-key': 'title' }, h('h2', {}, name(t.topic)), badge(stateOf(t)),
-      h('div', { class: 'actions' }, link && r && r.state !== 'closed' && pauseButton(link, t.topic, refresh))),
-    pause && notice('warn', 'Paused by ', name(pause.by), pause.reason && [': ', name(pause.reason)]),
+      h('div', { class: 'actions' }, link && r && r.state !== 'closed' && t.state !== 'failed_over' && pauseButton(link, t.topic, refresh))),
+    pause && t.state !== 'failed_over' && notice('warn', 'Paused by ', name(pause.by), pause.reason && [': ', name(pause.reason)]),
     causeCards(linkName, causes, refresh),
     advice(t),
     facts([

@@ -1,0 +1,65 @@
+package failover
+
+import (
+	"slices"
+
+	"lockstep/internal/model"
+	"lockstep/internal/phrase"
+)
+
+// A wave is a failover of some topics. It cannot be reversed alone: a reverse link is released as a whole, and would then copy
+// the other topics, their offsets and their ACLs back into the cluster that they come from.
+
+// IsWave reports whether a pause stands for a topic that was failed over alone. A restore stops its topics in the same way.
+func (j *Journal) IsWave(p model.Pause) bool {
+	if !p.Final {
+		return false
+	}
+	run, _ := j.Run(p.ID)
+	return run.Plan.Kind != model.KindFailback
+}
+
+// WaveTopics returns the topics that were failed over alone.
+func (s *Standby) WaveTopics() (topics []string) {
+	for _, p := range s.View.Pauses() {
+		if s.Journal.IsWave(p) {
+			topics = append(topics, p.Topic)
+		}
+	}
+	return topics
+}
+
+// repeated returns those of the topics that an earlier wave has failed over.
+func (s *Standby) repeated(topics []string) []string {
+	return slices.DeleteFunc(s.WaveTopics(), func(t string) bool { return !slices.Contains(topics, t) })
+}
+
+// handedOver returns the topics of the waves that are done. Their offsets, configs and ACLs are the target's own, so a later
+// failover leaves them alone.
+func (s *Standby) handedOver() map[string]bool {
+	topics := make(map[string]bool)
+	for _, p := range s.View.Pauses() {
+		if run, known := s.Journal.Run(p.ID); s.Journal.IsWave(p) && (!known || run.State == model.RunDone) {
+			topics[p.Topic] = true
+		}
+	}
+	return topics
+}
+
+// waveFindings says what a failover of only some topics entails.
+func (s *Standby) waveFindings(o model.FailoverOptions) []model.Finding {
+	if len(o.Topics) == 0 {
+		return nil
+	}
+	if again := s.repeated(o.Topics); len(again) > 0 {
+		return []model.Finding{{Level: model.LevelUnsafe, Kind: "failed_over", Items: again,
+			Detail: "already failed over: " + phrase.ListUpTo(namedItems, again), Remedy: "name only other topics in --topics"}}
+	}
+	found := []model.Finding{{Level: model.LevelWarning, Kind: "partial_failover", Items: o.Topics, Remedy: model.WaveRemedy(s.Link.Name),
+		Detail: phrase.Count(len(o.Topics), "topic") + " (" + phrase.List(o.Topics) + ") will have no standby"}}
+	if o.Fence == FenceQuota {
+		found = append(found, model.Finding{Level: model.LevelWarning, Kind: "fence_too_wide", Remedy: "use --fence acl, or stop the producers yourself",
+			Detail: "--fence quota also throttles the producers of all other topics of " + s.Src.Name() + ", until a failback"})
+	}
+	return found
+}
