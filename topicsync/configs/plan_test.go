@@ -109,6 +109,11 @@ func (w *world) pass(t *rapid.T, crash int) int {
 	s := w.subject()
 	p := s.plan()
 	w.record = p.record
+	for _, c := range p.changes {
+		if w.force && c.value != nil && same(c.value, valueOf(w.theirs, c.key)) { // the stored record alone takes it over
+			delete(w.hand, c.key)
+		}
+	}
 	for n, c := range p.changes {
 		if n == crash {
 			return n
