@@ -207,11 +207,12 @@ var errUnanswered = errors.New("the response omits the partition")
 
 // answer is what a broker says of one partition: by the topic's id from version 13 of produce on, else by its name.
 type answer struct {
-	topic     string
-	id        model.TopicID
-	partition int32
-	base      int64
-	err       error
+	topic      string
+	id         model.TopicID
+	partition  int32
+	base       int64
+	appendTime int64
+	err        error
 }
 
 func (s *sender) answered(r *round, resp kmsg.Response, err error) {
@@ -227,6 +228,9 @@ func (s *sender) answered(r *round, resp kmsg.Response, err error) {
 		if err == nil {
 			a = find(answers, o.lane.dstPart(), i)
 		}
+		if a.err == nil {
+			o.lane.checkAppendTime(o, a.appendTime)
+		}
 		o.lane.settle(o, a.base, a.err)
 	}
 	// All at once, so that the next request is filled with all of them.
@@ -238,7 +242,7 @@ func collect(pr *kmsg.ProduceResponse) (answers []answer) {
 		t := &pr.Topics[i]
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
-			answers = append(answers, answer{t.Topic, t.TopicID, p.Partition, p.BaseOffset, kafka.ProduceError(p)})
+			answers = append(answers, answer{t.Topic, t.TopicID, p.Partition, p.BaseOffset, p.LogAppendTime, kafka.ProduceError(p)})
 		}
 	}
 	return answers

@@ -159,6 +159,9 @@ func (r *pass) shown(s subject, p plan) []drift.Item {
 		items = append(items, s.withEffective(i))
 	}
 	items = append(items, lasting...)
+	for n, i := range items {
+		items[n] = s.withToolRemedy(i)
+	}
 	slices.SortStableFunc(items, func(a, b drift.Item) int { return strings.Compare(a.Name, b.Name) })
 	return items
 }
@@ -172,6 +175,8 @@ func (r *pass) shows(s subject, i drift.Item) bool {
 		return i.Does != "" && i.State != drift.Refused
 	case i.Does != "":
 		return true
+	case i.Why == whyReverted:
+		return r.scope.Full
 	case i.State == drift.Excluded:
 		return r.scope.Full && r.scope.Link.Configs.Sync && !equivalent(i.Name, i.Source, valueOf(s.mirror.target, i.Name))
 	}

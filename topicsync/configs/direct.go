@@ -33,3 +33,14 @@ func Write(ctx context.Context, c *kafka.Cluster, ss []Setting) []error {
 	}
 	return errs
 }
+
+// Await waits a few seconds at most until every broker has applied configs that were just set, given by topic and key.
+func Await(ctx context.Context, c *kafka.Cluster, set map[string]map[string]string) {
+	changes := make(map[string][]change)
+	for topic, configs := range set {
+		for key, value := range configs {
+			changes[topic] = append(changes[topic], change{key: key, value: &value})
+		}
+	}
+	awaitApplied(ctx, c, describeBrokers(ctx, c).ids, changes)
+}

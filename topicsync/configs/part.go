@@ -76,8 +76,17 @@ type pass struct {
 	limited     error // why a mirror has the source's retention, where no ACL would change that
 
 	upstreamsRead bool
-	preparing     bool // the topics have no lanes yet
+	occasion      occasion
 }
+
+// occasion is why topics are compared.
+type occasion int
+
+const (
+	regular   occasion = iota
+	preparing          // the topics have no lanes yet
+	rejecting          // their mirrors reject a record
+)
 
 // Pass implements drift.Part. With configs.sync false it changes nothing before a promotion, but still stores the source's
 // configs and reports what differs.
@@ -89,7 +98,7 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	if s.Order != nil && len(s.Order.Topics) > 0 {
 		s.Topics = slices.DeleteFunc(slices.Clone(s.Topics), func(t drift.Topic) bool { return !s.Order.Covers(t.Src) })
 	}
-	r, err := p.run(ctx, s, false)
+	r, err := p.run(ctx, s, regular)
 	switch {
 	case err != nil:
 		return drift.Outcome{Condition: drift.Unreachable, Why: err.Error()}
@@ -100,12 +109,12 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 }
 
 // run compares the topics of a scope.
-func (p *Part) run(ctx context.Context, s drift.Scope, preparing bool) (*pass, error) {
+func (p *Part) run(ctx context.Context, s drift.Scope, why occasion) (*pass, error) {
 	follows, err := s.Link.Configs.Filter()
 	if err != nil {
 		return nil, err
 	}
-	r := &pass{Part: p, scope: s, preparing: preparing, exclude: func(key string) bool { return !follows(key) }, missed: make(map[string]error), written: make(map[string][]change)}
+	r := &pass{Part: p, scope: s, occasion: why, exclude: func(key string) bool { return !follows(key) }, missed: make(map[string]error), written: make(map[string][]change)}
 	if len(s.Topics) == 0 {
 		return r, nil
 	}
@@ -348,6 +357,7 @@ func (r *pass) subject(ctx context.Context, t drift.Topic, source, target Settin
 	s.overwrite = r.scope.Link.Configs.Force || r.scope.Order != nil && r.scope.Order.Takeover && r.scope.Order.Covers(t.Src)
 	s.reverse = r.scope.Link.ReverseOf != ""
 	s.adopted = r.scope.Link.Configs.Sync && r.o.Adopted != nil && r.o.Adopted(t)
+	s.rejecting = r.occasion == rejecting
 	s.refused = func(key string, value *string) string { return r.refused.of(t.Dst, key, value) }
 	s.mirror.existing = existing{inherited: seen.inherited, target: target.Effective, fallback: make(values), foreign: !rec.Made && !rec.Returned, unsynced: !r.scope.Link.Configs.Sync,
 		refusals: r.refused, topic: t.Dst, srcReplicas: cmp.Or(t.Replicas, rec.Replicas), setsMinISR: values(target.Explicit).has(KeyMinISR)}
@@ -425,7 +435,7 @@ func (r *pass) write(ctx context.Context, subjects []subject, plans []plan) {
 	}
 	var news []*altering
 	for n, a := range as {
-		if r.preparing && plans[of[n]].record.Made {
+		if r.occasion == preparing && plans[of[n]].record.Made {
 			continue // these complete the topic's creation, which was logged
 		}
 		news = append(news, a)

@@ -26,6 +26,8 @@ type subject struct {
 	adopted bool
 	limited string // see Record
 	server  string // a broker of the target, for commands that are printed
+	// rejecting says that a lane is about to stop for a record that the mirror rejects.
+	rejecting bool
 }
 
 // change is one write to a topic of the target.
@@ -84,6 +86,7 @@ func (s subject) plan() plan {
 			p.unwanted(s, i)
 		}
 	}
+	p.noteReverts(s)
 	p.record.Others = s.others(p)
 	return p
 }
@@ -101,8 +104,7 @@ func (p *plan) wanted(s subject, i drift.Item, w Want) {
 		p.note(i.Name, &base)
 	}
 	i.State = w.State
-	// The promotion of a reverse link restores a value that the source has too.
-	overwrite := s.overwrite || s.reverse && follows(i.Name) && i.Target != nil && same(i.Target, valueOf(merged(s.source, s.mirror.inherited), i.Name))
+	overwrite := s.overwrite || s.overridesDeclared(i.Name)
 	// An operator's unlimited retention is not trimmed, so it differs from Lockstep's although the value is the same.
 	untrimmed := i.Name == KeyRetention && w.State == drift.Opened && equivalent(i.Name, i.Target, i.Wanted) && !(ours && base.is(i.Target))
 	// Kafka reports a default for a config that was removed. Redpanda accepts some, such as min.insync.replicas, and never reports them.
@@ -130,6 +132,8 @@ func (p *plan) wanted(s subject, i drift.Item, w Want) {
 		i = refusedItem(i, s.refusal(i.Name, i.Wanted))
 	case unreported && ours && !base.Pending && same(base.Value, i.Wanted) && !overwrite:
 		i.State, i.Side, i.Why = drift.Excluded, drift.Target, "the target accepts it, but does not report it"
+	case !overwrite && s.acceptsRevert(i.Name):
+		i.State, i.Why = drift.Excluded, whyReverted
 	case !overwrite && ours && !base.is(i.Target) && !unreported:
 		i = kept(i, s)
 	case !overwrite && !ours && i.Target != nil:

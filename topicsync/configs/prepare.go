@@ -2,6 +2,7 @@ package configs
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"lockstep/internal/kafka"
@@ -13,19 +14,20 @@ import (
 // target rejects is no failure. It may be called while a pass runs.
 func (p *Part) Prepare(ctx context.Context, s drift.Scope) map[string]error {
 	s.Topics = slices.DeleteFunc(slices.Clone(s.Topics), p.o.Journal.prepared)
-	return p.syncNow(ctx, s, true)
+	return p.syncNow(ctx, s, preparing)
 }
 
-// Sync is Prepare for topics that are being copied: it compares them again, without waiting for the next pass.
+// Sync is Prepare for topics that are being copied: it compares them again, without waiting for the next pass. Limits on
+// timestamps and size that another client has reverted are raised again.
 func (p *Part) Sync(ctx context.Context, s drift.Scope) map[string]error {
-	return p.syncNow(ctx, s, false)
+	return p.syncNow(ctx, s, rejecting)
 }
 
-func (p *Part) syncNow(ctx context.Context, s drift.Scope, preparing bool) map[string]error {
+func (p *Part) syncNow(ctx context.Context, s drift.Scope, why occasion) map[string]error {
 	if len(s.Topics) == 0 {
 		return nil
 	}
-	r, err := p.run(ctx, s, preparing)
+	r, err := p.run(ctx, s, why)
 	if err != nil {
 		return nil // Pass reports it
 	}
@@ -35,13 +37,16 @@ func (p *Part) syncNow(ctx context.Context, s drift.Scope, preparing bool) map[s
 	return r.missed
 }
 
-// markOccupied finds the topics that would start to compact records which this link did not copy.
+// markOccupied finds the topics that hold records which this link did not copy, among those that would start to compact or lose
+// a timestamp config of their own.
 func (r *pass) markOccupied(ctx context.Context, subjects []subject) {
 	var parts []kafka.Part
 	of := make(map[string]*subject)
 	for n := range subjects {
 		s := &subjects[n]
-		if s.record.Made || s.mirror.target.compacts() || !merged(s.source, s.mirror.inherited).compacts() || r.o.Copied != nil && r.o.Copied(s.Topic) {
+		startsCompacting := !s.mirror.target.compacts() && merged(s.source, s.mirror.inherited).compacts()
+		overridden := slices.ContainsFunc(slices.Collect(maps.Keys(s.theirs)), s.overridesDeclared)
+		if s.record.Made || !startsCompacting && !overridden || r.o.Copied != nil && r.o.Copied(s.Topic) {
 			continue
 		}
 		of[s.Dst] = s

@@ -46,11 +46,13 @@ type Base struct {
 	Value   *string `json:"value"` // nil: it was removed
 	Was     *string `json:"was,omitempty"`
 	Pending bool    `json:"pending,omitempty"`
+	// Reverted says that the mirror has the source's value instead, by another client's change.
+	Reverted bool `json:"reverted,omitempty"`
 }
 
 // equal reports whether two bases say the same.
 func (b Base) equal(o Base) bool {
-	return same(b.Value, o.Value) && same(b.Was, o.Was) && b.Pending == o.Pending
+	return same(b.Value, o.Value) && same(b.Was, o.Was) && b.Pending == o.Pending && b.Reverted == o.Reverted
 }
 
 // is reports whether what the target has is what lockstep wrote.
@@ -77,7 +79,7 @@ func (j *Journal) Opened(topic string, explicit map[string]string) bool {
 func (j *Journal) Expires(topic string) bool {
 	r, _ := j.Of(topic)
 	value := func(key string) string {
-		if b := r.Written[key]; b.Value != nil {
+		if b := r.Written[key]; b.Value != nil && !b.Reverted {
 			return *b.Value
 		}
 		return cmp.Or(r.Source[key], r.Inherited[key])

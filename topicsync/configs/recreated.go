@@ -12,7 +12,7 @@ import (
 // withoutRecreated leaves out the topics whose changed configs are those of a new topic with the same name. Without an id only the
 // records show that, and the topic's lanes may not have fetched yet. The check follows the reading of the configs, so that it covers it.
 func (r *pass) withoutRecreated(ctx context.Context, subjects []subject) []subject {
-	if r.o.Recreated == nil || r.preparing || r.scope.Promotes() {
+	if r.o.Recreated == nil || r.occasion == preparing || r.scope.Promotes() {
 		return subjects
 	}
 	var changed []drift.Topic
