@@ -46,6 +46,7 @@ type appender struct {
 	from, to  *kafka.Cluster
 	codecs    *batch.Codecs
 	committed bool // only what consumers of committed records see
+	restores  bool // records must keep their timestamps, and none may be missing
 	journal   *failover.Journal
 	run       string
 	hold      *failover.Hold // nil for one who only looks
@@ -137,6 +138,9 @@ func (a *appender) some(ctx context.Context, all []moved, mine func(moved) bool,
 			return n, err
 		}
 		for r, err := range a.progress.counting(a.records(ctx, m), m.first, m.end) {
+			if err == nil && a.restores && there.n == 1 {
+				err = a.checkLast(ctx, m, there, r)
+			}
 			if err != nil {
 				return n, err
 			}
@@ -210,6 +214,13 @@ func (a *appender) standing(ctx context.Context, m moved, tries []appending) (s 
 	if !ok {
 		return s, nil
 	}
+	if a.restores { // the topic may have been recreated since
+		start := a.to.ListOffsets(ctx, []kafka.Part{m.to}, kafka.AtStart, false)[m.to]
+		if start.Err != nil {
+			return s, start.Err
+		}
+		from = start.Offset
+	}
 	end := a.to.ListOffsets(ctx, []kafka.Part{m.to}, kafka.AtEnd, false)[m.to]
 	if end.Err != nil {
 		return s, end.Err
@@ -220,6 +231,9 @@ func (a *appender) standing(ctx context.Context, m moved, tries []appending) (s 
 		}
 		if h.Control() || !slices.ContainsFunc(tries, func(f appending) bool { return f.Producer == h.PID }) {
 			continue
+		}
+		if err := a.checkBatch(m, h); err != nil {
+			return s, err
 		}
 		s.spans = append(s.spans, model.Span{Src: h.BaseOffset, Dst: int64(s.n), N: int64(h.Count)})
 		s.n += int(h.Count)
@@ -235,6 +249,9 @@ func (a *appender) joined(ctx context.Context, m moved, there standing) (out []m
 			return nil, err
 		}
 		if next == len(there.spans) {
+			if a.restores {
+				return nil, a.inexact(m, whyRemoved)
+			}
 			break
 		}
 		now := there.spans[next].Src + in
@@ -248,6 +265,9 @@ func (a *appender) joined(ctx context.Context, m moved, there standing) (out []m
 		}
 	}
 	if next < len(there.spans) {
+		if a.restores {
+			return nil, a.inexact(m, whyRemoved)
+		}
 		return nil, fmt.Errorf("%s has lost records since they were copied, so the offsets of the others cannot be mapped", m.from)
 	}
 	return out, ctx.Err()

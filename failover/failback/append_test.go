@@ -30,20 +30,10 @@ func TestAppender_FrozenTryIsShutOut(t *testing.T) {
 		from, to := kafkatest.Topic(t, kc), kafkatest.Topic(t, kc)
 		const records = 500
 		kafkatest.Produce(t, kc, from, 0, kafkatest.Records(records, 1))
-		c, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: kc.Brokers()}, kafka.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		codecs, err := batch.NewCodecs(batch.MaxDecompressed)
-		if err != nil {
-			t.Fatal(err)
-		}
-		journal, hold := runOf(ctx, t, c, kafkatest.TopicName(t)[:20])
-		a := &appender{from: c, to: c, codecs: codecs, committed: true, journal: journal, run: "run", hold: hold, log: slog.New(slog.DiscardHandler)}
+		a := appenderOn(ctx, t, kc)
 		tail := []moved{{from: kafka.Part{Topic: from}, to: kafka.Part{Topic: to}, end: records}}
 
-		frozen, err := newProducer(c, defaultMessageBytes)
+		frozen, err := newProducer(a.to, defaultMessageBytes)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,6 +60,22 @@ func TestAppender_FrozenTryIsShutOut(t *testing.T) {
 		}
 		kafkatest.MustEqual(t, kc, kc, []kafkatest.Pair{{Src: from, Dst: to}})
 	})
+}
+
+// appenderOn returns an appender between topics of one cluster.
+func appenderOn(ctx context.Context, t *testing.T, kc *kafkatest.Cluster) *appender {
+	t.Helper()
+	c, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: kc.Brokers()}, kafka.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	journal, hold := runOf(ctx, t, c, "link-"+kafkatest.Nonce(8))
+	return &appender{from: c, to: c, codecs: codecs, committed: true, journal: journal, run: "run", hold: hold, log: slog.New(slog.DiscardHandler)}
 }
 
 // runOf returns the journal of a link whose state is on a cluster, and the right to be at a run of it.

@@ -39,6 +39,7 @@ type restorer struct {
 	topics []restored
 	hold   *failover.Hold
 	joins  map[model.Lane]*joint // see join
+	copied bool                  // this process has run the copy step
 }
 
 // restored is a topic that is made anew.
@@ -46,6 +47,7 @@ type restored struct {
 	name string // on the source
 	copy kafka.TopicMeta
 	anew bool // somebody has made a topic of this name since
+	used bool // that topic has records
 }
 
 // newRestore looks at everything and plans to make topics anew that match one of the patterns. It changes nothing.
@@ -105,6 +107,35 @@ func (o Options) restore(ctx context.Context, c model.FailoverOptions) (*restore
 		r.topics = append(r.topics, restored{name: t, copy: now.Topics[names[i]], anew: old.Topics[t].Err == nil})
 	}
 	return r, nil
+}
+
+// findUsed notes which of the topics have records on the source now.
+func (r *restorer) findUsed(ctx context.Context) error {
+	src := r.Forth.Src
+	return awaitLeaders(ctx, src, func() error {
+		meta, err := src.Metadata(ctx, r.o.Topics...)
+		if err != nil {
+			return fmt.Errorf("describe the topics of cluster %s: %w", src.Name(), err)
+		}
+		var parts []kafka.Part
+		for name, t := range meta.Topics {
+			for _, p := range t.Parts {
+				parts = append(parts, kafka.Part{Topic: name, ID: t.ID, Partition: p.Partition})
+			}
+		}
+		used := make(map[string]bool)
+		starts, ends := src.ListOffsets(ctx, parts, kafka.AtStart, false), src.ListOffsets(ctx, parts, kafka.AtEnd, false)
+		for _, p := range parts {
+			if err := firstErr(starts[p].Err, ends[p].Err); err != nil {
+				return fmt.Errorf("list the offsets of %s on cluster %s: %w", p, src.Name(), err)
+			}
+			used[p.Topic] = used[p.Topic] || starts[p].Offset < ends[p].Offset
+		}
+		for i, t := range r.topics {
+			r.topics[i].used = used[t.name]
+		}
+		return nil
+	})
 }
 
 // copies returns the names on the target of all topics with lanes.
@@ -180,14 +211,14 @@ func (r *restorer) actions() []failover.Action {
 		parts += len(t.copy.Parts)
 	}
 	out = append(out,
-		failover.Action{Name: StepMake, Do: r.makeTopics, Does: fmt.Sprintf("makes %s with %s on %s, as they were", topics, phrase.Count(parts, "partition"), src)})
+		failover.Action{Name: StepMake, Do: r.makeUnlessOutdated, Does: fmt.Sprintf("makes %s with %s on %s, as they were", topics, phrase.Count(parts, "partition"), src)})
 	if r.Forth.Link.ACLs.Sync {
 		out = append(out, failover.Action{Name: StepPermissions, Do: r.permissions, Does: "restores their missing ACLs"})
 	}
 	return append(out,
 		failover.Action{Name: StepCopy, Lanes: parts, Do: r.copy, Does: fmt.Sprintf("copies their records from %s to %s", dst, src)},
-		failover.Action{Name: StepJoin, Lanes: parts, Do: r.join, Does: fmt.Sprintf("tells link %s where every record stands on both clusters", link)},
-		failover.Action{Name: StepGroups, Do: r.groups, Does: "puts groups on " + src + " where they stood in these topics"},
+		failover.Action{Name: StepJoin, Lanes: parts, Do: r.orCopyAgain(r.join), Does: fmt.Sprintf("tells link %s where every record stands on both clusters", link)},
+		failover.Action{Name: StepGroups, Do: r.orCopyAgain(r.groups), Does: "puts groups on " + src + " where they stood in these topics"},
 		failover.Action{Name: StepRelease, Do: r.release, Does: fmt.Sprintf("lets link %s go on with the topics", link)})
 }
 
@@ -206,11 +237,17 @@ func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
 	if len(because) > 0 {
 		p.Safe = "no"
 	}
-	var anew []string
+	var anew, empty []string
 	for _, t := range r.topics {
-		if t.anew {
+		if t.used {
 			anew = append(anew, t.name)
+		} else if t.anew {
+			empty = append(empty, t.name)
 		}
+	}
+	if len(empty) > 0 {
+		p.Notes = append(p.Notes, fmt.Sprintf("another client has recreated %s, empty (%s): if it also reverts topic configs, pause it on both clusters until the restore is complete",
+			phrase.Count(len(empty), "topic"), phrase.List(empty)))
 	}
 	if len(anew) > 0 {
 		p.Notes = append(p.Notes, fmt.Sprintf("another client has recreated %s since (%s): the new records stay, and the old records are appended after them; groups read again what comes after the first new record",
@@ -249,18 +286,29 @@ func (r *restorer) judge(ctx context.Context) ([]string, error) {
 
 // outdated names topics whose old records must not follow behind new ones.
 func (r *restorer) outdated(ctx context.Context) (out []string) {
+	if err := r.findUsed(ctx); err != nil {
+		return []string{err.Error()}
+	}
 	for _, t := range r.topics {
-		if !t.anew || t.copy.Err != nil {
+		if !t.used || t.copy.Err != nil {
 			continue
 		}
 		limits, errs := topicsync.ReadLimits(ctx, r.Forth.Dst, []string{t.copy.Name})
 		if err := errs[t.copy.Name]; err != nil {
 			out = append(out, fmt.Sprintf("the configs of topic %s on cluster %s are not known: %v", t.copy.Name, r.Forth.Dst.Name(), err))
 		} else if limits[t.copy.Name].Compacted() {
-			out = append(out, fmt.Sprintf("topic %s is compacted, and another client has recreated it: old values would overwrite newer ones; delete the topic again", t.name))
+			out = append(out, fmt.Sprintf("topic %s is compacted, and another client has recreated it and written to it: old values would overwrite newer ones; stop its producers, and delete the topic again", t.name))
 		}
 	}
 	return out
+}
+
+// makeUnlessOutdated repeats the plan's check, since a producer may have written to an empty topic meanwhile.
+func (r *restorer) makeUnlessOutdated(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
+	if because := r.outdated(ctx); len(because) > 0 {
+		return failover.Result{}, errors.New(because[0] + "; then resume")
+	}
+	return r.makeTopics(ctx, run)
 }
 
 func activeText(cluster string, groups []string) string {
@@ -299,11 +347,15 @@ func (r *restorer) lanes(ctx context.Context) (map[model.Lane]moved, error) {
 }
 
 func (r *restorer) appender(run *model.FailoverRun) *appender {
-	return &appender{from: r.Forth.Dst, to: r.Forth.Src, codecs: r.codecs, committed: true, journal: r.Forth.Journal, run: run.ID, hold: r.hold, log: r.Forth.Log, progress: r.Progress}
+	return &appender{from: r.Forth.Dst, to: r.Forth.Src, codecs: r.codecs, committed: true, restores: true, journal: r.Forth.Journal, run: run.ID, hold: r.hold, log: r.Forth.Log, progress: r.Progress}
 }
 
 // copy appends the records of the copies to the new topics.
 func (r *restorer) copy(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
+	r.copied = true
+	if err := r.prepare(ctx, run); err != nil {
+		return failover.Result{}, err
+	}
 	lanes, err := r.lanes(ctx)
 	if err != nil {
 		return failover.Result{}, err

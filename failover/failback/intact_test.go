@@ -1,0 +1,40 @@
+package failback
+
+import (
+	"errors"
+	"testing"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/kafkatest"
+)
+
+// Neither the offset map nor another attempt builds on records that the restored topic's configs have changed or removed.
+func TestAppender_RestoreThatIsNotExact(t *testing.T) {
+	t.Parallel()
+	kafkatest.EachVersion(t, func(t *testing.T, kc *kafkatest.Cluster) {
+		ctx, from := t.Context(), kafkatest.Topic(t, kc)
+		kafkatest.Produce(t, kc, from, 0, kafkatest.Records(20, 1))
+		a := appenderOn(ctx, t, kc)
+		a.restores = true
+		for timestamps, deleted := range map[string]int64{"LogAppendTime": 0, "CreateTime": 10} {
+			to := kafkatest.Topic(t, kc, kafkatest.TopicOptions{Configs: map[string]string{"message.timestamp.type": timestamps}})
+			m := moved{from: kafka.Part{Topic: from}, to: kafka.Part{Topic: to}}
+			for _, m.end = range []int64{deleted, 20} { // so that whole batches are deleted
+				if _, err := a.all(ctx, []moved{m}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			tries, err := a.tries()
+			if err = errors.Join(err, a.to.DeleteRecords(ctx, map[kafka.Part]int64{m.to: deleted})[m.to].Err); err != nil {
+				t.Fatal(err)
+			}
+			there, err := a.standing(ctx, m, tries)
+			if err == nil {
+				_, err = a.joined(ctx, m, there)
+			}
+			if _, again := a.all(ctx, []moved{m}); !errors.Is(err, errInexact) || !errors.Is(again, errInexact) {
+				t.Errorf("%s, %d deleted: mapping offsets: %v; resuming: %v", timestamps, deleted, err, again)
+			}
+		}
+	})
+}
