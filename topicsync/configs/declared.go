@@ -60,6 +60,7 @@ func (s subject) withToolRemedy(i drift.Item) drift.Item {
 	switch {
 	case i.State != drift.Kept || !s.reverted(i.Name) || i.Source == nil:
 	case s.restamps(i.Name) && s.likeSource(i.Name):
+		i.Why = whyReverted
 		i.Remedy = fmt.Sprintf(ifDeclared+"have it ignore %s first: %s", i.Name, i.Remedy)
 	default:
 		i.Remedy = fmt.Sprintf(ifDeclared+"add %s=%s to its definition; otherwise %s", i.Name, *i.Source, i.Remedy)

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -124,4 +125,19 @@ func TestDeclared_BrokerDefaultsDiffer(t *testing.T) {
 		t.Errorf("after the remedy: %v", states(o.Items))
 	}
 	r.plans(map[string]string{})
+}
+
+// A pass that started before the tool recreated the mirror does not discard what was written to the new one.
+func TestDeclared_MirrorIsRecreatedDuringAPass(t *testing.T) {
+	t.Parallel()
+	r, _ := fakeRig(t)
+	definition := map[string]string{KeyTimestampType: logAppendTime}
+	r.both("a", "a", definition, definition)
+	r.part.Prepare(r.ctx(), r.scope)
+	earlier := r.scope
+	earlier.Topics = slices.Clone(earlier.Topics)
+	earlier.Topics[0].DstID[0]++
+	r.part.Pass(r.ctx(), earlier)
+	r.order(drift.Order{Promote: true})
+	r.mirrorHas(KeyTimestampType, logAppendTime)
 }

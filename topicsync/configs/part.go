@@ -215,7 +215,7 @@ func (r *pass) failed(err error, remedy string, topics ...drift.Topic) {
 // compare looks at some topics, writes what is to be written, and adds how they stand. With mayRepeat it leaves out, and
 // returns, the topics whose retention has to be planned again at once because the target has rejected what it depends on.
 func (r *pass) compare(ctx context.Context, topics []drift.Topic, mayRepeat bool) (again []drift.Topic) {
-	subjects := r.withoutRecreated(ctx, r.read(ctx, topics))
+	subjects := r.withoutReplacedMirrors(ctx, r.withoutRecreated(ctx, r.read(ctx, topics)))
 	r.markOccupied(ctx, subjects)
 	plans := make([]plan, len(subjects))
 	records := make(map[string]Record)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
 
@@ -31,5 +32,28 @@ func (r *pass) withoutRecreated(ctx context.Context, subjects []subject) []subje
 			r.failed(fmt.Errorf("check that topic %q was not recreated: %w", s.Src, err), "", s.Topic)
 		}
 		return ok
+	})
+}
+
+// withoutReplacedMirrors leaves out the topics whose mirror was recreated after the scope was taken, and already has a record of
+// its own. Replacing that record would make Lockstep's configs another client's.
+func (r *pass) withoutReplacedMirrors(ctx context.Context, subjects []subject) []subject {
+	var names []string
+	recorded := make(map[string]model.TopicID)
+	for _, s := range subjects {
+		if stored, _ := r.o.Journal.Of(s.Src); stored.Dst == s.Dst && stored.DstID.Differs(s.DstID) {
+			names, recorded[s.Dst] = append(names, s.Dst), stored.DstID
+		}
+	}
+	if len(names) == 0 || r.occasion == preparing || r.scope.Promotes() {
+		return subjects
+	}
+	now, err := r.o.Target.Metadata(ctx, names...)
+	return slices.DeleteFunc(subjects, func(s subject) bool {
+		id, differs := recorded[s.Dst]
+		if differs && err != nil {
+			r.failed(fmt.Errorf("check that topic %q was not recreated: %w", s.Dst, err), "", s.Topic)
+		}
+		return differs && (err != nil || now.Topics[s.Dst].ID == id)
 	})
 }
