@@ -32,6 +32,7 @@ func newDeclared(t *testing.T, configs ...map[string]string) *declared {
 	}
 	kafkatest.Declare(t, src, d.definitions...)
 	r.s = newService(t, c)
+	r.s.repeats = 12 // each rebuild, restore and failback starts a term
 	return d
 }
 
@@ -125,7 +126,6 @@ func TestTopics_DeclaredWithLogAppendTime(t *testing.T) {
 	if v := s.verdict(); v.safe != "yes" || !v.names(topic, "have it ignore message.timestamp.type") {
 		t.Errorf("after the tool's revert: %s", v)
 	}
-	s.command("failover", "plan", s.link()).show(t)
 	d.turns("topics", "sync", s.link()+":"+topic)
 	kafkatest.AwaitApplied(t, dst)
 	d.copies(s, src, dst)

@@ -19,13 +19,15 @@ func TestAppender_RestoreThatIsNotExact(t *testing.T) {
 		for timestamps, deleted := range map[string]int64{"LogAppendTime": 0, "CreateTime": 10} {
 			to := kafkatest.Topic(t, kc, kafkatest.TopicOptions{Configs: map[string]string{"message.timestamp.type": timestamps}})
 			m := moved{from: kafka.Part{Topic: from}, to: kafka.Part{Topic: to}}
-			for _, m.end = range []int64{deleted, 20} { // so that whole batches are deleted
+			var before int64 // where the second attempt starts
+			for _, m.end = range []int64{deleted, 20} {
+				before = kafkatest.End(t, kc, to, 0)
 				if _, err := a.all(ctx, []moved{m}); err != nil {
 					t.Fatal(err)
 				}
 			}
 			tries, err := a.tries()
-			if err = errors.Join(err, a.to.DeleteRecords(ctx, map[kafka.Part]int64{m.to: deleted})[m.to].Err); err != nil {
+			if err = errors.Join(err, a.to.DeleteRecords(ctx, map[kafka.Part]int64{m.to: before})[m.to].Err); err != nil {
 				t.Fatal(err)
 			}
 			there, err := a.standing(ctx, m, tries)
