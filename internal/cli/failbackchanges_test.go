@@ -139,9 +139,9 @@ func (r trip) failOver(link string, args ...string) {
 	commandOf(r.t, r.Node, ui.ExitOK, append([]string{"failover", "run", link, "--planned", "--quiet", "0.1", "--yes"}, args...)...)
 }
 
-func (r trip) failBack(link string, args ...string) {
+func (r trip) failBack(link string) {
 	r.t.Helper()
-	r.t.Log(commandOf(r.t, r.Node, ui.ExitOK, append([]string{"failback", "run", link, "--quiet", "0.1", "--yes", "--export", filepath.Join(r.t.TempDir(), "%s")}, args...)...))
+	commandOf(r.t, r.Node, ui.ExitOK, "failback", "run", link, "--quiet", "0.1", "--yes", "--export", filepath.Join(r.t.TempDir(), "%s"))
 }
 
 // plans compares the items of a failback plan's causes, by kind, and checks that its text has them.

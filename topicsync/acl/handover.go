@@ -29,7 +29,8 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) ([]d
 		return nil, err
 	}
 	m := merge{Handover: h, forth: forth, back: back, old: setOf(old), live: back.selected(live), users: back.users(live, nil),
-		broad: slices.DeleteFunc(old, func(b Binding) bool { return !b.resource().wide() && b.Operation != kmsg.ACLOperationAll })}
+		oldBroad: broadOf(old)}
+	m.liveBroad = broadOf(sortedBindings(m.live))
 	if h.Forth.ACLs.Sync {
 		m.base = back.selected(p.o.Journal.synced())
 	}
@@ -91,12 +92,12 @@ func (w World) selected(source []Binding) map[Binding]bool {
 // merge is what a handover is planned from. All ACLs have the old source's names.
 type merge struct {
 	drift.Handover
-	forth, back World
-	base        map[Binding]bool // synced at the failover
-	old, live   map[Binding]bool // on the old and on the new source now
-	broad       []Binding        // those of old that are on several names or operations
-	users       principals       // of the copied topics
-	marks       map[Binding]mark // the reverse link's, from before its own failover
+	forth, back         World
+	base                map[Binding]bool // synced at the failover
+	old, live           map[Binding]bool // on the old and on the new source now
+	oldBroad, liveBroad broad
+	users               principals       // of the copied topics
+	marks               map[Binding]mark // the reverse link's, from before its own failover
 }
 
 // plan is pure.
@@ -137,29 +138,38 @@ func (m merge) concerns(b Binding, copies map[string]string) bool {
 
 // present plans an ACL that the new source has.
 func (m merge) present(p *plan, b Binding) {
-	_, covered := m.covering(b)
+	by, covered := m.oldBroad.covering(b)
+	lost := m.Replaced || b.onOneOf(m.Lost)
 	switch {
 	case m.old[b]:
 		m.inherit(p, b)
-	case covered && m.base[b]: // the link had derived it from a broader one
-	case p.notes[b] == away, m.base[b] && !m.Replaced && !b.onOneOf(m.Lost):
+	case m.base[b] && covered && (m.live[by] || !m.base[by]): // the link had derived it from a broader one, which stays
+		p.notes[b] = inherited
+	case p.notes[b] == away, m.base[b] && !covered && !lost && m.marks[b] != pending:
 		p.notes[b] = away
 		p.items[b] = &drift.Item{Kind: drift.ACL, Name: b.String(), Source: drift.Text("set"), State: drift.Kept}
 	default:
+		if m.base[b] && covered { // a resumed run no longer sees the broader one
+			p.notes[b] = pending
+		}
 		p.items[b] = &drift.Item{Kind: drift.ACL, Name: b.String(), Source: drift.Text("set"), State: m.state(b)}
 	}
 }
 
 // revoked plans a synced ACL that the new source no longer has.
 func (m merge) revoked(p *plan, b Binding) {
+	_, stillApplies := m.liveBroad.covering(b)
+	if stillApplies && (m.marks[b] == created || !m.old[b]) { // the reverse link derives it
+		return
+	}
 	i := &drift.Item{Kind: drift.ACL, Name: b.String(), Target: drift.Text("set"), State: m.state(b)}
 	if m.old[b] {
 		m.inherit(p, b)
-		if p.items[b] = i; i.State == drift.Pending && !b.Deny { // the link removes a denial, after it has created the new ones
+		if p.items[b] = i; i.State == drift.Pending && !b.Deny && !stillApplies { // the link removes those after it has created their successors
 			p.remove = append(p.remove, b)
 		}
 	}
-	if by, covered := m.covering(b); covered && !m.base[by] && !m.live[by] {
+	if by, covered := m.oldBroad.covering(b); covered && !m.base[by] && !m.live[by] {
 		i.State, i.Why = drift.Missing, by.String()
 		p.items[b] = i
 	}
@@ -179,11 +189,18 @@ func (m merge) state(b Binding) drift.State {
 	return drift.Excluded
 }
 
-// covering returns another ACL of the old source that includes b.
-func (m merge) covering(b Binding) (Binding, bool) {
+// broad are ACLs on several names or operations.
+type broad []Binding
+
+func broadOf(bs []Binding) broad {
+	return slices.DeleteFunc(slices.Clone(bs), func(b Binding) bool { return !b.resource().wide() && b.Operation != kmsg.ACLOperationAll })
+}
+
+// covering returns another ACL that includes b.
+func (bs broad) covering(b Binding) (Binding, bool) {
 	all := b
 	all.Operation = kmsg.ACLOperationAll
-	for _, o := range m.broad {
+	for _, o := range bs {
 		if o != b && (o.replaces(b) || o.replaces(all)) {
 			return o, true
 		}

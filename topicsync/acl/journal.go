@@ -27,7 +27,7 @@ type record struct {
 	Staged []entry `json:"staged,omitempty"`
 	// Away are those that lockstep created and somebody else removed.
 	Away []entry `json:"away,omitempty"`
-	// Inherited are those that the link took over at a failback.
+	// Inherited are those that the link took over at a failback, or created for a topic that failed over alone.
 	Inherited []entry `json:"inherited,omitempty"`
 	// Shared are the source's ACLs that the target has from another client.
 	Shared []entry `json:"shared,omitempty"`
@@ -75,7 +75,7 @@ const (
 	pending                   // it was about to
 	staged                    // it holds it back until the promotion
 	away                      // it created it, and somebody else removed it
-	inherited                 // it took it over at a failback: it is removed when the source loses it, but never staged
+	inherited                 // it took it over at a failback, or promoted its topic alone: it is removed when the source loses it, but never staged
 )
 
 // Journal keeps what lockstep wrote of permissions, in the state topic of a link. Its methods may be called from any

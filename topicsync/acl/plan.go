@@ -26,6 +26,7 @@ type plan struct {
 	create, remove []Binding
 	notes          map[Binding]mark // to be stored before anything is created
 	later          map[Binding]bool // what is staged
+	broad          broad            // of the target
 	items          map[Binding]*drift.Item
 }
 
@@ -35,7 +36,7 @@ const few = 10
 
 // plan compares. It is pure, and a plan made after all of it was done is empty.
 func (in input) plan() plan {
-	p := plan{notes: make(map[Binding]mark), items: make(map[Binding]*drift.Item)}
+	p := plan{notes: make(map[Binding]mark), items: make(map[Binding]*drift.Item), broad: broadOf(in.target)}
 	there, wanted := setOf(in.target), setOf(in.now)
 	for _, b := range in.now {
 		p.wanted(in, b, there[b])
@@ -68,6 +69,11 @@ func (in input) plan() plan {
 
 func (p *plan) wanted(in input, b Binding, there bool) {
 	m := in.marks[b]
+	if m == inherited && !there {
+		if _, covered := p.broad.covering(b); covered { // a copy would outlive the revocation of the broader one
+			return
+		}
+	}
 	i := in.item(b)
 	i.Source, i.Wanted = drift.Text("set"), drift.Text("set")
 	switch {

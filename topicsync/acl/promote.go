@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,9 +28,13 @@ func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outco
 		o.Items = append(o.Items, remaining...)
 		return o
 	}
-	if partial(s) { // not noted as Lockstep's own: the link keeps running, and would remove what is still staged for other topics
-		_, err := p.carryOut(ctx, pl)
-		return outcome(s, pl, err)
+	if partial(s) { // not noted as created: the link keeps running, and would stage them again
+		done, err := p.carryOut(ctx, pl)
+		maps.DeleteFunc(done, func(b Binding, _ mark) bool { return in.topicOf(b) == "" }) // the source may lose those while they are in use
+		for b := range done {
+			done[b] = inherited
+		}
+		return outcome(s, pl, errors.Join(err, p.o.Journal.note(ctx, done)))
 	}
 	found := p.o.Journal.findings()
 	maps.Copy(found.shared, in.shared())
@@ -80,7 +85,7 @@ func (in *input) onlyFor(topics []drift.Topic) {
 				if m == staged {
 					one.Name, one.Pattern = t.Dst, kmsg.ACLResourcePatternTypeLiteral
 				}
-				marks[one] = m
+				marks[one] = cmp.Or(in.marks[one], m)
 			}
 		}
 	}
