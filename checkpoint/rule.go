@@ -34,7 +34,7 @@ func (q *place) plan() {
 		q.stay()
 	case q.lane.Held == model.ReasonFailedOver:
 		q.keep(StateFailedOver, movedOver)
-	case q.lane.Held == model.ReasonSourceDeleted && q.mine && r.Target == q.base.Next:
+	case q.lane.Held == model.ReasonSourceDeleted && r.Target >= 0:
 		q.keep(StateSynced, "the source partition was deleted; the target keeps the last committed offset")
 	case q.lane.Held != "":
 		q.keep(StateLaneHeld, string(q.lane.Held))

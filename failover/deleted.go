@@ -13,6 +13,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/replicator"
 )
 
 // markDeleted marks the lanes whose source partition is gone although no node reports that: a node has no lane for a mirror whose topic
@@ -94,4 +95,11 @@ func withoutDeletedSuspects(bases map[string]map[checkpoint.Key]checkpoint.Base,
 func (l *Lane) missingIn(meta kafka.Meta) bool {
 	t := meta.Topics[l.Topic]
 	return t.Err == nil && int(l.Partition) >= len(t.Parts)
+}
+
+// Ended reports whether an earlier failover has ended a lane. The lane of a topic that was deleted before the failback still has the
+// stored state of that failover, but it is stopped, on a link that copies again.
+func (p *Picture) Ended(l *Lane) bool {
+	return l.Found && replicator.Ended(l.State) &&
+		(l.Seen.State != model.StateStopped || slices.Contains(p.FailedOver, "") || slices.Contains(p.FailedOver, l.Topic))
 }

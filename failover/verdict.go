@@ -103,7 +103,21 @@ func (v *verdict) findings() []model.Finding {
 	return out
 }
 
-func (v *verdict) force() string { return "lockstep failover run " + v.link + " --force accepts it" }
+func (v *verdict) force() string { return v.command("run") + " --force accepts it" }
+
+// command returns a failover command with the options that decide what it fails over, and how.
+func (v *verdict) command(verb string) string {
+	o, line := v.options, "lockstep failover "+verb+" "+v.link
+	for _, topic := range o.Topics {
+		line += " --topics " + topic
+	}
+	if o.Planned && v.Source == nil {
+		if line += " --planned"; o.Fence != "" {
+			line += " --fence=" + o.Fence
+		}
+	}
+	return line
+}
 
 // covers reports whether the failover is about a source topic.
 func (v *verdict) covers(topic string) bool {
@@ -123,7 +137,7 @@ func (v *verdict) checkLink() {
 		unsafe("no_topics", "the target has no topic of this link", "lockstep validate shows what the link selects")
 	}
 	if v.options.Planned && v.Source != nil {
-		unsafe("source_needed", "a planned failover needs the source: "+v.Source.Error(), "lockstep failover run "+v.link+" works without the source")
+		unsafe("source_needed", "a planned failover needs the source: "+v.Source.Error(), v.command("run")+" works without the source")
 	}
 	switch oldest, _ := v.asOf(); {
 	case v.Source == nil && !v.options.Planned && !v.Running:
@@ -138,7 +152,7 @@ func (v *verdict) checkLink() {
 		note("not_listed", "no list of the source's topics and groups is stored, so this plan cannot name those that never reached the target")
 	}
 	if v.Unlisted != nil {
-		v.add(entry{level: model.LevelWarning, kind: "listing_failed", remedy: "lockstep failover plan " + v.link + " lists them again",
+		v.add(entry{level: model.LevelWarning, kind: "listing_failed", remedy: v.command("plan") + " lists them again",
 			text: fmt.Sprintf("the source's topics and groups could not be listed (%v), so those created since lockstep last stored them are not named", v.Unlisted)}, "")
 	}
 }

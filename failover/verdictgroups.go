@@ -38,7 +38,7 @@ func (v *verdict) checkGroups() {
 	if v.options.Suspect == "" {
 		for _, name := range suspects(v.Groups) {
 			v.add(entry{level: model.LevelUnsafe, kind: "group_suspect", noun: "group", text: "with a committed offset that moved far back or was deleted on the source, which no operator has accepted",
-				remedy: "lockstep failover run " + v.link + " --suspect hold keeps the earlier offset, --suspect follow takes the new one"}, name)
+				remedy: v.command("run") + " --suspect hold keeps the earlier offset, --suspect follow takes the new one"}, name)
 		}
 	}
 	if v.Link.Name == "" || v.Link.Groups.Sync {
@@ -132,6 +132,9 @@ func (v *verdict) groupOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 		}
 	}
 	all = slices.DeleteFunc(all, func(o groupOffset) bool { return !v.covers(o.Topic) || slices.Contains(v.FailedOver, o.Topic) })
+	all = slices.DeleteFunc(all, func(o groupOffset) bool { // the source has no offset left that the target's could differ from
+		return o.target >= 0 && lanes[o.Key] != nil && lanes[o.Key].deleted()
+	})
 	slices.SortFunc(all, func(a, b groupOffset) int { return cmp.Or(cmp.Compare(a.group, b.group), a.Key.Compare(b.Key)) })
 	return all
 }

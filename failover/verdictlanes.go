@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"lockstep/internal/model"
-	"lockstep/replicator"
 )
 
 // checkLanes accounts for every source offset from the log start to the end offset.
@@ -14,8 +13,8 @@ func (v *verdict) checkLanes() {
 	recent := v.recent()
 	for i := range v.Lanes {
 		l := &v.Lanes[i]
-		if l.Found && replicator.Ended(l.State) {
-			continue // an earlier failover ended it
+		if v.Ended(l) {
+			continue
 		}
 		if v.checkState(l, recent(l.Topic) || v.newerThanInventory(l)) {
 			v.checkLogStart(l)

@@ -16,7 +16,7 @@ func (h TargetHealth) Reasons(link, target string) []string {
 
 // checkTarget judges whether the target would accept a failover's writes now.
 func (v *verdict) checkTarget() {
-	again := "lockstep failover plan " + v.link + " checks again"
+	again := v.command("plan") + " checks again"
 	if err := v.Target.Err; err != nil {
 		v.add(entry{level: model.LevelUnsafe, kind: "target_down", text: fmt.Sprintf("target cluster %s does not respond: %v", v.Link.Target, err), remedy: "a failover needs it"}, "")
 	}

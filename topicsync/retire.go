@@ -54,16 +54,8 @@ func (s *Syncer) retire(ctx context.Context, l *look, r Retirer) error {
 		return nil
 	}
 	lanes := slices.SortedFunc(maps.Keys(ended), model.Lane.Compare)
-	var running []model.Lane
-	for _, lane := range lanes {
-		s.with(lane.Topic, func(t *topic) {
-			if _, ok := t.offered[lane.Partition]; ok {
-				running = append(running, lane)
-			}
-		})
-	}
 	topics := topicsOf(lanes)
-	s.o.Lanes.Gone(ctx, running, model.ReasonSourceDeleted) // so that they do not wait to drain
+	s.stopMirrorless(ctx, l, topics)
 	s.o.Lanes.Leave(ctx, topics)
 	s.mu.Lock()
 	for _, name := range topics {
@@ -75,6 +67,26 @@ func (s *Syncer) retire(ctx context.Context, l *look, r Retirer) error {
 	}
 	s.log.Info("removed the lanes of deleted topics", "first", topics[0], "lanes", len(lanes))
 	return nil
+}
+
+// stopMirrorless stops the topics' lanes that have lost their mirror, since they could not drain.
+func (s *Syncer) stopMirrorless(ctx context.Context, l *look, topics []string) {
+	stop := make(map[model.Reason][]model.Lane)
+	for _, name := range topics {
+		s.with(name, func(t *topic) {
+			for p, was := range t.offered {
+				switch lane := (model.Lane{Link: l.link.Name, Topic: name, Partition: p}); {
+				case l.ended(lane, was):
+					stop[model.ReasonSourceDeleted] = append(stop[model.ReasonSourceDeleted], lane)
+				case lacks(l.dst, was.DstTopic, was.Dst):
+					stop[model.ReasonTargetLost] = append(stop[model.ReasonTargetLost], lane)
+				}
+			}
+		})
+	}
+	for why, lanes := range stop {
+		s.o.Lanes.Gone(ctx, lanes, why)
+	}
 }
 
 // topicsOf returns the topics of sorted lanes.

@@ -73,6 +73,29 @@ func TestEnd_OnBothClusters(t *testing.T) {
 	}
 }
 
+func TestEnd_OnRealKafka(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	w := realWorld(t, old).start()
+	for name, remove := range deletions() {
+		t.Log(name)
+		remove(w)
+		w.endsCleanly()
+	}
+}
+
+func TestEnd_BeforeTheSecondFailback(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	w := newWorld(t, old).start()
+	w.switchSides(func() {})
+	w.await(w.shows("copying", "yes", ""))
+	w.switchSides(func() { w.src.remove(old) })
+	w.await(w.shows("copying", "yes", "source_deleted"))
+	w.src.create(old, 2)
+	w.await(w.shows("degraded", "no", "recreated"))
+}
+
 func TestEnd_OnThreeNodes(t *testing.T) {
 	t.Parallel()
 	a, b := kafkatest.FakePair(t, kfake.NumBrokers(1))

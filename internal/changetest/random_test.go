@@ -42,7 +42,11 @@ func drawChanges(t *testing.T, first, seeds uint64, steps int) {
 			for step := range steps {
 				t.Logf("step %d at %s", step, time.Now().Format(time.TimeOnly))
 				if rnd.IntN(3) == 0 {
-					w.switchSides(rnd, topics)
+					w.switchSides(func() {
+						for _, topic := range topics {
+							w.change(rnd, w.src, topic)
+						}
+					})
 				} else {
 					for _, topic := range topics {
 						w.change(rnd, w.src, topic)
@@ -92,13 +96,11 @@ func (w *world) change(rnd *rand.Rand, c *cluster, topic string) {
 }
 
 // switchSides fails over, changes topics on the standby, and fails back.
-func (w *world) switchSides(rnd *rand.Rand, topics []string) {
+func (w *world) switchSides(change func()) {
 	w.t.Log("failover of", w.link)
 	w.must("failover", "run", w.link, "--planned", "--quiet", "0.1", "--yes")
 	w.src, w.dst = w.dst, w.src
-	for _, topic := range topics {
-		w.change(rnd, w.src, topic)
-	}
+	change()
 	args := []string{"failback", "run", w.link, "--quiet", "0.1", "--yes", "--export", filepath.Join(w.t.TempDir(), "tail")}
 	if strings.Contains(w.must("failback", "plan", w.link), "--tail rebuild") {
 		args = append(args, "--tail", "rebuild")
@@ -120,7 +122,11 @@ func (w *world) checkStep() {
 		}
 		return err
 	})
-	w.await(w.followRemedies, w.copied, w.sameGrants, w.lagIsKnown, func() error {
+	w.await(w.followRemedies, w.copied)
+	if w.sameGrants() != nil {
+		w.awaitPasses() // a new lane has the ACLs synced at once, not within 30 seconds
+	}
+	w.await(w.followRemedies, w.sameGrants, w.lagIsKnown, func() error {
 		got, err := w.verdict()
 		if err == nil && got != "copying, safe yes []" {
 			return fmt.Errorf("after the remedies: %s", got)
@@ -166,21 +172,19 @@ func (w *world) verdict() (string, error) {
 	return fmt.Sprintf("%s, safe %s %v", s.State, p.Safe, unsafeTopics(p.Causes)), err
 }
 
-// followRemedies runs the first command that changes something of the first unsafe cause in status. It returns an error as long
-// as there is such a cause.
+// followRemedies runs the first command in status that changes something. It returns an error until there is none, and no unsafe cause.
 func (w *world) followRemedies() error {
 	s, err := w.status()
 	for _, c := range s.Causes {
-		if !c.Unsafe {
-			continue
-		}
 		for _, next := range c.Next {
-			if next.Action != nil {
+			if next.Action != nil || strings.HasPrefix(next.Command, "lockstep groups accept ") {
 				_, err := w.run(append(strings.Fields(next.Command)[1:], "--yes")...)
 				return errors.Join(fmt.Errorf("%s: ran %s", c.Summary, next.Command), err)
 			}
 		}
-		err = fmt.Errorf("no remedy to run: %+v", c)
+		if c.Unsafe {
+			err = fmt.Errorf("no remedy to run: %+v", c)
+		}
 	}
 	return err
 }

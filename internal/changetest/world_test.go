@@ -54,6 +54,7 @@ func worldBetween(t *testing.T, a, b kafkatest.Target, topics ...string) *world 
 		w.src.create(topic, 2)
 		w.src.use(topic)
 	}
+	w.src.grantOrRevoke(steady) // a source that loses its last ACL needs a confirmation
 	t.Cleanup(func() {
 		if t.Failed() && w.node != nil {
 			t.Log(w.node.Log())

@@ -33,7 +33,9 @@ func (l *link) Retire(ctx context.Context, lanes []model.Lane) error {
 	var topics []string
 	keys := make(map[checkpoint.Key]bool, len(lanes))
 	for _, id := range lanes {
-		if keys[checkpoint.Key{Topic: id.Topic, Partition: id.Partition}] = true; id.Partition == 0 { // a later partition can end alone
+		keys[checkpoint.Key{Topic: id.Topic, Partition: id.Partition}] = true
+		was, _ := l.Known(id)
+		if r, ok := l.Configs.Of(id.Topic); ok && id.Partition == 0 && !r.DstID.Differs(was.Dst) { // otherwise the topic may have a new mirror
 			topics = append(topics, id.Topic)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"lockstep/api"
 	"lockstep/failover"
 	"lockstep/internal/model"
-	"lockstep/replicator"
 )
 
 // OfSentences returns the causes of a plan that needs no other facts, as a failback's. Without findings, its sentences count.
@@ -53,7 +52,7 @@ func OfFailover(f Facts, p *failover.Picture) []model.Cause {
 func storedLane(p *failover.Picture, l *failover.Lane) api.Lane {
 	out := api.Lane{Link: l.Link, Topic: l.Topic, Partition: l.Partition, LagRecords: api.Known(l.Missing())}
 	switch pause, paused := p.PauseOf(l.Topic); {
-	case l.Found && replicator.Ended(l.State):
+	case p.Ended(l):
 	case paused && l.Seen.State != model.StateStopped:
 		out.State, out.Reason, out.Since, out.Remedy = string(model.StatePaused), string(model.ReasonPaused), pause.At, pause.Remedy(l.Link)
 	case l.Seen.Reason != model.ReasonNone && l.Seen.State != model.StatePaused:
