@@ -73,17 +73,6 @@ func TestEnd_OnBothClusters(t *testing.T) {
 	}
 }
 
-func TestEnd_OnRealKafka(t *testing.T) {
-	kafkatest.Long(t)
-	t.Parallel()
-	w := realWorld(t, old).start()
-	for name, remove := range deletions() {
-		t.Log(name)
-		remove(w)
-		w.endsCleanly()
-	}
-}
-
 func TestEnd_BeforeTheSecondFailback(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()

@@ -30,34 +30,39 @@ func TestChanges_ManySteps(t *testing.T) {
 	drawChanges(t, first, 12, 8)
 }
 
-// drawChanges checks sequences of steps. A step changes several topics, since most of its time is spent waiting for the node.
 func drawChanges(t *testing.T, first, seeds uint64, steps int) {
 	t.Helper()
 	t.Parallel()
 	for seed := first; seed < first+seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			rnd, topics := rand.New(rand.NewPCG(seed, 0)), []string{"t.a", "t.b", "t.c", "t.d", "t.e"}
-			w := newWorld(t, topics...).start()
-			for step := range steps {
-				t.Logf("step %d at %s", step, time.Now().Format(time.TimeOnly))
-				if rnd.IntN(3) == 0 {
-					w.switchSides(func() {
-						for _, topic := range topics {
-							w.change(rnd, w.src, topic)
-						}
-					})
-				} else {
-					for _, topic := range topics {
-						w.change(rnd, w.src, topic)
-						if rnd.IntN(3) == 0 {
-							w.change(rnd, w.dst, topic)
-						}
-					}
-				}
-				w.checkStep()
-			}
+			newWorld(t, drawnTopics()...).start().drawSteps(seed, steps)
 		})
+	}
+}
+
+func drawnTopics() []string { return []string{"t.a", "t.b", "t.c", "t.d", "t.e"} }
+
+// drawSteps checks one sequence. A step changes several topics, since most of its time is spent waiting for the node.
+func (w *world) drawSteps(seed uint64, steps int) {
+	rnd, topics := rand.New(rand.NewPCG(seed, 0)), drawnTopics()
+	for step := range steps {
+		w.t.Logf("step %d at %s", step, time.Now().Format(time.TimeOnly))
+		if rnd.IntN(3) == 0 {
+			w.switchSides(func() {
+				for _, topic := range topics {
+					w.change(rnd, w.src, topic)
+				}
+			})
+		} else {
+			for _, topic := range topics {
+				w.change(rnd, w.src, topic)
+				if rnd.IntN(3) == 0 {
+					w.change(rnd, w.dst, topic)
+				}
+			}
+		}
+		w.checkStep()
 	}
 }
 
