@@ -216,7 +216,7 @@ func TestJudge_PausedTopic(t *testing.T) {
 func TestJudge_ForceKeepsTheOptionsOfThePlan(t *testing.T) {
 	t.Parallel()
 	p := healthy(t)
-	p.Link.StopAt = "latest"
+	p.Link.StopAt, p.Source = "latest", nil
 	got := Judge(p, model.FailoverOptions{Topics: []string{"orders"}, Planned: true, Fence: "acl"})[0].Remedy
 	if want := "lockstep failover run dr --topics orders --planned --fence=acl --force"; !strings.Contains(got, want) {
 		t.Errorf("the remedy is %q, want %q in it", got, want)

@@ -2,7 +2,11 @@ package kafka
 
 import (
 	"bytes"
+	"context"
+	"crypto/rand"
 	"errors"
+	"net"
+	"os"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -144,5 +148,31 @@ func TestReadRequest_WithoutAnyIDIsPinnedToNames(t *testing.T) {
 	byMeta := readRequest(Part{Topic: "t"}, leaderInfo{id: model.TopicID{2}}, 0, 1, true).(*kmsg.FetchRequest)
 	if byMeta.Topics[0].TopicID != [16]byte{2} || byMeta.IsolationLevel != 1 || byMeta.SessionEpoch != sessionNone {
 		t.Errorf("request %+v", byMeta)
+	}
+}
+
+// tooSlowConn times out on large responses, as a slow network would after ten seconds.
+type tooSlowConn struct{ net.Conn }
+
+func (c tooSlowConn) Read(p []byte) (int, error) {
+	if len(p) > 2<<20 {
+		return 0, &net.OpError{Op: "read", Net: "tcp", Err: os.ErrDeadlineExceeded}
+	}
+	return c.Conn.Read(p)
+}
+
+func TestReadAt_RequestsLessAfterATimeout(t *testing.T) {
+	t.Parallel()
+	c := dialFake(t, newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t")), Options{Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		return tooSlowConn{conn}, err
+	}})
+	p, value := Part{Topic: "t"}, make([]byte, 500_000)
+	rand.Read(value)
+	for range 6 {
+		put(t, c, p, 1, string(value))
+	}
+	if got, err := c.ReadAt(testContext(t), p, 0, 4<<20, false); err != nil || len(got.RecordBatches) == 0 {
+		t.Errorf("%d bytes, %v", len(got.RecordBatches), err)
 	}
 }
