@@ -2,12 +2,14 @@ package changetest
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"lockstep/internal/kafkatest"
+	"lockstep/internal/model"
 	"lockstep/internal/service/servicetest"
 )
 
@@ -83,6 +85,30 @@ func TestEnd_BeforeTheSecondFailback(t *testing.T) {
 	w.await(w.shows("copying", "yes", "source_deleted"))
 	w.src.create(old, 2)
 	w.await(w.shows("degraded", "no", "recreated"))
+}
+
+func TestEnd_AfterItsWave(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	w := newWorld(t, old, "t.moved").start()
+	w.failOver("--topics", old+",t.moved")
+	w.src.remove(old)
+	w.src.remove("t.moved")
+	w.dst.remove(old)
+	for range 2 {
+		w.awaitPasses()
+		w.await(w.shows("copying", "yes", "topics_failed_over"), func() error {
+			s, err := w.status()
+			if err == nil && !slices.ContainsFunc(s.Causes, func(c model.Cause) bool { return slices.Equal(c.Items, []string{"t.moved"}) }) {
+				return fmt.Errorf("only t.moved lacks a standby: %+v", s.Causes)
+			}
+			return err
+		})
+		w.restart()
+	}
+	w.await(w.shows("copying", "yes", "topics_failed_over"))
+	w.switchSides(func() {})
+	w.await(w.copied, w.shows("copying", "yes", ""))
 }
 
 func TestEnd_OnThreeNodes(t *testing.T) {

@@ -49,6 +49,9 @@ func (w *world) drawSteps(seed uint64, steps int) {
 	for step := range steps {
 		w.t.Logf("step %d at %s", step, time.Now().Format(time.TimeOnly))
 		if rnd.IntN(3) == 0 {
+			if seed%2 == 1 {
+				w.failOver("--topics", steady)
+			}
 			w.switchSides(func() {
 				for _, topic := range topics {
 					w.change(rnd, w.src, topic)
@@ -100,10 +103,14 @@ func (w *world) change(rnd *rand.Rand, c *cluster, topic string) {
 	}
 }
 
+func (w *world) failOver(flags ...string) {
+	w.t.Log("failover of", w.link, flags)
+	w.must(append([]string{"failover", "run", w.link, "--planned", "--quiet", "0.1", "--yes"}, flags...)...)
+}
+
 // switchSides fails over, changes topics on the standby, and fails back.
 func (w *world) switchSides(change func()) {
-	w.t.Log("failover of", w.link)
-	w.must("failover", "run", w.link, "--planned", "--quiet", "0.1", "--yes")
+	w.failOver()
 	w.src, w.dst = w.dst, w.src
 	change()
 	args := []string{"failback", "run", w.link, "--quiet", "0.1", "--yes", "--export", filepath.Join(w.t.TempDir(), "tail")}
