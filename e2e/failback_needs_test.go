@@ -50,6 +50,13 @@ func TestFailback_PlanChecksWhatTheRunNeeds(t *testing.T) {
 		kafkatest.AwaitApplied(r.t, src)
 	}
 
+	t.Run("NoReadOnASyncedGroup", func(t *testing.T) {
+		r := failedOver(t)
+		allow := deny(t, src, aclOf().Groups(r.groups), kadm.OpRead)
+		failback(r).show(t).want(t, 3).says(t, r.groups, "for step groups")
+		allow()
+		failback(r).want(t, 0)
+	})
 	t.Run("AnotherTeamsGroup", func(t *testing.T) {
 		r := failedOver(t)
 		other := r.groups + "-other"

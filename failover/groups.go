@@ -79,7 +79,7 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	if len(o.Topics) > 0 {
 		rows = slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return !slices.Contains(o.Topics, r.Topic) })
 	}
-	moved := s.handedOver()
+	moved := s.HandedOver()
 	return slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return moved[r.Topic] }), unread, ctx.Err()
 }
 

@@ -102,7 +102,7 @@ func (s *Standby) lanes(ctx context.Context, topics []string) (map[model.Lane]ka
 // scope says which topics a promotion is about, without asking the source.
 func (s *Standby) scope(topics []string, meta kafka.Meta, dryRun bool) drift.Scope {
 	sc := drift.Scope{Link: s.Link, Order: &drift.Order{Topics: topics, Promote: true, DryRun: dryRun}}
-	moved := s.handedOver()
+	moved := s.HandedOver()
 	for src, dst := range s.copies(topics) {
 		if moved[src] {
 			sc.Orphans = append(sc.Orphans, dst)

@@ -34,9 +34,9 @@ func (s *Standby) repeated(topics []string) []string {
 	return slices.DeleteFunc(s.WaveTopics(), func(t string) bool { return !slices.Contains(topics, t) })
 }
 
-// handedOver returns the topics of the waves that are done. Their offsets, configs and ACLs are the target's own, so a later
+// HandedOver returns the topics of the waves that are done. Their offsets, configs and ACLs are the target's own, so a later
 // failover leaves them alone.
-func (s *Standby) handedOver() map[string]bool {
+func (s *Standby) HandedOver() map[string]bool {
 	topics := make(map[string]bool)
 	for _, p := range s.View.Pauses() {
 		if run, known := s.Journal.Run(p.ID); s.Journal.IsWave(p) && (!known || run.State == model.RunDone) {

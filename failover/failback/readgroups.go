@@ -15,6 +15,7 @@ import (
 	"lockstep/checkpoint/reset"
 	"lockstep/failover"
 	"lockstep/internal/grace"
+	"lockstep/internal/grants"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
@@ -80,16 +81,23 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 		f.notes = append(f.notes, fmt.Sprintf("failover %s has offsets left to commit, and cannot be resumed after a failback: lockstep failover resume %s commits them", run.ID, j.Forth.Link.Name))
 	}
 	var denied []deniedGroup
+	var now checkpoint.Picture
 	filter, err := j.Back.Groups.Filter()
 	if err == nil {
 		err = whileMoving(ctx, func() (err error) {
-			_, _, denied, err = j.syncedGroups(ctx)
+			now, _, denied, err = j.syncedGroups(ctx)
 			return err
 		})
 	}
 	f.fail(err)
 	synced := j.Forth.Bases.All() // by the old source's names
-	var ours, others []string
+	var committed, ours, others []string
+	for _, name := range slices.Sorted(maps.Keys(now.Groups)) {
+		if old := filter.Target(name); len(synced[old]) > 0 {
+			committed = append(committed, old)
+		}
+	}
+	f.require(ctx, j.Forth.Src, on(grants.Group, committed, StepGroups, grants.Read)...) // the reverse link's commits need it
 	for _, g := range denied {
 		if len(synced[j.oldName(g, filter)]) > 0 {
 			ours = append(ours, g.name+" on "+g.cluster)

@@ -3,7 +3,7 @@ package service
 import (
 	"context"
 	"errors"
-	"maps"
+	"slices"
 	"time"
 
 	"lockstep/checkpoint"
@@ -16,13 +16,23 @@ import (
 
 var _ topicsync.Retirer = (*link)(nil)
 
-// stored is topicsync.Options.Stored. A failback needs the state of topics that were failed over, and a refresh deletes mirrors itself.
+// stored is topicsync.Options.Stored. A run that is not done needs the state of its topics, and a refresh deletes mirrors itself.
 func (l *link) stored(match func(model.Lane, model.Identity) bool) map[model.Lane]model.Identity {
 	lanes := l.View.Identities(match)
-	ended, refreshing := l.EndedTopics(), l.Slices.Configs()
-	maps.DeleteFunc(lanes, func(id model.Lane, _ model.Identity) bool {
-		return ended[""] || ended[id.Topic] || refreshing[id.Topic].Mirror != ""
-	})
+	if len(lanes) == 0 {
+		return lanes
+	}
+	ended, moved, refreshing := l.EndedTopics(), l.Standby(*l.selection.Load()).HandedOver(), l.Slices.Configs()
+	_, failedOver := l.FailedOver()
+	for id, was := range lanes {
+		if moved[id.Topic] { // it is in use as long as the target has any topic of that name
+			was.Dst = model.TopicID{}
+			lanes[id] = was
+		}
+		if failedOver || ended[id.Topic] && !moved[id.Topic] || refreshing[id.Topic].Mirror != "" || !match(id, was) {
+			delete(lanes, id)
+		}
+	}
 	return lanes
 }
 
@@ -42,10 +52,26 @@ func (l *link) Retire(ctx context.Context, lanes []model.Lane) error {
 	if err := l.manager.Superseded(); err != nil {
 		return err
 	}
-	if err := errors.Join(l.groups.Forget(ctx, keys), l.Configs.Forget(ctx, topics)); err != nil {
+	if err := errors.Join(l.groups.Forget(ctx, keys), l.Configs.Forget(ctx, topics), l.liftStops(ctx, keys)); err != nil {
 		return err
 	}
 	return l.manager.Retire(ctx, lanes) // last, since the next pass finds the rest by the lanes
+}
+
+// liftStops removes retired topics from the stops of the failovers that moved them.
+func (l *link) liftStops(ctx context.Context, retired map[checkpoint.Key]bool) error {
+	moved := l.Standby(*l.selection.Load()).HandedOver()
+	for _, stop := range l.View.Stops() {
+		left := slices.DeleteFunc(slices.Clone(stop.Topics), func(topic string) bool { return moved[topic] && retired[checkpoint.Key{Topic: topic}] })
+		if stop.Lifted || len(left) == len(stop.Topics) {
+			continue
+		}
+		stop.Topics, stop.Lifted = left, len(left) == 0 // a stop without topics would stop the link
+		if err := l.NewStore().PutStop(ctx, stop); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // DeletedEarlier implements topicsync.Retirer. A cluster has these lanes in its Raft log, and run --once has nothing to copy for them.

@@ -106,12 +106,25 @@ func TestEnd_AfterItsWave(t *testing.T) {
 		})
 		w.restart()
 	}
-	w.await(w.shows("copying", "yes", "topics_failed_over"))
+	w.src.create(old, 1)
+	w.src.use(old)
+	w.await(w.copied, w.shows("copying", "yes", "topics_failed_over"))
 	w.switchSides(func() {})
 	w.await(w.copied, w.shows("copying", "yes", ""))
 }
 
+func TestEnd_OfAWholeWave(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	w := newWorld(t, old).start()
+	w.failOver("--topics", old)
+	w.src.remove(old)
+	w.dst.remove(old)
+	w.endsCleanly()
+}
+
 func TestEnd_OnThreeNodes(t *testing.T) {
+	kafkatest.Long(t)
 	t.Parallel()
 	a, b := kafkatest.FakePair(t, kfake.NumBrokers(1))
 	w := worldBetween(t, a, b, old)

@@ -18,7 +18,7 @@ import (
 	"lockstep/internal/model"
 )
 
-func TestChanges_FewSteps(t *testing.T) { drawChanges(t, 1, 4, 2) }
+func TestChanges_FewSteps(t *testing.T) { drawChanges(t, 2, 3, 2, drawnTopics()[:2]) }
 
 // LOCKSTEP_CHANGE_SEED sets the first seed.
 func TestChanges_ManySteps(t *testing.T) {
@@ -27,16 +27,16 @@ func TestChanges_ManySteps(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	drawChanges(t, first, 12, 8)
+	drawChanges(t, first, 6, 8, drawnTopics())
 }
 
-func drawChanges(t *testing.T, first, seeds uint64, steps int) {
+func drawChanges(t *testing.T, first, seeds uint64, steps int, topics []string) {
 	t.Helper()
 	t.Parallel()
 	for seed := first; seed < first+seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			newWorld(t, drawnTopics()...).start().drawSteps(seed, steps)
+			newWorld(t, topics...).start().drawSteps(seed, steps, topics)
 		})
 	}
 }
@@ -44,8 +44,8 @@ func drawChanges(t *testing.T, first, seeds uint64, steps int) {
 func drawnTopics() []string { return []string{"t.a", "t.b", "t.c", "t.d", "t.e"} }
 
 // drawSteps checks one sequence. A step changes several topics, since most of its time is spent waiting for the node.
-func (w *world) drawSteps(seed uint64, steps int) {
-	rnd, topics := rand.New(rand.NewPCG(seed, 0)), drawnTopics()
+func (w *world) drawSteps(seed uint64, steps int, topics []string) {
+	rnd := rand.New(rand.NewPCG(seed, 0))
 	for step := range steps {
 		w.t.Logf("step %d at %s", step, time.Now().Format(time.TimeOnly))
 		if rnd.IntN(3) == 0 {

@@ -59,5 +59,5 @@ func TestEnd_OnRealKafka(t *testing.T) {
 func TestChanges_OnRealKafka(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
-	realWorld(t, drawnTopics()...).start().drawSteps(106, 7)
+	realWorld(t, drawnTopics()...).start().drawSteps(106, 7, drawnTopics())
 }

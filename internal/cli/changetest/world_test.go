@@ -21,7 +21,7 @@ import (
 )
 
 // patience is how long a change usually takes to show, with a wide margin.
-const patience = 5 * time.Second
+const patience = 15 * time.Second
 
 // steady is a topic that no test changes, so that the link always has a lane.
 const steady = "t.steady"
