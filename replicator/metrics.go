@@ -255,7 +255,7 @@ func (c *Collector) ruled(ch chan<- prometheus.Metric, s LinkStatus) {
 
 func (c *Collector) lanes(ch chan<- prometheus.Metric, s LinkStatus) {
 	for _, f := range laneFigures() {
-		sum, known := s.removed[f.name], false
+		sum, known := s.Removed[f.name], false
 		for i := range s.Lanes {
 			l := &s.Lanes[i]
 			v := f.value(l)

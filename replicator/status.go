@@ -26,8 +26,8 @@ type LinkStatus struct {
 	Batches map[string]int64 // by form
 	// SourceRoundTrip and TargetRoundTrip are the network round trips to the clusters; 0 while one is not known.
 	SourceRoundTrip, TargetRoundTrip time.Duration
-
-	removed map[string]float64 // see removedCounts
+	// Removed is what the lanes of retired topics had counted, by metric. The link's counters include it.
+	Removed map[string]float64
 }
 
 // Status returns the present state of the link and of all its lanes, in order.
@@ -50,7 +50,7 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 	}
 	s.Remedy = model.Remedy(s.Reason, model.Lane{Link: m.opt.Link})
 	lanes, removed := m.allAndRemoved()
-	s.Lanes, s.removed = slices.Grow(buffer[:0], len(lanes)), removed.figures
+	s.Lanes, s.Removed = slices.Grow(buffer[:0], len(lanes)), removed.figures
 	forms := removed.forms
 	for _, l := range lanes {
 		ls := l.status(now)
