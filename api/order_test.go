@@ -111,6 +111,7 @@ func TestClient_OrderOutlivesTheLimitsOfQuestions(t *testing.T) {
 	s := newSlow()
 	srv := httptest.NewUnstartedServer(Handler(s, nil, nil))
 	srv.Config.ReadTimeout, srv.Config.WriteTimeout = 50*time.Millisecond, 50*time.Millisecond
+	srv.Config.ReadHeaderTimeout = readHeaderTimeout // it defaults to ReadTimeout, within which a busy client may send nothing
 	srv.Start()
 	t.Cleanup(srv.Close)
 	c, err := NewClient(srv.URL, newHTTPClient(t))
