@@ -69,9 +69,9 @@ CONCURRENT = $(patsubst %/,%,$(dir $(shell grep -lE '$(STARTS_GOROUTINE)' $(filt
 # The slowest start first, so that they do not run alone at the end.
 SLOWEST := ./replicator ./internal/cli
 RACE_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) ./bench ./internal/kafkatest,$(filter $(CONCURRENT) ./offsetsync,$(PACKAGES)))
-# Their simulations and bulk data run without it: those have little concurrency to check. So do two long tests of commands,
+# Their simulations and bulk data run without it: those have little concurrency to check. So do some long tests of commands,
 # whose steps are also in shorter tests.
-NO_RACE := ^Test(World_|Sizes_QuietLanes|Recover_NoRequestPerLane|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|ParseRows_Limits|Secret_(Rotates|Mismatch)|Property_(OneFault|Compacted)|Failback_ThereAndHomeAgain|Demo_OnceHoldsEveryCheck)
+NO_RACE := ^Test(World_|Sizes_QuietLanes|Recover_NoRequestPerLane|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|ParseRows_Limits|Secret_(Rotates|Mismatch)|Property_(OneFault|Compacted)|Failback_(ThereAndHomeAgain|ChangesAtHomeStay)|Wave_|GroupOffsets_(Failback|ResumedRestore|Unplanned)|Demo_OnceHoldsEveryCheck)
 NO_RACE_PACKAGES := ./replicator ./internal/cli ./cluster ./checkpoint ./checkpoint/reset ./verify
 # The compiler, the linker and the linter take a quarter less time with rarer garbage collections. Tests keep the default.
 TOOL_GC := GOGC=300
