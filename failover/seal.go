@@ -136,13 +136,14 @@ func TakeTerm(ctx context.Context, c *kafka.Cluster, link string, view *offsetsy
 func (j *job) settle(ctx context.Context, run *model.FailoverRun) (Result, error) {
 	res, err := j.endLanes(ctx, run)
 	if err == nil {
-		run.Plan.RPO = risks(j.ended(run))
+		run.Plan.RPO = risks(j.ended(ctx, run))
 	}
 	return res, err
 }
 
-// ended is the picture with lanes as they stand now, against what the source held when the run began.
-func (j *job) ended(run *model.FailoverRun) Picture {
+// ended is the picture with lanes as they stand now, against what the source held when the run began. Unless the run has waited for
+// the producers to stop, a source that responded to the plan is asked again.
+func (j *job) ended(ctx context.Context, run *model.FailoverRun) Picture {
 	frozen := j.Journal.Frozen(j.Link.Name, run.ID)
 	p := j.p
 	p.Lanes = slices.Clone(p.Lanes)
@@ -154,6 +155,10 @@ func (j *job) ended(run *model.FailoverRun) Picture {
 		if st, ok := j.View.Lane(l.Lane); ok && replicator.Ended(st) {
 			l.State = st
 		}
+	}
+	if !j.o.Planned && p.Source == nil {
+		p.At = time.Now()
+		j.sourceEnds(ctx, &p, j.askSource(ctx, &p, sourceParts(p.Lanes)))
 	}
 	return p
 }

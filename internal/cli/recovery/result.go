@@ -115,6 +115,9 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link) {
 	case run.State == model.RunAborted:
 		ui.WriteNext(w, "", a.Line("status"))
 	case p.Kind == model.KindFailover && (run.State == model.RunDone || run.State == model.RunPartly):
+		if !p.Options.Planned {
+			p.At = run.Began // producers may have written since the plan, so its end offsets give only a minimum
+		}
 		a.writeFailedOver(w, p, l)
 	case run.State != model.RunDone && run.State != model.RunPartly:
 	case len(p.Options.Topics) > 0:
