@@ -1,6 +1,7 @@
 package topicsync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -100,6 +101,35 @@ func unknown(ctx context.Context, c *kafka.Cluster, names []string) []string {
 	return slices.DeleteFunc(names, func(name string) bool {
 		return !errors.Is(meta.Topics[name].Err, kerr.UnknownTopicOrPartition)
 	})
+}
+
+// unprovenLosses requests by name the mirrors that the target has stopped listing. It returns an error for each that may still exist,
+// such as one that an ACL hides.
+func (s *Syncer) unprovenLosses(ctx context.Context, l *look) map[string]error {
+	var names []string
+	for _, w := range l.wanted {
+		if !w.Exists && s.existed(w) {
+			s.with(w.Src.Name, func(t *topic) {
+				if !t.lost {
+					names = append(names, w.Dst.Name)
+				}
+			})
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	meta, failed := s.o.Dst.Metadata(ctx, names...)
+	errs := make(map[string]error)
+	for _, name := range names {
+		switch err := cmp.Or(failed, meta.Topics[name].Err); {
+		case err == nil: // the list was out of date; this error is retried
+			errs[name] = kerr.UnknownTopicOrPartition
+		case !errors.Is(err, kerr.UnknownTopicOrPartition):
+			errs[name] = err
+		}
+	}
+	return errs
 }
 
 // countMissing counts one more answer without a topic, and returns the lanes that end by it.

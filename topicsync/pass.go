@@ -176,8 +176,13 @@ func (s *Syncer) born(t kafka.TopicMeta, partition int32) (born, chosen bool) {
 // so that they are seen.
 func (s *Syncer) markLost(ctx context.Context, l *look) {
 	var ended []model.Lane
+	unproven := s.unprovenLosses(ctx, l)
 	for _, w := range l.wanted {
 		if l.unclaimed[w.Src.Name] != nil {
+			continue
+		}
+		if err := unproven[w.Dst.Name]; err != nil {
+			l.fail(w.Src.Name, topicError("describe", w.Dst.Name, s.o.Dst.Name(), "Describe", err))
 			continue
 		}
 		lost := !w.Exists && s.existed(w)

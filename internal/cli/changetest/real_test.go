@@ -47,10 +47,11 @@ func TestEnd_OnRealKafka(t *testing.T) {
 	}
 	w.node.Run(w.links)
 	w.awaitPasses()
-	for _, c := range []*cluster{w.dst, w.src} {
+	for _, c := range []*cluster{w.src, w.dst} {
 		_, err := c.admin.DeleteACLs(t.Context(), hide)
 		c.check(err)
 		c.awaitPartitions(old, 1)
+		w.awaitPasses() // a mirror that is still hidden is not lost
 	}
 	w.src.use(old)
 	w.await(w.copied)
