@@ -36,6 +36,7 @@ func TestFailover_EverybodyGoesOn(t *testing.T) {
 	if thaw.Stop() {
 		dst.Thaw(t, frozen)
 	}
+	kafkatest.AwaitLeaders(t, dst, c.steady) // at first the resumed broker responds as the leader, with its old high watermark
 	was, there := logEnds(t, dst, c.topics...), stableEnds(t, src, c.steady)[c.steady][0]
 	for _, s := range c.nodes {
 		kafkatest.Eventually(t, time.Minute, func() (bool, string) {
