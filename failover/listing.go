@@ -122,8 +122,18 @@ func (l listing) apply(p *Picture, topics []string) {
 		if start, ok := l.starts[kafka.Part{Topic: lane.Topic, Partition: lane.Partition}]; ok && start.Err == nil {
 			lane.Seen.Start, lane.Seen.StartKnown = start.Offset, true
 		}
-		if l.meta != nil && lane.Found && lane.State.Opening.Identity.Src.Differs(l.meta.Topics[lane.Topic].ID) {
-			lane.stopAs(model.ReasonRecreated)
+		if l.meta != nil && lane.Found {
+			lane.checkSourceID(l.meta.Topics[lane.Topic].ID)
 		}
+	}
+}
+
+// checkSourceID corrects a node's last report by the id that the source topic has now. The topic may have been recreated since, or restored.
+func (l *Lane) checkSourceID(now model.TopicID) {
+	switch copied := l.State.Opening.Identity.Src; {
+	case copied.Differs(now):
+		l.stopAs(model.ReasonRecreated)
+	case copied == now && !now.IsZero() && (l.deleted() || l.Seen.Reason == model.ReasonRecreated):
+		l.Seen.State, l.Seen.Reason, l.Seen.Since = "", "", time.Time{}
 	}
 }

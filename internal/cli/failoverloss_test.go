@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"lockstep/internal/cli/command"
 	"lockstep/internal/kafkatest"
 	"lockstep/internal/ui"
@@ -39,5 +41,20 @@ func TestFailover_CountsWhatWasWrittenSinceThePlan(t *testing.T) {
 				t.Errorf("exit code %d, want 0 and %q:\n%s", code, want, &out)
 			}
 		})
+	}
+}
+
+// No node runs after the restore, so the last stored report of the lane is that it has stopped.
+func TestFailover_PlanAfterARestore(t *testing.T) {
+	t.Parallel()
+	g := newSharedGroup(t)
+	if _, err := kadm.NewClient(g.src.Admin()).DeleteTopics(t.Context(), "one", "two"); err != nil {
+		t.Fatal(err)
+	}
+	kafkatest.Topic(t, g.src, kafkatest.TopicOptions{Name: "one", Partitions: 1})
+	g.run(ui.ExitPartial, "run --once", "recreated")
+	g.run(ui.ExitOK, "failback run dr --yes --topics one,two")
+	if plan := g.run(ui.ExitOK, "failover plan dr", "safe: yes", "3 topics complete"); strings.Contains(plan, "deleted") {
+		t.Error("the plan calls a restored topic deleted")
 	}
 }
