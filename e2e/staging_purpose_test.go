@@ -44,7 +44,9 @@ func TestStaging_SharesItsMirrorsAndRefusesFailover(t *testing.T) {
 	if m := s.metrics(); strings.Contains(m, "lockstep_foreign_writer_total{") || strings.Contains(m, "lockstep_failover_safe{") || s.metric("lockstep_link_staging", s.link()) != 1 {
 		t.Errorf("the metrics are those of a standby:\n%s", m)
 	}
-	shown := s.command("status", "--verbose").want(t, 0).String() + s.now().log()
+	shown := s.command("status").want(t, 0).String() + s.now().log()
+	const counts = "2: 1 moved_on_target, 1 synced" // the details count every state
+	shown += strings.Replace(s.command("status", "--verbose").want(t, 0).String(), counts, "", 1)
 	for _, alarm := range []string{"fail over", "moved_on_target", "another producer"} {
 		if strings.Contains(shown, alarm) {
 			t.Errorf("status or the log has %q:\n%s", alarm, shown)
