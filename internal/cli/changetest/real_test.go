@@ -1,6 +1,7 @@
 package changetest
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -52,6 +53,15 @@ func TestEnd_OnRealKafka(t *testing.T) {
 		c.check(err)
 		c.awaitPartitions(old, 1)
 		w.awaitPasses() // a mirror that is still hidden is not lost
+		if c == w.src {
+			w.await(func() error {
+				got, err := w.verdict()
+				if err == nil && got != "degraded, safe no ["+old+"]" {
+					return fmt.Errorf("with a hidden mirror: %s", got)
+				}
+				return err
+			})
+		}
 	}
 	w.src.use(old)
 	w.await(w.copied)
