@@ -181,13 +181,13 @@ func (s *sender) request(r *round) kmsg.Request {
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks = -1
 	req.TimeoutMillis = int32(produceTimeout.Milliseconds())
-	index, byName := make(map[string]int), false
+	index, byName := make(map[kafka.Part]int), false
 	for _, o := range r.batches {
 		p := o.lane.dstPart()
-		i, ok := index[p.Topic]
+		i, ok := index[p.TopicKey()]
 		if !ok {
 			i = len(req.Topics)
-			index[p.Topic] = i
+			index[p.TopicKey()] = i
 			t := kmsg.NewProduceRequestTopic()
 			t.Topic, t.TopicID = p.Topic, p.ID
 			req.Topics, byName = append(req.Topics, t), byName || p.ID.IsZero()

@@ -65,6 +65,21 @@ func TestSender_FillsARequestWithManyLanes(t *testing.T) {
 	}
 }
 
+func TestSender_BatchesOfOneNameKeepTheirOwnTopicIDs(t *testing.T) {
+	t.Parallel()
+	var r round
+	for _, id := range []model.TopicID{{8}, {9}} { // a lane of a deleted mirror, and one of its successor
+		_, l, s := newOpenLane(t)
+		l.joinsLocked(model.Identity{DstTopic: "orders", Dst: id})
+		feed(t, l, 100, 1)
+		r.batches = append(r.batches, l.take(s))
+	}
+	topics := new(sender).request(&r).(*kmsg.ProduceRequest).Topics
+	if len(topics) != 2 || topics[0].TopicID != [16]byte{8} || topics[1].TopicID != [16]byte{9} {
+		t.Errorf("the request has %d topics, the first with id %x", len(topics), topics[0].TopicID)
+	}
+}
+
 func TestSender_AnswersFindTheirLanesByIDOrName(t *testing.T) {
 	t.Parallel()
 	id := model.TopicID{7}

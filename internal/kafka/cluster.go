@@ -82,6 +82,10 @@ type partKey struct {
 	partition int32
 }
 
+// TopicKey returns the key by which a request groups partitions. The name is not enough: the lanes of a recreated topic change to
+// its new id one by one.
+func (p Part) TopicKey() Part { return Part{Topic: p.Topic, ID: p.ID} }
+
 func (p Part) key() partKey { return partKey{p.Topic, p.Partition} }
 
 const (

@@ -3,7 +3,9 @@ package kafka
 import (
 	"fmt"
 	"iter"
+	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -65,7 +67,10 @@ func (s *Session) Set(p Part, pos Position) {
 	if old, ok := s.have[p.key()]; ok && old.part.ID != p.ID {
 		s.epoch = sessionFirst // one broker session must not hold two topics of the same name
 	}
-	if !p.ID.IsZero() {
+	if _, known := s.name[p.ID]; !known && !p.ID.IsZero() {
+		if slices.Contains(slices.Collect(maps.Values(s.name)), p.Topic) {
+			s.epoch = sessionFirst // nor other partitions of the former topic under that name
+		}
 		s.name[p.ID] = p.Topic
 	}
 	s.want[p.key()] = entry{p, pos}
@@ -145,17 +150,17 @@ func (s *Session) needsNames() bool {
 // changed moves what is wanted into what the broker has, and returns the difference. The order is Go's random one, so
 // that without a session no partition is always the last to get its share of the bytes.
 func (s *Session) changed() []kmsg.FetchRequestTopic {
-	topics := map[string]*kmsg.FetchRequestTopic{}
+	topics := map[Part]*kmsg.FetchRequestTopic{}
 	for key := range s.touched {
 		e, ok := s.want[key]
 		if !ok || s.have[key] == e {
 			continue
 		}
 		s.have[key] = e
-		t := topics[e.part.Topic]
+		t := topics[e.part.TopicKey()]
 		if t == nil {
 			t = &kmsg.FetchRequestTopic{Topic: e.part.Topic, TopicID: e.part.ID}
-			topics[e.part.Topic] = t
+			topics[e.part.TopicKey()] = t
 		}
 		t.Partitions = append(t.Partitions, e.request())
 	}
@@ -176,17 +181,17 @@ func (e entry) request() kmsg.FetchRequestTopicPartition {
 // forget takes out of what the broker has what is not wanted any more. A partition is never forgotten and set in one
 // request: brokers forget last.
 func (s *Session) forget() []kmsg.FetchRequestForgottenTopic {
-	topics := map[string]*kmsg.FetchRequestForgottenTopic{}
+	topics := map[Part]*kmsg.FetchRequestForgottenTopic{}
 	for key := range s.touched {
 		e, had := s.have[key]
 		if _, wanted := s.want[key]; wanted || !had {
 			continue
 		}
 		delete(s.have, key)
-		t := topics[e.part.Topic]
+		t := topics[e.part.TopicKey()]
 		if t == nil {
 			t = &kmsg.FetchRequestForgottenTopic{Topic: e.part.Topic, TopicID: e.part.ID}
-			topics[e.part.Topic] = t
+			topics[e.part.TopicKey()] = t
 		}
 		t.Partitions = append(t.Partitions, e.part.Partition)
 	}

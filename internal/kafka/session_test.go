@@ -285,6 +285,32 @@ func TestSession_TopicCreatedAgainTakesANewSession(t *testing.T) {
 	}
 }
 
+// The lanes of a recreated topic change to its new id one by one.
+func TestSession_PartitionsOfOneNameKeepTheirOwnTopicIDs(t *testing.T) {
+	t.Parallel()
+	recreated := Part{Topic: partB.Topic, ID: model.TopicID{9}, Partition: partC.Partition}
+	s := NewSession()
+	respond := func() {
+		t.Helper()
+		if err := s.Answer(answer(7), nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.Set(partB, at(3))
+	next(s)
+	respond()
+	s.Set(recreated, at(0))
+	checkAsked(t, "with the new id", next(s), asked{ID: 7, Set: []setPart{{partB, at(3)}, {recreated, at(0)}}})
+	respond()
+	s.Set(partB, at(4))
+	s.Set(recreated, at(1))
+	checkAsked(t, "both moved", next(s), asked{ID: 7, Epoch: 1, Set: []setPart{{partB, at(4)}, {recreated, at(1)}}})
+	respond()
+	s.Forget(partB)
+	s.Forget(recreated)
+	checkAsked(t, "both forgotten", next(s), asked{ID: 7, Epoch: 2, Forgotten: []Part{partB, recreated}})
+}
+
 func TestSession_NamesWhereAnIDIsMissing(t *testing.T) {
 	t.Parallel()
 	s := NewSession()
