@@ -28,17 +28,68 @@ const (
 	termWithin = 30 * time.Second
 )
 
-// seal ends everything older on each partition, until all are sealed or time is over.
+// How long running nodes get to stop their lanes cleanly.
+const (
+	cleanWithin        = time.Second
+	cleanWithinPlanned = 5 * time.Second
+)
+
+// seal makes sure that nothing more is copied: it ends the lanes that have stopped cleanly, and seals the others.
 func (j *job) seal(ctx context.Context, run *model.FailoverRun) (Result, error) {
-	todo := j.unsettled()
-	if len(todo) == 0 {
+	all := j.unsettled()
+	if len(all) == 0 {
 		run.Unsealed = nil
-		return Result{Detail: "all are sealed"}, nil
+		return Result{Detail: "all lanes have ended"}, nil
 	}
+	began := time.Now()
 	t, err := j.take(ctx, run)
 	if err != nil {
 		return Result{}, err
 	}
+	j.awaitCleanEnds(ctx, began)
+	rest, err := replicator.EndClean(ctx, j.Dst, j.Store, j.View, t, all)
+	if err != nil {
+		return Result{}, err
+	}
+	var res Result
+	if len(rest) == 0 {
+		run.Unsealed = nil
+	} else {
+		res, err = j.writeSeals(ctx, run, t, rest)
+	}
+	if clean := len(all) - len(rest); clean > 0 {
+		res.Detail = joinText(res.Detail, "not needed for "+phrase.Count(clean, "lane")+" that stopped cleanly")
+	}
+	return res, err
+}
+
+// awaitCleanEnds waits briefly for the nodes, if any may be running, to store the clean ends of their lanes.
+func (j *job) awaitCleanEnds(ctx context.Context, since time.Time) {
+	if !j.p.copying() {
+		return
+	}
+	limit := cleanWithin
+	if j.o.Planned {
+		limit = cleanWithinPlanned
+	}
+	ctx, cancel := context.WithDeadline(ctx, since.Add(limit))
+	defer cancel()
+	for lanes := j.p.Lanes; len(lanes) > 0 && ctx.Err() == nil; {
+		changed := j.View.Changed()
+		l := &lanes[0]
+		if st, found := j.View.Lane(l.Lane); !found || st.Clean || replicator.Ended(st) || l.Seen.State == model.StateStopped {
+			lanes = lanes[1:]
+			continue
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// writeSeals ends everything older than t on each partition, until all are sealed or time is over.
+func (j *job) writeSeals(ctx context.Context, run *model.FailoverRun, t model.Term, todo []replicator.Shutting) (Result, error) {
 	sealer := term.NewSealer(j.Dst, j.Link.Name, term.Options{Logger: j.Log, Way: j.p.Way, Timeout: sealAll})
 	began, lanes, last := time.Now(), slices.Clone(todo), map[kafka.Part]term.Outcome{}
 	wait := waiting.Begin(ctx, "the seals on cluster "+j.Dst.Name(), j.Dst.TopicsCause(topicsOf(todo)...))
@@ -135,10 +186,14 @@ func TakeTerm(ctx context.Context, c *kafka.Cluster, link string, view *offsetsy
 // settle stores how each sealed lane ended, and what is missing then: more may have arrived since the plan.
 func (j *job) settle(ctx context.Context, run *model.FailoverRun) (Result, error) {
 	res, err := j.endLanes(ctx, run)
-	if err == nil {
-		run.Plan.RPO = risks(j.ended(ctx, run))
+	if err != nil {
+		return res, err
 	}
-	return res, err
+	run.Plan.RPO = risks(j.ended(ctx, run))
+	if run.Step(StepPromote).State == model.RunDone { // it is not repeated for partitions that were sealed late
+		return j.withFillers(ctx, run, res)
+	}
+	return res, nil
 }
 
 // ended is the picture with lanes as they stand now, against what the source held when the run began. Unless the run has waited for

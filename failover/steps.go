@@ -54,7 +54,7 @@ func (j *job) actions() []Action {
 	if len(j.o.Topics) > 0 {
 		what = phrase.Count(len(j.o.Topics), "topic") + " of " + what
 	}
-	seals := "seals " + phrase.Count(lanes, "partition") + " of " + j.Dst.Name() + " to fence older producers"
+	seals := "seals " + phrase.Count(lanes, "partition") + " of " + j.Dst.Name() + ", unless stopped cleanly"
 	if slices.ContainsFunc(j.p.Lacks, kafka.Lack.NoSeal) {
 		seals = "waits for late batches in " + phrase.Count(lanes, "partition") + " of " + j.Dst.Name() + ", which offers no seal"
 	}
@@ -138,7 +138,7 @@ func (j *job) goOn(ctx context.Context, run *model.FailoverRun) error {
 }
 
 // promote makes topics ready for work. What the target rejects is named and does not keep the run open: a retry cannot change it.
-func (j *job) promote(ctx context.Context, _ *model.FailoverRun) (Result, error) {
+func (j *job) promote(ctx context.Context, run *model.FailoverRun) (Result, error) {
 	_, meta, err := j.lanes(ctx, j.o.Topics)
 	if err != nil {
 		return Result{}, err
@@ -172,11 +172,11 @@ func (j *job) promote(ctx context.Context, _ *model.FailoverRun) (Result, error)
 		limits = append(limits, note)
 	}
 	if len(left) > 0 {
-		return Result{Left: phrase.List(left)}, ctx.Err()
+		return j.withFillers(ctx, run, Result{Left: phrase.List(left)})
 	}
 	detail := promotions(out)
 	if len(rejected) > 0 {
 		detail += "; " + j.Dst.Name() + " rejects " + phrase.List(rejected)
 	}
-	return Result{Detail: strings.Join(append([]string{detail}, limits...), "; ")}, ctx.Err()
+	return j.withFillers(ctx, run, Result{Detail: strings.Join(append([]string{detail}, limits...), "; ")})
 }

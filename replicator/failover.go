@@ -26,7 +26,7 @@ type Shutting struct {
 //
 // The caller has announced its stop durably, then taken t, which is the newest term, then stored it, and then read the
 // state to its end: whoever takes a term that does not stand in view sees the stop before it acts. A stop alone holds up
-// nobody who looked for one before it was there, and unlike somebody who takes the link over, a failover opens no lane: an
+// nobody who looked for one before it was there, and unlike [EndClean], Shut opens no lane: an
 // opening that comes late counts. So each lane is sealed under every producer id that it may still be opened in.
 //
 // A lane whose outcome is not sealed may still be written to; Shut may be repeated for it. The error is that of the state
@@ -152,10 +152,15 @@ func (f *finisher) finish(ctx context.Context, l Ending) (*offsetsync.Opening, e
 	if err != nil {
 		return nil, err
 	}
+	return new(lastOpening(l.Lane, st, f.term, tail, from)), nil
+}
+
+// lastOpening is the opening in t that closes a lane at tail. Consumers that have read all copies resume at target offset from.
+func lastOpening(id model.Lane, st offsetsync.LaneState, t model.Term, tail offsetsync.Tailed, from int64) offsetsync.Opening {
 	c := tail.Cursor
-	return &offsetsync.Opening{Lane: l.Lane, N: st.Opening.N + 1, Prev: st.Opening.Nonce, Term: f.term, Identity: st.Opening.Identity,
+	return offsetsync.Opening{Lane: id, N: st.Opening.N + 1, Prev: st.Opening.Nonce, Term: t, Identity: st.Opening.Identity,
 		Rules: st.Opening.Rules, Assigned: st.Opening.Assigned, Epochs: st.Epochs, Prior: st.Opening.Prior,
-		Origin: model.Cursor{Src: c.Src, Dst: max(from, c.Dst), SrcEpoch: c.SrcEpoch}, Closed: &offsetsync.Closed{Cursor: c, Landings: tail.Landings}}, nil
+		Origin: model.Cursor{Src: c.Src, Dst: max(from, c.Dst), SrcEpoch: c.SrcEpoch}, Closed: &offsetsync.Closed{Cursor: c, Landings: tail.Landings}}
 }
 
 // strangers returns where a consumer resumes that has read all copied records: at another producer's first record after the

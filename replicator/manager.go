@@ -217,6 +217,7 @@ func (m *Manager) Run(ctx, hard context.Context) error {
 	case <-ctx.Done():
 	case <-work.Done():
 	case cause = <-m.fatal:
+		m.drainForFailover(hard, cause)
 	}
 	clean := cause == nil && work.Err() == nil && m.finish(ctx, hard)
 	m.stopWork(errStopped)

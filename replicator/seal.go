@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"lockstep/internal/failpoint"
@@ -23,6 +24,13 @@ func (m *Manager) seal(ctx context.Context, t model.Term, es []*entry) (map[kafk
 	}
 	if err := intend(ctx, m.store, t, endings, m.sealWay(), m.now()); err != nil {
 		return nil, err
+	}
+	// A failover that ends a lane without a marker has either read the intent, or its stop is read here.
+	if err := m.recheck(ctx); err != nil {
+		return nil, err
+	}
+	if held := m.holds(); slices.ContainsFunc(es, func(e *entry) bool { return held.final(e.lane.id.Topic) }) {
+		return nil, errors.New("a failover has stopped one of the topics") // its lanes leave, and the others retry
 	}
 	failpoint.Pass("before_seal")
 	out, way := endAll(ctx, m.sealer, t, endings)

@@ -34,6 +34,7 @@ const (
 	faultStopAfterMarkers    fault = "the stop written after the markers"
 	faultListOfStateAlone    fault = "the seal list from the state alone"
 	faultShutUnderOneID      fault = "a lane that nobody opened sealed under the newest producer id alone"
+	faultCleanEndAlone       fault = "a clean end in place of a seal, without the failover's opening"
 	faultClaimByLink         fault = "one key for all claims of the link"
 	faultDescribeAfterMarker fault = "DescribeProducers after the marker"
 

@@ -674,10 +674,10 @@ func (w *world) stepFailover() {
 }
 
 // runFailover is a failover as the design has it: the stop is announced, then a term is taken, then the state is read,
-// then [Shut] seals every lane of the target's metadata and of the state.
+// then [EndClean] or [Shut] ends every lane of the target's metadata and of the state.
 func (w *world) runFailover() *proc {
 	p := w.spawn("f")
-	p.failover = true
+	p.failover, p.owner = true, EndOwner(p.name)
 	p.start("failover", func(ctx context.Context) {
 		if err := p.failOver(ctx); err != nil {
 			w.logf("failover: %v", err)
@@ -710,7 +710,11 @@ func (p *proc) failOver(ctx context.Context) error {
 		}
 	}
 	lanes, exist := p.failoverList(), p.w.exist
-	out, err := Shut(ctx, p.m.store, p.view, p.m.sealer, t, lanes, p.w.now)
+	rest, err := p.endClean(ctx, t, lanes)
+	if err != nil {
+		return err
+	}
+	out, err := Shut(ctx, p.m.store, p.view, p.m.sealer, t, rest, p.w.now)
 	if err != nil {
 		return err
 	}

@@ -44,6 +44,7 @@ type target struct {
 	refuses          int    // so many produce requests get NOT_LEADER, as right after the topic was created
 	sealed           uint64 // newest term that a sealer was told to stand here
 
+	unmarked bool            // a failover has ended it without a marker: no node appends a marker either
 	shut     bool            // a failover has reported it as sealed: the link appends nothing any more
 	copies   []placed        // the link's records in the order of their appends
 	orphans  []model.Gap     // what the ledger says of copies that the source lost
@@ -207,6 +208,9 @@ func (t *target) mark(pid int64, epoch int16) (int64, error) {
 		return -1, kerr.NotEnoughReplicas
 	case p != nil && epoch < p.epoch:
 		return -1, kerr.InvalidProducerEpoch
+	}
+	if r := t.w.running; t.unmarked && (r == nil || r.name != "failover") {
+		t.w.failf("%s: offset %d holds a marker, after a failover ended the lane without one", t.lane, t.end)
 	}
 	if p == nil || p.epoch != epoch {
 		p = &remembered{epoch: epoch, seq: -1}

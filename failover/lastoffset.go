@@ -1,0 +1,82 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"lockstep/internal/filler"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/phrase"
+	"lockstep/internal/waiting"
+	"lockstep/offsetsync"
+	"lockstep/replicator"
+)
+
+// withFillers appends filler records where readers would stall on a seal, and adds the outcome to a step's result. The records
+// follow their lanes' stored ends, so verification and a failback treat them like any record written after the failover.
+func (j *job) withFillers(ctx context.Context, run *model.FailoverRun, res Result) (Result, error) {
+	maybe := j.singlePartitions()
+	if len(maybe) == 0 {
+		return res, ctx.Err()
+	}
+	defer waiting.Begin(ctx, "the last records of topics on cluster "+j.Dst.Name(), nil).End(ctx)
+	var filled, failed []string
+	var cause error
+	ends := make(map[kafka.Part]int64)
+	for p, end := range j.Dst.ListOffsets(ctx, slices.Collect(maps.Keys(maybe)), kafka.AtEnd, false) {
+		if end.Err != nil {
+			failed, cause = append(failed, p.Topic), end.Err
+		} else if _, copied := maybe[p].Original(end.Offset - 1); !copied {
+			ends[p] = end.Offset
+		}
+	}
+	results, err := filler.Append(ctx, j.Dst, ends, run.ID)
+	for p, err := range results {
+		if err != nil {
+			failed, cause = append(failed, p.Topic), err
+		} else {
+			filled = append(filled, p.Topic)
+		}
+	}
+	slices.Sort(filled)
+	slices.Sort(failed)
+	if len(failed) > 0 {
+		res.Left = joinText(res.Left, fmt.Sprintf("%s may end in a seal, on which Debezium and Karapace stall: %v", phrase.List(failed), cause))
+	}
+	if len(filled) > 0 {
+		text := "appended a filler record to " + phrase.List(filled)
+		if res.Detail = joinText(res.Detail, text); res.Left != "" {
+			res.Left = joinText(res.Left, text)
+		}
+	}
+	return res, cmp.Or(err, ctx.Err())
+}
+
+// singlePartitions returns the offset maps of the ended lanes whose topic has copies in no other partition than 0, which is the only
+// one that the known readers use.
+func (j *job) singlePartitions() map[kafka.Part]*offsetsync.Map {
+	out, spread := make(map[kafka.Part]*offsetsync.Map), make(map[string]bool)
+	for _, l := range j.p.Lanes {
+		switch st, found := j.View.Lane(l.Lane); {
+		case !found:
+		case l.Partition == 0 && replicator.Ended(st):
+			out[l.Part] = st.Map
+		case l.Partition > 0 && !spread[l.Part.Topic]:
+			_, spread[l.Part.Topic] = st.Map.Newest(st.Cursor.Src)
+		}
+	}
+	maps.DeleteFunc(out, func(p kafka.Part, _ *offsetsync.Map) bool { return spread[p.Topic] })
+	return out
+}
+
+// joinText joins two clauses, of which either may be empty.
+func joinText(a, b string) string {
+	if a == "" || b == "" {
+		return a + b
+	}
+	return a + "; " + b
+}
