@@ -95,7 +95,7 @@ type Syncer struct {
 	log   *slog.Logger
 	now   func() time.Time
 	turn  chan struct{} // holds an element while nobody looks or writes
-	wake  chan struct{} // holds an element when the settings changed
+	wake  chan struct{} // holds an element when a pass is due early
 	last  atomic.Pointer[Pass]
 	state memory // of who has the turn
 
@@ -129,6 +129,11 @@ func (s *Syncer) Tune(set Settings) {
 	s.mu.Lock()
 	s.settings = set
 	s.mu.Unlock()
+	s.Wake()
+}
+
+// Wake starts the next pass at once.
+func (s *Syncer) Wake() {
 	select {
 	case s.wake <- struct{}{}:
 	default:

@@ -104,7 +104,7 @@ type Link struct {
 func (l Link) Equal(o Link) bool {
 	sameKey := l.MaskKey.Equal(o.MaskKey)
 	l.MaskKey, o.MaskKey, l.ruleSelector, o.ruleSelector = Secret{}, Secret{}, nil, nil
-	l.selector, o.selector = nil, nil
+	l.selector, o.selector, l.Groups.sinks, o.Groups.sinks = nil, nil, nil, nil
 	return sameKey && reflect.DeepEqual(l, o)
 }
 
@@ -154,8 +154,11 @@ type Groups struct {
 	RewindHold Duration `yaml:"rewind_hold" json:"rewind_hold"`
 	// Pipelines are patterns of groups that write to Kafka what they derive from what they read.
 	Pipelines []string `yaml:"pipelines" json:"pipelines"`
+	// ConnectSinks exempts from the pattern connect-.* of Exclude the sinks whose Connect config topic the link copies.
+	ConnectSinks bool `yaml:"connect_sinks" json:"connect_sinks"`
 
-	forwardRename string // in a reverse link, the forward link's Rename
+	forwardRename string  // in a reverse link, the forward link's Rename
+	sinks         sinkSet // see Link.WithSinks
 }
 
 // Failover says how this link's source is left.

@@ -22,11 +22,13 @@ type GroupFilter struct {
 	excludes         []string // the texts that exclude was made from
 	rename           string
 	forwardRename    string // of a reverse link: its patterns are for the names from which this template made the source's
+	connectSinks     bool
+	sinks            sinkSet
 }
 
 // Filter compiles the patterns. The error names one that is not a regular expression; a configuration from Load has none.
 func (g Groups) Filter() (*GroupFilter, error) {
-	f := &GroupFilter{excludes: slices.Clone(g.Exclude), rename: g.Rename, forwardRename: g.forwardRename}
+	f := &GroupFilter{excludes: slices.Clone(g.Exclude), rename: g.Rename, forwardRename: g.forwardRename, connectSinks: g.ConnectSinks, sinks: g.sinks}
 	var err error
 	if f.include, err = compileAll("groups.include", g.Include); err != nil {
 		return nil, err
@@ -61,14 +63,23 @@ func (f *GroupFilter) Excludes(group string) string {
 	case !ok:
 		return fmt.Sprintf("its name does not match the forward link's groups.rename %q", f.forwardRename)
 	}
-	group = original
+	ofConnect := false
 	for i, re := range f.exclude {
-		if re.MatchString(group) {
+		switch {
+		case !re.MatchString(original):
+		case f.excludes[i] == connectGroups:
+			ofConnect = true
+		default:
 			return fmt.Sprintf("groups.exclude %q matches", f.excludes[i])
 		}
 	}
-	if !slices.ContainsFunc(f.include, func(re *regexp.Regexp) bool { return re.MatchString(group) }) {
+	switch {
+	case !slices.ContainsFunc(f.include, func(re *regexp.Regexp) bool { return re.MatchString(original) }):
 		return "no pattern of groups.include matches"
+	case ofConnect && !f.connectSinks:
+		return sinksOff
+	case ofConnect && !f.sinks.has(group):
+		return noSink
 	}
 	return ""
 }

@@ -178,6 +178,8 @@ func groupKeys() []Key {
 			Help: "How long it is held, unless lockstep groups accept confirms it."},
 		{Path: "links[].groups.pipelines", Type: TypeList, Default: "", Allowed: patternsAllowed, check: checkPattern,
 			Help: "Groups whose offsets are committed only after their output is copied; Kafka Streams applications are detected."},
+		{Path: "links[].groups.connect_sinks", Type: TypeBool, Default: "true",
+			Help: "Sync sinks whose Connect config topic is copied, although exclude has connect-.*; the default is false if you set exclude."},
 	}
 }
 

@@ -182,6 +182,7 @@ func (l *loader) complete() {
 		return
 	}
 	l.locateDirectories()
+	l.defaultSinks()
 	l.check()
 }
 

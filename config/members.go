@@ -203,7 +203,8 @@ func (c *Config) Digest() map[string]string {
 	for _, l := range c.Links {
 		// Older versions lack these keys, and would see their defaults as a conflict during an upgrade.
 		blank.Links = append(blank.Links, Link{Name: l.Name, Purpose: PurposeStandby, Merge: MergeAuto,
-			Verify: Verify{BytesPerSecond: defaultVerifyRate}, Schemas: Schemas{Interval: defaultSchemasInterval}})
+			Verify: Verify{BytesPerSecond: defaultVerifyRate}, Schemas: Schemas{Interval: defaultSchemasInterval},
+			Groups: Groups{ConnectSinks: l.Groups.ConnectSinks}}) // both values are defaults, so the leader's applies
 		out["links["+l.Name+"]"] = digest("on")
 	}
 	for _, change := range Diff(blank, c) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/phrase"
@@ -36,7 +37,7 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	}
 	kept = usable(kept, in, filter)
 	newest := withOffsets(bases, append(usable(s.Inventory.Stored().uncommitted(), in, filter), kept...))
-	observed := false
+	observed, sinks := false, connect.Found{}
 	if in.Source = checkpoint.LastSource(newest, follow); o.Planned && live {
 		now, err := s.observeResumable(ctx, filter, in.Lanes, newest)
 		var recreated map[checkpoint.Key]bool
@@ -44,11 +45,16 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 			recreated, err = s.recreatedKeys(ctx, lanes)
 		}
 		last := in.Source
-		in.Source, unread = checkpoint.OrLast(now, err, last)
-		observed = err == nil
+		in.Source, unread = checkpoint.OrLast(now.Picture, err, last)
+		observed, sinks = err == nil, now.sinks
 		s.presentEnds(ctx, in.Lanes, recreated)
 		keepLast(in.Source, last, recreated)
 		restoreOffsets(in.Source, kept)
+	}
+	if frozen != nil { // a resume may have to do without the source
+		if err := s.Sinks.Store(ctx, sinks); err != nil {
+			return nil, unread, err
+		}
 	}
 	if len(o.Topics) == 0 { // a failover of some topics is about the link's own
 		if err := s.addInverseLanes(ctx, &in, observed); err != nil {
@@ -74,7 +80,7 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 			checkpoint.Doubt(r, bases[r.Group][r.Key].Suspect)
 		}
 		keepOwnCommit(r, in)
-		r.Blocked = r.Blocked && filter.Excludes(r.Group) == ""
+		r.Blocked = r.Blocked && (filter.Excludes(r.Group) == "" || sinks[r.Group] != "")
 	}
 	if len(o.Topics) > 0 {
 		rows = slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return !slices.Contains(o.Topics, r.Topic) })

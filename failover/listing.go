@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -19,6 +20,7 @@ type listing struct {
 	starts   map[kafka.Part]kafka.Offset
 	groups   *checkpoint.Picture
 	excluded []string // groups that the link does not sync
+	sinks    connect.Found
 	// metaErr and groupsErr say why meta and groups are nil, or groups is incomplete.
 	metaErr, groupsErr error
 }
@@ -40,19 +42,10 @@ func (s *Standby) listSource(ctx context.Context, parts []kafka.Part) (l listing
 	if len(parts) > 0 {
 		wg.Go(func() { l.starts = s.Src.ListOffsets(ctx, parts, kafka.AtStart, false) })
 	}
-	if filter, err := s.Link.Groups.Filter(); err == nil && s.Link.Groups.Sync && len(s.Link.Groups.Include) > 0 {
-		var mu sync.Mutex // guards l.excluded: brokers are listed concurrently
-		groups, err := checkpoint.Observe(ctx, s.Src, func(name string) bool {
-			if filter.Excludes(name) == "" {
-				return true
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			l.excluded = append(l.excluded, name)
-			return false
-		})
+	if s.Link.Groups.Sync && len(s.Link.Groups.Include) > 0 {
+		groups, err := s.observeGroups(ctx)
 		if l.groupsErr = err; err == nil {
-			l.groups, l.groupsErr = &groups, groups.Incomplete()
+			l.groups, l.excluded, l.sinks, l.groupsErr = &groups.Picture, groups.excluded, groups.sinks, groups.Incomplete()
 		}
 	}
 	wg.Wait()
@@ -115,6 +108,7 @@ func (l listing) apply(p *Picture, topics []string) {
 		narrow(p.Inventory.Topics, topics)
 	}
 	if l.groups != nil {
+		p.Link = l.sinks.Apply(p.Link)
 		p.Inventory = p.Inventory.withObserved(*l.groups, l.excluded, selector(p.Link))
 	}
 	for i := range p.Lanes {

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/config"
+	"lockstep/internal/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
@@ -31,6 +32,8 @@ type Standby struct {
 	Seen     *Sightings
 	// Inventory has the source's topics and groups as they were stored last. Optional.
 	Inventory *InventoryLog
+	// Sinks stores the Kafka Connect sinks that a run finds. Link has to have them applied. Optional.
+	Sinks *connect.Sinks
 	// Verified has the mismatches that verifications found. Optional.
 	Verified *verify.Results
 	// Registry syncs the link's schemas; nil if it does not.

@@ -86,10 +86,11 @@ func (v *verdict) checkListing() {
 	}
 }
 
-// planned reports whether a committed offset of the group is known.
+// planned reports whether a committed offset of the group is known, or the link's last pass had none to sync. A group that was
+// excluded until a moment ago is empty in the inventory, like one that cannot be read.
 func (v *verdict) planned(group string) bool {
 	i, found := slices.BinarySearchFunc(v.Groups, group, func(r checkpoint.Row, name string) int { return cmp.Compare(r.Group, name) })
-	return found && v.Groups[i].Topic != ""
+	return found && (v.Groups[i].Topic != "" || v.Running && (v.Groups[i].State == checkpoint.StateExcluded || v.Groups[i].State == checkpoint.StateNoMirroredTopics))
 }
 
 // groupOffsets joins the plan's rows with the committed offsets that only the inventory knows, in the order of groups.

@@ -724,6 +724,11 @@ links:
       # Default: empty. Variable: LOCKSTEP_LINKS__<N>__GROUPS__PIPELINES.
       # Reload: immediately.
       pipelines: []
+      # Sync sinks whose Connect config topic is copied, although exclude has connect-.*; the default is false if you set exclude.
+      # Allowed: true, false.
+      # Default: true. Variable: LOCKSTEP_LINKS__<N>__GROUPS__CONNECT_SINKS.
+      # Reload: immediately.
+      connect_sinks: true
     # Compatibility with readers of MirrorMaker 2's topics.
     mirrormaker:
       # Write checkpoints, offset syncs and heartbeats.

@@ -107,6 +107,7 @@ links:
       rewind_hold: 1h30m
       pipelines:
         - g
+      connect_sinks: false
     mirrormaker:
       topics: true
       offset_syncs: source

@@ -9,6 +9,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/failover"
+	"lockstep/internal/connect"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
@@ -51,6 +52,8 @@ type State struct {
 	Configs *configs.Journal
 	ACLs    *acl.Journal
 	Quotas  *quota.Journal
+	// Sinks stores which groups belong to Kafka Connect's sinks. Optional.
+	Sinks *connect.Sinks
 }
 
 // Check returns what is wrong with an operator's choices, before anything is asked.
@@ -109,12 +112,14 @@ func Reverse(links []config.Link, of config.Link) (config.Link, error) {
 // job is one failback under way, or planned.
 type job struct {
 	Options
-	Back   config.Link
-	o      model.FailoverOptions
-	p      picture
-	back   *State // nil while there is none
-	codecs *batch.Codecs
-	hold   *failover.Hold // nil in a plan
+	Back     config.Link
+	o        model.FailoverOptions
+	p        picture
+	back     *State // nil while there is none
+	codecs   *batch.Codecs
+	sinks    connect.Found  // applied to Back
+	sinksErr error          // why there may be more
+	hold     *failover.Hold // nil in a plan
 }
 
 func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, error) {
@@ -139,6 +144,7 @@ func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, err
 	if j.back, err = o.Open(ctx, j.Back, false); err != nil {
 		return nil, err
 	}
+	j.findSinks(ctx)
 	j.p, err = j.look(ctx)
 	return j, err
 }

@@ -69,6 +69,9 @@ func (j *job) groups(ctx context.Context, run *model.FailoverRun) (failover.Resu
 		run.Plan.Groups = nil
 		return failover.Result{Detail: "cluster " + j.Forth.Src.Name() + " has taken over again since", Skipped: true}, nil
 	}
+	if err := j.back.Sinks.Store(ctx, j.sinks); err != nil {
+		return failover.Result{}, err
+	}
 	filter, err := j.Back.Groups.Filter()
 	if err != nil {
 		return failover.Result{}, err

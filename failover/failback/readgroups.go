@@ -14,6 +14,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
 	"lockstep/failover"
+	"lockstep/internal/connect"
 	"lockstep/internal/grace"
 	"lockstep/internal/grants"
 	"lockstep/internal/kafka"
@@ -37,6 +38,15 @@ func withoutDenied(c *kafka.Cluster, p checkpoint.Picture, err error) (denied []
 		return nil, fmt.Errorf("read the groups of cluster %s: %w", c.Name(), err)
 	}
 	return denied, nil
+}
+
+// findSinks lets the reverse link select the groups of Kafka Connect's sinks, as it will when it runs.
+func (j *job) findSinks(ctx context.Context) {
+	if j.back != nil {
+		j.Back = j.back.Sinks.Apply(j.Back)
+	}
+	j.sinks, j.sinksErr = connect.Search(ctx, j.Forth.Dst, j.Back)
+	j.Back = j.sinks.Apply(j.Back)
 }
 
 // oldGroups reads the old source's groups that the reverse link would commit to.
@@ -89,7 +99,7 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 			return err
 		})
 	}
-	f.fail(err)
+	f.fail(cmp.Or(err, j.sinksErr))
 	synced := j.Forth.Bases.All() // by the old source's names
 	var committed, ours, others []string
 	for _, name := range slices.Sorted(maps.Keys(now.Groups)) {

@@ -173,6 +173,9 @@ func (b *linkBuilder) groups() {
 	}
 	b.setList(from, "groups.include", include)
 	b.setList(without, "groups.exclude", exclude)
+	if without == nil {
+		b.set(nil, "groups.connect_sinks", "true").Comment = "unlike MirrorMaker 2: includes the sinks of Connect clusters whose topics are copied"
+	}
 	sync, from := k.task("sync.group.offsets", false)
 	if e := b.k.config["sync.group.offsets.enabled"]; e != nil && from == nil {
 		e.warn("has no effect in the source connector: it belongs to the MirrorCheckpointConnector")

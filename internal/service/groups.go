@@ -21,6 +21,7 @@ import (
 
 // newGroups prepares what keeps the link's consumer groups. It has to come before the view runs.
 func (l *link) newGroups(cfg config.Link) error {
+	cfg = l.Sinks.Apply(cfg)
 	set, err := groupSettings(cfg.Groups)
 	if err != nil {
 		return err
@@ -45,6 +46,7 @@ func groupSettings(g config.Groups) (checkpoint.Settings, error) {
 
 // retuneGroups takes over changed settings.
 func (l *link) retuneGroups(cfg config.Link) error {
+	cfg = l.Sinks.Apply(cfg)
 	set, err := groupSettings(cfg.Groups)
 	if err != nil {
 		return err

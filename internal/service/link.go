@@ -331,7 +331,7 @@ func (l *link) keep(ctx context.Context) error {
 				return
 			}
 		}
-		for _, task := range []func(context.Context){l.groups.Run, l.keeper.Run, l.trimmer.Run, l.keepDrills, l.keepVerified, l.keepInventory, l.watchAddresses, l.keepRestored, l.runRequested} {
+		for _, task := range []func(context.Context){l.groups.Run, l.keepSinks, l.keeper.Run, l.trimmer.Run, l.keepDrills, l.keepVerified, l.keepInventory, l.watchAddresses, l.keepRestored, l.runRequested} {
 			others.Go(func() { task(ctx) })
 		}
 	})

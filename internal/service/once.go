@@ -24,6 +24,7 @@ func (l *link) copyOnce(ctx context.Context) error {
 	if err := l.beginOnce(ctx); err != nil {
 		return err
 	}
+	sinksErr := l.findSinksOnce(ctx) // before the ACLs, which include those of synced groups
 	if err := l.keeper.Once(ctx); err != nil {
 		return err
 	}
@@ -45,7 +46,10 @@ func (l *link) copyOnce(ctx context.Context) error {
 			if err := l.syncGroupsOnce(ctx); err != nil {
 				return model.Partial(err)
 			}
-			return notCopied(failed, stopped)
+			if err := notCopied(failed, stopped); err != nil || sinksErr == nil {
+				return err
+			}
+			return model.Partial(sinksErr)
 		}
 		select {
 		case <-tick.C:

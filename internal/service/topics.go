@@ -152,6 +152,7 @@ func subjectOf(link string, i drift.Item) string {
 // somebody has accepted the new one.
 func (l *link) scope() (drift.Scope, bool) {
 	s, ok := l.syncer.Scope()
+	s.Link = l.Sinks.Apply(s.Link)
 	s.Foreign, s.Topics = slices.Clone(s.Foreign), slices.Clone(s.Topics)
 	for src, dst := range l.Configs.Copies() {
 		selected, _ := s.Link.Selects(src)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
@@ -30,7 +31,9 @@ type groupOffsets struct {
 // readGroups reads the groups that the link selects, also if it does not sync them: checkpoints and translations need the map too.
 func (m *Matcher) readGroups(ctx context.Context) (groupOffsets, error) {
 	g := groupOffsets{lowest: make(map[checkpoint.Key]int64), unstable: make(map[checkpoint.Key][]string)}
-	filter, err := m.link().Groups.Filter()
+	// A topic that cannot be read must not keep the others from being adopted. The verdict names a group before the map.
+	sinks, _ := connect.Search(ctx, m.src, m.link())
+	filter, err := sinks.Apply(m.link()).Groups.Filter()
 	if err != nil {
 		return g, err
 	}

@@ -31,3 +31,4 @@ links:
       rename: lockstep.{group}
       interval: 2h
       pipelines: ["("]
+      connect_sinks: maybe

@@ -29,7 +29,7 @@ func Drill(ctx context.Context, cfg *config.Config, name string, o drill.Options
 	if err := rehearsable(l, name); err != nil {
 		return drill.Report{}, err
 	}
-	link := off.LinkConfig(name)
+	link := l.Sinks.Apply(off.LinkConfig(name))
 	filter, err := link.Groups.Filter()
 	if err != nil {
 		return drill.Report{}, err

@@ -209,7 +209,7 @@ func (l *State) Standby(link config.Link) *failover.Standby {
 		r, _ := l.Configs.Of(topic)
 		return r.Source
 	}
-	return &failover.Standby{Link: link, Dst: l.Dst, View: l.View, Bases: l.Bases, Journal: l.Runs, Seen: l.Seen, Inventory: l.Inventory,
+	return &failover.Standby{Link: l.Sinks.Apply(link), Sinks: l.Sinks, Dst: l.Dst, View: l.View, Bases: l.Bases, Journal: l.Runs, Seen: l.Seen, Inventory: l.Inventory,
 		Expires: l.Configs.Expires, Copies: l.Configs.Copies, Settings: settings, Verified: l.Verified, Problems: ClaimFindings(l.Claims)}
 }
 
@@ -257,7 +257,7 @@ func (o *Offline) reverseState(ctx context.Context, link config.Link, create boo
 	if err != nil {
 		return nil, err
 	}
-	return &failback.State{View: l.View, Store: l.NewStore(), Bases: l.Bases, Made: l.Configs, Configs: l.Configs, ACLs: l.acls, Quotas: l.quotas}, nil
+	return &failback.State{View: l.View, Store: l.NewStore(), Bases: l.Bases, Made: l.Configs, Configs: l.Configs, ACLs: l.acls, Quotas: l.quotas, Sinks: l.Sinks}, nil
 }
 
 // ClaimFindings names the state topics of other links that could not be read.

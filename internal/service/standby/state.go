@@ -11,6 +11,7 @@ import (
 	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/failover/drill"
+	"lockstep/internal/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
@@ -45,6 +46,7 @@ type State struct {
 	Claims    *claims.Journal
 	Slices    *slicelog.Log
 	Schemas   *schemas.Journal
+	Sinks     *connect.Sinks
 	acls      *acl.Journal
 	quotas    *quota.Journal
 }
@@ -58,7 +60,7 @@ func NewState(dst *kafka.Cluster, link string, logger *slog.Logger) State {
 		Configs: configs.NewJournal(view, log), acls: acl.NewJournal(view, log), quotas: quota.NewJournal(view, log),
 		Runs: failover.NewJournal(view, log), Seen: failover.NewSightings(view, log), Inventory: failover.NewInventoryLog(view, log),
 		Drills: drill.NewReports(view, log), Verified: verify.NewResults(view, log), Claims: claims.NewJournal(view, log),
-		Slices: slicelog.New(view, log), Schemas: schemas.NewJournal(view, log)}
+		Slices: slicelog.New(view, log), Schemas: schemas.NewJournal(view, log), Sinks: connect.NewSinks(view, log)}
 }
 
 // NewStore returns a writer of the state that has an id of its own.

@@ -74,7 +74,7 @@ func (o *Offline) look(ctx context.Context, name string) (*topicsync.Syncer, *to
 	if err != nil {
 		return nil, nil, err
 	}
-	s := topicsync.New(topicsync.Options{Link: cfg, Links: o.cfg.Links, Src: src, Dst: l.Dst, Known: l.Known, Stored: l.View.Identities})
+	s := topicsync.New(topicsync.Options{Link: l.Sinks.Apply(cfg), Links: o.cfg.Links, Src: src, Dst: l.Dst, Known: l.Known, Stored: l.View.Identities})
 	s.UseClaims(l.Claims)
 	if err := s.Look(ctx); err != nil {
 		return nil, nil, fmt.Errorf("%w; without a service both clusters must be reachable", err)

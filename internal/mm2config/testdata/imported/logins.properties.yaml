@@ -56,6 +56,7 @@ links:
     groups:
       include: ['.*']
       exclude: ['console-consumer-.*', 'connect-.*', '__.*']
+      connect_sinks: true  # unlike MirrorMaker 2: includes the sinks of Connect clusters whose topics are copied
       sync: false  # MirrorMaker 2's default; true commits translated offsets on the target
     mirrormaker:
       topics: true
@@ -85,4 +86,5 @@ links:
 #    groups:
 #      include: ['.*']
 #      exclude: ['console-consumer-.*', 'connect-.*', '__.*']
+#      connect_sinks: true
 #      sync: false

@@ -60,6 +60,7 @@ links:
     groups:
       include: ['.*']
       exclude: ['console-consumer-.*', 'connect-.*', '__.*']
+      connect_sinks: true  # unlike MirrorMaker 2: includes the sinks of Connect clusters whose topics are copied
       sync: true
     mirrormaker:
       topics: true
@@ -87,4 +88,5 @@ links:
 #    groups:
 #      include: ['.*']
 #      exclude: ['console-consumer-.*', 'connect-.*', '__.*']
+#      connect_sinks: true
 #      sync: true

@@ -1,0 +1,97 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
+	"lockstep/replicator/batch"
+)
+
+const (
+	// QuickSearch is how many topics a search reads while an operator waits for a failover.
+	QuickSearch = 100
+	readsAtOnce = 8
+
+	// A topic is not Connect's if none of its first records is. There is room for tombstones and for what people wrote by hand.
+	sampleRecords = 200
+	sampleBytes   = 64 << 10
+
+	defaultOffsetPartitions = 25
+)
+
+// sample counts the records of a topic that were read and not recognised.
+type sample struct{ records, bytes int }
+
+func (s *sample) add(r logscan.Record) {
+	s.records, s.bytes = s.records+1, s.bytes+len(r.Key)+len(r.Value)
+}
+
+func (s *sample) full() bool { return s.records >= sampleRecords || s.bytes >= sampleBytes }
+
+// span is the offsets [from, to) of a partition.
+type span struct {
+	kafka.Part
+	from, to int64
+}
+
+// spans returns the committed offsets of those partitions that have some, and the first error of the others.
+func spans(ctx context.Context, c *kafka.Cluster, parts []kafka.Part) (out []span, err error) {
+	if len(parts) == 0 {
+		return nil, nil
+	}
+	starts, ends := c.ListOffsets(ctx, parts, kafka.AtStart, false), c.ListOffsets(ctx, parts, kafka.AtEnd, true)
+	for _, p := range parts {
+		failed := cmp.Or(starts[p].Err, ends[p].Err)
+		if err = cmp.Or(err, failed); failed == nil && starts[p].Offset < ends[p].Offset {
+			out = append(out, span{p, starts[p].Offset, ends[p].Offset})
+		}
+	}
+	return out, err
+}
+
+// compacted returns the topics that Connect would accept for storage, and those whose configs cannot be described. The likeliest
+// come first, so that a search which ends early has read them. word is what people put in the name of the topic that is sought.
+func compacted(ctx context.Context, c *kafka.Cluster, partitions map[string]int, word string) []string {
+	topics, rank := make([]string, 0, len(partitions)), make(map[string]int)
+	for topic, n := range partitions {
+		topics = append(topics, topic)
+		name := strings.ToLower(topic)
+		for _, hint := range []bool{strings.Contains(name, "connect"), strings.Contains(name, word), n == defaultOffsetPartitions, !strings.HasSuffix(name, "-changelog")} {
+			if hint {
+				rank[topic]++
+			}
+		}
+	}
+	cleanups := c.Cleanups(ctx, topics)
+	topics = slices.DeleteFunc(topics, func(t string) bool { return cleanups[t].Err == nil && !cleanups[t].Compacted })
+	slices.SortFunc(topics, func(a, b string) int { return cmp.Or(rank[b]-rank[a], cmp.Compare(a, b)) })
+	return topics
+}
+
+// readEach calls read for several topics at a time, and returns the first error after all calls.
+func readEach(ctx context.Context, topics []string, read func(topic string, codecs *batch.Codecs) error) error {
+	if len(topics) == 0 {
+		return nil
+	}
+	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
+	if err != nil {
+		return err
+	}
+	var g errgroup.Group
+	g.SetLimit(readsAtOnce)
+	for _, topic := range topics {
+		g.Go(func() error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return read(topic, codecs)
+		})
+	}
+	return g.Wait()
+}
