@@ -149,6 +149,8 @@ func (s *Standby) lookOnce(ctx context.Context, o model.FailoverOptions) (Pictur
 			srcLacks = s.lacks(ctx, s.Src, kafka.Source)
 		}
 	})
+	var offsets connectOffsets
+	wg.Go(func() { offsets = s.findConnectOffsets(ctx, o) })
 	var health TargetHealth
 	wg.Go(func() { health = s.CheckTarget(ctx, o.Topics) })
 	wg.Go(func() { dstAddresses = AddressFindings(ctx, s.Dst) })
@@ -184,7 +186,8 @@ func (s *Standby) lookOnce(ctx context.Context, o model.FailoverOptions) (Pictur
 	}
 	p.TargetGroups = s.targetGroups(ctx, &p)
 	wg.Wait()
-	p.Problems = slices.Concat(p.Problems, srcAddresses, dstAddresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(dstQuotas, srcQuotas)))
+	p.Problems = slices.Concat(p.Problems, srcAddresses, dstAddresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(dstQuotas, srcQuotas)),
+		offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))
 	p.Target, p.Lacks, p.Schemas = health, slices.Concat(srcLacks, dstLacks), schemaStatus
 	return p, ctx.Err()
 }

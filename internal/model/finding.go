@@ -42,3 +42,6 @@ func Texts(findings []Finding, level Level) []string {
 	}
 	return out
 }
+
+// KindConnectOffsetsAhead is the finding that a source connector's stored offset may cover records which the target lacks.
+const KindConnectOffsetsAhead = "connect_offsets_ahead"

@@ -28,6 +28,9 @@ func verdictChecks(ctx context.Context, cfg *config.Config, link string, log *sl
 		out = append(out, finding{What: what, Result: resultOK, Detail: "safe: yes", main: true})
 	}
 	for _, f := range plan.Findings {
+		if f.Kind == model.KindConnectOffsetsAhead {
+			continue // it applies to a healthy link too, and needs action only at a failover
+		}
 		switch f.Level {
 		case model.LevelUnsafe:
 			out = append(out, finding{What: what, Result: resultWarning, Detail: "safe: no: " + f.Detail, Remedy: f.Remedy})

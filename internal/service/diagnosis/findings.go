@@ -41,6 +41,8 @@ func (d *diagnosis) addFinding(f *model.Finding) *model.Cause {
 	case f.Kind == "gap" && strings.Contains(f.Detail, "("+string(model.ReasonSourceTruncated)+")"):
 		c.Kind = string(model.ReasonSourceTruncated)
 	case f.Level == model.LevelNote:
+	case f.Kind == model.KindConnectOffsetsAhead:
+		c.Runbook = "connect"
 	case f.Kind == string(model.KindFailback):
 		c.Runbook = "failback"
 	case d.failback:
