@@ -21,6 +21,8 @@ const (
 	throttledFor = 2 * time.Minute
 	// headersFetch is how much one fetch of a range requests.
 	headersFetch = 1 << 20
+	// largestFetch is the limit to which a fetch grows for one large batch.
+	largestFetch = 1 << 29
 	// OneBatchFetch is how much is requested for a single offset. A larger batch is returned all the same.
 	OneBatchFetch = 16 << 10
 )
@@ -79,8 +81,11 @@ func Batches(ctx context.Context, c Cluster, p kafka.Part, from, to int64) iter.
 				return
 			case len(raw) == 0:
 				return // compaction removed the rest: see [kafka.Cluster.ReadAt]
+			case size == largestFetch:
+				yield(batch.Header{}, Bytes{Err: fmt.Errorf("read %s: no response has a complete batch that reaches offset %d", p, from)})
+				return
 			default:
-				size = min(size*2, 1<<29) // one batch larger than the read
+				size = min(size*2, largestFetch) // one batch larger than the read
 			}
 		}
 	}

@@ -37,3 +37,17 @@ func TestHeaderAt_NamesAQuotaThatWithholdsTheBatch(t *testing.T) {
 		}
 	})
 }
+
+// cutting is a cluster whose responses end inside their first batch, whatever size is requested.
+type cutting struct{ Cluster }
+
+func (cutting) ReadAt(context.Context, kafka.Part, int64, int32, bool) (kmsg.FetchResponseTopicPartition, error) {
+	return kmsg.FetchResponseTopicPartition{HighWatermark: 9, RecordBatches: make([]byte, 4)}, nil
+}
+
+func TestHeaderAt_GivesUpWhenNoResponseAdvances(t *testing.T) {
+	t.Parallel()
+	if _, _, err := HeaderAt(t.Context(), cutting{}, kafka.Part{Topic: "orders"}, 7); err == nil || !strings.Contains(err.Error(), "reaches offset 7") {
+		t.Errorf("the error is %v", err)
+	}
+}
