@@ -111,7 +111,9 @@ func TestLastOffset_ResumeAppendsWhatWasRejected(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "exit code 5") || !strings.Contains(err.Error(), history+" may end in a seal") {
 		t.Fatalf("with a rejected write: %v", err)
 	}
-	t.Log(err)
+	if !strings.Contains(err.Error(), "next: fix what is named above") {
+		t.Errorf("the next steps lack the resume: %v", err)
+	}
 	allowed.Store(true)
 	w.must("failover", "resume", w.link, "--yes")
 	w.wantLogs("r--f", history)

@@ -124,6 +124,9 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link) {
 		ui.WriteNext(w, "start the consumers of the restored topics on "+l.Source, "")
 	default:
 		ui.Printf(w, "  %s is now the standby of %s, through link %s\n", l.Source, l.Target, p.Options.Reverse)
+		if run.State == model.RunPartly {
+			ui.WriteNext(w, "fix what is named above, and finish the run", a.Line("failback resume", p.Link))
+		}
 		ui.WriteNext(w, "check that the service copies", a.Line("status"))
 		ui.WriteNext(w, "to return to "+l.Source, a.Line("failover run", p.Options.Reverse, "--planned"))
 	}
@@ -137,6 +140,8 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 	ui.Printf(w, "  %s has taken over%s, with no standby; it lacks %s\n", l.Target, what, missing(p))
 	if slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.Name == failover.StepGroups && s.State == model.RunPartly }) {
 		ui.WriteNext(w, "before the groups named above start, commit their offsets", a.Line("failover resume", p.Link))
+	} else if slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.State == model.RunPartly }) {
+		ui.WriteNext(w, "fix what is named above, and finish the run", a.Line("failover resume", p.Link))
 	}
 	if len(l.TargetBrokers) == 0 {
 		ui.WriteNext(w, "restart "+clients+" on "+l.Target, "")
