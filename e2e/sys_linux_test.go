@@ -53,3 +53,13 @@ func peakMemory(t testing.TB, pid int) int64 {
 	}
 	return n << 10
 }
+
+// isStopped reports whether a process has been stopped by a signal.
+func isStopped(t testing.TB, pid int) bool {
+	t.Helper()
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return bytes.Contains(b, []byte("State:\tT"))
+}

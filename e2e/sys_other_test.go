@@ -22,3 +22,9 @@ func peakMemory(t testing.TB, _ int) int64 {
 	t.Skip("what a process uses is read from /proc, which is Linux's")
 	return 0
 }
+
+func isStopped(t testing.TB, _ int) bool {
+	t.Helper()
+	t.Skip("the state of a process is read from Linux's /proc")
+	return false
+}
