@@ -35,6 +35,7 @@ func parts() []part {
 		{"groups", `e2e/Groups_* e2e/Pipelines_* e2e/TwoWay_*`},
 		{"offsets", `e2e/Offsets_* e2e/Snapshot_* checkpoint/* checkpoint/*/* offsetsync/*`},
 		{"clients", `e2e/Failover_*CountsOn e2e/Failover_Spark* e2e/Failover_ParallelConsumer* e2e/Failover_LiveJava*`},
+		{"connect", `e2e/Connect_*`},
 		{"failover", `e2e/Failover_*`},
 		{"failback", `e2e/Failback_* e2e/Drill_* e2e/Verdict* failover/* failover/*/* internal/cli/Failback_*`},
 		{"verify", `e2e/Verify* e2e/Planted_* e2e/Rules_* e2e/Schemas_* e2e/Slice_* e2e/Staging_* internal/rules/*/* internal/schemas/*`},
