@@ -6,8 +6,7 @@ const connectGroups = "connect-.*"
 // Why connectGroups excludes a group.
 const (
 	sinksOff = `groups.exclude "` + connectGroups + `" matches; groups.connect_sinks: true syncs the sinks of Connect clusters whose topics the link copies`
-	noSink   = `groups.exclude "` + connectGroups + `" matches, and no sink with this group was found in a copied Connect config topic; ` +
-		`to sync a sink, copy its Connect cluster's topics, or set groups.exclude without that pattern`
+	noSink   = `groups.exclude "` + connectGroups + `" matches; the workers' own group needs no sync, and a sink's is synced if you copy its Connect cluster's topics`
 )
 
 // WithSinks returns the link with more known sink connectors. configTopic returns the source topic that configures the sink with a

@@ -96,10 +96,11 @@ func TestFailover_MarkersAreNoSplitBrain(t *testing.T) {
 func TestFailover_LateSealSkipsNothing(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		written, stale bool
-		want           int64
+		written, stale, killed bool
+		want                   int64
 	}{
-		"nobody wrote":                    {want: 11},
+		"nobody wrote":                    {killed: true, want: 11},
+		"nobody wrote after a clean stop": {want: 10},
 		"applications wrote":              {written: true, want: 10},
 		"a worker copied on":              {stale: true, want: 10},
 		"applications, then a worker did": {written: true, stale: true, want: 10},
@@ -112,6 +113,10 @@ func TestFailover_LateSealSkipsNothing(t *testing.T) {
 			stand(t, src, group, at(topic, 0, 10))
 			s := newService(t, groupsBetween(src, dst, group, []string{topic}))
 			s.once(0)
+			if c.killed {
+				s.start().awaitLane(topic, 0, copyPatience, func(l laneDetail) bool { return l.State == "copying" })
+				s.kill()
+			}
 			if r := s.command(failsAt+"failover_stop:1", "failover", "run", s.link(), "--yes"); r.code != -1 {
 				t.Fatalf("it did not die: %s", r)
 			}

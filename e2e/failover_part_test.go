@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,6 +27,10 @@ func TestFailover_SomeTopics(t *testing.T) {
 	s.awaitStands(dst, group, stands{laneKey(gone, 0): 10, laneKey(stays, 0): 10})
 	s.command("failover", "plan", s.link(), "--topics", "nonsense").want(t, 1).says(t, "copies no topic")
 	s.command("failover", "run", s.link(), "--topics", gone, "--yes").want(t, 0)
+	promoted := int64(41)
+	if run := s.failoverRun(); strings.Contains(run.Step("seal").Detail, "not needed") { // the node stopped the lane in time
+		promoted = 40
+	}
 
 	for _, topic := range []string{gone, stays} {
 		kafkatest.Produce(t, src, topic, 0, dated(5, time.Now()))
@@ -42,8 +47,8 @@ func TestFailover_SomeTopics(t *testing.T) {
 	s.awaitLane(gone, 0, copyPatience, func(l laneDetail) bool { return l.Reason == string(model.ReasonFailedOver) })
 	s.awaitLane(stays, 0, copyPatience, func(l laneDetail) bool { return l.State == "copying" && l.SourceOffset == 45 })
 	s.command("topics", "resume", s.link()+":"+gone, "--yes").want(t, 3).says(t, "failover")
-	if end := logEnds(t, dst, gone)[gone][0]; end != 41 {
-		t.Errorf("the topic that was failed over ends at %d, want 40 records and the marker", end)
+	if end := logEnds(t, dst, gone)[gone][0]; end != promoted {
+		t.Errorf("the topic that was failed over ends at %d, want %d", end, promoted)
 	}
 	s.stop()
 }

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"lockstep/api"
 	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
 )
@@ -36,9 +37,13 @@ func failOverDyingAt(t *testing.T, point string, planned bool) {
 	c.more = "hooks: {before_failover: ['true'], after_failover: ['true']}"
 	s := newService(t, c)
 	s.once(0)
-	args := []string{"failover", "run", s.link(), "--yes"}
+	args, end := []string{"failover", "run", s.link(), "--yes"}, "50 exact" // a clean stop needs no seal
 	if planned {
 		args = append(args, "--planned", "--quiet", "0.5")
+	} else {
+		s.start().awaitLane(topic, 0, copyPatience, func(l api.LaneDetail) bool { return l.State == "copying" })
+		s.kill()
+		end = "51 exact"
 	}
 	if r := s.command(append([]string{failsAt + point + ":1"}, args...)...); r.code != -1 {
 		t.Fatalf("it did not die: %s", r)
@@ -60,8 +65,8 @@ func failOverDyingAt(t *testing.T, point string, planned bool) {
 		t.Errorf("the topic was not made ready for work: retention.ms is %s", v)
 	}
 	s.command("run", "--once").want(t, 3).says(t, "stopped at")
-	if got := s.translated(topic, 0, 50); got != "51 exact" {
-		t.Errorf("the end of the source is %s, want behind the marker", got)
+	if got := s.translated(topic, 0, 50); got != end {
+		t.Errorf("the end of the source is %s, want %s", got, end)
 	}
 }
 

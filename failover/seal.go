@@ -190,7 +190,8 @@ func (j *job) settle(ctx context.Context, run *model.FailoverRun) (Result, error
 		return res, err
 	}
 	run.Plan.RPO = risks(j.ended(ctx, run))
-	if run.Step(StepPromote).State == model.RunDone { // it is not repeated for partitions that were sealed late
+	// A promotion is not repeated for partitions that were sealed late. A restore has none.
+	if promote := run.Step(StepPromote); promote != nil && promote.State == model.RunDone {
 		return j.withFillers(ctx, run, res)
 	}
 	return res, nil

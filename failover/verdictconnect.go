@@ -107,7 +107,7 @@ func offsetsAhead(topics []string, more, remedy string) []model.Finding {
 	if len(topics) > 1 {
 		noun = "topics "
 	}
-	return []model.Finding{{Level: model.LevelWarning, Kind: model.KindConnectOffsetsAhead, Items: topics, Remedy: remedy + "; see lockstep runbook connect",
+	return []model.Finding{{Level: model.LevelWarning, Kind: model.KindConnectOffsetsAhead, Items: topics, Remedy: remedy,
 		Detail: "Kafka Connect's source offsets in " + noun + phrase.ListUpTo(namedItems, topics) + " may be ahead of the connectors' records on the target" + more}}
 }
 

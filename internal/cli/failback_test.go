@@ -171,6 +171,7 @@ func thereAndHome(t *testing.T, tail, prefix string, src, dst []string) {
 	awaitAt(t, p.Dst, prefix+"g", mirror, 10)
 	commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--yes")
 	put(p.Src, "orders", "tail", 3)
+	firstNew := kafkatest.End(t, p.Dst, mirror, 0) // after a seal, if the node did not stop in time
 	put(p.Dst, mirror, "new", 5)
 	if told := commandOf(t, p, ui.ExitRefused, "failback", "run", "dr-back", "--yes"); !strings.Contains(told, "was not failed over") {
 		t.Errorf("to turn the other link round is refused with: %s", told)
@@ -186,8 +187,8 @@ func thereAndHome(t *testing.T, tail, prefix string, src, dst []string) {
 	holds(t, p.Dst, mirror, all(dst...)...)
 	begins := map[string]int64{"rebuild": 24}[tail] // emptied, a log goes on behind where it ended, and behind the marker of a new term
 	awaitAt(t, p.Src, "g", "orders", begins+10)
-	// A group that has read one of the new records, which begin behind a marker at 20, and of the tail nothing.
-	commitOne(t, p.Dst, prefix+"late", mirror, 22)
+	// A group that has read one of the new records, and of the tail nothing.
+	commitOne(t, p.Dst, prefix+"late", mirror, firstNew+1)
 	late := map[string]int64{"keep": 25, "forward": 20, "rebuild": 45}[tail]
 	awaitAt(t, p.Src, "late", "orders", late)
 	// One that has read the last record from before the failover, and nothing since.
