@@ -84,7 +84,7 @@ func lateOpenings(t *testing.T, owner string, f fault) (marked, unmarked int, fa
 	return marked, unmarked, ""
 }
 
-func TestCase_LateOpeningAfterACleanEnd(t *testing.T) {
+func TestWorld_LateOpeningAfterACleanEnd(t *testing.T) {
 	t.Parallel()
 	for name, owner := range map[string]string{"in the same term": "a", "of another owner, who seals first": "b"} {
 		t.Run(name, func(t *testing.T) {
