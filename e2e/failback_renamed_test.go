@@ -207,6 +207,7 @@ func TestFailback_RestoresRenamedTopics(t *testing.T) {
 	}
 	setTopic(t, r.src, r.topics[1], map[string]string{"max.message.bytes": "2000001"})
 	r.serve(true, func() {})
+	r.forth.command("topics", "sync", r.forth.link(), "--yes").want(t, 0) // the link's first pass may have come before the change
 	restore(r.forth, r.src, r.group, r.topics[1])
 	r.serve(true, func() {})
 	r.run("failover", "run", r.forth.link(), "--planned")
