@@ -87,6 +87,7 @@ func TestFailover_LiveJavaClientsFollowTheBootstrapAddress(t *testing.T) {
 	producerID := kafkatest.Read(t, src, written, 0, true)[0].ProducerID
 
 	src.Kill(t, 1)
+	s.kill() // so that every mirror gets its seal at offset 100
 	s.command("failover", "run", s.link(), "--yes").want(t, 0).says(t, "stop all consumers and producers")
 	for _, topic := range topics {
 		kafkatest.Produce(t, dst, topic, 0, numberedRecords(100, upTo[topic]))
