@@ -204,6 +204,9 @@ func TestFailback_RestoresRenamedTopics(t *testing.T) {
 		if got := nextRead(t, c, group, topic); string(got.Key) != string(last[len(last)-1].Key) {
 			t.Errorf("group %s resumes at record %s, want the last one", group, got.Key)
 		}
+		for p := range partitions(t, c, topic) { // the node sees the topic in its next metadata
+			s.awaitLane(topic, p, copyPatience, func(l laneDetail) bool { return l.State == "copying" })
+		}
 	}
 	setTopic(t, r.src, r.topics[1], map[string]string{"max.message.bytes": "2000001"})
 	r.serve(true, func() {})

@@ -30,6 +30,9 @@ func TestGroups_SourceDownAndBack(t *testing.T) {
 		t.Errorf("the metric says that positions are %v s old", age)
 	}
 	s.command("groups", "list", "--state", "source_unreadable").want(t, 0).says(t, group)
+	kafkatest.Eventually(t, 15*time.Second, func() (bool, string) { // a pass retries for seconds before it fails
+		return strings.Contains(s.now().log(), "groups cannot be kept in step"), "the outage is not logged"
+	})
 	src.Restart(t, 1)
 	kafkatest.AwaitLeaders(t, src, topic)
 	commitAt(t, src, group, topic, 0, 450)
