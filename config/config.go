@@ -14,6 +14,7 @@ type Config struct {
 	Hooks    Hooks              `yaml:"hooks" json:"hooks"`
 	Clusters map[string]Cluster `yaml:"clusters" json:"clusters"`
 	Links    []Link             `yaml:"links" json:"links"`
+	Archives []Archive          `yaml:"archives,omitempty" json:"archives,omitempty"`
 
 	Snapshots Snapshots `yaml:"snapshots" json:"snapshots"`
 

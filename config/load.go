@@ -32,6 +32,8 @@ type Source struct {
 	Running *Config
 	// Client is set by commands that open no listener. They work without read access to the service's own keys and tokens.
 	Client bool
+	// ClustersOnly is set by commands that need neither links nor archives.
+	ClustersOnly bool
 }
 
 // Load reads the configuration: defaults, then the file, then LOCKSTEP_ variables, then flags; the later one wins

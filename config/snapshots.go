@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -54,6 +55,14 @@ func snapshotKeys() []Key {
 		{Path: "snapshots.keep_for", Type: TypeSpan, Default: "720h", Min: 0, Max: math.MaxInt64,
 			Help: "Snapshots younger than this are also retained."},
 	}
+}
+
+// CheckStore checks the form of the URL of an archive or a snapshot store. The error never repeats a password.
+func CheckStore(url string) error {
+	if wrong := checkStore(url); wrong != "" {
+		return errors.New("the location " + wrong)
+	}
+	return nil
 }
 
 // checkStore checks the form of a place. It never repeats a text that may hold a password.

@@ -1,0 +1,35 @@
+package model
+
+import "time"
+
+// ArchiveState is what an archive's writer is doing.
+type ArchiveState string
+
+// The states of an archive's writer.
+const (
+	ArchiveStarting   ArchiveState = "starting"
+	ArchiveWriting    ArchiveState = "writing"
+	ArchiveStandingBy ArchiveState = "standing_by" // another writer commits
+	ArchiveFailing    ArchiveState = "failing"
+)
+
+// ArchiveStatus describes an archive and its writer.
+type ArchiveStatus struct {
+	Name         string       `json:"name"`
+	Source       string       `json:"source"`
+	URL          string       `json:"url"`
+	State        ArchiveState `json:"state"`
+	Error        string       `json:"error,omitempty"`    // why the last attempt failed
+	Problems     []string     `json:"problems,omitempty"` // why the newest commit is not complete, at most 10
+	Notes        []string     `json:"notes,omitempty"`    // lasting limits, such as no access to ACLs
+	EverySeconds float64      `json:"every_seconds"`
+	Commit       int64        `json:"commit"`                // the number of the newest commit
+	CommittedAt  time.Time    `json:"committed_at,omitzero"` // its time; zero if there is none
+	CompleteAt   time.Time    `json:"complete_at,omitzero"`  // the time of the newest complete commit; zero if there is none
+	Topics       int          `json:"topics"`
+	Partitions   int          `json:"partitions"`
+	Behind       int          `json:"behind"` // partitions that the newest commit does not hold up to their end
+	Gaps         int          `json:"gaps"`
+	Bytes        int64        `json:"bytes"`    // stored in total
+	Failures     int64        `json:"failures"` // failed attempts since the writer started
+}
