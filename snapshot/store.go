@@ -5,29 +5,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net/url"
-	"os"
-	"path/filepath"
+	"io/fs"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"gocloud.dev/blob"
-	"gocloud.dev/blob/fileblob"
-	_ "gocloud.dev/blob/s3blob" // s3:// in blob.OpenBucket
-	"gocloud.dev/gcerrors"
-
+	"lockstep/internal/bucket"
 	"lockstep/internal/input"
-	"lockstep/internal/waiting"
 )
 
 // Store keeps snapshots in one place. Its methods may be called from any goroutine.
 type Store struct {
-	bucket *blob.Bucket
-	place  string // for sentences
-	dir    string // of a folder; else ""
+	bucket *bucket.Bucket
 }
 
 // suffix of the files' names.
@@ -36,74 +26,18 @@ const suffix = ".json.gz"
 // ErrNotFound is returned for a name that no snapshot has.
 var ErrNotFound = errors.New("there is no such snapshot")
 
-// Open opens a place: a folder, file:///folder, or s3://bucket/folder with the settings of an S3 client as parameters. It asks
-// nobody. A folder that is missing is an error, unless create makes it, for its owner alone.
+// Open opens a place as bucket.Open does.
 func Open(ctx context.Context, place string, create bool) (*Store, error) {
-	var s *Store
-	var err error
-	if strings.HasPrefix(place, "s3://") {
-		s, err = openS3(ctx, place)
-	} else {
-		s, err = openFolder(strings.TrimPrefix(place, "file://"), create)
-	}
+	b, err := bucket.Open(ctx, place, create)
 	if err != nil {
-		return nil, fmt.Errorf("open the store of snapshots %s: %w", place, err)
-	}
-	s.place = place
-	return s, nil
-}
-
-const (
-	folderMode = 0o700
-	fileMode   = 0o600
-)
-
-func openFolder(dir string, create bool) (*Store, error) {
-	if create {
-		if err := os.MkdirAll(dir, folderMode); err != nil {
-			return nil, err
-		}
-	}
-	dir, err := filepath.Abs(dir)
-	if err != nil {
-		return nil, err
-	}
-	b, err := fileblob.OpenBucket(dir, &fileblob.Options{NoTempDir: true, Metadata: fileblob.MetadataDontWrite})
-	if err != nil {
-		return nil, err
-	}
-	return &Store{bucket: b, dir: dir}, nil
-}
-
-// openS3 has the library read its parameters. With an endpoint of its own, which is not Amazon's, the defaults are what such
-// stores understand.
-func openS3(ctx context.Context, place string) (*Store, error) {
-	u, err := url.Parse(place)
-	if err != nil {
-		return nil, err
-	}
-	q := u.Query()
-	if q.Has("endpoint") {
-		for key, value := range map[string]string{"region": "us-east-1", "use_path_style": "true", "request_checksum_calculation": "when_required", "response_checksum_validation": "when_required"} {
-			if !q.Has(key) {
-				q.Set(key, value)
-			}
-		}
-	}
-	folder := strings.Trim(u.Path, "/")
-	u.Path, u.RawQuery = "", q.Encode()
-	b, err := blob.OpenBucket(ctx, u.String())
-	if err != nil {
-		return nil, err
-	}
-	if folder != "" {
-		b = blob.PrefixedBucket(b, folder+"/")
+		return nil, fmt.Errorf("open the store of snapshots: %w", err)
 	}
 	return &Store{bucket: b}, nil
 }
 
-func (s *Store) beginWait(ctx context.Context) *waiting.Wait {
-	return waiting.Begin(ctx, "the snapshot store "+s.place, nil)
+// absent reports whether a file is missing, or the whole directory, which the next Put creates again.
+func absent(err error) bool {
+	return errors.Is(err, bucket.ErrNotFound) || errors.Is(err, fs.ErrNotExist)
 }
 
 // Close frees what the store holds.
@@ -134,58 +68,31 @@ func (s *Store) Put(ctx context.Context, snap *Snapshot) (string, error) {
 	at := snap.TakenAt
 	for {
 		name := nameOf(at, snap.Cluster)
-		wait := s.beginWait(ctx)
-		taken, err := s.bucket.Exists(ctx, name+suffix)
-		wait.End(ctx)
-		if err == nil && taken {
+		_, err := s.bucket.Size(ctx, name+suffix)
+		if err == nil {
 			at = at.Add(time.Millisecond)
 			continue
 		}
-		if err == nil {
+		if absent(err) {
 			err = s.write(ctx, name+suffix, file)
 		}
 		if err != nil {
-			return "", fmt.Errorf("write snapshot %s to %s: %w", name, s.place, err)
+			return "", fmt.Errorf("write snapshot: %w", err)
 		}
 		return name, nil
 	}
 }
 
-// write stores a file so that it outlives a loss of power, and compares what is stored.
+// write stores a file and compares what is stored.
 func (s *Store) write(ctx context.Context, key string, file []byte) error {
-	defer s.beginWait(ctx).End(ctx)
-	if err := s.bucket.WriteAll(ctx, key, file, &blob.WriterOptions{ContentType: "application/gzip", BeforeWrite: private}); err != nil {
+	if err := s.bucket.Put(ctx, key, "application/gzip", file); err != nil {
 		return err
 	}
-	if s.dir != "" {
-		if err := errors.Join(flush(filepath.Join(s.dir, key)), flush(s.dir)); err != nil {
-			return err
-		}
-	}
-	back, err := s.bucket.ReadAll(ctx, key)
+	back, err := s.bucket.Read(ctx, key, 0, int64(len(file))+1)
 	if err == nil && !bytes.Equal(back, file) {
-		err = errors.New("the stored file differs from what was written")
+		err = fmt.Errorf("%s in %s: the stored file differs from what was written", key, s.bucket)
 	}
 	return err
-}
-
-// private takes a new file, which has nothing in it yet, from everybody but its owner.
-func private(as func(any) bool) error {
-	var f *os.File
-	if !as(&f) {
-		return nil // no folder
-	}
-	return f.Chmod(fileMode)
-}
-
-// flush has the system write a file or a folder to its disk.
-func flush(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return f.Sync()
 }
 
 // Get reads a snapshot and checks all of it.
@@ -194,40 +101,35 @@ func (s *Store) Get(ctx context.Context, name string) (*Snapshot, error) {
 		return nil, fmt.Errorf("snapshot %q: %w", name, ErrNotFound)
 	}
 	file, err := s.read(ctx, name+suffix)
-	if gcerrors.Code(err) == gcerrors.NotFound {
-		return nil, fmt.Errorf("snapshot %q in %s: %w", name, s.place, ErrNotFound)
+	if absent(err) {
+		return nil, fmt.Errorf("snapshot %q in %s: %w", name, s.bucket, ErrNotFound)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read snapshot %s from %s: %w", name, s.place, err)
+		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
 	snap, _, err := decode(file)
 	if err != nil {
-		return nil, fmt.Errorf("read snapshot %s from %s: %w", name, s.place, err)
+		return nil, fmt.Errorf("read snapshot %s from %s: %w", name, s.bucket, err)
 	}
 	return snap, nil
 }
 
 // read returns a file, unless it is larger than any snapshot.
 func (s *Store) read(ctx context.Context, key string) ([]byte, error) {
-	defer s.beginWait(ctx).End(ctx)
-	r, err := s.bucket.NewReader(ctx, key, nil)
+	size, err := s.bucket.Size(ctx, key)
 	if err != nil {
 		return nil, err
 	}
-	defer r.Close()
-	if limit := input.MaxSnapshot(); r.Size() > limit {
-		return nil, &input.TooLargeError{Limit: limit}
+	if limit := input.MaxSnapshot(); size > limit {
+		return nil, fmt.Errorf("%s in %s: %w", key, s.bucket, &input.TooLargeError{Limit: limit})
 	}
-	file := make([]byte, r.Size())
-	_, err = io.ReadFull(r, file)
-	return file, err
+	return s.bucket.Read(ctx, key, 0, size)
 }
 
 // Remove deletes a snapshot.
 func (s *Store) Remove(ctx context.Context, name string) error {
-	defer s.beginWait(ctx).End(ctx)
-	if err := s.bucket.Delete(ctx, name+suffix); err != nil && gcerrors.Code(err) != gcerrors.NotFound {
-		return fmt.Errorf("remove snapshot %s from %s: %w", name, s.place, err)
+	if err := s.bucket.Delete(ctx, name+suffix); err != nil {
+		return fmt.Errorf("remove snapshot: %w", err)
 	}
 	return nil
 }
@@ -252,16 +154,12 @@ const readsAtOnce = 16
 // length compared: one that was not written to its end has an Err.
 func (s *Store) List(ctx context.Context, cluster string) ([]Entry, error) {
 	var out []Entry
-	all := s.bucket.List(nil)
-	for {
-		wait := s.beginWait(ctx)
-		o, err := all.Next(ctx)
-		wait.End(ctx)
-		if errors.Is(err, io.EOF) {
+	for o, err := range s.bucket.List(ctx, "", "") {
+		if absent(err) {
 			break
 		}
 		if err != nil {
-			return nil, fmt.Errorf("list snapshots in %s: %w", s.place, err)
+			return nil, fmt.Errorf("list snapshots: %w", err)
 		}
 		name, is := strings.CutSuffix(o.Key, suffix)
 		at, of, ok := parseName(name)
@@ -281,26 +179,20 @@ func (s *Store) List(ctx context.Context, cluster string) ([]Entry, error) {
 	}
 	wg.Wait()
 	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("list snapshots in %s: %w", s.place, err)
+		return nil, fmt.Errorf("list snapshots: %w", err)
 	}
-	out = slices.DeleteFunc(out, func(e Entry) bool { return gcerrors.Code(e.Err) == gcerrors.NotFound }) // removed meanwhile
+	out = slices.DeleteFunc(out, func(e Entry) bool { return absent(e.Err) }) // removed meanwhile
 	slices.SortFunc(out, func(a, b Entry) int { return strings.Compare(b.Name, a.Name) })
 	return out, nil
 }
 
 // look reads a file's summary. Its error is the store's; what is wrong with the file is in the entry.
 func (s *Store) look(ctx context.Context, e *Entry) error {
-	defer s.beginWait(ctx).End(ctx)
-	r, err := s.bucket.NewRangeReader(ctx, e.Name+suffix, 0, maxHead, nil)
+	head, err := s.bucket.Read(ctx, e.Name+suffix, 0, maxHead)
 	if err == nil {
-		defer r.Close()
-		var head []byte
-		if head, err = io.ReadAll(r); err == nil {
-			e.judge(head)
-			return nil
-		}
+		e.judge(head)
 	}
-	if gcerrors.Code(err) == gcerrors.NotFound {
+	if absent(err) {
 		e.Err = err
 		return nil
 	}

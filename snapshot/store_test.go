@@ -19,7 +19,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
-	"gocloud.dev/blob/memblob"
 )
 
 // sample is a snapshot with something in every field.
@@ -49,11 +48,21 @@ func stores(t *testing.T) map[string]*Store {
 	}
 	server := httptest.NewServer(gofakes3.New(mem).Server())
 	t.Cleanup(server.Close)
-	out := map[string]*Store{"memory": {bucket: memblob.OpenBucket(nil), place: "memory"}}
+	plain := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("If-None-Match") != "" {
+			w.WriteHeader(http.StatusNotImplemented)
+			return
+		}
+		server.Config.Handler.ServeHTTP(w, r)
+	}))
+	t.Cleanup(plain.Close)
+	out := map[string]*Store{}
 	for kind, place := range map[string]string{
 		"folder": filepath.Join(t.TempDir(), "new", "snapshots"),
 		"file":   "file://" + t.TempDir(),
 		"s3":     "s3://backups/kafka/dr?anonymous=true&endpoint=" + server.URL,
+
+		"s3 without conditional writes": "s3://backups/plain?anonymous=true&endpoint=" + plain.URL,
 	} {
 		s, err := Open(t.Context(), place, true)
 		if err != nil {

@@ -66,11 +66,19 @@ var rules = []rule{
 		deny: []string{self + "/config", self + "/replicator", self + "/offsetsync", self + "/internal/statelog", self + "/cluster", self + "/failover", self + "/api", self + "/cmd", self + "/internal/service", self + "/internal/cli"},
 	},
 	{
-		name: "only snapshot knows object stores", except: []string{"snapshot"}, tests: true,
-		deny: []string{"gocloud.dev", "github.com/johannesboyne/gofakes3"},
+		name: "only internal/bucket knows object stores", except: []string{"internal/bucket"}, tests: true,
+		deny: []string{"gocloud.dev"},
 	},
 	{
-		name: "only snapshot and the login to MSK know AWS", except: []string{"snapshot", "internal/kafka/login"}, tests: true,
+		name: "the in-process S3 server stays in tests",
+		deny: []string{"github.com/johannesboyne/gofakes3"},
+	},
+	{
+		name: "internal/bucket knows nothing of what it stores", of: []string{"internal/bucket"},
+		deny: []string{self, "github.com/twmb"}, allow: []string{self + "/internal/waiting"},
+	},
+	{
+		name: "only internal/bucket, the login to MSK and kafkatest know AWS", except: []string{"internal/bucket", "internal/kafka/login", "internal/kafkatest"}, tests: true,
 		deny: []string{"github.com/aws"},
 	},
 	{
@@ -98,7 +106,7 @@ var rules = []rule{
 	},
 	{
 		name: "groups of commands share only command and move",
-		of:   []string{"internal/cli/keygen", "internal/cli/offsets", "internal/cli/setup", "internal/cli/snapshots", "internal/cli/support", "internal/cli/recovery", "internal/cli/validate", "internal/cli/verification", "internal/demo"},
+		of:   []string{"internal/cli/archives", "internal/cli/keygen", "internal/cli/offsets", "internal/cli/setup", "internal/cli/snapshots", "internal/cli/support", "internal/cli/recovery", "internal/cli/validate", "internal/cli/verification", "internal/demo"},
 		deny: []string{self + "/internal/cli"}, allow: []string{self + "/internal/cli/command", self + "/internal/cli/move"},
 	},
 	{
@@ -194,8 +202,10 @@ func TestImports_EveryRuleBites(t *testing.T) {
 		"offsetsync is below the copy plane":                               {"offsetsync/x.go", "lockstep/replicator"},
 		"copying does not know of failovers: they meet in the state topic": {"offsetsync/x.go", "lockstep/failover"},
 		"snapshot works on one cluster and knows no links":                 {"snapshot/x.go", "lockstep/replicator"},
-		"only snapshot knows object stores":                                {"cmd/lockstep/x.go", "gocloud.dev/blob"},
-		"only snapshot and the login to MSK know AWS":                      {"internal/kafka/x.go", "github.com/aws/aws-sdk-go-v2/aws"},
+		"the in-process S3 server stays in tests":                          {"internal/bucket/x.go", "github.com/johannesboyne/gofakes3"},
+		"internal/bucket knows nothing of what it stores":                  {"internal/bucket/x.go", "lockstep/snapshot"},
+		"only internal/bucket knows object stores":                         {"cmd/lockstep/x.go", "gocloud.dev/blob"},
+		"only internal/bucket, the login to MSK and kafkatest know AWS":    {"internal/kafka/x.go", "github.com/aws/aws-sdk-go-v2/aws"},
 		"api shows values and asks nobody":                                 {"api/x.go", "lockstep/internal/kafka"},
 		"internal packages and the copy plane do not know who joins them":  {"replicator/x.go", "lockstep/api"},
 		"the service knows no commands and no terminal":                    {"internal/service/x.go", "github.com/spf13/cobra"},

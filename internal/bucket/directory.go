@@ -1,0 +1,172 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// directory is the absolute path of a directory with one file per object.
+type directory string
+
+// tempPrefix starts the names of files that are being written, or that a crash has left.
+const tempPrefix = ".tmp-"
+
+// errNotDurable is a failure that reading the object back cannot disprove.
+var errNotDurable = errors.New("flush to disk")
+
+func openDirectory(dir string, create bool) (directory, error) {
+	dir, err := filepath.Abs(dir)
+	if err == nil && create {
+		err = makeDirectory(dir)
+	}
+	if err != nil {
+		return "", err
+	}
+	return directory(dir), directory(dir).check()
+}
+
+func (d directory) close() error { return nil }
+
+func (d directory) path(key string) string { return filepath.Join(string(d), filepath.FromSlash(key)) }
+
+// check fails if the directory is gone, as after an unmount. That must not look like an empty store.
+func (d directory) check() error {
+	info, err := os.Stat(string(d))
+	if err == nil && !info.IsDir() {
+		return fmt.Errorf("%s is not a directory", d)
+	}
+	return err
+}
+
+// explain turns the error for a missing file into ErrNotFound.
+func (d directory) explain(err error) error {
+	if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := d.check(); err != nil {
+		return err
+	}
+	return ErrNotFound
+}
+
+func (d directory) write(_ context.Context, u upload, _ func()) error {
+	publish := os.Rename
+	if u.ifAbsent {
+		publish = os.Link // fails if the name exists
+		if err := d.check(); err != nil {
+			return err
+		}
+	}
+	dir := filepath.Dir(d.path(u.key))
+	if err := makeDirectory(dir); err != nil {
+		return err
+	}
+	f, err := os.CreateTemp(dir, tempPrefix) // mode 0600
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name()) //nolint:errcheck // a file that remains is never listed
+	_, err = f.Write(u.data)
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	err = publish(f.Name(), d.path(u.key))
+	// Also after a failure: Create accepts a file that an earlier attempt linked and did not flush.
+	if err := flush(dir); err != nil {
+		return err
+	}
+	if errors.Is(err, fs.ErrExist) {
+		return ErrExists
+	}
+	return err
+}
+
+// makeDirectory is os.MkdirAll whose result survives a loss of power.
+func makeDirectory(dir string) error {
+	parent := filepath.Dir(dir)
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || parent == dir {
+		return err
+	}
+	if err := makeDirectory(parent); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	return flush(parent)
+}
+
+func flush(dir string) error {
+	f, err := os.Open(dir)
+	if err == nil {
+		err = errors.Join(f.Sync(), f.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", errNotDurable, err)
+	}
+	return nil
+}
+
+func (d directory) read(_ context.Context, key string, offset, length int64, _ func()) ([]byte, error) {
+	f, err := os.Open(d.path(key))
+	if err != nil {
+		return nil, d.explain(err)
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	data := make([]byte, max(0, min(length, info.Size()-offset)))
+	if _, err := f.ReadAt(data, offset); err != nil {
+		return nil, err
+	}
+	return data, nil
+}
+
+func (d directory) size(_ context.Context, key string) (int64, error) {
+	info, err := os.Stat(d.path(key))
+	if err != nil {
+		return 0, d.explain(err)
+	}
+	return info.Size(), nil
+}
+
+func (d directory) remove(_ context.Context, key string) error {
+	if err := os.Remove(d.path(key)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+func (d directory) list(prefix, after string) nextPage {
+	return func(ctx context.Context) ([]Object, bool, error) {
+		var page []Object
+		start := path.Dir(prefix)
+		err := fs.WalkDir(os.DirFS(string(d)), start, func(key string, e fs.DirEntry, err error) error {
+			switch {
+			case errors.Is(err, fs.ErrNotExist):
+				return d.check()
+			case errors.Is(err, fs.ErrPermission) && key != start: // such as lost+found
+				return nil
+			case err != nil || e.IsDir() || key <= after || !strings.HasPrefix(key, prefix) || strings.HasPrefix(e.Name(), tempPrefix):
+				return err
+			}
+			size, err := d.size(ctx, key)
+			if errors.Is(err, ErrNotFound) { // deleted since the directory was read
+				return nil
+			}
+			page = append(page, Object{key, size})
+			return err
+		})
+		slices.SortFunc(page, func(a, b Object) int { return strings.Compare(a.Key, b.Key) })
+		return page, false, err
+	}
+}

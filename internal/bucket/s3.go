@@ -1,0 +1,233 @@
+package bucket
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/md5"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/smithy-go/logging"
+	"gocloud.dev/blob"
+	"gocloud.dev/blob/s3blob"
+)
+
+// s3Store sends its requests with Amazon's client. gocloud only configures that client from the URL: its writer copies the
+// data and sends no Content-MD5, and its errors do not tell a missing bucket from a missing key.
+type s3Store struct {
+	opened         *blob.Bucket
+	client         *s3.Client
+	bucket, prefix string
+	encryption     types.ServerSideEncryption
+	kmsKey         *string
+	oldest         bool // read each key's oldest version
+}
+
+// openS3 also returns a name for messages. Its errors do not repeat the URL, which may hold a password.
+func openS3(ctx context.Context, place string) (_ *s3Store, name string, _ error) {
+	u, err := url.Parse(place)
+	if err != nil || u.Host == "" {
+		return nil, "", errors.New("the URL is not s3://bucket/prefix")
+	}
+	if u.User != nil {
+		return nil, "", errors.New("the URL contains a user or a password: " + credentialsHint)
+	}
+	q, short := u.Query(), "s3://"+u.Host+u.Path
+	s := &s3Store{bucket: u.Host}
+	if prefix := strings.Trim(u.Path, "/"); prefix != "" {
+		s.prefix = prefix + "/"
+	}
+	if err := s.configure(ctx, q); err != nil {
+		return nil, "", fmt.Errorf("%s: %w", short, err)
+	}
+	if strings.Contains(q.Get("endpoint"), "@") {
+		return s, short, nil
+	}
+	return s, place, nil
+}
+
+// configure applies the URL's parameters. With an endpoint, the defaults are those that other providers than Amazon support.
+func (s *s3Store) configure(ctx context.Context, q url.Values) (err error) {
+	if q.Has("endpoint") {
+		if _, err := url.Parse(q.Get("endpoint")); err != nil {
+			return errors.New("the parameter endpoint is not a URL such as https://host:port")
+		}
+		for key, value := range map[string]string{"region": "us-east-1", "use_path_style": "true", "request_checksum_calculation": "when_required", "response_checksum_validation": "when_required"} {
+			if !q.Has(key) {
+				q.Set(key, value)
+			}
+		}
+	}
+	if s.oldest = q.Has("versions"); s.oldest && q.Get("versions") != "oldest" {
+		return errors.New(`the parameter versions can only be "oldest"`)
+	}
+	q.Del("versions")
+	for _, known := range s.encryption.Values() {
+		if strings.EqualFold(string(known), q.Get("ssetype")) {
+			s.encryption = known
+		}
+	}
+	if id := q.Get("kmskeyid"); id != "" {
+		s.kmsKey = &id
+	}
+	s.opened, err = new(s3blob.URLOpener).OpenBucketURL(ctx, &url.URL{Scheme: "s3", Host: s.bucket, RawQuery: q.Encode()})
+	if err != nil {
+		return cmp.Or(errors.Unwrap(err), err) // the outer error repeats the URL
+	}
+	s.opened.As(&s.client)
+	return nil
+}
+
+func (s *s3Store) close() error { return s.opened.Close() }
+
+// requestOptions apply to every request.
+func requestOptions(o *s3.Options) {
+	o.Logger = logging.Nop{} // it would warn on standard error of each ranged response without a checksum
+	// S3 responds with 409 while another write of the key is in progress.
+	o.Retryer = retry.AddWithErrorCodes(o.Retryer, "ConditionalRequestConflict", "OperationAborted")
+	if o.Credentials != nil {
+		o.Credentials = markedCredentials{o.Credentials}
+	}
+}
+
+// write sends one PUT, which S3 allows for up to 5 GB.
+func (s *s3Store) write(ctx context.Context, u upload, progress func()) error {
+	if s.oldest {
+		return errReadOnly
+	}
+	sum := md5.Sum(u.data) // object lock requires a checksum, and every provider supports this one
+	body := bytes.NewReader(u.data)
+	in := &s3.PutObjectInput{
+		Bucket: &s.bucket, Key: new(s.prefix + u.key), ContentType: &u.contentType,
+		ContentLength: new(body.Size()), ContentMD5: new(base64.StdEncoding.EncodeToString(sum[:])),
+		ServerSideEncryption: s.encryption, SSEKMSKeyId: s.kmsKey,
+		Body: struct {
+			io.Reader
+			io.Seeker
+		}{progressReader{body, progress}, body},
+	}
+	if u.ifAbsent {
+		in.IfNoneMatch = new("*")
+	}
+	_, err := s.client.PutObject(ctx, in, requestOptions)
+	if u.ifAbsent && statusOf(err) == http.StatusNotImplemented {
+		return fmt.Errorf("%w: %w", ErrUnsafe, explain(err))
+	}
+	return explain(err)
+}
+
+func (s *s3Store) read(ctx context.Context, key string, offset, length int64, progress func()) ([]byte, error) {
+	version, err := s.version(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	span := fmt.Sprintf("bytes=%d-", offset)
+	if length < math.MaxInt64-offset {
+		span += fmt.Sprint(offset + max(length, 1) - 1) // HTTP has no empty range
+	}
+	out, err := s.client.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.bucket, Key: new(s.prefix + key), Range: &span, VersionId: version}, requestOptions)
+	if statusOf(err) == http.StatusRequestedRangeNotSatisfiable {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, explain(err)
+	}
+	defer out.Body.Close()
+	body := progressReader{out.Body, progress}
+	var data []byte
+	if size := aws.ToInt64(out.ContentLength); size > 0 {
+		data = make([]byte, min(length, size))
+		_, err = io.ReadFull(body, data)
+	} else {
+		data, err = io.ReadAll(io.LimitReader(body, length))
+	}
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("the response is incomplete: %w", err)
+	case offset > 0 && len(data) > 0 && out.ContentRange == nil:
+		return nil, errors.New("the store does not support ranged reads")
+	}
+	return data, nil
+}
+
+func (s *s3Store) size(ctx context.Context, key string) (int64, error) {
+	version, err := s.version(ctx, key)
+	if err != nil {
+		return 0, err
+	}
+	out, err := s.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &s.bucket, Key: new(s.prefix + key), VersionId: version}, requestOptions)
+	if statusOf(err) == http.StatusNotFound {
+		return 0, ErrNotFound
+	}
+	if err != nil {
+		return 0, explain(err)
+	}
+	return aws.ToInt64(out.ContentLength), nil
+}
+
+func (s *s3Store) remove(ctx context.Context, key string) error {
+	if s.oldest {
+		return errReadOnly
+	}
+	_, err := s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.bucket, Key: new(s.prefix + key)}, requestOptions)
+	if statusOf(err) == http.StatusNotFound {
+		return nil
+	}
+	return explain(err)
+}
+
+func (s *s3Store) list(prefix, after string) nextPage {
+	if s.oldest {
+		return s.listOldest(prefix, after)
+	}
+	pages := s3.NewListObjectsV2Paginator(s.client, &s3.ListObjectsV2Input{Bucket: &s.bucket, Prefix: new(s.prefix + prefix), StartAfter: s.marker(prefix, after)})
+	return func(ctx context.Context) ([]Object, bool, error) {
+		out, err := pages.NextPage(ctx, requestOptions)
+		if err != nil {
+			return nil, false, explain(err)
+		}
+		var page []Object
+		for _, o := range out.Contents {
+			page = s.appendObject(page, o.Key, o.Size, after)
+		}
+		return page, pages.HasMorePages(), nil
+	}
+}
+
+// marker is the key after which a listing starts. MinIO rejects one outside the prefix.
+func (s *s3Store) marker(prefix, after string) *string {
+	if after == "" || !strings.HasPrefix(after, prefix) {
+		return nil
+	}
+	return new(s.prefix + after)
+}
+
+// appendObject skips keys up to after, and the placeholders that consoles create for directories.
+func (s *s3Store) appendObject(page []Object, fullKey *string, size *int64, after string) []Object {
+	key := strings.TrimPrefix(aws.ToString(fullKey), s.prefix)
+	if key <= after || strings.HasSuffix(key, "/") {
+		return page
+	}
+	return append(page, Object{key, aws.ToInt64(size)})
+}
+
+type progressReader struct {
+	r        io.Reader
+	progress func()
+}
+
+func (p progressReader) Read(b []byte) (int, error) {
+	p.progress()
+	return p.r.Read(b)
+}

@@ -1,0 +1,70 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/smithy-go"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+)
+
+const credentialsHint = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use ~/.aws or a role"
+
+// explain reduces an error of the S3 client to its cause.
+func explain(err error) error {
+	if e, ok := errors.AsType[credentialsError](err); ok {
+		return e
+	}
+	if e, ok := errors.AsType[smithy.APIError](err); ok {
+		switch code, status := e.ErrorCode(), statusOf(err); {
+		case code == "NoSuchKey":
+			return ErrNotFound
+		case code == "NoSuchBucket":
+			return errors.New("no such bucket")
+		case status == http.StatusPreconditionFailed:
+			return ErrExists
+		case status == http.StatusForbidden || status == http.StatusUnauthorized:
+			return fmt.Errorf("access denied (%s)", code)
+		default:
+			return fmt.Errorf("HTTP %d %s: %.200s", status, code, e.ErrorMessage())
+		}
+	}
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		return fmt.Errorf("the store is unreachable: %w", e.Err)
+	}
+	return err
+}
+
+// statusOf returns the HTTP status of the store's response, or 0.
+func statusOf(err error) int {
+	if e, ok := errors.AsType[*smithyhttp.ResponseError](err); ok {
+		return e.HTTPStatusCode()
+	}
+	return 0
+}
+
+// markedCredentials gives its failures a type, which the client's own lack.
+type markedCredentials struct{ provider aws.CredentialsProvider }
+
+func (m markedCredentials) Retrieve(ctx context.Context) (aws.Credentials, error) {
+	c, err := m.provider.Retrieve(ctx)
+	if err != nil {
+		return c, credentialsError{err}
+	}
+	return c, nil
+}
+
+// credentialsError has no Unwrap: a 404 of the credentials' provider must not count as one of the store.
+type credentialsError struct{ cause error }
+
+// Error omits the cause's text, which can quote the output of a credential_process.
+func (e credentialsError) Error() string {
+	if api, ok := errors.AsType[smithy.APIError](e.cause); ok {
+		return "no credentials: their provider responded with " + api.ErrorCode()
+	}
+	return "no credentials: " + credentialsHint
+}
