@@ -1,5 +1,15 @@
 package config
 
+import (
+	"bytes"
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
 // The values of an archive's encryption.
 const (
 	EncryptionAge  = "age"
@@ -47,4 +57,96 @@ func (a Archive) Selection() Link {
 	}
 	l.selector, _ = newSelector(l.Topics) // Selects reports an invalid pattern
 	return l
+}
+
+func archiveKeys() []Key {
+	return []Key{
+		{Path: "archives", Reload: ReloadLive, Type: TypeSeq, Help: "Continuous backups, each of one cluster."},
+		{Path: "archives[]", Type: TypeSection, Help: "One archive."},
+		{Path: "archives[].name", Type: TypeText, Required: true, Example: "vault", Allowed: namesAllowed, check: checkName,
+			Help: "Name of the archive in status and metrics."},
+		{Path: "archives[].source", Type: TypeText, Required: true, Example: "primary", Allowed: "a name of clusters",
+			Help: "Cluster to archive."},
+		{Path: "archives[].url", Type: TypeText, Required: true, Example: "s3://bucket/kafka", Allowed: bucketAllowed, check: checkStore,
+			Help: "Bucket or directory of the archive; all nodes must reach it."},
+		{Path: "archives[].key", Type: TypeSecret, Example: "file:vault.key", Allowed: archiveKeyAllowed,
+			Help: "Key from lockstep archive keygen; required unless encryption is none."},
+		{Path: "archives[].recipients", Type: TypeList, Allowed: "a list of age public keys, which start with age1", check: checkRecipient,
+			Help: "Public keys of further keys that can read what is written."},
+		{Path: "archives[].encryption", Type: TypeEnum, Default: EncryptionAge, Values: []string{EncryptionAge, EncryptionNone},
+			Help: "How objects are encrypted."},
+		{Path: "archives[].topics", Type: TypeSection, Help: "Which topics are archived."},
+		{Path: "archives[].topics.include", Type: TypeList, Required: true, Example: `[".*"]`, Allowed: patternsAllowed, check: checkInclude,
+			Help: "Topics to archive; internal ones must be named literally."},
+		{Path: "archives[].topics.exclude", Type: TypeList, Allowed: patternsAllowed, check: checkPattern,
+			Help: "Topics to skip; overrides include."},
+		{Path: "archives[].groups", Type: TypeSection, Help: "Which consumer groups are archived."},
+		{Path: "archives[].groups.include", Type: TypeList, Default: ".*", Allowed: patternsAllowed, check: checkPattern,
+			Help: "Groups whose committed offsets are archived."},
+		{Path: "archives[].groups.exclude", Type: TypeList, Default: consoleGroups, Allowed: patternsAllowed, check: checkPattern,
+			Help: "Groups to skip; overrides include."},
+		{Path: "archives[].groups.pipelines", Type: TypeList, Allowed: patternsAllowed, check: checkPattern,
+			Help: "Groups whose offsets are archived only after their output."},
+		{Path: "archives[].every", Type: TypeSpan, Default: "10s", Min: int64(100 * time.Millisecond), Max: int64(time.Hour),
+			Help: "Interval between commits, which are the times that can be restored."},
+	}
+}
+
+const archiveKeyAllowed = "file:PATH or env:NAME, with a key from lockstep archive keygen"
+
+// checkRecipient does not repeat the text, which may be a private key.
+func checkRecipient(text string) string {
+	if !strings.HasPrefix(text, "age1") || !legal(text) {
+		return "is not a public key"
+	}
+	return ""
+}
+
+func (l *loader) checkArchives() {
+	var names, stores []string
+	for i, a := range l.config.Archives {
+		at, store := path{"archives", index(i)}, canonicalStore(a.URL)
+		l.checkEnd(at.add("source"), a.Source)
+		l.checkEncryption(at, a)
+		if j := slices.Index(names, a.Name); j >= 0 {
+			l.reject(at.add("name"), fmt.Sprintf("%s is the name of archives[%d] too", quote(a.Name), j), "a name that no other archive has")
+		}
+		if j := slices.Index(stores, store); j >= 0 {
+			l.reject(at.add("url"), fmt.Sprintf("is the location of archives[%d] too", j), "another directory or prefix")
+		}
+		names, stores = append(names, a.Name), append(stores, store)
+	}
+}
+
+func (l *loader) checkEncryption(at path, a Archive) {
+	const unused = "is set, but encryption is none"
+	switch key := at.add("key"); {
+	case !l.ok(at.add("encryption")):
+	case a.Encryption == EncryptionNone:
+		if a.Key.IsSet() {
+			l.reject(key, unused, "encryption: age, or no key")
+		}
+		if len(a.Recipients) > 0 {
+			l.reject(at.add("recipients"), unused, "encryption: age, or no recipients")
+		}
+	case !a.Key.IsSet():
+		l.reject(key, "is missing", archiveKeyAllowed+"; or encryption: none")
+	case !l.source.Client:
+		if text, err := a.Key.RevealBytes(); err != nil {
+			l.reject(key, err.Error(), archiveKeyAllowed)
+		} else if !bytes.Contains(text, []byte("AGE-SECRET-KEY-")) {
+			l.reject(key, "holds no age private key", archiveKeyAllowed)
+		}
+	}
+}
+
+// canonicalStore returns the same text for different spellings of one location.
+func canonicalStore(store string) string {
+	if u, err := url.Parse(store); err == nil && u.Scheme == "s3" {
+		return u.Query().Get("endpoint") + " " + filepath.Join(u.Host, u.Path)
+	}
+	if dir, err := filepath.Abs(strings.TrimPrefix(store, "file://")); err == nil && store != "" {
+		return dir
+	}
+	return store
 }

@@ -12,8 +12,9 @@ import (
 
 // missing reports what is required and was not given, or was given as nothing.
 func (l *loader) missing() {
+	needsLinks := !l.source.ClustersOnly && l.ok(path{"archives"}) && !l.hasEntries(path{"archives"})
 	l.schema.walk(func(n *node) {
-		if !n.Required {
+		if required := n.Required || needsLinks && n.Path == "links"; !required {
 			return
 		}
 		for _, p := range l.instances(n) {
@@ -81,6 +82,7 @@ func (l *loader) check() {
 	l.checkLinkNames()
 	l.checkLoops()
 	l.checkHeartbeats()
+	l.checkArchives()
 	l.checkSnapshots()
 }
 

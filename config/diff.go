@@ -70,6 +70,8 @@ func (d *differ) section(n *node, at Change, old, next reflect.Value) {
 			d.section(c, here, from, to)
 		case c.Type == TypeMap:
 			d.clusters(c.child("*"), here, from, to)
+		case c.Path == "archives":
+			d.archives(c.child("[]"), here, from, to)
 		case c.Type == TypeSeq && !c.innerList():
 			d.links(c.child("[]"), here, from, to)
 		case !same(from.Interface(), to.Interface()):
@@ -122,6 +124,30 @@ func (d *differ) links(n *node, at Change, old, next reflect.Value) {
 		}
 		d.whole(here, before, now, from.Source+" → "+from.Target, to.Source+" → "+to.Target)
 	}
+}
+
+func (d *differ) archives(n *node, at Change, old, next reflect.Value) {
+	was, oldNames := archivesByName(old.Interface().([]Archive))
+	is, newNames := archivesByName(next.Interface().([]Archive))
+	for _, name := range union(newNames, oldNames) {
+		here := at
+		here.Key = at.Key + "[" + name + "]"
+		from, before := was[name]
+		to, now := is[name]
+		if before && now {
+			d.section(n, here, reflect.ValueOf(from), reflect.ValueOf(to))
+			continue
+		}
+		d.whole(here, before, now, from.Source, to.Source)
+	}
+}
+
+func archivesByName(archives []Archive) (byName map[string]Archive, names []string) {
+	byName = make(map[string]Archive, len(archives))
+	for _, a := range archives {
+		byName[a.Name], names = a, append(names, a.Name)
+	}
+	return byName, names
 }
 
 // whole notes something that came or went as a whole.

@@ -16,11 +16,11 @@ const (
 	envLevel  = "__"
 )
 
-// names are the clusters and links that the file knows. Variables refer to them without regard to case, and with an
+// names are the clusters, links and archives that the file knows. Variables refer to them without regard to case, and with an
 // underscore for a dot or hyphen, which a variable's name cannot have.
 type names struct {
 	clusters []string
-	links    []string // by their position; "" has no name
+	entries  map[string][]string // of links and of archives, by their position; "" has no name
 }
 
 // envReader turns environment variables into values.
@@ -113,7 +113,7 @@ func (e *envReader) segment(n *node, word string) (string, Fault) {
 		if n.innerList() {
 			return "", Fault{What: quote(word) + " is not a number", Allowed: "an entry's number from 0"}
 		}
-		return e.linkSegment(word)
+		return e.entrySegment(n.Path, word)
 	default:
 		return word, Fault{}
 	}
@@ -134,17 +134,21 @@ func (e *envReader) clusterSegment(child *node, word string) (string, Fault) {
 	return word, Fault{}
 }
 
-// linkSegment finds the link by its name in the file.
-func (e *envReader) linkSegment(word string) (string, Fault) {
-	found := alike(word, e.names.links)
+// entrySegment finds a link or an archive by its name in the file.
+func (e *envReader) entrySegment(list, word string) (string, Fault) {
+	noun, known := strings.TrimSuffix(list, "s"), e.names.entries[list]
+	found := alike(word, known)
 	allowed := "a link's number from 0, or its name in the file"
+	if list == "archives" {
+		allowed = "an archive's number from 0, or its name in the file"
+	}
 	switch {
 	case word == "" || len(found) == 0:
-		return "", Fault{What: fmt.Sprintf("there is no link %s in the file", quote(word)), Allowed: allowed, Nearest: input.Nearest(word, e.names.links)}
+		return "", Fault{What: fmt.Sprintf("there is no %s %s in the file", noun, quote(word)), Allowed: allowed, Nearest: input.Nearest(word, known)}
 	case len(found) > 1:
-		return "", Fault{What: fmt.Sprintf("%s could be the link %s", quote(word), strings.Join(found, " or ")), Allowed: allowed}
+		return "", Fault{What: fmt.Sprintf("%s could be the %s %s", quote(word), noun, strings.Join(found, " or ")), Allowed: allowed}
 	}
-	for i, name := range e.names.links {
+	for i, name := range known {
 		if name == found[0] {
 			return index(i), Fault{}
 		}

@@ -56,7 +56,7 @@ const namesAllowed = "letters, digits, dots, underscores and hyphens, at most 10
 // Keys returns the table, sections before what is in them. Every key of the product has exactly one row.
 func Keys() []Key {
 	var rows []Key
-	for _, part := range [][]Key{nodeKeys(), apiKeys(), processKeys(), memberKeys(), clusterKeys(), linkKeys(), renameKeys(), ruleKeys(), schemasKeys(), groupKeys(), mirrorMakerKeys(), limitKeys(), mergeKeys(), failoverKeys(), drillKeys(), verifyKeys(), snapshotKeys()} {
+	for _, part := range [][]Key{nodeKeys(), apiKeys(), processKeys(), memberKeys(), clusterKeys(), linkKeys(), renameKeys(), ruleKeys(), schemasKeys(), groupKeys(), mirrorMakerKeys(), limitKeys(), mergeKeys(), failoverKeys(), drillKeys(), verifyKeys(), archiveKeys(), snapshotKeys()} {
 		rows = append(rows, part...)
 	}
 	return rows
@@ -95,8 +95,8 @@ func processKeys() []Key {
 
 func linkKeys() []Key {
 	return []Key{
-		{Path: "links", Reload: ReloadLink, Type: TypeSeq, Required: true, Allowed: "at least one link",
-			Help: "The links, each from one cluster to another."},
+		{Path: "links", Reload: ReloadLink, Type: TypeSeq, Allowed: "at least one link, unless there are archives",
+			Help: "The links, each from one cluster to another; required unless there are archives."},
 		{Path: "links[]", Type: TypeSection, Help: "One link from a source to a target."},
 		{Path: "links[].name", Type: TypeText, Required: true, Example: "dr", Allowed: namesAllowed, check: checkName,
 			Help: "Name of the link; changing it loses the link's state topic."},

@@ -63,7 +63,7 @@ func TestKeys_MatchTheTypes(t *testing.T) {
 // JSON and YAML must show the same names.
 func TestKeys_JSONNamesAreYAMLNames(t *testing.T) {
 	t.Parallel()
-	for _, typ := range []any{Config{}, Node{}, API{}, Metrics{}, Log{}, Limits{}, Cluster{}, TLS{}, SASL{}, Link{}, Topics{}, Configs{}, ACLs{}, Quotas{}, Groups{}, MirrorMaker{}, Drill{}, Verify{}, LinkLimits{}, Rule{}, Mask{}} {
+	for _, typ := range []any{Config{}, Node{}, API{}, Metrics{}, Log{}, Limits{}, Cluster{}, TLS{}, SASL{}, Link{}, Topics{}, Configs{}, ACLs{}, Quotas{}, Groups{}, MirrorMaker{}, Drill{}, Verify{}, LinkLimits{}, Rule{}, Mask{}, Archive{}, ArchiveTopics{}, ArchiveGroups{}} {
 		for f := range reflect.TypeOf(typ).Fields() {
 			if f.Tag.Get("yaml") != strings.Replace(f.Tag.Get("json"), ",omitzero", ",omitempty", 1) { // each format's word for omitting a struct
 				t.Errorf("%T.%s has the names %q and %q", typ, f.Name, f.Tag.Get("yaml"), f.Tag.Get("json"))

@@ -16,8 +16,8 @@ import (
 	"lockstep/internal/mm2config"
 )
 
-// Source is where the configuration comes from. Everything is optional, but a configuration needs clusters and links
-// from somewhere.
+// Source is where the configuration comes from. Everything is optional, but a configuration needs clusters, and links
+// or archives, from somewhere.
 type Source struct {
 	File  string         // path of the YAML file; "" reads none
 	Text  []byte         // when not nil it is used instead of reading File, which then only names it in messages
@@ -147,18 +147,20 @@ func (l *loader) load(p koanf.Provider) {
 	}
 }
 
-// names lists the clusters and links of the file.
+// names lists the clusters, links and archives of the file.
 func (l *loader) names(file layer) names {
-	var known names
+	known := names{entries: map[string][]string{}}
 	for key := range l.places {
 		if rest, ok := strings.CutPrefix(key, "clusters"+delim); ok && !strings.Contains(rest, delim) {
 			known.clusters = append(known.clusters, rest)
 		}
 	}
 	slices.Sort(known.clusters)
-	for i := 0; l.has(path{"links", index(i)}); i++ {
-		name, _ := file[path{"links", index(i), "name"}.key()].(string)
-		known.links = append(known.links, name)
+	for _, list := range []string{"links", "archives"} {
+		for i := range l.entries(path{list}) {
+			name, _ := file[path{list, index(i), "name"}.key()].(string)
+			known.entries[list] = append(known.entries[list], name)
+		}
 	}
 	return known
 }
@@ -212,7 +214,7 @@ func (l *loader) refuseHoles() {
 			counts[list.key()] = count
 		}
 		if len(list) == 1 {
-			noun = "link"
+			noun = strings.TrimSuffix(list[0], "s")
 		}
 		if n >= count {
 			l.fault(Fault{Place: place, What: "is too high a number", Allowed: fmt.Sprintf("0 to %d, or %d for one %s more", max(0, count-1), count, noun)}, p)
@@ -294,6 +296,7 @@ func (l *loader) decode(settings *koanf.Koanf) error {
 	into(path{"log"}, &l.config.Log)
 	into(path{"limits"}, &l.config.Limits)
 	into(path{"hooks"}, &l.config.Hooks)
+	into(path{"archives"}, &l.config.Archives)
 	into(path{"snapshots"}, &l.config.Snapshots)
 	for _, name := range l.clusters {
 		c := Cluster{Name: name, PropertiesFiles: l.sources[name]}

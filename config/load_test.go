@@ -199,7 +199,7 @@ func TestLoad_NoSource(t *testing.T) {
 	t.Parallel()
 	_, err := Load(Source{})
 	want := "configuration: clusters: is missing; allowed: a name for each Kafka cluster\n" +
-		"configuration: links: is missing; allowed: at least one link"
+		"configuration: links: is missing; allowed: at least one link, unless there are archives"
 	if err == nil || err.Error() != want {
 		t.Errorf("error = %v\nwant    %s", err, want)
 	}

@@ -54,6 +54,10 @@ func (l *loader) locateDirectories() {
 	}
 	c.Node.DataDir = l.locateDirectory(path{"node", "data_dir"}, c.Node.DataDir, running.Node.DataDir, identityFile)
 	c.Snapshots.Store = l.locateDirectory(path{"snapshots", "store"}, c.Snapshots.Store, running.Snapshots.Store, ".")
+	inUse, _ := archivesByName(running.Archives)
+	for i, a := range c.Archives {
+		c.Archives[i].URL = l.locateDirectory(path{"archives", index(i), "url"}, a.URL, inUse[a.Name].URL, ".")
+	}
 }
 
 // locateDirectory returns the directory beside the configuration only if it is writable and holds the entry mark, so a new one

@@ -207,6 +207,13 @@ func (c *Config) Digest() map[string]string {
 			Groups: Groups{ConnectSinks: l.Groups.ConnectSinks}}) // both values are defaults, so the leader's applies
 		out["links["+l.Name+"]"] = digest("on")
 	}
+	for _, a := range c.Archives {
+		empty := Archive{Name: a.Name}
+		if !strings.HasPrefix(a.URL, "s3://") {
+			empty.URL = a.URL // nodes may mount a directory at different paths
+		}
+		blank.Archives = append(blank.Archives, empty)
+	}
 	for _, change := range Diff(blank, c) {
 		if shared(change.Key) && change.New != strconv.Quote(Redacted) {
 			out[change.Key] = digest(change.New)
@@ -217,7 +224,7 @@ func (c *Config) Digest() map[string]string {
 
 // shared reports whether a setting has to be the same in all processes.
 func shared(key string) bool {
-	if !strings.HasPrefix(key, "clusters.") && !strings.HasPrefix(key, "links[") {
+	if !strings.HasPrefix(key, "clusters.") && !strings.HasPrefix(key, "links[") && !strings.HasPrefix(key, "archives[") {
 		return false
 	}
 	local := []string{"_file", ".rack", ".properties", ".sasl.profile", ".sasl.role_session_name"}

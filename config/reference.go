@@ -16,7 +16,7 @@ const referenceHead = `# Every key of lockstep's configuration, with its default
 #
 # Each key is taken from the defaults, this file, the environment and the flags; the later one wins. Variables are
 # called LOCKSTEP_ and the key, with two underscores between levels. <NAME> is a cluster's name in any case, with _ for
-# a dot or hyphen; <N> is a link's number from 0, or its name in the file written likewise. A list in a variable is
+# a dot or hyphen; <N> is a link's or archive's number from 0, or its name in the file written likewise. A list in a variable is
 # "a,b" or, when an entry has a comma, ["a","b"].
 #
 # Sizes are numbers of bytes, or numbers with KiB, MiB, GiB, TiB (powers of 1024) or kB, MB, GB, TB (powers of 1000).
@@ -51,7 +51,7 @@ type reference struct{ b bytes.Buffer }
 // node writes one key and what is below it. dash is "- " for the first key of a list's entry, and off begins the
 // lines of what is commented out.
 func (r *reference) node(n *node, indent, off string) {
-	if n.Optional || n.innerList() {
+	if n.Optional || n.innerList() || n.Path == "archives" {
 		off = "# "
 	}
 	if n.segment == "[]" {

@@ -52,6 +52,8 @@ func TestWriteReference_LoadsWithDefaults(t *testing.T) {
 func TestWriteReference_OptionalSectionsLoad(t *testing.T) {
 	t.Parallel()
 	text := regexp.MustCompile(`(?m)^( +)# ((?:# .*|(?:- )?[a-z_]+:.*))$`).ReplaceAll(referenceText(t), []byte("$1$2"))
+	text = bytes.Replace(text, []byte("# archives:"), []byte("archives:"), 1)
+	text = bytes.Replace(text, []byte("file:vault.key"), []byte("AGE-SECRET-KEY-1A"), 1)
 	text = bytes.Replace(text, []byte("purpose: standby"), []byte("purpose: staging"), 1)
 	text = regexp.MustCompile(`/etc/lockstep/[a-z0-9]+.(pem|key)`).ReplaceAll(text, []byte("testdata/files/ca.pem")) // files that are there
 	c, err := Load(Source{File: "reference.yaml", Text: text, Env: []string{"KAFKA_PASSWORD=x", "ONCALL_TOKEN=0123456789abcdef"}})

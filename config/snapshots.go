@@ -39,12 +39,14 @@ func (c *Config) SnapshotClusters() []string {
 	return c.Snapshots.Clusters
 }
 
+const bucketAllowed = "a directory, or s3://bucket/prefix?region=eu-central-1 (&endpoint=https://host:port for providers other than Amazon)"
+
 func snapshotKeys() []Key {
 	return []Key{
 		{Path: "snapshots", Reload: ReloadLive, Type: TypeSection,
 			Help: "Dated copies of committed offsets, topic configs, ACLs and quotas."},
 		{Path: "snapshots.store", Type: TypeText, Default: "", check: checkStore,
-			Allowed: "a directory, or s3://bucket/prefix?region=eu-central-1 (&endpoint=https://host:port for providers other than Amazon); empty is the directory snapshots in node.data_dir",
+			Allowed: bucketAllowed + "; empty is the directory snapshots in node.data_dir",
 			Help:    "Where snapshots are stored; all nodes must reach it."},
 		{Path: "snapshots.every", Type: TypeSpan, Default: "0", Min: 0, Max: int64(31 * 24 * time.Hour),
 			Help: "Interval between automatic snapshots; 0 disables them."},

@@ -2,7 +2,7 @@
 #
 # Each key is taken from the defaults, this file, the environment and the flags; the later one wins. Variables are
 # called LOCKSTEP_ and the key, with two underscores between levels. <NAME> is a cluster's name in any case, with _ for
-# a dot or hyphen; <N> is a link's number from 0, or its name in the file written likewise. A list in a variable is
+# a dot or hyphen; <N> is a link's or archive's number from 0, or its name in the file written likewise. A list in a variable is
 # "a,b" or, when an entry has a comma, ["a","b"].
 #
 # Sizes are numbers of bytes, or numbers with KiB, MiB, GiB, TiB (powers of 1024) or kB, MB, GB, TB (powers of 1000).
@@ -439,7 +439,7 @@ clusters:
         # min_version: ""
   backup: {brokers: ["10.1.0.1:9092"]}
 
-# The links, each from one cluster to another.
+# The links, each from one cluster to another; required unless there are archives.
 links:
   # Name of the link; changing it loses the link's state topic.
   # Allowed: letters, digits, dots, underscores and hyphens, at most 100 characters.
@@ -839,6 +839,73 @@ hooks:
   # Default: 1m. Variable: LOCKSTEP_HOOKS__TIMEOUT. Flag: --hooks.timeout.
   # Reload: immediately.
   timeout: "1m"
+
+# # Continuous backups, each of one cluster.
+# archives:
+  # # Name of the archive in status and metrics.
+  # # Allowed: letters, digits, dots, underscores and hyphens, at most 100 characters.
+  # # Required. Variable: LOCKSTEP_ARCHIVES__<N>__NAME.
+  # # Reload: immediately.
+  # - name: vault
+    # # Cluster to archive.
+    # # Allowed: a name of clusters.
+    # # Required. Variable: LOCKSTEP_ARCHIVES__<N>__SOURCE.
+    # # Reload: immediately.
+    # source: primary
+    # # Bucket or directory of the archive; all nodes must reach it.
+    # # Allowed: a directory, or s3://bucket/prefix?region=eu-central-1 (&endpoint=https://host:port for providers other than Amazon).
+    # # Required. Variable: LOCKSTEP_ARCHIVES__<N>__URL.
+    # # Reload: immediately.
+    # url: "s3://bucket/kafka"
+    # # Key from lockstep archive keygen; required unless encryption is none.
+    # # Allowed: file:PATH or env:NAME, with a key from lockstep archive keygen.
+    # # Default: empty. Variable: LOCKSTEP_ARCHIVES__<N>__KEY.
+    # # Reload: immediately.
+    # key: "file:vault.key"
+    # # Public keys of further keys that can read what is written.
+    # # Allowed: a list of age public keys, which start with age1.
+    # # Default: empty. Variable: LOCKSTEP_ARCHIVES__<N>__RECIPIENTS.
+    # # Reload: immediately.
+    # recipients: []
+    # # How objects are encrypted.
+    # # Allowed: age, none.
+    # # Default: age. Variable: LOCKSTEP_ARCHIVES__<N>__ENCRYPTION.
+    # # Reload: immediately.
+    # encryption: age
+    # # Which topics are archived.
+    # topics:
+      # # Topics to archive; internal ones must be named literally.
+      # # Allowed: a list of RE2 patterns, each for whole names.
+      # # Required. Variable: LOCKSTEP_ARCHIVES__<N>__TOPICS__INCLUDE.
+      # # Reload: immediately.
+      # include: [".*"]
+      # # Topics to skip; overrides include.
+      # # Allowed: a list of RE2 patterns, each for whole names.
+      # # Default: empty. Variable: LOCKSTEP_ARCHIVES__<N>__TOPICS__EXCLUDE.
+      # # Reload: immediately.
+      # exclude: []
+    # # Which consumer groups are archived.
+    # groups:
+      # # Groups whose committed offsets are archived.
+      # # Allowed: a list of RE2 patterns, each for whole names.
+      # # Default: .*. Variable: LOCKSTEP_ARCHIVES__<N>__GROUPS__INCLUDE.
+      # # Reload: immediately.
+      # include: [".*"]
+      # # Groups to skip; overrides include.
+      # # Allowed: a list of RE2 patterns, each for whole names.
+      # # Default: console-consumer-.*. Variable: LOCKSTEP_ARCHIVES__<N>__GROUPS__EXCLUDE.
+      # # Reload: immediately.
+      # exclude: ["console-consumer-.*"]
+      # # Groups whose offsets are archived only after their output.
+      # # Allowed: a list of RE2 patterns, each for whole names.
+      # # Default: empty. Variable: LOCKSTEP_ARCHIVES__<N>__GROUPS__PIPELINES.
+      # # Reload: immediately.
+      # pipelines: []
+    # # Interval between commits, which are the times that can be restored.
+    # # Allowed: a duration with its unit (ms, s, m, h), such as 2s or 1m30s, at least 100ms, at most 1h.
+    # # Default: 10s. Variable: LOCKSTEP_ARCHIVES__<N>__EVERY.
+    # # Reload: immediately.
+    # every: "10s"
 
 # Dated copies of committed offsets, topic configs, ACLs and quotas.
 snapshots:

@@ -13,7 +13,7 @@ image:
 # Passwords and keys must be references: file:/secrets/NAME/KEY or env:NAME.
 config:
   clusters: {} # required: {primary: {brokers: ["kafka:9092"]}, backup: ...}
-  links: [] # required: [{name: dr, source: primary, target: backup, topics: {include: [".*"]}}]
+  links: [] # required without archives: [{name: dr, source: primary, target: backup, topics: {include: [".*"]}}]
   limits:
     buffer_bytes: 256MiB
 

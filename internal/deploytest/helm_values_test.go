@@ -34,9 +34,6 @@ func keySchema(keys []config.Key, k config.Key, indent string) string {
 	case config.TypeMap:
 		return `{"type": "object", "minProperties": 1, "additionalProperties": ` + inner(".*") + "}"
 	case config.TypeSeq:
-		if k.Required {
-			return `{"type": "array", "minItems": 1, "items": ` + inner("[]") + "}"
-		}
 		return `{"type": "array", "items": ` + inner("[]") + "}"
 	case config.TypeBool:
 		return `{"type": "boolean"}`
@@ -91,6 +88,7 @@ func TestHelm_RejectsBadValues(t *testing.T) {
 		{`api: {tokens: []}`, "tokens"},
 		{`config: {api: {listen: "0.0.0.0:1"}}`, "api"},
 		{`config: {links: []}`, "links"},
+		{`config: {archives: [{name: a, source: main, url: /a, topics: {include: [a]}}]}`, `the cluster "main"`},
 		{`config: {links: [{` + link + `, on_gaps: pause}]}`, "on_gaps"},
 		{`config: {links: [{name: dr, source: main, target: backup, topics: {include: [a]}}]}`, `the cluster "main"`},
 		{`config: {clusters: {primary: {sasl: {password: plain-text}}}}`, "password"},
@@ -107,6 +105,14 @@ func TestHelm_RejectsBadValues(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "plain-text") {
 			t.Errorf("%s: want an error with %q and no secret, got %v", c.values, c.want, err)
 		}
+	}
+}
+
+func TestHelm_AcceptsArchivesWithoutLinks(t *testing.T) {
+	t.Parallel()
+	m := render(t, `config: {links: [], archives: [{name: vault, source: primary, url: /vault, key: "env:KEY", topics: {include: [a]}}]}`)
+	if text := m.configMap(t, "lockstep")["lockstep.yaml"]; !strings.Contains(text, "url: /vault") {
+		t.Errorf("the configuration lacks the archive:\n%s", text)
 	}
 }
 

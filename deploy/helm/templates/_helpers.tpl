@@ -82,6 +82,14 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- fail (printf "config refers to /secrets/%s, which is not mounted: add %s to secrets" (base .) (base .)) -}}
 {{- end -}}
 {{- end -}}
+{{- if not (or .Values.config.links .Values.config.archives) -}}
+{{- fail "config.links or config.archives needs at least one entry" -}}
+{{- end -}}
+{{- range .Values.config.archives -}}
+{{- if not (hasKey $.Values.config.clusters .source) -}}
+{{- fail (printf "config.archives names the cluster %q, which is not in config.clusters" .source) -}}
+{{- end -}}
+{{- end -}}
 {{- range .Values.config.links -}}
 {{- range list .source .target -}}
 {{- if not (hasKey $.Values.config.clusters .) -}}

@@ -1,0 +1,3 @@
+clusters:
+  primary: {brokers: ["a:9092"]}
+archives: {name: vault}
