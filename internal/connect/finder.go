@@ -50,8 +50,8 @@ func Undecided(link config.Link, groups []string) []string {
 	return slices.DeleteFunc(slices.Clone(groups), func(g string) bool { return !filter.NeedsSink(g) })
 }
 
-// Search lists the groups of the link's source, and finds the sinks among them. A failed listing is not its error: whoever reads
-// the groups next reports that.
+// Search lists the groups of the link's source, and finds the sinks among them. It ignores a failed listing, which the
+// caller's next read of the groups reports.
 func Search(ctx context.Context, src *kafka.Cluster, link config.Link) (Found, error) {
 	if !link.Groups.ConnectSinks {
 		return Found{}, nil

@@ -3,9 +3,7 @@ package kafka
 import (
 	"fmt"
 	"iter"
-	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -68,8 +66,10 @@ func (s *Session) Set(p Part, pos Position) {
 		s.epoch = sessionFirst // one broker session must not hold two topics of the same name
 	}
 	if _, known := s.name[p.ID]; !known && !p.ID.IsZero() {
-		if slices.Contains(slices.Collect(maps.Values(s.name)), p.Topic) {
-			s.epoch = sessionFirst // nor other partitions of the former topic under that name
+		for _, name := range s.name {
+			if name == p.Topic {
+				s.epoch = sessionFirst // nor other partitions of the former topic under that name
+			}
 		}
 		s.name[p.ID] = p.Topic
 	}

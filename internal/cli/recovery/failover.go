@@ -145,7 +145,7 @@ func (a *app) failoverAbortCommand() *cobra.Command {
 	var c failoverConsent
 	cmd := &cobra.Command{
 		Use:     "abort [LINK]",
-		Short:   "Undo a failover that has not sealed the target yet",
+		Short:   "Undo a failover that has not reached its seal step",
 		Example: `  lockstep failover abort dr`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c.req.Abort = true
