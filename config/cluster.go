@@ -1,6 +1,7 @@
 package config
 
 import (
+	"net"
 	"net/url"
 	"regexp"
 	"slices"
@@ -25,6 +26,9 @@ type Cluster struct {
 	Properties string `yaml:"properties,omitempty" json:"properties,omitempty"`
 	// PropertiesFiles are Properties and the files that its config providers read, or the further files that Source.MM2 needs.
 	PropertiesFiles []string `yaml:"-" json:"-"`
+
+	// DialArchive is set for an archive that this process serves as a read-only cluster. Brokers is then only a name.
+	DialArchive func() (net.Conn, error) `yaml:"-" json:"-"`
 }
 
 // TLS encrypts the connections to a cluster. The zero value trusts the system's authorities and presents no

@@ -165,6 +165,9 @@ func (l *lane) checkHolesLocked() {
 
 // reportExpired records a gap if tombstones may have expired in holes that a lane found while it was that far behind.
 func (m *Manager) reportExpired(ctx context.Context, l *lane, h holes, behind time.Duration) (reported bool, err error) {
+	if m.opt.Source.IsArchive() { // nothing expires there, and it has its own list of gaps
+		return false, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	cleanup := m.cleanupOf(ctx, l.id.Topic)

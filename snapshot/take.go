@@ -32,15 +32,24 @@ func Take(ctx context.Context, c *kafka.Cluster) (*Snapshot, error) {
 	if err != nil {
 		return nil, fmt.Errorf("take a snapshot: %w", err)
 	}
+	return take(ctx, c, meta, began, (*taker).users, func(t *taker, ctx context.Context) {
+		t.groups(ctx)
+		t.ends(ctx) // later than the positions, so that none is beyond the end
+	})
+}
+
+// TakeSettings is Take for the topics of meta, without groups, offsets and users.
+func TakeSettings(ctx context.Context, c *kafka.Cluster, meta kafka.Meta) (*Snapshot, error) {
+	return take(ctx, c, meta, time.Now())
+}
+
+func take(ctx context.Context, c *kafka.Cluster, meta kafka.Meta, began time.Time, more ...func(*taker, context.Context)) (*Snapshot, error) {
 	s := &Snapshot{Schema: Schema, Cluster: c.Name(), ClusterID: meta.ClusterID, TakenAt: began.UTC().Truncate(time.Millisecond), Missing: []Missing{}}
 	t := &taker{c: c, s: s}
 	t.topics(meta)
 	var wg sync.WaitGroup
-	for _, read := range []func(context.Context){t.access, t.acls, t.quotas, t.users, func(ctx context.Context) {
-		t.groups(ctx)
-		t.ends(ctx) // later than the positions, so that none is beyond the end
-	}, t.settings} {
-		wg.Go(func() { read(ctx) })
+	for _, read := range append(more, (*taker).access, (*taker).acls, (*taker).quotas, (*taker).settings) {
+		wg.Go(func() { read(t, ctx) })
 	}
 	wg.Wait()
 	if err := ctx.Err(); err != nil {

@@ -26,7 +26,9 @@ type auth struct {
 }
 
 func newAuth(cfg config.Cluster, dialer func(context.Context, string, string) (net.Conn, error), log *slog.Logger) (a *auth, err error) {
-	if dialer == nil {
+	if cfg.DialArchive != nil {
+		dialer = func(context.Context, string, string) (net.Conn, error) { return cfg.DialArchive() }
+	} else if dialer == nil {
 		dialer = (&net.Dialer{KeepAlive: 15 * time.Second}).DialContext
 	}
 	a = &auth{cfg: cfg, tcp: dialer}

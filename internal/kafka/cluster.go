@@ -146,6 +146,9 @@ func (c *Cluster) dialRoles() (err error) {
 // Name returns the cluster's name in the configuration.
 func (c *Cluster) Name() string { return c.cfg.Name }
 
+// IsArchive reports whether the cluster is an archive at one point in time, whose logs never change.
+func (c *Cluster) IsArchive() bool { return c.cfg.DialArchive != nil }
+
 // Rack returns the rack that fetch requests name, "" for none.
 func (c *Cluster) Rack() string { return c.cfg.Rack }
 

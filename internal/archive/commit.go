@@ -1,0 +1,136 @@
+package archive
+
+import (
+	"fmt"
+
+	"math"
+	"reflect"
+	"strings"
+	"time"
+)
+
+// Head is what every commit says in full.
+type Head struct {
+	Archive   string `json:"archive"` // random, the same in all commits
+	Number    int64  `json:"number"`  // from 1
+	ClusterID string `json:"cluster_id"`
+	// Time was taken after offsets and settings had been read, so the commit holds nothing newer.
+	Time  time.Time     `json:"time"`
+	Every time.Duration `json:"every_ns"`
+	// Behind says for each run why it lacks records that the source had at Time.
+	Behind map[RunID]string `json:"behind,omitempty"`
+	Unread []Unread         `json:"unread,omitempty"`
+}
+
+// commit is the document of an object in log/: what changed since the commit before. In its maps, null removes an entry.
+type commit struct {
+	Head
+	Previous  string `json:"previous"`   // the hash of the commit before
+	LastState int64  `json:"last_state"` // the newest object in state/, 0 if there is none
+
+	Topics   map[string]*Topic        `json:"topics,omitempty"`
+	Runs     map[RunID]Run            `json:"runs,omitempty"`   // new ones
+	Starts   map[RunID]int64          `json:"starts,omitempty"` // log start offsets
+	Offsets  map[OffsetKey]*Committed `json:"offsets,omitempty"`
+	Settings *Settings                `json:"settings,omitempty"`
+	Gaps     []Gap                    `json:"gaps,omitempty"`
+	Blocks   []block                  `json:"blocks,omitempty"`
+	Extents  []extent                 `json:"extents,omitempty"`
+
+	stored
+}
+
+// block is a byte range of an object that holds batches, and is encrypted by itself.
+type block struct {
+	Pack   string `json:"pack,omitempty"` // the random part of the pack's name; "" if the block follows the commit's document
+	At     int64  `json:"at"`
+	Size   int64  `json:"size"`
+	Zstd   bool   `json:"zstd,omitempty"`
+	SHA256 string `json:"sha256"`
+}
+
+// extent holds the committed batches of a run's offsets [From, From+Offsets). The extents of a run leave no offset out.
+type extent struct {
+	Run     RunID `json:"r"`
+	From    int64 `json:"f"`
+	Offsets int64 `json:"o"`
+	Records int64 `json:"n,omitempty"`
+	// Block is an index in the commit's blocks, whose content is its extents' batches in their order. Size is 0 if there are none.
+	Block int32 `json:"b,omitempty"`
+	Size  int32 `json:"s,omitempty"`
+	// MinTime and MinTime+Millis are the lowest and highest maximum timestamp of the batches.
+	MinTime int64 `json:"t,omitempty"`
+	Millis  int64 `json:"m,omitempty"`
+	// Epoch and CRC become those of the run.
+	Epoch int32  `json:"e,omitempty"`
+	CRC   uint32 `json:"c,omitempty"`
+}
+
+func (e extent) to() int64 { return e.From + e.Offsets }
+
+// location is a block, and the object in which its At counts from the first byte.
+type location struct {
+	object string
+	block
+}
+
+func (c *commit) locations() []location {
+	out := make([]location, len(c.Blocks))
+	for i, b := range c.Blocks {
+		if out[i] = (location{packName(c.Number, b.Pack), b}); b.Pack == "" {
+			out[i].object, out[i].At = objectName(commitFolder, c.Number), c.size+b.At
+		}
+	}
+	return out
+}
+
+func packName(number int64, random string) string {
+	return objectName(packFolder, number) + "-" + random
+}
+
+// validate rejects numbers and names that are not safe to use.
+func (c *commit) validate() error {
+	for i, b := range c.Blocks {
+		if b.At < 0 || b.Size <= 0 || max(b.At, b.Size) > math.MaxInt32 || strings.ContainsAny(b.Pack, `/\.`) {
+			return fmt.Errorf("%w: block %d is not valid", ErrDamaged, i)
+		}
+	}
+	for i, e := range c.Extents {
+		if e.From < 0 || e.to() <= e.From || e.Size < 0 || e.Size > 0 && (e.Block < 0 || int(e.Block) >= len(c.Blocks)) {
+			return fmt.Errorf("%w: extent %d is not valid", ErrDamaged, i)
+		}
+	}
+	return nil
+}
+
+// follows checks that c was written after the commit with that hash.
+func (c *commit) follows(hash string) error {
+	if c.Previous != hash {
+		return fmt.Errorf("%w: it does not follow the commit before it, so one of the two was replaced", ErrDamaged)
+	}
+	return nil
+}
+
+// changes returns what patch needs to turn was into now.
+func changes[K comparable, V Topic | Committed](was, now map[K]V) map[K]*V {
+	out := make(map[K]*V)
+	for k := range was {
+		if _, ok := now[k]; !ok {
+			out[k] = nil
+		}
+	}
+	for k, v := range now {
+		if old, ok := was[k]; !ok || !reflect.DeepEqual(old, v) {
+			out[k] = new(v)
+		}
+	}
+	return out
+}
+
+func patch[K comparable, V Topic | Committed](m map[K]V, changed map[K]*V) {
+	for k, v := range changed {
+		if delete(m, k); v != nil {
+			m[k] = *v
+		}
+	}
+}

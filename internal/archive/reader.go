@@ -1,0 +1,187 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+)
+
+// Reader reads the batches of some topics as they were in one state. Its methods may be called from any goroutine.
+type Reader struct {
+	archive *Archive
+	state   *State
+	states  []int64 // the stored ones before state; each begins a segment
+	runs    map[RunID]bool
+
+	cursors  cache[int, cursors]
+	segments cache[int, *segment]
+	blocks   cache[location, []byte]
+	loading  chan struct{} // holds an element for each block that is being read
+
+	mu    sync.Mutex      // guards found
+	found map[RunID]found // the last result of segmentOf
+}
+
+// NewReader returns a reader of topics of a state.
+func (a *Archive) NewReader(ctx context.Context, s *State, topics []string) (*Reader, error) {
+	states, _, err := a.outline(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r := &Reader{archive: a, state: s, states: slices.DeleteFunc(states, func(n int64) bool { return n >= s.Number }),
+		runs: make(map[RunID]bool), found: make(map[RunID]found), loading: make(chan struct{}, readsAtOnce)}
+	r.cursors.limit, r.segments.limit, r.blocks.limit = 8<<20, 20<<20, 24<<20
+	for _, name := range topics {
+		for _, id := range s.Topics[name].Runs {
+			r.runs[id] = true
+		}
+	}
+	return r, nil
+}
+
+// Read asks for the batches of a run from an offset on, which must be in [Run.From, Run.Next).
+type Read struct {
+	Run      RunID
+	Offset   int64
+	MaxBytes int32 // the first chunk may be larger
+
+	// Chunks follow each other without leaving out an offset. The first may begin before Offset. Err is set only if there are none.
+	Chunks []Chunk
+	Err    error
+
+	segment int
+}
+
+// Chunk has all committed batches from the end of the chunk before it up to offset To. The caller may change them.
+type Chunk struct {
+	To      int64
+	Batches []byte
+}
+
+// piece is a span that is read for a Read.
+type piece struct {
+	span
+	read    *Read
+	batches []byte
+	err     error
+}
+
+// blocksPerFetch bounds the time of a fetch whose partitions have few records in each block.
+const blocksPerFetch = 32
+
+// Fetch fills reads in the order in which the archive was written, so that partitions which share a block get it from one request.
+// At least one of them gets a chunk or an error.
+func (r *Reader) Fetch(ctx context.Context, reads []*Read, maxBytes int32) {
+	s, pieces := r.locate(ctx, reads)
+	slices.SortStableFunc(pieces, func(a, b piece) int { return cmp.Compare(a.block, b.block) })
+	var wg sync.WaitGroup
+	n, room := 0, int64(max(maxBytes, 1))
+	for blocks := 0; n < len(pieces) && room > 0 && blocks < blocksPerFetch; blocks++ {
+		first := n
+		for ; n < len(pieces) && pieces[n].block == pieces[first].block; n++ {
+			room -= int64(pieces[n].size)
+		}
+		same := pieces[first:n]
+		r.loading <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-r.loading }()
+			r.fill(ctx, s, same)
+		})
+	}
+	wg.Wait()
+	for _, p := range pieces[:n] {
+		if p.read.Err = cmp.Or(p.read.Err, p.err); p.read.Err == nil {
+			p.read.Chunks = append(p.read.Chunks, Chunk{p.to, p.batches})
+		}
+	}
+	for _, read := range reads {
+		if len(read.Chunks) > 0 {
+			read.Err = nil // the next fetch meets it again
+		}
+	}
+}
+
+// locate returns the oldest segment that one of the reads needs, and what they need of it.
+func (r *Reader) locate(ctx context.Context, reads []*Read) (*segment, []piece) {
+	oldest := math.MaxInt
+	for _, read := range reads {
+		if read.segment, read.Err = r.segmentOf(ctx, read.Run, read.Offset); read.Err != nil {
+			return nil, nil
+		}
+		oldest = min(oldest, read.segment)
+	}
+	if len(reads) == 0 {
+		return nil, nil
+	}
+	s, err := r.segment(ctx, oldest)
+	var pieces []piece
+	for _, read := range reads {
+		if read.Err = err; err != nil || read.segment != oldest {
+			continue
+		}
+		var spans []span
+		spans, read.Err = s.from(read.Run, read.Offset, read.MaxBytes)
+		for _, sp := range spans[:min(len(spans), blocksPerFetch)] {
+			pieces = append(pieces, piece{span: sp, read: read})
+		}
+	}
+	return s, pieces
+}
+
+// fill copies the batches of pieces of one block.
+func (r *Reader) fill(ctx context.Context, s *segment, pieces []piece) {
+	if !slices.ContainsFunc(pieces, func(p piece) bool { return p.size > 0 }) {
+		return
+	}
+	l := s.blocks[pieces[0].block]
+	data, err := r.blocks.get(l, func() ([]byte, int, error) {
+		data, err := r.archive.block(ctx, l)
+		return data, cap(data), err
+	})
+	for i := range pieces {
+		switch p := &pieces[i]; {
+		case p.size == 0:
+		case err != nil:
+			p.err = err
+		case p.at < 0 || int(p.at)+int(p.size) > len(data):
+			p.err = inObject(l.object, errShortBlock)
+		default:
+			p.batches = slices.Clone(data[p.at:][:p.size])
+		}
+	}
+}
+
+var errShortBlock = fmt.Errorf("%w: a block is shorter than its extents", ErrDamaged)
+
+// FirstTimes returns for each run a timestamp that is not above that of its first batch from an offset on. A run without such a
+// batch is absent, and one whose commit is damaged has 0.
+func (r *Reader) FirstTimes(ctx context.Context, offsets map[RunID]int64) (map[RunID]int64, error) {
+	out := make(map[RunID]int64)
+	var reads []*Read
+	for run, offset := range offsets {
+		reads = append(reads, &Read{Run: run, Offset: offset})
+	}
+	for len(reads) > 0 {
+		reads = slices.DeleteFunc(reads, func(read *Read) bool {
+			_, done := out[read.Run]
+			return done || read.Offset >= r.state.Runs[read.Run].Next
+		})
+		_, pieces := r.locate(ctx, reads)
+		for _, p := range pieces {
+			if p.read.Offset = p.to; p.size > 0 {
+				out[p.read.Run] = p.minTime
+			}
+		}
+		for _, read := range reads {
+			if Permanent(read.Err) {
+				out[read.Run] = 0
+			} else if read.Err != nil {
+				return nil, read.Err
+			}
+		}
+	}
+	return out, nil
+}

@@ -1,0 +1,189 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"lockstep/checkpoint"
+	"lockstep/config"
+	"lockstep/internal/kafka"
+	"lockstep/snapshot"
+)
+
+// source is the archived cluster, and what is remembered of it between commits.
+type source struct {
+	cluster  *kafka.Cluster
+	selects  config.Link
+	groups   *config.GroupFilter
+	observer *checkpoint.Observer
+	every    time.Duration
+
+	settings    *snapshot.Snapshot
+	settingsDue time.Time
+	held        *heldOffsets
+	blocked     map[RunID]openTransaction
+	waiting     map[RunID]int // the order, below 0, of the lanes for which the last interval was too short
+}
+
+func newSource(cfg config.Archive, cluster *kafka.Cluster) (*source, error) {
+	link := cfg.Selection()
+	groups, err := link.Groups.Filter()
+	return &source{cluster: cluster, selects: link, groups: groups, observer: checkpoint.NewObserver(cluster), every: time.Duration(cfg.Every)}, err
+}
+
+// forget drops what may be older than another writer's commits.
+func (s *source) forget() { s.settingsDue, s.held, s.blocked = time.Time{}, nil, nil }
+
+// round builds one commit. It does not change the state.
+type round struct {
+	source *source
+	state  *State
+	commit *commit
+
+	topics    map[string]Topic
+	settings  Settings
+	groups    checkpoint.Picture
+	lanes     []*lane
+	backlog   bool
+	restarted []string // why partitions got new runs
+}
+
+// begin reads everything but records. Committed offsets come before topics and end offsets, so that none is beyond its log.
+func (s *source) begin(ctx context.Context, state *State) (*round, error) {
+	r := &round{source: s, state: state, topics: make(map[string]Topic), commit: &commit{
+		Head:     Head{Archive: cmp.Or(state.Archive, rand.Text()), Number: state.Number + 1, Every: s.every, Behind: make(map[RunID]string)},
+		Previous: state.Hash, LastState: state.lastState, Runs: make(map[RunID]Run), Starts: make(map[RunID]int64),
+	}}
+	r.readGroups(ctx)
+	meta, err := r.readTopics(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.addLanes(meta)
+	r.listOffsets(ctx)
+	if err := r.readSettings(ctx, meta); err != nil {
+		return nil, err
+	}
+	// Rounded up, and later than the commit before even if this clock is behind.
+	r.commit.Time = time.UnixMilli(max(time.Now().UnixMilli(), state.Time.UnixMilli()) + 1).UTC()
+	r.placeLanes(ctx)
+	return r, ctx.Err()
+}
+
+func (r *round) unread(part snapshot.Part, err error) {
+	r.commit.Unread = append(r.commit.Unread, Unread{Part: part, Why: err.Error()})
+}
+
+// readTopics returns the selected topics. A broker leaves out those that the user may no longer describe, so an archived topic
+// counts as deleted only if a request for its name says so.
+func (r *round) readTopics(ctx context.Context) (kafka.Meta, error) {
+	meta, err := r.source.cluster.Metadata(ctx)
+	if err == nil {
+		r.commit.ClusterID, err = meta.ClusterID, r.state.sameCluster(meta.ClusterID)
+	}
+	if err != nil {
+		return meta, err
+	}
+	checkpoint.MarkStreams(r.groups.Groups, maps.Keys(meta.Topics))
+	meta.Topics = maps.Clone(meta.Topics)
+	gone := slices.DeleteFunc(slices.Collect(maps.Keys(r.state.Topics)), func(name string) bool { return meta.Topics[name].Name != "" })
+	if len(gone) > 0 {
+		named, err := r.source.cluster.Metadata(ctx, gone...)
+		if err != nil {
+			return meta, err
+		}
+		maps.Copy(meta.Topics, named.Topics)
+	}
+	maps.DeleteFunc(meta.Topics, func(name string, m kafka.TopicMeta) bool {
+		selected, _ := r.source.selects.Selects(name)
+		return !selected || errors.Is(m.Err, kerr.UnknownTopicOrPartition)
+	})
+	return meta, nil
+}
+
+const (
+	// Settings are read again after settingsPause times as long as that took, and at least every settingsEvery.
+	settingsPause = 20
+	settingsEvery = time.Minute
+)
+
+// readSettings takes configs, ACLs and quotas. What cannot be read stays as it was.
+func (r *round) readSettings(ctx context.Context, meta kafka.Meta) error {
+	s, began := r.source, time.Now()
+	if began.After(s.settingsDue) || slices.ContainsFunc(r.lanes, func(l *lane) bool { return l.id == 0 }) {
+		snap, err := snapshot.TakeSettings(ctx, s.cluster, meta)
+		if err != nil {
+			return err
+		}
+		s.settings, s.settingsDue = snap, began.Add(min(settingsPause*time.Since(began), settingsEvery))
+	}
+	r.settings = r.state.Settings
+	r.settings.Defaults = make(map[string]string)
+	maps.Copy(r.settings.Defaults, r.state.Settings.Defaults)
+	maps.Copy(r.settings.Defaults, s.settings.Defaults)
+	if s.settings.ACLs != nil {
+		r.settings.ACLs = s.settings.ACLs
+	}
+	if s.settings.Quotas != nil {
+		r.settings.Quotas = s.settings.Quotas
+	}
+	for _, read := range s.settings.Topics {
+		if t, ok := r.topics[read.Name]; ok && read.Settings != nil {
+			t.Configs, t.Inherited = read.Settings, read.Inherited
+			r.topics[read.Name] = t
+		}
+	}
+	for _, m := range s.settings.Missing {
+		r.commit.Unread = append(r.commit.Unread, Unread{m.Part, m.Why, m.Lasting && m.Part != snapshot.Configs})
+		if !m.Lasting {
+			s.settingsDue = time.Time{}
+		}
+	}
+	return nil
+}
+
+// finish completes the commit once its records are read.
+func (r *round) finish() *commit {
+	c := r.commit
+	blocked := make(map[RunID]openTransaction)
+	for _, l := range r.lanes {
+		switch {
+		case l.err != nil:
+			c.Behind[l.id] = l.err.Error()
+		case l.Next < l.stable:
+			c.Behind[l.id] = fmt.Sprintf("offsets %d to %d are not archived yet", l.Next, l.stable-1)
+		case l.stable < l.high:
+			open := r.source.blocked[l.id]
+			if open.since.IsZero() || open.offset != l.stable {
+				open = openTransaction{l.stable, c.Time}
+			}
+			if blocked[l.id] = open; c.Time.Sub(open.since) > longestTransaction {
+				c.Behind[l.id] = fmt.Sprintf("a transaction at offset %d is open since %s, and later records cannot be read", l.stable, TimeText(open.since))
+			}
+		}
+	}
+	r.source.blocked = blocked
+	c.Topics, c.Offsets = changes(r.state.Topics, r.topics), changes(r.state.Offsets, r.offsets())
+	if !reflect.DeepEqual(r.settings, r.state.Settings) {
+		c.Settings = &r.settings
+	}
+	return c
+}
+
+// openTransaction is a last stable offset below the high watermark.
+type openTransaction struct {
+	offset int64
+	since  time.Time
+}
+
+// longestTransaction is Kafka's default of transaction.max.timeout.ms.
+const longestTransaction = 15 * time.Minute

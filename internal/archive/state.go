@@ -1,0 +1,299 @@
+package archive
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"lockstep/internal/model"
+	"lockstep/snapshot"
+)
+
+// State is the result of all commits up to one. It is also the document of an object in state/.
+type State struct {
+	Head
+	Hash       string    `json:"hash"`                 // of the commit
+	CompleteAt time.Time `json:"complete_at,omitzero"` // of the newest commit without Problems
+	Bytes      int64     `json:"bytes"`                // of all commits and their packs
+
+	Topics   map[string]Topic        `json:"topics"`
+	Runs     map[RunID]*Run          `json:"runs"` // of Topics
+	LastRun  RunID                   `json:"last_run"`
+	Offsets  map[OffsetKey]Committed `json:"offsets"`
+	Settings Settings                `json:"settings"`
+	Gaps     []Gap                   `json:"gaps"`
+	Periods  map[string][]Period     `json:"periods"` // by topic, oldest first
+
+	lastState int64 // the number of the newest stored state
+	extents   int   // since then
+}
+
+// Topic is a topic of the source.
+type Topic struct {
+	ID       model.TopicID `json:"id,omitzero"`
+	Replicas int           `json:"replicas"`
+	Runs     []RunID       `json:"runs"` // by partition
+	// Configs are set on the topic itself; nil if they were never read. Inherited are its exceptions from Settings.Defaults.
+	Configs   map[string]string `json:"configs"`
+	Inherited map[string]string `json:"inherited,omitempty"`
+}
+
+// RunID numbers the runs of an archive from 1.
+type RunID int64
+
+// Run is one pass over a partition's log. A partition gets a new run when its offsets come to mean other records.
+type Run struct {
+	From  int64 `json:"from"`  // the first archived offset
+	Start int64 `json:"start"` // the source's log start offset
+	Next  int64 `json:"next"`  // the next offset to archive
+	// Epoch is the leader epoch of the last batch, -1 if it is not known. CRC is its checksum, if the topic has no id.
+	Epoch   int32  `json:"epoch"`
+	CRC     uint32 `json:"crc,omitempty"`
+	Records int64  `json:"records,omitempty"`
+	Bytes   int64  `json:"bytes,omitempty"`
+	MaxTime int64  `json:"max_time,omitempty"` // the highest timestamp
+
+	Began    time.Time `json:"began"`
+	CaughtUp time.Time `json:"caught_up,omitzero"` // the newest commit in which it was not behind
+}
+
+func (r *Run) add(e extent) {
+	r.Next, r.Epoch, r.CRC = e.to(), e.Epoch, e.CRC
+	r.Records += e.Records
+	r.Bytes += int64(e.Size)
+	r.MaxTime = max(r.MaxTime, e.MinTime+e.Millis)
+}
+
+// OffsetKey names a committed offset.
+type OffsetKey struct {
+	Group, Topic string
+	Partition    int32
+}
+
+// MarshalText returns topic/partition/group: only a group's name can hold a slash.
+func (k OffsetKey) MarshalText() ([]byte, error) {
+	return fmt.Appendf(nil, "%s/%d/%s", k.Topic, k.Partition, k.Group), nil
+}
+
+// UnmarshalText is the inverse of MarshalText.
+func (k *OffsetKey) UnmarshalText(text []byte) error {
+	topic, rest, _ := strings.Cut(string(text), "/")
+	number, group, _ := strings.Cut(rest, "/")
+	partition, err := strconv.ParseUint(number, 10, 31)
+	*k = OffsetKey{group, topic, int32(partition)}
+	return err
+}
+
+// Committed is a committed offset.
+type Committed struct {
+	Offset   int64  `json:"offset"`
+	Metadata string `json:"metadata,omitempty"`
+}
+
+// Settings belong to the whole cluster. A list is nil if it was never read.
+type Settings struct {
+	Defaults map[string]string `json:"defaults"` // of topic configs
+	ACLs     []snapshot.ACL    `json:"acls"`
+	Quotas   []snapshot.Quota  `json:"quotas"`
+}
+
+// Unread is something that could not be read for a commit. What earlier commits say of it still applies.
+type Unread struct {
+	Part snapshot.Part `json:"part"`
+	Why  string        `json:"why"`
+	// Optional is set if the user's ACLs or the brokers' version exclude it, and the commit counts as complete without it.
+	Optional bool `json:"optional,omitempty"`
+}
+
+func (u Unread) String() string { return string(u.Part) + ": " + u.Why }
+
+// GapDeleted is the reason of a gap whose records were below the log start offset before they were read. The other reason is
+// [model.GapTombstones].
+const GapDeleted = "deleted"
+
+// Gap is a range [From, To) of offsets from which the source removed records before they were archived.
+type Gap struct {
+	Topic     string    `json:"topic"`
+	Partition int32     `json:"partition"`
+	Run       RunID     `json:"run"`
+	From      int64     `json:"from"`
+	To        int64     `json:"to"`
+	Ranges    int       `json:"ranges"` // above 1, there may be archived records between them
+	Reason    string    `json:"reason"`
+	At        time.Time `json:"at"`
+}
+
+func (g Gap) String() string {
+	what := "were deleted"
+	if g.Reason == model.GapTombstones {
+		what = "may have held tombstones that expired"
+	}
+	offsets := "offsets"
+	if g.Ranges > 1 {
+		offsets = fmt.Sprintf("%d ranges within offsets", g.Ranges)
+	}
+	return fmt.Sprintf("%s/%d: %s %d to %d %s before they were archived", g.Topic, g.Partition, offsets, g.From, g.To-1, what)
+}
+
+// Period is a time in which a topic kept its runs. From and Until are the first and last commit that have all its records; they
+// are zero if none has.
+type Period struct {
+	From       time.Time `json:"from,omitzero"`
+	Until      time.Time `json:"until,omitzero"`
+	Ended      bool      `json:"ended"`
+	Partitions int       `json:"partitions"`
+	Records    int64     `json:"records"`
+	Bytes      int64     `json:"bytes"`
+}
+
+// TimeText returns the time of a commit so exactly that it selects this commit.
+func TimeText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
+
+func emptyState() *State {
+	return &State{Topics: map[string]Topic{}, Runs: map[RunID]*Run{}, Offsets: map[OffsetKey]Committed{}, Periods: map[string][]Period{}}
+}
+
+// Config returns the effective value of a topic's config, "" if it is not known.
+func (s Settings) Config(t Topic, key string) string {
+	return cmp.Or(t.Configs[key], t.Inherited[key], s.Defaults[key])
+}
+
+// Lacking describes the partitions of a topic that lack records which the source had.
+func (s *State) Lacking(topic string) (out []string) {
+	for partition, id := range s.Topics[topic].Runs {
+		if why, ok := s.Behind[id]; ok {
+			out = append(out, fmt.Sprintf("%s/%d: %s", topic, partition, why))
+		}
+	}
+	return out
+}
+
+// Problems says why the commit is not complete.
+func (s *State) Problems() (out []string) {
+	for _, u := range s.Unread {
+		if !u.Optional {
+			out = append(out, u.String())
+		}
+	}
+	if len(s.Behind) > 0 {
+		for _, topic := range slices.Sorted(maps.Keys(s.Topics)) {
+			out = append(out, s.Lacking(topic)...)
+		}
+	}
+	return out
+}
+
+// apply advances the state by the next commit. After an error it must not be used.
+func (s *State) apply(c *commit) error {
+	if err := c.follows(s.Hash); err != nil {
+		return err
+	}
+	s.Head, s.Hash, s.lastState = c.Head, c.hash, max(s.lastState, c.LastState)
+	s.Bytes += c.size
+	for _, b := range c.Blocks {
+		s.Bytes += b.Size
+	}
+	if err := s.applyRuns(c); err != nil {
+		return err
+	}
+	s.applyTopics(c.Topics)
+	if patch(s.Offsets, c.Offsets); c.Settings != nil {
+		s.Settings = *c.Settings
+	}
+	s.addGaps(c.Gaps)
+	if err := s.validate(); err != nil {
+		return err
+	}
+	s.extendPeriods()
+	if len(s.Behind) == 0 && len(s.Problems()) == 0 {
+		s.CompleteAt = s.Time
+	}
+	return nil
+}
+
+func (s *State) applyRuns(c *commit) error {
+	for id, r := range c.Runs {
+		s.Runs[id], s.LastRun = &r, max(s.LastRun, id)
+	}
+	for _, e := range c.Extents {
+		r := s.Runs[e.Run]
+		if r == nil || r.Next != e.From {
+			return fmt.Errorf("%w: offset %d does not continue run %d", ErrDamaged, e.From, e.Run)
+		}
+		r.add(e)
+	}
+	s.extents += len(c.Extents)
+	for id, r := range s.Runs {
+		if start, ok := c.Starts[id]; ok {
+			r.Start = start
+		}
+		if _, behind := c.Behind[id]; !behind {
+			r.CaughtUp = c.Time
+		}
+	}
+	return nil
+}
+
+func (s *State) applyTopics(changed map[string]*Topic) {
+	for name, now := range changed {
+		was, continues := s.Topics[name]
+		for p, id := range was.Runs {
+			if now == nil || p >= len(now.Runs) || now.Runs[p] != id {
+				delete(s.Runs, id)
+				s.period(name).Ended, continues = true, false
+			}
+		}
+		if now != nil && !continues {
+			s.Periods[name] = append(s.Periods[name], Period{})
+		}
+	}
+	patch(s.Topics, changed)
+}
+
+func (s *State) period(topic string) *Period { return &s.Periods[topic][len(s.Periods[topic])-1] }
+
+func (s *State) extendPeriods() {
+	for name, t := range s.Topics {
+		p, whole := s.period(name), true
+		p.Partitions, p.Records, p.Bytes = len(t.Runs), 0, 0
+		for _, id := range t.Runs {
+			r := s.Runs[id]
+			p.Records, p.Bytes, whole = p.Records+r.Records, p.Bytes+r.Bytes, whole && r.CaughtUp.Equal(s.Time)
+		}
+		if whole {
+			p.From, p.Until = cmp.Or(p.From, s.Time), s.Time
+		}
+	}
+}
+
+// addGaps keeps one gap for each run and reason, from its first to its last offset. Kafka Streams deletes from repartition topics
+// every few seconds, and the state must not grow with that. The commits have each range.
+func (s *State) addGaps(gaps []Gap) {
+	for _, g := range gaps {
+		if i := slices.IndexFunc(s.Gaps, func(old Gap) bool { return old.Run == g.Run && old.Reason == g.Reason }); i >= 0 {
+			s.Gaps[i].To, s.Gaps[i].At = g.To, g.At
+			s.Gaps[i].Ranges++
+		} else {
+			s.Gaps = append(s.Gaps, g)
+		}
+	}
+}
+
+// validate rejects a state whose references lead nowhere.
+func (s *State) validate() error {
+	ok := s.Topics != nil && s.Runs != nil && s.Offsets != nil && s.Periods != nil
+	for _, r := range s.Runs {
+		ok = ok && r != nil && 0 <= r.From && r.From <= r.Start && r.Start <= r.Next
+	}
+	for name, t := range s.Topics {
+		ok = ok && len(s.Periods[name]) > 0 && !slices.ContainsFunc(t.Runs, func(id RunID) bool { return s.Runs[id] == nil })
+	}
+	if !ok {
+		return fmt.Errorf("%w: its topics and runs do not match", ErrDamaged)
+	}
+	return nil
+}
