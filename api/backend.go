@@ -64,6 +64,11 @@ type ConfigReader interface {
 	Config(ctx context.Context) (ConfigStatus, error)
 }
 
+// ArchiveReader is a Backend that writes archives.
+type ArchiveReader interface {
+	Archives() []model.ArchiveStatus
+}
+
 // Carer does what an operator orders of a link. It returns when each subject has taken the order, was refused or failed,
 // or when ctx ends; a step that was not done by then says so in its error. An error of the call means that nothing was
 // done at all.

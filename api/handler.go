@@ -98,6 +98,9 @@ func (h *handler) readyz(w http.ResponseWriter, r *http.Request) {
 func (h *handler) status(w http.ResponseWriter, r *http.Request) {
 	links, err := h.backend.Links(r.Context())
 	s := Status{Schema: Schema, Links: full(links)}
+	if b, ok := h.backend.(ArchiveReader); ok {
+		s.Archives = b.Archives()
+	}
 	if err == nil {
 		s.Config, s.Cluster, err = h.service(r.Context())
 	}

@@ -83,7 +83,7 @@ func routeTexts() map[string]routeText {
 			description: "Of the node that is asked; it is never forwarded. A second CPU profile at the same time gets 409.",
 			query:       []parameter{query("seconds", &schema{Type: typeList{"integer"}, Minimum: new(1), Maximum: new(30)}, "The length of a CPU profile; 5 by default.")}},
 		"GET" + v1 + "/status": {id: "getStatus", summary: "Show all links", responses: returns[Status](),
-			description: "With the active configuration, and the nodes if there are several."},
+			description: "With the archives, the active configuration, and the nodes if there are several."},
 		"GET" + v1 + "/overview": {id: "getOverview", summary: "Show all links with their traffic and worst lanes", responses: returns[Overview](),
 			description: "Made for polling every two seconds. Small links are always current. With 10,000 lanes, the response may be 2 s old, and " +
 				"`safe_to_fail_over` and `verification` 30 s unless a state has changed."},
@@ -192,6 +192,11 @@ func fieldNotes() map[string]string {
 		drillResult      = "`ok`, `warning`, `not_run` or `failed`."
 	)
 	return map[string]string{
+		"ArchiveStatus.state":       "`starting`, `writing`, `failing`, or `standing_by` while another writer commits.",
+		"ArchiveStatus.complete_at": "The time of the newest complete commit; absent if none is known.",
+		"ArchiveStatus.problems":    "Why the newest commit is not complete, at most 10.",
+		"ArchiveStatus.behind":      "Partitions that the newest commit does not hold up to their end.",
+
 		"Error.code": "`bad_request` (400), `unauthorized` (401), `forbidden`, `forbidden_host` or `forbidden_origin` (403), `not_found` (404), " +
 			"`method_not_allowed` (405), `refused` (409), `too_large` (413), `rate_limited` (429), `internal` (500), `not_ready` (502, 503) or `timeout` (504).",
 		"Error.hint":    "What to do about it.",

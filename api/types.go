@@ -16,7 +16,8 @@ type Status struct {
 	Links  []Link        `json:"links"`
 	Config *ConfigStatus `json:"config,omitempty"` // of a running service
 	// Cluster are the nodes that share the work; none when one works alone.
-	Cluster *Cluster `json:"cluster,omitempty"`
+	Cluster  *Cluster              `json:"cluster,omitempty"`
+	Archives []model.ArchiveStatus `json:"archives,omitempty"`
 }
 
 // ConfigStatus says which configuration is in force, and what is in the way of a newer one.

@@ -321,6 +321,26 @@ groups:
           description: The failover verdict relies on that comparison. 25 hours exceed any schemas.interval, so lower this to a few of yours. lockstep status shows the error.
           runbook_url: https://lockstep.example/docs/schemas.md#schema-registries
 
+  - name: lockstep-archives # reported by the leader
+    rules:
+      - alert: LockstepArchiveStale
+        expr: min by (archive) (lockstep_archive_age_seconds) > 2 * max by (archive) (lockstep_archive_interval_seconds) + 60
+        for: 10m
+        labels: {severity: page}
+        annotations:
+          summary: "Archive {{ $labels.archive }} has no recent complete commit"
+          description: A restore would lack the newest records. lockstep status has the cause; fix it before the source's retention deletes them. This also fires until a new archive has caught up.
+          runbook_url: https://lockstep.example/docs/runbooks/archive-stale.md#an-archive-is-stale-or-has-a-gap
+      - alert: LockstepArchiveGap # the count is stored in the archive, so it outlasts restarts and leader changes
+        expr: |
+          max by (archive) (lockstep_archive_gaps) > 0
+            unless max by (archive) (lockstep_archive_gaps) <= max by (archive) (last_over_time(lockstep_archive_gaps[1d] offset 15m))
+        labels: {severity: page}
+        annotations:
+          summary: "Archive {{ $labels.archive }} has a new gap"
+          description: The source deleted records before they were archived. lockstep archive list shows the gaps. Raise retention.ms on the source if it was too short.
+          runbook_url: https://lockstep.example/docs/runbooks/archive-stale.md#a-new-gap
+
   - name: lockstep-snapshots
     rules:
       - alert: LockstepSnapshotsOld

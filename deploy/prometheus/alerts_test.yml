@@ -333,3 +333,34 @@ tests:
     promql_expr_test:
       - {eval_time: 9m, expr: *fired}
       - {eval_time: 12m, expr: *fired, exp_samples: [{value: 1, labels: '{alertname="LockstepAllDown"}'}]}
+
+  - name: a healthy archive without links, whose leader changes at minute 30; its old gaps are reported only at first
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_archive_age_seconds{instance="n1", archive="vault"}', values: 5x29 stale}
+      - {series: 'lockstep_archive_age_seconds{instance="n2", archive="vault"}', values: _x30 +Inf 5x39}
+      - {series: 'lockstep_archive_interval_seconds{instance="n1", archive="vault"}', values: 10x29 stale}
+      - {series: 'lockstep_archive_interval_seconds{instance="n2", archive="vault"}', values: _x30 10x40}
+      - {series: 'lockstep_archive_gaps{instance="n1", archive="vault"}', values: 2x29 stale}
+      - {series: 'lockstep_archive_gaps{instance="n2", archive="vault"}', values: _x31 2x39}
+    promql_expr_test:
+      - {eval_time: 70m, expr: 'last_over_time(ALERTS{alertstate="firing"}[50m])'}
+
+  - name: an archive that stalls, one that was never complete, and a gap after an outage
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_archive_age_seconds{instance="n1", archive="vault"}', values: 0+60x70}
+      - {series: 'lockstep_archive_interval_seconds{instance="n1", archive="vault"}', values: 10x70}
+      - {series: 'lockstep_archive_age_seconds{instance="n1", archive="new"}', values: +Inf+0x70}
+      - {series: 'lockstep_archive_interval_seconds{instance="n1", archive="new"}', values: 10x70}
+      - {series: 'lockstep_archive_gaps{instance="n1", archive="new"}', values: 0x70}
+      - {series: 'lockstep_archive_gaps{instance="n1", archive="vault"}', values: 0x10 stale _x40 1x18}
+    promql_expr_test:
+      - eval_time: 65m
+        expr: *fired
+        exp_samples:
+          - {value: 1, labels: '{alertname="LockstepArchiveStale", archive="vault"}'}
+          - {value: 1, labels: '{alertname="LockstepArchiveStale", archive="new"}'}
+          - {value: 1, labels: '{alertname="LockstepArchiveGap", archive="vault"}'}

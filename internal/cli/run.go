@@ -14,6 +14,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/config"
+	"lockstep/internal/archive"
 	"lockstep/internal/cli/command"
 	"lockstep/internal/input"
 	"lockstep/internal/model"
@@ -37,7 +38,7 @@ seals the lanes (fences older producers) and finds their offsets in the target's
 
 One instance owns a link. While another is alive, run exits with code 3; it takes over once the
 other has released the link or been silent for 30 seconds. With --take-over the other instance
-stops writing, and exits with code 3 if that was its last link.
+stops writing, and exits with code 3 if that was its last link. With archives, it keeps running.
 
 With --adopt, a target partition that holds a copy of the source (from MirrorMaker 2, or from before
 the state topic was lost) is not copied again: once its producer has stopped, the lane resumes after
@@ -60,7 +61,7 @@ other lanes. An invalid file is not applied.`,
 			if dryRun && !how.Adopt {
 				return ui.Usage(errors.New("--dry-run shows what --adopt would do: give both, or run lockstep validate"))
 			}
-			if how.Adopt && !slices.ContainsFunc(set.First.Links, func(l config.Link) bool { return !l.HasRules() }) {
+			if how.Adopt && len(set.First.Links) > 0 && !slices.ContainsFunc(set.First.Links, func(l config.Link) bool { return !l.HasRules() }) {
 				return ui.Usage(fmt.Errorf("--adopt: %w", takeover.ErrRules))
 			}
 			if dryRun {
@@ -81,7 +82,7 @@ other lanes. An invalid file is not applied.`,
 			return a.serve(cmd.Context(), set, how, timeout)
 		},
 	}
-	c.Flags().BoolVar(&how.Once, "once", false, "copy up to the source's current end offsets, then exit")
+	c.Flags().BoolVar(&how.Once, "once", false, "copy and archive up to the source's current end offsets, then exit")
 	c.Flags().BoolVar(&how.TakeOver, "take-over", false, "take links from another instance, even a live one; never use it in a unit file")
 	c.Flags().BoolVar(&how.Wait, "wait", false, "stand by while another instance owns a link")
 	c.Flags().BoolVar(&how.Adopt, "adopt", false, "resume after the records that another program has copied")
@@ -108,7 +109,7 @@ func (a *app) serve(ctx context.Context, set *service.Settings, how service.Mode
 	defer cancel()
 	started := time.Now()
 	stop := show.Start(ctx, func() ui.Work { return ui.LaneWork(n.Lanes()) })
-	err = runLoggingWaits(ctx, log, how.Once, timeout, n.Lanes, func(ctx context.Context) error { return n.Run(ctx, hard, asked, how) })
+	err = runLoggingWaits(ctx, log, how.Once, timeout, n, func(ctx context.Context) error { return n.Run(ctx, hard, asked, how) })
 	stop()
 	lanes, took := n.Lanes(), time.Since(started)
 	err = errors.Join(err, n.Close())
@@ -125,7 +126,7 @@ func (a *app) serve(ctx context.Context, set *service.Settings, how service.Mode
 		}
 	}
 	if summary {
-		err = errors.Join(err, a.printSummary(lanes, took))
+		err = errors.Join(err, a.printSummary(lanes, n.Archives(), took))
 	}
 	return err
 }
@@ -138,14 +139,25 @@ type onceSummary struct {
 	Bytes   int64   `json:"bytes"`
 	Seconds float64 `json:"seconds"`
 
-	Masks []api.MaskCount `json:"masks,omitempty"`
+	Masks    []api.MaskCount       `json:"masks,omitempty"`
+	Archives []model.ArchiveStatus `json:"archives,omitempty"`
 }
 
-func (a *app) printSummary(lanes []model.LaneStatus, took time.Duration) error {
+func (a *app) printSummary(lanes []model.LaneStatus, archives []model.ArchiveStatus, took time.Duration) error {
 	w := ui.LaneWork(lanes)
-	s := onceSummary{api.Schema, len(lanes), w.Done, w.Bytes, took.Seconds(), api.CountMasks(lanes)}
+	s := onceSummary{api.Schema, len(lanes), w.Done, w.Bytes, took.Seconds(), api.CountMasks(lanes), archives}
 	if a.Output == "json" {
 		return a.Print(s, nil)
+	}
+	for _, held := range archives {
+		if held.Commit > 0 {
+			ui.Printf(a.Stdout, "archive %s holds %s with %s (%s, %s) as of %s\n", held.Name, phrase.GroupedCount(held.Topics, "topic"),
+				phrase.GroupedCount(held.Partitions, "partition"), ui.HumanBytes(float64(held.Bytes)), phrase.GroupedCount(held.Gaps, "gap"), archive.TimeText(held.CommittedAt))
+		}
+	}
+	writeArchiveNotes(a.Stdout, archives)
+	if len(archives) > 0 && len(lanes) == 0 {
+		return nil
 	}
 	ui.Printf(a.Stdout, "copied %s (%s) on %s in %s, %s records/s\n", phrase.GroupedCount(s.Records, "record"), ui.HumanBytes(float64(s.Bytes)),
 		w.Label, ui.Seconds(&s.Seconds), phrase.Grouped(int64(float64(s.Records)/s.Seconds)))

@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/cli/command"
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
+	"lockstep/internal/service"
 	"lockstep/internal/service/standby"
 	"lockstep/internal/ui"
 	"lockstep/internal/waiting"
@@ -21,7 +22,7 @@ const onceTimeout = 10 * time.Minute
 
 // runLoggingWaits calls run with a context whose waits are logged. With once, it ends after timeout without progress, unless
 // that is 0. A service logs only its first waits: once those have timed out, its own log and status say what it waits for.
-func runLoggingWaits(ctx context.Context, log *slog.Logger, once bool, timeout time.Duration, lanes func() []model.LaneStatus, run func(context.Context) error) error {
+func runLoggingWaits(ctx context.Context, log *slog.Logger, once bool, timeout time.Duration, n *service.Node, run func(context.Context) error) error {
 	o := waiting.Options{Report: func(what string, waited time.Duration) {
 		log.Info("waiting", "for", what, "waited", waited.Round(time.Second).String())
 	}}
@@ -38,23 +39,24 @@ func runLoggingWaits(ctx context.Context, log *slog.Logger, once bool, timeout t
 		defer time.AfterFunc(standby.RequestTimeout, stop).Stop()
 		return run(ctx)
 	}
-	defer trackCopy(ctx, lanes)()
+	defer trackCopy(ctx, n)()
 	return command.ExplainTimeout(ctx, run(ctx))
 }
 
-// trackCopy counts it as a wait while there are lanes and none of them advances.
-func trackCopy(ctx context.Context, lanes func() []model.LaneStatus) (stop func()) {
+// trackCopy counts it as a wait while there are lanes and none of them advances. Archives may take longer than the lanes, and
+// their requests have their own limits.
+func trackCopy(ctx context.Context, n *service.Node) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		wait := waiting.Begin(ctx, "the copy to advance", func(context.Context) string { return slowestLane(lanes()) })
+		wait := waiting.Begin(ctx, "the copy to advance", func(context.Context) string { return slowestLane(n.Lanes()) })
 		defer wait.End(ctx)
 		for last := int64(-1); pause.For(ctx, time.Second); {
-			all, sum := lanes(), int64(0)
+			all, sum := n.Lanes(), int64(0)
 			for _, l := range all {
 				sum += l.Cursor.Src
 			}
-			if sum != last || len(all) == 0 {
+			if sum != last || len(all) == 0 || n.Archiving() {
 				wait.Progress()
 			}
 			if w := ui.LaneWork(all); sum != last && w.Done > 0 {

@@ -52,7 +52,7 @@ func eachLink(ctx context.Context, b api.Backend, only string, f func(name strin
 			}
 		}
 	}
-	if !found {
+	if !found && only != "" {
 		return unknownLink(only)
 	}
 	return nil
@@ -71,7 +71,8 @@ func (a *app) statusCommand() *cobra.Command {
 costs, the next command and the runbook. What does not fit one screen is left to --verbose.
 
 BEHIND and LAG are the records and the time that a failover would lose now. LANES counts those
-that are copying, and GROUPS those that are synced.`,
+that are copying, and GROUPS those that are synced. COMPLETE is the age of an archive's newest
+complete commit.`,
 		Example: `  lockstep status
   lockstep status dr --verbose
   lockstep status dr -o json`,
@@ -85,6 +86,7 @@ that are copying, and GROUPS those that are synced.`,
 				return err
 			}
 			if only := command.Link(cmd); only != "" {
+				status.Archives = nil
 				if status.Links = slices.DeleteFunc(status.Links, func(l api.Link) bool { return l.Name != only }); len(status.Links) == 0 {
 					return unknownLink(only)
 				}
@@ -99,9 +101,9 @@ that are copying, and GROUPS those that are synced.`,
 	return a.AnyLink(cmd)
 }
 
-// writeStatus prints the causes, the links, and then the configuration and the nodes.
+// writeStatus prints the causes, the links, the archives, and then the configuration and the nodes.
 func (a *app) writeStatus(ctx context.Context, b api.Backend, status api.Status, verbose bool) error {
-	causes, err := a.causesOf(ctx, b, status.Links)
+	causes, err := a.causesOf(ctx, b, status)
 	if err != nil {
 		return err
 	}
@@ -117,9 +119,10 @@ func (a *app) writeStatus(ctx context.Context, b api.Backend, status api.Status,
 			}
 			err = errors.Join(err, writeDetails(w, l))
 		}
-	} else {
+	} else if len(status.Links) > 0 || len(status.Archives) == 0 {
 		err = writeLinks(w, status.Links)
 	}
+	err = errors.Join(err, writeArchives(w, status.Archives, len(status.Links) > 0))
 	configTroubles(w, status.Config)
 	clusterTroubles(w, status.Cluster)
 	_, written := io.WriteString(a.Stdout, fitCauses(causes, screenRows-ui.Rows(rest.String(), cmp.Or(width, screenColumns)), width)+rest.String())

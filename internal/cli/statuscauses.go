@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"lockstep/api"
 	"lockstep/internal/model"
@@ -17,7 +18,7 @@ import (
 // Status fits a terminal of this size, with one row left for the prompt.
 const screenRows, screenColumns = 23, 80
 
-// linkCause is a cause with the name of its link.
+// linkCause is a cause with the name of its link or archive.
 type linkCause struct {
 	link string
 	model.Cause
@@ -25,9 +26,9 @@ type linkCause struct {
 
 func (c linkCause) label() string { return strings.ToUpper(string(c.Severity)) + " " + c.link }
 
-// causesOf returns the causes of all links, the worst first.
-func (a *app) causesOf(ctx context.Context, b api.Backend, links []api.Link) (all []linkCause, err error) {
-	for _, l := range links {
+// causesOf returns the causes of all links and archives, the worst first.
+func (a *app) causesOf(ctx context.Context, b api.Backend, status api.Status) (all []linkCause, err error) {
+	for _, l := range status.Links {
 		if l.Causes == nil {
 			if l.Causes, err = diagnoseOlder(ctx, b, l); err != nil {
 				return nil, err
@@ -35,6 +36,11 @@ func (a *app) causesOf(ctx context.Context, b api.Backend, links []api.Link) (al
 		}
 		for _, c := range a.Addressed(l.Causes...) {
 			all = append(all, linkCause{l.Name, c})
+		}
+	}
+	for _, s := range status.Archives {
+		if c, ok := diagnosis.Archive(s, time.Now()); ok {
+			all = append(all, linkCause{s.Name, a.Addressed(c)[0]})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b linkCause) int { return diagnosis.Compare(a.Cause, b.Cause) })

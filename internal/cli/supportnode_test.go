@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/config"
+	"lockstep/internal/archive"
 	"lockstep/internal/kafkatest"
 )
 
@@ -29,6 +30,7 @@ api:
 cluster: {listen: $PEER, peers: ["n1=$PEER"], secret: hunter2-hunter2-hunter2-hunter2-hunter2}
 hooks: {before_failover: [echo, hunter2], after_failover: [sh, -c, "echo hunter2; exit 1"]}
 snapshots: {every: 1h, clusters: [a]}
+archives: [{name: vault, source: a, url: $DIR/vault, key: $ARCHIVE_KEY, topics: {include: [orders]}}]
 clusters:
   a: {brokers: [$SOURCE], schema_registry: {url: $REGISTRY_A, username: ann, password: "file:$DIR/password"}}
   b: {brokers: [$TARGET], schema_registry: {url: $REGISTRY_B, token: hunter2}}
@@ -85,6 +87,8 @@ func startFullNode(t *testing.T) *fullNode {
 	from.Register("orders-value", kafkatest.RegistrySchema{Schema: `"string"`})
 	values := map[string]string{"DIR": filepath.Dir(password), "API": kafkatest.Address(t), "PEER": kafkatest.Address(t), "UNUSED": kafkatest.Address(t),
 		"SOURCE": n.src.Brokers()[0], "TARGET": n.dst.Brokers()[0], "REGISTRY_A": from.URL, "REGISTRY_B": to.URL}
+	key, _, _ := archive.GenerateKey()
+	values["ARCHIVE_KEY"] = fmt.Sprintf("%q", "# "+planted+"\n"+key)
 	n.file = writeTemp(t, "lockstep.yaml", os.Expand(fullConfig, func(name string) string { return values[name] }))
 	n.admin = []string{"-c", n.file, "--token-file", writeTemp(t, "admin", "hunter2-admin-token")}
 	n.guest = []string{"-c", n.file, "--token-file", writeTemp(t, "guest", "hunter2-viewer-token")}
@@ -113,6 +117,7 @@ func TestFullNode_MetricsPassPromtoolAndBundlesHaveNoSecret(t *testing.T) {
 	n := startFullNode(t)
 	everySecretIsPlanted(t, n.file)
 	n.await(t, "status -o json", `"copying": 2`, `"unreadable": 1`, `"synced": 1`, `"versions": 1`)
+	n.await(t, "status", "ARCHIVE", "writing")
 	n.await(t, "drill run dr", "cleanup")
 	kafkatest.Produce(t, n.dst, "orders", 0, []*kgo.Record{{Value: []byte(planted + " of another producer")}})
 	kafkatest.Produce(t, n.src, "orders", 0, []*kgo.Record{{Value: []byte(planted)}})

@@ -153,7 +153,7 @@ func (b *nodeBackend) Ready(context.Context) error {
 		}
 	}
 	all := b.n.links.now()
-	if len(all) == 0 && len(waiting) == 0 { // every configuration has a link
+	if cfg := b.n.links.config(); len(all) == 0 && len(waiting) == 0 && (cfg == nil || len(cfg.Links) > 0) {
 		return errors.New("the links have not started yet")
 	}
 	for _, r := range all {

@@ -173,7 +173,7 @@ func (s *links) make(cfg *config.Config, rules ruleSets, how Mode) error {
 }
 
 // run starts the links and copies until ctx ends, or with once until everything present has been copied. A link that
-// cannot start, or ends without being told to, is shown as stopped while others run. Changes are taken over as they come.
+// cannot start, or ends without being told to, is shown as stopped while others or archives run. Changes are taken over as they come.
 func (s *links) run(ctx, hard context.Context, how Mode) error {
 	for _, r := range s.now() {
 		s.begin(ctx, hard, how.Once, r)
@@ -182,7 +182,7 @@ func (s *links) run(ctx, hard context.Context, how Mode) error {
 		select {
 		case <-s.ended:
 			s.revive(ctx, hard, how)
-			if over, err := s.judge(ctx); over {
+			if over, err := s.judge(ctx); over && (how.Once || len(s.config().Archives) == 0) {
 				return errors.Join(err, s.endAll())
 			}
 		case c := <-s.changes:
@@ -222,7 +222,7 @@ func (r *running) close(err error) {
 	close(r.done)
 }
 
-// judge looks at links that ended by themselves. over says that the process has nothing more to do.
+// judge looks at links that ended by themselves. over says that no link runs any more.
 func (s *links) judge(ctx context.Context) (over bool, err error) {
 	if ctx.Err() != nil {
 		return false, nil // they were asked to end

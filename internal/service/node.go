@@ -42,6 +42,7 @@ type Node struct {
 	clients   *standby.Pool
 	links     *links
 	snaps     *snapshots
+	archives  *archives
 	overviews overviews
 	stored    storedReader
 	reload    *reloader
@@ -70,12 +71,12 @@ type Mode struct {
 
 // New takes the data directory. It asks no broker.
 func New(set *Settings, o Options) (*Node, error) {
-	cfg, log := set.First, o.Logger
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(gcPercent)
-	}
+	cfg := set.First
 	rules, err := openRules(cfg)
 	if err != nil {
+		return nil, err
+	}
+	if err := checkArchives(cfg, o.Logger); err != nil {
 		return nil, err
 	}
 	home, err := cluster.Open(cfg.Node.DataDir)
@@ -85,6 +86,14 @@ func New(set *Settings, o Options) (*Node, error) {
 		}
 		return nil, err
 	}
+	return newNode(set, o, rules, home), nil
+}
+
+func newNode(set *Settings, o Options, rules ruleSets, home *cluster.Home) *Node {
+	cfg, log := set.First, o.Logger
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(gcPercent)
+	}
 	n := &Node{cfg: cfg, rules: rules, log: log, opts: o, home: home, registry: prometheus.NewRegistry(), process: uuid.NewString()[:8],
 		clients: standby.NewPool(log), budget: replicator.NewBudget(heldBytes(cfg)), heapFloor: make([]byte, heapFloorBytes)}
 	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo(o.Version), n.bufferGauge())
@@ -93,13 +102,13 @@ func New(set *Settings, o Options) (*Node, error) {
 	n.registry.MustRegister(replicator.NewCollector(cfg.Metrics.PerLane, n.links.ownStatus))
 	n.registry.MustRegister(checkpoint.NewCollector(n.links.groups), topicsync.NewCollector(n.links.topics), failoverCollector{n.links}, drill.NewCollector(n.links.drills))
 	n.registry.MustRegister(verify.NewCollector(n.links.verifications), schemas.NewCollector(n.links.schemaStatuses))
-	n.snaps = newSnapshots(n)
-	n.registry.MustRegister(snapshot.NewCollector(n.snaps.status))
+	n.snaps, n.archives = newSnapshots(n), newArchives(n)
+	n.registry.MustRegister(snapshot.NewCollector(n.snaps.status), archiveCollector{n.archives})
 	n.reload = newReloader(set, n.apply, n.registry, log)
 	n.tokens = &tokens{log: log, cfg: cfg}
 	n.reload.local = n.tokens.apply
 	log.Info("lockstep starts", "version", o.Version, "owner", home.ID, "links", len(cfg.Links))
-	return n, nil
+	return n
 }
 
 func buildInfo(version string) prometheus.Collector {
@@ -167,6 +176,7 @@ func (n *Node) apply(ctx context.Context, next *config.Config, rules ruleSets, w
 	}
 	<-c.done
 	n.snaps.retune(next, what)
+	n.archives.retune(next, what)
 	if n.member != nil {
 		n.member.SetConfig(rules.digest(next))
 	}
@@ -262,34 +272,39 @@ func (n *Node) serve(ctx context.Context, ls listeners) *errgroup.Group {
 
 // work copies until ctx ends, and takes changes of the configuration over.
 func (n *Node) work(ctx, hard context.Context, asked <-chan os.Signal, how Mode) error {
+	if how.Once {
+		return n.workOnce(ctx, hard, how)
+	}
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	reloading := make(chan struct{})
-	go func() {
-		defer close(reloading)
-		if !how.Once {
-			n.reload.run(ctx, asked)
-		}
-	}()
-	var periodic sync.WaitGroup
-	if !how.Once {
-		periodic.Go(func() { n.recordTraffic(ctx) })
-		periodic.Go(func() { n.takeSnapshots(ctx) })
-	}
-	err := n.links.run(ctx, hard, how)
-	stop()
-	<-reloading
-	periodic.Wait()
-	return err
+	tasks.Go(func() { n.reload.run(ctx, asked) })
+	tasks.Go(func() { n.recordTraffic(ctx) })
+	tasks.Go(func() { n.whileLeader(ctx, n.snaps.run) })
+	tasks.Go(func() { n.whileLeader(ctx, n.archives.run) })
+	return n.links.run(ctx, hard, how)
 }
 
-// takeSnapshots takes snapshots until ctx ends; a member of a cluster does as long as it leads.
-func (n *Node) takeSnapshots(ctx context.Context) {
+// workOnce copies and archives what the sources hold now. A failure of one does not stop the other.
+func (n *Node) workOnce(ctx, hard context.Context, how Mode) (err error) {
+	var archiving errgroup.Group
+	if how.Refresh == nil {
+		archiving.Go(func() error { return n.archives.once(ctx) })
+	}
+	if len(n.cfg.Links) > 0 {
+		err = n.links.run(ctx, hard, how)
+	}
+	return errors.Join(err, archiving.Wait())
+}
+
+// whileLeader runs task until ctx ends; in a cluster, whenever this node is the leader.
+func (n *Node) whileLeader(ctx context.Context, task func(context.Context)) {
 	if n.member == nil {
-		n.snaps.run(ctx)
+		task(ctx)
 		return
 	}
-	n.member.WhileLeader(ctx, n.snaps.run)
+	n.member.WhileLeader(ctx, task)
 }
 
 // workTogether does a member's part: it waits for the cluster, copies the lanes that it is given, and hands them over before

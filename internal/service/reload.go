@@ -90,7 +90,7 @@ func (r *reloader) watch(ctx context.Context, ticks <-chan time.Time, asked <-ch
 // written, and half a configuration can be one without faults. After a failure the same content is tried again, since
 // what it lacked may be a file that it names.
 func (r *reloader) poll(ctx context.Context) {
-	if info, err := os.Stat(r.set.source.File); r.set.source.File == "" && len(r.set.properties)+len(r.set.maskKeys) == 0 || err == nil && !info.Mode().IsRegular() {
+	if info, err := os.Stat(r.set.source.File); r.set.source.File == "" && len(r.set.properties)+len(r.set.keys) == 0 || err == nil && !info.Mode().IsRegular() {
 		return
 	}
 	seen := r.look()
@@ -114,6 +114,9 @@ func (r *reloader) take(ctx context.Context, seen fileContent, asked bool) {
 	r.local(loaded)
 	next := config.InForce(r.inForce, loaded)
 	rules, err := openRules(next)
+	if err == nil {
+		err = checkArchives(next, r.log)
+	}
 	if err != nil {
 		r.refuse(seen, err, asked)
 		return
@@ -231,7 +234,7 @@ type Settings struct {
 	First   *config.Config
 
 	properties []string        // the properties files of the configuration that was loaded last
-	maskKeys   []config.Secret // its mask keys
+	keys       []config.Secret // its mask keys and archive keys
 }
 
 // LoadSettings reads the configuration for the first time.
@@ -262,22 +265,27 @@ func (s *Settings) load(seen fileContent) (*config.Config, error) {
 		s.properties = append(s.properties, c.PropertiesFiles...)
 	}
 	slices.Sort(s.properties)
-	s.maskKeys = nil
+	s.keys = nil
 	for _, l := range cfg.Links {
 		if l.MaskKey.IsSet() {
-			s.maskKeys = append(s.maskKeys, l.MaskKey)
+			s.keys = append(s.keys, l.MaskKey)
+		}
+	}
+	for _, a := range cfg.Archives {
+		if a.Key.IsSet() {
+			s.keys = append(s.keys, a.Key)
 		}
 	}
 	return cfg, nil
 }
 
-// look reads the file, its properties files and its mask keys again.
+// look reads the file, its properties files and its keys again.
 func (s *Settings) look() fileContent {
 	seen := s.readFile()
 	for _, file := range s.properties {
 		seen.properties += newFileContent(input.ReadRegular(file, input.MaxConfig)).hash
 	}
-	for _, key := range s.maskKeys {
+	for _, key := range s.keys {
 		seen.properties += newFileContent(key.RevealBytes()).hash
 	}
 	return seen
@@ -305,10 +313,10 @@ type fileContent struct {
 	hash string // of the text; "" where there is no file, or it could not be read
 	err  error
 
-	properties string // hashes of the properties files and mask keys; never shown, since those hold little but secrets
+	properties string // hashes of the properties files and keys; never shown, since those hold little but secrets
 }
 
-// version changes with the file and with any of its properties files and mask keys.
+// version changes with the file and with any of its properties files and keys.
 func (c fileContent) version() string { return c.hash + c.properties }
 
 func newFileContent(text []byte, err error) fileContent {

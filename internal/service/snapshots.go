@@ -15,47 +15,26 @@ import (
 
 // snapshots has a running service take snapshots as it is configured: in a cluster of several processes the one that leads.
 type snapshots struct {
-	n *Node
+	n   *Node
+	cfg *taskConfig
 
-	mu      sync.Mutex // guards the fields below
-	cfg     *config.Config
-	changed chan struct{}    // closed when cfg changes
-	keeper  *snapshot.Keeper // nil while none is taken here
+	mu     sync.Mutex       // guards keeper
+	keeper *snapshot.Keeper // nil while none is taken here
 }
 
 func newSnapshots(n *Node) *snapshots {
-	return &snapshots{n: n, cfg: n.cfg, changed: make(chan struct{})}
+	return &snapshots{n: n, cfg: newTaskConfig(n.cfg)}
 }
 
 // retune takes over a changed configuration.
 func (s *snapshots) retune(next *config.Config, what []config.Change) {
-	if !slices.ContainsFunc(what, func(c config.Change) bool { return c.Cluster != "" || strings.HasPrefix(c.Key, "snapshots.") }) {
-		return
+	if slices.ContainsFunc(what, func(c config.Change) bool { return c.Cluster != "" || strings.HasPrefix(c.Key, "snapshots.") }) {
+		s.cfg.set(next)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.cfg = next
-	close(s.changed)
-	s.changed = make(chan struct{})
 }
 
 // run takes snapshots until ctx ends.
-func (s *snapshots) run(ctx context.Context) {
-	for ctx.Err() == nil {
-		s.mu.Lock()
-		cfg, changed := s.cfg, s.changed
-		s.mu.Unlock()
-		working, stop := context.WithCancel(ctx)
-		var wg sync.WaitGroup
-		wg.Go(func() { s.work(working, cfg) })
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
-		stop()
-		wg.Wait()
-	}
-}
+func (s *snapshots) run(ctx context.Context) { s.cfg.run(ctx, s.work) }
 
 func (s *snapshots) work(ctx context.Context, cfg *config.Config) {
 	if cfg.Snapshots.Every == 0 {

@@ -1,0 +1,37 @@
+package service
+
+import (
+	"math"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// archiveCollector exports the archives that this node writes.
+type archiveCollector struct{ archives *archives }
+
+// Describe implements prometheus.Collector. It describes nothing, which makes the collector an unchecked one.
+func (archiveCollector) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements prometheus.Collector.
+func (c archiveCollector) Collect(out chan<- prometheus.Metric) {
+	const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
+	for _, s := range c.archives.status(false) {
+		add := func(name, help string, kind prometheus.ValueType, value float64) {
+			out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, []string{"archive"}, nil), kind, value, s.Name)
+		}
+		age := math.Inf(1)
+		if !s.CompleteAt.IsZero() {
+			age = max(0, time.Since(s.CompleteAt).Seconds())
+		}
+		add("lockstep_archive_age_seconds", "Age of the newest complete commit; +Inf if none is known.", gauge, age)
+		add("lockstep_archive_interval_seconds", "Configured interval between commits.", gauge, s.EverySeconds)
+		add("lockstep_archive_failures_total", "Failed attempts to commit.", counter, float64(s.Failures))
+		if s.CommittedAt.IsZero() { // the rest is unknown, and 0 gaps would make the old ones look new
+			continue
+		}
+		add("lockstep_archive_partitions_behind", "Partitions that the newest commit does not hold up to their end.", gauge, float64(s.Behind))
+		add("lockstep_archive_gaps", "Gaps recorded in the archive.", gauge, float64(s.Gaps))
+		add("lockstep_archive_stored_bytes", "Size of the archive.", gauge, float64(s.Bytes))
+	}
+}

@@ -1,0 +1,33 @@
+package diagnosis
+
+import (
+	"testing"
+	"time"
+
+	"lockstep/internal/model"
+)
+
+func TestArchive(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	old := now.Add(-time.Hour)
+	for name, c := range map[string]struct {
+		status model.ArchiveStatus
+		want   string
+	}{
+		"starting":      {model.ArchiveStatus{}, ""},
+		"long interval": {model.ArchiveStatus{CompleteAt: old, EverySeconds: 3600}, ""},
+		"stale":         {model.ArchiveStatus{CompleteAt: old, EverySeconds: 10}, "critical archive_stale"},
+		"first backlog": {model.ArchiveStatus{Behind: 3}, "warning archive_incomplete"},
+		"old problem":   {model.ArchiveStatus{CompleteAt: old, Problems: []string{"no leader"}}, "critical archive_incomplete"},
+		"failing":       {model.ArchiveStatus{CompleteAt: now, Error: "denied"}, "critical archive_failing"},
+	} {
+		got := ""
+		if cause, ok := Archive(c.status, now); ok {
+			got = string(cause.Severity) + " " + cause.Kind
+		}
+		if got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
