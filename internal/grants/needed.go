@@ -53,6 +53,20 @@ func Needed(l config.Link, s Side, own Own) []Grant {
 	return least(n)
 }
 
+// NeededByArchive returns the least that an archive needs on its source. existing are the topics that it selects now.
+func NeededByArchive(a config.Archive, existing []string) []Grant {
+	var n list
+	l := a.Selection()
+	topics, _ := topicsOf(l)
+	groups, _ := groupsOf(l)
+	n.add(Topic, topics, "archiving its records and configs", Describe, Read, DescribeConfigs)
+	n.add(Group, groups, "archiving its committed offsets", Describe)
+	n.option(Cluster, cluster, "archiving ACLs", Describe)
+	n.option(Cluster, cluster, "archiving quotas", DescribeConfigs)
+	n.unnamed(existing)
+	return least(n)
+}
+
 // list collects grants.
 type list []Grant
 

@@ -268,3 +268,13 @@ links:
 		}
 	}
 }
+
+func TestNeededByArchive_OnlyReads(t *testing.T) {
+	t.Parallel()
+	got := texts(NeededByArchive(config.Archive{Topics: config.ArchiveTopics{Include: []string{"orders"}}}, nil))
+	want := []string{"DESCRIBE_CONFIGS on topic orders", "READ on topic orders", "DESCRIBE on all groups",
+		"optional: DESCRIBE on the cluster", "optional: DESCRIBE_CONFIGS on the cluster"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -97,7 +97,7 @@ func (v *validator) permissionsOn(ctx context.Context, p *pair, side grants.Side
 	r, err := grants.Look(ctx, v.clusters[cluster], needed, own.Existing)
 	if err == nil {
 		p.acls[side] = r
-		err = f.permissions(r, v.admin(cluster))
+		err = f.permissions("link", r, v.admin(cluster))
 	}
 	if err != nil {
 		f.Result, f.Detail = resultWarning, "not checked: "+err.Error()
@@ -114,8 +114,8 @@ func (v *validator) admin(cluster string) func() (grants.Admin, error) {
 	}
 }
 
-// permissions tells what a look at a cluster's permissions found.
-func (f *finding) permissions(r grants.Report, admin func() (grants.Admin, error)) error {
+// permissions tells what a look at a cluster's permissions found. user is "link" or "archive".
+func (f *finding) permissions(user string, r grants.Report, admin func() (grants.Admin, error)) error {
 	if !r.Authorizer {
 		f.Detail = "none needed (the cluster has no authorizer)"
 		return nil
@@ -140,7 +140,7 @@ func (f *finding) permissions(r grants.Report, admin func() (grants.Admin, error
 		f.Remedy = "kafka-acls.sh --list --topic NAME shows the ACLs of a topic, and --remove --deny-principal removes one"
 	}
 	if len(parts) == 0 {
-		parts = append(parts, "everything that the link's configuration needs")
+		parts = append(parts, "everything that the "+user+"'s configuration needs")
 	}
 	if n := len(r.Options); n > 0 {
 		parts = append(parts, phrase.GroupedCount(n, "grant")+" missing, but optional")

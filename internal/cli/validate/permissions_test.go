@@ -41,7 +41,7 @@ func TestFinding_Permissions(t *testing.T) {
 			"READ on topic orders is granted, but a deny ACL overrides it on orders", 0, 0},
 	} {
 		f := finding{Result: resultOK}
-		if err := f.permissions(tc.report, asAdmin); err != nil {
+		if err := f.permissions("link", tc.report, asAdmin); err != nil {
 			t.Fatal(err)
 		}
 		if f.Result != tc.result || !strings.Contains(f.Detail, tc.detail) || len(f.Commands) != tc.commands || len(f.Options) != tc.options {
@@ -49,7 +49,7 @@ func TestFinding_Permissions(t *testing.T) {
 		}
 	}
 	f := finding{Result: resultOK}
-	if err := f.permissions(grants.Report{Authorizer: true}, func() (grants.Admin, error) { return grants.Admin{}, errors.New("no certificate") }); err == nil {
+	if err := f.permissions("link", grants.Report{Authorizer: true}, func() (grants.Admin, error) { return grants.Admin{}, errors.New("no certificate") }); err == nil {
 		t.Error("a principal that nobody can tell is no error")
 	}
 }
@@ -59,7 +59,7 @@ func TestPrintFindings_CommandsCanBeCopied(t *testing.T) {
 	t.Parallel()
 	f := finding{What: "permissions on cluster backup for link dr", Result: resultOK}
 	long := topicGrant(strings.Repeat("x", 200), grants.Read, "reading back")
-	if err := f.permissions(grants.Report{Authorizer: true, Missing: []grants.Grant{long}, Options: []grants.Grant{topicGrant("o", grants.Delete, "emptying")}}, asAdmin); err != nil {
+	if err := f.permissions("link", grants.Report{Authorizer: true, Missing: []grants.Grant{long}, Options: []grants.Grant{topicGrant("o", grants.Delete, "emptying")}}, asAdmin); err != nil {
 		t.Fatal(err)
 	}
 	for _, output := range []string{"table", "json", "csv"} {

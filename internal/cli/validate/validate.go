@@ -65,7 +65,8 @@ func Command(e *command.Env, masks MaskCheck) *cobra.Command {
 kafka-acls.sh commands. Each topic that would not be copied is named with its remedy. For a link
 that has run, it prints whether a failover would be safe now. The configs of a missing state topic
 and of missing mirrors are tried in validate-only requests. Masks are tried on a few recent records
-and on the registry's schemas, to name those that need optional: true.
+and on the registry's schemas, to name those that need optional: true. For an archive, it checks the
+store, the key, the topics and the ACLs.
 
 It also says what each link's clusters give: exactly-once, seal, re-creation detection,
 trimming and ACLs. Each is yes, weaker, no or unknown, and none changes the exit code.
@@ -191,6 +192,9 @@ func validate(ctx context.Context, cfg *config.Config, probes bool, masks MaskCh
 			v.found = append(v.found, verdictChecks(ctx, cfg, l.Name, log)...)
 		}
 	}
+	for _, a := range cfg.Archives {
+		v.archive(ctx, a, log)
+	}
 	v.collisions()
 	return report{Schema: 1, Checks: v.found, Guarantees: guarantees, hasRun: hasRun}, nil
 }
@@ -315,17 +319,7 @@ func (v *validator) link(ctx context.Context, p *pair) {
 		return
 	}
 	v.topics(l, src, dst)
-	for _, w := range l.SelectionWarnings(command.SortedKeys(src.Topics)) {
-		if !strings.HasPrefix(w, "no topic is selected") { // v.topics has said so
-			v.add("link "+l.Name+" topics", resultWarning, w, "")
-		}
-	}
-	for _, u := range l.Unmatched(command.SortedKeys(src.Topics)) {
-		if l.ReverseOf != "" { // its topics exist only once the other link has run
-			break
-		}
-		v.add("link "+l.Name+" topics", resultWarning, fmt.Sprintf("topics.include %q matches no topic of %s", u.Pattern, l.Source), u.Hint)
-	}
+	v.patterns("link "+l.Name+" topics", l, command.SortedKeys(src.Topics))
 	before := len(v.found)
 	if v.stateTopic(ctx, l) {
 		v.mirrors(ctx, p)
@@ -334,6 +328,23 @@ func (v *validator) link(ctx context.Context, p *pair) {
 	}
 	v.permissions(ctx, p)
 }
+
+// patterns warns of topic patterns that probably do not select what was meant.
+func (v *validator) patterns(what string, l config.Link, topics []string) {
+	for _, w := range l.SelectionWarnings(topics) {
+		if !strings.HasPrefix(w, "no topic is selected") { // the caller has said so
+			v.add(what, resultWarning, w, "")
+		}
+	}
+	for _, u := range l.Unmatched(topics) {
+		if l.ReverseOf != "" { // its topics exist only once the other link has run
+			break
+		}
+		v.add(what, resultWarning, fmt.Sprintf("topics.include %q matches no topic of %s", u.Pattern, l.Source), u.Hint)
+	}
+}
+
+const noTopicsRemedy = "check topics.include and topics.exclude, and that the user may describe the topics on "
 
 func (v *validator) topics(l config.Link, src, dst kafka.Meta) {
 	selected, missing, partitions := 0, 0, 0
@@ -349,7 +360,7 @@ func (v *validator) topics(l config.Link, src, dst kafka.Meta) {
 	}
 	detail := fmt.Sprintf("selected: %s with %s; not yet on %s: %s", phrase.GroupedCount(selected, "topic"), phrase.GroupedCount(partitions, "partition"), l.Target, phrase.GroupedCount(missing, "topic"))
 	if selected == 0 && l.ReverseOf == "" {
-		v.add("link "+l.Name+" topics", resultWarning, detail, "check topics.include and topics.exclude, and that the user may describe the topics on "+l.Source)
+		v.add("link "+l.Name+" topics", resultWarning, detail, noTopicsRemedy+l.Source)
 		return
 	}
 	v.found = append(v.found, finding{What: "link " + l.Name + " topics", Result: resultOK, Detail: detail, main: l.ReverseOf == ""})
