@@ -39,6 +39,7 @@ func parts() []part {
 		{"failover", `e2e/Failover_*`},
 		{"failback", `e2e/Failback_* e2e/Drill_* e2e/Verdict* failover/* failover/*/* internal/cli/Failback_*`},
 		{"verify", `e2e/Verify* e2e/Planted_* e2e/Rules_* e2e/Schemas_* e2e/Slice_* e2e/Staging_* internal/rules/*/* internal/schemas/*`},
+		{"archive", `e2e/Archive_* internal/archive/* internal/archive/*/* internal/bucket/* internal/restore/* internal/cli/archives/*`},
 		{"outages", `e2e/Trio_All* e2e/Trio_Chaos e2e/Trio_CutOff* e2e/Trio_Frozen* e2e/Trio_Killed e2e/Trio_Two* e2e/Trio_Wiped*`},
 		{"nodes", `e2e/Trio_* e2e/Upgrade_* e2e/Downgrade_*`},
 		{"migration", `e2e/Adopt_* e2e/MirrorMaker_* e2e/MM2File_*`},

@@ -1,0 +1,153 @@
+package kafkatest
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+)
+
+const (
+	minioVersion = "2025.01.20.14.49.07"
+	minioUser    = "lockstep"
+	minioBucket  = "backups"
+)
+
+// MinIO is an S3 server on loopback with one bucket, whose default object lock keeps every version for a day.
+type MinIO struct {
+	program, dir, addr string
+	password           string // keeps the machine's other users out
+	client             *s3.Client
+	server             *process
+}
+
+// StartMinIO starts a server that stops with the test. It skips the test as Require does. It is for long tests.
+func StartMinIO(t testing.TB) *MinIO {
+	t.Helper()
+	m := &MinIO{program: loadMinIO(t), dir: t.TempDir(), addr: Address(t), password: Nonce(24)}
+	m.client = s3.New(s3.Options{BaseEndpoint: new("http://" + m.addr), Region: "us-east-1", UsePathStyle: true, Retryer: aws.NopRetryer{},
+		Credentials: credentials.NewStaticCredentialsProvider(minioUser, m.password, "")})
+	m.Restart(t)
+	if _, err := m.client.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new(minioBucket), ObjectLockEnabledForBucket: new(true)}); err != nil {
+		t.Fatal(err)
+	}
+	lock := &types.ObjectLockConfiguration{ObjectLockEnabled: types.ObjectLockEnabledEnabled,
+		Rule: &types.ObjectLockRule{DefaultRetention: &types.DefaultRetention{Mode: types.ObjectLockRetentionModeCompliance, Days: new(int32(1))}}}
+	if _, err := m.client.PutObjectLockConfiguration(t.Context(), &s3.PutObjectLockConfigurationInput{Bucket: new(minioBucket), ObjectLockConfiguration: lock}); err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+// URL returns the s3:// URL of a prefix in the bucket.
+func (m *MinIO) URL(prefix string) string {
+	return "s3://" + minioBucket + "/" + prefix + "?endpoint=http://" + m.addr
+}
+
+// Env returns the variables with which a client logs in, and looks for no other credentials.
+func (m *MinIO) Env() []string {
+	return []string{"AWS_ACCESS_KEY_ID=" + minioUser, "AWS_SECRET_ACCESS_KEY=" + m.password, "AWS_SESSION_TOKEN=", "AWS_PROFILE=",
+		"AWS_CONFIG_FILE=" + os.DevNull, "AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull, "AWS_EC2_METADATA_DISABLED=true"}
+}
+
+// Password returns the secret access key.
+func (m *MinIO) Password() string { return m.password }
+
+// Kill stops the server with SIGKILL.
+func (m *MinIO) Kill(t testing.TB) {
+	t.Helper()
+	if err := m.server.kill(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Restart starts a killed server with its data and address, and waits until it serves requests.
+func (m *MinIO) Restart(t testing.TB) {
+	t.Helper()
+	log := filepath.Join(m.dir, "log")
+	server, err := startProcess(log, "env", "-i", "HOME="+m.dir, "MINIO_ROOT_USER="+minioUser, "MINIO_ROOT_PASSWORD="+m.password,
+		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off",
+		m.program, "server", "--quiet", "--address", m.addr, filepath.Join(m.dir, "data"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.server = server
+	t.Cleanup(func() { m.Kill(t) })
+	Eventually(t, 15*time.Second, func() (bool, string) {
+		if server.exited() {
+			t.Fatalf("MinIO exited: %v\n%s", server.err, tail(log, 20))
+		}
+		_, err := m.client.ListBuckets(t.Context(), nil)
+		return err == nil, fmt.Sprint(err, "\n", tail(log, 20))
+	})
+}
+
+// Objects returns the bucket's contents by key. It fails the test if an object was overwritten or deleted, or is not locked.
+func (m *MinIO) Objects(t testing.TB) map[string][]byte {
+	t.Helper()
+	objects := map[string][]byte{}
+	for pages := s3.NewListObjectVersionsPaginator(m.client, &s3.ListObjectVersionsInput{Bucket: new(minioBucket)}); pages.HasMorePages(); {
+		page, err := pages.NextPage(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, v := range page.Versions {
+			if !aws.ToBool(v.IsLatest) {
+				t.Fatalf("%s was overwritten or deleted", *v.Key)
+			}
+			got, err := m.client.GetObject(t.Context(), &s3.GetObjectInput{Bucket: new(minioBucket), Key: v.Key})
+			if err != nil {
+				t.Fatal(err)
+			}
+			objects[*v.Key], err = io.ReadAll(got.Body)
+			got.Body.Close()
+			if err != nil || got.ObjectLockMode != types.ObjectLockModeCompliance {
+				t.Fatalf("%s: lock %q, %v", *v.Key, got.ObjectLockMode, err)
+			}
+		}
+	}
+	return objects
+}
+
+// Delete hides an object behind a delete marker, which object lock allows.
+func (m *MinIO) Delete(t testing.TB, key string) {
+	t.Helper()
+	if _, err := m.client.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: new(minioBucket), Key: &key}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// loadMinIO returns the server's program from PATH, or from the cache, where its first use installs it.
+func loadMinIO(t testing.TB) string {
+	t.Helper()
+	if program, err := exec.LookPath("minio"); err == nil {
+		return program
+	}
+	dir, unlock, err := lockCache("minio-" + minioVersion)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unlock()
+	env := filepath.Join(dir, "env")
+	program, ready := filepath.Join(env, "bin", "minio"), filepath.Join(env, "ready")
+	if _, err := os.Stat(ready); err == nil {
+		return program
+	}
+	if _, err := exec.LookPath("micromamba"); err != nil {
+		cannotRun(t, "this test needs minio in PATH, or micromamba to install conda-forge's package minio-server")
+	}
+	os.RemoveAll(env) // of an interrupted install
+	execute(t, "", "micromamba", "create", "--quiet", "--yes", "--prefix", env, "--override-channels", "--channel", "conda-forge", "minio-server="+minioVersion)
+	if err := os.WriteFile(ready, nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return program
+}
