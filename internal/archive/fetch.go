@@ -40,7 +40,7 @@ func (l *lane) done() bool { return l.err != nil || l.Next >= l.stable }
 func (r *round) fetchAll(ctx context.Context, p *packer) error {
 	queue := slices.DeleteFunc(slices.Clone(r.lanes), (*lane).done)
 	slices.SortStableFunc(queue, func(a, b *lane) int { return cmp.Compare(r.source.waiting[a.id], r.source.waiting[b.id]) })
-	for began := time.Now(); len(queue) > 0 && time.Since(began) < r.source.every && ctx.Err() == nil; {
+	for began, inTime := time.Now(), true; len(queue) > 0 && inTime && ctx.Err() == nil; inTime = time.Since(began) < r.source.every {
 		asked := queue[:min(len(queue), lanesPerFetch)]
 		reads := make(map[kafka.Part]kafka.Read, len(asked))
 		for _, l := range asked {

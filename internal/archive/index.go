@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"sort"
 )
 
@@ -62,25 +61,25 @@ func (r *Reader) cursorAfter(ctx context.Context, segment int, run RunID) (int64
 }
 
 // segmentOf returns the segment that holds an offset.
-func (r *Reader) segmentOf(ctx context.Context, run RunID, offset int64) (int, error) {
+func (r *Reader) segmentOf(ctx context.Context, run RunID, offset int64) (found, error) {
 	r.mu.Lock()
 	f := r.found[run]
 	r.mu.Unlock()
 	if f.from <= offset && offset < f.to {
-		return f.segment, nil
+		return f, nil
 	}
 	segment, err := search(0, len(r.states)-1, func(i int) (bool, error) {
 		next, err := r.cursorAfter(ctx, i, run)
 		return next > offset, err
 	})
 	if err != nil {
-		return 0, err
+		return found{}, err
 	}
 	to, err := r.cursorAfter(ctx, segment, run)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.found[run] = found{segment, offset, to}
-	return segment, err
+	return r.found[run], err
 }
 
 func (r *Reader) segment(ctx context.Context, i int) (*segment, error) {
@@ -128,17 +127,20 @@ func (s *segment) add(c *commit, runs map[RunID]bool) (bytes int) {
 	return bytes
 }
 
-// from returns a run's spans from an offset on, as long as no commit between them is left out: at least one, and no more once they
-// have so many bytes.
-func (s *segment) from(run RunID, offset int64, maxBytes int32) ([]span, error) {
-	spans := s.spans[run]
-	spans = spans[sort.Search(len(spans), func(i int) bool { return spans[i].to > offset }):]
-	if len(spans) == 0 || spans[0].from > offset {
-		return nil, cmp.Or(s.damage, inObject(commitFolder, fmt.Errorf("%w: no commit has offset %d of run %d", ErrDamaged, offset, run)))
+// spansOf returns the spans of a read, as long as no commit between them is left out. Without any it sets the read's error.
+func (s *segment) spansOf(read *Read) []span {
+	spans := s.spans[read.Run]
+	spans = spans[sort.Search(len(spans), func(i int) bool { return spans[i].to > read.Offset }):]
+	if len(spans) == 0 || spans[0].from > read.Offset {
+		read.Err = cmp.Or(s.damage, inObject(commitFolder, fmt.Errorf("%w: a state has offsets that no commit has", ErrDamaged)))
+		if read.Intact = read.in.to; len(spans) > 0 {
+			read.Intact = spans[0].from
+		}
+		return nil
 	}
-	n, room := 1, maxBytes-spans[0].size
-	for ; n < len(spans) && spans[n].from == spans[n-1].to && spans[n].size <= room; n++ {
+	n, room := 1, read.MaxBytes-spans[0].size
+	for ; n < min(len(spans), blocksPerFetch) && spans[n].from == spans[n-1].to && spans[n].size <= room; n++ {
 		room -= spans[n].size
 	}
-	return slices.Clip(spans[:n]), nil
+	return spans[:n]
 }

@@ -51,8 +51,10 @@ type Read struct {
 	// Chunks follow each other without leaving out an offset. The first may begin before Offset. Err is set only if there are none.
 	Chunks []Chunk
 	Err    error
+	// Intact is the first offset after those that Err is about, 0 if it is not known.
+	Intact int64
 
-	segment int
+	in found
 }
 
 // Chunk has all committed batches from the end of the chunk before it up to offset To. The caller may change them.
@@ -93,7 +95,11 @@ func (r *Reader) Fetch(ctx context.Context, reads []*Read, maxBytes int32) {
 	}
 	wg.Wait()
 	for _, p := range pieces[:n] {
-		if p.read.Err = cmp.Or(p.read.Err, p.err); p.read.Err == nil {
+		switch {
+		case p.read.Err != nil:
+		case p.err != nil:
+			p.read.Err, p.read.Intact = p.err, p.to
+		default:
 			p.read.Chunks = append(p.read.Chunks, Chunk{p.to, p.batches})
 		}
 	}
@@ -108,10 +114,10 @@ func (r *Reader) Fetch(ctx context.Context, reads []*Read, maxBytes int32) {
 func (r *Reader) locate(ctx context.Context, reads []*Read) (*segment, []piece) {
 	oldest := math.MaxInt
 	for _, read := range reads {
-		if read.segment, read.Err = r.segmentOf(ctx, read.Run, read.Offset); read.Err != nil {
+		if read.in, read.Err = r.segmentOf(ctx, read.Run, read.Offset); read.Err != nil {
 			return nil, nil
 		}
-		oldest = min(oldest, read.segment)
+		oldest = min(oldest, read.in.segment)
 	}
 	if len(reads) == 0 {
 		return nil, nil
@@ -119,12 +125,10 @@ func (r *Reader) locate(ctx context.Context, reads []*Read) (*segment, []piece) 
 	s, err := r.segment(ctx, oldest)
 	var pieces []piece
 	for _, read := range reads {
-		if read.Err = err; err != nil || read.segment != oldest {
+		if read.Err = err; err != nil || read.in.segment != oldest {
 			continue
 		}
-		var spans []span
-		spans, read.Err = s.from(read.Run, read.Offset, read.MaxBytes)
-		for _, sp := range spans[:min(len(spans), blocksPerFetch)] {
+		for _, sp := range s.spansOf(read) {
 			pieces = append(pieces, piece{span: sp, read: read})
 		}
 	}

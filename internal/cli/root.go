@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/api"
+	"lockstep/internal/cli/archives"
 	"lockstep/internal/cli/command"
 	"lockstep/internal/cli/keygen"
 	"lockstep/internal/cli/manpage"
@@ -79,7 +80,7 @@ with only one link, neither is needed.`,
 	addGroup(root, "Set up and run", a.demoCommand(), setup.Command(e), keygen.Command(e), validate.Command(e, preview.CheckMasks), preview.Command(e), a.runCommand(), a.configCommand(), a.importCommand())
 	addGroup(root, "Monitor", a.statusCommand(), a.lagCommand(), a.gapsCommand(), verification.Command(e), a.readyCommand(), support.Command(e))
 	addGroup(root, "Inspect and repair", a.linksCommand(), a.topicsCommand(), a.lanesCommand(), a.groupsCommand(), a.clusterCommand())
-	addGroup(root, "Disaster recovery", recovery.FailoverCommand(e), recovery.FailbackCommand(e), recovery.DrillCommand(e), a.runbookCommand())
+	addGroup(root, "Disaster recovery", recovery.FailoverCommand(e), recovery.FailbackCommand(e), recovery.DrillCommand(e), archives.Command(e), archives.RestoreCommand(e), a.runbookCommand())
 	addGroup(root, "Committed offsets", offsets.Command(e), offsets.TranslateCommand(e), snapshots.Command(e))
 	addGroup(root, "Other", a.versionCommand())
 	root.AddCommand(manpage.Command(e.Version))

@@ -22,3 +22,9 @@ func IsRefused(err error) bool {
 	e, ok := errors.AsType[*OutcomeError](err)
 	return ok && !e.Partial
 }
+
+// IsPartial reports whether err was marked by Partial.
+func IsPartial(err error) bool {
+	e, ok := errors.AsType[*OutcomeError](err)
+	return ok && e.Partial
+}

@@ -88,11 +88,11 @@ var rules = []rule{
 	{
 		name: "internal packages and the copy plane do not know who joins them", tests: true,
 		of:     []string{"internal", "config", "replicator", "offsetsync", "checkpoint", "topicsync", "failover", "verify"},
-		except: []string{"internal/cli", "internal/ui", "internal/demo", "internal/service"},
+		except: []string{"internal/cli", "internal/ui", "internal/demo", "internal/service", "internal/restore"},
 		deny:   []string{self + "/cmd", self + "/api", self + "/bench", self + "/e2e", self + "/internal/cli", self + "/internal/ui", self + "/internal/demo", self + "/internal/service"},
 	},
 	{
-		name: "the service knows no commands and no terminal", of: []string{"internal/service"}, tests: true,
+		name: "the service knows no commands and no terminal", of: []string{"internal/service", "internal/restore"}, tests: true,
 		deny: []string{self + "/internal/cli", self + "/internal/ui", self + "/internal/demo", "github.com/spf13/cobra"},
 	},
 	{

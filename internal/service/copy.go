@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -11,6 +12,8 @@ import (
 	"lockstep/config"
 	"lockstep/internal/model"
 )
+
+const cleanStopTime = 5 * time.Second
 
 // Copy runs links once inside a command: without a data directory and without listeners.
 type Copy struct{ n *Node }
@@ -27,8 +30,8 @@ func NewCopy(cfg *config.Config, log *slog.Logger) (Copy, error) {
 // Lanes returns the lanes of all links.
 func (c Copy) Lanes() []model.LaneStatus { return c.n.Lanes() }
 
-// Run takes the links from any other process, and copies up to the sources' end offsets. hard ends it without a clean stop.
-func (c Copy) Run(ctx, hard context.Context) error {
+// Run takes the links from any other process, and copies up to the sources' end offsets.
+func (c Copy) Run(ctx context.Context) error {
 	how := Mode{Once: true, TakeOver: true}
 	defer c.n.links.close()
 	if err := c.n.links.make(c.n.cfg, c.n.rules, how); err != nil {
@@ -39,5 +42,9 @@ func (c Copy) Run(ctx, hard context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	limiting.Go(func() { c.n.limitMemory(ctx) })
+	// Requests in flight get a moment to finish. If they do not, the next run recovers.
+	hard, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(cleanStopTime, stop) })()
 	return c.n.links.run(ctx, hard, how)
 }

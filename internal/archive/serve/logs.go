@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"hash/crc32"
 	"math"
 	"slices"
@@ -40,18 +42,20 @@ func (s *Server) partition(topic string, p int32) partition {
 func (s *Server) fetch(ctx context.Context, req *kmsg.FetchRequest) kmsg.Response {
 	resp := kmsg.NewPtrFetchResponse()
 	var reads []*archive.Read
+	var topics []string
 	var into []*kmsg.FetchResponseTopicPartition
 	for _, t := range req.Topics {
-		out := make([]kmsg.FetchResponseTopicPartition, len(t.Partitions))
+		topic, out := cmp.Or(t.Topic, s.names[t.TopicID]), make([]kmsg.FetchResponseTopicPartition, len(t.Partitions))
 		for i, asked := range t.Partitions {
-			p, o := s.partition(cmp.Or(t.Topic, s.names[t.TopicID]), asked.Partition), &out[i]
+			p, o := s.partition(topic, asked.Partition), &out[i]
 			o.Default()
 			o.Partition, o.ErrorCode, o.RecordBatches = asked.Partition, p.code, []byte{}
 			o.LogStartOffset, o.HighWatermark, o.LastStableOffset = p.start, p.end, p.end
 			if asked.FetchOffset < p.start || asked.FetchOffset > p.end {
 				o.ErrorCode = cmp.Or(p.code, kerr.OffsetOutOfRange.Code)
 			} else if asked.FetchOffset < p.end {
-				reads, into = append(reads, &archive.Read{Run: p.run, Offset: asked.FetchOffset, MaxBytes: asked.PartitionMaxBytes}), append(into, o)
+				reads = append(reads, &archive.Read{Run: p.run, Offset: asked.FetchOffset, MaxBytes: asked.PartitionMaxBytes})
+				topics, into = append(topics, topic), append(into, o)
 			}
 		}
 		resp.Topics = append(resp.Topics, kmsg.FetchResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: out})
@@ -59,11 +63,27 @@ func (s *Server) fetch(ctx context.Context, req *kmsg.FetchRequest) kmsg.Respons
 	if len(reads) == 0 {
 		pause.For(ctx, time.Duration(req.MaxWaitMillis)*time.Millisecond)
 	}
-	// Other connections share the loads, and a client that timed out finds them done when it retries.
-	s.Reader.Fetch(s.ctx, reads, min(req.MaxBytes, maxFetch)) //nolint:contextcheck // see above
+	s.read(reads, min(req.MaxBytes, maxFetch), topics, into)
+	return resp
+}
+
+// read fills the partitions of a response. It outlasts its connection: others share the loads, and a client that timed out finds
+// them done when it retries.
+func (s *Server) read(reads []*archive.Read, maxBytes int32, topics []string, into []*kmsg.FetchResponseTopicPartition) {
+	s.Reader.Fetch(s.ctx, reads, maxBytes)
+	for i, r := range reads {
+		if r.Err != nil && r.Intact > r.Offset && errors.Is(r.Err, archive.ErrDamaged) {
+			s.failed(fmt.Errorf("%w; it holds %s/%d from offset %d to %d", r.Err, topics[i], into[i].Partition, r.Offset, r.Intact-1))
+			if s.SkipDamaged {
+				r.Chunks, r.Err = []archive.Chunk{{To: r.Intact}}, nil
+			}
+		} else {
+			s.failed(r.Err)
+		}
+	}
 	some := slices.ContainsFunc(reads, func(r *archive.Read) bool { return len(r.Chunks) > 0 })
 	for i, r := range reads {
-		switch s.failed(r.Err); {
+		switch {
 		case archive.Permanent(r.Err):
 			into[i].ErrorCode = kerr.CorruptMessage.Code
 		case r.Err != nil || !some: // a response without any record would say that compaction has emptied the rest of the log
@@ -72,7 +92,6 @@ func (s *Server) fetch(ctx context.Context, req *kmsg.FetchRequest) kmsg.Respons
 			into[i].RecordBatches = join(r)
 		}
 	}
-	return resp
 }
 
 // failed logs each different error once. A client gets only its code.

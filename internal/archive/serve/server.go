@@ -40,7 +40,9 @@ type Options struct {
 	Start func(*archive.Run) int64
 	// Overrides returns configs that replace those of a topic.
 	Overrides func(topic string) map[string]string
-	Log       *slog.Logger
+	// SkipDamaged shows the offsets of a damaged object as empty. Otherwise a fetch of them fails.
+	SkipDamaged bool
+	Log         *slog.Logger
 }
 
 // Server responds to the requests of a link. The caller closes it.
