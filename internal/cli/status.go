@@ -43,6 +43,9 @@ func eachLink(ctx context.Context, b api.Backend, only string, f func(name strin
 	if err != nil {
 		return err
 	}
+	if len(links) == 0 { // an empty result would read as no lag and no gaps
+		return ui.Usage(errors.New("the service runs no link: lockstep status shows its archives and nodes"))
+	}
 	found := false
 	for _, l := range links {
 		if only == "" || l.Name == only {
@@ -52,7 +55,7 @@ func eachLink(ctx context.Context, b api.Backend, only string, f func(name strin
 			}
 		}
 	}
-	if !found && only != "" {
+	if !found {
 		return unknownLink(only)
 	}
 	return nil
