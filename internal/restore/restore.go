@@ -56,7 +56,7 @@ type Restore struct {
 
 	oldest   map[string]int64        // by topic with records: not above the timestamp of any partition's first batch
 	offsets  map[string][]kafka.Part // by group, all with the target's names
-	stale    []string                // earlier restores whose records are gone, and whose state is in the way
+	stale    []string                // topics to delete: the state and the empty topics of earlier restores that have no records
 	progress atomic.Pointer[func() Progress]
 }
 

@@ -33,6 +33,7 @@ type target struct {
 type earlier struct {
 	claims   []string
 	filled   []string // the topics that it has written, and that still have records
+	created  []string // the topics that it has created, and that still exist
 	finished bool
 }
 
@@ -66,9 +67,16 @@ func (r *Restore) readEarlier(ctx context.Context, meta kafka.Meta, link string)
 			written[now.Name] = true
 		}
 	}
+	var created []string
+	for topic, mirror := range s.Claims.Held() {
+		record, _ := s.Configs.Of(topic) // an intent remains if the process died just after the creation
+		if now, ok := meta.Topics[mirror]; ok && (record.Intent != nil || s.Configs.Made(topic, now.ID)) {
+			created = append(created, mirror)
+		}
+	}
 	runs := s.Runs.Runs()
 	filled, err := r.withRecords(ctx, meta, slices.Collect(maps.Keys(written)))
-	return earlier{slices.Collect(maps.Values(s.Claims.Held())), filled, len(runs) > 0 && len(failover.OpenRuns(runs)) == 0}, err
+	return earlier{slices.Collect(maps.Values(s.Claims.Held())), filled, created, len(runs) > 0 && len(failover.OpenRuns(runs)) == 0}, err
 }
 
 // withRecords returns those of the topics that exist and are not empty, sorted.
@@ -120,7 +128,13 @@ func (r *Restore) checkTarget(ctx context.Context, t target) error {
 		_, at, _ := parseLink(link)
 		switch overlaps := slices.ContainsFunc(e.claims, func(topic string) bool { return slices.Contains(topics, topic) }); {
 		case len(e.filled) == 0 && (overlaps || link == r.Plan.Link):
-			r.stale = append(r.stale, link)
+			// Its empty topics go first. Without its state they would count as the operator's, and keep their unlimited retention.
+			for _, topic := range e.created {
+				if !e.finished && slices.Contains(topics, topic) && !slices.Contains(own.filled, topic) {
+					r.stale = append(r.stale, topic)
+				}
+			}
+			r.stale = append(r.stale, statelog.Topic(link))
 		case overlaps && !e.finished && link != r.Plan.Link:
 			return refusedf("an unfinished restore to %s uses these topics: repeat its command with that time as --at, or delete %s on %s",
 				archive.TimeText(at), phrase.List(e.filled), r.Plan.Target)
@@ -134,7 +148,7 @@ func (r *Restore) checkTarget(ctx context.Context, t target) error {
 		return refusedf("%s already has records in %s; restore under other names with --rename 'restored.{topic}', or delete the topics first", r.Plan.Target, phrase.List(filled))
 	}
 	for _, topic := range r.Plan.Topics {
-		if has := len(t.meta.Topics[topic.As].Parts); has > topic.Partitions && !r.Plan.Resumes {
+		if has := len(t.meta.Topics[topic.As].Parts); has > topic.Partitions && !r.Plan.Resumes && !slices.Contains(r.stale, topic.As) {
 			return refusedf("the empty topic %s has %d partitions and the archived one %d, so keys would change their partitions: delete it first", topic.As, has, topic.Partitions)
 		}
 	}
@@ -165,9 +179,9 @@ func (r *Restore) idleGroups(ctx context.Context) (map[string]checkpoint.Group, 
 // clearTarget removes what refers to records that are gone: the state of earlier restores, and the groups' committed offsets in the
 // empty topics, which a link would not overwrite.
 func (r *Restore) clearTarget(ctx context.Context) error {
-	for _, link := range r.stale {
-		if err := r.deleteTopic(ctx, statelog.Topic(link)); err != nil {
-			return fmt.Errorf("delete the state of an earlier restore: %w", err)
+	for _, topic := range r.stale {
+		if err := r.deleteTopic(ctx, topic); err != nil {
+			return fmt.Errorf("delete %s, which an earlier restore has left: %w", topic, err)
 		}
 	}
 	if r.Plan.Resumes {
