@@ -80,7 +80,10 @@ func (c conf) yaml() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "node: {%sdata_dir: %q}\napi: {listen: %q%s}\n", c.nodeID(), c.dataDir, c.listen, c.apiMore)
 	fmt.Fprintf(&b, "clusters:\n  primary: {brokers: [%s]%s}\n  backup: {brokers: [%s]%s}\n", quoted(c.primary), c.primaryMore, quoted(c.backup), sasl(c.backupUser)+c.backupMore)
-	b.WriteString(c.clusters + "links:\n")
+	b.WriteString(c.clusters)
+	if len(c.links) > 0 {
+		b.WriteString("links:\n")
+	}
 	for _, l := range c.links {
 		source, target := "primary", "backup"
 		if l.back {

@@ -77,14 +77,15 @@ func lockstepReading(t testing.TB, stdin string, args ...string) result {
 	if point, ok := strings.CutPrefix(args[0], failsAt); ok {
 		cmd.Env, cmd.Args = append(cmd.Env, "LOCKSTEP_FAILPOINT="+point), slices.Delete(cmd.Args, 1, 2)
 	}
-	for len(cmd.Args) > 1 && strings.HasPrefix(cmd.Args[1], "LOCKSTEP_") { // variables before the command, as in a shell
+	for len(cmd.Args) > 1 && (strings.HasPrefix(cmd.Args[1], "LOCKSTEP_") || strings.HasPrefix(cmd.Args[1], "AWS_")) { // variables before the command, as in a shell
 		cmd.Env, cmd.Args = append(cmd.Env, cmd.Args[1]), slices.Delete(cmd.Args, 1, 2)
 	}
 	cmd.Stdin = strings.NewReader(stdin)
 	var stdout, stderr strings.Builder
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
-	r := result{line: strings.Join(args, " "), code: cmd.ProcessState.ExitCode(), stdout: stdout.String(), stderr: stderr.String()}
+	shown := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return strings.HasPrefix(arg, "AWS_") })
+	r := result{line: strings.Join(shown, " "), code: cmd.ProcessState.ExitCode(), stdout: stdout.String(), stderr: stderr.String()}
 	if ctx.Err() != nil {
 		t.Fatalf("no end in %s: %s", commandPatience, r)
 	}

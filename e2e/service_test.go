@@ -35,6 +35,8 @@ type service struct {
 	env    []string // of every run
 	binary string   // of the next run; default: the one under test
 
+	storeEnv []string // credentials of an object store, for every run and command
+
 	// repeats is how often one run may log the same thing; see checkLogs.
 	repeats int
 }
@@ -67,7 +69,7 @@ func (s *service) launch(env ...string) *process {
 		s.t.Fatal("the run before has not ended")
 	}
 	log := filepath.Join(s.logs, fmt.Sprintf("run-%d.log", len(s.runs)+1))
-	p := startBinary(s.t, cmp.Or(s.binary, program(s.t)), log, slices.Concat(s.env, env), append([]string{"run", "-c", s.file}, s.flags...)...)
+	p := startBinary(s.t, cmp.Or(s.binary, program(s.t)), log, slices.Concat(s.storeEnv, s.env, env), append([]string{"run", "-c", s.file}, s.flags...)...)
 	s.runs = append(s.runs, p)
 	return p
 }
@@ -172,7 +174,11 @@ func (s *service) cleanUp() {
 // showLogs prints the last runs' logs; LOCKSTEP_E2E_LOGS names a folder that gets all of them.
 func (s *service) showLogs() {
 	if dir := os.Getenv("LOCKSTEP_E2E_LOGS"); dir != "" {
-		to := filepath.Join(dir, fmt.Sprintf("%s-%d", s.link(), time.Now().UnixNano()))
+		name := "archive"
+		if len(s.conf.links) > 0 {
+			name = s.link()
+		}
+		to := filepath.Join(dir, fmt.Sprintf("%s-%d", name, time.Now().UnixNano()))
 		s.t.Logf("all logs are in %s", to)
 		if err := os.CopyFS(to, os.DirFS(s.logs)); err != nil {
 			s.t.Logf("keep logs: %v", err)
@@ -192,11 +198,11 @@ func (s *service) showLogs() {
 // once runs `run --once` with the service's configuration and returns how it ended.
 func (s *service) once(code int) result {
 	s.t.Helper()
-	return lockstep(s.t, "run", "--once", "-c", s.file).want(s.t, code)
+	return s.command("run", "--once").want(s.t, code)
 }
 
 // command runs a command line with the service's configuration.
 func (s *service) command(args ...string) result {
 	s.t.Helper()
-	return lockstep(s.t, append(args, "-c", s.file)...)
+	return lockstep(s.t, slices.Concat(s.storeEnv, args, []string{"-c", s.file})...)
 }
