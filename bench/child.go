@@ -30,6 +30,7 @@ func (j *job) start() (*child, error) {
 	}
 	defer log.Close()
 	c.cmd.Dir, c.cmd.Stdout, c.cmd.Stderr, c.cmd.SysProcAttr = j.dir, log, log, dieWithParent()
+	c.cmd.Env = append(c.cmd.Environ(), j.env...)
 	if j.stdout != nil {
 		c.cmd.Stdout = j.stdout
 	}
@@ -48,6 +49,28 @@ func (j *job) start() (*child, error) {
 		return nil, fmt.Errorf("start %s: %w", j.argv[0], err)
 	}
 	return c, nil
+}
+
+// runToExit runs a job that has to exit with code 0, and returns its duration, CPU time and peak memory.
+func (j *job) runToExit(ctx context.Context) (r run, err error) {
+	started := time.Now()
+	p, err := j.start()
+	if err != nil {
+		return r, err
+	}
+	defer p.stop()
+	running, cancel := p.watched(ctx)
+	defer cancel()
+	for pause(running, pollEvery/2) == nil {
+		if rss, err := p.peakMemory(); err == nil { // it fails once the process has exited
+			r.RSS = rss
+		}
+	}
+	if ctx.Err() != nil || !p.cmd.ProcessState.Success() || r.RSS == 0 {
+		return r, context.Cause(running)
+	}
+	r.Process, r.CPU = time.Since(started).Seconds(), (p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()).Seconds()
+	return r, nil
 }
 
 // peakMemory returns the highest resident set size so far, in bytes.

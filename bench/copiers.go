@@ -34,6 +34,7 @@ type task struct {
 // job is one prepared run of a copier.
 type job struct {
 	argv   []string
+	env    []string      // further variables
 	dir    string        // holds its configuration and log, and is kept
 	prefix string        // a target topic is named prefix + source topic
 	grace  time.Duration // between SIGTERM and SIGKILL

@@ -138,6 +138,12 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 			checks, err = s.rate(ctx)
 			res.Checks = append(res.Checks, checks...)
 		}
+	case caseArchive:
+		if slices.Contains(s.copiers, lockstep) {
+			var checks []check
+			checks, err = s.archiveMemory(ctx)
+			res.Checks = append(res.Checks, checks...)
+		}
 	case caseIdle:
 		if !slices.Contains(s.copiers, lockstep) {
 			return nil

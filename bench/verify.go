@@ -87,23 +87,9 @@ func (s *stage) verifyOnce(ctx context.Context, copied *job, records int64) (r r
 	if err := os.Mkdir(j.dir, 0o700); err != nil {
 		return r, fmt.Errorf("create log directory: %w", err)
 	}
-	p, err := j.start()
-	if err != nil {
-		return r, err
-	}
-	defer p.stop()
-	running, cancel := p.watched(ctx)
-	defer cancel()
-	for pause(running, pollEvery/2) == nil {
-		if rss, err := p.peakMemory(); err == nil { // it fails once the process has exited
-			r.RSS = rss
-		}
-	}
-	if ctx.Err() != nil {
-		return r, context.Cause(ctx)
-	}
-	if err := os.WriteFile(filepath.Join(j.dir, "report.json"), report.Bytes(), 0o600); err != nil {
-		return r, fmt.Errorf("store the report: %w", err)
+	r, err = j.runToExit(ctx)
+	if err := errors.Join(err, os.WriteFile(filepath.Join(j.dir, "report.json"), report.Bytes(), 0o600)); err != nil {
+		return r, fmt.Errorf("run lockstep verify: %w", err)
 	}
 	var answer struct {
 		Verify struct {
@@ -112,10 +98,9 @@ func (s *stage) verifyOnce(ctx context.Context, copied *job, records int64) (r r
 		}
 	}
 	err = json.Unmarshal(report.Bytes(), &answer)
-	if v := answer.Verify; err != nil || !p.cmd.ProcessState.Success() || v.Records != records || r.RSS == 0 {
-		return r, fmt.Errorf("lockstep verify (%s) found %d of %d records equal; see %s", p.cmd.ProcessState, v.Records, records, j.dir)
+	if v := answer.Verify; err != nil || v.Records != records {
+		return r, fmt.Errorf("lockstep verify found %d of %d records equal; see %s", v.Records, records, j.dir)
 	}
-	r.CPU = (p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()).Seconds()
 	r.Records, r.Wall = records, answer.Verify.Ended.Sub(answer.Verify.Began).Seconds()
 	return r, nil
 }
