@@ -122,7 +122,8 @@ func testContract(t *testing.T, b *Bucket) {
 	for after, skipped := range map[string]int{"": 0, "a": 0, "log/1": 1, "log/15": 1, "log/3": 3, "z": 3} {
 		wantList(t, b, "log/", after, append([]Object(nil), all[skipped:]...)...)
 	}
-	for range b.List(ctx, "log/", "") {
+	for _, err := range b.List(ctx, "log/", "") {
+		must(t, err)
 		break // the iterator panics if it continues
 	}
 	large := bytes.Repeat([]byte("x"), 17<<20)

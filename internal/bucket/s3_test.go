@@ -134,6 +134,7 @@ func TestS3_ErrorsNameTheCause(t *testing.T) {
 	wantFailure(t, open(t, strings.Replace(working, "backups", "other", 1)), "no such bucket")
 	wantFailure(t, open(t, strings.Replace(working, "anonymous=true&", "", 1)), "no credentials")
 	wantFailure(t, open(t, "s3://backups?anonymous=true&endpoint=http://ann:hunter2@"+kafkatest.Address(t)), "unreachable")
+	wantFailure(t, open(t, working+"&region=eu+central"), "no valid region")
 	// An object that cannot be read back may be the caller's own, so this is not ErrExists.
 	wantFailure(t, open(t, fakeS3(t, func(_ http.Handler, w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPut {

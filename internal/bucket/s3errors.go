@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/smithy-go"
@@ -35,6 +36,9 @@ func explain(err error) error {
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		return fmt.Errorf("the store is unreachable: %w", e.Err)
+	}
+	if text := fmt.Sprint(err); strings.Contains(text, "Invalid region") || strings.Contains(text, "invalid input region") { // these have no type
+		return errors.New("no valid region: add one to the URL, as in ?region=eu-central-1, or set AWS_REGION")
 	}
 	return err
 }
