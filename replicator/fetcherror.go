@@ -65,6 +65,9 @@ func (l *lane) corruptAtSource(off int64) {
 	}
 	l.fetch.corrupt++
 	detail := fmt.Sprintf("source offset %d: the source broker itself reports a damaged batch; where it ends is not known (kafka-dump-log.sh shows it)", off)
+	if l.m.opt.Source.IsArchive() {
+		detail = fmt.Sprintf("the archive's object with offset %d cannot be used", off)
+	}
 	if l.fetch.corrupt < corruptTries || len(l.prepare.chunks) > 0 || l.prepare.running {
 		l.fault.atSource = true
 		l.troubleLocked(model.ReasonCorrupt, detail, l.m.now())

@@ -84,6 +84,7 @@ func (m *Manager) tryOwn(ctx context.Context, ours offsetsync.Claim) (bool, erro
 		switch {
 		case held.Owner == m.opt.Owner:
 			return true, nil
+		case m.opt.TakeOver && m.opt.Source.IsArchive(): // a restore that is run again
 		case m.opt.TakeOver:
 			m.log.Warn("taking the link over without waiting for its owner's heartbeats to stop", "owner", held.Owner)
 		default:

@@ -32,7 +32,7 @@ func Take(ctx context.Context, c *kafka.Cluster) (*Snapshot, error) {
 	if err != nil {
 		return nil, fmt.Errorf("take a snapshot: %w", err)
 	}
-	return take(ctx, c, meta, began, (*taker).users, func(t *taker, ctx context.Context) {
+	return takeParts(ctx, c, meta, began, (*taker).users, func(t *taker, ctx context.Context) {
 		t.groups(ctx)
 		t.ends(ctx) // later than the positions, so that none is beyond the end
 	})
@@ -40,10 +40,10 @@ func Take(ctx context.Context, c *kafka.Cluster) (*Snapshot, error) {
 
 // TakeSettings is Take for the topics of meta, without groups, offsets and users.
 func TakeSettings(ctx context.Context, c *kafka.Cluster, meta kafka.Meta) (*Snapshot, error) {
-	return take(ctx, c, meta, time.Now())
+	return takeParts(ctx, c, meta, time.Now())
 }
 
-func take(ctx context.Context, c *kafka.Cluster, meta kafka.Meta, began time.Time, more ...func(*taker, context.Context)) (*Snapshot, error) {
+func takeParts(ctx context.Context, c *kafka.Cluster, meta kafka.Meta, began time.Time, more ...func(*taker, context.Context)) (*Snapshot, error) {
 	s := &Snapshot{Schema: Schema, Cluster: c.Name(), ClusterID: meta.ClusterID, TakenAt: began.UTC().Truncate(time.Millisecond), Missing: []Missing{}}
 	t := &taker{c: c, s: s}
 	t.topics(meta)

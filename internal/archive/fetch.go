@@ -19,6 +19,8 @@ import (
 
 const (
 	lanesPerFetch = 1000
+	// longestRead bounds the work that a crash loses during a backlog.
+	longestRead = time.Minute
 	// firstPassTime is how long a new run may take over a compacted log, however short delete.retention.ms is.
 	firstPassTime = time.Hour
 )
@@ -40,7 +42,7 @@ func (l *lane) done() bool { return l.err != nil || l.Next >= l.stable }
 func (r *round) fetchAll(ctx context.Context, p *packer) error {
 	queue := slices.DeleteFunc(slices.Clone(r.lanes), (*lane).done)
 	slices.SortStableFunc(queue, func(a, b *lane) int { return cmp.Compare(r.source.waiting[a.id], r.source.waiting[b.id]) })
-	for began, inTime := time.Now(), true; len(queue) > 0 && inTime && ctx.Err() == nil; inTime = time.Since(began) < r.source.every {
+	for began, inTime := time.Now(), true; len(queue) > 0 && inTime && ctx.Err() == nil; inTime = time.Since(began) < min(r.source.every, longestRead) {
 		asked := queue[:min(len(queue), lanesPerFetch)]
 		reads := make(map[kafka.Part]kafka.Read, len(asked))
 		for _, l := range asked {
@@ -127,9 +129,9 @@ var errNewLeader = errors.New("the leader changed during the commit")
 
 // keep selects the committed batches below the listed offset, up to the first error. It reuses the response's memory.
 func (l *lane) keep(f kmsg.FetchResponseTopicPartition) (k kept, err error) {
-	k = kept{extent: extent{Run: l.id, From: l.Next, Epoch: l.Epoch}, batches: f.RecordBatches[:0]}
+	k = kept{extent: extent{Run: l.id, From: l.Next}, batches: f.RecordBatches[:0]}
 	if len(f.RecordBatches) == 0 && min(f.HighWatermark, f.LastStableOffset) >= l.stable { // ReadMany has proved that it is compacted
-		k.Offsets, k.holes = l.stable-k.From, true
+		k.emptyTo(l.stable)
 	}
 	aborted := batch.NewAborted(f.AbortedTransactions)
 	for h, b := range batch.SplitErr(f.RecordBatches, &err) {
@@ -142,7 +144,7 @@ func (l *lane) keep(f kmsg.FetchResponseTopicPartition) (k kept, err error) {
 		case l.leaderEpoch >= 0 && h.LeaderEpoch > l.leaderEpoch: // the next round checks for a truncation first
 			return k, errNewLeader
 		case h.BaseOffset >= l.stable:
-			k.Offsets, k.holes, k.CRC = l.stable-k.From, true, 0
+			k.emptyTo(l.stable)
 			return k, nil
 		}
 		if err := batch.VerifyCRC(h, b); err != nil {
@@ -158,6 +160,9 @@ func (l *lane) keep(f kmsg.FetchResponseTopicPartition) (k kept, err error) {
 	}
 	return k, err
 }
+
+// emptyTo ends the extent in offsets that compaction has emptied. Their leader epoch is not known.
+func (k *kept) emptyTo(end int64) { k.Offsets, k.Epoch, k.CRC, k.holes = end-k.From, -1, 0, true }
 
 func (k *kept) append(h batch.Header, b []byte) {
 	lowest, highest := h.MaxTimestamp, h.MaxTimestamp

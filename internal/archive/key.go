@@ -23,7 +23,7 @@ var ErrKey = errors.New("wrong key")
 
 // GenerateKey returns the text of a new age identity file, and its public key.
 func GenerateKey() (fileText, recipient string, err error) {
-	id, err := age.GenerateX25519Identity()
+	id, err := age.GenerateHybridIdentity()
 	if err != nil {
 		return "", "", fmt.Errorf("generate a key: %w", err)
 	}
@@ -42,25 +42,37 @@ func ParseKey(file []byte, recipients ...string) (Key, error) {
 		if line = input.Trim(line); line == "" || line[0] == '#' {
 			continue
 		}
-		id, err := age.ParseX25519Identity(line)
+		id, recipient, err := parseIdentity(line)
 		if err != nil {
-			return Key{}, fmt.Errorf("line %d is not a key of the form AGE-SECRET-KEY-1..., as lockstep archive keygen writes it", i+1)
+			return Key{}, fmt.Errorf("line %d is not a key as lockstep archive keygen or age-keygen writes it", i+1)
 		}
 		if k.identities = append(k.identities, id); k.recipients == nil {
-			k.recipients = append(k.recipients, id.Recipient())
+			k.recipients = append(k.recipients, recipient)
 		}
 	}
 	if !k.encrypts() {
 		return Key{}, errors.New("it holds no key: lockstep archive keygen writes one")
 	}
 	for i, text := range recipients {
-		r, err := age.ParseX25519Recipient(text)
+		r, err := age.ParseRecipients(strings.NewReader(text))
 		if err != nil {
 			return Key{}, fmt.Errorf("recipient %d is not a public key that starts with age1", i+1)
 		}
-		k.recipients = append(k.recipients, r)
+		k.recipients = append(k.recipients, r...)
 	}
-	return k, nil
+	_, err = k.encrypt(nil, nil) // age rejects a mix of post-quantum and other recipients
+	return k, err
+}
+
+func parseIdentity(line string) (age.Identity, age.Recipient, error) {
+	if id, err := age.ParseHybridIdentity(line); err == nil {
+		return id, id.Recipient(), nil
+	}
+	id, err := age.ParseX25519Identity(line)
+	if err != nil {
+		return nil, nil, err
+	}
+	return id, id.Recipient(), nil
 }
 
 func (k Key) encrypts() bool { return len(k.identities) > 0 }

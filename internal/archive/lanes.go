@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -94,21 +95,35 @@ func (r *round) placeLanes(ctx context.Context) {
 		case l.id == 0:
 			r.newRun(l)
 		case l.err != nil:
-		case l.high < l.Next, asked && (end.Epoch != l.Epoch || end.End < l.Next):
+		case l.high < l.Next, asked && l.diverged(end):
 			r.restart(l, "the source's log was truncated or replaced")
 		case l.Next == l.From && l.CaughtUp.IsZero() && l.logStart != l.From: // its log start offset was not known
 			r.newRun(l)
 		case l.logStart > l.Start:
-			if l.logStart > l.Next {
-				r.addGap(l, l.Next, l.logStart, GapDeleted)
-				e := extent{Run: l.id, From: l.Next, Offsets: l.logStart - l.Next, Epoch: -1}
-				r.commit.Extents = append(r.commit.Extents, e)
-				l.add(e)
-			}
-			r.commit.Starts[l.id] = l.logStart
+			r.raiseStart(l)
 		}
 		l.compare = l.compare && l.CRC != 0 && l.Next > l.logStart
 	}
+}
+
+func (r *round) raiseStart(l *lane) {
+	if r.commit.Starts[l.id] = l.logStart; l.logStart <= l.Next {
+		return
+	}
+	if !strings.HasSuffix(l.part.Topic, "-repartition") { // Kafka Streams deletes there, every few seconds, what it has processed
+		r.addGap(l, l.Next, l.logStart, GapDeleted)
+	}
+	e := extent{Run: l.id, From: l.Next, Offsets: l.logStart - l.Next, Epoch: -1}
+	r.commit.Extents = append(r.commit.Extents, e)
+	l.add(e)
+}
+
+// diverged reports whether the source's log no longer has the last archived batch.
+func (l *lane) diverged(end kafka.EpochEnd) bool {
+	if end.End < 0 { // only a leader of an older epoch has a reason not to know this one
+		return end.Leader < l.Epoch
+	}
+	return end.Epoch < l.Epoch || end.End < l.Next
 }
 
 // epochEnds asks where the epoch of the last archived batch ends, in the partitions that have had an election since.

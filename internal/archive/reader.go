@@ -71,17 +71,17 @@ type piece struct {
 	err     error
 }
 
-// blocksPerFetch bounds the time of a fetch whose partitions have few records in each block.
-const blocksPerFetch = 32
+// blocksPerFetch is how far a fetch reaches beyond the first block that it needs. So many fit into the cache.
+const blocksPerFetch = 16
 
 // Fetch fills reads in the order in which the archive was written, so that partitions which share a block get it from one request.
 // At least one of them gets a chunk or an error.
 func (r *Reader) Fetch(ctx context.Context, reads []*Read, maxBytes int32) {
-	s, pieces := r.locate(ctx, reads)
+	s, pieces := r.locate(ctx, reads, blocksPerFetch)
 	slices.SortStableFunc(pieces, func(a, b piece) int { return cmp.Compare(a.block, b.block) })
 	var wg sync.WaitGroup
 	n, room := 0, int64(max(maxBytes, 1))
-	for blocks := 0; n < len(pieces) && room > 0 && blocks < blocksPerFetch; blocks++ {
+	for n < len(pieces) && room > 0 {
 		first := n
 		for ; n < len(pieces) && pieces[n].block == pieces[first].block; n++ {
 			room -= int64(pieces[n].size)
@@ -110,8 +110,8 @@ func (r *Reader) Fetch(ctx context.Context, reads []*Read, maxBytes int32) {
 	}
 }
 
-// locate returns the oldest segment that one of the reads needs, and what they need of it.
-func (r *Reader) locate(ctx context.Context, reads []*Read) (*segment, []piece) {
+// locate returns the oldest segment that one of the reads needs, and what they need of so many of its blocks.
+func (r *Reader) locate(ctx context.Context, reads []*Read, blocks int32) (*segment, []piece) {
 	oldest := math.MaxInt
 	for _, read := range reads {
 		if read.in, read.Err = r.segmentOf(ctx, read.Run, read.Offset); read.Err != nil {
@@ -123,13 +123,20 @@ func (r *Reader) locate(ctx context.Context, reads []*Read) (*segment, []piece) 
 		return nil, nil
 	}
 	s, err := r.segment(ctx, oldest)
-	var pieces []piece
-	for _, read := range reads {
-		if read.Err = err; err != nil || read.in.segment != oldest {
-			continue
+	spans, first := make([][]span, len(reads)), int32(math.MaxInt32)
+	for i, read := range reads {
+		if read.Err = err; err == nil && read.in.segment == oldest {
+			if spans[i] = s.spansOf(read); len(spans[i]) > 0 {
+				first = min(first, spans[i][0].block)
+			}
 		}
-		for _, sp := range s.spansOf(read) {
-			pieces = append(pieces, piece{span: sp, read: read})
+	}
+	var pieces []piece
+	for i, read := range reads {
+		for _, sp := range spans[i] {
+			if sp.block-first < blocks {
+				pieces = append(pieces, piece{span: sp, read: read})
+			}
 		}
 	}
 	return s, pieces
@@ -173,7 +180,7 @@ func (r *Reader) FirstTimes(ctx context.Context, offsets map[RunID]int64) (map[R
 			_, done := out[read.Run]
 			return done || read.Offset >= r.state.Runs[read.Run].Next
 		})
-		_, pieces := r.locate(ctx, reads)
+		_, pieces := r.locate(ctx, reads, math.MaxInt32)
 		for _, p := range pieces {
 			if p.read.Offset = p.to; p.size > 0 {
 				out[p.read.Run] = p.minTime

@@ -270,8 +270,8 @@ func (s *State) extendPeriods() {
 	}
 }
 
-// addGaps keeps one gap for each run and reason, from its first to its last offset. Kafka Streams deletes from repartition topics
-// every few seconds, and the state must not grow with that. The commits have each range.
+// addGaps keeps one gap for each run and reason, from its first to its last offset. A topic with a very short retention has
+// a new one in many commits, and the state must not grow with them. The commits have each range.
 func (s *State) addGaps(gaps []Gap) {
 	for _, g := range gaps {
 		if i := slices.IndexFunc(s.Gaps, func(old Gap) bool { return old.Run == g.Run && old.Reason == g.Reason }); i >= 0 {

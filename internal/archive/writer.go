@@ -245,6 +245,9 @@ func (w *Writer) commit(ctx context.Context) (backlog bool, err error) {
 		w.state = nil
 		return false, err
 	}
+	if c.Number == 1 {
+		w.log.Warn("the store had no archive, so a new one begins", "url", w.cfg.URL)
+	}
 	for _, why := range r.restarted {
 		w.log.Warn("partition is archived again from its log start offset; earlier times stay restorable", "detail", why)
 	}

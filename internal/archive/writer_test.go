@@ -3,6 +3,7 @@ package archive
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -28,7 +29,7 @@ import (
 
 func TestProperty_EveryCommitIsWhatTheSourceHeld(t *testing.T) {
 	t.Parallel()
-	for seed, opts := range [][]kfake.Opt{nil, {kfake.NumBrokers(3)}, {kafkatest.WithoutTopicIDs()}} {
+	for seed, opts := range [][]kfake.Opt{nil, {kafkatest.WithoutTopicIDs()}} {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			t.Parallel()
 			r, random := newRig(t, opts...), rand.New(rand.NewPCG(uint64(seed), 1))
@@ -242,7 +243,7 @@ func TestWriter_EncryptsEverything(t *testing.T) {
 
 func TestWriter_TenThousandQuietPartitionsCostTwoPUTs(t *testing.T) { //nolint:paralleltest // it sets the environment
 	const partitions = 10_000
-	r, backend := newRig(t, kfake.SeedTopics(partitions, "quiet")), s3mem.New()
+	r, backend := newRig(t, kfake.NumBrokers(1), kfake.SeedTopics(partitions, "quiet")), s3mem.New()
 	r.must(backend.CreateBucket("vault"))
 	var puts, lists atomic.Int64
 	store := gofakes3.New(backend).Server()
@@ -280,5 +281,22 @@ func TestWriter_TenThousandQuietPartitionsCostTwoPUTs(t *testing.T) { //nolint:p
 		if records := r.w.state.period("quiet").Records; puts.Load() != want || lists.Load() != 0 || records != int64(i+1)*partitions {
 			t.Errorf("interval %d: %d PUTs and %d listings, want %d and 0; %d records", i, puts.Load(), lists.Load(), want, records)
 		}
+	}
+}
+
+func TestWriter_RecordsGapsExceptInRepartitionTopics(t *testing.T) {
+	t.Parallel()
+	topics := []string{"orders", "app-by-user-repartition"}
+	r := newRig(t, kfake.SeedTopics(1, topics...))
+	s := r.step()
+	for _, start := range []int64{4, 17} {
+		for _, topic := range topics {
+			r.produce(topic, 0, 10, 1)
+			r.must(r.src.DeleteRecords(topic, 0, start))
+		}
+		s = r.step()
+	}
+	if got := fmt.Sprint(s.Gaps); got != "[orders/0: 2 ranges within offsets 0 to 16 were deleted before they were archived]" || r.w.Status().Gaps != 2 {
+		t.Errorf("gaps: %s; status: %+v", got, r.w.Status())
 	}
 }

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,26 +36,30 @@ func (r *Restore) findOldest(ctx context.Context, reader *archive.Reader, topics
 // expiresSoon reports whether a retention, in milliseconds, would delete restored records of a topic too early.
 func (r *Restore) expiresSoon(topic string, retention int64) bool {
 	oldest, hasRecords := r.oldest[topic]
-	return hasRecords && retention >= 0 && time.Now().UnixMilli()-max(oldest, 0) > retention-min(retention/2, keptAtLeast.Milliseconds())
+	return hasRecords && time.Now().UnixMilli()-max(oldest, 0) > retention-min(retention/2, keptAtLeast.Milliseconds())
 }
 
-// harmfulRetention returns the archived configs of a topic that would delete restored records.
-func (r *Restore) harmfulRetention(topic string) map[string]string {
+// retention returns the archived configs by which a topic deletes records.
+func (r *Restore) retention(topic string) map[string]string {
 	t, out := r.state.Topics[topic], make(map[string]string)
-	if _, hasRecords := r.oldest[topic]; !hasRecords || !strings.Contains(r.state.Settings.Config(t, configs.KeyCleanup), "delete") {
-		return nil
-	}
-	for key, harms := range map[string]func(int64) bool{
-		configs.KeyRetention: func(millis int64) bool { return r.expiresSoon(topic, millis) },
-		configs.KeyRetentionBytes: func(bytes int64) bool {
-			return bytes >= 0 && slices.ContainsFunc(t.Runs, func(id archive.RunID) bool { return r.state.Runs[id].Bytes > bytes })
-		},
-	} {
-		value := r.state.Settings.Config(t, key)
-		if n, err := strconv.ParseInt(value, 10, 64); err == nil && harms(n) {
+	for _, key := range []string{configs.KeyRetention, configs.KeyRetentionBytes} {
+		if value := r.state.Settings.Config(t, key); value != "" && value[0] != '-' && strings.Contains(r.state.Settings.Config(t, configs.KeyCleanup), "delete") {
 			out[key] = value
 		}
 	}
+	return out
+}
+
+// harmfulRetention returns those that would delete restored records.
+func (r *Restore) harmfulRetention(topic string) map[string]string {
+	out := r.retention(topic)
+	maps.DeleteFunc(out, func(key, value string) bool {
+		limit, _ := strconv.ParseInt(value, 10, 64) // the source's brokers have accepted it
+		if key == configs.KeyRetention {
+			return !r.expiresSoon(topic, limit)
+		}
+		return !slices.ContainsFunc(r.state.Topics[topic].Runs, func(id archive.RunID) bool { return r.state.Runs[id].Bytes > limit })
+	})
 	return out
 }
 
@@ -75,17 +80,17 @@ func (r *Restore) overrides(topic string) map[string]string {
 func (r *Restore) checkRetention(ctx context.Context) (problems []string) {
 	got := r.dst.Cleanups(ctx, r.targetTopics())
 	for i, t := range r.Plan.Topics {
-		c, harmful := got[t.As], r.harmfulRetention(t.Name)
+		c, archived := got[t.As], r.retention(t.Name)
 		switch {
 		case c.Err != nil:
 			problems = append(problems, c.Err.Error())
-		case c.TimeLimited && r.expiresSoon(t.Name, c.Retention.Milliseconds()), c.SizeLimited && harmful[configs.KeyRetentionBytes] != "":
+			continue
+		case c.TimeLimited && r.expiresSoon(t.Name, c.Retention.Milliseconds()), c.SizeLimited && r.harmfulRetention(t.Name)[configs.KeyRetentionBytes] != "":
 			problems = append(problems, fmt.Sprintf("%s: its retention on %s deletes restored records; raise it now", t.As, r.Plan.Target))
-			harmful = nil
-		case c.TimeLimited:
-			delete(harmful, configs.KeyRetention)
 		}
-		r.Plan.Topics[i].Unlimited = harmful
+		limited := map[string]bool{configs.KeyRetention: c.TimeLimited, configs.KeyRetentionBytes: c.SizeLimited}
+		maps.DeleteFunc(archived, func(key, _ string) bool { return limited[key] })
+		r.Plan.Topics[i].Unlimited = archived
 	}
 	return problems
 }

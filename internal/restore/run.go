@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -58,6 +59,7 @@ func (r *Restore) Run(ctx context.Context) (Result, error) {
 	if err := r.clearTarget(ctx); err != nil {
 		return res, err
 	}
+	defer service.LimitMemory(ctx, r.cfg)()
 	offline := standby.NewOffline(ctx, r.cfg, r.o.Log)
 	defer offline.Close()
 	runner := &standby.Runner{Offline: offline}
@@ -93,6 +95,7 @@ func (r *Restore) copy(ctx context.Context, res *Result) error {
 	}
 	r.progress.Store(new(func() Progress { return r.copyProgress(c.Lanes()) }))
 	err = c.Run(ctx)
+	r.report(r.Progress()) // lets go of the lanes
 	for _, l := range c.Lanes() {
 		res.Copied += l.Records
 	}
@@ -137,10 +140,17 @@ func (r *Restore) verify(ctx context.Context, offline *standby.Offline, res *Res
 	if r.o.NoVerify {
 		return nil
 	}
-	report, err := offline.Verify(ctx, r.Plan.Link, verify.Options{Progress: func(p verify.Progress) {
-		r.report(Progress{Step: "verifying", Done: p.Done, Total: p.Total, Bytes: p.Bytes})
+	var differing []string
+	if res.Verified, differing, err = r.compareDigests(ctx); err != nil || len(differing) == 0 {
+		return err
+	}
+	report, err := offline.Verify(ctx, r.Plan.Link, verify.Options{Topics: differing, Progress: func(p verify.Progress) {
+		r.report(Progress{Step: "comparing record by record", Done: p.Done, Total: p.Total, Bytes: p.Bytes})
 	}})
-	res.Verified = report.Records
+	if errors.Is(err, verify.ErrTopics) { // a topic that was never copied
+		res.Problems, err = append(res.Problems, err.Error()), nil
+	}
+	res.Verified += report.Records
 	for _, l := range report.Lanes {
 		if what := difference(l); what != "" {
 			res.Problems = append(res.Problems, fmt.Sprintf("%s/%d: %s", l.Topic, l.Partition, what))

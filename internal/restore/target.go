@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/checkpoint"
 	"lockstep/config"
@@ -33,7 +33,6 @@ type target struct {
 type earlier struct {
 	claims   []string
 	filled   []string // the topics that it has written, and that still have records
-	created  []string // the topics that it has created, and that still exist
 	finished bool
 }
 
@@ -67,16 +66,9 @@ func (r *Restore) readEarlier(ctx context.Context, meta kafka.Meta, link string)
 			written[now.Name] = true
 		}
 	}
-	var created []string
-	for topic, mirror := range s.Claims.Held() {
-		record, _ := s.Configs.Of(topic) // an intent remains if the process died just after the creation
-		if now, ok := meta.Topics[mirror]; ok && (record.Intent != nil || s.Configs.Made(topic, now.ID)) {
-			created = append(created, mirror)
-		}
-	}
 	runs := s.Runs.Runs()
 	filled, err := r.withRecords(ctx, meta, slices.Collect(maps.Keys(written)))
-	return earlier{slices.Collect(maps.Values(s.Claims.Held())), filled, created, len(runs) > 0 && len(failover.OpenRuns(runs)) == 0}, err
+	return earlier{slices.Collect(maps.Values(s.Claims.Held())), filled, len(runs) > 0 && len(failover.OpenRuns(runs)) == 0}, err
 }
 
 // withRecords returns those of the topics that exist and are not empty, sorted.
@@ -128,13 +120,7 @@ func (r *Restore) checkTarget(ctx context.Context, t target) error {
 		_, at, _ := parseLink(link)
 		switch overlaps := slices.ContainsFunc(e.claims, func(topic string) bool { return slices.Contains(topics, topic) }); {
 		case len(e.filled) == 0 && (overlaps || link == r.Plan.Link):
-			// Its empty topics go first. Without its state they would count as the operator's, and keep their unlimited retention.
-			for _, topic := range e.created {
-				if !e.finished && slices.Contains(topics, topic) && !slices.Contains(own.filled, topic) {
-					r.stale = append(r.stale, topic)
-				}
-			}
-			r.stale = append(r.stale, statelog.Topic(link))
+			r.stale = append(r.stale, link)
 		case overlaps && !e.finished && link != r.Plan.Link:
 			return refusedf("an unfinished restore to %s uses these topics: repeat its command with that time as --at, or delete %s on %s",
 				archive.TimeText(at), phrase.List(e.filled), r.Plan.Target)
@@ -148,7 +134,7 @@ func (r *Restore) checkTarget(ctx context.Context, t target) error {
 		return refusedf("%s already has records in %s; restore under other names with --rename 'restored.{topic}', or delete the topics first", r.Plan.Target, phrase.List(filled))
 	}
 	for _, topic := range r.Plan.Topics {
-		if has := len(t.meta.Topics[topic.As].Parts); has > topic.Partitions && !r.Plan.Resumes && !slices.Contains(r.stale, topic.As) {
+		if has := len(t.meta.Topics[topic.As].Parts); has > topic.Partitions && !r.Plan.Resumes {
 			return refusedf("the empty topic %s has %d partitions and the archived one %d, so keys would change their partitions: delete it first", topic.As, has, topic.Partitions)
 		}
 	}
@@ -179,9 +165,9 @@ func (r *Restore) idleGroups(ctx context.Context) (map[string]checkpoint.Group, 
 // clearTarget removes what refers to records that are gone: the state of earlier restores, and the groups' committed offsets in the
 // empty topics, which a link would not overwrite.
 func (r *Restore) clearTarget(ctx context.Context) error {
-	for _, topic := range r.stale {
-		if err := r.deleteTopic(ctx, topic); err != nil {
-			return fmt.Errorf("delete %s, which an earlier restore has left: %w", topic, err)
+	for _, link := range r.stale {
+		if err := r.deleteTopic(ctx, statelog.Topic(link)); err != nil {
+			return fmt.Errorf("delete the state of an earlier restore: %w", err)
 		}
 	}
 	if r.Plan.Resumes {
@@ -189,18 +175,37 @@ func (r *Restore) clearTarget(ctx context.Context) error {
 	}
 	groups, err := r.idleGroups(ctx)
 	for name, g := range groups {
-		var committed kadm.TopicsSet
-		for _, p := range r.offsets[name] {
-			if _, ok := g.Offsets[checkpoint.Key{Topic: p.Topic, Partition: p.Partition}]; ok {
-				committed.Add(p.Topic, p.Partition)
-			}
-		}
-		// An offset that stays is reported when the groups are placed.
-		if _, err := kadm.NewClient(r.dst.Admin()).DeleteOffsets(ctx, name, committed); err != nil {
+		if err := r.deleteOffsets(ctx, g); err != nil {
 			return fmt.Errorf("delete the committed offsets that group %s has in the empty topics: %w", name, err)
 		}
 	}
 	return err
+}
+
+// deleteOffsets leaves the errors of single partitions to the placing of groups, which reports an offset that has stayed.
+func (r *Restore) deleteOffsets(ctx context.Context, g checkpoint.Group) error {
+	partitions := make(map[string][]kmsg.OffsetDeleteRequestTopicPartition)
+	for _, p := range r.offsets[g.Name] {
+		if _, ok := g.Offsets[checkpoint.Key{Topic: p.Topic, Partition: p.Partition}]; ok {
+			partitions[p.Topic] = append(partitions[p.Topic], kmsg.OffsetDeleteRequestTopicPartition{Partition: p.Partition})
+		}
+	}
+	if len(partitions) == 0 {
+		return nil
+	}
+	req := &kmsg.OffsetDeleteRequest{Group: g.Name}
+	for topic, ps := range partitions {
+		req.Topics = append(req.Topics, kmsg.OffsetDeleteRequestTopic{Topic: topic, Partitions: ps})
+	}
+	coordinators, errs := r.dst.Coordinators(ctx, []string{g.Name})
+	if err := errs[g.Name]; err != nil {
+		return err
+	}
+	resp, err := r.dst.DeleteOffsets(ctx, coordinators[g.Name], req)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
 func (r *Restore) deleteTopic(ctx context.Context, topic string) error {

@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -37,11 +36,6 @@ func (c Copy) Run(ctx context.Context) error {
 	if err := c.n.links.make(c.n.cfg, c.n.rules, how); err != nil {
 		return err
 	}
-	var limiting sync.WaitGroup
-	defer limiting.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	limiting.Go(func() { c.n.limitMemory(ctx) })
 	// Requests in flight get a moment to finish. If they do not, the next run recovers.
 	hard, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()

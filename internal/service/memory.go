@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"time"
 
 	"lockstep/config"
@@ -32,7 +33,7 @@ const (
 )
 
 // limitMemory keeps Go's soft memory limit near limits.buffer_bytes until ctx ends, unless the operator tunes the collector.
-func (n *Node) limitMemory(ctx context.Context) {
+func limitMemory(ctx context.Context, held func() int64) {
 	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
@@ -45,7 +46,18 @@ func (n *Node) limitMemory(ctx context.Context) {
 	for ok := true; ok; ok = pause.For(ctx, memoryEvery) {
 		metrics.Read(samples)
 		// The budget is half of limits.buffer_bytes; see heldBytes.
-		debug.SetMemoryLimit(memoryLimit(2*n.budget.Limit(), value(0), value(1)-value(2)-value(3)-value(4)))
+		debug.SetMemoryLimit(memoryLimit(2*held(), value(0), value(1)-value(2)-value(3)-value(4)))
+	}
+}
+
+// LimitMemory is limitMemory for a command that runs a [Copy].
+func LimitMemory(ctx context.Context, cfg *config.Config) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() { limitMemory(ctx, func() int64 { return heldBytes(cfg) }) })
+	return func() {
+		cancel()
+		wg.Wait()
 	}
 }
 

@@ -238,7 +238,7 @@ func (n *Node) Run(ctx, hard context.Context, asked <-chan os.Signal, how Mode) 
 	serveCtx, stopServing := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopServing()
 	serving := n.serve(serveCtx, ls)
-	serving.Go(func() error { n.limitMemory(serveCtx); return nil })
+	serving.Go(func() error { limitMemory(serveCtx, n.budget.Limit); return nil })
 	serving.Go(func() error { n.tokens.watch(serveCtx, n.reload.set); return nil })
 	n.log.Info("listening", "api", ls.api.Addr().String(), "console", consoleURL(ls.api.Addr(), n.cfg.API.TLS != nil), "data_dir", n.cfg.Node.DataDir)
 	if n.member == nil {

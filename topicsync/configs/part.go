@@ -147,6 +147,10 @@ func (p *Part) run(ctx context.Context, s drift.Scope, why occasion) (*pass, err
 	return r, nil
 }
 
+// owns reports whether a mirror's retention is Lockstep's to set. A restore writes only into topics that were empty, so it has
+// no other records to protect.
+func (r *pass) owns(rec Record) bool { return rec.Made || r.o.Source.IsArchive() }
+
 // off reports whether the pass only observes.
 func (r *pass) off() bool { return !r.scope.Link.Configs.Sync && !r.scope.Promotes() }
 
@@ -359,7 +363,7 @@ func (r *pass) subject(ctx context.Context, t drift.Topic, source, target Settin
 	s.adopted = r.scope.Link.Configs.Sync && r.o.Adopted != nil && r.o.Adopted(t)
 	s.rejecting = r.occasion == rejecting
 	s.refused = func(key string, value *string) string { return r.refused.of(t.Dst, key, value) }
-	s.mirror.existing = existing{inherited: seen.inherited, target: target.Effective, fallback: make(values), foreign: !rec.Made && !rec.Returned, unsynced: !r.scope.Link.Configs.Sync,
+	s.mirror.existing = existing{inherited: seen.inherited, target: target.Effective, fallback: make(values), foreign: !r.owns(rec) && !rec.Returned, unsynced: !r.scope.Link.Configs.Sync,
 		refusals: r.refused, topic: t.Dst, srcReplicas: cmp.Or(t.Replicas, rec.Replicas), setsMinISR: values(target.Explicit).has(KeyMinISR)}
 	for key := range recordConfigs {
 		from := values(target.Effective)
@@ -384,7 +388,7 @@ func (r *pass) subject(ctx context.Context, t drift.Topic, source, target Settin
 // neither that nor DeleteRecords, and so goes by what a running link has stored.
 func (r *pass) forbidsOpening(s subject) string {
 	switch link := r.scope.Link.Configs; {
-	case !link.Sync || link.Retention != "open" || !s.record.Made:
+	case !link.Sync || link.Retention != "open" || !r.owns(s.record):
 		return ""
 	case r.scope.Promotes():
 		return s.record.Limited
@@ -405,7 +409,7 @@ func (r *pass) forbidsOpening(s subject) string {
 // mirror returns what the configs of a subject depend on, as a standby or once it is promoted.
 func (r *pass) mirror(s subject, promoted bool) Mirror {
 	m := Mirror{Link: r.scope.Link.Name, Exclude: r.exclude, Replicas: s.DstReplicas, MinISR: r.minISR, Promoted: promoted, existing: s.mirror.existing}
-	m.Open = !promoted && !m.unsynced && s.record.Made && r.scope.Link.Configs.Retention == "open" && r.canTrim(s.Topic)
+	m.Open = !promoted && !m.unsynced && r.owns(s.record) && r.scope.Link.Configs.Retention == "open" && r.canTrim(s.Topic)
 	if promoted && m.unsynced { // only Lockstep's own standby values are taken back
 		m.Exclude = func(key string) bool { return key != KeyMinISR && !(standbyKey(key) && s.record.owns(key, s.theirs)) }
 	}

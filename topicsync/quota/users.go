@@ -27,7 +27,7 @@ func (u *Users) Kind() drift.Kind { return drift.User }
 
 // Pass implements drift.Part. Users are looked at where permissions or quotas, which name them, are carried over.
 func (u *Users) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
-	if !s.Link.Quotas.Sync && !s.Link.ACLs.Sync || s.Promotes() || s.Order != nil && !s.Order.Covers("") {
+	if !s.Link.Quotas.Sync && !s.Link.ACLs.Sync || u.o.Source.IsArchive() || s.Promotes() || s.Order != nil && !s.Order.Covers("") {
 		return drift.Outcome{Condition: drift.Off}
 	}
 	target, err := observeUsers(ctx, u.o.Target)

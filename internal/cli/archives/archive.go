@@ -61,7 +61,7 @@ func (a app) keygenCommand() *cobra.Command {
 					Recipient string `json:"recipient"`
 				}{api.Schema, recipient}, nil)
 			}
-			ui.Printf(a.Stdout, "created %s\npublic key: %s\n", args[0], recipient)
+			ui.Printf(a.Stdout, "created %s\n", args[0])
 			ui.WriteNext(a.Stdout, "keep a copy outside this machine and the bucket: nothing can be restored without it", "")
 			return nil
 		},

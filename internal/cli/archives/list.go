@@ -84,23 +84,25 @@ func listingOf(s *archive.State) listing {
 	return l
 }
 
-func (l listing) table(plainNumbers bool) *ui.Table {
-	t := &ui.Table{Head: []string{"TOPIC", "STATE", "FROM", "UNTIL", "PARTITIONS", "RECORDS", "SIZE"}}
+// table fits 80 columns, so it leaves some to CSV.
+func (l listing) table(csv bool) *ui.Table {
+	t := &ui.Table{Head: []string{"TOPIC", "FROM", "UNTIL", "SIZE"}}
+	if csv {
+		t.Head = []string{"TOPIC", "FROM", "UNTIL", "ENDED", "PARTITIONS", "RECORDS", "BYTES"}
+	}
 	for _, topic := range l.Topics {
-		state, from, until := "current", "-", "-"
-		if topic.Ended {
-			state = "ended"
-		} else if !topic.Until.Equal(l.CommittedAt) {
-			state = "behind"
-		}
+		from, until := "-", "-"
 		if !topic.From.IsZero() {
 			from, until = archive.TimeText(topic.From), archive.TimeText(topic.Until)
 		}
-		records, size := phrase.Grouped(topic.Records), ui.HumanBytes(float64(topic.Bytes))
-		if plainNumbers {
-			records, size = strconv.FormatInt(topic.Records, 10), strconv.FormatInt(topic.Bytes, 10)
+		if csv {
+			t.Add(topic.Name, from, until, strconv.FormatBool(topic.Ended), strconv.Itoa(topic.Partitions), strconv.FormatInt(topic.Records, 10), strconv.FormatInt(topic.Bytes, 10))
+			continue
 		}
-		t.Add(topic.Name, state, from, until, strconv.Itoa(topic.Partitions), records, size)
+		if topic.Until.Equal(l.CommittedAt) {
+			until = "newest commit"
+		}
+		t.Add(topic.Name, from, until, ui.HumanBytes(float64(topic.Bytes)))
 	}
 	return t
 }

@@ -1,7 +1,9 @@
 package archives_test
 
 import (
+	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -43,7 +45,7 @@ func TestRestore_TwoTimesOnKafka(t *testing.T) {
 	v.must(err)
 	kafkatest.AwaitApplied(t, c)
 	v.archive()
-	v.read(0, "list").says("ended")
+	v.read(0, "list").says(strings.TrimSuffix(early, "Z"), strings.TrimSuffix(late, "Z"))
 	v.restore(3, "--topics", "orders").says("orders was last archived at " + strings.TrimSuffix(late, "Z"))
 	v.restore(0, "--at", late)
 	v.wantRecords("orders", all)
@@ -133,6 +135,7 @@ func TestRestore_RetentionKeepsWhatWasRestored(t *testing.T) {
 	}
 	v.archive()
 	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: "old", Configs: map[string]string{"retention.ms": "60000"}}) // as a topic operator does
+	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: "young", Configs: map[string]string{"retention.ms": "-1"}})
 	v.restore(0).says("--topic old --add-config retention.ms=60000", "--topic large --add-config retention.bytes=100")
 	dst.ApplyRetention()
 	v.wantRecords("old", v.held("old"))
@@ -256,4 +259,56 @@ func TestRestore_BadInput(t *testing.T) {
 		t.Error("a refused restore created its topic")
 	}
 	v.restore(5, "--at", time.Now().Add(time.Hour).Format(time.RFC3339)).says("there is no commit in the")
+}
+
+// A restore that stops before its first record leaves empty topics with unlimited retention.
+func TestRestore_SecondAttemptAppliesRetention(t *testing.T) {
+	t.Parallel()
+	v, _, _ := fakeVault(t)
+	v.topic("orders", 1, "retention.ms=864000000")
+	v.archive()
+	v.produce("orders", 10, 1)
+	v.archive()
+	repair := v.damage(2)
+	v.restore(5).says("0 records copied")
+	v.wantConfigs("orders", "retention.ms=-1")
+
+	repair()
+	v.restore(0)
+	v.wantRecords("orders", v.held("orders"))
+	v.wantConfigs("orders", "retention.ms=864000000")
+}
+
+func TestRestore_VerifiesWhatTheTargetHolds(t *testing.T) {
+	t.Parallel()
+	v, src, dst := fakeVault(t)
+	v.topic("orders", 1, "retention.ms=-1")
+	v.produce("orders", 10, 1)
+	v.topic("users", 1, "cleanup.policy=compact")
+	kafkatest.Produce(t, src, "users", 0, kafkatest.KeyedRecords(50, 5, 1), kafkatest.ProduceOptions{BatchRecords: 5})
+	v.archive()
+	v.restore(0).says("60 verified")
+	dst.Compact()
+	v.restore(0)
+	v.must(dst.DeleteRecords("orders", 0, 3))
+	v.restore(5).says("orders/0: offsets 0 to 2 could not be compared (target_deleted)")
+}
+
+func TestRestore_OffsetsCanBeTranslated(t *testing.T) {
+	t.Parallel()
+	v, src, dst := fakeVault(t)
+	v.topic("orders", 1)
+	v.produce("orders", 100, 1)
+	v.must(src.DeleteRecords("orders", 0, 40))
+	v.archive()
+	var result struct {
+		Link string `json:"link"`
+	}
+	v.must(json.Unmarshal([]byte(v.restore(0, "-o", "json").stdout), &result))
+	v.must(os.WriteFile(v.config, fmt.Appendf(nil, `
+api: {listen: %q}
+clusters: {primary: {brokers: [%q]}, backup: {brokers: [%q]}}
+links: [{name: %s, source: primary, target: backup, topics: {include: [".*"]}}]
+`, kafkatest.Address(t), src.Brokers()[0], dst.Brokers()[0], result.Link), 0o600))
+	v.run(0, "translate", "-c", v.config, "-o", "csv", "--topic", "orders", "--partition", "0", "--offset", "77").says(",37,")
 }
