@@ -53,7 +53,12 @@ func withoutWaits(stderr string) string { return waitReport.ReplaceAllString(std
 // waitingLines returns command lines that make c connect: its first example, unless that needs files or other names.
 func waitingLines(c *cobra.Command, dir string, silent []string) []string {
 	path := strings.TrimPrefix(c.CommandPath(), "lockstep ")
+	archive := "s3://bucket?anonymous=true&endpoint=http://" + silent[0]
 	if lines, ok := map[string][]string{
+		"archive check":  {"archive check " + archive},
+		"archive keygen": nil, // local
+		"archive list":   {"archive list " + archive},
+		"restore":        {"restore " + archive + " --to backup --dry-run", "restore ../archive/testdata/v1/archive --key ../archive/testdata/v1/key.txt --to backup --yes"},
 		"cluster backup": {"cluster backup --to " + filepath.Join(dir, "backup")},
 		"failover run":   {"failover run dr --dry-run", "failover run dr --yes"},
 		"init":           {"init --source " + silent[0] + " --target " + silent[1]},

@@ -32,6 +32,7 @@ type Options struct {
 
 	Topics, Groups       []string // names or patterns; empty is all
 	Rename, RenameGroups string
+	Configs              map[string]string // replace those of every topic
 	NoGroups             bool
 	ACLs, Quotas         bool
 	IncludeExpired       bool

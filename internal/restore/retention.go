@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -41,9 +42,12 @@ func (r *Restore) expiresSoon(topic string, retention int64) bool {
 
 // retention returns the archived configs by which a topic deletes records.
 func (r *Restore) retention(topic string) map[string]string {
-	t, out := r.state.Topics[topic], make(map[string]string)
+	out := make(map[string]string)
+	config := func(key string) string {
+		return cmp.Or(r.o.Configs[key], r.state.Settings.Config(r.state.Topics[topic], key))
+	}
 	for _, key := range []string{configs.KeyRetention, configs.KeyRetentionBytes} {
-		if value := r.state.Settings.Config(t, key); value != "" && value[0] != '-' && strings.Contains(r.state.Settings.Config(t, configs.KeyCleanup), "delete") {
+		if value := config(key); value != "" && value[0] != '-' && strings.Contains(config(configs.KeyCleanup), "delete") {
 			out[key] = value
 		}
 	}
@@ -54,7 +58,7 @@ func (r *Restore) retention(topic string) map[string]string {
 func (r *Restore) harmfulRetention(topic string) map[string]string {
 	out := r.retention(topic)
 	maps.DeleteFunc(out, func(key, value string) bool {
-		limit, _ := strconv.ParseInt(value, 10, 64) // the source's brokers have accepted it
+		limit, _ := strconv.ParseInt(value, 10, 64) // anything else counts as 0, and so as harmful
 		if key == configs.KeyRetention {
 			return !r.expiresSoon(topic, limit)
 		}
@@ -66,11 +70,12 @@ func (r *Restore) harmfulRetention(topic string) map[string]string {
 // overrides shows the link such a config as unlimited, so that promotion keeps it so. It is decided at each request: a restore may
 // take longer than the records have left.
 func (r *Restore) overrides(topic string) map[string]string {
+	out := make(map[string]string)
 	if r.state.Topics[topic].Configs == nil {
-		return map[string]string{configs.KeyRetention: configs.Forever, configs.KeyRetentionBytes: configs.Forever}
+		out[configs.KeyRetention], out[configs.KeyRetentionBytes] = configs.Forever, configs.Forever
 	}
-	out := r.harmfulRetention(topic)
-	for key := range out {
+	maps.Copy(out, r.o.Configs)
+	for key := range r.harmfulRetention(topic) {
 		out[key] = configs.Forever
 	}
 	return out

@@ -22,7 +22,7 @@ func (c archiveCollector) Collect(out chan<- prometheus.Metric) {
 		}
 		age := math.Inf(1)
 		if !s.CompleteAt.IsZero() {
-			age = max(0, time.Since(s.CompleteAt).Seconds())
+			age = time.Since(s.CompleteAt).Abs().Seconds() // a commit from the future must not hide a stale archive
 		}
 		add("lockstep_archive_age_seconds", "Age of the newest complete commit; +Inf if none is known.", gauge, age)
 		add("lockstep_archive_interval_seconds", "Configured interval between commits.", gauge, s.EverySeconds)

@@ -31,6 +31,7 @@ type restoreFlags struct {
 	options restore.Options
 	consent ui.Consent
 	at, to  string
+	configs []string
 }
 
 // RestoreCommand returns lockstep restore.
@@ -57,6 +58,7 @@ interrupted restore. Exit codes: 0 complete; 3 refused, as for a topic that has 
 	f.BoolVar(&o.ACLs, "acls", false, "restore the ACLs of these topics and groups")
 	f.BoolVar(&o.Quotas, "quotas", false, "restore client quotas")
 	f.BoolVar(&o.IncludeExpired, "include-expired", false, "add the records that the source had deleted by that time")
+	f.StringArrayVar(&r.configs, "topic-config", nil, "`key=value` that replaces the archived config; may be repeated")
 	f.IntVar(&o.ReplicationFactor, "replication-factor", 0, "replicas of new topics (default: as archived)")
 	f.BoolVar(&o.NoVerify, "no-verify", false, "do not read the records again to compare them")
 	f.BoolVar(&o.Force, "force", false, "skip damaged objects and finish despite problems, with exit code 5")
@@ -116,6 +118,13 @@ func (a app) completeOptions(cmd *cobra.Command, f *restoreFlags) (err error) {
 		"rename": o.Rename, "rename-groups": o.RenameGroups} {
 		if cmd.Flags().Changed(name) && strings.TrimSpace(value) == "" { // an empty shell variable must not select everything
 			return ui.Usage(fmt.Errorf("--%s is empty", name))
+		}
+	}
+	o.Configs = make(map[string]string)
+	for _, c := range f.configs {
+		key, value, _ := strings.Cut(c, "=")
+		if o.Configs[key] = value; key == "" || value == "" {
+			return ui.Usage(fmt.Errorf("--topic-config %q is not key=value", c))
 		}
 	}
 	if f.at != "" {

@@ -70,7 +70,7 @@ func (a app) showResult(p restore.Plan, res restore.Result, target config.Cluste
 	ui.WriteResult(w, fmt.Sprintf("%s %s as of %s; %s copied, %s verified", outcome, contents(p), archive.TimeText(p.At),
 		phrase.GroupedCount(res.Copied, "record"), phrase.Grouped(res.Verified)))
 	if !res.Promoted {
-		ui.WriteNext(w, "remove the causes and repeat the command; with --force it finishes despite them", "")
+		ui.WriteNext(w, "remove the causes and repeat the command; --topic-config replaces a config that rejects records, and --force finishes without them", "")
 		return nil
 	}
 	explained := false
