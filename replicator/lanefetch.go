@@ -143,6 +143,6 @@ func (l *lane) reached(end int64) bool {
 	if l.stopAt.ended() {
 		return l.stopAt.finished
 	}
-	quiet := len(l.prepare.chunks) == 0 && !l.prepare.running && len(l.send.queue) == 0 && len(l.send.inflight) == 0
+	quiet := l.prepare.refusal == nil && !l.prepare.running && len(l.prepare.chunks)+len(l.send.queue)+len(l.send.inflight)+len(l.send.failed) == 0
 	return l.landing.cursor.Src >= end || quiet && l.fetch.idleAt == l.fetch.next && l.readable() >= end
 }

@@ -10,6 +10,7 @@ import (
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/kafkatest"
+	"lockstep/replicator/batch"
 )
 
 // The mirror's limit is raised by a sync that fails at first, more often than a lane checks before it stops.
@@ -42,5 +43,24 @@ func TestRecheck_LimitIsSyncedBeforeALaneStops(t *testing.T) {
 				t.Errorf("%d syncs, want %d", n, recheckTries+1)
 			}
 		})
+	}
+}
+
+// During the checks the lane holds no batch, and its polls are at the source's end.
+func TestReached_NotWhileARefusedRecordIsRechecked(t *testing.T) {
+	t.Parallel()
+	_, l, _ := newOpenLane(t)
+	l.m.opt.Limits = func(context.Context, string) (batch.Limits, error) { return l.limits, nil }
+	l.limits.MaxBytes = batch.HeaderSize + 1
+	feed(t, l, 100, 5)
+	l.fetch.next, l.fetch.idleAt, l.source.stable = 105, 105, 105
+	if !l.recheck.queued {
+		t.Fatalf("the lane does not wait for a check: %+v", l.status(l.m.now()))
+	}
+	if l.reached(105) {
+		t.Error("the end counts as reached, and nothing is copied")
+	}
+	if l.stopAt = (&stopState{end: 105}); len(l.m.atStop([]*lane{l})) > 0 {
+		t.Error("stop_at counts as reached, and nothing is copied")
 	}
 }

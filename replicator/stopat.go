@@ -143,7 +143,7 @@ func (m *Manager) atStop(lanes []*lane) map[*lane]slicelog.End {
 		end, next := slicelog.End{Stop: s.at, Src: l.landing.cursor.Src, Topic: l.ident.Src}, l.fetch.next
 		passed := s.cut || s.end >= 0 && end.Src >= s.end
 		// Retention or compaction may have left no record between the cursor and the high watermark.
-		idle := s.end >= 0 && l.fetch.idleAt == next && l.readable() >= s.end && len(l.prepare.chunks) == 0
+		idle := s.end >= 0 && l.fetch.idleAt == next && l.readable() >= s.end && len(l.prepare.chunks) == 0 && l.prepare.refusal == nil
 		beyond := next >= s.end
 		l.mu.Unlock()
 		if passed || idle && (beyond || m.noRecords(map[kafka.Part]kafka.Read{l.srcPart(): {Offset: next, MaxBytes: logread.OneBatchFetch}})) {
