@@ -51,7 +51,7 @@ func (a app) showReport(r archive.Report) error {
 	if writeLines(a.Stdout, "fault", r.Faults); r.Damaged > 0 {
 		return nil
 	}
-	records := "records were not read, as --read-data does"
+	records := "add --read-data to check the records too"
 	if r.ReadData {
 		records = "every batch was read"
 	}
