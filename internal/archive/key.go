@@ -54,11 +54,11 @@ func ParseKey(file []byte, recipients ...string) (Key, error) {
 		return Key{}, errors.New("it holds no key: lockstep archive keygen writes one")
 	}
 	for i, text := range recipients {
-		r, err := age.ParseRecipients(strings.NewReader(text))
+		r, err := age.ParseHybridRecipient(text)
 		if err != nil {
-			return Key{}, fmt.Errorf("recipient %d is not a public key that starts with age1", i+1)
+			return Key{}, fmt.Errorf("recipient %d is not a post-quantum public key, which starts with age1pq1: lockstep archive keygen writes one", i+1)
 		}
-		k.recipients = append(k.recipients, r...)
+		k.recipients = append(k.recipients, r)
 	}
 	_, err = k.encrypt(nil, nil) // age rejects a mix of post-quantum and other recipients
 	return k, err
