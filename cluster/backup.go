@@ -65,7 +65,7 @@ func (n *Node) agreedHere() (asOf, error) {
 	if err := n.leads(); err != nil {
 		return asOf{}, err
 	}
-	if err := n.raft.Barrier(raftTimeout).Error(); err != nil {
+	if err := n.await(n.raft.Barrier(raftTimeout)); err != nil {
 		return asOf{}, &notLeaderError{}
 	}
 	v, _ := n.fsm.View()
@@ -112,7 +112,7 @@ func (n *Node) restore(ctx context.Context) (done bool, err error) {
 		}
 		id := hellos[has].ID
 		n.log.Info("transferring leadership to the node that has a backup", "member", id)
-		if err := n.raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)).Error(); err != nil {
+		if err := n.await(n.raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id))); err != nil {
 			n.log.Info("leadership was not transferred yet", "member", id, "error", err)
 		}
 		pause.For(ctx, enterEvery)

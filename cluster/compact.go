@@ -69,7 +69,7 @@ func (n *Node) snapshot() error {
 	if err := n.raft.ReloadConfig(rc); err != nil {
 		return err
 	}
-	return n.raft.Snapshot().Error()
+	return n.await(n.raft.Snapshot())
 }
 
 // bytes returns how many bytes the entries of the log have.

@@ -60,9 +60,9 @@ func (n *Node) PassOn(ctx context.Context) error {
 func (n *Node) transfer() error {
 	v, _ := n.fsm.View()
 	if id := heir(v, n.reports.heard(), n.ID()); id != "" {
-		return n.raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)).Error()
+		return n.await(n.raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id)))
 	}
-	return n.raft.LeadershipTransfer().Error()
+	return n.await(n.raft.LeadershipTransfer())
 }
 
 // heir returns the other member that was heard of last, of those that stay and work by the settings in force; "" when there is none.
@@ -110,7 +110,7 @@ func (n *Node) leadWhenElected(ctx context.Context) error {
 func (n *Node) reign(ctx context.Context) {
 	n.reports.forget()
 	before := n.succeed()
-	if err := n.raft.Barrier(raftTimeout).Error(); err != nil {
+	if err := n.await(n.raft.Barrier(raftTimeout)); err != nil {
 		n.log.Debug("cannot start as leader yet", "error", err)
 		pause.For(ctx, n.o.Timing.Look)
 		return

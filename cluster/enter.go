@@ -183,7 +183,7 @@ func (n *Node) admit(ctx context.Context, j joining) error {
 		return err
 	}
 	add := n.raft.AddVoter(raft.ServerID(j.ID), raft.ServerAddress(j.ID), 0, callPatience)
-	if err := add.Error(); err != nil {
+	if err := n.await(add); err != nil {
 		return fmt.Errorf("add node %s: %w", j.ID, err)
 	}
 	n.log.Info("added a node to the cluster", "member", j.ID)
@@ -202,7 +202,7 @@ func (n *Node) forget(j joining) error {
 		return nil // who is in is added once more, which changes nothing
 	}
 	n.log.Warn("a member returned with an empty data directory; removing it and adding it again", "member", j.ID)
-	if err := n.raft.RemoveServer(raft.ServerID(j.ID), 0, callPatience).Error(); err != nil {
+	if err := n.await(n.raft.RemoveServer(raft.ServerID(j.ID), 0, callPatience)); err != nil {
 		return fmt.Errorf("remove node %s: %w", j.ID, err)
 	}
 	return nil

@@ -329,7 +329,7 @@ func (n *Node) Leader() Leader {
 func (n *Node) watchFatal(ctx context.Context) error {
 	select {
 	case err := <-n.fsm.fatal:
-		n.raft.Shutdown() // who waits for Raft waits no more
+		n.stopRaft()
 		return err
 	case <-ctx.Done():
 		return ctx.Err()

@@ -152,7 +152,7 @@ func (n *Node) removeHere(id string) error {
 	case all[i].Alive:
 		return &RefusedError{fmt.Sprintf("node %s is alive: stop its process first, and remove it from cluster.peers of the other nodes", id)}
 	}
-	if err := n.raft.RemoveServer(raft.ServerID(id), 0, callPatience).Error(); err != nil {
+	if err := n.await(n.raft.RemoveServer(raft.ServerID(id), 0, callPatience)); err != nil {
 		return fmt.Errorf("remove node %s: %w", id, err)
 	}
 	if v, _ := n.fsm.View(); v.Members[id].ID == "" {

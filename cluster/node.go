@@ -72,6 +72,8 @@ type Node struct {
 	agreement agreement
 	warned    atomic.Bool // a peer has told this process of a cluster, or refused to talk with it
 	restores  atomic.Bool // a backup waits for being loaded, see RestoreFile
+	stopping  sync.Once
+	stopped   chan struct{} // closed when Raft is shut down
 
 	mu      sync.Mutex // guards the fields below
 	heardOf lastWord
@@ -97,7 +99,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	}
 	o.Member.Raft = o.Peers[o.Member.ID]
 	n := &Node{o: o, log: o.Logger.With("node", o.Member.ID), fsm: newFSM(), boot: uuid.NewString(), doing: make(chan struct{}, 1), told: make(chan struct{}, 1), saying: make(chan struct{}, 1), reports: newReports()}
-	n.duties.recess = make(chan recess)
+	n.duties.recess, n.stopped = make(chan recess), make(chan struct{})
 	n.wire = &wire{id: o.Member.ID, address: n.addressOf, cluster: n.clusterID, member: n.isMember, log: n.log}
 	var err error
 	if n.wire.tls, err = newCredentials(o); err != nil {
@@ -196,7 +198,7 @@ func (n *Node) giveUp() {
 	}
 	n.disk.log.stop()
 	n.wire.hangUp()
-	if err := n.raft.Shutdown().Error(); err != nil {
+	if err := n.stopRaft().Error(); err != nil {
 		n.log.Warn("stop Raft", "error", err)
 	}
 }

@@ -56,6 +56,24 @@ func (n *Node) startRaft() error {
 	return nil
 }
 
+// stopRaft shuts Raft down, and ends every await.
+func (n *Node) stopRaft() raft.Future {
+	n.stopping.Do(func() { close(n.stopped) })
+	return n.raft.Shutdown()
+}
+
+// await returns the result of a request to Raft. At its shutdown Raft v1.7.3 never responds to those in its queues.
+func (n *Node) await(f raft.Future) error {
+	result := make(chan error, 1)
+	go func() { result <- f.Error() }()
+	select {
+	case err := <-result:
+		return err
+	case <-n.stopped:
+		return raft.ErrRaftShutdown
+	}
+}
+
 // notLeaderError says that a command has to go to another member.
 type notLeaderError struct{ leader string } // "" is not known
 
@@ -89,7 +107,7 @@ func (n *Node) applyHere(_ context.Context, c Command) error {
 		return err
 	}
 	f := n.raft.Apply(b, raftTimeout)
-	if err := f.Error(); err != nil {
+	if err := n.await(f); err != nil {
 		if maybeElsewhere(err) {
 			return &notLeaderError{}
 		}

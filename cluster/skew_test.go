@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -217,4 +218,30 @@ func TestNode_ReplayHasNoEffectOutside(t *testing.T) {
 			t.Fatalf("the leader acted on %s, which was stopped only for a while, long ago", link)
 		}
 	}
+}
+
+// Raft drops the committed entries that still wait for the state machine when it shuts down, each with a chance of one in two.
+func TestNode_FatalErrorEndsAllWaitsForRaft(t *testing.T) {
+	t.Parallel()
+	r := newRing(t, 1)
+	r.mayEnd = true
+	r.start("n1")
+	n := r.nodes[r.leader()]
+	var waiting atomic.Int32
+	func() {
+		n.fsm.mu.Lock()
+		defer n.fsm.mu.Unlock()
+		for range 20 {
+			last := n.raft.LastIndex()
+			waiting.Add(1)
+			go func() {
+				defer waiting.Add(-1)
+				_ = n.applyHere(t.Context(), Command{Join: &Member{ID: "n1"}}) // any result will do
+			}()
+			r.await("the entry is committed", func() (bool, string) { return n.raft.AppliedIndex() > last, "" })
+		}
+		n.fsm.fail(errors.New("the disk has failed"))
+		r.await("Raft shuts down", func() (bool, string) { return n.raft.State() == raft.Shutdown, "" })
+	}()
+	r.await("all calls return", func() (bool, string) { return waiting.Load() == 0 && r.ended() == "n1", fmt.Sprint(waiting.Load()) })
 }
