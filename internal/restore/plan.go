@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/checkpoint"
 	"lockstep/internal/archive"
 	"lockstep/internal/archive/serve"
 	"lockstep/internal/input"
-	"lockstep/internal/kafka"
 	"lockstep/internal/phrase"
 	"lockstep/snapshot"
 )
@@ -153,11 +153,11 @@ func (r *Restore) planGroups(topics []string) error {
 	if err != nil || r.o.NoGroups {
 		return err
 	}
-	r.offsets = make(map[string][]kafka.Part)
+	r.offsets = make(map[string][]checkpoint.Key)
 	for k := range r.state.Offsets {
 		if _, selected := slices.BinarySearch(topics, k.Topic); selected && filter.Excludes(k.Group) == "" {
 			group := filter.Target(k.Group)
-			r.offsets[group] = append(r.offsets[group], kafka.Part{Topic: r.link().TargetTopic(k.Topic), Partition: k.Partition})
+			r.offsets[group] = append(r.offsets[group], checkpoint.Key{Topic: r.link().TargetTopic(k.Topic), Partition: k.Partition})
 		}
 	}
 	if r.Plan.Groups = append(r.Plan.Groups, slices.Sorted(maps.Keys(r.offsets))...); len(r.offsets) == 0 && len(r.o.Groups) > 0 {

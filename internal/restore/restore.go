@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/internal/archive"
 	"lockstep/internal/archive/serve"
@@ -55,9 +56,9 @@ type Restore struct {
 	server *serve.Server
 	cfg    *config.Config
 
-	oldest   map[string]int64        // by topic with records: not above the timestamp of any partition's first batch
-	offsets  map[string][]kafka.Part // by group, all with the target's names
-	stale    []string                // topics to delete: the state and the empty topics of earlier restores that have no records
+	oldest   map[string]int64            // by topic with records: not above the timestamp of any partition's first batch
+	offsets  map[string][]checkpoint.Key // by group, all with the target's names
+	stale    []string                    // topics to delete: the state and the empty topics of earlier restores that have no records
 	progress atomic.Pointer[func() Progress]
 }
 

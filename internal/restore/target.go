@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/checkpoint"
 	"lockstep/config"
@@ -175,37 +174,15 @@ func (r *Restore) clearTarget(ctx context.Context) error {
 	}
 	groups, err := r.idleGroups(ctx)
 	for name, g := range groups {
-		if err := r.deleteOffsets(ctx, g); err != nil {
+		committed := slices.DeleteFunc(slices.Clone(r.offsets[name]), func(k checkpoint.Key) bool { _, ok := g.Offsets[k]; return !ok })
+		if len(committed) == 0 {
+			continue
+		}
+		if err := checkpoint.DeleteOffsets(ctx, r.dst, name, committed); err != nil {
 			return fmt.Errorf("delete the committed offsets that group %s has in the empty topics: %w", name, err)
 		}
 	}
 	return err
-}
-
-// deleteOffsets leaves the errors of single partitions to the placing of groups, which reports an offset that has stayed.
-func (r *Restore) deleteOffsets(ctx context.Context, g checkpoint.Group) error {
-	partitions := make(map[string][]kmsg.OffsetDeleteRequestTopicPartition)
-	for _, p := range r.offsets[g.Name] {
-		if _, ok := g.Offsets[checkpoint.Key{Topic: p.Topic, Partition: p.Partition}]; ok {
-			partitions[p.Topic] = append(partitions[p.Topic], kmsg.OffsetDeleteRequestTopicPartition{Partition: p.Partition})
-		}
-	}
-	if len(partitions) == 0 {
-		return nil
-	}
-	req := &kmsg.OffsetDeleteRequest{Group: g.Name}
-	for topic, ps := range partitions {
-		req.Topics = append(req.Topics, kmsg.OffsetDeleteRequestTopic{Topic: topic, Partitions: ps})
-	}
-	coordinators, errs := r.dst.Coordinators(ctx, []string{g.Name})
-	if err := errs[g.Name]; err != nil {
-		return err
-	}
-	resp, err := r.dst.DeleteOffsets(ctx, coordinators[g.Name], req)
-	if err != nil {
-		return err
-	}
-	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
 func (r *Restore) deleteTopic(ctx context.Context, topic string) error {
