@@ -71,7 +71,7 @@ func archiveKeys() []Key {
 			Help: "Bucket or directory of the archive; all nodes must reach it."},
 		{Path: "archives[].key", Type: TypeSecret, Example: "file:vault.key", Allowed: archiveKeyAllowed,
 			Help: "Key from lockstep archive keygen; required unless encryption is none."},
-		{Path: "archives[].recipients", Type: TypeList, Allowed: "a list of age public keys, which start with age1", check: checkRecipient,
+		{Path: "archives[].recipients", Type: TypeList, Allowed: "a list of age public keys, which start with age1pq1", check: checkRecipient,
 			Help: "Public keys of further keys that can read what is written."},
 		{Path: "archives[].encryption", Type: TypeEnum, Default: EncryptionAge, Values: []string{EncryptionAge, EncryptionNone},
 			Help: "How objects are encrypted."},

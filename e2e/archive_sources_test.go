@@ -48,7 +48,9 @@ func TestArchive_ElectionsRepeatNothingAndReplicasAreRestored(t *testing.T) {
 	want, point := contentsOf(t, c, "", []string{topic}, "billing"), a.awaitCommit()
 	w.stop()
 	a.wantPeriods(topic, 1)
+	c.Stop(t, 2)
 	a.restore(c, point, renamedTo("r.")...).want(t, 0).show(t)
+	c.Restart(t, 2)
 	want.wantOn(t, c, "r.")
 	if details, err := c.Kadm().ListTopics(t.Context(), "r."+topic); err != nil || details["r."+topic].Partitions.NumReplicas() != 3 {
 		t.Errorf("want 3 replicas: %v, %v", details, err)

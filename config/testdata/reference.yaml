@@ -863,7 +863,7 @@ hooks:
     # # Reload: immediately.
     # key: "file:vault.key"
     # # Public keys of further keys that can read what is written.
-    # # Allowed: a list of age public keys, which start with age1.
+    # # Allowed: a list of age public keys, which start with age1pq1.
     # # Default: empty. Variable: LOCKSTEP_ARCHIVES__<N>__RECIPIENTS.
     # # Reload: immediately.
     # recipients: []

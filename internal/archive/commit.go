@@ -40,7 +40,7 @@ type commit struct {
 	stored
 }
 
-// block is a byte range of an object that holds batches, and is encrypted by itself.
+// block is a byte range of an object that holds batches, and is encrypted separately.
 type block struct {
 	Pack   string `json:"pack,omitempty"` // the random part of the pack's name; "" if the block follows the commit's document
 	At     int64  `json:"at"`
