@@ -202,6 +202,12 @@ func mirrorMakerKeys() []Key {
 			Allowed: "a name such as primary.checkpoints.internal, or empty", Help: "Overrides the topic's name."},
 		{Path: "links[].mirrormaker.offset_syncs_topic", Type: TypeText, Default: "", check: checkMirrorMakerTopic,
 			Allowed: "a name such as mm2-offset-syncs.backup.internal, or empty", Help: "Overrides the topic's name."},
+		{Path: "links[].mirrormaker.connect_group", Type: TypeText, Default: "", Allowed: "a group id such as primary-mm2, or empty",
+			Help: "For a takeover: MirrorMaker 2's group.id on the target, unless it is the default."},
+		{Path: "links[].mirrormaker.connect_config_topic", Type: TypeText, Default: "", check: checkMirrorMakerTopic,
+			Allowed: "a name such as mm2-configs.primary.internal, or empty", Help: "Likewise its config.storage.topic."},
+		{Path: "links[].mirrormaker.connect_offsets_topic", Type: TypeText, Default: "", check: checkMirrorMakerTopic,
+			Allowed: "a name such as mm2-offsets.primary.internal, or empty", Help: "Likewise its offset.storage.topic."},
 	}
 }
 

@@ -39,6 +39,11 @@ type MirrorMaker struct {
 	// CheckpointsTopic and OffsetSyncsTopic replace the names made from the clusters' names and the separator.
 	CheckpointsTopic string `yaml:"checkpoints_topic" json:"checkpoints_topic"`
 	OffsetSyncsTopic string `yaml:"offset_syncs_topic" json:"offset_syncs_topic"`
+	// ConnectGroup, ConnectConfigTopic and ConnectOffsetsTopic are the Kafka Connect group and topics, on the target, of the
+	// MirrorMaker 2 that the link takes over. Empty means the default name. They do not depend on Topics.
+	ConnectGroup        string `yaml:"connect_group" json:"connect_group"`
+	ConnectConfigTopic  string `yaml:"connect_config_topic" json:"connect_config_topic"`
+	ConnectOffsetsTopic string `yaml:"connect_offsets_topic" json:"connect_offsets_topic"`
 }
 
 // HasPolicy reports whether the link follows one of MirrorMaker 2's replication policies.

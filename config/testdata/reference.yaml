@@ -766,6 +766,21 @@ links:
       # Default: empty. Variable: LOCKSTEP_LINKS__<N>__MIRRORMAKER__OFFSET_SYNCS_TOPIC.
       # Reload: automatic link restart.
       offset_syncs_topic: ""
+      # For a takeover: MirrorMaker 2's group.id on the target, unless it is the default.
+      # Allowed: a group id such as primary-mm2, or empty.
+      # Default: empty. Variable: LOCKSTEP_LINKS__<N>__MIRRORMAKER__CONNECT_GROUP.
+      # Reload: automatic link restart.
+      connect_group: ""
+      # Likewise its config.storage.topic.
+      # Allowed: a name such as mm2-configs.primary.internal, or empty.
+      # Default: empty. Variable: LOCKSTEP_LINKS__<N>__MIRRORMAKER__CONNECT_CONFIG_TOPIC.
+      # Reload: automatic link restart.
+      connect_config_topic: ""
+      # Likewise its offset.storage.topic.
+      # Allowed: a name such as mm2-offsets.primary.internal, or empty.
+      # Default: empty. Variable: LOCKSTEP_LINKS__<N>__MIRRORMAKER__CONNECT_OFFSETS_TOPIC.
+      # Reload: automatic link restart.
+      connect_offsets_topic: ""
     # Limits for this link.
     limits:
       # Fetch limit per node, or per staging link; 0 is unlimited.

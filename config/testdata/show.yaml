@@ -116,6 +116,9 @@ links:
       skip: []
       checkpoints_topic: ""
       offset_syncs_topic: ""
+      connect_group: ""
+      connect_config_topic: ""
+      connect_offsets_topic: ""
     drill:
       every: 168h
     verify:

@@ -125,6 +125,7 @@ func (c *converter) addLink(f, back *flow) {
 			k.at.refuse("%s is a source connector of the same flow with another %s; one link serves both, so only their topics may differ",
 				f.sources[0].at.where(), other)
 		}
+		compareWorker(link, b.Section, f.sources[0], k)
 	}
 	c.result.Links = append(c.result.Links, link)
 }
@@ -133,7 +134,8 @@ func (c *converter) addLink(f, back *flow) {
 func (s *Section) merge(o Section) (differs string) {
 	for _, setting := range slices.Concat(s.Settings, o.Settings) {
 		a, b := s.find(setting.Key), o.find(setting.Key)
-		if setting.Key != "topics.include" && setting.Key != "mirrormaker.skip" && (a.Value != b.Value || !slices.Equal(a.List, b.List)) {
+		mayDiffer := setting.Key == "topics.include" || setting.Key == "mirrormaker.skip" || strings.HasPrefix(setting.Key, workerPrefix)
+		if !mayDiffer && (a.Value != b.Value || !slices.Equal(a.List, b.List)) {
 			return setting.Key
 		}
 	}

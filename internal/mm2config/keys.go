@@ -73,7 +73,9 @@ var otherKeys = []struct{ reason, starts string }{
 	{forBytes, `key.converter. value.converter. header.converter. internal.key.converter internal.value.converter`},
 	{forMetrics, `metrics. metric. prometheus.`},
 	{forErrors, `errors.`},
-	{forConnect, `offset.storage. offsets.storage. config.storage. status.storage. offset.flush. group.id plugin. rest. listeners admin.listeners
+	{"MirrorMaker 2 takes its group only from the keys of a flow's target cluster", `group.id`},
+	{"another key overrides it, or no source connector reads it from here", `config.storage.topic offset.storage.topic offsets.storage.topic`},
+	{forConnect, `offset.storage. offsets.storage. config.storage. status.storage. offset.flush. plugin. rest. listeners admin.listeners
 		access.control. response.http. dedicated.mode. connect.protocol connector.client. scheduled.rebalance. rebalance.timeout.ms worker.
 		task.shutdown. topic.creation. topic.tracking. inter.worker. internal.topics. session.timeout.ms heartbeat.interval.ms`},
 	{forClient, `batch.size linger.ms buffer.memory max.block.ms max.in.flight. max.poll. max.partition. fetch. retries retry.backoff. reconnect.

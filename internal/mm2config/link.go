@@ -64,6 +64,7 @@ func (b *linkBuilder) build() {
 	b.metadata()
 	b.groups()
 	b.mirrorMaker(passesHeartbeats)
+	b.worker()
 }
 
 var (

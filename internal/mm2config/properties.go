@@ -202,8 +202,8 @@ func (c *converter) readFlow(d dedicated, p pair) {
 		at = d.all["clusters"]
 	}
 	k := connector{pair: p, at: at, config: d.connector(p), worker: maps.Clone(d.clusters[p.target])}
-	for _, name := range []string{"key.converter", "value.converter", "header.converter"} {
-		if d.all[name] != nil {
+	for _, name := range []string{"key.converter", "value.converter", "header.converter", "config.storage.topic", "offset.storage.topic"} {
+		if d.all[name] != nil { // for these keys, the one without an alias wins
 			k.worker[name] = d.all[name]
 		}
 	}

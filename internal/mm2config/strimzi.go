@@ -18,7 +18,6 @@ var (
 	resourceFields = []string{"apiVersion", "kind", "metadata", "status"}
 	deployFields   = strings.Fields(`replicas image resources livenessProbe readinessProbe jvmOptions jmxOptions logging clientRackInitImage rack
 		metrics metricsConfig tracing template externalConfiguration affinity tolerations license`)
-	workerFields    = []string{"groupId", "configStorageTopic", "statusStorageTopic", "offsetStorageTopic"}
 	connectorFields = []string{"tasksMax", "autoRestart", "version", "listOffsets", "alterOffsets"}
 
 	connectorOfField = [][2]string{{"sourceConnector", sourceConnector}, {"checkpointConnector", checkpointConnector}, {"heartbeatConnector", heartbeatConnector}}
@@ -218,7 +217,7 @@ func (c *converter) readConnectorResource(resource *node) {
 func (c *converter) readCluster(n *node) *resourceCluster {
 	s := c.section(n)
 	alias, brokers := s.entry("alias"), s.entry("bootstrapServers")
-	s.ignore(forConnect, workerFields...)
+	s.ignore(forConnect, "statusStorageTopic")
 	config, protocol := keys{"bootstrap.servers": brokers}, "PLAINTEXT"
 	tls, login := s.field("tls"), s.field("authentication")
 	if tls != nil {
@@ -234,6 +233,9 @@ func (c *converter) readCluster(n *node) *resourceCluster {
 		config["security.protocol"] = c.add(at.Place, at.path, protocol)
 	}
 	maps.Copy(config, c.config(s.field("config"), clusterScope))
+	for _, field := range keyOfWorkerField {
+		config.set(field[1], c.entry(s.field(field[0])))
+	}
 	if s.end(); !s.require(alias, "alias") || !s.require(brokers, "bootstrapServers") {
 		return nil
 	}
