@@ -38,6 +38,7 @@ func withoutAWS(t *testing.T, sts http.HandlerFunc) (dir string) {
 	dir = t.TempDir()
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	t.Setenv("AWS_ENDPOINT_URL", server.URL)
+	t.Setenv("AWS_ENDPOINT_URL_STS", server.URL) // the credential chain ignores the general variable
 	t.Setenv("AWS_CONFIG_FILE", filepath.Join(dir, "config"))
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", filepath.Join(dir, "credentials"))
 	return dir
@@ -153,10 +154,7 @@ func TestIAM_AssumesARoleOnceForAllConnections(t *testing.T) {
 			return
 		}
 		assumed.Add(1)
-		k := key.Load()
-		fmt.Fprintf(w, `<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>%s</SecretAccessKey>
-<SessionToken>%s</SessionToken><Expiration>%s</Expiration></Credentials></AssumeRoleResult></AssumeRoleResponse>`,
-			k.id, k.secret, k.session, time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
+		grantRole(w, r, *key.Load())
 	})
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKIDBASE")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "base/hunter2")
@@ -173,4 +171,47 @@ func TestIAM_AssumesARoleOnceForAllConnections(t *testing.T) {
 	}
 	login.ExternalID = "other"
 	failsSaying(t, cfg, "role "+role+" with AWS_MSK_IAM", "AccessDenied", "clusters.msk.sasl.role_arn, external_id")
+}
+
+// MSK rejects a second login on a connection if the principal, which contains the session name, has changed.
+func TestIAM_SessionNameOfTheCredentialChainIsStable(t *testing.T) {
+	const (
+		role    = "arn:aws:iam::123456789012:role/dr"
+		profile = "[profile base]\naws_access_key_id=AKIDBASE\naws_secret_access_key=hunter2\n[default]\nsource_profile=base\nrole_arn=" + role + "\n"
+	)
+	var key atomic.Pointer[awsKey]
+	key.Store(&awsKey{"ASIAROLE", "role/hunter2", "session"})
+	brokers := mskBroker(t, &key, "eu-west-1")
+	for name, c := range map[string]struct{ profile, variable, configured, want string }{
+		"web identity":                     {want: "lockstep"},
+		"web identity, named by variable":  {variable: "pod", want: "pod"},
+		"web identity, named by Lockstep":  {variable: "pod", configured: "dr", want: "dr"},
+		"profile's role":                   {profile: profile, want: "lockstep"},
+		"profile's role, named by profile": {profile: profile + "role_session_name=ops\n", want: "ops"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := withoutAWS(t, func(w http.ResponseWriter, r *http.Request) {
+				if got := r.FormValue("RoleSessionName"); got != c.want {
+					t.Errorf("session name %q, want %q", got, c.want)
+				}
+				grantRole(w, r, *key.Load())
+			})
+			if write(t, dir, "config", []byte(c.profile)); c.profile == "" {
+				t.Setenv("AWS_WEB_IDENTITY_TOKEN_FILE", write(t, dir, "token", []byte("hunter2")))
+				t.Setenv("AWS_ROLE_ARN", role)
+				t.Setenv("AWS_ROLE_SESSION_NAME", c.variable)
+			}
+			login := &config.SASL{Mechanism: "aws-msk-iam", Region: "eu-west-1", RoleSessionName: c.configured}
+			if err := ping(t, config.Cluster{Name: "msk", Brokers: brokers, SASL: login}, Options{}); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// grantRole responds as STS does to AssumeRole and AssumeRoleWithWebIdentity.
+func grantRole(w http.ResponseWriter, r *http.Request, k awsKey) {
+	fmt.Fprintf(w, `<%[1]sResponse><%[1]sResult><Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>%s</SecretAccessKey>
+<SessionToken>%s</SessionToken><Expiration>%s</Expiration></Credentials></%[1]sResult></%[1]sResponse>`,
+		r.FormValue("Action"), k.id, k.secret, k.session, time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
 }

@@ -29,6 +29,9 @@ import (
 const (
 	// rereadKeys is how often credentials without an expiry are read again: they are rotated in their file.
 	rereadKeys = time.Minute
+	// defaultSession replaces the SDK's session names, which differ at each renewal. The name is part of the principal, which must
+	// not change when a connection logs in again.
+	defaultSession = "lockstep"
 	// emptyBody is the SHA-256 of no bytes.
 	emptyBody = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 )
@@ -67,7 +70,9 @@ func newIAM(cfg config.SASL, brokers []string, log *slog.Logger) *iam {
 // fetch loads the SDK's configuration again, since the SDK reads its files only once.
 func (m *iam) fetch(ctx context.Context) (none lease[identity], err error) {
 	sdk, err := awsconfig.LoadDefaultConfig(ctx, awsconfig.WithSharedConfigProfile(m.cfg.Profile),
-		awsconfig.WithRegion(cmp.Or(m.cfg.STSRegion, m.region)), awsconfig.WithLogger(logging.Nop{}))
+		awsconfig.WithRegion(cmp.Or(m.cfg.STSRegion, m.region)), awsconfig.WithLogger(logging.Nop{}),
+		awsconfig.WithWebIdentityRoleCredentialOptions(func(o *stscreds.WebIdentityRoleOptions) { o.RoleSessionName = m.chainSession(o.RoleSessionName) }),
+		awsconfig.WithAssumeRoleCredentialOptions(func(o *stscreds.AssumeRoleOptions) { o.RoleSessionName = m.chainSession(o.RoleSessionName) }))
 	if err != nil {
 		return none, &Error{Cause: "load the AWS configuration: " + err.Error(), Keys: "profile"}
 	}
@@ -90,10 +95,17 @@ func (m *iam) fetch(ctx context.Context) (none lease[identity], err error) {
 	return expiring(id, keys.Expires), nil
 }
 
-// assumeRole always uses the same session name. It is part of the principal, which must not change when a connection logs in again.
+// chainSession returns the session name for a role of the SDK's credential chain. named comes from the profile or the environment.
+func (m *iam) chainSession(named string) string {
+	if m.cfg.RoleARN != "" { // role_session_name belongs to that role
+		return cmp.Or(named, defaultSession)
+	}
+	return cmp.Or(m.cfg.RoleSessionName, named, defaultSession)
+}
+
 func (m *iam) assumeRole(ctx context.Context, sdk aws.Config) (aws.Credentials, error) {
 	return stscreds.NewAssumeRoleProvider(sts.NewFromConfig(sdk), m.cfg.RoleARN, func(o *stscreds.AssumeRoleOptions) {
-		o.RoleSessionName, o.Duration = cmp.Or(m.cfg.RoleSessionName, "lockstep"), time.Hour
+		o.RoleSessionName, o.Duration = cmp.Or(m.cfg.RoleSessionName, defaultSession), time.Hour
 		if m.cfg.ExternalID != "" {
 			o.ExternalID = &m.cfg.ExternalID
 		}
