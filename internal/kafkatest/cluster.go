@@ -135,7 +135,7 @@ func (c *Cluster) prepare() error {
 		if err != nil {
 			return err
 		}
-		n := &node{id: int32(i + 1), dir: filepath.Join(c.dir, "node"+strconv.Itoa(i+1)), ports: ps}
+		n := &node{id: int32(i + 1), dir: filepath.Join(c.dir, "node"+strconv.Itoa(i+1)), ports: ps, krb5Conf: c.opts.krb5Conf}
 		c.nodes = append(c.nodes, n)
 		if c.opts.Proxied {
 			if n.proxy, err = newProxy(ps[listenClient].addr()); err != nil {

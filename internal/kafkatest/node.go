@@ -20,6 +20,7 @@ type node struct {
 	away  atomic.Bool // a test ended it, froze it or cut it off
 
 	controllers map[int32]*Proxy // to the other nodes' controllers; nil unless Options.ControllerProxies
+	krb5Conf    string
 }
 
 func (n *node) dataDir() string { return filepath.Join(n.dir, "data") }
@@ -50,6 +51,9 @@ func (n *node) start(in *install, heapMB int) error {
 	argv := append([]string{in.java}, in.jvmFlags(n.dir, heapMB)...)
 	if n.controllers != nil {
 		argv = append(argv, "-Djdk.net.hosts.file="+n.hostsFile())
+	}
+	if n.krb5Conf != "" {
+		argv = append(argv, "-Djava.security.krb5.conf="+n.krb5Conf)
 	}
 	argv = append(argv, "-cp", in.classPath(), "kafka.Kafka", n.conf())
 	p, err := startProcess(n.logFile(), argv...)

@@ -17,7 +17,8 @@ type Options struct {
 	Racks             bool // node N is in rack "rack-N", and consumers with a rack are sent to its replica
 	ControllerProxies bool // nodes reach each other's controllers through proxies, for CutOffControllers; Linux only
 
-	plugins string // a directory of classes for the brokers' class path
+	plugins  string // a directory of classes for the brokers' class path
+	krb5Conf string // set by KDC.Broker
 }
 
 // Security says how clients authenticate on the client listener; zero is plain text.
