@@ -8,9 +8,15 @@ import (
 
 // The keys of sasl that belong together.
 var (
-	passwordKeys    = []string{"username", "password"}
-	tokenServerKeys = []string{"token_url", "client_id", "client_secret", "scopes", "audience", "token_ca_file", "token_ca_password", "token_ca_pem"}
-	roleKeys        = []string{"role_arn", "role_session_name", "external_id", "sts_region"}
+	passwordKeys     = []string{"username", "password"}
+	kerberosKeys     = []string{"principal", "keytab_file", "service_name", "krb5_conf_file"}
+	assertionSources = []string{"assertion", "assertion_key_file", "assertion_key_pem"}
+	signingKeys      = []string{"assertion_key_password", "assertion_key_id", "assertion_issuer", "assertion_subject", "assertion_audience",
+		"assertion_lifetime", "assertion_template_file"}
+	tokenServerKeys = slices.Concat(
+		[]string{"token_url", "client_id", "client_secret", "scopes", "audience", "token_ca_file", "token_ca_password", "token_ca_pem", "grant_type"},
+		assertionSources, signingKeys, []string{"token_cert_pem", "token_key_pem", "token_keystore_file", "token_keystore_password", "token_key_password"})
+	roleKeys = []string{"role_arn", "role_session_name", "external_id", "sts_region"}
 )
 
 func (l *loader) checkCluster(c Cluster) {
@@ -50,16 +56,19 @@ func (l *loader) checkSASL(at path, sasl SASL) {
 	switch {
 	case sasl.Mechanism == MechanismMSKIAM:
 		s.only("mechanism aws-msk-iam", append([]string{"region", "profile"}, roleKeys...))
-		if slices.ContainsFunc(roleKeys, s.set) {
+		if s.set("external_id") || s.set("sts_region") {
 			s.require("role_arn")
 		}
+	case sasl.Mechanism == MechanismGSSAPI:
+		s.only("mechanism gssapi", kerberosKeys)
+		s.require("principal", "keytab_file")
 	case sasl.Mechanism == MechanismOAuthBearer && s.set("token"):
 		s.only("mechanism oauthbearer and a token", []string{"token", "extensions"})
 	case sasl.Mechanism == MechanismOAuthBearer:
 		s.only("mechanism oauthbearer", append([]string{"extensions"}, tokenServerKeys...))
 		s.atMostOne("token_ca_file", "token_ca_pem")
 		if slices.ContainsFunc(tokenServerKeys, s.set) {
-			s.require("token_url", "client_id", "client_secret")
+			s.checkTokenRequest(sasl)
 		} else if s.absent("token") && s.absent("token_url") {
 			l.fault(Fault{Place: s.place("mechanism"), What: "has no token", Allowed: "token, or token_url with client_id and client_secret"}, at)
 		}
@@ -71,6 +80,37 @@ func (l *loader) checkSASL(at path, sasl SASL) {
 		s.require(passwordKeys...)
 	}
 	s.readable()
+}
+
+// checkTokenRequest requires one way to authenticate to the token server. A client certificate may also accompany another way.
+func (s section) checkTokenRequest(sasl SASL) {
+	s.require("token_url")
+	s.atMostOne(assertionSources...)
+	s.atMostOne("token_cert_pem", "token_keystore_file")
+	s.atMostOne("token_key_pem", "token_keystore_file")
+	hasPair := s.set("token_cert_pem") || s.set("token_key_pem")
+	if hasPair && !s.set("token_keystore_file") {
+		s.require("token_cert_pem", "token_key_pem")
+	}
+	if sasl.GrantType != GrantJWTBearer {
+		s.atMostOne(append([]string{"client_secret"}, assertionSources...)...)
+	}
+	switch {
+	case s.set("assertion"):
+		for _, key := range signingKeys {
+			s.atMostOne("assertion", key)
+		}
+	case s.set("assertion_key_file") || s.set("assertion_key_pem"):
+		if !s.set("assertion_issuer") && !s.set("assertion_template_file") {
+			s.require("client_id")
+		}
+	case sasl.GrantType == GrantJWTBearer || slices.ContainsFunc(signingKeys, s.set):
+		s.require("assertion_key_file")
+	case hasPair || s.set("token_keystore_file"):
+		s.require("client_id")
+	default:
+		s.require("client_id", "client_secret")
+	}
 }
 
 // section checks the keys of a decoded section against each other. Keys that have a fault already get no second one.

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Cluster is a Kafka cluster. Name is its key in Config.Clusters.
@@ -56,11 +57,15 @@ type TLS struct {
 const (
 	MechanismOAuthBearer = "oauthbearer"
 	MechanismMSKIAM      = "aws-msk-iam"
+	MechanismGSSAPI      = "gssapi"
 )
+
+// GrantJWTBearer is the SASL.GrantType with which the assertion is the grant, and not the client's credential.
+const GrantJWTBearer = "jwt-bearer"
 
 // SASL authenticates the connections to a cluster. Only the fields of its mechanism are set.
 type SASL struct {
-	Mechanism string `yaml:"mechanism" json:"mechanism"` // plain, scram-sha-256, scram-sha-512, oauthbearer, aws-msk-iam
+	Mechanism string `yaml:"mechanism" json:"mechanism"` // plain, scram-sha-256, scram-sha-512, oauthbearer, aws-msk-iam, gssapi
 	Username  string `yaml:"username,omitempty" json:"username,omitempty"`
 	Password  Secret `yaml:"password,omitempty" json:"password,omitzero"`
 
@@ -75,6 +80,32 @@ type SASL struct {
 	TokenCAFile     string   `yaml:"token_ca_file,omitempty" json:"token_ca_file,omitempty"`
 	TokenCAPassword Secret   `yaml:"token_ca_password,omitempty" json:"token_ca_password,omitzero"`
 	TokenCAPEM      Secret   `yaml:"token_ca_pem,omitempty" json:"token_ca_pem,omitzero"`
+
+	// For TokenURL, in place of ClientSecret: an assertion, or a key to sign one with.
+	GrantType             string   `yaml:"grant_type,omitempty" json:"grant_type,omitempty"`
+	Assertion             Secret   `yaml:"assertion,omitempty" json:"assertion,omitzero"`
+	AssertionKeyFile      string   `yaml:"assertion_key_file,omitempty" json:"assertion_key_file,omitempty"`
+	AssertionKeyPEM       Secret   `yaml:"assertion_key_pem,omitempty" json:"assertion_key_pem,omitzero"`
+	AssertionKeyPassword  Secret   `yaml:"assertion_key_password,omitempty" json:"assertion_key_password,omitzero"`
+	AssertionKeyID        string   `yaml:"assertion_key_id,omitempty" json:"assertion_key_id,omitempty"`
+	AssertionIssuer       string   `yaml:"assertion_issuer,omitempty" json:"assertion_issuer,omitempty"`
+	AssertionSubject      string   `yaml:"assertion_subject,omitempty" json:"assertion_subject,omitempty"`
+	AssertionAudience     string   `yaml:"assertion_audience,omitempty" json:"assertion_audience,omitempty"`
+	AssertionLifetime     Duration `yaml:"assertion_lifetime,omitempty" json:"assertion_lifetime,omitempty"`
+	AssertionTemplateFile string   `yaml:"assertion_template_file,omitempty" json:"assertion_template_file,omitempty"`
+
+	// For TokenURL: a client certificate.
+	TokenCertPEM          Secret `yaml:"token_cert_pem,omitempty" json:"token_cert_pem,omitzero"`
+	TokenKeyPEM           Secret `yaml:"token_key_pem,omitempty" json:"token_key_pem,omitzero"`
+	TokenKeystoreFile     string `yaml:"token_keystore_file,omitempty" json:"token_keystore_file,omitempty"`
+	TokenKeystorePassword Secret `yaml:"token_keystore_password,omitempty" json:"token_keystore_password,omitzero"`
+	TokenKeyPassword      Secret `yaml:"token_key_password,omitempty" json:"token_key_password,omitzero"`
+
+	// For gssapi.
+	Principal    string `yaml:"principal,omitempty" json:"principal,omitempty"`
+	KeytabFile   string `yaml:"keytab_file,omitempty" json:"keytab_file,omitempty"`
+	ServiceName  string `yaml:"service_name,omitempty" json:"service_name,omitempty"`
+	Krb5ConfFile string `yaml:"krb5_conf_file,omitempty" json:"krb5_conf_file,omitempty"`
 
 	// For aws-msk-iam.
 	Region          string `yaml:"region,omitempty" json:"region,omitempty"`
@@ -110,7 +141,7 @@ func clusterKeys() []Key {
 			Help:    "Rack of this node, for fetching from a nearby replica."},
 		{Path: "clusters.*.seal_by_transaction", Type: TypeBool, Default: "false",
 			Help: "Seal by transaction although this target does not offer WriteTxnMarkers; it may crash a Redpanda broker."},
-	}, slices.Concat(tlsKeys(), saslKeys(), registryKeys())...)
+	}, slices.Concat(tlsKeys(), saslKeys(), tokenCredentialKeys(), gssapiKeys(), registryKeys())...)
 }
 
 func tlsKeys() []Key {
@@ -153,7 +184,7 @@ func saslKeys() []Key {
 		{Path: "clusters.*.sasl", Type: TypeSection, Optional: true,
 			Help: "SASL authentication."},
 		{Path: "clusters.*.sasl.mechanism", Type: TypeEnum, Required: true, Example: "scram-sha-512",
-			Values: []string{"plain", "scram-sha-256", "scram-sha-512", MechanismOAuthBearer, MechanismMSKIAM},
+			Values: []string{"plain", "scram-sha-256", "scram-sha-512", MechanismOAuthBearer, MechanismMSKIAM, MechanismGSSAPI},
 			Help:   "SASL mechanism; plain and oauthbearer are unsafe without TLS."},
 		{Path: "clusters.*.sasl.username", Type: TypeText, Example: "lockstep", Allowed: "a user name",
 			Help: "User name; required for plain and scram."},
@@ -163,10 +194,10 @@ func saslKeys() []Key {
 		{Path: "clusters.*.sasl.token", Type: TypeSecret, Allowed: "file:PATH (read again for each login), env:NAME, or the token itself",
 			Help: "For oauthbearer: a token that another program renews, in place of token_url."},
 		{Path: "clusters.*.sasl.token_url", Type: TypeText, Allowed: "an https or http URL", check: checkTokenURL,
-			Help: "For oauthbearer: the token endpoint for the client credentials grant."},
-		{Path: "clusters.*.sasl.client_id", Type: TypeText, Allowed: "an OAuth client id", Help: "Required with token_url."},
+			Help: "For oauthbearer: the token endpoint."},
+		{Path: "clusters.*.sasl.client_id", Type: TypeText, Allowed: "an OAuth client id", Help: "Required with token_url, unless an assertion names the client."},
 		{Path: "clusters.*.sasl.client_secret", Type: TypeSecret, Allowed: "env:NAME, file:PATH (read again for each token), or the secret itself",
-			Help: "Required with token_url."},
+			Help: "Required with token_url, unless there is an assertion or a client certificate."},
 		{Path: "clusters.*.sasl.scopes", Type: TypeList, Allowed: "a list of scopes", Help: "Scopes to request from token_url."},
 		{Path: "clusters.*.sasl.audience", Type: TypeText, Allowed: "an audience, or empty", Help: "Audience to request from token_url."},
 		{Path: "clusters.*.sasl.token_ca_file", Type: TypeText, Allowed: storeAllowed + " for the system's authorities",
@@ -184,11 +215,50 @@ func saslKeys() []Key {
 		{Path: "clusters.*.sasl.role_arn", Type: TypeText, Allowed: "arn:aws:iam::ACCOUNT:role/NAME, or empty",
 			check: checkForm(`arn:[a-z-]+:iam::[0-9]+:role/\S+`, "the ARN of a role"), Help: "For aws-msk-iam: a role to assume with those credentials."},
 		{Path: "clusters.*.sasl.role_session_name", Type: TypeText, Allowed: "2 to 64 letters, digits and _+=,.@-, or empty for lockstep",
-			check: checkForm(`[\w+=,.@-]{2,64}`, "a session name"), Help: "Session name for role_arn."},
+			check: checkForm(`[\w+=,.@-]{2,64}`, "a session name"), Help: "Session name for role_arn, or else for the role of the profile or web identity."},
 		{Path: "clusters.*.sasl.external_id", Type: TypeText, Allowed: "text without spaces, or empty", check: checkPlain,
 			Help: "External id that role_arn requires."},
 		{Path: "clusters.*.sasl.sts_region", Type: TypeText, Allowed: "a region, or empty for the cluster's", check: region,
 			Help: "Region of the STS endpoint for role_arn."},
+	}
+}
+
+func tokenCredentialKeys() []Key {
+	return []Key{
+		{Path: "clusters.*.sasl.grant_type", Type: TypeText, Allowed: "client_credentials, jwt-bearer, or empty for client_credentials",
+			check: checkForm("client_credentials|"+GrantJWTBearer, "a supported grant type"), Help: "For token_url: client_credentials, or jwt-bearer to send the assertion as the grant."},
+		{Path: "clusters.*.sasl.assertion", Type: TypeSecret, Allowed: "file:PATH (read again for each token), env:NAME, or the JWT itself",
+			Help: "For token_url: a JWT that another program signs and renews."},
+		{Path: "clusters.*.sasl.assertion_key_file", Type: TypeText, Allowed: "a PEM file, or empty", Help: "For token_url: an RSA or P-256 private key that signs assertions."},
+		{Path: "clusters.*.sasl.assertion_key_pem", Type: TypeSecret, Allowed: pemAllowed, Help: "In place of assertion_key_file."},
+		{Path: "clusters.*.sasl.assertion_key_password", Type: TypeSecret, Allowed: passwordAllowed, Help: "Password of assertion_key_file."},
+		{Path: "clusters.*.sasl.assertion_key_id", Type: TypeText, Allowed: "a key id, or empty", Help: "The assertion's kid header."},
+		{Path: "clusters.*.sasl.assertion_issuer", Type: TypeText, Allowed: "an issuer, or empty", Help: "Its iss claim; defaults to client_id."},
+		{Path: "clusters.*.sasl.assertion_subject", Type: TypeText, Allowed: "a subject, or empty", Help: "Its sub claim; defaults to client_id."},
+		{Path: "clusters.*.sasl.assertion_audience", Type: TypeText, Allowed: "an audience, or empty", Help: "Its aud claim; defaults to token_url."},
+		{Path: "clusters.*.sasl.assertion_lifetime", Type: TypeSpan, Default: "0s", Max: int64(24 * time.Hour),
+			Allowed: "a duration with its unit, at most 24h", Help: "Its lifetime; 0 is 5m."},
+		{Path: "clusters.*.sasl.assertion_template_file", Type: TypeText, Allowed: "a JSON file with the objects header and payload, or empty",
+			Help: "Further headers and claims, which win over the keys above."},
+
+		{Path: "clusters.*.sasl.token_cert_pem", Type: TypeSecret, Allowed: pemAllowed, Help: "Client certificate for token_url."},
+		{Path: "clusters.*.sasl.token_key_pem", Type: TypeSecret, Allowed: pemAllowed, Help: "Private key of token_cert_pem."},
+		{Path: "clusters.*.sasl.token_keystore_file", Type: TypeText, Allowed: storeAllowed, Help: "Key store, in place of token_cert_pem and token_key_pem."},
+		{Path: "clusters.*.sasl.token_keystore_password", Type: TypeSecret, Allowed: passwordAllowed, Help: "Password of token_keystore_file."},
+		{Path: "clusters.*.sasl.token_key_password", Type: TypeSecret, Allowed: passwordAllowed, Help: "Password of that certificate's private key."},
+	}
+}
+
+func gssapiKeys() []Key {
+	return []Key{
+		{Path: "clusters.*.sasl.principal", Type: TypeText, Allowed: "NAME@REALM, NAME/HOST@REALM, or a name in the default realm",
+			check: checkForm(`[^\s@"]+(@[^\s@"]+)?`, "a Kerberos principal"), Help: "Kerberos principal; required for gssapi."},
+		{Path: "clusters.*.sasl.keytab_file", Type: TypeText, Allowed: "a keytab, which ktutil or kadmin creates; not a ticket cache",
+			Help: "Keytab of principal; required for gssapi."},
+		{Path: "clusters.*.sasl.service_name", Type: TypeText, Allowed: "the part before the slash in the brokers' principals, or empty for kafka",
+			check: checkForm(`[^\s/@"]+`, "a service name"), Help: "For gssapi: the brokers' service name; defaults to kafka."},
+		{Path: "clusters.*.sasl.krb5_conf_file", Type: TypeText, Allowed: "a krb5.conf, or empty",
+			Help: "For gssapi: defaults to KRB5_CONFIG, then to /etc/krb5.conf."},
 	}
 }
 

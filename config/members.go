@@ -227,7 +227,7 @@ func shared(key string) bool {
 	if !strings.HasPrefix(key, "clusters.") && !strings.HasPrefix(key, "links[") && !strings.HasPrefix(key, "archives[") {
 		return false
 	}
-	local := []string{"_file", ".rack", ".properties", ".sasl.profile", ".sasl.role_session_name"}
+	local := []string{"_file", ".rack", ".properties", ".sasl.principal", ".sasl.profile", ".sasl.role_session_name"}
 	return !slices.ContainsFunc(local, func(end string) bool { return strings.HasSuffix(key, end) })
 }
 

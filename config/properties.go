@@ -20,12 +20,23 @@ var alternatives = [][][]string{
 	{{"tls.cert_file"}, {"tls.cert_pem"}, {"tls.keystore_file"}},
 	{{"tls.key_file"}, {"tls.key_pem"}, {"tls.keystore_file"}},
 	{{"sasl.token_ca_file"}, {"sasl.token_ca_pem"}},
-	{{"sasl.token"}, {"sasl.token_url", "sasl.client_id", "sasl.client_secret", "sasl.scopes", "sasl.audience",
-		"sasl.token_ca_file", "sasl.token_ca_password", "sasl.token_ca_pem"}},
+	{{"sasl.token_cert_pem", "sasl.token_key_pem"}, {"sasl.token_keystore_file"}},
+	{{"sasl.assertion_key_file"}, {"sasl.assertion_key_pem"}},
+	{{"sasl.client_secret"}, {"sasl.assertion"}, append(inSASL(signingKeys), "sasl.assertion_key_file", "sasl.assertion_key_pem")},
+	{{"sasl.token"}, inSASL(tokenServerKeys)},
+}
+
+func inSASL(keys []string) (paths []string) {
+	for _, key := range keys {
+		paths = append(paths, "sasl."+key)
+	}
+	return paths
 }
 
 // passwordOwners says which file a password opens. A properties file's password is ignored if its file is replaced by another kind.
-var passwordOwners = map[string]string{"tls.truststore_password": "tls.truststore_file", "tls.keystore_password": "tls.keystore_file"}
+var passwordOwners = map[string]string{
+	"tls.truststore_password": "tls.truststore_file", "tls.keystore_password": "tls.keystore_file", "sasl.token_keystore_password": "sasl.token_keystore_file",
+}
 
 // readProperties adds what each cluster's properties file says, below all other layers.
 func (l *loader) readProperties() {
@@ -100,9 +111,7 @@ func isClientKey(key string) bool {
 
 // overridden reports whether the configuration gives a key of a cluster itself, or an alternative to it.
 func (l *loader) overridden(cluster path, key string) bool {
-	if key == properties.TokenFile {
-		key = "sasl.token"
-	}
+	key = strings.TrimSuffix(key, properties.InFile)
 	given := func(key string) bool {
 		at := cluster.add(strings.Split(key, ".")...)
 		return l.has(at) || l.bad[at.key()]
@@ -130,8 +139,8 @@ func (l *loader) replaced(cluster path, key string) bool {
 // addSetting checks a setting as if it were in the configuration file, and adds it to values.
 func (l *loader) addSetting(values layer, cluster path, s properties.Setting, place Place) {
 	secret := literalSecret(s.Value)
-	if s.Key == properties.TokenFile {
-		s.Key, secret = "sasl.token", newSecret("file:"+l.locate(s.Value, place), l.lookup)
+	if key, ok := strings.CutSuffix(s.Key, properties.InFile); ok {
+		s.Key, secret = key, newSecret("file:"+l.locate(s.Value, place), l.lookup)
 	}
 	at := cluster.add(strings.Split(s.Key, ".")...)
 	switch n := l.schema.at(at); {

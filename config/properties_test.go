@@ -65,6 +65,13 @@ func TestProperties_KeysOfTheConfigurationWin(t *testing.T) {
 			Cluster{TLS: &TLS{CAFile: someFile, SkipHostnameVerification: true}, SASL: scram}},
 		"a login for Kerberos": {"bootstrap.servers=a:1,a:2\nsecurity.protocol=SASL_SSL\nsasl.mechanism=GSSAPI\nsasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required;",
 			"sasl: {mechanism: aws-msk-iam}", Cluster{TLS: &TLS{}, SASL: &SASL{Mechanism: "aws-msk-iam"}}},
+		"a keytab for a ticket cache": {"bootstrap.servers=a:1,a:2\nsecurity.protocol=SASL_PLAINTEXT\n" +
+			"sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required useTicketCache=true serviceName=k;",
+			"sasl: {principal: p, keytab_file: " + someFile + "}", Cluster{SASL: &SASL{Mechanism: "gssapi", Principal: "p", KeytabFile: someFile, ServiceName: "k"}}},
+		"an assertion file": {oauthProperties + "\nsasl.oauthbearer.assertion.file=" + someFile, "", Cluster{SASL: &SASL{Mechanism: "oauthbearer",
+			TokenURL: "https://login.example/token", ClientID: "c", Assertion: NewSecret("file:" + someFile), Scopes: []string{"a", "b"}, Extensions: []string{"x=1,2"}}}},
+		"a key for a client secret": {oauthProperties, "sasl: {assertion_key_file: " + someFile + "}", Cluster{SASL: &SASL{Mechanism: "oauthbearer",
+			TokenURL: "https://login.example/token", ClientID: "c", AssertionKeyFile: someFile, Scopes: []string{"a", "b"}, Extensions: []string{"x=1,2"}}}},
 		"a token server": {oauthProperties, "", Cluster{SASL: &SASL{Mechanism: "oauthbearer", TokenURL: "https://login.example/token",
 			ClientID: "c", ClientSecret: literalSecret(planted), Scopes: []string{"a", "b"}, Extensions: []string{"x=1,2"}}}},
 		"a token for a token server": {oauthProperties, "sasl: {extensions: {logicalCluster: lkc-1, n: 2}, token: t}",
@@ -90,7 +97,7 @@ func TestProperties_KeysOfTheConfigurationWin(t *testing.T) {
 func TestProperties_FaultsNameFileAndLine(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ from, to, want string }{
-		{"SCRAM-SHA-512", "GSSAPI", "client.properties:6: clusters.primary.properties: sasl.mechanism is GSSAPI"},
+		{"SCRAM-SHA-512", "GSSAPI", "client.properties:7: clusters.primary.properties: sasl.jaas.config has no Krb5LoginModule"},
 		{"sasl.mechanism=", "#", "client.properties:2: clusters.primary.sasl.mechanism: is missing"},
 		{"a:2", "a", `client.properties:1: clusters.primary.brokers[1]: "a" is not host:port`},
 		{"a:2", "u:" + planted + "@a:2", "client.properties:1: clusters.primary.brokers: has user:password@"},

@@ -244,7 +244,7 @@ clusters:
     # # SASL authentication.
     # sasl:
       # # SASL mechanism; plain and oauthbearer are unsafe without TLS.
-      # # Allowed: plain, scram-sha-256, scram-sha-512, oauthbearer, aws-msk-iam.
+      # # Allowed: plain, scram-sha-256, scram-sha-512, oauthbearer, aws-msk-iam, gssapi.
       # # Required. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__MECHANISM.
       # # Reload: automatic link restart.
       # mechanism: scram-sha-512
@@ -263,17 +263,17 @@ clusters:
       # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__TOKEN.
       # # Reload: automatic link restart.
       # token: ""
-      # # For oauthbearer: the token endpoint for the client credentials grant.
+      # # For oauthbearer: the token endpoint.
       # # Allowed: an https or http URL.
       # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__TOKEN_URL.
       # # Reload: automatic link restart.
       # token_url: ""
-      # # Required with token_url.
+      # # Required with token_url, unless an assertion names the client.
       # # Allowed: an OAuth client id.
       # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__CLIENT_ID.
       # # Reload: automatic link restart.
       # client_id: ""
-      # # Required with token_url.
+      # # Required with token_url, unless there is an assertion or a client certificate.
       # # Allowed: env:NAME, file:PATH (read again for each token), or the secret itself.
       # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__CLIENT_SECRET.
       # # Reload: automatic link restart.
@@ -323,7 +323,7 @@ clusters:
       # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__ROLE_ARN.
       # # Reload: automatic link restart.
       # role_arn: ""
-      # # Session name for role_arn.
+      # # Session name for role_arn, or else for the role of the profile or web identity.
       # # Allowed: 2 to 64 letters, digits and _+=,.@-, or empty for lockstep.
       # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__ROLE_SESSION_NAME.
       # # Reload: automatic link restart.
@@ -338,6 +338,106 @@ clusters:
       # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__STS_REGION.
       # # Reload: automatic link restart.
       # sts_region: ""
+      # # For token_url: client_credentials, or jwt-bearer to send the assertion as the grant.
+      # # Allowed: client_credentials, jwt-bearer, or empty for client_credentials.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__GRANT_TYPE.
+      # # Reload: automatic link restart.
+      # grant_type: ""
+      # # For token_url: a JWT that another program signs and renews.
+      # # Allowed: file:PATH (read again for each token), env:NAME, or the JWT itself.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__ASSERTION.
+      # # Reload: automatic link restart.
+      # assertion: ""
+      # # For token_url: an RSA or P-256 private key that signs assertions.
+      # # Allowed: a PEM file, or empty.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__ASSERTION_KEY_FILE.
+      # # Reload: automatic link restart.
+      # assertion_key_file: ""
+      # # In place of assertion_key_file.
+      # # Allowed: env:NAME, file:PATH, or the PEM text itself.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__ASSERTION_KEY_PEM.
+      # # Reload: automatic link restart.
+      # assertion_key_pem: ""
+      # # Password of assertion_key_file.
+      # # Allowed: env:NAME, file:PATH (read again for new connections), or the password itself.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__ASSERTION_KEY_PASSWORD.
+      # # Reload: automatic link restart.
+      # assertion_key_password: ""
+      # # The assertion's kid header.
+      # # Allowed: a key id, or empty.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__ASSERTION_KEY_ID.
+      # # Reload: automatic link restart.
+      # assertion_key_id: ""
+      # # Its iss claim; defaults to client_id.
+      # # Allowed: an issuer, or empty.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__ASSERTION_ISSUER.
+      # # Reload: automatic link restart.
+      # assertion_issuer: ""
+      # # Its sub claim; defaults to client_id.
+      # # Allowed: a subject, or empty.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__ASSERTION_SUBJECT.
+      # # Reload: automatic link restart.
+      # assertion_subject: ""
+      # # Its aud claim; defaults to token_url.
+      # # Allowed: an audience, or empty.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__ASSERTION_AUDIENCE.
+      # # Reload: automatic link restart.
+      # assertion_audience: ""
+      # # Its lifetime; 0 is 5m.
+      # # Allowed: a duration with its unit, at most 24h.
+      # # Default: 0s. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__ASSERTION_LIFETIME.
+      # # Reload: automatic link restart.
+      # assertion_lifetime: "0s"
+      # # Further headers and claims, which win over the keys above.
+      # # Allowed: a JSON file with the objects header and payload, or empty.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__ASSERTION_TEMPLATE_FILE.
+      # # Reload: automatic link restart.
+      # assertion_template_file: ""
+      # # Client certificate for token_url.
+      # # Allowed: env:NAME, file:PATH, or the PEM text itself.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__TOKEN_CERT_PEM.
+      # # Reload: automatic link restart.
+      # token_cert_pem: ""
+      # # Private key of token_cert_pem.
+      # # Allowed: env:NAME, file:PATH, or the PEM text itself.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__TOKEN_KEY_PEM.
+      # # Reload: automatic link restart.
+      # token_key_pem: ""
+      # # Key store, in place of token_cert_pem and token_key_pem.
+      # # Allowed: a JKS, PKCS12 or PEM file, or empty.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__TOKEN_KEYSTORE_FILE.
+      # # Reload: automatic link restart.
+      # token_keystore_file: ""
+      # # Password of token_keystore_file.
+      # # Allowed: env:NAME, file:PATH (read again for new connections), or the password itself.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__TOKEN_KEYSTORE_PASSWORD.
+      # # Reload: automatic link restart.
+      # token_keystore_password: ""
+      # # Password of that certificate's private key.
+      # # Allowed: env:NAME, file:PATH (read again for new connections), or the password itself.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__TOKEN_KEY_PASSWORD.
+      # # Reload: automatic link restart.
+      # token_key_password: ""
+      # # Kerberos principal; required for gssapi.
+      # # Allowed: NAME@REALM, NAME/HOST@REALM, or a name in the default realm.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__PRINCIPAL.
+      # # Reload: automatic link restart.
+      # principal: ""
+      # # Keytab of principal; required for gssapi.
+      # # Allowed: a keytab, which ktutil or kadmin creates; not a ticket cache.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__KEYTAB_FILE.
+      # # Reload: automatic link restart.
+      # keytab_file: ""
+      # # For gssapi: the brokers' service name; defaults to kafka.
+      # # Allowed: the part before the slash in the brokers' principals, or empty for kafka.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__SERVICE_NAME.
+      # # Reload: automatic link restart.
+      # service_name: ""
+      # # For gssapi: defaults to KRB5_CONFIG, then to /etc/krb5.conf.
+      # # Allowed: a krb5.conf, or empty.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SASL__KRB5_CONF_FILE.
+      # # Reload: automatic link restart.
+      # krb5_conf_file: ""
     # # Registry with Confluent's API.
     # schema_registry:
       # # Its address.

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -210,7 +211,7 @@ func (c *Cluster) diagnoseLogin(err error, key string, closed bool) (cause, reme
 	key += ".sasl"
 	attempt := fmt.Sprintf("the login of %s with %s", c.auth.login.Who(), c.auth.login.Mechanism().Name())
 	if failed, ok := errors.AsType[*login.Error](err); ok {
-		return fmt.Sprintf("%s failed (%v)", attempt, failed), "check " + key + "." + failed.Keys
+		return fmt.Sprintf("%s failed (%v)", attempt, failed), cmp.Or(failed.Remedy, "check "+key+"."+failed.Keys)
 	}
 	switch {
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):

@@ -143,8 +143,8 @@ func (c *converter) clientSettings(k *connector, cluster string, client keys) (s
 		}
 		s := Setting{Place: e.Place, Key: p.Key, Value: p.Value, List: p.List}
 		switch {
-		case p.Key == properties.TokenFile:
-			s.Key, s.Value = "sasl.token", "file:"+p.Value
+		case strings.HasSuffix(p.Key, properties.InFile):
+			s.Key, s.Value = strings.TrimSuffix(p.Key, properties.InFile), "file:"+p.Value
 		case properties.IsSecret(p.Key):
 			if s.Value = k.providers.Reference(p.Value); s.Value == "" {
 				s.Secret = func() (string, error) { return k.providers.Expand(p.Value) }
@@ -186,8 +186,8 @@ func explainClient(client keys, s Section) {
 		}
 	}
 	mechanism, module := s.find("sasl.mechanism").Value, client["sasl.jaas.config"]
-	if s.find("sasl").Key != "" && client["sasl.mechanism"] == nil {
-		client["security.protocol"].refuse("without sasl.mechanism the login is by Kerberos, which Lockstep does not support: set sasl.mechanism")
+	if s.find("sasl").Key != "" && client["sasl.mechanism"] == nil && mechanism == "" {
+		client["security.protocol"].refuse("without sasl.mechanism the login is by Kerberos, but there is no Krb5LoginModule in sasl.jaas.config: add one, or set sasl.mechanism")
 	}
 	if module != nil && (mechanism == "plain" && strings.Contains(module.value, ".ScramLoginModule") ||
 		strings.HasPrefix(mechanism, "scram") && strings.Contains(module.value, ".PlainLoginModule")) {

@@ -29,7 +29,7 @@ type Overrides struct {
 
 // IsSecret reports whether the Key of a Setting is one whose value must not be shown.
 func IsSecret(key string) bool {
-	return strings.HasSuffix(key, "password") || strings.HasSuffix(key, "_pem") || key == "sasl.client_secret" || key == "sasl.token"
+	return strings.HasSuffix(key, "password") || strings.HasSuffix(key, "_pem") || slices.Contains([]string{"sasl.client_secret", "sasl.token", "sasl.assertion"}, key)
 }
 
 // Client returns the settings with which a client connects, and the further files that config providers read for them. It knows

@@ -10,13 +10,15 @@ import (
 const (
 	oauthBearer = "oauthbearer"
 	mskIAM      = "aws-msk-iam"
+	gssapi      = "gssapi"
 
+	kerberosModule  = "com.sun.security.auth.module.Krb5LoginModule"
 	iamTokenHandler = "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler"
 	kafkaSecurity   = "org.apache.kafka.common.security."
 )
 
 var mechanisms = map[string]string{
-	"PLAIN": "plain", "SCRAM-SHA-256": "scram-sha-256", "SCRAM-SHA-512": "scram-sha-512", "OAUTHBEARER": oauthBearer, "AWS_MSK_IAM": mskIAM,
+	"PLAIN": "plain", "SCRAM-SHA-256": "scram-sha-256", "SCRAM-SHA-512": "scram-sha-512", "OAUTHBEARER": oauthBearer, "AWS_MSK_IAM": mskIAM, "GSSAPI": gssapi,
 }
 
 // knownClasses are the Java classes whose work Lockstep does itself.
@@ -33,6 +35,10 @@ var knownClasses = []string{
 	"software.amazon.msk.auth.iam.IAMLoginModule",
 	"software.amazon.msk.auth.iam.IAMClientCallbackHandler",
 	iamTokenHandler,
+	jwtBearerRetriever,
+	kerberosModule,
+	kafkaSecurity + "kerberos.KerberosLogin",
+	kafkaSecurity + "kerberos.KerberosClientCallbackHandler",
 }
 
 var classKeys = []string{
@@ -69,7 +75,18 @@ var tokenLogin = login{
 		{"sasl.oauthbearer.client.credentials.client.id", "sasl.client_id"},
 		{"sasl.oauthbearer.client.credentials.client.secret", "sasl.client_secret"},
 		{"sasl.oauthbearer.scope", "sasl.scopes"},
+		{"sasl.oauthbearer.assertion.private.key.file", "sasl.assertion_key_file"},
+		{"sasl.oauthbearer.assertion.private.key.passphrase", "sasl.assertion_key_password"},
+		{"sasl.oauthbearer.assertion.claim.iss", "sasl.assertion_issuer"},
+		{"sasl.oauthbearer.assertion.claim.sub", "sasl.assertion_subject"},
+		{"sasl.oauthbearer.assertion.claim.aud", "sasl.assertion_audience"},
+		{"sasl.oauthbearer.assertion.claim.exp.seconds", "sasl.assertion_lifetime"},
+		{"sasl.oauthbearer.assertion.template.file", "sasl.assertion_template_file"},
+		{"sasl.oauthbearer.assertion.file", "sasl.assertion" + InFile},
 		// librdkafka
+		{"sasl.oauthbearer.grant.type", "sasl.grant_type"},
+		{"sasl.oauthbearer.assertion.private.key.pem", "sasl.assertion_key_pem"},
+		{"sasl.oauthbearer.assertion.jwt.template.file", "sasl.assertion_template_file"},
 		{"sasl.oauthbearer.client.id", "sasl.client_id"},
 		{"sasl.oauthbearer.client.secret", "sasl.client_secret"},
 		{"sasl.oauthbearer.extensions", "sasl.extensions"},
@@ -80,32 +97,36 @@ var tokenLogin = login{
 		{"clientId", "sasl.client_id"}, {"clientSecret", "sasl.client_secret"}, {"scope", "sasl.scopes"},
 		{"ssl.truststore.location", "sasl.token_ca_file"}, {"ssl.truststore.password", "sasl.token_ca_password"},
 		{"ssl.truststore.certificates", "sasl.token_ca_pem"},
+		{"ssl.keystore.location", "sasl.token_keystore_file"}, {"ssl.keystore.password", "sasl.token_keystore_password"},
+		{"ssl.keystore.certificate.chain", "sasl.token_cert_pem"}, {"ssl.keystore.key", "sasl.token_key_pem"}, {"ssl.key.password", "sasl.token_key_password"},
 		// Strimzi
+		{"oauth.client.assertion", "sasl.assertion"}, {"oauth.client.assertion.location", "sasl.assertion" + InFile},
 		{"oauth.token.endpoint.uri", "sasl.token_url"}, {"oauth.client.id", "sasl.client_id"}, {"oauth.client.secret", "sasl.client_secret"},
 		{"oauth.scope", "sasl.scopes"}, {"oauth.audience", "sasl.audience"},
-		{"oauth.access.token", "sasl.token"}, {"oauth.access.token.location", TokenFile},
+		{"oauth.access.token", "sasl.token"}, {"oauth.access.token.location", "sasl.token" + InFile},
 		{"oauth.ssl.truststore.location", "sasl.token_ca_file"}, {"oauth.ssl.truststore.password", "sasl.token_ca_password"},
 		{"oauth.ssl.truststore.certificates", "sasl.token_ca_pem"},
 	},
 	ignored: []string{
-		"ssl.truststore.type", "ssl.protocol", "oauth.ssl.truststore.type", "oauth.ssl.secure.random.implementation",
+		"ssl.truststore.type", "ssl.keystore.type", "ssl.protocol", "oauth.ssl.truststore.type", "oauth.ssl.secure.random.implementation",
 		"oauth.username.claim", "oauth.username.prefix", "oauth.fallback.username.claim", "oauth.fallback.username.prefix",
 		"oauth.access.token.is.jwt", "oauth.max.token.expiry.seconds", "oauth.connect.timeout.seconds", "oauth.read.timeout.seconds",
 		"oauth.http.retries", "oauth.http.retry.pause.millis", "oauth.enable.metrics", "oauth.include.accept.header", "oauth.config.id",
 	},
 }
 
-// TokenFile is the Key of a Setting whose Value is the path of the file that holds sasl.token.
-const TokenFile = "sasl.token:file"
+// InFile ends the Key of a Setting whose Value is the path of the file that holds the secret.
+const InFile = ":file"
 
-// ignoredSASLKeys are starts of keys that tune the Java client, concern a broker, or belong to Kerberos, which is refused by
-// its mechanism.
+// ignoredSASLKeys are starts of keys that tune the Java client or concern a broker. An assertion's algorithm follows from its
+// key, and it always has nbf and jti.
 var ignoredSASLKeys = []string{
 	"sasl.kerberos.", "sasl.login.refresh.", "sasl.login.retry.", "sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms",
 	"sasl.enabled.mechanisms", "sasl.mechanism", "sasl.server.", "sasl.jaas.config",
 	"sasl.oauthbearer.method", "sasl.oauthbearer.header.urlencode", "sasl.oauthbearer.jwks.", "sasl.oauthbearer.expected.",
 	"sasl.oauthbearer.clock.skew.seconds", "sasl.oauthbearer.scope.claim.name", "sasl.oauthbearer.sub.claim.name",
 	"sasl.oauthbearer.jwt.validator.class",
+	"sasl.oauthbearer.assertion.algorithm", "sasl.oauthbearer.assertion.claim.nbf.seconds", "sasl.oauthbearer.assertion.claim.jti.include",
 }
 
 func loginOf(mechanism string) *login {
@@ -114,15 +135,17 @@ func loginOf(mechanism string) *login {
 		return &tokenLogin
 	case mskIAM:
 		return &iamLogin
+	case gssapi:
+		return &kerberosLogin
 	}
 	return &passwordLogin
 }
 
 func (c *client) sasl(override string) {
-	own, named := c.mechanism()
+	own, origin := c.mechanism(override != "")
 	mechanism := cmp.Or(override, own)
 	l := loginOf(mechanism)
-	if mechanism == "" || named && (own == "" || loginOf(own) != l) {
+	if mechanism == "" || origin.Line != 0 && (own == "" || loginOf(own) != l) {
 		return // the file describes a login that is refused, or is not the one in use
 	}
 	for _, name := range classKeys {
@@ -137,34 +160,44 @@ func (c *client) sasl(override string) {
 			c.setLogin(e, r.key, e.Value)
 		}
 	}
+	switch mechanism {
+	case gssapi:
+		c.needsKeytab(origin)
+	case oauthBearer:
+		c.chooseCredential()
+	}
 	c.refuseOthers("sasl.", func(name string) bool {
 		return keyOf(passwordLogin.keys, name) != "" || keyOf(tokenLogin.keys, name) != "" || slices.Contains(classKeys, name) ||
 			slices.ContainsFunc(ignoredSASLKeys, func(start string) bool { return strings.HasPrefix(name, start) })
 	})
 }
 
-// mechanism returns the file's mechanism, "" if it is refused, and whether the file names one.
-func (c *client) mechanism() (mechanism string, named bool) {
+// mechanism returns the file's mechanism, "" if it is refused, and the entry that decides it, if there is one.
+func (c *client) mechanism(overridden bool) (mechanism string, origin Entry) {
 	const key = "sasl.mechanism"
 	e, ok := c.get(key, key)
 	if e.Line == 0 {
 		e, ok = c.get("sasl.mechanisms", key) // librdkafka
 	}
+	if e.Line == 0 {
+		if implied, found := c.impliedKerberos(overridden); found {
+			c.set(implied, key, gssapi)
+			return gssapi, implied
+		}
+	}
 	if !ok {
-		return "", e.Line != 0
+		return "", e
 	}
 	mechanism = mechanisms[strings.ToUpper(e.Value)]
 	handler, _ := c.file.Lookup("sasl.login.callback.handler.class")
 	switch {
-	case strings.EqualFold(e.Value, "GSSAPI"):
-		c.refuse(e, key, "is GSSAPI, and Lockstep does not support Kerberos: use a listener with SCRAM, OAUTHBEARER or client certificates")
 	case mechanism == "":
-		c.refuse(e, key, "is none of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER and AWS_MSK_IAM; a comment needs a line of its own, and a value no quotes")
+		c.refuse(e, key, "is none of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, GSSAPI, OAUTHBEARER and AWS_MSK_IAM; a comment needs a line of its own, and a value no quotes")
 	case mechanism == oauthBearer && handler.Value == iamTokenHandler:
 		mechanism = mskIAM // MSK's IAM listener takes the same identity by either mechanism
 	}
 	c.set(e, key, mechanism)
-	return mechanism, true
+	return mechanism, e
 }
 
 func (c *client) refuseClass(e Entry, l *login, class string) {
@@ -190,6 +223,10 @@ func (c *client) module(l *login) {
 		c.refuseClass(e, l, m.class)
 		return
 	}
+	if l == &kerberosLogin && m.class != kerberosModule {
+		c.refuse(e, l.secret, "has no Krb5LoginModule, which GSSAPI needs: correct it or sasl.mechanism")
+		return
+	}
 	var extensions []string
 	for _, o := range m.options {
 		if key := keyOf(l.options, o.Key); byOption && !IsSecret(key) {
@@ -203,6 +240,7 @@ func (c *client) module(l *login) {
 		case isExtension && l == &tokenLogin:
 			extensions = append(extensions, extension+"="+o.Value)
 		case slices.Contains(l.ignored, o.Key), strings.HasPrefix(o.Key, "user_"): // a broker's list of PLAIN users
+		case o.Key == "oauth.client.assertion.type" && o.Value == jwtAssertionType:
 		case o.Key == "tokenauth" && strings.EqualFold(o.Value, "false"):
 		case strings.HasSuffix(o.Key, "ssl.endpoint.identification.algorithm") && strings.EqualFold(o.Value, "https"):
 		default:
@@ -214,7 +252,8 @@ func (c *client) module(l *login) {
 
 // shownOption names an option only if it looks like one of a known login module: a stray quote makes options of a password's parts.
 func shownOption(name string) string {
-	_, known := cutAnyPrefix(name, "oauth.", "ssl.", "aws", "unsecured", "extension_", "tokenauth", "username", "password", "client", "scope")
+	_, known := cutAnyPrefix(name, "oauth.", "ssl.", "aws", "unsecured", "extension_", "tokenauth", "username", "password", "client", "scope",
+		"keyTab", "keytab", "useKey", "useTicket", "storeKey", "principal")
 	if known && kafkaKey.MatchString(strings.ReplaceAll(strings.ToLower(name), "_", "")) {
 		return "the option " + name
 	}
@@ -230,15 +269,23 @@ func cutAnyPrefix(text string, prefixes ...string) (rest string, found bool) {
 	return rest, found
 }
 
-// setLogin is set for values that may be lists, or the URL of a file.
+// setLogin is set for values that Lockstep writes in another form.
 func (c *client) setLogin(e Entry, key, value string) {
 	switch key {
 	case "sasl.scopes", "sasl.extensions":
 		c.setList(e, key, fields(value))
 		return
+	case keytabKey:
+		value, _ = cutAnyPrefix(value, "file://", "file:", "FILE:")
+	case "sasl.grant_type":
+		value = strings.TrimPrefix(value, "urn:ietf:params:oauth:grant-type:")
+	case "sasl.assertion_lifetime":
+		if value != "" {
+			value += "s"
+		}
 	case "sasl.token_url":
 		if u, err := url.Parse(value); err == nil && u.Scheme == "file" {
-			key, value = TokenFile, cmp.Or(u.Path, u.Opaque)
+			key, value = "sasl.token"+InFile, cmp.Or(u.Path, u.Opaque)
 		}
 	}
 	c.set(e, key, value)

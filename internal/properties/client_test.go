@@ -75,7 +75,9 @@ const (
 func TestClient_RefusesWithTheLineAndNoSecret(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		kerberos: "2: refused sasl.mechanism: sasl.mechanism is GSSAPI",
+		kerberos: "3: refused sasl.keytab_file: sasl.jaas.config has no keyTab, and Lockstep uses no Kerberos ticket cache",
+		"security.protocol=SASL_SSL\nsasl.kerberos.service.name=kafka":                   "2: refused sasl.keytab_file: sasl.kerberos.service.name needs a Kerberos keytab",
+		oauthJAAS + `oauth.client.assertion.type="saml2";`:                               "the option oauth.client.assertion.type",
 		plainLogin + `sasl.jaas.config=com.example.Login required password="hunter2";`:   "3: refused sasl.password: sasl.jaas.config names com.example.Login",
 		plainLogin + "sasl.login.callback.handler.class=com.example.Handler":             "3: refused sasl.password: sasl.login.callback.handler.class names com.example.Handler",
 		plainLogin + "sasl.login.class=hunter2":                                          "names (not a class name)",
@@ -90,7 +92,7 @@ func TestClient_RefusesWithTheLineAndNoSecret(t *testing.T) {
 		plainJAAS + `password="${file:testdata/none:k}";`:                                `"testdata/none", which cannot be read`,
 		plainJAAS + "password=\"${v:a:b}\";\nconfig.providers.v.class=com.example.Vault": "provider com.example.Vault of line 4",
 		oauthJAAS + `oauth.refresh.token="hunter2";`:                                     "the option oauth.refresh.token",
-		oauthJAAS + ";\nsasl.oauthbearer.assertion.private.key.passphrase=hunter2":       "4: refused : sasl.oauthbearer.assertion.private.key.passphrase",
+		oauthJAAS + ";\nsasl.oauthbearer.assertion.private.key.password=hunter2":         "4: refused : sasl.oauthbearer.assertion.private.key.password",
 		"security.protocol=SSL\nssl.keystore.type=PKCS11":                                "2: refused tls.keystore_file",
 		"security.protocol=SSL\nssl.truststore.locaton=/a":                               "2: refused : ssl.truststore.locaton",
 		"security.protocol=SSL\nssl.cipher.suites=TLS_AES_256_GCM_SHA384":                "2: refused : ssl.cipher.suites",

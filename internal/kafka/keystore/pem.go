@@ -1,6 +1,7 @@
 package keystore
 
 import (
+	"crypto"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -49,6 +50,31 @@ func Certificate(src Source) (*x509.Certificate, error) {
 		}
 	}
 	return nil, fmt.Errorf("read %s: %w", src, err)
+}
+
+// PrivateKey returns the first private key of a PEM source, which src.Password decrypts if it is encrypted.
+func PrivateKey(src Source) (crypto.PrivateKey, error) {
+	data, password, err := src.read()
+	if err == nil {
+		data, err = input.PEM("it", data)
+	}
+	if err == nil {
+		data, err = plainKey(data, password)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", src, err)
+	}
+	block, _ := pem.Decode(data) // plainKey has encoded it
+	if key, err := x509.ParsePKCS8PrivateKey(block.Bytes); err == nil {
+		return key, nil
+	}
+	if key, err := x509.ParsePKCS1PrivateKey(block.Bytes); err == nil {
+		return key, nil
+	}
+	if key, err := x509.ParseECPrivateKey(block.Bytes); err == nil {
+		return key, nil
+	}
+	return nil, fmt.Errorf("read %s: the private key is damaged, or is not in PKCS #8, PKCS #1 or SEC 1 form", src)
 }
 
 func parsePair(cert, key []byte, password string) (tls.Certificate, error) {

@@ -1,6 +1,6 @@
 // Package login holds the SASL credentials of one cluster, and gives the client library the mechanism that uses them. Passwords
-// and token files are read for each login. Tokens from a token server and AWS credentials are shared by all connections, and
-// renewed in the background until Close.
+// and token files are read for each login. Tokens from a token server, Kerberos tickets and AWS credentials are shared by all
+// connections, and renewed in the background until Close.
 //
 // No error of this package contains a secret.
 package login
@@ -38,8 +38,9 @@ type Login interface {
 // Error says that there are no credentials to log in with. It does not wrap its cause: the client library and the callers would
 // take a token server's network error for one of a broker.
 type Error struct {
-	Cause string
-	Keys  string // the keys of the sasl section to check
+	Cause  string
+	Keys   string // the keys of the sasl section to check
+	Remedy string // in place of Keys, if no key is at fault
 }
 
 func (e *Error) Error() string { return e.Cause }
@@ -51,10 +52,12 @@ func New(c config.Cluster, log *slog.Logger) (Login, error) {
 		return &password{mechanism, c.SASL.Username, c.SASL.Password}, nil
 	case config.MechanismOAuthBearer:
 		return newBearer(*c.SASL, log), nil
+	case config.MechanismGSSAPI:
+		return newGSSAPI(*c.SASL, log), nil
 	case config.MechanismMSKIAM:
 		return newIAM(*c.SASL, c.Brokers, log), nil
 	}
-	return nil, fmt.Errorf("use sasl mechanism %q: want plain, scram-sha-256, scram-sha-512, oauthbearer or aws-msk-iam", c.SASL.Mechanism)
+	return nil, fmt.Errorf("use sasl mechanism %q: want plain, scram-sha-256, scram-sha-512, gssapi, oauthbearer or aws-msk-iam", c.SASL.Mechanism)
 }
 
 // password is PLAIN or SCRAM.

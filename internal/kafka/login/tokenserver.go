@@ -3,12 +3,8 @@ package login
 import (
 	"context"
 	"crypto/tls"
-	"encoding/base64"
-	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"golang.org/x/oauth2"
@@ -22,25 +18,27 @@ const (
 	// unknownLifetime is assumed for a token that neither is a JWT nor comes with expires_in.
 	unknownLifetime = 5 * time.Minute
 	maxHeaderBytes  = 64 << 10 // the library reads at most 1 MiB of a body
+
+	certificateKeys = "token_cert_pem and token_key_pem, or token_keystore_file"
 )
 
-// fetchToken runs the client credentials grant of RFC 6749. The secret and the CAs are read each time.
+// fetchToken requests a token. Secrets, keys and certificates are read each time.
 func fetchToken(ctx context.Context, cfg config.SASL) (none lease[token], err error) {
-	secret, err := cfg.ClientSecret.Reveal()
+	signed, err := assertion(cfg)
 	if err != nil {
-		return none, &Error{Cause: err.Error(), Keys: "client_secret"}
+		return none, err
+	}
+	grant, err := tokenRequest(cfg, signed)
+	if err != nil {
+		return none, err
 	}
 	client, err := tokenClient(cfg)
 	if err != nil {
-		return none, &Error{Cause: err.Error(), Keys: "token_ca_file"}
-	}
-	grant := &clientcredentials.Config{TokenURL: cfg.TokenURL, ClientID: cfg.ClientID, ClientSecret: secret, Scopes: cfg.Scopes}
-	if cfg.Audience != "" {
-		grant.EndpointParams = url.Values{"audience": {cfg.Audience}}
+		return none, err
 	}
 	got, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
 	if err != nil {
-		return none, tokenError(err, cfg, secret)
+		return none, tokenError(err, cfg, grant.ClientSecret, signed)
 	}
 	t, err := parseToken(got.AccessToken)
 	if err != nil {
@@ -56,13 +54,39 @@ func fetchToken(ctx context.Context, cfg config.SASL) (none lease[token], err er
 	return expiring(t, expires), nil
 }
 
+// tokenRequest returns a grant of RFC 6749, or of RFC 7523 if there is a signed assertion.
+func tokenRequest(cfg config.SASL, signed string) (grant *clientcredentials.Config, err error) {
+	form := url.Values{}
+	grant = &clientcredentials.Config{TokenURL: cfg.TokenURL, ClientID: cfg.ClientID, Scopes: cfg.Scopes, EndpointParams: form}
+	if !cfg.ClientSecret.IsSet() {
+		grant.AuthStyle = oauth2.AuthStyleInParams // else the library first tries an empty password, which uses up the assertion
+	} else if grant.ClientSecret, err = cfg.ClientSecret.Reveal(); err != nil {
+		return nil, &Error{Cause: err.Error(), Keys: "client_secret"}
+	}
+	if cfg.Audience != "" {
+		form.Set("audience", cfg.Audience)
+	}
+	switch {
+	case cfg.GrantType == config.GrantJWTBearer:
+		form.Set("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer")
+		form.Set("assertion", signed)
+	case signed != "":
+		form.Set("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer")
+		form.Set("client_assertion", signed)
+	}
+	return grant, nil
+}
+
 // tokenClient follows no redirect, since that would take the secret to another server.
 func tokenClient(cfg config.SASL) (*http.Client, error) {
-	settings := &tls.Config{MinVersion: tls.VersionTLS12}
+	certificates, err := tokenCertificates(cfg)
+	if err != nil {
+		return nil, &Error{Cause: err.Error(), Keys: certificateKeys + ", and their passwords"}
+	}
+	settings := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: certificates}
 	if cas := (keystore.Source{Key: "token_ca", File: cfg.TokenCAFile, PEM: cfg.TokenCAPEM, Password: cfg.TokenCAPassword}); cas.IsSet() {
-		var err error
 		if settings.RootCAs, err = keystore.Roots(cas); err != nil {
-			return nil, err
+			return nil, &Error{Cause: err.Error(), Keys: "token_ca_file"}
 		}
 	}
 	return &http.Client{
@@ -71,35 +95,15 @@ func tokenClient(cfg config.SASL) (*http.Client, error) {
 	}, nil
 }
 
-// tokenError shows no body of a response, which may hold a token or repeat the request.
-func tokenError(err error, cfg config.SASL, secret string) error {
-	server := "the token server " + cfg.TokenURL
-	if rejected, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
-		status := rejected.Response.StatusCode
-		e := &Error{Cause: fmt.Sprintf("%s responded with HTTP %d", server, status), Keys: "token_url, and the token server"}
-		if reason := strings.TrimSpace(rejected.ErrorCode + " " + rejected.ErrorDescription); reason != "" {
-			basic := base64.StdEncoding.EncodeToString([]byte(url.QueryEscape(cfg.ClientID) + ":" + url.QueryEscape(secret)))
-			for _, form := range []string{basic, url.QueryEscape(secret), secret} {
-				reason = strings.ReplaceAll(reason, form, config.Redacted)
-			}
-			e.Cause += fmt.Sprintf(", %.200q", reason)
-		}
-		switch {
-		case rejected.ErrorCode == "invalid_scope":
-			e.Keys = "scopes"
-		case status == http.StatusBadRequest || status == http.StatusUnauthorized || status == http.StatusForbidden:
-			e.Keys = "client_id, client_secret, scopes and audience"
-		}
-		return e
+// tokenCertificates returns the client certificates for the token server (RFC 8705).
+func tokenCertificates(cfg config.SASL) ([]tls.Certificate, error) {
+	switch {
+	case cfg.TokenKeystoreFile != "":
+		return keystore.Identities(keystore.Source{Key: "token_keystore", File: cfg.TokenKeystoreFile, Password: cfg.TokenKeystorePassword}, cfg.TokenKeyPassword)
+	case cfg.TokenCertPEM.IsSet():
+		pair, err := keystore.Pair(keystore.Source{Key: "token_cert", PEM: cfg.TokenCertPEM},
+			keystore.Source{Key: "token_key", PEM: cfg.TokenKeyPEM, Password: cfg.TokenKeyPassword})
+		return []tls.Certificate{pair}, err
 	}
-	if untrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return &Error{Cause: fmt.Sprintf("the certificate of %s is not trusted: %v", server, untrusted.Err), Keys: "token_ca_file"}
-	}
-	if errors.Is(err, context.DeadlineExceeded) {
-		return &Error{Cause: fmt.Sprintf("%s did not respond within %s", server, fetchTimeout), Keys: "token_url, and the token server"}
-	}
-	if failed, ok := errors.AsType[*url.Error](err); ok {
-		return &Error{Cause: fmt.Sprintf("%s is not reachable: %v", server, failed.Err), Keys: "token_url, and the token server"}
-	}
-	return &Error{Cause: server + " sent no JSON with an access_token within the limits of time and size", Keys: "token_url"}
+	return nil, nil
 }
