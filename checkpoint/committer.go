@@ -8,7 +8,7 @@ type Committer int
 const (
 	// NoMember is for lockstep's own offsets, and for those of a group that never had members on the target.
 	NoMember Committer = iota
-	// MaybeMember is for a group that has had members there. The offset may also stem from a tool or from auto.offset.reset.
+	// MaybeMember is for a group that has had members there, or whose offset an adoption kept. The offset may also stem from a tool or from auto.offset.reset.
 	MaybeMember
 	// Member is for a consumer that started at a synced offset. Its commit has the leader epoch of a record, which a reset's lacks.
 	Member
@@ -21,6 +21,8 @@ func (q *place) foreign() bool {
 
 func (q *place) committer() Committer {
 	switch {
+	case q.foreign() && q.keptByAdoption():
+		return MaybeMember
 	case !q.foreign() || q.s.target.Protocol == "" && q.s.blocked != StateActiveOnTarget:
 		return NoMember
 	case q.mine && q.s.target.Offsets[q.r.dstKey()].LeaderEpoch >= 0:

@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"lockstep/internal/model"
@@ -185,6 +186,9 @@ func (q *place) decide() {
 		q.write(fmt.Sprintf("replaces offset %d, which was committed before the topic was adopted", theirs))
 	case theirs >= 0 && !q.mine:
 		r.State, r.Detail = StateExistsOnTarget, fmt.Sprintf("the target had committed offset %d before lockstep wrote anything", theirs)
+		if q.keptByAdoption() {
+			r.Detail += "; if the group has moved to the target, add it to groups.exclude"
+		}
 	case theirs >= 0 && !q.base.wrote(theirs, q.p.Now):
 		r.State, r.Detail = StateMovedOnTarget, fmt.Sprintf("lockstep wrote %d, another client committed %d", q.base.Next, theirs)
 	case q.mine && q.base.Expired.IsZero() && ours < q.base.Next:
@@ -195,10 +199,20 @@ func (q *place) decide() {
 }
 
 // adopted reports whether an offset on the target counts as a commit of the program whose copy the lane adopted. An offset that
-// is ahead of ours counts only in a group that never had members there: consumers may have got that far themselves.
+// is ahead of ours counts only if the adoption announced its rewind: a consumer may have got that far, also without being a member.
 func (q *place) adopted(theirs, ours int64) bool {
 	to, ok := q.lane.Map.AdoptedTo()
-	return ok && theirs <= to && (theirs < ours || q.s.target.Protocol == "")
+	groups := q.lane.Map.AdoptedGroups()
+	if !ok || theirs > to || slices.Contains(groups.Kept, q.s.dst) {
+		return false
+	}
+	return theirs < ours || groups.Rewound[q.s.dst] == theirs && q.s.target.Protocol == ""
+}
+
+// keptByAdoption reports whether the target's offset in an adopted lane may be that of a consumer which has moved.
+func (q *place) keptByAdoption() bool {
+	to, _ := q.lane.Map.AdoptedTo()
+	return to > 0 && !q.mine && !q.adopted(q.r.Target, q.r.Translated)
 }
 
 // emptied reports whether an offset on the target is before all that a staging link's mirror holds, as after a refresh.

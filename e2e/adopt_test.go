@@ -36,7 +36,7 @@ func TestAdopt_ResumesAfterAnotherProgramsCopy(t *testing.T) {
 		commitAt(t, src, group, topic, 0, at)
 	}
 	commitAt(t, dst, behind, topic, 0, 601)    // by the other program, which translates roughly
-	commitAt(t, dst, replayed, topic, 0, 1700) // before the group was rewound on the source
+	commitAt(t, dst, replayed, topic, 0, 1700) // by a job that has moved, and commits without members
 	commitAt(t, dst, used, topic, 0, 1200)
 	member(t, dst, used, topic)
 	s := newService(t, groupsBetween(src, dst, prefix, []string{topic, unrelated}))
@@ -51,11 +51,14 @@ func TestAdopt_ResumesAfterAnotherProgramsCopy(t *testing.T) {
 	if len(steps) != 3 || m == nil || m.ResumeAt != 1800 || m.MappedFrom != 700 || !strings.Contains(steps[s.laneName(unrelated, 0)].Refused, "no match") {
 		t.Fatalf("the plan is %+v, with match %+v", steps, m)
 	}
+	if unchecked := steps[s.laneName(topic, 1)].Unchecked; !strings.Contains(unchecked, "whether MirrorMaker 2 still runs") {
+		t.Errorf("no Connect group exists, and the plan says %q", unchecked)
+	}
 	noted := make(map[string]int64)
 	for _, n := range m.Notes {
 		noted[n.Kind] += n.Records
 	}
-	if diff := cmp.Diff(map[string]int64{"duplicate": 100, "aborted": 9}, noted); diff != "" {
+	if diff := cmp.Diff(map[string]int64{"duplicate": 100, "aborted": 9, "kept": 151 + 391, "forward": 0}, noted); diff != "" {
 		t.Errorf("notes: %s", diff)
 	}
 
@@ -64,6 +67,8 @@ func TestAdopt_ResumesAfterAnotherProgramsCopy(t *testing.T) {
 	p := readTakenOver(t, src, dst, topic, topic, 0)
 	p.checkRecords(m)
 	awaitCommitted(t, dst, behind, topic, 0, p.lastCopy(700), 30*time.Second)
+	s.awaitGroupState(replayed, "exists_on_target", 30*time.Second)
+	s.command("groups", "accept", replayed, "--yes").want(t, 0)
 	awaitCommitted(t, dst, replayed, topic, 0, p.lastCopy(1450), 30*time.Second)
 	s.awaitGroupState(used, "active_on_target", 30*time.Second)
 	commitAt(t, src, late, topic, 0, 300)

@@ -11,6 +11,13 @@ import (
 
 // risks sums up, topic by topic, what is missing on the target.
 func risks(p Picture) []model.TopicRisk {
+	return sumRisks(p, func(l *Lane) int64 { return l.inHoles(0) })
+}
+
+// lagRisks is risks for the records after the lanes' cursors alone.
+func lagRisks(p Picture) []model.TopicRisk { return sumRisks(p, func(*Lane) int64 { return 0 }) }
+
+func sumRisks(p Picture, more func(*Lane) int64) []model.TopicRisk {
 	out := []model.TopicRisk{}
 	for _, lanes := range byTopic(p.Lanes) {
 		r := model.TopicRisk{Topic: lanes[0].Topic}
@@ -22,8 +29,8 @@ func risks(p Picture) []model.TopicRisk {
 				known = false
 				continue
 			}
-			records += n
-			bytes += n * size
+			records += n + more(&l)
+			bytes = records * size
 			if n > 0 {
 				lag, late = max(lag, l.Lag), late && l.Lag >= 0
 			}

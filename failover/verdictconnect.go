@@ -123,7 +123,7 @@ func (c connectOffsets) separates(p *Picture, wave []string, offsets string) boo
 // lag does not tell: it leaves out the age of a backlog that a node found when it started.
 func (c connectOffsets) completeUpTo(p *Picture) time.Time {
 	at := p.At
-	for _, r := range risks(*p) {
+	for _, r := range lagRisks(*p) {
 		switch _, offsets := c.topics[r.Topic]; {
 		case offsets, slices.Contains(p.FailedOver, r.Topic):
 		case r.Records == nil || *r.Records > 0 || r.AsOf.IsZero():

@@ -188,7 +188,7 @@ func eachGroupOf(all []groupOffset) func(func([]groupOffset) bool) {
 // checkGroup judges the committed offsets of one group.
 func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*Lane) {
 	name := offsets[0].group
-	var skips, deleted, uncopied int64
+	var skips, deleted, uncopied, holes int64
 	var skipping, unplaced *groupOffset
 	var deletedIn *Lane
 	for i := range offsets {
@@ -227,6 +227,7 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		if l == nil {
 			continue
 		}
+		holes += l.inHoles(o.source)
 		if unmapped(l, o.source) {
 			v.add(entry{level: model.LevelWarning, kind: "group_unmapped", noun: "group",
 				text: "before the offset map of an adopted topic: consumers resume at the mirror's log start and read records again"}, fmt.Sprintf("%s in %s", name, o.Key))
@@ -250,6 +251,9 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 	if deletedIn != nil {
 		v.add(entry{level: model.LevelUnsafe, kind: "group_records_deleted", noun: "group", text: "that the source still has and the mirror has deleted", needsSource: true,
 			remedy: "let the group catch up, or lockstep lanes rebuild " + deletedIn.Lane.String()}, fmt.Sprintf("%s skips %s", name, phrase.Count(int(deleted), "offset")))
+	}
+	if holes > 0 { // the hole's own finding decides the verdict
+		v.add(entry{level: model.LevelNote, kind: "group_before_hole", noun: "group", text: "that the adopted copy lacks"}, fmt.Sprintf("%s skips %s", name, phrase.Count(holes, "record")))
 	}
 	if uncopied > 0 {
 		v.add(entry{level: model.LevelWarning, kind: "group_before_start", noun: "group", text: "that were never copied, because the lane was started at a later offset"},

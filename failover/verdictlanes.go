@@ -202,7 +202,7 @@ func rangeText(l *Lane, from, to int64) string {
 // checkGaps names the recorded gaps that either cluster's log still reaches back to.
 func (v *verdict) checkGaps(l *Lane) {
 	for _, g := range l.State.CurrentGaps() {
-		if !gapMatters(l, g) {
+		if !gapMatters(l, g) || g.Reason == model.GapMissing && g.To > l.Seen.Start { // checkMismatches names that hole
 			continue
 		}
 		word, _, _ := strings.Cut(g.Reason, ":")
@@ -212,6 +212,8 @@ func (v *verdict) checkGaps(l *Lane) {
 			e.level, e.text = model.LevelNote, "not copied by an operator's choice ("+word+"): consumers on the target do not get these records"
 		case "recreated":
 			e.level, e.text = model.LevelNote, "continued with a recreated source topic by an operator's choice: the mirror also holds the old topic's records"
+		case model.NoteMissing:
+			e.text, e.remedy = "missing in the adopted copy, and since deleted on the source", ""
 		case "retention":
 			e.text = "deleted on the source before lockstep read them (retention)"
 		case string(model.ReasonSourceTruncated):

@@ -1,34 +1,62 @@
 package failover
 
 import (
+	"fmt"
+
 	"lockstep/internal/model"
+	"lockstep/internal/phrase"
 	"lockstep/replicator"
 	"lockstep/verify"
 )
 
-// checkMismatches names what verifications found in the records that the mirrors still hold.
+// checkMismatches names the known differences in the records that the mirrors still hold.
 func (v *verdict) checkMismatches() {
-	if len(v.Mismatches) == 0 {
-		return
-	}
-	lanes := make(map[model.Lane]*Lane, len(v.Lanes))
+	known := verify.ByLane(v.Mismatches)
 	for i := range v.Lanes {
-		lanes[v.Lanes[i].Lane] = &v.Lanes[i]
-	}
-	for _, m := range v.Mismatches {
-		l := lanes[m.Lane]
-		if l == nil || !v.covers(l.Topic) || l.Found && replicator.Ended(l.State) || m.Deleted(l.TargetStart) {
+		l := &v.Lanes[i]
+		if !v.covers(l.Topic) || l.Found && replicator.Ended(l.State) {
 			continue
 		}
-		e := entry{level: model.LevelUnsafe, kind: "mismatch", noun: "record range", text: "verified as different on source and target",
-			remedy: verify.Remedy(m.Lane, v.options.Topics)}
-		switch {
-		case m.Ack != nil:
-			e.level, e.kind, e.key, e.remedy = model.LevelNote, "mismatch_acknowledged", m.Ack.By+m.Ack.Reason, ""
-			e.text += ", acknowledged by " + m.Ack.By + " at " + timeText(m.Ack.At) + ": " + m.Ack.Reason
-		case v.Source != nil:
-			e.remedy = verify.AcknowledgeCommand(v.link, v.options.Topics) + " accepts the difference"
+		for _, m := range known[l.Lane] {
+			if !m.Deleted(l.TargetStart) && (!m.Hole || m.Source.To > l.Seen.Start) {
+				v.checkMismatch(l, m)
+			}
 		}
-		v.add(e, l.name()+" ("+m.Detail()+")")
+		if f := verify.Unreported(l.State.Foreign, known[l.Lane]); f.Records > 0 && !v.Ended(l) {
+			v.checkForeign(l, f)
+		}
 	}
+}
+
+func (v *verdict) checkMismatch(l *Lane, m verify.Mismatch) {
+	e := entry{level: model.LevelUnsafe, kind: "mismatch", noun: "record range", text: "verified as different on source and target", remedy: m.Remedy(v.options.Topics)}
+	switch {
+	case m.Ack != nil:
+		e.level, e.kind, e.key, e.remedy = model.LevelNote, "mismatch_acknowledged", m.Ack.By+m.Ack.Reason, ""
+		e.text += ", acknowledged by " + m.Ack.By + " at " + timeText(m.Ack.At) + ": " + m.Ack.Reason
+	case m.Foreign && v.Source != nil && m.Source.From >= l.State.Cursor.Src:
+		v.checkForeign(l, model.Foreign{From: m.Target.From, To: m.Target.To, Records: m.Records})
+		return
+	case v.Source != nil:
+		e.remedy = verify.AcknowledgeCommand(v.link, v.options.Topics) + " accepts the difference"
+	}
+	v.add(e, l.name()+" ("+m.Detail()+")")
+}
+
+// checkForeign names other producers' records at the end of a mirror. While the source is down they must not delay a failover,
+// since they are most likely from applications that have moved already.
+func (v *verdict) checkForeign(l *Lane, f model.Foreign) {
+	e := entry{level: model.LevelWarning, kind: "foreign_records", noun: "lane", text: "written by another producer: consumers on the target get records that are not from the source"}
+	if v.Source == nil {
+		e.level, e.remedy = model.LevelUnsafe, "stop that producer, then lockstep verify "+v.link+" names the choices; or "+v.force()
+	}
+	v.add(e, fmt.Sprintf("%s (%s from target offset %d on)", l.name(), phrase.GroupedCount(f.Records, "record"), f.From))
+}
+
+// inHoles counts the records from a source offset on that the source has and the adopted copy lacks.
+func (l *Lane) inHoles(from int64) (n int64) {
+	for _, g := range l.State.Holes(l.Seen.Start) {
+		n += g.MissingFrom(max(from, l.Seen.Start))
+	}
+	return n
 }

@@ -41,3 +41,32 @@ func TestJudge_Mismatches(t *testing.T) {
 		}
 	}
 }
+
+func TestJudge_AnotherProducer(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		sourceUp, stored bool
+		copiedSince      int64
+		want             model.Level
+	}{
+		"stored":                           {true, true, 0, model.LevelUnsafe},
+		"seen by the plan":                 {true, false, 0, model.LevelUnsafe},
+		"source down, after the last copy": {false, true, 0, model.LevelWarning},
+		"source down, seen by the plan":    {false, false, 0, model.LevelWarning},
+		"source down, among the copies":    {false, true, 1, model.LevelUnsafe},
+	} {
+		p := picture(lane("orders", 0))
+		l := &p.Lanes[0]
+		if l.State.Foreign = (model.Foreign{From: 200, To: 203, Records: 3}); c.sourceUp {
+			p.Source = nil
+		}
+		if src := l.State.Cursor.Src - c.copiedSince; c.stored {
+			p.Mismatches = []verify.Mismatch{{Lane: l.Lane, Foreign: true,
+				Finding: verify.Finding{Kind: verify.Extra, Source: verify.Range{From: src, To: src}, Target: verify.Range{From: 200, To: 203}, Records: 3}}}
+		}
+		found := slices.DeleteFunc(Judge(p, model.FailoverOptions{}), func(f model.Finding) bool { return !strings.Contains(f.Detail, "another producer") })
+		if len(found) != 1 || found[0].Level != c.want {
+			t.Errorf("%s: %+v, want one finding of level %s", name, found, c.want)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 
 	"lockstep/internal/model"
 )
@@ -12,6 +13,37 @@ import (
 type Adoption struct {
 	// To is the target offset below which the other program wrote.
 	To int64 `json:"to"`
+	// Groups may be nil.
+	Groups *AdoptedGroups `json:"groups,omitempty"`
+}
+
+// AdoptedGroups says whose committed offsets the target had at an adoption, by the groups' names there.
+type AdoptedGroups struct {
+	// Rewound has the offsets that were ahead of the source's, and among MirrorMaker 2's checkpoints. They may be moved back.
+	Rewound map[string]int64 `json:"rewound,omitempty"`
+	// Kept are the groups that committed their offset themselves.
+	Kept []string `json:"kept,omitempty"`
+}
+
+// AdoptedGroups returns the zero value for a lane that was not adopted.
+func (m *Map) AdoptedGroups() AdoptedGroups {
+	if m.adoption == nil || m.adoption.Groups == nil {
+		return AdoptedGroups{}
+	}
+	return *m.adoption.Groups
+}
+
+func (l *lane) adopted() bool { return l.started() && l.newest().Adoption != nil }
+
+// Holes returns the gaps of an adopted copy that the source can still fill, given its log start offset. Those whose place the
+// mirror has deleted are left to [LaneState.Head].
+func (s LaneState) Holes(srcStart int64) []model.Gap {
+	if s.Opening.Adoption == nil || s.Map == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(s.Gaps), func(g model.Gap) bool {
+		return g.Reason != model.GapMissing || g.To <= srcStart || g.To < s.Map.start.Src
+	})
 }
 
 // Unmapped describes copies that the target holds before the map's start: those of source offsets [SrcFrom, SrcTo), from target

@@ -30,6 +30,7 @@ func (s LaneState) Extend(t Tailed) (LaneState, error) {
 		return s, fmt.Errorf("%w: %w", ErrDiverged, err)
 	}
 	s.Map, s.Cursor, s.Landings, s.Clean = m, t.Cursor, land, false
+	s.Foreign = t.ForeignAt
 	return s, nil
 }
 

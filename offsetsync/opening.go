@@ -80,6 +80,8 @@ type LaneState struct {
 	Turned model.Cursor
 	// AdoptedTo is the target offset below which another program wrote the lane's records; 0 if none did.
 	AdoptedTo int64
+	// Foreign are the records of other producers that Extend found after the stored cursor.
+	Foreign model.Foreign
 
 	planN, landN int64       // stored entries so far
 	repaired     []model.Gap // those of Gaps that no longer apply

@@ -93,6 +93,7 @@ type gapValue struct {
 	DstTo   int64 `json:"dst_to,omitempty"`
 	// Opening is the number of the opening whose worker found the gap; 0 when it was nobody's who copies.
 	Opening uint64 `json:"opening,omitempty"`
+	Records int64  `json:"records,omitempty"`
 }
 
 // encodeJSON encodes a value of this package; they all can be.

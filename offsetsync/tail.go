@@ -30,6 +30,8 @@ type Tailed struct {
 	Records  int64 // records of the lane behind the stored cursor
 	End      int64 // offset behind everything that was read
 	Stopped  bool  // stop said that this is the marker; else the headers ended
+	// ForeignAt says where the records of other writers are.
+	ForeignAt model.Foreign
 }
 
 // Tail joins the headers of the target's log from st.Cursor.Dst on with the plan of st's opening. Batches of pid and epoch
@@ -78,7 +80,7 @@ type tailer struct {
 	landings []model.Landing
 	base     []model.Landing // the stored entries that count
 	restate  bool            // stored entries lie at or behind the cursor: what is found replaces them
-	foreign  int64
+	foreign  model.Foreign
 	stopped  bool
 }
 
@@ -105,7 +107,7 @@ func (t *tailer) missing(base int64) {
 func (t *tailer) take(h batch.Header) error {
 	if h.PID != t.pid {
 		t.pass(h)
-		t.foreign += max(int64(h.Count), 0)
+		t.foreign = t.foreign.Join(model.Foreign{From: h.BaseOffset, To: h.Next(), Records: max(int64(h.Count), 0)})
 		return nil
 	}
 	if h.Epoch != t.epoch {
@@ -170,7 +172,7 @@ func (t *tailer) result() Tailed {
 		dst = t.next
 	}
 	return Tailed{
-		Cursor: t.st.At(t.count, dst), Landings: t.landings, Foreign: t.foreign,
+		Cursor: t.st.At(t.count, dst), Landings: t.landings, Foreign: t.foreign.Records, ForeignAt: t.foreign,
 		Records: t.count - t.st.Cursor.Count, End: t.next, Stopped: t.stopped,
 	}
 }

@@ -71,13 +71,13 @@ func TestTail(t *testing.T) {
 		},
 		"without a marker the cursor is behind the last record": {
 			hs: []batch.Header{own(60, 10, 1), foreign(61, 4)}, stop: -1,
-			want: Tailed{Cursor: model.Cursor{Src: 111, Dst: 61, Count: 11, SrcEpoch: -1}, Records: 1, Foreign: 4, End: 65},
+			want: Tailed{Cursor: model.Cursor{Src: 111, Dst: 61, Count: 11, SrcEpoch: -1}, Records: 1, Foreign: 4, ForeignAt: model.Foreign{From: 61, To: 65, Records: 4}, End: 65},
 		},
 		"a foreign writer in between": {
 			hs: []batch.Header{own(60, 10, 1), foreign(61, 2), own(63, 11, 1), own(64, 12, 1), marker(65)}, stop: 65,
 			want: Tailed{
 				Cursor:   model.Cursor{Src: 201, Dst: 66, Count: 13, SrcEpoch: -1},
-				Landings: []model.Landing{{Count: 11, Dst: 63}}, Foreign: 2, Records: 3, End: 66, Stopped: true,
+				Landings: []model.Landing{{Count: 11, Dst: 63}}, Foreign: 2, ForeignAt: model.Foreign{From: 61, To: 63, Records: 2}, Records: 3, End: 66, Stopped: true,
 			},
 		},
 		"a marker of ours in between only takes an offset": {
@@ -107,7 +107,7 @@ func TestTail(t *testing.T) {
 			hs: []batch.Header{own(60, 10, 1), foreign(63, 2), own(66, 13, 1)}, stop: -1,
 			want: Tailed{
 				Cursor:   model.Cursor{Src: 202, Dst: 67, Count: 14, SrcEpoch: -1},
-				Landings: []model.Landing{{Count: 11, Dst: 62}, {Count: 12, Dst: 65}}, Records: 4, Foreign: 2, End: 67,
+				Landings: []model.Landing{{Count: 11, Dst: 62}, {Count: 12, Dst: 65}}, Records: 4, Foreign: 2, ForeignAt: model.Foreign{From: 63, To: 65, Records: 2}, End: 67,
 			},
 		},
 		"the sequence wraps": {

@@ -11,15 +11,16 @@ import (
 )
 
 // CurrentGaps returns the gaps that still apply to the mirror: all but those of expired tombstones that were recorded before the
-// lane was last copied from the start, or whose older records the mirror has deleted since.
+// lane was last copied from the start, or whose older records the mirror has deleted since, and the holes of an adopted copy that
+// a rebuild has replaced.
 func (s LaneState) CurrentGaps() []model.Gap {
 	return slices.DeleteFunc(slices.Clone(s.Gaps), func(g model.Gap) bool { return slices.Contains(s.repaired, g) })
 }
 
-// repaired returns the gaps of expired tombstones that no longer apply.
+// repaired returns the gaps that no longer apply.
 func (l *lane) repaired() (gaps []model.Gap) {
 	for i, g := range l.gaps {
-		if g.Reason == model.GapTombstones && l.foundIn[i] < l.oldest {
+		if g.Reason == model.GapTombstones && l.foundIn[i] < l.oldest || g.Reason == model.GapMissing && !l.adopted() {
 			gaps = append(gaps, g)
 		}
 	}
@@ -33,7 +34,7 @@ func (v *View) CurrentGaps() []model.Gap {
 	defer v.mu.RUnlock()
 	return slices.DeleteFunc(gaps, func(g model.Gap) bool {
 		l := v.lanes[g.Lane]
-		return l != nil && g.Reason == model.GapTombstones && slices.Contains(l.repaired(), g)
+		return l != nil && (g.Reason == model.GapTombstones || g.Reason == model.GapMissing) && slices.Contains(l.repaired(), g)
 	})
 }
 

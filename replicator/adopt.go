@@ -24,6 +24,26 @@ const (
 type adoption struct {
 	model.Match
 	opening offsetsync.Opening
+	empty   bool // there is neither: the target was empty, and no other producer is active
+}
+
+// startsEmpty reports whether the intent only permits the first start of a lane with an empty target.
+func (it *intent) startsEmpty() bool { return it != nil && it.adoption != nil && it.adoption.empty }
+
+// checksEmpty reports whether a new lane with an empty target must be checked for other producers first.
+func (m *Manager) checksEmpty(e *entry) bool {
+	return e.intent == nil && (m.opt.Adopting.Automatic || m.opt.Adopting.CheckEmpty)
+}
+
+// adoptEmpty moves the first opening of a lane with an empty target after what the other program had copied.
+func (m *Manager) adoptEmpty(e *entry) {
+	if m.opt.Adopting.Automatic { // the other program may have committed offsets in an empty partition too
+		e.next.Adoption = &offsetsync.Adoption{To: e.end}
+	}
+	// A topic that is newer than the link is not the one of the stored offset.
+	if e.intent.startsEmpty() && e.intent.adoption.ResumeAt > 0 && !e.born {
+		e.next.Origin.Src = e.intent.adoption.ResumeAt
+	}
 }
 
 // storeMatch stores a match's map, and returns the intent with which the opener adopts the lane.
@@ -34,7 +54,8 @@ func (m *Manager) storeMatch(ctx context.Context, req MatchRequest, match Match)
 		return nil, err
 	}
 	failpoint.Pass("after_adopted_map")
-	return &intent{kind: model.OrderAdopt, adoption: &adoption{match.Match, next}, answer: make(chan error, 1)}, nil
+	next.Adoption.Groups = match.Groups
+	return &intent{kind: model.OrderAdopt, adoption: &adoption{Match: match.Match, opening: next}, answer: make(chan error, 1)}, nil
 }
 
 // adopted makes the opening of a matched lane whose target was sealed below offset end, if the match still holds.
@@ -71,7 +92,7 @@ func (m *Manager) adopted(ctx context.Context, e *entry, end int64) bool {
 // recordMissing records as gaps what the other program did not copy.
 func (m *Manager) recordMissing(ctx context.Context, e *entry, notes []model.MatchNote) bool {
 	for _, n := range notes {
-		g := model.Gap{Lane: e.lane.id, From: n.Source[0], To: n.Source[1], Reason: "missing: the adopted copy lacks records of this range"}
+		g := model.Gap{Lane: e.lane.id, From: n.Source[0], To: n.Source[1], Records: n.Records, Reason: model.GapMissing}
 		if n.Kind == model.NoteMissing && !m.enterLedger(ctx, e, g) {
 			return false
 		}
@@ -118,14 +139,15 @@ func (m *Manager) orderMatch(ctx context.Context, o model.Order, lanes []*lane, 
 func (l *lane) matchFor(p laneSnapshot, whole bool) (j *matchJob, isNew bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	req := MatchRequest{Lane: l.id, Identity: p.now, Whole: whole}
 	switch j = l.control.match; {
-	case j == nil || j.automatic || j.req != MatchRequest{l.id, p.now, whole}:
+	case j == nil || j.automatic || j.req != req:
 	case j.ended.IsZero(),
 		j.err == nil && j.match.TargetEnd == p.dst.End,
 		j.err != nil && !j.reported && l.m.now().Sub(j.ended) < failureKept:
 		return j, false
 	}
-	return l.newMatchLocked(p.now, whole, false), true
+	return l.newMatchLocked(req, false), true
 }
 
 // describe fills in an order's step, and reports whether the lane is matched.
@@ -140,7 +162,7 @@ func (j *matchJob) describe(s *model.OrderStep) bool {
 	case j.err != nil:
 		s.Refused, j.reported = j.err.Error(), true
 	default:
-		s.Match, s.Does = new(j.match.Match), MatchText(j.match.Match)
+		s.Match, s.Does, s.Unchecked = new(j.match.Match), MatchText(j.match.Match), j.unchecked
 	}
 	return s.Match != nil
 }

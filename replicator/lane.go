@@ -199,7 +199,7 @@ type targetState struct {
 	unchecked   []stretch // offsets that another producer took and that are not inspected yet
 	inspecting  bool
 	belowMinISR string // how the partition that the lane waits for falls short of min.insync.replicas; see watchISRs
-	foreignSeen bool   // another producer's records have been logged
+	foreign     foreignState
 }
 
 func newLane(m *Manager, a Assignment, now time.Time) *lane {

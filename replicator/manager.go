@@ -54,6 +54,8 @@ type Options struct {
 	MergeLimit func(topic string) MergeLimit
 	// Differs reports whether a verification found a mismatch in a lane's mirror, which allows its rebuild. Optional.
 	Differs func(model.Lane) bool
+	// Foreign stores that other producers wrote to mirrors. It may get the same records twice. Optional.
+	Foreign func(context.Context, map[model.Lane]model.Foreign) error
 
 	Adopting Adopting
 
@@ -95,18 +97,19 @@ type Manager struct {
 	outOfMemory      moment // a fetcher waited for the budget
 	stress           bool   // see stressed
 
-	metrics        *Metrics
-	delay          prometheus.Observer // of metrics, for this link
-	limiter        *rate.Limiter
-	tuned          atomic.Pointer[Tuning]
-	keeps          atomic.Bool // the claim outlives Run
-	hadStop        atomic.Bool // the link has or had a stop_at
-	mirrorsByName  atomic.Bool // a lane was opened whose mirror has no id
-	followers      atomic.Bool // a source leader has named a follower to fetch from
-	producerExpiry time.Duration
-	fetchPatience  time.Duration
-	srcLeaders     *kafka.Leaders
-	dstLeaders     *kafka.Leaders
+	metrics         *Metrics
+	delay           prometheus.Observer // of metrics, for this link
+	limiter         *rate.Limiter
+	tuned           atomic.Pointer[Tuning]
+	keeps           atomic.Bool // the claim outlives Run
+	hadStop         atomic.Bool // the link has or had a stop_at
+	mirrorsByName   atomic.Bool // a lane was opened whose mirror has no id
+	uncheckedLogged atomic.Bool // see noteUnchecked
+	followers       atomic.Bool // a source leader has named a follower to fetch from
+	producerExpiry  time.Duration
+	fetchPatience   time.Duration
+	srcLeaders      *kafka.Leaders
+	dstLeaders      *kafka.Leaders
 
 	prepareQ, openQ, repairQ, checkQ *queue
 	mergeQ, recheckQ                 *queue
@@ -273,6 +276,7 @@ func (m *Manager) loops(ctx context.Context, g *errgroup.Group) {
 	}
 	g.Go(func() error { m.runFlusher(ctx); return nil })
 	g.Go(func() error { m.runRouter(ctx); return nil })
+	g.Go(func() error { m.watchForeign(ctx); return nil })
 	g.Go(func() error { every(ctx, trimEvery, m.trim); return nil })
 	g.Go(func() error { every(ctx, watchEvery, m.watch); return nil })
 	g.Go(func() error { every(ctx, isrEvery, m.watchISRs); return nil })

@@ -41,6 +41,7 @@ type MatchRequest struct {
 	Lane     model.Lane
 	Identity model.Identity
 	Whole    bool // map the entire log, not only as far back as groups need
+	Empty    bool // the target partition holds nothing, so it is only checked for other producers
 }
 
 // PreparedMatch is a lane whose target was checked. Err says why it must not be adopted now; Run is nil if it cannot be
@@ -48,6 +49,10 @@ type MatchRequest struct {
 type PreparedMatch struct {
 	Err error
 	Run func(context.Context) (Match, error)
+	// Unchecked says what could not be checked about other producers.
+	Unchecked string
+	// ResumeAt is, for an empty partition, the source offset after what the other program recorded as copied; 0 if that does not count.
+	ResumeAt int64
 }
 
 // Match is where a lane resumes, with the map of the range that was compared.
@@ -55,6 +60,7 @@ type Match struct {
 	model.Match
 	Map      *offsetsync.Map
 	Unmapped *offsetsync.Unmapped
+	Groups   *offsetsync.AdoptedGroups
 }
 
 // Adopting configures the adoption of other programs' copies.
@@ -63,6 +69,8 @@ type Adopting struct {
 	Prepare func(context.Context, []MatchRequest) []PreparedMatch
 	// Automatic matches and adopts every lane that would stop as not_empty.
 	Automatic bool
+	// CheckEmpty has a new lane with an empty target wait for the other program to stop, as it does with Automatic.
+	CheckEmpty bool
 	// Patience is how long such a lane waits for the other program to stop; 0 is without limit.
 	Patience time.Duration
 }
@@ -76,11 +84,12 @@ type matchJob struct {
 	done      chan struct{}
 
 	// The lane's lock guards the fields below.
-	activity string
-	ended    time.Time // zero until done is closed
-	match    Match
-	err      error
-	reported bool // an operator has seen err
+	activity  string
+	unchecked string
+	ended     time.Time // zero until done is closed
+	match     Match
+	err       error
+	reported  bool // an operator has seen err
 }
 
 const (
@@ -88,21 +97,21 @@ const (
 	comparingRecords = "comparing the target's records with the source's"
 )
 
-func (l *lane) newMatchLocked(ident model.Identity, whole, automatic bool) *matchJob {
-	j := &matchJob{lane: l, req: MatchRequest{l.id, ident, whole}, automatic: automatic, began: l.m.now(), done: make(chan struct{})}
+func (l *lane) newMatchLocked(req MatchRequest, automatic bool) *matchJob {
+	j := &matchJob{lane: l, req: req, automatic: automatic, began: l.m.now(), done: make(chan struct{})}
 	l.control.match = j
 	j.showLocked(model.StateOpening, model.ReasonNone, checkingTarget)
 	return j
 }
 
 // matchAutomatically returns a new job for a lane in the opener, or nil if one is under way.
-func (l *lane) matchAutomatically() *matchJob {
+func (l *lane) matchAutomatically(empty bool) *matchJob {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if j := l.control.match; l.control.intent != nil || j != nil && j.automatic && j.ended.IsZero() && j.req.Identity == l.ident {
 		return nil
 	}
-	return l.newMatchLocked(l.ident, false, true)
+	return l.newMatchLocked(MatchRequest{Lane: l.id, Identity: l.ident, Empty: empty}, true)
 }
 
 // wantedLocked reports whether the lane still waits for the job. Once it does not, it never will.
@@ -168,7 +177,10 @@ func (m *Manager) prepareMatches(ctx context.Context, jobs []*matchJob) (waiting
 		switch j := jobs[i]; {
 		case ctx.Err() != nil:
 			return nil
+		case p.Err == nil && j.req.Empty:
+			j.handToOpener(&intent{kind: model.OrderAdopt, adoption: &adoption{Match: model.Match{ResumeAt: p.ResumeAt}, empty: true}, answer: make(chan error, 1)})
 		case p.Err == nil:
+			j.noteUnchecked(p.Unchecked)
 			j.show(model.StateOpening, model.ReasonNone, comparingRecords)
 			m.spawn(func(ctx context.Context) { m.runMatch(ctx, j, p.Run) })
 		case m.waitsOut(j, p.Err):
@@ -179,6 +191,16 @@ func (m *Manager) prepareMatches(ctx context.Context, jobs []*matchJob) (waiting
 		}
 	}
 	return waiting
+}
+
+// noteUnchecked keeps a warning for the job's order, and logs the link's first one.
+func (j *matchJob) noteUnchecked(text string) {
+	if m := j.lane.m; text != "" && !m.uncheckedLogged.Swap(true) {
+		m.log.Warn("adopting without a check", "detail", text)
+	}
+	j.lane.mu.Lock()
+	defer j.lane.mu.Unlock()
+	j.unchecked = text
 }
 
 // waitsOut reports whether a job is prepared again after an error.
@@ -244,7 +266,7 @@ func (j *matchJob) end(match Match, err error) {
 	}
 }
 
-// handToOpener ends an automatic job whose map is stored.
+// handToOpener ends an automatic job whose map is stored, or that needs none.
 func (j *matchJob) handToOpener(it *intent) {
 	l := j.lane
 	l.mu.Lock()
@@ -277,7 +299,11 @@ func (m *Manager) logAdopted(id model.Lane, match model.Match) {
 	var texts []string
 	for i, n := range match.Notes {
 		if texts = append(texts, n.Text); i+1 == len(match.Notes) || match.Notes[i+1].Kind != n.Kind {
-			log.Warn("the adopted copy is not exact", "kind", n.Kind, "detail", strings.Join(texts, "; "))
+			what := "the adopted copy is not exact"
+			if n.Kind == model.NoteRewind || n.Kind == model.NoteKept || n.Kind == model.NoteForward {
+				what = "committed offsets on the target differ from the source's"
+			}
+			log.Warn(what, "kind", n.Kind, "detail", strings.Join(texts, "; "))
 			texts = nil
 		}
 	}

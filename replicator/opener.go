@@ -182,6 +182,10 @@ func (m *Manager) enter(ctx context.Context, lanes []*lane) {
 		step, reason, detail := decide(e, m.opt.Owner)
 		switch step {
 		case stepFresh:
+			if m.checksEmpty(e) {
+				strange = append(strange, e)
+				continue
+			}
 			fresh = append(fresh, e)
 		case stepClean:
 			clean = append(clean, e)
@@ -209,7 +213,8 @@ func (m *Manager) enter(ctx context.Context, lanes []*lane) {
 	m.commit(ctx, m.recover(ctx, dirty))
 }
 
-// notEmpty stops or matches lanes whose target holds something, unless the state tells by now who wrote it.
+// notEmpty stops or matches lanes whose target holds something, unless the state tells by now who wrote it. It also starts the
+// check of an empty target that another program may be about to write.
 func (m *Manager) notEmpty(ctx context.Context, es []*entry) {
 	if len(es) == 0 {
 		return
@@ -224,10 +229,13 @@ func (m *Manager) notEmpty(ctx context.Context, es []*entry) {
 			m.later(e.lane, model.ReasonSuperseded, "another start of the lane was stored first")
 			continue
 		}
-		if !m.opt.Adopting.Automatic {
+		if e.intent.startsEmpty() { // it was written meanwhile
+			e.lane.answer(e.intent, nil)
+		}
+		if empty := e.start == e.end; !empty && !m.opt.Adopting.Automatic {
 			_, reason, detail := decide(e, m.opt.Owner)
 			e.lane.stop(reason, detail)
-		} else if j := e.lane.matchAutomatically(); j != nil {
+		} else if j := e.lane.matchAutomatically(empty); j != nil {
 			jobs = append(jobs, j)
 		}
 	}
@@ -395,9 +403,7 @@ func (m *Manager) first(ctx context.Context, es []*entry) []*entry {
 		}
 		e.next = m.view.First(offsetsync.Opening{Lane: e.lane.id, Term: t, Identity: e.ident,
 			Origin: model.Cursor{Src: from.Offset, Dst: e.end, Count: firstCount(), SrcEpoch: -1}})
-		if m.opt.Adopting.Automatic { // the other program may have committed offsets in an empty partition too
-			e.next.Adoption = &offsetsync.Adoption{To: e.end}
-		}
+		m.adoptEmpty(e)
 		ready = append(ready, e)
 	}
 	return ready
@@ -446,6 +452,7 @@ func (m *Manager) commit(ctx context.Context, es []*entry) {
 		e.lane.knows(e.prior())
 		e.lane.beginNames(e)
 		e.lane.beginRules(e)
+		e.lane.beginForeign(e)
 		e.lane.begin(e.next.N, e.next.Term, e.next.Origin, m.now())
 		m.reviewRules([]*lane{e.lane}, nil) // they may have changed since they were chosen
 		if e.ordered && e.intent != nil && e.intent.adoption != nil {

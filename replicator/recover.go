@@ -52,11 +52,13 @@ func (m *Manager) recover(ctx context.Context, es []*entry) []*entry {
 		e.src, e.dst = nil, nil
 	})
 	var ready []*entry
+	var lanes []*lane
 	for i, e := range known {
 		if joined[i] {
-			ready = append(ready, e)
+			ready, lanes = append(ready, e), append(lanes, e.lane)
 		}
 	}
+	m.storeForeign(ctx, lanes) // no later recovery reads that part of the log again
 	return ready
 }
 
@@ -95,6 +97,7 @@ func (m *Manager) join(ctx context.Context, e *entry, out term.Outcome) bool {
 		m.joinFailed(e, err)
 		return false
 	}
+	m.noteForeign(e.lane, tail.ForeignAt) // not in the metric, where the previous process may have counted them
 	prev := st.Opening
 	e.next = offsetsync.Opening{Lane: e.lane.id, N: prev.N + 1, Prev: prev.Nonce, Term: e.term, Identity: e.ident,
 		Origin: model.Cursor{Src: on.from.Src, Dst: end, Count: 0, SrcEpoch: on.from.SrcEpoch}, Epochs: on.epochs,

@@ -146,7 +146,7 @@ func (it *intent) repositions(e *entry, owner string) bool {
 	was := e.state.Opening.Identity
 	switch it.kind {
 	case model.OrderAdopt:
-		return !e.found
+		return !e.found && !it.startsEmpty()
 	case model.OrderRebuild:
 		return e.found
 	case model.OrderAccept:

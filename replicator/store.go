@@ -149,6 +149,9 @@ func (m *Manager) flush(ctx context.Context, clean bool) { m.save(ctx, m.all(), 
 
 // save is flush for some lanes.
 func (m *Manager) save(ctx context.Context, of []*lane, clean bool) {
+	if clean { // the lanes may leave this process
+		defer m.storeForeign(ctx, of)
+	}
 	select {
 	case m.flushing <- struct{}{}: // one at a time, or landings would be stored twice
 		defer func() { <-m.flushing }()

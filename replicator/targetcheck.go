@@ -207,13 +207,8 @@ func (l *lane) takeUnchecked() []stretch {
 }
 
 func (m *Manager) look(ctx context.Context, l *lane, ranges []stretch) {
-	foreign, err := m.between(ctx, l, ranges)
-	if err != nil {
+	if err := m.between(ctx, l, ranges); err != nil {
 		l.stopDiverged(ranges[0].was.term, err)
-		return
-	}
-	if foreign > 0 && !m.opt.Staging {
-		m.foreign(l, ranges[0].from, ranges[len(ranges)-1].to, foreign)
 	}
 }
 
@@ -227,20 +222,17 @@ func (l *lane) stopDiverged(t model.Term, err error) {
 	}
 }
 
-// between counts other writers' records in ranges of the target log, which are in order.
-func (m *Manager) between(ctx context.Context, l *lane, ranges []stretch) (foreign int64, err error) {
+// between reports other producers' records in ranges of the target log, which are in order.
+func (m *Manager) between(ctx context.Context, l *lane, ranges []stretch) error {
 	if err := ranges[0].was.check(ctx, m.dst, l.dstPart(), ranges[0].to); errors.Is(err, errTailLost) {
-		return 0, err
+		return err
 	}
 	ours := m.producers(ranges[0].was.term)
 	rest := ranges
 	for h, err := range logread.Headers(ctx, m.dst, l.dstPart(), ranges[0].from, ranges[len(ranges)-1].to) {
 		if err != nil {
-			m.log.Debug("inspect target log", "lane", l.id.String(), "error", err)
-			for _, r := range rest {
-				foreign += r.to - r.from // unknown: rather reported than passed over
-			}
-			return foreign, nil
+			m.notInspected(l, rest, err)
+			return nil
 		}
 		for len(rest) > 0 && rest[0].to <= h.BaseOffset {
 			rest = rest[1:]
@@ -249,17 +241,17 @@ func (m *Manager) between(ctx context.Context, l *lane, ranges []stretch) (forei
 		case len(rest) == 0:
 		case h.Next() == rest[0].from: // the batch before the next stretch
 			if err := rest[0].was.verify(h); err != nil {
-				return 0, err
+				return err
 			}
 		case h.BaseOffset < rest[0].from, h.Control():
 		case ours[h.PID]:
-			return 0, fmt.Errorf("target offset %d holds a batch of this link's producer %d, epoch %d, sequence %d, that this term did not send",
+			return fmt.Errorf("target offset %d holds a batch of this link's producer %d, epoch %d, sequence %d, that this term did not send",
 				h.BaseOffset, h.PID, h.Epoch, h.BaseSeq)
 		default:
-			foreign += int64(h.Count)
+			m.foreignBatch(l, h)
 		}
 	}
-	return foreign, nil
+	return nil
 }
 
 // producers are the ids that this link is known to have written with.
@@ -269,17 +261,4 @@ func (m *Manager) producers(ts ...model.Term) map[int64]bool {
 		ids[t.PID] = true
 	}
 	return ids
-}
-
-// foreign reports records that another producer wrote to a mirror partition: always counted, logged once per lane.
-func (m *Manager) foreign(l *lane, from, to, records int64) {
-	m.metrics.foreign.WithLabelValues(m.opt.Link, l.id.Topic).Add(float64(records))
-	l.mu.Lock()
-	first := !l.target.foreignSeen
-	l.target.foreignSeen = true
-	l.mu.Unlock()
-	if first {
-		m.log.Warn("another producer wrote to a mirror topic", "topic", l.dstPart().Topic, "partition", l.id.Partition,
-			"dst_from", from, "dst_to", to, "records", records)
-	}
 }

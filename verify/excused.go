@@ -5,7 +5,7 @@ import "lockstep/internal/model"
 // excusedOnSource reports whether the state explains that a source record is not in the map.
 func (l *lane) excusedOnSource(src int64) bool {
 	for _, g := range l.st.Gaps {
-		if g.Reason != model.GapTombstones && g.From <= src && src < g.To {
+		if g.Reason != model.GapTombstones && g.Reason != model.GapMissing && g.From <= src && src < g.To {
 			return true
 		}
 	}

@@ -167,7 +167,7 @@ func (l *lane) listGaps() {
 		}
 		if g.Reason == model.GapTombstones {
 			l.note("tombstones may have expired on the source before they were copied; their keys are reported as extra")
-		} else {
+		} else if g.Reason != model.GapMissing {
 			l.skip(NotCompared{Reason: RecordedGap, Source: src, Target: dst, Detail: "recorded gap: " + g.Reason})
 		}
 	}

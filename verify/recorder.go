@@ -46,11 +46,7 @@ func (rec *Recorder) Store(ctx context.Context, report Report) error {
 	if err := r.view.Barrier(ctx); err != nil {
 		return fmt.Errorf("read the stored results: %w", err)
 	}
-	known := make(map[model.Lane][]Mismatch)
-	for _, m := range r.Mismatches() {
-		known[m.Lane] = append(known[m.Lane], m)
-	}
-	positions := r.Positions()
+	known, positions := ByLane(r.Mismatches()), r.Positions()
 	var entries []statelog.Entry
 	for _, got := range report.Lanes {
 		l := model.Lane{Link: r.log.Link(), Topic: got.Topic, Partition: got.Partition}
@@ -123,6 +119,12 @@ func (u laneUpdate) entries(known []Mismatch) (out []statelog.Entry, doubtful bo
 	var kept, removed, rewritten []Mismatch
 	for _, k := range known {
 		found := slices.ContainsFunc(again, k.includes)
+		if k.Hole { // it is not stored
+			if found || unlisted > 0 && k.Source.meets(rest.Source) {
+				unexplained -= k.Records
+			}
+			continue
+		}
 		if !found && (slices.ContainsFunc(fresh, k.partOf) || unlisted == 0 && k.read <= u.reads && u.compared(k.Finding)) {
 			removed = append(removed, k)
 			continue

@@ -15,6 +15,9 @@ import (
 
 // Results are what a link's state topic holds of its verifications. Many goroutines and processes may use them at once.
 type Results struct {
+	// SourceStarts returns the last known log start offsets of the source. It is optional, and set before the view runs.
+	SourceStarts func() map[model.Lane]int64
+
 	view *offsetsync.View
 	log  *statelog.Log
 
@@ -84,25 +87,32 @@ func decodes[V ackValue | positionValue | runValue](e statelog.Entry, v *V) bool
 	return e.Value != nil && offsetsync.DecodeJSON(e.Key, e.Value, v) == nil
 }
 
-// stored returns all mismatches in order, also the void ones.
-func (r *Results) stored() []Mismatch {
+// stored returns all mismatches in order, also the void ones, together with the given ones.
+func (r *Results) stored(out ...Mismatch) []Mismatch {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	out := make([]Mismatch, 0, len(r.mismatches))
-	for key, m := range r.mismatches {
-		if ack, ok := r.acks[key]; ok {
-			m.Ack = &ack
+	out = slices.AppendSeq(append([]Mismatch{}, out...), maps.Values(r.mismatches))
+	for i, m := range out {
+		if ack, ok := r.acks[mismatchKey{m.Lane, m.id}]; ok {
+			out[i].Ack = &ack
 		}
-		out = append(out, m)
 	}
 	slices.SortFunc(out, Mismatch.compare)
 	return out
 }
 
-func (r *Results) void(m Mismatch) bool { return !r.view.Holds(m.Lane, m.Opening) }
+// void reports whether a mismatch no longer applies. A failback has dealt with what other producers wrote before it.
+func (r *Results) void(m Mismatch) bool {
+	if m.Foreign {
+		if st, _ := r.view.Lane(m.Lane); m.Target.From < st.Turned.Dst {
+			return true
+		}
+	}
+	return !r.view.Holds(m.Lane, m.Opening)
+}
 
 // Mismatches returns the open and the acknowledged mismatches, by lane and offset.
-func (r *Results) Mismatches() []Mismatch { return slices.DeleteFunc(r.stored(), r.void) }
+func (r *Results) Mismatches() []Mismatch { return slices.DeleteFunc(r.stored(r.holes()...), r.void) }
 
 // Open returns the open mismatches of the topics that patterns select, as [Options.Topics] does.
 func (r *Results) Open(patterns []string) (_ []Mismatch, err error) {
@@ -128,7 +138,8 @@ func (r *Results) Differs(l model.Lane) bool {
 		}
 	}
 	r.mu.Unlock()
-	return newest > 0 && r.view.Holds(l, newest)
+	st, _ := r.view.Lane(l)
+	return newest > 0 && r.view.Holds(l, newest) || len(st.Holes(0)) > 0
 }
 
 // LastRun returns the zero value before the first run over all lanes.
@@ -213,9 +224,10 @@ func (r *Results) Summary(selected func(topic string) bool) Summary {
 	return s
 }
 
-// Empty reports whether no run has stored anything.
+// Empty reports whether no run has stored anything, and no mismatch is known.
 func (r *Results) Empty() bool {
 	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.last.At.IsZero() && len(r.positions)+len(r.mismatches) == 0
+	unused := r.last.At.IsZero() && len(r.positions)+len(r.mismatches) == 0
+	r.mu.Unlock()
+	return unused && len(r.holes()) == 0
 }

@@ -42,6 +42,9 @@ type Mismatch struct {
 	At      time.Time `json:"at"`
 	// Ack is nil while the mismatch is open.
 	Ack *Ack `json:"-"`
+	// Hole says that an adoption found the records missing, and Foreign that the lane saw another producer's records.
+	Hole    bool `json:"-"`
+	Foreign bool `json:"foreign,omitempty"`
 
 	id   string
 	read uint64 // the value of Results.reads when its record was read
@@ -124,7 +127,14 @@ func (m Mismatch) Detail() string {
 			where = append(where, fmt.Sprintf("%s offsets %d to %d", side, r.From, r.To-1))
 		}
 	}
-	return phrase.Count(m.Records, what+" record") + " at " + strings.Join(where, " and ")
+	text := phrase.Count(m.Records, what+" record") + " at " + strings.Join(where, " and ")
+	switch {
+	case m.Hole:
+		text += ", which the adopted copy lacks"
+	case m.Foreign:
+		text += ", written by another producer"
+	}
+	return text
 }
 
 // Deleted reports whether a mirror with this log start offset has deleted the place of the mismatch.
@@ -148,6 +158,14 @@ func AcknowledgeCommand(link string, topics []string) string {
 // Remedy says how an open mismatch of a lane is removed. The acknowledgement is limited to topics, unless that is empty.
 func Remedy(l model.Lane, topics []string) string {
 	return "lockstep lanes rebuild " + l.String() + " copies the partition again; or " + AcknowledgeCommand(l.Link, topics) + " accepts the difference"
+}
+
+// Remedy is [Remedy] for this mismatch.
+func (m Mismatch) Remedy(topics []string) string {
+	if m.Foreign {
+		return "stop that producer; then " + Remedy(m.Lane, topics)
+	}
+	return Remedy(m.Lane, topics)
 }
 
 // laneEntry returns the tombstone of one of a lane's records.

@@ -48,8 +48,11 @@ type Request struct {
 	Compacted bool
 	// Uncommitted says that the link copies aborted records too.
 	Uncommitted bool
-	// Stored is the last source offset that the other program recorded as copied, or -1. It never decides between records: it
-	// only counts where the source has deleted the target's last record.
+	// FromStart says that the copy should have begun at the source's log start. A target that has deleted nothing and starts
+	// later then has a hole.
+	FromStart bool
+	// Stored is the last source offset that the other program recorded as copied, or -1. It counts only where records cannot
+	// decide: between identical ones, and where either side has deleted the last one that was copied.
 	Stored int64
 }
 
@@ -58,7 +61,9 @@ type Result struct {
 	Next  int64           // the source offset after the target's last record
 	Map   *offsetsync.Map // of the range that was read; it ends at Next and at the target's end
 	Notes []Note          // by kind, then by offset
-	Bytes int64           // fetched from both clusters
+	// Absent counts the records of a compacted topic that have no copy.
+	Absent int64
+	Bytes  int64 // fetched from both clusters
 }
 
 // Match compares the ends of both logs. Timestamps bound the search for the target's last record. Where the target's brokers
@@ -80,6 +85,7 @@ type matcher struct {
 	req            Request
 	source, target *side
 	notes          notes
+	absent         int64
 }
 
 func newMatcher(req Request, timed bool, fetched *int64) *matcher {
@@ -98,7 +104,7 @@ func (m *matcher) run(ctx context.Context) (Result, error) {
 		return Result{}, err
 	}
 	if len(newest) == 0 { // only markers and aborted records
-		return m.fromLogStart(), nil
+		return m.withoutRecords(), nil
 	}
 	last, err := m.findLast(ctx, newest[0])
 	if errors.Is(err, ErrNoMatch) {
@@ -118,7 +124,25 @@ func (m *matcher) run(ctx context.Context) (Result, error) {
 	if err := m.noteAgain(ctx, ahead, mapped); err != nil {
 		return Result{}, err
 	}
-	return Result{Next: last.src + 1, Map: mapped, Notes: m.notes.list()}, nil
+	return Result{Next: last.src + 1, Map: mapped, Notes: m.notes.list(), Absent: m.absent}, nil
+}
+
+// StoredResume returns the source offset after the stored one if a target without records is to resume there, else 0. A target
+// that never had records gets all of the source's, unless the copy started later.
+func (r Request) StoredResume() int64 {
+	if r.Stored < 0 || r.Stored >= r.Source.End || r.FromStart && r.Target.Start == 0 {
+		return 0
+	}
+	return max(r.Stored+1, r.Source.Start)
+}
+
+func (m *matcher) withoutRecords() Result {
+	next := m.req.StoredResume()
+	if next <= m.source.Start {
+		return m.fromLogStart()
+	}
+	m.notes.add(Note{Kind: Stored, Source: Range{next - 1, next}})
+	return Result{Next: next, Map: offsetsync.NewMap(next, m.target.End), Notes: m.notes.list()}
 }
 
 func (m *matcher) fromLogStart() Result {

@@ -95,7 +95,7 @@ func TestMatch_GuessesNothing(t *testing.T) {
 	}
 }
 
-func TestMatch_StoredOffsetCountsOnlyAfterRetention(t *testing.T) {
+func TestMatch_StoredOffsetCountsAfterRetention(t *testing.T) {
 	t.Parallel()
 	src, dst := newLog().values(9, "abc").values(5, "de"), newLog().values(9, "ab")
 	for _, c := range []struct {
@@ -107,6 +107,28 @@ func TestMatch_StoredOffsetCountsOnlyAfterRetention(t *testing.T) {
 		req.Stored = c.stored
 		if got, err := Match(t.Context(), req); !errors.Is(err, c.err) || got.Next != c.next {
 			t.Errorf("%+v: resumes at %d with error %v", c, got.Next, err)
+		}
+	}
+}
+
+func TestMatch_StoredOffsetDecidesBetweenIdenticalRecords(t *testing.T) {
+	t.Parallel()
+	const long = "bcdefghijklmnopqrstuvwxyz"
+	for _, c := range []struct {
+		src, dst     string
+		stored, next int64
+		err          error
+	}{
+		{strings.Repeat("a", 50), strings.Repeat("a", 30), 29, 30, nil},
+		{long + long, long, 24, 25, nil},
+		{long + long, long, 30, 0, ErrAmbiguous}, // another record is there
+		{long + long, long, 10, 0, ErrAmbiguous},
+	} {
+		req := request(t, newLog().values(5, c.src), newLog().values(5, c.dst))
+		req.Stored = c.stored
+		got, err := Match(t.Context(), req)
+		if noted := slices.ContainsFunc(got.Notes, func(n Note) bool { return n.Kind == Stored }); !errors.Is(err, c.err) || got.Next != c.next || noted != (err == nil) {
+			t.Errorf("%+v: resumes at %d with notes %v and error %v", c, got.Next, got.Notes, err)
 		}
 	}
 }

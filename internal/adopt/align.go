@@ -61,6 +61,8 @@ func (a *aligner) join(parts []*offsetsync.Map, last pair) (*offsetsync.Map, err
 	}
 	if !a.exhausted {
 		src = min(src, max(a.from, a.source.Start))
+	} else if a.expectsAll() {
+		src = min(src, a.source.Start)
 	}
 	all := offsetsync.NewMap(src, dst)
 	for _, part := range slices.Backward(parts) {
@@ -83,9 +85,7 @@ func (a *aligner) mapChunk(ctx context.Context) (spans []model.Span, _ error) {
 			return nil, err
 		}
 		if a.exhausted {
-			if !a.req.Compacted {
-				a.notes.add(Note{Kind: Older, Source: Range{a.source.Start, s.offset + 1}})
-			}
+			a.noteOlder(Range{a.source.Start, s.offset + 1})
 			break
 		}
 		present, err := a.present(ctx, i)
@@ -93,7 +93,9 @@ func (a *aligner) mapChunk(ctx context.Context) (spans []model.Span, _ error) {
 			return nil, err
 		}
 		if !present {
-			if !a.req.Compacted {
+			if a.req.Compacted {
+				a.absent++
+			} else {
 				a.notes.add(Note{Kind: Missing, Source: Range{s.offset, s.offset + 1}, Records: 1})
 			}
 			continue
@@ -109,6 +111,21 @@ func (a *aligner) mapChunk(ctx context.Context) (spans []model.Span, _ error) {
 		}
 	}
 	return spans, nil
+}
+
+// expectsAll reports whether nothing explains a source record that is older than the target's first one.
+func (a *aligner) expectsAll() bool {
+	return a.req.FromStart && a.target.Start == 0 && !a.req.Compacted
+}
+
+// noteOlder notes the source offsets before the target's first record. They are not read, so each counts as a record.
+func (a *aligner) noteOlder(r Range) {
+	switch {
+	case a.expectsAll():
+		a.notes.add(Note{Kind: Missing, Source: r, Records: r.To - r.From})
+	case !a.req.Compacted:
+		a.notes.add(Note{Kind: Older, Source: r})
+	}
 }
 
 // load reads more of the target if nothing is left, but not much more than the source has left to map from s down.

@@ -53,6 +53,9 @@ func (m *matcher) findLast(ctx context.Context, newest entry) (pair, error) {
 			return pair{best.offset, record.offset, best.matched}, err
 		}
 	}
+	if at, ok, err := m.byStored(ctx, record, found); ok || err != nil {
+		return pair{at.offset, record.offset, at.matched}, err
+	}
 	if found.count == 1 {
 		return pair{}, fmt.Errorf("%w: the record at target offset %d equals the one at source offset %d, but the records before them differ "+
 			"and timestamps cannot be compared", ErrAmbiguous, record.offset, found.first)
@@ -151,6 +154,29 @@ func (m *matcher) byContext(ctx context.Context, record entry, found occurrences
 	entireTarget := best.depth == len(tail) && len(tail) < n
 	passesAll := m.source.timed && best.matched < found.first
 	return best, best.depth >= second.depth+margin || best.depth > second.depth && (entireTarget || passesAll), nil
+}
+
+// byStored chooses among identical records the one at the stored offset, if the records before it are equal too. A copier stores
+// an offset only after the record was written, so this skips nothing.
+func (m *matcher) byStored(ctx context.Context, record entry, found occurrences) (candidate, bool, error) {
+	stored := m.req.Stored
+	if stored < found.first || stored > found.last {
+		return candidate{}, false, nil
+	}
+	tail, err := m.target.before(ctx, record.offset+1, nearby)
+	if err != nil {
+		return candidate{}, false, err
+	}
+	history, err := m.source.before(ctx, stored+1, 2*nearby)
+	if err != nil || len(history) == 0 {
+		return candidate{}, false, err
+	}
+	c := compareBackward(history, tail)
+	if c.offset != stored || c.depth == 0 || c.depth < len(tail) && c.depth < len(history) {
+		return candidate{}, false, nil
+	}
+	m.notes.add(Note{Kind: Stored, Source: Range{stored, stored + 1}})
+	return c, true, nil
 }
 
 // compareBackward counts the equal records at the ends of both lists. Aborted source records may be absent from the target.

@@ -18,7 +18,7 @@ const (
 	Duplicate Kind = "duplicate"
 	// Aborted are copies of records whose source transaction was aborted.
 	Aborted Kind = "aborted"
-	// Missing are source records without a copy, between records that have one. Compacted topics have no such notes.
+	// Missing are source records without a copy, before records that have one. Compacted topics have no such notes.
 	Missing Kind = "missing"
 	// Unknown are target records that the source does not have. Compacted topics have no such notes.
 	Unknown Kind = "unknown"
@@ -26,6 +26,8 @@ const (
 	Older Kind = "older"
 	// Expired says that the source has deleted all that the target holds. Source are the offsets that may not have been copied.
 	Expired Kind = "expired"
+	// Stored says that the other program's stored offset, which is Source, decided where to resume.
+	Stored Kind = "stored"
 )
 
 // Range is the offsets from From up to, but not including, To.
@@ -73,6 +75,8 @@ func (n Note) String() string {
 		return fmt.Sprintf("%s only on the target: target offsets %s", records, n.Target)
 	case Older:
 		return fmt.Sprintf("source offsets %s are older than the target's first record, and are not copied", n.Source)
+	case Stored:
+		return fmt.Sprintf("the records do not show where to resume, so MirrorMaker 2's stored offset %d decides; if it was killed, what it copied after that is copied again", n.Source.From)
 	case Expired:
 		if n.Source.From == n.Source.To {
 			return "the source has deleted all records that the target holds"
@@ -110,7 +114,7 @@ func (ns notes) add(n Note) {
 }
 
 func (ns notes) list() (out []Note) {
-	for _, kind := range []Kind{Again, Duplicate, Aborted, Missing, Unknown, Older, Expired} {
+	for _, kind := range []Kind{Again, Duplicate, Aborted, Missing, Unknown, Older, Expired, Stored} {
 		list := slices.Clone(ns[kind])
 		slices.Reverse(list)
 		out = append(out, list...)

@@ -201,8 +201,22 @@ func (v *matchView) ShowPlan(w io.Writer) error {
 	if err := t.Write(w); err != nil {
 		return err
 	}
+	v.showUnchecked(w)
 	ui.Printf(w, "%s to adopt, %d refused\n", phrase.GroupedCount(v.count(isMatched), "partition"), v.count(func(s model.OrderStep) bool { return s.Refused+s.Error != "" }))
 	return nil
+}
+
+func (v *matchView) showUnchecked(w io.Writer) {
+	printed := map[string]bool{"": true}
+	for _, s := range v.steps {
+		if !printed[s.Unchecked] {
+			printed[s.Unchecked] = true
+			ui.Printf(w, "not checked: %s\n", s.Unchecked)
+		}
+	}
+	if v.count(func(s model.OrderStep) bool { return s.Match != nil && s.Match.MappedFrom > 0 }) > 0 {
+		ui.Printf(w, "not compared: any records before EXACT FROM; topics adopt --match --from earliest compares all\n")
+	}
 }
 
 // ShowResult implements ui.View.

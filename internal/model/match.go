@@ -13,7 +13,7 @@ type Match struct {
 // MatchNote describes records in which the other program's copy is not exact. Each range is the offsets from its first number
 // up to, but not including, its second.
 type MatchNote struct {
-	Kind    string   `json:"kind"` // again, duplicate, aborted, missing, unknown, older, expired, not_compared or groups
+	Kind    string   `json:"kind"` // again, duplicate, aborted, missing, unknown, older, expired, stored, compacted, not_compared, groups, rewind, kept or forward
 	Source  [2]int64 `json:"source,omitzero"`
 	Target  [2]int64 `json:"target,omitzero"`
 	Records int64    `json:"records"`
@@ -22,6 +22,14 @@ type MatchNote struct {
 
 // NoteMissing is the kind of note about source records that the other program did not copy. They are recorded as gaps.
 const NoteMissing = "missing"
+
+// The kinds of notes about a group whose committed offset on the target is moved back, is not replaced, or is moved forward
+// although its committer is not known.
+const (
+	NoteRewind  = "rewind"
+	NoteKept    = "kept"
+	NoteForward = "forward"
+)
 
 // UnmatchedRemedy returns what an operator does about a lane whose target records could not be matched with the source's.
 func UnmatchedRemedy(l Lane) string {

@@ -17,6 +17,8 @@ type Order struct {
 	// Match has an adopt compare records and resume after the target's last one. It also takes lanes; from earliest maps the entire log.
 	Match bool     `json:"match,omitempty"`
 	Kinds []string `json:"kinds,omitempty"` // sync: partitions, configs, acls, quotas; empty is all of them
+	// Trim has a sync treat mirrors that Lockstep did not create like its own from now on, so that their old records are deleted.
+	Trim bool `json:"trim,omitempty"`
 	// Confirm is the number of removals on the target that a sync may do; it does none if there are more.
 	Confirm int    `json:"confirm,omitempty"`
 	By      string `json:"by,omitempty"`     // who asks
@@ -68,6 +70,8 @@ type OrderStep struct {
 	// Match is set once an adopt has matched the lane. Matching says that it is still at it: send the same order again.
 	Match    *Match `json:"match,omitempty"`
 	Matching bool   `json:"matching,omitempty"`
+	// Unchecked says what an adopt could not check about other producers.
+	Unchecked string `json:"unchecked,omitempty"`
 }
 
 // Pause holds a link, or one topic of it, until it is lifted.

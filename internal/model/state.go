@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
@@ -196,6 +197,16 @@ type Gap struct {
 	// does not have any more; both 0 when there are none.
 	DstFrom int64 `json:"dst_from,omitempty"`
 	DstTo   int64 `json:"dst_to,omitempty"`
+	// Records is how many records of the range are missing; 0 if they were not counted.
+	Records int64 `json:"records,omitempty"`
+}
+
+// GapMissing is the reason of a hole: records that the source had when a lane was adopted, and that the other program had not copied.
+const GapMissing = "missing: the adopted copy lacks records of this range"
+
+// MissingFrom returns how many records of the gap may lie at or after a source offset.
+func (g Gap) MissingFrom(src int64) int64 {
+	return max(0, min(g.To-max(src, g.From), cmp.Or(g.Records, g.To-g.From)))
 }
 
 // GapTombstones is the reason of a gap in a compacted topic in which the source's log cleaner may have removed tombstones before
@@ -204,6 +215,9 @@ const GapTombstones = "tombstones_expired"
 
 // GapRemedy returns how to repair the mirror after a gap, ending with the command, or "" when there is none.
 func GapRemedy(g Gap) string {
+	if g.Reason == GapMissing {
+		return "while the source has these records, copy the partition again: lockstep lanes rebuild " + g.Lane.String()
+	}
 	if g.Reason == GapTombstones {
 		// Only a stopped lane is rebuilt, and Kafka deletes no records of a compacted topic on demand.
 		return "delete the mirror of " + g.Lane.Topic + " on the target (kafka-topics.sh --delete); when its lanes have stopped as target_lost, run " +

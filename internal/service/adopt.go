@@ -9,8 +9,10 @@ import (
 // adopting returns how the link adopts other programs' copies. The target of a reverse link holds the original records, so only
 // an operator's command adopts those.
 func (l *link) adopting(how Mode) replicator.Adopting {
-	matcher := takeover.New(l.src, l.Dst, func() config.Link { return *l.selection.Load() })
-	a := replicator.Adopting{Prepare: matcher.Prepare, Automatic: how.Adopt && l.cfg.ReverseOf == ""}
+	forward := l.cfg.ReverseOf == ""
+	matcher := takeover.New(l.src, l.Dst, func() config.Link { return *l.selection.Load() }, takeover.Options{Started: l.Started, Adopting: how.Adopt})
+	a := replicator.Adopting{Prepare: matcher.Prepare, Automatic: how.Adopt && forward}
+	a.CheckEmpty = forward && !l.cfg.HasRules() && (l.cfg.MirrorMaker.HasPolicy() || l.cfg.MirrorMaker.ConnectGroup != "")
 	if a.Automatic && l.cfg.HasRules() {
 		a.Automatic = false
 		l.log.Warn("--adopt does not apply to this link", "why", takeover.ErrRules)

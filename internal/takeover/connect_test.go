@@ -9,33 +9,46 @@ import (
 	"lockstep/replicator"
 )
 
-func TestWorkers_CopyWhatTheirTasksAreAssigned(t *testing.T) {
+func TestWorkers_CopyWhatTheirTasksSelect(t *testing.T) {
 	t.Parallel()
+	const east = `{"properties":{"source.cluster.alias":"east","topics":"orders, my-.*","topics.exclude":"my-own",`
 	tasks := newTaskConfigs()
 	for _, r := range [][2]string{
-		{"task-east->west.Source-0", `{"properties":{"source.cluster.alias":"east","task.assigned.partitions":"orders-0,my-topic-12"}}`},
-		{"task-east->west.Source-1", `{"properties":{"source.cluster.alias":"east","task.assigned.partitions":"dropped-0"}}`},
+		{"task-east->west.Source-0", east + `"task.assigned.partitions":"orders-0,my-topic-12"}}`},
+		{"task-east->west.Source-1", east + `"task.assigned.partitions":"dropped-0"}}`},
 		{"commit-east->west.Source", `{"tasks":1}`},
-		{"task-Other-0", `{"properties":{"source.cluster.alias":"north","task.assigned.partitions":"elsewhere-0"}}`},
+		{"task-Other-0", `{"properties":{"source.cluster.alias":"north","task.assigned.partitions":"elsewhere-0",
+			"replication.policy.class":"org.apache.kafka.connect.mirror.IdentityReplicationPolicy"}}`},
 		{"commit-Other", `{"tasks":1}`},
-		{"task-Deleted-0", `{"properties":{"source.cluster.alias":"east","task.assigned.partitions":"deleted-0"}}`},
+		{"task-Checkpoints-0", `{"properties":{"source.cluster.alias":"east","task.assigned.groups":"app"}}`},
+		{"commit-Checkpoints", `{"tasks":1}`},
+		{"task-Deleted-0", east + `"task.assigned.partitions":"deleted-0"}}`},
 		{"commit-Deleted", `{"tasks":1}`},
 		{"session-key", `not JSON`},
 	} {
 		tasks.add([]byte(r[0]), []byte(r[1]))
 	}
 	tasks.add([]byte("connector-Deleted"), nil)
-	running := workers{{assigned: tasks.assigned([]string{"east"})}}
-	for lane, want := range map[model.Lane]bool{
-		{Topic: "orders"}: true, {Topic: "my-topic", Partition: 12}: true,
-		{Topic: "orders", Partition: 1}: false, {Topic: "dropped"}: false, {Topic: "elsewhere"}: false, {Topic: "deleted"}: false,
+	running := workers{running: []worker{{connectors: tasks.connectors()}}, aliases: []string{"east"}}
+	for _, c := range []struct {
+		prefix, topic string
+		partition     int32
+		want          bool
+	}{
+		{"east.", "orders", 0, true}, {"east.", "my-topic", 12, true},
+		{"east.", "orders", 1, true}, {"east.", "my-new", 0, true}, // after its next refresh
+		{"", "elsewhere", 0, true}, // whatever it calls the source
+		{"", "orders", 0, false}, {"east.", "my-own", 0, false}, {"east.", "dropped", 0, false}, {"east.", "elsewhere", 0, false}, {"east.", "deleted", 0, false},
 	} {
-		if err := running.copies(lane); errors.Is(err, replicator.ErrWriterActive) != want {
-			t.Errorf("%s: %v, want active: %v", lane, err, want)
+		r := replicator.MatchRequest{Lane: model.Lane{Topic: c.topic, Partition: c.partition}, Identity: model.Identity{DstTopic: c.prefix + c.topic}}
+		if err := running.copies(r, true); errors.Is(err, replicator.ErrWriterActive) != c.want {
+			t.Errorf("%+v: %v", c, err)
 		}
 	}
-	if err := (workers{{}}).copies(model.Lane{Topic: "any"}); !errors.Is(err, replicator.ErrWriterActive) {
-		t.Errorf("a worker whose configs cannot be read: %v", err)
+	for _, strict := range []bool{true, false} {
+		if err := (workers{running: []worker{{}}}).copies(replicator.MatchRequest{}, strict); errors.Is(err, replicator.ErrWriterActive) != strict {
+			t.Errorf("a worker whose configs cannot be read, strict %t: %v", strict, err)
+		}
 	}
 }
 
@@ -70,7 +83,7 @@ func FuzzConnectRecords(f *testing.F) {
 			t.Errorf("offset %d", offset)
 		}
 		tasks := newTaskConfigs()
-		if tasks.add(key, value); len(tasks.assigned(nil)) > 0 {
+		if tasks.add(key, value); len(tasks.connectors()) > 0 {
 			t.Error("a task is assigned without a commit record")
 		}
 	})

@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -26,6 +27,7 @@ type groupOffsets struct {
 	lowest   map[checkpoint.Key]int64
 	unstable map[checkpoint.Key][]string // groups whose offset there could not be read
 	failed   []string                    // groups of which nothing could be read
+	target   targetOffsets
 }
 
 // readGroups reads the groups that the link selects, also if it does not sync them: checkpoints and translations need the map too.
@@ -36,6 +38,11 @@ func (m *Matcher) readGroups(ctx context.Context) (groupOffsets, error) {
 	filter, err := sinks.Apply(m.link()).Groups.Filter()
 	if err != nil {
 		return g, err
+	}
+	// The target is read first: while MirrorMaker 2 runs, a later offset there would look like one that is ahead.
+	theirs, err := checkpoint.Observe(ctx, m.dst, nil)
+	if err = cmp.Or(err, theirs.Partial); mayPass(err) {
+		return g, fmt.Errorf("read the committed offsets on the target: %w", err)
 	}
 	p, err := checkpoint.Observe(ctx, m.src, func(group string) bool { return filter.Excludes(group) == "" })
 	if err == nil {
@@ -57,7 +64,8 @@ func (m *Matcher) readGroups(ctx context.Context) (groupOffsets, error) {
 	for try := 0; try < unstableRetries && len(g.unstable) > 0 && pause.For(ctx, unstableRetry); try++ {
 		g.add(checkpoint.Reread(ctx, m.src, slices.Concat(slices.Collect(maps.Values(g.unstable))...)))
 	}
-	return g, nil
+	g.target, err = m.joinTarget(ctx, p, theirs, filter.Target)
+	return g, err
 }
 
 func (g groupOffsets) add(p checkpoint.Picture) {

@@ -29,8 +29,17 @@ const requestTimeout = 30 * time.Second
 // ErrRules refuses to match the lanes of a link with rules.
 var ErrRules = errors.New("a link with rules adopts no existing copy, because that copy was not masked by them")
 
+// Options are what a matcher needs to know of the link's lanes.
+type Options struct {
+	// Started reports whether the link has stored state for a lane.
+	Started func(model.Lane) bool
+	// Adopting says that an operator asked for a take-over. Without it an empty partition waits only for a program that is seen to copy it.
+	Adopting bool
+}
+
 // Matcher matches the lanes of one link. Its methods may be called by many goroutines at once.
 type Matcher struct {
+	Options
 	src, dst *kafka.Cluster
 	link     func() config.Link
 	codecs   func() (*batch.Codecs, error)
@@ -41,9 +50,9 @@ type Matcher struct {
 }
 
 // New returns a matcher. link returns the link's current configuration.
-func New(src, dst *kafka.Cluster, link func() config.Link) *Matcher {
+func New(src, dst *kafka.Cluster, link func() config.Link, o Options) *Matcher {
 	codecs := sync.OnceValues(func() (*batch.Codecs, error) { return batch.NewCodecs(batch.MaxDecompressed) })
-	return &Matcher{src: src, dst: dst, link: link, codecs: codecs, quiet: quietFor}
+	return &Matcher{Options: o, src: src, dst: dst, link: link, codecs: codecs, quiet: quietFor}
 }
 
 // Prepare checks the targets of lanes, with requests that all of them share, and returns one result for each.
@@ -56,14 +65,43 @@ func (m *Matcher) Prepare(ctx context.Context, reqs []replicator.MatchRequest) [
 		return out
 	}
 	compacted := sync.OnceValue(func() map[string]bool { return m.compacted(ctx, reqs) })
-	for i, t := range m.checkWriters(ctx, reqs) {
-		if out[i].Err = t.err; t.end >= 0 {
+	targets, unchecked := m.checkWriters(ctx, reqs)
+	for i, t := range targets {
+		if out[i].Err, out[i].Unchecked = t.err, unchecked; t.end >= 0 && !reqs[i].Empty {
 			out[i].Run = func(ctx context.Context) (replicator.Match, error) {
 				return m.match(ctx, reqs[i], t.end, compacted()[reqs[i].Lane.Topic])
 			}
 		}
 	}
+	m.resumeEmpty(ctx, reqs, targets, out)
 	return out
+}
+
+// resumeEmpty sets where the lanes with an empty target resume, if MirrorMaker 2's stored offsets say so.
+func (m *Matcher) resumeEmpty(ctx context.Context, reqs []replicator.MatchRequest, targets []target, out []replicator.PreparedMatch) {
+	link := m.link()
+	var parts []kafka.Part
+	var at []int
+	for i, r := range reqs {
+		if r.Empty && out[i].Err == nil && (link.Start == "latest" || m.Adopting && link.StartsEarliest() && targets[i].end > 0) {
+			parts, at = append(parts, srcPart(r)), append(at, i)
+		}
+	}
+	if len(parts) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	stored, err := m.readStoredOffsets(ctx) // not a recent result: MirrorMaker 2 stores them as it stops
+	starts, ends := m.src.ListOffsets(ctx, parts, kafka.AtStart, false), m.src.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	for n, p := range parts {
+		o := &out[at[n]]
+		offset, ok := stored[checkpoint.Key{Topic: p.Topic, Partition: p.Partition}]
+		if o.Err = err; ok {
+			o.Err = cmp.Or(starts[p].Err, ends[p].Err)
+			o.ResumeAt = adopt.Request{Source: adopt.Log{Start: starts[p].Offset, End: ends[p].Offset}, Stored: offset}.StoredResume()
+		}
+	}
 }
 
 func srcPart(r replicator.MatchRequest) kafka.Part {
@@ -95,30 +133,32 @@ func (m *Matcher) match(ctx context.Context, r replicator.MatchRequest, dstEnd i
 	if err != nil {
 		return replicator.Match{}, fmt.Errorf("set up codecs: %w", err)
 	}
-	req := adopt.Request{Codecs: codecs, Compacted: compacted, Uncommitted: m.link().Isolation == "read_uncommitted", Stored: -1}
+	req := adopt.Request{Codecs: codecs, Compacted: compacted, Uncommitted: m.link().Isolation == "read_uncommitted", FromStart: m.link().StartsEarliest(), Stored: -1}
 	if req.Source, req.Target, err = m.logs(ctx, r, dstEnd); err != nil {
+		return replicator.Match{}, err
+	}
+	groups, err := m.groups.get(ctx, m.readGroups)
+	if err != nil {
 		return replicator.Match{}, err
 	}
 	key, notes := checkpoint.Key{Topic: r.Lane.Topic, Partition: r.Lane.Partition}, []model.MatchNote{}
 	if req.From = req.Source.Start; !r.Whole {
-		groups, err := m.groups.get(ctx, m.readGroups)
-		if err != nil {
-			return replicator.Match{}, err
-		}
 		req.From, notes = max(req.From, groups.oldest(key, req.Source.End)), groups.notes(key)
 	}
 	stored, _ := m.stored.get(ctx, m.readStoredOffsets) // only a hint
 	if offset, ok := stored[key]; ok {
 		req.Stored = offset
 	}
-	res, err := adopt.Match(ctx, req)
+	res, more, err := compare(ctx, req)
 	if errors.Is(err, adopt.ErrNoMatch) || errors.Is(err, adopt.ErrAmbiguous) {
 		return replicator.Match{}, fmt.Errorf("target %s %w: %w", req.Target.Part, replicator.ErrUnmatched, err)
 	}
 	if err != nil {
 		return replicator.Match{}, fmt.Errorf("compare records: %w", err)
 	}
-	return matchOf(req, res, notes), nil
+	match := matchOf(req, res, append(notes, more...))
+	groups.target.judge(key, &match)
+	return match, nil
 }
 
 // logs lists the bounds of both logs just before they are read, since retention moves them.
@@ -146,6 +186,10 @@ func matchOf(req adopt.Request, res adopt.Result, notes []model.MatchNote) repli
 		out.Notes = append(out.Notes, model.MatchNote{Kind: string(n.Kind), Source: [2]int64{n.Source.From, n.Source.To},
 			Target: [2]int64{n.Target.From, n.Target.To}, Records: n.Records, Text: n.String()})
 	}
+	if res.Absent > 0 {
+		out.Notes = append(out.Notes, model.MatchNote{Kind: "compacted", Records: res.Absent,
+			Text: phrase.GroupedCount(res.Absent, "record") + " without a copy, which compaction may have removed; after the take-over, lockstep verify checks the latest record of each key"})
+	}
 	nothingOlder := slices.ContainsFunc(res.Notes, func(n adopt.Note) bool { return n.Kind == adopt.Older })
 	if req.Target.Start < dstFrom && !nothingOlder {
 		out.Unmapped = &offsetsync.Unmapped{SrcFrom: req.Source.Start, SrcTo: srcFrom, DstFrom: req.Target.Start}
@@ -156,57 +200,4 @@ func matchOf(req adopt.Request, res adopt.Result, notes []model.MatchNote) repli
 				req.Target.Start, dstFrom-1, phrase.Grouped(surplus), srcFrom)})
 	}
 	return out
-}
-
-// recentFor is how long lanes share what was read for one of them.
-const recentFor = 10 * time.Second
-
-// recent holds the result of a read that is costly and the same for all lanes.
-type recent[T any] struct {
-	mu      sync.Mutex // guards reading
-	reading *reading[T]
-}
-
-type reading[T any] struct {
-	done  chan struct{} // closed when the fields below are set
-	value T
-	err   error
-	until time.Time
-}
-
-// get returns the result of a read that is under way or has just ended, or else calls read.
-func (r *recent[T]) get(ctx context.Context, read func(context.Context) (T, error)) (value T, _ error) {
-	g, mine := r.join()
-	if mine {
-		within, cancel := context.WithTimeout(ctx, requestTimeout)
-		defer cancel()
-		began := time.Now()
-		if g.value, g.err = read(within); g.err == nil {
-			g.until = time.Now().Add(max(recentFor, 10*time.Since(began))) // at most a tenth of the time goes to reading
-		}
-		close(g.done)
-	}
-	select {
-	case <-g.done:
-		return g.value, g.err
-	case <-ctx.Done():
-		return value, context.Cause(ctx)
-	}
-}
-
-func (r *recent[T]) join() (g *reading[T], mine bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if g = r.reading; g != nil {
-		select {
-		case <-g.done:
-			if time.Now().Before(g.until) {
-				return g, false
-			}
-		default:
-			return g, false
-		}
-	}
-	r.reading = &reading[T]{done: make(chan struct{})}
-	return r.reading, true
 }

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 	"lockstep/internal/pause"
 	"lockstep/replicator"
 )
@@ -33,27 +36,66 @@ func (m *Matcher) writerSigns(ctx context.Context, parts []kafka.Part) writerSig
 }
 
 // checkWriters finds out for each lane whether its target's producer has stopped. MirrorMaker 2's default producer has no
-// producer id, and it writes nothing to an idle partition, so its Connect group is checked too.
-func (m *Matcher) checkWriters(ctx context.Context, reqs []replicator.MatchRequest) []target {
-	parts := make([]kafka.Part, len(reqs))
-	for i, r := range reqs {
-		parts[i] = dstPart(r)
-	}
+// producer id, and it writes nothing to an idle partition, so its Connect group and the topic's other partitions are checked too.
+func (m *Matcher) checkWriters(ctx context.Context, reqs []replicator.MatchRequest) (out []target, unchecked string) {
+	lanes := m.unstarted(ctx, reqs)
+	parts := slices.Collect(maps.Keys(lanes))
 	before := m.writerSigns(ctx, parts)
-	pause.For(ctx, m.quiet)
-	running := m.runningWorkers(ctx)
+	if slices.ContainsFunc(parts, func(p kafka.Part) bool { return before.ends[p].Offset > 0 }) {
+		pause.For(ctx, m.quiet)
+	}
+	running, runningErr := m.findWorkers(ctx)
 	after := m.writerSigns(ctx, parts)
 	asking, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	stable := m.dst.ListOffsets(asking, parts, kafka.AtEnd, true)
-	out := make([]target, len(reqs))
-	for i, p := range parts {
+	writtenTopics := make(map[string]error)
+	for p, l := range lanes {
+		if before.ends[p].Err == nil && after.ends[p].Err == nil && !m.Started(l) {
+			writtenTopics[p.Topic] = cmp.Or(writtenTopics[p.Topic], written(p, before, after))
+		}
+	}
+	for _, r := range reqs {
+		p, strict := dstPart(r), m.Adopting || !r.Empty
+		if _, exists := lanes[p]; !exists {
+			out = append(out, target{0, cmp.Or(running.copies(r, strict), writtenTopics[p.Topic])})
+			continue
+		}
 		if err := cmp.Or(before.ends[p].Err, after.ends[p].Err, stable[p].Err); err != nil {
-			out[i] = target{-1, fmt.Errorf("list the end offset of %s on cluster %s: %w", p, m.dst.Name(), err)}
+			out = append(out, target{-1, fmt.Errorf("list the end offset of %s on cluster %s: %w", p, m.dst.Name(), err)})
 			continue
 		}
 		end := after.ends[p].Offset
-		out[i] = target{min(end, stable[p].Offset), cmp.Or(written(p, before, after), running.copies(reqs[i].Lane), openTransaction(p, stable[p].Offset, end))}
+		err := cmp.Or(written(p, before, after), running.copies(r, strict), writtenTopics[p.Topic], openTransaction(p, stable[p].Offset, end))
+		if strict {
+			err = cmp.Or(err, runningErr)
+		}
+		out = append(out, target{min(end, stable[p].Offset), err})
+	}
+	return out, running.unchecked
+}
+
+// unstarted returns the requests' target partitions, and the others of their topics that the link does not copy yet. It leaves
+// out those that a dry run has not created.
+func (m *Matcher) unstarted(ctx context.Context, reqs []replicator.MatchRequest) map[kafka.Part]model.Lane {
+	out, topics := make(map[kafka.Part]model.Lane), make(map[string]replicator.MatchRequest)
+	for _, r := range reqs {
+		topics[r.Identity.DstTopic] = r
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	meta, err := m.dst.Metadata(ctx, slices.Collect(maps.Keys(topics))...)
+	for _, r := range reqs {
+		if _, exists := meta.Topics[r.Identity.DstTopic].Part(r.Lane.Partition); exists || !r.Empty || err != nil {
+			out[dstPart(r)] = r.Lane
+		}
+	}
+	for name, r := range topics {
+		for _, p := range meta.Topics[name].Parts {
+			if r.Lane.Partition = p.Partition; !m.Started(r.Lane) {
+				out[dstPart(r)] = r.Lane
+			}
+		}
 	}
 	return out
 }

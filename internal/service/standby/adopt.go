@@ -100,6 +100,7 @@ func (p *adoptionPlan) addTopics(ctx context.Context) error {
 
 func (p *adoptionPlan) addLanes(w topicsync.Wanted, starts, ends map[kafka.Part]kafka.Offset) {
 	ident, _ := w.Identity()
+	ident.DstTopic = w.Dst.Name // also of a mirror that does not exist yet
 	for n := range int32(len(w.Src.Parts)) {
 		id, part := model.Lane{Link: p.link.Name, Topic: w.Src.Name, Partition: n}, kafka.Part{Topic: w.Dst.Name, ID: w.Dst.ID, Partition: n}
 		s := model.OrderStep{Subject: id.String()}
@@ -109,14 +110,33 @@ func (p *adoptionPlan) addLanes(w topicsync.Wanted, starts, ends map[kafka.Part]
 			s.State, s.Does = "known", fmt.Sprintf("has stored state up to source offset %d, and needs no adoption", st.Cursor.Src)
 		case err != nil:
 			s.State, s.Refused = "unknown", fmt.Sprintf("list the offsets of target %s: %v", part, err)
-		case starts[part].Offset == ends[part].Offset:
-			s.State, s.Does = "empty", fmt.Sprintf("copies into %s from the link's start, %s", part, cmp.Or(p.link.Start, "earliest"))
 		default:
-			s.State = string(model.ReasonNotEmpty)
-			p.matches, p.stepOf = append(p.matches, replicator.MatchRequest{Lane: id, Identity: ident}), append(p.stepOf, len(p.steps))
+			req := replicator.MatchRequest{Lane: id, Identity: ident, Empty: starts[part].Offset == ends[part].Offset}
+			if s.State = string(model.ReasonNotEmpty); req.Empty {
+				s.State, s.Does = "empty", p.emptyText(part, ends[part].Offset)
+			}
+			p.matches, p.stepOf = append(p.matches, req), append(p.stepOf, len(p.steps))
 		}
 		p.steps = append(p.steps, s)
 	}
+}
+
+// emptyText describes the start of a lane with an empty target, for which MirrorMaker 2 has stored no offset.
+func (p *adoptionPlan) emptyText(part kafka.Part, end int64) string {
+	text := fmt.Sprintf("copies into %s from the link's start, %s", part, cmp.Or(p.link.Start, "earliest"))
+	switch {
+	case p.link.Start == "latest":
+		text += "; no stored offset of MirrorMaker 2 was found, so what the source got since it stopped is skipped"
+	case end > 0:
+		text += "; no stored offset of MirrorMaker 2 was found, so records that the target has deleted may be copied again"
+	}
+	return text
+}
+
+// Started reports whether a lane has stored state.
+func (l *State) Started(id model.Lane) bool {
+	_, found := l.View.Lane(id)
+	return found
 }
 
 func (p *adoptionPlan) match(ctx context.Context, progress func(matched, all int)) {
@@ -126,7 +146,8 @@ func (p *adoptionPlan) match(ctx context.Context, progress func(matched, all int
 	var g errgroup.Group
 	g.SetLimit(replicator.MatchesAtOnce)
 	var matched atomic.Int64
-	for i, prepared := range takeover.New(p.src, p.state.Dst, func() config.Link { return p.link }).Prepare(ctx, p.matches) {
+	matcher := takeover.New(p.src, p.state.Dst, func() config.Link { return p.link }, takeover.Options{Started: p.state.Started, Adopting: true})
+	for i, prepared := range matcher.Prepare(ctx, p.matches) {
 		g.Go(func() error {
 			describeMatch(ctx, &p.steps[p.stepOf[i]], p.matches[i].Lane, prepared)
 			progress(int(matched.Add(1)), len(p.matches))
@@ -137,8 +158,10 @@ func (p *adoptionPlan) match(ctx context.Context, progress func(matched, all int
 }
 
 func describeMatch(ctx context.Context, s *model.OrderStep, id model.Lane, prepared replicator.PreparedMatch) {
-	if prepared.Err != nil {
-		s.Refused = prepared.Err.Error()
+	if s.Unchecked = prepared.Unchecked; prepared.Err != nil {
+		s.Refused, s.Does = prepared.Err.Error(), ""
+	} else if prepared.ResumeAt > 0 {
+		s.Does = fmt.Sprintf("the target holds no record; resumes at source offset %d, after MirrorMaker 2's stored offset", prepared.ResumeAt)
 	}
 	if prepared.Run == nil {
 		return

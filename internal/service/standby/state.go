@@ -56,11 +56,19 @@ type State struct {
 func NewState(dst *kafka.Cluster, link string, logger *slog.Logger) State {
 	log := statelog.New(dst, link, statelog.Options{Logger: logger})
 	view := offsetsync.NewView(log)
-	return State{Dst: dst, StateLog: log, View: view, Bases: checkpoint.NewBases(view, log), History: checkpoint.NewHistory(view, log),
+	s := State{Dst: dst, StateLog: log, View: view, Bases: checkpoint.NewBases(view, log), History: checkpoint.NewHistory(view, log),
 		Configs: configs.NewJournal(view, log), acls: acl.NewJournal(view, log), quotas: quota.NewJournal(view, log),
 		Runs: failover.NewJournal(view, log), Seen: failover.NewSightings(view, log), Inventory: failover.NewInventoryLog(view, log),
 		Drills: drill.NewReports(view, log), Verified: verify.NewResults(view, log), Claims: claims.NewJournal(view, log),
 		Slices: slicelog.New(view, log), Schemas: schemas.NewJournal(view, log), Sinks: connect.NewSinks(view, log)}
+	s.Verified.SourceStarts = func() map[model.Lane]int64 {
+		starts := make(map[model.Lane]int64)
+		for l, seen := range s.Seen.All(link) {
+			starts[l] = seen.Start
+		}
+		return starts
+	}
+	return s
 }
 
 // NewStore returns a writer of the state that has an id of its own.

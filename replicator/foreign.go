@@ -1,0 +1,169 @@
+package replicator
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/pause"
+	"lockstep/replicator/batch"
+	"lockstep/replicator/internal/logread"
+)
+
+// Another producer's records in a mirror are found in three ways: between two batches of a lane (see inspect), after the last
+// batch of an idle lane, and by recovery.
+
+// The pause between two checks of the idle lanes grows with the number of lanes.
+const (
+	foreignEvery   = 5 * time.Second
+	foreignPerLane = 5 * time.Millisecond
+	foreignAtMost  = time.Minute
+)
+
+// foreignState is what a lane knows of other producers.
+type foreignState struct {
+	checkedTo int64 // the target offset below which their records are reported
+	unstored  model.Foreign
+	logged    bool
+}
+
+func (m *Manager) storesForeign() bool { return m.opt.Foreign != nil && !m.opt.Staging }
+
+// watchForeign checks the idle lanes and stores all findings, until ctx ends.
+func (m *Manager) watchForeign(ctx context.Context) {
+	for wait := foreignEvery; m.storesForeign() && pause.For(ctx, wait); {
+		lanes := m.all()
+		m.checkIdle(ctx, lanes)
+		m.storeForeign(ctx, lanes)
+		wait = min(max(foreignEvery, time.Duration(len(lanes))*foreignPerLane), foreignAtMost)
+	}
+}
+
+// checkIdle reads the headers after the cursors of lanes whose mirror has grown without them.
+func (m *Manager) checkIdle(ctx context.Context, lanes []*lane) {
+	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), askTimeout)
+	defer cancel()
+	idle := make(map[kafka.Part]*lane)
+	for _, l := range lanes {
+		if _, ok := l.idleAt(); ok {
+			idle[l.dstPart()] = l
+		}
+	}
+	if len(idle) == 0 {
+		return
+	}
+	var grown []kafka.Part
+	ends := m.dst.ListOffsets(ctx, slices.Collect(maps.Keys(idle)), kafka.AtEnd, false)
+	for p, end := range ends {
+		if at, ok := idle[p].idleAt(); ok && end.Err == nil && end.Offset > at {
+			grown = append(grown, p)
+		}
+	}
+	if len(grown) == 0 || m.view.Barrier(ctx) != nil { // a successor stores its term before it writes
+		return
+	}
+	ours, held, starts := m.producers(), m.holds(), m.dst.ListOffsets(ctx, grown, kafka.AtStart, false)
+	logread.InRounds(ctx, nil, m.dst, m.atOnce, len(grown), func(i int, _, dst logread.Cluster) {
+		p, l := grown[i], idle[grown[i]]
+		at, ok := l.idleAt()
+		if !ok || held.final(l.id.Topic) {
+			return
+		}
+		for h, err := range logread.Headers(ctx, dst, p, max(at, starts[p].Offset), ends[p].Offset) {
+			if err != nil || ours[h.PID] && !h.Control() {
+				return // the next check tries again
+			}
+			m.foreignBatch(l, h)
+		}
+	})
+}
+
+// idleAt returns the first target offset that was not checked, if the lane is open and has no batch in flight.
+func (l *lane) idleAt() (int64, bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return max(l.landing.cursor.Dst, l.target.foreign.checkedTo), l.open && !l.draining && !l.target.inspecting && len(l.send.inflight) == 0
+}
+
+// foreignBatch reports a batch that the lane did not write.
+func (m *Manager) foreignBatch(l *lane, h batch.Header) {
+	f := model.Foreign{From: h.BaseOffset, To: h.Next()}
+	if !h.Control() {
+		f.Records = int64(h.Count)
+	}
+	if n := m.noteForeign(l, f); n > 0 {
+		m.metrics.foreign.WithLabelValues(m.opt.Link, l.id.Topic).Add(float64(n))
+	}
+}
+
+// noteForeign keeps records for storeForeign, logs a lane's first ones, and returns how many are new to this process.
+func (m *Manager) noteForeign(l *lane, f model.Foreign) int64 {
+	if m.opt.Staging {
+		return 0
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := &l.target.foreign
+	f = f.After(s.checkedTo)
+	s.checkedTo, s.unstored = max(s.checkedTo, f.To), s.unstored.Join(f)
+	if f.Records > 0 && !s.logged {
+		s.logged = true
+		m.log.Warn("another producer wrote to a mirror topic", "topic", l.dstPart().Topic, "partition", l.id.Partition,
+			"dst_from", f.From, "dst_to", f.To, "records", f.Records)
+	}
+	return f.Records
+}
+
+// notInspected counts offsets that could not be read as another producer's. They are not stored, since they may be markers.
+func (m *Manager) notInspected(l *lane, ranges []stretch, err error) {
+	if m.opt.Staging || len(ranges) == 0 {
+		return
+	}
+	for _, r := range ranges {
+		m.metrics.foreign.WithLabelValues(m.opt.Link, l.id.Topic).Add(float64(r.to - r.from))
+	}
+	m.log.Debug("inspect target log", "lane", l.id.String(), "error", err)
+}
+
+// storeForeign passes what was found in lanes to Options.Foreign. After an error the next call passes it again.
+func (m *Manager) storeForeign(ctx context.Context, lanes []*lane) {
+	if !m.storesForeign() {
+		return
+	}
+	found := make(map[model.Lane]model.Foreign)
+	for _, l := range lanes {
+		l.mu.Lock()
+		if f := l.target.foreign.unstored; f.Records > 0 {
+			found[l.id] = f
+		}
+		l.mu.Unlock()
+	}
+	if len(found) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	if err := m.opt.Foreign(ctx, found); err != nil {
+		m.log.Debug("store other producers' records", "error", err)
+		return
+	}
+	for _, l := range lanes {
+		l.mu.Lock()
+		if f, stored := &l.target.foreign.unstored, found[l.id]; stored.Records > 0 && f.From == stored.From {
+			f.From, f.Records = stored.To, f.Records-stored.Records
+		}
+		l.mu.Unlock()
+	}
+}
+
+// beginForeign forgets the findings in a log that an opening has emptied or replaced.
+func (l *lane) beginForeign(e *entry) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if s := &l.target.foreign; e.next.Anew || e.next.Origin.Dst < s.checkedTo {
+		*s = foreignState{checkedTo: e.next.Origin.Dst}
+	}
+}

@@ -1,0 +1,80 @@
+package verify
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockstep/internal/model"
+	"lockstep/internal/statelog"
+)
+
+// Two kinds of mismatches are known without a run: the holes of an adopted copy, and the records of other producers.
+
+// holes returns a mismatch for each hole that the source can still fill. Only its gap is stored, and its acknowledgement.
+func (r *Results) holes() (out []Mismatch) {
+	var lanes []model.Lane
+	for _, g := range r.view.Gaps() {
+		if g.Reason == model.GapMissing {
+			lanes = append(lanes, g.Lane)
+		}
+	}
+	var starts map[model.Lane]int64
+	if len(lanes) > 0 && r.SourceStarts != nil {
+		starts = r.SourceStarts()
+	}
+	for _, l := range slices.Compact(lanes) {
+		st, _ := r.view.Lane(l)
+		for _, g := range st.Holes(starts[l]) {
+			at := st.Map.Translate(g.To).Offset
+			f := Finding{Kind: Missing, Source: Range{g.From, g.To}, Target: Range{at, at}, Records: g.MissingFrom(g.From)}
+			out = append(out, Mismatch{Lane: l, Finding: f, Opening: st.Opening.N, At: g.At, Hole: true, id: fmt.Sprintf("hole-%d-%d", g.From, g.To)})
+		}
+	}
+	return out
+}
+
+// StoreForeign stores other producers' records as mismatches, apart from those that are known. A lane has one open mismatch of
+// this kind, which grows.
+func (r *Results) StoreForeign(ctx context.Context, found map[model.Lane]model.Foreign) error {
+	if err := r.view.Barrier(ctx); err != nil {
+		return fmt.Errorf("read the stored results: %w", err)
+	}
+	known := ByLane(r.Mismatches())
+	var entries []statelog.Entry
+	for l, f := range found {
+		st, opened := r.view.Lane(l)
+		if f = Unreported(f, known[l]); !opened || f.Records == 0 {
+			continue
+		}
+		src := st.Map.Invert(f.From).Offset
+		m := newMismatch(l, Finding{Kind: Extra, Source: Range{src, src}, Target: Range{f.From, f.To}, Records: f.Records}, st.Opening.N, time.Now().UTC())
+		m.Foreign = true
+		if i := slices.IndexFunc(known[l], func(k Mismatch) bool { return k.Foreign && k.Ack == nil }); i >= 0 {
+			open := known[l][i]
+			m.id, m.At, m.Source, m.Target, m.Records = open.id, open.At, open.Source, open.Target.join(m.Target), open.Records+m.Records
+		}
+		entries = append(entries, m.entry())
+	}
+	return r.put(ctx, "other producers' records", entries)
+}
+
+// Unreported returns the records that lie after those of a lane's mismatches, open or acknowledged.
+func Unreported(f model.Foreign, known []Mismatch) model.Foreign {
+	for _, k := range known {
+		if (k.Kind == Extra || k.Kind == kindSeveral) && k.Target.meets(Range{f.From, f.To}) {
+			f = f.After(k.Target.To)
+		}
+	}
+	return f
+}
+
+// ByLane groups mismatches, and keeps their order.
+func ByLane(all []Mismatch) map[model.Lane][]Mismatch {
+	out := make(map[model.Lane][]Mismatch)
+	for _, m := range all {
+		out[m.Lane] = append(out[m.Lane], m)
+	}
+	return out
+}
