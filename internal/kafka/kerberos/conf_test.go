@@ -22,7 +22,7 @@ func TestConf_AsDistributionsWriteIt(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	write(t, dir+"/crypto-policies", "[libdefaults]\npermitted_enctypes = aes256-cts-hmac-sha384-192 camellia256-cts-cmac aes256-cts-hmac-sha1-96\n")
-	write(t, dir+"/site.conf", "\ufeff[libdefaults]\r\n default_realm = SHOP.TEST # ours\r\n[realms]\r\nSHOP.TEST =\r\n{\r\nkdc = one\r\n}*\r\n")
+	write(t, dir+"/site.conf", "\ufeff[libdefaults]\r\n default_realm = SHOP.TEST # Z\xfcrich\r\n[realms]\r\nSHOP.TEST =\r\n{\r\nkdc = one\r\n}*\r\n")
 	write(t, dir+"/a.conf.rpmsave", "[libdefaults]\ndefault_realm = OLD.TEST\n")
 	if err := os.Symlink(dir+"/none", dir+"/dangling"); err != nil {
 		t.Fatal(err)

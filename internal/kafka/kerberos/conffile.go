@@ -1,6 +1,7 @@
 package kerberos
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -45,7 +46,9 @@ func (c *conf) readFile(name string, depth int) error {
 	data, err := input.ReadRegular(name, input.MaxConfig)
 	var text string
 	if err == nil {
-		text, err = input.Text(data)
+		if text, err = input.Text(data); err != nil { // MIT Kerberos accepts comments in any encoding
+			text, err = input.Text(bytes.ToValidUTF8(data, []byte("?")))
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("read %s: %w", name, input.Cause(err))

@@ -29,8 +29,8 @@ const (
 	assertionBackdating = time.Minute
 )
 
-// jwt is an unsigned JWT, in the form of Kafka's template files.
-type jwt struct {
+// unsignedJWT has the form of Kafka's template files.
+type unsignedJWT struct {
 	Header  jwtFields `json:"header"`
 	Payload jwtFields `json:"payload"`
 }
@@ -81,31 +81,31 @@ func readAssertion(secret config.Secret) (string, error) {
 	return t.text, nil
 }
 
-func readTemplate(file string) (template jwt, err error) {
+func readTemplate(file string) (template unsignedJWT, err error) {
 	if file == "" {
-		return jwt{}, nil
+		return unsignedJWT{}, nil
 	}
 	data, err := input.ReadRegular(file, input.MaxSecret)
 	if err != nil {
-		return jwt{}, input.Cause(err)
+		return unsignedJWT{}, input.Cause(err)
 	}
 	text, err := input.Text(data)
 	if err != nil {
-		return jwt{}, err
+		return unsignedJWT{}, err
 	}
 	err = json.Unmarshal([]byte(text), &template)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return jwt{}, fmt.Errorf("line %d is not valid JSON", input.LineAt(text, max(0, int(syntax.Offset)-1)))
+		return unsignedJWT{}, fmt.Errorf("line %d is not valid JSON", input.LineAt(text, max(0, int(syntax.Offset)-1)))
 	}
 	if err != nil || template.Header == nil && template.Payload == nil {
-		return jwt{}, errors.New(`want JSON of the form {"header": {...}, "payload": {...}}`)
+		return unsignedJWT{}, errors.New(`want JSON of the form {"header": {...}, "payload": {...}}`)
 	}
 	return template, nil
 }
 
 // newAssertion lets the template override the configuration, but not the times or the id, as Kafka's client does.
-func newAssertion(cfg config.SASL, template jwt) jwt {
-	t, now := jwt{jwtFields{}, jwtFields{}}, time.Now()
+func newAssertion(cfg config.SASL, template unsignedJWT) unsignedJWT {
+	t, now := unsignedJWT{jwtFields{}, jwtFields{}}, time.Now()
 	setField(t.Header, "typ", "JWT")
 	setField(t.Header, "kid", cfg.AssertionKeyID)
 	setField(t.Payload, "iss", cmp.Or(cfg.AssertionIssuer, cfg.ClientID))
@@ -120,7 +120,7 @@ func newAssertion(cfg config.SASL, template jwt) jwt {
 	return t
 }
 
-func (t jwt) sign(key crypto.PrivateKey) (string, error) {
+func (t unsignedJWT) sign(key crypto.PrivateKey) (string, error) {
 	algorithm, sign := signerOf(key)
 	if sign == nil {
 		return "", errors.New("the key must be RSA (for RS256) or ECDSA on P-256 (for ES256)")
