@@ -52,7 +52,8 @@ is printed as a comment.`,
 				ui.Printf(a.Stderr, "warning: %s\n", w)
 			}
 			if refused == nil && !mm2config.WantsFailback(os.LookupEnv) {
-				ui.Printf(a.Stderr, "note: to be able to fail back, uncomment the reverse link at the end of the YAML\n")
+				ui.Printf(a.Stderr, "note: to be able to fail back, uncomment the reverse link at the end of the YAML, or set %s=true and import again\n",
+					mm2config.FailbackVariable)
 			}
 			return errors.Join(err, refused)
 		},

@@ -124,11 +124,14 @@ func Convert(files []File, lookupEnv func(string) (string, bool)) *Result {
 	for _, e := range c.entries {
 		e.checkComment()
 		c.explain(e)
+	}
+	fails := len(c.result.Links) == 0
+	for _, e := range c.entries {
+		e.checkForeign(fails)
 		c.result.Notes = append(c.result.Notes, e.report()...)
 	}
 	if len(c.result.Links) == 0 && !slices.ContainsFunc(c.result.Notes, func(n Note) bool { return n.Verdict == Refused }) {
-		c.result.Notes = append(c.result.Notes, Note{Place: Place{files[0].Name, 1}, Verdict: Refused,
-			Text: "no flow is enabled: there is neither SOURCE->TARGET.enabled = true nor a MirrorSourceConnector"})
+		c.result.Notes = append(c.result.Notes, c.noFlow())
 	}
 	return &c.result
 }
@@ -140,6 +143,7 @@ type converter struct {
 	connectors []*connector
 	variables  map[string]bool // names given to inline secrets
 	unknown    int             // keys for which the nearest one was searched
+	idleSpec   Place           // of a resource without a source connector
 	result     Result
 }
 
@@ -174,6 +178,9 @@ func (c *converter) read(f File) {
 	default:
 		err = c.readProperties(f)
 	}
+	if errors.Is(err, errNotMirrorMaker) {
+		err = whatElse(text)
+	}
 	if bad, ok := errors.AsType[*input.LineError](err); ok {
 		c.add(Place{f.Name, bad.Line}, "", "").refuse("%s", bad.Problem)
 	} else if err != nil {
@@ -186,6 +193,8 @@ type entry struct {
 	Place
 	name, value string
 	written     string // the lines of a properties file
+	field       string // the key in a YAML or JSON file
+	quoted      bool   // that key is in quotes, so it is not the rest of a secret
 
 	// An entry that no flow uses is explained by its scope, and by key, which is its name after prefix.
 	scope       scope

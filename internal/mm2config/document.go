@@ -20,6 +20,9 @@ const (
 	maxDepth = 64
 )
 
+// templateValue is the value of a tag such as {{ .Values.x }}, which YAML reads as a section whose key is a section.
+const templateValue = "{{ }}"
+
 // node is a value of a YAML or JSON document. Its methods take nil for a field that is absent.
 type node struct {
 	Place          // of its key
@@ -27,6 +30,7 @@ type node struct {
 	value          string
 	isMap, isList  bool
 	isNull, isRead bool
+	quoted         bool // its key is in quotes
 	children       []*node
 }
 
@@ -93,7 +97,7 @@ func parseYAML(file, text string) (documents []*node, err error) {
 		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
 			return documents, nil
 		} else if err != nil {
-			return nil, cmp.Or(input.UnusualBlank(text), input.YAMLError(err, text))
+			return nil, cmp.Or(input.UnusualBlank(text), syntaxCause(text, input.YAMLError(err, text)))
 		}
 		n, err := r.fromYAML(document.Content[0], document.Content[0].Line, 0)
 		if err != nil {
@@ -112,6 +116,9 @@ func (r *treeReader) fromYAML(y *yaml.Node, line, depth int) (*node, error) {
 		return r.fromYAML(y.Alias, line, depth+1)
 	}
 	n.value, n.isNull, n.isMap, n.isList = y.Value, y.ShortTag() == "!!null", y.Kind == yaml.MappingNode, y.Kind == yaml.SequenceNode
+	if n.isMap && len(y.Content) > 0 && y.Content[0].Kind == yaml.MappingNode {
+		n.value = templateValue
+	}
 	var merged []*node
 	for i := 0; i < len(y.Content); i++ {
 		key := y.Content[i]
@@ -141,7 +148,9 @@ type jsonReader struct {
 	treeReader
 	decoder      *json.Decoder
 	text         string
-	offset, line int
+	offset, line int // of the end of the last token
+	open         int // brackets
+	afterKey     bool
 }
 
 func parseJSON(file, text string) (documents []*node, err error) {
@@ -160,14 +169,14 @@ func parseJSON(file, text string) (documents []*node, err error) {
 // token returns the next token, and moves to its line. The decoder's errors quote the input, which may be a secret.
 func (r *jsonReader) token() (json.Token, error) {
 	token, err := r.decoder.Token()
-	end := int(r.decoder.InputOffset())
-	r.line, r.offset = r.line+strings.Count(r.text[r.offset:end], "\n"), end
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return nil, &input.LineError{Line: r.line, Problem: "is not valid JSON: the file is cut off"}
+		return nil, &input.LineError{Line: r.line, Problem: "is not valid JSON: the file is cut off, or lacks a closing bracket"}
 	case err != nil:
-		return nil, &input.LineError{Line: r.line, Problem: `is not valid JSON: look for a missing or extra comma, a comment, other quotes than ", or a single backslash`}
+		return nil, jsonError(r.text, r.offset, r.afterKey, r.open > 0)
 	}
+	end := int(r.decoder.InputOffset())
+	r.line, r.offset, r.afterKey = r.line+strings.Count(r.text[r.offset:end], "\n"), end, false
 	return token, nil
 }
 
@@ -185,6 +194,7 @@ func (r *jsonReader) value(depth int) (*node, error) {
 		n.value = fmt.Sprint(token)
 		return n, nil
 	}
+	r.open++
 	for r.decoder.More() {
 		var key json.Token = ""
 		if n.isMap {
@@ -192,13 +202,15 @@ func (r *jsonReader) value(depth int) (*node, error) {
 				return nil, err
 			}
 		}
+		r.afterKey = n.isMap
 		child, err := r.value(depth + 1)
 		if err != nil {
 			return nil, err
 		}
-		child.key, n.children = fmt.Sprint(key), append(n.children, child)
+		child.key, child.quoted, n.children = fmt.Sprint(key), true, append(n.children, child)
 	}
 	_, err = r.token()
+	r.open--
 	return n, err
 }
 
@@ -217,7 +229,7 @@ func (c *converter) readDocuments(f File, parse func(file, text string) ([]*node
 	}
 	if !found {
 		c.entries = c.entries[:first]
-		return errors.New(notMirrorMaker)
+		return errNotMirrorMaker
 	}
 	return nil
 }
@@ -253,7 +265,11 @@ func (c *converter) readDocument(n *node) (found bool) {
 		}
 	}
 	for _, child := range others {
-		if found {
+		switch key := child.key; {
+		case !found:
+		case n.field("config") != nil && key != "name" && (connectorKeys[key] != "" || keyForm.MatchString(key)):
+			c.add(child.Place, key, "").warn("is outside the connector's config, so it has no effect: move it there, or remove it")
+		default:
 			c.add(child.Place, child.key, "").ignore("it is not part of a configuration")
 		}
 	}
@@ -265,7 +281,16 @@ func (c *converter) entry(n *node) *entry {
 	if n == nil {
 		return nil
 	}
-	return c.add(n.Place, n.path, n.text())
+	e := c.add(n.Place, n.path, n.text())
+	e.field, e.quoted = n.key, n.quoted
+	return e
+}
+
+// checkTemplate warns of a template's tag in the place of a section, which then counts as empty.
+func (c *converter) checkTemplate(n *node) {
+	if n != nil && n.value == templateValue {
+		c.entry(n).warn(templateCause)
+	}
 }
 
 // config reads a section of Kafka's keys.
@@ -275,6 +300,7 @@ func (c *converter) config(n *node, s scope) keys {
 		c.entry(n).refuse("is not a section of keys and values")
 		return config
 	}
+	c.checkTemplate(n)
 	for _, child := range n.items() {
 		e := c.entry(child)
 		e.scope, e.key = s, child.key

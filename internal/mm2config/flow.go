@@ -78,6 +78,15 @@ func (c *converter) links() {
 			f.heartbeat.at.ignore("heartbeats are written only between clusters that a link joins")
 		}
 	}
+	c.reverseLinks()
+}
+
+// reverseLinks adds the links for a failback, or only offers them.
+func (c *converter) reverseLinks() {
+	value, _ := c.lookupEnv(FailbackVariable)
+	if len(c.result.Links) > 0 && !slices.Contains([]string{"", "true", "false"}, strings.ToLower(value)) {
+		c.add(c.result.Links[0].Place, "", "").warn("the flow gets no reverse link, since %s is neither true nor false", FailbackVariable)
+	}
 	for _, link := range c.result.Links {
 		c.result.reverse = append(c.result.reverse, link.reverse())
 	}

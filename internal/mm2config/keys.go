@@ -193,6 +193,8 @@ func (c *converter) explainUnknown(e *entry) {
 		if e.key = strings.Trim(e.name, `"`); !knows(e.key) {
 			e.hideOddName()
 		}
+	case e.key == "clusters":
+		e.warn("has no effect in a connector or flow: it belongs at the top of connect-mirror-maker.sh's file")
 	case right != "":
 		e.refuse("is not a key, and MirrorMaker 2 ignores it; did you mean %s? Correct it, or remove it to keep what MirrorMaker 2 did", right)
 	case e.scope == topScope && strings.Contains(e.name, "->"):
@@ -201,11 +203,25 @@ func (c *converter) explainUnknown(e *entry) {
 			e.hideOddName()
 		}
 	default:
-		if e.hideOddName(); e.name == "" || e.value == "" && e.written != "" {
-			e.name = ""
-			e.warn("has an unknown key, which is not shown because it may be part of a secret: a line that continues must end in a backslash")
-			return
-		}
+		e.warnUnknown()
+	}
+}
+
+// plainKey matches what can be shown of an unknown key in quotes.
+var plainKey = regexp.MustCompile(`^[\w./#@$ -]{1,80}$`)
+
+func (e *entry) warnUnknown() {
+	const hidden = "is no key of MirrorMaker 2, and has no effect; it is not shown because it may be part of a secret"
+	if !e.quoted || !plainKey.MatchString(e.key) {
+		e.hideOddName()
+	}
+	switch {
+	case e.written != "" && (e.name == "" || e.value == ""):
+		e.name = ""
+		e.warn(hidden + ": start a comment with #, and end a line that continues in a backslash")
+	case e.name == "":
+		e.warn(hidden)
+	default:
 		e.warn("is not a key that Lockstep knows, and has no effect")
 	}
 }

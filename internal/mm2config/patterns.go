@@ -69,7 +69,7 @@ func (k *connector) filter(include, exclude *entry, defaultExclude []string) (in
 }
 
 func warnOfPatterns(e *entry, list []string) {
-	if trailingComment.MatchString(e.value) {
+	if trailingComment.MatchString(e.value) || foreignComment.MatchString(e.value) {
 		e.warn("%s; until then the pattern before it matches nothing", commentRemedy)
 		return
 	}

@@ -41,13 +41,10 @@ func (c *converter) readProperties(f File) error {
 		c.add(Place{f.Name, 1}, "", "").refuse("lacks the key clusters, which lists the aliases of its flows: add a line such as clusters = primary, backup")
 	default:
 		c.entries = c.entries[:first]
-		c.add(Place{f.Name, 1}, "", "").refuse("%s", notMirrorMaker)
+		return errNotMirrorMaker
 	}
 	return nil
 }
-
-const notMirrorMaker = "is no configuration of MirrorMaker 2: expected properties with the key clusters, a KafkaMirrorMaker2 resource, " +
-	"or connectors with the key connector.class. Lockstep's own YAML is given with -c"
 
 var (
 	blankAfterBackslash = regexp.MustCompile(`\\[ \t]+\n`)

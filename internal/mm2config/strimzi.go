@@ -44,6 +44,7 @@ func (c *converter) section(n *node) *section {
 		c.entry(n).refuse("is not a section")
 		n = nil
 	}
+	c.checkTemplate(n)
 	return &section{c: c, n: n}
 }
 
@@ -119,6 +120,8 @@ type resourceCluster struct {
 	config keys // for a client or a worker
 }
 
+const twoLayouts = "the resource mixes Strimzi's two layouts, and Lockstep prefers %s to this field: remove the layout that is not deployed"
+
 // readResource reads a KafkaMirrorMaker2: with clusters and connectCluster, or with target and a source in each mirror.
 func (c *converter) readResource(resource *node) {
 	spec := c.specOf(resource)
@@ -133,12 +136,23 @@ func (c *converter) readResource(resource *node) {
 	}
 	connect, target := spec.entry("connectCluster"), c.readCluster(spec.field("target"))
 	connect.ignore(forConnect)
+	if target != nil {
+		connect.warn(twoLayouts, "spec.target")
+		c.entry(spec.n.field("clusters")).warn(twoLayouts, "spec.target and each mirror's source")
+	}
+	if spec.n != nil && !slices.ContainsFunc(spec.n.field("mirrors").items(), func(n *node) bool { return n.field("sourceConnector") != nil }) {
+		c.idleSpec = spec.n.Place
+	}
 	for _, n := range spec.list("mirrors") {
 		mirror := c.section(n)
 		source, target := c.readCluster(mirror.field("source")), target
 		source = cmp.Or(source, mirror.cluster("sourceCluster", clusters, source == nil))
 		target = cmp.Or(target, mirror.cluster("targetCluster", clusters, target == nil))
-		if target != nil && connect != nil && connect.value != target.alias.value {
+		switch {
+		case target == nil || connect == nil || connect.value == target.alias.value:
+		case spec.n.field("target") != nil:
+			connect.refuse("names another cluster than spec.target: the resource mixes Strimzi's two layouts, so remove one of them")
+		default:
 			connect.refuse("is not the target of %s; MirrorMaker 2 writes mirrors to the connectCluster, so both must be the same", n.path)
 		}
 		c.readMirror(mirror, source, target, version)
@@ -149,6 +163,9 @@ func (c *converter) readResource(resource *node) {
 // cluster returns the cluster whose alias a field of a mirror has.
 func (s *section) cluster(name string, clusters map[string]*resourceCluster, required bool) *resourceCluster {
 	e := s.entry(name)
+	if !required {
+		e.warn(twoLayouts, strings.TrimSuffix(name, "Cluster"))
+	}
 	if !required || !s.require(e, name) {
 		return nil
 	}

@@ -46,7 +46,8 @@ func (r *Result) YAML() string {
 	}
 	b.WriteString("\nlinks:\n" + linksYAML(r.Links))
 	if len(r.reverse) > 0 {
-		b.WriteString("\n# A failback needs a reverse link: remove the first # of each line below.\n# It is idle until then, but has a state topic on the original source.\n")
+		b.WriteString("\n# A failback needs a reverse link. It is idle until then, but has a state topic on the original source.\n" +
+			"# To add it, remove the first # of each line below.\n")
 	}
 	for line := range strings.Lines(linksYAML(r.reverse)) {
 		b.WriteString("#" + line)

@@ -68,8 +68,8 @@ links:
       offset_syncs: source  # MirrorMaker 2's default; target needs no write access to the source
       skip: [source_heartbeats]
 
-# A failback needs a reverse link: remove the first # of each line below.
-# It is idle until then, but has a state topic on the original source.
+# A failback needs a reverse link. It is idle until then, but has a state topic on the original source.
+# To add it, remove the first # of each line below.
 #  - name: a-to-b-back  # names the link's state topic: do not change it
 #    reverse_of: a-to-b
 #    source: b
