@@ -74,6 +74,9 @@ func Match(ctx context.Context, req Request) (Result, error) {
 	if errors.Is(err, errUntimed) {
 		res, err = newMatcher(req, false, &fetched).run(ctx)
 	}
+	if errors.Is(err, ErrNoMatch) {
+		err = newMatcher(req, false, &fetched).withSimilar(ctx, err)
+	}
 	res.Bytes = fetched
 	return res, err
 }
