@@ -73,7 +73,7 @@ func OrderRole(o model.Order) Role {
 	switch {
 	case o.DryRun:
 		return RoleViewer
-	case o.Kind == model.OrderRebuild, o.Kind == model.OrderRefresh, o.Confirm != 0:
+	case o.Kind == model.OrderRebuild, o.Kind == model.OrderRefresh, o.Confirm != 0, o.Trim:
 		return RoleAdmin
 	}
 	return RoleOperator

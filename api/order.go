@@ -146,6 +146,8 @@ func checkKinds(o model.Order, f orderForm) *Error {
 		return BadRequest("omit kinds", "%s takes no kinds", o.Kind)
 	case o.Confirm != 0 && !f.kinds:
 		return BadRequest("omit confirm", "%s removes nothing", o.Kind)
+	case o.Trim && (!f.kinds || len(o.Kinds) > 0 && !slices.Contains(o.Kinds, "configs")):
+		return BadRequest("omit trim", "only a sync of configs takes trim")
 	case o.Confirm < 0:
 		return BadRequest("confirm is a number, 0 or greater", "confirm %d is not allowed", o.Confirm)
 	}

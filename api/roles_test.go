@@ -73,6 +73,7 @@ func requestsByRoute() map[string][]request {
 			{dr + "/orders", `{"kind":"adopt","topics":["orders"]}`, RoleOperator},
 			{dr + "/orders", `{"kind":"sync"}`, RoleOperator},
 			{dr + "/orders", `{"kind":"sync","confirm":3}`, RoleAdmin},
+			{dr + "/orders", `{"kind":"sync","trim":true}`, RoleAdmin},
 			{dr + "/orders", `{"kind":"rebuild",` + lane + `}`, RoleAdmin},
 			{dr + "/orders", `{"kind":"refresh"}`, RoleAdmin},
 			{dr + "/orders", `{"kind":"pause","KIND":"refresh"}`, RoleAdmin},

@@ -55,6 +55,9 @@ func TestConfigs_OwnersRetentionIsNotTrimmed(t *testing.T) {
 	if n := strings.Count(s.now().log(), "deleting from mirrors"); n != 1 {
 		t.Errorf("trimming was logged %d times, want once", n)
 	}
+	if r := s.command("topics", "sync", s.link(), "--trim", "--yes"); r.code == 0 || !strings.Contains(r.stderr, "does not sync retention") {
+		t.Errorf("excluded retention was handed over: %s", r)
+	}
 	s.command("verify", s.link()).want(t, 0)
 	s.awaitVerdicts("yes")
 	s.command("topics", "diff", c.links[2].name, "-o", "json").want(t, 1).says(t, "the mirror keeps what the source deletes")

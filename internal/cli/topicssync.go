@@ -17,6 +17,7 @@ func (a *app) topicsSyncCommand() *cobra.Command {
 	var c ui.Consent
 	var kinds []string
 	var confirm int
+	var trim bool
 	cmd := &cobra.Command{
 		Use:   "sync [LINK | LINK:TOPIC...]",
 		Short: "Sync topic configs, ACLs and quotas to the target now",
@@ -25,9 +26,13 @@ target (state kept) and retries what it rejected. ACLs and quotas that belong to
 are synced with the whole link.
 
 Lockstep removes only what it created. If the source lost many ACLs at once, their removal is
-held until --confirm gives their number.`,
+held until --confirm gives their number.
+
+--trim hands over mirrors that Lockstep did not create, such as adopted ones. From then on they
+lose the records that the source has deleted. The plan counts those; this cannot be undone.`,
 		Example: `  lockstep topics sync dr --kinds acls
-  lockstep topics sync dr:orders`,
+  lockstep topics sync dr:orders
+  lockstep topics sync dr:orders --trim --dry-run`,
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: a.completeCopied,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -51,13 +56,14 @@ held until --confirm gives their number.`,
 				return ui.Usage(err)
 			}
 			for i := range orders {
-				orders[i].order.Kinds, orders[i].order.Confirm = kinds, confirm
+				orders[i].order.Kinds, orders[i].order.Confirm, orders[i].order.Trim = kinds, confirm, trim
 			}
 			return a.give(cmd, &c, orders...)
 		},
 	}
 	cmd.Flags().StringSliceVar(&kinds, "kinds", nil, "only these: "+strings.Join(api.SyncKinds, ", "))
 	cmd.Flags().IntVar(&confirm, "confirm", 0, "number of ACLs or quotas that may be removed")
+	cmd.Flags().BoolVar(&trim, "trim", false, "delete from adopted mirrors what the source deletes, from now on")
 	a.AddLinkFlag(cmd, "link name (default: the only link)")
 	c.AddFlags(cmd)
 	return cmd

@@ -101,6 +101,9 @@ func (l *link) syncTopics(ctx context.Context, o model.Order) ([]model.OrderStep
 		order.Kinds = append(order.Kinds, drift.Kind(k))
 	}
 	l.configSync.Forget()
+	if o.Trim {
+		return l.syncAndTrim(ctx, scope, order, o.By)
+	}
 	r, err := l.keeper.Order(ctx, order)
 	if err != nil {
 		return nil, err

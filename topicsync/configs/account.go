@@ -160,7 +160,7 @@ func (r *pass) shown(s subject, p plan) []drift.Item {
 	}
 	items = append(items, lasting...)
 	for n, i := range items {
-		items[n] = s.withToolRemedy(i)
+		items[n] = s.withTrimRemedy(s.withToolRemedy(i))
 	}
 	slices.SortStableFunc(items, func(a, b drift.Item) int { return strings.Compare(a.Name, b.Name) })
 	return items

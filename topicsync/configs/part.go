@@ -351,16 +351,18 @@ func (r *pass) failedTopic(t drift.Topic, side drift.Side, name, cluster string,
 
 func (r *pass) subject(ctx context.Context, t drift.Topic, source, target Settings) subject {
 	rec := r.o.Journal.recordOf(t.Src, t.Dst, t.DstID, target.Explicit)
+	handed := !rec.Made && r.scope.Order != nil && slices.Contains(r.scope.Order.Trim, t.Src)
+	rec.Made = rec.Made || handed
 	seen := rec.observed()
 	if !r.scope.Promotes() {
 		seen = r.observe(ctx, t, source, rec)
 	}
 	stored, ok := r.o.Journal.Of(t.Src)
 	s := subject{Topic: t, record: rec, source: seen.explicit, upstream: seen.upstream, theirs: target.Explicit, server: r.brokers.address}
-	s.stale = !ok || stored.DstID != rec.DstID || stored.Intent != nil
+	s.stale = !ok || stored.DstID != rec.DstID || stored.Intent != nil || handed
 	s.overwrite = r.scope.Link.Configs.Force || r.scope.Order != nil && r.scope.Order.Takeover && r.scope.Order.Covers(t.Src)
 	s.reverse = r.scope.Link.ReverseOf != ""
-	s.adopted = r.scope.Link.Configs.Sync && r.o.Adopted != nil && r.o.Adopted(t)
+	s.adopted = handed || r.scope.Link.Configs.Sync && r.o.Adopted != nil && r.o.Adopted(t)
 	s.rejecting = r.occasion == rejecting
 	s.refused = func(key string, value *string) string { return r.refused.of(t.Dst, key, value) }
 	s.mirror.existing = existing{inherited: seen.inherited, target: target.Effective, fallback: make(values), foreign: !r.owns(rec) && !rec.Returned, unsynced: !r.scope.Link.Configs.Sync,

@@ -17,7 +17,7 @@ type Record struct {
 	// Dst and DstID are the topic on the target. A topic of another id is another one: nothing of it was written by lockstep.
 	Dst   string        `json:"dst"`
 	DstID model.TopicID `json:"dst_id"`
-	// Made says that lockstep created it.
+	// Made says that lockstep created it, or that an operator has handed it over; see drift.Order.Trim.
 	Made bool `json:"made,omitempty"`
 	// Returned says that it is the former source, and was in sync at the failback: its retention is synced also when that shortens it.
 	Returned bool `json:"returned,omitempty"`

@@ -56,6 +56,8 @@ type Order struct {
 	Takeover bool
 	// Confirm is the number of removals that the operator agrees to. A pass with more of them does none.
 	Confirm int
+	// Trim are source topics whose mirrors count as created by Lockstep from now on, so that their records may be deleted.
+	Trim []string
 	// Promote makes the target ready for work: everything opened is closed, everything staged is written, from what the
 	// state topic holds; the source is not asked.
 	Promote bool

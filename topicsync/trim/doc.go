@@ -3,7 +3,7 @@
 // It never deletes by a clock or a size of its own: it asks where the source's logs begin, and moves the target's to the
 // translation of that. What it holds to:
 //
-//   - only topics that lockstep made, whose retention.ms it set to -1 itself, and whose cleanup.policy has delete;
+//   - only topics that lockstep made or an operator handed over, whose retention.ms it set to -1 itself, and whose cleanup.policy has delete;
 //   - only lanes whose durable offset map joins just the topic ids that both sides have now; both have to be known;
 //   - never at or behind the durable cursor: recovery reads the target's headers from there on, and the newest record, or the
 //     marker, below it tells whether an election cut the log. So a mirror always keeps its newest record;

@@ -1,0 +1,31 @@
+package configs
+
+import (
+	"fmt"
+
+	"lockstep/topicsync/drift"
+)
+
+const whyGrows = "the mirror grows without limit, since Lockstep deletes nothing from a topic that it did not create"
+
+// withTrimRemedy says of a topic that keeps for ever what its source deletes that it does, and how an operator hands it over.
+func (s subject) withTrimRemedy(i drift.Item) drift.Item {
+	target := s.mirror.target
+	if i.Why != whyNotShortened || i.Does != "" || i.Name != KeyRetention && i.Name != KeyRetentionBytes ||
+		!target.deletes() || target.expires() || !merged(s.source, s.mirror.inherited).expires() ||
+		s.mirror.Exclude(KeyRetention) || s.mirror.Exclude(KeyRetentionBytes) {
+		return i
+	}
+	i.Why = whyGrows
+	if s.adopted { // also where the target's default or the former copier made it unlimited
+		i.State = drift.Kept
+	}
+	if !s.mirror.Promoted { // the command needs the source
+		i.Remedy = fmt.Sprintf("to delete what the source has deleted, lockstep topics sync %s:%s --trim; to accept it, set configs.exclude: [%q], "+
+			"which ends trimming for all mirrors of the link", s.mirror.Link, s.Src, i.Name)
+	}
+	return i
+}
+
+// Deletes reports whether the topic's cleanup policy deletes records by age or size.
+func (s Settings) Deletes() bool { return values(s.Effective).deletes() }

@@ -1,0 +1,37 @@
+package configs
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"lockstep/topicsync/drift"
+)
+
+func TestPart_GrowingMirrorIsNamedUntilItIsHandedOver(t *testing.T) {
+	t.Parallel()
+	for retention, want := range map[string]string{"open": Forever, "source": day} {
+		r, dst := fakeRig(t)
+		r.scope.Link.Configs.Retention = retention
+		r.both("a", "a", map[string]string{KeyRetention: day, KeyRetentionBytes: "1000000"}, map[string]string{KeyRetention: Forever, KeyRetentionBytes: Forever})
+		grows := func() bool {
+			return slices.ContainsFunc(r.pass().Items, func(i drift.Item) bool {
+				return i.State == drift.Kept && strings.Contains(i.Why, "grows without limit") && strings.Contains(i.Remedy, "lockstep topics sync dr:a --trim")
+			})
+		}
+		r.order(drift.Order{Takeover: true})
+		r.order(drift.Order{Takeover: true, Trim: []string{"a"}, DryRun: true})
+		if !grows() {
+			t.Errorf("retention %s: the mirror is not named: %#v", retention, r.pass().Items)
+		}
+		r.order(drift.Order{Takeover: true, Trim: []string{"a"}})
+		got, stored := explicit(t, dst, "a"), r.state.replay(t)
+		if grows() || got[KeyRetention] != want || !stored.Made("a", r.scope.Topics[0].DstID) || stored.Opened("a", got) != (want == Forever) {
+			t.Errorf("retention %s: the mirror was not handed over: %v", retention, got)
+		}
+		r.order(drift.Order{Promote: true})
+		if got := explicit(t, dst, "a"); got[KeyRetention] != day || got[KeyRetentionBytes] != "1000000" {
+			t.Errorf("retention %s: promoted with %v", retention, got)
+		}
+	}
+}
