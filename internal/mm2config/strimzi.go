@@ -362,7 +362,7 @@ func (c *converter) readLogin(s *section, config keys) (sasl bool) {
 	return true
 }
 
-// readOAuth adds the keys of a login with client credentials or with a token.
+// readOAuth adds the keys of a login with a client secret, an assertion or a token.
 func (s *section) readOAuth(config keys) {
 	c := s.c
 	config.set("sasl.oauthbearer.token.endpoint.url", s.entry("tokenEndpointUri"))
@@ -381,18 +381,20 @@ func (s *section) readOAuth(config keys) {
 	option("oauth.audience", s.entry("audience"))
 	option("oauth.access.token", c.secret(s.field("accessToken"), "key"))
 	option("oauth.access.token.location", s.entry("accessTokenLocation"))
+	option("oauth.client.assertion", c.secret(s.field("clientAssertion"), "key"))
+	option("oauth.client.assertion.location", s.entry("clientAssertionLocation"))
+	option("oauth.client.assertion.type", s.entry("clientAssertionType"))
 	for _, n := range s.field("saslExtensions").items() {
 		option("oauth.sasl.extension."+n.key, c.entry(n))
 	}
 	if len(options) > 0 {
 		config["sasl.jaas.config"] = c.add(s.n.Place, s.n.path, "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required "+strings.Join(options, " "))
 	}
-	for _, name := range strings.Fields(`disableTlsHostnameVerification username passwordSecret refreshToken clientAssertion clientAssertionLocation
-		clientAssertionType customOauthCallbackClass grantType`) {
+	for _, name := range strings.Fields(`disableTlsHostnameVerification username passwordSecret refreshToken customOauthCallbackClass grantType`) {
 		if e := c.entry(s.field(name)); e != nil && (e.value == "false" || e.value == "client_credentials") {
 			e.ignore("it is the default")
 		} else {
-			e.refuse("Lockstep logs in by OAuth only with client credentials or a token, and checks the token server's host name")
+			e.refuse("Lockstep logs in by OAuth only with a client secret, an assertion or a token, and checks the token server's host name")
 		}
 	}
 }
