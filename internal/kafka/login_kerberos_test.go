@@ -79,6 +79,13 @@ func TestReal_Kerberos(t *testing.T) {
 		kdc.Admin(t, "ktadd", "-k", cfg.SASL.KeytabFile, "rotated")
 		kafkatest.Eventually(t, 15*time.Second, func() (bool, string) { err := logIn(t, c); return err == nil, fmt.Sprint(err) })
 	})
+	t.Run("a ticket that the broker rejects is replaced", func(t *testing.T) {
+		kdc.Keytab(t, "kafka/127.0.0.1") // not the broker's, and tried first
+		c := dialConfig(t, kerberosCluster(t, kdc, brokers, "misled"), Options{})
+		checkNotAuthorized(t, logIn(t, c))
+		kdc.Admin(t, "delprinc", "kafka/127.0.0.1")
+		kafkatest.Eventually(t, time.Minute, func() (bool, string) { err := logIn(t, c); return err == nil, fmt.Sprint(err) })
+	})
 	t.Run("wrong service", func(t *testing.T) {
 		cfg := kerberosCluster(t, kdc, brokers, "pat")
 		cfg.SASL.ServiceName = "hdfs"
