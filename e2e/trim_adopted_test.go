@@ -46,7 +46,7 @@ func TestAdopt_HandedOverForTrimming(t *testing.T) {
 	}
 	s.command("topics", "diff", s.link()).want(t, 1).says(t, "grows without limit", "lockstep topics sync "+name(kept)+" --trim")
 	kafkatest.Eventually(t, copyPatience, func() (bool, string) {
-		out := s.command("status").stdout
+		out := s.command("status", "--verbose").stdout
 		return strings.Contains(out, " --trim"), out
 	})
 

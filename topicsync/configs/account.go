@@ -126,6 +126,7 @@ func (p *plan) find(key string) drift.Item {
 func (r *pass) shown(s subject, p plan) []drift.Item {
 	promoted, promotion := s, p
 	if !r.scope.Promotes() {
+		promoted.record.Written = s.withAdopted(p)
 		promoted.mirror = r.mirror(s, true)
 		promotion = promoted.plan()
 		r.spare(promoted, &promotion)
@@ -164,6 +165,21 @@ func (r *pass) shown(s subject, p plan) []drift.Item {
 	}
 	slices.SortStableFunc(items, func(a, b drift.Item) int { return strings.Compare(a.Name, b.Name) })
 	return items
+}
+
+// withAdopted returns the configs that Lockstep wrote, and those that a plan takes as its own without a write.
+func (s subject) withAdopted(p plan) map[string]Base {
+	if !s.adopted {
+		return s.record.Written
+	}
+	written := make(map[string]Base)
+	for key, b := range p.record.Written {
+		if !b.Pending && p.record.owns(key, s.theirs) {
+			written[key] = b
+		}
+	}
+	maps.Copy(written, s.record.Written)
+	return written
 }
 
 // shows reports whether an item of a plan is shown for its own sake, and not only when it names a lasting difference.

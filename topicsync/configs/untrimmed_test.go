@@ -35,3 +35,15 @@ func TestPart_GrowingMirrorIsNamedUntilItIsHandedOver(t *testing.T) {
 		}
 	}
 }
+
+func TestPart_FirstPassAfterAnAdoptionOwnsStandbyConfigs(t *testing.T) {
+	t.Parallel()
+	r, _ := fakeRig(t)
+	r.part.o.Adopted = func(drift.Topic) bool { return true }
+	r.both("a", "a", map[string]string{KeyTimestampType: logAppendTime}, map[string]string{KeyTimestampType: createTime})
+	for _, i := range r.pass().Items {
+		if i.State == drift.Kept || i.Effect != "" {
+			t.Errorf("%s is said to differ after a promotion: %s", i, i.Effect)
+		}
+	}
+}
