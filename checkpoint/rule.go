@@ -211,6 +211,9 @@ func (q *place) adopted(theirs, ours int64) bool {
 
 // keptByAdoption reports whether the target's offset in an adopted lane may be that of a consumer which has moved.
 func (q *place) keptByAdoption() bool {
+	if q.lane.Map == nil {
+		return false
+	}
 	to, _ := q.lane.Map.AdoptedTo()
 	return to > 0 && !q.mine && !q.adopted(q.r.Target, q.r.Translated)
 }
