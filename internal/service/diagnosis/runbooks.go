@@ -24,6 +24,7 @@ var runbooks = map[string]string{
 	"gap":                "lanes#gaps",
 	"wrong_broker":       "lanes#brokers-that-respond-wrongly",
 	"mismatch":           "verify#after-a-mismatch",
+	"foreign_records":    "verify#after-a-mismatch",
 	"split_brain":        "failover#afterwards",
 	"group_blocked":      "failover#groups",
 	"group_ahead":        "failover#groups",
