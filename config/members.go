@@ -227,7 +227,8 @@ func shared(key string) bool {
 	if !strings.HasPrefix(key, "clusters.") && !strings.HasPrefix(key, "links[") && !strings.HasPrefix(key, "archives[") {
 		return false
 	}
-	local := []string{"_file", ".rack", ".properties", ".sasl.principal", ".sasl.profile", ".sasl.role_session_name"}
+	local := []string{"_file", ".rack", ".properties", ".sasl.principal", ".sasl.profile", ".sasl.role_session_name",
+		".connect_group", ".connect_config_topic", ".connect_offsets_topic"} // older versions read the same MirrorMaker 2 file without these
 	return !slices.ContainsFunc(local, func(end string) bool { return strings.HasSuffix(key, end) })
 }
 

@@ -28,6 +28,7 @@ func TestConfig_Digest(t *testing.T) {
 		"a node's own":       {"\nclusters:", "\nnode: {id: n7, data_dir: /x}\nlog: {level: debug}\nlimits: {buffer_bytes: 64MiB}\nclusters:", nil},
 		"a rack":             {"rack: a", "rack: b", nil},
 		"a secret":           {"hunter2", "hunter3", nil},
+		"a takeover's names": {`["x"]}`, `["x"]}, mirrormaker: {connect_group: g, connect_config_topic: c, connect_offsets_topic: o}`, nil},
 		"topics":             {`["x"]`, `["y"]`, []string{"links[dr].topics.include"}},
 		"an address":         {`["h:1"]`, `["h:9"]`, []string{"clusters.primary.brokers"}},
 		"a user":             {"username: u", "username: v", []string{"clusters.primary.sasl.username"}},
