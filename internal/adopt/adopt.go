@@ -7,6 +7,7 @@
 package adopt
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -165,6 +166,9 @@ func (m *matcher) afterRetention(ctx context.Context, newest entry, noMatch erro
 	}
 	if stored < 0 && len(oldest) > 0 && (!m.source.timed || oldest[0].time < newest.time) {
 		return Result{}, noMatch
+	}
+	if changed, err := m.isChangedCopy(ctx, newest); changed || err != nil {
+		return Result{}, cmp.Or(err, noMatch)
 	}
 	if err := m.noteAgain(ctx, oldest, offsetsync.NewMap(start, m.target.End)); err != nil {
 		return Result{}, err

@@ -45,6 +45,18 @@ func (m *matcher) withSimilar(ctx context.Context, noMatch error) error {
 	return noMatch
 }
 
+// isChangedCopy reports whether the source still has a record from the same time as a target record, and similar to it.
+func (m *matcher) isChangedCopy(ctx context.Context, record entry) (changed bool, _ error) {
+	for dst, err := range m.target.scan.Records(ctx, record.offset, record.offset+1) {
+		if err != nil {
+			return false, err
+		}
+		src, d := m.mostSimilar(ctx, dst)
+		changed = d == inHeaders || d != unrelated && src.Timestamp == dst.Timestamp
+	}
+	return changed, nil
+}
+
 // mostSimilar searches around the source offset of the record's timestamp, the stored offset, and the record's own offset.
 func (m *matcher) mostSimilar(ctx context.Context, dst logscan.Record) (best batch.Record, least difference) {
 	s := m.source

@@ -66,3 +66,17 @@ func TestMatch_SaysHowAChangedCopyDiffers(t *testing.T) {
 		}
 	}
 }
+
+// The stored offset may be far behind the last copy.
+func TestMatch_ChangedCopyIsNotTakenAsExpired(t *testing.T) {
+	t.Parallel()
+	for name, dst := range map[string]keyedLog{"header": {headers: "origin=x"}, "key": {key: "x"}, "value": {suffix: "x"}} {
+		src := keyedLog{memoryLog: newLog().produce(30)}
+		dst.memoryLog = newLog().copyFrom(src.memoryLog, 0, 20, false)
+		req := request(t, src.memoryLog, dst.memoryLog)
+		req.Source.Cluster, req.Target.Cluster, req.Source.Start, req.Stored = src, dst, 10, 4
+		if res, err := Match(t.Context(), req); !errors.Is(err, ErrNoMatch) {
+			t.Errorf("changed %s: resumes at %d with error %v, want no match", name, res.Next, err)
+		}
+	}
+}
