@@ -299,11 +299,12 @@ func (m *Manager) logAdopted(id model.Lane, match model.Match) {
 	var texts []string
 	for i, n := range match.Notes {
 		if texts = append(texts, n.Text); i+1 == len(match.Notes) || match.Notes[i+1].Kind != n.Kind {
-			what := "the adopted copy is not exact"
+			noted := log.With("kind", n.Kind, "detail", strings.Join(texts, "; "))
 			if n.Kind == model.NoteRewind || n.Kind == model.NoteKept || n.Kind == model.NoteForward {
-				what = "committed offsets on the target differ from the source's"
+				noted.Warn("committed offsets on the target differ from the source's")
+			} else {
+				noted.Warn("the adopted copy is not exact")
 			}
-			log.Warn(what, "kind", n.Kind, "detail", strings.Join(texts, "; "))
 			texts = nil
 		}
 	}
