@@ -1,11 +1,14 @@
 package kerberos
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 )
 
 func parsed(t *testing.T, text string) *conf {
@@ -88,4 +91,35 @@ func TestConf_FromTheEnvironment(t *testing.T) {
 	t.Setenv("KRB5_CONFIG", absent)
 	_, err := readConf("")
 	wantError(t, err, PartConf, "no Kerberos configuration at "+absent)
+}
+
+// No text panics, an error names its line, and Windows' line endings change nothing.
+func FuzzConf(f *testing.F) {
+	for _, text := range []string{
+		"[libdefaults]\nclockskew = 3m\npermitted_enctypes = -aes, +\n[realms]\nA =\n{\nkdc = \"a\" # b\n}*\n[domain_realm]\n.Shop.test = A",
+		"[]\n{\n=\n}\n}", "\ufeff[a\n[b]*\nc = {d", "includedir /etc", "[realms]\n; \xfc",
+	} {
+		f.Add(text)
+	}
+	file := filepath.Join(f.TempDir(), "krb5.conf")
+	place := regexp.MustCompile("^(read " + regexp.QuoteMeta(file) + "|" + regexp.QuoteMeta(file) + `:\d+): `)
+	f.Fuzz(func(t *testing.T, text string) {
+		unix, windows := &conf{values: map[string][]string{}}, &conf{values: map[string][]string{}}
+		if err := unix.readFile(write(t, file, text), maxIncludeDepth); err != nil { // at this depth no other file is read
+			if !place.MatchString(err.Error()) {
+				t.Fatalf("the error names no place: %v", err)
+			}
+			return
+		}
+		if skew, types := unix.clockSkew(), unix.encryptionTypes("default_tkt_enctypes"); skew <= 0 || len(types) > len(aesTypes) {
+			t.Fatalf("clock skew %s, encryption types %v", skew, types)
+		}
+		if !utf8.ValidString(text) || strings.ContainsAny(text, "\r\x00") {
+			return
+		}
+		err := windows.readFile(write(t, file, strings.ReplaceAll(text, "\n", "\r\n")), maxIncludeDepth)
+		if err != nil || !maps.EqualFunc(unix.values, windows.values, slices.Equal) {
+			t.Fatalf("with CRLF: %q, %v; want %q", windows.values, err, unix.values)
+		}
+	})
 }
