@@ -2,6 +2,7 @@ package takeover
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"lockstep/checkpoint"
@@ -48,6 +49,18 @@ func TestWorkers_CopyWhatTheirTasksSelect(t *testing.T) {
 	for _, strict := range []bool{true, false} {
 		if err := (workers{running: []worker{{}}}).copies(replicator.MatchRequest{}, strict); errors.Is(err, replicator.ErrWriterActive) != strict {
 			t.Errorf("a worker whose configs cannot be read, strict %t: %v", strict, err)
+		}
+	}
+}
+
+func TestUncheckedText_AsksForTheGroupOnlyIfItIsNotSet(t *testing.T) {
+	t.Parallel()
+	for configured, want := range map[string]string{
+		"":   "or set mirrormaker.connect_group and grant DESCRIBE on that group",
+		"dr": "or check that this is its group.id and grant DESCRIBE on that group",
+	} {
+		if got := uncheckedText("west", configured, []string{"dr"}, nil); !strings.HasSuffix(got, want) {
+			t.Errorf("connect_group %q: %s", configured, got)
 		}
 	}
 }

@@ -53,7 +53,7 @@ func (m *Matcher) findWorkers(ctx context.Context) (workers, error) {
 		}
 	}
 	if len(ws.running) == 0 && !slices.ContainsFunc(expected, func(g string) bool { _, ok := groups[g]; return ok }) {
-		ws.unchecked = uncheckedText(m.dst.Name(), expected, others)
+		ws.unchecked = uncheckedText(m.dst.Name(), m.link().MirrorMaker.ConnectGroup, expected, others)
 	}
 	return ws, nil
 }
@@ -64,12 +64,16 @@ func (ws workers) ofFlow(member kafka.Member) bool {
 	return ok && slices.Contains(ws.aliases, source)
 }
 
-func uncheckedText(cluster string, expected, others []string) string {
+func uncheckedText(cluster, configuredGroup string, expected, others []string) string {
 	text := fmt.Sprintf("whether MirrorMaker 2 still runs: cluster %s shows no group %s", cluster, strings.Join(expected, " or "))
 	if len(others) > 0 {
 		text += fmt.Sprintf(", but other Kafka Connect groups have members (%s)", phrase.ListUpTo(5, others))
 	}
-	return text + "; make sure that it has stopped, or set mirrormaker.connect_group and grant DESCRIBE on that group"
+	remedy := "set mirrormaker.connect_group"
+	if configuredGroup != "" {
+		remedy = "check that this is its group.id"
+	}
+	return text + "; make sure that it has stopped, or " + remedy + " and grant DESCRIBE on that group"
 }
 
 // connectGroups returns the members of the target's Connect groups. Where groups cannot be listed, it describes the expected ones.
