@@ -131,23 +131,5 @@ func loadMinIO(t testing.TB) string {
 	if program, err := exec.LookPath("minio"); err == nil {
 		return program
 	}
-	dir, unlock, err := lockCache("minio-" + minioVersion)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer unlock()
-	env := filepath.Join(dir, "env")
-	program, ready := filepath.Join(env, "bin", "minio"), filepath.Join(env, "ready")
-	if _, err := os.Stat(ready); err == nil {
-		return program
-	}
-	if _, err := exec.LookPath("micromamba"); err != nil {
-		cannotRun(t, "this test needs minio in PATH, or micromamba to install conda-forge's package minio-server")
-	}
-	os.RemoveAll(env) // of an interrupted install
-	execute(t, "", "micromamba", "create", "--quiet", "--yes", "--prefix", env, "--override-channels", "--channel", "conda-forge", "minio-server="+minioVersion)
-	if err := os.WriteFile(ready, nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
-	return program
+	return CondaProgram(t, "minio-server="+minioVersion, "minio")
 }
