@@ -71,28 +71,13 @@ type handler struct {
 	console http.Handler
 	changes *RecentChanges
 	log     *slog.Logger
+	joined  joinTimer
 }
 
 // healthz says that the process serves requests; it asks nobody, so that a broken cluster does not get this instance
 // restarted.
 func (h *handler) healthz(w http.ResponseWriter, _ *http.Request) {
 	writeText(w, "ok\n")
-}
-
-// readyz ignores the links with only=cluster, so that a node can start and serve the console while Kafka is down.
-func (h *handler) readyz(w http.ResponseWriter, r *http.Request) {
-	ready := h.ready.Ready
-	if only := r.URL.Query().Get("only"); only != "" && only != "cluster" {
-		h.fail(w, r, BadRequest("use only=cluster, or omit it", "only=%q is not known", only))
-		return
-	} else if j, ok := h.ready.(Joiner); ok && only != "" {
-		ready = j.Joined
-	}
-	if err := ready(r.Context()); err != nil {
-		h.fail(w, r, &Error{Status: http.StatusServiceUnavailable, Code: CodeNotReady, Message: err.Error(), Hint: "wait, or see /api/v1/status"})
-		return
-	}
-	writeText(w, "ready\n")
 }
 
 func (h *handler) status(w http.ResponseWriter, r *http.Request) {
