@@ -27,14 +27,14 @@ GOLANGCI_VERSION := v2.15.0
 GOLANGCI := $(CACHE)/bin/golangci-lint-$(GOLANGCI_VERSION)
 NFPM_VERSION := v2.45.2
 NFPM := $(CACHE)/bin/nfpm-$(NFPM_VERSION)
-KUBECONFORM_VERSION := v0.8.0
-KUBECONFORM := $(CACHE)/kubeconform-$(KUBECONFORM_VERSION)/kubeconform
-# Tests find their tools in PATH. .ci/tools installs missing ones to $(CACHE)/bin.
-export PATH := $(dir $(KUBECONFORM)):$(PATH):$(CACHE)/bin
+# Tests find their tools in PATH. .ci/tools installs those that are missing or too old.
+export PATH := $(CURDIR)/.cache/bin:$(PATH)
+# Starts a recipe that runs tests: fetches their tools, and lists at the recipe's end what was skipped.
+PREPARE := . .ci/skips.sh; prepare
 
 GOFILES = $(shell find . -name .cache -prune -o -name '*.go' -print)
 
-.PHONY: build install uninstall dist test test-lint test-race test-plain e2e soak model check fmt fmt-check vet lint bench demo fuzz cover clean
+.PHONY: build install uninstall dist test test-lint lint-or-skip test-race test-plain e2e soak model check fmt fmt-check vet lint bench demo fuzz cover clean
 
 build bin/lockstep: go.mod go.sum $(GOFILES)
 	@command -v go >/dev/null || { echo "Go is not in PATH. Install Go 1.26 or newer. With sudo, run make build first."; exit 1; }
@@ -58,8 +58,8 @@ $(NFPM):
 
 # The gate. It leaves out the tests that call kafkatest.Long. Tests wait more than they compute, so its three jobs run at once.
 # The linter is the only one without deadlines: it gets the processor time that the tests leave.
-test: fmt-check $(KUBECONFORM)
-	@$(MAKE) --no-print-directory -k -j3 $(if $(filter output-sync,$(.FEATURES)),-Orecurse) test-lint test-race test-plain
+test: fmt-check
+	@$(PREPARE); $(MAKE) --no-print-directory -k -j3 $(if $(filter output-sync,$(.FEATURES)),-Orecurse) test-lint test-race test-plain
 
 # The race detector makes tests ten times slower, so it runs only on the product's packages that start goroutines, and on
 # offsetsync, whose view is read by many.
@@ -85,16 +85,20 @@ test-race test-plain: export RAPID_SEED ?= 1
 phase = SECONDS=0; $(2) || status=1; echo "== phase $(1) took $$SECONDS s"
 
 test-lint:
-	@$(call phase,lint,nice -n 15 $(MAKE) -k vet lint); exit $${status:-0}
+	@$(PREPARE); $(call phase,lint,nice -n 15 $(MAKE) -k vet lint-or-skip); exit $${status:-0}
+
+lint-or-skip:
+	@$(PREPARE); if $(MAKE) -s $(GOLANGCI); then $(MAKE) lint; \
+	else skip 'the linter' 'golangci-lint could not be fetched and built; with a network, run: make lint'; fi
 
 # By default every process of a race build waits a second before it exits.
 test-race: export GORACE ?= atexit_sleep_ms=0
 test-race:
-	@long=$$(go run ./internal/testlist long); \
-	$(call phase,race,CGO_ENABLED=1 $(GATE) -race $(AT_ONCE) -skip "$(NO_RACE)|$$long" $(RACE_PACKAGES)); exit $${status:-0}
+	@$(PREPARE); long=$$(go run ./internal/testlist long); cgo=1 race=-race; have_cc || { skip_race || exit; cgo=0 race=; }; \
+	$(call phase,race,CGO_ENABLED=$$cgo $(GATE) $$race $(AT_ONCE) -skip "$(NO_RACE)|$$long" $(RACE_PACKAGES)); exit $${status:-0}
 
 test-plain:
-	@long=$$(go run ./internal/testlist long); \
+	@$(PREPARE); long=$$(go run ./internal/testlist long); \
 	$(call phase,scenarios,$(GATE) -skip "$$long" ./e2e); \
 	$(call phase,plain,$(GATE) $(AT_ONCE) -skip "$$long" $(filter-out ./e2e $(RACE_PACKAGES),$(PACKAGES))); \
 	$(call phase,simulations,$(GATE) $(AT_ONCE) -run '$(NO_RACE)' -skip "$$long" $(NO_RACE_PACKAGES)); exit $${status:-0}
@@ -103,12 +107,14 @@ test-plain:
 # with the race detector. PART='name ...' selects parts of internal/testlist/parts.go, and RUN=pattern tests by name.
 PART ?=
 RUN ?=
-e2e: $(KUBECONFORM)
-	@parts=$$(go run ./internal/testlist e2e '$(PART)' '$(value RUN)'); status=0; summary=; export LOCKSTEP_E2E=1; \
+e2e:
+	@parts=$$(go run ./internal/testlist e2e '$(PART)' '$(value RUN)'); $(PREPARE) --e2e; status=0; summary=; export LOCKSTEP_E2E=1; \
 	while read -r -u 3 part selection; do \
-		echo "== part $$part"; SECONDS=0; result=passed; race=$${LOCKSTEP_RACE:-}; [[ $$part != race ]] || race=1; \
-		LOCKSTEP_RACE=$$race go test -vet=off -p $(TEST_P) -count=1 -timeout 40m $(TESTFLAGS) $$selection || { status=1; result=FAILED; }; \
-		line="== part $$part $$result in $$((SECONDS / 60)) min $$((SECONDS % 60)) s"; echo "$$line"; summary+=$$'\n'$$line; \
+		echo "== part $$part"; SECONDS=0; before=$$(count_skips); result=; race=$${LOCKSTEP_RACE:-}; [[ $$part != race ]] || race=1; \
+		if [[ $$race == 1 ]] && ! have_cc; then skip_race; \
+		else LOCKSTEP_RACE=$$race go test -vet=off -p $(TEST_P) -count=1 -timeout 40m $(TESTFLAGS) $$selection; fi || { status=1; result=FAILED; }; \
+		skipped=$$(($$(count_skips) - before)); [[ $$skipped == 0 ]] || result="$${result:-INCOMPLETE} ($$skipped skipped)"; \
+		line="== part $$part $${result:-passed} in $$((SECONDS / 60)) min $$((SECONDS % 60)) s"; echo "$$line"; summary+=$$'\n'$$line; \
 	done 3<<<"$$parts"; \
 	[[ $$parts != *$$'\n'* ]] || echo "$$summary"; exit $$status
 
@@ -117,7 +123,7 @@ SEED ?= 1
 MINUTES ?= 6
 RACK ?=
 soak:
-	LOCKSTEP_E2E=1 LOCKSTEP_SOAK_SEED='$(SEED)' LOCKSTEP_SOAK_MINUTES='$(MINUTES)' LOCKSTEP_SOAK_RACK='$(RACK)' \
+	@$(PREPARE); LOCKSTEP_E2E=1 LOCKSTEP_SOAK_SEED='$(SEED)' LOCKSTEP_SOAK_MINUTES='$(MINUTES)' LOCKSTEP_SOAK_RACK='$(RACK)' \
 		go test -vet=off -v -count=1 -timeout $$(($(MINUTES) + 30))m $(TESTFLAGS) -run '^TestSoak_Seed$$' ./e2e
 
 # All runs of the copy plane's model, of which make e2e has the first ones.
@@ -146,9 +152,6 @@ $(GOLANGCI):
 	@mkdir -p $(CACHE)/bin
 	GOBIN=$(CACHE)/bin go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
 	@mv $(CACHE)/bin/golangci-lint $@
-
-$(KUBECONFORM):
-	GOBIN=$(@D) go install github.com/yannh/kubeconform/cmd/kubeconform@$(KUBECONFORM_VERSION)
 
 # CASE is a regular expression over the case names in bench/cases.go; without it the six headline cases run. CASE=tcp needs root and iproute2.
 # For tuning: ROUNDS=1, COPIERS=lockstep (of floor,lockstep,mm2), BINARY=path/to/lockstep.

@@ -18,7 +18,7 @@ func Apicurio(t testing.TB) RegistryClient {
 	const app = "apicurio-registry-app-2.6.13.Final"
 	jars, err := loadJars("apicurio-2.6.13")
 	if err != nil {
-		t.Fatal(err)
+		failUnlessUnfetched(t, err)
 	}
 	dir, addr := t.TempDir(), Address(t)
 	if out, err := exec.Command("tar", "-xzf", filepath.Join(filepath.Dir(jars), app+"-all.tar.gz"), "-C", dir).CombinedOutput(); err != nil {

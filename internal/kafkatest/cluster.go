@@ -58,7 +58,7 @@ func StartAll(t testing.TB, os ...Options) []*Cluster {
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
-		t.Fatalf("start Kafka: %v", err)
+		failUnlessUnfetched(t, fmt.Errorf("start Kafka: %w", err))
 	}
 	return cs
 }
@@ -66,11 +66,11 @@ func StartAll(t testing.TB, os ...Options) []*Cluster {
 // launch starts a cluster, with fresh ports when somebody took one in the meantime.
 func launch(o Options) (*Cluster, error) {
 	o = o.withDefaults()
-	dir, err := tempDir()
+	in, err := loadInstall(o.Version)
 	if err != nil {
 		return nil, err
 	}
-	in, err := loadInstall(o.Version)
+	dir, err := tempDir()
 	if err != nil {
 		return nil, err
 	}

@@ -45,7 +45,7 @@ func startWorker(t testing.TB, c Target, o workerOptions) *Connect {
 	Require(t)
 	in, err := loadInstall(Kafka4)
 	if err != nil {
-		t.Fatal(err)
+		failUnlessUnfetched(t, err)
 	}
 	w := &Connect{addr: Address(t), logFile: filepath.Join(t.TempDir(), "log")}
 	const converter = "org.apache.kafka.connect.json.JsonConverter"
@@ -91,7 +91,7 @@ func pluginPath(t testing.TB, plugins []string) string {
 	for _, plugin := range plugins {
 		jars, err := loadJars(plugin)
 		if err != nil {
-			t.Fatal(err)
+			failUnlessUnfetched(t, err)
 		}
 		dirs = append(dirs, filepath.Dir(filepath.Dir(jars)))
 	}

@@ -17,11 +17,11 @@ func NewJavaConverters(t testing.TB) *Java {
 	javac := requireJavac(t)
 	in, err := loadInstall(Kafka4)
 	if err != nil {
-		t.Fatal(err)
+		failUnlessUnfetched(t, err)
 	}
 	avro, err := loadJars("serializers")
 	if err != nil {
-		t.Fatal(err)
+		failUnlessUnfetched(t, err)
 	}
 	return compile(t, javac, 192, []string{in.classPath(), avro}, ownSource(t, "Converters.java"))
 }

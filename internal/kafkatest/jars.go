@@ -3,10 +3,13 @@ package kafkatest
 import (
 	"bytes"
 	"embed"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
+	"testing"
 )
 
 // Each folder in maven has the pom of one set of jars.
@@ -52,8 +55,27 @@ func loadJars(name string) (classPath string, err error) {
 	return classPath, os.WriteFile(ready, pom, 0o644) // last, so that an interrupted fetch starts over
 }
 
+var errUnfetched = errors.New("no jars")
+
+// unfetched has the error of each folder that Maven could not fill, so that not every test waits for Maven to fail again.
+var unfetched sync.Map
+
+// failUnlessUnfetched fails the test, or skips it as Require does if the cause is that Maven could not fetch its jars.
+func failUnlessUnfetched(t testing.TB, err error) {
+	t.Helper()
+	if !errors.Is(err, errUnfetched) {
+		t.Fatal(err)
+	}
+	t.Log(err)
+	RequireTool(t, "mvn")
+	cannotRun(t, "Maven could not fetch jars; run the tests again with a network (TESTFLAGS=-v shows Maven's error)")
+}
+
 // fetchJars lets Maven copy a set of jars to the folder lib in dir.
 func fetchJars(name string, pom []byte, dir string) error {
+	if err, ok := unfetched.Load(dir); ok {
+		return err.(error)
+	}
 	if err := os.WriteFile(filepath.Join(dir, "pom.xml"), pom, 0o644); err != nil {
 		return err
 	}
@@ -64,7 +86,9 @@ func fetchJars(name string, pom []byte, dir string) error {
 	cmd := exec.Command("mvn", "-q", "-B", "dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory="+lib)
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("fetch %s with mvn: %w\n%s", name, err, out)
+		err = fmt.Errorf("%w: fetch %s with mvn: %w\n%s", errUnfetched, name, err, out)
+		unfetched.Store(dir, err)
+		return err
 	}
 	return nil
 }

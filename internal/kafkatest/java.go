@@ -36,11 +36,11 @@ func NewJava(t testing.TB, sources ...string) *Java {
 	javac := requireJavac(t)
 	in, err := loadInstall(Kafka4)
 	if err != nil {
-		t.Fatal(err)
+		failUnlessUnfetched(t, err)
 	}
 	beside, err := loadJars(besideKafka)
 	if err != nil {
-		t.Fatal(err)
+		failUnlessUnfetched(t, err)
 	}
 	return compile(t, javac, 192, []string{in.classPath(), beside}, sources...)
 }
@@ -51,7 +51,7 @@ func requireJavac(t testing.TB) string {
 	Require(t)
 	javac, err := exec.LookPath("javac")
 	if err != nil {
-		cannotRun(t, "Java programs of tests need javac (a JDK, 17 or newer) in PATH")
+		cannotRun(t, needs("java"))
 	}
 	return javac
 }

@@ -58,7 +58,7 @@ func FlinkTool(t testing.TB, file string, args ...string) string {
 	t.Helper()
 	classPath, err := loadJars(flinkJars)
 	if err != nil {
-		t.Fatal(err)
+		failUnlessUnfetched(t, err)
 	}
 	return execute(t, "", "java", append([]string{"-cp", classPath, file}, args...)...)
 }
@@ -77,7 +77,7 @@ func newJob(t testing.TB, jars, source string) *Java {
 	javac := requireJavac(t)
 	classPath, err := loadJars(jars)
 	if err != nil {
-		t.Fatal(err)
+		failUnlessUnfetched(t, err)
 	}
 	return compile(t, javac, 640, []string{classPath}, source) // Spark asks for 450 MB at least
 }

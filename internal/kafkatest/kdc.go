@@ -80,7 +80,7 @@ func kdcModules(t testing.TB) string {
 		program, err = filepath.EvalSymlinks(program)
 	}
 	if err != nil {
-		cannotRun(t, "this test needs MIT's krb5kdc, kdb5_util and kadmin.local in PATH: run .ci/tools")
+		cannotRun(t, needs("kadmin.local"))
 	}
 	found, _ := filepath.Glob(filepath.Join(filepath.Dir(program), "usr/lib/*/krb5/plugins/kdb"))
 	return cmp.Or(append(found, filepath.Dir(program))...)

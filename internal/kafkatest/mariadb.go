@@ -67,7 +67,7 @@ func mariaDBProgram(t testing.TB, name string) string {
 		path, err = exec.LookPath("/usr/sbin/" + name)
 	}
 	if err != nil {
-		cannotRun(t, "this test needs MariaDB: apt-get install mariadb-server, or put "+name+" in PATH")
+		cannotRun(t, needs("mariadbd"))
 	}
 	return path
 }

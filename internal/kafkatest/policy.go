@@ -25,7 +25,7 @@ func StartManaged(t testing.TB) *Managed {
 	javac := requireJavac(t)
 	in, err := loadInstall(Kafka4)
 	if err != nil {
-		t.Fatal(err)
+		failUnlessUnfetched(t, err)
 	}
 	classes := t.TempDir()
 	execute(t, "", javac, "-nowarn", "-proc:none", "-cp", in.classPath(), "-d", classes, ownSource(t, "ServicePolicy.java"))

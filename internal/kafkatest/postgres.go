@@ -56,7 +56,7 @@ func postgresPrograms(t testing.TB) string {
 	}
 	initdb, err := exec.LookPath("initdb")
 	if err != nil {
-		cannotRun(t, "this test needs PostgreSQL: apt-get install postgresql, or put its bin directory in PATH")
+		cannotRun(t, needs("initdb"))
 	}
 	return filepath.Dir(initdb)
 }

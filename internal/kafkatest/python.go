@@ -40,7 +40,7 @@ func loadPython(t testing.TB) string {
 		return python
 	}
 	if exec.Command("python3", "-c", "import ensurepip, sys; sys.exit(sys.version_info < (3, 11))").Run() != nil {
-		cannotRun(t, "this test needs python3 (3.11 or newer) with its venv module: apt-get install python3-venv")
+		cannotRun(t, needs("python3"))
 	}
 	execute(t, "", "python3", "-m", "venv", "--clear", venv)
 	execute(t, pythonRequirements, python, "-m", "pip", "install", "--quiet", "--requirement=/dev/stdin")

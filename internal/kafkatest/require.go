@@ -1,8 +1,13 @@
 package kafkatest
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
 	"testing"
 )
 
@@ -19,7 +24,7 @@ func Require(t testing.TB) {
 func RequireTool(t testing.TB, name string) {
 	t.Helper()
 	if _, err := exec.LookPath(name); err != nil {
-		cannotRun(t, "this test needs "+name+" in PATH")
+		cannotRun(t, needs(name))
 	}
 }
 
@@ -36,18 +41,61 @@ func longTestsEnabled() bool { return os.Getenv("LOCKSTEP_E2E") == "1" }
 
 // missingTool returns why real brokers cannot run, "" when they can.
 func missingTool() string {
-	if _, err := exec.LookPath("java"); err != nil {
-		return "real Kafka needs java (17 or newer) in PATH"
+	if javaRelease() < 17 {
+		return needs("java")
 	}
 	if _, err := exec.LookPath("mvn"); err == nil {
 		return ""
 	}
 	for _, v := range Versions() {
 		if !isCached(v) {
-			return "real Kafka needs mvn in PATH, once, to fetch Kafka " + v
+			return needs("mvn")
 		}
 	}
 	return ""
+}
+
+// javaRelease is 0 without a working java: macOS has the command even without a JDK, and Java 8 has no --version.
+var javaRelease = sync.OnceValue(func() int {
+	out, _ := exec.Command("java", "--version").Output()
+	release, _ := strconv.Atoi(regexp.MustCompile(`\d+`).FindString(string(out)))
+	return release
+})
+
+// needs returns the reason to skip a test that lacks a program, with the command that installs it.
+func needs(program string) string {
+	const gate, long = "on Debian: .ci/tools --system", "on Debian: .ci/tools --system --e2e"
+	what, how := program, "on Debian: sudo apt-get install "+program
+	switch program {
+	case "java", "keytool":
+		what, how = "a JDK, 17 or newer,", gate
+	case "mvn":
+		what, how = "Maven", gate
+	case "chromium", "openssl", "promtool":
+		how = gate
+	case "kadmin.local":
+		what, how = "MIT's krb5kdc, kdb5_util and kadmin.local", gate
+	case "helm", "kubeconform":
+		how = "with a network: .ci/tools"
+	case "initdb":
+		what, how = "PostgreSQL's bin directory", long
+	case "mariadbd":
+		what, how = "MariaDB's server and client", long
+	case "python3":
+		what, how = "python3, 3.11 or newer with venv,", long
+	case "dpkg-deb":
+		how = "on Fedora: sudo dnf install dpkg"
+	case "systemd-analyze":
+		how = "on Debian: sudo apt-get install systemd"
+	}
+	return "needs " + what + " in PATH; to install it " + how
+}
+
+// CannotRun skips the test, or fails it if CI=true. why says what this machine lacks, and the command that installs it.
+// make test and make e2e end with these reasons.
+func CannotRun(t testing.TB, why string) {
+	t.Helper()
+	cannotRun(t, why)
 }
 
 func cannotRun(t testing.TB, why string) {
@@ -55,5 +103,23 @@ func cannotRun(t testing.TB, why string) {
 	if os.Getenv("CI") == "true" {
 		t.Fatalf("%s; CI=true forbids skipping", why)
 	}
+	if err := recordSkip(t.Name(), why); err != nil {
+		t.Fatalf("%s; record the skip: %v", why, err)
+	}
 	t.Skip(why)
+}
+
+// recordSkip appends a line to the file that .ci/skips.sh reads. It takes one write, since test processes share the file.
+func recordSkip(test, why string) error {
+	file := os.Getenv("LOCKSTEP_SKIPS")
+	if file == "" {
+		return nil
+	}
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = fmt.Fprintf(f, "%s\t%s\n", test, strings.Join(strings.Fields(why), " "))
+	return err
 }

@@ -2,6 +2,7 @@ package kafkatest
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"strconv"
 	"sync"
@@ -92,7 +93,7 @@ func sharedAs(t testing.TB, name, version string, nodes int) *Cluster {
 	Require(t)
 	c, err := shared.get(name, version, nodes)
 	if err != nil {
-		t.Fatalf("start shared Kafka %s: %v", version, err)
+		failUnlessUnfetched(t, fmt.Errorf("start shared Kafka %s: %w", version, err))
 	}
 	t.Cleanup(func() { c.printLogs(t) })
 	return c

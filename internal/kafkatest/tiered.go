@@ -27,7 +27,7 @@ func StartTiered(t testing.TB, version string) *Tiered {
 	javac := requireJavac(t)
 	in, err := loadInstall(version)
 	if err != nil {
-		t.Fatal(err)
+		failUnlessUnfetched(t, err)
 	}
 	classes, store := t.TempDir(), t.TempDir()
 	execute(t, "", javac, "-nowarn", "-proc:none", "-cp", in.classPath(), "-d", classes, ownSource(t, "SlowRemoteStore.java"))

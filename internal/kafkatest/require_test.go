@@ -1,0 +1,53 @@
+package kafkatest
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const needsKafkaVariable = "LOCKSTEP_TEST_NEEDS_KAFKA"
+
+func TestRequire_RecordsWhatIsMissing(t *testing.T) {
+	if os.Getenv(needsKafkaVariable) != "" {
+		Start(t, Options{})
+		t.Fatal("Kafka started")
+	}
+	const java17 = "echo openjdk 17.0.15 2025-04-15"
+	for name, c := range map[string]struct {
+		programs map[string]string
+		want     string
+	}{
+		"no Java":    {nil, "needs a JDK, 17 or newer, in PATH; to install it on Debian: .ci/tools --system"},
+		"old Java":   {map[string]string{"java": "echo openjdk 11.0.2 2019-01-15"}, "needs a JDK"},
+		"no Maven":   {map[string]string{"java": java17}, "needs Maven in PATH; to install it"},
+		"no network": {map[string]string{"java": java17, "mvn": "echo 'unknown\nhost'; exit 1"}, "Maven could not fetch jars"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			for program, script := range c.programs {
+				if err := os.WriteFile(filepath.Join(dir, program), []byte("#!/bin/sh\n"+script+"\n"), 0o755); err != nil {
+					t.Fatal(err)
+				}
+			}
+			skips := filepath.Join(dir, "skips")
+			run := func(ci string) ([]byte, error) {
+				cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestRequire_RecordsWhatIsMissing$")
+				cmd.Env = []string{needsKafkaVariable + "=1", "PATH=" + dir, "HOME=" + dir, "TMPDIR=" + dir, "LOCKSTEP_SKIPS=" + skips, "CI=" + ci}
+				return cmd.CombinedOutput()
+			}
+			if out, err := run(""); err != nil {
+				t.Fatalf("%v\n%s", err, out)
+			}
+			if out, err := run("true"); err == nil || !strings.Contains(string(out), "CI=true forbids skipping") {
+				t.Errorf("with CI=true: %v\n%s", err, out)
+			}
+			got, err := os.ReadFile(skips)
+			if err != nil || !strings.HasPrefix(string(got), "TestRequire_RecordsWhatIsMissing\t"+c.want) || strings.Count(string(got), "\n") != 1 {
+				t.Errorf("recorded %q, %v; want one line with %q", got, err, c.want)
+			}
+		})
+	}
+}
