@@ -5,8 +5,11 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -17,8 +20,37 @@ import (
 	"lockstep/replicator/batch"
 )
 
-// file is where it is exported to on this machine.
-func (j *job) file(run string) string { return strings.ReplaceAll(j.Export, "%s", run) }
+// file returns where a run exports to on this machine.
+func (j *job) file(run string) string {
+	name := strings.ReplaceAll(j.Export, "%s", run)
+	if j.Fallback != "" && writable(filepath.Dir(name)) != nil && writable(j.Fallback) == nil {
+		return filepath.Join(j.Fallback, filepath.Base(name))
+	}
+	return name
+}
+
+// writable returns why no file can be created in dir.
+func writable(dir string) error {
+	f, err := os.CreateTemp(dir, ".lockstep-")
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return failed.Err
+	} else if err != nil {
+		return err
+	}
+	return errors.Join(f.Close(), os.Remove(f.Name()))
+}
+
+// checkFile returns why a command cannot export the tail. A service's data directory is writable, or it would not have started.
+func (j *job) checkFile() error {
+	dir := filepath.Dir(j.file("RUN"))
+	if j.tail() == 0 || j.Node != "" {
+		return nil
+	}
+	if err := writable(dir); err != nil {
+		return fmt.Errorf("the uncopied records cannot be exported to directory %q: %w; name another place with --export", dir, err)
+	}
+	return nil
+}
 
 // located names a file for an operator, who may be on another machine than a service.
 func (j *job) located(file string) string {

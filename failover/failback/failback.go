@@ -36,6 +36,8 @@ type Options struct {
 	Open func(ctx context.Context, back config.Link, create bool) (*State, error)
 	// Export is the file that the tail is written to; the run's id stands for %s.
 	Export string
+	// Fallback is the directory that gets that file if its own is not writable. Optional.
+	Fallback string
 	// Node is the node of a service that writes Export to its data directory; "" in a command.
 	Node string
 	// Progress is called with records that a step has handled since the last call, and with records that it finds to handle. Optional.

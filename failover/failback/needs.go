@@ -81,6 +81,7 @@ func (j *job) checkNeeds(ctx context.Context) (f findings) {
 		f.require(ctx, j.Forth.Dst, on(grants.Topic, topics, StepTail, grants.Write)...)
 	}
 	f.require(ctx, j.Forth.Src, old...)
+	f.fail(j.checkFile())
 	f.fail(j.checkStateTopic(ctx))
 	f.fail(j.checkGoneTopics(ctx))
 	j.checkGroups(ctx, &f)

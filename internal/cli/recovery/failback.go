@@ -29,7 +29,8 @@ reverse link.`,
   lockstep failover run dr-back --planned
   lockstep failback run dr-back`,
 	}
-	cmd.AddCommand(a.failbackPlanCommand(), a.failbackRunCommand(), a.failbackResumeCommand(), a.failbackAbortCommand(), a.failbackStatusCommand())
+	cmd.AddCommand(a.failbackPlanCommand(), a.failbackRunCommand(), a.failbackResumeCommand(), a.failbackAbortCommand(), a.failbackStatusCommand(),
+		a.failbackExportCommand())
 	return cmd
 }
 
@@ -39,11 +40,6 @@ func addFailbackOptions(cmd *cobra.Command, o *model.FailoverOptions) {
 	flags.StringVar(&o.Fence, "fence", "", "acl: block producers on the old source")
 	flags.Var((*command.Patterns)(&o.Topics), "topics", "only restore these topics, which the source lost: names or regular expressions")
 	flags.Var((*command.Seconds)(&o.Quiet), "quiet", "how long the old source must be without writes (default 10s)")
-}
-
-func addExport(cmd *cobra.Command, of *standby.RunOptions) {
-	of.Kind = model.KindFailback
-	cmd.Flags().StringVar(&of.Export, "export", standby.ExportName, "file for the records that were never copied; %s is the run's ID")
 }
 
 func (a *app) failbackPlanCommand() *cobra.Command {

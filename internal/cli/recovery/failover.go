@@ -440,6 +440,7 @@ func (a *app) runner(cmd *cobra.Command, of standby.RunOptions) (api.FailoverKee
 	if err != nil {
 		return nil, nil, err
 	}
+	of = placeExport(cmd, of, cfg)
 	o := standby.NewOffline(cmd.Context(), cfg, command.NewLogger(a.Stderr, config.Log{Level: "error"}))
 	return &standby.Runner{RunOptions: of, Offline: o}, o.Close, nil
 }

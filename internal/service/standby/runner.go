@@ -22,9 +22,10 @@ import (
 
 // RunOptions says what kind of runs are planned and executed. The zero value means failovers.
 type RunOptions struct {
-	Kind   model.FailoverKind
-	Export string // of a failback: see failback.Options
-	Node   string // likewise
+	Kind     model.FailoverKind
+	Export   string // of a failback: see failback.Options
+	Fallback string // likewise
+	Node     string // likewise
 }
 
 // ExportName is the default name of a failback's file; %s is the run's ID.
@@ -122,7 +123,8 @@ func (d *Runner) planner(ctx context.Context, link string) (planner, error) {
 		s.Problems = append(s.Problems, d.Offline.stateFindings(ctx, link)...)
 		return s, nil
 	}
-	return failback.Options{Forth: s, Links: d.Offline.cfg.Links, Open: d.Offline.reverseState, Export: d.Export, Node: d.Node, Progress: d.Progress}, nil
+	return failback.Options{Forth: s, Links: d.Offline.cfg.Links, Open: d.Offline.reverseState,
+		Export: d.Export, Fallback: d.Fallback, Node: d.Node, Progress: d.Progress}, nil
 }
 
 // Failover implements api.FailoverKeeper.
