@@ -2,6 +2,7 @@ package config
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -96,6 +97,43 @@ func TestKeys_EachRowIsComplete(t *testing.T) {
 			t.Errorf("%s has the unit %q", n.Path, n.Unit)
 		}
 	})
+}
+
+// stub says why a key's description does not help a reader, or "".
+func stub(k Key, hasValue bool) string {
+	first, _, _ := strings.Cut(k.Help, " ")
+	switch {
+	case len(strings.Fields(k.Help)) < 4:
+		return "the help is too short to say what the key does"
+	case slices.Contains([]string{"Its", "Their", "Likewise", "Same", "As", "In"}, first):
+		return "the help depends on another key's"
+	case hasValue && (len(strings.Fields(k.Advice)) < 4 || !strings.HasSuffix(k.Advice, ".")):
+		return "no sentence says when to set or change it"
+	}
+	return ""
+}
+
+func TestKeys_NoDescriptionIsAStub(t *testing.T) {
+	t.Parallel()
+	described := map[string]string{}
+	newSchema(Keys()).walk(func(n *node) {
+		if n.parent == nil {
+			return
+		}
+		if why := stub(n.Key, n.leaf()); why != "" {
+			t.Errorf("%s: %s: %q, %q", n.Path, why, n.Help, n.Advice)
+		}
+		if other, ok := described[n.Help]; ok && !strings.HasPrefix(n.Path, registryTLS) {
+			t.Errorf("%s has the help of %s", n.Path, other)
+		}
+		described[n.Help] = n.Path
+	})
+	const help, advice = "Address on which the API listens.", "Change it for other machines."
+	for _, k := range []Key{{Help: "The field.", Advice: advice}, {Help: "In place of ca_file.", Advice: advice}, {Help: help}, {Help: help, Advice: "If needed."}} {
+		if stub(k, true) == "" {
+			t.Errorf("%q, %q passes", k.Help, k.Advice)
+		}
+	}
 }
 
 // A default that does not pass its own check would make the file that spells it out wrong.

@@ -31,15 +31,22 @@ func mergeKeys() []Key {
 	const allowed = "auto, off, or a size from 1KiB to 4MiB"
 	return []Key{
 		{Path: "links[].merge", Reload: ReloadLive, Type: TypeText, Default: MergeAuto, Allowed: allowed, check: checkMerge,
-			Help: "Largest batch that merging small ones may make; auto is 1MiB."},
-		{Path: "links[].merge_topics", Reload: ReloadLive, Type: TypeSeq, Allowed: "a list of topics and merge", Help: "The first match wins, otherwise merge."},
-		{Path: "links[].merge_topics[]", Type: TypeSection, Help: "One exception."},
+			Help:   "Largest batch that a lane with a backlog makes by merging small ones; auto is 1MiB, or less if a quota requires it.",
+			Advice: "Lower it or turn it off for consumers with limits that Lockstep cannot see; a distant target is then slower."},
+		{Path: "links[].merge_topics", Reload: ReloadLive, Type: TypeSeq, Allowed: "a list of topics and merge",
+			Help:   "Topics with another limit than merge; the first match wins.",
+			Advice: "Use it if only the consumers of some topics need small batches."},
+		{Path: "links[].merge_topics[]", Type: TypeSection,
+			Help: "One limit, and the topics that get it."},
 		{Path: "links[].merge_topics[].topics", Type: TypeList, Required: true, Example: `["jobs"]`, Allowed: patternsAllowed, check: checkPattern,
-			Help: "Source topics."},
+			Help:   "Source topics to which this entry applies.",
+			Advice: "Put narrow patterns before broad ones."},
 		{Path: "links[].merge_topics[].merge", Type: TypeText, Required: true, Example: "64KiB", Allowed: allowed, check: checkMerge,
-			Help: "As merge, for these topics."},
+			Help:   "Largest merged batch for these topics, in place of the link's merge.",
+			Advice: "Use off to keep the source's batches."},
 		{Path: "links[].merge_ignores", Reload: ReloadLive, Type: TypeList, Allowed: patternsAllowed, check: checkPattern,
-			Help: "Users, client ids and share groups that do not limit merging."},
+			Help:   "Users, client ids and share groups whose quotas or existence do not limit merging.",
+			Advice: "List one that lockstep status names as the limit, if it does not read the mirrors or can take large batches."},
 	}
 }
 

@@ -21,9 +21,9 @@ const referenceHead = `# Every key of lockstep's configuration, with its default
 #
 # Sizes are numbers of bytes, or numbers with KiB, MiB, GiB, TiB (powers of 1024) or kB, MB, GB, TB (powers of 1000).
 # Durations have units: 500ms, 2s, 5m, 1h30m.
-# Patterns are RE2 and match whole names. Files are found from the folder where lockstep was started.
+# Patterns are RE2 and match whole names. A relative path counts from the current directory, or else from this file.
 #
-# A running service takes over a changed file within seconds, and on SIGHUP at once. A file with faults changes nothing.
+# A running service reloads a changed file within seconds, and on SIGHUP at once. A file with errors changes nothing.
 # "Reload" says what a changed key means for what runs; lanes that it does not concern are not disturbed.
 #
 # Never copied unless named literally in topics.include: __.*, lockstep\..*, and what MirrorMaker 2 keeps for itself:
@@ -92,8 +92,10 @@ func (r *reference) line(indent, off, text string) { fmt.Fprintf(&r.b, "%s%s%s\n
 
 // comment writes the help and the facts of a key. Inside of what is commented out it is a comment all the same.
 func (r *reference) comment(n *node, indent, off string) {
-	for _, l := range append([]string{n.Help}, n.facts()...) {
-		fmt.Fprintf(&r.b, "%s%s# %s\n", indent, off, l)
+	for _, l := range append([]string{n.Help, n.Advice}, n.facts()...) {
+		if l != "" {
+			fmt.Fprintf(&r.b, "%s%s# %s\n", indent, off, l)
+		}
 	}
 }
 
@@ -152,22 +154,27 @@ func listText(text string) string {
 	return strings.ReplaceAll(string(entries), `","`, `", "`)
 }
 
-// markdownLegend explains the table's columns.
-const markdownLegend = `A change applies *now*, restarts the affected *links* automatically, or needs a restart of the *process*. A *secret* is
-env:NAME, file:PATH or the value itself. *Patterns* are lists of RE2 patterns for whole names. Durations and sizes have units,
-as in 1m30s and 64MiB. ` + "`lockstep config reference`" + ` gives each key's allowed values and limits.
+// markdownLegend explains the tables' columns.
+const markdownLegend = `In a key, ` + "`*`" + ` stands for a cluster's name and ` + "`[]`" + ` for an entry of a list. The column *reload* says how a running service applies
+a change: *now*, by restarting the affected *links* automatically, or when you restart the *process*.
 
+- *Patterns* are a list of RE2 regular expressions. Each must match a whole name: write ` + "`'orders\\..*'`" + ` for every name that starts with orders and a dot.
+- A *duration* has a unit: 500ms, 2s, 5m, 1h30m.
+- A *size* is a number of bytes, or has a unit: KiB, MiB, GiB, TiB (powers of 1024) or kB, MB, GB, TB (powers of 1000).
 `
 
-// WriteMarkdown writes every key as one table for the documentation.
+// WriteMarkdown writes every key for the documentation, with one table for each section.
 func WriteMarkdown(w io.Writer) error {
-	var b bytes.Buffer
-	b.WriteString(markdownLegend + "| key | default | reload | meaning |\n|---|---|---|---|\n")
+	b := bytes.NewBufferString(markdownLegend)
 	newSchema(Keys()).walk(func(n *node) {
-		if n.Type == TypeSection && !n.Optional || strings.HasPrefix(n.Path, registryTLS+".") {
+		if !n.hasHeading() {
 			return
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", cell(n.Path), cell(n.markdownDefault()), n.markdownReload(), cell(n.Help+n.markdownForm()))
+		fmt.Fprintf(b, "\n### `%s`\n\n%s\n", n.Path, n.markdownText())
+		if n.Path != registryTLS { // its keys are listed once, for the brokers
+			b.WriteString("\n| key | default | reload | meaning | allowed values |\n|---|---|---|---|---|\n")
+			n.markdownRows(b)
+		}
 	})
 	if _, err := w.Write(b.Bytes()); err != nil {
 		return fmt.Errorf("write table of keys: %w", err)
@@ -175,26 +182,45 @@ func WriteMarkdown(w io.Writer) error {
 	return nil
 }
 
-// markdownForm names the form of a value where its default does not show it.
-func (n *node) markdownForm() string {
-	switch {
-	case n.Type == TypeEnum:
-		return " (" + strings.Join(n.Values, ", ") + ")"
-	case n.Type == TypeSecret:
-		return " (secret)"
-	case n.Allowed == patternsAllowed:
-		return " (patterns)"
+// hasHeading is true for named sections and lists. The keys of an entry are in the table of its list or map.
+func (n *node) hasHeading() bool {
+	return n.parent != nil && n.container() && n.segment != "*" && n.segment != "[]"
+}
+
+func (n *node) markdownRows(b *bytes.Buffer) {
+	for _, c := range n.children {
+		switch {
+		case c.leaf():
+			fmt.Fprintf(b, "| `%s` | %s | %s | %s | %s |\n", c.Path, c.markdownDefault(), c.markdownReload(), c.markdownText(), markdownEscapes.Replace(c.markdownAllowed()))
+		case !c.hasHeading():
+			c.markdownRows(b)
+		}
 	}
-	return ""
+}
+
+// markdownEscapes keeps the patterns and paths in a description from being read as markup.
+var markdownEscapes = strings.NewReplacer(`\`, `\\`, "*", `\*`, "__", `\_\_`, "|", `\|`, "$", `\$`)
+
+func (n *node) markdownText() string {
+	return markdownEscapes.Replace(strings.TrimSpace(n.Help + " " + n.Advice))
+}
+
+// markdownAllowed is allowed, without what the legend says.
+func (n *node) markdownAllowed() string {
+	switch {
+	case n.Allowed == patternsAllowed:
+		return "patterns"
+	case n.Allowed == "" && (n.Type == TypeSpan || n.Type == TypeSize):
+		return "a " + string(n.Type) + n.bounds()
+	}
+	return n.allowed()
 }
 
 func (n *node) markdownDefault() string {
 	switch {
 	case n.Required:
 		return "(required)"
-	case n.Optional:
-		return "(off)"
-	case n.container() && !n.innerList(), n.Default == "":
+	case n.Default == "":
 		return ""
 	}
 	return "`" + n.Default + "`"
@@ -203,8 +229,6 @@ func (n *node) markdownDefault() string {
 func (n *node) markdownReload() string {
 	return map[Reload]string{ReloadLive: "now", ReloadLink: "links", ReloadRestart: "process"}[n.Reload]
 }
-
-func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
 
 // WriteYAML writes the effective configuration. Secrets show as [redacted].
 func (c *Config) WriteYAML(w io.Writer) error {

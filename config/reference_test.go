@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -30,6 +31,23 @@ func TestWriteMarkdown_Golden(t *testing.T) {
 		t.Fatal(err)
 	}
 	compareGolden(t, "testdata/keys.md", b.String())
+}
+
+func TestWriteMarkdown_HasEveryKeyWithItsValues(t *testing.T) {
+	t.Parallel()
+	var b bytes.Buffer
+	if err := WriteMarkdown(&b); err != nil {
+		t.Fatal(err)
+	}
+	newSchema(Keys()).walk(func(n *node) {
+		if !n.leaf() || strings.HasPrefix(n.Path, registryTLS) {
+			return
+		}
+		rows := regexp.MustCompile("(?m)^\\| `"+regexp.QuoteMeta(n.Path)+"` .* \\| (.+) \\|$").FindAllStringSubmatch(b.String(), -1)
+		if len(rows) != 1 || !strings.Contains(rows[0][1], strings.Join(n.Values, ", ")) {
+			t.Errorf("%s needs one row that ends with its values: %q", n.Path, rows)
+		}
+	})
 }
 
 // The reference is itself a configuration, and means the same as the smallest one.

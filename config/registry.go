@@ -47,18 +47,29 @@ const (
 
 func registryKeys() []Key {
 	keys := []Key{
-		{Path: "clusters.*.schema_registry", Type: TypeSection, Optional: true, Help: "Registry with Confluent's API."},
+		{Path: "clusters.*.schema_registry", Type: TypeSection, Optional: true,
+			Help:   "The cluster's schema registry, which must have Confluent's REST API.",
+			Advice: "Add it for schemas.sync, or for rules that read records with a schema."},
 		{Path: "clusters.*.schema_registry.url", Type: TypeText, Required: true, Example: "https://registry.example:8081",
-			Allowed: "an https or http URL", check: checkRegistryURL, Help: "Its address."},
-		{Path: "clusters.*.schema_registry.username", Type: TypeText, Allowed: "a user name", Help: "For basic login."},
-		{Path: "clusters.*.schema_registry.password", Type: TypeSecret, Allowed: passwordAllowed, Help: "For basic login."},
-		{Path: "clusters.*.schema_registry.token", Type: TypeSecret, Allowed: passwordAllowed, Help: "For bearer login."},
+			Allowed: "an https or http URL", check: checkRegistryURL,
+			Help:   "Base URL of the registry's REST API.",
+			Advice: "For Apicurio, use the URL of its Confluent-compatible API."},
+		{Path: "clusters.*.schema_registry.username", Type: TypeText, Allowed: "a user name",
+			Help:   "User for HTTP basic authentication at the registry.",
+			Advice: "Set it, with password, if the registry requires that login."},
+		{Path: "clusters.*.schema_registry.password", Type: TypeSecret, Allowed: passwordAllowed,
+			Help:   "Password for HTTP basic authentication at the registry.",
+			Advice: "Set it together with username."},
+		{Path: "clusters.*.schema_registry.token", Type: TypeSecret, Allowed: passwordAllowed,
+			Help:   "Bearer token that is sent to the registry.",
+			Advice: "Use it in place of username and password."},
 	}
 	reworded := strings.NewReplacer("brokers'", "registry's", "each broker's own", "that of url")
 	for _, k := range tlsKeys() {
 		k.Path, k.Help, k.Allowed = strings.Replace(k.Path, "clusters.*.tls", registryTLS, 1), reworded.Replace(k.Help), reworded.Replace(k.Allowed)
 		if k.Path == registryTLS {
-			k.Help = "The keys of clusters.*.tls, for an https URL."
+			k.Help = "Secures the connection to an https URL, with the keys of clusters.*.tls."
+			k.Advice = "Add it if the registry has a private CA, or requires a client certificate."
 		}
 		keys = append(keys, k)
 	}
@@ -67,14 +78,26 @@ func registryKeys() []Key {
 
 func schemasKeys() []Key {
 	return []Key{
-		{Path: "links[].schemas", Type: TypeSection, Help: "Schemas."},
-		{Path: "links[].schemas.sync", Type: TypeBool, Default: "false", Help: "Copy schemas to the target's registry."},
+		{Path: "links[].schemas", Type: TypeSection,
+			Help: "How schemas are copied from the source's registry to the target's."},
+		{Path: "links[].schemas.sync", Type: TypeBool, Default: "false",
+			Help:   "Copy subjects, versions and compatibility levels to the target's registry.",
+			Advice: "Turn it on if records refer to schemas and each cluster has its own schema_registry; exclude the topic _schemas then."},
 		{Path: "links[].schemas.interval", Type: TypeSpan, Default: "1m", Min: int64(time.Second), Max: int64(24 * time.Hour),
-			Help: "Time between full comparisons."},
-		{Path: "links[].schemas.include", Type: TypeList, Allowed: patternsAllowed, check: checkPattern, Help: "Further subjects to copy."},
-		{Path: "links[].schemas.exclude", Type: TypeList, Allowed: patternsAllowed, check: checkPattern, Help: "Subjects to skip, unless referenced."},
-		{Path: "links[].schemas.rewrite_keys", Type: TypeList, Allowed: patternsAllowed, check: checkPattern, Help: "Topics whose keys get the target's schema ids."},
-		{Path: "links[].schemas.rewrite_values", Type: TypeList, Allowed: patternsAllowed, check: checkPattern, Help: "The same for values."},
+			Help:   "Time between full comparisons of both registries; new schema ids are noticed within seconds anyway.",
+			Advice: "Raise it if the comparisons load a large registry."},
+		{Path: "links[].schemas.include", Type: TypeList, Allowed: patternsAllowed, check: checkPattern,
+			Help:   "Subjects to copy besides those of the copied topics.",
+			Advice: "A staging link needs it for subjects that are named after no topic."},
+		{Path: "links[].schemas.exclude", Type: TypeList, Allowed: patternsAllowed, check: checkPattern,
+			Help:   "Subjects that are not copied, unless a copied schema refers to them.",
+			Advice: "List those that the target does not need."},
+		{Path: "links[].schemas.rewrite_keys", Type: TypeList, Allowed: patternsAllowed, check: checkPattern,
+			Help:   "Topics whose record keys get the target's schema ids in place of the source's.",
+			Advice: "Use it if the target's registry cannot import ids, and only for keys that have Confluent's framing."},
+		{Path: "links[].schemas.rewrite_values", Type: TypeList, Allowed: patternsAllowed, check: checkPattern,
+			Help:   "Topics whose record values get the target's schema ids in place of the source's.",
+			Advice: "Use it if the target's registry cannot import ids, and only for values that have Confluent's framing."},
 	}
 }
 

@@ -19,12 +19,19 @@ type TopicRename struct {
 
 func renameKeys() []Key {
 	return []Key{
-		{Path: "links[].topics.renames", Type: TypeSeq, Allowed: "a list of match and to", Help: "The first match wins, otherwise rename."},
-		{Path: "links[].topics.renames[]", Type: TypeSection, Help: "One pattern."},
+		{Path: "links[].topics.renames", Type: TypeSeq, Allowed: "a list of match and to",
+			Help:   "Patterns that name mirrors; the first match wins, and topics.rename names all other topics.",
+			Advice: "Use them to replace a prefix, or to rename only some topics."},
+		{Path: "links[].topics.renames[]", Type: TypeSection,
+			Help: "One pattern, and the name that it gives."},
 		{Path: "links[].topics.renames[].match", Type: TypeText, Required: true, Example: `prod\.(.*)`, check: checkPattern,
-			Allowed: "an RE2 pattern for whole names", Help: "Source topics."},
+			Allowed: "an RE2 pattern for whole names",
+			Help:    "Source topics that this entry renames.",
+			Advice:  "Put the parts of the name that you keep in parentheses."},
 		{Path: "links[].topics.renames[].to", Type: TypeText, Required: true, Example: "staging.$1",
-			Allowed: "a topic name with $1, ${1} or ${name} for groups of match", Help: "Their name on the target."},
+			Allowed: "a topic name with $1, ${1} or ${name} for groups of match",
+			Help:    "Name of the mirror, with $1 for the first group of match.",
+			Advice:  "With a reverse link it must be reversible, as a changed prefix or suffix is."},
 	}
 }
 
