@@ -88,7 +88,27 @@ const commandsIntro = `# Commands
 |---|---|
 `
 
-const commandsWaiting = `
+const commandsSections = `
+## With and without a service
+
+'''console
+$ lockstep groups list -c lockstep.yaml
+no service answers at 127.0.0.1:7480: reading the clusters directly
+'''
+
+'-c' names the configuration, and with it two things: the service to query, at 'api.listen', and the clusters to connect to.
+So with a configuration, many commands also work while no service runs. A 'lockstep.yaml' in the current directory, or '--mm2', does the same.
+
+| Commands | Where they get their data |
+|---|---|
+| 'groups list', 'groups show', 'groups history', 'translate', 'gaps', 'topics list', 'topics diff', 'links refresh' | The service. If none responds, the clusters. The first five then need only the state topic on the target, so they work while the source is down. |
+| 'failover', 'failback' | The clusters, also while a service runs. With '--server', that service does the work. |
+| 'validate', 'verify', 'drill', 'offsets', 'snapshot', 'rules', 'restore', 'topics repair', 'links remove' | Always the clusters, with the Kafka logins of the configuration. |
+| 'status', 'lag', 'ready', 'lanes', 'cluster', and the other commands of 'links', 'topics' and 'groups' | Always the service. |
+
+With '--server', the commands of the first row query only that service. With '-c', they also read the clusters if the service that
+responds does not run the configured links.
+
 ## Waiting and timeouts
 
 '''console
@@ -118,7 +138,7 @@ func commandsPage(root *cobra.Command) string {
 	root.PersistentFlags().VisitAll(func(f *pflag.Flag) {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.TrimPrefix("-"+f.Shorthand+", --"+f.Name, "-, "), f.Usage)
 	})
-	b.WriteString(strings.ReplaceAll(commandsWaiting, "'", "`"))
+	b.WriteString(strings.ReplaceAll(commandsSections, "'", "`"))
 	keys := pflag.NewFlagSet("", pflag.ContinueOnError)
 	config.AddFlags(keys)
 	for _, g := range root.Groups() {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"errors"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -14,21 +15,24 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/pflag"
+
 	"lockstep/internal/cli/command"
 )
 
 var (
 	// mentioned is a command in a sentence: one of these groups', since behind other names a sentence may go on.
 	mentioned = regexp.MustCompile(`lockstep (links|lanes|topics|groups|offsets|config|cluster|failover) ([a-z-]+)`)
-	// inBlock is a command line in a block of code, between names of a shell and what a shell does with the rest.
-	inBlock = regexp.MustCompile(`^(?:\s*\$ )?(?:bin/)?lockstep ([^|<>#]+)`)
-	// inline is a command line, or its beginning, between backticks.
-	inline = regexp.MustCompile("`(?:bin/)?lockstep ([a-z][^`|]*)`")
+	// inBlock is a command line in a block of code, up to what the shell takes. The program's name starts the line, or follows a prompt,
+	// an operator of the shell, a variable, or a command that runs it elsewhere.
+	inBlock = regexp.MustCompile(`(?:^|^\$ |[|;&] |\$\(|^\w+=\S* | -- |\bsudo (?:-u \S+ )?|\bcompose exec (?:-T )?\S+ )(?:[\w./]*bin/|\.?/)?lockstep ((?:"[^"]*"|'[^']*'|[^|<>#;&)"'])+)`)
+	// inline is a text between backticks.
+	inline = regexp.MustCompile("`([^`]+)`")
 	// word is a word of a command line, which may have blanks in quotes.
 	word = regexp.MustCompile(`(?:"[^"]*"|'[^']*'|[^\s"'])+`)
 )
 
-// What texts of the program and pages tell an operator to type exists: commands, flags and, in blocks of code, as many arguments.
+// The commands that the program's texts tell an operator to type exist.
 func TestTexts_NameCommandsThatExist(t *testing.T) {
 	t.Parallel()
 	seen, root := 0, newRoot(&command.Env{})
@@ -43,11 +47,50 @@ func TestTexts_NameCommandsThatExist(t *testing.T) {
 	if seen < 50 {
 		t.Errorf("only %d commands are named: this test looks in the wrong places", seen)
 	}
+}
+
+// The manual's commands exist with their flags and number of arguments.
+func TestPages_NameCommandsThatExist(t *testing.T) {
+	t.Parallel()
+	seen := 0
 	for _, page := range pages(t) {
-		for _, line := range commandLines(t, page) {
-			if err := line.check(); err != nil {
-				t.Errorf("%s: lockstep %s: %v", page, line.text, err)
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, line := range commandLines(string(text)) {
+			if seen++; line.check() != nil {
+				t.Errorf("%s: lockstep %s: %v", page, line.text, line.check())
 			}
+		}
+	}
+	if seen < 400 {
+		t.Errorf("only %d commands are named: this test looks in the wrong places", seen)
+	}
+}
+
+func TestCommandLines_FindWrongOnes(t *testing.T) {
+	t.Parallel()
+	block := func(line string) string { return "1. Run:\n\n   ```sh\n   " + line + "\n   ```\n" }
+	for text, right := range map[string]bool{
+		block("lockstep failover plan dr # a comment"):                true,
+		block("lockstep failover plan dr backup"):                     false,
+		block("lockstep lanes show"):                                  false,
+		block("lockstep status \\\n --verbos"):                        false,
+		block("$ cat a.csv | lockstep translate --stdn"):              false,
+		block("sudo -u lockstep lockstep keygen"):                     false,
+		block("kubectl exec lockstep-0 -- /lockstep failover rn dr"):  false,
+		block("LOCKSTEP_NODE__ID=n2 bin/lockstep run --log.lvl info"): false,
+		block("lockstep lag --crit"):                                  false,
+		"`lockstep lag --crit` and `lockstep lanes show`":             true,
+		"`lockstep lag --critical`":                                   false,
+		"`lockstep lanes show a/0 a/1`":                               false,
+		"`lockstep lanes\nshw`":                                       false,
+		"`topics sync --trm`":                                         false,
+	} {
+		lines := commandLines(text)
+		if got := !slices.ContainsFunc(lines, func(l commandLine) bool { return l.check() != nil }); got != right || len(lines) == 0 {
+			t.Errorf("%q: right is %t for %v", text, got, lines)
 		}
 	}
 }
@@ -74,48 +117,73 @@ type commandLine struct {
 	whole bool // with all its arguments
 }
 
-func commandLines(t *testing.T, page string) (out []commandLine) {
-	t.Helper()
-	text, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
+// commandLines returns a page's commands. In a sentence, one may lack its arguments, and the program's name if it has a flag or
+// a subcommand.
+func commandLines(page string) (out []commandLine) {
+	var prose strings.Builder
 	code := false
-	for line := range strings.Lines(strings.ReplaceAll(string(text), "\\\n", " ")) {
-		if strings.HasPrefix(strings.TrimSpace(line), "```") {
+	for line := range strings.Lines(strings.ReplaceAll(page, "\\\n", " ")) {
+		switch line = strings.TrimSpace(line); {
+		case strings.HasPrefix(line, "```"):
 			code = !code
+		case code:
+			for _, m := range inBlock.FindAllStringSubmatch(line, -1) {
+				out = append(out, commandLine{strings.TrimSpace(m[1]), true})
+			}
+		default:
+			prose.WriteString(line + " ")
+		}
+	}
+	root := newRoot(&command.Env{})
+	for _, m := range inline.FindAllStringSubmatch(prose.String(), -1) {
+		for _, named := range inBlock.FindAllStringSubmatch(m[1], -1) {
+			out = append(out, commandLine{strings.TrimSpace(named[1]), false})
+		}
+		words := strings.Fields(m[1])
+		if len(words) < 2 || strings.ContainsAny(m[1], "[(|") { // a usage line is generated from its command
 			continue
 		}
-		if m := inBlock.FindStringSubmatch(line); code && m != nil {
-			out = append(out, commandLine{strings.TrimSpace(m[1]), true})
-		}
-		for _, m := range inline.FindAllStringSubmatch(line, -1) {
-			if !code {
-				out = append(out, commandLine{m[1], false})
-			}
+		switch c, _, err := root.Find(words[:1]); {
+		case err != nil || c == root:
+		case c.HasSubCommands() && strings.HasPrefix(words[1], "-"): // "failback --topics" is short for its run
+			out = append(out, commandLine{strings.Join(slices.Insert(words, 1, "run"), " "), false})
+		case c.HasSubCommands() || strings.HasPrefix(words[1], "-"):
+			out = append(out, commandLine{m[1], false})
 		}
 	}
 	return out
 }
 
-func (l commandLine) check() error {
-	args := word.FindAllString(l.text, -1)
+// arguments splits a command line as a shell does.
+func arguments(line string) []string {
+	args := word.FindAllString(line, -1)
 	for i, a := range args {
-		if args[i] = strings.Trim(a, `"'`); a == "N" { // any number
+		args[i] = strings.Trim(a, `"'`)
+	}
+	return args
+}
+
+func (l commandLine) check() error {
+	args := arguments(l.text)
+	for i, a := range args {
+		if a == "N" || a == "OFFSET" { // any number
 			args[i] = "1"
 		}
 	}
 	root := newRoot(&command.Env{})
 	root.InitDefaultCompletionCmd(args...)
+	root.InitDefaultHelpCmd()
 	c, rest, err := root.Find(args)
 	if err != nil {
 		return err
 	}
-	if err := c.ParseFlags(rest); err != nil {
+	c.InitDefaultHelpFlag()
+	err = c.ParseFlags(rest)
+	if _, lacksValue := errors.AsType[*pflag.ValueRequiredError](err); err != nil && (l.whole || !lacksValue) {
 		return err
 	}
-	if l.whole || c.HasSubCommands() { // of a group, an argument is a command that does not exist
-		return c.Args(c, c.Flags().Args())
+	if l.whole || c.Flags().NArg() > 0 { // of a group, an argument is a command that does not exist
+		return c.ValidateArgs(c.Flags().Args())
 	}
 	return nil
 }
