@@ -11,12 +11,17 @@ import (
 	"testing"
 )
 
-// Require skips the test, printing why, when no real Kafka can run here (no java, or no class path and no mvn to
-// fetch it). With CI=true it fails instead: there a missing tool must not look like a pass.
+// Require skips the test, printing why, when no real Kafka can run here (no Java, or no jars and Maven cannot
+// fetch them). With CI=true it fails instead: there a missing tool must not look like a pass.
 func Require(t testing.TB) {
 	t.Helper()
 	if why := missingTool(); why != "" {
 		cannotRun(t, why)
+	}
+	if !isCached(Kafka4) { // now, since clusters that outlive the test are started where it cannot be skipped
+		if _, err := loadInstall(Kafka4); err != nil {
+			failUnlessUnfetched(t, err)
+		}
 	}
 }
 

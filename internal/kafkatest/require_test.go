@@ -12,8 +12,8 @@ const needsKafkaVariable = "LOCKSTEP_TEST_NEEDS_KAFKA"
 
 func TestRequire_RecordsWhatIsMissing(t *testing.T) {
 	if os.Getenv(needsKafkaVariable) != "" {
-		Start(t, Options{})
-		t.Fatal("Kafka started")
+		Require(t)
+		t.Fatal("not skipped")
 	}
 	const java17 = "echo openjdk 17.0.15 2025-04-15"
 	for name, c := range map[string]struct {
