@@ -52,16 +52,13 @@ x-traffic: &traffic
 
 x-image: &image
   image: lockstep:compose
-  build:
-    context: .
-    dockerfile: deploy/Dockerfile
-    args: {VERSION: compose}
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
 x-lockstep: &lockstep
   <<: *image
+  pull_policy: never # keygen builds it
   command: [run]
   restart: unless-stopped
   # Longer than lockstep takes for a clean end; cut short, the next start seals and recovers what was open.
@@ -107,8 +104,13 @@ services:
     volumes: ["kafka-backup:/var/lib/kafka/data"]
 
   # Creates the API's certificate, the tokens and the cluster secret at the first start, and keeps them afterwards.
+  # Only this service builds the image: Compose builds in parallel, and builds of one name can fail each other.
   keygen:
     <<: *image
+    build:
+      context: .
+      dockerfile: deploy/Dockerfile
+      args: {VERSION: compose}
     command: [keygen, /keys]
     restart: "no"
     network_mode: none

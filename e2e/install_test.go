@@ -58,6 +58,22 @@ func TestInstall_FromCloneAndPackages(t *testing.T) {
 		runIn(t, dist, "tar", "-xzf", name+".tar.gz", "--strip-components=1", "-C", prefix)
 		checkInstalled(t, prefix, "site-functions", "")
 		wantText(t, runIn(t, prefix, "bin/lockstep", "version"), "v1.2.3-rc1")
+		wantText(t, fileText(t, prefix, "share/doc/lockstep/deploy/prometheus/alerts.yml"), "LockstepSourceDown")
+		wantText(t, fileText(t, prefix, "share/doc/lockstep/deploy/grafana/dashboards/lockstep.json"), "Recovery point")
+	})
+	t.Run("chart", func(t *testing.T) {
+		kafkatest.RequireTool(t, "helm")
+		values := filepath.Join(t.TempDir(), "values.yaml")
+		if err := os.WriteFile(values, []byte(`
+image: {repository: lockstep, tag: v1}
+config: {clusters: {a: {brokers: ["a:9092"]}, b: {brokers: ["b:9092"]}}, links: [{name: dr, source: a, target: b, topics: {include: [a]}}]}
+serviceMonitor: {enabled: true}
+prometheusRule: {enabled: true, runbookUrl: "https://wiki.example"}
+grafanaDashboard: {enabled: true}`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		wantText(t, runIn(t, dist, "helm", "template", "lockstep-1.2.3-rc1.tgz", "--values", values),
+			"helm.sh/chart: lockstep-1.2.3-rc1", "alert: LockstepSourceDown", "Recovery point")
 	})
 	if runtime.GOOS != "linux" {
 		return // packages are made for Linux only

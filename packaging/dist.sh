@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# make dist: writes an archive for each of $PLATFORMS to dist/, a deb and an rpm for those of Linux, and checksums.txt.
+# make dist: writes an archive for each of $PLATFORMS to dist/, a deb and an rpm for those of Linux, the Helm chart, and checksums.txt.
 # Completions and man pages come from bin/lockstep, which runs on this machine.
 set -euo pipefail
 umask 022
@@ -25,8 +25,19 @@ DESTDIR=$work PREFIX=/common packaging/install.sh install
 mkdir -p "$work/common/share/doc/lockstep"
 install -m 644 LICENSE README.md CHANGELOG.md packaging/lockstep.yaml packaging/lockstep.service "$work/common/share/doc/lockstep"
 cp -R docs "$work/common/share/doc/lockstep" # the runbooks are needed during an outage
+for file in deploy/prometheus/alerts.yml deploy/grafana/dashboards/lockstep.json; do # where the pages link to
+	mkdir -p "$work/common/share/doc/lockstep/${file%/*}"
+	cp "$file" "$work/common/share/doc/lockstep/$file"
+done
 chmod -R u=rwX,go=rX "$work/common"
 cp -R packaging "$work"
+
+# What helm package would write, without needing Helm. Its versions have - where those of packages have ~.
+chart_version=$(package_version | tr '~' -)
+mkdir "$work/chart"
+cp -R deploy/helm "$work/chart/lockstep"
+sed "s|^version: .*|version: $chart_version|" deploy/helm/Chart.yaml >"$work/chart/lockstep/Chart.yaml"
+(cd "$work/chart" && find lockstep -type f | LC_ALL=C sort | COPYFILE_DISABLE=1 tar --owner=0 --group=0 --numeric-owner -czf "$dist/lockstep-$chart_version.tgz" -T -)
 
 for platform in $PLATFORMS; do
 	os=${platform%/*} arch=${platform#*/}
@@ -48,4 +59,4 @@ for platform in $PLATFORMS; do
 done
 
 cd dist
-if command -v sha256sum >/dev/null; then sha256sum lockstep_*; else shasum -a 256 lockstep_*; fi >checksums.txt
+if command -v sha256sum >/dev/null; then sha256sum lockstep[_-]*; else shasum -a 256 lockstep[_-]*; fi >checksums.txt

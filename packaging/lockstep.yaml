@@ -13,3 +13,9 @@ links:
     target: backup
     topics:
       include: [".*"]
+  - name: dr-back # idle until a failback
+    reverse_of: dr
+    source: backup
+    target: primary
+    topics:
+      include: [".*"]

@@ -1,7 +1,7 @@
 # 3 nodes survive the loss of any one. 1 is the only other choice.
 replicas: 3
 
-# No image is published. Build one from deploy/Dockerfile; see README.md.
+# No image is published. Build one from deploy/Dockerfile; see docs/kubernetes.md.
 image:
   repository: "" # required
   tag: "" # required; may end in @sha256:...
@@ -14,6 +14,7 @@ image:
 config:
   clusters: {} # required: {primary: {brokers: ["kafka:9092"]}, backup: ...}
   links: [] # required without archives: [{name: dr, source: primary, target: backup, topics: {include: [".*"]}}]
+  # archives: [{name: vault, source: primary, url: "s3://bucket/kafka", key: "file:/secrets/NAME/vault.key", topics: {include: [".*"]}}]
   limits:
     buffer_bytes: 256MiB
 
@@ -24,7 +25,7 @@ secrets: []
 api:
   tlsSecret: lockstep-tls # has tls.crt and tls.key, as cert-manager's do
   tokenSecret: lockstep-keys
-  tokens: # key is the token's key in tokenSecret
+  tokens: # key is the token's key in tokenSecret. Commands in a pod use the first token with the highest role.
     - {name: viewer, role: viewer, key: viewer.token}
     - {name: operator, role: operator, key: operator.token}
     - {name: admin, role: admin, key: admin.token}
@@ -40,13 +41,13 @@ service:
   port: 7480
   annotations: {}
 
-# A node needs config.limits.buffer_bytes, plus 100 MB, plus 20 KB per lane, plus 200 MB while it verifies.
-# Any one node may have to copy every lane. A CPU limit can delay Raft heartbeats.
+# docs/performance.md#memory says what a node needs; any one may have to copy every lane. The chart cannot count lanes, and
+# rejects only a limit below config.limits.buffer_bytes plus 256Mi. A CPU limit can delay Raft heartbeats.
 resources:
   requests: {cpu: 500m, memory: 512Mi}
   limits: {memory: 1Gi}
 
-# Holds the node's identity and Raft log, but no records or offsets. Kubernetes rejects later changes.
+# Holds the node's identity, its Raft log, and the uncopied records that a failback exports. Kubernetes rejects later changes.
 persistence:
   size: 1Gi
   storageClass: "" # empty uses the default class
@@ -63,6 +64,12 @@ prometheusRule:
   runbookUrl: "" # required: where you serve Lockstep's docs directory
   labels: {} # for Prometheus's ruleSelector
   disabled: [] # names of alerts to omit
+  severities: {page: page, ticket: ticket} # for kube-prometheus-stack: {page: critical, ticket: warning}
+
+# A ConfigMap with the dashboard, for Grafana's sidecar. The dashboard shows every release, so enable it in only one.
+grafanaDashboard:
+  enabled: false
+  labels: {grafana_dashboard: "1"} # what kube-prometheus-stack's sidecar selects
 
 # With three replicas, allows one eviction at a time. One replica has no budget, which would block node drains.
 podDisruptionBudget:
@@ -96,7 +103,11 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
 
-# A clean stop takes at most 42 seconds. A node that is killed earlier loses nothing.
+# A new pod becomes ready once it has been in the cluster for this long. So lanes return to it before an update stops the next
+# pod, and an image that crashes sooner stops the update.
+startupWaitSeconds: 15
+
+# Longer than a clean stop takes; see docs/deploy.md. A node that is killed earlier loses nothing.
 terminationGracePeriodSeconds: 60
 
 # Runs with --adopt, to resume after the records that MirrorMaker 2 has copied; see docs/from-mirrormaker2.md.

@@ -18,3 +18,4 @@ clusters:
   backup: {brokers: ["kafka-backup:9092"]}
 links:
   - {name: dr, source: primary, target: backup, topics: {include: [".*"]}}
+  - {name: dr-back, reverse_of: dr, source: backup, target: primary, topics: {include: [".*"]}} # idle until a failback

@@ -18,11 +18,17 @@ var pinned = regexp.MustCompile(`^[a-z0-9./-]+:v?[0-9]+\.[0-9]+\.[0-9]+$`)
 
 func TestCompose_ImagesArePinned(t *testing.T) {
 	t.Parallel()
-	for _, s := range project(t).Services {
+	p := project(t)
+	built := p.Services[keygenService]
+	if built.Build == nil || built.Image == "" {
+		t.Fatalf("%s builds no named image", keygenService)
+	}
+	for _, s := range p.Services {
 		switch {
-		case s.Build != nil:
-			if s.Image == "" {
-				t.Errorf("%s: the image that is built needs a name", s.Name)
+		case s.Name == built.Name:
+		case s.Image == built.Image:
+			if s.Build != nil || s.PullPolicy != types.PullPolicyNever { // parallel builds of one name can fail
+				t.Errorf("%s builds or pulls the image that %s builds", s.Name, built.Name)
 			}
 		case !pinned.MatchString(s.Image):
 			t.Errorf("%s: image %q has no whole version", s.Name, s.Image)

@@ -115,7 +115,7 @@ func TestDockerfile_BuildsAStaticBinary(t *testing.T) {
 func buildImage(t *testing.T, img image, src string) string {
 	t.Helper()
 	rootfs := t.TempDir()
-	args := project(t).Services["lockstep-1"].Build.Args
+	args := project(t).Services[keygenService].Build.Args
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(img.build, "/image/", rootfs+"/"))
 	cmd.Dir = src
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false") // there is no .git in a build context

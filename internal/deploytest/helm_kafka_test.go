@@ -1,16 +1,10 @@
 package deploytest
 
 import (
-	"encoding/base64"
-	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"text/template"
 	"time"
 
 	"lockstep/internal/kafkatest"
@@ -62,7 +56,6 @@ func TestHelm_ThreePodsOnRealKafka(t *testing.T) {
 			}
 		}
 	}
-	r.runNotes()
 
 	t.Log("SIGTERM hands the leader's lanes over before it exits")
 	r.pods[leader].stop()
@@ -183,50 +176,5 @@ func TestHelm_ScalesAndLosesVolumes(t *testing.T) {
 		for _, p := range r.pods {
 			p.mustStayInService()
 		}
-	}
-}
-
-// notes returns what helm install prints. That needs a cluster, so a copy of the chart renders NOTES.txt as an object.
-func notes(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	must(t, os.CopyFS(dir+"/templates", os.DirFS(chartDir+"/templates")))
-	for name, text := range map[string]string{
-		"Chart.yaml": readFile(t, chartDir+"/Chart.yaml"), "values.yaml": readFile(t, chartDir+"/values.yaml"),
-		"templates/notes.yaml": `{{ dict "kind" "ConfigMap" "metadata" (dict "name" "notes") "data" (dict "text" (include "lockstep/templates/NOTES.txt" .)) | toYaml }}`,
-	} {
-		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
-	}
-	return renderChart(t, "lockstep", dir).configMap(t, "notes")["text"]
-}
-
-// runNotes does what each kubectl command of NOTES.txt would.
-func (r *release) runNotes() {
-	t, text := r.t, notes(r.t)
-	find := func(pattern string) []string {
-		m := regexp.MustCompile(`(?m)^  kubectl --namespace ` + namespace + ` ` + pattern + `$`).FindStringSubmatch(text)
-		if m == nil {
-			t.Fatalf("no command matches %s:\n%s", pattern, text)
-		}
-		return m
-	}
-	object[statefulSet](t, r.rendered, "StatefulSet/"+find(`rollout status statefulset/(\S+)`)[1])
-	if out, err := r.pods[0].command(t.Context(), strings.Fields(find(`exec lockstep-0 -- (.+)`)[1])).CombinedOutput(); !strings.Contains(string(out), "copying") ||
-		strings.Contains(string(out), "directly") {
-		t.Errorf("the command in the pod: %v: %s", err, out)
-	}
-	forward := find(`port-forward service/(\S+) 7480:(\d+)`)
-	if port := object[serviceObject](t, r.rendered, "Service/"+forward[1]).Spec.Ports[0]; fmt.Sprint(port.Port) != forward[2] {
-		t.Errorf("the Service has no port %s", forward[2])
-	}
-	get, data := find(`get secret (\S+) --output 'go-template=(.+)'`), files{}
-	for key, value := range r.secrets[get[1]] {
-		data[key] = base64.StdEncoding.EncodeToString([]byte(value))
-	}
-	decode := func(s string) (string, error) { b, err := base64.StdEncoding.DecodeString(s); return string(b), err }
-	var token strings.Builder
-	must(t, template.Must(template.New("").Funcs(template.FuncMap{"base64decode": decode}).Parse(get[2])).Execute(&token, map[string]files{"data": data}))
-	if code, body := send(t, r.client, http.MethodGet, "https://"+r.pods[0].address("https")+"/api/v1/whoami", strings.TrimSpace(token.String()), ""); code != http.StatusOK {
-		t.Errorf("the printed token: %d %s", code, body)
 	}
 }

@@ -1,6 +1,7 @@
 package deploytest
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -14,6 +15,9 @@ import (
 	"time"
 
 	"github.com/compose-spec/compose-go/v2/types"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.yaml.in/yaml/v3"
 
 	"lockstep/internal/kafkatest"
 )
@@ -21,11 +25,11 @@ import (
 // files are the data of a Secret or ConfigMap.
 type files = map[string]string
 
-// readmeSecrets returns the Secrets that the commands in the chart's README create.
-func readmeSecrets(t *testing.T, lockstep string) map[string]files {
+// guideSecrets returns the Secrets that the guide's commands create.
+func guideSecrets(t *testing.T, lockstep string) map[string]files {
 	t.Helper()
 	dir, secrets := t.TempDir(), map[string]files{}
-	for line := range strings.Lines(readmeBlock(t, "sh")) {
+	for line := range strings.Lines(guideBlocks(t, "Install", "sh")[1]) {
 		switch w := strings.Fields(strings.ReplaceAll(line, " keys", " "+dir+"/keys")); {
 		case strings.HasPrefix(line, "lockstep "):
 			_, err := runProgram(t, "", lockstep, w[1:]...)
@@ -50,6 +54,7 @@ func projectFiles(t *testing.T, dir string, data files) {
 	must(t, os.MkdirAll(dir, 0o700))
 	version, err := os.MkdirTemp(dir, "..version")
 	must(t, err)
+	must(t, os.Chmod(version, 0o755))
 	for name, text := range data {
 		must(t, os.WriteFile(filepath.Join(version, name), []byte(text), 0o440))
 		if err := os.Symlink("..data/"+name, filepath.Join(dir, name)); !os.IsExist(err) {
@@ -85,15 +90,17 @@ type pod struct {
 	template string // that it was created from
 }
 
-// newRelease starts brokers with the logins of the README's values, and makes the Secrets that Strimzi would.
+// newRelease starts brokers with the logins of the guide's values and the ACLs of its KafkaUser, and makes the Secrets that Strimzi would.
 func newRelease(t *testing.T) *release {
 	t.Helper()
 	brokers := kafkatest.StartAll(t,
-		kafkatest.Options{Security: kafkatest.Security{TLS: true, SASL: "SCRAM-SHA-512", Users: map[string]string{"primary-user": "generated"}}},
-		kafkatest.Options{Security: kafkatest.Security{MutualTLS: true}})
+		kafkatest.Options{Authorizer: true, Security: kafkatest.Security{TLS: true, SASL: "SCRAM-SHA-512", Users: map[string]string{"primary-user": "generated"}}},
+		kafkatest.Options{Authorizer: true, Security: kafkatest.Security{MutualTLS: true}})
 	r := &release{t: t, src: brokers[0], dst: brokers[1], img: dockerfile(t)}
+	grantKafkaUser(t, r.src, "User:primary-user")
+	grantKafkaUser(t, r.dst, "User:CN=client")
 	r.rootfs = buildImage(t, r.img, root)
-	r.secrets = readmeSecrets(t, filepath.Join(r.rootfs, r.img.entrypoint[0]))
+	r.secrets = guideSecrets(t, filepath.Join(r.rootfs, r.img.entrypoint[0]))
 	r.secrets["primary-cluster-ca-cert"] = files{"ca.crt": readFile(t, r.src.Certs().CAFile)}
 	r.secrets["primary-user"] = files{"password": "generated"}
 	r.secrets["backup-cluster-ca-cert"] = files{"ca.crt": readFile(t, r.dst.Certs().CAFile)}
@@ -110,13 +117,48 @@ func newRelease(t *testing.T) *release {
 	return r
 }
 
+// grantKafkaUser creates the ACLs of the guide's KafkaUser, as Strimzi's User Operator would.
+func grantKafkaUser(t *testing.T, c *kafkatest.Cluster, principal string) {
+	t.Helper()
+	var user struct {
+		Spec struct {
+			Authorization struct {
+				ACLs []struct {
+					Resource struct {
+						Type    kmsg.ACLResourceType
+						Name    string
+						Pattern string `yaml:"patternType"`
+					}
+					Operations []kmsg.ACLOperation
+				}
+			}
+		}
+	}
+	must(t, yaml.Unmarshal([]byte(guideBlocks(t, "Strimzi", "yaml")[0]), &user))
+	patterns := map[string]kmsg.ACLResourcePatternType{"": kmsg.ACLResourcePatternTypeLiteral, "literal": kmsg.ACLResourcePatternTypeLiteral,
+		"prefix": kmsg.ACLResourcePatternTypePrefixed}
+	req := kmsg.NewPtrCreateACLsRequest()
+	for _, acl := range user.Spec.Authorization.ACLs {
+		for _, op := range acl.Operations {
+			req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{ResourceType: acl.Resource.Type, ResourceName: cmp.Or(acl.Resource.Name, "kafka-cluster"),
+				ResourcePatternType: patterns[acl.Resource.Pattern], Principal: principal, Host: "*", Operation: op, PermissionType: kmsg.ACLPermissionTypeAllow})
+		}
+	}
+	resp, err := req.RequestWith(t.Context(), c.Admin())
+	must(t, err)
+	for _, result := range resp.Results {
+		must(t, kerr.ErrorForCode(result.ErrorCode))
+	}
+	kafkatest.AwaitApplied(t, c)
+}
+
 const serviceHost = "lockstep." + namespace + ".svc"
 
 // apply is helm install or upgrade. It scales in parallel, replaces outdated pods one at a time from the last, and
 // returns when all are ready.
 func (r *release) apply(values ...string) {
 	r.t.Helper()
-	r.rendered = render(r.t, values...)
+	r.rendered = render(r.t, append(values, "startupWaitSeconds: 0")...) // the test on a real control plane has that wait
 	r.set = object[statefulSet](r.t, r.rendered, "StatefulSet/lockstep")
 	for len(r.pods) > r.set.Spec.Replicas {
 		r.pods[len(r.pods)-1].stop()
@@ -178,6 +220,9 @@ func (r *release) create(i int) {
 func (r *release) project(p *pod) {
 	r.t.Helper()
 	for _, v := range p.spec.Volumes {
+		if v.EmptyDir != nil {
+			continue
+		}
 		data := r.secrets[v.Secret.Name]
 		if v.ConfigMap.Name != "" {
 			data = r.rendered.configMap(r.t, v.ConfigMap.Name)

@@ -27,13 +27,49 @@ type serviceMonitor struct {
 	}
 }
 
-// The chart is packaged first, because its alerts.yml is a symbolic link.
+// Helm reads only the chart's directory, and a symbolic link would break in a copy of it.
+func TestHelm_HasCopiesOfAlertsAndDashboard(t *testing.T) {
+	t.Parallel()
+	for name, original := range map[string]string{"alerts.yml": "deploy/prometheus/alerts.yml", "dashboard.json": "deploy/grafana/dashboards/lockstep.json"} {
+		file, want := filepath.Join(chartDir, name), readFile(t, root+"/"+original)
+		if os.Getenv("UPDATE_GOLDEN") == "1" {
+			must(t, os.WriteFile(file, []byte(want), 0o644))
+		} else if readFile(t, file) != want {
+			t.Errorf("%s differs from %s: run this test with UPDATE_GOLDEN=1", file, original)
+		}
+	}
+}
+
+func TestHelm_CopyOfTheChartHasTheDashboard(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	must(t, os.CopyFS(dir, os.DirFS(chartDir)))
+	m := renderChart(t, "lockstep", dir, guideBlocks(t, "Monitor", "yaml")...)
+	if m.configMap(t, "lockstep-dashboard")["lockstep.json"] != readFile(t, chartDir+"/dashboard.json") {
+		t.Error("the ConfigMap differs from dashboard.json")
+	}
+	if labels := object[serviceObject](t, m, "ConfigMap/lockstep-dashboard").Metadata.Labels; labels["grafana_dashboard"] != "1" {
+		t.Errorf("Grafana's sidecar does not select the labels %v", labels)
+	}
+}
+
+func TestHelm_SeveritiesStayByDefault(t *testing.T) {
+	t.Parallel()
+	m := render(t, `{serviceMonitor: {enabled: true}, prometheusRule: {enabled: true, runbookUrl: "https://a"}}`)
+	got := object[struct{ Spec ruleFile }](t, m, "PrometheusRule/lockstep").Spec
+	for i, g := range rules(t).Groups {
+		for j, r := range g.Rules {
+			if severity := got.Groups[i].Rules[j].Labels["severity"]; severity != r.Labels["severity"] {
+				t.Errorf("%s has severity %q, want %q", r.Alert, severity, r.Labels["severity"])
+			}
+		}
+	}
+}
+
 func TestHelm_RulesAreTheAlertsOfOneRelease(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	_, err := runProgram(t, "", "helm", "package", chartDir, "--version", "1.0.0", "--destination", dir)
-	must(t, err)
-	m := renderChart(t, "lockstep", filepath.Join(dir, "lockstep-1.0.0.tgz"), readFile(t, "testdata/helm-all-values.yaml"))
+	m := render(t, readFile(t, "testdata/helm-all-values.yaml"))
 
 	monitor := object[serviceMonitor](t, m, "ServiceMonitor/standby").Spec
 	scraped, console := object[serviceObject](t, m, "Service/standby-nodes"), object[serviceObject](t, m, "Service/standby")
@@ -63,6 +99,7 @@ func TestHelm_RulesAreTheAlertsOfOneRelease(t *testing.T) {
 		for _, r := range g.Rules {
 			r.Expr = withoutScope(t, r.Expr, nil)
 			r.Labels["namespace"], r.Labels["service"] = namespace, "standby-nodes"
+			r.Labels["severity"] = map[string]string{"page": "critical", "ticket": "warning"}[r.Labels["severity"]]
 			for name, text := range r.Annotations {
 				r.Annotations[name] = strings.ReplaceAll(text, "https://lockstep.example/docs", "https://wiki.example/lockstep")
 			}

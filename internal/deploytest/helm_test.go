@@ -44,6 +44,7 @@ type statefulSet struct {
 }
 
 type podSpec struct {
+	Node       string          `yaml:"nodeName"`
 	Token      bool            `yaml:"automountServiceAccountToken"`
 	Links      *bool           `yaml:"enableServiceLinks"`
 	Grace      int             `yaml:"terminationGracePeriodSeconds"`
@@ -51,6 +52,7 @@ type podSpec struct {
 	Containers []containerSpec
 	Volumes    []struct {
 		Name      string
+		EmptyDir  *struct{}             `yaml:"emptyDir"`
 		ConfigMap struct{ Name string } `yaml:"configMap"`
 		Secret    struct {
 			Name string      `yaml:"secretName"`
@@ -60,6 +62,7 @@ type podSpec struct {
 }
 
 type containerSpec struct {
+	Image      string
 	Args       []string
 	WorkingDir string `yaml:"workingDir"`
 	Env        []struct {
@@ -68,6 +71,7 @@ type containerSpec struct {
 			Field struct {
 				Path string `yaml:"fieldPath"`
 			} `yaml:"fieldRef"`
+			Secret struct{ Name, Key string } `yaml:"secretKeyRef"`
 		} `yaml:"valueFrom"`
 	}
 	Ports []struct {
@@ -79,9 +83,10 @@ type containerSpec struct {
 	Liveness  probe           `yaml:"livenessProbe"`
 	Security  securityContext `yaml:"securityContext"`
 	Mounts    []struct {
-		Name    string
-		Path    string `yaml:"mountPath"`
-		SubPath string `yaml:"subPath"`
+		Name     string
+		Path     string `yaml:"mountPath"`
+		SubPath  string `yaml:"subPath"`
+		ReadOnly bool   `yaml:"readOnly"`
 	} `yaml:"volumeMounts"`
 }
 
@@ -94,6 +99,7 @@ type probe struct {
 type securityContext struct {
 	NonRoot      bool                  `yaml:"runAsNonRoot"`
 	User         int                   `yaml:"runAsUser"`
+	Group        int                   `yaml:"runAsGroup"`
 	FSGroup      int                   `yaml:"fsGroup"`
 	Seccomp      struct{ Type string } `yaml:"seccompProfile"`
 	Escalation   *bool                 `yaml:"allowPrivilegeEscalation"`
@@ -139,22 +145,26 @@ func runProgram(t *testing.T, stdin, name string, args ...string) (string, error
 	return stdout.String(), nil
 }
 
-// readmeBlock returns the first block of code in that language in the chart's README.
-func readmeBlock(t *testing.T, language string) string {
+// guideBlocks returns the blocks of code in a language that a section of the Kubernetes guide has.
+func guideBlocks(t *testing.T, heading, language string) (blocks []string) {
 	t.Helper()
-	_, rest, ok := strings.Cut(readFile(t, chartDir+"/README.md"), "```"+language+"\n")
-	if !ok {
-		t.Fatalf("the chart's README has no %s block", language)
+	_, section, _ := strings.Cut(readFile(t, root+"/docs/kubernetes.md"), "# "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n##")
+	for _, rest := range strings.Split(section, "```"+language+"\n")[1:] {
+		block, _, _ := strings.Cut(rest, "```")
+		blocks = append(blocks, block)
 	}
-	block, _, _ := strings.Cut(rest, "```")
-	return block
+	if len(blocks) == 0 {
+		t.Fatalf("the guide's section %q has no %s block", heading, language)
+	}
+	return blocks
 }
 
-// valueFlags gives Helm the README's values, and then these.
+// valueFlags gives Helm the guide's values, and then these.
 func valueFlags(t *testing.T, values ...string) []string {
 	t.Helper()
 	flags, dir := []string{"--namespace", namespace, "--kube-version", "1.27.0"}, t.TempDir()
-	for i, text := range append([]string{readmeBlock(t, "yaml")}, values...) {
+	for i, text := range append(guideBlocks(t, "Install", "yaml"), values...) {
 		file := filepath.Join(dir, fmt.Sprint(i, ".yaml"))
 		must(t, os.WriteFile(file, []byte(text), 0o600))
 		flags = append(flags, "--values", file)
@@ -229,9 +239,11 @@ func TestHelm_LintAndKubeconform(t *testing.T) {
 	t.Parallel()
 	all := readFile(t, "testdata/helm-all-values.yaml")
 	for name, c := range map[string]struct{ values, kinds string }{
-		"three":       {"", "ConfigMap PodDisruptionBudget Service Service ServiceAccount StatefulSet"},
-		"one":         {"{replicas: 1, serviceAccount: {create: false}, resources: null, affinity: {podAntiAffinity: {}}}", "ConfigMap Service Service StatefulSet"},
-		"all options": {all, "ConfigMap PodDisruptionBudget PrometheusRule Service Service ServiceAccount ServiceMonitor StatefulSet"},
+		"three": {"", "ConfigMap PodDisruptionBudget Service Service ServiceAccount StatefulSet"},
+		"one":   {"{replicas: 1, serviceAccount: {create: false}, resources: null, affinity: {podAntiAffinity: {}}}", "ConfigMap Service Service StatefulSet"},
+		"the guide's": {guideBlocks(t, "Monitor", "yaml")[0] + guideBlocks(t, "Add an archive", "yaml")[0],
+			"ConfigMap ConfigMap PodDisruptionBudget PrometheusRule Service Service ServiceAccount ServiceMonitor StatefulSet"},
+		"all options": {all, "ConfigMap ConfigMap PodDisruptionBudget PrometheusRule Service Service ServiceAccount ServiceMonitor StatefulSet"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -96,6 +97,10 @@ func TestHelm_RejectsBadValues(t *testing.T) {
 		{`secrets: [primary-cluster-ca-cert, backup-cluster-ca-cert, backup-user]`, "add primary-user to secrets"},
 		{`config: {limits: {buffer_bytes: 1GiB}}`, "at least 1280Mi"},
 		{`{config: {limits: {buffer_bytes: 1073741824}}, resources: {limits: {memory: 1.3G}}}`, "at least 1280Mi"},
+		{`config: {links: [{name: dr, source: primary, target: backup, topics: {include: [a, "*"]}}]}`, `config.links[0].topics.include[1]: "*" is not an RE2 pattern`},
+		{`config: {links: [{` + link + `, groups: {exclude: "a("}}]}`, `config.links[0].groups.exclude: "a("`},
+		{`config: {archives: [{name: a, source: primary, url: /a, topics: {include: ['a\']}}]}`, `config.archives[0].topics.include[0]`},
+		{`prometheusRule: {severities: {critical: page}}`, "critical"},
 		{`fullnameOverride: 1st`, "cannot name a Service"},
 		{`prometheusRule: {enabled: true}`, "needs serviceMonitor"},
 		{`{serviceMonitor: {enabled: true}, prometheusRule: {enabled: true}}`, "runbookUrl is required"},
@@ -116,10 +121,54 @@ func TestHelm_AcceptsArchivesWithoutLinks(t *testing.T) {
 	}
 }
 
+// The chart finds patterns by the names of their keys.
+func TestHelm_ChecksEveryKeyWithPatterns(t *testing.T) {
+	t.Parallel()
+	checked := regexp.MustCompile(regexp.MustCompile("regexMatch `(.*include.*)`").FindStringSubmatch(readFile(t, chartDir+"/templates/_helpers.tpl"))[1])
+	for _, k := range config.Keys() {
+		inLinkOrArchive := strings.HasPrefix(k.Path, "links[].") || strings.HasPrefix(k.Path, "archives[].")
+		if got := inLinkOrArchive && k.Type != config.TypeSection && checked.MatchString(k.Path); got != strings.Contains(k.Allowed, "RE2") {
+			t.Errorf("%s allows %q, and the chart checks it as a pattern: %v", k.Path, k.Allowed, got)
+		}
+	}
+}
+
+func TestHelm_CommandsInAPodHaveAToken(t *testing.T) {
+	t.Parallel()
+	for values, want := range map[string]string{
+		"": "/secrets/lockstep-keys/admin.token",
+		"api: {tokens: [{name: a, role: viewer, key: a}, {name: b, role: operator, key: b}, {name: c, role: operator, key: c}]}": "/secrets/lockstep-keys/b",
+		"extraEnv: [{name: LOCKSTEP_TOKEN_FILE, value: /own}]":                                                                   "/own",
+	} {
+		var got []string
+		for _, e := range object[statefulSet](t, render(t, values), "StatefulSet/lockstep").Spec.Template.Spec.Containers[0].Env {
+			if e.Name == "LOCKSTEP_TOKEN_FILE" {
+				got = append(got, e.Value)
+			}
+		}
+		if !slices.Equal(got, []string{want}) {
+			t.Errorf("%s: the token files are %q, want %s", values, got, want)
+		}
+	}
+}
+
+// helm upgrade --reuse-values passes the previous chart's values, and the user's may already mount /tmp.
+func TestHelm_TakesTheValuesOfTheRelease(t *testing.T) {
+	t.Parallel()
+	m := render(t, `{startupWaitSeconds: null, grafanaDashboard: null, serviceMonitor: {enabled: true},
+  prometheusRule: {enabled: true, runbookUrl: "https://a", severities: null},
+  extraVolumes: [{name: tmp, emptyDir: {}}], extraVolumeMounts: [{name: tmp, mountPath: /tmp}]}`)
+	for text, want := range map[string]int{"mountPath: /tmp": 1, "for=15s": 1, "lockstep-dashboard": 0} {
+		if got := strings.Count(m.text, text); got != want {
+			t.Errorf("%q is rendered %d times, want %d", text, got, want)
+		}
+	}
+}
+
 func TestHelm_OnlyProcessKeysRestartPods(t *testing.T) {
 	t.Parallel()
 	before := render(t).podTemplate(t)
-	if render(t, `api: {tokens: [{name: ann, role: admin, key: ann}]}`, `config: {log: {level: debug}, limits: {buffer_bytes: 64MiB}, clusters: {primary: {rack: a}}}`,
+	if render(t, `api: {tokens: [{name: oncall, role: admin, key: admin.token}, {name: second, role: admin, key: second}]}`, `config: {log: {level: debug}, limits: {buffer_bytes: 64MiB}, clusters: {primary: {rack: a}}}`,
 		`config: {links: [{name: other, source: backup, target: primary, topics: {include: [a]}}]}`).podTemplate(t) != before {
 		t.Error("keys that reload restart the pods")
 	}

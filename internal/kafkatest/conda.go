@@ -23,7 +23,7 @@ func CondaProgram(t testing.TB, pkg, program string) string {
 		return path
 	}
 	if _, err := exec.LookPath("micromamba"); err != nil {
-		cannotRun(t, "this test needs micromamba in PATH, to install conda-forge's package "+pkg)
+		cannotRun(t, "needs micromamba in PATH, with which it installs conda-forge's package "+pkg)
 	}
 	os.RemoveAll(env) // of an interrupted install
 	execute(t, "", "micromamba", "create", "--quiet", "--yes", "--prefix", env, "--override-channels", "--channel", "conda-forge", pkg)

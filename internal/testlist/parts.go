@@ -45,6 +45,7 @@ func parts() []part {
 		{"migration", `e2e/Adopt_* e2e/MirrorMaker_* e2e/MM2File_*`},
 		{"versions", `e2e/ByName_* e2e/Versions_* e2e/Requests_* e2e/Policy_* e2e/Probe_*`},
 		{"access", `e2e/Login_* e2e/Permissions_* internal/grants/* internal/kafka/*`},
+		{"platform", `internal/deploytest/Platform_*`},
 		{"deploy", `e2e/Browser_* e2e/Console_* e2e/Demo_* e2e/Install_* internal/deploytest/* internal/service/*`},
 		{"replicator", `replicator/* replicator/*/* internal/statelog/* internal/logscan/*`},
 		{"kafka", `internal/kafkatest/*`},

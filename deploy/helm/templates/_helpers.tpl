@@ -37,6 +37,15 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- $names | uniq | sortAlpha | toJson -}}
 {{- end -}}
 
+{{/* The first of the tokens with the highest role, as JSON. */}}
+{{- define "lockstep.strongestToken" -}}
+{{- $first := dict -}}
+{{- range reverse .Values.api.tokens -}}
+{{- $_ := set $first .role . -}}
+{{- end -}}
+{{- coalesce $first.admin $first.operator $first.viewer | toJson -}}
+{{- end -}}
+
 {{/* lockstep.yaml, the same for every node. It never passes through tpl, so braces in patterns stay text. */}}
 {{- define "lockstep.config" -}}
 {{- $config := deepCopy .Values.config -}}
@@ -74,6 +83,27 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- mulf $number (get $units (trimPrefix $number $text) | default 0) | int64 -}}
 {{- end -}}
 
+{{/*
+Rejects invalid regular expressions in a value, which is given with its path. Running nodes would only log them, and the next pod
+to restart would exit. With an empty alternative, every valid expression matches the empty text; regexMatch is false for others.
+*/}}
+{{- define "lockstep.checkPatterns" -}}
+{{- $path := .path -}}
+{{- if kindIs "map" .value -}}
+{{- range $key, $value := .value -}}
+{{- include "lockstep.checkPatterns" (dict "path" (printf "%s.%s" $path $key) "value" $value) -}}
+{{- end -}}
+{{- else if kindIs "slice" .value -}}
+{{- range $i, $value := .value -}}
+{{- include "lockstep.checkPatterns" (dict "path" (printf "%s[%d]" $path $i) "value" $value) -}}
+{{- end -}}
+{{- else if and (kindIs "string" .value) (regexMatch `(\]\.topics|\.(include|exclude|pipelines|merge_ignores|unmasked|rewrite_keys|rewrite_values|match))(\[\d+\])?$` $path) -}}
+{{- if not (regexMatch (printf "%s|" .value) "") -}}
+{{- fail (printf "%s: %q is not an RE2 pattern; for any characters write .* and not *" $path .value) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Rejects what values.schema.json cannot express. */}}
 {{- define "lockstep.check" -}}
 {{- $mounted := include "lockstep.secrets" . | fromJsonArray -}}
@@ -85,6 +115,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- if not (or .Values.config.links .Values.config.archives) -}}
 {{- fail "config.links or config.archives needs at least one entry" -}}
 {{- end -}}
+{{- include "lockstep.checkPatterns" (dict "path" "config" "value" (pick .Values.config "links" "archives")) -}}
 {{- range .Values.config.archives -}}
 {{- if not (hasKey $.Values.config.clusters .source) -}}
 {{- fail (printf "config.archives names the cluster %q, which is not in config.clusters" .source) -}}

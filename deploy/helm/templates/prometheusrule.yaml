@@ -7,7 +7,7 @@
 {{- end -}}
 {{- $file := .Files.Get "alerts.yml" | replace "https://lockstep.example/docs" (trimSuffix "/" .Values.prometheusRule.runbookUrl) | fromYaml -}}
 {{- if not $file.groups -}}
-{{- fail "alerts.yml in the chart has no rules: it must be a link to deploy/prometheus/alerts.yml, or a copy of it" -}}
+{{- fail "alerts.yml in the chart has no rules: it must be a copy of deploy/prometheus/alerts.yml" -}}
 {{- end -}}
 {{- /* Every selector is limited to this release. Aggregations drop those labels, so each alert gets them back. */ -}}
 {{- $labels := dict "namespace" .Release.Namespace "service" (include "lockstep.headless" .) -}}
@@ -15,10 +15,13 @@
 {{- $unknown := .Values.prometheusRule.disabled -}}
 {{- range $group := $file.groups -}}
 {{- $rules := list -}}
-{{- range $group.rules -}}
+{{- range $rule := $group.rules -}}
 {{- $expr := regexReplaceAll `\b(lockstep|process)_\w+` .expr (printf "${0}{%s}" $scope) | replace "}{" "," -}}
 {{- $_ := set . "expr" (replace `job="lockstep"` (printf `job="lockstep",%s` $scope) $expr) -}}
 {{- $_ = set . "labels" (merge (dict) $labels .labels) -}}
+{{- with get ($.Values.prometheusRule.severities | default dict) (.labels.severity | default "") -}}
+{{- $_ = set $rule.labels "severity" . -}}
+{{- end -}}
 {{- $unknown = without $unknown .alert -}}
 {{- if not (has .alert $.Values.prometheusRule.disabled) -}}
 {{- $rules = append $rules . -}}

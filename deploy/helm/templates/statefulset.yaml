@@ -1,4 +1,7 @@
 {{- $secrets := include "lockstep.secrets" . | fromJsonArray -}}
+{{- /* helm upgrade --reuse-values leaves out the values that the previous chart did not have. */ -}}
+{{- $wait := ternary .Values.startupWaitSeconds 15 (hasKey .Values "startupWaitSeconds") -}}
+{{- $ownTmp := not (contains `"mountPath":"/tmp"` (toJson .Values.extraVolumeMounts)) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -11,8 +14,6 @@ spec:
   serviceName: {{ include "lockstep.headless" . }}
   # No pod is ready before a quorum is up.
   podManagementPolicy: Parallel
-  # Lets lanes return to an updated pod, and stops an update whose pods exit soon after they start.
-  minReadySeconds: 15
   updateStrategy:
     type: RollingUpdate
   selector:
@@ -43,6 +44,11 @@ spec:
             - name: LOCKSTEP_NODE__ID
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            {{- if not (contains `"name":"LOCKSTEP_TOKEN_FILE"` (toJson .Values.extraEnv)) }}
+            # For the commands of kubectl exec.
+            - name: LOCKSTEP_TOKEN_FILE
+              value: /secrets/{{ .Values.api.tokenSecret }}/{{ (include "lockstep.strongestToken" . | fromJson).key }}
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -51,9 +57,10 @@ spec:
             - {name: peers, containerPort: 7481}
             - {name: metrics, containerPort: 7482}
           # No probe depends on Kafka, since the console is needed most while the source is down.
-          # Updates and evictions wait until a new pod has joined the cluster. It may wait for a quorum indefinitely.
+          # Updates and evictions wait until a new pod has stayed in the cluster for a while. It may wait for a quorum indefinitely.
+          # minReadySeconds would not do: before Kubernetes 1.34, an update ignores it if pods start in parallel.
           startupProbe:
-            httpGet: {port: metrics, path: "/readyz?only=cluster"}
+            httpGet: {port: metrics, path: "/readyz?only=cluster&for={{ int $wait }}s"}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2147483647
@@ -79,6 +86,9 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/lockstep}
             - {name: config, mountPath: /etc/lockstep, readOnly: true}
+            {{- if $ownTmp }}
+            - {name: lockstep-tmp, mountPath: /tmp}
+            {{- end }}
             {{- range $i, $name := $secrets }}
             - {name: secret-{{ $i }}, mountPath: /secrets/{{ $name }}, readOnly: true}
             {{- end }}
@@ -88,6 +98,10 @@ spec:
       volumes:
         - name: config
           configMap: {name: {{ include "lockstep.name" . }}}
+        {{- if $ownTmp }}
+        - name: lockstep-tmp
+          emptyDir: {}
+        {{- end }}
         {{- range $i, $name := $secrets }}
         - name: secret-{{ $i }}
           secret: {secretName: {{ quote $name }}, defaultMode: 288} # 0440

@@ -1,4 +1,4 @@
-# Sets every optional value of the chart, on top of the README's.
+# Sets every optional value of the chart, on top of the guide's.
 image: {tag: "v1@sha256:0000000000000000000000000000000000000000000000000000000000000000", pullPolicy: Always, pullSecrets: [{name: registry}]}
 config:
   log: {level: debug, format: json}
@@ -14,7 +14,10 @@ service: {type: LoadBalancer, port: 443, annotations: {example.com/internal: "tr
 resources: {requests: {cpu: 2, memory: 2Gi}, limits: {cpu: 4, memory: 2147483648}}
 persistence: {size: 2Gi, storageClass: fast}
 serviceMonitor: {enabled: true, interval: 30s, labels: {release: prometheus}}
-prometheusRule: {enabled: true, runbookUrl: "https://wiki.example/lockstep/", labels: {release: prometheus}, disabled: [LockstepDrillOverdue]}
+prometheusRule: {enabled: true, runbookUrl: "https://wiki.example/lockstep/", labels: {release: prometheus}, disabled: [LockstepDrillOverdue],
+  severities: {page: critical, ticket: warning}}
+grafanaDashboard: {enabled: true, labels: {team: platform}}
+startupWaitSeconds: 60
 antiAffinity: preferred
 affinity:
   nodeAffinity:
