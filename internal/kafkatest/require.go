@@ -90,6 +90,8 @@ func needs(program string) string {
 		what, how = "python3, 3.11 or newer with venv,", long
 	case "dpkg-deb":
 		how = "on Fedora: sudo dnf install dpkg"
+	case "script":
+		how = "on Debian: sudo apt-get install bsdutils"
 	case "systemd-analyze":
 		how = "on Debian: sudo apt-get install systemd"
 	}
