@@ -3,9 +3,13 @@
 #
 # Every runbook_url starts with the same placeholder. Point it at your copy of Lockstep's docs directory, in one step:
 #
-#   sed -i 's|https://lockstep[.]example/docs|https://git.example.com/lockstep/blob/main/docs|' alerts.yml
+#   sed -i.bak 's|https://lockstep[.]example/docs|https://git.example.com/lockstep/blob/main/docs|' alerts.yml
 #
-# The scrape job must be named lockstep, or change the selectors of "up". The Helm chart has values for both.
+# If your Alertmanager routes by the severities critical and warning:
+#
+#   sed -i.bak 's/{severity: page}/{severity: critical}/; s/{severity: ticket}/{severity: warning}/' alerts.yml
+#
+# The Helm chart has values for both. The scrape job must be named lockstep. docs/monitoring.md has an example.
 #
 # - A lane is reported by the node that copies it, so lanes are summed. Groups, topics, schemas and verification are reported
 #   by the leader, and not at all for a link that has failed over or is idle.

@@ -27,7 +27,7 @@ func documented(t *testing.T) map[string]family {
 	t.Helper()
 	out := map[string]family{
 		"up":                            {},
-		"ALERTS":                        {labels: set("alertname", "alertstate", "severity")},
+		"ALERTS":                        {labels: set("alertname", "alertstate", "severity", "link")},
 		"process_cpu_seconds_total":     {counter: true},
 		"process_resident_memory_bytes": {},
 		"process_start_time_seconds":    {},
@@ -70,7 +70,7 @@ func lookUp(known map[string]family, e metricsql.Expr) (string, family) {
 	}
 	name := m.LabelFilterss[0][0].Value
 	f, ok := known[name]
-	labels := set("job", "instance", "node")
+	labels := set("job", "instance", "node", "namespace", "service")
 	for _, part := range []string{"_bucket", "_sum", "_count"} {
 		if base, cut := strings.CutSuffix(name, part); cut && known[base].histogram {
 			f, ok = known[base], true

@@ -24,6 +24,14 @@ const (
 // kafka-primary and kafka-backup.
 func nodes(t *testing.T, src, dst kafkatest.Target) []*container {
 	t.Helper()
+	cs := newNodes(t, src, dst)
+	startNodes(t, cs)
+	return cs
+}
+
+// newNodes prepares those services without starting them.
+func newNodes(t *testing.T, src, dst kafkatest.Target) []*container {
+	t.Helper()
 	p, img := project(t), dockerfile(t)
 	rootfs := buildImage(t, img, root)
 	n := newNetwork(t, p, map[string]string{"kafka-primary:9092": src.Brokers()[0], "kafka-backup:9092": dst.Brokers()[0]})
@@ -38,6 +46,12 @@ func nodes(t *testing.T, src, dst kafkatest.Target) []*container {
 		}
 		cs = append(cs, c)
 	}
+	return cs
+}
+
+// startNodes starts the containers, and waits until all are ready.
+func startNodes(t *testing.T, cs []*container) {
+	t.Helper()
 	for _, c := range cs {
 		c.start()
 	}
@@ -47,7 +61,6 @@ func nodes(t *testing.T, src, dst kafkatest.Target) []*container {
 			t.Errorf("%s: /readyz answers %d: %s", c.service.Name, code, body)
 		}
 	}
-	return cs
 }
 
 // copied waits until all records of the topic are on the target, and equal.

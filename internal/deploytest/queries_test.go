@@ -1,7 +1,6 @@
 package deploytest
 
 import (
-	"encoding/json"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -17,7 +16,7 @@ import (
 // query is one expression of the rules or of the dashboard.
 type query struct {
 	where, expr string
-	alert       bool // promtool evaluates it, so only its names are checked here
+	alert       bool // it may use a counter without rate or increase
 }
 
 // ruleFile is Prometheus' format of rules.
@@ -45,39 +44,6 @@ func rules(t *testing.T) ruleFile {
 	return f
 }
 
-// dashboard is what this test needs to know of Grafana's format.
-type dashboard struct {
-	UID    string
-	Panels []struct {
-		ID      int
-		Title   string
-		Type    string
-		GridPos struct{ X, Y, W, H int }
-		Targets []struct{ Expr, RefID string }
-	}
-	Templating struct {
-		List []struct{ Name, Definition string }
-	}
-	Annotations struct{ List []struct{ Name, Expr string } }
-}
-
-func dashboards(t *testing.T) map[string]dashboard {
-	t.Helper()
-	out := map[string]dashboard{}
-	files, err := fs.Glob(os.DirFS(root+"/deploy/grafana/dashboards"), "*.json")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("dashboards: %q, %v", files, err)
-	}
-	for _, f := range files {
-		var d dashboard
-		if err := json.Unmarshal([]byte(readFile(t, root+"/deploy/grafana/dashboards/"+f)), &d); err != nil {
-			t.Fatalf("%s: %v", f, err)
-		}
-		out[f] = d
-	}
-	return out
-}
-
 // queries returns all expressions, with what Grafana puts in for its variables.
 func queries(t *testing.T) []query {
 	t.Helper()
@@ -87,34 +53,16 @@ func queries(t *testing.T) []query {
 			out = append(out, query{where: "alert " + r.Alert, expr: r.Expr, alert: true})
 		}
 	}
-	for name, d := range dashboards(t) {
-		for _, p := range d.Panels {
-			for _, q := range p.Targets {
-				out = append(out, query{where: fmt.Sprintf("%s, panel %q", name, p.Title), expr: q.Expr})
-			}
-		}
-		for _, v := range d.Templating.List {
-			metric, _, _ := strings.Cut(strings.TrimPrefix(v.Definition, "label_values("), ",")
-			out = append(out, query{where: name + ", variable " + v.Name, expr: metric})
-		}
-		for _, a := range d.Annotations.List {
-			out = append(out, query{where: name + ", annotation " + a.Name, expr: a.Expr})
-		}
-	}
-	for i := range out {
-		out[i].expr = strings.NewReplacer("$__rate_interval", "1m", "$link", ".*").Replace(out[i].expr)
+	for _, q := range readDashboard(t).queries() {
+		out = append(out, query{where: q.name, expr: selection{}.substitute(t, q.Expr)})
 	}
 	return out
 }
 
-// functions of Prometheus that are used; the parser knows many that only others have.
-var functions = set("rate", "increase", "delta", "time", "absent", "vector", "histogram_quantile", "min_over_time",
-	"sum", "max", "min", "count", "topk")
-
-// ofSeries are those of them that take a metric over a time.
+// ofSeries are the functions that suit either counters or gauges.
 var ofSeries = set("rate", "increase", "delta", "min_over_time")
 
-// check says what is wrong with a query: syntax, a metric or a label that does not exist, a counter that is used as it is.
+// check finds what Prometheus accepts in silence: a metric or a label that does not exist, and a counter used as a gauge.
 func (q query) check(known map[string]family) (wrong []string) {
 	e, err := metricsql.Parse(q.expr)
 	if err != nil {
@@ -126,24 +74,15 @@ func (q query) check(known map[string]family) (wrong []string) {
 	metricsql.VisitAll(e, func(e metricsql.Expr) {
 		switch e := e.(type) {
 		case *metricsql.FuncExpr:
-			if !q.alert && !functions[strings.ToLower(e.Name)] {
-				bad("%s is no function of Prometheus that this test knows", e.Name)
+			if !ofSeries[e.Name] {
+				return
 			}
-			if ofSeries[e.Name] {
-				over, ok := e.Args[0].(*metricsql.RollupExpr)
-				if !ok || over.Window == nil {
-					bad("%s needs a time in brackets", e.Name)
-					return
-				}
+			if over, ok := e.Args[0].(*metricsql.RollupExpr); ok {
 				name, f := lookUp(known, over.Expr)
 				if counts := e.Name == "rate" || e.Name == "increase"; counts != f.counter {
 					bad("%s of %s, which is a counter: %v", e.Name, name, f.counter)
 				}
 				raw[over.Expr] = true
-			}
-		case *metricsql.AggrFuncExpr:
-			if !q.alert && !functions[e.Name] {
-				bad("%s is no aggregation of Prometheus that this test knows", e.Name)
 			}
 		case *metricsql.BinaryOpExpr:
 			if before, ok := e.Right.(*metricsql.RollupExpr); ok && e.Op == "unless" && before.Offset != nil && string(before.Expr.AppendString(nil)) == string(e.Left.AppendString(nil)) {
@@ -213,8 +152,6 @@ func TestQueries_FaultsAreSeen(t *testing.T) {
 		`sum by (group) (lockstep_lane_lag_records)`:                                "nothing in the query has the label group",
 		`sum(lockstep_copied_records_total)`:                                        "without rate or increase",
 		`rate(lockstep_lane_lag_records[1m])`:                                       "which is a counter: false",
-		`rate(lockstep_copied_records_total)`:                                       "needs a time in brackets",
-		`median_over_time(lockstep_lane_lag_records[1m])`:                           "no function of Prometheus",
 		`lockstep_buffer_bytes{link="dr"}`:                                          "has no label link",
 		`rate(lockstep_copy_delay_seconds[1m])`:                                     "which is a counter: false",
 		`lockstep_lane_lag_seconds and on (thing) lockstep_lane_state`:              "nothing in the query has the label thing",

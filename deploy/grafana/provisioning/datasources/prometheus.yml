@@ -1,7 +1,7 @@
 apiVersion: 1
 datasources:
   - name: Prometheus
-    uid: prometheus # the dashboard names it
+    uid: prometheus
     type: prometheus
     access: proxy
     url: http://prometheus:9090
