@@ -57,7 +57,7 @@ contexts: [{name: test, context: {cluster: test, user: test}}]
 	log := startServer(t, dir, kafkatest.CondaProgram(t, server, "kube-apiserver"), "--etcd-servers="+etcd, "--bind-address="+host, "--secure-port="+port,
 		"--advertise-address="+host, "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.96.0.0/24",
 		"--tls-cert-file="+certs.CertFile, "--tls-private-key-file="+certs.KeyFile, "--token-auth-file=tokens.csv", "--authorization-mode=RBAC",
-		"--service-account-key-file="+certs.KeyFile, "--service-account-signing-key-file="+certs.KeyFile, "--service-account-issuer="+c.url)
+		"--service-account-key-file="+certs.CertFile, "--service-account-signing-key-file="+certs.KeyFile, "--service-account-issuer="+c.url)
 	kafkatest.Eventually(t, readyIn, func() (bool, string) {
 		code, body := c.send(http.MethodGet, "/readyz", "")
 		return code == http.StatusOK, body + "\n" + lastLines(t, log)

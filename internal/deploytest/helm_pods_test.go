@@ -54,7 +54,7 @@ func projectFiles(t *testing.T, dir string, data files) {
 	must(t, os.MkdirAll(dir, 0o700))
 	version, err := os.MkdirTemp(dir, "..version")
 	must(t, err)
-	must(t, os.Chmod(version, 0o755))
+	must(t, os.Chmod(version, 0o755|os.ModeSetgid)) // the files get the volume's group
 	for name, text := range data {
 		must(t, os.WriteFile(filepath.Join(version, name), []byte(text), 0o440))
 		if err := os.Symlink("..data/"+name, filepath.Join(dir, name)); !os.IsExist(err) {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"lockstep/internal/kafkatest"
 )
 
 // The modules whose schemas kubeconform gets. Kubernetes is the oldest that Chart.yaml allows.
@@ -119,7 +121,8 @@ func downloadModule(t *testing.T, module string) string {
 	cmd.Env = append(os.Environ(), "GOMODCACHE="+cmd.Dir)
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("download %s: %v\n%s", module, err, out)
+		t.Logf("download %s: %v\n%s", module, err, out)
+		kafkatest.CannotRun(t, "Go could not fetch the schemas of Kubernetes; run the tests again with a network")
 	}
 	var m struct{ Dir string }
 	must(t, json.Unmarshal(out, &m))

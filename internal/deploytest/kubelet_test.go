@@ -60,6 +60,9 @@ func (k *kubelet) sync() {
 		case o.Metadata.Deleted != "":
 			k.terminate(p)
 		case p.process.exited():
+			if _, crashes := k.crashes[p.spec.Containers[0].Image]; !crashes {
+				k.t.Fatalf("the container of %s exited", name)
+			}
 			p.restarts++
 			k.start(p)
 		default:

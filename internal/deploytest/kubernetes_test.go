@@ -121,8 +121,7 @@ func (u *guideUser) install() {
 	t := u.t
 	u.save("my-values.yaml", guideBlocks(t, "Install", "yaml")[0])
 	notes := u.runInstall()
-	pattern := regexp.MustCompile(`(?m)^  (kubectl .*)$`)
-	for _, m := range pattern.FindAllStringSubmatch(notes, -1) {
+	for _, m := range regexp.MustCompile(`(?m)^  (kubectl .*)$`).FindAllStringSubmatch(notes, -1) {
 		switch line := m[1]; {
 		case strings.Contains(line, " port-forward service/lockstep 7480:7480"): // needs a kubelet
 		case strings.Contains(line, " get secret "):
@@ -130,7 +129,7 @@ func (u *guideUser) install() {
 				t.Errorf("%s does not print the admin's token", line)
 			}
 		case strings.Contains(line, " status") && strings.Contains(line, " exec "):
-			if out := u.run(line); strings.Contains(out, "directly") || !strings.Contains(out, "lockstep-2") {
+			if out := u.run(line); !strings.Contains(out, "3 of 3 nodes alive") {
 				t.Errorf("the service did not respond: %s", out)
 			}
 		default:
@@ -215,6 +214,7 @@ func TestPlatform_KubernetesGuide(t *testing.T) {
 	orders := u.topic("orders")
 	u.install()
 	u.copies(orders)
+	commit(t, u.src, "billing", orders)
 	u.follow("Run commands in a pod")
 	u.addArchive(kafkatest.StartMinIO(t))
 	u.upgradeToCrashingImage(orders)
@@ -222,9 +222,14 @@ func TestPlatform_KubernetesGuide(t *testing.T) {
 	u.awaitOutput("failover plan dr", "safe: yes")
 	u.src.Kill(t, 1)
 	u.follow("Fail over")
+	u.run("kubectl -n kafka exec lockstep-0 -- lockstep offsets export --link dr --all-groups > offsets.csv\n" +
+		"kubectl -n kafka exec -i lockstep-0 -- lockstep offsets import --link dr - --yes < offsets.csv")
 	kafkatest.Produce(t, u.dst, orders, 0, kafkatest.Records(10, 7))
 	u.src.Restart(t, 1)
 	uncopied := kafkatest.Produce(t, u.src, orders, 1, kafkatest.Records(30, 8))
+	if plan := u.run("kubectl -n kafka exec lockstep-0 -- lockstep failback plan dr --export /tmp"); !strings.Contains(plan, "/tmp/lockstep-tail-") {
+		t.Error("the plan does not export to /tmp")
+	}
 	u.follow("Fail back")
 	var offsets, want []int64
 	for line := range strings.Lines(readFile(t, filepath.Join(u.dir, "tail.jsonl"))) {

@@ -1,6 +1,7 @@
 package kafkatest
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,7 +10,7 @@ import (
 )
 
 // CondaProgram returns the path of a program from a package of conda-forge, given as NAME=VERSION. Its first use installs
-// the package in the user's cache. Without micromamba, it skips the test as Require does.
+// the package in the user's cache. If it cannot, it skips the test as Require does.
 func CondaProgram(t testing.TB, pkg, program string) string {
 	t.Helper()
 	dir, unlock, err := lockCache(strings.Replace(pkg, "=", "-", 1))
@@ -23,10 +24,16 @@ func CondaProgram(t testing.TB, pkg, program string) string {
 		return path
 	}
 	if _, err := exec.LookPath("micromamba"); err != nil {
-		cannotRun(t, "needs micromamba in PATH, with which it installs conda-forge's package "+pkg)
+		cannotRun(t, "needs micromamba in PATH, to fetch servers from conda-forge; install it as the Mamba project describes, or with: brew install micromamba")
 	}
 	os.RemoveAll(env) // of an interrupted install
-	execute(t, "", "micromamba", "create", "--quiet", "--yes", "--prefix", env, "--override-channels", "--channel", "conda-forge", pkg)
+	ctx, cancel := context.WithTimeout(t.Context(), Deadline(javaPatience))
+	defer cancel()
+	create := exec.CommandContext(ctx, "micromamba", "create", "--quiet", "--yes", "--prefix", env, "--override-channels", "--channel", "conda-forge", pkg)
+	if out, err := create.CombinedOutput(); err != nil {
+		t.Logf("%v\n%s", err, out)
+		cannotRun(t, "micromamba could not fetch "+pkg+"; run the tests again with a network (TESTFLAGS=-v shows its error)")
+	}
 	if err := os.WriteFile(ready, nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
