@@ -1,0 +1,38 @@
+package failback
+
+import (
+	"slices"
+
+	"lockstep/internal/model"
+)
+
+// Descriptions explains every kind of finding of a failback's plan.
+// The table of docs/failback.md is generated from it.
+func Descriptions() []model.Description { return slices.Clone(descriptions) }
+
+var descriptions = []model.Description{
+	{Kinds: []string{"failback"}, Level: model.LevelUnsafe,
+		Meaning: "A reason against the failback, or a note on what it does, such as a missing ACL or a topic that is created again. These share one kind.",
+		Action:  "Apply the remedy in its text. A failback cannot be forced."},
+	{Kinds: []string{"acls_changed", "configs_changed", "quotas_changed"}, Level: model.LevelNote,
+		Meaning: "The old source gets these changes, which were made on the new source since the failover.",
+		Action:  "Read the list, above all for removed ACLs and shorter retention."},
+	{Kinds: []string{"acls_kept", "configs_kept", "quotas_kept"}, Level: model.LevelWarning,
+		Meaning: "The old source has its own value, usually set after the failover. It stays, and an ACL that you deleted there is not created again.",
+		Action:  "Make it the same on both clusters before the failback."},
+	{Kinds: []string{"acls_not_synced", "configs_not_synced", "quotas_not_synced"}, Level: model.LevelWarning,
+		Meaning: "The reverse link does not sync it, so changes do not reach the old source.",
+		Action:  "Give both links the same `acls`, `configs` and `quotas` keys."},
+	{Kinds: []string{"acls_covered"}, Level: model.LevelWarning,
+		Meaning: "The link had derived a removed ACL from a broader one, such as one on all topics, which still applies on the old source.",
+		Action:  "Narrow or delete the broader ACL there."},
+	{Kinds: []string{"acls_unread", "configs_unread", "quotas_unread"}, Level: model.LevelWarning,
+		Meaning: "A cluster does not show them to Lockstep, so the reverse link does not take them over.",
+		Action:  "Grant DESCRIBE and DESCRIBE_CONFIGS on both clusters before the failback."},
+	{Kinds: []string{"topics_deleted"}, Level: model.LevelWarning,
+		Meaning: "A topic was deleted on the new source. The old source keeps it, and the second failback mirrors it again.",
+		Action:  "To retire it, delete it on the old source too."},
+	{Kinds: []string{"topics_recreated"}, Level: model.LevelWarning,
+		Meaning: "A topic was deleted on the new source and created again. While the former topic has records, the plan also says no.",
+		Action:  "Delete the former topic on the old source, or empty all topics with `--tail rebuild`."},
+}
