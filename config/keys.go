@@ -57,7 +57,7 @@ const namesAllowed = "letters, digits, dots, underscores and hyphens, at most 10
 // Keys returns the table, sections before what is in them. Every key of the product has exactly one row.
 func Keys() []Key {
 	var rows []Key
-	for _, part := range [][]Key{nodeKeys(), apiKeys(), processKeys(), memberKeys(), clusterKeys(), linkKeys(), renameKeys(), ruleKeys(), schemasKeys(), groupKeys(), mirrorMakerKeys(), limitKeys(), mergeKeys(), failoverKeys(), drillKeys(), verifyKeys(), archiveKeys(), snapshotKeys()} {
+	for _, part := range [][]Key{nodeKeys(), apiKeys(), processKeys(), memberKeys(), clusterKeys(), linkKeys(), syncKeys(), renameKeys(), ruleKeys(), schemasKeys(), groupKeys(), mirrorMakerKeys(), limitKeys(), mergeKeys(), failoverKeys(), drillKeys(), verifyKeys(), archiveKeys(), snapshotKeys()} {
 		rows = append(rows, part...)
 	}
 	return rows
@@ -156,7 +156,12 @@ func linkKeys() []Key {
 		{Path: "links[].replication_factor", Reload: ReloadLive, Type: TypeInt, Default: "0", Unit: "replicas", Min: -1, Max: math.MaxInt16,
 			Help:   "Replicas of new mirrors; 0 uses the source topic's, up to the number of target brokers, and -1 the target's default.",
 			Advice: "Set it if the target should keep more or fewer replicas than the source."},
+	}
+}
 
+// syncKeys are the keys of a link's topic configs, ACLs and quotas.
+func syncKeys() []Key {
+	return []Key{
 		{Path: "links[].configs", Reload: ReloadLive, Type: TypeSection,
 			Help: "How topic configs are synced to the mirrors."},
 		{Path: "links[].configs.sync", Type: TypeBool, Default: "true",
