@@ -23,7 +23,7 @@ func TestUpgrade_NodeByNode(t *testing.T) {
 	atMostMarkers(t, r.dst, r.topics, 0)
 }
 
-// The released version can take over again, also from a node that was killed. When this test has to go, docs/deploy.md must say
+// The released version can take over again, also from a node that was killed. When this test has to go, CHANGELOG.md must say
 // that a downgrade is no longer possible.
 func TestDowngrade_NodeByNode(t *testing.T) {
 	kafkatest.Long(t)
