@@ -65,19 +65,20 @@ It gets the file out of a container, where kubectl cp fails because the image ha
 	return a.NamedLink(cmd)
 }
 
-// printExport prints the export of the first of runs that has one.
+// printExport prints the export of the first failback in runs. An earlier one's records may have been applied long ago.
 func (a *app) printExport(link string, runs []model.FailoverRun, dirs []string) error {
 	i := slices.IndexFunc(runs, func(r model.FailoverRun) bool {
-		step := r.Step(failback.StepExport)
-		return r.Plan.Kind == model.KindFailback && step != nil && step.State == model.RunDone
+		return r.Plan.Kind == model.KindFailback && r.Step(failback.StepExport) != nil // a restore of topics has no such step
 	})
 	if i < 0 {
 		return ui.Refused(fmt.Errorf("no failback of link %s has exported records", link))
 	}
 	name := strings.Replace(standby.ExportName, "%s", runs[i].ID, 1)
 	files := exportFiles(dirs, name)
-	if len(files) == 0 {
-		return ui.Refused(fmt.Errorf("%s is not in %q on this machine; failback %s exported %s", name, dirs, runs[i].ID, runs[i].Step(failback.StepExport).Detail))
+	if step := runs[i].Step(failback.StepExport); len(files) == 0 && step.State == model.RunDone {
+		return ui.Refused(fmt.Errorf("%s is not in %q on this machine; failback %s exported %s", name, dirs, runs[i].ID, step.Detail))
+	} else if len(files) == 0 {
+		return ui.Refused(fmt.Errorf("failback %s of link %s has exported no records: its export step is %s", runs[i].ID, link, step.State))
 	}
 	for _, file := range files {
 		ui.Printf(a.Stderr, "failback %s: %s\n", runs[i].ID, file)
