@@ -42,10 +42,10 @@ func writable(dir string) error {
 
 // checkFile returns why a command cannot export the tail. A service's data directory is writable, or it would not have started.
 func (j *job) checkFile() error {
-	dir := filepath.Dir(j.file("RUN"))
 	if j.tail() == 0 || j.Node != "" {
 		return nil
 	}
+	dir := filepath.Dir(j.file("RUN"))
 	if err := writable(dir); err != nil {
 		return fmt.Errorf("the uncopied records cannot be exported to directory %q: %w; name another place with --export", dir, err)
 	}
