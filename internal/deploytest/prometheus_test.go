@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -35,19 +34,13 @@ var configuredInterval = regexp.MustCompile(`((?:scrape|evaluation)_interval): \
 func startPrometheus(t *testing.T, program, config string) *prometheusServer {
 	t.Helper()
 	p, dir := &prometheusServer{t: t, address: kafkatest.Address(t), started: time.Now()}, t.TempDir()
-	log, err := os.Create(filepath.Join(dir, "log"))
-	must(t, err)
-	defer log.Close()
 	config = configuredInterval.ReplaceAllString(config, "$1: "+scrapeInterval.String())
 	must(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), []byte(config), 0o600))
 	must(t, os.WriteFile(filepath.Join(dir, "alerts.yml"), []byte(readFile(t, root+"/deploy/prometheus/alerts.yml")), 0o600))
-	cmd := exec.CommandContext(t.Context(), program, "--config.file=prometheus.yml", "--web.listen-address="+p.address)
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = dir, log, log, childAttr()
-	must(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test's context kills it
+	log := startServer(t, dir, program, "--config.file=prometheus.yml", "--web.listen-address="+p.address)
 	kafkatest.Eventually(t, readyIn, func() (bool, string) {
 		_, err := p.instant("up")
-		return err == nil, fmt.Sprintf("%v\n%s", err, readFile(t, log.Name()))
+		return err == nil, fmt.Sprintf("%v\n%s", err, readFile(t, log))
 	})
 	return p
 }

@@ -1,7 +1,6 @@
 package kafkatest
 
 import (
-	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,16 +23,10 @@ func CondaProgram(t testing.TB, pkg, program string) string {
 		return path
 	}
 	if _, err := exec.LookPath("micromamba"); err != nil {
-		cannotRun(t, "needs micromamba in PATH, to fetch servers from conda-forge; install it as the Mamba project describes, or with: brew install micromamba")
+		CannotRun(t, "needs micromamba in PATH, to fetch servers from conda-forge; install it as the Mamba project describes, or with: brew install micromamba")
 	}
 	os.RemoveAll(env) // of an interrupted install
-	ctx, cancel := context.WithTimeout(t.Context(), Deadline(javaPatience))
-	defer cancel()
-	create := exec.CommandContext(ctx, "micromamba", "create", "--quiet", "--yes", "--prefix", env, "--override-channels", "--channel", "conda-forge", pkg)
-	if out, err := create.CombinedOutput(); err != nil {
-		t.Logf("%v\n%s", err, out)
-		cannotRun(t, "micromamba could not fetch "+pkg+"; run the tests again with a network (TESTFLAGS=-v shows its error)")
-	}
+	download(t, pkg, "", "micromamba", "create", "--quiet", "--yes", "--prefix", env, "--override-channels", "--channel", "conda-forge", pkg)
 	if err := os.WriteFile(ready, nil, 0o644); err != nil {
 		t.Fatal(err)
 	}

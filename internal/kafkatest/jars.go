@@ -68,7 +68,7 @@ func failUnlessUnfetched(t testing.TB, err error) {
 	}
 	t.Log(err)
 	RequireTool(t, "mvn")
-	cannotRun(t, "Maven could not fetch jars; run the tests again with a network (TESTFLAGS=-v shows Maven's error)")
+	CannotRun(t, "Maven could not fetch jars; run the tests again with a network (TESTFLAGS=-v shows Maven's error)")
 }
 
 // fetchJars lets Maven copy a set of jars to the folder lib in dir.

@@ -51,7 +51,7 @@ func requireJavac(t testing.TB) string {
 	Require(t)
 	javac, err := exec.LookPath("javac")
 	if err != nil {
-		cannotRun(t, needs("java"))
+		CannotRun(t, needs("java"))
 	}
 	return javac
 }

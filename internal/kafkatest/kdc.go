@@ -80,7 +80,7 @@ func kdcModules(t testing.TB) string {
 		program, err = filepath.EvalSymlinks(program)
 	}
 	if err != nil {
-		cannotRun(t, needs("kadmin.local"))
+		CannotRun(t, needs("kadmin.local"))
 	}
 	found, _ := filepath.Glob(filepath.Join(filepath.Dir(program), "usr/lib/*/krb5/plugins/kdb"))
 	return cmp.Or(append(found, filepath.Dir(program))...)

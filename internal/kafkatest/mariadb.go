@@ -67,7 +67,7 @@ func mariaDBProgram(t testing.TB, name string) string {
 		path, err = exec.LookPath("/usr/sbin/" + name)
 	}
 	if err != nil {
-		cannotRun(t, needs("mariadbd"))
+		CannotRun(t, needs("mariadbd"))
 	}
 	return path
 }

@@ -56,7 +56,7 @@ func postgresPrograms(t testing.TB) string {
 	}
 	initdb, err := exec.LookPath("initdb")
 	if err != nil {
-		cannotRun(t, needs("initdb"))
+		CannotRun(t, needs("initdb"))
 	}
 	return filepath.Dir(initdb)
 }

@@ -40,15 +40,10 @@ func loadPython(t testing.TB) string {
 		return python
 	}
 	if exec.Command("python3", "-c", "import ensurepip, sys; sys.exit(sys.version_info < (3, 11))").Run() != nil {
-		cannotRun(t, needs("python3"))
+		CannotRun(t, needs("python3"))
 	}
 	execute(t, "", "python3", "-m", "venv", "--clear", venv)
-	pip := exec.CommandContext(t.Context(), python, "-m", "pip", "install", "--quiet", "--requirement=/dev/stdin")
-	pip.Stdin = strings.NewReader(pythonRequirements)
-	if out, err := pip.CombinedOutput(); err != nil {
-		t.Logf("pip: %v\n%s", err, out)
-		cannotRun(t, "pip could not install confluent-kafka; run the tests again with a network (TESTFLAGS=-v shows pip's error)")
-	}
+	download(t, "confluent-kafka", pythonRequirements, python, "-m", "pip", "install", "--quiet", "--requirement=/dev/stdin")
 	if err := os.WriteFile(ready, []byte(pythonRequirements), 0o644); err != nil { // last, so that an interrupted install starts over
 		t.Fatal(err)
 	}

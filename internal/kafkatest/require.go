@@ -1,6 +1,7 @@
 package kafkatest
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,7 +17,7 @@ import (
 func Require(t testing.TB) {
 	t.Helper()
 	if why := missingTool(); why != "" {
-		cannotRun(t, why)
+		CannotRun(t, why)
 	}
 	if !isCached(Kafka4) { // now, since clusters that outlive the test are started where it cannot be skipped
 		if _, err := loadInstall(Kafka4); err != nil {
@@ -29,7 +30,7 @@ func Require(t testing.TB) {
 func RequireTool(t testing.TB, name string) {
 	t.Helper()
 	if _, err := exec.LookPath(name); err != nil {
-		cannotRun(t, needs(name))
+		CannotRun(t, needs(name))
 	}
 }
 
@@ -102,11 +103,6 @@ func needs(program string) string {
 // make test and make e2e end with these reasons.
 func CannotRun(t testing.TB, why string) {
 	t.Helper()
-	cannotRun(t, why)
-}
-
-func cannotRun(t testing.TB, why string) {
-	t.Helper()
 	if os.Getenv("CI") == "true" {
 		t.Fatalf("%s; CI=true forbids skipping", why)
 	}
@@ -114,6 +110,19 @@ func cannotRun(t testing.TB, why string) {
 		t.Fatalf("%s; record the skip: %v", why, err)
 	}
 	t.Skip(why)
+}
+
+// download runs a program that fetches something. If it fails, the test cannot run.
+func download(t testing.TB, what, stdin, name string, args ...string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), Deadline(javaPatience))
+	defer cancel()
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Stdin = strings.NewReader(stdin)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Logf("%s: %v\n%s", cmd, err, out)
+		CannotRun(t, what+" could not be fetched; run the tests again with a network (TESTFLAGS=-v shows the error)")
+	}
 }
 
 // recordSkip appends a line to the file that .ci/skips.sh reads. It takes one write, since test processes share the file.
