@@ -91,8 +91,8 @@ func (l *loader) checkRule(link Link, at path, r Rule) {
 	if link.MaskKey.IsSet() || !l.ok(at[:2].add("mask_key")) || !mask.NeedsKey(masks, allow) {
 		return
 	}
-	if k := slices.IndexFunc(r.Mask, func(m Mask) bool { return m.With == "hash" }); k >= 0 {
-		l.reject(at.add("mask", index(k), "with"), "hash needs the link's mask_key", "")
+	if k := slices.IndexFunc(r.Mask, Mask.needsKey); k >= 0 {
+		l.reject(at.add("mask", index(k), "with"), r.Mask[k].With+" needs the link's mask_key", "")
 	} else {
 		l.reject(at.add("allow"), "hashes the record's key, which needs the link's mask_key", "mask_key, or key among the allowed fields")
 	}
@@ -168,28 +168,4 @@ func checkKeep(text string) string {
 		return "does not compile: " + err.Error()
 	}
 	return ""
-}
-
-// checkMask checks that a mask has a field or a tag, and the parameter that it needs, and no other.
-func (l *loader) checkMask(at path, m Mask) {
-	s := section{l, at, reflect.ValueOf(m)}
-	if s.absent("tag") {
-		s.require("field")
-	}
-	s.atMostOne("field", "tag")
-	if m.With == "" {
-		return // reported as missing or unknown
-	}
-	switch {
-	case m.With == "constant" && !l.has(at.add("value")):
-		l.reject(at.add("value"), "is missing", `the constant, such as redacted, 0, false or ""`)
-	case m.With != "constant" && m.Value != "":
-		l.reject(at.add("value"), "has no effect with "+m.With, "only with constant")
-	}
-	switch {
-	case m.With == "last" && m.N == 0:
-		l.reject(at.add("n"), "is missing or 0", "the number of characters to keep, at least 1")
-	case m.With != "last" && m.N != 0:
-		l.reject(at.add("n"), "has no effect with "+m.With, "only with last")
-	}
 }

@@ -25,18 +25,6 @@ type Rule struct {
 	Mask      []Mask   `yaml:"mask,omitempty" json:"mask,omitempty"`
 }
 
-// Mask replaces the fields of a record that Field or Tag names.
-type Mask struct {
-	Field string `yaml:"field" json:"field"`
-	With  string `yaml:"with" json:"with"`   // remove, constant, last, hash
-	Value string `yaml:"value" json:"value"` // for constant
-	N     int    `yaml:"n" json:"n"`         // for last
-
-	// Unset, these are left out of the JSON, so that Config.Digest agrees with versions that lack them.
-	Tag      string `yaml:"tag,omitempty" json:"tag,omitempty"`           // in place of Field: the fields that have this tag in their schema
-	Optional bool   `yaml:"optional,omitempty" json:"optional,omitempty"` // a schema may lack Field
-}
-
 // Limits of a link's rules. The number of rules has the limit of every list, maxEntries.
 const (
 	maxMasks   = 200  // per rule
@@ -45,8 +33,8 @@ const (
 )
 
 func ruleKeys() []Key {
-	const rule, mask = "links[].rules[]", "links[].rules[].mask[]"
-	return []Key{
+	const rule = "links[].rules[]"
+	return append([]Key{
 		{Path: "links[].mask_key", Reload: ReloadLive, Type: TypeSecret, Allowed: "env:NAME, file:PATH (reloaded when it changes), or the key itself",
 			Help:   "Secret key of the hash mask, of at least 16 bytes.",
 			Advice: "Required if a rule hashes; another key gives other hashes, so refresh the link after you change it."},
@@ -83,28 +71,7 @@ func ruleKeys() []Key {
 		{Path: rule + ".mask", Type: TypeSeq, Allowed: "at most 200",
 			Help:   "Masks, each of which replaces or removes a field.",
 			Advice: "Add one for each field with personal data."},
-		{Path: mask, Type: TypeSection,
-			Help: "One mask, and the fields that it changes."},
-		{Path: mask + ".field", Type: TypeText, Example: "value.email", Allowed: "a path such as key, headers.ip, value.cards[*].no or value.**.email",
-			check:  checkField,
-			Help:   "Path of the field to mask, in the record's key, value or headers.",
-			Advice: "Required unless tag selects the fields."},
-		{Path: mask + ".with", Type: TypeEnum, Required: true, Example: "remove", Values: []string{"remove", "constant", "last", "hash"},
-			Help:   "What the field becomes: removed, a constant, its last n characters, or a keyed hash of the same type.",
-			Advice: "Use hash for fields that are joined or must stay distinct; it needs mask_key."},
-		{Path: mask + ".value", Type: TypeText, Allowed: "text, number or boolean",
-			Help:   "Value that the constant mask writes in place of the field's own.",
-			Advice: "Required with constant; choose one that the field's schema accepts."},
-		{Path: mask + ".n", Type: TypeInt, Default: "0", Min: 0, Max: 1000, Allowed: "1 to 1000",
-			Help:   "Number of characters or digits that the last mask keeps at the end of the field.",
-			Advice: "Required with last, such as 4 for a card number."},
-		{Path: mask + ".tag", Type: TypeText, Allowed: "a schema's tag such as PII",
-			Help:   "Selects every field that has this tag in the record's schema.",
-			Advice: "Use it in place of field if your schemas mark personal data."},
-		{Path: mask + ".optional", Type: TypeBool, Default: "false",
-			Help:   "Copy records whose schema lacks the field, where the lane would otherwise stop.",
-			Advice: "Turn it on if only some versions of the schema have it; after a rename, mask both names."},
-	}
+	}, maskKeys()...)
 }
 
 // Staging reports whether the link feeds a test environment instead of a standby.

@@ -117,21 +117,6 @@ func (s *Set) compile(r *rule) (err error) {
 	return err
 }
 
-func (r *rule) addMask(c config.Mask) (err error) {
-	m := mask.Mask{Path: mask.TagPath(c.Tag), Kind: mask.Kind(c.With), Value: c.Value, N: c.N, Optional: c.Optional}
-	if c.Tag == "" {
-		if m.Path, err = mask.ParsePath(c.Field); err != nil {
-			return fmt.Errorf("field %q: %w", c.Field, err)
-		}
-	}
-	r.masks, r.infos = append(r.masks, m), append(r.infos, MaskInfo{m.Path.String(), m.MayMiss()})
-	r.masksKey = r.masksKey || m.Path.Root() == mask.RootKey
-	if m.Optional {
-		r.optional = append(r.optional, m.Path.String())
-	}
-	return nil
-}
-
 // KeyFingerprint tells mask keys apart, and may be shown. It is empty without a key.
 func (s *Set) KeyFingerprint() string {
 	if s == nil || s.key == nil {
@@ -156,9 +141,8 @@ func (s *Set) For(topic string, compacted bool) (*Topic, error) {
 	if !compacted {
 		return s.withIDs(r.plain.named(topic), topic), nil
 	}
-	if j := slices.IndexFunc(r.masks, func(m mask.Mask) bool { return m.Path.Root() == mask.RootKey && m.Kind != mask.Hash }); j >= 0 {
-		return nil, fmt.Errorf("topic %s is compacted, so its key can only be hashed, but rules[%d] masks %s with %s",
-			topic, r.index, r.masks[j].Path, r.masks[j].Kind)
+	if err := r.checkKeysStayDistinct(topic); err != nil {
+		return nil, err
 	}
 	return s.withIDs(r.compacted.named(topic), topic), nil
 }
@@ -181,7 +165,7 @@ func (s *Set) newTopic(r *rule, compacted bool) *Topic {
 	parts := []string{r.Format, r.KeyFormat, r.Keep, fmt.Sprint(r.sample(), r.OnError == "drop", t.compacted)}
 	var fields []string // in any order they give the same records
 	for _, m := range r.masks {
-		fields = append(fields, fmt.Sprintf("mask %q %s %q %d", m.Path, m.Kind, m.Value, m.N))
+		fields = append(fields, maskFingerprint(m))
 	}
 	for _, p := range r.allow {
 		fields = append(fields, fmt.Sprintf("allow %q", p))

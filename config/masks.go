@@ -1,0 +1,68 @@
+package config
+
+import "reflect"
+
+// Mask replaces the fields of a record that Field or Tag names.
+type Mask struct {
+	Field string `yaml:"field" json:"field"`
+	With  string `yaml:"with" json:"with"`   // remove, constant, last, hash
+	Value string `yaml:"value" json:"value"` // for constant
+	N     int    `yaml:"n" json:"n"`         // for last
+
+	// Unset, these are left out of the JSON, so that Config.Digest agrees with versions that lack them.
+	Tag      string `yaml:"tag,omitempty" json:"tag,omitempty"`           // in place of Field: the fields that have this tag in their schema
+	Optional bool   `yaml:"optional,omitempty" json:"optional,omitempty"` // a schema may lack Field
+}
+
+func (m Mask) needsKey() bool { return m.With == "hash" }
+
+func maskKeys() []Key {
+	const mask = "links[].rules[].mask[]"
+	return []Key{
+		{Path: mask, Type: TypeSection,
+			Help: "One mask, and the fields that it changes."},
+		{Path: mask + ".field", Type: TypeText, Example: "value.email", Allowed: "a path such as key, headers.ip, value.cards[*].no or value.**.email",
+			check:  checkField,
+			Help:   "Path of the field to mask, in the record's key, value or headers.",
+			Advice: "Required unless tag selects the fields."},
+		{Path: mask + ".with", Type: TypeEnum, Required: true, Example: "remove", Values: []string{"remove", "constant", "last", "hash"},
+			Help:   "What the field becomes: removed, a constant, its last n characters, or a keyed hash of the same type.",
+			Advice: "Use hash for fields that are joined or must stay distinct; it needs mask_key."},
+		{Path: mask + ".value", Type: TypeText, Allowed: "text, number or boolean",
+			Help:   "Value that the constant mask writes in place of the field's own.",
+			Advice: "Required with constant; choose one that the field's schema accepts."},
+		{Path: mask + ".n", Type: TypeInt, Default: "0", Min: 0, Max: 1000, Allowed: "1 to 1000",
+			Help:   "Number of characters or digits that the last mask keeps at the end of the field.",
+			Advice: "Required with last, such as 4 for a card number."},
+		{Path: mask + ".tag", Type: TypeText, Allowed: "a schema's tag such as PII",
+			Help:   "Selects every field that has this tag in the record's schema.",
+			Advice: "Use it in place of field if your schemas mark personal data."},
+		{Path: mask + ".optional", Type: TypeBool, Default: "false",
+			Help:   "Copy records whose schema lacks the field, where the lane would otherwise stop.",
+			Advice: "Turn it on if only some versions of the schema have it; after a rename, mask both names."},
+	}
+}
+
+// checkMask checks that a mask has a field or a tag, and the parameter that it needs, and no other.
+func (l *loader) checkMask(at path, m Mask) {
+	s := section{l, at, reflect.ValueOf(m)}
+	if s.absent("tag") {
+		s.require("field")
+	}
+	s.atMostOne("field", "tag")
+	if m.With == "" {
+		return // reported as missing or unknown
+	}
+	switch {
+	case m.With == "constant" && !l.has(at.add("value")):
+		l.reject(at.add("value"), "is missing", `the constant, such as redacted, 0, false or ""`)
+	case m.With != "constant" && m.Value != "":
+		l.reject(at.add("value"), "has no effect with "+m.With, "only with constant")
+	}
+	switch {
+	case m.With == "last" && m.N == 0:
+		l.reject(at.add("n"), "is missing or 0", "the number of characters to keep, at least 1")
+	case m.With != "last" && m.N != 0:
+		l.reject(at.add("n"), "has no effect with "+m.With, "only with last")
+	}
+}
