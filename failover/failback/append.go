@@ -13,6 +13,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/produce"
 	"lockstep/replicator"
 	"lockstep/replicator/batch"
 	"lockstep/replicator/term"
@@ -102,7 +103,7 @@ func (a *appender) all(ctx context.Context, all []moved) (n int, err error) {
 			topics = append(topics, m.to.Topic)
 		}
 	}
-	limits, err := batchLimits(ctx, a.to, topics)
+	limits, err := produce.BatchLimits(ctx, a.to, topics)
 	if err != nil {
 		return 0, err
 	}
@@ -120,7 +121,7 @@ func (a *appender) all(ctx context.Context, all []moved) (n int, err error) {
 
 // some appends to topics that take batches of the same size.
 func (a *appender) some(ctx context.Context, all []moved, mine func(moved) bool, size int) (n int, err error) {
-	cl, err := newProducer(a.to, size)
+	cl, err := produce.NewProducer(a.to, "tail", size, kgo.ManualPartitioner())
 	if err != nil {
 		return 0, err
 	}
@@ -148,14 +149,14 @@ func (a *appender) some(ctx context.Context, all []moved, mine func(moved) bool,
 				there.n--
 				continue
 			}
-			rec := recordOf(r)
+			rec := produce.RecordOf(r)
 			rec.Topic, rec.Partition = m.to.Topic, m.to.Partition
-			if err := cl.put(ctx, rec); err != nil {
+			if err := cl.Put(ctx, rec); err != nil {
 				return n, err
 			}
 		}
 	}
-	return n, cl.flush(ctx)
+	return n, cl.Flush(ctx)
 }
 
 // begin keeps the producer id of a new try, and where partitions end now that none has appended to yet.

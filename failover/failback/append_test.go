@@ -13,6 +13,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/kafka"
 	"lockstep/internal/kafkatest"
+	"lockstep/internal/produce"
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
@@ -33,7 +34,7 @@ func TestAppender_FrozenTryIsShutOut(t *testing.T) {
 		a := appenderOn(ctx, t, kc)
 		tail := []moved{{from: kafka.Part{Topic: from}, to: kafka.Part{Topic: to}, end: records}}
 
-		frozen, err := newProducer(a.to, defaultMessageBytes)
+		frozen, err := produce.NewProducer(a.to, "tail", produce.DefaultMessageBytes, kgo.ManualPartitioner())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +47,7 @@ func TestAppender_FrozenTryIsShutOut(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			rs = append(rs, recordOf(r))
+			rs = append(rs, produce.RecordOf(r))
 			rs[len(rs)-1].Topic = to
 		}
 		if err := frozen.ProduceSync(ctx, rs[:20]...).FirstErr(); err != nil {

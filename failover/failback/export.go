@@ -113,7 +113,7 @@ func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Resu
 		n := of[r.Topic]
 		run.Plan.RPO[i].Records = &n
 	}
-	if err := firstErr(topic.flush(ctx), out.Flush(), file.Sync()); err != nil {
+	if err := firstErr(topic.Flush(ctx), out.Flush(), file.Sync()); err != nil {
 		return failover.Result{}, err
 	}
 	if err := os.Rename(name+".part", name); err != nil {
@@ -121,7 +121,7 @@ func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	}
 	detail := fmt.Sprintf("%s, in %s and in topic %s", phrase.Count(total, "record"), j.located(name), j.tailTopic())
 	if topic.omitted > 0 {
-		detail += fmt.Sprintf("; the topic omits the content of %s larger than its limit of %d bytes: keep the file", phrase.Count(topic.omitted, "record"), topic.limit)
+		detail += fmt.Sprintf("; the topic omits the content of %s larger than its limit of %d bytes: keep the file", phrase.Count(topic.omitted, "record"), topic.Limit)
 	}
 	return failover.Result{Detail: detail}, nil
 }

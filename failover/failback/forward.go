@@ -7,6 +7,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/model"
 	"lockstep/internal/phrase"
+	"lockstep/internal/produce"
 )
 
 // forwarding appends the tail to what took over.
@@ -36,7 +37,7 @@ func (j *job) canForward(ctx context.Context) error {
 	if len(lanes) == 0 {
 		return nil
 	}
-	limits, err := batchLimits(ctx, j.Forth.Dst, topics)
+	limits, err := produce.BatchLimits(ctx, j.Forth.Dst, topics)
 	if err != nil {
 		return err
 	}
@@ -45,10 +46,10 @@ func (j *job) canForward(ctx context.Context) error {
 			if err != nil {
 				return fmt.Errorf("read the uncopied records of %s: %w", l.old, err)
 			}
-			if rec, limit := recordOf(r), limits[l.now.Topic]; !fits(rec, limit) {
+			if rec, limit := produce.RecordOf(r), limits[l.now.Topic]; !produce.Fits(rec, limit) {
 				return &tooLargeError{fmt.Sprintf("--tail forward cannot append offset %d of %s: it needs about %d bytes, and topic %s on cluster %s accepts %d; "+
 					"raise max.message.bytes, segment.bytes or socket.request.max.bytes there, or use --tail keep",
-					r.Offset, l.old, batchHeaderBytes+sizeBound(rec), l.now.Topic, j.Forth.Dst.Name(), limit)}
+					r.Offset, l.old, produce.BatchBytes(rec), l.now.Topic, j.Forth.Dst.Name(), limit)}
 			}
 		}
 	}

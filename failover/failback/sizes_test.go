@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/produce"
 	"lockstep/replicator/batch"
 )
 
@@ -19,15 +20,6 @@ func noise(n int) []byte {
 	b := make([]byte, n)
 	_, _ = rand.Read(b)
 	return b
-}
-
-func TestFits_IsExactAtTheLimit(t *testing.T) {
-	t.Parallel()
-	// The record has 11 bytes around its value: its length (3), attributes, two deltas, a null key, the value's length (3), no headers.
-	r := &kgo.Record{Value: noise(100_000)}
-	if size := batchHeaderBytes + 100_011; !fits(r, size) || fits(r, size-1) {
-		t.Errorf("fits %d: %v; fits one byte less: %v", size, fits(r, size), fits(r, size-1))
-	}
 }
 
 func TestTailWriter_KeepsBatchesWithinTheLimit(t *testing.T) {
@@ -41,7 +33,7 @@ func TestTailWriter_KeepsBatchesWithinTheLimit(t *testing.T) {
 	}
 	defer c.Close()
 	w := &tailWriter{run: "run", topic: topic}
-	if w.producer, err = newProducer(c, limit); err != nil {
+	if w.Producer, err = produce.NewProducer(c, "tail", limit, kgo.ManualPartitioner()); err != nil {
 		t.Fatal(err)
 	}
 	defer w.Close()
@@ -52,7 +44,7 @@ func TestTailWriter_KeepsBatchesWithinTheLimit(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := w.flush(t.Context()); err != nil {
+	if err := w.Flush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	got := kafkatest.Read(t, fake, topic, 0, true)

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/failover"
 	"lockstep/internal/kafka"
+	"lockstep/internal/produce"
 	"lockstep/replicator/batch"
 	"lockstep/topicsync"
 )
@@ -32,7 +32,7 @@ func (j *job) tailTopic() string { return "lockstep." + j.Forth.Link.Name + ".ta
 
 // tailWriter writes to the topic for what never arrived, each record once.
 type tailWriter struct {
-	*producer
+	*produce.Producer
 	run, topic string
 	done       map[string]int64 // by topic/partition: the last offset that stands there
 	omitted    int              // records that are only in the file
@@ -58,13 +58,13 @@ func (j *job) newTailWriter(ctx context.Context, run string) (*tailWriter, error
 	if err := j.exported(ctx, w); err != nil {
 		return nil, err
 	}
-	limit := defaultMessageBytes
-	if limits, readErr := batchLimits(ctx, j.Forth.Dst, []string{w.topic}); readErr == nil {
+	limit := produce.DefaultMessageBytes
+	if limits, readErr := produce.BatchLimits(ctx, j.Forth.Dst, []string{w.topic}); readErr == nil {
 		limit = limits[w.topic]
 	} else if n, _ := strconv.Atoi(created.Configs[keyMaxMessage]); n > 0 && err == nil { // the user may not describe its configs
-		limit = min(n, defaultRequestBytes-requestOverhead)
+		limit = min(n, produce.DefaultLargestBatch)
 	}
-	w.producer, err = newProducer(j.Forth.Dst, limit)
+	w.Producer, err = produce.NewProducer(j.Forth.Dst, "tail", limit, kgo.ManualPartitioner())
 	return w, err
 }
 
@@ -73,7 +73,7 @@ func (j *job) tailTopicBytes(ctx context.Context) int {
 	size := tailBytes
 	limits, _ := topicsync.ReadLimits(ctx, j.Forth.Src, j.tailTopics()) // what is too large after all is omitted
 	for _, l := range limits {
-		size = max(size, min(int(l.MaxMessageBytes)+tailHeadroom, clientBytes))
+		size = max(size, min(int(l.MaxMessageBytes)+tailHeadroom, produce.ClientBytes))
 	}
 	return size
 }
@@ -149,25 +149,13 @@ func (w *tailWriter) export(ctx context.Context, l *lane, r batch.Record) error 
 	for _, h := range [][2]string{{headerRun, w.run}, {headerTopic, l.Topic}, {headerPartition, strconv.Itoa(int(l.Partition))}, {headerOffset, strconv.FormatInt(r.Offset, 10)}} {
 		origin = append(origin, kgo.RecordHeader{Key: h[0], Value: []byte(h[1])})
 	}
-	rec := recordOf(r)
-	if rec.Topic, rec.Headers = w.topic, append(rec.Headers, origin...); !fits(rec, w.limit) {
+	rec := produce.RecordOf(r)
+	if rec.Topic, rec.Headers = w.topic, append(rec.Headers, origin...); !produce.Fits(rec, w.Limit) {
 		rec.Key, rec.Value, rec.Headers = nil, nil, append(origin, kgo.RecordHeader{Key: headerOmitted, Value: []byte("too_large")})
 		w.omitted++
 	}
 	if last, ok := w.done[fmt.Sprintf("%s/%d", l.Topic, l.Partition)]; ok && r.Offset <= last {
 		return nil
 	}
-	return w.put(ctx, rec)
-}
-
-// recordOf is a record as a client sends it.
-func recordOf(r batch.Record) *kgo.Record {
-	out := &kgo.Record{Key: r.Key, Value: r.Value}
-	if r.Timestamp >= 0 {
-		out.Timestamp = time.UnixMilli(r.Timestamp)
-	}
-	for _, h := range r.Headers {
-		out.Headers = append(out.Headers, kgo.RecordHeader{Key: string(h.Key), Value: h.Value})
-	}
-	return out
+	return w.Put(ctx, rec)
 }

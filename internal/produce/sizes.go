@@ -1,4 +1,4 @@
-package failback
+package produce
 
 import (
 	"bytes"
@@ -20,19 +20,20 @@ const (
 	batchHeaderBytes = 61
 	// requestOverhead is more than a produce request adds to its only batch.
 	requestOverhead = 1 << 10
-	// Kafka's defaults of max.message.bytes and socket.request.max.bytes, for clusters that do not report them.
-	defaultMessageBytes = 1<<20 + 12
-	defaultRequestBytes = 100 << 20
-	// clientBytes is the client library's highest limit for a batch before compression.
-	clientBytes = 1 << 30
+	// DefaultMessageBytes is Kafka's default of max.message.bytes, for clusters that do not report it.
+	DefaultMessageBytes = 1<<20 + 12
+	// DefaultLargestBatch is what fits in a request under Kafka's default of socket.request.max.bytes.
+	DefaultLargestBatch = 100<<20 - requestOverhead
+	// ClientBytes is the client library's highest limit for a batch before compression.
+	ClientBytes = 1 << 30
 )
 
-// batchLimits returns the size of the largest batch that each topic accepts.
-func batchLimits(ctx context.Context, c *kafka.Cluster, topics []string) (map[string]int, error) {
-	request := defaultRequestBytes
+// BatchLimits returns the size of the largest batch that each topic accepts.
+func BatchLimits(ctx context.Context, c *kafka.Cluster, topics []string) (map[string]int, error) {
+	largest := DefaultLargestBatch
 	if text, ok, _ := c.BrokerConfig(ctx, "socket.request.max.bytes"); ok { // reading it needs an ACL that is not required
 		if n, err := strconv.Atoi(text); err == nil {
-			request = n
+			largest = n - requestOverhead
 		}
 	}
 	limits, errs := topicsync.ReadLimits(ctx, c, topics)
@@ -41,14 +42,14 @@ func batchLimits(ctx context.Context, c *kafka.Cluster, topics []string) (map[st
 		if errs[t] != nil {
 			return nil, fmt.Errorf("read the configs of topic %s of cluster %s: %w", t, c.Name(), errs[t])
 		}
-		out[t] = defaultMessageBytes
+		out[t] = DefaultMessageBytes
 		if n := int(limits[t].MaxMessageBytes); n > 0 {
 			out[t] = n
 		}
 		if n := int(limits[t].SegmentBytes); n > 0 {
 			out[t] = min(out[t], n)
 		}
-		out[t] = min(out[t], request-requestOverhead)
+		out[t] = min(out[t], largest)
 	}
 	return out, nil
 }
@@ -63,12 +64,15 @@ func sizeBound(r *kgo.Record) int {
 	return n
 }
 
-// fits reports whether a batch with only this record has at most limit bytes, as a [producer] compresses it.
-func fits(r *kgo.Record, limit int) bool {
-	if batchHeaderBytes+sizeBound(r) <= limit {
+// BatchBytes returns at least the size of a batch with only this record, before compression.
+func BatchBytes(r *kgo.Record) int { return batchHeaderBytes + sizeBound(r) }
+
+// Fits reports whether a batch with only this record has at most limit bytes, as a [Producer] compresses it.
+func Fits(r *kgo.Record, limit int) bool {
+	if BatchBytes(r) <= limit {
 		return true
 	}
-	if batchHeaderBytes+sizeBound(r) > clientBytes-requestOverhead {
+	if BatchBytes(r) > ClientBytes-requestOverhead {
 		return false
 	}
 	rec := kmsg.Record{Key: r.Key, Value: r.Value}
