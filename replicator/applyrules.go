@@ -90,7 +90,7 @@ func (l *lane) newRunLocked() *ruleRun {
 	if !ok {
 		kept = new(keptRecords)
 	}
-	masks := maskCounts(l.rules.topic, nil)
+	masks := l.rules.topic.MaskCounts(nil)
 	return &ruleRun{topic: l.rules.topic, counts: model.RuleStatus{Masks: masks}, matched: make([]bool, len(masks)), countedTo: l.rules.countedTo, kept: kept}
 }
 
@@ -157,18 +157,7 @@ func (r *ruleRun) count(rec batch.Record, o rules.Outcome) {
 		return
 	}
 	r.countedTo = rec.Offset + 1
-	switch o {
-	case rules.Filtered:
-		r.counts.Filtered++
-	case rules.NotSampled:
-		r.counts.NotSampled++
-	case rules.Tombstoned:
-		r.counts.Tombstoned++
-	case rules.Dropped:
-		r.counts.Dropped++
-	case rules.Kept:
-		r.countMatches(rec)
-	}
+	rules.Count(&r.counts, rec, o, r.matched)
 }
 
 // encodeKept makes batches of the collected records. If the target would reject one, the shaper's place goes back to before them.

@@ -137,7 +137,7 @@ func (l *lane) setRulesLocked(r laneRules) {
 	if l.rules.topic.Fingerprint() != r.topic.Fingerprint() {
 		l.rules.countedTo = 0
 	}
-	l.rules.laneRules, l.rules.counts.Masks = r, maskCounts(r.topic, l.rules.counts.Masks)
+	l.rules.laneRules, l.rules.counts.Masks = r, r.topic.MaskCounts(l.rules.counts.Masks)
 }
 
 // beginRules sets the rules of an entry's opening, which is stored.
