@@ -24,20 +24,23 @@ type RegistryOptions struct {
 	Authorization  string        // if set, the header that every request needs
 	Certs          *Certs        // if set, it serves TLS and requires a client certificate
 	Delay          time.Duration // before each response
+	Limit          RegistryLimit
+	RuleSets       bool // configs keep them, unlike in the community edition
 }
 
 // Registry is a schema registry in memory that follows Confluent's REST documentation and source. It does not parse schemas: two
 // are equal if their texts are, and a new version is incompatible if its text has the word INCOMPATIBLE and the level is not NONE.
 type Registry struct {
 	RegistryClient
-	opt RegistryOptions
+	opt     RegistryOptions
+	handler http.Handler // of requests from the network
 
 	mu        sync.Mutex // guards the fields below
 	subjects  map[string][]*storedSchema
 	ids       map[contextID]RegistrySchema
 	maxID     map[string]int    // by context
 	modes     map[string]string // by subject; "" is the global one
-	levels    map[string]string
+	configs   map[string]registryConfig
 	requests  []string
 	intercept func(*http.Request) int
 }
@@ -46,15 +49,16 @@ type Registry struct {
 func NewRegistry(t testing.TB, opt RegistryOptions) *Registry {
 	t.Helper()
 	r := &Registry{opt: opt, subjects: map[string][]*storedSchema{}, ids: map[contextID]RegistrySchema{}, maxID: map[string]int{},
-		modes: map[string]string{"": "READWRITE"}, levels: map[string]string{"": "BACKWARD"}}
+		modes: map[string]string{"": "READWRITE"}, configs: map[string]registryConfig{}}
 	routes := r.routes()
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+	r.handler = opt.Limit.limited(func(w http.ResponseWriter, req *http.Request) {
 		if status := r.admit(req); status != 0 {
 			respond(w, failure(status, "%s", http.StatusText(status)))
 			return
 		}
 		routes.ServeHTTP(w, req)
-	}))
+	})
+	server := httptest.NewUnstartedServer(r.handler)
 	if c := opt.Certs; c != nil {
 		pair, err := tls.LoadX509KeyPair(c.serverFile, c.serverFile)
 		if err != nil {
@@ -125,6 +129,7 @@ type RegistrySchema struct {
 	References []RegistryReference `json:"references,omitempty"`
 	Metadata   json.RawMessage     `json:"metadata,omitempty"`
 	Schema     string              `json:"schema"`
+	Aliases    []string            `json:"aliases,omitempty"` // only in listings
 }
 
 // RegistryReference is a schema's reference to a version of a subject.

@@ -46,12 +46,9 @@ func respond(w http.ResponseWriter, r registryResponse) {
 // registryRequest is a request with its subject and its decoded body.
 type registryRequest struct {
 	*http.Request
-	subject string
-	body    struct {
-		RegistrySchema
-		Mode          string `json:"mode"`
-		Compatibility string `json:"compatibility"`
-	}
+	subject  string
+	body     struct{ RegistrySchema } // of a POST
+	settings registryConfig           // the body of a PUT
 }
 
 func (q *registryRequest) flag(name string) bool { return q.URL.Query().Get(name) == "true" }
@@ -65,12 +62,13 @@ func (r *Registry) routes() *http.ServeMux {
 		"GET /subjects/{subject}/versions": r.listVersions, "POST /subjects/{subject}/versions": r.register,
 		"GET /subjects/{subject}/versions/{version}": r.getVersion, "DELETE /subjects/{subject}/versions/{version}": r.deleteVersion,
 		"GET /mode": r.getMode, "GET /mode/{subject}": r.getMode, "PUT /mode": r.setMode, "PUT /mode/{subject}": r.setMode, "DELETE /mode/{subject}": r.deleteMode,
-		"GET /config": r.getLevel, "GET /config/{subject}": r.getLevel, "PUT /config": r.setLevel, "PUT /config/{subject}": r.setLevel,
+		"GET /config": r.getConfig, "GET /config/{subject}": r.getConfig, "PUT /config": r.setConfig, "PUT /config/{subject}": r.setConfig, "DELETE /config/{subject}": r.deleteConfig,
 		"/": func(*registryRequest) registryResponse { return failure(404, "HTTP 404 Not Found") },
 	} {
 		serve := func(w http.ResponseWriter, req *http.Request) {
 			q := &registryRequest{Request: req, subject: qualify(urlContext(req), req.PathValue("subject"))}
-			if (req.Method == http.MethodPost || req.Method == http.MethodPut) && json.NewDecoder(req.Body).Decode(&q.body) != nil {
+			if req.Method == http.MethodPost && json.NewDecoder(req.Body).Decode(&q.body) != nil ||
+				req.Method == http.MethodPut && json.NewDecoder(req.Body).Decode(&q.settings) != nil {
 				respond(w, failure(400, "Unrecognized request body"))
 				return
 			}
@@ -78,6 +76,7 @@ func (r *Registry) routes() *http.ServeMux {
 				q.body.Type = ""
 			}
 			r.mu.Lock()
+			r.applyConfig(q)
 			response := handle(q)
 			r.mu.Unlock()
 			respond(w, response)
@@ -115,7 +114,7 @@ func (r *Registry) listSchemas(q *registryRequest) registryResponse {
 	all := slices.DeleteFunc(r.all(q.flag("deleted")), func(s *storedSchema) bool { return s.context() != urlContext(q.Request) })
 	out := []RegistrySchema{}
 	for _, s := range all[min(offset, len(all)):min(offset+limit, len(all))] {
-		out = append(out, s.RegistrySchema)
+		out = append(out, r.withAliases(q, s.RegistrySchema))
 	}
 	return success(out)
 }
@@ -205,7 +204,7 @@ func (r *Registry) register(q *registryRequest) registryResponse {
 			return success(map[string]int{"id": old.ID})
 		}
 	}
-	if !imported && len(live) > 0 && strings.Contains(s.Schema, "INCOMPATIBLE") && cmp.Or(r.levels[s.Subject], r.levels[""]) != "NONE" {
+	if !imported && len(live) > 0 && strings.Contains(s.Schema, "INCOMPATIBLE") && r.level(s.Subject) != "NONE" {
 		return failure(409, "Schema being registered is incompatible with an earlier schema for subject %q", s.Subject)
 	}
 	if s.Version = cmp.Or(s.Version, next); !imported && s.Version != next {
