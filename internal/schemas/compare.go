@@ -53,14 +53,14 @@ type targetItem struct {
 // catalog is what the target had when a pass began.
 type catalog struct {
 	subjects map[string][]targetItem // in order of version
-	ids      map[int32]targetItem
+	ids      map[contextID]targetItem
 }
 
 func newCatalog(versions []version) catalog {
-	c := catalog{make(map[string][]targetItem), make(map[int32]targetItem)}
+	c := catalog{make(map[string][]targetItem), make(map[contextID]targetItem)}
 	for _, v := range versions {
 		t := targetItem{v.versionKey, v.ID, v.digest(), v.deleted}
-		c.subjects[v.Subject], c.ids[v.ID] = append(c.subjects[v.Subject], t), t
+		c.subjects[v.Subject], c.ids[v.contextID()] = append(c.subjects[v.Subject], t), t
 	}
 	return c
 }
@@ -78,7 +78,7 @@ func choose(source []version, scope *scope, ended map[string]bool) (items []*ite
 			return
 		}
 		chosen[it] = true
-		for _, r := range it.References {
+		for _, r := range it.inContext(contextOf(it.Subject)).References {
 			to := all[r.versionKey]
 			if to == nil || to.hidden() {
 				it.fail("it refers to "+r.versionKey.String()+", which the source's registry does not list", "let the source's user read that subject")
@@ -153,7 +153,7 @@ func (p *pass) locate(ctx context.Context, it *item) error {
 		it.state, it.copy = present, found
 		return nil
 	}
-	owner, taken := p.target.ids[it.ID]
+	owner, taken := p.target.ids[it.contextID()]
 	if taken && owner.digest != it.schema.digest() {
 		same, ok, err := p.lookUp(ctx, owner.Subject, it.schema)
 		if err != nil {

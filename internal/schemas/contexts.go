@@ -2,10 +2,12 @@ package schemas
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -50,6 +52,87 @@ func (c *client) urlNamesContext() bool {
 	return path.Base(path.Dir(strings.TrimRight(c.cfg.URL, "/"))) == "contexts"
 }
 
+// urlContext returns the context that the URL names. The client treats it as the default context.
+func (c *client) urlContext() string {
+	if !c.urlNamesContext() {
+		return ""
+	}
+	name := path.Base(strings.TrimRight(c.cfg.URL, "/"))
+	if plain, err := url.PathUnescape(name); err == nil {
+		name = plain
+	}
+	return contextNamed(name)
+}
+
+// local removes the URL's context from a subject in a response.
+func (c *client) local(subject string) string { return strings.TrimPrefix(subject, c.urlContext()) }
+
+func (c *client) localVersion(v version) version {
+	v.Subject = c.local(v.Subject)
+	for i, r := range v.References {
+		v.References[i].Subject = c.local(r.Subject)
+	}
+	return v
+}
+
+// contextIn returns the context of this registry that another client's URL names, or "".
+func (c *client) contextIn(other *client) string {
+	if path.Dir(path.Dir(strings.TrimRight(other.cfg.URL, "/"))) != path.Clean(c.cfg.URL) {
+		return ""
+	}
+	return other.urlContext()
+}
+
+// contextID is a schema's id in a context.
+type contextID struct {
+	context string
+	id      int32
+}
+
+func (v version) contextID() contextID { return contextID{contextOf(v.Subject), v.ID} }
+
+func (c *client) contexts(ctx context.Context) ([]string, error) {
+	return getList(ctx, c, "list contexts", "/contexts", func(name string) bool { return name != "" })
+}
+
+// whyNoContexts returns why the registry cannot take subjects of other contexts than its default one, or "".
+func (c *client) whyNoContexts(ctx context.Context) (string, error) {
+	if own := c.urlContext(); own != "" {
+		return "the target's url names the one context " + strings.Trim(own, ":"), nil
+	}
+	switch names, err := c.contexts(ctx); {
+	case hasStatus(err, http.StatusForbidden), slices.Contains(names, "."): // Apicurio, which has no contexts, lists ":.:"
+		return "", nil
+	case err != nil && !unavailable(err):
+		return "", err
+	}
+	return "the target's registry has no contexts", nil
+}
+
+// refuseContexts refuses the versions outside the default context that cannot be copied.
+func (p *pass) refuseContexts(ctx context.Context) error {
+	items := slices.DeleteFunc(slices.Clone(p.items), func(it *item) bool { return contextOf(it.Subject) == "" })
+	if len(items) == 0 {
+		return nil
+	}
+	lacking, err := p.dst.whyNoContexts(ctx)
+	for _, it := range items {
+		why, name := lacking, strings.Trim(contextOf(it.Subject), ":")
+		if why == "" && it.rewritable {
+			why = "ids are rewritten only in the default context"
+		}
+		if why != "" {
+			it.refuse("it is in context "+name+", and "+why, fmt.Sprintf(
+				"copy its topics with a link whose source's schema_registry.url ends in /contexts/%s, or add '%s.*' to schemas.exclude if no record uses it",
+				name, regexp.QuoteMeta(contextOf(it.Subject))))
+		}
+	}
+	return err
+}
+
+// errDenied says that a schema's context is unknown, because this user may not send the request that shows it.
+var errDenied = errors.New("allow this user to")
+
 // unavailable reports whether the registry lacks a request, or does not allow it to this user.
 func unavailable(err error) bool {
 	return hasStatus(err, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented)
@@ -61,16 +144,15 @@ func (c *client) byRef(ctx context.Context, ref format.Ref) (content, error) {
 		return c.byGUID(ctx, ref)
 	}
 	// With a subject, the registry searches its contexts for one in which that subject has the id. One without contexts ignores it.
-	var v version
-	err := c.get(ctx, fmt.Sprintf("read a schema of %q by its id", ref.Subject), fmt.Sprintf("/schemas/ids/%d?subject=%s", ref.ID, url.QueryEscape(ref.Subject)), &v)
+	v, err := c.getSchema(ctx, fmt.Sprintf("read a schema of %q by its id", ref.Subject), fmt.Sprintf("/schemas/ids/%d?subject=%s", ref.ID, url.QueryEscape(ref.Subject)))
 	switch {
 	case hasStatus(err, http.StatusForbidden):
 		if err := c.checkOneContext(ctx, fmt.Sprintf("read subject %q", ref.Subject)); err != nil {
 			return content{}, err
 		}
-		return c.byID(ctx, ref.ID)
-	case notFound(err): // the subject may be named after the record
-		return c.byID(ctx, ref.ID)
+		return c.byID(ctx, "", ref.ID)
+	case notFound(err) && contextOf(ref.Subject) == "": // the subject may be named after the record
+		return c.byID(ctx, "", ref.ID)
 	case err != nil || len(v.References) == 0 || c.urlNamesContext():
 		return v.content, err
 	case v.Subject != "": // since Confluent's 8.0
@@ -88,16 +170,17 @@ func (c *client) contextOfID(ctx context.Context, ref format.Ref, found content)
 	case len(keys) > 0:
 		return contextOf(keys[0].Subject), nil
 	}
-	if inDefault, err := c.byID(ctx, ref.ID); err == nil && inDefault.digest() == found.digest() {
+	if inDefault, err := c.byID(ctx, "", ref.ID); err == nil && inDefault.digest() == found.digest() {
 		return "", nil
 	}
-	return "", fmt.Errorf("schema registry of %s: the context of schema %d of %q is unknown: allow this user to list the versions of an id", c.cluster, ref.ID, ref.Subject)
+	return "", fmt.Errorf("schema registry of %s: the context of schema %d of %q is unknown: %w list the versions of an id", c.cluster, ref.ID, ref.Subject, errDenied)
 }
 
 func (c *client) byGUID(ctx context.Context, ref format.Ref) (content, error) {
 	at := "/schemas/guids/" + uuid.UUID(ref.GUID).String()
-	var found content
-	if err := c.get(ctx, "read a schema by its GUID", at, &found); err != nil || len(found.References) == 0 || c.urlNamesContext() {
+	v, err := c.getSchema(ctx, "read a schema by its GUID", at)
+	found := v.content
+	if err != nil || len(found.References) == 0 || c.urlNamesContext() {
 		return found, err
 	}
 	var ids []struct {
@@ -129,12 +212,12 @@ func (c *client) checkOneContext(ctx context.Context, denied string) error {
 	if c.urlNamesContext() {
 		return nil
 	}
-	var names []string
-	if err := c.get(ctx, "list contexts", "/contexts", &names); err != nil && !unavailable(err) {
+	names, err := c.contexts(ctx)
+	if err != nil && !unavailable(err) {
 		return err
 	}
 	if slices.ContainsFunc(names, func(name string) bool { return contextNamed(name) != "" }) {
-		return fmt.Errorf("schema registry of %s: a record's schema may be in any of several contexts: allow this user to %s", c.cluster, denied)
+		return fmt.Errorf("schema registry of %s: a record's schema may be in any of several contexts: %w %s", c.cluster, errDenied, denied)
 	}
 	return nil
 }

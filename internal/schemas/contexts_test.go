@@ -182,7 +182,9 @@ func TestRewrite_RejectsTheIDOfAnotherContext(t *testing.T) {
 		"prod.orders": src.Register(":.us:prod.orders-key", avro("Key", nil)),  // one that the default context lacks
 	}
 	f := newFixture(t, src.URL, dst.URL, rewriting)
-	f.inSync(1)
+	if s := f.pass(); s.Versions != 3 || s.Refused != 2 || !strings.Contains(s.Problems[0].Remedy, "ends in /contexts/.us") {
+		t.Errorf("status %+v, want both versions of the context refused", s)
+	}
 	for topic, id := range ids {
 		if r, err := f.rewrite(topic, id); err == nil || !strings.Contains(err.Error(), "not in the default context") {
 			t.Errorf("%s: value %x, %v", topic, r.Value, err)

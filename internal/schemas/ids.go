@@ -83,7 +83,7 @@ func (t *targetIDs) copiedVersion(ctx context.Context, k topicID) (chosen versio
 
 // inDefaultContext returns the schema of an id, unless the topic's consumers find another one under that id in another context.
 func (t *targetIDs) inDefaultContext(ctx context.Context, k topicID) (content, error) {
-	schema, err := t.src.byID(ctx, k.id)
+	schema, err := t.src.byID(ctx, "", k.id)
 	unknown := notFound(err)
 	if err != nil && !unknown {
 		return schema, err
@@ -98,7 +98,7 @@ func (t *targetIDs) inDefaultContext(ctx context.Context, k topicID) (content, e
 		case err != nil:
 			return schema, err
 		case own.digest() != schema.digest():
-			return schema, fmt.Errorf("schema %d of subject %q is not in the default context, and other contexts are not copied", k.id, subject)
+			return schema, fmt.Errorf("schema %d of subject %q is not in the default context, whose ids alone are rewritten", k.id, subject)
 		}
 	}
 	if unknown {
@@ -111,7 +111,7 @@ func (t *targetIDs) inDefaultContext(ctx context.Context, k topicID) (content, e
 func (t *targetIDs) onTarget(ctx context.Context, v version, references []versionKey) (version, error) {
 	subject, schema := t.roleOf(v).target, v.withReferences(references)
 	same, err := t.dst.version(ctx, versionKey{subject, v.Version}, true)
-	if err == nil && same.ID == v.ID && same.digest() == schema.digest() || err != nil && !notFound(err) {
+	if err == nil && same.Subject == subject && same.ID == v.ID && same.digest() == schema.digest() || err != nil && !notFound(err) {
 		return same, err
 	}
 	found, ok, err := t.dst.lookUp(ctx, subject, schema)

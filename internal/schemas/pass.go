@@ -64,8 +64,12 @@ func (p *pass) list(ctx context.Context, ended map[string]bool) error {
 		cancel()
 		return cmp.Or(err, <-listed) // waits for the target's listing
 	}
+	if copies := p.src.contextIn(p.dst); copies != "" {
+		source = slices.DeleteFunc(source, func(v version) bool { return contextOf(v.Subject) == copies })
+	}
 	for _, v := range source {
-		p.lastID = max(p.lastID, v.ID)
+		prefix := contextOf(v.Subject)
+		p.lastIDs[prefix] = max(p.lastIDs[prefix], v.ID)
 	}
 	if err = <-listed; err != nil && p.copied == nil {
 		return err
@@ -75,7 +79,10 @@ func (p *pass) list(ctx context.Context, ended map[string]bool) error {
 	if p.items, hidden = choose(source, scope, ended); len(hidden) > 0 {
 		p.warn("the source's registry does not show these soft-deleted versions, so they cannot be copied: " + phrase.List(hidden))
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return p.refuseContexts(ctx)
 }
 
 func (p *pass) listTarget(ctx context.Context) error {
@@ -86,6 +93,7 @@ func (p *pass) listTarget(ctx context.Context) error {
 	p.target = newCatalog(versions)
 	switch p.globalMode, err = p.dst.mode(ctx, ""); {
 	case hasStatus(err, http.StatusForbidden): // the user may still change the modes of subjects
+	case notFound(err) && p.dst.urlNamesContext(): // the context has no mode of its own
 	case rejected(err):
 		p.noImport = err
 	case err != nil:

@@ -5,19 +5,15 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
-	"sync"
 
 	"lockstep/internal/rules/format"
 )
-
-// pageSize is the default of Confluent's schema.search.max.limit.
-const pageSize = 1000
 
 // versionKey names a version of a subject.
 type versionKey struct {
@@ -80,88 +76,44 @@ type version struct {
 // hidden reports whether the registry lists the version but does not show it, as Apicurio's does for a soft-deleted subject.
 func (v version) hidden() bool { return v.ID == 0 }
 
-// list returns all versions, soft-deleted ones included, in order of subject and version.
-func (c *client) list(ctx context.Context) ([]version, error) {
-	all, err := c.pages(ctx, true)
-	if hasStatus(err, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented) {
-		return c.listBySubject(ctx)
-	}
-	if err != nil {
+// complete reports whether a response has all fields of a version.
+func (v version) complete() bool { return v.Subject != "" && v.Version > 0 && v.ID > 0 && v.Schema != "" }
+
+// errNotUnderstood is a successful response that does not have the shape of Confluent's API.
+var errNotUnderstood = errors.New("the response is not the JSON of Confluent's API")
+
+func (c *client) notUnderstood(what, why string) error {
+	return fmt.Errorf("schema registry of %s: %s: %w: %s", c.cluster, what, errNotUnderstood, why)
+}
+
+// getList reads a JSON array, whose entries all have to be valid.
+func getList[T any](ctx context.Context, c *client, what, path string, valid func(T) bool) ([]T, error) {
+	var out []T
+	switch err := c.get(ctx, what, path, &out); {
+	case err != nil:
 		return nil, err
+	case out == nil:
+		return nil, c.notUnderstood(what, "it is null")
+	case slices.ContainsFunc(out, func(entry T) bool { return !valid(entry) }):
+		return nil, c.notUnderstood(what, "an entry is incomplete")
 	}
-	// Asked second, so that a version which is registered in between does not look deleted.
-	live, err := c.pages(ctx, false)
-	out := make([]version, 0, len(all))
-	for _, k := range slices.SortedFunc(maps.Keys(all), versionKey.compare) {
-		v := all[k]
-		_, isLive := live[k]
-		v.deleted = !isLive
-		out = append(out, v)
-	}
-	return out, err
+	return out, nil
 }
 
-// pages reads GET /schemas until a page adds nothing, since a registry may lower the limit or ignore the offset.
-func (c *client) pages(ctx context.Context, deleted bool) (map[versionKey]version, error) {
-	all := make(map[versionKey]version)
-	for offset := 0; ; {
-		var page []version
-		if err := c.get(ctx, "list schemas", fmt.Sprintf("/schemas?deleted=%t&offset=%d&limit=%d", deleted, offset, pageSize), &page); err != nil {
-			return nil, err
-		}
-		before := len(all)
-		for _, v := range page {
-			all[v.versionKey] = v
-		}
-		if offset += len(page); len(all) == before {
-			return all, nil
-		}
+// getSchema reads a response that has a schema.
+func (c *client) getSchema(ctx context.Context, what, path string) (version, error) {
+	var v version
+	err := c.get(ctx, what, path, &v)
+	if err == nil && v.Schema == "" {
+		err = c.notUnderstood(what, "it has no schema")
 	}
+	return c.localVersion(v), err
 }
 
-// listBySubject is list for a registry without GET /schemas.
-func (c *client) listBySubject(ctx context.Context) (out []version, err error) {
-	subjects, err := c.subjects(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var mu sync.Mutex
-	err = each(ctx, subjects, func(ctx context.Context, subject string) error {
-		all, err := c.versions(ctx, subject, true)
-		if err != nil {
-			return err
-		}
-		live, err := c.versions(ctx, subject, false)
-		if err != nil {
-			return err
-		}
-		for _, n := range all {
-			v, err := c.version(ctx, versionKey{subject, n}, true)
-			if notFound(err) {
-				v = version{versionKey: versionKey{subject, n}}
-			} else if err != nil {
-				return err
-			}
-			v.deleted = !slices.Contains(live, n)
-			mu.Lock()
-			out = append(out, v)
-			mu.Unlock()
-		}
-		return nil
-	})
-	slices.SortFunc(out, func(a, b version) int { return a.compare(b.versionKey) })
-	return out, err
-}
-
-func (c *client) subjects(ctx context.Context) ([]string, error) {
-	var out []string
-	err := c.get(ctx, "list subjects", "/subjects?deleted=true", &out)
-	return out, err
-}
-
+// versions returns nil for a subject that does not exist.
 func (c *client) versions(ctx context.Context, subject string, deleted bool) ([]int, error) {
-	var out []int
-	err := c.get(ctx, fmt.Sprintf("list the versions of %q", subject), fmt.Sprintf("%s/versions?deleted=%t", subjectPath(subject), deleted), &out)
+	out, err := getList(ctx, c, fmt.Sprintf("list the versions of %q", subject), fmt.Sprintf("%s/versions?deleted=%t", subjectPath(subject), deleted),
+		func(n int) bool { return n > 0 })
 	if notFound(err) {
 		return nil, nil
 	}
@@ -169,15 +121,21 @@ func (c *client) versions(ctx context.Context, subject string, deleted bool) ([]
 }
 
 func (c *client) version(ctx context.Context, k versionKey, deleted bool) (version, error) {
-	var v version
-	err := c.get(ctx, "read "+k.String(), fmt.Sprintf("%s?deleted=%t", k.path(), deleted), &v)
+	v, err := c.getSchema(ctx, "read "+k.String(), fmt.Sprintf("%s?deleted=%t", k.path(), deleted))
+	if err == nil && !v.complete() {
+		err = c.notUnderstood("read "+k.String(), "it has no subject, version or id")
+	}
 	return v, err
 }
 
-func (c *client) byID(ctx context.Context, id int32) (content, error) {
-	var out content
-	err := c.get(ctx, "read a schema by its id", fmt.Sprintf("/schemas/ids/%d", id), &out)
-	return out, err
+// byID returns the schema of an id in a context.
+func (c *client) byID(ctx context.Context, prefix string, id int32) (content, error) {
+	path := fmt.Sprintf("/schemas/ids/%d", id)
+	if prefix != "" {
+		path += "?subject=" + url.QueryEscape(prefix)
+	}
+	v, err := c.getSchema(ctx, "read a schema by its id", path)
+	return v.content, err
 }
 
 // versionsOfID lists the versions that have an id. subject, which may be empty or only a context, chooses the context.
@@ -186,18 +144,26 @@ func (c *client) versionsOfID(ctx context.Context, id int32, subject string) ([]
 	if subject != "" {
 		path += "&subject=" + url.QueryEscape(subject)
 	}
-	var keys []versionKey
-	err := c.get(ctx, fmt.Sprintf("list the subjects of schema %d", id), path, &keys)
+	keys, err := getList(ctx, c, "list the subjects of a schema id", path, func(k versionKey) bool { return k.Subject != "" && k.Version > 0 })
+	for i := range keys {
+		keys[i].Subject = c.local(keys[i].Subject)
+	}
 	return keys, err
 }
 
 // lookUp asks which version of a subject has a schema. It changes nothing.
 func (c *client) lookUp(ctx context.Context, subject string, schema content) (v version, found bool, err error) {
-	err = c.do(ctx, fmt.Sprintf("look up a schema in %q", subject), http.MethodPost, subjectPath(subject)+"?deleted=true", schema, &v)
-	if notFound(err) || hasStatus(err, http.StatusUnprocessableEntity) { // the latter: a reference is missing
+	what := fmt.Sprintf("look up a schema in %q", subject)
+	switch err = c.do(ctx, what, http.MethodPost, subjectPath(subject)+"?deleted=true", schema, &v); {
+	case notFound(err), hasStatus(err, http.StatusUnprocessableEntity): // the latter: a reference is missing
 		return v, false, nil
+	case err != nil:
+		return v, false, err
+	case !v.complete():
+		return v, false, c.notUnderstood(what, "it has no subject, version, id or schema")
 	}
-	return v, err == nil, err
+	v = c.localVersion(v)
+	return v, contextOf(v.Subject) == contextOf(subject), nil // Confluent's registry also searches the other contexts
 }
 
 // register adds a version to a subject, and returns its id. With an id and a version number it is an import.

@@ -208,7 +208,7 @@ func FuzzSplitSubject(f *testing.F) {
 	f.Add("t-a.M", format.TypeProtobuf, "package a; message M { } }")
 	f.Add("t-a.M", "", `{"name":"M","namespace":"a"}`)
 	f.Fuzz(func(t *testing.T, subject, kind, schema string) {
-		if topic, suffix, ok := splitSubject(version{versionKey: versionKey{Subject: subject}, content: content{Type: kind, Schema: schema}}); ok && topic+"-"+suffix != subject {
+		if topic, suffix, ok := splitSubject(version{versionKey: versionKey{Subject: subject}, content: content{Type: kind, Schema: schema}}); ok && topic+"-"+suffix != strings.TrimPrefix(subject, contextOf(subject)) {
 			t.Errorf("%q is split into %q and %q", subject, topic, suffix)
 		}
 	})

@@ -57,12 +57,13 @@ type role struct {
 }
 
 func (s *scope) roleOf(v version) role {
-	r := role{target: v.Subject, rewritable: s.link.Schemas.Rewrites(), rewriteKey: "schemas.rewrite_values"}
+	prefix := contextOf(v.Subject)
+	r := role{target: v.Subject, rewritable: s.link.Schemas.Rewrites() && prefix == "", rewriteKey: "schemas.rewrite_values"}
 	topic, suffix, named := splitSubject(v)
 	if !named {
 		r.wanted = !s.link.Staging() // any record may use it, but staging gets only what it is known to need
 	} else if r.wanted, _ = s.link.Selects(topic); r.wanted {
-		r.target, r.topic = s.link.TargetTopic(topic)+"-"+suffix, topic
+		r.target, r.topic = prefix+s.link.TargetTopic(topic)+"-"+suffix, topic
 		switch parts := s.Rewrites(topic); suffix {
 		case "key":
 			r.rewritable, r.rewriteKey = parts.Key, "schemas.rewrite_keys"
@@ -76,8 +77,9 @@ func (s *scope) roleOf(v version) role {
 	return r
 }
 
-// splitSubject takes apart a subject of TopicNameStrategy or TopicRecordNameStrategy.
+// splitSubject takes apart a subject of TopicNameStrategy or TopicRecordNameStrategy, without its context.
 func splitSubject(v version) (topic, suffix string, ok bool) {
+	v.Subject = strings.TrimPrefix(v.Subject, contextOf(v.Subject))
 	i := strings.LastIndexByte(v.Subject, '-')
 	if i <= 0 {
 		return "", "", false
@@ -135,11 +137,14 @@ func messageNames(schema string) (names []string) {
 	return names
 }
 
-// withReferences returns the content with its references pointing to those versions.
+// withReferences returns the content with its references pointing to those versions. One that names no context is in the
+// schema's own, and stays without, since the GUID depends on its spelling.
 func (c content) withReferences(to []versionKey) content {
 	c.References = slices.Clone(c.References)
-	for i := range c.References {
-		c.References[i].versionKey = to[i]
+	for i, r := range c.References {
+		if c.References[i].versionKey = to[i]; contextOf(r.Subject) == "" {
+			c.References[i].Subject = strings.TrimPrefix(to[i].Subject, contextOf(to[i].Subject))
+		}
 	}
 	return c
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -25,7 +26,8 @@ type Syncer struct {
 	src, dst *client
 	journal  *Journal
 
-	lastID     int32             // the highest that the source is known to have
+	lastIDs    map[string]int32  // the highest that each context of the source is known to have
+	polls      int               // of HasNew
 	copied     map[copyKey]int32 // the target's ids as of the last pass; nil before the first
 	oldLookups *lookups
 	levels     *levels
@@ -37,7 +39,7 @@ func NewSyncer(cfg *config.Config, link config.Link, journal *Journal) *Syncer {
 		return nil
 	}
 	return &Syncer{src: newClient(cfg.Clusters[link.Source]), dst: newClient(cfg.Clusters[link.Target]), journal: journal,
-		oldLookups: newLookups(), levels: &levels{checked: make(map[string]int)}}
+		lastIDs: map[string]int32{"": 0}, oldLookups: newLookups(), levels: &levels{checked: make(map[string]int)}}
 }
 
 // Close closes idle connections. s may be nil.
@@ -103,15 +105,22 @@ func (s *Syncer) sync(ctx context.Context, link config.Link, ended map[string]bo
 	return status
 }
 
-// HasNew reports whether the source has a schema with the next id, which costs it one small request.
+// HasNew reports whether the source has a schema with the next id, which costs it a small request for the default context and
+// one for each other context in turn.
 func (s *Syncer) HasNew(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	if _, err := s.src.byID(ctx, s.lastID+1); err != nil {
-		return false
+	contexts := slices.Sorted(maps.Keys(s.lastIDs))
+	if s.polls++; len(contexts) > 1 {
+		contexts = []string{"", contexts[1+s.polls%(len(contexts)-1)]}
 	}
-	s.lastID++ // also if no listing shows it to this user
-	return true
+	for _, prefix := range contexts {
+		if _, err := s.src.byID(ctx, prefix, s.lastIDs[prefix]+1); err == nil {
+			s.lastIDs[prefix]++ // also if no listing shows it to this user
+			return true
+		}
+	}
+	return false
 }
 
 // Check returns the status for a failover plan: a comparison if both registries respond quickly, or else the stored status with
