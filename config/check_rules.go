@@ -65,8 +65,13 @@ func (l *loader) checkMaskKey(at path, secret Secret) {
 
 func (l *loader) checkRule(link Link, at path, r Rule) {
 	s := section{l, at, reflect.ValueOf(r)}
-	if s.absent("keep") && s.absent("allow") && s.absent("mask") && l.entries(at.add("mask")) == 0 && r.Sample == 1 && l.ok(at.add("sample")) {
-		l.reject(at, "does nothing", "keep, sample, allow or mask; name topics that need no rule in unmasked")
+	if s.absent("keep") && s.absent("allow") && s.absent("mask") && l.entries(at.add("mask")) == 0 && r.Sample == 1 && l.ok(at.add("sample")) &&
+		s.absent("start") && s.absent("stop_at") && s.absent("sample_by") {
+		l.reject(at, "does nothing", "keep, sample, allow, mask, start or stop_at; name topics that need no rule in unmasked")
+	}
+	l.checkSample(at, r)
+	if r.Start+r.StopAt != "" {
+		l.checkSlice(&Link{Start: cmp.Or(r.Start, link.Start), StopAt: cmp.Or(r.StopAt, link.StopAt)}, at)
 	}
 	if len(r.Mask) > maxMasks {
 		l.reject(at.add("mask"), fmt.Sprintf("has more than the limit of %d entries", maxMasks), "")
@@ -127,6 +132,18 @@ func (l *loader) checkPaths(at path, r Rule) (masks []mask.Mask, allow []mask.Pa
 	return masks, allow
 }
 
+// checkSample checks a rule's sample_by.
+func (l *loader) checkSample(at path, r Rule) {
+	if len(r.SampleBy) > 0 && !l.has(at.add("sample")) {
+		l.reject(at.add("sample_by"), "has no effect without sample", "sample: 0.1 beside it")
+	}
+	for _, field := range r.SampleBy {
+		if p, err := mask.ParsePath(field); err == nil {
+			l.checkHasFields(at.add("sample_by"), r, p)
+		}
+	}
+}
+
 // checkTag checks the tag of a rule's mask k.
 func (l *loader) checkTag(at path, r Rule, k int) {
 	switch tag := r.Mask[k].Tag; {
@@ -161,6 +178,17 @@ func checkAllowed(text string) string {
 		return quote(text) + " has **, which would also allow fields that are added later"
 	}
 	return checkField(text)
+}
+
+func checkSampleBy(text string) string {
+	p, err := mask.ParsePath(text)
+	if err != nil {
+		return checkField(text)
+	}
+	if _, single := p.Names(); !single || p.Root() == mask.RootHeaders && p.Whole() {
+		return quote(text) + " can select several fields"
+	}
+	return ""
 }
 
 func checkKeep(text string) string {

@@ -165,6 +165,8 @@ func (f *fileReader) leafValue(n *node, at path, y *yaml.Node) {
 		f.fault(Fault{Place: place, What: "starts with !, which YAML reads as a tag and not as part of the text: put it in quotes"}, at)
 	case n.Type == TypeList && y.Kind == yaml.SequenceNode:
 		f.list(n, at, y)
+	case n.Single && plainScalar(y):
+		f.list(n, at, &yaml.Node{Kind: yaml.SequenceNode, Line: y.Line, Content: []*yaml.Node{y}})
 	case n.pairs && y.Kind == yaml.MappingNode:
 		f.list(n, at, f.pairsAsList(at, y))
 	case n.Type != TypeList && plainScalar(y):

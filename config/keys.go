@@ -48,6 +48,7 @@ type Key struct {
 	// mayBeEmpty says that an empty text is a value of its own, although the default is another.
 	mayBeEmpty bool
 	multiline  bool // the text may have line breaks and tabs
+	Single     bool // a list of one entry may be written as that entry
 }
 
 const patternsAllowed = "a list of RE2 patterns, each for whole names"
@@ -140,11 +141,11 @@ func linkKeys() []Key {
 			Advice:  "Set a prefix, as in primary.{topic}, if the target has its own topics of the same names or your consumers expect MirrorMaker 2's."},
 
 		{Path: "links[].start", Reload: ReloadLive, Type: TypeText, Default: "earliest", check: checkStart,
-			Allowed: "earliest, latest, last 1000, or a time such as -24h, 2026-01-31T08:00:00Z or 1769846400s",
+			Allowed: "earliest, latest, last 1000, a day such as yesterday or 2026-01-31, or a time such as -24h, 2026-01-31T08:00:00Z or 1769846400s",
 			Help:    "Where the first copy of a topic starts; lanes that have started are not moved.",
 			Advice:  "Set a later start if the target does not need the older records, which are then never copied."},
 		{Path: "links[].stop_at", Reload: ReloadLive, Type: TypeText, check: checkStopAt,
-			Allowed: "now, or a time such as -24h or 2026-01-31T08:00:00Z",
+			Allowed: "now, a last day such as yesterday or 2026-01-31, or a time such as -24h or 2026-01-31T08:00:00Z",
 			Help:    "Time at which copying ends: each lane finishes at its first record that is not older.",
 			Advice:  "Set it to copy a slice for staging; a failover of such a link is unsafe."},
 		{Path: "links[].isolation", Type: TypeEnum, Default: "read_committed", Values: []string{"read_committed", "read_uncommitted"},

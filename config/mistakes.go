@@ -27,7 +27,7 @@ func (l Link) mistakes() (out []string) {
 	if l.StopAt != "" && !l.Staging() {
 		out = append(out, "stop_at is set, so this standby link is never safe to fail over")
 	}
-	if t, err := when.Parse(l.Start, time.Now()); err == nil && time.Until(t) > clockSkew {
+	if m, err := when.ParseStart(l.Start, time.UTC, time.Now()); err == nil && time.Until(m.At) > clockSkew {
 		out = append(out, "start "+quote(l.Start)+" is in the future, so no existing record is copied; if that is meant, write latest")
 	}
 	for _, list := range []struct {

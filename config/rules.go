@@ -23,6 +23,15 @@ type Rule struct {
 	OnError   string   `yaml:"on_error" json:"on_error"`     // stop, drop
 	Allow     []string `yaml:"allow" json:"allow"`           // if not empty, every other field is masked
 	Mask      []Mask   `yaml:"mask,omitempty" json:"mask,omitempty"`
+
+	SampleBy []string `yaml:"sample_by,omitempty" json:"sample_by,omitempty"` // paths, of which the first with a value replaces the key in Sample
+	Start    string   `yaml:"start,omitempty" json:"start,omitempty"`         // as Link.Start; "" is the link's
+	StopAt   string   `yaml:"stop_at,omitempty" json:"stop_at,omitempty"`     // as Link.StopAt, or StopNever; "" is the link's
+}
+
+// onlySlices reports whether the rule sets where its topics start or stop, and leaves their records as they are.
+func (r Rule) onlySlices() bool {
+	return r.Start+r.StopAt != "" && r.Keep == "" && len(r.Allow)+len(r.Mask) == 0 && (r.Sample == 0 || r.Sample == 1)
 }
 
 // Limits of a link's rules. The number of rules has the limit of every list, maxEntries.
@@ -62,6 +71,15 @@ func ruleKeys() []Key {
 		{Path: rule + ".sample", Type: TypeFraction, Default: "1",
 			Help:   "Fraction of the record keys to copy; every topic gets the same keys.",
 			Advice: "Lower it for a smaller copy whose topics still join."},
+		{Path: rule + ".sample_by", Type: TypeList, Allowed: "a path such as value.customer_id, or a list of them", check: checkSampleBy, Single: true,
+			Help:   "Field that sample uses in place of the key; of several, the first that is neither missing nor null.",
+			Advice: "Name the field that holds another topic's key, so that orders follow their customers."},
+		{Path: rule + ".start", Type: TypeText, Allowed: "as the link's start; empty is the link's", check: checkRuleStart,
+			Help:   "Where the first copy or a refresh of the rule's topics starts, in place of the link's start and of --from.",
+			Advice: "Use earliest for compacted topics that a slice refers to."},
+		{Path: rule + ".stop_at", Type: TypeText, Allowed: "never, or as the link's stop_at; empty is the link's", check: checkRuleStopAt,
+			Help:   "Time at which copying the rule's topics ends, in place of the link's stop_at and of --to.",
+			Advice: "Use never for compacted topics that a slice refers to, since a key's only record may be newer than the slice."},
 		{Path: rule + ".on_error", Type: TypeEnum, Default: "stop", Values: []string{"stop", "drop"},
 			Help:   "What a record that the rule cannot read causes: the lane stops, or the record is counted and dropped.",
 			Advice: "Use drop if the copy may lack such records."},
@@ -96,14 +114,17 @@ func (l Link) RuleIndex(topic string) int {
 	return slices.IndexFunc(l.rulePatterns().rules, func(p patternList) bool { return p.matches(topic) })
 }
 
-// Unchanged reports whether the records of a source topic may be copied as they are: the link has no rules, or Unmasked
-// names the topic and no rule does.
+// Unchanged reports whether the records of a source topic may be copied as they are: the link has no rules, the topic's
+// rule has only start and stop_at, or Unmasked names the topic and no rule does.
 func (l Link) Unchanged(topic string) bool {
 	if !l.HasRules() {
 		return true
 	}
 	s := l.rulePatterns()
-	return !s.invalid && s.unmasked.matches(topic) && l.RuleIndex(topic) < 0
+	if r, ok := l.RuleFor(topic); ok {
+		return !s.invalid && r.onlySlices()
+	}
+	return !s.invalid && s.unmasked.matches(topic)
 }
 
 // patternList is a list of compiled patterns and the texts they were made from.

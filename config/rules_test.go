@@ -64,9 +64,9 @@ func mustLoadRules(t *testing.T, text string, env ...string) *Config {
 func TestLoad_Rules(t *testing.T) {
 	t.Parallel()
 	want := []Rule{
-		{Topics: []string{`prod\.users`}, Format: "json", Keep: `value.country == "DE"`, Sample: 0.1, OnError: "drop", Allow: []string{},
+		{Topics: []string{`prod\.users`}, Format: "json", Keep: `value.country == "DE"`, Sample: 0.1, OnError: "drop", Allow: []string{}, SampleBy: []string{},
 			Mask: []Mask{{Field: "value.email", With: "hash"}, {Field: "value.cards[*].no", With: "remove"}}},
-		{Topics: []string{`prod\.u.*`}, Format: "json", Keep: "value.a == 1 &&\n  value.b == 2\n", Sample: 1, OnError: "stop", Allow: []string{"value.id"},
+		{Topics: []string{`prod\.u.*`}, Format: "json", Keep: "value.a == 1 &&\n  value.b == 2\n", Sample: 1, OnError: "stop", Allow: []string{"value.id"}, SampleBy: []string{},
 			Mask: []Mask{{Field: "value.a", With: "constant", Value: "0"}, {Field: "value.b", With: "constant", Value: "true"},
 				{Field: "value.c", With: "constant"}, {Field: "value.d", With: "last", N: 4}}},
 	}

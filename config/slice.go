@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
@@ -10,6 +11,18 @@ import (
 
 // lastPrefix starts a value of start that counts back from the end of each partition.
 const lastPrefix = "last "
+
+// StopNever is the stop_at of a rule whose topics have no end, whatever the link's is.
+const StopNever = "never"
+
+// ForTopic returns the link with the Start and StopAt that apply to a source topic: its rule's, or else the link's.
+func (l Link) ForTopic(topic string) Link {
+	r, _ := l.RuleFor(topic)
+	if l.Start, l.StopAt = cmp.Or(r.Start, l.Start), cmp.Or(r.StopAt, l.StopAt); l.StopAt == StopNever {
+		l.StopAt = ""
+	}
+	return l
+}
 
 // StartsLast returns n for "start: last n", and 0 for any other start.
 func (l Link) StartsLast() int64 {
@@ -27,20 +40,34 @@ func checkStart(text string) string {
 	case strings.HasPrefix(text, "last"):
 		return quote(text) + " needs a whole number above 0, as in: last 1000"
 	}
-	return checkMoment(text, ", so no existing record would be copied; if that is meant, write latest")
+	return checkMoment(when.ParseStart, text, ", so no existing record would be copied; if that is meant, write latest")
 }
 
 func checkStopAt(text string) string {
 	if text == "" {
 		return ""
 	}
-	return checkMoment(text, "; to copy without an end, omit stop_at")
+	return checkMoment(when.ParseStop, text, "; to copy without an end, omit stop_at")
+}
+
+func checkRuleStart(text string) string {
+	if text == "" {
+		return ""
+	}
+	return checkStart(text)
+}
+
+func checkRuleStopAt(text string) string {
+	if text == "" || text == StopNever {
+		return ""
+	}
+	return checkMoment(when.ParseStop, text, "; to copy without an end, write never")
 }
 
 // checkMoment rejects times before 1970: in Kafka's protocol negative timestamps have meanings of their own.
-func checkMoment(text, ifFarAhead string) string {
+func checkMoment(parse func(string, *time.Location, time.Time) (when.Moment, error), text, ifFarAhead string) string {
 	now := time.Now()
-	m, err := when.ParseMoment(text, now)
+	m, err := parse(text, time.UTC, now)
 	switch {
 	case err != nil:
 		return err.Error()
@@ -52,13 +79,14 @@ func checkMoment(text, ifFarAhead string) string {
 	return ""
 }
 
-// checkSlice rejects a stop_at that is not after start. One fixed and one relative time are not compared: the file must not become
-// invalid as time passes.
+// checkSlice rejects a stop_at that is not after start. Only times of one kind (fixed, a duration ago, or a day of one zone)
+// are compared: the file must not become invalid as time passes.
 func (l *loader) checkSlice(link *Link, at path) {
 	now := time.Now()
-	start, startErr := when.ParseMoment(link.Start, now)
-	stop, stopErr := when.ParseMoment(link.StopAt, now)
-	if at = at.add("stop_at"); startErr != nil || stopErr != nil || start.Relative != stop.Relative {
+	start, startErr := when.ParseStart(link.Start, time.UTC, now)
+	stop, stopErr := when.ParseStop(link.StopAt, time.UTC, now)
+	if at = at.add("stop_at"); startErr != nil || stopErr != nil || start.Relative != stop.Relative ||
+		(start.Zone == nil) != (stop.Zone == nil) || start.Zone.String() != stop.Zone.String() {
 		return
 	}
 	if !stop.From(now).After(start.From(now)) {

@@ -548,6 +548,18 @@ clusters:
       # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__TOKEN.
       # # Reload: automatic link restart.
       # token: ""
+      # # Id of the registry in Confluent Cloud, sent in the header target-sr-cluster.
+      # # Set it for Confluent Cloud with oauth or token.
+      # # Allowed: an id such as lsrc-abc123, or empty.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__LOGICAL_CLUSTER.
+      # # Reload: automatic link restart.
+      # logical_cluster: ""
+      # # Identity pool in Confluent Cloud, sent in the header Confluent-Identity-Pool-Id.
+      # # Set it for Confluent Cloud with oauth or token.
+      # # Allowed: an id such as pool-abc, or empty.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__IDENTITY_POOL_ID.
+      # # Reload: automatic link restart.
+      # identity_pool_id: ""
       # # Secures the connection to an https URL, with the keys of clusters.*.tls.
       # # Add it if the registry has a private CA, or requires a client certificate.
       # tls:
@@ -641,6 +653,153 @@ clusters:
         # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__TLS__MIN_VERSION.
         # # Reload: automatic link restart.
         # min_version: ""
+      # # Requests and renews the registry's bearer tokens, with the keys that clusters.*.sasl has for token_url.
+      # # Use it in place of token or username if the registry accepts OAuth.
+      # oauth:
+        # # The endpoint from which Lockstep requests and renews tokens.
+        # # Set it with client_id and a client secret, an assertion or a client certificate.
+        # # Allowed: an https or http URL.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__TOKEN_URL.
+        # # Reload: automatic link restart.
+        # token_url: ""
+        # # The OAuth client that requests tokens.
+        # # Required unless an assertion names the client.
+        # # Allowed: an OAuth client id.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__CLIENT_ID.
+        # # Reload: automatic link restart.
+        # client_id: ""
+        # # The secret of that OAuth client.
+        # # Required unless there is an assertion or a client certificate.
+        # # Allowed: env:NAME, file:PATH (read again for each token), or the secret itself.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__CLIENT_SECRET.
+        # # Reload: automatic link restart.
+        # client_secret: ""
+        # # The scopes to request with each token.
+        # # Set them if the token server or the registry requires any.
+        # # Allowed: a list of scopes.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__SCOPES.
+        # # Reload: automatic link restart.
+        # scopes: []
+        # # The audience to request with each token.
+        # # Set it if the token server requires that parameter.
+        # # Allowed: an audience, or empty.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__AUDIENCE.
+        # # Reload: automatic link restart.
+        # audience: ""
+        # # CAs that sign the certificate of token_url.
+        # # Set it if the token server has a private CA.
+        # # Allowed: a JKS, PKCS12 or PEM file, or empty for the system's authorities.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__TOKEN_CA_FILE.
+        # # Reload: automatic link restart.
+        # token_ca_file: ""
+        # # Password that opens token_ca_file.
+        # # Set it if that file is a store with a password.
+        # # Allowed: env:NAME, file:PATH (read again for new connections), or the password itself.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__TOKEN_CA_PASSWORD.
+        # # Reload: automatic link restart.
+        # token_ca_password: ""
+        # # CAs that sign the certificate of token_url, as PEM text.
+        # # Use it in place of token_ca_file if they come from a variable.
+        # # Allowed: env:NAME, file:PATH, or the PEM text itself.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__TOKEN_CA_PEM.
+        # # Reload: automatic link restart.
+        # token_ca_pem: ""
+        # # The OAuth grant with which tokens are requested.
+        # # Set jwt-bearer if the token server expects the assertion as the grant, not as the client's credential.
+        # # Allowed: client_credentials, jwt-bearer, or empty for client_credentials.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__GRANT_TYPE.
+        # # Reload: automatic link restart.
+        # grant_type: ""
+        # # A JWT that another program signs and renews.
+        # # Use it in place of client_secret, for example with a Kubernetes service account token.
+        # # Allowed: file:PATH (read again for each token), env:NAME, or the JWT itself.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__ASSERTION.
+        # # Reload: automatic link restart.
+        # assertion: ""
+        # # An RSA or P-256 private key with which Lockstep signs assertions.
+        # # Use it in place of client_secret if the token server has the public key.
+        # # Allowed: a PEM file, or empty.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__ASSERTION_KEY_FILE.
+        # # Reload: automatic link restart.
+        # assertion_key_file: ""
+        # # The private key that signs assertions, as PEM text.
+        # # Use it in place of assertion_key_file if it comes from a variable.
+        # # Allowed: env:NAME, file:PATH, or the PEM text itself.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__ASSERTION_KEY_PEM.
+        # # Reload: automatic link restart.
+        # assertion_key_pem: ""
+        # # Password that decrypts the key that signs assertions.
+        # # Set it if that key is encrypted.
+        # # Allowed: env:NAME, file:PATH (read again for new connections), or the password itself.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__ASSERTION_KEY_PASSWORD.
+        # # Reload: automatic link restart.
+        # assertion_key_password: ""
+        # # The kid header of the assertions that Lockstep signs.
+        # # Set it if the token server finds the public key by its id.
+        # # Allowed: a key id, or empty.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__ASSERTION_KEY_ID.
+        # # Reload: automatic link restart.
+        # assertion_key_id: ""
+        # # The iss claim of the assertions that Lockstep signs.
+        # # Set it if the token server expects another value than client_id.
+        # # Allowed: an issuer, or empty.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__ASSERTION_ISSUER.
+        # # Reload: automatic link restart.
+        # assertion_issuer: ""
+        # # The sub claim of the assertions that Lockstep signs.
+        # # Set it if the token server expects another value than client_id.
+        # # Allowed: a subject, or empty.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__ASSERTION_SUBJECT.
+        # # Reload: automatic link restart.
+        # assertion_subject: ""
+        # # The aud claim of the assertions that Lockstep signs.
+        # # Set it if the token server expects another value than token_url.
+        # # Allowed: an audience, or empty.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__ASSERTION_AUDIENCE.
+        # # Reload: automatic link restart.
+        # assertion_audience: ""
+        # # Time until an assertion that Lockstep signs expires; 0 is 5m.
+        # # Lower it if the token server accepts only shorter ones.
+        # # Allowed: a duration with its unit, at most 24h.
+        # # Default: 0s. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__ASSERTION_LIFETIME.
+        # # Reload: automatic link restart.
+        # assertion_lifetime: "0s"
+        # # Further headers and claims for assertions, which override the other assertion keys.
+        # # Use it for what has no key here, such as an x5t header.
+        # # Allowed: a JSON file with the objects header and payload, or empty.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__ASSERTION_TEMPLATE_FILE.
+        # # Reload: automatic link restart.
+        # assertion_template_file: ""
+        # # Client certificate that Lockstep presents to token_url.
+        # # Set it, with token_key_pem, if the token server authenticates clients by mutual TLS.
+        # # Allowed: env:NAME, file:PATH, or the PEM text itself.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__TOKEN_CERT_PEM.
+        # # Reload: automatic link restart.
+        # token_cert_pem: ""
+        # # Private key of the client certificate for token_url.
+        # # Set it together with token_cert_pem.
+        # # Allowed: env:NAME, file:PATH, or the PEM text itself.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__TOKEN_KEY_PEM.
+        # # Reload: automatic link restart.
+        # token_key_pem: ""
+        # # Key store with the client certificate for token_url and its key.
+        # # Use it in place of token_cert_pem and token_key_pem if you have a Java client's store.
+        # # Allowed: a JKS, PKCS12 or PEM file, or empty.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__TOKEN_KEYSTORE_FILE.
+        # # Reload: automatic link restart.
+        # token_keystore_file: ""
+        # # Password that opens token_keystore_file.
+        # # Set it if the store has one.
+        # # Allowed: env:NAME, file:PATH (read again for new connections), or the password itself.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__TOKEN_KEYSTORE_PASSWORD.
+        # # Reload: automatic link restart.
+        # token_keystore_password: ""
+        # # Password that decrypts the private key of the client certificate for token_url.
+        # # Set it for an encrypted PEM key, or if the key has another password than its store.
+        # # Allowed: env:NAME, file:PATH (read again for new connections), or the password itself.
+        # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__TOKEN_KEY_PASSWORD.
+        # # Reload: automatic link restart.
+        # token_key_password: ""
   backup: {brokers: ["10.1.0.1:9092"]}
 
 # The links, each of which copies from one cluster to another; required unless there are archives.
@@ -712,13 +871,13 @@ links:
           # to: "staging.$1"
     # Where the first copy of a topic starts; lanes that have started are not moved.
     # Set a later start if the target does not need the older records, which are then never copied.
-    # Allowed: earliest, latest, last 1000, or a time such as -24h, 2026-01-31T08:00:00Z or 1769846400s.
+    # Allowed: earliest, latest, last 1000, a day such as yesterday or 2026-01-31, or a time such as -24h, 2026-01-31T08:00:00Z or 1769846400s.
     # Default: earliest. Variable: LOCKSTEP_LINKS__<N>__START.
     # Reload: immediately.
     start: earliest
     # Time at which copying ends: each lane finishes at its first record that is not older.
     # Set it to copy a slice for staging; a failover of such a link is unsafe.
-    # Allowed: now, or a time such as -24h or 2026-01-31T08:00:00Z.
+    # Allowed: now, a last day such as yesterday or 2026-01-31, or a time such as -24h or 2026-01-31T08:00:00Z.
     # Default: empty. Variable: LOCKSTEP_LINKS__<N>__STOP_AT.
     # Reload: immediately.
     stop_at: ""
@@ -845,6 +1004,24 @@ links:
         # # Default: 1. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__SAMPLE.
         # # Reload: immediately.
         # sample: 1
+        # # Field that sample uses in place of the key; of several, the first that is neither missing nor null.
+        # # Name the field that holds another topic's key, so that orders follow their customers.
+        # # Allowed: a path such as value.customer_id, or a list of them.
+        # # Default: empty. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__SAMPLE_BY.
+        # # Reload: immediately.
+        # sample_by: []
+        # # Where the first copy or a refresh of the rule's topics starts, in place of the link's start and of --from.
+        # # Use earliest for compacted topics that a slice refers to.
+        # # Allowed: as the link's start; empty is the link's.
+        # # Default: empty. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__START.
+        # # Reload: immediately.
+        # start: ""
+        # # Time at which copying the rule's topics ends, in place of the link's stop_at and of --to.
+        # # Use never for compacted topics that a slice refers to, since a key's only record may be newer than the slice.
+        # # Allowed: never, or as the link's stop_at; empty is the link's.
+        # # Default: empty. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__STOP_AT.
+        # # Reload: immediately.
+        # stop_at: ""
         # # What a record that the rule cannot read causes: the lane stops, or the record is counted and dropped.
         # # Use drop if the copy may lack such records.
         # # Allowed: stop, drop.
@@ -866,9 +1043,9 @@ links:
           # # Default: empty. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__FIELD.
           # # Reload: immediately.
           # - field: value.email
-            # # What the field becomes: removed, a constant, its last n characters, or a keyed hash of the same type.
-            # # Use hash for fields that are joined or must stay distinct; it needs mask_key.
-            # # Allowed: remove, constant, last, hash.
+            # # What the field becomes: removed, a constant, its last n characters, a keyed hash of the same type, or a realistic value.
+            # # Use hash for identifiers, and a realistic value where staging checks the format; both need mask_key.
+            # # Allowed: remove, constant, last, hash, email, name, phone, date, noise.
             # # Required. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__WITH.
             # # Reload: immediately.
             # with: remove
@@ -896,9 +1073,27 @@ links:
             # # Default: false. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__OPTIONAL.
             # # Reload: immediately.
             # optional: false
+            # # Largest number of days by which the date mask moves a date, earlier or later; 0 means 30.
+            # # Raise it to hide more; dates that are joined need the same number.
+            # # Allowed: 1 to 3650.
+            # # Default: 0. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__DAYS.
+            # # Reload: immediately.
+            # days: 0
+            # # What a number counts since 1970, for the date mask on a field whose schema does not say.
+            # # Set it for dates that are plain numbers, which are otherwise hashed.
+            # # Allowed: days, seconds, millis, micros, nanos.
+            # # Default: empty. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__UNIT.
+            # # Reload: immediately.
+            # unit: millis
+            # # Largest change that the noise mask makes, as a fraction of the number; 0.1 if it is not set.
+            # # Raise it to hide more; numbers that must stay equal need the same fraction.
+            # # Allowed: a number above 0, at most 1.
+            # # Default: empty. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__FRACTION.
+            # # Reload: immediately.
+            # fraction: 0.1
     # How schemas are copied from the source's registry to the target's.
     schemas:
-      # Copy subjects, versions and compatibility levels to the target's registry.
+      # Copy subjects with their versions and configs to the target's registry.
       # Turn it on if records refer to schemas and each cluster has its own schema_registry; exclude the topic _schemas then.
       # Allowed: true, false.
       # Default: false. Variable: LOCKSTEP_LINKS__<N>__SCHEMAS__SYNC.

@@ -29,6 +29,9 @@ func keySchema(keys []config.Key, k config.Key, indent string) string {
 	if strings.HasSuffix(k.Path, ".merge") { // Helm reads off as false
 		return `{"anyOf": [{"$ref": "#/definitions/scalar"}, {"const": false}]}`
 	}
+	if k.Single {
+		return `{"anyOf": [{"$ref": "#/definitions/scalar"}, {"$ref": "#/definitions/list"}]}`
+	}
 	switch k.Type {
 	case config.TypeSection:
 		return sectionSchema(keys, k.Path+".", indent)

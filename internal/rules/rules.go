@@ -41,6 +41,9 @@ type rule struct {
 	keep  *keep.Filter
 	masks []mask.Mask
 	allow []mask.Path
+	// sampleBy is empty if the key decides. Otherwise sampleVaries says that one key's records may be both in the sample and not.
+	sampleBy     []sampleField
+	sampleVaries bool
 	// The nodes of a record's parts.
 	key, value, headers    *mask.Node
 	valueFormat, keyFormat format.Format // keyFormat is nil if it is detected
@@ -96,6 +99,9 @@ func (s *Set) compile(r *rule) (err error) {
 			return fmt.Errorf("keep: %w", err)
 		}
 	}
+	if err := r.compileSample(); err != nil {
+		return err
+	}
 	for _, m := range r.Mask {
 		if err := r.addMask(m); err != nil {
 			return err
@@ -130,12 +136,12 @@ func (s *Set) For(topic string, compacted bool) (*Topic, error) {
 	if s == nil {
 		return nil, nil
 	}
+	if s.link.Unchanged(topic) {
+		return s.withIDs(nil, topic), nil
+	}
 	i := s.link.RuleIndex(topic)
 	if i < 0 {
-		if !s.link.Unchanged(topic) {
-			return nil, fmt.Errorf("topic %s has no rule, and unmasked does not name it", topic)
-		}
-		return s.withIDs(nil, topic), nil
+		return nil, fmt.Errorf("topic %s has no rule, and unmasked does not name it", topic)
 	}
 	r := s.rules[i]
 	if !compacted {
@@ -161,7 +167,7 @@ func (s *Set) Matching(topic string, fingerprint uint64) (*Topic, bool) {
 // newTopic returns the rule's Topic. Both kinds of topic get an equal one, unless compaction can change the outcome.
 func (s *Set) newTopic(r *rule, compacted bool) *Topic {
 	t := &Topic{set: s, rule: r}
-	t.compacted = compacted && (r.keep != nil || mask.NewMasker(nil).Touches(r.key))
+	t.compacted = compacted && (r.keep != nil || r.sampleVaries || mask.NewMasker(nil).Touches(r.key))
 	parts := []string{r.Format, r.KeyFormat, r.Keep, fmt.Sprint(r.sample(), r.OnError == "drop", t.compacted)}
 	var fields []string // in any order they give the same records
 	for _, m := range r.masks {
@@ -171,6 +177,9 @@ func (s *Set) newTopic(r *rule, compacted bool) *Topic {
 		fields = append(fields, fmt.Sprintf("allow %q", p))
 	}
 	slices.Sort(fields)
+	if len(r.sampleBy) > 0 {
+		fields = append(fields, fmt.Sprintf("sample_by %q", r.SampleBy))
+	}
 	if mask.NeedsKey(r.masks, r.allow) {
 		parts = append(parts, s.KeyFingerprint())
 	}

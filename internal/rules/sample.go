@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"lockstep/internal/rules/mask"
 	"lockstep/replicator/batch"
@@ -20,32 +21,102 @@ func (r *rule) sample() float64 {
 	return r.Sample
 }
 
-// sampled reports whether the record's key is in the sample. The key's values decide, not their encoding or the mask key, so every
-// topic and link picks the same keys, and a larger sample contains a smaller one. Records without a key are picked one by one.
+// sampleField is a path of sample_by.
+type sampleField struct {
+	root  string
+	names []string
+	only  mask.Fields // what has to be decoded
+}
+
+func (r *rule) compileSample() error {
+	if r.sample() >= 1 {
+		return nil
+	}
+	for _, text := range r.SampleBy {
+		p, err := mask.ParsePath(text)
+		if err != nil {
+			return fmt.Errorf("sample_by %q: %w", text, err)
+		}
+		names, single := p.Names()
+		if !single || p.Root() == mask.RootHeaders && p.Whole() {
+			return fmt.Errorf("sample_by %q can select several fields", text)
+		}
+		f := sampleField{root: p.Root(), names: names}
+		for _, name := range slices.Backward(names) {
+			f.only = mask.Fields{name: f.only}
+		}
+		r.sampleBy, r.sampleVaries = append(r.sampleBy, f), r.sampleVaries || f.root != mask.RootKey
+	}
+	return nil
+}
+
+// sampled reports whether the record is in the sample. The values of its key or of sample_by decide, not their encoding or the mask
+// key, so every topic and link picks the same ones, and a larger sample contains a smaller one.
 func (t *Topic) sampled(ctx context.Context, r batch.Record) (bool, error) {
 	share := t.rule.sample()
-	if share >= 1 {
+	if share >= 1 || t.rule.sampleVaries && r.Value == nil { // a tombstone may delete a value that is in the sample
 		return true, nil
 	}
-	var values []byte
+	values, err := t.sampleValues(ctx, r)
+	sum := sha256.Sum256(values)
+	return float64(binary.BigEndian.Uint64(sum[:])>>11)/(1<<53) < share, err
+}
+
+// sampleValues returns what decides whether a record is in the sample.
+func (t *Topic) sampleValues(ctx context.Context, r batch.Record) ([]byte, error) {
+	if len(t.rule.sampleBy) == 0 {
+		return t.keyValues(ctx, r)
+	}
+	for _, f := range t.rule.sampleBy {
+		if f.root == mask.RootKey && len(f.names) == 0 {
+			return t.keyValues(ctx, r)
+		}
+		v, err := t.sampleField(ctx, r, f)
+		if values := appendValues(nil, v); err != nil || values != nil {
+			return values, err
+		}
+	}
+	return nil, &mask.Unreadable{Why: fmt.Sprintf("rules[%d] cannot sample the record: %s is missing or null; to sample such records by their key, add key to sample_by",
+		t.rule.index, strings.Join(t.rule.SampleBy, " and "))}
+}
+
+// keyValues is sampleValues for the key. Records without one are picked one by one.
+func (t *Topic) keyValues(ctx context.Context, r batch.Record) ([]byte, error) {
 	if r.Key == nil {
-		values = fmt.Appendf(nil, "%d %d", r.Offset, r.Timestamp)
-	} else if len(r.Key) > 0 {
-		p := t.keyOf(&r)
+		return fmt.Appendf(nil, "%d %d", r.Offset, r.Timestamp), nil
+	}
+	key, err := t.sampleField(ctx, r, sampleField{root: mask.RootKey})
+	return appendValues(nil, key), err
+}
+
+// sampleField returns a decoded field, or nil if the record lacks it.
+func (t *Topic) sampleField(ctx context.Context, r batch.Record, f sampleField) (any, error) {
+	var p part
+	switch f.root {
+	case mask.RootHeaders:
+		return asText(lastHeader(r.Headers, f.names[0])), nil
+	case mask.RootKey:
+		p = t.keyOf(&r)
+	default:
+		p = t.valueOf(&r)
+	}
+	if len(p.Data) == 0 && (f.root == mask.RootKey || p.Header == nil) {
+		return nil, nil
+	}
+	if len(f.names) == 0 {
 		if payload, ok := p.payload(); ok { // the schema names the table
 			p.Data = payload
 		}
-		key, err := p.format.Decode(ctx, p.Input, nil)
-		if err != nil {
-			return false, t.in(mask.RootKey, err)
-		}
-		values = appendValues(nil, key)
 	}
-	sum := sha256.Sum256(values)
-	return float64(binary.BigEndian.Uint64(sum[:])>>11)/(1<<53) < share, nil
+	v, err := p.format.Decode(ctx, p.Input, f.only)
+	for _, name := range f.names {
+		object, _ := v.(map[string]any)
+		v = object[name]
+	}
+	return v, t.in(p.root, err)
 }
 
-// appendValues appends the single values in a decoded key as text, so that 42, "42" and {"id": 42} are the same.
+// appendValues appends the single values in a decoded key or field as text, so that 42, "42" and {"id": 42} are the same.
 func appendValues(out []byte, key any) []byte {
 	switch v := key.(type) {
 	case nil:

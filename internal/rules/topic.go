@@ -21,8 +21,8 @@ type Outcome int
 const (
 	Dropped    Outcome = iota // unreadable, under on_error: drop
 	Filtered                  // rejected by keep
-	NotSampled                // its key is not in the sample
-	Tombstoned                // rejected by keep on a compacted topic, where it must delete the key's older value
+	NotSampled                // its key, or its field of sample_by, is not in the sample
+	Tombstoned                // rejected by keep or sample_by on a compacted topic, where it must delete the key's older value
 	Kept
 )
 
@@ -128,21 +128,36 @@ func (t *Topic) applyRule(ctx context.Context, r batch.Record, matched []bool) (
 	if err := t.checkFraming(&r); err != nil {
 		return r, Dropped, err
 	}
-	if in, err := t.sampled(ctx, r); !in || err != nil {
-		return r, NotSampled, err
+	outcome, err := t.choose(ctx, r)
+	if err != nil || !outcome.Copied() {
+		return r, outcome, err
 	}
-	outcome := Kept
-	switch keeps, err := t.keeps(ctx, r); {
-	case err != nil, !keeps && (!t.compacted || r.Key == nil):
-		return r, Filtered, err
-	case !keeps:
-		r.Value, r.Headers, outcome = nil, keySchemaHeaders(r.Headers), Tombstoned
+	if outcome == Tombstoned {
+		r.Value, r.Headers = nil, keySchemaHeaders(r.Headers)
 	}
 	m := t.set.maskers.Get().(*mask.Masker)
 	defer t.set.maskers.Put(m)
 	m.Matched, m.DeclaredOnly = matched, len(t.rule.masks) > 0
-	err := t.mask(ctx, &r, m)
+	err = t.mask(ctx, &r, m)
 	return r, outcome, err
+}
+
+// choose applies sample and keep. A rejected record becomes a tombstone if the mirror may hold an older value of its key.
+func (t *Topic) choose(ctx context.Context, r batch.Record) (Outcome, error) {
+	replaces := t.compacted && r.Key != nil
+	switch in, err := t.sampled(ctx, r); {
+	case err != nil, !in && (!replaces || !t.rule.sampleVaries):
+		return NotSampled, err
+	case !in:
+		return Tombstoned, nil
+	}
+	switch keeps, err := t.keeps(ctx, r); {
+	case err != nil, !keeps && !replaces:
+		return Filtered, err
+	case !keeps:
+		return Tombstoned, nil
+	}
+	return Kept, nil
 }
 
 func (t *Topic) mask(ctx context.Context, r *batch.Record, m *mask.Masker) error {

@@ -11,7 +11,10 @@ import (
 type Moment struct {
 	At       time.Time
 	Ago      time.Duration
-	Relative bool // Ago applies, and At does not
+	Relative bool // Ago or Zone applies, and At does not
+	// With Zone, the moment is the start of a calendar day there, Days after the present one.
+	Zone *time.Location
+	Days int
 }
 
 // leadingDays splits 1d12h into its days and the rest.
@@ -59,8 +62,19 @@ func (m Moment) IsZero() bool { return !m.Relative && m.At.IsZero() }
 
 // From returns the time that m stands for when now is the given time.
 func (m Moment) From(now time.Time) time.Time {
-	if m.Relative {
+	switch {
+	case m.Zone != nil:
+		return startOfDay(now.In(m.Zone), m.Days, m.Zone)
+	case m.Relative:
 		return now.Add(-m.Ago)
 	}
 	return m.At
+}
+
+// Name tells relative moments apart. It is stored, so it must not change.
+func (m Moment) Name() string {
+	if m.Zone != nil {
+		return fmt.Sprintf("day%d-%s", m.Days, m.Zone)
+	}
+	return fmt.Sprint(m.Ago.Milliseconds())
 }

@@ -6,4 +6,4 @@ links:
     source: primary
     target: backup
     topics: {include: [x]}
-    start: yesterday
+    start: tomorrow
