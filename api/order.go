@@ -115,6 +115,10 @@ func checkOrderFields(o model.Order, f orderForm) *Error {
 		return BadRequest("omit the field \"match\"", "%s compares no records", o.Kind)
 	case o.Match && o.From == "latest":
 		return BadRequest("earliest maps the entire log; without it, as far back as groups need", "a match cannot start at latest")
+	case !o.Period.IsZero() && o.Kind != model.OrderRefresh:
+		return BadRequest("omit the field \"period\"", "%s takes no period", o.Kind)
+	case slices.ContainsFunc([]time.Time{o.Period.From, o.Period.To}, func(t time.Time) bool { return !t.IsZero() && t.UnixMilli() < 0 }):
+		return BadRequest("a period has times such as 2026-01-31T00:00:00Z", "a time before 1970 is not allowed")
 	case o.From != "" && !f.from:
 		return BadRequest("omit the field \"from\"", "%s takes no starting point", o.Kind)
 	case o.From != "" && o.From != "earliest" && o.From != "latest":

@@ -391,7 +391,7 @@ func (m *Manager) first(ctx context.Context, es []*entry) []*entry {
 	}
 	parts, ats := make([]kafka.Part, len(es)), make([]int64, len(es))
 	for i, e := range es {
-		parts[i], ats[i] = e.srcPart(), m.tuning().Start.offset(e.born && !e.intent.refreshes())
+		parts[i], ats[i] = e.srcPart(), m.startOffset(e.lane.id.Topic, e.born && !e.intent.refreshes())
 	}
 	froms := m.positions(ctx, parts, ats)
 	var ready []*entry

@@ -244,7 +244,7 @@ func (m *Manager) give(ctx context.Context, o model.Order, l *lane, p laneSnapsh
 	it = &intent{kind: o.Kind, reason: o.Reason, opening: p.stored.Opening.N, to: o.To, was: l.stoppedFor(), answer: make(chan error, 1)}
 	it.behindGap = o.Kind == model.OrderRetry && p.reason == model.ReasonGap
 	if o.Kind == model.OrderAdopt {
-		it.from, it.logStart = m.adoptFrom(o, p.born), p.src.Start
+		it.from, it.logStart = m.adoptFrom(o, p), p.src.Start
 	}
 	if waits = o.Kind == model.OrderRebuild && p.reason == model.ReasonTargetLost && (p.mustRemake() || p.now.Dst.Differs(p.dstID)); waits {
 		if m.opt.Remake == nil {

@@ -57,7 +57,7 @@ func planLane(o model.Order, p laneSnapshot) model.OrderStep {
 	case model.OrderRebuild:
 		planRebuild(&s, p)
 	case model.OrderRefresh:
-		planRefresh(&s, p)
+		planRefresh(&s, o, p)
 	case model.OrderAccept:
 		planAccept(&s, p)
 	case model.OrderAdopt:
@@ -378,7 +378,7 @@ func (m *Manager) listLogs(ctx context.Context, ps []laneSnapshot, o model.Order
 	var begins []int64 // adopt: what is asked for, of src
 	for i := range ps {
 		if ps[i].src.Err == nil {
-			src, begins = append(src, ps[i].srcPart()), append(begins, m.adoptFrom(o, ps[i].born))
+			src, begins = append(src, ps[i].srcPart()), append(begins, m.adoptFrom(o, ps[i]))
 		}
 		if ps[i].dst.Err == nil {
 			dst = append(dst, ps[i].dstPart())
@@ -412,12 +412,12 @@ func (m *Manager) listLogs(ctx context.Context, ps []laneSnapshot, o model.Order
 }
 
 // adoptFrom returns the special offset or timestamp at which an adopted topic starts.
-func (m *Manager) adoptFrom(o model.Order, born bool) int64 {
+func (m *Manager) adoptFrom(o model.Order, p laneSnapshot) int64 {
 	switch o.From {
 	case "earliest":
 		return kafka.AtStart
 	case "latest":
 		return kafka.AtEnd
 	}
-	return m.tuning().Start.offset(born)
+	return m.startOffset(p.lane.Topic, p.born)
 }

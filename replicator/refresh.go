@@ -13,8 +13,8 @@ import (
 	"lockstep/offsetsync"
 )
 
-// A refresh is a rebuild that starts at the link's start, records no gap, and needs no stopped lane. The caller has checked that the
-// link is a staging link, and has made compacted mirrors accept DeleteRecords.
+// A refresh is a rebuild that starts at the topic's start, records no gap, and needs no stopped lane. The caller has checked that the
+// link is a staging link, has stored the order's period, and has made compacted mirrors accept DeleteRecords.
 
 // refreshSubjects returns this process's lanes of an order's topics.
 func (m *Manager) refreshSubjects(o model.Order) []*lane {
@@ -23,7 +23,7 @@ func (m *Manager) refreshSubjects(o model.Order) []*lane {
 	})
 }
 
-func planRefresh(s *model.OrderStep, p laneSnapshot) {
+func planRefresh(s *model.OrderStep, o model.Order, p laneSnapshot) {
 	switch {
 	case neverByOrder(p) != "":
 		s.Refused = neverByOrder(p)
@@ -38,11 +38,14 @@ func planRefresh(s *model.OrderStep, p laneSnapshot) {
 		s.Refused = undeletable(p)
 	}
 	s.Does = "empties the target partition and copies it again"
+	if !o.Period.IsZero() {
+		s.Does = model.RefreshesPeriod
+	}
 }
 
 // giveRefresh hands a lane the intent to be refreshed, as soon as it can take one. waits is as in give.
 func (m *Manager) giveRefresh(ctx context.Context, o model.Order, l *lane, p laneSnapshot) (it *intent, waits bool, err error) {
-	it = &intent{kind: model.OrderRebuild, refresh: true, from: m.tuning().Start.offset(false), reason: o.Reason, opening: p.stored.Opening.N,
+	it = &intent{kind: model.OrderRebuild, refresh: true, from: m.startOffset(l.id.Topic, false), reason: o.Reason, opening: p.stored.Opening.N,
 		was: l.stoppedFor(), answer: make(chan error, 1)}
 	if waits = p.reason == model.ReasonTargetLost && (p.mustRemake() || p.now.Dst.Differs(p.dstID)); waits {
 		if m.opt.Remake == nil {

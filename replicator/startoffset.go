@@ -5,9 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/when"
 )
 
 // Start is where lanes begin that were never copied: at the log's start, at its end, some offsets before its end, or at the first
@@ -17,9 +20,55 @@ type Start struct {
 	At     time.Time     // used when not zero
 	Ago    time.Duration // a relative time; used when not zero
 	Last   int64         // offsets before the end, or before stop_at; used when not zero
+	Day    when.Moment   // a relative day; used when not zero
+
+	ofPeriod bool // At also applies to partitions that appear later
 }
 
-// Special offsets that positions resolves by the link's relative start, for a partition that the link found at first or later.
+// relative returns Day or Ago.
+func (s Start) relative() when.Moment {
+	if !s.Day.IsZero() {
+		return s.Day
+	}
+	return when.Moment{Ago: s.Ago, Relative: s.Ago > 0}
+}
+
+// RuleSlice replaces the link's Start and Stop, and those of a stored period, for a rule's topics. nil replaces nothing.
+type RuleSlice struct {
+	Start *Start
+	Stop  *when.Moment
+}
+
+// sliced returns t with the Start and Stop of a source topic: its rule's, or else the stored period's, or else the link's.
+func (m *Manager) sliced(t Tuning, topic string) Tuning {
+	if m.opt.Staging && m.opt.Slices != nil {
+		p := m.opt.Slices.Period(topic)
+		if !p.From.IsZero() {
+			t.Start = Start{At: p.From, ofPeriod: true}
+		}
+		if !p.To.IsZero() {
+			t.Stop = when.Moment{At: p.To}
+		}
+	}
+	if t.RuleSlices != nil {
+		if i := t.RuleIndex(topic); i >= 0 {
+			return t.under(t.RuleSlices[i])
+		}
+	}
+	return t
+}
+
+func (t Tuning) under(r RuleSlice) Tuning {
+	t.Start, t.Stop = *cmp.Or(r.Start, &t.Start), *cmp.Or(r.Stop, &t.Stop)
+	return t
+}
+
+// startOffset is Start.offset for a source topic.
+func (m *Manager) startOffset(topic string, born bool) int64 {
+	return m.sliced(m.tuning(), topic).Start.offset(born)
+}
+
+// Special offsets that positions resolves by a topic's relative start, for a partition that the link found at first or later.
 const (
 	atRelativeStart     int64 = -100
 	atRelativeStartBorn int64 = -101
@@ -32,7 +81,7 @@ func (s Start) offset(born bool) int64 {
 		return atRelativeStartBorn
 	case relative:
 		return atRelativeStart
-	case born:
+	case born && !s.ofPeriod:
 		return kafka.AtStart
 	case s.Latest:
 		return kafka.AtEnd
@@ -47,8 +96,8 @@ func (s Start) setting() string {
 	switch {
 	case s.Last > 0:
 		return "start-last"
-	case s.Ago > 0:
-		return fmt.Sprintf("start-%d", s.Ago.Milliseconds())
+	case s.relative().Relative:
+		return "start-" + s.relative().Name()
 	}
 	return ""
 }
@@ -62,12 +111,13 @@ func (m *Manager) positions(ctx context.Context, parts []kafka.Part, at []int64)
 	tuning := m.tuning()
 	alike := make(map[int64][]kafka.Part)
 	out := make(map[kafka.Part]kafka.Offset, len(parts))
-	var countBack []kafka.Part
+	countBack := make(map[kafka.Part]int64)
 	for i, p := range parts {
 		ask := at[i]
 		if ask == atRelativeStart || ask == atRelativeStartBorn {
-			if ask = m.relativeStart(tuning, p.Topic, ask == atRelativeStartBorn); tuning.Start.Last > 0 {
-				countBack = append(countBack, p)
+			t := m.sliced(tuning, p.Topic)
+			if ask = m.relativeStart(t, p.Topic, ask == atRelativeStartBorn); t.Start.Last > 0 {
+				countBack[p] = t.Start.Last
 			}
 		}
 		alike[ask] = append(alike[ask], p)
@@ -86,8 +136,8 @@ func (m *Manager) positions(ctx context.Context, parts []kafka.Part, at []int64)
 		}
 	}
 	if len(countBack) > 0 {
-		for p, start := range m.src.ListOffsets(ctx, countBack, kafka.AtStart, false) {
-			out[p] = kafka.Offset{Offset: max(start.Offset, out[p].Offset-tuning.Start.Last), Err: cmp.Or(out[p].Err, start.Err)}
+		for p, start := range m.src.ListOffsets(ctx, slices.Collect(maps.Keys(countBack)), kafka.AtStart, false) {
+			out[p] = kafka.Offset{Offset: max(start.Offset, out[p].Offset-countBack[p]), Err: cmp.Or(out[p].Err, start.Err)}
 		}
 	}
 	return out
@@ -98,7 +148,7 @@ func (m *Manager) positions(ctx context.Context, parts []kafka.Part, at []int64)
 func (m *Manager) relativeStart(t Tuning, topic string, born bool) int64 {
 	now := m.sliceNow(t.Start.setting(), topic)
 	if t.Start.Last == 0 {
-		return max(0, now.Add(-t.Start.Ago).UnixMilli())
+		return max(0, t.Start.relative().From(now).UnixMilli())
 	}
 	switch stop, stops := m.stopAt(t, topic); {
 	case stops && (!born || stop < now.UnixMilli()):
@@ -119,46 +169,52 @@ func (m *Manager) sliceNow(setting, topic string) time.Time {
 	return m.now()
 }
 
-// storeNow stores the present time for each relative setting that has none yet, so that restarts and other nodes agree on it.
-func (m *Manager) storeNow(ctx context.Context) error {
-	t := m.tuning()
-	var missing []string
-	for _, setting := range []string{t.Start.setting(), t.stopSetting()} {
-		if setting == "" || m.opt.Slices == nil {
-			continue
+// relativeSettings names the relative starts and stops of the link and its rules.
+func (t Tuning) relativeSettings() (starts, stops []string) {
+	for _, r := range append([]RuleSlice{{}}, t.RuleSlices...) {
+		own := t.under(r)
+		if s := own.Start.setting(); s != "" && !slices.Contains(starts, s) {
+			starts = append(starts, s)
 		}
-		if _, ok := m.opt.Slices.Now(setting, ""); !ok {
-			missing = append(missing, setting)
+		if s := own.stopSetting(); s != "" && !slices.Contains(stops, s) {
+			stops = append(stops, s)
 		}
 	}
-	return m.setNow(ctx, nil, missing...)
+	return starts, stops
 }
 
-func (m *Manager) setNow(ctx context.Context, topics []string, settings ...string) error {
-	var relative []string
-	for _, s := range settings {
-		if s != "" {
-			relative = append(relative, s)
-		}
+// storeNow stores the present time for each relative setting that has none yet, so that restarts and other nodes agree on it.
+func (m *Manager) storeNow(ctx context.Context) error {
+	if m.opt.Slices == nil {
+		return nil
 	}
-	if len(relative) == 0 || m.opt.Slices == nil {
+	starts, stops := m.tuning().relativeSettings()
+	return m.setNow(ctx, nil, slices.DeleteFunc(append(starts, stops...), func(setting string) bool {
+		_, stored := m.opt.Slices.Now(setting, "")
+		return stored
+	}))
+}
+
+func (m *Manager) setNow(ctx context.Context, topics, settings []string) error {
+	if len(settings) == 0 || m.opt.Slices == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	if err := m.opt.Slices.SetNow(ctx, m.now(), relative, topics); err != nil {
+	if err := m.opt.Slices.SetNow(ctx, m.now(), settings, topics); err != nil {
 		return fmt.Errorf("store the time from which start and stop_at count: %w", err)
 	}
 	return nil
 }
 
-// RenewStop makes a relative stop_at count from the present time.
+// RenewStop makes each relative stop_at count from the present time.
 func (m *Manager) RenewStop(ctx context.Context) error {
-	return m.setNow(ctx, nil, m.tuning().stopSetting())
+	_, stops := m.tuning().relativeSettings()
+	return m.setNow(ctx, nil, stops)
 }
 
-// RenewSlice makes a relative start and stop_at count from the present time in some source topics, or without topics in all.
+// RenewSlice makes each relative start and stop_at count from the present time in some source topics, or without topics in all.
 func (m *Manager) RenewSlice(ctx context.Context, topics []string) error {
-	t := m.tuning()
-	return m.setNow(ctx, topics, t.Start.setting(), t.stopSetting())
+	starts, stops := m.tuning().relativeSettings()
+	return m.setNow(ctx, topics, append(starts, stops...))
 }

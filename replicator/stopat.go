@@ -38,12 +38,12 @@ func (t Tuning) stopSetting() string {
 	if !t.Stop.Relative {
 		return ""
 	}
-	return fmt.Sprintf("stop_at-%d", t.Stop.Ago.Milliseconds())
+	return "stop_at-" + t.Stop.Name()
 }
 
-// stopAt returns a topic's stop_at in milliseconds since 1970, and false if the link has none.
+// stopAt returns a topic's stop_at in milliseconds since 1970, and false if it has none.
 func (m *Manager) stopAt(t Tuning, topic string) (int64, bool) {
-	switch {
+	switch t = m.sliced(t, topic); {
 	case t.Stop.IsZero():
 		return 0, false
 	case t.Stop.Relative:
@@ -58,6 +58,7 @@ func (l *lane) beginStopLocked() {
 	if l.stopAt = nil; !stops {
 		return
 	}
+	l.m.hadStop.Store(true) // it may be a stored period's
 	l.stopAt = &stopState{at: at, end: -1, expected: -1}
 	if l.m.opt.Slices != nil {
 		end, ok := l.m.opt.Slices.End(l.id)
@@ -200,6 +201,9 @@ func (l *lane) showFinishedLocked(now time.Time) bool {
 		return false
 	}
 	detail := fmt.Sprintf("reached stop_at, %s, at source offset %d", when.Text(time.UnixMilli(l.stopAt.at)), l.landing.cursor.Src)
+	if log := l.m.opt.Slices; log != nil && log.Period(l.id.Topic).To.UnixMilli() == l.stopAt.at {
+		detail += "; --to has set that time until the next refresh"
+	}
 	l.setLocked(model.StateFinished, model.ReasonNone, detail, now)
 	return true
 }

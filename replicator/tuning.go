@@ -18,6 +18,9 @@ type Tuning struct {
 	BytesPerSecond int64       // fetched from the source by this process; 0 is no limit
 	SharedLimit    bool        // BytesPerSecond is for all processes together, each with the share of its lanes
 	Rules          *rules.Set  // nil: every record is copied unchanged
+	// RuleSlices are by the index that RuleIndex returns for a source topic, which is negative without a rule. Both may be nil.
+	RuleSlices []RuleSlice
+	RuleIndex  func(topic string) int
 }
 
 // Tune applies another configuration, from the next opening, gap and fetch response on. Only lanes whose rules changed restart.
@@ -25,7 +28,7 @@ func (m *Manager) Tune(t Tuning) {
 	if was := m.tuned.Swap(&t); was != nil && was.Rules != t.Rules {
 		m.reviewRules(m.all(), nil)
 	}
-	if !t.Stop.IsZero() {
+	if !t.Stop.IsZero() || t.RuleSlices != nil {
 		m.hadStop.Store(true)
 	}
 	m.applyLimit()

@@ -14,10 +14,11 @@ const clockSkew = time.Minute
 // checkHead reports as missing the source records whose copies the mirror has deleted, unless its retention explains that. A
 // scheduled run leaves them to the failover verdict, which compares the log start offsets itself.
 func (l *lane) checkHead(ctx context.Context) error {
-	head, known := l.st.Head(l.dst.log.From, l.run.link.StartsEarliest)
+	earliest, _ := l.run.link.slice(l.id.Topic)
+	head, known := l.st.Head(l.dst.log.From, earliest)
 	lost := Range{max(l.src.log.From, l.src.since, l.rulesFrom), min(head.From, l.src.log.To)}
 	// Below Turned, and after a failover, the mirror has had the retention of a primary.
-	if !known || !head.Deleted || l.run.link.Staging && !l.run.link.StartsEarliest || lost.From >= lost.To || l.run.o.Resume != nil || l.failedOver || l.dst.log.From <= l.st.Turned.Dst {
+	if !known || !head.Deleted || l.run.link.Staging && !earliest || lost.From >= lost.To || l.run.o.Resume != nil || l.failedOver || l.dst.log.From <= l.st.Turned.Dst {
 		return nil
 	}
 	if expired, err := l.expired(ctx, lost.To); expired || err != nil {

@@ -193,9 +193,10 @@ func (l *lane) judgeTarget(ctx context.Context, k *suspects) error {
 		}
 	})
 	first := int64(math.MaxInt64)
+	_, stops := l.run.link.slice(l.id.Topic)
 	for key, s := range k.byKey {
 		// After stop_at the source may have deleted a key, and removed its tombstone too.
-		if s&live == 0 && s.kind() != valueOnSource || s.kind() == valueOnTarget && l.run.link.Stops && l.src.log.To > l.whole.to.src {
+		if s&live == 0 && s.kind() != valueOnSource || s.kind() == valueOnTarget && stops && l.src.log.To > l.whole.to.src {
 			k.clear(key)
 		} else if s.kind() == valueOnTarget {
 			first = min(first, s.offset())

@@ -65,6 +65,15 @@ type Link struct {
 	Staging bool
 	// Stops is set if the link has a stop_at.
 	Stops bool
+	// Slice returns StartsEarliest and Stops for a source topic. If it is nil, the link's apply.
+	Slice func(topic string) (startsEarliest, stops bool)
+}
+
+func (l Link) slice(topic string) (startsEarliest, stops bool) {
+	if l.Slice == nil {
+		return l.StartsEarliest, l.Stops
+	}
+	return l.Slice(topic)
 }
 
 // run is what the lanes of one run share.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -18,12 +19,13 @@ import (
 func (a *app) linksRefreshCommand() *cobra.Command {
 	var c ui.Consent
 	var topics []string
+	var period periodFlags
 	cmd := &cobra.Command{
 		Use:   "refresh LINK",
 		Short: "Empty a staging link's topics and copy them again",
 		Long: "Empty a staging link's topics and copy them again, with start and stop_at counted from now. Records that other producers wrote " +
-			"there are deleted too. Without a running service, the command copies as run --once does.",
-		Example: "  lockstep links refresh staging --dry-run\n  lockstep links refresh staging --topics orders",
+			"there are deleted too. Without a running service, the command copies as run --once does.\n\n" + periodHelp,
+		Example: "  lockstep links refresh staging --dry-run\n  lockstep links refresh staging --topics orders\n  lockstep links refresh staging --from yesterday --to yesterday",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := a.CheckConsent(&c); err != nil {
 				return err
@@ -31,7 +33,11 @@ func (a *app) linksRefreshCommand() *cobra.Command {
 			if cmd.Flags().Changed("topics") && len(topics) == 0 { // an empty shell variable must not select all topics
 				return ui.Usage(errors.New("--topics names no topic"))
 			}
-			o := linkOrder{command.Link(cmd), model.Order{Kind: model.OrderRefresh, Topics: topics, By: standby.Operator(), Reason: c.Reason}}
+			p, err := period.resolve(cmd, a.Stderr, time.Now())
+			if err != nil {
+				return err
+			}
+			o := linkOrder{command.Link(cmd), model.Order{Kind: model.OrderRefresh, Topics: topics, Period: p, By: standby.Operator(), Reason: c.Reason}}
 			backend, done, err := a.Backend(cmd, o.link)
 			if err != nil {
 				return err
@@ -48,6 +54,7 @@ func (a *app) linksRefreshCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringSliceVar(&topics, "topics", nil, "only these source topics")
+	period.add(cmd)
 	c.AddFlags(cmd)
 	return a.NamedLink(cmd)
 }
@@ -66,7 +73,7 @@ var _ api.Carer = (*refreshRun)(nil)
 // Order implements api.Carer.
 func (r *refreshRun) Order(ctx context.Context, link string, o model.Order) ([]model.OrderStep, error) {
 	if o.DryRun {
-		plan, err := r.offline.PlanRefresh(ctx, link, o.Topics)
+		plan, err := r.offline.PlanRefresh(ctx, link, o)
 		return standby.Steps(plan), err
 	}
 	source, err := r.app.Source(r.cmd)

@@ -20,6 +20,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/phrase"
 	"lockstep/internal/service"
+	"lockstep/internal/service/standby"
 	"lockstep/internal/takeover"
 	"lockstep/internal/ui"
 	"lockstep/replicator"
@@ -28,6 +29,7 @@ import (
 func (a *app) runCommand() *cobra.Command {
 	var how service.Mode
 	var dryRun bool
+	var period periodFlags
 	var timeout time.Duration
 	c := &cobra.Command{
 		Use:   "run",
@@ -45,10 +47,14 @@ the state topic was lost) is not copied again: once its producer has stopped, th
 its last record. Add --dry-run to see every partition first.
 
 A changed configuration file is applied within seconds, or at once on SIGHUP, without disturbing
-other lanes. An invalid file is not applied.`,
+other lanes. An invalid file is not applied.
+
+` + periodHelp + ` They need --once. If the link has copied
+before, --from must be the earlier --from or the end of the earlier --to; otherwise use links refresh.`,
 		Example: `  lockstep run -c lockstep.yaml
   lockstep run --mm2 mm2.properties
-  lockstep run --once`,
+  lockstep run --once
+  lockstep run --once --from yesterday --to yesterday`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			source, err := a.Source(cmd)
 			if err != nil {
@@ -56,6 +62,12 @@ other lanes. An invalid file is not applied.`,
 			}
 			set, err := input.Await(cmd.Context(), func() (*service.Settings, error) { return service.LoadSettings(source) })
 			if err != nil {
+				return err
+			}
+			if how.Period, err = period.resolve(cmd, a.Stderr, time.Now()); err != nil {
+				return err
+			}
+			if err := checkRunPeriod(set.First, how); err != nil {
 				return err
 			}
 			if dryRun && !how.Adopt {
@@ -88,8 +100,27 @@ other lanes. An invalid file is not applied.`,
 	c.Flags().BoolVar(&how.Adopt, "adopt", false, "resume after the records that another program has copied")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "with --adopt: show where each partition would resume, and write nothing")
 	c.Flags().DurationVar(&timeout, command.TimeoutFlag, onceTimeout, "with --once or --dry-run: how long to wait without progress")
+	period.add(c)
 	config.AddFlags(c.Flags())
 	return command.TrackItself(c)
+}
+
+// checkRunPeriod returns why a run cannot have --from or --to.
+func checkRunPeriod(cfg *config.Config, how service.Mode) error {
+	switch {
+	case how.Period.IsZero():
+		return nil
+	case !how.Once || how.Adopt:
+		return ui.Usage(errors.New("--from and --to need --once, without --adopt; for a running service, use lockstep links refresh"))
+	case len(cfg.Links) == 0:
+		return ui.Usage(errors.New("--from and --to apply to staging links, and the configuration has none"))
+	}
+	for _, link := range cfg.Links {
+		if err := standby.CheckPeriod(link, how.Period); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // serve runs the service. With how.Once it gives up after timeout without progress, unless that is 0.

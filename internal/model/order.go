@@ -19,6 +19,8 @@ type Order struct {
 	Kinds []string `json:"kinds,omitempty"` // sync: partitions, configs, acls, quotas; empty is all of them
 	// Trim has a sync treat mirrors that Lockstep did not create like its own from now on, so that their old records are deleted.
 	Trim bool `json:"trim,omitempty"`
+	// Period has a refresh copy these times in place of the link's start and stop_at.
+	Period Period `json:"period,omitzero"`
 	// Confirm is the number of removals on the target that a sync may do; it does none if there are more.
 	Confirm int    `json:"confirm,omitempty"`
 	By      string `json:"by,omitempty"`     // who asks
@@ -72,6 +74,8 @@ type OrderStep struct {
 	Matching bool   `json:"matching,omitempty"`
 	// Unchecked says what an adopt could not check about other producers.
 	Unchecked string `json:"unchecked,omitempty"`
+	// Warning names a consequence of the step that may not be meant, and its remedy.
+	Warning string `json:"warning,omitempty"`
 }
 
 // Pause holds a link, or one topic of it, until it is lifted.

@@ -58,6 +58,7 @@ type link struct {
 	placement    placement
 	refreshing   sync.Mutex             // held during a refresh
 	firstRefresh *Refresh               // see Mode.Refresh
+	period       model.Period           // see Mode.Period
 	ready        atomic.Bool            // the first pass over the topics is done
 	waits        atomic.Pointer[string] // why it is not, as far as that is known
 
@@ -76,7 +77,7 @@ type link struct {
 
 // newLink prepares a link of a configuration. It asks no broker.
 func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, err error) {
-	l := &link{cfg: cfg, log: n.log.With("link", cfg.Name), clients: n.clients, firstRefresh: how.Refresh,
+	l := &link{cfg: cfg, log: n.log.With("link", cfg.Name), clients: n.clients, firstRefresh: how.Refresh, period: how.Period,
 		verifying: make(chan struct{}, 1), requested: make(chan func(context.Context))}
 	defer func() {
 		if err != nil {
@@ -138,9 +139,9 @@ func (l *link) retune(cfg config.Link, all []config.Link) error {
 }
 
 func tuningOf(cfg config.Link) (replicator.Tuning, error) {
-	start, stop, err := sliceOf(cfg)
-	return replicator.Tuning{Start: start, Stop: stop, PauseOnGap: cfg.OnGap == "pause", BytesPerSecond: cfg.Limits.BytesPerSecond,
-		SharedLimit: cfg.Staging()}, err
+	t := replicator.Tuning{PauseOnGap: cfg.OnGap == "pause", BytesPerSecond: cfg.Limits.BytesPerSecond, SharedLimit: cfg.Staging()}
+	err := tuneSlice(&t, cfg)
+	return t, err
 }
 
 // close frees what the link holds, also one that was made in part only.
@@ -260,6 +261,7 @@ func (l *link) copy(until, hard context.Context, once bool) error {
 		}
 		return fmt.Errorf("read the state topic: %w", err)
 	}
+	l.logPeriod()
 	_, claimed := l.View.Claim()
 	l.placement.Begin(l.dstID, claimed)
 	if err := l.withhold(until); err != nil {

@@ -66,7 +66,8 @@ type Options struct {
 // Mode says how a node runs: the flags of the same names.
 type Mode struct {
 	Once, TakeOver, Wait, Adopt bool
-	Refresh                     *Refresh // nil except in lockstep links refresh
+	Refresh                     *Refresh     // nil except in lockstep links refresh
+	Period                      model.Period // --from and --to, with Once
 }
 
 // New takes the data directory. It asks no broker.

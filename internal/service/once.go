@@ -43,6 +43,7 @@ func (l *link) copyOnce(ctx context.Context) error {
 		if done {
 			l.manager.FinishLanes(ctx)
 			l.restoreConfigs(ctx)
+			l.warnOfLostKeys(ctx)
 			if err := l.syncGroupsOnce(ctx); err != nil {
 				return model.Partial(err)
 			}
@@ -59,12 +60,10 @@ func (l *link) copyOnce(ctx context.Context) error {
 	}
 }
 
-// beginOnce starts the lanes. A relative stop_at counts from this run, so that a daily run copies the next day's records.
+// beginOnce starts the lanes.
 func (l *link) beginOnce(ctx context.Context) error {
-	if l.firstRefresh == nil {
-		if err := l.manager.RenewStop(ctx); err != nil {
-			return err
-		}
+	if err := l.sliceOnce(ctx); err != nil {
+		return err
 	}
 	if err := l.syncer.Once(ctx); err != nil {
 		return err

@@ -36,7 +36,7 @@ func (l *link) refresh(ctx context.Context, o model.Order) ([]model.OrderStep, e
 		return nil, errors.New("a refresh of the link is in progress")
 	}
 	defer l.refreshing.Unlock()
-	plan, err := l.PlanRefresh(ctx, *l.selection.Load(), o.Topics)
+	plan, err := l.PlanRefresh(ctx, l.src, *l.selection.Load(), o)
 	if err != nil {
 		return nil, err
 	}
@@ -57,12 +57,29 @@ func (l *link) refresh(ctx context.Context, o model.Order) ([]model.OrderStep, e
 		return nil, err
 	}
 	failpoint.Pass("before_refresh")
+	if err := l.storePeriod(ctx, o, plan); err != nil {
+		return nil, fmt.Errorf("store the period: %w", err)
+	}
 	if err := l.manager.RenewSlice(ctx, topics); err != nil {
 		return nil, err
 	}
 	err = l.orderRefresh(ctx, o, plan, false)
 	failpoint.Pass("after_refresh")
 	return standby.Steps(plan), err
+}
+
+// storePeriod gives the order's period to the topics that are refreshed. An order without one returns them to the link's slice.
+func (l *link) storePeriod(ctx context.Context, o model.Order, plan []standby.RefreshStep) error {
+	if len(o.Topics) > 0 {
+		return l.Slices.SetPeriod(ctx, o.Period, possibleTopics(plan))
+	}
+	var refused []string
+	for _, s := range plan {
+		if s.Refused != "" {
+			refused = append(refused, s.Topic)
+		}
+	}
+	return l.Slices.SetLinkPeriod(ctx, o.Period, refused)
 }
 
 func possibleTopics(plan []standby.RefreshStep) (topics []string) {
@@ -86,7 +103,11 @@ func (l *link) orderRefresh(ctx context.Context, o model.Order, plan []standby.R
 	problems, done := make(map[string]string), make(map[string]int) // by LINK:TOPIC, or by LINK for a node that failed
 	for _, s := range steps {
 		subject, _, _ := strings.Cut(s.Subject, "/")
-		if problem := cmp.Or(s.Refused, s.Error); problem != "" {
+		problem := cmp.Or(s.Refused, s.Error)
+		if problem == "" && !o.Period.IsZero() && s.Does != model.RefreshesPeriod {
+			problem = "its node runs a version without --from and --to; upgrade it"
+		}
+		if problem != "" {
 			problems[subject] = cmp.Or(problems[subject], s.Subject+": "+problem)
 		}
 		done[subject]++

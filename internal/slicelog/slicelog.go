@@ -1,5 +1,6 @@
 // Package slicelog stores what a link that copies a slice of its topics must remember across restarts and nodes: what "now" was for
-// its relative times, which lanes have reached stop_at, and the topic configs that a refresh has to restore.
+// its relative times, the period that --from and --to gave, which lanes have reached stop_at, and the topic configs that a refresh
+// has to restore.
 //
 // The records are in partition 0 of the link's state topic, under slice/. Releases without this package skip them.
 package slicelog
@@ -22,6 +23,7 @@ import (
 const (
 	kind        = "slice"
 	kindNow     = "now"     // slice/now/SETTING, and slice/now/SETTING/TOPIC after a refresh of some topics
+	kindPeriod  = "period"  // slice/period, and slice/period/TOPIC for a topic that has another
 	kindEnd     = "end"     // slice/end/TOPIC/PARTITION
 	kindConfigs = "configs" // slice/configs/TOPIC
 )
@@ -41,10 +43,11 @@ type Configs struct {
 
 // value is the stored form of all kinds; each sets one field.
 type value struct {
-	V       int      `json:"v"`
-	Now     int64    `json:"now,omitempty"` // milliseconds since 1970
-	End     *End     `json:"end,omitempty"`
-	Configs *Configs `json:"configs,omitempty"`
+	V       int           `json:"v"`
+	Now     int64         `json:"now,omitempty"` // milliseconds since 1970
+	End     *End          `json:"end,omitempty"`
+	Configs *Configs      `json:"configs,omitempty"`
+	Period  *model.Period `json:"period,omitempty"`
 }
 
 // Log reads and writes the records of one link. Its methods may be called from any goroutine.
@@ -54,12 +57,13 @@ type Log struct {
 
 	mu      sync.Mutex // guards the maps; a leaf
 	values  map[string]value
-	configs map[string]Configs // by source topic
+	configs map[string]Configs      // by source topic
+	periods map[string]model.Period // by source topic; "" is the link's
 }
 
 // New returns the log of the view's link. Call it before the view runs.
 func New(view *offsetsync.View, log *statelog.Log) *Log {
-	s := &Log{view: view, log: log, values: make(map[string]value), configs: make(map[string]Configs)}
+	s := &Log{view: view, log: log, values: make(map[string]value), configs: make(map[string]Configs), periods: make(map[string]model.Period)}
 	view.Handle(kind, s.read)
 	return s
 }
@@ -73,15 +77,23 @@ func (s *Log) read(e statelog.Entry) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch topic, ok := strings.CutPrefix(e.Key, statelog.Key(kind, kindConfigs)+"/"); { // a topic name needs no escaping
-	case !ok:
-		s.values[e.Key] = v
-	case v.Configs == nil:
-		delete(s.configs, topic)
+	switch what, topic, _ := strings.Cut(strings.TrimPrefix(e.Key, kind+"/"), "/"); what { // a topic name needs no escaping
+	case kindConfigs:
+		setOrDelete(s.configs, topic, v.Configs)
+	case kindPeriod:
+		setOrDelete(s.periods, topic, v.Period)
 	default:
-		s.configs[topic] = *v.Configs
+		s.values[e.Key] = v
 	}
 	return nil
+}
+
+func setOrDelete[V any](m map[string]V, key string, v *V) {
+	if v == nil {
+		delete(m, key)
+	} else {
+		m[key] = *v
+	}
 }
 
 // put stores values by key, and returns when they have been read back. The zero value deletes its key.

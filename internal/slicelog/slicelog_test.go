@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
@@ -16,7 +17,7 @@ func TestLog_ReadsTheGoldenRecords(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &Log{values: make(map[string]value), configs: make(map[string]Configs)}
+	s := &Log{values: make(map[string]value), configs: make(map[string]Configs), periods: make(map[string]model.Period)}
 	for line := range strings.Lines(string(golden)) {
 		key, text, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if err := s.read(statelog.Entry{Key: key, Value: []byte(text)}); err != nil {
@@ -41,6 +42,9 @@ func TestLog_ReadsTheGoldenRecords(t *testing.T) {
 	}
 	if c := s.Configs()["users"]; c.Mirror != "staging.users" || len(c.Values) != 2 || c.Values["retention.ms"] != nil {
 		t.Errorf("the configs are %+v", c)
+	}
+	if p := s.Period("other"); p.From.UnixMilli() != 1769817600000 || p.To.Sub(p.From) != 24*time.Hour || !s.Period("users").IsZero() {
+		t.Errorf("the link's period is %v, and that of a topic which was refreshed without one %v", p, s.Period("users"))
 	}
 	if err := s.read(statelog.Entry{Key: "slice/configs/users"}); err != nil || len(s.Configs()) > 0 {
 		t.Errorf("after a tombstone the configs are %v (%v)", s.Configs(), err)

@@ -140,6 +140,11 @@ func showPlan(w io.Writer, ch Change, steps []model.OrderStep) error {
 	if err := planTable(steps).Write(w); err != nil {
 		return err
 	}
+	for _, s := range steps {
+		if s.Warning != "" {
+			Printf(w, "warning: %s\n", s.Warning)
+		}
+	}
 	fmt.Fprintln(w, planSummary(steps))
 	return nil
 }

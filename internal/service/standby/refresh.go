@@ -42,41 +42,50 @@ func Deletable(mirror string) kafka.TopicChange {
 }
 
 // PlanRefresh is [State.PlanRefresh] for a link of the configuration.
-func (o *Offline) PlanRefresh(ctx context.Context, name string, topics []string) ([]RefreshStep, error) {
+func (o *Offline) PlanRefresh(ctx context.Context, name string, order model.Order) ([]RefreshStep, error) {
 	if link, ok := o.cfg.Link(name); ok && !link.Staging() {
 		return nil, notStaging(name)
 	}
 	l, err := o.Open(ctx, name)
+	if _, missing := errors.AsType[noStateError](err); missing && !order.Period.IsZero() {
+		return nil, fmt.Errorf("%w; %s", err, firstCopyHint)
+	} else if err != nil {
+		return nil, err
+	}
+	link := o.LinkConfig(name)
+	src, err := o.clusters.Named(link.Source)
 	if err != nil {
 		return nil, err
 	}
-	return l.PlanRefresh(ctx, o.LinkConfig(name), topics)
+	return l.PlanRefresh(ctx, src, link, order)
 }
+
+const firstCopyHint = "for the first copy, give --from and --to to lockstep run --once"
 
 func notStaging(link string) error {
 	return model.Refused(fmt.Errorf("link %s is a standby link; only a link with purpose: staging can be refreshed", link))
 }
 
-// PlanRefresh says what refreshing source topics would do; without topics, all that the link has copied and still selects. It
-// changes nothing. The caller runs View.
-func (l *State) PlanRefresh(ctx context.Context, link config.Link, topics []string) ([]RefreshStep, error) {
+// PlanRefresh says what refreshing an order's source topics would do; without topics, all that the link has copied and still selects.
+// It changes nothing. The caller runs View.
+func (l *State) PlanRefresh(ctx context.Context, src *kafka.Cluster, link config.Link, o model.Order) ([]RefreshStep, error) {
 	if !link.Staging() {
 		return nil, notStaging(link.Name)
 	}
-	mirrors := make(map[string]string) // by source topic
-	for _, id := range l.View.Lanes() {
-		ident, known := l.Known(id)
-		if selected, _ := link.Selects(id.Topic); known && selected && ident.DstTopic == link.TargetTopic(id.Topic) {
-			mirrors[id.Topic] = ident.DstTopic
-		}
+	if err := CheckPeriod(link, o.Period); err != nil {
+		return nil, err
 	}
+	link = WithPeriod(link, o.Period)
+	topics, mirrors := o.Topics, l.CopiedMirrors(link)
 	for _, t := range topics {
 		if mirrors[t] == "" {
 			return nil, model.Refused(fmt.Errorf("link %s has not copied a source topic %q; lockstep topics list shows its topics", link.Name, t))
 		}
 	}
 	maps.DeleteFunc(mirrors, func(t, _ string) bool { return len(topics) > 0 && !slices.Contains(topics, t) })
-	if len(mirrors) == 0 {
+	if len(mirrors) == 0 && !o.Period.IsZero() {
+		return nil, model.Refused(fmt.Errorf("link %s has copied no topic yet; %s", link.Name, firstCopyHint))
+	} else if len(mirrors) == 0 {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
@@ -86,20 +95,33 @@ func (l *State) PlanRefresh(ctx context.Context, link config.Link, topics []stri
 		return nil, fmt.Errorf("describe the target topics: %w", err)
 	}
 	var plan []RefreshStep
-	for _, t := range slices.Sorted(maps.Keys(mirrors)) {
-		plan = append(plan, l.planTopic(link, t, mirrors[t], found[mirrors[t]]))
+	topics = slices.Sorted(maps.Keys(mirrors))
+	for _, t := range topics {
+		plan = append(plan, l.planTopic(link.ForTopic(t), t, mirrors[t], found[mirrors[t]]))
+	}
+	for _, lost := range (KeyCheck{Source: src, Slice: link.ForTopic}).Run(ctx, topics) {
+		plan[slices.Index(topics, lost.Topic)].Warning = lost.Detail + ": " + lost.Remedy
 	}
 	return plan, nil
 }
 
+// CopiedMirrors returns the mirrors of the source topics that the link has copied and still selects. The caller runs View.
+func (l *State) CopiedMirrors(link config.Link) map[string]string {
+	mirrors := make(map[string]string)
+	for _, id := range l.View.Lanes() {
+		ident, known := l.Known(id)
+		if selected, _ := link.Selects(id.Topic); known && selected && ident.DstTopic == link.TargetTopic(id.Topic) {
+			mirrors[id.Topic] = ident.DstTopic
+		}
+	}
+	return mirrors
+}
+
 func (l *State) planTopic(link config.Link, topic, name string, m *mirror) RefreshStep {
 	s := RefreshStep{Topic: topic, Compacted: m.compacted, OrderStep: model.OrderStep{Subject: link.Name + ":" + topic, State: "copied", Deletes: m.offsets}}
-	s.Does = fmt.Sprintf("deletes all records of target topic %s, also those that other producers wrote, and copies again from %s", name, link.Start)
+	s.Does = fmt.Sprintf("deletes all records of target topic %s, also those that other producers wrote, and copies again %s", name, SliceText(link))
 	if m.missing {
-		s.State, s.Does = string(model.ReasonTargetLost), fmt.Sprintf("recreates target topic %s, and copies again from %s", name, link.Start)
-	}
-	if link.StopAt != "" {
-		s.Does += " to " + link.StopAt
+		s.State, s.Does = string(model.ReasonTargetLost), fmt.Sprintf("recreates target topic %s, and copies again %s", name, SliceText(link))
 	}
 	if m.compacted != nil {
 		s.Does += "; its cleanup.policy is compact,delete meanwhile"

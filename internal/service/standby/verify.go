@@ -14,7 +14,11 @@ import (
 // Verify compares the records of a link's source and target. The caller runs View.
 func (l *State) Verify(ctx context.Context, src *kafka.Cluster, link config.Link, set *rules.Set, o verify.Options) (verify.Report, error) {
 	return verify.Run(ctx, verify.Link{Name: link.Name, Source: kafka.Bulk{Cluster: src}, Target: kafka.Bulk{Cluster: l.Dst}, State: l.View, Rules: set,
-		Uncommitted: link.Isolation == "read_uncommitted", StartsEarliest: link.StartsEarliest(), Staging: link.Staging(), Stops: link.StopAt != "",
+		Uncommitted: link.Isolation == "read_uncommitted", Staging: link.Staging(),
+		Slice: func(topic string) (startsEarliest, stops bool) {
+			own := l.SliceOf(link, topic)
+			return own.StartsEarliest(), own.StopAt != ""
+		},
 		Selects: func(topic string) bool { ok, _ := link.Selects(topic); return ok }}, o)
 }
 

@@ -1,0 +1,163 @@
+package standby
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"lockstep/config"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/when"
+)
+
+// WithPeriod returns a staging link with a period's times as its Start and StopAt.
+func WithPeriod(link config.Link, p model.Period) config.Link {
+	if link.Staging() && !p.From.IsZero() {
+		link.Start = when.Text(p.From)
+	}
+	if link.Staging() && !p.To.IsZero() {
+		link.StopAt = when.Text(p.To)
+	}
+	return link
+}
+
+// SliceOf returns the link with the Start and StopAt that apply to a source topic now. The caller runs View.
+func (l *State) SliceOf(link config.Link, topic string) config.Link {
+	return WithPeriod(link, l.Slices.Period(topic)).ForTopic(topic)
+}
+
+// times returns a link's Start and StopAt counted from now. One that is no time is zero.
+func times(link config.Link) model.Period {
+	now := time.Now()
+	start, _ := when.ParseStart(link.Start, time.UTC, now)
+	stop, _ := when.ParseStop(link.StopAt, time.UTC, now)
+	return model.Period{From: start.From(now), To: stop.From(now)}
+}
+
+// CheckPeriod returns why a link cannot copy a period.
+func CheckPeriod(link config.Link, p model.Period) error {
+	if p.IsZero() {
+		return nil
+	}
+	if !link.Staging() {
+		return model.Refused(fmt.Errorf("link %s is a standby link, which must be an exact copy; --from and --to need purpose: staging", link.Name))
+	}
+	link = WithPeriod(link, p)
+	if t := times(link); !t.To.IsZero() && !t.From.Before(t.To) {
+		return model.Refused(fmt.Errorf("link %s would copy nothing %s; give both --from and --to", link.Name, SliceText(link)))
+	}
+	return nil
+}
+
+// SliceText describes a link's Start and StopAt, with the times that days stand for.
+func SliceText(link config.Link) string {
+	resolved := func(text string, at time.Time) string {
+		if _, err := when.ParseMoment(text, time.Now()); err != nil && !at.IsZero() {
+			return when.Text(at) + " (" + text + ")"
+		}
+		return text
+	}
+	t := times(link)
+	if link.StopAt == "" {
+		return "from " + resolved(link.Start, t.From)
+	}
+	return "from " + resolved(link.Start, t.From) + " to " + resolved(link.StopAt, t.To)
+}
+
+// LostKeys says that a slice leaves out records of a compacted topic, and with them keys that other topics may refer to.
+type LostKeys struct{ Topic, Detail, Remedy string }
+
+// KeyCheck finds the compacted topics of a staging link of which a slice leaves out records.
+type KeyCheck struct {
+	Source *kafka.Cluster
+	// Slice returns the link with the Start and StopAt of a source topic.
+	Slice func(topic string) config.Link
+	// Started returns the source offset at which a lane has started. If it is nil, Start counts from now.
+	Started func(kafka.Part) (int64, bool)
+}
+
+// Run checks source topics. It skips those that the source does not describe, since the lanes report such errors.
+func (c KeyCheck) Run(ctx context.Context, topics []string) (found []LostKeys) {
+	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
+	defer cancel()
+	topics = slices.DeleteFunc(slices.Clone(topics), func(topic string) bool {
+		link := c.Slice(topic)
+		return !link.Staging() || link.StartsEarliest() && link.StopAt == ""
+	})
+	cleanups := c.Source.Cleanups(ctx, topics)
+	if maps.DeleteFunc(cleanups, func(_ string, c kafka.Cleanup) bool { return !c.Compacted }); len(cleanups) == 0 {
+		return nil
+	}
+	topics = slices.Sorted(maps.Keys(cleanups))
+	meta, _ := c.Source.Metadata(ctx, topics...)
+	for _, topic := range topics {
+		var parts []kafka.Part
+		for _, p := range meta.Topics[topic].Parts {
+			parts = append(parts, kafka.Part{Topic: topic, Partition: p.Partition})
+		}
+		link := c.Slice(topic)
+		if older, newer := c.leavesOlder(ctx, link, parts), c.leavesNewer(ctx, link, parts); older || newer {
+			found = append(found, lostKeys(link, topic, older, newer))
+		}
+	}
+	return found
+}
+
+func (c KeyCheck) leavesOlder(ctx context.Context, link config.Link, parts []kafka.Part) bool {
+	if link.StartsEarliest() {
+		return false
+	}
+	t, at := times(link), kafka.AtEnd
+	if !t.From.IsZero() {
+		at = t.From.UnixMilli()
+	} else if link.StartsLast() > 0 && !t.To.IsZero() {
+		at = t.To.UnixMilli()
+	}
+	// Compaction does not move the log start offset, so the oldest record is found by its timestamp.
+	oldest, starts := c.Source.ListOffsets(ctx, parts, 0, false), c.Source.ListOffsets(ctx, parts, at, false)
+	ends := c.Source.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	return slices.ContainsFunc(parts, func(p kafka.Part) bool {
+		start := starts[p]
+		if start.Err == nil && start.Offset < 0 {
+			start = ends[p]
+		}
+		from, known := start.Offset-link.StartsLast(), start.Err == nil
+		if c.Started != nil {
+			from, known = c.Started(p)
+		}
+		return known && oldest[p].Err == nil && 0 <= oldest[p].Offset && oldest[p].Offset < from
+	})
+}
+
+func (c KeyCheck) leavesNewer(ctx context.Context, link config.Link, parts []kafka.Part) bool {
+	if link.StopAt == "" {
+		return false
+	}
+	stops := c.Source.ListOffsets(ctx, parts, times(link).To.UnixMilli(), false)
+	return slices.ContainsFunc(parts, func(p kafka.Part) bool { return stops[p].Err == nil && stops[p].Offset >= 0 })
+}
+
+func lostKeys(link config.Link, topic string, older, newer bool) LostKeys {
+	which, keys := "older and newer", "start: earliest and stop_at: never"
+	if !newer {
+		which = "older"
+	} else if !older {
+		which = "newer"
+	}
+	if link.StopAt == "" {
+		keys = "start: earliest"
+	} else if link.StartsEarliest() {
+		keys = "stop_at: never"
+	}
+	rule := "add a rule for the topic with " + keys
+	if i := link.RuleIndex(topic); i >= 0 {
+		rule = fmt.Sprintf("give rules[%d] %s", i, keys)
+	} else if !link.HasRules() {
+		rule += ", and name the other topics in unmasked"
+	}
+	return LostKeys{Topic: topic, Remedy: rule + "; then refresh the link",
+		Detail: fmt.Sprintf("topic %s is compacted, and the slice leaves out %s records, so keys that other topics refer to may be missing", topic, which)}
+}

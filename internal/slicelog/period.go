@@ -1,0 +1,55 @@
+package slicelog
+
+import (
+	"context"
+
+	"lockstep/internal/model"
+	"lockstep/internal/statelog"
+)
+
+// Period returns the period of a source topic, or with "" that of topics which have none of their own.
+func (s *Log) Period(topic string) model.Period {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p, ok := s.periods[topic]; ok {
+		return p
+	}
+	return s.periods[""]
+}
+
+// SetPeriod stores the period of some source topics.
+func (s *Log) SetPeriod(ctx context.Context, p model.Period, topics []string) error {
+	values := make(map[string]value)
+	for _, topic := range topics {
+		if !s.Period(topic).Equal(p) {
+			values[periodKey(topic)] = value{Period: &p}
+		}
+	}
+	return s.put(ctx, values)
+}
+
+// SetLinkPeriod stores the period of all source topics, also of those that are found later. The excepted ones keep theirs.
+func (s *Log) SetLinkPeriod(ctx context.Context, p model.Period, except []string) error {
+	values := make(map[string]value)
+	s.mu.Lock()
+	for topic := range s.periods {
+		values[periodKey(topic)] = value{}
+	}
+	s.mu.Unlock()
+	if !p.IsZero() {
+		values[periodKey("")] = value{Period: &p}
+	}
+	for _, topic := range except {
+		if was := s.Period(topic); !was.Equal(p) {
+			values[periodKey(topic)] = value{Period: &was}
+		}
+	}
+	return s.put(ctx, values)
+}
+
+func periodKey(topic string) string {
+	if topic == "" {
+		return statelog.Key(kind, kindPeriod)
+	}
+	return statelog.Key(kind, kindPeriod, topic)
+}
