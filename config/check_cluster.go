@@ -66,7 +66,6 @@ func (l *loader) checkSASL(at path, sasl SASL) {
 		s.only("mechanism oauthbearer and a token", []string{"token", "extensions"})
 	case sasl.Mechanism == MechanismOAuthBearer:
 		s.only("mechanism oauthbearer", append([]string{"extensions"}, tokenServerKeys...))
-		s.atMostOne("token_ca_file", "token_ca_pem")
 		if slices.ContainsFunc(tokenServerKeys, s.set) {
 			s.checkTokenRequest(sasl)
 		} else if s.absent("token") && s.absent("token_url") {
@@ -84,6 +83,7 @@ func (l *loader) checkSASL(at path, sasl SASL) {
 
 // checkTokenRequest requires one way to authenticate to the token server. A client certificate may also accompany another way.
 func (s section) checkTokenRequest(sasl SASL) {
+	s.atMostOne("token_ca_file", "token_ca_pem")
 	s.require("token_url")
 	s.atMostOne(assertionSources...)
 	s.atMostOne("token_cert_pem", "token_keystore_file")

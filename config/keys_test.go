@@ -123,7 +123,7 @@ func TestKeys_NoDescriptionIsAStub(t *testing.T) {
 		if why := stub(n.Key, n.leaf()); why != "" {
 			t.Errorf("%s: %s: %q, %q", n.Path, why, n.Help, n.Advice)
 		}
-		if other, ok := described[n.Help]; ok && !strings.HasPrefix(n.Path, registryTLS) {
+		if other, ok := described[n.Help]; ok && !repeatsBrokerKeys(n.Path) {
 			t.Errorf("%s has the help of %s", n.Path, other)
 		}
 		described[n.Help] = n.Path

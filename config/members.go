@@ -208,6 +208,9 @@ func (c *Config) Digest() map[string]string {
 			if r.TLS != nil {
 				empty.SchemaRegistry.TLS = &TLS{}
 			}
+			if r.OAuth != nil {
+				empty.SchemaRegistry.OAuth = &OAuth{}
+			}
 		}
 		blank.Clusters[name] = empty
 	}

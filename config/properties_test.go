@@ -118,7 +118,7 @@ func TestProperties_FaultsNameFileAndLine(t *testing.T) {
 func TestSecrets_NotShownDiffedOrHashed(t *testing.T) {
 	t.Parallel()
 	with := func(value string) *Config {
-		c := Cluster{Name: "a", TLS: &TLS{}, SASL: &SASL{}, SchemaRegistry: &SchemaRegistry{TLS: &TLS{}}}
+		c := Cluster{Name: "a", TLS: &TLS{}, SASL: &SASL{}, SchemaRegistry: &SchemaRegistry{TLS: &TLS{}, OAuth: &OAuth{}}}
 		for _, k := range Keys() {
 			if p := splitPattern(k.Path); k.Type == TypeSecret && value != "" && p[0] == "clusters" {
 				at := reflect.ValueOf(c)

@@ -171,7 +171,7 @@ func WriteMarkdown(w io.Writer) error {
 			return
 		}
 		fmt.Fprintf(b, "\n### `%s`\n\n%s\n", n.Path, n.markdownText())
-		if n.Path != registryTLS { // its keys are listed once, for the brokers
+		if !repeatsBrokerKeys(n.Path) {
 			b.WriteString("\n| key | default | reload | meaning | allowed values |\n|---|---|---|---|---|\n")
 			n.markdownRows(b)
 		}

@@ -40,7 +40,7 @@ func TestWriteMarkdown_HasEveryKeyWithItsValues(t *testing.T) {
 		t.Fatal(err)
 	}
 	newSchema(Keys()).walk(func(n *node) {
-		if !n.leaf() || strings.HasPrefix(n.Path, registryTLS) {
+		if !n.leaf() || repeatsBrokerKeys(n.Path) {
 			return
 		}
 		rows := regexp.MustCompile("(?m)^\\| `"+regexp.QuoteMeta(n.Path)+"` .* \\| (.+) \\|$").FindAllStringSubmatch(b.String(), -1)
@@ -74,7 +74,7 @@ func TestWriteReference_OptionalSectionsLoad(t *testing.T) {
 	text = bytes.Replace(text, []byte("file:vault.key"), []byte("AGE-SECRET-KEY-1A"), 1)
 	text = bytes.Replace(text, []byte("purpose: standby"), []byte("purpose: staging"), 1)
 	text = regexp.MustCompile(`/etc/lockstep/[a-z0-9]+.(pem|key)`).ReplaceAll(text, []byte("testdata/files/ca.pem")) // files that are there
-	c, err := Load(Source{File: "reference.yaml", Text: text, Env: []string{"KAFKA_PASSWORD=x", "ONCALL_TOKEN=0123456789abcdef"}})
+	c, err := Load(Source{File: "reference.yaml", Text: text, Env: []string{"KAFKA_PASSWORD=x", "CLIENT_SECRET=x", "ONCALL_TOKEN=0123456789abcdef"}})
 	if err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}

@@ -15,6 +15,51 @@ type SchemaRegistry struct {
 	Password Secret `yaml:"password,omitempty" json:"password,omitzero"`
 	Token    Secret `yaml:"token,omitempty" json:"token,omitzero"`
 	TLS      *TLS   `yaml:"tls,omitempty" json:"tls,omitempty"` // nil trusts the system's authorities
+
+	OAuth          *OAuth `yaml:"oauth,omitempty" json:"oauth,omitempty"` // nil requests no tokens
+	LogicalCluster string `yaml:"logical_cluster,omitempty" json:"logical_cluster,omitempty"`
+	IdentityPoolID string `yaml:"identity_pool_id,omitempty" json:"identity_pool_id,omitempty"`
+}
+
+// OAuth says how tokens are requested from a token server. Each field means the same as in SASL.
+type OAuth struct {
+	TokenURL        string   `yaml:"token_url,omitempty" json:"token_url,omitempty"`
+	ClientID        string   `yaml:"client_id,omitempty" json:"client_id,omitempty"`
+	ClientSecret    Secret   `yaml:"client_secret,omitempty" json:"client_secret,omitzero"`
+	Scopes          []string `yaml:"scopes,omitempty" json:"scopes,omitempty"`
+	Audience        string   `yaml:"audience,omitempty" json:"audience,omitempty"`
+	TokenCAFile     string   `yaml:"token_ca_file,omitempty" json:"token_ca_file,omitempty"`
+	TokenCAPassword Secret   `yaml:"token_ca_password,omitempty" json:"token_ca_password,omitzero"`
+	TokenCAPEM      Secret   `yaml:"token_ca_pem,omitempty" json:"token_ca_pem,omitzero"`
+
+	// In place of ClientSecret: an assertion, or a key to sign one with.
+	GrantType             string   `yaml:"grant_type,omitempty" json:"grant_type,omitempty"`
+	Assertion             Secret   `yaml:"assertion,omitempty" json:"assertion,omitzero"`
+	AssertionKeyFile      string   `yaml:"assertion_key_file,omitempty" json:"assertion_key_file,omitempty"`
+	AssertionKeyPEM       Secret   `yaml:"assertion_key_pem,omitempty" json:"assertion_key_pem,omitzero"`
+	AssertionKeyPassword  Secret   `yaml:"assertion_key_password,omitempty" json:"assertion_key_password,omitzero"`
+	AssertionKeyID        string   `yaml:"assertion_key_id,omitempty" json:"assertion_key_id,omitempty"`
+	AssertionIssuer       string   `yaml:"assertion_issuer,omitempty" json:"assertion_issuer,omitempty"`
+	AssertionSubject      string   `yaml:"assertion_subject,omitempty" json:"assertion_subject,omitempty"`
+	AssertionAudience     string   `yaml:"assertion_audience,omitempty" json:"assertion_audience,omitempty"`
+	AssertionLifetime     Duration `yaml:"assertion_lifetime,omitempty" json:"assertion_lifetime,omitempty"`
+	AssertionTemplateFile string   `yaml:"assertion_template_file,omitempty" json:"assertion_template_file,omitempty"`
+
+	// A client certificate.
+	TokenCertPEM          Secret `yaml:"token_cert_pem,omitempty" json:"token_cert_pem,omitzero"`
+	TokenKeyPEM           Secret `yaml:"token_key_pem,omitempty" json:"token_key_pem,omitzero"`
+	TokenKeystoreFile     string `yaml:"token_keystore_file,omitempty" json:"token_keystore_file,omitempty"`
+	TokenKeystorePassword Secret `yaml:"token_keystore_password,omitempty" json:"token_keystore_password,omitzero"`
+	TokenKeyPassword      Secret `yaml:"token_key_password,omitempty" json:"token_key_password,omitzero"`
+}
+
+// SASL returns the oauthbearer login that requests the same tokens.
+func (o OAuth) SASL() SASL {
+	sasl := SASL{Mechanism: MechanismOAuthBearer}
+	for _, key := range tokenServerKeys {
+		field(reflect.ValueOf(&sasl).Elem(), key).Set(field(reflect.ValueOf(o), key))
+	}
+	return sasl
 }
 
 // Schemas says whether and how a link copies schemas. Patterns are RE2 and match whole names on the source.
@@ -41,11 +86,18 @@ func (l Link) PatternName(topic string) string {
 const (
 	defaultSchemasInterval = Duration(time.Minute)
 	// schemasTopic is where Confluent's registry, Karapace and Redpanda store their schemas by default.
-	schemasTopic = "_schemas"
-	registryTLS  = "clusters.*.schema_registry.tls"
+	schemasTopic  = "_schemas"
+	registryTLS   = "clusters.*.schema_registry.tls"
+	registryOAuth = "clusters.*.schema_registry.oauth"
 )
 
+// repeatsBrokerKeys reports whether a path is in a section whose keys are documented once, for the brokers.
+func repeatsBrokerKeys(path string) bool {
+	return strings.HasPrefix(path, registryTLS) || strings.HasPrefix(path, registryOAuth)
+}
+
 func registryKeys() []Key {
+	id := checkForm(`[!-~]+`, "an id in ASCII without spaces")
 	keys := []Key{
 		{Path: "clusters.*.schema_registry", Type: TypeSection, Optional: true,
 			Help:   "The cluster's schema registry, which must have Confluent's REST API.",
@@ -63,6 +115,12 @@ func registryKeys() []Key {
 		{Path: "clusters.*.schema_registry.token", Type: TypeSecret, Allowed: passwordAllowed,
 			Help:   "Bearer token that is sent to the registry.",
 			Advice: "Use it in place of username and password."},
+		{Path: "clusters.*.schema_registry.logical_cluster", Type: TypeText, Allowed: "an id such as lsrc-abc123, or empty", check: id,
+			Help:   "Id of the registry in Confluent Cloud, sent in the header target-sr-cluster.",
+			Advice: "Set it for Confluent Cloud with oauth or token."},
+		{Path: "clusters.*.schema_registry.identity_pool_id", Type: TypeText, Allowed: "an id such as pool-abc, or empty", check: id,
+			Help:   "Identity pool in Confluent Cloud, sent in the header Confluent-Identity-Pool-Id.",
+			Advice: "Set it for Confluent Cloud with oauth or token."},
 	}
 	reworded := strings.NewReplacer("brokers'", "registry's", "each broker's own", "that of url")
 	for _, k := range tlsKeys() {
@@ -73,6 +131,22 @@ func registryKeys() []Key {
 		}
 		keys = append(keys, k)
 	}
+	return append(keys, registryOAuthKeys()...)
+}
+
+func registryOAuthKeys() []Key {
+	keys := []Key{{Path: registryOAuth, Type: TypeSection, Optional: true,
+		Help:   "Requests and renews the registry's bearer tokens, with the keys that clusters.*.sasl has for token_url.",
+		Advice: "Use it in place of token or username if the registry accepts OAuth."}}
+	examples := map[string]string{"token_url": "https://login.example/token", "client_id": "lockstep", "client_secret": "env:CLIENT_SECRET"}
+	reworded := strings.NewReplacer("For oauthbearer: t", "T", "For token_url: t", "T", "For token_url: a", "A", "the brokers require", "the registry requires")
+	for _, k := range slices.Concat(saslKeys(), tokenCredentialKeys()) {
+		if name := strings.TrimPrefix(k.Path, "clusters.*.sasl."); slices.Contains(tokenServerKeys, name) {
+			k.Path, k.Help, k.Advice = registryOAuth+"."+name, reworded.Replace(k.Help), reworded.Replace(k.Advice)
+			k.Example = examples[name]
+			keys = append(keys, k)
+		}
+	}
 	return keys
 }
 
@@ -81,7 +155,7 @@ func schemasKeys() []Key {
 		{Path: "links[].schemas", Type: TypeSection,
 			Help: "How schemas are copied from the source's registry to the target's."},
 		{Path: "links[].schemas.sync", Type: TypeBool, Default: "false",
-			Help:   "Copy subjects, versions and compatibility levels to the target's registry.",
+			Help:   "Copy subjects with their versions and configs to the target's registry.",
 			Advice: "Turn it on if records refer to schemas and each cluster has its own schema_registry; exclude the topic _schemas then."},
 		{Path: "links[].schemas.interval", Type: TypeSpan, Default: "1m", Min: int64(time.Second), Max: int64(24 * time.Hour),
 			Help:   "Time between full comparisons of both registries; new schema ids are noticed within seconds anyway.",
@@ -116,11 +190,16 @@ func checkRegistryURL(text string) string {
 
 func (l *loader) checkRegistry(at path, r SchemaRegistry) {
 	s := section{l, at, reflect.ValueOf(r)}
-	s.atMostOne("username", "token")
+	s.atMostOne("username", "token", "oauth")
 	if s.set("username") || s.set("password") {
 		s.require("username", "password")
 	}
 	s.readable()
+	if r.OAuth != nil {
+		oauth := section{l, at.add("oauth"), reflect.ValueOf(*r.OAuth)}
+		oauth.checkTokenRequest(r.OAuth.SASL())
+		oauth.readable()
+	}
 	if r.TLS == nil {
 		return
 	}

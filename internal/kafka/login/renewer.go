@@ -38,6 +38,7 @@ func expiring[T any](value T, expires time.Time) lease[T] {
 type renewer[T any] struct {
 	fetch func(context.Context) (lease[T], error)
 	log   *slog.Logger
+	onUse bool // only get renews
 
 	mu       sync.Mutex // guards the fields below
 	current  *lease[T]  // nil before the first success
@@ -55,7 +56,7 @@ type renewer[T any] struct {
 // get returns valid credentials, or why there are none.
 func (r *renewer[T]) get(ctx context.Context) (value T, err error) {
 	r.mu.Lock()
-	if !r.validLocked() {
+	if !r.validLocked() || r.onUse && time.Now().After(r.current.renewAt) {
 		r.startLocked()
 	}
 	fetching := r.fetching
@@ -164,7 +165,7 @@ func (r *renewer[T]) finish(l lease[T], err error) {
 	if r.timer != nil {
 		r.timer.Stop()
 	}
-	if r.validLocked() { // otherwise the next login fetches
+	if r.validLocked() && !r.onUse { // otherwise the next login fetches
 		r.timer = time.AfterFunc(max(pause, minPause), r.renew)
 	}
 }
