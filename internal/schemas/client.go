@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -18,6 +19,8 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
+	"lockstep/internal/kafka/login"
+	"lockstep/internal/pause"
 	"lockstep/internal/waiting"
 )
 
@@ -26,13 +29,20 @@ const (
 	requestTimeout = 30 * time.Second
 	maxResponse    = 128 << 20
 	contentType    = "application/vnd.schemaregistry.v1+json"
+	maxRetries     = 3
+	shortDeadline  = 5 * time.Second
 )
+
+var retryBackoff = pause.Backoff{First: 200 * time.Millisecond, Max: time.Second, Jitter: 0.2}
 
 // client sends requests to one cluster's registry.
 type client struct {
 	cluster string
 	cfg     config.SchemaRegistry
 	http    *http.Client
+	tokens  *login.Tokens // nil without oauth
+
+	reads, writes rateLimit // Confluent Cloud limits them separately
 }
 
 // newClient returns nil for a cluster without a registry.
@@ -44,7 +54,11 @@ func newClient(c config.Cluster) *client {
 	if t := c.SchemaRegistry.TLS; t != nil {
 		tls = *t
 	}
-	return &client{cluster: c.Name, cfg: *c.SchemaRegistry, http: kafka.HTTPClient(tls, concurrency)}
+	out := &client{cluster: c.Name, cfg: *c.SchemaRegistry, http: kafka.HTTPClient(tls, concurrency)}
+	if oauth := out.cfg.OAuth; oauth != nil {
+		out.tokens = login.NewTokens(oauth.SASL())
+	}
+	return out
 }
 
 // responseError is a response with another status than 200.
@@ -86,16 +100,56 @@ func (c *client) get(ctx context.Context, what, path string, out any) error {
 
 // do sends a request. Errors name what, and not the path, in which an id may be four bytes of a record. in and out may be nil.
 func (c *client) do(ctx context.Context, what, method, path string, in, out any) error {
-	if err := c.roundTrip(ctx, method, path, in, out); err != nil {
+	return c.send(ctx, what, method, func() error { return c.roundTrip(ctx, method, path, in, out) })
+}
+
+// send makes attempts at a request, which has to be idempotent. It waits out rate limits, and retries transient errors a few times.
+func (c *client) send(ctx context.Context, what, method string, attempt func() error) (err error) {
+	wait := waiting.Begin(ctx, "the schema registry of "+c.cluster, nil)
+	defer wait.End(ctx)
+	for began, retries := time.Now(), 0; ; {
+		if err = c.rateLimit(method).wait(ctx, began, wait); err != nil {
+			break
+		}
+		wait.Because("")
+		if err = attempt(); hasStatus(err, http.StatusTooManyRequests) {
+			continue
+		}
+		if !c.transient(err) || retries == maxRetries || hurried(ctx) || !pause.For(ctx, retryBackoff.Delay(retries)) {
+			break
+		}
+		retries++
+	}
+	if err != nil {
 		return fmt.Errorf("schema registry of %s: %s: %w", c.cluster, what, err)
 	}
 	return nil
 }
 
+func (c *client) rateLimit(method string) *rateLimit {
+	if method == http.MethodGet {
+		return &c.reads
+	}
+	return &c.writes
+}
+
+// transient reports whether another attempt may succeed. The statuses are those that Confluent's client retries.
+func (c *client) transient(err error) bool {
+	op, network := errors.AsType[*net.OpError](err)
+	return network && op.Op != "remote error" && !op.Timeout() || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		c.tokens != nil && hasStatus(err, http.StatusUnauthorized) ||
+		hasStatus(err, http.StatusRequestTimeout, http.StatusInternalServerError, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout)
+}
+
+// hurried reports whether the caller needs a failure at once, as a probe does, or a lane that holds up others.
+func hurried(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ok && time.Until(deadline) <= shortDeadline
+}
+
 func (c *client) roundTrip(ctx context.Context, method, path string, in, out any) (err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, fmt.Errorf("no response within %s", requestTimeout))
 	defer cancel()
-	defer waiting.Begin(ctx, "the schema registry of "+c.cluster, nil).End(ctx)
 	var body []byte
 	if in != nil {
 		if body, err = json.Marshal(in); err != nil {
@@ -117,6 +171,10 @@ func (c *client) roundTrip(ctx context.Context, method, path string, in, out any
 		return withoutURL(err)
 	}
 	defer resp.Body.Close()
+	c.rateLimit(method).observe(resp.StatusCode, resp.Header)
+	if resp.StatusCode == http.StatusUnauthorized && c.tokens != nil {
+		c.tokens.Rejected()
+	}
 	switch body, err = io.ReadAll(io.LimitReader(resp.Body, maxResponse+1)); {
 	case err != nil:
 		return err
@@ -137,7 +195,19 @@ func (c *client) roundTrip(ctx context.Context, method, path string, in, out any
 
 // authorize adds the login, which is read each time, and returns the forms in which a response could repeat it.
 func (c *client) authorize(req *http.Request) ([]string, error) {
+	for name, value := range map[string]string{"target-sr-cluster": c.cfg.LogicalCluster, "Confluent-Identity-Pool-Id": c.cfg.IdentityPoolID} {
+		if value != "" {
+			req.Header.Set(name, value)
+		}
+	}
 	switch {
+	case c.tokens != nil:
+		token, err := c.tokens.Get(req.Context())
+		if failed, ok := errors.AsType[*login.Error](err); ok {
+			err = fmt.Errorf("%w; check clusters.%s.schema_registry.oauth.%s", err, c.cluster, failed.Keys)
+		}
+		req.Header.Set("Authorization", "Bearer "+token)
+		return []string{token}, err
 	case c.cfg.Token.IsSet():
 		token, err := c.cfg.Token.Reveal()
 		req.Header.Set("Authorization", "Bearer "+token)

@@ -24,6 +24,7 @@ type item struct {
 	role
 	references []*item
 	referenced bool
+	aliases    map[string]string // the source's name of each copied alias of its subject, by the target's
 
 	state    state
 	schema   content    // with the target's subjects and versions in its references
@@ -89,8 +90,10 @@ func choose(source []version, scope *scope, ended map[string]bool) (items []*ite
 		}
 	}
 	for _, v := range source {
-		switch it := all[v.versionKey]; {
-		case !it.wanted, it.topic != "" && ended[it.topic]:
+		it := all[v.versionKey]
+		it.chooseAliases(scope, ended)
+		switch {
+		case !it.wanted && it.aliases == nil, it.topic != "" && ended[it.topic]:
 		case it.hidden():
 			hidden = append(hidden, it.versionKey.String())
 		default:
@@ -109,6 +112,20 @@ func choose(source []version, scope *scope, ended map[string]bool) (items []*ite
 		}
 	}
 	return items, hidden
+}
+
+// chooseAliases notes the aliases that the link would copy if they were subjects.
+func (it *item) chooseAliases(scope *scope, ended map[string]bool) {
+	for _, name := range it.Aliases {
+		alias := it.version
+		alias.Subject = name
+		if r := scope.roleOf(alias); r.wanted && (r.topic == "" || !ended[r.topic]) {
+			if it.aliases == nil {
+				it.aliases, it.referenced = make(map[string]string), true
+			}
+			it.aliases[r.target] = name
+		}
+	}
 }
 
 // locateAll looks on the target for every item whose references have a place there.
@@ -148,7 +165,7 @@ func (p *pass) locate(ctx context.Context, it *item) error {
 	}
 	versions := p.target.subjects[it.target]
 	// The source has registered an earlier schema again, which must become the target's latest version too.
-	again := ok && !it.rewritable && found != versions[len(versions)-1] && it.Version > versions[len(versions)-1].Version
+	again := ok && !it.rewritable && it.Version > versions[len(versions)-1].Version
 	if ok && (found.id == it.ID || it.rewritable) && !again {
 		it.state, it.copy = present, found
 		return nil

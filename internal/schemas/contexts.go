@@ -69,6 +69,9 @@ func (c *client) local(subject string) string { return strings.TrimPrefix(subjec
 
 func (c *client) localVersion(v version) version {
 	v.Subject = c.local(v.Subject)
+	for i, alias := range v.Aliases {
+		v.Aliases[i] = c.local(alias)
+	}
 	for i, r := range v.References {
 		v.References[i].Subject = c.local(r.Subject)
 	}

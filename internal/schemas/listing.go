@@ -56,6 +56,7 @@ func (c *client) list(ctx context.Context) ([]version, error) {
 func (l *listing) add(v version) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	v.Aliases = append(v.Aliases, l.found[v.versionKey].Aliases...) // each context lists its own
 	l.found[v.versionKey] = v
 }
 
@@ -148,7 +149,7 @@ func (l *listing) addSubject(ctx context.Context, subject string) error {
 var errUnnamed = fmt.Errorf("%w: an entry has no subject, version or id", errNotUnderstood)
 
 func (c *client) schemas(ctx context.Context, prefix string, deleted bool) (map[versionKey]version, error) {
-	query := fmt.Sprintf("/schemas?deleted=%t&limit=%d", deleted, schemasPerPage)
+	query := fmt.Sprintf("/schemas?deleted=%t&limit=%d&aliases=true", deleted, schemasPerPage)
 	if prefix != "" {
 		query += "&subjectPrefix=" + url.QueryEscape(prefix)
 	}

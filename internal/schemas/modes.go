@@ -1,7 +1,6 @@
 package schemas
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -14,46 +13,63 @@ const (
 	modeReadWrite = "READWRITE"
 )
 
-// setting is the body of the requests and responses for modes and compatibility levels.
-type setting struct {
-	Mode     string `json:"mode,omitempty"`
-	Level    string `json:"compatibilityLevel,omitempty"`
-	NewLevel string `json:"compatibility,omitempty"`
+type modeBody struct {
+	Mode string `json:"mode"`
 }
 
-// settingOf reads a subject's own mode or config, which is empty if it has none. The subject "" is the registry as a whole.
-func (c *client) settingOf(ctx context.Context, kind, subject string) (setting, error) {
-	what, path := "read the global "+kind, "/"+kind
-	if subject != "" {
-		what, path = fmt.Sprintf("read the %s of %q", kind, subject), path+"/"+url.PathEscape(subject)
+// settingPath returns the path of the mode or config of a subject or context. The subject "" is the registry as a whole.
+func settingPath(kind, subject string) string {
+	if subject == "" {
+		return "/" + kind
 	}
-	var s setting
-	if err := c.get(ctx, what, path, &s); err != nil && (subject == "" || !notFound(err)) {
-		return s, err
-	}
-	return s, nil
+	return "/" + kind + "/" + url.PathEscape(subject)
 }
 
+// readSetting reads a mode or config. It leaves out alone if the subject has none, unless inherit asks for the one that applies then.
+func (c *client) readSetting(ctx context.Context, kind, subject string, inherit bool, out any) error {
+	what, path := fmt.Sprintf("read the %s of %q", kind, subject), settingPath(kind, subject)
+	if subject == "" {
+		what = "read the global " + kind
+	}
+	if inherit {
+		path += "?defaultToGlobal=true"
+	}
+	if err := c.get(ctx, what, path, out); subject == "" || !notFound(err) {
+		return err
+	}
+	return nil
+}
+
+// mode returns a subject's own mode, or "". For a context and for the registry, it returns the one that their subjects inherit.
 func (c *client) mode(ctx context.Context, subject string) (string, error) {
-	s, err := c.settingOf(ctx, "mode", subject)
-	return s.Mode, err
+	var body modeBody
+	err := c.readSetting(ctx, "mode", subject, subject == contextOf(subject), &body)
+	return body.Mode, err
 }
 
-func (c *client) level(ctx context.Context, subject string) (string, error) {
-	s, err := c.settingOf(ctx, "config", subject)
-	return cmp.Or(s.Level, s.NewLevel), err
+// startImport puts a subject in IMPORT mode, and reports whether it may be in that mode now. Without force, that would delete the
+// soft-deleted versions permanently, and be rejected for a subject that has others. A request that has been sent is awaited until
+// settle ends, since the one that ends the mode could overtake it.
+func (c *client) startImport(ctx, settle context.Context, subject string) (changed bool, _ error) {
+	err := c.send(ctx, fmt.Sprintf("set the mode of %q", subject), http.MethodPut, func() error {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		err := c.roundTrip(settle, http.MethodPut, settingPath("mode", subject)+"?force=true", modeBody{modeImport}, nil)
+		changed = changed || !rejected(err) && !hasStatus(err, http.StatusUnauthorized, http.StatusTooManyRequests)
+		return err
+	})
+	return changed, err
 }
 
-// setMode sets a subject's own mode, or removes it if mode is "". Without force, IMPORT would delete the soft-deleted versions
-// permanently, and be rejected for a subject that has others.
+// setMode sets a subject's own mode, or removes it if mode is "".
 func (c *client) setMode(ctx context.Context, subject, mode string) error {
-	what, path := fmt.Sprintf("set the mode of %q", subject), "/mode/"+url.PathEscape(subject)
-	if mode == "" {
-		return c.do(ctx, what, http.MethodDelete, path, nil, nil)
+	what, path := fmt.Sprintf("end the IMPORT mode of %q", subject), settingPath("mode", subject)
+	if mode != "" {
+		return c.do(ctx, what, http.MethodPut, path, modeBody{mode}, nil)
 	}
-	return c.do(ctx, what, http.MethodPut, path+"?force=true", setting{Mode: mode}, nil)
-}
-
-func (c *client) setLevel(ctx context.Context, subject, level string) error {
-	return c.do(ctx, fmt.Sprintf("set the compatibility level of %q", subject), http.MethodPut, "/config/"+url.PathEscape(subject), setting{NewLevel: level}, nil)
+	if err := c.do(ctx, what, http.MethodDelete, path, nil, nil); !notFound(err) {
+		return err
+	}
+	return nil
 }

@@ -29,6 +29,7 @@ type pass struct {
 	target     catalog
 	globalMode string
 	lookups    *lookups
+	read       *passConfigs
 
 	mu        sync.Mutex // guards the fields below
 	noImport  error      // why the target allows no import in any subject
@@ -37,7 +38,7 @@ type pass struct {
 }
 
 func (s *Syncer) newPass(link config.Link) *pass {
-	p := &pass{Syncer: s, link: link, before: s.journal.Status(), lookups: newLookups(), importing: make(map[string]string)}
+	p := &pass{Syncer: s, link: link, before: s.journal.Status(), lookups: newLookups(), read: newPassConfigs(), importing: make(map[string]string)}
 	maps.Copy(p.importing, p.before.Importing)
 	return p
 }

@@ -70,14 +70,17 @@ type version struct {
 	versionKey
 	ID int32 `json:"id"`
 	content
-	deleted bool // soft-deleted: its id still resolves
+	Aliases []string `json:"aliases"` // of its subject; only in a listing
+	deleted bool     // soft-deleted: its id still resolves
 }
 
 // hidden reports whether the registry lists the version but does not show it, as Apicurio's does for a soft-deleted subject.
 func (v version) hidden() bool { return v.ID == 0 }
 
 // complete reports whether a response has all fields of a version.
-func (v version) complete() bool { return v.Subject != "" && v.Version > 0 && v.ID > 0 && v.Schema != "" }
+func (v version) complete() bool {
+	return v.Subject != "" && v.Version > 0 && v.ID > 0 && v.Schema != ""
+}
 
 // errNotUnderstood is a successful response that does not have the shape of Confluent's API.
 var errNotUnderstood = errors.New("the response is not the JSON of Confluent's API")

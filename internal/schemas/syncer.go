@@ -30,7 +30,7 @@ type Syncer struct {
 	polls      int               // of HasNew
 	copied     map[copyKey]int32 // the target's ids as of the last pass; nil before the first
 	oldLookups *lookups
-	levels     *levels
+	configs    *configs
 }
 
 // NewSyncer returns nil for a link that does not sync schemas. It sends no request. Preview needs no journal.
@@ -39,7 +39,7 @@ func NewSyncer(cfg *config.Config, link config.Link, journal *Journal) *Syncer {
 		return nil
 	}
 	return &Syncer{src: newClient(cfg.Clusters[link.Source]), dst: newClient(cfg.Clusters[link.Target]), journal: journal,
-		lastIDs: map[string]int32{"": 0}, oldLookups: newLookups(), levels: &levels{checked: make(map[string]int)}}
+		lastIDs: map[string]int32{"": 0}, oldLookups: newLookups(), configs: newConfigs()}
 }
 
 // Close closes idle connections. s may be nil.
@@ -76,7 +76,7 @@ func (s *Syncer) Sync(ctx context.Context, link config.Link, ended map[string]bo
 	return s.sync(ctx, link, ended, true)
 }
 
-func (s *Syncer) sync(ctx context.Context, link config.Link, ended map[string]bool, allLevels bool) model.SchemaStatus {
+func (s *Syncer) sync(ctx context.Context, link config.Link, ended map[string]bool, allConfigs bool) model.SchemaStatus {
 	p := s.newPass(link)
 	released := p.release(ctx)
 	err := p.list(ctx, ended)
@@ -87,13 +87,13 @@ func (s *Syncer) sync(ctx context.Context, link config.Link, ended map[string]bo
 		err = p.copyAll(ctx)
 	}
 	if now := p.status(); err == nil && (p.before.At.IsZero() || now.Missing != s.journal.Status().Missing) {
-		err = s.journal.store(ctx, now) // the levels of many subjects take a while
+		err = s.journal.store(ctx, now) // the configs of many subjects take a while
 	}
 	if err == nil {
 		err = p.softDelete(ctx)
 	}
 	if err == nil {
-		err = p.syncLevels(ctx, allLevels)
+		err = p.syncConfigs(ctx, allConfigs)
 	}
 	status := p.finish(err)
 	if ctx.Err() != nil {
@@ -168,10 +168,15 @@ func (s *Syncer) Promote(ctx context.Context, link config.Link, ended map[string
 	return missing, s.journal.store(ctx, p.status())
 }
 
+// probe waits only briefly for a response. A registry that says that its rate limit is reached is up, and gets until ctx ends.
 func (c *client) probe(ctx context.Context) (subjects int, _ error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, probeTimeout, fmt.Errorf("no response within %s", probeTimeout))
+	began := time.Now()
+	brief, cancel := context.WithTimeoutCause(ctx, probeTimeout, fmt.Errorf("no response within %s", probeTimeout))
 	defer cancel()
-	names, err := c.subjects(ctx)
+	names, err := c.subjects(brief)
+	if err != nil && c.reads.pausedSince(began) {
+		names, err = c.subjects(ctx)
+	}
 	return len(names), err
 }
 

@@ -1,35 +1,32 @@
 package schemas
 
 import (
-	"cmp"
 	"context"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
-	"time"
-)
-
-const (
-	// subjectsPerWrite bounds the subjects that one record in the state topic names as being imported.
-	subjectsPerWrite = 500
-	// restoreTimeout is how long a sync that is stopped still tries to take a subject out of IMPORT mode.
-	restoreTimeout = 5 * time.Second
 )
 
 // write is the next versions of one subject of the target.
 type write struct {
 	subject  string
 	items    []*item
-	ownMode  string // before the import
-	noImport error  // why ids cannot be kept
+	noImport error // why ids cannot be kept
+
+	ownMode, inheritedMode string // before the import
+	mayImport              bool   // the sync may have left the subject in IMPORT mode
 }
 
-// switchesMode reports whether the subject has to be put in IMPORT mode, and taken out again.
-func (p *pass) switchesMode(w *write) bool {
-	return w.noImport == nil && cmp.Or(w.ownMode, p.globalMode) != modeImport
+// failIfOwn is item.failIfOwn for all items.
+func (w *write) failIfOwn(err error) error {
+	for _, it := range w.items {
+		if err := it.failIfOwn(err); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // failIfOwn fails the item for an error that concerns only it or its subject, and returns any other.
@@ -65,7 +62,7 @@ func (p *pass) nextWrites() (writes []*write) {
 			it.waitFor(broken[it.target])
 		case bySubject[it.target] != nil:
 			bySubject[it.target].items = append(bySubject[it.target].items, it)
-		case len(writes) < subjectsPerWrite:
+		default:
 			bySubject[it.target] = &write{subject: it.target, items: []*item{it}}
 			writes = append(writes, bySubject[it.target])
 		}
@@ -77,45 +74,12 @@ func (it *item) waitFor(earlier *item) {
 	it.fail(fmt.Sprintf("it follows version %d, which is missing", earlier.Version), earlier.remedy)
 }
 
-// writeAll stores which subjects it is going to put in IMPORT mode before it does, so that a crash leaves none there for good.
 func (p *pass) writeAll(ctx context.Context, writes []*write) error {
-	if err := each(ctx, writes, p.readMode); err != nil {
-		return err
-	}
-	for _, w := range writes {
-		if p.switchesMode(w) {
-			p.importing[w.subject] = w.ownMode
-		}
-	}
-	if err := p.journal.store(ctx, p.status()); err != nil {
-		return err
-	}
 	// Imports come first: an id that the target chooses may be one that they need.
-	if err := each(ctx, writes, p.importSubject); err != nil {
+	if err := p.importAll(ctx, writes); err != nil {
 		return err
 	}
 	return each(ctx, writes, p.registerRest)
-}
-
-func (p *pass) readMode(ctx context.Context, w *write) (err error) {
-	if w.noImport = p.importRefusal(); w.noImport != nil {
-		return nil
-	}
-	switch w.ownMode, err = p.dst.mode(ctx, w.subject); {
-	case rejected(err):
-		w.noImport = err
-	case err != nil:
-		return err
-	case strings.HasPrefix(w.ownMode, "READONLY"):
-		w.noImport = fmt.Errorf("subject %q is in %s mode", w.subject, w.ownMode)
-	}
-	return nil
-}
-
-func (p *pass) importRefusal() error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.noImport
 }
 
 // registerRest registers or refuses the versions that were not imported.
@@ -145,91 +109,16 @@ func (it *item) refuseImport(why error) {
 		"allow import (mode.mutability=true, and a user who may change modes), or "+it.askForRewrite())
 }
 
-// importSubject copies versions with their ids and numbers. It leaves an item absent if it is rewritable or w.noImport is set.
-func (p *pass) importSubject(ctx context.Context, w *write) (err error) {
-	switches, changed := p.switchesMode(w), false
-	if switches {
-		defer func() { err = errors.Join(err, p.endImport(ctx, w, changed)) }()
-	}
-	if w.noImport = cmp.Or(w.noImport, p.importRefusal()); w.noImport != nil || !w.items[0].keepID {
-		return nil
-	}
-	if switches {
-		err := p.dst.setMode(ctx, w.subject, modeImport)
-		if changed = !rejected(err); !changed { // after any other error, the mode may have changed
-			p.rejectImport(w, err)
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-	}
-	// An import overwrites a version. These are listed now that no application can add one.
-	taken, err := p.dst.versions(ctx, w.subject, true)
-	if err != nil {
-		for _, it := range w.items {
-			if err := it.failIfOwn(err); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	for _, it := range w.items {
-		free := it.restores || !slices.Contains(taken, it.Version)
-		if it.rewritable && (!it.keepID || !it.restores && len(taken) > 0 && it.Version <= slices.Max(taken)) {
-			return nil
-		}
-		if !free {
-			it.fail("that version was registered on the target during the sync", "")
-		} else if err := p.importItem(ctx, it); err != nil || it.state == absent {
-			return err
-		}
-	}
-	return nil
-}
-
-func (p *pass) rejectImport(w *write, err error) {
-	if w.noImport = err; !hasStatus(err, http.StatusForbidden) { // which may concern only this subject
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.noImport = err
-	}
-}
-
-func (p *pass) importItem(ctx context.Context, it *item) error {
-	switch id, err := p.dst.register(ctx, it.target, it.schema, it.ID, it.Version); {
-	case rejected(err) && it.rewritable:
-	case err != nil:
-		return it.failIfOwn(err)
-	case id != it.ID && !it.rewritable:
-		it.refuse(fmt.Sprintf("the target has registered it with id %d in place of %d", id, it.ID), it.askForRewrite())
-	default:
-		p.written(it, targetItem{versionKey: versionKey{it.target, it.Version}, id: id})
-	}
-	return nil
-}
-
-func (p *pass) endImport(ctx context.Context, w *write, changed bool) error {
-	if changed {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreTimeout)
-		defer cancel()
-		if err := p.dst.setMode(ctx, w.subject, w.ownMode); err != nil && !notFound(err) {
-			return err
-		}
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	delete(p.importing, w.subject)
-	return nil
-}
-
 // register lets the target choose the id. The source may have accepted the version under an earlier compatibility level, so the
-// level is lifted if need be; syncLevels sets it again.
+// level is lifted if need be; syncConfigs sets it again.
 func (p *pass) register(ctx context.Context, it *item) error {
+	if err := p.suspendConfig(ctx, it, false); err != nil {
+		return it.failIfOwn(err)
+	}
 	_, err := p.dst.register(ctx, it.target, it.schema, 0, 0)
 	if hasStatus(err, http.StatusConflict) {
-		p.levels.markDue(it.target)
-		if err = p.dst.setLevel(ctx, it.target, "NONE"); err == nil {
+		p.changingConfig(it.target)
+		if err = p.dst.updateConfig(ctx, it.target, subjectConfig{keyLevel: json.RawMessage(`"NONE"`)}); err == nil {
 			_, err = p.dst.register(ctx, it.target, it.schema, 0, 0)
 		}
 	}
@@ -250,29 +139,15 @@ func (p *pass) register(ctx context.Context, it *item) error {
 
 func (p *pass) written(it *item, as targetItem) {
 	it.state, it.copy = present, as
-	p.levels.markDue(it.target)
-}
-
-// release takes the subjects out of IMPORT mode that an interrupted sync has left there.
-func (p *pass) release(ctx context.Context) error {
-	var writes []*write
-	for _, subject := range slices.Sorted(maps.Keys(p.importing)) {
-		writes = append(writes, &write{subject: subject, ownMode: p.importing[subject]})
-	}
-	return each(ctx, writes, func(ctx context.Context, w *write) error {
-		mode, err := p.dst.mode(ctx, w.subject)
-		if err != nil {
-			return err
-		}
-		return p.endImport(ctx, w, mode == modeImport)
-	})
+	p.configs.markDue(it.target)
 }
 
 // softDelete deletes the copies of soft-deleted versions softly, so that both registries have the same latest version. A version
 // cannot be deleted before those that refer to it.
 func (p *pass) softDelete(ctx context.Context) error {
-	live := make(map[versionKey]bool)
+	live, aliases := make(map[versionKey]bool), make(map[string]string)
 	for _, it := range p.items {
+		maps.Copy(aliases, it.aliases)
 		if it.state == present && !it.deleted {
 			live[it.copy.versionKey] = true
 		}
@@ -280,6 +155,8 @@ func (p *pass) softDelete(ctx context.Context) error {
 	due := slices.DeleteFunc(slices.Clone(p.items), func(it *item) bool {
 		return it.state != present || it.copy.deleted || live[it.copy.versionKey]
 	})
+	// A request for an alias would reach the subject that it stands for.
+	due = slices.DeleteFunc(append(due, p.replaced()...), func(it *item) bool { return aliases[it.copy.Subject] != "" })
 	for before := -1; len(due) != before; {
 		before = len(due)
 		if err := each(ctx, due, p.softDeleteItem); err != nil {
@@ -291,6 +168,24 @@ func (p *pass) softDelete(ctx context.Context) error {
 		p.warn(fmt.Sprintf("the target rejects %d of the source's soft deletes: %s", len(due), due[0].detail))
 	}
 	return nil
+}
+
+// replaced returns the copies of versions that the source has deleted and then removed, as it does when their schema is registered
+// again in the same subject.
+func (p *pass) replaced() (out []*item) {
+	copies := make(map[versionKey]bool)
+	for _, it := range p.items {
+		copies[it.copy.versionKey], copies[versionKey{it.target, it.Version}] = true, true
+	}
+	for _, it := range p.items {
+		for _, t := range p.target.subjects[it.target] {
+			if it.state == present && !it.rewritable && t.id == it.ID && t.Version < it.copy.Version && !t.deleted && !copies[t.versionKey] {
+				copies[t.versionKey] = true
+				out = append(out, &item{version: version{versionKey: versionKey{it.Subject, t.Version}}, copy: t})
+			}
+		}
+	}
+	return out
 }
 
 func (p *pass) softDeleteItem(ctx context.Context, it *item) error {
