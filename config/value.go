@@ -19,6 +19,9 @@ func (k Key) parse(text string) (value any, wrong string) {
 	case TypeInt:
 		return parseInt(text)
 	case TypeFraction:
+		if text == "0" && k.Default == "0" { // not set
+			return 0.0, ""
+		}
 		return parseFraction(text)
 	case TypeSize:
 		return parseSize(text, k.Unit)

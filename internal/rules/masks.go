@@ -9,7 +9,7 @@ import (
 )
 
 func (r *rule) addMask(c config.Mask) (err error) {
-	m := mask.Mask{Path: mask.TagPath(c.Tag), Kind: mask.Kind(c.With), Value: c.Value, N: c.N, Optional: c.Optional}
+	m := mask.Mask{Path: mask.TagPath(c.Tag), Kind: mask.Kind(c.With), Value: c.Value, N: c.N, Days: c.Days, Unit: c.Unit, Fraction: c.Fraction, Optional: c.Optional}
 	if c.Tag == "" {
 		if m.Path, err = mask.ParsePath(c.Field); err != nil {
 			return fmt.Errorf("field %q: %w", c.Field, err)
@@ -25,13 +25,13 @@ func (r *rule) addMask(c config.Mask) (err error) {
 
 // maskFingerprint is a mask's part of the rule's fingerprint, which is stored: it must not change for an existing mask.
 func maskFingerprint(m mask.Mask) string {
-	return fmt.Sprintf("mask %q %s %q %d", m.Path, m.Kind, m.Value, m.N)
+	return fmt.Sprintf("mask %q %s %q %d", m.Path, m.Kind, m.Value, m.N) + m.Parameters()
 }
 
 // checkKeysStayDistinct fails if a mask could give two keys of a compacted topic the same result.
 func (r *rule) checkKeysStayDistinct(topic string) error {
-	if j := slices.IndexFunc(r.masks, func(m mask.Mask) bool { return m.Path.Root() == mask.RootKey && m.Kind != mask.Hash }); j >= 0 {
-		return fmt.Errorf("topic %s is compacted, so its key can only be hashed, but rules[%d] masks %s with %s",
+	if j := slices.IndexFunc(r.masks, func(m mask.Mask) bool { return m.Path.Root() == mask.RootKey && !m.Kind.KeepsDistinct() }); j >= 0 {
+		return fmt.Errorf("topic %s is compacted, so its key can only be hashed or get an email, but rules[%d] masks %s with %s",
 			topic, r.index, r.masks[j].Path, r.masks[j].Kind)
 	}
 	return nil

@@ -75,6 +75,7 @@ type avroMasker struct {
 	avroReader
 	masker *mask.Masker
 	out    []byte
+	scale  int // of the last VariableScaleDecimal
 }
 
 // mask appends the next value. One that is removed becomes null if its union allows that, or else its type's zero. The zero of a
@@ -184,6 +185,9 @@ func (w *avroMasker) maskScalar(t *avroType, s avroScalar, n *mask.Node) (err er
 		i, err = w.masker.Symbol(n, t.symbols)
 		w.out = binary.AppendVarint(w.out, int64(i))
 	case avroInt, avroLong:
+		if t.logical == logicalUnit {
+			w.scale = int(s.integer)
+		}
 		s.integer, err = t.maskInteger(s.integer, 32<<bit(t.kind == avroLong), n, w.masker)
 		w.out = binary.AppendVarint(w.out, s.integer)
 	case avroFloat:
@@ -212,7 +216,7 @@ func bit(b bool) uint64 {
 func (w *avroMasker) maskBytes(t *avroType, b []byte, n *mask.Node) ([]byte, error) {
 	switch {
 	case t.logical == logicalDecimal, t.logical == logicalUnscaled:
-		return t.decimal.mask(b, t.size, n, w.masker)
+		return t.withScale(w.scale, n).mask(b, t.size, n, w.masker)
 	case t.logical == logicalOpaque:
 		return t.maskOpaque(n, w.masker)
 	case t.logical == logicalBigDecimal:

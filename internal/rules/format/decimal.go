@@ -46,6 +46,13 @@ func (d decimal) mask(b []byte, size int, n *mask.Node, m *mask.Masker) ([]byte,
 	if err != nil {
 		return nil, err
 	}
+	if n.Mask().Kind.Realistic() {
+		if digits, ok := d.realistic(v, mask.Limits{}, n, m); ok {
+			v.SetString(digits, 10)
+			return twosComplement(v, size), nil
+		}
+		n = n.AsHash()
+	}
 	digits := "0"
 	switch k := n.Mask(); k.Kind {
 	case mask.Constant:
@@ -75,8 +82,8 @@ func (d decimal) maskText(number string, n *mask.Node, m *mask.Masker) (string, 
 	if !ok {
 		return "", errHugeNumber
 	}
-	unit, _ := new(big.Rat).SetString(fmt.Sprintf("1e%d", -d.scale))
-	b, err := d.mask(twosComplement(floor(v, unit), 0), 0, n, m)
+	unit := d.unit()
+	b, err := d.mask(twosComplement(mask.Floor(v, unit), 0), 0, n, m)
 	if err != nil {
 		return "", err
 	}
@@ -97,10 +104,10 @@ func parseNumber(number string) (*big.Rat, bool) {
 	return new(big.Rat).SetString(number)
 }
 
-// floor returns how many whole units are at or below v.
-func floor(v, unit *big.Rat) *big.Int {
-	q := new(big.Rat).Quo(v, unit)
-	return new(big.Int).Div(q.Num(), q.Denom())
+// unit returns the value of the last digit.
+func (d decimal) unit() *big.Rat {
+	unit, _ := new(big.Rat).SetString(fmt.Sprintf("1e%d", -d.scale))
+	return unit
 }
 
 func (d decimal) exceededBy(digits string) bool {

@@ -104,7 +104,7 @@ func drawRule(t *rapid.T, fields []string) (rule []string, untouched map[string]
 		rule = append(rule, "key allow")
 	}
 	for _, name := range fields {
-		with := rapid.SampledFrom([]string{"", "", "remove", "hash", "last 2", "allow"}).Draw(t, name)
+		with := rapid.SampledFrom([]string{"", "", "", "remove", "hash", "last 2", "allow", "email", "name", "phone", "date", "noise"}).Draw(t, name)
 		if with == "allow" && !allowing {
 			with = ""
 		}

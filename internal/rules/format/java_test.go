@@ -2,8 +2,10 @@ package format
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/protobuf/proto"
@@ -15,7 +17,8 @@ import (
 )
 
 // hidingRules each hide every secret of the test records.
-var hidingRules = []string{"value hash", "value last 2", "value remove", "value.id allow", "value.id allow, value.cards[*].no last 4"}
+var hidingRules = []string{"value hash", "value last 2", "value remove", "value.id allow", "value.id allow, value.cards[*].no last 4",
+	"value email", "value name", "value phone", "value date", "value noise"}
 
 func TestAvro_AgreesWithApachesLibrary(t *testing.T) {
 	kafkatest.Long(t)
@@ -32,7 +35,15 @@ func TestAvro_AgreesWithApachesLibrary(t *testing.T) {
 		}
 	}
 	control := masked(t, f, avroUser(), "value.born constant 2000-02-29", "value.salary constant -1.28", "value.nick remove")
-	texts := java.Convert(t, kafkatest.AvroRead, []byte(userAvro), append(records, control[FrameBytes:])...)
+	realistic := masked(t, f, avroUser(), "value.born date", "value.seen date", "value.salary noise", "value.debt noise", "value.score noise")
+	texts := java.Convert(t, kafkatest.AvroRead, []byte(userAvro), append(records, control[FrameBytes:], realistic[FrameBytes:])...)
+	ours := decoded(t, f, realistic)
+	for _, want := range []string{fmt.Sprintf(`"salary": %.2f`, ours["salary"]), fmt.Sprintf(`"debt": %.1f`, ours["debt"]),
+		`"born": "` + ours["born"].(time.Time).Format(time.DateOnly), `"seen": "` + ours["seen"].(time.Time).UTC().Format(time.DateOnly) + "T22:13:20.000001Z"} {
+		if got := string(texts[len(records)+1]); !strings.Contains(got, want) {
+			t.Errorf("Java read %s, want %s in it", got, want)
+		}
+	}
 	wantHidden(t, texts[:len(records)])
 	for _, want := range []string{`"id": 9007199254740993`, `"email": "s3cr3t@example.com"`, `"nick": null`, `"salary": -1.28`, `"born": "2000-02-29"`} {
 		if got := string(texts[len(records)]); !strings.Contains(got, want) {

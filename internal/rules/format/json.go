@@ -98,6 +98,7 @@ type jsonMasker struct {
 	masker *mask.Masker
 	out    []byte
 	copied int  // data up to here is in out, or was left out
+	scale  int  // of the last VariableScaleDecimal
 	unsure bool // only validation can show that the copy satisfies its JSON Schema
 }
 

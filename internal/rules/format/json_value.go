@@ -51,9 +51,12 @@ func (w *jsonMasker) appendTyped(t *jsonType, n *mask.Node, raw jsontext.Value) 
 		_, err = w.masker.Symbol(n, nil)
 		w.out = append(w.out, t.limits.first...)
 	case kind == '"':
-		s, err = t.maskString(string(w.unquote(raw)), n, w.masker)
+		s, err = t.maskString(string(w.unquote(raw)), w.scale, n, w.masker)
 		w.appendText(s)
 	case kind == '0' && (k.Kind != mask.Constant || t.connectType != ""):
+		if t.logical == logicalUnit {
+			w.scale, _ = strconv.Atoi(string(raw))
+		}
 		s, err = t.maskNumber(string(raw), n, w.masker)
 		w.out = append(w.out, s...)
 	case k.Kind == mask.Remove:
@@ -66,9 +69,15 @@ func (w *jsonMasker) appendTyped(t *jsonType, n *mask.Node, raw jsontext.Value) 
 	return err
 }
 
-func (t *jsonType) maskString(s string, n *mask.Node, m *mask.Masker) (string, error) {
+func (t *jsonType) maskString(s string, scale int, n *mask.Node, m *mask.Masker) (string, error) {
 	if t.connectType == "bytes" {
-		return t.maskBase64(s, n, m)
+		return t.maskBase64(s, scale, n, m)
+	}
+	if n.Mask().Kind.Realistic() && t.limits != nil && s != "" {
+		if masked, ok := t.realisticText(s, n, m); ok {
+			return masked, nil
+		}
+		n = n.AsHash()
 	}
 	masked, err := t.text.mask(s, n, m)
 	if err != nil || t.limits == nil || n.Mask().Kind == mask.Constant {
@@ -77,15 +86,17 @@ func (t *jsonType) maskString(s string, n *mask.Node, m *mask.Masker) (string, e
 	return t.limits.fitText(masked, n, m)
 }
 
-func (t *jsonType) maskBase64(s string, n *mask.Node, m *mask.Masker) (string, error) {
+func (t *jsonType) maskBase64(s string, scale int, n *mask.Node, m *mask.Masker) (string, error) {
 	b, err := base64.StdEncoding.DecodeString(s)
 	switch {
 	case err != nil:
 		return "", mask.Unreadablef("mask %s covers a field of type bytes that holds no base64", n.Mask().Path)
 	case t.logical == logicalDecimal || t.logical == logicalUnscaled:
-		b, err = t.decimal.mask(b, 0, n, m)
+		b, err = t.withScale(scale, n).mask(b, 0, n, m)
 	case t.logical == logicalOpaque:
 		b, err = t.maskOpaque(n, m)
+	case n.Mask().Kind.Realistic():
+		b = m.Bytes(n, b)
 	default:
 		if masked := m.Text(n, s); isBase64(masked) { // as without a schema
 			return masked, nil
@@ -101,6 +112,12 @@ func isBase64(s string) bool {
 }
 
 func (t *jsonType) maskNumber(number string, n *mask.Node, m *mask.Masker) (masked string, err error) {
+	if n.Mask().Kind.Realistic() {
+		if masked, ok := t.realisticNumber(number, n, m); ok {
+			return masked, nil
+		}
+		n = n.AsHash()
+	}
 	v, notInteger := strconv.ParseInt(number, 10, 64)
 	switch k := n.Mask(); {
 	case t.logical == logicalDecimal:

@@ -84,7 +84,7 @@ func (l *jsonLimits) bound(inclusive, exclusive *big.Rat, sign int64) *big.Int {
 	if limit == nil {
 		return nil
 	}
-	steps := floor(new(big.Rat).Mul(limit, big.NewRat(sign, 1)), l.step)
+	steps := mask.Floor(new(big.Rat).Mul(limit, big.NewRat(sign, 1)), l.step)
 	if exclusive != nil && new(big.Rat).Quo(limit, l.step).IsInt() {
 		steps.Sub(steps, big.NewInt(1))
 	}
@@ -97,7 +97,7 @@ func (l *jsonLimits) fitNumber(number string, n *mask.Node, m *mask.Masker) (str
 	if !ok {
 		return "", errHugeNumber
 	}
-	steps := floor(v, l.step)
+	steps := mask.Floor(v, l.step)
 	below, above := l.low != nil && steps.Cmp(l.low) < 0, l.high != nil && v.Cmp(l.times(l.high)) > 0
 	switch {
 	case !below && !above && (!l.multiple || v.Cmp(l.times(steps)) == 0):

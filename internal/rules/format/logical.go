@@ -55,6 +55,12 @@ func (t *logicalType) maskInteger(v int64, width int, n *mask.Node, m *mask.Mask
 		}
 		return v, nil
 	}
+	if kind.Realistic() {
+		if masked, ok := t.realisticInteger(v, width, mask.Limits{}, n, m); ok {
+			return masked, nil
+		}
+		n, kind = n.AsHash(), mask.Hash
+	}
 	if kind == mask.Hash {
 		if hashed, ok := t.permute(v, n, m); ok {
 			return hashed, nil
@@ -126,7 +132,7 @@ func (t *logicalType) maskOpaque(n *mask.Node, m *mask.Masker) ([]byte, error) {
 
 // maskUUID masks the text of a UUID so that it stays one. What Last hides becomes zeros.
 func maskUUID(s string, n *mask.Node, m *mask.Masker) (uuid.UUID, error) {
-	masked := m.Text(n, s)
+	masked := m.Text(n.AsHash(), s)
 	if n.Mask().Kind == mask.Last {
 		zero, shown := uuid.Nil.String(), strings.TrimLeft(masked, "*")
 		masked = zero[:max(0, len(zero)-len(shown))] + shown

@@ -123,6 +123,9 @@ func (p *protoMasker) maskMessage(t *protoMessage, data []byte, n *mask.Node, de
 	if done, err := p.maskWellKnown(t, data, n, depth); done {
 		return err
 	}
+	if n.Mask() != nil && (t.shape == shapeTimestamp || t.shape == shapeDate) {
+		n = n.AsHash()
+	}
 	list, err := p.fields(t, data, depth)
 	if err != nil {
 		return err
@@ -180,6 +183,13 @@ func (p *protoMasker) maskWellKnown(t *protoMessage, data []byte, n *mask.Node, 
 		return true, err
 	case shapeTimestamp, shapeDate:
 		c, ok := constantTime(n)
+		if k := n.Mask(); k != nil && k.Kind == mask.Date {
+			object, err := p.decodeFields(t, data, nil, depth)
+			if err != nil {
+				return true, err
+			}
+			c, ok = t.shape.shifted(object, n, p.masker)
+		}
 		if !ok {
 			break
 		}
@@ -326,7 +336,7 @@ func (p *protoMasker) maskScalar(w wireField, n *mask.Node) (_ wireField, err er
 	switch f := w.field; f.kind {
 	case protoreflect.StringKind:
 		text := p.masker.Text(n, string(w.bytes))
-		if k := n.Mask().Kind; f.numeric && (k == mask.Hash || k == mask.Last) {
+		if k := n.Mask().Kind; f.numeric && (k.Hashes() || k == mask.Last) {
 			text, err = p.masker.Number(n, string(w.bytes))
 		}
 		w.bytes = []byte(text)

@@ -29,6 +29,10 @@ func (t *textType) mask(s string, n *mask.Node, m *mask.Masker) (string, error) 
 	switch kind := n.Mask().Kind; {
 	case t == nil || t.valid(masked):
 		return masked, nil
+	case kind.Realistic() && s == "":
+		return "", nil
+	case kind.Realistic():
+		return t.mask(s, n.AsHash(), m)
 	case kind == mask.Remove:
 		return t.zero, nil
 	case kind == mask.Constant:

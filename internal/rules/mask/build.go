@@ -35,7 +35,7 @@ func NewTree(masks []Mask, allow []Path) (*Node, error) {
 // NeedsKey reports whether a tree of these masks and allowed fields hashes anything.
 func NeedsKey(masks []Mask, allow []Path) bool {
 	wholeKey := func(p Path) bool { return p.Root() == RootKey && p.Whole() }
-	if slices.ContainsFunc(masks, func(m Mask) bool { return m.Kind == Hash }) {
+	if slices.ContainsFunc(masks, func(m Mask) bool { return m.Kind.Hashes() }) {
 		return true
 	}
 	return len(allow) > 0 && !slices.ContainsFunc(allow, wholeKey) && !slices.ContainsFunc(masks, func(m Mask) bool { return wholeKey(m.Path) })

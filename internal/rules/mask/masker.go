@@ -82,7 +82,10 @@ const hashBytes = 16
 // Text masks a string. The hash of an integer's digits is the hash of that integer, so that the key "42" joins the field 42. The
 // hash of a UUID is a UUID, and that of a date is a date.
 func (m *Masker) Text(n *Node, s string) string {
-	switch n.mask.Kind {
+	if masked, ok := m.Realistic(n, s, Limits{}); ok {
+		return masked
+	}
+	switch n.AsHash().mask.Kind {
 	case Constant:
 		return n.mask.Value
 	case Last:
@@ -131,7 +134,7 @@ func (m *Masker) hashDigits(s string) (string, bool) {
 // Bytes masks bytes of any length: as text if they are UTF-8. The result is never nil.
 func (m *Masker) Bytes(n *Node, b []byte) []byte {
 	switch {
-	case n.mask.Kind == Hash && !utf8.Valid(b):
+	case n.mask.Kind.Hashes() && !utf8.Valid(b):
 		return slices.Clone(m.sum(b)[:hashBytes])
 	case n.mask.Kind == Last && !utf8.Valid(b):
 		return lastBytes(b, n.mask.N)
@@ -150,7 +153,7 @@ func lastBytes(b []byte, n int) []byte {
 // Fixed masks bytes whose length must stay. A hash is at most 32 bytes, and the rest is zero.
 func (m *Masker) Fixed(n *Node, b []byte) ([]byte, error) {
 	out := make([]byte, len(b))
-	switch n.mask.Kind {
+	switch n.AsHash().mask.Kind {
 	case Constant:
 		if len(n.mask.Value) != len(b) {
 			return nil, n.Misfit(fmt.Sprintf("%d bytes long", len(b)))
@@ -169,7 +172,13 @@ func (m *Masker) Fixed(n *Node, b []byte) ([]byte, error) {
 
 // Int masks a signed integer of the given width, 32 or 64 bits.
 func (m *Masker) Int(n *Node, v int64, width int) (int64, error) {
-	switch n.mask.Kind {
+	if n.mask.Kind.Realistic() {
+		number, _ := m.realisticNumber(n, strconv.FormatInt(v, 10))
+		if masked, err := strconv.ParseInt(number, 10, width); err == nil {
+			return masked, nil
+		}
+	}
+	switch n.AsHash().mask.Kind {
 	case Constant:
 		c, err := strconv.ParseInt(n.mask.Value, 10, width)
 		if err != nil {
@@ -186,7 +195,13 @@ func (m *Masker) Int(n *Node, v int64, width int) (int64, error) {
 
 // Uint is Int for an unsigned integer.
 func (m *Masker) Uint(n *Node, v uint64, width int) (uint64, error) {
-	switch n.mask.Kind {
+	if n.mask.Kind.Realistic() {
+		number, _ := m.realisticNumber(n, strconv.FormatUint(v, 10))
+		if masked, err := strconv.ParseUint(number, 10, width); err == nil {
+			return masked, nil
+		}
+	}
+	switch n.AsHash().mask.Kind {
 	case Constant:
 		c, err := strconv.ParseUint(n.mask.Value, 10, width)
 		if err != nil {
@@ -215,7 +230,12 @@ func lastDigits(integer string, n int) string {
 
 // Float masks a floating-point number. One without a fraction is masked as that integer; Last makes any other 0.
 func (m *Masker) Float(n *Node, f float64) (float64, error) {
-	switch {
+	if n.mask.Kind.Realistic() {
+		if number, ok := m.realisticNumber(n, strconv.FormatFloat(f, 'f', -1, 64)); ok {
+			return strconv.ParseFloat(number, 64)
+		}
+	}
+	switch n = n.AsHash(); {
 	case n.mask.Kind == Constant:
 		c, err := strconv.ParseFloat(n.mask.Value, 64)
 		if err != nil {
@@ -234,9 +254,12 @@ func (m *Masker) Float(n *Node, f float64) (float64, error) {
 	return 0, nil
 }
 
-// Number applies Hash or Last to a number of any size, written as in JSON. An integer stays one, and so does a fraction.
+// Number applies any mask but Remove and Constant to a number of any size, written as in JSON. An integer stays one, and so does a fraction.
 func (m *Masker) Number(n *Node, number string) (string, error) {
-	if strings.ContainsAny(number, ".eE") {
+	if masked, ok := m.realisticNumber(n, number); ok {
+		return masked, nil
+	}
+	if n = n.AsHash(); strings.ContainsAny(number, ".eE") {
 		f, _ := strconv.ParseFloat(number, 64) // out of range gives infinity, which is masked like any other value
 		f, err := m.Float(n, f)
 		if f == math.Trunc(f) {

@@ -13,14 +13,22 @@ const (
 	Constant Kind = "constant"
 	Last     Kind = "last"
 	Hash     Kind = "hash"
+	Email    Kind = "email"
+	Name     Kind = "name"
+	Phone    Kind = "phone"
+	Date     Kind = "date"
+	Noise    Kind = "noise"
 )
 
 // Mask replaces the fields that its path selects.
 type Mask struct {
-	Path  Path
-	Kind  Kind
-	Value string // for Constant
-	N     int    // for Last
+	Path     Path
+	Kind     Kind
+	Value    string  // for Constant
+	N        int     // for Last
+	Days     int     // for Date: the largest shift; 0 is DefaultDays
+	Unit     string  // for Date: one of Units, for numbers without a logical type
+	Fraction float64 // for Noise: the largest change; 0 is DefaultFraction
 	// Optional lets a schema lack the path.
 	Optional bool
 }
@@ -109,8 +117,8 @@ func (m *Masker) Field(n *Node, l *Label) (*Node, error) {
 	}
 	for _, tagged := range n.tagged {
 		if slices.Contains(l.Tags, tagged.mask.Path.steps[1].name) && (found.Mask() == nil || !found.Selected()) {
-			if m.Distinct && tagged.mask.Kind != Hash {
-				return nil, Unreadablef("its field %s has %s, but the key of a compacted topic can only be hashed; add a mask that hashes the field",
+			if m.Distinct && !tagged.mask.Kind.KeepsDistinct() {
+				return nil, Unreadablef("its field %s has %s, but the key of a compacted topic can only be hashed or get an email; add a mask that hashes the field",
 					l.Names[0], tagged.mask.Path)
 			}
 			return tagged, nil
