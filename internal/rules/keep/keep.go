@@ -34,6 +34,7 @@ type Filter struct {
 	Headers    bool
 
 	program cel.Program
+	tree    *ast.AST
 }
 
 // Use says how much of a key or value an expression reads.
@@ -78,11 +79,11 @@ func Compile(expression string) (*Filter, error) {
 	if t := checked.OutputType(); t != cel.BoolType && t != cel.DynType {
 		return nil, fmt.Errorf("its result is %s, not true or false", t)
 	}
-	f := &Filter{}
+	f := &Filter{tree: checked.NativeRep()}
 	if f.program, err = env.Program(checked, cel.EvalOptions(cel.OptOptimize), cel.CostLimit(maxCost)); err != nil {
 		return nil, err
 	}
-	tree := ast.NavigateAST(checked.NativeRep())
+	tree := ast.NavigateAST(f.tree)
 	f.Key, f.Value, f.Headers = use(tree, mask.RootKey), use(tree, mask.RootValue), use(tree, mask.RootHeaders).Read
 	return f, nil
 }
@@ -156,9 +157,33 @@ func (f *Filter) Keeps(in *Input) (bool, error) {
 	case errors.As(err, &cancelled) && cancelled.Cause == interpreter.CostLimitExceeded:
 		return false, mask.Unreadablef("keep takes more than %d steps", maxCost)
 	case strings.HasPrefix(err.Error(), "no such key"):
-		return false, mask.Unreadablef("keep reads a field or header that the record lacks; test for it with has()")
+		return false, mask.Unreadablef("keep reads a field or header that the record lacks, or a field of null; test for it with has(%s)", f.testedPath(err))
 	}
 	return false, mask.Unreadablef("keep fails on it, probably because a field is null or of another type")
+}
+
+// testedPath returns the argument of has() for the field that an error is about, or "" if that is not a path of names. With ".?" the test is
+// false wherever the path ends early: at a missing field, or at null, such as after in a Debezium delete.
+func (f *Filter) testedPath(err error) string {
+	failed, ok := errors.AsType[*types.Err](err)
+	if !ok {
+		return ""
+	}
+	found := ast.MatchDescendants(ast.NavigateAST(f.tree), func(e ast.NavigableExpr) bool { return e.ID() == failed.NodeID() })
+	if len(found) == 0 {
+		return ""
+	}
+	e, path := ast.Expr(found[0]), ""
+	for ; e.Kind() == ast.SelectKind; e = e.AsSelect().Operand() {
+		path = "." + e.AsSelect().FieldName() + path
+	}
+	if e.Kind() != ast.IdentKind {
+		return ""
+	}
+	if strings.Count(path, ".") > 1 {
+		path = ".?" + path[1:]
+	}
+	return e.AsIdent() + path
 }
 
 type activation Input

@@ -51,14 +51,21 @@ func TestCompile_FindsWhatIsRead(t *testing.T) {
 
 func TestKeeps(t *testing.T) {
 	in := &Input{Key: "k1", Headers: map[string]any{"tenant": "a", "none": nil}, Timestamp: 1_700_000_000_000,
-		Value: map[string]any{"name": "Secret", "n": int64(9007199254740993), "price": 2.5, "none": nil, "many": make([]any, 1000)}}
+		Value: map[string]any{"name": "Secret", "n": int64(9007199254740993), "price": 2.5, "none": nil,
+			"deep": map[string]any{"a": map[string]any{"b": 1}, "none": nil}, "many": make([]any, 1000)}}
 	for expression, want := range map[string]string{
 		`key == "k1" && headers.tenant == "a" && headers.none == null`: "true",
 		`value.n == 9007199254740993 && value.n != 9007199254740992`:   "true",
 		`value.price > 2 && value.name.lowerAscii() == "secret"`:       "true",
 		`timestamp < timestamp("2023-01-01T00:00:00Z")`:                "false",
 		`has(value.absent) && value.absent == 1`:                       "false",
-		`value.absent == 1`:                                            "test for it with has()",
+		`value.absent == 1`:                                            "test for it with has(value.absent)",
+		`value.n > 0 && value.none.country == "DE"`:                    "a field of null; test for it with has(value.?none.country)",
+		`has(value.?none.country) && value.none.country == "DE"`:       "false",
+		`value.absent.a.b == 1`:                                        "has(value.?absent.a.b)",
+		`has(value.?absent.a.b) || has(value.?none.a.b)`:               "false",
+		`has(value.?deep.a.b) && value.deep.a.b == 1`:                  "true",
+		`has(value.?deep.a.c) || has(value.?deep.none.c)`:              "false",
 		`{"a": true}[value.name]`:                                      "test for it with has()",
 		`timestamp(value.name) > timestamp`:                            "null or of another type",
 		`value.none > 1`:                                               "null or of another type",
