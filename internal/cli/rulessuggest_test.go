@@ -132,7 +132,7 @@ func TestRulesSuggest_JSON(t *testing.T) {
 	p.topic("excluded", "delete", keyed("", "{}"))
 	rules, tested := p.suggest()
 	p.says(rules, "# This is a guess", "needs purpose: staging", "needs mask_key", `topics: ['app\.users']`, "!excluded", "empty: 0 records read # no rule",
-		"value.userName string name hash", "value.x string value: email address hash", "key string equals value.userName hash", "equals value.age hash",
+		"value.userName string name hash", "value.x string value: email address email", "key string equals value.userName hash", "equals value.age hash",
 		"value.ref string holds value.userName hash", "value.for string holds value.userName of app.users hash", "value.info string remove: free text",
 		"value.later null remove: no value seen", "value.blob string remove: encoded", "value.seen[*] integer remove: map", "key_format: long allow: - key")
 	p.says(tested, `"id":7`, `"items":[{"sku":"A-1"}],"it's, #odd: a.b":1}`, `header trace: "t1"`, "value {}", "!value null")
@@ -158,7 +158,7 @@ func TestRulesSuggest_ASnapshotGivesRulesForUpdates(t *testing.T) {
 		p := newProduction(t)
 		p.topic("users", "compact", keyed(`{"id":1}`, changeEvent(withSchema, "null", changedRow)))
 		rules, _ := p.suggest()
-		p.says(rules, "before.email, with: hash", "after.email, with: hash")
+		p.says(rules, "before.email, with: email", "after.email, with: email")
 		reviewed, _ := p.run(ui.ExitOK, rules, "rules test --fields -o json")
 		renamed := strings.ReplaceAll(changeEvent(withSchema, changedRow, "null"), `"email"`, `"reach"`)
 		kafkatest.Produce(t, p.src, "users", 0, []*kgo.Record{keyed(`{"id":1}`, renamed), keyed(`{"id":1}`, "")})
@@ -212,4 +212,36 @@ func TestRulesSuggest_WideRecordsStayWithinTheLimits(t *testing.T) {
 	p.topic("wide", "delete", keyed("", changeEvent(false, "null", "{"+strings.Join(columns, ",")+"}")))
 	rules, _ := p.suggest()
 	p.says(rules, "too many fields to allow", "too many fields to hash", "- value.op")
+}
+
+func TestRulesSuggest_RealisticMasks(t *testing.T) {
+	t.Parallel()
+	p := newProduction(t)
+	p.topic("users", "compact", keyed("7", `{"id":7,"email":"secret@example.com","firstName":"secretia","userName":"secretive","phone":"+49 151 23456789",`+
+		`"birth_date":"1990-01-31","salary":52000.50,"lat":52.52,"product":{"name":"Lamp"}}`))
+	p.topic("avro", "delete", keyed("", p.frame("avro-value", "", avroRecord(`{"name":"dob","type":{"type":"int","logicalType":"date"}},`+
+		`{"name":"backup_email","type":"string"},{"name":"mobile","type":"long"}`))+"\x02"+"\x22secret@example.de"+"\x80\x80\x80\x80\x10"))
+	rules, tested := p.suggest()
+	p.says(rules, "value.email, with: email", "firstName, with: name", "userName, with: hash", "phone, with: phone", "birth_date, with: date",
+		"salary, with: noise", "lat, with: noise", "- value.product.name", "dob, with: date", "backup_email, with: email", "mobile, with: phone")
+	p.says(tested, `@example.com"`, `"phone":"+49 1`, "!23456789", "!1990-01-31", "!cannot read")
+
+	// The key is hashed, so every address is, although the two samples share none.
+	p.topic("logins", "compact", keyed("secret2@example.com", `{"email":"secret2@example.com"}`))
+	rules, _ = p.suggest()
+	p.says(rules, "!with: email", "hash: to join with key of logins", "phone, with: phone")
+}
+
+func TestRulesTest_RealisticMasks(t *testing.T) {
+	t.Parallel()
+	p := newProduction(t)
+	// With days: 1, the middle date gets the value of one of its neighbours.
+	p.topic("stays", "delete", keyed("", `{"days":["2024-03-01","2024-03-02","2024-03-03"],"at":1700000000,"born":"secret"}`))
+	const rule = "rules: [{topics: [stays], format: json, mask: [{field: value.days, with: date, days: 1}, {field: value.born, with: date}, " +
+		"{field: value.at, with: date, unit: seconds}]}]"
+	out, _ := p.run(ui.ExitOK, rule, "rules test")
+	p.says(out, "!still arrives", "!secret", "value.born has values that the date mask cannot read, so they are hashed", "!value.at has", "!value.days[*] has")
+	kafkatest.Produce(t, p.src, "stays", 0, []*kgo.Record{keyed("", `{"days":["2024-03-01"],"note":"from 2024-03-01"}`)})
+	out, _ = p.run(ui.ExitOK, rule, "rules test")
+	p.says(out, "value.days[*] is masked, but its value still arrives in value.note")
 }

@@ -26,6 +26,7 @@ type Field struct {
 	InMap    bool      // a [*] in Path stands for names, which are data, and not for the elements of a list
 	With     mask.Kind // what the rule does to it; "" if it stays in clear
 	Mask     string    // the name of the mask that does it, if one does
+	Unread   mask.Kind // the realistic mask that cannot read Value; With is then mask.Hash
 }
 
 // maxAbsent bounds the places that only a record's schema has. Types that contain each other have very many.
@@ -33,7 +34,7 @@ const maxAbsent = 20_000
 
 // fields lists a record's fields, without Connect's schema and the headers that name schemas.
 func (t *Topic) fields(ctx context.Context, r batch.Record, keyMasked bool, outcome Outcome) ([]Field, error) {
-	l := lister{masker: mask.NewMasker(nil)}
+	l := lister{masker: mask.NewMasker(t.set.key)}
 	l.masker.DeclaredOnly = len(t.rule.masks) > 0 && l.masker.Touches(t.rule.key)
 	if err := l.part(ctx, t.keyOf(&r)); err != nil {
 		return nil, err
@@ -175,11 +176,28 @@ func (l *lister) add(at place, v any) {
 		if f.With = n.Mask().Kind; n.Selected() {
 			f.Mask = n.Mask().Path.String()
 		}
+		if f.With.Realistic() && !at.omitted && !l.reads(n, f) {
+			f.With, f.Unread = mask.Hash, f.With
+		}
 	}
 	if at.omitted {
 		f.With = mask.Remove
 	}
 	l.fields = append(l.fields, f)
+}
+
+// reads reports whether the node's realistic mask can read a field.
+func (l *lister) reads(n *mask.Node, f Field) bool {
+	switch f.Type {
+	case "date", "timestamp":
+		return f.With == mask.Date
+	case "decimal":
+		return f.With == mask.Noise || f.With == mask.Phone
+	case "string", "email", "bytes", "integer", "number":
+		_, ok := l.masker.Realistic(n, f.Value, mask.Limits{})
+		return ok
+	}
+	return f.Value == ""
 }
 
 func describeValue(decoded any) (typeName, text string) {

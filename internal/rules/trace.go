@@ -21,6 +21,8 @@ type Trace struct {
 	Masks, Allowed []bool
 	// Fields are the source's, if the record is copied.
 	Fields []Field
+	// Realistic are the fields of Record that have a realistic mask.
+	Realistic []Field
 	// Unchecked says that JSON names a schema which cannot be looked up.
 	Unchecked bool
 }
@@ -44,6 +46,10 @@ func (t *Topic) Trace(ctx context.Context, r batch.Record) (Trace, error) {
 		trace.Key, trace.Value = key.decoded(ctx, out.Key), value.decoded(ctx, out.Value)
 		trace.Unchecked = t.unchecked(key, r.Headers) || t.unchecked(value, r.Headers)
 		trace.Fields, err = t.fields(ctx, r, t.masksKey(r.Key, out.Key), outcome)
+		if isRealistic := func(f Field) bool { return f.With.Realistic() }; err == nil && slices.ContainsFunc(trace.Fields, isRealistic) {
+			trace.Realistic, err = t.fields(ctx, out, false, outcome)
+			trace.Realistic = slices.DeleteFunc(trace.Realistic, func(f Field) bool { return !isRealistic(f) })
+		}
 		return trace, err
 	default:
 		trace.Outcome = outcome

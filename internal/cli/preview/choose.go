@@ -39,7 +39,9 @@ func (t *topicSuggestion) choose(withValues bool) {
 			f.Values = values[:min(len(values), shownValues)]
 		}
 		if twin := byField[found.Twin]; twin != nil {
-			f.twin, twin.twin = twin, f
+			if f.twin, twin.twin = twin, f; f.replaced() && twin.replaced() && f.Action != twin.Action {
+				f.set(hashed, "")
+			}
 		}
 		if f.root() == mask.RootKey && found.InMap {
 			t.note("the names in " + f.Path + " look like data, and stay in clear when the key is hashed")
@@ -59,8 +61,10 @@ func (t *topicSuggestion) action(f *fields.Field) (action, why string) {
 		return hashed, f.Opaque()
 	case !t.nameable(f):
 		return removed, cmp.Or(f.Opaque(), "the rule cannot name it")
+	case f.JoinsWith != "" && f.Opaque() == "":
+		return hashed, "to join with " + f.JoinsWith
 	case personal && (f.InKey() || f.Opaque() == ""):
-		return hashed, ""
+		return cmp.Or(string(f.Realistic), hashed), ""
 	case f.Doubt() != "" && f.Path == mask.RootValue:
 		return hashed, f.Doubt()
 	case f.Doubt() != "":
@@ -82,11 +86,12 @@ func (t *topicSuggestion) nameable(f *fields.Field) bool {
 	return !f.Encloses
 }
 
-// limit leaves no more than n fields with an action. The key, and the fields outside a change event's rows, come first.
+// limit leaves no more than n fields with an action; realistic masks count as hashed.
+// The key, and the fields outside a change event's rows, come first.
 func (t *topicSuggestion) limit(action string, n int) {
 	rank := func(f *suggestedField) int { return slices.Index([]bool{f.found.InKey(), f.twin == nil, true}, true) }
 	for _, f := range slices.SortedStableFunc(slices.Values(t.Fields), func(a, b *suggestedField) int { return rank(a) - rank(b) }) {
-		if f.Action != action || f.twin != nil && f.twin.Path < f.Path {
+		if f.Action != action && (action != hashed || !f.replaced()) || f.twin != nil && f.twin.Path < f.Path {
 			continue
 		}
 		if n--; f.twin != nil {
@@ -106,8 +111,8 @@ func (t *topicSuggestion) rule() suggestedRule {
 		switch {
 		case f.Action == allowed:
 			r.Allow = append(r.Allow, f.Path)
-		case f.Action == hashed && t.nameable(f.found):
-			r.Mask = append(r.Mask, suggestedMask{f.Path, hashed, true})
+		case f.replaced() && t.nameable(f.found):
+			r.Mask = append(r.Mask, suggestedMask{f.Path, f.Action, true})
 		default:
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 
 	"lockstep/internal/cli/preview/fields"
 	"lockstep/internal/phrase"
+	"lockstep/internal/rules/mask"
 	"lockstep/internal/ui"
 )
 
@@ -40,7 +41,7 @@ type topicSuggestion struct {
 
 type suggestedField struct {
 	clearField
-	Action string   `json:"action"`        // allowed, hashed or removed
+	Action string   `json:"action"`        // allowed, removed, hashed or a realistic mask
 	Why    string   `json:"why,omitempty"` // of Action, unless that follows from Personal
 	Values []string `json:"values,omitempty"`
 
@@ -64,6 +65,9 @@ type suggestedMask struct {
 }
 
 func (f *suggestedField) root() string { return fields.Root(f.Path) }
+
+// replaced reports whether the field gets a hash or a realistic value.
+func (f *suggestedField) replaced() bool { return mask.Kind(f.Action).Hashes() }
 
 // set changes the action of the field and its twin.
 func (f *suggestedField) set(action, why string) {

@@ -60,7 +60,8 @@ func (t trial) run(ctx context.Context) error {
 	return err
 }
 
-// repair tries each masked field alone on a record. It removes one whose hash is invalid, and hashes one that cannot be removed.
+// repair tries each masked field alone on a record. It removes one whose hash is invalid, and hashes one that cannot be removed
+// or get a realistic value.
 func (t trial) repair(ctx context.Context, record batch.Record) {
 	fails := func(path, with string) bool {
 		r := t.topic.emptyRule()
@@ -80,7 +81,9 @@ func (t trial) repair(ctx context.Context, record batch.Record) {
 			t.topic.note(f.Path + " cannot be hashed: allow it in place of its mask if it may stay in clear, or leave the topic out")
 		case f.Action == removed && f.found.Opaque() == "" && !fails(f.Path, hashed):
 			f.set(hashed, "its schema needs a value")
-		case f.Action == hashed && !fails(f.Path, removed), f.Action == hashed && t.inMixedField(f):
+		case mask.Kind(f.Action).Realistic() && !fails(f.Path, hashed):
+			f.set(hashed, f.Action+" does not fit every record")
+		case f.replaced() && !fails(f.Path, removed), f.replaced() && t.inMixedField(f):
 			f.set(removed, "a hash does not fit every record")
 		case !t.inMixedField(f):
 			t.topic.note(f.Path + " needs a value that its schema accepts: mask it with a constant")

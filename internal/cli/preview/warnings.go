@@ -59,6 +59,10 @@ func (t *tally) checkFields(all []*fields.Field) {
 		if f.Masked && !f.Clear && f.Twin != nil && f.Twin.Clear {
 			t.warn("%s is masked, but %s is not: change events carry the column in both", f.Path, f.Twin.Path)
 		}
+		if f.Unread != "" {
+			advice := map[mask.Kind]string{mask.Date: "; it reads ISO 8601, a schema's dates, and numbers if it has a unit"}[f.Unread]
+			t.warn("%s has values that the %s mask cannot read, so they are hashed%s", f.Path, f.Unread, advice)
+		}
 		if f.InMap && f.Replaced && t.rule.Format == "json" {
 			t.warn("the names in %s stay in clear; remove the object if they are personal data", f.Path)
 		}

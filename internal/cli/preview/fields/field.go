@@ -1,6 +1,7 @@
 package fields
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -25,6 +26,10 @@ type Field struct {
 	Encloses bool   // other records have fields in it
 	Twin     *Field // before.X of after.X in a change event, and the reverse
 	Unseen   bool   // only Twin was in the sample
+
+	Realistic mask.Kind // the mask to suggest in place of hash, if any
+	JoinsWith string    // the hashed field for whose sake Realistic is empty
+	Unread    mask.Kind // a realistic mask that hashed one of its values
 
 	types, tags, kinds []string // sorted; kinds are those of personalValue
 	values             map[string]bool
@@ -55,6 +60,7 @@ func (f *Field) add(seen rules.Field) {
 	f.types, f.tags = union(f.types, seen.Type), union(f.tags, seen.Tags...)
 	f.Clear, f.Masked, f.InMap = f.Clear || seen.With == "", f.Masked || seen.Mask != "", f.InMap || seen.InMap
 	f.Replaced = f.Replaced || seen.With != "" && seen.With != mask.Remove
+	f.Unread = cmp.Or(f.Unread, seen.Unread)
 	if seen.Value == "" {
 		return
 	}

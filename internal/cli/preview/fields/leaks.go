@@ -29,6 +29,11 @@ func Leaks(trace rules.Trace) map[Leak]bool {
 			}
 		}
 	}
+	for _, f := range trace.Realistic { // a made-up value can equal another field's original by chance
+		for value := range masked.in(f.Value) {
+			found[place{value, Root(f.Path)}] = true
+		}
+	}
 	// The keys of maps and the names in objects are no fields. Only values that cannot be a schema's words are sought there.
 	search := func(root string, data []byte) {
 		for value, path := range masked.in(string(data)) {
