@@ -38,6 +38,8 @@ func TestHandler_OrdersThatMakeNoSense(t *testing.T) {
 		"pause of groups":          `{"kind":"pause","groups":["g"]}`,
 		"accept of both":           `{"kind":"accept","groups":["g"],"topics":["t"]}`,
 		"group without name":       `{"kind":"accept","groups":["g",""]}`,
+		"pause of a period":        `{"kind":"pause","period":{"to":"2026-01-31T00:00:00Z"}}`,
+		"period before 1970":       `{"kind":"refresh","period":{"from":"1969-12-31T23:59:59.999Z"}}`,
 		"topic without name":       `{"kind":"accept","topics":[""]}`,
 	} {
 		t.Run(name, func(t *testing.T) {
