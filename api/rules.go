@@ -6,7 +6,7 @@ import "lockstep/internal/model"
 type RuleCounts struct {
 	Filtered   int64 `json:"filtered"`    // rejected by keep
 	NotSampled int64 `json:"not_sampled"` // outside the sample
-	Tombstoned int64 `json:"tombstoned"`  // rejected by keep on a compacted topic
+	Tombstoned int64 `json:"tombstoned"`  // rejected by keep or sample_by on a compacted topic
 	Dropped    int64 `json:"dropped"`     // unreadable, under on_error: drop
 	// OlderLanes counts the lanes whose mirror holds records from before their rules or mask key last changed.
 	OlderLanes int `json:"older_lanes"`

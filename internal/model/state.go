@@ -179,7 +179,7 @@ type LaneStatus struct {
 type RuleStatus struct {
 	Filtered   int64 // rejected by keep
 	NotSampled int64
-	Tombstoned int64 // rejected by keep, on a compacted topic
+	Tombstoned int64 // rejected by keep or sample_by, on a compacted topic
 	Dropped    int64 // unreadable, under on_error: drop
 	// Older says that the mirror holds records that were copied before the rules or the key last changed.
 	Older bool
