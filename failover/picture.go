@@ -57,7 +57,7 @@ type Picture struct {
 	Silent, Running bool
 	// Mismatches are what verifications found.
 	Mismatches []verify.Mismatch
-	// Schemas says which schemas the target lacks, if the link syncs them.
+	// Schemas says which schemas the target lacks, if the link has two registries.
 	Schemas model.SchemaStatus
 	// Problems are findings that were made elsewhere.
 	Problems []model.Finding

@@ -36,7 +36,7 @@ type Standby struct {
 	Sinks *connect.Sinks
 	// Verified has the mismatches that verifications found. Optional.
 	Verified *verify.Results
-	// Registry syncs the link's schemas; nil if it does not.
+	// Registry syncs or checks the link's schemas; nil without two registries.
 	Registry *schemas.Syncer
 	// Expires reports whether the mirror of a source topic deletes records by a retention of its own. Optional.
 	Expires func(topic string) bool

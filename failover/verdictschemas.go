@@ -12,20 +12,18 @@ import (
 
 // checkSchemas accounts for the schemas that consumers need to decode the target's records.
 func (v *verdict) checkSchemas() {
-	if !v.Link.Schemas.Sync {
-		return
-	}
-	s := v.Schemas
-	if s.At.IsZero() {
+	s, syncs := v.Schemas, v.Link.Schemas.Sync
+	if syncs && (s.At.IsZero() || s.CheckOnly) {
 		v.add(entry{level: model.LevelUnsafe, kind: "schemas_unknown", needsSource: true, remedy: v.copyIt(),
 			text: "schemas were never synced: " + cmp.Or(s.Error, "the first sync has not finished")}, "")
 		return
 	}
+	v.checkSchemaComparison()
 	for _, p := range s.Problems {
 		e := entry{level: model.LevelUnsafe, kind: "schema_missing", key: p.Detail, noun: "schema", needsSource: true,
 			text: "missing on the target, so consumers cannot decode its records: " + p.Detail, remedy: cmp.Or(p.Remedy, v.copyIt())}
 		switch {
-		case p.Subject == "":
+		case p.Subject == "" && p.Record.Part == "":
 			e.text = "schemas are missing: " + p.Detail
 			v.add(e, "")
 		case p.Topic == "" || v.covers(p.Topic):
@@ -36,12 +34,9 @@ func (v *verdict) checkSchemas() {
 		v.add(entry{level: model.LevelUnsafe, kind: "schemas_missing", needsSource: true, remedy: v.copyIt(),
 			text: "the target lacks " + phrase.Count(s.Missing, "schema version") + " in all"}, "")
 	}
-	if stale := v.At.Sub(s.At) > 2*time.Duration(v.Link.Schemas.Interval)+time.Minute; s.Error != "" || stale {
-		text := fmt.Sprintf("schemas were compared last at %s, and later ones are not counted", timeText(s.At))
-		if s.Error != "" {
-			text += ": " + s.Error
-		}
-		v.add(entry{level: model.LevelWarning, kind: "schemas_stale", text: text}, "")
+	if s.Unchecked > 0 {
+		v.add(entry{level: model.LevelWarning, kind: "schemas_unchecked",
+			text: "the schema ids in the records of " + phrase.Count(s.Unchecked, "topic") + " could not be checked"}, "")
 	}
 	for _, text := range s.Warnings {
 		v.add(entry{level: model.LevelWarning, kind: "schemas_differ", key: text, text: text}, "")
@@ -49,6 +44,27 @@ func (v *verdict) checkSchemas() {
 	if n := len(s.Importing); n > 0 {
 		v.add(entry{level: model.LevelNote, kind: "schemas_importing",
 			text: phrase.Count(n, "subject") + " of the target may be in IMPORT mode, which the failover ends"}, "")
+	}
+}
+
+// checkSchemaComparison judges whether the last comparison of the registries still counts. It does during an outage that takes the
+// source's brokers with it, since no record can have a newer schema then.
+func (v *verdict) checkSchemaComparison() {
+	s, syncs := v.Schemas, v.Link.Schemas.Sync
+	stale := v.At.Sub(s.At) > 2*time.Duration(v.Link.Schemas.Interval)+time.Minute
+	text := "schemas were never compared"
+	if !s.At.IsZero() {
+		text = fmt.Sprintf("schemas were compared last at %s, and later ones are not counted", timeText(s.At))
+	}
+	if why := cmp.Or(s.Unknown, s.Error); why != "" {
+		text += ": " + why
+	}
+	switch {
+	case s.Unknown != "", syncs && stale && s.Error != "" && v.Source == nil:
+		v.add(entry{level: model.LevelUnsafe, kind: "schemas_unknown", text: text,
+			remedy: "check the schema_registry of both clusters with lockstep validate; or " + v.force()}, "")
+	case s.Error != "", syncs && stale:
+		v.add(entry{level: model.LevelWarning, kind: "schemas_stale", text: text}, "")
 	}
 }
 

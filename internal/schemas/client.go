@@ -188,7 +188,7 @@ func (c *client) roundTrip(ctx context.Context, method, path string, in, out any
 		}
 		return e
 	case out != nil && json.Unmarshal(body, out) != nil:
-		return errors.New("the response is not the JSON of Confluent's API")
+		return errNotUnderstood
 	}
 	return nil
 }

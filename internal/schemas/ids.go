@@ -3,12 +3,16 @@ package schemas
 import (
 	"context"
 	"fmt"
-	"slices"
+	"time"
 
 	"lockstep/internal/rules/format"
 )
 
-const idCacheBytes = 16 << 20
+const (
+	idCacheBytes = 16 << 20
+	// listingLifetime is the least time between two listings of the source for ids that the target lacks.
+	listingLifetime = 10 * time.Second
+)
 
 // targetIDs finds the target's id of a source's schema by asking both registries, so every node and command gets the same result.
 // It writes nothing: a schema that the sync has not copied yet is a temporary error.
@@ -16,6 +20,8 @@ type targetIDs struct {
 	*scope
 	src, dst *client
 	cache    *cache[topicID, int32]
+	listings *cache[time.Time, byID] // holds the latest only
+	lookedUp *lookedUp
 }
 
 type topicID struct {
@@ -23,8 +29,12 @@ type topicID struct {
 	id    int32
 }
 
-func newTargetIDs(src, dst *client, scope *scope) *targetIDs {
-	t := &targetIDs{scope: scope, src: src, dst: dst}
+func newTargetIDs(source *sourceSchemas, dst *client, scope *scope) *targetIDs {
+	t := &targetIDs{scope: scope, src: source.src, dst: dst, lookedUp: &source.lookedUp}
+	t.listings = newCache(0, func(ctx context.Context, _ time.Time) (byID, int, error) {
+		versions, err := t.src.list(ctx)
+		return indexByID(versions), 0, err
+	})
 	t.cache = newCache(idCacheBytes, func(ctx context.Context, k topicID) (int32, int, error) {
 		id, err := t.find(ctx, k)
 		return id, len(k.topic), err
@@ -38,9 +48,43 @@ func (t *targetIDs) Target(ctx context.Context, topic string, id int32) (int32, 
 }
 
 func (t *targetIDs) find(ctx context.Context, k topicID) (int32, error) {
-	v, err := t.copiedVersion(ctx, k)
+	schema, err := t.inDefaultContext(ctx, k)
 	if err != nil {
 		return 0, err
+	}
+	keys, err := t.src.versionsOfID(ctx, k.id, "")
+	if err != nil {
+		return 0, err
+	}
+	part := partValue
+	if !t.Rewrites(k.topic).Value {
+		part = partKey
+	}
+	t.lookedUp.add(useKey{topic: k.topic, part: part, id: k.id})
+	var versions []version
+	for _, key := range keys {
+		versions = append(versions, version{versionKey: key, ID: k.id, content: schema})
+	}
+	id, err := t.findCopy(ctx, k, versions)
+	if v, _ := t.holder(versions, k.topic); err == nil || t.roleOf(v).topic == k.topic {
+		return id, err
+	}
+	// Redpanda leaves soft-deleted versions out of an id's versions.
+	listing, err := t.listings.get(ctx, time.Now().Truncate(listingLifetime))
+	if err != nil {
+		return 0, err
+	}
+	return t.findCopy(ctx, k, append(versions, listing.versions(contextID{id: k.id})...))
+}
+
+// findCopy returns the target's id of the one among an id's versions that the sync copies.
+func (t *targetIDs) findCopy(ctx context.Context, k topicID, versions []version) (int32, error) {
+	v, ok := t.holder(versions, k.topic)
+	switch {
+	case len(versions) == 0:
+		return 0, fmt.Errorf("schema %d is in no subject that the source's registry shows to this user", k.id)
+	case !ok:
+		return 0, fmt.Errorf("schema %d is in subject %q, which schemas.exclude matches", k.id, versions[0].Subject)
 	}
 	references, err := foldReferences(ctx, t.src, v.content, func(v version, references []versionKey) (versionKey, error) {
 		found, err := t.onTarget(ctx, v, references)
@@ -50,35 +94,10 @@ func (t *targetIDs) find(ctx context.Context, k topicID) (int32, error) {
 		return 0, err
 	}
 	found, err := t.onTarget(ctx, v, references)
+	if err != nil && !t.roleOf(v).wanted {
+		err = fmt.Errorf("%w; if the sync does not find it in the records, add its subject to schemas.include", err)
+	}
 	return found.ID, err
-}
-
-// copiedVersion returns a version that has the id and that the link copies: one of the topic's own subjects, or else the first.
-func (t *targetIDs) copiedVersion(ctx context.Context, k topicID) (chosen version, _ error) {
-	schema, err := t.inDefaultContext(ctx, k)
-	if err != nil {
-		return chosen, err
-	}
-	keys, err := t.src.versionsOfID(ctx, k.id, "")
-	if err != nil {
-		return chosen, err
-	}
-	if len(keys) == 0 {
-		return chosen, fmt.Errorf("schema %d is in no subject that the source's registry shows to this user", k.id)
-	}
-	slices.SortFunc(keys, versionKey.compare)
-	for _, key := range keys {
-		v := version{versionKey: key, ID: k.id, content: schema}
-		if r := t.roleOf(v); r.wanted && r.topic == k.topic {
-			return v, nil
-		} else if r.wanted && chosen.ID == 0 {
-			chosen = v
-		}
-	}
-	if chosen.ID == 0 {
-		return chosen, fmt.Errorf("schema %d is in subject %q, which the link does not copy: add it to schemas.include, and check schemas.exclude", k.id, keys[0].Subject)
-	}
-	return chosen, nil
 }
 
 // inDefaultContext returns the schema of an id, unless the topic's consumers find another one under that id in another context.

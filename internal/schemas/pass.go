@@ -3,6 +3,7 @@ package schemas
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -29,16 +30,26 @@ type pass struct {
 	target     catalog
 	globalMode string
 	lookups    *lookups
-	read       *passConfigs
+	read       passConfigs
+
+	scope      *scope
+	sourceIDs  byID
+	holders    map[useKey]versionKey // the version that is copied for each use
+	lookupTime time.Duration         // for each of the two steps that ask for the schemas of records
+	sampled    bool                  // the source's brokers have responded
+	unresolved error                 // why identify has failed, which does not stop the copying
+	unknown    string                // see model.SchemaStatus
 
 	mu        sync.Mutex // guards the fields below
 	noImport  error      // why the target allows no import in any subject
 	importing map[string]string
 	warnings  []string
+	unchecked map[string]bool // topics
 }
 
 func (s *Syncer) newPass(link config.Link) *pass {
-	p := &pass{Syncer: s, link: link, before: s.journal.Status(), lookups: newLookups(), read: newPassConfigs(), importing: make(map[string]string)}
+	p := &pass{Syncer: s, link: link, before: s.journal.Status(), lookups: newLookups(), read: newPassConfigs(s), importing: make(map[string]string)}
+	p.holders, p.unchecked, p.lookupTime, p.unknown = make(map[useKey]versionKey), make(map[string]bool), lookupTime, p.before.Unknown
 	maps.Copy(p.importing, p.before.Importing)
 	return p
 }
@@ -49,10 +60,51 @@ func (p *pass) warn(text string) {
 	p.warnings = append(p.warnings, text)
 }
 
-// list reads both registries.
-func (p *pass) list(ctx context.Context, ended map[string]bool) error {
-	scope, err := newScope(p.link)
-	if err != nil {
+// sample looks for schema ids in the records of the topics that the link copies. If the source is down, what is known stays.
+func (p *pass) sample(ctx context.Context, ended map[string]bool, limit time.Duration) {
+	copied := func(topic string) bool {
+		selected, _ := p.link.Selects(topic)
+		return selected && !ended[topic] && !ended[""]
+	}
+	p.uses.restore(p.before.Problems)
+	maps.DeleteFunc(p.uses, func(k useKey, _ *use) bool { return !copied(k.topic) })
+	if p.sampler.source != nil && limit > 0 {
+		p.sampled = p.sampler.sample(ctx, copied, p.link.Isolation != "read_uncommitted", limit, time.Duration(p.link.Schemas.Interval)) == nil
+	}
+	maps.Copy(p.unchecked, p.sampler.unread)
+}
+
+// idle reports whether the pass has nothing to ask the registries.
+func (p *pass) idle() bool { return !p.link.Schemas.Sync && len(p.uses) == 0 }
+
+// misunderstood reports whether a registry has responded, but not with what was asked for. Unlike an outage, that says nothing of
+// whether its clients still register schemas.
+func misunderstood(err error) bool {
+	e, ok := errors.AsType[*responseError](err)
+	return errors.Is(err, errNotUnderstood) || ok && e.status < 500 && e.status != http.StatusRequestTimeout && e.status != http.StatusTooManyRequests
+}
+
+// noteUnknown returns err, after noting whether it makes the last comparison worthless.
+func (p *pass) noteUnknown(err error) error {
+	if misunderstood(err) {
+		p.unknown = err.Error()
+	}
+	return err
+}
+
+// checkRecords is the last step of a comparison.
+func (p *pass) checkRecords(ctx context.Context) error {
+	err := cmp.Or(p.unresolved, p.resolveUses(ctx))
+	if err == nil {
+		p.unknown = ""
+	}
+	return p.noteUnknown(err)
+}
+
+// list reads both registries, and chooses the versions to copy.
+func (p *pass) list(ctx context.Context, ended map[string]bool) (err error) {
+	defer func() { err = p.noteUnknown(err) }()
+	if p.scope, err = newScope(p.link); err != nil {
 		return err
 	}
 	targetCtx, cancel := context.WithCancel(ctx)
@@ -75,9 +127,12 @@ func (p *pass) list(ctx context.Context, ended map[string]bool) error {
 	if err = <-listed; err != nil && p.copied == nil {
 		return err
 	}
+	p.unresolved = p.identify(ctx, source)
+	if p.at, source = at, p.withUsed(source, p.scope); !p.link.Schemas.Sync {
+		return err
+	}
 	var hidden []string
-	p.at = at
-	if p.items, hidden = choose(source, scope, ended); len(hidden) > 0 {
+	if p.items, hidden = choose(source, p.scope, ended); len(hidden) > 0 {
 		p.warn("the source's registry does not show these soft-deleted versions, so they cannot be copied: " + phrase.List(hidden))
 	}
 	if err != nil {
@@ -91,7 +146,9 @@ func (p *pass) listTarget(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.target = newCatalog(versions)
+	if p.target = newCatalog(versions); !p.link.Schemas.Sync {
+		return nil
+	}
 	switch p.globalMode, err = p.dst.mode(ctx, ""); {
 	case hasStatus(err, http.StatusForbidden): // the user may still change the modes of subjects
 	case notFound(err) && p.dst.urlNamesContext(): // the context has no mode of its own
@@ -166,7 +223,7 @@ func (p *pass) status() model.SchemaStatus {
 	if !p.at.IsZero() {
 		s = model.SchemaStatus{At: p.at, Versions: len(p.items), Warnings: slices.Clone(p.warnings)}
 	}
-	if s.Error, s.Importing = "", nil; len(p.importing) > 0 {
+	if s.Error, s.Unknown, s.Importing = "", p.unknown, nil; len(p.importing) > 0 {
 		s.Importing = maps.Clone(p.importing)
 	}
 	if p.at.IsZero() {
@@ -185,6 +242,23 @@ func (p *pass) status() model.SchemaStatus {
 			others = append(others, problem)
 		}
 	}
+	for _, u := range p.uses.sorted() {
+		if u.confirmed {
+			s.InRecords++
+		}
+		switch {
+		case u.problem == nil:
+			continue
+		case u.problem.Refused:
+			refused = append(refused, *u.problem)
+		default:
+			others = append(others, *u.problem)
+		}
+		s.Versions++
+	}
+	if s.CheckOnly, s.Unchecked = !p.link.Schemas.Sync, len(p.unchecked); !p.sampled {
+		s.InRecords, s.Unchecked = max(s.InRecords, p.before.InRecords), max(s.Unchecked, p.before.Unchecked)
+	}
 	s.Subjects, s.Refused, s.Missing = len(subjects), len(refused), len(refused)+len(others)
 	s.Problems = slices.Clone(slices.Concat(refused, others)[:min(s.Missing, listedProblems)])
 	return s
@@ -199,7 +273,7 @@ func (p *pass) problem(it *item) model.SchemaProblem {
 		return out
 	}
 	for _, known := range p.before.Problems { // only a write shows some causes
-		if known.Subject == it.Subject && known.Version == it.Version && known.ID == it.ID {
+		if known.Record.Part == "" && known.Subject == it.Subject && known.Version == it.Version && known.ID == it.ID {
 			return known
 		}
 	}

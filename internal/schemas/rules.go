@@ -22,8 +22,10 @@ const (
 func OpenRules(cfg *config.Config, link config.Link) (*rules.Set, error) {
 	var opt rules.Options
 	src, dst := newClient(cfg.Clusters[link.Source]), newClient(cfg.Clusters[link.Target])
+	var source *sourceSchemas
 	if src != nil {
-		opt.Schemas = newSourceSchemas(src)
+		source = newSourceSchemas(src)
+		opt.Schemas = source
 	}
 	if link.Schemas.Rewrites() {
 		if src == nil || dst == nil {
@@ -33,7 +35,7 @@ func OpenRules(cfg *config.Config, link config.Link) (*rules.Set, error) {
 		if err != nil {
 			return nil, err
 		}
-		opt.IDs = newTargetIDs(src, dst, scope)
+		opt.IDs = newTargetIDs(source, dst, scope)
 	}
 	return rules.New(link, opt)
 }
@@ -43,6 +45,8 @@ type sourceSchemas struct {
 	src     *client
 	digests *cache[format.Ref, digest]
 	schemas *cache[digest, *format.Schema]
+
+	lookedUp lookedUp
 }
 
 func newSourceSchemas(src *client) *sourceSchemas {
@@ -74,6 +78,7 @@ func (s *sourceSchemas) load(ctx context.Context, ref format.Ref) (d digest, wei
 	if err != nil {
 		return d, 0, err
 	}
+	s.lookedUp.addRef(ref)
 	d = root.digest()
 	_, err = s.schemas.getWith(ctx, d, func(ctx context.Context, _ digest) (*format.Schema, int, error) { return s.src.resolve(ctx, root) })
 	return d, len(ref.Subject), err

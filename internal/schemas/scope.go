@@ -18,6 +18,7 @@ import (
 type scope struct {
 	link                           config.Link
 	include, exclude, keys, values patterns
+	used                           map[versionKey]bool // by records; version 0 stands for all of a subject
 }
 
 type patterns []*regexp.Regexp
@@ -73,7 +74,8 @@ func (s *scope) roleOf(v version) role {
 			r.rewritable = parts.Key || parts.Value
 		}
 	}
-	r.wanted = (r.wanted || s.include.match(v.Subject)) && !s.exclude.match(v.Subject)
+	used := s.used[v.versionKey] || s.used[versionKey{Subject: v.Subject}]
+	r.wanted = (r.wanted || used || s.include.match(v.Subject)) && !s.exclude.match(v.Subject)
 	return r
 }
 

@@ -1,16 +1,21 @@
 package schemas
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/phrase"
+	"lockstep/internal/rules/format"
 )
 
 const (
@@ -18,9 +23,13 @@ const (
 	probeTimeout = 2 * time.Second
 	// failoverTimeout bounds a comparison or a last sync that a failover waits for.
 	failoverTimeout = 20 * time.Second
+	// A pass has sampleTime to read records, and lookupTime to ask each registry for their schemas. In a failover it has
+	// probeTimeout for each.
+	sampleTime = 10 * time.Second
+	lookupTime = 30 * time.Second
 )
 
-// Syncer copies a link's schemas. Its methods are for one goroutine at a time. They take the link as it is configured now, and the
+// Syncer copies a link's schemas, or without schemas.sync only checks that the target has those of the records. Its methods are for one goroutine at a time. They take the link as it is configured now, and the
 // source topics that a failover has ended, whose subjects belong to the target's applications.
 type Syncer struct {
 	src, dst *client
@@ -30,16 +39,35 @@ type Syncer struct {
 	polls      int               // of HasNew
 	copied     map[copyKey]int32 // the target's ids as of the last pass; nil before the first
 	oldLookups *lookups
-	configs    *configs
+
+	uses       uses
+	sampler    *sampler
+	formats    map[string]format.Format // by the type of schema
+	resolved   int                      // counts the passes that have resolved uses
+	learnsFrom *sourceSchemas
+	learned    int // of its lookups
+
+	configs *configs
 }
 
-// NewSyncer returns nil for a link that does not sync schemas. It sends no request. Preview needs no journal.
+// NewSyncer returns nil for a link that does not have two registries. It sends no request. Preview needs no journal.
 func NewSyncer(cfg *config.Config, link config.Link, journal *Journal) *Syncer {
-	if !link.Schemas.Sync {
+	src, dst := newClient(cfg.Clusters[link.Source]), newClient(cfg.Clusters[link.Target])
+	if src == nil || dst == nil || strings.TrimRight(src.cfg.URL, "/") == strings.TrimRight(dst.cfg.URL, "/") {
 		return nil
 	}
-	return &Syncer{src: newClient(cfg.Clusters[link.Source]), dst: newClient(cfg.Clusters[link.Target]), journal: journal,
+	used, schemas := make(uses), newSourceSchemas(src)
+	return &Syncer{src: src, dst: dst, journal: journal, uses: used, sampler: &sampler{uses: used, passed: make(map[kafka.Part]sampled)},
+		formats: map[string]format.Format{format.TypeAvro: format.NewAvro(schemas), format.TypeProtobuf: format.NewProtobuf(schemas), format.TypeJSON: format.NewJSON(schemas)},
 		lastIDs: map[string]int32{"": 0}, oldLookups: newLookups(), configs: newConfigs()}
+}
+
+// Sampling makes each pass read some records of the source, and returns s, which may be nil.
+func (s *Syncer) Sampling(source *kafka.Cluster) *Syncer {
+	if s != nil {
+		s.sampler.source = source
+	}
+	return s
 }
 
 // Close closes idle connections. s may be nil.
@@ -56,14 +84,24 @@ func (s *Syncer) Stored() model.SchemaStatus { return s.journal.Status() }
 // Preview returns what the target lacks, whatever earlier syncs found. It writes nothing.
 func (s *Syncer) Preview(ctx context.Context, link config.Link, ended map[string]bool) model.SchemaStatus {
 	p := s.newPass(link)
-	p.before = model.SchemaStatus{}
+	p.before, p.unknown = model.SchemaStatus{}, ""
+	p.sample(ctx, ended, sampleTime)
 	return p.preview(ctx, ended)
 }
 
 func (p *pass) preview(ctx context.Context, ended map[string]bool) model.SchemaStatus {
+	if p.idle() {
+		if p.sampled {
+			p.at, p.unknown = time.Now().UTC().Truncate(time.Millisecond), ""
+		}
+		return p.finish(nil)
+	}
 	err := p.list(ctx, ended)
 	if err == nil {
-		err = p.compare(ctx)
+		err = p.noteUnknown(p.compare(ctx))
+	}
+	if err == nil {
+		err = p.checkRecords(ctx)
 	}
 	if err != nil {
 		p.at = time.Time{} // the stored status says more than a part of a comparison
@@ -79,6 +117,15 @@ func (s *Syncer) Sync(ctx context.Context, link config.Link, ended map[string]bo
 func (s *Syncer) sync(ctx context.Context, link config.Link, ended map[string]bool, allConfigs bool) model.SchemaStatus {
 	p := s.newPass(link)
 	released := p.release(ctx)
+	if allConfigs {
+		p.sample(ctx, ended, sampleTime)
+	} else {
+		p.lookupTime = probeTimeout
+		p.sample(ctx, ended, 0)
+	}
+	if !link.Schemas.Sync {
+		return s.store(ctx, p.preview(ctx, ended))
+	}
 	err := p.list(ctx, ended)
 	if err == nil {
 		err = released // a subject's mode from before would be lost otherwise
@@ -86,7 +133,11 @@ func (s *Syncer) sync(ctx context.Context, link config.Link, ended map[string]bo
 	if err == nil {
 		err = p.copyAll(ctx)
 	}
-	if now := p.status(); err == nil && (p.before.At.IsZero() || now.Missing != s.journal.Status().Missing) {
+	var unresolved error // does not hold up the rest
+	if err == nil {
+		unresolved = p.checkRecords(ctx)
+	}
+	if now := p.status(); err == nil && unresolved == nil && (p.before.At.IsZero() || now.Missing != s.journal.Status().Missing) {
 		err = s.journal.store(ctx, now) // the configs of many subjects take a while
 	}
 	if err == nil {
@@ -95,7 +146,10 @@ func (s *Syncer) sync(ctx context.Context, link config.Link, ended map[string]bo
 	if err == nil {
 		err = p.syncConfigs(ctx, allConfigs)
 	}
-	status := p.finish(err)
+	return s.store(ctx, p.finish(cmp.Or(err, unresolved)))
+}
+
+func (s *Syncer) store(ctx context.Context, status model.SchemaStatus) model.SchemaStatus {
 	if ctx.Err() != nil {
 		return status
 	}
@@ -128,21 +182,32 @@ func (s *Syncer) HasNew(ctx context.Context) bool {
 func (s *Syncer) Check(ctx context.Context, link config.Link, ended map[string]bool) model.SchemaStatus {
 	ctx, cancel := context.WithTimeoutCause(ctx, failoverTimeout, fmt.Errorf("the comparison took more than %s", failoverTimeout))
 	defer cancel()
-	source := make(chan error, 1)
-	go func() { _, err := s.src.probe(ctx); source <- err }()
-	subjects, targetErr := s.dst.probe(ctx)
-	stored, sourceErr := s.Stored(), <-source
+	p := s.newPass(link)
+	p.lookupTime = probeTimeout
+	var wg sync.WaitGroup
+	var sourceErr, targetErr error
+	var subjects int
+	wg.Go(func() { _, sourceErr = s.src.probe(ctx) })
+	wg.Go(func() { subjects, targetErr = s.dst.probe(ctx) })
+	p.sample(ctx, ended, probeTimeout)
+	wg.Wait()
+	stored := s.Stored()
+	for _, err := range []error{sourceErr, targetErr} {
+		if misunderstood(err) {
+			stored.Unknown = err.Error()
+		}
+	}
 	switch {
+	case p.idle(), sourceErr == nil && targetErr == nil:
+		return p.preview(ctx, ended)
 	case targetErr != nil:
 		stored.Error = targetErr.Error()
-	case sourceErr != nil:
+	default:
 		if stored.Error = sourceErr.Error(); subjects < stored.Subjects {
 			stored.Missing += stored.Subjects - subjects // at least
 			stored.Problems = append(slices.Clip(stored.Problems), model.SchemaProblem{Detail: fmt.Sprintf("the target's registry has %s, but had %d after the last sync",
 				phrase.Count(subjects, "subject"), stored.Subjects)})
 		}
-	default:
-		return s.newPass(link).preview(ctx, ended)
 	}
 	return stored
 }
@@ -151,7 +216,7 @@ func (s *Syncer) Check(ctx context.Context, link config.Link, ended map[string]b
 // in IMPORT mode. The error is about the modes only. It returns how many versions are missing.
 func (s *Syncer) Promote(ctx context.Context, link config.Link, ended map[string]bool, copyNew bool) (missing int, _ error) {
 	missing = s.Stored().Missing
-	if copyNew {
+	if copyNew && link.Schemas.Sync {
 		ctx, cancel := context.WithTimeout(ctx, failoverTimeout)
 		defer cancel()
 		missing = s.sync(ctx, link, ended, false).Missing

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -18,7 +19,8 @@ const (
 	schemasRetry = 10 * time.Second
 )
 
-// keepSchemas syncs schemas when the source has a new one, and at least as often as schemas.interval says, until ctx ends.
+// keepSchemas syncs schemas when the source or a record has a new one, and at least as often as schemas.interval says, until ctx
+// ends. Without schemas.sync it only checks them.
 func (l *link) keepSchemas(ctx context.Context) {
 	if l.registry == nil {
 		return
@@ -31,7 +33,11 @@ func (l *link) keepSchemas(ctx context.Context) {
 		cfg, began := l.selection.Load(), time.Now()
 		interval := time.Duration(cfg.Schemas.Interval)
 		wait = min(schemasPoll, interval)
-		if l.holdsSettings() != "" || cfg == synced && began.Before(due) && !l.registry.HasNew(ctx) {
+		if l.holdsSettings() != "" {
+			continue
+		}
+		learned := l.registry.Learn(l.manager.Rules())
+		if cfg == synced && began.Before(due) && (!cfg.Schemas.Sync || !learned && !l.registry.HasNew(ctx)) {
 			continue
 		}
 		status := l.registry.Sync(ctx, *cfg, l.EndedTopics())
@@ -53,7 +59,7 @@ func (l *link) logSchemas(before, now model.SchemaStatus) {
 		l.log.Info("schemas are in sync", "versions", now.Versions, "other_ids", now.OtherIDs)
 	case now.Error != "" && before.Error == "":
 		l.log.Warn("cannot sync schemas", "error", err)
-	case now.Error == "" && err != nil && (before.Error != "" || !slices.Equal(before.Problems, now.Problems)):
+	case now.Error == "" && err != nil && (before.Error != "" || fmt.Sprint(schemas.Err(before)) != err.Error()):
 		l.log.Error("schemas are not copied", "error", err)
 	}
 	for _, text := range now.Warnings {
@@ -65,7 +71,7 @@ func (l *link) logSchemas(before, now model.SchemaStatus) {
 
 // startSchemasOnce syncs schemas for run --once before the first record. It writes nothing if a comparison shows a conflict.
 func (l *link) startSchemasOnce(ctx context.Context) error {
-	if l.registry == nil || l.holdsSettings() != "" {
+	if !l.cfg.Schemas.Sync || l.holdsSettings() != "" {
 		return nil
 	}
 	if status := l.registry.Preview(ctx, l.cfg, l.EndedTopics()); status.Refused > 0 || status.Error != "" {
@@ -74,6 +80,7 @@ func (l *link) startSchemasOnce(ctx context.Context) error {
 	return l.syncSchemasOnce(ctx)
 }
 
+// syncSchemasOnce only logs what a link without schemas.sync lacks.
 func (l *link) syncSchemasOnce(ctx context.Context) error {
 	if l.registry == nil || l.holdsSettings() != "" {
 		return nil
@@ -81,19 +88,27 @@ func (l *link) syncSchemasOnce(ctx context.Context) error {
 	defer l.registry.Close()
 	before := l.Schemas.Status()
 	status := l.registry.Sync(ctx, l.cfg, l.EndedTopics())
-	err := schemas.Err(status)
-	if err == nil {
-		l.logSchemas(before, status)
+	if err := schemas.Err(status); err != nil && l.cfg.Schemas.Sync {
+		return err
 	}
-	return err
+	l.logSchemas(before, status)
+	return nil
 }
 
-// schemaStatus returns nil for a link that does not sync schemas.
-func (l *link) schemaStatus() *model.SchemaStatus {
-	if l.registry == nil {
+// syncLearnedSchemas syncs for run --once if the rules have met schemas that the sample did not have.
+func (l *link) syncLearnedSchemas(ctx context.Context) error {
+	if !l.cfg.Schemas.Sync || !l.registry.Learn(l.manager.Rules()) {
 		return nil
 	}
+	return l.syncSchemasOnce(ctx)
+}
+
+// schemaStatus returns nil for a link that does not sync schemas, unless its check has found something.
+func (l *link) schemaStatus() *model.SchemaStatus {
 	status := l.Schemas.Status()
+	if l.registry == nil || !l.cfg.Schemas.Sync && status.Missing == 0 && status.Unknown == "" {
+		return nil
+	}
 	return &status
 }
 
@@ -101,7 +116,7 @@ func (l *link) schemaStatus() *model.SchemaStatus {
 func (s *links) schemaStatuses() map[string]model.SchemaStatus {
 	out := make(map[string]model.SchemaStatus)
 	for _, r := range s.now() {
-		if r.syncs() && r.link.registry != nil {
+		if r.syncs() && r.cfg.Schemas.Sync {
 			out[r.cfg.Name] = r.link.Schemas.Status()
 		}
 	}

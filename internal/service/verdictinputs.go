@@ -91,6 +91,9 @@ func (l *link) missingInput() string {
 	if groups := l.groups.Last().Lasting(); l.selection.Load().Groups.Sync && groups.At.IsZero() && groups.Err == nil {
 		return "the source's groups have not been read yet"
 	}
+	if s := l.Schemas.Status(); l.registry != nil && !l.cfg.Schemas.Sync && s.At.IsZero() && s.Error == "" && l.facts.sourceErr.Load() == nil && l.holdsSettings() == "" {
+		return "the schemas of the records have not been checked yet"
+	}
 	return ""
 }
 

@@ -26,22 +26,34 @@ func (v *validator) registry(ctx context.Context, name string) {
 	}
 }
 
-// schemas compares a link's registries. A reverse link is left out: until a failback, its source has only copies.
+// schemas compares a link's registries with each other and with a sample of its records. A reverse link is left out: until a failback, its source has only copies.
 func (v *validator) schemas(ctx context.Context, l config.Link) {
-	syncer := schemas.NewSyncer(v.cfg, l, nil)
+	syncer := schemas.NewSyncer(v.cfg, l, nil).Sampling(v.clusters[l.Source])
 	if syncer == nil || l.ReverseOf != "" {
 		return
 	}
 	defer syncer.Close()
+	if _, reachable := v.metas[l.Source]; !reachable {
+		syncer.Sampling(nil)
+	}
 	what, s := "link "+l.Name+" schemas", syncer.Preview(ctx, l, nil)
 	switch {
 	case s.Error != "":
 		v.add(what, resultFailed, "not checked: "+s.Error, "")
 	case s.Refused > 0:
-		p := s.Problems[0]
-		v.add(what, resultFailed, fmt.Sprintf("%s cannot be copied; %s: %s", phrase.GroupedCount(s.Refused, "version"), p.Name(), p.Detail), p.Remedy)
-	default:
+		p, lacks := s.Problems[0], "cannot be copied"
+		if !l.Schemas.Sync {
+			lacks = "missing on " + l.Target
+		}
+		v.add(what, resultFailed, fmt.Sprintf("%s %s; %s: %s", phrase.GroupedCount(s.Refused, "version"), lacks, p.Name(), p.Detail), p.Remedy)
+	case l.Schemas.Sync:
 		v.add(what, resultOK, fmt.Sprintf("selected: %s; not yet on %s: %s", phrase.GroupedCount(s.Versions, "version"), l.Target, phrase.GroupedCount(s.Missing, "version")), "")
+	case s.InRecords > 0:
+		v.add(what, resultOK, fmt.Sprintf("%s has the %s of the sampled records", l.Target, phrase.GroupedCount(s.InRecords, "schema")), "")
+	}
+	if s.Unchecked > 0 {
+		v.add(what, resultWarning, "the schema ids in the records of "+phrase.GroupedCount(s.Unchecked, "topic")+" could not be checked",
+			"allow Lockstep's users to read those topics, and their subjects in both registries")
 	}
 	for _, warning := range s.Warnings {
 		v.add(what, resultWarning, warning, "")

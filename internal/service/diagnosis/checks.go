@@ -39,7 +39,7 @@ func (d *diagnosis) schemas() {
 		p := s.Problems[0]
 		c := d.add(model.Cause{Kind: "schema_missing", Severity: model.SeverityCritical, Summary: "the target lacks " + phrase.GroupedCount(s.Missing, "schema version"),
 			Detail: p.Name() + ": " + p.Detail, Cost: "consumers there cannot decode some records", Next: asText(p.Remedy), Runbook: "schemas"})
-		if p.Subject == "" {
+		if p.Subject == "" && p.Record.Part == "" {
 			c.Summary, c.Detail = "the target lacks schemas", p.Detail
 		}
 	}

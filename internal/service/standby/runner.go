@@ -200,7 +200,7 @@ func (o *Offline) ForFailover(ctx context.Context, name string) (*failover.Stand
 	}
 	s := l.Standby(cfg)
 	s.Src, s.Fence, s.Store, s.Hooks, s.Log = src, fence, l.NewStore(), o.cfg.Hooks, o.log
-	s.Registry, s.Rules = schemas.NewSyncer(o.cfg, cfg, l.Schemas), o.rulesIfAny(cfg)
+	s.Registry, s.Rules = schemas.NewSyncer(o.cfg, cfg, l.Schemas).Sampling(src), o.rulesIfAny(cfg)
 	s.Parts, _ = l.Parts(src, o.cfg, cfg, func(string) bool { return true }, nil, func() *rules.Set { return s.Rules }, o.log)
 	return s, nil
 }
