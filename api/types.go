@@ -242,7 +242,7 @@ type Lane struct {
 	Term               uint64    `json:"term"`
 	Opening            uint64    `json:"opening"`
 	SourceOffset       int64     `json:"source_offset"`
-	TargetOffset       int64     `json:"target_offset"`
+	TargetOffset       int64     `json:"target_offset"` // -1 in a repartitioned topic
 	SourceStartOffset  *int64    `json:"source_start_offset"`
 	SourceStableOffset *int64    `json:"source_stable_offset"`
 	SourceEndOffset    *int64    `json:"source_end_offset"`

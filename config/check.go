@@ -66,6 +66,7 @@ func (l *loader) check() {
 	}
 	for i := range l.config.Links {
 		l.checkRules(i)
+		l.checkRepartition(i)
 	}
 	for i := range l.config.Links {
 		l.checkRenames(i)

@@ -91,9 +91,11 @@ type Link struct {
 	MaskKey           Secret       `yaml:"mask_key,omitempty" json:"mask_key,omitzero"`
 	Unmasked          []string     `yaml:"unmasked" json:"unmasked"` // patterns of topics that need no rule
 	Rules             []Rule       `yaml:"rules,omitempty" json:"rules,omitempty"`
+	Repartition       []string     `yaml:"repartition,omitempty" json:"repartition,omitempty"` // patterns of source topics
 
 	selector     *selector     // compiled patterns; nil on a Link that Load did not make
 	ruleSelector *ruleSelector // the same for Rules and Unmasked
+	repartition  patternList   // the same for Repartition
 	clusters     []string      // the names of all clusters, for a link with mirrormaker.policy
 	// forward is the link whose names a reverse link inverts, nil if that one keeps all names. upstream are the links that
 	// write to the reverse link's target.
@@ -106,6 +108,7 @@ func (l Link) Equal(o Link) bool {
 	sameKey := l.MaskKey.Equal(o.MaskKey)
 	l.MaskKey, o.MaskKey, l.ruleSelector, o.ruleSelector = Secret{}, Secret{}, nil, nil
 	l.selector, o.selector, l.Groups.sinks, o.Groups.sinks = nil, nil, nil, nil
+	l.repartition, o.repartition = patternList{}, patternList{}
 	return sameKey && reflect.DeepEqual(l, o)
 }
 

@@ -661,19 +661,19 @@ clusters:
         # # Allowed: an https or http URL.
         # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__TOKEN_URL.
         # # Reload: automatic link restart.
-        # token_url: ""
+        # token_url: "https://login.example/token"
         # # The OAuth client that requests tokens.
         # # Required unless an assertion names the client.
         # # Allowed: an OAuth client id.
         # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__CLIENT_ID.
         # # Reload: automatic link restart.
-        # client_id: ""
+        # client_id: lockstep
         # # The secret of that OAuth client.
         # # Required unless there is an assertion or a client certificate.
         # # Allowed: env:NAME, file:PATH (read again for each token), or the secret itself.
         # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__OAUTH__CLIENT_SECRET.
         # # Reload: automatic link restart.
-        # client_secret: ""
+        # client_secret: "env:CLIENT_SECRET"
         # # The scopes to request with each token.
         # # Set them if the token server or the registry requires any.
         # # Allowed: a list of scopes.
@@ -1075,22 +1075,28 @@ links:
             # optional: false
             # # Largest number of days by which the date mask moves a date, earlier or later; 0 means 30.
             # # Raise it to hide more; dates that are joined need the same number.
-            # # Allowed: 1 to 3650.
+            # # Allowed: 1 to 3650, or 0 for 30.
             # # Default: 0. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__DAYS.
             # # Reload: immediately.
             # days: 0
             # # What a number counts since 1970, for the date mask on a field whose schema does not say.
             # # Set it for dates that are plain numbers, which are otherwise hashed.
-            # # Allowed: days, seconds, millis, micros, nanos.
+            # # Allowed: days, seconds, millis, micros, nanos, or empty.
             # # Default: empty. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__UNIT.
             # # Reload: immediately.
-            # unit: millis
-            # # Largest change that the noise mask makes, as a fraction of the number; 0.1 if it is not set.
+            # unit: ""
+            # # Largest change that the noise mask makes, as a fraction of the number; 0 means 0.1.
             # # Raise it to hide more; numbers that must stay equal need the same fraction.
-            # # Allowed: a number above 0, at most 1.
-            # # Default: empty. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__FRACTION.
+            # # Allowed: a number above 0 and at most 1, or 0 for 0.1.
+            # # Default: 0. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__MASK__<N>__FRACTION.
             # # Reload: immediately.
-            # fraction: 0.1
+            # fraction: 0
+    # Source topics of a staging link whose records go to the partition that Kafka's default partitioner gives their masked key.
+    # List topics with masked keys that staging's applications join or write to; their offsets are then not translated.
+    # Allowed: a list of RE2 patterns, each for whole names.
+    # Default: empty. Variable: LOCKSTEP_LINKS__<N>__REPARTITION.
+    # Reload: automatic link restart.
+    repartition: []
     # How schemas are copied from the source's registry to the target's.
     schemas:
       # Copy subjects with their versions and configs to the target's registry.

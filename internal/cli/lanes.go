@@ -67,7 +67,7 @@ func (a *app) lanesTable(lanes []api.Lane) *ui.Table {
 	}
 	for _, l := range lanes {
 		cells := []string{fmt.Sprintf("%s:%s/%d", l.Link, l.Topic, l.Partition), l.Shown(), strconv.FormatInt(l.SourceOffset, 10),
-			strconv.FormatInt(l.TargetOffset, 10), ui.Offset(l.LagRecords), strconv.FormatUint(l.Term, 10), phrase.Grouped(l.CopiedRecords)}
+			ui.Offset(api.Known(l.TargetOffset)), ui.Offset(l.LagRecords), strconv.FormatUint(l.Term, 10), phrase.Grouped(l.CopiedRecords)}
 		if nodes {
 			cells = append(cells, cmp.Or(l.Node, "none"), cmp.Or(l.Moved, "-"))
 		}
@@ -127,7 +127,7 @@ func laneTable(l api.LaneDetail) *ui.Table {
 	}
 	t.Add("target topic", l.TargetTopic)
 	t.Add("next source offset", strconv.FormatInt(l.SourceOffset, 10))
-	t.Add("next target offset", strconv.FormatInt(l.TargetOffset, 10))
+	t.Add("next target offset", ui.Offset(api.Known(l.TargetOffset)))
 	t.Add("source log start offset", ui.Offset(l.SourceStartOffset))
 	t.Add("source last stable offset", ui.Offset(l.SourceStableOffset))
 	t.Add("source high watermark", ui.Offset(l.SourceEndOffset))

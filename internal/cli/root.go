@@ -77,7 +77,7 @@ with only one link, neither is needed.`,
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpFunc(printHelp)
 	a.addGlobalFlags(root)
-	addGroup(root, "Set up and run", a.demoCommand(), setup.Command(e), keygen.Command(e), validate.Command(e, preview.CheckMasks), preview.Command(e), a.runCommand(), a.configCommand(), a.importCommand())
+	addGroup(root, "Set up and run", a.demoCommand(), setup.Command(e), keygen.Command(e), validate.Command(e, validate.Sampling{Masks: preview.CheckMasks, Keys: preview.MaskedKeys}), preview.Command(e), a.runCommand(), a.configCommand(), a.importCommand())
 	addGroup(root, "Monitor", a.statusCommand(), a.lagCommand(), a.gapsCommand(), verification.Command(e), a.readyCommand(), support.Command(e))
 	addGroup(root, "Inspect and repair", a.linksCommand(), a.topicsCommand(), a.lanesCommand(), a.groupsCommand(), a.clusterCommand())
 	addGroup(root, "Disaster recovery", recovery.FailoverCommand(e), recovery.FailbackCommand(e), recovery.DrillCommand(e), a.runbookCommand())

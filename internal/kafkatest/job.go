@@ -17,6 +17,16 @@ func (j *Java) Count(t testing.TB, c Target, application, topic string, records 
 	return countsIn(t, j.Run(t, "", "Count", strings.Join(c.Brokers(), ","), application, topic, strconv.Itoa(records), t.TempDir()))
 }
 
+// NewJavaJoiner compiles the program that Join runs.
+func NewJavaJoiner(t testing.TB) *Java { return newProgram(t, "Join.java") }
+
+// Join lets a Kafka Streams application repartition n orders by their JSON field customer and join them with the table of customers.
+// It returns how many found their customer. The receiver comes from NewJavaJoiner.
+func (j *Java) Join(t testing.TB, c Target, application, customers, orders string, n int) int {
+	t.Helper()
+	return countsIn(t, j.Run(t, "", "Join", strings.Join(c.Brokers(), ","), application, customers, orders, strconv.Itoa(n), t.TempDir()))["pairs"]
+}
+
 // countsIn reads lines "key count".
 func countsIn(t testing.TB, lines []string) map[string]int {
 	t.Helper()

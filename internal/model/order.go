@@ -26,7 +26,7 @@ type Order struct {
 	By      string `json:"by,omitempty"`     // who asks
 	Reason  string `json:"reason,omitempty"` // why; kept with what is written about it
 	DryRun  bool   `json:"dry_run,omitempty"`
-	// Elsewhere counts, by topic, lanes of other nodes that follow what one node stores for all: a plan counts them.
+	// Elsewhere counts, by topic, lanes of other nodes and of repartitioned topics, which follow what one node stores for all: a plan counts them.
 	Elsewhere map[string]int `json:"-"`
 }
 

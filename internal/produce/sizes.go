@@ -2,6 +2,7 @@ package produce
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"fmt"
@@ -42,16 +43,14 @@ func BatchLimits(ctx context.Context, c *kafka.Cluster, topics []string) (map[st
 		if errs[t] != nil {
 			return nil, fmt.Errorf("read the configs of topic %s of cluster %s: %w", t, c.Name(), errs[t])
 		}
-		out[t] = DefaultMessageBytes
-		if n := int(limits[t].MaxMessageBytes); n > 0 {
-			out[t] = n
-		}
-		if n := int(limits[t].SegmentBytes); n > 0 {
-			out[t] = min(out[t], n)
-		}
-		out[t] = min(out[t], largest)
+		out[t] = BatchLimit(limits[t], largest)
 	}
 	return out, nil
+}
+
+// BatchLimit returns the size of the largest batch that a topic accepts, up to largest.
+func BatchLimit(l topicsync.TopicLimits, largest int) int {
+	return min(cmp.Or(int(l.MaxMessageBytes), DefaultMessageBytes), cmp.Or(int(l.SegmentBytes), largest), largest)
 }
 
 // sizeBound returns at least the bytes that a record adds to a batch.

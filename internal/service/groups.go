@@ -33,7 +33,7 @@ func (l *link) newGroups(cfg config.Link) error {
 		Renames: cfg.TargetTopic("t") != "t" || len(cfg.Topics.Renames) > 0, Topics: checkpoint.NewInverseTopics(l.View, l.StateLog)})}
 	l.groups = checkpoint.New(checkpoint.Options{
 		Link: cfg.Name, Staging: cfg.Staging(), Settings: set, Sides: checkpoint.NewSides(l.src, l.Dst), RuleSet: l.manager.Rules, Lanes: lanes, Store: l.Bases, History: l.History,
-		Barrier: l.View.Barrier, Hold: l.holdsGroups, SameSource: lanes.afterSourceRead, Selects: l.selects, Listeners: l.listeners(), Logger: l.log,
+		Barrier: l.View.Barrier, Hold: l.holdsGroups, SameSource: lanes.afterSourceRead, Selects: l.hasLanes, Listeners: l.listeners(), Logger: l.log,
 	})
 	return nil
 }
@@ -221,7 +221,7 @@ func (g *groupLanes) Lanes() map[checkpoint.Key]checkpoint.Lane {
 		g.inputs = append(g.inputs, inputOf(&s))
 		if s.Topic != topic {
 			topic = s.Topic
-			_, selected = g.l.selects(topic)
+			_, selected = g.l.hasLanes(topic)
 		}
 		if selected {
 			out[checkpoint.Key{Topic: s.Topic, Partition: s.Partition}] = groupLane(&s, g.l.View.Mapped(s.Lane))

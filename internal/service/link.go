@@ -20,6 +20,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/pause"
 	"lockstep/internal/readers"
+	"lockstep/internal/repartition"
 	"lockstep/internal/schemas"
 	"lockstep/internal/service/standby"
 	"lockstep/internal/statelog"
@@ -39,6 +40,7 @@ type link struct {
 	dstID        string // the target's cluster id when the link began
 	clients      *standby.Pool
 	manager      *replicator.Manager
+	copier       *repartition.Copier
 	readers      *readers.Watcher
 	syncer       *topicsync.Syncer
 	configSync   *configs.Part
@@ -46,7 +48,7 @@ type link struct {
 	trimmer      *trim.Trimmer
 	groups       *checkpoint.Syncer
 	mirror       *mm2.Writer     // nil: nothing is written for readers of MirrorMaker 2
-	registry     *schemas.Syncer // nil: schemas are not synced
+	registry     *schemas.Syncer // nil without two registries
 	facts        verdictFacts
 	verified     verifyTotals
 	verifying    chan struct{}              // holds an element during a scheduled step or a requested run
@@ -112,10 +114,13 @@ func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, 
 	}
 	l.newTopics(cfg, all, n.log)
 	l.syncer.UseClaims(l.Claims)
-	l.registry = schemas.NewSyncer(all, cfg, l.Schemas)
+	l.registry = schemas.NewSyncer(all, cfg, l.Schemas).Sampling(l.src)
 	l.placement = &local{Manager: l.manager, remake: l.syncer.Remake, syncConfigs: l.syncConfigs}
 	if n.member != nil {
 		l.placement = n.member.Place(l.forMember())
+	}
+	if err := l.newRepartitioning(); err != nil {
+		return nil, err
 	}
 	return l, nil
 }
@@ -291,6 +296,7 @@ func (l *link) copy(until, hard context.Context, once bool) error {
 		if once {
 			defer stop()
 			defer l.noteOnce(until)
+			defer l.copier.Start(until)()
 			return l.copyOnceFrom(until)
 		}
 		var noting sync.WaitGroup

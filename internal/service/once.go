@@ -28,6 +28,7 @@ func (l *link) copyOnce(ctx context.Context) error {
 	if err := l.keeper.Once(ctx); err != nil {
 		return err
 	}
+	endsAt := time.Now()
 	ends, err := l.presentEnds(ctx)
 	if err != nil {
 		return err
@@ -40,7 +41,11 @@ func (l *link) copyOnce(ctx context.Context) error {
 	defer tick.Stop()
 	for {
 		done, stopped := l.manager.Reached(ends)
-		if done {
+		if err := l.syncLearnedSchemas(ctx); err != nil {
+			return model.Partial(err)
+		}
+		if also, alsoStopped := l.copier.Reached(endsAt); done && also {
+			stopped = append(stopped, alsoStopped...)
 			l.manager.FinishLanes(ctx)
 			l.restoreConfigs(ctx)
 			l.warnOfLostKeys(ctx)

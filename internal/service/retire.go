@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -18,7 +19,13 @@ var _ topicsync.Retirer = (*link)(nil)
 
 // stored is topicsync.Options.Stored. A run that is not done needs the state of its topics, and a refresh deletes mirrors itself.
 func (l *link) stored(match func(model.Lane, model.Identity) bool) map[model.Lane]model.Identity {
-	lanes := l.View.Identities(match)
+	lanes := make(map[model.Lane]model.Identity)
+	maps.Copy(lanes, l.View.Identities(match))
+	for _, id := range l.RepartitionedLanes() {
+		if was, ok := l.Known(id); ok && match(id, was) {
+			lanes[id] = was
+		}
+	}
 	if len(lanes) == 0 {
 		return lanes
 	}
@@ -54,6 +61,11 @@ func (l *link) Retire(ctx context.Context, lanes []model.Lane) error {
 	}
 	if err := errors.Join(l.groups.Forget(ctx, keys), l.Configs.Forget(ctx, topics), l.liftStops(ctx, keys)); err != nil {
 		return err
+	}
+	for _, id := range lanes {
+		if err := l.Repartitioned.Forget(ctx, id.Topic); err != nil {
+			return err
+		}
 	}
 	return l.manager.Retire(ctx, lanes) // last, since the next pass finds the rest by the lanes
 }

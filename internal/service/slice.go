@@ -92,7 +92,13 @@ func (l *link) checkContinues(ctx context.Context) error {
 		return model.Refused(fmt.Errorf("topic %s is already copied %s; to replace the copy, give --from and --to to lockstep links refresh %s", topic, why, l.cfg.Name))
 	}
 	p, copied, cursors := l.period, l.CopiedMirrors(l.cfg), make(map[kafka.Part]int64)
+	next := l.Repartitioned.Cursors()
 	for _, id := range l.View.Lanes() {
+		if st, ok := l.View.Lane(id); ok {
+			next[id] = st.Cursor.Src
+		}
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(next), model.Lane.Compare) {
 		rule, _ := l.cfg.RuleFor(id.Topic)
 		was := l.Slices.Period(id.Topic)
 		if copied[id.Topic] == "" {
@@ -101,8 +107,8 @@ func (l *link) checkContinues(ctx context.Context) error {
 		if rule.Start == "" && !p.From.IsZero() && !p.From.Equal(was.From) && !p.From.Equal(was.To) {
 			return refuse(id.Topic, standby.SliceText(l.SliceOf(l.cfg, id.Topic))+", and --from cannot move its lanes")
 		}
-		if st, ok := l.View.Lane(id); ok && rule.StopAt == "" && !p.To.IsZero() && (was.To.IsZero() || p.To.Before(was.To)) {
-			cursors[kafka.Part{Topic: id.Topic, Partition: id.Partition}] = st.Cursor.Src
+		if rule.StopAt == "" && !p.To.IsZero() && (was.To.IsZero() || p.To.Before(was.To)) {
+			cursors[kafka.Part{Topic: id.Topic, Partition: id.Partition}] = next[id]
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)

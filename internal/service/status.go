@@ -132,6 +132,7 @@ func (r *running) ownStatusInto(buffer []model.LaneStatus) (s replicator.LinkSta
 	s.Link = r.cfg.Name
 	if r.link != nil {
 		s = r.link.manager.StatusInto(buffer)
+		s.Lanes = r.link.withRepartitioned(s.Lanes)
 	}
 	if r.link != nil && slices.ContainsFunc(r.link.lacking(), kafka.Lack.NoSeal) {
 		s.Seal = term.WayNone // known before the first seal is needed

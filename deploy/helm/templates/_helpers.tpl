@@ -97,7 +97,7 @@ to restart would exit. With an empty alternative, every valid expression matches
 {{- range $i, $value := .value -}}
 {{- include "lockstep.checkPatterns" (dict "path" (printf "%s[%d]" $path $i) "value" $value) -}}
 {{- end -}}
-{{- else if and (kindIs "string" .value) (regexMatch `(\]\.topics|\.(include|exclude|pipelines|merge_ignores|unmasked|rewrite_keys|rewrite_values|match))(\[\d+\])?$` $path) -}}
+{{- else if and (kindIs "string" .value) (regexMatch `(\]\.topics|\.(include|exclude|pipelines|merge_ignores|unmasked|repartition|rewrite_keys|rewrite_values|match))(\[\d+\])?$` $path) -}}
 {{- if not (regexMatch (printf "%s|" .value) "") -}}
 {{- fail (printf "%s: %q is not an RE2 pattern; for any characters write .* and not *" $path .value) -}}
 {{- end -}}

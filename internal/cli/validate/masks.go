@@ -9,6 +9,12 @@ import (
 	"lockstep/internal/phrase"
 )
 
+// Sampling holds the checks that apply a link's rules to recent records.
+type Sampling struct {
+	Masks MaskCheck
+	Keys  KeyCheck
+}
+
 // MaskCheck tries a link's masks on its source. It returns the number of topics with masks that need their field, the masks that
 // would stop a lane, and warnings.
 type MaskCheck func(context.Context, *config.Config, config.Link, *kafka.Cluster, kafka.Meta) (topics int, stops, warnings []string)

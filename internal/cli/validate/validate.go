@@ -55,7 +55,7 @@ type app struct {
 }
 
 // Command returns lockstep validate.
-func Command(e *command.Env, masks MaskCheck) *cobra.Command {
+func Command(e *command.Env, sampling Sampling) *cobra.Command {
 	a := &app{Env: e}
 	var tries bool
 	c := &cobra.Command{
@@ -98,7 +98,7 @@ topic of each target, and deletes that topic. The topic and its transactional id
 			if tries && a.Output == "csv" {
 				return ui.Usage(errors.New("--probe prints table, json"))
 			}
-			found, err := validate(cmd.Context(), cfg, tries, masks, command.NewLogger(a.Stderr, config.Log{Level: "error"}))
+			found, err := validate(cmd.Context(), cfg, tries, sampling, command.NewLogger(a.Stderr, config.Log{Level: "error"}))
 			if err != nil {
 				return err
 			}
@@ -162,7 +162,7 @@ func csvTable(r report) *ui.Table {
 
 // validate looks at every cluster and link; probes is that what --probe does is to be allowed too. Its error means that it
 // could not look at all.
-func validate(ctx context.Context, cfg *config.Config, probes bool, masks MaskCheck, log *slog.Logger) (report, error) {
+func validate(ctx context.Context, cfg *config.Config, probes bool, sampling Sampling, log *slog.Logger) (report, error) {
 	clusters, err := dialAll(cfg, log)
 	if err != nil {
 		return report{}, err
@@ -184,7 +184,8 @@ func validate(ctx context.Context, cfg *config.Config, probes bool, masks MaskCh
 		p := &pair{link: l, src: clusters[l.Source], dst: clusters[l.Target], acls: make(map[grants.Side]grants.Report)}
 		v.link(ctx, p)
 		v.schemas(ctx, l)
-		v.masks(ctx, l, masks)
+		v.masks(ctx, l, sampling.Masks)
+		v.keys(ctx, l, sampling.Keys)
 		guarantees = append(guarantees, p.guarantees(ctx)...)
 		_, ran := v.metas[l.Target].Topics[statelog.Topic(l.Name)]
 		hasRun = hasRun || ran

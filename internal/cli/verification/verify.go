@@ -19,6 +19,7 @@ import (
 	"lockstep/api"
 	"lockstep/config"
 	"lockstep/internal/cli/command"
+	"lockstep/internal/phrase"
 	"lockstep/internal/service/standby"
 	"lockstep/internal/ui"
 	"lockstep/internal/when"
@@ -207,6 +208,9 @@ func (a *app) verify(ctx context.Context, cfg *config.Config, link string, o ver
 		return err
 	}
 	ui.Printf(a.Stderr, "%s", stored)
+	if topics := slices.DeleteFunc(state.Repartitioned.Topics(), func(t string) bool { return !off.LinkConfig(link).Repartitions(t) }); len(topics) > 0 {
+		ui.Printf(a.Stderr, "not compared, since they are repartitioned: %s\n", phrase.List(topics))
+	}
 	return a.conclude(r)
 }
 

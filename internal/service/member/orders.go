@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -109,7 +110,9 @@ func (c *Placement) orderAt(ctx context.Context, id string, o model.Order) ([]mo
 
 // orderPause stores a pause, or its end, and waits until the lanes of all nodes follow.
 func (c *Placement) orderPause(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
-	o.Elsewhere = c.elsewhere(o)
+	counted := c.elsewhere(o)
+	maps.Copy(counted, o.Elsewhere)
+	o.Elsewhere = counted
 	steps, err := c.l.Manager.Order(ctx, o)
 	if err != nil || o.DryRun {
 		return steps, err

@@ -108,7 +108,7 @@ func (l *State) PlanRefresh(ctx context.Context, src *kafka.Cluster, link config
 // CopiedMirrors returns the mirrors of the source topics that the link has copied and still selects. The caller runs View.
 func (l *State) CopiedMirrors(link config.Link) map[string]string {
 	mirrors := make(map[string]string)
-	for _, id := range l.View.Lanes() {
+	for _, id := range slices.Concat(l.View.Lanes(), l.RepartitionedLanes()) {
 		ident, known := l.Known(id)
 		if selected, _ := link.Selects(id.Topic); known && selected && ident.DstTopic == link.TargetTopic(id.Topic) {
 			mirrors[id.Topic] = ident.DstTopic

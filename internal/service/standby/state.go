@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/repartition"
 	"lockstep/internal/rules"
 	"lockstep/internal/schemas"
 	"lockstep/internal/slicelog"
@@ -47,8 +48,11 @@ type State struct {
 	Slices    *slicelog.Log
 	Schemas   *schemas.Journal
 	Sinks     *connect.Sinks
-	acls      *acl.Journal
-	quotas    *quota.Journal
+
+	Repartitioned *repartition.Journal
+
+	acls   *acl.Journal
+	quotas *quota.Journal
 }
 
 // NewState returns the state of a link on its target, without a request. It fills once the caller runs View. The caller closes
@@ -60,7 +64,7 @@ func NewState(dst *kafka.Cluster, link string, logger *slog.Logger) State {
 		Configs: configs.NewJournal(view, log), acls: acl.NewJournal(view, log), quotas: quota.NewJournal(view, log),
 		Runs: failover.NewJournal(view, log), Seen: failover.NewSightings(view, log), Inventory: failover.NewInventoryLog(view, log),
 		Drills: drill.NewReports(view, log), Verified: verify.NewResults(view, log), Claims: claims.NewJournal(view, log),
-		Slices: slicelog.New(view, log), Schemas: schemas.NewJournal(view, log), Sinks: connect.NewSinks(view, log)}
+		Slices: slicelog.New(view, log), Schemas: schemas.NewJournal(view, log), Sinks: connect.NewSinks(view, log), Repartitioned: repartition.NewJournal(view, log)}
 	s.Verified.SourceStarts = func() map[model.Lane]int64 {
 		starts := make(map[model.Lane]int64)
 		for l, seen := range s.Seen.All(link) {
@@ -134,16 +138,26 @@ func (l *State) recreated(ctx context.Context, src *kafka.Cluster, set *rules.Se
 	return found
 }
 
-// Known returns the topics that a lane joined when it was opened last.
+// Known returns the topics that a lane joined when it was opened last, or between which its partition was repartitioned.
 func (l *State) Known(id model.Lane) (model.Identity, bool) {
-	st, ok := l.View.Lane(id)
-	return st.Opening.Identity, ok
+	if st, ok := l.View.Lane(id); ok {
+		return st.Opening.Identity, true
+	}
+	return l.Repartitioned.Identity(id.Topic)
+}
+
+// RepartitionedLanes returns the first partition of each topic that has been repartitioned.
+func (l *State) RepartitionedLanes() (lanes []model.Lane) {
+	for _, topic := range l.Repartitioned.Topics() {
+		lanes = append(lanes, model.Lane{Link: l.StateLog.Link(), Topic: topic})
+	}
+	return lanes
 }
 
 // Copied reports whether the link has started to copy to a topic of the target.
 func (l *State) Copied(t drift.Topic) bool {
 	for p := range int32(t.DstPartitions) {
-		if st, ok := l.View.Lane(model.Lane{Link: l.StateLog.Link(), Topic: t.Src, Partition: p}); ok && st.Opening.Identity.Dst == t.DstID {
+		if was, ok := l.Known(model.Lane{Link: l.StateLog.Link(), Topic: t.Src, Partition: p}); ok && was.Dst == t.DstID {
 			return true
 		}
 	}
