@@ -36,13 +36,13 @@ func (r *Registry) getMode(q *registryRequest) registryResponse {
 }
 
 func (r *Registry) setMode(q *registryRequest) registryResponse {
-	inUse := slices.ContainsFunc(r.all(false), func(s *storedSchema) bool { return s.Subject == q.subject || s.context() == q.subject })
+	affected := func(s *storedSchema) bool { return s.Subject == q.subject || s.context() == q.subject }
 	switch mode := q.settings.text("mode"); {
 	case !slices.Contains([]string{"READWRITE", "READONLY", "IMPORT"}, mode):
 		return failure(42204, "Invalid mode. Valid values are READWRITE, READONLY, and IMPORT.")
 	case r.opt.ImmutableModes:
 		return failure(42205, "Mode changes are not allowed")
-	case mode == "IMPORT" && r.mode(q.subject) != "IMPORT" && !q.flag("force") && inUse:
+	case mode == "IMPORT" && r.mode(q.subject) != "IMPORT" && !q.flag("force") && slices.ContainsFunc(r.all(false), affected):
 		return failure(42205, "Cannot import since found existing subjects")
 	}
 	r.modes[q.subject] = q.settings.text("mode")

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -84,56 +85,41 @@ func (c *configs) due(subjects []string, all bool) (out []string) {
 
 // passConfigs are the configs that one pass has read.
 type passConfigs struct {
-	mu        sync.Mutex // guards the fields below, and is held while an inherited config is read
-	inherited map[configScope]subjectConfig
-	own       map[string]subjectConfig // of the target's subjects, until they are changed
+	inherited *cache[configScope, subjectConfig] // by a context's subjects that have none of their own
+	own       *cache[string, subjectConfig]      // of the target's subjects, until they are changed
 }
 
-func newPassConfigs() *passConfigs {
-	return &passConfigs{inherited: make(map[configScope]subjectConfig), own: make(map[string]subjectConfig)}
-}
-
-// inheritedConfig returns the config of a context's subjects that have none of their own.
-func (p *pass) inheritedConfig(ctx context.Context, scope configScope) (subjectConfig, error) {
-	p.read.mu.Lock()
-	defer p.read.mu.Unlock()
-	if config, ok := p.read.inherited[scope]; ok {
-		return config, nil
+func newPassConfigs(s *Syncer) passConfigs {
+	return passConfigs{
+		inherited: newCache(math.MaxInt, func(ctx context.Context, scope configScope) (subjectConfig, int, error) {
+			config, err := scope.registry.config(ctx, scope.context, true)
+			if err == nil && config == nil {
+				config, err = scope.registry.config(ctx, "", true)
+			}
+			if err == nil {
+				s.configs.noteInherited(scope, config)
+			}
+			return config, 0, err
+		}),
+		own: newCache(math.MaxInt, func(ctx context.Context, subject string) (subjectConfig, int, error) {
+			config, err := s.dst.config(ctx, subject, false)
+			return config, 0, err
+		}),
 	}
-	config, err := scope.registry.config(ctx, scope.context, true)
-	if err == nil && config == nil {
-		config, err = scope.registry.config(ctx, "", true)
-	}
-	if err == nil {
-		p.read.inherited[scope] = config
-		p.configs.noteInherited(scope, config)
-	}
-	return config, err
 }
 
 // sourceConfig returns the config that applies to a subject of the source.
 func (p *pass) sourceConfig(ctx context.Context, subject string) (subjectConfig, error) {
 	config, err := p.src.config(ctx, subject, true)
 	if err == nil && config == nil {
-		return p.inheritedConfig(ctx, configScope{p.src, contextOf(subject)})
+		return p.read.inherited.get(ctx, configScope{p.src, contextOf(subject)})
 	}
 	return config, err
 }
 
 func (p *pass) targetConfig(ctx context.Context, subject string) (have targetConfig, err error) {
-	if have.inherited, err = p.inheritedConfig(ctx, configScope{p.dst, contextOf(subject)}); err != nil {
-		return have, err
-	}
-	p.read.mu.Lock()
-	own, known := p.read.own[subject]
-	p.read.mu.Unlock()
-	if have.own = own; known {
-		return have, nil
-	}
-	if have.own, err = p.dst.config(ctx, subject, false); err == nil {
-		p.read.mu.Lock()
-		defer p.read.mu.Unlock()
-		p.read.own[subject] = have.own
+	if have.inherited, err = p.read.inherited.get(ctx, configScope{p.dst, contextOf(subject)}); err == nil {
+		have.own, err = p.read.own.get(ctx, subject)
 	}
 	return have, err
 }
@@ -141,9 +127,7 @@ func (p *pass) targetConfig(ctx context.Context, subject string) (have targetCon
 // changingConfig is called before a subject's config is changed for a write. syncConfigs sets the right one afterwards.
 func (p *pass) changingConfig(subject string) {
 	p.configs.markDue(subject)
-	p.read.mu.Lock()
-	defer p.read.mu.Unlock()
-	delete(p.read.own, subject)
+	p.read.own.remove(subject)
 }
 
 // suspendConfig removes the keys with which the target would redirect or alter a version that is about to be written. In a subject
@@ -171,39 +155,40 @@ func (p *pass) suspendConfig(ctx context.Context, it *item, imports bool) error 
 	return err
 }
 
-// configSubjects returns the source's name of each subject of the target whose config is copied. An alias that the source has
-// removed is among them until it has been compared.
-func (p *pass) configSubjects() (sources map[string]string) {
-	sources = maps.Clone(p.configs.aliases)
-	listed := make(map[string]bool)
+// configSubjects returns the source's name of each subject of the target whose config is copied. Among them are the aliases that
+// were copied before and are gone from the link now.
+func (p *pass) configSubjects() (sources map[string]string, gone map[string]bool) {
+	sources, gone = maps.Clone(p.configs.aliases), make(map[string]bool)
+	for target := range sources {
+		gone[target] = true
+	}
 	for _, it := range p.items {
 		for target, source := range it.aliases {
-			if listed[target] = true; it.state == present && sources[target] == "" {
+			if delete(gone, target); it.state == present && sources[target] == "" {
 				sources[target], p.configs.aliases[target] = source, source
 				p.configs.markDue(target)
 			}
 		}
 	}
-	for target := range p.configs.aliases {
-		if !listed[target] {
-			p.configs.markDue(target)
-		}
+	for target := range gone {
+		p.configs.markDue(target)
 	}
 	for _, it := range p.items {
 		if it.state == present && !it.deleted {
 			sources[it.target] = it.Subject
 		}
 	}
-	return sources
+	return sources, gone
 }
 
 // syncConfigs gives each subject the config that applies to it on the source. The target's global config stays, since it also
 // applies to subjects that are not the link's.
 func (p *pass) syncConfigs(ctx context.Context, all bool) error {
-	c, sources := p.configs, p.configSubjects()
+	c := p.configs
+	sources, gone := p.configSubjects()
 	for target, source := range sources {
 		for _, scope := range []configScope{{p.src, contextOf(source)}, {p.dst, contextOf(target)}} {
-			if _, err := p.inheritedConfig(ctx, scope); rejected(err) {
+			if _, err := p.read.inherited.get(ctx, scope); rejected(err) {
 				p.warn("the subjects' configs are not copied: " + err.Error())
 				return nil
 			} else if err != nil {
@@ -220,7 +205,7 @@ func (p *pass) syncConfigs(ctx context.Context, all bool) error {
 	err := each(ctx, c.due(targets, all), func(ctx context.Context, target string) error {
 		want, err := p.sourceConfig(ctx, sources[target])
 		problem := ""
-		if err == nil {
+		if err == nil && (!gone[target] || want[keyAlias] == nil) { // else the link no longer copies it
 			problem, err = p.syncConfig(ctx, target, want.withAliasesIn(contextOf(sources[target]), renamed))
 		}
 		if rejected(err) {
@@ -230,7 +215,7 @@ func (p *pass) syncConfigs(ctx context.Context, all bool) error {
 			return err
 		}
 		c.mark(target, configCheck{c.passes, problem})
-		if want[keyAlias] == nil && problem == "" {
+		if gone[target] && problem == "" {
 			c.forgetAlias(target)
 		}
 		return nil

@@ -21,6 +21,8 @@ const (
 	fewImports = 2
 	// restoreTimeout is how long a sync still tries to take a subject out of IMPORT mode when it is stopped or the target fails.
 	restoreTimeout = 10 * time.Second
+	// modeTimeout is how long a change of mode is awaited at first, so that one lost request does not use up restoreTimeout.
+	modeTimeout = 2 * time.Second
 )
 
 // importAll stores which subjects it is going to put in IMPORT mode before it does, so that a crash leaves none there for good.
@@ -129,9 +131,9 @@ func (p *pass) importSubject(ctx context.Context, w *write) error {
 	if !w.switchesMode() {
 		return p.importVersions(ctx, w)
 	}
-	settle, cancel := outlasting(ctx, restoreTimeout)
+	restoring, cancel := outlasting(ctx, restoreTimeout)
 	defer cancel()
-	changed, startErr := p.dst.startImport(ctx, settle, w.subject)
+	changed, startErr := p.dst.startImport(ctx, w.subject)
 	err := startErr
 	if err == nil {
 		err = p.importVersions(ctx, w)
@@ -142,7 +144,7 @@ func (p *pass) importSubject(ctx context.Context, w *write) error {
 	if !changed {
 		return err
 	}
-	endErr := p.endImport(settle, w)
+	endErr := p.endImport(restoring, w)
 	w.mayImport = endErr != nil || startErr != nil // a request without a clear response may still take effect
 	return cmp.Or(endErr, err)
 }
@@ -195,8 +197,8 @@ var errStillImporting = errors.New("it rejects producers' new schemas until the 
 
 // endImport gives a subject its mode back. It tries for longer than other requests do.
 func (p *pass) endImport(ctx context.Context, w *write) error {
-	for began := time.Now(); ; {
-		err := p.dst.setMode(ctx, w.subject, w.ownMode)
+	for began, timeout := time.Now(), modeTimeout; ; timeout *= 2 {
+		err := p.dst.restoreMode(ctx, w.subject, w.ownMode, timeout)
 		if err == nil {
 			return nil
 		}

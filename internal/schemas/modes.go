@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"time"
 )
 
 // The modes of a registry or a subject.
@@ -48,9 +49,11 @@ func (c *client) mode(ctx context.Context, subject string) (string, error) {
 }
 
 // startImport puts a subject in IMPORT mode, and reports whether it may be in that mode now. Without force, that would delete the
-// soft-deleted versions permanently, and be rejected for a subject that has others. A request that has been sent is awaited until
-// settle ends, since the one that ends the mode could overtake it.
-func (c *client) startImport(ctx, settle context.Context, subject string) (changed bool, _ error) {
+// soft-deleted versions permanently, and be rejected for a subject that has others. A request that has been sent is awaited for a
+// while after ctx has ended, since the one that ends the mode could overtake it.
+func (c *client) startImport(ctx context.Context, subject string) (changed bool, _ error) {
+	settle, cancel := outlasting(ctx, modeTimeout)
+	defer cancel()
 	err := c.send(ctx, fmt.Sprintf("set the mode of %q", subject), http.MethodPut, func() error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -62,14 +65,17 @@ func (c *client) startImport(ctx, settle context.Context, subject string) (chang
 	return changed, err
 }
 
-// setMode sets a subject's own mode, or removes it if mode is "".
-func (c *client) setMode(ctx context.Context, subject, mode string) error {
-	what, path := fmt.Sprintf("end the IMPORT mode of %q", subject), settingPath("mode", subject)
-	if mode != "" {
-		return c.do(ctx, what, http.MethodPut, path, modeBody{mode}, nil)
-	}
-	if err := c.do(ctx, what, http.MethodDelete, path, nil, nil); !notFound(err) {
-		return err
-	}
-	return nil
+// restoreMode sets a subject's own mode, or removes it if mode is "". timeout is that of each attempt.
+func (c *client) restoreMode(ctx context.Context, subject, mode string, timeout time.Duration) error {
+	return c.send(ctx, fmt.Sprintf("end the IMPORT mode of %q", subject), http.MethodPut, func() error {
+		ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no response within %s", timeout))
+		defer cancel()
+		if mode != "" {
+			return c.roundTrip(ctx, http.MethodPut, settingPath("mode", subject), modeBody{mode}, nil)
+		}
+		if err := c.roundTrip(ctx, http.MethodDelete, settingPath("mode", subject), nil, nil); !notFound(err) {
+			return err
+		}
+		return nil
+	})
 }

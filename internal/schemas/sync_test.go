@@ -242,32 +242,26 @@ func TestSync_Refusals(t *testing.T) {
 	}
 }
 
-func TestSync_LeavesNoSubjectInImportMode(t *testing.T) {
+func TestSync_FollowsASchemaThatIsRegisteredAgain(t *testing.T) {
 	t.Parallel()
-	for _, by := range []string{"next sync", "failover"} {
-		src, dst := registries(t, kafkatest.RegistryOptions{})
+	src, dst := registries(t, kafkatest.RegistryOptions{})
+	src.Register("prod.a-value", avro("A", nil))
+	f := newFixture(t, src.URL, dst.URL, keeping)
+	f.inSync(1)
+	for _, between := range []bool{false, true} {
+		if between {
+			src.Register("prod.a-value", avro("A", []string{"x"}))
+		}
+		src.Must("DELETE", "/subjects/prod.a-value", "")
 		src.Register("prod.a-value", avro("A", nil))
-		dst.Intercept(func(r *http.Request) int {
-			if r.Method == http.MethodDelete {
-				return http.StatusBadGateway
-			}
-			return 0
-		})
-		f := newFixture(t, src.URL, dst.URL, keeping)
-		if s := f.pass(); s.Error == "" {
-			t.Fatalf("status %+v, want an error", s)
+		if s := f.pass(); Err(s) != nil || len(s.Warnings) > 0 {
+			t.Fatalf("status %+v", s)
 		}
-		wantBody(t, dst.RegistryClient, "/mode/dr.a-value", `{"mode":"IMPORT"}`)
-		dst.Intercept(nil)
-		src.SetDown(true)
-		if f.restart(); by == "next sync" {
-			f.pass()
-		} else if _, err := f.Promote(t.Context(), f.link, nil, false); err != nil {
-			t.Fatal(err)
-		}
-		if dst.Register("dr.a-value", avro("A", []string{"x"})); len(f.Stored().Importing) > 0 {
-			t.Errorf("after the %s: %+v", by, f.Stored())
-		}
+		wantBody(t, dst.RegistryClient, "/subjects/dr.a-value/versions", src.Must("GET", "/subjects/prod.a-value/versions", ""))
+	}
+	dst.TakeRequests()
+	if f.pass(); len(writes(dst.TakeRequests())) > 0 {
+		t.Error("a sync without changes wrote to the target")
 	}
 }
 
