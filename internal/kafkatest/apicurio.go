@@ -10,13 +10,25 @@ import (
 	"time"
 )
 
-// Apicurio starts Apicurio Registry in memory, and returns a client of its Confluent-compatible API. That has neither modes nor
-// GET /schemas. It is for long tests.
-func Apicurio(t testing.TB) RegistryClient {
+// The versions of Apicurio Registry.
+const (
+	ApicurioVersion2 = "2.6.13"
+	ApicurioVersion3 = "3.3.3"
+)
+
+// Apicurio starts Apicurio Registry in memory, and returns a client of its Confluent-compatible API. In version 2 that has neither
+// modes nor GET /schemas. It is for long tests.
+func Apicurio(t testing.TB, version string) RegistryClient {
 	t.Helper()
 	Require(t)
-	const app = "apicurio-registry-app-2.6.13.Final"
-	jars, err := loadJars("apicurio-2.6.13")
+	java, app, jar := "java", "apicurio-registry-app-"+version, "quarkus-run.jar"
+	if version == ApicurioVersion2 {
+		app += ".Final"
+		jar = app + "-runner.jar"
+	} else {
+		java = CondaProgram(t, "openjdk=21", "java")
+	}
+	jars, err := loadJars("apicurio-" + version)
 	if err != nil {
 		failUnlessUnfetched(t, err)
 	}
@@ -26,15 +38,15 @@ func Apicurio(t testing.TB) RegistryClient {
 	}
 	host, port, _ := net.SplitHostPort(addr)
 	log := filepath.Join(dir, "log")
-	p, err := startProcess(log, "java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m", "-Dquarkus.http.host="+host, "-Dquarkus.http.port="+port,
-		"-jar", filepath.Join(dir, app+"-runner.jar"))
+	p, err := startProcess(log, java, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m", "-Dquarkus.http.host="+host, "-Dquarkus.http.port="+port,
+		"-Dquarkus.management.host="+host, "-Dquarkus.management.port=0", "-jar", filepath.Join(dir, jar))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = p.kill() }) // it may have exited
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
 	c := RegistryClient{URL: "http://" + addr + "/apis/ccompat/v7", t: t, do: client.Do}
-	Eventually(t, 30*time.Second, func() (bool, string) {
+	Eventually(t, time.Minute, func() (bool, string) {
 		resp, err := client.Get(c.URL + "/subjects")
 		if err != nil {
 			text, _ := os.ReadFile(log)

@@ -16,11 +16,12 @@ import (
 
 // RegistryOptions make a Registry differ from Confluent's with its default settings.
 type RegistryOptions struct {
+	Flavour        Flavour
 	FirstID        int           // of the schemas that are registered without an id; 0 is 1
 	ImmutableModes bool          // mode.mutability=false: no import
 	NoSchemaList   bool          // GET /schemas does not exist, as in some compatible registries
 	Before8        bool          // as before version 8.0: no GUIDs, and the schema of an id comes without its subject
-	PageLimit      int           // schema.search.max.limit; 0 is 1000
+	PageLimit      int           // of schemas and subjects; 0 is the defaults, 1,000 and 20,000
 	Authorization  string        // if set, the header that every request needs
 	Certs          *Certs        // if set, it serves TLS and requires a client certificate
 	Delay          time.Duration // before each response

@@ -76,6 +76,22 @@ func (r *Registry) listContexts(*registryRequest) registryResponse {
 	return success(names)
 }
 
+// inAnyContext also tries a subject that names no context in each other context.
+func (r *Registry) inAnyContext(handle registryHandler) registryHandler {
+	return func(q *registryRequest) registryResponse {
+		first, subject := handle(q), q.subject
+		if first.status != http.StatusNotFound {
+			return first
+		}
+		for _, context := range r.contexts()[1:] {
+			if q.subject = qualify(context, subject); handle(q).status == http.StatusOK {
+				return handle(q)
+			}
+		}
+		return first
+	}
+}
+
 // findID looks an id up for the subject of the query. A subject with a context must have the id. Any other is tried in each
 // context, and then the id counts as one of the default context.
 func (r *Registry) findID(q *registryRequest) (RegistrySchema, bool) {

@@ -55,16 +55,17 @@ func (q *registryRequest) flag(name string) bool { return q.URL.Query().Get(name
 
 func (r *Registry) routes() *http.ServeMux {
 	mux := http.NewServeMux()
-	for pattern, handle := range map[string]func(*registryRequest) registryResponse{
+	for pattern, handle := range map[string]registryHandler{
 		"GET /schemas": r.listSchemas, "GET /schemas/ids/{id}": r.schemaByID, "GET /schemas/ids/{id}/versions": r.versionsOfID,
 		"GET /schemas/guids/{guid}": r.schemaByGUID, "GET /schemas/guids/{guid}/ids": r.idsOfGUID, "GET /contexts": r.listContexts,
-		"GET /subjects": r.listSubjects, "POST /subjects/{subject}": r.lookUp, "DELETE /subjects/{subject}": r.deleteSubject,
+		"GET /subjects": r.listSubjects, "POST /subjects/{subject}": r.inAnyContext(r.lookUp), "DELETE /subjects/{subject}": r.deleteSubject,
 		"GET /subjects/{subject}/versions": r.listVersions, "POST /subjects/{subject}/versions": r.register,
-		"GET /subjects/{subject}/versions/{version}": r.getVersion, "DELETE /subjects/{subject}/versions/{version}": r.deleteVersion,
+		"GET /subjects/{subject}/versions/{version}": r.inAnyContext(r.getVersion), "DELETE /subjects/{subject}/versions/{version}": r.deleteVersion,
 		"GET /mode": r.getMode, "GET /mode/{subject}": r.getMode, "PUT /mode": r.setMode, "PUT /mode/{subject}": r.setMode, "DELETE /mode/{subject}": r.deleteMode,
 		"GET /config": r.getConfig, "GET /config/{subject}": r.getConfig, "PUT /config": r.setConfig, "PUT /config/{subject}": r.setConfig, "DELETE /config/{subject}": r.deleteConfig,
-		"/": func(*registryRequest) registryResponse { return failure(404, "HTTP 404 Not Found") },
+		"/": noRoute,
 	} {
+		handle := r.flavoured(pattern, handle)
 		serve := func(w http.ResponseWriter, req *http.Request) {
 			q := &registryRequest{Request: req, subject: qualify(urlContext(req), req.PathValue("subject"))}
 			if req.Method == http.MethodPost && json.NewDecoder(req.Body).Decode(&q.body) != nil ||
@@ -104,27 +105,27 @@ func noSubject(subject string) registryResponse {
 
 func (r *Registry) listSchemas(q *registryRequest) registryResponse {
 	if r.opt.NoSchemaList {
-		return failure(404, "HTTP 404 Not Found")
+		return noRoute(q)
 	}
-	offset, _ := strconv.Atoi(q.URL.Query().Get("offset"))
-	limit, _ := strconv.Atoi(q.URL.Query().Get("limit"))
-	if most := cmp.Or(r.opt.PageLimit, 1000); limit <= 0 || limit > most {
-		limit = most
-	}
-	all := slices.DeleteFunc(r.all(q.flag("deleted")), func(s *storedSchema) bool { return s.context() != urlContext(q.Request) })
-	out := []RegistrySchema{}
-	for _, s := range all[min(offset, len(all)):min(offset+limit, len(all))] {
-		out = append(out, r.withAliases(q, s.RegistrySchema))
+	prefix := qualify(urlContext(q.Request), q.URL.Query().Get("subjectPrefix"))
+	all := slices.DeleteFunc(r.listed(q.flag("deleted"), func(s RegistrySchema) RegistrySchema { return s }), func(s RegistrySchema) bool {
+		return s.context() != scopeOf(prefix) || !strings.HasPrefix(s.Subject, prefix)
+	})
+	out := limitedPage(q, cmp.Or(r.opt.PageLimit, 1000), all)
+	for i, s := range out {
+		out[i] = r.withAliases(q, s)
 	}
 	return success(out)
 }
 
 func (r *Registry) listSubjects(q *registryRequest) registryResponse {
-	out := []string{}
-	for _, s := range r.all(q.flag("deleted")) {
-		out = append(out, s.Subject)
-	}
-	return success(slices.Compact(out))
+	return success(limitedPage(q, cmp.Or(r.opt.PageLimit, 20_000), r.subjectNames(q)))
+}
+
+// limitedPage is page with a limit that a request cannot raise.
+func limitedPage[T any](q *registryRequest, most int, all []T) []T {
+	out := page(q, most, all)
+	return out[:min(len(out), most)]
 }
 
 func (r *Registry) listVersions(q *registryRequest) registryResponse {

@@ -15,7 +15,7 @@ import (
 func TestApicurio(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
-	registry := kafkatest.Apicurio(t)
+	registry := kafkatest.Apicurio(t, kafkatest.ApicurioVersion2)
 	respondsLikeOurs(t, registry)
 
 	src := kafkatest.NewRegistry(t, kafkatest.RegistryOptions{FirstID: 100})
@@ -52,6 +52,32 @@ func TestApicurio(t *testing.T) {
 	if got, _ := dst.ByID(int32(want.ID)); got.Schema != want.Schema {
 		t.Errorf("id %d is %+v, want %+v", want.ID, got, want)
 	}
+}
+
+func TestApicurio3(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	registry := kafkatest.Apicurio(t, kafkatest.ApicurioVersion3)
+	ours := kafkatest.NewRegistry(t, kafkatest.RegistryOptions{Flavour: kafkatest.Apicurio3})
+	one, two := avro("A", nil), avro("A", []string{"x"})
+	body := func(s kafkatest.RegistrySchema) string { text, _ := json.Marshal(s); return string(text) }
+	two.ID, two.Version = 77, 7
+	for _, r := range [][3]string{
+		{"GET", "/contexts"}, {"GET", "/mode"}, {"GET", "/schemas/ids/1"}, {"POST", "/subjects/a-key/versions", body(one)}, {"GET", "/mode/a-key"},
+		{"PUT", "/mode/a-key?force=true", `{"mode":"IMPORT"}`}, {"POST", "/subjects/a-key/versions", body(two)}, {"DELETE", "/mode/a-key"},
+		{"GET", "/subjects/a-key/versions/2"}, {"GET", "/schemas/ids/1?subject=other"}, {"DELETE", "/subjects/a-key"}, {"GET", "/subjects?deleted=true&offset=1"},
+		{"GET", "/subjects/a-key/versions?deleted=true"}, {"GET", "/subjects/a-key/versions/1?deleted=true"}, {"GET", "/schemas/ids/1/versions?deleted=true"},
+	} {
+		if want, got := essence(registry.Do(r[0], r[1], r[2])), essence(ours.Do(r[0], r[1], r[2])); got != want {
+			t.Errorf("%s %s\nApicurio: %s\nours:     %s", r[0], r[1], want, got)
+		}
+	}
+	if listed := registry.Must("GET", "/schemas?deleted=true", ""); strings.Contains(listed, `"subject":"a-key"`) {
+		t.Errorf("GET /schemas names subjects, unlike ours: %s", listed)
+	}
+	registry.Must("DELETE", "/subjects/a-key?permanent=true", "")
+	asSource(t, registry)
+	asTarget(t, registry, false)
 }
 
 // respondsLikeOurs compares an empty registry with kafkatest.Registry, in the requests that both offer.

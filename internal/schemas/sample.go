@@ -29,11 +29,12 @@ const (
 // sampler finds schema ids in the source's records. Of each partition it reads the oldest records that no earlier sample has
 // passed, and the newest.
 type sampler struct {
-	source *kafka.Cluster
-	uses   uses
-	codecs *batch.Codecs
-	passed map[kafka.Part]sampled
-	rounds int
+	source   *kafka.Cluster
+	maxBytes int
+	uses     uses
+	codecs   *batch.Codecs
+	passed   map[kafka.Part]sampled
+	rounds   int
 
 	resumeAt     time.Time       // of the next sample, if the last one has used all of its time or bytes
 	unread       map[string]bool // the topics with records of which none was read
@@ -53,7 +54,7 @@ type span struct {
 	end int64
 }
 
-// sample reads until it has all partitions, sampleBytes, or most of the time. The next sample starts with those that are left.
+// sample reads until it has all partitions, maxBytes, or most of the time. The next sample starts with those that are left.
 func (s *sampler) sample(ctx context.Context, copied func(topic string) bool, committed bool, limit, pause time.Duration) (err error) {
 	if time.Now().Before(s.resumeAt) {
 		return nil
@@ -76,7 +77,7 @@ func (s *sampler) sample(ctx context.Context, copied func(topic string) bool, co
 			s.candidates[useKey{topic: u.topic, part: u.part}]++
 		}
 	}
-	for len(todo) > 0 && s.decodedBytes < sampleBytes && time.Now().Before(lastRead) {
+	for len(todo) > 0 && s.decodedBytes < s.maxBytes && time.Now().Before(lastRead) {
 		n := min(len(todo), partitionsPerRead)
 		left := s.read(ctx, todo[:n], committed)
 		todo = todo[n-len(left):]
@@ -155,7 +156,11 @@ func (s *sampler) read(ctx context.Context, spans []*span, committed bool) (left
 			sp.MaxBytes, left = min(8*sp.MaxBytes, 2<<20), append(left, sp)
 			continue
 		}
-		if got.Err != nil || s.decodedBytes >= sampleBytes || ctx.Err() != nil {
+		if got.Err != nil {
+			continue
+		}
+		if s.decodedBytes >= s.maxBytes || ctx.Err() != nil {
+			left = append(left, sp)
 			continue
 		}
 		next, ok := s.scan(sp, got, committed)

@@ -57,7 +57,7 @@ func NewSyncer(cfg *config.Config, link config.Link, journal *Journal) *Syncer {
 		return nil
 	}
 	used, schemas := make(uses), newSourceSchemas(src)
-	return &Syncer{src: src, dst: dst, journal: journal, uses: used, sampler: &sampler{uses: used, passed: make(map[kafka.Part]sampled)},
+	return &Syncer{src: src, dst: dst, journal: journal, uses: used, sampler: &sampler{uses: used, maxBytes: sampleBytes, passed: make(map[kafka.Part]sampled)},
 		formats: map[string]format.Format{format.TypeAvro: format.NewAvro(schemas), format.TypeProtobuf: format.NewProtobuf(schemas), format.TypeJSON: format.NewJSON(schemas)},
 		lastIDs: map[string]int32{"": 0}, oldLookups: newLookups(), configs: newConfigs()}
 }
