@@ -99,6 +99,18 @@ func TestSync_EachRegistryAsSourceAndTarget(t *testing.T) {
 	}
 }
 
+func TestSync_FollowsTheNumbersOfATargetThatIgnoresImports(t *testing.T) {
+	t.Parallel()
+	src, dst := registries(t, kafkatest.RegistryOptions{Flavour: kafkatest.Apicurio3})
+	fillShop(src.RegistryClient)
+	src.Must("DELETE", "/subjects/z%2Fmoney-types/versions/1", "")
+	src.Must("DELETE", "/subjects/z%2Fmoney-types/versions/1?permanent=true", "")
+	newFixture(t, src.URL, dst.URL, rewriting).inSync(7)
+	if got, _ := dst.Version("dr.users-value", 1); len(got.References) != 1 || got.References[0].Version != 1 {
+		t.Errorf("the copy is %+v, want a reference to version 1", got)
+	}
+}
+
 func TestList_HasSoftDeletedVersionsAndAllPages(t *testing.T) {
 	t.Parallel()
 	for _, flavour := range flavours {

@@ -176,8 +176,25 @@ func (p *pass) importVersions(ctx context.Context, w *write) error {
 		} else if err := p.importItem(ctx, it); err != nil || it.state == absent {
 			return err
 		}
+		if it.state == present && !it.restores {
+			if taken, err = p.noteNumber(ctx, it, taken); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
+}
+
+// noteNumber adds an imported version to those that its subject had. Apicurio accepts an import, but gives it the next number.
+func (p *pass) noteNumber(ctx context.Context, it *item, taken []int) ([]int, error) {
+	if it.Version == slices.Max(append(taken, 0))+1 {
+		return append(taken, it.Version), nil
+	}
+	taken, err := p.dst.versions(ctx, it.target, true)
+	if len(taken) > 0 && !slices.Contains(taken, it.Version) {
+		it.copy.Version = slices.Max(taken)
+	}
+	return taken, err
 }
 
 func (p *pass) importItem(ctx context.Context, it *item) error {
