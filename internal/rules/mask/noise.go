@@ -8,10 +8,13 @@ import (
 	"strings"
 )
 
-var decimalNumber = regexp.MustCompile(`^-?\d{1,1000}(\.\d{1,1000})?([eE][+-]?\d{1,3})?$`)
+var decimalNumber = regexp.MustCompile(`^-?\d+(\.\d+)?([eE][+-]?\d{1,3})?$`)
+
+// maxNumberLength bounds the time for one number.
+const maxNumberLength = 2000
 
 // IsNumber reports whether the noise mask can read s.
-func IsNumber(s string) bool { return decimalNumber.MatchString(s) }
+func IsNumber(s string) bool { return len(s) <= maxNumberLength && decimalNumber.MatchString(s) }
 
 func parseDecimal(s string) (*big.Rat, bool) {
 	if !IsNumber(s) {
@@ -75,7 +78,7 @@ func (m *Masker) noise(k *Mask, number string, l Limits) (string, bool) {
 	if l.Step != nil && !new(big.Rat).Quo(step, l.Step).IsInt() {
 		step = l.Step
 	}
-	reach, _ := new(big.Rat).SetString(strconv.FormatFloat(cmp.Or(k.Fraction, DefaultFraction), 'g', -1, 64))
+	reach, _ := new(big.Rat).SetString(strconv.FormatFloat(cmp.Or(k.Fraction, defaultFraction), 'g', -1, 64))
 	r := m.draw(Noise, v.RatString())
 	steps := Floor(reach.Abs(reach.Mul(reach, v)), step)
 	steps.Rsh(steps.Mul(steps, new(big.Int).SetUint64(r[0])), 64)

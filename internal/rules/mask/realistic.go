@@ -10,12 +10,12 @@ import (
 
 // The defaults of a mask's parameters.
 const (
-	DefaultDays     = 30
-	DefaultFraction = 0.1
+	defaultDays     = 30
+	defaultFraction = 0.1
 )
 
-// Units are the values of Mask.Unit.
-var Units = map[string]time.Duration{
+// units are the values of Mask.Unit.
+var units = map[string]time.Duration{
 	"days": secondsPerDay * time.Second, "seconds": time.Second, "millis": time.Millisecond, "micros": time.Microsecond, "nanos": time.Nanosecond,
 }
 
@@ -36,9 +36,9 @@ func (m Mask) Parameters() string {
 	case Email, Name:
 		return fmt.Sprintf(" words %x", words().digest)
 	case Date:
-		return fmt.Sprintf(" %d %q", cmp.Or(m.Days, DefaultDays), m.Unit)
+		return fmt.Sprintf(" %d %q", cmp.Or(m.Days, defaultDays), m.Unit)
 	case Noise:
-		return fmt.Sprint(" ", cmp.Or(m.Fraction, DefaultFraction))
+		return fmt.Sprint(" ", cmp.Or(m.Fraction, defaultFraction))
 	}
 	return ""
 }

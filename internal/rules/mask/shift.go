@@ -16,7 +16,7 @@ func (m *Masker) Shift(n *Node, t time.Time) (days int64, ok bool) {
 	}
 	day := t.Truncate(secondsPerDay*time.Second).Unix() / secondsPerDay
 	r := m.draw(Date, strconv.FormatInt(day, 10))
-	if days = 1 + int64(r[0]%uint64(cmp.Or(n.mask.Days, DefaultDays))); r[1]&1 == 1 {
+	if days = 1 + int64(r[0]%uint64(cmp.Or(n.mask.Days, defaultDays))); r[1]&1 == 1 {
 		days = -days
 	}
 	for i := range len(eras) - 1 {
@@ -34,7 +34,7 @@ func (m *Masker) Shift(n *Node, t time.Time) (days int64, ok bool) {
 func (m *Masker) shiftText(n *Node, s string) string {
 	local, _, parts := parseDate(s)
 	if parts == nil {
-		return m.ShiftNumber(n, s, Units[n.mask.Unit])
+		return m.ShiftNumber(n, s, units[n.mask.Unit])
 	}
 	days, ok := m.Shift(n, local.Add(-zoneOffset(s[len(parts[1]):])))
 	if local = local.AddDate(0, 0, int(days)); !ok || local.Year() < 1 || local.Year() > 9999 {

@@ -26,9 +26,9 @@ type Mask struct {
 	Kind     Kind
 	Value    string  // for Constant
 	N        int     // for Last
-	Days     int     // for Date: the largest shift; 0 is DefaultDays
-	Unit     string  // for Date: one of Units, for numbers without a logical type
-	Fraction float64 // for Noise: the largest change; 0 is DefaultFraction
+	Days     int     // for Date: the largest shift; 0 is defaultDays
+	Unit     string  // for Date: one of units, for numbers without a logical type
+	Fraction float64 // for Noise: the largest change; 0 is defaultFraction
 	// Optional lets a schema lack the path.
 	Optional bool
 }

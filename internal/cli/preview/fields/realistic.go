@@ -15,7 +15,7 @@ var (
 	phoneName  = regexp.MustCompile(`(phone|\btel|mobile|\bcell|\bfax|msisdn) ?(number|no|num)?s?$`)
 	personName = regexp.MustCompile(`(^|(first|last|full|given|family|middle|maiden|sur|fore|nick|display|legal|customer|contact|holder|` +
 		`billing|shipping|recipient|sender|employee|patient|person) ?|^[fl])names?$|cardholder$`)
-	amountName = regexp.MustCompile(`\b(salary|income|wage|age|lat|lon|lng|latitude|longitude)\b`)
+	amountName = regexp.MustCompile(`\b(salary|income|wage|age|lat|lon|lng|latitude|longitude)( amount| cents| units)?$`)
 )
 
 var (
@@ -75,8 +75,10 @@ func ChooseRealistic(topics map[string][]*Field) {
 	var candidates []*Field
 	for _, topic := range slices.Sorted(maps.Keys(topics)) {
 		for _, f := range topics[topic] {
+			if len(f.Personal()) == 0 {
+				continue
+			}
 			switch kind := f.realistic(); {
-			case len(f.Personal()) == 0:
 			case f.InKey(), kind == "" && f.inferred != "":
 				for _, key := range f.joinKeys(kind) {
 					if hashed[key] == "" {
