@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -62,6 +64,8 @@ func (s *shop) inAvro(t *testing.T, converters *kafkatest.Java) *shop {
 	return avro
 }
 
+var realisticCell = regexp.MustCompile(`^"([A-Z][a-z]+ [A-Z][a-z]+-[A-Z]|\+44 7\d{3} \d{6})"$`)
+
 func (s *shop) testSuggestedRules(t *testing.T) {
 	c, mirrors := s.link(t, "suggested.")
 	suggested := lockstep(t, "rules", "suggest", c.links[0].name, "-c", c.write(t)).want(t, 0)
@@ -78,8 +82,13 @@ func (s *shop) testSuggestedRules(t *testing.T) {
 				t.Errorf("a useful value is lost: %+v", cell)
 			}
 		case "birth_date": // a number, which the search cannot find
-			if cell.is == cell.was {
-				t.Errorf("in clear: %+v", cell)
+			was, _ := strconv.Atoi(cell.was)
+			if !parsesAs(cell.is, func(day int) bool { return day != was && was-30 <= day && day <= was+30 }) {
+				t.Errorf("not shifted: %+v", cell)
+			}
+		case "name", "phone":
+			if cell.was != "null" && !realisticCell.MatchString(cell.is) {
+				t.Errorf("not realistic: %+v", cell)
 			}
 		}
 	}

@@ -32,11 +32,11 @@ const stagingLink = `links:
       - topics: [users]
         keep: 'value.country == "DE"'
         mask:
-          - {field: value.email, with: hash}
-          - {field: value.name, with: constant, value: Jo Doe}
+          - {field: value.email, with: email}
+          - {field: value.name, with: name}
       - topics: [orders]
         mask:
-          - {field: value.customer, with: hash}
+          - {field: value.customer, with: email}
           - {field: value.card, with: last, n: 4}
 `
 
@@ -78,7 +78,7 @@ func (d *demo) stagingStory() []chapter {
 				"is not copied at all. The rules are tested on real records first, which writes nothing."},
 		{d.copyToStaging, "What arrives", "One command copies what production has now, and exits."},
 		{d.joinOnStaging, "The join survives",
-			"Orders name their customer by e-mail address. Equal values get equal hashes in every topic, so staging can still join orders to users."},
+			"Orders name their customer by e-mail address. An address gets the same made-up one in every topic, so staging can still join orders to users."},
 	}
 }
 
