@@ -162,7 +162,7 @@ func schemasKeys() []Key {
 			Advice: "Raise it if the comparisons load a large registry."},
 		{Path: "links[].schemas.include", Type: TypeList, Allowed: patternsAllowed, check: checkPattern,
 			Help:   "Subjects to copy besides those of the copied topics.",
-			Advice: "A staging link needs it for subjects that are named after no topic."},
+			Advice: "On a staging link, list the subjects of record types that are too rare for a sample."},
 		{Path: "links[].schemas.exclude", Type: TypeList, Allowed: patternsAllowed, check: checkPattern,
 			Help:   "Subjects that are not copied, unless a copied schema refers to them.",
 			Advice: "List those that the target does not need."},

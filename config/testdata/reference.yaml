@@ -1112,7 +1112,7 @@ links:
       # Reload: automatic link restart.
       interval: "1m"
       # Subjects to copy besides those of the copied topics.
-      # A staging link needs it for subjects that are named after no topic.
+      # On a staging link, list the subjects of record types that are too rare for a sample.
       # Allowed: a list of RE2 patterns, each for whole names.
       # Default: empty. Variable: LOCKSTEP_LINKS__<N>__SCHEMAS__INCLUDE.
       # Reload: automatic link restart.
