@@ -51,7 +51,7 @@ func (v *verdict) checkSchemas() {
 // source's brokers with it, since no record can have a newer schema then.
 func (v *verdict) checkSchemaComparison() {
 	s, syncs := v.Schemas, v.Link.Schemas.Sync
-	stale := v.At.Sub(s.At) > 2*time.Duration(v.Link.Schemas.Interval)+time.Minute
+	stale := v.At.Sub(s.At) > model.SchemasValidFor(time.Duration(v.Link.Schemas.Interval))
 	text := "schemas were never compared"
 	if !s.At.IsZero() {
 		text = fmt.Sprintf("schemas were compared last at %s, and later ones are not counted", timeText(s.At))

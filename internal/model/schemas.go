@@ -11,7 +11,8 @@ type SchemaStatus struct {
 	At time.Time `json:"at,omitzero"`
 	// Error says why the latest sync did not finish. The other values are then the last known ones.
 	Error string `json:"error,omitempty"`
-	// Unknown is a registry's response that was not understood. Until a comparison succeeds, the other values prove nothing.
+	// Unknown is a registry's response that was not understood, or a long outage of the target's. Until a comparison succeeds, the
+	// other values prove nothing.
 	Unknown string `json:"unknown,omitempty"`
 	// CheckOnly says that the link does not sync schemas, and that only those of sampled records were looked for.
 	CheckOnly bool `json:"check_only,omitempty"`
@@ -34,6 +35,9 @@ type SchemaStatus struct {
 	// Importing are the target's subjects that Lockstep may have in IMPORT mode, each with its own mode from before, or "".
 	Importing map[string]string `json:"importing,omitempty"`
 }
+
+// SchemasValidFor returns how long a comparison of the registries counts while later ones fail.
+func SchemasValidFor(interval time.Duration) time.Duration { return 2*interval + time.Minute }
 
 // SchemaProblem is a version of the source that the target lacks.
 type SchemaProblem struct {

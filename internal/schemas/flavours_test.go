@@ -3,6 +3,7 @@ package schemas
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
@@ -205,6 +207,22 @@ func TestCheck_AnOutageKeepsWhatWasNotUnderstood(t *testing.T) {
 	garble("", 503, "")
 	if s := f.check(); s.Unknown == "" {
 		t.Errorf("an outage after a response that was not understood: %+v", s)
+	}
+}
+
+func TestSync_ALongOutageOfTheTargetIsUnknown(t *testing.T) {
+	t.Parallel()
+	src, dst := registries(t, kafkatest.RegistryOptions{})
+	f := newFixture(t, src.URL, dst.URL, keeping)
+	f.inSync(0)
+	dst.SetDown(true)
+	for _, long := range []bool{false, true} {
+		ctx, cancel := context.WithTimeout(t.Context(), shortDeadline) // which rules out retries
+		if s := f.Sync(ctx, f.link, nil); s.Error == "" || (s.Unknown != "") != long {
+			t.Errorf("long %t: %+v", long, s)
+		}
+		cancel()
+		f.targetListed = f.targetListed.Add(-time.Hour)
 	}
 }
 

@@ -124,8 +124,13 @@ func (p *pass) list(ctx context.Context, ended map[string]bool) (err error) {
 		prefix := contextOf(v.Subject)
 		p.lastIDs[prefix] = max(p.lastIDs[prefix], v.ID)
 	}
-	if err = <-listed; err != nil && p.copied == nil {
+	switch err = <-listed; {
+	case err == nil:
+		p.targetListed = at
+	case p.copied == nil:
 		return err
+	case at.Sub(p.targetListed) > model.SchemasValidFor(time.Duration(p.link.Schemas.Interval)):
+		p.unknown = err.Error()
 	}
 	p.unresolved = p.identify(ctx, source)
 	if p.at, source = at, p.withUsed(source, p.scope); !p.link.Schemas.Sync {

@@ -177,6 +177,10 @@ func (c *client) register(ctx context.Context, subject string, schema content, i
 		Version int   `json:"version,omitempty"`
 	}{schema, id, number}
 	var response version
-	err := c.do(ctx, fmt.Sprintf("register a schema in %q", subject), http.MethodPost, subjectPath(subject)+"/versions", request, &response)
+	what := fmt.Sprintf("register a schema in %q", subject)
+	err := c.do(ctx, what, http.MethodPost, subjectPath(subject)+"/versions", request, &response)
+	if err == nil && response.ID <= 0 {
+		err = c.notUnderstood(what, "it has no id")
+	}
 	return response.ID, err
 }

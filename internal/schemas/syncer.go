@@ -35,10 +35,11 @@ type Syncer struct {
 	src, dst *client
 	journal  *Journal
 
-	lastIDs    map[string]int32  // the highest that each context of the source is known to have
-	polls      int               // of HasNew
-	copied     map[copyKey]int32 // the target's ids as of the last pass; nil before the first
-	oldLookups *lookups
+	lastIDs      map[string]int32  // the highest that each context of the source is known to have
+	polls        int               // of HasNew
+	copied       map[copyKey]int32 // the target's ids as of the last pass; nil before the first
+	oldLookups   *lookups
+	targetListed time.Time
 
 	uses       uses
 	sampler    *sampler
