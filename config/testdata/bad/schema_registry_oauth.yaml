@@ -6,7 +6,7 @@ clusters:
       token: hunter2
       logical_cluster: "lsrc 1"
       identity_pool_id: "pool 1"
-      oauth: {client_id: {a: b}, client_secret: "env:NOT_SET", scopes: {a: b}, audience: {a: b}}
+      oauth: {client_id: {a: b}, client_secret: {a: b}, scopes: {a: b}, audience: {a: b}}
   b:
     brokers: ["b:9092"]
     schema_registry:
