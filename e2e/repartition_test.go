@@ -131,15 +131,16 @@ func TestStaging_RepartitionOnAndOff(t *testing.T) {
 	s.once(0)
 
 	s.slice(append(rules, "repartition: ['"+exactly(topic)+"']")...)
-	if r := s.command("validate").want(t, 0); strings.Contains(r.String(), "misses most") {
-		t.Errorf("validate still warns: %s", r)
-	}
+	s.command("validate").want(t, 1).says(t, "copied without repartition")
 	s.once(5).says(t, "not_empty", "links refresh "+s.link()+" --topics "+topic)
 	s.command("links", "refresh", s.link(), "--topics", topic, "--yes").want(t, 0)
 	produceByKey(t, src, topic, versioned(200, 50))
 	s.once(0).says(t, "copied 50 records")
 	if n := awaitVersions(t, dst, topic, 250); n > 0 {
 		t.Errorf("%d records are repeated", n)
+	}
+	if r := s.command("validate").want(t, 0); strings.Contains(r.String(), "misses most") {
+		t.Errorf("validate still warns: %s", r)
 	}
 	s.command("verify", s.link()).want(t, 0).says(t, "not compared", topic)
 
@@ -167,7 +168,7 @@ func TestStaging_RepartitionKeepsRecords(t *testing.T) {
 	for p := range int32(3) {
 		rs := versioned(0, 48)
 		for i, r := range rs {
-			r.Timestamp = hoursAgo(48 - i).Add(time.Minute)
+			r.Timestamp = hoursAgo(48 - i).Add(30 * time.Minute)
 		}
 		if p == 2 {
 			for _, r := range odd {

@@ -145,7 +145,7 @@ func (c *Copier) Offer(ready []topicsync.Ready, born func(topicsync.Ready) bool)
 	cfg, changed := c.Config(), make(map[string]*topic)
 	for _, r := range ready {
 		name := r.Lane.Topic
-		if _, stored := c.Journal.of(name, r.Identity); !stored && !cfg.Repartitions(name) {
+		if !c.Journal.Takes(cfg, name, r.Identity) {
 			c.remove(name)
 			others = append(others, r)
 			continue

@@ -162,12 +162,12 @@ func (t *topic) send(ctx, writing context.Context, r *reader, matched []bool) (b
 func (t *topic) apply(ctx context.Context, r batch.Record, matched []bool) (out batch.Record, outcome rules.Outcome, err error) {
 	defer func() {
 		if p := recover(); p != nil { // its text may quote the record
-			err = &stopError{reason: model.ReasonInternal, detail: fmt.Sprintf("bug in Lockstep: applying a rule panicked with a %T", p), remedy: "please report it"}
+			err = &StopError{Reason: model.ReasonInternal, Detail: fmt.Sprintf("bug in Lockstep: applying a rule panicked with a %T", p), Remedy: "please report it"}
 		}
 	}()
 	switch out, outcome, err = t.rules.ApplyMatching(ctx, r, matched); {
 	case mask.IsUnreadable(err):
-		err = &stopError{reason: model.ReasonUnreadable, detail: err.Error(), remedy: "fix the topic's rule or give it on_error: drop, and the lane resumes"}
+		err = &StopError{Reason: model.ReasonUnreadable, Detail: err.Error(), Remedy: "fix the topic's rule or give it on_error: drop, and the lane resumes"}
 	case err != nil:
 		err = &registryError{err}
 	}

@@ -81,10 +81,14 @@ func (j *Journal) of(topic string, now model.Identity) (progress, bool) {
 // Identity returns the source topic and the mirror between which a topic was repartitioned, unless lanes have copied it since.
 func (j *Journal) Identity(topic string) (model.Identity, bool) {
 	p, ok := j.stored(topic)
-	if !ok || j.view.Mapped(model.Lane{Link: j.log.Link(), Topic: topic}).Map != nil {
+	if !ok || j.hasLanes(topic) {
 		return model.Identity{}, false
 	}
 	return p.Identity, true
+}
+
+func (j *Journal) hasLanes(topic string) bool {
+	return j.view.Mapped(model.Lane{Link: j.log.Link(), Topic: topic}).Map != nil
 }
 
 // Cursors returns the next source offset of each partition that has one.

@@ -100,19 +100,6 @@ func (t *topic) mirrorEnds(ctx context.Context) (map[kafka.Part]int64, error) {
 	return out, nil
 }
 
-// checkEmpty fails if the mirror of a topic without progress holds records.
-func (t *topic) checkEmpty(ctx context.Context) error {
-	ends, err := t.mirrorEnds(ctx)
-	if err != nil || len(ends) == 0 {
-		return err
-	}
-	if _, copied := t.Journal.view.Lane(model.Lane{Link: t.Config().Name, Topic: t.name}); copied {
-		return t.needsRefresh(model.ReasonNotEmpty, "the mirror holds records that were copied without repartition")
-	}
-	return &stopError{model.ReasonNotEmpty, "target topic " + t.identity.DstTopic + " holds records, and this link has no state for it",
-		"delete those records (kafka-delete-records.sh), or give the mirror another name with topics.rename; the lane then resumes"}
-}
-
 func (t *topic) empty(ctx context.Context) error {
 	ends, err := t.mirrorEnds(ctx)
 	if err != nil || len(ends) == 0 {

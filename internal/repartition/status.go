@@ -15,13 +15,13 @@ import (
 // retryingAfter is how long a temporary error lasts before it is shown, as for lanes.
 const retryingAfter = 10 * time.Second
 
-// stopError lasts until an operator removes its cause. An empty remedy stands for the reason's usual one.
-type stopError struct {
-	reason         model.Reason
-	detail, remedy string
+// StopError lasts until an operator removes its cause. An empty Remedy stands for the reason's usual one.
+type StopError struct {
+	Reason         model.Reason
+	Detail, Remedy string
 }
 
-func (e *stopError) Error() string { return e.detail }
+func (e *StopError) Error() string { return e.Detail }
 
 // rejectedError is the target's response to records that it would reject again.
 type rejectedError struct{ error }
@@ -31,18 +31,14 @@ func (e *rejectedError) Unwrap() error { return e.error }
 // registryError says that a record's schema cannot be fetched now.
 type registryError struct{ error }
 
-func (t *topic) needsRefresh(reason model.Reason, detail string) error {
-	return &stopError{reason, detail, fmt.Sprintf("lockstep links refresh %s --topics %s empties the mirror and copies the topic again", t.Config().Name, t.name)}
-}
-
 func (t *topic) goneError() error {
 	switch t.gone {
 	case model.ReasonTargetLost:
-		return t.needsRefresh(t.gone, "the mirror was deleted")
+		return needsRefresh(t.Config(), t.name, t.gone, "the mirror was deleted")
 	case model.ReasonSourceDeleted:
-		return &stopError{t.gone, "the source topic was deleted", "the target keeps its copy until you delete it there"}
+		return &StopError{t.gone, "the source topic was deleted", "the target keeps its copy until you delete it there"}
 	}
-	return &stopError{reason: t.gone, detail: "the link may not write the mirror"}
+	return &StopError{Reason: t.gone, Detail: "the link may not write the mirror"}
 }
 
 // fault is why a topic or a partition is not being copied.
@@ -65,7 +61,7 @@ func (f *fault) set(err error) {
 
 // stops reports whether an operator has to act.
 func (f *fault) stops() bool {
-	_, stopped := errors.AsType[*stopError](f.err)
+	_, stopped := errors.AsType[*StopError](f.err)
 	_, rejected := errors.AsType[*rejectedError](f.err)
 	return stopped || rejected
 }
@@ -86,8 +82,8 @@ func (t *topic) temporaryFault() bool {
 func (f *fault) showIn(s *model.LaneStatus) {
 	_, reason := kafka.Classify(f.err)
 	state, remedy := model.StateRetrying, ""
-	if stop, ok := errors.AsType[*stopError](f.err); ok {
-		state, reason, remedy = model.StateStopped, stop.reason, stop.remedy
+	if stop, ok := errors.AsType[*StopError](f.err); ok {
+		state, reason, remedy = model.StateStopped, stop.Reason, stop.Remedy
 	} else if f.stops() {
 		state, remedy = model.StateStopped, "change the target topic's configs so that it accepts the records (kafka-configs.sh --alter), then lockstep lanes retry "+s.Lane.String()
 	} else if time.Since(f.since) < retryingAfter {

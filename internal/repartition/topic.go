@@ -131,7 +131,7 @@ func (t *topic) work(ctx context.Context) {
 // round copies what is readable now, and reports whether there was anything.
 func (t *topic) round(ctx context.Context) (copied bool, err error) {
 	if why, remedy := t.Held(t.name); why != "" {
-		return false, &stopError{model.ReasonPaused, why, remedy}
+		return false, &StopError{model.ReasonPaused, why, remedy}
 	}
 	began := time.Now()
 	if err := t.prepare(ctx); err != nil {
@@ -194,16 +194,15 @@ func (t *topic) open(ctx context.Context) error {
 	if err := t.Journal.view.Barrier(ctx); err != nil {
 		return fmt.Errorf("read the state topic: %w", err)
 	}
+	ends, err := t.mirrorEnds(ctx)
+	if err != nil {
+		return err
+	}
+	if stop := t.Journal.Obstacle(t.Config(), t.name, t.identity, len(ends) == 0); stop != nil {
+		return stop
+	}
 	stored, ok := t.Journal.of(t.name, t.identity)
-	switch {
-	case !t.Config().Repartitions(t.name):
-		return t.needsRefresh(model.ReasonNotEmpty, "the mirror's records were repartitioned, and repartition no longer names the topic")
-	case ok && stored.Src.Differs(t.identity.Src):
-		return t.needsRefresh(model.ReasonRecreated, "the source topic was deleted and created again")
-	case !ok:
-		if err := t.checkEmpty(ctx); err != nil {
-			return err
-		}
+	if !ok {
 		if err := t.begin(ctx); err != nil {
 			return err
 		}
@@ -265,7 +264,7 @@ func (t *topic) readConfigs(ctx context.Context) error {
 	}
 	chosen, refused, err := t.Link.RulesFor(ctx, t.name, t.identity.DstTopic)
 	if refused != "" {
-		return &stopError{reason: model.ReasonRules, detail: refused}
+		return &StopError{Reason: model.ReasonRules, Detail: refused}
 	}
 	if err == nil {
 		err = t.writer.readLimits(ctx, t.Target, t.identity.DstTopic)
@@ -314,10 +313,10 @@ func (t *topic) isBehind(n int32, p *partition) bool {
 		p.fault.set(p.listErr)
 		return false
 	case p.Next > p.end:
-		p.fault.set(t.needsRefresh(model.ReasonSourceTruncated, fmt.Sprintf("the source log ends at offset %d, and was copied up to %d", p.end, p.Next)))
+		p.fault.set(needsRefresh(t.Config(), t.name, model.ReasonSourceTruncated, fmt.Sprintf("the source log ends at offset %d, and was copied up to %d", p.end, p.Next)))
 		return false
 	case p.Next < p.start && t.Config().OnGap == "pause":
-		p.fault.set(t.needsRefresh(model.ReasonGap, fmt.Sprintf("the source deleted offsets %d to %d before they were copied", p.Next, p.start)))
+		p.fault.set(needsRefresh(t.Config(), t.name, model.ReasonGap, fmt.Sprintf("the source deleted offsets %d to %d before they were copied", p.Next, p.start)))
 		return false
 	case p.Next < p.start:
 		t.Logger.Warn("the source deleted records before they were copied", "topic", t.name, "partition", n, "src_from", p.Next, "src_to", p.start)

@@ -61,11 +61,11 @@ func (w *writer) check(r batch.Record) error {
 	w.limits.Now = time.Now().UnixMilli()
 	_, err := batch.CheckRecords([]batch.Record{r}, w.limits)
 	if refusal, ok := errors.AsType[*batch.Refusal](err); ok {
-		return &stopError{refusal.Reason, refusal.Detail, remedy}
+		return &StopError{refusal.Reason, refusal.Detail, remedy}
 	}
 	if out := produce.RecordOf(r); !produce.Fits(out, w.maxBatch) {
 		detail := fmt.Sprintf("the record has about %d bytes, and the target's max.message.bytes or segment.bytes allows %d", produce.BatchBytes(out), w.maxBatch)
-		return &stopError{model.ReasonTooLarge, detail, remedy}
+		return &StopError{model.ReasonTooLarge, detail, remedy}
 	}
 	return nil
 }

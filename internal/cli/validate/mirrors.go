@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/cli/command"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/repartition"
 	"lockstep/internal/service/standby"
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
@@ -28,6 +29,7 @@ type mirrorCheck struct {
 	src, dst kafka.Meta
 	view     *offsetsync.View
 	claims   *claims.Journal
+	progress *repartition.Journal
 	stored   bool // the link has a state topic, and view follows it
 }
 
@@ -38,7 +40,7 @@ func (v *validator) mirrors(ctx context.Context, p *pair) {
 	log := statelog.New(v.clusters[l.Target], l.Name, statelog.Options{})
 	defer log.Close()
 	c.view = offsetsync.NewView(log)
-	c.claims = claims.NewJournal(c.view, log)
+	c.claims, c.progress = claims.NewJournal(c.view, log), repartition.NewJournal(c.view, log)
 	claimer := claims.New(c.claims, v.clusters[l.Source], v.clusters[l.Target], nil)
 	defer claimer.Close()
 	if _, c.stored = c.dst.Topics[log.Topic()]; c.stored {
@@ -156,6 +158,10 @@ func (c *mirrorCheck) lanes(ctx context.Context, wanted []topicsync.Wanted) erro
 	var copying []offsetsync.LaneState
 	for _, w := range wanted {
 		ident, _ := w.Identity()
+		if c.progress.Takes(c.link, w.Src.Name, ident) {
+			c.repartitioned(w, starts, ends)
+			continue
+		}
 		for p := range int32(len(w.Src.Parts)) {
 			id, part := c.lane(w, p), kafka.Part{Topic: w.Dst.Name, ID: w.Dst.ID, Partition: p}
 			err := errors.Join(starts[part].Err, ends[part].Err)
@@ -181,6 +187,18 @@ func (c *mirrorCheck) lanes(ctx context.Context, wanted []topicsync.Wanted) erro
 	}
 	c.recreatedByName(ctx, copying)
 	return unknown
+}
+
+// repartitioned adds a finding if a repartitioned topic would stop.
+func (c *mirrorCheck) repartitioned(w topicsync.Wanted, starts, ends map[kafka.Part]kafka.Offset) {
+	ident, _ := w.Identity()
+	holdsRecords := slices.ContainsFunc(w.Dst.Parts, func(p kafka.PartMeta) bool {
+		part := kafka.Part{Topic: w.Dst.Name, ID: w.Dst.ID, Partition: p.Partition}
+		return starts[part].Err == nil && ends[part].Offset > starts[part].Offset
+	})
+	if stop := c.progress.Obstacle(c.link, w.Src.Name, ident, !holdsRecords); stop != nil {
+		c.add(c.what, resultFailed, fmt.Sprintf("topic %s: %s: %s", w.Src.Name, stop.Reason, stop.Detail), stop.Remedy)
+	}
 }
 
 func (c *mirrorCheck) stops(id model.Lane, reason model.Reason, detail string) {

@@ -89,6 +89,8 @@ func (p *adoptionPlan) addTopics(ctx context.Context) error {
 	for _, w := range wanted {
 		if r, refused := refusals[w.Src.Name]; refused {
 			p.steps = append(p.steps, model.OrderStep{Subject: p.link.Name + ":" + w.Src.Name, State: string(r.Reason), Refused: r.Detail + "; " + r.Remedy})
+		} else if p.link.Repartitions(w.Src.Name) {
+			p.steps = append(p.steps, model.OrderStep{Subject: p.link.Name + ":" + w.Src.Name, State: "repartitioned", Does: "is not adopted"})
 		} else if err := cmp.Or(w.Src.Err, w.Dst.Err); err != nil {
 			p.steps = append(p.steps, model.OrderStep{Subject: p.link.Name + ":" + w.Src.Name, State: "unknown", Refused: "describe the topic: " + err.Error()})
 		} else {

@@ -1,10 +1,12 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 
 	"lockstep/api"
@@ -149,6 +151,15 @@ func (o *Offline) Lanes(ctx context.Context, name string) ([]api.Lane, error) {
 				Term: st.Opening.Term.N, Opening: st.Opening.N, Cursor: st.Cursor, SrcStart: -1, SrcStable: -1, SrcEnd: -1, Readable: -1, DstEnd: -1}))
 		}
 	}
+	for id, next := range l.Repartitioned.Cursors() {
+		if ident, ok := l.Repartitioned.Identity(id.Topic); ok {
+			out = append(out, api.NewLane(model.LaneStatus{Lane: id, DstTopic: ident.DstTopic, State: model.StateClosed,
+				Cursor: model.Cursor{Src: next, Dst: -1}, SrcStart: -1, SrcStable: -1, SrcEnd: -1, Readable: -1, DstEnd: -1}))
+		}
+	}
+	slices.SortFunc(out, func(a, b api.Lane) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
 	return out, nil
 }
 

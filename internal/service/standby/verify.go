@@ -19,7 +19,13 @@ func (l *State) Verify(ctx context.Context, src *kafka.Cluster, link config.Link
 			own := l.SliceOf(link, topic)
 			return own.StartsEarliest(), own.StopAt != ""
 		},
-		Selects: func(topic string) bool { ok, _ := link.Selects(topic); return ok }}, o)
+		Selects: func(topic string) bool { return verifiable(link, topic) }}, o)
+}
+
+// verifiable reports whether the link copies a source topic with an offset map.
+func verifiable(link config.Link, topic string) bool {
+	selected, _ := link.Selects(topic)
+	return selected && !link.Repartitions(topic)
 }
 
 // Verify is [State.Verify] for a link of the configuration.
@@ -46,7 +52,7 @@ func (l *State) VerifySummary(link config.Link) verify.Summary {
 	return l.Verified.Summary(func(topic string) bool {
 		selected, ok := known[topic]
 		if !ok { // once for all its lanes
-			selected, _ = link.Selects(topic)
+			selected = verifiable(link, topic)
 			known[topic] = selected
 		}
 		return selected && !ended[topic]
