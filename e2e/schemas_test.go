@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"net/http"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -124,4 +126,95 @@ func TestSchemas_IDsAreRewrittenAndRewrittenBack(t *testing.T) {
 	s.command("failback", "run", name, "--yes", "--tail", "forward").want(t, 3).says(t, "rewrites schema ids")
 	s.command("failback", "run", name, "--yes", "--quiet", "1s").want(t, 0)
 	wantIDs(t, src, topic, 1, 2, 3, 1)
+}
+
+// avroRecord returns a record with one field of text, whose default makes versions compatible.
+func avroRecord(name, field string) kafkatest.RegistrySchema {
+	return kafkatest.RegistrySchema{Schema: fmt.Sprintf(`{"type":"record","name":%q,"fields":[{"name":%q,"type":"string","default":""}]}`, name, field)}
+}
+
+// produceAvro writes an avroRecord with the text "a" for each id.
+func produceAvro(t *testing.T, c kafkatest.Target, topic string, ids ...int32) {
+	t.Helper()
+	var records []*kgo.Record
+	for _, id := range ids {
+		records = append(records, &kgo.Record{Value: append(withID(id), 'a')})
+	}
+	kafkatest.Produce(t, c, topic, 0, records, kafkatest.ProduceOptions{BatchRecords: 1})
+}
+
+// wantDecoded reads a topic's values with confluent-kafka's deserializer, for a subject name strategy. Equal ones in a row count once.
+func wantDecoded(t *testing.T, c kafkatest.Target, registry kafkatest.RegistryClient, strategy, topic string, want ...string) {
+	t.Helper()
+	var got []string
+	for _, r := range kafkatest.ReadAvroInPython(t, registry, kafkatest.Read(t, c, topic, 0, true), "subject.name.strategy.type="+strategy) {
+		got = append(got, string(r.Value))
+	}
+	if got = slices.Compact(got); !slices.Equal(got, want) {
+		t.Errorf("the values of %s are %s, want %s", topic, got, want)
+	}
+}
+
+func TestSchemas_ConsumersDecodeWhatWasCopied(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	src, dst := pair(t)
+	registry := func(t *testing.T, flavour kafkatest.Flavour) *kafkatest.Registry {
+		return kafkatest.NewRegistry(t, kafkatest.RegistryOptions{Flavour: flavour})
+	}
+
+	t.Run("a subject in a context", func(t *testing.T) {
+		t.Parallel()
+		topic, from, to := kafkatest.Topic(t, src), registry(t, kafkatest.Confluent), registry(t, kafkatest.Confluent)
+		from.Register("Addr", avroRecord("Addr", "city"))
+		produceAvro(t, src, topic, from.Register(":.team:"+topic+"-value", avroRecord("A", "a"))) // the same id
+		c := linkBetween(src, dst, []string{topic}, "schemas: {sync: true}")
+		newService(t, c.withRegistries(from, registry(t, kafkatest.Karapace))).command("validate").want(t, 1).says(t, "context .team", "has no contexts")
+		s := newService(t, c.withRegistries(from, to))
+		s.once(0)
+		wantDecoded(t, dst, to.RegistryClient, "TOPIC", topic, `{"a":"a"}`)
+		s.command("failover", "plan", s.link()).want(t, 0)
+	})
+
+	t.Run("a version that is soft-deleted in Karapace", func(t *testing.T) {
+		t.Parallel()
+		topic, from, to := kafkatest.Topic(t, src), registry(t, kafkatest.Karapace), registry(t, kafkatest.Confluent)
+		produceAvro(t, src, topic, from.Register(topic+"-value", avroRecord("A", "old")), from.Register(topic+"-value", avroRecord("A", "new")))
+		from.Must("DELETE", "/subjects/"+topic+"-value/versions/1", "")
+		c := linkBetween(src, dst, []string{topic}).withRegistries(from, to)
+		c.links[0].name = linkName()
+		s := newService(t, c)
+		s.command("validate").want(t, 1).says(t, "2 versions missing on backup", "schemas.sync: true")
+		s.start().awaitVerdicts("no", "id 1 in the values of "+topic)
+		s.stop()
+
+		c.links[0].more = []string{"schemas: {sync: true, interval: 1s}"}
+		s = newService(t, c).start()
+		s.awaitVerdicts("yes")
+		wantDecoded(t, dst, to.RegistryClient, "TOPIC", topic, `{"old":"a"}`, `{"new":"a"}`)
+		from.Intercept(func(*http.Request) int { return http.StatusOK }) // an object in place of each list
+		s.awaitVerdicts("no", "not the JSON of Confluent's API")
+	})
+
+	t.Run("subjects that are named after records, into a context", func(t *testing.T) {
+		t.Parallel()
+		topic, from, to := kafkatest.Topic(t, src), registry(t, kafkatest.Confluent), registry(t, kafkatest.Confluent)
+		order, refund := from.Register("Order", avroRecord("Order", "order")), from.Register("Refund", avroRecord("Refund", "refund"))
+		from.Register("Unused", avroRecord("Unused", "a"))
+		to.Register("theirs", avroRecord("Theirs", "theirs"))
+		// No sample reaches the refund.
+		produceAvro(t, src, topic, slices.Concat(slices.Repeat([]int32{order}, 600), []int32{refund}, slices.Repeat([]int32{order}, 20))...)
+		staging := to.RegistryClient
+		staging.URL += "/contexts/.staging"
+		c := linkBetween(src, dst, []string{topic}, "purpose: staging", "schemas: {sync: true}",
+			"rules: [{topics: ['.*'], format: avro, mask: [{field: value.order, with: remove, optional: true}]}]").withRegistries(from, to)
+		c.backupMore = ", schema_registry: {url: '" + staging.URL + "'}"
+		s := newService(t, c)
+		s.command("validate", "--verbose").want(t, 0).says(t, "selected: 1 version;")
+		s.once(0)
+		wantDecoded(t, dst, staging, "RECORD", topic, `{"order":""}`, `{"refund":"a"}`, `{"order":""}`)
+		if got := to.Must("GET", "/subjects", ""); got != `[":.staging:Order",":.staging:Refund","theirs"]` {
+			t.Errorf("the target has the subjects %s", got)
+		}
+	})
 }

@@ -19,9 +19,10 @@ var (
 )
 
 // ReadAvroInPython is ReadConnectJSON for Avro in Confluent's framing, with the AvroDeserializer of confluent-kafka for Python.
-func ReadAvroInPython(t testing.TB, registry RegistryClient, records []*kgo.Record) []*kgo.Record {
+// Its settings are given as NAME=VALUE.
+func ReadAvroInPython(t testing.TB, registry RegistryClient, records []*kgo.Record, settings ...string) []*kgo.Record {
 	t.Helper()
-	out := execute(t, partLines(records), loadPython(t), "-I", "-c", pythonReadAvro, registry.URL)
+	out := execute(t, partLines(records), loadPython(t), append([]string{"-I", "-c", pythonReadAvro, registry.URL}, settings...)...)
 	return withParts(t, records, strings.Split(strings.TrimSpace(out), "\n"))
 }
 

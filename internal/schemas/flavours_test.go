@@ -146,7 +146,7 @@ func garbled(t *testing.T, registry string) (string, func(pattern string, status
 			matches := regexp.MustCompile(pattern).MatchString(r.URL.Path)
 			if matches {
 				w.WriteHeader(status)
-				fmt.Fprint(w, body)
+				_, _ = fmt.Fprint(w, body) // the client may have gone
 			}
 			return matches
 		}

@@ -1,4 +1,5 @@
-"""Reads keys or values with confluent-kafka. Argument: the registry's URL. Input lines: topic, key or value, Base64. Output lines: JSON."""
+"""Reads keys or values with confluent-kafka. Arguments: the registry's URL, and settings as NAME=VALUE.
+Input lines: topic, key or value, Base64. Output lines: JSON."""
 import base64
 import decimal
 import json
@@ -15,7 +16,7 @@ def as_text(value):
     return format(value, "f") if isinstance(value, decimal.Decimal) else str(value)
 
 
-deserialize = AvroDeserializer(SchemaRegistryClient({"url": sys.argv[1]}))
+deserialize = AvroDeserializer(SchemaRegistryClient({"url": sys.argv[1]}), conf=dict(setting.split("=") for setting in sys.argv[2:]))
 for line in sys.stdin:
     topic, part, data = line.split()
     print(json.dumps(deserialize(base64.b64decode(data), SerializationContext(topic, part)), default=as_text, separators=(",", ":")))
