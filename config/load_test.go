@@ -32,7 +32,7 @@ func TestLoad_SmallestFile(t *testing.T) {
 			"backup":  {Name: "backup", Brokers: []string{"10.1.0.1:9092"}, ClientID: "lockstep"},
 		},
 		Links: []Link{{
-			Name: "dr", Purpose: "standby", Source: "primary", Target: "backup", Unmasked: []string{},
+			Name: "dr", Purpose: "standby", Source: "primary", Target: "backup", Unmasked: []string{}, Repartition: []string{},
 			Topics: Topics{Include: []string{".*"}, Exclude: []string{}, Rename: "{topic}"},
 			Start:  "earliest", Isolation: "read_committed", OnGap: "continue",
 			Configs: Configs{Sync: true, Exclude: []string{}, Retention: "open"}, ACLs: ACLs{Mode: "dr", Groups: true},
@@ -76,7 +76,7 @@ func TestLoad_EveryKey(t *testing.T) {
 			"c": {Name: "c", Brokers: []string{"h:3"}, ClientID: "lockstep", TLS: &TLS{}},
 		},
 		Links: []Link{{
-			Name: "l", Purpose: "standby", Source: "a.b", Target: "c", Unmasked: []string{},
+			Name: "l", Purpose: "standby", Source: "a.b", Target: "c", Unmasked: []string{}, Repartition: []string{},
 			Topics: Topics{Include: []string{"a", "b{1,2}"}, Exclude: []string{"c"}, Rename: "x-{topic}"},
 			Start:  "2026-01-31T08:00:00Z", Isolation: "read_uncommitted", OnGap: "pause", ReplicationFactor: 3,
 			Configs: Configs{Exclude: []string{"d"}, Force: true, Strict: true, Retention: "source"},

@@ -189,7 +189,9 @@ func TestStaging_RepartitionKeepsRecords(t *testing.T) {
 		}
 	}
 	for i, want := range odd {
-		j := slices.IndexFunc(got, func(r *kgo.Record) bool { return bytes.Equal(r.Value, want.Value) && (r.Value == nil) == (want.Value == nil) })
+		j := slices.IndexFunc(got, func(r *kgo.Record) bool {
+			return bytes.Equal(r.Value, want.Value) && (r.Value == nil) == (want.Value == nil)
+		})
 		if j < 0 || !got[j].Timestamp.Equal(want.Timestamp) || fmt.Sprintf("%#v", got[j].Headers) != fmt.Sprintf("%#v", want.Headers) ||
 			(got[j].Key == nil) != (want.Key == nil) || want.Key == nil && got[j].Partition != 2 {
 			t.Errorf("record %d is missing or changed", i)

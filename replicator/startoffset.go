@@ -39,6 +39,12 @@ type RuleSlice struct {
 	Stop  *when.Moment
 }
 
+// RuleSlices are the slices of a link's rules.
+type RuleSlices struct {
+	ByRule []RuleSlice
+	Index  func(topic string) int // of a source topic's rule; negative without one
+}
+
 // sliced returns t with the Start and Stop of a source topic: its rule's, or else the stored period's, or else the link's.
 func (m *Manager) sliced(t Tuning, topic string) Tuning {
 	if m.opt.Staging && m.opt.Slices != nil {
@@ -51,8 +57,8 @@ func (m *Manager) sliced(t Tuning, topic string) Tuning {
 		}
 	}
 	if t.RuleSlices != nil {
-		if i := t.RuleIndex(topic); i >= 0 {
-			return t.under(t.RuleSlices[i])
+		if i := t.RuleSlices.Index(topic); i >= 0 {
+			return t.under(t.RuleSlices.ByRule[i])
 		}
 	}
 	return t
@@ -171,7 +177,11 @@ func (m *Manager) sliceNow(setting, topic string) time.Time {
 
 // relativeSettings names the relative starts and stops of the link and its rules.
 func (t Tuning) relativeSettings() (starts, stops []string) {
-	for _, r := range append([]RuleSlice{{}}, t.RuleSlices...) {
+	all := []RuleSlice{{}}
+	if t.RuleSlices != nil {
+		all = append(all, t.RuleSlices.ByRule...)
+	}
+	for _, r := range all {
 		own := t.under(r)
 		if s := own.Start.setting(); s != "" && !slices.Contains(starts, s) {
 			starts = append(starts, s)

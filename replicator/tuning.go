@@ -18,9 +18,7 @@ type Tuning struct {
 	BytesPerSecond int64       // fetched from the source by this process; 0 is no limit
 	SharedLimit    bool        // BytesPerSecond is for all processes together, each with the share of its lanes
 	Rules          *rules.Set  // nil: every record is copied unchanged
-	// RuleSlices are by the index that RuleIndex returns for a source topic, which is negative without a rule. Both may be nil.
-	RuleSlices []RuleSlice
-	RuleIndex  func(topic string) int
+	RuleSlices     *RuleSlices // nil if no rule has its own start or stop_at
 }
 
 // Tune applies another configuration, from the next opening, gap and fetch response on. Only lanes whose rules changed restart.

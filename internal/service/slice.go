@@ -33,13 +33,13 @@ func tuneSlice(t *replicator.Tuning, cfg config.Link) (err error) {
 			return fmt.Errorf("rules[%d]: %w", i, err)
 		}
 		if t.RuleSlices == nil {
-			t.RuleSlices, t.RuleIndex = make([]replicator.RuleSlice, len(cfg.Rules)), cfg.RuleIndex
+			t.RuleSlices = &replicator.RuleSlices{ByRule: make([]replicator.RuleSlice, len(cfg.Rules)), Index: cfg.RuleIndex}
 		}
 		if r.Start != "" {
-			t.RuleSlices[i].Start = &start
+			t.RuleSlices.ByRule[i].Start = &start
 		}
 		if r.StopAt != "" {
-			t.RuleSlices[i].Stop = &stop
+			t.RuleSlices.ByRule[i].Stop = &stop
 		}
 	}
 	return nil

@@ -72,6 +72,9 @@ func (p *pair) exactlyOnce(ctx context.Context) (result, detail string) {
 	}
 	switch seal, _ := p.seal(ctx); seal {
 	case givenYes:
+		if len(p.link.Repartition) > 0 {
+			return givenWeaker, "records of repartitioned topics can be written twice after a crash"
+		}
 		return givenYes, "each record is copied once and in order, also after a crash"
 	case givenUnknown:
 		return givenUnknown, "after a crash it depends on the seal"
