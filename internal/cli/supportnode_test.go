@@ -45,13 +45,23 @@ clusters:
   oauth:
     brokers: [$UNUSED]
     sasl: {mechanism: oauthbearer, token_url: "https://$UNUSED/token?key=a hunter2", client_id: ann, client_secret: hunter2, token_ca_pem: hunter2, token_ca_password: hunter2}
+    schema_registry:
+      url: https://$UNUSED
+      oauth: {token_url: "https://$UNUSED/token?key=a hunter2", client_id: ann, client_secret: hunter2, token_ca_pem: hunter2, token_ca_password: hunter2}
   signed:
     brokers: [$UNUSED]
     sasl: {mechanism: oauthbearer, token_url: "https://$UNUSED", client_id: ann, assertion_key_pem: hunter2, assertion_key_password: hunter2,
       token_cert_pem: hunter2, token_key_pem: hunter2, token_key_password: hunter2}
+    schema_registry:
+      url: https://$UNUSED
+      oauth: {token_url: "https://$UNUSED", client_id: ann, assertion_key_pem: hunter2, assertion_key_password: hunter2,
+        token_cert_pem: hunter2, token_key_pem: hunter2, token_key_password: hunter2}
   asserted:
     brokers: [$UNUSED]
     sasl: {mechanism: oauthbearer, token_url: "https://$UNUSED", assertion: hunter2, token_keystore_file: $DIR/password, token_keystore_password: hunter2}
+    schema_registry:
+      url: https://$UNUSED
+      oauth: {token_url: "https://$UNUSED", assertion: hunter2, token_keystore_file: $DIR/password, token_keystore_password: hunter2}
   iam:
     brokers: [$UNUSED]
     tls: {}
