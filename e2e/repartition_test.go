@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/internal/kafkatest"
+	"lockstep/internal/when"
 )
 
 const keyPartitions = 6
@@ -179,8 +180,8 @@ func TestStaging_RepartitionKeepsRecords(t *testing.T) {
 		kafkatest.Produce(t, src, topic, p, rs)
 	}
 	s := newService(t, linkBetween(src, dst, []string{topic}))
-	settings := hashedKeys(key, topic, repartitionAll, "start: -24h")[1:]
-	s.slice(append(settings, "stop_at: -12h")...)
+	settings := slices.Clip(hashedKeys(key, topic, repartitionAll)[1:])
+	s.slice(append(settings, "start: -24h", "stop_at: -12h")...)
 	s.once(0).says(t, fmt.Sprintf("copied %d records", 3*12+len(odd)))
 	got := repartitioned(t, dst, topic)
 	for i := 1; i < len(got); i++ {
@@ -206,6 +207,19 @@ func TestStaging_RepartitionKeepsRecords(t *testing.T) {
 	s.once(5).says(t, "copied 36 records", topic+"/0 (unreadable): source offset 48")
 	s.slice(settings[0], repartitionAll, filter(", on_error: drop"))
 	s.once(0).says(t, "copied 1 record")
+
+	deleteTopic(t, dst, topic)
+	s.slice(append(settings, "start: "+when.Text(hoursAgo(2)))...)
+	s.command("links", "refresh", s.link(), "--yes").want(t, 0)
+	if n := len(repartitioned(t, dst, topic)); n != 3*2+2 {
+		t.Errorf("%d records in a new mirror of the last two hours", n)
+	}
+	deleteTopic(t, dst, topic)
+	s.slice("start: " + when.Text(hoursAgo(2)))
+	s.command("links", "refresh", s.link(), "--yes").want(t, 0)
+	if n := len(kafkatest.Read(t, dst, topic, 1, true)); n != 2 {
+		t.Errorf("%d records in a partition of a new mirror without repartition", n)
+	}
 }
 
 // A running service follows what happens to a repartitioned topic, and loses no record when it is killed.

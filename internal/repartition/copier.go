@@ -145,8 +145,7 @@ func (c *Copier) Offer(ready []topicsync.Ready, born func(topicsync.Ready) bool)
 	cfg, changed := c.Config(), make(map[string]*topic)
 	for _, r := range ready {
 		name := r.Lane.Topic
-		if !c.Journal.Takes(cfg, name, r.Identity) {
-			c.remove(name)
+		if !c.Journal.Takes(cfg, name) {
 			others = append(others, r)
 			continue
 		}
@@ -155,8 +154,7 @@ func (c *Copier) Offer(ready []topicsync.Ready, born func(topicsync.Ready) bool)
 			clear(t.partitions)
 		}
 		t.identity, t.gone, changed[name] = r.Identity, model.ReasonNone, t
-		p := t.partition(r.Lane.Partition)
-		p.ready, p.born = r, born(r)
+		t.partition(r.Lane.Partition).ready, t.born = &r, born(r)
 	}
 	for _, t := range changed {
 		t.start()
@@ -170,13 +168,13 @@ func (c *Copier) Gone(lanes []model.Lane, why model.Reason) (others []model.Lane
 	defer c.control.Unlock()
 	cfg, changed := c.Config(), make(map[string]*topic)
 	for _, id := range lanes {
-		if _, stored := c.Journal.Identity(id.Topic); !stored && !c.Has(id.Topic) && !cfg.Repartitions(id.Topic) {
+		if !c.Journal.Takes(cfg, id.Topic) {
 			others = append(others, id)
 			continue
 		}
 		t := c.halted(id.Topic)
 		t.gone, changed[id.Topic] = why, t
-		t.partition(id.Partition)
+		t.partition(id.Partition).ready = nil
 	}
 	for _, t := range changed {
 		t.start()

@@ -8,9 +8,9 @@ import (
 )
 
 // Takes reports whether a source topic is the Copier's: the link repartitions it, or its mirror has not been refreshed since it did.
-func (j *Journal) Takes(link config.Link, topic string, now model.Identity) bool {
-	_, stored := j.of(topic, now)
-	return stored || link.Repartitions(topic)
+func (j *Journal) Takes(link config.Link, topic string) bool {
+	was, stored := j.Identity(topic)
+	return stored && was.DstTopic == link.TargetTopic(topic) || link.Repartitions(topic)
 }
 
 // Obstacle returns why a topic that the Copier takes cannot be copied, or nil. empty says that its mirror holds no records.

@@ -21,6 +21,8 @@ const kind = "repartition"
 type progress struct {
 	V int `json:"v"`
 	model.Identity
+	// Born says that the topic is younger than the link, and is copied from its beginning. It matters until there are Cursors.
+	Born bool `json:"born,omitempty"`
 	// Cursors lacks the partitions whose start offset has not been chosen yet.
 	Cursors map[int32]cursor `json:"cursors,omitempty"`
 }

@@ -14,7 +14,7 @@ import (
 	"lockstep/topicsync"
 )
 
-var errNoMirror = errors.New("the mirror has not been created again yet")
+var errNoMirror = errors.New("the mirror or one of its partitions is not there yet")
 
 // Refresh empties a topic's mirror, or has it created again, and copies from the start. A compacted mirror must accept DeleteRecords.
 func (c *Copier) Refresh(ctx context.Context, name string) error {
@@ -37,26 +37,39 @@ func (c *Copier) tryRefresh(ctx context.Context, name string) error {
 	defer c.control.Unlock()
 	t := c.find(name)
 	switch {
-	case t == nil: // its new mirror went to the lanes
-		return c.Journal.Forget(ctx, name)
+	case t == nil:
+		return errors.New("this node no longer copies the topic")
 	case t.gone == model.ReasonTargetLost:
 		return errNoMirror
 	case t.gone != model.ReasonNone:
 		return t.goneError()
 	}
 	t.halt()
-	err := t.empty(ctx)
+	err := t.checkOffered(ctx)
+	if err == nil {
+		err = t.empty(ctx)
+	}
 	if err == nil && !c.Config().Repartitions(name) {
 		return t.handToLanes(ctx)
 	}
 	if err == nil {
-		err = t.begin(ctx)
-	}
-	for _, p := range t.partitions {
-		p.born = p.born && err != nil
+		err = t.begin(ctx, false)
 	}
 	t.start()
 	return err
+}
+
+// checkOffered fails until the leaders of all partitions of a new mirror have responded to topic sync.
+func (t *topic) checkOffered(ctx context.Context) error {
+	if err := t.addPartitions(ctx); err != nil {
+		return err
+	}
+	for _, p := range t.partitions {
+		if p.ready == nil {
+			return errNoMirror
+		}
+	}
+	return nil
 }
 
 func (t *topic) handToLanes(ctx context.Context) error {
@@ -66,7 +79,7 @@ func (t *topic) handToLanes(ctx context.Context) error {
 	}
 	var ready []topicsync.Ready
 	for _, n := range t.numbers() {
-		r := t.partitions[n].ready
+		r := *t.partitions[n].ready
 		r.BornAfterStart, r.Chosen = false, true // so that start applies
 		ready = append(ready, r)
 	}

@@ -33,13 +33,14 @@ type topic struct {
 	*Copier
 	name       string
 	identity   model.Identity
+	born       bool // as it was offered last
 	gone       model.Reason
 	partitions map[int32]*partition
 	fault      fault // of all partitions
 	stop       func()
 
 	opened    bool
-	stored    map[int32]cursor
+	stored    progress
 	storedAt  time.Time
 	set       *rules.Set
 	rules     *rules.Topic
@@ -52,8 +53,7 @@ type topic struct {
 
 // partition is one source partition.
 type partition struct {
-	ready topicsync.Ready
-	born  bool
+	ready *topicsync.Ready // nil until it is offered
 	cursor
 	begun                bool // cursor is set
 	start, readable, end int64
@@ -194,6 +194,9 @@ func (t *topic) open(ctx context.Context) error {
 	if err := t.Journal.view.Barrier(ctx); err != nil {
 		return fmt.Errorf("read the state topic: %w", err)
 	}
+	if err := t.addPartitions(ctx); err != nil {
+		return err
+	}
 	ends, err := t.mirrorEnds(ctx)
 	if err != nil {
 		return err
@@ -201,54 +204,65 @@ func (t *topic) open(ctx context.Context) error {
 	if stop := t.Journal.Obstacle(t.Config(), t.name, t.identity, len(ends) == 0); stop != nil {
 		return stop
 	}
-	stored, ok := t.Journal.of(t.name, t.identity)
-	if !ok {
-		if err := t.begin(ctx); err != nil {
+	if _, ok := t.Journal.of(t.name, t.identity); !ok {
+		_, before := t.Journal.stored(t.name)
+		if err := t.begin(ctx, t.born && !before && !t.Journal.hasLanes(t.name)); err != nil {
 			return err
 		}
-		stored = progress{}
 	}
+	t.stored, _ = t.Journal.stored(t.name)
 	for n, p := range t.partitions {
-		p.cursor, p.begun = stored.Cursors[n]
-		p.born = p.born || len(stored.Cursors) > 0
+		p.cursor, p.begun = t.stored.Cursors[n]
 	}
-	t.opened, t.stored = true, stored.Cursors
+	t.opened = true
+	return nil
+}
+
+// addPartitions adds the source partitions that topic sync has not offered yet, since the merge by timestamp needs all of them.
+func (t *topic) addPartitions(ctx context.Context) error {
+	meta, err := t.Source.Metadata(ctx, t.name)
+	if err := errors.Join(err, meta.Topics[t.name].Err); err != nil {
+		return fmt.Errorf("describe source topic %s: %w", t.name, err)
+	}
+	for _, p := range meta.Topics[t.name].Parts {
+		t.partition(p.Partition)
+	}
 	return nil
 }
 
 // begin stores that the topic is copied from its start.
-func (t *topic) begin(ctx context.Context) error {
+func (t *topic) begin(ctx context.Context, born bool) error {
 	if err := t.Retire(ctx, t.name); err != nil {
 		return fmt.Errorf("remove the offset map of topic %s: %w", t.name, err)
 	}
-	return t.Journal.store(ctx, t.name, progress{Identity: t.identity})
+	return t.Journal.store(ctx, t.name, progress{Identity: t.identity, Born: born})
 }
 
 // chooseStarts gives new partitions their cursors, and stores them, since start may depend on the present time.
 func (t *topic) chooseStarts(ctx context.Context) error {
-	fresh := make(map[bool][]kafka.Part)
+	var parts []kafka.Part
 	for n, p := range t.partitions {
 		if !p.begun {
-			fresh[p.born] = append(fresh[p.born], t.source(n))
+			parts = append(parts, t.source(n))
 		}
 	}
-	for born, parts := range fresh {
-		starts, err := t.Link.StartOffsets(ctx, parts, born)
-		if err != nil {
-			return err
-		}
-		for part, o := range starts {
-			if o.Err != nil {
-				return fmt.Errorf("list the start offset of %s: %w", part, o.Err)
-			}
-			p := t.partitions[part.Partition]
-			p.cursor, p.begun = cursor{Next: o.Offset}, true
-		}
-		if err := t.store(ctx); err != nil {
-			return err
+	if len(parts) == 0 {
+		return nil
+	}
+	starts, err := t.Link.StartOffsets(ctx, parts, t.stored.Born || len(t.stored.Cursors) > 0)
+	if err != nil {
+		return err
+	}
+	for _, part := range parts {
+		if err := starts[part].Err; err != nil {
+			return fmt.Errorf("list the start offset of %s: %w", part, err)
 		}
 	}
-	return nil
+	for _, part := range parts {
+		p := t.partitions[part.Partition]
+		p.cursor, p.begun = cursor{Next: starts[part].Offset}, true
+	}
+	return t.store(ctx)
 }
 
 // readConfigs chooses the rules and reads the mirror's limits, if they are due. A stopped partition may be waiting for either.
@@ -335,24 +349,23 @@ func (t *topic) isBehind(n int32, p *partition) bool {
 
 // store writes the cursors to the state topic if they have changed.
 func (t *topic) store(ctx context.Context) error {
-	cursors := maps.Clone(t.stored) // a partition may not have been offered yet
-	if cursors == nil {
-		cursors = make(map[int32]cursor)
-	}
+	cursors := make(map[int32]cursor)
+	maps.Copy(cursors, t.stored.Cursors) // a broker's metadata may have lacked a partition
 	for n, p := range t.partitions {
 		if p.begun {
 			cursors[n] = p.cursor
 		}
 	}
-	if maps.Equal(cursors, t.stored) {
+	if maps.Equal(cursors, t.stored.Cursors) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	if err := t.Journal.store(ctx, t.name, progress{Identity: t.identity, Cursors: cursors}); err != nil {
+	next := progress{Identity: t.identity, Cursors: cursors}
+	if err := t.Journal.store(ctx, t.name, next); err != nil {
 		return err
 	}
-	t.stored, t.storedAt = cursors, time.Now()
+	t.stored, t.storedAt = next, time.Now()
 	return nil
 }
 

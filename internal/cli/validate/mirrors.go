@@ -158,7 +158,7 @@ func (c *mirrorCheck) lanes(ctx context.Context, wanted []topicsync.Wanted) erro
 	var copying []offsetsync.LaneState
 	for _, w := range wanted {
 		ident, _ := w.Identity()
-		if c.progress.Takes(c.link, w.Src.Name, ident) {
+		if c.progress.Takes(c.link, w.Src.Name) {
 			c.repartitioned(w, starts, ends)
 			continue
 		}
