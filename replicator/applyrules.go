@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"slices"
 	"time"
 
@@ -141,7 +140,7 @@ func (w *shaper) applyTo(ctx context.Context, r batch.Record) error {
 		defer cancel()
 	}
 	clear(w.run.matched)
-	out, outcome, err := apply(ctx, w.run.topic, r, w.run.matched)
+	out, outcome, err := w.run.topic.ApplyGuarded(ctx, r, w.run.matched)
 	if err != nil {
 		return err
 	}
@@ -182,9 +181,9 @@ func (w *shaper) stopAt(h batch.Header, r batch.Record, err error) {
 	if r.Offset > h.BaseOffset {
 		w.pass(h, r.Offset)
 	}
-	if p, ok := errors.AsType[*panicError](err); ok {
+	if p, ok := errors.AsType[*rules.PanicError](err); ok {
 		w.lane.m.log.Error("bug in Lockstep: applying a rule panicked; please report it", "lane", w.lane.id.String(), "source_offset", r.Offset,
-			"panic", p.what, "stack", p.stack)
+			"panic", p.What, "stack", p.Stack)
 		w.refuse(model.ReasonInternal, 0, fmt.Sprintf("source offset %d: %v", r.Offset, p))
 	} else if u, ok := errors.AsType[*mask.Unreadable](err); ok && len(u.Missing) > 0 {
 		w.run.missing = true
@@ -227,7 +226,7 @@ func (l *lane) awaitSchema(ctx context.Context, gen uint32, r batch.Record) {
 		topic := l.rules.topic
 		l.mu.Unlock()
 		ask, cancel := context.WithTimeout(ctx, askTimeout)
-		_, _, err := apply(ask, topic, r, nil)
+		_, _, err := topic.ApplyGuarded(ask, r, nil)
 		cancel()
 		if !l.stillWaits(gen, r.Offset, err) {
 			return
@@ -254,22 +253,7 @@ func (l *lane) stillWaits(gen uint32, off int64, err error) bool {
 	return false
 }
 
-// panicError is a panic in a rule.
-type panicError struct{ what, stack string }
-
-func (e *panicError) Error() string { return "bug in Lockstep while applying a rule: " + e.what }
-
-// apply is t.ApplyMatching, and returns a panic as a *panicError.
-func apply(ctx context.Context, t *rules.Topic, r batch.Record, matched []bool) (_ batch.Record, _ rules.Outcome, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = &panicError{panicText(p), string(debug.Stack())}
-		}
-	}()
-	return t.ApplyMatching(ctx, r, matched)
-}
-
 func temporary(err error) bool {
-	_, panicked := errors.AsType[*panicError](err)
+	_, panicked := errors.AsType[*rules.PanicError](err)
 	return err != nil && !panicked && !mask.IsUnreadable(err)
 }

@@ -80,7 +80,7 @@ func (c copyRules) digest(ctx context.Context, r batch.Record) (_ digest, ok boo
 	}
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
-	switch out, outcome, err := apply(ctx, c.topic, r, nil); {
+	switch out, outcome, err := c.topic.ApplyGuarded(ctx, r, nil); {
 	case temporary(err):
 		return digest{}, false, fmt.Errorf("%w: %w", errRegistry, err)
 	case err != nil, outcome == rules.Dropped:

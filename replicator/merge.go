@@ -8,6 +8,7 @@ import (
 
 	"lockstep/internal/failpoint"
 	"lockstep/internal/model"
+	"lockstep/internal/phrase"
 	"lockstep/replicator/batch"
 )
 
@@ -194,7 +195,7 @@ func (l *lane) merge(job mergeJob) (results []merged) {
 	defer func() {
 		if r := recover(); r != nil {
 			l.m.log.Error("merging panicked, so the batches are sent as they are; please report this bug", "lane", l.id.String(),
-				"panic", panicText(r), "stack", string(debug.Stack()))
+				"panic", phrase.Panic(r), "stack", string(debug.Stack()))
 		}
 	}()
 	for from := 0; from < len(job.raws)-1; {

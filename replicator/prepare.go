@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockstep/internal/model"
+	"lockstep/internal/phrase"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 )
@@ -83,12 +84,12 @@ func (w *shaper) shapeOrRefuse() {
 			return
 		}
 		w.lane.m.log.Error("bug in Lockstep: processing a batch panicked; please report it", "lane", w.lane.id.String(), "source_offset", w.at.src,
-			"panic", panicText(r), "stack", string(debug.Stack()))
+			"panic", phrase.Panic(r), "stack", string(debug.Stack()))
 		for _, o := range w.out {
 			o.drop()
 		}
 		w.out, w.jumps, w.at = nil, nil, before // nothing of the chunk is half done
-		w.refuse(model.ReasonInternal, 0, fmt.Sprintf("bug in Lockstep while processing the records from source offset %d on: %s", before.src, panicText(r)))
+		w.refuse(model.ReasonInternal, 0, fmt.Sprintf("bug in Lockstep while processing the records from source offset %d on: %s", before.src, phrase.Panic(r)))
 	}()
 	w.shape()
 	w.encodeKept()

@@ -22,6 +22,18 @@ func OrWake(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
 	return ctx.Err() == nil
 }
 
+// Outlast returns a context that ends some time after ctx, so that work in progress can finish. It then has the given cause, which may
+// be nil.
+func Outlast(ctx context.Context, by time.Duration, cause error) (context.Context, context.CancelFunc) {
+	later, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		if For(later, by) {
+			cancel(cause)
+		}
+	})
+	return later, func() { stop(); cancel(nil) }
+}
+
 // Backoff is a delay between retries that doubles from First up to Max.
 type Backoff struct {
 	First, Max time.Duration

@@ -58,8 +58,8 @@ type Options struct {
 // Copier copies the repartitioned topics of one link. Its methods may be called from any goroutine.
 type Copier struct {
 	Options
-	codecs *batch.Codecs
-	busy   chan struct{} // holds an element for each topic that is being copied
+	codecs func() (*batch.Codecs, error) // most links never need them
+	busy   chan struct{}                 // holds an element for each topic that is being copied
 
 	control sync.Mutex      // held while workers are stopped and started; taken before mu
 	running context.Context //nolint:containedctx // ends the workers, which outlive the calls that start them; nil outside Start
@@ -69,9 +69,9 @@ type Copier struct {
 }
 
 // New returns a Copier without topics. It sends no request.
-func New(opt Options) (*Copier, error) {
-	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
-	return &Copier{Options: opt, codecs: codecs, busy: make(chan struct{}, busyTopics), topics: make(map[string]*topic)}, err
+func New(opt Options) *Copier {
+	codecs := sync.OnceValues(func() (*batch.Codecs, error) { return batch.NewCodecs(batch.MaxDecompressed) })
+	return &Copier{Options: opt, codecs: codecs, busy: make(chan struct{}, busyTopics), topics: make(map[string]*topic)}
 }
 
 // Start lets the Copier take offers. stop stores the topics' progress, and keeps their last status until the next Start.

@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
+	"lockstep/internal/pause"
 	"lockstep/internal/rules"
 	"lockstep/internal/rules/mask"
 	"lockstep/replicator/batch"
@@ -69,6 +70,10 @@ func (s limitedSource) ReadAt(ctx context.Context, p kafka.Part, off int64, maxB
 // copy writes the readable records of some partitions in the order of their timestamps. Each partition of the mirror gets records
 // of all of them, and Kafka Streams would miss joins and close windows early if time went back and forth in it.
 func (t *topic) copy(ctx context.Context, behind []int32) error {
+	codecs, err := t.codecs()
+	if err != nil {
+		return err
+	}
 	t.publish(false, time.Time{})
 	select {
 	case t.busy <- struct{}{}:
@@ -76,15 +81,14 @@ func (t *topic) copy(ctx context.Context, behind []int32) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	writing, stopWriting := context.WithCancel(context.WithoutCancel(ctx))
+	writing, stopWriting := pause.Outlast(ctx, drainTime, nil)
 	defer stopWriting()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(drainTime, stopWriting) })()
 
 	source := limitedSource{t.Source, t.Link, int32(max(smallestFetch, mergeBytes/len(behind)))}
 	var all, active readers
 	for _, n := range behind {
 		p := t.partitions[n]
-		log := logscan.Log{Cluster: source, Part: t.source(n), Codecs: t.codecs, Isolation: logscan.IsolationOf(t.committed())}
+		log := logscan.Log{Cluster: source, Part: t.source(n), Codecs: codecs, Isolation: logscan.IsolationOf(t.committed())}
 		pull, stop := iter.Pull2(log.Records(ctx, p.Next, p.readable))
 		defer stop()
 		r := &reader{partition: p, number: n, to: p.readable, pull: pull, sent: p.cursor}
@@ -158,14 +162,13 @@ func (t *topic) send(ctx, writing context.Context, r *reader, matched []bool) (b
 	return true, nil
 }
 
-// apply is ApplyMatching with errors that have a reason. A panic must not end the process, which may run standby links too.
-func (t *topic) apply(ctx context.Context, r batch.Record, matched []bool) (out batch.Record, outcome rules.Outcome, err error) {
-	defer func() {
-		if p := recover(); p != nil { // its text may quote the record
-			err = &StopError{Reason: model.ReasonInternal, Detail: fmt.Sprintf("bug in Lockstep: applying a rule panicked with a %T", p), Remedy: "please report it"}
-		}
-	}()
-	switch out, outcome, err = t.rules.ApplyMatching(ctx, r, matched); {
+// apply applies the rules, and gives an error its reason.
+func (t *topic) apply(ctx context.Context, r batch.Record, matched []bool) (batch.Record, rules.Outcome, error) {
+	out, outcome, err := t.rules.ApplyGuarded(ctx, r, matched)
+	switch p, panicked := errors.AsType[*rules.PanicError](err); {
+	case panicked:
+		t.Logger.Error("bug in Lockstep: applying a rule panicked; please report it", "topic", t.name, "source_offset", r.Offset, "panic", p.What, "stack", p.Stack)
+		err = &StopError{Reason: model.ReasonInternal, Detail: p.Error()}
 	case mask.IsUnreadable(err):
 		err = &StopError{Reason: model.ReasonUnreadable, Detail: err.Error(), Remedy: "fix the topic's rule or give it on_error: drop, and the lane resumes"}
 	case err != nil:

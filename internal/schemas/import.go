@@ -149,15 +149,9 @@ func (p *pass) importSubject(ctx context.Context, w *write) error {
 	return cmp.Or(endErr, err)
 }
 
-// outlasting returns a context that ends some time after ctx.
+// outlasting returns a context that ends some time after the sync is stopped.
 func outlasting(ctx context.Context, by time.Duration) (context.Context, context.CancelFunc) {
-	later, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() {
-		if pause.For(later, by) {
-			cancel(fmt.Errorf("not done %s after the sync was stopped", by))
-		}
-	})
-	return later, func() { stop(); cancel(nil) }
+	return pause.Outlast(ctx, by, fmt.Errorf("not done %s after the sync was stopped", by))
 }
 
 func (p *pass) importVersions(ctx context.Context, w *write) error {

@@ -10,6 +10,7 @@ import (
 	"lockstep/cluster"
 	"lockstep/config"
 	"lockstep/internal/model"
+	"lockstep/internal/pause"
 )
 
 const cleanStopTime = 5 * time.Second
@@ -37,8 +38,7 @@ func (c Copy) Run(ctx context.Context) error {
 		return err
 	}
 	// Requests in flight get a moment to finish. If they do not, the next run recovers.
-	hard, stop := context.WithCancel(context.WithoutCancel(ctx))
+	hard, stop := pause.Outlast(ctx, cleanStopTime, nil)
 	defer stop()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(cleanStopTime, stop) })()
 	return c.n.links.run(ctx, hard, how)
 }

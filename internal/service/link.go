@@ -119,9 +119,7 @@ func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, 
 	if n.member != nil {
 		l.placement = n.member.Place(l.forMember())
 	}
-	if err := l.newRepartitioning(); err != nil {
-		return nil, err
-	}
+	l.newRepartitioning()
 	return l, nil
 }
 

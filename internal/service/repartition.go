@@ -26,12 +26,11 @@ type repartitioning struct {
 }
 
 // newRepartitioning wraps the link's placement.
-func (l *link) newRepartitioning() (err error) {
+func (l *link) newRepartitioning() {
 	lanes := l.placement
-	l.copier, err = repartition.New(repartition.Options{Config: func() config.Link { return *l.selection.Load() }, Link: l.manager, Source: l.src, Target: l.Dst,
+	l.copier = repartition.New(repartition.Options{Config: func() config.Link { return *l.selection.Load() }, Link: l.manager, Source: l.src, Target: l.Dst,
 		Journal: l.Repartitioned, Held: l.holdsTopic, Retire: l.retireLanes, Remake: l.syncer.Remake, ToLanes: lanes.Offer, Logger: l.log})
 	l.placement = &repartitioning{placement: lanes, copier: l.copier, l: l}
-	return err
 }
 
 // hasLanes is selects without the repartitioned topics.

@@ -1,4 +1,4 @@
-package replicator
+package phrase
 
 import (
 	"errors"
@@ -6,16 +6,16 @@ import (
 	"testing"
 )
 
-func TestPanicText_HasNoRecordContent(t *testing.T) {
+func TestPanic_HasNoRecordContent(t *testing.T) {
 	t.Parallel()
 	const content = "anna@example.com"
 	for _, value := range []any{content, errors.New(content), []byte(content)} {
-		if text := panicText(value); !strings.HasPrefix(text, "a panic with") || strings.Contains(text, content) {
+		if text := Panic(value); !strings.HasPrefix(text, "a panic with") || strings.Contains(text, content) {
 			t.Errorf("a panic with %T is shown as %q", value, text)
 		}
 	}
 	defer func() {
-		if text := panicText(recover()); !strings.Contains(text, "index out of range") {
+		if text := Panic(recover()); !strings.Contains(text, "index out of range") {
 			t.Errorf("a runtime error is shown as %q", text)
 		}
 	}()

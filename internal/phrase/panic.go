@@ -1,13 +1,13 @@
-package replicator
+package phrase
 
 import (
 	"fmt"
 	"runtime"
 )
 
-// panicText describes a recovered value for the log. Only the runtime's own errors are quoted: a library that panics while it
+// Panic describes a recovered value for the log. Only the runtime's own errors are quoted: a library that panics while it
 // reads a record may put the record's content into the value.
-func panicText(recovered any) string {
+func Panic(recovered any) string {
 	if err, ok := recovered.(runtime.Error); ok {
 		return err.Error()
 	}

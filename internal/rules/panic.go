@@ -1,0 +1,24 @@
+package rules
+
+import (
+	"context"
+	"runtime/debug"
+
+	"lockstep/internal/phrase"
+	"lockstep/replicator/batch"
+)
+
+// PanicError is a panic in a rule. Neither field has a record's content.
+type PanicError struct{ What, Stack string }
+
+func (e *PanicError) Error() string { return "bug in Lockstep while applying a rule: " + e.What }
+
+// ApplyGuarded is ApplyMatching, and returns a panic as a *PanicError, since the process may run other links too.
+func (t *Topic) ApplyGuarded(ctx context.Context, r batch.Record, matched []bool) (_ batch.Record, _ Outcome, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = &PanicError{phrase.Panic(p), string(debug.Stack())}
+		}
+	}()
+	return t.ApplyMatching(ctx, r, matched)
+}
