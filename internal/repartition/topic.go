@@ -235,6 +235,9 @@ func (t *topic) begin(ctx context.Context, born bool) error {
 	if err := t.Retire(ctx, t.name); err != nil {
 		return fmt.Errorf("remove the offset map of topic %s: %w", t.name, err)
 	}
+	for _, p := range t.partitions {
+		p.cursor, p.begun = cursor{}, false // so that status does not show the earlier copy's offsets
+	}
 	return t.Journal.store(ctx, t.name, progress{Identity: t.identity, Born: born})
 }
 
