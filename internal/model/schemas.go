@@ -30,7 +30,7 @@ type SchemaStatus struct {
 	Subjects int `json:"subjects"`
 	// Problems are the first of the missing versions, refused ones first.
 	Problems []SchemaProblem `json:"problems,omitempty"`
-	// Warnings are about compatibility levels, soft deletes and modes.
+	// Warnings are about configs, soft deletes and modes.
 	Warnings []string `json:"warnings,omitempty"`
 	// Importing are the target's subjects that Lockstep may have in IMPORT mode, each with its own mode from before, or "".
 	Importing map[string]string `json:"importing,omitempty"`
