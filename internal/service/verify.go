@@ -81,17 +81,16 @@ func (l *link) scheduledStep(ctx context.Context) (string, error) {
 		for l.selection.Load().Verify == cfg && l.holdsSettings() == "" && pause.For(reading, verifyPoll) {
 		}
 	})
-	report, err := l.verifyStep(ctx, reading, verify.Options{Resume: l.Verified.Positions()})
-	l.verified.records.Add(report.Records)
-	l.verified.bytes.Add(report.Bytes)
+	report, err := l.verifyStep(ctx, reading, verify.Options{Resume: l.Verified.Positions()}, &l.verified)
 	if err != nil && reading.Err() != nil {
 		return "", nil
 	}
 	return laneError(report), err
 }
 
-// verifyStep compares as much as one step may, at the configured rate, until reading ends, and stores the outcome.
-func (l *link) verifyStep(ctx, reading context.Context, o verify.Options) (verify.Report, error) {
+// verifyStep compares as much as one step may, at the configured rate, until reading ends, and stores the outcome. It adds to totals,
+// unless that is nil, before status can show the outcome.
+func (l *link) verifyStep(ctx, reading context.Context, o verify.Options, totals *verifyTotals) (verify.Report, error) {
 	cfg := *l.selection.Load()
 	o.BytesPerSecond, o.MaxBytes = cfg.Verify.BytesPerSecond, verifyStepBytes
 	if rate := o.BytesPerSecond; rate > 0 && rate < verifyStepBytes/verifyStepSeconds {
@@ -99,6 +98,10 @@ func (l *link) verifyStep(ctx, reading context.Context, o verify.Options) (verif
 	}
 	recorder, before := l.Verified.NewRecorder(o), l.Verified.Mismatches()
 	report, err := l.Verify(reading, l.src, cfg, l.manager.Rules(), o)
+	if totals != nil {
+		totals.records.Add(report.Records)
+		totals.bytes.Add(report.Bytes)
+	}
 	if err != nil {
 		return report, err
 	}

@@ -97,7 +97,7 @@ func (l *link) verifySteps(ctx, reading context.Context, req api.VerificationReq
 				r.OffsetsDone, r.OffsetsTotal, r.Bytes = before.OffsetsDone+p.Done, before.OffsetsDone+p.Total, before.Bytes+p.Bytes
 			})
 		}
-		report, err := l.verifyStep(ctx, reading, o)
+		report, err := l.verifyStep(ctx, reading, o, nil)
 		if err != nil {
 			return result, "", err
 		}
