@@ -10,7 +10,6 @@ linters:
   enable:
     - bodyclose
     - copyloopvar
-    - depguard
     - durationcheck
     - errcheck
     - errorlint
@@ -29,53 +28,6 @@ linters:
     - wastedassign
 
   settings:
-    # The same rules are held by internal/repotest; here an editor shows them while one types.
-    depguard:
-      rules:
-        model-is-standard-library-only:
-          files: ["**/internal/model/*.go", "!$test"]
-          list-mode: strict
-          allow: [$gostd]
-        raft-stays-in-cluster:
-          files: ["**/replicator/*.go", "**/replicator/**/*.go", "**/offsetsync/*.go", "**/checkpoint/*.go", "**/topicsync/*.go", "**/failover/**/*.go", "**/verify/*.go"]
-          deny:
-            - {pkg: github.com/hashicorp, desc: "meets the cluster through interfaces declared on this side"}
-            - {pkg: go.etcd.io, desc: "meets the cluster through interfaces declared on this side"}
-            - {pkg: lockstep/cluster, desc: "internal/service joins them"}
-        cluster-knows-no-kafka:
-          files: ["**/cluster/*.go", "**/cluster/**/*.go", "!**/internal/**/*.go"]
-          deny:
-            - {pkg: github.com/twmb/franz-go, desc: "cluster must not know Kafka"}
-            - {pkg: lockstep/internal/kafka$, desc: "cluster must not know Kafka"}
-            - {pkg: lockstep/internal/statelog, desc: "cluster must not know Kafka"}
-        tls-and-sasl-only-in-internal-kafka:
-          files: ["!**/internal/kafka/*.go", "!**/internal/kafka/**/*.go", "!**/internal/kafkatest/*.go", "!**/cluster/*.go", "!**/internal/apitls/*.go", "!**/bench/*.go", "!$test"]
-          deny:
-            - {pkg: crypto/tls, desc: "internal/kafka is the only place that knows TLS"}
-            - {pkg: github.com/twmb/franz-go/pkg/sasl, desc: "internal/kafka is the only place that knows SASL"}
-        koanf-only-in-config:
-          files: ["!**/config/*.go"]
-          deny:
-            - {pkg: github.com/knadh/koanf, desc: "only config reads settings"}
-        config-reads-settings-only:
-          files: ["**/config/*.go", "!$test"]
-          list-mode: lax
-          allow: [lockstep/internal/when, lockstep/internal/input, lockstep/internal/properties, lockstep/internal/mm2config, lockstep/internal/phrase,
-            lockstep/internal/rules/keep, lockstep/internal/rules/mask]
-          deny:
-            - {pkg: github.com/twmb, desc: "config does not know Kafka"}
-            - {pkg: lockstep, desc: "config knows only the packages that parse its values"}
-        service-knows-no-commands:
-          files: ["**/internal/service/*.go", "**/internal/service/**/*.go"]
-          deny:
-            - {pkg: lockstep/internal/cli, desc: "the commands call the service"}
-            - {pkg: lockstep/internal/ui, desc: "the service returns typed errors and prints nothing"}
-            - {pkg: github.com/spf13/cobra, desc: "flags reach the service as options"}
-        test-brokers-only-in-tests:
-          files: ["!**/internal/kafkatest/*.go", "!**/internal/service/servicetest/*.go", "!**/internal/demo/*.go", "!**/bench/*.go", "!**/e2e/*.go", "!$test"]
-          deny:
-            - {pkg: lockstep/internal/kafkatest, desc: "for tests and the benchmark"}
-            - {pkg: github.com/twmb/franz-go/pkg/kfake, desc: "for tests and the demo"}
     errcheck:
       check-type-assertions: false
       exclude-functions:
@@ -128,13 +80,13 @@ linters:
       # A name keeps its capital letter.
       - source: (Errorf|errors\.New)\("Kafka
         linters: [staticcheck, revive]
-      - path: internal/kafkatest/
+      - path: internal/test/kafkatest/
         text: Error return value of .*(Close|RemoveAll). is not checked
         linters: [errcheck]
       - path: _test\.go
         text: Error return value of .os\.RemoveAll. is not checked
         linters: [errcheck]
-      - path: (^|/)(bench|e2e|internal/kafkatest)/
+      - path: (^|/)(bench|e2e|internal/test/kafkatest)/
         text: (fmt\.Print|use of `print)
         linters: [forbidigo]
 

@@ -67,12 +67,12 @@ PACKAGES = $(patsubst lockstep/%,./%,$(shell go list ./...))
 STARTS_GOROUTINE := ^[[:space:]]*go |\.Go\(
 CONCURRENT = $(patsubst %/,%,$(dir $(shell grep -lE '$(STARTS_GOROUTINE)' $(filter-out %_test.go,$(GOFILES)))))
 # The slowest start first, so that they do not run alone at the end.
-SLOWEST := ./replicator ./internal/cli
-RACE_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) ./bench ./internal/kafkatest,$(filter $(CONCURRENT) ./offsetsync,$(PACKAGES)))
+SLOWEST := ./replicator ./internal/app/cli
+RACE_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) ./bench ./internal/test/kafkatest,$(filter $(CONCURRENT) ./offsetsync,$(PACKAGES)))
 # Their simulations and bulk data run without it: those have little concurrency to check. So do some long tests of commands,
 # whose steps are also in shorter tests.
 NO_RACE := ^Test(World_|Writer_TenThousand|Check_FindsEveryMissing|Property_EveryCommit|Sizes_QuietLanes|Recover_NoRequestPerLane|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|ParseRows_Limits|Secret_(Rotates|Mismatch)|Property_(OneFault|Compacted)|Failback_(ThereAndHomeAgain|ChangesAtHomeStay)|Wave_|GroupOffsets_(Failback|ResumedRestore|Unplanned)|Demo_OnceHoldsEveryCheck)
-NO_RACE_PACKAGES := ./replicator ./internal/cli ./cluster ./checkpoint ./checkpoint/reset ./verify ./internal/archive
+NO_RACE_PACKAGES := ./replicator ./internal/app/cli ./cluster ./checkpoint ./checkpoint/reset ./verify ./internal/feature/archive
 # The compiler, the linker and the linter take a quarter less time with rarer garbage collections. Tests keep the default.
 TOOL_GC := GOGC=300
 # Some tests read the repository or build lockstep, which go test's cache cannot see.
@@ -94,21 +94,21 @@ lint-or-skip:
 # By default every process of a race build waits a second before it exits.
 test-race: export GORACE ?= atexit_sleep_ms=0
 test-race:
-	@$(PREPARE); long=$$(go run ./internal/testlist long); cgo=1 race=-race; have_cc || { skip_race || exit; cgo=0 race=; }; \
+	@$(PREPARE); long=$$(go run ./internal/test/testlist long); cgo=1 race=-race; have_cc || { skip_race || exit; cgo=0 race=; }; \
 	$(call phase,race,CGO_ENABLED=$$cgo $(GATE) $$race $(AT_ONCE) -skip "$(NO_RACE)|$$long" $(RACE_PACKAGES)); exit $${status:-0}
 
 test-plain:
-	@$(PREPARE); long=$$(go run ./internal/testlist long); \
+	@$(PREPARE); long=$$(go run ./internal/test/testlist long); \
 	$(call phase,scenarios,$(GATE) -skip "$$long" ./e2e); \
 	$(call phase,plain,$(GATE) $(AT_ONCE) -skip "$$long" $(filter-out ./e2e $(RACE_PACKAGES),$(PACKAGES))); \
 	$(call phase,simulations,$(GATE) $(AT_ONCE) -run '$(NO_RACE)' -skip "$$long" $(NO_RACE_PACKAGES)); exit $${status:-0}
 
 # What the gate leaves out: the long tests, the Kafka 3.9.1 half of the others, and a few scenarios with a lockstep built
-# with the race detector. PART='name ...' selects parts of internal/testlist/parts.go, and RUN=pattern tests by name.
+# with the race detector. PART='name ...' selects parts of internal/test/testlist/parts.go, and RUN=pattern tests by name.
 PART ?=
 RUN ?=
 e2e:
-	@parts=$$(go run ./internal/testlist e2e '$(PART)' '$(value RUN)'); $(PREPARE) --e2e; status=0; summary=; export LOCKSTEP_E2E=1; \
+	@parts=$$(go run ./internal/test/testlist e2e '$(PART)' '$(value RUN)'); $(PREPARE) --e2e; status=0; summary=; export LOCKSTEP_E2E=1; \
 	while read -r -u 3 part selection; do \
 		echo "== part $$part"; SECONDS=0; before=$$(count_skips); result=; race=$${LOCKSTEP_RACE:-}; [[ $$part != race ]] || race=1; \
 		if [[ $$race == 1 ]] && ! have_cc; then skip_race; \

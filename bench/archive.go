@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 const caseArchive = "archive-memory"

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// host stands in for a test, since the brokers of internal/kafkatest belong to one: it gives them folders, stops them
+// host stands in for a test, since the brokers of internal/test/kafkatest belong to one: it gives them folders, stops them
 // at the end, and turns a fatal failure into an error. The embedded TB is nil; what is not overridden here is not
 // used by starting a cluster.
 type host struct {

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // The TCP cases use two network namespaces without a route to anywhere else: one for the brokers and the benchmark, one

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // options say what to measure and with which programs.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 const (

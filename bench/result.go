@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // result is the content of the JSON file.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"sync"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // stage is the two clusters that all cases share.

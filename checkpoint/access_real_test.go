@@ -14,7 +14,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 func allow(t testing.TB, kc *kafkatest.Cluster, typ kmsg.ACLResourceType, name string, ops ...kmsg.ACLOperation) {

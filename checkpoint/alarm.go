@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"lockstep/internal/phrase"
+	"lockstep/internal/base/phrase"
 )
 
 // AlarmKind is what an alarm is about.

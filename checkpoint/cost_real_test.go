@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // cpuTime returns how much processor time this process has used.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // A coordinator that hangs holds up its own groups only, they are never taken for gone, and they are seen again when

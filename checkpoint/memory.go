@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/internal/grace"
+	"lockstep/internal/base/grace"
 	"lockstep/offsetsync"
 )
 

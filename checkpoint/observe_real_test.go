@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Tests of these files run against real brokers: fake ones imitate groups only in part.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"lockstep/internal/failpoint"
+	"lockstep/internal/base/failpoint"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 	"lockstep/internal/rules"
 )
 

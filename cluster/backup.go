@@ -13,7 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 // RestoreFile is the name of a backup in a data folder that belongs to no cluster yet. The cluster that this node founds begins with

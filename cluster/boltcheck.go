@@ -15,7 +15,7 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 	"golang.org/x/sys/unix"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 // The store trusts its file. Where pages are missing or point to themselves it does not stop reading, and takes all memory. So the file

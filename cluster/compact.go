@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 const (

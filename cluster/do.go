@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 // doPatience bounds how long a command waits for a leader, and doEvery is the pause between attempts.

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 // duties are what only the leader does.

@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 // enterEvery is the pause between two looks at the others before this node has a cluster.

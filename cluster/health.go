@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 // Hash tells views apart. Members that carried out the same commands have the same one.

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"lockstep/cluster/assign"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 )
 
 const (

@@ -14,9 +14,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"lockstep/cluster/assign"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
+	"lockstep/internal/test/kafkatest"
 )
 
 // sameAgain waits until all nodes are what they were: one cluster, with everything that was agreed on.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // ring is a cluster of nodes in this process.

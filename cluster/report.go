@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 )
 
 // Report is what a worker tells the leader of itself. While it is told, its lanes are its own.

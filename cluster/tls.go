@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // TLS are the files that members prove themselves with to each other. They are read again for every connection, so that

@@ -15,7 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 // purpose is what a connection between two members is for.

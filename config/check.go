@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 	"time"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // maxName keeps "lockstep.<link>.state" and the transactional id well below Kafka's limits.

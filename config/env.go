@@ -7,7 +7,7 @@ import (
 
 	"github.com/knadh/koanf/providers/env/v2"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // envPrefix begins every environment variable that is a setting; envLevel stands between its levels.

@@ -9,8 +9,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"lockstep/internal/input"
-	"lockstep/internal/mm2config"
+	"lockstep/internal/base/input"
+	"lockstep/internal/base/mm2config"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // groupVariable stands in groups.rename for the source group's name.

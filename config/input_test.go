@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 const (

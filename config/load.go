@@ -12,8 +12,8 @@ import (
 	"github.com/knadh/koanf/v2"
 	"github.com/spf13/pflag"
 
-	"lockstep/internal/input"
-	"lockstep/internal/mm2config"
+	"lockstep/internal/base/input"
+	"lockstep/internal/base/mm2config"
 )
 
 // Source is where the configuration comes from. Everything is optional, but a configuration needs clusters, and links

@@ -9,7 +9,7 @@ import (
 	"github.com/knadh/koanf/providers/confmap"
 	"golang.org/x/sys/unix"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // Package cluster writes these files into a data directory.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // Members is how this process works together with others. Without peers it works alone.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/internal/input"
-	"lockstep/internal/mm2config"
-	"lockstep/internal/properties"
+	"lockstep/internal/base/input"
+	"lockstep/internal/base/mm2config"
+	"lockstep/internal/base/properties"
 )
 
 // ImportMM2 converts the files of MirrorMaker 2 to the YAML that Load reads as it reads them with Source.MM2. The YAML has a comment on

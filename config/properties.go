@@ -7,8 +7,8 @@ import (
 
 	"github.com/knadh/koanf/providers/confmap"
 
-	"lockstep/internal/input"
-	"lockstep/internal/properties"
+	"lockstep/internal/base/input"
+	"lockstep/internal/base/properties"
 )
 
 // secretNumber stands for a secret of a properties file in a layer. A text there would be searched for env: and file:.

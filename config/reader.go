@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // maxFaults is the number of faults after which a file is read no further.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // TopicRename gives the source topics that match a pattern their names on the target.

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"slices"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // The purposes of a link.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // Redacted is what every printed or encoded form of a Secret is.

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.yaml.in/yaml/v3"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 const planted = "hunter2-planted"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // Snapshots says where dated copies of what clusters hold are kept, and how often a running service takes them.

@@ -3,7 +3,7 @@ package config
 import (
 	"regexp"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // javaProperty matches a text whose first line, comments aside, is key=value.

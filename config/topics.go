@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // MaxTopicName is the longest name that Kafka accepts for a topic.

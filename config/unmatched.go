@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/internal/phrase"
+	"lockstep/internal/base/phrase"
 )
 
 // Unmatched is a pattern of topics.include that selects nothing.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // copyPatience bounds how long the copy may need to catch up.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // A link leaves the configuration; another one is to write its topics. What the first has stored goes only after its owner

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // hasConfigs checks effective configs of a topic.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // runbookLine returns the first line of the Connect runbook that matches a pattern, without its comment. The files that it

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Connect moves to the target and back while the database changes. No change is lost. A sink commits when its worker stops,

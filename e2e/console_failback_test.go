@@ -9,7 +9,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // After a planned failover, one producer still writes to the old source. The failback is done from the overview's card.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // startConsoleTrio starts three secured nodes. Partition p of their topic has 10+p records, and the group is synced at offset 7 of

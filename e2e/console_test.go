@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // An administrator signs in, finds the brokers' data on every page, and fails over by clicking.

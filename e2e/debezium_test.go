@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Real Debezium captures two PostgreSQL tables. Its events go to staging as Connect's JSON and as Avro, under suggested rules and

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // The groups have read on since lockstep last wrote down where the source ends: that makes none of them a suspect. There and home

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // renamedTrip is a link that prefixes topics and groups, with a reverse link that has no naming keys.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // A failover while everything lives that could spoil it: writers on the source, three nodes that copy, one of them cut off from the

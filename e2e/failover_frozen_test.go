@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // A process is frozen through a failover, and wakes with records left to copy. At before_open the state topic still shows the

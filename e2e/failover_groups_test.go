@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // One group id reads three topics. Its consumer of the first moves before that topic, and is a member on the target while the

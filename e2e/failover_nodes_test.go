@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Two clusters of three brokers, three lockstep nodes, 60 partitions under traffic, consumers in Java and Go. The primary is

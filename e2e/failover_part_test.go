@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Some topics are failed over while the link goes on with the others: nothing more arrives in those, also after a restart, and

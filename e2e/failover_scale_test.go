@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // 1,000 partitions and 200 groups: from the command line to the last step.

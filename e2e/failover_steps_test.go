@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Killed in front of each step and right behind it, in both modes, a run that is resumed somewhere else comes to the same end.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Records are deleted on the source before they were read, while the process is suspended: to it, between two polls.

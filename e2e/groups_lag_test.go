@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // A group's lag is that of the source, in records and in seconds; it shows in the command, in a monitoring check and in

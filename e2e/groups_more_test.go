@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // The source is away for a while: groups keep their positions on the target and say how old they are. It comes by itself

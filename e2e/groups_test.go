@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // The main walk through groups: in the middle of a topic of transactions, where every commit marker takes an offset that

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // What translate writes as CSV about groups is what Kafka's own tool takes: for one group and for several, as a plan and

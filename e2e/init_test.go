@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Each command runs in a directory of its own, and the trust store's path is relative to the properties file.

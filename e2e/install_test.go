@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // The newest commit is cloned and installed as a new user would: by make install, from the deb, and from the archive.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Sessions last 3 s, and tickets 9 s with no renewal beyond that. Each cluster has its own realm. The source is configured by a

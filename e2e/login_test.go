@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Sessions last 3 s and tokens 8 s, on both clusters. The source is configured by a client.properties with JKS stores and a token

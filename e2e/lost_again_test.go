@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // The target topic was made anew with fewer partitions than it had. None of its lanes goes on, also that whose partition is

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"testing"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // together is how many tests run at the same time, unless -parallel says it: they wait for processes more than they calculate.

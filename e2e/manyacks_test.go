@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // One transaction acknowledges ten thousand records of fifty partitions at once, and then nothing comes any more. The last

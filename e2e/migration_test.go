@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/docs"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // followMigration runs the commands of one section of docs/migration.md, with topic in place of orders, and returns the last result.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // MirrorMaker 2's file runs as it is and is reloaded. The YAML imported from it continues from the same state.

@@ -13,7 +13,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/checkpoint/mm2"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 const mirrorTopics = "mirrormaker: {topics: true}"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Connections to both sides break in the middle of answers, hang, and slow down.

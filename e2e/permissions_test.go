@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // A user without any permission gets those that validate prints, by Kafka's own tool and the lines as they are; with them

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // program returns the binary under test, built once per run with its fail points; LOCKSTEP_BINARY names another.

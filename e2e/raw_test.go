@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"testing"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // rawBatch is what a test wants to know of a batch as it stands in a log.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
-	"lockstep/internal/soakcheck"
+	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/soakcheck"
 )
 
 // awaitHealthy waits until all replicas are in sync, the target has what the source had, and every node says so.

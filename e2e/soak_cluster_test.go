@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/internal/kafkatest"
-	"lockstep/internal/soakcheck"
+	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/soakcheck"
 )
 
 // soakCluster is a cluster of the soak. It knows which brokers the soak has taken away and sends its requests to the others,

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
-	"lockstep/internal/soakcheck"
+	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/soakcheck"
 )
 
 // finish checks the copy, fails over, moves the applications, and fails back.

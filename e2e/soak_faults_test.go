@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
-	"lockstep/internal/soakcheck"
+	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/soakcheck"
 )
 
 // soakFault is something that happens to the source, the target or the nodes.

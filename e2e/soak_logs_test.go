@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/internal/kafkatest"
-	"lockstep/internal/soakcheck"
+	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/soakcheck"
 )
 
 // soakLogs reads the committed records of the soak's topics on one cluster, from the leaders that a view names.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/api"
-	"lockstep/internal/soakcheck"
+	"lockstep/internal/test/soakcheck"
 )
 
 // soakObserver records what really is on both clusters, and what the nodes report.

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/internal/kafkatest"
-	"lockstep/internal/soakcheck"
+	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/soakcheck"
 )
 
 // The checker finds nothing after a real outage, and then each of three faults that are planted in the mirror and the reports.

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
-	"lockstep/internal/soakcheck"
+	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/soakcheck"
 )
 
 // soak is three nodes that copy between two clusters of three brokers while faults happen. docs/testing.md describes it.

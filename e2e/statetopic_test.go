@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // awaitStatus waits until lockstep status contains a text.

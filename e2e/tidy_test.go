@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // tidier deletes the topics of scenarios that are over from the shared clusters. Every link lists all topics, and reads the state

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // deleteAndClean deletes a key of partition 0, and returns when the cleaner has removed its value and, with expire, its tombstone too.

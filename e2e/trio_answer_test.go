@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // askPatience bounds one question to a node, which may be frozen.

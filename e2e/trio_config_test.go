@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // agreedWithin is how long it may take, after the last node has the new file, until all report the same.

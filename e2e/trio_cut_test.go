@@ -3,7 +3,7 @@ package e2e
 import (
 	"testing"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // cut is a way to separate a node from the others; on ends it with false.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // The target is another, empty cluster all of a sudden. Nothing that a node knows of it is true any more: each ends as a node

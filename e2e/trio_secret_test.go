@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // A plain cluster gets a secret by a rolling restart under traffic, and then rotates it. No record is lost or repeated.

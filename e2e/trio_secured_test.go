@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/apitls"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/app/apitls"
+	"lockstep/internal/test/kafkatest"
 )
 
 // plantedSecret is in every secret of the secured trio.

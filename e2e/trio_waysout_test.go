@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // The ways out of a disaster that one node alone knows, where each of three has some lanes of the topic.

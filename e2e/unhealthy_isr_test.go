@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // resumesWithin is how soon lanes copy again once Kafka has moved their leaders, or has enough in-sync replicas.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // The tail has a record of 34 MB in a topic that allows 50 MB, and one of 3 MB that fits into a topic of 1 MB only compressed.

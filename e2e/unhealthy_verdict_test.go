@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // One node and a cluster of three each run a link while every broker of both clusters restarts.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
-	"lockstep/internal/releasetest"
+	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/releasetest"
 )
 
 // Three nodes of the released version are replaced one by one while records are produced and a group commits offsets.

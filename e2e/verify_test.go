@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/internal/kafkatest"
-	"lockstep/internal/phrase"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/verify"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // From the last 3.x to the newest Kafka and back: other versions of every request, topics by name instead of by id, and

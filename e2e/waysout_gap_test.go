@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Records that are gone before they were read, on a link that is to stop there: while it is suspended, after a clean stop

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
-	"lockstep/internal/ui"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/test/kafkatest"
 )
 
 // What can happen to a lane is driven in, seen wherever somebody could look, and driven out with the very command that

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // The service dies in the middle of an order, at each place where that could matter. The next start and the same command

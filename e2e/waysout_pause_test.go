@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // A link is paused and resumed under traffic, also over restarts: the target's ends move by records only, not by markers,

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"lockstep/api"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // The one rule for changes, held by every command: a dry run changes nothing; without a terminal and without --yes nothing

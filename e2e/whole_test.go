@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // whole is the one package-level state: brokers and the binary cost seconds to get, so all scenarios share them, and Go

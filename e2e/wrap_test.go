@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // The sequence of a batch has 31 bits, and a busy lane uses them up in days. Lanes that stand shortly before the wrap cross

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/grace"
+	"lockstep/internal/base/grace"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
-	"lockstep/internal/phrase"
 	"lockstep/replicator"
 	"lockstep/replicator/term"
 )

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/offsetsync"
 )
 

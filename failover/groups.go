@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/connect"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 )
 
 // What becomes of groups whose newest position on the source was not believed.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/uuid"
 
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 	"lockstep/internal/statelog"
-	"lockstep/internal/waiting"
 )
 
 const (

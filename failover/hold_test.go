@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 	"lockstep/internal/statelog"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/model"
-	"lockstep/internal/waiting"
 )
 
 // hook runs a program of the operator's. What it prints last is the step's detail. The plan omits its arguments, which may be secret.

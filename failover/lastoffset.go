@@ -7,11 +7,11 @@ import (
 	"maps"
 	"slices"
 
-	"lockstep/internal/filler"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
+	"lockstep/internal/feature/filler"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
-	"lockstep/internal/waiting"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/connect"
+	"lockstep/internal/feature/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"

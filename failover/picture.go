@@ -12,9 +12,9 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/config"
+	"lockstep/internal/feature/readers"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/readers"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
 	"lockstep/replicator/term"

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"lockstep/internal/failpoint"
+	"lockstep/internal/base/failpoint"
 	"lockstep/internal/model"
 )
 

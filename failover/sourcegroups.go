@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/connect"
+	"lockstep/internal/feature/connect"
 )
 
 // sourceGroups are the source's groups as they are now.

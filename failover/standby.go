@@ -10,7 +10,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/config"
-	"lockstep/internal/connect"
+	"lockstep/internal/feature/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"

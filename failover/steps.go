@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/offsetsync"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/drift"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/grace"
+	"lockstep/internal/base/grace"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
-	"lockstep/internal/pause"
 )
 
 // ownCommits corrects rows that take a commit of the running link for another client's: the link stored a newer base, and

@@ -14,8 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
-	"lockstep/internal/pause"
 	"lockstep/internal/statelog"
 	"lockstep/replicator"
 	"lockstep/replicator/term"

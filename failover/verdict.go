@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 )
 
 // Judge accounts for everything that the source has: each topic, offset range, committed offset, topic config and ACL is

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/internal/connect"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 )
 
 // A source connector stores an offset after its records are acknowledged. Partitions are copied independently, so the target can

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 )
 
 // groupOffset is one committed offset of the source, and what the target has of it after the failover.

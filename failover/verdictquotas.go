@@ -9,10 +9,10 @@ import (
 	"slices"
 
 	"lockstep/config"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/readers"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
-	"lockstep/internal/readers"
 	"lockstep/topicsync"
 )
 

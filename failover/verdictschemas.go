@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 )
 
 // checkSchemas accounts for the schemas that consumers need to decode the target's records.

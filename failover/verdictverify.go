@@ -3,8 +3,8 @@ package failover
 import (
 	"fmt"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/replicator"
 	"lockstep/verify"
 )

@@ -3,8 +3,8 @@ package failover
 import (
 	"slices"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 )
 
 // A wave is a failover of some topics. It cannot be reversed alone: a reverse link is released as a whole, and would then copy

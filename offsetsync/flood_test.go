@@ -12,9 +12,9 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
+	"lockstep/internal/test/kafkatest"
 )
 
 // flood is what 2,000 lanes of a source full of small transactions write in three minutes: 20 jumps a second each.

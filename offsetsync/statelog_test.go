@@ -12,9 +12,9 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestMain(m *testing.M) { kafkatest.Main(m) }

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"lockstep/internal/failpoint"
+	"lockstep/internal/base/failpoint"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/logread"

@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/config"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/replicator/batch"
 )
 

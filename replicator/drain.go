@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 )
 
 // departure is how a lane that ends cleanly is shown afterwards.

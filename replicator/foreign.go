@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 	"lockstep/replicator/batch"
 	"lockstep/replicator/internal/logread"
 )

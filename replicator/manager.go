@@ -19,10 +19,10 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
 
-	"lockstep/internal/grace"
+	"lockstep/internal/base/grace"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 	"lockstep/internal/slicelog"
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"

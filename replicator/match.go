@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 	"lockstep/offsetsync"
 )
 

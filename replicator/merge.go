@@ -6,9 +6,9 @@ import (
 	"runtime/debug"
 	"slices"
 
-	"lockstep/internal/failpoint"
+	"lockstep/internal/base/failpoint"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/replicator/batch"
 )
 

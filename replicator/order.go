@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"slices"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 )
 
 // busy is why an order is refused whose subject another one has.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Case 36: the source topic was made again, and is longer than what was copied.

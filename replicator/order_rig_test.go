@@ -17,9 +17,9 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 )

@@ -7,9 +7,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"lockstep/internal/grace"
+	"lockstep/internal/base/grace"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 	"lockstep/offsetsync"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/google/uuid"
 
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
-	"lockstep/internal/phrase"
 	"lockstep/offsetsync"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 )

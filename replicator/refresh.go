@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 	"lockstep/offsetsync"
 )
 

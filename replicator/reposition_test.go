@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/offsetsync"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 )
 
 // restart restarts lanes that stopped for a reason which no longer applies, each as soon as it has nothing in flight.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestRetire_KeepsTheLinksCounters(t *testing.T) {

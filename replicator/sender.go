@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/internal/failpoint"
+	"lockstep/internal/base/failpoint"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )

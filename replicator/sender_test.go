@@ -12,8 +12,8 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestSender_OneBatchOfALaneInARequest(t *testing.T) {

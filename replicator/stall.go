@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 )
 
 // watchEvery is how often waiting lanes are checked. It has its own loop, because what they wait for may block the others.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/internal/failpoint"
+	"lockstep/internal/base/failpoint"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"

@@ -3,7 +3,7 @@ package replicator
 import (
 	"testing"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // A lane that the store refuses keeps no other lane's cursor from being noted as stored.

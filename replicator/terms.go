@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"lockstep/internal/failpoint"
+	"lockstep/internal/base/failpoint"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 	"lockstep/replicator/term"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 func itoa(n uint64) string { return strconv.FormatUint(n, 10) }

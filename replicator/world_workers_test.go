@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Several workers of one owner share the lanes of a world. Who assigns the lanes is the world: it gives a lane to another

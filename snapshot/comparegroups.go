@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"lockstep/internal/phrase"
+	"lockstep/internal/base/phrase"
 )
 
 // place is a topic in which a group has positions.

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // A file is gzip, so that zcat prints the document. It begins with a member without content, whose header carries the

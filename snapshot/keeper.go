@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
-	"lockstep/internal/pause"
 )
 
 // KeeperOptions are what a Keeper needs.

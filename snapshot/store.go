@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"lockstep/internal/bucket"
-	"lockstep/internal/input"
+	"lockstep/internal/base/bucket"
+	"lockstep/internal/base/input"
 )
 
 // Store keeps snapshots in one place. Its methods may be called from any goroutine.

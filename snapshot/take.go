@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"lockstep/internal/grants"
+	"lockstep/internal/base/grants"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/drift"

@@ -16,7 +16,7 @@ import (
 	"lockstep/checkpoint/reset"
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 func dial(t testing.TB, c kafkatest.Target) *kafka.Cluster {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
-	"lockstep/internal/pause"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/configs"
 	"lockstep/topicsync/quota"

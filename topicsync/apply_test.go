@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/topicsync/configs"
 )
 

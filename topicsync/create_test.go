@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/topicsync/configs"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 	"lockstep/topicsync/drift"
 )
 

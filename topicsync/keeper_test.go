@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/topicsync/drift"
 )
 

@@ -1,7 +1,7 @@
 package topicsync
 
 import (
-	"lockstep/internal/grace"
+	"lockstep/internal/base/grace"
 	"lockstep/topicsync/drift"
 )
 

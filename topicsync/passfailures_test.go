@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/grace"
+	"lockstep/internal/base/grace"
 	"lockstep/topicsync/drift"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
-	"lockstep/internal/phrase"
 	"lockstep/internal/statelog"
 	"lockstep/topicsync/configs"
 	"lockstep/topicsync/drift"

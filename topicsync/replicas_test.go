@@ -14,8 +14,8 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/statelog"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/topicsync/drift"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 )
 
 // Retirer is implemented by Lanes that keep state of topics beyond one run. It needs Options.Known and Options.Stored.

@@ -10,8 +10,8 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/topicsync/configs"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/statelog"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/configs"
 	"lockstep/topicsync/drift"

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"lockstep/config"
-	"lockstep/internal/grace"
+	"lockstep/internal/base/grace"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 	"lockstep/topicsync/claims"
 	"lockstep/topicsync/configs"
 	"lockstep/topicsync/drift"

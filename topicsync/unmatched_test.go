@@ -7,7 +7,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // One wrong character in a pattern shows, with what it may have been meant for; once is chance.

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/offsetsync"
 )
 

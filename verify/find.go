@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/internal/rules"
 	"lockstep/offsetsync"
 )

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
-	"lockstep/internal/pause"
 	"lockstep/internal/rules"
 	"lockstep/replicator/batch"
 )

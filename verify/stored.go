@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
 )

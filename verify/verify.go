@@ -12,10 +12,10 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 	"lockstep/internal/rules"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"

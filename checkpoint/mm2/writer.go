@@ -13,7 +13,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/config"
-	"lockstep/internal/grace"
+	"lockstep/internal/base/grace"
 	"lockstep/internal/kafka"
 )
 

@@ -22,8 +22,8 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestMain(m *testing.M) { kafkatest.Main(m) }

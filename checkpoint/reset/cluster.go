@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
-	"lockstep/internal/pause"
 )
 
 // Cluster is [Offsets] of a Kafka cluster.

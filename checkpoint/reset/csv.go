@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // cell is one value of a row. encoding/csv does not report whether it was quoted, which decides whether blanks belong to a name.

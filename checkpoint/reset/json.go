@@ -10,7 +10,7 @@ import (
 	"unicode"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // jsonSchema is the version of the format below.

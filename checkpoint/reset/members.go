@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
-	"lockstep/internal/pause"
 )
 
 // Members names the members of the first active groups in p, for [Input]. Groups that cannot be described are left out: the plan

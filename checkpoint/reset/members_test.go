@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestMake_NamesTheMembersOfAnActiveGroup(t *testing.T) {

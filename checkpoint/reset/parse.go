@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // The limits of a file, besides input.MaxOffsets.

@@ -8,7 +8,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestPeek_EmptyResponseIsNotTheEnd(t *testing.T) {

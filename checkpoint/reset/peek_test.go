@@ -11,7 +11,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 func dial(t *testing.T, c kafkatest.Target) *kafka.Cluster {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/phrase"
+	"lockstep/internal/base/phrase"
 )
 
 // Move is what happens to one position of one group. A move that is refused says why, and nothing happens to it.

@@ -11,7 +11,7 @@ import (
 	"unicode/utf16"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // ErrNotOffsets is returned for other outputs of kafka-consumer-groups.sh than its --describe --offsets.

@@ -5,8 +5,8 @@ import (
 	"os"
 	"runtime/debug"
 
-	"lockstep/internal/cli"
-	"lockstep/internal/cli/command"
+	"lockstep/internal/app/cli"
+	"lockstep/internal/app/cli/command"
 )
 
 func main() {

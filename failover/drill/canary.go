@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
-	"lockstep/internal/phrase"
 )
 
 // ErrNotTried is wrapped by errors of Trials when nothing is known about the target: the drill may not do, or make, what it

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/phrase"
+	"lockstep/internal/base/phrase"
 )
 
 // translation finds out where every group would go on.

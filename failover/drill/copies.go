@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/phrase"
+	"lockstep/internal/base/phrase"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
-	"lockstep/internal/pause"
 	"lockstep/offsetsync"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/topicsync/drift"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
-	"lockstep/internal/pause"
 )
 
 const (

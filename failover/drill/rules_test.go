@@ -8,10 +8,10 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/internal/statelog"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/offsetsync"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/grants"
+	"lockstep/internal/base/grants"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator/term"

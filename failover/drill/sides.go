@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 	"lockstep/internal/rules"
 	"lockstep/offsetsync"
 	"lockstep/replicator"

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/grants"
+	"lockstep/internal/base/grants"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
-	"lockstep/internal/pause"
 )
 
 // readTime is for how long a copy of a group may take to read: brokers let the first member wait for others.

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/failover"
+	"lockstep/internal/feature/produce"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/produce"
 	"lockstep/replicator"
 	"lockstep/replicator/batch"
 	"lockstep/replicator/term"

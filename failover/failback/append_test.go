@@ -11,10 +11,10 @@ import (
 
 	"lockstep/config"
 	"lockstep/failover"
+	"lockstep/internal/feature/produce"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
-	"lockstep/internal/produce"
 	"lockstep/internal/statelog"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 )

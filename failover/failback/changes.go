@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/internal/grants"
+	"lockstep/internal/base/grants"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/topicsync/drift"
 )
 

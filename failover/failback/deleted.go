@@ -3,9 +3,9 @@ package failback
 import (
 	"fmt"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 )
 
 // deletedTopics names the old source's topics whose mirrors were deleted since they were copied.

@@ -15,8 +15,8 @@ import (
 	"unicode/utf8"
 
 	"lockstep/failover"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/replicator/batch"
 )
 

@@ -9,7 +9,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/failover"
-	"lockstep/internal/connect"
+	"lockstep/internal/feature/connect"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"lockstep/failover"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/quota"
 )

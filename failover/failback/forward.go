@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"lockstep/failover"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/produce"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
-	"lockstep/internal/produce"
 )
 
 // forwarding appends the tail to what took over.

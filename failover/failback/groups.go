@@ -10,9 +10,9 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
 	"lockstep/failover"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/internal/statelog"
 )
 

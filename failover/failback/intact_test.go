@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // Neither the offset map nor another attempt builds on records that the restored topic's configs have changed or removed.

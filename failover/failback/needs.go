@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/grants"
+	"lockstep/internal/base/grants"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/internal/statelog"
 	"lockstep/topicsync"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"lockstep/failover"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/replicator"
 )
 

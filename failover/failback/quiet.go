@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"lockstep/failover"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
-	"lockstep/internal/waiting"
 )
 
 const (

@@ -14,13 +14,13 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
 	"lockstep/failover"
-	"lockstep/internal/connect"
-	"lockstep/internal/grace"
-	"lockstep/internal/grants"
+	"lockstep/internal/base/grace"
+	"lockstep/internal/base/grants"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
-	"lockstep/internal/phrase"
 )
 
 // deniedGroup is a group that Lockstep may not describe. With DESCRIBE on the cluster, it lists other teams' groups too.

@@ -9,8 +9,8 @@ import (
 	"github.com/google/uuid"
 
 	"lockstep/failover"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/offsetsync"
 )
 

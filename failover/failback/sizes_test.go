@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/config"
+	"lockstep/internal/feature/produce"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
-	"lockstep/internal/produce"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/replicator/batch"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/failover"
+	"lockstep/internal/feature/produce"
 	"lockstep/internal/kafka"
-	"lockstep/internal/produce"
 	"lockstep/replicator/batch"
 	"lockstep/topicsync"
 )

@@ -9,9 +9,9 @@ import (
 
 	"lockstep/config"
 	"lockstep/failover"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
 	"lockstep/topicsync"

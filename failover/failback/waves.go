@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"lockstep/failover"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/offsetsync"
 	"lockstep/topicsync/quota"
 )

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 // A broker does not say its id in a response. Behind a load balancer, a request for one broker may reach another, which lists its

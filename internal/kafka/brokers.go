@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/internal/phrase"
+	"lockstep/internal/base/phrase"
 )
 
 // Broker is a member of a cluster.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 // askEach runs EachBroker in simulated time: each broker answers after its pauses, or never after a negative one. It

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 // A fetch response without records and without an error does not mean that the log has none. A broker sends one when a read from

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"lockstep/config"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestHTTPClient_KeepsItsTLSSettingsThroughAProxy(t *testing.T) {

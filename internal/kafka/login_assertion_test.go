@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"lockstep/config"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // tokenEndpoint returns a cluster whose token server grants a request if describe returns want for it, and else quotes the description.

@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/config"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // withoutAWS leaves the AWS SDK nothing but a directory of the test and an STS on loopback. Tests that call it are not parallel.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"lockstep/config"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 func kerberosCluster(t *testing.T, kdc *kafkatest.KDC, brokers []string, principal string) config.Cluster {

@@ -3,7 +3,7 @@ package kafka
 import (
 	"testing"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestMain(m *testing.M) { kafkatest.Main(m) }

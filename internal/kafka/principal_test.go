@@ -17,7 +17,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka/login"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 // subjects are distinguished names with what Kafka's brokers, which are Java, make of them.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 // ProbeBrokers returns the metadata of the named topics, and an error for each listed broker that does not respond. A broker

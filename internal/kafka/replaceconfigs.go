@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 // replacedTimeout bounds the wait for brokers to show replaced configs; replacedPoll is the pause between two requests.

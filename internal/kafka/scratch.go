@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"lockstep/internal/pause"
-	"lockstep/internal/waiting"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/waiting"
 )
 
 const (

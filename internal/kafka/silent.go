@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 // A frozen broker, or one behind a network that drops packets, keeps its connections open. A request to it would wait for its

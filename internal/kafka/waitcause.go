@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"lockstep/internal/phrase"
-	"lockstep/internal/waiting"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
 )
 
 // TopicsCause returns the cause of a wait to read or write topics: a partition without a leader or below min ISR, and the

@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/internal/waiting"
+	"lockstep/internal/base/waiting"
 )
 
 // silentAfter is how long a broker may take before it is named as the cause of a wait.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/internal/waiting"
+	"lockstep/internal/base/waiting"
 )
 
 // A healthy leader holds a write back while a dead follower is still in its ISR.

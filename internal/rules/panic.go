@@ -4,7 +4,7 @@ import (
 	"context"
 	"runtime/debug"
 
-	"lockstep/internal/phrase"
+	"lockstep/internal/base/phrase"
 	"lockstep/replicator/batch"
 )
 

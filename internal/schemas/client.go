@@ -18,10 +18,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"lockstep/config"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/kafka"
 	"lockstep/internal/kafka/login"
-	"lockstep/internal/pause"
-	"lockstep/internal/waiting"
 )
 
 const (

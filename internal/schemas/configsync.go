@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"lockstep/internal/phrase"
+	"lockstep/internal/base/phrase"
 )
 
 // configsPerPass is how many subjects a pass checks again. The API has no request for the configs of several subjects.

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"lockstep/config"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/rules/format"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/replicator/batch"
 )
 

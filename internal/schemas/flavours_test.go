@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 var flavours = []kafkatest.Flavour{kafkatest.Confluent, kafkatest.Karapace, kafkatest.Apicurio3, kafkatest.Redpanda}

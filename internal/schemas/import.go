@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"lockstep/internal/kafkatest"
-	"lockstep/internal/pause"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestSync_LeavesNoSubjectInImportMode(t *testing.T) {

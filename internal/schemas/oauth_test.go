@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"lockstep/config"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestClient_OAuth(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 )
 
 // listedProblems bounds the missing versions that a status names.

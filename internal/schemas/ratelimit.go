@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"lockstep/internal/pause"
-	"lockstep/internal/waiting"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/waiting"
 )
 
 const (

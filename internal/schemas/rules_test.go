@@ -14,9 +14,9 @@ import (
 	"testing"
 
 	"lockstep/config"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/rules/format"
 	"lockstep/internal/rules/mask"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/replicator/batch"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"lockstep/config"
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 	"lockstep/internal/rules"
 	"lockstep/internal/rules/format"
 )

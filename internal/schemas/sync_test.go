@@ -11,9 +11,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"lockstep/config"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
+	"lockstep/internal/test/kafkatest"
 )
 
 // stateTopic stands in for a link's state topic.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/internal/rules/format"
 )
 

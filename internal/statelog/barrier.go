@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/waiting"
 	"lockstep/internal/kafka"
-	"lockstep/internal/waiting"
 )
 
 // Barrier returns when Follow has delivered everything that stood in the log when Barrier was called; Follow has to run,

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
-	"lockstep/internal/grace"
+	"lockstep/internal/base/grace"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/pause"
 )
 
 // ErrFollowed is returned by Follow while another Follow of the same Log runs.

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/internal/grace"
+	"lockstep/internal/base/grace"
 )
 
 func TestFollow_FromTheStartInOrder(t *testing.T) {

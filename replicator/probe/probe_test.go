@@ -16,7 +16,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 )
 
 func dialAs(t *testing.T, c kafkatest.Target, user string) *kafka.Cluster {

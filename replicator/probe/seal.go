@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/internal/grants"
+	"lockstep/internal/base/grants"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator/term"

@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"lockstep/internal/grants"
+	"lockstep/internal/base/grants"
 	"lockstep/internal/kafka"
 )
 

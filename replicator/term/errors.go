@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"lockstep/internal/grants"
+	"lockstep/internal/base/grants"
 )
 
 var (

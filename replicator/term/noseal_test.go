@@ -10,8 +10,8 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 func dialOptedIn(t *testing.T, c kafkatest.Target) *kafka.Cluster {

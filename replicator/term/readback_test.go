@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/internal/kafkatest"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // entry is one log entry of a test: a marker, or n records.

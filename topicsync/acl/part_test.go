@@ -14,7 +14,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/topicsync/drift"
 )
 

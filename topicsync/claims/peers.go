@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"lockstep/internal/grants"
+	"lockstep/internal/base/grants"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"

@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
-	"lockstep/internal/pause"
 )
 
 const (

@@ -3,7 +3,7 @@ package configs
 import (
 	"testing"
 
-	"lockstep/internal/kafkatest"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/topicsync/drift"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/internal/phrase"
 	"lockstep/topicsync/configs"
 	"lockstep/topicsync/drift"
 )

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 const maxIncludeDepth = 8

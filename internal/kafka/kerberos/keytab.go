@@ -8,7 +8,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/types"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 const maxKeytabBytes = 4 << 20

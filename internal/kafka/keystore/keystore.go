@@ -16,7 +16,7 @@ import (
 	"strconv"
 
 	"lockstep/config"
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 var (

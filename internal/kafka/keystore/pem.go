@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"strings"
 
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // Pair returns a PEM certificate chain with its PEM key, which key.Password decrypts if it is encrypted.

@@ -19,7 +19,7 @@ import (
 	"github.com/google/uuid"
 
 	"lockstep/config"
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 	"lockstep/internal/kafka/keystore"
 )
 

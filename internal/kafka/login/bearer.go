@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"lockstep/config"
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // token is a bearer token. Subject and expiry are known only of a JWT, and are not verified: that is the broker's job.

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"lockstep/config"
-	"lockstep/internal/input"
+	"lockstep/internal/base/input"
 )
 
 // Login is one way to log in to one cluster. It is safe for concurrent use.

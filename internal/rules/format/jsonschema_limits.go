@@ -13,7 +13,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"lockstep/internal/phrase"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/rules/mask"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"

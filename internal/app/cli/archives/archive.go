@@ -1,0 +1,125 @@
+// Package archives has the commands archive and restore.
+package archives
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/api"
+	"lockstep/config"
+	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/input"
+	"lockstep/internal/feature/archive"
+)
+
+// app holds the commands of this package.
+type app struct{ *command.Env }
+
+// Command returns lockstep archive.
+func Command(e *command.Env) *cobra.Command {
+	a := app{e}
+	cmd := &cobra.Command{
+		Use:   "archive",
+		Short: "List and check a backup in an object store",
+		Long: `List and check a backup in an object store. lockstep run writes the archives of its
+configuration. These commands need only the URL and the key.`,
+		Example: `  lockstep archive keygen vault.key
+  lockstep archive list s3://bucket/kafka --key vault.key`,
+	}
+	cmd.AddCommand(a.keygenCommand(), a.listCommand(), a.checkCommand())
+	return cmd
+}
+
+func (a app) keygenCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:     "keygen FILE",
+		Short:   "Create the key of an archive",
+		Example: `  lockstep archive keygen vault.key`,
+		Args:    cobra.ExactArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			if err := a.CheckOutput("table", "json"); err != nil {
+				return err
+			}
+			text, recipient, err := archive.GenerateKey()
+			if err == nil {
+				err = command.WriteNewFile(args[0], func(w io.Writer) error { _, err := io.WriteString(w, text); return err })
+			}
+			switch {
+			case errors.Is(err, fs.ErrExist):
+				return ui.Refused(fmt.Errorf("%s exists, and may be the only key of an archive: name another file", args[0]))
+			case err != nil:
+				return err
+			case a.Output == "json":
+				return a.Print(struct {
+					Schema    int    `json:"schema"`
+					Recipient string `json:"recipient"`
+				}{api.Schema, recipient}, nil)
+			}
+			ui.Printf(a.Stdout, "created %s\n", args[0])
+			ui.WriteNext(a.Stdout, "keep a copy outside this machine and the bucket: nothing can be restored without it", "")
+			return nil
+		},
+	}
+}
+
+// reading gives cmd the argument URL and the flag --key, and runs it with that archive.
+func reading(cmd *cobra.Command, run func(cmd *cobra.Command, from *archive.Archive) error) *cobra.Command {
+	keyFile := cmd.Flags().String("key", "", "`file` with the archive's key; none for encryption: none")
+	cmd.Args = cobra.ExactArgs(1)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if args[0] == "" {
+			return ui.Usage(errors.New("the URL is empty"))
+		}
+		if err := config.CheckStore(args[0]); err != nil {
+			return ui.Usage(err)
+		}
+		key, err := input.Await(cmd.Context(), func() (archive.Key, error) { return readKey(*keyFile) })
+		if err != nil {
+			return ui.Usage(err)
+		}
+		from, err := archive.Open(cmd.Context(), args[0], key)
+		if err != nil {
+			return err
+		}
+		defer from.Close()
+		if err = run(cmd, from); errors.Is(err, archive.ErrKey) {
+			err = fmt.Errorf("%w; check --key", err)
+		}
+		return err
+	}
+	return cmd
+}
+
+func readKey(file string) (key archive.Key, err error) {
+	if file == "" {
+		return key, nil
+	}
+	if strings.Contains(strings.ToUpper(file), "AGE-SECRET-KEY-") {
+		return key, errors.New("--key takes the name of a file, not the key itself")
+	}
+	text, err := input.ReadFile(strings.TrimPrefix(file, "file:"), input.MaxSecret)
+	if err == nil {
+		key, err = archive.ParseKey(text)
+	}
+	if err != nil {
+		return key, fmt.Errorf("--key %s: %w", file, input.Cause(err))
+	}
+	return key, nil
+}
+
+// writeLines prints the first lines, each after a label. JSON has all of them.
+func writeLines(w io.Writer, label string, lines []string) {
+	const shown = 20
+	for _, line := range lines[:min(len(lines), shown)] {
+		ui.WriteHanging(w, label+": ", line)
+	}
+	if len(lines) > shown {
+		ui.Printf(w, "%s: %d more, which -o json lists\n", label, len(lines)-shown)
+	}
+}

@@ -1,0 +1,200 @@
+package archives
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/config"
+	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/restore"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/input"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
+	"lockstep/internal/feature/archive"
+	"lockstep/internal/model"
+	"lockstep/internal/when"
+)
+
+// restoreTimeout has to outlast the restart of a broker.
+const restoreTimeout = 10 * time.Minute
+
+type restoreFlags struct {
+	options restore.Options
+	consent ui.Consent
+	at, to  string
+	configs []string
+}
+
+// RestoreCommand returns lockstep restore.
+func RestoreCommand(e *command.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "restore URL --to CLUSTER",
+		Short: "Restore topics and groups from an archive, as they were at a time",
+		Long: `Print the plan, prompt, copy the records, verify them, and put back committed offsets and topic
+configs. Neither the source nor a running service is needed, and the same command resumes an
+interrupted restore. Exit codes: 0 complete; 3 refused, as for a topic that has other records;
+5 incomplete.`,
+		Example: `  lockstep restore s3://bucket/kafka --key vault.key --to backup
+  lockstep restore /mnt/vault --key vault.key --to primary --at -2h --topics orders`,
+	}
+	r := restoreFlags{consent: ui.Consent{Timeout: restoreTimeout}}
+	f, o := cmd.Flags(), &r.options
+	f.StringVar(&r.to, "to", "", "`cluster` of the configuration, or host:port without a login")
+	f.StringVar(&r.at, "at", "", "`time`, as 2026-12-24T09:00:00Z or -2h (default: the newest commit)")
+	f.Var((*command.Patterns)(&o.Topics), "topics", "only these topics: names or regular expressions")
+	f.Var((*command.Patterns)(&o.Groups), "groups", "only these groups: names or regular expressions")
+	f.StringVar(&o.Rename, "rename", "{topic}", "`template` for the names of the restored topics")
+	f.StringVar(&o.RenameGroups, "rename-groups", "{group}", "`template` for the names of the restored groups")
+	f.BoolVar(&o.NoGroups, "no-groups", false, "restore no committed offsets")
+	f.BoolVar(&o.ACLs, "acls", false, "restore the ACLs of these topics and groups")
+	f.BoolVar(&o.Quotas, "quotas", false, "restore client quotas")
+	f.BoolVar(&o.IncludeExpired, "include-expired", false, "add the records that the source had deleted by that time")
+	f.StringArrayVar(&r.configs, "topic-config", nil, "`key=value` that replaces the archived config; may be repeated")
+	f.IntVar(&o.ReplicationFactor, "replication-factor", 0, "replicas of new topics (default: as archived)")
+	f.BoolVar(&o.NoVerify, "no-verify", false, "do not read the records again to compare them")
+	f.BoolVar(&o.Force, "force", false, "skip damaged objects and finish despite problems, with exit code 5")
+	r.consent.AddFlags(cmd)
+	f.Lookup(command.TimeoutFlag).Usage = "how long to wait without progress"
+	return command.TrackItself(reading(cmd, func(cmd *cobra.Command, from *archive.Archive) error {
+		o.Archive = from
+		return e.Waiting(cmd, r.consent.Timeout, func() error { return app{e}.restore(cmd, r) })
+	}))
+}
+
+func (a app) restore(cmd *cobra.Command, f restoreFlags) error {
+	if err := a.completeOptions(cmd, &f); err != nil {
+		return err
+	}
+	ctx, show := cmd.Context(), ui.NewProgress(a.Stderr)
+	f.options.Log = slog.New(slog.NewTextHandler(show.LogWriter(), &slog.HandlerOptions{Level: slog.LevelWarn, ReplaceAttr: withoutLink}))
+	r, err := restore.New(ctx, f.options)
+	if errors.Is(err, restore.ErrOptions) {
+		return ui.Usage(err)
+	} else if err != nil {
+		return err
+	}
+	defer r.Close()
+	if f.consent.DryRun {
+		return a.showPlan(r.Plan)
+	}
+	if err := writePlan(a.Stderr, r.Plan); err != nil {
+		return err
+	}
+	// Proceed would apply --timeout to the whole restore, which may take days.
+	if err := a.Proceed(waiting.Untracked(ctx), &f.consent, r.Recheck, func(context.Context) error { return nil }); err != nil {
+		return err
+	}
+	res, err := runWatched(ctx, r, show)
+	if err != nil {
+		ui.WriteNext(a.Stderr, "the restore is not finished; the same command resumes it", "")
+		return err
+	}
+	if err := a.showResult(r.Plan, res, f.options.Target); err != nil || res.Complete {
+		return err
+	}
+	return model.Partial(errors.New("the restore is incomplete"))
+}
+
+// withoutLink removes from the log what applies only to a configured link: no command can address that of a restore.
+func withoutLink(_ []string, a slog.Attr) slog.Attr {
+	if a.Key == "link" || a.Key == "remedy" && strings.Contains(a.Value.String(), "lockstep ") {
+		return slog.Attr{}
+	}
+	return a
+}
+
+func (a app) completeOptions(cmd *cobra.Command, f *restoreFlags) (err error) {
+	o := &f.options
+	for name, value := range map[string]string{"at": f.at, "topics": strings.Join(o.Topics, ""), "groups": strings.Join(o.Groups, ""),
+		"rename": o.Rename, "rename-groups": o.RenameGroups} {
+		if cmd.Flags().Changed(name) && strings.TrimSpace(value) == "" { // an empty shell variable must not select everything
+			return ui.Usage(fmt.Errorf("--%s is empty", name))
+		}
+	}
+	o.Configs = make(map[string]string)
+	for _, c := range f.configs {
+		key, value, _ := strings.Cut(c, "=")
+		if o.Configs[key] = value; key == "" || value == "" {
+			return ui.Usage(fmt.Errorf("--topic-config %q is not key=value", c))
+		}
+	}
+	if f.at != "" {
+		if o.At, err = when.ParseMoment(f.at, time.Now()); err != nil {
+			return ui.Usage(fmt.Errorf("--at: %w", err))
+		}
+	}
+	if o.Target, err = a.target(cmd, f.to); err != nil {
+		return err
+	}
+	o.Reason = f.consent.Reason
+	return a.CheckConsent(&f.consent)
+}
+
+func (a app) target(cmd *cobra.Command, to string) (config.Cluster, error) {
+	if to == "" {
+		return config.Cluster{}, ui.Usage(errors.New("name the target with --to: a cluster of the configuration, or host:port"))
+	}
+	if strings.Contains(to, ":") {
+		return plainCluster(to)
+	}
+	source, err := a.Source(cmd)
+	if err != nil {
+		return config.Cluster{}, err
+	}
+	source.Client, source.ClustersOnly = true, true
+	cfg, err := input.Await(cmd.Context(), func() (*config.Config, error) { return config.Load(source) })
+	if err != nil {
+		return config.Cluster{}, err
+	}
+	c, ok := cfg.Clusters[to]
+	if !ok {
+		return c, ui.Usage(fmt.Errorf("--to: the configuration has no cluster %q, only %s", to, phrase.List(command.SortedKeys(cfg.Clusters))))
+	}
+	return c, nil
+}
+
+// plainCluster returns the cluster of a list of brokers, with the defaults of the configuration.
+func plainCluster(brokers string) (config.Cluster, error) {
+	cfg, err := config.Load(config.Source{Env: []string{"LOCKSTEP_CLUSTERS__TARGET__BROKERS=" + brokers}, Client: true, ClustersOnly: true})
+	if faults, ok := errors.AsType[*config.Errors](err); ok {
+		err = errors.New(faults.Faults[0].What)
+	}
+	if err != nil {
+		return config.Cluster{}, ui.Usage(fmt.Errorf("--to: %w", err))
+	}
+	c := cfg.Clusters["target"]
+	c.Name = c.Brokers[0]
+	return c, nil
+}
+
+// runWatched shows the progress of a restore, and counts it as a wait while there is none.
+func runWatched(ctx context.Context, r *restore.Restore, show *ui.Progress) (restore.Result, error) {
+	defer show.Start(ctx, func() ui.Work {
+		p := r.Progress()
+		return ui.Work{Label: p.Step, Unit: "offsets", Done: p.Done, Total: p.Total, Bytes: p.Bytes}
+	})()
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watching.Go(func() {
+		wait := waiting.Begin(ctx, "the restore to advance", func(context.Context) string { return r.Progress().Waits })
+		defer wait.End(ctx)
+		for last := r.Progress(); pause.For(ctx, time.Second); {
+			if now := r.Progress(); now.Step != last.Step || now.Done != last.Done || now.Bytes != last.Bytes {
+				wait.Progress()
+				last = now
+			}
+		}
+	})
+	return r.Run(ctx)
+}

@@ -1,0 +1,93 @@
+package archives
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"lockstep/api"
+	"lockstep/config"
+	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/restore"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/archive"
+)
+
+type restoreOutput struct {
+	Schema int `json:"schema"`
+	restore.Plan
+	*restore.Result
+}
+
+func (a app) showPlan(p restore.Plan) error {
+	if a.Output == "json" {
+		return a.Print(restoreOutput{api.Schema, p, nil}, nil)
+	}
+	return writePlan(a.Stdout, p)
+}
+
+func writePlan(w io.Writer, p restore.Plan) error {
+	t := ui.Table{Head: []string{"TOPIC", "RESTORED AS", "PARTITIONS", "OFFSETS", "RETENTION"}}
+	for _, topic := range p.Topics {
+		retention := "as archived"
+		if len(topic.Unlimited) > 0 {
+			retention = "unlimited"
+		}
+		t.Add(topic.Name, topic.As, strconv.Itoa(topic.Partitions), phrase.Grouped(topic.Offsets), retention)
+	}
+	if err := t.Write(w); err != nil {
+		return err
+	}
+	if fmt.Fprintln(w); len(p.Groups) > 0 {
+		ui.WriteHanging(w, "groups: ", phrase.List(p.Groups))
+	}
+	writeLines(w, "note", p.Notes)
+	writeLines(w, "lacks", p.Lacks)
+	verb := "restores"
+	if p.Resumes {
+		verb = "resumes the restore of"
+	}
+	ui.WriteHanging(w, "plan: ", fmt.Sprintf("%s %s to %s, as of %s", verb, contents(p), p.Target, timeAndAge(p.At)))
+	return nil
+}
+
+func contents(p restore.Plan) string {
+	return phrase.GroupedCount(len(p.Topics), "topic") + " and " + phrase.GroupedCount(len(p.Groups), "group")
+}
+
+func (a app) showResult(p restore.Plan, res restore.Result, target config.Cluster) error {
+	if a.Output == "json" {
+		return a.Print(restoreOutput{api.Schema, p, &res}, nil)
+	}
+	w, outcome := a.Stdout, "restored"
+	writeLines(w, "warning", res.Warnings)
+	writeLines(w, "lacks", p.Lacks)
+	if writeLines(w, "problem", res.Problems); !res.Complete {
+		outcome = "restored only part of"
+	}
+	ui.WriteResult(w, fmt.Sprintf("%s %s as of %s; %s copied, %s verified", outcome, contents(p), archive.TimeText(p.At),
+		phrase.GroupedCount(res.Copied, "record"), phrase.Grouped(res.Verified)))
+	if !res.Promoted {
+		ui.WriteNext(w, "remove the causes and repeat the command; --topic-config replaces a config that rejects records, and --force finishes without them", "")
+		return nil
+	}
+	explained := false
+	for _, t := range p.Topics {
+		var settings []string
+		for _, key := range command.SortedKeys(t.Unlimited) {
+			settings = append(settings, key+"="+t.Unlimited[key])
+		}
+		if len(settings) == 0 {
+			continue
+		}
+		if !explained {
+			ui.WriteNext(w, "retention is unlimited where the archived one would delete restored records; once they are no longer needed, set it again:", "")
+		}
+		explained = true
+		ui.Printf(w, "%skafka-configs.sh --bootstrap-server %s --alter --topic %s --add-config %s\n", ui.CommandIndent,
+			phrase.ShellWord(target.Brokers[0]), phrase.ShellWord(t.As), phrase.ShellWord(strings.Join(settings, ",")))
+	}
+	return nil
+}

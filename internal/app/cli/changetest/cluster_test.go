@@ -1,0 +1,156 @@
+package changetest
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/test/kafkatest"
+)
+
+// cluster does what people and applications do to a Kafka cluster.
+type cluster struct {
+	kafkatest.Target
+	t     *testing.T
+	admin *kadm.Client
+}
+
+func newCluster(t *testing.T, c kafkatest.Target) *cluster {
+	return &cluster{Target: c, t: t, admin: kadm.NewClient(c.Admin())}
+}
+
+func (c *cluster) check(errs ...error) {
+	c.t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// topics returns the partition counts of the topics that the links select. Unlike kadm, it uses no cached metadata.
+func (c *cluster) topics() map[string]int32 {
+	c.t.Helper()
+	meta, err := kmsg.NewPtrMetadataRequest().RequestWith(c.t.Context(), c.Admin())
+	c.check(err)
+	out := make(map[string]int32)
+	for _, t := range meta.Topics {
+		if strings.HasPrefix(*t.Topic, "t.") {
+			out[*t.Topic] = int32(len(t.Partitions))
+		}
+	}
+	return out
+}
+
+func (c *cluster) awaitPartitions(topic string, n int32) {
+	c.t.Helper()
+	kafkatest.Eventually(c.t, patience, func() (bool, string) { return c.topics()[topic] >= n, fmt.Sprint(c.topics()) })
+	kafkatest.AwaitLeaders(c.t, c.Target, topic)
+}
+
+// create creates a topic, unless Lockstep has just done so.
+func (c *cluster) create(topic string, partitions int32) {
+	c.t.Helper()
+	if _, err := c.admin.CreateTopic(c.t.Context(), partitions, 1, nil, topic); !errors.Is(err, kerr.TopicAlreadyExists) {
+		c.check(err)
+		c.awaitPartitions(topic, partitions)
+	}
+}
+
+func (c *cluster) grow(topic string) {
+	c.t.Helper()
+	n := c.topics()[topic] + 1
+	got, err := c.admin.UpdatePartitions(c.t.Context(), int(n), topic)
+	c.check(err, got.Error())
+	c.awaitPartitions(topic, n)
+}
+
+func (c *cluster) remove(topic string) {
+	c.t.Helper()
+	_, err := c.admin.DeleteTopic(c.t.Context(), topic)
+	c.check(err)
+	c.Admin().PurgeTopicsFromClient(topic)
+}
+
+func (c *cluster) configure(topic, key, value string) {
+	c.t.Helper()
+	got, err := c.admin.AlterTopicConfigs(c.t.Context(), []kadm.AlterConfig{{Name: key, Value: &value}}, topic)
+	c.check(err)
+	c.check(got[0].Err)
+}
+
+func (c *cluster) config(topic, key string) string {
+	c.t.Helper()
+	got, err := c.admin.DescribeTopicConfigs(c.t.Context(), topic)
+	c.check(err)
+	for _, config := range got[0].Configs {
+		if config.Key == key {
+			return config.MaybeValue()
+		}
+	}
+	return ""
+}
+
+// use writes three records to each partition, and has the topic's group read all but the last one of partition 0.
+func (c *cluster) use(topic string) {
+	c.t.Helper()
+	for p := range c.topics()[topic] {
+		records := []*kgo.Record{kgo.StringRecord(kafkatest.Nonce(6)), kgo.StringRecord(kafkatest.Nonce(6)), kgo.StringRecord(kafkatest.Nonce(6))}
+		kafkatest.Produce(c.t, c.Target, topic, p, records)
+	}
+	var offsets kadm.Offsets
+	offsets.AddOffset(topic, 0, kafkatest.End(c.t, c.Target, topic, 0)-1, -1)
+	c.check(c.admin.CommitAllOffsets(c.t.Context(), "reads-"+topic, offsets))
+}
+
+// committed returns the offset of the topic's group in partition 0, or -1.
+func (c *cluster) committed(topic string) int64 {
+	c.t.Helper()
+	got, err := c.admin.FetchOffsets(c.t.Context(), "reads-"+topic)
+	if !errors.Is(err, kerr.GroupIDNotFound) {
+		c.check(err)
+	}
+	if o, ok := got.Lookup(topic, 0); ok {
+		return o.At
+	}
+	return -1
+}
+
+func (c *cluster) values(topic string, partition int32, from int64) (out []string) {
+	c.t.Helper()
+	for _, r := range kafkatest.Read(c.t, c.Target, topic, partition, true) {
+		if r.Offset >= from {
+			out = append(out, string(r.Value))
+		}
+	}
+	return out
+}
+
+func readACL(topic string) *kadm.ACLBuilder {
+	return kadm.NewACLs().Topics(topic).ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:app").AllowHosts("*").Operations(kadm.OpRead)
+}
+
+func (c *cluster) granted(topic string) bool {
+	c.t.Helper()
+	got, err := c.admin.DescribeACLs(c.t.Context(), readACL(topic))
+	c.check(err)
+	c.check(got[0].Err)
+	return len(got[0].Described) > 0
+}
+
+func (c *cluster) grantOrRevoke(topic string) {
+	c.t.Helper()
+	var err error
+	was := c.granted(topic)
+	if was {
+		_, err = c.admin.DeleteACLs(c.t.Context(), readACL(topic))
+	} else {
+		_, err = c.admin.CreateACLs(c.t.Context(), readACL(topic))
+	}
+	c.check(err)
+	kafkatest.Eventually(c.t, patience, func() (bool, string) { return c.granted(topic) != was, "the ACL has not changed" })
+}

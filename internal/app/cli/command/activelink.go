@@ -1,0 +1,87 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/api"
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/phrase"
+)
+
+// activeWithin bounds the search for the active link: typing the name is faster.
+const activeWithin = 10 * time.Second
+
+// changes reports whether cmd changes something. Such a command never defaults to the active link: repeated after a failback,
+// it would act in the other direction.
+func changes(cmd *cobra.Command) bool {
+	if f := cmd.Flags().Lookup("acknowledge"); f != nil { // verify only reads without it
+		return f.Changed
+	}
+	return cmd.Flags().Lookup("yes") != nil || cmd.Name() == "run" // a drill has no prompt, but writes to both clusters
+}
+
+// chooseLink returns the only active one of several links for a command that reads, and otherwise asks for the name.
+func (e *Env) chooseLink(cmd *cobra.Command, links []string) (string, error) {
+	why := fmt.Sprintf("there are %d links (%s)", len(links), phrase.List(links))
+	if len(links) == 2 && !changes(cmd) { // of three links, at least two are active
+		switch name, err := e.activeOfTwo(cmd); {
+		case err != nil:
+			why = fmt.Sprintf("cannot tell which link is active (%v)", err)
+		case name != "":
+			ui.Printf(e.Stderr, "using link %s, since the other direction is idle\n", name)
+			return name, nil
+		}
+	}
+	lines := []string{why + ": name one with --link"}
+	const shown = 4
+	for _, link := range links[:min(len(links), shown)] {
+		lines = append(lines, ui.CommandIndent+e.lineWithLink(link))
+	}
+	return "", ui.Usage(errors.New(strings.Join(lines, "\n")))
+}
+
+// activeOfTwo returns "" if neither link is idle. It asks where links has found them.
+func (e *Env) activeOfTwo(cmd *cobra.Command) (string, error) {
+	ctx, cancel := context.WithTimeoutCause(cmd.Context(), activeWithin, fmt.Errorf("no response in %s", activeWithin))
+	defer cancel()
+	if e.Server == "" && e.hasConfig() {
+		if cfg, err := e.Load(cmd); err == nil {
+			for _, l := range cfg.Links {
+				if l.ReverseOf != "" {
+					return standby.ActiveOfPair(ctx, cfg, l)
+				}
+			}
+			return "", nil
+		}
+	}
+	svc, err := e.Service(cmd)
+	if err != nil {
+		return "", err
+	}
+	links, err := svc.Links(ctx)
+	if links = slices.DeleteFunc(links, api.Link.Idle); len(links) != 1 {
+		return "", err
+	}
+	return links[0].Name, nil
+}
+
+// lineWithLink returns the command line with --link added.
+func (e *Env) lineWithLink(link string) string {
+	words := []string{"lockstep"}
+	for _, arg := range e.Args {
+		words = append(words, phrase.ShellWord(strings.Replace(arg, e.Server, e.shownServer(), 1)))
+	}
+	at := len(words)
+	if i := slices.Index(e.Args, "--"); i >= 0 {
+		at = i + 1
+	}
+	return strings.Join(slices.Insert(words, at, "--"+linkFlag, phrase.ShellWord(link)), " ")
+}

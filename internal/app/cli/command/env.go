@@ -1,0 +1,125 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/config"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/input"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
+)
+
+// CompleteWithin bounds a completion's questions: somebody waits at the keyboard.
+const CompleteWithin = 2 * time.Second
+
+// NewEnv returns the environment of a command that reads the standard input of this process.
+func NewEnv(stdout, stderr io.Writer) *Env {
+	return &Env{Terminal: ui.Terminal{Stdin: os.Stdin, Interactive: ui.IsTerminal(os.Stdin), Stdout: stdout, Stderr: stderr}, LowerPriority: func() {}}
+}
+
+// Env is what all commands share: the terminal, the global flags and facts about the process.
+type Env struct {
+	ui.Terminal
+	ConfigFile    string
+	MM2Files      []string // of MirrorMaker 2, in place of ConfigFile
+	Server        string
+	TokenFile     string
+	CAFile        string
+	Version       string
+	Args          []string // the command line
+	LowerPriority func()   // lowers the priority of the process; it does nothing where other code shares the process
+
+	loaded    *config.Config // a pipe given as -c can be read only once
+	loadedFor *cobra.Command
+	token     string // of TokenFile, which may be a pipe too
+}
+
+// DefaultConfigFile is the configuration without -c.
+const DefaultConfigFile = "lockstep.yaml"
+
+// Load reads the configuration that the command line names. The service's own keys and tokens need not be readable.
+func (e *Env) Load(cmd *cobra.Command) (*config.Config, error) {
+	if e.loaded != nil && e.loadedFor == cmd {
+		return e.loaded, nil
+	}
+	return e.load(cmd, true)
+}
+
+// LoadAsService reads the configuration with every check that the service makes.
+func (e *Env) LoadAsService(cmd *cobra.Command) (*config.Config, error) { return e.load(cmd, false) }
+
+func (e *Env) load(cmd *cobra.Command, client bool) (*config.Config, error) {
+	source, err := e.Source(cmd)
+	if err != nil {
+		return nil, err
+	}
+	source.Client = client
+	defer waiting.BeginUnlimited(cmd.Context(), "the configuration to be read").End(cmd.Context())
+	e.loaded, err = input.Await(cmd.Context(), func() (*config.Config, error) { return config.Load(source) })
+	e.loadedFor = cmd
+	return e.loaded, err
+}
+
+// Source returns where the configuration comes from.
+func (e *Env) Source(cmd *cobra.Command) (config.Source, error) {
+	if len(e.MM2Files) > 0 {
+		if e.ConfigFile != "" || slices.Contains(e.MM2Files, "") {
+			return config.Source{}, ui.Usage(errors.New("--mm2 takes a file in place of -c: give one of them, and further settings as LOCKSTEP_ variables or flags"))
+		}
+		return config.Source{File: e.MM2Files[0], MM2: true, MoreFiles: e.MM2Files[1:], Env: os.Environ(), Flags: cmd.Flags()}, nil
+	}
+	file := e.ConfigFile
+	if file == "" {
+		if _, err := os.Stat(DefaultConfigFile); err == nil {
+			file = DefaultConfigFile
+		}
+	}
+	if file == "" && !hasEnvConfig() {
+		return config.Source{}, ui.Usage(fmt.Errorf("no configuration: name a file with -c or --mm2, or create %s with lockstep init", DefaultConfigFile))
+	}
+	return config.Source{File: file, Env: os.Environ(), Flags: cmd.Flags()}, nil
+}
+
+// ConfigFlags returns the flags that name the configuration, each after a space, for a command line that is printed.
+func (e *Env) ConfigFlags() (flags string) {
+	if e.ConfigFile != "" {
+		flags = " -c " + phrase.ShellWord(e.ConfigFile)
+	}
+	for _, file := range e.MM2Files {
+		flags += " --mm2 " + phrase.ShellWord(file)
+	}
+	return flags
+}
+
+// hasConfig reports whether a flag, the default file or the environment gives a configuration.
+func (e *Env) hasConfig() bool {
+	_, err := os.Stat(DefaultConfigFile)
+	return e.ConfigFlags() != "" || err == nil || hasEnvConfig()
+}
+
+func hasEnvConfig() bool {
+	for _, v := range os.Environ() {
+		if len(v) > len("LOCKSTEP_CLUSTERS__") && v[:len("LOCKSTEP_CLUSTERS__")] == "LOCKSTEP_CLUSTERS__" {
+			return true
+		}
+	}
+	return false
+}
+
+// SortedKeys returns the keys of m in order.
+func SortedKeys[V any](m map[string]V) []string {
+	keys := make([]string, 0, len(m))
+	for k := range m {
+		keys = append(keys, k)
+	}
+	slices.Sort(keys)
+	return keys
+}

@@ -1,0 +1,102 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/api"
+	"lockstep/config"
+	"lockstep/internal/app/apitls"
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/phrase"
+)
+
+// Backend returns a running service, or else a reader of the targets themselves. done frees
+// what it holds.
+func (e *Env) Backend(cmd *cobra.Command, link string) (b api.Backend, done func(), err error) {
+	if e.Server != "" || !e.hasConfig() {
+		svc, err := e.Service(cmd)
+		return svc, func() {}, err
+	}
+	cfg, err := e.Load(cmd)
+	if err != nil && e.ConfigFlags() == "" { // the service runs with its last valid configuration
+		svc, err := e.Service(cmd)
+		return svc, func() {}, err
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	svc, err := e.configuredClient(cmd.Context(), cfg.API)
+	if err != nil {
+		return nil, nil, err
+	}
+	links, err := svc.Links(cmd.Context())
+	if denied(err) {
+		return nil, nil, err
+	}
+	if err == nil && (e.ConfigFlags() == "" || serves(links, cfg, link)) {
+		return svc, func() {}, nil
+	}
+	fmt.Fprintln(e.Stderr, "no service answers at", cfg.API.Listen+": reading the clusters directly")
+	o := standby.NewOffline(cmd.Context(), cfg, NewLogger(e.Stderr, config.Log{Level: "warn"}))
+	return o, o.Close, nil
+}
+
+// OrOffline adds to an error that nobody listens that the target can be read too.
+func OrOffline(err error) error {
+	if errors.Is(err, api.ErrNoService) {
+		return fmt.Errorf("%w; with -c FILE the clusters are read directly", err)
+	}
+	return err
+}
+
+// serves reports whether the service that answered runs the links that are asked for: another one may listen there.
+func serves(links []api.Link, cfg *config.Config, only string) bool {
+	have := make(map[string]bool)
+	for _, l := range links {
+		have[l.Name] = true
+	}
+	for _, l := range cfg.Links {
+		if (only == "" || l.Name == only) && !have[l.Name] {
+			return false
+		}
+	}
+	return true
+}
+
+// Service returns a client of the running service: the one that --server names, else the one that the configuration
+// would start, else the default address. Faults of the configuration are no hindrance: the service runs with the one from
+// before them, and its status tells them.
+func (e *Env) Service(cmd *cobra.Command) (*api.Client, error) {
+	if e.Server != "" {
+		return e.client(cmd.Context(), e.Server, apitls.Trust{})
+	}
+	cfg, err := e.Load(cmd)
+	var bad *config.Errors
+	switch {
+	case err == nil:
+		return e.configuredClient(cmd.Context(), cfg.API)
+	case errors.As(err, &bad):
+		return e.serviceDespite(cmd, bad)
+	case ui.ExitCode(err) == ui.ExitUsage && e.ConfigFlags() == "":
+		return e.client(cmd.Context(), "", apitls.Trust{})
+	}
+	return nil, err
+}
+
+// serviceDespite is service with a configuration that has faults.
+func (e *Env) serviceDespite(cmd *cobra.Command, bad *config.Errors) (*api.Client, error) {
+	source, err := e.Source(cmd)
+	if err != nil {
+		return nil, err
+	}
+	endpoint, ok := config.Endpoint(source)
+	if !ok {
+		return nil, bad
+	}
+	fmt.Fprintf(e.Stderr, "the configuration has %s (lockstep validate lists them); querying the service at %s\n", phrase.GroupedCount(len(bad.Faults), "error"), endpoint.Listen)
+	return e.configuredClient(cmd.Context(), endpoint)
+}

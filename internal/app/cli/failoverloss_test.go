@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"bytes"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/test/kafkatest"
+)
+
+// beforeSeal is a standard error that calls its function when a run reports the step seal.
+type beforeSeal func()
+
+func (f beforeSeal) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("seal: ")) {
+		f()
+	}
+	return len(line), nil
+}
+
+// Minutes can pass between the plan and the seals, at the prompt or waiting for a broker.
+func TestFailover_CountsWhatWasWrittenSinceThePlan(t *testing.T) {
+	t.Parallel()
+	for want, sourceFails := range map[string]bool{"it lacks 7 records": false, "it lacks no known records": true} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			g := newSharedGroup(t)
+			var out bytes.Buffer
+			env := command.NewEnv(&out, beforeSeal(sync.OnceFunc(func() {
+				kafkatest.Produce(t, g.src, "one", 0, kafkatest.Records(7, 2))
+				if sourceFails {
+					g.src.Close()
+				}
+			})))
+			if code := Run(env, []string{"failover", "run", "dr", "--yes", "-c", g.file}); code != ui.ExitOK || !strings.Contains(out.String(), want) {
+				t.Errorf("exit code %d, want 0 and %q:\n%s", code, want, &out)
+			}
+		})
+	}
+}
+
+// No node runs after the restore, so the last stored report of the lane is that it has stopped.
+func TestFailover_PlanAfterARestore(t *testing.T) {
+	t.Parallel()
+	g := newSharedGroup(t)
+	if _, err := kadm.NewClient(g.src.Admin()).DeleteTopics(t.Context(), "one", "two"); err != nil {
+		t.Fatal(err)
+	}
+	kafkatest.Topic(t, g.src, kafkatest.TopicOptions{Name: "one", Partitions: 1})
+	g.run(ui.ExitPartial, "run --once", "recreated")
+	g.run(ui.ExitOK, "failback run dr --yes --topics one,two")
+	if plan := g.run(ui.ExitOK, "failover plan dr", "safe: yes", "3 topics complete"); strings.Contains(plan, "deleted") {
+		t.Error("the plan calls a restored topic deleted")
+	}
+}

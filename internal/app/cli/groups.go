@@ -1,0 +1,395 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/api"
+	"lockstep/checkpoint"
+	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/model"
+)
+
+func (a *app) groupsCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:     "groups",
+		Short:   "List consumer groups and repair their offset sync",
+		Example: `  lockstep groups list`,
+	}
+	c.AddCommand(a.groupsListCommand(), a.groupsShowCommand(), a.groupsHistoryCommand(), a.groupsAcceptCommand())
+	return c
+}
+
+const offlineGroups = "\n\nIt queries the running service, or else reads the last known offsets from the state topic."
+
+func (a *app) groupsListCommand() *cobra.Command {
+	var link, order string
+	var filter api.GroupFilter
+	c := &cobra.Command{
+		Use:   "list [LINK]",
+		Short: "List the source's consumer groups and their sync state",
+		Long: `List the source's consumer groups and their sync state. LAG is the number of unread source
+offsets, and LAG-TIME the age of the oldest. REREAD is how many records a group would read twice
+after a failover now. AGE is the time since its committed offsets were fetched.` + offlineGroups,
+		Example: `  lockstep groups list --sort lag
+  lockstep groups list --state moved_on_target`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			compare, err := groupOrder(order)
+			if err == nil {
+				err = checkGroupStates(filter.States)
+			}
+			if err != nil {
+				return ui.Usage(err)
+			}
+			out := api.Groups{Schema: api.Schema, Groups: []api.Group{}}
+			err = a.askTarget(cmd, link, func(b api.Backend, name string) error {
+				groups, err := filteredGroups(cmd, b, name, filter)
+				out.Groups = append(out.Groups, groups...)
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			slices.SortStableFunc(out.Groups, compare)
+			out.Total = len(out.Groups)
+			if err := a.Print(out, a.groupsTable(out.Groups)); err != nil || len(out.Groups) > 0 || a.Output != "table" {
+				return err
+			}
+			return a.explainNoGroups(cmd, link)
+		},
+	}
+	f := c.Flags()
+	f.StringVar(&link, "link", "", "only this link")
+	f.StringSliceVar(&filter.States, "state", nil, "only groups in these states")
+	f.BoolVar(&filter.All, "all", false, "include excluded groups, and those without offsets in the link's topics")
+	f.StringVar(&order, "sort", "name", "name, state (worst first), lag (largest first) or age (oldest first)")
+	return a.AnyLink(c)
+}
+
+// explainNoGroups says why a list of groups is empty.
+func (a *app) explainNoGroups(cmd *cobra.Command, link string) error {
+	return a.askTarget(cmd, link, func(b api.Backend, name string) error {
+		groups, err := b.Groups(cmd.Context(), name)
+		if err != nil {
+			return err
+		}
+		if len(groups) == 0 {
+			ui.Printf(a.Stderr, "%s: no groups found on the source yet; lockstep status shows whether the link is running\n", name)
+			return nil
+		}
+		counts := make(map[string]int)
+		for _, g := range groups {
+			counts[g.State]++
+		}
+		ui.Printf(a.Stderr, "%s: of %s of the source none is shown here: %s; --all shows them, and groups show GROUP says why\n", name, phrase.GroupedCount(len(groups), "group"),
+			lanesText(api.Counts{ByState: counts}))
+		return nil
+	})
+}
+
+// filteredGroups lets a service choose; what the target shows is chosen here.
+func filteredGroups(cmd *cobra.Command, b api.Backend, link string, f api.GroupFilter) ([]api.Group, error) {
+	if svc, ok := b.(*api.Client); ok {
+		return svc.FilteredGroups(cmd.Context(), link, f)
+	}
+	groups, err := b.Groups(cmd.Context(), link)
+	return f.Apply(groups), err
+}
+
+// askTarget calls f for every link, or only for the named one, with the running service or, with -c and no service, what
+// reads the targets themselves.
+func (a *app) askTarget(cmd *cobra.Command, only string, f func(b api.Backend, name string) error) error {
+	if err := a.CheckOutput("table", "json", "csv"); err != nil {
+		return err
+	}
+	b, done, err := a.Backend(cmd, only)
+	if err != nil {
+		return err
+	}
+	defer done()
+	return command.OrOffline(eachLink(cmd.Context(), b, only, func(name string) error { return f(b, name) }))
+}
+
+func checkGroupStates(states []string) error {
+	known := checkpoint.States()
+	for _, s := range states {
+		if !slices.Contains(known, checkpoint.State(s)) {
+			return fmt.Errorf("--state %s: states are %s", s, joinStates(known))
+		}
+	}
+	return nil
+}
+
+func joinStates(states []checkpoint.State) string {
+	words := make([]string, len(states))
+	for i, s := range states {
+		words[i] = string(s)
+	}
+	return strings.Join(words, ", ")
+}
+
+// groupOrder returns how groups are sorted; those that are equal stay by link and name.
+func groupOrder(by string) (func(a, b api.Group) int, error) {
+	records := func(p *int64) int64 {
+		if p == nil {
+			return -1
+		}
+		return *p
+	}
+	age := func(p *float64) float64 {
+		if p == nil {
+			return -1
+		}
+		return *p
+	}
+	switch by {
+	case "name":
+		return func(a, b api.Group) int { return cmp.Compare(a.Group, b.Group) }, nil
+	case "state":
+		return func(a, b api.Group) int { return checkpoint.State(b.State).Compare(checkpoint.State(a.State)) }, nil
+	case "lag":
+		return func(a, b api.Group) int { return cmp.Compare(records(b.LagRecords), records(a.LagRecords)) }, nil
+	case "age":
+		return func(a, b api.Group) int { return cmp.Compare(age(b.AgeSeconds), age(a.AgeSeconds)) }, nil
+	}
+	return nil, fmt.Errorf("--sort %s: want name, state, lag or age", by)
+}
+
+func (a *app) groupsTable(groups []api.Group) *ui.Table {
+	if a.Output == "csv" {
+		return groupsCSV(groups)
+	}
+	t := &ui.Table{Head: []string{"GROUP", "STATE", "TYPE", "PARTS", "LAG", "LAG-TIME", "REREAD", "AGE"}}
+	several := slices.ContainsFunc(groups, func(g api.Group) bool { return g.Link != groups[0].Link })
+	for _, g := range groups {
+		name := g.Group
+		if several {
+			name = g.Link + ":" + name
+		}
+		t.Add(cmp.Or(name, `""`), g.State, cmp.Or(g.Type, "-"), strconv.Itoa(g.Partitions.Total), ui.Offset(g.LagRecords), ui.LagTime(g.LagSeconds, g.LagAtLeast),
+			ui.Offset(g.RecordsAgain), ui.Seconds(g.AgeSeconds))
+	}
+	return t
+}
+
+func groupsCSV(groups []api.Group) *ui.Table {
+	t := &ui.Table{Head: []string{"LINK", "GROUP", "STATE", "TYPE", "PARTITIONS", "LAG", "LAG SECONDS", "AGAIN", "AGE SECONDS"}}
+	for _, g := range groups {
+		t.Add(g.Link, g.Group, g.State, g.Type, strconv.Itoa(g.Partitions.Total), ui.Offset(g.LagRecords), decimal(g.LagSeconds), ui.Offset(g.RecordsAgain), decimal(g.AgeSeconds))
+	}
+	return t
+}
+
+// decimal prints a number for other programs, "-" when it is not known.
+func decimal(p *float64) string {
+	if p == nil {
+		return "-"
+	}
+	return strconv.FormatFloat(*p, 'f', -1, 64)
+}
+
+func (a *app) groupsShowCommand() *cobra.Command {
+	var link string
+	c := &cobra.Command{
+		Use:   "show [LINK] GROUP",
+		Short: "Show a group's committed offsets on source and target",
+		Long: `Show a group's committed offsets on source and target, and the remedy for those that are not in
+sync.` + offlineGroups,
+		Example:           `  lockstep groups show billing`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: a.completeGroups,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var shown []api.GroupDetail
+			err := a.askTarget(cmd, link, func(b api.Backend, name string) error {
+				g, err := b.Group(cmd.Context(), name, args[0])
+				if err == nil {
+					shown = append(shown, g)
+				} else if link != "" || !isNotFound(err) {
+					return err
+				}
+				return nil
+			})
+			if err != nil {
+				return err
+			}
+			return a.printGroups(args[0], shown)
+		},
+	}
+	c.Flags().StringVar(&link, "link", "", "only this link")
+	return withGroupFlag(a.AnyLink(c))
+}
+
+func (a *app) printGroups(name string, groups []api.GroupDetail) error {
+	switch {
+	case len(groups) == 0:
+		return ui.Usage(fmt.Errorf("no group %q on any link: lockstep groups list --all shows the groups", name))
+	case a.Output == "json" && len(groups) == 1:
+		return a.Print(api.GroupAnswer{Schema: api.Schema, Group: groups[0], Total: len(groups[0].Positions)}, nil)
+	case a.Output == "json":
+		return ui.Usage(fmt.Errorf("%d links have a group %q: name one with --link", len(groups), name))
+	case a.Output == "csv":
+		return a.Print(nil, positionsTable(groups...))
+	}
+	for i, g := range groups {
+		if i > 0 {
+			fmt.Fprintln(a.Stdout)
+		}
+		if err := groupTable(g).Write(a.Stdout); err != nil {
+			return err
+		}
+		if len(g.Positions) == 0 {
+			continue
+		}
+		fmt.Fprintln(a.Stdout)
+		if err := positionsTable(g).Write(a.Stdout); err != nil {
+			return err
+		}
+		a.positionTroubles(g)
+	}
+	return nil
+}
+
+func groupTable(g api.GroupDetail) *ui.Table {
+	t := &ui.Table{Head: []string{"GROUP", g.Link + ":" + g.Group.Group}}
+	t.Add("state", g.State)
+	if g.Detail != "" {
+		t.Add("detail", g.Detail)
+	}
+	if g.Remedy != "" {
+		t.Add("what to do", remedyText(g.Remedy))
+	}
+	if g.Pipeline {
+		t.Add("pipeline", "offsets are committed on the target after the group's output is copied")
+	}
+	if g.WaitsFor != "" {
+		t.Add("newer offsets wait for", g.WaitsFor)
+	}
+	if g.TargetGroup != g.Group.Group {
+		t.Add("name on the target", g.TargetGroup)
+	}
+	t.Add("type", cmp.Or(g.Type, "-"))
+	t.Add("state on source, target", cmp.Or(g.SourceState, "-")+", "+cmp.Or(g.TargetState, "-"))
+	t.Add("behind on the source", ui.BehindText(g.LagRecords, g.LagSeconds, g.LagAtLeast))
+	t.Add("would read again", ui.Offset(g.RecordsAgain))
+	t.Add("age of these offsets", ui.Seconds(g.AgeSeconds))
+	return t
+}
+
+func positionsTable(groups ...api.GroupDetail) *ui.Table {
+	t := &ui.Table{Head: []string{"TOPIC", "PARTITION", "SOURCE", "TRANSLATED", "TARGET", "STATE", "LAG", "AGAIN"}, Labels: map[string]string{"AGAIN": "REREAD"}}
+	for _, g := range groups {
+		for _, p := range g.Positions {
+			t.Add(p.Topic, strconv.Itoa(int(p.Partition)), ui.Offset(p.SourceOffset), ui.Offset(p.TranslatedOffset), ui.Offset(p.TargetOffset), p.State,
+				ui.Offset(p.LagRecords), ui.Offset(p.RecordsAgain))
+		}
+	}
+	return t
+}
+
+// positionTroubles prints what was seen at positions, those with the same words together, and leaves out what is said of
+// the group as a whole.
+func (a *app) positionTroubles(g api.GroupDetail) {
+	type words struct{ state, detail, remedy string }
+	var order []words
+	where := make(map[words][]string)
+	for _, p := range g.Positions {
+		w := words{p.State, p.Detail, p.Remedy}
+		if p.Detail == "" || w == (words{g.State, g.Detail, g.Remedy}) {
+			continue
+		}
+		if where[w] == nil {
+			order = append(order, w)
+		}
+		where[w] = append(where[w], fmt.Sprintf("%s/%d", p.Topic, p.Partition))
+	}
+	for _, w := range order {
+		ui.Printf(a.Stdout, "\n%s: %s\n", phrase.List(where[w]), w.state)
+		ui.Printf(a.Stdout, "  %s\n", w.detail)
+		if w.remedy != "" && w.state != string(checkpoint.StateSynced) {
+			a.remedy(w.remedy)
+		}
+	}
+}
+
+func (a *app) groupsHistoryCommand() *cobra.Command {
+	var link string
+	c := &cobra.Command{
+		Use:   "history [LINK] GROUP",
+		Short: "Show a group's committed offsets over the last week",
+		Long: `Show a group's committed offsets over the last week: about twenty samples, closer together the
+newer they are. A topic appears in the samples in which it changed.` + offlineGroups,
+		Example:           `  lockstep groups history billing`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: a.completeGroups,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			out := api.GroupHistory{Schema: api.Schema, History: []api.GroupMoment{}}
+			found := false
+			err := a.askTarget(cmd, link, func(b api.Backend, name string) error {
+				moments, err := b.GroupHistory(cmd.Context(), name, args[0])
+				if isNotFound(err) && link == "" {
+					return nil
+				}
+				found = found || err == nil
+				out.History = append(out.History, moments...)
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			if !found {
+				return ui.Usage(fmt.Errorf("no link knows a group %q: lockstep groups list --all shows the groups", args[0]))
+			}
+			return a.Print(out, historyTable(out.History))
+		},
+	}
+	c.Flags().StringVar(&link, "link", "", "only this link")
+	return withGroupFlag(a.AnyLink(c))
+}
+
+func historyTable(moments []api.GroupMoment) *ui.Table {
+	t := &ui.Table{Head: []string{"AT", "TOPIC", "PARTITION", "SOURCE", "TRANSLATED", "TARGET", "STATE"}}
+	for _, m := range moments {
+		for _, p := range m.Positions {
+			t.Add(m.At.UTC().Format(time.RFC3339), p.Topic, strconv.Itoa(int(p.Partition)), ui.Offset(p.SourceOffset), ui.Offset(p.TranslatedOffset), ui.Offset(p.TargetOffset), p.State)
+		}
+	}
+	return t
+}
+
+func (a *app) groupsAcceptCommand() *cobra.Command {
+	var c ui.Consent
+	var link string
+	cmd := &cobra.Command{
+		Use:   "accept [LINK] GROUP...",
+		Short: "Overwrite groups' target offsets with those of the source",
+		Long: `Commit the source's offsets of groups on the target, even if they were changed there or the
+source's offset is suspect. For a group that was deleted on the source, the sync state is
+dropped and the target keeps its offsets. Groups with members on the target are skipped.`,
+		Example:           `  lockstep groups accept billing --link dr`,
+		Args:              cobra.MinimumNArgs(1),
+		ValidArgsFunction: a.completeGroups,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.give(cmd, &c, linkOrder{link, model.Order{Kind: model.OrderAccept, Groups: args}})
+		},
+	}
+	cmd.Flags().StringVar(&link, "link", "", "the link")
+	c.AddFlags(cmd)
+	return withGroupFlag(a.OneLink(cmd))
+}
+
+// withGroupFlag lets cmd take groups with --group too. A name that starts with a dash cannot be an argument.
+func withGroupFlag(cmd *cobra.Command) *cobra.Command {
+	groups := cmd.Flags().StringArray("group", nil, "the group, instead of an argument; for names that start with a dash")
+	valid, run := cmd.Args, cmd.RunE
+	cmd.Args = func(cmd *cobra.Command, args []string) error { return valid(cmd, slices.Concat(args, *groups)) }
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { return run(cmd, slices.Concat(args, *groups)) }
+	return cmd
+}

@@ -1,0 +1,168 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"lockstep/config"
+	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/ui"
+)
+
+func fits(t *testing.T, what, text string, columns int) {
+	t.Helper()
+	for line := range strings.SplitSeq(text, "\n") {
+		if n := utf8.RuneCountInString(line); n > columns {
+			t.Errorf("%s: a line of %d columns: %s", what, n, line)
+		}
+	}
+}
+
+// redirection is where the shell takes over in an example.
+var redirection = regexp.MustCompile(` [<>|] .*`)
+
+func TestHelp_EveryCommandFitsAndHasExamplesThatParse(t *testing.T) {
+	t.Parallel()
+	for _, c := range allCommands(newRoot(&command.Env{})) {
+		path := c.CommandPath()
+		out, errs, code := lockstep(t, append(strings.Fields(path)[1:], "--help")...)
+		if code != ui.ExitOK || !strings.Contains(out, "\nExamples:\n") || !strings.Contains(c.Example, path) {
+			t.Errorf("%s: exit code %d, or no example of its own: %s%s", path, code, out, errs)
+		}
+		fits(t, path, out, 100)
+		for example := range strings.Lines(c.Example) {
+			text, ok := strings.CutPrefix(strings.TrimSpace(example), "lockstep ")
+			if err := (commandLine{redirection.ReplaceAllString(text, ""), true}).check(); !ok || err != nil {
+				t.Errorf("%s: example %q: %v", path, example, err)
+			}
+		}
+	}
+}
+
+func TestHelp_GroupsTheCommands(t *testing.T) {
+	t.Parallel()
+	out, _, _ := lockstep(t, "--help")
+	if !strings.Contains(out, "Disaster recovery:\n  drill") || strings.Contains(out, "Additional Commands") {
+		t.Error(out)
+	}
+}
+
+func TestCommandsPage_IsCurrent(t *testing.T) {
+	t.Parallel()
+	const file = "../../../docs/commands.md"
+	want := commandsPage(newRoot(&command.Env{}))
+	if os.Getenv("UPDATE_DOCS") != "" {
+		if err := os.WriteFile(file, []byte(want), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	got, err := os.ReadFile(file)
+	if diff := cmp.Diff(want, string(got)); err != nil || diff != "" {
+		t.Errorf("run UPDATE_DOCS=1 go test -run TestCommandsPage ./internal/app/cli: %v\n%s", err, diff)
+	}
+}
+
+const commandsIntro = `# Commands
+
+<!-- Generated: UPDATE_DOCS=1 go test -run TestCommandsPage ./internal/app/cli -->
+
+'lockstep help' followed by a command explains that command and its flags in full.
+
+- The link is the first argument or '--link'. With one link, neither is needed. Commands that only read ignore [an idle direction](failback.md).
+- A command that changes something prints its plan and prompts. It takes '--yes' ('-y'), '--dry-run', '--reason' and '--timeout'.
+- A command that waits says so on standard error within five seconds, and [gives up](#waiting-and-timeouts) after '--timeout'.
+- 'run', 'validate' and 'config show' take configuration keys as flags, such as '--log.level debug'.
+- Tables fit the terminal. In a pipe each row is one line with whole values.
+- Control characters in names are escaped. In CSV with a header, an apostrophe precedes a name that a spreadsheet would run as a formula.
+- Exit codes: 0 done, 1 failed, 2 wrong command line or configuration, 3 rejected, 4 timed out, 5 partly done.
+
+| Flag of every command | Meaning |
+|---|---|
+`
+
+const commandsSections = `
+## With and without a service
+
+'''console
+$ lockstep groups list -c lockstep.yaml
+no service answers at 127.0.0.1:7480: reading the clusters directly
+'''
+
+'-c' names the configuration, and with it two things: the service to query, at 'api.listen', and the clusters to connect to.
+So with a configuration, many commands also work while no service runs. A 'lockstep.yaml' in the current directory, or '--mm2', does the same.
+
+| Commands | Where they get their data |
+|---|---|
+| 'groups list', 'groups show', 'groups history', 'translate', 'gaps', 'topics list', 'topics diff', 'links refresh' | The service. If none responds, the clusters. The first five then need only the state topic on the target, so they work while the source is down. |
+| 'failover', 'failback' | The clusters, also while a service runs. With '--server', that service does the work. |
+| 'validate', 'verify', 'drill', 'offsets', 'snapshot', 'rules', 'restore', 'topics repair', 'links remove' | Always the clusters, with the Kafka logins of the configuration. |
+| 'status', 'lag', 'ready', 'lanes', 'cluster', and the other commands of 'links', 'topics' and 'groups' | Always the service. |
+
+With '--server', the commands of the first row query only that service. With '-c', they also read the clusters if the service that
+responds does not run the configured links.
+
+## Waiting and timeouts
+
+'''console
+$ lockstep failover plan dr --timeout 20s
+waiting 3s for cluster backup: broker 2 at b2.example:9092 does not respond
+'''
+
+A command that advances shows its progress instead. Without a terminal, those lines start with 'working for'.
+A command that gives up names what it waited for, and exits with 4. Time at a prompt does not count.
+
+| Command | '--timeout' limits | Default |
+|---|---|---|
+| Commands that only read, and the plan before a prompt | each wait without progress, so a long 'verify' is not cut off | 1m |
+| Commands that change something | the change | 1m; 10m for 'topics repair' and 'topics adopt --match' |
+| 'failover' and 'failback': 'run', 'resume', 'abort' | the run, which can be resumed afterwards | 1h |
+| 'run --once', 'run --dry-run' | the time in which no lane advances, and each wait | 10m; none with '--once' and '--adopt' or '--wait' |
+| 'drill run', 'support-bundle', 'ready' | the whole command | see '--help' |
+
+A single request to a broker fails after 15 seconds, and most requests to a service after 30, even with a longer '--timeout'.
+With '--server', a command reports only that it waits for the service; after 20 seconds the service responds with the cause.
+`
+
+// commandsPage has a table for each group of commands. Flags that the introduction names are left out of the rows.
+func commandsPage(root *cobra.Command) string {
+	var b strings.Builder
+	b.WriteString(strings.ReplaceAll(commandsIntro, "'", "`"))
+	root.PersistentFlags().VisitAll(func(f *pflag.Flag) {
+		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.TrimPrefix("-"+f.Shorthand+", --"+f.Name, "-, "), f.Usage)
+	})
+	b.WriteString(strings.ReplaceAll(commandsSections, "'", "`"))
+	keys := pflag.NewFlagSet("", pflag.ContinueOnError)
+	config.AddFlags(keys)
+	for _, g := range root.Groups() {
+		fmt.Fprintf(&b, "\n## %s\n\n| Command | Purpose | Flags | Example |\n|---|---|---|---|\n", g.ID)
+		for _, top := range root.Commands() {
+			for _, c := range allCommands(top) {
+				if top.GroupID == g.ID && !c.HasSubCommands() {
+					b.WriteString(commandRow(c, keys))
+				}
+			}
+		}
+	}
+	return b.String()
+}
+
+func commandRow(c *cobra.Command, keys *pflag.FlagSet) string {
+	var flags []string
+	changes := c.Flags().Lookup("yes") != nil
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if common := changes && strings.Contains(" yes dry-run reason timeout ", " "+f.Name+" "); !common && f.Name != "link" && keys.Lookup(f.Name) == nil {
+			flags = append(flags, "`--"+f.Name+"`")
+		}
+	})
+	use := strings.TrimPrefix(c.Parent().CommandPath()+" "+c.Use, "lockstep ")
+	example, _, _ := strings.Cut(strings.TrimSpace(c.Example), "\n")
+	return fmt.Sprintf("| `%s` | %s | %s | `%s` |\n", strings.ReplaceAll(use, "|", `\|`), c.Short, strings.Join(flags, " "), redirection.ReplaceAllString(example, ""))
+}

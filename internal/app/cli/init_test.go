@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"lockstep/config"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/input"
+	"lockstep/internal/test/kafkatest"
+)
+
+func TestInit_PromptsAndOverwritesNothing(t *testing.T) {
+	t.Parallel()
+	src, dst := kafkatest.FakePair(t)
+	file, topics := filepath.Join(t.TempDir(), "new.yaml"), `a\.b"#: $DATA_DIR`
+	properties := tempFile(t, `a "b" #c.properties`, "bootstrap.servers="+dst.Brokers()[0])
+	answers := "\n\n " + src.Brokers()[0] + ",\r\n\n\n" + properties + "\n" // the source is skipped at first
+	out, errs, code := typed(t, strings.NewReader(answers), "init", "-c", file, "--topics", topics)
+	if code != ui.ExitOK || !strings.HasSuffix(out, "lockstep run -c "+file+"\n") {
+		t.Fatalf("exit code %d: %s%s", code, out, errs)
+	}
+	if _, errs, code = lockstep(t, "init", "-c", file, "--source", "a:1", "--target", "b:1", "--no-check"); code != ui.ExitRefused {
+		t.Errorf("again: exit code %d: %s", code, errs)
+	}
+	cfg, err := config.Load(config.Source{File: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := []string{cfg.Clusters["primary"].Brokers[0], cfg.Clusters["backup"].Brokers[0], cfg.Links[1].ReverseOf, cfg.Links[1].Topics.Include[0]}
+	if want := []string{src.Brokers()[0], dst.Brokers()[0], "dr", topics}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestInit_WritesNoSecret(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "new.yaml")
+	login := tempFile(t, "client.properties", "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=u\nsasl.password=hunter2")
+	out, errs, _ := lockstep(t, "init", "-c", file, "--no-check", "--source", kafkatest.Address(t), "--source-properties", login, "--target", kafkatest.Address(t))
+	if text, err := os.ReadFile(file); err != nil || strings.Contains(string(text)+out+errs, "hunter2") {
+		t.Errorf("%v\n%s%s%s", err, text, out, errs)
+	}
+}
+
+func TestInit_WritesNothingAfterAnError(t *testing.T) {
+	t.Parallel()
+	one := kafkatest.NewFake(t).Brokers()[0]
+	for want, args := range map[string][]string{
+		"no answer":               nil,
+		"are one cluster: both":   {"--target", one},
+		"they have the same id":   {"--target", strings.Replace(one, "127.0.0.1", "localhost", 1)},
+		"connection refused":      {"--target", kafkatest.Address(t)},
+		"lockstep: --target: ":    {"--target", "user:hunter2@" + one},
+		"--target-properties: \"": {"--target-properties", "missing"},
+		"--topics: ":              {"--target", kafkatest.Address(t), "--topics", "*"},
+	} {
+		file := filepath.Join(t.TempDir(), "new.yaml")
+		_, errs, code := typed(t, strings.NewReader(""), append([]string{"init", "-c", file, "--source", one}, args...)...)
+		if code == ui.ExitOK || input.Exists(file) || strings.Count(errs, want) != 1 || strings.Contains(errs, "hunter2") {
+			t.Errorf("%v: exit code %d, want %q once in: %s", args, code, want, errs)
+		}
+	}
+}

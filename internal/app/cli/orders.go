@@ -1,0 +1,120 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/api"
+	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/model"
+)
+
+// linkOrder is an order for one link of a running service.
+type linkOrder struct {
+	link  string
+	order model.Order
+}
+
+// give has the running service carry out orders, under the one rule for changes.
+func (a *app) give(cmd *cobra.Command, c *ui.Consent, orders ...linkOrder) error {
+	if err := a.CheckConsent(c); err != nil {
+		return err // before a service is asked for anything
+	}
+	svc, err := a.Service(cmd)
+	if err != nil {
+		return err
+	}
+	by := standby.Operator()
+	for i := range orders {
+		orders[i].order.By, orders[i].order.Reason = by, c.Reason
+	}
+	o := &confirmedOrders{svc: svc, orders: orders}
+	return a.CarryOut(cmd, c, ui.Change{Plan: o.plan, Recheck: o.recheck, Do: o.do, Next: a.Line("status")})
+}
+
+// giveAll sends the orders one after the other. Once one of them was carried out, the failure of a later one is a step
+// that failed.
+func giveAll(ctx context.Context, to api.Carer, orders []linkOrder, dryRun bool) ([]model.OrderStep, error) {
+	var out []model.OrderStep
+	for i, o := range orders {
+		o.order.DryRun = dryRun
+		steps, err := to.Order(ctx, o.link, o.order)
+		if err != nil && (dryRun || i == 0) {
+			return nil, err
+		}
+		if err != nil {
+			steps = []model.OrderStep{{Subject: o.link, Does: string(o.order.Kind), Error: err.Error()}}
+		}
+		out = append(out, steps...)
+	}
+	return out, nil
+}
+
+// laneOrders makes one order per link out of lane names.
+func laneOrders(kind model.OrderKind, names []string) ([]linkOrder, error) {
+	var out []linkOrder
+	for _, name := range names {
+		link, topic, partition, err := parseLane(name)
+		if err != nil {
+			return nil, err
+		}
+		o := orderFor(&out, link, kind)
+		o.Lanes = append(o.Lanes, model.LaneRef{Topic: topic, Partition: partition})
+	}
+	return out, nil
+}
+
+// topicOrders makes one order per link out of topic names.
+func topicOrders(kind model.OrderKind, names []string) ([]linkOrder, error) {
+	var out []linkOrder
+	for _, name := range names {
+		m := topicPattern.FindStringSubmatch(name)
+		if m == nil {
+			return nil, fmt.Errorf("topic %q: want LINK:TOPIC, as in dr:orders", name)
+		}
+		o := orderFor(&out, m[1], kind)
+		o.Topics = append(o.Topics, m[2])
+	}
+	return out, nil
+}
+
+// orderFor returns the link's order in orders, where it is added when it is not there yet.
+func orderFor(orders *[]linkOrder, link string, kind model.OrderKind) *model.Order {
+	for i := range *orders {
+		if (*orders)[i].link == link {
+			return &(*orders)[i].order
+		}
+	}
+	*orders = append(*orders, linkOrder{link: link, order: model.Order{Kind: kind}})
+	return &(*orders)[len(*orders)-1].order
+}
+
+// lanesOrAll makes orders for the lanes that are named, or for every stopped lane of a link.
+func (a *app) lanesOrAll(cmd *cobra.Command, kind model.OrderKind, args []string, all bool) ([]linkOrder, error) {
+	switch {
+	case all && len(args) == 1 && !strings.ContainsAny(args[0], ":/") && command.Link(cmd) == "":
+		return []linkOrder{{args[0], model.Order{Kind: kind, All: true}}}, nil
+	case all && len(args) > 0:
+		return nil, ui.Usage(errors.New("name lanes, or give --all, not both"))
+	case all:
+		link, err := a.OnlyLink(cmd)
+		return []linkOrder{{link, model.Order{Kind: kind, All: true}}}, err
+	case len(args) == 0:
+		return nil, ui.Usage(errors.New("name lanes as LINK:TOPIC/PARTITION, or give --all"))
+	}
+	names, err := a.laneNames(cmd, args)
+	if err != nil {
+		return nil, err
+	}
+	orders, err := laneOrders(kind, names)
+	if err != nil {
+		return nil, ui.Usage(err)
+	}
+	return orders, nil
+}

@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"lockstep/config"
+	"lockstep/internal/app/service/servicetest"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/test/kafkatest"
+)
+
+func TestUnsecuredCluster_StatusAndValidateWarn(t *testing.T) {
+	t.Parallel()
+	src, dst := kafkatest.FakePair(t)
+	p := servicetest.StartCluster(t, src, dst, servicetest.LinkLine("dr", "orders"), 1)[0]
+	kafkatest.Eventually(t, time.Minute, func() (bool, string) {
+		err := p.Client.Ready(t.Context())
+		return err == nil, fmt.Sprint(err)
+	})
+	for _, line := range []string{"status", "status -o json", "validate", "validate -o json"} {
+		if out := commandOf(t, p, ui.ExitOK, strings.Fields(line)...); !strings.Contains(out, config.UnsecuredWarning) {
+			t.Errorf("%s does not warn:\n%s", line, out)
+		}
+	}
+	text, err := os.ReadFile(p.File)
+	if err == nil {
+		err = os.WriteFile(p.File, []byte(strings.Replace(string(text), "cluster: {", "cluster: {secret: "+strings.Repeat("s", 32)+", ", 1)), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if out := commandOf(t, p, ui.ExitOK, "validate"); strings.Contains(out, config.UnsecuredWarning) {
+		t.Errorf("validate warns about a file with a secret:\n%s", out)
+	}
+	if out := commandOf(t, p, ui.ExitOK, "status"); !strings.Contains(out, config.UnsecuredWarning) {
+		t.Errorf("status must warn until the restart:\n%s", out)
+	}
+}

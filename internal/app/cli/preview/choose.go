@@ -1,0 +1,146 @@
+package preview
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"lockstep/internal/app/cli/preview/fields"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/rules/mask"
+)
+
+// What a suggested rule does to a field.
+const (
+	allowed = "allow"
+	hashed  = string(mask.Hash)
+	removed = string(mask.Remove)
+)
+
+// The configuration's limits.
+const (
+	maxRules   = 1000
+	maxMasks   = 200 - 1 // rule may add one
+	maxAllowed = 1000
+)
+
+const shownValues = 3
+
+// choose decides what the rule does to each field.
+func (t *topicSuggestion) choose(withValues bool) {
+	byField := map[*fields.Field]*suggestedField{}
+	for _, found := range t.found {
+		f := &suggestedField{clearField: describeField(found), found: found}
+		f.Action, f.Why = t.action(found)
+		if withValues {
+			values := found.Values()
+			f.Values = values[:min(len(values), shownValues)]
+		}
+		if twin := byField[found.Twin]; twin != nil {
+			if f.twin, twin.twin = twin, f; f.replaced() && twin.replaced() && f.Action != twin.Action {
+				f.set(hashed, "")
+			}
+		}
+		if f.root() == mask.RootKey && found.InMap {
+			t.note("the names in " + f.Path + " look like data, and stay in clear when the key is hashed")
+		}
+		t.Fields, byField[found] = append(t.Fields, f), f
+	}
+	t.limit(allowed, maxAllowed)
+	t.limit(hashed, maxMasks)
+}
+
+func (t *topicSuggestion) action(f *fields.Field) (action, why string) {
+	personal, root := len(f.Personal()) > 0, fields.Root(f.Path)
+	switch {
+	case f.Path == mask.RootValue && t.format == "text" && (personal || f.Doubt() != ""):
+		return hashed, f.Doubt() // without its value the record would be a tombstone
+	case !t.nameable(f) && root == mask.RootKey:
+		return hashed, f.Opaque()
+	case !t.nameable(f):
+		return removed, cmp.Or(f.Opaque(), "the rule cannot name it")
+	case f.JoinsWith != "" && f.Opaque() == "":
+		return hashed, "to join with " + f.JoinsWith
+	case personal && (f.InKey() || f.Opaque() == ""):
+		return cmp.Or(string(f.Realistic), hashed), ""
+	case f.Doubt() != "" && f.Path == mask.RootValue:
+		return hashed, f.Doubt()
+	case f.Doubt() != "":
+		return removed, f.Doubt()
+	}
+	return allowed, ""
+}
+
+// nameable reports whether the rule can have the field's path, and would select nothing else with it.
+func (t *topicSuggestion) nameable(f *fields.Field) bool {
+	p, err := mask.ParsePath(f.Path)
+	if err != nil || f.InMap || ui.Printable(f.Path) != f.Path {
+		return false
+	}
+	format := map[string]string{mask.RootValue: t.format, mask.RootKey: t.keyFormat}[p.Root()]
+	if slices.Contains([]string{"text", "int", "long"}, format) {
+		return p.Whole()
+	}
+	return !f.Encloses
+}
+
+// limit leaves no more than n fields with an action; realistic masks count as hashed.
+// The key, and the fields outside a change event's rows, come first.
+func (t *topicSuggestion) limit(action string, n int) {
+	rank := func(f *suggestedField) int { return slices.Index([]bool{f.found.InKey(), f.twin == nil, true}, true) }
+	for _, f := range slices.SortedStableFunc(slices.Values(t.Fields), func(a, b *suggestedField) int { return rank(a) - rank(b) }) {
+		if f.Action != action && (action != hashed || !f.replaced()) || f.twin != nil && f.twin.Path < f.Path {
+			continue
+		}
+		if n--; f.twin != nil {
+			n--
+		}
+		if n < 0 {
+			f.set(removed, fmt.Sprintf("too many fields to %s", action))
+		}
+	}
+}
+
+// rule returns the rule with the fields' present actions. Its masks are optional, since allow removes a field that is renamed.
+func (t *topicSuggestion) rule() suggestedRule {
+	r := t.emptyRule()
+	hasValue := false
+	for _, f := range t.Fields {
+		switch {
+		case f.Action == allowed:
+			r.Allow = append(r.Allow, f.Path)
+		case f.replaced() && t.nameable(f.found):
+			r.Mask = append(r.Mask, suggestedMask{f.Path, f.Action, true})
+		default:
+			continue
+		}
+		hasValue = hasValue || f.root() == mask.RootValue
+	}
+	if !hasValue { // allow would remove the whole value, which makes a tombstone
+		r.Mask = append(r.Mask, suggestedMask{t.anyValueField(), removed, true})
+	}
+	if len(r.Allow) == 0 { // an empty list would allow everything
+		r.Allow = []string{r.Mask[0].Field}
+	}
+	return r
+}
+
+// anyValueField returns the path of a field at the top of the value, or of Connect's payload.
+func (t *topicSuggestion) anyValueField() string {
+	for _, f := range t.Fields {
+		steps, depth := fields.Steps(f.Path), 2
+		if strings.HasPrefix(f.Path, "value.payload.") {
+			depth++
+		}
+		if f.root() == mask.RootValue && len(steps) >= depth && ui.Printable(f.Path) == f.Path {
+			return strings.Join(steps[:depth], "")
+		}
+	}
+	return mask.RootValue + fields.Every
+}
+
+func (t *topicSuggestion) emptyRule() suggestedRule {
+	return suggestedRule{Topics: []string{regexp.QuoteMeta(t.Topic)}, Format: t.format, KeyFormat: t.keyFormat}
+}

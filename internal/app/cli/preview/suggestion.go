@@ -1,0 +1,187 @@
+package preview
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"lockstep/internal/app/cli/preview/fields"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/rules/mask"
+)
+
+const guessNotice = "This is a guess from recent records, and can miss personal data. Review every allowed field."
+
+// suggestion is the output of rules suggest. It holds record content only with --values.
+type suggestion struct {
+	Schema int               `json:"schema"`
+	Link   string            `json:"link"`
+	Notice string            `json:"notice"`
+	Needs  []string          `json:"needs"` // lines that the link lacks
+	Topics []topicSuggestion `json:"topics"`
+	Rules  []suggestedRule   `json:"rules"`
+}
+
+type topicSuggestion struct {
+	Topic  string            `json:"topic"`
+	Read   int               `json:"read"`
+	Rule   *int              `json:"rule,omitempty"` // position in Rules
+	Fields []*suggestedField `json:"fields"`
+	Notes  []string          `json:"notes,omitempty"`
+	Error  string            `json:"error,omitempty"`
+
+	format, keyFormat string
+	found             []*fields.Field
+}
+
+type suggestedField struct {
+	clearField
+	Action string   `json:"action"`        // allowed, removed, hashed or a realistic mask
+	Why    string   `json:"why,omitempty"` // of Action, unless that follows from Personal
+	Values []string `json:"values,omitempty"`
+
+	found *fields.Field
+	twin  *suggestedField
+}
+
+// suggestedRule is a config.Rule without the keys that keep their defaults.
+type suggestedRule struct {
+	Topics    []string        `json:"topics"`
+	Format    string          `json:"format"`
+	KeyFormat string          `json:"key_format,omitempty"`
+	Allow     []string        `json:"allow"`
+	Mask      []suggestedMask `json:"mask,omitempty"`
+}
+
+type suggestedMask struct {
+	Field    string `json:"field"`
+	With     string `json:"with"`
+	Optional bool   `json:"optional"`
+}
+
+func (f *suggestedField) root() string { return fields.Root(f.Path) }
+
+// replaced reports whether the field gets a hash or a realistic value.
+func (f *suggestedField) replaced() bool { return mask.Kind(f.Action).Hashes() }
+
+// set changes the action of the field and its twin.
+func (f *suggestedField) set(action, why string) {
+	if f.Action, f.Why = action, why; f.twin != nil {
+		f.twin.Action, f.twin.Why = action, why
+	}
+}
+
+func (t *topicSuggestion) note(text string) {
+	if !slices.Contains(t.Notes, text) {
+		t.Notes = append(t.Notes, text)
+	}
+}
+
+func (t *topicSuggestion) fail(err error) {
+	if err != nil {
+		t.Error = err.Error()
+	}
+}
+
+func (s suggestion) failure() error {
+	var failed []string
+	for _, t := range s.Topics {
+		if t.Error != "" {
+			failed = append(failed, t.Topic)
+		}
+	}
+	switch {
+	case len(failed) > 0:
+		return fmt.Errorf("no working rule was found for %s; the output says why", phrase.List(failed))
+	case len(s.Topics) == 0:
+		return errors.New("no topic is selected: check the link's topics.include and topics.exclude, and --topics")
+	case len(s.Rules) == 0:
+		return errors.New("no selected topic has a record with a value, so there is no rule to suggest")
+	}
+	return nil
+}
+
+// write prints YAML, in which all but the rules is a comment.
+func (s suggestion) write(out io.Writer) error {
+	w := bufio.NewWriter(out)
+	comment(w, s.Notice)
+	comment(w, "Put the rules under link "+s.Link+", then run: lockstep rules test "+s.Link)
+	comment(w, "A field that is neither allowed nor masked is removed; in the key it is hashed.")
+	for _, line := range s.Needs {
+		comment(w, "The link also needs "+line)
+	}
+	for _, t := range s.Topics {
+		if err := t.write(w); err != nil {
+			return err
+		}
+	}
+	if len(s.Rules) == 0 {
+		fmt.Fprintln(w, "\nrules: []")
+	} else {
+		fmt.Fprintln(w, "\nrules:")
+	}
+	for _, r := range s.Rules {
+		r.write(w)
+	}
+	return w.Flush()
+}
+
+func comment(w io.Writer, text string) { fmt.Fprintf(w, "# %s\n", ui.Printable(text)) }
+
+func (t topicSuggestion) write(w io.Writer) error {
+	fmt.Fprintln(w)
+	comment(w, t.Topic+": "+phrase.GroupedCount(t.Read, "record")+" read")
+	table := &ui.Table{Head: []string{"FIELD", "TYPE", "LOOKS PERSONAL", "RULE"}}
+	for _, f := range t.Fields {
+		row := append(f.cells(), strings.TrimSuffix(f.Action+": "+f.Why, ": "))
+		if len(f.Values) > 0 {
+			table.Head, row = append(table.Head[:len(row)], "VALUES"), append(row, fmt.Sprintf("%.40q", f.Values))
+		}
+		table.Add(row...)
+	}
+	err := writeIndented(w, "#   ", table)
+	if t.Error != "" {
+		comment(w, "  error: "+t.Error)
+	} else if t.Rule == nil {
+		comment(w, "  no rule, because no record has a value; a topic without a rule is not copied")
+	}
+	for _, note := range t.Notes {
+		comment(w, "  note: "+note)
+	}
+	return err
+}
+
+func (r suggestedRule) write(w io.Writer) {
+	fmt.Fprintf(w, "  - topics: [%s]\n    format: %s\n", quoted(r.Topics[0]), r.Format)
+	if r.KeyFormat != "" {
+		fmt.Fprintf(w, "    key_format: %s\n", r.KeyFormat)
+	}
+	fmt.Fprintln(w, "    allow:")
+	if len(r.Mask) > 0 && r.Allow[0] == r.Mask[0].Field {
+		fmt.Fprintln(w, "      # Its mask still applies. An empty list would allow every field.")
+	}
+	for _, path := range r.Allow {
+		fmt.Fprintf(w, "      - %s\n", quoted(path))
+	}
+	if len(r.Mask) > 0 {
+		fmt.Fprintln(w, "    mask:")
+	}
+	for _, m := range r.Mask {
+		fmt.Fprintf(w, "      - {field: %s, with: %s, optional: %t}\n", quoted(m.Field), m.With, m.Optional)
+	}
+}
+
+var plainPath = regexp.MustCompile(`^(key|value|headers)[\w.-]*$`)
+
+// quoted returns printable text as a YAML string.
+func quoted(text string) string {
+	if plainPath.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", "''") + "'"
+}

@@ -1,0 +1,446 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/api"
+	"lockstep/config"
+	"lockstep/failover"
+	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/model"
+)
+
+// app holds the commands of this package.
+type app struct{ *command.Env }
+
+// FailoverCommand returns lockstep failover.
+func FailoverCommand(e *command.Env) *cobra.Command {
+	a := &app{e}
+	cmd := &cobra.Command{
+		Use:   "failover",
+		Short: "Promote the target of a link",
+		Long: `Promote the target of a link. It works on any machine that has the configuration and reaches the
+target; neither the source nor a running service is needed. Each step is stored, so an
+interrupted run can be resumed from any machine.`,
+		Example: `  lockstep failover plan dr
+  lockstep failover run dr`,
+	}
+	cmd.AddCommand(a.failoverPlanCommand(), a.failoverRunCommand(), a.failoverResumeCommand(), a.failoverAbortCommand(), a.failoverListCommand(), a.failoverStatusCommand())
+	return cmd
+}
+
+// withRunner calls do with who plans and carries out runs.
+func (a *app) withRunner(cmd *cobra.Command, of standby.RunOptions, do func(api.FailoverKeeper) error) error {
+	d, done, err := a.runner(cmd, of)
+	if err != nil {
+		return err
+	}
+	defer done()
+	return explainTarget(a.Stderr, do(d))
+}
+
+// topicsGiven refuses --topics of a script whose variable is empty: it is not to mean the whole link.
+func topicsGiven(cmd *cobra.Command, o model.FailoverOptions) error {
+	if f := cmd.Flags().Lookup("topics"); f != nil && f.Changed && strings.TrimSpace(strings.Join(o.Topics, "")) == "" {
+		return ui.Usage(errors.New("--topics names no topic"))
+	}
+	return nil
+}
+
+func addFailoverOptions(cmd *cobra.Command, o *model.FailoverOptions) {
+	flags := cmd.Flags()
+	flags.BoolVar(&o.Planned, "planned", false, "the source is up: wait until its producers stop and everything is copied")
+	flags.StringVar(&o.Fence, "fence", "", "with --planned: block the source's producers, by acl or quota")
+	flags.Var((*command.Seconds)(&o.Quiet), "quiet", "with --planned: how long the source must be without writes (default 10s)")
+	flags.Var((*command.Patterns)(&o.Topics), "topics", "only these source topics: names or regular expressions")
+	flags.StringVar(&o.Suspect, "suspect", "", "for a suspect committed offset: hold the previous one, or follow it")
+}
+
+func (a *app) failoverPlanCommand() *cobra.Command {
+	var o model.FailoverOptions
+	cmd := &cobra.Command{
+		Use:   "plan [LINK]",
+		Short: "Show whether a failover is safe and what it would lose",
+		Example: `  lockstep failover plan dr
+  lockstep failover plan dr --topics 'orders,shop\..*'`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.planRun(cmd, command.Link(cmd), standby.RunOptions{}, o)
+		},
+	}
+	addFailoverOptions(cmd, &o)
+	return a.OneLink(cmd)
+}
+
+// planRun prints what a run would do.
+func (a *app) planRun(cmd *cobra.Command, link string, of standby.RunOptions, o model.FailoverOptions) error {
+	if err := errors.Join(a.CheckOutput("table", "json"), topicsGiven(cmd, o)); err != nil {
+		return err
+	}
+	return a.withRunner(cmd, of, func(d api.FailoverKeeper) error {
+		plan, err := d.PlanFailover(cmd.Context(), link, o)
+		if err != nil {
+			return err
+		}
+		return a.showFailoverPlan(cmd, plan)
+	})
+}
+
+// failoverConsent is what the command line says about going ahead with a run.
+type failoverConsent struct {
+	standby.RunOptions
+	ui.Consent
+	req api.FailoverRequest
+}
+
+func (c *failoverConsent) add(cmd *cobra.Command) {
+	c.Timeout = time.Hour
+	c.AddFlags(cmd)
+	cmd.Flags().BoolVar(&c.req.TakeOver, "take-over", false, "take the run from another machine, even if that one is alive")
+}
+
+func (a *app) failoverRunCommand() *cobra.Command {
+	var c failoverConsent
+	cmd := &cobra.Command{
+		Use:   "run [LINK]",
+		Short: "Fail over to the target",
+		Long: `Print the plan, prompt, and fail over. Exit codes: 0 done; 3 not safe (--force overrides that);
+5 done except for the partitions or groups named, which lockstep failover resume finishes. A run
+that exceeds --timeout can be resumed too.`,
+		Example: `  lockstep failover run dr --reason "primary is down"
+  lockstep failover run dr --planned --quiet 30s`,
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.failOver(cmd, command.Link(cmd), c) },
+	}
+	c.add(cmd)
+	addFailoverOptions(cmd, &c.req.Options)
+	cmd.Flags().BoolVar(&c.req.Force, "force", false, "fail over even if the plan is not safe")
+	return a.OneLink(cmd)
+}
+
+func (a *app) failoverResumeCommand() *cobra.Command {
+	var c failoverConsent
+	cmd := &cobra.Command{
+		Use:     "resume [LINK]",
+		Short:   "Resume an interrupted or incomplete failover",
+		Example: `  lockstep failover resume dr`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c.req.Resume = true
+			return a.failOver(cmd, command.Link(cmd), c)
+		},
+	}
+	c.add(cmd)
+	return a.OneLink(cmd)
+}
+
+func (a *app) failoverAbortCommand() *cobra.Command {
+	var c failoverConsent
+	cmd := &cobra.Command{
+		Use:     "abort [LINK]",
+		Short:   "Undo a failover that has not reached its seal step",
+		Example: `  lockstep failover abort dr`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c.req.Abort = true
+			return a.failOver(cmd, command.Link(cmd), c)
+		},
+	}
+	c.add(cmd)
+	return a.OneLink(cmd)
+}
+
+// failOver shows the plan, prompts, executes the run while it reports each step, and prints the result.
+func (a *app) failOver(cmd *cobra.Command, link string, c failoverConsent) error {
+	if err := errors.Join(a.CheckConsent(&c.Consent), topicsGiven(cmd, c.req.Options)); err != nil {
+		return err
+	}
+	c.req.By, c.req.Reason = standby.Operator(), c.Reason
+	return a.withRunner(cmd, c.RunOptions, func(d api.FailoverKeeper) (err error) {
+		var recheck func(context.Context) error
+		view := new(runView)
+		own, local := d.(*standby.Runner)
+		switch {
+		case c.Yes && !c.DryRun: // planning twice would cost time in an outage
+			if local && !c.req.Resume && !c.req.Abort {
+				own.Planned = func(p model.FailoverPlan) { view.writePlan(a.Stderr, a.addressed(p)) }
+			}
+		case c.req.Resume || c.req.Abort:
+			recheck, err = a.previewUnfinished(cmd.Context(), d, link, c)
+		default:
+			recheck, err = a.previewNew(cmd, d, link, c, view)
+		}
+		if err != nil || c.DryRun {
+			return err
+		}
+		return a.Proceed(cmd.Context(), &c.Consent, recheck, func(ctx context.Context) error { return a.execute(ctx, cmd, d, link, c.req, view) })
+	})
+}
+
+func (a *app) execute(ctx context.Context, cmd *cobra.Command, d api.FailoverKeeper, link string, req api.FailoverRequest, view *runView) error {
+	steps := newStepReporter(a.Stderr)
+	own, local := d.(*standby.Runner)
+	if local {
+		own.Changed, own.Progress = steps.report, steps.count
+	}
+	stop := steps.progress.Start(ctx, steps.work)
+	run, err := d.Failover(ctx, link, req)
+	stop()
+	if view.plan.Safe == "no" && !req.Force {
+		return notSafe(view.plan)
+	}
+	if answer, answered := errors.AsType[*api.Error](err); answered || run.ID == "" && err != nil {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			return ui.WithExitCode(ui.ExitTimeout, err)
+		}
+		if answered && answer.Code == api.CodeInternal { // a service sends no run with the error of a step
+			return fmt.Errorf("%w\nnext: see whether a run is left to resume:\n%s", err, ui.CommandIndent+a.Line("failover status", link))
+		}
+		return err
+	}
+	w := a.Stdout
+	if a.Output == "json" {
+		if err := a.showFailoverRun(run); err != nil {
+			return err
+		}
+		w = a.Stderr
+	} else {
+		if !local { // a service does not report steps as they start
+			writeSteps(w, run.Plan.Steps, true)
+		}
+		fmt.Fprintln(w)
+		view.writeOutcome(w, run)
+	}
+	a.writeRunResult(w, run, a.clustersOf(ctx, cmd, link))
+	return failoverVerdict(ctx, run, err)
+}
+
+// clustersOf returns a link with its clusters' names and the target's brokers. A failure only makes the result less specific.
+func (a *app) clustersOf(ctx context.Context, cmd *cobra.Command, name string) api.Link {
+	if a.Server == "" {
+		if cfg, err := a.Load(cmd); err == nil {
+			l, _ := cfg.Link(name)
+			return api.Link{Source: l.Source, Target: l.Target, TargetBrokers: cfg.Clusters[l.Target].Brokers}
+		}
+	} else if svc, err := a.Service(cmd); err == nil {
+		links, _ := svc.Links(ctx)
+		if i := slices.IndexFunc(links, func(l api.Link) bool { return l.Name == name }); i >= 0 {
+			return links[i]
+		}
+	}
+	return api.Link{Source: "the source", Target: "the target"}
+}
+
+// notSafe rejects a run whose plan was printed.
+func notSafe(p model.FailoverPlan) error {
+	text := "it is not safe, for the reasons above: nothing was done"
+	if canStart(p) {
+		text += "; --force overrides that"
+	}
+	return ui.Refused(errors.New(text))
+}
+
+// previewUnfinished shows the run that would be resumed or aborted. recheck fails if another run has replaced it.
+func (a *app) previewUnfinished(ctx context.Context, d api.FailoverKeeper, link string, c failoverConsent) (recheck func(context.Context) error, err error) {
+	runs, err := d.FailoverRuns(ctx, link)
+	if err != nil {
+		return nil, err
+	}
+	if len(runs) == 0 {
+		return nil, ui.Refused(fmt.Errorf("link %s has no run", link))
+	}
+	newest := runs[0].ID
+	if open := failover.OpenRuns(runs); len(open) > 0 && !c.req.Abort {
+		runs = open
+	} else {
+		runs = runs[:1]
+	}
+	if c.DryRun {
+		return nil, a.showFailoverRun(runs[0])
+	}
+	writeSteps(a.Stderr, runs[0].Plan.Steps, true)
+	verb := "resumes"
+	if c.req.Abort {
+		verb = "undoes"
+	}
+	ui.Printf(a.Stderr, "\nthis %s %s %s of link %s\n", verb, runs[0].Plan.Kind, runs[0].ID, link)
+	if len(runs) > 1 && runs[0].Plan.Kind == model.KindFailover {
+		ui.Printf(a.Stderr, "and %s\n", phrase.Count(len(runs)-1, "earlier failover"))
+	}
+	return func(ctx context.Context) error {
+		now, err := d.FailoverRuns(ctx, link)
+		if err == nil && (len(now) == 0 || now[0].ID != newest) {
+			return ui.Refused(fmt.Errorf("link %s has another run than %s, which was confirmed: nothing was done", link, runs[0].ID))
+		}
+		return err
+	}, nil
+}
+
+// previewNew shows the plan of a new run. recheck fails if --force would override a reason that was not shown.
+func (a *app) previewNew(cmd *cobra.Command, d api.FailoverKeeper, link string, c failoverConsent, view *runView) (recheck func(context.Context) error, err error) {
+	plan, err := d.PlanFailover(cmd.Context(), link, c.req.Options)
+	if err != nil {
+		return nil, err
+	}
+	if c.DryRun {
+		return nil, a.showFailoverPlan(cmd, plan)
+	}
+	view.writePlan(a.Stderr, a.addressed(plan))
+	if plan.Safe != "yes" && !c.req.Force {
+		return nil, notSafe(plan)
+	}
+	writeDecision(a.Stderr, plan)
+	if !c.req.Force { // the run itself rejects any new reason
+		return nil, nil
+	}
+	return func(ctx context.Context) error {
+		now, err := d.PlanFailover(ctx, link, c.req.Options)
+		if reason := newReason(plan, now); err == nil && reason != "" {
+			return ui.Refused(fmt.Errorf("a reason was added while the prompt was open, and nothing was done: %s", reason))
+		}
+		return err
+	}, nil
+}
+
+// newReason returns an unsafe finding of a plan that the confirmed one did not have, or had for fewer items; "" if there is none.
+func newReason(confirmed, now model.FailoverPlan) string {
+	items := make(map[string]int)
+	for _, f := range confirmed.Findings {
+		if f.Level == model.LevelUnsafe {
+			items[f.Kind] += max(1, len(f.Items))
+		}
+	}
+	for _, f := range now.Findings {
+		if f.Level != model.LevelUnsafe {
+			continue
+		}
+		if items[f.Kind] -= max(1, len(f.Items)); items[f.Kind] < 0 {
+			return f.Detail
+		}
+	}
+	return ""
+}
+
+// failoverVerdict gives the end of a run its exit code.
+func failoverVerdict(ctx context.Context, run model.FailoverRun, err error) error {
+	again := fmt.Sprintf("; lockstep %s resume %s resumes it", run.Plan.Kind, run.Plan.Link)
+	switch {
+	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return ui.WithExitCode(ui.ExitTimeout, fmt.Errorf("%w%s", err, again))
+	case err != nil:
+		return fmt.Errorf("%w%s", err, again)
+	case run.State == model.RunPartly:
+		return ui.WithExitCode(ui.ExitPartial, errors.New("the run is incomplete"+again))
+	}
+	return nil
+}
+
+func (a *app) failoverListCommand() *cobra.Command {
+	return a.OneLink(&cobra.Command{
+		Use:     "list [LINK]",
+		Short:   "List the failovers and failbacks of a link",
+		Example: `  lockstep failover list dr`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.withRunner(cmd, standby.RunOptions{}, func(d api.FailoverKeeper) error {
+				runs, err := d.FailoverRuns(cmd.Context(), command.Link(cmd))
+				if err != nil {
+					return err
+				}
+				t := &ui.Table{Head: []string{"RUN", "KIND", "STATE", "BEGAN", "TOOK", "BY", "REASON"}}
+				for _, r := range runs {
+					t.Add(r.ID, string(r.Plan.Kind), string(r.State), r.Began.UTC().Format(time.RFC3339), tookText(r.Began, r.Ended), r.By, r.Reason)
+				}
+				return a.Print(api.FailoverRuns{Schema: api.Schema, Runs: append([]model.FailoverRun{}, runs...)}, t)
+			})
+		},
+	})
+}
+
+func tookText(began, ended time.Time) string {
+	if ended.IsZero() {
+		return "-"
+	}
+	return ended.Sub(began).Round(10 * time.Millisecond).String()
+}
+
+func (a *app) failoverStatusCommand() *cobra.Command {
+	return a.OneLink(&cobra.Command{
+		Use:     "status [LINK] [RUN]",
+		Short:   "Show a run's steps, its losses and writes to the old source",
+		Example: `  lockstep failover status dr`, Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.withRunner(cmd, standby.RunOptions{}, func(d api.FailoverKeeper) error {
+				runs, err := d.FailoverRuns(cmd.Context(), command.Link(cmd))
+				if err != nil {
+					return err
+				}
+				run, err := chosenRun(runs, command.Link(cmd), args)
+				if err != nil {
+					return err
+				}
+				own, here := d.(*standby.Runner)
+				if !here || run.Plan.Kind != model.KindFailover || !hasSealed(run) {
+					return a.showFailoverRun(run)
+				}
+				s, err := own.Offline.ForFailover(cmd.Context(), command.Link(cmd))
+				if err != nil {
+					return err
+				}
+				after, err := s.After(cmd.Context(), run)
+				if err != nil {
+					return err
+				}
+				return a.showAftermath(run, after)
+			})
+		},
+	})
+}
+
+// hasSealed reports whether a run came so far that something may be lost by it.
+func hasSealed(run model.FailoverRun) bool {
+	s := run.Step(failover.StepSeal)
+	return s != nil && s.State != model.RunWaiting && s.State != ""
+}
+
+// chosenRun returns the run that a command line names, or the newest.
+func chosenRun(runs []model.FailoverRun, link string, args []string) (model.FailoverRun, error) {
+	if len(runs) == 0 && len(args) == 0 {
+		return model.FailoverRun{}, ui.Refused(fmt.Errorf("link %s was never failed over", link))
+	}
+	if len(args) == 0 {
+		return runs[0], nil
+	}
+	for _, r := range runs {
+		if r.ID == args[0] {
+			return r, nil
+		}
+	}
+	return model.FailoverRun{}, ui.Usage(fmt.Errorf("link %s has no run %q; lockstep failover list %s shows them", link, args[0], link))
+}
+
+// runner returns who plans and carries out runs for the command line: the service that --server names, else this process.
+func (a *app) runner(cmd *cobra.Command, of standby.RunOptions) (api.FailoverKeeper, func(), error) {
+	if a.Server != "" && cmd.Flags().Changed("export") {
+		return nil, nil, ui.Usage(errors.New("--export cannot be combined with --server: the service exports to its data directory"))
+	}
+	if a.Server != "" {
+		c, err := a.Service(cmd)
+		if err == nil && of.Kind == model.KindFailback {
+			return c.Failbacks(), func() {}, nil
+		}
+		return c, func() {}, err
+	}
+	cfg, err := a.Load(cmd)
+	if err != nil {
+		return nil, nil, err
+	}
+	of = placeExport(cmd, of, cfg)
+	o := standby.NewOffline(cmd.Context(), cfg, command.NewLogger(a.Stderr, config.Log{Level: "error"}))
+	return &standby.Runner{RunOptions: of, Offline: o}, o.Close, nil
+}

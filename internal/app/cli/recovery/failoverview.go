@@ -1,0 +1,167 @@
+package recovery
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/api"
+	"lockstep/failover"
+	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/model"
+)
+
+// showFailoverPlan prints a plan as the answer of a command.
+func (a *app) showFailoverPlan(cmd *cobra.Command, p model.FailoverPlan) error {
+	if a.Output == "json" {
+		return a.Print(api.FailoverPlan{Schema: api.Schema, Plan: p}, nil)
+	}
+	new(runView).writePlan(a.Stdout, a.addressed(p))
+	if canStart(p) {
+		writeSteps(a.Stdout, p.Steps, false)
+		fmt.Fprintln(a.Stdout)
+	}
+	a.writePlanResult(a.Stdout, p, command.GivenFlags(cmd.LocalFlags(), "dry-run", "yes", "force", "timeout"))
+	return nil
+}
+
+// writeRisks shows what would be missing, the topics that lose nothing only as a number. At is when that was looked at: a
+// source that was gone by then had told its ends before, and may have taken more since.
+func writeRisks(w io.Writer, rs []model.TopicRisk, at time.Time) {
+	if len(rs) == 0 {
+		return
+	}
+	t := &ui.Table{Head: []string{"TOPIC", "MISSING RECORDS", "BYTES", "LAG"}}
+	whole, last := 0, at
+	for _, r := range rs {
+		if r.Records != nil && *r.Records == 0 {
+			whole++
+			if r.AsOf.Before(last) {
+				last = r.AsOf
+			}
+			continue
+		}
+		if len(t.Rows) == ui.MaxSteps {
+			t.Add("…", "", "", "")
+		}
+		if len(t.Rows) <= ui.MaxSteps {
+			t.Add(r.Topic, countOrUnknown(r.Records), bytesOrUnknown(r.Bytes), ui.Seconds(r.Seconds))
+		}
+	}
+	noun := "topic"
+	if len(t.Rows) > 0 {
+		noun = "other topic"
+		_ = t.Write(w) // a terminal that is gone misses nothing
+	}
+	switch {
+	case whole > 0 && last.Before(at):
+		ui.Printf(w, "%s complete up to %s, when the source was last reachable\n", phrase.GroupedCount(whole, noun), last.UTC().Format(time.RFC3339))
+	case whole > 0:
+		fmt.Fprintln(w, phrase.GroupedCount(whole, noun)+" complete")
+	}
+	fmt.Fprintln(w)
+}
+
+func countOrUnknown(n *int64) string {
+	if n == nil {
+		return "not known"
+	}
+	return phrase.Grouped(*n)
+}
+
+func bytesOrUnknown(n *int64) string {
+	if n == nil {
+		return "-"
+	}
+	return ui.HumanBytes(float64(*n))
+}
+
+// writeGroups shows the groups that do not simply go on where they stood.
+func writeGroups(w io.Writer, gs []model.GroupOutcome) {
+	if len(gs) == 0 {
+		return
+	}
+	t := &ui.Table{Head: []string{"GROUP", "STATE", "READS AGAIN", "DETAIL"}}
+	for i, g := range gs {
+		if i == ui.MaxSteps {
+			t.Add(fmt.Sprintf("and %d more", len(gs)-i), "", "", "-o json lists all")
+			break
+		}
+		t.Add(g.Group, g.State, phrase.Grouped(g.Again), g.Detail)
+	}
+	_ = t.Write(w) // as above
+	fmt.Fprintln(w)
+}
+
+// writeClients shows which applications must be restarted.
+func writeClients(w io.Writer, clients string) {
+	if clients == "" {
+		return
+	}
+	ui.WriteHanging(w, "clients: ", clients)
+	fmt.Fprintln(w)
+}
+
+// writeSteps shows the steps of a plan, or with done how each stands.
+func writeSteps(w io.Writer, steps []model.FailoverStep, done bool) {
+	t := &ui.Table{Head: []string{"STEP", "DOES", "CAN BE UNDONE"}}
+	if done {
+		t.Head = []string{"STEP", "STATE", "TOOK", "DETAIL"}
+	}
+	for _, s := range steps {
+		if done {
+			t.Add(s.Name, string(s.State), tookText(s.Began, s.Ended), s.Detail)
+			continue
+		}
+		undo := "no"
+		if s.CanUndo {
+			undo = "yes"
+		}
+		t.Add(s.Name, s.Does, undo)
+	}
+	_ = t.Write(w) // as above
+}
+
+// showFailoverRun prints a run: how it ended, what each step did, and what is missing on the target.
+func (a *app) showFailoverRun(run model.FailoverRun) error {
+	if a.Output == "json" {
+		return a.Print(api.FailoverRunAnswer{Schema: api.Schema, Run: run}, nil)
+	}
+	writeRun(a.Stdout, run)
+	return nil
+}
+
+// showAftermath prints a run that has ended the link's lanes, with what it turned out to have lost.
+func (a *app) showAftermath(run model.FailoverRun, after failover.Aftermath) error {
+	split := ""
+	if after.Intruder != nil {
+		split = after.Intruder.String()
+	}
+	if a.Output == "json" {
+		return a.Print(api.FailoverRunAnswer{Schema: api.Schema, Run: run, Lost: after.Lost, SplitBrain: split}, nil)
+	}
+	if len(after.Lost) > 0 || after.Source == nil {
+		run.Plan.RPO = after.Risks
+	}
+	writeRun(a.Stdout, run)
+	ui.WriteItem(a.Stdout, after.Text())
+	if split != "" {
+		ui.WriteItem(a.Stdout, "split_brain: "+split+"; stop that writer")
+	}
+	return nil
+}
+
+func writeRun(w io.Writer, run model.FailoverRun) {
+	ui.Printf(w, "%s %s of link %s: %s", run.Plan.Kind, run.ID, run.Plan.Link, run.State)
+	if !run.Ended.IsZero() {
+		ui.Printf(w, " after %s", tookText(run.Began, run.Ended))
+	}
+	ui.Printf(w, "\n\n")
+	writeSteps(w, run.Plan.Steps, true)
+	fmt.Fprintln(w)
+	new(runView).writeOutcome(w, run)
+}

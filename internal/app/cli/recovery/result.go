@@ -1,0 +1,171 @@
+package recovery
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"lockstep/api"
+	"lockstep/failover"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/model"
+)
+
+func hasFinding(p model.FailoverPlan, kinds ...string) bool {
+	return slices.ContainsFunc(p.Findings, func(f model.Finding) bool { return slices.Contains(kinds, f.Kind) })
+}
+
+// withoutSource reports whether an unplanned failover's source does not respond. The finding source_down needs stored end offsets.
+func withoutSource(p model.FailoverPlan) bool {
+	return p.Kind == model.KindFailover && !p.Options.Planned && !hasFinding(p, "source_alive")
+}
+
+// canStart reports whether a run of the plan can start, if only with --force.
+func canStart(p model.FailoverPlan) bool {
+	return p.Safe == "yes" || p.Kind == model.KindFailover && !hasFinding(p, "failed_over", "run_open", "source_needed", "target_down", "no_topics")
+}
+
+// planSummary is the verdict and the loss in one sentence.
+func planSummary(p model.FailoverPlan) string {
+	verdict := "safe"
+	if p.Safe != "yes" {
+		verdict = "not safe"
+	}
+	text := fmt.Sprintf("a %s of link %s is %s", p.Kind, p.Link, verdict)
+	switch {
+	case hasFinding(p, "failed_over") && len(p.Options.Topics) > 0:
+		return "--topics names a topic that is already failed over"
+	case hasFinding(p, "failed_over"):
+		return "link " + p.Link + " is already failed over"
+	case !canStart(p) || len(p.RPO) == 0:
+		return text
+	case p.Options.Planned:
+		return text + "; it first waits until all records are copied"
+	case p.Kind == model.KindFailback:
+		return text + "; " + missing(p) + " never reached the target"
+	}
+	return text + "; it would lose " + missing(p)
+}
+
+// missing counts the records that are not on the target. A source that is down may have more than it last reported.
+func missing(p model.FailoverPlan) string {
+	sum, unknown, old := 0, false, false
+	for _, r := range p.RPO {
+		if r.Records == nil {
+			unknown = true
+			continue
+		}
+		sum, old = sum+int(*r.Records), old || !r.AsOf.IsZero() && r.AsOf.Before(p.At)
+	}
+	switch {
+	case sum > 0 && (unknown || old):
+		return "at least " + phrase.GroupedCount(sum, "record")
+	case unknown:
+		return "an unknown number of records"
+	case old:
+		return "no known records"
+	}
+	return phrase.GroupedCount(sum, "record")
+}
+
+// writePlanResult ends a plan. flags are the options that it was made with.
+func (a *app) writePlanResult(w io.Writer, p model.FailoverPlan, flags []string) {
+	run := func(more ...string) string {
+		return a.Line(slices.Concat([]string{string(p.Kind), "run", p.Link}, flags, more)...)
+	}
+	ui.WriteResult(w, planSummary(p))
+	switch {
+	case p.Safe == "yes" && hasFinding(p, "source_alive"):
+		text := "to lose nothing"
+		if hasFinding(p, "not_running", "paused") { // a planned failover waits for the copy
+			text += ", let the link copy again, and then"
+		}
+		ui.WriteNext(w, text, run("--planned"))
+	case p.Safe == "yes" && withoutSource(p):
+		ui.WriteNext(w, "only if the source is down for its applications too", run())
+	case p.Safe == "yes":
+		ui.WriteNext(w, "", run())
+	case hasFinding(p, "failed_over"):
+		ui.WriteNext(w, "", a.Line("failover status", p.Link))
+	case canStart(p):
+		ui.WriteNext(w, "fix the causes above, or accept them", run("--force"))
+	default:
+		ui.WriteNext(w, "see the causes above; no run can start now", "")
+	}
+}
+
+// writeDecision repeats, right above the prompt, what the operator agrees to.
+func writeDecision(w io.Writer, p model.FailoverPlan) {
+	ui.Printf(w, "%s\n", planSummary(p))
+	if withoutSource(p) {
+		ui.Printf(w, "if only the network is cut, both clusters will accept writes\n")
+	}
+	if i := slices.IndexFunc(p.Steps, func(s model.FailoverStep) bool { return !s.CanUndo }); i >= 0 {
+		ui.Printf(w, "it cannot be undone from step %s on (%s)\n", p.Steps[i].Name, p.Steps[i].Does)
+	}
+}
+
+// writeRunResult ends a run. Of l it uses the clusters' names and the target's brokers. An unfinished run's error says how to resume it.
+func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link) {
+	p := run.Plan
+	ui.WriteResult(w, runSummary(run))
+	switch {
+	case run.State == model.RunAborted:
+		ui.WriteNext(w, "", a.Line("status"))
+	case p.Kind == model.KindFailover && (run.State == model.RunDone || run.State == model.RunPartly):
+		if !p.Options.Planned {
+			p.At = run.Began // producers may have written since the plan, so its end offsets give only a minimum
+		}
+		a.writeFailedOver(w, p, l)
+	case run.State != model.RunDone && run.State != model.RunPartly:
+	case len(p.Options.Topics) > 0:
+		ui.WriteNext(w, "start the consumers of the restored topics on "+l.Source, "")
+	default:
+		ui.Printf(w, "  %s is now the standby of %s, through link %s\n", l.Source, l.Target, p.Options.Reverse)
+		if run.State == model.RunPartly {
+			ui.WriteNext(w, "fix what is named above, and finish the run", a.Line("failback resume", p.Link))
+		}
+		ui.WriteNext(w, "check that the service copies", a.Line("status"))
+		ui.WriteNext(w, "to return to "+l.Source, a.Line("failover run", p.Options.Reverse, "--planned"))
+	}
+}
+
+func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
+	what, clients := "", "all clients"
+	if n := len(p.Options.Topics); n > 0 {
+		what, clients = " "+phrase.GroupedCount(n, "topic"), "their clients"
+	}
+	ui.Printf(w, "  %s has taken over%s, with no standby; it lacks %s\n", l.Target, what, missing(p))
+	if slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.Name == failover.StepGroups && s.State == model.RunPartly }) {
+		ui.WriteNext(w, "before the groups named above start, commit their offsets", a.Line("failover resume", p.Link))
+	} else if slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.State == model.RunPartly }) {
+		ui.WriteNext(w, "fix what is named above, and finish the run", a.Line("failover resume", p.Link))
+	}
+	if len(l.TargetBrokers) == 0 {
+		ui.WriteNext(w, "restart "+clients+" on "+l.Target, "")
+	} else {
+		ui.WriteNext(w, "restart "+clients+" with", "bootstrap.servers="+strings.Join(l.TargetBrokers, ","))
+	}
+	when := "when " + l.Source + " is up, make it the standby"
+	if len(p.Options.Topics) > 0 {
+		ui.WriteNext(w, "after the last topics, or to go back, fail over the rest of the link", a.Line("failover run", p.Link, "--planned"))
+		when = "then make " + l.Source + " the standby"
+	}
+	ui.WriteNext(w, when, a.Line("failback run", p.Link))
+}
+
+func runSummary(run model.FailoverRun) string {
+	done := 0
+	for _, s := range run.Plan.Steps {
+		if s.State == model.RunDone || s.State == model.RunSkipped {
+			done++
+		}
+	}
+	text := fmt.Sprintf("%s of link %s: %s, %d of %d steps", run.Plan.Kind, run.Plan.Link, run.State, done, len(run.Plan.Steps))
+	if !run.Ended.IsZero() {
+		text += " in " + tookText(run.Began, run.Ended)
+	}
+	return text + " (run " + run.ID + ")"
+}

@@ -1,0 +1,227 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/api"
+	"lockstep/checkpoint"
+	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/service/diagnosis"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/model"
+)
+
+// asked returns a client for a command that prints what the service tells, in any form.
+func (a *app) asked(cmd *cobra.Command) (*api.Client, error) {
+	if err := a.CheckOutput("table", "json", "csv"); err != nil {
+		return nil, err
+	}
+	return a.Service(cmd)
+}
+
+// ask calls f for every link of the running service, or only for the named one.
+func (a *app) ask(cmd *cobra.Command, only string, f func(svc *api.Client, name string) error) error {
+	svc, err := a.asked(cmd)
+	if err != nil {
+		return err
+	}
+	return eachLink(cmd.Context(), svc, only, func(name string) error { return f(svc, name) })
+}
+
+// eachLink calls f for every link, or only for the named one.
+func eachLink(ctx context.Context, b api.Backend, only string, f func(name string) error) error {
+	links, err := b.Links(ctx)
+	if err != nil {
+		return err
+	}
+	if len(links) == 0 { // an empty result would read as no lag and no gaps
+		return ui.Usage(errors.New("the service runs no link: lockstep status shows its archives and nodes"))
+	}
+	found := false
+	for _, l := range links {
+		if only == "" || l.Name == only {
+			found = true
+			if err := f(l.Name); err != nil {
+				return err
+			}
+		}
+	}
+	if !found {
+		return unknownLink(only)
+	}
+	return nil
+}
+
+func unknownLink(name string) error {
+	return ui.Usage(fmt.Errorf("no link %q: lockstep status lists the links", name))
+}
+
+func (a *app) statusCommand() *cobra.Command {
+	var verbose bool
+	cmd := &cobra.Command{
+		Use:   "status [LINK]",
+		Short: "Show state, lag and problems of each link",
+		Long: `Show what is wrong with the links of the running service, the worst first: since when, what it
+costs, the next command and the runbook. What does not fit one screen is left to --verbose.
+
+BEHIND and LAG are the records and the time that a failover would lose now. LANES counts those
+that are copying, and GROUPS those that are synced. COMPLETE is the age of an archive's newest
+complete commit.`,
+		Example: `  lockstep status
+  lockstep status dr --verbose
+  lockstep status dr -o json`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			svc, err := a.asked(cmd)
+			if err != nil {
+				return err
+			}
+			status, err := svc.Status(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if only := command.Link(cmd); only != "" {
+				status.Archives = nil
+				if status.Links = slices.DeleteFunc(status.Links, func(l api.Link) bool { return l.Name != only }); len(status.Links) == 0 {
+					return unknownLink(only)
+				}
+			}
+			if a.Output != "table" {
+				return a.Print(status, statusCSV(status.Links))
+			}
+			return a.writeStatus(cmd.Context(), svc, status, verbose)
+		},
+	}
+	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "show every cause in full, and the details of each link")
+	return a.AnyLink(cmd)
+}
+
+// writeStatus prints the causes, the links, the archives, and then the configuration and the nodes.
+func (a *app) writeStatus(ctx context.Context, b api.Backend, status api.Status, verbose bool) error {
+	causes, err := a.causesOf(ctx, b, status)
+	if err != nil {
+		return err
+	}
+	var rest strings.Builder
+	width := ui.Width(a.Stdout)
+	w := ui.WithWidth(&rest, width)
+	if verbose {
+		writeCauses(w, causes)
+		causes = nil
+		for i, l := range status.Links {
+			if i > 0 {
+				fmt.Fprintln(w)
+			}
+			err = errors.Join(err, writeDetails(w, l))
+		}
+	} else if len(status.Links) > 0 || len(status.Archives) == 0 {
+		err = writeLinks(w, status.Links)
+	}
+	err = errors.Join(err, writeArchives(w, status.Archives, len(status.Links) > 0))
+	configTroubles(w, status.Config)
+	clusterTroubles(w, status.Cluster)
+	_, written := io.WriteString(a.Stdout, fitCauses(causes, screenRows-ui.Rows(rest.String(), cmp.Or(width, screenColumns)), width)+rest.String())
+	return errors.Join(err, written)
+}
+
+// writeLinks prints a row and the failover verdict for each link. The clusters are left out if a row would not fit with them.
+func writeLinks(w io.Writer, links []api.Link) error {
+	t := &ui.Table{Head: []string{"LINK", "FROM", "TO", "STATE", "BEHIND", "LAG", "LANES", "GROUPS"}}
+	for _, l := range links {
+		records, lag := ui.Offset(l.RPO.Records), ui.Seconds(l.RPO.Seconds)
+		state, lanes, groups := l.State, shareText(l.Lanes, model.StateCopying, model.StateFinished), shareText(l.Groups, checkpoint.StateSynced)
+		switch {
+		case l.Idle():
+			state, records, lag, lanes, groups = "idle", "", "", "", ""
+		case l.State == api.LinkStateFailedOver:
+			records, lag, lanes, groups = "", "", "", ""
+		case slices.ContainsFunc(l.Causes, diagnosis.IsOutage): // a lane without new records may not have noticed
+			records, lag, lanes, groups = atLeast(records), atLeast(lag), shareText[string](l.Lanes), shareText[string](l.Groups)
+			if state == api.LinkStateCopying {
+				state = api.LinkStateRetrying
+			}
+		case l.RPO.UnknownLanes > 0:
+			records, lag = atLeast(records), atLeast(lag)
+		}
+		t.Add(l.Name, l.Source, l.Target, state, records, lag, lanes, groups)
+	}
+	var unwrapped strings.Builder
+	if width := ui.Width(w); width > 0 && t.Write(&unwrapped) == nil && ui.Rows(unwrapped.String(), width) > 1+len(links) {
+		t.Head = slices.Delete(t.Head, 1, 3)
+		for i, row := range t.Rows {
+			t.Rows[i] = slices.Delete(row, 1, 3)
+		}
+	}
+	err, separator := t.Write(w), "\n"
+	for _, l := range links {
+		if verdict := verdictText(l); verdict != "" {
+			ui.Printf(w, "%s%s: %s\n", separator, l.Name, verdict)
+			separator = ""
+		}
+	}
+	return err
+}
+
+// atLeast marks a cell as a lower bound. Zero says nothing then.
+func atLeast(cell string) string {
+	if strings.Trim(cell, "-0.s") == "" {
+		return "-"
+	}
+	return ">=" + cell
+}
+
+func statusCSV(links []api.Link) *ui.Table {
+	t := &ui.Table{Head: []string{"LINK", "FROM", "TO", "STATE", "BEHIND", "SECONDS", "LANES", "GROUPS", "TERM", "SEAL"}}
+	for _, l := range links {
+		t.Add(l.Name, l.Source, l.Target, l.State, ui.Offset(l.RPO.Records), ui.Seconds(l.RPO.Seconds), lanesText(l.Lanes),
+			shareText(l.Groups, checkpoint.StateSynced), strconv.FormatUint(l.Term, 10), l.Seal)
+	}
+	return t
+}
+
+// shareText says how many are in one of the good states: "3 of 5", or "5" if all are.
+func shareText[State ~string](c api.Counts, good ...State) string {
+	n := 0
+	for _, state := range good {
+		n += c.ByState[string(state)]
+	}
+	switch {
+	case c.Total == 0:
+		return "none"
+	case n < c.Total:
+		return fmt.Sprintf("%d of %d", n, c.Total)
+	}
+	return strconv.Itoa(c.Total)
+}
+
+func lanesText(c api.Counts) string { return cmp.Or(strings.Join(lanesParts(c), ", "), "none") }
+
+func lanesParts(c api.Counts) (parts []string) {
+	for state, n := range c.ByState {
+		parts = append(parts, fmt.Sprintf("%d %s", n, state))
+	}
+	slices.Sort(parts)
+	return parts
+}
+
+func (a *app) remedy(text string) {
+	if text != "" {
+		ui.Printf(a.Stdout, "  what to do: %s\n", remedyText(text))
+	}
+}
+
+// remedyText words the remedy "by itself", which programs match in JSON, for people.
+func remedyText(remedy string) string {
+	if remedy == "by itself" {
+		return "nothing; Lockstep retries automatically"
+	}
+	return remedy
+}

@@ -1,0 +1,69 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"lockstep/api"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/phrase"
+)
+
+// configTroubles prints one line for a configuration that is not the file's.
+func configTroubles(out io.Writer, c *api.ConfigStatus) {
+	if c == nil {
+		return
+	}
+	if f := c.Failed; f != nil {
+		more := ""
+		if n := len(f.Faults) - 1; n > 0 {
+			more = fmt.Sprintf(" (and %d more; the log and -o json have all)", n)
+		}
+		ui.Printf(out, "\nthe changed configuration is not applied, since %s: %s%s\n", f.At.UTC().Format("2006-01-02 15:04:05Z"), f.Faults[0], more)
+	}
+	if len(c.Pending) > 0 {
+		keys := make([]string, len(c.Pending))
+		for i, p := range c.Pending {
+			keys[i] = p.Key
+		}
+		ui.Printf(out, "\napplied at the next start: %s\n", strings.Join(keys, ", "))
+	}
+}
+
+// clusterTroubles prints a line about the nodes, and one for each that is not as it should be.
+func clusterTroubles(out io.Writer, c *api.Cluster) {
+	if c == nil {
+		return
+	}
+	for _, w := range c.Warnings {
+		ui.Printf(out, "\nwarning: %s\n", w)
+	}
+	if c.Leader == "" {
+		ui.Printf(out, "\nno leader: lanes continue on their nodes but cannot move; this is the view of node %s\n", c.Node)
+		return
+	}
+	alive := 0
+	for _, m := range c.Members {
+		if m.State != api.MemberSilent {
+			alive++
+		}
+	}
+	ui.Printf(out, "\n%d of %s alive, %s leads", alive, phrase.GroupedCount(len(c.Members), "node"), c.Leader)
+	if c.Unassigned > 0 {
+		ui.Printf(out, "; %s without a node", phrase.GroupedCount(c.Unassigned, "lane"))
+	}
+	fmt.Fprintln(out)
+	if w := quorumWarning(*c); w != "" {
+		ui.Printf(out, "  warning: %s\n", w)
+	}
+	for _, m := range c.Members {
+		switch {
+		case len(m.Conflict) > 0:
+			ui.Printf(out, "  node %s: config_conflict in %s\n", m.ID, strings.Join(m.Conflict, ", "))
+			ui.Printf(out, "  what to do: give all nodes the same file; the older one stays active until then\n")
+		case m.State != api.MemberAlive:
+			ui.Printf(out, "  node %s: %s\n", m.ID, m.State)
+		}
+	}
+}

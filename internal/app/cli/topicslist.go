@@ -1,0 +1,255 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/api"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/phrase"
+)
+
+const offlineTopics = "\n\nIt queries the running service, or else both clusters. With --link, topics need no LINK: prefix."
+
+func (a *app) topicsListCommand() *cobra.Command {
+	var link string
+	var all bool
+	c := &cobra.Command{
+		Use:   "list [LINK | LINK:TOPIC...]",
+		Short: "List the source's topics: copied, or why not",
+		Long: `List the source's topics: copied, or why not. DIFFERS counts a topic's differences on the
+target; lockstep topics diff shows them. Excluded topics are listed with --all, or when named.` + offlineTopics,
+		Example: `  lockstep topics list --all
+  lockstep topics list dr:orders`,
+		Args:              cobra.ArbitraryArgs,
+		ValidArgsFunction: a.completeCopied,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			orders, err := linkOrTopicOrders("", link, args)
+			if err != nil {
+				return ui.Usage(err)
+			}
+			out := api.Topics{Schema: api.Schema, Topics: []api.Topic{}}
+			err = a.askTarget(cmd, cmp.Or(link, onlyLink(orders)), func(b api.Backend, name string) error {
+				names, wanted := topicsOf(orders, name)
+				if !wanted {
+					return nil
+				}
+				topics, err := b.Topics(cmd.Context(), name)
+				out.Topics = append(out.Topics, chooseTopics(topics, names, all)...)
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			if missing := missingTopics(orders, out.Topics); len(missing) > 0 {
+				return ui.Usage(fmt.Errorf("the source has no topic %s: lockstep topics list --all shows its topics", strings.Join(missing, ", ")))
+			}
+			out.Total = len(out.Topics)
+			return a.Print(out, a.topicsTable(out.Topics))
+		},
+	}
+	c.Flags().StringVar(&link, "link", "", "only this link")
+	c.Flags().BoolVar(&all, "all", false, "include topics that the link excludes")
+	return c
+}
+
+// missingTopics are the names that the sources do not know.
+func missingTopics(orders []linkOrder, topics []api.Topic) (out []string) {
+	for _, o := range orders {
+		for _, name := range o.order.Topics {
+			if !slices.ContainsFunc(topics, func(t api.Topic) bool { return t.Link == o.link && t.Topic == name }) {
+				out = append(out, o.link+":"+name)
+			}
+		}
+	}
+	return out
+}
+
+// chooseTopics returns the topics that are named, or without names those that are to be shown.
+func chooseTopics(topics []api.Topic, names []string, all bool) []api.Topic {
+	return slices.DeleteFunc(topics, func(t api.Topic) bool {
+		if len(names) > 0 {
+			return !slices.Contains(names, t.Topic)
+		}
+		return !all && t.State == api.TopicSkipped
+	})
+}
+
+func (a *app) topicsTable(topics []api.Topic) *ui.Table {
+	t := &ui.Table{Head: []string{"TOPIC", "TARGET", "STATE", "PARTITIONS", "DIFFERS", "DETAIL"}}
+	for i, x := range topics {
+		if r := x.Replication; r != nil && r.State != api.LinkStateCopying && x.Detail == "" && a.Output == "table" {
+			x.Detail = "lanes: " + strings.Join(lanesParts(r.Lanes), ", ")
+		}
+		t.Add(x.Link+":"+ui.Printable(x.Topic), targetName(x), x.State, partitionsText(x), strings.Join(lanesParts(x.Differs), ", "), x.Detail)
+		repeated := i+1 < len(topics) && x.State == api.TopicFailedOver && topics[i+1].Remedy == x.Remedy
+		if x.Remedy != "" && a.Output == "table" && !repeated {
+			t.Add("", "", "what to do", ui.Harmless(remedyText(x.Remedy)))
+		}
+	}
+	return t
+}
+
+// targetName is the name on the target, where it is another one.
+func targetName(t api.Topic) string {
+	if t.TargetTopic == t.Topic {
+		return "same"
+	}
+	return ui.Printable(t.TargetTopic)
+}
+
+func partitionsText(t api.Topic) string {
+	if t.Partitions == t.TargetPartitions || t.TargetPartitions == 0 {
+		return strconv.Itoa(t.Partitions)
+	}
+	return fmt.Sprintf("%d, target %d", t.Partitions, t.TargetPartitions)
+}
+
+func (a *app) topicsDiffCommand() *cobra.Command {
+	var link string
+	var open bool
+	c := &cobra.Command{
+		Use:   "diff [LINK | LINK:TOPIC...]",
+		Short: "Compare partitions, topic configs, ACLs and quotas",
+		Long: `Compare partition counts, replication factors, topic configs, ACLs, quotas and users of source
+and target. SIDE says which side has to change; "lockstep" means that it is synced
+automatically.
+
+Exit code 1 means that a difference needs an operator (states kept, held, refused, missing,
+unavailable), or that something could not be compared. Intended differences do not count.` + offlineTopics,
+		Example: `  lockstep topics diff --open
+  lockstep topics diff dr:orders`,
+		Args:              cobra.ArbitraryArgs,
+		ValidArgsFunction: a.completeCopied,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			orders, err := linkOrTopicOrders("", link, args)
+			if err != nil {
+				return ui.Usage(err)
+			}
+			out := api.Diff{Schema: api.Schema, Kinds: []api.Kept{}, Differences: []api.Difference{}}
+			var cannot []string
+			err = a.askTarget(cmd, cmp.Or(link, onlyLink(orders)), func(b api.Backend, name string) error {
+				topics, wanted := topicsOf(orders, name)
+				if !wanted {
+					return nil
+				}
+				d, err := b.Diff(cmd.Context(), name, topics)
+				out.Kinds, out.Differences = append(out.Kinds, d.Kinds...), append(out.Differences, d.Differences...)
+				for _, k := range d.Kinds {
+					if k.Why != "" {
+						cannot = append(cannot, fmt.Sprintf("%s: %s: %s: %s", name, k.Kind, k.Condition, k.Why))
+					}
+				}
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			if open {
+				out.Differences = slices.DeleteFunc(out.Differences, func(d api.Difference) bool { return !d.Open() })
+			}
+			if err := a.Print(out, a.diffTable(out.Differences)); err != nil {
+				return err
+			}
+			for _, line := range cannot {
+				ui.Printf(a.Stderr, "%s\n", line)
+			}
+			return openDifferences(out)
+		},
+	}
+	c.Flags().StringVar(&link, "link", "", "only this link")
+	c.Flags().BoolVar(&open, "open", false, "only differences that need an operator")
+	return c
+}
+
+// onlyLink is the link that all orders are for, "" for several or none.
+func onlyLink(orders []linkOrder) string {
+	if len(orders) == 1 {
+		return orders[0].link
+	}
+	return ""
+}
+
+// topicsOf returns the topics that are named for a link; wanted is false for a link that nobody named.
+func topicsOf(orders []linkOrder, link string) (topics []string, wanted bool) {
+	for _, o := range orders {
+		if o.link == link {
+			return o.order.Topics, true
+		}
+	}
+	return nil, len(orders) == 0
+}
+
+// openDifferences is the error that a comparison ends with when somebody has to act.
+func openDifferences(d api.Diff) error {
+	n, unkept := 0, []string{}
+	for _, x := range d.Differences {
+		if x.Open() {
+			n++
+		}
+	}
+	for _, k := range d.Kinds {
+		if k.Unkept() {
+			unkept = append(unkept, k.Kind)
+		}
+	}
+	switch {
+	case n > 0:
+		return fmt.Errorf("an operator must resolve %s", phrase.GroupedCount(n, "difference"))
+	case len(unkept) > 0:
+		return fmt.Errorf("not everything could be compared: %s", strings.Join(unkept, ", "))
+	}
+	return nil
+}
+
+func (a *app) diffTable(ds []api.Difference) *ui.Table {
+	t := &ui.Table{Head: []string{"SUBJECT", "WHAT", "SOURCE", "TARGET", "STATE", "SIDE", "WHY"}}
+	for _, d := range ds {
+		subject := d.Link
+		if d.Topic != "" {
+			subject += ":" + ui.Printable(d.Topic)
+		}
+		t.Add(subject, cmp.Or(d.Name, d.Kind), valueText(d.Source), valueText(d.Target), d.State,
+			cmp.Or(d.Side, "lockstep"), d.Why)
+		if d.Effect != "" && a.Output == "table" {
+			t.Add("", "effect", ui.Harmless(d.Effect))
+		}
+		if d.Remedy != "" && a.Output == "table" {
+			t.Add("", "what to do", ui.Harmless(remedyText(d.Remedy)))
+		}
+	}
+	return t
+}
+
+// valueText shows a value that may not be there, or be empty.
+func valueText(v *string) string {
+	switch {
+	case v == nil:
+		return "-"
+	case *v == "":
+		return `""`
+	}
+	return ui.Printable(*v)
+}
+
+func (a *app) completeCopied(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+	var out []string
+	a.eachKnown(cmd, func(ctx context.Context, svc *api.Client, link string) {
+		topics, err := svc.Topics(ctx, link)
+		if err != nil {
+			return // nothing to offer
+		}
+		for _, t := range topics {
+			if name := t.Link + ":" + t.Topic; t.State != api.TopicSkipped && !slices.Contains(args, name) {
+				out = append(out, name)
+			}
+		}
+	})
+	return out, cobra.ShellCompDirectiveNoFileComp
+}

@@ -1,0 +1,65 @@
+package validate
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"lockstep/config"
+	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/grants"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/archive"
+	"lockstep/internal/kafka"
+)
+
+// archive checks an archive's key, store, topics and ACLs. It writes nothing.
+func (v *validator) archive(ctx context.Context, a config.Archive, log *slog.Logger) {
+	what := "archive " + a.Name
+	w, err := archive.NewWriter(a, v.clusters[a.Source], log)
+	if err != nil {
+		v.add("configuration", resultFailed, err.Error(), "")
+		return
+	}
+	src, reachable := v.metas[a.Source]
+	if !reachable {
+		v.add(what, resultFailed, "not checked: its source is unreachable", "")
+		return
+	}
+	if err := w.Validate(ctx); err != nil {
+		v.add(what+" store", resultFailed, err.Error(), "check the archive's url and key, and the store's credentials")
+	} else {
+		v.found = append(v.found, finding{What: what + " store", Result: resultOK, Detail: a.URL + "; writing is tested when the service starts", main: true})
+	}
+	topics := v.archiveTopics(a, src)
+	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
+	defer cancel()
+	f := finding{What: fmt.Sprintf("permissions on cluster %s for %s", a.Source, what), Result: resultOK}
+	r, err := grants.Look(ctx, v.clusters[a.Source], grants.NeededByArchive(a, topics), topics)
+	if err == nil {
+		err = f.permissions("archive", r, v.admin(a.Source))
+	}
+	if err != nil {
+		f.Result, f.Detail = resultWarning, "not checked: "+err.Error()
+	}
+	v.found = append(v.found, f)
+}
+
+// archiveTopics reports and returns the topics that an archive selects.
+func (v *validator) archiveTopics(a config.Archive, src kafka.Meta) (selected []string) {
+	l, all, partitions := a.Selection(), command.SortedKeys(src.Topics), 0
+	for _, name := range all {
+		if ok, _ := l.Selects(name); ok {
+			selected, partitions = append(selected, name), partitions+len(src.Topics[name].Parts)
+		}
+	}
+	f := finding{What: "archive " + a.Name + " topics", Result: resultOK, main: true,
+		Detail: fmt.Sprintf("selected: %s with %s", phrase.GroupedCount(len(selected), "topic"), phrase.GroupedCount(partitions, "partition"))}
+	if len(selected) == 0 {
+		f.Result, f.Remedy = resultWarning, noTopicsRemedy+a.Source
+	}
+	v.found = append(v.found, f)
+	v.patterns(f.What, l, all)
+	return selected
+}

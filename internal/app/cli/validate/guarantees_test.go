@@ -1,0 +1,40 @@
+package validate
+
+import (
+	"strings"
+	"testing"
+
+	"lockstep/config"
+	"lockstep/internal/base/grants"
+	"lockstep/internal/kafka"
+)
+
+func TestSeal_FollowsTheACLs(t *testing.T) {
+	t.Parallel()
+	alter := grants.Grant{Resource: grants.Cluster, Operation: grants.Alter}
+	write := grants.Grant{Resource: grants.TransactionalID, Name: grants.Name{Text: "lockstep.dr"}, Operation: grants.Write}
+	drill := grants.Grant{Resource: grants.TransactionalID, Name: grants.Name{Text: config.DrillTopics, Prefixed: true}, Operation: grants.Write}
+	current, old := kafka.Seals{Direct: true, Transaction: true, ByAlter: true}, kafka.Seals{Direct: true, Transaction: true}
+	for name, c := range map[string]struct {
+		seals      kafka.Seals
+		acls       *grants.Report
+		want, says string // the results of exactly-once and seal
+	}{
+		"all ACLs":             {current, &grants.Report{Authorizer: true}, "yes yes", "direct"},
+		"no ALTER":             {current, &grants.Report{Authorizer: true, Options: []grants.Grant{alter, drill}}, "yes yes", "by transaction; direct and faster with ALTER"},
+		"neither":              {current, &grants.Report{Authorizer: true, Options: []grants.Grant{alter}, Missing: []grants.Grant{write}}, "weaker no", "the target's ACLs"},
+		"not reported":         {current, &grants.Report{Authorizer: true, Options: []grants.Grant{alter}, Unknown: []grants.Grant{write}}, "unknown unknown", "the ACLs"},
+		"not checked":          {current, nil, "unknown unknown", "the ACLs"},
+		"before 3.8":           {old, &grants.Report{Authorizer: true}, "yes yes", "by transaction; direct and faster with CLUSTER_ACTION"},
+		"before 3.8, no ACLs ": {old, &grants.Report{}, "yes yes", "direct"},
+	} {
+		p := &pair{seals: c.seals, acls: map[grants.Side]grants.Report{}}
+		if c.acls != nil {
+			p.acls[grants.Target] = *c.acls
+		}
+		once, _ := p.exactlyOnce(t.Context())
+		if seal, detail := p.seal(t.Context()); once+" "+seal != c.want || !strings.HasPrefix(detail, c.says) {
+			t.Errorf("%s: %s %s: %s", name, once, seal, detail)
+		}
+	}
+}

@@ -1,0 +1,179 @@
+package validate
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/checkpoint/mm2"
+	"lockstep/config"
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/grants"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/statelog"
+	"lockstep/replicator/probe"
+	"lockstep/replicator/term"
+)
+
+// permissions looks whether the link's users may do what the link's settings ask of them, on both clusters.
+func (v *validator) permissions(ctx context.Context, p *pair) {
+	l := p.link
+	var src, dst []string
+	for name, t := range v.metas[l.Source].Topics {
+		if ok, _ := l.Selects(name); ok && !t.Internal {
+			src, dst = append(src, name), append(dst, l.TargetTopic(name))
+		}
+	}
+	slices.Sort(src)
+	slices.Sort(dst)
+	v.permissionsOn(ctx, p, grants.Source, l.Source, v.sourceOwn(l, src))
+	own := v.targetOwn(ctx, l, dst)
+	if !p.unchecked && !p.seals.Any() {
+		own.TransactionalID = ""
+	}
+	v.permissionsOn(ctx, p, grants.Target, l.Target, own)
+}
+
+// sourceOwn is what the link keeps on its source for readers of MirrorMaker 2.
+func (v *validator) sourceOwn(l config.Link, topics []string) grants.Own {
+	own, names := grants.Own{Existing: topics, Read: v.copiedHeartbeats(l)}, mm2.NamesOf(l)
+	if l.MirrorMaker.Writes(config.OffsetSyncs) && l.MirrorMaker.OffsetSyncs == "source" {
+		own.Kept = []string{names.OffsetSyncs(true)}
+	}
+	if l.MirrorMaker.Writes(config.SourceHeartbeats) {
+		own.Written = []string{names.Heartbeats()}
+	}
+	return own
+}
+
+// copiedHeartbeats returns the source's heartbeats topics that the link copies. The first may not exist yet.
+func (v *validator) copiedHeartbeats(l config.Link) []string {
+	topics := slices.AppendSeq([]string{mm2.NamesOf(l).Heartbeats()}, maps.Keys(v.metas[l.Source].Topics))
+	return slices.DeleteFunc(topics, func(t string) bool { return !l.CopiesHeartbeats(t) })
+}
+
+func (v *validator) targetOwn(ctx context.Context, l config.Link, topics []string) grants.Own {
+	own := grants.Own{Existing: topics, State: statelog.Topic(l.Name), TransactionalID: term.TransactionalID(l.Name), Old: v.old(ctx, l.Target)}
+	if v.probes {
+		own.Scratch = probe.TopicPrefix
+	}
+	m, names := l.MirrorMaker, mm2.NamesOf(l)
+	if m.Writes(config.Heartbeats) {
+		own.Written = append(own.Written, names.Heartbeats())
+	}
+	if m.Writes(config.HeartbeatCopies) && !m.HasPolicy() {
+		own.Written = append(own.Written, names.RemoteHeartbeats())
+	}
+	for _, topic := range v.copiedHeartbeats(l) {
+		own.Written = append(own.Written, l.TargetTopic(topic))
+	}
+	if m.Writes(config.Checkpoints) {
+		own.Kept = append(own.Kept, names.Checkpoints())
+	}
+	if m.Writes(config.OffsetSyncs) && m.OffsetSyncs != "source" {
+		own.Kept = append(own.Kept, names.OffsetSyncs(false))
+	}
+	return own
+}
+
+// old reports whether a cluster has brokers before Kafka 2.8, which know no DescribeCluster.
+func (v *validator) old(ctx context.Context, cluster string) bool {
+	caps, err := v.clusters[cluster].Capabilities(ctx)
+	return err == nil && !caps.Offers(kmsg.DescribeCluster)
+}
+
+func (v *validator) permissionsOn(ctx context.Context, p *pair, side grants.Side, cluster string, own grants.Own) {
+	l := p.link
+	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
+	defer cancel()
+	own.Snapshots = v.cfg.Snapshots.Every > 0 && slices.Contains(v.cfg.SnapshotClusters(), cluster)
+	f := finding{What: fmt.Sprintf("permissions on cluster %s for link %s", cluster, l.Name), Result: resultOK}
+	needed := grants.Needed(l, side, own)
+	r, err := grants.Look(ctx, v.clusters[cluster], needed, own.Existing)
+	if err == nil {
+		p.acls[side] = r
+		err = f.permissions("link", r, v.admin(cluster))
+	}
+	if err != nil {
+		f.Result, f.Detail = resultWarning, "not checked: "+err.Error()
+	}
+	v.found = append(v.found, f)
+}
+
+// admin is how the lines that are printed reach a cluster. Its error is that nobody can tell who the link's user is.
+func (v *validator) admin(cluster string) func() (grants.Admin, error) {
+	c := v.cfg.Clusters[cluster]
+	return func() (grants.Admin, error) {
+		who, err := v.clusters[cluster].Principal()
+		return grants.Admin{Bootstrap: strings.Join(c.Brokers, ","), Principal: who}, err
+	}
+}
+
+// permissions tells what a look at a cluster's permissions found. user is "link" or "archive".
+func (f *finding) permissions(user string, r grants.Report, admin func() (grants.Admin, error)) error {
+	if !r.Authorizer {
+		f.Detail = "none needed (the cluster has no authorizer)"
+		return nil
+	}
+	a, err := admin()
+	if err != nil {
+		return err
+	}
+	var parts []string
+	say := func(result, format string, gs []grants.Grant) {
+		if len(gs) > 0 {
+			f.Result = worse(f.Result, result)
+			parts = append(parts, fmt.Sprintf(format, phrase.GroupedCount(len(gs), "grant")))
+		}
+	}
+	say(resultFailed, "%s missing", r.Missing)
+	say(resultWarning, "%s granted for the existing topics, but not for future ones", r.Later)
+	say(resultWarning, "%s could not be checked: the cluster does not report them", r.Unknown)
+	for _, b := range r.Barred {
+		f.Result = resultFailed
+		parts = append(parts, fmt.Sprintf("%s is granted, but a deny ACL overrides it on %s", b.Grant, phrase.List(b.Topics)))
+		f.Remedy = "kafka-acls.sh --list --topic NAME shows the ACLs of a topic, and --remove --deny-principal removes one"
+	}
+	if len(parts) == 0 {
+		parts = append(parts, "everything that the "+user+"'s configuration needs")
+	}
+	if n := len(r.Options); n > 0 {
+		parts = append(parts, phrase.GroupedCount(n, "grant")+" missing, but optional")
+	}
+	f.Detail, f.Grants, f.Options = strings.Join(parts, "; "), grants.Lines(a, slices.Concat(r.Missing, r.Later)), grants.Lines(a, slices.Concat(r.Unknown, r.Options))
+	for _, l := range f.Grants {
+		f.Commands = append(f.Commands, l.Command)
+	}
+	return nil
+}
+
+func worse(a, b string) string {
+	if a == resultFailed || b == resultOK {
+		return a
+	}
+	return b
+}
+
+// printGrants shows, below the table, the lines that give what is missing. They stand alone: they are to be copied.
+func (a *app) printGrants(found []finding) error {
+	var b strings.Builder
+	show := func(title string, lines []grants.Line) {
+		if len(lines) > 0 {
+			fmt.Fprintf(&b, "\n%s:\n", title)
+		}
+		for _, l := range lines {
+			fmt.Fprintf(&b, "\n# %s\n%s\n", l.For, l.Command)
+		}
+	}
+	for _, f := range found {
+		show("missing "+f.What+", to be granted by an administrator", f.Grants)
+		show("options, "+f.What, f.Options)
+	}
+	_, err := fmt.Fprint(a.Stdout, ui.Harmless(b.String()))
+	return err
+}

@@ -1,0 +1,46 @@
+package validate
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+
+	"lockstep/config"
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/model"
+)
+
+// verdictChecks returns the failover verdict of a link that has run, as checks of validate. A "no" is a warning: running
+// the link is often its remedy, and a start that depends on validate must not be blocked by it.
+func verdictChecks(ctx context.Context, cfg *config.Config, link string, log *slog.Logger) []finding {
+	o := standby.NewOffline(ctx, cfg, log)
+	defer o.Close()
+	what := "link " + link + " failover"
+	plan, err := (&standby.Runner{Offline: o}).PlanFailover(ctx, link, model.FailoverOptions{})
+	if err != nil {
+		return []finding{{What: what, Result: resultWarning, Detail: "not judged: " + err.Error()}}
+	}
+	var out []finding
+	if slices.ContainsFunc(plan.Findings, func(f model.Finding) bool { return f.Kind == "failed_over" }) {
+		return nil // the link has nothing left to fail over
+	}
+	if plan.Safe == "yes" {
+		out = append(out, finding{What: what, Result: resultOK, Detail: "safe: yes", main: true})
+	}
+	for _, f := range plan.Findings {
+		if f.Kind == model.KindConnectOffsetsAhead {
+			continue // it applies to a healthy link too, and needs action only at a failover
+		}
+		switch f.Level {
+		case model.LevelUnsafe:
+			out = append(out, finding{What: what, Result: resultWarning, Detail: "safe: no: " + f.Detail, Remedy: f.Remedy})
+		case model.LevelWarning:
+			out = append(out, finding{What: what, Result: resultWarning, Detail: f.Detail, Remedy: f.Remedy})
+		case model.LevelNote:
+			if f.Kind == "replicas_missing" {
+				out = append(out, finding{What: "link " + link + " replicas", Result: resultWarning, Detail: f.Detail, Remedy: f.Remedy})
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,136 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"hash/maphash"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"lockstep/internal/base/pause"
+	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
+	"lockstep/replicator/batch"
+)
+
+// Package verify reads a few partitions at a time, and would load a block again for each of the thousands that share it. So both
+// sides are first read once, all partitions together, and only topics whose digests differ go to verify: it names the difference,
+// or finds that compaction explains it.
+
+// digest stands for the records of a partition, in their order.
+type digest struct {
+	records int64
+	hash    uint64
+}
+
+// logDigest is a partition that is being read.
+type logDigest struct {
+	digest
+	part      kafka.Part
+	next, end int64
+	err       error
+}
+
+const (
+	digestFetch = 1 << 20
+	// targetAtOnce is how many partitions one fetch from the target names.
+	targetAtOnce = 500
+)
+
+// compareDigests returns the number of records in the topics that are equal on both sides, and the other topics.
+func (r *Restore) compareDigests(ctx context.Context) (records int64, others []string, _ error) {
+	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
+	if err != nil {
+		return 0, nil, err
+	}
+	src, err := kafka.Dial(r.cfg.Clusters[r.link().Source], kafka.Options{Logger: r.o.Log})
+	if err != nil {
+		return 0, nil, err
+	}
+	defer src.Close()
+	var srcParts, dstParts []kafka.Part
+	for _, t := range r.Plan.Topics {
+		for p := range int32(t.Partitions) {
+			srcParts, dstParts = append(srcParts, kafka.Part{Topic: t.Name, Partition: p}), append(dstParts, kafka.Part{Topic: t.As, Partition: p})
+		}
+	}
+	d := &digester{codecs: codecs}
+	r.progress.Store(new(func() Progress {
+		return Progress{Step: "verifying", Done: d.done.Load() / 2, Total: d.total.Load() / 2, Bytes: d.bytes.Load() / 2}
+	}))
+	var archived []*logDigest
+	var wg sync.WaitGroup
+	wg.Go(func() { archived = d.read(ctx, src, srcParts, len(srcParts)) })
+	restored := d.read(ctx, r.dst, dstParts, targetAtOnce)
+	wg.Wait()
+	for _, t := range r.Plan.Topics {
+		n := t.Partitions
+		if slices.EqualFunc(archived[:n], restored[:n], func(a, b *logDigest) bool { return a.err == nil && b.err == nil && a.digest == b.digest }) {
+			for _, l := range archived[:n] {
+				records += l.records
+			}
+		} else {
+			others = append(others, t.Name)
+		}
+		archived, restored = archived[n:], restored[n:]
+	}
+	return records, others, context.Cause(ctx)
+}
+
+// digester reads logs, and counts its progress in offsets and bytes.
+type digester struct {
+	codecs             *batch.Codecs
+	done, total, bytes atomic.Int64
+}
+
+// read returns the digests of partitions, in the same order. A transient error is retried until ctx ends.
+func (d *digester) read(ctx context.Context, c *kafka.Cluster, parts []kafka.Part, atOnce int) (logs []*logDigest) {
+	starts, ends := c.ListOffsets(ctx, parts, kafka.AtStart, false), c.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	for _, p := range parts {
+		logs = append(logs, &logDigest{part: p, next: starts[p].Offset, end: ends[p].Offset, err: cmp.Or(starts[p].Err, ends[p].Err)})
+		d.total.Add(ends[p].Offset - starts[p].Offset)
+	}
+	finished := func(l *logDigest) bool { return l.err != nil || l.next >= l.end }
+	for open := slices.DeleteFunc(slices.Clone(logs), finished); len(open) > 0 && ctx.Err() == nil; open = slices.DeleteFunc(open, finished) {
+		asked, reads := open[:min(len(open), atOnce)], make(map[kafka.Part]kafka.Read)
+		for _, l := range asked {
+			reads[l.part] = kafka.Read{Offset: l.next, MaxBytes: digestFetch}
+		}
+		got, wait := c.ReadMany(ctx, reads, false), time.Second
+		for _, l := range asked {
+			if f, ok := got[l.part]; ok && !kafka.Transient(f.Err) {
+				if l.err, wait = f.Err, 0; l.err == nil {
+					l.err = d.add(l, f.Partition.RecordBatches)
+				}
+			}
+		}
+		pause.For(ctx, wait)
+	}
+	return logs
+}
+
+var seed = maphash.MakeSeed()
+
+func (d *digester) add(l *logDigest, raw []byte) (err error) {
+	from := l.next
+	var records []batch.Record
+	for h, b := range batch.Split(raw) {
+		if !h.Control() {
+			if records, err = d.codecs.AppendRecords(records[:0], b, l.next); err != nil {
+				return err
+			}
+			for _, record := range records {
+				l.records, l.hash = l.records+1, maphash.Comparable(seed, [2]uint64{l.hash, logscan.Fingerprint(record, true)})
+			}
+		}
+		l.next = max(l.next, h.Next())
+	}
+	if l.next == from {
+		return kafka.ErrEmpty
+	}
+	d.done.Add(l.next - from)
+	d.bytes.Add(int64(len(raw)))
+	return nil
+}

@@ -1,0 +1,227 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"lockstep/checkpoint"
+	"lockstep/internal/base/input"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/archive"
+	"lockstep/internal/feature/archive/serve"
+	"lockstep/snapshot"
+)
+
+// Plan says what a restore does.
+type Plan struct {
+	Link    string    `json:"link"`
+	Target  string    `json:"target"`
+	Commit  int64     `json:"commit"`
+	At      time.Time `json:"at"` // of the commit
+	Resumes bool      `json:"resumes"`
+	Topics  []Topic   `json:"topics"`
+	Groups  []string  `json:"groups"` // as they are named on the target
+	Notes   []string  `json:"notes"`
+	// Lacks says what the source held at the time and the archive does not. The restore is then incomplete.
+	Lacks []string `json:"lacks"`
+}
+
+// Topic is a topic that is restored.
+type Topic struct {
+	Name       string `json:"name"`
+	As         string `json:"as"`
+	Partitions int    `json:"partitions"`
+	Offsets    int64  `json:"offsets"` // records, and what transactions and compaction leave unused
+	// Unlimited has the archived values of the retention configs that become -1, because they would delete restored records.
+	Unlimited map[string]string `json:"unlimited,omitempty"`
+}
+
+func (r *Restore) plan(ctx context.Context) (err error) {
+	var asked time.Time
+	if !r.o.At.IsZero() {
+		asked = r.o.At.From(time.Now())
+	}
+	if r.state, err = r.o.Archive.At(ctx, asked); err != nil {
+		return err
+	}
+	t, err := r.readTarget(ctx)
+	if err != nil {
+		return err
+	}
+	// The same command means a later commit by now, unless its time is fixed.
+	if at, ok := t.unfinished(r.linkPrefix()); ok && (r.o.At.IsZero() || r.o.At.Relative) {
+		if r.state, err = r.o.Archive.At(ctx, at); err != nil {
+			return err
+		}
+		asked = time.Time{}
+	}
+	r.Plan = Plan{Link: fmt.Sprint(r.linkPrefix(), r.state.Time.UnixMilli()), Target: r.o.Target.Name, Commit: r.state.Number, At: r.state.Time,
+		Groups: []string{}, Notes: []string{}, Lacks: []string{}}
+	topics, err := r.selectTopics()
+	if err != nil {
+		return err
+	}
+	if err := r.configure(topics); err != nil {
+		return err
+	}
+	if err := r.serve(ctx, topics); err != nil {
+		return err
+	}
+	if err := cmp.Or(r.planTopics(topics), r.planGroups(topics)); err != nil {
+		return err
+	}
+	r.planLacks(asked)
+	return r.checkTarget(ctx, t)
+}
+
+func (r *Restore) selectTopics() (selected []string, _ error) {
+	patterns, all := r.o.Topics, slices.Sorted(maps.Keys(r.state.Periods))
+	if len(patterns) == 0 {
+		patterns = []string{".*"}
+	}
+	for _, pattern := range patterns {
+		re, err := input.CompileWhole(pattern)
+		if err != nil {
+			return nil, fmt.Errorf("%w --topics %s: %w", ErrOptions, pattern, err)
+		}
+		_, isName := r.state.Periods[pattern] // its dots are then no wildcards
+		before, hint := len(selected), "lockstep archive list shows the topics and their times"
+		for _, name := range all {
+			_, exists := r.state.Topics[name]
+			switch periods := r.state.Periods[name]; {
+			case isName && name != pattern || !re.MatchString(name):
+			case exists:
+				selected = append(selected, name)
+			case len(periods) > 0 && !periods[len(periods)-1].Until.IsZero():
+				hint = fmt.Sprintf("%s was last archived at %s: give that as --at", name, archive.TimeText(periods[len(periods)-1].Until))
+			}
+		}
+		if len(selected) == before {
+			return nil, refusedf("no topic matches %q in the commit of %s; %s", pattern, archive.TimeText(r.state.Time), hint)
+		}
+	}
+	slices.Sort(selected)
+	return slices.Compact(selected), nil
+}
+
+func (r *Restore) serve(ctx context.Context, topics []string) error {
+	reader, err := r.o.Archive.NewReader(ctx, r.state, topics)
+	if err == nil {
+		err = r.findOldest(ctx, reader, topics)
+	}
+	if err != nil {
+		return err
+	}
+	r.server = serve.New(ctx, serve.Options{Reader: reader, State: r.state, Topics: topics, Start: r.start, Overrides: r.overrides, SkipDamaged: r.o.Force, Log: r.o.Log})
+	r.cfg.Clusters[r.link().Source] = r.server.Cluster(r.link().Source)
+	return nil
+}
+
+func (r *Restore) planTopics(topics []string) error {
+	var expired, restarted []string
+	for _, name := range topics {
+		if ok, why := r.link().Selects(name); !ok {
+			return refusedf("topic %s cannot be restored: %s", name, why)
+		}
+		runs := r.state.Topics[name].Runs
+		t := Topic{Name: name, As: r.link().TargetTopic(name), Partitions: len(runs), Unlimited: r.harmfulRetention(name)}
+		for _, id := range runs {
+			run := r.state.Runs[id]
+			if t.Offsets += run.Next - r.start(run); run.From < r.start(run) {
+				expired = append(expired, name)
+			}
+		}
+		if r.Plan.Topics = append(r.Plan.Topics, t); len(r.state.Periods[name]) > 1 {
+			restarted = append(restarted, name)
+		}
+	}
+	if len(expired) > 0 {
+		r.notef("the archive has older records of %s, which the source had deleted by then; --include-expired adds them", phrase.List(slices.Compact(expired)))
+	}
+	if len(restarted) > 0 {
+		r.notef("recreated or truncated before that time: %s; lockstep archive list shows the earlier times", phrase.List(restarted))
+	}
+	return nil
+}
+
+func (r *Restore) planGroups(topics []string) error {
+	filter, err := r.link().Groups.Filter()
+	if err != nil || r.o.NoGroups {
+		return err
+	}
+	r.offsets = make(map[string][]checkpoint.Key)
+	for k := range r.state.Offsets {
+		if _, selected := slices.BinarySearch(topics, k.Topic); selected && filter.Excludes(k.Group) == "" {
+			group := filter.Target(k.Group)
+			r.offsets[group] = append(r.offsets[group], checkpoint.Key{Topic: r.link().TargetTopic(k.Topic), Partition: k.Partition})
+		}
+	}
+	if r.Plan.Groups = append(r.Plan.Groups, slices.Sorted(maps.Keys(r.offsets))...); len(r.offsets) == 0 && len(r.o.Groups) > 0 {
+		return refusedf("--groups matches no group that had committed offsets in these topics at %s", archive.TimeText(r.state.Time))
+	}
+	return nil
+}
+
+// A commit stands for a later time if that is within so many intervals, or within minTolerance.
+const (
+	toleratedIntervals = 3
+	minTolerance       = time.Minute
+)
+
+func (r *Restore) planLacks(asked time.Time) {
+	s, runs := r.state, make(map[archive.RunID]bool)
+	if early := asked.Sub(s.Time); early > max(toleratedIntervals*s.Every, minTolerance) {
+		r.lackf("there is no commit in the %s before %s; to accept that, give --at %s", early.Round(time.Second), archive.TimeText(asked), archive.TimeText(s.Time))
+	}
+	for _, t := range r.Plan.Topics {
+		if r.Plan.Lacks = append(r.Plan.Lacks, s.Lacking(t.Name)...); s.Topics[t.Name].Configs == nil {
+			r.lackf("%s: its configs were never read, so it gets the target's defaults and unlimited retention", t.Name)
+		}
+		for _, id := range s.Topics[t.Name].Runs {
+			runs[id] = true
+		}
+	}
+	for _, g := range s.Gaps {
+		if runs[g.Run] && g.To > r.start(s.Runs[g.Run]) {
+			r.lackf("%s", g)
+		} else if runs[g.Run] {
+			r.notef("gap before the restored records: %s", g)
+		}
+	}
+	r.planSettings()
+	if len(r.Plan.Lacks) > 0 && !s.CompleteAt.IsZero() && s.CompleteAt.Before(s.Time) {
+		r.notef("the last complete commit before this one is of %s", archive.TimeText(s.CompleteAt))
+	}
+}
+
+func (r *Restore) planSettings() {
+	needed := map[snapshot.Part]bool{snapshot.Groups: !r.o.NoGroups, snapshot.Topics: len(r.o.Topics) == 0, snapshot.Configs: true,
+		snapshot.ACLs: r.o.ACLs, snapshot.Quotas: r.o.Quotas}
+	for _, u := range r.state.Unread {
+		switch {
+		case !needed[u.Part]:
+		case u.Optional && (u.Part == snapshot.Groups || u.Part == snapshot.Topics):
+			r.notef("archived %s", u)
+		default:
+			r.lackf("not read for this commit: %s", u)
+		}
+	}
+	if n := len(r.state.Settings.ACLs); n > 0 && !r.o.ACLs {
+		r.notef("the archive has %s; --acls restores those of these topics and groups", phrase.Count(n, "ACL"))
+	}
+	if n := len(r.state.Settings.Quotas); n > 0 && !r.o.Quotas {
+		r.notef("the archive has %s; --quotas restores them", phrase.Count(n, "quota"))
+	}
+}
+
+func (r *Restore) notef(format string, args ...any) {
+	r.Plan.Notes = append(r.Plan.Notes, fmt.Sprintf(format, args...))
+}
+
+func (r *Restore) lackf(format string, args ...any) {
+	r.Plan.Lacks = append(r.Plan.Lacks, fmt.Sprintf(format, args...))
+}

@@ -1,0 +1,171 @@
+// Package restore puts an archive back into a cluster. It serves one commit as the source of a link, copies it once, verifies the
+// copy, and promotes it as a failover does. All progress is in that link's state topic on the target.
+package restore
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"lockstep/checkpoint"
+	"lockstep/config"
+	"lockstep/internal/feature/archive"
+	"lockstep/internal/feature/archive/serve"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/when"
+)
+
+// Options are the flags of lockstep restore.
+type Options struct {
+	Archive *archive.Archive
+	Target  config.Cluster
+	At      when.Moment // zero is the newest commit
+
+	Topics, Groups       []string // names or patterns; empty is all
+	Rename, RenameGroups string
+	Configs              map[string]string // replace those of every topic
+	NoGroups             bool
+	ACLs, Quotas         bool
+	IncludeExpired       bool
+	ReplicationFactor    int
+	NoVerify, Force      bool
+	Reason               string
+	Log                  *slog.Logger
+}
+
+// ErrOptions is wrapped by the errors about options that cannot work.
+var ErrOptions = errors.New("invalid flag")
+
+// Restore is a planned restore. The caller closes it.
+type Restore struct {
+	Plan Plan
+
+	o      Options
+	dst    *kafka.Cluster
+	state  *archive.State
+	server *serve.Server
+	cfg    *config.Config
+
+	oldest   map[string]int64            // by topic with records: not above the timestamp of any partition's first batch
+	offsets  map[string][]checkpoint.Key // by group, all with the target's names
+	stale    []string                    // topics to delete: the state and the empty topics of earlier restores that have no records
+	progress atomic.Pointer[func() Progress]
+}
+
+// New plans a restore, and changes nothing.
+func New(ctx context.Context, o Options) (*Restore, error) {
+	dst, err := kafka.Dial(o.Target, kafka.Options{Logger: o.Log})
+	if err != nil {
+		return nil, err
+	}
+	r := &Restore{o: o, dst: dst}
+	if err := r.plan(ctx); err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+// Close closes the clients and the server.
+func (r *Restore) Close() {
+	if r.dst.Close(); r.server != nil {
+		r.server.Close()
+	}
+}
+
+// A restore's link is named after what it restores, and the time of the commit in milliseconds.
+var linkName = regexp.MustCompile(`^(restore-[0-9a-f]{8}-)([0-9]{1,15})$`)
+
+// linkPrefix is the same for all restores that differ only in their time, or in options that do not affect records.
+func (r *Restore) linkPrefix() string {
+	hash := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %t", r.state.Archive, slices.Sorted(slices.Values(r.o.Topics)), r.o.Rename, r.o.IncludeExpired))
+	return fmt.Sprintf("restore-%x-", hash[:4])
+}
+
+func parseLink(name string) (prefix string, at time.Time, ok bool) {
+	parts := linkName.FindStringSubmatch(name)
+	if parts == nil {
+		return "", at, false
+	}
+	millis, err := strconv.ParseInt(parts[2], 10, 64)
+	return parts[1], time.UnixMilli(millis), err == nil
+}
+
+// linkTemplate gets its values as JSON, which is YAML too. The clusters are replaced after it is loaded.
+const linkTemplate = `
+clusters: {archive: {brokers: ["archive.invalid:9092"]}, target: {brokers: ["target.invalid:9092"]}}
+limits: {buffer_bytes: 64MiB}
+links:
+  - name: %s
+    source: archive
+    target: target
+    replication_factor: %d
+    topics: {include: %s, rename: %s}
+    groups: {sync: %t, include: %s, exclude: [], rename: %s, connect_sinks: false}
+    configs: {force: true}
+    acls: {sync: %t}
+    quotas: {sync: %t}
+`
+
+var flagOfKey = map[string]string{
+	"links[0].topics.rename": "--rename", "links[0].groups.rename": "--rename-groups", "links[0].groups.include": "--groups",
+	"links[0].replication_factor": "--replication-factor",
+}
+
+// configure makes the configuration of the link, all but its source.
+func (r *Restore) configure(topics []string) (err error) {
+	o, all := r.o, config.Archive{Topics: config.ArchiveTopics{Include: []string{".*"}}}.Selection()
+	var include []string
+	if len(o.Topics) == 0 {
+		include = append(include, ".*")
+	}
+	for _, topic := range topics {
+		if selected, _ := all.Selects(topic); !selected || len(o.Topics) > 0 {
+			include = append(include, regexp.QuoteMeta(topic))
+		}
+	}
+	if len(o.Groups) == 0 {
+		o.Groups = []string{".*"}
+	}
+	r.cfg, err = config.Load(config.Source{Client: true, Text: fmt.Appendf(nil, linkTemplate, r.Plan.Link, o.ReplicationFactor,
+		quote(include), quote(o.Rename), !o.NoGroups, quote(o.Groups), quote(o.RenameGroups), o.ACLs, o.Quotas)})
+	if faults, ok := errors.AsType[*config.Errors](err); ok {
+		f := faults.Faults[0]
+		for key, flag := range flagOfKey {
+			if strings.HasPrefix(f.Key, key) {
+				return fmt.Errorf("%w %s: %s; allowed: %s", ErrOptions, flag, f.What, f.Allowed)
+			}
+		}
+	}
+	if err == nil {
+		r.cfg.Clusters[r.link().Target] = o.Target
+	}
+	return err
+}
+
+func quote[T string | []string](v T) []byte {
+	text, _ := json.Marshal(v) // strings always encode
+	return text
+}
+
+func (r *Restore) link() config.Link { return r.cfg.Links[0] }
+
+// start returns the first offset of a run that is restored.
+func (r *Restore) start(run *archive.Run) int64 {
+	if r.o.IncludeExpired {
+		return run.From
+	}
+	return run.Start
+}
+
+func refusedf(format string, args ...any) error { return model.Refused(fmt.Errorf(format, args...)) }

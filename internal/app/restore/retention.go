@@ -1,0 +1,101 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"lockstep/internal/feature/archive"
+	"lockstep/topicsync/configs"
+)
+
+// keptAtLeast is how long restored records must stay, unless half the topic's retention is shorter.
+const keptAtLeast = 24 * time.Hour
+
+func (r *Restore) findOldest(ctx context.Context, reader *archive.Reader, topics []string) error {
+	starts, topicOf := make(map[archive.RunID]int64), make(map[archive.RunID]string)
+	for _, name := range topics {
+		for _, id := range r.state.Topics[name].Runs {
+			starts[id], topicOf[id] = r.start(r.state.Runs[id]), name
+		}
+	}
+	times, err := reader.FirstTimes(ctx, starts)
+	r.oldest = make(map[string]int64)
+	for id, at := range times {
+		if oldest, ok := r.oldest[topicOf[id]]; !ok || at < oldest {
+			r.oldest[topicOf[id]] = at
+		}
+	}
+	return err
+}
+
+// expiresSoon reports whether a retention, in milliseconds, would delete restored records of a topic too early.
+func (r *Restore) expiresSoon(topic string, retention int64) bool {
+	oldest, hasRecords := r.oldest[topic]
+	return hasRecords && time.Now().UnixMilli()-max(oldest, 0) > retention-min(retention/2, keptAtLeast.Milliseconds())
+}
+
+// retention returns the archived configs by which a topic deletes records.
+func (r *Restore) retention(topic string) map[string]string {
+	out := make(map[string]string)
+	config := func(key string) string {
+		return cmp.Or(r.o.Configs[key], r.state.Settings.Config(r.state.Topics[topic], key))
+	}
+	for _, key := range []string{configs.KeyRetention, configs.KeyRetentionBytes} {
+		if value := config(key); value != "" && value[0] != '-' && strings.Contains(config(configs.KeyCleanup), "delete") {
+			out[key] = value
+		}
+	}
+	return out
+}
+
+// harmfulRetention returns those that would delete restored records.
+func (r *Restore) harmfulRetention(topic string) map[string]string {
+	out := r.retention(topic)
+	maps.DeleteFunc(out, func(key, value string) bool {
+		limit, _ := strconv.ParseInt(value, 10, 64) // anything else counts as 0, and so as harmful
+		if key == configs.KeyRetention {
+			return !r.expiresSoon(topic, limit)
+		}
+		return !slices.ContainsFunc(r.state.Topics[topic].Runs, func(id archive.RunID) bool { return r.state.Runs[id].Bytes > limit })
+	})
+	return out
+}
+
+// overrides shows the link such a config as unlimited, so that promotion keeps it so. It is decided at each request: a restore may
+// take longer than the records have left.
+func (r *Restore) overrides(topic string) map[string]string {
+	out := make(map[string]string)
+	if r.state.Topics[topic].Configs == nil {
+		out[configs.KeyRetention], out[configs.KeyRetentionBytes] = configs.Forever, configs.Forever
+	}
+	maps.Copy(out, r.o.Configs)
+	for key := range r.harmfulRetention(topic) {
+		out[key] = configs.Forever
+	}
+	return out
+}
+
+// checkRetention reads what the target applies in the end: a policy may have rejected unlimited retention.
+func (r *Restore) checkRetention(ctx context.Context) (problems []string) {
+	got := r.dst.Cleanups(ctx, r.targetTopics())
+	for i, t := range r.Plan.Topics {
+		c, archived := got[t.As], r.retention(t.Name)
+		switch {
+		case c.Err != nil:
+			problems = append(problems, c.Err.Error())
+			continue
+		case c.TimeLimited && r.expiresSoon(t.Name, c.Retention.Milliseconds()), c.SizeLimited && r.harmfulRetention(t.Name)[configs.KeyRetentionBytes] != "":
+			problems = append(problems, fmt.Sprintf("%s: its retention on %s deletes restored records; raise it now", t.As, r.Plan.Target))
+		}
+		limited := map[string]bool{configs.KeyRetention: c.TimeLimited, configs.KeyRetentionBytes: c.SizeLimited}
+		maps.DeleteFunc(archived, func(key, _ string) bool { return limited[key] })
+		r.Plan.Topics[i].Unlimited = archived
+	}
+	return problems
+}

@@ -1,0 +1,228 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockstep/api"
+	"lockstep/failover"
+	"lockstep/internal/app/service"
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/model"
+	"lockstep/verify"
+)
+
+// Progress is how far a step is, in offsets of the archive.
+type Progress struct {
+	Step               string
+	Done, Total, Bytes int64
+	Waits              string // for what, if that is known
+}
+
+// Result is how a restore ended.
+type Result struct {
+	Copied   int64 `json:"copied"`   // records, by this run
+	Verified int64 `json:"verified"` // records
+	Promoted bool  `json:"promoted"`
+	// Problems are what went wrong besides Plan.Lacks.
+	Problems []string `json:"problems"`
+	// Warnings name configs and replicas that the target cannot have as they were archived.
+	Warnings []string `json:"warnings"`
+	Complete bool     `json:"complete"`
+}
+
+// Progress may be called from any goroutine.
+func (r *Restore) Progress() Progress {
+	if f := r.progress.Load(); f != nil {
+		return (*f)()
+	}
+	return Progress{}
+}
+
+func (r *Restore) report(p Progress) { r.progress.Store(new(func() Progress { return p })) }
+
+// Recheck plans the changes to the target again, after a prompt.
+func (r *Restore) Recheck(ctx context.Context) error {
+	t, err := r.readTarget(ctx)
+	if r.stale = nil; err != nil {
+		return err
+	}
+	return r.checkTarget(ctx, t)
+}
+
+// Run does what is left of the restore. After an error it can be planned and run again.
+func (r *Restore) Run(ctx context.Context) (Result, error) {
+	res := Result{Problems: []string{}, Warnings: []string{}}
+	if err := r.clearTarget(ctx); err != nil {
+		return res, err
+	}
+	defer service.LimitMemory(ctx, r.cfg)()
+	offline := standby.NewOffline(ctx, r.cfg, r.o.Log)
+	defer offline.Close()
+	runner := &standby.Runner{Offline: offline}
+	var promotions []model.FailoverRun
+	var err error
+	if r.Plan.Resumes {
+		promotions, err = runner.FailoverRuns(ctx, r.Plan.Link)
+	}
+	if err == nil && len(promotions) == 0 {
+		err = r.copy(ctx, &res)
+	}
+	proceed := func() bool { return err == nil && (!r.failed(&res) || r.o.Force || len(promotions) > 0) }
+	if proceed() {
+		err = r.verify(ctx, offline, &res)
+	}
+	if proceed() && len(promotions) == 0 {
+		err = r.checkSettings(ctx, runner, &res)
+	}
+	if proceed() {
+		err = r.promote(ctx, runner, promotions, &res)
+	}
+	res.Problems = slices.Insert(res.Problems, 0, r.server.Damage()...)
+	res.Complete = err == nil && res.Promoted && len(res.Problems)+len(r.Plan.Lacks) == 0
+	return res, err
+}
+
+func (r *Restore) failed(res *Result) bool { return len(res.Problems)+len(r.server.Damage()) > 0 }
+
+func (r *Restore) copy(ctx context.Context, res *Result) error {
+	c, err := service.NewCopy(r.cfg, r.o.Log)
+	if err != nil {
+		return err
+	}
+	r.progress.Store(new(func() Progress { return r.copyProgress(c.Lanes()) }))
+	err = c.Run(ctx)
+	r.report(r.Progress()) // lets go of the lanes
+	for _, l := range c.Lanes() {
+		res.Copied += l.Records
+	}
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case model.IsPartial(err):
+		res.Problems = append(res.Problems, strings.NewReplacer("link "+r.Plan.Link+": ", "", r.Plan.Link+":", "").Replace(err.Error()))
+		return nil
+	}
+	return err
+}
+
+func (r *Restore) copyProgress(lanes []model.LaneStatus) Progress {
+	p := Progress{Step: "copying"}
+	for _, t := range r.Plan.Topics {
+		p.Total += t.Offsets
+	}
+	for _, l := range lanes {
+		p.Done += max(l.Cursor.Src-r.start(r.state.Runs[r.state.Topics[l.Topic].Runs[l.Partition]]), 0)
+		if p.Bytes += l.Bytes; l.Detail != "" {
+			p.Waits = fmt.Sprintf("%s/%d is %s: %s", l.Topic, l.Partition, l.State, l.Detail)
+		}
+	}
+	return p
+}
+
+// verify checks that every partition is copied to its end, and compares the records.
+func (r *Restore) verify(ctx context.Context, offline *standby.Offline, res *Result) error {
+	s, err := offline.Open(ctx, r.Plan.Link)
+	if err != nil {
+		return err
+	}
+	for _, t := range r.Plan.Topics {
+		for p, id := range r.state.Topics[t.Name].Runs {
+			lane, _ := s.View.Lane(model.Lane{Link: r.Plan.Link, Topic: t.Name, Partition: int32(p)})
+			if end := r.state.Runs[id].Next; lane.Cursor.Src < end {
+				res.Problems = append(res.Problems, fmt.Sprintf("%s/%d: offsets %d to %d are not restored", t.Name, p, lane.Cursor.Src, end-1))
+			}
+		}
+	}
+	if r.o.NoVerify {
+		return nil
+	}
+	var differing []string
+	if res.Verified, differing, err = r.compareDigests(ctx); err != nil || len(differing) == 0 {
+		return err
+	}
+	report, err := offline.Verify(ctx, r.Plan.Link, verify.Options{Topics: differing, Progress: func(p verify.Progress) {
+		r.report(Progress{Step: "comparing record by record", Done: p.Done, Total: p.Total, Bytes: p.Bytes})
+	}})
+	if errors.Is(err, verify.ErrTopics) { // a topic that was never copied
+		res.Problems, err = append(res.Problems, err.Error()), nil
+	}
+	res.Verified += report.Records
+	for _, l := range report.Lanes {
+		if what := difference(l); what != "" {
+			res.Problems = append(res.Problems, fmt.Sprintf("%s/%d: %s", l.Topic, l.Partition, what))
+		}
+	}
+	return err
+}
+
+func difference(l verify.Lane) string {
+	if c := l.Counts; c.Total() > 0 {
+		return fmt.Sprintf("the target differs from the archive: %d records are missing, %d extra, %d changed, %d reordered", c.Missing, c.Extra, c.Changed, c.Reordered)
+	}
+	for _, left := range l.NotCompared {
+		if left.Source.To > left.Source.From {
+			return fmt.Sprintf("offsets %d to %d could not be compared (%s)", left.Source.From, left.Source.To-1, left.Reason)
+		}
+	}
+	return l.Error
+}
+
+// checkSettings takes from the failover's verdict what it says about configs, ACLs and quotas.
+func (r *Restore) checkSettings(ctx context.Context, runner *standby.Runner, res *Result) error {
+	plan, err := runner.PlanFailover(ctx, r.Plan.Link, model.FailoverOptions{})
+	for _, f := range plan.Findings {
+		problem := f.Level == model.LevelUnsafe
+		switch f.Kind {
+		case "configs_differ", "replicas_missing", "replicas_limited":
+		case "acls_differ", "quotas_differ", "sync_limited", "promotion_blocked":
+			problem = f.Level != model.LevelNote
+		case "acls_off":
+			if problem = r.o.ACLs && len(r.state.Settings.ACLs) > 0; !problem {
+				continue
+			}
+		default:
+			continue
+		}
+		if problem {
+			res.Problems = append(res.Problems, f.Detail)
+		} else {
+			res.Warnings = append(res.Warnings, f.Detail)
+		}
+	}
+	return err
+}
+
+// forced begins the stored reason of a promotion despite problems.
+const forced = "incomplete "
+
+// promote ends the link by a failover. The verdict is overridden: it judges a running standby, and the copy has just been checked.
+func (r *Restore) promote(ctx context.Context, runner *standby.Runner, earlier []model.FailoverRun, res *Result) (err error) {
+	r.report(Progress{Step: "placing groups and applying configs"})
+	request := api.FailoverRequest{Resume: len(earlier) > 0, Force: true, TakeOver: true, By: standby.Operator(), Reason: strings.TrimSuffix("restore: "+r.o.Reason, ": ")}
+	if r.failed(res) {
+		request.Reason = forced + request.Reason
+	} else if request.Resume && strings.HasPrefix(earlier[0].Reason, forced) {
+		res.Problems = append(res.Problems, "an earlier run finished this restore with --force; delete the topics to restore them again")
+	}
+	var run model.FailoverRun
+	if request.Resume && len(failover.OpenRuns(earlier)) == 0 {
+		run = earlier[0]
+	} else if run, err = runner.Failover(ctx, r.Plan.Link, request); err != nil {
+		return err
+	}
+	res.Promoted = run.State == model.RunDone
+	for _, step := range run.Plan.Steps {
+		if step.State == model.RunPartly {
+			res.Problems = append(res.Problems, step.Detail)
+		}
+	}
+	for _, g := range run.Plan.Groups {
+		res.Problems = append(res.Problems, fmt.Sprintf("group %s is not placed: %s", g.Group, g.Detail))
+	}
+	res.Problems = append(res.Problems, r.checkRetention(ctx)...)
+	return nil
+}

@@ -1,0 +1,198 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"lockstep/checkpoint"
+	"lockstep/config"
+	"lockstep/failover"
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/archive"
+	"lockstep/internal/kafka"
+	"lockstep/internal/statelog"
+)
+
+// target is what the target holds before a restore.
+type target struct {
+	meta     kafka.Meta
+	restores map[string]earlier // by link
+}
+
+// earlier is a restore that has its state on the target.
+type earlier struct {
+	claims   []string
+	filled   []string // the topics that it has written, and that still have records
+	finished bool
+}
+
+func (r *Restore) readTarget(ctx context.Context) (t target, err error) {
+	if t.meta, err = r.dst.Metadata(ctx); err != nil {
+		return t, err
+	}
+	t.restores = make(map[string]earlier)
+	for topic := range t.meta.Topics {
+		if link, ok := statelog.LinkOf(topic); ok && linkName.MatchString(link) {
+			if t.restores[link], err = r.readEarlier(ctx, t.meta, link); err != nil {
+				return t, fmt.Errorf("read %s, the state of an earlier restore: %w", topic, err)
+			}
+		}
+	}
+	return t, nil
+}
+
+func (r *Restore) readEarlier(ctx context.Context, meta kafka.Meta, link string) (earlier, error) {
+	offline := standby.NewOffline(ctx, &config.Config{Clusters: map[string]config.Cluster{r.o.Target.Name: r.o.Target},
+		Links: []config.Link{{Name: link, Target: r.o.Target.Name}}}, r.o.Log)
+	defer offline.Close()
+	s, err := offline.Open(ctx, link)
+	if err != nil {
+		return earlier{}, err
+	}
+	written := make(map[string]bool)
+	for _, id := range s.View.Lanes() {
+		lane, _ := s.Known(id)
+		if now, ok := meta.Topics[lane.DstTopic]; ok && !now.ID.Differs(lane.Dst) {
+			written[now.Name] = true
+		}
+	}
+	runs := s.Runs.Runs()
+	filled, err := r.withRecords(ctx, meta, slices.Collect(maps.Keys(written)))
+	return earlier{slices.Collect(maps.Values(s.Claims.Held())), filled, len(runs) > 0 && len(failover.OpenRuns(runs)) == 0}, err
+}
+
+// withRecords returns those of the topics that exist and are not empty, sorted.
+func (r *Restore) withRecords(ctx context.Context, meta kafka.Meta, topics []string) (out []string, _ error) {
+	var parts []kafka.Part
+	for _, topic := range topics {
+		for _, p := range meta.Topics[topic].Parts {
+			parts = append(parts, kafka.Part{Topic: topic, Partition: p.Partition})
+		}
+	}
+	if len(parts) == 0 {
+		return nil, nil
+	}
+	starts, ends := r.dst.ListOffsets(ctx, parts, kafka.AtStart, false), r.dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	for _, p := range parts {
+		if err := cmp.Or(starts[p].Err, ends[p].Err); err != nil {
+			return nil, fmt.Errorf("list the offsets of %s on %s: %w", p, r.dst.Name(), err)
+		}
+		if starts[p].Offset < ends[p].Offset {
+			out = append(out, p.Topic)
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out), nil
+}
+
+// unfinished returns the time of an interrupted restore whose link has this prefix.
+func (t target) unfinished(prefix string) (time.Time, bool) {
+	for _, link := range slices.Sorted(maps.Keys(t.restores)) {
+		if p, at, _ := parseLink(link); p == prefix && !t.restores[link].finished && len(t.restores[link].filled) > 0 {
+			return at, true
+		}
+	}
+	return time.Time{}, false
+}
+
+func (r *Restore) targetTopics() (names []string) {
+	for _, t := range r.Plan.Topics {
+		names = append(names, t.As)
+	}
+	return names
+}
+
+// checkTarget refuses a restore that would mix its records with others, or could not place its groups.
+func (r *Restore) checkTarget(ctx context.Context, t target) error {
+	topics, own := r.targetTopics(), t.restores[r.Plan.Link]
+	r.Plan.Resumes = len(own.filled) > 0
+	for link, e := range t.restores {
+		_, at, _ := parseLink(link)
+		switch overlaps := slices.ContainsFunc(e.claims, func(topic string) bool { return slices.Contains(topics, topic) }); {
+		case len(e.filled) == 0 && (overlaps || link == r.Plan.Link):
+			r.stale = append(r.stale, link)
+		case overlaps && !e.finished && link != r.Plan.Link:
+			return refusedf("an unfinished restore to %s uses these topics: repeat its command with that time as --at, or delete %s on %s",
+				archive.TimeText(at), phrase.List(e.filled), r.Plan.Target)
+		}
+	}
+	filled, err := r.withRecords(ctx, t.meta, slices.DeleteFunc(topics, func(topic string) bool { return slices.Contains(own.filled, topic) }))
+	if err != nil {
+		return err
+	}
+	if len(filled) > 0 {
+		return refusedf("%s already has records in %s; restore under other names with --rename 'restored.{topic}', or delete the topics first", r.Plan.Target, phrase.List(filled))
+	}
+	for _, topic := range r.Plan.Topics {
+		if has := len(t.meta.Topics[topic.As].Parts); has > topic.Partitions && !r.Plan.Resumes {
+			return refusedf("the empty topic %s has %d partitions and the archived one %d, so keys would change their partitions: delete it first", topic.As, has, topic.Partitions)
+		}
+	}
+	if r.Plan.Resumes {
+		return nil
+	}
+	_, err = r.idleGroups(ctx)
+	return err
+}
+
+// idleGroups returns the restored groups that exist on the target. Kafka lets only members commit for a group that has any.
+func (r *Restore) idleGroups(ctx context.Context) (map[string]checkpoint.Group, error) {
+	if len(r.offsets) == 0 {
+		return map[string]checkpoint.Group{}, nil
+	}
+	p, err := checkpoint.Observe(ctx, r.dst, func(group string) bool { return r.offsets[group] != nil })
+	if err != nil {
+		return nil, err
+	}
+	active := slices.DeleteFunc(slices.Sorted(maps.Keys(p.Groups)), func(name string) bool { return p.Groups[name].Idle() })
+	if len(active) > 0 {
+		return nil, refusedf("groups with members on %s cannot be placed: %s; stop their consumers, or give --rename-groups 'restored.{group}' or --no-groups",
+			r.Plan.Target, phrase.List(active))
+	}
+	return p.Groups, nil
+}
+
+// clearTarget removes what refers to records that are gone: the state of earlier restores, and the groups' committed offsets in the
+// empty topics, which a link would not overwrite.
+func (r *Restore) clearTarget(ctx context.Context) error {
+	for _, link := range r.stale {
+		if err := r.deleteTopic(ctx, statelog.Topic(link)); err != nil {
+			return fmt.Errorf("delete the state of an earlier restore: %w", err)
+		}
+	}
+	if r.Plan.Resumes {
+		return nil
+	}
+	groups, err := r.idleGroups(ctx)
+	for name, g := range groups {
+		committed := slices.DeleteFunc(slices.Clone(r.offsets[name]), func(k checkpoint.Key) bool { _, ok := g.Offsets[k]; return !ok })
+		if len(committed) == 0 {
+			continue
+		}
+		if err := checkpoint.DeleteOffsets(ctx, r.dst, name, committed); err != nil {
+			return fmt.Errorf("delete the committed offsets that group %s has in the empty topics: %w", name, err)
+		}
+	}
+	return err
+}
+
+func (r *Restore) deleteTopic(ctx context.Context, topic string) error {
+	if err := r.dst.DeleteTopic(ctx, topic); err != nil {
+		return err
+	}
+	for pause.For(ctx, 200*time.Millisecond) {
+		if meta, err := r.dst.Metadata(ctx, topic); err != nil || errors.Is(meta.Topics[topic].Err, kerr.UnknownTopicOrPartition) {
+			return err
+		}
+	}
+	return context.Cause(ctx)
+}

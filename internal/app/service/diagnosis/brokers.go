@@ -1,0 +1,58 @@
+package diagnosis
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"lockstep/api"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/model"
+)
+
+// unwritable are the kinds of findings about target partitions that accept no writes.
+var unwritable = []string{"no_leader", "below_min_isr"}
+
+// brokerState matches what those findings say of one broker.
+var brokerState = regexp.MustCompile(`broker \d+ (at \S+ )?(is down|does not respond|is out of sync)`)
+
+// targetBrokers adds one cause for all those partitions, and for the lanes that wait for them. One failed broker affects mirrors,
+// the state topic and coordinators alike.
+func (d *diagnosis) targetBrokers() {
+	var c *model.Cause
+	var details []string
+	named := make(map[string]bool)
+	for _, f := range d.Findings {
+		if d.Target != nil || !slices.Contains(unwritable, f.Kind) {
+			continue
+		}
+		if c == nil {
+			c = d.add(model.Cause{Kind: f.Kind, Severity: model.SeverityCritical, Cost: "a failover could not finish", Next: d.steps(f.Remedy)})
+		}
+		details, c.Items = append(details, f.Detail), append(c.Items, f.Items...)
+		for _, name := range f.Items {
+			named[name] = true
+		}
+	}
+	if c == nil {
+		return
+	}
+	c.Summary = d.Link.Target + " rejects writes to " + phrase.GroupedCount(len(c.Items), "partition") + ": " + c.Kind
+	var waiting []*api.Lane
+	for i := range d.Lanes {
+		if l := &d.Lanes[i]; waitsForBroker(l) && (named[laneName(l)] || l.Reason == string(model.ReasonStateTopic)) {
+			waiting, d.ofLane[laneName(l)] = append(waiting, l), c
+		}
+	}
+	if len(waiting) > 0 {
+		c.Cost += ", and " + uncopiedText(waiting)
+		if waiting[0].State != string(model.StateCopying) {
+			c.Since = waiting[0].Since
+		}
+	}
+	c.Detail = strings.Join(details, "; ")
+	if brokers := brokerState.FindAllString(c.Detail, -1); brokers != nil {
+		slices.Sort(brokers)
+		c.Summary += " (" + phrase.List(slices.Compact(brokers)) + ")"
+	}
+}

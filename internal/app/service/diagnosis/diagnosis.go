@@ -1,0 +1,137 @@
+package diagnosis
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+
+	"lockstep/api"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/model"
+)
+
+// Facts are what is known of a link.
+type Facts struct {
+	Link api.Link
+	// Lanes and Groups may leave out the healthy ones.
+	Lanes    []api.Lane
+	Groups   []api.Group
+	Findings []model.Finding
+	// Source and Target are nil while that cluster responds.
+	Source, Target *Outage
+	// Run is a failover or failback that is not over.
+	Run *model.FailoverRun
+	// plan adds the notes that matter only to an operator who is about to fail over.
+	plan     bool
+	failback bool // that plan is a failback's
+}
+
+// diagnosis collects the causes of one link. Those that explain others are added first.
+type diagnosis struct {
+	Facts
+	causes []*model.Cause
+	// ofLane and ofGroup are the causes that name a lane (as topic/partition) or a group.
+	ofLane, ofGroup map[string]*model.Cause
+	commands        *regexp.Regexp // compiled for the first remedy
+}
+
+// listedItems is how many items a cause lists.
+const listedItems = 10
+
+// Diagnose returns the causes, the worst first. Every unsafe finding is part of one with Unsafe set. The result is not nil.
+func Diagnose(f Facts) []model.Cause {
+	d := &diagnosis{Facts: f, ofLane: map[string]*model.Cause{}, ofGroup: map[string]*model.Cause{}}
+	switch {
+	case f.Link.Idle():
+		d.unfinishedRun()
+	case f.Link.State == api.LinkStateFailedOver:
+		d.targetOutage()
+		d.splitBrain()
+		d.unfinishedRun()
+		d.noStandby()
+		d.findings()
+	default:
+		d.sourceOutage()
+		d.targetOutage()
+		d.unfinishedRun()
+		d.wholeLink()
+		d.targetBrokers()
+		d.waves()
+		d.lanes()
+		d.topics()
+		d.groups()
+		d.mismatches()
+		d.schemas()
+		d.findings()
+		d.differences()
+		d.alarms()
+		d.bottlenecks()
+		d.selection()
+		d.drill()
+	}
+	out := make([]model.Cause, len(d.causes))
+	for i, c := range d.causes {
+		c.Count, c.Items, c.Since = len(c.Items), slices.Clone(c.Items[:min(len(c.Items), listedItems)]), c.Since.UTC()
+		if c.Runbook != "" || c.Severity != model.SeverityInfo { // a note needs none
+			c.Runbook = cmp.Or(runbooks[c.Kind], c.Runbook)
+		}
+		out[i] = *c
+	}
+	slices.SortStableFunc(out, Compare)
+	return out
+}
+
+// Compare puts a source that does not respond first, and then orders by severity.
+func Compare(a, b model.Cause) int {
+	rank := func(c model.Cause) int {
+		if c.Kind == sourceDown {
+			return -1
+		}
+		return slices.Index([]model.Severity{model.SeverityCritical, model.SeverityWarning, model.SeverityInfo}, c.Severity)
+	}
+	return cmp.Compare(rank(a), rank(b))
+}
+
+func (d *diagnosis) add(c model.Cause) *model.Cause {
+	d.causes = append(d.causes, &c)
+	return &c
+}
+
+// find returns the first cause that has one of the kinds, or nil.
+func (d *diagnosis) find(kinds ...string) *model.Cause {
+	for _, c := range d.causes {
+		if slices.Contains(kinds, c.Kind) {
+			return c
+		}
+	}
+	return nil
+}
+
+// summary says something of items: "lane a/0 stopped", "5 lanes stopped (a/0, a/1, a/2 and 2 more)".
+func summary(noun string, items []string, text string) string {
+	if len(items) == 1 {
+		return noun + " " + items[0] + text
+	}
+	const oneLine = 70
+	names := phrase.List(items)
+	if len(names) > oneLine {
+		names = phrase.ListUpTo(1, items)
+	}
+	return phrase.GroupedCount(len(items), noun) + text + " (" + names + ")"
+}
+
+// groupBy groups the items whose key is not "", in the order of each key's first item.
+func groupBy[T any](items []T, key func(*T) string) (groups [][]*T) {
+	index := make(map[string]int)
+	for i := range items {
+		k := key(&items[i])
+		if k == "" {
+			continue
+		}
+		if _, known := index[k]; !known {
+			index[k], groups = len(groups), append(groups, nil)
+		}
+		groups[index[k]] = append(groups[index[k]], &items[i])
+	}
+	return groups
+}

@@ -1,0 +1,205 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"lockstep/api"
+	"lockstep/failover"
+	"lockstep/failover/failback"
+	"lockstep/internal/base/pause"
+	"lockstep/offsetsync"
+	"lockstep/replicator"
+)
+
+// failedOver is a link whose target has taken over. It copies nothing, and watches the old source: whoever writes there still would
+// have two clusters live at once.
+type failedOver struct {
+	stop   offsetsync.Stop
+	turned func() bool // a failback has turned the link round since, or is about to
+}
+
+// errFailoverUndone ends the watch of a link whose failover was undone: it starts again.
+var errFailoverUndone = errors.New("the failover was undone")
+
+// failoverStop returns the stop that ended a link, nil if something else did.
+func failoverStop(err error) *offsetsync.Stop {
+	if owned, ok := errors.AsType[*replicator.OwnedError](err); ok {
+		return owned.Stop
+	}
+	return nil
+}
+
+// watchOldSource watches the old source until ctx ends, which is no error, or the stop is lifted.
+func (r *running) watchOldSource(ctx context.Context, stop offsetsync.Stop) error {
+	a, l := &failedOver{stop: stop}, r.link
+	a.turned = func() bool { return l.Runs.Returning(stop) }
+	r.failedOver.Store(a)
+	if a.rests() {
+		l.log.Info("link is idle while the other direction copies")
+	} else {
+		l.log.Warn("the target was promoted; this link no longer copies, and watches the old source for writes", "run", stop.ID, "at", stop.At)
+	}
+	following, done := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer done()
+	followed := l.View.Start(following)
+	l.followed.Store(true)
+	wg.Go(func() {
+		_ = followed() // whatever ends it is shown by the next start
+		for pause.For(following, watchEvery) {
+			_ = l.View.Run(following)
+		}
+	})
+	wg.Go(func() { l.placement.Retire(following) })
+	if err := l.View.Barrier(ctx); err != nil && ctx.Err() == nil {
+		return err
+	}
+	w := failover.NewWatch(l.src, l.View, l.Runs, l.cfg.Name)
+	for ctx.Err() == nil {
+		if lifted(l.View, stop) {
+			return errFailoverUndone
+		}
+		l.lookForIntruder(ctx, w, stop)
+		pause.For(ctx, watchEvery)
+	}
+	return nil
+}
+
+func lifted(view *offsetsync.View, stop offsetsync.Stop) bool {
+	return slices.ContainsFunc(view.Stops(), func(s offsetsync.Stop) bool { return s.ID == stop.ID && s.Lifted })
+}
+
+// revive starts links again whose failover was undone.
+func (s *links) revive(ctx, hard context.Context, how Mode) {
+	cfgs, list := s.config(), s.now()
+	next := byName(cfgs.Links)
+	for i, r := range list {
+		cfg, configured := next[r.cfg.Name]
+		if !r.over() || !errors.Is(r.err, errFailoverUndone) || !configured {
+			continue
+		}
+		r.stop()
+		s.free(r)
+		list[i] = s.remake(cfg, cfgs, how)
+		s.set(slices.Clone(list))
+		if list[i].link != nil {
+			s.n.log.Info("link starts again: a failover was undone, or a failback has released it", "link", cfg.Name)
+			s.begin(ctx, hard, false, list[i])
+		}
+	}
+}
+
+// withhold makes a way back begin its life ended: it copies nothing before a failback releases it.
+func (l *link) withhold(ctx context.Context) error {
+	if l.cfg.ReverseOf == "" {
+		return nil
+	}
+	if err := failback.Withhold(ctx, l.View, l.NewStore()); err != nil {
+		return err
+	}
+	return l.View.Barrier(ctx)
+}
+
+// rests reports whether a link copies nothing because the other direction does; false where it was simply failed over.
+func (a *failedOver) rests() bool { return a.stop.ID == failback.BirthStop || a.turned() }
+
+// watchEvery is how often the old source is looked at.
+const watchEvery = 2 * time.Second
+
+// watchMovedTopics watches the source for writers to topics that were failed over while the link goes on, until ctx ends.
+func (l *link) watchMovedTopics(ctx context.Context) {
+	w := failover.NewWatch(l.src, l.View, l.Runs, l.cfg.Name)
+	for pause.For(ctx, watchEvery) {
+		for _, stop := range l.View.Stops() {
+			if !stop.Lifted && len(stop.Topics) > 0 {
+				l.lookForIntruder(ctx, w, stop)
+			}
+		}
+	}
+}
+
+// lookForIntruder looks once at what a stop has ended, and tells of the first record only.
+func (l *link) lookForIntruder(ctx context.Context, w *failover.Watch, stop offsetsync.Stop) {
+	if l.intruder.Load() != nil {
+		return
+	}
+	i, err := w.Look(ctx, stop)
+	if err != nil || i == nil {
+		return // a source that does not answer is what a failover is for
+	}
+	l.intruder.Store(i)
+	l.log.Error("split_brain: stop that producer; its records are on no other cluster", "topic", i.Topic, "partition", i.Partition, "offset", i.Offset, "at", i.At)
+}
+
+// splitBrain returns the first record that was written to the old source since a failover; nil while there is none, and once a
+// failback has dealt with it.
+func (r *running) splitBrain() *failover.Intruder {
+	if r.link == nil || r.idle() {
+		return nil
+	}
+	return r.link.intruder.Load()
+}
+
+var (
+	descFailedOver   = prometheus.NewDesc("lockstep_link_failed_over", "1 once the link's target has taken over from the source, else 0.", []string{"link"}, nil)
+	descWaveTopics   = prometheus.NewDesc("lockstep_topics_failed_over", "Topics that were failed over without the rest of the link, and so have no standby.", []string{"link"}, nil)
+	descSplitBrain   = prometheus.NewDesc("lockstep_link_split_brain", "1 once a producer wrote to the old source after its target had taken over, else 0.", []string{"link"}, nil)
+	descStaging      = prometheus.NewDesc("lockstep_link_staging", "1 for a link with purpose: staging; otherwise the series is absent.", []string{"link"}, nil)
+	descClusterUp    = prometheus.NewDesc("lockstep_link_cluster_up", "1 while this node can read the metadata of the link's source or target, else 0. Absent for an idle or stopped link.", []string{"link", "side"}, nil)
+	descFailoverSafe = prometheus.NewDesc("lockstep_failover_safe", "1 while a failover of the link would be safe, 0 while it would not.", []string{"link"}, nil)
+)
+
+// failoverCollector exports which links are failed over, and the verdict of those that this node leads where it is known.
+type failoverCollector struct{ links *links }
+
+// Describe implements prometheus.Collector.
+func (c failoverCollector) Describe(ch chan<- *prometheus.Desc) {
+	ch <- descFailedOver
+	ch <- descWaveTopics
+	ch <- descSplitBrain
+	ch <- descFailoverSafe
+	ch <- descStaging
+	ch <- descClusterUp
+}
+
+// Collect implements prometheus.Collector.
+func (c failoverCollector) Collect(ch chan<- prometheus.Metric) {
+	for _, r := range c.links.now() {
+		over, split := 0., 0.
+		if a := r.failedOver.Load(); a != nil && !a.rests() {
+			over = 1
+		}
+		if r.splitBrain() != nil {
+			split = 1
+		}
+		ch <- prometheus.MustNewConstMetric(descFailedOver, prometheus.GaugeValue, over, r.cfg.Name)
+		ch <- prometheus.MustNewConstMetric(descSplitBrain, prometheus.GaugeValue, split, r.cfg.Name)
+		if r.link != nil {
+			moved := slices.DeleteFunc(r.link.Pauses(), func(p api.Pause) bool { return !p.FailedOver })
+			ch <- prometheus.MustNewConstMetric(descWaveTopics, prometheus.GaugeValue, float64(len(moved)), r.cfg.Name)
+		}
+		for side, probe := range map[string]*clusterProbe{"source": &r.source, "target": &r.target} {
+			if up, known := probe.up(); known && !r.presumedIdle() {
+				ch <- prometheus.MustNewConstMetric(descClusterUp, prometheus.GaugeValue, up, r.cfg.Name, side)
+			}
+		}
+		if r.cfg.Staging() {
+			ch <- prometheus.MustNewConstMetric(descStaging, prometheus.GaugeValue, 1, r.cfg.Name)
+			continue
+		}
+		if !r.syncs() {
+			continue
+		}
+		verdict, _ := r.safety(r.status())
+		if safe, known := map[string]float64{"yes": 1, "no": 0}[verdict.Answer]; known {
+			ch <- prometheus.MustNewConstMetric(descFailoverSafe, prometheus.GaugeValue, safe, r.cfg.Name)
+		}
+	}
+}

@@ -1,0 +1,194 @@
+package member
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"lockstep/internal/base/pause"
+	"lockstep/internal/model"
+)
+
+// Order carries an order about lanes out on the nodes that have them. What is durable in the state topic, a pause or that a
+// replaced source is accepted, this node does for all.
+func (c *Placement) Order(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
+	switch {
+	case o.Kind == model.OrderPause, o.Kind == model.OrderResume:
+		return c.orderPause(ctx, o)
+	case o.Kind == model.OrderAccept && len(o.Topics) == 0 && len(o.Lanes) == 0:
+		return c.l.Manager.Order(ctx, o)
+	}
+	parts, err := c.share(o)
+	if err != nil {
+		return nil, err
+	}
+	var mu sync.Mutex
+	var steps []model.OrderStep
+	var errs []error
+	var working sync.WaitGroup
+	for id, part := range parts {
+		working.Go(func() {
+			done, err := c.orderAt(ctx, id, part)
+			mu.Lock()
+			defer mu.Unlock()
+			steps = append(steps, done...)
+			if err != nil {
+				errs = append(errs, err)
+			}
+		})
+	}
+	working.Wait()
+	if !o.DryRun {
+		c.m.cache.refresh(ctx, c.l.Name) // whoever looks next sees what was done
+	}
+	slices.SortFunc(steps, func(a, b model.OrderStep) int { return cmp.Compare(a.Subject, b.Subject) })
+	if len(errs) == len(parts) || len(errs) > 0 && len(steps) == 0 {
+		return nil, errors.Join(errs...)
+	}
+	for _, err := range errs { // some nodes have done their part
+		steps = append(steps, model.OrderStep{Subject: c.l.Name, Does: string(o.Kind), Error: err.Error()})
+	}
+	return steps, nil
+}
+
+// share splits an order among the nodes that have its lanes.
+func (c *Placement) share(o model.Order) (map[string]model.Order, error) {
+	v, _ := c.m.node.View()
+	parts := make(map[string]model.Order)
+	for _, ref := range o.Lanes {
+		id := model.Lane{Link: c.l.Name, Topic: ref.Topic, Partition: ref.Partition}
+		l, ok := v.Lane(id)
+		if !ok || l.Owner == "" {
+			return nil, fmt.Errorf("no node has lane %s", id)
+		}
+		part, begun := parts[l.Owner]
+		if !begun {
+			part = o
+			part.Lanes = nil
+		}
+		part.Lanes = append(part.Lanes, ref)
+		parts[l.Owner] = part
+	}
+	if len(o.Lanes) > 0 {
+		return parts, nil
+	}
+	known := make(map[string]bool)
+	for _, s := range c.m.cache.lanes(c.l.Name, time.Now()) {
+		known[s.Topic] = true
+		if s.Node != "" && (len(o.Topics) == 0 || slices.Contains(o.Topics, s.Topic)) {
+			part := o
+			part.Topics = append(slices.Clone(parts[s.Node].Topics), s.Topic)
+			slices.Sort(part.Topics)
+			if part.Topics = slices.Compact(part.Topics); len(o.Topics) == 0 {
+				part.Topics = nil
+			}
+			parts[s.Node] = part
+		}
+	}
+	for _, t := range o.Topics {
+		if !known[t] {
+			return nil, fmt.Errorf("link %s has no lane of topic %s", c.l.Name, t)
+		}
+	}
+	if len(parts) == 0 {
+		return nil, errors.New("no node has a lane of the link")
+	}
+	return parts, nil
+}
+
+func (c *Placement) orderAt(ctx context.Context, id string, o model.Order) ([]model.OrderStep, error) {
+	if id == c.m.node.ID() {
+		return c.l.Manager.Order(ctx, o)
+	}
+	return callMember[[]model.OrderStep](ctx, c.m, id, c.l.Name, "order", o)
+}
+
+// orderPause stores a pause, or its end, and waits until the lanes of all nodes follow.
+func (c *Placement) orderPause(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
+	counted := c.elsewhere(o)
+	maps.Copy(counted, o.Elsewhere)
+	o.Elsewhere = counted
+	steps, err := c.l.Manager.Order(ctx, o)
+	if err != nil || o.DryRun {
+		return steps, err
+	}
+	if o.Kind == model.OrderResume {
+		c.m.cache.refresh(ctx, c.l.Name)
+		return steps, nil
+	}
+	for backoff := (pause.Backoff{First: 100 * time.Millisecond, Max: time.Second}); len(c.elsewhere(o)) > 0; {
+		if !backoff.Wait(ctx) {
+			for i := range steps {
+				steps[i].Done, steps[i].Error = false, "some lanes on other nodes have not stopped yet: they are still stopping"
+			}
+			return steps, nil
+		}
+		c.m.cache.refresh(ctx, c.l.Name)
+	}
+	return steps, nil
+}
+
+// elsewhere counts, by topic, the lanes of other nodes that pausing ends, or resuming opens.
+func (c *Placement) elsewhere(o model.Order) map[string]int {
+	out := make(map[string]int)
+	for _, s := range c.m.cache.lanes(c.l.Name, time.Now()) {
+		if s.Node == c.m.node.ID() || s.Node == "" || len(o.Topics) > 0 && !slices.Contains(o.Topics, s.Topic) {
+			continue
+		}
+		paused := s.State == model.StatePaused
+		if s.State != model.StateStopped && s.State != model.StateWaiting && paused == (o.Kind == model.OrderResume) {
+			out[s.Topic]++
+		}
+	}
+	return out
+}
+
+// Remake has a target topic made again, whoever leads.
+func (c *Placement) Remake(ctx context.Context, topic string) {
+	leader := c.m.node.Leader().ID
+	if leader == c.m.node.ID() {
+		c.l.Remake(topic)
+		return
+	}
+	if _, err := callMember[struct{}](ctx, c.m, leader, c.l.Name, "remake", topic); err != nil {
+		c.l.Log.Warn("cannot ask the leader to recreate a target topic", "topic", topic, "error", err)
+	}
+}
+
+// SyncConfigs has the leader sync one topic's configs now.
+func (c *Placement) SyncConfigs(ctx context.Context, topic string) error {
+	if leader := c.m.node.Leader().ID; leader != c.m.node.ID() {
+		_, err := callMember[struct{}](ctx, c.m, leader, c.l.Name, "configs", topic)
+		return err
+	}
+	return c.m.syncConfigs(ctx, c.l, topic)
+}
+
+func (m *Member) syncConfigs(ctx context.Context, l Link, topic string) error {
+	term, _ := m.leadership.enter()
+	if term == nil {
+		return errors.New("this node is not the active leader")
+	}
+	return m.leadership.call(ctx, term, func(ctx context.Context) error { return cmp.Or(l.SyncConfigs(ctx, topic), ctx.Err()) })
+}
+
+// Flush has every node store how far its lanes came.
+func (c *Placement) Flush(ctx context.Context) {
+	c.l.Manager.Flush(ctx)
+	var flushing sync.WaitGroup
+	for _, s := range c.m.node.Status(time.Now()) {
+		if s.ID != c.m.node.ID() && s.Alive {
+			flushing.Go(func() {
+				if _, err := callMember[struct{}](ctx, c.m, s.ID, c.l.Name, "flush", struct{}{}); err != nil {
+					c.l.Log.Debug("a node did not store its lanes' source offsets", "member", s.ID, "error", err)
+				}
+			})
+		}
+	}
+	flushing.Wait()
+}

@@ -1,0 +1,328 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"runtime/debug"
+	"sync"
+
+	"github.com/google/uuid"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"golang.org/x/sync/errgroup"
+
+	"lockstep/api"
+	"lockstep/checkpoint"
+	"lockstep/cluster"
+	"lockstep/config"
+	"lockstep/failover/drill"
+	"lockstep/internal/app/apitls"
+	"lockstep/internal/app/console"
+	"lockstep/internal/app/service/member"
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/model"
+	"lockstep/internal/schemas"
+	"lockstep/replicator"
+	"lockstep/snapshot"
+	"lockstep/topicsync"
+	"lockstep/verify"
+)
+
+// Node is one running process: its clients, its links and its listeners.
+type Node struct {
+	cfg       *config.Config // as it started; the reloader has the active one
+	rules     ruleSets       // of cfg
+	log       *slog.Logger
+	opts      Options
+	home      *cluster.Home
+	clients   *standby.Pool
+	links     *links
+	snaps     *snapshots
+	archives  *archives
+	overviews overviews
+	stored    storedReader
+	reload    *reloader
+	tokens    *tokens
+	registry  *prometheus.Registry
+	budget    *replicator.Budget
+	heapFloor []byte // see heapFloorBytes
+	metrics   *replicator.Metrics
+	process   string
+	member    *member.Member // nil on a node that works alone
+	identity  string         // of the cluster that member belongs to
+}
+
+// Options are what a node needs besides its configuration.
+type Options struct {
+	Version  string
+	Logger   *slog.Logger
+	SetLevel func(config.Log) // is called with each reloaded configuration
+}
+
+// Mode says how a node runs: the flags of the same names.
+type Mode struct {
+	Once, TakeOver, Wait, Adopt bool
+	Refresh                     *Refresh     // nil except in lockstep links refresh
+	Period                      model.Period // --from and --to, with Once
+}
+
+// New takes the data directory. It asks no broker.
+func New(set *Settings, o Options) (*Node, error) {
+	cfg := set.First
+	rules, err := openRules(cfg)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkArchives(cfg, o.Logger); err != nil {
+		return nil, err
+	}
+	home, err := cluster.Open(cfg.Node.DataDir)
+	if err != nil {
+		if errors.Is(err, cluster.ErrInUse) {
+			return nil, model.Refused(err)
+		}
+		return nil, err
+	}
+	return newNode(set, o, rules, home), nil
+}
+
+func newNode(set *Settings, o Options, rules ruleSets, home *cluster.Home) *Node {
+	cfg, log := set.First, o.Logger
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(gcPercent)
+	}
+	n := &Node{cfg: cfg, rules: rules, log: log, opts: o, home: home, registry: prometheus.NewRegistry(), process: uuid.NewString()[:8],
+		clients: standby.NewPool(log), budget: replicator.NewBudget(heldBytes(cfg)), heapFloor: make([]byte, heapFloorBytes)}
+	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo(o.Version), n.bufferGauge())
+	n.metrics = replicator.NewMetrics(n.registry)
+	n.links = newLinks(n)
+	n.registry.MustRegister(replicator.NewCollector(cfg.Metrics.PerLane, n.links.ownStatus))
+	n.registry.MustRegister(checkpoint.NewCollector(n.links.groups), topicsync.NewCollector(n.links.topics), failoverCollector{n.links}, drill.NewCollector(n.links.drills))
+	n.registry.MustRegister(verify.NewCollector(n.links.verifications), schemas.NewCollector(n.links.schemaStatuses))
+	n.snaps, n.archives = newSnapshots(n), newArchives(n)
+	n.registry.MustRegister(snapshot.NewCollector(n.snaps.status), archiveCollector{n.archives})
+	n.reload = newReloader(set, n.apply, n.registry, log)
+	n.tokens = &tokens{log: log, cfg: cfg}
+	n.reload.local = n.tokens.apply
+	log.Info("lockstep starts", "version", o.Version, "owner", home.ID, "links", len(cfg.Links))
+	return n
+}
+
+func buildInfo(version string) prometheus.Collector {
+	g := prometheus.NewGauge(prometheus.GaugeOpts{Name: "lockstep_build_info", Help: "Always 1; the version is a label.",
+		ConstLabels: prometheus.Labels{"version": version}})
+	g.Set(1)
+	return g
+}
+
+func (n *Node) bufferGauge() prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "lockstep_buffer_bytes", Help: "Bytes of fetch responses held now; limits.buffer_bytes bounds them."},
+		func() float64 { return float64(n.budget.Used()) })
+}
+
+// Lanes returns the lanes of all links that this node copies.
+func (n *Node) Lanes() (out []model.LaneStatus) {
+	for _, l := range n.links.ownStatus() {
+		out = append(out, l.Lanes...)
+	}
+	return out
+}
+
+// Close closes the clients and unlocks the data directory.
+func (n *Node) Close() error {
+	n.stored.close()
+	n.links.close()
+	return n.home.Close()
+}
+
+// owner is the name under which this node owns links: its own, or that of the cluster that it belongs to.
+func (n *Node) owner() string {
+	if n.member != nil {
+		return n.identity
+	}
+	return n.home.ID
+}
+
+// start opens the listeners and prepares every link. Nothing is copied yet. A member of a cluster finds the others first; its
+// links come later.
+func (n *Node) start(ctx context.Context, how Mode) (listeners, error) {
+	ls, err := n.listen(ctx)
+	if err != nil {
+		return ls, err
+	}
+	if len(n.cfg.Members.Peers) > 0 {
+		n.member, err = member.Start(ctx, member.Options{Config: n.cfg, Digest: n.rules.digest(n.cfg), Version: n.opts.Version, Log: n.log, Registry: n.registry, OwnLanes: n.links.ownLanes})
+	} else {
+		err = n.links.make(n.cfg, n.rules, how)
+	}
+	if err != nil {
+		return ls, errors.Join(err, ls.close())
+	}
+	return ls, nil
+}
+
+// apply puts a changed configuration in force; it returns when every link has taken it over, or ctx has ended.
+func (n *Node) apply(ctx context.Context, next *config.Config, rules ruleSets, what []config.Change) error {
+	n.opts.SetLevel(next.Log)
+	n.budget.SetLimit(heldBytes(next))
+	c := &renewal{cfg: next, rules: rules, what: what, done: make(chan struct{})}
+	select {
+	case n.links.changes <- c:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	<-c.done
+	n.snaps.retune(next, what)
+	n.archives.retune(next, what)
+	if n.member != nil {
+		n.member.SetConfig(rules.digest(next))
+	}
+	return nil
+}
+
+// listeners are the open ports of a node.
+type listeners struct{ api, metrics net.Listener }
+
+func (n *Node) listen(ctx context.Context) (ls listeners, err error) {
+	if ls.api, err = n.listenAPI(ctx); err != nil {
+		return ls, err
+	}
+	if n.cfg.Metrics.Listen == "" {
+		return ls, nil
+	}
+	if ls.metrics, err = api.Listen(ctx, n.cfg.Metrics.Listen); err != nil {
+		return ls, errors.Join(fmt.Errorf("metrics.listen: %w", err), ls.close())
+	}
+	return ls, nil
+}
+
+func (n *Node) listenAPI(ctx context.Context) (net.Listener, error) {
+	c, listen := n.cfg.API, api.ListenLoopback
+	if c.TLS != nil && len(c.TokenList()) > 0 {
+		listen = api.Listen
+	}
+	l, err := listen(ctx, c.Listen)
+	if err != nil {
+		return nil, fmt.Errorf("api.listen: %w", err)
+	}
+	if c.TLS == nil {
+		return l, nil
+	}
+	cert, err := apitls.Load(c.TLS.CertFile, c.TLS.KeyFile, n.log)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("api.tls: %w", err), l.Close())
+	}
+	return cert.Listener(l), nil
+}
+
+func (l listeners) close() error {
+	var err error
+	for _, x := range []net.Listener{l.api, l.metrics} {
+		if x != nil {
+			err = errors.Join(err, x.Close())
+		}
+	}
+	return err
+}
+
+// Run serves and copies until ctx ends, or with how.once until everything present now has been copied. hard ends at once. What
+// comes from asked has the configuration read again; with how.once nothing has.
+func (n *Node) Run(ctx, hard context.Context, asked <-chan os.Signal, how Mode) error {
+	ls, err := n.start(ctx, how)
+	if err != nil {
+		return err
+	}
+	serveCtx, stopServing := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopServing()
+	serving := n.serve(serveCtx, ls)
+	serving.Go(func() error { limitMemory(serveCtx, n.budget.Limit); return nil })
+	serving.Go(func() error { n.tokens.watch(serveCtx, n.reload.set); return nil })
+	n.log.Info("listening", "api", ls.api.Addr().String(), "console", consoleURL(ls.api.Addr(), n.cfg.API.TLS != nil), "data_dir", n.cfg.Node.DataDir)
+	if n.member == nil {
+		err = n.work(ctx, hard, asked, how)
+	} else {
+		err = n.workTogether(ctx, hard, asked, how)
+	}
+	stopServing()
+	return errors.Join(err, serving.Wait())
+}
+
+// serve answers requests until ctx ends.
+func (n *Node) serve(ctx context.Context, ls listeners) *errgroup.Group {
+	b := &nodeBackend{n: n, ClusterKeeper: noCluster{}}
+	b.FailoverKeeper = runKeeper{b, model.KindFailover}
+	o := api.Options{Metrics: n.registry, Log: n.log, Console: console.Handler(), Tokens: n.tokens.current, Changes: new(api.RecentChanges)}
+	if n.member != nil {
+		b.ClusterKeeper = n.member
+		n.member.ServeCalls(api.NewHandler(b, api.Options{Metrics: n.registry, Log: n.log, Peer: true, Changes: o.Changes}), b.memberLink)
+		o.Forward = n.member.ToLeader
+	}
+	serving := new(errgroup.Group)
+	serving.Go(func() error { return api.Serve(ctx, ls.api, api.NewHandler(b, o), n.log) })
+	if ls.metrics != nil {
+		serving.Go(func() error {
+			return api.Serve(ctx, ls.metrics, api.MonitoringHandler(b, n.registry, n.log), n.log)
+		})
+	}
+	return serving
+}
+
+// work copies until ctx ends, and takes changes of the configuration over.
+func (n *Node) work(ctx, hard context.Context, asked <-chan os.Signal, how Mode) error {
+	if how.Once {
+		return n.workOnce(ctx, hard, how)
+	}
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	tasks.Go(func() { n.reload.run(ctx, asked) })
+	tasks.Go(func() { n.recordTraffic(ctx) })
+	tasks.Go(func() { n.whileLeader(ctx, n.snaps.run) })
+	tasks.Go(func() { n.whileLeader(ctx, n.archives.run) })
+	return n.links.run(ctx, hard, how)
+}
+
+// workOnce copies and archives what the sources hold now. A failure of one does not stop the other.
+func (n *Node) workOnce(ctx, hard context.Context, how Mode) (err error) {
+	var archiving errgroup.Group
+	if how.Refresh == nil {
+		archiving.Go(func() error { return n.archives.once(ctx) })
+	}
+	if len(n.cfg.Links) > 0 {
+		err = n.links.run(ctx, hard, how)
+	}
+	return errors.Join(err, archiving.Wait())
+}
+
+// whileLeader runs task until ctx ends; in a cluster, whenever this node is the leader.
+func (n *Node) whileLeader(ctx context.Context, task func(context.Context)) {
+	if n.member == nil {
+		task(ctx)
+		return
+	}
+	n.member.WhileLeader(ctx, task)
+}
+
+// workTogether does a member's part: it waits for the cluster, copies the lanes that it is given, and hands them over before
+// it ends.
+func (n *Node) workTogether(ctx, hard context.Context, asked <-chan os.Signal, how Mode) error {
+	m := n.member
+	id, err := m.Identity(ctx)
+	if err != nil {
+		if ctx.Err() != nil {
+			err = nil // stopped before it found the others
+		}
+		return errors.Join(err, m.End(hard, false))
+	}
+	n.identity, n.reload.agreed = id, m.Propose
+	n.log.Info("running as a cluster node", "cluster", id, "node", n.cfg.Node.ID)
+	if err := n.links.make(n.cfg, n.rules, how); err != nil {
+		return errors.Join(err, m.End(hard, true))
+	}
+	return m.Run(ctx, hard, n.links.names, n.links.config, func(ctx context.Context) error { return n.work(ctx, hard, asked, how) })
+}

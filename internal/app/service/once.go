@@ -1,0 +1,134 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/topicsync"
+)
+
+// copyOnce copies what the source holds now: the ends are taken after every lane is known, and it returns when all of
+// them have been reached. Lanes that cannot be copied make it partly done.
+func (l *link) copyOnce(ctx context.Context) error {
+	if err := l.startSchemasOnce(ctx); err != nil {
+		return err
+	}
+	if err := l.beginOnce(ctx); err != nil {
+		return err
+	}
+	sinksErr := l.findSinksOnce(ctx) // before the ACLs, which include those of synced groups
+	if err := l.keeper.Once(ctx); err != nil {
+		return err
+	}
+	endsAt := time.Now()
+	ends, err := l.presentEnds(ctx)
+	if err != nil {
+		return err
+	}
+	if err := l.syncSchemasOnce(ctx); err != nil { // for the records that were written since the first sync
+		return model.Partial(err)
+	}
+	failed := l.failedTopics()
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		done, stopped := l.manager.Reached(ends)
+		if err := l.syncLearnedSchemas(ctx); err != nil {
+			return model.Partial(err)
+		}
+		if also, alsoStopped := l.copier.Reached(endsAt); done && also {
+			stopped = append(stopped, alsoStopped...)
+			l.manager.FinishLanes(ctx)
+			l.restoreConfigs(ctx)
+			l.warnOfLostKeys(ctx)
+			if err := l.syncGroupsOnce(ctx); err != nil {
+				return model.Partial(err)
+			}
+			if err := notCopied(failed, stopped); err != nil || sinksErr == nil {
+				return err
+			}
+			return model.Partial(sinksErr)
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return model.Partial(fmt.Errorf("interrupted before everything was copied"))
+		}
+	}
+}
+
+// beginOnce starts the lanes.
+func (l *link) beginOnce(ctx context.Context) error {
+	if err := l.sliceOnce(ctx); err != nil {
+		return err
+	}
+	if err := l.syncer.Once(ctx); err != nil {
+		return err
+	}
+	if l.ready.Store(true); l.firstRefresh == nil {
+		return nil
+	}
+	return l.refreshOnce(ctx, l.firstRefresh)
+}
+
+// presentEnds asks the source's leaders how far each lane can be read now.
+func (l *link) presentEnds(ctx context.Context) (map[model.Lane]int64, error) {
+	var parts []kafka.Part
+	for _, s := range l.manager.Status().Lanes {
+		parts = append(parts, kafka.Part{Topic: s.Topic, Partition: s.Partition})
+	}
+	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
+	defer cancel()
+	ends := make(map[model.Lane]int64, len(parts))
+	for p, o := range l.src.ListOffsets(ctx, parts, kafka.AtEnd, l.cfg.Isolation != "read_uncommitted") {
+		if o.Err != nil {
+			return nil, fmt.Errorf("list the end offset of %s: %w", p, o.Err)
+		}
+		ends[model.Lane{Link: l.cfg.Name, Topic: p.Topic, Partition: p.Partition}] = o.Offset
+	}
+	return ends, nil
+}
+
+// failedTopics describes the topics that should be copied and are not.
+func (l *link) failedTopics() (failed []string) {
+	for _, t := range l.syncer.Topics() {
+		switch t.State {
+		case topicsync.TopicFailed, topicsync.TopicWaiting, topicsync.TopicTargetLost:
+			l.log.Error("topic not copied", "topic", t.Topic, "state", t.State, "detail", t.Detail, "remedy", t.Remedy)
+			failed = append(failed, fmt.Sprintf("%s:%s (%s): %s", l.cfg.Name, t.Topic, t.State, t.Detail))
+		case topicsync.TopicCopied, topicsync.TopicSkipped, topicsync.TopicSourceDeleted:
+		}
+	}
+	return failed
+}
+
+// notCopied returns an error that lists the first topics and lanes with their reasons, or nil if there are none.
+func notCopied(topics []string, lanes []model.LaneStatus) error {
+	const shown = 10
+	var counts []string
+	if len(topics) > 0 {
+		counts = append(counts, phrase.GroupedCount(len(topics), "topic"))
+	}
+	if len(lanes) > 0 {
+		counts = append(counts, phrase.GroupedCount(len(lanes), "lane"))
+	}
+	if len(counts) == 0 {
+		return nil
+	}
+	items := slices.Clone(topics)
+	for _, s := range lanes {
+		items = append(items, strings.TrimSuffix(fmt.Sprintf("%s (%s): %s", s.Lane, cmp.Or(string(s.Reason), string(s.State)), s.Detail), ": "))
+	}
+	if slices.Sort(items); len(items) > shown {
+		items = append(items[:shown], fmt.Sprintf("%d more, which the log names", len(items)-shown))
+	}
+	return model.Partial(fmt.Errorf("%s could not be copied:\n  - %s", strings.Join(counts, " and "), strings.Join(items, "\n  - ")))
+}

@@ -1,0 +1,86 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"lockstep/internal/app/service/diagnosis"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/kafka"
+)
+
+// A cluster is asked for its metadata every probeEvery. It is down once that has failed twice in a row.
+const probeEvery, probeTimeout = 3 * time.Second, 5 * time.Second
+
+// clusterProbe finds out whether a cluster responds. Lanes notice that only while they have records to copy.
+type clusterProbe struct {
+	responded atomic.Pointer[time.Time]        // when it last did; nil if never
+	outage    atomic.Pointer[diagnosis.Outage] // nil while it responds
+}
+
+// probeClusters probes both clusters until stop is called, also while the link waits to start and after a failover.
+func (r *running) probeClusters(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() { r.source.run(ctx, r.link.src, r.idle) })
+	wg.Go(func() { r.target.run(ctx, r.link.Dst, r.idle) })
+	return func() { cancel(); wg.Wait() }
+}
+
+// idle reports whether the link in the other direction is the active one.
+func (r *running) idle() bool {
+	over := r.failedOver.Load()
+	return over != nil && over.rests()
+}
+
+// presumedIdle reports whether a link cannot read that it is idle, because its state is on a cluster that is down. The link in the
+// other direction is active then, and reports that outage.
+func (r *running) presumedIdle() bool {
+	if r.link == nil || r.link.waits.Load() == nil || r.target.outage.Load() == nil || r.source.outage.Load() != nil {
+		return false
+	}
+	return slices.ContainsFunc(r.all.now(), func(o *running) bool {
+		return (o.cfg.ReverseOf == r.cfg.Name || r.cfg.ReverseOf == o.cfg.Name) && !o.idle() && !o.over()
+	})
+}
+
+func (p *clusterProbe) run(ctx context.Context, c *kafka.Cluster, idle func() bool) {
+	defer p.outage.Store(nil)
+	defer p.responded.Store(nil)
+	var failedAt time.Time
+	for ; ctx.Err() == nil && !idle(); pause.For(ctx, probeEvery) { // an idle link is replaced when it becomes active
+		began := time.Now()
+		request, cancel := context.WithTimeout(ctx, probeTimeout)
+		_, err := c.ID(request)
+		cancel()
+		switch {
+		case err == nil:
+			failedAt = time.Time{}
+			p.responded.Store(new(time.Now()))
+			p.outage.Store(nil)
+		case failedAt.IsZero():
+			failedAt = began
+		default:
+			p.outage.Store(&diagnosis.Outage{Since: cmp.Or(p.lastResponse(), failedAt), Err: err})
+		}
+	}
+}
+
+// up returns the value of the metric, and false while it is not known.
+func (p *clusterProbe) up() (value float64, known bool) {
+	if p.outage.Load() != nil {
+		return 0, true
+	}
+	return 1, p.responded.Load() != nil
+}
+
+func (p *clusterProbe) lastResponse() time.Time {
+	if at := p.responded.Load(); at != nil {
+		return *at
+	}
+	return time.Time{}
+}

@@ -1,0 +1,115 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"lockstep/api"
+	"lockstep/failover"
+	"lockstep/failover/failback"
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/model"
+)
+
+// runKeeper plans and runs the failovers, or the failbacks, that the API asks for.
+type runKeeper struct {
+	b    *nodeBackend
+	kind model.FailoverKind
+}
+
+var _ api.FailbackKeeper = (*nodeBackend)(nil)
+
+// Failbacks implements api.FailbackKeeper.
+func (b *nodeBackend) Failbacks() api.FailoverKeeper { return runKeeper{b, model.KindFailback} }
+
+// PlanFailover implements api.FailoverKeeper.
+func (k runKeeper) PlanFailover(ctx context.Context, link string, o model.FailoverOptions) (plan model.FailoverPlan, err error) {
+	d := k.runner(ctx)
+	defer d.Offline.Close()
+	err = limitWaits(ctx, requestStall, func(ctx context.Context) (err error) {
+		plan, err = d.PlanFailover(ctx, link, k.withDefaults(o))
+		return err
+	})
+	return plan, asRefusal(err)
+}
+
+// Failover implements api.FailoverKeeper. The run continues if the caller disconnects.
+func (k runKeeper) Failover(ctx context.Context, link string, r api.FailoverRequest) (model.FailoverRun, error) {
+	type answer struct {
+		run model.FailoverRun
+		err error
+	}
+	r.Options = k.withDefaults(r.Options)
+	done, status := make(chan answer, 1), fmt.Sprintf("lockstep %s status %s", k.kind, link)
+	go func() {
+		d := k.runner(context.WithoutCancel(ctx))
+		defer d.Offline.Close()
+		var run model.FailoverRun
+		err := limitWaits(context.WithoutCancel(ctx), runStall, func(ctx context.Context) (err error) {
+			run, err = d.Failover(ctx, link, r)
+			return err
+		})
+		if errors.Is(err, failover.ErrTaken) { // by an abort or a resume, which reports the outcome
+			err = api.Refused(status+" shows what became of it", "%v", err)
+		} else if err != nil && !d.Offline.LinkConfig(link).Staging() {
+			k.b.n.log.Error("failover stopped", "kind", k.kind, "link", link, "run", run.ID, "error", err)
+		}
+		if run.ID == "" {
+			err = asRefusal(err)
+		} else if _, told := errors.AsType[*api.Error](err); err != nil && !told && k.kind == model.KindFailback && !r.Abort {
+			err = &api.Error{Code: api.CodeInternal, Message: err.Error(), Hint: "fix the cause, then resume the failback"}
+		}
+		done <- answer{run, err}
+	}()
+	select {
+	case a := <-done:
+		return a.run, a.err
+	case <-ctx.Done():
+		return model.FailoverRun{}, fmt.Errorf("the run continues; %s shows it: %w", status, context.Cause(ctx))
+	}
+}
+
+func (k runKeeper) withDefaults(o model.FailoverOptions) model.FailoverOptions {
+	if k.kind == model.KindFailback {
+		o.Tail = cmp.Or(o.Tail, failback.TailKeep)
+	}
+	return o
+}
+
+// asRefusal keeps a plan that the configuration or an outage does not allow from being reported as an internal error.
+func asRefusal(err error) error {
+	if _, missing := errors.AsType[*failback.MissingError](err); missing || errors.Is(err, failback.ErrSourceDown) || model.IsRefused(err) {
+		return api.Refused("", "%v", err) // the message has the remedy
+	}
+	return err
+}
+
+// FailoverRuns implements api.FailoverKeeper.
+func (k runKeeper) FailoverRuns(ctx context.Context, link string) (runs []model.FailoverRun, err error) {
+	r, err := k.b.running(link)
+	if err = cmp.Or(err, standby.RefuseStaging(k.b.n.links.config(), link)); err != nil {
+		return nil, err
+	}
+	err = k.b.withState(ctx, r, func(s *standby.State) error {
+		runs = s.Runs.Runs()
+		return nil
+	})
+	slices.Reverse(runs)
+	return runs, err
+}
+
+// runner has clients of its own: what it works on must not end with the link that it ends. A failback exports to the data
+// directory, which may be the only writable one.
+func (k runKeeper) runner(ctx context.Context) *standby.Runner {
+	n := k.b.n
+	file := filepath.Join(n.cfg.Node.DataDir, standby.ExportName)
+	if abs, err := filepath.Abs(file); err == nil { // the caller does not know the service's working directory
+		file = abs
+	}
+	return &standby.Runner{RunOptions: standby.RunOptions{Kind: k.kind, Export: file, Node: n.cfg.Node.ID},
+		Offline: standby.NewOffline(ctx, n.links.config(), n.log)}
+}

@@ -1,0 +1,82 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"lockstep/checkpoint"
+	"lockstep/config"
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/grace"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/feature/connect"
+)
+
+// sinksEvery is how often the same groups are looked up again. That is only for a group that is older than its connector, and
+// after an error.
+const sinksEvery = 10 * time.Second
+
+// keepSinks looks for Kafka Connect's sinks among the excluded groups until ctx ends.
+func (l *link) keepSinks(ctx context.Context) {
+	var (
+		finder    connect.Finder
+		failure   grace.Failure
+		selection *config.Link
+		searched  []string
+		due       time.Time
+	)
+	for pause.For(ctx, time.Second) {
+		cfg, pass := l.selection.Load(), l.groups.Last()
+		if !cfg.Groups.ConnectSinks || pass.Err != nil {
+			continue
+		}
+		groups := connect.Undecided(*cfg, excludedGroups(pass))
+		if cfg == selection && slices.Equal(groups, searched) && time.Now().Before(due) {
+			continue
+		}
+		search, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
+		found, err := finder.Find(search, l.src, *cfg, groups, connect.FullSearch)
+		cancel()
+		err = cmp.Or(l.storeSinks(ctx, found), err)
+		if report, _ := failure.Observe(time.Now(), err); report && ctx.Err() == nil {
+			l.log.Warn("groups of Kafka Connect sinks may stay excluded", "error", err)
+		}
+		selection, searched, due = cfg, groups, time.Now().Add(sinksEvery)
+	}
+}
+
+func excludedGroups(pass checkpoint.Pass) (groups []string) {
+	for i := range pass.Rows {
+		if pass.Rows[i].State == checkpoint.StateExcluded {
+			groups = append(groups, pass.Rows[i].Group)
+		}
+	}
+	return groups
+}
+
+// findSinksOnce is keepSinks for run --once.
+func (l *link) findSinksOnce(ctx context.Context) error {
+	found, err := connect.Search(ctx, l.src, *l.selection.Load())
+	return cmp.Or(l.storeSinks(ctx, found), err)
+}
+
+// storeSinks stores new sinks, and has their offsets and ACLs synced at once.
+func (l *link) storeSinks(ctx context.Context, found connect.Found) error {
+	if len(found) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
+	defer cancel()
+	if err := l.Sinks.Store(ctx, found); err != nil {
+		return err
+	}
+	for _, group := range slices.Sorted(maps.Keys(found)) {
+		l.log.Info("found the group of a Kafka Connect sink", "group", group, "topic", found[group])
+	}
+	l.groups.Wake()
+	l.keeper.Wake()
+	return nil
+}

@@ -1,0 +1,71 @@
+package service
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"lockstep/config"
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/kafka"
+	"lockstep/snapshot"
+)
+
+// snapshots has a running service take snapshots as it is configured: in a cluster of several processes the one that leads.
+type snapshots struct {
+	n   *Node
+	cfg *taskConfig
+
+	mu     sync.Mutex       // guards keeper
+	keeper *snapshot.Keeper // nil while none is taken here
+}
+
+func newSnapshots(n *Node) *snapshots {
+	return &snapshots{n: n, cfg: newTaskConfig(n.cfg)}
+}
+
+// retune takes over a changed configuration.
+func (s *snapshots) retune(next *config.Config, what []config.Change) {
+	if slices.ContainsFunc(what, func(c config.Change) bool { return c.Cluster != "" || strings.HasPrefix(c.Key, "snapshots.") }) {
+		s.cfg.set(next)
+	}
+}
+
+// run takes snapshots until ctx ends.
+func (s *snapshots) run(ctx context.Context) { s.cfg.run(ctx, s.work) }
+
+func (s *snapshots) work(ctx context.Context, cfg *config.Config) {
+	if cfg.Snapshots.Every == 0 {
+		return
+	}
+	k := snapshot.NewKeeper(snapshot.KeeperOptions{
+		Place: cfg.SnapshotStore(), Clusters: cfg.SnapshotClusters(), Every: time.Duration(cfg.Snapshots.Every), By: standby.Operator(), Logger: s.n.log,
+		Keep: snapshot.Keep{Last: cfg.Snapshots.KeepLast, For: time.Duration(cfg.Snapshots.KeepFor)},
+		Dial: func(name string) (*kafka.Cluster, func(), error) {
+			c, err := s.n.clients.Take(cfg.Clusters[name])
+			return c, func() { s.n.clients.Give(c) }, err
+		},
+	})
+	s.set(k)
+	defer s.set(nil)
+	k.Run(ctx)
+}
+
+func (s *snapshots) set(k *snapshot.Keeper) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.keeper = k
+}
+
+// status tells how it stands with the clusters that this process takes snapshots of.
+func (s *snapshots) status() []snapshot.Status {
+	s.mu.Lock()
+	k := s.keeper
+	s.mu.Unlock()
+	if k == nil {
+		return nil
+	}
+	return k.Status()
+}

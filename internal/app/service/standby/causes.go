@@ -1,0 +1,79 @@
+package standby
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"lockstep/api"
+	"lockstep/config"
+	"lockstep/failover"
+	"lockstep/internal/app/service/diagnosis"
+	"lockstep/internal/base/waiting"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+)
+
+// withCauses returns a job's plan as it is shown. The job keeps the plan that is stored.
+func (d *Runner) withCauses(ctx context.Context, job *failover.Job) model.FailoverPlan {
+	plan, s := job.Plan, job.Standby
+	switch {
+	case job.Unfinished != nil:
+	case plan.Kind == model.KindFailback:
+		plan.Causes = diagnosis.OfSentences(plan)
+	default:
+		f := diagnosis.Facts{Findings: plan.Findings, Link: d.Offline.named(s.Link)}
+		f.Link.Pauses = shownPauses(s.View, s.Journal)
+		if run, open := s.Journal.Open(); open {
+			f.Run = &run
+		}
+		if slices.ContainsFunc(plan.Findings, func(f model.Finding) bool { return f.Kind == "failed_over" }) {
+			markFailedOver(ctx, &f.Link, s, job.Picture.Source == nil)
+		}
+		plan.Causes = diagnosis.OfFailover(f, job.Picture)
+	}
+	return plan
+}
+
+// markFailedOver gives a link the state that a running service shows between a failover of all its topics and the failback.
+func markFailedOver(ctx context.Context, link *api.Link, s *failover.Standby, sourceUp bool) {
+	for _, stop := range s.View.Stops() {
+		if stop.Lifted || len(stop.Topics) > 0 || s.Journal.Returning(stop) {
+			continue
+		}
+		link.State, link.Reason, link.Since = api.LinkStateFailedOver, string(model.ReasonFailedOver), stop.At
+		if !sourceUp {
+			return
+		}
+		if i, _ := failover.NewWatch(s.Src, s.View, s.Journal, link.Name).Look(ctx, stop); i != nil { // failover status reports an error
+			link.Reason, link.Detail = api.SplitBrain, i.String()
+		}
+	}
+}
+
+// named returns what the configuration says of a link.
+func (o *Offline) named(l config.Link) api.Link {
+	return api.Link{Name: l.Name, Source: l.Source, Target: l.Target, Staging: l.Staging(),
+		SourceBrokers: o.cfg.Clusters[l.Source].Brokers, TargetBrokers: o.cfg.Clusters[l.Target].Brokers}
+}
+
+// TargetError says that a link's state cannot be read because its target does not respond, or rejects the login.
+type TargetError struct {
+	error
+	Cause model.Cause
+}
+
+// Unwrap returns the error of the request.
+func (e *TargetError) Unwrap() error { return e.error }
+
+// targetError adds the cause to the error of the first request to a target, unless a broker has responded with that error.
+func (o *Offline) targetError(ctx context.Context, l config.Link, err error) error {
+	_, connect := errors.AsType[*kafka.ConnectError](err)
+	_, gaveUp := errors.AsType[*waiting.LimitError](context.Cause(ctx))
+	if _, reason := kafka.Classify(err); !connect && !gaveUp && reason != model.ReasonNetwork {
+		return err
+	}
+	cause := diagnosis.Diagnose(diagnosis.Facts{Link: o.named(l), Target: &diagnosis.Outage{Err: err}})[0]
+	cause.Detail = "" // the error has it
+	return &TargetError{err, cause}
+}

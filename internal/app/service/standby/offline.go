@@ -1,0 +1,235 @@
+package standby
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+
+	"lockstep/api"
+	"lockstep/config"
+	"lockstep/internal/app/service/apiview"
+	"lockstep/internal/model"
+	"lockstep/offsetsync"
+	"lockstep/replicator"
+)
+
+// Offline answers from the targets alone: their state topics and the headers of their logs. It writes nothing.
+type Offline struct {
+	ctx    context.Context
+	cancel context.CancelFunc
+	cfg    *config.Config
+	log    *slog.Logger
+	wg     sync.WaitGroup
+
+	clusters Clusters
+
+	mu     sync.Mutex // guards opened
+	opened map[string]*State
+}
+
+var _ api.Backend = (*Offline)(nil)
+
+// NewOffline returns a reader of the targets of cfg. It opens no connection; the caller closes it.
+func NewOffline(ctx context.Context, cfg *config.Config, log *slog.Logger) *Offline {
+	ctx, cancel := context.WithCancel(ctx)
+	return &Offline{ctx: ctx, cancel: cancel, cfg: cfg, log: log, opened: make(map[string]*State), clusters: NewClusters(cfg, log)}
+}
+
+// Close stops following the state topics and closes the clients.
+func (o *Offline) Close() {
+	o.cancel()
+	o.wg.Wait()
+	for _, l := range o.opened {
+		l.StateLog.Close()
+	}
+	o.clusters.Close()
+}
+
+// Open follows the state topic of a link to its present end.
+func (o *Offline) Open(ctx context.Context, name string) (*State, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if l, ok := o.opened[name]; ok {
+		return l, l.View.Barrier(ctx)
+	}
+	cfg, ok := o.cfg.Link(name)
+	if !ok {
+		return nil, api.NotFound("the configuration names the links", "no link %q", name)
+	}
+	dst, err := o.clusters.Named(cfg.Target)
+	if err != nil {
+		return nil, err
+	}
+	l := new(NewState(dst, cfg.Name, o.log))
+	if err := o.follow(ctx, l, cfg); err != nil {
+		l.StateLog.Close()
+		return nil, err
+	}
+	o.opened[name] = l
+	return l, nil
+}
+
+// follow reads the state topic to its end, and goes on reading it until o is closed.
+func (o *Offline) follow(ctx context.Context, l *State, cfg config.Link) (err error) {
+	exists, err := l.StateLog.Exists(ctx)
+	if err != nil {
+		return o.targetError(ctx, cfg, fmt.Errorf("reach cluster %s: %w", cfg.Target, err))
+	}
+	if !exists {
+		return noStateError{noState(ctx, l.Dst, cfg)}
+	}
+	following, stop := context.WithCancel(o.ctx)
+	defer func() {
+		if err != nil {
+			stop()
+		}
+	}()
+	failed := make(chan error, 1)
+	o.wg.Go(func() {
+		defer stop()
+		failed <- l.View.Run(following)
+	})
+	read := make(chan error, 1)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(o.ctx, cancel)()
+	o.wg.Go(func() { read <- l.View.Barrier(ctx) })
+	select {
+	case err = <-failed:
+	case err = <-read:
+	}
+	if err != nil {
+		return fmt.Errorf("read %s: %w", l.StateLog.Topic(), err)
+	}
+	return nil
+}
+
+// SourceTopics returns the source topics that a link copies, by the names of their mirrors.
+func (o *Offline) SourceTopics(ctx context.Context, name string) (map[string]string, error) {
+	l, err := o.Open(ctx, name)
+	if _, missing := errors.AsType[noStateError](err); missing {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	link, sources := o.LinkConfig(name), make(map[string]string)
+	for src, dst := range l.Claims.Held() {
+		if link.TargetTopic(src) == dst {
+			sources[dst] = src
+		}
+	}
+	return sources, nil
+}
+
+// Links implements api.Backend.
+func (o *Offline) Links(context.Context) ([]api.Link, error) {
+	var out []api.Link
+	for _, l := range o.cfg.Links {
+		out = append(out, api.Link{Name: l.Name, Source: l.Source, Target: l.Target, State: api.LinkStateStopped, Seal: "unknown",
+			SafeToFailOver: api.SafetyUnknown(), Lanes: api.Counts{ByState: map[string]int{}}, Groups: api.Counts{ByState: map[string]int{}}})
+		if a := &out[len(out)-1]; l.Staging() {
+			a.Staging, a.SafeToFailOver = true, api.SafetyNotApplicable()
+		}
+	}
+	return out, nil
+}
+
+// Lanes implements api.Backend.
+func (o *Offline) Lanes(ctx context.Context, name string) ([]api.Lane, error) {
+	l, err := o.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	var out []api.Lane
+	for _, id := range l.View.Lanes() {
+		if st, ok := l.View.Lane(id); ok {
+			out = append(out, api.NewLane(model.LaneStatus{Lane: id, DstTopic: st.Opening.Identity.DstTopic, State: model.StateClosed,
+				Term: st.Opening.Term.N, Opening: st.Opening.N, Cursor: st.Cursor, SrcStart: -1, SrcStable: -1, SrcEnd: -1, Readable: -1, DstEnd: -1}))
+		}
+	}
+	for id, next := range l.Repartitioned.Cursors() {
+		if ident, ok := l.Repartitioned.Identity(id.Topic); ok {
+			out = append(out, api.NewLane(model.LaneStatus{Lane: id, DstTopic: ident.DstTopic, State: model.StateClosed,
+				Cursor: model.Cursor{Src: next, Dst: -1}, SrcStart: -1, SrcStable: -1, SrcEnd: -1, Readable: -1, DstEnd: -1}))
+		}
+	}
+	slices.SortFunc(out, func(a, b api.Lane) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return out, nil
+}
+
+// Lane implements api.Backend.
+func (o *Offline) Lane(ctx context.Context, name, topic string, partition int32) (api.LaneDetail, error) {
+	lanes, err := o.Lanes(ctx, name)
+	if err != nil {
+		return api.LaneDetail{}, err
+	}
+	for _, a := range lanes {
+		if a.Topic == topic && a.Partition == partition {
+			return apiview.LaneDetail(a, o.opened[name].View), nil
+		}
+	}
+	return api.LaneDetail{}, api.NotFound("", "no lane %s:%s/%d", name, topic, partition)
+}
+
+// Gaps implements api.Backend.
+func (o *Offline) Gaps(ctx context.Context, name string) ([]api.Gap, error) {
+	l, err := o.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return apiview.Gaps(l.View), nil
+}
+
+// Translate joins the stored maps with the headers that landed after the last stored cursor, so that it is exact for
+// every record on the target.
+func (o *Offline) Translate(ctx context.Context, name string, req api.TranslateRequest) ([]api.Offset, error) {
+	l, err := o.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	var stands []apiview.GroupOffset
+	if req.OfGroups() {
+		if stands, err = o.groupOffsets(ctx, name, l, req); err != nil {
+			return nil, err
+		}
+	}
+	settled := make(map[model.Lane]offsetsync.LaneState)
+	return apiview.Translate(name, req, stands, func(id model.Lane) (offsetsync.LaneState, bool, error) {
+		if st, ok := settled[id]; ok {
+			return st, true, nil
+		}
+		st, ok := l.View.Lane(id)
+		if !ok {
+			return st, false, nil
+		}
+		out, err := l.Landed(ctx, map[model.Lane]offsetsync.LaneState{id: st})
+		if err != nil {
+			return st, false, err
+		}
+		settled[id] = out[id]
+		return out[id], true, nil
+	})
+}
+
+// Landed brings lanes up to what the target's logs really hold.
+func (l *State) Landed(ctx context.Context, lanes map[model.Lane]offsetsync.LaneState) (map[model.Lane]offsetsync.LaneState, error) {
+	out, errs := replicator.Landed(ctx, l.Dst, lanes)
+	for id, err := range errs {
+		return nil, fmt.Errorf("read the copied records of %s/%d: %w", lanes[id].Opening.Identity.DstTopic, id.Partition, err)
+	}
+	return out, nil
+}
+
+// Order is refused: only the service that owns a link may act on it.
+func (o *Offline) Order(context.Context, string, model.Order) ([]model.OrderStep, error) {
+	return nil, api.Refused("start lockstep run, or name the running one with --server", "no service runs here")
+}
+
+// Ready implements api.Backend.
+func (o *Offline) Ready(context.Context) error { return nil }

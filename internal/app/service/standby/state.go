@@ -1,0 +1,177 @@
+package standby
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+
+	"github.com/google/uuid"
+
+	"lockstep/checkpoint"
+	"lockstep/config"
+	"lockstep/failover"
+	"lockstep/failover/drill"
+	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/repartition"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/internal/rules"
+	"lockstep/internal/schemas"
+	"lockstep/internal/slicelog"
+	"lockstep/internal/statelog"
+	"lockstep/offsetsync"
+	"lockstep/replicator"
+	"lockstep/topicsync"
+	"lockstep/topicsync/acl"
+	"lockstep/topicsync/claims"
+	"lockstep/topicsync/configs"
+	"lockstep/topicsync/drift"
+	"lockstep/topicsync/quota"
+	"lockstep/verify"
+)
+
+// State is what a link has stored in its state topic. A running link and a command read it the same way.
+type State struct {
+	Dst      *kafka.Cluster
+	StateLog *statelog.Log
+	View     *offsetsync.View
+
+	Bases     *checkpoint.Bases
+	History   *checkpoint.History
+	Configs   *configs.Journal
+	Runs      *failover.Journal
+	Seen      *failover.Sightings
+	Inventory *failover.InventoryLog
+	Drills    *drill.Reports
+	Verified  *verify.Results
+	Claims    *claims.Journal
+	Slices    *slicelog.Log
+	Schemas   *schemas.Journal
+	Sinks     *connect.Sinks
+
+	Repartitioned *repartition.Journal
+
+	acls   *acl.Journal
+	quotas *quota.Journal
+}
+
+// NewState returns the state of a link on its target, without a request. It fills once the caller runs View. The caller closes
+// StateLog.
+func NewState(dst *kafka.Cluster, link string, logger *slog.Logger) State {
+	log := statelog.New(dst, link, statelog.Options{Logger: logger})
+	view := offsetsync.NewView(log)
+	s := State{Dst: dst, StateLog: log, View: view, Bases: checkpoint.NewBases(view, log), History: checkpoint.NewHistory(view, log),
+		Configs: configs.NewJournal(view, log), acls: acl.NewJournal(view, log), quotas: quota.NewJournal(view, log),
+		Runs: failover.NewJournal(view, log), Seen: failover.NewSightings(view, log), Inventory: failover.NewInventoryLog(view, log),
+		Drills: drill.NewReports(view, log), Verified: verify.NewResults(view, log), Claims: claims.NewJournal(view, log),
+		Slices: slicelog.New(view, log), Schemas: schemas.NewJournal(view, log), Sinks: connect.NewSinks(view, log), Repartitioned: repartition.NewJournal(view, log)}
+	s.Verified.SourceStarts = func() map[model.Lane]int64 {
+		starts := make(map[model.Lane]int64)
+		for l, seen := range s.Seen.All(link) {
+			starts[l] = seen.Start
+		}
+		return starts
+	}
+	return s
+}
+
+// NewStore returns a writer of the state that has an id of its own.
+func (l *State) NewStore() *offsetsync.Store {
+	return offsetsync.NewStore(l.StateLog, l.View, uuid.NewString()[:8])
+}
+
+// FailedOver returns the stop with which the target took over the whole link, if it did.
+func (l *State) FailedOver() (offsetsync.Stop, bool) { return failover.LinkStop(l.View) }
+
+// EndedTopics returns the topics that a failover has ended; "" stands for the whole link.
+func (l *State) EndedTopics() map[string]bool {
+	ended := make(map[string]bool)
+	for _, p := range l.View.Pauses() {
+		ended[p.Topic] = ended[p.Topic] || p.Final
+	}
+	return ended
+}
+
+// Parts returns what syncs a link's partition counts, topic configs, ACLs and quotas, and among them the part for configs.
+func (l *State) Parts(src *kafka.Cluster, all *config.Config, link config.Link, canTrim func(dst string) bool, trimForbidden func(dst string) error,
+	ruleSet func() *rules.Set, log *slog.Logger) ([]drift.Part, *configs.Part) {
+	recreated := func(ctx context.Context, topics []drift.Topic) map[string]error {
+		return l.recreated(ctx, src, ruleSet(), topics)
+	}
+	c := configs.New(configs.Options{Source: src, Target: l.Dst, Journal: l.Configs, CanTrim: canTrim, TrimForbidden: trimForbidden, Copied: l.Copied,
+		Adopted: l.adopted, Recreated: recreated, Logger: log})
+	own := []string{all.Clusters[link.Source].ClientID, all.Clusters[link.Target].ClientID}
+	return []drift.Part{
+		topicsync.Sizes{Target: l.Dst, Journal: l.Configs}, c,
+		acl.New(acl.Options{Source: src, Target: l.Dst, Journal: l.acls, Logger: log}),
+		quota.New(quota.Options{Source: src, Target: l.Dst, Journal: l.quotas, Own: own, Logger: log}),
+		quota.NewUsers(quota.Options{Source: src, Target: l.Dst, Own: own, Logger: log}),
+	}, c
+}
+
+// recreated is configs.Options.Recreated. One partition that can be compared is enough to tell that a topic is the copied one.
+func (l *State) recreated(ctx context.Context, src *kafka.Cluster, set *rules.Set, topics []drift.Topic) map[string]error {
+	var copies []replicator.Copy
+	for _, t := range topics {
+		for p := range int32(t.DstPartitions) {
+			id := model.Lane{Link: l.StateLog.Link(), Topic: t.Src, Partition: p}
+			if st, ok := l.View.Lane(id); ok {
+				copies = append(copies, replicator.CopyOf(id, st).Under(set))
+			}
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
+	defer cancel()
+	found, compared, recreated := make(map[string]error), make(map[string]bool), make(map[string]error)
+	for i, got := range replicator.CompareSources(ctx, src, l.Dst, copies) {
+		switch topic := copies[i].Src.Topic; {
+		case got.Recreated != "":
+			recreated[topic] = nil
+		case got.Err != nil:
+			found[topic] = got.Err
+		default:
+			compared[topic] = true
+		}
+	}
+	maps.DeleteFunc(found, func(topic string, _ error) bool { return compared[topic] })
+	maps.Copy(found, recreated)
+	return found
+}
+
+// Known returns the topics that a lane joined when it was opened last, or between which its partition was repartitioned.
+func (l *State) Known(id model.Lane) (model.Identity, bool) {
+	if st, ok := l.View.Lane(id); ok {
+		return st.Opening.Identity, true
+	}
+	return l.Repartitioned.Identity(id.Topic)
+}
+
+// RepartitionedLanes returns the first partition of each topic that has been repartitioned.
+func (l *State) RepartitionedLanes() (lanes []model.Lane) {
+	for _, topic := range l.Repartitioned.Topics() {
+		lanes = append(lanes, model.Lane{Link: l.StateLog.Link(), Topic: topic})
+	}
+	return lanes
+}
+
+// Copied reports whether the link has started to copy to a topic of the target.
+func (l *State) Copied(t drift.Topic) bool {
+	for p := range int32(t.DstPartitions) {
+		if was, ok := l.Known(model.Lane{Link: l.StateLog.Link(), Topic: t.Src, Partition: p}); ok && was.Dst == t.DstID {
+			return true
+		}
+	}
+	return false
+}
+
+// adopted reports whether a lane of the topic resumed after another program's copy.
+func (l *State) adopted(t drift.Topic) bool {
+	for p := range int32(t.DstPartitions) {
+		if m := l.View.Mapped(model.Lane{Link: l.StateLog.Link(), Topic: t.Src, Partition: p}); m.Map != nil && m.Identity.Dst == t.DstID {
+			if _, ok := m.Map.AdoptedTo(); ok {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,86 @@
+package standby
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"lockstep/api"
+	"lockstep/internal/app/service/apiview"
+	"lockstep/internal/rules"
+	"lockstep/topicsync"
+)
+
+// Topics looks at both sides.
+func (o *Offline) Topics(ctx context.Context, name string) ([]api.Topic, error) {
+	s, _, err := o.look(ctx, name)
+	if _, missing := errors.AsType[noStateError](err); missing {
+		return o.topicsWithoutState(ctx, name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	l, err := o.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return apiview.Topics{Link: name, Topics: s.Topics(), Pauses: l.Pauses()}.All(), nil
+}
+
+// topicsWithoutState lists the topics of a link that has not run: none is copied yet.
+func (o *Offline) topicsWithoutState(ctx context.Context, name string) ([]api.Topic, error) {
+	cfg := o.LinkConfig(name)
+	src, srcErr := o.clusters.Named(cfg.Source)
+	dst, dstErr := o.clusters.Named(cfg.Target)
+	if err := errors.Join(srcErr, dstErr); err != nil {
+		return nil, err
+	}
+	s := topicsync.New(topicsync.Options{Link: cfg, Links: o.cfg.Links, Src: src, Dst: dst})
+	if err := s.Look(ctx); err != nil {
+		return nil, err
+	}
+	topics := apiview.Topics{Link: name, Topics: s.Topics()}.All()
+	for i, t := range topics {
+		if t.State == string(topicsync.TopicWaiting) || t.State == string(topicsync.TopicCopied) {
+			topics[i].State, topics[i].Remedy = string(topicsync.TopicWaiting), ""
+			topics[i].Detail = "no state topic on the target yet"
+		}
+	}
+	return topics, nil
+}
+
+// Diff compares both sides, with what the state topic says of what lockstep wrote.
+func (o *Offline) Diff(ctx context.Context, name string, topics []string) (api.Diff, error) {
+	s, k, err := o.look(ctx, name)
+	if err != nil {
+		return api.Diff{}, err
+	}
+	scope, _ := s.Scope()
+	if err := apiview.CheckTopics(name, scope, topics); err != nil {
+		return api.Diff{}, err
+	}
+	r, err := k.Diff(ctx, topics)
+	return apiview.Diff(name, r), err
+}
+
+// look sees which topics a link has on both sides. Nothing is changed.
+func (o *Offline) look(ctx context.Context, name string) (*topicsync.Syncer, *topicsync.Keeper, error) {
+	l, err := o.Open(ctx, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	cfg := o.LinkConfig(name)
+	src, err := o.clusters.Named(cfg.Source)
+	if err != nil {
+		return nil, nil, err
+	}
+	s := topicsync.New(topicsync.Options{Link: l.Sinks.Apply(cfg), Links: o.cfg.Links, Src: src, Dst: l.Dst, Known: l.Known, Stored: l.View.Identities})
+	s.UseClaims(l.Claims)
+	if err := s.Look(ctx); err != nil {
+		return nil, nil, fmt.Errorf("%w; without a service both clusters must be reachable", err)
+	}
+	parts, _ := l.Parts(src, o.cfg, cfg, func(string) bool { return true }, nil, func() *rules.Set { return o.rulesIfAny(cfg) }, o.log)
+	return s, topicsync.NewKeeper(topicsync.KeeperOptions{Parts: parts, Scope: s.Scope, Logger: o.log}), nil
+}
+
+var _ api.TopicReader = (*Offline)(nil)

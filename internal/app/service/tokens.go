@@ -1,0 +1,98 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"lockstep/api"
+	"lockstep/config"
+	"lockstep/internal/base/pause"
+)
+
+// tokensCached is how long the values of tokens are used before their files are read again.
+const tokensCached = time.Second
+
+// tokens are the API's tokens on this node.
+type tokens struct {
+	log *slog.Logger
+
+	mu      sync.Mutex
+	cfg     *config.Config
+	cached  api.Tokens
+	readAt  time.Time
+	invalid map[string]bool // by name
+}
+
+// current returns the tokens that are valid now. One that cannot be read, or has the value of another, is not.
+func (t *tokens) current() api.Tokens {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	list := t.cfg.API.TokenList()
+	if len(list) == 0 {
+		return api.Tokens{}
+	}
+	if time.Since(t.readAt) < tokensCached {
+		return t.cached
+	}
+	values, errs, uses := make([]string, len(list)), make([]error, len(list)), map[string]int{}
+	for i, token := range list {
+		values[i], errs[i] = token.Reveal()
+		uses[values[i]]++
+	}
+	next, invalid := api.Tokens{Required: true}, map[string]bool{}
+	for i, token := range list {
+		err := errs[i]
+		if err == nil && uses[values[i]] > 1 {
+			err = errors.New("another token has the same value")
+		}
+		switch was := t.invalid[token.Name]; {
+		case err != nil && !was:
+			t.log.Warn("an API token is rejected from now on", "token", token.Name, "error", err)
+		case err == nil && was:
+			t.log.Info("an API token is accepted again", "token", token.Name)
+		}
+		if invalid[token.Name] = err != nil; err == nil {
+			next.Valid = append(next.Valid, api.NewToken(api.Caller{Name: token.Name, Role: api.Role(token.Role)}, values[i]))
+		}
+	}
+	t.cached, t.invalid, t.readAt = next, invalid, time.Now()
+	return next
+}
+
+// apply takes the tokens of a configuration that was loaded again.
+func (t *tokens) apply(loaded *config.Config) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	next := config.InForce(t.cfg, loaded)
+	if slices.ContainsFunc(config.Diff(t.cfg, next), func(c config.Change) bool { return c.Key == "api.tokens" }) {
+		var names []string
+		for _, token := range next.API.TokenList() {
+			names = append(names, token.Name+":"+token.Role)
+		}
+		t.log.Info("API tokens changed", "tokens", names)
+	}
+	t.cfg, t.readAt = next, time.Time{}
+}
+
+// watch applies the tokens of a changed file until ctx ends. It does not depend on the reloader, which waits for a quorum
+// before it starts, and for links while it applies a change.
+func (t *tokens) watch(ctx context.Context, set *Settings) {
+	last, applied := set.content.hash, set.content.hash
+	for pause.For(ctx, pollEvery) {
+		seen := set.readFile()
+		steady := seen.hash == last // not half written
+		if last = seen.hash; !steady || seen.hash == applied || seen.err != nil {
+			continue
+		}
+		source := set.source
+		source.Text, source.Running = seen.text, set.First
+		if loaded, err := config.Load(source); err == nil { // the reloader reports errors
+			t.apply(loaded)
+			applied = seen.hash
+		}
+	}
+}

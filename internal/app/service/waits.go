@@ -1,0 +1,27 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"lockstep/internal/base/waiting"
+)
+
+const (
+	// requestStall is how long a request waits without progress. It is below the 30 seconds of a client, which so learns the cause.
+	requestStall = 20 * time.Second
+	// runStall is the same for a failover. It may outlive its request, but must not resume by itself hours later.
+	runStall = 10 * time.Minute
+)
+
+// limitWaits calls do, and ends it with the cause when one of its waits lasts for limit without progress.
+func limitWaits(ctx context.Context, limit time.Duration, do func(context.Context) error) error {
+	ctx, stop := waiting.Track(ctx, waiting.Options{Limit: limit})
+	defer stop()
+	err := do(ctx)
+	if gaveUp, ok := errors.AsType[*waiting.LimitError](context.Cause(ctx)); ok && err != nil {
+		return gaveUp
+	}
+	return err
+}

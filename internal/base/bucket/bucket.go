@@ -1,0 +1,196 @@
+// Package bucket stores objects in a directory or in an S3 bucket. It knows nothing of their content.
+//
+// An object is visible only when it is complete, and is durable when the write returns. Every request is reported through
+// package waiting, and a request to S3 fails after a minute without progress. Errors name the store, the key and the cause.
+package bucket
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"iter"
+	"strings"
+	"time"
+
+	"lockstep/internal/base/waiting"
+)
+
+var (
+	// ErrExists is returned by Create if the key has other content.
+	ErrExists = errors.New("the object already exists")
+	// ErrNotFound is returned for a key that has no object.
+	ErrNotFound = errors.New("no such object")
+	// ErrUnsafe is returned by Probe for a store on which two writers could overwrite each other's objects.
+	ErrUnsafe = errors.New("the store has no safe conditional write")
+)
+
+// Object is an entry of a listing.
+type Object struct {
+	Key  string
+	Size int64
+}
+
+// backend is a directory or S3. Transfers call progress while bytes move.
+type backend interface {
+	write(ctx context.Context, u upload, progress func()) error
+	read(ctx context.Context, key string, offset, length int64, progress func()) ([]byte, error)
+	size(ctx context.Context, key string) (int64, error)
+	remove(ctx context.Context, key string) error
+	list(prefix, after string) nextPage
+	close() error
+}
+
+type upload struct {
+	key, contentType string
+	data             []byte
+	ifAbsent         bool
+}
+
+// nextPage returns the next part of a listing, and whether another follows.
+type nextPage func(ctx context.Context) (page []Object, more bool, err error)
+
+// Bucket is a place for objects. Its methods may be called from any goroutine.
+type Bucket struct {
+	backend backend
+	name    string
+	timeout time.Duration // for a request without progress
+}
+
+// Open opens a directory, file:///directory, or s3://bucket/prefix with the settings of an S3 client as parameters. It sends
+// no request. A missing directory is an error that wraps fs.ErrNotExist, unless create makes it, for its owner only.
+func Open(ctx context.Context, place string, create bool) (*Bucket, error) {
+	b := &Bucket{name: place, timeout: time.Minute}
+	var err error
+	switch path := strings.TrimPrefix(place, "file://"); {
+	case strings.HasPrefix(place, "s3://"):
+		b.backend, b.name, err = openS3(ctx, place)
+	case strings.Contains(path, "://"):
+		err = errors.New("the URL is neither file:///directory nor s3://bucket/prefix")
+	default:
+		b.backend, err = openDirectory(path, create)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return b, nil
+}
+
+// Close frees the bucket's resources.
+func (b *Bucket) Close() error { return b.backend.close() }
+
+// String returns the place, without any password.
+func (b *Bucket) String() string { return b.name }
+
+// Create stores an object only if the key is absent, and returns ErrExists if the key has other content. Equal content is
+// success, because the response to an earlier attempt may have been lost. After any other error the object may exist.
+func (b *Bucket) Create(ctx context.Context, key string, data []byte) error {
+	err := b.write(ctx, upload{key: key, data: data, contentType: "application/octet-stream", ifAbsent: true})
+	if err == nil || errors.Is(err, errNotDurable) || errors.Is(err, errReadOnly) || ctx.Err() != nil {
+		return err
+	}
+	stored, readErr := b.Read(ctx, key, 0, int64(len(data))+1)
+	switch {
+	case readErr == nil && bytes.Equal(stored, data):
+		return nil
+	case readErr == nil:
+		return b.wrap("write", key, ErrExists)
+	case errors.Is(err, ErrExists): // the object may be ours
+		return readErr
+	}
+	return err
+}
+
+// Put stores an object and replaces any with that key. It needs no conditional write.
+func (b *Bucket) Put(ctx context.Context, key, contentType string, data []byte) error {
+	return b.write(ctx, upload{key: key, data: data, contentType: contentType})
+}
+
+func (b *Bucket) write(ctx context.Context, u upload) error {
+	return b.request(ctx, "write", u.key, func(ctx context.Context, progress func()) error {
+		return b.backend.write(ctx, u, progress)
+	})
+}
+
+// Read returns length bytes from offset, or fewer if the object ends earlier.
+func (b *Bucket) Read(ctx context.Context, key string, offset, length int64) (data []byte, err error) {
+	if offset < 0 || length < 0 {
+		return nil, b.wrap("read", key, fmt.Errorf("invalid range of %d bytes at %d", length, offset))
+	}
+	err = b.request(ctx, "read", key, func(ctx context.Context, progress func()) error {
+		data, err = b.backend.read(ctx, key, offset, length, progress)
+		return err
+	})
+	return data, err
+}
+
+// Size returns an object's size. S3 responds alike for a missing key and a missing bucket, so both are ErrNotFound.
+func (b *Bucket) Size(ctx context.Context, key string) (size int64, err error) {
+	err = b.request(ctx, "look up", key, func(ctx context.Context, _ func()) error {
+		size, err = b.backend.size(ctx, key)
+		return err
+	})
+	return size, err
+}
+
+// Delete removes an object. A missing key is no error.
+func (b *Bucket) Delete(ctx context.Context, key string) error {
+	return b.request(ctx, "delete", key, func(ctx context.Context, _ func()) error { return b.backend.remove(ctx, key) })
+}
+
+// List yields, in key order, the objects whose keys start with prefix and are greater than after. An error ends it.
+func (b *Bucket) List(ctx context.Context, prefix, after string) iter.Seq2[Object, error] {
+	return func(yield func(Object, error) bool) {
+		next := b.backend.list(prefix, after)
+		for more := true; more; {
+			var page []Object
+			err := b.request(ctx, "list", prefix+"*", func(ctx context.Context, _ func()) (err error) {
+				page, more, err = next(ctx)
+				return err
+			})
+			if err != nil {
+				yield(Object{}, err)
+				return
+			}
+			for _, o := range page {
+				if !yield(o, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// request runs one request, reports it as a wait, and cancels it when it makes no progress.
+func (b *Bucket) request(ctx context.Context, verb, key string, do func(ctx context.Context, progress func()) error) error {
+	if !fs.ValidPath(key) { // keys are also read from stored objects, and must not lead out of the place
+		return b.wrap(verb, key, errors.New("invalid key"))
+	}
+	if err := ctx.Err(); err != nil {
+		return b.wrap(verb, key, err)
+	}
+	wait := waiting.Begin(ctx, "the store "+b.name, nil)
+	defer wait.End(ctx)
+	limited, cancel := context.WithCancel(ctx)
+	defer cancel()
+	timer := time.AfterFunc(b.timeout, cancel)
+	defer timer.Stop()
+	err := do(limited, func() {
+		timer.Reset(b.timeout)
+		wait.Progress()
+	})
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		err = ctx.Err()
+	case errors.Is(err, context.Canceled):
+		err = fmt.Errorf("the store is unreachable: no response for %s", b.timeout)
+	}
+	return b.wrap(verb, key, err)
+}
+
+func (b *Bucket) wrap(verb, key string, err error) error {
+	return fmt.Errorf("%s %s in %s: %w", verb, key, b.name, err)
+}

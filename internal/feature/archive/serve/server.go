@@ -1,0 +1,201 @@
+// Package serve presents one state of an archive as a read-only Kafka cluster of one broker, so that a link can copy from it.
+package serve
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/config"
+	"lockstep/internal/feature/archive"
+	"lockstep/internal/model"
+)
+
+// The broker's address is only a name: the domain is reserved, and connections are pipes.
+const (
+	host = "archive.invalid"
+	port = 9092
+)
+
+const (
+	maxRequest = 32 << 20
+	// pipelined is how many requests of a connection are read ahead. A pipe has no buffer, so a client's write would time out.
+	pipelined = 64
+)
+
+// Options say what a server shows.
+type Options struct {
+	Reader *archive.Reader
+	State  *archive.State
+	Topics []string // those of Reader
+	// Start returns a partition's log start offset, which is not below Run.From.
+	Start func(*archive.Run) int64
+	// Overrides returns configs that replace those of a topic.
+	Overrides func(topic string) map[string]string
+	// SkipDamaged shows the offsets of a damaged object as empty. Otherwise a fetch of them fails.
+	SkipDamaged bool
+	Log         *slog.Logger
+}
+
+// Server responds to the requests of a link. The caller closes it.
+type Server struct {
+	Options
+	ids    map[string]model.TopicID
+	names  map[model.TopicID]string
+	groups map[string][]kmsg.OffsetFetchResponseTopic
+
+	ctx    context.Context // ends with Close
+	cancel context.CancelFunc
+
+	mu       sync.Mutex // guards the fields below
+	conns    sync.WaitGroup
+	failures map[string]bool // whether each is permanent
+}
+
+// New returns a server that responds until it is closed, also after ctx has ended: a link needs its source to stop cleanly.
+func New(ctx context.Context, o Options) *Server {
+	s := &Server{Options: o, failures: make(map[string]bool)}
+	s.ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	s.indexTopics()
+	s.indexGroups()
+	return s
+}
+
+// Cluster returns the configuration with which this process reaches the server.
+func (s *Server) Cluster(name string) config.Cluster {
+	return config.Cluster{Name: name, Brokers: []string{fmt.Sprintf("%s:%d", host, port)}, DialArchive: s.dial}
+}
+
+// Close ends all connections.
+func (s *Server) Close() {
+	s.mu.Lock()
+	s.cancel()
+	s.mu.Unlock()
+	s.conns.Wait()
+}
+
+func (s *Server) dial() (net.Conn, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ctx.Err() != nil {
+		return nil, net.ErrClosed
+	}
+	client, conn := net.Pipe()
+	ctx, cancel := context.WithCancel(s.ctx)
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	requests := make(chan []byte, pipelined)
+	s.conns.Go(func() {
+		defer close(requests)
+		defer cancel()
+		readRequests(conn, requests)
+	})
+	s.conns.Go(func() {
+		for request := range requests {
+			if ctx.Err() == nil && s.respond(ctx, conn, request) != nil {
+				cancel()
+			}
+		}
+	})
+	return client, nil
+}
+
+func readRequests(conn io.Reader, requests chan<- []byte) {
+	for {
+		var size uint32
+		if binary.Read(conn, binary.BigEndian, &size) != nil || size > maxRequest {
+			return
+		}
+		request := make([]byte, size)
+		if _, err := io.ReadFull(conn, request); err != nil {
+			return
+		}
+		requests <- request
+	}
+}
+
+// offers are the lowest and highest version of each request. Clients infer the record format from that of Produce, so it is offered
+// and rejected.
+var offers = map[kmsg.Key][2]int16{
+	kmsg.ApiVersions: {0, 3}, kmsg.Metadata: {4, 12}, kmsg.Produce: {3, 9}, kmsg.Fetch: {4, 13}, kmsg.ListOffsets: {1, 6},
+	kmsg.OffsetForLeaderEpoch: {2, 4}, kmsg.DescribeProducers: {0, 0}, kmsg.DescribeConfigs: {1, 4}, kmsg.ListGroups: {0, 5},
+	kmsg.FindCoordinator: {0, 3}, kmsg.OffsetFetch: {2, 7}, kmsg.DescribeACLs: {1, 3}, kmsg.DescribeClientQuotas: {0, 1},
+}
+
+func (s *Server) respond(ctx context.Context, conn io.Writer, request []byte) error {
+	r := kbin.Reader{Src: request}
+	key, version, correlation := kmsg.Key(r.Int16()), r.Int16(), r.Int32()
+	r.NullableString() // the client id
+	var resp kmsg.Response
+	switch offered, ok := offers[key]; {
+	case ok && offered[0] <= version && version <= offered[1]:
+		req := key.Request()
+		if req.SetVersion(version); req.IsFlexible() {
+			kmsg.SkipTags(&r)
+		}
+		if err := req.ReadFrom(r.Src); err != nil {
+			return err
+		}
+		resp = s.handle(ctx, req)
+		resp.SetVersion(version)
+	case key == kmsg.ApiVersions:
+		resp = apiVersions(kerr.UnsupportedVersion.Code)
+	default:
+		return kerr.UnsupportedVersion
+	}
+	const sizeField = 4
+	out := kbin.AppendInt32(make([]byte, sizeField, sizeField+responseBytes(resp)), correlation)
+	if resp.IsFlexible() && key != kmsg.ApiVersions {
+		out = append(out, 0) // no tags
+	}
+	out = resp.AppendTo(out)
+	binary.BigEndian.PutUint32(out, uint32(len(out)-sizeField))
+	_, err := conn.Write(out)
+	return err
+}
+
+func (s *Server) handle(ctx context.Context, req kmsg.Request) kmsg.Response {
+	switch req := req.(type) {
+	case *kmsg.MetadataRequest:
+		return s.metadata(req)
+	case *kmsg.ProduceRequest:
+		return rejectProduce(req)
+	case *kmsg.FetchRequest:
+		return s.fetch(ctx, req)
+	case *kmsg.ListOffsetsRequest:
+		return s.listOffsets(req)
+	case *kmsg.OffsetForLeaderEpochRequest:
+		return s.epochEnds(req)
+	case *kmsg.DescribeProducersRequest:
+		return noProducers(req)
+	case *kmsg.DescribeConfigsRequest:
+		return s.describeConfigs(req)
+	case *kmsg.ListGroupsRequest:
+		return s.listGroups(req)
+	case *kmsg.FindCoordinatorRequest:
+		return &kmsg.FindCoordinatorResponse{Host: host, Port: port}
+	case *kmsg.OffsetFetchRequest:
+		return &kmsg.OffsetFetchResponse{Topics: s.groups[req.Group]}
+	case *kmsg.DescribeACLsRequest:
+		return s.describeACLs()
+	case *kmsg.DescribeClientQuotasRequest:
+		return s.describeQuotas()
+	}
+	return apiVersions(0)
+}
+
+func apiVersions(code int16) kmsg.Response {
+	resp := kmsg.NewPtrApiVersionsResponse()
+	resp.ErrorCode = code
+	for key, v := range offers {
+		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key.Int16(), MinVersion: v[0], MaxVersion: v[1]})
+	}
+	return resp
+}

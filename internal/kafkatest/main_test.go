@@ -1,9 +1,0 @@
-package kafkatest_test
-
-import (
-	"testing"
-
-	"lockstep/internal/kafkatest"
-)
-
-func TestMain(m *testing.M) { kafkatest.Main(m) }

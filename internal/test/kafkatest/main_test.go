@@ -1,0 +1,9 @@
+package kafkatest_test
+
+import (
+	"testing"
+
+	"lockstep/internal/test/kafkatest"
+)
+
+func TestMain(m *testing.M) { kafkatest.Main(m) }

@@ -1,0 +1,46 @@
+// Package releasetest checks that this tree stays compatible with the released commit: its commands, flags, configuration
+// keys, routes, JSON fields, metrics, state names and exported Go names still exist, and what it stored still opens.
+//
+// The tests compare with files in testdata/released and testdata/stored, so they need no git history. Those files are made by a
+// released commit's own code, never by this tree's. What older releases stored stays in testdata/stored. To make
+// those of the newest release again, or after changing [Commit], run in a full clone:
+//
+//	UPDATE_RELEASED=1 go test -count=1 ./internal/test/releasetest
+package releasetest
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+)
+
+// Commit is the newest release.
+const Commit = "d96a53bbd16f40487f7eeabf33c4f3f8e2d3cb2f"
+
+// Export writes the files of [Commit] from the git repository at root into dir, which must exist.
+func Export(ctx context.Context, root, dir string) error {
+	archive := filepath.Join(dir, "released.tar")
+	if err := run(ctx, root, "git", "archive", "--output", archive, Commit); err != nil {
+		return fmt.Errorf("export the released commit (in a shallow clone, run git fetch --unshallow first): %w", err)
+	}
+	if err := run(ctx, dir, "tar", "-xf", archive); err != nil {
+		return err
+	}
+	return os.Remove(archive)
+}
+
+// Build compiles the lockstep of a tree into file. The binary reports the given version.
+func Build(ctx context.Context, tree, version, file string) error {
+	return run(ctx, tree, "go", "build", "-buildvcs=false", "-ldflags", "-s -w -X main.version="+version, "-o", file, "./cmd/lockstep")
+}
+
+func run(ctx context.Context, dir, program string, args ...string) error {
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Dir = dir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", cmd, err, out)
+	}
+	return nil
+}
