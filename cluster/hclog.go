@@ -10,21 +10,26 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"lockstep/internal/base/loglimit"
 )
+
+// logAgain is the least time between equal log lines: an unreachable node is tried many times a second.
+const logAgain = 15 * time.Second
 
 // hcLog writes what Raft says to our log, its messages of daily life one level lower: an operator reads of leaders and members from
 // the node itself.
 type hcLog struct {
 	to   *slog.Logger
-	once *seldom
+	once *loglimit.Limiter[string]
 	name string
 	args []any
 }
 
-func newHCLog(to *slog.Logger) hclog.Logger { return &hcLog{to: to, once: &seldom{}} }
+func newHCLog(to *slog.Logger) hclog.Logger { return &hcLog{to: to, once: &loglimit.Limiter[string]{}} }
 
 func (l *hcLog) say(level slog.Level, msg string, args []any) {
-	if level > slog.LevelDebug && !l.once.ok(msg+about(args), time.Now()) {
+	if level > slog.LevelDebug && !l.once.First(msg+about(args), time.Now(), logAgain) {
 		return
 	}
 	l.to.Log(context.Background(), level, "raft: "+msg, append(l.args[:len(l.args):len(l.args)], args...)...) //nolint:sloglint // the message is Raft's

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"lockstep/internal/base/loglimit"
 	"lockstep/internal/base/pause"
 )
 
@@ -61,7 +62,7 @@ type wire struct {
 	log     *slog.Logger
 
 	ln       net.Listener
-	refusals seldom
+	refusals loglimit.Limiter[string]
 	raft     *queuedListener
 	rpc      *queuedListener
 	tasks    sync.WaitGroup
@@ -108,7 +109,7 @@ func (w *wire) serve(ctx context.Context, conn net.Conn) {
 	greeted, g, err := w.greet(ctx, conn)
 	if err != nil {
 		host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
-		if ctx.Err() == nil && w.refusals.ok(host+" "+g.From, time.Now()) {
+		if ctx.Err() == nil && w.refusals.First(host+" "+g.From, time.Now(), logAgain) {
 			w.log.Warn("a connection was refused", "from", conn.RemoteAddr().String(), "error", err)
 		}
 		_ = conn.Close()

@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
-	"sync"
 	"time"
 
+	"lockstep/internal/base/loglimit"
 	"lockstep/internal/model"
 )
 
@@ -24,67 +25,23 @@ type event struct {
 	msg, key, value string
 }
 
-// logLimiter counts events. A burst starts with the first occurrence and ends logWindow later.
-type logLimiter struct {
-	mu     sync.Mutex // guards bursts; a leaf, also below a lane's lock
-	bursts map[event]*burst
-}
-
-type burst struct {
-	since time.Time
-	n     int
-}
-
-// allow counts an event and reports whether to log it.
-func (c *logLimiter) allow(e event, now time.Time) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.bursts == nil {
-		c.bursts = make(map[event]*burst)
-	}
-	b := c.bursts[e]
-	if b == nil {
-		b = &burst{since: now}
-		c.bursts[e] = b
-	}
-	b.n++
-	return b.n <= logBurst
-}
-
-// suppressed is an event with the number of occurrences that were not logged.
-type suppressed struct {
-	event
-	n int
-}
-
-// expire ends the bursts that started before a time and returns what they suppressed, in a fixed order.
-func (c *logLimiter) expire(before time.Time) (out []suppressed) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for e, b := range c.bursts {
-		if b.since.After(before) {
-			continue
-		}
-		delete(c.bursts, e)
-		if b.n > logBurst {
-			out = append(out, suppressed{e, b.n - logBurst})
-		}
-	}
-	slices.SortFunc(out, func(a, b suppressed) int { return cmp.Or(cmp.Compare(a.msg, b.msg), cmp.Compare(a.value, b.value)) })
-	return out
-}
+type logLimiter = loglimit.Limiter[event]
 
 // logLimited logs an event with a lane's attributes, or only counts it.
 func (m *Manager) logLimited(e event, attrs ...any) {
-	if m.logLimit.allow(e, m.now()) {
+	if m.logLimit.Count(e, m.now()) <= logBurst {
 		m.log.Log(context.Background(), e.level, e.msg, attrs...) //nolint:sloglint // the event's message is a constant at every call
 	}
 }
 
 // logSuppressed logs the counts of bursts that started before a time.
 func (m *Manager) logSuppressed(before time.Time) {
-	for _, u := range m.logLimit.expire(before) {
-		m.log.Log(context.Background(), u.level, u.msg, "more", u.n, u.key, u.value) //nolint:sloglint // as above
+	ended := m.logLimit.Expire(before)
+	byText := func(a, b event) int { return cmp.Or(cmp.Compare(a.msg, b.msg), cmp.Compare(a.value, b.value)) }
+	for _, e := range slices.SortedFunc(maps.Keys(ended), byText) {
+		if more := ended[e] - logBurst; more > 0 {
+			m.log.Log(context.Background(), e.level, e.msg, "more", more, e.key, e.value) //nolint:sloglint // as above
+		}
 	}
 }
 

@@ -2,33 +2,32 @@ package replicator
 
 import (
 	"log/slog"
-	"slices"
+	"strings"
 	"testing"
 	"time"
 )
 
 func TestLogLimiter_TellsAFewAndTheNumberOfTheRest(t *testing.T) {
 	t.Parallel()
-	var c logLimiter
-	lost := event{slog.LevelError, "lane stopped", "reason", "target_lost"}
-	large := event{slog.LevelError, "lane stopped", "reason", "too_large"}
+	var out strings.Builder
 	begin := time.Unix(1_000, 0)
-	told := 0
-	for i := range 40 {
-		if c.allow(lost, begin.Add(time.Duration(i)*time.Millisecond)) {
-			told++
-		}
+	m := &Manager{log: slog.New(slog.NewTextHandler(&out, nil)), now: func() time.Time { return begin }}
+	lost := event{slog.LevelError, "lane stopped", "reason", "target_lost"}
+	for range 40 {
+		m.logLimited(lost)
 	}
-	if told != logBurst || !c.allow(large, begin.Add(time.Second)) {
-		t.Errorf("%d of 40 lanes are told one by one, want %d, and another reason in any case", told, logBurst)
+	m.logLimited(event{slog.LevelError, "lane stopped", "reason", "too_large"})
+	m.logSuppressed(begin.Add(-time.Millisecond))
+	if n := strings.Count(out.String(), "\n"); n != logBurst+1 {
+		t.Errorf("%d lines, want %d for one reason and one for the other", n, logBurst)
 	}
-	if got := c.expire(begin.Add(-time.Millisecond)); len(got) != 0 {
-		t.Errorf("a burst ended early: %v", got)
+	out.Reset()
+	m.logSuppressed(begin)
+	if got := out.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "more=30 reason=target_lost") {
+		t.Errorf("logged %q, want one line with the number of the rest", got)
 	}
-	if got, want := c.expire(begin.Add(time.Second)), []suppressed{{lost, 40 - logBurst}}; !slices.Equal(got, want) {
-		t.Errorf("left untold %v, want %v", got, want)
-	}
-	if !c.allow(lost, begin.Add(time.Minute)) || len(c.bursts) != 1 {
-		t.Error("a burst that is over hides later events, or is kept")
+	out.Reset()
+	if m.logLimited(lost); out.Len() == 0 {
+		t.Error("a burst that is over hides later events")
 	}
 }
