@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -143,7 +144,7 @@ func (a *applier) commitAll(ctx context.Context, writes map[string][]*Row) {
 	limit := max(1, commitsInFlight/max(1, len(byBroker)))
 	a.c.EachBroker(ctx, slices.Collect(maps.Keys(byBroker)), 0, func(ctx context.Context, broker int32, heard func()) {
 		groups := byBroker[broker]
-		inParallel(len(groups), limit, func(i int) {
+		parallel.For(len(groups), limit, func(i int) {
 			a.commit(ctx, broker, groups[i], writes[groups[i]])
 			heard()
 		})

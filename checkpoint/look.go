@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/kafka"
 )
 
@@ -87,7 +88,7 @@ func (l *look) fetch(ctx context.Context, broker int32, groups []kafka.GroupList
 	}
 	rest := groups[done:]
 	requests := (len(rest) + size - 1) / size
-	inParallel(requests, fetchInFlight, func(i int) {
+	parallel.For(requests, fetchInFlight, func(i int) {
 		l.fetchSome(ctx, broker, rest[i*size:min(len(rest), (i+1)*size)], heard)
 	})
 }
@@ -247,18 +248,4 @@ func readOffset(g *Group, topic string, p *kmsg.OffsetFetchResponseGroupTopicPar
 		return
 	}
 	g.Offsets[key] = committedOf(p)
-}
-
-// inParallel calls do for 0 to n-1, at most limit calls at a time, and returns when all have returned.
-func inParallel(n, limit int, do func(i int)) {
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, limit)
-	for i := range n {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			do(i)
-		})
-	}
-	wg.Wait()
 }

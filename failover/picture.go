@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/internal/feature/readers"
@@ -365,8 +367,8 @@ func (s *Standby) askSource(ctx context.Context, p *Picture, parts []kafka.Part)
 func (s *Standby) sourceEnds(ctx context.Context, p *Picture, ends map[kafka.Part]kafka.Offset) {
 	ctx, cancel := context.WithTimeout(ctx, sourcePatience)
 	defer cancel()
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, 16)
+	var g errgroup.Group
+	g.SetLimit(16)
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
 		part := kafka.Part{Topic: l.Topic, Partition: l.Partition}
@@ -383,19 +385,18 @@ func (s *Standby) sourceEnds(ctx context.Context, p *Picture, ends map[kafka.Par
 			l.Lag = l.Seen.Lag + sinceSeen
 			continue
 		}
-		slots <- struct{}{}
-		wg.Go(func() { // the record was written after the last sighting, whatever its timestamp says
-			defer func() { <-slots }()
+		g.Go(func() error { // the record was written after the last sighting, whatever its timestamp says
 			l.Lag = -1
 			for h, err := range replicator.Headers(ctx, s.Src, part, l.State.Cursor.Src, end.Offset) {
 				if err == nil && h.MaxTimestamp > 0 {
 					l.Lag = min(sinceSeen, max(0, p.At.Sub(time.UnixMilli(h.BaseTimestamp)).Seconds()))
 				}
-				return
+				break
 			}
+			return nil
 		})
 	}
-	wg.Wait()
+	_ = g.Wait() // no call fails
 }
 
 // promotion makes what belongs to topics ready for work, or says what that would be.

@@ -8,11 +8,11 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"lockstep/internal/base/bucket"
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/parallel"
 )
 
 // Store keeps snapshots in one place. Its methods may be called from any goroutine.
@@ -168,16 +168,7 @@ func (s *Store) List(ctx context.Context, cluster string) ([]Entry, error) {
 		}
 	}
 	errs := make([]error, len(out))
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, readsAtOnce)
-	for i := range out {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			errs[i] = s.look(ctx, &out[i])
-		})
-	}
-	wg.Wait()
+	parallel.For(len(out), readsAtOnce, func(i int) { errs[i] = s.look(ctx, &out[i]) })
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("list snapshots: %w", err)
 	}

@@ -93,18 +93,15 @@ func matching(link string, patterns []string, topics map[string]bool) (map[strin
 			out[pattern] = true
 			continue
 		}
-		re, err := input.CompileWhole(pattern)
+		found, err := input.Matching(pattern, slices.Collect(maps.Keys(topics)))
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrTopics, err)
 		}
-		found := false
-		for topic := range topics {
-			if re.MatchString(topic) {
-				out[topic], found = true, true
-			}
-		}
-		if !found {
+		if len(found) == 0 {
 			return nil, fmt.Errorf("%w: %q matches no source topic that link %s copies", ErrTopics, pattern, link)
+		}
+		for _, topic := range found {
+			out[topic] = true
 		}
 	}
 	return out, nil

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/parallel"
 )
 
 // Offsets reads and writes the committed positions of one cluster's groups: [Cluster] does.
@@ -105,17 +105,11 @@ func write(ctx context.Context, o Offsets, moves []Move) {
 			byGroup[moves[i].Group] = append(byGroup[moves[i].Group], &moves[i])
 		}
 	}
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, commitsAtOnce)
-	for group, ms := range byGroup {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			commit(ctx, o, group, ms)
-			remove(ctx, o, group, ms)
-		})
-	}
-	wg.Wait()
+	groups := slices.Collect(maps.Keys(byGroup))
+	parallel.For(len(groups), commitsAtOnce, func(i int) {
+		commit(ctx, o, groups[i], byGroup[groups[i]])
+		remove(ctx, o, groups[i], byGroup[groups[i]])
+	})
 }
 
 func commit(ctx context.Context, o Offsets, group string, ms []*Move) {

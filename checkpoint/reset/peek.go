@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/kafka"
 )
 
@@ -39,21 +40,14 @@ const (
 func Peek(ctx context.Context, c *kafka.Cluster, places []Place) map[Place]Record {
 	ctx, cancel := context.WithTimeout(ctx, peekPatience)
 	defer cancel()
-	var wg sync.WaitGroup
 	var mu sync.Mutex
 	out := make(map[Place]Record, len(places))
-	slots := make(chan struct{}, peeksAtOnce)
-	for _, p := range places {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			r := peek(ctx, c, p)
-			mu.Lock()
-			defer mu.Unlock()
-			out[p] = r
-		})
-	}
-	wg.Wait()
+	parallel.For(len(places), peeksAtOnce, func(i int) {
+		r := peek(ctx, c, places[i])
+		mu.Lock()
+		defer mu.Unlock()
+		out[places[i]] = r
+	})
 	return out
 }
 

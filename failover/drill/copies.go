@@ -7,9 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"lockstep/checkpoint"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/phrase"
 )
 
@@ -32,16 +31,10 @@ func (d *drill) copiesRead(ctx context.Context, f *findings) (string, error) {
 	}
 	chosen := byGroup(choose(firstOf(groups), d.o.Seed, d.o.Groups))
 	found, read := make([]findings, len(chosen)), make([]int, len(chosen))
-	var g errgroup.Group
-	g.SetLimit(copiesAtOnce)
-	for i, c := range chosen {
-		g.Go(func() error {
-			ps := d.positionsOf(c[0].group)
-			read[i] = d.copyReads(ctx, choose(ps, d.o.Seed, ofOneGroup), &found[i])
-			return nil
-		})
-	}
-	_ = g.Wait() // what went wrong is among the findings
+	parallel.For(len(chosen), copiesAtOnce, func(i int) {
+		ps := d.positionsOf(chosen[i][0].group)
+		read[i] = d.copyReads(ctx, choose(ps, d.o.Seed, ofOneGroup), &found[i])
+	})
 	total := 0
 	for i := range chosen {
 		*f, total = append(*f, found[i]...), total+read[i]

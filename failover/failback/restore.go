@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/failover"
+	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -153,16 +153,13 @@ func (o Options) copies() map[string]string {
 func (o Options) lost(ctx context.Context, patterns []string) ([]string, error) {
 	var names []string
 	for _, p := range patterns {
-		re, err := regexp.Compile("^(?:" + p + ")$")
+		found, err := input.Matching(p, slices.Collect(maps.Keys(o.copies())))
 		if err != nil {
 			return nil, fmt.Errorf("--topics %s: %w", p, err)
 		}
-		for name := range o.copies() {
-			if re.MatchString(name) && !slices.Contains(names, name) {
-				names = append(names, name)
-			}
-		}
+		names = append(names, found...)
 	}
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	if len(names) == 0 {
 		return nil, fmt.Errorf("link %s has copied no topic that matches %s", o.Forth.Link.Name, phrase.List(patterns))
 	}
@@ -181,7 +178,6 @@ func (o Options) lost(ctx context.Context, patterns []string) ([]string, error) 
 	} else if len(names) == 0 {
 		return nil, fmt.Errorf("cluster %s has every topic of link %s that matches %s: there is nothing to recreate", o.Forth.Src.Name(), o.Forth.Link.Name, phrase.List(patterns))
 	}
-	slices.Sort(names)
 	return names, nil
 }
 

@@ -84,16 +84,16 @@ func (r *Restore) selectTopics() (selected []string, _ error) {
 		patterns = []string{".*"}
 	}
 	for _, pattern := range patterns {
-		re, err := input.CompileWhole(pattern)
+		found, err := input.Matching(pattern, all)
 		if err != nil {
 			return nil, fmt.Errorf("%w --topics %s: %w", ErrOptions, pattern, err)
 		}
 		_, isName := r.state.Periods[pattern] // its dots are then no wildcards
 		before, hint := len(selected), "lockstep archive list shows the topics and their times"
-		for _, name := range all {
+		for _, name := range found {
 			_, exists := r.state.Topics[name]
 			switch periods := r.state.Periods[name]; {
-			case isName && name != pattern || !re.MatchString(name):
+			case isName && name != pattern:
 			case exists:
 				selected = append(selected, name)
 			case len(periods) > 0 && !periods[len(periods)-1].Until.IsZero():

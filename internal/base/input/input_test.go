@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -133,5 +134,16 @@ func TestReadPEM(t *testing.T) {
 		if _, err := ReadPEM(writeFile(t, []byte(data))); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", data, err, want)
 		}
+	}
+}
+
+func TestMatching_TakesWholeNamesInOrder(t *testing.T) {
+	t.Parallel()
+	names := []string{"orders", "orders.eu", "audit", "reorders"}
+	if got, err := Matching("audit|orders", names); err != nil || !slices.Equal(got, []string{"orders", "audit"}) || names[1] != "orders.eu" {
+		t.Errorf("got %q of %q, %v", got, names, err)
+	}
+	if got, err := Matching("orders)|(audit", names); err == nil {
+		t.Errorf("an invalid pattern matches %q", got)
 	}
 }

@@ -1,6 +1,9 @@
 package input
 
-import "regexp"
+import (
+	"regexp"
+	"slices"
+)
 
 // CompileWhole compiles a user's pattern so that it matches whole names only, of any characters: a group may have line breaks.
 // The pattern is compiled alone first, so that a closing parenthesis in it cannot end the enclosing group.
@@ -9,4 +12,13 @@ func CompileWhole(pattern string) (*regexp.Regexp, error) {
 		return nil, err
 	}
 	return regexp.Compile(`(?s)\A(?:` + pattern + `)\z`)
+}
+
+// Matching returns the names that a user's pattern matches as a whole, in their order.
+func Matching(pattern string, names []string) ([]string, error) {
+	re, err := CompileWhole(pattern)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !re.MatchString(name) }), nil
 }

@@ -9,8 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"lockstep/internal/base/parallel"
 	"lockstep/replicator/batch"
 )
 
@@ -170,18 +169,13 @@ func (k *checker) checkBlocks(ctx context.Context, c *commit, locations []locati
 			extents[e.Block] = append(extents[e.Block], e)
 		}
 	}
-	var g errgroup.Group
-	g.SetLimit(readsAtOnce)
-	for i, l := range locations {
-		g.Go(func() error {
-			var data []byte
-			if data, errs[i] = k.block(ctx, l); errs[i] == nil {
-				errs[i] = inObject(l.object, checkBatches(data, extents[i]))
-			}
-			return nil
-		})
-	}
-	return append([]error{g.Wait()}, errs...)
+	parallel.For(len(locations), readsAtOnce, func(i int) {
+		var data []byte
+		if data, errs[i] = k.block(ctx, locations[i]); errs[i] == nil {
+			errs[i] = inObject(locations[i].object, checkBatches(data, extents[i]))
+		}
+	})
+	return errs
 }
 
 func checkBatches(data []byte, extents []extent) error {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -168,18 +167,16 @@ func (o options) chosen(topics []string) ([]string, error) {
 	if len(o.topics) == 0 {
 		return topics, nil
 	}
-	var patterns []*regexp.Regexp
+	var chosen []string
 	for _, text := range o.topics {
-		re, err := input.CompileWhole(text)
+		found, err := input.Matching(text, topics)
 		if err != nil {
 			return nil, ui.Usage(fmt.Errorf("--topics %q: %w", text, err))
 		}
-		if !slices.ContainsFunc(topics, re.MatchString) {
+		if len(found) == 0 {
 			return nil, ui.Usage(fmt.Errorf("--topics %q matches no topic that the user may describe on the source", text))
 		}
-		patterns = append(patterns, re)
+		chosen = append(chosen, found...)
 	}
-	return slices.DeleteFunc(slices.Clone(topics), func(topic string) bool {
-		return !slices.ContainsFunc(patterns, func(re *regexp.Regexp) bool { return re.MatchString(topic) })
-	}), nil
+	return slices.Compact(slices.Sorted(slices.Values(chosen))), nil
 }

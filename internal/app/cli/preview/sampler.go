@@ -5,9 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"lockstep/config"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/kafka"
 	"lockstep/internal/rules"
 	"lockstep/internal/schemas"
@@ -40,17 +39,11 @@ func newSampler(cfg *config.Config, link config.Link, source *kafka.Cluster, met
 
 // eachTopic calls f for a few topics at a time, and limits the time of each.
 func eachTopic[T any](ctx context.Context, topics []T, f func(context.Context, *T)) {
-	var g errgroup.Group
-	g.SetLimit(topicsAtOnce)
-	for i := range topics {
-		g.Go(func() error {
-			ctx, cancel := context.WithTimeout(ctx, topicTimeout)
-			defer cancel()
-			f(ctx, &topics[i])
-			return nil
-		})
-	}
-	_ = g.Wait() // the topics hold the errors
+	parallel.For(len(topics), topicsAtOnce, func(i int) {
+		ctx, cancel := context.WithTimeout(ctx, topicTimeout)
+		defer cancel()
+		f(ctx, &topics[i])
+	})
 }
 
 // rulesOf returns the rule of a topic. Like a lane, it needs cleanup.policy only if the outcome depends on it.

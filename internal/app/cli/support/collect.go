@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
 	"lockstep/api"
 	"lockstep/config"
@@ -21,6 +20,7 @@ import (
 	"lockstep/internal/app/service/apiview"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/model"
@@ -96,12 +96,7 @@ func collectConfig(cmd *cobra.Command, e *command.Env, b *bundle) *config.Config
 }
 
 func eachLink(links []api.Link, collect func(api.Link)) {
-	var g errgroup.Group
-	g.SetLimit(linksAtOnce)
-	for _, l := range links {
-		g.Go(func() error { collect(l); return nil })
-	}
-	_ = g.Wait() // no function fails
+	parallel.For(len(links), linksAtOnce, func(i int) { collect(links[i]) })
 }
 
 func collectLink(ctx context.Context, b *bundle, from linkReader, l api.Link) {

@@ -12,6 +12,7 @@ import (
 	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/failover/failback"
+	"lockstep/internal/base/input"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/internal/schemas"
@@ -91,24 +92,23 @@ var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]*$`)
 
 // expandTopics replaces each regular expression by the topics of the lanes that it matches. Names stay as they are.
 func expandTopics(patterns []string, lanes []model.Lane) (names []string, err error) {
+	var copied []string
+	for _, l := range lanes {
+		copied = append(copied, l.Topic)
+	}
 	for _, p := range patterns {
 		if topicName.MatchString(p) {
 			names = append(names, p)
 			continue
 		}
-		re, err := regexp.Compile("^(?:" + p + ")$")
+		found, err := input.Matching(p, copied)
 		if err != nil {
 			return nil, fmt.Errorf("--topics %s: %w", p, err)
 		}
-		before := len(names)
-		for _, l := range lanes {
-			if re.MatchString(l.Topic) {
-				names = append(names, l.Topic)
-			}
-		}
-		if len(names) == before { // an empty list would mean the whole link
+		if len(found) == 0 { // an empty list would mean the whole link
 			return nil, fmt.Errorf("--topics %s matches no topic that the link has copied", p)
 		}
+		names = append(names, found...)
 	}
 	slices.Sort(names)
 	return slices.Compact(names), nil

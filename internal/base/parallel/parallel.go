@@ -1,0 +1,14 @@
+// Package parallel runs calls that cannot fail, a few at a time. Calls that return an error use errgroup.
+package parallel
+
+import "golang.org/x/sync/errgroup"
+
+// For calls do for 0 to n-1, at most limit calls at a time, and returns when all have returned.
+func For(n, limit int, do func(i int)) {
+	var g errgroup.Group
+	g.SetLimit(limit)
+	for i := range n {
+		g.Go(func() error { do(i); return nil })
+	}
+	_ = g.Wait() // no call fails
+}

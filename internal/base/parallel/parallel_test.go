@@ -1,0 +1,31 @@
+package parallel
+
+import (
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+)
+
+func TestFor_CallsEachOnceWithinTheLimit(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var started atomic.Int32
+		calls, release := make([]int, 10), make(chan struct{})
+		go func() {
+			synctest.Wait()
+			if n := started.Load(); n != 3 {
+				t.Errorf("%d calls run at a time, want 3", n)
+			}
+			close(release)
+		}()
+		For(len(calls), 3, func(i int) {
+			started.Add(1)
+			<-release
+			calls[i]++
+		})
+		if !slices.Equal(calls, slices.Repeat([]int{1}, 10)) {
+			t.Errorf("calls by index: %v", calls)
+		}
+	})
+}
