@@ -169,7 +169,7 @@ func New(opt Options) (*Manager, error) {
 		return nil, fmt.Errorf("set up codecs: %w", err)
 	}
 	m.src, m.dst, m.atOnce, m.cores = opt.Source, opt.Target, lanesPerRound, runtime.GOMAXPROCS(0)
-	m.pause = func(ctx context.Context, d time.Duration) { pause.For(ctx, d) }
+	m.pause = pause.For
 	m.run = func(task func(context.Context)) { m.tasks.Go(func() { task(m.work) }) }
 	return m, nil
 }
@@ -427,6 +427,9 @@ type cluster interface {
 	ReadAt(ctx context.Context, p kafka.Part, off int64, maxBytes int32, committed bool) (kmsg.FetchResponseTopicPartition, error)
 	ReadMany(ctx context.Context, reads map[kafka.Part]kafka.Read, committed bool) map[kafka.Part]kafka.Fetched
 	ThrottledSince(t time.Time) bool
+	Metadata(ctx context.Context, topics ...string) (kafka.Meta, error)
+	Cleanups(ctx context.Context, topics []string) map[string]kafka.Cleanup
+	DeleteRecords(ctx context.Context, before map[kafka.Part]int64) map[kafka.Part]kafka.Offset
 }
 
 // sealer ends older terms on partitions. [term.Sealer] is one.
@@ -439,9 +442,9 @@ type sealer interface {
 type environment struct {
 	src, dst cluster
 	sealer   sealer // set once this instance owns the link, because the way to seal is stored
-	// run starts a short task, pause waits for a while or until ctx ends.
+	// run starts a short task, pause is [pause.For].
 	run    func(task func(context.Context))
-	pause  func(context.Context, time.Duration)
+	pause  func(context.Context, time.Duration) bool
 	atOnce int // lanes that share requests; see logread.InRounds
 
 	cleanups cleanups // of the source's topics

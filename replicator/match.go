@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -153,7 +152,7 @@ func (m *Manager) startMatches(jobs []*matchJob) {
 		return
 	}
 	m.spawn(func(ctx context.Context) {
-		for jobs = m.prepareMatches(ctx, jobs); len(jobs) > 0 && pause.For(ctx, matchRetry); {
+		for jobs = m.prepareMatches(ctx, jobs); len(jobs) > 0 && m.pause(ctx, matchRetry); {
 			jobs = m.prepareMatches(ctx, jobs)
 		}
 	})
@@ -231,7 +230,7 @@ func (m *Manager) runMatch(ctx context.Context, j *matchJob, run func(context.Co
 	watched, cancel := context.WithCancel(ctx)
 	defer cancel()
 	m.spawn(func(context.Context) {
-		for j.wanted() && pause.For(watched, time.Second) {
+		for j.wanted() && m.pause(watched, time.Second) {
 		}
 		cancel()
 	})

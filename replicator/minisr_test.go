@@ -30,7 +30,7 @@ func TestLane_RetriesBackOff(t *testing.T) {
 			t.Parallel()
 			m, l, s := newOpenLane(t)
 			var delays []time.Duration
-			m.pause = func(_ context.Context, d time.Duration) { delays = append(delays, d) }
+			m.pause = func(_ context.Context, d time.Duration) bool { delays = append(delays, d); return true }
 			m.run = func(task func(context.Context)) { task(t.Context()) }
 			fail := func() {
 				if !l.sendable() {

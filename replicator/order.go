@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"slices"
 
-	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
 )
 
@@ -290,7 +289,7 @@ func (m *Manager) rest(ctx context.Context, l *lane, why refusal) error {
 		l.stop(why.reason, why.detail)
 	}
 	for !l.atRest() {
-		if !pause.For(ctx, releaseLook) {
+		if !m.pause(ctx, releaseLook) {
 			return fmt.Errorf("the lane still has produce requests in flight: %w", context.Cause(ctx))
 		}
 	}

@@ -342,11 +342,11 @@ func (m *Manager) describeTopics(ctx context.Context, ps []laneSnapshot) error {
 	for _, p := range ps {
 		src[p.lane.Topic], dst[p.now.DstTopic] = true, true
 	}
-	srcMeta, err := m.opt.Source.Metadata(ctx, keys(src)...)
+	srcMeta, err := m.src.Metadata(ctx, keys(src)...)
 	if err != nil {
 		return err
 	}
-	dstMeta, err := m.opt.Target.Metadata(ctx, keys(dst)...)
+	dstMeta, err := m.dst.Metadata(ctx, keys(dst)...)
 	if err != nil {
 		return err
 	}
@@ -405,7 +405,7 @@ func (m *Manager) listLogs(ctx context.Context, ps []laneSnapshot, o model.Order
 	if len(probe) == 0 {
 		return
 	}
-	allowed := m.opt.Target.DeleteRecords(ctx, probe)
+	allowed := m.dst.DeleteRecords(ctx, probe)
 	for i := range ps {
 		ps[i].denied = allowed[ps[i].dstPart()].Err
 	}

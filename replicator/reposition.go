@@ -410,7 +410,7 @@ func (m *Manager) emptied(ctx context.Context, es []*entry) (ok []*entry) {
 	failpoint.Pass("before_delete")
 	ask, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	deleted := m.opt.Target.DeleteRecords(ask, due)
+	deleted := m.dst.DeleteRecords(ask, due)
 	failpoint.Pass("after_delete")
 	ready := ok[:0]
 	for _, e := range ok {

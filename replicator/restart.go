@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
 )
 
@@ -16,7 +15,7 @@ func (m *Manager) restart(was model.Reason, lanes ...*lane) {
 		return
 	}
 	m.spawn(func(ctx context.Context) {
-		for len(wait) > 0 && pause.For(ctx, releaseLook) {
+		for len(wait) > 0 && m.pause(ctx, releaseLook) {
 			wait = slices.DeleteFunc(wait, func(l *lane) bool { return l.restart(was) })
 		}
 	})

@@ -103,7 +103,7 @@ func (m *Manager) compaction(ctx context.Context, set *rules.Set, mirrors map[st
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	ofMirrors, ofSources := m.opt.Target.Cleanups(ctx, dst), m.opt.Source.Cleanups(ctx, src)
+	ofMirrors, ofSources := m.dst.Cleanups(ctx, dst), m.src.Cleanups(ctx, src)
 	out := make(map[string]kafka.Cleanup, len(src))
 	for i, topic := range src {
 		a, b := ofSources[topic], ofMirrors[dst[i]]

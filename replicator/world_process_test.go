@@ -140,8 +140,12 @@ func (w *world) newProc(owner string) *proc {
 	p.m.opt.Source, p.m.opt.Target = nil, nil // nobody goes past the outside
 	p.m.environment = environment{
 		src: sourceSide{p}, dst: targetSide{p}, sealer: &worldSealer{p}, atOnce: 1,
-		run:   func(f func(context.Context)) { p.start("spawned", f) },
-		pause: func(context.Context, time.Duration) { p.step("pause"); w.now = w.now.Add(7 * time.Second) },
+		run: func(f func(context.Context)) { p.start("spawned", f) },
+		pause: func(ctx context.Context, _ time.Duration) bool {
+			p.step("pause")
+			w.now = w.now.Add(7 * time.Second)
+			return ctx.Err() == nil
+		},
 	}
 	p.m.terms.ask = p.takeTerm
 	p.m.cleanups.newest.Store(&describedCleanups{w.now.AddDate(1000, 0, 0), map[string]kafka.Cleanup{"orders": {}}}) // its records are no tombstones

@@ -50,10 +50,15 @@ type value struct {
 	Period  *model.Period `json:"period,omitempty"`
 }
 
+// writer is a [statelog.Log].
+type writer interface {
+	Put(ctx context.Context, entries ...statelog.Entry) error
+}
+
 // Log reads and writes the records of one link. Its methods may be called from any goroutine.
 type Log struct {
 	view *offsetsync.View
-	log  *statelog.Log
+	log  writer
 
 	mu      sync.Mutex // guards the maps; a leaf
 	values  map[string]value
@@ -62,7 +67,7 @@ type Log struct {
 }
 
 // New returns the log of the view's link. Call it before the view runs.
-func New(view *offsetsync.View, log *statelog.Log) *Log {
+func New(view *offsetsync.View, log writer) *Log {
 	s := &Log{view: view, log: log, values: make(map[string]value), configs: make(map[string]Configs), periods: make(map[string]model.Period)}
 	view.Handle(kind, s.read)
 	return s
