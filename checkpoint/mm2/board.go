@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 )
 
 const (
@@ -63,21 +64,16 @@ func (b *board) read(ctx context.Context, fn func(*kgo.Record)) error {
 
 // readRange gives the records from pos up to at least end to fn, and returns the offset after them.
 func (b *board) readRange(ctx context.Context, pos, end int64, fn func(*kgo.Record)) (int64, error) {
-	part := kafka.Part{Topic: b.topic}
+	log := logscan.Log{Cluster: b.cluster, Part: kafka.Part{Topic: b.topic}, Isolation: logscan.Uncommitted, FetchBytes: readBytes}
 	for pos < end {
-		resp, err := b.cluster.ReadAt(ctx, part, pos, readBytes, false)
+		records, next, err := log.Poll(ctx, pos)
 		if err != nil {
 			return 0, err
-		}
-		opts := kgo.ProcessFetchPartitionOpts{Offset: pos, Topic: b.topic}
-		got, next := kgo.ProcessFetchPartition(opts, &resp, kgo.DefaultDecompressor(), nil)
-		if got.Err != nil {
-			return 0, fmt.Errorf("read topic %s at %d: %w", b.topic, pos, got.Err)
 		}
 		if next <= pos {
 			return 0, fmt.Errorf("read topic %s at %d: the fetch response is empty, although the end offset is %d", b.topic, pos, end)
 		}
-		for _, r := range got.Records {
+		for _, r := range records {
 			fn(r)
 		}
 		pos = next

@@ -6,11 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"lockstep/checkpoint"
 	"lockstep/internal/base/parallel"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 )
 
 // Place is a position in a log.
@@ -52,26 +51,18 @@ func Peek(ctx context.Context, c *kafka.Cluster, places []Place) map[Place]Recor
 }
 
 func peek(ctx context.Context, c *kafka.Cluster, p Place) Record {
-	part := kafka.Part{Topic: p.Topic, Partition: p.Partition}
-	next := p.Offset
+	log := logscan.Log{Cluster: c, Part: kafka.Part{Topic: p.Topic, Partition: p.Partition}, FetchBytes: peekBytes}
+	from := p.Offset
 	for range peekFetches {
-		resp, err := c.ReadAt(ctx, part, next, peekBytes, true)
-		if err != nil {
-			return Record{Err: err}
-		}
-		opts := kgo.ProcessFetchPartitionOpts{Offset: next, IsolationLevel: kgo.ReadCommitted(), Topic: p.Topic, Partition: p.Partition}
-		fp, behind := kgo.ProcessFetchPartition(opts, &resp, kgo.DefaultDecompressor(), nil)
-		if len(fp.Records) > 0 {
-			r := fp.Records[0]
+		records, next, err := log.Poll(ctx, from)
+		if len(records) > 0 {
+			r := records[0]
 			return Record{Offset: r.Offset, Key: r.Key, Time: r.Timestamp.UTC()}
 		}
-		if fp.Err != nil {
-			return Record{Err: fp.Err}
+		if err != nil || next <= from {
+			return Record{End: err == nil, Err: err}
 		}
-		if behind <= next {
-			return Record{End: true}
-		}
-		next = behind
+		from = next
 	}
 	return Record{Err: errNothingNear}
 }

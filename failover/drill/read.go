@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"lockstep/checkpoint"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 )
 
 const (
@@ -28,36 +27,18 @@ func (s *Sides) Read(ctx context.Context, side Side, k checkpoint.Key, from, at 
 		c = s.Target
 	}
 	w := Window{From: from, Next: from}
+	log := logscan.Log{Cluster: c, Part: kafka.Part{Topic: k.Topic, Partition: k.Partition}, Isolation: logscan.IsolationOf(!s.Uncommitted),
+		FetchBytes: readBytes, Fetched: &w.Bytes}
 	for range readMost {
 		began := time.Now()
-		behind, err := s.fetch(ctx, c, k, &w)
-		if err != nil {
+		records, next, err := log.Poll(ctx, w.Next)
+		if w.Records = append(w.Records, records...); err != nil || w.cut(at, n) || next == w.Next {
 			return w, err
 		}
-		if w.cut(at, n) || behind == w.Next {
-			return w, nil
-		}
-		w.Next = behind
+		w.Next = next
 		pause.For(ctx, time.Since(began))
 	}
 	return w, fmt.Errorf("%s from offset %d on: %w", k, at, errFar)
-}
-
-// fetch adds what one fetch brings, and returns the offset behind it.
-func (s *Sides) fetch(ctx context.Context, c *kafka.Cluster, k checkpoint.Key, w *Window) (behind int64, err error) {
-	level := kgo.ReadCommitted()
-	if s.Uncommitted {
-		level = kgo.ReadUncommitted()
-	}
-	resp, err := c.ReadAt(ctx, kafka.Part{Topic: k.Topic, Partition: k.Partition}, w.Next, readBytes, !s.Uncommitted)
-	if err != nil {
-		return w.Next, err
-	}
-	w.Bytes += int64(len(resp.RecordBatches))
-	opts := kgo.ProcessFetchPartitionOpts{Offset: w.Next, IsolationLevel: level, Topic: k.Topic, Partition: k.Partition}
-	got, behind := kgo.ProcessFetchPartition(opts, &resp, kgo.DefaultDecompressor(), nil)
-	w.Records = append(w.Records, got.Records...)
-	return behind, got.Err
 }
 
 // cut ends a window with the nth record at or behind an offset, and reports whether it has as many.

@@ -1,12 +1,14 @@
-// Package logscan reads a range of one partition, as batches or as records, and compares records. Verification, adoption and
-// failback use it; the copy path has its own fetcher.
+// Package logscan reads a range of one partition, as batches or as records, and defines when records are equal. The copy path
+// and the archive have fetchers of their own.
 package logscan
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,13 +28,16 @@ const (
 	transactionWait  = 500 * time.Millisecond
 )
 
+// ErrShort says that a log ends before the offset that a read has to reach.
+var ErrShort = errors.New("the log is shorter than expected")
+
 // Cluster is the part of [kafka.Cluster] that a scan needs.
 type Cluster interface {
 	Name() string
 	ReadAt(ctx context.Context, p kafka.Part, off int64, maxBytes int32, committed bool) (kmsg.FetchResponseTopicPartition, error)
 }
 
-// Isolation selects the batches of a scan. Transaction markers are never selected.
+// Isolation selects the batches of a scan.
 type Isolation int
 
 // The isolation levels.
@@ -43,6 +48,8 @@ const (
 	Uncommitted
 	// FlagAborted is Uncommitted with Aborted set, which brokers report only below the last stable offset.
 	FlagAborted
+	// WithMarkers is Uncommitted with the transaction markers, which no other level selects. They cannot be read as records.
+	WithMarkers
 )
 
 // IsolationOf returns Committed or Uncommitted.
@@ -59,7 +66,14 @@ type Log struct {
 	Part      kafka.Part
 	Codecs    *batch.Codecs
 	Isolation Isolation
+
+	FetchBytes   int32         // the size of each fetch, unless a batch needs more; if 0, fetches grow
+	FetchTimeout time.Duration // bounds each fetch; if 0, only the cluster does
+	Fetched      *int64        // if set, the bytes of each response are added to it
 }
+
+// committed reports whether fetches stop at the last stable offset.
+func (l Log) committed() bool { return l.Isolation == Committed || l.Isolation == FlagAborted }
 
 // Batch is one batch as the log holds it. Its bytes stay valid, and keep their fetch response in memory.
 type Batch struct {
@@ -79,26 +93,36 @@ type Record struct {
 // last. Without one, the scan has reached offset to.
 func (l Log) Batches(ctx context.Context, from, to int64) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
-		committed, waits := l.Isolation != Uncommitted, 0
-		for size := int32(firstFetch); from < to; {
-			got, err := l.Cluster.ReadAt(ctx, l.Part, from, size, committed)
+		committed, waits := l.committed(), 0
+		for size := cmp.Or(l.FetchBytes, firstFetch); from < to; {
+			got, err := l.fetch(ctx, from, size, committed)
 			if err != nil {
 				yield(Batch{}, err)
 				return
 			}
-			next, more := l.yieldResponse(got, from, to, yield)
+			next, err := l.split(got, from, to, func(b Batch) error {
+				if !yield(b, nil) {
+					return errEnough
+				}
+				return nil
+			})
 			switch {
-			case !more:
+			case errors.Is(err, errEnough):
 				return
+			case err != nil && !errors.Is(err, batch.ErrCut):
+				yield(Batch{}, fmt.Errorf("read %s at %d: %w", l.Part, next, err))
+				return
+			case next > from && l.FetchBytes > 0:
+				from = next
 			case next > from:
 				from, size = next, min(size*2, largestFetch)
 			case len(got.RecordBatches) > 0 && size < largestBatch:
 				size *= 2 // one batch larger than the fetch
 			case len(got.RecordBatches) > 0:
-				yield(Batch{}, fmt.Errorf("read %s at %d: cluster %s returns no complete batch with that or a later offset", l.Part, from, l.Cluster.Name()))
+				yield(Batch{}, fmt.Errorf("read %s on cluster %s: no response has a complete batch that reaches offset %d", l.Part, l.Cluster.Name(), from))
 				return
 			case got.HighWatermark < to:
-				yield(Batch{}, fmt.Errorf("read %s up to offset %d: the log on cluster %s ends at offset %d", l.Part, to, l.Cluster.Name(), got.HighWatermark))
+				yield(Batch{}, fmt.Errorf("read %s up to offset %d on cluster %s: %w: it ends at offset %d", l.Part, to, l.Cluster.Name(), ErrShort, got.HighWatermark))
 				return
 			case !committed || got.LastStableOffset < 0 || got.LastStableOffset >= to:
 				return // compaction removed the rest: see [kafka.Cluster.ReadAt]
@@ -115,33 +139,44 @@ func (l Log) Batches(ctx context.Context, from, to int64) iter.Seq2[Batch, error
 	}
 }
 
-// yieldResponse yields the complete batches of one response, and returns the offset after them.
-func (l Log) yieldResponse(got kmsg.FetchResponseTopicPartition, from, to int64, yield func(Batch, error) bool) (next int64, more bool) {
+// split calls fn for the selected batches of one response that hold offsets of [from, to), and returns the offset after the
+// last batch that it has passed. If not even the first batch is complete, the error wraps [batch.ErrCut].
+func (l Log) split(got kmsg.FetchResponseTopicPartition, from, to int64, fn func(Batch) error) (next int64, _ error) {
 	aborted, next := batch.NewAborted(got.AbortedTransactions), from
 	var fault error
 	for h, raw := range batch.SplitErr(got.RecordBatches, &fault) {
-		keep := aborted.Keep(h, raw)
+		keep := l.Isolation == WithMarkers || aborted.Keep(h, raw)
 		if h.Next() <= from {
 			continue
 		}
-		if h.Magic == 2 && h.BaseOffset >= to { // an old compressed message has the offset of its last record
-			return next, false
+		if h.BaseOffset >= to && h.Count >= 0 { // an old compressed message has no count, and the offset of its last record
+			return to, nil
 		}
-		if next = h.Next(); h.Control() || !keep && l.Isolation == Committed {
-			continue
+		var err error
+		if next = h.Next(); l.Isolation == WithMarkers || !h.Control() && (keep || l.Isolation != Committed) {
+			err = fn(Batch{h, raw, !keep})
 		}
-		if !yield(Batch{h, raw, !keep}, nil) || next >= to {
-			return next, false
+		if err != nil || next >= to {
+			return next, err
 		}
 	}
-	if fault != nil && !errors.Is(fault, batch.ErrCut) {
-		yield(Batch{}, fmt.Errorf("read %s at %d: %w", l.Part, next, fault))
-		return next, false
-	}
-	return next, true
+	return next, fault
 }
 
-// errEnough ends the decoding of a batch.
+// Decode calls fn for the records of a response that the caller has fetched, from an offset on. It returns the offset after the
+// last batch that it has passed or failed to decode.
+func (l Log) Decode(got kmsg.FetchResponseTopicPartition, from int64, fn func(batch.Record)) (next int64, _ error) {
+	return l.split(got, from, math.MaxInt64, func(b Batch) error {
+		return l.Codecs.Decode(b.Raw, func(r batch.Record) error {
+			if r.Offset >= from {
+				fn(r)
+			}
+			return nil
+		})
+	})
+}
+
+// errEnough ends the reading of a response or a batch.
 var errEnough = errors.New("no more records are wanted")
 
 // Records yields the records at offsets [from, to), as Batches does.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/rules"
 	"lockstep/internal/rules/format"
 	"lockstep/replicator/batch"
@@ -176,25 +177,15 @@ func (s *sampler) read(ctx context.Context, spans []*span, committed bool) (left
 
 // scan notes the ids in a response, and returns the offset after it and whether it could be decoded.
 func (s *sampler) scan(sp *span, got kafka.Fetched, committed bool) (next int64, ok bool) {
-	aborted := batch.NewAborted(got.Partition.AbortedTransactions)
-	var fault error
-	for h, raw := range batch.SplitErr(got.Partition.RecordBatches, &fault) {
-		next = h.Next()
-		if keep := aborted.Keep(h, raw); h.Control() || committed && !keep {
-			continue
+	log := logscan.Log{Codecs: s.codecs, Isolation: logscan.IsolationOf(committed)}
+	next, err := log.Decode(got.Partition, 0, func(r batch.Record) { // records below the span count as decoded too
+		if s.decodedBytes += len(r.Key) + len(r.Value); r.Offset >= sp.Offset && r.Offset < sp.end {
+			key, value := rules.SchemaInputs(r)
+			s.note(sp.Part, r.Offset, partKey, key)
+			s.note(sp.Part, r.Offset, partValue, value)
 		}
-		if err := s.codecs.Decode(raw, func(r batch.Record) error {
-			if s.decodedBytes += len(r.Key) + len(r.Value); r.Offset >= sp.Offset && r.Offset < sp.end {
-				key, value := rules.SchemaInputs(r)
-				s.note(sp.Part, r.Offset, partKey, key)
-				s.note(sp.Part, r.Offset, partValue, value)
-			}
-			return nil
-		}); err != nil {
-			return next, false
-		}
-	}
-	return next, fault == nil
+	})
+	return next, err == nil
 }
 
 func (s *sampler) note(p kafka.Part, offset int64, part string, in format.Input) {

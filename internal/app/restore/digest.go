@@ -102,7 +102,7 @@ func (d *digester) read(ctx context.Context, c *kafka.Cluster, parts []kafka.Par
 		for _, l := range asked {
 			if f, ok := got[l.part]; ok && !kafka.Transient(f.Err) {
 				if l.err, wait = f.Err, 0; l.err == nil {
-					l.err = d.add(l, f.Partition.RecordBatches)
+					l.err = d.add(l, f)
 				}
 			}
 		}
@@ -113,24 +113,16 @@ func (d *digester) read(ctx context.Context, c *kafka.Cluster, parts []kafka.Par
 
 var seed = maphash.MakeSeed()
 
-func (d *digester) add(l *logDigest, raw []byte) (err error) {
-	from := l.next
-	var records []batch.Record
-	for h, b := range batch.Split(raw) {
-		if !h.Control() {
-			if records, err = d.codecs.AppendRecords(records[:0], b, l.next); err != nil {
-				return err
-			}
-			for _, record := range records {
-				l.records, l.hash = l.records+1, maphash.Comparable(seed, [2]uint64{l.hash, logscan.Fingerprint(record, true)})
-			}
-		}
-		l.next = max(l.next, h.Next())
+func (d *digester) add(l *logDigest, f kafka.Fetched) error {
+	log := logscan.Log{Codecs: d.codecs, Isolation: logscan.Uncommitted}
+	next, err := log.Decode(f.Partition, l.next, func(r batch.Record) {
+		l.records, l.hash = l.records+1, maphash.Comparable(seed, [2]uint64{l.hash, logscan.Fingerprint(r, true)})
+	})
+	if err != nil || next == l.next {
+		return cmp.Or(err, kafka.ErrEmpty)
 	}
-	if l.next == from {
-		return kafka.ErrEmpty
-	}
-	d.done.Add(l.next - from)
-	d.bytes.Add(int64(len(raw)))
+	d.done.Add(next - l.next)
+	d.bytes.Add(int64(len(f.Partition.RecordBatches)))
+	l.next = next
 	return nil
 }

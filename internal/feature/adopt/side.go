@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
@@ -42,19 +41,7 @@ type side struct {
 }
 
 func newSide(l Log, codecs *batch.Codecs, isolation logscan.Isolation, fetched *int64) *side {
-	return &side{Log: l, scan: logscan.Log{Cluster: counting{l.Cluster, fetched}, Part: l.Part, Codecs: codecs, Isolation: isolation}}
-}
-
-// counting adds up the bytes of fetch responses.
-type counting struct {
-	logscan.Cluster
-	fetched *int64
-}
-
-func (c counting) ReadAt(ctx context.Context, p kafka.Part, off int64, maxBytes int32, committed bool) (kmsg.FetchResponseTopicPartition, error) {
-	got, err := c.Cluster.ReadAt(ctx, p, off, maxBytes, committed)
-	*c.fetched += int64(len(got.RecordBatches))
-	return got, err
+	return &side{Log: l, scan: logscan.Log{Cluster: l.Cluster, Part: l.Part, Codecs: codecs, Isolation: isolation, Fetched: fetched}}
 }
 
 // entries yields the records at offsets [from, to), without those that retention deletes meanwhile.

@@ -11,28 +11,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/replicator/batch"
 )
 
 const (
 	// readTimeout bounds one fetch.
 	readTimeout = 15 * time.Second
-	// throttledFor bounds the retries of one fetch under a quota.
-	throttledFor = 2 * time.Minute
 	// headersFetch is how much one fetch of a range requests.
 	headersFetch = 1 << 20
-	// largestFetch is the limit to which a fetch grows for one large batch.
-	largestFetch = 1 << 29
 	// OneBatchFetch is how much is requested for a single offset. A larger batch is returned all the same.
 	OneBatchFetch = 16 << 10
 )
 
-// errShort says that a log ends before the offset that a read has to reach.
-var errShort = errors.New("the log is shorter than expected")
-
 // Outside reports whether a read failed because its offset is before the log's start or after its end.
 func Outside(err error) bool {
-	return errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, errShort)
+	return errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, logscan.ErrShort)
 }
 
 // Headers yields the header of every batch from offset from up to, but not including, offset to, with control batches and
@@ -40,11 +34,7 @@ func Outside(err error) bool {
 func Headers(ctx context.Context, c Cluster, p kafka.Part, from, to int64) iter.Seq2[batch.Header, error] {
 	return func(yield func(batch.Header, error) bool) {
 		for h, b := range Batches(ctx, c, p, from, to) {
-			if b.Err != nil {
-				yield(h, b.Err)
-				return
-			}
-			if !yield(h, nil) {
+			if !yield(h, b.Err) {
 				return
 			}
 		}
@@ -59,93 +49,17 @@ type Bytes struct {
 
 // Batches is Headers with the batches' bytes.
 func Batches(ctx context.Context, c Cluster, p kafka.Part, from, to int64) iter.Seq2[batch.Header, Bytes] {
+	log := logscan.Log{Cluster: c, Part: p, Isolation: logscan.WithMarkers, FetchBytes: headersFetch, FetchTimeout: readTimeout}
+	if to == from+1 {
+		log.FetchBytes = OneBatchFetch
+	}
 	return func(yield func(batch.Header, Bytes) bool) {
-		size := int32(headersFetch)
-		if to == from+1 {
-			size = OneBatchFetch
-		}
-		for from < to {
-			raw, end, err := readChunk(ctx, c, p, from, size)
-			if err != nil {
-				yield(batch.Header{}, Bytes{Err: err})
+		for b, err := range log.Batches(ctx, from, to) {
+			if !yield(b.Header, Bytes{b.Raw, err}) {
 				return
 			}
-			next, more := yieldBatches(raw, from, to, yield)
-			switch {
-			case !more:
-				return
-			case next > from:
-				from = next
-			case len(raw) == 0 && end < to:
-				yield(batch.Header{}, Bytes{Err: fmt.Errorf("read %s up to offset %d: %w: it ends at offset %d", p, to, errShort, end)})
-				return
-			case len(raw) == 0:
-				return // compaction removed the rest: see [kafka.Cluster.ReadAt]
-			case size == largestFetch:
-				yield(batch.Header{}, Bytes{Err: fmt.Errorf("read %s: no response has a complete batch that reaches offset %d", p, from)})
-				return
-			default:
-				size = min(size*2, largestFetch) // one batch larger than the read
-			}
 		}
 	}
-}
-
-// readChunk fetches once. While a quota delays the responses it retries the same fetch: otherwise a recovery with much to read
-// would start over each time and never finish. A broker never returns a batch that exceeds a whole window of the quota, so after
-// throttledFor the error says that.
-func readChunk(ctx context.Context, c Cluster, p kafka.Part, from int64, size int32) ([]byte, int64, error) {
-	for first := time.Now(); ; {
-		began := time.Now()
-		raw, end, err := readOnce(ctx, c, p, from, size)
-		if err == nil || ctx.Err() != nil || !c.ThrottledSince(began) {
-			return raw, end, err
-		}
-		if action, _ := kafka.Classify(err); action != kafka.Refresh && action != kafka.Retry {
-			return raw, end, err
-		}
-		if time.Since(first) >= throttledFor {
-			return nil, 0, fmt.Errorf("a quota on cluster %s has withheld the batch at %s offset %d for %s: raise Lockstep's consumer_byte_rate "+
-				"there to at least a tenth of the topic's max.message.bytes: %w", c.Name(), p, from, throttledFor, kerr.ThrottlingQuotaExceeded)
-		}
-	}
-}
-
-func readOnce(ctx context.Context, c Cluster, p kafka.Part, from int64, size int32) ([]byte, int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	got, err := c.ReadAt(ctx, p, from, size, false)
-	if err == nil {
-		err = kerr.ErrorForCode(got.ErrorCode)
-	}
-	if err != nil {
-		return nil, 0, err
-	}
-	return got.RecordBatches, got.HighWatermark, nil
-}
-
-// yieldBatches yields the complete batches of one response and returns the offset after them. It returns false when the
-// consumer has stopped or the range is done.
-func yieldBatches(raw []byte, from, to int64, yield func(batch.Header, Bytes) bool) (int64, bool) {
-	var fault error
-	next := from
-	for h, b := range batch.SplitErr(raw, &fault) {
-		if h.Next() <= from {
-			continue
-		}
-		if h.BaseOffset >= to {
-			return next, false
-		}
-		if !yield(h, Bytes{Raw: b}) {
-			return next, false
-		}
-		next = h.Next()
-	}
-	if fault != nil && !errors.Is(fault, batch.ErrCut) {
-		yield(batch.Header{}, Bytes{Err: fault})
-		return next, false
-	}
-	return next, true
 }
 
 // HeaderAt returns the header of the batch that holds an offset, if the log still has it.

@@ -41,6 +41,8 @@ func TestHeaderAt_NamesAQuotaThatWithholdsTheBatch(t *testing.T) {
 // cutting is a cluster whose responses end inside their first batch, whatever size is requested.
 type cutting struct{ Cluster }
 
+func (cutting) Name() string { return "backup" }
+
 func (cutting) ReadAt(context.Context, kafka.Part, int64, int32, bool) (kmsg.FetchResponseTopicPartition, error) {
 	return kmsg.FetchResponseTopicPartition{HighWatermark: 9, RecordBatches: make([]byte, 4)}, nil
 }
