@@ -2,13 +2,12 @@ package replicator
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/rules"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
@@ -100,7 +99,7 @@ func but(err, not error) error {
 }
 
 // digest stands for a record's key, value and headers.
-type digest [sha256.Size]byte
+type digest = logscan.Digest
 
 // digests reads the records of a log in [from, to), by offset. A log that begins inside a batch still shows the whole of
 // it; where the records below its start stood may have been guessed, so nothing is compared with them.
@@ -137,21 +136,8 @@ func (m *Manager) digestBatch(ctx context.Context, c copyRules, raw []byte, each
 }
 
 func digestOf(r batch.Record) digest {
-	var b []byte
-	add := func(part []byte) {
-		n := int64(len(part))
-		if part == nil {
-			n = -1
-		}
-		b = append(binary.BigEndian.AppendUint64(b, uint64(n)), part...)
-	}
-	add(r.Key)
-	add(r.Value)
-	for _, h := range r.Headers {
-		add(h.Key)
-		add(h.Value)
-	}
-	return sha256.Sum256(b)
+	r.Timestamp = -1 // it is not compared, and no record has the zero digest
+	return logscan.DigestOf(r)
 }
 
 // Common returns the source offset up to which a source still has what was copied of it: the lane's next one, or less when the

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"sync/atomic"
+
+	"lockstep/internal/logscan"
 )
 
 const (
@@ -22,7 +24,7 @@ type findings struct {
 // finding is a Finding with the sums of its records' fingerprints, by which a record is recognised at another place.
 type finding struct {
 	Finding
-	fields         fieldSet
+	fields         logscan.Fields
 	srcSum, dstSum uint64
 }
 
@@ -30,15 +32,15 @@ type finding struct {
 func (f *findings) separate() { f.open = false }
 
 func (f *findings) missing(s entry, dst int64) {
-	f.add(finding{Finding: Finding{Kind: Missing, Source: Range{s.offset, s.offset + 1}, Target: Range{dst, dst}}, srcSum: s.fingerprint()})
+	f.add(finding{Finding: Finding{Kind: Missing, Source: Range{s.offset, s.offset + 1}, Target: Range{dst, dst}}, srcSum: s.Fingerprint(true)})
 }
 
 func (f *findings) extra(d entry, src int64) {
-	f.add(finding{Finding: Finding{Kind: Extra, Source: Range{src, src}, Target: Range{d.offset, d.offset + 1}}, dstSum: d.fingerprint()})
+	f.add(finding{Finding: Finding{Kind: Extra, Source: Range{src, src}, Target: Range{d.offset, d.offset + 1}}, dstSum: d.Fingerprint(true)})
 }
 
-func (f *findings) changed(s, d *entry, fields fieldSet) {
-	f.add(finding{Finding{Kind: Changed, Source: Range{s.offset, s.offset + 1}, Target: Range{d.offset, d.offset + 1}}, fields, s.fingerprint(), d.fingerprint()})
+func (f *findings) changed(s, d *entry, fields logscan.Fields) {
+	f.add(finding{Finding{Kind: Changed, Source: Range{s.offset, s.offset + 1}, Target: Range{d.offset, d.offset + 1}}, fields, s.Fingerprint(true), d.Fingerprint(true)})
 }
 
 // add takes a finding about one record.
@@ -66,7 +68,10 @@ func (f *findings) finish(listed *atomic.Int64) (list []Finding, counts Counts) 
 	f.joinReordered()
 	for _, n := range f.list {
 		if n.Kind == Changed {
-			n.Fields = n.fields.list()
+			n.Fields = n.fields.Names()
+			if n.fields&offsetField != 0 {
+				n.Fields = append(n.Fields, "offset")
+			}
 		}
 		list = append(list, n.Finding)
 	}

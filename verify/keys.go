@@ -76,19 +76,19 @@ func (k *suspects) clearBatch(ctx context.Context, log *reader, b batchAt, from 
 
 func (k *suspects) sourceOnly(ctx context.Context, e *entry) error {
 	if e.tombstone() {
-		return k.add(ctx, e.key, newSuspect(tombstoneOnSource, e.offset))
+		return k.add(ctx, e.Key, newSuspect(tombstoneOnSource, e.offset))
 	}
-	return k.add(ctx, e.key, newSuspect(valueOnSource, e.offset))
+	return k.add(ctx, e.Key, newSuspect(valueOnSource, e.offset))
 }
 
 // targetOnly takes the copy of a record that the source has removed. A log removes a tombstone only after the key's older
 // records, so both sides agree that such a key is deleted.
 func (k *suspects) targetOnly(ctx context.Context, e *entry) error {
 	if !e.tombstone() {
-		return k.add(ctx, e.key, newSuspect(valueOnTarget, e.offset))
+		return k.add(ctx, e.Key, newSuspect(valueOnTarget, e.offset))
 	}
 	if k.remain() {
-		k.clear(e.key)
+		k.clear(e.Key)
 	}
 	return nil
 }

@@ -60,13 +60,10 @@ func firstMapped(src, dst []entry) (a anchor, ok bool) {
 // nearest returns the anchor that skips the fewest entries. Among those it prefers the one that more equal entries follow, and
 // then one that skips as many on both sides, or more on the source.
 func (w *walk) nearest(src, dst []entry) (best anchor, ok bool) {
-	hash := (*entry).fingerprint
-	if w.l.st.AdoptedTo > 0 || w.l.st.Turned.Src > 0 { // timestamps may differ
-		hash = (*entry).content
-	}
+	timed := w.l.st.AdoptedTo <= 0 && w.l.st.Turned.Src <= 0 // otherwise timestamps may differ
 	first := make(map[uint64]int, len(dst))
 	for j := len(dst) - 1; j >= 0; j-- {
-		first[hash(&dst[j])] = j
+		first[dst[j].Fingerprint(timed)] = j
 	}
 	bestRun := 0
 	try := func(a anchor) {
@@ -83,7 +80,7 @@ func (w *walk) nearest(src, dst []entry) (best anchor, ok bool) {
 		}
 	}
 	for i := 0; i < len(src) && (!ok || i <= max(best.src, best.dst)); i++ {
-		if j, found := first[hash(&src[i])]; found {
+		if j, found := first[src[i].Fingerprint(timed)]; found {
 			try(anchor{i, j})
 		}
 		try(anchor{i, i})
@@ -134,7 +131,7 @@ func (w *walk) reportNext(ctx context.Context, src, dst []entry, shifted bool) e
 		return w.byMap(ctx, &src[0], &dst[0])
 	case src[0].beyond:
 		return w.targetOnly(ctx, shifted)
-	case shifted && (dst[0].beyond || w.l.out.ByKey && src[0].key != dst[0].key):
+	case shifted && (dst[0].beyond || w.l.out.ByKey && src[0].Key != dst[0].Key):
 		return w.sourceOnly(ctx, shifted)
 	}
 	w.pair()

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"lockstep/internal/logscan"
 	"lockstep/internal/rules"
-	"lockstep/internal/rules/mask"
 )
 
 // chooseRules finds the link's present rules for the lane, and leaves out the offsets that were not copied under them.
@@ -37,17 +37,16 @@ func presentRules(set *rules.Set, topic string, fingerprint uint64) (*rules.Topi
 	return nil, present == nil && err == nil
 }
 
-// expected returns what the target should have for a record of this log; false if nothing. A record that the rules cannot read
-// is never copied, whatever on_error says.
+// expected returns what the target should have for a record of this log; false if nothing.
 func (r *reader) expected(ctx context.Context, rec record) (_ record, copied bool, _ error) {
 	if r.rules == nil {
 		return rec, true, nil
 	}
-	out, outcome, err := r.rules.Apply(ctx, rec)
-	if err != nil && !mask.IsUnreadable(err) {
-		return record{}, false, fmt.Errorf("apply the rules to offset %d: %w", rec.Offset, err)
+	out, copied, err := logscan.Expected(ctx, r.rules, rec)
+	if err != nil {
+		err = fmt.Errorf("apply the rules to offset %d: %w", rec.Offset, err)
 	}
-	return out, err == nil && outcome.Copied(), nil
+	return out, copied, err
 }
 
 // targetKey returns the hash of the key that a record of this log has on the target, or would have if its value were readable.
@@ -55,7 +54,7 @@ func (r *reader) expected(ctx context.Context, rec record) (_ record, copied boo
 func (r *reader) targetKey(ctx context.Context, rec record) (uint64, error) {
 	rec.Value = nil // the headers stay: one may hold the key's schema id
 	rec, _, err := r.expected(ctx, rec)
-	return hashBytes(rec.Key), err
+	return logscan.Hash(rec.Key), err
 }
 
 // skipWithheld decodes the source's next batch, and reports whether none of its records was copied. A filter can reject whole

@@ -11,6 +11,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/internal/rules/format"
@@ -226,7 +227,7 @@ func TestTargetKey_WithItsSchemaIDInAHeader(t *testing.T) {
 	r := &reader{rules: newMemLink(t).withRule(`{topics: [t], mask: [{field: key.name, with: remove}]}`, rules.Options{Schemas: oneSchema{}})}
 	source := record{Key: []byte(`{"id":"a","name":"b"}`), Value: []byte("{}"),
 		Headers: []batch.RecordHeader{{Key: []byte("__key_schema_id"), Value: []byte{0, 0, 0, 0, 1}}}}
-	if got, err := r.targetKey(t.Context(), source); err != nil || got != hashBytes([]byte(`{"id":"a","name":""}`)) {
+	if got, err := r.targetKey(t.Context(), source); err != nil || got != logscan.Hash([]byte(`{"id":"a","name":""}`)) {
 		t.Errorf("the key is not masked under its schema: %v", err)
 	}
 }

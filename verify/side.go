@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"iter"
+
+	"lockstep/internal/logscan"
 )
 
 // side yields the records of one log in a segment: as a batch while nothing of it is decoded, and then as entries.
@@ -99,7 +101,7 @@ func (s *side) add(r record) (err error) {
 		e.withheld = !keep && e.copy >= 0
 	}
 	if keep {
-		e.hash(r)
+		e.Digest = logscan.DigestOf(r)
 	} else if !e.withheld {
 		s.entries = s.entries[:len(s.entries)-1]
 	}

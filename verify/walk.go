@@ -154,7 +154,7 @@ func (w *walk) pair() {
 	w.dst.head++
 	w.at, w.shifted = point{s.offset + 1, d.offset + 1}, s.copy != d.offset
 	if w.keys.remain() {
-		w.keys.clear(s.key)
+		w.keys.clear(s.Key)
 	}
 	switch {
 	case w.repeat || s.beyond:
@@ -184,7 +184,7 @@ func (w *walk) sourceOnly(ctx context.Context, compaction bool) error {
 	if w.at.src = s.offset + 1; s.beyond || s.withheld {
 		return nil
 	}
-	if w.l.out.ByKey && compaction && s.key != 0 {
+	if w.l.out.ByKey && compaction && s.Key != 0 {
 		return w.keys.sourceOnly(ctx, s)
 	}
 	if w.explained = true; !w.repeat {
@@ -200,7 +200,7 @@ func (w *walk) targetOnly(ctx context.Context, compaction bool) error {
 	if w.at.dst = d.offset + 1; d.beyond {
 		return nil
 	}
-	if w.l.out.ByKey && compaction && d.key != 0 && (w.shifted || w.isCopy(d.offset)) {
+	if w.l.out.ByKey && compaction && d.Key != 0 && (w.shifted || w.isCopy(d.offset)) {
 		return w.keys.targetOnly(ctx, d)
 	}
 	if w.explained = true; !w.repeat {

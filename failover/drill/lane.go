@@ -1,15 +1,15 @@
 package drill
 
 import (
-	"bytes"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/offsetsync"
+	"lockstep/replicator/batch"
 )
 
 // Lane is what a drill knows of one source partition and its copy.
@@ -88,8 +88,7 @@ func (l Lane) agree(src, dst Window) (equal int, differences []string) {
 		to, copied := l.Map.Copy(r.Offset)
 		switch {
 		case r.Offset >= end, l.Map.Translate(r.Offset).Kind == offsetsync.BeforeStart:
-		case !copied && r.Offset < l.Turned.Src:
-		case !copied && !l.inLedger(r.Offset):
+		case !copied && l.excuses().OnSource(r.Offset) == logscan.Unexcused:
 			differences = append(differences, fmt.Sprintf("the record at source offset %d was not copied", r.Offset))
 		case copied && dst.covers(to) && !there[to] && !l.Compacted:
 			differences = append(differences, fmt.Sprintf("the record at source offset %d is not at target offset %d", r.Offset, to))
@@ -102,15 +101,12 @@ func (l Lane) agree(src, dst Window) (equal int, differences []string) {
 func (l Lane) copied(r *kgo.Record, src Window, at map[int64]*kgo.Record) (same bool, wrong string) {
 	_, first := l.Map.Start()
 	_, end := l.Map.End()
-	adopted, _ := l.Map.AdoptedTo()
 	off, ok := l.Map.Original(r.Offset)
-	switch {
-	case r.Offset < first, l.isLost(r.Offset):
+	switch why := l.excuses().OnTarget(r.Offset); {
+	case r.Offset < first, why == logscan.InGap:
 		return false, "" // the target had it before, or the source lost it
-	case !ok && r.Offset < adopted:
-		return false, "" // a duplicate or an aborted record that the other program copied
-	case !ok && r.Offset < l.Turned.Dst:
-		return false, "" // it was never copied before a failover, and the failback left it there
+	case !ok && why != logscan.Unexcused:
+		return false, ""
 	case !ok || r.Offset >= end:
 		return false, fmt.Sprintf("the record at target offset %d is no copy: another producer wrote it", r.Offset)
 	case !src.covers(off), src.incomparable[off]:
@@ -131,30 +127,27 @@ func (l Lane) copied(r *kgo.Record, src Window, at map[int64]*kgo.Record) (same 
 
 func (w Window) covers(off int64) bool { return w.From <= off && off < w.Next }
 
-// inLedger reports whether it is known that a source offset was not copied.
-func (l Lane) inLedger(src int64) bool {
-	return slices.ContainsFunc(l.Gaps, func(g model.Gap) bool { return g.From <= src && src < g.To })
+func (l Lane) excuses() logscan.Excuses {
+	adopted, _ := l.Map.AdoptedTo()
+	return logscan.Excuses{Gaps: l.Gaps, AdoptedTo: adopted, Turned: l.Turned}
 }
 
-// isLost reports whether a target offset holds what the source has lost since.
-func (l Lane) isLost(dst int64) bool {
-	return slices.ContainsFunc(l.Gaps, func(g model.Gap) bool { return g.DstFrom <= dst && dst < g.DstTo })
-}
-
-// difference names what two records differ in, "" for nothing.
+// difference names the first field in which two records differ, "" for none.
 func difference(a, b *kgo.Record) string {
-	switch {
-	case !sameBytes(a.Key, b.Key):
-		return "key"
-	case !sameBytes(a.Value, b.Value):
-		return "value"
-	case !slices.EqualFunc(a.Headers, b.Headers, func(x, y kgo.RecordHeader) bool { return x.Key == y.Key && sameBytes(x.Value, y.Value) }):
-		return "headers"
-	case a.Timestamp.UnixMilli() != b.Timestamp.UnixMilli():
+	set := logscan.DigestOf(recordOf(a)).Differences(logscan.DigestOf(recordOf(b)), logscan.All)
+	switch set {
+	case 0:
+		return ""
+	case logscan.Timestamp:
 		return "time"
 	}
-	return ""
+	return set.Names()[0]
 }
 
-// sameBytes tells null from empty.
-func sameBytes(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
+func recordOf(r *kgo.Record) batch.Record {
+	out := batch.Record{Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(), Key: r.Key, Value: r.Value}
+	for _, h := range r.Headers {
+		out.Headers = append(out.Headers, batch.RecordHeader{Key: []byte(h.Key), Value: h.Value})
+	}
+	return out
+}

@@ -6,8 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/internal/rules/mask"
-	"lockstep/replicator/batch"
+	"lockstep/internal/logscan"
 )
 
 // asCopied returns source records as the link's rules, such as rewritten schema ids, make their copies. Records that the rules
@@ -25,15 +24,11 @@ func (l Lane) asCopied(ctx context.Context, topic string, src Window) (Window, e
 			src.incomparable[r.Offset] = true
 			continue
 		}
-		in := batch.Record{Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(), Key: r.Key, Value: r.Value}
-		for _, h := range r.Headers {
-			in.Headers = append(in.Headers, batch.RecordHeader{Key: []byte(h.Key), Value: h.Value})
-		}
-		out, outcome, err := t.Apply(ctx, in)
-		if err != nil && !mask.IsUnreadable(err) {
+		out, isCopied, err := logscan.Expected(ctx, t, recordOf(r))
+		if err != nil {
 			return src, fmt.Errorf("apply the link's rules: %w", err)
 		}
-		if err != nil || !outcome.Copied() {
+		if !isCopied {
 			src.incomparable[r.Offset] = true
 			continue
 		}

@@ -2,6 +2,7 @@ package failback
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -113,7 +114,7 @@ func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Resu
 		n := of[r.Topic]
 		run.Plan.RPO[i].Records = &n
 	}
-	if err := firstErr(topic.Flush(ctx), out.Flush(), file.Sync()); err != nil {
+	if err := cmp.Or(topic.Flush(ctx), out.Flush(), file.Sync()); err != nil {
 		return failover.Result{}, err
 	}
 	if err := os.Rename(name+".part", name); err != nil {

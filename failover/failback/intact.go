@@ -1,7 +1,6 @@
 package failback
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/failover"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/replicator/batch"
 	"lockstep/topicsync/configs"
@@ -41,8 +41,9 @@ func (a *appender) checkBatch(m moved, h batch.Header) error {
 // checkLast checks that the last record of earlier attempts is the one after which a restore is about to resume.
 func (a *appender) checkLast(ctx context.Context, m moved, there standing, want batch.Record) error {
 	last := there.spans[len(there.spans)-1]
+	compared := logscan.Compared(want.Timestamp >= 0) &^ logscan.Headers
 	for r, err := range records(ctx, a.to, a.codecs, m.to, last.Src+last.N-1, last.Src+last.N, false) {
-		if err != nil || bytes.Equal(r.Key, want.Key) && bytes.Equal(r.Value, want.Value) && (r.Timestamp == want.Timestamp || want.Timestamp < 0) {
+		if err != nil || logscan.DigestOf(r).Differences(logscan.DigestOf(want), compared) == 0 {
 			return err
 		}
 	}

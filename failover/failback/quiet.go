@@ -1,6 +1,7 @@
 package failback
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,20 +84,11 @@ func (j *job) oldEnds(ctx context.Context) (ends map[kafka.Part]int64, open stri
 	stable := j.Forth.Src.ListOffsets(ctx, parts, kafka.AtEnd, true)
 	for p, o := range j.Forth.Src.ListOffsets(ctx, parts, kafka.AtEnd, false) {
 		if s := stable[p]; o.Err != nil || s.Err != nil {
-			return nil, "", fmt.Errorf("list the end offset of %s on cluster %s: %w", p, j.Forth.Src.Name(), firstErr(o.Err, s.Err))
+			return nil, "", fmt.Errorf("list the end offset of %s on cluster %s: %w", p, j.Forth.Src.Name(), cmp.Or(o.Err, s.Err))
 		} else if s.Offset < o.Offset {
 			open = p.String()
 		}
 		ends[p] = o.Offset
 	}
 	return ends, open, nil
-}
-
-func firstErr(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

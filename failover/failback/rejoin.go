@@ -1,6 +1,7 @@
 package failback
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,7 +51,7 @@ func (r *restorer) makeTopic(ctx context.Context, t restored, liveBrokers int) e
 		return err
 	}
 	grown, err := r.Forth.Src.CreatePartitions(ctx, controllerTimeout, map[string]int32{t.name: topic.Partitions})
-	if err = firstErr(err, grown.Failed().Err); err != nil && !errors.Is(err, kerr.InvalidPartitions) { // it has as many, or more
+	if err = cmp.Or(err, grown.Failed().Err); err != nil && !errors.Is(err, kerr.InvalidPartitions) { // it has as many, or more
 		return err
 	}
 	return alterTopics(ctx, r.Forth.Src, setting(topic.Configs), t.name)
@@ -86,7 +87,7 @@ func alterTopics(ctx context.Context, c *kafka.Cluster, configs map[string]*stri
 		changes[i] = kafka.TopicChange{Topic: topic, Configs: configs}
 	}
 	results, err := c.AlterTopics(ctx, false, changes...)
-	return firstErr(err, results.Failed().Explained())
+	return cmp.Or(err, results.Failed().Explained())
 }
 
 // setting returns the change that sets configs to values.
@@ -132,7 +133,7 @@ func (r *restorer) led(ctx context.Context) error {
 			parts = append(parts, m.to)
 		}
 		for _, o := range r.Forth.Src.ListOffsets(ctx, parts, kafka.AtEnd, false) {
-			err = firstErr(err, o.Err)
+			err = cmp.Or(err, o.Err)
 		}
 		return err
 	})
@@ -214,7 +215,7 @@ func (r *restorer) joinsOf(ctx context.Context, run *model.FailoverRun) error {
 func (r *restorer) stranger(ctx context.Context, j *joint) error {
 	begin := r.Forth.Src.ListOffsets(ctx, []kafka.Part{j.to}, kafka.AtStart, false)[j.to]
 	end := r.Forth.Src.ListOffsets(ctx, []kafka.Part{j.to}, kafka.AtEnd, false)[j.to]
-	if err := firstErr(begin.Err, end.Err); err != nil {
+	if err := cmp.Or(begin.Err, end.Err); err != nil {
 		return err
 	}
 	j.start = begin.Offset // somebody who made the topic again may have deleted records

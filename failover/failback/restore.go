@@ -1,6 +1,7 @@
 package failback
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
@@ -118,18 +120,15 @@ func (r *restorer) findUsed(ctx context.Context) error {
 			return fmt.Errorf("describe the topics of cluster %s: %w", src.Name(), err)
 		}
 		var parts []kafka.Part
-		for name, t := range meta.Topics {
-			for _, p := range t.Parts {
-				parts = append(parts, kafka.Part{Topic: name, ID: t.ID, Partition: p.Partition})
-			}
+		for _, t := range meta.Topics {
+			parts = append(parts, logscan.PartsOf(t)...)
 		}
 		used := make(map[string]bool)
-		starts, ends := src.ListOffsets(ctx, parts, kafka.AtStart, false), src.ListOffsets(ctx, parts, kafka.AtEnd, false)
-		for _, p := range parts {
-			if err := firstErr(starts[p].Err, ends[p].Err); err != nil {
-				return fmt.Errorf("list the offsets of %s on cluster %s: %w", p, src.Name(), err)
+		for _, s := range logscan.Spans(ctx, src, parts, false) {
+			if s.Err != nil {
+				return fmt.Errorf("list the offsets of %s on cluster %s: %w", s.Part, src.Name(), s.Err)
 			}
-			used[p.Topic] = used[p.Topic] || starts[p].Offset < ends[p].Offset
+			used[s.Topic] = used[s.Topic] || s.Start < s.End
 		}
 		for i, t := range r.topics {
 			r.topics[i].used = used[t.name]
@@ -333,7 +332,7 @@ func (r *restorer) lanes(ctx context.Context) (map[model.Lane]moved, error) {
 	}
 	starts, ends := r.Forth.Dst.ListOffsets(ctx, parts, kafka.AtStart, false), r.Forth.Dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	for id, m := range out {
-		if err := firstErr(starts[m.from].Err, ends[m.from].Err); err != nil {
+		if err := cmp.Or(starts[m.from].Err, ends[m.from].Err); err != nil {
 			return nil, fmt.Errorf("list the offsets of %s on cluster %s: %w", m.from, r.Forth.Dst.Name(), err)
 		}
 		m.first, m.end = starts[m.from].Offset, ends[m.from].Offset

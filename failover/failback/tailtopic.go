@@ -1,6 +1,7 @@
 package failback
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -126,7 +127,7 @@ func (j *job) exported(ctx context.Context, w *tailWriter) error {
 	}
 	began, err := failover.KeptOf[int64](j.Forth.Journal, w.run, keptExport)
 	if err != nil || len(began) == 0 {
-		return firstErr(err, failover.KeepAll(ctx, j.hold, keptExport, []int64{end.Offset}))
+		return cmp.Or(err, failover.KeepAll(ctx, j.hold, keptExport, []int64{end.Offset}))
 	}
 	for r, err := range records(ctx, j.Forth.Dst, j.codecs, p, began[0], end.Offset, false) {
 		if err != nil {

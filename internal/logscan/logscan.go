@@ -1,5 +1,5 @@
-// Package logscan reads a range of one partition, as batches or as records, and defines when records are equal. The copy path
-// and the archive have fetchers of their own.
+// Package logscan reads a range of one partition, as batches or as records, and defines which records a mirror should
+// have and when they are equal. The copy path and the archive have fetchers of their own.
 package logscan
 
 import (

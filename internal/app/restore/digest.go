@@ -87,10 +87,9 @@ type digester struct {
 
 // read returns the digests of partitions, in the same order. A transient error is retried until ctx ends.
 func (d *digester) read(ctx context.Context, c *kafka.Cluster, parts []kafka.Part, atOnce int) (logs []*logDigest) {
-	starts, ends := c.ListOffsets(ctx, parts, kafka.AtStart, false), c.ListOffsets(ctx, parts, kafka.AtEnd, false)
-	for _, p := range parts {
-		logs = append(logs, &logDigest{part: p, next: starts[p].Offset, end: ends[p].Offset, err: cmp.Or(starts[p].Err, ends[p].Err)})
-		d.total.Add(ends[p].Offset - starts[p].Offset)
+	for _, s := range logscan.Spans(ctx, c, parts, false) {
+		logs = append(logs, &logDigest{part: s.Part, next: s.Start, end: s.End, err: s.Err})
+		d.total.Add(s.End - s.Start)
 	}
 	finished := func(l *logDigest) bool { return l.err != nil || l.next >= l.end }
 	for open := slices.DeleteFunc(slices.Clone(logs), finished); len(open) > 0 && ctx.Err() == nil; open = slices.DeleteFunc(open, finished) {
@@ -116,7 +115,7 @@ var seed = maphash.MakeSeed()
 func (d *digester) add(l *logDigest, f kafka.Fetched) error {
 	log := logscan.Log{Codecs: d.codecs, Isolation: logscan.Uncommitted}
 	next, err := log.Decode(f.Partition, l.next, func(r batch.Record) {
-		l.records, l.hash = l.records+1, maphash.Comparable(seed, [2]uint64{l.hash, logscan.Fingerprint(r, true)})
+		l.records, l.hash = l.records+1, maphash.Comparable(seed, [2]uint64{l.hash, logscan.DigestOf(r).Fingerprint(true)})
 	})
 	if err != nil || next == l.next {
 		return cmp.Or(err, kafka.ErrEmpty)

@@ -3,6 +3,9 @@ package restore
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/replicator/batch"
 )
@@ -18,7 +21,7 @@ func TestDigest_DependsOnRecordsAndOrderAlone(t *testing.T) {
 		for i, value := range values {
 			b := kafkatest.NewBatch(-1, -1, -1, 1).At(timestamp)
 			b.BaseOffset, b.Records[0].Value = offset+int64(i), value
-			if err := (&digester{codecs: codecs}).add(l, b.Bytes()); err != nil {
+			if err := (&digester{codecs: codecs}).add(l, kafka.Fetched{Partition: kmsg.FetchResponseTopicPartition{RecordBatches: b.Bytes()}}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +18,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/statelog"
 )
 
@@ -78,16 +78,12 @@ func (r *Restore) withRecords(ctx context.Context, meta kafka.Meta, topics []str
 			parts = append(parts, kafka.Part{Topic: topic, Partition: p.Partition})
 		}
 	}
-	if len(parts) == 0 {
-		return nil, nil
-	}
-	starts, ends := r.dst.ListOffsets(ctx, parts, kafka.AtStart, false), r.dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
-	for _, p := range parts {
-		if err := cmp.Or(starts[p].Err, ends[p].Err); err != nil {
-			return nil, fmt.Errorf("list the offsets of %s on %s: %w", p, r.dst.Name(), err)
+	for _, s := range logscan.Spans(ctx, r.dst, parts, false) {
+		if s.Err != nil {
+			return nil, fmt.Errorf("list the offsets of %s on %s: %w", s.Part, r.dst.Name(), s.Err)
 		}
-		if starts[p].Offset < ends[p].Offset {
-			out = append(out, p.Topic)
+		if s.Start < s.End {
+			out = append(out, s.Topic)
 		}
 	}
 	slices.Sort(out)

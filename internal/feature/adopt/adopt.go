@@ -29,7 +29,7 @@ var (
 // Cluster is the part of [kafka.Cluster] that a match needs.
 type Cluster interface {
 	logscan.Cluster
-	ListOffsets(ctx context.Context, parts []kafka.Part, at int64, committed bool) map[kafka.Part]kafka.Offset
+	logscan.Lister
 }
 
 // Log is a partition with its log start offset and high watermark.

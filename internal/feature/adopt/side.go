@@ -58,7 +58,7 @@ func (s *side) entries(ctx context.Context, from, to int64) iter.Seq2[entry, err
 				if err == nil && s.timed && (r.Timestamp < 0 || s.isTarget && r.LogAppend) {
 					err = errUntimed
 				}
-				if !yield(entry{r.Offset, r.Timestamp, logscan.Fingerprint(r.Record, s.timed), r.Aborted}, err) || err != nil {
+				if !yield(entry{r.Offset, r.Timestamp, logscan.DigestOf(r.Record).Fingerprint(s.timed), r.Aborted}, err) || err != nil {
 					return
 				}
 				from = r.Offset + 1

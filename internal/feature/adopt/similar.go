@@ -16,16 +16,8 @@ import (
 // similarWithin is how many source offsets on either side of a likely place are searched for a similar record.
 const similarWithin = 4096
 
-// difference is the parts in which two records differ. The lower it is, the more alike they are.
-type difference int
-
-const (
-	inHeaders difference = 1 << iota
-	inTimestamp
-	inKey
-	inValue
-	unrelated
-)
+// unrelated stands for the differences of a record that is not similar. It is higher than any set of fields.
+const unrelated = logscan.All + 1
 
 // withSimilar adds to noMatch how the target's last record differs from the most similar source record, if one is found. That
 // shows a copier which changed records. It is only a hint, so a failed read leaves noMatch as it is.
@@ -39,7 +31,7 @@ func (m *matcher) withSimilar(ctx context.Context, noMatch error) error {
 			break
 		}
 		if src, d := m.mostSimilar(ctx, dst); d != unrelated {
-			return fmt.Errorf("%w; the record at source offset %d differs only in %s", noMatch, src.Offset, d.describe(src, dst.Record))
+			return fmt.Errorf("%w; the record at source offset %d differs only in %s", noMatch, src.Offset, describe(d, src, dst.Record))
 		}
 	}
 	return noMatch
@@ -52,19 +44,19 @@ func (m *matcher) isChangedCopy(ctx context.Context, record entry) (changed bool
 			return false, err
 		}
 		src, d := m.mostSimilar(ctx, dst)
-		changed = d == inHeaders || d != unrelated && src.Timestamp == dst.Timestamp
+		changed = d == logscan.Headers || d != unrelated && src.Timestamp == dst.Timestamp
 	}
 	return changed, nil
 }
 
 // mostSimilar searches around the source offset of the record's timestamp, the stored offset, and the record's own offset.
-func (m *matcher) mostSimilar(ctx context.Context, dst logscan.Record) (best batch.Record, least difference) {
+func (m *matcher) mostSimilar(ctx context.Context, dst logscan.Record) (best batch.Record, least logscan.Fields) {
 	s := m.source
 	byTime := s.Cluster.ListOffsets(ctx, []kafka.Part{s.Part}, max(dst.Timestamp, 0), false)[s.Part]
 	if byTime.Err != nil || byTime.Offset < 0 {
 		byTime.Offset = s.End
 	}
-	least, next := unrelated, s.Start
+	least, next, copied := unrelated, s.Start, logscan.DigestOf(dst.Record)
 	for _, place := range slices.Sorted(slices.Values([]int64{byTime.Offset, m.req.Stored, dst.Offset})) {
 		if place < 0 {
 			continue
@@ -73,7 +65,7 @@ func (m *matcher) mostSimilar(ctx context.Context, dst logscan.Record) (best bat
 			if err != nil {
 				break
 			}
-			if d := compare(src.Record, dst); d != 0 && d < least {
+			if d := compare(src.Record, copied, dst.LogAppend); d != 0 && d < least {
 				best, least = src.Record, d
 			}
 			next = src.Offset + 1
@@ -83,41 +75,25 @@ func (m *matcher) mostSimilar(ctx context.Context, dst logscan.Record) (best bat
 }
 
 // compare returns unrelated unless two of key, value and timestamp are equal, of which the key or the value is not empty.
-func compare(src batch.Record, dst logscan.Record) (d difference) {
-	timed := !dst.LogAppend && src.Timestamp >= 0
-	if timed && src.Timestamp != dst.Timestamp {
-		d |= inTimestamp
+func compare(src batch.Record, dst logscan.Digest, logAppend bool) logscan.Fields {
+	timed := !logAppend && src.Timestamp >= 0
+	d := logscan.DigestOf(src).Differences(dst, logscan.Compared(timed))
+	switch other := d &^ logscan.Headers; {
+	case (other == 0 || other == logscan.Timestamp) && len(src.Key)+len(src.Value) > 0,
+		other == logscan.Key && len(src.Value) > 0,
+		other == logscan.Value && len(src.Key) > 0 && timed:
+		return d
 	}
-	if !logscan.SameContent(batch.Record{Key: src.Key}, batch.Record{Key: dst.Key}) {
-		d |= inKey
-	}
-	if !logscan.SameContent(batch.Record{Value: src.Value}, batch.Record{Value: dst.Value}) {
-		d |= inValue
-	}
-	switch {
-	case (d == 0 || d == inTimestamp) && len(src.Key)+len(src.Value) > 0:
-	case d == inKey && len(src.Value) > 0:
-	case d == inValue && len(src.Key) > 0 && timed:
-	default:
-		return unrelated
-	}
-	if !sameHeaders(src.Headers, dst.Headers) {
-		d |= inHeaders
-	}
-	return d
-}
-
-func sameHeaders(a, b []batch.RecordHeader) bool {
-	return logscan.SameContent(batch.Record{Headers: a}, batch.Record{Headers: b})
+	return unrelated
 }
 
 // describe quotes nothing of the records but the names of headers.
-func (d difference) describe(src, dst batch.Record) string {
+func describe(d logscan.Fields, src, dst batch.Record) string {
 	var parts []string
-	if name := map[difference]string{inTimestamp: "its timestamp", inKey: "its key", inValue: "its value"}[d&^inHeaders]; name != "" {
-		parts = append(parts, name)
+	for _, name := range (d &^ logscan.Headers).Names() {
+		parts = append(parts, "its "+name)
 	}
-	if d&inHeaders != 0 {
+	if d&logscan.Headers != 0 {
 		parts = append(parts, "its headers (the copy "+headerChanges(src.Headers, dst.Headers)+")")
 	}
 	return strings.Join(parts, " and ")
@@ -136,7 +112,7 @@ func headerChanges(src, dst []batch.RecordHeader) string {
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		verb := "changes"
 		switch was, is := byName[name][0], byName[name][1]; {
-		case sameHeaders(was, is):
+		case logscan.HashHeaders(was) == logscan.HashHeaders(is):
 			continue
 		case len(is) > len(was):
 			verb = "adds"

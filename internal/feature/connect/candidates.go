@@ -34,22 +34,11 @@ func (s *sample) add(r logscan.Record) {
 
 func (s *sample) full() bool { return s.records >= sampleRecords || s.bytes >= sampleBytes }
 
-// span is the offsets [from, to) of a partition.
-type span struct {
-	kafka.Part
-	from, to int64
-}
-
 // spans returns the committed offsets of those partitions that have some, and the first error of the others.
-func spans(ctx context.Context, c *kafka.Cluster, parts []kafka.Part) (out []span, err error) {
-	if len(parts) == 0 {
-		return nil, nil
-	}
-	starts, ends := c.ListOffsets(ctx, parts, kafka.AtStart, false), c.ListOffsets(ctx, parts, kafka.AtEnd, true)
-	for _, p := range parts {
-		failed := cmp.Or(starts[p].Err, ends[p].Err)
-		if err = cmp.Or(err, failed); failed == nil && starts[p].Offset < ends[p].Offset {
-			out = append(out, span{p, starts[p].Offset, ends[p].Offset})
+func spans(ctx context.Context, c *kafka.Cluster, parts []kafka.Part) (out []logscan.Span, err error) {
+	for _, s := range logscan.Spans(ctx, c, parts, true) {
+		if err = cmp.Or(err, s.Err); s.Err == nil && s.Start < s.End {
+			out = append(out, s)
 		}
 	}
 	return out, err

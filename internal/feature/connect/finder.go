@@ -104,9 +104,9 @@ func (f *Finder) track(meta kafka.Meta, link config.Link) {
 func (f *Finder) read(ctx context.Context, src *kafka.Cluster, limit int) error {
 	open := slices.DeleteFunc(slices.Collect(maps.Keys(f.topics)), func(p kafka.Part) bool { return f.topics[p].rejected })
 	all, err := spans(ctx, src, open)
-	changed, partitions := make(map[string]span), make(map[string]int)
+	changed, partitions := make(map[string]logscan.Span), make(map[string]int)
 	for _, s := range all {
-		if t := f.topics[s.Part]; s.to != t.next {
+		if t := f.topics[s.Part]; s.End != t.next {
 			changed[s.Topic], partitions[s.Topic] = s, 1
 			t.rejected = true // unless it is compacted
 		}
@@ -121,11 +121,11 @@ func (f *Finder) read(ctx context.Context, src *kafka.Cluster, limit int) error 
 	}))
 }
 
-func (t *configTopic) read(ctx context.Context, log logscan.Log, s span) error {
-	if t.groups == nil || s.to < t.next { // the second: truncated, or recreated on brokers without topic ids
+func (t *configTopic) read(ctx context.Context, log logscan.Log, s logscan.Span) error {
+	if t.groups == nil || s.End < t.next { // the second: truncated, or recreated on brokers without topic ids
 		*t = configTopic{groups: make(map[string]bool)}
 	}
-	for r, err := range log.Records(ctx, max(s.from, t.next), s.to) {
+	for r, err := range log.Records(ctx, max(s.Start, t.next), s.End) {
 		if err != nil {
 			return err
 		}
@@ -141,6 +141,6 @@ func (t *configTopic) read(ctx context.Context, log logscan.Log, s span) error {
 			break
 		}
 	}
-	t.next = s.to
+	t.next = s.End
 	return nil
 }

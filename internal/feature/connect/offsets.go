@@ -24,7 +24,7 @@ func OffsetsTopics(ctx context.Context, c *kafka.Cluster, parts []kafka.Part) (f
 		topics, err = topics[:QuickSearch], fmt.Errorf("only the likeliest %d of %d compacted topics were read", QuickSearch, n)
 	}
 	all, listErr := spans(ctx, c, slices.DeleteFunc(slices.Clone(parts), func(p kafka.Part) bool { return !slices.Contains(topics, p.Topic) }))
-	byTopic := make(map[string][]span)
+	byTopic := make(map[string][]logscan.Span)
 	for _, s := range all {
 		byTopic[s.Topic] = append(byTopic[s.Topic], s)
 	}
@@ -42,11 +42,11 @@ func OffsetsTopics(ctx context.Context, c *kafka.Cluster, parts []kafka.Part) (f
 	return found, cmp.Or(listErr, readErr, err)
 }
 
-func holdsOffsets(ctx context.Context, log logscan.Log, topic []span) (bool, error) {
+func holdsOffsets(ctx context.Context, log logscan.Log, topic []logscan.Span) (bool, error) {
 	var others sample
 	for _, s := range topic {
 		log.Part = s.Part
-		for r, err := range log.Records(ctx, s.from, s.to) {
+		for r, err := range log.Records(ctx, s.Start, s.End) {
 			if err != nil || isOffset(r.Key, r.Value) {
 				return err == nil, err
 			}

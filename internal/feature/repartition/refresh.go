@@ -10,6 +10,7 @@ import (
 
 	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
 )
@@ -97,17 +98,13 @@ func (t *topic) mirrorEnds(ctx context.Context) (map[kafka.Part]int64, error) {
 	if err := errors.Join(err, mirror.Err); err != nil {
 		return nil, fmt.Errorf("describe target topic %s: %w", t.identity.DstTopic, err)
 	}
-	var parts []kafka.Part
-	for _, p := range mirror.Parts {
-		parts = append(parts, kafka.Part{Topic: mirror.Name, ID: mirror.ID, Partition: p.Partition})
-	}
-	starts, out := t.Target.ListOffsets(ctx, parts, kafka.AtStart, false), make(map[kafka.Part]int64)
-	for p, end := range t.Target.ListOffsets(ctx, parts, kafka.AtEnd, false) {
-		if err := errors.Join(starts[p].Err, end.Err); err != nil {
-			return nil, fmt.Errorf("list the offsets of %s on the target: %w", p, err)
+	out := make(map[kafka.Part]int64)
+	for _, s := range logscan.Spans(ctx, t.Target, logscan.PartsOf(mirror), false) {
+		if s.Err != nil {
+			return nil, fmt.Errorf("list the offsets of %s on the target: %w", s.Part, s.Err)
 		}
-		if end.Offset > starts[p].Offset {
-			out[p] = end.Offset
+		if s.End > s.Start {
+			out[s.Part] = s.End
 		}
 	}
 	return out, nil

@@ -115,16 +115,11 @@ func (m *Matcher) readTopic(ctx context.Context, topic string, fn func(batch.Rec
 	if t.Err != nil {
 		return t.Err
 	}
-	parts := make([]kafka.Part, len(t.Parts))
-	for i, p := range t.Parts {
-		parts[i] = kafka.Part{Topic: topic, ID: t.ID, Partition: p.Partition}
-	}
-	starts, ends := m.dst.ListOffsets(ctx, parts, kafka.AtStart, false), m.dst.ListOffsets(ctx, parts, kafka.AtEnd, true)
-	for _, p := range parts {
-		if err := cmp.Or(starts[p].Err, ends[p].Err); err != nil {
-			return err
+	for _, s := range logscan.Spans(ctx, m.dst, logscan.PartsOf(t), true) {
+		if s.Err != nil {
+			return s.Err
 		}
-		for r, err := range (logscan.Log{Cluster: m.dst, Part: p, Codecs: codecs}).Records(ctx, starts[p].Offset, ends[p].Offset) {
+		for r, err := range (logscan.Log{Cluster: m.dst, Part: s.Part, Codecs: codecs}).Records(ctx, s.Start, s.End) {
 			if err != nil {
 				return err
 			}

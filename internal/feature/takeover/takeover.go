@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/adopt"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
@@ -93,13 +94,12 @@ func (m *Matcher) resumeEmpty(ctx context.Context, reqs []replicator.MatchReques
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	stored, err := m.readStoredOffsets(ctx) // not a recent result: MirrorMaker 2 stores them as it stops
-	starts, ends := m.src.ListOffsets(ctx, parts, kafka.AtStart, false), m.src.ListOffsets(ctx, parts, kafka.AtEnd, false)
-	for n, p := range parts {
+	for n, s := range logscan.Spans(ctx, m.src, parts, false) {
 		o := &out[at[n]]
-		offset, ok := stored[checkpoint.Key{Topic: p.Topic, Partition: p.Partition}]
+		offset, ok := stored[checkpoint.Key{Topic: s.Topic, Partition: s.Partition}]
 		if o.Err = err; ok {
-			o.Err = cmp.Or(starts[p].Err, ends[p].Err)
-			o.ResumeAt = adopt.Request{Source: adopt.Log{Start: starts[p].Offset, End: ends[p].Offset}, Stored: offset}.StoredResume()
+			o.Err = s.Err
+			o.ResumeAt = adopt.Request{Source: adopt.Log{Start: s.Start, End: s.End}, Stored: offset}.StoredResume()
 		}
 	}
 }

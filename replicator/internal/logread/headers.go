@@ -1,7 +1,6 @@
 package logread
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -125,12 +124,8 @@ type Bounds struct {
 // ListBounds requests the bounds of logs from their leaders.
 func ListBounds(ctx context.Context, c Cluster, parts []kafka.Part) map[kafka.Part]Bounds {
 	out := make(map[kafka.Part]Bounds, len(parts))
-	if len(parts) == 0 {
-		return out
-	}
-	starts := c.ListOffsets(ctx, parts, kafka.AtStart, false)
-	for p, end := range c.ListOffsets(ctx, parts, kafka.AtEnd, false) {
-		out[p] = Bounds{Start: starts[p].Offset, End: end.Offset, Err: cmp.Or(starts[p].Err, end.Err)}
+	for _, s := range logscan.Spans(ctx, c, parts, false) {
+		out[s.Part] = Bounds{s.Start, s.End, s.Err}
 	}
 	return out
 }
