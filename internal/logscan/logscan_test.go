@@ -223,7 +223,10 @@ func TestBatches_FetchSizes(t *testing.T) {
 func TestRecords_FetchNothingAfterABreak(t *testing.T) {
 	t.Parallel()
 	b := &broker{log: []stored{v2(0, 0, 1), v2(0, 2)}, end: 9}
-	for range (Log{Cluster: b, Codecs: newCodecs(t)}).Records(t.Context(), 0, 9) {
+	for _, err := range (Log{Cluster: b, Codecs: newCodecs(t)}).Records(t.Context(), 0, 9) {
+		if err != nil {
+			t.Fatal(err)
+		}
 		break
 	}
 	if len(b.sizes) != 1 {
