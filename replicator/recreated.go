@@ -226,6 +226,9 @@ func copiedBy(h batch.Header, off int64, terms []model.Term, st offsetsync.LaneS
 	case off >= st.Opening.Origin.Dst:
 		return false
 	}
+	if to, adopted := st.Map.AdoptedTo(); adopted && off < to { // another program wrote it, under a producer id that is not stored
+		return true
+	}
 	// After a failback the map also covers records that applications wrote.
 	return slices.ContainsFunc(terms, func(t model.Term) bool { return t.PID == h.PID || strings.HasPrefix(t.Owner, FailbackOwner) })
 }
