@@ -49,6 +49,8 @@ func (s targetSide) DeleteRecords(_ context.Context, before map[kafka.Part]int64
 			out[part] = kafka.Offset{Offset: -1, Err: kerr.NotLeaderForPartition}
 		case off > t.hw:
 			out[part] = kafka.Offset{Offset: -1, Err: kerr.OffsetOutOfRange}
+		case s.p.w.fault == faultRebuildKeepsRecords:
+			out[part] = kafka.Offset{Offset: off}
 		default:
 			t.deleteTo(off)
 			out[part] = kafka.Offset{Offset: t.start}

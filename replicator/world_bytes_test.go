@@ -2,8 +2,11 @@ package replicator
 
 import (
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"slices"
+	"strconv"
+	"strings"
 
 	"lockstep/replicator/batch"
 )
@@ -16,6 +19,46 @@ type stored struct {
 	batch.Header
 	recs []rec
 	raw  []byte
+	// contents are the records' by id. A record without one has its id as its value, and the batch's timestamp.
+	contents map[int64]content
+}
+
+type content struct {
+	value     []byte
+	timestamp int64
+}
+
+// clearSecret is the field of a source record that rules mask.
+const clearSecret = "clear"
+
+// unreadable reports whether a record's value is not valid JSON.
+func unreadable(id int64) bool { return id%17 == 11 }
+
+// recordValue is a record's value in a run with features.
+func recordValue(id int64, secret string) []byte {
+	if unreadable(id) {
+		return fmt.Appendf(nil, `{"id":%d,`, id)
+	}
+	return fmt.Appendf(nil, `{"id":%d,"secret":%q}`, id, secret)
+}
+
+// decoded returns the records of a batch.
+func (w *world) decoded(raw []byte) (b stored) {
+	b.contents = make(map[int64]content)
+	err := w.codecs.Decode(raw, func(r batch.Record) (err error) {
+		id := int64(binary.BigEndian.Uint64(r.Value))
+		if len(w.features) > 0 {
+			digits, _, _ := strings.Cut(strings.TrimPrefix(string(r.Value), `{"id":`), ",")
+			id, err = strconv.ParseInt(digits, 10, 64)
+			b.contents[id] = content{slices.Clone(r.Value), r.Timestamp}
+		}
+		b.recs = append(b.recs, rec{r.Offset, id})
+		return err
+	})
+	if err != nil {
+		w.failf("a batch for the target cannot be decoded: %v", err)
+	}
+	return b
 }
 
 // Bits of a batch's attributes.
@@ -33,11 +76,15 @@ func (b *stored) seal() {
 			kind = 1 // commit
 		}
 		key := binary.BigEndian.AppendUint16(make([]byte, 2, 4), uint16(kind))
-		out = appendRec(out, 0, key, make([]byte, 6))
+		out = appendRec(out, 0, 0, key, make([]byte, 6))
 		b.Count = 1
 	} else {
 		for _, r := range b.recs {
-			out = appendRec(out, r.off-b.BaseOffset, nil, binary.BigEndian.AppendUint64(nil, uint64(r.id)))
+			c, ok := b.contents[r.id]
+			if !ok {
+				c = content{binary.BigEndian.AppendUint64(nil, uint64(r.id)), b.MaxTimestamp}
+			}
+			out = appendRec(out, c.timestamp-b.MaxTimestamp, r.off-b.BaseOffset, nil, c.value)
 		}
 		b.Count = int32(len(b.recs))
 	}
@@ -58,8 +105,8 @@ func (b *stored) seal() {
 	b.Magic, b.raw = 2, out
 }
 
-func appendRec(out []byte, delta int64, key, value []byte) []byte {
-	body := binary.AppendVarint([]byte{0, 0}, delta)
+func appendRec(out []byte, timeDelta, delta int64, key, value []byte) []byte {
+	body := binary.AppendVarint(binary.AppendVarint([]byte{0}, timeDelta), delta)
 	for _, field := range [][]byte{key, value} {
 		if field == nil {
 			body = binary.AppendVarint(body, -1)

@@ -42,10 +42,10 @@ func stoppedCleanly(t *testing.T) *world {
 // advance lets a task make n calls, and reports whether it has more to make.
 func (p *proc) advance(name string, n int) bool {
 	i := slices.IndexFunc(p.tasks, func(x *task) bool { return x.name == name })
-	if i < 0 {
-		return false
-	}
-	x := p.tasks[i]
+	return i >= 0 && p.advanceTask(p.tasks[i], n)
+}
+
+func (p *proc) advanceTask(x *task, n int) bool {
 	for ; n > 0 && slices.Contains(p.tasks, x); n-- {
 		p.resume(x, orderGo)
 	}

@@ -1,6 +1,7 @@
 package replicator
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"regexp"
@@ -63,6 +64,16 @@ const (
 	faultSentMergedAgain    fault = "a batch that was sent is merged before it is sent again"
 	faultMovedInFlight      fault = "a lane changes its connection with batches in flight"
 	faultNoRank             fault = "workers of one owner do not compare their assignments"
+
+	// Features.
+	faultPauseNotDurable     fault = "a pause that only its process knows of"
+	faultSkipNotRecorded     fault = "a skip without a gap"
+	faultRebuildKeepsRecords fault = "a rebuild that deletes nothing"
+	faultRulesNotApplied     fault = "rules that are not applied"
+	faultOldRulesStay        fault = "a lane keeps its rules after a reload"
+	faultEndHoldsForAnyStop  fault = "a stored end also holds for a later stop_at"
+	faultFetchNotConfirmed   fault = "a fetch by name trusted without a check"
+	faultMatchNotRechecked   fault = "a match trusted although the other program wrote afterwards"
 )
 
 // mutate changes a process's lanes.
@@ -93,6 +104,8 @@ func (w *world) mutate(p *proc) {
 			}
 		case faultMovedInFlight:
 			l.send.via = p.conns[l.slot.Load()].s
+		case faultFetchNotConfirmed:
+			l.names.fetches = false
 		case faultSequenceReset:
 			if l.verdict == mending {
 				w.resetSequence(l)
@@ -113,6 +126,13 @@ func (w *world) written(p *proc, e statelog.Entry) (statelog.Entry, bool) {
 		return e, false
 	case w.fault == faultOrphansNotWritten && kind == "gap" && strings.Contains(string(e.Value), `"dst_to"`):
 		return e, false
+	case w.fault == faultSkipNotRecorded && kind == "gap" && strings.Contains(string(e.Value), "skipped"):
+		return e, false
+	case w.fault == faultPauseNotDurable && parts[0] == "pause" && len(parts) == 2:
+		p.state.apply([]statelog.Entry{e})
+		return e, false
+	case w.fault == faultEndHoldsForAnyStop && parts[0] == "slice":
+		e.Value = bytes.Replace(e.Value, []byte(`"stop":`), []byte(`"stop":9`), 1)
 	case w.fault == faultMapNotCut && kind == "opening":
 		e.Value = stays(e.Value)
 	case w.fault == faultNoOwnHistory && (kind == "opening" || kind == "cursor"):
@@ -185,6 +205,13 @@ func (w *world) lieAboutEnd(p *proc, t *target, end *int64) {
 func (w *world) lieAboutHeaders(raw []byte) []byte {
 	if w.fault == faultCursorIsTheTruth || w.fault == faultOldSentAgain && w.running != nil && w.running.name == "repair" {
 		return nil
+	}
+	if w.fault == faultMatchNotRechecked { // the batches stay, so that a reader passes them
+		for h, b := range batch.Split(raw) {
+			if h.PID == otherProducer && len(w.targets[0].copies) == 0 {
+				binary.BigEndian.PutUint16(b[21:], txnBit|controlBit)
+			}
+		}
 	}
 	if w.fault == faultCountsOf31Bits {
 		for h, b := range batch.Split(raw) {

@@ -49,6 +49,9 @@ func (w *world) judgeAppend(t *target, b stored) {
 		tr.landed = append(tr.landed, r.off)
 		t.copies = append(t.copies, placed{tr, r.off})
 	}
+	for _, f := range w.features {
+		f.appended(t, b)
+	}
 }
 
 // standsTwice reports whether a record that is about to land is one too many. A copy that the ledger calls one of a lost
@@ -75,6 +78,9 @@ func (w *world) heal() {
 	w.healing = true
 	for _, t := range w.targets {
 		t.leaderless, t.weak, t.refuses = false, false, 0
+	}
+	for _, f := range w.features {
+		f.heal()
 	}
 	w.coordinator.timeOut()
 	for len(w.coordinator.late) > 0 {
@@ -177,7 +183,15 @@ func (w *world) round() {
 	}
 	for _, p := range w.alive(false) {
 		p.state.readAll()
+		for _, f := range w.features {
+			if p.alive && owns(p) {
+				f.round(p)
+			}
+		}
 		for _, t := range slices.Clone(p.tasks) {
+			if p.mayWait(t) {
+				continue
+			}
 			if t.name == "spawned" && p.departs() {
 				p.depart() // it waits for what the others do
 				continue
@@ -198,6 +212,7 @@ func (w *world) round() {
 			p.start("flush", func(ctx context.Context) { p.m.flush(ctx, false) })
 			p.finishTask("flush")
 		}
+		p.advanceWaiting()
 		w.after()
 	}
 	w.arrive()
@@ -229,6 +244,11 @@ func (w *world) restlessAt(p *proc) string {
 		if l == nil {
 			return "lane " + w.targets[i].lane.String() + " was not taken"
 		}
+		for _, f := range w.features {
+			if why := f.restless(p, i); why != "" {
+				return why
+			}
+		}
 		if l.state != model.StateStopped && (!l.reached(w.sources[i].stable()) || l.landing.cursor != l.landing.saved) {
 			return "lane " + l.id.String() + " is " + string(l.state) + " " + string(l.reason) + " " + l.detail
 		}
@@ -248,6 +268,12 @@ func (w *world) judge() {
 		r := w.reader(es)
 		for i := range w.exist {
 			w.judgeLane(r, i, true)
+			st, found := r.view.Lane(w.targets[i].lane)
+			for _, f := range w.features {
+				if found {
+					f.judge(i, st)
+				}
+			}
 		}
 	}
 }
@@ -312,6 +338,7 @@ func (w *world) judgeStop(i int) {
 		case l.reason == model.ReasonNotEmpty && (t.taken || w.lost):
 		case l.reason == model.ReasonPlanLost && !t.knew: // nobody could tell
 		case l.reason == model.ReasonDiverged && t.hid(): // see stepWipe
+		case p.endedByFeature(i):
 		default:
 			w.failf("%s has stopped: %s: %s", l.id, l.reason, l.detail)
 		}
@@ -342,7 +369,7 @@ func (w *world) judgeLane(r *proc, i int, end bool) {
 	if end && !w.stopped && st.Cursor.Src < w.sources[i].stable() && !w.excused(i) {
 		// Aborted data and markers at the source's end hold nothing to copy.
 		for _, tr := range w.truths {
-			if tr.lane == t.lane && tr.committed && tr.off >= st.Cursor.Src && !tr.compacted && !tr.deleted && !tr.cut && tr.off < w.sources[i].stable() {
+			if tr.lane == t.lane && tr.committed && tr.off >= st.Cursor.Src && !tr.compacted && !tr.deleted && !tr.cut && tr.off < w.sources[i].stable() && !w.omitted(tr) {
 				w.failf("%s: source record %d was never copied, the cursor is %d", t.lane, tr.off, st.Cursor.Src)
 				return
 			}
@@ -353,7 +380,7 @@ func (w *world) judgeLane(r *proc, i int, end bool) {
 // excused reports whether the lane has stopped for a reason that judgeStop accepts.
 func (w *world) excused(i int) bool {
 	for _, p := range w.alive(true) {
-		if l := p.lane(i); l != nil && l.state == model.StateStopped {
+		if l := p.lane(i); l != nil && (l.state == model.StateStopped || p.endedByFeature(i)) {
 			return true
 		}
 	}
@@ -458,16 +485,18 @@ func (w *world) judgeWhole(i int, st offsetsync.LaneState, end bool) {
 		if tr.lane != t.lane || tr.cut {
 			continue
 		}
-		in := slices.ContainsFunc(gaps, func(g model.Gap) bool {
-			return g.From <= tr.off && tr.off < g.To && g.DstTo == 0 // others name what stands on the target only
-		})
 		c, copied := copies[tr]
+		in := slices.ContainsFunc(gaps, func(g model.Gap) bool {
+			return g.From <= tr.off && tr.off < g.To && g.DstTo == 0 && // others name what stands on the target only
+				(!copied || !w.outdated(g))
+		})
 		switch {
 		case in && copied:
 			w.failf("%s: source record %d is in the ledger of what was lost, and stands at %d", t.lane, tr.off, c.at)
 			return
 		case in || copied || !tr.committed || tr.compacted || tr.off >= st.Cursor.Src || tr.off < t.origin:
 		case tr.skipped: // see TestCase_TransactionAbortedOnOneReplicaAndCommittedOnTheOther
+		case w.omitted(tr):
 		case tr.deleted:
 			w.failf("%s: source record %d was deleted before it was copied, and is not in the ledger", t.lane, tr.off)
 			return
@@ -482,6 +511,9 @@ func (w *world) judgeWhole(i int, st offsetsync.LaneState, end bool) {
 func (w *world) observe(e statelog.Entry) {
 	parts, _ := statelog.SplitKey(e.Key)
 	w.stopped = w.stopped || parts[0] == "stop"
+	for _, f := range w.features {
+		f.landed(parts, e.Value)
+	}
 	if len(parts) > 3 && parts[0] == "lane" && parts[3] == "gap" {
 		w.observeGap(w.targets[int(parts[2][0]-'0')], parts[4], e.Value)
 	}
@@ -494,9 +526,7 @@ func (w *world) observe(e statelog.Entry) {
 		return
 	}
 	t := w.targets[int(parts[2][0]-'0')]
-	var v struct {
-		Origin model.Cursor `json:"origin"`
-	}
+	var v storedOpening
 	n, err := strconv.ParseUint(parts[4], 10, 64)
 	if err := errors.Join(err, json.Unmarshal(e.Value, &v)); err != nil {
 		w.failf("opening %s: %v", e.Key, err)
@@ -506,6 +536,9 @@ func (w *world) observe(e statelog.Entry) {
 	}
 	if n > t.openings { // else another one came first
 		t.opens(n, v.Origin.Src)
+		for _, f := range w.features {
+			f.opened(t, v)
+		}
 	}
 }
 
@@ -547,7 +580,7 @@ func (w *world) observeGap(t *target, from string, value []byte) {
 	for _, c := range t.living() {
 		switch {
 		case !t.within(g, c):
-		case !w.sources[t.part.Partition].holds(rec{c.off, c.id}), c.unseen: // the entry may land after the next election
+		case !w.sources[t.part.Partition].holds(rec{c.off, c.id}), c.unseen, w.rulesChanged: // the entry may land after the next election
 			t.alone[c] = true
 		case !c.lost && t.holds(c):
 			w.failf("%s: the ledger says that the copy of source record %d at %d stands on the target only, and the source has it", t.lane, c.off, c.at)

@@ -30,6 +30,7 @@ type proc struct {
 	view  *offsetsync.View
 	state *stateClient
 	tasks []*task
+	saver *task   // the one that is storing cursors
 	conns []*conn // by slot
 	sent  map[sentKey]string
 
@@ -42,12 +43,13 @@ type proc struct {
 
 // task is one thread of a process.
 type task struct {
-	name  string
-	next  func() (string, bool)
-	stop  func()
-	yield func(string) bool
-	at    string // the call it waits in
-	order order  // what the call is to do
+	name   string
+	next   func() (string, bool)
+	stop   func()
+	yield  func(string) bool
+	at     string // the call it waits in
+	parent *task  // the one that started it, if one did
+	order  order  // what the call is to do
 }
 
 // order is how the world lets a call end.
@@ -75,7 +77,7 @@ func (p *proc) step(what string) order {
 
 // start adds a task.
 func (p *proc) start(name string, f func(context.Context)) {
-	t := &task{name: name}
+	t := &task{name: name, parent: p.w.running}
 	t.next, t.stop = iter.Pull(func(yield func(string) bool) {
 		t.yield = yield
 		defer func() {
@@ -100,10 +102,14 @@ func (p *proc) has(name string) bool {
 
 // resume lets a task run up to its next call to the outside.
 func (p *proc) resume(t *task, o order) {
+	if other := p.unblocked(t); other != t {
+		t, o = other, orderGo
+	}
 	before := p.w.running
 	p.w.running, t.order = t, o
 	at, ok := t.next()
 	p.w.running, t.at = before, at
+	p.noteSaver(t)
 	p.w.logf("%s %s: now at %q", p.name, t.name, at)
 	if !ok {
 		p.tasks = slices.DeleteFunc(p.tasks, func(x *task) bool { return x == t })
@@ -133,9 +139,12 @@ func (w *world) newProc(owner string) *proc {
 	p := &proc{w: w, name: fmt.Sprintf("%s%d", owner, w.born), owner: owner, alive: true, sent: make(map[sentKey]string)}
 	p.state = &stateClient{p: p}
 	p.view = offsetsync.NewView(p.state)
-	_ = p.view.Run(context.Background()) // hands its function to the log, and returns
 	opt := Options{Link: worldLink, Source: w.shared.nowhere, Target: w.shared.nowhere, Owner: owner, Process: p.name, Budget: w.shared.budget,
 		Metrics: w.shared.metrics, Logger: w.shared.quiet, View: p.view, Now: func() time.Time { return w.now }}
+	for _, f := range w.features {
+		f.configure(p, &opt)
+	}
+	_ = p.view.Run(context.Background()) // hands its function to the log, and returns
 	p.m = newManager(opt, w.codecs, offsetsync.NewStore(p.state, p.view, p.name))
 	p.m.opt.Source, p.m.opt.Target = nil, nil // nobody goes past the outside
 	p.m.environment = environment{
@@ -266,6 +275,9 @@ func (p *proc) fetch(i, most int) {
 	(&fetcher{m: p.m}).deliver(wanted{lane: l, gen: gen, pos: pos}, answer, buf)
 	if len(answer.RecordBatches) == 0 && answer.ErrorCode == 0 {
 		l.idle(pos.Offset)
+	}
+	if p.w.traits.uses.noIDs && answer.ErrorCode == 0 {
+		p.confirmFetch(l)
 	}
 	p.pump()
 }

@@ -60,7 +60,7 @@ func (a again) pick(int) int {
 // live lets one world live, die and be judged. It returns what was broken, "" for nothing.
 func live(w *world) string {
 	defer w.close()
-	w.run(30 + w.choose.pick(90))
+	w.run(30 + w.choose.pick(90) + 20*len(w.features))
 	if w.failure == "" {
 		w.heal()
 	}

@@ -19,13 +19,15 @@ type truth struct {
 	off       int64
 	id        int64
 	committed bool
-	readable  bool // it was committed once; the marker may have been lost since
-	compacted bool // the cleaner took it before or after it was copied
-	deleted   bool // retention did
-	cut       bool // the source lost it in an unclean election
-	lost      bool // it did once, and may have found it again in another one
-	skipped   bool // a fetch returned it as aborted; another replica may have it as committed
-	unseen    bool // the leader did not have it when a recovery last read the source
+	readable  bool  // it was committed once; the marker may have been lost since
+	compacted bool  // the cleaner took it before or after it was copied
+	deleted   bool  // retention did
+	cut       bool  // the source lost it in an unclean election
+	lost      bool  // it did once, and may have found it again in another one
+	skipped   bool  // a fetch returned it as aborted; another replica may have it as committed
+	unseen    bool  // the leader did not have it when a recovery last read the source
+	rejected  bool  // the target rejects it
+	timestamp int64 // in a run with features
 	landed    []int64
 }
 
@@ -41,6 +43,8 @@ type source struct {
 	epochs []epochStart
 	// branched says that the log lost its end once.
 	branched bool
+	// recreated says that this is a new topic of the same name. Neither log loses records from then on: see stepRecreate.
+	recreated bool
 
 	open   map[int64]int64 // transactions: producer → first offset
 	aborts []abort
@@ -99,7 +103,21 @@ func (s *source) append(pid int64, n int) {
 		s.w.truths = append(s.w.truths, &truth{lane: s.lane, off: s.end + i, id: id, committed: pid < 0, readable: pid < 0})
 		b.recs = append(b.recs, rec{s.end + i, id})
 	}
+	if len(s.w.features) > 0 {
+		s.fill(&b)
+	}
 	s.put(b)
+}
+
+// fill gives records JSON values, and timestamps that are out of order by less than stopGrace.
+func (s *source) fill(b *stored) {
+	now := b.MaxTimestamp
+	b.contents, b.MaxTimestamp = make(map[int64]content), 0
+	for _, r := range b.recs {
+		ts := now - 1000*int64(s.w.choose.pick(4))
+		s.w.truths[r.id].timestamp, b.MaxTimestamp = ts, max(b.MaxTimestamp, ts)
+		b.contents[r.id] = content{recordValue(r.id, clearSecret), ts}
+	}
 }
 
 func (s *source) put(b stored) {
@@ -138,7 +156,7 @@ func (s *source) finish(pid int64, commit bool) {
 // compact thins a batch below the stable offset out; one without records is removed.
 func (s *source) compact(i int, drop func(rec) bool) {
 	b := &s.log[i]
-	if b.Control() || b.Next() > s.stable() {
+	if b.Control() || b.Next() > s.stable() || s.recreated {
 		return
 	}
 	left := b.thin(func(r rec) bool {
@@ -155,7 +173,13 @@ func (s *source) compact(i int, drop func(rec) bool) {
 
 // retain moves the log's start.
 func (s *source) retain(off int64) {
+	if s.recreated {
+		return
+	}
 	s.start = max(s.start, min(off, s.stable()))
+	if s.w.traits.uses.noIDs {
+		s.trimEpochs()
+	}
 	s.log = slices.DeleteFunc(s.log, func(b stored) bool {
 		for _, r := range b.recs {
 			if r.off < s.start && b.Next() > s.start {
@@ -305,7 +329,15 @@ func (s *source) fetch(pos kafka.Position, most int) *kmsg.FetchResponseTopicPar
 	return &p
 }
 
-// The model runs one lane at a time, so its reads are never combined.
-func (sourceSide) ReadMany(context.Context, map[kafka.Part]kafka.Read, bool) map[kafka.Part]kafka.Fetched {
-	panic("the model reads one partition at a time")
+// ReadMany gets one partition: the model runs one lane at a time, so its reads are never combined.
+func (s sourceSide) ReadMany(ctx context.Context, reads map[kafka.Part]kafka.Read, committed bool) map[kafka.Part]kafka.Fetched {
+	if len(reads) != 1 {
+		panic("the model reads one partition at a time")
+	}
+	out := make(map[kafka.Part]kafka.Fetched)
+	for part, r := range reads {
+		p, err := s.ReadAt(ctx, part, r.Offset, r.MaxBytes, committed)
+		out[part] = kafka.Fetched{Partition: p, Err: err}
+	}
+	return out
 }

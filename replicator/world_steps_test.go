@@ -67,6 +67,7 @@ func worldSteps() []worldStep {
 		{name: "state is wiped", weight: 1, do: (*world).stepWipe, when: func(t traits) bool { return t.wiped }},
 		{name: "lane is reassigned", weight: 7, do: (*world).stepReassign, when: func(t traits) bool { return t.workers }},
 		{name: "another worker", weight: 4, do: (*world).stepWorker, when: func(t traits) bool { return t.workers }},
+		{name: "calm", weight: 14, do: (*world).stepCalm, when: func(t traits) bool { return t.uses != uses{} }},
 		{name: "somebody reads", weight: 2, do: (*world).stepReader},
 		{name: "disaster", weight: 1, do: (*world).judgeDisaster},
 	}
@@ -75,6 +76,9 @@ func worldSteps() []worldStep {
 // run lets a world live for so many steps, and stops early when a promise is broken.
 func (w *world) run(steps int) {
 	all := slices.DeleteFunc(worldSteps(), func(s worldStep) bool { return s.when != nil && !s.when(w.traits) })
+	for _, f := range w.features {
+		all = append(all, f.steps()...)
+	}
 	sum := 0
 	for _, s := range all {
 		sum += s.weight
@@ -290,6 +294,9 @@ func (w *world) stepRetainSource() {
 // stepTruncate loses the source's end, often while nobody runs, and lets it grow again.
 func (w *world) stepTruncate() {
 	s := w.sources[w.pickLane()]
+	if s.recreated {
+		return
+	}
 	if s.aside != nil && w.choose.pick(3) == 0 {
 		s.swap()
 		return
@@ -581,6 +588,9 @@ func (w *world) stepWipe() {
 	w.ghosts = nil
 	w.state = stateTopic{next: w.state.next}
 	w.lost = true
+	for _, f := range w.features {
+		f.landed([]string{wipedKey}, nil)
+	}
 	for _, t := range w.targets {
 		t.taken, t.origin, t.copies, t.orphans, t.pending, t.openings, t.sealed = t.end > t.start, -1, nil, nil, nil, 0, 0 // terms are counted anew
 		t.hiddenFrom, t.hiddenTo = t.hw, t.end

@@ -139,6 +139,9 @@ func (t *target) produce(raw []byte) (int64, error) {
 		t.w.failf("%s: a broker would refuse the batch %+v: %v", t.lane, h, err)
 		return -1, refused(kerr.InvalidRecord)
 	}
+	if t.w.traits.uses.commands && slices.ContainsFunc(t.w.decoded(raw).recs, func(r rec) bool { return t.w.truths[r.id].rejected }) {
+		return -1, refused(kerr.InvalidRecord)
+	}
 	first, last := h.BaseSeq, model.Seq(int64(h.BaseSeq)+int64(h.LastOffsetDelta))
 	if p := t.known[h.PID]; p != nil {
 		for _, a := range p.last {
@@ -168,13 +171,8 @@ func (t *target) append(h batch.Header, raw []byte, first, last int32) int64 {
 	h.BaseOffset = t.end
 	binary.BigEndian.PutUint64(b.raw, uint64(t.end))
 	b.Header = h
-	err := t.w.codecs.Decode(b.raw, func(r batch.Record) error {
-		b.recs = append(b.recs, rec{r.Offset, int64(binary.BigEndian.Uint64(r.Value))})
-		return nil
-	})
-	if err != nil {
-		t.w.failf("%s: the target got a batch that cannot be decoded: %v", t.lane, err)
-	}
+	records := t.w.decoded(b.raw)
+	b.recs, b.contents = records.recs, records.contents
 	t.put(b)
 	t.remember(b.Header, first, last)
 	t.w.judgeAppend(t, b)
@@ -246,6 +244,9 @@ func (t *target) forget() {
 
 // deleteTo moves the log's start; what the leader knows of producers stays.
 func (t *target) deleteTo(off int64) {
+	if t.w.sourceOf(t.part).recreated {
+		return
+	}
 	t.start = max(t.start, min(off, t.hw))
 	t.log = slices.DeleteFunc(t.log, func(b stored) bool { return b.Next() <= t.start })
 }
@@ -254,7 +255,7 @@ func (t *target) deleteTo(off int64) {
 func (t *target) compact(i int, drop func(rec) bool) {
 	b := &t.log[i]
 	newest := !slices.ContainsFunc(t.log[i+1:], func(o stored) bool { return o.PID == b.PID && !o.Control() })
-	if b.Control() || b.Next() > t.hw {
+	if b.Control() || b.Next() > t.hw || t.w.sourceOf(t.part).recreated {
 		return
 	}
 	if left := b.thin(drop); !left && !newest {

@@ -74,10 +74,15 @@ type world struct {
 	healing bool // no more faults
 	lost    bool // the state topic was wiped
 	stopped bool // a failover's stop stands in the state topic
+	// rulesChanged says that a recovery may be unable to compare copies: see TestCase_RulesChangeAfterACrashAndElections.
+	rulesChanged bool
 
 	given    [worldLanes]uint64 // the newest assignment of each lane
 	holders  [worldLanes]*proc  // who it names
 	survivor *proc              // while the world heals: who is to have all lanes
+
+	features []feature
+	reached  map[string]bool // see reach
 
 	failure string
 	trace   []string
@@ -103,6 +108,8 @@ type traits struct {
 	workers bool
 	// stress says that lanes merge whatever waits, and move between two connections. Two runs in three have it.
 	stress bool
+	// uses are the features of the run. Only their own tests draw them: see TestWorld_Features.
+	uses uses
 }
 
 // producer is a producer id in one epoch.
@@ -117,7 +124,7 @@ const worldLanes = 2
 
 func newWorld(sh *shared, c chooser, f fault, tr traits) *world {
 	w := &world{shared: sh, choose: c, fault: f, traits: tr, way: term.WayDirect, now: time.UnixMilli(1_700_000_000_000),
-		terms: make(map[producer]uint64), pids: 100, exist: 1}
+		terms: make(map[producer]uint64), pids: 100, exist: 1, reached: make(map[string]bool)}
 	if tr.txnWay {
 		w.way = term.WayTransaction
 	}
@@ -128,6 +135,7 @@ func newWorld(sh *shared, c chooser, f fault, tr traits) *world {
 		part.ID = model.TopicID{2}
 		w.targets = append(w.targets, &target{w: w, lane: lane, part: part, origin: -1, known: make(map[int64]*remembered), alone: make(map[placed]bool), refuses: c.pick(3)})
 	}
+	w.addFeatures()
 	return w
 }
 
@@ -229,6 +237,9 @@ func (p *proc) judgeSend(c *conn, l *lane, o *outgoing) {
 		p.w.failf("%s: the batch at count %d is sent again with other bytes", l.id, o.count)
 	}
 	p.sent[key] = string(o.raw)
+	for _, f := range p.w.features {
+		f.sent(p, p.w.targets[l.id.Partition], p.w.decoded(o.raw))
+	}
 	for _, other := range p.conns {
 		if other != c && slices.ContainsFunc(slices.Concat(other.queue, other.handled), func(r *request) bool { return r.lane == l }) {
 			p.w.failf("%s has batches in flight on two connections", l.id)
