@@ -23,6 +23,7 @@ const (
 // adoption is a match whose map is stored, and the opening that makes it count.
 type adoption struct {
 	model.Match
+	copies  *offsetsync.Map
 	opening offsetsync.Opening
 	empty   bool // there is neither: the target was empty, and no other producer is active
 }
@@ -55,13 +56,17 @@ func (m *Manager) storeMatch(ctx context.Context, req MatchRequest, match Match)
 	}
 	failpoint.Pass("after_adopted_map")
 	next.Adoption.Groups = match.Groups
-	return &intent{kind: model.OrderAdopt, adoption: &adoption{Match: match.Match, opening: next}, answer: make(chan error, 1)}, nil
+	return &intent{kind: model.OrderAdopt, adoption: &adoption{Match: match.Match, copies: match.Map, opening: next}, answer: make(chan error, 1)}, nil
 }
 
 // adopted makes the opening of a matched lane whose target was sealed below offset end, if the match still holds.
 func (m *Manager) adopted(ctx context.Context, e *entry, end int64) bool {
 	it, a := e.intent, e.intent.adoption
 	written, err := logread.HoldsRecords(ctx, e.dst, e.part, min(max(a.TargetEnd, e.start), end), end)
+	if err == nil && e.ident.Src.IsZero() { // the lane needs a batch to check its first fetch against
+		got := sourceComparer{Copy{Src: e.srcPart(), Dst: e.part, Map: a.copies}, e.src, e.dst, m.codecs}.compare(ctx)
+		e.matched, err = got.matched, got.Err
+	}
 	var outdated string
 	switch {
 	case err != nil:
