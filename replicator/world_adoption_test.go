@@ -175,6 +175,19 @@ func TestCase_AdoptedMirrorWithoutAnIDIsOpenedAgain(t *testing.T) {
 	w.mustRest(t)
 }
 
+// A lane without a topic id checks each fetch against a batch that it knows. After an adoption it must know one before it fetches.
+func TestCase_SourceWithoutAnIDIsRecreatedAfterAnAdoption(t *testing.T) {
+	t.Parallel()
+	w := newWorld(newShared(t), second{}, noFault, traits{uses: uses{noIDs: true, adoption: true}})
+	t.Cleanup(w.close)
+	w.opened("a").work(0)
+	w.features[0].(*topicNames).stepRecreate(w)
+	w.mustRest(t)
+	if !w.reached["stopped as recreated"] {
+		t.Fatalf("the lane has not stopped as recreated\n%s", w.story())
+	}
+}
+
 // second chooses the second thing, where there is one.
 type second struct{}
 

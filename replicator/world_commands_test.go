@@ -298,7 +298,11 @@ func (o *operator) outdated(g model.Gap) bool {
 	if g.Reason == "rebuilt" {
 		return o.gave(model.OrderRebuild, g.Lane, func(c *command) bool { return !c.done })
 	}
-	return isSkip(g) && (o.w.sources[g.Lane.Partition].branched || o.rebuilds[g.Lane.Partition].origin.Dst > 0 ||
+	rebuilt := o.rebuilds[g.Lane.Partition].origin.Dst > 0
+	if g.Reason == model.GapMissing {
+		return rebuilt
+	}
+	return isSkip(g) && (o.w.sources[g.Lane.Partition].branched || rebuilt ||
 		o.gave(model.OrderSkip, g.Lane, func(c *command) bool { return c.To == g.To && !c.done }))
 }
 

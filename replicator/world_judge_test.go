@@ -66,7 +66,7 @@ func (w *world) standsTwice(t *target, tr *truth) bool {
 	last := placed{tr, tr.landed[len(tr.landed)-1]}
 	switch {
 	case w.lost: // and with the state the ledger of before
-		return last.at >= t.start && (t.holds(last) || !t.orphan(last)) && !t.unseen(last)
+		return last.at >= t.start && (t.holds(last) && !w.rulesChanged || !t.orphan(last)) && !t.unseen(last)
 	case !t.orphan(last):
 		return true
 	}

@@ -65,7 +65,9 @@ func (n *topicNames) stepRecreate(w *world) {
 	for _, c := range t.copies {
 		comparable = comparable || ok && c.off == last.Src && t.holds(c) && s.holds(rec{c.off, c.id})
 	}
-	if !comparable {
+	// A recovery that has compared the topics already takes the new one for a truncation, and then compares an older record.
+	opens := slices.ContainsFunc(w.alive(true), func(p *proc) bool { return p.has("enter") })
+	if !comparable || opens && slices.ContainsFunc(t.copies, func(c placed) bool { return !t.holds(c) }) {
 		return
 	}
 	situation := "source recreated while no lane copies"

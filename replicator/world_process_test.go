@@ -533,6 +533,9 @@ func (s *worldSealer) byTransaction(t model.Term, jobs []*sealing) {
 		in = append(in, j)
 	}
 	s.p.step("add partitions")
+	for n := len(c.late); n > 0 && len(w.features) > 0; n-- { // a coordinator completes one transaction before it starts the next
+		c.write()
+	}
 	if c.pid != t.PID || c.epoch != t.Epoch {
 		for _, j := range in {
 			j.out.Err = term.ErrSuperseded

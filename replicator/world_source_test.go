@@ -177,7 +177,7 @@ func (s *source) retain(off int64) {
 		return
 	}
 	s.start = max(s.start, min(off, s.stable()))
-	if s.w.traits.uses.noIDs {
+	if s.w.traits.uses.noIDs && !s.branched { // it would hide a truncation from any reader
 		s.trimEpochs()
 	}
 	s.log = slices.DeleteFunc(s.log, func(b stored) bool {
@@ -198,6 +198,9 @@ func (s *source) retain(off int64) {
 
 // elect is a new leader's term: it begins where the log ends.
 func (s *source) elect() {
+	if s.recreated { // a newer epoch may make a new topic look exactly like a truncated one
+		return
+	}
 	s.epoch++
 	s.epochs = slices.DeleteFunc(s.epochs, func(e epochStart) bool { return e.off >= s.end }) // one without records
 	s.epochs = append(s.epochs, epochStart{s.epoch, s.end})
