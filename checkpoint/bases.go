@@ -15,7 +15,7 @@ import (
 // Bases keep what lockstep wrote for every position, in the state topic of a link. They show what the view has read, and
 // what was saved since. Their methods may be called by many goroutines at once.
 type Bases struct {
-	log putter
+	log statelog.Writer
 	now func() time.Time
 
 	turn chan struct{} // holds an element while nobody writes
@@ -25,21 +25,11 @@ type Bases struct {
 	live, expired map[string]map[Key]Base // of, split by whether the offset expired on the source
 }
 
-// putter writes to a state topic.
-type putter interface {
-	Put(ctx context.Context, entries ...statelog.Entry) error
-}
-
-// handler gives records of a state topic away.
-type handler interface {
-	Handle(kind string, fn func(statelog.Entry) error)
-}
-
 // NewBases returns the bases of the view's link. It has to be called before the view runs; they are complete after the
 // view's first Barrier.
 func NewBases(view *offsetsync.View, log *statelog.Log) *Bases { return newBases(view, log) }
 
-func newBases(view handler, log putter) *Bases {
+func newBases(view statelog.Handler, log statelog.Writer) *Bases {
 	b := &Bases{log: log, now: time.Now, of: map[string]map[Key]Base{}, live: map[string]map[Key]Base{}, expired: map[string]map[Key]Base{}, turn: make(chan struct{}, 1)}
 	b.turn <- struct{}{}
 	view.Handle(kindBase, b.read)

@@ -23,7 +23,7 @@ type Moment struct {
 // now and sparse long ago. A moment holds until the next one. Its methods may be called by many goroutines at once, Note
 // by one at a time.
 type History struct {
-	log putter
+	log statelog.Writer
 
 	mu sync.Mutex // guards of
 	of map[string]map[string][]moment
@@ -71,7 +71,7 @@ const (
 // view's first Barrier.
 func NewHistory(view *offsetsync.View, log *statelog.Log) *History { return newHistory(view, log) }
 
-func newHistory(view handler, log putter) *History {
+func newHistory(view statelog.Handler, log statelog.Writer) *History {
 	h := &History{log: log, of: map[string]map[string][]moment{}}
 	view.Handle(kindHistory, h.read)
 	return h

@@ -134,7 +134,7 @@ func (o *Opposites) mayHaveMirrors(src kafka.Meta) bool {
 // inverseLanes returns a lane for each partition of the source's topics that are, were or may be mirrors of the target's.
 func (o *Opposites) inverseLanes(src, dst kafka.Meta) map[Key]Lane {
 	lanes, known := make(map[Key]Lane), make(map[string]inverseRecord)
-	maps.Copy(known, o.opt.Topics.all())
+	maps.Copy(known, o.opt.Topics.of.All())
 	var unread error
 	for _, name := range slices.Sorted(maps.Keys(o.links)) {
 		l := o.links[name]
@@ -229,7 +229,7 @@ func (o *Opposites) Store(ctx context.Context) error {
 	records := make(map[string]inverseRecord)
 	for k, lane := range o.inverse {
 		if lane.Map != nil {
-			records[k.Topic] = inverseRecord{V: recordVersion, Original: lane.DstTopic, Link: lane.Inverse.Link}
+			records[k.Topic] = inverseRecord{Original: lane.DstTopic, Link: lane.Inverse.Link}
 		}
 	}
 	o.mu.Unlock()

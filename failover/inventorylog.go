@@ -1,12 +1,10 @@
 package failover
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
-	"sync"
 
 	"lockstep/internal/statelog"
 )
@@ -24,18 +22,7 @@ const (
 	keyListed = "listed"
 )
 
-type topicRecord struct {
-	V int `json:"v"`
-	SourceTopic
-}
-
-type groupRecord struct {
-	V int `json:"v"`
-	SourceGroup
-}
-
 type listedRecord struct {
-	V           int    `json:"v"`
 	Topics      bool   `json:"topics,omitempty"`
 	Groups      bool   `json:"groups,omitempty"`
 	GroupsError string `json:"groups_error,omitempty"`
@@ -51,32 +38,19 @@ type InventoryLog struct {
 	view View
 	log  Writer
 
-	mu     sync.Mutex // guards the fields below
-	topics map[string]SourceTopic
-	groups map[string]SourceGroup
-	listed listedRecord
+	topics *statelog.Table[string, SourceTopic]
+	groups *statelog.Table[string, SourceGroup]
+	listed *statelog.Table[statelog.Only, listedRecord]
 }
 
 // NewInventoryLog returns the inventory log of the view's link. It has to be called before the view runs.
 func NewInventoryLog(view View, log Writer) *InventoryLog {
-	l := &InventoryLog{view: view, log: log, topics: map[string]SourceTopic{}, groups: map[string]SourceGroup{}}
-	view.Handle(kindSource, l.read)
+	l := &InventoryLog{view: view, log: log,
+		topics: statelog.NewTable(statelog.Named(kindSource, keyTopic), statelog.Strict[SourceTopic](unmarshal)),
+		groups: statelog.NewTable(statelog.Named(kindSource, keyGroup), statelog.Strict[SourceGroup](unmarshal)),
+		listed: statelog.NewTable(statelog.Single(kindSource, keyListed), statelog.Strict[listedRecord](unmarshal))}
+	view.Handle(kindSource, func(e statelog.Entry) error { return cmp.Or(l.topics.Read(e), l.groups.Read(e), l.listed.Read(e)) })
 	return l
-}
-
-func (l *InventoryLog) read(e statelog.Entry) error {
-	parts, _ := statelog.SplitKey(e.Key)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	switch {
-	case len(parts) == 2 && parts[1] == keyListed:
-		return decode(e, func(r listedRecord) int { return r.V }, func(r listedRecord) { l.listed = r }, func() { l.listed = listedRecord{} })
-	case len(parts) == 3 && parts[1] == keyTopic:
-		return decode(e, func(r topicRecord) int { return r.V }, func(r topicRecord) { l.topics[parts[2]] = r.SourceTopic }, func() { delete(l.topics, parts[2]) })
-	case len(parts) == 3 && parts[1] == keyGroup:
-		return decode(e, func(r groupRecord) int { return r.V }, func(r groupRecord) { l.groups[parts[2]] = r.SourceGroup }, func() { delete(l.groups, parts[2]) })
-	}
-	return nil
 }
 
 // Stored returns the inventory as the state topic has it. A nil log has the empty one.
@@ -84,81 +58,44 @@ func (l *InventoryLog) Stored() (inv Inventory) {
 	if l == nil {
 		return inv
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if inv.GroupsError = l.listed.GroupsError; l.listed.Topics {
-		inv.Topics = maps.Clone(l.topics)
+	listed, _ := l.listed.Get(statelog.Only{}) // first, since it is written last
+	if inv.GroupsError = listed.GroupsError; listed.Topics {
+		inv.Topics = l.topics.All()
 	}
-	if l.listed.Groups {
-		inv.Groups = maps.Clone(l.groups)
+	if listed.Groups {
+		inv.Groups = l.groups.All()
 	}
 	return inv
 }
 
 // Store writes what differs between inv and the stored inventory, and returns when Stored shows it.
 func (l *InventoryLog) Store(ctx context.Context, inv Inventory) error {
-	entries, err := l.changes(inv)
-	if err != nil || len(entries) == 0 {
-		return err
-	}
-	if err := l.log.Put(ctx, entries...); err != nil {
-		return fmt.Errorf("store the source's topics and groups: %w", err)
-	}
-	return l.view.Barrier(ctx)
-}
-
-func (l *InventoryLog) changes(inv Inventory) ([]statelog.Entry, error) {
 	groups := maps.Clone(inv.Groups)
 	for name, g := range groups {
 		g.Unsynced = g.Unsynced[:min(len(g.Unsynced), maxUnsynced)]
 		groups[name] = g
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	entries, err := changed(keyTopic, l.topics, inv.Topics, func(a, b SourceTopic) bool { return a == b }, func(t SourceTopic) ([]byte, error) {
-		return json.Marshal(topicRecord{recordVersion, t})
-	})
-	if err != nil {
-		return nil, err
+	changes := slices.Concat(changed(l.topics, inv.Topics, func(a, b SourceTopic) bool { return a == b }), changed(l.groups, groups, SourceGroup.equal))
+	listed := listedRecord{inv.Topics != nil, inv.Groups != nil, inv.GroupsError}
+	if was, ok := l.listed.Get(statelog.Only{}); !ok || was != listed {
+		changes = append(changes, l.listed.Set(statelog.Only{}, listed))
 	}
-	more, err := changed(keyGroup, l.groups, groups, SourceGroup.equal, func(g SourceGroup) ([]byte, error) {
-		return json.Marshal(groupRecord{recordVersion, g})
-	})
-	if err != nil {
-		return nil, err
-	}
-	entries = append(entries, more...)
-	listed := listedRecord{recordVersion, inv.Topics != nil, inv.Groups != nil, inv.GroupsError}
-	if listed == l.listed {
-		return entries, nil
-	}
-	value, err := json.Marshal(listed)
-	return append(entries, statelog.Entry{Partition: statelog.LinkPartition, Key: statelog.Key(kindSource, keyListed), Value: value}), err
+	return statelog.Commit(ctx, l.log, l.view, "the source's topics and groups", changes...)
 }
 
-// changed returns the records and tombstones that turn the stored list into the next one.
-func changed[T SourceTopic | SourceGroup](list string, stored, next map[string]T, equal func(a, b T) bool, encode func(T) ([]byte, error)) ([]statelog.Entry, error) {
-	var names []string
+// changed returns the records and tombstones that turn the stored list into the next one, in the order of their keys.
+func changed[T SourceTopic | SourceGroup](list *statelog.Table[string, T], next map[string]T, equal func(a, b T) bool) (changes []statelog.Change) {
+	stored := list.All()
 	for name, v := range next {
 		if was, ok := stored[name]; !ok || !equal(was, v) {
-			names = append(names, name)
+			changes = append(changes, list.Set(name, v))
 		}
 	}
 	for name := range stored {
 		if _, ok := next[name]; !ok {
-			names = append(names, name)
+			changes = append(changes, list.Delete(name))
 		}
 	}
-	slices.Sort(names)
-	entries := make([]statelog.Entry, len(names))
-	for i, name := range names {
-		entries[i] = statelog.Entry{Partition: statelog.LinkPartition, Key: statelog.Key(kindSource, list, name)}
-		if v, ok := next[name]; ok {
-			var err error
-			if entries[i].Value, err = encode(v); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return entries, nil
+	slices.SortFunc(changes, func(a, b statelog.Change) int { return cmp.Compare(a.Key, b.Key) })
+	return changes
 }

@@ -3,8 +3,6 @@ package failover
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
 	"slices"
 	"strconv"
 	"sync"
@@ -34,6 +32,8 @@ const (
 
 // recordVersion is the form of records that this version writes.
 const recordVersion = 1
+
+var unmarshal = statelog.Version(recordVersion).Unmarshal
 
 // keepRuns is how many runs the journal keeps.
 const keepRuns = 50
@@ -107,11 +107,11 @@ func (j *Journal) read(e statelog.Entry) error {
 	defer j.mu.Unlock()
 	switch {
 	case parts[1] == keyHold && len(parts) == 3:
-		return decode(e, func(h holdRecord) int { return h.V }, func(h holdRecord) { j.takeLocked(h) }, func() {})
+		return decode(e, func(h holdRecord) { j.takeLocked(h) }, func() {})
 	case parts[1] == keyBeat && len(parts) == 3:
-		return decode(e, func(b beatRecord) int { return b.V }, func(b beatRecord) { b.seen = j.now(); j.beats[parts[2]] = b }, func() {})
+		return decode(e, func(b beatRecord) { b.seen = j.now(); j.beats[parts[2]] = b }, func() {})
 	case parts[1] == keyState && len(parts) == 4:
-		return decode(e, func(s stateRecord) int { return s.V }, func(s stateRecord) {
+		return decode(e, func(s stateRecord) {
 			if j.runs[parts[2]] == nil {
 				j.runs[parts[2]] = map[string]model.FailoverRun{}
 			}
@@ -124,17 +124,14 @@ func (j *Journal) read(e statelog.Entry) error {
 }
 
 // decode reads a record's value and gives it to set; gone is called for a tombstone.
-func decode[T any](e statelog.Entry, version func(T) int, set func(T), gone func()) error {
+func decode[T any](e statelog.Entry, set func(T), gone func()) error {
 	if e.Value == nil {
 		gone()
 		return nil
 	}
 	var v T
-	if err := json.Unmarshal(e.Value, &v); err != nil {
-		return fmt.Errorf("state record %q: %w", e.Key, err)
-	}
-	if n := version(v); n != recordVersion {
-		return fmt.Errorf("state record %q has version %d, this lockstep knows %d: update it", e.Key, n, recordVersion)
+	if err := unmarshal(e.Key, e.Value, &v); err != nil {
+		return err
 	}
 	set(v)
 	return nil

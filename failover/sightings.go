@@ -91,7 +91,7 @@ func (s *Sightings) read(e statelog.Entry) error {
 		return nil
 	}
 	delete(s.undecoded, e.Key)
-	return decode(e, func(r seenRecord) int { return r.V }, func(r seenRecord) { s.of[e.Key] = r }, func() { delete(s.of, e.Key) })
+	return decode(e, func(r seenRecord) { s.of[e.Key] = r }, func() { delete(s.of, e.Key) })
 }
 
 // decodeLocked decodes the newest records. The lanes of one that cannot be decoded have no sighting, so their loss is

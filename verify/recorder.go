@@ -47,7 +47,7 @@ func (rec *Recorder) Store(ctx context.Context, report Report) error {
 		return fmt.Errorf("read the stored results: %w", err)
 	}
 	known, positions := ByLane(r.Mismatches()), r.Positions()
-	var entries []statelog.Entry
+	var entries []statelog.Change
 	for _, got := range report.Lanes {
 		l := model.Lane{Link: r.log.Link(), Topic: got.Topic, Partition: got.Partition}
 		st, opened := r.view.Lane(l)
@@ -56,16 +56,16 @@ func (rec *Recorder) Store(ctx context.Context, report Report) error {
 		}
 		u := laneUpdate{lane: l, got: got, opening: st.Opening.N, at: report.Ended.UTC(), sampled: rec.sampled(), reads: rec.reads}
 		// Mismatches come first: a reader that sees the position must see what lies before it.
-		changes, doubtful := u.entries(known[l])
+		changes, doubtful := u.entries(r, known[l])
 		entries = append(entries, changes...)
 		if old, ok := positions[l]; got.Next != nil && (!ok || rec.advances(old, *got.Next, doubtful)) {
-			entries = append(entries, withValue(laneEntry(l, keyPosition), positionValue{storedVersion, *got.Next, st.Opening.N}))
+			entries = append(entries, r.positions.Set(laneKey{lane: l}, positionValue{*got.Next, st.Opening.N}))
 		}
 	}
 	if o := rec.options; len(o.Topics) == 0 && o.Since.IsZero() && !rec.sampled() && !report.Limited {
-		entries = append(entries, lastRun(report, r.LastRun()).entry())
+		entries = append(entries, r.last.Set(statelog.Only{}, lastRun(report, r.LastRun())))
 	}
-	return r.put(ctx, "the results", entries)
+	return statelog.Commit(ctx, r.log, r.view, "the results", entries...)
 }
 
 func (rec *Recorder) sampled() bool { return rec.options.Sample > 0 && rec.options.Sample < 1 }
@@ -103,7 +103,7 @@ type laneUpdate struct {
 }
 
 // entries returns the records to write. Doubtful says that findings beyond the list were taken for known ones by their number.
-func (u laneUpdate) entries(known []Mismatch) (out []statelog.Entry, doubtful bool) {
+func (u laneUpdate) entries(r *Results, known []Mismatch) (out []statelog.Change, doubtful bool) {
 	var again []Finding
 	var fresh []Mismatch
 	unlisted, unexplained := u.got.Counts.Total(), u.got.Counts.Total()
@@ -143,16 +143,16 @@ func (u laneUpdate) entries(known []Mismatch) (out []statelog.Entry, doubtful bo
 	joined, dropped := u.limit(slices.Concat(kept, fresh))
 	for _, m := range slices.Concat(rewritten, fresh) {
 		if !slices.ContainsFunc(dropped, m.same) {
-			out = append(out, m.entry())
+			out = append(out, r.mismatches.Set(m.key(), m))
 		}
 	}
 	for _, m := range joined {
-		out = append(out, m.entry())
+		out = append(out, r.mismatches.Set(m.key(), m))
 	}
 	// Tombstones come last, so that no reader sees a lane without its mismatches.
 	for _, m := range slices.Concat(removed, dropped) {
 		if slices.ContainsFunc(known, m.same) {
-			out = append(out, m.tombstones()...)
+			out = append(out, r.tombstones(m)...)
 		}
 	}
 	return out, doubtful

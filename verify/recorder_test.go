@@ -198,8 +198,8 @@ func TestRecorder_StoresLittleOfManyFindings(t *testing.T) {
 		p.acknowledgeAll()
 	}
 	p.store(Options{Resume: p.Positions()}, readRange(6000, 6001))
-	if n := len(p.stored()); n != maxAcknowledged || len(p.acks) != n {
-		t.Errorf("%d mismatches and %d acknowledgements are stored, want %d", n, len(p.acks), maxAcknowledged)
+	if n := len(p.stored()); n != maxAcknowledged || p.acks.Len() != n {
+		t.Errorf("%d mismatches and %d acknowledgements are stored, want %d", n, p.acks.Len(), maxAcknowledged)
 	}
 }
 
@@ -315,11 +315,11 @@ func TestResults_Golden(t *testing.T) {
 	position := Position{Src: 100, Dst: 1100, Identity: model.Identity{DstTopic: "orders", Src: model.TopicID{1}, Dst: model.TopicID{2}}, At: storedAt}
 	run := LastRun{At: storedAt, Failed: 1, Error: "orders/0: no leader", Succeeded: storedAt.Add(-time.Hour)}
 	var written bytes.Buffer
-	for _, e := range []statelog.Entry{m.entry(), withValue(laneEntry(storedLane, keyAck, m.id), ackValue{storedVersion, anAck}),
-		withValue(laneEntry(storedLane, keyPosition), positionValue{storedVersion, position, 1}), run.entry()} {
+	p, _ := openedState(t)
+	for _, e := range []statelog.Change{p.mismatches.Set(m.key(), m), p.acks.Set(m.key(), anAck),
+		p.positions.Set(laneKey{lane: storedLane}, positionValue{position, 1}), p.last.Set(statelog.Only{}, run)} {
 		fmt.Fprintf(&written, "%s %s\n", e.Key, e.Value)
 	}
-	p, _ := openedState(t)
 	file := filepath.Join("testdata", "golden", "results.v1")
 	if _, err := os.Stat(file); os.IsNotExist(err) && os.Getenv("UPDATE_GOLDEN") != "" {
 		p.check(os.MkdirAll(filepath.Dir(file), 0o755))

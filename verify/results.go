@@ -1,11 +1,9 @@
 package verify
 
 import (
+	"cmp"
 	"context"
-	"fmt"
-	"maps"
 	"slices"
-	"strconv"
 	"sync"
 
 	"lockstep/internal/model"
@@ -21,79 +19,44 @@ type Results struct {
 	view *offsetsync.View
 	log  *statelog.Log
 
-	mu         sync.Mutex // guards the fields below; the view calls read under its own lock, so never call the view under mu
+	mu         sync.Mutex // guards reads, and joins mismatches with acks; the view calls read under its own lock, so never call the view under mu
 	reads      uint64
-	last       LastRun
-	positions  map[model.Lane]positionValue
-	mismatches map[mismatchKey]Mismatch
-	acks       map[mismatchKey]Ack
-}
-
-type mismatchKey struct {
-	lane model.Lane
-	id   string
+	last       *statelog.Table[statelog.Only, LastRun]
+	positions  *statelog.Table[laneKey, positionValue]
+	mismatches *statelog.Table[laneKey, Mismatch]
+	acks       *statelog.Table[laneKey, Ack]
 }
 
 // NewResults must be called before the view runs. The results are complete after its first Barrier.
 func NewResults(view *offsetsync.View, log *statelog.Log) *Results {
-	r := &Results{view: view, log: log, positions: map[model.Lane]positionValue{}, mismatches: map[mismatchKey]Mismatch{}, acks: map[mismatchKey]Ack{}}
+	r := &Results{view: view, log: log,
+		last:      statelog.NewTable(statelog.Single(keyVerify, keyRun), statelog.Lenient[LastRun]),
+		positions: statelog.NewTable(laneKeys(log.Link(), keyPosition), statelog.Lenient[positionValue]),
+		acks:      statelog.NewTable(laneKeys(log.Link(), keyAck), statelog.Lenient[Ack])}
+	r.mismatches = statelog.NewTable(laneKeys(log.Link(), keyMismatch), r.decodeMismatch)
 	view.Handle(keyVerify, r.read)
 	return r
 }
 
-// read applies a record of the state topic. It returns no error, which would stop the link.
+// read applies a record of the state topic. No decoder returns an error, which would stop the link.
 func (r *Results) read(e statelog.Entry) error {
-	parts, _ := statelog.SplitKey(e.Key)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.reads++
-	if len(parts) == 2 && parts[1] == keyRun {
-		var v runValue
-		if r.last = (LastRun{}); decodes(e, &v) {
-			r.last = v.LastRun
-		}
-	}
-	if len(parts) < 4 {
-		return nil
-	}
-	if partition, err := strconv.ParseInt(parts[3], 10, 32); err == nil {
-		r.readLaneLocked(e, model.Lane{Link: r.log.Link(), Topic: parts[2], Partition: int32(partition)}, parts[1], parts[4:])
-	}
-	return nil
-}
-
-func (r *Results) readLaneLocked(e statelog.Entry, l model.Lane, kind string, id []string) {
-	switch {
-	case kind == keyPosition && len(id) == 0:
-		var v positionValue
-		if delete(r.positions, l); decodes(e, &v) {
-			r.positions[l] = v
-		}
-	case kind == keyAck && len(id) == 1:
-		var v ackValue
-		if delete(r.acks, mismatchKey{l, id[0]}); decodes(e, &v) {
-			r.acks[mismatchKey{l, id[0]}] = v.Ack
-		}
-	case kind == keyMismatch && len(id) == 1 && e.Value == nil:
-		delete(r.mismatches, mismatchKey{l, id[0]})
-	case kind == keyMismatch && len(id) == 1:
-		m := decodeMismatch(e)
-		m.Lane, m.id, m.read = l, id[0], r.reads
-		r.mismatches[mismatchKey{l, m.id}] = m
-	}
-}
-
-func decodes[V ackValue | positionValue | runValue](e statelog.Entry, v *V) bool {
-	return e.Value != nil && offsetsync.DecodeJSON(e.Key, e.Value, v) == nil
+	return cmp.Or(r.last.Read(e), r.positions.Read(e), r.mismatches.Read(e), r.acks.Read(e))
 }
 
 // stored returns all mismatches in order, also the void ones, together with the given ones.
-func (r *Results) stored(out ...Mismatch) []Mismatch {
+func (r *Results) stored(given ...Mismatch) []Mismatch {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	out = slices.AppendSeq(append([]Mismatch{}, out...), maps.Values(r.mismatches))
+	out := append([]Mismatch{}, given...)
+	for key, m := range r.mismatches.All() {
+		m.Lane, m.id = key.lane, key.id
+		out = append(out, m)
+	}
 	for i, m := range out {
-		if ack, ok := r.acks[mismatchKey{m.Lane, m.id}]; ok {
+		if ack, ok := r.acks.Get(m.key()); ok {
 			out[i].Ack = &ack
 		}
 	}
@@ -131,33 +94,27 @@ func (r *Results) Open(patterns []string) (_ []Mismatch, err error) {
 // Differs reports whether a lane has an open or an acknowledged mismatch.
 func (r *Results) Differs(l model.Lane) bool {
 	var newest uint64
-	r.mu.Lock()
-	for key, m := range r.mismatches {
+	for key, m := range r.mismatches.All() {
 		if key.lane == l {
 			newest = max(newest, m.Opening)
 		}
 	}
-	r.mu.Unlock()
 	st, _ := r.view.Lane(l)
 	return newest > 0 && r.view.Holds(l, newest) || len(st.Holes(0)) > 0
 }
 
 // LastRun returns the zero value before the first run over all lanes.
 func (r *Results) LastRun() LastRun {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.last
+	last, _ := r.last.Get(statelog.Only{})
+	return last
 }
 
 // Positions returns how far each lane has been compared, for [Options.Resume].
 func (r *Results) Positions() map[model.Lane]Position {
-	r.mu.Lock()
-	stored := maps.Clone(r.positions)
-	r.mu.Unlock()
-	out := make(map[model.Lane]Position, len(stored))
-	for l, p := range stored {
-		if r.view.Holds(l, p.Opening) {
-			out[l] = p.Position
+	out := make(map[model.Lane]Position)
+	for key, p := range r.positions.All() {
+		if r.view.Holds(key.lane, p.Opening) {
+			out[key.lane] = p.Position
 		}
 	}
 	return out
@@ -165,33 +122,26 @@ func (r *Results) Positions() map[model.Lane]Position {
 
 // Acknowledge stores that an operator accepts these mismatches.
 func (r *Results) Acknowledge(ctx context.Context, ms []Mismatch, a Ack) error {
-	entries := make([]statelog.Entry, len(ms))
+	entries := make([]statelog.Change, len(ms))
 	for i, m := range ms {
-		entries[i] = withValue(laneEntry(m.Lane, keyAck, m.id), ackValue{storedVersion, a})
+		entries[i] = r.acks.Set(m.key(), a)
 	}
-	return r.put(ctx, "the acknowledgement", entries)
+	return statelog.Commit(ctx, r.log, r.view, "the acknowledgement", entries...)
 }
 
 // Expire removes the void mismatches, and those that the mirrors have deleted, given their log start offsets.
 func (r *Results) Expire(ctx context.Context, targetStarts map[model.Lane]int64) error {
-	var entries []statelog.Entry
+	var entries []statelog.Change
 	for _, m := range r.stored() {
 		if m.Deleted(targetStarts[m.Lane]) || r.void(m) {
-			entries = append(entries, m.tombstones()...)
+			entries = append(entries, r.tombstones(m)...)
 		}
 	}
-	return r.put(ctx, "the removal of mismatches", entries)
+	return statelog.Commit(ctx, r.log, r.view, "the removal of mismatches", entries...)
 }
 
-// put returns when the entries are durable and have been read back.
-func (r *Results) put(ctx context.Context, what string, entries []statelog.Entry) error {
-	if len(entries) == 0 {
-		return nil
-	}
-	if err := r.log.Put(ctx, entries...); err != nil {
-		return fmt.Errorf("store %s: %w", what, err)
-	}
-	return r.view.Barrier(ctx)
+func (r *Results) tombstones(m Mismatch) []statelog.Change {
+	return []statelog.Change{r.mismatches.Delete(m.key()), r.acks.Delete(m.key())}
 }
 
 // Summary is the results of a link's selected topics, for status and metrics.
@@ -226,8 +176,5 @@ func (r *Results) Summary(selected func(topic string) bool) Summary {
 
 // Empty reports whether no run has stored anything, and no mismatch is known.
 func (r *Results) Empty() bool {
-	r.mu.Lock()
-	unused := r.last.At.IsZero() && len(r.positions)+len(r.mismatches) == 0
-	r.mu.Unlock()
-	return unused && len(r.holes()) == 0
+	return r.LastRun().At.IsZero() && r.positions.Len()+r.mismatches.Len() == 0 && len(r.holes()) == 0
 }

@@ -2,7 +2,6 @@ package verify
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"hash/fnv"
 	"math"
@@ -13,7 +12,6 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
-	"lockstep/offsetsync"
 )
 
 // The parts of keys in the state topic. DESIGN.md lists the records.
@@ -23,8 +21,6 @@ const (
 	keyPosition = "position"
 	keyMismatch = "mismatch"
 	keyAck      = "ack"
-
-	storedVersion = 1
 )
 
 // The kinds that only stored mismatches have.
@@ -67,25 +63,10 @@ type LastRun struct {
 	Succeeded time.Time `json:"succeeded,omitzero"`
 }
 
-type (
-	mismatchValue struct {
-		V int `json:"v"`
-		Mismatch
-	}
-	ackValue struct {
-		V int `json:"v"`
-		Ack
-	}
-	positionValue struct {
-		V int `json:"v"`
-		Position
-		Opening uint64 `json:"opening"`
-	}
-	runValue struct {
-		V int `json:"v"`
-		LastRun
-	}
-)
+type positionValue struct {
+	Position
+	Opening uint64 `json:"opening"`
+}
 
 // newMismatch gives a finding an id that every process derives alike.
 func newMismatch(l model.Lane, f Finding, opening uint64, at time.Time) Mismatch {
@@ -95,13 +76,17 @@ func newMismatch(l model.Lane, f Finding, opening uint64, at time.Time) Mismatch
 }
 
 // decodeMismatch never fails: skipping a record would turn the failover verdict to yes.
-func decodeMismatch(e statelog.Entry) Mismatch {
-	var v mismatchValue
-	if offsetsync.DecodeJSON(e.Key, e.Value, &v) != nil || v.Records < 1 {
-		all := Range{0, math.MaxInt64}
-		return Mismatch{Finding: Finding{Kind: kindUnreadable, Source: all, Target: all, Records: 1}, Opening: math.MaxUint64, At: e.Time}
+func (r *Results) decodeMismatch(e statelog.Entry) (*Mismatch, error) {
+	if e.Value == nil {
+		return nil, nil
 	}
-	return v.Mismatch
+	m, _ := statelog.Lenient[Mismatch](e)
+	if m == nil || m.Records < 1 {
+		all := Range{0, math.MaxInt64}
+		m = &Mismatch{Finding: Finding{Kind: kindUnreadable, Source: all, Target: all, Records: 1}, Opening: math.MaxUint64, At: e.Time}
+	}
+	m.read = r.reads
+	return m, nil
 }
 
 // String names the lane, the kind and the offsets.
@@ -168,25 +153,33 @@ func (m Mismatch) Remedy(topics []string) string {
 	return Remedy(m.Lane, topics)
 }
 
-// laneEntry returns the tombstone of one of a lane's records.
-func laneEntry(l model.Lane, kind string, id ...string) statelog.Entry {
-	key := statelog.Key(append([]string{keyVerify, kind, l.Topic, strconv.Itoa(int(l.Partition))}, id...)...)
-	return statelog.Entry{Partition: statelog.PartitionOf(l.Topic, l.Partition), Key: key}
+// laneKey is the key of one of a lane's records. A position has no id.
+type laneKey struct {
+	lane model.Lane
+	id   string
 }
 
-func (m Mismatch) entry() statelog.Entry {
-	return withValue(laneEntry(m.Lane, keyMismatch, m.id), mismatchValue{storedVersion, m})
-}
+func (m Mismatch) key() laneKey { return laneKey{m.Lane, m.id} }
 
-func (m Mismatch) tombstones() []statelog.Entry {
-	return []statelog.Entry{laneEntry(m.Lane, keyMismatch, m.id), laneEntry(m.Lane, keyAck, m.id)}
-}
-
-func (r LastRun) entry() statelog.Entry {
-	return withValue(statelog.Entry{Partition: statelog.LinkPartition, Key: statelog.Key(keyVerify, keyRun)}, runValue{storedVersion, r})
-}
-
-func withValue[V mismatchValue | ackValue | positionValue | runValue](e statelog.Entry, v V) statelog.Entry {
-	e.Value, _ = json.Marshal(v) // fails only for a year above 9999
-	return e
+// laneKeys returns the keys verify/KIND/TOPIC/PARTITION/ID.
+func laneKeys(link, kind string) statelog.Keys[laneKey] {
+	prefix, n := statelog.Key(keyVerify, kind, ""), 3
+	if kind == keyPosition {
+		n = 2
+	}
+	return statelog.Keys[laneKey]{
+		Format: func(k laneKey) (string, int32) {
+			parts := []string{k.lane.Topic, strconv.Itoa(int(k.lane.Partition)), k.id}
+			return prefix + statelog.Key(parts[:n]...), statelog.PartitionOf(k.lane.Topic, k.lane.Partition)
+		},
+		Parse: func(key string) (laneKey, bool) {
+			rest, ok := strings.CutPrefix(key, prefix)
+			parts, _ := statelog.SplitKey(rest)
+			if !ok || len(parts) != n {
+				return laneKey{}, false
+			}
+			partition, err := strconv.ParseInt(parts[1], 10, 32)
+			return laneKey{model.Lane{Link: link, Topic: parts[0], Partition: int32(partition)}, strings.Join(parts[2:], "")}, err == nil
+		},
+	}
 }

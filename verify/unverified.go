@@ -42,7 +42,7 @@ func (r *Results) StoreForeign(ctx context.Context, found map[model.Lane]model.F
 		return fmt.Errorf("read the stored results: %w", err)
 	}
 	known := ByLane(r.Mismatches())
-	var entries []statelog.Entry
+	var entries []statelog.Change
 	for l, f := range found {
 		st, opened := r.view.Lane(l)
 		if f = Unreported(f, known[l]); !opened || f.Records == 0 {
@@ -55,9 +55,9 @@ func (r *Results) StoreForeign(ctx context.Context, found map[model.Lane]model.F
 			open := known[l][i]
 			m.id, m.At, m.Source, m.Target, m.Records = open.id, open.At, open.Source, open.Target.join(m.Target), open.Records+m.Records
 		}
-		entries = append(entries, m.entry())
+		entries = append(entries, r.mismatches.Set(m.key(), m))
 	}
-	return r.put(ctx, "other producers' records", entries)
+	return statelog.Commit(ctx, r.log, r.view, "other producers' records", entries...)
 }
 
 // Unreported returns the records that lie after those of a lane's mismatches, open or acknowledged.

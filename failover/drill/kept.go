@@ -3,11 +3,8 @@ package drill
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
-	"sync"
 
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
@@ -17,98 +14,56 @@ const (
 	kindDrill = "drill" // of the keys: drill/ID
 	// KeepNewest is how many reports of a link are kept.
 	KeepNewest = 20
-	// keptVersion is the version of what is stored. Fields may be added in the same version when readers that do not know them
-	// still read the truth.
-	keptVersion = 1
 )
-
-// keptValue is the stored form of a report.
-type keptValue struct {
-	V int `json:"v"`
-	Report
-}
-
-// follower gives records of the state topic away, and putter makes them durable.
-type follower interface {
-	Handle(kind string, fn func(statelog.Entry) error)
-}
-
-type putter interface {
-	Put(ctx context.Context, entries ...statelog.Entry) error
-}
 
 // Reports are the reports of a link's drills that its state topic holds. Their methods may be called by many goroutines at once.
 type Reports struct {
-	log putter
-
-	mu sync.Mutex // guards of
-	of map[string]Report
+	log statelog.Writer
+	of  *statelog.Table[string, Report] // by id
 }
 
 // NewReports returns the reports of the view's link. It has to be called before the view runs; they are complete after the
 // view's first Barrier.
 func NewReports(view *offsetsync.View, log *statelog.Log) *Reports { return newReports(view, log) }
 
-func newReports(view follower, log putter) *Reports {
-	r := &Reports{log: log, of: make(map[string]Report)}
-	view.Handle(kindDrill, r.read)
+func newReports(view statelog.Handler, log statelog.Writer) *Reports {
+	r := &Reports{log: log, of: statelog.NewTable(statelog.Keys[string]{Format: reportKey, Parse: statelog.Named(kindDrill).Parse}, decodeReport)}
+	view.Handle(kindDrill, r.of.Read)
 	return r
 }
 
-// read takes a record of the state topic. One that it cannot read, such as a newer release's, is not shown: nothing builds upon
-// a report, and an error would end the link.
-func (r *Reports) read(e statelog.Entry) error {
-	parts, ok := statelog.SplitKey(e.Key)
-	if !ok || len(parts) != 2 {
-		return nil
+func reportKey(id string) (string, int32) {
+	key := statelog.Key(kindDrill, id)
+	return key, statelog.PartitionOf(key, 0)
+}
+
+// decodeReport skips a record that it cannot read, such as a newer release's: nothing depends on a report, and an error would
+// stop the link.
+func decodeReport(e statelog.Entry) (*Report, error) {
+	r, err := statelog.Lenient[Report](e)
+	if r != nil && statelog.Key(kindDrill, r.ID) != e.Key {
+		r = nil
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if e.Value == nil {
-		delete(r.of, parts[1])
-		return nil
-	}
-	var v keptValue
-	if offsetsync.DecodeJSON(e.Key, e.Value, &v) == nil && v.ID == parts[1] {
-		r.of[v.ID] = v.Report
-	}
-	return nil
+	return r, err
 }
 
 // All returns the reports, the newest first.
 func (r *Reports) All() []Report {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.SortedFunc(maps.Values(r.of), func(a, b Report) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(b.ID, a.ID)) })
+	return slices.SortedFunc(maps.Values(r.of.All()), func(a, b Report) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(b.ID, a.ID)) })
 }
 
 // Keep makes a report durable, and forgets those that are too many.
 func (r *Reports) Keep(ctx context.Context, n Report) error {
-	b, err := json.Marshal(keptValue{keptVersion, n})
-	if err != nil {
-		return fmt.Errorf("encode the report of drill %s: %w", n.ID, err)
-	}
-	e := entryOf(n.ID)
-	e.Value = b
-	entries := []statelog.Entry{e}
+	changes := []statelog.Change{r.of.Set(n.ID, n)}
 	if old := r.All(); len(old) >= KeepNewest {
 		good := r.History().Good.ID // its age is shown, and somebody is paged by it
 		for _, o := range old[KeepNewest-1:] {
 			if o.ID != good {
-				entries = append(entries, entryOf(o.ID))
+				changes = append(changes, r.of.Delete(o.ID))
 			}
 		}
 	}
-	if err := r.log.Put(ctx, entries...); err != nil {
-		return fmt.Errorf("store the report of drill %s: %w", n.ID, err)
-	}
-	return nil
-}
-
-// entryOf is the record of a report, without a value: its tombstone.
-func entryOf(id string) statelog.Entry {
-	key := statelog.Key(kindDrill, id)
-	return statelog.Entry{Partition: statelog.PartitionOf(key, 0), Key: key}
+	return statelog.Store(ctx, r.log, "the report of drill "+n.ID, changes...)
 }
 
 // History is what a link's reports tell at a glance.

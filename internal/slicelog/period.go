@@ -1,6 +1,7 @@
 package slicelog
 
 import (
+	"cmp"
 	"context"
 
 	"lockstep/internal/model"
@@ -9,12 +10,7 @@ import (
 
 // Period returns the period of a source topic, or with "" that of topics which have none of their own.
 func (s *Log) Period(topic string) model.Period {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if p, ok := s.periods[topic]; ok {
-		return p
-	}
-	return s.periods[""]
+	return *cmp.Or(s.get(periodKey(topic)).Period, s.get(periodKey("")).Period, &model.Period{})
 }
 
 // SetPeriod stores the period of some source topics.
@@ -31,11 +27,11 @@ func (s *Log) SetPeriod(ctx context.Context, p model.Period, topics []string) er
 // SetLinkPeriod stores the period of all source topics, also of those that are found later. The excepted ones keep theirs.
 func (s *Log) SetLinkPeriod(ctx context.Context, p model.Period, except []string) error {
 	values := make(map[string]value)
-	s.mu.Lock()
-	for topic := range s.periods {
-		values[periodKey(topic)] = value{}
+	for key, v := range s.values.All() {
+		if v.Period != nil {
+			values[key] = value{}
+		}
 	}
-	s.mu.Unlock()
 	if !p.IsZero() {
 		values[periodKey("")] = value{Period: &p}
 	}

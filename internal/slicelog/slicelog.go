@@ -6,13 +6,9 @@
 package slicelog
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
-	"maps"
 	"strconv"
-	"strings"
-	"sync"
 	"time"
 
 	"lockstep/internal/model"
@@ -43,93 +39,58 @@ type Configs struct {
 
 // value is the stored form of all kinds; each sets one field.
 type value struct {
-	V       int           `json:"v"`
 	Now     int64         `json:"now,omitempty"` // milliseconds since 1970
 	End     *End          `json:"end,omitempty"`
 	Configs *Configs      `json:"configs,omitempty"`
 	Period  *model.Period `json:"period,omitempty"`
 }
 
-// writer is a [statelog.Log].
-type writer interface {
-	Put(ctx context.Context, entries ...statelog.Entry) error
-}
-
 // Log reads and writes the records of one link. Its methods may be called from any goroutine.
 type Log struct {
 	view *offsetsync.View
-	log  writer
+	log  statelog.Writer
 
-	mu      sync.Mutex // guards the maps; a leaf
-	values  map[string]value
-	configs map[string]Configs      // by source topic
-	periods map[string]model.Period // by source topic; "" is the link's
+	values  *statelog.Table[string, value] // by key
+	configs *statelog.Table[string, value] // the few that are of kindConfigs, by source topic
 }
 
 // New returns the log of the view's link. Call it before the view runs.
-func New(view *offsetsync.View, log writer) *Log {
-	s := &Log{view: view, log: log, values: make(map[string]value), configs: make(map[string]Configs), periods: make(map[string]model.Period)}
+func New(view *offsetsync.View, log statelog.Writer) *Log {
+	whole := statelog.Keys[string]{
+		Format: func(key string) (string, int32) { return key, statelog.LinkPartition },
+		Parse:  func(key string) (string, bool) { return key, true },
+	}
+	decode := statelog.Strict[value](offsetsync.DecodeJSON)
+	s := &Log{view: view, log: log, values: statelog.NewTable(whole, decode), configs: statelog.NewTable(statelog.Named(kind, kindConfigs), decode)}
 	view.Handle(kind, s.read)
 	return s
 }
 
-func (s *Log) read(e statelog.Entry) error {
-	var v value
-	if e.Value != nil {
-		if err := offsetsync.DecodeJSON(e.Key, e.Value, &v); err != nil {
-			return err
-		}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch what, topic, _ := strings.Cut(strings.TrimPrefix(e.Key, kind+"/"), "/"); what { // a topic name needs no escaping
-	case kindConfigs:
-		setOrDelete(s.configs, topic, v.Configs)
-	case kindPeriod:
-		setOrDelete(s.periods, topic, v.Period)
-	default:
-		s.values[e.Key] = v
-	}
-	return nil
-}
+func (s *Log) read(e statelog.Entry) error { return cmp.Or(s.values.Read(e), s.configs.Read(e)) }
 
-func setOrDelete[V any](m map[string]V, key string, v *V) {
-	if v == nil {
-		delete(m, key)
-	} else {
-		m[key] = *v
-	}
+// get returns the zero value if a key has none.
+func (s *Log) get(key string) value {
+	v, _ := s.values.Get(key)
+	return v
 }
 
 // put stores values by key, and returns when they have been read back. The zero value deletes its key.
 func (s *Log) put(ctx context.Context, values map[string]value) error {
-	if len(values) == 0 {
-		return nil
-	}
-	entries := make([]statelog.Entry, 0, len(values))
+	var changes []statelog.Change
 	for key, v := range values {
-		e := statelog.Entry{Key: key}
-		if v != (value{}) {
-			var err error
-			v.V = 1
-			if e.Value, err = json.Marshal(v); err != nil {
-				return fmt.Errorf("encode %s: %w", key, err)
-			}
+		if v == (value{}) {
+			changes = append(changes, s.values.Delete(key))
+		} else {
+			changes = append(changes, s.values.Set(key, v))
 		}
-		entries = append(entries, e)
 	}
-	if err := s.log.Put(ctx, entries...); err != nil {
-		return err
-	}
-	return s.view.Barrier(ctx)
+	return statelog.Commit(ctx, s.log, s.view, "", changes...)
 }
 
 // Now returns what "now" is for a relative setting in a topic, or in the link as a whole if topic is "". It reports false if none
 // is stored.
 func (s *Log) Now(setting, topic string) (time.Time, bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	ms := max(s.values[nowKey(setting, "")].Now, s.values[nowKey(setting, topic)].Now)
+	ms := max(s.get(nowKey(setting, "")).Now, s.get(nowKey(setting, topic)).Now)
 	return time.UnixMilli(ms), ms > 0
 }
 
@@ -156,9 +117,7 @@ func nowKey(setting, topic string) string {
 
 // End returns where a lane last reached stop_at, and false if it never did.
 func (s *Log) End(l model.Lane) (End, bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if end := s.values[endKey(l)].End; end != nil {
+	if end := s.get(endKey(l)).End; end != nil {
 		return *end, true
 	}
 	return End{}, false
@@ -179,9 +138,13 @@ func endKey(l model.Lane) string {
 
 // Configs returns the configs that are still to be restored, by source topic.
 func (s *Log) Configs() map[string]Configs {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return maps.Clone(s.configs)
+	due := make(map[string]Configs)
+	for topic, v := range s.configs.All() {
+		if v.Configs != nil {
+			due[topic] = *v.Configs
+		}
+	}
+	return due
 }
 
 // SetConfigs stores configs to be restored, by source topic. nil says that a topic's are restored.

@@ -1,7 +1,6 @@
 package slicelog
 
 import (
-	"encoding/json"
 	"os"
 	"strings"
 	"testing"
@@ -9,6 +8,7 @@ import (
 
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
+	"lockstep/offsetsync"
 )
 
 func TestLog_ReadsTheGoldenRecords(t *testing.T) {
@@ -17,16 +17,15 @@ func TestLog_ReadsTheGoldenRecords(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &Log{values: make(map[string]value), configs: make(map[string]Configs), periods: make(map[string]model.Period)}
+	log := statelog.New(nil, "staging", statelog.Options{})
+	s := New(offsetsync.NewView(log), log)
 	for line := range strings.Lines(string(golden)) {
 		key, text, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if err := s.read(statelog.Entry{Key: key, Value: []byte(text)}); err != nil {
 			t.Fatal(err)
 		}
-		if v, ok := s.values[key]; ok {
-			if again, _ := json.Marshal(v); string(again) != text {
-				t.Errorf("%s is written as %s, want %s", key, again, text)
-			}
+		if again := s.values.Set(key, s.get(key)).Value; string(again) != text {
+			t.Errorf("%s is written as %s, want %s", key, again, text)
 		}
 	}
 	for topic, want := range map[string]int64{"": 1769846400000, "orders": 1769932800000, "users": 1769846400000, "other": 1769846400000} {

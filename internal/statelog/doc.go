@@ -1,7 +1,7 @@
 // Package statelog owns the topic lockstep.<link>.state on the target: its settings, the order in which entries reach
 // it, and reading all of it from the start.
 //
-// It knows keys and bytes, not what they mean; offsetsync, checkpoint and topicsync give them meaning.
+// It knows keys and bytes, not what they mean. A package that needs only the newest JSON record of each key uses a [Table].
 //
 // Invariants that the readers of the state build upon:
 //   - entries that one Put holds for one partition, and those of Puts that came one after the other, stand in the log in

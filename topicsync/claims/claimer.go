@@ -124,7 +124,7 @@ func (c *Claimer) load() {
 	case c.claims == nil:
 		c.claims, c.changes = c.journal.all(), changes
 	case changes != c.changes:
-		maps.Copy(c.claims, c.journal.stored())
+		maps.Copy(c.claims, c.journal.claims.All())
 		c.changes = changes
 	}
 }
@@ -223,7 +223,7 @@ func (c *Claimer) round(ctx context.Context, r Request, f facts, changes map[str
 		was := c.claims[t.Name]
 		since, waits := c.waiting[t.Name]
 		next, why := f.judge(t, was, waits && f.now.Sub(since) > patience)
-		if was.V == 0 || !next.equal(was) || next.State == pending && !f.announced {
+		if !was.Stored || !next.equal(was) || next.State == pending && !f.announced {
 			write[t.Name] = next
 		}
 		if _, refused := errors.AsType[*Refusal](why); why == nil || refused {

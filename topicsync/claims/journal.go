@@ -2,11 +2,9 @@ package claims
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
-	"sync"
+	"sync/atomic"
 
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
@@ -14,13 +12,11 @@ import (
 
 // The keys: mirror/TOPIC for the claim of a source topic, and one record for all warnings.
 const (
-	kindClaim     = "mirror"
-	kindWarnings  = "mirror-warnings"
-	recordVersion = 1
+	kindClaim    = "mirror"
+	kindWarnings = "mirror-warnings"
 )
 
 type warningsRecord struct {
-	V        int       `json:"v"`
 	Warnings []Warning `json:"warnings"`
 }
 
@@ -29,66 +25,56 @@ type Journal struct {
 	view *offsetsync.View
 	log  *statelog.Log
 
-	mu       sync.Mutex       // guards the fields below; a leaf
-	claims   map[string]claim // by source topic
-	warnings []Warning
-	changes  int // of claims
+	claims   *statelog.Table[string, claim] // by source topic
+	warnings *statelog.Table[statelog.Only, warningsRecord]
+	changes  atomic.Int64 // of claims; counted after they show
 }
+
+var claimKeys = statelog.Spread(kindClaim)
 
 // NewJournal returns the journal of the view's link. Call it before the view runs; it is complete after the view's first
 // Barrier.
 func NewJournal(view *offsetsync.View, log *statelog.Log) *Journal {
-	j := &Journal{view: view, log: log, claims: make(map[string]claim)}
+	j := &Journal{view: view, log: log, claims: statelog.NewTable(claimKeys, decodeClaim),
+		warnings: statelog.NewTable(statelog.Single(kindWarnings), statelog.Strict[warningsRecord](offsetsync.DecodeJSON))}
 	view.Handle(kindClaim, j.readClaim)
-	view.Handle(kindWarnings, j.readWarnings)
+	view.Handle(kindWarnings, j.warnings.Read)
 	return j
 }
 
-func (j *Journal) readClaim(e statelog.Entry) error {
-	parts, _ := statelog.SplitKey(e.Key)
-	if len(parts) != 2 {
-		return fmt.Errorf("read state record %s: %w: want %s/TOPIC", e.Key, offsetsync.ErrMalformed, kindClaim)
+// decodeClaim takes a tombstone for a released claim.
+func decodeClaim(e statelog.Entry) (*claim, error) {
+	c := &claim{State: released, Stored: e.Value != nil}
+	if !c.Stored {
+		return c, nil
 	}
-	c := claim{State: released}
-	if e.Value != nil {
-		if err := offsetsync.DecodeJSON(e.Key, e.Value, &c); err != nil {
-			return err
-		}
-	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if was, ok := j.claims[parts[1]]; !ok || !was.equal(c) {
-		j.claims[parts[1]] = c
-		j.changes++
-	}
-	return nil
+	return c, offsetsync.DecodeJSON(e.Key, e.Value, c)
 }
 
-func (j *Journal) readWarnings(e statelog.Entry) error {
-	var r warningsRecord
-	if e.Value != nil {
-		if err := offsetsync.DecodeJSON(e.Key, e.Value, &r); err != nil {
-			return err
-		}
+func (j *Journal) readClaim(e statelog.Entry) error {
+	topic, ok := claimKeys.Parse(e.Key)
+	if !ok {
+		return fmt.Errorf("read state record %s: %w: want %s/TOPIC", e.Key, offsetsync.ErrMalformed, kindClaim)
 	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.warnings = r.Warnings
+	was, known := j.claims.Get(topic)
+	if err := j.claims.Read(e); err != nil {
+		return err
+	}
+	if now, _ := j.claims.Get(topic); !known || !was.equal(now) {
+		j.changes.Add(1)
+	}
 	return nil
 }
 
 // Warnings returns what the link could not verify at its last check.
 func (j *Journal) Warnings() []Warning {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return slices.Clone(j.warnings)
+	r, _ := j.warnings.Get(statelog.Only{})
+	return slices.Clone(r.Warnings)
 }
 
 // Refused returns why the link may not copy a source topic, and the mirror in question. The refusal is nil when there is none.
 func (j *Journal) Refused(topic string) (r *Refusal, mirror string) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	c := j.claims[topic]
+	c, _ := j.claims.Get(topic)
 	return c.Refusal, c.Mirror
 }
 
@@ -104,22 +90,11 @@ func (j *Journal) Held() map[string]string {
 }
 
 // Changes counts the changes of claims that the journal has read.
-func (j *Journal) Changes() int {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.changes
-}
-
-// stored returns the stored claims, by source topic.
-func (j *Journal) stored() map[string]claim {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return maps.Clone(j.claims)
-}
+func (j *Journal) Changes() int { return int(j.changes.Load()) }
 
 // all returns the stored claims, and a held one for each topic that has lanes and no claim: an older release copied it.
 func (j *Journal) all() map[string]claim {
-	out := j.stored()
+	out := j.claims.All()
 	owner, _ := j.view.Claim()
 	for _, id := range j.view.Lanes() {
 		if _, ok := out[id.Topic]; ok {
@@ -145,27 +120,12 @@ func (j *Journal) stops() (n int, inForce bool) {
 
 // put stores claims, and the warnings if they have changed. It returns when the journal shows them.
 func (j *Journal) put(ctx context.Context, claims map[string]claim, warnings []Warning) error {
-	entries := make([]statelog.Entry, 0, len(claims)+1)
+	var changes []statelog.Change
 	for topic, c := range claims {
-		c.V = recordVersion
-		value, err := json.Marshal(c)
-		if err != nil {
-			return fmt.Errorf("encode the claim of topic %s: %w", topic, err)
-		}
-		entries = append(entries, statelog.Entry{Partition: statelog.PartitionOf(topic, 0), Key: statelog.Key(kindClaim, topic), Value: value})
+		changes = append(changes, j.claims.Set(topic, c))
 	}
 	if !slices.Equal(warnings, j.Warnings()) {
-		value, err := json.Marshal(warningsRecord{V: recordVersion, Warnings: warnings})
-		if err != nil {
-			return fmt.Errorf("encode warnings: %w", err)
-		}
-		entries = append(entries, statelog.Entry{Partition: statelog.LinkPartition, Key: kindWarnings, Value: value})
+		changes = append(changes, j.warnings.Set(statelog.Only{}, warningsRecord{warnings}))
 	}
-	if len(entries) == 0 {
-		return nil
-	}
-	if err := j.log.Put(ctx, entries...); err != nil {
-		return err
-	}
-	return j.view.Barrier(ctx)
+	return statelog.Commit(ctx, j.log, j.view, "", changes...)
 }

@@ -105,7 +105,7 @@ func TestJudge_Cases(t *testing.T) {
 	t.Parallel()
 	now := time.UnixMilli(1e12)
 	of := func(link, cluster string, s state, since int64) claim {
-		return claim{V: 1, Mirror: "t", State: s, Origins: []hop{{Cluster: cluster, Link: link, Pending: s == pending, Since: since}}}
+		return claim{Stored: true, Mirror: "t", State: s, Origins: []hop{{Cluster: cluster, Link: link, Pending: s == pending, Since: since}}}
 	}
 	only := func(c claim) survey { return survey{claims: map[string][]linkClaim{"t": {{c.last().Link, c}}}} }
 	unreadable := survey{err: errors.New("no leader")}

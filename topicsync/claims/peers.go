@@ -138,7 +138,7 @@ func (p *peer) read(ctx context.Context, c *kafka.Cluster, link string, t kafka.
 	p.changes = p.journal.Changes()
 	p.claims = p.journal.all()
 	stops, failedOver := p.journal.stops()
-	maps.DeleteFunc(p.claims, func(_ string, c claim) bool { return failedOver || c.V > 0 && c.Stops != stops })
+	maps.DeleteFunc(p.claims, func(_ string, c claim) bool { return failedOver || c.Stored && c.Stops != stops })
 	return nil
 }
 

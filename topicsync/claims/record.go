@@ -18,7 +18,7 @@ const (
 
 // claim is the stored claim of a link on the mirror of one source topic.
 type claim struct {
-	V      int    `json:"v"`
+	Stored bool   `json:"-"` // it was read from the state topic
 	Mirror string `json:"mirror"`
 	State  state  `json:"state"`
 	// Stops is how often the link had been failed over when it made the claim. After another failover it has to claim again.

@@ -23,17 +23,9 @@ type Journal struct {
 func NewJournal(view drift.StateReader, log *statelog.Log) *Journal { return newJournal(view, log) }
 
 func newJournal(view drift.StateReader, log drift.StateWriter) *Journal {
+	keys := statelog.Spread(kindTopic)
 	return &Journal{drift.NewJournal[string, Record](view, log, drift.Format[string]{Kind: kindTopic, Shape: "TOPIC", Version: recordVersion,
-		Key: func(topic string) (string, int32) {
-			return statelog.Key(kindTopic, topic), statelog.PartitionOf(topic, 0)
-		},
-		Parse: func(key string) (string, bool) {
-			parts, ok := statelog.SplitKey(key)
-			if !ok || len(parts) != 2 {
-				return "", false
-			}
-			return parts[1], true
-		}})}
+		Key: keys.Format, Parse: keys.Parse})}
 }
 
 // Of returns what is known of a source topic's copy; its maps are not to be changed.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -39,9 +38,9 @@ type Journal[K comparable, R any] struct {
 	format Format[K]
 	log    StateWriter
 
-	mu     sync.Mutex        // guards the fields below
-	logged map[K]R           // what the view has read
-	unread map[K][]*write[R] // this process's writes that the view has not read yet, oldest first
+	mu     sync.Mutex            // guards the fields below
+	logged *statelog.Table[K, R] // what the view has read
+	unread map[K][]*write[R]     // this process's writes that the view has not read yet, oldest first
 }
 
 // write is a record that this process sent to the state topic.
@@ -59,7 +58,8 @@ const readBackTimeout = time.Minute
 // NewJournal returns a journal that follows the view. It has to be called before the view runs, and is complete after the
 // view's first Barrier.
 func NewJournal[K comparable, R any](view StateReader, log StateWriter, format Format[K]) *Journal[K, R] {
-	j := &Journal[K, R]{format: format, log: log, logged: make(map[K]R), unread: make(map[K][]*write[R])}
+	logged := statelog.NewTable(statelog.Keys[K]{Format: format.Key, Parse: format.Parse}, statelog.Strict[R](statelog.Version(format.Version).Unmarshal))
+	j := &Journal[K, R]{format: format, log: log, logged: logged, unread: make(map[K][]*write[R])}
 	view.Handle(format.Kind, j.read)
 	return j
 }
@@ -69,45 +69,15 @@ func (j *Journal[K, R]) read(e statelog.Entry) error {
 	if !ok {
 		return fmt.Errorf("state record %q: want %s/%s", e.Key, j.format.Kind, j.format.Shape)
 	}
-	record, err := j.decode(e)
-	if err != nil {
-		return err
-	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	apply(j.logged, key, record)
+	if err := j.logged.Read(e); err != nil {
+		return err
+	}
 	writes := j.unread[key]
 	j.unread[key] = writes[1+slices.IndexFunc(writes, func(w *write[R]) bool { return bytes.Equal(w.value, e.Value) }):]
 	j.dropLocked(key, func(w *write[R]) bool { return w.durable && time.Since(w.at) > readBackTimeout })
 	return nil
-}
-
-// decode returns nil for a tombstone.
-func (j *Journal[K, R]) decode(e statelog.Entry) (record *R, err error) {
-	if e.Value == nil {
-		return nil, nil
-	}
-	var head struct {
-		V int `json:"v"`
-	}
-	if err = json.Unmarshal(e.Value, &head); err == nil && head.V != j.format.Version {
-		return nil, fmt.Errorf("state record %q has version %d, this lockstep knows %d: update it", e.Key, head.V, j.format.Version)
-	}
-	if err == nil {
-		err = json.Unmarshal(e.Value, &record)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("state record %q: %w", e.Key, err)
-	}
-	return record, nil
-}
-
-func apply[K comparable, R any](records map[K]R, key K, record *R) {
-	if record == nil {
-		delete(records, key)
-		return
-	}
-	records[key] = *record
 }
 
 // dropLocked stops waiting for some writes of a key.
@@ -129,19 +99,20 @@ func (j *Journal[K, R]) Get(key K) (record R, ok bool) {
 			return *w.record, true
 		}
 	}
-	record, ok = j.logged[key]
-	return record, ok
+	return j.logged.Get(key)
 }
 
 // All returns every record.
 func (j *Journal[K, R]) All() map[K]R {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	records := maps.Clone(j.logged)
+	records := j.logged.All()
 	for key, writes := range j.unread {
 		for _, w := range writes {
-			if w.durable {
-				apply(records, key, w.record)
+			if w.durable && w.record == nil {
+				delete(records, key)
+			} else if w.durable {
+				records[key] = *w.record
 			}
 		}
 	}

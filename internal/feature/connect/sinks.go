@@ -26,17 +26,9 @@ type Sinks struct {
 
 // NewSinks returns the sinks of the view's link. It has to be called before the view runs.
 func NewSinks(view drift.StateReader, log drift.StateWriter) *Sinks {
+	keys := statelog.Spread(kindSink) // in the partition of the group's offsets, and so read before them
 	return &Sinks{drift.NewJournal[string, sinkRecord](view, log, drift.Format[string]{Kind: kindSink, Shape: "GROUP", Version: recordVersion,
-		Key: func(group string) (string, int32) { // in the partition of the group's offsets, and so read before them
-			return statelog.Key(kindSink, group), statelog.PartitionOf(group, 0)
-		},
-		Parse: func(key string) (string, bool) {
-			parts, ok := statelog.SplitKey(key)
-			if !ok || len(parts) != 2 {
-				return "", false
-			}
-			return parts[1], true
-		}})}
+		Key: keys.Format, Parse: keys.Parse})}
 }
 
 // Apply returns the link with the stored sinks, including those that are stored later.

@@ -2,12 +2,9 @@ package repartition
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
-	"sync"
 
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
@@ -19,7 +16,6 @@ const kind = "repartition"
 
 // progress is the stored state of one topic.
 type progress struct {
-	V int `json:"v"`
 	model.Identity
 	// Born says that the topic is younger than the link, and is copied from its beginning. It matters until there are Cursors.
 	Born bool `json:"born,omitempty"`
@@ -36,53 +32,28 @@ type cursor struct {
 
 // Journal reads and writes the progress of one link's repartitioned topics. Its methods may be called from any goroutine.
 type Journal struct {
-	view *offsetsync.View
-	log  *statelog.Log
-
-	mu     sync.Mutex
-	topics map[string]progress // the values are never changed
+	view   *offsetsync.View
+	log    *statelog.Log
+	topics *statelog.Table[string, progress]
 }
 
 // NewJournal returns the journal of the view's link. Call it before the view runs.
 func NewJournal(view *offsetsync.View, log *statelog.Log) *Journal {
-	j := &Journal{view: view, log: log, topics: make(map[string]progress)}
-	view.Handle(kind, j.read)
+	j := &Journal{view: view, log: log, topics: statelog.NewTable(statelog.Named(kind), statelog.Strict[progress](offsetsync.DecodeJSON))}
+	view.Handle(kind, j.topics.Read)
 	return j
-}
-
-func (j *Journal) read(e statelog.Entry) error {
-	topic := strings.TrimPrefix(e.Key, kind+"/") // a topic name needs no escaping
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if e.Value == nil {
-		delete(j.topics, topic)
-		return nil
-	}
-	var p progress
-	if err := offsetsync.DecodeJSON(e.Key, e.Value, &p); err != nil {
-		return err
-	}
-	j.topics[topic] = p
-	return nil
-}
-
-func (j *Journal) stored(topic string) (progress, bool) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	p, ok := j.topics[topic]
-	return p, ok
 }
 
 // of returns a topic's progress if it is about the mirror that now exists.
 func (j *Journal) of(topic string, now model.Identity) (progress, bool) {
-	p, _ := j.stored(topic)
+	p, _ := j.topics.Get(topic)
 	was, ok := j.Identity(topic)
 	return p, ok && was.DstTopic == now.DstTopic && !was.Dst.Differs(now.Dst)
 }
 
 // Identity returns the source topic and the mirror between which a topic was repartitioned, unless lanes have copied it since.
 func (j *Journal) Identity(topic string) (model.Identity, bool) {
-	p, ok := j.stored(topic)
+	p, ok := j.topics.Get(topic)
 	if !ok || j.hasLanes(topic) {
 		return model.Identity{}, false
 	}
@@ -95,10 +66,8 @@ func (j *Journal) hasLanes(topic string) bool {
 
 // Cursors returns the next source offset of each partition that has one.
 func (j *Journal) Cursors() map[model.Lane]int64 {
-	j.mu.Lock()
-	defer j.mu.Unlock()
 	out := make(map[model.Lane]int64)
-	for topic, p := range j.topics {
+	for topic, p := range j.topics.All() {
 		for n, c := range p.Cursors {
 			out[model.Lane{Link: j.log.Link(), Topic: topic, Partition: n}] = c.Next
 		}
@@ -108,35 +77,24 @@ func (j *Journal) Cursors() map[model.Lane]int64 {
 
 // Topics returns the source topics that have progress, in order.
 func (j *Journal) Topics() []string {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return slices.Sorted(maps.Keys(j.topics))
+	return slices.Sorted(maps.Keys(j.topics.All()))
 }
 
 func (j *Journal) store(ctx context.Context, topic string, p progress) error {
-	p.V = 1
-	value, err := json.Marshal(p)
-	if err != nil {
-		return fmt.Errorf("encode the progress of topic %s: %w", topic, err)
-	}
-	return j.put(ctx, topic, value)
+	return j.put(ctx, topic, j.topics.Set(topic, p))
 }
 
 // Forget removes a topic's progress, if it has any.
 func (j *Journal) Forget(ctx context.Context, topic string) error {
-	if _, ok := j.stored(topic); !ok {
+	if _, ok := j.topics.Get(topic); !ok {
 		return nil
 	}
-	return j.put(ctx, topic, nil)
+	return j.put(ctx, topic, j.topics.Delete(topic))
 }
 
 // put returns when the record has been read back.
-func (j *Journal) put(ctx context.Context, topic string, value []byte) error {
-	err := j.log.Put(ctx, statelog.Entry{Key: statelog.Key(kind, topic), Value: value})
-	if err == nil {
-		err = j.view.Barrier(ctx)
-	}
-	if err != nil {
+func (j *Journal) put(ctx context.Context, topic string, c statelog.Change) error {
+	if err := statelog.Commit(ctx, j.log, j.view, "", c); err != nil {
 		return fmt.Errorf("store the progress of topic %s: %w", topic, err)
 	}
 	return nil

@@ -205,12 +205,12 @@ func (t *topic) open(ctx context.Context) error {
 		return stop
 	}
 	if _, ok := t.Journal.of(t.name, t.identity); !ok {
-		_, before := t.Journal.stored(t.name)
+		_, before := t.Journal.topics.Get(t.name)
 		if err := t.begin(ctx, t.born && !before && !t.Journal.hasLanes(t.name)); err != nil {
 			return err
 		}
 	}
-	t.stored, _ = t.Journal.stored(t.name)
+	t.stored, _ = t.Journal.topics.Get(t.name)
 	for n, p := range t.partitions {
 		p.cursor, p.begun = t.stored.Cursors[n]
 	}
