@@ -135,8 +135,9 @@ func (c *Cluster) Unresponsive() string {
 			waitsForOthers[conn.addr] = conn.late
 		}
 	}
+	describe := c.connectionProblem
 	if len(failed) == 0 { // otherwise those brokers explain the rest
-		failed = waitsForOthers
+		failed, describe = waitsForOthers, func(broker string, late error) string { return broker + " " + late.Error() }
 	}
 	const most = 3
 	var out []string
@@ -144,7 +145,7 @@ func (c *Cluster) Unresponsive() string {
 		if len(out) == most {
 			return fmt.Sprintf("%s; %d more brokers fail", strings.Join(out, "; "), len(failed)-most)
 		}
-		out = append(out, c.connectionProblem(c.brokerAt(addr), failed[addr]))
+		out = append(out, describe(c.brokerAt(addr), failed[addr]))
 	}
 	return strings.Join(out, "; ")
 }
@@ -162,9 +163,6 @@ func (c *Cluster) brokerAt(addr string) string {
 }
 
 func (c *Cluster) connectionProblem(broker string, err error) string {
-	if errors.Is(err, errUnacknowledged) || errors.Is(err, errOffsetsHeld) || errors.Is(err, errForwarded) {
-		return broker + " " + err.Error()
-	}
 	if cause, remedy := c.diagnose(err); cause != "" {
 		return fmt.Sprintf("%s: %s (%s)", broker, cause, remedy)
 	}
