@@ -18,10 +18,10 @@ func (l *loader) checkRules(i int) {
 		link.ruleSelector = newRuleSelector(*link)
 	}
 	// With stop_at, retention stays open, so that the mirror keeps a finished slice.
-	if link.Staging() && link.StopAt == "" && !l.has(at.add("configs", "retention")) {
+	if link.Allows().OtherClients && link.StopAt == "" && !l.has(at.add("configs", "retention")) {
 		link.Configs.Retention = "source" // trimming would delete the records of staging's own producers, however new
 	}
-	if link.Staging() && link.Drill.Every > 0 {
+	if !link.Allows().Failover && link.Drill.Every > 0 {
 		l.reject(at.add("drill", "every"), "a staging link has no failover to rehearse", "0")
 	}
 	ruled := l.has(at.add("rules")) || !s.absent("unmasked")
@@ -29,7 +29,7 @@ func (l *loader) checkRules(i int) {
 	case !ruled && s.set("mask_key"):
 		l.reject(at.add("mask_key"), "has no effect without rules: every topic would be copied unmasked", "rules, or no mask_key")
 	case !ruled:
-	case !link.Staging() && l.ok(at.add("purpose")):
+	case !link.Allows().Rules && l.ok(at.add("purpose")):
 		for _, key := range []string{"rules", "unmasked"} {
 			if s.set(key) || key == "rules" && l.has(at.add(key)) {
 				l.reject(at.add(key), "needs purpose: staging, because a standby must be an exact copy", "")

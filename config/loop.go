@@ -56,9 +56,9 @@ func (l *loader) checkReverse(i int) {
 		wrong = fmt.Sprintf("link %s is itself a reverse link", back.ReverseOf)
 	case l.config.Links[j].Source != back.Target || l.config.Links[j].Target != back.Source:
 		wrong = fmt.Sprintf("link %s leads from %s to %s", back.ReverseOf, l.config.Links[j].Source, l.config.Links[j].Target)
-	case l.config.Links[j].Staging():
+	case !l.config.Links[j].Allows().Failover:
 		wrong = fmt.Sprintf("link %s is a staging link, and nothing is copied back from staging", back.ReverseOf)
-	case back.Staging():
+	case !back.Allows().Failover:
 		wrong = "a staging link cannot be a reverse link"
 	case twice < i:
 		wrong = fmt.Sprintf("link %s is already its reverse link", l.config.Links[twice].Name)

@@ -24,7 +24,7 @@ const clockSkew = 5 * time.Minute
 // mistakes returns a warning for each valid setting that cannot do what it was meant to, whatever the source holds. They are no
 // errors, since files that have them have always loaded.
 func (l Link) mistakes() (out []string) {
-	if l.StopAt != "" && !l.Staging() {
+	if l.StopAt != "" && !l.Allows().Slices {
 		out = append(out, "stop_at is set, so this standby link is never safe to fail over")
 	}
 	if m, err := when.ParseStart(l.Start, time.UTC, time.Now()); err == nil && time.Until(m.At) > clockSkew {

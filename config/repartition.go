@@ -29,7 +29,7 @@ func (l *loader) checkRepartition(i int) {
 	}
 	link.repartition = compilePatterns(link.Repartition)
 	switch {
-	case !link.Staging() && l.ok(at.add("purpose")):
+	case !link.Allows().Rules && l.ok(at.add("purpose")):
 		l.reject(at.add("repartition"), "needs purpose: staging, because a standby must be an exact copy", "")
 	case link.StopAt == "" && l.has(at.add("configs", "retention")) && link.Configs.Trims():
 		l.reject(at.add("configs", "retention"), "would keep the records of repartitioned topics forever", "source")

@@ -7,12 +7,6 @@ import (
 	"lockstep/internal/base/input"
 )
 
-// The purposes of a link.
-const (
-	PurposeStandby = "standby"
-	PurposeStaging = "staging"
-)
-
 // Rule says what happens to the records of some topics before they are written to the target.
 type Rule struct {
 	Topics    []string `yaml:"topics" json:"topics"`         // patterns for whole names on the source
@@ -91,9 +85,6 @@ func ruleKeys() []Key {
 			Advice: "Add one for each field with personal data."},
 	}, maskKeys()...)
 }
-
-// Staging reports whether the link feeds a test environment instead of a standby.
-func (l Link) Staging() bool { return l.Purpose == PurposeStaging }
 
 // HasRules reports whether the link copies only the topics that have a rule or that Unmasked names.
 func (l Link) HasRules() bool { return len(l.Rules) > 0 || len(l.Unmasked) > 0 }

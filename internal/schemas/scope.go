@@ -62,7 +62,7 @@ func (s *scope) roleOf(v version) role {
 	r := role{target: v.Subject, rewritable: s.link.Schemas.Rewrites() && prefix == "", rewriteKey: "schemas.rewrite_values"}
 	topic, suffix, named := splitSubject(v)
 	if !named {
-		r.wanted = !s.link.Staging() // any record may use it, but staging gets only what it is known to need
+		r.wanted = s.link.Allows().AllSchemas // any record may use it, but staging gets only what it is known to need
 	} else if r.wanted, _ = s.link.Selects(topic); r.wanted {
 		r.target, r.topic = prefix+s.link.TargetTopic(topic)+"-"+suffix, topic
 		switch parts := s.Rewrites(topic); suffix {

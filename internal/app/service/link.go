@@ -142,7 +142,7 @@ func (l *link) retune(cfg config.Link, all []config.Link) error {
 }
 
 func tuningOf(cfg config.Link) (replicator.Tuning, error) {
-	t := replicator.Tuning{PauseOnGap: cfg.OnGap == "pause", BytesPerSecond: cfg.Limits.BytesPerSecond, SharedLimit: cfg.Staging()}
+	t := replicator.Tuning{PauseOnGap: cfg.OnGap == "pause", BytesPerSecond: cfg.Limits.BytesPerSecond, SharedLimit: !cfg.Allows().LimitPerNode}
 	err := tuneSlice(&t, cfg)
 	return t, err
 }

@@ -163,7 +163,7 @@ func (l *link) makeDeletable(ctx context.Context, plan []standby.RefreshStep) er
 
 // keepRestored restores, until ctx ends, the configs that an interrupted refresh left changed.
 func (l *link) keepRestored(ctx context.Context) {
-	for l.cfg.Staging() || len(l.Slices.Configs()) > 0 {
+	for l.cfg.Allows().Refresh || len(l.Slices.Configs()) > 0 {
 		if l.restoreConfigs(ctx); !pause.For(ctx, retryEvery) {
 			return
 		}

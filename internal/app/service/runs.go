@@ -55,7 +55,7 @@ func (k runKeeper) Failover(ctx context.Context, link string, r api.FailoverRequ
 		})
 		if errors.Is(err, failover.ErrTaken) { // by an abort or a resume, which reports the outcome
 			err = api.Refused(status+" shows what became of it", "%v", err)
-		} else if err != nil && !d.Offline.LinkConfig(link).Staging() {
+		} else if err != nil && d.Offline.LinkConfig(link).Allows().Failover {
 			k.b.n.log.Error("failover stopped", "kind", k.kind, "link", link, "run", run.ID, "error", err)
 		}
 		if run.ID == "" {

@@ -17,7 +17,7 @@ import (
 
 // safety answers whether a failover would be safe now, by the plan's judgement and from what this node knows without a request.
 func (r *running) safety(s replicator.LinkStatus) (api.Safety, []model.Finding) {
-	if r.cfg.Staging() {
+	if !r.cfg.Allows().Failover {
 		return api.SafetyNotApplicable(), nil
 	}
 	l := r.link
@@ -65,7 +65,7 @@ func (r *running) safety(s replicator.LinkStatus) (api.Safety, []model.Finding) 
 
 // noteSource stores, as long as this node copies, what it sees of the source: when both are gone that tells what was lost.
 func (l *link) noteSource(ctx context.Context) {
-	for wait := time.Second; !l.cfg.Staging() && pause.For(ctx, wait); {
+	for wait := time.Second; l.cfg.Allows().Failover && pause.For(ctx, wait); {
 		wait = l.noteLanes(ctx)
 	}
 }
@@ -85,7 +85,7 @@ func (l *link) noteLanes(ctx context.Context) time.Duration {
 
 // noteOnce stores at the end of run --once what a running link stores all the time for the failover verdict.
 func (l *link) noteOnce(ctx context.Context) {
-	if !l.ready.Load() || l.cfg.Staging() {
+	if !l.ready.Load() || !l.cfg.Allows().Failover {
 		return
 	}
 	l.noteLanes(ctx)
@@ -114,7 +114,7 @@ func (l *link) keepInventory(ctx context.Context) {
 
 // storeInventory stores the source's topics and groups as the link saw them last.
 func (l *link) storeInventory(ctx context.Context, groups checkpoint.Pass) error {
-	if l.cfg.Staging() {
+	if !l.cfg.Allows().Failover {
 		return nil // only a failover reads it
 	}
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)

@@ -126,14 +126,14 @@ func (l *link) checkContinues(ctx context.Context) error {
 
 // logPeriod says that an earlier --from or --to still applies.
 func (l *link) logPeriod() {
-	if p := l.Slices.Period(""); l.cfg.Staging() && !p.IsZero() && l.period.IsZero() && l.firstRefresh == nil {
+	if p := l.Slices.Period(""); l.cfg.Allows().Slices && !p.IsZero() && l.period.IsZero() && l.firstRefresh == nil {
 		l.log.Info("an earlier --from or --to applies until the link is refreshed", "slice", standby.SliceText(standby.WithPeriod(l.cfg, p)))
 	}
 }
 
 // warnOfLostKeys logs the compacted topics of which a run has left out records. A refresh has them in its plan.
 func (l *link) warnOfLostKeys(ctx context.Context) {
-	if !l.cfg.Staging() || l.firstRefresh != nil {
+	if !l.cfg.Allows().Slices || l.firstRefresh != nil {
 		return
 	}
 	check := standby.KeyCheck{Source: l.src, Slice: func(topic string) config.Link { return l.SliceOf(l.cfg, topic) }}

@@ -39,7 +39,7 @@ const (
 // watchTarget checks until ctx ends that the target would accept a failover, and that this node reads the state topic to its
 // end. Lanes notice an outage only when they have records to write.
 func (l *link) watchTarget(ctx context.Context) {
-	if l.cfg.Staging() {
+	if !l.cfg.Allows().Failover {
 		return
 	}
 	var wg sync.WaitGroup

@@ -128,7 +128,7 @@ func (n *list) target(l config.Link) {
 		n.add(Topic, topics, "deleting records that the source deleted (configs.retention: open)", Delete)
 	}
 	n.option(Topic, topics, "lockstep lanes rebuild, which empties a copy", Delete)
-	if l.Staging() {
+	if l.Allows().Refresh {
 		n.option(Topic, topics, "lockstep links refresh of a compacted topic", AlterConfigs)
 	}
 	n.add(Cluster, cluster, "reading producer.id.expiration.ms and offsets.retention.minutes", DescribeConfigs)

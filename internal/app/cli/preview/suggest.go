@@ -64,7 +64,7 @@ func (s *sampler) suggest(ctx context.Context) (suggestion, error) {
 // needs returns the lines that a link lacks for the suggested rules.
 func needs(link config.Link) []string {
 	out := []string{}
-	if !link.Staging() {
+	if !link.Allows().Rules {
 		out = append(out, "purpose: staging")
 	}
 	if !link.MaskKey.IsSet() {

@@ -189,7 +189,7 @@ func validate(ctx context.Context, cfg *config.Config, probes bool, sampling Sam
 		guarantees = append(guarantees, p.guarantees(ctx)...)
 		_, ran := v.metas[l.Target].Topics[statelog.Topic(l.Name)]
 		hasRun = hasRun || ran
-		if ran && !l.Staging() && !p.idle {
+		if ran && l.Allows().Failover && !p.idle {
 			v.found = append(v.found, verdictChecks(ctx, cfg, l.Name, log)...)
 		}
 	}

@@ -63,7 +63,7 @@ func (a *app) acknowledge(cmd *cobra.Command, cfg *config.Config, given *flags) 
 }
 
 // store stores a run's outcome, and returns lines on what follows for the failover verdict. A failure is only a warning.
-func store(ctx context.Context, results *verify.Results, recorder *verify.Recorder, r verify.Report, staging bool) (lines string) {
+func store(ctx context.Context, results *verify.Results, recorder *verify.Recorder, r verify.Report, hasVerdict bool) (lines string) {
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
 	if err := recorder.Store(ctx, r); err != nil {
@@ -83,7 +83,7 @@ func store(ctx context.Context, results *verify.Results, recorder *verify.Record
 			what += " that this run did not compare, such as " + s.Mismatches[i].String()
 		}
 		effect := "the failover verdict is no because of"
-		if staging {
+		if !hasVerdict {
 			effect = "lockstep status shows"
 		}
 		lines += fmt.Sprintf("%s %s\n  what to do: %s\n", effect, what, verify.Remedy(s.Mismatches[i].Lane, nil))

@@ -43,7 +43,7 @@ func Deletable(mirror string) kafka.TopicChange {
 
 // PlanRefresh is [State.PlanRefresh] for a link of the configuration.
 func (o *Offline) PlanRefresh(ctx context.Context, name string, order model.Order) ([]RefreshStep, error) {
-	if link, ok := o.cfg.Link(name); ok && !link.Staging() {
+	if link, ok := o.cfg.Link(name); ok && !link.Allows().Refresh {
 		return nil, notStaging(name)
 	}
 	l, err := o.Open(ctx, name)
@@ -69,7 +69,7 @@ func notStaging(link string) error {
 // PlanRefresh says what refreshing an order's source topics would do; without topics, all that the link has copied and still selects.
 // It changes nothing. The caller runs View.
 func (l *State) PlanRefresh(ctx context.Context, src *kafka.Cluster, link config.Link, o model.Order) ([]RefreshStep, error) {
-	if !link.Staging() {
+	if !link.Allows().Refresh {
 		return nil, notStaging(link.Name)
 	}
 	if err := CheckPeriod(link, o.Period); err != nil {

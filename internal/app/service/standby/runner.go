@@ -227,7 +227,7 @@ func (o *Offline) rulesIfAny(link config.Link) *rules.Set {
 
 // RefuseStaging returns the refusal of a failover, failback or drill for a staging link. It needs no cluster.
 func RefuseStaging(cfg *config.Config, name string) error {
-	if link, _ := cfg.Link(name); link.Staging() {
+	if link, _ := cfg.Link(name); !link.Allows().Failover {
 		return api.Refused("use a link with purpose: standby", "link %s has purpose: staging, so its target is not a standby: failover, failback and drills are refused", name)
 	}
 	return nil

@@ -15,10 +15,10 @@ import (
 
 // WithPeriod returns a staging link with a period's times as its Start and StopAt.
 func WithPeriod(link config.Link, p model.Period) config.Link {
-	if link.Staging() && !p.From.IsZero() {
+	if link.Allows().Slices && !p.From.IsZero() {
 		link.Start = when.Text(p.From)
 	}
-	if link.Staging() && !p.To.IsZero() {
+	if link.Allows().Slices && !p.To.IsZero() {
 		link.StopAt = when.Text(p.To)
 	}
 	return link
@@ -42,7 +42,7 @@ func CheckPeriod(link config.Link, p model.Period) error {
 	if p.IsZero() {
 		return nil
 	}
-	if !link.Staging() {
+	if !link.Allows().Slices {
 		return model.Refused(fmt.Errorf("link %s is a standby link, which must be an exact copy; --from and --to need purpose: staging", link.Name))
 	}
 	link = WithPeriod(link, p)
@@ -85,7 +85,7 @@ func (c KeyCheck) Run(ctx context.Context, topics []string) (found []LostKeys) {
 	defer cancel()
 	topics = slices.DeleteFunc(slices.Clone(topics), func(topic string) bool {
 		link := c.Slice(topic)
-		return !link.Staging() || link.StartsEarliest() && link.StopAt == ""
+		return !link.Allows().Slices || link.StartsEarliest() && link.StopAt == ""
 	})
 	cleanups := c.Source.Cleanups(ctx, topics)
 	if maps.DeleteFunc(cleanups, func(_ string, c kafka.Cleanup) bool { return !c.Compacted }); len(cleanups) == 0 {
