@@ -144,7 +144,7 @@ func (l *lane) show(st offsetsync.LaneState) {
 	defer l.mu.Unlock()
 	if l.opening.n == 0 {
 		l.landing.cursor, l.landing.saved, l.landing.savedClean = st.Cursor, st.Cursor, st.Clean
-		l.opening.term, l.opening.n = st.Opening.Term, st.Opening.N
+		l.opening.term, l.opening.n, l.prepare.at.epochs = st.Opening.Term, st.Opening.N, st.Epochs // a recovery reads them with the cursor
 	}
 }
 
