@@ -229,7 +229,8 @@ func (m *Manager) notEmpty(ctx context.Context, es []*entry) {
 			m.later(e.lane, model.ReasonSuperseded, "another start of the lane was stored first")
 			continue
 		}
-		if e.intent.startsEmpty() { // it was written meanwhile
+		// It was written meanwhile, or is retried. No match starts while the lane has an intent.
+		if e.intent.startsEmpty() || m.opt.Adopting.Automatic && e.takes(model.OrderRetry) {
 			e.lane.answer(e.intent, nil)
 		}
 		if empty := e.start == e.end; !empty && !m.opt.Adopting.Automatic {
