@@ -188,6 +188,23 @@ func TestCase_SourceWithoutAnIDIsRecreatedAfterAnAdoption(t *testing.T) {
 	}
 }
 
+// With automatic adoption, a retry of a lane that could not be adopted matches it again.
+func TestCase_RetryOfALaneThatWasNotAdopted(t *testing.T) {
+	t.Parallel()
+	w := newWorld(newShared(t), second{}, noFault, traits{uses: uses{commands: true, adoption: true}})
+	t.Cleanup(w.close)
+	w.exist = worldLanes
+	w.targets[1].stranger(1)
+	p := w.opened("a")
+	w.replicate()
+	p.work(1)
+	if s := p.status(1); s.Reason != model.ReasonNotEmpty {
+		t.Fatalf("want a lane that has stopped as not_empty: %+v", s)
+	}
+	w.features[0].(*operator).give(p, model.OrderRetry, 1, 0)
+	w.mustRest(t)
+}
+
 // second chooses the second thing, where there is one.
 type second struct{}
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"testing"
 
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -138,6 +139,9 @@ func (o *operator) stepCommand(w *world) {
 		kinds = []model.OrderKind{model.OrderPause, model.OrderRebuild}
 	}
 	kind, _ := pickOf(w, kinds)
+	if kind == model.OrderSkip && w.traits.truncations { // a skip discards the leader epochs by which a truncation is found
+		kind = model.OrderRetry
+	}
 	if w.choose.pick(2) == 0 {
 		if kind == model.OrderRetry {
 			o.acceptAll()
@@ -302,7 +306,7 @@ func (o *operator) outdated(g model.Gap) bool {
 	if g.Reason == model.GapMissing {
 		return rebuilt
 	}
-	return isSkip(g) && (o.w.sources[g.Lane.Partition].branched || rebuilt ||
+	return isSkip(g) && (o.w.rulesChanged || rebuilt ||
 		o.gave(model.OrderSkip, g.Lane, func(c *command) bool { return c.To == g.To && !c.done }))
 }
 
@@ -318,4 +322,24 @@ func (o *operator) judge(i int, st offsetsync.LaneState) {
 			o.w.failf("%s: a rebuild deleted the only copy of source record %d, and recorded no gap", lane, c.off)
 		}
 	}
+}
+
+// A lane that starts paused shows its stored cursor, but has not read the leader epochs below it. Its recovery needs the stored ones.
+func TestCase_SourceIsTruncatedWhileALaneStartsPaused(t *testing.T) {
+	t.Parallel()
+	w := newWorld(newShared(t), second{}, noFault, traits{uses: uses{commands: true}})
+	t.Cleanup(w.close)
+	s, p := w.sources[0], w.opened("a")
+	s.append(-1, 2)
+	s.append(-1, 2)
+	s.truncate(2)
+	s.append(-1, 4)
+	p.work(0)
+	w.features[0].(*operator).give(p, model.OrderPause, 0, 0)
+	p.work(0)
+	p.end("killed")
+	w.targets[0].stranger(1) // so the clean end does not count
+	s.swap()
+	w.mustRest(t)
+	w.orphansAre(t, model.Gap{From: 2, To: 6, DstFrom: 2, DstTo: 6})
 }

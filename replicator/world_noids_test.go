@@ -105,9 +105,13 @@ func (n *topicNames) restless(p *proc, i int) string {
 	return ""
 }
 
-// ends also accepts a truncation that is taken for a new topic, if it left no record that both logs have.
+// ends also accepts that a truncation stops a lane as diverged, and that a log which has lost records is taken for a new topic if
+// none can be compared.
 func (n *topicNames) ends(_ *proc, i int, s model.LaneStatus) bool {
 	src, t := n.w.sources[i], n.w.targets[i]
+	if s.State == model.StateStopped && s.Reason == model.ReasonDiverged {
+		return src.recreated || src.branched
+	}
 	if s.State != model.StateStopped || s.Reason != model.ReasonRecreated {
 		return false
 	}
@@ -116,7 +120,7 @@ func (n *topicNames) ends(_ *proc, i int, s model.LaneStatus) bool {
 		return true
 	}
 	common := func(c placed) bool { return !c.lost && t.holds(c) && src.holds(rec{c.off, c.id}) }
-	return src.branched && (n.w.rulesChanged || !slices.ContainsFunc(t.living(), common))
+	return (src.branched || src.start > 0) && (n.w.rulesChanged || !slices.ContainsFunc(t.living(), common))
 }
 
 // trimEpochs makes the oldest leader epoch start at the log start offset, as a broker does. Other runs keep the older epochs. A lane
