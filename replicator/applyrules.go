@@ -239,7 +239,7 @@ func (l *lane) stillWaits(gen uint32, off int64, err error) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case gen != l.gen || !l.open:
+	case gen != l.gen || !l.phase.open():
 		return false
 	case temporary(err):
 		l.fault.atSource = false // a successful fetch does not end it

@@ -20,6 +20,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 )
 
@@ -133,7 +134,7 @@ func TestRules_RecordsThatAreFetchedAgainCountOnce(t *testing.T) {
 	t.Parallel()
 	l, _ := newRuledLane(t, evenOnly(t, "drop"))
 	for n := range uint64(2) {
-		l.begin(2+n, testTerm, model.Cursor{Src: 100, SrcEpoch: -1}, l.m.now())
+		l.begin(offsetsync.Opening{N: 2 + n, Term: testTerm, Origin: model.Cursor{Src: 100, SrcEpoch: -1}})
 		feedValues(t, l, append(numbered(0, 6), "hidden"))
 	}
 	want := model.RuleStatus{Filtered: 3, Dropped: 1, Masks: model.MaskCounts{{Mask: "value.secret", Checked: 3, Matched: 3}}}

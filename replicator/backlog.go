@@ -42,7 +42,7 @@ func (l *lane) backlog() int64 {
 
 // backlogLocked estimates the bytes that wait to be copied, in the lane and on the source.
 func (l *lane) backlogLocked() int64 {
-	if !l.open {
+	if !l.phase.open() {
 		return 0
 	}
 	return l.load.held + l.unfetchedLocked()

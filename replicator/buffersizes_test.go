@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockstep/internal/model"
+	"lockstep/offsetsync"
 )
 
 // addLane opens another lane at source offset 100, with so many offsets waiting on the source.
@@ -13,7 +14,7 @@ func addLane(m *Manager, waiting int64) *lane {
 	id := model.Lane{Link: "dr", Topic: "many", Partition: int32(len(m.lanes))}
 	l := newLane(m, Assignment{Lane: id, Identity: model.Identity{DstTopic: id.Topic}}, m.now())
 	m.lanes[id] = l
-	l.begin(1, testTerm, model.Cursor{Src: 100, SrcEpoch: -1}, m.now())
+	l.begin(offsetsync.Opening{N: 1, Term: testTerm, Origin: model.Cursor{Src: 100, SrcEpoch: -1}})
 	l.observe(0, 100+waiting, 100+waiting, m.now())
 	l.position()
 	return l

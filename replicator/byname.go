@@ -176,7 +176,7 @@ func (l *lane) nextCheck() (nameCheck, bool) {
 	defer l.mu.Unlock()
 	n := &l.names
 	unconfirmed := len(l.prepare.chunks) > 0 && !l.confirmedLocked(&l.prepare.chunks[len(l.prepare.chunks)-1])
-	if !n.fetches || n.known == nil || n.checking || !l.open || l.fetch.forked || !unconfirmed && !n.doubted {
+	if !n.fetches || n.known == nil || n.checking || !l.phase.open() || l.fetch.forked || !unconfirmed && !n.doubted {
 		return nameCheck{}, false
 	}
 	n.checking, n.doubted = true, false

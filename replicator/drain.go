@@ -2,7 +2,6 @@ package replicator
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"lockstep/internal/base/pause"
@@ -56,7 +55,9 @@ func (m *Manager) Depart(lanes []model.Lane, left func(model.Lane)) {
 // departAll begins to end lanes. The returned channel is closed when all have left.
 func (m *Manager) departAll(lanes []*lane, d *departure) (left <-chan struct{}) {
 	for _, l := range lanes {
-		l.depart(d)
+		l.mu.Lock()
+		l.departLocked(d)
+		l.mu.Unlock()
 	}
 	done := make(chan struct{})
 	m.spawn(func(ctx context.Context) {
@@ -83,10 +84,10 @@ func (m *Manager) awaitDrained(ctx context.Context, lanes []*lane, d *departure)
 		var rest []*lane
 		save := false
 		for _, l := range lanes {
-			gone, drained := l.gone(d)
+			gone, drained := l.finishDeparture(d)
 			if !gone {
 				rest = append(rest, l)
-			} else if d.left != nil && l.closed() {
+			} else if d.left != nil && l.currentPhase() == phaseClosed {
 				d.left(l.id)
 			}
 			save = save || drained
@@ -107,71 +108,14 @@ func (m *Manager) awaitDrained(ctx context.Context, lanes []*lane, d *departure)
 	}
 }
 
-func (l *lane) closed() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.state == model.StateClosed
-}
-
 // unsaved reports whether the clean end of a lane is still to be stored.
 func (m *Manager) unsaved(lanes []*lane, d *departure) bool {
 	for _, l := range lanes {
-		if _, drained := l.gone(d); drained {
+		if _, drained := l.finishDeparture(d); drained {
 			return true
 		}
 	}
 	return false
-}
-
-// depart starts to drain the lane. One that is draining already ends as d says.
-func (l *lane) depart(d *departure) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if d.state != model.StateClosed && (l.state == model.StateStopped || l.state == model.StateClosed) {
-		return
-	}
-	l.control.leave, l.draining, l.control.returns = d, true, false
-	if l.open {
-		l.setLocked(model.StateDraining, d.reason, d.detail, l.m.now())
-	}
-}
-
-// gone closes or pauses the lane if it has nothing in flight. drained says that only its clean end is still to be stored.
-func (l *lane) gone(d *departure) (gone, drained bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	switch {
-	case l.control.leave != d: // it was taken up again, or leaves in another way
-		return true, false
-	case l.state == model.StateStopped && d.state != model.StateClosed:
-		l.control.leave, l.draining = nil, false // an operator has to act, whatever else is to be
-		return true, false
-	case l.opening.groups > 0 || len(l.send.inflight) > 0 || l.plan.writes > 0 || l.prepare.running || l.verdict != goOn:
-		return false, false
-	case l.open && l.drainedLocked() && (l.landing.cursor != l.landing.saved || !l.landing.savedClean || len(l.landing.unsaved) > 0),
-		l.landing.exact && (l.landing.cursor != l.landing.saved || !l.landing.savedClean || len(l.landing.unsaved) > 0):
-		return false, true
-	}
-	l.leftLocked(d)
-	return true, false
-}
-
-// errReleased is what an order for the lane hears.
-var errReleased = errors.New("the lane was paused or released meanwhile")
-
-func (l *lane) leftLocked(d *departure) {
-	l.control.leave, l.draining, l.open, l.opening.pending, l.landing.exact = nil, false, false, false, false
-	l.verdict, l.fetch.resolving, l.fault.since = goOn, false, time.Time{}
-	l.answerLocked(l.control.intent, errReleased)
-	l.dropBuffersLocked()
-	if d.state != model.StatePaused {
-		l.unknownEndsLocked() // nobody asks any more: unknown is no figure
-	}
-	l.setLocked(d.state, d.reason, d.detail, l.m.now())
-	l.unwantLocked()
-	if l.control.returns {
-		l.takeUpLocked()
-	}
 }
 
 // wantLocked starts to track the leaders of the lane's partitions, and unwantLocked stops that.
@@ -208,17 +152,6 @@ func (f *fetcher) dismiss(l *lane) {
 	}
 }
 
-// releasedLocked reports whether the lane was released, and waits to be taken up again.
-func (l *lane) releasedLocked() bool {
-	return l.state == model.StatePaused || l.state == model.StateClosed
-}
-
-// drainedLocked reports whether every produce request and plan write has a response, so that nothing can be written later.
-func (l *lane) drainedLocked() bool {
-	return l.draining && l.open && l.verdict == goOn && len(l.send.inflight) == 0 && len(l.send.failed) == 0 && l.plan.writes == 0 &&
-		!l.prepare.running && !l.unsureLocked()
-}
-
 // drain stops fetching and sending, waits for all responses, and stores clean ends. A lane that ctx cuts short has no clean end
 // and is sealed at the next start. It reports whether every open lane ended cleanly.
 func (m *Manager) drain(ctx context.Context) bool {
@@ -239,9 +172,7 @@ func (m *Manager) beginDrain() {
 	m.closing.Store(true) // whoever takes up a lane after this leaves it draining
 	m.mu.Unlock()
 	for _, l := range m.all() {
-		l.mu.Lock()
-		l.draining = true
-		l.mu.Unlock()
+		l.drain()
 	}
 }
 
@@ -252,7 +183,7 @@ func (m *Manager) drained() bool {
 	}
 	for _, l := range m.all() {
 		l.mu.Lock()
-		busy := l.open && !l.drainedLocked() && !(l.unsureLocked() && len(l.send.inflight) == 0 && l.verdict == goOn)
+		busy := l.phase.open() && !l.drainedLocked() && !(l.unsureLocked() && len(l.send.inflight) == 0 && l.phase == phaseCopying)
 		l.mu.Unlock()
 		if busy {
 			return false

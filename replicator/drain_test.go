@@ -17,9 +17,7 @@ func TestLane_DrainedLeavesUnsentBatchesBehind(t *testing.T) {
 	_, l, s := newOpenLane(t)
 	feed(t, l, 100, 1, 1)
 	o := l.take(s)
-	l.mu.Lock()
-	l.draining = true
-	l.mu.Unlock()
+	l.drain()
 	if _, ok := l.progress(true); !ok {
 		t.Log("nothing to store yet")
 	}
@@ -43,10 +41,8 @@ func TestLane_DrainIsNotCleanWhileABatchMayStillLand(t *testing.T) {
 	_, l, s := newOpenLane(t)
 	feed(t, l, 100, 1)
 	l.settle(l.take(s), -1, errors.New("connection cut"))
-	l.mu.Lock()
-	l.draining = true
-	l.mu.Unlock()
-	l.resume(nil) // the log did not show it: a late copy may still come
+	l.drain()
+	l.endRepair(nil) // the log did not show it: a late copy may still come
 	if p, ok := l.progress(true); ok && p.Clean {
 		t.Fatal("ended cleanly although a batch may still land")
 	}
@@ -79,9 +75,7 @@ func TestLane_StoredCleanEndIsNotTakenBack(t *testing.T) {
 	_, l, s := newOpenLane(t)
 	feed(t, l, 100, 1)
 	l.settle(l.take(s), 10, nil)
-	l.mu.Lock()
-	l.draining = true
-	l.mu.Unlock()
+	l.drain()
 	p, ok := l.progress(true)
 	if !ok || !p.Clean {
 		t.Fatalf("progress %+v, %v", p, ok)

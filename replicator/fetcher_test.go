@@ -7,6 +7,7 @@ import (
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/offsetsync"
 )
 
 func TestFetcher_LooksAtQuietLanesOnlyWhenSomethingChanged(t *testing.T) {
@@ -16,11 +17,14 @@ func TestFetcher_LooksAtQuietLanesOnlyWhenSomethingChanged(t *testing.T) {
 		change    func(*fetcher, *lane)
 		unchanged bool
 	}{
-		"nothing":                     {func(*fetcher, *lane) {}, true},
-		"a lane is added":             {func(f *fetcher, _ *lane) { f.add(addLane(f.m, 0)) }, false},
-		"a lane is removed":           {func(f *fetcher, l *lane) { f.remove(l) }, false},
-		"a response names a topic":    {func(f *fetcher, _ *lane) { f.answered(named) }, false},
-		"a lane is opened again":      {func(f *fetcher, l *lane) { l.begin(2, testTerm, model.Cursor{Src: 7}, f.m.now()); f.signal() }, false},
+		"nothing":                  {func(*fetcher, *lane) {}, true},
+		"a lane is added":          {func(f *fetcher, _ *lane) { f.add(addLane(f.m, 0)) }, false},
+		"a lane is removed":        {func(f *fetcher, l *lane) { f.remove(l) }, false},
+		"a response names a topic": {func(f *fetcher, _ *lane) { f.answered(named) }, false},
+		"a lane is opened again": {func(f *fetcher, l *lane) {
+			l.begin(offsetsync.Opening{N: 2, Term: testTerm, Origin: model.Cursor{Src: 7}})
+			f.signal()
+		}, false},
 		"a lane is left out of polls": {func(f *fetcher, l *lane) { f.forget(f.asked[l]) }, false},
 		"many polls": {func(f *fetcher, _ *lane) {
 			for range quietPolls {

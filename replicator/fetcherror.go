@@ -60,7 +60,7 @@ func (l *lane) corruptAtSource(off int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.fetch.pauseUntil, l.fetch.pauseShort = l.m.now().Add(pauseForFault), false
-	if !l.open || l.fetch.next != off || l.prepare.refusal != nil {
+	if !l.phase.open() || l.fetch.next != off || l.prepare.refusal != nil {
 		return
 	}
 	l.fetch.corrupt++
@@ -75,13 +75,13 @@ func (l *lane) corruptAtSource(off int64) {
 	}
 	// What was read before it is good, and is copied first.
 	l.prepare.refusal = &refusal{reason: model.ReasonCorrupt, detail: detail, final: true}
-	l.turnLocked()
+	l.proceedLocked()
 }
 
 // lookAt starts to check a fetch offset that is out of range, or on another branch of the source's log.
 func (m *Manager) lookAt(l *lane, w wanted) {
 	l.mu.Lock()
-	busy := l.fetch.resolving || !l.open || l.stopAt.ended() || l.gen != w.gen
+	busy := l.fetch.resolving || !l.phase.open() || l.stopAt.ended() || l.gen != w.gen
 	l.fetch.resolving = l.fetch.resolving || !busy
 	opening, term := l.opening.n, l.opening.term.N
 	l.mu.Unlock()
@@ -160,7 +160,7 @@ func (l *lane) inRange(opening uint64, next int64) {
 		return
 	}
 	l.fetch.resolving, l.fetch.idleAt = false, -1 // what a poll saw was perhaps another branch
-	if next >= 0 && l.open {
+	if next >= 0 && l.phase.open() {
 		l.fetch.next, l.fetch.epoch = next, -1
 		return
 	}

@@ -85,7 +85,7 @@ func (m *Manager) checkIdle(ctx context.Context, lanes []*lane) {
 func (l *lane) idleAt() (int64, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return max(l.landing.cursor.Dst, l.target.foreign.checkedTo), l.open && !l.draining && !l.target.inspecting && len(l.send.inflight) == 0
+	return max(l.landing.cursor.Dst, l.target.foreign.checkedTo), l.phase.open() && !l.draining && !l.target.inspecting && len(l.send.inflight) == 0
 }
 
 // foreignBatch reports a batch that the lane did not write.

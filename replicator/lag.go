@@ -215,7 +215,7 @@ func (l *lane) needsEnds(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case l.opening.n == 0 && l.state != model.StatePaused, l.state == model.StateClosed:
+	case l.opening.n == 0 && l.phase != phasePaused, l.phase == phaseClosed:
 		return false // without a position there is no lag
 	case now.Sub(l.source.updatedAt) < lookEach/2 && !l.fetch.replica.inUse: // watchReplicas lists only the readable end
 		return false
@@ -225,7 +225,7 @@ func (l *lane) needsEnds(now time.Time) bool {
 
 // asksLocked reports whether the lane is included in its fetcher's requests.
 func (l *lane) asksLocked(now time.Time) bool {
-	return l.open && !l.draining && !l.stopAt.ended() && !l.fetch.resolving && !l.fetch.forked && l.verdict == goOn && l.prepare.refusal == nil && !l.fullLocked() &&
+	return l.phase == phaseCopying && l.mayFetchLocked() && !l.fetch.resolving && !l.fetch.forked && !l.fullLocked() &&
 		l.fetch.via != nil && !l.fetch.via.held.Load() && l.throttledLocked(now) == ""
 }
 
@@ -244,7 +244,7 @@ func (l *lane) endsLocked(start, stable, end int64, now time.Time) {
 	}
 	if stable != l.source.stable || stable >= end || nothingWaited {
 		l.source.stableAt = now
-		if l.fault.hangingTxn {
+		if l.fault.hangingTxn && l.phase.open() {
 			l.healthyLocked(now)
 		}
 	}

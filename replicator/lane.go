@@ -7,23 +7,13 @@ import (
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
+	"lockstep/replicator/internal/logread"
 )
 
 // maxInFlight is how many of a producer's last batches a broker remembers in order to detect duplicates.
 const maxInFlight = 5
-
-// verdict is what must happen to a lane once it has no produce request in flight. A higher one overrides a lower one.
-type verdict int
-
-const (
-	goOn    verdict = iota
-	mending         // the opener reads the target's headers
-	repair          // read the target's headers, then send the same bytes again in the same term
-	reopen          // begin a new opening in a new term
-	fenced          // a newer term or owner stands on the target: look at the state, then reopen or stop
-	halt            // an operator has to act
-)
 
 // place is how far a lane's batches are prepared. It is ahead of the cursor.
 type place struct {
@@ -43,20 +33,13 @@ type lane struct {
 	slot     atomic.Int32                   // which connection to the target leader it uses; all lanes start on 0
 	restamps atomic.Bool                    // see checkAppendTime
 
-	mu       sync.Mutex // guards everything below, in all parts; never held across I/O
-	ident    model.Identity
-	limits   batch.Limits
-	born     bool // see Assignment.Born
-	state    model.State
-	reason   model.Reason
-	detail   string
-	skipTo   int64 // see haltAtLocked
-	since    time.Time
-	open     bool // it has an opening and is replicating
-	draining bool // it sends nothing new
-	verdict  verdict
-	gen      uint32 // incremented when buffered batches are dropped; chunks of an older generation are discarded
+	mu     sync.Mutex // guards everything below, in all parts; never held across I/O
+	ident  model.Identity
+	limits batch.Limits
+	born   bool   // see Assignment.Born
+	gen    uint32 // incremented when buffered batches are dropped; chunks of an older generation are discarded
 
+	lifecycle
 	fault   faultState
 	control controlState
 	opening openingState
@@ -91,8 +74,6 @@ type controlState struct {
 	outranked    uint64         // a later assignment under which another worker opened the lane; 0: none is known
 	intent       *intent        // an operator's command for the next opening
 	match        *matchJob      // the newest match of its target's records; nil once the lane has started
-	leave        *departure     // the state to take once it has drained
-	returns      bool           // it restarts as soon as it has drained
 	wasOffered   bool           // it was not only shown
 	wantsLeaders bool           // the leaders of its partitions are being tracked
 }
@@ -106,14 +87,12 @@ type openingState struct {
 	dstEpoch int32   // the target's leader epoch up to which its log has been verified
 	prior    []int64 // producer ids whose batches the target has already
 
-	pending      bool               // the lane is queued for the opener, or is being opened
-	groups       int                // how many of the opener's groups contain it now
-	termAbove    uint64             // the next opening needs a term above this one; 0: any
-	rejectedSize int32              // a batch of this size was rejected, so read the topic's limits first; 0: none was
-	checkOwner   bool               // a batch was fenced, so check for a stop or a newer owner first
-	unsealed     bool               // an older term must be sealed before anything is written
-	sealKnown    bool               // unsealed has been looked up in the state topic
-	epochs       []model.EpochStart // the source's leader epochs below the next opening's origin
+	groups       int    // how many of the opener's groups contain it now
+	termAbove    uint64 // the next opening needs a term above this one; 0: any
+	rejectedSize int32  // a batch of this size was rejected, so read the topic's limits first; 0: none was
+	checkOwner   bool   // a batch was fenced, so check for a stop or a newer owner first
+	unsealed     bool   // an older term must be sealed before anything is written
+	sealKnown    bool   // unsealed has been looked up in the state topic
 }
 
 // fetchState is the lane's place in its fetcher's session.
@@ -203,7 +182,7 @@ type targetState struct {
 }
 
 func newLane(m *Manager, a Assignment, now time.Time) *lane {
-	l := &lane{m: m, id: a.Lane, limits: a.Limits, born: a.Born, state: model.StateWaiting, since: now,
+	l := &lane{m: m, id: a.Lane, limits: a.Limits, born: a.Born, lifecycle: lifecycle{state: model.StateWaiting, since: now},
 		control: controlState{offered: a.Identity, assigned: a.Epoch}, opening: openingState{marker: -1},
 		fetch: fetchState{maxBytes: laneFetch, idleAt: -1, replica: replicaState{broker: -1}}, source: sourceState{start: -1, stable: -1, end: -1},
 		load: loadState{perOffset: firstPerOffset}, target: targetState{end: -1}}
@@ -253,63 +232,40 @@ func (l *lane) stands(marker int64, dstEpoch int32) {
 	l.opening.marker, l.opening.dstEpoch = marker, dstEpoch
 }
 
-// begin starts copying at an opening's origin. A lane that was stopped meanwhile stays stopped, with a clean end at the origin.
-func (l *lane) begin(opening uint64, term model.Term, origin model.Cursor, now time.Time) {
-	l.mu.Lock()
-	stopped := l.state == model.StateStopped
+// resetLocked moves the lane to the origin of a stored opening.
+func (l *lane) resetLocked(o offsetsync.Opening) {
+	at := o.Origin
 	l.dropBuffersLocked()
-	l.opening.n, l.opening.term, l.opening.termAbove, l.opening.checkOwner, l.opening.pending = opening, term, 0, false, false
-	l.opening.local, l.control.match = true, nil
-	l.landing.cursor, l.landing.saved, l.landing.savedClean = origin, origin, false
-	l.opening.unsealed = false
-	l.send.unsureTo, l.landing.exact = origin.Count, false
-	l.prepare.at = place{src: origin.Src, planSrc: origin.Src, count: origin.Count, srcEpoch: origin.SrcEpoch, epochs: l.opening.epochs}
-	l.opening.epochs = nil
-	l.fetch.next, l.fetch.epoch = origin.Src, origin.SrcEpoch
-	l.plan.durable, l.landing.unsaved = 0, nil
-	l.send.proven, l.open, l.verdict, l.fetch.resolving, l.fetch.forked = false, true, goOn, false, false
-	l.fetch.respondedAt = now
-	l.send.lastTS = 0
-	l.landing.copied.sinceSave = 0
-	l.beginStopLocked()
-	if stopped {
-		l.open, l.landing.exact = false, cleanReason(l.reason)
-		l.mu.Unlock()
-		return
+	l.opening.n, l.opening.term, l.opening.local, l.control.match = o.N, o.Term, true, nil
+	l.opening.termAbove, l.opening.checkOwner, l.opening.unsealed = 0, false, false
+	l.fetch.next, l.fetch.epoch, l.fetch.respondedAt, l.fetch.resolving, l.fetch.forked = at.Src, at.SrcEpoch, l.m.now(), false, false
+	l.prepare.at = place{src: at.Src, planSrc: at.Src, count: at.Count, srcEpoch: at.SrcEpoch, epochs: logread.History(at, o.Epochs)}
+	l.plan.durable, l.send.unsureTo, l.send.proven, l.send.lastTS = 0, at.Count, false, 0
+	l.landing.cursor, l.landing.saved, l.landing.savedClean, l.landing.exact = at, at, false, false
+	l.landing.unsaved, l.landing.copied.sinceSave = nil, 0
+	if l.opening.prior = nil; o.Prior != nil {
+		l.opening.prior = o.Prior.Producers
 	}
-	l.healthyLocked(now)
-	l.mu.Unlock()
-	l.m.place(l)
+	l.beginStopLocked()
 }
 
 // leaving reports whether the lane must not be opened, because it is draining or stopped.
 func (l *lane) leaving() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.draining || l.state == model.StateStopped
+	return l.draining || l.phase.stopped()
 }
 
 // healthyLocked ends a fault: the lane copies.
 func (l *lane) healthyLocked(now time.Time) {
 	l.fault.since, l.fault.attempts, l.fault.atSource, l.fault.noData, l.fault.hangingTxn = time.Time{}, 0, false, false, false
-	if d := l.control.leave; d != nil {
-		l.setLocked(model.StateDraining, d.reason, d.detail, now)
+	if d := l.leave; d != nil {
+		l.reportLocked(model.StateDraining, d.reason, d.detail, now)
 		return
 	}
 	if !l.showFinishedLocked(now) {
-		l.setLocked(model.StateCopying, model.ReasonNone, "", now)
+		l.reportLocked(model.StateCopying, model.ReasonNone, "", now)
 	}
-}
-
-// setLocked changes the state and logs the change, once.
-func (l *lane) setLocked(s model.State, r model.Reason, detail string, now time.Time) {
-	if l.state == s && (l.reason == r || s == model.StateRetrying) {
-		l.reason, l.detail = r, detail // what fails may change from one attempt to the next: that is not news
-		return
-	}
-	from := l.state
-	l.state, l.reason, l.detail, l.since, l.skipTo = s, r, detail, now, 0
-	l.m.logState(l, from)
 }
 
 // troubleLocked records an error that is retried. The lane shows as retrying once it has lasted for retryingAfter.
@@ -324,9 +280,9 @@ func (l *lane) troubleLocked(r model.Reason, detail string, now time.Time) {
 
 // overdueLocked shows a fault that has lasted.
 func (l *lane) overdueLocked(now time.Time) {
-	if !l.fault.since.IsZero() && now.Sub(l.fault.since) >= retryingAfter && l.state != model.StateStopped && !l.releasedLocked() {
+	if !l.fault.since.IsZero() && now.Sub(l.fault.since) >= retryingAfter {
 		reason, detail := l.causeLocked()
-		l.setLocked(model.StateRetrying, reason, detail, now)
+		l.reportLocked(model.StateRetrying, reason, detail, now)
 	}
 }
 
@@ -360,7 +316,7 @@ const retryingAfter = 10 * time.Second
 func (l *lane) sourceTrouble(r model.Reason, detail string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.names.doubted = true; !l.open || l.stopAt.ended() || !l.fault.since.IsZero() && !l.fault.atSource {
+	if l.names.doubted = true; !l.phase.open() || l.stopAt.ended() || !l.fault.since.IsZero() && !l.fault.atSource {
 		return
 	}
 	l.fault.atSource = true
@@ -370,30 +326,7 @@ func (l *lane) sourceTrouble(r model.Reason, detail string) {
 func (l *lane) trouble(r model.Reason, detail string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.state != model.StateStopped && !l.releasedLocked() && !l.waitsLocked() {
+	if l.phase.active() && !l.waitsLocked() {
 		l.troubleLocked(r, detail, l.m.now())
-	}
-}
-
-// stop stops the lane until an operator acts. Batches in flight still get their responses; all others are discarded.
-func (l *lane) stop(r model.Reason, detail string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.stopLocked(r, detail)
-}
-
-func (l *lane) stopLocked(r model.Reason, detail string) {
-	copied, well := l.open, l.landing.exact
-	l.open = false
-	l.answerLocked(l.control.intent, stopError(r, detail))
-	l.setLocked(model.StateStopped, r, detail, l.m.now())
-	l.opening.pending = false
-	if len(l.send.inflight) > 0 {
-		l.verdict = halt
-		return
-	}
-	l.endLocked() // whoever repairs the lane finds that it is not to go on
-	if !copied {
-		l.landing.exact = l.landing.exact && well // how it ended was decided before, or is what was to be found out
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 )
 
@@ -46,7 +47,7 @@ func newOpenLane(t *testing.T) (*Manager, *lane, *sender) {
 	m := newTestManager(t)
 	l := newLane(m, Assignment{Lane: model.Lane{Link: "dr", Topic: "orders"}, Identity: model.Identity{DstTopic: "orders"}}, m.now())
 	m.lanes[l.id] = l
-	l.begin(1, testTerm, model.Cursor{Src: 100, Dst: 10, SrcEpoch: -1}, m.now())
+	l.begin(offsetsync.Opening{N: 1, Term: testTerm, Origin: model.Cursor{Src: 100, Dst: 10, SrcEpoch: -1}})
 	return m, l, &sender{m: m}
 }
 
@@ -93,7 +94,7 @@ func TestLane_PanicStopsOnlyItsLane(t *testing.T) {
 	m, l, s := newOpenLane(t)
 	other := newLane(m, Assignment{Lane: model.Lane{Link: "dr", Topic: "payments"}, Identity: model.Identity{DstTopic: "payments"}}, m.now())
 	m.lanes[other.id] = other
-	other.begin(1, testTerm, model.Cursor{SrcEpoch: -1}, m.now())
+	other.begin(offsetsync.Opening{N: 1, Term: testTerm, Origin: model.Cursor{SrcEpoch: -1}})
 	m.codecs = nil            // whoever decodes stumbles
 	l.prepare.singlyTo = 1000 // which this lane does, since a record of it was refused
 	feed(t, l, 100, 1, 5, 1)
@@ -214,18 +215,17 @@ func TestLane_RefusalsOfAllKinds(t *testing.T) {
 	unknown := errors.New("connection cut")
 	for name, c := range map[string]struct {
 		err    error
-		want   verdict
-		enters bool
+		want   phase
 		reason model.Reason
 	}{
-		"moved leader is repaired":         {err: kerr.NotLeaderForPartition, want: mending},
-		"no answer is repaired":            {err: unknown, want: mending},
-		"below min ISR is repaired":        {err: kerr.NotEnoughReplicas, want: mending},
-		"newer epoch enters anew":          {err: kerr.InvalidProducerEpoch, enters: true},
-		"first sequence error is repaired": {err: kerr.OutOfOrderSequenceNumber, want: mending},
-		"one too large record stops":       {err: kerr.MessageTooLarge, reason: model.ReasonTooLarge},
-		"time stamp stops":                 {err: kerr.InvalidTimestamp, reason: model.ReasonTimestampRefused},
-		"bad record stops":                 {err: kerr.InvalidRecord, reason: model.ReasonRefused},
+		"moved leader is repaired":         {err: kerr.NotLeaderForPartition, want: phaseRepairing},
+		"no answer is repaired":            {err: unknown, want: phaseRepairing},
+		"below min ISR is repaired":        {err: kerr.NotEnoughReplicas, want: phaseRepairing},
+		"newer epoch enters anew":          {err: kerr.InvalidProducerEpoch, want: phaseOpening},
+		"first sequence error is repaired": {err: kerr.OutOfOrderSequenceNumber, want: phaseRepairing},
+		"one too large record stops":       {err: kerr.MessageTooLarge, want: phaseStopped, reason: model.ReasonTooLarge},
+		"time stamp stops":                 {err: kerr.InvalidTimestamp, want: phaseStopped, reason: model.ReasonTimestampRefused},
+		"bad record stops":                 {err: kerr.InvalidRecord, want: phaseStopped, reason: model.ReasonRefused},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -234,8 +234,8 @@ func TestLane_RefusalsOfAllKinds(t *testing.T) {
 			l.settle(l.take(s), -1, c.err)
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			if l.verdict != c.want || l.opening.pending != c.enters || l.reason != c.reason {
-				t.Fatalf("verdict %d, entering %v, reason %q; want %d, %v, %q", l.verdict, l.opening.pending, l.reason, c.want, c.enters, c.reason)
+			if l.phase != c.want || l.reason != c.reason {
+				t.Fatalf("phase %d, reason %q; want %d, %q", l.phase, l.reason, c.want, c.reason)
 			}
 			if stopped := l.state == model.StateStopped; stopped != (c.reason != "") {
 				t.Fatalf("state is %s", l.state)
@@ -249,13 +249,13 @@ func TestLane_RefusalsOfAllKinds(t *testing.T) {
 func TestLane_RefusedBatchIsSentRecordByRecord(t *testing.T) {
 	t.Parallel()
 	for _, refused := range []error{kerr.InvalidTimestamp, kerr.InvalidRecord} {
-		m, l, s := newOpenLane(t)
+		_, l, s := newOpenLane(t)
 		feed(t, l, 100, 3, 2)
 		l.settle(l.take(s), -1, refused)
-		if !l.opening.pending {
+		if l.phase != phaseOpening {
 			t.Fatalf("%v: the lane is %s %s", refused, l.state, l.reason)
 		}
-		l.begin(2, testTerm, l.landing.cursor, m.now())
+		l.begin(offsetsync.Opening{N: 2, Term: testTerm, Origin: l.landing.cursor})
 		feed(t, l, 100, 3, 2)
 		l.settle(l.take(s), 10, nil)
 		l.settle(l.take(s), -1, refused)
@@ -269,7 +269,7 @@ func TestLane_RefusedBatchIsSentRecordByRecord(t *testing.T) {
 // and does not wait for ever.
 func TestLane_ServerErrorsOfOneBatchAreLookedInto(t *testing.T) {
 	t.Parallel()
-	m, l, s := newOpenLane(t)
+	_, l, s := newOpenLane(t)
 	feed(t, l, 100, 3)
 	for try := range corruptTries {
 		o := l.take(s)
@@ -277,16 +277,16 @@ func TestLane_ServerErrorsOfOneBatchAreLookedInto(t *testing.T) {
 			t.Fatalf("try %d: nothing to send, the lane is %s %s", try, l.state, l.reason)
 		}
 		l.settle(o, -1, kerr.UnknownServerError)
-		if l.opening.pending != (try == corruptTries-1) {
-			t.Fatalf("try %d: verdict %d, entering %v", try, l.verdict, l.opening.pending)
+		if (l.phase == phaseOpening) != (try == corruptTries-1) {
+			t.Fatalf("try %d: phase %d", try, l.phase)
 		}
-		if !l.opening.pending { // what a repair ends with that finds nothing of the batch in the log
+		if l.phase != phaseOpening { // what a repair ends with that finds nothing of the batch in the log
 			l.mu.Lock()
-			l.verdict = goOn
+			l.phase = phaseCopying
 			l.mu.Unlock()
 		}
 	}
-	l.begin(2, testTerm, l.landing.cursor, m.now())
+	l.begin(offsetsync.Opening{N: 2, Term: testTerm, Origin: l.landing.cursor})
 	feed(t, l, 100, 3)
 	if o := l.take(s); o == nil || o.n != 1 || o.srcFrom != 100 || o.srcTo != 101 {
 		t.Fatalf("the next batch is %+v, want the record at 100 alone", o)
@@ -350,8 +350,8 @@ func TestLane_UnknownOutcomeOfOldRecordsNeedsANewTerm(t *testing.T) {
 	l.settle(l.take(s), -1, errors.New("connection cut"))
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.opening.pending {
-		t.Fatalf("verdict %d: the broker may have forgotten the sequence, so the batch must not be sent again", l.verdict)
+	if l.phase != phaseOpening {
+		t.Fatalf("phase %d: the broker may have forgotten the sequence, so the batch must not be sent again", l.phase)
 	}
 }
 

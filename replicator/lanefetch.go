@@ -46,11 +46,11 @@ func (l *lane) position() (pos kafka.Position, gen uint32, ok, hold bool) {
 	defer l.mu.Unlock()
 	l.countLocked()
 	switch {
-	case l.opening.pending && !l.stalled() || l.fetch.resolving && l.open:
+	case l.phase == phaseOpening && !l.stalled() || l.fetch.resolving && l.phase.open():
 		return pos, 0, false, true
 	case !l.fetch.pauseUntil.IsZero() && l.m.now().Before(l.fetch.pauseUntil):
 		return pos, 0, false, l.fetch.pauseShort
-	case !l.open || l.draining || l.stopAt.ended() || l.prepare.refusal != nil || l.verdict > repair:
+	case !l.mayFetchLocked():
 		return pos, 0, false, false
 	case l.fullLocked():
 		l.load.wasFull = true
@@ -65,7 +65,7 @@ func (l *lane) accept(c chunk) {
 	next, epoch, largest := c.scan()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if c.gen != l.gen || !l.open || l.stopAt.ended() {
+	if c.gen != l.gen || !l.phase.open() || l.stopAt.ended() {
 		c.buf.release()
 		return
 	}
@@ -111,7 +111,7 @@ func (l *lane) observe(start, stable, end int64, now time.Time) {
 	} else {
 		l.endsLocked(start, stable, end, now)
 	}
-	if l.fault.atSource && l.open && l.verdict == goOn {
+	if l.fault.atSource && l.phase == phaseCopying {
 		l.healthyLocked(now)
 	}
 }
@@ -137,7 +137,7 @@ func (l *lane) idle(off int64) {
 func (l *lane) reached(end int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.open || l.verdict != goOn {
+	if l.phase != phaseCopying {
 		return false
 	}
 	if l.stopAt.ended() {

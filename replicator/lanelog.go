@@ -55,7 +55,7 @@ func (m *Manager) logState(l *lane, from model.State) {
 		m.logLimited(event{level, msg, "reason", string(l.reason)}, attrs...)
 	}
 	switch {
-	case l.state == model.StateStopped:
+	case l.phase.stopped():
 		tell(slog.LevelError, "lane stopped")
 	case l.state == model.StateRetrying:
 		tell(slog.LevelWarn, "lane in trouble")

@@ -378,7 +378,7 @@ func (m *Manager) Abort(reason model.Reason, err error) {
 	m.beginDrain()
 	m.standby.Store(nil)
 	for _, l := range m.all() {
-		if !l.closed() {
+		if l.currentPhase() != phaseClosed {
 			l.stop(reason, err.Error())
 		}
 	}

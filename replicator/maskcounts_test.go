@@ -9,6 +9,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
+	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 )
 
@@ -34,7 +35,7 @@ func TestMaskCounts_FollowTheirMasksThroughReloads(t *testing.T) {
 	want := model.MaskCounts{{Mask: "value.c", Checked: 1, Matched: 1}, {Mask: "value.b", Checked: 3, Matched: 1}, {Mask: "value.a", Checked: 3, Matched: 3}}
 	for i, optional := range []bool{false, true} { // the second time, the last record is fetched again
 		l.setRulesLocked(chooseRules(removing(t, optional, "value.c", "value.b", "value.a"), "orders", false))
-		l.begin(uint64(2+i), testTerm, model.Cursor{Src: 102, SrcEpoch: -1}, l.m.now())
+		l.begin(offsetsync.Opening{N: uint64(2 + i), Term: testTerm, Origin: model.Cursor{Src: 102, SrcEpoch: -1}})
 		feedValues(t, l, values)
 		if got := l.status(l.m.now()).Rules.Masks; !slices.Equal(got, want) {
 			t.Errorf("optional %v: counted %+v, want %+v", optional, got, want)

@@ -116,9 +116,9 @@ func (l *lane) matchAutomatically(empty bool) *matchJob {
 // wantedLocked reports whether the lane still waits for the job. Once it does not, it never will.
 func (j *matchJob) wantedLocked() bool {
 	l := j.lane
-	waits := l.state == model.StateStopped && l.reason == model.ReasonNotEmpty
+	waits := l.phase.stopped() && l.reason == model.ReasonNotEmpty
 	if j.automatic {
-		waits = l.opening.pending && !l.draining && l.state != model.StateStopped
+		waits = l.mayOpenLocked()
 	}
 	if !waits && l.control.match == j {
 		l.control.match = nil
@@ -142,7 +142,7 @@ func (j *matchJob) show(s model.State, r model.Reason, activity string) {
 func (j *matchJob) showLocked(s model.State, r model.Reason, activity string) {
 	if j.activity = activity; j.automatic && j.wantedLocked() {
 		j.lane.fault.since = time.Time{}
-		j.lane.setLocked(s, r, activity, j.lane.m.now())
+		j.lane.reportLocked(s, r, activity, j.lane.m.now())
 	}
 }
 
@@ -283,7 +283,7 @@ func (l *lane) remedyLocked() string {
 	case l.reason == model.ReasonUnreadable && l.rules != nil && l.rules.missing:
 		return model.MissingFieldRemedy
 	case j == nil || l.reason != model.ReasonNotEmpty:
-	case l.state != model.StateStopped:
+	case !l.phase.stopped():
 		return "stop the program that writes the target topic, if it still runs; the lane resumes automatically"
 	case errors.Is(j.err, ErrUnmatched):
 		return model.UnmatchedRemedy(l.id)

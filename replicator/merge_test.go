@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/internal/model"
+	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 )
 
@@ -168,7 +169,7 @@ func TestMerge_SentBatchesAreSentAgainByteForByte(t *testing.T) {
 		l.settle(o, -1, errors.New("connection cut"))
 	}
 	feed(t, l, 124, ones(20)...) // a backlog, which the four would fit into
-	l.resume(nil)
+	l.endRepair(nil)
 	for i, want := range before {
 		o := takeMerged(l, s)
 		if o == nil || !bytes.Equal(o.raw, want) {
@@ -202,7 +203,7 @@ func TestMerge_ResultForDroppedBuffersIsVoid(t *testing.T) {
 	if !ok {
 		t.Fatal("no merge waits")
 	}
-	l.begin(2, testTerm, l.landing.cursor, m.now())
+	l.begin(offsetsync.Opening{N: 2, Term: testTerm, Origin: l.landing.cursor})
 	l.finishMerge(job, l.merge(job))
 	if len(l.send.queue) > 0 || l.load.held != 0 || m.budget.Used() != 0 {
 		t.Fatalf("%d batches wait; the lane holds %d bytes, the budget %d", len(l.send.queue), l.load.held, m.budget.Used())
@@ -212,16 +213,16 @@ func TestMerge_ResultForDroppedBuffersIsVoid(t *testing.T) {
 // A topic with its own compression.type applies max.message.bytes to what the broker made of a batch.
 func TestMerge_RejectedForItsSizeShrinksOnlyMerges(t *testing.T) {
 	t.Parallel()
-	m, l, s := provenLane(t)
+	_, l, s := provenLane(t)
 	l.limits.MaxBytes = 1 << 20
 	feed(t, l, 101, ones(300)...)
 	o := takeMerged(l, s)
 	rejected := len(o.raw)
 	l.settle(o, -1, kerr.MessageTooLarge)
-	if !l.opening.pending || l.opening.termAbove != testTerm.N || l.opening.rejectedSize != 0 {
-		t.Fatalf("entering %v above term %d with outgrown %d; want a new term and the topic's limit kept", l.opening.pending, l.opening.termAbove, l.opening.rejectedSize)
+	if l.phase != phaseOpening || l.opening.termAbove != testTerm.N || l.opening.rejectedSize != 0 {
+		t.Fatalf("entering %v above term %d with outgrown %d; want a new term and the topic's limit kept", l.phase == phaseOpening, l.opening.termAbove, l.opening.rejectedSize)
 	}
-	l.begin(2, testTerm, l.landing.cursor, m.now())
+	l.begin(offsetsync.Opening{N: 2, Term: testTerm, Origin: l.landing.cursor})
 	feed(t, l, 101, ones(300)...)
 	if o := takeMerged(l, s); o.n < 2 || len(o.raw) > rejected/2 {
 		t.Fatalf("after %d bytes were rejected, %d records are sent in %d", rejected, o.n, len(o.raw))

@@ -55,7 +55,7 @@ func (m *Manager) watchISRs(ctx context.Context) {
 func (l *lane) awaitedParts(now time.Time) (parts []kafka.Part) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	fails := !l.fault.since.IsZero() && !l.fault.atSource && l.state != model.StateStopped && !l.releasedLocked()
+	fails := !l.fault.since.IsZero() && !l.fault.atSource && l.phase.active()
 	if fails || len(l.send.inflight) > 0 && now.Sub(l.send.sentAt) >= hungAfter {
 		parts = append(parts, l.dstPart())
 	}

@@ -11,6 +11,7 @@ import (
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/offsetsync"
 )
 
 // Whatever a batch keeps failing with, and whether it is repaired or its lane reopened, the retries slow down.
@@ -37,8 +38,8 @@ func TestLane_RetriesBackOff(t *testing.T) {
 					feedAged(t, l, c.age, l.landing.cursor.Src, 1)
 				}
 				l.settle(l.take(s), -1, c.err)
-				if l.resume(nil); l.opening.pending {
-					l.begin(l.opening.n+1, testTerm, l.landing.cursor, m.now())
+				if l.endRepair(nil); l.phase == phaseOpening {
+					l.begin(offsetsync.Opening{N: l.opening.n + 1, Term: testTerm, Origin: l.landing.cursor})
 				}
 			}
 			for range 12 {

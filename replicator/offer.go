@@ -49,9 +49,8 @@ func (m *Manager) Offer(as []Assignment) {
 func (m *Manager) enterAll(lanes []*lane) {
 	for _, l := range lanes {
 		l.mu.Lock()
-		l.opening.pending, l.control.wasOffered = true, true
-		l.wantLocked()
-		l.setLocked(model.StateOpening, model.ReasonNone, "", m.now())
+		l.control.wasOffered = true
+		l.startLocked()
 		l.mu.Unlock()
 	}
 	m.openQ.push(lanes...)
@@ -64,15 +63,16 @@ func (l *lane) offer(a Assignment) {
 	l.control.offered, l.control.assigned, l.control.wasOffered = a.Identity, max(l.control.assigned, a.Epoch), true
 	switch {
 	case l.control.assigned < l.control.outranked: // who assigns it does not know yet, or is cut off from this worker
-	case l.control.leave != nil:
-		l.limits, l.born, l.control.returns = a.Limits, a.Born, true
-	case l.releasedLocked():
+	case l.leave != nil:
 		l.limits, l.born = a.Limits, a.Born
-		l.takeUpLocked()
+		l.returnLocked()
+	case l.phase.released():
+		l.limits, l.born = a.Limits, a.Born
+		l.resumeLocked()
 	case l.waitsLocked():
 		if a.Identity.Dst != l.control.intent.lost || a.Identity.Dst.IsZero() { // what an order waits for
 			l.limits = a.Limits
-			l.reenterLocked()
+			l.restartLocked()
 		}
 	default:
 		l.compareLocked(a)
@@ -145,7 +145,7 @@ func (l *lane) outrankedBy(o offsetsync.Opening, owner string) bool {
 func (l *lane) giveUp() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.leftLocked(&departure{state: model.StateClosed, detail: fmt.Sprintf("another worker has the lane by assignment %d, this one by %d", l.control.outranked, l.control.assigned)})
+	l.releaseLocked(&departure{state: model.StateClosed, detail: fmt.Sprintf("another worker has the lane by assignment %d, this one by %d", l.control.outranked, l.control.assigned)})
 }
 
 // noticeOtherWorker reopens a lane that another worker has opened since, under any assignment: an idle lane gets no fencing
@@ -160,8 +160,8 @@ func (l *lane) noticeOtherWorker(v *offsetsync.View) {
 	if !ok || st.Opening.N <= l.opening.n || st.Opening.Term.Owner != l.m.opt.Owner {
 		return
 	}
-	if l.open && l.verdict == goOn && l.control.leave == nil {
-		l.verdict = fenced
-		l.turnLocked()
+	if l.phase == phaseCopying && l.leave == nil {
+		l.fencedLocked()
+		l.proceedLocked()
 	}
 }

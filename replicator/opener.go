@@ -107,8 +107,8 @@ func (m *Manager) leaderOrPark(l *lane, q *queue) (kafka.Leader, bool) {
 func (m *Manager) later(l *lane, r model.Reason, detail string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.state == model.StateStopped || (l.draining || !l.opening.pending) && l.verdict != mending {
-		return // what a lane has sent, a drain waits for: that goes on
+	if !l.mayOpenLocked() && l.phase != phaseRepairing { // a drain waits for a repair
+		return
 	}
 	l.fault.attempts++
 	l.troubleLocked(r, detail, m.now())
@@ -117,7 +117,7 @@ func (m *Manager) later(l *lane, r model.Reason, detail string) {
 		backoff.Max = sealMost
 	}
 	q := m.openQ
-	if l.verdict == mending {
+	if l.phase == phaseRepairing {
 		q = m.repairQ
 	}
 	m.dstLeaders.Stale(l.dstPart(), -1)
@@ -249,7 +249,7 @@ func (m *Manager) entries(lanes []*lane) (es []*entry, see bool) {
 	above := claim.AcceptedTerm // what was copied before that may be of another source
 	for _, l := range lanes {
 		l.mu.Lock()
-		if l.opening.pending && !l.draining && l.state != model.StateStopped {
+		if l.mayOpenLocked() {
 			es = append(es, &entry{lane: l, ident: l.ident, part: l.dstPart(), above: max(l.opening.termAbove, above), born: l.born, intent: l.control.intent, marker: -1})
 			l.opening.groups++
 			see = see || l.opening.checkOwner
@@ -428,8 +428,8 @@ func (m *Manager) commit(ctx context.Context, es []*entry) {
 	}
 	openings := make([]offsetsync.Opening, len(es))
 	for i, e := range es {
+		e.next.Assigned, e.next.Prior, e.next.Rules = e.lane.assignment(), e.prior(), e.rules.topic.Fingerprint()
 		openings[i] = e.next
-		openings[i].Assigned, openings[i].Prior, openings[i].Rules = e.lane.assignment(), e.prior(), e.rules.topic.Fingerprint()
 	}
 	failpoint.Pass("before_open")
 	won, err := m.store.Open(ctx, openings)
@@ -449,12 +449,10 @@ func (m *Manager) commit(ctx context.Context, es []*entry) {
 	for _, e := range m.emptied(ctx, begun) {
 		e.lane.stands(e.marker, e.dstEpoch)
 		m.reportCut(e)
-		e.lane.inherit(e.next.Epochs, e.next.Origin)
-		e.lane.knows(e.prior())
 		e.lane.beginNames(e)
 		e.lane.beginRules(e)
 		e.lane.beginForeign(e)
-		e.lane.begin(e.next.N, e.next.Term, e.next.Origin, m.now())
+		e.lane.begin(e.next)
 		m.reviewRules([]*lane{e.lane}, nil) // they may have changed since they were chosen
 		if e.ordered && e.intent != nil && e.intent.adoption != nil {
 			m.logAdopted(e.lane.id, e.intent.adoption.Match)

@@ -82,7 +82,7 @@ func (l *lane) hold(v *offsetsync.View, p model.Pause) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.setLocked(model.StatePaused, pauseReason(p), pauseText(p), l.m.now())
+	l.pauseLocked(p)
 }
 
 // planPause says what pausing or resuming the link, or one topic of it, would do. held is the pause in force, if one is.
@@ -167,7 +167,7 @@ func (m *Manager) pausable(kind model.OrderKind, topic string) (lanes []*lane) {
 	held := slices.DeleteFunc(m.holds(), func(p model.Pause) bool { return p.Topic == topic })
 	for _, l := range m.all() {
 		l.mu.Lock()
-		paused, out := l.state == model.StatePaused, l.state == model.StateStopped || l.state == model.StateClosed
+		paused, out := l.phase == phasePaused, l.phase.stopped() || l.phase == phaseClosed
 		paused = paused || kind == model.OrderResume && l.pausingLocked()
 		l.mu.Unlock()
 		_, other := held.of(l.id.Topic)
@@ -219,7 +219,7 @@ func (m *Manager) resume(ctx context.Context, o model.Order, topic string) error
 
 // pausingLocked reports whether the lane is still draining for a pause.
 func (l *lane) pausingLocked() bool {
-	return l.control.leave != nil && l.control.leave.state == model.StatePaused
+	return l.leave != nil && l.leave.state == model.StatePaused
 }
 
 func (l *lane) unpause() {
@@ -227,9 +227,9 @@ func (l *lane) unpause() {
 	defer l.mu.Unlock()
 	switch {
 	case l.pausingLocked():
-		l.control.returns = true // only a lane that has ended is opened again
-	case l.state == model.StatePaused:
-		l.takeUpLocked()
+		l.returnLocked() // only a lane that has ended is opened again
+	case l.phase == phasePaused:
+		l.resumeLocked()
 	}
 }
 
@@ -269,7 +269,7 @@ func (m *Manager) followPauses() {
 func (l *lane) copies() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.control.leave == nil && l.state != model.StateStopped && !l.releasedLocked() && l.control.wantsLeaders
+	return l.leave == nil && l.phase.active() && l.control.wantsLeaders
 }
 
 // followSource resumes the link once a claim of this owner accepts the replaced source.

@@ -43,8 +43,7 @@ func (l *lane) hasChunks() bool {
 // prepareNext works on the lane's oldest chunk. It returns false when there is none, or another worker has the lane.
 func (l *lane) prepareNext() bool {
 	l.mu.Lock()
-	if l.prepare.running || len(l.prepare.chunks) == 0 || l.prepare.refusal != nil || l.verdict > repair || l.draining || l.stopAt.ended() ||
-		l.prepare.chunks[0].waits || !l.confirmedLocked(&l.prepare.chunks[0]) {
+	if !l.mayPrepareLocked() {
 		l.mu.Unlock()
 		return false
 	}
@@ -124,7 +123,7 @@ func (l *lane) preparedLocked(w *shaper) {
 	l.advanceLocked()
 	l.mergeAheadLocked()
 	l.m.wakeSender(l)
-	l.turnLocked()
+	l.proceedLocked()
 }
 
 // advanceLocked moves the cursor, or what the cursor will become, over source offsets that hold nothing to copy.
@@ -346,15 +345,6 @@ func (e *entry) prior() *offsetsync.Prior {
 		return nil
 	}
 	return e.state.Opening.Prior
-}
-
-// knows sets which producers' source batches are not copied.
-func (l *lane) knows(p *offsetsync.Prior) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.opening.prior = nil; p != nil {
-		l.opening.prior = p.Producers
-	}
 }
 
 // known reports whether the target has a batch already. It is skipped like a marker.

@@ -67,7 +67,7 @@ func recordsOf(t *testing.T, codecs *batch.Codecs, raw []byte) (rs []batch.Recor
 func throughALane(t *testing.T, codecs *batch.Codecs, raw []byte) (rs []batch.Record) {
 	t.Helper()
 	_, l, s := newOpenLane(t)
-	l.begin(2, testTerm, model.Cursor{SrcEpoch: -1}, l.m.now())
+	l.begin(offsetsync.Opening{N: 2, Term: testTerm, Origin: model.Cursor{SrcEpoch: -1}})
 	l.accept(chunk{gen: l.gen, raw: append([]byte(nil), raw...), buf: newBuffer(l.m.budget, int64(len(raw))), at: l.m.now()})
 	for l.prepareNext() {
 	}
@@ -107,7 +107,7 @@ func sourceOf(jumps []model.Jump, count int64) int64 {
 func TestLane_LeavesOutWhatTheTargetHasAlready(t *testing.T) {
 	t.Parallel()
 	_, l, s := newOpenLane(t)
-	l.knows(&offsetsync.Prior{Producers: []int64{7}})
+	l.begin(offsetsync.Opening{N: 2, Term: testTerm, Origin: l.landing.cursor, Prior: &offsetsync.Prior{Producers: []int64{7}}})
 	codecs, err := batch.NewCodecs(1 << 20)
 	if err != nil {
 		t.Fatal(err)
@@ -173,7 +173,7 @@ func TestLane_CorruptNamesTheRange(t *testing.T) {
 		}
 		l.settle(o, -1, &kafka.RefusedError{Err: kerr.CorruptMessage, Base: -1})
 		if try < corruptTries-1 {
-			l.begin(uint64(try+2), testTerm, l.landing.cursor, l.m.now())
+			l.begin(offsetsync.Opening{N: uint64(try + 2), Term: testTerm, Origin: l.landing.cursor})
 		}
 	}
 	if l.state != model.StateStopped || l.reason != model.ReasonCorrupt || !strings.Contains(l.detail, "source offsets 100 to 102:") {
@@ -204,7 +204,7 @@ func TestLane_UndecodableNamesTheRange(t *testing.T) {
 			if l.state != model.StateOpening {
 				t.Fatalf("try %d: the lane is %s", try, l.state)
 			}
-			l.begin(uint64(try+2), testTerm, l.landing.cursor, l.m.now())
+			l.begin(offsetsync.Opening{N: uint64(try + 2), Term: testTerm, Origin: l.landing.cursor})
 		}
 	}
 	if l.state != model.StateStopped || l.reason != model.ReasonCorrupt || !strings.Contains(l.detail, "source offsets 200 to 201:") {

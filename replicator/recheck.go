@@ -54,10 +54,10 @@ func (l *lane) awaitsRecheckLocked(r model.Reason) bool {
 // knows which configs it applies.
 func (l *lane) rejectedLocked(r model.Reason, next int64, detail string) {
 	if l.awaitsRecheckLocked(r) {
-		l.verdict = repair
+		l.needRepairLocked()
 		return
 	}
-	l.haltAtLocked(r, next, detail)
+	l.haltLocked(r, next, detail)
 }
 
 // runRechecks checks the queued lanes until ctx ends, those of one topic together.
@@ -104,22 +104,22 @@ func (l *lane) rechecked(limits *batch.Limits, err error) {
 	if l.recheck.queued, l.recheck.failed = false, err != nil; err == nil {
 		l.recheck.done++
 	}
-	if !l.open {
+	if !l.phase.open() {
 		return
 	}
 	if limits != nil {
 		l.setTargetLimitsLocked(*limits)
 	}
 	refused := l.prepare.refusal
-	if err != nil && (refused != nil || l.verdict == mending) {
+	if err != nil && (refused != nil || l.phase == phaseRepairing) {
 		l.fault.atSource = false
 		l.troubleLocked(model.ReasonNetwork, "the mirror's configs do not allow a record, and syncing them failed: "+err.Error(), l.m.now())
 	}
 	switch {
-	case l.verdict == mending:
+	case l.phase == phaseRepairing:
 		l.m.repairQ.push(l)
-	case l.verdict == goOn && !l.draining && refused != nil && refused.limits != l.limits:
-		l.verdict = reopen
+	case l.runningLocked() && refused != nil && refused.limits != l.limits:
+		l.needReopenLocked()
 	}
-	l.turnLocked()
+	l.proceedLocked()
 }

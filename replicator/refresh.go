@@ -54,10 +54,10 @@ func (m *Manager) giveRefresh(ctx context.Context, o model.Order, l *lane, p lan
 		it.lost = p.now.Dst
 	}
 	for !l.interrupt(it) {
-		if l.snapshot().state == model.StateStopped && l.atRest() {
+		if l.currentPhase().stopped() && l.atRest() {
 			return it, waits, m.handOver(l, it, waits)
 		}
-		if l.released() {
+		if l.currentPhase().released() {
 			return nil, false, errReleased
 		}
 		if !pause.For(ctx, releaseLook) {
@@ -75,21 +75,15 @@ func (l *lane) interrupt(it *intent) bool {
 	switch {
 	case l.control.intent != nil || l.draining || l.opening.groups > 0:
 		return false
-	case l.opening.pending:
+	case l.phase == phaseOpening:
 		l.control.intent = it
-	case l.open && l.verdict == goOn:
-		l.control.intent, l.verdict = it, reopen
-		l.turnLocked()
+	case l.phase == phaseCopying:
+		l.control.intent = it
+		l.reopenLocked()
 	default:
 		return false
 	}
 	return true
-}
-
-func (l *lane) released() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.releasedLocked()
 }
 
 // refreshes reports whether the intent is a refresh. it may be nil.

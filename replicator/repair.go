@@ -38,7 +38,7 @@ func (m *Manager) repairLane(ctx context.Context, dst logread.Cluster, l *lane, 
 	from, mine := l.mended()
 	for h, err := range logread.Headers(ctx, dst, p, from, end) {
 		if errors.Is(err, kerr.OffsetOutOfRange) {
-			l.resume(err) // what stood there was deleted: only an opening finds the position then
+			l.endRepair(err) // what stood there was deleted: only an opening finds the position then
 			return
 		}
 		if err != nil {
@@ -46,11 +46,11 @@ func (m *Manager) repairLane(ctx context.Context, dst logread.Cluster, l *lane, 
 			return
 		}
 		if err := l.mend(h, mine); err != nil {
-			l.resume(err)
+			l.endRepair(err)
 			return
 		}
 	}
-	l.resume(nil)
+	l.endRepair(nil)
 }
 
 // mended returns the target offset from which a repair must read, and the lane's term.
@@ -83,7 +83,7 @@ func (l *lane) mend(h batch.Header, t model.Term) error {
 	if h.Control() {
 		return nil
 	}
-	if l.verdict != mending || l.opening.term != t {
+	if l.phase != phaseRepairing || l.opening.term != t {
 		return errEnded
 	}
 	if h.Next() <= l.landing.cursor.Dst {
@@ -116,23 +116,23 @@ func (l *lane) sentBeforeLocked(h batch.Header) int64 {
 	return -1
 }
 
-// resume ends a repair: the lane continues with a window of one, or needs a new term.
-func (l *lane) resume(err error) {
+// endRepair lets the lane continue, or reopens it after an error.
+func (l *lane) endRepair(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.verdict != mending {
+	if l.phase != phaseRepairing {
 		return // stopped or drained meanwhile
 	}
-	l.verdict, l.send.proven = goOn, false
+	l.repairedLocked()
 	switch {
 	case errors.Is(err, errOutrun):
-		l.verdict = fenced
+		l.fencedLocked()
 	case errors.Is(err, errCompacted): // only a recovery can tell where its records were
-		l.verdict = reopen
+		l.needReopenLocked()
 	case err != nil:
 		l.m.log.Warn("target log disagrees", "lane", l.id.String(), "error", err)
-		l.verdict = reopen
+		l.needReopenLocked()
 	}
 	l.m.wakeSender(l)
-	l.turnLocked()
+	l.proceedLocked()
 }

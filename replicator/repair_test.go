@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"lockstep/internal/model"
+	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 )
 
@@ -33,7 +34,7 @@ func TestLane_RepairSendsTheSameBytesAgain(t *testing.T) {
 	if err := l.mend(h, testTerm); err != nil {
 		t.Fatal(err)
 	}
-	l.resume(nil)
+	l.endRepair(nil)
 	again := takeAll(l, s)
 	if len(again) != 1 || string(again[0].raw) != before[1] {
 		t.Fatalf("after the repair %d batches went out, want the second one alone", len(again))
@@ -59,18 +60,18 @@ func TestLane_RepairMeetsWhatItNeverSent(t *testing.T) {
 	if !errors.Is(err, errNotOurs) {
 		t.Fatalf("mend: %v", err)
 	}
-	l.resume(err)
+	l.endRepair(err)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.opening.pending || l.opening.termAbove != testTerm.N {
-		t.Fatalf("entering %v above term %d, want a new term", l.opening.pending, l.opening.termAbove)
+	if l.phase != phaseOpening || l.opening.termAbove != testTerm.N {
+		t.Fatalf("entering %v above term %d, want a new term", l.phase == phaseOpening, l.opening.termAbove)
 	}
 }
 
 // A read that took long must not settle what a later opening sends: its counts begin anew, and so it looks the same.
 func TestLane_RepairOfAnEarlierOpeningSettlesNothing(t *testing.T) {
 	t.Parallel()
-	m, l, s := newOpenLane(t)
+	_, l, s := newOpenLane(t)
 	feed(t, l, 100, 2)
 	o := l.take(s)
 	h, err := batch.Parse(o.raw)
@@ -84,11 +85,11 @@ func TestLane_RepairOfAnEarlierOpeningSettlesNothing(t *testing.T) {
 	next := testTerm
 	next.N, next.Epoch = next.N+1, next.Epoch+1
 	l.mu.Lock()
-	l.state = model.StateOpening
+	l.startLocked()
 	l.mu.Unlock()
-	l.begin(2, next, model.Cursor{Src: 102, Dst: 13, SrcEpoch: -1}, m.now())
+	l.begin(offsetsync.Opening{N: 2, Term: next, Origin: model.Cursor{Src: 102, Dst: 13, SrcEpoch: -1}})
 	feed(t, l, 102, 2)
-	l.resume(l.mend(h, term))
+	l.endRepair(l.mend(h, term))
 	if o = l.take(s); o == nil || o.srcFrom != 102 || l.landing.cursor.Src != 102 {
 		t.Fatalf("the cursor is %+v and %+v is sent next: records of the new opening were never sent", l.landing.cursor, o)
 	}

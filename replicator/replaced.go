@@ -103,7 +103,7 @@ func (m *Manager) holdReplaced(l *lane) bool {
 	if r == nil {
 		return false
 	}
-	if l.state != model.StateStopped && !l.releasedLocked() {
+	if l.phase.active() {
 		l.stopLocked(model.ReasonSourceReplaced, r.Detail)
 	}
 	return true
@@ -263,5 +263,5 @@ func (m *Manager) enterAgain() {
 func (l *lane) heldByReplacement() (held, offered bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.state == model.StateStopped && l.reason == model.ReasonSourceReplaced, l.control.wantsLeaders
+	return l.phase.stopped() && l.reason == model.ReasonSourceReplaced, l.control.wantsLeaders
 }

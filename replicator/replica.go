@@ -110,7 +110,7 @@ func (m *Manager) watchReplicas(ctx context.Context) {
 	lanes := make(map[kafka.Part]*lane)
 	var parts []kafka.Part
 	for _, l := range m.all() {
-		if l.usesReplica() && !l.closed() {
+		if l.usesReplica() && l.currentPhase() != phaseClosed {
 			lanes[l.srcPart()], parts = l, append(parts, l.srcPart())
 		}
 	}

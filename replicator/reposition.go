@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -81,17 +80,16 @@ func leaveOpener(es []*entry) {
 func (l *lane) obey(it *intent, waits bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.state != model.StateStopped || l.control.intent != nil {
+	if l.phase != phaseStopped || l.control.intent != nil {
 		return false
 	}
 	l.control.intent, l.send.corrupt, l.send.serverErrors, l.send.sequenceErrors, l.prepare.singlyTo = it, 0, 0, 0, 0
 	l.fetch.corrupt, l.fetch.errors = 0, 0
 	if it.waits = waits && l.control.offered.Dst == it.lost; it.waits { // another worker's order may have had the topic made meanwhile
-		l.fault.since, l.fault.attempts = time.Time{}, 0
-		l.setLocked(model.StateWaiting, model.ReasonNone, "its target topic is being created", l.m.now())
+		l.awaitTopicLocked()
 		return true
 	}
-	l.reenterLocked()
+	l.restartLocked()
 	return true
 }
 

@@ -3,7 +3,6 @@ package replicator
 import (
 	"context"
 	"slices"
-	"time"
 
 	"lockstep/internal/model"
 )
@@ -26,29 +25,17 @@ func (l *lane) restart(was model.Reason) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case l.state != model.StateStopped || l.reason != was || l.control.intent != nil: // something else came first
-	case !l.restsLocked():
+	case !l.phase.stopped() || l.reason != was || l.control.intent != nil: // something else came first
+	case !l.atRestLocked():
 		return false
 	default:
-		l.takeUpLocked()
+		l.resumeLocked()
 	}
 	return true
 }
 
-// takeUpLocked reopens a lane that has nothing in flight, or shows it as paused if its topic is. A pause is visible here once
-// it is durable, and the code that stored it checks every lane afterwards.
-func (l *lane) takeUpLocked() {
-	l.control.returns = false
-	if p, ok := l.m.holds().of(l.id.Topic); ok {
-		l.setLocked(model.StatePaused, pauseReason(p), pauseText(p), l.m.now())
-		l.unwantLocked()
-		return
-	}
-	l.reenterLocked()
-}
-
-// reenterLocked queues a lane that is not running for the opener, with the topics of the last offer.
-func (l *lane) reenterLocked() {
+// useOfferedLocked gives a lane that is not open the topics of the last offer.
+func (l *lane) useOfferedLocked() {
 	if l.ident.DstTopic != l.control.offered.DstTopic {
 		l.unwantLocked()
 	}
@@ -57,25 +44,13 @@ func (l *lane) reenterLocked() {
 		l.source.points = lagPoints{}
 	}
 	l.joinsLocked(l.control.offered)
-	l.opening.pending, l.landing.exact, l.control.leave, l.draining = true, false, nil, l.m.closing.Load()
-	l.fault.since, l.fault.attempts = time.Time{}, 0
-	if l.control.intent != nil {
-		l.control.intent.waits = false
-	}
-	l.wantLocked()
-	l.setLocked(model.StateOpening, model.ReasonNone, "", l.m.now())
-	l.m.openQ.push(l)
 }
 
 // atRest reports whether a stopped lane has nothing in flight any more, so that its cursor is final.
 func (l *lane) atRest() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.restsLocked()
-}
-
-func (l *lane) restsLocked() bool {
-	return l.opening.groups == 0 && len(l.send.inflight) == 0 && l.plan.writes == 0 && !l.prepare.running && l.verdict == goOn
+	return l.atRestLocked()
 }
 
 // restartRestored restarts lanes that stopped because their source topic was recreated, once the state topic knows the new
@@ -108,7 +83,7 @@ func (l *lane) restored() bool {
 }
 
 func (l *lane) recreatedLocked() bool {
-	return l.state == model.StateStopped && l.reason == model.ReasonRecreated
+	return l.phase.stopped() && l.reason == model.ReasonRecreated
 }
 
 // restartRestoredLater is restartRestored for a caller that holds the lane's lock.

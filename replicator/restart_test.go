@@ -147,7 +147,7 @@ func TestRestart_NotWhileTheLinkStops(t *testing.T) {
 	r.m.beginDrain()
 	l.obey(&intent{kind: model.OrderRetry, was: l.stoppedFor(), answer: make(chan error, 1)}, false)
 	l.mu.Lock()
-	draining, entering := l.draining, fmt.Sprintf("state %s, entering %v", l.state, l.opening.pending)
+	draining, entering := l.draining, fmt.Sprintf("state %s, entering %v", l.state, l.phase == phaseOpening)
 	l.mu.Unlock()
 	if !draining {
 		t.Errorf("it is opened: %s", entering)

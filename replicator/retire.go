@@ -25,7 +25,7 @@ func (m *Manager) Retire(ctx context.Context, lanes []model.Lane) error {
 
 // removeIfRetired removes a closed lane that has no stored state, whichever node has retired it.
 func (m *Manager) removeIfRetired(l *lane) {
-	if !l.closed() || m.view.Mapped(l.id).Map != nil {
+	if l.currentPhase() != phaseClosed || m.view.Mapped(l.id).Map != nil {
 		return
 	}
 	m.offers.Lock() // an offer would open the lane again

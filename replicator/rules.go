@@ -181,11 +181,10 @@ func (m *Manager) reviewRules(lanes []*lane, cleanups map[string]kafka.Cleanup) 
 		l.mu.Lock()
 		switch changed := l.rulesChangedLocked(cleanups); {
 		case !changed:
-		case l.state == model.StateStopped && (l.reason == model.ReasonUnreadable || l.reason == model.ReasonRules):
+		case l.phase.stopped() && (l.reason == model.ReasonUnreadable || l.reason == model.ReasonRules):
 			stopped[l.reason] = append(stopped[l.reason], l)
-		case l.open && !l.draining: // any other lane gets its rules when it is opened
-			l.control.leave, l.draining, l.control.returns = d, true, true
-			l.setLocked(model.StateDraining, d.reason, d.detail, m.now())
+		case l.phase.open() && !l.draining: // any other lane gets its rules when it is opened
+			l.departLocked(d)
 			draining = append(draining, l)
 		}
 		l.mu.Unlock()
@@ -225,7 +224,7 @@ func (m *Manager) watchCompaction(ctx context.Context) {
 	mirrors := make(map[string]string)
 	for _, l := range m.all() {
 		l.mu.Lock()
-		if l.rules != nil && !l.releasedLocked() {
+		if l.rules != nil && !l.phase.released() {
 			lanes, mirrors[l.id.Topic] = append(lanes, l), l.ident.DstTopic
 		}
 		l.mu.Unlock()

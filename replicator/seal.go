@@ -225,7 +225,7 @@ func (l *lane) needsSeal() {
 
 // unsealedLocked reports an unsealed lane's error as unsealed, because until the seal an older term may still write.
 func (l *lane) unsealedLocked(r model.Reason, detail string) (model.Reason, string) {
-	if !l.opening.unsealed || !l.opening.pending || r == model.ReasonSuperseded || l.m.noSeal() {
+	if !l.opening.unsealed || l.phase != phaseOpening || r == model.ReasonSuperseded || l.m.noSeal() {
 		return r, detail
 	}
 	since := l.fault.since
@@ -234,7 +234,7 @@ func (l *lane) unsealedLocked(r model.Reason, detail string) (model.Reason, stri
 	}
 	detail = fmt.Sprintf("target %s/%d is not sealed since %s: %s", l.ident.DstTopic, l.id.Partition, since.UTC().Format(time.RFC3339), detail)
 	if l.state == model.StateOpening {
-		l.setLocked(model.StateOpening, model.ReasonUnsealed, detail, l.m.now())
+		l.reportLocked(model.StateOpening, model.ReasonUnsealed, detail, l.m.now())
 	}
 	return model.ReasonUnsealed, detail
 }

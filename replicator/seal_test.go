@@ -181,8 +181,8 @@ func newEntering(t *testing.T, way term.Way) (*Manager, *entry) {
 	m := newTestManager(t)
 	m.way.Store(way)
 	l := newLane(m, Assignment{Lane: model.Lane{Link: "dr", Topic: "orders"}, Identity: model.Identity{DstTopic: "orders"}}, m.now())
-	l.opening.pending, l.opening.unsealed = true, true
-	l.setLocked(model.StateOpening, model.ReasonNone, "", m.now())
+	l.phase, l.opening.unsealed = phaseOpening, true
+	l.reportLocked(model.StateOpening, model.ReasonNone, "", m.now())
 	return m, &entry{lane: l, marker: -1, state: offsetsync.LaneState{Opening: offsetsync.Opening{Term: model.Term{N: 1, PID: 7, Epoch: 3}}}}
 }
 
@@ -242,7 +242,7 @@ func TestUnsealed_ShowsAsRetrying(t *testing.T) {
 	if e.lane.state != model.StateRetrying || e.lane.reason != model.ReasonUnsealed {
 		t.Fatalf("%s %s", e.lane.state, e.lane.reason)
 	}
-	e.lane.begin(2, testTerm, model.Cursor{Src: 100, Dst: 10}, m.now().Add(time.Minute))
+	e.lane.begin(offsetsync.Opening{N: 2, Term: testTerm, Origin: model.Cursor{Src: 100, Dst: 10}})
 	if e.lane.state != model.StateCopying || e.lane.reason != model.ReasonNone || e.lane.opening.unsealed {
 		t.Fatalf("once it is open: %s %s", e.lane.state, e.lane.reason)
 	}

@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/offsetsync"
 )
 
 func TestSender_OneBatchOfALaneInARequest(t *testing.T) {
@@ -39,7 +40,7 @@ func TestSender_FillsARequestWithManyLanes(t *testing.T) {
 	s := &sender{m: m, ready: newQueue()}
 	for p := range int32(sendParts + 10) {
 		l := newLane(m, Assignment{Lane: model.Lane{Link: "dr", Topic: "orders", Partition: p}, Identity: model.Identity{DstTopic: "orders", Dst: model.TopicID{1}}}, m.now())
-		l.begin(1, testTerm, model.Cursor{Src: 100, Dst: 10, SrcEpoch: -1}, m.now())
+		l.begin(offsetsync.Opening{N: 1, Term: testTerm, Origin: model.Cursor{Src: 100, Dst: 10, SrcEpoch: -1}})
 		feed(t, l, 100, 1)
 		s.ready.push(l)
 	}
@@ -167,8 +168,8 @@ func TestSender_GivenUpKeepsTheOrderOfBatches(t *testing.T) {
 	<-ended
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.verdict != mending || len(l.send.queue) != 6 {
-		t.Fatalf("verdict %d with %d batches, want a repair with all six", l.verdict, len(l.send.queue))
+	if l.phase != phaseRepairing || len(l.send.queue) != 6 {
+		t.Fatalf("phase %d with %d batches, want a repair with all six", l.phase, len(l.send.queue))
 	}
 	for i, o := range l.send.queue {
 		if o.count != int64(i) {

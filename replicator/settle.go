@@ -16,7 +16,7 @@ import (
 func (l *lane) take(s *sender) *outgoing {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.sendableLocked() || l.slot.Load() != s.slot || len(l.send.inflight) > 0 && l.send.via != s || l.mergeFrontLocked() {
+	if !l.maySendLocked() || l.slot.Load() != s.slot || len(l.send.inflight) > 0 && l.send.via != s || l.mergeFrontLocked() {
 		return nil
 	}
 	o := l.send.queue[0]
@@ -32,12 +32,7 @@ func (l *lane) take(s *sender) *outgoing {
 func (l *lane) sendable() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.sendableLocked()
-}
-
-func (l *lane) sendableLocked() bool {
-	return l.open && !l.draining && !l.fetch.forked && l.verdict == goOn && len(l.send.queue) > 0 && l.send.queue[0].parts == nil &&
-		(len(l.send.inflight) == 0 || len(l.send.inflight) < l.windowLocked()) && l.send.queue[0].needPlan <= l.plan.durable
+	return l.maySendLocked()
 }
 
 // windowLocked is how many batches may be in flight. A partition that does not know the producer id accepts any first sequence,
@@ -75,7 +70,7 @@ func (l *lane) settle(o *outgoing, base int64, err error) {
 		}
 		l.judgeLocked(o, base, err)
 	}
-	l.turnLocked()
+	l.proceedLocked()
 }
 
 // landLocked moves the cursor past a batch that the target has written.
@@ -98,7 +93,7 @@ func (l *lane) landLocked(o *outgoing, base int64) {
 	if l.landing.cursor.Src > l.send.corruptAt {
 		l.send.corrupt, l.send.serverErrors = 0, 0
 	}
-	if l.open && (l.state != model.StateCopying || !l.fault.since.IsZero()) {
+	if l.phase.open() && (l.state != model.StateCopying || !l.fault.since.IsZero()) {
 		l.healthyLocked(l.m.now())
 	}
 	if l.landing.copied.sinceSave >= saveBytes {
@@ -109,7 +104,7 @@ func (l *lane) landLocked(o *outgoing, base int64) {
 // judgeLocked decides what a failed batch means for its lane. Only the first failure counts: the batches after it are rejected
 // because of it.
 func (l *lane) judgeLocked(o *outgoing, base int64, err error) {
-	if l.verdict != goOn {
+	if l.phase != phaseCopying {
 		return
 	}
 	l.send.failures++
@@ -119,12 +114,12 @@ func (l *lane) judgeLocked(o *outgoing, base int64, err error) {
 	}
 	switch {
 	case err == nil: // base below what is expected: the broker took it for a repetition of something else
-		l.verdict = reopen
+		l.needReopenLocked()
 		l.m.log.Warn("target acknowledged a batch at an older offset", "lane", l.id.String(), "dst", base, "dst_next", l.landing.cursor.Dst)
 	case errors.Is(err, kerr.OutOfOrderSequenceNumber), errors.Is(err, kerr.UnknownProducerID):
 		l.sequenceLocked(fmt.Sprintf("%s (sequence %d, target offset %d)", detail, model.Seq(o.count), l.landing.cursor.Dst))
 	case errors.Is(err, kerr.InvalidProducerEpoch), errors.Is(err, kerr.ProducerFenced):
-		l.verdict = fenced
+		l.fencedLocked()
 	case errors.Is(err, kerr.MessageTooLarge), errors.Is(err, kerr.RecordListTooLarge):
 		code, _ := errors.AsType[*kerr.Error](err)
 		l.tooLargeLocked(o, code)
@@ -145,22 +140,22 @@ func (l *lane) judgeClassLocked(o *outgoing, err error, detail string) {
 	switch {
 	case action == kafka.Stop && refusedForRecord(err) && o.n > 1, errors.Is(err, kerr.UnknownServerError) && l.chokesLocked(o):
 		l.prepare.singlyTo = o.srcTo
-		l.verdict = reopen
+		l.needReopenLocked()
 		return
 	case action == kafka.Stop && refusedForRecord(err):
 		l.rejectedLocked(reason, o.srcFrom+1, detail)
 		return
 	case action == kafka.Stop:
-		l.haltLocked(reason, detail)
+		l.haltLocked(reason, 0, detail)
 		return
 	}
 	l.fault.atSource = false // a fetch does not end this fault
 	l.troubleLocked(reason, explainDenied(err, "WRITE", l.ident.DstTopic, l.m.dst.Name(), detail), l.m.now())
 	if kafka.Outcome(err) == kafka.OutcomeUnknown && (l.agedLocked() || l.old(o.maxTS)) {
-		l.verdict = reopen // the broker may have forgotten the sequence, so sending again could write it twice
+		l.needReopenLocked() // the broker may have forgotten the sequence, so sending again could write it twice
 		return
 	}
-	l.verdict = repair
+	l.needRepairLocked()
 	if action == kafka.Refresh {
 		l.m.dstLeaders.Stale(l.dstPart(), -1)
 	}
@@ -187,11 +182,11 @@ func (l *lane) sequenceLocked(detail string) {
 	l.send.sequenceErrors++
 	switch {
 	case l.send.sequenceErrors == 1:
-		l.verdict = repair
+		l.needRepairLocked()
 	case l.send.sequenceErrors <= 3:
-		l.verdict = reopen
+		l.needReopenLocked()
 	default:
-		l.haltLocked(model.ReasonDiverged, detail)
+		l.haltLocked(model.ReasonDiverged, 0, detail)
 	}
 }
 
@@ -201,7 +196,7 @@ func (l *lane) tooLargeLocked(o *outgoing, code *kerr.Error) {
 		return
 	}
 	// Batches are cut differently in a new opening.
-	l.verdict = reopen
+	l.needReopenLocked()
 	if o.form == formMerge {
 		// A broker that recompresses (compression.type) applies its limit to the result. Only merges become smaller then: a
 		// large record that it accepts must not stop the lane.
@@ -220,51 +215,10 @@ func (l *lane) corruptLocked(next int64, detail string) {
 	}
 	l.send.corrupt++
 	if l.send.corrupt >= corruptTries {
-		l.haltAtLocked(model.ReasonCorrupt, next, detail)
+		l.haltLocked(model.ReasonCorrupt, next, detail)
 		return
 	}
-	l.verdict = reopen
-}
-
-func (l *lane) haltLocked(r model.Reason, detail string) {
-	l.verdict = halt
-	l.open = false
-	l.answerLocked(l.control.intent, stopError(r, detail))
-	l.setLocked(model.StateStopped, r, detail, l.m.now())
-}
-
-// haltAtLocked stops the lane at records that an operator can skip. next is the source offset after them, or 0 if that is not known.
-func (l *lane) haltAtLocked(r model.Reason, next int64, detail string) {
-	l.haltLocked(r, detail)
-	l.skipTo = next
-}
-
-// turnLocked acts on the verdict once the lane has no request in flight.
-func (l *lane) turnLocked() {
-	if len(l.send.inflight) > 0 || l.plan.writes > 0 && l.verdict != repair {
-		return
-	}
-	if l.verdict == goOn && l.fetch.forked && l.open {
-		l.verdict = reopen
-	}
-	if l.verdict == goOn {
-		l.refusedLocked()
-	}
-	switch l.verdict {
-	case goOn, mending:
-		return
-	case repair:
-		l.send.queue = append(l.send.failed, l.send.queue...)
-		l.send.failed = nil
-		l.verdict = mending
-		if !l.recheck.queued { // otherwise the check queues it
-			l.queueLocked(l.m.repairQ)
-		}
-	case reopen, fenced:
-		l.enterLocked(l.opening.term.N, l.verdict == fenced)
-	case halt:
-		l.endLocked()
-	}
+	l.needReopenLocked()
 }
 
 // queueLocked queues the lane for a repair or an opening. The first retry of a batch is immediate, as after a change of leader,
@@ -276,14 +230,6 @@ func (l *lane) queueLocked(q *queue) {
 		return
 	}
 	l.m.after(newBackoff().Delay(l.send.failures), func() { q.push(l) })
-}
-
-// endLocked releases what a stopped lane holds. If the outcome of every batch is known, its cursor is a clean end, and the next
-// start needs no seal.
-func (l *lane) endLocked() {
-	l.verdict = goOn
-	l.landing.exact = l.opening.local && !l.unsureLocked() && l.plan.writes == 0 && cleanReason(l.reason)
-	l.dropBuffersLocked()
 }
 
 // unsureLocked reports whether a batch with an unknown outcome may still be written: one that the cursor has not passed.
@@ -298,22 +244,13 @@ func cleanReason(r model.Reason) bool {
 	return true
 }
 
-// enterLocked queues the lane for the opener, for an opening in a term above the given one.
-func (l *lane) enterLocked(above uint64, seeStop bool) {
-	l.open, l.opening.pending, l.opening.unsealed, l.verdict = false, true, true, goOn
-	l.opening.termAbove, l.opening.checkOwner = above, seeStop
-	l.dropBuffersLocked()
-	l.setLocked(model.StateOpening, model.ReasonNone, "", l.m.now())
-	l.queueLocked(l.m.openQ)
-}
-
 // refusedLocked stops the lane once everything before a record that cannot be sent has been acknowledged.
 func (l *lane) refusedLocked() {
-	if l.prepare.refusal == nil || len(l.send.queue) > 0 || l.prepare.running || !l.open {
+	if l.prepare.refusal == nil || len(l.send.queue) > 0 || l.prepare.running {
 		return
 	}
 	r := *l.prepare.refusal
-	if r.reason == model.ReasonUnreadable && l.control.leave != nil {
+	if r.reason == model.ReasonUnreadable && l.leave != nil {
 		return // the next opening may have other rules
 	}
 	if r.reason == model.ReasonCorrupt && !r.final {
@@ -321,7 +258,7 @@ func (l *lane) refusedLocked() {
 		return
 	}
 	if !l.awaitsRecheckLocked(r.reason) {
-		l.haltAtLocked(r.reason, r.next, r.detail)
+		l.haltLocked(r.reason, r.next, r.detail)
 	}
 }
 

@@ -61,7 +61,7 @@ func (m *Manager) noteUnsent(l *lane, hung map[*sender]bool, now time.Time) {
 func (l *lane) troubleUnsent(s *sender, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.fault.since.IsZero() && len(l.send.inflight) == 0 && l.sendableLocked() {
+	if l.fault.since.IsZero() && len(l.send.inflight) == 0 && l.maySendLocked() {
 		l.troubleLocked(model.ReasonLeaderUnavailable, s.name()+" does not respond to a produce request", now)
 	}
 }
@@ -265,7 +265,7 @@ func (m *Manager) watchTransactions(ctx context.Context) {
 func (l *lane) waitsForTxn(now time.Time) (waitsForTxn, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	waits := l.open && !l.stopAt.ended() && l.verdict == goOn && !l.m.opt.ReadUncommitted && l.source.stable >= 0 && l.source.stable < l.source.end &&
+	waits := l.phase == phaseCopying && !l.stopAt.ended() && !l.m.opt.ReadUncommitted && l.source.stable >= 0 && l.source.stable < l.source.end &&
 		l.fetch.next >= l.source.stable && now.Sub(l.source.stableAt) >= txnPatience
 	return waitsForTxn{lane: l, stable: l.source.stable, waiting: l.source.end - l.source.stable, since: l.source.stableAt}, waits
 }
@@ -294,11 +294,11 @@ func txnAge(p kafka.Producer, since, now time.Time) time.Duration {
 func (l *lane) hangs(w waitsForTxn, p kafka.Producer, age time.Duration, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.open || l.source.stable != w.stable || !l.fault.since.IsZero() || now.Sub(w.since) < hangingAfter {
+	if !l.phase.open() || l.source.stable != w.stable || !l.fault.since.IsZero() || now.Sub(w.since) < hangingAfter {
 		return
 	}
 	l.fault.hangingTxn = true
-	l.setLocked(model.StateRetrying, model.ReasonHangingTxn, fmt.Sprintf(
+	l.reportLocked(model.StateRetrying, model.ReasonHangingTxn, fmt.Sprintf(
 		"a transaction of producer id %d, epoch %d, open since source offset %d and %s old, holds %d source offsets back",
 		p.PID, p.Epoch, p.TxnStart, age, w.waiting), now)
 }

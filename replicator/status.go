@@ -81,7 +81,7 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 		Records: l.landing.copied.records, Bytes: l.landing.copied.bytes, Transactional: l.source.transactional,
 		Rules: l.ruleStatusLocked(), AtSource: l.state == model.StateRetrying && l.fault.atSource,
 	}
-	if l.state == model.StateStopped {
+	if l.phase.stopped() {
 		s.SkipTo, s.Remedy = l.skipTo, model.WithSkipOffset(s.Remedy, l.skipTo)
 	}
 	if s.Told = l.source.updatedAt; l.asksLocked(now) && !l.fetch.replica.inUse && !l.fault.atSource {

@@ -74,10 +74,9 @@ func (l *lane) retuneStop(t Tuning, now time.Time) (at int64, list bool) {
 	defer l.mu.Unlock()
 	s := l.stopAt
 	switch {
-	case !l.open || l.draining || l.verdict != goOn:
+	case !l.runningLocked():
 	case s.ended() && (!stops || at > s.at):
-		l.verdict = reopen
-		l.turnLocked()
+		l.reopenLocked()
 	case s.ended():
 	case !stops:
 		l.stopAt = nil
@@ -156,7 +155,7 @@ func (m *Manager) atStop(lanes []*lane) map[*lane]slicelog.End {
 
 // mayFinishLocked reports whether a lane with stop_at is not finished, and has no batch that is not acknowledged.
 func (l *lane) mayFinishLocked() bool {
-	return l.stopAt != nil && !l.stopAt.finished && l.open && !l.draining && l.verdict == goOn && !l.prepare.running &&
+	return l.stopAt != nil && !l.stopAt.finished && l.runningLocked() && !l.prepare.running &&
 		len(l.send.queue)+len(l.send.inflight)+len(l.send.failed)+l.plan.writes == 0
 }
 
@@ -204,7 +203,7 @@ func (l *lane) showFinishedLocked(now time.Time) bool {
 	if log := l.m.opt.Slices; log != nil && log.Period(l.id.Topic).To.UnixMilli() == l.stopAt.at {
 		detail += "; --to has set that time until the next refresh"
 	}
-	l.setLocked(model.StateFinished, model.ReasonNone, detail, now)
+	l.reportLocked(model.StateFinished, model.ReasonNone, detail, now)
 	return true
 }
 

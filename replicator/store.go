@@ -116,7 +116,7 @@ func (l *lane) jumpsDurable(p planned) {
 		l.plan.durable, l.plan.awaitedSince = l.plan.durable+len(p.jumps), time.Time{}
 	}
 	l.m.wakeSender(l)
-	l.turnLocked()
+	l.proceedLocked()
 }
 
 // flushEvery is how often changed cursors are stored. A stored cursor is only a lower bound that saves reading.
@@ -218,7 +218,7 @@ func (m *Manager) saveGood(ctx context.Context, ps []offsetsync.Progress) ([]off
 func (l *lane) progress(clean bool) (offsetsync.Progress, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.opening.n == 0 || !l.open && !l.landing.exact {
+	if l.opening.n == 0 || !l.phase.open() && !l.landing.exact {
 		return offsetsync.Progress{}, false
 	}
 	clean = l.landing.exact || clean && l.drainedLocked()
@@ -280,14 +280,14 @@ func (m *Manager) trim(ctx context.Context) {
 func (l *lane) trimmable() (kafka.Part, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.dstPart(), l.open
+	return l.dstPart(), l.phase.open()
 }
 
 // deleted reports whether the target's log start offset has moved since the lane's state was last trimmed.
 func (l *lane) deleted(start int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.open && start > l.target.start
+	return l.phase.open() && start > l.target.start
 }
 
 func (l *lane) trimmed(start int64) {

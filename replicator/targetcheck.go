@@ -113,7 +113,7 @@ func (m *Manager) watchLeaders(lanes []*lane) {
 func (l *lane) ledSince(epoch int32) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.open && epoch > l.opening.dstEpoch
+	return l.phase.open() && epoch > l.opening.dstEpoch
 }
 
 // checkEvery is the wait before a check that gave no result is retried.
@@ -157,15 +157,14 @@ func (m *Manager) checked(l *lane, was expectedTail, epoch int32, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case !l.open || l.opening.term != was.term:
+	case !l.phase.open() || l.opening.term != was.term:
 	case err == nil:
 		l.opening.dstEpoch = max(l.opening.dstEpoch, epoch)
-	case !errors.Is(err, errTailLost) || l.verdict == mending:
+	case !errors.Is(err, errTailLost) || l.phase == phaseRepairing:
 		m.after(checkEvery, func() { m.checkQ.push(l) })
-	case l.verdict < reopen:
+	case l.phase.keepsBuffers():
 		m.log.Warn("the target's log changed with its leader; restarting the lane", "lane", l.id.String(), "error", err)
-		l.verdict = reopen
-		l.turnLocked()
+		l.reopenLocked()
 	}
 }
 

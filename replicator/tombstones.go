@@ -96,7 +96,7 @@ func (l *lane) polled(gen uint32, sent time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c, end := &l.source.caughtUp, l.readable()
-	if gen != l.gen || !l.open || end < 0 {
+	if gen != l.gen || !l.phase.open() || end < 0 {
 		return
 	}
 	if c.next.IsZero() || c.nextEnd <= l.landing.cursor.Src {
@@ -159,7 +159,7 @@ func (l *lane) checkHolesLocked() {
 			l.prepare.chunks[0].holes = holes{}
 		}
 		l.m.prepareQ.push(l)
-		l.turnLocked()
+		l.proceedLocked()
 	})
 }
 

@@ -15,12 +15,12 @@ import (
 // is back with the same id resumes.
 func (l *lane) compareLocked(a Assignment) {
 	was := l.ident
-	back := l.state == model.StateStopped && l.reason == model.ReasonSourceDeleted
+	back := l.phase.stopped() && l.reason == model.ReasonSourceDeleted
 	switch reason := l.reason; {
-	case l.state == model.StateStopped && refusedMirror(reason):
+	case l.phase.stopped() && refusedMirror(reason):
 		l.limits, l.born = a.Limits, a.Born
 		l.m.spawn(func(context.Context) { l.m.restart(reason, l) })
-	case l.state == model.StateStopped && !back:
+	case l.phase.stopped() && !back:
 	case was.Src.Differs(a.Identity.Src):
 		l.stopLocked(model.ReasonRecreated, fmt.Sprintf("source topic has id %s now, the copied topic had id %s", a.Identity.Src, was.Src))
 	case was.Dst.Differs(a.Identity.Dst):
@@ -29,9 +29,9 @@ func (l *lane) compareLocked(a Assignment) {
 		l.limits = a.Limits
 		l.m.spawn(func(context.Context) { l.m.restart(model.ReasonSourceDeleted, l) })
 	case a.Identity.Src.IsZero() && !was.Src.IsZero(): // an accepted source cluster without ids must not be sent the former one's
-		l.limits, l.fetch.forked = a.Limits, l.open
+		l.limits, l.fetch.forked = a.Limits, l.phase.open()
 		l.joinsLocked(model.Identity{DstTopic: was.DstTopic, Dst: was.Dst})
-		l.turnLocked()
+		l.proceedLocked()
 	default:
 		l.limits = a.Limits
 	}
@@ -92,7 +92,7 @@ func (m *Manager) movedAway(id model.Lane, dst model.TopicID) bool {
 func (l *lane) outlived(now model.Identity) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.state != model.StateStopped && !l.releasedLocked() && l.control.intent == nil && l.control.offered.Dst.Differs(now.Dst) {
+	if l.phase.active() && l.control.intent == nil && l.control.offered.Dst.Differs(now.Dst) {
 		l.stopLocked(model.ReasonTargetLost, fmt.Sprintf("target topic has id %s now and lacks this partition, but the lane copied to id %s", now.Dst, l.control.offered.Dst))
 	}
 }
@@ -108,12 +108,7 @@ func (m *Manager) Gone(lanes []model.Lane, why model.Reason) {
 
 // DeletedEarlier is Gone for lanes whose source topic was deleted before this process had them. It logs and counts nothing.
 func (m *Manager) DeletedEarlier(lanes []model.Lane) {
-	m.showGone(lanes, model.ReasonSourceDeleted, func(l *lane, why model.Reason, detail string) {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.state, l.reason, l.since = model.StateStopped, why, m.now() // only a change of state is logged
-		l.stopLocked(why, detail)
-	})
+	m.showGone(lanes, model.ReasonSourceDeleted, (*lane).stopQuietly)
 }
 
 func (m *Manager) showGone(lanes []model.Lane, why model.Reason, stop func(l *lane, why model.Reason, detail string)) {

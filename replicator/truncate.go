@@ -46,11 +46,11 @@ func (l *lane) cutOff(opening uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.fetch.resolving = false
-	if !l.open || l.opening.n != opening {
+	if !l.phase.open() || l.opening.n != opening {
 		return
 	}
 	l.fetch.forked = true
-	l.turnLocked()
+	l.proceedLocked()
 }
 
 // onward is where a lane goes on in a new term.
@@ -317,11 +317,4 @@ func (l *lane) copiedSoFar() copied {
 // epochsLocked returns the leader epochs of what was copied below the cursor; preparation is ahead of it.
 func (l *lane) epochsLocked() []model.EpochStart {
 	return model.EpochsBelow(l.prepare.at.epochs, l.landing.cursor.Src)
-}
-
-// inherit sets the leader epochs below the origin of the lane's next opening.
-func (l *lane) inherit(epochs []model.EpochStart, origin model.Cursor) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.opening.epochs = logread.History(origin, epochs)
 }

@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
+	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 )
 
@@ -81,7 +82,7 @@ func (w *world) mutate(p *proc) {
 	for _, l := range p.m.lanes {
 		switch w.fault {
 		case faultWindowOfFive:
-			if l.open && !l.send.proven {
+			if l.phase.open() && !l.send.proven {
 				l.send.proven, l.send.lastTS = true, w.now.UnixMilli()
 			}
 		case faultPlanNotDurable:
@@ -93,21 +94,21 @@ func (w *world) mutate(p *proc) {
 		case faultCleanWhileUnsure:
 			l.send.unsureTo = 0
 		case faultNoOwnHistory:
-			l.prepare.at.epochs, l.opening.epochs = nil, nil
+			l.prepare.at.epochs = nil
 		case faultEpochOfOtherOffset:
-			if l.open && l.landing.cursor.Count == 0 && l.fetch.next == l.landing.cursor.Src {
+			if l.phase.open() && l.landing.cursor.Count == 0 && l.fetch.next == l.landing.cursor.Src {
 				l.fetch.epoch = w.targets[l.id.Partition].stored.SrcEpoch
 			}
 		case faultSentMergedAgain:
 			for _, o := range l.send.queue {
-				o.final = o.parts != nil || o.final && l.verdict != mending
+				o.final = o.parts != nil || o.final && l.phase != phaseRepairing
 			}
 		case faultMovedInFlight:
 			l.send.via = p.conns[l.slot.Load()].s
 		case faultFetchNotConfirmed:
 			l.names.fetches = false
 		case faultSequenceReset:
-			if l.verdict == mending {
+			if l.phase == phaseRepairing {
 				w.resetSequence(l)
 			}
 		}
@@ -255,5 +256,5 @@ func (w *world) resetSequence(l *lane) {
 	t, from := l.opening.term, l.landing.cursor
 	t.PID, t.Epoch, from.Count = w.pids, 0, 0
 	w.terms[producerOf(t.PID, t.Epoch)] = t.N
-	l.begin(l.opening.n, t, from, w.now)
+	l.begin(offsetsync.Opening{N: l.opening.n, Term: t, Origin: from})
 }

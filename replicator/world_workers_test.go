@@ -144,7 +144,7 @@ func (w *world) restlessWorkers(ps []*proc) string {
 		}
 		for i := range w.exist {
 			mine := w.survivor.lane(i) // where it stopped it has opened nothing, and nobody has to give way
-			if l := p.lane(i); l != nil && (l.open || l.opening.pending || len(l.send.inflight) > 0) && (mine == nil || mine.state != model.StateStopped) {
+			if l := p.lane(i); l != nil && (l.phase.open() || l.phase == phaseOpening || len(l.send.inflight) > 0) && (mine == nil || mine.state != model.StateStopped) {
 				return p.name + " has not given up lane " + l.id.String() + ": " + string(l.state)
 			}
 		}

@@ -1,0 +1,328 @@
+package replicator
+
+import (
+	"errors"
+	"time"
+
+	"lockstep/internal/model"
+	"lockstep/offsetsync"
+)
+
+// This file holds a lane's phases, their transitions, and what each allows. No other file assigns a field of lifecycle, which
+// TestLifecycle_OnlyItsFileAssigns checks. DESIGN.md draws the state machine.
+
+// phase is where a lane is in its life. A phase that is "due" ends when the lane's requests in flight have their responses.
+type phase int
+
+const (
+	phaseWaiting   phase = iota // it was not offered yet, or its target topic is being created
+	phaseOpening                // it is queued for the opener, or is being opened
+	phaseCopying                // the only phase that sends
+	phaseRepairDue              // a batch failed, and can be sent again in the same term
+	phaseRepairing              // the target's headers are read to see which batches were written
+	phaseReopenDue              // it needs an opening in a new term
+	phaseFenced                 // as phaseReopenDue, but the link may have a newer owner
+	phaseStopDue
+	phaseStopped // until an operator acts, or the cause is gone
+	phasePaused
+	phaseClosed // another node has it, or its topic is no longer replicated
+)
+
+// open reports whether the lane has an opening that it copies in.
+func (p phase) open() bool { return phaseCopying <= p && p <= phaseFenced }
+
+// changing reports whether the lane leaves the phase without a command or an offer, once its requests have their responses.
+func (p phase) changing() bool { return phaseRepairDue <= p && p <= phaseStopDue }
+
+// keepsBuffers reports whether what the lane fetches now can still be sent.
+func (p phase) keepsBuffers() bool { return phaseCopying <= p && p <= phaseRepairing }
+
+func (p phase) stopped() bool { return p == phaseStopDue || p == phaseStopped }
+
+// released reports whether the lane was drained, and waits to be resumed or offered again.
+func (p phase) released() bool { return p == phasePaused || p == phaseClosed }
+
+func (p phase) active() bool { return !p.stopped() && !p.released() }
+
+// lifecycle is a lane's phase, and how it is shown. It is guarded by lane.mu.
+type lifecycle struct {
+	phase    phase
+	draining bool       // it starts nothing new, in any phase
+	leave    *departure // what it becomes once it has drained; nil when the whole manager drains
+	returns  bool       // it restarts as soon as it has drained
+
+	state  model.State // follows the phase; an active lane also shows retrying, draining or finished
+	reason model.Reason
+	detail string
+	skipTo int64 // see haltLocked
+	since  time.Time
+}
+
+// mayOpenLocked reports whether the opener is to work on the lane.
+func (l *lane) mayOpenLocked() bool { return l.phase == phaseOpening && !l.draining }
+
+// mayFetchLocked reports whether the lane wants more records. It also does during a repair.
+func (l *lane) mayFetchLocked() bool {
+	return l.phase.keepsBuffers() && !l.draining && !l.stopAt.ended() && l.prepare.refusal == nil
+}
+
+// mayPrepareLocked reports whether a worker may take the lane's oldest chunk.
+func (l *lane) mayPrepareLocked() bool {
+	return l.mayFetchLocked() && !l.prepare.running && len(l.prepare.chunks) > 0 && !l.prepare.chunks[0].waits && l.confirmedLocked(&l.prepare.chunks[0])
+}
+
+// maySendLocked reports whether the lane has a batch that may be sent now.
+func (l *lane) maySendLocked() bool {
+	return l.runningLocked() && !l.fetch.forked && len(l.send.queue) > 0 && l.send.queue[0].parts == nil && !l.waitsForPlanLocked() &&
+		(len(l.send.inflight) == 0 || len(l.send.inflight) < l.windowLocked())
+}
+
+// runningLocked reports whether the lane copies, and no other phase is due.
+func (l *lane) runningLocked() bool { return l.phase == phaseCopying && !l.draining }
+
+// atRestLocked reports whether no request, worker or opener can change the lane's cursor any more.
+func (l *lane) atRestLocked() bool {
+	return !l.phase.changing() && l.opening.groups == 0 && len(l.send.inflight) == 0 && l.plan.writes == 0 && !l.prepare.running
+}
+
+// drainedLocked reports whether every produce request and plan write has a response, so that nothing can be written later.
+func (l *lane) drainedLocked() bool {
+	return l.draining && l.phase == phaseCopying && len(l.send.inflight) == 0 && len(l.send.failed) == 0 && l.plan.writes == 0 &&
+		!l.prepare.running && !l.unsureLocked()
+}
+
+func (l *lane) currentPhase() phase {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.phase
+}
+
+// startLocked puts a new lane into phaseOpening. The caller queues it.
+func (l *lane) startLocked() {
+	l.wantLocked()
+	l.enterLocked(phaseOpening, model.StateOpening, model.ReasonNone, "")
+}
+
+// restartLocked queues a waiting, stopped or released lane for the opener, with the topics of the last offer.
+func (l *lane) restartLocked() {
+	l.useOfferedLocked()
+	l.landing.exact, l.leave, l.draining = false, nil, l.m.closing.Load()
+	l.fault.since, l.fault.attempts = time.Time{}, 0
+	if l.control.intent != nil {
+		l.control.intent.waits = false
+	}
+	l.startLocked()
+	l.m.openQ.push(l)
+}
+
+// resumeLocked restarts a lane that has nothing in flight, unless its topic is paused. A pause is visible here once it is durable,
+// and the code that stored it checks every lane afterwards.
+func (l *lane) resumeLocked() {
+	l.returns = false
+	if p, ok := l.m.holds().of(l.id.Topic); ok {
+		l.pauseLocked(p)
+		return
+	}
+	l.restartLocked()
+}
+
+// pauseLocked pauses a lane that is not open. An open one drains first.
+func (l *lane) pauseLocked(p model.Pause) {
+	l.enterLocked(phasePaused, model.StatePaused, pauseReason(p), pauseText(p))
+	l.unwantLocked()
+}
+
+// awaitTopicLocked has a stopped lane wait for the offer of a new target topic.
+func (l *lane) awaitTopicLocked() {
+	l.fault.since, l.fault.attempts = time.Time{}, 0
+	l.enterLocked(phaseWaiting, model.StateWaiting, model.ReasonNone, "its target topic is being created")
+}
+
+// begin starts copying at a stored opening's origin. A lane that was stopped meanwhile stays stopped, with a clean end there.
+func (l *lane) begin(o offsetsync.Opening) {
+	l.mu.Lock()
+	if l.resetLocked(o); l.phase.stopped() {
+		l.phase, l.landing.exact = phaseStopped, cleanReason(l.reason)
+		l.mu.Unlock()
+		return
+	}
+	l.phase = phaseCopying
+	l.healthyLocked(l.m.now())
+	l.mu.Unlock()
+	l.m.place(l)
+}
+
+// needRepairLocked, needReopenLocked and fencedLocked make a phase due. The caller then calls proceedLocked.
+func (l *lane) needRepairLocked() { l.phase = phaseRepairDue }
+func (l *lane) needReopenLocked() { l.phase = phaseReopenDue }
+func (l *lane) fencedLocked()     { l.phase = phaseFenced }
+
+// repairedLocked ends a repair. The lane continues with a window of one.
+func (l *lane) repairedLocked() { l.phase, l.send.proven = phaseCopying, false }
+
+// reopenLocked has an open lane opened in a new term, as soon as it has nothing in flight.
+func (l *lane) reopenLocked() {
+	l.needReopenLocked()
+	l.proceedLocked()
+}
+
+// proceedLocked enters the phase that is due, once the lane has no request in flight. It is called after every response.
+func (l *lane) proceedLocked() {
+	if len(l.send.inflight) > 0 || l.plan.writes > 0 && l.phase != phaseRepairDue {
+		return
+	}
+	if l.phase == phaseCopying && l.fetch.forked {
+		l.needReopenLocked()
+	}
+	if l.phase == phaseCopying {
+		l.refusedLocked()
+	}
+	switch l.phase {
+	case phaseRepairDue:
+		l.phase, l.send.queue, l.send.failed = phaseRepairing, append(l.send.failed, l.send.queue...), nil
+		if !l.recheck.queued { // otherwise the check queues it
+			l.queueLocked(l.m.repairQ)
+		}
+	case phaseReopenDue, phaseFenced:
+		l.opening.unsealed, l.opening.termAbove, l.opening.checkOwner = true, l.opening.term.N, l.phase == phaseFenced
+		l.dropBuffersLocked()
+		l.enterLocked(phaseOpening, model.StateOpening, model.ReasonNone, "")
+		l.queueLocked(l.m.openQ)
+	case phaseStopDue:
+		l.stoppedLocked()
+	case phaseWaiting, phaseOpening, phaseCopying, phaseRepairing, phaseStopped, phasePaused, phaseClosed:
+	}
+}
+
+// haltLocked makes phaseStopDue due. skipTo is the source offset after the records that an operator can skip, or 0. The caller then
+// calls proceedLocked.
+func (l *lane) haltLocked(r model.Reason, skipTo int64, detail string) {
+	l.answerLocked(l.control.intent, stopError(r, detail))
+	l.enterLocked(phaseStopDue, model.StateStopped, r, detail)
+	l.skipTo = max(l.skipTo, skipTo)
+}
+
+// stop stops the lane in any phase. Batches in flight still get their responses; all others are discarded.
+func (l *lane) stop(r model.Reason, detail string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.stopLocked(r, detail)
+}
+
+func (l *lane) stopLocked(r model.Reason, detail string) {
+	known := l.phase.open() || l.landing.exact // else how it ended was decided before, or is what the opener was to find out
+	if l.haltLocked(r, 0, detail); len(l.send.inflight) == 0 {
+		l.stoppedLocked()
+		l.landing.exact = l.landing.exact && known
+	}
+}
+
+// stopQuietly is stop without a line in the log.
+func (l *lane) stopQuietly(r model.Reason, detail string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.state, l.reason, l.since = model.StateStopped, r, l.m.now() // only a change of state is logged
+	l.stopLocked(r, detail)
+}
+
+// stoppedLocked releases what a stopped lane holds. If the outcome of every batch is known, its cursor is a clean end, and the
+// next start needs no seal.
+func (l *lane) stoppedLocked() {
+	l.phase = phaseStopped
+	l.landing.exact = l.opening.local && !l.unsureLocked() && l.plan.writes == 0 && cleanReason(l.reason)
+	l.dropBuffersLocked()
+}
+
+// drain lets the lane start nothing new, because the manager stops.
+func (l *lane) drain() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.draining = true
+}
+
+// departLocked starts to drain the lane, or changes what it becomes afterwards. Only closing applies to a stopped or closed lane.
+func (l *lane) departLocked(d *departure) {
+	if d.state != model.StateClosed && (l.phase.stopped() || l.phase == phaseClosed) {
+		return
+	}
+	l.leave, l.draining, l.returns = d, true, d.state == model.StateOpening
+	if l.phase.open() {
+		l.reportLocked(model.StateDraining, d.reason, d.detail, l.m.now())
+	}
+}
+
+// returnLocked has a departing lane restart once it has drained.
+func (l *lane) returnLocked() { l.returns = true }
+
+// finishDeparture releases the lane if it has drained. unsaved says that only its clean end is still to be stored.
+func (l *lane) finishDeparture(d *departure) (gone, unsaved bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case l.leave != d: // it was restarted, or departs in another way
+	case l.phase.stopped() && d.state != model.StateClosed: // an operator has to act first
+		l.leave, l.draining = nil, false
+	case !l.atRestLocked():
+		return false, false
+	case (l.drainedLocked() || l.landing.exact) && (l.landing.cursor != l.landing.saved || !l.landing.savedClean || len(l.landing.unsaved) > 0):
+		return false, true
+	default:
+		l.releaseLocked(d)
+	}
+	return true, false
+}
+
+// errReleased is the outcome of an operator's command for a lane that was released first.
+var errReleased = errors.New("the lane was paused or released meanwhile")
+
+// releaseLocked ends the departure of a lane that has nothing in flight.
+func (l *lane) releaseLocked(d *departure) {
+	l.leave, l.draining, l.landing.exact, l.fetch.resolving, l.fault.since = nil, false, false, false, time.Time{}
+	l.answerLocked(l.control.intent, errReleased)
+	l.enterLocked(d.phase(), d.state, d.reason, d.detail)
+	l.dropBuffersLocked()
+	if l.phase != phasePaused {
+		l.unknownEndsLocked() // they are no longer listed
+	}
+	l.unwantLocked()
+	if l.returns {
+		l.resumeLocked()
+	}
+}
+
+// phase returns the phase of a lane that has departed.
+func (d *departure) phase() phase {
+	switch d.state {
+	case model.StatePaused:
+		return phasePaused
+	case model.StateClosed:
+		return phaseClosed
+	case model.StateStopped:
+		return phaseStopped
+	case model.StateWaiting, model.StateOpening, model.StateCopying, model.StateRetrying, model.StateDraining, model.StateFinished:
+	}
+	return phaseWaiting
+}
+
+// reportLocked shows what an active lane is doing. A stopped or released one keeps the state of its phase.
+func (l *lane) reportLocked(s model.State, r model.Reason, detail string, now time.Time) {
+	if l.phase.active() {
+		l.setStateLocked(s, r, detail, now)
+	}
+}
+
+func (l *lane) enterLocked(p phase, s model.State, r model.Reason, detail string) {
+	l.phase = p
+	l.setStateLocked(s, r, detail, l.m.now())
+}
+
+// setStateLocked changes the state and logs the change, once.
+func (l *lane) setStateLocked(s model.State, r model.Reason, detail string, now time.Time) {
+	if l.state == s && (l.reason == r || s == model.StateRetrying) {
+		l.reason, l.detail = r, detail // the error may differ from one attempt to the next
+		return
+	}
+	from := l.state
+	l.state, l.reason, l.detail, l.since, l.skipTo = s, r, detail, now, 0
+	l.m.logState(l, from)
+}
