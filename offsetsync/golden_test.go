@@ -54,13 +54,16 @@ func goldenEntries(t *testing.T) map[string]statelog.Entry {
 	provisional.Provisional = true
 	ruled := goldenOpening()
 	ruled.RulesFrom = 9_000
+	epochsFirst := goldenOpening()
+	epochsFirst.EpochsFirst = true
 	out := map[string]statelog.Entry{
-		"opening_rules":       s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(ruled)),
-		"opening_adopted":     s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(adopted)),
-		"opening_provisional": s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(provisional)),
-		"opening":             s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(o)),
-		"opening_prior":       s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(turned)),
-		"trim":                s.laneEntry(theLane, openingKey(theLane, kindTrim, openingID{o.N, o.Nonce}), encodeJSON(trimValue{V: recordVersion, PlanN: 900, LandN: 12, Dst: 10_000})),
+		"opening_epochs_first": s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(epochsFirst)),
+		"opening_rules":        s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(ruled)),
+		"opening_adopted":      s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(adopted)),
+		"opening_provisional":  s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(provisional)),
+		"opening":              s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(o)),
+		"opening_prior":        s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(turned)),
+		"trim":                 s.laneEntry(theLane, openingKey(theLane, kindTrim, openingID{o.N, o.Nonce}), encodeJSON(trimValue{V: recordVersion, PlanN: 900, LandN: 12, Dst: 10_000})),
 		"trim_behind": s.laneEntry(theLane, openingKey(theLane, kindTrim, openingID{o.N, o.Nonce}),
 			encodeJSON(trimValue{V: recordVersion, PlanN: 900, LandN: 12, Dst: 12_340, Behind: &behind})),
 	}
@@ -73,7 +76,8 @@ func goldenEntries(t *testing.T) map[string]statelog.Entry {
 	}
 	add("gap", s.Gap(ctx, model.Gap{Lane: theLane, From: 100, To: 250, Reason: "retention", At: goldenTime}))
 	s.begin(o)
-	add("plan", s.Plan(ctx, map[model.Lane]PlanAdd{theLane: {4, []model.Jump{{Count: 0, Src: 12_350}, {Count: 70, Src: 12_422}, {Count: 1_000_000, Src: 1 << 40}}}}))
+	add("plan", s.Plan(ctx, map[model.Lane]PlanAdd{theLane: {Opening: 4, Jumps: []model.Jump{{Count: 0, Src: 12_350}, {Count: 70, Src: 12_422}, {Count: 1_000_000, Src: 1 << 40}}}}))
+	add("epochs", s.Plan(ctx, map[model.Lane]PlanAdd{theLane: {Opening: 4, Epochs: []model.EpochStart{{Epoch: 6, Src: 12_000}, {Epoch: 9, Src: 12_422}}}}))
 	add("cursor", s.Save(ctx, []Progress{{
 		Lane: theLane, Opening: 4, Cursor: model.Cursor{Src: 12_400, Dst: 12_391, Count: 50, SrcEpoch: 6},
 		Landings: []model.Landing{{Count: 10, Dst: 12_351}}, Clean: true,

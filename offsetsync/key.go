@@ -21,6 +21,7 @@ const (
 	kindPlan    = "plan"
 	kindLand    = "land"
 	kindCursor  = "cursor"
+	kindEpochs  = "epochs"
 	kindGap     = "gap"
 	kindTrim    = "trim"
 

@@ -50,6 +50,7 @@ type opened struct {
 	Opening
 	chained    bool // its predecessor was read
 	plan, land line
+	sentEpochs []model.EpochStart
 	// seen is the newest stored cursor, good the newest one whose entries have been read.
 	seen, good *cursorValue
 }
@@ -436,7 +437,7 @@ func (l *lane) state() LaneState {
 	s := LaneState{
 		Opening: o.Opening, Cursor: o.Origin, Epochs: o.Epochs, Gaps: slices.Clip(l.gaps), Map: l.offsets(), Fault: l.fault,
 		Plan: jumps(o.plan.pts), Landings: landings(o.land.pts), planN: o.plan.total, landN: o.land.total,
-		CaughtUp: l.caughtUp, Turned: l.turned, repaired: l.repaired(),
+		CaughtUp: l.caughtUp, Turned: l.turned, repaired: l.repaired(), sentEpochs: o.sentEpochs,
 	}
 	if o.Adoption != nil {
 		s.AdoptedTo = o.Adoption.To

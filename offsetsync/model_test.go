@@ -76,7 +76,7 @@ func (o *owner) act(t *rapid.T) (opened, won bool) {
 	case 2, 3:
 		if o.mine > 0 {
 			c := rapid.Int64Range(1, 50).Draw(t, "count")
-			add := PlanAdd{o.mine, []model.Jump{{Count: c, Src: 1000 * c}}}
+			add := PlanAdd{Opening: o.mine, Jumps: []model.Jump{{Count: c, Src: 1000 * c}}}
 			_ = o.store.Plan(t.Context(), map[model.Lane]PlanAdd{theLane: add}) // may go back: refused
 		}
 	case 4:

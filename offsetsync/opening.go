@@ -26,6 +26,8 @@ type Opening struct {
 	// Epochs are the source's leader epochs of what was copied below Origin, oldest first, as far as they are known: the
 	// newest model.KeepEpochs. A source log that was truncated is compared with them.
 	Epochs []model.EpochStart
+	// EpochsFirst says that the worker stores each new leader epoch before it sends a record of it. Earlier releases did not.
+	EpochsFirst bool
 	// Assigned orders the workers of one owner: it is from the assignment that the worker holds, and a later assignment has a
 	// larger one. 0 where nobody assigns lanes. A worker takes no lane up that one of a later assignment has opened.
 	Assigned uint64
@@ -83,8 +85,21 @@ type LaneState struct {
 	// Foreign are the records of other producers that Extend found after the stored cursor.
 	Foreign model.Foreign
 
-	planN, landN int64       // stored entries so far
-	repaired     []model.Gap // those of Gaps that no longer apply
+	sentEpochs   []model.EpochStart // see PlanAdd.Epochs
+	planN, landN int64              // stored entries so far
+	repaired     []model.Gap        // those of Gaps that no longer apply
+}
+
+// SentEpochs returns the source's leader epochs of all that was copied below src, which may be beyond the stored cursor. It returns
+// none if they are not known.
+func (s LaneState) SentEpochs(src int64) []model.EpochStart {
+	switch {
+	case !s.Opening.EpochsFirst:
+		return nil
+	case len(s.sentEpochs) > 0:
+		return model.EpochsBelow(s.sentEpochs, src)
+	}
+	return model.EpochsBelow(s.Epochs, src)
 }
 
 // PlanSrc returns the source offset of record number count. The plan must reach back to it, as LaneState.Plan does for

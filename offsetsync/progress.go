@@ -45,7 +45,11 @@ func (s *Store) plan(l model.Lane, w *writing, add PlanAdd) ([]statelog.Entry, e
 	if err := w.plan.add(jumpPoints(add.Jumps)); err != nil {
 		return nil, fmt.Errorf("store source offsets of lane start %d: %w", add.Opening, err)
 	}
-	return s.segments(l, kindPlan, w, &w.plan), nil
+	out := s.segments(l, kindPlan, w, &w.plan)
+	if len(add.Epochs) > 0 {
+		out = append(out, s.laneEntry(l, openingKey(l, kindEpochs, w.id), encodeJSON(epochsValue{recordVersion, add.Epochs})))
+	}
+	return out, nil
 }
 
 func (w *writing) isOpen(n uint64) error {

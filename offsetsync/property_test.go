@@ -134,7 +134,7 @@ func (w *world) failNext(t *rapid.T, k *worker) {
 		k.save(false)
 	}
 	w.log.fail = fail
-	add := map[model.Lane]PlanAdd{theLane: {k.n, []model.Jump{{Count: k.count, Src: k.next + 2}}}}
+	add := map[model.Lane]PlanAdd{theLane: {Opening: k.n, Jumps: []model.Jump{{Count: k.count, Src: k.next + 2}}}}
 	if err := k.p.store.Plan(t.Context(), add); err == nil {
 		t.Fatal("a failed write was not reported")
 	}
@@ -146,7 +146,7 @@ func (w *world) failNext(t *rapid.T, k *worker) {
 
 // plan makes a jump durable of which no record is ever sent.
 func (k *worker) plan(hole int64) {
-	add := PlanAdd{k.n, []model.Jump{{Count: k.count, Src: k.next + hole}}}
+	add := PlanAdd{Opening: k.n, Jumps: []model.Jump{{Count: k.count, Src: k.next + hole}}}
 	if err := k.p.store.Plan(k.w.t.Context(), map[model.Lane]PlanAdd{theLane: add}); err != nil {
 		k.w.t.Fatalf("plan ahead: %v", err)
 	}

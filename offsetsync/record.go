@@ -47,6 +47,7 @@ type openingValue struct {
 	Unmapped    *Unmapped `json:"unmapped,omitempty"`
 	Provisional bool      `json:"provisional,omitempty"`
 	RulesFrom   int64     `json:"rules_from,omitempty"`
+	EpochsFirst bool      `json:"epochs_first,omitempty"`
 }
 
 // closedValue is the stored form of Closed. Landings are encoded as one segment.
@@ -68,6 +69,12 @@ type cursorValue struct {
 	Epochs []model.EpochStart `json:"epochs,omitempty"`
 	// CaughtUp is LaneState.CaughtUp in milliseconds since 1970. Without it the record's own timestamp counts.
 	CaughtUp int64 `json:"caught_up,omitempty"`
+}
+
+// epochsValue is the stored form of PlanAdd.Epochs.
+type epochsValue struct {
+	V      int                `json:"v"`
+	Epochs []model.EpochStart `json:"epochs"`
 }
 
 // trimValue says that entries below these indexes are no longer stored.
@@ -140,7 +147,7 @@ func checkVersion(key string, b []byte) error {
 func encodeOpening(o Opening) []byte {
 	v := openingValue{V: recordVersion, Prev: o.Prev, Term: o.Term, Identity: o.Identity, Rules: o.Rules, Origin: o.Origin,
 		Assigned: o.Assigned, Anew: o.Anew, Epochs: o.Epochs, Prior: o.Prior.value(), Recreated: o.Recreated,
-		Adoption: o.Adoption, Unmapped: o.Unmapped, Provisional: o.Provisional, RulesFrom: o.RulesFrom}
+		Adoption: o.Adoption, Unmapped: o.Unmapped, Provisional: o.Provisional, RulesFrom: o.RulesFrom, EpochsFirst: o.EpochsFirst}
 	if c := o.Closed; c != nil {
 		v.Closed = &closedValue{Cursor: c.Cursor, PlanN: c.PlanN, LandN: c.LandN}
 		if len(c.Landings) > 0 {
@@ -158,7 +165,7 @@ func decodeOpening(key string, r laneRecord, b []byte) (Opening, error) {
 	o := Opening{
 		Lane: r.lane, N: r.id.n, Nonce: r.id.nonce, Prev: v.Prev, Term: v.Term, Identity: v.Identity,
 		Rules: v.Rules, Origin: v.Origin, Assigned: v.Assigned, Anew: v.Anew, Epochs: v.Epochs, Recreated: v.Recreated,
-		Adoption: v.Adoption, Unmapped: v.Unmapped, Provisional: v.Provisional, RulesFrom: v.RulesFrom,
+		Adoption: v.Adoption, Unmapped: v.Unmapped, Provisional: v.Provisional, RulesFrom: v.RulesFrom, EpochsFirst: v.EpochsFirst,
 	}
 	prior, err := v.Prior.prior()
 	if o.Prior = prior; err != nil {

@@ -75,7 +75,7 @@ func TestStore_TwoProcessesOnKafka(t *testing.T) {
 		var saves []Progress
 		for j, o := range openings {
 			if wons[i][j] {
-				adds[o.Lane] = PlanAdd{1, []model.Jump{{Count: 3, Src: 10}}}
+				adds[o.Lane] = PlanAdd{Opening: 1, Jumps: []model.Jump{{Count: 3, Src: 10}}}
 				saves = append(saves, Progress{Lane: o.Lane, Opening: 1, Cursor: at(12, 5, 5)})
 			}
 		}

@@ -36,6 +36,8 @@ func (e *LaneError) Unwrap() error { return e.Err }
 type PlanAdd struct {
 	Opening uint64
 	Jumps   []model.Jump
+	// Epochs, unless empty, replace the stored leader epochs of the source: those of what was copied, and of what is about to be sent.
+	Epochs []model.EpochStart
 }
 
 // Progress is how far one lane came.

@@ -26,7 +26,7 @@ func openFirst(t *testing.T, p process) {
 }
 
 func plan(n uint64, js ...model.Jump) map[model.Lane]PlanAdd {
-	return map[model.Lane]PlanAdd{theLane: {n, js}}
+	return map[model.Lane]PlanAdd{theLane: {Opening: n, Jumps: js}}
 }
 
 func TestStore_ProgressIsShownByTheView(t *testing.T) {
@@ -63,7 +63,7 @@ func TestStore_LaneThatIsNotOpenIsRefusedAlone(t *testing.T) {
 	openFirst(t, p)
 	other := model.Lane{Link: "dr", Topic: "other"}
 	adds := plan(1, model.Jump{Count: 0, Src: 101})
-	adds[other] = PlanAdd{1, []model.Jump{{Count: 0, Src: 5}}}
+	adds[other] = PlanAdd{Opening: 1, Jumps: []model.Jump{{Count: 0, Src: 5}}}
 	err := p.store.Plan(t.Context(), adds)
 	if le := (*LaneError)(nil); !errors.As(err, &le) || le.Lane != other || !errors.Is(err, ErrNotOpen) {
 		t.Errorf("got %v", err)
@@ -181,7 +181,7 @@ func TestStore_ConcurrentPlansOfManyLanes(t *testing.T) {
 			for i := range int64(50) {
 				adds := map[model.Lane]PlanAdd{}
 				for l := w * 5; l < w*5+5; l++ {
-					adds[openings[l].Lane] = PlanAdd{1, []model.Jump{{Count: i, Src: 2*i + 1}}}
+					adds[openings[l].Lane] = PlanAdd{Opening: 1, Jumps: []model.Jump{{Count: i, Src: 2*i + 1}}}
 				}
 				if err := s.Plan(t.Context(), adds); err != nil {
 					t.Error(err)

@@ -120,7 +120,7 @@ func (t *trimmed) openings(l model.Lane, s *lane, logStart int64) {
 	}
 	t.news = n > 0
 	for _, p := range s.past[:n] {
-		for _, kind := range []string{kindOpening, kindCursor, kindTrim} {
+		for _, kind := range []string{kindOpening, kindCursor, kindEpochs, kindTrim} {
 			t.keys = append(t.keys, openingKey(l, kind, p.openingID))
 		}
 		for seg := 0; seg <= p.plan; seg++ {

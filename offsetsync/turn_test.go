@@ -41,7 +41,7 @@ func (s *side) copies(t *rapid.T, logs *[2]int64, pairs *[][2]int64) {
 		at.Src += rapid.Int64Range(0, 2).Draw(t, "hole")
 		at.Dst += rapid.Int64Range(0, 2).Draw(t, "foreign")
 		n := rapid.Int64Range(1, 3).Draw(t, "records")
-		must(t, s.p.store.Plan(t.Context(), map[model.Lane]PlanAdd{theLane: {o.N, []model.Jump{{Count: at.Count, Src: at.Src}}}}))
+		must(t, s.p.store.Plan(t.Context(), map[model.Lane]PlanAdd{theLane: {Opening: o.N, Jumps: []model.Jump{{Count: at.Count, Src: at.Src}}}}))
 		land := []model.Landing{{Count: at.Count, Dst: at.Dst}}
 		for i := range n {
 			*pairs = append(*pairs, [2]int64{at.Src + i, at.Dst + i})

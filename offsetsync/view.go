@@ -197,6 +197,14 @@ func (l *lane) apply(key string, r laneRecord, value []byte, written time.Time) 
 	case r.kind == kindCursor:
 		c := cursorValue{CaughtUp: millis(written)}
 		return true, take(key, value, &c, func() error { return l.cursorSound(key, r.id, c) }, func() {})
+	case r.kind == kindEpochs:
+		var e epochsValue
+		return true, take(key, value, &e, func() error {
+			if o := l.find(r.id); o != nil {
+				o.sentEpochs = e.Epochs
+			}
+			return nil
+		}, func() {})
 	case r.kind == kindTrim:
 		var t trimValue
 		return true, take(key, value, &t, func() error { return l.trim(r.id, t) }, func() {})

@@ -200,7 +200,7 @@ func (k *worker) copy(holes []int64, acks bool) {
 		src++
 	}
 	if len(js) > 0 {
-		if err := k.p.store.Plan(context.Background(), map[model.Lane]PlanAdd{theLane: {k.n, js}}); err != nil {
+		if err := k.p.store.Plan(context.Background(), map[model.Lane]PlanAdd{theLane: {Opening: k.n, Jumps: js}}); err != nil {
 			k.w.t.Fatalf("plan: %v", err)
 		}
 	}

@@ -75,8 +75,8 @@ func feedValues(t *testing.T, l *lane, batches ...[]string) {
 // sentValues acknowledges whatever the lane sends, and returns the values of each batch.
 func sentValues(t *testing.T, l *lane, s *sender) (sent [][]string) {
 	t.Helper()
-	if p := l.takeJumps(); len(p.jumps) > 0 {
-		l.jumpsDurable(p)
+	if p := l.takePlan(); len(p.jumps) > 0 {
+		l.planStored(p)
 	}
 	for o := takeMerged(l, s); o != nil; o = takeMerged(l, s) {
 		var values []string

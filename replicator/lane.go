@@ -151,11 +151,13 @@ type sendState struct {
 	corruptAt             int64 // a source offset
 }
 
-// planState tracks jumps of source offsets, which must be durable before the batches after them are sent.
+// planState tracks what must be durable before the batches after it are sent: jumps of source offsets, and new leader epochs.
 type planState struct {
 	pending []model.Jump
 	durable int // how many jumps of this opening are
 	writes  int // in flight
+
+	epochsTaken, epochsDurable int // how many of prepareState.at.epochs a write has taken, and has stored
 
 	awaitedSince time.Time // when the next batch was first seen to wait for a write; zero if it does not
 }
@@ -240,7 +242,8 @@ func (l *lane) resetLocked(o offsetsync.Opening) {
 	l.opening.termAbove, l.opening.checkOwner, l.opening.unsealed = 0, false, false
 	l.fetch.next, l.fetch.epoch, l.fetch.respondedAt, l.fetch.resolving, l.fetch.forked = at.Src, at.SrcEpoch, l.m.now(), false, false
 	l.prepare.at = place{src: at.Src, planSrc: at.Src, count: at.Count, srcEpoch: at.SrcEpoch, epochs: logread.History(at, o.Epochs)}
-	l.plan.durable, l.send.unsureTo, l.send.proven, l.send.lastTS = 0, at.Count, false, 0
+	l.plan.durable, l.plan.epochsTaken, l.plan.epochsDurable = 0, len(o.Epochs), len(o.Epochs)
+	l.send.unsureTo, l.send.proven, l.send.lastTS = at.Count, false, 0
 	l.landing.cursor, l.landing.saved, l.landing.savedClean, l.landing.exact = at, at, false, false
 	l.landing.unsaved, l.landing.copied.sinceSave = nil, 0
 	if l.opening.prior = nil; o.Prior != nil {

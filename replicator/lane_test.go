@@ -169,7 +169,7 @@ func TestLane_OldSmallBatchesAreMerged(t *testing.T) {
 		t.Fatalf("header %+v, %v", h, err)
 	}
 	l.settle(first, 10, nil)
-	l.jumpsDurable(l.takeJumps())
+	l.planStored(l.takePlan())
 	second := l.take(s)
 	if second == nil || second.count != 12 || second.n != 2 {
 		t.Fatalf("second batch is %+v, want 2 records behind the first 12", second)
@@ -200,11 +200,11 @@ func TestLane_JumpWaitsForItsPlan(t *testing.T) {
 	if o := l.take(s); o != nil {
 		t.Fatal("a batch behind a jump was sent before the jump was durable")
 	}
-	p := l.takeJumps()
+	p := l.takePlan()
 	if len(p.jumps) != 1 || p.jumps[0] != (model.Jump{Count: 0, Src: 107}) {
 		t.Fatalf("jumps are %v", p.jumps)
 	}
-	l.jumpsDurable(p)
+	l.planStored(p)
 	if o := l.take(s); o == nil {
 		t.Fatal("the batch was not sent after its jump was durable")
 	}

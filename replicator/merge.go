@@ -103,7 +103,7 @@ func (l *lane) mergeFrontLocked() bool {
 		return false
 	}
 	n := rule.fitting(l.send.queue)
-	for n > 0 && l.send.queue[n-1].needPlan > l.plan.durable {
+	for n > 0 && !l.plannedLocked(l.send.queue[n-1]) {
 		n--
 	}
 	if n < 2 {

@@ -32,7 +32,7 @@ func recordsFor(size int) int { return size / 9 }
 
 // sendAll sends and acknowledges everything that the lane has, and returns the batches without their bytes.
 func sendAll(l *lane, s *sender) (sent []*outgoing) {
-	l.jumpsDurable(l.takeJumps())
+	l.planStored(l.takePlan())
 	for o := takeMerged(l, s); o != nil; o = takeMerged(l, s) {
 		l.settle(o, l.landing.cursor.Dst, nil)
 		sent = append(sent, o)
@@ -84,8 +84,8 @@ func TestMerge_AcrossHolesAfterOnePlanWrite(t *testing.T) {
 	if o := takeMerged(l, s); o != nil {
 		t.Fatalf("%d records were sent before their plan was durable", o.n)
 	}
-	plan := l.takeJumps()
-	l.jumpsDurable(plan)
+	plan := l.takePlan()
+	l.planStored(plan)
 	feed(t, l, 2000, 20) // its jump is not durable: it must hold up nothing
 	o := takeMerged(l, s)
 	if len(plan.jumps) != 50 || o == nil || o.n != 1000 || o.srcFrom != 102 || o.srcTo != 102+50*21-1 {

@@ -68,11 +68,6 @@ func (l *lane) awaitedParts(now time.Time) (parts []kafka.Part) {
 	return parts
 }
 
-// waitsForPlanLocked reports whether the next batch waits for a write to the state topic.
-func (l *lane) waitsForPlanLocked() bool {
-	return len(l.send.queue) > 0 && l.send.queue[0].needPlan > l.plan.durable
-}
-
 // minISRs returns min.insync.replicas of the topics that have a replica out of sync, as far as it can be read.
 func (m *Manager) minISRs(ctx context.Context, meta kafka.Meta) map[string]int {
 	var topics []string

@@ -101,19 +101,19 @@ func TestLane_RetriesWhileItsJumpsAreNotStored(t *testing.T) {
 		return l.status(m.now())
 	}
 	feed(t, l, 105, 1)
-	first := l.takeJumps()
+	first := l.takePlan()
 	feed(t, l, 110, 1)
 	after(retryingAfter - time.Second)
-	l.jumpsDurable(first)
+	l.planStored(first)
 	l.settle(l.take(&sender{m: m}), 10, nil)
-	second := l.takeJumps()
+	second := l.takePlan()
 	if got := after(retryingAfter - time.Second); got.State != model.StateCopying {
 		t.Errorf("after two slow writes the lane is %s %s", got.State, got.Reason)
 	}
 	if got := after(2 * time.Second); got.State != model.StateRetrying || got.Reason != model.ReasonStateTopic {
 		t.Errorf("while a write hangs the lane is %s %s", got.State, got.Reason)
 	}
-	l.jumpsDurable(second)
+	l.planStored(second)
 	l.settle(l.take(&sender{m: m}), 11, nil)
 	if got := after(time.Minute); got.State != model.StateCopying {
 		t.Errorf("after the write the lane is %s %s: %s", got.State, got.Reason, got.Detail)

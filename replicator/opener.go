@@ -429,6 +429,7 @@ func (m *Manager) commit(ctx context.Context, es []*entry) {
 	openings := make([]offsetsync.Opening, len(es))
 	for i, e := range es {
 		e.next.Assigned, e.next.Prior, e.next.Rules = e.lane.assignment(), e.prior(), e.rules.topic.Fingerprint()
+		e.next.EpochsFirst = true
 		openings[i] = e.next
 	}
 	failpoint.Pass("before_open")

@@ -116,7 +116,7 @@ func (l *lane) preparedLocked(w *shaper) {
 	}
 	l.source.caughtUp.holds = l.source.caughtUp.holds || len(w.out) > 0
 	l.source.transactional = l.source.transactional || w.transactional
-	if len(w.jumps) > 0 {
+	if len(w.jumps) > 0 || len(w.at.epochs) > l.plan.epochsTaken {
 		l.plan.pending = append(l.plan.pending, w.jumps...)
 		l.m.planQ(l).push(l)
 	}
@@ -172,6 +172,7 @@ func (w *shaper) shape() {
 		if h.Next() <= w.at.src {
 			continue
 		}
+		w.at.epochs = model.AppendEpoch(w.at.epochs, h.LeaderEpoch, max(h.BaseOffset, w.at.src))
 		w.transactional = w.transactional || h.Transactional() && !h.Control()
 		if keep && !w.known(h) {
 			w.shapeUpToStop(h, b)
@@ -188,7 +189,6 @@ func (w *shaper) shape() {
 
 // pass moves the shaper's place over batch h, up to source offset next.
 func (w *shaper) pass(h batch.Header, next int64) {
-	w.at.epochs = model.AppendEpoch(w.at.epochs, h.LeaderEpoch, max(h.BaseOffset, w.at.src))
 	w.at.src, w.at.srcEpoch = next, h.LeaderEpoch
 }
 

@@ -74,8 +74,8 @@ func throughALane(t *testing.T, codecs *batch.Codecs, raw []byte) (rs []batch.Re
 	if l.prepare.refusal != nil {
 		t.Fatalf("refused: %+v", *l.prepare.refusal)
 	}
-	plan := l.takeJumps()
-	l.jumpsDurable(plan)
+	plan := l.takePlan()
+	l.planStored(plan)
 	for o := takeMerged(l, s); o != nil; o = takeMerged(l, s) {
 		if err := batch.Check(o.raw, batch.Limits{}); err != nil {
 			t.Fatalf("a broker would refuse the batch: %v", err)
@@ -126,11 +126,11 @@ func TestLane_LeavesOutWhatTheTargetHasAlready(t *testing.T) {
 	l.accept(chunk{gen: l.gen, raw: raw, buf: newBuffer(l.m.budget, int64(len(raw))), at: l.m.now()})
 	for l.prepareNext() {
 	}
-	p := l.takeJumps()
+	p := l.takePlan()
 	if len(p.jumps) != 1 || p.jumps[0] != (model.Jump{Count: 2, Src: 106}) {
 		t.Fatalf("the plan has %v, want a jump to 106", p.jumps)
 	}
-	l.jumpsDurable(p)
+	l.planStored(p)
 	first := l.take(s)
 	l.settle(first, 10, nil)
 	if second := l.take(s); first.srcFrom != 100 || second == nil || second.srcFrom != 106 || l.take(s) != nil {

@@ -29,7 +29,7 @@ func (m *Manager) planQ(l *lane) *queue {
 	return m.planQs[statelog.PartitionOf(l.id.Topic, l.id.Partition)]
 }
 
-// runPlanner makes jumps durable before the batches after them are sent. One write carries the jumps of many lanes, and more
+// runPlanner makes jumps and leader epochs durable before the batches after them are sent. One write carries the jumps of many lanes, and more
 // collect while it is in flight. Each partition of the state topic has its own planner, so that a hung broker delays no lane
 // whose jumps are stored on another.
 func (m *Manager) runPlanner(ctx context.Context, q *queue) {
@@ -55,15 +55,19 @@ type planned struct {
 	gen     uint32
 	opening uint64
 	jumps   []model.Jump
+	epochs  []model.EpochStart // see offsetsync.PlanAdd
+	epochsN int                // planState.epochsDurable after the write
 }
+
+func (p planned) empty() bool { return len(p.jumps)+len(p.epochs) == 0 }
 
 func (m *Manager) plan(ctx context.Context, lanes []*lane) {
 	adds := make(map[model.Lane]offsetsync.PlanAdd, len(lanes))
 	shares := make(map[*lane]planned, len(lanes))
 	for _, l := range lanes {
-		if p := l.takeJumps(); len(p.jumps) > 0 {
+		if p := l.takePlan(); !p.empty() {
 			shares[l] = p
-			adds[l.id] = offsetsync.PlanAdd{Opening: p.opening, Jumps: p.jumps}
+			adds[l.id] = offsetsync.PlanAdd{Opening: p.opening, Jumps: p.jumps, Epochs: p.epochs}
 		}
 	}
 	if len(adds) == 0 {
@@ -84,7 +88,7 @@ func (m *Manager) plan(ctx context.Context, lanes []*lane) {
 		return
 	}
 	for l, p := range shares {
-		l.jumpsDurable(p)
+		l.planStored(p)
 	}
 }
 
@@ -95,28 +99,45 @@ func (m *Manager) contradicted(wrong *offsetsync.LaneError) {
 	}
 }
 
-// takeJumps returns the lane's pending jumps for writing.
-func (l *lane) takeJumps() planned {
+// takePlan returns the lane's pending jumps and new leader epochs for writing.
+func (l *lane) takePlan() planned {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p := planned{gen: l.gen, opening: l.opening.n, jumps: l.plan.pending}
-	l.plan.pending = nil
-	if len(p.jumps) > 0 {
+	epochs := l.prepare.at.epochs
+	p := planned{gen: l.gen, opening: l.opening.n, jumps: l.plan.pending, epochsN: len(epochs)}
+	if len(epochs) > l.plan.epochsTaken && l.phase.open() {
+		// A recovery may end anywhere from the cursor on, so only older epochs may be left out.
+		ahead := slices.DeleteFunc(slices.Clone(epochs), func(e model.EpochStart) bool { return e.Src < l.landing.cursor.Src })
+		p.epochs = append(l.epochsLocked(), ahead...)
+	}
+	l.plan.pending, l.plan.epochsTaken = nil, len(epochs)
+	if !p.empty() {
 		l.plan.writes++
 	}
 	return p
 }
 
-// jumpsDurable releases the batches after the written jumps.
-func (l *lane) jumpsDurable(p planned) {
+// planStored releases the batches that waited for a write.
+func (l *lane) planStored(p planned) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.plan.writes--
 	if p.gen == l.gen {
-		l.plan.durable, l.plan.awaitedSince = l.plan.durable+len(p.jumps), time.Time{}
+		l.plan.durable, l.plan.epochsDurable, l.plan.awaitedSince = l.plan.durable+len(p.jumps), p.epochsN, time.Time{}
 	}
 	l.m.wakeSender(l)
 	l.proceedLocked()
+}
+
+// plannedLocked reports whether the jumps and leader epochs of a batch are durable.
+func (l *lane) plannedLocked(o *outgoing) bool {
+	unstored := l.prepare.at.epochs[l.plan.epochsDurable:]
+	return o.needPlan <= l.plan.durable && (len(unstored) == 0 || o.srcTo <= unstored[0].Src)
+}
+
+// waitsForPlanLocked reports whether the next batch waits for a write to the state topic.
+func (l *lane) waitsForPlanLocked() bool {
+	return len(l.send.queue) > 0 && !l.plannedLocked(l.send.queue[0])
 }
 
 // flushEvery is how often changed cursors are stored. A stored cursor is only a lower bound that saves reading.

@@ -65,6 +65,11 @@ type onward struct {
 // branch is in the ledger when it returns.
 func (m *Manager) onSource(ctx context.Context, e *entry, tail offsetsync.Tailed) (onward, error) {
 	known := e.known(tail.Cursor)
+	stored := known.cursor.Src
+	if epochs := e.state.SentEpochs(tail.Cursor.Src); tail.Cursor.Count > known.cursor.Count && len(epochs) > 0 {
+		known.cursor, known.epochs = tail.Cursor, epochs
+		known.cursor.SrcEpoch = logread.NewestEpoch(epochs)
+	}
 	at := tail.Cursor
 	if at.Count == known.cursor.Count {
 		at.Src, at.SrcEpoch = max(at.Src, known.cursor.Src), known.cursor.SrcEpoch
@@ -76,7 +81,7 @@ func (m *Manager) onSource(ctx context.Context, e *entry, tail offsetsync.Tailed
 		f, err = logread.FindFork(ctx, e.src, e.lane.srcPart(), known.epochs, known.cursor.Src)
 		if kafka.Unsupported(err) {
 			on.epochs = nil
-			return m.beyond(ctx, e, tail, logread.Fork{Leader: -1, Last: -1}, on, max(0, known.cursor.Src-comparedWithoutEpochs))
+			return m.beyond(ctx, e, tail, logread.Fork{Leader: -1, Last: -1}, on, max(0, stored-comparedWithoutEpochs))
 		}
 		if err != nil {
 			return on, err
@@ -120,8 +125,9 @@ func (on onward) settled(common int64) onward {
 	return on
 }
 
-// beyond looks at records whose leader epochs are not known: those that landed after the last stored cursor, from source
-// offset from on. What both logs hold is compared; as far as they are the same, the source's epochs are those of the copy.
+// beyond checks the records from source offset from on, whose leader epochs are not known: the source has none, or an earlier
+// release copied them after its last stored cursor. What both logs hold is compared; as far as they are the same, the source's
+// epochs are those of the copy.
 func (m *Manager) beyond(ctx context.Context, e *entry, tail offsetsync.Tailed, f logread.Fork, on onward, from int64) (onward, error) {
 	p := e.lane.srcPart()
 	log, err := logread.EpochsAfter(ctx, e.src, p, logread.NewestEpoch(on.epochs))

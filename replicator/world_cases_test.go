@@ -24,6 +24,14 @@ func calmWorld(t *testing.T) *world {
 	return w
 }
 
+// earlierReleaseWorld is a calm world whose recoveries know no leader epochs beyond the stored cursor.
+func earlierReleaseWorld(t *testing.T) *world {
+	t.Helper()
+	w := calmWorld(t)
+	w.traits.lateEpochs = true
+	return w
+}
+
 // opened starts a process of an owner and lets it open its lanes.
 func (w *world) opened(owner string) *proc {
 	p := w.runWorker(owner)
@@ -101,6 +109,7 @@ func TestCase_TargetDeletedWhatARepairWouldRead(t *testing.T) {
 	p := w.opened("a")
 	w.sources[0].append(-1, 3)
 	p.fetch(0, 1)
+	p.finishTask("plan")
 	p.send(0)
 	p.conns[0].handle()
 	w.replicate()
@@ -115,6 +124,7 @@ func TestCase_DrainWaitsForARepair(t *testing.T) {
 	p := w.opened("a")
 	w.sources[0].append(-1, 3)
 	p.fetch(0, 1)
+	p.finishTask("plan")
 	p.send(0)
 	p.conns[0].handle()
 	p.cut(errCut)
@@ -312,7 +322,7 @@ func (w *world) orphansAre(t *testing.T, want ...model.Gap) {
 
 func TestCase_CutBehindRecordsOfAnEpochThatWasNotStored(t *testing.T) {
 	t.Parallel()
-	w := calmWorld(t)
+	w := earlierReleaseWorld(t)
 	p := w.opened("a")
 	w.sources[0].append(-1, 1)
 	p.copy(0, 1)
@@ -353,7 +363,7 @@ func TestCase_TruncationIsFoundWithoutOffsetForLeaderEpoch(t *testing.T) {
 
 func TestCase_WhatTellsTheBranchesApartWasCompacted(t *testing.T) {
 	t.Parallel()
-	w := calmWorld(t)
+	w := earlierReleaseWorld(t)
 	p := w.opened("a")
 	w.sources[0].append(-1, 1)
 	p.copy(0, 1)
@@ -371,7 +381,7 @@ func TestCase_WhatTellsTheBranchesApartWasCompacted(t *testing.T) {
 
 func TestCase_SourceIsTruncatedWhileItIsCompared(t *testing.T) {
 	t.Parallel()
-	w := calmWorld(t)
+	w := earlierReleaseWorld(t)
 	p := w.opened("a")
 	w.sources[0].append(-1, 1)
 	p.copy(0, 1)
@@ -476,28 +486,46 @@ func TestCase_OlderReplicaHasWhatCompactionTookFromTheOther(t *testing.T) {
 	w.mustRest(t)
 }
 
-func TestCase_OlderReplicaHasARecordThatTheLedgerCallsLost(t *testing.T) {
+// After a crash, the source's leader has compacted the last copied batch away, and has had several elections. Only the stored
+// epochs show that the batch was not truncated. An earlier release did not store them, and its batch is copied again.
+func TestCase_OlderReplicaHasARecordThatTheLeaderCompacted(t *testing.T) {
 	t.Parallel()
-	w := calmWorld(t)
-	p := w.opened("a")
-	w.sources[0].append(-1, 1)
-	p.copy(0, 1)
-	p.flushed()
-	w.sources[0].append(-1, 1)
-	w.sources[0].append(-1, 1)
-	p.copy(0, 2)
-	p.end("crash before the cursor was stored")
-	w.sources[0].append(-1, 2)
-	w.sources[0].truncate(3)
-	w.sources[0].elect()                                            // the epoch before is not in this log
-	w.sources[0].compact(2, func(r rec) bool { return r.off == 2 }) // on this replica alone
-	p = w.opened("a")
-	w.orphansAre(t, model.Gap{From: 2, To: 3, DstFrom: 2, DstTo: 3})
-	p.end("crash")
-	w.sources[0].swap()
-	w.mustRest(t)
-	if n := len(w.truths[2].landed); n != 2 {
-		t.Fatalf("the record was copied %d times: nobody could know that the source had it", n)
+	for name, c := range map[string]struct {
+		earlierRelease, electedBefore bool
+		gaps                          []model.Gap
+		copies                        int
+	}{
+		"in the stored cursor's epoch": {copies: 1},
+		"in a newer epoch":             {electedBefore: true, copies: 1},
+		"copied by an earlier release": {earlierRelease: true, gaps: []model.Gap{{From: 2, To: 3, DstFrom: 2, DstTo: 3}}, copies: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := calmWorld(t)
+			w.traits.lateEpochs = c.earlierRelease
+			s, p := w.sources[0], w.opened("a")
+			s.append(-1, 1)
+			p.copy(0, 1)
+			p.flushed()
+			if s.append(-1, 1); c.electedBefore {
+				s.elect()
+			}
+			s.append(-1, 1)
+			p.copy(0, 2)
+			p.end("crash before the cursor was stored")
+			s.append(-1, 2)
+			s.truncate(3)
+			s.elect()                                            // the epoch before is not in this log
+			s.compact(2, func(r rec) bool { return r.off == 2 }) // on this replica alone
+			p = w.opened("a")
+			w.orphansAre(t, c.gaps...)
+			p.end("crash")
+			s.swap()
+			w.mustRest(t)
+			if n := len(w.truths[2].landed); n != c.copies {
+				t.Fatalf("the record was copied %d times, want %d\n%s", n, c.copies, w.story())
+			}
+		})
 	}
 }
 
@@ -511,6 +539,7 @@ func TestCase_StateWipedWhileABatchIsNotReplicated(t *testing.T) {
 			p := w.opened("a")
 			w.sources[0].append(-1, 2)
 			p.fetch(0, 1)
+			p.finishTask("plan")
 			p.send(0)
 			p.conns[0].handle()
 			w.stepWipe()
@@ -640,7 +669,7 @@ func TestCase_ComparedOnlyWhatTheTargetStillHolds(t *testing.T) {
 // the other replica brings it back it is copied once more. The records that both logs hold stand once.
 func TestCase_OtherReplicaBringsBackWhatTheCleanerTook(t *testing.T) {
 	t.Parallel()
-	w := calmWorld(t)
+	w := earlierReleaseWorld(t)
 	p := w.opened("a")
 	s := w.sources[0]
 	s.append(-1, 1)

@@ -38,7 +38,7 @@ func TestCase_TransactionAbortedOnOneReplicaAndCommittedOnTheOther(t *testing.T)
 // only. A replica that still has it is elected before that gap is stored. The record is copied again, and the gap names the first copy.
 func TestCase_UncleanedReplicaLeadsWhileAGapIsStored(t *testing.T) {
 	t.Parallel()
-	w := calmWorld(t)
+	w := earlierReleaseWorld(t)
 	s := w.sources[0]
 	p := w.opened("a")
 	s.append(-1, 1)
@@ -100,7 +100,7 @@ func TestCase_CleanElectionAndCompactionAfterACrash(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := calmWorld(t)
+			w := earlierReleaseWorld(t)
 			s, p := w.sources[0], w.opened("a")
 			s.append(-1, 1)
 			p.copy(0, 1)

@@ -58,6 +58,7 @@ const (
 	faultMapNotCut          fault = "the map not cut where the source took another branch"
 	faultOrphansNotWritten  fault = "copies that the source lost not written to the ledger"
 	faultNoOwnHistory       fault = "the common offset taken without the copy's own epochs"
+	faultEpochsNotStored    fault = "a batch sent before its leader epoch is stored"
 	faultSequenceReset      fault = "sequences reset after an error, and on"
 	faultNotEmptyIgnored    fault = "a target that is not empty taken for a new one"
 	faultGapNotWritten      fault = "a lost range not written to the ledger"
@@ -94,7 +95,7 @@ func (w *world) mutate(p *proc) {
 		case faultCleanWhileUnsure:
 			l.send.unsureTo = 0
 		case faultNoOwnHistory:
-			l.prepare.at.epochs = nil
+			l.prepare.at.epochs, l.plan.epochsTaken, l.plan.epochsDurable = nil, 0, 0
 		case faultEpochOfOtherOffset:
 			if l.phase.open() && l.landing.cursor.Count == 0 && l.fetch.next == l.landing.cursor.Src {
 				l.fetch.epoch = w.targets[l.id.Partition].stored.SrcEpoch
@@ -122,6 +123,9 @@ func (w *world) written(p *proc, e statelog.Entry) (statelog.Entry, bool) {
 	if parts[0] == "lane" {
 		kind = parts[3]
 	}
+	if w.traits.lateEpochs && kind == "opening" {
+		e.Value = bytes.Replace(e.Value, []byte(`,"epochs_first":true`), nil, 1)
+	}
 	switch {
 	case w.fault == faultGapNotWritten && kind == "gap":
 		return e, false
@@ -138,6 +142,8 @@ func (w *world) written(p *proc, e statelog.Entry) (statelog.Entry, bool) {
 		e.Value = stays(e.Value)
 	case w.fault == faultNoOwnHistory && (kind == "opening" || kind == "cursor"):
 		e.Value = ownEpochs.ReplaceAll(e.Value, nil)
+	case (w.fault == faultEpochsNotStored || w.fault == faultNoOwnHistory) && kind == "epochs":
+		return e, false
 	case w.fault == faultOpeningNotDurable && kind == "opening" && parts[4] != "1":
 		p.state.apply([]statelog.Entry{e}) // only the process itself knows of it
 		return e, false

@@ -580,6 +580,8 @@ func (w *world) observeGap(t *target, from string, value []byte) {
 	for _, c := range t.living() {
 		switch {
 		case !t.within(g, c):
+		case !c.lost && !w.traits.lateEpochs && !w.traits.noEpochEnds && !w.lost:
+			w.failf("%s: the copy of source record %d at %d is in a gap of a truncation, and no leader ever lacked the record", t.lane, c.off, c.at)
 		case !w.sources[t.part.Partition].holds(rec{c.off, c.id}), c.unseen, w.rulesChanged: // the entry may land after the next election
 			t.alone[c] = true
 		case !c.lost && t.holds(c):

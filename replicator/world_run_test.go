@@ -81,7 +81,7 @@ func drawTraits(c chooser) traits {
 // traitsOf is drawTraits for the n-th run of a series.
 func traitsOf(c chooser, n uint64) traits {
 	t := drawTraits(c)
-	t.stress = n%3 != 2
+	t.stress, t.lateEpochs = n%3 != 2, n%7 == 6
 	return t
 }
 
@@ -198,6 +198,7 @@ func faultCases() []faultCase {
 		{faultEpochNotSent, 5000, truncated},
 		{faultEpochEndIgnored, 5000, truncated},
 		{faultNoOwnHistory, 20000, truncated},
+		{faultEpochsNotStored, 5000, func(t *traits) { t.lateEpochs = false }},
 		{faultMapNotCut, 5000, truncated},
 		{faultOrphansNotWritten, 5000, truncated},
 		{faultGapNotWritten, 5000, nil},

@@ -99,6 +99,7 @@ type traits struct {
 	strangers   bool // somebody else writes into the mirror
 	truncations bool
 	noEpochEnds bool // the source does not offer OffsetForLeaderEpoch
+	lateEpochs  bool // source epochs are stored only with cursors, as earlier releases do
 	failover    bool
 	restarts    bool // processes are restarted in a loop
 	wiped       bool // somebody deletes the state topic
