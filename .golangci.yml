@@ -13,6 +13,7 @@ linters:
     - durationcheck
     - errcheck
     - errorlint
+    - exhaustive
     - forbidigo
     - funlen
     - gochecknoinits

@@ -225,8 +225,8 @@ func (l *lane) dropBuffersLocked() {
 	l.countLocked()
 }
 
-// stands records a new opening's marker and leader epoch, and restores since when the lane is behind.
-func (l *lane) stands(marker int64, dstEpoch int32) {
+// beginChecks records a new opening's marker and leader epoch, and restores since when the lane is behind.
+func (l *lane) beginChecks(marker int64, dstEpoch int32) {
 	st, _ := l.m.view.Lane(l.id)
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -118,8 +118,8 @@ func (l *lane) assignment() uint64 {
 	return l.control.assigned
 }
 
-// outranked gives up lanes that a worker of a later assignment has opened, and returns the others.
-func (m *Manager) outranked(es []*entry) (ok []*entry) {
+// dropOutranked gives up lanes that a worker of a later assignment has opened, and returns the others.
+func (m *Manager) dropOutranked(_ context.Context, es []*entry) (ok []*entry) {
 	for _, e := range es {
 		if e.found && e.lane.outrankedBy(e.state.Opening, m.opt.Owner) {
 			e.lane.giveUp()

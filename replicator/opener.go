@@ -15,6 +15,7 @@ import (
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 	"lockstep/replicator/internal/logread"
+	"lockstep/replicator/term"
 )
 
 const (
@@ -144,22 +145,37 @@ type entry struct {
 	part       kafka.Part
 	above      uint64
 	born       bool
+	fenced     bool  // the link may have a newer owner
 	start, end int64 // the target's log
 	state      offsetsync.LaneState
 	found      bool // the state topic knows the lane
 	next       offsetsync.Opening
-	intent     *intent    // what an operator ordered, if anything
-	ordered    bool       // its place is the ordered one, not the recovered one
-	from       int64      // the source offset that the intent has to be told: see intent.asks
-	term       model.Term // that the lane goes on in, once its older one has ended
-	marker     int64      // offset of the marker that ended it; -1: none
-	dstEpoch   int32      // of the target leader that told the log's end, or that wrote the marker
-	orphans    *model.Gap // what the source lost and the target holds, by the ledger
-	orphaned   int64      // records of it
+	intent     *intent      // what an operator ordered, if anything
+	ordered    bool         // its place is the ordered one, not the recovered one
+	from       int64        // the source offset that the intent has to be told: see intent.asks
+	term       model.Term   // that the lane goes on in, once its older one has ended
+	sealed     term.Outcome // of ending the older one
+	marker     int64        // offset of the marker that ended it; -1: none
+	dstEpoch   int32        // of the target leader that told the log's end, or that wrote the marker
+	orphans    *model.Gap   // what the source lost and the target holds, by the ledger
+	orphaned   int64        // records of it
 	fork       logread.Fork
 	matched    *batch.Header // of a source without ids: a batch whose record the mirror has
 	rules      laneRules
 	newSource  bool // an operator accepted a recreated source topic without an id
+}
+
+// stage is one step of opening a group of lanes. It returns the entries that continue, and has stopped or queued the other lanes.
+type stage func(context.Context, []*entry) []*entry
+
+func runStages(ctx context.Context, es []*entry, stages ...stage) []*entry {
+	for _, s := range stages {
+		if len(es) == 0 {
+			break
+		}
+		es = s(ctx, es)
+	}
+	return es
 }
 
 // enter opens a group of lanes of one target broker.
@@ -167,61 +183,65 @@ func (m *Manager) enter(ctx context.Context, lanes []*lane) {
 	if !m.suspension.await(ctx) {
 		return
 	}
-	entries, see := m.entries(lanes)
+	entries := m.entries(lanes)
 	defer leaveOpener(entries)
-	if see && !m.stillOurs(ctx, entries) {
-		return
-	}
+	by := m.byStep(runStages(ctx, entries,
+		m.checkOwner,
+		m.storeSliceTimes,
+		m.shrinkLimits,
+		m.withRules,
+		m.targetEnds,
+		m.dropOutranked,
+		m.sameNames,
+		m.rewindCheck,
+		m.intentOffsets,
+		m.emptyTargets,
+	))
+	runStages(ctx, by[stepStop], m.notEmpty)
+	// Lanes that need no seal do not wait for those that do.
+	ready := append(runStages(ctx, by[stepFresh], m.first), runStages(ctx, by[stepClean], m.continueTerms)...)
+	runStages(ctx, ready, m.storeOpenings, m.emptyTargets, m.begin)
+	runStages(ctx, by[stepRecover], m.endTerms, m.readTails, m.storeOpenings, m.emptyTargets, m.begin)
+}
+
+func (m *Manager) storeSliceTimes(ctx context.Context, es []*entry) []*entry {
 	if err := m.storeNow(ctx); err != nil {
-		m.laterAll(entries, "write the state topic", err)
-		return
+		return m.laterAll(es, "write the state topic", err)
 	}
-	m.shrinkLimits(ctx, entries)
-	var fresh, clean, dirty, strange []*entry
-	for _, e := range m.emptied(ctx, m.asked(ctx, m.rewindCheck(ctx, m.sameNames(ctx, m.outranked(m.targetEnds(ctx, m.withRules(ctx, entries))))))) {
-		step, reason, detail := decide(e, m.opt.Owner)
-		switch step {
+	return es
+}
+
+// byStep groups entries by how they are opened, and stops the lanes that cannot be. Under stepStop remain those without state,
+// whose target may hold another program's copy.
+func (m *Manager) byStep(es []*entry) map[step][]*entry {
+	by := make(map[step][]*entry)
+	for _, e := range es {
+		s, reason, detail := decide(e, m.opt.Owner)
+		switch s {
 		case stepFresh:
 			if m.checksEmpty(e) {
-				strange = append(strange, e)
-				continue
+				s = stepStop
 			}
-			fresh = append(fresh, e)
 		case stepClean:
-			clean = append(clean, e)
 		case stepRecover, stepOrdered:
 			e.lane.needsSeal()
-			e.ordered = step == stepOrdered
-			dirty = append(dirty, e)
+			e.ordered, s = s == stepOrdered, stepRecover
 		case stepStop:
-			if !e.found {
-				strange = append(strange, e)
+			if e.found {
+				e.lane.stop(reason, detail)
 				continue
 			}
-			e.lane.stop(reason, detail)
 		}
+		by[s] = append(by[s], e)
 	}
-	m.notEmpty(ctx, strange)
-	ready := m.first(ctx, fresh)
-	for _, e := range clean {
-		e.next = continued(e, e.state.Cursor)
-		if m.moved(ctx, e) {
-			ready = append(ready, e)
-		}
-	}
-	m.commit(ctx, ready)
-	m.commit(ctx, m.recover(ctx, dirty))
+	return by
 }
 
 // notEmpty stops or matches lanes whose target holds something, unless the state tells by now who wrote it. It also starts the
 // check of an empty target that another program may be about to write.
-func (m *Manager) notEmpty(ctx context.Context, es []*entry) {
-	if len(es) == 0 {
-		return
-	}
+func (m *Manager) notEmpty(ctx context.Context, es []*entry) []*entry {
 	if err := m.view.Barrier(ctx); err != nil {
-		m.laterAll(es, "read the state topic", err)
-		return
+		return m.laterAll(es, "read the state topic", err)
 	}
 	var jobs []*matchJob
 	for _, e := range es {
@@ -241,22 +261,23 @@ func (m *Manager) notEmpty(ctx context.Context, es []*entry) {
 		}
 	}
 	m.startMatches(jobs)
+	return nil
 }
 
-// entries returns the lanes that still need to be opened. see says that one of them was fenced.
-func (m *Manager) entries(lanes []*lane) (es []*entry, see bool) {
+// entries returns the lanes that still need to be opened.
+func (m *Manager) entries(lanes []*lane) (es []*entry) {
 	claim, _ := m.view.Claim()
 	above := claim.AcceptedTerm // what was copied before that may be of another source
 	for _, l := range lanes {
 		l.mu.Lock()
 		if l.mayOpenLocked() {
-			es = append(es, &entry{lane: l, ident: l.ident, part: l.dstPart(), above: max(l.opening.termAbove, above), born: l.born, intent: l.control.intent, marker: -1})
+			es = append(es, &entry{lane: l, ident: l.ident, part: l.dstPart(), above: max(l.opening.termAbove, above), born: l.born,
+				intent: l.control.intent, fenced: l.opening.checkOwner, marker: -1})
 			l.opening.groups++
-			see = see || l.opening.checkOwner
 		}
 		l.mu.Unlock()
 	}
-	return es, see
+	return es
 }
 
 // targetEnds asks the leader for both ends of every target log. A lane whose leader does not answer waits: right after
@@ -264,8 +285,7 @@ func (m *Manager) entries(lanes []*lane) (es []*entry, see bool) {
 func (m *Manager) targetEnds(ctx context.Context, es []*entry) []*entry {
 	if slices.ContainsFunc(es, func(e *entry) bool { return m.storedUnread(e.lane) }) {
 		if err := m.view.Barrier(ctx); err != nil {
-			m.laterAll(es, "read the state topic", err)
-			return nil
+			return m.laterAll(es, "read the state topic", err)
 		}
 	}
 	parts := make([]kafka.Part, len(es))
@@ -373,22 +393,21 @@ func (e *entry) clean(owner string) bool {
 	return e.state.Clean && e.end == e.state.Cursor.Dst && e.state.Opening.Term.N > e.above && e.state.Opening.Term.Owner == owner
 }
 
-// continued is the next opening of a lane in the term of the one before.
-func continued(e *entry, at model.Cursor) offsetsync.Opening {
-	prev := e.state.Opening
-	return offsetsync.Opening{Lane: e.lane.id, N: prev.N + 1, Prev: prev.Nonce, Term: prev.Term, Identity: e.ident,
-		Origin: at, Epochs: e.state.Epochs, Closed: &offsetsync.Closed{Cursor: at}}
+// continueTerms gives lanes that ended cleanly their next opening in the same term.
+func (m *Manager) continueTerms(ctx context.Context, es []*entry) []*entry {
+	return slices.DeleteFunc(es, func(e *entry) bool {
+		prev, at := e.state.Opening, e.state.Cursor
+		e.next = offsetsync.Opening{Lane: e.lane.id, N: prev.N + 1, Prev: prev.Nonce, Term: prev.Term, Identity: e.ident,
+			Origin: at, Epochs: e.state.Epochs, Closed: &offsetsync.Closed{Cursor: at}}
+		return !m.moved(ctx, e)
+	})
 }
 
 // first gives lanes that were never copied their origin.
 func (m *Manager) first(ctx context.Context, es []*entry) []*entry {
-	if len(es) == 0 {
-		return nil
-	}
 	t, err := m.terms.forOpening(ctx, 0)
 	if err != nil {
-		m.laterAll(es, "start a term", err)
-		return nil
+		return m.laterAll(es, "start a term", err)
 	}
 	parts, ats := make([]kafka.Part, len(es)), make([]int64, len(es))
 	for i, e := range es {
@@ -410,21 +429,22 @@ func (m *Manager) first(ctx context.Context, es []*entry) []*entry {
 	return ready
 }
 
-func (m *Manager) laterAll(es []*entry, what string, err error) {
+// laterAll is laterErr for a stage that fails as a whole. It returns no entries.
+func (m *Manager) laterAll(es []*entry, what string, err error) []*entry {
 	for _, e := range es {
 		m.laterErr(e.lane, what, err)
 	}
+	return nil
 }
 
-// commit makes openings durable and lets their lanes go. An opening that another one forestalled is void, and its lane
-// looks at the state again.
-func (m *Manager) commit(ctx context.Context, es []*entry) {
-	// Whoever took a term has read the state since: a failover of the topic that has an older term is seen by now, and one
-	// that has a newer term ends this one.
+// storeOpenings makes openings durable. One is void if another was stored first, and its lane reads the state again.
+func (m *Manager) storeOpenings(ctx context.Context, es []*entry) (begun []*entry) {
+	// The state was read after the term was taken. So a failover of the topic with an older term is known by now, and one with a
+	// newer term ends this one.
 	held := m.holds()
 	es = slices.DeleteFunc(es, func(e *entry) bool { return e.lane.leaving() || !m.stillOrdered(e) || held.final(e.lane.id.Topic) })
 	if len(es) == 0 {
-		return
+		return nil
 	}
 	openings := make([]offsetsync.Opening, len(es))
 	for i, e := range es {
@@ -436,10 +456,8 @@ func (m *Manager) commit(ctx context.Context, es []*entry) {
 	won, err := m.store.Open(ctx, openings)
 	failpoint.Pass("after_open")
 	if err != nil {
-		m.laterAll(es, "store lane starts", err)
-		return
+		return m.laterAll(es, "store lane starts", err)
 	}
-	var begun []*entry
 	for i, e := range es {
 		if !won[i] {
 			m.later(e.lane, model.ReasonSuperseded, "another start of the lane was stored first")
@@ -447,8 +465,13 @@ func (m *Manager) commit(ctx context.Context, es []*entry) {
 		}
 		begun = append(begun, e)
 	}
-	for _, e := range m.emptied(ctx, begun) {
-		e.lane.stands(e.marker, e.dstEpoch)
+	return begun
+}
+
+// begin lets lanes copy in their stored openings.
+func (m *Manager) begin(_ context.Context, es []*entry) []*entry {
+	for _, e := range es {
+		e.lane.beginChecks(e.marker, e.dstEpoch)
 		m.reportCut(e)
 		e.lane.beginNames(e)
 		e.lane.beginRules(e)
@@ -461,6 +484,7 @@ func (m *Manager) commit(ctx context.Context, es []*entry) {
 		e.lane.answer(e.intent, nil)
 		m.watchLeaders([]*lane{e.lane})
 	}
+	return es
 }
 
 // lanesPerRound is how many lanes share requests. Each of them takes a goroutine while it does.

@@ -3,6 +3,7 @@ package replicator
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -237,20 +238,22 @@ func (m *Manager) stopped() error {
 	return nil
 }
 
-// stillOurs looks at the state after a batch was refused for its epoch.
-func (m *Manager) stillOurs(ctx context.Context, es []*entry) bool {
+// checkOwner reads the state topic if a batch of one of the lanes was fenced, and stops them all if the link has another owner.
+func (m *Manager) checkOwner(ctx context.Context, es []*entry) []*entry {
+	if !slices.ContainsFunc(es, func(e *entry) bool { return e.fenced }) {
+		return es
+	}
 	if err := m.view.Barrier(ctx); err != nil {
-		m.laterAll(es, "read the state topic", err)
-		return false
+		return m.laterAll(es, "read the state topic", err)
 	}
 	if err := m.superseded(); err != nil {
 		for _, e := range es {
 			e.lane.stop(model.ReasonSuperseded, err.Error())
 		}
 		m.fail(err)
-		return false
+		return nil
 	}
-	return true
+	return es
 }
 
 // KeepClaim lets the claim stand when Run ends: the link is about to be started again by its present owner.

@@ -4,56 +4,23 @@ import (
 	"context"
 	"errors"
 
-	"lockstep/internal/base/failpoint"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/logread"
-	"lockstep/replicator/term"
 )
 
-// recover seals lanes that did not end cleanly, and then reads from the target what landed. It returns the entries
-// whose next opening is known; the others stop or come up again.
-func (m *Manager) recover(ctx context.Context, es []*entry) []*entry {
-	if len(es) == 0 {
-		return nil
-	}
-	above := uint64(0)
-	for _, e := range es {
-		above = max(above, e.above, e.state.Opening.Term.N)
-	}
-	t, err := m.terms.forOpening(ctx, above)
-	if err != nil {
-		m.laterAll(es, "start a term", err)
-		return nil
-	}
-	sealed, err := m.seal(ctx, t, es)
-	if err != nil {
-		m.laterAll(es, "store seals", err)
-		return nil
-	}
-	failpoint.Pass("after_seal")
-	if err := m.recheck(ctx); err != nil {
-		m.laterAll(es, "read the state topic", err)
-		return nil
-	}
-	var known []*entry
-	for _, e := range es {
-		if !m.verdictOn(e, t, sealed[e.part]) {
-			continue
-		}
-		known = append(known, e)
-	}
-	joined := make([]bool, len(known))
-	logread.InRounds(ctx, m.src, m.dst, m.atOnce, len(known), func(i int, src, dst logread.Cluster) {
-		e := known[i]
-		e.src, e.dst = src, logread.UpToMarker(dst, sealed[e.part].Marker)
-		joined[i] = m.joined(ctx, e, sealed[e.part])
+// readTails reads from the target what the ended terms wrote, and returns the entries whose next opening is known by that.
+func (m *Manager) readTails(ctx context.Context, es []*entry) (ready []*entry) {
+	joined := make([]bool, len(es))
+	logread.InRounds(ctx, m.src, m.dst, m.atOnce, len(es), func(i int, src, dst logread.Cluster) {
+		e := es[i]
+		e.src, e.dst = src, logread.UpToMarker(dst, e.sealed.Marker)
+		joined[i] = m.joined(ctx, e)
 		e.src, e.dst = nil, nil
 	})
-	var ready []*entry
 	var lanes []*lane
-	for i, e := range known {
+	for i, e := range es {
 		if joined[i] {
 			ready, lanes = append(ready, e), append(lanes, e.lane)
 		}
@@ -63,24 +30,24 @@ func (m *Manager) recover(ctx context.Context, es []*entry) []*entry {
 }
 
 // join reads what the old term appended up to its marker, and joins it with the plan: the lane's exact position.
-func (m *Manager) join(ctx context.Context, e *entry, out term.Outcome) bool {
+func (m *Manager) join(ctx context.Context, e *entry) bool {
 	st, ok := m.view.Lane(e.lane.id)
 	if !ok || st.Opening.N != e.state.Opening.N || st.Opening.Nonce != e.state.Opening.Nonce {
 		m.later(e.lane, model.ReasonSuperseded, "another start of the lane was stored while this one was in progress")
 		return false
 	}
 	e.state = st
-	end, err := sealedEnd(ctx, e, out)
+	end, err := sealedEnd(ctx, e)
 	if err != nil {
 		m.laterErr(e.lane, "query the target leader for the end offset", err)
 		return false
 	}
-	tail, err := logread.Tail(ctx, e.dst, e.part, st, e.start, end, out.Was)
+	tail, err := logread.Tail(ctx, e.dst, e.part, st, e.start, end, e.sealed.Was)
 	if err != nil {
 		m.joinFailed(e, err)
 		return false
 	}
-	if !out.Sealed() && unreplicated(out.Was, st.Opening.Term, tail.Cursor.Count) {
+	if !e.sealed.Sealed() && unreplicated(e.sealed.Was, st.Opening.Term, tail.Cursor.Count) {
 		m.later(e.lane, model.ReasonLeaderUnavailable, "the target leader holds batches of the previous term above its high watermark; waiting for its replicas")
 		return false
 	}
@@ -112,9 +79,9 @@ func unreplicated(was *kafka.Producer, t model.Term, count int64) bool {
 }
 
 // sealedEnd is the target offset behind the marker, at or behind which nothing of an older term stands.
-func sealedEnd(ctx context.Context, e *entry, out term.Outcome) (int64, error) {
-	if out.Sealed() {
-		return out.Marker + 1, nil
+func sealedEnd(ctx context.Context, e *entry) (int64, error) {
+	if e.sealed.Sealed() {
+		return e.sealed.Marker + 1, nil
 	}
 	// There is no seal: the next batch's higher epoch ends the older term.
 	now := e.dst.ListOffsets(ctx, []kafka.Part{e.part}, kafka.AtEnd, false)[e.part]

@@ -14,7 +14,6 @@ import (
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/logread"
-	"lockstep/replicator/term"
 )
 
 // intent is what an operator ordered for a lane's next opening. The opener carries it out: only there is the lane's
@@ -24,7 +23,7 @@ import (
 //   - skip, and retry behind a gap: ledger entry, then opening. A death in between leaves an entry for a range that the lane
 //     has not passed, and the lane where it was: the same order again writes the same entry, which counts once.
 //   - rebuild: ledger entry, marker, opening that is copied anew, deletion, then the first record. An opening anew promises
-//     that its target log begins at its origin; whoever takes the lane up next keeps the promise first (see emptied).
+//     that its target log begins at its origin; whoever takes the lane up next keeps the promise first (see emptyTargets).
 //   - accept and adopt: marker, ledger entry, opening. Before the opening the lane is what it was, afterwards it is done.
 //     An adopt that has matched records stores its map first, which counts only with that opening.
 type intent struct {
@@ -192,8 +191,8 @@ func leftOf(st offsetsync.LaneState, end int64) string {
 	return fmt.Sprintf("; what is left of them reaches up to source offset %d", certain(st, end).Src)
 }
 
-// asked asks the source's leaders for what intents have to know. A lane whose leader does not answer comes up again.
-func (m *Manager) asked(ctx context.Context, es []*entry) (ok []*entry) {
+// intentOffsets lists the source offsets that operators' commands need. A lane whose leader does not respond is queued again.
+func (m *Manager) intentOffsets(ctx context.Context, es []*entry) (ok []*entry) {
 	var parts []kafka.Part
 	var ats []int64
 	for _, e := range es {
@@ -274,11 +273,11 @@ func (m *Manager) enterLedger(ctx context.Context, e *entry, g model.Gap) bool {
 }
 
 // joined makes the next opening of a lane that was sealed: at its recovered position, or where an operator said.
-func (m *Manager) joined(ctx context.Context, e *entry, out term.Outcome) bool {
+func (m *Manager) joined(ctx context.Context, e *entry) bool {
 	if !e.ordered {
-		return m.join(ctx, e, out)
+		return m.join(ctx, e)
 	}
-	end, err := sealedEnd(ctx, e, out)
+	end, err := sealedEnd(ctx, e)
 	if err != nil {
 		m.laterErr(e.lane, "query the target leader for the end offset", err)
 		return false
@@ -290,7 +289,7 @@ func (m *Manager) joined(ctx context.Context, e *entry, out term.Outcome) bool {
 	if !e.found { // adopted
 		return e.from <= e.intent.logStart || m.enterLedger(ctx, e, model.Gap{Lane: e.lane.id, From: e.intent.logStart, To: e.from, Reason: model.GapAdopted})
 	}
-	closed, err := m.closed(ctx, e, end, out.Was)
+	closed, err := m.closed(ctx, e, end, e.sealed.Was)
 	if err != nil {
 		m.joinFailed(e, err)
 		return false
@@ -386,10 +385,9 @@ func firstHeld(st offsetsync.LaneState, now model.Identity, dstStart int64) int6
 	return src
 }
 
-// emptied keeps the promise of openings that copy a lane anew: their target log begins at their origin. It is kept before
-// the first record is sent, and by whoever takes the lane up if the one who made the opening died in between. A lane whose
-// records cannot be deleted does not go.
-func (m *Manager) emptied(ctx context.Context, es []*entry) (ok []*entry) {
+// emptyTargets deletes the target's records below the origin of a rebuild, before the first record is sent. It also runs before an
+// opening, in case a process died after storing the rebuild. A lane whose records cannot be deleted does not continue.
+func (m *Manager) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
 	due := make(map[kafka.Part]int64)
 	for _, e := range es {
 		to, err := m.due(ctx, e)

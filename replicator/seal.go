@@ -15,6 +15,27 @@ import (
 	"lockstep/replicator/term"
 )
 
+// endTerms gives lanes a new term and seals their older ones. It returns the entries to which no older term can append any more.
+func (m *Manager) endTerms(ctx context.Context, es []*entry) []*entry {
+	above := uint64(0)
+	for _, e := range es {
+		above = max(above, e.above, e.state.Opening.Term.N)
+	}
+	t, err := m.terms.forOpening(ctx, above)
+	if err != nil {
+		return m.laterAll(es, "start a term", err)
+	}
+	sealed, err := m.seal(ctx, t, es)
+	if err != nil {
+		return m.laterAll(es, "store seals", err)
+	}
+	failpoint.Pass("after_seal")
+	if err := m.recheck(ctx); err != nil {
+		return m.laterAll(es, "read the state topic", err)
+	}
+	return slices.DeleteFunc(es, func(e *entry) bool { return !m.termEnded(e, t, sealed[e.part]) })
+}
+
 // seal ends the older terms of lanes by markers of t, and makes durable what is known. Every lane is sealed or not, never
 // assumed.
 func (m *Manager) seal(ctx context.Context, t model.Term, es []*entry) (map[kafka.Part]term.Outcome, error) {
@@ -142,10 +163,10 @@ func SealWay(view *offsetsync.View) term.Way {
 // sealMost is the longest pause between two attempts to seal a lane.
 const sealMost = 10 * time.Second
 
-// verdictOn says what an outcome of a seal means for the lane: it goes on (true), or it comes up again later. A lane
-// whose older term has not ended writes nothing new, however long that takes, except where no marker can ever end it.
-func (m *Manager) verdictOn(e *entry, t model.Term, out term.Outcome) bool {
-	switch {
+// termEnded reports whether the outcome of a seal lets the lane continue, and otherwise queues it again. A lane whose older term
+// has not ended writes nothing new, however long that takes, except where no marker can ever end it.
+func (m *Manager) termEnded(e *entry, t model.Term, out term.Outcome) bool {
+	switch e.sealed = out; {
 	case out.Sealed():
 		e.term, e.marker = t, out.Marker
 		if out.LeaderEpoch >= 0 {

@@ -211,7 +211,7 @@ func TestVerdictOn_WaitsUnlessNoMarkerIsEverAllowed(t *testing.T) {
 			t.Parallel()
 			m, e := newEntering(t, c.way)
 			m.view = offsetsync.NewView(statelog.New(m.opt.Target, "dr", statelog.Options{}))
-			if on := m.verdictOn(e, model.Term{N: 5, PID: 8}, c.out); on != c.on {
+			if on := m.termEnded(e, model.Term{N: 5, PID: 8}, c.out); on != c.on {
 				t.Fatalf("goes on: %t, want %t", on, c.on)
 			}
 			if e.lane.state != model.StateOpening || e.lane.reason != c.reason {

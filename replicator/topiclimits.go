@@ -9,7 +9,7 @@ import (
 
 // shrinkLimits rereads the topic's limits for lanes whose last batch was rejected as too large. If they are no smaller, it
 // tries three quarters of the rejected size.
-func (m *Manager) shrinkLimits(ctx context.Context, es []*entry) {
+func (m *Manager) shrinkLimits(ctx context.Context, es []*entry) []*entry {
 	for _, e := range es {
 		size := e.lane.rejectedSize()
 		if size == 0 {
@@ -29,6 +29,7 @@ func (m *Manager) shrinkLimits(ctx context.Context, es []*entry) {
 		}
 		e.lane.setLimits(limits)
 	}
+	return es
 }
 
 // rejectedSize returns the size of the batch that the target rejected as too large, or 0.
