@@ -35,6 +35,10 @@ linters:
         - fmt.Fprint(*strings.Builder)
         - fmt.Fprintf
         - fmt.Fprintln
+    exhaustive:
+      default-signifies-exhaustive: true
+      # Only our own constants named State… and phase… are checked. The pattern matches the other names, since RE2 cannot negate.
+      ignore-enum-members: '^net/|\.([^Sp][^.]*|.[^th][^.]*|..[^a][^.]*|Sh[^.]*)$'
     forbidigo:
       analyze-types: true
       forbid:

@@ -160,8 +160,9 @@ func describedByBase(r checkpoint.Row) bool {
 		return true
 	case checkpoint.StateMovedOnTarget, checkpoint.StateActiveOnTarget, checkpoint.StateTypeConflict, checkpoint.StateTargetUnreadable:
 		return false // the base is not updated while the source moves on
+	default:
+		return !r.Base.At.IsZero()
 	}
-	return !r.Base.At.IsZero()
 }
 
 // withObserved returns the inventory with the groups that the source lists now. excluded are the listed groups that the link does

@@ -63,8 +63,9 @@ func outstanding(r checkpoint.Row) bool {
 	case checkpoint.StatePending, checkpoint.StateUnstable, checkpoint.StateTargetUnreadable, checkpoint.StateNotAuthorized,
 		checkpoint.StateLaneHeld, checkpoint.StateNotYetCopied:
 		return true
+	default:
+		return r.Blocked
 	}
-	return r.Blocked
 }
 
 // uncommitted returns the offsets that the link could not sync.

@@ -208,6 +208,7 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 				v.add(entry{level: model.LevelNote, kind: "group_waiting", noun: "group", text: "with committed offsets that are not on the target yet: auto.offset.reset decides where to start in those partitions"}, name)
 			}
 			continue
+		default:
 		}
 		if o.unknown {
 			v.add(entry{level: model.LevelUnsafe, kind: "group_unknown", noun: "group", remedy: v.unknownRemedy(name),

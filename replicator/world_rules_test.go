@@ -205,22 +205,24 @@ func (r *ruleChanges) ends(p *proc, _ int, s model.LaneStatus) bool {
 	})
 }
 
-// A process crashes before it stores its cursor, the source's epochs do not rule out a truncation, and the next process has other
-// rules. It cannot compare the copies, so it records them as being on the target only and copies the records again.
+// A process crashes before it stores its cursor, and the next one has other rules, so it cannot compare the copies. The stored epochs
+// rule out a truncation. After an earlier release they do not: the copies are listed as a gap, and the records are copied again.
 func TestCase_RulesChangeAfterACrashAndElections(t *testing.T) {
 	t.Parallel()
-	w := newWorld(newShared(t), second{}, noFault, traits{uses: uses{rules: true}})
-	t.Cleanup(w.close)
-	s, p := w.sources[0], w.opened("a")
-	s.elect()
-	s.append(-1, 3)
-	p.work(0)
-	p.end("crash before the cursor was stored")
-	s.elect()
-	s.elect()
-	w.features[0].(*ruleChanges).change(worldRules()[3])
-	w.mustRest(t)
-	if n := len(w.truths[1].landed); n != 2 || len(w.targets[0].orphans) != 1 {
-		t.Fatalf("the record was copied %d times, with gaps %v\n%s", n, w.targets[0].orphans, w.story())
+	for lateEpochs, gaps := range map[bool]int{false: 0, true: 1} {
+		w := newWorld(newShared(t), second{}, noFault, traits{lateEpochs: lateEpochs, uses: uses{rules: true}})
+		t.Cleanup(w.close)
+		s, p := w.sources[0], w.opened("a")
+		s.elect()
+		s.append(-1, 3)
+		p.work(0)
+		p.end("crash before the cursor was stored")
+		s.elect()
+		s.elect()
+		w.features[0].(*ruleChanges).change(worldRules()[3])
+		w.mustRest(t)
+		if n := len(w.truths[1].landed); n != 1+gaps || len(w.targets[0].orphans) != gaps {
+			t.Fatalf("late epochs %v: the record was copied %d times, with gaps %v\n%s", lateEpochs, n, w.targets[0].orphans, w.story())
+		}
 	}
 }

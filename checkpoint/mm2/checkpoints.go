@@ -50,8 +50,9 @@ func tells(s checkpoint.State) bool {
 	case checkpoint.StateSynced, checkpoint.StatePending, checkpoint.StateSyncOff, checkpoint.StateTypeConflict,
 		checkpoint.StateActiveOnTarget, checkpoint.StateMovedOnTarget, checkpoint.StateExistsOnTarget, checkpoint.StateTargetUnreadable:
 		return true
+	default:
+		return false
 	}
-	return false
 }
 
 // checkpointOf returns what a row says. It reports false for a row without a translation that holds.

@@ -118,6 +118,7 @@ func (l *link) undone() (out []checkpoint.Summary) {
 		switch s.State {
 		case checkpoint.StatePending, checkpoint.StateUnstable, checkpoint.StateTargetUnreadable, checkpoint.StateSourceUnreadable, checkpoint.StateNotAuthorized:
 			out = append(out, s)
+		default:
 		}
 	}
 	return out
