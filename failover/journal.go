@@ -64,8 +64,6 @@ type beatRecord struct {
 	Seq  uint64    `json:"seq"`
 	Over bool      `json:"over,omitempty"` // it has let go
 	At   time.Time `json:"at"`
-
-	seen time.Time // by our own clock
 }
 
 type stateRecord struct {
@@ -109,7 +107,7 @@ func (j *Journal) read(e statelog.Entry) error {
 	case parts[1] == keyHold && len(parts) == 3:
 		return decode(e, func(h holdRecord) { j.takeLocked(h) }, func() {})
 	case parts[1] == keyBeat && len(parts) == 3:
-		return decode(e, func(b beatRecord) { b.seen = j.now(); j.beats[parts[2]] = b }, func() {})
+		return decode(e, func(b beatRecord) { j.beats[parts[2]] = b }, func() {})
 	case parts[1] == keyState && len(parts) == 4:
 		return decode(e, func(s stateRecord) {
 			if j.runs[parts[2]] == nil {

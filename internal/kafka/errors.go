@@ -30,24 +30,6 @@ const (
 	Stop                  // would fail for ever: an operator has to act
 )
 
-// String returns the action's name.
-func (a Action) String() string {
-	switch a {
-	case None:
-		return "none"
-	case Retry:
-		return "retry"
-	case Refresh:
-		return "refresh"
-	case Reopen:
-		return "reopen"
-	case Wait:
-		return "wait"
-	default:
-		return "stop"
-	}
-}
-
 // ErrRecreated marks the answer that a topic has another id than expected: it was deleted and created again, or the
 // broker that answered lags. Only metadata that says so lastingly is proof. It comes with UNKNOWN_TOPIC_ID.
 var ErrRecreated = errors.New("the topic has another id")

@@ -102,15 +102,6 @@ func TestClassify_KnowsEveryCode(t *testing.T) {
 	}
 }
 
-func TestAction_String(t *testing.T) {
-	t.Parallel()
-	for a, want := range map[Action]string{None: "none", Retry: "retry", Refresh: "refresh", Reopen: "reopen", Wait: "wait", Stop: "stop"} {
-		if a.String() != want {
-			t.Errorf("%d: %q", a, a)
-		}
-	}
-}
-
 // answered builds the error of a produce answer.
 func answered(e *kerr.Error, base int64) error {
 	p := kmsg.NewProduceResponseTopicPartition()
@@ -162,9 +153,6 @@ func TestOutcome(t *testing.T) {
 				t.Errorf("Outcome(%v) = %v, want %v", err, got, tc.want)
 			}
 		}
-	}
-	if OutcomeWritten.String() != "written" || OutcomeNotWritten.String() != "not written" || OutcomeUnknown.String() != "unknown" {
-		t.Error("names of outcomes")
 	}
 }
 

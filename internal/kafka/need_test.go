@@ -132,7 +132,7 @@ func TestUnsupported_IsNoNetworkError(t *testing.T) {
 	_, bare := kmsg.NewPtrDeleteGroupsRequest().RequestWith(t.Context(), c.Admin().Broker(0))
 	for _, err := range []error{named, bare, kerr.UnsupportedVersion} {
 		if action, reason := Classify(err); !Unsupported(err) || action != Stop || reason != model.ReasonRefused {
-			t.Errorf("%v: unsupported %t, %s, %s", err, Unsupported(err), action, reason)
+			t.Errorf("%v: unsupported %t, %v, %s", err, Unsupported(err), action, reason)
 		}
 	}
 	if Unsupported(nil) || Unsupported(errNoAnswer) {
@@ -144,9 +144,9 @@ func TestClassify_PolicyViolationOfAProduceRequestIsThrottling(t *testing.T) {
 	t.Parallel()
 	err := ProduceError(&kmsg.ProduceResponseTopicPartition{ErrorCode: kerr.PolicyViolation.Code, BaseOffset: -1})
 	if action, reason := Classify(err); action != Wait || reason != model.ReasonThrottled || Outcome(err) != OutcomeUnknown {
-		t.Errorf("%s, %s, %s", action, reason, Outcome(err))
+		t.Errorf("%v, %s, %v", action, reason, Outcome(err))
 	}
 	if action, _ := Classify(kerr.PolicyViolation); action != Stop {
-		t.Errorf("in another response: %s", action)
+		t.Errorf("in another response: %v", action)
 	}
 }

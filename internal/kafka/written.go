@@ -19,18 +19,6 @@ const (
 	OutcomeWritten                     // it stands in the leader's log, replicated as acks asked
 )
 
-// String returns the certainty's name.
-func (c Certainty) String() string {
-	switch c {
-	case OutcomeNotWritten:
-		return "not written"
-	case OutcomeWritten:
-		return "written"
-	default:
-		return "unknown"
-	}
-}
-
 // RefusedError is what a broker answered to produce for one partition.
 type RefusedError struct {
 	Err  *kerr.Error
