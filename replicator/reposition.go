@@ -434,7 +434,7 @@ func (m *Manager) due(ctx context.Context, e *entry) (int64, error) {
 	if o.N == 0 {
 		o, to = e.state.Opening, min(e.state.Opening.Origin.Dst, e.end)
 	}
-	if !o.Anew || e.start >= to || e.end == 0 || !sameTarget(o.Identity, e.ident) {
+	if !o.Anew || e.start >= to || !sameTarget(o.Identity, e.ident) {
 		return 0, nil
 	}
 	holds, err := logread.HoldsRecords(ctx, m.dst, e.part, e.start, to)
