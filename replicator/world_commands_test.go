@@ -343,3 +343,20 @@ func TestCase_SourceIsTruncatedWhileALaneStartsPaused(t *testing.T) {
 	w.mustRest(t)
 	w.orphansAre(t, model.Gap{From: 2, To: 6, DstFrom: 2, DstTo: 6})
 }
+
+// The mirror's only batch is above the high watermark when a rebuild lists its offsets. The rebuild's marker follows that batch.
+func TestCase_RebuildOfAMirrorThatLooksEmpty(t *testing.T) {
+	t.Parallel()
+	w := newWorld(newShared(t), second{}, noFault, traits{uses: uses{commands: true}})
+	t.Cleanup(w.close)
+	p := w.opened("a")
+	w.targets[0].stranger(1)
+	w.features[0].(*operator).give(p, model.OrderRebuild, 0, 0)
+	p.advanceWaiting()
+	p.finishTask("enter")
+	w.sources[0].append(-1, 1)
+	w.mustRest(t)
+	if start := w.targets[0].start; start != 2 {
+		t.Fatalf("the mirror starts at offset %d, want 2\n%s", start, w.story())
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
+	"lockstep/replicator/term"
 )
 
 // remembered is what a partition's leader remembers of one producer id.
@@ -207,7 +208,10 @@ func (t *target) mark(pid int64, epoch int16) (int64, error) {
 	case p != nil && epoch < p.epoch:
 		return -1, kerr.InvalidProducerEpoch
 	}
-	if r := t.w.running; t.unmarked && (r == nil || r.name != "failover") {
+	// A seal by transaction that is repeated in its term may take the first attempt's marker as proof, and its own arrives later.
+	repeated := len(t.w.features) > 0 && t.w.way == term.WayTransaction &&
+		slices.ContainsFunc(t.log, func(b stored) bool { return b.Control() && b.PID == pid && b.Epoch == epoch })
+	if r := t.w.running; t.unmarked && !repeated && (r == nil || r.name != "failover") {
 		t.w.failf("%s: offset %d holds a marker, after a failover ended the lane without one", t.lane, t.end)
 	}
 	if p == nil || p.epoch != epoch {
