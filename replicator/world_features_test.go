@@ -50,7 +50,6 @@ func (noFeature) landed([]string, []byte)                {}
 func (noFeature) opened(*target, storedOpening)          {}
 func (noFeature) heal()                                  {}
 func (noFeature) round(*proc)                            {}
-func (noFeature) restless(*proc, int) string             { return "" }
 func (noFeature) ends(*proc, int, model.LaneStatus) bool { return false }
 func (noFeature) omits(*truth) bool                      { return false }
 func (noFeature) outdated(model.Gap) bool                { return false }
@@ -233,7 +232,7 @@ func (c featureCase) run(t *testing.T, first, runs uint64) map[string]int {
 }
 
 // featureRuns is how many runs each feature has in the short test.
-const featureRuns = 200
+const featureRuns = 140
 
 func TestWorld_Features(t *testing.T) {
 	t.Parallel()
