@@ -4,13 +4,15 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"lockstep/replicator/internal/flow"
 )
 
 // loadState is the size of a lane's backlog.
 type loadState struct {
 	held      int64       // bytes of its chunks and of its unacknowledged batches
 	perOffset int64       // bytes per source offset in the last fetch response
-	busy      atomic.Bool // it is counted in Manager.busy; may be read without the lane's lock
+	busy      atomic.Bool // it is counted in flow.Load.Busy; may be read without the lane's lock
 	wasFull   bool        // its fetcher omitted it for lack of room, and is woken when there is some
 	// losing says that its lag grew while it was busy. It stays set until the backlog is gone, or the remedy would undo itself.
 	losing     bool
@@ -27,7 +29,7 @@ const firstPerOffset = 1 << 10
 // holdLocked changes the bytes that the lane holds.
 func (l *lane) holdLocked(change int64) {
 	l.load.held += change
-	l.m.held.Add(change)
+	l.m.load.Held.Add(change)
 	if l.load.wasFull && !l.fullLocked() && l.fetch.via != nil {
 		l.load.wasFull = false
 		l.fetch.via.signal()
@@ -62,18 +64,18 @@ func (l *lane) unfetchedLocked() int64 {
 	return min(max(0, l.readable()-l.fetch.next), 1<<32) * l.load.perOffset
 }
 
-// countLocked keeps the lane's part of Manager.busy up to date.
+// countLocked keeps the lane's part of flow.Load.Busy up to date.
 func (l *lane) countLocked() {
-	busy := l.backlogLocked() >= backlogBytes
+	busy := l.backlogLocked() >= flow.BacklogBytes
 	if busy == l.load.busy.Load() {
 		return
 	}
 	l.load.busy.Store(busy)
 	if busy {
-		l.m.busy.Add(1)
+		l.m.load.Busy.Add(1)
 		return
 	}
-	l.m.busy.Add(-1)
+	l.m.load.Busy.Add(-1)
 	l.load.losing, l.load.markedAt = false, time.Time{}
 }
 
@@ -83,13 +85,13 @@ const losingAfter = 5 * time.Second
 // watchLoad notes which lanes lose ground, and what lanes hold that copy nothing. It is called every watchEvery.
 func (m *Manager) watchLoad(context.Context) {
 	now, stalled := m.now(), int64(0)
-	m.cpu.sample(now)
-	if m.busy.Load() > 0 || m.held.Load() >= backlogBytes {
+	m.cpu.Sample(now)
+	if m.load.Busy.Load() > 0 || m.load.Held.Load() >= flow.BacklogBytes {
 		for _, l := range m.all() {
 			stalled += l.watchLoad(now)
 		}
 	}
-	m.stalled.Store(stalled)
+	m.load.Stalled.Store(stalled)
 }
 
 // watchLoad returns the bytes that the lane holds if it has copied nothing since the last call, else 0.
@@ -113,8 +115,5 @@ func (l *lane) watchLoad(now time.Time) (stalled int64) {
 	return stalled
 }
 
-// room is how much more the link may fetch. Every lane may hold a little whatever its share, and with thousands of busy lanes that
-// would add up. What stalled lanes hold does not count: one broker that is down must not stop the lanes of the others.
-func (m *Manager) room() int64 {
-	return m.linkWindow()*3/2 - max(0, m.held.Load()-m.stalled.Load())
-}
+// fullLocked reports whether the lane holds so many bytes that it is omitted from fetches.
+func (l *lane) fullLocked() bool { return l.m.load.Full(l.load.held) }

@@ -8,15 +8,16 @@ import (
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/replicator/internal/flow"
 )
 
 func TestBottleneck_NamesTheLimit(t *testing.T) {
 	t.Parallel()
-	slowAt := func(m *Manager, p *path, u *usage, b socketBuffer, rate int64) {
-		p.nanos.Store(int64(farAway))
-		p.buffer.Store(&b)
-		u.rate.Store(rate)
-		u.slowAt.set(m.now())
+	slowAt := func(m *Manager, p *flow.Path, u *flow.Usage, b flow.SocketBuffer, rate int64) {
+		p.SetRoundTrip(distantRoundTrip)
+		p.Buffer.Store(&b)
+		u.Rate.Store(rate)
+		u.SlowAt.Set(m.now())
 	}
 	sending := func(t *testing.T, l *lane) *sender {
 		s := &sender{m: l.m, route: route{broker: 2}}
@@ -24,35 +25,35 @@ func TestBottleneck_NamesTheLimit(t *testing.T) {
 		l.take(s)
 		return s
 	}
-	receive := socketBuffer{config: kafka.ReceiveBufferConfig, bytes: kafka.DefaultSocketBuffer, known: true}
+	receive := flow.SocketBuffer{Config: kafka.ReceiveBufferConfig, Bytes: kafka.DefaultSocketBuffer, Known: true}
 	for name, c := range map[string]struct {
 		arrange func(*testing.T, *Manager, *lane)
 		want    model.Limit
 		says    []string
 	}{
-		"target's socket buffers": {func(t *testing.T, m *Manager, l *lane) { slowAt(m, &m.dstPath, &sending(t, l).usage, receive, 2e6) },
+		"target's socket buffers": {func(t *testing.T, m *Manager, l *lane) { slowAt(m, &m.load.Target, &sending(t, l).usage, receive, 2e6) },
 			model.LimitSocketBuffers, []string{"socket.receive.buffer.bytes=102400", "target broker 2", "70ms", "to 7340032"}},
 		"source's socket buffers, assumed": {func(_ *testing.T, m *Manager, l *lane) {
-			slowAt(m, &m.srcPath, &l.fetch.via.usage, socketBuffer{config: kafka.SendBufferConfig, bytes: kafka.DefaultSocketBuffer}, 2e6)
+			slowAt(m, &m.load.Source, &l.fetch.via.usage, flow.SocketBuffer{Config: kafka.SendBufferConfig, Bytes: kafka.DefaultSocketBuffer}, 2e6)
 		}, model.LimitSocketBuffers, []string{"socket.send.buffer.bytes=102400 (Kafka's default", "source broker 1"}},
-		"slower than the buffers explain": {func(t *testing.T, m *Manager, l *lane) { slowAt(m, &m.dstPath, &sending(t, l).usage, receive, 1e5) },
+		"slower than the buffers explain": {func(t *testing.T, m *Manager, l *lane) { slowAt(m, &m.load.Target, &sending(t, l).usage, receive, 1e5) },
 			model.LimitNetwork, []string{"target broker 2"}},
 		"buffers that the kernel sizes": {func(t *testing.T, m *Manager, l *lane) {
-			slowAt(m, &m.dstPath, &sending(t, l).usage, socketBuffer{bytes: -1, known: true}, 2e6)
+			slowAt(m, &m.load.Target, &sending(t, l).usage, flow.SocketBuffer{Bytes: -1, Known: true}, 2e6)
 		}, model.LimitNetwork, nil},
 		"a quota makes a connection slow": {func(t *testing.T, m *Manager, l *lane) {
 			s := sending(t, l)
-			slowAt(m, &m.dstPath, &s.usage, receive, 2e6)
+			slowAt(m, &m.load.Target, &s.usage, receive, 2e6)
 			m.throttled(sideTarget, &s.throttle, 500)
 		}, model.LimitQuota, []string{"target broker 2", "producer_byte_rate"}},
 		"the link's limit": {func(_ *testing.T, m *Manager, _ *lane) {
 			m.Tune(Tuning{BytesPerSecond: 5e6})
-			m.rateLimited.set(m.now())
+			m.limit.Waited.Set(m.now())
 		}, model.LimitLinkRate, []string{"5 MB/s", "limits.bytes_per_second"}},
-		"all cores":    {func(_ *testing.T, m *Manager, _ *lane) { m.cpu.milliCores.Store(int64(runtime.GOMAXPROCS(0)) * 950) }, model.LimitCPU, nil},
+		"all cores":    {func(_ *testing.T, m *Manager, _ *lane) { m.cpu.MilliCores.Store(int64(runtime.GOMAXPROCS(0)) * 950) }, model.LimitCPU, nil},
 		"small budget": {func(_ *testing.T, m *Manager, _ *lane) { m.budget.SetLimit(8 << 20) }, model.LimitBuffer, []string{"limits.buffer_bytes"}},
 		"full window": {func(t *testing.T, m *Manager, l *lane) {
-			m.dstPath.nanos.Store(int64(farAway))
+			m.load.Target.SetRoundTrip(distantRoundTrip)
 			sending(t, l)
 		}, model.LimitTarget, []string{"max.message.bytes"}},
 		"nothing else": {func(*testing.T, *Manager, *lane) {}, model.LimitSource, nil},
@@ -85,7 +86,7 @@ func TestBottleneck_LateResponseAdvisesNoLargerBatches(t *testing.T) {
 	t.Parallel()
 	m, l, pass := clocked(t)
 	m.budget.SetLimit(128 << 20)
-	m.dstPath.nanos.Store(int64(farAway))
+	m.load.Target.SetRoundTrip(distantRoundTrip)
 	l.observe(0, 1e6, 1e6, m.now())
 	feed(t, l, 100, 1, 1)
 	l.take(&sender{m: m})

@@ -3,132 +3,10 @@ package replicator
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
+
+	"lockstep/replicator/internal/flow"
 )
-
-// One connection carries one socket buffer per round trip, and a broker works on one of its requests at a time. So lanes move from
-// a connection that limits them to extra ones, and back when those are idle. A lane moves only with nothing in flight.
-
-const (
-	// maxExtra is how many extra connections a link opens to one broker, on each side.
-	maxExtra = 15
-	// A connection is split into four at most, and only so far that each part keeps splitRate bytes per second if the limit
-	// turns out to be the network that they share. Below that rate a large batch would run into the client's timeouts.
-	splitInto = 4
-	splitRate = 200 << 10
-	// spreadEvery is the least time between two moves away from one connection.
-	spreadEvery = 250 * time.Millisecond
-	// An extra connection that carries less than idleBytes in idleAfter is closed. One connection can carry what maxExtra
-	// such connections did.
-	idleAfter = 30 * time.Second
-	idleBytes = 2 << 20
-)
-
-// usage is what one connection carried. The zero value is ready to use.
-type usage struct {
-	bytes  atomic.Int64 // since period
-	period atomic.Int64 // unix nanoseconds; 0 until it is first looked at
-	rate   atomic.Int64 // bytes per second when it was last slow
-	slowAt moment
-	worked atomic.Bool  // it has had a response
-	failed atomic.Bool  // a request got none
-	moved  atomic.Int64 // unix nanoseconds: when lanes were last moved away
-}
-
-// slowShown is how long a connection counts as slow after a response showed it.
-const slowShown = 5 * time.Second
-
-// slowRate returns the rate of a connection that was slow a moment ago.
-func (u *usage) slowRate(now time.Time) (int64, bool) {
-	return u.rate.Load(), u.slowAt.within(now, slowShown)
-}
-
-// due reports whether lanes may be moved away now, and notes that they are.
-func (u *usage) due(now time.Time) bool {
-	last := u.moved.Load()
-	return now.Sub(time.Unix(0, last)) >= spreadEvery && u.moved.CompareAndSwap(last, now.UnixNano())
-}
-
-// spent reports whether an extra connection is to be closed: it failed, or a period has just ended in which it carried next to
-// nothing. One that never worked may have met the broker's limit of connections, so no others are opened for a while.
-func (m *Manager) spent(p *path, u *usage) bool {
-	if u.failed.Load() {
-		if !u.worked.Load() {
-			p.refused.set(m.now())
-		}
-		return true
-	}
-	now, length := m.now(), idleAfter
-	if m.stress {
-		length = time.Second
-	}
-	began := u.period.Load()
-	if began != 0 && now.Sub(time.Unix(0, began)) < length {
-		return false
-	}
-	u.period.Store(now.UnixNano())
-	return began != 0 && (u.bytes.Swap(0) < idleBytes || m.stress)
-}
-
-// move says that a lane goes to a connection, by its index among the broker's extra ones.
-type move struct {
-	lane *lane
-	to   int
-}
-
-// planSpread evens out the load between a connection that limits its lanes and the broker's extra ones. An index beyond others
-// means a new connection; the plan has at most canOpen of those.
-//
-// Busy lanes move, so that quiet ones stay together and do not wait behind them. Where the quiet ones are so many that they fill
-// the connection alone, those move that have records waiting.
-func planSpread(from []*lane, others [][]*lane, canOpen int) (moves []move) {
-	threshold := int64(backlogBytes)
-	movable, load := loadOf(from, threshold)
-	if len(movable) == 0 {
-		threshold = 1
-		movable, load = loadOf(from, threshold)
-	}
-	loads := make([]int, len(others)+canOpen)
-	for i, lanes := range others {
-		_, loads[i] = loadOf(lanes, threshold)
-	}
-	for _, l := range movable {
-		if len(loads) == 0 || load-slices.Min(loads) < 2 {
-			break
-		}
-		to := slices.Index(loads, slices.Min(loads))
-		moves = append(moves, move{l, to})
-		loads[to]++
-		load--
-	}
-	return moves
-}
-
-// loadOf returns the lanes with a backlog of at least threshold bytes, and a connection's load: one for each of them, and one for
-// all others together.
-func loadOf(lanes []*lane, threshold int64) (behind []*lane, load int) {
-	for _, l := range lanes {
-		if l.backlog() >= threshold {
-			behind = append(behind, l)
-		}
-	}
-	if len(behind) < len(lanes) {
-		return behind, len(behind) + 1
-	}
-	return behind, len(behind)
-}
-
-// canOpen is how many connections may be opened for the lanes of one that is slow at a rate.
-func (m *Manager) canOpen(p *path, extra int, rate int64) int {
-	if p.refused.within(m.now(), idleAfter) {
-		return 0
-	}
-	if m.stress {
-		rate = splitInto * splitRate
-	}
-	return max(0, min(maxExtra-extra, splitInto-1, int(rate/splitRate)-1))
-}
 
 // spread moves lanes of the fetcher to extra ones. It is called between two polls.
 func (f *fetcher) spread(rate int64) {
@@ -146,15 +24,15 @@ func (f *fetcher) spread(rate int64) {
 			extra, others = append(extra, o), append(others, o.all())
 		}
 	}
-	for _, mv := range planSpread(f.all(), others, m.canOpen(&m.srcPath, open, rate)) {
-		if mv.to == len(extra) {
+	for _, mv := range flow.PlanSpread(f.all(), others, (*lane).backlog, m.load.Source.CanOpen(open, rate, m.now(), m.stress)) {
+		if mv.To == len(extra) {
 			o := m.startFetcherLocked(f.broker, true)
 			if o == nil {
 				return
 			}
 			extra = append(extra, o)
 		}
-		f.handOverLocked(mv.lane, extra[mv.to])
+		f.handOverLocked(mv.Lane, extra[mv.To])
 	}
 }
 
@@ -214,26 +92,26 @@ func (m *Manager) spreadSends(s *sender) {
 	lanes := m.lanesBySlot(s.broker)
 	var slots []int32 // of the other extra connections: first those that are in use
 	var others [][]*lane
-	for slot := int32(1); slot <= maxExtra; slot++ {
+	for slot := int32(1); slot <= flow.MaxExtra; slot++ {
 		if slot != s.slot && len(lanes[slot]) > 0 {
 			slots, others = append(slots, slot), append(others, lanes[slot])
 		}
 	}
 	inUse := len(slots)
-	for slot := int32(1); slot <= maxExtra; slot++ {
+	for slot := int32(1); slot <= flow.MaxExtra; slot++ {
 		if slot != s.slot && len(lanes[slot]) == 0 {
 			slots = append(slots, slot)
 		}
 	}
-	canOpen := m.canOpen(&m.dstPath, maxExtra-(len(slots)-inUse), s.usage.rate.Load())
-	for _, mv := range planSpread(lanes[s.slot], others, canOpen) {
-		mv.lane.slot.Store(slots[mv.to])
-		m.wakeSender(mv.lane)
+	canOpen := m.load.Target.CanOpen(flow.MaxExtra-(len(slots)-inUse), s.usage.Rate.Load(), m.now(), m.stress)
+	for _, mv := range flow.PlanSpread(lanes[s.slot], others, (*lane).backlog, canOpen) {
+		mv.Lane.slot.Store(slots[mv.To])
+		m.wakeSender(mv.Lane)
 	}
 }
 
 // lanesBySlot returns the lanes that a target broker leads, by the connection that they are to use.
-func (m *Manager) lanesBySlot(broker int32) (lanes [maxExtra + 1][]*lane) {
+func (m *Manager) lanesBySlot(broker int32) (lanes [flow.MaxExtra + 1][]*lane) {
 	for _, l := range m.all() {
 		if leader, ok := m.dstLeaders.Lookup(l.dstPart()); ok && leader.Broker == broker {
 			slot := l.slot.Load()
@@ -246,11 +124,11 @@ func (m *Manager) lanesBySlot(broker int32) (lanes [maxExtra + 1][]*lane) {
 // retireSenders gives the lanes of spent extra connections back, and closes each once its last response has come.
 func (m *Manager) retireSenders() {
 	for _, s := range m.extraSenders() {
-		if !s.retiring && !m.spent(&m.dstPath, &s.usage) {
+		if !s.retiring && !s.usage.Spent(&m.load.Target, m.now(), m.stress) {
 			continue
 		}
 		lanes := m.lanesBySlot(s.broker)[s.slot]
-		if s.retiring && len(lanes) > 0 && !s.usage.failed.Load() {
+		if s.retiring && len(lanes) > 0 && !s.usage.Failed.Load() {
 			s.retiring = false // it is needed again
 			continue
 		}

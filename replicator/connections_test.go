@@ -17,61 +17,6 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
-func TestPlanSpread(t *testing.T) {
-	t.Parallel()
-	m := newTestManager(t)
-	lanes := func(n int, waiting int64) (ls []*lane) {
-		for range n {
-			ls = append(ls, addLane(m, waiting))
-		}
-		return ls
-	}
-	const busy, some, none = 1e6, 3, 0
-	for name, c := range map[string]struct {
-		from    []*lane
-		others  [][]*lane
-		canOpen int
-		want    []int // lanes that go to each connection
-	}{
-		"busy lanes are split evenly":           {from: lanes(16, busy), canOpen: 3, want: []int{4, 4, 4}},
-		"no more connections than lanes":        {from: lanes(2, busy), canOpen: 3, want: []int{1}},
-		"a lane that is alone stays":            {from: lanes(1, busy), canOpen: 3},
-		"a busy lane leaves the quiet ones":     {from: slices.Concat(lanes(500, some), lanes(1, busy)), canOpen: 3, want: []int{1}},
-		"quiet lanes that fill a connection":    {from: slices.Concat(lanes(7, some), lanes(20, none)), canOpen: 1, want: []int{4}},
-		"at the cap the least loaded take them": {from: lanes(6, busy), others: [][]*lane{lanes(5, busy), lanes(2, busy)}, want: []int{0, 2}},
-		"an even load stays":                    {from: lanes(3, busy), others: [][]*lane{lanes(2, busy)}},
-		"nowhere to go":                         {from: lanes(3, busy)},
-	} {
-		var got []int
-		for _, mv := range planSpread(c.from, c.others, c.canOpen) {
-			for len(got) <= mv.to {
-				got = append(got, 0)
-			}
-			got[mv.to]++
-		}
-		if !slices.Equal(got, c.want) {
-			t.Errorf("%s: connections get %v lanes, want %v", name, got, c.want)
-		}
-	}
-}
-
-func TestCanOpen_NotBeyondTheCapNorOnANarrowLine(t *testing.T) {
-	t.Parallel()
-	m := newTestManager(t)
-	for _, c := range []struct {
-		extra int
-		rate  int64
-		want  int
-	}{{0, 2e6, 3}, {maxExtra - 1, 2e6, 1}, {maxExtra, 2e6, 0}, {0, 500e3, 1}, {0, 300e3, 0}} {
-		if got := m.canOpen(&m.dstPath, c.extra, c.rate); got != c.want {
-			t.Errorf("with %d extra connections at %d bytes a second, %d more may be opened, want %d", c.extra, c.rate, got, c.want)
-		}
-	}
-	if m.dstPath.refused.set(m.now()); m.canOpen(&m.dstPath, 0, 2e6) != 0 {
-		t.Error("connections may be opened right after one was refused")
-	}
-}
-
 func TestLane_ChangesItsConnectionOnlyWithNothingInFlight(t *testing.T) {
 	t.Parallel()
 	m, l, first := provenLane(t)
@@ -161,7 +106,7 @@ func onEachSide(t *testing.T, test func(*testing.T, *farFakes)) {
 			f.offer()
 			f.copyAFew()
 			kafkatest.Eventually(t, fakePatience, func() (bool, string) {
-				return f.m.srcPath.buffer.Load() != nil && f.m.dstPath.buffer.Load() != nil, "the round trips are not measured"
+				return f.m.load.Source.Buffer.Load() != nil && f.m.load.Target.Buffer.Load() != nil, "the round trips are not measured"
 			})
 			test(t, f)
 			f.copyAFew()
@@ -226,7 +171,9 @@ func TestSpread_BrokerAcceptsNoMoreConnections(t *testing.T) {
 	t.Parallel()
 	onEachSide(t, func(t *testing.T, f *farFakes) {
 		f.line.full.Store(true)
-		f.copyBacklogsUntil(func() bool { return f.m.srcPath.refused.nanos.Load()+f.m.dstPath.refused.nanos.Load() != 0 })
+		f.copyBacklogsUntil(func() bool {
+			return f.m.load.Source.Refused.Within(time.Now(), time.Hour) || f.m.load.Target.Refused.Within(time.Now(), time.Hour)
+		})
 		if f.line.refused.Load() == 0 {
 			t.Error("no connection was refused")
 		}

@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/base/failpoint"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
+	"lockstep/replicator/internal/flow"
 )
 
 const (
@@ -50,13 +51,13 @@ type fetcher struct {
 	// closed says that it is in a quiet poll, and so takes no lane in the place of one that left.
 	closed atomic.Bool
 
-	usage    usage
-	throttle throttle
+	usage    flow.Usage
+	throttle flow.Throttle
 
 	// Of the run loop alone.
 	client     *kgo.Client
 	session    *kafka.Session
-	window     fetchWindow
+	window     flow.FetchWindow
 	rack       string            // "" while one of its lanes has to stay at the leader
 	observedAt time.Time         // see observed
 	quiet      int               // responses in a row that named no partition, since arrange
@@ -104,7 +105,7 @@ func (f *fetcher) run(ctx context.Context) {
 	defer func() { f.client.Close() }()
 	backoff := newBackoff()
 	for ctx.Err() == nil {
-		if f.extra && f.m.spent(&f.m.srcPath, &f.usage) {
+		if f.extra && f.usage.Spent(&f.m.load.Source, f.m.now(), f.m.stress) {
 			f.retire()
 			f.endSession(ctx)
 			return
@@ -138,7 +139,7 @@ func (f *fetcher) run(ctx context.Context) {
 		f.observed(sent, resp.ThrottleMillis > 0)
 		f.measured(size, took, backlog)
 		f.held.Store(true)
-		f.m.limit(ctx, size)
+		f.m.limit.Wait(ctx, size)
 		f.held.Store(false)
 		failpoint.Pass("after_fetch")
 	}
@@ -146,7 +147,7 @@ func (f *fetcher) run(ctx context.Context) {
 
 // endSession frees the session's place on the broker, which has few of them. If that fails, the broker evicts it when it needs the place.
 func (f *fetcher) endSession(ctx context.Context) {
-	if req := f.session.End(); req != nil && !f.usage.failed.Load() {
+	if req := f.session.End(); req != nil && !f.usage.Failed.Load() {
 		ctx, cancel := context.WithTimeout(ctx, kafka.BrokerPatience)
 		defer cancel()
 		_, _ = f.client.Broker(int(f.broker)).Request(ctx, req)
@@ -232,23 +233,21 @@ func pollWait(hold bool, short time.Duration) time.Duration {
 func (f *fetcher) awaitRoom(ctx context.Context) (int64, bool) {
 	f.held.Store(true)
 	defer f.held.Store(false)
-	for f.m.room() <= 0 && ctx.Err() == nil {
+	for f.m.load.Room() <= 0 && ctx.Err() == nil {
 		pause.OrWake(ctx, shortPoll, f.wake)
 	}
 	if f.m.budget.Used() >= f.m.budget.limit.Load() {
-		f.m.outOfMemory.set(f.m.now())
+		f.m.outOfMemory.Set(f.m.now())
 	}
 	room, ok := f.m.budget.room(ctx)
-	return min(room, f.m.room()), ok
+	return min(room, f.m.load.Room()), ok
 }
 
 // responseLimit is the fetcher's part of the room: by its share of the link's busy lanes, and at least an even one.
 func (f *fetcher) responseLimit(room, busy int64) int32 {
-	if f.m.tuning().BytesPerSecond > 0 {
-		room = min(room, int64(f.m.limiter.Burst())) // or the link would copy in bursts, with long pauses for all lanes
-	}
-	share := max(room/max(1, f.m.fetching.Load()), room*busy/max(1, busy, f.m.busy.Load()))
-	return int32(max(fetchFloor, min(share, f.window.size(), f.m.linkWindow()/2)))
+	room = min(room, f.m.limit.Burst()) // or the link would copy in bursts, with long pauses for all lanes
+	share := max(room/max(1, f.m.fetching.Load()), room*busy/max(1, busy, f.m.load.Busy.Load()))
+	return int32(max(fetchFloor, min(share, f.window.Size(), f.m.load.Window()/2)))
 }
 
 // beginPoll returns how long the next poll may wait. Every poll costs both ends something for each partition, and a link with
@@ -271,10 +270,10 @@ func (f *fetcher) poll(ctx context.Context, limit int32, wait time.Duration) (*k
 	resp, err := broker.Request(ask, req)
 	if err != nil {
 		f.stale.Store(ask.Err() != nil && ctx.Err() == nil)
-		f.usage.failed.Store(true)
+		f.usage.Failed.Store(true)
 		return nil, err
 	}
-	f.usage.worked.Store(true)
+	f.usage.Worked.Store(true)
 	fr, ok := resp.(*kmsg.FetchResponse)
 	if !ok {
 		return nil, errors.New("fetch: unexpected response type")
@@ -287,7 +286,7 @@ func (f *fetcher) failed(ctx context.Context, err error, b *pause.Backoff) {
 	if ctx.Err() != nil {
 		return
 	}
-	f.window.failed()
+	f.window.Failed()
 	_, reason := kafka.Classify(err)
 	detail := fmt.Sprintf("source %s: %v", f.m.opt.Source.BrokerName(f.broker), err)
 	for _, w := range f.asked {
@@ -318,7 +317,7 @@ func (f *fetcher) answered(resp *kmsg.FetchResponse) (size int64, backlog bool) 
 			f.forget(w) // as the session has
 		}
 		f.deliver(*w, p, buf)
-		backlog = backlog || w.lane.unfetched() >= backlogBytes
+		backlog = backlog || w.lane.unfetched() >= flow.BacklogBytes
 		if part.ID.IsZero() && p.ErrorCode == 0 {
 			if c, ok := w.lane.nextCheck(); ok {
 				checks = append(checks, c)
@@ -349,16 +348,12 @@ func (f *fetcher) measured(size int64, took time.Duration, backlog bool) {
 		return
 	}
 	now := f.m.now()
-	rate, slow := f.window.done(size, took, f.m.srcPath.roundTrip(), backlog)
-	f.usage.bytes.Add(size)
-	if !slow && !f.m.stress || f.throttle.recent(now) > 0 || f.m.rateLimited.within(now, slowShown) || float64(rate) >= float64(f.m.limiter.Limit()) {
+	rate, slow := f.window.Done(size, took, f.m.load.Source.RoundTrip(), backlog)
+	f.usage.Bytes.Add(size)
+	if !slow && !f.m.stress || f.throttle.Recent(now) > 0 || f.m.limit.Reached(now) || f.m.limit.Below(rate) {
 		return
 	}
-	f.usage.rate.Store(rate)
-	if slow {
-		f.usage.slowAt.set(now)
-	}
-	if f.usage.due(now) {
+	if f.usage.Limited(rate, slow, now) {
 		f.spread(rate)
 	}
 }

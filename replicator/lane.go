@@ -9,6 +9,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
+	"lockstep/replicator/internal/flow"
 	"lockstep/replicator/internal/logread"
 )
 
@@ -186,7 +187,7 @@ type targetState struct {
 func newLane(m *Manager, a Assignment, now time.Time) *lane {
 	l := &lane{m: m, id: a.Lane, limits: a.Limits, born: a.Born, lifecycle: lifecycle{state: model.StateWaiting, since: now},
 		control: controlState{offered: a.Identity, assigned: a.Epoch}, opening: openingState{marker: -1},
-		fetch: fetchState{maxBytes: laneFetch, idleAt: -1, replica: replicaState{broker: -1}}, source: sourceState{start: -1, stable: -1, end: -1},
+		fetch: fetchState{maxBytes: flow.LaneFetch, idleAt: -1, replica: replicaState{broker: -1}}, source: sourceState{start: -1, stable: -1, end: -1},
 		load: loadState{perOffset: firstPerOffset}, target: targetState{end: -1}}
 	l.joinsLocked(a.Identity)
 	return l

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/internal/kafka"
 	"lockstep/replicator/batch"
+	"lockstep/replicator/internal/flow"
 )
 
 // chunk is one partition's part of a fetch response.
@@ -90,7 +91,7 @@ func (l *lane) accept(c chunk) {
 	l.countLocked()
 	// A lane asks for more only when it got much, so that a quiet one's entry in the fetch session does not change. It always has
 	// room for a batch like its last: a broker exceeds the limit only for the first partition of a response.
-	l.fetch.maxBytes = int32(min(max(min(max(laneFetch, 4*size), l.m.fetchSize()), largest+largest/4), 1<<29))
+	l.fetch.maxBytes = int32(min(max(min(max(flow.LaneFetch, 4*size), l.m.load.FetchSize()), largest+largest/4), 1<<29))
 	l.m.prepareQ.push(l)
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/time/rate"
 
 	"lockstep/internal/base/grace"
 	"lockstep/internal/base/pause"
@@ -27,6 +26,7 @@ import (
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
+	"lockstep/replicator/internal/flow"
 	"lockstep/replicator/term"
 )
 
@@ -84,22 +84,19 @@ type Manager struct {
 	terms  *terms
 	budget *Budget
 
-	kept             sync.Pool     // of *keptRecords
-	mergeCodecs      *batch.Codecs // decode no more than one merge may hold
-	srcPath, dstPath path
-	busy             atomic.Int64 // lanes with a backlog
-	held, stalled    atomic.Int64 // bytes that all lanes hold, and those of them that copy nothing
-	fetching         atomic.Int64 // fetchers that run
-	crowded          chan *sender // connections that ask for their lanes to be spread
-	cpu              cpuMeter
-	cores            int    // that merges may use
-	rateLimited      moment // a fetcher waited for the link's limit
-	outOfMemory      moment // a fetcher waited for the budget
-	stress           bool   // see stressed
+	kept        sync.Pool     // of *keptRecords
+	mergeCodecs *batch.Codecs // decode no more than one merge may hold
+	load        flow.Load
+	fetching    atomic.Int64 // fetchers that run
+	crowded     chan *sender // connections that ask for their lanes to be spread
+	cpu         flow.CPUMeter
+	cores       int         // that merges may use
+	outOfMemory flow.Moment // a fetcher waited for the budget
+	stress      bool        // see stressed
 
 	metrics         *Metrics
 	delay           prometheus.Observer // of metrics, for this link
-	limiter         *rate.Limiter
+	limit           *flow.RateLimit
 	tuned           atomic.Pointer[Tuning]
 	keeps           atomic.Bool // the claim outlives Run
 	hadStop         atomic.Bool // the link has or had a stop_at
@@ -145,9 +142,6 @@ type Manager struct {
 	unrouted map[*lane]struct{}  // may have something to send, and no leader
 	unled    map[parked]struct{} // wait for a leader before they can be opened or repaired
 
-	limitMu            sync.Mutex // guards the two counts, and changes of limiter; a leaf
-	ownLanes, allLanes int
-
 	deletions deletionAlarm
 	source    replacement
 }
@@ -182,7 +176,7 @@ func newManager(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *Man
 		srcLeaders: kafka.NewLeaders(opt.Source, kafka.LeadersOptions{}),
 		dstLeaders: kafka.NewLeaders(opt.Target, kafka.LeadersOptions{PerPartition: targetLeaderAge}),
 		prepareQ:   newQueue(), planQs: newPlanQs(), openQ: newQueue(), repairQ: newQueue(), checkQ: newQueue(), recheckQ: newQueue(),
-		mergeQ: newQueue(), mergeCodecs: codecs, crowded: make(chan *sender, maxExtra+1), stress: stressed(),
+		mergeQ: newQueue(), mergeCodecs: codecs, crowded: make(chan *sender, flow.MaxExtra+1), stress: stressed(),
 		flushNow: make(chan struct{}, 1), flushing: make(chan struct{}, 1), fatal: make(chan error, 1), owned: make(chan struct{}),
 		lanes: make(map[model.Lane]*lane), senders: make(map[route]*sender), fetchers: make(map[int32][]*fetcher),
 		unrouted: make(map[*lane]struct{}), unled: make(map[parked]struct{}), ordering: make(map[string]bool),
@@ -192,7 +186,7 @@ func newManager(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *Man
 	m.work, m.stopWork = context.WithCancelCause(context.Background())
 	m.terms = newTerms(m)
 	m.source.changed = make(chan struct{})
-	m.limiter = rate.NewLimiter(rate.Inf, 0)
+	m.limit, m.load.Budget = flow.NewRateLimit(), opt.Budget
 	m.Tune(opt.Tuning)
 	return m
 }
@@ -267,8 +261,8 @@ func (m *Manager) loops(ctx context.Context, g *errgroup.Group) {
 		g.Go(func() error { m.runPreparer(ctx); return nil })
 		g.Go(func() error { m.runMerger(ctx); return nil })
 	}
-	g.Go(func() error { m.measure(ctx, m.opt.Source, &m.srcPath, kafka.SendBufferConfig); return nil })
-	g.Go(func() error { m.measure(ctx, m.opt.Target, &m.dstPath, kafka.ReceiveBufferConfig); return nil })
+	g.Go(func() error { m.load.Source.Measure(ctx, m.opt.Source, kafka.SendBufferConfig, m.log); return nil })
+	g.Go(func() error { m.load.Target.Measure(ctx, m.opt.Target, kafka.ReceiveBufferConfig, m.log); return nil })
 	g.Go(func() error { m.runSpreader(ctx); return nil })
 	g.Go(func() error { every(ctx, watchEvery, m.watchLoad); return nil })
 	for _, q := range m.planQs {

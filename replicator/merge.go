@@ -34,8 +34,8 @@ func (l *lane) mergeRuleLocked() (mergeRule, bool) {
 	now := l.m.now()
 	largest, zstd := l.largestMergedLocked()
 	return mergeInputs{
-		window: window, roundTrip: l.m.dstPath.roundTrip(), busy: l.m.busy.Load(), cores: l.m.cores, largest: int64(largest), largestZstd: int64(zstd),
-		throttled: l.send.via != nil && l.send.via.throttle.recent(now) > 0,
+		window: window, roundTrip: l.m.load.Target.RoundTrip(), busy: l.m.load.Busy.Load(), cores: l.m.cores, largest: int64(largest), largestZstd: int64(zstd),
+		throttled: l.send.via != nil && l.send.via.throttle.Recent(now) > 0,
 		losing:    l.load.losing && l.throttledLocked(now) == "", losingRate: l.load.losingRate,
 	}.rule(), largest > 0
 }

@@ -69,8 +69,8 @@ func TestMerge_WhatArrivesWhileTheWindowIsFull(t *testing.T) {
 	for _, o := range append(inflight[1:], o) {
 		l.settle(o, l.landing.cursor.Dst, nil)
 	}
-	if want := (model.Cursor{Src: 246, Dst: 156, Count: 146, SrcEpoch: -1}); l.landing.cursor != want || l.load.held != 0 || m.held.Load() != 0 || m.budget.Used() != 0 {
-		t.Fatalf("cursor %+v, want %+v; the lane holds %d bytes, the link %d, the budget %d", l.landing.cursor, want, l.load.held, m.held.Load(), m.budget.Used())
+	if want := (model.Cursor{Src: 246, Dst: 156, Count: 146, SrcEpoch: -1}); l.landing.cursor != want || l.load.held != 0 || m.load.Held.Load() != 0 || m.budget.Used() != 0 {
+		t.Fatalf("cursor %+v, want %+v; the lane holds %d bytes, the link %d, the budget %d", l.landing.cursor, want, l.load.held, m.load.Held.Load(), m.budget.Used())
 	}
 }
 
@@ -117,8 +117,8 @@ func TestMerge_WhatIsSmallDependsOnTheRoundTrip(t *testing.T) {
 		"600 KB far":                       {size: 600 << 10, roundTrip: 70 * time.Millisecond},
 	} {
 		m, l, s := provenLane(t)
-		m.dstPath.nanos.Store(int64(c.roundTrip))
-		m.busy.Add(c.busy)
+		m.load.Target.SetRoundTrip(c.roundTrip)
+		m.load.Busy.Add(c.busy)
 		l.load.losing, l.send.via = c.losing, s
 		m.throttled(sideTarget, &s.throttle, c.throttled)
 		feed(t, l, 101, slices.Repeat([]int{recordsFor(c.size)}, 8)...)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"lockstep/replicator/batch"
+	"lockstep/replicator/internal/flow"
 )
 
 const (
@@ -81,9 +82,9 @@ func (in mergeInputs) wanted(even breakEven) int64 {
 	case in.losing && (distant || in.losingRate*in.busy < mergeRate):
 		return maxMerged
 	case distant:
-		return in.sizeFor(lineRate)
+		return in.sizeFor(flow.LineRate)
 	}
-	return in.sizeFor(min(mergeRate, 2*even.coreRate, lineRate)) // more cores are used only when the lag grows
+	return in.sizeFor(min(mergeRate, 2*even.coreRate, flow.LineRate)) // more cores are used only when the lag grows
 }
 
 // sizeFor returns the size of batches with which the busy lanes together reach so many bytes per second.

@@ -37,4 +37,4 @@ func (m *Manager) StartOffsets(ctx context.Context, parts []kafka.Part, born boo
 func (m *Manager) StopAt(topic string) (int64, bool) { return m.stopAt(m.tuning(), topic) }
 
 // Limit counts n fetched bytes against Tuning.BytesPerSecond, and waits until they are allowed.
-func (m *Manager) Limit(ctx context.Context, n int64) { m.limit(ctx, n) }
+func (m *Manager) Limit(ctx context.Context, n int64) { m.limit.Wait(ctx, n) }

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/replicator/internal/flow"
 )
 
 // runRouter moves lanes to the fetchers and senders of their partitions' leaders, and keeps them there.
@@ -184,7 +185,7 @@ func (m *Manager) senderLocked(l *lane) *sender {
 // startSenderLocked starts the sender of a route. The client of an extra connection is closed when its sender ends.
 func (m *Manager) startSenderLocked(r route, client *kgo.Client) *sender {
 	ctx, cancel := context.WithCancel(m.work)
-	s := &sender{m: m, route: r, ready: newQueue(), pipe: kafka.NewPipeline(client, r.broker, maxRequests), cancel: cancel}
+	s := &sender{m: m, route: r, ready: newQueue(), pipe: kafka.NewPipeline(client, r.broker, flow.MaxRequests), cancel: cancel}
 	m.senders[r] = s
 	m.tasks.Go(func() {
 		if s.run(ctx); r.slot != 0 {

@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/base/failpoint"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/replicator/internal/flow"
 )
 
 const (
@@ -38,9 +39,9 @@ type sender struct {
 	pipe   *kafka.Pipeline
 	cancel context.CancelFunc
 
-	window   sendWindow
-	usage    usage
-	throttle throttle
+	window   flow.SendWindow
+	usage    flow.Usage
+	throttle flow.Throttle
 	retiring bool // of the spreader alone: its lanes were given back
 }
 
@@ -67,7 +68,7 @@ func (s *sender) loop(ctx context.Context) (unsent *round, err error) {
 	crowded := 0
 	for {
 		// First the window, then the batches: what becomes ready meanwhile fills the request.
-		waited := s.window.await(ctx, s.m.dstPath.roundTrip())
+		waited := s.window.Await(ctx, s.m.load.Target.RoundTrip())
 		l, ok := s.ready.wait(ctx)
 		if !ok {
 			return nil, nil
@@ -138,7 +139,7 @@ func (s *sender) next(r *round) *lane {
 // send puts a request on its way. An error means that it was not sent, because the pipeline has ended.
 func (s *sender) send(ctx context.Context, r *round) error {
 	failpoint.Pass("before_send")
-	f := s.window.sent(int64(r.size), s.m.now())
+	f := s.window.Sent(int64(r.size), s.m.now())
 	err := s.pipe.Send(ctx, s.request(r), func(resp kmsg.Response, err error) {
 		failpoint.Pass("before_answer")
 		s.answered(r, resp, err)
@@ -153,23 +154,19 @@ func (s *sender) send(ctx context.Context, r *round) error {
 
 // measured ends a request's flight, and asks for more connections if this one is the limit. They do not help against a quota,
 // which counts all connections of a client together.
-func (s *sender) measured(f flight, crowded, responded bool) {
+func (s *sender) measured(f flow.Flight, crowded, responded bool) {
 	now := s.m.now()
-	rate, slow := s.window.done(f, s.m.dstPath.roundTrip(), now)
+	rate, slow := s.window.Done(f, s.m.load.Target.RoundTrip(), now)
 	if !responded {
-		s.usage.failed.Store(true)
+		s.usage.Failed.Store(true)
 		return
 	}
-	s.usage.worked.Store(true)
-	s.usage.bytes.Add(f.size)
-	if !slow && !crowded && !s.m.stress || s.throttle.recent(now) > 0 {
+	s.usage.Worked.Store(true)
+	s.usage.Bytes.Add(f.Size)
+	if !slow && !crowded && !s.m.stress || s.throttle.Recent(now) > 0 {
 		return
 	}
-	s.usage.rate.Store(rate)
-	if slow {
-		s.usage.slowAt.set(now)
-	}
-	if s.usage.due(now) {
+	if s.usage.Limited(rate, slow, now) {
 		select {
 		case s.m.crowded <- s:
 		default: // it asks again with its next response

@@ -52,7 +52,7 @@ func (m *Manager) noteUnsent(l *lane, hung map[*sender]bool, now time.Time) {
 		return
 	}
 	for s := range hung {
-		if s.route == (route{broker: leader.Broker, slot: l.slot.Load()}) && s.throttle.recent(now) == 0 {
+		if s.route == (route{broker: leader.Broker, slot: l.slot.Load()}) && s.throttle.Recent(now) == 0 {
 			l.troubleUnsent(s, now)
 		}
 	}

@@ -41,7 +41,7 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 			Remedy: "none needed: this instance takes over when that instance exits or sends no heartbeat for half a minute; lockstep run --take-over does not wait"}
 	}
 	s := LinkStatus{Link: m.opt.Link, Owner: m.opt.Owner, Term: m.terms.newest().N, Seal: m.sealWay(), Batches: make(map[string]int64)}
-	s.SourceRoundTrip, s.TargetRoundTrip = m.srcPath.shown(), m.dstPath.shown()
+	s.SourceRoundTrip, s.TargetRoundTrip = m.load.Source.Shown(), m.load.Target.Shown()
 	now, held := m.now(), m.holds()
 	if r, _ := m.Replaced(); r != nil {
 		s.Reason, s.Detail, s.Since = model.ReasonSourceReplaced, r.Detail, r.Since

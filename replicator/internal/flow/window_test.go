@@ -1,4 +1,4 @@
-package replicator
+package flow
 
 import (
 	"testing"
@@ -11,8 +11,8 @@ const farAway = 70 * time.Millisecond
 // that arrived, how long the last request took, and whether the window called it slow.
 func saturate(rate float64) (arrived int64, took time.Duration, slow bool) {
 	const size = 256 << 10
-	var w sendWindow
-	var flights []flight
+	var w SendWindow
+	var flights []Flight
 	var acks []time.Time
 	start := time.Unix(1000, 0)
 	now, free := start, start
@@ -22,10 +22,10 @@ func saturate(rate float64) (arrived int64, took time.Duration, slow bool) {
 				free = now
 			}
 			free = free.Add(time.Duration(size / rate * float64(time.Second)))
-			flights, acks = append(flights, w.sent(size, now)), append(acks, free.Add(farAway))
+			flights, acks = append(flights, w.Sent(size, now)), append(acks, free.Add(farAway))
 		}
 		now, took = acks[0], acks[0].Sub(flights[0].sent)
-		_, slow = w.done(flights[0], farAway, now)
+		_, slow = w.Done(flights[0], farAway, now)
 		flights, acks, arrived = flights[1:], acks[1:], arrived+size
 	}
 	return arrived, took, slow
@@ -52,22 +52,22 @@ func TestFetchWindow_FollowsTheConnection(t *testing.T) {
 		rate        float64
 		least, most int64
 		slow        bool
-	}{{100e3, minResponse, minResponse, true}, {2e6, 400 << 10, 1 << 20, true}, {1e9, maxResponse, maxResponse, false}} {
-		var w fetchWindow
+	}{{100e3, minResponse, minResponse, true}, {2e6, 400 << 10, 1 << 20, true}, {1e9, MaxResponse, MaxResponse, false}} {
+		var w FetchWindow
 		var slow bool
 		for range 8 {
-			_, slow = w.done(w.size(), farAway+time.Duration(float64(w.size())/c.rate*float64(time.Second)), farAway, true)
+			_, slow = w.Done(w.Size(), farAway+time.Duration(float64(w.Size())/c.rate*float64(time.Second)), farAway, true)
 		}
-		if w.size() < c.least || w.size() > c.most || slow != c.slow {
-			t.Errorf("at %.0f bytes a second responses have %d bytes, slow %v", c.rate, w.size(), slow)
+		if w.Size() < c.least || w.Size() > c.most || slow != c.slow {
+			t.Errorf("at %.0f bytes a second responses have %d bytes, slow %v", c.rate, w.Size(), slow)
 		}
 	}
 }
 
 func TestFetchWindow_ALongPollIsNoSlowConnection(t *testing.T) {
 	t.Parallel()
-	var w fetchWindow
-	if _, slow := w.done(200<<10, longPoll, time.Millisecond, false); slow || w.size() != laneFetch {
-		t.Errorf("slow %v, next response %d bytes", slow, w.size())
+	var w FetchWindow
+	if _, slow := w.Done(200<<10, 500*time.Millisecond, time.Millisecond, false); slow || w.Size() != LaneFetch {
+		t.Errorf("slow %v, next response %d bytes", slow, w.Size())
 	}
 }

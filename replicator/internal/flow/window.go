@@ -1,4 +1,4 @@
-package replicator
+package flow
 
 import (
 	"context"
@@ -12,17 +12,17 @@ const (
 	// enough that requests fill up under load, many enough that a quiet lane does not wait a round trip for its turn.
 	minRequests  = 2
 	nearRequests = 5
-	maxRequests  = 32
-	requestEvery = 5 * time.Millisecond
+	MaxRequests  = 32
+	RequestEvery = 5 * time.Millisecond
 	// firstWindow is the bytes that a new connection may have in flight.
 	firstWindow = 1 << 20
-	// queueTime is how long a request may wait behind others on its connection, besides a round trip.
-	queueTime = 100 * time.Millisecond
+	// QueueTime is how long a request may wait behind others on its connection, besides a round trip.
+	QueueTime = 100 * time.Millisecond
 )
 
-// sendWindow bounds what one connection has in flight. The bound in bytes follows the rate at which responses come, so that a fast
+// SendWindow bounds what one connection has in flight. The bound in bytes follows the rate at which responses come, so that a fast
 // connection is kept full, and requests do not queue for seconds on a slow one. The zero value is ready to use.
-type sendWindow struct {
+type SendWindow struct {
 	mu       sync.Mutex // guards everything below
 	requests int
 	bytes    int64
@@ -30,15 +30,15 @@ type sendWindow struct {
 	freed    chan struct{} // closed at the next response; nil while nothing waits for one
 }
 
-// flight is what a window notes of a request.
-type flight struct {
-	size  int64
+// Flight is what a window notes of a request.
+type Flight struct {
+	Size  int64
 	ahead int64 // bytes in flight once it was sent, its own included
 	sent  time.Time
 }
 
-// await waits until another request may be sent, and reports whether it had to wait. It returns early when ctx ends.
-func (w *sendWindow) await(ctx context.Context, roundTrip time.Duration) (waited bool) {
+// Await waits until another request may be sent, and reports whether it had to wait. It returns early when ctx ends.
+func (w *SendWindow) Await(ctx context.Context, roundTrip time.Duration) (waited bool) {
 	for ctx.Err() == nil {
 		freed := w.full(roundTrip)
 		if freed == nil {
@@ -54,14 +54,14 @@ func (w *sendWindow) await(ctx context.Context, roundTrip time.Duration) (waited
 }
 
 // full returns nil when there is room for a request, else a channel that is closed at the next response.
-func (w *sendWindow) full(roundTrip time.Duration) <-chan struct{} {
+func (w *SendWindow) full(roundTrip time.Duration) <-chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	limit := w.limit
 	if limit == 0 {
 		limit = firstWindow
 	}
-	most := min(nearRequests+int(roundTrip/requestEvery), maxRequests)
+	most := min(nearRequests+int(roundTrip/RequestEvery), MaxRequests)
 	if w.requests < minRequests || w.requests < most && w.bytes < limit {
 		return nil
 	}
@@ -71,25 +71,26 @@ func (w *sendWindow) full(roundTrip time.Duration) <-chan struct{} {
 	return w.freed
 }
 
-func (w *sendWindow) sent(size int64, now time.Time) flight {
+// Sent records a request. Its Flight must be passed to Done.
+func (w *SendWindow) Sent(size int64, now time.Time) Flight {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.requests++
 	w.bytes += size
-	return flight{size: size, ahead: w.bytes, sent: now}
+	return Flight{Size: size, ahead: w.bytes, sent: now}
 }
 
-// done ends a flight. It returns the rate in bytes per second that the flight shows, and whether it queued for too long.
-func (w *sendWindow) done(f flight, roundTrip time.Duration, now time.Time) (rate int64, slow bool) {
+// Done ends a flight. It returns the rate in bytes per second that the flight shows, and whether it queued for too long.
+func (w *SendWindow) Done(f Flight, roundTrip time.Duration, now time.Time) (rate int64, slow bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.requests--
-	w.bytes -= f.size
+	w.bytes -= f.Size
 	if w.freed != nil {
 		close(w.freed)
 		w.freed = nil
 	}
-	took, allowed := max(now.Sub(f.sent), time.Microsecond), 2*roundTrip+queueTime
+	took, allowed := max(now.Sub(f.sent), time.Microsecond), 2*roundTrip+QueueTime
 	rate = int64(float64(f.ahead) / took.Seconds())
 	fits := int64(float64(rate) * allowed.Seconds())
 	if w.limit == 0 {
@@ -100,40 +101,41 @@ func (w *sendWindow) done(f flight, roundTrip time.Duration, now time.Time) (rat
 		return rate, false
 	}
 	w.limit = max(fits, w.limit*3/4, 1) // one late response may be a pause of the broker
-	return rate, f.ahead >= backlogBytes
+	return rate, f.ahead >= BacklogBytes
 }
 
 const (
 	// minResponse and maxResponse bound what one fetch asks for, over all its lanes.
 	minResponse = 128 << 10
-	maxResponse = 32 << 20
+	MaxResponse = 32 << 20
 )
 
-// fetchWindow sizes one connection's fetch responses by the rate at which they come: large on a fast connection, and on a slow one so
+// FetchWindow sizes one connection's fetch responses by the rate at which they come: large on a fast connection, and on a slow one so
 // small that quiet lanes do not wait long behind a busy one. The zero value is ready to use.
-type fetchWindow struct{ limit int64 }
+type FetchWindow struct{ Limit int64 }
 
-func (w *fetchWindow) size() int64 {
-	if w.limit == 0 {
-		return laneFetch
+// Size is the most that the next fetch asks for.
+func (w *FetchWindow) Size() int64 {
+	if w.Limit == 0 {
+		return LaneFetch
 	}
-	return w.limit
+	return w.Limit
 }
 
-// done takes a response. It returns the rate in bytes per second that the response shows, and whether it spent more time on the
+// Done takes a response. It returns the rate in bytes per second that the response shows, and whether it spent more time on the
 // connection than a round trip explains. Only a response that left a backlog tells that: any other may have waited for records.
-func (w *fetchWindow) done(size int64, took, roundTrip time.Duration, backlog bool) (rate int64, slow bool) {
-	took, allowed := max(took, time.Microsecond), 2*roundTrip+queueTime/2
+func (w *FetchWindow) Done(size int64, took, roundTrip time.Duration, backlog bool) (rate int64, slow bool) {
+	took, allowed := max(took, time.Microsecond), 2*roundTrip+QueueTime/2
 	rate = int64(float64(size) / took.Seconds())
 	fits := int64(float64(rate) * 2 * allowed.Seconds())
 	switch {
 	case took <= 2*allowed:
-		w.limit = min(max(w.size(), min(fits, 4*size)), maxResponse)
+		w.Limit = min(max(w.Size(), min(fits, 4*size)), MaxResponse)
 	case backlog:
-		w.limit = max(fits, w.size()/2, minResponse)
+		w.Limit = max(fits, w.Size()/2, minResponse)
 	}
 	return rate, backlog && took > allowed && size >= minResponse/2
 }
 
-// failed halves the size: a response that is too large for its connection runs into the client's timeout.
-func (w *fetchWindow) failed() { w.limit = max(w.size()/2, minResponse) }
+// Failed halves the size: a response that is too large for its connection runs into the client's timeout.
+func (w *FetchWindow) Failed() { w.Limit = max(w.Size()/2, minResponse) }

@@ -7,7 +7,10 @@ import (
 
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
+	"lockstep/replicator/internal/flow"
 )
+
+const distantRoundTrip = 70 * time.Millisecond
 
 // addLane opens another lane at source offset 100, with so many offsets waiting on the source.
 func addLane(m *Manager, waiting int64) *lane {
@@ -20,46 +23,26 @@ func addLane(m *Manager, waiting int64) *lane {
 	return l
 }
 
-func TestSizes_GrowWithTheRoundTripInsideTheBudget(t *testing.T) {
-	t.Parallel()
-	m := newTestManager(t)
-	m.budget.SetLimit(128 << 20)
-	addLane(m, 1e6)
-	if m.fetchSize() != laneFetch {
-		t.Errorf("near, a fetch asks for %d bytes", m.fetchSize())
-	}
-	m.srcPath.nanos.Store(int64(farAway))
-	if m.fetchSize() < 8<<20 {
-		t.Errorf("far, a fetch asks for %d bytes", m.fetchSize())
-	}
-	m.dstPath.nanos.Store(int64(time.Second))
-	for _, limit := range []int64{128 << 20, 8 << 20} {
-		if m.budget.SetLimit(limit); m.room() > limit || m.laneShare() > limit {
-			t.Errorf("with a budget of %d the link may hold %d and a lane %d", limit, m.room(), m.laneShare())
-		}
-	}
-}
-
 func TestSizes_QuietLanesTakeNothingFromABusyOne(t *testing.T) {
 	t.Parallel()
 	m := newTestManager(t)
 	m.budget.SetLimit(128 << 20)
-	m.srcPath.nanos.Store(int64(farAway))
+	m.load.Source.SetRoundTrip(distantRoundTrip)
 	addLane(m, 1e6)
-	f := &fetcher{m: m, window: fetchWindow{limit: maxResponse}}
-	share, response := m.laneShare(), f.responseLimit(m.room(), 1)
+	f := &fetcher{m: m, window: flow.FetchWindow{Limit: flow.MaxResponse}}
+	share, response := m.load.LaneShare(), f.responseLimit(m.load.Room(), 1)
 	for range 1000 {
 		feed(t, addLane(m, 3), 100, 3)
 	}
 	m.fetching.Store(5)
-	if m.laneShare() != share || f.responseLimit(m.room(), 1) != response {
-		t.Errorf("the busy lane's share fell from %d to %d, its responses from %d to %d", share, m.laneShare(), response, f.responseLimit(m.room(), 1))
+	if m.load.LaneShare() != share || f.responseLimit(m.load.Room(), 1) != response {
+		t.Errorf("the busy lane's share fell from %d to %d, its responses from %d to %d", share, m.load.LaneShare(), response, f.responseLimit(m.load.Room(), 1))
 	}
 	for range 9 {
 		addLane(m, 1e6)
 	}
-	if m.laneShare() != m.linkWindow()/10 {
-		t.Errorf("one of ten busy lanes has %d of %d bytes", m.laneShare(), m.linkWindow())
+	if m.load.LaneShare() != m.load.Window()/10 {
+		t.Errorf("one of ten busy lanes has %d of %d bytes", m.load.LaneShare(), m.load.Window())
 	}
 }
 
@@ -67,11 +50,11 @@ func TestSizes_QuietLanesTakeNothingFromABusyOne(t *testing.T) {
 func TestRoom_StalledLanesDoNotStopTheOthers(t *testing.T) {
 	t.Parallel()
 	m := newTestManager(t)
-	for m.room() > 0 {
+	for m.load.Room() > 0 {
 		feed(t, addLane(m, 1e6), 100, recordsFor(200<<10))
 	}
-	if m.watchLoad(t.Context()); m.room() <= 0 {
-		t.Errorf("the link holds %d bytes in lanes that copy nothing, and may fetch %d", m.held.Load(), m.room())
+	if m.watchLoad(t.Context()); m.load.Room() <= 0 {
+		t.Errorf("the link holds %d bytes in lanes that copy nothing, and may fetch %d", m.load.Held.Load(), m.load.Room())
 	}
 }
 
@@ -98,7 +81,7 @@ func TestLoad_LosingLastsUntilTheBacklogIsGone(t *testing.T) {
 	if sendAll(l, s); !look(2e6) {
 		t.Fatal("losing ended with the first progress")
 	}
-	if look(l.landing.cursor.Src) || m.busy.Load() != 0 {
-		t.Fatalf("without a backlog: losing %v, %d busy lanes", l.load.losing, m.busy.Load())
+	if look(l.landing.cursor.Src) || m.load.Busy.Load() != 0 {
+		t.Fatalf("without a backlog: losing %v, %d busy lanes", l.load.losing, m.load.Busy.Load())
 	}
 }

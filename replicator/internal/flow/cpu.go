@@ -1,0 +1,26 @@
+package flow
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// CPUMeter tells how many cores the process used between its last two samples.
+type CPUMeter struct {
+	at   time.Time // of the sampler alone, as is used
+	used time.Duration
+
+	MilliCores atomic.Int64
+}
+
+// Sample takes a sample. Only one goroutine may call it.
+func (c *CPUMeter) Sample(now time.Time) {
+	used := processCPU()
+	if passed := now.Sub(c.at); !c.at.IsZero() && passed > 0 {
+		c.MilliCores.Store(int64(1000 * (used - c.used).Seconds() / passed.Seconds()))
+	}
+	c.at, c.used = now, used
+}
+
+// Cores returns the cores that were used.
+func (c *CPUMeter) Cores() float64 { return float64(c.MilliCores.Load()) / 1000 }

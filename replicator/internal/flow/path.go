@@ -1,0 +1,107 @@
+package flow
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"lockstep/internal/base/pause"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+)
+
+// Path is what is known of the network to one cluster. The zero value is that of a near one.
+type Path struct {
+	nanos   atomic.Int64 // the round trip as it was last measured
+	current atomic.Bool  // the newest measurement succeeded
+	Buffer  atomic.Pointer[SocketBuffer]
+	Refused Moment // an extra connection failed before its first response
+}
+
+// SocketBuffer is the broker config that bounds a connection in the direction of the records.
+type SocketBuffer struct {
+	Config string
+	Bytes  int64
+	Known  bool // else bytes is Kafka's default
+}
+
+// RoundTrip is the last one that was measured.
+func (p *Path) RoundTrip() time.Duration { return time.Duration(p.nanos.Load()) }
+
+// Shown is the round trip for status: 0 while the cluster does not respond.
+func (p *Path) Shown() time.Duration {
+	if !p.current.Load() {
+		return 0
+	}
+	return p.RoundTrip()
+}
+
+// SetRoundTrip records a measurement.
+func (p *Path) SetRoundTrip(d time.Duration) {
+	p.nanos.Store(int64(d))
+	p.current.Store(true)
+}
+
+// measureEvery is how often the round trips are measured.
+const measureEvery = 15 * time.Second
+
+// Measure keeps the path up to date until ctx ends. bufferConfig is the broker config that bounds
+// its connections.
+func (p *Path) Measure(ctx context.Context, c *kafka.Cluster, bufferConfig string, log *slog.Logger) {
+	b := pause.Backoff{First: 20 * time.Millisecond, Max: 2 * time.Second, Jitter: 0.5}
+	var last time.Duration
+	for ctx.Err() == nil {
+		d, err := c.RoundTrip(ctx)
+		if err != nil {
+			log.Debug("round trip is not known", "error", err)
+			p.current.Store(false)
+			pause.For(ctx, max(b.Next(), time.Second))
+			continue
+		}
+		b.Reset()
+		first := last == 0
+		if first {
+			last = d
+		}
+		p.SetRoundTrip(min(d, last)) // one slow measurement changes no size
+		if last = d; first {
+			size, known := c.SocketBuffer(ctx, bufferConfig)
+			p.Buffer.Store(&SocketBuffer{Config: bufferConfig, Bytes: size, Known: known})
+		}
+		pause.For(ctx, measureEvery)
+	}
+}
+
+// Bottleneck explains a connection that is slow at a rate. Linux doubles a socket buffer's size and uses part of that for its own
+// bookkeeping, so what is in flight lies between half and twice the configured value.
+func (p *Path) Bottleneck(side string, broker int32, rate int64) model.Bottleneck {
+	roundTrip := p.RoundTrip()
+	inFlight := int64(float64(rate) * roundTrip.Seconds())
+	b := p.Buffer.Load()
+	if b == nil || b.Bytes <= 0 || inFlight < b.Bytes*2/5 || inFlight > b.Bytes*3 {
+		return model.Bottleneck{Limit: model.LimitNetwork,
+			Detail: fmt.Sprintf("connections to %s broker %d are full at a round trip of %s", side, broker, ShortTime(roundTrip)),
+			Remedy: "check the bandwidth and packet loss on the way, and the broker's load"}
+	}
+	value := fmt.Sprintf("%s=%d", b.Config, b.Bytes)
+	if !b.Known {
+		value += " (Kafka's default; the broker config cannot be read)"
+	}
+	return model.Bottleneck{Limit: model.LimitSocketBuffers,
+		Detail: fmt.Sprintf("with %s, a connection to %s broker %d carries about %s at a round trip of %s",
+			value, side, broker, PerSecond(int64(float64(b.Bytes)/roundTrip.Seconds())), ShortTime(roundTrip)),
+		Remedy: fmt.Sprintf("set %s on the %s brokers to -1 (the kernel sizes it) or to %d", b.Config, side, kafka.SocketBufferFor(roundTrip))}
+}
+
+// PerSecond formats a rate for a message.
+func PerSecond(bytes int64) string { return fmt.Sprintf("%.3g MB/s", float64(bytes)/1e6) }
+
+// ShortTime rounds a round trip for a message.
+func ShortTime(d time.Duration) time.Duration {
+	if d < 10*time.Millisecond {
+		return d.Round(10 * time.Microsecond)
+	}
+	return d.Round(time.Millisecond)
+}

@@ -1,0 +1,90 @@
+package flow
+
+import (
+	"context"
+	"math"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+)
+
+// burstsPerSecond bounds the limiter's burst, and the fetch responses that are requested at one time, to a share of one second's
+// bytes. Responses are counted when they arrive, so both add to the limit.
+const burstsPerSecond = 4
+
+// RateLimit bounds the bytes per second that a link fetches.
+type RateLimit struct {
+	limiter *rate.Limiter
+	Waited  Moment
+
+	mu        sync.Mutex // guards the fields below, and changes of limiter
+	perSecond int64
+	shared    bool
+	own, all  int
+}
+
+// NewRateLimit returns a limit that allows everything.
+func NewRateLimit() *RateLimit { return &RateLimit{limiter: rate.NewLimiter(rate.Inf, 0)} }
+
+// Set changes the limit; 0 is none. A shared one is for all processes together.
+func (r *RateLimit) Set(bytesPerSecond int64, shared bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.perSecond, r.shared = bytesPerSecond, shared
+	r.applyLocked()
+}
+
+// Share sets how many of the link's lanes this process has.
+func (r *RateLimit) Share(own, all int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.own, r.all = own, all
+	r.applyLocked()
+}
+
+func (r *RateLimit) applyLocked() {
+	limit := float64(r.perSecond)
+	if limit <= 0 {
+		r.limiter.SetLimit(rate.Inf)
+		return
+	}
+	if r.shared && r.all > 0 {
+		limit *= float64(max(1, r.own)) / float64(r.all)
+	}
+	r.limiter.SetBurst(max(1, int(limit/burstsPerSecond)))
+	r.limiter.SetLimit(rate.Limit(limit))
+}
+
+// Wait counts n fetched bytes, and waits until they are allowed. It waits for at most one burst at a time, so that a new limit
+// applies soon.
+func (r *RateLimit) Wait(ctx context.Context, n int64) {
+	for n > 0 && r.limiter.Limit() != rate.Inf {
+		part := min(n, int64(r.limiter.Burst()))
+		if r.limiter.Tokens() < float64(part) {
+			r.Waited.Set(time.Now()) // the limiter's clock
+		}
+		switch err := r.limiter.WaitN(ctx, int(part)); {
+		case err == nil:
+			n -= part
+		case part <= int64(r.limiter.Burst()):
+			return // ctx has ended
+		} // else the limit was lowered meanwhile
+	}
+}
+
+// Burst is the most that should be requested at one time.
+func (r *RateLimit) Burst() int64 {
+	if r.limiter.Limit() == rate.Inf {
+		return math.MaxInt64
+	}
+	return int64(r.limiter.Burst())
+}
+
+// Reached reports whether a fetcher had to wait a moment ago.
+func (r *RateLimit) Reached(now time.Time) bool { return r.Waited.Within(now, SlowShown) }
+
+// Below reports whether the limit is no higher than a rate.
+func (r *RateLimit) Below(bytesPerSecond int64) bool {
+	return r.limiter.Limit() <= rate.Limit(bytesPerSecond)
+}
