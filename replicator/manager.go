@@ -27,6 +27,7 @@ import (
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 	"lockstep/replicator/internal/flow"
+	"lockstep/replicator/internal/merge"
 	"lockstep/replicator/term"
 )
 
@@ -159,7 +160,7 @@ func New(opt Options) (*Manager, error) {
 		return nil, fmt.Errorf("set up codecs: %w", err)
 	}
 	m := newManager(opt, codecs, offsetsync.NewStore(opt.Log, opt.View, opt.Process))
-	if m.mergeCodecs, err = batch.NewCodecs(maxMergedDecoded); err != nil {
+	if m.mergeCodecs, err = batch.NewCodecs(merge.MaxDecoded); err != nil {
 		return nil, fmt.Errorf("set up codecs: %w", err)
 	}
 	m.src, m.dst, m.atOnce, m.cores = opt.Source, opt.Target, lanesPerRound, runtime.GOMAXPROCS(0)

@@ -1,7 +1,6 @@
 package replicator
 
 import (
-	"cmp"
 	"context"
 	"runtime/debug"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 	"lockstep/replicator/batch"
+	"lockstep/replicator/internal/merge"
 )
 
 // A partition takes five batches per round trip, whatever their size. So a lane that has more waiting than that joins its small
@@ -20,28 +20,25 @@ import (
 // In lane.send.queue, one outgoing without bytes stands for each merge until a worker has done it.
 
 // mergeRuleLocked returns false while the lane's window can send all that waits, or merging is off.
-func (l *lane) mergeRuleLocked() (mergeRule, bool) {
+func (l *lane) mergeRuleLocked() (merge.Rule, bool) {
 	if len(l.send.queue) < 2 {
-		return mergeRule{}, false
+		return merge.Rule{}, false
 	}
 	window := maxInFlight
 	if l.old(l.send.queue[0].maxTS) {
 		window = 1
 	}
 	if len(l.send.inflight)+len(l.send.queue) <= window && !l.m.stress {
-		return mergeRule{}, false
+		return merge.Rule{}, false
 	}
 	now := l.m.now()
 	largest, zstd := l.largestMergedLocked()
-	return mergeInputs{
-		window: window, roundTrip: l.m.load.Target.RoundTrip(), busy: l.m.load.Busy.Load(), cores: l.m.cores, largest: int64(largest), largestZstd: int64(zstd),
-		throttled: l.send.via != nil && l.send.via.throttle.Recent(now) > 0,
-		losing:    l.load.losing && l.throttledLocked(now) == "", losingRate: l.load.losingRate,
-	}.rule(), largest > 0
+	return merge.Inputs{
+		Window: window, RoundTrip: l.m.load.Target.RoundTrip(), Busy: l.m.load.Busy.Load(), Cores: l.m.cores, Largest: int64(largest), LargestZstd: int64(zstd),
+		Throttled: l.send.via != nil && l.send.via.throttle.Recent(now) > 0,
+		Losing:    l.load.losing && l.throttledLocked(now) == "", LosingRate: l.load.losingRate,
+	}.Rule(), largest > 0
 }
-
-// defaultAccepted is what a topic accepts whose configs cannot be read: Kafka's default of max.message.bytes, rounded down.
-const defaultAccepted = 1 << 20
 
 // MergeLimit bounds the merged batches of a topic for the sake of its consumers.
 type MergeLimit struct {
@@ -51,24 +48,24 @@ type MergeLimit struct {
 
 func (l *lane) mergeLimit() MergeLimit {
 	if l.m.opt.MergeLimit == nil {
-		return MergeLimit{Bytes: maxMerged}
+		return MergeLimit{Bytes: merge.MaxBytes}
 	}
 	return l.m.opt.MergeLimit(l.id.Topic)
 }
 
-// usualMaxBytes is just below the default of max.message.bytes in every Kafka version.
-const usualMaxBytes = 1_000_000
-
-// largestMergedLocked returns the size of the largest merged batch that the target accepts and its consumers can read. zstd is
-// that of its records before compression with that codec, which librdkafka checks against its limit for a fetch response.
 func (l *lane) largestMergedLocked() (size, zstd int32) {
-	zstd = min(l.mergeLimit().Bytes, maxMerged)
-	size = min(cmp.Or(l.limits.MaxBytes, defaultAccepted), zstd)
-	size = min(size, cmp.Or(l.limits.SourceMaxBytes, size), cmp.Or(l.limits.SegmentBytes, size), cmp.Or(l.send.mergeCap, size))
-	if size < usualMaxBytes { // consumers may have lowered their limit with the topic's
-		zstd = size
+	return merge.Largest(l.limits, l.mergeLimit().Bytes, l.send.mergeCap)
+}
+
+// fitting returns how many batches at the front of os go into one merge.
+func fitting(r merge.Rule, os []*outgoing) int {
+	size := int64(0)
+	for i, o := range os {
+		if size += int64(len(o.raw)); o.final || !r.Takes(o.raw) || size > r.Total {
+			return i
+		}
 	}
-	return size, zstd
+	return len(os)
 }
 
 // mergeAheadLocked starts every merge that more batches could not make larger, so that several cores work ahead of the sender.
@@ -83,7 +80,7 @@ func (l *lane) mergeAheadLocked() {
 		from--
 	}
 	kept, rest := l.send.queue[:from], l.send.queue[from:]
-	for n := rule.fitting(rest); n < len(rest); n = rule.fitting(rest) {
+	for n := fitting(rule, rest); n < len(rest); n = fitting(rule, rest) {
 		o := rest[0]
 		if n >= 2 {
 			o = l.startMergeLocked(rest[:n])
@@ -102,7 +99,7 @@ func (l *lane) mergeFrontLocked() bool {
 	if !ok {
 		return false
 	}
-	n := rule.fitting(l.send.queue)
+	n := fitting(rule, l.send.queue)
 	for n > 0 && !l.plannedLocked(l.send.queue[n-1]) {
 		n--
 	}
@@ -152,12 +149,6 @@ type mergeJob struct {
 	limits  batch.Limits
 }
 
-// merged is a new batch and the range of the job's batches that it replaces.
-type merged struct {
-	raw      []byte
-	from, to int
-}
-
 // mergeNext does the lane's oldest merge that no worker has. It returns false when there is none.
 func (l *lane) mergeNext() bool {
 	job, ok := l.takeMerge()
@@ -189,27 +180,19 @@ func (l *lane) takeMerge() (mergeJob, bool) {
 	return job, true
 }
 
-// merge joins as much as it can. A batch that is damaged, or that the target would reject, stays as it is and so is reported with
-// its own offsets.
-func (l *lane) merge(job mergeJob) (results []merged) {
+// merge does a job outside of the lane's lock.
+func (l *lane) merge(job mergeJob) (results []merge.Result) {
 	defer func() {
 		if r := recover(); r != nil {
 			l.m.log.Error("merging panicked, so the batches are sent as they are; please report this bug", "lane", l.id.String(),
 				"panic", phrase.Panic(r), "stack", string(debug.Stack()))
 		}
 	}()
-	for from := 0; from < len(job.raws)-1; {
-		raw, n := l.m.mergeCodecs.Merge(job.raws[from:], job.limits)
-		if n > 0 {
-			results = append(results, merged{raw: raw, from: from, to: from + n})
-		}
-		from += max(n, 1)
-	}
-	return results
+	return merge.Join(l.m.mergeCodecs, job.raws, job.limits)
 }
 
 // finishMerge replaces the merge's placeholder with the results, unless the lane dropped its buffers meanwhile.
-func (l *lane) finishMerge(job mergeJob, results []merged) {
+func (l *lane) finishMerge(job mergeJob, results []merge.Result) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if job.gen != l.gen {
@@ -221,8 +204,8 @@ func (l *lane) finishMerge(job mergeJob, results []merged) {
 	var done []*outgoing
 	next := 0
 	for _, r := range results {
-		done = append(append(done, parts[next:r.from]...), l.replaceLocked(parts[r.from:r.to], r.raw))
-		next = r.to
+		done = append(append(done, parts[next:r.From]...), l.replaceLocked(parts[r.From:r.To], r.Raw))
+		next = r.To
 	}
 	done = append(done, parts[next:]...)
 	for _, o := range done {

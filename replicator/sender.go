@@ -17,7 +17,7 @@ import (
 const (
 	// sendBytes and sendParts bound one produce request: many ready partitions share it, since a request per batch
 	// loses against every rival on small batches.
-	sendBytes = 768 << 10
+	sendBytes = flow.RequestBytes
 	sendParts = 256
 	// crowdedAfter is how many full requests in a row wait for the window before their connection counts as the limit.
 	crowdedAfter = 16

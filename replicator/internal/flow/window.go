@@ -14,6 +14,8 @@ const (
 	nearRequests = 5
 	MaxRequests  = 32
 	RequestEvery = 5 * time.Millisecond
+	// RequestBytes is the size at which a produce request is full.
+	RequestBytes = 768 << 10
 	// firstWindow is the bytes that a new connection may have in flight.
 	firstWindow = 1 << 20
 	// QueueTime is how long a request may wait behind others on its connection, besides a round trip.

@@ -1,0 +1,100 @@
+package merge
+
+import (
+	"time"
+
+	"lockstep/replicator/batch"
+	"lockstep/replicator/internal/flow"
+)
+
+const (
+	// minMerged and MaxBytes bound the size of the batches that go into one merged batch, together.
+	minMerged = 256 << 10
+	MaxBytes  = 4 << 20
+	// MaxDecoded bounds the records of a merged batch before compression.
+	MaxDecoded = 8 << 20
+	// distantFrom is the round trip from which on a target is distant, and its window limits a lane more than any codec does.
+	distantFrom = 5 * time.Millisecond
+)
+
+// breakEven says where merging pays for one codec when the target is near. Sizes are after compression.
+type breakEven struct {
+	small    int64 // a smaller batch costs both ends more to send alone than to merge
+	oldSmall int64 // the same while a lane may have only one batch in flight
+	coreRate int64 // the bytes per second that a core merges, if half of it is left for other work
+}
+
+var breakEvens = [...]breakEven{
+	batch.CodecNone:   {32 << 10, 128 << 10, 160 << 20},
+	batch.CodecGzip:   {4 << 10, 8 << 10, 10 << 20},
+	batch.CodecSnappy: {16 << 10, 128 << 10, 40 << 20},
+	batch.CodecLZ4:    {16 << 10, 128 << 10, 40 << 20},
+	batch.CodecZstd:   {4 << 10, 8 << 10, 10 << 20},
+}
+
+// Inputs are all that decides which batches of a lane with a backlog are merged.
+type Inputs struct {
+	Window      int           // batches that the lane may have in flight
+	RoundTrip   time.Duration // to the target
+	Busy        int64         // lanes of the link with a backlog
+	Cores       int
+	Largest     int64 // the size that a merged batch may have
+	LargestZstd int64 // the same for zstd, before compression
+	Throttled   bool  // by the target's quota, against which larger batches do not help
+	// Losing says that the lane's lag grew, without a quota, while it copied losingRate bytes per second. It then waits for
+	// replicas or a slow broker, or is as fast as it can be.
+	Losing     bool
+	LosingRate int64
+}
+
+// Rule says which batches a lane joins now.
+type Rule struct {
+	small [len(breakEvens)]int64 // by codec: batches below this size are merged
+	Total int64                  // up to this size together
+}
+
+// Rule decides which batches are merged.
+func (in Inputs) Rule() (r Rule) {
+	in.Busy = max(1, in.Busy)
+	if r.Total = minMerged; !in.Throttled {
+		// A broker pays for each request, and few busy lanes can fill one only with large batches.
+		r.Total = max(r.Total, 2*flow.RequestBytes/in.Busy, 2*in.wanted(breakEvens[batch.CodecNone]))
+	}
+	r.Total = min(r.Total, in.Largest)
+	for codec, even := range breakEvens {
+		small := even.small
+		if in.Window == 1 {
+			small = even.oldSmall
+		}
+		r.small[codec] = min(max(small, in.wanted(even)), r.Total/2)
+	}
+	const zstdRatio = 4 // of usual data: two larger batches would be decoded only to find that they do not fit
+	r.small[batch.CodecZstd] = min(r.small[batch.CodecZstd], in.LargestZstd/2/zstdRatio)
+	return r
+}
+
+// wanted returns the size of batches that the way to the target needs. For a near target, batches that already pass faster than
+// the cores could merge them are large enough.
+func (in Inputs) wanted(even breakEven) int64 {
+	distant, mergeRate := in.RoundTrip >= distantFrom, int64(in.Cores)*even.coreRate
+	switch {
+	case in.Throttled:
+		return 0
+	case in.Losing && (distant || in.LosingRate*in.Busy < mergeRate):
+		return MaxBytes
+	case distant:
+		return in.sizeFor(flow.LineRate)
+	}
+	return in.sizeFor(min(mergeRate, 2*even.coreRate, flow.LineRate)) // more cores are used only when the lag grows
+}
+
+// sizeFor returns the size of batches with which the busy lanes together reach so many bytes per second.
+func (in Inputs) sizeFor(rate int64) int64 {
+	return int64(float64(rate)*in.RoundTrip.Seconds()) / int64(in.Window) / in.Busy
+}
+
+// Takes reports whether a batch is small enough to be merged.
+func (r Rule) Takes(raw []byte) bool {
+	codec := int(batch.CodecOf(raw))
+	return codec < len(r.small) && int64(len(raw)) < r.small[codec]
+}
