@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
@@ -14,13 +13,9 @@ import (
 	"lockstep/replicator/batch"
 )
 
-const (
-	// keptBytes is how much of the records that rules keep is collected before it is encoded, so that small source batches and
-	// strict filters still give large batches.
-	keptBytes = 512 << 10
-	// registryTimeout bounds the wait for a schema where other lanes wait too.
-	registryTimeout = 5 * time.Second
-)
+// keptBytes is how much of the records that rules keep is collected before it is encoded, so that small source batches and
+// strict filters still give large batches.
+const keptBytes = 512 << 10
 
 // noWait is a cancelled context, with which rules use only the schemas that are cached.
 var noWait = func() context.Context {
@@ -136,7 +131,7 @@ func (w *shaper) applyRules(h batch.Header, b []byte) {
 func (w *shaper) applyTo(ctx context.Context, r batch.Record) error {
 	if r.Offset+1 == w.chunk.waitedTo { // its schema was just fetched, but the result need not be cached
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(w.lane.m.work, registryTimeout)
+		ctx, cancel = context.WithTimeout(w.lane.m.work, rules.RegistryTimeout)
 		defer cancel()
 	}
 	clear(w.run.matched)
@@ -241,7 +236,7 @@ func (l *lane) stillWaits(gen uint32, off int64, err error) bool {
 	switch {
 	case gen != l.gen || !l.phase.open():
 		return false
-	case temporary(err):
+	case rules.Temporary(err):
 		l.fault.atSource = false // a successful fetch does not end it
 		l.troubleLocked(model.ReasonRegistry, fmt.Sprintf("source offset %d: %v", off, err), l.m.now())
 		return true
@@ -251,9 +246,4 @@ func (l *lane) stillWaits(gen uint32, off int64, err error) bool {
 	l.prepare.chunks[0].waits = false
 	l.m.prepareQ.push(l)
 	return false
-}
-
-func temporary(err error) bool {
-	_, panicked := errors.AsType[*rules.PanicError](err)
-	return err != nil && !panicked && !mask.IsUnreadable(err)
 }

@@ -22,6 +22,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
+	"lockstep/replicator/internal/recovery"
 )
 
 // evenOnly keeps the records of topic orders whose n is even, and removes their secret.
@@ -236,9 +237,9 @@ func TestRules_ComparisonsApplyThem(t *testing.T) {
 	other := kafkatest.Topic(t, f.src)
 	write(f.src, other, numbered(2, 7))
 	c := CopyOf(f.lane(0), st)
-	under := rulesOf(set, f.topic, st.Map)
+	under := recovery.RulesOf(set, f.topic, st.Map)
 	c.Src.Topic = other
-	if same, compared, err := (comparer{f.m.src, f.m.dst, f.m.codecs, c.Src, c.Dst, under}).same(t.Context(), 4, 2); same || !compared || err != nil {
+	if same, compared, err := (recovery.Comparer{Src: f.m.src, Dst: f.m.dst, Codecs: f.m.codecs, From: c.Src, To: c.Dst, Rules: under}).Same(t.Context(), 4, 2); same || !compared || err != nil {
 		t.Errorf("another record: same %v, compared %v, %v", same, compared, err)
 	}
 	c.Src.Topic = f.topic

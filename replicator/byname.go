@@ -11,6 +11,7 @@ import (
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 	"lockstep/replicator/internal/logread"
+	"lockstep/replicator/internal/recovery"
 )
 
 // A topic without an id is fetched by name, so a response may come from a new topic of that name. The opener compares both
@@ -97,7 +98,7 @@ func (m *Manager) sameSource(ctx context.Context, e *entry, src, dst logread.Clu
 		return true
 	}
 	switch err := m.compareSource(ctx, e, e.state, src, dst); {
-	case errors.Is(err, errRecreated), errors.Is(err, errMismatch):
+	case errors.Is(err, errRecreated), errors.Is(err, recovery.ErrMismatch):
 		m.joinFailed(e, err)
 	case err != nil:
 		m.srcLeaders.Stale(e.srcPart(), -1)
@@ -117,7 +118,7 @@ func (m *Manager) sameSourceAfter(ctx context.Context, e *entry, tail offsetsync
 	if err != nil {
 		return err
 	}
-	whole.Epochs = e.known(tail.Cursor).epochs
+	whole.Epochs = e.known(tail.Cursor).Epochs
 	return m.compareSource(ctx, e, whole, e.src, e.dst)
 }
 
@@ -125,7 +126,7 @@ func (m *Manager) compareSource(ctx context.Context, e *entry, st offsetsync.Lan
 	c := Copy{Src: e.srcPart(), Dst: e.part, Map: st.Map, Epochs: logread.History(st.Cursor, st.Epochs), Rules: m.tuning().Rules}
 	got := sourceComparer{c, src, dst, m.codecs}.compare(ctx)
 	if e.matched = got.matched; got.rewritten { // accepting it as a new topic would copy the older records twice
-		return fmt.Errorf("%w: %s", errMismatch, got.Recreated)
+		return fmt.Errorf("%w: %s", recovery.ErrMismatch, got.Recreated)
 	}
 	if got.Recreated != "" {
 		return fmt.Errorf("%w: %s", errRecreated, got.Recreated)

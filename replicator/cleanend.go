@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/logread"
+	"lockstep/replicator/internal/recovery"
 )
 
 const (
@@ -30,7 +31,7 @@ func EndClean(ctx context.Context, dst logread.Cluster, store *offsetsync.Store,
 	var openings []offsetsync.Opening
 	for _, l := range lanes {
 		st, found := view.Lane(l.Lane)
-		if found && st.Clean && st.Fault == nil && !sealPending(view, st.Opening) && sameTarget(st.Opening.Identity, model.Identity{DstTopic: l.Part.Topic, Dst: l.Part.ID}) {
+		if found && st.Clean && st.Fault == nil && !sealPending(view, st.Opening) && recovery.SameTarget(st.Opening.Identity, model.Identity{DstTopic: l.Part.Topic, Dst: l.Part.ID}) {
 			parts, openings = append(parts, l.Part), append(openings, lastOpening(l.Lane, st, t, offsetsync.Tailed{Cursor: st.Cursor}, st.Cursor.Dst))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/logread"
+	"lockstep/replicator/internal/recovery"
 	"lockstep/replicator/term"
 )
 
@@ -141,7 +142,7 @@ func (f *finisher) finish(ctx context.Context, l Ending) (*offsetsync.Opening, e
 	}
 	last, tail := end-min(1, l.End+1), offsetsync.Tailed{Cursor: st.Cursor} // the marker stands behind the last record
 	if last < st.Cursor.Dst && st.Cursor.Count > 0 {
-		tail.Cursor = certain(st, last) // the target lost its log's end: what is left counts
+		tail.Cursor = recovery.Certain(st, last) // the target lost its log's end: what is left counts
 	} else if end-1 != st.Cursor.Dst || l.End < 0 { // else only the marker stands behind what is stored
 		var err error
 		if tail, err = logread.Tail(ctx, dst, l.Part, st, log.Start, readTo, nil); err != nil {

@@ -15,6 +15,7 @@ import (
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 	"lockstep/replicator/internal/logread"
+	"lockstep/replicator/internal/recovery"
 	"lockstep/replicator/term"
 )
 
@@ -127,7 +128,7 @@ func (m *Manager) later(l *lane, r model.Reason, detail string) {
 
 func (m *Manager) laterErr(l *lane, what string, err error) {
 	action, reason := kafka.Classify(err)
-	if errors.Is(err, errRegistry) {
+	if errors.Is(err, recovery.ErrRegistry) {
 		action, reason = kafka.Retry, model.ReasonRegistry
 	}
 	if action == kafka.Stop {
@@ -157,9 +158,7 @@ type entry struct {
 	sealed     term.Outcome // of ending the older one
 	marker     int64        // offset of the marker that ended it; -1: none
 	dstEpoch   int32        // of the target leader that told the log's end, or that wrote the marker
-	orphans    *model.Gap   // what the source lost and the target holds, by the ledger
-	orphaned   int64        // records of it
-	fork       logread.Fork
+	cut        *recovery.Truncation
 	matched    *batch.Header // of a source without ids: a batch whose record the mirror has
 	rules      laneRules
 	newSource  bool // an operator accepted a recreated source topic without an id
@@ -354,7 +353,7 @@ func decide(e *entry, owner string) (step, model.Reason, string) {
 	switch {
 	case was.Src.Differs(e.ident.Src):
 		return stepStop, model.ReasonRecreated, fmt.Sprintf("source topic has id %s, the copied topic had id %s", e.ident.Src, was.Src)
-	case !sameTarget(was, e.ident):
+	case !recovery.SameTarget(was, e.ident):
 		return stepStop, model.ReasonTargetLost, fmt.Sprintf("target topic is %s with id %s, but the lane copied to %s with id %s",
 			e.ident.DstTopic, e.ident.Dst, was.DstTopic, was.Dst)
 	case e.end < e.state.Cursor.Dst && markerLost(e):

@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/logread"
+	"lockstep/replicator/internal/recovery"
 )
 
 // laneSnapshot is the input for planning an operator's command: one lane, as this process and both clusters show it.
@@ -108,7 +109,7 @@ func unknownEnds(side string, err error) string {
 
 func planSkip(s *model.OrderStep, o model.Order, p laneSnapshot) {
 	at := p.certainNow()
-	lost := p.found && p.dst.Err == nil && lostEnd(p.stored, p.dst.End)
+	lost := p.found && p.dst.Err == nil && recovery.LostEnd(p.stored, p.dst.End)
 	unsure := lost || p.reason == model.ReasonDiverged || p.reason == model.ReasonPlanLost
 	back := p.reason == model.ReasonSourceTruncated && o.To < at.Src
 	switch {
@@ -165,9 +166,9 @@ func skipDoes(s *model.OrderStep, to int64, at model.Cursor, back, lost bool) {
 func (p laneSnapshot) certainNow() model.Cursor {
 	at := p.stored.Cursor
 	if p.dst.Err == nil {
-		at = certain(p.stored, p.dst.End)
+		at = recovery.Certain(p.stored, p.dst.End)
 	}
-	if p.dst.Err == nil && lostEnd(p.stored, p.dst.End) || p.cursor.Src < at.Src {
+	if p.dst.Err == nil && recovery.LostEnd(p.stored, p.dst.End) || p.cursor.Src < at.Src {
 		return at
 	}
 	if p.reason == model.ReasonDiverged || p.reason == model.ReasonPlanLost {
@@ -197,7 +198,7 @@ func rebuildHelps(r model.Reason) bool {
 // damaged reports whether the mirror of a lane that copies differs from the source, or has deleted records that the source still has.
 func (p laneSnapshot) damaged() bool {
 	return p.found && (p.state == model.StateCopying || p.state == model.StateFinished) && p.src.Err == nil && p.dst.Err == nil &&
-		(p.differs || p.dst.Start > 0 && firstHeld(p.stored, p.dstNow(), p.dst.Start) > p.src.Start)
+		(p.differs || p.dst.Start > 0 && recovery.FirstHeld(p.stored, p.dstNow(), p.dst.Start) > p.src.Start)
 }
 
 func planRebuild(s *model.OrderStep, p laneSnapshot) {
@@ -224,7 +225,7 @@ func planRebuild(s *model.OrderStep, p laneSnapshot) {
 		s.Refused = undeletable(p)
 	}
 	if s.Refused == "" {
-		s.Leaves = max(0, p.src.Start-firstHeld(p.stored, p.dstNow(), p.dst.Start))
+		s.Leaves = max(0, p.src.Start-recovery.FirstHeld(p.stored, p.dstNow(), p.dst.Start))
 	}
 }
 

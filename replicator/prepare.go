@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
+	"lockstep/replicator/internal/recovery"
 )
 
 // refusal is why a lane cannot go on behind what it has prepared.
@@ -341,7 +342,7 @@ func refusalReason(err error) model.Reason {
 
 // prior returns the records that the target has already, for the next opening. A rebuilt or recreated target has none.
 func (e *entry) prior() *offsetsync.Prior {
-	if !e.found || e.next.Anew || !sameTarget(e.state.Opening.Identity, e.ident) || e.otherSource() {
+	if !e.found || e.next.Anew || !recovery.SameTarget(e.state.Opening.Identity, e.ident) || e.otherSource() {
 		return nil
 	}
 	return e.state.Opening.Prior

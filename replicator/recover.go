@@ -8,6 +8,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/logread"
+	"lockstep/replicator/internal/recovery"
 )
 
 // readTails reads from the target what the ended terms wrote, and returns the entries whose next opening is known by that.
@@ -59,7 +60,7 @@ func (m *Manager) join(ctx context.Context, e *entry) bool {
 		m.joinFailed(e, err)
 		return false
 	}
-	on, err := m.onSource(ctx, e, tail)
+	on, err := m.resumeAt(ctx, e, tail)
 	if err != nil {
 		m.joinFailed(e, err)
 		return false
@@ -67,8 +68,8 @@ func (m *Manager) join(ctx context.Context, e *entry) bool {
 	m.noteForeign(e.lane, tail.ForeignAt) // not in the metric, where the previous process may have counted them
 	prev := st.Opening
 	e.next = offsetsync.Opening{Lane: e.lane.id, N: prev.N + 1, Prev: prev.Nonce, Term: e.term, Identity: e.ident,
-		Origin: model.Cursor{Src: on.from.Src, Dst: end, Count: 0, SrcEpoch: on.from.SrcEpoch}, Epochs: on.epochs,
-		Closed: &offsetsync.Closed{Cursor: on.closed, Landings: tail.Landings}}
+		Origin: model.Cursor{Src: on.From.Src, Dst: end, Count: 0, SrcEpoch: on.From.SrcEpoch}, Epochs: on.Epochs,
+		Closed: &offsetsync.Closed{Cursor: on.Closed, Landings: tail.Landings}}
 	return true
 }
 
@@ -93,13 +94,21 @@ func (m *Manager) joinFailed(e *entry, err error) {
 	case errors.Is(err, errReplaced): // the whole link has been stopped
 	case errors.Is(err, errRecreated):
 		e.stopRecreated(err)
-	case errors.Is(err, errForked):
+	case errors.Is(err, recovery.ErrForked):
 		e.lane.stop(model.ReasonSourceTruncated, err.Error())
 	case errors.Is(err, logread.ErrLost):
 		e.lane.stop(model.ReasonPlanLost, err.Error())
-	case errors.Is(err, offsetsync.ErrDiverged), errors.Is(err, errMismatch), errors.Is(err, errTailLost):
+	case errors.Is(err, offsetsync.ErrDiverged), errors.Is(err, recovery.ErrMismatch), errors.Is(err, errTailLost):
 		e.lane.stop(model.ReasonDiverged, err.Error())
 	default:
 		m.laterErr(e.lane, "read what was written to the target", err)
+	}
+}
+
+// check compares what a recovery found on the target with the source.
+func (m *Manager) check(e *entry, tail offsetsync.Tailed) recovery.Check {
+	return recovery.Check{
+		Comparer: recovery.Comparer{Src: e.src, Dst: e.dst, Codecs: m.codecs, From: e.lane.srcPart(), To: e.part, Rules: recovery.RulesOf(m.tuning().Rules, e.lane.id.Topic, e.state.Map)},
+		State:    e.state, Tail: tail, Accepted: m.accepted(e.state.Opening.Term.N),
 	}
 }

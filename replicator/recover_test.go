@@ -61,7 +61,7 @@ func (f *fakes) killedAfter(partitions int32, unstored func()) {
 	f.m.flushing <- struct{}{} // no cursors are stored from here on
 	for p := range partitions {
 		s := f.status(p)
-		stored = append(stored, offsetsync.Progress{Lane: s.Lane, Opening: s.Opening, Cursor: s.Cursor, Epochs: f.m.lane(s.Lane).copiedSoFar().epochs})
+		stored = append(stored, offsetsync.Progress{Lane: s.Lane, Opening: s.Opening, Cursor: s.Cursor, Epochs: (&entry{lane: f.m.lane(s.Lane), state: offsetsync.LaneState{Opening: offsetsync.Opening{N: s.Opening, Term: model.Term{N: s.Term}}}}).known(s.Cursor).Epochs})
 	}
 	if err := f.m.store.Save(f.t.Context(), stored); err != nil {
 		f.t.Fatal(err)

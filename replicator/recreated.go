@@ -9,11 +9,13 @@ import (
 	"strings"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 	"lockstep/replicator/internal/logread"
+	"lockstep/replicator/internal/recovery"
 )
 
 // Without topic ids only its records show that a topic was deleted and created again. A source partition is the one that was copied
@@ -119,11 +121,11 @@ func (c sourceComparer) startsAlike(ctx context.Context, srcStart, dstStart int6
 // between compares the newest record that both logs have, from a source offset up to the copied record last. It returns the zero
 // value if there is none.
 func (c sourceComparer) between(ctx context.Context, from int64, last model.Span, dstStart int64) Comparison {
-	originals, err := c.read(ctx, c.src, c.Src, from, last.Src+1, rulesOf(c.Rules, c.Src.Topic, c.Map))
+	originals, err := c.read(ctx, c.src, c.Src, from, last.Src+1, recovery.RulesOf(c.Rules, c.Src.Topic, c.Map))
 	if err != nil || len(originals) == 0 {
 		return Comparison{Err: err}
 	}
-	copies, err := c.read(ctx, c.dst, c.Dst, max(dstStart, min(c.Map.Translate(from).Offset, last.Dst)), last.Dst+1, copyRules{})
+	copies, err := c.read(ctx, c.dst, c.Dst, max(dstStart, min(c.Map.Translate(from).Offset, last.Dst)), last.Dst+1, recovery.Rules{})
 	if err != nil {
 		return Comparison{Err: err}
 	}
@@ -144,7 +146,7 @@ func (c sourceComparer) between(ctx context.Context, from int64, last model.Span
 // logRecord is a record or a transaction marker, as far as it is compared.
 type logRecord struct {
 	batch     batch.Header
-	digest    digest
+	digest    logscan.Digest
 	timestamp int64
 }
 
@@ -154,7 +156,7 @@ func (r logRecord) equal(o logRecord) bool {
 }
 
 // read returns what a log holds at offsets [from, to), after rules. Offsets outside the log and damaged batches are left out.
-func (c sourceComparer) read(ctx context.Context, cl logread.Cluster, p kafka.Part, from, to int64, under copyRules) (map[int64]logRecord, error) {
+func (c sourceComparer) read(ctx context.Context, cl logread.Cluster, p kafka.Part, from, to int64, under recovery.Rules) (map[int64]logRecord, error) {
 	out := make(map[int64]logRecord)
 	for h, b := range logread.Batches(ctx, cl, p, from, to) {
 		err := b.Err
@@ -167,7 +169,7 @@ func (c sourceComparer) read(ctx context.Context, cl logread.Cluster, p kafka.Pa
 				if r.Offset < from || r.Offset >= to {
 					return nil
 				}
-				d, ok, err := under.digest(ctx, r)
+				d, ok, err := under.Digest(ctx, r)
 				if ok {
 					out[r.Offset] = logRecord{h, d, r.Timestamp}
 				}

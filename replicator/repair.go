@@ -65,7 +65,6 @@ var (
 	errOutrun    = errors.New("the target log holds a newer epoch")
 	errNotOurs   = errors.New("the target holds other batches of this term than were sent")
 	errCompacted = errors.New("compaction has removed a batch that was written but not acknowledged")
-	errMismatch  = errors.New("source and target hold different records")
 )
 
 // mend settles the lane's oldest unacknowledged batch if h is its header. Markers and other producers' batches only move

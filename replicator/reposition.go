@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/logread"
+	"lockstep/replicator/internal/recovery"
 )
 
 // intent is what an operator ordered for a lane's next opening. The opener carries it out: only there is the lane's
@@ -147,12 +148,12 @@ func (it *intent) repositions(e *entry, owner string) bool {
 	case model.OrderRebuild:
 		return e.found
 	case model.OrderAccept:
-		return e.found && e.otherSource() && sameTarget(was, e.ident)
+		return e.found && e.otherSource() && recovery.SameTarget(was, e.ident)
 	case model.OrderSkip:
 		back := it.to < e.state.Cursor.Src
-		return e.found && !was.Src.Differs(e.ident.Src) && sameTarget(was, e.ident) && (back || !e.clean(owner))
+		return e.found && !was.Src.Differs(e.ident.Src) && recovery.SameTarget(was, e.ident) && (back || !e.clean(owner))
 	case model.OrderRetry:
-		return it.behindGap && e.found && !was.Src.Differs(e.ident.Src) && sameTarget(was, e.ident) && !e.clean(owner)
+		return it.behindGap && e.found && !was.Src.Differs(e.ident.Src) && recovery.SameTarget(was, e.ident) && !e.clean(owner)
 	case model.OrderPause, model.OrderResume:
 	}
 	return false
@@ -163,32 +164,12 @@ func (e *entry) otherSource() bool {
 	return e.newSource || e.state.Opening.Identity.Src.Differs(e.ident.Src)
 }
 
-func sameTarget(was, now model.Identity) bool {
-	return was.DstTopic == now.DstTopic && !was.Dst.Differs(now.Dst)
-}
-
-// lostEnd reports whether a lane's target log ends before what was copied, as far as that is stored.
-func lostEnd(st offsetsync.LaneState, end int64) bool { return end < st.Cursor.Dst }
-
-// certain is how far a target log that ends at end still holds what was copied into it. Count is in the newest opening's
-// term; it is that opening's origin when nothing of it is left.
-func certain(st offsetsync.LaneState, end int64) model.Cursor {
-	if !lostEnd(st, end) || st.Map == nil {
-		return st.Cursor
-	}
-	lost := int64(0)
-	for s := range st.Map.Spans() {
-		lost += min(s.N, max(0, s.Dst+s.N-end))
-	}
-	return model.Cursor{Src: st.Map.Invert(end).Offset, Dst: end, Count: max(st.Opening.Origin.Count, st.Cursor.Count-lost), SrcEpoch: -1}
-}
-
 // leftOf says up to where a lane's source is still on its target, when the target lost its log's end.
 func leftOf(st offsetsync.LaneState, end int64) string {
 	if st.Map == nil {
 		return ""
 	}
-	return fmt.Sprintf("; what is left of them reaches up to source offset %d", certain(st, end).Src)
+	return fmt.Sprintf("; what is left of them reaches up to source offset %d", recovery.Certain(st, end).Src)
 }
 
 // intentOffsets lists the source offsets that operators' commands need. A lane whose leader does not respond is queued again.
@@ -317,18 +298,20 @@ func (m *Manager) closed(ctx context.Context, e *entry, end int64, was *kafka.Pr
 		return offsetsync.Closed{}, errors.New("another start of the lane was stored while this one was in progress")
 	}
 	e.state = st
-	if !sameTarget(st.Opening.Identity, e.ident) {
+	if !recovery.SameTarget(st.Opening.Identity, e.ident) {
 		return offsetsync.Closed{Cursor: st.Cursor}, nil // its log is gone
 	}
-	if lostEnd(st, e.end) {
-		return offsetsync.Closed{Cursor: certain(st, e.end)}, nil
+	if recovery.LostEnd(st, e.end) {
+		return offsetsync.Closed{Cursor: recovery.Certain(st, e.end)}, nil
 	}
 	tail, err := logread.Tail(ctx, e.dst, e.part, st, e.start, end, was)
 	if err == nil && e.intent.kind != model.OrderRebuild && e.intent.kind != model.OrderAccept {
-		err = cmp.Or(m.checkTail(ctx, e, tail, end), m.match(ctx, e, tail))
+		if err = m.checkTail(ctx, e, tail, end); err == nil {
+			_, err = m.check(e, tail).Matched(ctx)
+		}
 	}
 	switch {
-	case errors.Is(err, logread.ErrLost), errors.Is(err, offsetsync.ErrDiverged), errors.Is(err, errMismatch):
+	case errors.Is(err, logread.ErrLost), errors.Is(err, offsetsync.ErrDiverged), errors.Is(err, recovery.ErrMismatch):
 		return offsetsync.Closed{Cursor: st.Cursor}, nil
 	case err != nil:
 		return offsetsync.Closed{}, err
@@ -368,21 +351,11 @@ func (m *Manager) anew(ctx context.Context, e *entry) bool {
 		m.laterErr(e.lane, "read what the target holds", err)
 		return false
 	}
-	e.next.Anew = holds || sameTarget(e.state.Opening.Identity, e.ident)
-	if from := firstHeld(e.state, e.ident, e.start); from < e.from && !e.intent.refresh {
+	e.next.Anew = holds || recovery.SameTarget(e.state.Opening.Identity, e.ident)
+	if from := recovery.FirstHeld(e.state, e.ident, e.start); from < e.from && !e.intent.refresh {
 		return m.enterLedger(ctx, e, model.Gap{Lane: e.lane.id, From: from, To: e.from, Reason: "rebuilt"})
 	}
 	return true
-}
-
-// firstHeld is the first source offset of which a lane's target holds, or held, the record.
-func firstHeld(st offsetsync.LaneState, now model.Identity, dstStart int64) int64 {
-	mp := st.Map.Clone()
-	if sameTarget(st.Opening.Identity, now) {
-		mp.DropBefore(dstStart)
-	}
-	src, _ := mp.Start()
-	return src
 }
 
 // emptyTargets deletes the target's records below the origin of a rebuild, before the first record is sent. It also runs before an
@@ -434,7 +407,7 @@ func (m *Manager) due(ctx context.Context, e *entry) (int64, error) {
 	if o.N == 0 {
 		o, to = e.state.Opening, min(e.state.Opening.Origin.Dst, e.end)
 	}
-	if !o.Anew || e.start >= to || !sameTarget(o.Identity, e.ident) {
+	if !o.Anew || e.start >= to || !recovery.SameTarget(o.Identity, e.ident) {
 		return 0, nil
 	}
 	holds, err := logread.HoldsRecords(ctx, m.dst, e.part, e.start, to)

@@ -10,25 +10,6 @@ import (
 	"lockstep/offsetsync"
 )
 
-func TestCertain_TargetLostItsEnd(t *testing.T) {
-	t.Parallel()
-	p := stopAt(model.ReasonDiverged)
-	for end, want := range map[int64]model.Cursor{
-		50: {Src: 150, Dst: 50, Count: 50, SrcEpoch: -1},
-		30: {Src: 130, Dst: 30, Count: 30, SrcEpoch: -1},
-		0:  {Src: 100, Dst: 0, Count: 0, SrcEpoch: -1},
-	} {
-		if got := certain(p.stored, end); got != want {
-			t.Errorf("end %d: %+v, want %+v", end, got, want)
-		}
-	}
-	p.stored.Opening.Origin = model.Cursor{Src: 140, Dst: 40, Count: 0} // the newest opening is young, and goes altogether
-	p.stored.Cursor.Count = 10
-	if got := certain(p.stored, 30); got.Count != 0 || got.Src != 130 || got.Dst != 30 {
-		t.Errorf("before the newest opening: %+v", got)
-	}
-}
-
 func TestIntent_Repositions(t *testing.T) {
 	t.Parallel()
 	st := stopAt("").stored

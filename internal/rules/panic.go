@@ -2,9 +2,12 @@ package rules
 
 import (
 	"context"
+	"errors"
 	"runtime/debug"
+	"time"
 
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/rules/mask"
 	"lockstep/replicator/batch"
 )
 
@@ -21,4 +24,13 @@ func (t *Topic) ApplyGuarded(ctx context.Context, r batch.Record, matched []bool
 		}
 	}()
 	return t.ApplyMatching(ctx, r, matched)
+}
+
+// RegistryTimeout bounds the wait for a schema where other lanes wait too.
+const RegistryTimeout = 5 * time.Second
+
+// Temporary reports whether an error of ApplyGuarded may go away, as when a registry is down.
+func Temporary(err error) bool {
+	_, panicked := errors.AsType[*PanicError](err)
+	return err != nil && !panicked && !mask.IsUnreadable(err)
 }

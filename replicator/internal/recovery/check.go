@@ -1,0 +1,279 @@
+// Package recovery compares a lane's copy with the source, and finds where the lane resumes. It only reads, and knows no lanes.
+//
+// A source log is truncated when an unclean election makes a replica leader that lacks records which had been read. The lane then
+// resumes in a new term: its map is cut where the logs diverge, the later copies stay on the target and are listed as a gap, and the
+// source's new records follow after the marker.
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
+	"lockstep/internal/model"
+	"lockstep/offsetsync"
+	"lockstep/replicator/internal/logread"
+)
+
+var (
+	// ErrMismatch says that the last copied record differs from the source's.
+	ErrMismatch = errors.New("source and target hold different records")
+	// ErrForked says that the records just below the offset at which the logs should diverge are different.
+	ErrForked = errors.New("source and target hold different records below the point where the source was truncated")
+)
+
+// RewoundError says that the whole source is an older copy of itself.
+type RewoundError struct{ Fork logread.Fork }
+
+func (*RewoundError) Error() string { return "the source was replaced" }
+
+// Check compares what an ended term wrote with what the source holds now.
+type Check struct {
+	Comparer
+	State    offsetsync.LaneState
+	Tail     offsetsync.Tailed // read from the target after the stored cursor
+	Accepted bool              // an operator has accepted the source since, so a rewound one counts as truncated
+}
+
+// Known is the furthest cursor whose leader epochs are known, with those epochs.
+type Known struct {
+	Cursor model.Cursor
+	Epochs []model.EpochStart
+}
+
+// Truncation describes copies of records that the source has lost.
+type Truncation struct {
+	Gap     model.Gap // without lane and time
+	Records int64
+	Fork    logread.Fork
+}
+
+// Matched compares the tail's last record with the source's, and reports whether both logs still had it. That checks plan, headers
+// and landing against the records themselves.
+func (c Check) Matched(ctx context.Context) (compared bool, err error) {
+	if c.Tail.Cursor.Count <= c.State.Opening.Origin.Count {
+		return false, nil
+	}
+	srcOff := offsetsync.PlanSrc(c.State.Plan, c.State.Opening.Origin, c.Tail.Cursor.Count-1)
+	dstOff := c.Tail.Cursor.Dst - 1
+	same, compared, err := c.Same(ctx, srcOff, dstOff)
+	if err == nil && compared && !same {
+		err = fmt.Errorf("%w: source offset %d and target offset %d", ErrMismatch, srcOff, dstOff)
+	}
+	return compared, err
+}
+
+// Onward is where a lane resumes in a new term.
+type Onward struct {
+	Closed model.Cursor // how the old term ended
+	From   model.Cursor // only Src and SrcEpoch count
+	Epochs []model.EpochStart
+	Cut    *Truncation // nil unless the source lost records that were copied
+}
+
+// OnSource returns where the lane resumes: after its last record, or where the source's log was truncated.
+func (c Check) OnSource(ctx context.Context, known Known) (Onward, error) {
+	stored := known.Cursor.Src
+	if epochs := c.State.SentEpochs(c.Tail.Cursor.Src); c.Tail.Cursor.Count > known.Cursor.Count && len(epochs) > 0 {
+		known.Cursor, known.Epochs = c.Tail.Cursor, epochs
+		known.Cursor.SrcEpoch = logread.NewestEpoch(epochs)
+	}
+	at := c.Tail.Cursor
+	if at.Count == known.Cursor.Count {
+		at.Src, at.SrcEpoch = max(at.Src, known.Cursor.Src), known.Cursor.SrcEpoch
+	}
+	on := Onward{Closed: at, From: at, Epochs: known.Epochs}
+	f := logread.Fork{Common: at.Src, Leader: -1, Last: -1}
+	if len(known.Epochs) > 0 {
+		var err error
+		f, err = logread.FindFork(ctx, c.Src, c.From, known.Epochs, known.Cursor.Src)
+		if kafka.Unsupported(err) {
+			on.Epochs = nil
+			return c.beyond(ctx, logread.Fork{Leader: -1, Last: -1}, on, max(0, stored-comparedWithoutEpochs))
+		}
+		if err != nil {
+			return on, err
+		}
+	}
+	switch {
+	case f.Split:
+		return c.cutAt(ctx, f, on)
+	case at.Src > known.Cursor.Src, len(known.Epochs) == 0:
+		return c.beyond(ctx, f, on, known.Cursor.Src)
+	default:
+		if _, err := c.Matched(ctx); err != nil {
+			return on, err
+		}
+	}
+	return on.settled(f.Common), nil
+}
+
+// comparedWithoutEpochs is how many offsets below the stored cursor are searched for a truncation on a source that does not offer
+// OffsetForLeaderEpoch. A lane whose source lost more stops as source_truncated.
+const comparedWithoutEpochs = 1000
+
+// settled completes a position below which both sides are the same: its epoch is that of the history.
+func (on Onward) settled(common int64) Onward {
+	on.Epochs = model.EpochsBelow(on.Epochs, on.From.Src)
+	if common < on.Closed.Src {
+		on.From.SrcEpoch = logread.NewestEpoch(on.Epochs)
+	}
+	return on
+}
+
+// beyond checks the records from source offset from on, whose leader epochs are not known: the source has none, or an earlier
+// release copied them after its last stored cursor. What both logs hold is compared; as far as they are the same, the source's
+// epochs are those of the copy.
+func (c Check) beyond(ctx context.Context, f logread.Fork, on Onward, from int64) (Onward, error) {
+	log, err := logread.EpochsAfter(ctx, c.Src, c.From, logread.NewestEpoch(on.Epochs))
+	if err != nil {
+		return on, err
+	}
+	common, err := c.commonOffset(ctx, log, from, on.Closed.Src)
+	if err != nil {
+		return on, err
+	}
+	if leader, err := logread.LeaderEpoch(ctx, c.Src, c.From); err != nil || leader != log.Leader || f.Leader >= 0 && f.Leader != leader {
+		return on, cmp.Or(err, logread.ErrElected)
+	}
+	if f.Leader = log.Leader; len(log.Starts) == 0 && f.End < common {
+		on.Epochs = nil // of what both have in common, nobody tells the epochs
+	}
+	for _, s := range model.EpochsBelow(log.Starts, common) {
+		on.Epochs = model.AppendEpoch(on.Epochs, s.Epoch, s.Src)
+	}
+	if f.Split = common < c.Tail.Cursor.Src; f.Split {
+		f.Common = common
+		return c.cutAt(ctx, f, on)
+	}
+	on.From.Src, on.From.SrcEpoch = common, logread.NewestEpoch(on.Epochs)
+	return on, nil
+}
+
+// commonOffset returns the source offset below which what was copied in [from, to) and what the source holds are the same.
+// Without an election since the newest known epoch there is no other branch. After one, what compaction or retention took
+// from one side behind the last batch that both have may have been other records. Unless the epochs rule that out, it is copied
+// again rather than missed.
+func (c Check) commonOffset(ctx context.Context, log logread.Epochs, from, to int64) (int64, error) {
+	if log.End >= to {
+		compared, err := c.Matched(ctx)
+		switch elected := log.Leader < 0 || log.Leader > max(log.Known, 0); {
+		case err != nil && (!elected || !errors.Is(err, ErrMismatch)):
+			return to, err
+		case err == nil && (compared || !elected):
+			return to, nil
+		}
+	}
+	end := min(to, log.End)
+	same, other, err := c.compared(ctx, min(from, end), end)
+	switch {
+	case err != nil:
+		return end, err
+	case log.Leader < 0: // it knows no epochs
+		return other, nil
+	case same >= c.Tail.Cursor.Src:
+		return end, nil
+	}
+	equal := int64(0) // an offset after a record that was found on both sides
+	if same > from {
+		equal = same
+	}
+	if other < to || !log.CannotDiverge(equal, to) {
+		return same, nil
+	}
+	if start := c.Src.ListOffsets(ctx, []kafka.Part{c.From}, kafka.AtStart, false)[c.From]; start.Err != nil || start.Offset >= to {
+		return same, start.Err
+	}
+	return to, nil
+}
+
+// cutAt resumes at the common offset of a truncated source. The last common record is compared first, in case the epochs are wrong.
+func (c Check) cutAt(ctx context.Context, f logread.Fork, on Onward) (Onward, error) {
+	if f.Common < c.Tail.Cursor.Src && f.Rewound() && !c.Accepted {
+		return on, &RewoundError{f}
+	}
+	whole, err := c.State.Extend(c.Tail)
+	if err != nil {
+		return on, err
+	}
+	again, _ := whole.Map.Start()
+	if last, ok := whole.Map.Newest(f.Common - 1); ok {
+		again = last.Src + 1
+		same, compared, err := c.Same(ctx, last.Src, last.Dst)
+		if err != nil {
+			return on, err
+		}
+		if compared && !same {
+			return on, fmt.Errorf("%w: source offset %d and target offset %d; the logs should diverge at source offset %d, and the lane had read up to %d",
+				ErrForked, last.Src, last.Dst, f.Common, c.Tail.Cursor.Src)
+		}
+	}
+	// Epochs are known of records alone: offsets behind the last common one, of which nothing was copied, may be of either
+	// branch. Compaction may have emptied one replica there and not the other; they are looked at again.
+	f.Common = min(f.Common, again)
+	if n := recordsFrom(whole.Map, f.Common); n > 0 { // else only offsets without records are gone
+		on.Cut = &Truncation{Records: n, Fork: f, Gap: model.Gap{From: f.Common, To: c.Tail.Cursor.Src, Reason: string(model.ReasonSourceTruncated),
+			DstFrom: whole.Map.Translate(f.Common).Offset, DstTo: c.Tail.Cursor.Dst}}
+	}
+	on.From.Src = f.Common
+	return on.settled(f.Common), nil
+}
+
+// recordsFrom counts the copied records at and behind a source offset.
+func recordsFrom(m *offsetsync.Map, off int64) (n int64) {
+	for s := range m.Spans() {
+		n += max(0, s.N-max(0, off-s.Src))
+	}
+	return n
+}
+
+// compared compares what was copied in [from, to) with what the source holds there now, record by record. It returns the
+// source offset behind the last record that is the same on both sides, from if there is none, and that of the first one
+// behind it that is not, to if there is none. A record that one side does not have any more tells nothing, but it counts as the
+// same if another one of its batch is: Kafka truncates whole batches.
+func (c Check) compared(ctx context.Context, from, to int64) (same, other int64, err error) {
+	same, other = from, to
+	whole, err := c.State.Extend(c.Tail)
+	if err != nil || from >= to {
+		return same, other, err
+	}
+	src, dst := c.From, c.To
+	srcStart := c.Src.ListOffsets(ctx, []kafka.Part{src}, kafka.AtStart, false)[src]
+	dstStart := c.Dst.ListOffsets(ctx, []kafka.Part{dst}, kafka.AtStart, false)[dst]
+	if err := cmp.Or(srcStart.Err, dstStart.Err); err != nil || srcStart.Offset >= to {
+		return same, other, err
+	}
+	have, err := c.digests(ctx, max(whole.Map.Translate(from).Offset, dstStart.Offset), c.Tail.Cursor.Dst)
+	if err != nil {
+		return same, other, err
+	}
+	for h, b := range logread.Batches(ctx, c.Src, src, max(from, srcStart.Offset), to) {
+		if b.Err != nil {
+			return same, other, b.Err
+		}
+		if h.Control() {
+			continue
+		}
+		err := c.digestBatch(ctx, c.Rules, b.Raw, func(off int64, d logscan.Digest) {
+			t := whole.Map.Translate(off)
+			was, ok := have[t.Offset]
+			switch {
+			case off < from || off >= other || t.Kind != offsetsync.Exact || !ok:
+			case was == d:
+				same = off + 1
+			default:
+				other = off
+			}
+		})
+		if err != nil || other < h.Next() {
+			return same, other, err
+		}
+		if same > max(from, h.BaseOffset) {
+			same = min(h.Next(), to)
+		}
+	}
+	return same, other, nil
+}

@@ -1,0 +1,132 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
+	"lockstep/internal/rules"
+	"lockstep/offsetsync"
+	"lockstep/replicator/batch"
+	"lockstep/replicator/internal/logread"
+)
+
+// Rules say how the copies of a lane follow from the source's records. The zero value is for unchanged copies.
+type Rules struct {
+	topic *rules.Topic
+	from  int64 // copies of lower source offsets were made under rules that are not known, and cannot be compared
+}
+
+// RulesOf returns how the copies in a map were made, as far as the present rules of their link tell.
+func RulesOf(set *rules.Set, topic string, m *offsetsync.Map) Rules {
+	if m == nil {
+		return Rules{}
+	}
+	fingerprint, from := m.Rules()
+	t, ok := set.Matching(topic, fingerprint)
+	if !ok {
+		from = math.MaxInt64
+	}
+	return Rules{t, from}
+}
+
+// ErrRegistry says that a comparison needs a schema which cannot be fetched now.
+var ErrRegistry = errors.New("apply the rules to a source record")
+
+// Digest returns the digest that the copy of a source record has; that of a record which is not copied equals no other. ok is
+// false if it is not known. That includes a record that is unreadable now: the registry may have lost its schema.
+func (c Rules) Digest(ctx context.Context, r batch.Record) (_ logscan.Digest, ok bool, err error) {
+	switch {
+	case r.Offset < c.from:
+		return logscan.Digest{}, false, nil
+	case c.topic == nil:
+		return digestOf(r), true, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, rules.RegistryTimeout)
+	defer cancel()
+	switch out, outcome, err := c.topic.ApplyGuarded(ctx, r, nil); {
+	case rules.Temporary(err):
+		return logscan.Digest{}, false, fmt.Errorf("%w: %w", ErrRegistry, err)
+	case err != nil, outcome == rules.Dropped:
+		return logscan.Digest{}, false, nil
+	case outcome.Copied():
+		return digestOf(out), true, nil
+	}
+	return logscan.Digest{}, true, nil
+}
+
+// unlessMarker returns an error, unless it says that an offset holds a marker.
+func unlessMarker(err error) error {
+	if errors.Is(err, logread.ErrMarker) {
+		return nil
+	}
+	return err
+}
+
+// digestOf stands for a record's key, value and headers.
+func digestOf(r batch.Record) logscan.Digest {
+	r.Timestamp = -1 // it is not compared, and no record has the zero digest
+	return logscan.DigestOf(r)
+}
+
+// Comparer compares single records of two clusters.
+type Comparer struct {
+	Src, Dst logread.Cluster
+	Codecs   *batch.Codecs
+	From, To kafka.Part
+	Rules    Rules
+}
+
+// Same reports whether a target offset holds the copy of a source offset's record, and whether there were two to compare.
+func (c Comparer) Same(ctx context.Context, srcOff, dstOff int64) (same, compared bool, err error) {
+	src, ok, err := logread.RecordAt(ctx, c.Src, c.Codecs, c.From, srcOff)
+	if !ok || err != nil {
+		return false, errors.Is(err, logread.ErrMarker), unlessMarker(err)
+	}
+	want, ok, err := c.Rules.Digest(ctx, src) // the record itself would keep its fetch response in memory while the target is read
+	if !ok {
+		return false, false, err
+	}
+	dst, ok, err := logread.RecordAt(ctx, c.Dst, c.Codecs, c.To, dstOff)
+	if !ok || err != nil {
+		return false, false, unlessMarker(err) // the record was trimmed away, and its term ended
+	}
+	return digestOf(dst) == want, true, nil
+}
+
+// digests reads the target's records in [from, to), by offset. A log that begins inside a batch still shows the whole of
+// it; where the records below its start stood may have been guessed, so nothing is compared with them.
+func (c Comparer) digests(ctx context.Context, from, to int64) (map[int64]logscan.Digest, error) {
+	out := make(map[int64]logscan.Digest)
+	for h, b := range logread.Batches(ctx, c.Dst, c.To, from, to) {
+		if b.Err != nil {
+			return out, b.Err
+		}
+		if h.Control() {
+			continue
+		}
+		err := c.digestBatch(ctx, Rules{}, b.Raw, func(off int64, d logscan.Digest) {
+			if from <= off && off < to {
+				out[off] = d
+			}
+		})
+		if err != nil {
+			return out, err
+		}
+	}
+	return out, nil
+}
+
+// digestBatch calls each for the records of a batch whose digest is known.
+func (c Comparer) digestBatch(ctx context.Context, under Rules, raw []byte, each func(int64, logscan.Digest)) error {
+	return c.Codecs.Decode(raw, func(r batch.Record) error {
+		d, ok, err := under.Digest(ctx, r)
+		if ok {
+			each(r.Offset, d)
+		}
+		return err
+	})
+}
