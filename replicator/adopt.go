@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/logread"
+	"lockstep/replicator/internal/orders"
 )
 
 const (
@@ -106,7 +107,7 @@ func (m *Manager) recordMissing(ctx context.Context, e *entry, notes []model.Mat
 }
 
 // orderMatch matches the lanes whose steps are not refused and, unless the order is a dry run, adopts them.
-func (m *Manager) orderMatch(ctx context.Context, o model.Order, lanes []*lane, ps []laneSnapshot, steps []model.OrderStep) {
+func (m *Manager) orderMatch(ctx context.Context, o model.Order, lanes []*lane, ps []orders.Snapshot, steps []model.OrderStep) {
 	wait := matchPoll
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)*3/4)
@@ -141,14 +142,14 @@ func (m *Manager) orderMatch(ctx context.Context, o model.Order, lanes []*lane, 
 }
 
 // matchFor returns the lane's job for an operator's order: the last one if that is under way or its result still holds.
-func (l *lane) matchFor(p laneSnapshot, whole bool) (j *matchJob, isNew bool) {
+func (l *lane) matchFor(p orders.Snapshot, whole bool) (j *matchJob, isNew bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	req := MatchRequest{Lane: l.id, Identity: p.now, Whole: whole}
+	req := MatchRequest{Lane: l.id, Identity: p.Now, Whole: whole}
 	switch j = l.control.match; {
 	case j == nil || j.automatic || j.req != req:
 	case j.ended.IsZero(),
-		j.err == nil && j.match.TargetEnd == p.dst.End,
+		j.err == nil && j.match.TargetEnd == p.Dst.End,
 		j.err != nil && !j.reported && l.m.now().Sub(j.ended) < failureKept:
 		return j, false
 	}

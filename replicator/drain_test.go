@@ -189,7 +189,7 @@ func TestRelease_GoesOnAfterItsContext(t *testing.T) {
 	topic := r.topic(1, nil)
 	r.offer(topic)
 	r.copied(topic, 0)
-	answer := holdProduce(dst, topic, r.m.lane(r.id(topic, 0)).snapshot().now.Dst)
+	answer := holdProduce(dst, topic, r.m.lane(r.id(topic, 0)).snapshot().Now.Dst)
 	r.produce(topic, 0, 5)
 	kafkatest.Eventually(t, orderPatience, func() (bool, string) {
 		l := r.m.lane(r.id(topic, 0))

@@ -69,7 +69,7 @@ func (m *Manager) checkIdle(ctx context.Context, lanes []*lane) {
 	logread.InRounds(ctx, nil, m.dst, m.atOnce, len(grown), func(i int, _, dst logread.Cluster) {
 		p, l := grown[i], idle[grown[i]]
 		at, ok := l.idleAt()
-		if !ok || held.final(l.id.Topic) {
+		if !ok || held.Final(l.id.Topic) {
 			return
 		}
 		for h, err := range logread.Headers(ctx, dst, p, max(at, starts[p].Offset), ends[p].Offset) {

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
+	"lockstep/replicator/internal/orders"
 )
 
 // This file holds a lane's phases, their transitions, and what each allows. No other file assigns a field of lifecycle, which
@@ -119,7 +120,7 @@ func (l *lane) restartLocked() {
 // and the code that stored it checks every lane afterwards.
 func (l *lane) resumeLocked() {
 	l.returns = false
-	if p, ok := l.m.holds().of(l.id.Topic); ok {
+	if p, ok := l.m.holds().Of(l.id.Topic); ok {
 		l.pauseLocked(p)
 		return
 	}
@@ -128,7 +129,7 @@ func (l *lane) resumeLocked() {
 
 // pauseLocked pauses a lane that is not open. An open one drains first.
 func (l *lane) pauseLocked(p model.Pause) {
-	l.enterLocked(phasePaused, model.StatePaused, pauseReason(p), pauseText(p))
+	l.enterLocked(phasePaused, model.StatePaused, orders.PauseReason(p), orders.PauseText(p))
 	l.unwantLocked()
 }
 

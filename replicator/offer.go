@@ -31,7 +31,7 @@ func (m *Manager) Offer(as []Assignment) {
 	var fresh []*lane
 	for _, a := range as {
 		l, found := m.take(a)
-		switch pause, paused := held.of(a.Lane.Topic); {
+		switch pause, paused := held.Of(a.Lane.Topic); {
 		case l == nil:
 		case found:
 			l.offer(a)

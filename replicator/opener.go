@@ -441,7 +441,7 @@ func (m *Manager) storeOpenings(ctx context.Context, es []*entry) (begun []*entr
 	// The state was read after the term was taken. So a failover of the topic with an older term is known by now, and one with a
 	// newer term ends this one.
 	held := m.holds()
-	es = slices.DeleteFunc(es, func(e *entry) bool { return e.lane.leaving() || !m.stillOrdered(e) || held.final(e.lane.id.Topic) })
+	es = slices.DeleteFunc(es, func(e *entry) bool { return e.lane.leaving() || !m.stillOrdered(e) || held.Final(e.lane.id.Topic) })
 	if len(es) == 0 {
 		return nil
 	}

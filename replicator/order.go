@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"lockstep/internal/model"
+	"lockstep/replicator/internal/orders"
 )
 
 // busy is why an order is refused whose subject another one has.
@@ -63,113 +64,6 @@ func (m *Manager) ended(subject string) {
 	delete(m.ordering, subject)
 }
 
-// subjects returns the lanes that an order is about.
-func (m *Manager) subjects(o model.Order) ([]*lane, error) {
-	switch o.Kind {
-	case model.OrderAccept:
-		return m.ofTopics(o)
-	case model.OrderRefresh:
-		return m.refreshSubjects(o), nil
-	case model.OrderAdopt:
-		if o.Match && m.opt.Adopting.Prepare == nil {
-			return nil, errors.New("this process does not match records")
-		}
-		if !o.Match || len(o.Lanes) == 0 {
-			return m.ofTopics(o)
-		}
-	case model.OrderSkip:
-		if len(o.Lanes) != 1 || o.All {
-			return nil, errors.New("skip is for one lane at a time")
-		}
-	case model.OrderRetry, model.OrderRebuild:
-	default:
-		return nil, fmt.Errorf("unknown operation %q", o.Kind)
-	}
-	if o.Kind == model.OrderRebuild {
-		m.recallLost(o)
-	}
-	if o.All {
-		return m.stoppedLanes(o.Kind), nil
-	}
-	if len(o.Lanes) == 0 {
-		return nil, errors.New("the operation names no lane")
-	}
-	var lanes []*lane
-	for _, ref := range o.Lanes {
-		id := model.Lane{Link: m.opt.Link, Topic: ref.Topic, Partition: ref.Partition}
-		l := m.lane(id)
-		if l == nil {
-			return nil, fmt.Errorf("no lane %s", id)
-		}
-		if !slices.Contains(lanes, l) {
-			lanes = append(lanes, l)
-		}
-	}
-	return lanes, nil
-}
-
-// stoppedLanes returns the lanes that "all" means.
-func (m *Manager) stoppedLanes(kind model.OrderKind) []*lane {
-	return m.sorted(func(p laneSnapshot) bool {
-		return p.state == model.StateStopped && (kind != model.OrderRebuild || rebuildHelps(p.reason))
-	})
-}
-
-func (m *Manager) sorted(want func(laneSnapshot) bool) []*lane {
-	lanes := slices.DeleteFunc(m.all(), func(l *lane) bool { return !want(l.snapshot()) })
-	slices.SortFunc(lanes, func(a, b *lane) int { return a.id.Compare(b.id) })
-	return lanes
-}
-
-// recallLost brings back the lanes of lost target topics that nobody offers, since the topic that stands there now has fewer
-// partitions: it is to grow.
-func (m *Manager) recallLost(o model.Order) {
-	lost := make(map[string]bool)
-	for _, l := range m.all() {
-		if p := l.snapshot(); p.state == model.StateStopped && p.reason == model.ReasonTargetLost {
-			lost[l.id.Topic] = true
-		}
-	}
-	named := func(id model.Lane) bool {
-		return o.All || slices.Contains(o.Lanes, model.LaneRef{Topic: id.Topic, Partition: id.Partition})
-	}
-	var missing []model.Lane
-	for _, id := range m.earlierLanes() {
-		if lost[id.Topic] && named(id) && m.lane(id) == nil {
-			missing = append(missing, id)
-		}
-	}
-	m.Gone(missing, model.ReasonTargetLost)
-}
-
-// ofTopics returns the lanes of an order's topics that stopped for what the order is the remedy of; where a topic has none,
-// all of its lanes, so that the plan says why.
-func (m *Manager) ofTopics(o model.Order) ([]*lane, error) {
-	if len(o.Topics) == 0 {
-		return nil, errors.New("the operation names no topic")
-	}
-	if o.From != "" && o.From != "earliest" && o.From != "latest" {
-		return nil, fmt.Errorf("from %q: want earliest or latest", o.From)
-	}
-	remedied := model.ReasonNotEmpty
-	if o.Kind == model.OrderAccept {
-		remedied = model.ReasonRecreated
-	}
-	var lanes []*lane
-	for _, topic := range o.Topics {
-		all := m.sorted(func(p laneSnapshot) bool { return p.lane.Topic == topic })
-		if len(all) == 0 {
-			return nil, fmt.Errorf("link %s has no lane of topic %s", m.opt.Link, topic)
-		}
-		meant := slices.DeleteFunc(slices.Clone(all), func(l *lane) bool { return l.snapshot().reason != remedied })
-		if len(meant) == 0 {
-			meant = all
-		}
-		lanes = append(lanes, meant...)
-	}
-	return lanes, nil
-}
-
 // orderLanes plans and carries out an order about lanes.
 func (m *Manager) orderLanes(ctx context.Context, o model.Order, lanes []*lane) ([]model.OrderStep, error) {
 	var mine []*lane
@@ -177,7 +71,7 @@ func (m *Manager) orderLanes(ctx context.Context, o model.Order, lanes []*lane) 
 	for _, l := range lanes {
 		if !m.begins(l.id.String()) {
 			p := l.snapshot()
-			steps = append(steps, model.OrderStep{Subject: l.id.String(), State: string(p.state), Refused: busy})
+			steps = append(steps, model.OrderStep{Subject: l.id.String(), State: string(p.State), Refused: busy})
 			continue
 		}
 		defer m.ended(l.id.String())
@@ -192,7 +86,7 @@ func (m *Manager) orderLanes(ctx context.Context, o model.Order, lanes []*lane) 
 	}
 	planned := make([]model.OrderStep, len(mine))
 	for i, p := range pictures {
-		planned[i] = planLane(o, p)
+		planned[i] = orders.Plan(o, p)
 	}
 	if o.Match {
 		m.orderMatch(ctx, o, mine, pictures, planned)
@@ -204,7 +98,7 @@ func (m *Manager) orderLanes(ctx context.Context, o model.Order, lanes []*lane) 
 
 // carryOut does the steps that are not refused: first every lane gets its intent, so that lanes of one broker are opened
 // together, then each is waited for.
-func (m *Manager) carryOut(ctx context.Context, o model.Order, lanes []*lane, ps []laneSnapshot, steps []model.OrderStep) {
+func (m *Manager) carryOut(ctx context.Context, o model.Order, lanes []*lane, ps []orders.Snapshot, steps []model.OrderStep) {
 	m.rereadLimits(ctx, lanes, steps)
 	intents := make([]*intent, len(lanes))
 	var remake []string
@@ -232,26 +126,27 @@ func (m *Manager) carryOut(ctx context.Context, o model.Order, lanes []*lane, ps
 }
 
 // give brings a lane to rest and hands it its intent; nil when there is nothing to open.
-func (m *Manager) give(ctx context.Context, o model.Order, l *lane, p laneSnapshot) (it *intent, waits bool, err error) {
-	if o.Kind == model.OrderRefresh {
-		return m.giveRefresh(ctx, o, l, p)
-	}
-	if o.Kind == model.OrderAccept && p.src.Err != nil {
+func (m *Manager) give(ctx context.Context, o model.Order, l *lane, p orders.Snapshot) (it *intent, waits bool, err error) {
+	if o.Kind == model.OrderAccept && p.Src.Err != nil {
 		l.stop(model.ReasonSourceDeleted, "the new source topic has no such partition; the target keeps its copy")
 		return nil, false, nil
 	}
-	it = &intent{kind: o.Kind, reason: o.Reason, opening: p.stored.Opening.N, to: o.To, was: l.stoppedFor(), answer: make(chan error, 1)}
-	it.behindGap = o.Kind == model.OrderRetry && p.reason == model.ReasonGap
-	if o.Kind == model.OrderAdopt {
-		it.from, it.logStart = m.adoptFrom(o, p), p.src.Start
-	}
-	if waits = o.Kind == model.OrderRebuild && p.reason == model.ReasonTargetLost && (p.mustRemake() || p.now.Dst.Differs(p.dstID)); waits {
+	it = &intent{kind: o.Kind, reason: o.Reason, opening: p.Stored.Opening.N, to: o.To, was: l.stoppedFor(), answer: make(chan error, 1)}
+	if waits = (o.Kind == model.OrderRebuild || o.Kind == model.OrderRefresh) && p.NeedsNewTarget(); waits {
 		if m.opt.Remake == nil {
 			return nil, false, errors.New("this process does not create target topics")
 		}
-		it.lost = p.now.Dst
+		it.lost = p.Now.Dst
 	}
-	if it.retried = p.state != model.StateStopped; p.state == model.StateCopying || p.state == model.StateFinished {
+	if o.Kind == model.OrderRefresh {
+		it.kind, it.refresh, it.from = model.OrderRebuild, true, m.startOffset(l.id.Topic, false)
+		return it, waits, m.giveRefresh(ctx, l, it, waits)
+	}
+	it.behindGap = o.Kind == model.OrderRetry && p.Reason == model.ReasonGap
+	if o.Kind == model.OrderAdopt {
+		it.from, it.logStart = m.adoptFrom(o, p), p.Src.Start
+	}
+	if it.retried = p.State != model.StateStopped; p.State == model.StateCopying || p.State == model.StateFinished {
 		it.was = refusal{reason: model.ReasonDiverged, detail: "the mirror differs from the source, and an operator requested a rebuild"}
 	}
 	if err = m.rest(ctx, l, it.was); err == nil {
@@ -267,8 +162,8 @@ func (m *Manager) give(ctx context.Context, o model.Order, l *lane, p laneSnapsh
 func (m *Manager) handOver(l *lane, it *intent, waits bool) error {
 	m.offers.Lock() // see hold
 	defer m.offers.Unlock()
-	if held, ok := m.holds().of(l.id.Topic); ok {
-		return errors.New("the lane was " + pauseText(held))
+	if held, ok := m.holds().Of(l.id.Topic); ok {
+		return errors.New("the lane was " + orders.PauseText(held))
 	}
 	if !l.obey(it, waits) {
 		return errors.New("the lane's state changed in the meantime: check its status again")
@@ -285,7 +180,7 @@ func (l *lane) stoppedFor() refusal {
 
 // rest stops a lane that does not go on by itself, waits until nothing of it is under way, and has its end stored.
 func (m *Manager) rest(ctx context.Context, l *lane, why refusal) error {
-	if p := l.snapshot(); p.state != model.StateStopped {
+	if p := l.snapshot(); p.State != model.StateStopped {
 		l.stop(why.reason, why.detail)
 	}
 	for !l.atRest() {
@@ -312,7 +207,7 @@ func (m *Manager) await(ctx context.Context, l *lane, it *intent) error {
 		return err // just in time
 	default:
 		p := l.snapshot()
-		return fmt.Errorf("not done in time (%s %s); run the command again: %w", p.state, p.reason, context.Cause(ctx))
+		return fmt.Errorf("not done in time (%s %s); run the command again: %w", p.State, p.Reason, context.Cause(ctx))
 	}
 }
 

@@ -4,75 +4,23 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/google/uuid"
 
 	"lockstep/internal/base/pause"
-	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
+	"lockstep/replicator/internal/orders"
 )
 
 // A pause is durable before the first lane leaves, and lifted before the first one comes back. Whoever dies in between leaves
 // a link that starts paused, or copying; ordering the same again finishes it.
 
-// pauses are the pauses in force.
-type pauses []model.Pause
-
-func (m *Manager) holds() pauses { return m.view.Pauses() }
-
-// link returns the pause of the whole link.
-func (ps pauses) link() (model.Pause, bool) { return ps.find("") }
-
-// of returns the pause that holds a topic's lanes.
-func (ps pauses) of(topic string) (model.Pause, bool) {
-	if p, ok := ps.link(); ok && !ps.final(topic) {
-		return p, true
-	}
-	return ps.find(topic)
-}
-
-// find returns a topic's own pause, a failover's before an operator's.
-func (ps pauses) find(topic string) (model.Pause, bool) {
-	final := ps.final(topic)
-	i := slices.IndexFunc(ps, func(p model.Pause) bool { return p.Topic == topic && p.Final == final })
-	if i < 0 {
-		return model.Pause{}, false
-	}
-	return ps[i], true
-}
-
-// final reports whether a failover has ended a topic: whatever else holds it, nobody copies it any more.
-func (ps pauses) final(topic string) bool {
-	return slices.ContainsFunc(ps, func(p model.Pause) bool { return p.Final && p.Topic == topic })
-}
+func (m *Manager) holds() orders.Pauses { return m.view.Pauses() }
 
 // pausing is how a lane leaves for a pause.
 func pausing(p model.Pause) departure {
-	return departure{state: model.StatePaused, reason: pauseReason(p), detail: pauseText(p)}
-}
-
-func pauseReason(p model.Pause) model.Reason {
-	if p.Final {
-		return model.ReasonFailedOver
-	}
-	return model.ReasonPaused
-}
-
-func pauseText(p model.Pause) string {
-	text := "paused at "
-	if p.Final {
-		text = "failed over at "
-	}
-	text += p.At.UTC().Format(time.RFC3339)
-	if p.By != "" {
-		text += " by " + p.By
-	}
-	if p.Reason != "" {
-		text += ": " + p.Reason
-	}
-	return text
+	return departure{state: model.StatePaused, reason: orders.PauseReason(p), detail: orders.PauseText(p)}
 }
 
 // hold shows a lane as paused that was not opened, with its stored figures.
@@ -83,30 +31,6 @@ func (l *lane) hold(v *offsetsync.View, p model.Pause) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.pauseLocked(p)
-}
-
-// planPause says what pausing or resuming the link, or one topic of it, would do. held is the pause in force, if one is.
-func planPause(o model.Order, subject string, held *model.Pause, lanes int) model.OrderStep {
-	s := model.OrderStep{Subject: subject, State: "not paused", CanUndo: true}
-	if held != nil {
-		s.State = pauseText(*held)
-	}
-	switch pause := o.Kind == model.OrderPause; {
-	case pause && held == nil:
-		s.Does = fmt.Sprintf("stops %s cleanly; the pause lasts until it is resumed, even across restarts", phrase.Count(lanes, "lane"))
-	case pause && lanes == 0:
-		s.Does = "is paused already"
-	case pause:
-		s.Does = fmt.Sprintf("is paused already; stops %s that did not stop yet", phrase.Count(lanes, "lane"))
-	case lanes == 0:
-		s.Does = "lifts the pause; no lane is restarted"
-	default:
-		s.Does = fmt.Sprintf("restarts %s, each where it stopped", phrase.Count(lanes, "lane"))
-	}
-	if o.Kind == model.OrderResume && held == nil && lanes == 0 {
-		s.Refused = "it is not paused"
-	}
-	return s
 }
 
 // orderPause pauses or resumes the link, or topics of it.
@@ -133,7 +57,7 @@ func (m *Manager) orderPause(ctx context.Context, o model.Order) ([]model.OrderS
 
 func (m *Manager) pauseOne(ctx context.Context, o model.Order, topic, subject string) model.OrderStep {
 	var held *model.Pause
-	if p, ok := m.holds().find(topic); ok {
+	if p, ok := m.holds().Find(topic); ok {
 		held = &p
 	}
 	elsewhere := 0
@@ -143,8 +67,8 @@ func (m *Manager) pauseOne(ctx context.Context, o model.Order, topic, subject st
 		}
 	}
 	lanes := len(m.pausable(o.Kind, topic)) + elsewhere
-	step := planPause(o, subject, held, lanes)
-	if topic != "" && held == nil && lanes == 0 && len(m.sorted(func(p laneSnapshot) bool { return p.lane.Topic == topic })) == 0 {
+	step := orders.PlanPause(o, subject, held, lanes)
+	if topic != "" && held == nil && lanes == 0 && len(m.sorted(func(p orders.Snapshot) bool { return p.Lane.Topic == topic })) == 0 {
 		step.Refused = "the link has no lane of this topic"
 	}
 	if held != nil && held.Final {
@@ -170,7 +94,7 @@ func (m *Manager) pausable(kind model.OrderKind, topic string) (lanes []*lane) {
 		paused, out := l.phase == phasePaused, l.phase.stopped() || l.phase == phaseClosed
 		paused = paused || kind == model.OrderResume && l.pausingLocked()
 		l.mu.Unlock()
-		_, other := held.of(l.id.Topic)
+		_, other := held.Of(l.id.Topic)
 		mine := topic == "" || topic == l.id.Topic
 		if mine && !out && (kind == model.OrderPause && !paused || kind == model.OrderResume && paused && !other) {
 			lanes = append(lanes, l)
@@ -254,7 +178,7 @@ func (m *Manager) follow(ctx context.Context) error {
 func (m *Manager) followPauses() {
 	held := m.holds()
 	for _, l := range m.all() {
-		pause, paused := held.of(l.id.Topic)
+		pause, paused := held.Of(l.id.Topic)
 		switch {
 		case paused && l.copies():
 			d := pausing(pause)

@@ -2,15 +2,12 @@ package replicator
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
-	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
+	"lockstep/replicator/internal/orders"
 )
 
 // A refresh is a rebuild that starts at the topic's start, records no gap, and needs no stopped lane. The caller has checked that the
@@ -18,53 +15,24 @@ import (
 
 // refreshSubjects returns this process's lanes of an order's topics.
 func (m *Manager) refreshSubjects(o model.Order) []*lane {
-	return m.sorted(func(p laneSnapshot) bool {
-		return slices.Contains(o.Topics, p.lane.Topic) && p.state != model.StateClosed
+	return m.sorted(func(p orders.Snapshot) bool {
+		return slices.Contains(o.Topics, p.Lane.Topic) && p.State != model.StateClosed
 	})
 }
 
-func planRefresh(s *model.OrderStep, o model.Order, p laneSnapshot) {
-	switch {
-	case neverByOrder(p) != "":
-		s.Refused = neverByOrder(p)
-	case otherTopics(p.reason) && p.reason != model.ReasonTargetLost && p.reason != model.ReasonRecreated:
-		s.Refused = "the target topic is not this link's: " + model.Remedy(p.reason, p.lane)
-	case p.src.Err != nil:
-		s.Refused = unknownEnds("source", p.src.Err)
-	case p.mustRemake() && p.reason == model.ReasonTargetLost:
-	case p.dst.Err != nil:
-		s.Refused = unknownEnds("target", p.dst.Err)
-	case !errors.Is(p.denied, kerr.PolicyViolation):
-		s.Refused = undeletable(p)
-	}
-	s.Does = "empties the target partition and copies it again"
-	if !o.Period.IsZero() {
-		s.Does = model.RefreshesPeriod
-	}
-}
-
 // giveRefresh hands a lane the intent to be refreshed, as soon as it can take one. waits is as in give.
-func (m *Manager) giveRefresh(ctx context.Context, o model.Order, l *lane, p laneSnapshot) (it *intent, waits bool, err error) {
-	it = &intent{kind: model.OrderRebuild, refresh: true, from: m.startOffset(l.id.Topic, false), reason: o.Reason, opening: p.stored.Opening.N,
-		was: l.stoppedFor(), answer: make(chan error, 1)}
-	if waits = p.reason == model.ReasonTargetLost && (p.mustRemake() || p.now.Dst.Differs(p.dstID)); waits {
-		if m.opt.Remake == nil {
-			return nil, false, errors.New("this process does not create target topics")
-		}
-		it.lost = p.now.Dst
-	}
+func (m *Manager) giveRefresh(ctx context.Context, l *lane, it *intent, waits bool) error {
 	for !l.interrupt(it) {
-		if l.currentPhase().stopped() && l.atRest() {
-			return it, waits, m.handOver(l, it, waits)
-		}
-		if l.currentPhase().released() {
-			return nil, false, errReleased
-		}
-		if !pause.For(ctx, releaseLook) {
-			return nil, false, fmt.Errorf("the lane is still being opened or repaired: %w", context.Cause(ctx))
+		switch phase := l.currentPhase(); {
+		case phase.stopped() && l.atRest():
+			return m.handOver(l, it, waits)
+		case phase.released():
+			return errReleased
+		case !m.pause(ctx, releaseLook):
+			return fmt.Errorf("the lane is still being opened or repaired: %w", context.Cause(ctx))
 		}
 	}
-	return it, false, nil
+	return nil
 }
 
 // interrupt gives an intent to a lane that is running or queued for the opener. A running one is reopened once its requests have

@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/logread"
+	"lockstep/replicator/internal/orders"
 	"lockstep/replicator/internal/recovery"
 )
 
@@ -327,7 +328,7 @@ func (m *Manager) elsewhere(ctx context.Context, e *entry, at model.Cursor) bool
 	}
 	if to < at.Src && e.intent.was.reason != model.ReasonSourceTruncated {
 		it := e.intent
-		e.lane.answer(it, errors.New(twice(to, at)))
+		e.lane.answer(it, errors.New(orders.Twice(to, at)))
 		if !it.retried {
 			e.lane.stop(it.was.reason, it.was.detail)
 			return false
@@ -336,12 +337,6 @@ func (m *Manager) elsewhere(ctx context.Context, e *entry, at model.Cursor) bool
 	}
 	e.next.Origin.Src = to
 	return to == at.Src || m.enterLedger(ctx, e, skipped(e, at, to))
-}
-
-// twice says why a lane cannot go on at a source offset.
-func twice(to int64, at model.Cursor) string {
-	return fmt.Sprintf("resuming at source offset %d would copy records twice: the target holds everything below source offset %d, up to target offset %d",
-		to, at.Src, at.Dst)
 }
 
 // anew copies a lane from the source log's start on. What is neither on the source nor, afterwards, on the target is lost.

@@ -12,10 +12,11 @@ import (
 
 func TestIntent_Repositions(t *testing.T) {
 	t.Parallel()
-	st := stopAt("").stored
-	st.Opening.Term = model.Term{N: 3, Owner: "me"}
+	ident := model.Identity{DstTopic: "orders", Src: model.TopicID{1}, Dst: model.TopicID{2}}
+	st := offsetsync.LaneState{Cursor: model.Cursor{Src: 150, Dst: 50, Count: 50, SrcEpoch: -1}, Clean: true,
+		Opening: offsetsync.Opening{N: 1, Identity: ident, Origin: model.Cursor{Src: 100}, Term: model.Term{N: 3, Owner: "me"}}}
 	entryOf := func(change func(*entry)) *entry {
-		e := &entry{found: true, ident: planIdent, state: st, end: 50}
+		e := &entry{found: true, ident: ident, state: st, end: 50}
 		change(e)
 		return e
 	}
@@ -85,7 +86,7 @@ func TestDue_BehindALostMarker(t *testing.T) {
 	r.offer(topic)
 	r.copied(topic, 0)
 	l := r.m.lane(r.id(topic, 0))
-	ident := l.snapshot().now
+	ident := l.snapshot().Now
 	e := &entry{lane: l, ident: ident, part: l.dstPart(), end: 5, found: true,
 		state: offsetsync.LaneState{Opening: offsetsync.Opening{N: 2, Anew: true, Identity: ident, Origin: model.Cursor{Dst: 6}}}}
 	to, err := r.m.due(t.Context(), e)
@@ -94,5 +95,15 @@ func TestDue_BehindALostMarker(t *testing.T) {
 	}
 	if d := r.d.DeleteRecords(t.Context(), map[kafka.Part]int64{e.part: to})[e.part]; d.Err != nil || d.Offset != 5 {
 		t.Fatalf("deleted: %+v", d)
+	}
+}
+
+func TestSkipped_WithoutAReason(t *testing.T) {
+	t.Parallel()
+	for _, reason := range []string{"", " "} {
+		e := &entry{lane: &lane{}, intent: &intent{kind: model.OrderSkip, reason: reason}}
+		if got := skipped(e, model.Cursor{Src: 10}, 11).Reason; got != "skipped: no reason given" {
+			t.Errorf("reason %q gives %q", reason, got)
+		}
 	}
 }

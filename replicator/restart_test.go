@@ -15,7 +15,7 @@ import (
 func (r *rig) sendsInVain(dst *kafkatest.Fake, topic string) chan struct{} {
 	r.t.Helper()
 	l := r.m.lane(r.id(topic, 0))
-	answer := holdProduce(dst, topic, l.snapshot().now.Dst)
+	answer := holdProduce(dst, topic, l.snapshot().Now.Dst)
 	r.produce(topic, 0, 5)
 	kafkatest.Eventually(r.t, orderPatience, func() (bool, string) {
 		l.mu.Lock()

@@ -50,7 +50,7 @@ func (m *Manager) seal(ctx context.Context, t model.Term, es []*entry) (map[kafk
 	if err := m.recheck(ctx); err != nil {
 		return nil, err
 	}
-	if held := m.holds(); slices.ContainsFunc(es, func(e *entry) bool { return held.final(e.lane.id.Topic) }) {
+	if held := m.holds(); slices.ContainsFunc(es, func(e *entry) bool { return held.Final(e.lane.id.Topic) }) {
 		return nil, errors.New("a failover has stopped one of the topics") // its lanes leave, and the others retry
 	}
 	failpoint.Pass("before_seal")

@@ -8,6 +8,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator/internal/logread"
+	"lockstep/replicator/internal/orders"
 	"lockstep/replicator/term"
 )
 
@@ -45,8 +46,8 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 	now, held := m.now(), m.holds()
 	if r, _ := m.Replaced(); r != nil {
 		s.Reason, s.Detail, s.Since = model.ReasonSourceReplaced, r.Detail, r.Since
-	} else if p, ok := held.link(); ok {
-		s.Reason, s.Detail, s.Since = model.ReasonPaused, pauseText(p), p.At
+	} else if p, ok := held.Link(); ok {
+		s.Reason, s.Detail, s.Since = model.ReasonPaused, orders.PauseText(p), p.At
 	}
 	s.Remedy = model.Remedy(s.Reason, model.Lane{Link: m.opt.Link})
 	lanes, removed := m.allAndRemoved()
@@ -54,10 +55,10 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 	forms := removed.forms
 	for _, l := range lanes {
 		ls := l.status(now)
-		if p, ok := held.of(l.id.Topic); ok && (ls.Reason == model.ReasonPaused || p.Final) {
+		if p, ok := held.Of(l.id.Topic); ok && (ls.Reason == model.ReasonPaused || p.Final) {
 			ls.Remedy = p.Remedy(l.id.Link)
 			if p.Final && ls.State == model.StatePaused { // an operator may have paused it first
-				ls.Reason, ls.Detail = model.ReasonFailedOver, pauseText(p)
+				ls.Reason, ls.Detail = model.ReasonFailedOver, orders.PauseText(p)
 			}
 		}
 		s.Lanes = append(s.Lanes, ls)

@@ -85,7 +85,7 @@ func (m *Manager) earlierLanes() []model.Lane {
 func (m *Manager) movedAway(id model.Lane, dst model.TopicID) bool {
 	st, ok := m.view.Lane(id)
 	l := m.lane(id)
-	return ok && st.Opening.Identity.Dst.Differs(dst) && (l == nil || !st.Opening.Identity.Src.Differs(l.snapshot().now.Src))
+	return ok && st.Opening.Identity.Dst.Differs(dst) && (l == nil || !st.Opening.Identity.Src.Differs(l.snapshot().Now.Src))
 }
 
 // outlived stops a lane whose target topic was recreated.

@@ -66,7 +66,7 @@ func (m *Manager) rereadLimits(ctx context.Context, lanes []*lane, steps []model
 	of := make(map[string][]*lane)
 	for i, l := range lanes {
 		if steps[i].Refused == "" {
-			name := l.snapshot().now.DstTopic
+			name := l.snapshot().Now.DstTopic
 			of[name] = append(of[name], l)
 		}
 	}

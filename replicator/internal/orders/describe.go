@@ -1,0 +1,97 @@
+package orders
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/replicator/internal/logread"
+)
+
+// errNoPartition says that a topic has fewer partitions than a lane needs.
+var errNoPartition = errors.New("the topic has no such partition")
+
+// SrcPart is the lane's source partition.
+func (p *Snapshot) SrcPart() kafka.Part {
+	return kafka.Part{Topic: p.Lane.Topic, ID: p.Now.Src, Partition: p.Lane.Partition}
+}
+
+func (p *Snapshot) dstPart() kafka.Part {
+	return kafka.Part{Topic: p.Now.DstTopic, ID: p.dstID, Partition: p.Lane.Partition}
+}
+
+// Cluster is the part of [kafka.Cluster] that a plan needs.
+type Cluster interface {
+	logread.Cluster
+	Metadata(ctx context.Context, topics ...string) (kafka.Meta, error)
+	DeleteRecords(ctx context.Context, before map[kafka.Part]int64) map[kafka.Part]kafka.Offset
+}
+
+// Describe completes snapshots with what both clusters show now. It changes nothing there.
+func Describe(ctx context.Context, src, dst Cluster, kind model.OrderKind, ps []Snapshot) error {
+	topics, mirrors := make(map[string]bool), make(map[string]bool)
+	for _, p := range ps {
+		topics[p.Lane.Topic], mirrors[p.Now.DstTopic] = true, true
+	}
+	srcMeta, err := src.Metadata(ctx, slices.Collect(maps.Keys(topics))...)
+	if err != nil {
+		return err
+	}
+	dstMeta, err := dst.Metadata(ctx, slices.Collect(maps.Keys(mirrors))...)
+	if err != nil {
+		return err
+	}
+	for i := range ps {
+		p := &ps[i]
+		at := dstMeta.Topics[p.Now.DstTopic]
+		p.dstID, p.dstParts, p.Dst.Err = at.ID, len(at.Parts), at.Err
+		p.dstGone = errors.Is(at.Err, kerr.UnknownTopicOrPartition)
+		if t := srcMeta.Topics[p.Lane.Topic]; t.Err == nil && int(p.Lane.Partition) >= len(t.Parts) {
+			p.Src.Err = errNoPartition
+		}
+		if p.Dst.Err == nil && p.mustRemake() {
+			p.Dst.Err = errNoPartition
+		}
+	}
+	listLogs(ctx, src, dst, kind, ps)
+	return nil
+}
+
+// listLogs adds the bounds of both logs, and whether the target's records may be deleted.
+func listLogs(ctx context.Context, source, target Cluster, kind model.OrderKind, ps []Snapshot) {
+	var src, dst []kafka.Part
+	for i := range ps {
+		if ps[i].Src.Err == nil {
+			src = append(src, ps[i].SrcPart())
+		}
+		if ps[i].Dst.Err == nil {
+			dst = append(dst, ps[i].dstPart())
+		}
+	}
+	srcEnds, dstEnds := logread.ListBounds(ctx, source, src), logread.ListBounds(ctx, target, dst)
+	probe := make(map[kafka.Part]int64)
+	for i := range ps {
+		p := &ps[i]
+		if p.Src.Err == nil {
+			p.Src = srcEnds[p.SrcPart()]
+		}
+		if p.Dst.Err == nil {
+			p.Dst = dstEnds[p.dstPart()]
+		}
+		if (kind == model.OrderRebuild || kind == model.OrderRefresh) && p.Dst.Err == nil && p.Dst.End > p.Dst.Start {
+			probe[p.dstPart()] = p.Dst.Start // deletes nothing
+		}
+	}
+	if len(probe) == 0 {
+		return
+	}
+	allowed := target.DeleteRecords(ctx, probe)
+	for i := range ps {
+		ps[i].denied = allowed[ps[i].dstPart()].Err
+	}
+}

@@ -1,0 +1,171 @@
+package replicator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/replicator/internal/orders"
+)
+
+// subjects returns the lanes that an order is about.
+func (m *Manager) subjects(o model.Order) ([]*lane, error) {
+	switch o.Kind {
+	case model.OrderAccept:
+		return m.ofTopics(o)
+	case model.OrderRefresh:
+		return m.refreshSubjects(o), nil
+	case model.OrderAdopt:
+		if o.Match && m.opt.Adopting.Prepare == nil {
+			return nil, errors.New("this process does not match records")
+		}
+		if !o.Match || len(o.Lanes) == 0 {
+			return m.ofTopics(o)
+		}
+	case model.OrderSkip:
+		if len(o.Lanes) != 1 || o.All {
+			return nil, errors.New("skip is for one lane at a time")
+		}
+	case model.OrderRetry, model.OrderRebuild:
+	default:
+		return nil, fmt.Errorf("unknown operation %q", o.Kind)
+	}
+	if o.Kind == model.OrderRebuild {
+		m.recallLost(o)
+	}
+	if o.All {
+		return m.stoppedLanes(o.Kind), nil
+	}
+	if len(o.Lanes) == 0 {
+		return nil, errors.New("the operation names no lane")
+	}
+	var lanes []*lane
+	for _, ref := range o.Lanes {
+		id := model.Lane{Link: m.opt.Link, Topic: ref.Topic, Partition: ref.Partition}
+		l := m.lane(id)
+		if l == nil {
+			return nil, fmt.Errorf("no lane %s", id)
+		}
+		if !slices.Contains(lanes, l) {
+			lanes = append(lanes, l)
+		}
+	}
+	return lanes, nil
+}
+
+// stoppedLanes returns the lanes that "all" means.
+func (m *Manager) stoppedLanes(kind model.OrderKind) []*lane {
+	return m.sorted(func(p orders.Snapshot) bool {
+		return p.State == model.StateStopped && (kind != model.OrderRebuild || orders.RebuildHelps(p.Reason))
+	})
+}
+
+func (m *Manager) sorted(want func(orders.Snapshot) bool) []*lane {
+	return slices.DeleteFunc(m.all(), func(l *lane) bool { return !want(l.snapshot()) })
+}
+
+// recallLost brings back the lanes of lost target topics that nobody offers, since the topic that stands there now has fewer
+// partitions: it is to grow.
+func (m *Manager) recallLost(o model.Order) {
+	lost := make(map[string]bool)
+	for _, l := range m.all() {
+		if p := l.snapshot(); p.State == model.StateStopped && p.Reason == model.ReasonTargetLost {
+			lost[l.id.Topic] = true
+		}
+	}
+	named := func(id model.Lane) bool {
+		return o.All || slices.Contains(o.Lanes, model.LaneRef{Topic: id.Topic, Partition: id.Partition})
+	}
+	var missing []model.Lane
+	for _, id := range m.earlierLanes() {
+		if lost[id.Topic] && named(id) && m.lane(id) == nil {
+			missing = append(missing, id)
+		}
+	}
+	m.Gone(missing, model.ReasonTargetLost)
+}
+
+// ofTopics returns the lanes of an order's topics that stopped for what the order is the remedy of; where a topic has none,
+// all of its lanes, so that the plan says why.
+func (m *Manager) ofTopics(o model.Order) ([]*lane, error) {
+	if len(o.Topics) == 0 {
+		return nil, errors.New("the operation names no topic")
+	}
+	if o.From != "" && o.From != "earliest" && o.From != "latest" {
+		return nil, fmt.Errorf("from %q: want earliest or latest", o.From)
+	}
+	remedied := model.ReasonNotEmpty
+	if o.Kind == model.OrderAccept {
+		remedied = model.ReasonRecreated
+	}
+	var lanes []*lane
+	for _, topic := range o.Topics {
+		all := m.sorted(func(p orders.Snapshot) bool { return p.Lane.Topic == topic })
+		if len(all) == 0 {
+			return nil, fmt.Errorf("link %s has no lane of topic %s", m.opt.Link, topic)
+		}
+		meant := slices.DeleteFunc(slices.Clone(all), func(l *lane) bool { return l.snapshot().Reason != remedied })
+		if len(meant) == 0 {
+			meant = all
+		}
+		lanes = append(lanes, meant...)
+	}
+	return lanes, nil
+}
+
+// snapshots collects the state of lanes from this process and both clusters.
+func (m *Manager) snapshots(ctx context.Context, lanes []*lane, o model.Order) ([]orders.Snapshot, error) {
+	m.save(ctx, lanes, false) // ends that are clean and not stored yet
+	if err := m.view.Barrier(ctx); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	held := m.holds()
+	ps := make([]orders.Snapshot, len(lanes))
+	for i, l := range lanes {
+		ps[i] = l.snapshot()
+		ps[i].Stored, ps[i].Found = m.view.Lane(l.id)
+		ps[i].Differs = m.opt.Differs != nil && m.opt.Differs(l.id)
+		if p, ok := held.Of(l.id.Topic); ok {
+			if ps[i].Held = orders.PauseText(p); p.Final {
+				ps[i].Ended = p.Remedy(l.id.Link)
+			}
+		}
+	}
+	if err := orders.Describe(ctx, m.src, m.dst, o.Kind, ps); err != nil || o.Kind != model.OrderAdopt {
+		return ps, err
+	}
+	var parts []kafka.Part
+	var at []int64
+	for _, p := range ps {
+		if p.Src.Err == nil {
+			parts, at = append(parts, p.SrcPart()), append(at, m.adoptFrom(o, p))
+		}
+	}
+	starts := m.positions(ctx, parts, at)
+	for i := range ps {
+		ps[i].From = starts[ps[i].SrcPart()].Offset
+	}
+	return ps, nil
+}
+
+func (l *lane) snapshot() orders.Snapshot {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return orders.Snapshot{Lane: l.id, State: l.state, Reason: l.reason, Cursor: l.landing.cursor, Now: l.control.offered, Born: l.born}
+}
+
+// adoptFrom returns the special offset or timestamp at which an adopted topic starts.
+func (m *Manager) adoptFrom(o model.Order, p orders.Snapshot) int64 {
+	switch o.From {
+	case "earliest":
+		return kafka.AtStart
+	case "latest":
+		return kafka.AtEnd
+	}
+	return m.startOffset(p.Lane.Topic, p.Born)
+}
