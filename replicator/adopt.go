@@ -33,13 +33,13 @@ type adoption struct {
 func (it *intent) startsEmpty() bool { return it != nil && it.adoption != nil && it.adoption.empty }
 
 // checksEmpty reports whether a new lane with an empty target must be checked for other producers first.
-func (m *Manager) checksEmpty(e *entry) bool {
-	return e.intent == nil && (m.opt.Adopting.Automatic || m.opt.Adopting.CheckEmpty)
+func (op *opener) checksEmpty(e *entry) bool {
+	return e.intent == nil && (op.opt.Adopting.Automatic || op.opt.Adopting.CheckEmpty)
 }
 
 // adoptEmpty moves the first opening of a lane with an empty target after what the other program had copied.
-func (m *Manager) adoptEmpty(e *entry) {
-	if m.opt.Adopting.Automatic { // the other program may have committed offsets in an empty partition too
+func (op *opener) adoptEmpty(e *entry) {
+	if op.opt.Adopting.Automatic { // the other program may have committed offsets in an empty partition too
 		e.next.Adoption = &offsetsync.Adoption{To: e.end}
 	}
 	// A topic that is newer than the link is not the one of the stored offset.
@@ -49,9 +49,9 @@ func (m *Manager) adoptEmpty(e *entry) {
 }
 
 // storeMatch stores a match's map, and returns the intent with which the opener adopts the lane.
-func (m *Manager) storeMatch(ctx context.Context, req MatchRequest, match Match) (*intent, error) {
+func (mt *matcher) storeMatch(ctx context.Context, req MatchRequest, match Match) (*intent, error) {
 	failpoint.Pass("before_adopted_map")
-	next, err := m.store.Adopt(ctx, req.Lane, req.Identity, match.Map, match.Unmapped)
+	next, err := mt.store.Adopt(ctx, req.Lane, req.Identity, match.Map, match.Unmapped)
 	if err != nil {
 		return nil, err
 	}
@@ -61,17 +61,17 @@ func (m *Manager) storeMatch(ctx context.Context, req MatchRequest, match Match)
 }
 
 // adopted makes the opening of a matched lane whose target was sealed below offset end, if the match still holds.
-func (m *Manager) adopted(ctx context.Context, e *entry, end int64) bool {
+func (op *opener) adopted(ctx context.Context, e *entry, end int64) bool {
 	it, a := e.intent, e.intent.adoption
 	written, err := logread.HoldsRecords(ctx, e.dst, e.part, min(max(a.TargetEnd, e.start), end), end)
 	if err == nil && e.ident.Src.IsZero() { // the lane needs a batch to check its first fetch against
-		got := sourceComparer{Copy{Src: e.srcPart(), Dst: e.part, Map: a.copies}, e.src, e.dst, m.codecs}.compare(ctx)
+		got := sourceComparer{Copy{Src: e.srcPart(), Dst: e.part, Map: a.copies}, e.src, e.dst, op.codecs}.compare(ctx)
 		e.matched, err = got.matched, got.Err
 	}
 	var outdated string
 	switch {
 	case err != nil:
-		m.laterErr(e.lane, "read what the target holds", err)
+		op.laterErr(e.lane, "read what the target holds", err)
 		return false
 	case written:
 		outdated = fmt.Sprintf("another producer wrote to target %s at offset %d or later, after the records were matched", e.part, a.TargetEnd)
@@ -79,16 +79,16 @@ func (m *Manager) adopted(ctx context.Context, e *entry, end int64) bool {
 		outdated = fmt.Sprintf("target %s was truncated from offset %d to %d after the records were matched", e.part, a.TargetEnd, e.end)
 	case a.opening.Identity != e.ident:
 		outdated = "a topic was recreated after the records were matched"
-	case !m.view.IsProvisional(e.lane.id, a.opening.Prev):
+	case !op.view.IsProvisional(e.lane.id, a.opening.Prev):
 		outdated = "another start of the lane was stored first"
 	default:
 		e.next = a.opening
 		e.next.Term, e.next.Origin.Dst = e.term, end
-		return m.recordMissing(ctx, e, a.Notes)
+		return op.recordMissing(ctx, e, a.Notes)
 	}
 	if it.automatic {
 		e.lane.answer(it, nil)
-		m.later(e.lane, model.ReasonNotEmpty, outdated)
+		op.later(e.lane, model.ReasonNotEmpty, outdated)
 	} else {
 		e.lane.stop(model.ReasonNotEmpty, outdated)
 	}
@@ -96,10 +96,10 @@ func (m *Manager) adopted(ctx context.Context, e *entry, end int64) bool {
 }
 
 // recordMissing records as gaps what the other program did not copy.
-func (m *Manager) recordMissing(ctx context.Context, e *entry, notes []model.MatchNote) bool {
+func (op *opener) recordMissing(ctx context.Context, e *entry, notes []model.MatchNote) bool {
 	for _, n := range notes {
 		g := model.Gap{Lane: e.lane.id, From: n.Source[0], To: n.Source[1], Records: n.Records, Reason: model.GapMissing}
-		if n.Kind == model.NoteMissing && !m.enterLedger(ctx, e, g) {
+		if n.Kind == model.NoteMissing && !op.enterLedger(ctx, e, g) {
 			return false
 		}
 	}
@@ -107,7 +107,7 @@ func (m *Manager) recordMissing(ctx context.Context, e *entry, notes []model.Mat
 }
 
 // orderMatch matches the lanes whose steps are not refused and, unless the order is a dry run, adopts them.
-func (m *Manager) orderMatch(ctx context.Context, o model.Order, lanes []*lane, ps []orders.Snapshot, steps []model.OrderStep) {
+func (cs *commands) orderMatch(ctx context.Context, o model.Order, lanes []*lane, ps []orders.Snapshot, steps []model.OrderStep) {
 	wait := matchPoll
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)*3/4)
@@ -131,13 +131,13 @@ func (m *Manager) orderMatch(ctx context.Context, o model.Order, lanes []*lane, 
 			}
 			switch s := &steps[i]; {
 			case j.describe(s) && !o.DryRun:
-				*s = m.done(o, *s, m.adoptMatched(ctx, j))
+				*s = cs.done(o, *s, cs.adoptMatched(ctx, j))
 			case s.Matching && !o.DryRun:
 				s.Error = "the match has not finished, and continues; run the command again"
 			}
 		})
 	}
-	m.startMatches(fresh)
+	cs.matcher.start(fresh)
 	working.Wait()
 }
 
@@ -174,14 +174,14 @@ func (j *matchJob) describe(s *model.OrderStep) bool {
 }
 
 // adoptMatched has the stopped lane of a finished job resume after the copy.
-func (m *Manager) adoptMatched(ctx context.Context, j *matchJob) error {
-	it, err := m.storeMatch(ctx, j.req, j.match)
+func (cs *commands) adoptMatched(ctx context.Context, j *matchJob) error {
+	it, err := cs.matcher.storeMatch(ctx, j.req, j.match)
 	if err != nil {
 		return err
 	}
 	it.was = j.lane.stoppedFor()
-	if err := m.handOver(j.lane, it, false); err != nil {
+	if err := cs.handOver(j.lane, it, false); err != nil {
 		return err
 	}
-	return m.await(ctx, j.lane, it)
+	return cs.await(ctx, j.lane, it)
 }

@@ -80,7 +80,7 @@ func (l *lane) newRunLocked() *ruleRun {
 	if l.rules == nil || l.rules.topic == nil {
 		return nil
 	}
-	kept, ok := l.m.kept.Get().(*keptRecords)
+	kept, ok := l.m.preparers.kept.Get().(*keptRecords)
 	if !ok {
 		kept = new(keptRecords)
 	}
@@ -244,6 +244,6 @@ func (l *lane) stillWaits(gen uint32, off int64, err error) bool {
 		l.healthyLocked(l.m.now())
 	}
 	l.prepare.chunks[0].waits = false
-	l.m.prepareQ.push(l)
+	l.m.preparers.queue.push(l)
 	return false
 }

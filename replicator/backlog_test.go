@@ -29,12 +29,12 @@ func TestSizes_QuietLanesTakeNothingFromABusyOne(t *testing.T) {
 	m.budget.SetLimit(128 << 20)
 	m.load.Source.SetRoundTrip(distantRoundTrip)
 	addLane(m, 1e6)
-	f := &fetcher{m: m, window: flow.FetchWindow{Limit: flow.MaxResponse}}
+	f := &fetcher{pool: m.fetchers, window: flow.FetchWindow{Limit: flow.MaxResponse}}
 	share, response := m.load.LaneShare(), f.responseLimit(m.load.Room(), 1)
 	for range 1000 {
 		feed(t, addLane(m, 3), 100, 3)
 	}
-	m.fetching.Store(5)
+	m.fetchers.running.Store(5)
 	if m.load.LaneShare() != share || f.responseLimit(m.load.Room(), 1) != response {
 		t.Errorf("the busy lane's share fell from %d to %d, its responses from %d to %d", share, m.load.LaneShare(), response, f.responseLimit(m.load.Room(), 1))
 	}
@@ -61,7 +61,7 @@ func TestRoom_StalledLanesDoNotStopTheOthers(t *testing.T) {
 func TestLoad_LosingLastsUntilTheBacklogIsGone(t *testing.T) {
 	t.Parallel()
 	m, l, pass := clocked(t)
-	s := &sender{m: m}
+	s := &sender{pool: m.senders}
 	feed(t, l, 100, slices.Repeat([]int{recordsFor(50 << 10)}, 8)...)
 	o := l.take(s)
 	look := func(end int64) bool {

@@ -20,7 +20,7 @@ func (l *lane) bottleneckLocked(now time.Time) model.Bottleneck {
 		return model.Bottleneck{Limit: model.LimitQuota, Detail: detail,
 			Remedy: "raise the quota of Lockstep's user or client id (consumer_byte_rate on the source, producer_byte_rate on the target)"}
 	}
-	if m.limit.Reached(now) {
+	if m.fetchers.limit.Reached(now) {
 		return model.Bottleneck{Limit: model.LimitLinkRate, Detail: fmt.Sprintf("the link is limited to %s", flow.PerSecond(m.tuning().BytesPerSecond)),
 			Remedy: "raise the link's limits.bytes_per_second"}
 	}
@@ -37,7 +37,7 @@ func (l *lane) bottleneckLocked(now time.Time) model.Bottleneck {
 			return m.load.Source.Bottleneck(sideSource, f.broker, rate)
 		}
 	}
-	if m.outOfMemory.Within(now, flow.SlowShown) || m.load.ShortOfMemory() {
+	if m.fetchers.outOfMemory.Within(now, flow.SlowShown) || m.load.ShortOfMemory() {
 		return model.Bottleneck{Limit: model.LimitBuffer, Detail: "the memory for records in flight is too small for the round trips, or other lanes hold it",
 			Remedy: "raise limits.buffer_bytes"}
 	}

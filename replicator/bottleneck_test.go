@@ -20,7 +20,7 @@ func TestBottleneck_NamesTheLimit(t *testing.T) {
 		u.SlowAt.Set(m.now())
 	}
 	sending := func(t *testing.T, l *lane) *sender {
-		s := &sender{m: l.m, route: route{broker: 2}}
+		s := &sender{pool: l.m.senders, route: route{broker: 2}}
 		feed(t, l, 100, 1, 1)
 		l.take(s)
 		return s
@@ -48,7 +48,7 @@ func TestBottleneck_NamesTheLimit(t *testing.T) {
 		}, model.LimitQuota, []string{"target broker 2", "producer_byte_rate"}},
 		"the link's limit": {func(_ *testing.T, m *Manager, _ *lane) {
 			m.Tune(Tuning{BytesPerSecond: 5e6})
-			m.limit.Waited.Set(m.now())
+			m.fetchers.limit.Waited.Set(m.now())
 		}, model.LimitLinkRate, []string{"5 MB/s", "limits.bytes_per_second"}},
 		"all cores":    {func(_ *testing.T, m *Manager, _ *lane) { m.cpu.MilliCores.Store(int64(runtime.GOMAXPROCS(0)) * 950) }, model.LimitCPU, nil},
 		"small budget": {func(_ *testing.T, m *Manager, _ *lane) { m.budget.SetLimit(8 << 20) }, model.LimitBuffer, []string{"limits.buffer_bytes"}},
@@ -89,7 +89,7 @@ func TestBottleneck_LateResponseAdvisesNoLargerBatches(t *testing.T) {
 	m.load.Target.SetRoundTrip(distantRoundTrip)
 	l.observe(0, 1e6, 1e6, m.now())
 	feed(t, l, 100, 1, 1)
-	l.take(&sender{m: m})
+	l.take(&sender{pool: m.senders})
 	pass(behindAfter + time.Second)
 	if b := l.status(m.now()).Bottleneck; b.Limit != model.LimitTarget || strings.Contains(b.Remedy, "max.message.bytes") {
 		t.Errorf("names %+v", b)

@@ -45,7 +45,7 @@ func (e *entry) dstByName() bool {
 }
 
 // sameNames stops the lanes whose topics have no ids and were recreated, and returns those that may be opened.
-func (m *Manager) sameNames(ctx context.Context, es []*entry) (ok []*entry) {
+func (op *opener) sameNames(ctx context.Context, es []*entry) (ok []*entry) {
 	var named []*entry
 	for _, e := range es {
 		was := e.state.Opening.Identity
@@ -59,10 +59,10 @@ func (m *Manager) sameNames(ctx context.Context, es []*entry) (ok []*entry) {
 	}
 	same, terms := make([]bool, len(named)), []model.Term(nil)
 	if len(named) > 0 {
-		terms = m.view.Terms()
+		terms = op.view.Terms()
 	}
-	logread.InRounds(ctx, m.src, m.dst, m.atOnce, len(named), func(i int, src, dst logread.Cluster) {
-		same[i] = m.sameMirror(ctx, named[i], dst, terms) && m.sameSource(ctx, named[i], src, dst)
+	logread.InRounds(ctx, op.src, op.dst, op.atOnce, len(named), func(i int, src, dst logread.Cluster) {
+		same[i] = op.sameMirror(ctx, named[i], dst, terms) && op.sameSource(ctx, named[i], src, dst)
 	})
 	for i, e := range named {
 		if same[i] {
@@ -77,14 +77,14 @@ func (e *entry) takes(kind model.OrderKind) bool {
 	return e.intent != nil && e.intent.kind == kind && !e.intent.takenBy(e.state.Opening)
 }
 
-func (m *Manager) sameMirror(ctx context.Context, e *entry, dst logread.Cluster, terms []model.Term) bool {
+func (op *opener) sameMirror(ctx context.Context, e *entry, dst logread.Cluster, terms []model.Term) bool {
 	if !e.dstByName() {
 		return true
 	}
 	got := compareMirror(ctx, dst, e.part, logread.Bounds{Start: e.start, End: e.end}, terms, e.state)
 	switch {
 	case got.Err != nil:
-		m.laterErr(e.lane, "check that the target topic was not recreated", got.Err)
+		op.laterErr(e.lane, "check that the target topic was not recreated", got.Err)
 	case got.Recreated != "":
 		e.lane.stop(model.ReasonTargetLost, "the target topic was recreated: "+got.Recreated)
 	default:
@@ -93,16 +93,16 @@ func (m *Manager) sameMirror(ctx context.Context, e *entry, dst logread.Cluster,
 	return false
 }
 
-func (m *Manager) sameSource(ctx context.Context, e *entry, src, dst logread.Cluster) bool {
+func (op *opener) sameSource(ctx context.Context, e *entry, src, dst logread.Cluster) bool {
 	if !e.srcByName() || e.newSource {
 		return true
 	}
-	switch err := m.compareSource(ctx, e, e.state, src, dst); {
+	switch err := op.compareSource(ctx, e, e.state, src, dst); {
 	case errors.Is(err, errRecreated), errors.Is(err, recovery.ErrMismatch):
-		m.joinFailed(e, err)
+		op.joinFailed(e, err)
 	case err != nil:
-		m.srcLeaders.Stale(e.srcPart(), -1)
-		m.laterErr(e.lane, "check that the source topic was not recreated", err)
+		op.srcLeaders.Stale(e.srcPart(), -1)
+		op.laterErr(e.lane, "check that the source topic was not recreated", err)
 	default:
 		return true
 	}
@@ -110,7 +110,7 @@ func (m *Manager) sameSource(ctx context.Context, e *entry, src, dst logread.Clu
 }
 
 // sameSourceAfter repeats a comparison that had no record to go by, when a recovery has found some beyond the stored cursor.
-func (m *Manager) sameSourceAfter(ctx context.Context, e *entry, tail offsetsync.Tailed) error {
+func (op *opener) sameSourceAfter(ctx context.Context, e *entry, tail offsetsync.Tailed) error {
 	if !e.srcByName() || e.matched != nil || tail.Cursor.Count == e.state.Cursor.Count {
 		return nil
 	}
@@ -119,12 +119,12 @@ func (m *Manager) sameSourceAfter(ctx context.Context, e *entry, tail offsetsync
 		return err
 	}
 	whole.Epochs = e.known(tail.Cursor).Epochs
-	return m.compareSource(ctx, e, whole, e.src, e.dst)
+	return op.compareSource(ctx, e, whole, e.src, e.dst)
 }
 
-func (m *Manager) compareSource(ctx context.Context, e *entry, st offsetsync.LaneState, src, dst logread.Cluster) error {
-	c := Copy{Src: e.srcPart(), Dst: e.part, Map: st.Map, Epochs: logread.History(st.Cursor, st.Epochs), Rules: m.tuning().Rules}
-	got := sourceComparer{c, src, dst, m.codecs}.compare(ctx)
+func (op *opener) compareSource(ctx context.Context, e *entry, st offsetsync.LaneState, src, dst logread.Cluster) error {
+	c := Copy{Src: e.srcPart(), Dst: e.part, Map: st.Map, Epochs: logread.History(st.Cursor, st.Epochs), Rules: op.tuning().Rules}
+	got := sourceComparer{c, src, dst, op.codecs}.compare(ctx)
 	if e.matched = got.matched; got.rewritten { // accepting it as a new topic would copy the older records twice
 		return fmt.Errorf("%w: %s", recovery.ErrMismatch, got.Recreated)
 	}
@@ -144,7 +144,7 @@ func (e *entry) stopRecreated(err error) {
 // beginNames prepares the lane for the opening of an entry.
 func (l *lane) beginNames(e *entry) {
 	if e.ident.Dst.IsZero() {
-		l.m.mirrorsByName.Store(true)
+		l.m.mirrors.byName.Store(true)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -189,17 +189,17 @@ func (l *lane) nextCheck() (nameCheck, bool) {
 }
 
 // confirm checks lanes of one fetch response, and continues while they fetch more. Fetching does not wait for it.
-func (m *Manager) confirm(ctx context.Context, checks []nameCheck) {
+func (fs *fetchers) confirm(ctx context.Context, checks []nameCheck) {
 	for len(checks) > 0 && ctx.Err() == nil {
 		same, errs := make([]bool, len(checks)), make([]error, len(checks))
-		logread.InRounds(ctx, m.src, nil, m.atOnce, len(checks), func(i int, src, _ logread.Cluster) {
+		logread.InRounds(ctx, fs.src, nil, fs.atOnce, len(checks), func(i int, src, _ logread.Cluster) {
 			same[i], errs[i] = checks[i].unchanged(ctx, src)
 		})
 		var next []nameCheck
 		for i, c := range checks {
 			if errs[i] != nil {
-				m.confirmLater(c, errs[i])
-			} else if again, ok := m.finishCheck(c, same[i]); ok {
+				fs.confirmLater(c, errs[i])
+			} else if again, ok := fs.finishCheck(c, same[i]); ok {
 				next = append(next, again)
 			}
 		}
@@ -207,12 +207,12 @@ func (m *Manager) confirm(ctx context.Context, checks []nameCheck) {
 	}
 }
 
-func (m *Manager) confirmLater(c nameCheck, err error) {
+func (fs *fetchers) confirmLater(c nameCheck, err error) {
 	_, reason := kafka.Classify(err)
 	c.lane.sourceTrouble(reason, "check that the source topic was not recreated: "+err.Error())
-	m.spawn(func(ctx context.Context) {
-		if m.pause(ctx, pauseForFault); c.lane.current(c.gen) {
-			m.confirm(ctx, []nameCheck{c})
+	fs.spawn(func(ctx context.Context) {
+		if fs.pause(ctx, pauseForFault); c.lane.current(c.gen) {
+			fs.confirm(ctx, []nameCheck{c})
 		}
 	})
 }
@@ -234,13 +234,13 @@ func (c nameCheck) unchanged(ctx context.Context, src logread.Cluster) (bool, er
 
 // finishCheck releases the chunks that a check covers, and starts the next one. A changed batch may also be the work of compaction
 // or of an unclean election, so the lane is reopened, which compares records.
-func (m *Manager) finishCheck(c nameCheck, same bool) (nameCheck, bool) {
+func (fs *fetchers) finishCheck(c nameCheck, same bool) (nameCheck, bool) {
 	l := c.lane
 	l.mu.Lock()
 	current := l.gen == c.gen
 	if current && same {
 		l.names.known, l.names.confirmed, l.names.checking = &c.newest, c.upTo, false
-		m.prepareQ.push(l)
+		fs.preparers.queue.push(l)
 	}
 	l.mu.Unlock()
 	if current && !same {
@@ -254,13 +254,13 @@ const mirrorsEvery = 2 * time.Second
 
 // watchMirrors has idle lanes checked whose mirror has no id and ends elsewhere than they expect. No produce response would show
 // them that it was recreated.
-func (m *Manager) watchMirrors(ctx context.Context) {
-	if !m.mirrorsByName.Load() {
+func (mc *mirrorChecks) watchMirrors(ctx context.Context) {
+	if !mc.byName.Load() {
 		return
 	}
 	lanes, cursors := make(map[kafka.Part]*lane), make(map[kafka.Part]int64)
 	var parts []kafka.Part
-	for _, l := range m.all() {
+	for _, l := range mc.all() {
 		if p := l.dstPart(); p.ID.IsZero() {
 			if _, open := l.trimmable(); open {
 				parts, lanes[p], cursors[p] = append(parts, p), l, l.expectedTail().cursor.Dst
@@ -272,9 +272,9 @@ func (m *Manager) watchMirrors(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	for p, end := range m.dst.ListOffsets(ctx, parts, kafka.AtEnd, false) {
+	for p, end := range mc.dst.ListOffsets(ctx, parts, kafka.AtEnd, false) {
 		if end.Err == nil && lanes[p].endsElsewhere(cursors[p], end.Offset) {
-			m.checkQ.push(lanes[p])
+			mc.checkQ.push(lanes[p])
 		}
 	}
 }

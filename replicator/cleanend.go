@@ -67,16 +67,16 @@ func sealPending(view *offsetsync.View, o offsetsync.Opening) bool {
 }
 
 // drainForFailover stores clean ends if a failover is what ends the manager. Each lane's is stored as soon as it has drained.
-func (m *Manager) drainForFailover(hard context.Context, cause error) {
+func (dr *drainer) drainForFailover(hard context.Context, cause error) {
 	if owned, ok := errors.AsType[*OwnedError](cause); !ok || owned.Stop == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(hard, failoverDrainTime)
 	defer cancel()
-	m.beginDrain()
+	dr.beginDrain()
 	for {
-		drained := m.drained()
-		m.flush(ctx, true)
+		drained := dr.drained()
+		dr.recorder.flush(ctx, true)
 		if drained || !pause.For(ctx, lookEvery) {
 			return
 		}

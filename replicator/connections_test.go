@@ -20,7 +20,7 @@ import (
 func TestLane_ChangesItsConnectionOnlyWithNothingInFlight(t *testing.T) {
 	t.Parallel()
 	m, l, first := provenLane(t)
-	extra := &sender{m: m, route: route{slot: 1}}
+	extra := &sender{pool: m.senders, route: route{slot: 1}}
 	feed(t, l, 101, 1, 1)
 	o := l.take(first)
 	l.slot.Store(1)
@@ -70,9 +70,9 @@ func (c *countedConn) Close() error {
 }
 
 func (m *Manager) extraFetchers() (n int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, fs := range m.fetchers {
+	m.fetchers.mu.Lock()
+	defer m.fetchers.mu.Unlock()
+	for _, fs := range m.fetchers.byBroker {
 		n += len(slices.DeleteFunc(slices.Clone(fs), func(f *fetcher) bool { return !f.extra }))
 	}
 	return n
@@ -100,7 +100,7 @@ func onEachSide(t *testing.T, test func(*testing.T, *farFakes)) {
 			if side == sideSource {
 				f.srcDial, f.extra = f.line.dialer(t, src), func() int { return f.m.extraFetchers() }
 			} else {
-				f.dstDial, f.extra = f.line.dialer(t, dst), func() int { return len(f.m.extraSenders()) }
+				f.dstDial, f.extra = f.line.dialer(t, dst), func() int { return len(f.m.senders.extra()) }
 			}
 			f.start()
 			f.offer()

@@ -8,6 +8,12 @@ import (
 	"lockstep/internal/model"
 )
 
+// drainer ends lanes cleanly: some for a pause, a move or other rules, or all when the manager stops.
+type drainer struct {
+	*link
+	recorder *recorder
+}
+
 // departure is how a lane that ends cleanly is shown afterwards.
 type departure struct {
 	state  model.State
@@ -33,7 +39,7 @@ func (m *Manager) Release(ctx context.Context, lanes []model.Lane, s model.State
 			ls = append(ls, l)
 		}
 	}
-	m.release(ctx, ls, departure{state: s, reason: r})
+	m.drainer.release(ctx, ls, departure{state: s, reason: r})
 }
 
 // Depart is Release into StateClosed for who does not wait: left is told each lane as it has left, also one that this process
@@ -49,36 +55,36 @@ func (m *Manager) Depart(lanes []model.Lane, left func(model.Lane)) {
 		}
 		ls = append(ls, l)
 	}
-	m.departAll(ls, d)
+	m.drainer.departAll(ls, d)
 }
 
 // departAll begins to end lanes. The returned channel is closed when all have left.
-func (m *Manager) departAll(lanes []*lane, d *departure) (left <-chan struct{}) {
+func (dr *drainer) departAll(lanes []*lane, d *departure) (left <-chan struct{}) {
 	for _, l := range lanes {
 		l.mu.Lock()
 		l.departLocked(d)
 		l.mu.Unlock()
 	}
 	done := make(chan struct{})
-	m.spawn(func(ctx context.Context) {
+	dr.spawn(func(ctx context.Context) {
 		defer close(done)
-		m.awaitDrained(ctx, lanes, d)
+		dr.awaitDrained(ctx, lanes, d)
 	})
 	return done
 }
 
 // release is Release for lanes at hand. It reports whether all of them have left.
-func (m *Manager) release(ctx context.Context, lanes []*lane, d departure) bool {
+func (dr *drainer) release(ctx context.Context, lanes []*lane, d departure) bool {
 	select {
-	case <-m.departAll(lanes, &d):
-		return m.work.Err() == nil
+	case <-dr.departAll(lanes, &d):
+		return dr.work.Err() == nil
 	case <-ctx.Done():
 		return false
 	}
 }
 
 // awaitDrained waits until lanes have drained and their clean ends are stored.
-func (m *Manager) awaitDrained(ctx context.Context, lanes []*lane, d *departure) {
+func (dr *drainer) awaitDrained(ctx context.Context, lanes []*lane, d *departure) {
 	b := newBackoff() // between attempts to store: a state topic that refuses does so at once
 	for ctx.Err() == nil {
 		var rest []*lane
@@ -99,17 +105,17 @@ func (m *Manager) awaitDrained(ctx context.Context, lanes []*lane, d *departure)
 			return
 		}
 		if save {
-			m.save(ctx, lanes, true)
-			if m.unsaved(lanes, d) {
-				m.pause(ctx, b.Next())
+			dr.recorder.save(ctx, lanes, true)
+			if dr.unsaved(lanes, d) {
+				dr.pause(ctx, b.Next())
 			}
 		}
-		m.pause(ctx, releaseLook)
+		dr.pause(ctx, releaseLook)
 	}
 }
 
 // unsaved reports whether the clean end of a lane is still to be stored.
-func (m *Manager) unsaved(lanes []*lane, d *departure) bool {
+func (dr *drainer) unsaved(lanes []*lane, d *departure) bool {
 	for _, l := range lanes {
 		if _, drained := l.finishDeparture(d); drained {
 			return true
@@ -139,49 +145,36 @@ func (l *lane) unwantLocked() {
 	}
 }
 
-// dismiss removes a lane from the fetcher, unless it was placed there again meanwhile.
-func (f *fetcher) dismiss(l *lane) {
-	f.m.mu.Lock() // whoever places lanes holds it
-	defer f.m.mu.Unlock()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.fetch.via != f {
-		delete(f.lanes, l)
-	}
-}
-
 // drain stops fetching and sending, waits for all responses, and stores clean ends. A lane that ctx cuts short has no clean end
 // and is sealed at the next start. It reports whether every open lane ended cleanly.
-func (m *Manager) drain(ctx context.Context) bool {
-	m.beginDrain()
-	for !m.drained() {
+func (dr *drainer) drain(ctx context.Context) bool {
+	dr.beginDrain()
+	for !dr.drained() {
 		if !pause.For(ctx, releaseLook) {
-			m.flush(context.WithoutCancel(ctx), true)
+			dr.recorder.flush(context.WithoutCancel(ctx), true)
 			return false
 		}
 	}
-	m.flush(ctx, true)
+	dr.recorder.flush(ctx, true)
 	return true
 }
 
 // beginDrain accepts no more lanes, and lets none send anything new.
-func (m *Manager) beginDrain() {
-	m.mu.Lock()
-	m.closing.Store(true) // whoever takes up a lane after this leaves it draining
-	m.mu.Unlock()
-	for _, l := range m.all() {
+func (dr *drainer) beginDrain() {
+	dr.lanesMu.Lock()
+	dr.closing.Store(true) // whoever takes up a lane after this leaves it draining
+	dr.lanesMu.Unlock()
+	for _, l := range dr.all() {
 		l.drain()
 	}
 }
 
 // drained reports whether no lane is being opened and none has a request in flight.
-func (m *Manager) drained() bool {
-	if m.opening.Load() > 0 {
+func (dr *drainer) drained() bool {
+	if dr.opening.Load() > 0 {
 		return false
 	}
-	for _, l := range m.all() {
+	for _, l := range dr.all() {
 		l.mu.Lock()
 		busy := l.phase.open() && !l.drainedLocked() && !(l.unsureLocked() && len(l.send.inflight) == 0 && l.phase == phaseCopying)
 		l.mu.Unlock()

@@ -38,7 +38,7 @@ const (
 // fetcher reads from one source broker for up to 256 lanes, over a connection of its own: a broker serves one request
 // of a connection at a time.
 type fetcher struct {
-	m      *Manager
+	pool   *fetchers
 	broker int32
 	extra  bool // it has lanes that another connection limited, and ends when it is idle
 
@@ -105,7 +105,7 @@ func (f *fetcher) run(ctx context.Context) {
 	defer func() { f.client.Close() }()
 	backoff := newBackoff()
 	for ctx.Err() == nil {
-		if f.extra && f.usage.Spent(&f.m.load.Source, f.m.now(), f.m.stress) {
+		if f.extra && f.usage.Spent(&f.pool.load.Source, f.pool.now(), f.pool.stress) {
 			f.retire()
 			f.endSession(ctx)
 			return
@@ -125,7 +125,7 @@ func (f *fetcher) run(ctx context.Context) {
 			pause.OrWake(ctx, pollWait(hold, shortRest), f.wake) // a lane that is opened, or has room again, ends the wait
 			continue
 		}
-		sent := f.m.now()
+		sent := f.pool.now()
 		resp, err := f.poll(ctx, f.responseLimit(room, busy), f.beginPoll(unchanged, hold))
 		f.closed.Store(false)
 		if err = f.session.Answer(resp, err); err != nil {
@@ -134,12 +134,12 @@ func (f *fetcher) run(ctx context.Context) {
 			continue
 		}
 		backoff.Reset()
-		took := f.m.now().Sub(sent)
+		took := f.pool.now().Sub(sent)
 		size, backlog := f.answered(resp)
 		f.observed(sent, resp.ThrottleMillis > 0)
 		f.measured(size, took, backlog)
 		f.held.Store(true)
-		f.m.limit.Wait(ctx, size)
+		f.pool.limit.Wait(ctx, size)
 		f.held.Store(false)
 		failpoint.Pass("after_fetch")
 	}
@@ -183,8 +183,8 @@ func (f *fetcher) unchanged() bool {
 func (f *fetcher) arrange() (busy int64, hold bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.quiet, f.rack = 0, f.m.opt.Rack
-	now := f.m.now()
+	f.quiet, f.rack = 0, f.pool.opt.Rack
+	now := f.pool.now()
 	for l, w := range f.asked {
 		if _, ok := f.lanes[l]; !ok {
 			f.forget(w)
@@ -233,21 +233,21 @@ func pollWait(hold bool, short time.Duration) time.Duration {
 func (f *fetcher) awaitRoom(ctx context.Context) (int64, bool) {
 	f.held.Store(true)
 	defer f.held.Store(false)
-	for f.m.load.Room() <= 0 && ctx.Err() == nil {
+	for f.pool.load.Room() <= 0 && ctx.Err() == nil {
 		pause.OrWake(ctx, shortPoll, f.wake)
 	}
-	if f.m.budget.Used() >= f.m.budget.limit.Load() {
-		f.m.outOfMemory.Set(f.m.now())
+	if f.pool.budget.Used() >= f.pool.budget.limit.Load() {
+		f.pool.outOfMemory.Set(f.pool.now())
 	}
-	room, ok := f.m.budget.room(ctx)
-	return min(room, f.m.load.Room()), ok
+	room, ok := f.pool.budget.room(ctx)
+	return min(room, f.pool.load.Room()), ok
 }
 
 // responseLimit is the fetcher's part of the room: by its share of the link's busy lanes, and at least an even one.
 func (f *fetcher) responseLimit(room, busy int64) int32 {
-	room = min(room, f.m.limit.Burst()) // or the link would copy in bursts, with long pauses for all lanes
-	share := max(room/max(1, f.m.fetching.Load()), room*busy/max(1, busy, f.m.load.Busy.Load()))
-	return int32(max(fetchFloor, min(share, f.window.Size(), f.m.load.Window()/2)))
+	room = min(room, f.pool.limit.Burst()) // or the link would copy in bursts, with long pauses for all lanes
+	share := max(room/max(1, f.pool.running.Load()), room*busy/max(1, busy, f.pool.load.Busy.Load()))
+	return int32(max(fetchFloor, min(share, f.window.Size(), f.pool.load.Window()/2)))
 }
 
 // beginPoll returns how long the next poll may wait. Every poll costs both ends something for each partition, and a link with
@@ -263,9 +263,9 @@ func (f *fetcher) beginPoll(unchanged, hold bool) time.Duration {
 }
 
 func (f *fetcher) poll(ctx context.Context, limit int32, wait time.Duration) (*kmsg.FetchResponse, error) {
-	req := f.session.Next(wait, limit, !f.m.opt.ReadUncommitted, f.rack)
+	req := f.session.Next(wait, limit, !f.pool.opt.ReadUncommitted, f.rack)
 	broker := kafka.BrokerOf(ctx, f.client, f.broker)
-	ask, cancel := context.WithTimeout(ctx, f.m.fetchPatience)
+	ask, cancel := context.WithTimeout(ctx, f.pool.patience)
 	defer cancel()
 	resp, err := broker.Request(ask, req)
 	if err != nil {
@@ -288,14 +288,14 @@ func (f *fetcher) failed(ctx context.Context, err error, b *pause.Backoff) {
 	}
 	f.window.Failed()
 	_, reason := kafka.Classify(err)
-	detail := fmt.Sprintf("source %s: %v", f.m.opt.Source.BrokerName(f.broker), err)
+	detail := fmt.Sprintf("source %s: %v", f.pool.opt.Source.BrokerName(f.broker), err)
 	for _, w := range f.asked {
-		if !w.lane.leftFetcher(f) && !f.m.leaveReplica(w.lane, "a fetch from the follower failed") {
+		if !w.lane.leftFetcher(f) && !f.pool.leaveReplica(w.lane, "a fetch from the follower failed") {
 			w.lane.sourceTrouble(reason, detail)
-			f.m.srcLeaders.Stale(w.lane.srcPart(), -1)
+			f.pool.srcLeaders.Stale(w.lane.srcPart(), -1)
 		}
 	}
-	f.m.log.Debug("fetch failed", "broker", f.broker, "error", err)
+	f.pool.log.Debug("fetch failed", "broker", f.broker, "error", err)
 	b.Wait(ctx)
 }
 
@@ -305,7 +305,7 @@ func (f *fetcher) answered(resp *kmsg.FetchResponse) (size int64, backlog bool) 
 	for _, p := range f.session.Parts(resp) {
 		size += int64(len(p.RecordBatches))
 	}
-	buf := newBuffer(f.m.budget, size)
+	buf := newBuffer(f.pool.budget, size)
 	defer buf.release()
 	var checks []nameCheck
 	for part, p := range f.session.Parts(resp) {
@@ -325,7 +325,7 @@ func (f *fetcher) answered(resp *kmsg.FetchResponse) (size int64, backlog bool) 
 		}
 	}
 	if len(checks) > 0 {
-		f.m.spawn(func(ctx context.Context) { f.m.confirm(ctx, checks) })
+		f.pool.spawn(func(ctx context.Context) { f.pool.confirm(ctx, checks) })
 	}
 	if size == 0 && f.quiet == 0 {
 		for _, w := range f.asked {
@@ -337,7 +337,7 @@ func (f *fetcher) answered(resp *kmsg.FetchResponse) (size int64, backlog bool) 
 	if f.quiet++; len(resp.Topics) > 0 {
 		f.quiet = 0
 	}
-	f.m.throttled(sideSource, &f.throttle, resp.ThrottleMillis)
+	f.pool.throttled(sideSource, &f.throttle, resp.ThrottleMillis)
 	return size, backlog
 }
 
@@ -347,10 +347,10 @@ func (f *fetcher) measured(size int64, took time.Duration, backlog bool) {
 	if size == 0 {
 		return
 	}
-	now := f.m.now()
-	rate, slow := f.window.Done(size, took, f.m.load.Source.RoundTrip(), backlog)
+	now := f.pool.now()
+	rate, slow := f.window.Done(size, took, f.pool.load.Source.RoundTrip(), backlog)
 	f.usage.Bytes.Add(size)
-	if !slow && !f.m.stress || f.throttle.Recent(now) > 0 || f.m.limit.Reached(now) || f.m.limit.Below(rate) {
+	if !slow && !f.pool.stress || f.throttle.Recent(now) > 0 || f.pool.limit.Reached(now) || f.pool.limit.Below(rate) {
 		return
 	}
 	if f.usage.Limited(rate, slow, now) {
@@ -363,17 +363,17 @@ func (f *fetcher) deliver(w wanted, p *kmsg.FetchResponseTopicPartition, buf *bu
 	switch {
 	case w.lane.leftFetcher(f): // a former leader or a follower; the lane's new fetcher requests the same offset
 	case err != nil:
-		f.m.fetchError(w.lane, w, f.broker, err)
+		f.pool.fetchError(w.lane, w, f.broker, err)
 	case kafka.Diverged(p):
-		f.m.leaveReplica(w.lane, "the follower's log has diverged")
-		f.m.lookAt(w.lane, w)
+		f.pool.leaveReplica(w.lane, "the follower's log has diverged")
+		f.pool.lookAt(w.lane, w)
 	case p.PreferredReadReplica >= 0:
 		f.readFrom(w.lane, p.PreferredReadReplica)
 	case !w.lane.current(w.gen): // a poll of before the lane was opened again says nothing of whether it can be read now
 	default:
-		w.lane.observe(p.LogStartOffset, p.LastStableOffset, p.HighWatermark, f.m.now())
+		w.lane.observe(p.LogStartOffset, p.LastStableOffset, p.HighWatermark, f.pool.now())
 		if len(p.RecordBatches) > 0 {
-			w.lane.accept(chunk{gen: w.gen, from: w.pos.Offset, raw: p.RecordBatches, aborted: p.AbortedTransactions, buf: buf.hold(), at: f.m.now()})
+			w.lane.accept(chunk{gen: w.gen, from: w.pos.Offset, raw: p.RecordBatches, aborted: p.AbortedTransactions, buf: buf.hold(), at: f.pool.now()})
 		}
 	}
 }

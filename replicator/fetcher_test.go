@@ -18,7 +18,7 @@ func TestFetcher_LooksAtQuietLanesOnlyWhenSomethingChanged(t *testing.T) {
 		unchanged bool
 	}{
 		"nothing":                  {func(*fetcher, *lane) {}, true},
-		"a lane is added":          {func(f *fetcher, _ *lane) { f.add(addLane(f.m, 0)) }, false},
+		"a lane is added":          {func(f *fetcher, l *lane) { f.add(addLane(l.m, 0)) }, false},
 		"a lane is removed":        {func(f *fetcher, l *lane) { f.remove(l) }, false},
 		"a response names a topic": {func(f *fetcher, _ *lane) { f.answered(named) }, false},
 		"a lane is opened again": {func(f *fetcher, l *lane) {
@@ -33,7 +33,7 @@ func TestFetcher_LooksAtQuietLanesOnlyWhenSomethingChanged(t *testing.T) {
 		}, false},
 	} {
 		m, l, _ := newOpenLane(t)
-		f := &fetcher{m: m, lanes: map[*lane]struct{}{l: {}}, wake: make(chan struct{}, 1), session: kafka.NewSession(),
+		f := &fetcher{pool: m.fetchers, lanes: map[*lane]struct{}{l: {}}, wake: make(chan struct{}, 1), session: kafka.NewSession(),
 			asked: make(map[*lane]*wanted), byPart: make(map[kafka.Part]*wanted)}
 		f.arrange()
 		f.answered(&kmsg.FetchResponse{})
@@ -49,7 +49,7 @@ func TestFetcher_LooksAtQuietLanesOnlyWhenSomethingChanged(t *testing.T) {
 func TestFetcher_PollsRarelyOnlyWhenNoLaneCanBeAdded(t *testing.T) {
 	t.Parallel()
 	m, l, _ := newOpenLane(t)
-	f := &fetcher{m: m, lanes: map[*lane]struct{}{l: {}}}
+	f := &fetcher{pool: m.fetchers, lanes: map[*lane]struct{}{l: {}}}
 	if wait := f.beginPoll(true, false); wait != longPoll {
 		t.Errorf("a fetcher with room waits %s", wait)
 	}

@@ -25,11 +25,11 @@ const (
 )
 
 // fetchError handles a partition's error in a fetch response.
-func (m *Manager) fetchError(l *lane, w wanted, broker int32, err error) {
-	m.leaveReplica(l, "the follower responded with an error")
+func (fs *fetchers) fetchError(l *lane, w wanted, broker int32, err error) {
+	fs.leaveReplica(l, "the follower responded with an error")
 	switch {
 	case errors.Is(err, kerr.OffsetOutOfRange):
-		m.lookAt(l, w)
+		fs.lookAt(l, w)
 		return
 	case errors.Is(err, kerr.CorruptMessage):
 		l.corruptAtSource(w.pos.Offset)
@@ -37,13 +37,13 @@ func (m *Manager) fetchError(l *lane, w wanted, broker int32, err error) {
 	}
 	action, reason := kafka.Classify(err)
 	if action == kafka.Refresh {
-		m.srcLeaders.Stale(l.srcPart(), -1)
+		fs.srcLeaders.Stale(l.srcPart(), -1)
 		l.pauseAgain(pauseForLeader)
 	} else {
 		l.pauseAgain(pauseForFault)
 	}
-	l.sourceTrouble(reason, explainDenied(err, "READ", l.id.Topic, m.src.Name(),
-		fmt.Sprintf("fetch at source offset %d from source %s: %v", w.pos.Offset, m.opt.Source.BrokerName(broker), err)))
+	l.sourceTrouble(reason, explainDenied(err, "READ", l.id.Topic, fs.src.Name(),
+		fmt.Sprintf("fetch at source offset %d from source %s: %v", w.pos.Offset, fs.opt.Source.BrokerName(broker), err)))
 }
 
 // pauseAgain omits the lane from fetches, twice as long with each error in a row.
@@ -79,49 +79,49 @@ func (l *lane) corruptAtSource(off int64) {
 }
 
 // lookAt starts to check a fetch offset that is out of range, or on another branch of the source's log.
-func (m *Manager) lookAt(l *lane, w wanted) {
+func (fs *fetchers) lookAt(l *lane, w wanted) {
 	l.mu.Lock()
 	busy := l.fetch.resolving || !l.phase.open() || l.stopAt.ended() || l.gen != w.gen
 	l.fetch.resolving = l.fetch.resolving || !busy
 	opening, term := l.opening.n, l.opening.term.N
 	l.mu.Unlock()
 	if !busy {
-		m.spawn(func(ctx context.Context) { m.resolve(ctx, l, w, opening, term) })
+		fs.spawn(func(ctx context.Context) { fs.resolve(ctx, l, w, opening, term) })
 	}
 }
 
 // resolve queries the leader. An offset on another branch or after the log's end means a truncation, and one before the log
 // start offset a gap. If the leader has the offset, the error came from a lagging replica.
-func (m *Manager) resolve(ctx context.Context, l *lane, w wanted, opening, term uint64) {
+func (fs *fetchers) resolve(ctx context.Context, l *lane, w wanted, opening, term uint64) {
 	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), askTimeout)
 	defer cancel()
-	f, ferr := m.lookForFork(ctx, l, w.pos.Offset, w.pos.LastEpoch)
-	log := logread.ListBounds(ctx, m.src, []kafka.Part{l.srcPart()})[l.srcPart()]
+	f, ferr := fs.lookForFork(ctx, l, w.pos.Offset, w.pos.LastEpoch)
+	log := logread.ListBounds(ctx, fs.src, []kafka.Part{l.srcPart()})[l.srcPart()]
 	switch err := cmp.Or(ferr, log.Err); {
 	case err != nil:
 		l.sourceTrouble(model.ReasonLeaderUnavailable, "query the source leader for start and end offsets: "+err.Error())
-		m.srcLeaders.Stale(l.srcPart(), -1)
+		fs.srcLeaders.Stale(l.srcPart(), -1)
 		l.inRange(opening, -1)
-	case f.Rewound() && !m.accepted(term) && !l.srcPart().ID.IsZero(): // without an id it may be a new topic, which the opener finds out
-		m.rewound(rewoundText(l, f, w.pos.Offset))
+	case f.Rewound() && !fs.accepted(term) && !l.srcPart().ID.IsZero(): // without an id it may be a new topic, which the opener finds out
+		fs.source.rewound(rewoundText(l, f, w.pos.Offset))
 	case f.Split, w.pos.Offset > log.End && w.pos.LastEpoch < 0:
 		l.cutOff(opening)
 	case w.pos.Offset < log.Start:
-		m.gap(ctx, l, opening, w.pos.Offset, log.Start)
+		fs.gap(ctx, l, opening, w.pos.Offset, log.Start)
 	default:
 		l.inRange(opening, -1)
 	}
 }
 
 // gap records the lost range and continues after it, or stops the lane, as the link's on_gap says.
-func (m *Manager) gap(ctx context.Context, l *lane, opening uint64, from, to int64) {
-	known := m.inLedger(l.id, from, to)
-	if m.tuning().PauseOnGap && !known {
+func (fs *fetchers) gap(ctx context.Context, l *lane, opening uint64, from, to int64) {
+	known := fs.inLedger(l.id, from, to)
+	if fs.tuning().PauseOnGap && !known {
 		l.stop(model.ReasonGap, fmt.Sprintf("source offsets %d to %d were deleted before they were read", from, to-1))
 		return
 	}
 	if !known {
-		if err := m.leaveOut(ctx, model.Gap{Lane: l.id, From: from, To: to, Reason: byRetention}); err != nil {
+		if err := fs.leaveOut(ctx, model.Gap{Lane: l.id, From: from, To: to, Reason: byRetention}); err != nil {
 			l.trouble(model.ReasonStateTopic, "write gap: "+err.Error())
 			l.inRange(opening, -1)
 			return
@@ -134,19 +134,19 @@ func (m *Manager) gap(ctx context.Context, l *lane, opening uint64, from, to int
 const byRetention = "retention"
 
 // leaveOut durably records a gap: source offsets that are not copied.
-func (m *Manager) leaveOut(ctx context.Context, g model.Gap) error {
-	g.At = m.now()
-	if err := m.store.Gap(ctx, g); err != nil {
+func (lk *link) leaveOut(ctx context.Context, g model.Gap) error {
+	g.At = lk.now()
+	if err := lk.store.Gap(ctx, g); err != nil {
 		return err
 	}
-	m.metrics.gapRecords.WithLabelValues(m.opt.Link).Add(float64(g.To - g.From))
-	m.log.Warn("source offsets are skipped", "topic", g.Lane.Topic, "partition", g.Lane.Partition, "src_from", g.From, "src_to", g.To, "reason", g.Reason)
+	lk.metrics.gapRecords.WithLabelValues(lk.opt.Link).Add(float64(g.To - g.From))
+	lk.log.Warn("source offsets are skipped", "topic", g.Lane.Topic, "partition", g.Lane.Partition, "src_from", g.From, "src_to", g.To, "reason", g.Reason)
 	return nil
 }
 
 // inLedger reports whether a gap is recorded already: an operator accepted it, or it was written before a crash.
-func (m *Manager) inLedger(id model.Lane, from, to int64) bool {
-	st, ok := m.view.Lane(id)
+func (fs *fetchers) inLedger(id model.Lane, from, to int64) bool {
+	st, ok := fs.view.Lane(id)
 	return ok && slices.ContainsFunc(st.Gaps, func(g model.Gap) bool {
 		return g.Reason == byRetention && g.From <= from && g.To >= to
 	})

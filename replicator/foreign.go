@@ -30,20 +30,20 @@ type foreignState struct {
 	logged    bool
 }
 
-func (m *Manager) storesForeign() bool { return m.opt.Foreign != nil && !m.opt.Staging }
+func (mc *mirrorChecks) storesForeign() bool { return mc.opt.Foreign != nil && !mc.opt.Staging }
 
 // watchForeign checks the idle lanes and stores all findings, until ctx ends.
-func (m *Manager) watchForeign(ctx context.Context) {
-	for wait := foreignEvery; m.storesForeign() && pause.For(ctx, wait); {
-		lanes := m.all()
-		m.checkIdle(ctx, lanes)
-		m.storeForeign(ctx, lanes)
+func (mc *mirrorChecks) watchForeign(ctx context.Context) {
+	for wait := foreignEvery; mc.storesForeign() && pause.For(ctx, wait); {
+		lanes := mc.all()
+		mc.checkIdle(ctx, lanes)
+		mc.storeForeign(ctx, lanes)
 		wait = min(max(foreignEvery, time.Duration(len(lanes))*foreignPerLane), foreignAtMost)
 	}
 }
 
 // checkIdle reads the headers after the cursors of lanes whose mirror has grown without them.
-func (m *Manager) checkIdle(ctx context.Context, lanes []*lane) {
+func (mc *mirrorChecks) checkIdle(ctx context.Context, lanes []*lane) {
 	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), askTimeout)
 	defer cancel()
 	idle := make(map[kafka.Part]*lane)
@@ -56,17 +56,17 @@ func (m *Manager) checkIdle(ctx context.Context, lanes []*lane) {
 		return
 	}
 	var grown []kafka.Part
-	ends := m.dst.ListOffsets(ctx, slices.Collect(maps.Keys(idle)), kafka.AtEnd, false)
+	ends := mc.dst.ListOffsets(ctx, slices.Collect(maps.Keys(idle)), kafka.AtEnd, false)
 	for p, end := range ends {
 		if at, ok := idle[p].idleAt(); ok && end.Err == nil && end.Offset > at {
 			grown = append(grown, p)
 		}
 	}
-	if len(grown) == 0 || m.view.Barrier(ctx) != nil { // a successor stores its term before it writes
+	if len(grown) == 0 || mc.view.Barrier(ctx) != nil { // a successor stores its term before it writes
 		return
 	}
-	ours, held, starts := m.producers(), m.holds(), m.dst.ListOffsets(ctx, grown, kafka.AtStart, false)
-	logread.InRounds(ctx, nil, m.dst, m.atOnce, len(grown), func(i int, _, dst logread.Cluster) {
+	ours, held, starts := mc.producers(), mc.holds(), mc.dst.ListOffsets(ctx, grown, kafka.AtStart, false)
+	logread.InRounds(ctx, nil, mc.dst, mc.atOnce, len(grown), func(i int, _, dst logread.Cluster) {
 		p, l := grown[i], idle[grown[i]]
 		at, ok := l.idleAt()
 		if !ok || held.Final(l.id.Topic) {
@@ -76,7 +76,7 @@ func (m *Manager) checkIdle(ctx context.Context, lanes []*lane) {
 			if err != nil || ours[h.PID] && !h.Control() {
 				return // the next check tries again
 			}
-			m.foreignBatch(l, h)
+			mc.foreignBatch(l, h)
 		}
 	})
 }
@@ -89,19 +89,19 @@ func (l *lane) idleAt() (int64, bool) {
 }
 
 // foreignBatch reports a batch that the lane did not write.
-func (m *Manager) foreignBatch(l *lane, h batch.Header) {
+func (mc *mirrorChecks) foreignBatch(l *lane, h batch.Header) {
 	f := model.Foreign{From: h.BaseOffset, To: h.Next()}
 	if !h.Control() {
 		f.Records = int64(h.Count)
 	}
-	if n := m.noteForeign(l, f); n > 0 {
-		m.metrics.foreign.WithLabelValues(m.opt.Link, l.id.Topic).Add(float64(n))
+	if n := mc.noteForeign(l, f); n > 0 {
+		mc.metrics.foreign.WithLabelValues(mc.opt.Link, l.id.Topic).Add(float64(n))
 	}
 }
 
 // noteForeign keeps records for storeForeign, logs a lane's first ones, and returns how many are new to this process.
-func (m *Manager) noteForeign(l *lane, f model.Foreign) int64 {
-	if m.opt.Staging {
+func (mc *mirrorChecks) noteForeign(l *lane, f model.Foreign) int64 {
+	if mc.opt.Staging {
 		return 0
 	}
 	l.mu.Lock()
@@ -111,26 +111,26 @@ func (m *Manager) noteForeign(l *lane, f model.Foreign) int64 {
 	s.checkedTo, s.unstored = max(s.checkedTo, f.To), s.unstored.Join(f)
 	if f.Records > 0 && !s.logged {
 		s.logged = true
-		m.log.Warn("another producer wrote to a mirror topic", "topic", l.dstPart().Topic, "partition", l.id.Partition,
+		mc.log.Warn("another producer wrote to a mirror topic", "topic", l.dstPart().Topic, "partition", l.id.Partition,
 			"dst_from", f.From, "dst_to", f.To, "records", f.Records)
 	}
 	return f.Records
 }
 
 // notInspected counts offsets that could not be read as another producer's. They are not stored, since they may be markers.
-func (m *Manager) notInspected(l *lane, ranges []stretch, err error) {
-	if m.opt.Staging || len(ranges) == 0 {
+func (mc *mirrorChecks) notInspected(l *lane, ranges []stretch, err error) {
+	if mc.opt.Staging || len(ranges) == 0 {
 		return
 	}
 	for _, r := range ranges {
-		m.metrics.foreign.WithLabelValues(m.opt.Link, l.id.Topic).Add(float64(r.to - r.from))
+		mc.metrics.foreign.WithLabelValues(mc.opt.Link, l.id.Topic).Add(float64(r.to - r.from))
 	}
-	m.log.Debug("inspect target log", "lane", l.id.String(), "error", err)
+	mc.log.Debug("inspect target log", "lane", l.id.String(), "error", err)
 }
 
 // storeForeign passes what was found in lanes to Options.Foreign. After an error the next call passes it again.
-func (m *Manager) storeForeign(ctx context.Context, lanes []*lane) {
-	if !m.storesForeign() {
+func (mc *mirrorChecks) storeForeign(ctx context.Context, lanes []*lane) {
+	if !mc.storesForeign() {
 		return
 	}
 	found := make(map[model.Lane]model.Foreign)
@@ -146,8 +146,8 @@ func (m *Manager) storeForeign(ctx context.Context, lanes []*lane) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	if err := m.opt.Foreign(ctx, found); err != nil {
-		m.log.Debug("store other producers' records", "error", err)
+	if err := mc.opt.Foreign(ctx, found); err != nil {
+		mc.log.Debug("store other producers' records", "error", err)
 		return
 	}
 	for _, l := range lanes {

@@ -180,16 +180,16 @@ const (
 
 // watchEnds lists the source's offsets for lanes that do not fetch, so that their lag is seen to grow. Offsets that cannot be
 // listed become unknown rather than stale.
-func (m *Manager) watchEnds(ctx context.Context) {
-	replaced, _ := m.Replaced()
+func (fs *fetchers) watchEnds(ctx context.Context) {
+	replaced := fs.source.replacement()
 	deaf := make(map[kafka.Part]*lane)
 	var parts []kafka.Part
-	now := m.now()
-	for _, l := range m.all() {
+	now := fs.now()
+	for _, l := range fs.all() {
 		switch {
 		case !l.needsEnds(now):
 		case replaced != nil: // its offsets mean other records
-			l.forgetEnds(m.now())
+			l.forgetEnds(fs.now())
 		default:
 			deaf[l.srcPart()] = l
 			parts = append(parts, l.srcPart())
@@ -200,12 +200,12 @@ func (m *Manager) watchEnds(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), askTimeout)
 	defer cancel()
-	logs, stable := logread.ListBounds(ctx, m.src, parts), m.src.ListOffsets(ctx, parts, kafka.AtEnd, true)
+	logs, stable := logread.ListBounds(ctx, fs.src, parts), fs.src.ListOffsets(ctx, parts, kafka.AtEnd, true)
 	for p, l := range deaf {
 		if logs[p].Err == nil && stable[p].Err == nil {
-			l.noteEnds(logs[p].Start, stable[p].Offset, logs[p].End, m.now())
+			l.noteEnds(logs[p].Start, stable[p].Offset, logs[p].End, fs.now())
 		} else {
-			l.forgetEnds(m.now())
+			l.forgetEnds(fs.now())
 		}
 	}
 }

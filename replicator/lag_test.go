@@ -199,7 +199,7 @@ func TestWatchEnds_LaneThatMayNotRead(t *testing.T) {
 	l.observe(0, 100, 100, m.now())
 	l.landing.cursor.Src = 100
 	pass(time.Hour)
-	if m.watchEnds(t.Context()); src.asked != 0 {
+	if m.fetchers.watchEnds(t.Context()); src.asked != 0 {
 		t.Fatal("the source is asked for an idle lane's ends, which its fetch session would tell")
 	}
 	shows := func(what string, state model.State, readable int64, lag time.Duration) {
@@ -213,18 +213,18 @@ func TestWatchEnds_LaneThatMayNotRead(t *testing.T) {
 	l.sourceTrouble(model.ReasonNotAuthorized, "no READ")
 	pass(11 * time.Second)
 	src.end = 130
-	m.watchEnds(t.Context())
+	m.fetchers.watchEnds(t.Context())
 	pass(time.Minute)
 	shows("DESCRIBE is left", model.StateRetrying, 130, time.Minute)
 	src.err = kerr.TopicAuthorizationFailed
-	m.watchEnds(t.Context())
+	m.fetchers.watchEnds(t.Context())
 	shows("nothing is left", model.StateRetrying, -1, time.Minute)
 	src.err = nil
-	m.watchEnds(t.Context())
+	m.fetchers.watchEnds(t.Context())
 	shows("DESCRIBE is back", model.StateRetrying, 130, time.Minute)
 	src.err = kerr.NotLeaderForPartition
 	pass(lookEach)
-	m.watchEnds(t.Context())
+	m.fetchers.watchEnds(t.Context())
 	shows("a moment without leader", model.StateRetrying, 130, time.Minute+lookEach)
 	l.observe(0, 130, 130, m.now())
 	shows("READ is back", model.StateCopying, 130, time.Minute+lookEach)
@@ -240,7 +240,7 @@ func TestWatchEnds_IdleLaneWithoutEnds(t *testing.T) {
 	l.observe(0, 100, 100, m.now())
 	pass(time.Minute)
 	l.forgetEnds(m.now())
-	m.watchEnds(t.Context())
+	m.fetchers.watchEnds(t.Context())
 	if s := l.status(m.now()); s.Readable != 100 {
 		t.Errorf("readable up to %d, want 100", s.Readable)
 	}
@@ -254,9 +254,9 @@ func TestWatchEnds_OtherSourceTellsNothing(t *testing.T) {
 	m.view = offsetsync.NewView(statelog.New(m.opt.Target, "dr", statelog.Options{}))
 	l.opening.n = 1
 	l.observe(0, 100, 100, m.now())
-	m.replaced("another cluster answers")
+	m.source.replaced("another cluster answers")
 	pass(time.Minute)
-	m.watchEnds(t.Context())
+	m.fetchers.watchEnds(t.Context())
 	if s := l.status(m.now()); s.Readable != -1 || src.asked != 0 {
 		t.Errorf("readable up to %d, asked %d times", s.Readable, src.asked)
 	}

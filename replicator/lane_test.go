@@ -48,7 +48,7 @@ func newOpenLane(t *testing.T) (*Manager, *lane, *sender) {
 	l := newLane(m, Assignment{Lane: model.Lane{Link: "dr", Topic: "orders"}, Identity: model.Identity{DstTopic: "orders"}}, m.now())
 	m.lanes[l.id] = l
 	l.begin(offsetsync.Opening{N: 1, Term: testTerm, Origin: model.Cursor{Src: 100, Dst: 10, SrcEpoch: -1}})
-	return m, l, &sender{m: m}
+	return m, l, &sender{pool: m.senders}
 }
 
 // feed prepares batches of the given record counts at consecutive source offsets, stamped with the present time.
@@ -146,7 +146,7 @@ func TestLane_WindowIsOneUntilTheFirstAnswer(t *testing.T) {
 func TestLane_WindowIsOneWhileTheProducerMayBeForgotten(t *testing.T) {
 	t.Parallel()
 	m, l, s := newOpenLane(t)
-	m.producerExpiry = time.Hour
+	m.senders.producerExpiry = time.Hour
 	feed(t, l, 100, 1, 1, 1, 1)
 	o := l.take(s)
 	o.maxTS = m.now().Add(-31 * time.Minute).UnixMilli()
@@ -333,7 +333,7 @@ func TestLater_LeavesAnOpenLaneAlone(t *testing.T) {
 	t.Parallel()
 	m, l, _ := newOpenLane(t)
 	l.observe(0, 100, 100, m.now()) // its source answers
-	m.later(l, model.ReasonSuperseded, "another start of the lane was stored first")
+	m.opener.later(l, model.ReasonSuperseded, "another start of the lane was stored first")
 	if !l.fault.since.IsZero() {
 		t.Fatalf("an open lane shows %+v", l.fault.cause)
 	}
@@ -342,7 +342,7 @@ func TestLater_LeavesAnOpenLaneAlone(t *testing.T) {
 func TestLane_UnknownOutcomeOfOldRecordsNeedsANewTerm(t *testing.T) {
 	t.Parallel()
 	m, l, s := newOpenLane(t)
-	m.producerExpiry = time.Hour
+	m.senders.producerExpiry = time.Hour
 	feed(t, l, 100, 1, 1)
 	o := l.take(s)
 	o.maxTS = m.now().Add(-2 * time.Hour).UnixMilli()
@@ -374,7 +374,7 @@ func TestLane_RefusalStopsOnlyBehindWhatWasGood(t *testing.T) {
 func TestLane_OneSenderAtATime(t *testing.T) {
 	t.Parallel()
 	m, l, a := newOpenLane(t)
-	b := &sender{m: m}
+	b := &sender{pool: m.senders}
 	feed(t, l, 100, 1, 1, 1)
 	l.settle(l.take(a), 10, nil)
 	o := l.take(a)

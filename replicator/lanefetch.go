@@ -92,7 +92,7 @@ func (l *lane) accept(c chunk) {
 	// A lane asks for more only when it got much, so that a quiet one's entry in the fetch session does not change. It always has
 	// room for a batch like its last: a broker exceeds the limit only for the first partition of a response.
 	l.fetch.maxBytes = int32(min(max(min(max(flow.LaneFetch, 4*size), l.m.load.FetchSize()), largest+largest/4), 1<<29))
-	l.m.prepareQ.push(l)
+	l.m.preparers.queue.push(l)
 }
 
 // current reports whether a fetch of that generation is still wanted.

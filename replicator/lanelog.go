@@ -28,31 +28,31 @@ type event struct {
 type logLimiter = loglimit.Limiter[event]
 
 // logLimited logs an event with a lane's attributes, or only counts it.
-func (m *Manager) logLimited(e event, attrs ...any) {
-	if m.logLimit.Count(e, m.now()) <= logBurst {
-		m.log.Log(context.Background(), e.level, e.msg, attrs...) //nolint:sloglint // the event's message is a constant at every call
+func (lk *link) logLimited(e event, attrs ...any) {
+	if lk.logLimit.Count(e, lk.now()) <= logBurst {
+		lk.log.Log(context.Background(), e.level, e.msg, attrs...) //nolint:sloglint // the event's message is a constant at every call
 	}
 }
 
 // logSuppressed logs the counts of bursts that started before a time.
-func (m *Manager) logSuppressed(before time.Time) {
-	ended := m.logLimit.Expire(before)
+func (lk *link) logSuppressed(before time.Time) {
+	ended := lk.logLimit.Expire(before)
 	byText := func(a, b event) int { return cmp.Or(cmp.Compare(a.msg, b.msg), cmp.Compare(a.value, b.value)) }
 	for _, e := range slices.SortedFunc(maps.Keys(ended), byText) {
 		if more := ended[e] - logBurst; more > 0 {
-			m.log.Log(context.Background(), e.level, e.msg, "more", more, e.key, e.value) //nolint:sloglint // as above
+			lk.log.Log(context.Background(), e.level, e.msg, "more", more, e.key, e.value) //nolint:sloglint // as above
 		}
 	}
 }
 
-func (m *Manager) logState(l *lane, from model.State) {
+func (l *lane) logStateLocked(from model.State) {
 	attrs := []any{"topic", l.id.Topic, "partition", l.id.Partition, "state", l.state, "was", from,
 		"src_next", l.landing.cursor.Src, "dst_next", l.landing.cursor.Dst}
 	if l.reason != model.ReasonNone {
 		attrs = append(attrs, "reason", l.reason, "detail", l.detail, "remedy", l.remedyLocked())
 	}
 	tell := func(level slog.Level, msg string) {
-		m.logLimited(event{level, msg, "reason", string(l.reason)}, attrs...)
+		l.m.logLimited(event{level, msg, "reason", string(l.reason)}, attrs...)
 	}
 	switch {
 	case l.phase.stopped():
@@ -64,6 +64,6 @@ func (m *Manager) logState(l *lane, from model.State) {
 	case from == model.StateRetrying:
 		tell(slog.LevelInfo, "lane recovered")
 	default:
-		m.log.Debug("lane state", attrs...)
+		l.m.log.Debug("lane state", attrs...)
 	}
 }

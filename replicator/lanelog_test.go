@@ -11,7 +11,7 @@ func TestLogLimiter_TellsAFewAndTheNumberOfTheRest(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	begin := time.Unix(1_000, 0)
-	m := &Manager{log: slog.New(slog.NewTextHandler(&out, nil)), now: func() time.Time { return begin }}
+	m := &link{log: slog.New(slog.NewTextHandler(&out, nil)), now: func() time.Time { return begin }}
 	lost := event{slog.LevelError, "lane stopped", "reason", "target_lost"}
 	for range 40 {
 		m.logLimited(lost)

@@ -113,7 +113,7 @@ func (l *lane) restartLocked() {
 		l.control.intent.waits = false
 	}
 	l.startLocked()
-	l.m.openQ.push(l)
+	l.m.opener.openQ.push(l)
 }
 
 // resumeLocked restarts a lane that has nothing in flight, unless its topic is paused. A pause is visible here once it is durable,
@@ -150,7 +150,7 @@ func (l *lane) begin(o offsetsync.Opening) {
 	l.phase = phaseCopying
 	l.healthyLocked(l.m.now())
 	l.mu.Unlock()
-	l.m.place(l)
+	l.m.fetchers.place(l)
 }
 
 // needRepairLocked, needReopenLocked and fencedLocked make a phase due. The caller then calls proceedLocked.
@@ -182,13 +182,13 @@ func (l *lane) proceedLocked() {
 	case phaseRepairDue:
 		l.phase, l.send.queue, l.send.failed = phaseRepairing, append(l.send.failed, l.send.queue...), nil
 		if !l.recheck.queued { // otherwise the check queues it
-			l.queueLocked(l.m.repairQ)
+			l.queueLocked(l.m.opener.repairQ)
 		}
 	case phaseReopenDue, phaseFenced:
 		l.opening.unsealed, l.opening.termAbove, l.opening.checkOwner = true, l.opening.term.N, l.phase == phaseFenced
 		l.dropBuffersLocked()
 		l.enterLocked(phaseOpening, model.StateOpening, model.ReasonNone, "")
-		l.queueLocked(l.m.openQ)
+		l.queueLocked(l.m.opener.openQ)
 	case phaseStopDue:
 		l.stoppedLocked()
 	case phaseWaiting, phaseOpening, phaseCopying, phaseRepairing, phaseStopped, phasePaused, phaseClosed:
@@ -325,5 +325,5 @@ func (l *lane) setStateLocked(s model.State, r model.Reason, detail string, now 
 	}
 	from := l.state
 	l.state, l.reason, l.detail, l.since, l.skipTo = s, r, detail, now, 0
-	l.m.logState(l, from)
+	l.logStateLocked(from)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"lockstep/internal/kafka"
@@ -72,6 +73,13 @@ type Adopting struct {
 	CheckEmpty bool
 	// Patience is how long such a lane waits for the other program to stop; 0 is without limit.
 	Patience time.Duration
+}
+
+// matcher runs the matches of a link.
+type matcher struct {
+	*link
+	slots           chan struct{} // holds an element for each comparison that runs
+	uncheckedLogged atomic.Bool   // see noteUnchecked
 }
 
 // matchJob is one match of a lane.
@@ -146,20 +154,20 @@ func (j *matchJob) showLocked(s model.State, r model.Reason, activity string) {
 	}
 }
 
-// startMatches runs jobs in the background. They share the requests that check their targets.
-func (m *Manager) startMatches(jobs []*matchJob) {
+// start runs jobs in the background. They share the requests that check their targets.
+func (mt *matcher) start(jobs []*matchJob) {
 	if len(jobs) == 0 {
 		return
 	}
-	m.spawn(func(ctx context.Context) {
-		for jobs = m.prepareMatches(ctx, jobs); len(jobs) > 0 && m.pause(ctx, matchRetry); {
-			jobs = m.prepareMatches(ctx, jobs)
+	mt.spawn(func(ctx context.Context) {
+		for jobs = mt.prepare(ctx, jobs); len(jobs) > 0 && mt.pause(ctx, matchRetry); {
+			jobs = mt.prepare(ctx, jobs)
 		}
 	})
 }
 
-// prepareMatches starts the comparison of the jobs whose target is ready, and returns those that wait.
-func (m *Manager) prepareMatches(ctx context.Context, jobs []*matchJob) (waiting []*matchJob) {
+// prepare starts the comparison of the jobs whose target is ready, and returns those that wait.
+func (mt *matcher) prepare(ctx context.Context, jobs []*matchJob) (waiting []*matchJob) {
 	var reqs []MatchRequest
 	jobs = slices.DeleteFunc(jobs, func(j *matchJob) bool {
 		if !j.wanted() {
@@ -172,7 +180,7 @@ func (m *Manager) prepareMatches(ctx context.Context, jobs []*matchJob) (waiting
 	if len(jobs) == 0 {
 		return nil
 	}
-	for i, p := range m.opt.Adopting.Prepare(ctx, reqs) {
+	for i, p := range mt.opt.Adopting.Prepare(ctx, reqs) {
 		switch j := jobs[i]; {
 		case ctx.Err() != nil:
 			return nil
@@ -181,8 +189,8 @@ func (m *Manager) prepareMatches(ctx context.Context, jobs []*matchJob) (waiting
 		case p.Err == nil:
 			j.noteUnchecked(p.Unchecked)
 			j.show(model.StateOpening, model.ReasonNone, comparingRecords)
-			m.spawn(func(ctx context.Context) { m.runMatch(ctx, j, p.Run) })
-		case m.waitsOut(j, p.Err):
+			mt.spawn(func(ctx context.Context) { mt.runMatch(ctx, j, p.Run) })
+		case mt.waitsOut(j, p.Err):
 			j.show(model.StateRetrying, model.ReasonNotEmpty, p.Err.Error())
 			waiting = append(waiting, j)
 		default:
@@ -194,7 +202,7 @@ func (m *Manager) prepareMatches(ctx context.Context, jobs []*matchJob) (waiting
 
 // noteUnchecked keeps a warning for the job's order, and logs the link's first one.
 func (j *matchJob) noteUnchecked(text string) {
-	if m := j.lane.m; text != "" && !m.uncheckedLogged.Swap(true) {
+	if m := j.lane.m; text != "" && !m.matcher.uncheckedLogged.Swap(true) {
 		m.log.Warn("adopting without a check", "detail", text)
 	}
 	j.lane.mu.Lock()
@@ -203,8 +211,8 @@ func (j *matchJob) noteUnchecked(text string) {
 }
 
 // waitsOut reports whether a job is prepared again after an error.
-func (m *Manager) waitsOut(j *matchJob, err error) bool {
-	waited, patience := m.now().Sub(j.began), m.opt.Adopting.Patience
+func (mt *matcher) waitsOut(j *matchJob, err error) bool {
+	waited, patience := mt.now().Sub(j.began), mt.opt.Adopting.Patience
 	if !j.automatic {
 		return errors.Is(err, ErrOpenTransaction) && waited < TransactionPatience
 	}
@@ -221,32 +229,32 @@ func endsMatch(err error) bool {
 }
 
 // runMatch compares a lane when its turn has come, and gives up if the lane is paused or moves to another node.
-func (m *Manager) runMatch(ctx context.Context, j *matchJob, run func(context.Context) (Match, error)) {
+func (mt *matcher) runMatch(ctx context.Context, j *matchJob, run func(context.Context) (Match, error)) {
 	select {
-	case m.matchSlots <- struct{}{}:
+	case mt.slots <- struct{}{}:
 	case <-ctx.Done():
 		return
 	}
 	watched, cancel := context.WithCancel(ctx)
 	defer cancel()
-	m.spawn(func(context.Context) {
-		for j.wanted() && m.pause(watched, time.Second) {
+	mt.spawn(func(context.Context) {
+		for j.wanted() && mt.pause(watched, time.Second) {
 		}
 		cancel()
 	})
 	match, err := run(watched)
-	<-m.matchSlots
+	<-mt.slots
 	var it *intent
 	if err == nil && j.automatic && j.wanted() {
-		it, err = m.storeMatch(watched, j.req, match)
+		it, err = mt.storeMatch(watched, j.req, match)
 	}
 	switch {
 	case ctx.Err() != nil:
 	case it != nil:
 		j.handToOpener(it)
-	case err != nil && j.wanted() && j.automatic && m.waitsOut(j, err):
+	case err != nil && j.wanted() && j.automatic && mt.waitsOut(j, err):
 		j.show(model.StateRetrying, model.ReasonNotEmpty, err.Error())
-		m.after(matchRetry, func() { m.startMatches([]*matchJob{j}) })
+		mt.after(matchRetry, func() { mt.start([]*matchJob{j}) })
 	default:
 		j.end(match, err)
 	}
@@ -273,7 +281,7 @@ func (j *matchJob) handToOpener(it *intent) {
 	if j.wantedLocked() {
 		it.automatic = true
 		l.control.match, l.control.intent = nil, it
-		l.m.openQ.push(l)
+		l.m.opener.openQ.push(l)
 	}
 }
 
@@ -292,8 +300,8 @@ func (l *lane) remedyLocked() string {
 }
 
 // logAdopted logs a lane's match, with one line for each kind of note. It is not limited, since nothing else keeps the notes.
-func (m *Manager) logAdopted(id model.Lane, match model.Match) {
-	log := m.log.With("topic", id.Topic, "partition", id.Partition)
+func (op *opener) logAdopted(id model.Lane, match model.Match) {
+	log := op.log.With("topic", id.Topic, "partition", id.Partition)
 	log.Info("lane adopted", "src_next", match.ResumeAt, "dst_next", match.TargetEnd, "mapped_from", match.MappedFrom, "bytes_read", match.BytesRead)
 	var texts []string
 	for i, n := range match.Notes {

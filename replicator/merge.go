@@ -2,6 +2,7 @@ package replicator
 
 import (
 	"context"
+	"log/slog"
 	"runtime/debug"
 	"slices"
 
@@ -34,7 +35,7 @@ func (l *lane) mergeRuleLocked() (merge.Rule, bool) {
 	now := l.m.now()
 	largest, zstd := l.largestMergedLocked()
 	return merge.Inputs{
-		Window: window, RoundTrip: l.m.load.Target.RoundTrip(), Busy: l.m.load.Busy.Load(), Cores: l.m.cores, Largest: int64(largest), LargestZstd: int64(zstd),
+		Window: window, RoundTrip: l.m.load.Target.RoundTrip(), Busy: l.m.load.Busy.Load(), Cores: l.m.mergers.cores, Largest: int64(largest), LargestZstd: int64(zstd),
 		Throttled: l.send.via != nil && l.send.via.throttle.Recent(now) > 0,
 		Losing:    l.load.losing && l.throttledLocked(now) == "", LosingRate: l.load.losingRate,
 	}.Rule(), largest > 0
@@ -117,7 +118,7 @@ func (l *lane) startMergeLocked(parts []*outgoing) *outgoing {
 	o := spanning(parts)
 	o.parts = slices.Clone(parts)
 	l.send.merges = append(l.send.merges, o)
-	l.m.mergeQ.push(l)
+	l.m.mergers.queue.push(l)
 	return o
 }
 
@@ -132,10 +133,18 @@ func spanning(parts []*outgoing) *outgoing {
 	return o
 }
 
-// runMerger does merges, one lane's after another's. Several run side by side, also on one lane.
-func (m *Manager) runMerger(ctx context.Context) {
+// mergers does the merges that lanes have queued.
+type mergers struct {
+	queue  *queue
+	codecs *batch.Codecs // decode no more than one merge may hold
+	cores  int           // that merges may use
+	log    *slog.Logger
+}
+
+// serve does merges, one lane's after another's. Several run side by side, also on one lane.
+func (ms *mergers) serve(ctx context.Context) {
 	for ctx.Err() == nil {
-		if l, ok := m.mergeQ.wait(ctx); ok {
+		if l, ok := ms.queue.wait(ctx); ok {
 			l.mergeNext()
 		}
 	}
@@ -153,7 +162,7 @@ type mergeJob struct {
 func (l *lane) mergeNext() bool {
 	job, ok := l.takeMerge()
 	if ok {
-		l.finishMerge(job, l.merge(job))
+		l.finishMerge(job, l.m.mergers.join(l.id, job))
 		failpoint.Pass("after_merge")
 	}
 	return ok
@@ -167,7 +176,7 @@ func (l *lane) takeMerge() (mergeJob, bool) {
 	}
 	o := l.send.merges[0]
 	if l.send.merges = slices.Delete(l.send.merges, 0, 1); len(l.send.merges) > 0 {
-		l.m.mergeQ.push(l)
+		l.m.mergers.queue.push(l)
 	}
 	job := mergeJob{standIn: o, gen: l.gen, raws: make([][]byte, len(o.parts)), limits: l.m.limitsNow(l.limits)}
 	if job.limits.MaxBytes, job.limits.ZstdBytes = l.largestMergedLocked(); job.limits.MaxBytes == 0 { // turned off since the merge was queued
@@ -180,15 +189,15 @@ func (l *lane) takeMerge() (mergeJob, bool) {
 	return job, true
 }
 
-// merge does a job outside of the lane's lock.
-func (l *lane) merge(job mergeJob) (results []merge.Result) {
+// join does a lane's job outside of its lock.
+func (ms *mergers) join(id model.Lane, job mergeJob) (results []merge.Result) {
 	defer func() {
 		if r := recover(); r != nil {
-			l.m.log.Error("merging panicked, so the batches are sent as they are; please report this bug", "lane", l.id.String(),
+			ms.log.Error("merging panicked, so the batches are sent as they are; please report this bug", "lane", id.String(),
 				"panic", phrase.Panic(r), "stack", string(debug.Stack()))
 		}
 	}()
-	return merge.Join(l.m.mergeCodecs, job.raws, job.limits)
+	return merge.Join(ms.codecs, job.raws, job.limits)
 }
 
 // finishMerge replaces the merge's placeholder with the results, unless the lane dropped its buffers meanwhile.
@@ -214,7 +223,7 @@ func (l *lane) finishMerge(job mergeJob, results []merge.Result) {
 	at := slices.Index(l.send.queue, job.standIn)
 	l.send.queue = slices.Replace(l.send.queue, at, at+1, done...)
 	if at == 0 {
-		l.m.wakeSender(l)
+		l.m.senders.wake(l)
 	}
 }
 

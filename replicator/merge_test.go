@@ -43,7 +43,7 @@ func sendAll(l *lane, s *sender) (sent []*outgoing) {
 func TestMerge_NothingWithoutABacklog(t *testing.T) {
 	t.Parallel()
 	m, l, s := provenLane(t)
-	m.mergeCodecs = nil // any decoding panics
+	m.mergers.codecs = nil // any decoding panics
 	feed(t, l, 101, ones(maxInFlight)...)
 	if sent := takeAll(l, s); len(sent) != maxInFlight || len(l.send.merges) > 0 {
 		t.Fatalf("sent %d batches at once with %d merges waiting, want all %d as they came", len(sent), len(l.send.merges), maxInFlight)
@@ -141,7 +141,7 @@ func TestMerge_StaysWithinWhatTheTargetAccepts(t *testing.T) {
 		jobs = append(jobs, job)
 	}
 	for _, job := range slices.Backward(jobs) { // workers finish in any order
-		l.finishMerge(job, l.merge(job))
+		l.finishMerge(job, l.m.mergers.join(l.id, job))
 	}
 	next := int64(1)
 	for o := takeMerged(l, s); o != nil; o = takeMerged(l, s) {
@@ -204,7 +204,7 @@ func TestMerge_ResultForDroppedBuffersIsVoid(t *testing.T) {
 		t.Fatal("no merge waits")
 	}
 	l.begin(offsetsync.Opening{N: 2, Term: testTerm, Origin: l.landing.cursor})
-	l.finishMerge(job, l.merge(job))
+	l.finishMerge(job, l.m.mergers.join(l.id, job))
 	if len(l.send.queue) > 0 || l.load.held != 0 || m.budget.Used() != 0 {
 		t.Fatalf("%d batches wait; the lane holds %d bytes, the budget %d", len(l.send.queue), l.load.held, m.budget.Used())
 	}

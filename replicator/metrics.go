@@ -79,11 +79,6 @@ func (m *Metrics) Forget(link string) {
 	m.rebuilt.DeletePartialMatch(of)
 }
 
-// landed counts an acknowledged batch.
-func (m *Manager) landed(o *outgoing) {
-	m.delay.Observe(m.now().Sub(o.fetched).Seconds())
-}
-
 // Collector reads the lanes' figures when they are scraped, so that copying pays nothing for them.
 type Collector struct {
 	links   func() []LinkStatus

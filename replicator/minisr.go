@@ -24,10 +24,10 @@ const (
 
 // watchISRs finds out whether lanes wait for a partition that is below min.insync.replicas. Produce responses do not say which
 // replicas are missing, and a leader that cannot shrink its ISR sends none at all.
-func (m *Manager) watchISRs(ctx context.Context) {
+func (ss *senders) watchISRs(ctx context.Context) {
 	waits, topics := make(map[*lane][]kafka.Part), make(map[string]bool)
-	now := m.now()
-	for _, l := range m.all() {
+	now := ss.now()
+	for _, l := range ss.all() {
 		for _, p := range l.awaitedParts(now) {
 			waits[l], topics[p.Topic] = append(waits[l], p), true
 		}
@@ -38,8 +38,8 @@ func (m *Manager) watchISRs(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, isrTimeout)
 	defer cancel()
 	// Without metadata nothing is found: an earlier finding must not hide that the cluster is gone.
-	meta, _ := m.opt.Target.Metadata(ctx, slices.Collect(maps.Keys(topics))...)
-	minISR := m.minISRs(ctx, meta)
+	meta, _ := ss.opt.Target.Metadata(ctx, slices.Collect(maps.Keys(topics))...)
+	minISR := ss.minISRs(ctx, meta)
 	for l, parts := range waits {
 		text := ""
 		for _, p := range parts {
@@ -69,7 +69,7 @@ func (l *lane) awaitedParts(now time.Time) (parts []kafka.Part) {
 }
 
 // minISRs returns min.insync.replicas of the topics that have a replica out of sync, as far as it can be read.
-func (m *Manager) minISRs(ctx context.Context, meta kafka.Meta) map[string]int {
+func (ss *senders) minISRs(ctx context.Context, meta kafka.Meta) map[string]int {
 	var topics []string
 	broker := kafka.AnyBroker
 	for name, t := range meta.Topics {
@@ -77,7 +77,7 @@ func (m *Manager) minISRs(ctx context.Context, meta kafka.Meta) map[string]int {
 			topics, broker = append(topics, name), t.Parts[i].Leader // unlike any broker, it is not one of those that are missing
 		}
 	}
-	described, _ := m.opt.Target.DescribeTopics(ctx, broker, topics, keyMinISR) // without it the broker's own error stays
+	described, _ := ss.opt.Target.DescribeTopics(ctx, broker, topics, keyMinISR) // without it the broker's own error stays
 	out := make(map[string]int, len(described))
 	for _, d := range described {
 		value, _ := d.Value(keyMinISR)

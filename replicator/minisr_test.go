@@ -66,7 +66,7 @@ func TestLane_NamesTheBrokersOutOfSync(t *testing.T) {
 		t.Errorf("with enough replicas: %s", text)
 	}
 	m, l, pass := clocked(t)
-	s := &sender{m: m}
+	s := &sender{pool: m.senders}
 	l.healthyLocked(m.now()) // it has no source here
 	feed(t, l, 100, 1)
 	o := l.take(s)
@@ -105,7 +105,7 @@ func TestLane_RetriesWhileItsJumpsAreNotStored(t *testing.T) {
 	feed(t, l, 110, 1)
 	after(retryingAfter - time.Second)
 	l.planStored(first)
-	l.settle(l.take(&sender{m: m}), 10, nil)
+	l.settle(l.take(&sender{pool: m.senders}), 10, nil)
 	second := l.takePlan()
 	if got := after(retryingAfter - time.Second); got.State != model.StateCopying {
 		t.Errorf("after two slow writes the lane is %s %s", got.State, got.Reason)
@@ -114,7 +114,7 @@ func TestLane_RetriesWhileItsJumpsAreNotStored(t *testing.T) {
 		t.Errorf("while a write hangs the lane is %s %s", got.State, got.Reason)
 	}
 	l.planStored(second)
-	l.settle(l.take(&sender{m: m}), 11, nil)
+	l.settle(l.take(&sender{pool: m.senders}), 11, nil)
 	if got := after(time.Minute); got.State != model.StateCopying {
 		t.Errorf("after the write the lane is %s %s: %s", got.State, got.Reason, got.Detail)
 	}

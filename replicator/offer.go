@@ -41,19 +41,19 @@ func (m *Manager) Offer(as []Assignment) {
 			fresh = append(fresh, l)
 		}
 	}
-	m.enterAll(fresh)
+	m.opener.enterAll(fresh)
 	m.outnumbered(as)
 }
 
 // enterAll queues lanes for the opener together, so that the lanes of one broker share their requests.
-func (m *Manager) enterAll(lanes []*lane) {
+func (op *opener) enterAll(lanes []*lane) {
 	for _, l := range lanes {
 		l.mu.Lock()
 		l.control.wasOffered = true
 		l.startLocked()
 		l.mu.Unlock()
 	}
-	m.openQ.push(lanes...)
+	op.openQ.push(lanes...)
 }
 
 // offer applies a new offer of a known lane.
@@ -119,9 +119,9 @@ func (l *lane) assignment() uint64 {
 }
 
 // dropOutranked gives up lanes that a worker of a later assignment has opened, and returns the others.
-func (m *Manager) dropOutranked(_ context.Context, es []*entry) (ok []*entry) {
+func (op *opener) dropOutranked(_ context.Context, es []*entry) (ok []*entry) {
 	for _, e := range es {
-		if e.found && e.lane.outrankedBy(e.state.Opening, m.opt.Owner) {
+		if e.found && e.lane.outrankedBy(e.state.Opening, op.opt.Owner) {
 			e.lane.giveUp()
 			continue
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"lockstep/internal/base/failpoint"
@@ -26,107 +25,40 @@ const (
 	askTimeout = 15 * time.Second
 )
 
-// runOpener establishes the positions of lanes: those that enter, and those whose last batches have an unknown
-// outcome. Lanes of one target broker go together, and each broker has a worker of its own, so that a broker that hangs
-// delays no lane of another.
-func (m *Manager) runOpener(ctx context.Context, q *queue, work func(context.Context, []*lane)) {
-	var running sync.WaitGroup
-	defer running.Wait()
-	brokers := make(map[int32]*queue)
-	for {
-		first, ok := q.wait(ctx)
-		if !ok {
-			return
-		}
-		for broker, lanes := range m.byTargetLeader(q, append([]*lane{first}, q.drain()...)) {
-			bq, ok := brokers[broker]
-			if !ok {
-				bq = newQueue()
-				brokers[broker] = bq
-				running.Go(func() { m.openAt(ctx, bq, work) })
-			}
-			bq.push(lanes...)
-		}
-	}
-}
+// opener finds where lanes resume, stores that and starts them. It also repairs lanes whose last batches have an unknown outcome.
+type opener struct {
+	*link
+	source  *sourceGuard
+	matcher *matcher
+	mirrors *mirrorChecks
+	slicer  *slicer
+	drainer *drainer
 
-// openAt works through one broker's lanes.
-func (m *Manager) openAt(ctx context.Context, q *queue, work func(context.Context, []*lane)) {
-	for {
-		first, ok := q.wait(ctx)
-		if !ok {
-			return
-		}
-		lanes := append([]*lane{first}, q.drain()...)
-		slices.SortFunc(lanes, compareLanes) // metadata is requested by topic, so a group should span few topics
-		for group := range slices.Chunk(lanes, openGroup) {
-			m.opening.Add(1)
-			work(kafka.SkipSilent(ctx), group) // the group may have lanes of a source broker that hangs
-			m.opening.Add(-1)
-		}
-	}
-}
-
-// byTargetLeader groups lanes by the broker that leads their target partition. A lane whose leader is not known comes
-// up again, together with others, when leaders change.
-func (m *Manager) byTargetLeader(q *queue, lanes []*lane) map[int32][]*lane {
-	at := make(map[int32][]*lane)
-	for _, l := range lanes {
-		if l.stillRefused() {
-			continue
-		}
-		if leader, ok := m.leaderOrPark(l, q); ok {
-			at[leader.Broker] = append(at[leader.Broker], l)
-		}
-	}
-	return at
-}
-
-// parked is a lane that waits for a leader, and the queue that it goes back to. It may wait for several.
-type parked struct {
-	lane  *lane
-	queue *queue
-}
-
-// leaderOrPark looks up a lane's target leader; without one, the lane comes back to q when leaders change.
-func (m *Manager) leaderOrPark(l *lane, q *queue) (kafka.Leader, bool) {
-	m.sendMu.Lock()
-	leader, ok := m.dstLeaders.Lookup(l.dstPart())
-	if !ok {
-		m.unled[parked{l, q}] = struct{}{}
-	}
-	m.sendMu.Unlock()
-	if !ok {
-		m.knowUnsealed(l)
-		if reason, detail := l.missingLeader(m.dstLeaders, l.dstPart(), "target"); detail != "" {
-			l.trouble(reason, detail)
-		}
-	}
-	return leader, ok
+	openQ, repairQ *queue
 }
 
 // later queues a lane again for opening or repair, after a backoff.
-func (m *Manager) later(l *lane, r model.Reason, detail string) {
+func (op *opener) later(l *lane, r model.Reason, detail string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.mayOpenLocked() && l.phase != phaseRepairing { // a drain waits for a repair
 		return
 	}
 	l.fault.attempts++
-	l.troubleLocked(r, detail, m.now())
+	l.troubleLocked(r, detail, op.now())
 	backoff := newBackoff()
 	if l.fault.cause.reason == model.ReasonUnsealed {
 		backoff.Max = sealMost
 	}
-	q := m.openQ
+	q := op.openQ
 	if l.phase == phaseRepairing {
-		q = m.repairQ
+		q = op.repairQ
 	}
-	m.dstLeaders.Stale(l.dstPart(), -1)
-	m.after(backoff.Delay(l.fault.attempts), func() { q.push(l) })
+	op.dstLeaders.Stale(l.dstPart(), -1)
+	op.after(backoff.Delay(l.fault.attempts), func() { q.push(l) })
 }
 
-func (m *Manager) laterErr(l *lane, what string, err error) {
+func (op *opener) laterErr(l *lane, what string, err error) {
 	action, reason := kafka.Classify(err)
 	if errors.Is(err, recovery.ErrRegistry) {
 		action, reason = kafka.Retry, model.ReasonRegistry
@@ -135,7 +67,7 @@ func (m *Manager) laterErr(l *lane, what string, err error) {
 		l.stop(reason, what+": "+err.Error())
 		return
 	}
-	m.later(l, reason, what+": "+err.Error())
+	op.later(l, reason, what+": "+err.Error())
 }
 
 // entry is a lane on its way to its next opening.
@@ -178,47 +110,47 @@ func runStages(ctx context.Context, es []*entry, stages ...stage) []*entry {
 }
 
 // enter opens a group of lanes of one target broker.
-func (m *Manager) enter(ctx context.Context, lanes []*lane) {
-	if !m.suspension.await(ctx) {
+func (op *opener) enter(ctx context.Context, lanes []*lane) {
+	if !op.suspension.await(ctx) {
 		return
 	}
-	entries := m.entries(lanes)
+	entries := op.entries(lanes)
 	defer leaveOpener(entries)
-	by := m.byStep(runStages(ctx, entries,
-		m.checkOwner,
-		m.storeSliceTimes,
-		m.shrinkLimits,
-		m.withRules,
-		m.targetEnds,
-		m.dropOutranked,
-		m.sameNames,
-		m.rewindCheck,
-		m.intentOffsets,
-		m.emptyTargets,
+	by := op.byStep(runStages(ctx, entries,
+		op.checkOwner,
+		op.storeSliceTimes,
+		op.shrinkLimits,
+		op.withRules,
+		op.targetEnds,
+		op.dropOutranked,
+		op.sameNames,
+		op.rewindCheck,
+		op.intentOffsets,
+		op.emptyTargets,
 	))
-	runStages(ctx, by[stepStop], m.notEmpty)
+	runStages(ctx, by[stepStop], op.notEmpty)
 	// Lanes that need no seal do not wait for those that do.
-	ready := append(runStages(ctx, by[stepFresh], m.first), runStages(ctx, by[stepClean], m.continueTerms)...)
-	runStages(ctx, ready, m.storeOpenings, m.emptyTargets, m.begin)
-	runStages(ctx, by[stepRecover], m.endTerms, m.readTails, m.storeOpenings, m.emptyTargets, m.begin)
+	ready := append(runStages(ctx, by[stepFresh], op.first), runStages(ctx, by[stepClean], op.continueTerms)...)
+	runStages(ctx, ready, op.storeOpenings, op.emptyTargets, op.begin)
+	runStages(ctx, by[stepRecover], op.endTerms, op.readTails, op.storeOpenings, op.emptyTargets, op.begin)
 }
 
-func (m *Manager) storeSliceTimes(ctx context.Context, es []*entry) []*entry {
-	if err := m.storeNow(ctx); err != nil {
-		return m.laterAll(es, "write the state topic", err)
+func (op *opener) storeSliceTimes(ctx context.Context, es []*entry) []*entry {
+	if err := op.slicer.storeNow(ctx); err != nil {
+		return op.laterAll(es, "write the state topic", err)
 	}
 	return es
 }
 
 // byStep groups entries by how they are opened, and stops the lanes that cannot be. Under stepStop remain those without state,
 // whose target may hold another program's copy.
-func (m *Manager) byStep(es []*entry) map[step][]*entry {
+func (op *opener) byStep(es []*entry) map[step][]*entry {
 	by := make(map[step][]*entry)
 	for _, e := range es {
-		s, reason, detail := decide(e, m.opt.Owner)
+		s, reason, detail := decide(e, op.opt.Owner)
 		switch s {
 		case stepFresh:
-			if m.checksEmpty(e) {
+			if op.checksEmpty(e) {
 				s = stepStop
 			}
 		case stepClean:
@@ -238,34 +170,34 @@ func (m *Manager) byStep(es []*entry) map[step][]*entry {
 
 // notEmpty stops or matches lanes whose target holds something, unless the state tells by now who wrote it. It also starts the
 // check of an empty target that another program may be about to write.
-func (m *Manager) notEmpty(ctx context.Context, es []*entry) []*entry {
-	if err := m.view.Barrier(ctx); err != nil {
-		return m.laterAll(es, "read the state topic", err)
+func (op *opener) notEmpty(ctx context.Context, es []*entry) []*entry {
+	if err := op.view.Barrier(ctx); err != nil {
+		return op.laterAll(es, "read the state topic", err)
 	}
 	var jobs []*matchJob
 	for _, e := range es {
-		if _, found := m.view.Lane(e.lane.id); found {
-			m.later(e.lane, model.ReasonSuperseded, "another start of the lane was stored first")
+		if _, found := op.view.Lane(e.lane.id); found {
+			op.later(e.lane, model.ReasonSuperseded, "another start of the lane was stored first")
 			continue
 		}
 		// It was written meanwhile, or is retried. No match starts while the lane has an intent.
-		if e.intent.startsEmpty() || m.opt.Adopting.Automatic && e.takes(model.OrderRetry) {
+		if e.intent.startsEmpty() || op.opt.Adopting.Automatic && e.takes(model.OrderRetry) {
 			e.lane.answer(e.intent, nil)
 		}
-		if empty := e.start == e.end; !empty && !m.opt.Adopting.Automatic {
-			_, reason, detail := decide(e, m.opt.Owner)
+		if empty := e.start == e.end; !empty && !op.opt.Adopting.Automatic {
+			_, reason, detail := decide(e, op.opt.Owner)
 			e.lane.stop(reason, detail)
 		} else if j := e.lane.matchAutomatically(empty); j != nil {
 			jobs = append(jobs, j)
 		}
 	}
-	m.startMatches(jobs)
+	op.matcher.start(jobs)
 	return nil
 }
 
 // entries returns the lanes that still need to be opened.
-func (m *Manager) entries(lanes []*lane) (es []*entry) {
-	claim, _ := m.view.Claim()
+func (op *opener) entries(lanes []*lane) (es []*entry) {
+	claim, _ := op.view.Claim()
 	above := claim.AcceptedTerm // what was copied before that may be of another source
 	for _, l := range lanes {
 		l.mu.Lock()
@@ -281,30 +213,30 @@ func (m *Manager) entries(lanes []*lane) (es []*entry) {
 
 // targetEnds asks the leader for both ends of every target log. A lane whose leader does not answer waits: right after
 // a topic was created, leaders refuse batches until they answer this.
-func (m *Manager) targetEnds(ctx context.Context, es []*entry) []*entry {
-	if slices.ContainsFunc(es, func(e *entry) bool { return m.storedUnread(e.lane) }) {
-		if err := m.view.Barrier(ctx); err != nil {
-			return m.laterAll(es, "read the state topic", err)
+func (op *opener) targetEnds(ctx context.Context, es []*entry) []*entry {
+	if slices.ContainsFunc(es, func(e *entry) bool { return op.storedUnread(e.lane) }) {
+		if err := op.view.Barrier(ctx); err != nil {
+			return op.laterAll(es, "read the state topic", err)
 		}
 	}
 	parts := make([]kafka.Part, len(es))
 	for i, e := range es {
 		parts[i] = e.part
 		// Before the log: what somebody else stores and appends meanwhile must not look like records that are gone.
-		e.state, e.found = m.view.Lane(e.lane.id)
-		if leader, ok := m.dstLeaders.Lookup(e.part); ok {
+		e.state, e.found = op.view.Lane(e.lane.id)
+		if leader, ok := op.dstLeaders.Lookup(e.part); ok {
 			e.dstEpoch = leader.Epoch
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	ends := m.dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
-	starts := m.dst.ListOffsets(ctx, parts, kafka.AtStart, false)
+	ends := op.dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
+	starts := op.dst.ListOffsets(ctx, parts, kafka.AtStart, false)
 	var ok []*entry
 	for _, e := range es {
 		end, start := ends[e.part], starts[e.part]
 		if end.Err != nil || start.Err != nil {
-			m.laterErr(e.lane, "query the target leader for the end offset", cmp.Or(end.Err, start.Err))
+			op.laterErr(e.lane, "query the target leader for the end offset", cmp.Or(end.Err, start.Err))
 			continue
 		}
 		e.start, e.end = start.Offset, end.Offset
@@ -316,9 +248,9 @@ func (m *Manager) targetEnds(ctx context.Context, es []*entry) []*entry {
 // storedUnread reports whether the lane's last stored progress has not been read back from the state topic yet. A lane that is
 // restarted right after it drained would then seem to have no clean end. The same may hold for the progress of another worker
 // that has just released the lane.
-func (m *Manager) storedUnread(l *lane) bool {
-	st, found := m.view.Lane(l.id)
-	if m.opt.Shared && found && !st.Clean {
+func (op *opener) storedUnread(l *lane) bool {
+	st, found := op.view.Lane(l.id)
+	if op.opt.Shared && found && !st.Clean {
 		return true
 	}
 	l.mu.Lock()
@@ -393,55 +325,55 @@ func (e *entry) clean(owner string) bool {
 }
 
 // continueTerms gives lanes that ended cleanly their next opening in the same term.
-func (m *Manager) continueTerms(ctx context.Context, es []*entry) []*entry {
+func (op *opener) continueTerms(ctx context.Context, es []*entry) []*entry {
 	return slices.DeleteFunc(es, func(e *entry) bool {
 		prev, at := e.state.Opening, e.state.Cursor
 		e.next = offsetsync.Opening{Lane: e.lane.id, N: prev.N + 1, Prev: prev.Nonce, Term: prev.Term, Identity: e.ident,
 			Origin: at, Epochs: e.state.Epochs, Closed: &offsetsync.Closed{Cursor: at}}
-		return !m.moved(ctx, e)
+		return !op.moved(ctx, e)
 	})
 }
 
 // first gives lanes that were never copied their origin.
-func (m *Manager) first(ctx context.Context, es []*entry) []*entry {
-	t, err := m.terms.forOpening(ctx, 0)
+func (op *opener) first(ctx context.Context, es []*entry) []*entry {
+	t, err := op.terms.forOpening(ctx, 0)
 	if err != nil {
-		return m.laterAll(es, "start a term", err)
+		return op.laterAll(es, "start a term", err)
 	}
 	parts, ats := make([]kafka.Part, len(es)), make([]int64, len(es))
 	for i, e := range es {
-		parts[i], ats[i] = e.srcPart(), m.startOffset(e.lane.id.Topic, e.born && !e.intent.refreshes())
+		parts[i], ats[i] = e.srcPart(), op.slicer.startOffset(e.lane.id.Topic, e.born && !e.intent.refreshes())
 	}
-	froms := m.positions(ctx, parts, ats)
+	froms := op.slicer.positions(ctx, parts, ats)
 	var ready []*entry
 	for _, e := range es {
 		from := froms[e.srcPart()]
 		if from.Err != nil {
-			m.laterErr(e.lane, "query the source leader for the offset to start at", from.Err)
+			op.laterErr(e.lane, "query the source leader for the offset to start at", from.Err)
 			continue
 		}
-		e.next = m.view.First(offsetsync.Opening{Lane: e.lane.id, Term: t, Identity: e.ident,
+		e.next = op.view.First(offsetsync.Opening{Lane: e.lane.id, Term: t, Identity: e.ident,
 			Origin: model.Cursor{Src: from.Offset, Dst: e.end, Count: firstCount(), SrcEpoch: -1}})
-		m.adoptEmpty(e)
+		op.adoptEmpty(e)
 		ready = append(ready, e)
 	}
 	return ready
 }
 
 // laterAll is laterErr for a stage that fails as a whole. It returns no entries.
-func (m *Manager) laterAll(es []*entry, what string, err error) []*entry {
+func (op *opener) laterAll(es []*entry, what string, err error) []*entry {
 	for _, e := range es {
-		m.laterErr(e.lane, what, err)
+		op.laterErr(e.lane, what, err)
 	}
 	return nil
 }
 
 // storeOpenings makes openings durable. One is void if another was stored first, and its lane reads the state again.
-func (m *Manager) storeOpenings(ctx context.Context, es []*entry) (begun []*entry) {
+func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entry) {
 	// The state was read after the term was taken. So a failover of the topic with an older term is known by now, and one with a
 	// newer term ends this one.
-	held := m.holds()
-	es = slices.DeleteFunc(es, func(e *entry) bool { return e.lane.leaving() || !m.stillOrdered(e) || held.Final(e.lane.id.Topic) })
+	held := op.holds()
+	es = slices.DeleteFunc(es, func(e *entry) bool { return e.lane.leaving() || !op.stillOrdered(e) || held.Final(e.lane.id.Topic) })
 	if len(es) == 0 {
 		return nil
 	}
@@ -452,14 +384,14 @@ func (m *Manager) storeOpenings(ctx context.Context, es []*entry) (begun []*entr
 		openings[i] = e.next
 	}
 	failpoint.Pass("before_open")
-	won, err := m.store.Open(ctx, openings)
+	won, err := op.store.Open(ctx, openings)
 	failpoint.Pass("after_open")
 	if err != nil {
-		return m.laterAll(es, "store lane starts", err)
+		return op.laterAll(es, "store lane starts", err)
 	}
 	for i, e := range es {
 		if !won[i] {
-			m.later(e.lane, model.ReasonSuperseded, "another start of the lane was stored first")
+			op.later(e.lane, model.ReasonSuperseded, "another start of the lane was stored first")
 			continue
 		}
 		begun = append(begun, e)
@@ -468,20 +400,20 @@ func (m *Manager) storeOpenings(ctx context.Context, es []*entry) (begun []*entr
 }
 
 // begin lets lanes copy in their stored openings.
-func (m *Manager) begin(_ context.Context, es []*entry) []*entry {
+func (op *opener) begin(_ context.Context, es []*entry) []*entry {
 	for _, e := range es {
 		e.lane.beginChecks(e.marker, e.dstEpoch)
-		m.reportCut(e)
+		op.reportCut(e)
 		e.lane.beginNames(e)
 		e.lane.beginRules(e)
 		e.lane.beginForeign(e)
 		e.lane.begin(e.next)
-		m.reviewRules([]*lane{e.lane}, nil) // they may have changed since they were chosen
+		op.drainer.reviewRules([]*lane{e.lane}, nil) // they may have changed since they were chosen
 		if e.ordered && e.intent != nil && e.intent.adoption != nil {
-			m.logAdopted(e.lane.id, e.intent.adoption.Match)
+			op.logAdopted(e.lane.id, e.intent.adoption.Match)
 		}
 		e.lane.answer(e.intent, nil)
-		m.watchLeaders([]*lane{e.lane})
+		op.mirrors.watchLeaders([]*lane{e.lane})
 	}
 	return es
 }

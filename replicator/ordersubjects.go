@@ -12,18 +12,18 @@ import (
 )
 
 // subjects returns the lanes that an order is about.
-func (m *Manager) subjects(o model.Order) ([]*lane, error) {
+func (cs *commands) subjects(o model.Order) ([]*lane, error) {
 	switch o.Kind {
 	case model.OrderAccept:
-		return m.ofTopics(o)
+		return cs.ofTopics(o)
 	case model.OrderRefresh:
-		return m.refreshSubjects(o), nil
+		return cs.refreshSubjects(o), nil
 	case model.OrderAdopt:
-		if o.Match && m.opt.Adopting.Prepare == nil {
+		if o.Match && cs.opt.Adopting.Prepare == nil {
 			return nil, errors.New("this process does not match records")
 		}
 		if !o.Match || len(o.Lanes) == 0 {
-			return m.ofTopics(o)
+			return cs.ofTopics(o)
 		}
 	case model.OrderSkip:
 		if len(o.Lanes) != 1 || o.All {
@@ -34,18 +34,18 @@ func (m *Manager) subjects(o model.Order) ([]*lane, error) {
 		return nil, fmt.Errorf("unknown operation %q", o.Kind)
 	}
 	if o.Kind == model.OrderRebuild {
-		m.recallLost(o)
+		cs.recallLost(o)
 	}
 	if o.All {
-		return m.stoppedLanes(o.Kind), nil
+		return cs.stoppedLanes(o.Kind), nil
 	}
 	if len(o.Lanes) == 0 {
 		return nil, errors.New("the operation names no lane")
 	}
 	var lanes []*lane
 	for _, ref := range o.Lanes {
-		id := model.Lane{Link: m.opt.Link, Topic: ref.Topic, Partition: ref.Partition}
-		l := m.lane(id)
+		id := model.Lane{Link: cs.opt.Link, Topic: ref.Topic, Partition: ref.Partition}
+		l := cs.lane(id)
 		if l == nil {
 			return nil, fmt.Errorf("no lane %s", id)
 		}
@@ -57,21 +57,21 @@ func (m *Manager) subjects(o model.Order) ([]*lane, error) {
 }
 
 // stoppedLanes returns the lanes that "all" means.
-func (m *Manager) stoppedLanes(kind model.OrderKind) []*lane {
-	return m.sorted(func(p orders.Snapshot) bool {
+func (cs *commands) stoppedLanes(kind model.OrderKind) []*lane {
+	return cs.sorted(func(p orders.Snapshot) bool {
 		return p.State == model.StateStopped && (kind != model.OrderRebuild || orders.RebuildHelps(p.Reason))
 	})
 }
 
-func (m *Manager) sorted(want func(orders.Snapshot) bool) []*lane {
-	return slices.DeleteFunc(m.all(), func(l *lane) bool { return !want(l.snapshot()) })
+func (lk *link) sorted(want func(orders.Snapshot) bool) []*lane {
+	return slices.DeleteFunc(lk.all(), func(l *lane) bool { return !want(l.snapshot()) })
 }
 
 // recallLost brings back the lanes of lost target topics that nobody offers, since the topic that stands there now has fewer
 // partitions: it is to grow.
-func (m *Manager) recallLost(o model.Order) {
+func (cs *commands) recallLost(o model.Order) {
 	lost := make(map[string]bool)
-	for _, l := range m.all() {
+	for _, l := range cs.all() {
 		if p := l.snapshot(); p.State == model.StateStopped && p.Reason == model.ReasonTargetLost {
 			lost[l.id.Topic] = true
 		}
@@ -80,17 +80,17 @@ func (m *Manager) recallLost(o model.Order) {
 		return o.All || slices.Contains(o.Lanes, model.LaneRef{Topic: id.Topic, Partition: id.Partition})
 	}
 	var missing []model.Lane
-	for _, id := range m.earlierLanes() {
-		if lost[id.Topic] && named(id) && m.lane(id) == nil {
+	for _, id := range cs.earlierLanes() {
+		if lost[id.Topic] && named(id) && cs.lane(id) == nil {
 			missing = append(missing, id)
 		}
 	}
-	m.Gone(missing, model.ReasonTargetLost)
+	cs.showGone(missing, model.ReasonTargetLost, (*lane).stop)
 }
 
 // ofTopics returns the lanes of an order's topics that stopped for what the order is the remedy of; where a topic has none,
 // all of its lanes, so that the plan says why.
-func (m *Manager) ofTopics(o model.Order) ([]*lane, error) {
+func (cs *commands) ofTopics(o model.Order) ([]*lane, error) {
 	if len(o.Topics) == 0 {
 		return nil, errors.New("the operation names no topic")
 	}
@@ -103,9 +103,9 @@ func (m *Manager) ofTopics(o model.Order) ([]*lane, error) {
 	}
 	var lanes []*lane
 	for _, topic := range o.Topics {
-		all := m.sorted(func(p orders.Snapshot) bool { return p.Lane.Topic == topic })
+		all := cs.sorted(func(p orders.Snapshot) bool { return p.Lane.Topic == topic })
 		if len(all) == 0 {
-			return nil, fmt.Errorf("link %s has no lane of topic %s", m.opt.Link, topic)
+			return nil, fmt.Errorf("link %s has no lane of topic %s", cs.opt.Link, topic)
 		}
 		meant := slices.DeleteFunc(slices.Clone(all), func(l *lane) bool { return l.snapshot().Reason != remedied })
 		if len(meant) == 0 {
@@ -117,36 +117,36 @@ func (m *Manager) ofTopics(o model.Order) ([]*lane, error) {
 }
 
 // snapshots collects the state of lanes from this process and both clusters.
-func (m *Manager) snapshots(ctx context.Context, lanes []*lane, o model.Order) ([]orders.Snapshot, error) {
-	m.save(ctx, lanes, false) // ends that are clean and not stored yet
-	if err := m.view.Barrier(ctx); err != nil {
+func (cs *commands) snapshots(ctx context.Context, lanes []*lane, o model.Order) ([]orders.Snapshot, error) {
+	cs.recorder.save(ctx, lanes, false) // ends that are clean and not stored yet
+	if err := cs.view.Barrier(ctx); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	held := m.holds()
+	held := cs.holds()
 	ps := make([]orders.Snapshot, len(lanes))
 	for i, l := range lanes {
 		ps[i] = l.snapshot()
-		ps[i].Stored, ps[i].Found = m.view.Lane(l.id)
-		ps[i].Differs = m.opt.Differs != nil && m.opt.Differs(l.id)
+		ps[i].Stored, ps[i].Found = cs.view.Lane(l.id)
+		ps[i].Differs = cs.opt.Differs != nil && cs.opt.Differs(l.id)
 		if p, ok := held.Of(l.id.Topic); ok {
 			if ps[i].Held = orders.PauseText(p); p.Final {
 				ps[i].Ended = p.Remedy(l.id.Link)
 			}
 		}
 	}
-	if err := orders.Describe(ctx, m.src, m.dst, o.Kind, ps); err != nil || o.Kind != model.OrderAdopt {
+	if err := orders.Describe(ctx, cs.src, cs.dst, o.Kind, ps); err != nil || o.Kind != model.OrderAdopt {
 		return ps, err
 	}
 	var parts []kafka.Part
 	var at []int64
 	for _, p := range ps {
 		if p.Src.Err == nil {
-			parts, at = append(parts, p.SrcPart()), append(at, m.adoptFrom(o, p))
+			parts, at = append(parts, p.SrcPart()), append(at, cs.adoptFrom(o, p))
 		}
 	}
-	starts := m.positions(ctx, parts, at)
+	starts := cs.slicer.positions(ctx, parts, at)
 	for i := range ps {
 		ps[i].From = starts[ps[i].SrcPart()].Offset
 	}
@@ -160,12 +160,12 @@ func (l *lane) snapshot() orders.Snapshot {
 }
 
 // adoptFrom returns the special offset or timestamp at which an adopted topic starts.
-func (m *Manager) adoptFrom(o model.Order, p orders.Snapshot) int64 {
+func (cs *commands) adoptFrom(o model.Order, p orders.Snapshot) int64 {
 	switch o.From {
 	case "earliest":
 		return kafka.AtStart
 	case "latest":
 		return kafka.AtEnd
 	}
-	return m.startOffset(p.Lane.Topic, p.Born)
+	return cs.slicer.startOffset(p.Lane.Topic, p.Born)
 }

@@ -16,7 +16,7 @@ import (
 // A pause is durable before the first lane leaves, and lifted before the first one comes back. Whoever dies in between leaves
 // a link that starts paused, or copying; ordering the same again finishes it.
 
-func (m *Manager) holds() orders.Pauses { return m.view.Pauses() }
+func (lk *link) holds() orders.Pauses { return lk.view.Pauses() }
 
 // pausing is how a lane leaves for a pause.
 func pausing(p model.Pause) departure {
@@ -34,30 +34,30 @@ func (l *lane) hold(v *offsetsync.View, p model.Pause) {
 }
 
 // orderPause pauses or resumes the link, or topics of it.
-func (m *Manager) orderPause(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
+func (cs *commands) orderPause(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
 	topics := o.Topics
 	if len(topics) == 0 {
 		topics = []string{""}
 	}
 	var steps []model.OrderStep
 	for _, topic := range topics {
-		subject := m.opt.Link
+		subject := cs.opt.Link
 		if topic != "" {
 			subject += ":" + topic
 		}
-		if !m.begins(subject) {
+		if !cs.begins(subject) {
 			steps = append(steps, model.OrderStep{Subject: subject, Refused: busy})
 			continue
 		}
-		steps = append(steps, m.pauseOne(ctx, o, topic, subject))
-		m.ended(subject)
+		steps = append(steps, cs.pauseOne(ctx, o, topic, subject))
+		cs.ended(subject)
 	}
 	return steps, nil
 }
 
-func (m *Manager) pauseOne(ctx context.Context, o model.Order, topic, subject string) model.OrderStep {
+func (cs *commands) pauseOne(ctx context.Context, o model.Order, topic, subject string) model.OrderStep {
 	var held *model.Pause
-	if p, ok := m.holds().Find(topic); ok {
+	if p, ok := cs.holds().Find(topic); ok {
 		held = &p
 	}
 	elsewhere := 0
@@ -66,30 +66,30 @@ func (m *Manager) pauseOne(ctx context.Context, o model.Order, topic, subject st
 			elsewhere += n
 		}
 	}
-	lanes := len(m.pausable(o.Kind, topic)) + elsewhere
+	lanes := len(cs.pausable(o.Kind, topic)) + elsewhere
 	step := orders.PlanPause(o, subject, held, lanes)
-	if topic != "" && held == nil && lanes == 0 && len(m.sorted(func(p orders.Snapshot) bool { return p.Lane.Topic == topic })) == 0 {
+	if topic != "" && held == nil && lanes == 0 && len(cs.sorted(func(p orders.Snapshot) bool { return p.Lane.Topic == topic })) == 0 {
 		step.Refused = "the link has no lane of this topic"
 	}
 	if held != nil && held.Final {
-		step.Refused = "a failover has stopped its replication; " + held.Remedy(m.opt.Link)
+		step.Refused = "a failover has stopped its replication; " + held.Remedy(cs.opt.Link)
 	}
 	if o.DryRun || step.Refused != "" {
 		return step
 	}
 	var err error
 	if o.Kind == model.OrderPause {
-		err = m.hold(ctx, o, topic, held)
+		err = cs.hold(ctx, o, topic, held)
 	} else {
-		err = m.resume(ctx, o, topic)
+		err = cs.resume(ctx, o, topic)
 	}
-	return m.done(o, step, err)
+	return cs.done(o, step, err)
 }
 
 // pausable lists the lanes that a pause of a topic, "" for all, would end, or lifting it would open.
-func (m *Manager) pausable(kind model.OrderKind, topic string) (lanes []*lane) {
-	held := slices.DeleteFunc(m.holds(), func(p model.Pause) bool { return p.Topic == topic })
-	for _, l := range m.all() {
+func (cs *commands) pausable(kind model.OrderKind, topic string) (lanes []*lane) {
+	held := slices.DeleteFunc(cs.holds(), func(p model.Pause) bool { return p.Topic == topic })
+	for _, l := range cs.all() {
 		l.mu.Lock()
 		paused, out := l.phase == phasePaused, l.phase.stopped() || l.phase == phaseClosed
 		paused = paused || kind == model.OrderResume && l.pausingLocked()
@@ -103,39 +103,39 @@ func (m *Manager) pausable(kind model.OrderKind, topic string) (lanes []*lane) {
 	return lanes
 }
 
-func (m *Manager) hold(ctx context.Context, o model.Order, topic string, held *model.Pause) error {
+func (cs *commands) hold(ctx context.Context, o model.Order, topic string, held *model.Pause) error {
 	if held == nil {
-		held = &model.Pause{ID: uuid.NewString(), Topic: topic, By: o.By, Reason: o.Reason, At: m.now()}
-		if err := m.store.PutPause(ctx, *held); err != nil {
+		held = &model.Pause{ID: uuid.NewString(), Topic: topic, By: o.By, Reason: o.Reason, At: cs.now()}
+		if err := cs.store.PutPause(ctx, *held); err != nil {
 			return fmt.Errorf("store pause: %w", err)
 		}
-		if err := m.view.Barrier(ctx); err != nil {
+		if err := cs.view.Barrier(ctx); err != nil {
 			return err
 		}
 	}
-	m.offers.Lock() // lanes that are taken up from here on see the pause; those before are in this list
-	lanes := m.pausable(model.OrderPause, topic)
-	m.offers.Unlock()
-	if !m.release(ctx, lanes, pausing(*held)) {
+	cs.offers.Lock() // lanes that are taken up from here on see the pause; those before are in this list
+	lanes := cs.pausable(model.OrderPause, topic)
+	cs.offers.Unlock()
+	if !cs.drainer.release(ctx, lanes, pausing(*held)) {
 		return fmt.Errorf("not every lane has stopped yet; the rest are still stopping: %w", context.Cause(ctx))
 	}
 	return nil
 }
 
-func (m *Manager) resume(ctx context.Context, o model.Order, topic string) error {
-	for _, p := range m.holds() {
+func (cs *commands) resume(ctx context.Context, o model.Order, topic string) error {
+	for _, p := range cs.holds() {
 		if p.Topic != topic || p.Final {
 			continue
 		}
-		p.Lifted, p.By, p.Reason, p.At = true, o.By, o.Reason, m.now()
-		if err := m.store.PutPause(ctx, p); err != nil {
+		p.Lifted, p.By, p.Reason, p.At = true, o.By, o.Reason, cs.now()
+		if err := cs.store.PutPause(ctx, p); err != nil {
 			return fmt.Errorf("lift pause: %w", err)
 		}
 	}
-	if err := m.view.Barrier(ctx); err != nil {
+	if err := cs.view.Barrier(ctx); err != nil {
 		return err
 	}
-	for _, l := range m.pausable(model.OrderResume, topic) {
+	for _, l := range cs.pausable(model.OrderResume, topic) {
 		l.unpause()
 	}
 	return nil
@@ -162,8 +162,8 @@ func (l *lane) unpause() {
 func (m *Manager) follow(ctx context.Context) error {
 	for ctx.Err() == nil {
 		changed := m.view.Changed()
-		m.followPauses()
-		m.followSource()
+		m.drainer.followPauses()
+		m.source.followSource()
 		m.restartRestored(m.all())
 		select {
 		case <-changed:
@@ -175,14 +175,14 @@ func (m *Manager) follow(ctx context.Context) error {
 }
 
 // followPauses ends lanes that a pause holds, and opens those that none holds any more.
-func (m *Manager) followPauses() {
-	held := m.holds()
-	for _, l := range m.all() {
+func (dr *drainer) followPauses() {
+	held := dr.holds()
+	for _, l := range dr.all() {
 		pause, paused := held.Of(l.id.Topic)
 		switch {
 		case paused && l.copies():
 			d := pausing(pause)
-			m.departAll([]*lane{l}, &d)
+			dr.departAll([]*lane{l}, &d)
 		case !paused:
 			l.unpause()
 		}
@@ -197,12 +197,12 @@ func (l *lane) copies() bool {
 }
 
 // followSource resumes the link once a claim of this owner accepts the replaced source.
-func (m *Manager) followSource() {
-	now := m.acceptance()
-	if r, _ := m.Replaced(); r == nil || now == r.Under || m.superseded() != nil {
+func (sg *sourceGuard) followSource() {
+	now := sg.acceptance()
+	if r := sg.replacement(); r == nil || now == r.Under || sg.superseded() != nil {
 		return
 	}
-	m.log.Info("continuing with a replaced source, which was accepted on another node", "source_id", now.Cluster)
-	m.setReplaced(nil)
-	m.enterAgain()
+	sg.log.Info("continuing with a replaced source, which was accepted on another node", "source_id", now.Cluster)
+	sg.setReplaced(nil)
+	sg.enterAgain()
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"slices"
+	"sync"
 	"time"
 
 	"lockstep/internal/base/phrase"
@@ -24,13 +25,21 @@ type refusal struct {
 	limits batch.Limits // that the record was checked against, without Now
 }
 
-// runPreparer checks, shapes and numbers what was fetched, one lane at a time. Several run side by side, so that one
+// preparers turns fetched chunks into numbered batches.
+type preparers struct {
+	*link
+	queue    *queue
+	kept     sync.Pool // of *keptRecords
+	cleanups cleanups  // of the source's topics
+}
+
+// serve checks, shapes and numbers what was fetched, one lane at a time. Several run side by side, so that one
 // lane's expensive batch delays no other.
-func (m *Manager) runPreparer(ctx context.Context) {
+func (ps *preparers) serve(ctx context.Context) {
 	for ctx.Err() == nil {
 		// One chunk at a time, so that a busy lane keeps no worker from the others.
-		if l, ok := m.prepareQ.wait(ctx); ok && l.prepareNext() && l.hasChunks() {
-			m.prepareQ.push(l)
+		if l, ok := ps.queue.wait(ctx); ok && l.prepareNext() && l.hasChunks() {
+			ps.queue.push(l)
 		}
 	}
 }
@@ -64,7 +73,7 @@ func (l *lane) prepareNext() bool {
 
 	if w.shapeOrRefuse(); w.run != nil {
 		w.run.kept.reset()
-		l.m.kept.Put(w.run.kept)
+		l.m.preparers.kept.Put(w.run.kept)
 	}
 
 	l.mu.Lock()
@@ -119,11 +128,11 @@ func (l *lane) preparedLocked(w *shaper) {
 	l.source.transactional = l.source.transactional || w.transactional
 	if len(w.jumps) > 0 || len(w.at.epochs) > l.plan.epochsTaken {
 		l.plan.pending = append(l.plan.pending, w.jumps...)
-		l.m.planQ(l).push(l)
+		l.m.recorder.planQ(l).push(l)
 	}
 	l.advanceLocked()
 	l.mergeAheadLocked()
-	l.m.wakeSender(l)
+	l.m.senders.wake(l)
 	l.proceedLocked()
 }
 

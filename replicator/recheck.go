@@ -42,9 +42,9 @@ func (l *lane) awaitsRecheckLocked(r model.Reason) bool {
 		l.recheck = recheckState{} // for an operator's retry
 		return false
 	case l.recheck.done > 0 || l.recheck.failed:
-		l.m.after(recheckPause, func() { l.m.recheckQ.push(l) })
+		l.m.after(recheckPause, func() { l.m.mirrors.recheckQ.push(l) })
 	default:
-		l.m.recheckQ.push(l)
+		l.m.mirrors.recheckQ.push(l)
 	}
 	l.recheck.queued = true
 	return true
@@ -61,18 +61,18 @@ func (l *lane) rejectedLocked(r model.Reason, next int64, detail string) {
 }
 
 // runRechecks checks the queued lanes until ctx ends, those of one topic together.
-func (m *Manager) runRechecks(ctx context.Context) {
+func (mc *mirrorChecks) runRechecks(ctx context.Context) {
 	for {
-		first, ok := m.recheckQ.wait(ctx)
+		first, ok := mc.recheckQ.wait(ctx)
 		if !ok {
 			return
 		}
 		byTopic := make(map[string][]*lane)
-		for _, l := range append(m.recheckQ.drain(), first) {
+		for _, l := range append(mc.recheckQ.drain(), first) {
 			byTopic[l.id.Topic] = append(byTopic[l.id.Topic], l)
 		}
 		for topic, lanes := range byTopic {
-			limits, err := m.syncedLimits(ctx, topic, lanes[0].dstPart().Topic)
+			limits, err := mc.syncedLimits(ctx, topic, lanes[0].dstPart().Topic)
 			for _, l := range lanes {
 				l.rechecked(limits, err)
 			}
@@ -82,15 +82,15 @@ func (m *Manager) runRechecks(ctx context.Context) {
 
 // syncedLimits syncs a topic's configs and returns its mirror's limits, nil if they cannot be read now. Where they may never be
 // read they are empty, so that the broker decides. An error is worth a retry.
-func (m *Manager) syncedLimits(ctx context.Context, topic, mirror string) (_ *batch.Limits, syncErr error) {
-	if m.opt.SyncConfigs != nil {
+func (mc *mirrorChecks) syncedLimits(ctx context.Context, topic, mirror string) (_ *batch.Limits, syncErr error) {
+	if mc.opt.SyncConfigs != nil {
 		request, cancel := context.WithTimeout(ctx, askTimeout)
-		syncErr = m.opt.SyncConfigs(request, topic)
+		syncErr = mc.opt.SyncConfigs(request, topic)
 		cancel()
 	}
 	request, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	limits, err := m.opt.Limits(request, mirror)
+	limits, err := mc.opt.Limits(request, mirror)
 	if err != nil && kafka.Retriable(err) {
 		return nil, cmp.Or(syncErr, err)
 	}
@@ -117,7 +117,7 @@ func (l *lane) rechecked(limits *batch.Limits, err error) {
 	}
 	switch {
 	case l.phase == phaseRepairing:
-		l.m.repairQ.push(l)
+		l.m.opener.repairQ.push(l)
 	case l.runningLocked() && refused != nil && refused.limits != l.limits:
 		l.needReopenLocked()
 	}

@@ -12,12 +12,12 @@ import (
 )
 
 // readTails reads from the target what the ended terms wrote, and returns the entries whose next opening is known by that.
-func (m *Manager) readTails(ctx context.Context, es []*entry) (ready []*entry) {
+func (op *opener) readTails(ctx context.Context, es []*entry) (ready []*entry) {
 	joined := make([]bool, len(es))
-	logread.InRounds(ctx, m.src, m.dst, m.atOnce, len(es), func(i int, src, dst logread.Cluster) {
+	logread.InRounds(ctx, op.src, op.dst, op.atOnce, len(es), func(i int, src, dst logread.Cluster) {
 		e := es[i]
 		e.src, e.dst = src, logread.UpToMarker(dst, e.sealed.Marker)
-		joined[i] = m.joined(ctx, e)
+		joined[i] = op.joined(ctx, e)
 		e.src, e.dst = nil, nil
 	})
 	var lanes []*lane
@@ -26,46 +26,46 @@ func (m *Manager) readTails(ctx context.Context, es []*entry) (ready []*entry) {
 			ready, lanes = append(ready, e), append(lanes, e.lane)
 		}
 	}
-	m.storeForeign(ctx, lanes) // no later recovery reads that part of the log again
+	op.mirrors.storeForeign(ctx, lanes) // no later recovery reads that part of the log again
 	return ready
 }
 
 // join reads what the old term appended up to its marker, and joins it with the plan: the lane's exact position.
-func (m *Manager) join(ctx context.Context, e *entry) bool {
-	st, ok := m.view.Lane(e.lane.id)
+func (op *opener) join(ctx context.Context, e *entry) bool {
+	st, ok := op.view.Lane(e.lane.id)
 	if !ok || st.Opening.N != e.state.Opening.N || st.Opening.Nonce != e.state.Opening.Nonce {
-		m.later(e.lane, model.ReasonSuperseded, "another start of the lane was stored while this one was in progress")
+		op.later(e.lane, model.ReasonSuperseded, "another start of the lane was stored while this one was in progress")
 		return false
 	}
 	e.state = st
 	end, err := sealedEnd(ctx, e)
 	if err != nil {
-		m.laterErr(e.lane, "query the target leader for the end offset", err)
+		op.laterErr(e.lane, "query the target leader for the end offset", err)
 		return false
 	}
 	tail, err := logread.Tail(ctx, e.dst, e.part, st, e.start, end, e.sealed.Was)
 	if err != nil {
-		m.joinFailed(e, err)
+		op.joinFailed(e, err)
 		return false
 	}
 	if !e.sealed.Sealed() && unreplicated(e.sealed.Was, st.Opening.Term, tail.Cursor.Count) {
-		m.later(e.lane, model.ReasonLeaderUnavailable, "the target leader holds batches of the previous term above its high watermark; waiting for its replicas")
+		op.later(e.lane, model.ReasonLeaderUnavailable, "the target leader holds batches of the previous term above its high watermark; waiting for its replicas")
 		return false
 	}
-	if err := m.checkTail(ctx, e, tail, end); err != nil {
-		m.joinFailed(e, err)
+	if err := op.checkTail(ctx, e, tail, end); err != nil {
+		op.joinFailed(e, err)
 		return false
 	}
-	if err := m.sameSourceAfter(ctx, e, tail); err != nil {
-		m.joinFailed(e, err)
+	if err := op.sameSourceAfter(ctx, e, tail); err != nil {
+		op.joinFailed(e, err)
 		return false
 	}
-	on, err := m.resumeAt(ctx, e, tail)
+	on, err := op.resumeAt(ctx, e, tail)
 	if err != nil {
-		m.joinFailed(e, err)
+		op.joinFailed(e, err)
 		return false
 	}
-	m.noteForeign(e.lane, tail.ForeignAt) // not in the metric, where the previous process may have counted them
+	op.mirrors.noteForeign(e.lane, tail.ForeignAt) // not in the metric, where the previous process may have counted them
 	prev := st.Opening
 	e.next = offsetsync.Opening{Lane: e.lane.id, N: prev.N + 1, Prev: prev.Nonce, Term: e.term, Identity: e.ident,
 		Origin: model.Cursor{Src: on.From.Src, Dst: end, Count: 0, SrcEpoch: on.From.SrcEpoch}, Epochs: on.Epochs,
@@ -89,7 +89,7 @@ func sealedEnd(ctx context.Context, e *entry) (int64, error) {
 	return now.Offset, now.Err
 }
 
-func (m *Manager) joinFailed(e *entry, err error) {
+func (op *opener) joinFailed(e *entry, err error) {
 	switch {
 	case errors.Is(err, errReplaced): // the whole link has been stopped
 	case errors.Is(err, errRecreated):
@@ -101,14 +101,14 @@ func (m *Manager) joinFailed(e *entry, err error) {
 	case errors.Is(err, offsetsync.ErrDiverged), errors.Is(err, recovery.ErrMismatch), errors.Is(err, errTailLost):
 		e.lane.stop(model.ReasonDiverged, err.Error())
 	default:
-		m.laterErr(e.lane, "read what was written to the target", err)
+		op.laterErr(e.lane, "read what was written to the target", err)
 	}
 }
 
 // check compares what a recovery found on the target with the source.
-func (m *Manager) check(e *entry, tail offsetsync.Tailed) recovery.Check {
+func (op *opener) check(e *entry, tail offsetsync.Tailed) recovery.Check {
 	return recovery.Check{
-		Comparer: recovery.Comparer{Src: e.src, Dst: e.dst, Codecs: m.codecs, From: e.lane.srcPart(), To: e.part, Rules: recovery.RulesOf(m.tuning().Rules, e.lane.id.Topic, e.state.Map)},
-		State:    e.state, Tail: tail, Accepted: m.accepted(e.state.Opening.Term.N),
+		Comparer: recovery.Comparer{Src: e.src, Dst: e.dst, Codecs: op.codecs, From: e.lane.srcPart(), To: e.part, Rules: recovery.RulesOf(op.tuning().Rules, e.lane.id.Topic, e.state.Map)},
+		State:    e.state, Tail: tail, Accepted: op.accepted(e.state.Opening.Term.N),
 	}
 }

@@ -58,7 +58,7 @@ func (f *fakes) awaitAll(partitions int32, offset int64) {
 func (f *fakes) killedAfter(partitions int32, unstored func()) {
 	f.t.Helper()
 	var stored []offsetsync.Progress
-	f.m.flushing <- struct{}{} // no cursors are stored from here on
+	f.m.recorder.flushing <- struct{}{} // no cursors are stored from here on
 	for p := range partitions {
 		s := f.status(p)
 		stored = append(stored, offsetsync.Progress{Lane: s.Lane, Opening: s.Opening, Cursor: s.Cursor, Epochs: (&entry{lane: f.m.lane(s.Lane), state: offsetsync.LaneState{Opening: offsetsync.Opening{N: s.Opening, Term: model.Term{N: s.Term}}}}).known(s.Cursor).Epochs})
@@ -70,7 +70,7 @@ func (f *fakes) killedAfter(partitions int32, unstored func()) {
 	for _, p := range stored {
 		f.m.store.Forget(p.Lane) // which makes the store reject the clean end
 	}
-	<-f.m.flushing
+	<-f.m.recorder.flushing
 	f.stop()
 }
 

@@ -14,21 +14,21 @@ import (
 // link is a staging link, has stored the order's period, and has made compacted mirrors accept DeleteRecords.
 
 // refreshSubjects returns this process's lanes of an order's topics.
-func (m *Manager) refreshSubjects(o model.Order) []*lane {
-	return m.sorted(func(p orders.Snapshot) bool {
+func (cs *commands) refreshSubjects(o model.Order) []*lane {
+	return cs.sorted(func(p orders.Snapshot) bool {
 		return slices.Contains(o.Topics, p.Lane.Topic) && p.State != model.StateClosed
 	})
 }
 
 // giveRefresh hands a lane the intent to be refreshed, as soon as it can take one. waits is as in give.
-func (m *Manager) giveRefresh(ctx context.Context, l *lane, it *intent, waits bool) error {
+func (cs *commands) giveRefresh(ctx context.Context, l *lane, it *intent, waits bool) error {
 	for !l.interrupt(it) {
 		switch phase := l.currentPhase(); {
 		case phase.stopped() && l.atRest():
-			return m.handOver(l, it, waits)
+			return cs.handOver(l, it, waits)
 		case phase.released():
 			return errReleased
-		case !m.pause(ctx, releaseLook):
+		case !cs.pause(ctx, releaseLook):
 			return fmt.Errorf("the lane is still being opened or repaired: %w", context.Cause(ctx))
 		}
 	}

@@ -16,25 +16,25 @@ import (
 // repair finds out what became of batches without a clear answer, for a group of lanes of one target broker. The lane
 // still holds their bytes: what the log has is settled, the rest is sent again byte for byte, so that a late first copy
 // and its repetition are one to the broker.
-func (m *Manager) repair(ctx context.Context, lanes []*lane) {
+func (op *opener) repair(ctx context.Context, lanes []*lane) {
 	parts := make([]kafka.Part, len(lanes))
 	for i, l := range lanes {
 		parts[i] = l.dstPart()
 	}
 	ask, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	ends := m.dst.ListOffsets(ask, parts, kafka.AtEnd, false)
-	logread.InRounds(ctx, nil, m.dst, m.atOnce, len(lanes), func(i int, _, dst logread.Cluster) {
+	ends := op.dst.ListOffsets(ask, parts, kafka.AtEnd, false)
+	logread.InRounds(ctx, nil, op.dst, op.atOnce, len(lanes), func(i int, _, dst logread.Cluster) {
 		end := ends[parts[i]]
 		if end.Err != nil {
-			m.laterErr(lanes[i], "query the target leader for the end offset", end.Err)
+			op.laterErr(lanes[i], "query the target leader for the end offset", end.Err)
 			return
 		}
-		m.repairLane(ctx, dst, lanes[i], parts[i], end.Offset)
+		op.repairLane(ctx, dst, lanes[i], parts[i], end.Offset)
 	})
 }
 
-func (m *Manager) repairLane(ctx context.Context, dst logread.Cluster, l *lane, p kafka.Part, end int64) {
+func (op *opener) repairLane(ctx context.Context, dst logread.Cluster, l *lane, p kafka.Part, end int64) {
 	from, mine := l.mended()
 	for h, err := range logread.Headers(ctx, dst, p, from, end) {
 		if errors.Is(err, kerr.OffsetOutOfRange) {
@@ -42,7 +42,7 @@ func (m *Manager) repairLane(ctx context.Context, dst logread.Cluster, l *lane, 
 			return
 		}
 		if err != nil {
-			m.laterErr(l, "read what was written to the target", err)
+			op.laterErr(l, "read what was written to the target", err)
 			return
 		}
 		if err := l.mend(h, mine); err != nil {
@@ -132,6 +132,6 @@ func (l *lane) endRepair(err error) {
 		l.m.log.Warn("target log disagrees", "lane", l.id.String(), "error", err)
 		l.needReopenLocked()
 	}
-	l.m.wakeSender(l)
+	l.m.senders.wake(l)
 	l.proceedLocked()
 }

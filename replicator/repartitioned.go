@@ -23,18 +23,18 @@ func (m *Manager) RulesFor(ctx context.Context, topic, mirror string) (_ *rules.
 
 // StartOffsets returns the offsets at which source partitions are first copied. born is as in Assignment.
 func (m *Manager) StartOffsets(ctx context.Context, parts []kafka.Part, born bool) (map[kafka.Part]kafka.Offset, error) {
-	if err := m.storeNow(ctx); err != nil {
+	if err := m.slicer.storeNow(ctx); err != nil {
 		return nil, err
 	}
 	at := make([]int64, len(parts))
 	for i, p := range parts {
-		at[i] = m.startOffset(p.Topic, born)
+		at[i] = m.slicer.startOffset(p.Topic, born)
 	}
-	return m.positions(ctx, parts, at), nil
+	return m.slicer.positions(ctx, parts, at), nil
 }
 
 // StopAt returns a source topic's stop_at in milliseconds since 1970, and false if it has none.
-func (m *Manager) StopAt(topic string) (int64, bool) { return m.stopAt(m.tuning(), topic) }
+func (m *Manager) StopAt(topic string) (int64, bool) { return m.slicer.stopAt(m.tuning(), topic) }
 
 // Limit counts n fetched bytes against Tuning.BytesPerSecond, and waits until they are allowed.
-func (m *Manager) Limit(ctx context.Context, n int64) { m.limit.Wait(ctx, n) }
+func (m *Manager) Limit(ctx context.Context, n int64) { m.fetchers.limit.Wait(ctx, n) }

@@ -28,11 +28,12 @@ type Replacement struct {
 	Under   Acceptance // what was accepted when it was found
 }
 
-// replacement guards whether the source was replaced.
-type replacement struct {
+// sourceGuard keeps every lane stopped while the source is a replaced one.
+type sourceGuard struct {
+	*link
 	mu      sync.Mutex // guards the fields below; a leaf
-	now     *Replacement
-	changed chan struct{} // closed when now changes
+	current *Replacement
+	changed chan struct{} // closed when current changes
 }
 
 // Replaced returns what is known about a replaced source, nil while there is nothing, and a channel that is closed when
@@ -40,18 +41,24 @@ type replacement struct {
 func (m *Manager) Replaced() (*Replacement, <-chan struct{}) {
 	m.source.mu.Lock()
 	defer m.source.mu.Unlock()
-	return m.source.now, m.source.changed
+	return m.source.current, m.source.changed
 }
 
-func (m *Manager) setReplaced(r *Replacement) (news bool) {
-	m.source.mu.Lock()
-	defer m.source.mu.Unlock()
-	if (m.source.now == nil) == (r == nil) {
+func (sg *sourceGuard) replacement() *Replacement {
+	sg.mu.Lock()
+	defer sg.mu.Unlock()
+	return sg.current
+}
+
+func (sg *sourceGuard) setReplaced(r *Replacement) (news bool) {
+	sg.mu.Lock()
+	defer sg.mu.Unlock()
+	if (sg.current == nil) == (r == nil) {
 		return false
 	}
-	m.source.now = r
-	close(m.source.changed)
-	m.source.changed = make(chan struct{})
+	sg.current = r
+	close(sg.changed)
+	sg.changed = make(chan struct{})
 	return true
 }
 
@@ -61,45 +68,45 @@ type Acceptance struct {
 	Term    uint64
 }
 
-func (m *Manager) acceptance() Acceptance {
-	c, _ := m.view.Claim()
+func (lk *link) acceptance() Acceptance {
+	c, _ := lk.view.Claim()
 	return Acceptance{c.SourceCluster, c.AcceptedTerm}
 }
 
 // replaced stops the whole link for a source that is another cluster.
-func (m *Manager) replaced(detail string) {
-	m.stopFor(Replacement{Detail: detail, Since: m.now(), Under: m.acceptance()})
+func (sg *sourceGuard) replaced(detail string) {
+	sg.stopFor(Replacement{Detail: detail, Since: sg.now(), Under: sg.acceptance()})
 }
 
 // rewound stops the whole link for a source that was restored from an older copy.
-func (m *Manager) rewound(detail string) {
-	m.stopFor(Replacement{Detail: detail, Since: m.now(), Under: m.acceptance(), Rewound: true})
+func (sg *sourceGuard) rewound(detail string) {
+	sg.stopFor(Replacement{Detail: detail, Since: sg.now(), Under: sg.acceptance(), Rewound: true})
 }
 
 // Heed stops the whole link for what another worker of this owner has found, unless an operator has accepted the source since.
 func (m *Manager) Heed(r Replacement) {
 	if r.Under == m.acceptance() {
-		m.stopFor(r)
+		m.source.stopFor(r)
 	}
 }
 
 // stopFor stops every lane. The caller holds no lane's lock.
-func (m *Manager) stopFor(r Replacement) {
-	if m.setReplaced(&r) {
-		m.log.Error("the source was replaced; the link stops", "detail", r.Detail,
-			"remedy", model.Remedy(model.ReasonSourceReplaced, model.Lane{Link: m.opt.Link}))
+func (sg *sourceGuard) stopFor(r Replacement) {
+	if sg.setReplaced(&r) {
+		sg.log.Error("the source was replaced; the link stops", "detail", r.Detail,
+			"remedy", model.Remedy(model.ReasonSourceReplaced, model.Lane{Link: sg.opt.Link}))
 	}
-	for _, l := range m.all() {
-		m.holdReplaced(l)
+	for _, l := range sg.all() {
+		sg.holdReplaced(l)
 	}
 }
 
 // holdReplaced stops a lane while the source is a replaced one, and reports whether it is. A lane that had stopped before
 // keeps its own reason: accepting the source would not help it. One that is paused reads nothing, and stays so.
-func (m *Manager) holdReplaced(l *lane) bool {
+func (sg *sourceGuard) holdReplaced(l *lane) bool {
 	l.mu.Lock() // first: whoever accepts the source looks at each lane afterwards
 	defer l.mu.Unlock()
-	r, _ := m.Replaced()
+	r := sg.replacement()
 	if r == nil {
 		return false
 	}
@@ -117,9 +124,9 @@ func (m *Manager) LookAtSource(ctx context.Context) (bool, error) {
 		return false, fmt.Errorf("reach cluster %s: %w", m.src.Name(), err)
 	}
 	if c, ok := m.view.Claim(); ok && otherSource(c, id) {
-		m.replaced(otherSourceText(m.src.Name(), c, id))
+		m.source.replaced(otherSourceText(m.src.Name(), c, id))
 	}
-	r, _ := m.Replaced()
+	r := m.source.replacement()
 	return r != nil, nil
 }
 
@@ -137,14 +144,14 @@ func rewoundText(l *lane, f logread.Fork, top int64) string {
 }
 
 // showHeld makes lanes that an earlier run copied visible while the link is stopped and nobody offers any.
-func (m *Manager) showHeld() {
-	for _, id := range m.earlierLanes() {
-		st, _ := m.view.Lane(id)
-		if l, found := m.take(Assignment{Lane: id, Identity: st.Opening.Identity}); l != nil && !found {
+func (sg *sourceGuard) showHeld() {
+	for _, id := range sg.earlierLanes() {
+		st, _ := sg.view.Lane(id)
+		if l, found := sg.take(Assignment{Lane: id, Identity: st.Opening.Identity}); l != nil && !found {
 			l.mu.Lock()
 			l.landing.cursor = st.Cursor
 			l.mu.Unlock()
-			m.holdReplaced(l)
+			sg.holdReplaced(l)
 		}
 	}
 }
@@ -152,10 +159,10 @@ func (m *Manager) showHeld() {
 // rewindCheck looks whether the source still has what the given lanes copied, before anything is written for them, and
 // returns them; none when the source was replaced. A source that does not answer says nothing: whoever reads from it next
 // looks again.
-func (m *Manager) rewindCheck(ctx context.Context, es []*entry) []*entry {
+func (op *opener) rewindCheck(ctx context.Context, es []*entry) []*entry {
 	asks, by := make(map[kafka.Part]int32), make(map[kafka.Part]*entry)
 	for _, e := range es {
-		if c := e.state.Cursor; e.found && c.SrcEpoch >= 0 && !e.otherSource() && !m.accepted(e.state.Opening.Term.N) {
+		if c := e.state.Cursor; e.found && c.SrcEpoch >= 0 && !e.otherSource() && !op.accepted(e.state.Opening.Term.N) {
 			p := e.lane.srcPart()
 			asks[p], by[p] = c.SrcEpoch, e
 		}
@@ -163,18 +170,18 @@ func (m *Manager) rewindCheck(ctx context.Context, es []*entry) []*entry {
 	if len(asks) > 0 {
 		ask, cancel := context.WithTimeout(ctx, rewindPatience)
 		defer cancel()
-		for p, a := range m.src.EpochEnds(ask, asks) {
+		for p, a := range op.src.EpochEnds(ask, asks) {
 			c := by[p].state.Cursor
 			f := logread.Fork{Split: a.Epoch != c.SrcEpoch || a.End < c.Src, Leader: a.Leader, Last: c.SrcEpoch, End: a.End}
 			if a.Err == nil && f.Rewound() {
-				m.rewound(rewoundText(by[p].lane, f, c.Src))
+				op.source.rewound(rewoundText(by[p].lane, f, c.Src))
 				break
 			}
 		}
 	}
-	if r, _ := m.Replaced(); r != nil {
+	if r := op.source.replacement(); r != nil {
 		for _, e := range es {
-			m.holdReplaced(e.lane)
+			op.source.holdReplaced(e.lane)
 		}
 		return nil
 	}
@@ -186,78 +193,78 @@ const rewindPatience = 5 * time.Second
 
 // accepted reports whether an operator accepted the source as it is after lanes of this term were copied: a source log that
 // is behind them is then one that was truncated.
-func (m *Manager) accepted(term uint64) bool {
-	c, ok := m.view.Claim()
+func (lk *link) accepted(term uint64) bool {
+	c, ok := lk.view.Claim()
 	return ok && term <= c.AcceptedTerm
 }
 
 // acceptSource goes on with a source that was replaced on purpose: a claim that follows the present one says so for ever.
 // Lanes whose topic has the same id go on, or are cut where the source's log ends; others show that their topic is another
 // one.
-func (m *Manager) acceptSource(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
-	step := model.OrderStep{Subject: m.opt.Link, State: string(model.StateStopped) + ": " + string(model.ReasonSourceReplaced)}
-	r, _ := m.Replaced()
+func (cs *commands) acceptSource(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
+	step := model.OrderStep{Subject: cs.opt.Link, State: string(model.StateStopped) + ": " + string(model.ReasonSourceReplaced)}
+	r := cs.source.replacement()
 	if r == nil {
 		step.State, step.Refused = "not stopped", "the link is not stopped as source_replaced"
 		return []model.OrderStep{step}, nil
 	}
-	id, err := m.src.ID(ctx)
+	id, err := cs.src.ID(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("reach cluster %s: %w", m.src.Name(), err)
+		return nil, fmt.Errorf("reach cluster %s: %w", cs.src.Name(), err)
 	}
 	step.Does = fmt.Sprintf("goes on with cluster id %s as it is now: topics of the same id go on, where the source lost records their "+
 		"copies stay on the target and are listed, and topics of another id wait for lockstep topics accept", id)
 	if o.DryRun {
 		return []model.OrderStep{step}, nil
 	}
-	if err := m.claimSource(ctx, id, o); err != nil {
+	if err := cs.claimSource(ctx, id, o); err != nil {
 		step.Error = err.Error()
 		return []model.OrderStep{step}, nil
 	}
 	step.Done = true
-	m.setReplaced(nil)
-	m.enterAgain()
+	cs.source.setReplaced(nil)
+	cs.source.enterAgain()
 	return []model.OrderStep{step}, nil
 }
 
 // claimSource makes durable that the link copies from this cluster, as it is now.
-func (m *Manager) claimSource(ctx context.Context, id string, o model.Order) error {
-	held, ok := m.view.Claim()
-	if !ok || held.Owner != m.opt.Owner {
+func (cs *commands) claimSource(ctx context.Context, id string, o model.Order) error {
+	held, ok := cs.view.Claim()
+	if !ok || held.Owner != cs.opt.Owner {
 		return errors.New("this instance no longer owns the link")
 	}
 	c := held
-	c.ID, c.Prev, c.At, c.Released = uuid.NewString(), held.ID, m.now(), false
-	c.SourceCluster, c.AcceptedTerm = id, m.terms.newest().N
-	if err := m.store.PutClaim(ctx, c); err != nil {
+	c.ID, c.Prev, c.At, c.Released = uuid.NewString(), held.ID, cs.now(), false
+	c.SourceCluster, c.AcceptedTerm = id, cs.terms.newest().N
+	if err := cs.store.PutClaim(ctx, c); err != nil {
 		return fmt.Errorf("claim the new source: %w", err)
 	}
-	if err := m.view.Barrier(ctx); err != nil {
+	if err := cs.view.Barrier(ctx); err != nil {
 		return fmt.Errorf("read the claim back: %w", err)
 	}
-	if now, _ := m.view.Claim(); now.ID != c.ID {
+	if now, _ := cs.view.Claim(); now.ID != c.ID {
 		return errors.New("another claim came first")
 	}
-	m.log.Info("continuing with a replaced source", "source_id", id, "by", o.By, "reason", o.Reason)
+	cs.log.Info("continuing with a replaced source", "source_id", id, "by", o.By, "reason", o.Reason)
 	return nil
 }
 
 // enterAgain opens the lanes that the replaced source had stopped. Those that nobody has offered yet are forgotten: they
 // were only shown.
-func (m *Manager) enterAgain() {
+func (sg *sourceGuard) enterAgain() {
 	var back []*lane
-	m.mu.Lock()
-	for id, l := range m.lanes {
+	sg.lanesMu.Lock()
+	for id, l := range sg.lanes {
 		switch held, offered := l.heldByReplacement(); {
 		case held && offered:
 			back = append(back, l)
 		case held:
-			delete(m.lanes, id)
-			m.inOrder = nil
+			delete(sg.lanes, id)
+			sg.inOrder = nil
 		}
 	}
-	m.mu.Unlock()
-	m.restart(model.ReasonSourceReplaced, back...)
+	sg.lanesMu.Unlock()
+	sg.restart(model.ReasonSourceReplaced, back...)
 }
 
 func (l *lane) heldByReplacement() (held, offered bool) {

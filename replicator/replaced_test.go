@@ -91,11 +91,11 @@ func TestReplaced_RestoredFromAnOlderCopy(t *testing.T) {
 					t.Errorf("the target's partition %d ends at %d, want %d", p, end, want)
 				}
 			}
-			if steps, err := f.m.acceptSource(t.Context(), model.Order{Kind: model.OrderAccept, DryRun: true}); err != nil || len(steps) != 1 || steps[0].Done {
+			if steps, err := f.m.commands.acceptSource(t.Context(), model.Order{Kind: model.OrderAccept, DryRun: true}); err != nil || len(steps) != 1 || steps[0].Done {
 				t.Fatalf("%+v, %v", steps, err)
 			}
 			f.stopped(0, model.ReasonSourceReplaced)
-			steps, err := f.m.acceptSource(t.Context(), model.Order{Kind: model.OrderAccept, By: "me"})
+			steps, err := f.m.commands.acceptSource(t.Context(), model.Order{Kind: model.OrderAccept, By: "me"})
 			if err != nil || len(steps) != 1 || !steps[0].Done {
 				t.Fatalf("%+v, %v", steps, err)
 			}
@@ -139,7 +139,7 @@ func TestReplaced_OtherCluster(t *testing.T) {
 	f.stop()
 	f.start() // a restart accepts nothing
 	f.stopped(0, model.ReasonSourceReplaced)
-	if steps, err := f.m.acceptSource(t.Context(), model.Order{Kind: model.OrderAccept}); err != nil || !steps[0].Done {
+	if steps, err := f.m.commands.acceptSource(t.Context(), model.Order{Kind: model.OrderAccept}); err != nil || !steps[0].Done {
 		t.Fatalf("%+v, %v", steps, err)
 	}
 	f.offer()

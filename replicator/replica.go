@@ -35,8 +35,8 @@ type replicaState struct {
 
 // readFrom moves a lane to the follower that the fetcher's broker named.
 func (f *fetcher) readFrom(l *lane, replica int32) {
-	m, now := f.m, f.m.now()
-	m.followers.Store(true)
+	now := f.pool.now()
+	f.pool.followers.Store(true)
 	l.mu.Lock()
 	r := &l.fetch.replica
 	held := now.Before(r.leaderUntil)
@@ -47,11 +47,11 @@ func (f *fetcher) readFrom(l *lane, replica int32) {
 		r.broker, r.namedBy, r.since, r.behindSince = replica, f.broker, now, time.Time{}
 	}
 	l.mu.Unlock()
-	m.spawn(func(context.Context) { m.place(l) })
+	f.pool.spawn(func(context.Context) { f.pool.place(l) })
 }
 
 // leaveReplica sends a lane back to the leader, and reports whether it was fetching from a follower.
-func (m *Manager) leaveReplica(l *lane, why string) bool {
+func (fs *fetchers) leaveReplica(l *lane, why string) bool {
 	l.mu.Lock()
 	was := l.fetch.replica.broker >= 0
 	if was {
@@ -59,7 +59,7 @@ func (m *Manager) leaveReplica(l *lane, why string) bool {
 	}
 	l.mu.Unlock()
 	if was {
-		m.spawn(func(context.Context) { m.place(l) })
+		fs.spawn(func(context.Context) { fs.place(l) })
 	}
 	return was
 }
@@ -103,28 +103,28 @@ func (l *lane) usesReplica() bool {
 }
 
 // watchReplicas lists the leaders' readable ends for lanes that fetch from followers, with one request for each leader.
-func (m *Manager) watchReplicas(ctx context.Context) {
-	if !m.followers.Load() {
+func (fs *fetchers) watchReplicas(ctx context.Context) {
+	if !fs.followers.Load() {
 		return
 	}
 	lanes := make(map[kafka.Part]*lane)
 	var parts []kafka.Part
-	for _, l := range m.all() {
+	for _, l := range fs.all() {
 		if l.usesReplica() && l.currentPhase() != phaseClosed {
 			lanes[l.srcPart()], parts = l, append(parts, l.srcPart())
 		}
 	}
-	if replaced, _ := m.Replaced(); len(parts) == 0 || replaced != nil {
+	if replaced := fs.source.replacement(); len(parts) == 0 || replaced != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), askTimeout)
 	defer cancel()
-	for p, end := range m.src.ListOffsets(ctx, parts, kafka.AtEnd, !m.opt.ReadUncommitted) {
+	for p, end := range fs.src.ListOffsets(ctx, parts, kafka.AtEnd, !fs.opt.ReadUncommitted) {
 		switch l := lanes[p]; {
 		case end.Err != nil:
-			l.forgetEnds(m.now())
-		case l.checkReplica(end.Offset, m.now()):
-			m.place(l)
+			l.forgetEnds(fs.now())
+		case l.checkReplica(end.Offset, fs.now()):
+			fs.place(l)
 		}
 	}
 }

@@ -10,7 +10,7 @@ func onFollower(t *testing.T) (*lane, time.Time) {
 	t.Helper()
 	m, l, _ := newOpenLane(t)
 	now := m.now()
-	l.fetch.via, l.fetch.next = &fetcher{m: m, broker: 2}, 0
+	l.fetch.via, l.fetch.next = &fetcher{pool: m.fetchers, broker: 2}, 0
 	l.fetch.replica = replicaState{broker: 2, namedBy: 1, since: now, inUse: true}
 	l.noteEnds(0, 10, 10, now)
 	return l, now

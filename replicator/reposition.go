@@ -113,12 +113,12 @@ func (l *lane) withdraw(it *intent) {
 
 // stillOrdered reports whether an entry's intent still applies. The command of a withdrawn intent has reported failure, so the
 // lane is queued again without it. So is a lane whose source topic has lost its id meanwhile.
-func (m *Manager) stillOrdered(e *entry) bool {
+func (op *opener) stillOrdered(e *entry) bool {
 	e.lane.mu.Lock()
 	defer e.lane.mu.Unlock()
 	holds := (e.intent == nil || e.lane.control.intent == e.intent) && e.lane.ident.Src == e.ident.Src
 	if !holds {
-		m.openQ.push(e.lane)
+		op.openQ.push(e.lane)
 	}
 	return holds
 }
@@ -174,7 +174,7 @@ func leftOf(st offsetsync.LaneState, end int64) string {
 }
 
 // intentOffsets lists the source offsets that operators' commands need. A lane whose leader does not respond is queued again.
-func (m *Manager) intentOffsets(ctx context.Context, es []*entry) (ok []*entry) {
+func (op *opener) intentOffsets(ctx context.Context, es []*entry) (ok []*entry) {
 	var parts []kafka.Part
 	var ats []int64
 	for _, e := range es {
@@ -182,11 +182,11 @@ func (m *Manager) intentOffsets(ctx context.Context, es []*entry) (ok []*entry) 
 			parts, ats = append(parts, e.srcPart()), append(ats, at)
 		}
 	}
-	got := m.positions(ctx, parts, ats)
+	got := op.slicer.positions(ctx, parts, ats)
 	for _, e := range es {
 		o := got[e.srcPart()] // the zero value for those that need none
 		if o.Err != nil {
-			m.laterErr(e.lane, "query the source leader for the offset to resume at", o.Err)
+			op.laterErr(e.lane, "query the source leader for the offset to resume at", o.Err)
 			continue
 		}
 		e.from = o.Offset
@@ -201,7 +201,7 @@ func (e *entry) srcPart() kafka.Part {
 
 // moved places the next opening of a cleanly ended lane where an operator said, in the same term: nothing of the old
 // position is in doubt. It reports false when the lane does not go.
-func (m *Manager) moved(ctx context.Context, e *entry) bool {
+func (op *opener) moved(ctx context.Context, e *entry) bool {
 	it := e.intent
 	if it == nil || e.state.Opening.N > it.opening {
 		return true
@@ -216,7 +216,7 @@ func (m *Manager) moved(ctx context.Context, e *entry) bool {
 	if to == e.state.Cursor.Src {
 		return true
 	}
-	if !m.enterLedger(ctx, e, skipped(e, e.state.Cursor, to)) {
+	if !op.enterLedger(ctx, e, skipped(e, e.state.Cursor, to)) {
 		return false
 	}
 	// Under which epochs the offsets in between were written is not known: the history ends here.
@@ -239,15 +239,15 @@ func skipped(e *entry, at model.Cursor, to int64) model.Gap {
 }
 
 // enterLedger makes a lost range durable before the lane passes it.
-func (m *Manager) enterLedger(ctx context.Context, e *entry, g model.Gap) bool {
+func (op *opener) enterLedger(ctx context.Context, e *entry, g model.Gap) bool {
 	if g == e.intent.written {
 		return true // an attempt before this one came so far
 	}
-	if !m.stillOrdered(e) {
+	if !op.stillOrdered(e) {
 		return false
 	}
-	if err := m.leaveOut(ctx, g); err != nil {
-		m.laterErr(e.lane, "record the gap", err)
+	if err := op.leaveOut(ctx, g); err != nil {
+		op.laterErr(e.lane, "record the gap", err)
 		return false
 	}
 	e.intent.written = g
@@ -255,46 +255,46 @@ func (m *Manager) enterLedger(ctx context.Context, e *entry, g model.Gap) bool {
 }
 
 // joined makes the next opening of a lane that was sealed: at its recovered position, or where an operator said.
-func (m *Manager) joined(ctx context.Context, e *entry) bool {
+func (op *opener) joined(ctx context.Context, e *entry) bool {
 	if !e.ordered {
-		return m.join(ctx, e)
+		return op.join(ctx, e)
 	}
 	end, err := sealedEnd(ctx, e)
 	if err != nil {
-		m.laterErr(e.lane, "query the target leader for the end offset", err)
+		op.laterErr(e.lane, "query the target leader for the end offset", err)
 		return false
 	}
 	if e.intent.adoption != nil {
-		return m.adopted(ctx, e, end)
+		return op.adopted(ctx, e, end)
 	}
-	e.next = m.view.First(offsetsync.Opening{Lane: e.lane.id, Term: e.term, Identity: e.ident, Origin: model.Cursor{Src: e.from, Dst: end, SrcEpoch: -1}})
+	e.next = op.view.First(offsetsync.Opening{Lane: e.lane.id, Term: e.term, Identity: e.ident, Origin: model.Cursor{Src: e.from, Dst: end, SrcEpoch: -1}})
 	if !e.found { // adopted
-		return e.from <= e.intent.logStart || m.enterLedger(ctx, e, model.Gap{Lane: e.lane.id, From: e.intent.logStart, To: e.from, Reason: model.GapAdopted})
+		return e.from <= e.intent.logStart || op.enterLedger(ctx, e, model.Gap{Lane: e.lane.id, From: e.intent.logStart, To: e.from, Reason: model.GapAdopted})
 	}
-	closed, err := m.closed(ctx, e, end, e.sealed.Was)
+	closed, err := op.closed(ctx, e, end, e.sealed.Was)
 	if err != nil {
-		m.joinFailed(e, err)
+		op.joinFailed(e, err)
 		return false
 	}
 	prev := e.state.Opening
 	e.next.N, e.next.Prev, e.next.Closed = prev.N+1, prev.Nonce, &closed
 	switch e.intent.kind {
 	case model.OrderRebuild:
-		return m.anew(ctx, e)
+		return op.anew(ctx, e)
 	case model.OrderAccept:
 		at := closed.Cursor.Src
 		e.next.Recreated = e.newSource
-		return m.enterLedger(ctx, e, model.Gap{Lane: e.lane.id, From: at, To: at, Reason: "recreated: what the old topic held behind this offset is unknown"})
+		return op.enterLedger(ctx, e, model.Gap{Lane: e.lane.id, From: at, To: at, Reason: "recreated: what the old topic held behind this offset is unknown"})
 	case model.OrderSkip, model.OrderRetry, model.OrderAdopt, model.OrderPause, model.OrderResume:
 	}
-	return m.elsewhere(ctx, e, closed.Cursor)
+	return op.elsewhere(ctx, e, closed.Cursor)
 }
 
 // closed is how the lane's last opening ended, as far as that is certain: what the headers say, or, where they say nothing or
 // nothing that fits, what is stored; cut to what the target still holds. Where the target lost its log's end and others have
 // written in its place, nobody knows what that is (errTailLost): such a lane can only be rebuilt.
-func (m *Manager) closed(ctx context.Context, e *entry, end int64, was *kafka.Producer) (offsetsync.Closed, error) {
-	st, ok := m.view.Lane(e.lane.id)
+func (op *opener) closed(ctx context.Context, e *entry, end int64, was *kafka.Producer) (offsetsync.Closed, error) {
+	st, ok := op.view.Lane(e.lane.id)
 	if !ok || st.Opening.Nonce != e.state.Opening.Nonce {
 		return offsetsync.Closed{}, errors.New("another start of the lane was stored while this one was in progress")
 	}
@@ -307,8 +307,8 @@ func (m *Manager) closed(ctx context.Context, e *entry, end int64, was *kafka.Pr
 	}
 	tail, err := logread.Tail(ctx, e.dst, e.part, st, e.start, end, was)
 	if err == nil && e.intent.kind != model.OrderRebuild && e.intent.kind != model.OrderAccept {
-		if err = m.checkTail(ctx, e, tail, end); err == nil {
-			_, err = m.check(e, tail).Matched(ctx)
+		if err = op.checkTail(ctx, e, tail, end); err == nil {
+			_, err = op.check(e, tail).Matched(ctx)
 		}
 	}
 	switch {
@@ -321,7 +321,7 @@ func (m *Manager) closed(ctx context.Context, e *entry, end int64, was *kafka.Pr
 }
 
 // elsewhere goes on at another source offset. What the target certainly holds is never copied a second time.
-func (m *Manager) elsewhere(ctx context.Context, e *entry, at model.Cursor) bool {
+func (op *opener) elsewhere(ctx context.Context, e *entry, at model.Cursor) bool {
 	to := e.intent.to
 	if e.intent.behindGap {
 		to = max(at.Src, e.from)
@@ -336,32 +336,32 @@ func (m *Manager) elsewhere(ctx context.Context, e *entry, at model.Cursor) bool
 		to, e.intent = at.Src, nil // it goes on trying where it stands
 	}
 	e.next.Origin.Src = to
-	return to == at.Src || m.enterLedger(ctx, e, skipped(e, at, to))
+	return to == at.Src || op.enterLedger(ctx, e, skipped(e, at, to))
 }
 
 // anew copies a lane from the source log's start on. What is neither on the source nor, afterwards, on the target is lost.
-func (m *Manager) anew(ctx context.Context, e *entry) bool {
+func (op *opener) anew(ctx context.Context, e *entry) bool {
 	holds, err := logread.HoldsRecords(ctx, e.dst, e.part, e.start, e.next.Origin.Dst)
 	if err != nil {
-		m.laterErr(e.lane, "read what the target holds", err)
+		op.laterErr(e.lane, "read what the target holds", err)
 		return false
 	}
 	e.next.Anew = holds || recovery.SameTarget(e.state.Opening.Identity, e.ident)
 	if from := recovery.FirstHeld(e.state, e.ident, e.start); from < e.from && !e.intent.refresh {
-		return m.enterLedger(ctx, e, model.Gap{Lane: e.lane.id, From: from, To: e.from, Reason: "rebuilt"})
+		return op.enterLedger(ctx, e, model.Gap{Lane: e.lane.id, From: from, To: e.from, Reason: "rebuilt"})
 	}
 	return true
 }
 
 // emptyTargets deletes the target's records below the origin of a rebuild, before the first record is sent. It also runs before an
 // opening, in case a process died after storing the rebuild. A lane whose records cannot be deleted does not continue.
-func (m *Manager) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
+func (op *opener) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
 	due := make(map[kafka.Part]int64)
 	for _, e := range es {
-		to, err := m.due(ctx, e)
+		to, err := op.due(ctx, e)
 		switch {
 		case err != nil:
-			m.laterErr(e.lane, "read what the target holds", err)
+			op.laterErr(e.lane, "read what the target holds", err)
 			continue
 		case to > 0:
 			due[e.part] = to
@@ -374,17 +374,17 @@ func (m *Manager) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
 	failpoint.Pass("before_delete")
 	ask, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	deleted := m.dst.DeleteRecords(ask, due)
+	deleted := op.dst.DeleteRecords(ask, due)
 	failpoint.Pass("after_delete")
 	ready := ok[:0]
 	for _, e := range ok {
 		d, asked := deleted[e.part]
 		if asked && e.intent.refreshes() && errors.Is(d.Err, kerr.PolicyViolation) { // the leader does not have the new cleanup.policy yet
-			m.later(e.lane, model.ReasonRefused, "delete the target's records: "+d.Err.Error())
+			op.later(e.lane, model.ReasonRefused, "delete the target's records: "+d.Err.Error())
 			continue
 		}
 		if asked && d.Err != nil {
-			m.laterErr(e.lane, "delete the target's records", d.Err)
+			op.laterErr(e.lane, "delete the target's records", d.Err)
 			continue
 		}
 		if asked {
@@ -397,7 +397,7 @@ func (m *Manager) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
 
 // due returns up to where an entry's target log has to be emptied, 0 when it need not be. A log that lost its end, with the
 // marker in front of the origin, has nothing to be deleted there, and Kafka refuses to.
-func (m *Manager) due(ctx context.Context, e *entry) (int64, error) {
+func (op *opener) due(ctx context.Context, e *entry) (int64, error) {
 	o, to := e.next, e.next.Origin.Dst
 	if o.N == 0 {
 		o, to = e.state.Opening, min(e.state.Opening.Origin.Dst, e.end)
@@ -405,7 +405,7 @@ func (m *Manager) due(ctx context.Context, e *entry) (int64, error) {
 	if !o.Anew || e.start >= to || !recovery.SameTarget(o.Identity, e.ident) {
 		return 0, nil
 	}
-	holds, err := logread.HoldsRecords(ctx, m.dst, e.part, e.start, to)
+	holds, err := logread.HoldsRecords(ctx, op.dst, e.part, e.start, to)
 	if !holds || err != nil {
 		return 0, err
 	}

@@ -89,7 +89,7 @@ func TestDue_BehindALostMarker(t *testing.T) {
 	ident := l.snapshot().Now
 	e := &entry{lane: l, ident: ident, part: l.dstPart(), end: 5, found: true,
 		state: offsetsync.LaneState{Opening: offsetsync.Opening{N: 2, Anew: true, Identity: ident, Origin: model.Cursor{Dst: 6}}}}
-	to, err := r.m.due(t.Context(), e)
+	to, err := r.m.opener.due(t.Context(), e)
 	if to != 5 || err != nil {
 		t.Fatalf("the log, which ends at 5, is to be emptied up to %d (%v)", to, err)
 	}

@@ -8,13 +8,13 @@ import (
 )
 
 // restart restarts lanes that stopped for a reason which no longer applies, each as soon as it has nothing in flight.
-func (m *Manager) restart(was model.Reason, lanes ...*lane) {
+func (lk *link) restart(was model.Reason, lanes ...*lane) {
 	wait := slices.DeleteFunc(lanes, func(l *lane) bool { return l.restart(was) })
 	if len(wait) == 0 {
 		return
 	}
-	m.spawn(func(ctx context.Context) {
-		for len(wait) > 0 && m.pause(ctx, releaseLook) {
+	lk.spawn(func(ctx context.Context) {
+		for len(wait) > 0 && lk.pause(ctx, releaseLook) {
 			wait = slices.DeleteFunc(wait, func(l *lane) bool { return l.restart(was) })
 		}
 	})

@@ -31,8 +31,8 @@ func (m *Manager) removeIfRetired(l *lane) {
 	m.offers.Lock() // an offer would open the lane again
 	defer m.offers.Unlock()
 	s := l.status(m.now())
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.lanesMu.Lock()
+	defer m.lanesMu.Unlock()
 	if s.State != model.StateClosed || s.Reason != model.ReasonNone || m.lanes[l.id] != l {
 		return
 	}
@@ -51,7 +51,7 @@ func (m *Manager) removeIfRetired(l *lane) {
 
 // allAndRemoved returns the lanes, and the counters of exactly those that are not among them.
 func (m *Manager) allAndRemoved() ([]*lane, removedCounts) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.lanesMu.Lock()
+	defer m.lanesMu.Unlock()
 	return m.allLocked(), m.removed
 }

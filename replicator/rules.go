@@ -64,8 +64,8 @@ func (l *lane) ruleStatusLocked() *model.RuleStatus {
 }
 
 // withRules chooses the rules of lanes that are being opened. It returns those that may be copied.
-func (m *Manager) withRules(ctx context.Context, es []*entry) (ok []*entry) {
-	set := m.tuning().Rules
+func (op *opener) withRules(ctx context.Context, es []*entry) (ok []*entry) {
+	set := op.tuning().Rules
 	if set == nil {
 		return es
 	}
@@ -73,11 +73,11 @@ func (m *Manager) withRules(ctx context.Context, es []*entry) (ok []*entry) {
 	for _, e := range es {
 		mirrors[e.lane.id.Topic] = e.ident.DstTopic
 	}
-	cleanups := m.compaction(ctx, set, mirrors)
+	cleanups := op.compaction(ctx, set, mirrors)
 	for _, e := range es {
 		cleanup := cleanups[e.lane.id.Topic]
 		if cleanup.Err != nil {
-			m.laterErr(e.lane, "check whether the topic is compacted, which its rule depends on", cleanup.Err)
+			op.laterErr(e.lane, "check whether the topic is compacted, which its rule depends on", cleanup.Err)
 			continue
 		}
 		if e.rules = chooseRules(set, e.lane.id.Topic, cleanup.Compacted); e.rules.refused != "" {
@@ -91,7 +91,7 @@ func (m *Manager) withRules(ctx context.Context, es []*entry) (ok []*entry) {
 
 // compaction reports for source topics whether they or their mirrors are compacted. It leaves out those whose rules do not depend
 // on that. Only Compacted and Err are set.
-func (m *Manager) compaction(ctx context.Context, set *rules.Set, mirrors map[string]string) map[string]kafka.Cleanup {
+func (lk *link) compaction(ctx context.Context, set *rules.Set, mirrors map[string]string) map[string]kafka.Cleanup {
 	var src, dst []string
 	for topic, mirror := range mirrors {
 		if !chooseRules(set, topic, false).same(chooseRules(set, topic, true)) {
@@ -103,14 +103,14 @@ func (m *Manager) compaction(ctx context.Context, set *rules.Set, mirrors map[st
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	ofMirrors, ofSources := m.dst.Cleanups(ctx, dst), m.src.Cleanups(ctx, src)
+	ofMirrors, ofSources := lk.dst.Cleanups(ctx, dst), lk.src.Cleanups(ctx, src)
 	out := make(map[string]kafka.Cleanup, len(src))
 	for i, topic := range src {
 		a, b := ofSources[topic], ofMirrors[dst[i]]
 		if a.Compacted || b.Compacted {
 			out[topic] = kafka.Cleanup{Compacted: true}
 		} else {
-			out[topic] = kafka.Cleanup{Err: cmp.Or(describeError(m.src.Name(), a.Err), describeError(m.dst.Name(), b.Err))}
+			out[topic] = kafka.Cleanup{Err: cmp.Or(describeError(lk.src.Name(), a.Err), describeError(lk.dst.Name(), b.Err))}
 		}
 	}
 	return out
@@ -173,7 +173,7 @@ func olderEnd(m *offsetsync.Map, dstStart int64) int64 {
 
 // reviewRules reopens the lanes to which other rules apply now, and restarts those that had stopped for their rules. cleanups has
 // what was newly read of source topics.
-func (m *Manager) reviewRules(lanes []*lane, cleanups map[string]kafka.Cleanup) {
+func (dr *drainer) reviewRules(lanes []*lane, cleanups map[string]kafka.Cleanup) {
 	d := &departure{state: model.StateOpening, detail: "its rules changed"}
 	var draining []*lane
 	stopped := make(map[model.Reason][]*lane)
@@ -190,10 +190,10 @@ func (m *Manager) reviewRules(lanes []*lane, cleanups map[string]kafka.Cleanup) 
 		l.mu.Unlock()
 	}
 	if len(draining) > 0 {
-		m.spawn(func(ctx context.Context) { m.awaitDrained(ctx, draining, d) })
+		dr.spawn(func(ctx context.Context) { dr.awaitDrained(ctx, draining, d) })
 	}
 	for reason, ls := range stopped {
-		m.restart(reason, ls...)
+		dr.restart(reason, ls...)
 	}
 }
 
@@ -215,21 +215,21 @@ func (l *lane) rulesChangedLocked(cleanups map[string]kafka.Cleanup) bool {
 }
 
 // watchCompaction notices a changed cleanup.policy of topics whose rules depend on it.
-func (m *Manager) watchCompaction(ctx context.Context) {
-	set := m.tuning().Rules
+func (dr *drainer) watchCompaction(ctx context.Context) {
+	set := dr.tuning().Rules
 	if set == nil {
 		return
 	}
 	var lanes []*lane
 	mirrors := make(map[string]string)
-	for _, l := range m.all() {
+	for _, l := range dr.all() {
 		l.mu.Lock()
 		if l.rules != nil && !l.phase.released() {
 			lanes, mirrors[l.id.Topic] = append(lanes, l), l.ident.DstTopic
 		}
 		l.mu.Unlock()
 	}
-	m.reviewRules(lanes, m.compaction(ctx, set, mirrors))
+	dr.reviewRules(lanes, dr.compaction(ctx, set, mirrors))
 }
 
 // compactionEvery is how often watchCompaction runs.

@@ -16,47 +16,47 @@ import (
 )
 
 // endTerms gives lanes a new term and seals their older ones. It returns the entries to which no older term can append any more.
-func (m *Manager) endTerms(ctx context.Context, es []*entry) []*entry {
+func (op *opener) endTerms(ctx context.Context, es []*entry) []*entry {
 	above := uint64(0)
 	for _, e := range es {
 		above = max(above, e.above, e.state.Opening.Term.N)
 	}
-	t, err := m.terms.forOpening(ctx, above)
+	t, err := op.terms.forOpening(ctx, above)
 	if err != nil {
-		return m.laterAll(es, "start a term", err)
+		return op.laterAll(es, "start a term", err)
 	}
-	sealed, err := m.seal(ctx, t, es)
+	sealed, err := op.seal(ctx, t, es)
 	if err != nil {
-		return m.laterAll(es, "store seals", err)
+		return op.laterAll(es, "store seals", err)
 	}
 	failpoint.Pass("after_seal")
-	if err := m.recheck(ctx); err != nil {
-		return m.laterAll(es, "read the state topic", err)
+	if err := op.recheck(ctx); err != nil {
+		return op.laterAll(es, "read the state topic", err)
 	}
-	return slices.DeleteFunc(es, func(e *entry) bool { return !m.termEnded(e, t, sealed[e.part]) })
+	return slices.DeleteFunc(es, func(e *entry) bool { return !op.termEnded(e, t, sealed[e.part]) })
 }
 
 // seal ends the older terms of lanes by markers of t, and makes durable what is known. Every lane is sealed or not, never
 // assumed.
-func (m *Manager) seal(ctx context.Context, t model.Term, es []*entry) (map[kafka.Part]term.Outcome, error) {
+func (op *opener) seal(ctx context.Context, t model.Term, es []*entry) (map[kafka.Part]term.Outcome, error) {
 	endings := make([]ending, len(es))
 	for i, e := range es {
 		endings[i] = newEnding(e.lane.id, e.part, e.state, t, nil)
 	}
-	if err := intend(ctx, m.store, t, endings, m.sealWay(), m.now()); err != nil {
+	if err := intend(ctx, op.store, t, endings, op.sealWay(), op.now()); err != nil {
 		return nil, err
 	}
 	// A failover that ends a lane without a marker has either read the intent, or its stop is read here.
-	if err := m.recheck(ctx); err != nil {
+	if err := op.recheck(ctx); err != nil {
 		return nil, err
 	}
-	if held := m.holds(); slices.ContainsFunc(es, func(e *entry) bool { return held.Final(e.lane.id.Topic) }) {
+	if held := op.holds(); slices.ContainsFunc(es, func(e *entry) bool { return held.Final(e.lane.id.Topic) }) {
 		return nil, errors.New("a failover has stopped one of the topics") // its lanes leave, and the others retry
 	}
 	failpoint.Pass("before_seal")
-	out, way := endAll(ctx, m.sealer, t, endings)
-	m.way.Store(way)
-	return out, confirm(ctx, m.store, t, endings, out, way, m.now())
+	out, way := endAll(ctx, op.sealer, t, endings)
+	op.way.Store(way)
+	return out, confirm(ctx, op.store, t, endings, out, way, op.now())
 }
 
 // ending is a lane whose older terms are to end.
@@ -142,8 +142,8 @@ func confirm(ctx context.Context, store *offsetsync.Store, t model.Term, es []en
 }
 
 // sealWay is how this link seals, as far as that is known.
-func (m *Manager) sealWay() term.Way {
-	w, _ := m.way.Load().(term.Way)
+func (lk *link) sealWay() term.Way {
+	w, _ := lk.way.Load().(term.Way)
 	return w
 }
 
@@ -165,7 +165,7 @@ const sealMost = 10 * time.Second
 
 // termEnded reports whether the outcome of a seal lets the lane continue, and otherwise queues it again. A lane whose older term
 // has not ended writes nothing new, however long that takes, except where no marker can ever end it.
-func (m *Manager) termEnded(e *entry, t model.Term, out term.Outcome) bool {
+func (op *opener) termEnded(e *entry, t model.Term, out term.Outcome) bool {
 	switch e.sealed = out; {
 	case out.Sealed():
 		e.term, e.marker = t, out.Marker
@@ -178,32 +178,32 @@ func (m *Manager) termEnded(e *entry, t model.Term, out term.Outcome) bool {
 		// Either somebody else took the link, or the coordinator ended a transaction of ours that a dead sealer left
 		// open. The state tells which; in the second case only a newer term gets through.
 		e.lane.outrun(t.N)
-		m.later(e.lane, model.ReasonSuperseded, out.Err.Error())
+		op.later(e.lane, model.ReasonSuperseded, out.Err.Error())
 		return false
-	case m.withoutSeal(out):
+	case op.withoutSeal(out):
 		e.term, e.marker = t, -1
 		if errors.Is(out.Err, term.ErrOldID) {
-			e.term = heir(t, e.state.Opening.Term, m.view.Terms())
+			e.term = heir(t, e.state.Opening.Term, op.view.Terms())
 		}
 		e.lane.sealed()
 		return true
 	}
 	_, reason := kafka.Classify(out.Err) // whatever it is, it is tried again: nobody has to act for a seal
-	m.later(e.lane, reason, out.Err.Error())
+	op.later(e.lane, reason, out.Err.Error())
 	return false
 }
 
 // noSeal reports whether neither way to seal is allowed: nothing is unsealed then, since nothing is ever sealed.
-func (m *Manager) noSeal() bool { return m.sealWay() == term.WayNone }
+func (lk *link) noSeal() bool { return lk.sealWay() == term.WayNone }
 
 // withoutSeal reports whether no marker can end the lane's older term on this link: neither way is allowed or offered, or the term
 // is of a producer id that the coordinator forgot and direct markers are not allowed. There the next batch's higher
 // epoch ends it, and what the older term appends before that batch is found by its header (see between).
-func (m *Manager) withoutSeal(out term.Outcome) bool {
+func (op *opener) withoutSeal(out term.Outcome) bool {
 	if errors.Is(out.Err, term.ErrOldID) {
-		return m.sealWay() != term.WayDirect
+		return op.sealWay() != term.WayDirect
 	}
-	return errors.Is(out.Err, term.ErrNoSeal) || m.noSeal() && errors.Is(out.Err, term.ErrDenied)
+	return errors.Is(out.Err, term.ErrNoSeal) || op.noSeal() && errors.Is(out.Err, term.ErrDenied)
 }
 
 // heir returns the term for a lane whose previous producer id no marker can fence. The lane keeps that id, because a batch of
@@ -262,7 +262,7 @@ func (l *lane) unsealedLocked(r model.Reason, detail string) (model.Reason, stri
 
 // knowUnsealed looks up in the state topic whether a lane that was never opened here needs a seal. It is called while the lane
 // has no target leader, when nothing else can be requested.
-func (m *Manager) knowUnsealed(l *lane) {
+func (bq *brokerQueues) knowUnsealed(l *lane) {
 	l.mu.Lock()
 	known := l.opening.unsealed || l.opening.n > 0 || l.opening.sealKnown
 	l.opening.sealKnown = true
@@ -270,19 +270,19 @@ func (m *Manager) knowUnsealed(l *lane) {
 	if known {
 		return
 	}
-	if st, ok := m.view.Lane(l.id); ok && (!st.Clean || st.Opening.Term.Owner != m.opt.Owner) {
+	if st, ok := bq.view.Lane(l.id); ok && (!st.Clean || st.Opening.Term.Owner != bq.opt.Owner) {
 		l.needsSeal()
 	}
 }
 
 // recheck reads the state topic to its end after a seal. Only then is the old worker's plan complete, and a new owner is seen
 // before anything is opened.
-func (m *Manager) recheck(ctx context.Context) error {
-	if err := m.view.Barrier(ctx); err != nil {
+func (op *opener) recheck(ctx context.Context) error {
+	if err := op.view.Barrier(ctx); err != nil {
 		return err
 	}
-	if err := m.superseded(); err != nil {
-		m.fail(err)
+	if err := op.superseded(); err != nil {
+		op.fail(err)
 		return err
 	}
 	return nil

@@ -211,7 +211,7 @@ func TestVerdictOn_WaitsUnlessNoMarkerIsEverAllowed(t *testing.T) {
 			t.Parallel()
 			m, e := newEntering(t, c.way)
 			m.view = offsetsync.NewView(statelog.New(m.opt.Target, "dr", statelog.Options{}))
-			if on := m.termEnded(e, model.Term{N: 5, PID: 8}, c.out); on != c.on {
+			if on := m.opener.termEnded(e, model.Term{N: 5, PID: 8}, c.out); on != c.on {
 				t.Fatalf("goes on: %t, want %t", on, c.on)
 			}
 			if e.lane.state != model.StateOpening || e.lane.reason != c.reason {
@@ -237,7 +237,7 @@ func TestVerdictOn_WaitsUnlessNoMarkerIsEverAllowed(t *testing.T) {
 func TestUnsealed_ShowsAsRetrying(t *testing.T) {
 	t.Parallel()
 	m, e := newEntering(t, term.WayDirect)
-	m.later(e.lane, model.ReasonUnsealed, "partition has no leader")
+	m.opener.later(e.lane, model.ReasonUnsealed, "partition has no leader")
 	e.lane.overdue(m.now().Add(retryingAfter))
 	if e.lane.state != model.StateRetrying || e.lane.reason != model.ReasonUnsealed {
 		t.Fatalf("%s %s", e.lane.state, e.lane.reason)

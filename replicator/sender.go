@@ -34,7 +34,7 @@ type route struct {
 // sender produces over one connection to a target broker, several requests in flight in a fixed order.
 type sender struct {
 	route
-	m      *Manager
+	pool   *senders
 	ready  *queue
 	pipe   *kafka.Pipeline
 	cancel context.CancelFunc
@@ -58,8 +58,8 @@ func (s *sender) run(ctx context.Context) {
 	if unsent != nil {
 		s.answered(unsent, nil, err) // only now: answers come in the order of sending
 	}
-	if s.m.work.Err() == nil {
-		s.m.wakeSender(s.ready.drain()...)
+	if s.pool.work.Err() == nil {
+		s.pool.wake(s.ready.drain()...)
 	}
 }
 
@@ -68,12 +68,12 @@ func (s *sender) loop(ctx context.Context) (unsent *round, err error) {
 	crowded := 0
 	for {
 		// First the window, then the batches: what becomes ready meanwhile fills the request.
-		waited := s.window.Await(ctx, s.m.load.Target.RoundTrip())
+		waited := s.window.Await(ctx, s.pool.load.Target.RoundTrip())
 		l, ok := s.ready.wait(ctx)
 		if !ok {
 			return nil, nil
 		}
-		if ctx.Err() != nil || !s.m.suspension.await(ctx) {
+		if ctx.Err() != nil || !s.pool.suspension.await(ctx) {
 			s.ready.push(l)
 			return nil, nil
 		}
@@ -139,7 +139,7 @@ func (s *sender) next(r *round) *lane {
 // send puts a request on its way. An error means that it was not sent, because the pipeline has ended.
 func (s *sender) send(ctx context.Context, r *round) error {
 	failpoint.Pass("before_send")
-	f := s.window.Sent(int64(r.size), s.m.now())
+	f := s.window.Sent(int64(r.size), s.pool.now())
 	err := s.pipe.Send(ctx, s.request(r), func(resp kmsg.Response, err error) {
 		failpoint.Pass("before_answer")
 		s.answered(r, resp, err)
@@ -155,20 +155,20 @@ func (s *sender) send(ctx context.Context, r *round) error {
 // measured ends a request's flight, and asks for more connections if this one is the limit. They do not help against a quota,
 // which counts all connections of a client together.
 func (s *sender) measured(f flow.Flight, crowded, responded bool) {
-	now := s.m.now()
-	rate, slow := s.window.Done(f, s.m.load.Target.RoundTrip(), now)
+	now := s.pool.now()
+	rate, slow := s.window.Done(f, s.pool.load.Target.RoundTrip(), now)
 	if !responded {
 		s.usage.Failed.Store(true)
 		return
 	}
 	s.usage.Worked.Store(true)
 	s.usage.Bytes.Add(f.Size)
-	if !slow && !crowded && !s.m.stress || s.throttle.Recent(now) > 0 {
+	if !slow && !crowded && !s.pool.stress || s.throttle.Recent(now) > 0 {
 		return
 	}
 	if s.usage.Limited(rate, slow, now) {
 		select {
-		case s.m.crowded <- s:
+		case s.pool.crowded <- s:
 		default: // it asks again with its next response
 		}
 	}
@@ -215,7 +215,7 @@ type answer struct {
 func (s *sender) answered(r *round, resp kmsg.Response, err error) {
 	var answers []answer
 	if pr, ok := resp.(*kmsg.ProduceResponse); ok && err == nil {
-		s.m.throttled(sideTarget, &s.throttle, pr.ThrottleMillis)
+		s.pool.throttled(sideTarget, &s.throttle, pr.ThrottleMillis)
 		answers = collect(pr)
 	}
 	lanes := make([]*lane, len(r.batches))
@@ -231,7 +231,7 @@ func (s *sender) answered(r *round, resp kmsg.Response, err error) {
 		o.lane.settle(o, a.base, a.err)
 	}
 	// All at once, so that the next request is filled with all of them.
-	s.m.wakeSender(lanes...)
+	s.pool.wake(lanes...)
 }
 
 func collect(pr *kmsg.ProduceResponse) (answers []answer) {

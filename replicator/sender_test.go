@@ -20,7 +20,7 @@ import (
 func TestSender_OneBatchOfALaneInARequest(t *testing.T) {
 	t.Parallel()
 	m, l, _ := newOpenLane(t)
-	s := &sender{m: m, ready: newQueue()}
+	s := &sender{pool: m.senders, ready: newQueue()}
 	feed(t, l, 100, 1, 1, 1, 1, 1)
 	first := l.take(s)
 	l.settle(first, 10, nil)
@@ -37,7 +37,7 @@ func TestSender_OneBatchOfALaneInARequest(t *testing.T) {
 func TestSender_FillsARequestWithManyLanes(t *testing.T) {
 	t.Parallel()
 	m := newTestManager(t)
-	s := &sender{m: m, ready: newQueue()}
+	s := &sender{pool: m.senders, ready: newQueue()}
 	for p := range int32(sendParts + 10) {
 		l := newLane(m, Assignment{Lane: model.Lane{Link: "dr", Topic: "orders", Partition: p}, Identity: model.Identity{DstTopic: "orders", Dst: model.TopicID{1}}}, m.now())
 		l.begin(offsetsync.Opening{N: 1, Term: testTerm, Origin: model.Cursor{Src: 100, Dst: 10, SrcEpoch: -1}})
@@ -153,7 +153,7 @@ func TestSender_GivenUpKeepsTheOrderOfBatches(t *testing.T) {
 	l.send.proven, l.send.lastTS = true, m.now().UnixMilli()
 	l.mu.Unlock()
 	m.suspension = newSuspendGuard()
-	s := &sender{m: m, ready: newQueue(), pipe: kafka.NewPipeline(m.opt.Target.Produce(), 0, sendWindow)}
+	s := &sender{pool: m.senders, ready: newQueue(), pipe: kafka.NewPipeline(m.opt.Target.Produce(), 0, sendWindow)}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() { defer close(ended); s.run(ctx) }()

@@ -53,7 +53,7 @@ func (l *lane) agedLocked() bool {
 
 // old reports whether a record time is so far back that a broker may forget the producer of such records.
 func (l *lane) old(ts int64) bool {
-	return l.m.now().UnixMilli()-ts > l.m.producerExpiry.Milliseconds()/2
+	return l.m.now().UnixMilli()-ts > l.m.senders.producerExpiry.Milliseconds()/2
 }
 
 // settle processes the response for one batch. A lane's responses come in the order of sending. The caller wakes the sender.
@@ -77,7 +77,7 @@ func (l *lane) settle(o *outgoing, base int64, err error) {
 func (l *lane) landLocked(o *outgoing, base int64) {
 	if base > l.landing.cursor.Dst {
 		l.landing.unsaved = append(l.landing.unsaved, model.Landing{Count: o.count, Dst: base})
-		l.m.inspect(l, l.landing.cursor.Dst, base)
+		l.m.mirrors.inspect(l, l.landing.cursor.Dst, base)
 	}
 	l.landing.cursor = model.Cursor{Src: o.srcEnd, Dst: base + o.n, Count: o.count + o.n, SrcEpoch: o.srcEpoch}
 	l.target.end = max(l.target.end, l.landing.cursor.Dst)
@@ -88,7 +88,7 @@ func (l *lane) landLocked(o *outgoing, base int64) {
 	l.landing.copied.bytes += int64(len(o.raw))
 	l.landing.copied.sinceSave += int64(len(o.raw))
 	l.landing.forms[o.form]++
-	l.m.landed(o)
+	l.m.senders.delay.Observe(l.m.now().Sub(o.fetched).Seconds())
 	o.drop()
 	if l.landing.cursor.Src > l.send.corruptAt {
 		l.send.corrupt, l.send.serverErrors = 0, 0
@@ -97,7 +97,7 @@ func (l *lane) landLocked(o *outgoing, base int64) {
 		l.healthyLocked(l.m.now())
 	}
 	if l.landing.copied.sinceSave >= saveBytes {
-		l.m.flushSoon()
+		l.m.recorder.flushSoon()
 	}
 }
 

@@ -15,38 +15,32 @@ import (
 // watchEvery is how often waiting lanes are checked. It has its own loop, because what they wait for may block the others.
 const watchEvery = time.Second
 
-// watch shows faults that have lasted, and disconnects from hung brokers.
-func (m *Manager) watch(context.Context) {
-	now, lanes, hung := m.now(), m.all(), map[*sender]bool{}
+// watchHung disconnects from hung brokers, and wakes the lanes that are ready to send but wait for one, or for a leader.
+func (ss *senders) watchHung(lanes []*lane, now time.Time) {
+	hung := map[*sender]bool{}
 	for _, l := range lanes {
-		l.overdue(now)
-		l.noticeOtherWorker(m.view)
-		if m.opt.Shared {
-			m.removeIfRetired(l)
-		}
-		if s := m.leaveHung(l, now); s != nil {
+		if s := ss.leaveHung(l, now); s != nil {
 			hung[s] = true
 		}
 	}
-	m.sendMu.Lock()
-	unrouted := len(m.unrouted) > 0
-	m.sendMu.Unlock()
+	ss.mu.Lock()
+	unrouted := len(ss.unrouted) > 0
+	ss.mu.Unlock()
 	if len(hung) > 0 || unrouted {
-		ready := slices.DeleteFunc(slices.Clone(lanes), func(l *lane) bool { return !l.sendable() })
-		m.wakeSender(ready...) // a lane may be queued at a hung broker's sender, although it has another leader by now
+		ready := slices.DeleteFunc(lanes, func(l *lane) bool { return !l.sendable() })
+		ss.wake(ready...) // a lane may be queued at a hung broker's sender, although it has another leader by now
 		for _, l := range ready {
-			m.noteUnsent(l, hung, now)
+			ss.noteUnsent(l, hung, now)
 		}
 	}
-	m.logSuppressed(now.Add(-logWindow))
 }
 
 // noteUnsent records a fault for a lane that is ready to send, but has no leader or waits behind the requests of other lanes at a
 // hung broker. It has no request of its own that could fail.
-func (m *Manager) noteUnsent(l *lane, hung map[*sender]bool, now time.Time) {
-	leader, ok := m.dstLeaders.Lookup(l.dstPart())
+func (ss *senders) noteUnsent(l *lane, hung map[*sender]bool, now time.Time) {
+	leader, ok := ss.dstLeaders.Lookup(l.dstPart())
 	if !ok {
-		if reason, detail := l.missingLeader(m.dstLeaders, l.dstPart(), "target"); detail != "" {
+		if reason, detail := l.missingLeader(ss.dstLeaders, l.dstPart(), "target"); detail != "" {
 			l.trouble(reason, detail)
 		}
 		return
@@ -76,37 +70,37 @@ const targetLeaderAge = 2 * time.Millisecond
 // leaveHung disconnects from a broker that has not responded to a lane whose leader has changed: a frozen broker keeps its
 // connections open. The batches that were sent to it are looked for in the new leaders' logs. It returns the sender whose
 // response to the lane is overdue, or nil.
-func (m *Manager) leaveHung(l *lane, now time.Time) *sender {
+func (ss *senders) leaveHung(l *lane, now time.Time) *sender {
 	s := l.waitsFor(now)
 	if s == nil {
 		return nil
 	}
-	m.dstLeaders.Refresh()
-	if leader, ok := m.dstLeaders.Lookup(l.dstPart()); ok && leader.Broker != s.broker {
-		m.log.Info("a broker does not respond and is no longer the partition leader", "broker", s.broker, "lane", l.id.String())
-		m.leave(s)
+	ss.dstLeaders.Refresh()
+	if leader, ok := ss.dstLeaders.Lookup(l.dstPart()); ok && leader.Broker != s.broker {
+		ss.log.Info("a broker does not respond and is no longer the partition leader", "broker", s.broker, "lane", l.id.String())
+		ss.leave(s)
 	}
 	return s
 }
 
 // repairWhileLeader repairs lanes of one target broker. If that takes long and one of them gets another leader, it gives up, and the
 // lanes are queued again.
-func (m *Manager) repairWhileLeader(ctx context.Context, lanes []*lane) {
-	first, _ := m.dstLeaders.Lookup(lanes[0].dstPart())
+func (op *opener) repairWhileLeader(ctx context.Context, lanes []*lane) {
+	first, _ := op.dstLeaders.Lookup(lanes[0].dstPart())
 	moved := func(l *lane) bool {
-		leader, ok := m.dstLeaders.Lookup(l.dstPart())
+		leader, ok := op.dstLeaders.Lookup(l.dstPart())
 		return ok && leader.Broker != first.Broker
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for wait := hungAfter; pause.For(ctx, wait); wait = watchEvery {
-			if m.dstLeaders.Refresh(); slices.ContainsFunc(lanes, moved) {
+			if op.dstLeaders.Refresh(); slices.ContainsFunc(lanes, moved) {
 				cancel()
 			}
 		}
 	})
-	m.repair(ctx, lanes)
+	op.repair(ctx, lanes)
 	cancel()
 	wg.Wait()
 }
@@ -133,11 +127,11 @@ const (
 
 // watchQuiet finds lanes that look healthy but are behind and get no records, because a broker or client has lost them. Their
 // fetcher gets a new client and session.
-func (m *Manager) watchQuiet(ctx context.Context) {
+func (fs *fetchers) watchQuiet(ctx context.Context) {
 	quiet := make(map[kafka.Part]*lane)
 	var parts []kafka.Part
-	now := m.now()
-	for _, l := range m.all() {
+	now := fs.now()
+	for _, l := range fs.all() {
 		if l.quiet(now) {
 			quiet[l.srcPart()] = l
 			parts = append(parts, l.srcPart())
@@ -148,8 +142,8 @@ func (m *Manager) watchQuiet(ctx context.Context) {
 	}
 	ask, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	ends := m.src.ListOffsets(ask, parts, kafka.AtEnd, !m.opt.ReadUncommitted)
-	now = m.now()
+	ends := fs.src.ListOffsets(ask, parts, kafka.AtEnd, !fs.opt.ReadUncommitted)
+	now = fs.now()
 	for p, end := range ends {
 		if end.Err != nil {
 			continue
@@ -200,13 +194,13 @@ func (l *lane) stuck(end int64, now time.Time) *fetcher {
 
 // renew replaces a fetcher's client and session.
 func (f *fetcher) renew(why string) {
-	f.m.metrics.rebuilt.WithLabelValues(f.m.opt.Link).Inc()
-	client, err := f.m.opt.Source.NewFetch()
+	f.pool.metrics.rebuilt.WithLabelValues(f.pool.opt.Link).Inc()
+	client, err := f.pool.opt.Source.NewFetch()
 	if err != nil {
-		f.m.log.Error("recreate fetch client", "broker", f.broker, "error", err)
+		f.pool.log.Error("recreate fetch client", "broker", f.broker, "error", err)
 		return
 	}
-	f.m.log.Warn("fetch stalled; reconnecting to source broker", "broker", f.broker, "why", why)
+	f.pool.log.Warn("fetch stalled; reconnecting to source broker", "broker", f.broker, "why", why)
 	f.client.Close()
 	f.client, f.session = client, kafka.NewSession()
 	clear(f.asked)
@@ -231,11 +225,11 @@ type waitsForTxn struct {
 
 // watchTransactions looks for hanging transactions. They hold the source's last stable offset, so nothing after their first
 // record can be copied. A leader that does not respond, or denies the request, is skipped.
-func (m *Manager) watchTransactions(ctx context.Context) {
-	now := m.now()
+func (fs *fetchers) watchTransactions(ctx context.Context) {
+	now := fs.now()
 	waits := make(map[kafka.Part]waitsForTxn)
 	var parts []kafka.Part
-	for _, l := range m.all() {
+	for _, l := range fs.all() {
 		if w, ok := l.waitsForTxn(now); ok {
 			p := l.srcPart()
 			waits[p] = w
@@ -246,9 +240,9 @@ func (m *Manager) watchTransactions(ctx context.Context) {
 	if len(parts) > 0 {
 		ask, cancel := context.WithTimeout(ctx, askTimeout)
 		defer cancel()
-		for p, got := range m.src.DescribeProducers(ask, parts) {
+		for p, got := range fs.src.DescribeProducers(ask, parts) {
 			if got.Err != nil {
-				m.log.Debug("query open transactions", "lane", waits[p].lane.id.String(), "error", got.Err)
+				fs.log.Debug("query open transactions", "lane", waits[p].lane.id.String(), "error", got.Err)
 				continue
 			}
 			if x, ok := openTxn(got.Active, waits[p].stable); ok {
@@ -258,7 +252,7 @@ func (m *Manager) watchTransactions(ctx context.Context) {
 			}
 		}
 	}
-	m.metrics.openTxn.WithLabelValues(m.opt.Link).Set(oldest.Seconds())
+	fs.metrics.openTxn.WithLabelValues(fs.opt.Link).Set(oldest.Seconds())
 }
 
 // waitsForTxn reports whether the lane is at a last stable offset that has not moved for a while, below the high watermark.

@@ -15,7 +15,7 @@ func clocked(t *testing.T) (*Manager, *lane, func(time.Duration)) {
 	m, l, _ := newOpenLane(t)
 	now := m.now()
 	m.now = func() time.Time { return now }
-	l.fetch.via = &fetcher{m: m, broker: 1}
+	l.fetch.via = &fetcher{pool: m.fetchers, broker: 1}
 	return m, l, func(d time.Duration) { now = now.Add(d) }
 }
 
@@ -133,8 +133,8 @@ func TestLane_BehindAndQuietIsStuck(t *testing.T) {
 func TestLane_RetriesWhileItCannotSend(t *testing.T) {
 	t.Parallel()
 	for detail, watch := range map[string]func(*Manager, *lane){
-		"to name the partition's leader":        func(m *Manager, l *lane) { m.noteUnsent(l, nil, m.now()) },
-		"does not respond to a produce request": func(m *Manager, l *lane) { l.troubleUnsent(&sender{m: m}, m.now()) },
+		"to name the partition's leader":        func(m *Manager, l *lane) { m.senders.noteUnsent(l, nil, m.now()) },
+		"does not respond to a produce request": func(m *Manager, l *lane) { l.troubleUnsent(&sender{pool: m.senders}, m.now()) },
 	} {
 		m, l, pass := clocked(t)
 		l.healthyLocked(m.now())
@@ -145,7 +145,7 @@ func TestLane_RetriesWhileItCannotSend(t *testing.T) {
 		if got := l.status(m.now()); got.State != model.StateRetrying || !strings.Contains(got.Detail, detail) {
 			t.Errorf("the lane is %s: %q, want retrying: %q", got.State, got.Detail, detail)
 		}
-		l.settle(l.take(&sender{m: m}), 10, nil)
+		l.settle(l.take(&sender{pool: m.senders}), 10, nil)
 		if got := l.status(m.now()); got.State != model.StateCopying {
 			t.Errorf("after a response the lane is %s: %q", got.State, got.Detail)
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"lockstep/internal/kafka"
@@ -45,10 +46,17 @@ type RuleSlices struct {
 	Index  func(topic string) int // of a source topic's rule; negative without one
 }
 
+// slicer resolves start and stop_at to source offsets, and finishes the lanes that have reached their end.
+type slicer struct {
+	*link
+	recorder *recorder
+	hadStop  atomic.Bool // the link has or had a stop_at
+}
+
 // sliced returns t with the Start and Stop of a source topic: its rule's, or else the stored period's, or else the link's.
-func (m *Manager) sliced(t Tuning, topic string) Tuning {
-	if m.opt.Staging && m.opt.Slices != nil {
-		p := m.opt.Slices.Period(topic)
+func (sl *slicer) sliced(t Tuning, topic string) Tuning {
+	if sl.opt.Staging && sl.opt.Slices != nil {
+		p := sl.opt.Slices.Period(topic)
 		if !p.From.IsZero() {
 			t.Start = Start{At: p.From, ofPeriod: true}
 		}
@@ -70,8 +78,8 @@ func (t Tuning) under(r RuleSlice) Tuning {
 }
 
 // startOffset is Start.offset for a source topic.
-func (m *Manager) startOffset(topic string, born bool) int64 {
-	return m.sliced(m.tuning(), topic).Start.offset(born)
+func (sl *slicer) startOffset(topic string, born bool) int64 {
+	return sl.sliced(sl.tuning(), topic).Start.offset(born)
 }
 
 // Special offsets that positions resolves by a topic's relative start, for a partition that the link found at first or later.
@@ -111,18 +119,18 @@ func (s Start) setting() string {
 // positions lists source offsets at the link's isolation level: at[i], a special offset or a timestamp, is for parts[i]. A
 // timestamp after every record gives the end offset from before the lookup, so that records which arrive meanwhile are not
 // skipped.
-func (m *Manager) positions(ctx context.Context, parts []kafka.Part, at []int64) map[kafka.Part]kafka.Offset {
+func (sl *slicer) positions(ctx context.Context, parts []kafka.Part, at []int64) map[kafka.Part]kafka.Offset {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	tuning := m.tuning()
+	tuning := sl.tuning()
 	alike := make(map[int64][]kafka.Part)
 	out := make(map[kafka.Part]kafka.Offset, len(parts))
 	countBack := make(map[kafka.Part]int64)
 	for i, p := range parts {
 		ask := at[i]
 		if ask == atRelativeStart || ask == atRelativeStartBorn {
-			t := m.sliced(tuning, p.Topic)
-			if ask = m.relativeStart(t, p.Topic, ask == atRelativeStartBorn); t.Start.Last > 0 {
+			t := sl.sliced(tuning, p.Topic)
+			if ask = sl.relativeStart(t, p.Topic, ask == atRelativeStartBorn); t.Start.Last > 0 {
 				countBack[p] = t.Start.Last
 			}
 		}
@@ -132,9 +140,9 @@ func (m *Manager) positions(ctx context.Context, parts []kafka.Part, at []int64)
 	for at, parts := range alike {
 		var ends map[kafka.Part]kafka.Offset
 		if at != kafka.AtStart && at != kafka.AtEnd {
-			ends = m.src.ListOffsets(ctx, parts, kafka.AtEnd, !m.opt.ReadUncommitted)
+			ends = sl.src.ListOffsets(ctx, parts, kafka.AtEnd, !sl.opt.ReadUncommitted)
 		}
-		for p, o := range m.src.ListOffsets(ctx, parts, at, !m.opt.ReadUncommitted) {
+		for p, o := range sl.src.ListOffsets(ctx, parts, at, !sl.opt.ReadUncommitted) {
 			if end, ok := ends[p]; ok && o.Err == nil && o.Offset < 0 {
 				o = end
 			}
@@ -142,7 +150,7 @@ func (m *Manager) positions(ctx context.Context, parts []kafka.Part, at []int64)
 		}
 	}
 	if len(countBack) > 0 {
-		for p, start := range m.src.ListOffsets(ctx, slices.Collect(maps.Keys(countBack)), kafka.AtStart, false) {
+		for p, start := range sl.src.ListOffsets(ctx, slices.Collect(maps.Keys(countBack)), kafka.AtStart, false) {
 			out[p] = kafka.Offset{Offset: max(start.Offset, out[p].Offset-countBack[p]), Err: cmp.Or(out[p].Err, start.Err)}
 		}
 	}
@@ -151,12 +159,12 @@ func (m *Manager) positions(ctx context.Context, parts []kafka.Part, at []int64)
 
 // relativeStart returns the timestamp or special offset at which a topic starts, or from which Last counts back. A partition that
 // was found later counts back from the link's "now", so that it loses nothing that was written since.
-func (m *Manager) relativeStart(t Tuning, topic string, born bool) int64 {
-	now := m.sliceNow(t.Start.setting(), topic)
+func (sl *slicer) relativeStart(t Tuning, topic string, born bool) int64 {
+	now := sl.sliceNow(t.Start.setting(), topic)
 	if t.Start.Last == 0 {
 		return max(0, t.Start.relative().From(now).UnixMilli())
 	}
-	switch stop, stops := m.stopAt(t, topic); {
+	switch stop, stops := sl.stopAt(t, topic); {
 	case stops && (!born || stop < now.UnixMilli()):
 		return stop
 	case born:
@@ -166,13 +174,13 @@ func (m *Manager) relativeStart(t Tuning, topic string, born bool) int64 {
 }
 
 // sliceNow returns the time from which a relative setting counts in a topic.
-func (m *Manager) sliceNow(setting, topic string) time.Time {
-	if m.opt.Slices != nil {
-		if now, ok := m.opt.Slices.Now(setting, topic); ok {
+func (sl *slicer) sliceNow(setting, topic string) time.Time {
+	if sl.opt.Slices != nil {
+		if now, ok := sl.opt.Slices.Now(setting, topic); ok {
 			return now
 		}
 	}
-	return m.now()
+	return sl.now()
 }
 
 // relativeSettings names the relative starts and stops of the link and its rules.
@@ -194,24 +202,24 @@ func (t Tuning) relativeSettings() (starts, stops []string) {
 }
 
 // storeNow stores the present time for each relative setting that has none yet, so that restarts and other nodes agree on it.
-func (m *Manager) storeNow(ctx context.Context) error {
-	if m.opt.Slices == nil {
+func (sl *slicer) storeNow(ctx context.Context) error {
+	if sl.opt.Slices == nil {
 		return nil
 	}
-	starts, stops := m.tuning().relativeSettings()
-	return m.setNow(ctx, nil, slices.DeleteFunc(append(starts, stops...), func(setting string) bool {
-		_, stored := m.opt.Slices.Now(setting, "")
+	starts, stops := sl.tuning().relativeSettings()
+	return sl.setNow(ctx, nil, slices.DeleteFunc(append(starts, stops...), func(setting string) bool {
+		_, stored := sl.opt.Slices.Now(setting, "")
 		return stored
 	}))
 }
 
-func (m *Manager) setNow(ctx context.Context, topics, settings []string) error {
-	if len(settings) == 0 || m.opt.Slices == nil {
+func (sl *slicer) setNow(ctx context.Context, topics, settings []string) error {
+	if len(settings) == 0 || sl.opt.Slices == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	if err := m.opt.Slices.SetNow(ctx, m.now(), settings, topics); err != nil {
+	if err := sl.opt.Slices.SetNow(ctx, sl.now(), settings, topics); err != nil {
 		return fmt.Errorf("store the time from which start and stop_at count: %w", err)
 	}
 	return nil
@@ -220,11 +228,11 @@ func (m *Manager) setNow(ctx context.Context, topics, settings []string) error {
 // RenewStop makes each relative stop_at count from the present time.
 func (m *Manager) RenewStop(ctx context.Context) error {
 	_, stops := m.tuning().relativeSettings()
-	return m.setNow(ctx, nil, stops)
+	return m.slicer.setNow(ctx, nil, stops)
 }
 
 // RenewSlice makes each relative start and stop_at count from the present time in some source topics, or without topics in all.
 func (m *Manager) RenewSlice(ctx context.Context, topics []string) error {
 	starts, stops := m.tuning().relativeSettings()
-	return m.setNow(ctx, topics, append(starts, stops...))
+	return m.slicer.setNow(ctx, topics, append(starts, stops...))
 }

@@ -44,7 +44,7 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 	s := LinkStatus{Link: m.opt.Link, Owner: m.opt.Owner, Term: m.terms.newest().N, Seal: m.sealWay(), Batches: make(map[string]int64)}
 	s.SourceRoundTrip, s.TargetRoundTrip = m.load.Source.Shown(), m.load.Target.Shown()
 	now, held := m.now(), m.holds()
-	if r, _ := m.Replaced(); r != nil {
+	if r := m.source.replacement(); r != nil {
 		s.Reason, s.Detail, s.Since = model.ReasonSourceReplaced, r.Detail, r.Since
 	} else if p, ok := held.Link(); ok {
 		s.Reason, s.Detail, s.Since = model.ReasonPaused, orders.PauseText(p), p.At
@@ -142,11 +142,11 @@ func (m *Manager) Reached(ends map[model.Lane]int64) (done bool, stopped []model
 
 // noRecords reports whether source logs are proven to have no readable records from the given offsets on. A poll does not prove
 // that: it also returns nothing under a quota, or when a read from tiered storage is late.
-func (m *Manager) noRecords(from map[kafka.Part]kafka.Read) bool {
+func (lk *link) noRecords(from map[kafka.Part]kafka.Read) bool {
 	if len(from) == 0 {
 		return true
 	}
-	got := m.src.ReadMany(m.work, from, !m.opt.ReadUncommitted)
+	got := lk.src.ReadMany(lk.work, from, !lk.opt.ReadUncommitted)
 	for p := range from {
 		if f, ok := got[p]; !ok || f.Err != nil || len(f.Partition.RecordBatches) > 0 {
 			return false

@@ -42,23 +42,23 @@ func (t Tuning) stopSetting() string {
 }
 
 // stopAt returns a topic's stop_at in milliseconds since 1970, and false if it has none.
-func (m *Manager) stopAt(t Tuning, topic string) (int64, bool) {
-	switch t = m.sliced(t, topic); {
+func (sl *slicer) stopAt(t Tuning, topic string) (int64, bool) {
+	switch t = sl.sliced(t, topic); {
 	case t.Stop.IsZero():
 		return 0, false
 	case t.Stop.Relative:
-		return max(0, t.Stop.From(m.sliceNow(t.stopSetting(), topic)).UnixMilli()), true
+		return max(0, t.Stop.From(sl.sliceNow(t.stopSetting(), topic)).UnixMilli()), true
 	}
 	return t.Stop.At.UnixMilli(), true
 }
 
 // beginStopLocked applies stop_at to a lane that is at its cursor.
 func (l *lane) beginStopLocked() {
-	at, stops := l.m.stopAt(l.m.tuning(), l.id.Topic)
+	at, stops := l.m.slicer.stopAt(l.m.tuning(), l.id.Topic)
 	if l.stopAt = nil; !stops {
 		return
 	}
-	l.m.hadStop.Store(true) // it may be a stored period's
+	l.m.slicer.hadStop.Store(true) // it may be a stored period's
 	l.stopAt = &stopState{at: at, end: -1, expected: -1}
 	if l.m.opt.Slices != nil {
 		end, ok := l.m.opt.Slices.End(l.id)
@@ -69,7 +69,7 @@ func (l *lane) beginStopLocked() {
 // retuneStop applies a changed stop_at. A lane that has ended is reopened if the time is later, since it discarded what it had
 // fetched beyond its end. It returns stop_at if the source's offsets are due to be listed for it.
 func (l *lane) retuneStop(t Tuning, now time.Time) (at int64, list bool) {
-	at, stops := l.m.stopAt(t, l.id.Topic)
+	at, stops := l.m.slicer.stopAt(t, l.id.Topic)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.stopAt
@@ -92,11 +92,11 @@ func (l *lane) retuneStop(t Tuning, now time.Time) (at int64, list bool) {
 // FinishLanes applies a changed stop_at, and finishes the lanes that have reached it. Run calls it every second.
 func (m *Manager) FinishLanes(ctx context.Context) {
 	t := m.tuning()
-	if err := m.storeNow(ctx); err != nil {
+	if err := m.slicer.storeNow(ctx); err != nil {
 		m.log.Debug("apply start and stop_at", "error", err)
 		return
 	}
-	if !m.hadStop.Load() {
+	if !m.slicer.hadStop.Load() {
 		return
 	}
 	lanes, now, due := m.all(), m.now(), make(map[int64][]*lane)
@@ -106,21 +106,21 @@ func (m *Manager) FinishLanes(ctx context.Context) {
 		}
 	}
 	for at, lanes := range due {
-		m.listStop(ctx, at, lanes)
+		m.slicer.listStop(ctx, at, lanes)
 	}
-	m.storeEnds(ctx, m.atStop(lanes))
+	m.slicer.storeEnds(ctx, m.slicer.atStop(lanes))
 }
 
 // listStop lists where lanes end whose stop_at has passed. The high watermark counts, and not the last stable offset: an open
 // transaction may hold older records.
-func (m *Manager) listStop(ctx context.Context, at int64, lanes []*lane) {
+func (sl *slicer) listStop(ctx context.Context, at int64, lanes []*lane) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	parts := make([]kafka.Part, len(lanes))
 	for i, l := range lanes {
 		parts[i] = l.srcPart()
 	}
-	ends, first := m.src.ListOffsets(ctx, parts, kafka.AtEnd, false), m.src.ListOffsets(ctx, parts, at, false)
+	ends, first := sl.src.ListOffsets(ctx, parts, kafka.AtEnd, false), sl.src.ListOffsets(ctx, parts, at, false)
 	for i, l := range lanes {
 		l.mu.Lock()
 		if s, end := l.stopAt, ends[parts[i]]; s != nil && s.at == at && end.Err == nil && end.Offset >= 0 {
@@ -131,7 +131,7 @@ func (m *Manager) listStop(ctx context.Context, at int64, lanes []*lane) {
 }
 
 // atStop returns the ends of the lanes that have copied everything before stop_at, and are not finished yet.
-func (m *Manager) atStop(lanes []*lane) map[*lane]slicelog.End {
+func (sl *slicer) atStop(lanes []*lane) map[*lane]slicelog.End {
 	ends := make(map[*lane]slicelog.End)
 	for _, l := range lanes {
 		l.mu.Lock()
@@ -146,7 +146,7 @@ func (m *Manager) atStop(lanes []*lane) map[*lane]slicelog.End {
 		idle := s.end >= 0 && l.fetch.idleAt == next && l.readable() >= s.end && len(l.prepare.chunks) == 0 && l.prepare.refusal == nil
 		beyond := next >= s.end
 		l.mu.Unlock()
-		if passed || idle && (beyond || m.noRecords(map[kafka.Part]kafka.Read{l.srcPart(): {Offset: next, MaxBytes: logread.OneBatchFetch}})) {
+		if passed || idle && (beyond || sl.noRecords(map[kafka.Part]kafka.Read{l.srcPart(): {Offset: next, MaxBytes: logread.OneBatchFetch}})) {
 			ends[l] = end
 		}
 	}
@@ -160,7 +160,7 @@ func (l *lane) mayFinishLocked() bool {
 }
 
 // storeEnds stores the cursors and ends of lanes, and then shows them as finished. What fails is repeated a second later.
-func (m *Manager) storeEnds(ctx context.Context, ends map[*lane]slicelog.End) {
+func (sl *slicer) storeEnds(ctx context.Context, ends map[*lane]slicelog.End) {
 	if len(ends) == 0 {
 		return
 	}
@@ -170,10 +170,10 @@ func (m *Manager) storeEnds(ctx context.Context, ends map[*lane]slicelog.End) {
 	for l, end := range ends {
 		byID[l.id], lanes = end, append(lanes, l)
 	}
-	m.save(ctx, lanes, false)
-	if m.opt.Slices != nil {
-		if err := m.opt.Slices.SetEnds(ctx, byID); err != nil {
-			m.log.Debug("store that lanes have reached stop_at", "error", err)
+	sl.recorder.save(ctx, lanes, false)
+	if sl.opt.Slices != nil {
+		if err := sl.opt.Slices.SetEnds(ctx, byID); err != nil {
+			sl.log.Debug("store that lanes have reached stop_at", "error", err)
 			return
 		}
 	}

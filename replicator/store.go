@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/failpoint"
+	"lockstep/internal/base/grace"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
@@ -16,23 +17,34 @@ import (
 // planLanes is how many lanes' jumps go into one write of the state topic.
 const planLanes = 512
 
-// newPlanQs returns a queue for each partition of the state topic.
-func newPlanQs() (qs [statelog.Partitions]*queue) {
-	for p := range qs {
-		qs[p] = newQueue()
+// recorder writes lanes' progress to the state topic: plans before their batches are sent, and cursors afterwards.
+type recorder struct {
+	*link
+	mirrors *mirrorChecks
+
+	planQs   [statelog.Partitions]*queue
+	flushNow chan struct{}
+	flushing chan struct{} // held while cursors are being stored
+	unstored grace.Failure // of storing cursors; guarded by flushing
+}
+
+func newRecorder(lk *link, mirrors *mirrorChecks) *recorder {
+	rc := &recorder{link: lk, mirrors: mirrors, flushNow: make(chan struct{}, 1), flushing: make(chan struct{}, 1)}
+	for p := range rc.planQs {
+		rc.planQs[p] = newQueue()
 	}
-	return qs
+	return rc
 }
 
 // planQ is where a lane waits for its jumps to be made durable.
-func (m *Manager) planQ(l *lane) *queue {
-	return m.planQs[statelog.PartitionOf(l.id.Topic, l.id.Partition)]
+func (rc *recorder) planQ(l *lane) *queue {
+	return rc.planQs[statelog.PartitionOf(l.id.Topic, l.id.Partition)]
 }
 
 // runPlanner makes jumps and leader epochs durable before the batches after them are sent. One write carries the jumps of many lanes, and more
 // collect while it is in flight. Each partition of the state topic has its own planner, so that a hung broker delays no lane
 // whose jumps are stored on another.
-func (m *Manager) runPlanner(ctx context.Context, q *queue) {
+func (rc *recorder) runPlanner(ctx context.Context, q *queue) {
 	for {
 		first, ok := q.wait(ctx)
 		if !ok {
@@ -46,7 +58,7 @@ func (m *Manager) runPlanner(ctx context.Context, q *queue) {
 			}
 			lanes = append(lanes, l)
 		}
-		m.plan(ctx, lanes)
+		rc.plan(ctx, lanes)
 	}
 }
 
@@ -61,7 +73,7 @@ type planned struct {
 
 func (p planned) empty() bool { return len(p.jumps)+len(p.epochs) == 0 }
 
-func (m *Manager) plan(ctx context.Context, lanes []*lane) {
+func (rc *recorder) plan(ctx context.Context, lanes []*lane) {
 	adds := make(map[model.Lane]offsetsync.PlanAdd, len(lanes))
 	shares := make(map[*lane]planned, len(lanes))
 	for _, l := range lanes {
@@ -74,11 +86,11 @@ func (m *Manager) plan(ctx context.Context, lanes []*lane) {
 		return
 	}
 	failpoint.Pass("before_plan")
-	ok := m.untilDone(ctx, "write plan", model.ReasonStateTopic, lanes, func(ctx context.Context) error {
-		err := m.store.Plan(ctx, adds)
+	ok := rc.untilDone(ctx, "write plan", model.ReasonStateTopic, lanes, func(ctx context.Context) error {
+		err := rc.store.Plan(ctx, adds)
 		if wrong, ok := errors.AsType[*offsetsync.LaneError](err); ok {
 			// Nothing of this write is durable, and this lane's share never will be.
-			m.contradicted(wrong)
+			rc.contradicted(wrong)
 			delete(adds, wrong.Lane)
 		}
 		return err
@@ -92,9 +104,27 @@ func (m *Manager) plan(ctx context.Context, lanes []*lane) {
 	}
 }
 
+// untilDone repeats a state write until it succeeds, showing the lanes that wait for it as in trouble.
+func (rc *recorder) untilDone(ctx context.Context, what string, r model.Reason, lanes []*lane, f func(context.Context) error) bool {
+	b := newBackoff()
+	for {
+		err := f(ctx)
+		if err == nil {
+			return true
+		}
+		if ctx.Err() != nil {
+			return false
+		}
+		for _, l := range lanes {
+			l.trouble(r, what+": "+err.Error())
+		}
+		rc.pause(ctx, b.Next())
+	}
+}
+
 // contradicted stops a lane whose plan or landing does not fit what was stored before.
-func (m *Manager) contradicted(wrong *offsetsync.LaneError) {
-	if l := m.lane(wrong.Lane); l != nil {
+func (rc *recorder) contradicted(wrong *offsetsync.LaneError) {
+	if l := rc.lane(wrong.Lane); l != nil {
 		l.stop(model.ReasonInternal, wrong.Error())
 	}
 }
@@ -125,7 +155,7 @@ func (l *lane) planStored(p planned) {
 	if p.gen == l.gen {
 		l.plan.durable, l.plan.epochsDurable, l.plan.awaitedSince = l.plan.durable+len(p.jumps), p.epochsN, time.Time{}
 	}
-	l.m.wakeSender(l)
+	l.m.senders.wake(l)
 	l.proceedLocked()
 }
 
@@ -144,38 +174,38 @@ func (l *lane) waitsForPlanLocked() bool {
 const flushEvery = time.Second
 
 // runFlusher stores the cursors of lanes that moved.
-func (m *Manager) runFlusher(ctx context.Context) {
+func (rc *recorder) runFlusher(ctx context.Context) {
 	tick := time.NewTicker(flushEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
-		case <-m.flushNow:
+		case <-rc.flushNow:
 		case <-ctx.Done():
 			return
 		}
-		m.flush(ctx, false)
+		rc.flush(ctx, false)
 	}
 }
 
-func (m *Manager) flushSoon() {
+func (rc *recorder) flushSoon() {
 	select {
-	case m.flushNow <- struct{}{}:
+	case rc.flushNow <- struct{}{}:
 	default:
 	}
 }
 
 // flush stores changed cursors. With clean it marks drained lanes as cleanly ended.
-func (m *Manager) flush(ctx context.Context, clean bool) { m.save(ctx, m.all(), clean) }
+func (rc *recorder) flush(ctx context.Context, clean bool) { rc.save(ctx, rc.all(), clean) }
 
 // save is flush for some lanes.
-func (m *Manager) save(ctx context.Context, of []*lane, clean bool) {
+func (rc *recorder) save(ctx context.Context, of []*lane, clean bool) {
 	if clean { // the lanes may leave this process
-		defer m.storeForeign(ctx, of)
+		defer rc.mirrors.storeForeign(ctx, of)
 	}
 	select {
-	case m.flushing <- struct{}{}: // one at a time, or landings would be stored twice
-		defer func() { <-m.flushing }()
+	case rc.flushing <- struct{}{}: // one at a time, or landings would be stored twice
+		defer func() { <-rc.flushing }()
 	case <-ctx.Done():
 		return
 	}
@@ -189,43 +219,43 @@ func (m *Manager) save(ctx context.Context, of []*lane, clean bool) {
 		return
 	}
 	failpoint.Pass("before_state")
-	ps, err := m.saveGood(ctx, ps)
+	ps, err := rc.saveGood(ctx, ps)
 	if ctx.Err() == nil {
-		m.noteSave(err)
+		rc.noteSave(err)
 	}
 	if err != nil {
 		return
 	}
 	failpoint.Pass("after_state")
 	for _, p := range ps {
-		if l := m.lane(p.Lane); l != nil {
+		if l := rc.lane(p.Lane); l != nil {
 			l.stored(p)
 		}
 	}
-	m.metrics.lastSave.WithLabelValues(m.opt.Link).Set(float64(m.now().Unix()))
+	rc.metrics.lastSave.WithLabelValues(rc.opt.Link).Set(float64(rc.now().Unix()))
 }
 
 // noteSave logs when storing has failed for the grace period, and when it works again. The caller holds flushing.
-func (m *Manager) noteSave(err error) {
-	switch report, recovered := m.unstored.Observe(m.now(), err); {
+func (rc *recorder) noteSave(err error) {
+	switch report, recovered := rc.unstored.Observe(rc.now(), err); {
 	case report:
-		m.log.Warn("cursors cannot be stored at present; retrying until they are", "error", err)
+		rc.log.Warn("cursors cannot be stored at present; retrying until they are", "error", err)
 	case recovered:
-		m.log.Info("cursors are stored again")
+		rc.log.Info("cursors are stored again")
 	}
 }
 
 // saveGood stores progress and returns what is durable. A lane that was reopened meanwhile, or whose landing contradicts the
 // stored one, does not keep the others from being stored.
-func (m *Manager) saveGood(ctx context.Context, ps []offsetsync.Progress) ([]offsetsync.Progress, error) {
+func (rc *recorder) saveGood(ctx context.Context, ps []offsetsync.Progress) ([]offsetsync.Progress, error) {
 	for {
-		err := m.store.Save(ctx, ps)
+		err := rc.store.Save(ctx, ps)
 		wrong, ok := errors.AsType[*offsetsync.LaneError](err)
 		if !ok {
 			return ps, err
 		}
 		if !errors.Is(wrong, offsetsync.ErrNotOpen) {
-			m.contradicted(wrong)
+			rc.contradicted(wrong)
 		}
 		rest := slices.DeleteFunc(slices.Clone(ps), func(p offsetsync.Progress) bool { return p.Lane == wrong.Lane })
 		if len(rest) == len(ps) {
@@ -265,17 +295,17 @@ func (l *lane) stored(p offsetsync.Progress) {
 }
 
 // Flush stores every cursor that moved, now.
-func (m *Manager) Flush(ctx context.Context) { m.flush(ctx, false) }
+func (m *Manager) Flush(ctx context.Context) { m.recorder.flush(ctx, false) }
 
 // trimEvery is how often state about records that the target has deleted is removed.
 const trimEvery = time.Minute
 
 // trim lists the log start offsets of all target partitions, in one request per broker, and trims the state of lanes whose log
 // start offset moved.
-func (m *Manager) trim(ctx context.Context) {
+func (rc *recorder) trim(ctx context.Context) {
 	lanes := make(map[kafka.Part]*lane)
 	var parts []kafka.Part
-	for _, l := range m.all() {
+	for _, l := range rc.all() {
 		if p, ok := l.trimmable(); ok {
 			lanes[p] = l
 			parts = append(parts, p)
@@ -283,18 +313,18 @@ func (m *Manager) trim(ctx context.Context) {
 	}
 	ask, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	for p, start := range m.dst.ListOffsets(ask, parts, kafka.AtStart, false) {
+	for p, start := range rc.dst.ListOffsets(ask, parts, kafka.AtStart, false) {
 		l := lanes[p]
 		if start.Err != nil || !l.deleted(start.Offset) {
 			continue
 		}
-		n, err := m.store.Trim(ctx, l.id, start.Offset)
+		n, err := rc.store.Trim(ctx, l.id, start.Offset)
 		if err != nil {
-			m.log.Debug("trim state", "lane", l.id.String(), "error", err)
+			rc.log.Debug("trim state", "lane", l.id.String(), "error", err)
 			continue
 		}
 		l.trimmed(start.Offset)
-		m.log.Debug("trimmed state", "lane", l.id.String(), "dst_start", start.Offset, "removed", n)
+		rc.log.Debug("trimmed state", "lane", l.id.String(), "dst_start", start.Offset, "removed", n)
 	}
 }
 

@@ -99,51 +99,51 @@ func (p *suspendGuard) await(ctx context.Context) bool {
 
 // watchSuspension ticks the guard. After a suspension it closes the connections to the target, whose requests may have been
 // queued before it, and checks in the state topic that this instance still owns the link.
-func (m *Manager) watchSuspension(ctx context.Context) {
+func (ow *ownership) watchSuspension(ctx context.Context) {
 	var checking sync.WaitGroup
 	defer checking.Wait()
 	every(ctx, aliveEvery, func(ctx context.Context) {
-		d, closing := m.suspension.tick()
+		d, closing := ow.suspension.tick()
 		if d == 0 {
 			return
 		}
-		m.log.Warn("this process did not run for a while; nothing is sent until ownership is checked", "seconds", d.Seconds())
-		m.leaveAll()
+		ow.log.Warn("this process did not run for a while; nothing is sent until ownership is checked", "seconds", d.Seconds())
+		ow.senders.leaveAll()
 		if closing {
-			checking.Go(func() { m.checkOwnership(ctx, d) })
+			checking.Go(func() { ow.checkOwnership(ctx, d) })
 		}
 	})
 }
 
 // checkOwnership retries until it has read the state topic, and then lets senders resume or stops the manager.
-func (m *Manager) checkOwnership(ctx context.Context, d time.Duration) {
+func (ow *ownership) checkOwnership(ctx context.Context, d time.Duration) {
 	b := newBackoff()
 	for ctx.Err() == nil {
-		n := m.suspension.slept()
-		err := m.reread(ctx)
+		n := ow.suspension.slept()
+		err := ow.reread(ctx)
 		switch {
-		case err == nil && m.superseded() != nil:
-			m.fail(m.superseded())
+		case err == nil && ow.superseded() != nil:
+			ow.fail(ow.superseded())
 			return
-		case err == nil && m.suspension.open(n):
-			m.log.Info("the link is still ours")
+		case err == nil && ow.suspension.open(n):
+			ow.log.Info("the link is still ours")
 			return
 		case err != nil:
-			m.waitForState(fmt.Sprintf("ownership cannot be checked after a suspension of %s: %v", d.Round(time.Second), err))
+			ow.waitForState(fmt.Sprintf("ownership cannot be checked after a suspension of %s: %v", d.Round(time.Second), err))
 		}
 		b.Wait(ctx)
 	}
 }
 
-func (m *Manager) reread(ctx context.Context) error {
+func (ow *ownership) reread(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkPatience)
 	defer cancel()
-	return m.view.Barrier(ctx)
+	return ow.view.Barrier(ctx)
 }
 
 // waitForState shows lanes that have something to send as held back by the state topic.
-func (m *Manager) waitForState(why string) {
-	for _, l := range m.all() {
+func (ow *ownership) waitForState(why string) {
+	for _, l := range ow.all() {
 		if l.sendable() {
 			l.trouble(model.ReasonStateTopic, why)
 		}

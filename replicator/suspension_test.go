@@ -91,9 +91,9 @@ func TestSuspension_SenderTakesNothingAfterASilence(t *testing.T) {
 	if !l.sendable() {
 		t.Fatal("the lane has nothing to send: the test proves nothing")
 	}
-	m.sendMu.Lock()
-	s := m.startSenderLocked(route{broker: 1}, m.opt.Target.Produce())
-	m.sendMu.Unlock()
+	m.senders.mu.Lock()
+	s := m.senders.startLocked(route{broker: 1}, m.opt.Target.Produce())
+	m.senders.mu.Unlock()
 	s.ready.push(l)
 	kafkatest.Eventually(t, 5*time.Second, func() (bool, string) { // the sender has the lane in hand
 		s.ready.mu.Lock()

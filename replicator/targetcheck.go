@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"lockstep/internal/kafka"
@@ -72,7 +73,7 @@ func markerLost(e *entry) bool {
 // checkTail verifies that a log which is about to be continued at end still holds what was found in it. If it lost a marker
 // before anything was written after it, an older term may have written in its place. No plan covers such records, so the lane
 // stops.
-func (m *Manager) checkTail(ctx context.Context, e *entry, tail offsetsync.Tailed, end int64) error {
+func (op *opener) checkTail(ctx context.Context, e *entry, tail offsetsync.Tailed, end int64) error {
 	if e.start > e.state.Cursor.Dst {
 		return nil // trimmed: there is nothing to look at
 	}
@@ -86,7 +87,7 @@ func (m *Manager) checkTail(ctx context.Context, e *entry, tail offsetsync.Taile
 	if err := was.check(ctx, e.dst, e.part, end); !errors.Is(err, errTailLost) {
 		return err
 	}
-	ours := m.producers()
+	ours := op.producers()
 	for h, err := range logread.Headers(ctx, e.dst, e.part, max(e.start, closed.Cursor.Dst), end) {
 		if err != nil {
 			return err
@@ -99,12 +100,19 @@ func (m *Manager) checkTail(ctx context.Context, e *entry, tail offsetsync.Taile
 	return nil
 }
 
+// mirrorChecks checks the target partitions of open lanes: their logs after an election, other producers' records, and their limits.
+type mirrorChecks struct {
+	*link
+	checkQ, recheckQ *queue
+	byName           atomic.Bool // a lane was opened whose mirror has no id
+}
+
 // watchLeaders queues open lanes for a check when their target partition has a new leader epoch: an unclean election may have
 // removed the seal's marker or records.
-func (m *Manager) watchLeaders(lanes []*lane) {
+func (mc *mirrorChecks) watchLeaders(lanes []*lane) {
 	for _, l := range lanes {
-		if leader, ok := m.dstLeaders.Lookup(l.dstPart()); ok && l.ledSince(leader.Epoch) {
-			m.checkQ.push(l)
+		if leader, ok := mc.dstLeaders.Lookup(l.dstPart()); ok && l.ledSince(leader.Epoch) {
+			mc.checkQ.push(l)
 		}
 	}
 }
@@ -121,12 +129,12 @@ const checkEvery = time.Second
 
 // checkAll checks lanes of one target broker. Those whose log lost something are reopened, which seals them in a new term or
 // stops them as diverged.
-func (m *Manager) checkAll(ctx context.Context, lanes []*lane) {
+func (mc *mirrorChecks) checkAll(ctx context.Context, lanes []*lane) {
 	parts := make([]kafka.Part, len(lanes))
 	epochs := make([]int32, len(lanes))
 	for i, l := range lanes {
 		parts[i] = l.dstPart()
-		if leader, ok := m.dstLeaders.Lookup(parts[i]); ok {
+		if leader, ok := mc.dstLeaders.Lookup(parts[i]); ok {
 			epochs[i] = leader.Epoch
 		}
 	}
@@ -136,13 +144,13 @@ func (m *Manager) checkAll(ctx context.Context, lanes []*lane) {
 	}
 	ask, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	ends := m.dst.ListOffsets(ask, parts, kafka.AtEnd, false)
-	logread.InRounds(ctx, nil, m.dst, m.atOnce, len(lanes), func(i int, _, dst logread.Cluster) {
+	ends := mc.dst.ListOffsets(ask, parts, kafka.AtEnd, false)
+	logread.InRounds(ctx, nil, mc.dst, mc.atOnce, len(lanes), func(i int, _, dst logread.Cluster) {
 		err := ends[parts[i]].Err
 		if err == nil {
 			err = before[i].check(ctx, dst, parts[i], ends[parts[i]].Offset)
 		}
-		m.checked(lanes[i], before[i], epochs[i], err)
+		mc.checked(lanes[i], before[i], epochs[i], err)
 	})
 }
 
@@ -153,7 +161,7 @@ func (l *lane) expectedTail() expectedTail {
 }
 
 // checked acts on the result of a lane's check.
-func (m *Manager) checked(l *lane, was expectedTail, epoch int32, err error) {
+func (mc *mirrorChecks) checked(l *lane, was expectedTail, epoch int32, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -161,9 +169,9 @@ func (m *Manager) checked(l *lane, was expectedTail, epoch int32, err error) {
 	case err == nil:
 		l.opening.dstEpoch = max(l.opening.dstEpoch, epoch)
 	case !errors.Is(err, errTailLost) || l.phase == phaseRepairing:
-		m.after(checkEvery, func() { m.checkQ.push(l) })
+		mc.after(checkEvery, func() { mc.checkQ.push(l) })
 	case l.phase.keepsBuffers():
-		m.log.Warn("the target's log changed with its leader; restarting the lane", "lane", l.id.String(), "error", err)
+		mc.log.Warn("the target's log changed with its leader; restarting the lane", "lane", l.id.String(), "error", err)
 		l.reopenLocked()
 	}
 }
@@ -179,19 +187,19 @@ type stretch struct {
 // Everything else is from a foreign producer. The lane continues meanwhile, since its landing has the true offsets. One check
 // runs at a time and the next takes all ranges found since, because a foreign producer may write as fast as the lane. The
 // caller holds l.mu.
-func (m *Manager) inspect(l *lane, from, to int64) {
+func (mc *mirrorChecks) inspect(l *lane, from, to int64) {
 	l.target.unchecked = append(l.target.unchecked, stretch{from, to, expectedTail{l.landing.cursor, l.opening.term, l.opening.marker}})
 	if l.target.inspecting {
 		return
 	}
 	l.target.inspecting = true
-	m.spawn(func(ctx context.Context) {
+	mc.spawn(func(ctx context.Context) {
 		for {
 			ranges := l.takeUnchecked()
 			if len(ranges) == 0 || ctx.Err() != nil {
 				return
 			}
-			m.look(ctx, l, ranges)
+			mc.look(ctx, l, ranges)
 		}
 	})
 }
@@ -205,8 +213,8 @@ func (l *lane) takeUnchecked() []stretch {
 	return ranges
 }
 
-func (m *Manager) look(ctx context.Context, l *lane, ranges []stretch) {
-	if err := m.between(ctx, l, ranges); err != nil {
+func (mc *mirrorChecks) look(ctx context.Context, l *lane, ranges []stretch) {
+	if err := mc.between(ctx, l, ranges); err != nil {
 		l.stopDiverged(ranges[0].was.term, err)
 	}
 }
@@ -222,15 +230,15 @@ func (l *lane) stopDiverged(t model.Term, err error) {
 }
 
 // between reports other producers' records in ranges of the target log, which are in order.
-func (m *Manager) between(ctx context.Context, l *lane, ranges []stretch) error {
-	if err := ranges[0].was.check(ctx, m.dst, l.dstPart(), ranges[0].to); errors.Is(err, errTailLost) {
+func (mc *mirrorChecks) between(ctx context.Context, l *lane, ranges []stretch) error {
+	if err := ranges[0].was.check(ctx, mc.dst, l.dstPart(), ranges[0].to); errors.Is(err, errTailLost) {
 		return err
 	}
-	ours := m.producers(ranges[0].was.term)
+	ours := mc.producers(ranges[0].was.term)
 	rest := ranges
-	for h, err := range logread.Headers(ctx, m.dst, l.dstPart(), ranges[0].from, ranges[len(ranges)-1].to) {
+	for h, err := range logread.Headers(ctx, mc.dst, l.dstPart(), ranges[0].from, ranges[len(ranges)-1].to) {
 		if err != nil {
-			m.notInspected(l, rest, err)
+			mc.notInspected(l, rest, err)
 			return nil
 		}
 		for len(rest) > 0 && rest[0].to <= h.BaseOffset {
@@ -247,16 +255,16 @@ func (m *Manager) between(ctx context.Context, l *lane, ranges []stretch) error 
 			return fmt.Errorf("target offset %d holds a batch of this link's producer %d, epoch %d, sequence %d, that this term did not send",
 				h.BaseOffset, h.PID, h.Epoch, h.BaseSeq)
 		default:
-			m.foreignBatch(l, h)
+			mc.foreignBatch(l, h)
 		}
 	}
 	return nil
 }
 
 // producers are the ids that this link is known to have written with.
-func (m *Manager) producers(ts ...model.Term) map[int64]bool {
+func (lk *link) producers(ts ...model.Term) map[int64]bool {
 	ids := make(map[int64]bool)
-	for _, t := range append(ts, m.view.Terms()...) {
+	for _, t := range append(ts, lk.view.Terms()...) {
 		ids[t.PID] = true
 	}
 	return ids

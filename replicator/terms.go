@@ -14,14 +14,14 @@ import (
 
 // terms hands out the link's terms. A term serves all lanes that need one newer than theirs.
 type terms struct {
-	m    *Manager
+	link *link
 	gate chan struct{} // one taker at a time
 	// ask asks the coordinator for the term behind last.
 	ask func(ctx context.Context, last model.Term) (model.Term, error)
 }
 
-func newTerms(m *Manager) *terms {
-	t := &terms{m: m, gate: make(chan struct{}, 1)}
+func newTerms(lk *link) *terms {
+	t := &terms{link: lk, gate: make(chan struct{}, 1)}
 	t.ask = t.take
 	return t
 }
@@ -34,7 +34,7 @@ func (t *terms) above(ctx context.Context, n uint64) (model.Term, error) {
 	}
 	defer t.leave()
 	last := t.newest()
-	if last.Owner == t.m.opt.Owner && last.N > n {
+	if last.Owner == t.link.opt.Owner && last.N > n {
 		return last, nil
 	}
 	for {
@@ -60,8 +60,8 @@ func (t *terms) forOpening(ctx context.Context, n uint64) (model.Term, error) {
 	if err != nil {
 		return next, err
 	}
-	if err := t.m.superseded(); err != nil {
-		t.m.fail(err)
+	if err := t.link.superseded(); err != nil {
+		t.link.fail(err)
 		return model.Term{}, err
 	}
 	return next, nil
@@ -82,13 +82,13 @@ func (t *terms) leave() { <-t.gate }
 // asking for an epoch, so of two actors the one with the higher epoch sees the other's announcement now. Where the
 // coordinator does not order terms, this reading alone does.
 func (t *terms) announce(ctx context.Context, next model.Term) error {
-	if err := t.m.store.PutTerm(ctx, next); err != nil {
+	if err := t.link.store.PutTerm(ctx, next); err != nil {
 		return fmt.Errorf("store term %d: %w", next.N, err)
 	}
-	if err := t.m.view.Barrier(ctx); err != nil {
+	if err := t.link.view.Barrier(ctx); err != nil {
 		return err
 	}
-	t.m.log.Info("started a term", "term", next.N, "producer_id", next.PID, "epoch", next.Epoch)
+	t.link.log.Info("started a term", "term", next.N, "producer_id", next.PID, "epoch", next.Epoch)
 	return nil
 }
 
@@ -98,11 +98,11 @@ func (t *terms) announce(ctx context.Context, next model.Term) error {
 func (t *terms) take(ctx context.Context, last model.Term) (model.Term, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	return term.Next(ctx, t.m.opt.Target, t.m.opt.Link, last, t.m.opt.Owner, term.Options{Logger: t.m.log, Way: t.m.sealWay()})
+	return term.Next(ctx, t.link.opt.Target, t.link.opt.Link, last, t.link.opt.Owner, term.Options{Logger: t.link.log, Way: t.link.sealWay()})
 }
 
 func (t *terms) newest() model.Term {
-	all := t.m.view.Terms()
+	all := t.link.view.Terms()
 	if len(all) == 0 {
 		return model.Term{}
 	}
@@ -122,7 +122,7 @@ func (t *terms) renewDaily(ctx context.Context) {
 	for wait := renewFirst; pause.For(ctx, wait); {
 		wait = renewEvery
 		if err := t.renew(ctx); err != nil && ctx.Err() == nil {
-			t.m.log.Warn("start the daily term", "error", err)
+			t.link.log.Warn("start the daily term", "error", err)
 			wait = renewFirst
 		}
 	}
@@ -136,7 +136,7 @@ func (t *terms) renew(ctx context.Context) error {
 	defer t.leave()
 	ask, cancel := context.WithTimeout(ctx, askTimeout) // lanes that need a term wait meanwhile
 	defer cancel()
-	next, err := term.Take(ask, t.m.opt.Target, t.m.opt.Link, t.newest(), t.m.opt.Owner)
+	next, err := term.Take(ask, t.link.opt.Target, t.link.opt.Link, t.newest(), t.link.opt.Owner)
 	if errors.Is(err, term.ErrDenied) || errors.Is(err, term.ErrNoTransactions) {
 		return nil
 	}

@@ -14,12 +14,12 @@ const (
 )
 
 // throttled records the throttle time of a response.
-func (m *Manager) throttled(side string, t *flow.Throttle, millis int32) {
+func (lk *link) throttled(side string, t *flow.Throttle, millis int32) {
 	if millis <= 0 {
 		return
 	}
-	t.Set(millis, m.now())
-	m.metrics.throttle.WithLabelValues(m.opt.Link, side).Add((time.Duration(millis) * time.Millisecond).Seconds())
+	t.Set(millis, lk.now())
+	lk.metrics.throttle.WithLabelValues(lk.opt.Link, side).Add((time.Duration(millis) * time.Millisecond).Seconds())
 }
 
 // throttledLocked says which broker's quota throttles the lane, or "".

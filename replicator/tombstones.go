@@ -131,7 +131,7 @@ func (l *lane) mayPassLocked(c *chunk) bool {
 	if behind <= 0 || l.source.caughtUp.reported.After(since) || c.holes.end <= l.source.caughtUp.firstEnd && behind <= firstCopyTime {
 		return true
 	}
-	cleanup, known := l.m.cleanups.cached(l.id.Topic, l.m.now())
+	cleanup, known := l.m.preparers.cleanups.cached(l.id.Topic, l.m.now())
 	return known && !mayHaveExpired(cleanup, behind)
 }
 
@@ -145,7 +145,7 @@ func (l *lane) checkHolesLocked() {
 	gen, found, behind := c.gen, c.holes, c.at.Sub(l.source.caughtUp.asOf(c.holes.from))
 	l.prepare.running = true
 	l.m.spawn(func(ctx context.Context) {
-		reported, err := l.m.reportExpired(ctx, l, found, behind)
+		reported, err := l.m.preparers.reportExpired(ctx, l, found, behind)
 		if err != nil {
 			l.m.pause(ctx, pauseForFault)
 		}
@@ -158,19 +158,19 @@ func (l *lane) checkHolesLocked() {
 		if err == nil && gen == l.gen {
 			l.prepare.chunks[0].holes = holes{}
 		}
-		l.m.prepareQ.push(l)
+		l.m.preparers.queue.push(l)
 		l.proceedLocked()
 	})
 }
 
 // reportExpired records a gap if tombstones may have expired in holes that a lane found while it was that far behind.
-func (m *Manager) reportExpired(ctx context.Context, l *lane, h holes, behind time.Duration) (reported bool, err error) {
-	if m.opt.Source.IsArchive() { // nothing expires there, and it has its own list of gaps
+func (ps *preparers) reportExpired(ctx context.Context, l *lane, h holes, behind time.Duration) (reported bool, err error) {
+	if ps.opt.Source.IsArchive() { // nothing expires there, and it has its own list of gaps
 		return false, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	cleanup := m.cleanupOf(ctx, l.id.Topic)
+	cleanup := ps.cleanupOf(ctx, l.id.Topic)
 	if cleanup.Err != nil {
 		_, reason := kafka.Classify(cleanup.Err)
 		l.sourceTrouble(reason, cleanup.Err.Error())
@@ -179,13 +179,13 @@ func (m *Manager) reportExpired(ctx context.Context, l *lane, h holes, behind ti
 	if !mayHaveExpired(cleanup, behind) {
 		return false, nil
 	}
-	g := model.Gap{Lane: l.id, From: h.from, To: h.to, Reason: model.GapTombstones, At: m.now()}
-	if err := m.store.Gap(ctx, g); err != nil {
+	g := model.Gap{Lane: l.id, From: h.from, To: h.to, Reason: model.GapTombstones, At: ps.now()}
+	if err := ps.store.Gap(ctx, g); err != nil {
 		l.trouble(model.ReasonStateTopic, "write gap: "+err.Error())
 		return false, err
 	}
-	m.metrics.gapRecords.WithLabelValues(m.opt.Link).Add(float64(g.To - g.From))
-	m.log.Warn("tombstones may have expired on the source before they were read; deleted keys may remain on the mirror",
+	ps.metrics.gapRecords.WithLabelValues(ps.opt.Link).Add(float64(g.To - g.From))
+	ps.log.Warn("tombstones may have expired on the source before they were read; deleted keys may remain on the mirror",
 		"topic", l.id.Topic, "partition", l.id.Partition, "src_from", g.From, "behind", behind.Round(time.Millisecond),
 		"delete_retention", cleanup.DeleteRetention, "remedy", model.GapRemedy(g))
 	return true, nil
@@ -219,27 +219,27 @@ func (c *cleanups) within(age time.Duration, topic string, now time.Time) (kafka
 
 // cleanupOf returns a source topic's configs. Without the ACL to describe them, a topic with holes is taken to be compacted, with
 // Kafka's default retention of tombstones.
-func (m *Manager) cleanupOf(ctx context.Context, topic string) kafka.Cleanup {
-	c := &m.cleanups
+func (ps *preparers) cleanupOf(ctx context.Context, topic string) kafka.Cleanup {
+	c := &ps.cleanups
 	c.describing.Lock()
 	defer c.describing.Unlock()
-	if got, ok := c.cached(topic, m.now()); ok {
+	if got, ok := c.cached(topic, ps.now()); ok {
 		return got
 	}
-	if failed, ok := c.within(pauseForFault, topic, m.now()); ok {
+	if failed, ok := c.within(pauseForFault, topic, ps.now()); ok {
 		return failed
 	}
 	topics := []string{topic}
-	for _, l := range m.all() {
+	for _, l := range ps.all() {
 		topics = append(topics, l.id.Topic)
 	}
 	slices.Sort(topics)
-	described := m.opt.Source.Cleanups(ctx, slices.Compact(topics))
+	described := ps.opt.Source.Cleanups(ctx, slices.Compact(topics))
 	for name, got := range described {
 		if errors.Is(got.Err, kerr.TopicAuthorizationFailed) {
 			described[name] = kafka.Cleanup{Compacted: true, DeleteRetention: kafka.DefaultDeleteRetention}
 		}
 	}
-	c.newest.Store(&describedCleanups{m.now(), described})
+	c.newest.Store(&describedCleanups{ps.now(), described})
 	return described[topic]
 }

@@ -83,7 +83,7 @@ func TestTombstones_HowFarALaneIsBehind(t *testing.T) {
 	} {
 		m, l, _ := newOpenLane(t)
 		now := m.now()
-		m.cleanups.newest.Store(&describedCleanups{now, map[string]kafka.Cleanup{"orders": {Compacted: true, DeleteRetention: retention}}})
+		m.preparers.cleanups.newest.Store(&describedCleanups{now, map[string]kafka.Cleanup{"orders": {Compacted: true, DeleteRetention: retention}}})
 		l.source.caughtUp = catchUp{at: now, holds: true, firstEnd: c.firstEnd}
 		for end, minute := l.landing.cursor.Src+c.lag, 0; minute < 100; end, minute = end+c.perMinute, minute+1 {
 			now, l.landing.cursor.Src = now.Add(time.Minute), end-c.lag

@@ -49,7 +49,7 @@ func (m *Manager) outnumbered(as []Assignment) {
 			l.outlived(id)
 		}
 	}
-	m.Gone(m.leftBehind(as), model.ReasonTargetLost)
+	m.showGone(m.leftBehind(as), model.ReasonTargetLost, (*lane).stop)
 }
 
 // leftBehind returns lanes that only an earlier run copied, into a target topic that was another one than what is offered
@@ -74,11 +74,11 @@ func (m *Manager) leftBehind(as []Assignment) (lanes []model.Lane) {
 
 // earlierLanes returns the lanes that were ever copied, to show them although they are not offered. One of several workers gets
 // none: a lane that it was not given belongs to another.
-func (m *Manager) earlierLanes() []model.Lane {
-	if m.opt.Shared {
+func (lk *link) earlierLanes() []model.Lane {
+	if lk.opt.Shared {
 		return nil
 	}
-	return m.view.Lanes()
+	return lk.view.Lanes()
 }
 
 // movedAway reports whether a lane copied the present source topic, into another target topic than the present one.
@@ -111,18 +111,18 @@ func (m *Manager) DeletedEarlier(lanes []model.Lane) {
 	m.showGone(lanes, model.ReasonSourceDeleted, (*lane).stopQuietly)
 }
 
-func (m *Manager) showGone(lanes []model.Lane, why model.Reason, stop func(l *lane, why model.Reason, detail string)) {
+func (lk *link) showGone(lanes []model.Lane, why model.Reason, stop func(l *lane, why model.Reason, detail string)) {
 	for _, id := range lanes {
 		a, detail := Assignment{Lane: id}, "the topic does not exist any more"
 		if refusedMirror(why) {
-			r := m.refusal(id.Topic)
+			r := lk.refusal(id.Topic)
 			a.Identity.DstTopic, detail = r.DstTopic, cmp.Or(r.Detail, "the link may not write the target topic; lockstep topics list says why")
 		}
-		st, known := m.view.Lane(id)
+		st, known := lk.view.Lane(id)
 		if known {
 			a.Identity = st.Opening.Identity
 		}
-		l, found := m.take(a)
+		l, found := lk.take(a)
 		if l == nil {
 			continue
 		}
@@ -154,11 +154,11 @@ type Refusal struct {
 func refusedMirror(r model.Reason) bool { return r == model.ReasonOtherLink || r == model.ReasonCycle }
 
 // refusal returns the stored refusal of a source topic.
-func (m *Manager) refusal(topic string) Refusal {
-	if m.opt.Refusal == nil {
+func (lk *link) refusal(topic string) Refusal {
+	if lk.opt.Refusal == nil {
 		return Refusal{}
 	}
-	return m.opt.Refusal(topic)
+	return lk.opt.Refusal(topic)
 }
 
 // stillRefused stops a lane again that an operator retries while its mirror is refused, or before it has been offered.

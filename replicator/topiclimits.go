@@ -9,7 +9,7 @@ import (
 
 // shrinkLimits rereads the topic's limits for lanes whose last batch was rejected as too large. If they are no smaller, it
 // tries three quarters of the rejected size.
-func (m *Manager) shrinkLimits(ctx context.Context, es []*entry) []*entry {
+func (op *opener) shrinkLimits(ctx context.Context, es []*entry) []*entry {
 	for _, e := range es {
 		size := e.lane.rejectedSize()
 		if size == 0 {
@@ -17,8 +17,8 @@ func (m *Manager) shrinkLimits(ctx context.Context, es []*entry) []*entry {
 		}
 		ask, cancel := context.WithTimeout(ctx, askTimeout)
 		limits := e.lane.currentLimits()
-		if m.opt.Limits != nil {
-			now, err := m.opt.Limits(ask, e.ident.DstTopic)
+		if op.opt.Limits != nil {
+			now, err := op.opt.Limits(ask, e.ident.DstTopic)
 			if err == nil {
 				limits = now
 			}
@@ -59,8 +59,8 @@ func (l *lane) setTargetLimitsLocked(limits batch.Limits) {
 }
 
 // rereadLimits rereads the size limits of the lanes' target topics, which an operator may have raised.
-func (m *Manager) rereadLimits(ctx context.Context, lanes []*lane, steps []model.OrderStep) {
-	if m.opt.Limits == nil {
+func (cs *commands) rereadLimits(ctx context.Context, lanes []*lane, steps []model.OrderStep) {
+	if cs.opt.Limits == nil {
 		return
 	}
 	of := make(map[string][]*lane)
@@ -72,10 +72,10 @@ func (m *Manager) rereadLimits(ctx context.Context, lanes []*lane, steps []model
 	}
 	for name, ls := range of {
 		ask, cancel := context.WithTimeout(ctx, askTimeout)
-		limits, err := m.opt.Limits(ask, name)
+		limits, err := cs.opt.Limits(ask, name)
 		cancel()
 		if err != nil {
-			m.log.Debug("limits of target topic not known", "dst_topic", name, "error", err)
+			cs.log.Debug("limits of target topic not known", "dst_topic", name, "error", err)
 			continue
 		}
 		for _, l := range ls {
@@ -85,7 +85,7 @@ func (m *Manager) rereadLimits(ctx context.Context, lanes []*lane, steps []model
 }
 
 // limitsNow completes a topic's limits with the present time, which time-stamp bounds count from.
-func (m *Manager) limitsNow(l batch.Limits) batch.Limits {
-	l.Now = m.now().UnixMilli()
+func (lk *link) limitsNow(l batch.Limits) batch.Limits {
+	l.Now = lk.now().UnixMilli()
 	return l
 }

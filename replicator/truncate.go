@@ -15,13 +15,13 @@ import (
 
 // lookForFork asks the source's leader whether it really has another branch below off, or ends before it. It is the
 // leader's word alone that counts: a follower that lags says so too.
-func (m *Manager) lookForFork(ctx context.Context, l *lane, off int64, epoch int32) (f logread.Fork, err error) {
+func (fs *fetchers) lookForFork(ctx context.Context, l *lane, off int64, epoch int32) (f logread.Fork, err error) {
 	if epoch < 0 {
 		return logread.Fork{Leader: -1, Last: -1}, nil
 	}
-	a := m.src.EpochEnds(ctx, map[kafka.Part]int32{l.srcPart(): epoch})[l.srcPart()]
+	a := fs.src.EpochEnds(ctx, map[kafka.Part]int32{l.srcPart(): epoch})[l.srcPart()]
 	if kafka.Unsupported(a.Err) { // unless the offset was deleted, a recovery has to compare the records
-		log := logread.ListBounds(ctx, m.src, []kafka.Part{l.srcPart()})[l.srcPart()]
+		log := logread.ListBounds(ctx, fs.src, []kafka.Part{l.srcPart()})[l.srcPart()]
 		return logread.Fork{Split: off >= log.Start, Leader: -1, Last: -1}, log.Err
 	}
 	return logread.Fork{Split: a.Err == nil && (a.Epoch != epoch || a.End < off), Leader: a.Leader, Last: epoch, End: a.End}, a.Err
@@ -57,19 +57,19 @@ func (e *entry) known(at model.Cursor) recovery.Known {
 var errReplaced = errors.New("the source was replaced")
 
 // resumeAt returns where a recovered lane resumes. A truncation of the source is recorded as a gap first.
-func (m *Manager) resumeAt(ctx context.Context, e *entry, tail offsetsync.Tailed) (recovery.Onward, error) {
-	on, err := m.check(e, tail).OnSource(ctx, e.known(tail.Cursor))
+func (op *opener) resumeAt(ctx context.Context, e *entry, tail offsetsync.Tailed) (recovery.Onward, error) {
+	on, err := op.check(e, tail).OnSource(ctx, e.known(tail.Cursor))
 	if r, ok := errors.AsType[*recovery.RewoundError](err); ok {
-		m.rewound(rewoundText(e.lane, r.Fork, tail.Cursor.Src))
+		op.source.rewound(rewoundText(e.lane, r.Fork, tail.Cursor.Src))
 		return on, errReplaced
 	}
 	if err != nil || on.Cut == nil {
 		return on, err
 	}
 	e.cut = on.Cut
-	e.cut.Gap.Lane, e.cut.Gap.At = e.lane.id, m.now()
+	e.cut.Gap.Lane, e.cut.Gap.At = e.lane.id, op.now()
 	failpoint.Pass("before_orphans")
-	if err := m.store.Gap(ctx, e.cut.Gap); err != nil {
+	if err := op.store.Gap(ctx, e.cut.Gap); err != nil {
 		return on, fmt.Errorf("record the gap: %w", err)
 	}
 	failpoint.Pass("after_orphans")
@@ -77,14 +77,14 @@ func (m *Manager) resumeAt(ctx context.Context, e *entry, tail offsetsync.Tailed
 }
 
 // reportCut counts and logs a truncation of the source, once the lane resumes after it.
-func (m *Manager) reportCut(e *entry) {
+func (op *opener) reportCut(e *entry) {
 	if e.cut == nil {
 		return
 	}
 	g := e.cut.Gap
-	m.metrics.truncations.WithLabelValues(m.opt.Link).Inc()
-	m.metrics.orphans.WithLabelValues(m.opt.Link).Add(float64(e.cut.Records))
-	m.log.Warn("the source was truncated; the lane continues with the new records", "topic", g.Lane.Topic, "partition", g.Lane.Partition,
+	op.metrics.truncations.WithLabelValues(op.opt.Link).Inc()
+	op.metrics.orphans.WithLabelValues(op.opt.Link).Add(float64(e.cut.Records))
+	op.log.Warn("the source was truncated; the lane continues with the new records", "topic", g.Lane.Topic, "partition", g.Lane.Partition,
 		"src_from", g.From, "src_to", g.To, "dst_from", g.DstFrom, "dst_to", g.DstTo, "records", e.cut.Records,
 		"epoch_was", e.cut.Fork.Last, "epoch", e.cut.Fork.Leader)
 }

@@ -19,16 +19,16 @@ type Tuning struct {
 // Tune applies another configuration, from the next opening, gap and fetch response on. Only lanes whose rules changed restart.
 func (m *Manager) Tune(t Tuning) {
 	if was := m.tuned.Swap(&t); was != nil && was.Rules != t.Rules {
-		m.reviewRules(m.all(), nil)
+		m.drainer.reviewRules(m.all(), nil)
 	}
 	if !t.Stop.IsZero() || t.RuleSlices != nil {
-		m.hadStop.Store(true)
+		m.slicer.hadStop.Store(true)
 	}
-	m.limit.Set(t.BytesPerSecond, t.SharedLimit)
+	m.fetchers.limit.Set(t.BytesPerSecond, t.SharedLimit)
 }
 
 // Share tells the manager how many of the link's lanes are assigned to this process. See Tuning.SharedLimit.
-func (m *Manager) Share(own, all int) { m.limit.Share(own, all) }
+func (m *Manager) Share(own, all int) { m.fetchers.limit.Share(own, all) }
 
 // SetRules is Tune for the rules alone.
 func (m *Manager) SetRules(set *rules.Set) {
@@ -40,4 +40,4 @@ func (m *Manager) SetRules(set *rules.Set) {
 // Rules returns the present rules.
 func (m *Manager) Rules() *rules.Set { return m.tuning().Rules }
 
-func (m *Manager) tuning() Tuning { return *m.tuned.Load() }
+func (lk *link) tuning() Tuning { return *lk.tuned.Load() }

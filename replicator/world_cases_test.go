@@ -303,7 +303,7 @@ func TestCase_LaneNobodyOpenedAndTermsOfThreeIDs(t *testing.T) {
 
 // flushed stores the lanes' cursors.
 func (p *proc) flushed() {
-	p.start("flush", func(ctx context.Context) { p.m.flush(ctx, false) })
+	p.start("flush", func(ctx context.Context) { p.m.recorder.flush(ctx, false) })
 	p.finishTask("flush")
 }
 
@@ -597,7 +597,7 @@ func TestCase_OtherBranchHoldsWhatCompactionHadTaken(t *testing.T) {
 			}
 			if c.trimmed {
 				w.targets[0].deleteTo(w.targets[0].end)
-				p.start("trim", p.m.trim)
+				p.start("trim", p.m.recorder.trim)
 				p.finishTask("trim")
 				w.state.compact(w.state.next, true)
 				p = w.restarted(t, p)

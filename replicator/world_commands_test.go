@@ -116,7 +116,7 @@ func (o *operator) acceptAll() {
 
 func (o *operator) stepFollow(w *world) {
 	if p, ok := w.pickProc(owns); ok {
-		p.m.followPauses()
+		p.m.drainer.followPauses()
 	}
 }
 
@@ -264,7 +264,7 @@ func (o *operator) heal() {
 
 // round resumes the link, and retries the lanes that wait for an operator.
 func (o *operator) round(p *proc) {
-	p.m.followPauses()
+	p.m.drainer.followPauses()
 	o.timeOut(func(c *command) bool { return o.w.targets[c.lane].weak })
 	for i := range o.w.exist {
 		if kind := o.remedy(p, i); kind != "" && !p.has("command") {

@@ -74,7 +74,7 @@ func TestCase_SourceLosesWhatTheTargetHasDeleted(t *testing.T) {
 	p.copyAll(t)
 	p = w.restarted(t, p)
 	target.deleteTo(target.end)
-	p.start("trim", p.m.trim)
+	p.start("trim", p.m.recorder.trim)
 	p.finishTask("trim")
 	s.swap()
 	w.mustRest(t)

@@ -89,7 +89,7 @@ func (w *world) mutate(p *proc) {
 		case faultPlanNotDurable:
 			l.plan.durable = 1 << 30
 		case faultOldSentAgain:
-			p.m.producerExpiry = 1000 * time.Hour
+			p.m.senders.producerExpiry = 1000 * time.Hour
 		case faultSameTermAgain:
 			l.opening.termAbove = 0
 		case faultCleanWhileUnsure:

@@ -130,7 +130,7 @@ func (p *proc) unblocked(t *task) *task {
 
 // noteSaver remembers which task is storing cursors, after t has run.
 func (p *proc) noteSaver(t *task) {
-	if len(p.m.flushing) == 0 {
+	if len(p.m.recorder.flushing) == 0 {
 		p.saver = nil
 	} else if p.saver == nil {
 		p.saver = t

@@ -209,7 +209,7 @@ func (w *world) round() {
 		}
 		if p.alive && owns(p) && !p.departs() && !p.has("flush") && !p.has("finish") && !p.has("trim") {
 			p.m.Offer(p.mine())
-			p.start("flush", func(ctx context.Context) { p.m.flush(ctx, false) })
+			p.start("flush", func(ctx context.Context) { p.m.recorder.flush(ctx, false) })
 			p.finishTask("flush")
 		}
 		p.advanceWaiting()

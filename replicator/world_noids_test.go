@@ -43,7 +43,7 @@ func (p *proc) confirmFetch(l *lane) {
 		return
 	}
 	p.start("confirm", func(ctx context.Context) {
-		p.m.confirm(ctx, []nameCheck{c})
+		p.m.fetchers.confirm(ctx, []nameCheck{c})
 		p.w.reach("fetch confirmed")
 	})
 	if p.w.healing || p.w.choose.pick(3) > 0 {

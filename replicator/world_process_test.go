@@ -157,7 +157,7 @@ func (w *world) newProc(owner string) *proc {
 		},
 	}
 	p.m.terms.ask = p.takeTerm
-	p.m.cleanups.newest.Store(&describedCleanups{w.now.AddDate(1000, 0, 0), map[string]kafka.Cleanup{"orders": {}}}) // its records are no tombstones
+	p.m.preparers.cleanups.newest.Store(&describedCleanups{w.now.AddDate(1000, 0, 0), map[string]kafka.Cleanup{"orders": {}}}) // its records are no tombstones
 	p.conns = []*conn{w.dial(p, 0)}
 	if p.m.stress = w.traits.stress; p.m.stress {
 		p.conns = append(p.conns, w.dial(p, 1))
@@ -176,7 +176,7 @@ func (w *world) spawn(owner string) *proc {
 func (w *world) runWorker(owner string) *proc {
 	p := w.spawn(owner)
 	p.start("own", func(ctx context.Context) {
-		if err := p.m.own(ctx); err != nil {
+		if err := p.m.owner.own(ctx); err != nil {
 			w.logf("%s: %v", p.name, err)
 			p.m.fail(err)
 			return
@@ -199,27 +199,27 @@ func (p *proc) pump() {
 		return
 	default:
 	}
-	for _, l := range p.m.prepareQ.drain() {
+	for _, l := range p.m.preparers.queue.drain() {
 		for l.prepareNext() {
 			continue
 		}
 	}
 	p.pumpMerges()
-	p.pumpQueue("enter", p.m.openQ, p.m.enter)
-	p.pumpQueue("repair", p.m.repairQ, p.m.repair)
+	p.pumpQueue("enter", p.m.opener.openQ, p.m.opener.enter)
+	p.pumpQueue("repair", p.m.opener.repairQ, p.m.opener.repair)
 	p.pumpPlan()
 	p.w.mutate(p)
 }
 
 // pumpMerges does the merges that wait. Under stress each is a task, so that anything can happen while it is under way.
 func (p *proc) pumpMerges() {
-	for _, l := range p.m.mergeQ.drain() {
+	for _, l := range p.m.mergers.queue.drain() {
 		for job, ok := l.takeMerge(); ok; job, ok = l.takeMerge() {
 			if !p.w.traits.stress {
-				l.finishMerge(job, l.merge(job))
+				l.finishMerge(job, l.m.mergers.join(l.id, job))
 				continue
 			}
-			p.start("merge", func(context.Context) { l.finishMerge(job, l.merge(job)) })
+			p.start("merge", func(context.Context) { l.finishMerge(job, l.m.mergers.join(l.id, job)) })
 		}
 	}
 }
@@ -242,11 +242,11 @@ func (p *proc) pumpPlan() {
 		return
 	}
 	var lanes []*lane
-	for _, q := range p.m.planQs {
+	for _, q := range p.m.recorder.planQs {
 		lanes = append(lanes, q.drain()...)
 	}
 	if len(lanes) > 0 {
-		p.start("plan", func(ctx context.Context) { p.m.plan(ctx, lanes) })
+		p.start("plan", func(ctx context.Context) { p.m.recorder.plan(ctx, lanes) })
 	}
 }
 
@@ -272,7 +272,7 @@ func (p *proc) fetch(i, most int) {
 	}
 	buf := newBuffer(p.m.budget, int64(len(answer.RecordBatches)))
 	defer buf.release()
-	(&fetcher{m: p.m}).deliver(wanted{lane: l, gen: gen, pos: pos}, answer, buf)
+	(&fetcher{pool: p.m.fetchers}).deliver(wanted{lane: l, gen: gen, pos: pos}, answer, buf)
 	if len(answer.RecordBatches) == 0 && answer.ErrorCode == 0 {
 		l.idle(pos.Offset)
 	}

@@ -191,7 +191,7 @@ type request struct {
 }
 
 func (w *world) dial(p *proc, slot int32) *conn {
-	return &conn{p: p, s: &sender{m: p.m, route: route{slot: slot}}}
+	return &conn{p: p, s: &sender{pool: p.m.senders, route: route{slot: slot}}}
 }
 
 // abandon leaves a connection's requests to their fate.
@@ -355,17 +355,17 @@ func (p *proc) drain() {
 		return
 	}
 	p.draining = true
-	p.m.beginDrain()
+	p.m.drainer.beginDrain()
 }
 
 // finish ends a draining process once all was answered.
 func (p *proc) finish() {
-	if !p.draining || p.has("finish") || p.has("enter") || p.has("flush") || p.has("trim") || !p.m.drained() {
+	if !p.draining || p.has("finish") || p.has("enter") || p.has("flush") || p.has("trim") || !p.m.drainer.drained() {
 		return
 	}
 	p.start("finish", func(ctx context.Context) {
-		p.m.flush(ctx, true)
-		p.m.disown(ctx)
+		p.m.recorder.flush(ctx, true)
+		p.m.owner.disown(ctx)
 		p.w.later = append(p.w.later, func() { p.end("clean") })
 	})
 }

@@ -1,0 +1,125 @@
+package replicator
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+)
+
+// brokerQueues groups the lanes that wait for an opening, a repair or a check by their target leader. Each broker has a worker of its
+// own, so that one that hangs delays no lane of another.
+type brokerQueues struct {
+	*link
+	mu    sync.Mutex // guards unled, and is held while a leader is looked up for it; a leaf
+	unled map[parked]struct{}
+}
+
+// serve passes the lanes of a queue to work until ctx ends.
+func (bq *brokerQueues) serve(ctx context.Context, q *queue, work func(context.Context, []*lane)) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	brokers := make(map[int32]*queue)
+	for {
+		first, ok := q.wait(ctx)
+		if !ok {
+			return
+		}
+		for broker, lanes := range bq.byTargetLeader(q, append([]*lane{first}, q.drain()...)) {
+			own, ok := brokers[broker]
+			if !ok {
+				own = newQueue()
+				brokers[broker] = own
+				running.Go(func() { bq.serveBroker(ctx, own, work) })
+			}
+			own.push(lanes...)
+		}
+	}
+}
+
+// serveBroker works through one broker's lanes.
+func (bq *brokerQueues) serveBroker(ctx context.Context, q *queue, work func(context.Context, []*lane)) {
+	for {
+		first, ok := q.wait(ctx)
+		if !ok {
+			return
+		}
+		lanes := append([]*lane{first}, q.drain()...)
+		slices.SortFunc(lanes, compareLanes) // metadata is requested by topic, so a group should span few topics
+		for group := range slices.Chunk(lanes, openGroup) {
+			bq.opening.Add(1)
+			work(kafka.SkipSilent(ctx), group) // the group may have lanes of a source broker that hangs
+			bq.opening.Add(-1)
+		}
+	}
+}
+
+// byTargetLeader groups lanes by the broker that leads their target partition. A lane whose leader is not known comes
+// up again, together with others, when leaders change.
+func (bq *brokerQueues) byTargetLeader(q *queue, lanes []*lane) map[int32][]*lane {
+	at := make(map[int32][]*lane)
+	for _, l := range lanes {
+		if l.stillRefused() {
+			continue
+		}
+		if leader, ok := bq.leaderOrPark(l, q); ok {
+			at[leader.Broker] = append(at[leader.Broker], l)
+		}
+	}
+	return at
+}
+
+// parked is a lane that waits for a leader, and the queue that it goes back to. It may wait for several.
+type parked struct {
+	lane  *lane
+	queue *queue
+}
+
+// leaderOrPark looks up a lane's target leader; without one, the lane comes back to q when leaders change.
+func (bq *brokerQueues) leaderOrPark(l *lane, q *queue) (kafka.Leader, bool) {
+	bq.mu.Lock()
+	leader, ok := bq.dstLeaders.Lookup(l.dstPart())
+	if !ok {
+		bq.unled[parked{l, q}] = struct{}{}
+	}
+	bq.mu.Unlock()
+	if !ok {
+		bq.knowUnsealed(l)
+		if reason, detail := l.missingLeader(bq.dstLeaders, l.dstPart(), "target"); detail != "" {
+			l.trouble(reason, detail)
+		}
+	}
+	return leader, ok
+}
+
+// unpark queues the parked lanes again, after leaders have changed.
+func (bq *brokerQueues) unpark() {
+	bq.mu.Lock()
+	unled := bq.unled
+	bq.unled = make(map[parked]struct{})
+	bq.mu.Unlock()
+	back := make(map[*queue][]*lane)
+	for p := range unled {
+		back[p.queue] = append(back[p.queue], p.lane)
+	}
+	for q, lanes := range back {
+		q.push(lanes...)
+	}
+}
+
+// missingLeader returns why Lookup gives no leader for one of the lane's partitions. It returns "" if the leader is only being
+// looked up again after a fault, which names the real cause.
+func (l *lane) missingLeader(leaders *kafka.Leaders, p kafka.Part, side string) (model.Reason, string) {
+	if err := leaders.Missing(p); err != nil {
+		_, reason := kafka.Classify(err)
+		return reason, err.Error()
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.fault.since.IsZero() {
+		return model.ReasonNone, ""
+	}
+	return model.ReasonLeaderUnavailable, "waiting for the " + side + " cluster to name the partition's leader"
+}
