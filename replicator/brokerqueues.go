@@ -22,12 +22,8 @@ func (bq *brokerQueues) serve(ctx context.Context, q *queue, work func(context.C
 	var running sync.WaitGroup
 	defer running.Wait()
 	brokers := make(map[int32]*queue)
-	for {
-		first, ok := q.wait(ctx)
-		if !ok {
-			return
-		}
-		for broker, lanes := range bq.byTargetLeader(q, append([]*lane{first}, q.drain()...)) {
+	for waiting := range q.groups(ctx) {
+		for broker, lanes := range bq.byTargetLeader(q, waiting) {
 			own, ok := brokers[broker]
 			if !ok {
 				own = newQueue()
@@ -41,12 +37,7 @@ func (bq *brokerQueues) serve(ctx context.Context, q *queue, work func(context.C
 
 // serveBroker works through one broker's lanes.
 func (bq *brokerQueues) serveBroker(ctx context.Context, q *queue, work func(context.Context, []*lane)) {
-	for {
-		first, ok := q.wait(ctx)
-		if !ok {
-			return
-		}
-		lanes := append([]*lane{first}, q.drain()...)
+	for lanes := range q.groups(ctx) {
 		slices.SortFunc(lanes, compareLanes) // metadata is requested by topic, so a group should span few topics
 		for group := range slices.Chunk(lanes, openGroup) {
 			bq.opening.Add(1)

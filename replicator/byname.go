@@ -261,10 +261,8 @@ func (mc *mirrorChecks) watchMirrors(ctx context.Context) {
 	lanes, cursors := make(map[kafka.Part]*lane), make(map[kafka.Part]int64)
 	var parts []kafka.Part
 	for _, l := range mc.all() {
-		if p := l.dstPart(); p.ID.IsZero() {
-			if _, open := l.trimmable(); open {
-				parts, lanes[p], cursors[p] = append(parts, p), l, l.expectedTail().cursor.Dst
-			}
+		if p := l.dstPart(); p.ID.IsZero() && l.currentPhase().open() {
+			parts, lanes[p], cursors[p] = append(parts, p), l, l.expectedTail().cursor.Dst
 		}
 	}
 	if len(parts) == 0 {

@@ -2,6 +2,7 @@ package replicator
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"lockstep/internal/base/pause"
@@ -106,22 +107,12 @@ func (dr *drainer) awaitDrained(ctx context.Context, lanes []*lane, d *departure
 		}
 		if save {
 			dr.recorder.save(ctx, lanes, true)
-			if dr.unsaved(lanes, d) {
+			if slices.ContainsFunc(lanes, func(l *lane) bool { _, unsaved := l.finishDeparture(d); return unsaved }) {
 				dr.pause(ctx, b.Next())
 			}
 		}
 		dr.pause(ctx, releaseLook)
 	}
-}
-
-// unsaved reports whether the clean end of a lane is still to be stored.
-func (dr *drainer) unsaved(lanes []*lane, d *departure) bool {
-	for _, l := range lanes {
-		if _, drained := l.finishDeparture(d); drained {
-			return true
-		}
-	}
-	return false
 }
 
 // wantLocked starts to track the leaders of the lane's partitions, and unwantLocked stops that.

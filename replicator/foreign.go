@@ -2,8 +2,6 @@ package replicator
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"time"
 
 	"lockstep/internal/base/pause"
@@ -46,17 +44,12 @@ func (mc *mirrorChecks) watchForeign(ctx context.Context) {
 func (mc *mirrorChecks) checkIdle(ctx context.Context, lanes []*lane) {
 	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), askTimeout)
 	defer cancel()
-	idle := make(map[kafka.Part]*lane)
-	for _, l := range lanes {
-		if _, ok := l.idleAt(); ok {
-			idle[l.dstPart()] = l
-		}
-	}
+	idle, parts := byPart(lanes, (*lane).dstPart, func(l *lane) bool { _, ok := l.idleAt(); return ok })
 	if len(idle) == 0 {
 		return
 	}
 	var grown []kafka.Part
-	ends := mc.dst.ListOffsets(ctx, slices.Collect(maps.Keys(idle)), kafka.AtEnd, false)
+	ends := mc.dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	for p, end := range ends {
 		if at, ok := idle[p].idleAt(); ok && end.Err == nil && end.Offset > at {
 			grown = append(grown, p)

@@ -102,6 +102,18 @@ func (lk *link) allLocked() []*lane {
 	return slices.Clone(lk.inOrder)
 }
 
+// byPart returns the lanes that want accepts by one of their partitions, and those partitions in the order of the lanes.
+func byPart(lanes []*lane, part func(*lane) kafka.Part, want func(*lane) bool) (found map[kafka.Part]*lane, parts []kafka.Part) {
+	found = make(map[kafka.Part]*lane)
+	for _, l := range lanes {
+		if want(l) {
+			p := part(l)
+			found[p], parts = l, append(parts, p)
+		}
+	}
+	return found, parts
+}
+
 func compareLanes(a, b *lane) int { return a.id.Compare(b.id) }
 
 // fail ends the manager with an error that concerns the whole link.
@@ -130,6 +142,19 @@ func (lk *link) after(d time.Duration, f func()) {
 // newBackoff is the backoff of all retries here. Its jitter keeps many lanes from retrying at the same moment.
 func newBackoff() pause.Backoff {
 	return pause.Backoff{First: 20 * time.Millisecond, Max: 2 * time.Second, Jitter: 0.5}
+}
+
+// onChange calls f now and whenever the state topic has changed, until ctx ends.
+func (lk *link) onChange(ctx context.Context, f func()) {
+	for ctx.Err() == nil {
+		changed := lk.view.Changed()
+		f()
+		select {
+		case <-changed:
+			pause.For(ctx, lookEvery) // one call covers many changes
+		case <-ctx.Done():
+		}
+	}
 }
 
 // every calls f at an interval until ctx ends.

@@ -196,41 +196,42 @@ func (m *Manager) finish(ctx, hard context.Context) bool {
 func (m *Manager) loops(ctx context.Context, g *errgroup.Group) {
 	g.Go(func() error { return m.srcLeaders.Run(ctx) })
 	g.Go(func() error { return m.dstLeaders.Run(ctx) })
-	g.Go(func() error { return m.owner.beat(ctx) })
-	g.Go(func() error { return m.owner.guard(ctx) })
-	g.Go(func() error { return m.follow(ctx) })
-	g.Go(func() error { m.owner.watchSuspension(ctx); return nil })
-	g.Go(func() error { m.terms.renewDaily(ctx); return nil })
+	start := func(loops ...func(context.Context)) {
+		for _, loop := range loops {
+			g.Go(func() error { loop(ctx); return nil })
+		}
+	}
+	repeat := func(d time.Duration, f func(context.Context)) { start(func(ctx context.Context) { every(ctx, d, f) }) }
+	serve := func(q *queue, work func(context.Context, []*lane)) {
+		start(func(ctx context.Context) { m.queues.serve(ctx, q, work) })
+	}
+
+	start(m.owner.beat, m.owner.guard, m.owner.watchSuspension, m.terms.renewDaily, m.follow, m.runRouter)
+	start(m.senders.runSpreader, m.recorder.runFlusher, m.mirrors.watchForeign, m.mirrors.runRechecks)
+	start(func(ctx context.Context) { m.load.Source.Measure(ctx, m.opt.Source, kafka.SendBufferConfig, m.log) })
+	start(func(ctx context.Context) { m.load.Target.Measure(ctx, m.opt.Target, kafka.ReceiveBufferConfig, m.log) })
 	for range m.mergers.cores {
-		g.Go(func() error { m.preparers.serve(ctx); return nil })
-		g.Go(func() error { m.mergers.serve(ctx); return nil })
+		start(m.preparers.serve, m.mergers.serve)
 	}
-	g.Go(func() error { m.load.Source.Measure(ctx, m.opt.Source, kafka.SendBufferConfig, m.log); return nil })
-	g.Go(func() error { m.load.Target.Measure(ctx, m.opt.Target, kafka.ReceiveBufferConfig, m.log); return nil })
-	g.Go(func() error { m.senders.runSpreader(ctx); return nil })
-	g.Go(func() error { every(ctx, watchEvery, m.watchLoad); return nil })
 	for _, q := range m.recorder.planQs {
-		g.Go(func() error { m.recorder.runPlanner(ctx, q); return nil })
+		start(func(ctx context.Context) { m.recorder.runPlanner(ctx, q) })
 	}
-	g.Go(func() error { m.recorder.runFlusher(ctx); return nil })
-	g.Go(func() error { m.runRouter(ctx); return nil })
-	g.Go(func() error { m.mirrors.watchForeign(ctx); return nil })
-	g.Go(func() error { every(ctx, trimEvery, m.recorder.trim); return nil })
-	g.Go(func() error { every(ctx, watchEvery, m.watch); return nil })
-	g.Go(func() error { every(ctx, isrEvery, m.senders.watchISRs); return nil })
-	g.Go(func() error { every(ctx, watchEvery, m.FinishLanes); return nil })
-	g.Go(func() error { every(ctx, lookEach, m.fetchers.watchEnds); return nil })
-	g.Go(func() error { every(ctx, lookEach, m.fetchers.watchReplicas); return nil })
-	g.Go(func() error { every(ctx, quietEvery, m.fetchers.watchQuiet); return nil })
-	g.Go(func() error { every(ctx, mirrorsEvery, m.mirrors.watchMirrors); return nil })
-	g.Go(func() error { every(ctx, compactionEvery, m.drainer.watchCompaction); return nil })
+	serve(m.opener.openQ, m.opener.enter)
+	serve(m.opener.repairQ, m.opener.repairWhileLeader)
+	serve(m.mirrors.checkQ, m.mirrors.checkAll)
+	repeat(watchEvery, m.watch)
+	repeat(watchEvery, m.watchLoad)
+	repeat(watchEvery, m.FinishLanes)
+	repeat(lookEach, m.fetchers.watchEnds)
+	repeat(lookEach, m.fetchers.watchReplicas)
+	repeat(quietEvery, m.fetchers.watchQuiet)
+	repeat(isrEvery, m.senders.watchISRs)
+	repeat(trimEvery, m.recorder.trim)
+	repeat(mirrorsEvery, m.mirrors.watchMirrors)
+	repeat(compactionEvery, m.drainer.watchCompaction)
 	if !m.opt.ReadUncommitted {
-		g.Go(func() error { every(ctx, txnEvery, m.fetchers.watchTransactions); return nil })
+		repeat(txnEvery, m.fetchers.watchTransactions)
 	}
-	g.Go(func() error { m.queues.serve(ctx, m.opener.openQ, m.opener.enter); return nil })
-	g.Go(func() error { m.queues.serve(ctx, m.opener.repairQ, m.opener.repairWhileLeader); return nil })
-	g.Go(func() error { m.queues.serve(ctx, m.mirrors.checkQ, m.mirrors.checkAll); return nil })
-	g.Go(func() error { m.mirrors.runRechecks(ctx); return nil })
 }
 
 // Abort stops every lane for a reason that concerns the whole link, and makes Run return err without storing anything.

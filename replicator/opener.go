@@ -155,7 +155,7 @@ func (op *opener) byStep(es []*entry) map[step][]*entry {
 			}
 		case stepClean:
 		case stepRecover, stepOrdered:
-			e.lane.needsSeal()
+			e.lane.setUnsealed(true)
 			e.ordered, s = s == stepOrdered, stepRecover
 		case stepStop:
 			if e.found {

@@ -10,7 +10,6 @@ import (
 	"github.com/google/uuid"
 
 	"lockstep/internal/base/grace"
-	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 )
@@ -185,24 +184,16 @@ type Standby struct {
 func (m *Manager) Standby() *Standby { return m.owner.standby.Load() }
 
 // guard ends the manager as soon as another claim or a stop appears.
-func (ow *ownership) guard(ctx context.Context) error {
-	for ctx.Err() == nil {
-		changed := ow.view.Changed()
+func (ow *ownership) guard(ctx context.Context) {
+	ow.onChange(ctx, func() {
 		if err := ow.superseded(); err != nil {
 			ow.fail(err)
-			return nil
 		}
-		select {
-		case <-changed:
-			pause.For(ctx, lookEvery) // many changes are looked at together
-		case <-ctx.Done():
-		}
-	}
-	return nil
+	})
 }
 
 // beat shows that the owner lives.
-func (ow *ownership) beat(ctx context.Context) error {
+func (ow *ownership) beat(ctx context.Context) {
 	tick := time.NewTicker(beatEvery)
 	defer tick.Stop()
 	var failure grace.Failure
@@ -212,7 +203,7 @@ func (ow *ownership) beat(ctx context.Context) error {
 		err := ow.store.PutBeat(ctx, b)
 		switch report, recovered := failure.Observe(ow.now(), err); {
 		case ctx.Err() != nil:
-			return nil
+			return
 		case report:
 			ow.log.Warn("write heartbeat", "error", err)
 		case recovered:
@@ -221,7 +212,7 @@ func (ow *ownership) beat(ctx context.Context) error {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return nil
+			return
 		}
 	}
 }

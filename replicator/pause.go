@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/orders"
@@ -159,19 +158,12 @@ func (l *lane) unpause() {
 
 // follow applies what another worker of this owner has stored: pauses and resumes, an accepted source, and restored topics. The
 // worker that got the command has applied it already, and applying it again changes nothing.
-func (m *Manager) follow(ctx context.Context) error {
-	for ctx.Err() == nil {
-		changed := m.view.Changed()
+func (m *Manager) follow(ctx context.Context) {
+	m.onChange(ctx, func() {
 		m.drainer.followPauses()
 		m.source.followSource()
 		m.restartRestored(m.all())
-		select {
-		case <-changed:
-			pause.For(ctx, lookEvery) // many changes are looked at together
-		case <-ctx.Done():
-		}
-	}
-	return nil
+	})
 }
 
 // followPauses ends lanes that a pause holds, and opens those that none holds any more.

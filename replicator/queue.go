@@ -2,6 +2,7 @@ package replicator
 
 import (
 	"context"
+	"iter"
 	"sync"
 )
 
@@ -59,6 +60,17 @@ func (q *queue) wait(ctx context.Context) (*lane, bool) {
 		case <-q.ready:
 		case <-ctx.Done():
 			return nil, false
+		}
+	}
+}
+
+// groups yields all waiting lanes at once, each time there are some, until ctx ends.
+func (q *queue) groups(ctx context.Context) iter.Seq[[]*lane] {
+	return func(yield func([]*lane) bool) {
+		for {
+			if first, ok := q.wait(ctx); !ok || !yield(append([]*lane{first}, q.drain()...)) {
+				return
+			}
 		}
 	}
 }

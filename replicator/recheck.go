@@ -62,13 +62,9 @@ func (l *lane) rejectedLocked(r model.Reason, next int64, detail string) {
 
 // runRechecks checks the queued lanes until ctx ends, those of one topic together.
 func (mc *mirrorChecks) runRechecks(ctx context.Context) {
-	for {
-		first, ok := mc.recheckQ.wait(ctx)
-		if !ok {
-			return
-		}
+	for waiting := range mc.recheckQ.groups(ctx) {
 		byTopic := make(map[string][]*lane)
-		for _, l := range append(mc.recheckQ.drain(), first) {
+		for _, l := range waiting {
 			byTopic[l.id.Topic] = append(byTopic[l.id.Topic], l)
 		}
 		for topic, lanes := range byTopic {
@@ -88,9 +84,7 @@ func (mc *mirrorChecks) syncedLimits(ctx context.Context, topic, mirror string) 
 		syncErr = mc.opt.SyncConfigs(request, topic)
 		cancel()
 	}
-	request, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	limits, err := mc.opt.Limits(request, mirror)
+	limits, err := mc.readLimits(ctx, mirror)
 	if err != nil && kafka.Retriable(err) {
 		return nil, cmp.Or(syncErr, err)
 	}

@@ -108,7 +108,8 @@ func (op *opener) joinFailed(e *entry, err error) {
 // check compares what a recovery found on the target with the source.
 func (op *opener) check(e *entry, tail offsetsync.Tailed) recovery.Check {
 	return recovery.Check{
-		Comparer: recovery.Comparer{Src: e.src, Dst: e.dst, Codecs: op.codecs, From: e.lane.srcPart(), To: e.part, Rules: recovery.RulesOf(op.tuning().Rules, e.lane.id.Topic, e.state.Map)},
-		State:    e.state, Tail: tail, Accepted: op.accepted(e.state.Opening.Term.N),
+		Comparer: recovery.Comparer{Src: e.src, Dst: e.dst, Codecs: op.codecs,
+			From: e.lane.srcPart(), To: e.part, Rules: recovery.RulesOf(op.tuning().Rules, e.lane.id.Topic, e.state.Map)},
+		State: e.state, Tail: tail, Accepted: op.accepted(e.state.Opening.Term.N),
 	}
 }

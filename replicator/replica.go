@@ -107,13 +107,7 @@ func (fs *fetchers) watchReplicas(ctx context.Context) {
 	if !fs.followers.Load() {
 		return
 	}
-	lanes := make(map[kafka.Part]*lane)
-	var parts []kafka.Part
-	for _, l := range fs.all() {
-		if l.usesReplica() && l.currentPhase() != phaseClosed {
-			lanes[l.srcPart()], parts = l, append(parts, l.srcPart())
-		}
-	}
+	lanes, parts := byPart(fs.all(), (*lane).srcPart, func(l *lane) bool { return l.usesReplica() && l.currentPhase() != phaseClosed })
 	if replaced := fs.source.replacement(); len(parts) == 0 || replaced != nil {
 		return
 	}

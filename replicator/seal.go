@@ -172,7 +172,7 @@ func (op *opener) termEnded(e *entry, t model.Term, out term.Outcome) bool {
 		if out.LeaderEpoch >= 0 {
 			e.dstEpoch = out.LeaderEpoch
 		}
-		e.lane.sealed()
+		e.lane.setUnsealed(false)
 		return true
 	case errors.Is(out.Err, term.ErrSuperseded):
 		// Either somebody else took the link, or the coordinator ended a transaction of ours that a dead sealer left
@@ -185,7 +185,7 @@ func (op *opener) termEnded(e *entry, t model.Term, out term.Outcome) bool {
 		if errors.Is(out.Err, term.ErrOldID) {
 			e.term = heir(t, e.state.Opening.Term, op.view.Terms())
 		}
-		e.lane.sealed()
+		e.lane.setUnsealed(false)
 		return true
 	}
 	_, reason := kafka.Classify(out.Err) // whatever it is, it is tried again: nobody has to act for a seal
@@ -223,13 +223,6 @@ func heir(t, old model.Term, known []model.Term) model.Term {
 	return t
 }
 
-// sealed records that no older term can write any more, or that nothing more can be done to prevent it.
-func (l *lane) sealed() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.opening.unsealed = false
-}
-
 // outrun requires a term above n for the next opening, and a check of the link's owner before it.
 func (l *lane) outrun(n uint64) {
 	l.mu.Lock()
@@ -237,11 +230,11 @@ func (l *lane) outrun(n uint64) {
 	l.opening.termAbove, l.opening.checkOwner = max(l.opening.termAbove, n), true
 }
 
-// needsSeal records that the lane's older term must be sealed before anything is written.
-func (l *lane) needsSeal() {
+// setUnsealed records whether the lane's older term must still be sealed before anything is written.
+func (l *lane) setUnsealed(unsealed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.opening.unsealed = true
+	l.opening.unsealed = unsealed
 }
 
 // unsealedLocked reports an unsealed lane's error as unsealed, because until the seal an older term may still write.
@@ -271,7 +264,7 @@ func (bq *brokerQueues) knowUnsealed(l *lane) {
 		return
 	}
 	if st, ok := bq.view.Lane(l.id); ok && (!st.Clean || st.Opening.Term.Owner != bq.opt.Owner) {
-		l.needsSeal()
+		l.setUnsealed(true)
 	}
 }
 

@@ -128,15 +128,8 @@ const (
 // watchQuiet finds lanes that look healthy but are behind and get no records, because a broker or client has lost them. Their
 // fetcher gets a new client and session.
 func (fs *fetchers) watchQuiet(ctx context.Context) {
-	quiet := make(map[kafka.Part]*lane)
-	var parts []kafka.Part
 	now := fs.now()
-	for _, l := range fs.all() {
-		if l.quiet(now) {
-			quiet[l.srcPart()] = l
-			parts = append(parts, l.srcPart())
-		}
-	}
+	quiet, parts := byPart(fs.all(), (*lane).srcPart, func(l *lane) bool { return l.quiet(now) })
 	if len(parts) == 0 {
 		return
 	}

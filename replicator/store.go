@@ -41,24 +41,14 @@ func (rc *recorder) planQ(l *lane) *queue {
 	return rc.planQs[statelog.PartitionOf(l.id.Topic, l.id.Partition)]
 }
 
-// runPlanner makes jumps and leader epochs durable before the batches after them are sent. One write carries the jumps of many lanes, and more
-// collect while it is in flight. Each partition of the state topic has its own planner, so that a hung broker delays no lane
-// whose jumps are stored on another.
+// runPlanner makes jumps and leader epochs durable before the batches after them are sent. One write carries those of many lanes,
+// and more collect while it is in flight. Each partition of the state topic has its own planner, so that a hung broker delays no
+// lane whose plan is stored on another.
 func (rc *recorder) runPlanner(ctx context.Context, q *queue) {
-	for {
-		first, ok := q.wait(ctx)
-		if !ok {
-			return
+	for waiting := range q.groups(ctx) {
+		for lanes := range slices.Chunk(waiting, planLanes) {
+			rc.plan(ctx, lanes)
 		}
-		lanes := []*lane{first}
-		for len(lanes) < planLanes {
-			l, ok := q.pop()
-			if !ok {
-				break
-			}
-			lanes = append(lanes, l)
-		}
-		rc.plan(ctx, lanes)
 	}
 }
 
@@ -303,14 +293,7 @@ const trimEvery = time.Minute
 // trim lists the log start offsets of all target partitions, in one request per broker, and trims the state of lanes whose log
 // start offset moved.
 func (rc *recorder) trim(ctx context.Context) {
-	lanes := make(map[kafka.Part]*lane)
-	var parts []kafka.Part
-	for _, l := range rc.all() {
-		if p, ok := l.trimmable(); ok {
-			lanes[p] = l
-			parts = append(parts, p)
-		}
-	}
+	lanes, parts := byPart(rc.all(), (*lane).dstPart, func(l *lane) bool { return l.currentPhase().open() })
 	ask, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	for p, start := range rc.dst.ListOffsets(ask, parts, kafka.AtStart, false) {
@@ -326,12 +309,6 @@ func (rc *recorder) trim(ctx context.Context) {
 		l.trimmed(start.Offset)
 		rc.log.Debug("trimmed state", "lane", l.id.String(), "dst_start", start.Offset, "removed", n)
 	}
-}
-
-func (l *lane) trimmable() (kafka.Part, bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.dstPart(), l.phase.open()
 }
 
 // deleted reports whether the target's log start offset has moved since the lane's state was last trimmed.

@@ -2,6 +2,7 @@ package replicator
 
 import (
 	"context"
+	"errors"
 
 	"lockstep/internal/model"
 	"lockstep/replicator/batch"
@@ -11,19 +12,15 @@ import (
 // tries three quarters of the rejected size.
 func (op *opener) shrinkLimits(ctx context.Context, es []*entry) []*entry {
 	for _, e := range es {
-		size := e.lane.rejectedSize()
+		e.lane.mu.Lock()
+		size, limits := e.lane.opening.rejectedSize, e.lane.limits
+		e.lane.mu.Unlock()
 		if size == 0 {
 			continue
 		}
-		ask, cancel := context.WithTimeout(ctx, askTimeout)
-		limits := e.lane.currentLimits()
-		if op.opt.Limits != nil {
-			now, err := op.opt.Limits(ask, e.ident.DstTopic)
-			if err == nil {
-				limits = now
-			}
+		if now, err := op.readLimits(ctx, e.ident.DstTopic); err == nil {
+			limits = now
 		}
-		cancel()
 		if limits.MaxBytes <= 0 || limits.MaxBytes >= size {
 			limits.MaxBytes = size / 4 * 3
 		}
@@ -32,17 +29,14 @@ func (op *opener) shrinkLimits(ctx context.Context, es []*entry) []*entry {
 	return es
 }
 
-// rejectedSize returns the size of the batch that the target rejected as too large, or 0.
-func (l *lane) rejectedSize() int32 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.opening.rejectedSize
-}
-
-func (l *lane) currentLimits() batch.Limits {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.limits
+// readLimits reads what a target topic accepts.
+func (lk *link) readLimits(ctx context.Context, mirror string) (batch.Limits, error) {
+	if lk.opt.Limits == nil {
+		return batch.Limits{}, errors.ErrUnsupported
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	return lk.opt.Limits(ctx, mirror)
 }
 
 func (l *lane) setLimits(limits batch.Limits) {
@@ -60,9 +54,6 @@ func (l *lane) setTargetLimitsLocked(limits batch.Limits) {
 
 // rereadLimits rereads the size limits of the lanes' target topics, which an operator may have raised.
 func (cs *commands) rereadLimits(ctx context.Context, lanes []*lane, steps []model.OrderStep) {
-	if cs.opt.Limits == nil {
-		return
-	}
 	of := make(map[string][]*lane)
 	for i, l := range lanes {
 		if steps[i].Refused == "" {
@@ -71,9 +62,7 @@ func (cs *commands) rereadLimits(ctx context.Context, lanes []*lane, steps []mod
 		}
 	}
 	for name, ls := range of {
-		ask, cancel := context.WithTimeout(ctx, askTimeout)
-		limits, err := cs.opt.Limits(ask, name)
-		cancel()
+		limits, err := cs.readLimits(ctx, name)
 		if err != nil {
 			cs.log.Debug("limits of target topic not known", "dst_topic", name, "error", err)
 			continue
