@@ -213,15 +213,32 @@ func (op *opener) moved(ctx context.Context, e *entry) bool {
 	case it.behindGap:
 		to = max(to, e.from)
 	}
-	if to == e.state.Cursor.Src {
-		return true
+	return to == e.state.Cursor.Src || op.skip(ctx, e, op.src, e.state.Cursor, to)
+}
+
+// skip moves the next opening's origin from at to another source offset, and records the gap. After an operator's skip the source's
+// leader epochs stay known, so that a truncation is found. They end here if the operator overrides a comparison of the logs.
+func (op *opener) skip(ctx context.Context, e *entry, src logread.Cluster, at model.Cursor, to int64) bool {
+	var epochs []model.EpochStart
+	var err error
+	if was := e.intent.was.reason; e.intent.kind == model.OrderSkip && cleanReason(was) && was != model.ReasonSourceTruncated {
+		history := e.state.SentEpochs(at.Src)
+		if history == nil && at.Count == e.state.Cursor.Count {
+			history = logread.History(e.state.Cursor, e.state.Epochs)
+		}
+		epochs, err = recovery.SkippedEpochs(ctx, src, e.srcPart(), history, at.Src, to)
 	}
-	if !op.enterLedger(ctx, e, skipped(e, e.state.Cursor, to)) {
+	if errors.Is(err, recovery.ErrTruncated) {
+		e.lane.answer(e.intent, fmt.Errorf("%w, so nothing was skipped; the lane resumes where the logs diverge", err))
+		op.openQ.push(e.lane)
 		return false
 	}
-	// Under which epochs the offsets in between were written is not known: the history ends here.
-	e.next.Origin.Src, e.next.Origin.SrcEpoch, e.next.Epochs = to, -1, nil
-	return true
+	if err != nil {
+		op.laterErr(e.lane, "query the source leader for its epochs", err)
+		return false
+	}
+	e.next.Origin.Src, e.next.Origin.SrcEpoch, e.next.Epochs = to, logread.NewestEpoch(epochs), epochs
+	return op.enterLedger(ctx, e, skipped(e, at, to))
 }
 
 // skipped is the ledger entry of going on at another source offset. Going back happens only where the source lost what the
@@ -336,7 +353,7 @@ func (op *opener) elsewhere(ctx context.Context, e *entry, at model.Cursor) bool
 		to, e.intent = at.Src, nil // it goes on trying where it stands
 	}
 	e.next.Origin.Src = to
-	return to == at.Src || op.enterLedger(ctx, e, skipped(e, at, to))
+	return to == at.Src || op.skip(ctx, e, e.src, at, to)
 }
 
 // anew copies a lane from the source log's start on. What is neither on the source nor, afterwards, on the target is lost.

@@ -139,9 +139,6 @@ func (o *operator) stepCommand(w *world) {
 		kinds = []model.OrderKind{model.OrderPause, model.OrderRebuild}
 	}
 	kind, _ := pickOf(w, kinds)
-	if kind == model.OrderSkip && w.traits.truncations { // a skip discards the leader epochs by which a truncation is found
-		kind = model.OrderRetry
-	}
 	if w.choose.pick(2) == 0 {
 		if kind == model.OrderRetry {
 			o.acceptAll()
@@ -306,7 +303,7 @@ func (o *operator) outdated(g model.Gap) bool {
 	if g.Reason == model.GapMissing {
 		return rebuilt
 	}
-	return isSkip(g) && (o.w.rulesChanged || rebuilt ||
+	return isSkip(g) && (o.w.rulesChanged || rebuilt || o.w.sources[g.Lane.Partition].branched ||
 		o.gave(model.OrderSkip, g.Lane, func(c *command) bool { return c.To == g.To && !c.done }))
 }
 
@@ -358,5 +355,46 @@ func TestCase_RebuildOfAMirrorThatLooksEmpty(t *testing.T) {
 	w.mustRest(t)
 	if start := w.targets[0].start; start != 2 {
 		t.Fatalf("the mirror starts at offset %d, want 2\n%s", start, w.story())
+	}
+}
+
+// A skip keeps the leader epochs, so that a truncation before or after it is found, and a clean election is not taken for one.
+func TestCase_SourceChangesAroundASkip(t *testing.T) {
+	t.Parallel()
+	truncate := func(s *source) { s.truncate(1); s.append(-1, 6) }
+	skip := model.Gap{From: 2, To: 5}
+	for name, c := range map[string]struct {
+		before, after func(*source)
+		done          bool
+		gaps          []model.Gap
+	}{
+		"truncated before": {before: truncate, after: func(*source) {}, gaps: []model.Gap{{From: 1, To: 2, DstFrom: 1, DstTo: 2}}},
+		"truncated after": {before: func(s *source) { s.append(-1, 3) }, after: truncate, done: true,
+			gaps: []model.Gap{skip, {From: 1, To: 5, DstFrom: 1, DstTo: 2}}},
+		"elected among those skipped": {before: func(s *source) { s.append(-1, 1); s.elect(); s.append(-1, 3) }, after: (*source).elect, done: true,
+			gaps: []model.Gap{skip}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(newShared(t), second{}, noFault, traits{uses: uses{commands: true}})
+			t.Cleanup(w.close)
+			s, p, o := w.sources[0], w.opened("a"), w.features[0].(*operator)
+			s.append(-1, 1)
+			s.append(-1, 1)
+			p.work(0)
+			p.lane(0).stop(model.ReasonCorrupt, "")
+			c.before(s)
+			o.give(p, model.OrderSkip, 0, 5)
+			for range 20 {
+				p.advanceWaiting()
+				p.finishTask("enter")
+			}
+			if last := o.commands[0]; !last.ended || last.done != c.done {
+				t.Fatalf("the skip has ended: %v, is done: %v\n%s", last.ended, last.done, w.story())
+			}
+			c.after(s)
+			w.mustRest(t)
+			w.orphansAre(t, c.gaps...)
+		})
 	}
 }

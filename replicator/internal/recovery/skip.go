@@ -1,0 +1,36 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+	"lockstep/replicator/internal/logread"
+)
+
+// ErrTruncated says that the source no longer has all that a lane copied.
+var ErrTruncated = errors.New("the source was truncated below the lane's offset")
+
+// SkippedEpochs extends the leader epochs of a lane at source offset at by those of the offsets that it skips, below to. It returns
+// none if the source has none.
+func SkippedEpochs(ctx context.Context, src logread.Cluster, p kafka.Part, history []model.EpochStart, at, to int64) ([]model.EpochStart, error) {
+	log, err := logread.EpochsAfter(ctx, src, p, logread.NewestEpoch(history))
+	if err != nil || log.Leader < 0 {
+		return nil, err
+	}
+	if len(history) > 0 {
+		switch f, err := logread.FindFork(ctx, src, p, history, at); {
+		case err != nil:
+			return nil, err
+		case f.Split:
+			return nil, ErrTruncated
+		case f.Leader != log.Leader:
+			return nil, logread.ErrElected
+		}
+	}
+	for _, s := range log.Starts {
+		history = model.AppendEpoch(history, s.Epoch, s.Src)
+	}
+	return model.EpochsBelow(history, to), nil
+}
