@@ -17,6 +17,14 @@ func plural[N int | int64](n N, noun string) string {
 // Count returns a number with its noun, as "1 lane" or "2 lanes".
 func Count[N int | int64](n N, noun string) string { return fmt.Sprintf("%d %s", n, plural(n, noun)) }
 
+// Clauses joins two clauses with a semicolon. Either may be empty.
+func Clauses(a, b string) string {
+	if a == "" || b == "" {
+		return a + b
+	}
+	return a + "; " + b
+}
+
 // List returns the first three names and the number of the others, as "a, b, c and 2 more".
 func List(names []string) string { return ListUpTo(3, names) }
 
