@@ -46,7 +46,6 @@ type Runner struct {
 	Log *slog.Logger
 	// Changed is called whenever a step begins or ends. Optional.
 	Changed func(model.FailoverRun)
-	now     func() time.Time
 }
 
 // Run does the steps of a run that are not done yet, in order, and stores the run before and after each. The run's plan has a
@@ -81,7 +80,7 @@ func (r *Runner) Run(ctx context.Context, h *Hold, run model.FailoverRun, action
 func (r *Runner) step(ctx context.Context, h *Hold, run *model.FailoverRun, s *model.FailoverStep, a Action) error {
 	was := *s
 	before := was.State
-	s.State, s.Began, s.Ended, s.Detail = model.RunRunning, r.clock(), time.Time{}, ""
+	s.State, s.Began, s.Ended, s.Detail = model.RunRunning, time.Now(), time.Time{}, ""
 	if err := r.save(ctx, h, run); err != nil {
 		*s = was // it has not begun
 		return err
@@ -89,7 +88,7 @@ func (r *Runner) step(ctx context.Context, h *Hold, run *model.FailoverRun, s *m
 	failpoint.Pass("failover_" + a.Name)
 	res, err := a.Do(ctx, run)
 	failpoint.Pass("failover_after_" + a.Name)
-	s.Ended, s.Detail = r.clock(), res.Detail
+	s.Ended, s.Detail = time.Now(), res.Detail
 	switch {
 	case errors.Is(err, ErrNotBegun) && before == model.RunWaiting:
 		s.State, s.Began, s.Ended, s.Detail = before, time.Time{}, time.Time{}, err.Error()
@@ -117,7 +116,7 @@ const saveTime = 10 * time.Second
 
 // end stores how the run ended. What ended it is the error, unless that cannot be stored.
 func (r *Runner) end(ctx context.Context, h *Hold, run *model.FailoverRun, err error) error {
-	run.Ended = r.clock()
+	run.Ended = time.Now()
 	switch {
 	case err == nil:
 	case ctx.Err() != nil:
@@ -167,18 +166,11 @@ func (r *Runner) Abort(ctx context.Context, h *Hold, run model.FailoverRun, acti
 			return run, err
 		}
 	}
-	run.State, run.Ended = model.RunAborted, r.clock()
+	run.State, run.Ended = model.RunAborted, time.Now()
 	for i, s := range run.Plan.Steps {
 		if s.State == model.RunRunning { // its process died or was taken over, and it has nothing to undo
 			run.Plan.Steps[i].State = model.RunAborted
 		}
 	}
 	return run, r.save(ctx, h, &run)
-}
-
-func (r *Runner) clock() time.Time {
-	if r.now != nil {
-		return r.now()
-	}
-	return time.Now()
 }

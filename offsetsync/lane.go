@@ -21,7 +21,6 @@ type lane struct {
 	ident  model.Identity // of the openings that answer; ids that a newer one does not know are kept from older ones
 	queue  []*opened      // valid openings that are not joined to their end; the last is the newest
 	count  int64          // the count, in the term of queue[0], of the next record to join
-	at     cursorValue
 	gaps   []model.Gap
 	behind *int64      // see trimValue; nil: nothing was trimmed
 	void   []openingID // void openings that are still in the log
@@ -266,7 +265,7 @@ func (o *opened) accept() {
 // begin makes an opening the one that is joined. From its origin on it answers instead of all before it.
 func (l *lane) begin(o *opened) {
 	origin := o.Origin
-	l.count, l.at = origin.Count, cursorValue{Cursor: origin}
+	l.count = origin.Count
 	if l.m == nil {
 		l.startMap(origin.Src, origin.Dst)
 		return
@@ -306,7 +305,6 @@ func (l *lane) advance(o *opened) error {
 	if err := l.m.SetEnd(o.good.Src, o.good.Dst); err != nil {
 		return fmt.Errorf("lane start %d: the stored cursor is %d → %d: %w", o.N, o.good.Src, o.good.Dst, err)
 	}
-	l.at = *o.good
 	if o.good != o.seen {
 		return missing(o, o.seen.PlanN, o.seen.LandN)
 	}

@@ -20,8 +20,6 @@ import (
 // Options are what a Cluster needs besides its settings. The zero value is usable.
 type Options struct {
 	Logger *slog.Logger // nothing is logged when nil
-	// ClientID is appended to the cluster's client id, after a dash: what the broker's quotas and logs show.
-	ClientID string
 	// Dialer opens the TCP connection below TLS. Tests cut connections with it; nil dials.
 	Dialer func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Hooks are given to every client: metrics.
@@ -181,7 +179,7 @@ func (c *Cluster) NewClient(role string, extra ...kgo.Opt) (*kgo.Client, error) 
 func (c *Cluster) baseOpts(role string, dials *failedDials) []kgo.Opt {
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(c.cfg.Brokers...),
-		kgo.ClientID(c.clientID()),
+		kgo.ClientID(cmp.Or(c.cfg.ClientID, "lockstep")),
 		kgo.WithLogger(newLogAdapter(c.log.With("role", role))),
 		kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
 			c.connections.dialing(addr)
@@ -200,14 +198,6 @@ func (c *Cluster) baseOpts(role string, dials *failedDials) []kgo.Opt {
 		return append(opts, kgo.MetadataMinAge(minMetadataAge))
 	}
 	return append(opts, kgo.MetadataMinAge(time.Second), kgo.DisableClientMetrics())
-}
-
-func (c *Cluster) clientID() string {
-	id := cmp.Or(c.cfg.ClientID, "lockstep")
-	if c.opts.ClientID != "" {
-		id += "-" + c.opts.ClientID
-	}
-	return id
 }
 
 // Close closes the cluster's own clients. What NewFetch and NewClient returned stays open, but its tokens are not renewed.

@@ -51,7 +51,7 @@ func TestDial_RefusesSettingsThatCannotWork(t *testing.T) {
 func TestCluster_RolesHaveTheirOwnClients(t *testing.T) {
 	t.Parallel()
 	fake := newFake(t, kfake.NumBrokers(1))
-	c := dialConfig(t, config.Cluster{Name: "x", Brokers: fake.ListenAddrs(), ClientID: "mirror"}, Options{ClientID: "dr"})
+	c := dialConfig(t, config.Cluster{Name: "x", Brokers: fake.ListenAddrs(), ClientID: "mirror"}, Options{})
 	if c.Admin() == c.Read() || c.Read() == c.Produce() || c.Admin() == c.Produce() {
 		t.Fatal("two roles share a client")
 	}
@@ -61,7 +61,7 @@ func TestCluster_RolesHaveTheirOwnClients(t *testing.T) {
 	}
 	defer f.Close()
 	for role, cl := range map[string]*kgo.Client{"admin": c.Admin(), "read": c.Read(), "produce": c.Produce(), "fetch": f} {
-		if got := cl.OptValue(kgo.ClientID); got != "mirror-dr" {
+		if got := cl.OptValue(kgo.ClientID); got != "mirror" {
 			t.Errorf("%s: client id %v", role, got)
 		}
 		if got := cl.OptValue(kgo.BrokerMaxReadBytes); got != int32(1<<30) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -27,7 +26,6 @@ const (
 // unless the topic was created again. All methods may be called by any goroutine.
 type Leaders struct {
 	c       *Cluster
-	log     *slog.Logger
 	rate    time.Duration
 	each    time.Duration
 	kick    chan struct{}
@@ -54,7 +52,6 @@ func (t *tracked) usable() bool { return t.leader.Broker >= 0 && t.stale == 0 }
 
 // LeadersOptions may be zero.
 type LeadersOptions struct {
-	Logger  *slog.Logger  // the cluster's when nil
 	Refresh time.Duration // between two questions while nothing seems to have changed; 5 s when 0
 	// PerPartition times the number of wanted partitions replaces Refresh where that is longer.
 	PerPartition time.Duration
@@ -63,7 +60,7 @@ type LeadersOptions struct {
 // NewLeaders returns Leaders that know nothing yet.
 func NewLeaders(c *Cluster, opts LeadersOptions) *Leaders {
 	return &Leaders{
-		c: c, log: cmp.Or(opts.Logger, c.log), rate: cmp.Or(opts.Refresh, leadersRefresh), each: opts.PerPartition,
+		c: c, rate: cmp.Or(opts.Refresh, leadersRefresh), each: opts.PerPartition,
 		kick: make(chan struct{}, 1), parts: map[partKey]*tracked{}, changed: make(chan struct{}),
 	}
 }
@@ -244,9 +241,9 @@ func (l *Leaders) noteError(err error) {
 func (l *Leaders) tell(err error) {
 	switch report, recovered := l.failure.Observe(time.Now(), err); {
 	case report:
-		l.log.Warn("partition leaders are currently unknown", "error", err)
+		l.c.log.Warn("partition leaders are currently unknown", "error", err)
 	case recovered:
-		l.log.Info("partition leaders are known again")
+		l.c.log.Info("partition leaders are known again")
 	}
 }
 

@@ -83,15 +83,6 @@ func (s *Session) Forget(p Part) {
 	s.touched[p.key()] = struct{}{}
 }
 
-// Has reports whether the next request asks for a partition. It is false after the partition has answered.
-func (s *Session) Has(p Part) bool {
-	_, ok := s.want[p.key()]
-	return ok
-}
-
-// Len returns the number of partitions that the next request asks for. A broker answers a request for none at once.
-func (s *Session) Len() int { return len(s.want) }
-
 // Next returns the next request: the broker waits up to maxWait for at least one byte, sends at most maxBytes in all
 // (more only if the first batch is larger), and shows only committed data when committed is set. A rack other than ""
 // lets the broker name another replica to read from instead of sending data.

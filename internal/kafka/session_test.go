@@ -144,8 +144,8 @@ func TestSession_AnsweredPartitionsAreLeftOutUntilTheyAreSet(t *testing.T) {
 			s.Set(partB, at(0))
 			next(s)
 			_ = s.Answer(answer(5, partAnswer(partA, change)), nil)
-			if s.Has(partA) || !s.Has(partB) || s.Len() != 1 {
-				t.Errorf("Has(A) %v, Has(B) %v, Len %d", s.Has(partA), s.Has(partB), s.Len())
+			if s.Has(partA) || !s.Has(partB) || len(s.want) != 1 {
+				t.Errorf("Has(A) %v, Has(B) %v, Len %d", s.Has(partA), s.Has(partB), len(s.want))
 			}
 			checkAsked(t, "without A", next(s), asked{5, 1, nil, []Part{partA}})
 			_ = s.Answer(answer(5), nil)
@@ -379,4 +379,10 @@ func TestSession_NextCarriesItsArguments(t *testing.T) {
 	if r := s.Next(0, 1, false, "").(*kmsg.FetchRequest); r.IsolationLevel != 0 {
 		t.Errorf("isolation %d", r.IsolationLevel)
 	}
+}
+
+// Has reports whether the next request asks for a partition.
+func (s *Session) Has(p Part) bool {
+	_, ok := s.want[p.key()]
+	return ok
 }
