@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -92,11 +93,7 @@ func (a *Alarms) Passed(p Pass) {
 	for rows := range eachGroup(p.Rows) {
 		a.look(rows, p)
 	}
-	for name, w := range a.groups {
-		if w.pass != a.pass {
-			delete(a.groups, name)
-		}
-	}
+	maps.DeleteFunc(a.groups, func(_ string, w *watched) bool { return w.pass != a.pass })
 }
 
 // look judges one group by its rows.

@@ -63,12 +63,7 @@ func atCoordinator(ctx context.Context, c *kafka.Cluster, group string, do func(
 // IsMoving reports whether a broker refused because the group's coordinator is on its way. Asking again does no harm, even
 // if the commit was written before the old coordinator ended.
 func IsMoving(err error) bool {
-	for _, e := range []error{kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress} {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return false
+	return errors.Is(err, kerr.NotCoordinator) || errors.Is(err, kerr.CoordinatorNotAvailable) || errors.Is(err, kerr.CoordinatorLoadInProgress)
 }
 
 // moving returns the error of a commit that was refused because the coordinator is moving.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
 )
@@ -232,10 +233,7 @@ func (h *History) sweep(entries []statelog.Entry, now []standing, at time.Time) 
 		return entries
 	}
 	h.swept = at
-	there := make(map[subjectTopic]bool, len(now))
-	for _, t := range now {
-		there[t.subjectTopic] = true
-	}
+	there := xslices.Set(now, func(t standing) subjectTopic { return t.subjectTopic })
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for group, topics := range h.of {
@@ -320,11 +318,7 @@ func (h *History) moments(t subjectTopic) []moment {
 }
 
 func spotsOf(rows []Row) []spot {
-	out := make([]spot, len(rows))
-	for i, r := range rows {
-		out[i] = spot{r.Partition, r.Source, r.Translated, r.Target, r.State}
-	}
-	return out
+	return xslices.Map(rows, func(r Row) spot { return spot{r.Partition, r.Source, r.Translated, r.Target, r.State} })
 }
 
 // reopening reports whether rows show what a moment does, or differ in nothing but lanes that are not open yet, as after

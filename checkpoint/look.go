@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/base/parallel"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -95,10 +96,7 @@ func (l *look) fetch(ctx context.Context, broker int32, groups []kafka.GroupList
 
 // fetchSome asks for the offsets of some groups in one request and returns how many of them, from the first, are settled.
 func (l *look) fetchSome(ctx context.Context, broker int32, groups []kafka.GroupListing, heard func()) int {
-	names := make([]string, len(groups))
-	for i, g := range groups {
-		names[i] = g.Name
-	}
+	names := xslices.Map(groups, func(g kafka.GroupListing) string { return g.Name })
 	answers, err := l.c.FetchOffsets(ctx, broker, names)
 	heard()
 	if err != nil {

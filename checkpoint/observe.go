@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -78,10 +79,7 @@ func (o *Observer) unlisted(p Picture, want func(string) bool) []string {
 // Reread reads named groups now. Groups that are in no list are asked for at their coordinators: a group that is in
 // neither Groups nor Failed certainly has no positions.
 func Reread(ctx context.Context, c *kafka.Cluster, names []string) Picture {
-	wanted := make(map[string]bool, len(names))
-	for _, n := range names {
-		wanted[n] = true
-	}
+	wanted := xslices.SetOf(names)
 	l := newLook(c, func(g string) bool { return wanted[g] })
 	err := l.observe(ctx)
 	if kafka.Unsupported(err) {

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"lockstep/internal/base/xslices"
 )
 
 // Rules are what a plan goes by. They come from the configuration and, Retention, from the target.
@@ -67,17 +69,7 @@ type planner struct {
 
 // names returns all groups of the source, and those that are known and not there.
 func (p *planner) names() []string {
-	all := make(map[string]struct{}, len(p.Source.Groups))
-	for name := range p.Source.Groups {
-		all[name] = struct{}{}
-	}
-	for name := range p.Source.Failed {
-		all[name] = struct{}{}
-	}
-	for name := range p.Bases {
-		all[name] = struct{}{}
-	}
-	return slices.Sorted(maps.Keys(all))
+	return slices.Sorted(xslices.Union(maps.Keys(p.Source.Groups), maps.Keys(p.Source.Failed), maps.Keys(p.Bases)))
 }
 
 // positions returns about how many rows there will be.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"time"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/offsetsync"
 )
@@ -117,7 +118,7 @@ func (r *resumption) show(rows []Row) {
 			row.Resume, row.Source = &Resume{row.Source, e.waits}, e.committed.Offset
 		}
 		if e.detail != "" {
-			row.Detail = alsoSaying(e.detail, row.Detail)
+			row.Detail = phrase.Clauses(e.detail, row.Detail)
 		}
 		if e.pending != nil && (row.State == StateSynced || row.State == StateUnstable) {
 			row.State, row.Detail = StatePending, e.pending.Error()

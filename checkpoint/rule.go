@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 )
@@ -280,7 +281,7 @@ func (q *place) write(why string) {
 	}
 	r.Backwards = r.Translated < r.Target || q.mine && r.Target < 0 && r.Translated < q.base.Next
 	if why != "" {
-		r.Detail = alsoSaying(why, r.Detail)
+		r.Detail = phrase.Clauses(why, r.Detail)
 	}
 }
 
@@ -315,11 +316,4 @@ func (q *place) again() int64 {
 		theirs = max(theirs, q.lane.DstStart)
 	}
 	return q.lane.Map.Records(theirs, ours) - q.lane.Map.Records(ours, theirs)
-}
-
-func alsoSaying(a, b string) string {
-	if b == "" {
-		return a
-	}
-	return a + "; " + b
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -71,10 +72,7 @@ func (c clusters) Starts(ctx context.Context, keys []Key) map[Key]int64 {
 }
 
 func offsetsAt(ctx context.Context, c *kafka.Cluster, keys []Key, at int64) map[Key]int64 {
-	parts := make([]kafka.Part, len(keys))
-	for i, k := range keys {
-		parts[i] = kafka.Part{Topic: k.Topic, Partition: k.Partition}
-	}
+	parts := xslices.Map(keys, func(k Key) kafka.Part { return kafka.Part{Topic: k.Topic, Partition: k.Partition} })
 	out := make(map[Key]int64, len(keys))
 	for p, o := range c.ListOffsets(ctx, parts, at, false) {
 		if o.Err == nil {

@@ -1,6 +1,10 @@
 package checkpoint
 
-import "time"
+import (
+	"time"
+
+	"lockstep/internal/base/xslices"
+)
 
 // thin returns which of the moments, oldest first, is missed least at a time: one that is older than history goes back,
 // or else the one whose neighbours are nearest to each other, measured as the ratio of their ages. So distances grow with
@@ -9,12 +13,7 @@ func thin(ms []moment, now time.Time) int {
 	if now.Sub(ms[0].at) > keepFor {
 		return 0
 	}
-	marked := 0
-	for _, m := range ms {
-		if m.mark {
-			marked++
-		}
-	}
+	marked := xslices.Count(ms, func(m moment) bool { return m.mark })
 	inner := len(ms) - 2
 	if i := densest(ms, now, marked > keepMarked); i > 0 {
 		return i

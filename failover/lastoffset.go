@@ -45,12 +45,12 @@ func (j *job) withFillers(ctx context.Context, run *model.FailoverRun, res Resul
 	slices.Sort(filled)
 	slices.Sort(failed)
 	if len(failed) > 0 {
-		res.Left = joinText(res.Left, fmt.Sprintf("%s may end in a seal, on which Debezium and Karapace stall: %v", phrase.List(failed), cause))
+		res.Left = phrase.Clauses(res.Left, fmt.Sprintf("%s may end in a seal, on which Debezium and Karapace stall: %v", phrase.List(failed), cause))
 	}
 	if len(filled) > 0 {
 		text := "appended a filler record to " + phrase.List(filled)
-		if res.Detail = joinText(res.Detail, text); res.Left != "" {
-			res.Left = joinText(res.Left, text)
+		if res.Detail = phrase.Clauses(res.Detail, text); res.Left != "" {
+			res.Left = phrase.Clauses(res.Left, text)
 		}
 	}
 	return res, cmp.Or(err, ctx.Err())
@@ -71,12 +71,4 @@ func (j *job) singlePartitions() map[kafka.Part]*offsetsync.Map {
 	}
 	maps.DeleteFunc(out, func(p kafka.Part, _ *offsetsync.Map) bool { return spread[p.Topic] })
 	return out
-}
-
-// joinText joins two clauses, of which either may be empty.
-func joinText(a, b string) string {
-	if a == "" || b == "" {
-		return a + b
-	}
-	return a + "; " + b
 }

@@ -14,6 +14,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/readers"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -160,7 +161,7 @@ func (s *Standby) lookOnce(ctx context.Context, o model.FailoverOptions) (Pictur
 	wg.Go(func() { dstLacks = s.lacks(ctx, s.Dst, kafka.Target) })
 	wg.Go(func() { p.Promotes = s.promotion(ctx, o, meta, true) })
 	if s.Registry != nil {
-		ended := p.endedTopics()
+		ended := xslices.SetOf(p.FailedOver)
 		wg.Go(func() { schemaStatus = s.Registry.Check(ctx, s.Link, ended) })
 	}
 	s.markRecreatedMirrors(ctx, p.Lanes)
@@ -339,11 +340,7 @@ var errOtherSource = errors.New("the cluster at that address is not the one that
 
 // sourceParts are the lanes' partitions on the source.
 func sourceParts(lanes []Lane) []kafka.Part {
-	parts := make([]kafka.Part, len(lanes))
-	for i, l := range lanes {
-		parts[i] = kafka.Part{Topic: l.Topic, Partition: l.Partition}
-	}
-	return parts
+	return xslices.Map(lanes, func(l Lane) kafka.Part { return kafka.Part{Topic: l.Topic, Partition: l.Partition} })
 }
 
 // askSource asks the source for the ends of logs, and notes in p why it does not answer. It touches nothing else of p.

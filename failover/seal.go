@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -58,7 +59,7 @@ func (j *job) seal(ctx context.Context, run *model.FailoverRun) (Result, error) 
 		res, err = j.writeSeals(ctx, run, t, rest)
 	}
 	if clean := len(all) - len(rest); clean > 0 {
-		res.Detail = joinText(res.Detail, "not needed for "+phrase.Count(clean, "lane")+" that stopped cleanly")
+		res.Detail = phrase.Clauses(res.Detail, "not needed for "+phrase.Count(clean, "lane")+" that stopped cleanly")
 	}
 	return res, err
 }
@@ -130,12 +131,7 @@ func (j *job) writeSeals(ctx context.Context, run *model.FailoverRun, t model.Te
 }
 
 func topicsOf(lanes []replicator.Shutting) []string {
-	topics := make([]string, len(lanes))
-	for i, s := range lanes {
-		topics[i] = s.Part.Topic
-	}
-	slices.Sort(topics)
-	return slices.Compact(topics)
+	return xslices.SortedKeys(lanes, func(s replicator.Shutting) string { return s.Part.Topic })
 }
 
 func denied(err error) bool { return errors.Is(err, term.ErrDenied) || errors.Is(err, term.ErrOldID) }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -82,11 +84,7 @@ func (s *Standby) lanes(ctx context.Context, topics []string) (map[model.Lane]ka
 	if len(copies) == 0 {
 		return out, kafka.Meta{}, nil // no names would ask for all topics
 	}
-	names := make([]string, 0, len(copies))
-	for _, dst := range copies {
-		names = append(names, dst)
-	}
-	meta, err := s.Dst.Metadata(ctx, names...)
+	meta, err := s.Dst.Metadata(ctx, slices.Collect(maps.Values(copies))...)
 	if err != nil {
 		return nil, meta, err
 	}

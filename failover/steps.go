@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -76,12 +77,7 @@ func promotions(of map[drift.Kind]drift.Outcome) string {
 	names := map[drift.Kind]string{drift.Config: "topic config", drift.ACL: "ACL", drift.Quota: "quota"}
 	var out []string
 	for _, kind := range []drift.Kind{drift.Config, drift.ACL, drift.Quota} {
-		n := 0
-		for _, i := range of[kind].Items {
-			if i.Does != "" && i.State != drift.Refused {
-				n++
-			}
-		}
+		n := xslices.Count(of[kind].Items, func(i drift.Item) bool { return i.Does != "" && i.State != drift.Refused })
 		if n > 0 {
 			out = append(out, phrase.Count(n, names[kind]))
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/statelog"
 	"lockstep/replicator"
@@ -227,14 +228,7 @@ func (b brokerStates) responding() []int32 {
 }
 
 // inSync counts the members of a partition's ISR that respond.
-func (b brokerStates) inSync(p kafka.PartMeta) (n int) {
-	for _, id := range p.ISR {
-		if b.responds(id) {
-			n++
-		}
-	}
-	return n
-}
+func (b brokerStates) inSync(p kafka.PartMeta) int { return xslices.Count(p.ISR, b.responds) }
 
 // assumedMinISR stands in for a min.insync.replicas that cannot be read. It is the usual value for three replicas.
 const assumedMinISR = 2

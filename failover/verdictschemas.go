@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -68,22 +69,13 @@ func (v *verdict) checkSchemaComparison() {
 	}
 }
 
-// endedTopics returns the topics that an earlier failover has ended.
-func (p *Picture) endedTopics() map[string]bool {
-	ended := make(map[string]bool, len(p.FailedOver))
-	for _, topic := range p.FailedOver {
-		ended[topic] = true
-	}
-	return ended
-}
-
 // promoteSchemas returns a note for the step's result, or why producers may not be able to register schemas. While the source's
 // registry responds it copies the newest schemas, unless the run is resumed: applications may use the target by then.
 func (j *job) promoteSchemas(ctx context.Context) (note string, _ error) {
 	if j.Registry == nil {
 		return "", nil
 	}
-	ended := j.p.endedTopics()
+	ended := xslices.SetOf(j.p.FailedOver)
 	missing, err := j.Registry.Promote(ctx, j.Link, ended, j.p.Schemas.Error == "" && !ended[""])
 	if missing > 0 {
 		note = "the target lacks " + phrase.Count(missing, "schema version")

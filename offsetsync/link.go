@@ -2,6 +2,7 @@ package offsetsync
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -237,10 +238,7 @@ func (s *linkState) held() []model.Pause {
 }
 
 func sorted[K comparable, V any](m map[K]V, less func(a, b V) int) []V {
-	out := make([]V, 0, len(m))
-	for _, v := range m {
-		out = append(out, v)
-	}
+	out := slices.AppendSeq(make([]V, 0, len(m)), maps.Values(m))
 	slices.SortFunc(out, less)
 	return out
 }

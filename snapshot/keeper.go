@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -72,11 +73,7 @@ func (k *Keeper) Run(ctx context.Context) {
 func (k *Keeper) Status() []Status {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	out := make([]Status, 0, len(k.last))
-	for _, c := range k.o.Clusters {
-		out = append(out, k.last[c])
-	}
-	return out
+	return xslices.Map(k.o.Clusters, func(c string) Status { return k.last[c] })
 }
 
 func (k *Keeper) change(cluster string, to func(*Status)) Status {

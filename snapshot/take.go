@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/grants"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/drift"
@@ -126,10 +127,7 @@ func (t *taker) acls(ctx context.Context) {
 	if t.failed(ACLs, err) {
 		return
 	}
-	t.s.ACLs = make([]ACL, len(has))
-	for i, b := range has {
-		t.s.ACLs[i] = aclOf(b)
-	}
+	t.s.ACLs = xslices.Map(has, aclOf)
 }
 
 func (t *taker) quotas(ctx context.Context) {
@@ -137,10 +135,7 @@ func (t *taker) quotas(ctx context.Context) {
 	if t.failed(Quotas, err) {
 		return
 	}
-	t.s.Quotas = make([]Quota, len(has))
-	for i, l := range has {
-		t.s.Quotas[i] = quotaOf(l)
-	}
+	t.s.Quotas = xslices.Map(has, quotaOf)
 }
 
 func (t *taker) users(ctx context.Context) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync/configs"
 )
@@ -72,12 +73,8 @@ const topicsAtOnce = 1000
 func (t *taker) settings(ctx context.Context) {
 	errs := make(map[string]error)
 	t.s.Defaults = make(map[string]string)
-	for from := 0; from < len(t.s.Topics); from += topicsAtOnce {
-		some := t.s.Topics[from:min(from+topicsAtOnce, len(t.s.Topics))]
-		names := make([]string, len(some))
-		for i := range some {
-			names[i] = some[i].Name
-		}
+	for some := range slices.Chunk(t.s.Topics, topicsAtOnce) {
+		names := xslices.Map(some, func(topic Topic) string { return topic.Name })
 		read := configs.Read(ctx, t.c, names, nil, true)
 		for i := range some {
 			topic, s := &some[i], read[names[i]]

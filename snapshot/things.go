@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"lockstep/checkpoint/reset"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/when"
 )
 
@@ -163,11 +164,6 @@ func Recheck(cs []Change, now *Snapshot) {
 func (c Change) open() bool { return !c.Done && c.Refused == "" && c.Error == "" }
 
 // Pending counts the changes that are still to be made.
-func Pending(cs []Change) (n int) {
-	for _, c := range cs {
-		if c.open() {
-			n++
-		}
-	}
-	return n
+func Pending(cs []Change) int {
+	return xslices.Count(cs, Change.open)
 }

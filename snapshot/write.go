@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/configs"
@@ -32,19 +33,11 @@ func Write(ctx context.Context, c *kafka.Cluster, cs []Change) (verified int) {
 		}
 	}
 	verify(ctx, c, cs)
-	for _, x := range cs {
-		if x.Done {
-			verified++
-		}
-	}
-	return verified
+	return xslices.Count(cs, func(x Change) bool { return x.Done })
 }
 
 func writeConfigs(ctx context.Context, c *kafka.Cluster, cs []*Change) []error {
-	ss := make([]configs.Setting, len(cs))
-	for i, x := range cs {
-		ss[i] = configs.Setting{Topic: x.Topic, Key: x.Key, Value: x.Value}
-	}
+	ss := xslices.Map(cs, func(x *Change) configs.Setting { return configs.Setting{Topic: x.Topic, Key: x.Key, Value: x.Value} })
 	return configs.Write(ctx, c, ss)
 }
 

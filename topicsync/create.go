@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync/configs"
 )
@@ -80,11 +81,7 @@ func (c creator) validate(ctx context.Context, topics []kafka.NewTopic) []error 
 		rs[i] = &Result{Action: Action{DstTopic: t.Name, Partitions: t.Partitions, Replication: t.Replication, Settings: settingsOf(t.Configs)}}
 	}
 	c.send(ctx, rs, true)
-	errs := make([]error, len(rs))
-	for i, r := range rs {
-		errs[i] = r.Err
-	}
-	return errs
+	return xslices.Map(rs, func(r *Result) error { return r.Err })
 }
 
 func (c creator) send(ctx context.Context, rs []*Result, validateOnly bool) {
@@ -159,10 +156,7 @@ func settingsOf(values map[string]string) (out []Setting) {
 func createOnce(ctx context.Context, dst *kafka.Cluster, rs []*Result, validateOnly bool) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	topics := make([]kafka.NewTopic, len(rs))
-	for i, r := range rs {
-		topics[i] = r.newTopic()
-	}
+	topics := xslices.Map(rs, (*Result).newTopic)
 	results, err := dst.CreateTopics(ctx, requestTimeout, validateOnly, topics...)
 	byTopic := settle(rs, results, err)
 	for _, r := range rs {

@@ -3,10 +3,12 @@ package topicsync
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
@@ -55,10 +57,7 @@ func (s *Syncer) prepared(ctx context.Context, l *look, ready []Ready) []Ready {
 	if !ok || len(ready) == 0 {
 		return ready
 	}
-	offered := make(map[string]bool)
-	for _, r := range ready {
-		offered[r.Lane.Topic] = true
-	}
+	offered := xslices.Set(ready, func(r Ready) string { return r.Lane.Topic })
 	scope := drift.Scope{Link: l.link, Now: time.Now()}
 	for _, w := range l.wanted {
 		if offered[w.Src.Name] {
@@ -114,10 +113,7 @@ func covers(offered, now model.Identity) bool {
 func (s *Syncer) answering(ctx context.Context, l *look, candidates map[kafka.Part]Ready) []Ready {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	parts := make([]kafka.Part, 0, len(candidates))
-	for part := range candidates {
-		parts = append(parts, part)
-	}
+	parts := slices.Collect(maps.Keys(candidates))
 	var out []Ready
 	for part, end := range s.o.Dst.ListOffsets(ctx, parts, kafka.AtEnd, false) {
 		c := candidates[part]

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -43,10 +44,7 @@ func (r *run) findLanes(ctx context.Context) ([]*lane, error) {
 	if err := r.link.State.Barrier(ctx); err != nil {
 		return nil, fmt.Errorf("read the state topic: %w", err)
 	}
-	r.own = make(map[int64]bool)
-	for _, t := range r.link.State.Terms() {
-		r.own[t.PID] = true
-	}
+	r.own = xslices.Set(r.link.State.Terms(), func(t model.Term) int64 { return t.PID })
 	for _, s := range r.link.State.Stops() {
 		for _, l := range lanes {
 			l.failedOver = l.failedOver || !s.Lifted && (len(s.Topics) == 0 || slices.Contains(s.Topics, l.id.Topic))
@@ -65,10 +63,7 @@ func (r *run) selectLanes(srcMeta kafka.Meta) ([]*lane, error) {
 	}
 	slices.SortFunc(ids, model.Lane.Compare)
 	ids = slices.Compact(ids)
-	selected := make(map[string]bool)
-	for _, id := range ids {
-		selected[id.Topic] = true
-	}
+	selected := xslices.Set(ids, func(id model.Lane) string { return id.Topic })
 	maps.DeleteFunc(selected, func(topic string, _ bool) bool { return !r.link.Selects(topic) })
 	if len(r.o.Topics) > 0 {
 		var err error
@@ -108,10 +103,7 @@ func matching(link string, patterns []string, topics map[string]bool) (map[strin
 }
 
 func (r *run) describeSources(ctx context.Context, lanes []*lane) error {
-	logs := make([]*partition, len(lanes))
-	for i, l := range lanes {
-		logs[i] = &l.src
-	}
+	logs := xslices.Map(lanes, func(l *lane) *partition { return &l.src })
 	logs, err := describe(ctx, r.src, logs)
 	if err != nil || r.o.Since.IsZero() {
 		return err
@@ -152,11 +144,7 @@ func describe(ctx context.Context, c *remote, all []*partition) ([]*partition, e
 	if len(all) == 0 {
 		return nil, nil
 	}
-	names := make(map[string]bool)
-	for _, p := range all {
-		names[p.part.Topic] = true
-	}
-	topics := slices.Sorted(maps.Keys(names))
+	topics := xslices.SortedKeys(all, func(p *partition) string { return p.part.Topic })
 	// By name, since a list of all topics omits those that lack an ACL as it omits deleted ones.
 	meta, err := c.Metadata(ctx, topics...)
 	if err != nil {
@@ -192,11 +180,7 @@ func describe(ctx context.Context, c *remote, all []*partition) ([]*partition, e
 }
 
 func partsOf(all []*partition) []kafka.Part {
-	parts := make([]kafka.Part, len(all))
-	for i, p := range all {
-		parts[i] = p.part
-	}
-	return parts
+	return xslices.Map(all, func(p *partition) kafka.Part { return p.part })
 }
 
 // offset returns the partition's offset in a response, and keeps the first error in p.err.

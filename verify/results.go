@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 	"lockstep/offsetsync"
@@ -79,10 +80,7 @@ func (r *Results) Mismatches() []Mismatch { return slices.DeleteFunc(r.stored(r.
 
 // Open returns the open mismatches of the topics that patterns select, as [Options.Topics] does.
 func (r *Results) Open(patterns []string) (_ []Mismatch, err error) {
-	topics := make(map[string]bool)
-	for _, l := range r.view.Lanes() {
-		topics[l.Topic] = true
-	}
+	topics := xslices.Set(r.view.Lanes(), func(l model.Lane) string { return l.Topic })
 	if len(patterns) > 0 {
 		if topics, err = matching(r.log.Link(), patterns, topics); err != nil {
 			return nil, err
@@ -122,10 +120,7 @@ func (r *Results) Positions() map[model.Lane]Position {
 
 // Acknowledge stores that an operator accepts these mismatches.
 func (r *Results) Acknowledge(ctx context.Context, ms []Mismatch, a Ack) error {
-	entries := make([]statelog.Change, len(ms))
-	for i, m := range ms {
-		entries[i] = r.acks.Set(m.key(), a)
-	}
+	entries := xslices.Map(ms, func(m Mismatch) statelog.Change { return r.acks.Set(m.key(), a) })
 	return statelog.Commit(ctx, r.log, r.view, "the acknowledgement", entries...)
 }
 

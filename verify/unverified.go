@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 )
@@ -72,9 +73,5 @@ func Unreported(f model.Foreign, known []Mismatch) model.Foreign {
 
 // ByLane groups mismatches, and keeps their order.
 func ByLane(all []Mismatch) map[model.Lane][]Mismatch {
-	out := make(map[model.Lane][]Mismatch)
-	for _, m := range all {
-		out[m.Lane] = append(out[m.Lane], m)
-	}
-	return out
+	return xslices.Group(all, func(m Mismatch) model.Lane { return m.Lane })
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/statelog"
 )
 
@@ -264,7 +265,7 @@ func (k Kept) Mention(p *Plan) {
 	for i := range p.Moves {
 		m := &p.Moves[i]
 		if b, ok := became[groupKey{m.Group, m.Key}]; ok && b != m.Old && m.Refused == "" {
-			m.Note = joinNotes(m.Note, "the offset has changed since; that change had set it to "+offsetText(b))
+			m.Note = phrase.Clauses(m.Note, "the offset has changed since; that change had set it to "+offsetText(b))
 		}
 	}
 }

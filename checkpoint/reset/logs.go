@@ -13,15 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
 // Partitions lists the partitions of topics, all of them when none is named. A topic that does not exist is an error.
 func Partitions(ctx context.Context, c *kafka.Cluster, topics []Topic) ([]checkpoint.Key, error) {
-	names := make([]string, len(topics))
-	for i, t := range topics {
-		names[i] = t.Name
-	}
+	names := xslices.Map(topics, func(t Topic) string { return t.Name })
 	meta, err := c.Metadata(ctx, names...)
 	if err != nil {
 		return nil, err
@@ -64,10 +62,7 @@ func Partitions(ctx context.Context, c *kafka.Cluster, topics []Topic) ([]checkp
 // Logs asks for the ends of the partitions' logs and, with a time that is not zero, for the first record at or after it.
 // Partitions that do not exist are left out.
 func Logs(ctx context.Context, c *kafka.Cluster, keys []checkpoint.Key, t time.Time) map[checkpoint.Key]Log {
-	parts := make([]kafka.Part, len(keys))
-	for i, k := range keys {
-		parts[i] = kafka.Part{Topic: k.Topic, Partition: k.Partition}
-	}
+	parts := xslices.Map(keys, func(k checkpoint.Key) kafka.Part { return kafka.Part{Topic: k.Topic, Partition: k.Partition} })
 	out := make(map[checkpoint.Key]Log, len(keys))
 	if len(keys) == 0 {
 		return out

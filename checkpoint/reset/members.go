@@ -11,6 +11,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -40,13 +41,8 @@ const memberlessCommits = "a client commits for this group without being a membe
 const watchEvery = 500 * time.Millisecond
 
 // Watchable returns the moves that Watch would check: those that changed an offset which a client had committed.
-func Watchable(moves []Move) (out []Move) {
-	for _, m := range moves {
-		if m.Done && m.Old >= 0 && m.Old != m.New {
-			out = append(out, m)
-		}
-	}
-	return out
+func Watchable(moves []Move) []Move {
+	return xslices.Filter(moves, func(m Move) bool { return m.Done && m.Old >= 0 && m.Old != m.New })
 }
 
 // Watch reads the offsets that moves wrote until ctx ends, and returns an error as soon as one is overwritten while its group has

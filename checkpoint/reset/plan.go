@@ -111,7 +111,7 @@ func (in Input) move(t Target) Move {
 		m.New, m.Refused = -1, err.Error()
 		return m
 	}
-	m.Note = joinNotes(t.Note, m.Note)
+	m.Note = phrase.Clauses(t.Note, m.Note)
 	switch {
 	case t.Metadata != nil:
 		m.Metadata = *t.Metadata
@@ -147,13 +147,6 @@ func (p *Plan) Settled() int {
 	all := len(p.Moves)
 	p.Moves = slices.DeleteFunc(p.Moves, func(m Move) bool { return m.Refused == "" && m.New == m.Old && m.Metadata == m.OldMetadata })
 	return all - len(p.Moves)
-}
-
-func joinNotes(a, b string) string {
-	if a == "" || b == "" {
-		return a + b
-	}
-	return a + "; " + b
 }
 
 // refusal says why a group's positions must not be moved now. Only who certainly has no members may be moved: members

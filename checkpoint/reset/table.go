@@ -12,6 +12,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/xslices"
 )
 
 // ErrNotOffsets is returned for other outputs of kafka-consumer-groups.sh than its --describe --offsets.
@@ -123,12 +124,7 @@ func columnNames(cells []cell) []string {
 
 // isHeader wants two known names and no number. Between blanks the first must be known too: a sentence may have such words.
 func isHeader(names []string, separator byte) bool {
-	known := 0
-	for _, name := range knownColumns {
-		if slices.Contains(names, name) {
-			known++
-		}
-	}
+	known := xslices.Count(knownColumns, func(name string) bool { return slices.Contains(names, name) })
 	return known >= 2 && !slices.ContainsFunc(names, isDigits) && (separator != blanks || slices.Contains(knownColumns, names[0]))
 }
 

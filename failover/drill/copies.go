@@ -10,6 +10,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 )
 
 const (
@@ -51,20 +52,11 @@ func (d *drill) copiesRead(ctx context.Context, f *findings) (string, error) {
 
 // firstOf returns one position of each group.
 func firstOf(groups [][]position) []position {
-	out := make([]position, len(groups))
-	for i, g := range groups {
-		out[i] = g[0]
-	}
-	return out
+	return xslices.Map(groups, func(g []position) position { return g[0] })
 }
 
-func (d *drill) positionsOf(group string) (out []position) {
-	for _, p := range d.positions {
-		if p.group == group {
-			out = append(out, p)
-		}
-	}
-	return out
+func (d *drill) positionsOf(group string) []position {
+	return xslices.Filter(d.positions, func(p position) bool { return p.group == group })
 }
 
 // begin is where a copy of a group begins in a partition, and what that is on the source.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/failover"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/produce"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -73,10 +74,7 @@ func (a *appender) shut(ctx context.Context, all []moved) error {
 	}
 	sealer := term.NewSealer(a.to, a.run, term.Options{Logger: a.log})
 	for _, t := range slices.CompactFunc(tries, func(a, b appending) bool { return a.Producer == b.Producer }) {
-		targets := make([]term.Target, len(all))
-		for i, m := range all {
-			targets[i] = term.Target{Part: m.to, Ends: model.Term{N: 1, PID: t.Producer}}
-		}
+		targets := xslices.Map(all, func(m moved) term.Target { return term.Target{Part: m.to, Ends: model.Term{N: 1, PID: t.Producer}} })
 		outcomes, _ := sealer.Seal(ctx, model.Term{N: 2, PID: -1}, targets)
 		for p, o := range outcomes {
 			if errors.Is(o.Err, term.ErrOldID) || errors.Is(o.Err, term.ErrNoSeal) {

@@ -9,6 +9,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/failover"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -80,10 +81,7 @@ type MissingError struct{ Forth config.Link }
 func (e *MissingError) Error() string {
 	l := e.Forth
 	quoted := func(texts []string) string {
-		out := make([]string, len(texts))
-		for i, t := range texts {
-			out[i] = "'" + strings.ReplaceAll(t, "'", "''") + "'"
-		}
+		out := xslices.Map(texts, func(t string) string { return "'" + strings.ReplaceAll(t, "'", "''") + "'" })
 		return "[" + strings.Join(out, ", ") + "]"
 	}
 	if why := l.Irreversible(); why != "" {

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/produce"
 	"lockstep/internal/model"
 )
@@ -23,10 +24,7 @@ func (l *lane) moved() moved {
 // forward appends the tail to what took over, each record once and in order.
 func (j *job) forward(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	lanes, _ := j.forwarded()
-	tails := make([]moved, len(lanes))
-	for i, l := range lanes {
-		tails[i] = l.moved()
-	}
+	tails := xslices.Map(lanes, (*lane).moved)
 	n, err := j.forwarding(run).all(ctx, tails)
 	return failover.Result{Detail: phrase.Count(n, "record") + " appended"}, err
 }

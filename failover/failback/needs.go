@@ -12,6 +12,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
@@ -50,10 +51,7 @@ func (f *findings) require(ctx context.Context, c *kafka.Cluster, needed ...gran
 	if len(report.Missing) == 0 {
 		return
 	}
-	var missing []string
-	for _, g := range report.Missing {
-		missing = append(missing, fmt.Sprintf("%s for step %s", g, g.For))
-	}
+	missing := xslices.Map(report.Missing, func(g grants.Grant) string { return fmt.Sprintf("%s for step %s", g, g.For) })
 	f.fail(fmt.Errorf("the user of cluster %s lacks %s", c.Name(), phrase.List(missing)))
 }
 

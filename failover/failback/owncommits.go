@@ -6,6 +6,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/failover"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -32,10 +33,7 @@ func (r *restorer) keepOwnCommits(ctx context.Context, run *model.FailoverRun, r
 		}
 		return failover.KeepAll(ctx, r.hold, keptFound, found)
 	}
-	unchanged := make(map[foundOffset]bool, len(found))
-	for _, f := range found {
-		unchanged[f] = true
-	}
+	unchanged := xslices.SetOf(found)
 	run.Plan.Groups = nil
 	for i := range rows {
 		row := &rows[i]

@@ -13,6 +13,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/failover"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -104,10 +105,7 @@ func (j *job) look(ctx context.Context) (picture, error) {
 
 // gather joins what both clusters have with what the link knows.
 func (j *job) gather(old, now kafka.Meta) (lanes []*lane) {
-	ids := make(map[model.Lane]bool)
-	for _, id := range slices.Concat(j.Forth.View.Lanes(), j.lostMirrors(old)) {
-		ids[id] = true
-	}
+	ids := xslices.SetOf(slices.Concat(j.Forth.View.Lanes(), j.lostMirrors(old)))
 	for name, t := range old.Topics {
 		if ok, _ := j.Forth.Link.Selects(name); ok {
 			for _, p := range t.Parts {

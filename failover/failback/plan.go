@@ -9,6 +9,7 @@ import (
 
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/replicator"
 )
@@ -63,13 +64,8 @@ func (j *job) tailDoes(tail int) string {
 }
 
 // turning are the lanes that the way back copies from now on.
-func (j *job) turning() (out []*lane) {
-	for _, l := range j.p.lanes {
-		if l.here && j.returns(l) {
-			out = append(out, l)
-		}
-	}
-	return out
+func (j *job) turning() []*lane {
+	return xslices.Filter(j.p.lanes, func(l *lane) bool { return l.here && j.returns(l) })
 }
 
 // returns reports whether the reverse link copies a lane's mirror into the topic that it came from.

@@ -10,6 +10,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/waiting"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -64,10 +65,7 @@ func (j *job) rest(ctx context.Context, run *model.FailoverRun) (failover.Result
 	if why := j.objections(ctx); len(why) > 0 { // the tail may have come since the plan
 		return failover.Result{}, errors.New(why[0])
 	}
-	stands := make([]stand, len(j.p.lanes))
-	for i, l := range j.p.lanes {
-		stands[i] = l.stand
-	}
+	stands := xslices.Map(j.p.lanes, func(l *lane) stand { return l.stand })
 	run.Plan.RPO = j.risks()
 	return failover.Result{Detail: "no writes for " + failover.QuietFor(j.o).String()}, failover.KeepAll(ctx, j.hold, keptStands, stands)
 }

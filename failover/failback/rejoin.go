@@ -18,6 +18,7 @@ import (
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -82,10 +83,7 @@ const controllerTimeout = 15 * time.Second
 
 // alterTopics makes the same change to the configs of several topics. A nil value deletes a config.
 func alterTopics(ctx context.Context, c *kafka.Cluster, configs map[string]*string, topics ...string) error {
-	changes := make([]kafka.TopicChange, len(topics))
-	for i, topic := range topics {
-		changes[i] = kafka.TopicChange{Topic: topic, Configs: configs}
-	}
+	changes := xslices.Map(topics, func(topic string) kafka.TopicChange { return kafka.TopicChange{Topic: topic, Configs: configs} })
 	results, err := c.AlterTopics(ctx, false, changes...)
 	return cmp.Or(err, results.Failed().Explained())
 }

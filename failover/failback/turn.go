@@ -10,6 +10,7 @@ import (
 	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -111,10 +112,7 @@ func (j *job) turned(ctx context.Context, run *model.FailoverRun, made ready) ([
 		return nil, err
 	}
 	lanes := j.turning()
-	parts := make([]kafka.Part, len(lanes))
-	for i, l := range lanes {
-		parts[i] = l.now
-	}
+	parts := xslices.Map(lanes, func(l *lane) kafka.Part { return l.now })
 	starts := j.Forth.Dst.ListOffsets(ctx, parts, kafka.AtStart, false)
 	out := make([]offsetsync.Turned, 0, len(lanes))
 	for _, l := range lanes {

@@ -134,7 +134,7 @@ func (c *Cluster) DeleteTopic(ctx context.Context, topic string) error {
 		return NameRequest(kmsg.DeleteTopics, withCause(ctx, err))
 	}
 	for _, t := range resp.Topics {
-		if err := codeError(t.ErrorCode, t.ErrorMessage); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		if err := CodeError(t.ErrorCode, t.ErrorMessage); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return err
 		}
 	}
@@ -151,7 +151,7 @@ func (c *Cluster) DescribeACLs(ctx context.Context, kind kmsg.ACLResourceType, p
 	if err != nil {
 		return nil, NameRequest(kmsg.DescribeACLs, err)
 	}
-	return resp.Resources, codeError(resp.ErrorCode, resp.ErrorMessage)
+	return resp.Resources, CodeError(resp.ErrorCode, resp.ErrorMessage)
 }
 
 // AlterQuotas changes client quotas, or with validateOnly checks that it could.

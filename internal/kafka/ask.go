@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/internal/base/xslices"
 )
 
 // located is a partition with its leader. Its Part is the one that was asked for; topic is what the leader's cluster
@@ -129,9 +131,5 @@ func askBrokers[T any](ctx context.Context, c *Cluster, byBroker map[int32][]loc
 
 // byTopic groups partitions by the name of their topic, for requests that nest them.
 func byTopic(parts []located) map[string][]located {
-	out := map[string][]located{}
-	for _, p := range parts {
-		out[p.Topic] = append(out[p.Topic], p)
-	}
-	return out
+	return xslices.Group(parts, func(p located) string { return p.Topic })
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/base/xslices"
 )
 
 // Coordinators asks which brokers coordinate groups, whether those exist or not. Every group is in one of the two
@@ -36,7 +38,7 @@ func (c *Cluster) Coordinators(ctx context.Context, groups []string) (map[string
 			continue
 		}
 		for _, g := range shard.Resp.(*kmsg.FindCoordinatorResponse).Coordinators {
-			if err := codeError(g.ErrorCode, g.ErrorMessage); err != nil {
+			if err := CodeError(g.ErrorCode, g.ErrorMessage); err != nil {
 				lost(g.Key, err)
 			} else {
 				found[g.Key] = g.NodeID
@@ -74,9 +76,6 @@ func (c *Cluster) findCoordinators(ctx context.Context, groups []string) ([]kgo.
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorKeys = groups
 	shards := c.admin.RequestSharded(ctx, req)
-	var errs []error
-	for _, s := range shards {
-		errs = append(errs, s.Err)
-	}
+	errs := xslices.Map(shards, func(s kgo.ResponseShard) error { return s.Err })
 	return shards, errors.Join(errs...)
 }

@@ -2,6 +2,8 @@ package kafka
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,10 +14,6 @@ import (
 // compacted, OFFSET_OUT_OF_RANGE for an offset behind the end. An offset at or below the start changes nothing, and so
 // finds out whether deleting is allowed.
 func (c *Cluster) DeleteRecords(ctx context.Context, before map[Part]int64) map[Part]Offset {
-	parts := make([]Part, 0, len(before))
-	for p := range before {
-		parts = append(parts, p)
-	}
 	call := func(ctx context.Context, broker int32, parts []located) (map[Part]Offset, error) {
 		resp, err := deleteRecordsRequest(parts, before).RequestWith(ctx, BrokerOf(ctx, c.admin, broker))
 		if err != nil {
@@ -24,7 +22,7 @@ func (c *Cluster) DeleteRecords(ctx context.Context, before map[Part]int64) map[
 		return readDeleted(resp, parts), nil
 	}
 	failed := func(err error) Offset { return Offset{Offset: -1, LeaderEpoch: -1, Timestamp: -1, Err: err} }
-	return askLeaders(ctx, c, parts, call, failed, func(o Offset) error { return o.Err })
+	return askLeaders(ctx, c, slices.Collect(maps.Keys(before)), call, failed, func(o Offset) error { return o.Err })
 }
 
 func deleteRecordsRequest(parts []located, before map[Part]int64) *kmsg.DeleteRecordsRequest {

@@ -2,6 +2,8 @@ package kafka
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,10 +24,6 @@ type EpochEnd struct {
 // EpochEnds asks the leader of each partition where a leader epoch ends in its log (needs DESCRIBE on the topic). Every
 // partition is in the result, with an answer or an Err.
 func (c *Cluster) EpochEnds(ctx context.Context, epochs map[Part]int32) map[Part]EpochEnd {
-	parts := make([]Part, 0, len(epochs))
-	for p := range epochs {
-		parts = append(parts, p)
-	}
 	call := func(ctx context.Context, broker int32, parts []located) (map[Part]EpochEnd, error) {
 		resp, err := epochEndsRequest(parts, epochs).RequestWith(ctx, BrokerOf(ctx, c.admin, broker))
 		if err != nil {
@@ -34,7 +32,7 @@ func (c *Cluster) EpochEnds(ctx context.Context, epochs map[Part]int32) map[Part
 		return readEpochEnds(resp, parts), nil
 	}
 	failed := func(err error) EpochEnd { return EpochEnd{Epoch: -1, End: -1, Leader: -1, Err: err} }
-	return askLeaders(ctx, c, parts, call, failed, func(e EpochEnd) error { return e.Err })
+	return askLeaders(ctx, c, slices.Collect(maps.Keys(epochs)), call, failed, func(e EpochEnd) error { return e.Err })
 }
 
 func epochEndsRequest(parts []located, epochs map[Part]int32) *kmsg.OffsetForLeaderEpochRequest {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/base/xslices"
 )
 
 // GroupListing is what a broker tells of a group that it coordinates.
@@ -66,10 +68,7 @@ func (c *Cluster) listGroups(ctx context.Context, broker int32, types ...string)
 // Groups that do not exist, or are not of the classic type, are "Dead", and all are if it does not offer DescribeGroups
 // either. That is safe to act on, because a coordinator rejects Lockstep's commits to a group with members.
 func (c *Cluster) DescribeGroups(ctx context.Context, broker int32, names []string) ([]GroupListing, error) {
-	groups := make([]GroupListing, len(names))
-	for i, name := range names {
-		groups[i] = GroupListing{Name: name, State: "Dead"}
-	}
+	groups := xslices.Map(names, func(name string) GroupListing { return GroupListing{Name: name, State: "Dead"} })
 	if err := c.describeStates(ctx, broker, groups); err != nil && !Unsupported(err) {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka/keystore"
 )
 
@@ -81,10 +82,7 @@ func distinguishedName(raw []byte) (string, error) {
 		if _, err := asn1.UnmarshalWithParams(rdn.FullBytes, &set, "set"); err != nil {
 			return "", err
 		}
-		texts := make([]string, 0, len(set))
-		for _, a := range set {
-			texts = append(texts, a.text())
-		}
+		texts := xslices.Map(set, attribute.text)
 		parts = append(parts, strings.Join(texts, "+"))
 	}
 	return strings.Join(parts, ","), nil

@@ -75,7 +75,7 @@ func readProducers(resp *kmsg.DescribeProducersResponse, asked []located) map[Pa
 }
 
 func readPartProducers(p kmsg.DescribeProducersResponseTopicPartition) Producers {
-	out := Producers{Err: codeError(p.ErrorCode, p.ErrorMessage)}
+	out := Producers{Err: CodeError(p.ErrorCode, p.ErrorMessage)}
 	for _, a := range p.ActiveProducers {
 		out.Active = append(out.Active, Producer{
 			PID: a.ProducerID, Epoch: int16(a.ProducerEpoch), LastSequence: a.LastSequence,
@@ -85,8 +85,8 @@ func readPartProducers(p kmsg.DescribeProducersResponseTopicPartition) Producers
 	return out
 }
 
-// codeError returns a broker's error with its own words, nil for code 0.
-func codeError(code int16, msg *string) error {
+// CodeError returns a broker's error with its own words, nil for code 0.
+func CodeError(code int16, msg *string) error {
 	err := kerr.ErrorForCode(code)
 	if err == nil || msg == nil || *msg == "" {
 		return err

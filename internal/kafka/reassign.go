@@ -28,12 +28,12 @@ func (c *Cluster) Reassign(ctx context.Context, topic string, replicas map[int32
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if err := codeError(p.ErrorCode, p.ErrorMessage); err != nil {
+			if err := CodeError(p.ErrorCode, p.ErrorMessage); err != nil {
 				return err
 			}
 		}
 	}
-	return codeError(resp.ErrorCode, resp.ErrorMessage)
+	return CodeError(resp.ErrorCode, resp.ErrorMessage)
 }
 
 // ReassignsReplicas reports whether clients may change replicas at all. Where they may not, the replicas in the metadata say little:
@@ -62,7 +62,7 @@ func (c *Cluster) Reassignments(ctx context.Context) (map[string]map[int32]Reass
 			out[t.Topic][p.Partition] = Reassignment{Adding: p.AddingReplicas, Removing: p.RemovingReplicas}
 		}
 	}
-	return out, codeError(resp.ErrorCode, resp.ErrorMessage)
+	return out, CodeError(resp.ErrorCode, resp.ErrorMessage)
 }
 
 // SettledReplicas returns the fewest and the most replicas of the partitions whose replicas are all in sync, 0 if there is none. Any other

@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -62,10 +63,7 @@ func (c *Cluster) whileLeader(ctx context.Context, broker int32, parts []located
 
 // watchLeader returns why a request to a broker is no longer worth waiting for, or nil when ctx ends.
 func (c *Cluster) watchLeader(ctx context.Context, broker int32, parts []located, skipSilent bool) error {
-	var topics []string
-	for topic := range byTopic(parts) {
-		topics = append(topics, topic)
-	}
+	topics := slices.Collect(maps.Keys(byTopic(parts)))
 	for {
 		meta, err := c.metadata(ctx, c.admin, topics)
 		_, listed := meta.Brokers[broker]

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+
+	"lockstep/internal/base/xslices"
 )
 
 type state int
@@ -154,10 +156,7 @@ func (p *pass) locateAll(ctx context.Context) error {
 }
 
 func (p *pass) locate(ctx context.Context, it *item) error {
-	places := make([]versionKey, len(it.references))
-	for i, r := range it.references {
-		places[i] = r.copy.versionKey
-	}
+	places := xslices.Map(it.references, func(r *item) versionKey { return r.copy.versionKey })
 	it.schema = it.withReferences(places)
 	found, ok, err := p.equalVersion(ctx, it)
 	if err != nil {

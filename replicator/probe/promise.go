@@ -1,5 +1,7 @@
 package probe
 
+import "lockstep/internal/base/xslices"
+
 // Promise is one of lockstep's promises and whether it holds on the target.
 type Promise struct {
 	Name  string `json:"promise"`
@@ -55,11 +57,6 @@ func sealing(results map[string]string) Promise {
 }
 
 // Broken returns the promises that do not hold, or of which nobody can say.
-func (r Report) Broken() (out []Promise) {
-	for _, p := range r.Promises {
-		if p.Holds != Yes {
-			out = append(out, p)
-		}
-	}
-	return out
+func (r Report) Broken() []Promise {
+	return xslices.Filter(r.Promises, func(p Promise) bool { return p.Holds != Yes })
 }

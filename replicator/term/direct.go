@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -60,20 +59,10 @@ func again(err error) bool {
 
 // writeMarkers sends one request per leader and chunk, all leaders at the same time.
 func (s *Sealer) writeMarkers(ctx context.Context, jobs []*job) {
-	leaders := make(map[int32][]*job)
 	for _, j := range jobs {
 		j.way = WayDirect
-		leaders[j.leader] = append(leaders[j.leader], j)
 	}
-	var wg sync.WaitGroup
-	for leader, js := range leaders {
-		wg.Go(func() {
-			for chunk := range slices.Chunk(js, markersPerRequest) {
-				s.writeChunk(ctx, leader, chunk)
-			}
-		})
-	}
-	wg.Wait()
+	atLeaders(ctx, jobs, markersPerRequest, s.writeChunk)
 }
 
 // writeChunk sends one request and gives each job its partition's answer.

@@ -1,10 +1,13 @@
 package term
 
 import (
+	"context"
 	"fmt"
 	"iter"
 	"slices"
+	"sync"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -128,6 +131,19 @@ func healthy(jobs []*job) []*job {
 	return slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.err != nil })
 }
 
+// atLeaders calls send with each leader's jobs, at most perRequest in a call, for all leaders at the same time.
+func atLeaders(ctx context.Context, jobs []*job, perRequest int, send func(ctx context.Context, leader int32, jobs []*job)) {
+	var wg sync.WaitGroup
+	for leader, led := range xslices.Group(jobs, func(j *job) int32 { return j.leader }) {
+		wg.Go(func() {
+			for chunk := range slices.Chunk(led, perRequest) {
+				send(ctx, leader, chunk)
+			}
+		})
+	}
+	wg.Wait()
+}
+
 // fail gives every job that has no error yet this one.
 func fail(jobs []*job, err error) {
 	for _, j := range jobs {
@@ -139,28 +155,15 @@ func fail(jobs []*job, err error) {
 
 // parts returns the partitions of jobs as internal/kafka names them.
 func parts(jobs []*job) []kafka.Part {
-	ps := make([]kafka.Part, len(jobs))
-	for i, j := range jobs {
-		ps[i] = j.Part
-	}
-	return ps
+	return xslices.Map(jobs, func(j *job) kafka.Part { return j.Part })
 }
 
 // partitions returns the partitions of jobs by name.
 func partitions(jobs []*job) []partition {
-	ps := make([]partition, len(jobs))
-	for i, j := range jobs {
-		ps[i] = j.part()
-	}
-	return ps
+	return xslices.Map(jobs, (*job).part)
 }
 
 // topics returns the names of the jobs' topics, each once, sorted.
 func topics(jobs []*job) []string {
-	var names []string
-	for _, j := range jobs {
-		names = append(names, j.Topic)
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return xslices.SortedKeys(jobs, func(j *job) string { return j.Topic })
 }

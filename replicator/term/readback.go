@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/replicator/batch"
 )
@@ -50,21 +50,8 @@ func (s *Sealer) readBack(ctx context.Context, jobs []*job) {
 func (s *Sealer) readRound(ctx context.Context, jobs []*job) bool {
 	s.findLeaders(ctx, jobs)
 	before := searched(jobs)
-	leaders := make(map[int32][]*job)
-	for _, j := range jobs {
-		if j.leader >= 0 {
-			leaders[j.leader] = append(leaders[j.leader], j)
-		}
-	}
-	var wg sync.WaitGroup
-	for leader, js := range leaders {
-		wg.Go(func() {
-			for chunk := range slices.Chunk(js, readsPerRequest) {
-				s.readChunk(ctx, leader, chunk)
-			}
-		})
-	}
-	wg.Wait()
+	led := xslices.Filter(jobs, func(j *job) bool { return j.leader >= 0 })
+	atLeaders(ctx, led, readsPerRequest, s.readChunk)
 	return searched(jobs) > before
 }
 

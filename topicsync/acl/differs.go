@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/topicsync/drift"
 )
 
@@ -140,7 +141,7 @@ func (w World) targetDiffers(in input, pl plan) map[Binding]reason {
 		}
 	}
 	copies := map[kmsg.ACLResourceType]map[string]string{kmsg.ACLResourceTypeTopic: invert(w.Topics), kmsg.ACLResourceTypeGroup: invert(w.Groups)}
-	same := setOf(slices.Concat(in.now, in.staged, in.source))
+	same := xslices.SetOf(slices.Concat(in.now, in.staged, in.source))
 	for _, b := range in.target {
 		switch i := pl.items[b]; {
 		case i != nil && i.State == drift.Held:

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync/drift"
 )
@@ -45,11 +46,7 @@ func Unfence(ctx context.Context, c *kafka.Cluster, topics []string) error {
 }
 
 func fences(topics []string) []Binding {
-	out := make([]Binding, len(topics))
-	for i, t := range topics {
-		out[i] = fence(t)
-	}
-	return out
+	return xslices.Map(topics, fence)
 }
 
 // fenced says what an operator does about an error.

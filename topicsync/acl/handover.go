@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/topicsync/drift"
 )
 
@@ -28,7 +29,7 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) ([]d
 	} else if err != nil {
 		return nil, err
 	}
-	m := merge{Handover: h, forth: forth, back: back, old: setOf(old), live: back.selected(live), users: back.users(live, nil),
+	m := merge{Handover: h, forth: forth, back: back, old: xslices.SetOf(old), live: back.selected(live), users: back.users(live, nil),
 		oldBroad: broadOf(old)}
 	m.liveBroad = broadOf(sortedBindings(m.live))
 	if h.Forth.ACLs.Sync {
@@ -211,13 +212,13 @@ func (bs broad) covering(b Binding) (Binding, bool) {
 // keepInherited leaves out of the plan the inherited ACLs that the source still has in a form that the link would not write, and
 // those that the link does not sync.
 func (in *input) keepInherited(w World, source []Binding) {
-	wanted, has := setOf(slices.Concat(in.now, in.staged)), w.selected(source)
+	wanted, has := xslices.SetOf(slices.Concat(in.now, in.staged)), w.selected(source)
 	maps.DeleteFunc(in.marks, func(b Binding, m mark) bool { return m == inherited && !wanted[b] && (has[b] || !w.syncsType(b)) })
 }
 
 // shared returns the ACLs that the target is to have, and has from another client.
 func (in input) shared() map[Binding]bool {
-	out, there := make(map[Binding]bool), setOf(in.target)
+	out, there := make(map[Binding]bool), xslices.SetOf(in.target)
 	for _, b := range slices.Concat(in.now, in.staged) {
 		if m := in.marks[b]; there[b] && m != created && m != pending && m != inherited {
 			out[b] = true

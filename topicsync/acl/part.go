@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync/drift"
 )
@@ -126,35 +127,27 @@ func partial(s drift.Scope) bool { return s.Order != nil && len(s.Order.Topics) 
 
 // keepOtherTopics removes no ACL but those of the topics in the scope: what the others need is not known.
 func (in *input) keepOtherTopics() {
-	wanted := setOf(slices.Concat(in.now, in.staged))
+	wanted := xslices.SetOf(slices.Concat(in.now, in.staged))
 	maps.DeleteFunc(in.marks, func(b Binding, _ mark) bool { return !wanted[b] && in.topicOf(b) == "" })
 }
 
 // keepGroups leaves permissions of groups as they are: which groups there are is not known.
 func (in *input) keepGroups() {
-	for b := range in.marks {
-		if b.Type == kmsg.ACLResourceTypeGroup {
-			delete(in.marks, b)
-		}
-	}
+	maps.DeleteFunc(in.marks, func(b Binding, _ mark) bool { return b.Type == kmsg.ACLResourceTypeGroup })
 }
 
 // keepOrphans leaves permissions as they are that somebody removed together with their source topic: the copy is kept, and so
 // is who may use it.
 func (in *input) keepOrphans(orphans []string) {
-	wanted := setOf(slices.Concat(in.now, in.staged))
-	for b := range in.marks {
-		if b.onOneOf(orphans) && !wanted[b] {
-			delete(in.marks, b)
-		}
-	}
+	wanted := xslices.SetOf(slices.Concat(in.now, in.staged))
+	maps.DeleteFunc(in.marks, func(b Binding, _ mark) bool { return b.onOneOf(orphans) && !wanted[b] })
 }
 
 // justDeleted returns the copies of topics that lose a permission since they are gone themselves: whoever deletes a topic often
 // removes its permissions at the same moment, before anybody has noticed that it is gone. Of a source that does not answer it is
 // all of them: they can wait for the next pass.
 func (p *Part) justDeleted(ctx context.Context, in input) (copies []string) {
-	wanted, of := setOf(slices.Concat(in.now, in.staged)), make(map[string]string)
+	wanted, of := xslices.SetOf(slices.Concat(in.now, in.staged)), make(map[string]string)
 	for b := range in.marks {
 		if src := in.topicOf(b); src != "" && !wanted[b] {
 			of[src] = b.Name
@@ -190,13 +183,8 @@ func outcome(s drift.Scope, pl plan, fault error) drift.Outcome {
 }
 
 // ofTopics leaves what an order is about. A promotion plans nothing else.
-func ofTopics(items []drift.Item, o *drift.Order) (out []drift.Item) {
-	for _, i := range items {
-		if o == nil || o.Promote || o.Covers(i.Topic) {
-			out = append(out, i)
-		}
-	}
-	return out
+func ofTopics(items []drift.Item, o *drift.Order) []drift.Item {
+	return xslices.Filter(items, func(i drift.Item) bool { return o == nil || o.Promote || o.Covers(i.Topic) })
 }
 
 // carryOut does what a plan says, and returns the marks of what was done.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/topicsync/drift"
 )
 
@@ -37,7 +38,7 @@ const few = 10
 // plan compares. It is pure, and a plan made after all of it was done is empty.
 func (in input) plan() plan {
 	p := plan{notes: make(map[Binding]mark), items: make(map[Binding]*drift.Item), broad: broadOf(in.target)}
-	there, wanted := setOf(in.target), setOf(in.now)
+	there, wanted := xslices.SetOf(in.target), xslices.SetOf(in.now)
 	for _, b := range in.now {
 		p.wanted(in, b, there[b])
 	}
@@ -46,7 +47,7 @@ func (in input) plan() plan {
 			p.staged(in, b, there[b])
 		}
 	}
-	later := setOf(in.staged)
+	later := xslices.SetOf(in.staged)
 	p.later = later
 	var gone []Binding
 	for b, m := range in.marks {
@@ -184,14 +185,6 @@ func order(bs []Binding, deniesFirst bool) {
 		}
 		return a.compare(b)
 	})
-}
-
-func setOf(bs []Binding) map[Binding]bool {
-	set := make(map[Binding]bool, len(bs))
-	for _, b := range bs {
-		set[b] = true
-	}
-	return set
 }
 
 // sorted returns the items in order.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/topicsync/drift"
 )
 
@@ -109,7 +110,7 @@ func (p *Part) remaining(ctx context.Context, s drift.Scope, in input, pl plan) 
 		}
 		i.Effect = lacking(b)
 	}
-	return append(p.unknown(s, found.read), differences(s, found, setOf(in.target))...)
+	return append(p.unknown(s, found.read), differences(s, found, xslices.SetOf(in.target))...)
 }
 
 // mayNotAlter reports whether the target says that Lockstep's user lacks ALTER on the cluster.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -137,10 +138,7 @@ func (c *Claimer) facts(r Request) facts {
 
 // unused returns the releases of claims that the link has no use for. The mirror of a deleted source topic stays claimed.
 func (c *Claimer) unused(r Request) map[string]claim {
-	wanted := make(map[string]bool, len(r.Topics))
-	for _, t := range r.Topics {
-		wanted[t.Name] = true
-	}
+	wanted := xslices.Set(r.Topics, func(t Topic) string { return t.Name })
 	out := make(map[string]claim)
 	for topic, was := range c.claims {
 		_, exists := r.Src.Topics[topic]

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -158,9 +159,6 @@ func (f facts) ignoredBy(t Topic) (Warning, bool) {
 }
 
 func names(hops []hop) string {
-	out := make([]string, len(hops))
-	for i, h := range hops {
-		out[i] = h.Link
-	}
+	out := xslices.Map(hops, func(h hop) string { return h.Link })
 	return strings.Join(out, ", then ")
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -61,10 +62,7 @@ func (a *altering) learn(unknown map[string]error) bool {
 	if !strings.Contains(strings.ToLower(why.Error()), "unknown") {
 		return false
 	}
-	keys := make([]string, len(a.send))
-	for i, n := range a.send {
-		keys[i] = a.changes[n].key
-	}
+	keys := xslices.Map(a.send, func(n int) string { return a.changes[n].key })
 	named := Named(why.Error(), keys)
 	for _, key := range named {
 		unknown[key] = why

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/topicsync/drift"
 )
 
@@ -137,11 +138,7 @@ func (m Mirror) open(want map[string]Want) {
 
 // keys returns the keys of maps, sorted, each once.
 func keys[A, B, C any](a map[string]A, b map[string]B, c map[string]C) []string {
-	all := slices.Collect(maps.Keys(a))
-	all = append(all, slices.Collect(maps.Keys(b))...)
-	all = append(all, slices.Collect(maps.Keys(c))...)
-	slices.Sort(all)
-	return slices.Compact(all)
+	return slices.Sorted(xslices.Union(maps.Keys(a), maps.Keys(b), maps.Keys(c)))
 }
 
 // Named returns the keys that a broker's message contains as whole words, in their order.
@@ -152,11 +149,5 @@ func Named(message string, of []string) []string {
 	for i := range words {
 		words[i] = strings.Trim(words[i], ".")
 	}
-	var found []string
-	for _, key := range of {
-		if slices.Contains(words, key) {
-			found = append(found, key)
-		}
-	}
-	return found
+	return xslices.Filter(of, func(key string) bool { return slices.Contains(words, key) })
 }

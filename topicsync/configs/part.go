@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync/drift"
 )
@@ -514,12 +515,7 @@ func (p *plan) undo(s subject, key string) {
 func (r *pass) tell(as []*altering) {
 	done, topics, first := 0, 0, ""
 	for _, a := range as {
-		n := 0
-		for _, err := range a.errs {
-			if err == nil {
-				n++
-			}
-		}
+		n := xslices.Count(a.errs, func(err error) bool { return err == nil })
 		if done += n; n > 0 {
 			topics, first = topics+1, cmp.Or(first, a.topic)
 		}

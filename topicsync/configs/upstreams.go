@@ -14,6 +14,7 @@ import (
 
 	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 	"lockstep/topicsync/drift"
@@ -112,10 +113,7 @@ func (l *upstreamLog) read(ctx context.Context, c *kafka.Cluster, t kafka.TopicM
 	if t.Err != nil {
 		return t.Err
 	}
-	parts := make([]kafka.Part, len(t.Parts))
-	for n, p := range t.Parts {
-		parts[n] = kafka.Part{Topic: t.Name, ID: t.ID, Partition: p.Partition}
-	}
+	parts := logscan.PartsOf(t)
 	starts, ends := c.ListOffsets(ctx, parts, kafka.AtStart, false), c.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	for _, p := range parts {
 		if err := cmp.Or(starts[p].Err, ends[p].Err); err != nil {

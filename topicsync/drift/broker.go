@@ -2,7 +2,6 @@ package drift
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -11,13 +10,7 @@ import (
 )
 
 // BrokerError returns a broker's error with its own words, nil for code 0.
-func BrokerError(code int16, message *string) error {
-	err := kerr.ErrorForCode(code)
-	if err == nil || message == nil || *message == "" {
-		return err
-	}
-	return fmt.Errorf("%w: %s", err, *message)
-}
+func BrokerError(code int16, message *string) error { return kafka.CodeError(code, message) }
 
 // Grant returns the command that adds a permission. Server and principal are the operator's to fill in: a client does
 // not know which principal the broker took it for.

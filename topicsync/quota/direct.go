@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -60,10 +61,7 @@ func (e entity) components() (out []Component) {
 
 // Write sets and removes quotas as they are, and returns what became of each. It is for operators: no link remembers them.
 func Write(ctx context.Context, c *kafka.Cluster, ls []Limit) []error {
-	ws := make([]write, len(ls))
-	for i, l := range ls {
-		ws[i] = write{limit: l.limit(), value: l.Value}
-	}
+	ws := xslices.Map(ls, func(l Limit) write { return write{limit: l.limit(), value: l.Value} })
 	return alter(ctx, c, ws)
 }
 

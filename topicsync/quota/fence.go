@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync/drift"
 )
@@ -116,10 +117,7 @@ func Unslow(ctx context.Context, c *kafka.Cluster, limits []Slowed) error {
 }
 
 func change(ctx context.Context, c *kafka.Cluster, limits []Slowed, to func(Slowed) *float64) error {
-	ws := make([]write, len(limits))
-	for i, s := range limits {
-		ws[i] = write{limit: s.limit(), value: to(s)}
-	}
+	ws := xslices.Map(limits, func(s Slowed) write { return write{limit: s.limit(), value: to(s)} })
 	err := errors.Join(alter(ctx, c, ws)...)
 	if drift.Denied(err) {
 		return fmt.Errorf("change quotas on cluster %s: %w; %s, or name another user with failover.fence_as", c.Name(), err, drift.Grant("AlterConfigs", "--cluster"))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/topicsync/drift"
 )
 
@@ -49,27 +50,13 @@ func (in input) plan() plan {
 		}
 	}
 	p.removals(in, gone)
-	for l, i := range p.items {
-		if i.State == drift.InSync {
-			delete(p.items, l)
-		}
-	}
+	maps.DeleteFunc(p.items, func(_ limit, i *drift.Item) bool { return i.State == drift.InSync })
 	return p
 }
 
 // limits returns every limit that there is on a side, or that lockstep wrote, in order.
 func (in input) limits() []limit {
-	all := make(map[limit]bool)
-	for l := range in.source {
-		all[l] = true
-	}
-	for l := range in.target {
-		all[l] = true
-	}
-	for l := range in.bases {
-		all[l] = true
-	}
-	return slices.SortedFunc(maps.Keys(all), limit.compare)
+	return slices.SortedFunc(xslices.Union(maps.Keys(in.source), maps.Keys(in.target), maps.Keys(in.bases)), limit.compare)
 }
 
 // judge says how one limit stands and plans its write. It reports true for one that is to be removed.

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/topicsync/configs"
@@ -161,13 +162,8 @@ func (t *Trimmer) Pass(ctx context.Context) {
 }
 
 // topics returns those that may be trimmed.
-func (t *Trimmer) topics() (out []drift.Topic) {
-	for _, topic := range t.o.Topics() {
-		if t.o.Made(topic.Src, topic.DstID) {
-			out = append(out, topic)
-		}
-	}
-	return out
+func (t *Trimmer) topics() []drift.Topic {
+	return xslices.Filter(t.o.Topics(), func(topic drift.Topic) bool { return t.o.Made(topic.Src, topic.DstID) })
 }
 
 // look asks where the source's logs begin and end, and returns the starts that are to be followed. A partition that did
@@ -205,10 +201,7 @@ func (t *Trimmer) look(ctx context.Context, topics []drift.Topic) map[lane]int64
 
 // drop moves the starts of target logs that begin earlier, of topics whose retention is open.
 func (t *Trimmer) drop(ctx context.Context, topics []drift.Topic, wanted map[kafka.Part]int64) {
-	parts := make([]kafka.Part, 0, len(wanted))
-	for p := range wanted {
-		parts = append(parts, p)
-	}
+	parts := slices.Collect(maps.Keys(wanted))
 	if len(parts) == 0 {
 		return
 	}
@@ -221,11 +214,7 @@ func (t *Trimmer) drop(ctx context.Context, topics []drift.Topic, wanted map[kaf
 		return
 	}
 	open := t.opened(ctx, topics, wanted)
-	for p := range wanted {
-		if !open[p.Topic] {
-			delete(wanted, p)
-		}
-	}
+	maps.DeleteFunc(wanted, func(p kafka.Part, _ int64) bool { return !open[p.Topic] })
 	if len(wanted) > 0 && ctx.Err() == nil {
 		responses := t.o.Target.DeleteRecords(ctx, wanted)
 		t.deleted(responses, open)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/replicator/batch"
@@ -89,10 +90,7 @@ func compare(src batch.Record, dst logscan.Digest, logAppend bool) logscan.Field
 
 // describe quotes nothing of the records but the names of headers.
 func describe(d logscan.Fields, src, dst batch.Record) string {
-	var parts []string
-	for _, name := range (d &^ logscan.Headers).Names() {
-		parts = append(parts, "its "+name)
-	}
+	parts := xslices.Map((d &^ logscan.Headers).Names(), func(name string) string { return "its " + name })
 	if d&logscan.Headers != 0 {
 		parts = append(parts, "its headers (the copy "+headerChanges(src.Headers, dst.Headers)+")")
 	}

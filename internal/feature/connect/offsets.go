@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/replicator/batch"
@@ -24,10 +25,7 @@ func OffsetsTopics(ctx context.Context, c *kafka.Cluster, parts []kafka.Part) (f
 		topics, err = topics[:QuickSearch], fmt.Errorf("only the likeliest %d of %d compacted topics were read", QuickSearch, n)
 	}
 	all, listErr := spans(ctx, c, slices.DeleteFunc(slices.Clone(parts), func(p kafka.Part) bool { return !slices.Contains(topics, p.Topic) }))
-	byTopic := make(map[string][]logscan.Span)
-	for _, s := range all {
-		byTopic[s.Topic] = append(byTopic[s.Topic], s)
-	}
+	byTopic := xslices.Group(all, func(s logscan.Span) string { return s.Topic })
 	var mu sync.Mutex // guards found
 	readErr := readEach(ctx, topics, func(topic string, codecs *batch.Codecs) error {
 		ok, err := holdsOffsets(ctx, logscan.Log{Cluster: c, Codecs: codecs}, byTopic[topic])

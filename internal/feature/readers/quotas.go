@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync/quota"
 )
@@ -59,9 +60,5 @@ func Quotas(ctx context.Context, link config.Link, c *kafka.Cluster) ([]Quota, e
 		return byDefault
 	}
 	window := max(1, number("quota.window.num", 11)-1) * number("quota.window.size.seconds", 1)
-	out := make([]Quota, len(rates))
-	for i, r := range rates {
-		out[i] = Quota{r, c.Name(), window}
-	}
-	return out, nil
+	return xslices.Map(rates, func(r quota.ConsumerRate) Quota { return Quota{r, c.Name(), window} }), nil
 }
