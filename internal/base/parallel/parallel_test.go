@@ -1,6 +1,7 @@
 package parallel
 
 import (
+	"context"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -28,4 +29,16 @@ func TestFor_CallsEachOnceWithinTheLimit(t *testing.T) {
 			t.Errorf("calls by index: %v", calls)
 		}
 	})
+}
+
+func TestStopEndsTheTasksAndWaitsForThem(t *testing.T) {
+	var ended atomic.Int32
+	task := func(ctx context.Context) {
+		<-ctx.Done()
+		ended.Add(1)
+	}
+	Start(t.Context(), task, task)()
+	if n := ended.Load(); n != 2 {
+		t.Errorf("%d tasks had ended, want 2", n)
+	}
 }
