@@ -66,12 +66,7 @@ func (l *RecentChanges) newestFirst() (out []Change) {
 	return out
 }
 
-func (h *handler) recentChanges(w http.ResponseWriter, r *http.Request) {
-	p, bad := pageOf(r)
-	if bad != nil {
-		h.fail(w, r, bad)
-		return
-	}
+func (h *handler) recentChanges(w http.ResponseWriter, r *http.Request, p page) {
 	out := Changes{Schema: Schema}
 	out.Changes, out.Total = pick(p, h.changes.newestFirst(), func(c *Change) bool { return p.finds(c.By, c.Link, c.Action, c.Subject, c.Reason) })
 	h.answer(w, r, out, nil)

@@ -328,8 +328,7 @@ func (c *Client) do(ctx context.Context, method, target string, body io.Reader, 
 
 // unheard says that no answer came. Where nobody listens the reader needs to know where that is, not how it was asked.
 func (c *Client) unheard(ctx context.Context, err error) error {
-	var asking *url.Error
-	if errors.As(err, &asking) {
+	if asking, ok := errors.AsType[*url.Error](err); ok {
 		err = asking.Err
 	}
 	var dial *net.OpError

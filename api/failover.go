@@ -1,10 +1,7 @@
 package api
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"fmt"
 	"net/http"
 	"time"
 
@@ -127,11 +124,7 @@ func (c *Client) FailoverRuns(ctx context.Context, link string) ([]model.Failove
 }
 
 func (c *Client) postRun(ctx context.Context, kind model.FailoverKind, link string, r FailoverRequest, out any) error {
-	body, err := json.Marshal(r)
-	if err != nil {
-		return fmt.Errorf("encode request: %w", err)
-	}
 	ctx, cancel := context.WithTimeout(ctx, failoverWait+answerGrace)
 	defer cancel()
-	return c.do(ctx, http.MethodPost, c.url(nil, "api", "v1", "links", link, string(kind)), bytes.NewReader(body), out)
+	return c.post(ctx, r, out, "api", "v1", "links", link, string(kind))
 }

@@ -76,12 +76,7 @@ func allParam(r *http.Request) (bool, *Error) {
 	return all, nil
 }
 
-func (h *handler) group(w http.ResponseWriter, r *http.Request) {
-	p, bad := pageOf(r)
-	if bad != nil {
-		h.fail(w, r, bad)
-		return
-	}
+func (h *handler) group(w http.ResponseWriter, r *http.Request, p page) {
 	d, err := h.backend.Group(r.Context(), r.PathValue("link"), groupOf(r))
 	out := GroupAnswer{Schema: Schema, Group: d}
 	out.Group.Positions, out.Total = pick(p, d.Positions, func(x *GroupPosition) bool { return p.findsPartition(x.Topic, x.Partition, x.TargetTopic) })
@@ -91,12 +86,7 @@ func (h *handler) group(w http.ResponseWriter, r *http.Request) {
 // groupOf returns the group of a request. The parameter name overrides the path, in which a browser cannot send "." or "..".
 func groupOf(r *http.Request) string { return cmp.Or(r.URL.Query().Get("name"), r.PathValue("group")) }
 
-func (h *handler) gaps(w http.ResponseWriter, r *http.Request) {
-	p, bad := pageOf(r)
-	if bad != nil {
-		h.fail(w, r, bad)
-		return
-	}
+func (h *handler) gaps(w http.ResponseWriter, r *http.Request, p page) {
 	gaps, err := h.backend.Gaps(r.Context(), r.PathValue("link"))
 	out := Gaps{Schema: Schema}
 	out.Gaps, out.Total = pick(p, gaps, func(g *Gap) bool { return p.hasTopic(g.Topic) && p.findsPartition(g.Topic, g.Partition, "") })

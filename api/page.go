@@ -35,14 +35,21 @@ func pageOf(r *http.Request) (page, *Error) {
 	return p, nil
 }
 
+// paged serves a list with the page that the request asks for.
+func (h *handler) paged(serve func(http.ResponseWriter, *http.Request, page)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		p, bad := pageOf(r)
+		if bad != nil {
+			h.fail(w, r, bad)
+			return
+		}
+		serve(w, r, p)
+	}
+}
+
 // finds reports whether one of the names contains the search text, in any case.
 func (p page) finds(names ...string) bool {
-	for _, name := range names {
-		if p.search == "" || strings.Contains(strings.ToLower(name), p.search) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(names, func(name string) bool { return p.search == "" || strings.Contains(strings.ToLower(name), p.search) })
 }
 
 // hasTopic reports whether the request names one of the topics, or none at all.

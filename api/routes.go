@@ -30,16 +30,16 @@ func (h *handler) routes() []route {
 		{method: get, pattern: v1 + "/profiles/{name}", role: RoleAdmin, serve: h.profile, local: true},
 		{method: get, pattern: v1 + "/openapi.json", role: RoleViewer, serve: serveOpenAPI, local: true},
 		{method: get, pattern: v1 + "/status", role: RoleViewer, serve: h.status},
-		{method: get, pattern: v1 + "/audit", role: RoleOperator, serve: h.recentChanges},
+		{method: get, pattern: v1 + "/audit", role: RoleOperator, serve: h.paged(h.recentChanges)},
 		{method: get, pattern: link, role: RoleViewer, serve: h.link},
 		{method: get, pattern: link + "/lanes", role: RoleViewer, serve: h.lanes},
 		{method: get, pattern: link + "/lanes/{topic}/{partition}", role: RoleViewer, serve: h.lane},
 		{method: get, pattern: link + "/groups", role: RoleViewer, serve: h.groups},
-		{method: get, pattern: link + "/groups/{group}", role: RoleViewer, serve: h.group},
+		{method: get, pattern: link + "/groups/{group}", role: RoleViewer, serve: h.paged(h.group)},
 		{method: get, pattern: link + "/groups/{group}/history", role: RoleViewer, serve: h.groupHistory},
 		{method: get, pattern: link + "/topics", role: RoleViewer, serve: h.topics},
 		{method: get, pattern: link + "/diff", role: RoleViewer, serve: h.diff},
-		{method: get, pattern: link + "/gaps", role: RoleViewer, serve: h.gaps},
+		{method: get, pattern: link + "/gaps", role: RoleViewer, serve: h.paged(h.gaps)},
 		{method: get, pattern: link + "/lag", role: RoleViewer, serve: h.lag},
 		{method: post, pattern: link + "/translate", role: RoleViewer, serve: h.translate},
 		{method: post, pattern: link + "/orders", role: RoleViewer, serve: h.order, intent: intentOf(orderHint, orderIntent), long: true},
@@ -72,7 +72,7 @@ func (h *handler) routes() []route {
 	if k, ok := h.backend.(Verifier); ok {
 		v := verifyHandler{h, k}
 		all = append(all, []route{
-			{method: get, pattern: link + "/verification", role: RoleViewer, serve: v.results},
+			{method: get, pattern: link + "/verification", role: RoleViewer, serve: h.paged(v.results)},
 			{method: post, pattern: link + "/verification", role: RoleOperator, serve: v.start, intent: intentOf(verifyHint, verifyIntent)},
 			{method: post, pattern: link + "/verification/cancel", role: RoleOperator, serve: v.cancel, intent: intentOf("send {}", cancelIntent)},
 			{method: post, pattern: link + "/verification/acknowledge", role: RoleViewer, serve: v.acknowledge, intent: intentOf(acknowledgeHint, acknowledgeIntent)},

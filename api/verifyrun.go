@@ -101,12 +101,7 @@ type verifyHandler struct {
 	verifier Verifier
 }
 
-func (h verifyHandler) results(w http.ResponseWriter, r *http.Request) {
-	p, bad := pageOf(r)
-	if bad != nil {
-		h.fail(w, r, bad)
-		return
-	}
+func (h verifyHandler) results(w http.ResponseWriter, r *http.Request, p page) {
 	h.respond(w, r, http.StatusOK, p, nil)
 }
 

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -227,11 +228,4 @@ func (d *draft) released(ref LaneEpoch, by string) {
 }
 
 // sortedMembers returns the members' names in order.
-func (v *View) sortedMembers() []string {
-	names := make([]string, 0, len(v.Members))
-	for id := range v.Members {
-		names = append(names, id)
-	}
-	slices.Sort(names)
-	return names
-}
+func (v *View) sortedMembers() []string { return slices.Sorted(maps.Keys(v.Members)) }

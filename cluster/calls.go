@@ -126,7 +126,7 @@ func (c *callers) call(ctx context.Context, id, path string, in, out any) error 
 func (n *Node) serveCalls(ctx context.Context) error {
 	mux := http.NewServeMux()
 	handle(mux, pathHello, func(context.Context, struct{}) (Hello, error) { return n.hello() })
-	handle(mux, pathJoin, func(ctx context.Context, j joining) (struct{}, error) { return struct{}{}, n.admit(ctx, j) })
+	handle(mux, pathJoin, func(_ context.Context, j joining) (struct{}, error) { return struct{}{}, n.admit(j) })
 	handle(mux, pathDo, func(ctx context.Context, c Command) (struct{}, error) { return struct{}{}, n.applyHere(ctx, c) })
 	handle(mux, pathReport, func(_ context.Context, r Report) (struct{}, error) { return struct{}{}, n.take(r) })
 	handle(mux, pathRemove, func(_ context.Context, r removing) (struct{}, error) { return struct{}{}, n.removeHere(r.ID) })

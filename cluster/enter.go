@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 
 	"lockstep/internal/base/pause"
@@ -172,7 +171,7 @@ type joining struct {
 }
 
 // admit lets a node into the cluster: the leader does.
-func (n *Node) admit(ctx context.Context, j joining) error {
+func (n *Node) admit(j joining) error {
 	if err := n.leads(); err != nil {
 		return err
 	}
@@ -207,6 +206,3 @@ func (n *Node) forget(j joining) error {
 	}
 	return nil
 }
-
-// newIdentity draws the identity of a cluster.
-func newIdentity() string { return uuid.NewString() }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 
 	"lockstep/cluster/assign"
@@ -59,7 +60,7 @@ func (n *Node) name(ctx context.Context) error {
 	if done, err := n.restore(ctx); done || err != nil {
 		return err
 	}
-	return n.applyHere(ctx, Command{Found: &Found{Cluster: newIdentity()}})
+	return n.applyHere(ctx, Command{Found: &Found{Cluster: uuid.NewString()}})
 }
 
 // lastWord is which other member led last, and when this one last heard of it.

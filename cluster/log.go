@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"lockstep/internal/base/xslices"
 )
 
 // spaceEvery is how often a write to a full disk is tried again.
@@ -247,10 +249,7 @@ func (l *raftLog) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e
 
 // StoreLogs implements raft.LogStore.
 func (l *raftLog) StoreLogs(es []*raft.Log) error {
-	sealed := make([]*raft.Log, len(es))
-	for i, e := range es {
-		sealed[i] = seal(e)
-	}
+	sealed := xslices.Map(es, seal)
 	if err := l.closeGap(es[0].Index); err != nil {
 		return err
 	}
@@ -288,13 +287,7 @@ func (l *raftLog) DeleteRange(from, to uint64) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	kept := l.sizes[:0]
-	for _, s := range l.sizes {
-		if s.index < from || s.index > to {
-			kept = append(kept, s)
-		}
-	}
-	l.sizes = kept
+	l.sizes = slices.DeleteFunc(l.sizes, func(s entrySize) bool { return from <= s.index && s.index <= to })
 	return nil
 }
 

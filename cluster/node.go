@@ -156,12 +156,12 @@ func (n *Node) Run(ctx context.Context) error {
 	g, work := errgroup.WithContext(serving)
 	g.Go(func() error { n.wire.run(work); return nil })
 	g.Go(func() error { return n.serveCalls(work) })
-	err := n.takePart(ctx, work)
+	err := n.takePart(ctx)
 	stopServing()
 	return errors.Join(err, ignoreDone(g.Wait()), n.close())
 }
 
-func (n *Node) takePart(ctx, work context.Context) error {
+func (n *Node) takePart(ctx context.Context) error {
 	if err := n.enter(ctx); err != nil || ctx.Err() != nil {
 		return ignoreDone(err)
 	}

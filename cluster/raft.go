@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -121,10 +122,6 @@ func (n *Node) applyHere(_ context.Context, c Command) error {
 
 // maybeElsewhere reports whether a command may succeed when it is sent again, to whoever leads then. A leader that cannot write gives leadership up.
 func maybeElsewhere(err error) bool {
-	for _, e := range []error{raft.ErrNotLeader, raft.ErrLeadershipLost, raft.ErrLeadershipTransferInProgress, raft.ErrAbortedByRestore, raft.ErrRaftShutdown} {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return isFull(err)
+	lost := []error{raft.ErrNotLeader, raft.ErrLeadershipLost, raft.ErrLeadershipTransferInProgress, raft.ErrAbortedByRestore, raft.ErrRaftShutdown}
+	return slices.ContainsFunc(lost, func(e error) bool { return errors.Is(err, e) }) || isFull(err)
 }

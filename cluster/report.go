@@ -66,13 +66,7 @@ func (n *Node) report(ctx context.Context) error {
 		n.mu.Unlock()
 		r.Member, r.Boot = n.o.Member.ID, n.boot
 		n.tell(ctx, r)
-		timer := time.NewTimer(n.o.Timing.Report)
-		select {
-		case <-timer.C:
-		case <-n.told:
-		case <-ctx.Done():
-		}
-		timer.Stop()
+		pause.OrWake(ctx, n.o.Timing.Report, n.told)
 	}
 	return ctx.Err()
 }

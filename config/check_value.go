@@ -84,8 +84,7 @@ func hasLogin(text string) bool { return strings.Contains(text, "@") }
 func splitAddress(text string) (host string, port int, wrong string) {
 	host, service, err := net.SplitHostPort(text)
 	if err != nil {
-		var bad *net.AddrError
-		if errors.As(err, &bad) {
+		if bad, ok := errors.AsType[*net.AddrError](err); ok {
 			return "", 0, fmt.Sprintf("%s is not host:port (%s)", quote(text), bad.Err)
 		}
 		return "", 0, quote(text) + " is not host:port"
@@ -132,8 +131,7 @@ func checkPattern(text string) string {
 		return ""
 	}
 	wrong := quote(text) + " is not an RE2 pattern"
-	var bad *syntax.Error
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*syntax.Error](err); ok {
 		wrong += ": " + bad.Code.String()
 		if bad.Code == syntax.ErrMissingRepeatArgument {
 			wrong += "; for any characters write .* and not *"

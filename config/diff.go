@@ -25,13 +25,7 @@ type Change struct {
 
 // String returns one line: key, old and new value, and how the change is taken over.
 func (c Change) String() string {
-	shown := func(v string) string {
-		if v == "" {
-			return "(none)"
-		}
-		return v
-	}
-	return fmt.Sprintf("%s: %s → %s (%s)", c.Key, shown(c.Old), shown(c.New), c.Reload)
+	return fmt.Sprintf("%s: %s → %s (%s)", c.Key, cmp.Or(c.Old, "(none)"), cmp.Or(c.New, "(none)"), c.Reload)
 }
 
 // Concerns reports whether the change is about a link, or about a cluster that the link copies from or to.

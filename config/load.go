@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -103,10 +104,7 @@ func (l *loader) whole() Place {
 }
 
 func (l *loader) fileName() string {
-	if l.source.File == "" {
-		return "configuration"
-	}
-	return l.source.File
+	return cmp.Or(l.source.File, "configuration")
 }
 
 // read gathers the three layers. ok is false when the file cannot be used at all.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -25,10 +26,7 @@ type Snapshots struct {
 
 // SnapshotStore returns where snapshots are kept.
 func (c *Config) SnapshotStore() string {
-	if c.Snapshots.Store == "" {
-		return filepath.Join(c.Node.DataDir, "snapshots")
-	}
-	return c.Snapshots.Store
+	return cmp.Or(c.Snapshots.Store, filepath.Join(c.Node.DataDir, "snapshots"))
 }
 
 // SnapshotClusters returns the names of the clusters that snapshots are taken of.

@@ -66,12 +66,7 @@ func (a *asker) askCommit(ctx context.Context, group string) error {
 	}
 	for _, t := range resp.(*kmsg.OffsetCommitResponse).Topics {
 		for _, p := range t.Partitions {
-			// A refusal that concerns the topic came after the group was allowed.
-			v := judge(p.ErrorCode)
-			if p.ErrorCode == topicRefused {
-				v = isAllowed
-			}
-			a.note(Group, group, Read, v)
+			a.note(Group, group, Read, judgeBeforeTopic(p.ErrorCode))
 		}
 	}
 	return nil
@@ -104,11 +99,7 @@ func (a *asker) askTransactionalID(ctx context.Context, id string) error {
 	}
 	for _, t := range resp.(*kmsg.AddPartitionsToTxnResponse).Topics {
 		for _, p := range t.Partitions {
-			v := judge(p.ErrorCode)
-			if p.ErrorCode == topicRefused {
-				v = isAllowed
-			}
-			a.note(TransactionalID, id, Write, v)
+			a.note(TransactionalID, id, Write, judgeBeforeTopic(p.ErrorCode))
 		}
 	}
 	return nil

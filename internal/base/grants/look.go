@@ -104,8 +104,13 @@ const (
 	isDenied
 )
 
-// topicRefused is TOPIC_AUTHORIZATION_FAILED.
-var topicRefused = kerr.TopicAuthorizationFailed.Code
+// judgeBeforeTopic judges a resource that brokers check before the topic: if they refuse the topic, they have allowed it.
+func judgeBeforeTopic(code int16) verdict {
+	if code == kerr.TopicAuthorizationFailed.Code {
+		return isAllowed
+	}
+	return judge(code)
+}
 
 // judge reads a broker's answer to a request that it judges before it does anything: whatever it is, if it is no refusal,
 // the request got past the authorizer. Answers that come before that say nothing.
@@ -124,11 +129,6 @@ func judgeErr(err error) verdict {
 }
 
 func refusal(err error) bool {
-	for _, no := range []error{kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed,
-		kerr.TransactionalIDAuthorizationFailed} {
-		if errors.Is(err, no) {
-			return true
-		}
-	}
-	return false
+	refusals := []error{kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed}
+	return slices.ContainsFunc(refusals, func(e error) bool { return errors.Is(err, e) })
 }

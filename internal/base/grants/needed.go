@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 )
 
 // Side is a link's source or target.
@@ -234,11 +235,7 @@ func (n *list) boards(own Own) {
 }
 
 func literals(texts []string) []Name {
-	out := make([]Name, len(texts))
-	for i, t := range texts {
-		out[i] = Name{Text: t}
-	}
-	return out
+	return xslices.Map(texts, func(t string) Name { return Name{Text: t} })
 }
 
 // topicsOf returns what topics.include stands for on the source and on the target.
