@@ -8,6 +8,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/app/service/apiview"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/takeover"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -47,11 +48,7 @@ func (b *nodeBackend) link(name string) (*link, error) {
 }
 
 func (b *nodeBackend) Links(context.Context) ([]api.Link, error) {
-	var out []api.Link
-	for _, r := range b.n.links.now() {
-		out = append(out, r.show())
-	}
-	return out, nil
+	return xslices.Map(b.n.links.now(), (*running).show), nil
 }
 
 func (b *nodeBackend) Lanes(_ context.Context, name string) ([]api.Lane, error) {

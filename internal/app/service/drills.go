@@ -11,6 +11,7 @@ import (
 	"lockstep/failover/drill"
 	"lockstep/internal/app/service/apiview"
 	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -103,9 +104,7 @@ func (b *nodeBackend) Drills(ctx context.Context, name string) (reports []api.Dr
 		running = r.link.drilling.Load() // first: a drill that has ended is among the reports
 	}
 	err = b.withState(ctx, r, func(s *standby.State) error {
-		for _, report := range s.Drills.All() {
-			reports = append(reports, apiview.Drill(report))
-		}
+		reports = xslices.Map(s.Drills.All(), apiview.Drill)
 		return nil
 	})
 	return reports, running, err

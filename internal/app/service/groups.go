@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 )
@@ -289,10 +290,7 @@ func (l *link) groupOffsets(ctx context.Context, req api.TranslateRequest) ([]ap
 	}
 	pass, bases := l.groups.Last(), l.Bases.All()
 	if req.Reverse {
-		known := make(map[string]bool, len(bases))
-		for _, r := range pass.Rows {
-			known[r.Group] = true
-		}
+		known := xslices.Set(pass.Rows, func(r checkpoint.Row) string { return r.Group })
 		for name := range bases {
 			known[name] = true
 		}

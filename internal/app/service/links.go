@@ -11,6 +11,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/failover/failback"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/replicator"
 	"lockstep/topicsync"
@@ -110,11 +111,8 @@ func (s *links) ownLanes(name string) []model.LaneStatus {
 }
 
 // names returns the names of the links.
-func (s *links) names() (names []string) {
-	for _, r := range s.now() {
-		names = append(names, r.cfg.Name)
-	}
-	return names
+func (s *links) names() []string {
+	return xslices.Map(s.now(), func(r *running) string { return r.cfg.Name })
 }
 
 // groups returns the consumer groups of every link.

@@ -6,10 +6,10 @@ import (
 	"os"
 	"runtime/debug"
 	"runtime/metrics"
-	"sync"
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
 )
 
@@ -52,13 +52,7 @@ func limitMemory(ctx context.Context, held func() int64) {
 
 // LimitMemory is limitMemory for a command that runs a [Copy].
 func LimitMemory(ctx context.Context, cfg *config.Config) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	wg.Go(func() { limitMemory(ctx, func() int64 { return heldBytes(cfg) }) })
-	return func() {
-		cancel()
-		wg.Wait()
-	}
+	return parallel.Start(ctx, func(ctx context.Context) { limitMemory(ctx, func() int64 { return heldBytes(cfg) }) })
 }
 
 // memoryLimit returns the limit for a heap with so many live bytes. overhead is the runtime's memory that holds no objects.

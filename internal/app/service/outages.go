@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"lockstep/internal/app/service/diagnosis"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 )
@@ -24,11 +24,9 @@ type clusterProbe struct {
 
 // probeClusters probes both clusters until stop is called, also while the link waits to start and after a failover.
 func (r *running) probeClusters(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	wg.Go(func() { r.source.run(ctx, r.link.src, r.idle) })
-	wg.Go(func() { r.target.run(ctx, r.link.Dst, r.idle) })
-	return func() { cancel(); wg.Wait() }
+	return parallel.Start(ctx,
+		func(ctx context.Context) { r.source.run(ctx, r.link.src, r.idle) },
+		func(ctx context.Context) { r.target.run(ctx, r.link.Dst, r.idle) })
 }
 
 // idle reports whether the link in the other direction is the active one.

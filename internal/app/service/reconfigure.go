@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 )
 
 // fate is what a changed configuration means for the links, by their names.
@@ -78,15 +79,12 @@ func (s *links) take(ctx, hard context.Context, how Mode, c *renewal) {
 
 // endThese ends links that go or start again, and shows them no more.
 func (s *links) endThese(there map[string]*running, f fate, next map[string]config.Link) {
-	var rs []*running
 	for _, name := range f.again {
 		if r := there[name]; r.link != nil && r.cfg.Target == next[name].Target {
 			r.link.manager.KeepClaim() // whoever stands by is not to take a link that is only started again
 		}
 	}
-	for _, name := range slices.Concat(f.end, f.again) {
-		rs = append(rs, there[name])
-	}
+	rs := xslices.Map(slices.Concat(f.end, f.again), func(name string) *running { return there[name] })
 	end(rs)
 	s.set(slices.DeleteFunc(s.now(), func(r *running) bool { return slices.Contains(rs, r) }))
 	for _, r := range rs {

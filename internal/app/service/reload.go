@@ -16,6 +16,7 @@ import (
 	"lockstep/api"
 	"lockstep/config"
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/xslices"
 )
 
 // reloader watches the configuration file and puts in force what changed in it.
@@ -129,7 +130,8 @@ func (r *reloader) take(ctx context.Context, seen fileContent, asked bool) {
 	what, waits := config.Diff(r.inForce, next), config.Diff(next, loaded)
 	switch mended := r.Status().Failed != nil; {
 	case len(what)+len(waits) > 0:
-		r.log.Info("configuration changed", "changes", len(what)+len(waits), "keys", keysOf(slices.Concat(what, waits)))
+		keys := xslices.Map(slices.Concat(what, waits), func(c config.Change) string { return c.Key })
+		r.log.Info("configuration changed", "changes", len(keys), "keys", keys)
 	case mended:
 		r.log.Info("the configuration file is valid again, and equals the active configuration")
 	case asked:
@@ -165,14 +167,6 @@ func (r *reloader) wait(seen fileContent) {
 		r.waiting = seen.version()
 		r.log.Info("the changed configuration waits for the other nodes' files to match; the old one stays active")
 	}
-}
-
-func keysOf(cs []config.Change) []string {
-	keys := make([]string, len(cs))
-	for i, c := range cs {
-		keys[i] = c.Key
-	}
-	return keys
 }
 
 // loaded notes success.
@@ -212,11 +206,7 @@ func faultsOf(err error) []string {
 	if !errors.As(err, &bad) {
 		return []string{err.Error()}
 	}
-	out := make([]string, len(bad.Faults))
-	for i, f := range bad.Faults {
-		out[i] = f.String()
-	}
-	return out
+	return xslices.Map(bad.Faults, config.Fault.String)
 }
 
 // Status tells which configuration is in force, and what is in the way of a newer one.

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 )
 
 const reloadBase = `
@@ -44,7 +45,7 @@ func newWatched(t *testing.T, source config.Source, text string) *watched {
 		t.Fatal(err)
 	}
 	apply := func(_ context.Context, _ *config.Config, _ ruleSets, what []config.Change) error {
-		w.applied = append(w.applied, keysOf(what))
+		w.applied = append(w.applied, xslices.Map(what, func(c config.Change) string { return c.Key }))
 		return nil
 	}
 	w.reloader = newReloader(set, apply, w.reg, slog.New(slog.NewTextHandler(&w.out, nil)))

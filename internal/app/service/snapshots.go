@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockstep/config"
@@ -18,8 +18,7 @@ type snapshots struct {
 	n   *Node
 	cfg *taskConfig
 
-	mu     sync.Mutex       // guards keeper
-	keeper *snapshot.Keeper // nil while none is taken here
+	keeper atomic.Pointer[snapshot.Keeper] // nil while none is taken here
 }
 
 func newSnapshots(n *Node) *snapshots {
@@ -48,22 +47,14 @@ func (s *snapshots) work(ctx context.Context, cfg *config.Config) {
 			return c, func() { s.n.clients.Give(c) }, err
 		},
 	})
-	s.set(k)
-	defer s.set(nil)
+	s.keeper.Store(k)
+	defer s.keeper.Store(nil)
 	k.Run(ctx)
-}
-
-func (s *snapshots) set(k *snapshot.Keeper) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.keeper = k
 }
 
 // status tells how it stands with the clusters that this process takes snapshots of.
 func (s *snapshots) status() []snapshot.Status {
-	s.mu.Lock()
-	k := s.keeper
-	s.mu.Unlock()
+	k := s.keeper.Load()
 	if k == nil {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"lockstep/config"
+	"lockstep/internal/base/parallel"
 )
 
 // taskConfig is the configuration of a background task that restarts when it changes.
@@ -22,15 +23,12 @@ func newTaskConfig(cfg *config.Config) *taskConfig {
 func (t *taskConfig) run(ctx context.Context, task func(context.Context, *config.Config)) {
 	for ctx.Err() == nil {
 		cfg, changed := t.get()
-		working, stop := context.WithCancel(ctx)
-		var wg sync.WaitGroup
-		wg.Go(func() { task(working, cfg) })
+		stop := parallel.Start(ctx, func(ctx context.Context) { task(ctx, cfg) })
 		select {
 		case <-changed:
 		case <-ctx.Done():
 		}
 		stop()
-		wg.Wait()
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"lockstep/api"
 	"lockstep/config"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 )
 
 // tokensCached is how long the values of tokens are used before their files are read again.
@@ -69,10 +70,7 @@ func (t *tokens) apply(loaded *config.Config) {
 	defer t.mu.Unlock()
 	next := config.InForce(t.cfg, loaded)
 	if slices.ContainsFunc(config.Diff(t.cfg, next), func(c config.Change) bool { return c.Key == "api.tokens" }) {
-		var names []string
-		for _, token := range next.API.TokenList() {
-			names = append(names, token.Name+":"+token.Role)
-		}
+		names := xslices.Map(next.API.TokenList(), func(token config.APIToken) string { return token.Name + ":" + token.Role })
 		t.log.Info("API tokens changed", "tokens", names)
 	}
 	t.cfg, t.readAt = next, time.Time{}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"lockstep/api"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 )
@@ -31,9 +32,7 @@ func LaneDetail(a api.Lane, view *offsetsync.View) api.LaneDetail {
 	}
 	d.SourceTopicID, d.TargetTopicID = st.Opening.Identity.Src.String(), st.Opening.Identity.Dst.String()
 	d.SourceLeaderEpoch, d.Count, d.Spans = st.Cursor.SrcEpoch, st.Cursor.Count, st.Map.Len()
-	for _, g := range st.Gaps {
-		d.Gaps = append(d.Gaps, api.NewGap(g))
-	}
+	d.Gaps = xslices.Map(st.Gaps, api.NewGap)
 	return d
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/api"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
 	"lockstep/topicsync/drift"
@@ -121,10 +122,7 @@ func CheckTopics(link string, scope drift.Scope, names []string) error {
 
 // NotCopied returns those of the names that are no topics which both sides have.
 func NotCopied(scope drift.Scope, topics []string) (unknown []string) {
-	known := make(map[string]bool, len(scope.Topics))
-	for _, t := range scope.Topics {
-		known[t.Src] = true
-	}
+	known := xslices.Set(scope.Topics, func(t drift.Topic) string { return t.Src })
 	for _, t := range topics {
 		if !known[t] {
 			unknown = append(unknown, t)

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/checkpoint"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 )
@@ -136,10 +137,7 @@ func offsetsOfRows(rows []checkpoint.Row, lanes map[checkpoint.Key]checkpoint.La
 
 // elsewhere are positions of a group in topics that the link does not copy.
 func elsewhere(group string, rows []checkpoint.Row, offsets map[checkpoint.Key]checkpoint.Committed, at time.Time) (out []GroupOffset) {
-	have := make(map[checkpoint.Key]bool, len(rows))
-	for _, r := range rows {
-		have[r.Key] = true
-	}
+	have := xslices.Set(rows, func(r checkpoint.Row) checkpoint.Key { return r.Key })
 	for k, c := range offsets {
 		if !have[k] {
 			out = append(out, GroupOffset{group, rows[0].DstGroup, k, c.Offset, false, api.FromService, at, nil})

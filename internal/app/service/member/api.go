@@ -28,12 +28,12 @@ func (m *Member) Cluster(context.Context) (api.Cluster, error) {
 		c.Warnings = []string{config.UnsecuredWarning}
 	}
 	for _, s := range m.node.Status(now) {
-		c.Members = append(c.Members, apiMember(v, s, c.Leader))
+		c.Members = append(c.Members, apiMember(s, c.Leader))
 	}
 	return c, nil
 }
 
-func apiMember(v *cluster.View, s cluster.MemberStatus, leader string) api.ClusterMember {
+func apiMember(s cluster.MemberStatus, leader string) api.ClusterMember {
 	out := api.ClusterMember{ID: s.ID, State: api.MemberAlive, Leader: s.Leader, Voter: s.Voter, Address: s.Raft, API: s.API, Version: s.Version,
 		Lanes: s.Lanes, Config: config.Fingerprint(s.File), Conflict: s.Conflict}
 	switch {

@@ -47,7 +47,6 @@ func TestPlanMember(t *testing.T) {
 // A member's worst state is the one that is shown.
 func TestAPIMember_State(t *testing.T) {
 	t.Parallel()
-	v := &cluster.View{Config: map[string]string{"a": "1"}}
 	alive := func(m cluster.Member, conflict ...string) cluster.MemberStatus {
 		return cluster.MemberStatus{Member: m, Alive: true, Heard: time.Second, Conflict: conflict}
 	}
@@ -62,11 +61,11 @@ func TestAPIMember_State(t *testing.T) {
 		api.MemberLeaving:  {alive(cluster.Member{Leaving: true, Draining: true}), "n1"},
 		api.MemberDraining: {alive(cluster.Member{Draining: true}), "n1"},
 	} {
-		if got := apiMember(v, c.s, c.leader); got.State != want {
+		if got := apiMember(c.s, c.leader); got.State != want {
 			t.Errorf("%+v is shown as %s, want %s", c.s, got.State, want)
 		}
 	}
-	if m := apiMember(v, cluster.MemberStatus{Heard: -1}, "n1"); m.HeardSeconds != nil || m.BytesPerSecond != nil {
+	if m := apiMember(cluster.MemberStatus{Heard: -1}, "n1"); m.HeardSeconds != nil || m.BytesPerSecond != nil {
 		t.Errorf("what is not known of a silent member is shown as %+v", m)
 	}
 }

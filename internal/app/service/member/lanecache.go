@@ -165,7 +165,7 @@ func (r *laneCache) merge(link string, here []model.LaneStatus, now time.Time) [
 	}
 	r.unreported[link] = unreported
 	r.mu.Unlock()
-	slices.SortFunc(out, func(a, b model.LaneStatus) int { return cmp.Or(a.Lane.Compare(b.Lane)) })
+	slices.SortFunc(out, func(a, b model.LaneStatus) int { return a.Lane.Compare(b.Lane) })
 	return out
 }
 

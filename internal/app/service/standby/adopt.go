@@ -7,9 +7,8 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"golang.org/x/sync/errgroup"
-
 	"lockstep/config"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/feature/takeover"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -145,18 +144,13 @@ func (p *adoptionPlan) match(ctx context.Context, progress func(matched, all int
 	if len(p.matches) == 0 {
 		return
 	}
-	var g errgroup.Group
-	g.SetLimit(replicator.MatchesAtOnce)
 	var matched atomic.Int64
 	matcher := takeover.New(p.src, p.state.Dst, func() config.Link { return p.link }, takeover.Options{Started: p.state.Started, Adopting: true})
-	for i, prepared := range matcher.Prepare(ctx, p.matches) {
-		g.Go(func() error {
-			describeMatch(ctx, &p.steps[p.stepOf[i]], p.matches[i].Lane, prepared)
-			progress(int(matched.Add(1)), len(p.matches))
-			return nil
-		})
-	}
-	_ = g.Wait() // the steps hold the errors
+	prepared := matcher.Prepare(ctx, p.matches)
+	parallel.For(len(prepared), replicator.MatchesAtOnce, func(i int) {
+		describeMatch(ctx, &p.steps[p.stepOf[i]], p.matches[i].Lane, prepared[i])
+		progress(int(matched.Add(1)), len(p.matches))
+	})
 }
 
 func describeMatch(ctx context.Context, s *model.OrderStep, id model.Lane, prepared replicator.PreparedMatch) {

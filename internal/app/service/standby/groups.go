@@ -10,6 +10,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/internal/app/service/apiview"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -128,10 +129,7 @@ func offlineLane(st offsetsync.LaneState) checkpoint.Lane {
 func OffsetsNow(ctx context.Context, link string, c *kafka.Cluster, req api.TranslateRequest, known []string, rename func(string) string,
 	view *offsetsync.View) ([]apiview.GroupOffset, error) {
 	names := apiview.WantedGroups(req, known)
-	there := make([]string, len(names))
-	for i, name := range names {
-		there[i] = rename(name)
-	}
+	there := xslices.Map(names, rename)
 	at := time.Now()
 	return apiview.OffsetsOfCluster(link, checkpoint.Reread(ctx, c, there), req, names, rename, apiview.LinkKeys(view, req.Reverse), at)
 }

@@ -12,6 +12,7 @@ import (
 	"lockstep/api"
 	"lockstep/config"
 	"lockstep/internal/app/service/apiview"
+	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
@@ -71,6 +72,16 @@ func (o *Offline) Open(ctx context.Context, name string) (*State, error) {
 	}
 	o.opened[name] = l
 	return l, nil
+}
+
+// openWithSource is Open, and also returns the clients of the link's source.
+func (o *Offline) openWithSource(ctx context.Context, name string) (*State, *kafka.Cluster, error) {
+	l, err := o.Open(ctx, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	src, err := o.clusters.Named(o.LinkConfig(name).Source)
+	return l, src, err
 }
 
 // follow reads the state topic to its end, and goes on reading it until o is closed.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/slicelog"
@@ -28,11 +29,7 @@ type RefreshStep struct {
 
 // Steps returns the steps as they are shown.
 func Steps(plan []RefreshStep) []model.OrderStep {
-	steps := make([]model.OrderStep, len(plan))
-	for i, s := range plan {
-		steps[i] = s.OrderStep
-	}
-	return steps
+	return xslices.Map(plan, func(s RefreshStep) model.OrderStep { return s.OrderStep })
 }
 
 // Deletable returns the change by which a compacted mirror accepts DeleteRecords, and still deletes nothing by retention.
@@ -46,18 +43,13 @@ func (o *Offline) PlanRefresh(ctx context.Context, name string, order model.Orde
 	if link, ok := o.cfg.Link(name); ok && !link.Allows().Refresh {
 		return nil, notStaging(name)
 	}
-	l, err := o.Open(ctx, name)
+	l, src, err := o.openWithSource(ctx, name)
 	if _, missing := errors.AsType[noStateError](err); missing && !order.Period.IsZero() {
 		return nil, fmt.Errorf("%w; %s", err, firstCopyHint)
 	} else if err != nil {
 		return nil, err
 	}
-	link := o.LinkConfig(name)
-	src, err := o.clusters.Named(link.Source)
-	if err != nil {
-		return nil, err
-	}
-	return l.PlanRefresh(ctx, src, link, order)
+	return l.PlanRefresh(ctx, src, o.LinkConfig(name), order)
 }
 
 const firstCopyHint = "for the first copy, give --from and --to to lockstep run --once"

@@ -13,6 +13,7 @@ import (
 	"lockstep/failover"
 	"lockstep/failover/failback"
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/internal/schemas"
@@ -92,10 +93,7 @@ var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]*$`)
 
 // expandTopics replaces each regular expression by the topics of the lanes that it matches. Names stay as they are.
 func expandTopics(patterns []string, lanes []model.Lane) (names []string, err error) {
-	var copied []string
-	for _, l := range lanes {
-		copied = append(copied, l.Topic)
-	}
+	copied := xslices.Map(lanes, func(l model.Lane) string { return l.Topic })
 	for _, p := range patterns {
 		if topicName.MatchString(p) {
 			names = append(names, p)
@@ -183,15 +181,11 @@ func (o *Offline) ForFailover(ctx context.Context, name string) (*failover.Stand
 	if err := RefuseStaging(o.cfg, name); err != nil {
 		return nil, err
 	}
-	l, err := o.Open(ctx, name)
+	l, src, err := o.openWithSource(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	cfg := o.LinkConfig(name)
-	src, err := o.clusters.Named(cfg.Source)
-	if err != nil {
-		return nil, err
-	}
 	fence := src
 	if as := cfg.Failover.FenceAs; as != "" {
 		if fence, err = o.clusters.Named(as); err != nil {

@@ -65,15 +65,11 @@ func (o *Offline) Diff(ctx context.Context, name string, topics []string) (api.D
 
 // look sees which topics a link has on both sides. Nothing is changed.
 func (o *Offline) look(ctx context.Context, name string) (*topicsync.Syncer, *topicsync.Keeper, error) {
-	l, err := o.Open(ctx, name)
+	l, src, err := o.openWithSource(ctx, name)
 	if err != nil {
 		return nil, nil, err
 	}
 	cfg := o.LinkConfig(name)
-	src, err := o.clusters.Named(cfg.Source)
-	if err != nil {
-		return nil, nil, err
-	}
 	s := topicsync.New(topicsync.Options{Link: l.Sinks.Apply(cfg), Links: o.cfg.Links, Src: src, Dst: l.Dst, Known: l.Known, Stored: l.View.Identities})
 	s.UseClaims(l.Claims)
 	if err := s.Look(ctx); err != nil {

@@ -30,15 +30,11 @@ func verifiable(link config.Link, topic string) bool {
 
 // Verify is [State.Verify] for a link of the configuration.
 func (o *Offline) Verify(ctx context.Context, name string, opts verify.Options) (verify.Report, error) {
-	l, err := o.Open(ctx, name)
+	l, src, err := o.openWithSource(ctx, name)
 	if err != nil {
 		return verify.Report{}, err
 	}
 	link := o.LinkConfig(name)
-	src, err := o.clusters.Named(link.Source)
-	if err != nil {
-		return verify.Report{}, err
-	}
 	set, err := schemas.OpenRules(o.cfg, link)
 	if err != nil {
 		return verify.Report{}, err
