@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -62,7 +63,7 @@ func (m *matchOrders) plan(ctx context.Context) (_ []model.OrderStep, err error)
 	}
 	matching := func(s model.OrderStep) bool { return s.Matching }
 	for i := slices.IndexFunc(m.steps, matching); i >= 0; i = slices.IndexFunc(m.steps, matching) {
-		ui.Printf(m.progress, "%s to go; %s: %s\n", phrase.GroupedCount(m.count(matching), "partition"), m.steps[i].Subject, m.steps[i].Does)
+		ui.Printf(m.progress, "%s to go; %s: %s\n", phrase.GroupedCount(xslices.Count(m.steps, matching), "partition"), m.steps[i].Subject, m.steps[i].Does)
 		pause.For(ctx, time.Second)
 		if err := m.update(ctx, matching, true); err != nil {
 			return nil, err
@@ -165,15 +166,6 @@ func (a *app) matchProgress(link string) func(matched, all int) {
 // matchView shows every partition of an adoption, with its notes.
 type matchView struct{ steps []model.OrderStep }
 
-func (v *matchView) count(selected func(model.OrderStep) bool) (n int) {
-	for _, s := range v.steps {
-		if selected(s) {
-			n++
-		}
-	}
-	return n
-}
-
 // ShowPlan implements ui.View.
 func (v *matchView) ShowPlan(w io.Writer) error {
 	t := &ui.Table{Head: []string{"LANE", "RESUMES AT", "SOURCE END", "TARGET END", "EXACT FROM", "NOTES"}}
@@ -202,7 +194,7 @@ func (v *matchView) ShowPlan(w io.Writer) error {
 		return err
 	}
 	v.showUnchecked(w)
-	ui.Printf(w, "%s to adopt, %d refused\n", phrase.GroupedCount(v.count(isMatched), "partition"), v.count(func(s model.OrderStep) bool { return s.Refused+s.Error != "" }))
+	ui.Printf(w, "%s to adopt, %d refused\n", phrase.GroupedCount(xslices.Count(v.steps, isMatched), "partition"), xslices.Count(v.steps, func(s model.OrderStep) bool { return s.Refused+s.Error != "" }))
 	return nil
 }
 
@@ -214,7 +206,7 @@ func (v *matchView) showUnchecked(w io.Writer) {
 			ui.Printf(w, "not checked: %s\n", s.Unchecked)
 		}
 	}
-	if v.count(func(s model.OrderStep) bool { return s.Match != nil && s.Match.MappedFrom > 0 }) > 0 {
+	if slices.ContainsFunc(v.steps, func(s model.OrderStep) bool { return s.Match != nil && s.Match.MappedFrom > 0 }) {
 		ui.Printf(w, "not compared: any records before EXACT FROM; topics adopt --match --from earliest compares all\n")
 	}
 }
@@ -226,7 +218,7 @@ func (v *matchView) ShowResult(w io.Writer) error {
 			ui.Printf(w, "%s is not adopted: %s\n", s.Subject, s.Refused+s.Error)
 		}
 	}
-	ui.Printf(w, "adopted %d of %s\n", v.count(func(s model.OrderStep) bool { return s.Done }), phrase.GroupedCount(len(v.steps), "partition"))
+	ui.Printf(w, "adopted %d of %s\n", xslices.Count(v.steps, func(s model.OrderStep) bool { return s.Done }), phrase.GroupedCount(len(v.steps), "partition"))
 	return nil
 }
 

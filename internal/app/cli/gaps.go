@@ -12,7 +12,6 @@ import (
 )
 
 func (a *app) gapsCommand() *cobra.Command {
-	var link string
 	c := &cobra.Command{
 		Use:   "gaps [LINK]",
 		Short: "List source offsets that could not be copied",
@@ -20,22 +19,14 @@ func (a *app) gapsCommand() *cobra.Command {
 else reads the state topic on the target.`,
 		Example: `  lockstep gaps`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := a.CheckOutput("table", "json", "csv"); err != nil {
-				return err
-			}
-			b, done, err := a.Backend(cmd, link)
-			if err != nil {
-				return err
-			}
-			defer done()
 			out := api.Gaps{Schema: api.Schema, Gaps: []api.Gap{}}
-			err = eachLink(cmd.Context(), b, link, func(name string) error {
+			err := a.askTarget(cmd, command.Link(cmd), func(b api.Backend, name string) error {
 				gaps, err := b.Gaps(cmd.Context(), name)
 				out.Gaps = append(out.Gaps, gaps...)
 				return err
 			})
 			if err != nil {
-				return command.OrOffline(err)
+				return err
 			}
 			out.Total = len(out.Gaps)
 			if err := a.Print(out, a.gapsTable(out.Gaps)); err != nil || a.Output != "table" {
@@ -45,7 +36,6 @@ else reads the state topic on the target.`,
 			return nil
 		},
 	}
-	c.Flags().StringVar(&link, "link", "", "only this link")
 	return a.AnyLink(c)
 }
 

@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -31,7 +32,7 @@ func (a *app) groupsCommand() *cobra.Command {
 const offlineGroups = "\n\nIt queries the running service, or else reads the last known offsets from the state topic."
 
 func (a *app) groupsListCommand() *cobra.Command {
-	var link, order string
+	var order string
 	var filter api.GroupFilter
 	c := &cobra.Command{
 		Use:   "list [LINK]",
@@ -50,7 +51,7 @@ after a failover now. AGE is the time since its committed offsets were fetched.`
 				return ui.Usage(err)
 			}
 			out := api.Groups{Schema: api.Schema, Groups: []api.Group{}}
-			err = a.askTarget(cmd, link, func(b api.Backend, name string) error {
+			err = a.askTarget(cmd, command.Link(cmd), func(b api.Backend, name string) error {
 				groups, err := filteredGroups(cmd, b, name, filter)
 				out.Groups = append(out.Groups, groups...)
 				return err
@@ -63,11 +64,10 @@ after a failover now. AGE is the time since its committed offsets were fetched.`
 			if err := a.Print(out, a.groupsTable(out.Groups)); err != nil || len(out.Groups) > 0 || a.Output != "table" {
 				return err
 			}
-			return a.explainNoGroups(cmd, link)
+			return a.explainNoGroups(cmd, command.Link(cmd))
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&link, "link", "", "only this link")
 	f.StringSliceVar(&filter.States, "state", nil, "only groups in these states")
 	f.BoolVar(&filter.All, "all", false, "include excluded groups, and those without offsets in the link's topics")
 	f.StringVar(&order, "sort", "name", "name, state (worst first), lag (largest first) or age (oldest first)")
@@ -119,46 +119,26 @@ func (a *app) askTarget(cmd *cobra.Command, only string, f func(b api.Backend, n
 }
 
 func checkGroupStates(states []string) error {
-	known := checkpoint.States()
+	known := xslices.Map(checkpoint.States(), func(s checkpoint.State) string { return string(s) })
 	for _, s := range states {
-		if !slices.Contains(known, checkpoint.State(s)) {
-			return fmt.Errorf("--state %s: states are %s", s, joinStates(known))
+		if !slices.Contains(known, s) {
+			return fmt.Errorf("--state %s: states are %s", s, strings.Join(known, ", "))
 		}
 	}
 	return nil
 }
 
-func joinStates(states []checkpoint.State) string {
-	words := make([]string, len(states))
-	for i, s := range states {
-		words[i] = string(s)
-	}
-	return strings.Join(words, ", ")
-}
-
 // groupOrder returns how groups are sorted; those that are equal stay by link and name.
 func groupOrder(by string) (func(a, b api.Group) int, error) {
-	records := func(p *int64) int64 {
-		if p == nil {
-			return -1
-		}
-		return *p
-	}
-	age := func(p *float64) float64 {
-		if p == nil {
-			return -1
-		}
-		return *p
-	}
 	switch by {
 	case "name":
 		return func(a, b api.Group) int { return cmp.Compare(a.Group, b.Group) }, nil
 	case "state":
 		return func(a, b api.Group) int { return checkpoint.State(b.State).Compare(checkpoint.State(a.State)) }, nil
 	case "lag":
-		return func(a, b api.Group) int { return cmp.Compare(records(b.LagRecords), records(a.LagRecords)) }, nil
+		return func(a, b api.Group) int { return cmp.Compare(valueOr(b.LagRecords, -1), valueOr(a.LagRecords, -1)) }, nil
 	case "age":
-		return func(a, b api.Group) int { return cmp.Compare(age(b.AgeSeconds), age(a.AgeSeconds)) }, nil
+		return func(a, b api.Group) int { return cmp.Compare(valueOr(b.AgeSeconds, -1), valueOr(a.AgeSeconds, -1)) }, nil
 	}
 	return nil, fmt.Errorf("--sort %s: want name, state, lag or age", by)
 }
@@ -197,7 +177,6 @@ func decimal(p *float64) string {
 }
 
 func (a *app) groupsShowCommand() *cobra.Command {
-	var link string
 	c := &cobra.Command{
 		Use:   "show [LINK] GROUP",
 		Short: "Show a group's committed offsets on source and target",
@@ -208,11 +187,11 @@ sync.` + offlineGroups,
 		ValidArgsFunction: a.completeGroups,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var shown []api.GroupDetail
-			err := a.askTarget(cmd, link, func(b api.Backend, name string) error {
+			err := a.askTarget(cmd, command.Link(cmd), func(b api.Backend, name string) error {
 				g, err := b.Group(cmd.Context(), name, args[0])
 				if err == nil {
 					shown = append(shown, g)
-				} else if link != "" || !isNotFound(err) {
+				} else if command.Link(cmd) != "" || !isNotFound(err) {
 					return err
 				}
 				return nil
@@ -223,7 +202,6 @@ sync.` + offlineGroups,
 			return a.printGroups(args[0], shown)
 		},
 	}
-	c.Flags().StringVar(&link, "link", "", "only this link")
 	return withGroupFlag(a.AnyLink(c))
 }
 
@@ -320,7 +298,6 @@ func (a *app) positionTroubles(g api.GroupDetail) {
 }
 
 func (a *app) groupsHistoryCommand() *cobra.Command {
-	var link string
 	c := &cobra.Command{
 		Use:   "history [LINK] GROUP",
 		Short: "Show a group's committed offsets over the last week",
@@ -332,9 +309,9 @@ newer they are. A topic appears in the samples in which it changed.` + offlineGr
 		RunE: func(cmd *cobra.Command, args []string) error {
 			out := api.GroupHistory{Schema: api.Schema, History: []api.GroupMoment{}}
 			found := false
-			err := a.askTarget(cmd, link, func(b api.Backend, name string) error {
+			err := a.askTarget(cmd, command.Link(cmd), func(b api.Backend, name string) error {
 				moments, err := b.GroupHistory(cmd.Context(), name, args[0])
-				if isNotFound(err) && link == "" {
+				if isNotFound(err) && command.Link(cmd) == "" {
 					return nil
 				}
 				found = found || err == nil
@@ -350,7 +327,6 @@ newer they are. A topic appears in the samples in which it changed.` + offlineGr
 			return a.Print(out, historyTable(out.History))
 		},
 	}
-	c.Flags().StringVar(&link, "link", "", "only this link")
 	return withGroupFlag(a.AnyLink(c))
 }
 
@@ -366,7 +342,6 @@ func historyTable(moments []api.GroupMoment) *ui.Table {
 
 func (a *app) groupsAcceptCommand() *cobra.Command {
 	var c ui.Consent
-	var link string
 	cmd := &cobra.Command{
 		Use:   "accept [LINK] GROUP...",
 		Short: "Overwrite groups' target offsets with those of the source",
@@ -377,10 +352,9 @@ dropped and the target keeps its offsets. Groups with members on the target are 
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: a.completeGroups,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.give(cmd, &c, linkOrder{link, model.Order{Kind: model.OrderAccept, Groups: args}})
+			return a.give(cmd, &c, linkOrder{command.Link(cmd), model.Order{Kind: model.OrderAccept, Groups: args}})
 		},
 	}
-	cmd.Flags().StringVar(&link, "link", "", "the link")
 	c.AddFlags(cmd)
 	return withGroupFlag(a.OneLink(cmd))
 }

@@ -15,6 +15,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/xslices"
 )
 
 // lagWanted is what the lag command was asked for.
@@ -140,8 +141,7 @@ func groupLag(ctx context.Context, svc *api.Client, link, group string) ([]api.G
 		return api.GroupLagOf(groups), err
 	}
 	g, err := svc.Group(ctx, link, group)
-	var answer *api.Error
-	if errors.As(err, &answer) && answer.Code == api.CodeNotFound {
+	if isNotFound(err) {
 		return nil, nil
 	}
 	return api.PositionLagOf(g), err
@@ -152,12 +152,12 @@ func worseLag(x, y *int64, xs, ys *float64) int {
 	if (x == nil) != (y == nil) {
 		return map[bool]int{true: -1, false: 1}[x == nil]
 	}
-	return cmp.Or(cmp.Compare(orZero(y), orZero(x)), cmp.Compare(orZero(ys), orZero(xs)))
+	return cmp.Or(cmp.Compare(valueOr(y, 0), valueOr(x, 0)), cmp.Compare(valueOr(ys, 0), valueOr(xs, 0)))
 }
 
-func orZero[N int64 | float64](p *N) N {
+func valueOr[N int64 | float64](p *N, unknown N) N {
 	if p == nil {
-		return 0
+		return unknown
 	}
 	return *p
 }
@@ -185,10 +185,7 @@ func lagTable(w lagWanted, out api.LagAnswer) *ui.Table {
 }
 
 func alarmsText(as []api.Alarm) string {
-	var parts []string
-	for _, al := range as {
-		parts = append(parts, al.Kind+" "+al.Severity)
-	}
+	parts := xslices.Map(as, func(al api.Alarm) string { return al.Kind + " " + al.Severity })
 	return strings.Join(parts, ", ")
 }
 

@@ -134,24 +134,17 @@ type lagSeen struct {
 // verdict judges all that was seen.
 func (s lagSeen) verdict(warn, crit *threshold) *api.LagCheck {
 	c := &api.LagCheck{Warn: warn.String(), Crit: crit.String(), Findings: slices.Clone(s.missing)}
-	codes := make([]int, 0, len(s.missing))
-	for _, f := range s.missing {
-		codes = append(codes, pluginCode(f.Status))
-	}
 	for _, subject := range s.worstFirst(warn, crit) {
 		code, detail := judge(subject, warn, crit)
 		if code != pluginOK {
 			c.Findings = append(c.Findings, api.LagFinding{Status: pluginWord(code), Subject: subject.name, Detail: detail})
-			codes = append(codes, code)
 		}
 	}
 	slices.SortStableFunc(c.Findings, func(x, y api.LagFinding) int {
 		return cmp.Compare(byWeight(pluginCode(y.Status)), byWeight(pluginCode(x.Status)))
 	})
-	for _, code := range codes {
-		if byWeight(code) > byWeight(c.Code) {
-			c.Code = code
-		}
+	if len(c.Findings) > 0 {
+		c.Code = pluginCode(c.Findings[0].Status)
 	}
 	c.Status = pluginWord(c.Code)
 	c.Summary = s.summary(c)
@@ -164,7 +157,7 @@ func (s lagSeen) worstFirst(warn, crit *threshold) []lagSubject {
 	inTime := cmp.Or(crit, warn).inTime
 	slices.SortStableFunc(all, func(x, y lagSubject) int {
 		if inTime {
-			return cmp.Or(cmp.Compare(orZero(y.seconds), orZero(x.seconds)), cmp.Compare(orZero(y.records), orZero(x.records)))
+			return cmp.Or(cmp.Compare(valueOr(y.seconds, 0), valueOr(x.seconds, 0)), cmp.Compare(valueOr(y.records, 0), valueOr(x.records, 0)))
 		}
 		return worseLag(x.records, y.records, x.seconds, y.seconds)
 	})
@@ -205,7 +198,7 @@ func (s lagSeen) summary(c *api.LagCheck) string {
 // worstOf returns the largest known figures.
 func worstOf(of []lagSubject) (records int64, secs float64) {
 	for _, s := range of {
-		records, secs = max(records, orZero(s.records)), max(secs, orZero(s.seconds))
+		records, secs = max(records, valueOr(s.records, 0)), max(secs, valueOr(s.seconds, 0))
 	}
 	return records, secs
 }

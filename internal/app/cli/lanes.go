@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/api"
+	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
 )
@@ -26,7 +27,6 @@ func (a *app) lanesCommand() *cobra.Command {
 }
 
 func (a *app) lanesListCommand() *cobra.Command {
-	var link string
 	var filter api.LaneFilter
 	c := &cobra.Command{
 		Use:   "list [LINK]",
@@ -35,7 +35,7 @@ func (a *app) lanesListCommand() *cobra.Command {
   lockstep lanes list --state stopped`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			out := api.Lanes{Schema: api.Schema, Lanes: []api.Lane{}}
-			err := a.ask(cmd, link, func(svc *api.Client, name string) error {
+			err := a.ask(cmd, command.Link(cmd), func(svc *api.Client, name string) error {
 				lanes, err := svc.FilteredLanes(cmd.Context(), name, filter)
 				out.Lanes = append(out.Lanes, lanes...)
 				return err
@@ -47,7 +47,6 @@ func (a *app) lanesListCommand() *cobra.Command {
 			return a.Print(out, a.lanesTable(out.Lanes))
 		},
 	}
-	c.Flags().StringVar(&link, "link", "", "only this link")
 	c.Flags().StringSliceVar(&filter.Topics, "topic", nil, "only these source topics")
 	c.Flags().StringSliceVar(&filter.States, "state", nil, "only lanes in these states or with these reasons")
 	return a.AnyLink(c)

@@ -62,10 +62,8 @@ It is rejected while the link is in the configuration, or if an owner sends a he
 }
 
 func (a *app) remove(cmd *cobra.Command, c *ui.Consent, cfg *config.Config, link, target string) error {
-	for _, l := range cfg.Links {
-		if l.Name == link {
-			return ui.Refused(fmt.Errorf("the configuration has link %s: first remove it there and stop the service that runs it", link))
-		}
+	if _, ok := cfg.Link(link); ok {
+		return ui.Refused(fmt.Errorf("the configuration has link %s: first remove it there and stop the service that runs it", link))
 	}
 	settings, ok := cfg.Clusters[target]
 	if !ok {

@@ -5,13 +5,13 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/model"
@@ -46,9 +46,7 @@ func runLoggingWaits(ctx context.Context, log *slog.Logger, once bool, timeout t
 // trackCopy counts it as a wait while there are lanes and none of them advances. Archives may take longer than the lanes, and
 // their requests have their own limits.
 func trackCopy(ctx context.Context, n *service.Node) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	wg.Go(func() {
+	return parallel.Start(ctx, func(ctx context.Context) {
 		wait := waiting.Begin(ctx, "the copy to advance", func(context.Context) string { return slowestLane(n.Lanes()) })
 		defer wait.End(ctx)
 		for last := int64(-1); pause.For(ctx, time.Second); {
@@ -65,10 +63,6 @@ func trackCopy(ctx context.Context, n *service.Node) (stop func()) {
 			last = sum
 		}
 	})
-	return func() {
-		cancel()
-		wg.Wait()
-	}
 }
 
 // slowestLane describes a lane that holds the copy up; "" if none has a reason.

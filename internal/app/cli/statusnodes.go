@@ -8,6 +8,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 )
 
 // configTroubles prints one line for a configuration that is not the file's.
@@ -23,10 +24,7 @@ func configTroubles(out io.Writer, c *api.ConfigStatus) {
 		ui.Printf(out, "\nthe changed configuration is not applied, since %s: %s%s\n", f.At.UTC().Format("2006-01-02 15:04:05Z"), f.Faults[0], more)
 	}
 	if len(c.Pending) > 0 {
-		keys := make([]string, len(c.Pending))
-		for i, p := range c.Pending {
-			keys[i] = p.Key
-		}
+		keys := xslices.Map(c.Pending, func(p api.ConfigChange) string { return p.Key })
 		ui.Printf(out, "\napplied at the next start: %s\n", strings.Join(keys, ", "))
 	}
 }
@@ -43,12 +41,7 @@ func clusterTroubles(out io.Writer, c *api.Cluster) {
 		ui.Printf(out, "\nno leader: lanes continue on their nodes but cannot move; this is the view of node %s\n", c.Node)
 		return
 	}
-	alive := 0
-	for _, m := range c.Members {
-		if m.State != api.MemberSilent {
-			alive++
-		}
-	}
+	alive := xslices.Count(c.Members, func(m api.ClusterMember) bool { return m.State != api.MemberSilent })
 	ui.Printf(out, "\n%d of %s alive, %s leads", alive, phrase.GroupedCount(len(c.Members), "node"), c.Leader)
 	if c.Unassigned > 0 {
 		ui.Printf(out, "; %s without a node", phrase.GroupedCount(c.Unassigned, "lane"))

@@ -13,6 +13,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 )
 
 const offlineTopics = "\n\nIt queries the running service, or else both clusters. With --link, topics need no LINK: prefix."
@@ -188,12 +189,7 @@ func topicsOf(orders []linkOrder, link string) (topics []string, wanted bool) {
 
 // openDifferences is the error that a comparison ends with when somebody has to act.
 func openDifferences(d api.Diff) error {
-	n, unkept := 0, []string{}
-	for _, x := range d.Differences {
-		if x.Open() {
-			n++
-		}
-	}
+	n, unkept := xslices.Count(d.Differences, api.Difference.Open), []string{}
 	for _, k := range d.Kinds {
 		if k.Unkept() {
 			unkept = append(unkept, k.Kind)

@@ -32,16 +32,9 @@ continue after --timeout. The command needs both clusters, and ALTER on the targ
 			if err := a.CheckConsent(&c); err != nil {
 				return err
 			}
-			if len(args) == 0 {
-				link, err := a.OnlyLink(cmd)
-				if err != nil {
-					return err
-				}
-				args = []string{link}
-			}
-			orders, err := linkOrTopicOrders("", command.Link(cmd), args)
+			orders, err := a.ordersOrOnlyLink(cmd, "", args)
 			if err != nil {
-				return ui.Usage(err)
+				return err
 			}
 			if len(orders) > 1 {
 				return ui.Usage(errors.New("repair one link at a time"))

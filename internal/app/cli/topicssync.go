@@ -44,16 +44,9 @@ lose the records that the source has deleted. The plan counts those; this cannot
 			if confirm < 0 {
 				return ui.Usage(fmt.Errorf("--confirm %d: want the number of removals", confirm))
 			}
-			if len(args) == 0 {
-				link, err := a.OnlyLink(cmd)
-				if err != nil {
-					return err
-				}
-				args = []string{link}
-			}
-			orders, err := linkOrTopicOrders(model.OrderSync, command.Link(cmd), args)
+			orders, err := a.ordersOrOnlyLink(cmd, model.OrderSync, args)
 			if err != nil {
-				return ui.Usage(err)
+				return err
 			}
 			for i := range orders {
 				orders[i].order.Kinds, orders[i].order.Confirm, orders[i].order.Trim = kinds, confirm, trim
@@ -67,6 +60,22 @@ lose the records that the source has deleted. The plan counts those; this cannot
 	a.AddLinkFlag(cmd, "link name (default: the only link)")
 	c.AddFlags(cmd)
 	return cmd
+}
+
+// ordersOrOnlyLink is linkOrTopicOrders for a command line. Without names it means the only link.
+func (a *app) ordersOrOnlyLink(cmd *cobra.Command, kind model.OrderKind, names []string) ([]linkOrder, error) {
+	if len(names) == 0 {
+		link, err := a.OnlyLink(cmd)
+		if err != nil {
+			return nil, err
+		}
+		names = []string{link}
+	}
+	orders, err := linkOrTopicOrders(kind, command.Link(cmd), names)
+	if err != nil {
+		return nil, ui.Usage(err)
+	}
+	return orders, nil
 }
 
 // linkOrTopicOrders makes one order per link out of names of links and topics. A link that is named as a whole is meant as

@@ -71,7 +71,7 @@ func (c *demoCluster) crash() {
 // forgetsMembers waits until the cluster takes the members for dead that its groups had when it crashed: groups with members are
 // left alone.
 func (c *demoCluster) forgetsMembers(ctx context.Context) error {
-	return poll(ctx, pollTimeout, "the "+c.name+" forgets its consumers", func() (bool, error) {
+	return poll(ctx, "the "+c.name+" forgets its consumers", func() (bool, error) {
 		for _, g := range demoGroups() {
 			if i := c.fake.GroupInfo(g.name); i != nil && len(i.Members) > 0 {
 				return false, nil

@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/internal/base/xslices"
 )
 
 // comparison is what two clusters hold of a partition.
@@ -64,10 +66,7 @@ func compareRecords(a, b []*kgo.Record) (comparison, error) {
 
 // split parts records by whether the other side has them too.
 func split(records, others []*kgo.Record) (both, only []*kgo.Record) {
-	there := make(map[string]bool, len(others))
-	for _, r := range others {
-		there[identity(r)] = true
-	}
+	there := xslices.Set(others, identity)
 	for _, r := range records {
 		if there[identity(r)] {
 			both = append(both, r)

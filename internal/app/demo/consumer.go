@@ -85,7 +85,7 @@ func (r *reader) committed() map[demoPart]int64 {
 
 // awaitFirst returns the first record of each partition that the group has read here.
 func (r *reader) awaitFirst(ctx context.Context) (map[demoPart]*kgo.Record, error) {
-	err := poll(ctx, pollTimeout, "group "+r.name+" reads", func() (bool, error) {
+	err := poll(ctx, "group "+r.name+" reads", func() (bool, error) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		return len(r.first) == len(demoParts(r.topic)), nil

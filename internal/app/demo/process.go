@@ -14,6 +14,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/checkpoint"
+	"lockstep/internal/base/pause"
 )
 
 const (
@@ -76,7 +77,7 @@ func (c *copier) start(ctx context.Context) error {
 	if err := c.cmd.Start(); err != nil {
 		return err
 	}
-	return poll(ctx, pollTimeout, "the service gets ready", func() (bool, error) { return c.client.Ready(ctx) == nil, nil })
+	return poll(ctx, "the service gets ready", func() (bool, error) { return c.client.Ready(ctx) == nil, nil })
 }
 
 // kill ends the service without any warning.
@@ -105,7 +106,7 @@ func (c *copier) command(ctx context.Context, args ...string) (string, error) {
 
 // copied waits until every lane of a link is where it should be, which there tells of each.
 func (c *copier) copied(ctx context.Context, link string, there func(api.Lane) bool) error {
-	return poll(ctx, pollTimeout, "the records are copied", func() (bool, error) {
+	return poll(ctx, "the records are copied", func() (bool, error) {
 		all, err := c.client.Lanes(ctx, link)
 		return len(all) == len(allParts()) && !slices.ContainsFunc(all, func(l api.Lane) bool { return !there(l) }), err
 	})
@@ -113,7 +114,7 @@ func (c *copier) copied(ctx context.Context, link string, there func(api.Lane) b
 
 // groupIs waits until a group is on the target as it should be.
 func (c *copier) groupIs(ctx context.Context, link, group string, there func(api.GroupDetail) bool) error {
-	return poll(ctx, pollTimeout, "group "+group+" follows", func() (bool, error) {
+	return poll(ctx, "group "+group+" follows", func() (bool, error) {
 		g, err := c.client.Group(ctx, link, group)
 		return err == nil && there(g), err
 	})
@@ -143,11 +144,9 @@ func (c *copier) tail() string {
 const pollTimeout = 60 * time.Second
 
 // poll asks again and again until the condition holds; errors of ask count as "not yet" until the time is up.
-func poll(ctx context.Context, patience time.Duration, what string, ask func() (bool, error)) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func poll(ctx context.Context, what string, ask func() (bool, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
 	var last error
 	for {
 		ok, err := ask()
@@ -157,10 +156,8 @@ func poll(ctx context.Context, patience time.Duration, what string, ask func() (
 		if err != nil && ctx.Err() == nil {
 			last = err
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return errors.Join(fmt.Errorf("waited %v until %s: %w", patience, what, ctx.Err()), last)
+		if !pause.For(ctx, 50*time.Millisecond) {
+			return errors.Join(fmt.Errorf("waited %v until %s: %w", pollTimeout, what, ctx.Err()), last)
 		}
 	}
 }

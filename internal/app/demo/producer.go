@@ -59,7 +59,7 @@ func (w *writer) die() {
 // writes waits until so many more rounds of records are written.
 func (w *writer) writes(ctx context.Context, n int64) error {
 	until := w.rounds.Load() + n
-	return poll(ctx, pollTimeout, "records are written", func() (bool, error) { return w.rounds.Load() >= until, nil })
+	return poll(ctx, "records are written", func() (bool, error) { return w.rounds.Load() >= until, nil })
 }
 
 func (w *writer) write(ctx context.Context) error {

@@ -224,7 +224,7 @@ func (w *webDemo) followFailover(ctx context.Context) error {
 		return nil
 	}
 	var runs []model.FailoverRun
-	err := poll(ctx, pollTimeout, "the service responds", func() (_ bool, err error) {
+	err := poll(ctx, "the service responds", func() (_ bool, err error) {
 		runs, err = w.copier.client.FailoverRuns(ctx, link)
 		return true, err
 	})

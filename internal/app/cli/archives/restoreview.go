@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/app/restore"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
 )
 
@@ -75,10 +76,7 @@ func (a app) showResult(p restore.Plan, res restore.Result, target config.Cluste
 	}
 	explained := false
 	for _, t := range p.Topics {
-		var settings []string
-		for _, key := range command.SortedKeys(t.Unlimited) {
-			settings = append(settings, key+"="+t.Unlimited[key])
-		}
+		settings := xslices.Map(command.SortedKeys(t.Unlimited), func(key string) string { return key + "=" + t.Unlimited[key] })
 		if len(settings) == 0 {
 			continue
 		}

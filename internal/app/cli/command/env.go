@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -106,20 +108,16 @@ func (e *Env) hasConfig() bool {
 }
 
 func hasEnvConfig() bool {
-	for _, v := range os.Environ() {
-		if len(v) > len("LOCKSTEP_CLUSTERS__") && v[:len("LOCKSTEP_CLUSTERS__")] == "LOCKSTEP_CLUSTERS__" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "LOCKSTEP_CLUSTERS__") })
 }
 
 // SortedKeys returns the keys of m in order.
-func SortedKeys[V any](m map[string]V) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
+func SortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+
+// Direct reads the configuration for a command that cannot use a service. name is the command's, for the error.
+func (e *Env) Direct(cmd *cobra.Command, name string) (*config.Config, error) {
+	if e.Server != "" {
+		return nil, ui.Usage(errors.New(name + " connects to the clusters directly, not through a service: name the configuration with -c instead of --server"))
 	}
-	slices.Sort(keys)
-	return keys
+	return e.Load(cmd)
 }

@@ -9,8 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockstep/api"
 	"lockstep/config"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/xslices"
 )
 
 const linkFlag = "link"
@@ -148,15 +150,12 @@ func (e *Env) WithLinks(cmd *cobra.Command, names []string) ([]string, error) {
 
 // links returns the links of the service that --server names, else of the configuration. Without a valid configuration they
 // are those of the running service, which keeps its last valid one.
-func (e *Env) links(cmd *cobra.Command) (names []string, err error) {
+func (e *Env) links(cmd *cobra.Command) ([]string, error) {
 	var invalid error
 	if e.Server == "" && e.hasConfig() {
 		var cfg *config.Config
 		if cfg, invalid = e.Load(cmd); invalid == nil {
-			for _, l := range cfg.Links {
-				names = append(names, l.Name)
-			}
-			return names, nil
+			return xslices.Map(cfg.Links, func(l config.Link) string { return l.Name }), nil
 		}
 	}
 	svc, err := e.Service(cmd)
@@ -167,10 +166,7 @@ func (e *Env) links(cmd *cobra.Command) (names []string, err error) {
 	if err != nil && invalid != nil && !denied(err) {
 		return nil, invalid
 	}
-	for _, l := range links {
-		names = append(names, l.Name)
-	}
-	return names, err
+	return xslices.Map(links, func(l api.Link) string { return l.Name }), err
 }
 
 // CompleteLinks offers the links as the first argument.
@@ -183,4 +179,19 @@ func (e *Env) CompleteLinks(cmd *cobra.Command, args []string, _ string) ([]stri
 	cmd.SetContext(ctx)
 	links, _ := e.links(cmd) // a completion shows no errors
 	return links, cobra.ShellCompDirectiveNoFileComp
+}
+
+// DirectLink is Direct for a command that prints a table or JSON. It rejects a link that the configuration does not have.
+func (e *Env) DirectLink(cmd *cobra.Command, name string) (*config.Config, error) {
+	if err := e.CheckOutput("table", "json"); err != nil {
+		return nil, err
+	}
+	cfg, err := e.Direct(cmd, name)
+	if err != nil {
+		return nil, err
+	}
+	if _, ok := cfg.Link(Link(cmd)); !ok && Link(cmd) != "" {
+		return nil, ui.Usage(fmt.Errorf("the configuration has no link %q", Link(cmd)))
+	}
+	return cfg, nil
 }

@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -12,6 +13,7 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 )
 
 // Backend returns a running service, or else a reader of the targets themselves. done frees
@@ -55,16 +57,8 @@ func OrOffline(err error) error {
 
 // serves reports whether the service that answered runs the links that are asked for: another one may listen there.
 func serves(links []api.Link, cfg *config.Config, only string) bool {
-	have := make(map[string]bool)
-	for _, l := range links {
-		have[l.Name] = true
-	}
-	for _, l := range cfg.Links {
-		if (only == "" || l.Name == only) && !have[l.Name] {
-			return false
-		}
-	}
-	return true
+	have := xslices.Set(links, func(l api.Link) string { return l.Name })
+	return !slices.ContainsFunc(cfg.Links, func(l config.Link) bool { return (only == "" || l.Name == only) && !have[l.Name] })
 }
 
 // Service returns a client of the running service: the one that --server names, else the one that the configuration

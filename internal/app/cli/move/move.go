@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"lockstep/checkpoint"
@@ -11,6 +13,7 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
@@ -124,4 +127,10 @@ func (m *Mover) Steps() []model.OrderStep {
 		out[i] = model.OrderStep{Subject: v.Group + " " + v.Key.String(), Refused: v.Refused, Done: v.Done, Error: v.Error}
 	}
 	return out
+}
+
+// GroupsOf reads the groups that the targets name.
+func GroupsOf(ctx context.Context, c *kafka.Cluster, targets []reset.Target) checkpoint.Picture {
+	names := xslices.Set(targets, func(t reset.Target) string { return t.Group })
+	return reset.Cluster{C: c}.Reread(ctx, slices.Sorted(maps.Keys(names)))
 }

@@ -18,6 +18,7 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 )
@@ -97,25 +98,15 @@ func (a *app) importOffsets(cmd *cobra.Command, c *changeFlags, f *offsetsFlags,
 				return nil, checkpoint.Picture{}, err
 			}
 			file = reset.File{} // frees the memory; the plan is made only once
-			targets, groups, err := fileTargets(ctx, m, ps)
+			targets := xslices.Map(ps, reset.Position.Target)
 			for i := range targets {
 				if !from.translate {
 					targets[i].Kind = reset.Exactly // another offset is another record
 				}
 			}
-			return targets, groups, err
+			return targets, move.GroupsOf(ctx, m.Cluster, targets), nil
 		}
 	})
-}
-
-func fileTargets(ctx context.Context, m *move.Mover, ps []reset.Position) ([]reset.Target, checkpoint.Picture, error) {
-	names := make(map[string]bool)
-	out := make([]reset.Target, len(ps))
-	for i, p := range ps {
-		out[i] = p.Target()
-		names[p.Group] = true
-	}
-	return out, reset.Cluster{C: m.Cluster}.Reread(ctx, command.SortedKeys(names)), nil
 }
 
 // translationNote says where a translation is not the very record.

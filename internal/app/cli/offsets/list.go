@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/cli/move"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -187,10 +188,7 @@ func (l *lister) lookAt(ctx context.Context, side string) error {
 	if err != nil {
 		return err
 	}
-	keys := make([]checkpoint.Key, len(l.keys))
-	for i, k := range l.keys {
-		keys[i] = l.key(side, k)
-	}
+	keys := xslices.Map(l.keys, func(k checkpoint.Key) checkpoint.Key { return l.key(side, k) })
 	o := oneSide{cluster: c.Name(), logs: reset.Logs(ctx, c, keys, time.Time{})}
 	if len(l.groups) > 0 {
 		names, err := l.groupsOn(side)

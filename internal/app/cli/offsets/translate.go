@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/xslices"
 )
 
 // TranslateCommand returns lockstep translate.
@@ -67,18 +68,8 @@ func (q translateQuery) ofGroups() bool { return q.all || len(q.groups) > 0 }
 
 // check refuses a command line that asks for nothing, or in more than one way.
 func (q translateQuery) check(cmd *cobra.Command, output string) error {
-	one := 0
-	for _, name := range []string{"topic", "partition", "offset"} {
-		if cmd.Flags().Changed(name) {
-			one++
-		}
-	}
-	ways := 0
-	for _, way := range []bool{one > 0, len(q.groups) > 0, q.all, q.stdin} {
-		if way {
-			ways++
-		}
-	}
+	one := xslices.Count([]string{"topic", "partition", "offset"}, cmd.Flags().Changed)
+	ways := xslices.Count([]bool{one > 0, len(q.groups) > 0, q.all, q.stdin}, func(given bool) bool { return given })
 	switch {
 	case ways > 1:
 		return ui.Usage(errors.New("--topic (with --partition and --offset), --group, --all-groups and --stdin exclude each other"))

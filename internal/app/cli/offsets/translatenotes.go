@@ -2,6 +2,7 @@ package offsets
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,8 +15,8 @@ import (
 // ages says as of when the groups stood there, in a line for each way it is known.
 func (t translation) ages() (out []string) {
 	type span struct {
-		groups   map[string]bool
-		from, to time.Time
+		groups map[string]bool
+		times  []time.Time
 	}
 	ways := make(map[string]*span)
 	for _, o := range t.offsets {
@@ -24,32 +25,19 @@ func (t translation) ages() (out []string) {
 		}
 		s, ok := ways[o.PositionFrom]
 		if !ok {
-			s = &span{make(map[string]bool), *o.AsOf, *o.AsOf}
+			s = &span{groups: make(map[string]bool)}
 			ways[o.PositionFrom] = s
 		}
 		s.groups[o.Group] = true
-		s.from, s.to = earlier(s.from, *o.AsOf), later(s.to, *o.AsOf)
+		s.times = append(s.times, *o.AsOf)
 	}
 	for _, way := range []string{api.FromService, api.FromCluster, api.FromStateTopic} {
 		if s, ok := ways[way]; ok {
-			out = append(out, fmt.Sprintf("committed offsets of %s as of %s, %s", phrase.GroupedCount(int64(len(s.groups)), "group"), between(s.from, s.to), toldBy(way, t.query.reverse)))
+			from, to := slices.MinFunc(s.times, time.Time.Compare), slices.MaxFunc(s.times, time.Time.Compare)
+			out = append(out, fmt.Sprintf("committed offsets of %s as of %s, %s", phrase.GroupedCount(int64(len(s.groups)), "group"), between(from, to), toldBy(way, t.query.reverse)))
 		}
 	}
 	return out
-}
-
-func earlier(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }
 
 // between prints a time, or from when to when.

@@ -13,8 +13,9 @@ import (
 	"lockstep/api"
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
-	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/cli/move"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/statelog"
 	"lockstep/internal/when"
@@ -101,11 +102,7 @@ func (a *app) undo(cmd *cobra.Command, c *changeFlags, s *sides, id string) erro
 	m.Does, m.Undoes = fmt.Sprintf("undo %s (%s)", k.ID, k.Does), &k
 	m.Targets = func(ctx context.Context) ([]reset.Target, checkpoint.Picture, error) {
 		targets := k.Targets()
-		names := make(map[string]bool)
-		for _, t := range targets {
-			names[t.Group] = true
-		}
-		return targets, reset.Cluster{C: m.Cluster}.Reread(ctx, command.SortedKeys(names)), nil
+		return targets, move.GroupsOf(ctx, m.Cluster, targets), nil
 	}
 	return a.move(cmd, c, m)
 }
@@ -142,10 +139,7 @@ func (a *app) listKept(ctx context.Context, s *sides) error {
 		if !k.Whole {
 			continue
 		}
-		groups := make(map[string]bool)
-		for _, p := range k.Positions {
-			groups[p.Group] = true
-		}
+		groups := xslices.Set(k.Positions, func(p reset.KeptPosition) string { return p.Group })
 		out.Changes = append(out.Changes, keptJSON{k.ID, k.At, k.By, k.Reason, k.Does, k.Cluster, len(groups), len(k.Positions)})
 		does := k.Does
 		if k.Reason != "" {

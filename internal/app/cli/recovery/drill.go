@@ -54,7 +54,7 @@ Exit codes: 0 all checks passed; 1 a check failed; 5 a check has warnings or cou
 			case timeout < time.Second:
 				return ui.Usage(fmt.Errorf("--timeout %v: want a second or more", timeout))
 			}
-			cfg, err := a.drillConfig(cmd, command.Link(cmd))
+			cfg, err := a.DirectLink(cmd, "drill")
 			if err != nil {
 				return err
 			}
@@ -70,24 +70,6 @@ Exit codes: 0 all checks passed; 1 a check failed; 5 a check has warnings or cou
 	f.Uint32Var(&o.Seed, "seed", 0, "repeat an earlier drill's sample (default: random)")
 	f.DurationVar(&timeout, "timeout", standby.DrillTimeout, "how long the drill may take")
 	return a.OneLink(cmd)
-}
-
-// drillConfig reads the configuration for a command about a link's drills.
-func (a *app) drillConfig(cmd *cobra.Command, link string) (*config.Config, error) {
-	if err := a.CheckOutput("table", "json"); err != nil {
-		return nil, err
-	}
-	if a.Server != "" {
-		return nil, ui.Usage(errors.New("drill connects to the clusters directly, not through a service: name the configuration with -c instead of --server"))
-	}
-	cfg, err := a.Load(cmd)
-	if err != nil {
-		return nil, err
-	}
-	if _, ok := cfg.Link(link); !ok && link != "" {
-		return nil, ui.Usage(fmt.Errorf("the configuration has no link %q", link))
-	}
-	return cfg, nil
 }
 
 func (a *app) drillRun(ctx context.Context, cfg *config.Config, link string, o drill.Options) error {

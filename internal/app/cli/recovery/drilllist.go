@@ -24,12 +24,11 @@ func (a *app) drillListCommand() *cobra.Command {
 		Short:   "List the latest drills",
 		Example: `  lockstep drill list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			only := command.Link(cmd)
-			cfg, err := a.drillConfig(cmd, only)
+			cfg, err := a.DirectLink(cmd, "drill")
 			if err != nil {
 				return err
 			}
-			return a.drillList(cmd.Context(), cfg, only)
+			return a.drillList(cmd.Context(), cfg, command.Link(cmd))
 		},
 	})
 }
@@ -42,7 +41,7 @@ func (a *app) drillShowCommand() *cobra.Command {
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			link := command.Link(cmd)
-			cfg, err := a.drillConfig(cmd, link)
+			cfg, err := a.DirectLink(cmd, "drill")
 			if err != nil {
 				return err
 			}

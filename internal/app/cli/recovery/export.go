@@ -52,11 +52,7 @@ It gets the file out of a container, where kubectl cp fails because the image ha
 			if dir != "" {
 				dirs = []string{dir}
 			}
-			return a.withRunner(cmd, standby.RunOptions{}, func(d api.FailoverKeeper) error {
-				runs, err := d.FailoverRuns(cmd.Context(), command.Link(cmd))
-				if err != nil {
-					return err
-				}
+			return a.withRuns(cmd, func(_ api.FailoverKeeper, runs []model.FailoverRun) error {
 				return a.printExport(command.Link(cmd), runs, dirs)
 			})
 		},

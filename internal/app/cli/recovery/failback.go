@@ -58,44 +58,37 @@ func (a *app) failbackPlanCommand() *cobra.Command {
 
 func (a *app) failbackRunCommand() *cobra.Command {
 	var c failoverConsent
-	cmd := &cobra.Command{
+	cmd := a.running(&c, &cobra.Command{
 		Use:   "run [LINK]",
 		Short: "Make the old source the standby",
 		Long: `Print the plan, prompt, and fail back. Exit codes: 0 done; 3 not possible now; 5 done except for
 what is named, which lockstep failback resume finishes.`,
 		Example: `  lockstep failback run dr --tail forward
   lockstep failback run dr --topics orders,payments`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.failOver(cmd, command.Link(cmd), c) },
-	}
-	c.add(cmd)
+	})
 	addExport(cmd, &c.RunOptions)
 	addFailbackOptions(cmd, &c.req.Options)
-	return a.OneLink(cmd)
+	return cmd
 }
 
 func (a *app) failbackResumeCommand() *cobra.Command {
 	c := failoverConsent{req: api.FailoverRequest{Resume: true}}
-	cmd := &cobra.Command{
+	cmd := a.running(&c, &cobra.Command{
 		Use:     "resume [LINK]",
 		Short:   "Resume an interrupted or incomplete failback",
 		Example: `  lockstep failback resume dr`,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.failOver(cmd, command.Link(cmd), c) },
-	}
-	c.add(cmd)
+	})
 	addExport(cmd, &c.RunOptions)
-	return a.OneLink(cmd)
+	return cmd
 }
 
 func (a *app) failbackAbortCommand() *cobra.Command {
 	c := failoverConsent{req: api.FailoverRequest{Abort: true}, RunOptions: standby.RunOptions{Kind: model.KindFailback}}
-	cmd := &cobra.Command{
+	return a.running(&c, &cobra.Command{
 		Use:     "abort [LINK]",
 		Short:   "Undo a failback that has not changed any records yet",
 		Example: `  lockstep failback abort dr`,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.failOver(cmd, command.Link(cmd), c) },
-	}
-	c.add(cmd)
-	return a.OneLink(cmd)
+	})
 }
 
 func (a *app) failbackStatusCommand() *cobra.Command {
@@ -104,11 +97,7 @@ func (a *app) failbackStatusCommand() *cobra.Command {
 		Short:   "Show the steps of a link's latest failback",
 		Example: `  lockstep failback status dr`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withRunner(cmd, standby.RunOptions{}, func(d api.FailoverKeeper) error {
-				runs, err := d.FailoverRuns(cmd.Context(), command.Link(cmd))
-				if err != nil {
-					return err
-				}
+			return a.withRuns(cmd, func(_ api.FailoverKeeper, runs []model.FailoverRun) error {
 				for _, r := range runs {
 					if r.Plan.Kind == model.KindFailback {
 						return a.showFailoverRun(r)

@@ -49,6 +49,17 @@ func (a *app) withRunner(cmd *cobra.Command, of standby.RunOptions, do func(api.
 	return explainTarget(a.Stderr, do(d))
 }
 
+// withRuns calls do with the runs of the command's link, newest first.
+func (a *app) withRuns(cmd *cobra.Command, do func(api.FailoverKeeper, []model.FailoverRun) error) error {
+	return a.withRunner(cmd, standby.RunOptions{}, func(d api.FailoverKeeper) error {
+		runs, err := d.FailoverRuns(cmd.Context(), command.Link(cmd))
+		if err != nil {
+			return err
+		}
+		return do(d, runs)
+	})
+}
+
 // topicsGiven refuses --topics of a script whose variable is empty: it is not to mean the whole link.
 func topicsGiven(cmd *cobra.Command, o model.FailoverOptions) error {
 	if f := cmd.Flags().Lookup("topics"); f != nil && f.Changed && strings.TrimSpace(strings.Join(o.Topics, "")) == "" {
@@ -102,15 +113,18 @@ type failoverConsent struct {
 	req api.FailoverRequest
 }
 
-func (c *failoverConsent) add(cmd *cobra.Command) {
+// running makes cmd execute the run that c describes, and adds the flags that all runs have.
+func (a *app) running(c *failoverConsent, cmd *cobra.Command) *cobra.Command {
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return a.failOver(cmd, command.Link(cmd), *c) }
 	c.Timeout = time.Hour
 	c.AddFlags(cmd)
 	cmd.Flags().BoolVar(&c.req.TakeOver, "take-over", false, "take the run from another machine, even if that one is alive")
+	return a.OneLink(cmd)
 }
 
 func (a *app) failoverRunCommand() *cobra.Command {
 	var c failoverConsent
-	cmd := &cobra.Command{
+	cmd := a.running(&c, &cobra.Command{
 		Use:   "run [LINK]",
 		Short: "Fail over to the target",
 		Long: `Print the plan, prompt, and fail over. Exit codes: 0 done; 3 not safe (--force overrides that);
@@ -118,42 +132,28 @@ func (a *app) failoverRunCommand() *cobra.Command {
 that exceeds --timeout can be resumed too.`,
 		Example: `  lockstep failover run dr --reason "primary is down"
   lockstep failover run dr --planned --quiet 30s`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.failOver(cmd, command.Link(cmd), c) },
-	}
-	c.add(cmd)
+	})
 	addFailoverOptions(cmd, &c.req.Options)
 	cmd.Flags().BoolVar(&c.req.Force, "force", false, "fail over even if the plan is not safe")
-	return a.OneLink(cmd)
+	return cmd
 }
 
 func (a *app) failoverResumeCommand() *cobra.Command {
-	var c failoverConsent
-	cmd := &cobra.Command{
+	c := failoverConsent{req: api.FailoverRequest{Resume: true}}
+	return a.running(&c, &cobra.Command{
 		Use:     "resume [LINK]",
 		Short:   "Resume an interrupted or incomplete failover",
 		Example: `  lockstep failover resume dr`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c.req.Resume = true
-			return a.failOver(cmd, command.Link(cmd), c)
-		},
-	}
-	c.add(cmd)
-	return a.OneLink(cmd)
+	})
 }
 
 func (a *app) failoverAbortCommand() *cobra.Command {
-	var c failoverConsent
-	cmd := &cobra.Command{
+	c := failoverConsent{req: api.FailoverRequest{Abort: true}}
+	return a.running(&c, &cobra.Command{
 		Use:     "abort [LINK]",
 		Short:   "Undo a failover that has not reached its seal step",
 		Example: `  lockstep failover abort dr`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c.req.Abort = true
-			return a.failOver(cmd, command.Link(cmd), c)
-		},
-	}
-	c.add(cmd)
-	return a.OneLink(cmd)
+	})
 }
 
 // failOver shows the plan, prompts, executes the run while it reports each step, and prints the result.
@@ -347,11 +347,7 @@ func (a *app) failoverListCommand() *cobra.Command {
 		Short:   "List the failovers and failbacks of a link",
 		Example: `  lockstep failover list dr`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withRunner(cmd, standby.RunOptions{}, func(d api.FailoverKeeper) error {
-				runs, err := d.FailoverRuns(cmd.Context(), command.Link(cmd))
-				if err != nil {
-					return err
-				}
+			return a.withRuns(cmd, func(_ api.FailoverKeeper, runs []model.FailoverRun) error {
 				t := &ui.Table{Head: []string{"RUN", "KIND", "STATE", "BEGAN", "TOOK", "BY", "REASON"}}
 				for _, r := range runs {
 					t.Add(r.ID, string(r.Plan.Kind), string(r.State), r.Began.UTC().Format(time.RFC3339), tookText(r.Began, r.Ended), r.By, r.Reason)
@@ -375,11 +371,7 @@ func (a *app) failoverStatusCommand() *cobra.Command {
 		Short:   "Show a run's steps, its losses and writes to the old source",
 		Example: `  lockstep failover status dr`, Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withRunner(cmd, standby.RunOptions{}, func(d api.FailoverKeeper) error {
-				runs, err := d.FailoverRuns(cmd.Context(), command.Link(cmd))
-				if err != nil {
-					return err
-				}
+			return a.withRuns(cmd, func(d api.FailoverKeeper, runs []model.FailoverRun) error {
 				run, err := chosenRun(runs, command.Link(cmd), args)
 				if err != nil {
 					return err

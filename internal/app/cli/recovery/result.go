@@ -10,6 +10,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -157,12 +158,7 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 }
 
 func runSummary(run model.FailoverRun) string {
-	done := 0
-	for _, s := range run.Plan.Steps {
-		if s.State == model.RunDone || s.State == model.RunSkipped {
-			done++
-		}
-	}
+	done := xslices.Count(run.Plan.Steps, func(s model.FailoverStep) bool { return s.State == model.RunDone || s.State == model.RunSkipped })
 	text := fmt.Sprintf("%s of link %s: %s, %d of %d steps", run.Plan.Kind, run.Plan.Link, run.State, done, len(run.Plan.Steps))
 	if !run.Ended.IsZero() {
 		text += " in " + tookText(run.Began, run.Ended)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 )
 
 //go:embed lockstep.yaml.in
@@ -51,10 +52,7 @@ func (o *options) render(file string) ([]byte, error) {
 
 // list returns a YAML list. YAML's double quotes have all of Go's escapes.
 func list(items []string) string {
-	quoted := make([]string, len(items))
-	for i, item := range items {
-		quoted[i] = strconv.Quote(item)
-	}
+	quoted := xslices.Map(items, strconv.Quote)
 	return "[" + strings.Join(quoted, ", ") + "]"
 }
 

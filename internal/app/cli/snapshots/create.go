@@ -20,15 +20,7 @@ func (a *app) snapshotCreateCommand() *cobra.Command {
 		Long: `Take a snapshot of the clusters in snapshots.clusters, or of those that --cluster names. What
 cannot be read is reported, and the rest is stored.`,
 		Example: `  lockstep snapshot create --cluster primary --reason "before the upgrade"`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := a.CheckOutput("table", "json", "csv"); err != nil {
-				return err
-			}
-			v, err := a.archive(cmd)
-			if err != nil {
-				return err
-			}
-			defer v.close()
+		RunE: a.withArchive(func(cmd *cobra.Command, v *archive, _ []string) error {
 			if len(clusters) == 0 {
 				clusters = v.Config.SnapshotClusters()
 			}
@@ -38,7 +30,7 @@ cannot be read is reported, and the rest is stored.`,
 				}
 			}
 			return a.createSnapshots(cmd.Context(), v, clusters, reason)
-		},
+		}),
 	}
 	cmd.Flags().StringArrayVar(&clusters, "cluster", nil, "cluster of the configuration; may be repeated")
 	cmd.Flags().StringVar(&reason, "reason", "", "note to store in the snapshot")

@@ -16,6 +16,7 @@ import (
 	"lockstep/internal/app/cli/move"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/when"
 	"lockstep/snapshot"
@@ -61,10 +62,7 @@ are not a difference.`,
 }
 
 func partNames(ps []snapshot.Part) string {
-	out := make([]string, len(ps))
-	for i, p := range ps {
-		out[i] = string(p)
-	}
+	out := xslices.Map(ps, func(p snapshot.Part) string { return string(p) })
 	return strings.Join(out, ", ")
 }
 

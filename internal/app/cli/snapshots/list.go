@@ -8,15 +8,7 @@ func (a *app) snapshotListCommand() *cobra.Command {
 		Use:     "list",
 		Short:   "List snapshots, newest first",
 		Example: `  lockstep snapshot list --cluster primary`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := a.CheckOutput("table", "json", "csv"); err != nil {
-				return err
-			}
-			v, err := a.archive(cmd)
-			if err != nil {
-				return err
-			}
-			defer v.close()
+		RunE: a.withArchive(func(cmd *cobra.Command, v *archive, _ []string) error {
 			es, err := v.list(cmd.Context(), cluster)
 			if err != nil {
 				return err
@@ -32,7 +24,7 @@ func (a *app) snapshotListCommand() *cobra.Command {
 				all[i].Cluster, all[i].TakenAt = e.Cluster, e.TakenAt
 			}
 			return a.printSnapshots(all)
-		},
+		}),
 	}
 	cmd.Flags().StringVar(&cluster, "cluster", "", "only those of one cluster")
 	return cmd

@@ -10,7 +10,6 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
-	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/cli/move"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/kafka"
@@ -154,9 +153,5 @@ func presently(ctx context.Context, c *kafka.Cluster, s *snapshot.Snapshot, targ
 		}
 	}
 	s.Refuse(targets, ids)
-	names := make(map[string]bool)
-	for _, t := range targets {
-		names[t.Group] = true
-	}
-	return targets, reset.Cluster{C: c}.Reread(ctx, command.SortedKeys(names)), nil
+	return targets, move.GroupsOf(ctx, c, targets), nil
 }

@@ -45,17 +45,9 @@ them. lockstep offsets import reads both.`,
 		Example:           `  lockstep snapshot show 20260131-080000.000-primary --group billing`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: a.completeSnapshots,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.CheckOutput("table", "json", "csv"); err != nil {
-				return err
-			}
-			v, err := a.archive(cmd)
-			if err != nil {
-				return err
-			}
-			defer v.close()
+		RunE: a.withArchive(func(cmd *cobra.Command, v *archive, args []string) error {
 			return a.showSnapshot(cmd.Context(), v, args[0], &f)
-		},
+		}),
 	}
 	f.add(cmd)
 	return cmd

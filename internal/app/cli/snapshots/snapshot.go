@@ -46,14 +46,26 @@ type archive struct {
 
 // archive reads the configuration. The caller closes it.
 func (a *app) archive(cmd *cobra.Command) (*archive, error) {
-	if a.Server != "" {
-		return nil, ui.Usage(errors.New("snapshot connects to the clusters directly, not through a service: name the configuration with -c instead of --server"))
-	}
-	cfg, err := a.Load(cmd)
+	cfg, err := a.Direct(cmd, "snapshot")
 	if err != nil {
 		return nil, err
 	}
 	return &archive{Clusters: standby.NewClusters(cfg, command.NewLogger(a.Stderr, config.Log{Level: "error"}))}, nil
+}
+
+// withArchive returns the RunE of a command that works on the archive, and prints in any format.
+func (a *app) withArchive(run func(cmd *cobra.Command, v *archive, args []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		if err := a.CheckOutput("table", "json", "csv"); err != nil {
+			return err
+		}
+		v, err := a.archive(cmd)
+		if err != nil {
+			return err
+		}
+		defer v.close()
+		return run(cmd, v, args)
+	}
 }
 
 func (v *archive) close() {

@@ -23,6 +23,7 @@ import (
 	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/waiting"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -216,9 +217,5 @@ func (c clusters) drills(ctx context.Context, link string) ([]api.DrillReport, e
 		return nil, err
 	}
 	all := state.Drills.All()
-	reports := make([]api.DrillReport, min(len(all), latestDrills))
-	for i := range reports {
-		reports[i] = apiview.Drill(all[i])
-	}
-	return reports, nil
+	return xslices.Map(all[:min(len(all), latestDrills)], apiview.Drill), nil
 }

@@ -12,6 +12,7 @@ import (
 	"lockstep/api"
 	"lockstep/config"
 	"lockstep/failover"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -86,10 +87,7 @@ func redactLoadError(err error) error {
 	if !ok {
 		return err // none was named, or reading it was interrupted
 	}
-	var places []string
-	for _, f := range bad.Faults {
-		places = append(places, redactFault(f.Place.String()+": "+f.Key))
-	}
+	places := xslices.Map(bad.Faults, func(f config.Fault) string { return redactFault(f.Place.String() + ": " + f.Key) })
 	return fmt.Errorf("it cannot be read or has errors, which lockstep validate prints: %s", strings.Join(places, "; "))
 }
 

@@ -10,6 +10,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/statelog"
 	"lockstep/topicsync"
@@ -109,10 +110,7 @@ func (c *mirrorCheck) creationErrors(results []topicsync.Result) {
 		byCause[cause.Error()] = append(byCause[cause.Error()], r)
 	}
 	for _, cause := range command.SortedKeys(byCause) {
-		first, others := byCause[cause][0], []string(nil)
-		for _, r := range byCause[cause][1:] {
-			others = append(others, r.Topic)
-		}
+		first, others := byCause[cause][0], xslices.Map(byCause[cause][1:], func(r topicsync.Result) string { return r.Topic })
 		result, detail, remedy := resultWarning, "not checked: "+first.Err.Error(), ""
 		if e, ok := errors.AsType[*topicsync.TopicError](first.Err); ok && e.Hint != "" {
 			plain := *e

@@ -7,6 +7,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -29,10 +30,7 @@ func (v *validator) keys(ctx context.Context, l config.Link, check KeyCheck) {
 	if len(topics) == 0 {
 		return
 	}
-	patterns := make([]string, len(topics))
-	for i, topic := range topics {
-		patterns[i] = "'" + regexp.QuoteMeta(topic) + "'"
-	}
+	patterns := xslices.Map(topics, func(topic string) string { return "'" + regexp.QuoteMeta(topic) + "'" })
 	v.add(what, resultWarning, "records with masked keys stay in the source's partitions, so a join that repartitions misses most of its pairs, "+
 		"and staging's producers write a key to another partition: "+phrase.List(topics),
 		"if applications join or write to them, add to the link's repartition: ["+strings.Join(patterns, ", ")+"]; lockstep runbook staging#joins says what that costs")

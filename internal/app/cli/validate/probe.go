@@ -10,6 +10,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/replicator/probe"
 )
@@ -37,10 +38,7 @@ func (a *app) probeTargets(ctx context.Context, cfg *config.Config) ([]probe.Rep
 }
 
 func targetsOf(cfg *config.Config) []string {
-	names := make(map[string]bool)
-	for _, l := range cfg.Links {
-		names[l.Target] = true
-	}
+	names := xslices.Set(cfg.Links, func(l config.Link) string { return l.Target })
 	return command.SortedKeys(names)
 }
 
@@ -80,11 +78,8 @@ func factTable(r probe.Report) *ui.Table {
 	t := &ui.Table{Head: []string{"FACT", "RESULT", "DETAIL"}}
 	for _, f := range r.Facts {
 		detail := f.Detail
-		if f.Result != probe.OK {
+		if f.Result != probe.OK && f.Result != probe.NotTried {
 			detail = "see below"
-			if f.Result == probe.NotTried {
-				detail = f.Detail
-			}
 		}
 		t.Add(f.Name, f.Result, detail)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 )
 
 func writeRow(w io.Writer, result, text string) {
@@ -66,13 +67,8 @@ func (a *app) conclude(r report, err error) error {
 	return nil
 }
 
-func countResults(found []finding, result string) (n int) {
-	for _, f := range found {
-		if f.Result == result {
-			n++
-		}
-	}
-	return n
+func countResults(found []finding, result string) int {
+	return xslices.Count(found, func(f finding) bool { return f.Result == result })
 }
 
 func failedChecks(found []finding) error {

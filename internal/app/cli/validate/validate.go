@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -406,10 +405,7 @@ func (v *validator) stateTopic(ctx context.Context, l config.Link) (usable bool)
 func (v *validator) collisions() {
 	topics := make(map[string][]string)
 	for name, m := range v.metas {
-		for t := range m.Topics {
-			topics[name] = append(topics[name], t)
-		}
-		slices.Sort(topics[name])
+		topics[name] = command.SortedKeys(m.Topics)
 	}
 	for _, c := range config.Collisions(v.cfg.Links, topics) {
 		v.add("topic names", resultFailed, c.String(), "")

@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/verify"
 )
@@ -69,10 +70,7 @@ func store(ctx context.Context, results *verify.Results, recorder *verify.Record
 	if err := recorder.Store(ctx, r); err != nil {
 		return fmt.Sprintf("warning: the result is not stored, so status and the failover verdict do not show it: %v\n", withACL(err))
 	}
-	topics := make(map[string]bool)
-	for _, l := range r.Lanes {
-		topics[l.Topic] = true
-	}
+	topics := xslices.Set(r.Lanes, func(l verify.Lane) string { return l.Topic })
 	s := results.Summary(func(topic string) bool { return topics[topic] })
 	if s.Acknowledged > 0 {
 		lines = fmt.Sprintf("acknowledged earlier: %s\n", phrase.GroupedCount(s.Acknowledged, "differing record"))

@@ -69,7 +69,7 @@ range to compare.`,
 			if err = cmp.Or(err, given.checkAcknowledge(cmd.Flags().Changed)); err != nil {
 				return ui.Usage(err)
 			}
-			cfg, err := a.config(cmd, command.Link(cmd))
+			cfg, err := a.DirectLink(cmd, "verify")
 			if err != nil {
 				return err
 			}
@@ -146,23 +146,6 @@ func parseSize(text string) (int64, error) {
 		err = errors.New("want more than 0; without the flag there is no limit")
 	}
 	return n, err
-}
-
-func (a *app) config(cmd *cobra.Command, link string) (*config.Config, error) {
-	if err := a.CheckOutput("table", "json"); err != nil {
-		return nil, err
-	}
-	if a.Server != "" {
-		return nil, ui.Usage(errors.New("verify connects to the clusters directly, not through a service: name the configuration with -c instead of --server"))
-	}
-	cfg, err := a.Load(cmd)
-	if err != nil {
-		return nil, err
-	}
-	if _, ok := cfg.Link(link); !ok {
-		return nil, ui.Usage(fmt.Errorf("the configuration has no link %q", link))
-	}
-	return cfg, nil
 }
 
 // answer is a report as JSON.
