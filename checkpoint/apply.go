@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/internal/base/parallel"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -137,10 +138,7 @@ func (a *applier) commitAll(ctx context.Context, writes map[string][]*Row) {
 			r.settle(refusal(err, *r))
 		}
 	}
-	byBroker := map[int32][]string{}
-	for _, group := range slices.Sorted(maps.Keys(at)) {
-		byBroker[at[group]] = append(byBroker[at[group]], group)
-	}
+	byBroker := xslices.Group(slices.Sorted(maps.Keys(at)), func(group string) int32 { return at[group] })
 	limit := max(1, commitsInFlight/max(1, len(byBroker)))
 	a.c.EachBroker(ctx, slices.Collect(maps.Keys(byBroker)), 0, func(ctx context.Context, broker int32, heard func()) {
 		groups := byBroker[broker]

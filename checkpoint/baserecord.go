@@ -84,7 +84,7 @@ func encodeBases(group string, s slice, of map[int32]Base) statelog.Entry {
 		v.Parts = append(v.Parts, partOf(p, b))
 	}
 	slices.SortFunc(v.Parts, func(a, b basePart) int { return int(a.Partition) - int(b.Partition) })
-	e.Value = encode(v)
+	e.Value = statelog.Marshal(v)
 	return e
 }
 

@@ -47,7 +47,7 @@ func encodeMoment(t subjectTopic, m moment) statelog.Entry {
 		}
 	}
 	e := momentEntry(t, m.slot)
-	e.Value = encode(v)
+	e.Value = statelog.Marshal(v)
 	return e
 }
 

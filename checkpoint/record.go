@@ -1,11 +1,6 @@
 package checkpoint
 
-import (
-	"encoding/json"
-	"fmt"
-
-	"lockstep/internal/statelog"
-)
+import "lockstep/internal/statelog"
 
 // The first parts of keys in the state topic. What is stored of a group is one record for each of its topics, or several
 // for a topic of very many partitions, so that a group with very many positions does not outgrow a record.
@@ -20,12 +15,3 @@ const recordVersion = 1
 
 // partitionOf returns the partition of the state topic that holds all about a group.
 func partitionOf(group string) int32 { return statelog.PartitionOf(group, 0) }
-
-// encode encodes a value of this package; they all can be.
-func encode(v any) []byte {
-	b, err := json.Marshal(v)
-	if err != nil {
-		panic(fmt.Sprintf("encode %T: %v", v, err))
-	}
-	return b
-}

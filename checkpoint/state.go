@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -61,10 +62,8 @@ func States() []State {
 func (s State) Compare(o State) int { return cmp.Compare(rank(s), rank(o)) }
 
 func rank(s State) int {
-	for i, t := range States() {
-		if s == t {
-			return i
-		}
+	if i := slices.Index(States(), s); i >= 0 {
+		return i
 	}
 	return len(States())
 }

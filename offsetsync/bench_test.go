@@ -16,7 +16,7 @@ func manyLanes(n int) (openings, cursors []statelog.Entry) {
 		o := Opening{Lane: l, N: 1, Nonce: id.nonce, Identity: theIdentity, Term: model.Term{N: 1, PID: 7, Owner: "c1f0"}}
 		openings = append(openings, statelog.Entry{Key: openingKey(l, kindOpening, id), Value: encodeOpening(o)})
 		c := cursorValue{V: recordVersion, Cursor: at(1000, 1000, 1000)}
-		cursors = append(cursors, statelog.Entry{Key: openingKey(l, kindCursor, id), Value: encodeJSON(c)})
+		cursors = append(cursors, statelog.Entry{Key: openingKey(l, kindCursor, id), Value: statelog.Marshal(c)})
 	}
 	return openings, cursors
 }

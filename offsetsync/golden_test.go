@@ -63,9 +63,9 @@ func goldenEntries(t *testing.T) map[string]statelog.Entry {
 		"opening_provisional":  s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(provisional)),
 		"opening":              s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(o)),
 		"opening_prior":        s.laneEntry(theLane, openingKey(theLane, kindOpening, openingID{o.N, o.Nonce}), encodeOpening(turned)),
-		"trim":                 s.laneEntry(theLane, openingKey(theLane, kindTrim, openingID{o.N, o.Nonce}), encodeJSON(trimValue{V: recordVersion, PlanN: 900, LandN: 12, Dst: 10_000})),
+		"trim":                 s.laneEntry(theLane, openingKey(theLane, kindTrim, openingID{o.N, o.Nonce}), statelog.Marshal(trimValue{V: recordVersion, PlanN: 900, LandN: 12, Dst: 10_000})),
 		"trim_behind": s.laneEntry(theLane, openingKey(theLane, kindTrim, openingID{o.N, o.Nonce}),
-			encodeJSON(trimValue{V: recordVersion, PlanN: 900, LandN: 12, Dst: 12_340, Behind: &behind})),
+			statelog.Marshal(trimValue{V: recordVersion, PlanN: 900, LandN: 12, Dst: 12_340, Behind: &behind})),
 	}
 	add := func(name string, err error) {
 		t.Helper()

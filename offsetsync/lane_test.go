@@ -19,7 +19,7 @@ func openingRecord(n uint64, nonce, prev string, origin model.Cursor, closed *Cl
 
 func cursorRecord(n uint64, nonce string, c model.Cursor, planN, landN int64) statelog.Entry {
 	v := cursorValue{V: recordVersion, Cursor: c, PlanN: planN, LandN: landN}
-	return statelog.Entry{Key: openingKey(theLane, kindCursor, openingID{n, nonce}), Value: encodeJSON(v)}
+	return statelog.Entry{Key: openingKey(theLane, kindCursor, openingID{n, nonce}), Value: statelog.Marshal(v)}
 }
 
 func segmentRecord(kind string, n uint64, nonce string, pts ...point) statelog.Entry {
@@ -320,7 +320,7 @@ func TestStore_TrimTellsBehindWhichRecordNothingWasCopied(t *testing.T) {
 func TestLane_GapIsNeverForgotten(t *testing.T) {
 	t.Parallel()
 	g := model.Gap{Lane: theLane, From: 5, To: 9, Reason: "retention", At: goldenTime}
-	e := statelog.Entry{Key: gapKey(g, "a.1"), Value: encodeJSON(gapValue{V: 1, To: 9, Reason: "retention", At: goldenTime})}
+	e := statelog.Entry{Key: gapKey(g, "a.1"), Value: statelog.Marshal(gapValue{V: 1, To: 9, Reason: "retention", At: goldenTime})}
 	again := e
 	again.Key = gapKey(g, "a.2")
 	v := replay([]statelog.Entry{e, again, tombstone(e)})

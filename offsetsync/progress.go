@@ -47,7 +47,7 @@ func (s *Store) plan(l model.Lane, w *writing, add PlanAdd) ([]statelog.Entry, e
 	}
 	out := s.segments(l, kindPlan, w, &w.plan)
 	if len(add.Epochs) > 0 {
-		out = append(out, s.laneEntry(l, openingKey(l, kindEpochs, w.id), encodeJSON(epochsValue{recordVersion, add.Epochs})))
+		out = append(out, s.laneEntry(l, openingKey(l, kindEpochs, w.id), statelog.Marshal(epochsValue{recordVersion, add.Epochs})))
 	}
 	return out, nil
 }
@@ -136,5 +136,5 @@ func (s *Store) save(w *writing, p Progress) ([]statelog.Entry, error) {
 	c := cursorValue{V: recordVersion, Cursor: p.Cursor, PlanN: w.plan.durable, LandN: w.land.total, Clean: p.Clean, Epochs: p.Epochs,
 		CaughtUp: millis(p.CaughtUp)}
 	out := s.segments(p.Lane, kindLand, w, &w.land)
-	return append(out, s.laneEntry(p.Lane, openingKey(p.Lane, kindCursor, w.id), encodeJSON(c))), nil
+	return append(out, s.laneEntry(p.Lane, openingKey(p.Lane, kindCursor, w.id), statelog.Marshal(c))), nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/internal/model"
+	"lockstep/internal/statelog"
 )
 
 // recordVersion is the version of all JSON values. Fields may be added in the same version when readers that do not know
@@ -103,15 +104,6 @@ type gapValue struct {
 	Records int64  `json:"records,omitempty"`
 }
 
-// encodeJSON encodes a value of this package; they all can be.
-func encodeJSON(v any) []byte {
-	b, err := json.Marshal(v)
-	if err != nil {
-		panic(fmt.Sprintf("encode %T: %v", v, err))
-	}
-	return b
-}
-
 // DecodeJSON decodes the value of a state record whose format version, its first field, is 1. Errors wrap [ErrMalformed], or
 // are a [*NewerFormatError]. It is also for packages that [View.Handle] serves.
 func DecodeJSON(key string, b []byte, v any) error {
@@ -154,7 +146,7 @@ func encodeOpening(o Opening) []byte {
 			v.Closed.Landings = encodePoints(landPoints(c.Landings))
 		}
 	}
-	return encodeJSON(v)
+	return statelog.Marshal(v)
 }
 
 func decodeOpening(key string, r laneRecord, b []byte) (Opening, error) {

@@ -182,7 +182,7 @@ func (s *Store) Gap(ctx context.Context, g model.Gap) error {
 		return &LaneError{g.Lane, fmt.Errorf("store gap: [%d, %d) is not a valid range", g.From, g.To)}
 	}
 	v := gapValue{V: recordVersion, To: g.To, Reason: g.Reason, At: g.At, DstFrom: g.DstFrom, DstTo: g.DstTo, Records: g.Records, Opening: s.openNumber(g.Lane)}
-	return s.put(ctx, s.laneEntry(g.Lane, gapKey(g, s.fresh()), encodeJSON(v)))
+	return s.put(ctx, s.laneEntry(g.Lane, gapKey(g, s.fresh()), statelog.Marshal(v)))
 }
 
 // openNumber returns the number under which this store has opened a lane, 0 if it has not.
@@ -244,11 +244,11 @@ func (s *Store) PutPause(ctx context.Context, p model.Pause) error {
 func (s *Store) PutSeal(ctx context.Context, seals ...Seal) error {
 	entries := make([]statelog.Entry, len(seals))
 	for i, x := range seals {
-		entries[i] = s.laneEntry(x.Lane, sealKey(x, s.nonce), encodeJSON(sealValue{recordVersion, x}))
+		entries[i] = s.laneEntry(x.Lane, sealKey(x, s.nonce), statelog.Marshal(sealValue{recordVersion, x}))
 	}
 	return s.put(ctx, entries...)
 }
 
 func (s *Store) putLink(ctx context.Context, key string, v any) error {
-	return s.put(ctx, statelog.Entry{Partition: statelog.LinkPartition, Key: key, Value: encodeJSON(v)})
+	return s.put(ctx, statelog.Entry{Partition: statelog.LinkPartition, Key: key, Value: statelog.Marshal(v)})
 }

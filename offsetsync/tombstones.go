@@ -48,7 +48,7 @@ func (s *Store) Backdate(ctx context.Context, caughtUp map[model.Lane]time.Time)
 			continue
 		}
 		c := cursorValue{V: recordVersion, Cursor: st.Cursor, CaughtUp: millis(at)}
-		entries = append(entries, s.laneEntry(l, openingKey(l, kindCursor, openingID{st.Opening.N, st.Opening.Nonce}), encodeJSON(c)))
+		entries = append(entries, s.laneEntry(l, openingKey(l, kindCursor, openingID{st.Opening.N, st.Opening.Nonce}), statelog.Marshal(c)))
 	}
 	if len(entries) == 0 {
 		return nil

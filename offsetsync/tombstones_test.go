@@ -11,7 +11,7 @@ import (
 
 func gapRecord(opening uint64, from int64, reason string) statelog.Entry {
 	return statelog.Entry{Key: gapKey(model.Gap{Lane: theLane, From: from}, itoa(int64(opening))),
-		Value: encodeJSON(gapValue{V: recordVersion, To: from + 1, Reason: reason, Opening: opening})}
+		Value: statelog.Marshal(gapValue{V: recordVersion, To: from + 1, Reason: reason, Opening: opening})}
 }
 
 func TestCurrentGaps_ExpiredTombstonesEndWithARebuild(t *testing.T) {

@@ -58,7 +58,7 @@ func (s *Store) trim(ctx context.Context, l model.Lane, w *writing, logStart int
 	if t.news {
 		// In front of the tombstones: a reader that misses segments looks for the reason.
 		v := trimValue{V: recordVersion, PlanN: t.planN, LandN: t.landN, Dst: logStart, Behind: &t.behind}
-		entries = append(entries, s.laneEntry(l, openingKey(l, kindTrim, w.id), encodeJSON(v)))
+		entries = append(entries, s.laneEntry(l, openingKey(l, kindTrim, w.id), statelog.Marshal(v)))
 	}
 	for _, key := range t.keys {
 		entries = append(entries, s.laneEntry(l, key, nil))

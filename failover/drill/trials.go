@@ -16,6 +16,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 )
 
@@ -102,11 +103,7 @@ func (s *Sides) Names(ctx context.Context) (topics, groups []string, err error) 
 		}
 	}
 	all, gerr := s.Target.GroupNames(ctx)
-	for _, g := range all {
-		if strings.HasPrefix(g, GroupPrefix) {
-			groups = append(groups, g)
-		}
-	}
+	groups = xslices.Filter(all, func(g string) bool { return strings.HasPrefix(g, GroupPrefix) })
 	slices.Sort(topics)
 	return topics, groups, errors.Join(err, gerr)
 }

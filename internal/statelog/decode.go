@@ -29,6 +29,15 @@ func Lenient[R any](e Entry) (*R, error) {
 	return record, nil
 }
 
+// Marshal returns a record as JSON. It panics if the record's type cannot be encoded.
+func Marshal(record any) []byte {
+	b, err := json.Marshal(record)
+	if err != nil {
+		panic(fmt.Sprintf("encode %T: %v", record, err))
+	}
+	return b
+}
+
 // Version is the format version of a JSON value, its field "v".
 type Version int
 

@@ -37,16 +37,12 @@ func Unfenced(ctx context.Context, c *kafka.Cluster, topics []string) ([]string,
 
 // Fence denies everybody to write to topics: a denial wins over whatever is allowed. Super users are not kept out.
 func Fence(ctx context.Context, c *kafka.Cluster, topics []string) error {
-	return fenced(c, errors.Join(create(ctx, c, fences(topics))...))
+	return fenced(c, errors.Join(create(ctx, c, xslices.Map(topics, fence))...))
 }
 
 // Unfence takes back what Fence did to topics.
 func Unfence(ctx context.Context, c *kafka.Cluster, topics []string) error {
-	return fenced(c, errors.Join(remove(ctx, c, fences(topics))...))
-}
-
-func fences(topics []string) []Binding {
-	return xslices.Map(topics, fence)
+	return fenced(c, errors.Join(remove(ctx, c, xslices.Map(topics, fence))...))
 }
 
 // fenced says what an operator does about an error.
