@@ -38,7 +38,7 @@ linters:
     exhaustive:
       default-signifies-exhaustive: true
       # Only our own constants named State… and phase… are checked. The pattern matches the other names, since RE2 cannot negate.
-      ignore-enum-members: '^net/|\.([^Sp][^.]*|.[^th][^.]*|..[^a][^.]*|Sh[^.]*)$'
+      ignore-constants: '^net/|\.([^Sp][^.]*|.[^th][^.]*|..[^a][^.]*|Sh[^.]*)$'
     forbidigo:
       analyze-types: true
       forbid:

@@ -74,8 +74,8 @@ func (u *Usage) Spent(p *Path, now time.Time, stress bool) bool {
 	return began != 0 && (u.Bytes.Swap(0) < idleBytes || stress)
 }
 
-// move says that a lane goes to a connection, by its index among the broker's extra ones.
-type move[L any] struct {
+// Move says that a lane goes to a connection, by its index among the broker's extra ones.
+type Move[L any] struct {
 	Lane L
 	To   int
 }
@@ -85,7 +85,7 @@ type move[L any] struct {
 //
 // Busy lanes move, so that quiet ones stay together and do not wait behind them. Where the quiet ones are so many that they fill
 // the connection alone, those move that have records waiting.
-func PlanSpread[L any](from []L, others [][]L, backlog func(L) int64, canOpen int) (moves []move[L]) {
+func PlanSpread[L any](from []L, others [][]L, backlog func(L) int64, canOpen int) (moves []Move[L]) {
 	threshold := int64(BacklogBytes)
 	movable, load := loadOf(from, backlog, threshold)
 	if len(movable) == 0 {
@@ -101,7 +101,7 @@ func PlanSpread[L any](from []L, others [][]L, backlog func(L) int64, canOpen in
 			break
 		}
 		to := slices.Index(loads, slices.Min(loads))
-		moves = append(moves, move[L]{l, to})
+		moves = append(moves, Move[L]{l, to})
 		loads[to]++
 		load--
 	}

@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
+// The bounds of a SendWindow.
 const (
 	// A connection has at least minRequests produce requests in flight when there is that much to send, so that the broker finds
-	// the next one waiting. It has at most nearRequests, and one more for each requestEvery of round trip, up to maxRequests: few
+	// the next one waiting. It has at most nearRequests, and one more for each RequestEvery of round trip, up to MaxRequests: few
 	// enough that requests fill up under load, many enough that a quiet lane does not wait a round trip for its turn.
 	minRequests  = 2
 	nearRequests = 5
@@ -106,8 +107,8 @@ func (w *SendWindow) Done(f Flight, roundTrip time.Duration, now time.Time) (rat
 	return rate, f.ahead >= BacklogBytes
 }
 
+// The bounds of what one fetch asks for, over all its lanes.
 const (
-	// minResponse and maxResponse bound what one fetch asks for, over all its lanes.
 	minResponse = 128 << 10
 	MaxResponse = 32 << 20
 )

@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// minMerged and MaxBytes bound the size of the batches that go into one merged batch, together.
-	minMerged = 256 << 10
+	// MaxBytes and minMerged bound the size of the batches that go into one merged batch, together.
 	MaxBytes  = 4 << 20
+	minMerged = 256 << 10
 	// MaxDecoded bounds the records of a merged batch before compression.
 	MaxDecoded = 8 << 20
 	// distantFrom is the round trip from which on a target is distant, and its window limits a lane more than any codec does.
