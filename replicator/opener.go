@@ -73,7 +73,7 @@ func (op *opener) laterErr(l *lane, what string, err error) {
 // entry is a lane on its way to its next opening.
 type entry struct {
 	lane       *lane
-	src, dst   logread.Cluster // set while recover reads what landed: they combine the lane's requests with those of others
+	src, dst   logread.Cluster // set during readTails: they combine the lane's requests with those of others
 	ident      model.Identity
 	part       kafka.Part
 	above      uint64

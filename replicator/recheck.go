@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator/batch"
@@ -63,11 +64,7 @@ func (l *lane) rejectedLocked(r model.Reason, next int64, detail string) {
 // runRechecks checks the queued lanes until ctx ends, those of one topic together.
 func (mc *mirrorChecks) runRechecks(ctx context.Context) {
 	for waiting := range mc.recheckQ.groups(ctx) {
-		byTopic := make(map[string][]*lane)
-		for _, l := range waiting {
-			byTopic[l.id.Topic] = append(byTopic[l.id.Topic], l)
-		}
-		for topic, lanes := range byTopic {
+		for topic, lanes := range xslices.Group(waiting, func(l *lane) string { return l.id.Topic }) {
 			limits, err := mc.syncedLimits(ctx, topic, lanes[0].dstPart().Topic)
 			for _, l := range lanes {
 				l.rechecked(limits, err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator/batch"
@@ -17,10 +18,7 @@ import (
 // still holds their bytes: what the log has is settled, the rest is sent again byte for byte, so that a late first copy
 // and its repetition are one to the broker.
 func (op *opener) repair(ctx context.Context, lanes []*lane) {
-	parts := make([]kafka.Part, len(lanes))
-	for i, l := range lanes {
-		parts[i] = l.dstPart()
-	}
+	parts := xslices.Map(lanes, (*lane).dstPart)
 	ask, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	ends := op.dst.ListOffsets(ask, parts, kafka.AtEnd, false)

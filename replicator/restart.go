@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -56,15 +57,7 @@ func (l *lane) atRest() bool {
 // restartRestored restarts lanes that stopped because their source topic was recreated, once the state topic knows the new
 // topic: Lockstep restored it from its copy and stored where every record is.
 func (m *Manager) restartRestored(lanes []*lane) {
-	var back []*lane
-	for _, l := range lanes {
-		if l.restored() {
-			back = append(back, l)
-		}
-	}
-	if len(back) > 0 {
-		m.restart(model.ReasonRecreated, back...)
-	}
+	m.restart(model.ReasonRecreated, xslices.Filter(lanes, (*lane).restored)...)
 }
 
 func (l *lane) restored() bool {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/slicelog"
@@ -116,10 +117,7 @@ func (m *Manager) FinishLanes(ctx context.Context) {
 func (sl *slicer) listStop(ctx context.Context, at int64, lanes []*lane) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	parts := make([]kafka.Part, len(lanes))
-	for i, l := range lanes {
-		parts[i] = l.srcPart()
-	}
+	parts := xslices.Map(lanes, (*lane).srcPart)
 	ends, first := sl.src.ListOffsets(ctx, parts, kafka.AtEnd, false), sl.src.ListOffsets(ctx, parts, at, false)
 	for i, l := range lanes {
 		l.mu.Lock()

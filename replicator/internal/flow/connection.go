@@ -18,7 +18,7 @@ const (
 	splitRate = 200 << 10
 	// spreadEvery is the least time between two moves away from one connection.
 	spreadEvery = 250 * time.Millisecond
-	// An extra connection that carries less than idleBytes in idleAfter is closed. One connection can carry what maxExtra
+	// An extra connection that carries less than idleBytes in idleAfter is closed. One connection can carry what MaxExtra
 	// such connections did.
 	idleAfter = 30 * time.Second
 	idleBytes = 2 << 20
