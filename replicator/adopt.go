@@ -99,7 +99,7 @@ func (op *opener) adopted(ctx context.Context, e *entry, end int64) bool {
 func (op *opener) recordMissing(ctx context.Context, e *entry, notes []model.MatchNote) bool {
 	for _, n := range notes {
 		g := model.Gap{Lane: e.lane.id, From: n.Source[0], To: n.Source[1], Records: n.Records, Reason: model.GapMissing}
-		if n.Kind == model.NoteMissing && !op.enterLedger(ctx, e, g) {
+		if n.Kind == model.NoteMissing && !op.recordGap(ctx, e, g) {
 			return false
 		}
 	}

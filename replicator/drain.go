@@ -153,7 +153,7 @@ func (dr *drainer) drain(ctx context.Context) bool {
 // beginDrain accepts no more lanes, and lets none send anything new.
 func (dr *drainer) beginDrain() {
 	dr.lanesMu.Lock()
-	dr.closing.Store(true) // whoever takes up a lane after this leaves it draining
+	dr.closing.Store(true) // a lane that restarts after this is draining
 	dr.lanesMu.Unlock()
 	for _, l := range dr.all() {
 		l.drain()

@@ -115,7 +115,7 @@ func (fs *fetchers) resolve(ctx context.Context, l *lane, w wanted, opening, ter
 
 // gap records the lost range and continues after it, or stops the lane, as the link's on_gap says.
 func (fs *fetchers) gap(ctx context.Context, l *lane, opening uint64, from, to int64) {
-	known := fs.inLedger(l.id, from, to)
+	known := fs.isRecorded(l.id, from, to)
 	if fs.tuning().PauseOnGap && !known {
 		l.stop(model.ReasonGap, fmt.Sprintf("source offsets %d to %d were deleted before they were read", from, to-1))
 		return
@@ -144,8 +144,8 @@ func (lk *link) leaveOut(ctx context.Context, g model.Gap) error {
 	return nil
 }
 
-// inLedger reports whether a gap is recorded already: an operator accepted it, or it was written before a crash.
-func (fs *fetchers) inLedger(id model.Lane, from, to int64) bool {
+// isRecorded reports whether a gap is recorded already: an operator accepted it, or it was written before a crash.
+func (fs *fetchers) isRecorded(id model.Lane, from, to int64) bool {
 	st, ok := fs.view.Lane(id)
 	return ok && slices.ContainsFunc(st.Gaps, func(g model.Gap) bool {
 		return g.Reason == byRetention && g.From <= from && g.To >= to

@@ -86,7 +86,7 @@ type entry struct {
 	intent     *intent      // what an operator ordered, if anything
 	ordered    bool         // its place is the ordered one, not the recovered one
 	from       int64        // the source offset that the intent has to be told: see intent.asks
-	term       model.Term   // that the lane goes on in, once its older one has ended
+	term       model.Term   // that the lane continues in, once its older one has ended
 	sealed     term.Outcome // of ending the older one
 	marker     int64        // offset of the marker that ended it; -1: none
 	dstEpoch   int32        // of the target leader that told the log's end, or that wrote the marker

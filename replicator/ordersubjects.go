@@ -67,8 +67,7 @@ func (lk *link) sorted(want func(orders.Snapshot) bool) []*lane {
 	return slices.DeleteFunc(lk.all(), func(l *lane) bool { return !want(l.snapshot()) })
 }
 
-// recallLost brings back the lanes of lost target topics that nobody offers, since the topic that stands there now has fewer
-// partitions: it is to grow.
+// recallLost shows the lanes that are not offered because their recreated target topic has too few partitions. A rebuild adds those.
 func (cs *commands) recallLost(o model.Order) {
 	lost := make(map[string]bool)
 	for _, l := range cs.all() {

@@ -18,15 +18,14 @@ import (
 	"lockstep/replicator/internal/recovery"
 )
 
-// intent is what an operator ordered for a lane's next opening. The opener carries it out: only there is the lane's
-// position certain. It is kept in memory alone, since everything that it changes is durable in an order which the next start
-// understands without it:
+// intent is an operator's command for a lane's next opening. The opener carries it out, because only there is the lane's cursor
+// certain. It is not stored: its effects become durable in an order that the next start understands without it.
 //
-//   - skip, and retry behind a gap: ledger entry, then opening. A death in between leaves an entry for a range that the lane
-//     has not passed, and the lane where it was: the same order again writes the same entry, which counts once.
-//   - rebuild: ledger entry, marker, opening that is copied anew, deletion, then the first record. An opening anew promises
-//     that its target log begins at its origin; whoever takes the lane up next keeps the promise first (see emptyTargets).
-//   - accept and adopt: marker, ledger entry, opening. Before the opening the lane is what it was, afterwards it is done.
+//   - skip, and retry after a gap: gap, then opening. After a crash in between, the lane is where it was. Repeating the command
+//     writes the same gap, which counts once.
+//   - rebuild: gap, marker, opening, deletion, then the first record. The process that starts the lane next deletes what is below
+//     the opening's origin first (see emptyTargets).
+//   - accept and adopt: marker, gap, opening. Before the opening the lane is unchanged, and after it the command is done.
 //     An adopt that has matched records stores its map first, which counts only with that opening.
 type intent struct {
 	kind      model.OrderKind
@@ -238,10 +237,10 @@ func (op *opener) skip(ctx context.Context, e *entry, src logread.Cluster, at mo
 		return false
 	}
 	e.next.Origin.Src, e.next.Origin.SrcEpoch, e.next.Epochs = to, logread.NewestEpoch(epochs), epochs
-	return op.enterLedger(ctx, e, skipped(e, at, to))
+	return op.recordGap(ctx, e, skipped(e, at, to))
 }
 
-// skipped is the ledger entry of going on at another source offset. Going back happens only where the source lost what the
+// skipped is the gap of resuming at another source offset. Going back happens only where the source lost what the
 // target holds.
 func skipped(e *entry, at model.Cursor, to int64) model.Gap {
 	g := model.Gap{Lane: e.lane.id, From: at.Src, To: to, Reason: byRetention}
@@ -255,8 +254,8 @@ func skipped(e *entry, at model.Cursor, to int64) model.Gap {
 	return g
 }
 
-// enterLedger makes a lost range durable before the lane passes it.
-func (op *opener) enterLedger(ctx context.Context, e *entry, g model.Gap) bool {
+// recordGap makes a lost range durable before the lane passes it.
+func (op *opener) recordGap(ctx context.Context, e *entry, g model.Gap) bool {
 	if g == e.intent.written {
 		return true // an attempt before this one came so far
 	}
@@ -286,7 +285,7 @@ func (op *opener) joined(ctx context.Context, e *entry) bool {
 	}
 	e.next = op.view.First(offsetsync.Opening{Lane: e.lane.id, Term: e.term, Identity: e.ident, Origin: model.Cursor{Src: e.from, Dst: end, SrcEpoch: -1}})
 	if !e.found { // adopted
-		return e.from <= e.intent.logStart || op.enterLedger(ctx, e, model.Gap{Lane: e.lane.id, From: e.intent.logStart, To: e.from, Reason: model.GapAdopted})
+		return e.from <= e.intent.logStart || op.recordGap(ctx, e, model.Gap{Lane: e.lane.id, From: e.intent.logStart, To: e.from, Reason: model.GapAdopted})
 	}
 	closed, err := op.closed(ctx, e, end, e.sealed.Was)
 	if err != nil {
@@ -297,11 +296,11 @@ func (op *opener) joined(ctx context.Context, e *entry) bool {
 	e.next.N, e.next.Prev, e.next.Closed = prev.N+1, prev.Nonce, &closed
 	switch e.intent.kind {
 	case model.OrderRebuild:
-		return op.anew(ctx, e)
+		return op.rebuild(ctx, e)
 	case model.OrderAccept:
 		at := closed.Cursor.Src
 		e.next.Recreated = e.newSource
-		return op.enterLedger(ctx, e, model.Gap{Lane: e.lane.id, From: at, To: at, Reason: "recreated: what the old topic held behind this offset is unknown"})
+		return op.recordGap(ctx, e, model.Gap{Lane: e.lane.id, From: at, To: at, Reason: "recreated: what the old topic held behind this offset is unknown"})
 	case model.OrderSkip, model.OrderRetry, model.OrderAdopt, model.OrderPause, model.OrderResume:
 	}
 	return op.elsewhere(ctx, e, closed.Cursor)
@@ -356,8 +355,8 @@ func (op *opener) elsewhere(ctx context.Context, e *entry, at model.Cursor) bool
 	return to == at.Src || op.skip(ctx, e, e.src, at, to)
 }
 
-// anew copies a lane from the source log's start on. What is neither on the source nor, afterwards, on the target is lost.
-func (op *opener) anew(ctx context.Context, e *entry) bool {
+// rebuild copies a lane from the source log's start on. What is neither on the source nor, afterwards, on the target is lost.
+func (op *opener) rebuild(ctx context.Context, e *entry) bool {
 	holds, err := logread.HoldsRecords(ctx, e.dst, e.part, e.start, e.next.Origin.Dst)
 	if err != nil {
 		op.laterErr(e.lane, "read what the target holds", err)
@@ -365,7 +364,7 @@ func (op *opener) anew(ctx context.Context, e *entry) bool {
 	}
 	e.next.Anew = holds || recovery.SameTarget(e.state.Opening.Identity, e.ident)
 	if from := recovery.FirstHeld(e.state, e.ident, e.start); from < e.from && !e.intent.refresh {
-		return op.enterLedger(ctx, e, model.Gap{Lane: e.lane.id, From: from, To: e.from, Reason: "rebuilt"})
+		return op.recordGap(ctx, e, model.Gap{Lane: e.lane.id, From: from, To: e.from, Reason: "rebuilt"})
 	}
 	return true
 }

@@ -237,7 +237,7 @@ func (p Snapshot) NeedsNewTarget() bool {
 // mustRemake reports whether the target partition does not exist.
 func (p Snapshot) mustRemake() bool { return p.dstGone || int(p.Lane.Partition) >= p.dstParts }
 
-// dstNow is the lane's identity with the target topic that stands there now.
+// dstNow is the lane's identity with the id that its target topic has now.
 func (p Snapshot) dstNow() model.Identity {
 	id := p.Now
 	id.Dst = p.dstID

@@ -140,7 +140,7 @@ func (c Check) beyond(ctx context.Context, f logread.Fork, on Onward, from int64
 		return on, cmp.Or(err, logread.ErrElected)
 	}
 	if f.Leader = log.Leader; len(log.Starts) == 0 && f.End < common {
-		on.Epochs = nil // of what both have in common, nobody tells the epochs
+		on.Epochs = nil // the source does not report the epochs of the common records
 	}
 	for _, s := range model.EpochsBelow(log.Starts, common) {
 		on.Epochs = model.AppendEpoch(on.Epochs, s.Epoch, s.Src)
@@ -155,7 +155,7 @@ func (c Check) beyond(ctx context.Context, f logread.Fork, on Onward, from int64
 
 // commonOffset returns the source offset below which what was copied in [from, to) and what the source holds are the same.
 // Without an election since the newest known epoch there is no other branch. After one, what compaction or retention took
-// from one side behind the last batch that both have may have been other records. Unless the epochs rule that out, it is copied
+// from one side after the last batch that both have may have been other records. Unless the epochs rule that out, it is copied
 // again rather than missed.
 func (c Check) commonOffset(ctx context.Context, log logread.Epochs, from, to int64) (int64, error) {
 	if log.End >= to {
@@ -211,8 +211,8 @@ func (c Check) cutAt(ctx context.Context, f logread.Fork, on Onward) (Onward, er
 				ErrForked, last.Src, last.Dst, f.Common, c.Tail.Cursor.Src)
 		}
 	}
-	// Epochs are known of records alone: offsets behind the last common one, of which nothing was copied, may be of either
-	// branch. Compaction may have emptied one replica there and not the other; they are looked at again.
+	// Epochs are known of records alone: offsets after the last common one, of which nothing was copied, may be of either
+	// branch. Compaction may have emptied one replica there and not the other; they are fetched again.
 	f.Common = min(f.Common, again)
 	if n := recordsFrom(whole.Map, f.Common); n > 0 { // else only offsets without records are gone
 		on.Cut = &Truncation{Records: n, Fork: f, Gap: model.Gap{From: f.Common, To: c.Tail.Cursor.Src, Reason: string(model.ReasonSourceTruncated),
@@ -222,7 +222,7 @@ func (c Check) cutAt(ctx context.Context, f logread.Fork, on Onward) (Onward, er
 	return on.settled(f.Common), nil
 }
 
-// recordsFrom counts the copied records at and behind a source offset.
+// recordsFrom counts the copied records from a source offset on.
 func recordsFrom(m *offsetsync.Map, off int64) (n int64) {
 	for s := range m.Spans() {
 		n += max(0, s.N-max(0, off-s.Src))
@@ -231,8 +231,8 @@ func recordsFrom(m *offsetsync.Map, off int64) (n int64) {
 }
 
 // compared compares what was copied in [from, to) with what the source holds there now, record by record. It returns the
-// source offset behind the last record that is the same on both sides, from if there is none, and that of the first one
-// behind it that is not, to if there is none. A record that one side does not have any more tells nothing, but it counts as the
+// source offset after the last record that is the same on both sides, from if there is none, and that of the first one
+// after it that is not, to if there is none. A record that one side does not have any more is not compared, but it counts as the
 // same if another one of its batch is: Kafka truncates whole batches.
 func (c Check) compared(ctx context.Context, from, to int64) (same, other int64, err error) {
 	same, other = from, to

@@ -66,7 +66,7 @@ func unlessMarker(err error) error {
 	return err
 }
 
-// digestOf stands for a record's key, value and headers.
+// digestOf returns the digest of a record's key, value and headers.
 func digestOf(r batch.Record) logscan.Digest {
 	r.Timestamp = -1 // it is not compared, and no record has the zero digest
 	return logscan.DigestOf(r)
@@ -98,7 +98,7 @@ func (c Comparer) Same(ctx context.Context, srcOff, dstOff int64) (same, compare
 }
 
 // digests reads the target's records in [from, to), by offset. A log that begins inside a batch still shows the whole of
-// it; where the records below its start stood may have been guessed, so nothing is compared with them.
+// it; the offsets of the records below its start may have been guessed, so nothing is compared with them.
 func (c Comparer) digests(ctx context.Context, from, to int64) (map[int64]logscan.Digest, error) {
 	out := make(map[int64]logscan.Digest)
 	for h, b := range logread.Batches(ctx, c.Dst, c.To, from, to) {
