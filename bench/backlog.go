@@ -52,7 +52,7 @@ func (b *backlog) place(partition int32, n int64) int {
 // A produce request carries at most one batch per partition, so producing half a million batches takes minutes.
 // Instead the log segments are written into the broker's directory before the topic is created. The broker then
 // recovers them as it does after a crash: it checks every CRC and builds the indexes and the producer state.
-func (b *backlog) load(ctx context.Context, broker *kafkatest.BenchBroker) (size int64, err error) {
+func (b *backlog) load(ctx context.Context, broker *kafkatest.BenchCluster) (size int64, err error) {
 	batches, err := b.encode()
 	if err != nil {
 		return 0, err
@@ -72,12 +72,12 @@ func (b *backlog) load(ctx context.Context, broker *kafkatest.BenchBroker) (size
 
 const segmentFile = "00000000000000000000.log"
 
-func partitionDir(broker *kafkatest.BenchBroker, topic string, partition int32) string {
+func partitionDir(broker *kafkatest.BenchCluster, topic string, partition int32) string {
 	return filepath.Join(broker.LogDir(), fmt.Sprintf("%s-%d", topic, partition))
 }
 
 // repeat gives a loaded backlog a further topic. Its segments are hard links, and take no disk space.
-func (b *backlog) repeat(ctx context.Context, broker *kafkatest.BenchBroker, topic string) error {
+func (b *backlog) repeat(ctx context.Context, broker *kafkatest.BenchCluster, topic string) error {
 	for p := range b.partitions {
 		dir := partitionDir(broker, topic, p)
 		if err := os.Mkdir(dir, 0o700); err != nil {
@@ -91,7 +91,7 @@ func (b *backlog) repeat(ctx context.Context, broker *kafkatest.BenchBroker, top
 }
 
 // create creates a topic whose segments are in place, and waits until the broker has recovered them.
-func (b *backlog) create(ctx context.Context, broker *kafkatest.BenchBroker, topic string) error {
+func (b *backlog) create(ctx context.Context, broker *kafkatest.BenchCluster, topic string) error {
 	if err := createTopic(ctx, broker.Admin(), topic, b.partitions); err != nil {
 		return err
 	}

@@ -15,10 +15,14 @@ import (
 type route int
 
 const (
-	near   route = iota
-	far          // a round trip of farRoundTrip
-	capped       // far, and limited per connection by the broker's default socket buffers
+	near       route = iota
+	far              // a round trip of farRoundTrip
+	capped           // far, and limited per connection by the broker's default socket buffers
+	encrypted        // near, with TLS
+	replicated       // near, to a target of three brokers with min ISR 2
 )
+
+func (r route) distant() bool { return r == far || r == capped }
 
 const (
 	farRoundTrip = 70 * time.Millisecond
@@ -43,6 +47,7 @@ type throughputCase struct {
 const (
 	caseLive   = "live"
 	caseDelay  = "delay"
+	caseSteady = "steady"
 	caseVerify = "verify"
 	caseIdle   = "idle"
 	caseLimits = "limits"
@@ -55,9 +60,10 @@ const tcpPrefix = "tcp"
 // of near-8k and the headline cases are for a warm MirrorMaker 2. The others assume a cold one, and may be too high.
 func throughputCases() []throughputCase {
 	var (
-		large   = &backlog{topic: "large", partitions: 4, batches: 2800, batchRecords: 147, document: document} // 50 KB after compression
-		wide    = &backlog{topic: "wide", partitions: 16, batches: 400, batchRecords: 147, document: document}  // the same
-		small   = &backlog{topic: "small", partitions: 4, batches: 35_000, batchRecords: 8, document: document} // 8 KB before compression
+		large   = &backlog{topic: "large", partitions: 4, batches: 2800, batchRecords: 147, document: document}  // 50 KB after compression
+		wide    = &backlog{topic: "wide", partitions: 16, batches: 400, batchRecords: 147, document: document}   // the same
+		medium  = &backlog{topic: "medium", partitions: 6, batches: 1100, batchRecords: 147, document: document} // the same
+		small   = &backlog{topic: "small", partitions: 4, batches: 35_000, batchRecords: 8, document: document}  // 8 KB before compression
 		single  = &backlog{topic: "single", partitions: 1, batches: 600_000, batchRecords: 1, document: document}
 		zstd    = &backlog{topic: "zstd", partitions: 4, batches: 8000, batchRecords: 48, codec: kgo.ZstdCompression(), document: document} // 12 KB after compression
 		gzip    = &backlog{topic: "gzip", partitions: 4, batches: 8000, batchRecords: 48, codec: kgo.GzipCompression(), document: document} // the same
@@ -69,6 +75,8 @@ func throughputCases() []throughputCase {
 		{"near-gzip", "near, 12 KB batches in gzip", gzip, near, near, 1, 1.5, 3, 6, 0},
 		{"near-8k", "near, 8 KB batches", small, near, near, 1, 1.5, 2.5, 2, 0},
 		{"near-single", "near, one record per batch", single, near, near, 1, 1.5, 3, 2, 0},
+		{"tls", "near, 50 KB batches, TLS on both sides", large, encrypted, encrypted, 1, 1.5, 3, 4, 0},
+		{"replicated", "near, 50 KB batches, a target of three brokers", medium, near, replicated, 1, 1.5, 3, 4, 0},
 		{"target-far-single", "target far, one record per batch", single, near, far, 1, 8, 20, 5, 0},
 		{"target-far-txn", "target far, transactions of 20 records", commits, near, far, 1, 5, 10, 5, 0},
 		{"target-far-50k", "target far, 50 KB batches", large, near, far, 1, 2, 5, 4, 0},
@@ -76,7 +84,7 @@ func throughputCases() []throughputCase {
 		{"source-far-50k", "source far, 50 KB batches", large, far, near, 1, 1.5, 3, 5, 0},
 		{"capped-source", "source far, default socket buffers", wide, capped, near, 4, 2, 4, 3, 0},
 		{"capped-target", "target far, default socket buffers", wide, near, capped, 4, 2, 4, 3, 0},
-		{caseMasked, "near, a filter and two masks", large, near, near, 1, 0.5, 0.75, 0, 0},
+		{caseMasked, "near, a filter and two masks", large, near, near, 1, 1, 2, 0, 0},
 		{caseUnmasked, "near, unmasked topic of a link with rules", large, near, near, 1, 2.5, 4, 10, 0.9},
 		{tcpPrefix + "-source", "source far, real TCP", wide, capped, near, 4, 2, 4, 3, 0},
 		{tcpPrefix + "-target", "target far, real TCP", wide, near, capped, 4, 2, 4, 3, 0},
@@ -97,7 +105,7 @@ func selectCases(pattern string) ([]string, error) {
 	for _, c := range throughputCases() {
 		all = append(all, c.name)
 	}
-	all = append(all, caseLive, caseDelay, caseVerify, caseAdopt, caseRate, caseArchive, caseArchiveSpeed, caseIdle, caseLimits)
+	all = append(all, caseLive, caseDelay, caseSteady, caseVerify, caseAdopt, caseRate, caseArchive, caseArchiveSpeed, caseIdle, caseLimits)
 	names := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !re.MatchString(name) || isTCP(name) != isTCP(pattern) })
 	if len(names) == 0 {
 		return nil, fmt.Errorf("no case matches %q; the cases are %s", pattern, strings.Join(all, ", "))

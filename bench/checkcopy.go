@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/test/kafkatest"
 )
@@ -17,6 +18,9 @@ func verifyCopy(ctx context.Context, dst kafkatest.Target, topic string, partiti
 	defer cancel()
 	ends, err := listOffsets(ctx, dst.Admin(), topic, partitions, -1)
 	if err != nil {
+		return err
+	}
+	if err := checkReplicas(ctx, dst, topic); err != nil {
 		return err
 	}
 	last := map[int32]kgo.Offset{}
@@ -43,6 +47,22 @@ func verifyCopy(ctx context.Context, dst kafkatest.Target, topic string, partiti
 				return fmt.Errorf("broken copy: record %d of %s/%d differs from the source's", r.Offset, topic, r.Partition)
 			}
 			checked[r.Partition] = true
+		}
+	}
+	return nil
+}
+
+// checkReplicas checks that a copier has created a topic with a replica on every broker.
+func checkReplicas(ctx context.Context, dst kafkatest.Target, topic string) error {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	resp, err := req.RequestWith(ctx, dst.Admin())
+	if err != nil {
+		return fmt.Errorf("describe topic %s: %w", topic, err)
+	}
+	for _, p := range resp.Topics[0].Partitions {
+		if len(p.ISR) != len(resp.Brokers) {
+			return fmt.Errorf("%s/%d has %d in-sync replicas on %d brokers", topic, p.Partition, len(p.ISR), len(resp.Brokers))
 		}
 	}
 	return nil

@@ -56,11 +56,12 @@ func (s *stage) plan(ctx context.Context, c copier, t task) (j *job, err error) 
 	switch c {
 	case lockstep:
 		j.argv, j.grace = []string{s.binary, "run", "-c", "lockstep.yaml"}, 3*time.Second
-		text := fmt.Sprintf(lockstepYAML, src, dst, filepath.Join(s.dir, name), name, t.topics, j.prefix) + t.settings
+		text := fmt.Sprintf(lockstepYAML, s.src.yaml(t.src), s.dst.yaml(t.dst), filepath.Join(s.dir, name), name, t.topics, j.prefix) + t.settings
 		err = os.WriteFile(filepath.Join(j.dir, "lockstep.yaml"), []byte(text), 0o600)
 	case mirrorMaker:
 		j.argv = append(slices.Clone(s.mirrorMaker), "mm2.properties")
-		text := fmt.Sprintf(mirrorMakerProperties, name, src, dst, t.topics, t.tasks, t.lingerMS) + t.properties
+		text := fmt.Sprintf(mirrorMakerProperties, name, src, dst, t.topics, t.tasks, t.lingerMS, len(s.dst.Brokers())) +
+			s.src.properties(t.src, name) + s.dst.properties(t.dst, "target") + t.properties
 		err = os.WriteFile(filepath.Join(j.dir, "mm2.properties"), []byte(text), 0o600)
 	case bareLoop:
 		j.argv = []string{s.self, "floor", "-src", src, "-dst", dst, "-topic", t.topics, "-to", j.prefix + t.topics, "-stay"}
@@ -75,10 +76,28 @@ func (s *stage) plan(ctx context.Context, c copier, t task) (j *job, err error) 
 	return j, nil
 }
 
+// yaml returns the cluster's entry in Lockstep's configuration.
+func (c *cluster) yaml(r route) string {
+	if r == encrypted {
+		return fmt.Sprintf("{brokers: [%q], tls: {ca_file: %q}}", c.addrs[r], c.Certs().CAFile)
+	}
+	return plainCluster(c.addrs[r])
+}
+
+func plainCluster(broker string) string { return fmt.Sprintf("{brokers: [%q]}", broker) }
+
+// properties returns what MirrorMaker 2 needs to connect, besides the address.
+func (c *cluster) properties(r route, alias string) string {
+	if r != encrypted {
+		return ""
+	}
+	return fmt.Sprintf("%[1]s.security.protocol = SSL\n%[1]s.ssl.truststore.type = PEM\n%[1]s.ssl.truststore.location = %[2]s\n", alias, c.Certs().CAFile)
+}
+
 // lockstepYAML leaves every setting that affects speed at its default.
 const lockstepYAML = `clusters:
-  source: {brokers: [%q]}
-  target: {brokers: [%q]}
+  source: %s
+  target: %s
 node: {data_dir: %q}
 api: {listen: "127.0.0.1:0"}
 links:
@@ -109,8 +128,9 @@ target.producer.linger.ms = %[6]d
 target.producer.receive.buffer.bytes = -1
 target.producer.send.buffer.bytes = -1
 
-# Single-node clusters without an authorizer, and a quick start.
-replication.factor = 1
+replication.factor = %[7]d
+
+# Clusters without an authorizer, and a quick start.
 checkpoints.topic.replication.factor = 1
 heartbeats.topic.replication.factor = 1
 offset-syncs.topic.replication.factor = 1

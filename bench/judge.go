@@ -60,7 +60,7 @@ func judgeMemory(name string, mb float64, dst route) check {
 	if name == caseMasked {
 		limit = 300
 	}
-	if dst != near {
+	if dst.distant() {
 		limit = defaultBufferBytes/1e6 + 100
 	}
 	return under(name, "peak memory in MB", mb, limit)
@@ -82,6 +82,20 @@ func judgeDelay(l *latency) []check {
 	checks := []check{atMost(caseDelay, "records that did not arrive", float64(ours.Missing), 0), judgeMemory(caseDelay, ours.RSS/1e6, near)}
 	if theirs, ok := l.Copiers[mirrorMaker]; ok {
 		checks = append(checks, atMost(caseDelay, "p50 in ms, against MirrorMaker 2's", ours.P50, theirs.P50), atMost(caseDelay, "p99 in ms, against MirrorMaker 2's", ours.P99, theirs.P99))
+	}
+	return checks
+}
+
+func judgeSteady(l *latency) []check {
+	const cpuMust = 3
+	ours, ok := l.Copiers[lockstep]
+	if !ok {
+		return nil
+	}
+	checks := []check{atMost(caseSteady, "records that did not arrive", float64(ours.Missing), 0), judgeMemory(caseSteady, ours.RSS/1e6, near)}
+	if theirs, ok := l.Copiers[mirrorMaker]; ok {
+		checks = append(checks, atMost(caseSteady, "p99 in ms, against MirrorMaker 2's", ours.P99, theirs.P99),
+			atLeast(caseSteady, "CPU ratio", ratio(theirs.cpuPerRecord(), ours.cpuPerRecord()), cpuMust))
 	}
 	return checks
 }

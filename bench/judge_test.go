@@ -31,6 +31,7 @@ func TestJudge_Throughput(t *testing.T) {
 		"behind the loop":     {near, runsAt(1, 100, 300), 340, "bare loop"},
 		"memory in one round": {near, append(runsAt(1, 100, 300, 300), runsAt(1, 200, 300)...), 300, "peak memory"},
 		"far target's buffer": {far, runsAt(1, 368, 300), 300, ""},
+		"TLS is near":         {encrypted, runsAt(1, 200, 300), 300, "peak memory"},
 		"more than that":      {capped, runsAt(1, 369, 300), 300, "peak memory"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -49,7 +50,7 @@ func TestJudge_NoRatioWithoutMirrorMaker(t *testing.T) {
 func TestJudge_OtherCases(t *testing.T) {
 	t.Parallel()
 	beside := func(ours delays) *latency {
-		return &latency{Copiers: map[copier]delays{lockstep: ours, mirrorMaker: {P50: 3, P99: 10}}}
+		return &latency{Copiers: map[copier]delays{lockstep: ours, mirrorMaker: {P50: 3, P99: 10, Samples: 200, CPU: 6}}}
 	}
 	for _, tc := range []struct {
 		checks []check
@@ -61,6 +62,10 @@ func TestJudge_OtherCases(t *testing.T) {
 		{judgeDelay(beside(delays{P50: 3.1, P99: 10})), "p50"},
 		{judgeDelay(beside(delays{P50: 3, P99: 11})), "p99"},
 		{judgeDelay(beside(delays{Missing: 1})), "did not arrive"},
+		{judgeSteady(beside(delays{P50: 9, P99: 10, Samples: 100, CPU: 0.99})), ""},
+		{judgeSteady(beside(delays{P99: 11, Samples: 100, CPU: 0.5})), "p99"},
+		{judgeSteady(beside(delays{Samples: 100, CPU: 1.01})), "CPU ratio"},
+		{judgeSteady(beside(delays{Samples: 100, CPU: 0.5, Missing: 1})), "did not arrive"},
 		{judgeIdle(&idle{RSS: 299e6, Cores: 0.049, Resume: 10}), ""},
 		{judgeIdle(&idle{RSS: 300e6}), "memory"},
 		{judgeIdle(&idle{Cores: 0.05}), "CPU"},
@@ -76,7 +81,7 @@ func TestJudge_OtherCases(t *testing.T) {
 
 func TestJudge_BufferIsTheProductsDefault(t *testing.T) {
 	t.Parallel()
-	c, err := config.Load(config.Source{Text: fmt.Appendf(nil, lockstepYAML, "127.0.0.1:1", "127.0.0.1:2", t.TempDir(), "run1", "x", "run1.")})
+	c, err := config.Load(config.Source{Text: fmt.Appendf(nil, lockstepYAML, plainCluster("127.0.0.1:1"), plainCluster("127.0.0.1:2"), t.TempDir(), "run1", "x", "run1.")})
 	if err != nil {
 		t.Fatal(err)
 	}

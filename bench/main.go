@@ -1,7 +1,7 @@
 // Command bench measures Lockstep beside MirrorMaker 2 and beside a bare fetch-and-produce loop, and fails when Lockstep
 // misses a required number.
 //
-// The three copiers run in turn, each as its own process, between the same two single-node Kafka clusters. cases.go lists
+// The three copiers run in turn, each as its own process, between the same two Kafka clusters. cases.go lists
 // the cases and their numbers, throughput.go says what is counted, and judge.go decides. Markdown tables go to standard
 // output, all values to $BENCH_OUT (default bench/out.json), and a bar chart to an SVG file beside it. The bare loop in
 // floor.go shares no code with the product except the patching of a batch header.
@@ -119,6 +119,10 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 		if res.Latency, err = s.delay(ctx); err == nil {
 			res.Checks = append(res.Checks, judgeDelay(res.Latency)...)
 		}
+	case caseSteady:
+		if res.Steady, err = s.steady(ctx); err == nil {
+			res.Checks = append(res.Checks, judgeSteady(res.Steady)...)
+		}
 	case caseVerify:
 		if !slices.Contains(s.copiers, lockstep) {
 			return nil
@@ -154,8 +158,12 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 	default:
 		cases := throughputCases()
 		c := cases[slices.IndexFunc(cases, func(c throughputCase) bool { return c.name == name })]
+		measure := s.throughput
+		if c.dst == replicated {
+			measure = s.onThreeBrokers
+		}
 		var t *throughput
-		if t, err = s.throughput(ctx, c); err == nil {
+		if t, err = measure(ctx, c); err == nil {
 			res.addThroughput(c, t)
 		}
 	}

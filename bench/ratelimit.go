@@ -66,7 +66,7 @@ func (s *stage) fetchRate(ctx context.Context, b *backlog, more string) (rate fl
 		return 0, err
 	}
 	name := fmt.Sprintf("%s%d", caseRate, s.runs)
-	text := fmt.Sprintf(lockstepYAML, src, s.dst.addrs[near], filepath.Join(s.dir, name), name, b.topic, j.prefix) +
+	text := fmt.Sprintf(lockstepYAML, plainCluster(src), s.dst.yaml(near), filepath.Join(s.dir, name), name, b.topic, j.prefix) +
 		fmt.Sprintf("    limits: {bytes_per_second: %d}\n", rateLimit) + more
 	if err := os.WriteFile(filepath.Join(j.dir, "lockstep.yaml"), []byte(text), 0o600); err != nil {
 		return 0, err

@@ -26,6 +26,7 @@ type result struct {
 	Small    *throughput    `json:"small,omitempty"` // the case near-8k again
 	Live     *latency       `json:"live,omitempty"`
 	Latency  *latency       `json:"latency,omitempty"`
+	Steady   *latency       `json:"steady,omitempty"`
 	Verify   []verification `json:"verify,omitempty"`
 	Idle     *idle          `json:"idle,omitempty"`
 	Checks   []check        `json:"checks"`
@@ -145,6 +146,9 @@ func (r run) rate() float64 { return ratio(float64(r.Records), r.Wall) }
 
 // cpuPerRecord is in microseconds.
 func (r run) cpuPerRecord() float64 { return ratio(r.CPU*1e6, float64(r.Records)) }
+
+// cpuPerRecord is in microseconds.
+func (d delays) cpuPerRecord() float64 { return ratio(d.CPU*1e6, float64(d.Samples)) }
 
 func newDelays(ms []float64) delays {
 	slices.Sort(ms)

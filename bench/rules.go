@@ -27,6 +27,9 @@ const rulesYAML = `    purpose: staging
 
 // linkSettings returns the lines that the case adds to Lockstep's link.
 func (c throughputCase) linkSettings() string {
+	if c.dst == replicated {
+		return "    replication_factor: 3\n"
+	}
 	switch c.name {
 	case caseMasked:
 		return fmt.Sprintf(rulesYAML, "other", c.backlog.topic)

@@ -20,10 +20,10 @@ type stage struct {
 	runs     int
 }
 
-// cluster is one broker with a listener for each route. A listener advertises the address of its own route, so every
+// cluster has a listener for each route. A listener advertises the address of its own route, so every
 // connection of a copier takes that route. The benchmark's own clients connect directly.
 type cluster struct {
-	*kafkatest.BenchBroker
+	*kafkatest.BenchCluster
 	addrs map[route]string
 }
 
@@ -41,11 +41,11 @@ func newStage(ctx context.Context, h *host, o options) (*stage, error) {
 	errs := make([]error, len(clusters))
 	var wg sync.WaitGroup
 	for i, c := range clusters {
-		wg.Go(func() { c.BenchBroker, errs[i] = kafkatest.StartBenchBroker(ctx, listeners[i]...) })
+		wg.Go(func() { c.BenchCluster, errs[i] = kafkatest.StartBenchCluster(ctx, 1, listeners[i]...) })
 	}
 	wg.Wait()
 	for _, c := range clusters {
-		if c.BenchBroker != nil {
+		if c.BenchCluster != nil {
 			h.Cleanup(c.Close)
 		}
 	}
@@ -57,7 +57,7 @@ func (c *cluster) addRoutes(h *host, inNetns bool, n int) (listeners []kafkatest
 	c.addrs = map[route]string{}
 	add := func(r route, bind, advertised string) {
 		c.addrs[r] = advertised
-		listeners = append(listeners, kafkatest.Listener{Name: "ROUTE" + strconv.Itoa(int(r)), Bind: bind, Advertised: advertised})
+		listeners = append(listeners, kafkatest.Listener{Name: "ROUTE" + strconv.Itoa(int(r)), Bind: bind, Advertised: advertised, TLS: r == encrypted})
 	}
 	if inNetns { // every port is free in a new namespace
 		nearAddr, farAddr := fmt.Sprintf("%s:%d", brokersNearIP, 9100+n), fmt.Sprintf("%s:%d", brokersFarIP, 9200+n)
@@ -68,10 +68,36 @@ func (c *cluster) addRoutes(h *host, inNetns bool, n int) (listeners []kafkatest
 	bind := kafkatest.Address(h)
 	add(near, bind, bind)
 	bind = kafkatest.Address(h)
+	add(encrypted, bind, bind)
+	bind = kafkatest.Address(h)
 	add(far, bind, kafkatest.NewDistanceProxy(h, bind, kafkatest.Distance{RoundTrip: farRoundTrip}))
 	bind = kafkatest.Address(h)
 	add(capped, bind, kafkatest.NewDistanceProxy(h, bind, kafkatest.Distance{RoundTrip: farRoundTrip, MaxInFlight: cappedInFlight}))
 	return listeners
+}
+
+// onThreeBrokers measures a case with a new target of three brokers. Lockstep's first copies warm them up.
+func (s *stage) onThreeBrokers(ctx context.Context, c throughputCase) (*throughput, error) {
+	const warmUpCopies = 3
+	say("starting a target of three brokers")
+	brokers, err := kafkatest.StartBenchCluster(ctx, 3)
+	if err != nil {
+		return nil, err
+	}
+	defer brokers.Close()
+	defer func(single *cluster) { s.dst = single }(s.dst)
+	s.dst = &cluster{brokers, map[route]string{replicated: brokers.Brokers()[0]}}
+	if _, err := s.load(ctx, c.backlog); err != nil {
+		return nil, err
+	}
+	warmUp := c
+	warmUp.name = "warm-up"
+	for round := 1; round <= warmUpCopies; round++ {
+		if _, err := s.copyOnce(ctx, lockstep, warmUp, round); err != nil {
+			return nil, err
+		}
+	}
+	return s.throughput(ctx, c)
 }
 
 // load puts a backlog on the source, once, and returns its size in bytes.
@@ -79,7 +105,7 @@ func (s *stage) load(ctx context.Context, b *backlog) (int64, error) {
 	if size, ok := s.loaded[b.topic]; ok {
 		return size, nil
 	}
-	size, err := b.load(ctx, s.src.BenchBroker)
+	size, err := b.load(ctx, s.src.BenchCluster)
 	if err != nil {
 		return 0, fmt.Errorf("load backlog %s: %w", b.topic, err)
 	}

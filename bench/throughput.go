@@ -25,6 +25,11 @@ func (c throughputCase) timeCap() time.Duration {
 	return 6 * time.Second
 }
 
+// suitsBareLoop reports whether the case needs nothing that the bare loop lacks: transactions, TLS or several brokers.
+func (c throughputCase) suitsBareLoop() bool {
+	return !c.backlog.transactional && c.dst != encrypted && c.dst != replicated
+}
+
 // inTurn returns the copiers in the order of a round. Even rounds are reversed, so that drift affects all copiers alike.
 func (s *stage) inTurn(round int) []copier {
 	order := slices.Clone(s.copiers)
@@ -44,8 +49,8 @@ func (s *stage) throughput(ctx context.Context, c throughputCase) (*throughput, 
 	t := &throughput{Name: c.name, Title: c.title, Records: b.records(), Bytes: size, Batches: int64(b.batches) * int64(b.partitions), Copiers: map[copier][]run{}}
 	for round := 1; round <= s.rounds; round++ {
 		for _, who := range s.inTurn(round) {
-			// The bare loop cannot copy transactions, and runs once unless a must depends on it.
-			if who == bareLoop && (b.transactional || round > 1 && c.floorMust == 0) {
+			// The bare loop runs once unless a must depends on it.
+			if who == bareLoop && (!c.suitsBareLoop() || round > 1 && c.floorMust == 0) {
 				continue
 			}
 			runs, err := s.runsOf(ctx, who, c, round)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,28 +16,37 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
-// traffic writes numbered records to one source partition and times their arrival in another partition.
+// producerLinger is the Java producer's default. Records for different partitions that are due within it share a request.
+const producerLinger = 5 * time.Millisecond
+
+// traffic writes numbered records to a source topic's partitions in turn, and times their arrival in another topic.
 type traffic struct {
-	topic    string
-	conn     net.Conn // a producer client would join records into larger batches
-	consumer *kgo.Client
-	sent     int
-	received int
+	topic      string
+	partitions int
+	values     [][]byte // are used in a cycle
+	conn       net.Conn // a producer client would join records into larger batches
+	consumer   *kgo.Client
+	sent       int
+	received   int
 }
 
 // newTraffic connects to an existing, empty source topic and to the topic in which its records will arrive.
-func newTraffic(src kafkatest.Target, topic string, dst kafkatest.Target, dstTopic string) (*traffic, error) {
+func newTraffic(src kafkatest.Target, topic string, partitions int, dst kafkatest.Target, dstTopic string) (*traffic, error) {
 	conn, err := net.Dial("tcp", src.Brokers()[0])
 	if err != nil {
 		return nil, fmt.Errorf("connect to the source: %w", err)
 	}
 	consumer, err := kgo.NewClient(kgo.SeedBrokers(dst.Brokers()...), kgo.DisableClientMetrics(), kgo.FetchMaxWait(500*time.Millisecond),
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{dstTopic: {0: kgo.NewOffset().AtStart()}}))
+		kgo.ConsumeTopics(dstTopic), kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		_ = conn.Close() // nothing was written
 		return nil, fmt.Errorf("create consumer: %w", err)
 	}
-	return &traffic{topic: topic, conn: conn, consumer: consumer}, nil
+	t, r := &traffic{topic: topic, partitions: partitions, conn: conn, consumer: consumer}, rand.New(rand.NewPCG(1, 1))
+	for i := range distinctRecords {
+		t.values = append(t.values, document(r, i))
+	}
+	return t, nil
 }
 
 func (t *traffic) close() {
@@ -57,7 +67,9 @@ func (t *traffic) run(ctx context.Context, n, perSecond int, timeout time.Durati
 	receiving, cancel := context.WithDeadline(groupCtx, deadline)
 	defer cancel()
 	first := t.sent
-	g.Go(func() error { return t.send(groupCtx, sentAt, every) })
+	g.Go(func() error {
+		return t.send(groupCtx, sentAt, every, min(t.partitions, max(1, int(producerLinger/every))))
+	})
 	g.Go(func() error { return t.receive(receiving, first, seenAt) })
 	if err := g.Wait(); err != nil {
 		return nil, err
@@ -73,21 +85,29 @@ func (t *traffic) run(ctx context.Context, n, perSecond int, timeout time.Durati
 }
 
 // send produces with acks=0; receive notices a record that the broker did not take.
-func (t *traffic) send(ctx context.Context, sentAt []time.Time, every time.Duration) error {
-	r, formatter, start := rand.New(rand.NewPCG(uint64(t.sent), 1)), kmsg.NewRequestFormatter(), time.Now()
-	for i := range sentAt {
-		if err := pause(ctx, time.Until(start.Add(time.Duration(i)*every))); err != nil {
+func (t *traffic) send(ctx context.Context, sentAt []time.Time, every time.Duration, perRequest int) error {
+	formatter, due := kmsg.NewRequestFormatter(), time.Now()
+	var wire []byte
+	for times := range slices.Chunk(sentAt, perRequest) {
+		if err := pause(ctx, time.Until(due)); err != nil {
 			return err
 		}
-		batch := kafkatest.NewBatch(-1, -1, -1, 1)
-		batch.Records[0] = kafkatest.BatchRecord{Key: binary.BigEndian.AppendUint64(nil, uint64(t.sent)), Value: document(r, t.sent)}
-		req := &kmsg.ProduceRequest{Version: 9, Topics: []kmsg.ProduceRequestTopic{{Topic: t.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.Bytes()}}}}}
-		wire := formatter.AppendRequest(nil, req, int32(t.sent))
-		sentAt[i] = time.Now()
+		due = due.Add(time.Duration(len(times)) * every)
+		topic := kmsg.ProduceRequestTopic{Topic: t.topic}
+		for range times {
+			batch := kafkatest.NewBatch(-1, -1, -1, 1)
+			batch.Records[0] = kafkatest.BatchRecord{Key: binary.BigEndian.AppendUint64(nil, uint64(t.sent)), Value: t.values[t.sent%len(t.values)]}
+			topic.Partitions = append(topic.Partitions, kmsg.ProduceRequestTopicPartition{Partition: int32(t.sent % t.partitions), Records: batch.Bytes()})
+			t.sent++
+		}
+		wire = formatter.AppendRequest(wire[:0], &kmsg.ProduceRequest{Version: 9, Topics: []kmsg.ProduceRequestTopic{topic}}, int32(t.sent))
+		now := time.Now()
+		for i := range times {
+			times[i] = now
+		}
 		if _, err := t.conn.Write(wire); err != nil {
 			return fmt.Errorf("produce a record to %s every %s (is the machine idle?): %w", t.topic, every, err)
 		}
-		t.sent++
 	}
 	return nil
 }
@@ -99,11 +119,12 @@ func (t *traffic) receive(ctx context.Context, first int, seenAt []time.Time) er
 		fetches := t.consumer.PollFetches(ctx)
 		now := time.Now()
 		for r := range fetches.RecordsAll() {
-			if len(r.Key) != 8 || binary.BigEndian.Uint64(r.Key) != uint64(t.received) {
-				return fmt.Errorf("broken copy: record %d of %s has the key %x", t.received, r.Topic, r.Key)
+			n := int(r.Offset)*t.partitions + int(r.Partition)
+			if len(r.Key) != 8 || binary.BigEndian.Uint64(r.Key) != uint64(n) {
+				return fmt.Errorf("broken copy: record %d of %s/%d has the key %x", r.Offset, r.Topic, r.Partition, r.Key)
 			}
-			if t.received >= first {
-				seenAt[t.received-first] = now
+			if n >= first {
+				seenAt[n-first] = now
 			}
 			t.received++
 		}

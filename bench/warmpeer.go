@@ -34,7 +34,7 @@ func (s *stage) warmMirrorMaker(ctx context.Context, c throughputCase) ([]run, e
 	var copies []string
 	for len(peer.runs) < s.rounds {
 		topic := fmt.Sprintf("%s-copy%d", c.name, len(copies)+1)
-		if err := b.repeat(ctx, s.src.BenchBroker, topic); err != nil {
+		if err := b.repeat(ctx, s.src.BenchCluster, topic); err != nil {
 			return nil, fmt.Errorf("repeat backlog %s: %w", b.topic, err)
 		}
 		copies = append(copies, j.prefix+topic)

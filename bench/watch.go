@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -61,7 +62,8 @@ func (w watch) look(ctx context.Context) (sum int64, err error) {
 	return sum, err
 }
 
-// listOffsets returns each partition's end (at -1) or start (at -2).
+// listOffsets returns each partition's end (at -1) or start (at -2). It sends the request to every broker, of which only a
+// partition's leader has the result.
 func listOffsets(ctx context.Context, cl *kgo.Client, topic string, parts int32, at int64) ([]int64, error) {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = -1
@@ -73,36 +75,45 @@ func listOffsets(ctx context.Context, cl *kgo.Client, topic string, parts int32,
 		rt.Partitions = append(rt.Partitions, rp)
 	}
 	req.Topics = append(req.Topics, rt)
-	b, err := onlyBroker(ctx, cl)
+	brokers, err := brokersOf(ctx, cl)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := b.Request(ctx, req)
-	if err != nil {
-		return nil, fmt.Errorf("list offsets of %s: %w", topic, err)
-	}
-	out := make([]int64, parts)
-	for _, t := range resp.(*kmsg.ListOffsetsResponse).Topics {
-		for _, p := range t.Partitions {
-			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return nil, fmt.Errorf("list offsets of %s/%d: %w", topic, p.Partition, err)
-			}
-			out[p.Partition] = p.Offset
+	out, errs := slices.Repeat([]int64{-1}, int(parts)), make([]error, parts)
+	for _, b := range brokers {
+		resp, err := b.Request(ctx, req)
+		if err != nil {
+			return nil, fmt.Errorf("list offsets of %s: %w", topic, err)
 		}
+		for _, t := range resp.(*kmsg.ListOffsetsResponse).Topics {
+			for _, p := range t.Partitions {
+				out[p.Partition], errs[p.Partition] = max(out[p.Partition], p.Offset), kerr.ErrorForCode(p.ErrorCode)
+			}
+		}
+	}
+	if p := slices.Index(out, -1); p >= 0 {
+		return nil, fmt.Errorf("list offsets of %s/%d: %w", topic, p, errs[p])
 	}
 	return out, nil
 }
 
-// onlyBroker returns the one broker of a cluster that has one: the leader of everything.
-func onlyBroker(ctx context.Context, cl *kgo.Client) (*kgo.Broker, error) {
+func brokersOf(ctx context.Context, cl *kgo.Client) ([]*kgo.Broker, error) {
 	if len(cl.DiscoveredBrokers()) == 0 {
 		if _, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, cl); err != nil {
-			return nil, fmt.Errorf("ask for brokers: %w", err)
+			return nil, fmt.Errorf("list brokers: %w", err)
 		}
 	}
-	bs := cl.DiscoveredBrokers()
+	return cl.DiscoveredBrokers(), nil
+}
+
+// onlyBroker returns the one broker of a cluster that has one: the leader of everything.
+func onlyBroker(ctx context.Context, cl *kgo.Client) (*kgo.Broker, error) {
+	bs, err := brokersOf(ctx, cl)
+	if err != nil {
+		return nil, err
+	}
 	if len(bs) != 1 {
-		return nil, fmt.Errorf("the cluster has %d brokers; the benchmark's copiers expect one", len(bs))
+		return nil, fmt.Errorf("the cluster has %d brokers; the bare loop expects one", len(bs))
 	}
 	return bs[0], nil
 }

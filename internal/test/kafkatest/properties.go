@@ -40,6 +40,10 @@ func (c *Cluster) properties(n *node) string {
 		p["advertised.listeners"] += ",CONTROLLER://" + c.controllerAddress(n)
 	}
 	maps.Copy(p, c.opts.Properties)
+	return propertiesText(p)
+}
+
+func propertiesText(p map[string]string) string {
 	var b strings.Builder
 	for _, k := range slices.Sorted(maps.Keys(p)) {
 		fmt.Fprintf(&b, "%s=%s\n", k, strings.ReplaceAll(p[k], `\`, `\\`))
