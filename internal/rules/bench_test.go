@@ -47,3 +47,20 @@ func BenchmarkFormats(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkOrder applies the rule of the benchmark's case rules-masked to one of its records.
+func BenchmarkOrder(b *testing.B) {
+	random := func(n int) string { return strings.Repeat("x7Qp", n/4) }
+	line := `{"article_number":"` + random(16) + `","quantity":3,"unit_price_cents":12345,"warehouse":"central-01","tax":"standard"}`
+	r := record("", `{"schema":"orders/v3","order_id":"1000000042","created_by":"checkout-service","currency":"EUR","customer":{"customer_id":"`+random(24)+
+		`","segment":"returning","email_hash":"`+random(64)+`"},"shipping":{"method":"standard","country":"DE","address_hash":"`+random(40)+`"},"lines":[`+
+		strings.Repeat(line+",", 3)+line+`],"payment":{"provider":"card","status":"authorized","token":"`+random(48)+`"},"source":"web","release":"2026.11.3"}`)
+	topic := topicOf(b, config.Rule{Keep: "value.lines[0].quantity < 9",
+		Mask: append(masks("hash", "value.customer.customer_id"), masks("remove", "value.payment.token")...)}, false)
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, outcome, err := topic.Apply(b.Context(), r); outcome != Kept {
+			b.Fatal(outcome, err)
+		}
+	}
+}

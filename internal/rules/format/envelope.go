@@ -26,7 +26,7 @@ func (j *JSON) Payload(data []byte) ([]byte, bool) {
 // the payload if it is valid JSON.
 func (j *JSON) afterKnownSchema(data []byte) jsonDocument {
 	rest, ok := bytes.CutPrefix(data, []byte(`{"schema":`))
-	if !ok || data[len(data)-1] != '}' {
+	if !ok || !mayBeConnectSchema(rest) || data[len(data)-1] != '}' {
 		return jsonDocument{}
 	}
 	text, payload, _ := bytes.Cut(rest[:len(rest)-1], []byte(`,"payload":`))
@@ -40,9 +40,9 @@ func (j *JSON) payloadOf(data []byte) jsonDocument {
 	if !bytes.HasPrefix(first, []byte(`"schema"`)) && (!bytes.HasPrefix(first, []byte(`"payload"`)) || !bytes.Contains(first, []byte(`"schema"`))) {
 		return jsonDocument{}
 	}
-	r := openJSON(data, jsonStart(data))
-	d, err := j.readEnvelope(r)
-	if r.close(err) != nil {
+	r := jsonReader{data: data, at: jsonStart(data)}
+	d, err := j.readEnvelope(&r)
+	if r.end(err) != nil {
 		return jsonDocument{}
 	}
 	return d
@@ -51,32 +51,38 @@ func (j *JSON) payloadOf(data []byte) jsonDocument {
 var errNoEnvelope = mask.Unreadablef("it is no envelope")
 
 func (j *JSON) readEnvelope(r *jsonReader) (d jsonDocument, _ error) {
-	if r.dec.PeekKind() != '{' || r.enter() != nil {
+	if r.peek() != '{' || r.enter() != nil {
 		return d, errNoEnvelope
 	}
-	for range 2 {
+	for n := range 2 {
+		if n > 0 && !r.skip(',') {
+			return d, errNoEnvelope
+		}
 		name, _ := r.readName()
 		isPayload := string(name) == envelopePayload
 		if !isPayload && string(name) != EnvelopeSchema {
 			return d, errNoEnvelope
 		}
-		raw, err := r.dec.ReadValue()
+		raw, err := r.readValue()
 		switch {
 		case err != nil:
 			return d, err
 		case isPayload:
-			d.start, d.end, d.payload = r.offset()-len(raw), r.offset(), true
+			d.start, d.end, d.payload = r.at-len(raw), r.at, true
 		default:
 			if d.schema = j.connectSchema(raw); d.schema == nil {
 				return d, errNoEnvelope
 			}
 		}
 	}
-	if !d.payload || r.dec.PeekKind() != '}' {
+	if !d.payload || !r.skip('}') {
 		return d, errNoEnvelope
 	}
-	return d, r.leave()
+	return d, nil
 }
+
+// mayBeConnectSchema reports whether text starts as an object or null does. Other records often have a name or a version in "schema".
+func mayBeConnectSchema(text []byte) bool { return byteAt(text, 0) == '{' || byteAt(text, 0) == 'n' }
 
 var schemaSeed = maphash.MakeSeed()
 
@@ -90,6 +96,9 @@ func (j *JSON) knownSchema(text []byte) (*jsonSchema, bool) {
 
 // connectSchema returns nil if text is neither a Connect schema nor null, which stands for a payload without one.
 func (j *JSON) connectSchema(text []byte) *jsonSchema {
+	if !mayBeConnectSchema(text) {
+		return nil
+	}
 	s, ok := j.knownSchema(text)
 	if ok {
 		return s

@@ -12,7 +12,7 @@ import (
 // Format reads keys or values. An error is a *mask.Unreadable, or else temporary. It is safe for concurrent use.
 type Format interface {
 	// Decode returns data as nil, bool, int64, uint64, float64, string, []byte, time.Time, []any and map[string]any. Fields that
-	// are not in only may be left out.
+	// are not in only may be left out, and such elements may be nil.
 	Decode(ctx context.Context, in Input, only mask.Fields) (any, error)
 	// Mask returns data with the node's masks applied, and checks that all of it is well formed. It does not change data, but may
 	// return it.

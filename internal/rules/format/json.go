@@ -81,8 +81,8 @@ func (d jsonDocument) mask(data []byte, n *mask.Node, m *mask.Masker) (_ []byte,
 		m.Touches(n.Field(EnvelopeSchema))
 		n = n.Field(envelopePayload)
 	}
-	w := jsonMasker{jsonReader: openJSON(data[:d.end], d.start), masker: m}
-	if err := w.close(w.maskValue(t, n)); err != nil || w.out == nil {
+	w := jsonMasker{jsonReader: jsonReader{data: data[:d.end], at: d.start}, masker: m}
+	if err := w.end(w.maskValue(t, n)); err != nil || w.out == nil {
 		return data, err
 	}
 	out := append(w.out, data[w.copied:]...)
@@ -94,7 +94,7 @@ func (d jsonDocument) mask(data []byte, n *mask.Node, m *mask.Masker) (_ []byte,
 
 // jsonMasker reads one document, and builds its masked copy.
 type jsonMasker struct {
-	*jsonReader
+	jsonReader
 	masker *mask.Masker
 	out    []byte
 	copied int  // data up to here is in out, or was left out
@@ -114,12 +114,12 @@ func (w *jsonMasker) cut(from, to int) {
 func (w *jsonMasker) maskValue(t *jsonType, n *mask.Node) (err error) {
 	if !w.masker.Touches(n) {
 		if n = nil; t == nil || !t.nests() || !w.masker.DeclaredOnly {
-			_, err = w.dec.ReadValue()
+			_, err = w.readValue()
 			return err
 		}
 	}
-	kind, before := w.dec.PeekKind(), w.copied
-	if kind != '{' && kind != '[' || t.replacedBy(n.Mask(), kind) {
+	kind, before := w.peek(), w.copied
+	if kind != '{' && kind != '[' || t.replacedBy(n.Mask(), jsontext.Kind(kind)) {
 		return w.replace(t, n)
 	}
 	err = w.maskContainer(t, n, kind)
@@ -129,14 +129,14 @@ func (w *jsonMasker) maskValue(t *jsonType, n *mask.Node) (err error) {
 
 // replace masks the next value as a whole.
 func (w *jsonMasker) replace(t *jsonType, n *mask.Node) error {
-	raw, err := w.dec.ReadValue()
+	raw, err := w.readValue()
 	if err != nil || raw[0] == 'n' {
 		return err
 	}
 	if n, err = n.AtScalar(); n == nil {
 		return err
 	}
-	w.cut(w.offset()-len(raw), w.offset())
+	w.cut(w.at-len(raw), w.at)
 	if t == nil || t.nullable && n.Removes() {
 		return w.appendMasked(n, raw)
 	}
@@ -155,15 +155,15 @@ type jsonMember struct {
 }
 
 // maskContainer masks what an object or list holds. A removed member goes with the comma before it, or after it if it is the first.
-func (w *jsonMasker) maskContainer(t *jsonType, n *mask.Node, kind jsontext.Kind) error {
+func (w *jsonMasker) maskContainer(t *jsonType, n *mask.Node, kind byte) error {
 	err := w.enter()
 	kept, removed := 0, false
-	for err == nil {
-		if k := w.dec.PeekKind(); k == '}' || k == ']' {
-			return w.leave()
+	for read := 0; err == nil; read++ {
+		previous := w.at
+		if more, err := w.more(kind, read); !more {
+			return err
 		}
 		var member jsonMember
-		previous := w.offset()
 		if kind == '[' {
 			member = t.element(n.Element(), kept)
 		} else if member, err = w.readMember(t, n); err != nil {
@@ -171,8 +171,8 @@ func (w *jsonMasker) maskContainer(t *jsonType, n *mask.Node, kind jsontext.Kind
 		}
 		if member.omit {
 			w.masker.Touches(member.node)
-			_, err = w.dec.ReadValue()
-			w.cut(previous, w.offset())
+			_, err = w.readValue()
+			w.cut(previous, w.at)
 			removed = true
 			continue
 		}
@@ -180,7 +180,7 @@ func (w *jsonMasker) maskContainer(t *jsonType, n *mask.Node, kind jsontext.Kind
 			w.cut(previous, previous+bytes.IndexByte(w.data[previous:], ',')+1)
 		}
 		if kept++; member.node == nil && (member.typ == nil || !member.typ.nests()) {
-			_, err = w.dec.ReadValue()
+			_, err = w.readValue()
 		} else {
 			err = w.maskValue(member.typ, member.node)
 		}

@@ -2,11 +2,7 @@ package format
 
 import (
 	"bytes"
-	"errors"
-	"io"
-	"slices"
 	"strconv"
-	"sync"
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -14,20 +10,13 @@ import (
 	"lockstep/internal/rules/mask"
 )
 
-// jsonReader reads one document.
+// jsonReader reads one document. Its errors are all *mask.Unreadable.
 type jsonReader struct {
-	dec   jsontext.Decoder
-	buf   bytes.Buffer
-	name  []byte
 	data  []byte
-	start int // of the JSON text in data
+	at    int // the end of what was read
+	depth int
+	text  []byte // the result of unquote
 }
-
-var (
-	jsonReaders = sync.Pool{New: func() any { return new(jsonReader) }}
-	// Repeated names are masked each time. Strings that were cut inside a character are common.
-	jsonOptions = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
-)
 
 const byteOrderMark = "\xef\xbb\xbf"
 
@@ -48,60 +37,88 @@ func LooksLikeJSON(data []byte) bool {
 	return len(text) > 0 && bytes.IndexByte([]byte(`{["`), text[0]) >= 0
 }
 
-func openJSON(data []byte, start int) *jsonReader {
-	r := jsonReaders.Get().(*jsonReader)
-	r.data, r.start = data, start
-	r.buf = *bytes.NewBuffer(data[r.start:]) // the decoder reads a Buffer's bytes in place
-	r.dec.Reset(&r.buf, jsonOptions...)
-	return r
-}
-
-// close checks that nothing follows the value, and replaces the decoder's errors, which quote the document.
-func (r *jsonReader) close(err error) error {
-	if err == nil {
-		if _, end := r.dec.ReadToken(); !errors.Is(end, io.EOF) {
-			err = mask.Unreadablef("it has more after the end of its JSON value")
-		}
-	} else if !mask.IsUnreadable(err) {
-		err = mask.Unreadablef("it is not valid JSON after byte %d", r.offset())
+// end checks that nothing follows the value, unless there is an error already.
+func (r *jsonReader) end(err error) error {
+	if err == nil && skipSpace(r.data, r.at) < len(r.data) {
+		return mask.Unreadablef("it has more after the end of its JSON value")
 	}
-	r.buf = bytes.Buffer{}
-	r.dec.Reset(&r.buf)
-	r.data = nil
-	jsonReaders.Put(r)
 	return err
 }
 
-// offset returns the end of the last token in data.
-func (r *jsonReader) offset() int { return r.start + int(r.dec.InputOffset()) }
+func (r *jsonReader) invalid() error {
+	return mask.Unreadablef("it is not valid JSON after byte %d", r.at)
+}
 
-// enter reads the start of an object or list.
+// peek returns the first byte of the next token.
+func (r *jsonReader) peek() byte { return byteAt(r.data, skipSpace(r.data, r.at)) }
+
+// skip reads c if it is the next token.
+func (r *jsonReader) skip(c byte) bool {
+	i := skipSpace(r.data, r.at)
+	if byteAt(r.data, i) != c {
+		return false
+	}
+	r.at = i + 1
+	return true
+}
+
+// readValue returns the text of the next value.
+func (r *jsonReader) readValue() (jsontext.Value, error) {
+	start, ok := skipSpace(r.data, r.at), false
+	if r.at, ok = scanValue(r.data, start, r.depth); !ok {
+		return nil, r.invalid()
+	}
+	return r.data[start:r.at], nil
+}
+
+// enter reads the start of an object or list, which peek has found.
 func (r *jsonReader) enter() error {
-	if r.dec.StackDepth() >= mask.MaxDepth {
+	if r.depth++; r.depth > mask.MaxDepth {
 		return mask.Unreadablef("it is nested more than %d levels deep", mask.MaxDepth)
 	}
-	_, err := r.dec.ReadToken()
-	return err
+	r.at = skipSpace(r.data, r.at) + 1
+	return nil
 }
 
-func (r *jsonReader) leave() error {
-	_, err := r.dec.ReadToken()
-	return err
-}
-
-// readName returns a member's name without escapes, valid until the next call.
-func (r *jsonReader) readName() ([]byte, error) {
-	raw, err := r.dec.ReadValue()
-	if err != nil {
-		return nil, err
+// more reads what follows the first n members of an object or list, and reports whether it has another.
+func (r *jsonReader) more(opening byte, n int) (bool, error) {
+	switch {
+	case n > 0 && r.skip(','):
+		return true, nil
+	case r.skip(closing(opening)):
+		r.depth--
+		return false, nil
+	case n > 0:
+		return false, r.invalid()
 	}
-	if !slices.ContainsFunc(raw, func(c byte) bool { return c == '\\' || c >= utf8.RuneSelf }) {
+	return true, nil
+}
+
+// readName returns a member's name without escapes, valid until the next call. It reads the colon too.
+func (r *jsonReader) readName() ([]byte, error) {
+	start := skipSpace(r.data, r.at)
+	end, ok := scanString(r.data, start)
+	if r.at = end; !ok || !r.skip(':') {
+		return nil, r.invalid()
+	}
+	raw := r.data[start:end]
+	if isPlain(raw) {
 		return raw[1 : len(raw)-1], nil
 	}
 	if !utf8.Valid(raw) { // a lenient reader might take it for the name of a masked field
-		return nil, mask.Unreadablef("the name before byte %d is not UTF-8", r.offset())
+		return nil, mask.Unreadablef("the name before byte %d is not UTF-8", end)
 	}
 	return r.unquote(raw), nil
+}
+
+// isPlain reports whether a string is ASCII without escapes.
+func isPlain(raw []byte) bool {
+	for _, c := range raw {
+		if c == '\\' || c >= utf8.RuneSelf {
+			return false
+		}
+	}
+	return true
 }
 
 // unquote returns a string's content, valid until the next call.
@@ -109,25 +126,25 @@ func (r *jsonReader) unquote(raw []byte) []byte {
 	if bytes.IndexByte(raw, '\\') < 0 {
 		return raw[1 : len(raw)-1]
 	}
-	r.name, _ = jsontext.AppendUnquote(r.name[:0], raw) // the decoder has checked all but the encoding; bad characters become U+FFFD
-	return r.name
+	r.text, _ = jsontext.AppendUnquote(r.text[:0], raw) // all but the encoding is checked; bad characters become U+FFFD
+	return r.text
 }
 
 // decodeJSON decodes the document that starts at data[start].
 func decodeJSON(data []byte, start int, only mask.Fields) (any, error) {
-	r := openJSON(data, start)
+	r := jsonReader{data: data, at: start}
 	v, err := r.decode(only)
-	return v, r.close(err)
+	return v, r.end(err)
 }
 
 func (r *jsonReader) decode(only mask.Fields) (any, error) {
-	switch r.dec.PeekKind() {
+	switch r.peek() {
 	case '{':
 		return r.decodeObject(only)
 	case '[':
 		return r.decodeList(only)
 	}
-	raw, err := r.dec.ReadValue()
+	raw, err := r.readValue()
 	if err != nil {
 		return nil, err
 	}
@@ -154,39 +171,40 @@ func decodeNumber(text string) any {
 }
 
 func (r *jsonReader) decodeObject(only mask.Fields) (any, error) {
-	if err := r.enter(); err != nil {
-		return nil, err
-	}
 	object := map[string]any{}
-	for r.dec.PeekKind() != '}' {
-		name, err := r.readName()
-		if err != nil {
-			return nil, err
+	err := r.enter()
+	for n := 0; err == nil; n++ {
+		if more, err := r.more('{', n); !more {
+			return object, err
+		}
+		var name []byte
+		if name, err = r.readName(); err != nil {
+			break
 		}
 		if below, ok := only[string(name)]; ok || only == nil {
 			key := string(name)
 			object[key], err = r.decode(below)
 		} else {
-			_, err = r.dec.ReadValue()
-		}
-		if err != nil {
-			return nil, err
+			_, err = r.readValue()
 		}
 	}
-	return object, r.leave()
+	return nil, err
 }
 
 func (r *jsonReader) decodeList(only mask.Fields) (any, error) {
-	if err := r.enter(); err != nil {
-		return nil, err
-	}
-	list := []any{}
-	for r.dec.PeekKind() != ']' {
-		v, err := r.decode(only)
-		if err != nil {
-			return nil, err
+	list := make([]any, 0, 4)
+	err := r.enter()
+	for n := 0; err == nil; n++ {
+		if more, err := r.more('[', n); !more {
+			return list, err
+		}
+		var v any
+		if only.HasElement(n) {
+			v, err = r.decode(only)
+		} else {
+			_, err = r.readValue()
 		}
 		list = append(list, v)
 	}
-	return list, r.leave()
+	return nil, err
 }

@@ -4,6 +4,7 @@ package keep
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -108,40 +109,34 @@ func use(tree ast.NavigableExpr, variable string) Use {
 		if !u.Read {
 			u = Use{Read: true, Fields: mask.Fields{}}
 		}
-		u.Fields = with(u.Fields, selected(e))
+		u.Fields = with(u.Fields, e)
 	}
 	return u
 }
 
-// selected returns the names in the chain of selections, and of indexes by a literal number, that starts at e. What the chain ends at
-// may be used in any way.
-func selected(e ast.NavigableExpr) (names []string) {
-	for parent, ok := e.Parent(); ok; parent, ok = parent.Parent() {
-		if parent.Kind() == ast.SelectKind {
-			names = append(names, parent.AsSelect().FieldName())
-		} else if call := parent.AsCall(); call.FunctionName() != operators.Index || !isInteger(call.Args()[1]) {
-			break
-		}
-	}
-	return names
-}
-
-func isInteger(e ast.Expr) bool {
-	_, ok := e.AsLiteral().(types.Int)
-	return ok
-}
-
-// with adds everything below a path to f.
-func with(f mask.Fields, path []string) mask.Fields {
-	if f == nil || len(path) == 0 {
+// with adds to f what is read of e: the chain of selections, and of indexes by a literal number, that starts there. What the chain
+// ends at may be used in any way.
+func with(f mask.Fields, e ast.NavigableExpr) mask.Fields {
+	parent, ok := e.Parent()
+	if f == nil || !ok {
 		return nil
 	}
-	below, ok := f[path[0]]
-	if !ok {
-		below = mask.Fields{}
+	if parent.Kind() == ast.SelectKind {
+		name := parent.AsSelect().FieldName()
+		below, ok := f[name]
+		if !ok {
+			below = mask.Fields{}
+		}
+		f[name] = with(below, parent)
+		return f
 	}
-	f[path[0]] = with(below, path[1:])
-	return f
+	if call := parent.AsCall(); call.FunctionName() == operators.Index {
+		if index, ok := call.Args()[1].AsLiteral().(types.Int); ok {
+			f[strconv.FormatInt(int64(index), 10)] = nil
+			return with(f, parent)
+		}
+	}
+	return nil
 }
 
 // Keeps evaluates the expression. The error is a *mask.Unreadable; CEL's own may quote the record, and is not passed on.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 )
@@ -151,8 +152,8 @@ func (p Path) Overlaps(o Path) bool {
 	return true
 }
 
-// Fields names the fields of an object that are needed, and of each what is needed in turn. It applies to every element of a
-// list. Nil stands for everything.
+// Fields names the fields of an object that are needed, and of each what is needed in turn. For a list it also
+// names the indexes that are needed, and applies to each of those elements. Nil stands for everything.
 type Fields map[string]Fields
 
 // Has reports whether a field is needed.
@@ -160,3 +161,6 @@ func (f Fields) Has(name string) bool {
 	_, ok := f[name]
 	return ok || f == nil
 }
+
+// HasElement reports whether an element of a list is needed.
+func (f Fields) HasElement(index int) bool { return f == nil || f.Has(strconv.Itoa(index)) }

@@ -1,0 +1,175 @@
+package format
+
+import (
+	"encoding/binary"
+	"math/bits"
+)
+
+// Most of a masked record is only checked and passed over, so these functions decide the speed of rules. Each takes the start of
+// something in RFC 8259's grammar. It returns its end and true, or the place of the first error and false. Strings may hold invalid
+// UTF-8, because text that was cut inside a character is common, and names may repeat.
+
+// maxScanDepth bounds the recursion in values that no rule reads.
+const maxScanDepth = 10_000
+
+func skipSpace(b []byte, i int) int {
+	const spaces uint64 = 1<<' ' | 1<<'\n' | 1<<'\t' | 1<<'\r'
+	for uint(i) < uint(len(b)) && b[i] <= ' ' && spaces>>b[i]&1 != 0 {
+		i++
+	}
+	return i
+}
+
+// byteAt returns 0 after the end, which starts nothing in JSON.
+func byteAt(b []byte, i int) byte {
+	if uint(i) < uint(len(b)) {
+		return b[i]
+	}
+	return 0
+}
+
+func scanValue(b []byte, i, depth int) (int, bool) {
+	switch c := byteAt(b, i); c {
+	case '"':
+		return scanString(b, i)
+	case '{', '[':
+		return scanContainer(b, i, depth+1)
+	case 't':
+		return scanWord(b, i, "true")
+	case 'f':
+		return scanWord(b, i, "false")
+	case 'n':
+		return scanWord(b, i, "null")
+	}
+	return scanNumber(b, i)
+}
+
+func scanContainer(b []byte, i, depth int) (_ int, ok bool) {
+	if depth > maxScanDepth {
+		return i, false
+	}
+	last := closing(b[i])
+	if i = skipSpace(b, i+1); byteAt(b, i) == last {
+		return i + 1, true
+	}
+	for {
+		if last == '}' {
+			if i, ok = scanString(b, i); !ok {
+				return i, false
+			}
+			if i = skipSpace(b, i); byteAt(b, i) != ':' {
+				return i, false
+			}
+			i = skipSpace(b, i+1)
+		}
+		if i, ok = scanValue(b, i, depth); !ok {
+			return i, false
+		}
+		switch i = skipSpace(b, i); byteAt(b, i) {
+		case ',':
+			i = skipSpace(b, i+1)
+		case last:
+			return i + 1, true
+		default:
+			return i, false
+		}
+	}
+}
+
+// closing returns } for {, and ] for [.
+func closing(opening byte) byte { return opening + 2 }
+
+// These have the lowest and the highest bit of each of eight bytes.
+const (
+	lowBits  = 0x0101010101010101
+	highBits = 0x8080808080808080
+)
+
+// endsText marks quotes, backslashes and control characters among eight bytes with their highest bit. Only the first mark is exact.
+func endsText(w uint64) uint64 {
+	return ((w ^ '"'*lowBits - lowBits) | (w ^ '\\'*lowBits - lowBits) | (w - ' '*lowBits)) &^ w & highBits
+}
+
+func scanString(b []byte, i int) (int, bool) {
+	if byteAt(b, i) != '"' {
+		return i, false
+	}
+	for i++; ; {
+		if i+8 <= len(b) {
+			marks := endsText(binary.LittleEndian.Uint64(b[i : i+8]))
+			if marks == 0 {
+				i += 8
+				continue
+			}
+			i += bits.TrailingZeros64(marks) / 8
+		}
+		switch c := byteAt(b, i); {
+		case c == '"':
+			return i + 1, true
+		case c == '\\':
+			n := escapeLength(b, i)
+			if n == 0 {
+				return i, false
+			}
+			i += n
+		case c < ' ':
+			return i, false
+		default:
+			i++
+		}
+	}
+}
+
+// escapeLength returns 0 for an invalid escape sequence.
+func escapeLength(b []byte, i int) int {
+	switch byteAt(b, i+1) {
+	case '"', '\\', '/', 'b', 'f', 'n', 'r', 't':
+		return 2
+	case 'u':
+		for at := i + 2; at < i+6; at++ {
+			if c := byteAt(b, at); !isDigit(c) && (c|0x20 < 'a' || c|0x20 > 'f') {
+				return 0
+			}
+		}
+		return 6
+	}
+	return 0
+}
+
+func scanWord(b []byte, i int, word string) (int, bool) {
+	if end := i + len(word); end <= len(b) && string(b[i:end]) == word {
+		return end, true
+	}
+	return i, false
+}
+
+func scanNumber(b []byte, i int) (_ int, ok bool) {
+	if byteAt(b, i) == '-' {
+		i++
+	}
+	if ok = byteAt(b, i) == '0'; ok {
+		i++
+	} else {
+		i, ok = scanDigits(b, i)
+	}
+	if ok && byteAt(b, i) == '.' {
+		i, ok = scanDigits(b, i+1)
+	}
+	if ok && byteAt(b, i)|0x20 == 'e' {
+		if i++; byteAt(b, i) == '+' || byteAt(b, i) == '-' {
+			i++
+		}
+		i, ok = scanDigits(b, i)
+	}
+	return i, ok
+}
+
+func scanDigits(b []byte, from int) (int, bool) {
+	i := from
+	for isDigit(byteAt(b, i)) {
+		i++
+	}
+	return i, i > from
+}
+
+func isDigit(c byte) bool { return c-'0' < 10 }
