@@ -36,8 +36,9 @@ func (l *lane) mergeRuleLocked() (merge.Rule, bool) {
 	largest, zstd := l.largestMergedLocked()
 	return merge.Inputs{
 		Window: window, RoundTrip: l.m.load.Target.RoundTrip(), Busy: l.m.load.Busy.Load(), Cores: l.m.mergers.cores, Largest: int64(largest), LargestZstd: int64(zstd),
-		Throttled: l.send.via != nil && l.send.via.throttle.Recent(now) > 0,
-		Losing:    l.load.losing && l.throttledLocked(now) == "", LosingRate: l.load.losingRate,
+		Replicated: l.m.dstLeaders.Replicated(l.dstPart()),
+		Throttled:  l.send.via != nil && l.send.via.throttle.Recent(now) > 0,
+		Losing:     l.load.losing && l.throttledLocked(now) == "", LosingRate: l.load.losingRate,
 	}.Rule(), largest > 0
 }
 

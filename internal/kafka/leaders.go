@@ -116,6 +116,14 @@ func (l *Leaders) InSync(p Part, broker int32) bool {
 	return t != nil && slices.Contains(t.isr, broker)
 }
 
+// Replicated reports whether a wanted partition has followers in its ISR, as far as the newest metadata tells.
+func (l *Leaders) Replicated(p Part) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t := l.parts[p.key()]
+	return t != nil && len(t.isr) > 1
+}
+
 // Missing says why Lookup gives no leader. It returns nil while the leader is only being looked up, for the first time or again.
 func (l *Leaders) Missing(p Part) error {
 	l.mu.Lock()

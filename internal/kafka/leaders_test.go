@@ -273,3 +273,16 @@ func TestLeaders_RunSurvivesADeadCluster(t *testing.T) {
 	cut.setRefused(fake.ListenAddrs()[0], false)
 	l.waitFor(t, p, 0)
 }
+
+func TestLeaders_ReplicatedWithAFollowerInSync(t *testing.T) {
+	t.Parallel()
+	l := deaf(t)
+	for _, isr := range [][]int32{{3}, {3, 1}, {3}} {
+		m := metaOf(1, 3, 5)
+		m.Topics["t"].Parts[0].Replicas, m.Topics["t"].Parts[0].ISR = []int32{3, 1}, isr
+		l.feed(m)
+		if got := l.Replicated(Part{Topic: "t"}); got != (len(isr) == 2) {
+			t.Errorf("with the ISR %v, Replicated is %t", isr, got)
+		}
+	}
+}

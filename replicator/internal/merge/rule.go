@@ -15,6 +15,9 @@ const (
 	MaxDecoded = 8 << 20
 	// distantFrom is the round trip from which on a target is distant, and its window limits a lane more than any codec does.
 	distantFrom = 5 * time.Millisecond
+	// replicationTime is about how long a leader waits for its followers. It starts on a connection's next request only after
+	// that, so a lane sends one batch in this time, however many it has in flight.
+	replicationTime = 5 * time.Millisecond
 )
 
 // breakEven says where merging pays for one codec when the target is near. Sizes are after compression.
@@ -36,6 +39,7 @@ var breakEvens = [...]breakEven{
 type Inputs struct {
 	Window      int           // batches that the lane may have in flight
 	RoundTrip   time.Duration // to the target
+	Replicated  bool          // the mirror has followers
 	Busy        int64         // lanes of the link with a backlog
 	Cores       int
 	Largest     int64 // the size that a merged batch may have
@@ -90,7 +94,11 @@ func (in Inputs) wanted(even breakEven) int64 {
 
 // sizeFor returns the size of batches with which the busy lanes together reach so many bytes per second.
 func (in Inputs) sizeFor(rate int64) int64 {
-	return int64(float64(rate)*in.RoundTrip.Seconds()) / int64(in.Window) / in.Busy
+	perBatch := in.RoundTrip / time.Duration(in.Window)
+	if in.Replicated {
+		perBatch = max(perBatch, replicationTime)
+	}
+	return int64(float64(rate)*perBatch.Seconds()) / in.Busy
 }
 
 // Takes reports whether a batch is small enough to be merged.
