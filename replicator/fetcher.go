@@ -31,6 +31,9 @@ const (
 	quietPoll = 3 * time.Second
 	// shortRest replaces shortPoll when there is nothing to ask for: that wait can be woken.
 	shortRest = 50 * time.Millisecond
+	// pollGap, times the lanes in a session, is the time from one poll to the next under steady traffic: 20 ms for a full fetcher.
+	// A broker reads every partition of the session for each poll, and would otherwise do so for each record that arrives.
+	pollGap = 80 * time.Microsecond
 	// fetchFloor is asked for even when the budget is nearly used up.
 	fetchFloor = 64 << 10
 )
@@ -125,7 +128,7 @@ func (f *fetcher) run(ctx context.Context) {
 			pause.OrWake(ctx, pollWait(hold, shortRest), f.wake) // a lane that is opened, or has room again, ends the wait
 			continue
 		}
-		sent := f.pool.now()
+		sent, asked := f.pool.now(), len(f.asked)
 		resp, err := f.poll(ctx, f.responseLimit(room, busy), f.beginPoll(unchanged, hold))
 		f.closed.Store(false)
 		if err = f.session.Answer(resp, err); err != nil {
@@ -142,7 +145,16 @@ func (f *fetcher) run(ctx context.Context) {
 		f.pool.limit.Wait(ctx, size)
 		f.held.Store(false)
 		failpoint.Pass("after_fetch")
+		if wait := untilNextPoll(asked, f.pool.now().Sub(sent)); wait > 0 && size > 0 && !backlog {
+			pause.For(ctx, wait)
+		}
 	}
+}
+
+// untilNextPoll returns how long a fetcher without a backlog waits after a poll that brought records. A shorter wait than a
+// millisecond would cost more than it saves.
+func untilNextPoll(lanes int, sinceLast time.Duration) time.Duration {
+	return max(0, time.Duration(lanes)*pollGap-sinceLast).Truncate(time.Millisecond)
 }
 
 // endSession frees the session's place on the broker, which has few of them. If that fails, the broker evicts it when it needs the place.
@@ -308,6 +320,7 @@ func (f *fetcher) answered(resp *kmsg.FetchResponse) (size int64, backlog bool) 
 	buf := newBuffer(f.pool.budget, size)
 	defer buf.release()
 	var checks []nameCheck
+	var fetched []*lane
 	for part, p := range f.session.Parts(resp) {
 		w, ok := f.byPart[part]
 		if !ok {
@@ -316,13 +329,18 @@ func (f *fetcher) answered(resp *kmsg.FetchResponse) (size int64, backlog bool) 
 		if kafka.Answered(p) {
 			f.forget(w) // as the session has
 		}
-		f.deliver(*w, p, buf)
+		if f.deliver(*w, p, buf); len(p.RecordBatches) > 0 {
+			fetched = append(fetched, w.lane)
+		}
 		backlog = backlog || w.lane.unfetched() >= flow.BacklogBytes
 		if part.ID.IsZero() && p.ErrorCode == 0 {
 			if c, ok := w.lane.nextCheck(); ok {
 				checks = append(checks, c)
 			}
 		}
+	}
+	if len(fetched) > 0 {
+		f.pool.preparers.queue.push(fetched...) // all at once, so that their batches share a produce request
 	}
 	if len(checks) > 0 {
 		f.pool.spawn(func(ctx context.Context) { f.pool.confirm(ctx, checks) })
@@ -371,9 +389,10 @@ func (f *fetcher) deliver(w wanted, p *kmsg.FetchResponseTopicPartition, buf *bu
 		f.readFrom(w.lane, p.PreferredReadReplica)
 	case !w.lane.current(w.gen): // a poll of before the lane was opened again says nothing of whether it can be read now
 	default:
-		w.lane.observe(p.LogStartOffset, p.LastStableOffset, p.HighWatermark, f.pool.now())
+		now := f.pool.now()
+		w.lane.observe(p.LogStartOffset, p.LastStableOffset, p.HighWatermark, now)
 		if len(p.RecordBatches) > 0 {
-			w.lane.accept(chunk{gen: w.gen, from: w.pos.Offset, raw: p.RecordBatches, aborted: p.AbortedTransactions, buf: buf.hold(), at: f.pool.now()})
+			w.lane.accept(chunk{gen: w.gen, from: w.pos.Offset, raw: p.RecordBatches, aborted: p.AbortedTransactions, buf: buf.hold(), at: now})
 		}
 	}
 }

@@ -61,7 +61,7 @@ func (l *lane) position() (pos kafka.Position, gen uint32, ok, hold bool) {
 }
 
 // accept takes the lane's part of a fetch response and moves the fetch offset past its last complete batch. The chunk holds a
-// reference to its buffer.
+// reference to its buffer. The caller queues the lane for the preparers.
 func (l *lane) accept(c chunk) {
 	next, epoch, largest := c.scan()
 	l.mu.Lock()
@@ -80,7 +80,7 @@ func (l *lane) accept(c chunk) {
 		c.buf.release() // an answer of a former leader that came late; its epoch does not belong to the present position
 		return
 	}
-	l.fetch.respondedAt = l.m.now()
+	l.fetch.respondedAt = c.at
 	l.fetch.errors, l.fetch.corrupt = 0, 0
 	l.prepare.chunks = append(l.prepare.chunks, c)
 	size := int64(len(c.raw))
@@ -92,7 +92,6 @@ func (l *lane) accept(c chunk) {
 	// A lane asks for more only when it got much, so that a quiet one's entry in the fetch session does not change. It always has
 	// room for a batch like its last: a broker exceeds the limit only for the first partition of a response.
 	l.fetch.maxBytes = int32(min(max(min(max(flow.LaneFetch, 4*size), l.m.load.FetchSize()), largest+largest/4), 1<<29))
-	l.m.preparers.queue.push(l)
 }
 
 // current reports whether a fetch of that generation is still wanted.

@@ -63,8 +63,7 @@ func (l *lane) prepareNext() bool {
 		return false
 	}
 	c := l.prepare.chunks[0]
-	l.prepare.chunks[0] = chunk{} // or its bytes, a whole fetch answer, would be kept for as long as the lane is idle
-	l.prepare.chunks = l.prepare.chunks[1:]
+	l.prepare.chunks = withoutFirst(l.prepare.chunks)
 	l.prepare.running = true
 	w := &shaper{lane: l, term: l.opening.term, at: l.prepare.at, limits: l.m.limitsNow(l.limits), codecs: l.m.codecs,
 		chunk: c, singlyTo: l.prepare.singlyTo, prior: l.opening.prior}

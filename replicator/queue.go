@@ -41,13 +41,18 @@ func (q *queue) pop() (*lane, bool) {
 		return nil, false
 	}
 	l := q.items[0]
-	q.items[0] = nil
-	q.items = q.items[1:]
+	q.items = withoutFirst(q.items)
 	delete(q.in, l)
 	if len(q.items) > 0 {
 		q.signal() // another worker may take the next one
 	}
 	return l, true
+}
+
+func (q *queue) empty() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.items) == 0
 }
 
 // wait returns the next lane, or false when ctx has ended.
@@ -90,4 +95,13 @@ func (q *queue) signal() {
 	case q.ready <- struct{}{}:
 	default:
 	}
+}
+
+// withoutFirst clears and removes the first item, which could otherwise keep a whole fetch response in memory. A slice that
+// becomes empty keeps its place, so that steady traffic allocates nothing for it.
+func withoutFirst[T any](items []T) []T {
+	if clear(items[:1]); len(items) == 1 {
+		return items[:0]
+	}
+	return items[1:]
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/base/failpoint"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator/internal/flow"
@@ -19,6 +20,8 @@ const (
 	// loses against every rival on small batches.
 	sendBytes = flow.RequestBytes
 	sendParts = 256
+	// linger is how long a request waits for lanes that are still being prepared, unless a lane has a backlog.
+	linger = time.Millisecond
 	// crowdedAfter is how many full requests in a row wait for the window before their connection counts as the limit.
 	crowdedAfter = 16
 	// produceTimeout is how long a leader waits for its followers.
@@ -72,6 +75,9 @@ func (s *sender) loop(ctx context.Context) (unsent *round, err error) {
 		l, ok := s.ready.wait(ctx)
 		if !ok {
 			return nil, nil
+		}
+		if s.pool.load.Busy.Load() == 0 && !l.m.preparers.queue.empty() {
+			pause.For(ctx, linger)
 		}
 		if ctx.Err() != nil || !s.pool.suspension.await(ctx) {
 			s.ready.push(l)
@@ -216,11 +222,10 @@ func (s *sender) answered(r *round, resp kmsg.Response, err error) {
 	var answers []answer
 	if pr, ok := resp.(*kmsg.ProduceResponse); ok && err == nil {
 		s.pool.throttled(sideTarget, &s.throttle, pr.ThrottleMillis)
-		answers = collect(pr)
+		answers = collect(pr, len(r.batches))
 	}
-	lanes := make([]*lane, len(r.batches))
+	var lanes []*lane
 	for i, o := range r.batches {
-		lanes[i] = o.lane
 		a := answer{err: err}
 		if err == nil {
 			a = find(answers, o.lane.dstPart(), i)
@@ -228,13 +233,16 @@ func (s *sender) answered(r *round, resp kmsg.Response, err error) {
 		if a.err == nil {
 			o.lane.checkAppendTime(o, a.appendTime)
 		}
-		o.lane.settle(o, a.base, a.err)
+		if o.lane.settle(o, a.base, a.err); o.lane.sendable() {
+			lanes = append(lanes, o.lane)
+		}
 	}
 	// All at once, so that the next request is filled with all of them.
 	s.pool.wake(lanes...)
 }
 
-func collect(pr *kmsg.ProduceResponse) (answers []answer) {
+func collect(pr *kmsg.ProduceResponse, expected int) []answer {
+	answers := make([]answer, 0, expected)
 	for i := range pr.Topics {
 		t := &pr.Topics[i]
 		for j := range t.Partitions {

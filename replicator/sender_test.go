@@ -97,7 +97,7 @@ func TestSender_AnswersFindTheirLanesByIDOrName(t *testing.T) {
 		rt.Partitions = append(rt.Partitions, rp)
 		resp.Topics = append(resp.Topics, rt)
 	}
-	answers := collect(resp)
+	answers := collect(resp, 0)
 	l := &lane{id: model.Lane{Partition: 1}}
 	for usually := range 2 * len(answers) { // wherever it is expected
 		l.id.Partition = 1

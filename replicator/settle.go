@@ -21,8 +21,7 @@ func (l *lane) take(s *sender) *outgoing {
 	}
 	o := l.send.queue[0]
 	l.send.via, o.final = s, true
-	l.send.queue[0] = nil
-	l.send.queue = l.send.queue[1:]
+	l.send.queue = withoutFirst(l.send.queue)
 	l.send.inflight = append(l.send.inflight, o)
 	l.send.sentAt = l.m.now()
 	return o

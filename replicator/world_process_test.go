@@ -273,6 +273,7 @@ func (p *proc) fetch(i, most int) {
 	buf := newBuffer(p.m.budget, int64(len(answer.RecordBatches)))
 	defer buf.release()
 	(&fetcher{pool: p.m.fetchers}).deliver(wanted{lane: l, gen: gen, pos: pos}, answer, buf)
+	p.m.preparers.queue.push(l)
 	if len(answer.RecordBatches) == 0 && answer.ErrorCode == 0 {
 		l.idle(pos.Offset)
 	}
