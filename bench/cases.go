@@ -24,6 +24,9 @@ const (
 
 func (r route) distant() bool { return r == far || r == capped }
 
+// suitsBareLoop is false for TLS and for several brokers.
+func (r route) suitsBareLoop() bool { return r != encrypted && r != replicated }
+
 const (
 	farRoundTrip = 70 * time.Millisecond
 	// cappedInFlight gives 2 MB/s per connection at farRoundTrip, as socket buffers of 100 KiB do on Linux, which

@@ -15,15 +15,16 @@ import (
 
 // child is a running copier process.
 type child struct {
-	cmd   *exec.Cmd
-	log   string
-	grace time.Duration
-	done  chan struct{}
+	cmd     *exec.Cmd
+	log     string
+	grace   time.Duration
+	done    chan struct{}
+	brokers []int // process ids
 }
 
 // start runs the job in its directory and appends its output to copier.log there.
 func (j *job) start() (*child, error) {
-	c := &child{cmd: exec.Command(j.argv[0], j.argv[1:]...), log: filepath.Join(j.dir, "copier.log"), grace: j.grace, done: make(chan struct{})}
+	c := &child{cmd: exec.Command(j.argv[0], j.argv[1:]...), log: filepath.Join(j.dir, "copier.log"), grace: j.grace, brokers: j.brokers, done: make(chan struct{})}
 	log, err := os.OpenFile(c.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open log: %w", err)
@@ -84,6 +85,18 @@ func (c *child) peakMemory() (float64, error) {
 
 // cpu returns the user and system time used so far.
 func (c *child) cpu() (time.Duration, error) { return processCPU(c.cmd.Process.Pid) }
+
+// brokerCPU returns the same for the brokers of both clusters together.
+func (c *child) brokerCPU() (sum time.Duration, err error) {
+	for _, pid := range c.brokers {
+		used, err := processCPU(pid)
+		if err != nil {
+			return 0, err
+		}
+		sum += used
+	}
+	return sum, nil
+}
 
 // stop sends SIGTERM, kills the process after its grace period, and waits for it. It may be called again.
 func (c *child) stop() {

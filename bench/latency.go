@@ -20,8 +20,7 @@ type pace struct {
 }
 
 const (
-	// lockstepWarmUp is for the brokers. Lockstep is at full speed from its start.
-	lockstepWarmUp = 10 * time.Second
+	lockstepWarmUp = 3 * time.Second
 	arrivalTimeout = 5 * time.Second // after the last record was sent
 )
 
@@ -45,12 +44,21 @@ func (s *stage) steady(ctx context.Context) (*latency, error) {
 // were selected.
 func (s *stage) latency(ctx context.Context, p pace, rounds int, copiers ...copier) (*latency, error) {
 	out := &latency{PerSecond: p.perSecond, Copiers: map[copier]delays{}}
+	if p.warmUpRate > 0 { // first the brokers, so that they are warm for either copier
+		if _, err := s.delaysOf(ctx, lockstep, p, warmAfter, 0); err != nil {
+			return nil, fmt.Errorf("warm up the brokers: %w", err)
+		}
+	}
 	for _, who := range copiers {
 		if !slices.Contains(s.copiers, who) {
 			continue
 		}
-		all, err := s.delaysOf(ctx, who, p, rounds)
-		if err := errors.Join(err, s.clearTarget(ctx)); err != nil {
+		warmUp := lockstepWarmUp
+		if who == mirrorMaker {
+			warmUp = warmAfter
+		}
+		all, err := s.delaysOf(ctx, who, p, warmUp, rounds)
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", who, err)
 		}
 		out.Copiers[who] = combineDelays(all)
@@ -59,11 +67,15 @@ func (s *stage) latency(ctx context.Context, p pace, rounds int, copiers ...copi
 }
 
 // delaysOf runs one copier on a new topic, warms it up, and measures its rounds.
-func (s *stage) delaysOf(ctx context.Context, who copier, p pace, rounds int) (all []delays, err error) {
-	topic := fmt.Sprintf("%s-%s", p.name, who)
+func (s *stage) delaysOf(ctx context.Context, who copier, p pace, warmUp time.Duration, rounds int) (all []delays, err error) {
+	topic := fmt.Sprintf("%s-%d", p.name, s.runs)
 	if err := createTopic(ctx, s.src.Admin(), topic, p.partitions); err != nil {
 		return nil, err
 	}
+	defer func(ctx context.Context) {
+		_, deleteErr := s.src.Kadm().DeleteTopic(ctx, topic)
+		err = errors.Join(err, deleteErr, s.clearTarget(ctx))
+	}(ctx)
 	j, err := s.plan(ctx, who, task{label: p.name, topics: topic, dst: p.dst, tasks: 1, lingerMS: p.lingerMS})
 	if err != nil {
 		return nil, err
@@ -81,10 +93,6 @@ func (s *stage) delaysOf(ctx context.Context, who copier, p pace, rounds int) (a
 	}
 	defer t.close()
 	if p.warmUpRate > 0 {
-		warmUp := lockstepWarmUp
-		if who == mirrorMaker {
-			warmUp = warmAfter
-		}
 		if _, err := t.run(ctx, p.warmUpRate*int(warmUp.Seconds()), p.warmUpRate, startLimit); err != nil {
 			return nil, err
 		}
@@ -94,14 +102,15 @@ func (s *stage) delaysOf(ctx context.Context, who copier, p pace, rounds int) (a
 		if err != nil {
 			return nil, err
 		}
-		say("%s, round %d: %-8s p50 %.2f ms, p99 %.2f ms, max %.2f ms, %.1f µs CPU/record, %.0f MB", p.name, round, who, d.P50, d.P99, d.Max, d.cpuPerRecord(), d.RSS/1e6)
+		say("%s, round %d: %-8s p50 %.2f ms, p99 %.2f ms, max %.2f ms, %.1f µs CPU/record and %.1f in the brokers, %.0f MB",
+			p.name, round, who, d.P50, d.P99, d.Max, d.cpuPerRecord(), d.brokerCPUPerRecord(), d.RSS/1e6)
 		all = append(all, d)
 	}
 	return all, nil
 }
 
 func measureDelays(ctx context.Context, c *child, t *traffic, p pace) (delays, error) {
-	before, err := c.cpu()
+	before, err := c.sample(0)
 	if err != nil {
 		return delays{}, err
 	}
@@ -109,9 +118,9 @@ func measureDelays(ctx context.Context, c *child, t *traffic, p pace) (delays, e
 	if err != nil {
 		return delays{}, err
 	}
-	after, cpuErr := c.cpu()
+	after, cpuErr := c.sample(0)
 	d := newDelays(ms)
-	d.Missing, d.CPU = t.sent-t.received, (after - before).Seconds()
+	d.Missing, d.CPU, d.BrokerCPU = t.sent-t.received, (after.cpu - before.cpu).Seconds(), (after.brokerCPU - before.brokerCPU).Seconds()
 	d.RSS, err = c.peakMemory()
 	return d, errors.Join(cpuErr, err)
 }

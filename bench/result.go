@@ -56,6 +56,7 @@ type run struct {
 	Wall      float64 `json:"wall_seconds"`
 	CPU       float64 `json:"cpu_seconds"`
 	CPUBefore float64 `json:"cpu_before_seconds"` // from the start of the process to the start of the interval
+	BrokerCPU float64 `json:"broker_cpu_seconds"` // of both clusters
 	RSS       float64 `json:"rss_bytes"`          // peak
 	Process   float64 `json:"process_seconds"`
 }
@@ -68,14 +69,15 @@ type latency struct {
 
 // delays are quantiles in milliseconds.
 type delays struct {
-	Samples int     `json:"samples"`
-	Missing int     `json:"missing"` // records that had not arrived when the run ended
-	P50     float64 `json:"p50_ms"`
-	P90     float64 `json:"p90_ms"`
-	P99     float64 `json:"p99_ms"`
-	Max     float64 `json:"max_ms"`
-	CPU     float64 `json:"cpu_seconds"`
-	RSS     float64 `json:"rss_bytes"` // peak
+	Samples   int     `json:"samples"`
+	Missing   int     `json:"missing"` // records that had not arrived when the run ended
+	P50       float64 `json:"p50_ms"`
+	P90       float64 `json:"p90_ms"`
+	P99       float64 `json:"p99_ms"`
+	Max       float64 `json:"max_ms"`
+	CPU       float64 `json:"cpu_seconds"`
+	BrokerCPU float64 `json:"broker_cpu_seconds"` // of both clusters
+	RSS       float64 `json:"rss_bytes"`          // peak
 }
 
 // idle is the cost of lanes without traffic.
@@ -147,8 +149,17 @@ func (r run) rate() float64 { return ratio(float64(r.Records), r.Wall) }
 // cpuPerRecord is in microseconds.
 func (r run) cpuPerRecord() float64 { return ratio(r.CPU*1e6, float64(r.Records)) }
 
+func (r run) brokerCPUPerRecord() float64 { return ratio(r.BrokerCPU*1e6, float64(r.Records)) }
+
+// summary is the part of a progress line that all copiers share.
+func (r run) summary() string {
+	return fmt.Sprintf("%8.0f records/s, %6.2f µs CPU/record and %5.2f in the brokers, %4.0f MB, counted for %.1f", r.rate(), r.cpuPerRecord(), r.brokerCPUPerRecord(), r.RSS/1e6, r.Wall)
+}
+
 // cpuPerRecord is in microseconds.
 func (d delays) cpuPerRecord() float64 { return ratio(d.CPU*1e6, float64(d.Samples)) }
+
+func (d delays) brokerCPUPerRecord() float64 { return ratio(d.BrokerCPU*1e6, float64(d.Samples)) }
 
 func newDelays(ms []float64) delays {
 	slices.Sort(ms)
@@ -165,7 +176,7 @@ func combineDelays(rounds []delays) delays {
 	}
 	for _, d := range rounds {
 		out.Samples, out.Missing, out.CPU = out.Samples+d.Samples, out.Missing+d.Missing, out.CPU+d.CPU
-		out.Max, out.RSS = max(out.Max, d.Max), max(out.RSS, d.RSS)
+		out.BrokerCPU, out.Max, out.RSS = out.BrokerCPU+d.BrokerCPU, max(out.Max, d.Max), max(out.RSS, d.RSS)
 	}
 	return out
 }

@@ -52,6 +52,13 @@ func newStage(ctx context.Context, h *host, o options) (*stage, error) {
 	return s, errors.Join(errs...)
 }
 
+func (c *cluster) pids() (pids []int) {
+	for i := range c.Brokers() {
+		pids = append(pids, c.PID(int32(i+1)))
+	}
+	return pids
+}
+
 // addRoutes sets the addresses of the n-th cluster and returns the listeners that serve them.
 func (c *cluster) addRoutes(h *host, inNetns bool, n int) (listeners []kafkatest.Listener) {
 	c.addrs = map[route]string{}
@@ -76,9 +83,8 @@ func (c *cluster) addRoutes(h *host, inNetns bool, n int) (listeners []kafkatest
 	return listeners
 }
 
-// onThreeBrokers measures a case with a new target of three brokers. Lockstep's first copies warm them up.
+// onThreeBrokers measures a case with a new target of three brokers.
 func (s *stage) onThreeBrokers(ctx context.Context, c throughputCase) (*throughput, error) {
-	const warmUpCopies = 3
 	say("starting a target of three brokers")
 	brokers, err := kafkatest.StartBenchCluster(ctx, 3)
 	if err != nil {
@@ -87,16 +93,6 @@ func (s *stage) onThreeBrokers(ctx context.Context, c throughputCase) (*throughp
 	defer brokers.Close()
 	defer func(single *cluster) { s.dst = single }(s.dst)
 	s.dst = &cluster{brokers, map[route]string{replicated: brokers.Brokers()[0]}}
-	if _, err := s.load(ctx, c.backlog); err != nil {
-		return nil, err
-	}
-	warmUp := c
-	warmUp.name = "warm-up"
-	for round := 1; round <= warmUpCopies; round++ {
-		if _, err := s.copyOnce(ctx, lockstep, warmUp, round); err != nil {
-			return nil, err
-		}
-	}
 	return s.throughput(ctx, c)
 }
 
@@ -122,6 +118,18 @@ func (s *stage) warmUp(ctx context.Context) error {
 	}
 	for round := 1; round <= s.rounds; round++ {
 		if _, err := s.copyOnce(ctx, bareLoop, c, round); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// warmUpRoute has Lockstep copy a case's backlog if the bare loop has not warmed up what the case uses of the brokers.
+func (s *stage) warmUpRoute(ctx context.Context, c throughputCase) error {
+	const copies = 4
+	c.name = "warm-up"
+	for round := 1; round <= copies && !c.dst.suitsBareLoop(); round++ {
+		if _, err := s.copyOnce(ctx, lockstep, c, round); err != nil {
 			return err
 		}
 	}

@@ -25,11 +25,6 @@ func (c throughputCase) timeCap() time.Duration {
 	return 6 * time.Second
 }
 
-// suitsBareLoop reports whether the case needs nothing that the bare loop lacks: transactions, TLS or several brokers.
-func (c throughputCase) suitsBareLoop() bool {
-	return !c.backlog.transactional && c.dst != encrypted && c.dst != replicated
-}
-
 // inTurn returns the copiers in the order of a round. Even rounds are reversed, so that drift affects all copiers alike.
 func (s *stage) inTurn(round int) []copier {
 	order := slices.Clone(s.copiers)
@@ -46,11 +41,14 @@ func (s *stage) throughput(ctx context.Context, c throughputCase) (*throughput, 
 	if err != nil {
 		return nil, err
 	}
+	if err := s.warmUpRoute(ctx, c); err != nil {
+		return nil, fmt.Errorf("warm up the brokers: %w", err)
+	}
 	t := &throughput{Name: c.name, Title: c.title, Records: b.records(), Bytes: size, Batches: int64(b.batches) * int64(b.partitions), Copiers: map[copier][]run{}}
 	for round := 1; round <= s.rounds; round++ {
 		for _, who := range s.inTurn(round) {
-			// The bare loop runs once unless a must depends on it.
-			if who == bareLoop && (!c.suitsBareLoop() || round > 1 && c.floorMust == 0) {
+			// The bare loop cannot copy transactions, and runs once unless a must depends on it.
+			if who == bareLoop && (b.transactional || !c.dst.suitsBareLoop() || round > 1 && c.floorMust == 0) {
 				continue
 			}
 			runs, err := s.runsOf(ctx, who, c, round)
@@ -106,7 +104,7 @@ func (s *stage) copyOnce(ctx context.Context, who copier, c throughputCase, roun
 	if err := errors.Join(err, s.clearTarget(ctx)); err != nil {
 		return run{}, err
 	}
-	say("%s, round %d: %-8s %8.0f records/s, %6.2f µs CPU/record, %4.0f MB, counted for %.1f of %.1f s", c.name, round, who, r.rate(), r.cpuPerRecord(), r.RSS/1e6, r.Wall, r.Process)
+	say("%s, round %d: %-8s %s of %.1f s", c.name, round, who, r.summary(), r.Process)
 	return r, nil
 }
 
@@ -114,9 +112,17 @@ var errNothingCounted = errors.New("nothing to measure")
 
 // sample is a copier's progress at one moment.
 type sample struct {
-	at      time.Time
-	records int64
-	cpu     time.Duration
+	at             time.Time
+	records        int64
+	cpu, brokerCPU time.Duration
+}
+
+// sample returns the CPU times now.
+func (c *child) sample(records int64) (sample, error) {
+	now := time.Now()
+	cpu, err := c.cpu()
+	brokerCPU, brokerErr := c.brokerCPU()
+	return sample{now, records, cpu, brokerCPU}, errors.Join(err, brokerErr)
 }
 
 // measureCopy counts records and CPU time over one interval: from the end of the first burst on the target until all
@@ -126,13 +132,12 @@ func measureCopy(ctx context.Context, p *child, w watch, total int64, timeCap ti
 	defer cancel()
 	ctx, cancel = context.WithTimeoutCause(ctx, startLimit+timeCap, fmt.Errorf("no record was copied in time; see %s", p.log))
 	defer cancel()
-	sampleWhen := func(ready func(records int64) bool) (s sample, err error) {
-		if err := w.until(ctx, func(sum int64) bool { s.records = sum; return ready(sum) }); err != nil {
-			return s, err
+	sampleWhen := func(ready func(records int64) bool) (sample, error) {
+		var records int64
+		if err := w.until(ctx, func(sum int64) bool { records = sum; return ready(sum) }); err != nil {
+			return sample{}, err
 		}
-		s.at = time.Now()
-		s.cpu, err = p.cpu()
-		return s, err
+		return p.sample(records)
 	}
 	first, err := sampleWhen(func(n int64) bool { return n > 0 })
 	if err != nil {
@@ -149,7 +154,8 @@ func measureCopy(ctx context.Context, p *child, w watch, total int64, timeCap ti
 	if to.records == from.records {
 		return run{}, fmt.Errorf("%w: %d of %d records came in the first burst, and none after it; see %s", errNothingCounted, to.records, total, p.log)
 	}
-	r := run{Records: to.records - from.records, Wall: to.at.Sub(from.at).Seconds(), CPU: (to.cpu - from.cpu).Seconds(), CPUBefore: from.cpu.Seconds()}
+	r := run{Records: to.records - from.records, Wall: to.at.Sub(from.at).Seconds(), CPU: (to.cpu - from.cpu).Seconds(), CPUBefore: from.cpu.Seconds(),
+		BrokerCPU: (to.brokerCPU - from.brokerCPU).Seconds()}
 	r.RSS, err = p.peakMemory()
 	return r, err
 }

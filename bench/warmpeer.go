@@ -82,7 +82,7 @@ func (p *warmPeer) measure(ctx context.Context, w watch) error {
 			what = fmt.Sprintf("round %d", len(p.runs))
 		}
 		p.copying, p.records = p.copying+took, p.records+r.Records
-		say("%s, %s: %-8s %8.0f records/s, %6.2f µs CPU/record, %4.0f MB, for %.1f s", p.of.name, what, mirrorMaker, r.rate(), r.cpuPerRecord(), r.RSS/1e6, r.Wall)
+		say("%s, %s: %-8s %s s", p.of.name, what, mirrorMaker, r.summary())
 	}
 	return nil
 }

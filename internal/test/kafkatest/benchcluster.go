@@ -16,8 +16,8 @@ type Listener struct {
 	TLS        bool   // with the cluster's Certs
 }
 
-// BenchCluster is a cluster for measuring speed. Unlike the brokers of tests its brokers run with Kafka's usual JVM
-// flags, thread counts and background intervals. By default, topics have a replica on each, and min ISR 2 if that is possible.
+// BenchCluster is a cluster for measuring speed. Unlike the brokers of tests its brokers have Kafka's usual
+// thread counts and background intervals, and a single one also its JVM flags. By default, topics have a replica on each, and min ISR 2 if that is possible.
 type BenchCluster struct{ *Cluster }
 
 // StartBenchCluster starts brokers of Kafka4 and returns when they accept topics. The caller must Close it.
@@ -26,7 +26,8 @@ func StartBenchCluster(ctx context.Context, nodes int, extra ...Listener) (_ *Be
 	if err != nil {
 		return nil, err
 	}
-	in.fullJIT = true
+	// Three JVMs on few cores would compile for minutes, and so be several times as fast at the end of a measurement as at its start.
+	in.fullJIT = nodes == 1
 	dir, err := tempDir()
 	if err != nil {
 		return nil, err
