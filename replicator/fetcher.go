@@ -271,10 +271,14 @@ func (f *fetcher) beginPoll(unchanged, hold bool) time.Duration {
 		f.closed.Store(true)
 		return quietPoll
 	}
-	return pollWait(hold, shortPoll)
+	return pollWait(hold || f.pool.expected.Load() > 0, shortPoll)
 }
 
 func (f *fetcher) poll(ctx context.Context, limit int32, wait time.Duration) (*kmsg.FetchResponse, error) {
+	if wait == longPoll {
+		f.pool.longPolls.Add(1)
+		defer f.pool.longPolls.Add(-1)
+	}
 	req := f.session.Next(wait, limit, !f.pool.opt.ReadUncommitted, f.rack)
 	broker := kafka.BrokerOf(ctx, f.client, f.broker)
 	ask, cancel := context.WithTimeout(ctx, f.pool.patience)

@@ -19,8 +19,10 @@ type fetchers struct {
 	limit       *flow.RateLimit
 	patience    time.Duration // see fetchPatience
 	running     atomic.Int64
-	followers   atomic.Bool // a source leader has named a follower to fetch from
-	outOfMemory flow.Moment // a fetcher waited for the budget
+	expected    atomic.Int64 // lanes that are about to come from another node; polls are short meanwhile
+	longPolls   atomic.Int64 // in flight; a lane that joins their fetcher waits for them
+	followers   atomic.Bool  // a source leader has named a follower to fetch from
+	outOfMemory flow.Moment  // a fetcher waited for the budget
 
 	mu       sync.Mutex // guards byBroker; taken before a fetcher's lock and a lane's
 	byBroker map[int32][]*fetcher

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -87,22 +88,26 @@ func (l *lane) offer(a Assignment) {
 const expectMost = time.Second
 
 // Expect looks up the leaders of a lane that this worker is about to get, so that the lane resumes at once when it is offered.
-// ready is called when they are known, or after a second. The caller calls end once, after the lane was offered or assigned
-// elsewhere.
+// ready is called when they are known and no long poll would keep the lane waiting, or after a second.
+// The caller calls end once, after the lane was offered or assigned elsewhere.
 func (m *Manager) Expect(id model.Lane, ident model.Identity, ready func()) (end func()) {
 	src := kafka.Part{Topic: id.Topic, ID: ident.Src, Partition: id.Partition}
 	dst := kafka.Part{Topic: ident.DstTopic, ID: ident.Dst, Partition: id.Partition}
 	m.srcLeaders.Want(src)
 	m.dstLeaders.Want(dst)
+	m.fetchers.expected.Add(1)
 	ctx, stop := context.WithTimeout(m.work, expectMost)
 	m.spawn(func(context.Context) {
 		_ = m.srcLeaders.Await(ctx, src) && m.dstLeaders.Await(ctx, dst)
+		for m.fetchers.longPolls.Load() > 0 && pause.For(ctx, 2*shortPoll) {
+		}
 		ready()
 	})
 	return func() {
 		stop()
 		m.srcLeaders.Drop(src)
 		m.dstLeaders.Drop(dst)
+		m.after(longPoll, func() { m.fetchers.expected.Add(-1) }) // the lane is still to be opened
 	}
 }
 

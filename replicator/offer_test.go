@@ -39,6 +39,28 @@ func TestExpect_LeadersFirst(t *testing.T) {
 	}
 }
 
+// A poll cannot be woken, so a lane that joined quiet ones would stall until their long poll ends.
+func TestExpect_ShortensPollsFirst(t *testing.T) {
+	t.Parallel()
+	src, dst := kafkatest.FakePair(t)
+	r := newRig(t, src, dst, nil)
+	r.start()
+	topic := kafkatest.Topic(t, src)
+	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: topic})
+	f := &fetcher{pool: r.m.fetchers}
+	f.pool.longPolls.Add(1) // one that never ends
+	began, ready := time.Now(), make(chan struct{})
+	end := r.m.Expect(model.Lane{Link: r.link, Topic: topic}, model.Identity{DstTopic: topic}, func() { close(ready) })
+	if <-ready; time.Since(began) < expectMost {
+		t.Errorf("ready after %s, during a long poll", time.Since(began))
+	}
+	if wait := f.beginPoll(false, false); wait != shortPoll {
+		t.Errorf("while a lane is expected, a poll waits %s", wait)
+	}
+	end()
+	kafkatest.Eventually(t, 5*time.Second, func() (bool, string) { return f.beginPoll(false, false) == longPoll, "polls are still short" })
+}
+
 // A worker hears that a lane is its own before it has read that the one before ended well. It must not take the lane for that of a
 // dead worker, which costs a term and a marker.
 func TestHandOver_QuickerThanTheStateTopic(t *testing.T) {
