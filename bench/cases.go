@@ -95,7 +95,7 @@ func throughputCases() []throughputCase {
 }
 
 // headlineCases run when no case is selected. caseMasked is Lockstep's worst.
-const headlineCases = "^(near-50k|near-zstd|near-gzip|near-single|target-far-single|" + caseMasked + ")$"
+const headlineCases = "^(near-50k|near-zstd|near-gzip|near-single|tls|replicated|target-far-single|" + caseMasked + "|" + caseSteady + ")$"
 
 // selectCases returns the names that match a regular expression. The TCP cases need root and a network of their own, so
 // they run only when the pattern starts with "tcp", and then alone.

@@ -10,7 +10,7 @@ func TestSelectCases(t *testing.T) {
 	for pattern, want := range map[string][]string{
 		"near-50k|idle": {"near-50k", "idle"},
 		"source":        {"source-far-single", "source-far-50k", "capped-source"},
-		"":              {"near-50k", "near-zstd", "near-gzip", "near-single", "target-far-single", "rules-masked"},
+		"":              {"near-50k", "near-zstd", "near-gzip", "near-single", "tls", "replicated", "target-far-single", "rules-masked", "steady"},
 		"tcp":           {"tcp-source", "tcp-target"},
 		"nothing":       nil,
 		"(":             nil,
