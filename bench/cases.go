@@ -56,11 +56,14 @@ const (
 	caseLimits = "limits"
 )
 
+// caseReplicated starts a target of its own.
+const caseReplicated = "replicated"
+
 // tcpPrefix starts the names of the cases that run between network namespaces.
 const tcpPrefix = "tcp"
 
 // throughputCases returns the cases. Each backlog lasts at least two seconds for a copier that reaches the aim. The numbers
-// of near-8k and the headline cases are for a warm MirrorMaker 2. The others assume a cold one, and may be too high.
+// of near-8k and the headline cases are for a warm MirrorMaker 2. The others were set for a cold one.
 func throughputCases() []throughputCase {
 	var (
 		large   = &backlog{topic: "large", partitions: 4, batches: 2800, batchRecords: 147, document: document}  // 50 KB after compression
@@ -79,7 +82,7 @@ func throughputCases() []throughputCase {
 		{"near-8k", "near, 8 KB batches", small, near, near, 1, 1.5, 2.5, 2, 0},
 		{"near-single", "near, one record per batch", single, near, near, 1, 1.5, 3, 2, 0},
 		{"tls", "near, 50 KB batches, TLS on both sides", large, encrypted, encrypted, 1, 1.5, 3, 4, 0},
-		{"replicated", "near, 50 KB batches, a target of three brokers", medium, near, replicated, 1, 1.5, 3, 4, 0},
+		{caseReplicated, "near, 50 KB batches, a target of three brokers", medium, near, replicated, 1, 1.5, 3, 4, 0},
 		{"target-far-single", "target far, one record per batch", single, near, far, 1, 8, 20, 5, 0},
 		{"target-far-txn", "target far, transactions of 20 records", commits, near, far, 1, 5, 10, 5, 0},
 		{"target-far-50k", "target far, 50 KB batches", large, near, far, 1, 2, 5, 4, 0},
@@ -95,7 +98,7 @@ func throughputCases() []throughputCase {
 }
 
 // headlineCases run when no case is selected. caseMasked is Lockstep's worst.
-const headlineCases = "^(near-50k|near-zstd|near-gzip|near-single|tls|replicated|target-far-single|" + caseMasked + "|" + caseSteady + ")$"
+const headlineCases = "^(near-50k|near-zstd|near-gzip|near-single|tls|" + caseReplicated + "|target-far-single|" + caseMasked + "|" + caseSteady + ")$"
 
 // selectCases returns the names that match a regular expression. The TCP cases need root and a network of their own, so
 // they run only when the pattern starts with "tcp", and then alone.

@@ -31,6 +31,9 @@ func checkDisk(cases []string, dir string, free int64) error {
 		later := backlogsOf(cases[i:])
 		most = max(most, len(slices.DeleteFunc(backlogsOf(cases[:i+1]), func(topic string) bool { return !slices.Contains(later, topic) })))
 	}
+	if slices.Contains(cases, caseReplicated) {
+		most += 2 // MirrorMaker 2's copies are there three times
+	}
 	if need := int64(most)*maxBacklog + otherBytes; free < need {
 		return fmt.Errorf("%s has %.1f GB free, and these cases need up to %d GB; free some, or set TMPDIR", dir, float64(free)/1e9, need/1e9)
 	}

@@ -8,6 +8,7 @@ func TestCheckDisk_CountsTheBacklogsThatExistTogether(t *testing.T) {
 		4e9: {caseIdle},
 		5e9: {"near-50k", "near-zstd", "near-gzip"},
 		6e9: {"near-50k", "near-zstd", caseMasked},
+		7e9: {caseReplicated},
 		8e9: {caseVerify},
 	} {
 		if enough, short := checkDisk(cases, "dir", need), checkDisk(cases, "dir", need-1); enough != nil || short == nil {

@@ -64,11 +64,12 @@ func (r *jsonReader) skip(c byte) bool {
 
 // readValue returns the text of the next value.
 func (r *jsonReader) readValue() (jsontext.Value, error) {
-	start, ok := skipSpace(r.data, r.at), false
-	if r.at, ok = scanValue(r.data, start, r.depth); !ok {
+	start := skipSpace(r.data, r.at)
+	end, ok := scanValue(r.data, start, r.depth)
+	if r.at = end; !ok {
 		return nil, r.invalid()
 	}
-	return r.data[start:r.at], nil
+	return r.data[start:end], nil
 }
 
 // enter reads the start of an object or list, which peek has found.

@@ -31,7 +31,6 @@ func FuzzScanJSON(f *testing.F) {
 		``, ` `, `{}`, `[ ]`, `{"a":[1,-0.5e+3,true,false,null,{"a":"b"}] , "a" : ""}`, `"\"\\\/\b\f\n\r\t\u00e9\uD83D"`, "\"\xff a long text\x7f\"",
 		`{"a":1,}`, `[1,]`, `[,1]`, `{,}`, `{"a"}`, `{"a":}`, `{a:1}`, `{1:1}`, `[1}`, `{"a":1]`, `[1 2]`, `01`, `-`, `1.`, `.5`, `1e`, `+1`, `1E5`, `tru`, `nullx`,
 		`"\x"`, `"\u12g4"`, `"\u123`, `"open`, `"\`, "\"a long text with a\ttab\"", "\"\x00\"", "{}\x00", "\v1",
-		strings.Repeat("[", maxScanDepth) + strings.Repeat("]", maxScanDepth), strings.Repeat("[", maxScanDepth+1) + strings.Repeat("]", maxScanDepth+1),
 	} {
 		f.Add([]byte(seed))
 	}
@@ -60,4 +59,10 @@ func TestScanJSON_DamagedDocuments(t *testing.T) {
 			checkAgainstLibrary(t, []byte(document[:from]+rapid.StringOfN(rapid.RuneFrom([]rune(`{}[]":,\ 0-.eu`)), 0, 1, 1).Draw(t, "put")+document[to:]))
 		}
 	})
+}
+
+func TestScanJSON_LimitsTheDepth(t *testing.T) {
+	for _, depth := range []int{maxScanDepth, maxScanDepth + 1} {
+		checkAgainstLibrary(t, []byte(strings.Repeat("[", depth)+strings.Repeat("]", depth)))
+	}
 }
