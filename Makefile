@@ -153,7 +153,7 @@ $(GOLANGCI):
 	GOBIN=$(CACHE)/bin go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
 	@mv $(CACHE)/bin/golangci-lint $@
 
-# CASE is a regular expression over the case names in bench/cases.go; without it the six headline cases run. CASE=tcp needs root and iproute2.
+# CASE is a regular expression over the case names in bench/cases.go; without it the headline cases run. CASE=tcp needs root and iproute2.
 # For tuning: ROUNDS=1, COPIERS=lockstep (of floor,lockstep,mm2), BINARY=path/to/lockstep.
 bench:
 	go run ./bench $(if $(CASE),-case '$(CASE)') $(if $(ROUNDS),-rounds '$(ROUNDS)') $(if $(COPIERS),-copiers '$(COPIERS)') $(if $(BINARY),-lockstep '$(BINARY)')
