@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// part is a named share of `make e2e` that takes under 20 minutes on two cores.
+// part is a named share of `make e2e` that takes under ten minutes on two cores.
 type part struct {
 	name string
 	// tests are patterns for path.Match, separated by spaces. Each is a package's directory and a test's name without "Test".
@@ -31,7 +31,8 @@ func parts() []part {
 		{"remedies", `e2e/Lost_* e2e/Orders_* e2e/WayOut_* internal/app/cli/OnCall_*`},
 		{"links", `e2e/Care_* e2e/Claims_* e2e/Commands_* e2e/Ownership_* e2e/Refuse_* e2e/Reload_* e2e/Silence_* e2e/StateTopic_*
 			e2e/TakeOver_* e2e/Wait_*`},
-		{"topics", `e2e/ACLs_* e2e/Configs_* e2e/Renames_* e2e/Settings_* e2e/Topics_* internal/app/cli/changetest/* topicsync/* topicsync/*/*`},
+		{"topics", `e2e/ACLs_* e2e/Configs_* e2e/Renames_* e2e/Settings_* e2e/Topics_* topicsync/* topicsync/*/*`},
+		{"changes", `internal/app/cli/changetest/*`},
 		{"groups", `e2e/Groups_* e2e/Pipelines_* e2e/TwoWay_*`},
 		{"offsets", `e2e/Offsets_* e2e/Snapshot_* checkpoint/* checkpoint/*/* offsetsync/*`},
 		{"clients", `e2e/Failover_*CountsOn e2e/Failover_Spark* e2e/Failover_ParallelConsumer* e2e/Failover_LiveJava*`},
@@ -49,6 +50,7 @@ func parts() []part {
 		{"deploy", `e2e/Browser_* e2e/Console_* e2e/Demo_* e2e/Install_* internal/test/deploytest/* internal/app/service/*`},
 		{"replicator", `replicator/* replicator/*/* internal/statelog/* internal/logscan/*`},
 		{"kafka", `internal/test/kafkatest/*`},
+		{"replicas", `e2e/Unhealthy_*Replicas e2e/Unhealthy_TargetLoses* e2e/Unhealthy_TargetWas* e2e/Unhealthy_Verdict* e2e/Unhealthy_Commands*`},
 		{"unhealthy", `e2e/Unhealthy_*`},
 		{"soak", `e2e/Soak_*`},
 		{racePart, `e2e/Kill_AtEachFailPoint e2e/Copy_TransactionsInterleaved e2e/Groups_StandAtTheSameRecord e2e/Orders_SkipARecord
