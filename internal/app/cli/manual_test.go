@@ -76,7 +76,14 @@ func newOperator(t *testing.T, more string) *operator {
 func (o *operator) startPrimary() {
 	o.t.Helper()
 	o.primary = kafkatest.NewFake(o.t, kfake.NumBrokers(1), kfake.ClusterID("primary"), kfake.DataDir(o.disk),
-		kfake.ListenFn(func(network, _ string) (net.Listener, error) { return net.Listen(network, o.address) }))
+		kfake.ListenFn(func(network, _ string) (l net.Listener, err error) {
+			// A process that another test is just starting may still have a copy of the previous listener.
+			kafkatest.Eventually(o.t, 30*time.Second, func() (bool, string) {
+				l, err = net.Listen(network, o.address)
+				return err == nil, fmt.Sprint(err)
+			})
+			return l, err
+		}))
 }
 
 // addTopic creates a topic of 20 records on primary, of which the group has read 15.

@@ -45,6 +45,19 @@ func tryLockFile(path string) (unlock func(), ok bool) {
 	return func() { f.Close() }, true
 }
 
+// canBind reports whether the loopback port is free. No process starts meanwhile: a child would have a copy of the socket until it
+// executes its program, and a server could not bind the port in that time.
+func canBind(port int) bool {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return false
+	}
+	defer syscall.Close(fd)
+	return syscall.Bind(fd, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}) == nil
+}
+
 // isRunning reports whether a process with the id exists.
 func isRunning(pid int) bool {
 	err := syscall.Kill(pid, 0)

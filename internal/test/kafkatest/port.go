@@ -38,10 +38,8 @@ func takePort() (port, error) {
 		if !ok {
 			continue
 		}
-		p := port{number: n, free: free}
-		if l, err := net.Listen("tcp", p.addr()); err == nil {
-			l.Close()
-			return p, nil
+		if canBind(n) {
+			return port{number: n, free: free}, nil
 		}
 		free()
 	}
