@@ -324,6 +324,24 @@ func (o *operator) pollution() {
 	o.run("restore")
 	holds(o.t, o.primary, "restored.orders", o.orders...)
 	awaitAt(o.t, o.primary, "restored.billing", "restored.orders", 15)
+
+	// The commit with the restored topic ends the period that is skipped, so the next records are outside it.
+	o.awaitArchived("restored.orders", 20)
+	good := o.writeOrders(o.primary, "good")
+	o.awaitArchived("orders", 32)
+	o.run("restore", "skips: 9 records")
+	holds(o.t, o.primary, "repaired.orders", slices.Concat(o.orders, good)...)
+	awaitAt(o.t, o.primary, "repaired.billing", "repaired.orders", 20)
+}
+
+// awaitArchived waits until the archive has that many records of a topic with one partition.
+func (o *operator) awaitArchived(topic string, records int) {
+	o.t.Helper()
+	row := regexp.MustCompile(fmt.Sprintf(`(?m)^%s,.*,1,%d,\d+\r?$`, regexp.QuoteMeta(topic), records))
+	kafkatest.Eventually(o.t, 30*time.Second, func() (bool, string) {
+		out, err := o.try("lockstep archive list archive --key vault.key -o csv")
+		return row.MatchString(out), fmt.Sprintf("want %d records of %s: %v\n%s", records, topic, err, out)
+	})
 }
 
 // restoreFromBackup gives primary an earlier copy of its disk, and returns the orders that only backup has then.
