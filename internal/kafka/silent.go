@@ -13,8 +13,13 @@ import (
 // A frozen broker, or one behind a network that drops packets, keeps its connections open. A request to it would wait for its
 // whole deadline, long after Kafka has moved the partition.
 
-// leaderCheckEvery is how often the leader is looked up again while a request to it has no response.
-const leaderCheckEvery = time.Second
+const (
+	// leaderCheckEvery is how often the leader is looked up again while a request to it has no response.
+	leaderCheckEvery = time.Second
+	// leaderCheckTopics bounds the topics of one lookup, which take turns. The response may only be late because the cluster is
+	// busy, and a broker that Kafka fences loses all its partitions at once.
+	leaderCheckTopics = 100
+)
 
 var (
 	errLeaderMoved = fmt.Errorf("%w, and the broker is no longer the leader", errNoAnswer)
@@ -61,11 +66,11 @@ func (c *Cluster) whileLeader(ctx context.Context, broker int32, parts []located
 	return err
 }
 
-// watchLeader returns why a request to a broker is no longer worth waiting for, or nil when ctx ends.
+// watchLeader returns why a request to a broker is no longer worth waiting for, or nil when ctx ends. parts is not empty.
 func (c *Cluster) watchLeader(ctx context.Context, broker int32, parts []located, skipSilent bool) error {
-	topics := slices.Collect(maps.Keys(byTopic(parts)))
-	for {
-		meta, err := c.metadata(ctx, c.admin, topics)
+	turns := slices.Collect(slices.Chunk(slices.Sorted(maps.Keys(byTopic(parts))), leaderCheckTopics))
+	for turn := 0; ; turn++ {
+		meta, err := c.metadata(ctx, c.admin, turns[turn%len(turns)])
 		_, listed := meta.Brokers[broker]
 		moved := func(p located) bool {
 			now, err := meta.leaderOf(p.Part)

@@ -188,6 +188,47 @@ func TestReadAt_LeavesAHungLeaderWhenItIsReplaced(t *testing.T) {
 	}
 }
 
+// A request for many topics may be slow because the cluster is busy. Metadata for all of them each second would make it slower.
+func TestWhileLeader_LooksUpFewTopicsAtATime(t *testing.T) {
+	t.Parallel()
+	names := make([]string, 250)
+	for i := range names {
+		names[i] = "t" + strconv.Itoa(1000+i)
+	}
+	f, ctx := newFake(t, kfake.NumBrokers(3), kfake.SeedTopics(1, names...)), testContext(t)
+	var parts []Part
+	for _, name := range names {
+		parts = append(parts, Part{Topic: name})
+		if err := f.MoveTopicPartition(name, 0, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := dialFake(t, f, Options{})
+	byBroker, lost := c.locate(ctx, c.admin, parts)
+	if len(lost) > 0 {
+		t.Fatal(lost)
+	}
+	var most atomic.Int64
+	f.ControlKey(kmsg.Metadata.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		f.KeepControl()
+		most.Store(max(most.Load(), int64(len(req.(*kmsg.MetadataRequest).Topics))))
+		return nil, nil, false
+	})
+	if err := f.MoveTopicPartition(names[len(names)-1], 0, 1); err != nil {
+		t.Fatal(err)
+	}
+	err := c.whileLeader(ctx, 0, byBroker[0], func(ctx context.Context) error {
+		<-ctx.Done()
+		return ctx.Err()
+	})
+	if !errors.Is(err, errLeaderMoved) {
+		t.Errorf("the last topic has another leader, and the request ends with: %v", err)
+	}
+	if n := most.Load(); n > 100 {
+		t.Errorf("a metadata request names %d topics", n)
+	}
+}
+
 func TestReadAt_EmptyResponseOfAFormerLeaderIsNoProof(t *testing.T) {
 	t.Parallel()
 	f := newSplitCluster(t)
