@@ -125,3 +125,35 @@ func TestMake_E2EPartWithSkipsHasNotPassed(t *testing.T) {
 	}
 	wantAll(t, out, "== part archive FAILED (2 skipped) in", skipsHeading)
 }
+
+// A run that is ended from outside never prints its summary.
+func TestCIRun_PrintsAFailureAtOnceAndAtTheEnd(t *testing.T) {
+	const goTest = `#!/bin/sh
+cat <<END
+=== RUN   TestGood
+    a_test.go:1: of no interest
+--- PASS: TestGood (0.10s)
+=== RUN   TestBad
+    a_test.go:2: got 1, want 2
+--- FAIL: TestBad (0.20s)
+END
+exit 1
+`
+	m := newBareMachine(t)
+	if err := os.Remove(m.bin + "/make"); err != nil {
+		t.Fatal(err)
+	}
+	for file, text := range map[string]string{m.bin + "/make": goTest, m.dir + "/.ci/tools": "#!/bin/sh\n"} {
+		if err := os.WriteFile(file, []byte(text), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	out, ok := m.run(t, ".ci/run")
+	if ok || strings.Contains(out, "of no interest") {
+		t.Error("want a failure, without the log of the test that passed")
+	}
+	const failure = "got 1, want 2\n--- FAIL: TestBad"
+	running, summary, _ := strings.Cut(out, "Slowest packages:")
+	wantAll(t, running, failure)
+	wantAll(t, summary, failure, "1 passed, 1 failed, 0 skipped")
+}
