@@ -337,11 +337,19 @@ func (o *operator) pollution() {
 // awaitArchived waits until the archive has that many records of a topic with one partition.
 func (o *operator) awaitArchived(topic string, records int) {
 	o.t.Helper()
-	row := regexp.MustCompile(fmt.Sprintf(`(?m)^%s,.*,1,%d,\d+\r?$`, regexp.QuoteMeta(topic), records))
+	o.awaitMatch("lockstep archive list archive --key vault.key -o csv", fmt.Sprintf(`(?m)^%s,.*,1,%d,\d+\r?$`, regexp.QuoteMeta(topic), records))
+}
+
+// awaitMatch repeats a command until its output matches a regular expression, and returns the submatches.
+func (o *operator) awaitMatch(line, expr string) (match []string) {
+	o.t.Helper()
+	re := regexp.MustCompile(expr)
 	kafkatest.Eventually(o.t, 30*time.Second, func() (bool, string) {
-		out, err := o.try("lockstep archive list archive --key vault.key -o csv")
-		return row.MatchString(out), fmt.Sprintf("want %d records of %s: %v\n%s", records, topic, err, out)
+		out, err := o.try(line)
+		match = re.FindStringSubmatch(out)
+		return match != nil, fmt.Sprintf("%s: %v; want %s in:\n%s", line, err, expr, out)
 	})
+	return match
 }
 
 // restoreFromBackup gives primary an earlier copy of its disk, and returns the orders that only backup has then.
@@ -434,15 +442,8 @@ func (o *operator) topicsFromArchive() {
 	want := o.addShop()
 	o.await("lockstep archive list archive --key vault.key", "shop.orders", "3 groups")
 	o.delete(o.primary, "shop.orders")
-	list, until := o.next("lockstep archive list"), regexp.MustCompile(`(?m)^shop\.orders +\S+Z +(\S+Z) `)
-	kafkatest.Eventually(o.t, 30*time.Second, func() (bool, string) {
-		out, err := o.try(list)
-		m := until.FindStringSubmatch(out)
-		if m != nil {
-			o.own = append(o.own, "2026-12-24T09:00:04.853Z", m[1])
-		}
-		return m != nil, fmt.Sprint(out, err)
-	})
+	until := o.awaitMatch(o.next("lockstep archive list"), `(?m)^shop\.orders +\S+Z +(\S+Z) `)[1]
+	o.own = append(o.own, "2026-12-24T09:00:04.853Z", until)
 	o.run("restore")
 	holds(o.t, o.primary, "shop.orders", want...)
 	o.await("lockstep lanes list", "recreated")
