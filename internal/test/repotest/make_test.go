@@ -61,7 +61,8 @@ func (m bareMachine) run(t *testing.T, line string) (string, bool) {
 	cmd := exec.CommandContext(t.Context(), filepath.Join(m.bin, "bash"), "-c", line)
 	cmd.Dir, cmd.Env = m.dir, []string{"PATH=" + m.bin, "TMPDIR=" + t.TempDir()}
 	out, err := cmd.CombinedOutput()
-	t.Logf("%s: %v\n%s", line, err, out)
+	// The prefix keeps .ci/run from counting a test result in this output.
+	t.Logf("%s: %v\n| %s", line, err, strings.ReplaceAll(string(out), "\n", "\n| "))
 	return string(out), err == nil
 }
 
