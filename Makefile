@@ -71,7 +71,7 @@ SLOWEST := ./replicator ./internal/app/cli
 RACE_PACKAGES = $(SLOWEST) $(filter-out $(SLOWEST) ./bench ./internal/test/kafkatest,$(filter $(CONCURRENT) ./offsetsync,$(PACKAGES)))
 # Their simulations and bulk data run without it: those have little concurrency to check. So do some long tests of commands,
 # whose steps are also in shorter tests.
-NO_RACE := ^Test(World_|Writer_TenThousand|Check_FindsEveryMissing|Property_EveryCommit|Sizes_QuietLanes|Recover_NoRequestPerLane|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|Take_ManyTopics|Client_TranslatesMore|ParseRows_Limits|Secret_(Rotates|Mismatch)|Property_(OneFault|Compacted)|Failback_(ThereAndHomeAgain|ChangesAtHomeStay)|Wave_|GroupOffsets_(Failback|ResumedRestore|Unplanned)|Demo_OnceHoldsEveryCheck)
+NO_RACE := ^Test(World_|Writer_TenThousand|Check_FindsEveryMissing|Property_EveryCommit|Sizes_QuietLanes|Recover_NoRequestPerLane|(Scale|Snapshot)_HundredThousandLanes|Log_StaysSmall|Disk_(TornLog|DamagedLog|KilledWhileAppending)|Bases_VeryManyPartitions|History_SpreadOverAWeek|Keep_NewestTwenty|Take_ManyTopics|Client_TranslatesMore|RulesSuggest_WideRecords|Pages_NameCommands|ParseRows_Limits|Secret_(Rotates|Mismatch)|Property_(OneFault|Compacted)|Failback_(ThereAndHomeAgain|ChangesAtHomeStay)|Wave_|GroupOffsets_(Failback|ResumedRestore|Unplanned)|Demo_OnceHoldsEveryCheck)
 NO_RACE_PACKAGES := ./replicator ./internal/app/cli ./api ./cluster ./checkpoint ./checkpoint/reset ./snapshot ./verify ./internal/feature/archive
 # The compiler, the linker and the linter take a quarter less time with rarer garbage collections. Tests keep the default.
 TOOL_GC := GOGC=300
