@@ -14,7 +14,9 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"lockstep/api"
 	"lockstep/internal/app/cli/command"
@@ -162,6 +164,34 @@ links: [{name: dr, source: a, target: b, topics: {include: [x]}}]`, kafkatest.Ad
 			t.Fatalf("%s: %v", variable, err)
 		}
 		wantFiles(t, unpack(t, string(out)), want)
+	}
+}
+
+// A program that writes the configuration to a pipe may ask for a password first.
+func TestSupportBundle_LimitStartsAfterTheConfiguration(t *testing.T) {
+	t.Parallel()
+	const limit = 8 * time.Second
+	fifo := filepath.Join(t.TempDir(), "lockstep.yaml")
+	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	text := fmt.Sprintf(`clusters: {a: {brokers: [%q]}, b: {brokers: [%q]}}
+links: [{name: dr, source: a, target: b, topics: {include: [x]}}]`, kafkatest.Address(t), kafkatest.Address(t))
+	go func() {
+		pipe, err := os.OpenFile(fifo, os.O_WRONLY, 0) // returns when the command has opened it
+		if err == nil {
+			time.Sleep(limit)
+			_, err = pipe.WriteString(text)
+			err = errors.Join(err, pipe.Close())
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	}()
+	files := supportBundle(t, "-c", fifo, "--server", "http://"+kafkatest.Address(t), "--timeout", limit.String())
+	wantFiles(t, files, map[string]string{"config.yaml": "name: dr"})
+	if strings.Contains(files["index.json"], "deadline exceeded") {
+		t.Errorf("every address rejects connections at once, but the index has a timeout: %s", files["index.json"])
 	}
 }
 

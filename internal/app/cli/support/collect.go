@@ -46,13 +46,13 @@ type linkReader interface {
 // collect fills the bundle. Queries run side by side, so that one that hangs costs only its own file. An interrupt ends them
 // like the time limit does.
 func collect(cmd *cobra.Command, e *command.Env, o options, b *bundle) {
-	waiting.LiftLimit(cmd.Context())
-	ctx, cancel := context.WithTimeout(cmd.Context(), o.timeout)
-	defer cancel()
 	cfg := collectConfig(cmd, e, b)
+	client, err := e.Service(cmd)
+	waiting.LiftLimit(cmd.Context())
+	ctx, cancel := context.WithTimeout(cmd.Context(), o.timeout) // only now: a configuration in a pipe may take any time
+	defer cancel()
 	var node sync.WaitGroup
 	defer node.Wait()
-	client, err := e.Service(cmd)
 	if err != nil { // it may quote the configuration or the command line
 		ui.Printf(e.Stderr, "%v\n", err)
 		err = errors.New("the configuration or the flags name no usable service; lockstep status prints the error")
