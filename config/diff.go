@@ -37,14 +37,14 @@ func (c Change) Concerns(l Link) bool {
 // variables nor files: a secret that is taken from the same place is unchanged, whatever is there now.
 func Diff(old, next *Config) []Change {
 	d := &differ{}
-	d.section(newSchema(Keys()), Change{}, reflect.ValueOf(*old), reflect.ValueOf(*next))
+	d.section(keyTree(), Change{}, reflect.ValueOf(*old), reflect.ValueOf(*next))
 	return d.changes
 }
 
 // Equal reports whether both clusters have the same settings.
 func (c Cluster) Equal(o Cluster) bool {
 	d := &differ{}
-	d.section(newSchema(Keys()).child("clusters").child("*"), Change{}, reflect.ValueOf(c), reflect.ValueOf(o))
+	d.section(keyTree().child("clusters").child("*"), Change{}, reflect.ValueOf(c), reflect.ValueOf(o))
 	return c.Name == o.Name && len(d.changes) == 0
 }
 

@@ -144,7 +144,7 @@ func TestInForce_KeepsWhatNeedsARestart(t *testing.T) {
 // A key that does not say how it is taken over would be taken over in no way.
 func TestKeys_EachSaysHowItIsReloaded(t *testing.T) {
 	t.Parallel()
-	newSchema(Keys()).walk(func(n *node) {
+	keyTree().walk(func(n *node) {
 		if n.leaf() && n.Reload.Words() == "" {
 			t.Errorf("%s does not say how a change is taken over", n.Path)
 		}

@@ -10,7 +10,7 @@ import (
 // AddFlags declares a flag for each key that has no name or number of the operator's choice in its path, such as
 // --api.listen. Load takes those that were given; their help and defaults come from the table.
 func AddFlags(fs *pflag.FlagSet) {
-	newSchema(Keys()).walk(func(n *node) {
+	keyTree().walk(func(n *node) {
 		if !n.hasFlag() {
 			return
 		}

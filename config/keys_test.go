@@ -76,7 +76,7 @@ func TestKeys_JSONNamesAreYAMLNames(t *testing.T) {
 func TestKeys_EachRowIsComplete(t *testing.T) {
 	t.Parallel()
 	seen := map[string]bool{}
-	newSchema(Keys()).walk(func(n *node) {
+	keyTree().walk(func(n *node) {
 		if n.parent == nil {
 			return
 		}
@@ -116,7 +116,7 @@ func stub(k Key, hasValue bool) string {
 func TestKeys_NoDescriptionIsAStub(t *testing.T) {
 	t.Parallel()
 	described := map[string]string{}
-	newSchema(Keys()).walk(func(n *node) {
+	keyTree().walk(func(n *node) {
 		if n.parent == nil {
 			return
 		}

@@ -23,7 +23,7 @@ type reader struct {
 }
 
 func newReader() *reader {
-	return &reader{schema: newSchema(Keys()), places: map[string]Place{}, bad: map[string]bool{}}
+	return &reader{schema: keyTree(), places: map[string]Place{}, bad: map[string]bool{}}
 }
 
 // fault reports what is wrong at a path and marks the path as not usable. The empty path is the whole configuration.

@@ -36,7 +36,7 @@ const referenceHead = `# Every key of lockstep's configuration, with its default
 func WriteReference(w io.Writer) error {
 	r := &reference{}
 	r.b.WriteString(referenceHead)
-	for _, n := range newSchema(Keys()).children {
+	for _, n := range keyTree().children {
 		r.b.WriteByte('\n')
 		r.node(n, "", "")
 	}
@@ -166,7 +166,7 @@ a change: *now*, by restarting the affected *links* automatically, or when you r
 // WriteMarkdown writes every key for the documentation, with one table for each section.
 func WriteMarkdown(w io.Writer) error {
 	b := bytes.NewBufferString(markdownLegend)
-	newSchema(Keys()).walk(func(n *node) {
+	keyTree().walk(func(n *node) {
 		if !n.hasHeading() {
 			return
 		}

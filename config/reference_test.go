@@ -39,7 +39,7 @@ func TestWriteMarkdown_HasEveryKeyWithItsValues(t *testing.T) {
 	if err := WriteMarkdown(&b); err != nil {
 		t.Fatal(err)
 	}
-	newSchema(Keys()).walk(func(n *node) {
+	keyTree().walk(func(n *node) {
 		if !n.leaf() || repeatsBrokerKeys(n.Path) {
 			return
 		}

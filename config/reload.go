@@ -24,7 +24,7 @@ func (r Reload) Words() string {
 // values of the keys that need a restart. It changes neither of its arguments.
 func InForce(old, loaded *Config) *Config {
 	next := *loaded
-	keepOld(newSchema(Keys()), reflect.ValueOf(old).Elem(), reflect.ValueOf(&next).Elem())
+	keepOld(keyTree(), reflect.ValueOf(old).Elem(), reflect.ValueOf(&next).Elem())
 	// The listeners stay as they are, so tokens that are safe only with the new ones wait for the restart too.
 	if has := len(next.API.TokenList()) > 0; has && next.Members.Unsecured() || !has && !isLoopback(next.API.Listen) {
 		next.API.Tokens = old.API.Tokens

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"strings"
+	"sync"
 )
 
 // node is a place in the tree that the table's paths make.
@@ -12,6 +13,9 @@ type node struct {
 	parent   *node
 	children []*node // in the table's order
 }
+
+// keyTree returns the tree of all keys. It is shared, so callers do not change it.
+var keyTree = sync.OnceValue(func() *node { return newSchema(Keys()) })
 
 // newSchema builds the tree. Its root stands for the whole file.
 func newSchema(keys []Key) *node {
