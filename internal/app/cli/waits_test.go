@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -22,6 +23,12 @@ import (
 // silentServer accepts connections and never responds.
 func silentServer(t *testing.T) (addr string) {
 	t.Helper()
+	return watchedSilentServer(t, func() {})
+}
+
+// watchedSilentServer is a silentServer that calls accepted for each connection.
+func watchedSilentServer(t *testing.T, accepted func()) (addr string) {
+	t.Helper()
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -33,6 +40,7 @@ func silentServer(t *testing.T) (addr string) {
 			if err != nil {
 				return
 			}
+			accepted()
 			go func() {
 				defer conn.Close()
 				_, _ = io.Copy(io.Discard, conn)
@@ -104,39 +112,54 @@ links:
 // A new command is tested here with its first example, unless it is listed as local.
 func TestEveryCommand_SaysWhatItWaitsForAndGivesUp(t *testing.T) {
 	t.Parallel()
-	silent := []string{silentServer(t), silentServer(t)}
-	var wg sync.WaitGroup // all at once: they only wait
+	var running sync.WaitGroup
+	defer running.Wait()
 	for _, c := range allCommands(newRoot(&command.Env{})) {
 		if c.HasSubCommands() || slices.Contains(localCommands, strings.Fields(c.CommandPath())[1]) {
 			continue
 		}
-		for _, service := range []string{silent[0], kafkatest.Address(t)} {
-			dir := silentSetup(t, silent, service)
-			for _, line := range waitingLines(c, dir, silent) {
-				if line == "run --once" && service == silent[0] {
-					continue // it would listen there
-				}
-				args := word.FindAllString(line, -1)
-				if c.Flags().Lookup("link") != nil && !strings.Contains(line, " dr") && !strings.Contains(line, " staging") && !strings.Contains(line, " old") {
-					args = append(args, "--link", "dr")
-				}
-				args = append(args, "-c", filepath.Join(dir, "lockstep.yaml"), "--timeout", timeoutOf(c))
-				if c.Name() == "init" {
-					args = append(args, "-c", filepath.Join(dir, "new.yaml"))
-				}
-				wg.Go(func() {
-					out, errs, code := lockstep(t, args...)
-					if service != silent[0] && code == ui.ExitFailed && strings.Contains(errs, "no service answers at http://"+service) {
-						return // it needs the service, and did not wait
-					}
-					if problem := judgeWait(c, silent, out, errs, code); problem != "" {
-						t.Errorf("%s %s: exit code %d\n%s%s", line, problem, code, out, errs)
-					}
-				})
-			}
+		for variant := range waitingLines(c, "", []string{"", ""}) {
+			startWaiting(t, &running, c, variant, false)
+			startWaiting(t, &running, c, variant, true)
 		}
 	}
-	wg.Wait()
+}
+
+// startWaiting runs one of c's waitingLines against silent servers of its own, and returns when it has connected or ended.
+// Commands wait side by side, but start in turn: many starts at once leave other tests no processor time.
+func startWaiting(t *testing.T, running *sync.WaitGroup, c *cobra.Command, variant int, silentService bool) {
+	t.Helper()
+	starting, started := context.WithCancel(t.Context())
+	defer started()
+	silent := []string{watchedSilentServer(t, started), watchedSilentServer(t, started)}
+	service := silent[0]
+	if !silentService {
+		service = kafkatest.Address(t)
+	}
+	dir := silentSetup(t, silent, service)
+	line := waitingLines(c, dir, silent)[variant]
+	if line == "run --once" && silentService {
+		return // it would listen there
+	}
+	args := word.FindAllString(line, -1)
+	if c.Flags().Lookup("link") != nil && !strings.Contains(line, " dr") && !strings.Contains(line, " staging") && !strings.Contains(line, " old") {
+		args = append(args, "--link", "dr")
+	}
+	args = append(args, "-c", filepath.Join(dir, "lockstep.yaml"), "--timeout", timeoutOf(c))
+	if c.Name() == "init" {
+		args = append(args, "-c", filepath.Join(dir, "new.yaml"))
+	}
+	running.Go(func() {
+		defer started()
+		out, errs, code := lockstep(t, args...)
+		if !silentService && code == ui.ExitFailed && strings.Contains(errs, "no service answers at http://"+service) {
+			return // it needs the service, and did not wait
+		}
+		if problem := judgeWait(c, silent, out, errs, code); problem != "" {
+			t.Errorf("%s %s: exit code %d\n%s%s", line, problem, code, out, errs)
+		}
+	})
+	<-starting.Done()
 }
 
 // timeoutOf leaves a command time for a report. Where --timeout limits the whole command, it also has to cover the start.
