@@ -20,6 +20,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/app/cli/command"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -179,8 +180,7 @@ func TestSupportBundle_LimitStartsAfterTheConfiguration(t *testing.T) {
 links: [{name: dr, source: a, target: b, topics: {include: [x]}}]`, kafkatest.Address(t), kafkatest.Address(t))
 	go func() {
 		pipe, err := os.OpenFile(fifo, os.O_WRONLY, 0) // returns when the command has opened it
-		if err == nil {
-			time.Sleep(limit)
+		if err == nil && pause.For(t.Context(), limit) {
 			_, err = pipe.WriteString(text)
 			err = errors.Join(err, pipe.Close())
 		}
