@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
@@ -44,11 +45,12 @@ func (s *Standby) FirstStranger(ctx context.Context, p kafka.Part, st offsetsync
 		return end, nil
 	}
 	ours := s.Producers()
-	for h, err := range replicator.Headers(ctx, s.Dst, p, from, copied) {
-		if err != nil {
-			return end, err
+	var noops logscan.Noops
+	for h, b := range replicator.Batches(ctx, s.Dst, p, from, copied) {
+		if b.Err != nil {
+			return end, b.Err
 		}
-		if !h.Control() && !slices.Contains(ours, h.PID) {
+		if !h.Control() && !slices.Contains(ours, h.PID) && !noops.Only(h, b.Raw) {
 			return h.BaseOffset, nil
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
@@ -113,16 +114,17 @@ func (w *Watch) since(ctx context.Context, stop offsetsync.Stop, cursors map[kaf
 }
 
 // firstRecord returns the first record at offsets [from, to) of a log, nil when none can be read. Markers are none: a cluster that
-// comes back ends by itself the transactions that were open.
+// comes back ends the transactions that were open. Nor is the NOOP record of a schema registry that comes back with it.
 func (w *Watch) firstRecord(ctx context.Context, p kafka.Part, from, to int64) *Intruder {
 	if w.markers[p] == [2]int64{from, to} {
 		return nil
 	}
-	for h, err := range replicator.Headers(ctx, w.src, p, from, to) {
-		if err != nil {
+	var noops logscan.Noops
+	for h, b := range replicator.Batches(ctx, w.src, p, from, to) {
+		if b.Err != nil {
 			return nil // the next look reads again
 		}
-		if h.Control() {
+		if h.Control() || noops.Only(h, b.Raw) {
 			continue
 		}
 		i := &Intruder{Topic: p.Topic, Partition: p.Partition, Offset: max(from, h.BaseOffset)}

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/replicator/batch"
 	"lockstep/replicator/internal/logread"
@@ -65,11 +66,12 @@ func (mc *mirrorChecks) checkIdle(ctx context.Context, lanes []*lane) {
 		if !ok || held.Final(l.id.Topic) {
 			return
 		}
-		for h, err := range logread.Headers(ctx, dst, p, max(at, starts[p].Offset), ends[p].Offset) {
-			if err != nil || ours[h.PID] && !h.Control() {
+		var noops logscan.Noops
+		for h, b := range logread.Batches(ctx, dst, p, max(at, starts[p].Offset), ends[p].Offset) {
+			if b.Err != nil || ours[h.PID] && !h.Control() {
 				return // the next check tries again
 			}
-			mc.foreignBatch(l, h)
+			mc.foreignBatch(l, h, noops.Only(h, b.Raw))
 		}
 	})
 }
@@ -81,10 +83,10 @@ func (l *lane) idleAt() (int64, bool) {
 	return max(l.landing.cursor.Dst, l.target.foreign.checkedTo), l.phase.open() && !l.draining && !l.target.inspecting && len(l.send.inflight) == 0
 }
 
-// foreignBatch reports a batch that the lane did not write.
-func (mc *mirrorChecks) foreignBatch(l *lane, h batch.Header) {
+// foreignBatch reports a batch that the lane did not write. Markers and a schema registry's NOOP records only count as checked.
+func (mc *mirrorChecks) foreignBatch(l *lane, h batch.Header, noop bool) {
 	f := model.Foreign{From: h.BaseOffset, To: h.Next()}
-	if !h.Control() {
+	if !h.Control() && !noop {
 		f.Records = int64(h.Count)
 	}
 	if n := mc.noteForeign(l, f); n > 0 {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
@@ -236,9 +237,10 @@ func (mc *mirrorChecks) between(ctx context.Context, l *lane, ranges []stretch) 
 	}
 	ours := mc.producers(ranges[0].was.term)
 	rest := ranges
-	for h, err := range logread.Headers(ctx, mc.dst, l.dstPart(), ranges[0].from, ranges[len(ranges)-1].to) {
-		if err != nil {
-			mc.notInspected(l, rest, err)
+	var noops logscan.Noops
+	for h, b := range logread.Batches(ctx, mc.dst, l.dstPart(), ranges[0].from, ranges[len(ranges)-1].to) {
+		if b.Err != nil {
+			mc.notInspected(l, rest, b.Err)
 			return nil
 		}
 		for len(rest) > 0 && rest[0].to <= h.BaseOffset {
@@ -255,7 +257,7 @@ func (mc *mirrorChecks) between(ctx context.Context, l *lane, ranges []stretch) 
 			return fmt.Errorf("target offset %d holds a batch of this link's producer %d, epoch %d, sequence %d, that this term did not send",
 				h.BaseOffset, h.PID, h.Epoch, h.BaseSeq)
 		default:
-			mc.foreignBatch(l, h)
+			mc.foreignBatch(l, h, noops.Only(h, b.Raw))
 		}
 	}
 	return nil

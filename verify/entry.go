@@ -10,6 +10,7 @@ type entry struct {
 	copy     int64
 	untimed  bool // the timestamp is not expected to be equal
 	beyond   bool // it lies after the compared range, and only helps to align the sides
+	noop     bool // it is a schema registry's NOOP record
 	withheld bool // the map has a copy of this source record, and the rules allow none
 }
 

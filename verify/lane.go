@@ -11,6 +11,7 @@ import (
 
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/offsetsync"
@@ -169,7 +170,7 @@ func (l *lane) checkTail(ctx context.Context, from int64) error {
 			return nil
 		}
 		return l.dstLog.damaged(l.run.codecs.Visit(b.Raw, func(r record) error {
-			if r.Offset >= from {
+			if r.Offset >= from && !logscan.IsNoop(r) {
 				l.found.extra(newEntry(r), l.whole.to.src)
 			}
 			return nil

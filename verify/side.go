@@ -93,7 +93,7 @@ func (s *side) add(r record) (err error) {
 	if !s.offsets.holds(r.Offset) {
 		return nil
 	}
-	s.entries = append(s.entries, entry{offset: r.Offset, copy: -1, beyond: s.beyond})
+	s.entries = append(s.entries, entry{offset: r.Offset, copy: -1, beyond: s.beyond, noop: logscan.IsNoop(r)})
 	e := &s.entries[len(s.entries)-1]
 	keep := s.admit(e, &s.pending)
 	if keep {

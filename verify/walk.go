@@ -216,7 +216,7 @@ func (w *walk) admitSource(e *entry, b *batchAt) bool {
 }
 
 func (w *walk) admitTarget(e *entry, b *batchAt) bool {
-	if w.l.run.link.Staging && !w.l.run.own[b.PID] && !w.isCopy(e.offset) {
+	if (w.l.run.link.Staging || e.noop) && !w.l.run.own[b.PID] && !w.isCopy(e.offset) {
 		return false
 	}
 	e.untimed = b.LogAppend() && e.offset < w.l.st.AdoptedTo

@@ -3,14 +3,15 @@ package filler
 import (
 	"encoding/json"
 
+	"lockstep/internal/logscan"
 	"lockstep/replicator/batch"
 )
 
 const (
 	// historyValue has no source and no position, so Debezium logs it and skips it.
 	historyValue = `{"lockstep":"not a schema change; follows a transaction marker"}`
-	// registryKey is the key of the records that Confluent's registry writes to find the end of its topic. Karapace skips them too.
-	registryKey = `{"keytype":"NOOP","magic":0}`
+	// registryKey makes a record that Confluent's registry and Karapace skip.
+	registryKey = logscan.NoopKey
 )
 
 // content is what a topic's readers ignore.

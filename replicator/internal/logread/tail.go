@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
+	"lockstep/replicator/batch"
 )
 
 // ErrLost says that the target no longer shows how far a lane was copied.
@@ -27,12 +30,27 @@ func Tail(ctx context.Context, dst Cluster, p kafka.Part, st offsetsync.LaneStat
 		}
 		st.Cursor, first = st.At(l.Count, l.Dst), []model.Landing{l}
 	}
-	tail, err := offsetsync.Tail(Headers(ctx, dst, p, st.Cursor.Dst, end), old.PID, old.Epoch, st, nil)
+	tail, err := offsetsync.Tail(withoutNoops(Batches(ctx, dst, p, st.Cursor.Dst, end), old.PID), old.PID, old.Epoch, st, nil)
 	if err != nil {
 		return tail, fmt.Errorf("%s/%d from target offset %d: %w", p.Topic, p.Partition, st.Cursor.Dst, err)
 	}
 	tail.Landings = append(first, tail.Landings...)
 	return tail, nil
+}
+
+// withoutNoops yields the batches' headers. Another producer's batch of NOOP records keeps its offsets and counts no record.
+func withoutNoops(batches iter.Seq2[batch.Header, Bytes], ownPID int64) iter.Seq2[batch.Header, error] {
+	return func(yield func(batch.Header, error) bool) {
+		var noops logscan.Noops
+		for h, b := range batches {
+			if h.PID != ownPID && noops.Only(h, b.Raw) {
+				h.Count = 0
+			}
+			if !yield(h, b.Err) {
+				return
+			}
+		}
+	}
 }
 
 // untrimmed handles a target log that starts after the stored cursor, because retention or DeleteRecords removed headers that
