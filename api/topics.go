@@ -65,6 +65,8 @@ type Difference struct {
 	// that the source keeps.
 	Effect   string `json:"effect,omitempty"`
 	Destroys bool   `json:"destroys,omitempty"`
+	// Warning says that an open difference loses nothing and may be intended. It does not change the exit code of topics diff.
+	Warning bool `json:"warning,omitempty"`
 }
 
 // Open reports whether an operator has to act for the difference to go.

@@ -17,8 +17,8 @@ func (s subject) withTrimRemedy(i drift.Item) drift.Item {
 		return i
 	}
 	i.Why = whyGrows
-	if s.adopted { // also where the target's default or the former copier made it unlimited
-		i.State = drift.Kept
+	if s.adopted && i.State != drift.Kept { // the target's default or the former copier made it unlimited, perhaps on purpose
+		i.State, i.Warning = drift.Kept, true
 	}
 	if !s.mirror.Promoted { // the command needs the source
 		i.Remedy = fmt.Sprintf("to delete what the source has deleted, lockstep topics sync %s:%s --trim; to accept it, set configs.exclude: [%q], "+

@@ -47,3 +47,17 @@ func TestPart_FirstPassAfterAnAdoptionOwnsStandbyConfigs(t *testing.T) {
 		}
 	}
 }
+
+func TestPart_AdoptedMirrorThatWasUnlimitedBeforeIsAWarning(t *testing.T) {
+	t.Parallel()
+	r, _ := fakeRig(t)
+	r.part.o.Adopted = func(drift.Topic) bool { return true }
+	r.scope.Link.Configs.Retention = "source"
+	r.both("a", "a", map[string]string{KeyRetention: Forever}, map[string]string{KeyRetention: Forever})
+	r.pass()
+	set(t, r.src, "a", map[string]*string{KeyRetention: new(day)})
+	items := r.pass().Items
+	if !slices.ContainsFunc(items, func(i drift.Item) bool { return i.Why == whyGrows && i.State == drift.Kept && i.Warning }) {
+		t.Errorf("the items are %#v", items)
+	}
+}

@@ -57,6 +57,8 @@ type Item struct {
 	Effect string
 	// Destroys says that the target would delete or compact away records that the source keeps.
 	Destroys bool
+	// Warning says that the difference loses nothing and may be intended, so it fails no comparison.
+	Warning bool
 }
 
 // Side is a place where something can be changed.

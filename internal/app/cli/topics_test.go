@@ -91,3 +91,12 @@ func TestTopics_ListDiffAndStatus(t *testing.T) {
 		})
 	}
 }
+
+func TestTopicsDiff_AWarningDoesNotFail(t *testing.T) {
+	t.Parallel()
+	for warning, fails := range map[bool]bool{true: false, false: true} {
+		if err := openDifferences(api.Diff{Differences: []api.Difference{{State: "kept", Warning: warning}}}); (err != nil) != fails {
+			t.Errorf("warning %t: %v", warning, err)
+		}
+	}
+}

@@ -189,7 +189,7 @@ func topicsOf(orders []linkOrder, link string) (topics []string, wanted bool) {
 
 // openDifferences is the error that a comparison ends with when somebody has to act.
 func openDifferences(d api.Diff) error {
-	n, unkept := xslices.Count(d.Differences, api.Difference.Open), []string{}
+	n, unkept := xslices.Count(d.Differences, func(x api.Difference) bool { return x.Open() && !x.Warning }), []string{}
 	for _, k := range d.Kinds {
 		if k.Unkept() {
 			unkept = append(unkept, k.Kind)

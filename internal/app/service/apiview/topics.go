@@ -107,7 +107,7 @@ func Diff(link string, r topicsync.Report) api.Diff {
 	d := api.Diff{Kinds: Kept(r)}
 	for _, i := range r.Items() {
 		d.Differences = append(d.Differences, api.Difference{Link: link, Kind: string(i.Kind), Topic: i.Topic, TargetTopic: i.DstTopic, Name: i.Name,
-			Source: i.Source, Target: i.Target, State: string(i.State), Why: i.Why, Remedy: i.Remedy, Side: string(i.Side), Effect: i.Effect, Destroys: i.Destroys})
+			Source: i.Source, Target: i.Target, State: string(i.State), Why: i.Why, Remedy: i.Remedy, Side: string(i.Side), Effect: i.Effect, Destroys: i.Destroys, Warning: i.Warning})
 	}
 	return d
 }
