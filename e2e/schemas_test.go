@@ -193,7 +193,9 @@ func TestSchemas_ConsumersDecodeWhatWasCopied(t *testing.T) {
 		s.awaitVerdicts("yes")
 		wantDecoded(t, dst, to.RegistryClient, "TOPIC", topic, `{"old":"a"}`, `{"new":"a"}`)
 		from.Intercept(func(*http.Request) int { return http.StatusOK }) // an object in place of each list
-		s.awaitVerdicts("no", "not the JSON of Confluent's API")
+		s.awaitVerdicts("yes", "not the JSON of Confluent's API")
+		produceAvro(t, src, topic, 3)
+		s.awaitVerdicts("no", "id 3 in the values of "+topic)
 	})
 
 	t.Run("subjects that are named after records, into a context", func(t *testing.T) {

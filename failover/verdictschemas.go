@@ -48,8 +48,8 @@ func (v *verdict) checkSchemas() {
 	}
 }
 
-// checkSchemaComparison judges whether the last comparison of the registries still counts. It does during an outage that takes the
-// source's brokers with it, since no record can have a newer schema then.
+// checkSchemaComparison warns if the last comparison of the registries may be out of date. That is no evidence of a missing schema.
+// An outage that takes the source's brokers with it is the lesser case, since no record can have a newer schema then.
 func (v *verdict) checkSchemaComparison() {
 	s, syncs := v.Schemas, v.Link.Schemas.Sync
 	stale := v.At.Sub(s.At) > model.SchemasValidFor(time.Duration(v.Link.Schemas.Interval))
@@ -62,8 +62,8 @@ func (v *verdict) checkSchemaComparison() {
 	}
 	switch {
 	case s.Unknown != "", syncs && stale && s.Error != "" && v.Source == nil:
-		v.add(entry{level: model.LevelUnsafe, kind: "schemas_unknown", text: text,
-			remedy: "check the schema_registry of both clusters with lockstep validate; or " + v.force()}, "")
+		v.add(entry{level: model.LevelWarning, kind: "schemas_unknown", text: text,
+			remedy: "check the schema_registry of both clusters with lockstep validate"}, "")
 	case s.Error != "", syncs && stale:
 		v.add(entry{level: model.LevelWarning, kind: "schemas_stale", text: text}, "")
 	}

@@ -11,8 +11,8 @@ type SchemaStatus struct {
 	At time.Time `json:"at,omitzero"`
 	// Error says why the latest sync did not finish. The other values are then the last known ones.
 	Error string `json:"error,omitempty"`
-	// Unknown is a registry's response that was not understood, or a long outage of the target's. Until a comparison succeeds, the
-	// other values prove nothing.
+	// Unknown is a registry's response that was not understood, or a long outage of the target's. Until a comparison succeeds,
+	// more versions may be missing than are counted.
 	Unknown string `json:"unknown,omitempty"`
 	// CheckOnly says that the link does not sync schemas, and that only those of sampled records were looked for.
 	CheckOnly bool `json:"check_only,omitempty"`

@@ -13,6 +13,8 @@ import (
 
 	"github.com/google/uuid"
 
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/rules/format"
 )
 
@@ -112,25 +114,63 @@ func (c *client) whyNoContexts(ctx context.Context) (string, error) {
 	return "the target's registry has no contexts", nil
 }
 
-// refuseContexts refuses the versions outside the default context that cannot be copied.
-func (p *pass) refuseContexts(ctx context.Context) error {
+// refuseContexts handles the versions outside the default context that cannot be copied. It refuses those that the link needs,
+// and skips the others with a warning. If a record uses a skipped one, resolveUses reports it.
+func (p *pass) refuseContexts(ctx context.Context, source []version) error {
 	items := slices.DeleteFunc(slices.Clone(p.items), func(it *item) bool { return contextOf(it.Subject) == "" })
 	if len(items) == 0 {
 		return nil
 	}
 	lacking, err := p.dst.whyNoContexts(ctx)
+	subjects := xslices.Set(source, func(v version) string { return v.Subject })
+	skipped := make(map[*item]bool)
 	for _, it := range items {
-		why, name := lacking, strings.Trim(contextOf(it.Subject), ":")
+		why, prefix := lacking, contextOf(it.Subject)
 		if why == "" && it.rewritable {
 			why = "ids are rewritten only in the default context"
 		}
-		if why != "" {
-			it.refuse("it is in context "+name+", and "+why, fmt.Sprintf(
-				"copy its topics with a link whose source's schema_registry.url ends in /contexts/%s, or add '%s.*' to schemas.exclude if no record uses it",
-				name, regexp.QuoteMeta(contextOf(it.Subject))))
+		if why == "" {
+			continue
+		}
+		it.refuse("it is in context "+strings.Trim(prefix, ":")+", and "+why,
+			fmt.Sprintf("%s, or add '%s.*' to schemas.exclude if no record uses it", contextRemedy(prefix), regexp.QuoteMeta(prefix)))
+		onlyOneOfItsTopic := it.topic != "" && !subjects[strings.TrimPrefix(it.Subject, prefix)]
+		skipped[it] = !onlyOneOfItsTopic && !p.scope.include.match(it.Subject)
+	}
+	p.skip(skipped)
+	return err
+}
+
+func contextRemedy(prefix string) string {
+	return "copy its topics with a link whose source's schema_registry.url ends in /contexts/" + strings.Trim(prefix, ":")
+}
+
+// skip removes refused items from the pass, except those that a remaining one refers to.
+func (p *pass) skip(items map[*item]bool) {
+	var keepReferences func(*item)
+	keepReferences = func(it *item) {
+		for _, to := range it.references {
+			if items[to] {
+				items[to] = false
+				keepReferences(to)
+			}
 		}
 	}
-	return err
+	for _, it := range p.items {
+		if !items[it] {
+			keepReferences(it)
+		}
+	}
+	var names []string
+	for _, it := range p.items {
+		if items[it] {
+			names, p.skipped[it.versionKey] = append(names, it.Subject), it.detail
+		}
+	}
+	if len(names) > 0 {
+		p.items = slices.DeleteFunc(p.items, func(it *item) bool { return items[it] })
+		p.warn("the target cannot take the contexts of these subjects, so they are not copied; add them to schemas.exclude if no record uses them: " + phrase.List(slices.Compact(names)))
+	}
 }
 
 // errDenied says that a schema's context is unknown, because this user may not send the request that shows it.

@@ -36,6 +36,7 @@ type pass struct {
 	restored   map[string]bool // the source's topics if it is an archive, or nil
 	sourceIDs  byID
 	holders    map[useKey]versionKey // the version that is copied for each use
+	skipped    map[versionKey]string // why a version in another context is not copied
 	lookupTime time.Duration         // for each of the two steps that ask for the schemas of records
 	sampled    bool                  // the source's brokers have responded
 	unresolved error                 // why identify has failed, which does not stop the copying
@@ -51,6 +52,7 @@ type pass struct {
 func (s *Syncer) newPass(link config.Link) *pass {
 	p := &pass{Syncer: s, link: link, before: s.journal.Status(), lookups: newLookups(), read: newPassConfigs(s), importing: make(map[string]string)}
 	p.holders, p.unchecked, p.lookupTime, p.unknown = make(map[useKey]versionKey), make(map[string]bool), lookupTime, p.before.Unknown
+	p.skipped = make(map[versionKey]string)
 	maps.Copy(p.importing, p.before.Importing)
 	return p
 }
@@ -147,7 +149,7 @@ func (p *pass) list(ctx context.Context, ended map[string]bool) (err error) {
 	if err != nil {
 		return err
 	}
-	return p.refuseContexts(ctx)
+	return p.refuseContexts(ctx, source)
 }
 
 func (p *pass) listTarget(ctx context.Context) error {

@@ -139,13 +139,16 @@ func (p *pass) useProblem(u *use, it *item, other bool) *model.SchemaProblem {
 	if len(versions) > 0 {
 		out.Subject, out.Version = versions[0].Subject, versions[0].Version
 	}
-	_, allowed := p.holders[u.useKey]
+	holder, allowed := p.holders[u.useKey]
 	switch {
 	case !p.link.Schemas.Sync:
 		out.Remedy = "set schemas.sync: true, or import the schema into the target's registry with its id"
 	case len(versions) > 0 && !allowed:
 		out.Detail += ", and schemas.exclude matches its subject"
 		out.Remedy = fmt.Sprintf("change schemas.exclude so that it does not match %q", out.Subject)
+	case p.skipped[holder] != "":
+		out.Detail += ": " + p.skipped[holder]
+		out.Remedy = contextRemedy(contextOf(holder.Subject))
 	case it == nil:
 		out.Remedy = "import the schema into the target's registry with its id, or let the source's user read its subject"
 	case u.id == 0:

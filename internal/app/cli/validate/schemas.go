@@ -38,6 +38,8 @@ func (v *validator) schemas(ctx context.Context, l config.Link) {
 	}
 	what, s := "link "+l.Name+" schemas", syncer.Preview(ctx, l, nil)
 	switch {
+	case s.Error != "" && !l.Schemas.Sync: // copying does not need the registries
+		v.add(what, resultWarning, "not checked: "+s.Error, "")
 	case s.Error != "":
 		v.add(what, resultFailed, "not checked: "+s.Error, "")
 	case s.Refused > 0:

@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/internal/app/ui"
+	"lockstep/internal/test/kafkatest"
+)
+
+// Lockstep's user may list the subjects and nothing else. That is enough for a link that does not sync schemas.
+func TestValidate_SchemasThatCannotBeChecked(t *testing.T) {
+	t.Parallel()
+	src, dst := kafkatest.FakePair(t)
+	from, to := kafkatest.NewRegistry(t, kafkatest.RegistryOptions{}), kafkatest.NewRegistry(t, kafkatest.RegistryOptions{})
+	id := from.Register("orders-value", kafkatest.RegistrySchema{Schema: `"int"`})
+	kafkatest.CreateTopic(t, src, kafkatest.TopicOptions{Name: "orders"})
+	kafkatest.Produce(t, src, "orders", 0, []*kgo.Record{{Value: []byte{0, 0, 0, 0, byte(id), 2}}})
+	from.Intercept(func(r *http.Request) int {
+		if r.URL.Path == "/subjects" {
+			return 0
+		}
+		return http.StatusUnauthorized
+	})
+	for sync, want := range map[bool]int{false: ui.ExitOK, true: ui.ExitFailed} {
+		file := filepath.Join(t.TempDir(), "lockstep.yaml")
+		text := fmt.Sprintf(`clusters:
+  primary: {brokers: [%q], schema_registry: {url: %q}}
+  backup: {brokers: [%q], schema_registry: {url: %q}}
+links:
+  - {name: dr, source: primary, target: backup, topics: {include: [orders]}, schemas: {sync: %t}}
+`, src.Brokers()[0], from.URL, dst.Brokers()[0], to.URL, sync)
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if out, errs, code := lockstep(t, "validate", "-c", file); code != want || !strings.Contains(out, "not checked") {
+			t.Errorf("sync %t: exit code %d, want %d:\n%s%s", sync, code, want, out, errs)
+		}
+	}
+}
