@@ -120,8 +120,10 @@ func readSummary(in *bytes.Reader) (s Summary, head int64, err error) {
 		return s, 0, damaged("%w", err)
 	}
 	zip.Multistream(false)
-	if n, err := io.Copy(io.Discard, io.LimitReader(zip, 1)); err != nil || n > 0 {
+	if n, err := io.Copy(io.Discard, io.LimitReader(zip, 1)); err != nil {
 		return s, 0, damaged("it does not begin with a summary (%w)", err)
+	} else if n > 0 {
+		return s, 0, damaged("it does not begin with a summary")
 	}
 	text, ok := bytes.CutPrefix(zip.Extra, field)
 	if !ok || len(text) < 2 || int(binary.LittleEndian.Uint16(text)) != len(text)-2 {

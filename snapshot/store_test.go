@@ -333,3 +333,15 @@ func TestStore_RejectsFilesOverTheLimit(t *testing.T) {
 		t.Errorf("a small file with a large document: %v", err)
 	}
 }
+
+func TestFormat_GzipWithoutASummary(t *testing.T) {
+	t.Parallel()
+	var file bytes.Buffer
+	zip := gzip.NewWriter(&file)
+	if _, err := io.WriteString(zip, "{}"); errors.Join(err, zip.Close()) != nil {
+		t.Fatal("cannot compress")
+	}
+	if _, _, err := decode(file.Bytes()); !errors.Is(err, ErrDamaged) || !strings.HasSuffix(err.Error(), "does not begin with a summary") {
+		t.Error(err)
+	}
+}
