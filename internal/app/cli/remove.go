@@ -49,7 +49,7 @@ It is rejected while the link is in the configuration, or if an owner sends a he
 			if err := a.CheckConsent(&c); err != nil {
 				return err
 			}
-			cfg, err := a.Load(cmd)
+			cfg, err := a.LoadClusters(cmd)
 			if err != nil {
 				return err
 			}

@@ -109,6 +109,15 @@ func TestRemove_DeletesOnlyTheStateTopic(t *testing.T) {
 	}
 }
 
+func TestRemove_LastLink(t *testing.T) {
+	t.Parallel()
+	s := newStoredLink(t, true)
+	file := writeTemp(t, "lockstep.yaml", fmt.Sprintf("clusters: {backup: {brokers: [%q]}}\nlinks:\n", s.fake.Brokers()[0]))
+	if _, errs, code := lockstep(t, "links", "remove", "dr", "-c", file, "--target", "backup", "--yes"); code != ui.ExitOK || s.exists(t) {
+		t.Errorf("exit code %d: %s", code, errs)
+	}
+}
+
 func TestRemove_Refusals(t *testing.T) {
 	t.Parallel()
 	s := newStoredLink(t, true)

@@ -15,7 +15,6 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/restore"
 	"lockstep/internal/app/ui"
-	"lockstep/internal/base/input"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
@@ -146,7 +145,7 @@ func (a app) completeOptions(cmd *cobra.Command, f *restoreFlags) (err error) {
 			return ui.Usage(fmt.Errorf("--at: %w", err))
 		}
 	}
-	load := sync.OnceValues(func() (*config.Config, error) { return a.restoreConfig(cmd) }) // it may come from a pipe
+	load := sync.OnceValues(func() (*config.Config, error) { return a.LoadClusters(cmd) }) // it may come from a pipe
 	if o.Target, err = restoreTarget(f.to, load); err != nil {
 		return err
 	}
@@ -182,15 +181,6 @@ func completeSchemasAndRules(cmd *cobra.Command, f *restoreFlags, load func() (*
 	}
 	o.Rules, o.NamesOfLink = &link, !cmd.Flags().Changed("rename")
 	return nil
-}
-
-func (a app) restoreConfig(cmd *cobra.Command) (*config.Config, error) {
-	source, err := a.Source(cmd)
-	if err != nil {
-		return nil, err
-	}
-	source.Client, source.ClustersOnly = true, true
-	return input.Await(cmd.Context(), func() (*config.Config, error) { return config.Load(source) })
 }
 
 func restoreTarget(to string, load func() (*config.Config, error)) (config.Cluster, error) {

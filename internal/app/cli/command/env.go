@@ -52,18 +52,25 @@ func (e *Env) Load(cmd *cobra.Command) (*config.Config, error) {
 	if e.loaded != nil && e.loadedFor == cmd {
 		return e.loaded, nil
 	}
-	return e.load(cmd, true)
+	return e.load(cmd, func(s *config.Source) { s.Client = true })
 }
 
 // LoadAsService reads the configuration with every check that the service makes.
-func (e *Env) LoadAsService(cmd *cobra.Command) (*config.Config, error) { return e.load(cmd, false) }
+func (e *Env) LoadAsService(cmd *cobra.Command) (*config.Config, error) {
+	return e.load(cmd, func(*config.Source) {})
+}
 
-func (e *Env) load(cmd *cobra.Command, client bool) (*config.Config, error) {
+// LoadClusters is Load for a command that needs neither links nor archives.
+func (e *Env) LoadClusters(cmd *cobra.Command) (*config.Config, error) {
+	return e.load(cmd, func(s *config.Source) { s.Client, s.ClustersOnly = true, true })
+}
+
+func (e *Env) load(cmd *cobra.Command, adjust func(*config.Source)) (*config.Config, error) {
 	source, err := e.Source(cmd)
 	if err != nil {
 		return nil, err
 	}
-	source.Client = client
+	adjust(&source)
 	defer waiting.BeginUnlimited(cmd.Context(), "the configuration to be read").End(cmd.Context())
 	e.loaded, err = input.Await(cmd.Context(), func() (*config.Config, error) { return config.Load(source) })
 	e.loadedFor = cmd
