@@ -38,3 +38,11 @@ func TestDuration_String(t *testing.T) {
 		}
 	}
 }
+
+func TestDuration_InWordsGetsASuggestion(t *testing.T) {
+	t.Parallel()
+	_, err := Load(Source{Text: []byte(strings.Replace(archiveBase, "topics:", "keep_for: 30 days, topics:", 1))})
+	if err == nil || !strings.Contains(err.Error(), `did you mean "30d"?`) {
+		t.Error(err)
+	}
+}

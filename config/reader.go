@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"lockstep/internal/base/input"
+	"lockstep/internal/when"
 )
 
 // maxFaults is the number of faults after which a file is read no further.
@@ -123,6 +124,10 @@ func nearestValue(k Key, text string) string {
 	switch {
 	case k.Type == TypeEnum:
 		return input.Nearest(text, k.Values)
+	case k.Type == TypeSpan:
+		if _, wrong := parseDuration(text); wrong != "" { // not for one that is only out of range
+			return when.Suggest(text)
+		}
 	case k.Path == "links[].start":
 		return input.Nearest(text, []string{"earliest", "latest"})
 	}

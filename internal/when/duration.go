@@ -35,7 +35,7 @@ func ParseDuration(text string) (time.Duration, error) {
 		return 0, err
 	}
 	if err != nil {
-		return 0, fmt.Errorf("%q is not a duration: want one such as PT1H30M, P1D or 90m", text)
+		return 0, fmt.Errorf("%q is not a duration: want one such as PT1H30M, P1D or 90m%s", text, Hint(text))
 	}
 	if d < 0 {
 		return 0, fmt.Errorf("%q is negative", text)
@@ -45,6 +45,14 @@ func ParseDuration(text string) (time.Duration, error) {
 
 // ParseUnits reads what time.ParseDuration reads, after an optional number of days of 24 hours: 90m, 30d, 1d12h, -1.5d.
 func ParseUnits(text string) (time.Duration, error) {
+	d, err := parseUnits(text)
+	if err != nil {
+		return 0, fmt.Errorf("%w%s", err, Hint(text))
+	}
+	return d, nil
+}
+
+func parseUnits(text string) (time.Duration, error) {
 	invalid := fmt.Errorf("%q is not a duration: want one such as 30s, 1h30m or 7d", text)
 	m := leadingDays.FindStringSubmatch(text)
 	if m == nil {

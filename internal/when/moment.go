@@ -23,9 +23,12 @@ func ParseMoment(text string, now time.Time) (Moment, error) {
 		return Moment{Relative: true}, nil
 	}
 	ago, relative := strings.CutPrefix(text, "-")
+	if spelled := Suggest(strings.TrimSuffix(ago, " ago")); spelled != "" && !isDuration(ago) {
+		return Moment{}, fmt.Errorf("%q is not a relative time; did you mean -%s?", text, spelled)
+	}
 	if !relative {
 		at, err := Parse(text, now)
-		if _, notDuration := ParseDuration(text); err != nil && notDuration == nil {
+		if err != nil && isDuration(text) {
 			err = fmt.Errorf("%q is a duration: for that long ago write -%s", text, strings.TrimPrefix(text, "+"))
 		}
 		return Moment{At: at}, err
@@ -35,6 +38,11 @@ func ParseMoment(text string, now time.Time) (Moment, error) {
 		return Moment{}, fmt.Errorf("%q is not a relative time: want one such as -90m, -24h or -7d", text)
 	}
 	return Moment{Ago: d, Relative: true}, nil
+}
+
+func isDuration(text string) bool {
+	_, err := ParseDuration(text)
+	return err == nil
 }
 
 // IsZero reports whether m is no time at all.

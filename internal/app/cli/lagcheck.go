@@ -52,7 +52,7 @@ func parseThreshold(flag string, given *string) (*threshold, error) {
 	if d, err := when.ParseDuration(text); err == nil {
 		return &threshold{wait: d, inTime: true}, nil
 	}
-	return nil, fmt.Errorf("%s %s: a number of records, such as 10000, or a duration with its unit, such as 30s or 5m", flag, cmp.Or(text, `""`))
+	return nil, fmt.Errorf("%s %s: a number of records, such as 10000, or a duration with its unit, such as 30s or 5m%s", flag, cmp.Or(text, `""`), when.Hint(text))
 }
 
 func (t *threshold) String() string {

@@ -82,7 +82,7 @@ func (s *Seconds) Set(text string) error {
 		n = d.Seconds()
 	}
 	if err != nil || math.IsNaN(n) || math.Abs(n) > time.Duration(math.MaxInt64).Seconds() {
-		return errors.New("want a duration such as 10s or 2m")
+		return errors.New("want a duration such as 10s or 2m" + when.Hint(text))
 	}
 	*s = Seconds(n)
 	return nil

@@ -120,7 +120,7 @@ func parseSince(text string, now time.Time) (time.Time, error) {
 	if err != nil {
 		d, derr := when.ParseDuration(text)
 		if derr != nil {
-			return t, fmt.Errorf("%w; or give a duration such as 24h or P7D", err)
+			return t, fmt.Errorf("%w; or give a duration such as 24h or P7D%s", err, when.Hint(strings.TrimSuffix(text, " ago")))
 		}
 		t = now.Add(-d).UTC()
 	}
