@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"net/url"
@@ -9,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"lockstep/internal/base/input"
 )
 
 // The values of an archive's encryption.
@@ -164,10 +165,19 @@ func (l *loader) checkEncryption(at path, a Archive) {
 	case !l.source.Client:
 		if text, err := a.Key.RevealBytes(); err != nil {
 			l.reject(key, err.Error(), archiveKeyAllowed)
-		} else if !bytes.Contains(text, []byte("AGE-SECRET-KEY-")) {
+		} else if !hasAgeKey(text) {
 			l.reject(key, "holds no age private key", archiveKeyAllowed)
 		}
 	}
+}
+
+// hasAgeKey reports whether a file has anything like a private key. The archive's writer says what else is wrong with it.
+func hasAgeKey(file []byte) bool {
+	text, err := input.Text(file)
+	if err != nil {
+		text = string(file)
+	}
+	return strings.Contains(strings.ToUpper(text), "AGE-SECRET-KEY-")
 }
 
 // canonicalStore returns the same text for different spellings of one location.

@@ -90,3 +90,10 @@ func TestArchive_DiffAndDigest(t *testing.T) {
 		}
 	}
 }
+
+func TestArchive_KeyFileInUTF16(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	writeFiles(t, dir, map[string]string{"vault.key": "\xff\xfe" + strings.Join(strings.Split("AGE-SECRET-KEY-1A\n", ""), "\x00") + "\x00"})
+	loadText(t, strings.Replace(archiveBase, "AGE-SECRET-KEY-1A", "'file:"+dir+"/vault.key'", 1))
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 
 	"filippo.io/age"
@@ -38,20 +39,24 @@ func ParseKey(file []byte, recipients ...string) (Key, error) {
 		return Key{}, err
 	}
 	var k Key
+	missing := errors.New("it holds no private key, which is a line that starts with " + keyPrefix)
 	for i, line := range strings.Split(text, "\n") {
 		if line = input.Trim(line); line == "" || line[0] == '#' {
+			if keyText.MatchString(line) { // beside other keys, it is a retired one
+				missing = fmt.Errorf("line %d contains a key, but is a comment: put the key on a line of its own", i+1)
+			}
 			continue
 		}
 		id, recipient, err := parseIdentity(line)
 		if err != nil {
-			return Key{}, fmt.Errorf("line %d is not a key as lockstep archive keygen or age-keygen writes it", i+1)
+			return Key{}, fmt.Errorf("line %d %s", i+1, whyNoKey(line))
 		}
 		if k.identities = append(k.identities, id); k.recipients == nil {
 			k.recipients = append(k.recipients, recipient)
 		}
 	}
 	if !k.encrypts() {
-		return Key{}, errors.New("it holds no key: lockstep archive keygen writes one")
+		return Key{}, missing
 	}
 	for i, text := range recipients {
 		r, err := age.ParseHybridRecipient(text)
@@ -62,6 +67,40 @@ func ParseKey(file []byte, recipients ...string) (Key, error) {
 	}
 	_, err = k.encrypt(nil, nil) // age rejects a mix of post-quantum and other recipients
 	return k, err
+}
+
+const keyPrefix = "AGE-SECRET-KEY-"
+
+var keyText = regexp.MustCompile(`(?i)` + keyPrefix + `(PQ-)?[A-Z0-9]*`)
+
+// whyNoKey says what is wrong with a line that parseIdentity rejects, without repeating any of it.
+func whyNoKey(line string) string {
+	found := keyText.FindAllString(line, -1)
+	switch {
+	case strings.Contains(line, "\x1b"):
+		return "has a terminal's colour codes in it: remove them"
+	case len(found) > 1:
+		return fmt.Sprintf("contains %d keys: put each on a line of its own", len(found))
+	case len(found) == 0 && strings.HasPrefix(line, "age1"):
+		return "is a public key: the file must hold the private key, which starts with " + keyPrefix
+	case len(found) == 0:
+		return "is not a key as lockstep archive keygen or age-keygen writes it; a comment starts with #"
+	}
+	if _, _, err := parseIdentity(strings.ToUpper(found[0])); err != nil {
+		return "has the start of a key, but the rest is cut off or mistyped; a key takes one line, without spaces"
+	}
+	before, after, _ := strings.Cut(line, found[0])
+	switch {
+	case before+after == "":
+		return "contains a key: write it in capital letters"
+	case before != "" && after != "" && strings.Trim(before+after, "\"'`“”‘’") == "":
+		return "contains a key: remove the quotes around it"
+	case after == "":
+		return "contains a key: remove the text before it"
+	case before == "":
+		return "contains a key: remove the text after it"
+	}
+	return "contains a key: remove the text before and after it"
 }
 
 func parseIdentity(line string) (age.Identity, age.Recipient, error) {
