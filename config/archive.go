@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"net/url"
@@ -186,7 +187,7 @@ func canonicalStore(store string) string {
 		q := u.Query()
 		return strings.Join([]string{u.Scheme, q.Get("endpoint"), q.Get("domain"), q.Get("storage_account"), filepath.Join(u.Host, u.Path)}, " ")
 	}
-	if dir, err := filepath.Abs(strings.TrimPrefix(store, "file://")); err == nil && store != "" {
+	if dir, err := filepath.Abs(cmp.Or(input.StoreDirectory(store), store)); err == nil && store != "" {
 		return dir
 	}
 	return store

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"lockstep/internal/base/bucket"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
@@ -194,7 +195,7 @@ func (k *Keeper) good(e Entry) {
 			k.log.Warn("snapshots lack data that the cluster does not return", "cluster", e.Cluster, "part", string(m.Part), "why", m.Why)
 		}
 	}
-	k.log.Info("snapshot taken", "cluster", e.Cluster, "name", e.Name, "groups", e.Summary.Groups, "topics", e.Summary.Topics)
+	k.log.Info("snapshot taken", "cluster", e.Cluster, "name", e.Name, "groups", e.Summary.Groups, "topics", e.Summary.Topics, "store", bucket.Describe(k.o.Place))
 }
 
 // tidy removes what is not to be kept. What cannot be removed now can be later.

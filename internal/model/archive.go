@@ -18,6 +18,7 @@ type ArchiveStatus struct {
 	Name         string       `json:"name"`
 	Source       string       `json:"source"`
 	URL          string       `json:"url"`
+	Directory    string       `json:"directory,omitempty"` // the absolute path, if the store is a directory
 	State        ArchiveState `json:"state"`
 	Error        string       `json:"error,omitempty"`    // why the last attempt failed
 	Problems     []string     `json:"problems,omitempty"` // why the newest commit is not complete, at most 10

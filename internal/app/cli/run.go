@@ -18,6 +18,7 @@ import (
 	"lockstep/internal/app/service"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/bucket"
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/archive"
@@ -182,8 +183,9 @@ func (a *app) printSummary(lanes []model.LaneStatus, archives []model.ArchiveSta
 	}
 	for _, held := range archives {
 		if held.Commit > 0 {
-			ui.Printf(a.Stdout, "archive %s holds %s with %s (%s, %s) as of %s\n", held.Name, phrase.GroupedCount(held.Topics, "topic"),
-				phrase.GroupedCount(held.Partitions, "partition"), ui.HumanBytes(float64(held.Bytes)), phrase.GroupedCount(held.Gaps, "gap"), archive.TimeText(held.CommittedAt))
+			ui.Printf(a.Stdout, "archive %s holds %s with %s (%s, %s) as of %s in %s\n", held.Name, phrase.GroupedCount(held.Topics, "topic"),
+				phrase.GroupedCount(held.Partitions, "partition"), ui.HumanBytes(float64(held.Bytes)), phrase.GroupedCount(held.Gaps, "gap"), archive.TimeText(held.CommittedAt),
+				bucket.Describe(held.URL))
 		}
 	}
 	writeArchiveNotes(a.Stdout, archives)

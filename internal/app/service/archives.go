@@ -14,6 +14,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/app/service/diagnosis"
 	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/bucket"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/model"
@@ -155,7 +156,7 @@ func (s *archives) status(all bool) (out []model.ArchiveStatus) {
 }
 
 func startingArchive(a config.Archive) model.ArchiveStatus {
-	return model.ArchiveStatus{Name: a.Name, Source: a.Source, URL: a.URL, State: model.ArchiveStarting,
+	return model.ArchiveStatus{Name: a.Name, Source: a.Source, URL: a.URL, Directory: bucket.Directory(a.URL), State: model.ArchiveStarting,
 		EverySeconds: time.Duration(a.Every).Seconds(), KeepForSeconds: time.Duration(a.KeepFor).Seconds()}
 }
 

@@ -24,6 +24,7 @@ import (
 	"lockstep/internal/app/console"
 	"lockstep/internal/app/service/member"
 	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/input"
 	"lockstep/internal/model"
 	"lockstep/internal/schemas"
 	"lockstep/replicator"
@@ -241,7 +242,7 @@ func (n *Node) Run(ctx, hard context.Context, asked <-chan os.Signal, how Mode) 
 	serving := n.serve(serveCtx, ls)
 	serving.Go(func() error { limitMemory(serveCtx, n.budget.Limit); return nil })
 	serving.Go(func() error { n.tokens.watch(serveCtx, n.reload.set); return nil })
-	n.log.Info("listening", "api", ls.api.Addr().String(), "console", consoleURL(ls.api.Addr(), n.cfg.API.TLS != nil), "data_dir", n.cfg.Node.DataDir)
+	n.log.Info("listening", "api", ls.api.Addr().String(), "console", consoleURL(ls.api.Addr(), n.cfg.API.TLS != nil), "data_dir", input.Absolute(n.cfg.Node.DataDir))
 	if n.member == nil {
 		err = n.work(ctx, hard, asked, how)
 	} else {

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/internal/base/input"
 	"lockstep/internal/base/waiting"
 )
 
@@ -62,8 +63,11 @@ type Bucket struct {
 // settings as parameters. It sends no request. A missing directory is an error that wraps fs.ErrNotExist, unless create makes it,
 // for its owner only.
 func Open(ctx context.Context, place string, create bool) (*Bucket, error) {
-	b := &Bucket{name: place, timeout: time.Minute}
+	b := &Bucket{name: Describe(place), timeout: time.Minute}
 	var err error
+	if scheme, rest, isURL := strings.Cut(place, "://"); isURL {
+		place = strings.ToLower(scheme) + "://" + rest
+	}
 	switch path := strings.TrimPrefix(place, "file://"); {
 	case strings.HasPrefix(place, "s3://"):
 		b.backend, b.name, err = openS3(ctx, place)
@@ -82,10 +86,26 @@ func Open(ctx context.Context, place string, create bool) (*Bucket, error) {
 	return b, nil
 }
 
+// Directory returns the absolute path of a place that is a directory, and "" for a bucket.
+func Directory(place string) string {
+	if dir := input.StoreDirectory(place); dir != "" {
+		return input.Absolute(dir)
+	}
+	return ""
+}
+
+// Describe returns a bucket's URL, or "directory" and an absolute path.
+func Describe(place string) string {
+	if dir := Directory(place); dir != "" {
+		return "directory " + dir
+	}
+	return place
+}
+
 // Close frees the bucket's resources.
 func (b *Bucket) Close() error { return b.backend.close() }
 
-// String returns the place, without any password.
+// String describes the place, without any password.
 func (b *Bucket) String() string { return b.name }
 
 // Create stores an object only if the key is absent, and returns ErrExists if the key has other content. Equal content is

@@ -198,3 +198,20 @@ func TestDirectory_MissingIsNotEmpty(t *testing.T) {
 	must(t, os.Remove(dir))
 	wantFailure(t, b, "no such file or directory")
 }
+
+func TestOpen_DirectoryIsNamedByItsAbsolutePath(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	for _, place := range []string{"vault", "file://" + dir + "/vault", "FILE://" + dir + "/vault"} {
+		if got := open(t, place).String(); got != "directory "+dir+"/vault" {
+			t.Errorf("%s is %s", place, got)
+		}
+	}
+}
+
+func TestOpen_SchemeInCapitals(t *testing.T) {
+	t.Parallel()
+	if got := open(t, "S3://bucket/Kafka?region=r&endpoint=http://127.0.0.1:1").String(); !strings.HasPrefix(got, "s3://bucket/Kafka") {
+		t.Error(got)
+	}
+}

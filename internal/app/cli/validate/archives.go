@@ -8,6 +8,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/bucket"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/archive"
@@ -30,7 +31,7 @@ func (v *validator) archive(ctx context.Context, a config.Archive, log *slog.Log
 	if err := w.Validate(ctx); err != nil {
 		v.add(what+" store", resultFailed, err.Error(), "check the archive's url and key, and the store's credentials")
 	} else {
-		v.found = append(v.found, finding{What: what + " store", Result: resultOK, Detail: a.URL + "; writing is tested when the service starts", main: true})
+		v.found = append(v.found, finding{What: what + " store", Result: resultOK, Detail: bucket.Describe(a.URL) + "; writing is tested when the service starts", main: true})
 	}
 	topics := v.archiveTopics(a, src)
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)

@@ -12,7 +12,7 @@ export function archiveCard(archiveName) {
   /** @param {Archive} archive */
   const update = (archive) => patch(element,
     h('div', { class: 'link-title', 'data-key': 'title' },
-      h('h2', {}, 'Archive ', name(archive.name)), h('span', { class: 'direction' }, name(archive.source), ' → ', name(archive.url)), stateBadge(archive)),
+      h('h2', {}, 'Archive ', name(archive.name)), h('span', { class: 'direction' }, name(archive.source), ' → ', name(archive.directory ? `directory ${archive.directory}` : archive.url)), stateBadge(archive)),
     causeCards(archive.name, archive.causes),
     archive.expiry_error && notice('warn', h('strong', {}, 'Old commits do not expire: '), archive.expiry_error),
     archiveFacts(archive),
