@@ -85,6 +85,7 @@ func (l *loader) check() {
 	l.checkHeartbeats()
 	l.checkArchives()
 	l.checkSnapshots()
+	l.checkUnexpanded()
 }
 
 func (l *loader) checkListeners() {

@@ -24,13 +24,18 @@ func (l *loader) locate(name string, named Place) string {
 	return input.Locate(name, l.source.File, named.File)
 }
 
+// namesFile reports whether the key's value is the path of a file to read.
+func (n *node) namesFile() bool {
+	return strings.HasSuffix(n.Path, "_file") || n.segment == "properties"
+}
+
 // locateFiles applies locate to every path given so far. Digest leaves all of these keys out.
 func (l *loader) locateFiles() {
 	found := layer{}
 	for _, key := range l.given.Keys() {
 		n, named := l.schema.at(strings.Split(key, delim)), l.places[key]
 		switch {
-		case strings.HasSuffix(n.Path, "_file") || n.segment == "properties":
+		case n.namesFile():
 			found[key] = l.locate(l.given.String(key), named)
 		case n.Type == TypeSecret:
 			if file, ok := strings.CutPrefix(l.given.String(key), "file:"); ok {
@@ -52,6 +57,7 @@ func (l *loader) locateDirectories() {
 	if running == nil {
 		running = &Config{}
 	}
+	l.checkDirectoryNames(running)
 	c.Node.DataDir = l.locateDirectory(path{"node", "data_dir"}, c.Node.DataDir, running.Node.DataDir, identityFile)
 	c.Snapshots.Store = l.locateDirectory(path{"snapshots", "store"}, c.Snapshots.Store, running.Snapshots.Store, ".")
 	inUse, _ := archivesByName(running.Archives)

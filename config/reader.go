@@ -88,7 +88,7 @@ func (r *reader) value(n *node, at path, text string, place Place) (value any, o
 		return value, ok
 	}
 	if wrong := n.judge(value); wrong != "" {
-		r.fault(Fault{Place: place, What: wrong, Allowed: n.allowed(), Nearest: nearestValue(n.Key, text)}, at)
+		r.fault(Fault{Place: place, What: explainURL(n, text, wrong), Allowed: n.allowed(), Nearest: nearestValue(n.Key, text)}, at)
 		return nil, false
 	}
 	return value, true

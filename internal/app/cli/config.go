@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/config"
+	"lockstep/internal/app/ui"
 )
 
 func (a *app) configCommand() *cobra.Command {
@@ -20,6 +21,9 @@ func (a *app) configCommand() *cobra.Command {
 			cfg, err := a.LoadAsService(cmd)
 			if err != nil {
 				return err
+			}
+			for _, w := range cfg.Warnings {
+				ui.Printf(a.Stderr, "warning: %s\n", w)
 			}
 			for _, hook := range [][]string{cfg.Hooks.BeforeFailover, cfg.Hooks.AfterFailover} {
 				for i := 1; i < len(hook); i++ { // arguments often hold a token
