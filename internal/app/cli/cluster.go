@@ -148,6 +148,9 @@ cluster/restore.snapshot, and start all nodes.`,
 		Example: `  lockstep cluster backup --to cluster.snapshot`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := a.CheckPath("--to", to); err != nil {
+				return err
+			}
 			svc, err := a.Service(cmd)
 			if err != nil {
 				return err

@@ -12,6 +12,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/base/bucket"
 	"lockstep/internal/base/failpoint"
+	"lockstep/internal/base/input"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
@@ -50,7 +51,7 @@ type Writer struct {
 // NewWriter returns the writer of an archive. It reads the key, and sends no request.
 func NewWriter(cfg config.Archive, src *kafka.Cluster, log *slog.Logger) (_ *Writer, err error) {
 	w := &Writer{cfg: cfg, log: log.With("archive", cfg.Name),
-		status: model.ArchiveStatus{Name: cfg.Name, Source: cfg.Source, URL: cfg.URL, State: model.ArchiveStarting,
+		status: model.ArchiveStatus{Name: cfg.Name, Source: cfg.Source, URL: cfg.URL, Directory: bucket.Directory(cfg.URL), State: model.ArchiveStarting,
 			EverySeconds: time.Duration(cfg.Every).Seconds(), KeepForSeconds: time.Duration(cfg.KeepFor).Seconds()}}
 	if cfg.Encryption != config.EncryptionNone {
 		text, err := cfg.Key.RevealBytes()
@@ -76,6 +77,9 @@ func (w *Writer) Status() model.ArchiveStatus {
 
 // Validate checks without writing that the store responds, and that an archive in it has this key and this source.
 func (w *Writer) Validate(ctx context.Context) error {
+	if err := w.checkDirectory(); err != nil {
+		return err
+	}
 	a, err := Open(ctx, w.cfg.URL, w.key)
 	if errors.Is(err, fs.ErrNotExist) { // the first commit creates the directory
 		return nil
@@ -92,6 +96,16 @@ func (w *Writer) Validate(ctx context.Context) error {
 		return err
 	}
 	return s.sameCluster(id)
+}
+
+// checkDirectory keeps an archive from starting in a directory whose name was meant as a reference or a URL. The configuration of a
+// node with peers may have such a name, because the archive can be on another node.
+func (w *Writer) checkDirectory() error {
+	dir := input.StoreDirectory(w.cfg.URL)
+	if why := input.Misread(dir); why != "" && !input.Exists(dir) {
+		return model.Refused(fmt.Errorf("its url %s; the directory %s does not exist, and is not created", why, input.Shown(input.Absolute(dir))))
+	}
+	return nil
 }
 
 // newest returns the state that the next commit follows.
@@ -194,6 +208,9 @@ func (w *Writer) step(ctx context.Context) (backlog bool, err error) {
 
 func (w *Writer) open(ctx context.Context) error {
 	if w.archive == nil {
+		if err := w.checkDirectory(); err != nil {
+			return err
+		}
 		b, err := bucket.Open(ctx, w.cfg.URL, true)
 		if err != nil {
 			return err
@@ -205,6 +222,7 @@ func (w *Writer) open(ctx context.Context) error {
 			return errors.Join(err, b.Close())
 		}
 		w.archive = &Archive{b, w.key}
+		w.log.Info("archive store opened", "store", b.String())
 	}
 	if w.state != nil {
 		return nil
@@ -255,7 +273,7 @@ func (w *Writer) commit(ctx context.Context) (backlog bool, err error) {
 		return false, err
 	}
 	if c.Number == 1 {
-		w.log.Warn("the store had no archive, so a new one begins", "url", w.cfg.URL)
+		w.log.Warn("the store had no archive, so a new one begins", "url", w.cfg.URL, "store", w.archive.bucket.String())
 	}
 	for _, why := range r.restarted {
 		w.log.Warn("partition is archived again from its log start offset; earlier times stay restorable", "detail", why)

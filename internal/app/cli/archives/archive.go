@@ -47,6 +47,9 @@ func (a app) keygenCommand() *cobra.Command {
 			if err := a.CheckOutput("table", "json"); err != nil {
 				return err
 			}
+			if err := a.CheckPath("the file's name", args[0]); err != nil {
+				return err
+			}
 			text, recipient, err := archive.GenerateKey()
 			if err == nil {
 				err = command.WriteNewFile(args[0], func(w io.Writer) error { _, err := io.WriteString(w, text); return err })
@@ -70,7 +73,7 @@ func (a app) keygenCommand() *cobra.Command {
 }
 
 // reading gives cmd the argument URL and the flag --key, and runs it with that archive.
-func reading(cmd *cobra.Command, run func(cmd *cobra.Command, from *archive.Archive) error) *cobra.Command {
+func (a app) reading(cmd *cobra.Command, run func(cmd *cobra.Command, from *archive.Archive) error) *cobra.Command {
 	keyFile := cmd.Flags().String("key", "", "`file` with the archive's key; none for encryption: none")
 	cmd.Args = cobra.ExactArgs(1)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -79,6 +82,9 @@ func reading(cmd *cobra.Command, run func(cmd *cobra.Command, from *archive.Arch
 		}
 		if err := config.CheckStore(args[0]); err != nil {
 			return ui.Usage(err)
+		}
+		if err := a.CheckPath("the location", input.StoreDirectory(args[0])); err != nil {
+			return err
 		}
 		key, err := input.Await(cmd.Context(), func() (archive.Key, error) { return readKey(*keyFile) })
 		if err != nil {
@@ -104,12 +110,13 @@ func readKey(file string) (key archive.Key, err error) {
 	if strings.Contains(strings.ToUpper(file), "AGE-SECRET-KEY-") {
 		return key, errors.New("--key takes the name of a file, not the key itself")
 	}
-	text, err := input.ReadFile(strings.TrimPrefix(file, "file:"), input.MaxSecret)
+	name := strings.TrimPrefix(file, "file:")
+	text, err := input.ReadFile(name, input.MaxSecret)
 	if err == nil {
 		key, err = archive.ParseKey(text)
 	}
 	if err != nil {
-		return key, fmt.Errorf("--key %s: %w", file, input.Cause(err))
+		return key, fmt.Errorf("--key %s: %w", file, input.Explain(name, input.Cause(err)))
 	}
 	return key, nil
 }

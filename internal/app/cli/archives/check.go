@@ -21,7 +21,7 @@ finds records that were changed without changing a size. The exit code is 1 if a
 		Example: `  lockstep archive check s3://bucket/kafka --key vault.key --read-data`,
 	}
 	readData := cmd.Flags().Bool("read-data", false, "also download, decrypt and check every batch")
-	return reading(cmd, func(cmd *cobra.Command, from *archive.Archive) error {
+	return a.reading(cmd, func(cmd *cobra.Command, from *archive.Archive) error {
 		if err := a.CheckOutput("table", "json"); err != nil {
 			return err
 		}

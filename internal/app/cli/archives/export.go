@@ -13,6 +13,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/bucket"
+	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/feature/archive/export"
@@ -42,7 +43,7 @@ The exit code is 5 if the archive lacks records of the period.`,
 	f.StringVar(&e.format, "format", string(export.Parquet), "`format` of the files: parquet or jsonl")
 	f.Var(&e.topics, "topics", "only these topics: names or regular expressions")
 	e.period.Add(cmd)
-	return reading(cmd, func(cmd *cobra.Command, from *archive.Archive) error {
+	return a.reading(cmd, func(cmd *cobra.Command, from *archive.Archive) error {
 		ctx := cmd.Context()
 		o, err := a.exportOptions(cmd, e, from)
 		if err != nil {
@@ -79,6 +80,9 @@ func (a app) exportOptions(cmd *cobra.Command, f exportFlags, from *archive.Arch
 	}
 	if err := config.CheckStore(f.into); err != nil {
 		return o, ui.Usage(fmt.Errorf("--into: %w", err))
+	}
+	if err := a.CheckPath("--into", input.StoreDirectory(f.into)); err != nil {
+		return o, err
 	}
 	if o.Archive, o.Format = from, export.Format(f.format); o.Format != export.Parquet && o.Format != export.JSONLines {
 		return o, ui.Usage(fmt.Errorf("--format %q is neither %s nor %s", f.format, export.Parquet, export.JSONLines))

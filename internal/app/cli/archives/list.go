@@ -35,7 +35,7 @@ type listedTopic struct {
 }
 
 func (a app) listCommand() *cobra.Command {
-	return reading(&cobra.Command{
+	return a.reading(&cobra.Command{
 		Use:   "list URL",
 		Short: "Show the topics, the times that can be restored, and gaps",
 		Long: `Show the topics, the times that can be restored, and gaps. A topic's row ends when it is deleted,

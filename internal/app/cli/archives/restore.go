@@ -72,7 +72,7 @@ records or a schema id that is taken; 5 incomplete.`,
 	f.BoolVar(&o.Force, "force", false, "skip damaged objects and finish despite problems, with exit code 5")
 	r.consent.AddFlags(cmd)
 	f.Lookup(command.TimeoutFlag).Usage = "how long to wait without progress"
-	return command.TrackItself(reading(cmd, func(cmd *cobra.Command, from *archive.Archive) error {
+	return command.TrackItself(app{e}.reading(cmd, func(cmd *cobra.Command, from *archive.Archive) error {
 		o.Archive = from
 		return e.Waiting(cmd, r.consent.Timeout, func() error { return app{e}.restore(cmd, r) })
 	}))

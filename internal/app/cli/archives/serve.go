@@ -53,7 +53,7 @@ the records, and --listen takes only a loopback address.`,
 	f.StringVar(&s.at, "at", "", "`time`, as 2026-12-24T09:00:00Z or -2h (default: the newest commit)")
 	f.Var(&s.topics, "topics", "only these topics: names or regular expressions")
 	f.BoolVar(&s.includeExpired, "include-expired", false, "add the records that the source had deleted by that time")
-	return reading(cmd, func(cmd *cobra.Command, from *archive.Archive) error {
+	return a.reading(cmd, func(cmd *cobra.Command, from *archive.Archive) error {
 		if err := errors.Join(a.CheckOutput("table", "json"), rejectEmpty(cmd, map[string]string{"at": s.at, "topics": strings.Join(s.topics, "")})); err != nil {
 			return err
 		}

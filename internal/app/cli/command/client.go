@@ -36,7 +36,7 @@ func (e *Env) client(ctx context.Context, server string, trust apitls.Trust) (*a
 	trust.CAFile = e.CAFile
 	hc, err := trust.Client()
 	if err != nil {
-		return nil, ui.Usage(fmt.Errorf("--ca-file: %w", err))
+		return nil, ui.Usage(fmt.Errorf("--ca-file: %w", input.Explain(e.CAFile, err)))
 	}
 	hc.Transport = trackedTransport{hc.Transport}
 	svc, err := api.NewClient(server, hc)
@@ -59,7 +59,7 @@ func (e *Env) client(ctx context.Context, server string, trust apitls.Trust) (*a
 		svc, err = svc.WithToken(e.token)
 	}
 	if err != nil {
-		return nil, ui.Usage(fmt.Errorf("%s: %w", from, err))
+		return nil, ui.Usage(fmt.Errorf("%s: %w", from, input.Explain(file, err)))
 	}
 	return svc, nil
 }

@@ -58,6 +58,9 @@ DIR to the other nodes. The certificate is valid for 825 days.`,
 			if err := checkHosts(hosts); err != nil {
 				return ui.Usage(err)
 			}
+			if err := e.CheckPath("the directory's name", args[0]); err != nil {
+				return err
+			}
 			d := directory{path: path, notes: e.Stderr}
 			if err := d.fill(hosts); err != nil {
 				return err

@@ -428,6 +428,9 @@ func (a *app) runner(cmd *cobra.Command, of standby.RunOptions) (api.FailoverKee
 		}
 		return c, func() {}, err
 	}
+	if err := a.CheckPath("--export", of.Export); err != nil {
+		return nil, nil, err
+	}
 	cfg, err := a.Load(cmd)
 	if err != nil {
 		return nil, nil, err

@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
 	"lockstep/snapshot"
 )
@@ -41,6 +42,7 @@ clusters in the configuration; they need no service.`,
 // archive is the place where snapshots are, with the clusters that they are of. Both are opened when they are asked for.
 type archive struct {
 	standby.Clusters
+	env    *command.Env
 	opened *snapshot.Store
 }
 
@@ -50,7 +52,7 @@ func (a *app) archive(cmd *cobra.Command) (*archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &archive{Clusters: standby.NewClusters(cfg, command.NewLogger(a.Stderr, config.Log{Level: "error"}))}, nil
+	return &archive{env: a.Env, Clusters: standby.NewClusters(cfg, command.NewLogger(a.Stderr, config.Log{Level: "error"}))}, nil
 }
 
 // withArchive returns the RunE of a command that works on the archive, and prints in any format.
@@ -80,7 +82,14 @@ func (v *archive) store(ctx context.Context, create bool) (*snapshot.Store, erro
 	if v.opened != nil {
 		return v.opened, nil
 	}
-	var err error
+	key, dir := "snapshots.store", input.StoreDirectory(v.Config.Snapshots.Store)
+	if v.Config.Snapshots.Store == "" {
+		key, dir = "node.data_dir", v.Config.Node.DataDir
+	}
+	err := v.env.CheckPath(key, dir)
+	if err != nil {
+		return nil, err
+	}
 	if v.opened, err = snapshot.Open(ctx, v.Config.SnapshotStore(), create); err != nil {
 		return nil, fmt.Errorf("%w (snapshots.store names it, and lockstep snapshot create creates a directory)", err)
 	}

@@ -59,6 +59,9 @@ func run(cmd *cobra.Command, e *command.Env, o options) error {
 	if err := o.check(e); err != nil {
 		return ui.Usage(err)
 	}
+	if err := e.CheckPath("--to", o.to); err != nil {
+		return err
+	}
 	b := newBundle(e.Version, time.Now())
 	write := func(w io.Writer) error {
 		collect(cmd, e, o, b)
