@@ -11,10 +11,10 @@ import (
 	"fmt"
 	"io/fs"
 	"iter"
+	"path/filepath"
 	"strings"
 	"time"
 
-	"lockstep/internal/base/input"
 	"lockstep/internal/base/waiting"
 )
 
@@ -65,9 +65,7 @@ type Bucket struct {
 func Open(ctx context.Context, place string, create bool) (*Bucket, error) {
 	b := &Bucket{name: Describe(place), timeout: time.Minute}
 	var err error
-	if scheme, rest, isURL := strings.Cut(place, "://"); isURL {
-		place = strings.ToLower(scheme) + "://" + rest
-	}
+	place = lowerScheme(place)
 	switch path := strings.TrimPrefix(place, "file://"); {
 	case strings.HasPrefix(place, "s3://"):
 		b.backend, b.name, err = openS3(ctx, place)
@@ -88,16 +86,27 @@ func Open(ctx context.Context, place string, create bool) (*Bucket, error) {
 
 // Directory returns the absolute path of a place that is a directory, and "" for a bucket.
 func Directory(place string) string {
-	if dir := input.StoreDirectory(place); dir != "" {
-		return input.Absolute(dir)
+	dir := strings.TrimPrefix(lowerScheme(place), "file://")
+	if strings.Contains(dir, "://") {
+		return ""
 	}
-	return ""
+	if abs, err := filepath.Abs(dir); err == nil {
+		return abs
+	}
+	return dir
 }
 
 // Describe returns a bucket's URL, or "directory" and an absolute path.
 func Describe(place string) string {
 	if dir := Directory(place); dir != "" {
 		return "directory " + dir
+	}
+	return place
+}
+
+func lowerScheme(place string) string {
+	if scheme, rest, isURL := strings.Cut(place, "://"); isURL {
+		return strings.ToLower(scheme) + "://" + rest
 	}
 	return place
 }
