@@ -13,7 +13,7 @@ func (l *loader) checkDirectoryNames(running *Config) {
 	c, dataDir := l.config, path{"node", "data_dir"}
 	// Only the leader writes to a store, so the other nodes of an existing cluster lack a directory that is in use.
 	joined := len(c.Members.Peers) > 0 && l.source.Running == nil && l.find(dataDir, filepath.Join(c.Node.DataDir, identityFile)) != ""
-	l.checkDirectoryName(dataDir, c.Node.DataDir, l.source.Running == nil)
+	l.checkDirectoryName(dataDir, c.Node.DataDir, false) // a container may start with an empty one each time, and loses nothing
 	l.checkDirectoryName(path{"snapshots", "store"}, input.StoreDirectory(c.Snapshots.Store),
 		c.Snapshots.Every > 0 && !joined && (running.Snapshots.Every == 0 || running.Snapshots.Store != c.Snapshots.Store))
 	for i, a := range c.Archives {
@@ -22,7 +22,7 @@ func (l *loader) checkDirectoryNames(running *Config) {
 	}
 }
 
-// checkDirectoryName rejects a misread name only if the service would create that directory. Commands get a warning, since they may
+// checkDirectoryName rejects a misread name only if the service would start a store there. Commands get a warning, since they may
 // run elsewhere than the service, and a failover must not depend on it.
 func (l *loader) checkDirectoryName(at path, dir string, creates bool) {
 	why := input.Misread(dir)

@@ -46,8 +46,12 @@ func TestDirectory_MisreadName(t *testing.T) {
 		for name, why := range notDirectories {
 			t.Chdir(t.TempDir())
 			text := fmt.Appendf(nil, form, name)
-			_, err := Load(Source{Text: text})
-			wantAll(t, fmt.Sprint(err), key, why)
+			if key == "node.data_dir" {
+				wantAll(t, warningsOf(t, Source{Text: text}), key, why)
+			} else {
+				_, err := Load(Source{Text: text})
+				wantAll(t, fmt.Sprint(err), key, why)
+			}
 			wantAll(t, warningsOf(t, Source{Text: text, Client: true}), key, why) // a failover may be run from another directory
 
 			writeFiles(t, name, map[string]string{"object": "x"})
@@ -106,7 +110,6 @@ func TestDirectory_MisreadURLIsNotRepeated(t *testing.T) {
 func TestDataDirectory_IsNoURL(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"file:///var/lib/lockstep", "s3://bucket/data"} {
-		_, err := Load(Source{Text: fmt.Appendf(nil, directoryKeys["node.data_dir"], name)})
-		wantAll(t, fmt.Sprint(err), "node.data_dir", "URL")
+		wantAll(t, warningsOf(t, Source{Text: fmt.Appendf(nil, directoryKeys["node.data_dir"], name)}), "node.data_dir", "URL")
 	}
 }
