@@ -108,6 +108,7 @@ func (l Link) Equal(o Link) bool {
 	sameKey := l.MaskKey.Equal(o.MaskKey)
 	l.MaskKey, o.MaskKey, l.ruleSelector, o.ruleSelector = Secret{}, Secret{}, nil, nil
 	l.selector, o.selector, l.Groups.sinks, o.Groups.sinks = nil, nil, nil, nil
+	l.Groups.sinksByDefault, o.Groups.sinksByDefault = false, false // a printed configuration gives every key
 	l.repartition, o.repartition = patternList{}, patternList{}
 	return sameKey && reflect.DeepEqual(l, o)
 }
@@ -163,6 +164,8 @@ type Groups struct {
 
 	forwardRename string  // in a reverse link, the forward link's Rename
 	sinks         sinkSet // see Link.WithSinks
+	// sinksByDefault says that the link renames topics, and that connect_sinks is not given; see Link.CopiesSinksOf.
+	sinksByDefault bool
 }
 
 // Failover says how this link's source is left.

@@ -114,6 +114,9 @@ func (d *differ) links(n *node, at Change, old, next reflect.Value) {
 		to, now := is[name]
 		if before && now {
 			d.section(n, here, reflect.ValueOf(from), reflect.ValueOf(to))
+			if from.Topics.Rename == to.Topics.Rename && slices.Equal(from.Topics.Renames, to.Topics.Renames) {
+				d.sinksDefault(n, here, from.Groups, to.Groups)
+			}
 			continue
 		}
 		d.whole(here, before, now, from.Source+" → "+from.Target, to.Source+" → "+to.Target)

@@ -76,10 +76,8 @@ func (f *GroupFilter) Excludes(group string) string {
 	switch {
 	case !slices.ContainsFunc(f.include, func(re *regexp.Regexp) bool { return re.MatchString(original) }):
 		return "no pattern of groups.include matches"
-	case ofConnect && !f.connectSinks:
-		return sinksOff
-	case ofConnect && !f.sinks.has(group):
-		return noSink
+	case ofConnect:
+		return f.excludesSink(group)
 	}
 	return ""
 }

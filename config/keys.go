@@ -233,7 +233,7 @@ func groupKeys() []Key {
 			Advice: "List the applications that read from Kafka and write to it, so that a failover loses none of their output; Kafka Streams is detected."},
 		{Path: "links[].groups.connect_sinks", Type: TypeBool, Default: "true",
 			Help:   "Sync the groups of Kafka Connect sinks whose config topic is copied, although exclude has connect-.* in it.",
-			Advice: "The default is false if you set exclude, so set it to true beside your own list."},
+			Advice: "The default is false if you set exclude or the link renames the config topic, so set it to true if you need those sinks."},
 	}
 }
 

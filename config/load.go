@@ -186,6 +186,7 @@ func (l *loader) complete() {
 	l.locateDirectories()
 	l.defaultSinks()
 	l.check()
+	l.markDefaultSinks()
 }
 
 // entries returns the number of entries of the list of sections at a path.

@@ -85,8 +85,8 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	if len(o.Topics) > 0 {
 		rows = slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return !slices.Contains(o.Topics, r.Topic) })
 	}
-	moved := s.HandedOver()
-	return slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return moved[r.Topic] }), unread, ctx.Err()
+	moved, off := s.HandedOver(), sinksOff(s.Link)
+	return slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return moved[r.Topic] || off(r.Group) }), unread, ctx.Err()
 }
 
 // keepOwnCommit takes back a write that would rewind what the group's members have committed on the target.

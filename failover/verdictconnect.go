@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"lockstep/config"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/kafka"
@@ -136,4 +137,31 @@ func (c connectOffsets) completeUpTo(p *Picture) time.Time {
 		return at.Add(-longestTransaction)
 	}
 	return at
+}
+
+// sinksOff returns a test for the groups that groups.connect_sinks leaves out. A failover ignores what was stored of them earlier,
+// since the target may have its own sinks of those names.
+func sinksOff(link config.Link) func(group string) bool {
+	filter, err := link.Groups.Filter()
+	if err != nil {
+		return func(string) bool { return false } // a loaded configuration has valid patterns
+	}
+	known := make(map[string]bool) // it is called for each partition
+	return func(group string) bool {
+		off, ok := known[group]
+		if !ok {
+			off = filter.NeedsConnectSinks(group)
+			known[group] = off
+		}
+		return off
+	}
+}
+
+// addOfGroup adds a finding about a group's offsets on the target. For a sink's group it names the key that ends its sync.
+func (v *verdict) addOfGroup(group string, e entry, item string) {
+	if filter, err := v.Link.Groups.Filter(); err == nil && filter.SyncsAsSink(group) {
+		e.key += " sink"
+		e.remedy += "; if the target has its own Connect cluster with such a sink, set groups.connect_sinks: false instead"
+	}
+	v.add(e, item)
 }

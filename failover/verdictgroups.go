@@ -74,6 +74,9 @@ func (v *verdict) checkListing() {
 	for _, name := range slices.Sorted(maps.Keys(v.Inventory.Groups)) {
 		switch g, why := v.Inventory.Groups[name], filter.Excludes(name); {
 		case strings.HasPrefix(name, "lockstep."):
+		case filter.RenamedSink(name): // only a link that has synced it has stored it
+			v.add(entry{level: model.LevelWarning, kind: "sink_renamed", noun: "group", text: "no longer synced, because the link renames the config topic of Kafka Connect: older offsets may remain on the target",
+				remedy: "if that Connect cluster fails over, set groups.connect_sinks: true; if not, set it to false, and delete those offsets on the target"}, name)
 		case why != "":
 			v.add(entry{level: model.LevelNote, kind: "group_excluded", key: why, noun: "group", text: "not synced (" + why + "): on the target, auto.offset.reset decides where to start"}, name)
 		case g.Type != "":
@@ -133,6 +136,8 @@ func (v *verdict) groupOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 		}
 	}
 	all = slices.DeleteFunc(all, func(o groupOffset) bool { return !v.covers(o.Topic) || slices.Contains(v.FailedOver, o.Topic) })
+	off := sinksOff(v.Link) // the inventory may be older than the configuration
+	all = slices.DeleteFunc(all, func(o groupOffset) bool { return off(o.group) })
 	all = slices.DeleteFunc(all, func(o groupOffset) bool { // the source has no offset left that the target's could differ from
 		return o.target >= 0 && lanes[o.Key] != nil && lanes[o.Key].deleted()
 	})
@@ -242,11 +247,11 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		}
 	}
 	if unplaced != nil {
-		v.add(entry{level: model.LevelUnsafe, kind: "group_not_synced", key: string(unplaced.state), noun: "group", remedy: v.groupRemedy(unplaced), needsSource: unplaced.state != checkpoint.StateActiveOnTarget,
+		v.addOfGroup(name, entry{level: model.LevelUnsafe, kind: "group_not_synced", key: string(unplaced.state), noun: "group", remedy: v.groupRemedy(unplaced), needsSource: unplaced.state != checkpoint.StateActiveOnTarget,
 			text: "without a committed offset on the target (" + string(unplaced.state) + "): auto.offset.reset would decide where to start, and may skip records"}, fmt.Sprintf("%s in %s", name, unplaced.Key))
 	}
 	if skipping != nil {
-		v.add(entry{level: model.LevelUnsafe, kind: "group_skips", noun: "group", text: "after a failover: the committed offset on the target is ahead of the source's",
+		v.addOfGroup(name, entry{level: model.LevelUnsafe, kind: "group_skips", noun: "group", text: "after a failover: the committed offset on the target is ahead of the source's",
 			remedy: v.skipRemedy(skipping, lanes[skipping.Key], offsets)}, fmt.Sprintf("%s skips %s", name, phrase.Count(int(skips), "record")))
 	}
 	if deletedIn != nil {
@@ -275,7 +280,7 @@ func (v *verdict) checkActive(o *groupOffset) bool {
 		v.add(entry{level: model.LevelWarning, kind: "group_ahead", noun: "group", text: "with members on the target, ahead of the source: it is not known whether they read or skipped the records between",
 			remedy: "lockstep groups show " + checkpoint.GroupArgument(o.group) + " --link " + v.link + " has the offsets"}, o.group)
 	case o.blocked:
-		v.add(entry{level: model.LevelWarning, kind: "group_blocked", noun: "group", text: "with members on the target, where newer offsets cannot be committed: a failover would be incomplete",
+		v.addOfGroup(o.group, entry{level: model.LevelWarning, kind: "group_blocked", noun: "group", text: "with members on the target, where newer offsets cannot be committed: a failover would be incomplete",
 			remedy: stopMembers}, o.group)
 	default:
 		v.add(entry{level: model.LevelNote, kind: "group_active", noun: "group", text: "with members on the target: what they commit there stays"}, o.group)

@@ -1186,7 +1186,7 @@ links:
       # Reload: immediately.
       pipelines: []
       # Sync the groups of Kafka Connect sinks whose config topic is copied, although exclude has connect-.* in it.
-      # The default is false if you set exclude, so set it to true beside your own list.
+      # The default is false if you set exclude or the link renames the config topic, so set it to true if you need those sinks.
       # Allowed: true, false.
       # Default: true. Variable: LOCKSTEP_LINKS__<N>__GROUPS__CONNECT_SINKS.
       # Reload: immediately.

@@ -72,7 +72,7 @@ func hasNoOffsets(t *testing.T, c kafkatest.Target, group string) {
 
 func TestConnectSinks_SyncedWithTheirConfigTopic(t *testing.T) {
 	t.Parallel()
-	g := newConnectLink(t, "rename: 'a.{topic}'", "")
+	g := newConnectLink(t, "rename: 'a.{topic}'", "connect_sinks: true")
 	said := g.run(ui.ExitOK, "run --once")
 	awaitAt(t, g.dst, "connect-s3", "a.orders", 10)
 	g.src.Close()

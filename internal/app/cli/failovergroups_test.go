@@ -70,11 +70,12 @@ func (g sharedGroup) run(want int, line string, says ...string) string {
 }
 
 // join adds a member to group app, and waits for its assignment.
-func (g sharedGroup) join(c kafkatest.Target, topic string) *kgo.Client {
+func (g sharedGroup) join(c kafkatest.Target, topic string, more ...kgo.Opt) *kgo.Client {
 	g.Helper()
 	var assigned atomic.Bool
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Brokers()...), kgo.ConsumerGroup("app"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(), kgo.FetchMaxWait(50*time.Millisecond),
-		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { assigned.Store(true) }))
+	opts := []kgo.Opt{kgo.SeedBrokers(c.Brokers()...), kgo.ConsumerGroup("app"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(), kgo.FetchMaxWait(50 * time.Millisecond),
+		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { assigned.Store(true) })}
+	cl, err := kgo.NewClient(append(opts, more...)...)
 	if err != nil {
 		g.Fatal(err)
 	}

@@ -103,10 +103,15 @@ func (b *linkBuilder) topics() (passesHeartbeats bool) {
 		b.uses("topics.exclude", k.version)
 	}
 	b.setList(without, "topics.exclude", union(exclude, b.naming.internal())).Comment = comment
-	if n := b.naming; !n.identity && n.source+n.separator != "" {
+	if n := b.naming; b.renames() {
 		b.set(cmp.Or(n.classKey, n.separatorKey), "topics.rename", n.source+n.separator+"{topic}").unlessGiven(n.classKey, mirrorMakerDefault)
 	}
 	return passesHeartbeats
+}
+
+// renames reports whether topics get a prefix on the target.
+func (b *linkBuilder) renames() bool {
+	return !b.naming.identity && b.naming.source+b.naming.separator != ""
 }
 
 func (b *linkBuilder) reading() {
@@ -174,7 +179,7 @@ func (b *linkBuilder) groups() {
 	}
 	b.setList(from, "groups.include", include)
 	b.setList(without, "groups.exclude", exclude)
-	if without == nil {
+	if without == nil && !b.renames() {
 		b.set(nil, "groups.connect_sinks", "true").Comment = "unlike MirrorMaker 2: includes the sinks of Connect clusters whose topics are copied"
 	}
 	sync, from := k.task("sync.group.offsets", false)

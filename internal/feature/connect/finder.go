@@ -85,14 +85,14 @@ func (f *Finder) Find(ctx context.Context, src *kafka.Cluster, link config.Link,
 	return found, err
 }
 
-// track keeps an entry for each selected topic with one partition, as Connect requires of its config topic.
+// track keeps an entry for each topic whose sinks would count, if it has one partition, as Connect requires of its config topic.
 func (f *Finder) track(meta kafka.Meta, link config.Link) {
 	next := make(map[kafka.Part]*configTopic, len(f.topics))
 	for name, t := range meta.Topics {
 		if len(t.Parts) != 1 {
 			continue
 		}
-		if selected, _ := link.Selects(name); selected {
+		if link.CopiesSinksOf(name) {
 			part := kafka.Part{Topic: name, ID: t.ID}
 			next[part] = cmp.Or(f.topics[part], &configTopic{})
 		}

@@ -69,7 +69,6 @@ links:
     groups:
       include: ['app_.*']
       exclude: ['console-consumer-.*', 'connect-.*', '__.*']
-      connect_sinks: true  # unlike MirrorMaker 2: includes the sinks of Connect clusters whose topics are copied
       sync: true
     mirrormaker:
       topics: true
@@ -99,5 +98,4 @@ links:
 #    groups:
 #      include: ['app_.*']
 #      exclude: ['console-consumer-.*', 'connect-.*', '__.*']
-#      connect_sinks: true
 #      sync: true

@@ -56,7 +56,6 @@ links:
     groups:
       include: ['.*']
       exclude: ['console-consumer-.*', 'connect-.*', '__.*']
-      connect_sinks: true  # unlike MirrorMaker 2: includes the sinks of Connect clusters whose topics are copied
       sync: false  # MirrorMaker 2's default; true commits translated offsets on the target
     mirrormaker:
       topics: true
@@ -86,5 +85,4 @@ links:
 #    groups:
 #      include: ['.*']
 #      exclude: ['console-consumer-.*', 'connect-.*', '__.*']
-#      connect_sinks: true
 #      sync: false
