@@ -24,7 +24,7 @@ func (j *job) checkChanges(ctx context.Context, f *findings) {
 	f.fail(err)
 	for _, h := range all {
 		if h.unread != nil {
-			f.changes = append(f.changes, j.unread(h))
+			f.others = append(f.others, j.unread(h))
 		}
 		of := make(map[drift.State][]string)
 		for _, i := range h.items {
@@ -32,18 +32,18 @@ func (j *job) checkChanges(ctx context.Context, f *findings) {
 		}
 		for _, state := range []drift.State{drift.Pending, drift.Excluded, drift.Kept, drift.Missing, drift.Unavailable} {
 			if len(of[state]) > 0 {
-				f.changes = append(f.changes, j.finding(h.kind, state, of[state]))
+				f.others = append(f.others, j.finding(h.kind, state, of[state]))
 			}
 		}
 		if h.kind == drift.ACL && slices.ContainsFunc(h.items, func(i drift.Item) bool { return i.State == drift.Pending && i.Source == nil }) {
 			f.require(ctx, j.Forth.Src, grants.Grant{Resource: grants.Cluster, Operation: grants.Alter, For: StepRelease})
 		}
 		if h.unread == nil && len(of[drift.Excluded]) == 0 && j.stopsSyncing(h.kind) {
-			f.changes = append(f.changes, model.Finding{Level: model.LevelWarning, Kind: string(h.kind) + "_not_synced", Remedy: j.syncRemedy(h.kind),
+			f.others = append(f.others, model.Finding{Level: model.LevelWarning, Kind: string(h.kind) + "_not_synced", Remedy: j.syncRemedy(h.kind),
 				Detail: fmt.Sprintf("link %s does not sync %ss, so changes on %s will not reach %s", j.Back.Name, nouns[h.kind], j.Forth.Dst.Name(), j.Forth.Src.Name())})
 		}
 	}
-	f.changes = append(f.changes, j.deletedTopics()...)
+	f.others = append(f.others, j.deletedTopics()...)
 }
 
 // stopsSyncing reports whether the link syncs a kind and the reverse link does not.
@@ -111,16 +111,16 @@ func (j *job) unread(h handed) model.Finding {
 	return f
 }
 
-// withChanges adds findings to a plan. Their notes name the first items, since a stored run keeps only the notes.
-func withChanges(plan model.FailoverPlan, changes []model.Finding) model.FailoverPlan {
+// withFindings adds findings to a plan. Their notes name the first items, since a stored run keeps only the notes.
+func withFindings(plan model.FailoverPlan, others []model.Finding) model.FailoverPlan {
 	for _, text := range plan.Because {
 		plan.Findings = append(plan.Findings, model.Finding{Level: model.LevelUnsafe, Kind: string(plan.Kind), Detail: text})
 	}
 	for _, text := range plan.Notes {
 		plan.Findings = append(plan.Findings, model.Finding{Level: model.LevelNote, Kind: string(plan.Kind), Detail: text})
 	}
-	plan.Findings = append(plan.Findings, changes...)
-	for _, f := range changes {
+	plan.Findings = append(plan.Findings, others...)
+	for _, f := range others {
 		if len(f.Items) > 0 {
 			f.Detail += " (" + phrase.List(f.Items) + ")"
 		}

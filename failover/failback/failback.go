@@ -112,14 +112,14 @@ func Reverse(links []config.Link, of config.Link) (config.Link, error) {
 // job is one failback under way, or planned.
 type job struct {
 	Options
-	Back     config.Link
-	o        model.FailoverOptions
-	p        picture
-	back     *State // nil while there is none
-	codecs   *batch.Codecs
-	sinks    connect.Found  // applied to Back
-	sinksErr error          // why there may be more
-	hold     *failover.Hold // nil in a plan
+	Back       config.Link
+	o          model.FailoverOptions
+	p          picture
+	back       *State // nil while there is none
+	codecs     *batch.Codecs
+	sinks      connect.Found       // applied to Back
+	unsearched *connect.Unsearched // nil unless there may be more
+	hold       *failover.Hold      // nil in a plan
 }
 
 func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, error) {

@@ -25,7 +25,7 @@ import (
 // findings are the reasons against a run, and what its operator should know.
 type findings struct {
 	because, notes []string
-	changes        []model.Finding // since the failover
+	others         []model.Finding // warnings and notes with kinds of their own
 }
 
 func (f *findings) fail(err error) {

@@ -132,7 +132,7 @@ func (j *job) plan(ctx context.Context) model.FailoverPlan {
 	if len(because) > 0 {
 		plan.Safe = "no"
 	}
-	return withChanges(plan, needs.changes)
+	return withFindings(plan, needs.others)
 }
 
 // judge lists why a failback is not possible, or not safe, now.

@@ -45,8 +45,17 @@ func (j *job) findSinks(ctx context.Context) {
 	if j.back != nil {
 		j.Back = j.back.Sinks.Apply(j.Back)
 	}
-	j.sinks, j.sinksErr = connect.Search(ctx, j.Forth.Dst, j.Back)
+	j.sinks, j.unsearched = connect.Search(ctx, j.Forth.Dst, j.Back)
 	j.Back = j.sinks.Apply(j.Back)
+}
+
+// checkSinks warns of the groups that a failed search for sinks leaves excluded.
+func (j *job) checkSinks(f *findings) {
+	if u := j.unsearched; u != nil {
+		f.others = append(f.others, model.Finding{Level: model.LevelWarning, Kind: "sinks_unchecked", Items: u.Groups,
+			Detail: fmt.Sprintf("%s may stay excluded from link %s: %v", phrase.Count(len(u.Groups), "group"), j.Back.Name, u.Err),
+			Remedy: "if one is a sink's that must resume on " + j.Forth.Src.Name() + ", make its config topic readable before the failback"})
+	}
 }
 
 // oldGroups reads the old source's groups that the reverse link would commit to.
@@ -99,7 +108,8 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 			return err
 		})
 	}
-	f.fail(cmp.Or(err, j.sinksErr))
+	f.fail(err)
+	j.checkSinks(f)
 	synced := j.Forth.Bases.All() // by the old source's names
 	var committed, ours, others []string
 	for _, name := range slices.Sorted(maps.Keys(now.Groups)) {

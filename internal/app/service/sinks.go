@@ -12,12 +12,15 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/grace"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/connect"
 )
 
 // sinksEvery is how often the same groups are looked up again. That is only for a group that is older than its connector, and
 // after an error.
 const sinksEvery = 10 * time.Second
+
+const sinksExcluded = "groups of Kafka Connect sinks may stay excluded"
 
 // keepSinks looks for Kafka Connect's sinks among the excluded groups until ctx ends.
 func (l *link) keepSinks(ctx context.Context) {
@@ -42,7 +45,7 @@ func (l *link) keepSinks(ctx context.Context) {
 		cancel()
 		err = cmp.Or(l.storeSinks(ctx, found), err)
 		if report, _ := failure.Observe(time.Now(), err); report && ctx.Err() == nil {
-			l.log.Warn("groups of Kafka Connect sinks may stay excluded", "error", err)
+			l.log.Warn(sinksExcluded, "error", err)
 		}
 		selection, searched, due = cfg, groups, time.Now().Add(sinksEvery)
 	}
@@ -57,10 +60,13 @@ func excludedGroups(pass checkpoint.Pass) (groups []string) {
 	return groups
 }
 
-// findSinksOnce is keepSinks for run --once.
+// findSinksOnce is keepSinks for run --once. Its error is that sinks were found and cannot be stored.
 func (l *link) findSinksOnce(ctx context.Context) error {
-	found, err := connect.Search(ctx, l.src, *l.selection.Load())
-	return cmp.Or(l.storeSinks(ctx, found), err)
+	found, left := connect.Search(ctx, l.src, *l.selection.Load())
+	if left != nil {
+		l.log.Warn(sinksExcluded, "groups", phrase.List(left.Groups), "error", left.Err)
+	}
+	return l.storeSinks(ctx, found)
 }
 
 // storeSinks stores new sinks, and has their offsets and ACLs synced at once.

@@ -51,13 +51,25 @@ func Undecided(link config.Link, groups []string) []string {
 }
 
 // Search lists the groups of the link's source, and finds the sinks among them. It ignores a failed listing, which the
-// caller's next read of the groups reports.
-func Search(ctx context.Context, src *kafka.Cluster, link config.Link) (Found, error) {
+// caller's next read of the groups reports. The second result is nil unless an error has left groups undecided.
+func Search(ctx context.Context, src *kafka.Cluster, link config.Link) (Found, *Unsearched) {
 	if !link.Groups.ConnectSinks {
 		return Found{}, nil
 	}
 	groups, _ := src.GroupNames(ctx)
-	return new(Finder).Find(ctx, src, link, groups, FullSearch)
+	found, err := new(Finder).Find(ctx, src, link, groups, FullSearch)
+	left := Undecided(found.Apply(link), groups)
+	if err == nil || len(left) == 0 {
+		return found, nil
+	}
+	slices.Sort(left)
+	return found, &Unsearched{Groups: left, Err: err}
+}
+
+// Unsearched are groups that may be sinks', and stay excluded because a search has failed.
+type Unsearched struct {
+	Groups []string
+	Err    error
 }
 
 // Find returns the sinks among the Undecided groups, and sends no request if there is no such group. It reads at most limit topics.
