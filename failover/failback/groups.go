@@ -27,6 +27,9 @@ func (j *job) byKey(side func(*lane) kafka.Part) map[checkpoint.Key]*lane {
 
 // positions keeps where groups stand on the old source, so that an operator can bring them back there.
 func (j *job) positions(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
+	if err := j.awaitMembers(ctx, run); err != nil { // here the run can still be aborted
+		return failover.Result{}, err
+	}
 	p, err := j.oldGroups(ctx)
 	if err != nil {
 		return failover.Result{}, err
@@ -80,7 +83,7 @@ func (j *job) groups(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	if err != nil {
 		return failover.Result{}, err
 	}
-	f := following{forth: j.Forth.Bases.All(), lanes: j.byKey(func(l *lane) kafka.Part { return l.now }), oldGroup: filter.Target, whole: j.o.Tail != TailRebuild}
+	f := j.following(filter)
 	if released { // the reverse link syncs the other groups already
 		f.back, f.since = j.back.Bases.All(), run.Began
 		maps.DeleteFunc(now.Groups, func(name string, _ checkpoint.Group) bool {

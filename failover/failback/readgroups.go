@@ -99,22 +99,21 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 	if run, ok := j.Forth.Journal.Open(); ok && run.Plan.Kind == model.KindFailover && run.Step(failover.StepGroups).State == model.RunPartly {
 		f.notes = append(f.notes, fmt.Sprintf("failover %s has offsets left to commit, and cannot be resumed after a failback: lockstep failover resume %s commits them", run.ID, j.Forth.Link.Name))
 	}
-	var denied []deniedGroup
-	var now checkpoint.Picture
-	filter, err := j.Back.Groups.Filter()
-	if err == nil {
-		err = whileMoving(ctx, func() (err error) {
-			now, _, denied, err = j.syncedGroups(ctx)
-			return err
-		})
-	}
-	f.fail(err)
 	j.checkSinks(f)
+	filter, filterErr := j.Back.Groups.Filter()
+	now, old, denied, err := j.settledGroups(ctx)
+	if err = cmp.Or(filterErr, err); err != nil {
+		f.fail(err)
+		return
+	}
+	if j.back == nil || !j.copies() { // otherwise the reverse link has moved the offsets on
+		j.checkMembers(f, j.blockedGroups(filter, now, old))
+	}
 	synced := j.Forth.Bases.All() // by the old source's names
 	var committed, ours, others []string
 	for _, name := range slices.Sorted(maps.Keys(now.Groups)) {
-		if old := filter.Target(name); len(synced[old]) > 0 {
-			committed = append(committed, old)
+		if oldName := filter.Target(name); len(synced[oldName]) > 0 {
+			committed = append(committed, oldName)
 		}
 	}
 	f.require(ctx, j.Forth.Src, on(grants.Group, committed, StepGroups, grants.Read)...) // the reverse link's commits need it
@@ -142,11 +141,11 @@ func (j *job) oldName(g deniedGroup, filter checkpoint.Filter) string {
 	return g.name
 }
 
-// whileMoving repeats a read of groups for a few seconds while their coordinators move, so that a rolling restart does not fail a plan.
-func whileMoving(ctx context.Context, read func() error) error {
-	err := read()
+// settledGroups repeats syncedGroups for a few seconds while coordinators move, as in a rolling restart.
+func (j *job) settledGroups(ctx context.Context) (now, old checkpoint.Picture, denied []deniedGroup, err error) {
+	now, old, denied, err = j.syncedGroups(ctx)
 	for until := time.Now().Add(grace.Period); checkpoint.IsMoving(err) && time.Now().Before(until) && pause.For(ctx, watchEvery); {
-		err = read()
+		now, old, denied, err = j.syncedGroups(ctx)
 	}
-	return err
+	return now, old, denied, err
 }

@@ -1,0 +1,67 @@
+package failback
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"lockstep/checkpoint"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+)
+
+const (
+	// sessionWait is Kafka's default session timeout of 45 seconds, and a margin. Brokers do not report a member's own.
+	sessionWait  = 50 * time.Second
+	membersEvery = time.Second
+)
+
+func (j *job) following(filter checkpoint.Filter) following {
+	return following{forth: j.Forth.Bases.All(), lanes: j.byKey(func(l *lane) kafka.Part { return l.now }), oldGroup: filter.Target, whole: j.o.Tail != TailRebuild}
+}
+
+// blockedGroups returns the groups whose members on the old source keep an offset from being committed, by their names there.
+func (j *job) blockedGroups(filter checkpoint.Filter, now, old checkpoint.Picture) []string {
+	_, active := j.following(filter).follow(now, old, time.Now())
+	return xslices.Map(active, filter.Target)
+}
+
+// checkMembers warns of groups that the run would leave incomplete.
+func (j *job) checkMembers(f *findings, blocked []string) {
+	if len(blocked) == 0 {
+		return
+	}
+	f.others = append(f.others, model.Finding{Level: model.LevelWarning, Kind: "group_blocked", Items: blocked,
+		Detail: fmt.Sprintf("%s with members on %s, where newer offsets cannot be committed: a failback would be incomplete", phrase.Count(len(blocked), "group"), j.Forth.Src.Name()),
+		Remedy: fmt.Sprintf("stop those members; the run waits up to %s for the sessions of killed ones to time out", sessionWait)})
+}
+
+// awaitMembers waits until no group is blocked, or the members that were killed before the run began must have timed out. The
+// groups step reports those that are left.
+func (j *job) awaitMembers(ctx context.Context, run *model.FailoverRun) error {
+	filter, err := j.Back.Groups.Filter()
+	if err != nil || !j.Back.Groups.Sync {
+		return err
+	}
+	wait := waiting.BeginUnlimited(ctx, "the members of groups to leave cluster "+j.Forth.Src.Name())
+	defer wait.End(ctx)
+	until := time.Now().Add(min(sessionWait, time.Until(run.Began.Add(sessionWait)))) // another machine's clock may be ahead
+	for {
+		now, old, _, err := j.settledGroups(ctx)
+		if err != nil {
+			return err
+		}
+		blocked := j.blockedGroups(filter, now, old)
+		if len(blocked) == 0 || time.Now().After(until) {
+			return nil
+		}
+		wait.Because(phrase.List(blocked))
+		if !pause.For(ctx, membersEvery) {
+			return context.Cause(ctx)
+		}
+	}
+}
