@@ -28,8 +28,10 @@ const (
 	headerOmitted = "lockstep.omitted"
 )
 
-// tailTopic is where what never arrived is exported to, on what took over.
-func (j *job) tailTopic() string { return "lockstep." + j.Forth.Link.Name + ".tail" }
+// TailTopic returns the topic on a link's target to which its failback exports the records that were never copied.
+func TailTopic(link string) string { return "lockstep." + link + ".tail" }
+
+func (j *job) tailTopic() string { return TailTopic(j.Forth.Link.Name) }
 
 // tailWriter writes to the topic for what never arrived, each record once.
 type tailWriter struct {

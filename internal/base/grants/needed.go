@@ -129,6 +129,9 @@ func (n *list) target(l config.Link) {
 		n.add(Topic, topics, "deleting records that the source deleted (configs.retention: open)", Delete)
 	}
 	n.option(Topic, topics, "lockstep lanes rebuild, which empties a copy", Delete)
+	if l.ReverseOf != "" {
+		n.option(Topic, topics, "lockstep failback run --tail rebuild of a compacted topic", AlterConfigs)
+	}
 	if l.Allows().Refresh {
 		n.option(Topic, topics, "lockstep links refresh of a compacted topic", AlterConfigs)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"lockstep/checkpoint/mm2"
 	"lockstep/config"
+	"lockstep/failover/failback"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/grants"
@@ -37,6 +38,33 @@ func (v *validator) permissions(ctx context.Context, p *pair) {
 		own.TransactionalID = ""
 	}
 	v.permissionsOn(ctx, p, grants.Target, l.Target, own)
+	if _, err := failback.Reverse(v.cfg.Links, l); err == nil && p.acls[grants.Target].Authorizer {
+		v.failbackPermissions(ctx, l, grants.Needed(l, grants.Target, own))
+	}
+}
+
+// failbackPermissions warns of the ACLs that only a failback needs on the link's target. The link copies without them.
+func (v *validator) failbackPermissions(ctx context.Context, l config.Link, ofLink []grants.Grant) {
+	tail := failback.TailTopic(l.Name)
+	_, exists := v.metas[l.Target].Topics[tail]
+	needed := grants.NeededByFailback(tail, exists, ofLink)
+	if len(needed) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
+	defer cancel()
+	f := finding{What: fmt.Sprintf("permissions on cluster %s for a failback of link %s", l.Target, l.Name), Result: resultOK}
+	r, err := grants.Look(ctx, v.clusters[l.Target], needed, nil)
+	if err == nil {
+		err = f.permissions("link", r, v.admin(l.Target))
+	}
+	if err != nil {
+		f.Result, f.Detail = resultWarning, "not checked: "+err.Error()
+	}
+	if f.Result == resultFailed {
+		f.Result, f.Detail = resultWarning, f.Detail+": a failback cannot export records that were never copied"
+	}
+	v.found = append(v.found, f)
 }
 
 // sourceOwn is what the link keeps on its source for readers of MirrorMaker 2.
