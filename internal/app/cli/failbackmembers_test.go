@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/internal/app/ui"
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestFailback_WaitsForAKilledMemberOnTheOldSource(t *testing.T) {
@@ -24,4 +25,14 @@ func TestFailback_WaitsForAKilledMemberOnTheOldSource(t *testing.T) {
 	g.run(ui.ExitOK, "failback run dr --yes --quiet 10ms")
 	g.run(ui.ExitOK, "run --once")
 	awaitAt(t, g.src, "app", "one", 50)
+}
+
+func TestFailback_StopsWaitingForALiveMember(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	g := newSharedGroup(t)
+	g.run(ui.ExitOK, plannedRun)
+	commitOne(t, g.dst, "app", "one", 50)
+	g.join(g.src, "one")
+	g.run(ui.ExitPartial, "failback run dr --yes --quiet 10ms", "a is now the standby")
 }
