@@ -52,10 +52,8 @@ func TestFailback_PlanChecksWhatTheRunNeeds(t *testing.T) {
 
 	t.Run("NoReadOnASyncedGroup", func(t *testing.T) {
 		r := failedOver(t)
-		allow := deny(t, src, aclOf().Groups(r.groups), kadm.OpRead)
-		failback(r).show(t).want(t, 3).says(t, r.groups, "for step groups")
-		allow()
-		failback(r).want(t, 0)
+		deny(t, src, aclOf().Groups(r.groups), kadm.OpRead)
+		failback(r).show(t).want(t, 0).says(t, "lacks READ on group "+r.groups, "cannot commit their offsets")
 	})
 	t.Run("AnotherTeamsGroup", func(t *testing.T) {
 		r := failedOver(t)

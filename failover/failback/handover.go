@@ -2,8 +2,11 @@ package failback
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/configs"
@@ -39,12 +42,18 @@ func (j *job) handOver(ctx context.Context, dryRun bool) (all []handed, _ error)
 		default:
 			continue
 		}
-		if err != nil && !drift.Denied(err) && !drift.Unsupported(err) {
+		if err != nil && !rejected(err) {
 			return nil, fmt.Errorf("take over the %ss that link %s has synced: %w", nouns[part.Kind()], j.Forth.Link.Name, err)
 		}
 		all = append(all, handed{part.Kind(), items, err})
 	}
 	return all, nil
+}
+
+// rejected reports whether a cluster has rejected a request for good. A run that failed on that could never release the reverse link.
+func rejected(err error) bool {
+	broker, ok := errors.AsType[*kerr.Error](err)
+	return ok && !broker.Retriable && !errors.Is(broker, kerr.SaslAuthenticationFailed) || drift.Denied(err) || drift.Unsupported(err)
 }
 
 func (j *job) handover(dryRun bool) drift.Handover {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"slices"
 	"time"
 
@@ -34,25 +36,65 @@ func (f *findings) fail(err error) {
 	}
 }
 
+// failIfKnown is fail for the error of a check, unless the cluster gave no verdict.
+func (f *findings) failIfKnown(err error) {
+	if inconclusive(err) {
+		f.unchecked(err)
+	} else {
+		f.fail(err)
+	}
+}
+
+// unchecked warns of a check that could not run.
+func (f *findings) unchecked(err error) {
+	if err != nil {
+		f.others = append(f.others, model.Finding{Level: model.LevelWarning, Kind: "needs_unchecked", Detail: "what the run needs was not checked in full: " + err.Error(),
+			Remedy: "if that lasts, the run stops at the step that needs it, and can be resumed"})
+	}
+}
+
+// inconclusive reports whether an error says nothing about the request: it got no response, or one that a retry may change.
+func inconclusive(err error) bool {
+	if errors.Is(err, kafka.ErrBrokersDown) {
+		return false
+	}
+	if broker, ok := errors.AsType[*kerr.Error](err); ok {
+		return broker.Retriable || errors.Is(broker, kerr.UnknownServerError)
+	}
+	_, network := errors.AsType[net.Error](err) // which includes a context's deadline
+	return network || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+}
+
 // aclsTimeout bounds one check of ACLs.
 const aclsTimeout = 20 * time.Second
 
-// require adds the ACLs that a cluster's user is known to lack. Only those count, since a failback cannot be forced.
+// require says no if a cluster's user is known to lack ACLs. Only those count, since a failback cannot be forced.
 func (f *findings) require(ctx context.Context, c *kafka.Cluster, needed ...grants.Grant) {
+	f.fail(f.lacking(ctx, c, needed))
+}
+
+// recommend warns of missing ACLs without which a run may still finish. otherwise is what their lack leads to.
+func (f *findings) recommend(ctx context.Context, c *kafka.Cluster, otherwise string, needed ...grants.Grant) {
+	if err := f.lacking(ctx, c, needed); err != nil {
+		f.others = append(f.others, model.Finding{Level: model.LevelWarning, Kind: "grants_missing", Detail: err.Error() + ": " + otherwise,
+			Remedy: "lockstep validate prints the commands that grant them"})
+	}
+}
+
+// lacking returns an error that names the ACLs which a cluster's user is known to lack.
+func (f *findings) lacking(ctx context.Context, c *kafka.Cluster, needed []grants.Grant) error {
 	if len(needed) == 0 {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, aclsTimeout)
 	defer cancel()
 	report, err := grants.Look(ctx, c, needed, nil)
-	if err != nil {
-		f.notes = append(f.notes, "not all ACLs that the run needs were checked: "+err.Error())
-	}
+	f.unchecked(err)
 	if len(report.Missing) == 0 {
-		return
+		return nil
 	}
 	missing := xslices.Map(report.Missing, func(g grants.Grant) string { return fmt.Sprintf("%s for step %s", g, g.For) })
-	f.fail(fmt.Errorf("the user of cluster %s lacks %s", c.Name(), phrase.List(missing)))
+	return fmt.Errorf("the user of cluster %s lacks %s", c.Name(), phrase.List(missing))
 }
 
 // on returns the ACLs for operations of a step on resources.
@@ -73,19 +115,32 @@ func (j *job) checkNeeds(ctx context.Context) (f findings) {
 	old := on(grants.Topic, []string{statelog.Topic(j.Back.Name)}, StepTurn, grants.Read, grants.Write)
 	switch j.o.Tail {
 	case TailRebuild:
-		old = append(old, on(grants.Topic, j.oldTopics(), StepTail, grants.Delete, grants.DescribeConfigs)...)
+		old = slices.Concat(old, on(grants.Topic, j.toEmpty(), StepTail, grants.Delete), on(grants.Topic, j.oldTopics(), StepTail, grants.DescribeConfigs))
 	case TailForward:
 		_, topics := j.forwarded()
 		f.require(ctx, j.Forth.Dst, on(grants.Topic, topics, StepTail, grants.Write)...)
 	}
 	f.require(ctx, j.Forth.Src, old...)
 	f.fail(j.checkFile())
-	f.fail(j.checkStateTopic(ctx))
-	f.fail(j.checkGoneTopics(ctx))
+	if j.tail() > 0 {
+		f.recommend(ctx, j.Forth.Dst, "the uncopied records cannot be exported", on(grants.Topic, []string{j.tailTopic()}, StepExport, grants.Write)...)
+	}
+	f.failIfKnown(j.checkStateTopic(ctx))
+	f.failIfKnown(j.checkGoneTopics(ctx))
 	j.checkGroups(ctx, &f)
 	j.checkFence(ctx, &f)
 	j.checkChanges(ctx, &f)
 	return f
+}
+
+// toEmpty returns the old source's topics from which a rebuild deletes records.
+func (j *job) toEmpty() (names []string) {
+	for _, l := range j.turning() {
+		if l.there && l.End > l.start {
+			names = append(names, l.Topic)
+		}
+	}
+	return slices.Compact(names)
 }
 
 // checkStateTopic returns why the reverse link's state topic could not be created or used.
@@ -133,7 +188,8 @@ func (j *job) checkFence(ctx context.Context, f *findings) {
 		f.require(ctx, j.Forth.Fence, grants.Grant{Resource: grants.Cluster, Operation: grants.AlterConfigs, For: StepRelease})
 	}
 	blocked, err := j.blocked(ctx)
-	if f.fail(err); len(blocked) > 0 {
+	f.failIfKnown(err)
+	if len(blocked) > 0 {
 		f.require(ctx, j.Forth.Fence, grants.Grant{Resource: grants.Cluster, Operation: grants.Alter, For: StepRelease})
 		f.notes = append(f.notes, fmt.Sprintf("step %s deletes the ACL that denies writes to everyone on %s of cluster %s (%s), because it blocks lockstep too: stop the old producers first",
 			StepRelease, phrase.Count(len(blocked), "topic"), j.Forth.Src.Name(), phrase.List(blocked)))
@@ -141,8 +197,7 @@ func (j *job) checkFence(ctx context.Context, f *findings) {
 }
 
 // checkNeeds returns what restoring topics would lack after their lanes are sealed. rows are the offsets that it commits.
-func (r *restorer) checkNeeds(ctx context.Context, rows []checkpoint.Row) []string {
-	var f findings
+func (r *restorer) checkNeeds(ctx context.Context, rows []checkpoint.Row) (f findings) {
 	meta, err := r.Forth.Src.Metadata(ctx, r.o.Topics...)
 	var mirrors, recreated, groups []string
 	for _, t := range r.topics {
@@ -155,7 +210,7 @@ func (r *restorer) checkNeeds(ctx context.Context, rows []checkpoint.Row) []stri
 			}
 		}
 	}
-	f.fail(err)
+	f.failIfKnown(err)
 	for _, row := range rows {
 		groups = append(groups, row.Group)
 	}
@@ -164,9 +219,10 @@ func (r *restorer) checkNeeds(ctx context.Context, rows []checkpoint.Row) []stri
 		on(grants.Group, slices.Compact(groups), StepGroups, grants.Read), on(grants.Topic, r.o.Topics, StepRelease, grants.AlterConfigs))...)
 	if part, names := r.aclPart(); part != nil && r.Forth.Link.ACLs.Sync {
 		missing, err := part.ToRestore(ctx, r.Forth.Fence, names)
-		if f.fail(err); len(missing) > 0 {
+		f.failIfKnown(err)
+		if len(missing) > 0 {
 			f.require(ctx, r.Forth.Fence, grants.Grant{Resource: grants.Cluster, Operation: grants.Alter, For: StepPermissions})
 		}
 	}
-	return f.because
+	return f
 }

@@ -103,7 +103,7 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 	filter, filterErr := j.Back.Groups.Filter()
 	now, old, denied, err := j.settledGroups(ctx)
 	if err = cmp.Or(filterErr, err); err != nil {
-		f.fail(err)
+		f.unchecked(err) // the positions step reads them too, while the run can be aborted
 		return
 	}
 	if j.back == nil || !j.copies() { // otherwise the reverse link has moved the offsets on
@@ -116,7 +116,7 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 			committed = append(committed, oldName)
 		}
 	}
-	f.require(ctx, j.Forth.Src, on(grants.Group, committed, StepGroups, grants.Read)...) // the reverse link's commits need it
+	f.recommend(ctx, j.Forth.Src, "link "+j.Back.Name+" cannot commit their offsets", on(grants.Group, committed, StepGroups, grants.Read)...)
 	for _, g := range denied {
 		if len(synced[j.oldName(g, filter)]) > 0 {
 			ours = append(ours, g.name+" on "+g.cluster)

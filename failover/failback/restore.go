@@ -14,6 +14,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
@@ -226,10 +227,10 @@ func (r *restorer) job(plan model.FailoverPlan, run *model.FailoverRun) *failove
 }
 
 func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
-	because, err := r.judge(ctx)
-	p := model.FailoverPlan{Link: r.Forth.Link.Name, Kind: model.KindFailback, Options: r.o, At: time.Now().UTC(), Safe: "yes", Because: because,
-		Steps: failover.Steps(r.actions())}
-	if len(because) > 0 {
+	f, err := r.judge(ctx)
+	p := model.FailoverPlan{Link: r.Forth.Link.Name, Kind: model.KindFailback, Options: r.o, At: time.Now().UTC(), Safe: "yes", Because: f.because,
+		Notes: xslices.Map(f.others, model.Finding.String), Steps: failover.Steps(r.actions())}
+	if len(f.because) > 0 {
 		p.Safe = "no"
 	}
 	var anew, empty []string
@@ -252,7 +253,7 @@ func (r *restorer) plan(ctx context.Context) (model.FailoverPlan, error) {
 }
 
 // judge lists why it is not possible now.
-func (r *restorer) judge(ctx context.Context) ([]string, error) {
+func (r *restorer) judge(ctx context.Context) (findings, error) {
 	link, out := r.Forth.Link.Name, []string{}
 	if run, ok := r.Forth.Journal.Open(); ok && run.State != model.RunPartly {
 		out = append(out, (&failover.UnderwayError{Run: run}).Error())
@@ -276,7 +277,9 @@ func (r *restorer) judge(ctx context.Context) ([]string, error) {
 	if len(active) > 0 {
 		out = append(out, activeText(r.Forth.Src.Name(), active))
 	}
-	return append(out, r.checkNeeds(ctx, rows)...), err
+	f := r.checkNeeds(ctx, rows)
+	f.because = append(out, f.because...)
+	return f, err
 }
 
 // outdated names topics whose old records must not follow behind new ones.
