@@ -2,6 +2,8 @@ package login
 
 import (
 	"encoding/base64"
+	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +20,18 @@ func TestRegionOf(t *testing.T) {
 	} {
 		if got := regionOf("10.0.0.1:9098", address); got != want {
 			t.Errorf("%s: %q, want %q", address, got, want)
+		}
+	}
+}
+
+func TestTokenServer_NamesItsProxy(t *testing.T) {
+	t.Parallel()
+	for want, proxy := range map[string]*url.URL{
+		"the token server https://login.test":                                     nil,
+		"the token server https://login.test (through the proxy proxy.test:3128)": {Scheme: "http", Host: "proxy.test:3128", User: url.UserPassword("me", "hunter2")},
+	} {
+		if got := tokenServer("https://login.test", http.ProxyURL(proxy)); got != want {
+			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }

@@ -17,9 +17,19 @@ import (
 	"lockstep/config"
 )
 
+// tokenServer names a token server in errors, with the address of the proxy that leads to it.
+func tokenServer(tokenURL string, proxy func(*http.Request) (*url.URL, error)) string {
+	server := "the token server " + tokenURL
+	if u, err := url.Parse(tokenURL); err == nil {
+		if via, _ := proxy(&http.Request{URL: u}); via != nil { // the request reports an error
+			return server + " (through the proxy " + via.Host + ")"
+		}
+	}
+	return server
+}
+
 // tokenError shows no body of a response, which may hold a token or repeat the request.
-func tokenError(err error, cfg config.SASL, secret, signed string) error {
-	server := "the token server " + cfg.TokenURL
+func tokenError(err error, cfg config.SASL, server, secret, signed string) error {
 	if rejected, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		status := rejected.Response.StatusCode
 		e := &Error{Cause: fmt.Sprintf("%s responded with HTTP %d", server, status), Keys: "token_url, and the token server"}

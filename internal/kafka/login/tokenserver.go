@@ -38,7 +38,7 @@ func fetchToken(ctx context.Context, cfg config.SASL) (none lease[token], err er
 	}
 	got, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
 	if err != nil {
-		return none, tokenError(err, cfg, grant.ClientSecret, signed)
+		return none, tokenError(err, cfg, tokenServer(cfg.TokenURL, http.ProxyFromEnvironment), grant.ClientSecret, signed)
 	}
 	t, err := parseToken(got.AccessToken)
 	if err != nil {
