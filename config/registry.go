@@ -19,7 +19,16 @@ type SchemaRegistry struct {
 	OAuth          *OAuth `yaml:"oauth,omitempty" json:"oauth,omitempty"` // nil requests no tokens
 	LogicalCluster string `yaml:"logical_cluster,omitempty" json:"logical_cluster,omitempty"`
 	IdentityPoolID string `yaml:"identity_pool_id,omitempty" json:"identity_pool_id,omitempty"`
+
+	Proxy string `yaml:"proxy,omitempty" json:"proxy,omitempty"` // "" is ProxyAuto
 }
+
+// The values of SchemaRegistry.Proxy, which say when the proxy of the environment is used.
+const (
+	ProxyAuto   = "auto" // where no direct connection can be made
+	ProxyAlways = "always"
+	ProxyNever  = "never"
+)
 
 // OAuth says how tokens are requested from a token server. Each field means the same as in SASL.
 type OAuth struct {
@@ -121,6 +130,9 @@ func registryKeys() []Key {
 		{Path: "clusters.*.schema_registry.identity_pool_id", Type: TypeText, Allowed: "an id such as pool-abc, or empty", check: id,
 			Help:   "Identity pool in Confluent Cloud, sent in the header Confluent-Identity-Pool-Id.",
 			Advice: "Set it for Confluent Cloud with oauth or token."},
+		{Path: "clusters.*.schema_registry.proxy", Type: TypeText, Allowed: "auto, always, never, or empty for auto", check: checkProxyMode,
+			Help:   "When the proxy in HTTPS_PROXY or HTTP_PROXY is used; auto uses it where no direct connection can be made.",
+			Advice: "Set always or never if only one way is permitted."},
 	}
 	reworded := strings.NewReplacer("brokers'", "registry's", "each broker's own", "that of url")
 	for _, k := range tlsKeys() {
@@ -184,6 +196,14 @@ func checkRegistryURL(text string) string {
 		return "is a list: give one URL, such as that of a load balancer"
 	case err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "":
 		return "is not the URL of a schema registry"
+	}
+	return ""
+}
+
+// checkProxyMode does not show the text, which may be a proxy's URL with a login in it.
+func checkProxyMode(text string) string {
+	if text != ProxyAuto && text != ProxyAlways && text != ProxyNever {
+		return "says only when the proxy is used; its URL belongs in HTTPS_PROXY or HTTP_PROXY"
 	}
 	return ""
 }

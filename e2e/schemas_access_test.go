@@ -34,7 +34,7 @@ func TestSchemas_SyncBehindARateLimitAndAProxy(t *testing.T) {
 	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(*httputil.ProxyRequest) {}, Transport: to})
 	defer proxy.Close()
 	c := linkBetween(src, dst, []string{kafkatest.Topic(t, src)}, "schemas: {sync: true}").withRegistries(from, to)
-	c.backupMore = fmt.Sprintf(", schema_registry: {url: 'http://registry.test', logical_cluster: lsrc-1, oauth: {token_url: %q, token_ca_file: %q, client_id: %s, client_secret: %q}}",
+	c.backupMore = fmt.Sprintf(", schema_registry: {url: 'http://registry.test', proxy: always, logical_cluster: lsrc-1, oauth: {token_url: %q, token_ca_file: %q, client_id: %s, client_secret: %q}}",
 		tokens.URL, tokens.CAFile, kafkatest.TokenClientID, kafkatest.TokenClientSecret)
 	s := newService(t, c)
 	once := func() *process {

@@ -560,6 +560,12 @@ clusters:
       # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__IDENTITY_POOL_ID.
       # # Reload: automatic link restart.
       # identity_pool_id: ""
+      # # When the proxy in HTTPS_PROXY or HTTP_PROXY is used; auto uses it where no direct connection can be made.
+      # # Set always or never if only one way is permitted.
+      # # Allowed: auto, always, never, or empty for auto.
+      # # Default: empty. Variable: LOCKSTEP_CLUSTERS__<NAME>__SCHEMA_REGISTRY__PROXY.
+      # # Reload: automatic link restart.
+      # proxy: ""
       # # Secures the connection to an https URL, with the keys of clusters.*.tls.
       # # Add it if the registry has a private CA, or requires a client certificate.
       # tls:

@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockstep/config"
@@ -17,17 +20,15 @@ import (
 // httpIdleTimeout is also how long the certificates for connections through a proxy are used before they are read again.
 const httpIdleTimeout = 20 * time.Second
 
-// HTTPClient returns a client for a service beside a cluster, with at most conns connections. It uses the proxy that the environment
-// names, and notices replaced certificate files. It follows no redirect, since that could take a login to another server.
-func HTTPClient(t config.TLS, conns int) *http.Client {
-	return httpClient(t, conns, http.ProxyFromEnvironment)
-}
-
-func httpClient(t config.TLS, conns int, proxy func(*http.Request) (*url.URL, error)) *http.Client {
-	return &http.Client{
-		Transport:     &httpTransport{tls: t, conns: conns, proxy: proxy, direct: newTransport(t, conns)},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+// HTTPClient returns a client for a registry, with at most conns connections. It uses the proxy that the function names as
+// r.Proxy says, and notices replaced certificate files. It follows no redirect, since that could take a login to another server.
+func HTTPClient(r config.SchemaRegistry, conns int, proxy func(*http.Request) (*url.URL, error)) *http.Client {
+	t := &httpTransport{conns: conns, proxy: proxy, mode: r.Proxy}
+	if r.TLS != nil {
+		t.tls = *r.TLS
 	}
+	t.direct = newTransport(t.tls, conns)
+	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
 
 // newTransport reads the certificate files for each connection that it dials.
@@ -50,31 +51,107 @@ type httpTransport struct {
 	tls    config.TLS
 	conns  int
 	proxy  func(*http.Request) (*url.URL, error)
+	mode   string // config.SchemaRegistry.Proxy
 	direct *http.Transport
+	route  directRoute
 
 	mu      sync.Mutex // guards the fields below
 	proxied *http.Transport
 	expires time.Time
 }
 
-// RoundTrip implements http.RoundTripper.
+// RoundTrip implements http.RoundTripper. A request takes another way only if it got no connection, so none is sent twice.
 func (t *httpTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	proxy, err := t.proxy(req)
-	if err != nil {
-		return nil, err
-	}
-	if proxy == nil {
+	if t.mode == config.ProxyNever {
 		return t.direct.RoundTrip(req)
 	}
-	transport, err := t.through(proxy, req.URL)
-	if err != nil {
+	proxy, err := t.proxy(req)
+	switch {
+	case err != nil:
 		return nil, err
+	case proxy == nil:
+		return t.direct.RoundTrip(req)
+	case t.mode == config.ProxyAlways:
+		resp, _, err := t.sendProxied(req, &Via{proxy: proxy})
+		return resp, err
 	}
-	resp, err := transport.RoundTrip(req)
+	return t.sendEitherWay(req, proxy)
+}
+
+func (t *httpTransport) sendEitherWay(req *http.Request, proxy *url.URL) (*http.Response, error) {
+	ctx, dial := req.Context(), t.direct.DialContext
+	if req.URL.Scheme == "https" { // some firewalls decide by the name in the handshake
+		dial = t.direct.DialTLSContext
+	}
+	addr := addressOf(req.URL)
+	why := t.route.check(ctx, func(ctx context.Context) (net.Conn, error) { return dial(ctx, "tcp", addr) })
+	if why == nil {
+		resp, connected, err := send(ctx, t.direct, req)
+		if err == nil {
+			return resp, nil
+		}
+		if connected || ctx.Err() != nil {
+			t.route.lost(nil)
+			return nil, err
+		}
+		why = err
+		t.route.lost(why)
+	}
+	resp, connected, err := t.sendProxied(req, &Via{proxy: proxy, Direct: why})
+	if err == nil {
+		if s := resp.StatusCode; s != http.StatusForbidden && s != http.StatusProxyAuthRequired && s < http.StatusInternalServerError {
+			t.route.noteProxy(true) // the other statuses may be the proxy's own
+		}
+		return resp, nil
+	}
+	if ctx.Err() == nil {
+		t.route.noteProxy(false)
+	}
+	if !connected && errors.Is(why, errStillConnecting) && t.route.await(ctx) == nil { // the direct way is only slow
+		resp, _, err = send(ctx, t.direct, req)
+	}
+	return resp, err
+}
+
+func (t *httpTransport) sendProxied(req *http.Request, via *Via) (_ *http.Response, connected bool, _ error) {
+	transport, err := t.through(via.proxy, req.URL)
 	if err != nil {
-		return nil, fmt.Errorf("through the proxy %s: %w", proxy.Host, err)
+		return nil, false, err
 	}
-	return resp, nil
+	resp, connected, err := send(context.WithValue(req.Context(), viaKey{}, via), transport, req)
+	if err != nil && !connected {
+		return nil, false, via.Unreachable(err)
+	}
+	return resp, connected, via.Explain(err)
+}
+
+// send leaves req as it is. Unless connected, no part of it was written.
+func send(ctx context.Context, transport *http.Transport, req *http.Request) (_ *http.Response, connected bool, err error) {
+	var got atomic.Bool
+	attempt := req.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { got.Store(true) }}))
+	if req.GetBody != nil {
+		if attempt.Body, err = req.GetBody(); err != nil {
+			return nil, false, err
+		}
+	}
+	resp, err := transport.RoundTrip(attempt)
+	return resp, got.Load(), err
+}
+
+func addressOf(server *url.URL) string {
+	port := "80"
+	if server.Scheme == "https" {
+		port = "443"
+	}
+	return net.JoinHostPort(server.Hostname(), cmp.Or(server.Port(), port))
+}
+
+// tunnelError adds the status to a proxy's refusal of a tunnel, where net/http has only the proxy's own words.
+func tunnelError(_ context.Context, _ *url.URL, _ *http.Request, resp *http.Response) error {
+	if resp.StatusCode == http.StatusOK {
+		return nil
+	}
+	return fmt.Errorf("%s (HTTP %d)", cmp.Or(http.StatusText(resp.StatusCode), "no tunnel"), resp.StatusCode)
 }
 
 func (t *httpTransport) through(proxy, server *url.URL) (*http.Transport, error) {
@@ -83,7 +160,7 @@ func (t *httpTransport) through(proxy, server *url.URL) (*http.Transport, error)
 	if time.Now().Before(t.expires) {
 		return t.proxied, nil
 	}
-	cfg, err := tlsConfig(t.tls, net.JoinHostPort(server.Hostname(), cmp.Or(server.Port(), "443")))
+	cfg, err := tlsConfig(t.tls, addressOf(server))
 	if err != nil {
 		return nil, err
 	}
@@ -92,11 +169,13 @@ func (t *httpTransport) through(proxy, server *url.URL) (*http.Transport, error)
 	}
 	t.proxied, t.expires = newTransport(config.TLS{}, t.conns), time.Now().Add(httpIdleTimeout) // the proxy gets no client certificate
 	t.proxied.Proxy, t.proxied.TLSClientConfig = http.ProxyURL(proxy), cfg
+	t.proxied.OnProxyConnectResponse = tunnelError
 	return t.proxied, nil
 }
 
 // CloseIdleConnections is called by the http.Client's method of that name.
 func (t *httpTransport) CloseIdleConnections() {
+	t.route.stop()
 	t.direct.CloseIdleConnections()
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,8 +1,6 @@
 package kafka
 
 import (
-	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -25,22 +23,12 @@ func TestHTTPClient_KeepsItsTLSSettingsThroughAProxy(t *testing.T) {
 			w.WriteHeader(http.StatusForbidden)
 			return
 		}
-		server, err := net.Dial("tcp", strings.TrimPrefix(registry.URL, "https://"))
-		if err != nil {
-			t.Error(err)
-			return
-		}
-		defer server.Close()
-		client, _, _ := http.NewResponseController(w).Hijack()
-		defer client.Close()
-		_, _ = io.WriteString(client, "HTTP/1.1 200 OK\r\n\r\n")
-		go func() { _, _ = io.Copy(client, server) }()
-		_, _ = io.Copy(server, client)
+		tunnel(t, w, strings.TrimPrefix(registry.URL, "https://"))
 	}))
 	defer proxy.Close()
 	via := &url.URL{Scheme: "http", Host: proxy.Listener.Addr().String(), User: url.UserPassword("me", "hunter2")}
 	get := func(settings config.TLS, host string) error {
-		c := httpClient(settings, 1, http.ProxyURL(via))
+		c := HTTPClient(config.SchemaRegistry{TLS: &settings, Proxy: config.ProxyAlways}, 1, http.ProxyURL(via))
 		defer c.CloseIdleConnections()
 		resp, err := c.Get("https://" + host + "/subjects")
 		if err != nil {
@@ -52,7 +40,7 @@ func TestHTTPClient_KeepsItsTLSSettingsThroughAProxy(t *testing.T) {
 	if err := get(settings, "registry.test"); err != nil || len(registry.TakeRequests()) != 1 {
 		t.Errorf("with the right settings: %v", err)
 	}
-	if err := get(settings, "other.test"); err == nil || !strings.Contains(err.Error(), "proxy "+via.Host+": Forbidden") || strings.Contains(err.Error(), "hunter2") {
+	if err := get(settings, "other.test"); err == nil || !strings.Contains(err.Error(), "proxy "+via.Host+": Forbidden (HTTP 403)") || strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("rejected by the proxy: %v", err)
 	}
 	if settings.ServerName = ""; get(settings, "registry.test") == nil {

@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -41,6 +42,7 @@ type client struct {
 	cfg     config.SchemaRegistry
 	http    *http.Client
 	tokens  *login.Tokens // nil without oauth
+	direct  atomic.Bool   // the latest successful response came without a proxy
 
 	reads, writes rateLimit // Confluent Cloud limits them separately
 }
@@ -50,11 +52,7 @@ func newClient(c config.Cluster) *client {
 	if c.SchemaRegistry == nil {
 		return nil
 	}
-	var tls config.TLS
-	if t := c.SchemaRegistry.TLS; t != nil {
-		tls = *t
-	}
-	out := &client{cluster: c.Name, cfg: *c.SchemaRegistry, http: kafka.HTTPClient(tls, concurrency)}
+	out := &client{cluster: c.Name, cfg: *c.SchemaRegistry, http: kafka.HTTPClient(*c.SchemaRegistry, concurrency, http.ProxyFromEnvironment)}
 	if oauth := out.cfg.OAuth; oauth != nil {
 		out.tokens = login.NewTokens(oauth.SASL())
 	}
@@ -64,12 +62,19 @@ func newClient(c config.Cluster) *client {
 // responseError is a response with another status than 200.
 type responseError struct {
 	status  int
+	via     *kafka.Via
 	Code    int    `json:"error_code"`
 	Message string `json:"message"`
 }
 
-func (e *responseError) Error() string {
+func (e *responseError) Error() string { return e.via.Explain(errors.New(e.describe())).Error() }
+
+func (e *responseError) describe() string {
 	switch {
+	case e.status == http.StatusProxyAuthRequired:
+		return "the proxy's login is missing or was rejected (HTTP 407)"
+	case e.status == http.StatusForbidden && e.via != nil && e.Code == 0:
+		return "the proxy or the registry denies access (HTTP 403)"
 	case e.status == http.StatusUnauthorized:
 		return "the login is missing or was rejected (HTTP 401)"
 	case e.status == http.StatusForbidden:
@@ -175,21 +180,33 @@ func (c *client) roundTrip(ctx context.Context, method, path string, in, out any
 	if resp.StatusCode == http.StatusUnauthorized && c.tokens != nil {
 		c.tokens.Rejected()
 	}
-	switch body, err = io.ReadAll(io.LimitReader(resp.Body, maxResponse+1)); {
+	return c.read(resp, secrets, out)
+}
+
+// read decodes a response into out, or returns its error without the secrets.
+func (c *client) read(resp *http.Response, secrets []string, out any) error {
+	via := kafka.ViaOf(resp)
+	switch body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse+1)); {
 	case err != nil:
-		return err
+		return via.Explain(err)
 	case len(body) > maxResponse:
-		return fmt.Errorf("the response is larger than %d MiB", maxResponse>>20)
+		return via.Explain(fmt.Errorf("the response is larger than %d MiB", maxResponse>>20))
 	case resp.StatusCode/100 != 2:
 		e := &responseError{status: resp.StatusCode}
 		_ = json.Unmarshal(body, e) // a proxy's page has no code, and is not shown
-		for _, secret := range secrets {
+		for _, secret := range append(secrets, via.Secrets()...) {
 			e.Message = strings.ReplaceAll(e.Message, secret, config.Redacted)
 		}
+		if via != nil && e.Code == 0 && c.direct.Load() {
+			// The registry is probably down, and the proxy is for other hosts. Its 403 must not pass for a missing permission.
+			return via.Unreachable(fmt.Errorf("HTTP %d", e.status))
+		}
+		e.via = via
 		return e
 	case out != nil && json.Unmarshal(body, out) != nil:
-		return errNotUnderstood
+		return via.Explain(errNotUnderstood)
 	}
+	c.direct.Store(via == nil)
 	return nil
 }
 
