@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/config"
+	"lockstep/internal/kafka/login"
 	"lockstep/internal/model"
 )
 
@@ -177,13 +178,18 @@ func (c *Cluster) NewClient(role string, extra ...kgo.Opt) (*kgo.Client, error) 
 }
 
 func (c *Cluster) baseOpts(role string, dials *failedDials) []kgo.Opt {
+	peers := &login.Peers{Bootstrap: c.cfg.Brokers}
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(c.cfg.Brokers...),
 		kgo.ClientID(cmp.Or(c.cfg.ClientID, "lockstep")),
 		kgo.WithLogger(newLogAdapter(c.log.With("role", role))),
 		kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
 			c.connections.dialing(addr)
-			return c.dialWatched(ctx, role, network, addr)
+			conn, err := c.dialWatched(ctx, role, network, addr)
+			if err == nil {
+				peers.Dialed(addr, conn)
+			}
+			return conn, err
 		}),
 		kgo.BrokerMaxReadBytes(maxAnswerBytes),
 		kgo.ConnIdleTimeout(connIdle),
@@ -192,7 +198,7 @@ func (c *Cluster) baseOpts(role string, dials *failedDials) []kgo.Opt {
 		kgo.WithHooks(append([]kgo.Hook{dials, c.throttles, c.connections, &c.roster}, c.opts.Hooks...)...),
 	}
 	if c.auth.login != nil {
-		opts = append(opts, kgo.SASL(c.auth.login.Mechanism()), kgo.WithHooks(c.logins))
+		opts = append(opts, kgo.SASL(peers.Mechanism(c.auth.login)), kgo.WithHooks(c.logins))
 	}
 	if role == "admin" {
 		return append(opts, kgo.MetadataMinAge(minMetadataAge))

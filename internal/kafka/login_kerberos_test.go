@@ -1,7 +1,9 @@
 package kafka
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -24,6 +26,38 @@ func TestKerberos_BrokerMustProveItsIdentity(t *testing.T) {
 	unsigned := append([]byte{5, 4, 1, 0xff, 0, 12}, make([]byte, 26)...)
 	brokers := saslBroker(t, "GSSAPI", func([]byte) ([]byte, error) { return unsigned, nil })
 	failsSaying(t, kerberosCluster(t, kdc, brokers, "pat"), `principal "pat" with GSSAPI`, "did not prove that it is kafka/127.0.0.1@EXAMPLE.TEST")
+}
+
+// aliasOptions lead every name to loopback, as an alias of localhost would.
+func aliasOptions() Options {
+	return Options{Timeout: 15 * time.Second, Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, strings.Replace(addr, "alias.test", "127.0.0.1", 1))
+	}}
+}
+
+func aliasOf(brokers []string) []string {
+	return []string{strings.Replace(brokers[0], "127.0.0.1", "alias.test", 1)}
+}
+
+func TestKerberos_BootstrapAlias(t *testing.T) {
+	t.Parallel()
+	kdc := kafkatest.StartKDC(t, kafkatest.KDCOptions{})
+	unsigned := append([]byte{5, 4, 1, 0xff, 0, 12}, make([]byte, 26)...) // the error then names the ticket that was sent
+	cfg := kerberosCluster(t, kdc, aliasOf(saslBroker(t, "GSSAPI", func([]byte) ([]byte, error) { return unsigned, nil })), "pat")
+	for _, c := range []struct{ add, conf, want string }{
+		{"", "", "does not know the service principal kafka/alias.test@EXAMPLE.TEST; for its canonical name, the KDC does not know the service principal kafka/localhost@"},
+		{"kafka/localhost", "", "did not prove that it is kafka/localhost@"},
+		{"", "dns_canonicalize_hostname = false", "does not know the service principal kafka/alias.test@EXAMPLE.TEST)"},
+		{"kafka/alias.test", "", "did not prove that it is kafka/alias.test@"},
+	} {
+		if c.add != "" {
+			kdc.Keytab(t, c.add)
+		}
+		cfg.SASL.Krb5ConfFile = write(t, t.TempDir(), "krb5.conf", []byte(kafkatest.Krb5Conf(kdc)+"[libdefaults]\n"+c.conf))
+		if err := ping(t, cfg, aliasOptions()); !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%v, want %q", err, c.want)
+		}
+	}
 }
 
 func TestReal_Kerberos(t *testing.T) {
@@ -50,6 +84,11 @@ func TestReal_Kerberos(t *testing.T) {
 		wg.Wait()
 		if who, err := c.Principal(); who != "User:many" || err != nil {
 			t.Errorf("Principal = %q, %v", who, err)
+		}
+	})
+	t.Run("an alias as bootstrap address", func(t *testing.T) {
+		if err := ping(t, kerberosCluster(t, kdc, aliasOf(brokers), "aliased"), aliasOptions()); err != nil {
+			t.Error(err)
 		}
 	})
 	t.Run("each encryption type", func(t *testing.T) {

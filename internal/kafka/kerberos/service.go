@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -29,6 +30,29 @@ func (t *Ticket) ServiceTicket(ctx context.Context, service, host string) (*Tick
 		}
 	}
 	return ticket, err
+}
+
+// CanonicalTicket follows a ServiceTicket that failed with cause. If the KDC does not know alias, it gets a ticket for the name
+// that DNS gives to peer, the alias's IP address, as Java's client does for bootstrap servers (KIP-235). Else it returns cause.
+func (t *Ticket) CanonicalTicket(ctx context.Context, service, alias string, peer netip.Addr, cause error) (*Ticket, error) {
+	alias = plainHost(alias)
+	if PartOf(cause) != PartService || net.ParseIP(alias) != nil || t.client.conf.disables("dns_canonicalize_hostname") {
+		return nil, cause
+	}
+	names, _ := t.client.resolver.LookupAddr(ctx, peer.String())
+	for _, name := range names {
+		// Whoever owns an address can give it any name, so the name must lead back to it.
+		addrs, _ := t.client.resolver.LookupHost(ctx, name)
+		if name = plainHost(name); name == alias || !slices.Contains(addrs, peer.String()) {
+			continue
+		}
+		ticket, err := t.forHost(ctx, service, name)
+		if err != nil {
+			return nil, errorf(PartOf(err), "%v; for its canonical name, %v", cause, err)
+		}
+		return ticket, nil
+	}
+	return nil, cause
 }
 
 func plainHost(host string) string { return strings.ToLower(strings.TrimSuffix(host, ".")) }

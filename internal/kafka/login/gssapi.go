@@ -3,10 +3,12 @@ package login
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -42,8 +44,16 @@ type gssapi struct {
 	wrongKey rejectedKey // used only by granting's fetches, which do not overlap
 
 	mu     sync.Mutex // guards the fields below
-	byHost map[string]*renewer[*kerberos.Ticket]
-	closed bool
+	byHost map[brokerHost]*renewer[*kerberos.Ticket]
+	// aliases are the bootstrap hosts that the KDC did not know. Their tickets depend on the IP address.
+	aliases map[string]bool
+	closed  bool
+}
+
+// brokerHost is what a service ticket is for.
+type brokerHost struct {
+	name string
+	peer netip.Addr // only for an alias
 }
 
 type rejectedKey struct {
@@ -54,7 +64,7 @@ type rejectedKey struct {
 
 func newGSSAPI(cfg config.SASL, log *slog.Logger) *gssapi {
 	cfg.ServiceName = cmp.Or(cfg.ServiceName, "kafka")
-	g := &gssapi{cfg: cfg, log: log, byHost: map[string]*renewer[*kerberos.Ticket]{}}
+	g := &gssapi{cfg: cfg, log: log, byHost: map[brokerHost]*renewer[*kerberos.Ticket]{}, aliases: map[string]bool{}}
 	g.granting = &renewer[*kerberos.Ticket]{fetch: g.fetchGranting, log: log}
 	return g
 }
@@ -77,12 +87,15 @@ func (g *gssapi) fetchGranting(ctx context.Context) (lease[*kerberos.Ticket], er
 	return leaseOf(ticket, err)
 }
 
-func (g *gssapi) fetchService(ctx context.Context, host string) (none lease[*kerberos.Ticket], err error) {
+func (g *gssapi) fetchService(ctx context.Context, host brokerHost) (none lease[*kerberos.Ticket], err error) {
 	granting, err := g.granting.get(ctx)
 	if err != nil {
 		return none, err
 	}
-	ticket, err := granting.ServiceTicket(ctx, g.cfg.ServiceName, host)
+	ticket, err := granting.ServiceTicket(ctx, g.cfg.ServiceName, host.name)
+	if err != nil && host.peer.IsValid() {
+		ticket, err = granting.CanonicalTicket(ctx, g.cfg.ServiceName, host.name, host.peer, err)
+	}
 	if err != nil {
 		g.granting.rejected() // it may be revoked, or krb5.conf may have been corrected since
 	}
@@ -103,18 +116,35 @@ func kerberosError(err error) error {
 	return &Error{Cause: err.Error(), Keys: kerberosKeys[kerberos.PartOf(err)]}
 }
 
+// ticket returns a service ticket for a host. peer is the IP address of the connection if the host is a bootstrap server.
+func (g *gssapi) ticket(ctx context.Context, host string, peer netip.Addr) (*kerberos.Ticket, error) {
+	g.mu.Lock()
+	alias := g.aliases[host]
+	g.mu.Unlock()
+	if !alias {
+		ticket, err := g.ticketsFor(brokerHost{name: host}).get(ctx)
+		if failed, ok := errors.AsType[*Error](err); !ok || failed.Keys != kerberosKeys[kerberos.PartService] || !peer.IsValid() {
+			return ticket, err
+		}
+		g.mu.Lock()
+		g.aliases[host] = true
+		g.mu.Unlock()
+	}
+	return g.ticketsFor(brokerHost{host, peer}).get(ctx)
+}
+
 // ticketsFor returns the service tickets for the brokers on a host.
-func (g *gssapi) ticketsFor(host string) *renewer[*kerberos.Ticket] {
+func (g *gssapi) ticketsFor(host brokerHost) *renewer[*kerberos.Ticket] {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.byHost[host] == nil {
-		g.byHost[host] = &renewer[*kerberos.Ticket]{log: g.log.With("broker", host), closed: g.closed,
+		g.byHost[host] = &renewer[*kerberos.Ticket]{log: g.log.With("broker", host.name), closed: g.closed,
 			fetch: func(ctx context.Context) (lease[*kerberos.Ticket], error) { return g.fetchService(ctx, host) }}
 	}
 	return g.byHost[host]
 }
 
-func (g *gssapi) Mechanism() sasl.Mechanism { return gssapiMechanism{g} }
+func (g *gssapi) Mechanism() sasl.Mechanism { return gssapiMechanism{g, &Peers{}} }
 
 func (g *gssapi) Who() string { return fmt.Sprintf("principal %q", g.cfg.Principal) }
 
@@ -149,7 +179,10 @@ func (g *gssapi) Close() {
 }
 
 // gssapiMechanism hides Close, as iamMechanism does.
-type gssapiMechanism struct{ login *gssapi }
+type gssapiMechanism struct {
+	login *gssapi
+	peers *Peers
+}
 
 func (gssapiMechanism) Name() string { return "GSSAPI" }
 
@@ -158,7 +191,7 @@ func (m gssapiMechanism) Authenticate(ctx context.Context, address string) (sasl
 	if err != nil {
 		return nil, nil, err
 	}
-	ticket, err := m.login.ticketsFor(host).get(ctx)
+	ticket, err := m.login.ticket(ctx, host, m.peers.at(address))
 	if err != nil {
 		return nil, nil, err
 	}
