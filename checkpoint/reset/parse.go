@@ -1,6 +1,7 @@
 package reset
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -36,7 +37,7 @@ type File struct {
 // Parse reads committed offsets from a file in one of these forms: our JSON; the CSV of kafka-consumer-groups.sh, with three
 // columns (topic,partition,offset) or four (the group first); a table with a header, such as that tool prints with --describe.
 // It accepts them as people save and paste them: in any Unicode encoding, with any common separator, and with empty rows, comments,
-// prompts and log lines. Group is needed for a file without a group column; with it, offsets of other groups are left out.
+// prompts and log lines. Group is needed for a file whose group column is missing or empty; with it, offsets of other groups are left out.
 //
 // Errors name the line. A partition that a group has twice is an error, unless both lines agree.
 func Parse(text []byte, group string) ([]Position, error) {
@@ -46,17 +47,40 @@ func Parse(text []byte, group string) ([]Position, error) {
 
 // ParseFile is Parse, and also returns what else the file says.
 func ParseFile(text []byte, group string) (File, error) {
-	f, err := (&parser{group: group, needsGroup: true}).parse(text)
+	p := &parser{group: group, needsGroup: true}
+	f, err := p.parse(text)
+	if err == nil {
+		err = p.settleEmptyGroups(&f)
+	}
 	if err != nil {
 		return File{}, err
 	}
 	if all := len(f.Positions); group != "" {
-		if f.Positions = slices.DeleteFunc(f.Positions, func(p Position) bool { return p.Group != group }); len(f.Positions) == 0 {
+		if f.Positions = slices.DeleteFunc(f.Positions, func(pos Position) bool { return pos.Group != group }); len(f.Positions) == 0 {
 			return File{}, fmt.Errorf("it has no offset of group %q, but %d of other groups", group, all)
 		}
 	}
 	f.Positions, err = distinct(f.Positions)
 	return f, err
+}
+
+// settleEmptyGroups decides what empty cells in the group column mean. Old exports, which have no header, write the group
+// without a name that way.
+func (p *parser) settleEmptyGroups(f *File) error {
+	switch all := p.emptyGroups == len(f.Positions); {
+	case p.emptyGroups == 0:
+	case all && p.group != "":
+		for i := range f.Positions {
+			f.Positions[i].Group = p.group
+		}
+	case all && p.table.hasHeader:
+		return at(p.firstEmpty, `the group column is empty: fill it in, or name the group with --group; "" is the group without a name`)
+	case all:
+		f.Warnings = append(f.Warnings, fmt.Sprintf("line %d has an empty group, which is read as the group without a name; --group names another", p.firstEmpty))
+	default:
+		f.Warnings = append(f.Warnings, fmt.Sprintf("line %d has an empty group, which is read as the group without a name; fill it in if you mean another", p.firstEmpty))
+	}
+	return nil
 }
 
 // ParseRows is ParseFile for offsets that will not be committed: it needs no group, and a partition may occur many times.
@@ -89,6 +113,8 @@ type parser struct {
 	file  File
 	table *table            // nil above the first header or row
 	names map[string]string // one copy of each name, so that the result does not keep the whole text in memory
+
+	emptyGroups, firstEmpty int // the number of rows whose group is empty and not quoted, and the line of the first
 }
 
 func (p *parser) parse(data []byte) (File, error) {
@@ -206,6 +232,9 @@ func (p *parser) addRow(r row, line int) error {
 	case group == "" && !r.group.quoted && len(before) > 0 && before[len(before)-1].Group != "":
 		// An export is sorted, so the group without a name comes first. Later, an empty cell may mean "as above".
 		return errors.New(`the group is missing: fill it in, or write "" for the group without a name`)
+	case group == "" && !r.group.quoted:
+		p.emptyGroups++
+		p.firstEmpty = cmp.Or(p.firstEmpty, line)
 	}
 	if err := p.add(Position{Group: group, Key: r.key, Offset: r.offset, Line: line}); err != nil {
 		return err
