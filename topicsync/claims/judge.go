@@ -141,7 +141,7 @@ func (f facts) cycle(t Topic, cycle []hop) *Refusal {
 	detail := fmt.Sprintf("topic %s came from cluster %s (id %s) through link %s; link %s would copy it back there",
 		t.Name, f.dstName, f.dstID, names(cycle[:len(cycle)-1]), f.link)
 	if len(cycle) == 1 {
-		detail = fmt.Sprintf("clusters %s and %s are the same cluster (id %s)", f.srcName, f.dstName, f.dstID)
+		detail = fmt.Sprintf("clusters %s and %s share the cluster id %s; separate clusters each need their own (CLUSTER_ID)", f.srcName, f.dstName, f.dstID)
 	}
 	return &Refusal{Reason: model.ReasonCycle, Detail: detail, Remedy: fmt.Sprintf("add %s to topics.exclude of link %s", t.Name, f.link)}
 }

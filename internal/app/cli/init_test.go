@@ -52,7 +52,7 @@ func TestInit_WritesNothingAfterAnError(t *testing.T) {
 	for want, args := range map[string][]string{
 		"no answer":               nil,
 		"are one cluster: both":   {"--target", one},
-		"they have the same id":   {"--target", strings.Replace(one, "127.0.0.1", "localhost", 1)},
+		"are one and the same":    {"--target", strings.Replace(one, "127.0.0.1", "localhost", 1)},
 		"connection refused":      {"--target", kafkatest.Address(t)},
 		"lockstep: --target: ":    {"--target", "user:hunter2@" + one},
 		"--target-properties: \"": {"--target-properties", "missing"},

@@ -373,11 +373,22 @@ func (l *link) check(ctx context.Context) error {
 		return l.unreachable(ctx, l.cfg.Target, err)
 	}
 	if src == dst {
-		return model.Refused(fmt.Errorf("clusters %s and %s are one and the same cluster (%s): check their brokers, and what the brokers advertise",
-			l.cfg.Source, l.cfg.Target, src))
+		return l.refuseSameID(ctx)
 	}
 	l.dstID = dst
 	return l.checkRequests(ctx)
+}
+
+func (l *link) refuseSameID(ctx context.Context) error {
+	src, err := l.src.Metadata(ctx)
+	if err != nil {
+		return l.unreachable(ctx, l.cfg.Source, err)
+	}
+	dst, err := l.Dst.Metadata(ctx)
+	if err != nil {
+		return l.unreachable(ctx, l.cfg.Target, err)
+	}
+	return model.Refused(kafka.ExplainSameID(l.cfg.Source, l.cfg.Target, src, dst))
 }
 
 // Offer implements topicsync.Lanes.

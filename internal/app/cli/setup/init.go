@@ -105,7 +105,7 @@ func checkDestination(e *command.Env, file string) error {
 
 // check connects to both clusters, and makes sure that they are two.
 func (o *options) check(ctx context.Context, w io.Writer, cfg *config.Config) error {
-	var ids []string
+	var metas []kafka.Meta
 	var failed error
 	for _, c := range o.clusters {
 		meta, err := describe(ctx, cfg.Clusters[c.Name])
@@ -113,7 +113,7 @@ func (o *options) check(ctx context.Context, w io.Writer, cfg *config.Config) er
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", c.Role, err))
 			continue
 		}
-		ids = append(ids, meta.ClusterID)
+		metas = append(metas, meta)
 		ui.Printf(w, "The %s responds: cluster id %s, %s, %s.\n", c.Role, ui.Printable(meta.ClusterID),
 			phrase.GroupedCount(len(meta.Brokers), "broker"), phrase.GroupedCount(len(meta.Topics), "topic"))
 	}
@@ -122,8 +122,8 @@ func (o *options) check(ctx context.Context, w io.Writer, cfg *config.Config) er
 		return failed
 	case failed != nil:
 		return fmt.Errorf("%w\nNothing was written. TLS and logins need the cluster's client.properties; --no-check writes the file without connecting", failed)
-	case ids[0] != "" && ids[0] == ids[1]:
-		return ui.Usage(errors.New("the source and the target are one cluster: they have the same id. Nothing was written"))
+	case metas[0].ClusterID != "" && metas[0].ClusterID == metas[1].ClusterID:
+		return ui.Usage(fmt.Errorf("%w. Nothing was written", kafka.ExplainSameID("the source", "the target", metas[0], metas[1])))
 	}
 	return nil
 }

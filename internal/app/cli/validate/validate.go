@@ -314,8 +314,8 @@ func (v *validator) link(ctx context.Context, p *pair) {
 		return
 	}
 	if p.refused = src.ClusterID == dst.ClusterID; p.refused {
-		v.add("link "+l.Name, resultFailed, fmt.Sprintf("%s and %s are one and the same cluster", l.Source, l.Target),
-			"check both clusters' brokers, and what the brokers advertise")
+		same := kafka.ExplainSameID(l.Source, l.Target, src, dst)
+		v.add("link "+l.Name, resultFailed, same.Cause, same.Remedy)
 		return
 	}
 	v.topics(l, src, dst)

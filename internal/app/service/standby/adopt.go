@@ -69,7 +69,7 @@ func (p *adoptionPlan) addTopics(ctx context.Context) error {
 		return fmt.Errorf("list topics: %w", err)
 	}
 	if srcMeta.ClusterID == dstMeta.ClusterID {
-		return model.Refused(fmt.Errorf("clusters %s and %s are the same cluster (%s): check their brokers", p.link.Source, p.link.Target, srcMeta.ClusterID))
+		return model.Refused(kafka.ExplainSameID(p.link.Source, p.link.Target, srcMeta, dstMeta))
 	}
 	wanted, skipped := topicsync.Select(p.link, srcMeta.Topics, dstMeta.Topics, topicsync.Colliding(p.link, p.links, srcMeta.Topics, p.state.Claims))
 	for _, s := range skipped {
