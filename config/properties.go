@@ -61,10 +61,11 @@ func (l *loader) readPropertiesOf(cluster path, file string) {
 		l.bad[cluster.key()] = true // whatever else is missing may be in the file
 		return
 	}
-	settings, read := properties.Client(f, properties.Overrides{
+	overrides := properties.Overrides{
 		TLS: l.has(cluster.add("tls")), SASL: l.has(cluster.add("sasl")), Mechanism: l.given.String(cluster.add("sasl", "mechanism").key()),
 		Beside: []string{l.source.File, file},
-	}, l.lookup)
+	}
+	settings, read := properties.Client(f, overrides, l.lookup)
 	l.sources[cluster[1]] = append([]string{file}, read...)
 	if !slices.ContainsFunc(f, func(e properties.Entry) bool { return isClientKey(e.Key) }) {
 		at := cluster.add("properties")
@@ -73,6 +74,7 @@ func (l *loader) readPropertiesOf(cluster path, file string) {
 		l.bad[cluster.key()] = true
 		return
 	}
+	l.warnOfPrefixes(cluster, file, properties.Prefixed(f, overrides))
 	settings = slices.DeleteFunc(settings, func(s properties.Setting) bool { return l.overridden(cluster, s.Key) })
 	values, refused := layer{}, false
 	for _, s := range settings {
@@ -88,6 +90,19 @@ func (l *loader) readPropertiesOf(cluster path, file string) {
 	if refused {
 		l.bad[cluster.key()] = true
 	}
+}
+
+// warnOfPrefixes is no fault, since the cluster may work without those keys.
+func (l *loader) warnOfPrefixes(cluster path, file string, ignored []properties.Entry) {
+	if len(ignored) == 0 {
+		return
+	}
+	var keys []string
+	for _, e := range ignored {
+		keys = append(keys, e.Key)
+	}
+	l.warnings = append(l.warnings, Fault{Place: Place{File: file, Line: ignored[0].Line}, Key: cluster.add("properties").String(),
+		What: "ignored because of the prefix: " + strings.Join(keys, ", ") + "; remove the prefix from the keys that Lockstep should connect with"})
 }
 
 // checkJAAS reports a missing login in the terms of the properties file that names the mechanism.

@@ -65,3 +65,12 @@ func TestInit_WritesNothingAfterAnError(t *testing.T) {
 		}
 	}
 }
+
+func TestInit_NamesPrefixedKeys(t *testing.T) {
+	t.Parallel()
+	properties := tempFile(t, "client.properties", "bootstrap.servers=a:1\nconsumer.security.protocol=SASL_SSL\nconsumer.sasl.password=hunter2")
+	_, errs, code := lockstep(t, "init", "-c", filepath.Join(t.TempDir(), "new.yaml"), "--no-check", "--source-properties", properties, "--target", "b:1")
+	if code != ui.ExitOK || !strings.Contains(errs, "consumer.security.protocol, consumer.sasl.password") || strings.Contains(errs, "hunter2") {
+		t.Errorf("exit code %d: %s", code, errs)
+	}
+}

@@ -77,6 +77,9 @@ func (o *options) run(ctx context.Context, e *command.Env) error {
 	if err != nil {
 		return err
 	}
+	for _, w := range cfg.Warnings {
+		ui.Printf(e.Stderr, "warning: %s\n", w)
+	}
 	if !o.noCheck {
 		if err := o.check(ctx, e.Stdout, cfg); err != nil {
 			return err
