@@ -62,6 +62,7 @@ func (l *loader) check() {
 	l.checkListeners()
 	l.checkMembers()
 	for _, name := range l.clusters {
+		l.cutListeners(name)
 		l.checkCluster(l.config.Clusters[name])
 	}
 	for i := range l.config.Links {

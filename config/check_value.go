@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/properties"
 )
 
 // maxName keeps "lockstep.<link>.state" and the transactional id well below Kafka's limits.
@@ -107,6 +108,7 @@ func checkHost(text string) string {
 }
 
 func checkBroker(text string) string {
+	_, text = properties.CutListener(text)
 	host, port, wrong := splitAddress(text)
 	switch {
 	case wrong != "":

@@ -84,6 +84,9 @@ func (l *loader) readPropertiesOf(cluster path, file string) {
 			refused = true
 			continue
 		}
+		if s.Warning != "" {
+			l.warnings = append(l.warnings, Fault{Place: place, Key: cluster.add("properties").String(), What: s.Origin + " " + s.Warning})
+		}
 		l.addSetting(values, cluster, s, place)
 	}
 	l.load(confmap.Provider(values, delim))

@@ -18,7 +18,7 @@ func TestInit_PromptsAndOverwritesNothing(t *testing.T) {
 	src, dst := kafkatest.FakePair(t)
 	file, topics := filepath.Join(t.TempDir(), "new.yaml"), `a\.b"#: $DATA_DIR`
 	properties := tempFile(t, `a "b" #c.properties`, "bootstrap.servers="+dst.Brokers()[0])
-	answers := "\n\n " + src.Brokers()[0] + ",\r\n\n\n" + properties + "\n" // the source is skipped at first
+	answers := "\n\n PLAINTEXT://" + src.Brokers()[0] + ",\r\n\n\n" + properties + "\n" // the source is skipped at first
 	out, errs, code := typed(t, strings.NewReader(answers), "init", "-c", file, "--topics", topics)
 	if code != ui.ExitOK || !strings.HasSuffix(out, "lockstep run -c "+file+"\n") {
 		t.Fatalf("exit code %d: %s%s", code, out, errs)
@@ -56,7 +56,8 @@ func TestInit_WritesNothingAfterAnError(t *testing.T) {
 		"connection refused":      {"--target", kafkatest.Address(t)},
 		"lockstep: --target: ":    {"--target", "user:hunter2@" + one},
 		"--target-properties: \"": {"--target-properties", "missing"},
-		"--topics: ":              {"--target", kafkatest.Address(t), "--topics", "*"},
+		"--target: has an address that starts with SSL://": {"--target", "SSL://" + kafkatest.Address(t)},
+		"--topics: ": {"--target", kafkatest.Address(t), "--topics", "*"},
 	} {
 		file := filepath.Join(t.TempDir(), "new.yaml")
 		_, errs, code := typed(t, strings.NewReader(""), append([]string{"init", "-c", file, "--source", one}, args...)...)

@@ -141,6 +141,9 @@ func (c *converter) clientSettings(k *connector, cluster string, client keys) (s
 			e.refuse("has a login in an address, which is not shown: give the login in sasl.jaas.config")
 			continue
 		}
+		if p.Warning != "" {
+			e.warn("%s", p.Warning)
+		}
 		s := Setting{Place: e.Place, Key: p.Key, Value: p.Value, List: p.List}
 		switch {
 		case strings.HasSuffix(p.Key, properties.InFile):

@@ -14,6 +14,8 @@ type Setting struct {
 	Line   int
 	Origin string // the file's key, such as sasl.jaas.config
 	Err    error  // a predicate whose subject is Origin
+
+	Warning string // a predicate too, about a value that is used
 }
 
 // Overrides is what the configuration around a properties file says, which wins over the file.
@@ -37,8 +39,11 @@ func IsSecret(key string) bool {
 // All other keys are ignored.
 func Client(f File, o Overrides, lookupEnv func(string) (string, bool)) (settings []Setting, files []string) {
 	c := &client{file: f, providers: NewProviders(f, lookupEnv, o.Beside), keepSecrets: o.KeepSecrets}
-	c.brokers()
+	written := c.brokers()
 	tls, sasl := c.protocol(o)
+	if wrong := ListenerMismatch(written, tls, sasl); wrong != "" {
+		c.settings[0].Warning = wrong + ": only security.protocol turns that on" // the brokers come first
+	}
 	if tls {
 		c.tls()
 	}
@@ -124,10 +129,7 @@ func (c *client) copy(renames []rename) {
 	}
 }
 
-var (
-	kafkaKey     = regexp.MustCompile(`^[a-z0-9.]+$`)
-	listenerName = regexp.MustCompile(`^[\w-]+://`)
-)
+var kafkaKey = regexp.MustCompile(`^[a-z0-9.]+$`)
 
 // refuseOthers refuses each key with the prefix that has a value and is not known.
 func (c *client) refuseOthers(prefix string, known func(name string) bool) {
@@ -149,16 +151,19 @@ func (c *client) refuseOthers(prefix string, known func(name string) bool) {
 // fields splits a list at commas and blanks.
 func fields(value string) []string { return strings.Fields(strings.ReplaceAll(value, ",", " ")) }
 
-func (c *client) brokers() {
+// brokers returns the addresses as they are written, with their listener names.
+func (c *client) brokers() (written []string) {
 	e, ok := c.get("bootstrap.servers", "brokers")
 	if !ok {
-		return
+		return nil
 	}
-	list := fields(e.Value)
-	for i := range list {
-		list[i] = listenerName.ReplaceAllString(list[i], "")
+	written = fields(e.Value)
+	list := make([]string, len(written))
+	for i, broker := range written {
+		_, list[i] = CutListener(broker)
 	}
 	c.setList(e, "brokers", list)
+	return written
 }
 
 // protocol reports whether the connection has TLS and SASL.

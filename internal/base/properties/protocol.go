@@ -1,9 +1,32 @@
 package properties
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
+
+var listenerName = regexp.MustCompile(`^([\w+-]+)://`)
+
+// CutListener splits a broker's address such as PLAINTEXT://host:9092. Java's clients accept any name there, and ignore it.
+func CutListener(broker string) (name, address string) {
+	if match := listenerName.FindStringSubmatch(broker); match != nil {
+		return match[1], broker[len(match[0]):]
+	}
+	return "", broker
+}
+
+// ListenerMismatch returns a predicate about the first broker whose listener name speaks of TLS or SASL that the connection
+// does not have; "" if there is none.
+func ListenerMismatch(brokers []string, tls, sasl bool) string {
+	for _, broker := range brokers {
+		name, _ := CutListener(broker)
+		if missing := lacks(name, tls, sasl); missing != "" {
+			return "has an address that starts with " + name + "://, but the cluster has " + missing
+		}
+	}
+	return ""
+}
 
 // securityOf reports whether the name of a protocol or of a listener, such as SASL_SSL or kafka+ssl, speaks of TLS and of SASL.
 func securityOf(name string) (tls, sasl bool) {
