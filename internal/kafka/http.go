@@ -60,7 +60,7 @@ type httpTransport struct {
 	expires time.Time
 }
 
-// RoundTrip implements http.RoundTripper. A request takes another way only if it got no connection, so none is sent twice.
+// RoundTrip implements http.RoundTripper. A request that writes takes another way only if it got no connection, so none is sent twice.
 func (t *httpTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if t.mode == config.ProxyNever {
 		return t.direct.RoundTrip(req)
@@ -98,19 +98,27 @@ func (t *httpTransport) sendEitherWay(req *http.Request, proxy *url.URL) (*http.
 		t.route.lost(why)
 	}
 	resp, connected, err := t.sendProxied(req, &Via{proxy: proxy, Direct: why})
-	if err == nil {
-		if s := resp.StatusCode; s != http.StatusForbidden && s != http.StatusProxyAuthRequired && s < http.StatusInternalServerError {
-			t.route.noteProxy(true) // the other statuses may be the proxy's own
-		}
+	switch {
+	case err == nil && !mayBeOfProxy(resp.StatusCode):
+		t.route.noteProxy(true)
 		return resp, nil
-	}
-	if ctx.Err() == nil {
+	case err != nil && ctx.Err() == nil:
 		t.route.noteProxy(false)
 	}
-	if !connected && errors.Is(why, errStillConnecting) && t.route.await(ctx) == nil { // the direct way is only slow
-		resp, _, err = send(ctx, t.direct, req)
+	repeatable := !connected || req.Method == http.MethodGet
+	if !repeatable || !errors.Is(why, errStillConnecting) || t.route.await(ctx) != nil {
+		return resp, err
 	}
+	if err == nil {
+		_ = resp.Body.Close() // the direct way was only slow, and its response replaces this one
+	}
+	resp, _, err = send(ctx, t.direct, req)
 	return resp, err
+}
+
+// mayBeOfProxy reports whether a status may be a proxy's own, not the server's.
+func mayBeOfProxy(status int) bool {
+	return status == http.StatusForbidden || status == http.StatusProxyAuthRequired || status >= http.StatusInternalServerError
 }
 
 func (t *httpTransport) sendProxied(req *http.Request, via *Via) (_ *http.Response, connected bool, _ error) {

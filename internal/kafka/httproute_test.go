@@ -192,3 +192,30 @@ func TestDirectRoute_LeavesAShortDeadlineItsTime(t *testing.T) {
 		}
 	})
 }
+
+// Without a tunnel, the proxy's refusal is a response like any other.
+func TestHTTPClient_ReadsFromASlowPlainServerIfTheProxyRefuses(t *testing.T) {
+	t.Parallel()
+	refused := make(chan struct{})
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusForbidden)
+		close(refused)
+	}))
+	defer proxy.Close()
+	server := httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
+	c := HTTPClient(config.SchemaRegistry{}, 1, http.ProxyURL(&url.URL{Scheme: "http", Host: proxy.Listener.Addr().String()}))
+	defer c.CloseIdleConnections()
+	c.Transport.(*httpTransport).direct.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		<-refused
+		return new(net.Dialer).DialContext(ctx, network, addr)
+	}
+	resp, err := c.Get(server.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusNotFound {
+		t.Errorf("the status is %d, want the server's", resp.StatusCode)
+	}
+}

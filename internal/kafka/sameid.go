@@ -24,7 +24,7 @@ func ExplainSameID(srcName, dstName string, src, dst Meta) *SameIDError {
 	}
 	return &SameIDError{
 		Cause: fmt.Sprintf("%s and %s share the cluster id %q, but list different %s", srcName, dstName, src.ClusterID, differ),
-		Remedy: "if they are separate clusters, create the target anew with an id of its own (CLUSTER_ID in a container, " +
+		Remedy: "if they are separate clusters, create the target again with an id of its own (CLUSTER_ID in a container, " +
 			"or kafka-storage.sh format --cluster-id); otherwise " + check,
 	}
 }
