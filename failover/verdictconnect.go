@@ -157,11 +157,14 @@ func sinksOff(link config.Link) func(group string) bool {
 	}
 }
 
-// addOfGroup adds a finding about a group's offsets on the target. For a sink's group it names the key that ends its sync.
+// addOfGroup adds a finding about a group's offsets on the target. Where the group may be the target's own, it names the key
+// that ends its sync.
 func (v *verdict) addOfGroup(group string, e entry, item string) {
 	if filter, err := v.Link.Groups.Filter(); err == nil && filter.SyncsAsSink(group) {
 		e.key += " sink"
 		e.remedy += "; if the target has its own Connect cluster with such a sink, set groups.connect_sinks: false instead"
+	} else if e.remedy == stopMembers {
+		e.remedy += "; if they are the target's own application, add the group to groups.exclude instead"
 	}
 	v.add(e, item)
 }
