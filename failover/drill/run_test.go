@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"lockstep/checkpoint"
@@ -40,18 +42,20 @@ func results(r Report) string {
 
 func TestRun_AllIsWell(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	r, err := w.drill(t.Context(), Options{})
-	if err != nil || r.Result != OK || len(r.Checks) != 10 || results(r) != "" {
-		t.Fatalf("%v, %s\n%s", err, r.Result, results(r))
-	}
-	// 100 ms for the state, 1 for the term, 3 lanes of 2 ms each, 1 for the groups.
-	if s := *r.RTO.Seconds; s < 0.108 || s > 0.109 {
-		t.Errorf("a failover would take %v s", s)
-	}
-	if len(w.made) > 0 || *r.RPO.Records != 0 {
-		t.Errorf("left are %v; %+v", w.made, r.RPO)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		r, err := w.drill(t.Context(), Options{})
+		if err != nil || r.Result != OK || len(r.Checks) != 10 || results(r) != "" {
+			t.Fatalf("%v, %s\n%s", err, r.Result, results(r))
+		}
+		// 100 ms for the state, 1 for the term, 3 lanes of 2 ms each, 1 for the groups.
+		if s := *r.RTO.Seconds; math.Abs(s-0.108) > 1e-9 {
+			t.Errorf("a failover would take %v s", s)
+		}
+		if len(w.made) > 0 || *r.RPO.Records != 0 {
+			t.Errorf("left are %v; %+v", w.made, r.RPO)
+		}
+	})
 }
 
 // Each thing that can be wrong makes the drill end otherwise than ok, and says what it is about.
