@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"lockstep/internal/model"
@@ -74,13 +75,15 @@ func TestHandler_OrdersThatMakeSense(t *testing.T) {
 func TestHandler_OrderHasItsTime(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]time.Duration{"": time.Minute, "?timeout=5s": 5 * time.Second, "?timeout=2m": 2 * time.Minute} {
-		f := newFake()
-		if w := ask(t, Handler(f, nil, nil), "POST", "/api/v1/links/dr/orders"+query, `{"kind":"pause"}`); w.Code != 200 {
-			t.Fatalf("%q: status %d", query, w.Code)
-		}
-		if f.left > want || f.left < want-4*time.Second {
-			t.Errorf("%q: %v were left, want about %v", query, f.left, want)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			f := newFake()
+			if w := ask(t, Handler(f, nil, nil), "POST", "/api/v1/links/dr/orders"+query, `{"kind":"pause"}`); w.Code != 200 {
+				t.Fatalf("%q: status %d", query, w.Code)
+			}
+			if f.left != want {
+				t.Errorf("%q: %v were left, want %v", query, f.left, want)
+			}
+		})
 	}
 	for _, query := range []string{"?timeout=5", "?timeout=-1s", "?timeout=1h", "?timeout=soon"} {
 		if w := ask(t, Handler(newFake(), nil, nil), "POST", "/api/v1/links/dr/orders"+query, `{"kind":"pause"}`); w.Code != 400 {

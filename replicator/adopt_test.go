@@ -60,8 +60,11 @@ func TestMatch_OutlastsItsOrderAndIsNotRepeated(t *testing.T) {
 	src, dst := kafkatest.FakePair(t)
 	var runs atomic.Int32
 	finish := make(chan struct{})
+	short, endOrder := context.WithCancel(t.Context())
+	defer endOrder()
 	run := func(ctx context.Context) (Match, error) {
 		runs.Add(1)
+		endOrder()
 		select {
 		case <-finish:
 		case <-ctx.Done():
@@ -76,8 +79,6 @@ func TestMatch_OutlastsItsOrderAndIsNotRepeated(t *testing.T) {
 	r.offer(topic)
 	r.stopsAs(topic, 0, model.ReasonNotEmpty)
 	order := model.Order{Kind: model.OrderAdopt, Topics: []string{topic}, Match: true}
-	short, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
 	if steps, err := r.m.Order(short, order); err != nil || !steps[0].Matching || steps[0].Done {
 		t.Fatalf("steps %+v, %v", steps, err)
 	}

@@ -29,9 +29,11 @@ func TestExpect_LeadersFirst(t *testing.T) {
 		}
 		began, ready := time.Now(), make(chan bool, 1)
 		end := r.m.Expect(model.Lane{Link: r.link, Topic: topic}, model.Identity{DstTopic: topic}, func() { ready <- knows() })
-		known, took := <-ready, time.Since(began)
-		if known != exists && (exists || took < expectMost) || !known && took < expectMost {
+		if known, took := <-ready, time.Since(began); took < expectMost && (!known || !exists) {
 			t.Errorf("topic %s: ready after %s, leaders known: %t", topic, took, known)
+		}
+		if exists {
+			kafkatest.Eventually(t, fakePatience, func() (bool, string) { return knows(), "nobody looks for the leaders" })
 		}
 		if end(); knows() {
 			t.Errorf("topic %s: somebody still looks for its leaders", topic)

@@ -3,8 +3,8 @@ package replicator
 import (
 	"context"
 	"fmt"
+	"sync"
 	"testing"
-	"time"
 
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
@@ -112,17 +112,25 @@ func TestRestart_WantedBeforeItHasLeft(t *testing.T) {
 			r.offer(topic)
 			r.copied(topic, 0)
 			answer := r.sendsInVain(dst, topic)
-			short, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-			defer cancel()
+			ctx, cancel := context.WithCancel(t.Context())
+			var caller sync.WaitGroup
+			giveUpWhenDraining := func() {
+				defer caller.Wait()
+				defer cancel()
+				r.shows(topic, 0, model.StateDraining)
+			}
 			if how == "resumed" {
-				steps, err := r.m.Order(short, model.Order{Kind: model.OrderPause})
-				if err != nil || len(steps) != 1 || steps[0].Done {
-					t.Fatalf("%+v, %v: a lane waits for an answer", steps, err)
-				}
+				caller.Go(func() {
+					if steps, err := r.m.Order(ctx, model.Order{Kind: model.OrderPause}); err != nil || len(steps) != 1 || steps[0].Done {
+						t.Errorf("%+v, %v: a lane waits for an answer", steps, err)
+					}
+				})
+				giveUpWhenDraining()
 				r.shows(topic, 0, model.StateDraining)
 				r.does(model.Order{Kind: model.OrderResume})
 			} else {
-				r.m.Release(short, []model.Lane{r.id(topic, 0)}, model.StateClosed, model.ReasonNone)
+				caller.Go(func() { r.m.Release(ctx, []model.Lane{r.id(topic, 0)}, model.StateClosed, model.ReasonNone) })
+				giveUpWhenDraining()
 				r.shows(topic, 0, model.StateDraining)
 				r.offer(topic)
 			}

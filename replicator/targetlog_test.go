@@ -35,7 +35,11 @@ func TestHeaders_ProveThatTheyReachedTheOffset(t *testing.T) {
 			topic := kafkatest.Topic(t, fake, kafkatest.TopicOptions{Configs: map[string]string{"cleanup.policy": c.policy}})
 			kafkatest.Produce(t, fake, topic, 0, kafkatest.KeyedRecords(3, 100, 1))
 			fake.EmptyFetches(t, topic, c.empties)
-			cl, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: fake.Brokers()}, kafka.Options{Timeout: 3 * time.Second})
+			timeout := kafkatest.Deadline(fakePatience)
+			if c.empties == math.MaxInt64 { // only the timeout ends these retries
+				timeout = 5 * time.Second
+			}
+			cl, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: fake.Brokers()}, kafka.Options{Timeout: timeout})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -59,7 +63,7 @@ func TestHeaders_ThrottledReadsGetThrough(t *testing.T) {
 	fake := kafkatest.NewFake(t, kfake.NumBrokers(1))
 	topic := kafkatest.Topic(t, fake)
 	kafkatest.Produce(t, fake, topic, 0, kafkatest.Records(3, 1))
-	c, err := kafka.Dial(config.Cluster{Name: "slow", Brokers: fake.Brokers()}, kafka.Options{Timeout: 400 * time.Millisecond})
+	c, err := kafka.Dial(config.Cluster{Name: "slow", Brokers: fake.Brokers()}, kafka.Options{Timeout: 5 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +74,7 @@ func TestHeaders_ThrottledReadsGetThrough(t *testing.T) {
 	}
 	fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		resp := req.ResponseKind().(*kmsg.FetchResponse)
-		resp.ThrottleMillis = 1500
+		resp.ThrottleMillis = 6000
 		return resp, nil, true // once
 	})
 	n := 0

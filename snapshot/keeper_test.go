@@ -100,6 +100,7 @@ func TestKeeper_FailureIsToldOnce(t *testing.T) {
 		out.ErrorCode = kerr.UnknownServerError.Code
 		return out, nil, fails.Load()
 	})
+	began := time.Now()
 	k, log, _ := keeping(t, dir, 30*time.Millisecond, c)
 	failures := func(n int) func() (bool, string) {
 		return func() (bool, string) { s := k.Status()[0]; return s.Failures >= n, fmt.Sprint(s) }
@@ -116,7 +117,7 @@ func TestKeeper_FailureIsToldOnce(t *testing.T) {
 		s := k.Status()[0]
 		return s.Failures == 0 && !s.Good.IsZero() && log.count("snapshots succeed again") == 1, fmt.Sprint(s)
 	})
-	if got := gauges(t, k)["lockstep_snapshot_age_seconds"]; got < 0 || got > 20 {
+	if got := gauges(t, k)["lockstep_snapshot_age_seconds"]; got < 0 || got > time.Since(began).Seconds() {
 		t.Errorf("age of a good one: %v", got)
 	}
 }

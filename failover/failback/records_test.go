@@ -1,10 +1,8 @@
 package failback
 
 import (
-	"context"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,13 +29,8 @@ func TestRecords_ProveThatTheyReachedTheOffset(t *testing.T) {
 			fake := kafkatest.NewFake(t, kfake.NumBrokers(1))
 			topic := kafkatest.Topic(t, fake)
 			kafkatest.Produce(t, fake, topic, 0, kafkatest.Records(3, 1))
-			ctx := t.Context()
 			if c.open {
 				leaveOpen(t, fake, topic)
-				var cancel context.CancelFunc
-				ctx, cancel = context.WithCancel(ctx)
-				defer cancel()
-				defer time.AfterFunc(2*time.Second, cancel).Stop()
 			}
 			fake.EmptyFetches(t, topic, c.empties)
 			cl, err := kafka.Dial(config.Cluster{Name: "primary", Brokers: fake.Brokers()}, kafka.Options{})
@@ -50,7 +43,7 @@ func TestRecords_ProveThatTheyReachedTheOffset(t *testing.T) {
 				t.Fatal(err)
 			}
 			n, failure := 0, ""
-			for _, err := range records(ctx, cl, codecs, kafka.Part{Topic: topic}, 0, c.to, true) {
+			for _, err := range records(t.Context(), cl, codecs, kafka.Part{Topic: topic}, 0, c.to, true) {
 				if err != nil {
 					failure = err.Error()
 				} else {

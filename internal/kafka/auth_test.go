@@ -119,9 +119,6 @@ func write(t *testing.T, dir, name string, content []byte) string {
 // ping tries a new connection and one question over it.
 func ping(t *testing.T, cfg config.Cluster, opts Options) error {
 	t.Helper()
-	if opts.Timeout == 0 {
-		opts.Timeout = 3 * time.Second
-	}
 	_, err := dialConfig(t, cfg, opts).ID(testContext(t))
 	return err
 }
@@ -277,7 +274,7 @@ func TestAuth_SASLOverTLSReadsTheSecretForEachConnection(t *testing.T) {
 	c := dialConfig(t, config.Cluster{
 		Name: "both", Brokers: fake.ListenAddrs(), TLS: &config.TLS{CAFile: write(t, dir, "ca.pem", ca.pem())},
 		SASL: &config.SASL{Mechanism: "SCRAM-SHA-512", Username: "sue", Password: config.NewSecret("file:" + pass)},
-	}, Options{Dialer: cut.dial, Timeout: 2 * time.Second})
+	}, Options{Dialer: cut.dial, Timeout: 5 * time.Second})
 	ask := func() error { _, err := c.ID(testContext(t)); return err }
 	if ask() == nil {
 		t.Fatal("it was let in with the old password")

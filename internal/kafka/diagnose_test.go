@@ -91,7 +91,7 @@ func TestConnectError_NamesTheCauseAndTheKey(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c.cfg.Name = "dc"
-			cluster := dialConfig(t, c.cfg, Options{Timeout: 2 * time.Second})
+			cluster := dialConfig(t, c.cfg, Options{Timeout: 5 * time.Second})
 			_, metadata := cluster.ID(testContext(t))
 			_, coordinators := cluster.Coordinators(testContext(t), []string{"g"})
 			for _, err := range []error{metadata, coordinators["g"]} {

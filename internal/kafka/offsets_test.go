@@ -50,7 +50,7 @@ func TestListOffsets_AnswersPerPartition(t *testing.T) {
 	t.Parallel()
 	fake := newFake(t, kfake.NumBrokers(2), kfake.SeedTopics(2, "t"))
 	cut := newCutter()
-	c := dialFake(t, fake, Options{Dialer: cut.dial, Timeout: 2 * time.Second})
+	c := dialFake(t, fake, Options{Dialer: cut.dial, Timeout: 5 * time.Second})
 	good := withID(t, c, Part{Topic: "t"})
 	for i := range int32(2) {
 		if err := fake.MoveTopicPartition("t", i, i); err != nil {

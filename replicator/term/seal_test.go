@@ -3,6 +3,7 @@ package term
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -253,11 +254,20 @@ func TestSeal_FakeNothingToSeal(t *testing.T) {
 func TestSeal_FakeAnswerWithoutMarker(t *testing.T) {
 	t.Parallel()
 	c, dst, _, now, ts := fakeSeal(t, 1)
+	ctx, cancel := context.WithCancel(within(t))
+	defer cancel()
+	var written atomic.Bool
+	var reads atomic.Int32
 	c.ControlKey(int16(kmsg.WriteTxnMarkers), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		written.Store(true)
 		return markerAnswer(req, 0), nil, true
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
+	c.ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
+		if written.Load() && reads.Add(1) == 3 {
+			cancel()
+		}
+		return nil, nil, false
+	})
 	got, _ := NewSealer(dst, "dr", Options{}).Seal(ctx, now, ts)
 	if o := got[ts[0].Part]; o.Sealed() || !errors.Is(o.Err, ErrNoMarker) {
 		t.Errorf("outcome %+v", o)

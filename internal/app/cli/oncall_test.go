@@ -257,7 +257,7 @@ func TestOnCall_TargetDown(t *testing.T) {
 	i.awaitMetric(`lockstep_link_cluster_up{link="dr",side="target"} 0`)
 	// The printed tool sends ApiVersions. TestOnCall_SourceDown runs the tool itself.
 	check := func() error {
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), kafkatest.Deadline(5*time.Second))
 		defer cancel()
 		client, err := kgo.NewClient(kgo.SeedBrokers(i.printed("kafka-broker-api-versions.sh", status, plan)[1]))
 		if err != nil {

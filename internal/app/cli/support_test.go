@@ -120,7 +120,7 @@ func TestSupportBundle_HasProfilesWhenServiceAndClustersHang(t *testing.T) {
 	t.Parallel()
 	file := writeTemp(t, "lockstep.yaml", fmt.Sprintf("clusters: {a: {brokers: [%q]}, b: {brokers: [%q]}}\nlinks: [{name: dr, source: a, target: b, topics: {include: [x]}}]",
 		silentAddress(t), silentAddress(t)))
-	files := supportBundle(t, "-c", file, "--server", serveBackend(t, stuck{}), "--timeout", "3s")
+	files := supportBundle(t, "-c", file, "--server", serveBackend(t, stuck{}), "--timeout", "8s")
 	wantFiles(t, files, map[string]string{"profiles/goroutine.pprof": "runtime.gopark", "config.yaml": "name: dr"})
 	mustContain(t, files["index.json"], `"file": "status.json"`, "does not answer", `"file": "link-dr/lanes.json"`, `"platform": "`+runtime.GOOS)
 }
