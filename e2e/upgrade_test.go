@@ -44,7 +44,7 @@ func releasedProgram(t testing.TB) string {
 	t.Helper()
 	file, err := whole.released.get(func() (string, error) {
 		tree := whole.TempDir()
-		if err := releasetest.Export(context.Background(), "..", tree); err != nil {
+		if err := releasetest.Export(context.Background(), "..", releasetest.Commit, tree); err != nil {
 			return "", err
 		}
 		file := filepath.Join(tree, "lockstep")

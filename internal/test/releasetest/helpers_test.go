@@ -1,12 +1,18 @@
 package releasetest
 
 import (
+	"archive/zip"
+	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"lockstep/internal/test/kafkatest"
 )
 
 // root is the repository, seen from this package.
@@ -15,7 +21,7 @@ const root = "../../.."
 // released returns the path of a file that the released commit made.
 func released(name string) string { return filepath.Join("testdata", "released", name) }
 
-// storedBy returns the path of the archive with what a release stored.
+// storedBy returns the path of the zip file with what a release stored.
 func storedBy(commit string) string { return filepath.Join("testdata", "stored", commit[:7]+".zip") }
 
 // updating reports whether the files of the released commit are to be made again.
@@ -41,11 +47,11 @@ func writeFile(t *testing.T, name string, content []byte) {
 	check(t, os.WriteFile(name, content, 0o600))
 }
 
-// releasedTree exports the released commit and returns its directory.
-func releasedTree(t *testing.T) string {
+// treeOf exports a commit and returns its directory.
+func treeOf(t *testing.T, commit string) string {
 	t.Helper()
 	dir := t.TempDir()
-	check(t, Export(t.Context(), root, dir))
+	check(t, Export(t.Context(), root, commit, dir))
 	return dir
 }
 
@@ -76,4 +82,47 @@ func output(t *testing.T, dir, program string, args ...string) string {
 		t.Fatalf("%s: %v\n%s%s", cmd, err, out, &stderr)
 	}
 	return string(out)
+}
+
+func saveZip(t *testing.T, file, dir string) {
+	t.Helper()
+	var b bytes.Buffer
+	w := zip.NewWriter(&b)
+	check(t, w.AddFS(os.DirFS(dir)))
+	check(t, w.Close())
+	writeFile(t, file, b.Bytes())
+}
+
+// unzip returns a new directory with the content of a file.
+func unzip(t *testing.T, file string) string {
+	t.Helper()
+	stored, err := zip.OpenReader(file)
+	check(t, err)
+	defer stored.Close()
+	dir := t.TempDir()
+	check(t, os.CopyFS(dir, stored))
+	return dir
+}
+
+// allow gives the group's user access to a topic.
+func allow(t *testing.T, c *kafkatest.Fake, topic string, operations ...kadm.ACLOperation) {
+	t.Helper()
+	_, err := kadm.NewClient(c.Admin()).CreateACLs(t.Context(), kadm.NewACLs().Topics(topic).ResourcePatternType(kadm.ACLPatternLiteral).
+		Allow("User:"+group).AllowHosts("*").Operations(operations...))
+	check(t, err)
+}
+
+// allowed lists the topics and operations that the group's user has access to.
+func allowed(t *testing.T, c *kafkatest.Fake) (out []string) {
+	t.Helper()
+	results, err := kadm.NewClient(c.Admin()).DescribeACLs(t.Context(), kadm.NewACLs().Topics().ResourcePatternType(kadm.ACLPatternAny).
+		Allow("User:"+group).AllowHosts().Operations())
+	check(t, err)
+	for _, result := range results {
+		for _, a := range result.Described {
+			out = append(out, a.Name+" "+a.Operation.String())
+		}
+	}
+	slices.Sort(out)
+	return out
 }

@@ -1,7 +1,6 @@
 package releasetest
 
 import (
-	"archive/zip"
 	"bytes"
 	"encoding/json"
 	"fmt"
@@ -70,7 +69,7 @@ type recording struct {
 // record has the released binary store everything that it can store, and saves that.
 func record(t *testing.T) {
 	t.Helper()
-	r := &recording{t: t, program: binary(t, releasedTree(t)), dir: t.TempDir(), out: t.TempDir()}
+	r := &recording{t: t, program: binary(t, treeOf(t, Commit)), dir: t.TempDir(), out: t.TempDir()}
 	r.src, r.dst = kafkatest.FakePair(t)
 	r.fillSource()
 	r.configure()
@@ -105,12 +104,8 @@ func record(t *testing.T) {
 	saveJSON(t, filepath.Join(r.out, stateFile), readState(t, r.dst, link))
 	recordFeatures(t, r.program, r.out)
 	recordSplitRun(t, r.program, r.out)
-
-	var b bytes.Buffer
-	w := zip.NewWriter(&b)
-	check(t, w.AddFS(os.DirFS(r.out)))
-	check(t, w.Close())
-	writeFile(t, storedBy(Commit), b.Bytes())
+	recordRoundTrip(t, r.program, r.out)
+	saveZip(t, storedBy(Commit), r.out)
 }
 
 func (r *recording) fillSource() {
@@ -126,9 +121,7 @@ func (r *recording) fillSource() {
 	}
 	r.produce(audit, 0, kafkatest.NoTxn)
 	check(t, admin.CommitAllOffsets(ctx, group, offsets))
-	_, err := admin.CreateACLs(ctx, kadm.NewACLs().Topics(orders).ResourcePatternType(kadm.ACLPatternLiteral).
-		Allow("User:"+group).AllowHosts("*").Operations(kadm.OpRead, kadm.OpWrite))
-	check(t, err)
+	allow(t, r.src, orders, kadm.OpRead, kadm.OpWrite)
 	setQuota(t, r.src, group)
 }
 

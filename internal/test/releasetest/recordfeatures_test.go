@@ -51,7 +51,7 @@ func recordFeatures(t *testing.T, program, out string) {
 	r.startNode("n1", "--adopt")
 	r.await("copying", 3, "lanes", "list", "-o", "csv")
 	r.await("finished", 1, "lanes", "list", "-o", "csv")
-	r.rejectDeletionFromCompacted()
+	r.respondToProbe(kerr.PolicyViolation.Code)
 	r.lockstep("links", "refresh", staging, "--yes")
 	r.await("finished", 1, "lanes", "list", "-o", "csv")
 
@@ -154,8 +154,9 @@ func (r *recording) commit(group, topic string, at int64) {
 	check(r.t, kadm.NewClient(r.src.Admin()).CommitAllOffsets(r.t.Context(), group, offsets))
 }
 
-// rejectDeletionFromCompacted has the target respond to the probe of a refresh as Kafka does for a compacted topic. kfake accepts it.
-func (r *recording) rejectDeletionFromCompacted() {
+// respondToProbe has the target respond to the probe of a refresh as Kafka does. Unlike kfake, Kafka rejects it for a compacted
+// topic, and accepts it below the log start offset.
+func (r *recording) respondToProbe(code int16) {
 	r.dst.ControlKey(kmsg.DeleteRecords.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		r.dst.KeepControl()
 		topics := req.(*kmsg.DeleteRecordsRequest).Topics
@@ -163,7 +164,7 @@ func (r *recording) rejectDeletionFromCompacted() {
 			return nil, nil, false
 		}
 		resp := req.ResponseKind().(*kmsg.DeleteRecordsResponse)
-		resp.Topics = []kmsg.DeleteRecordsResponseTopic{{Topic: users, Partitions: []kmsg.DeleteRecordsResponseTopicPartition{{ErrorCode: kerr.PolicyViolation.Code}}}}
+		resp.Topics = []kmsg.DeleteRecordsResponseTopic{{Topic: users, Partitions: []kmsg.DeleteRecordsResponseTopicPartition{{ErrorCode: code}}}}
 		return resp, nil, true
 	})
 }

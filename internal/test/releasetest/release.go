@@ -3,7 +3,7 @@
 //
 // The tests compare with files in testdata/released and testdata/stored, so they need no git history. Those files are made by a
 // released commit's own code, never by this tree's. What older releases stored stays in testdata/stored. To make
-// those of the newest release again, or after changing [Commit], run in a full clone:
+// those of the newest release again, and any missing file of archives, run in a full clone:
 //
 //	UPDATE_RELEASED=1 go test -count=1 ./internal/test/releasetest
 package releasetest
@@ -16,14 +16,14 @@ import (
 	"path/filepath"
 )
 
-// Commit is the newest release.
-const Commit = "d96a53bbd16f40487f7eeabf33c4f3f8e2d3cb2f"
+// Commit is the newest release. The Makefile reads the next line for make previous.
+const Commit = "669974dfa0f56c47210cbcb5a652954aec467644"
 
-// Export writes the files of [Commit] from the git repository at root into dir, which must exist.
-func Export(ctx context.Context, root, dir string) error {
+// Export writes the files of a commit from the git repository at root into dir, which must exist.
+func Export(ctx context.Context, root, commit, dir string) error {
 	archive := filepath.Join(dir, "released.tar")
-	if err := run(ctx, root, "git", "archive", "--output", archive, Commit); err != nil {
-		return fmt.Errorf("export the released commit (in a shallow clone, run git fetch --unshallow first): %w", err)
+	if err := run(ctx, root, "git", "archive", "--output", archive, commit); err != nil {
+		return fmt.Errorf("export commit %s (in a shallow clone, run git fetch --unshallow first): %w", commit, err)
 	}
 	if err := run(ctx, dir, "tar", "-xf", archive); err != nil {
 		return err

@@ -2,6 +2,7 @@ package releasetest
 
 import (
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"maps"
 	"path/filepath"
@@ -21,6 +22,7 @@ import (
 	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/offsetsync"
+	"lockstep/replicator"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/claims"
 	"lockstep/topicsync/configs"
@@ -42,7 +44,8 @@ func testStateTopic(t *testing.T, dir string) {
 	view := offsetsync.NewView(log)
 	bases, history := checkpoint.NewBases(view, log), checkpoint.NewHistory(view, log)
 	topics, acls, quotas := configs.NewJournal(view, log), acl.NewJournal(view, log), quota.NewJournal(view, log)
-	runs, seen, drills := failover.NewJournal(view, log), failover.NewSightings(view, log), drill.NewReports(view, log)
+	runs, drills := failover.NewJournal(view, log), drill.NewReports(view, log)
+	failover.NewSightings(view, log)
 	claims.NewJournal(view, log)
 	failover.NewInventoryLog(view, log)
 	verify.NewResults(view, log)
@@ -52,11 +55,11 @@ func testStateTopic(t *testing.T, dir string) {
 
 	copies := loadJSON[copied](t, filepath.Join(dir, copiesFile))
 	checkLanes(t, view, copies)
+	checkEnds(t, view, records)
 	for _, c := range copies {
 		if c.Topic == orders && c.Src == committed {
 			base := bases.All()[group][checkpoint.Key{Topic: orders, Partition: c.Partition}]
 			equal(t, "the group's offsets", []int64{base.Source, base.Next}, []int64{c.Src, c.Dst})
-			equal(t, "last known source end offset", seen.All(link)[model.Lane{Link: link, Topic: orders, Partition: c.Partition}].End, 23)
 		}
 	}
 	equal(t, "groups", slices.Collect(maps.Keys(bases.All())), []string{group})
@@ -119,11 +122,6 @@ func checkLanes(t *testing.T, view *offsetsync.View, copies []copied) {
 			t.Errorf("%+v is translated to %+v", c, got)
 		}
 	}
-	for _, l := range view.Lanes() {
-		if state, _ := view.Lane(l); state.Fault != nil || len(view.Seals(l)) == 0 {
-			t.Errorf("lane %s has the error %v and the seals %v, want a seal only", l, state.Fault, view.Seals(l))
-		}
-	}
 	if gaps := view.Gaps(); len(gaps) != 1 || gaps[0].Lane.Topic != audit || gaps[0].From != 5 || gaps[0].To != 8 {
 		t.Errorf("the gaps are %+v, want offsets 5 to 7 of %s", gaps, audit)
 	}
@@ -133,6 +131,32 @@ func checkLanes(t *testing.T, view *offsetsync.View, copies []copied) {
 	_, claimed := view.Claim()
 	if !claimed || len(view.Stops()) != 1 || len(view.Terms()) < 2 {
 		t.Errorf("claimed: %t, stops %+v, terms %+v; want a claim, the failover's stop, and its term after the nodes'", claimed, view.Stops(), view.Terms())
+	}
+}
+
+// checkEnds expects each lane to be ended by the failover. Since Release 4, one that had stopped cleanly gets no seal for that.
+func checkEnds(t *testing.T, view *offsetsync.View, records []stateRecord) {
+	t.Helper()
+	for _, l := range view.Lanes() {
+		state, _ := view.Lane(l)
+		sealed := slices.ContainsFunc(records, func(r stateRecord) bool {
+			return strings.HasPrefix(r.Key, fmt.Sprintf("seal/%s/%d/", l.Topic, l.Partition))
+		})
+		if state.Fault != nil || sealed != (len(view.Seals(l)) > 0) || !replicator.Ended(state) {
+			t.Errorf("lane %s has the error %v, the seals %v and the opening %+v; a seal is stored: %t", l, state.Fault, view.Seals(l), state.Opening, sealed)
+		}
+	}
+}
+
+// A node that hands over its lanes removes its record. Without the tombstones, the state is that after the loss of all nodes.
+func testSightings(t *testing.T, dir string) {
+	view, log := restoredView(t, link, slices.DeleteFunc(loadJSON[stateRecord](t, filepath.Join(dir, stateFile)), func(r stateRecord) bool {
+		return r.Value == nil && strings.HasPrefix(r.Key, "seen/")
+	}))
+	seen := failover.NewSightings(view, log)
+	follow(t, view)
+	for p := range int32(2) {
+		equal(t, "last known source end offset", seen.All(link)[model.Lane{Link: link, Topic: orders, Partition: p}].End, 23)
 	}
 }
 

@@ -1,7 +1,6 @@
 package releasetest
 
 import (
-	"archive/zip"
 	"bytes"
 	"compress/gzip"
 	"context"
@@ -9,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -39,6 +37,7 @@ func TestStored_OpensWhatTheReleaseWrote(t *testing.T) {
 	}{
 		{"6d1c006", checks{
 			"state topic":    testStateTopic,
+			"sightings":      testSightings,
 			"data directory": testDataDirectories,
 			"cluster backup": testClusterBackup,
 			"snapshot":       testSnapshot,
@@ -52,18 +51,24 @@ func TestStored_OpensWhatTheReleaseWrote(t *testing.T) {
 			"source lists":  testSourceLists,
 			"staging slice": testStagingSlice,
 		}},
-		{Commit[:7], checks{"split run": testSplitRun}},
+		{"d96a53b", checks{"split run": testSplitRun}},
+		{Commit[:7], checks{
+			"sinks":               testSinks,
+			"leader epochs":       testLeaderEpochs,
+			"retired lane":        testRetiredLane,
+			"adopted holes":       testAdoptedHoles,
+			"foreign records":     testForeignRecords,
+			"repartitioning":      testRepartitioning,
+			"handed-over configs": testHandedOverConfigs,
+			"handed-over ACLs":    testHandedOverACLs,
+			"failback":            testFailback,
+		}},
 	} {
 		maps.Copy(all, release.added)
 		for name, test := range all {
 			t.Run(release.commit+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				stored, err := zip.OpenReader(storedBy(release.commit))
-				check(t, err)
-				defer stored.Close()
-				dir := t.TempDir()
-				check(t, os.CopyFS(dir, stored))
-				test(t, dir)
+				test(t, unzip(t, storedBy(release.commit)))
 			})
 		}
 	}

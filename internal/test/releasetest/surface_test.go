@@ -96,7 +96,11 @@ func (s surface) breaks(next surface) (found []string) {
 func TestSurface_KeepsWhatWasReleased(t *testing.T) {
 	t.Parallel()
 	if updating() {
-		surfaceOf(t, releasedTree(t)).save(t, released(""))
+		next := surfaceOf(t, treeOf(t, Commit))
+		if lost := savedSurface(t, released("")).breaks(next); len(lost) > 0 {
+			t.Fatalf("the new release is incompatible with the one before:\n%s", strings.Join(lost, "\n"))
+		}
+		next.save(t, released(""))
 	}
 	was := savedSurface(t, released(""))
 	for _, kind := range []string{"command", "flag", "key", "route", "json", "metric", "state"} {
