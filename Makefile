@@ -1,4 +1,4 @@
-# Targets: build install uninstall dist test e2e soak model lint fmt bench demo fuzz cover clean.
+# Targets: build previous install uninstall dist test e2e soak model lint fmt bench demo fuzz cover clean.
 # `make test` is what to run before a change is proposed.
 
 SHELL := /usr/bin/env bash
@@ -6,7 +6,7 @@ SHELL := /usr/bin/env bash
 .DEFAULT_GOAL := build
 
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
-LDFLAGS := -s -w -X main.version=$(VERSION)
+LDFLAGS = -s -w -X main.version=$(VERSION)
 # Object stores bring gRPC along, whose debugging pages make the linker keep every method of every type: 10 MB of them.
 TAGS := grpcnotrace
 
@@ -34,11 +34,20 @@ PREPARE := . .ci/skips.sh; prepare
 
 GOFILES = $(shell find . -name .cache -prune -o -name '*.go' -print)
 
-.PHONY: build install uninstall dist test test-lint lint-or-skip test-race test-plain e2e soak model check fmt fmt-check vet lint bench demo fuzz cover clean
+.PHONY: build previous install uninstall dist test test-lint lint-or-skip test-race test-plain e2e soak model check fmt fmt-check vet lint bench demo fuzz cover clean
 
 build bin/lockstep: go.mod go.sum $(GOFILES)
 	@command -v go >/dev/null || { echo "Go is not in PATH. Install Go 1.26 or newer. With sudo, run make build first."; exit 1; }
 	go build -tags $(TAGS) -ldflags '$(LDFLAGS)' -o bin/lockstep ./cmd/lockstep
+
+# The newest release, for trying a setup with both versions. Its commit is named where the compatibility tests read it.
+PREVIOUS = $(shell sed -n 's/^const Commit = "\(.*\)"$$/\1/p' internal/test/releasetest/release.go)
+previous: override VERSION = $(shell printf %.8s $(PREVIOUS))
+previous:
+	@git cat-file -e '$(PREVIOUS)^{commit}' 2>/dev/null || \
+		{ echo "The released commit $(VERSION) is not in this directory's git history. In a shallow clone, run: git fetch --unshallow" >&2; exit 1; }
+	tree=$$(mktemp -d); trap 'rm -rf "$$tree"' EXIT; git archive $(PREVIOUS) | tar -x -C "$$tree"; \
+		go build -C "$$tree" -buildvcs=false -tags $(TAGS) -ldflags '$(LDFLAGS)' -o '$(CURDIR)/bin/lockstep-previous' ./cmd/lockstep
 
 # Root and package builds install to /usr/local, other users to ~/.local.
 PREFIX ?= $(if $(or $(DESTDIR),$(filter 0,$(shell id -u))),/usr/local,$(HOME)/.local)
