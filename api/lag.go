@@ -17,6 +17,7 @@ type Lag struct {
 	State     string   `json:"state"`
 	Records   *int64   `json:"records"`
 	Seconds   *float64 `json:"seconds"`
+	AtLeast   bool     `json:"at_least,omitempty"` // the wait may be longer than Seconds
 }
 
 // GroupLag is how far a group, or one position of it, is behind on the source: source offsets that can be read and that it

@@ -23,7 +23,7 @@ func NewLane(s model.LaneStatus) Lane {
 	}
 	if s.LagKnown() {
 		l.LagRecords = Known(s.LagRecords())
-		l.LagSeconds = Seconds(s.LagSeconds)
+		l.LagSeconds, l.LagAtLeast = Seconds(s.LagSeconds), s.LagAtLeast
 	}
 	return l
 }
@@ -49,7 +49,7 @@ func (l Lane) Shown() string {
 func LagOf(lanes []Lane) []Lag {
 	out := make([]Lag, 0, len(lanes))
 	for _, l := range lanes {
-		lag := Lag{Link: l.Link, Topic: l.Topic, Partition: l.Partition, State: l.Shown(), Records: l.LagRecords, Seconds: l.LagSeconds}
+		lag := Lag{Link: l.Link, Topic: l.Topic, Partition: l.Partition, State: l.Shown(), Records: l.LagRecords, Seconds: l.LagSeconds, AtLeast: l.LagAtLeast}
 		if l.State == string(model.StatePaused) && l.Reason == string(model.ReasonFailedOver) {
 			lag.State = TopicFailedOver
 		}
@@ -123,7 +123,7 @@ func (r *RPO) add(l Lane) {
 	}
 	*r.Records += *l.LagRecords
 	if l.LagSeconds != nil {
-		*r.Seconds = max(*r.Seconds, *l.LagSeconds)
+		*r.Seconds, r.AtLeast = max(*r.Seconds, *l.LagSeconds), r.AtLeast || l.LagAtLeast
 	}
 }
 

@@ -38,7 +38,8 @@ type TopicReplication struct {
 	Lanes         Counts   `json:"lanes"`
 	LagRecords    *int64   `json:"lag_records"`
 	LagSeconds    *float64 `json:"lag_seconds"`
-	CopiedRecords int64    `json:"copied_records"` // by the present processes
+	LagAtLeast    bool     `json:"lag_at_least,omitempty"` // the wait may be longer than LagSeconds
+	CopiedRecords int64    `json:"copied_records"`         // by the present processes
 	CopiedBytes   int64    `json:"copied_bytes"`
 }
 

@@ -211,6 +211,7 @@ func SafetyUnknown() Safety {
 type RPO struct {
 	Records      *int64   `json:"records"`
 	Seconds      *float64 `json:"seconds"`
+	AtLeast      bool     `json:"at_least,omitempty"` // the wait may be longer than Seconds
 	UnknownLanes int      `json:"unknown_lanes,omitempty"`
 }
 
@@ -249,7 +250,8 @@ type Lane struct {
 	TargetEndOffset    *int64    `json:"target_end_offset"`
 	LagRecords         *int64    `json:"lag_records"`
 	LagSeconds         *float64  `json:"lag_seconds"`
-	CopiedRecords      int64     `json:"copied_records"` // by the present process
+	LagAtLeast         bool      `json:"lag_at_least,omitempty"` // the wait may be longer than LagSeconds
+	CopiedRecords      int64     `json:"copied_records"`         // by the present process
 	CopiedBytes        int64     `json:"copied_bytes"`
 	// Bottleneck is what limits a lane that is copying and behind; absent for any other lane.
 	Bottleneck *Bottleneck `json:"bottleneck,omitempty"`

@@ -487,3 +487,22 @@ func TestSummary_LagIsNotKnownWhereAPartIsNot(t *testing.T) {
 		t.Errorf("its positions were not read: %+v", s)
 	}
 }
+
+// boundedAges knows the age of topic a's records, and a lower bound of the others'.
+type boundedAges struct{}
+
+func (boundedAges) Age(k Key, _ int64) (time.Duration, bool) {
+	if k.Topic == "a" {
+		return time.Minute, false
+	}
+	return time.Second, true
+}
+
+func TestSummary_LagIsALowerBoundWhereAPartIs(t *testing.T) {
+	t.Parallel()
+	a, b := Key{Topic: "a"}, Key{Topic: "b"}
+	p := Pass{Lanes: map[Key]Lane{a: {Readable: 100}, b: {Readable: 100}}, Rows: []Row{{Group: "g", Key: a, Source: 70}, {Group: "g", Key: b, Source: 70}}}
+	if s, _ := p.Summary("g", boundedAges{}); s.LagSeconds != 60 || !s.LagAtLeast {
+		t.Errorf("%v seconds, at least: %t", s.LagSeconds, s.LagAtLeast)
+	}
+}

@@ -65,9 +65,7 @@ func (p Pass) summarize(rows []Row, ages Ages) Summary {
 		records, seconds, atLeast := p.Lag(rows[i], ages)
 		known = known && records >= 0
 		s.LagRecords = max(0, s.LagRecords) + records
-		if seconds > s.LagSeconds || seconds == s.LagSeconds && atLeast {
-			s.LagSeconds, s.LagAtLeast = seconds, atLeast
-		}
+		s.LagSeconds, s.LagAtLeast = max(s.LagSeconds, seconds), s.LagAtLeast || atLeast
 	}
 	if !known {
 		s.LagRecords, s.LagSeconds, s.LagAtLeast = -1, -1, false

@@ -89,7 +89,10 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 		s.Told = now
 	}
 	if s.AfterStop = l.afterStopLocked(); l.opening.n > 0 && (s.AfterStop == 0 || s.LagRecords() > 0) {
-		s.LagSeconds = l.waitedLocked(now).Seconds()
+		waited, atLeast := l.source.points.age(l.landing.cursor.Src, now)
+		s.LagSeconds, s.LagAtLeast = waited.Seconds(), atLeast
+	} else {
+		s.LagAtLeast = s.LagRecords() > 0
 	}
 	if s.State == model.StateCopying && s.LagRecords() > 0 {
 		if detail := l.throttledLocked(now); detail != "" {

@@ -164,6 +164,8 @@ type LaneStatus struct {
 	Records, Bytes              int64 // copied by this process
 	// LagSeconds is how long the oldest record that is not copied yet has waited, as far as (offset, time) points tell.
 	LagSeconds float64
+	// LagAtLeast says that the record was readable before this process looked, so it may have waited longer.
+	LagAtLeast bool `json:",omitempty"`
 	// Bottleneck is what limits a lane that is copying and behind; the zero value for any other lane.
 	Bottleneck Bottleneck
 	// Transactional is set once the lane has fetched a batch of transactional records from the source in this process.

@@ -64,7 +64,7 @@ records (10000) or a duration with a unit (30s, 5m).`,
 			if err != nil {
 				return err
 			}
-			err = a.Print(out, lagTable(w, out))
+			err = a.Print(out, lagTable(w, out, a.Output == "csv"))
 			if a.Output == "table" && slices.ContainsFunc(out.Lag, func(l api.Lag) bool { return l.State == api.TopicFailedOver }) {
 				ui.Printf(a.Stderr, "failed_over lanes have no standby; lockstep status shows what to do\n")
 			}
@@ -162,7 +162,7 @@ func valueOr[N int64 | float64](p *N, unknown N) N {
 	return *p
 }
 
-func lagTable(w lagWanted, out api.LagAnswer) *ui.Table {
+func lagTable(w lagWanted, out api.LagAnswer, csv bool) *ui.Table {
 	switch {
 	case w.group != "":
 		t := &ui.Table{Head: []string{"LINK", "GROUP", "TOPIC", "PARTITION", "STATE", "RECORDS", "SECONDS"}, Labels: lagLabels}
@@ -179,7 +179,7 @@ func lagTable(w lagWanted, out api.LagAnswer) *ui.Table {
 	}
 	t := &ui.Table{Head: []string{"LINK", "TOPIC", "PARTITION", "STATE", "RECORDS", "SECONDS"}, Labels: lagLabels}
 	for _, l := range out.Lag {
-		t.Add(l.Link, l.Topic, strconv.Itoa(int(l.Partition)), l.State, ui.Offset(l.Records), ui.Seconds(l.Seconds))
+		t.Add(l.Link, l.Topic, strconv.Itoa(int(l.Partition)), l.State, ui.Offset(l.Records), ui.LagTime(l.Seconds, l.AtLeast && !csv)) // scripts parse it
 	}
 	return t
 }

@@ -130,7 +130,7 @@ func laneTable(l api.LaneDetail) *ui.Table {
 	t.Add("source log start offset", ui.Offset(l.SourceStartOffset))
 	t.Add("source last stable offset", ui.Offset(l.SourceStableOffset))
 	t.Add("source high watermark", ui.Offset(l.SourceEndOffset))
-	t.Add("behind", ui.BehindText(l.LagRecords, l.LagSeconds, false))
+	t.Add("behind", ui.BehindText(l.LagRecords, l.LagSeconds, l.LagAtLeast))
 	if b := l.Bottleneck; b != nil {
 		t.Add("bottleneck", b.Limit+": "+b.Detail)
 		if b.Remedy != "" {

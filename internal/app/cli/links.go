@@ -104,7 +104,7 @@ func linkTable(l api.Link) *ui.Table {
 	if l.Seal != "unknown" { // a healthy link may never need a seal
 		t.Add("seal", l.Seal)
 	}
-	t.Add("behind", ui.BehindText(l.RPO.Records, l.RPO.Seconds, false))
+	t.Add("behind", ui.BehindText(l.RPO.Records, l.RPO.Seconds, l.RPO.AtLeast))
 	if l.RPO.UnknownLanes > 0 {
 		t.Add("", "without "+phrase.GroupedCount(l.RPO.UnknownLanes, "lane")+" whose lag is not known")
 	}

@@ -150,6 +150,8 @@ func writeLinks(w io.Writer, links []api.Link) error {
 			}
 		case l.RPO.UnknownLanes > 0:
 			records, lag = atLeast(records), atLeast(lag)
+		case l.RPO.AtLeast:
+			lag = atLeast(lag)
 		}
 		t.Add(l.Name, l.Source, l.Target, state, records, lag, lanes, groups)
 	}

@@ -14,7 +14,7 @@ interface Column<Row> { title: string; cell(row: Row): Child; numeric?: boolean 
 
 interface Caller { name: string; role: Role; tokens: boolean }
 interface Counts { total: number; by_state: Record<string, number> }
-interface Loss { records: number | null; seconds: number | null; unknown_lanes?: number }
+interface Loss { records: number | null; seconds: number | null; at_least?: boolean; unknown_lanes?: number }
 interface Advice { detail?: string; remedy?: string }
 
 interface Overview { at: string; links: Link[]; archives?: Archive[]; config?: Config; cluster?: Cluster }
@@ -55,12 +55,12 @@ interface Lane extends Advice {
   link: string; topic: string; partition: number; target_topic: string; state: string; reason: string; since: string; node?: string;
   source_offset: number; target_offset: number; source_start_offset: number | null; source_stable_offset: number | null;
   source_end_offset: number | null; target_end_offset: number | null; lag_records: number | null; lag_seconds: number | null;
-  copied_records: number; copied_bytes: number; term: number; bottleneck?: Advice & { limit: string }; actions?: Action[];
+  lag_at_least?: boolean; copied_records: number; copied_bytes: number; term: number; bottleneck?: Advice & { limit: string }; actions?: Action[];
 }
 interface Gap { link: string; topic: string; partition: number; from: number; to: number; offsets: number; reason: string; at: string; remedy?: string }
 interface Topic extends Advice {
   topic: string; target_topic: string; state: string; partitions: number; target_partitions: number; differs: Counts;
-  replication?: { state: string; lanes: Counts; lag_records: number | null; lag_seconds: number | null; copied_records: number };
+  replication?: { state: string; lanes: Counts; lag_records: number | null; lag_seconds: number | null; lag_at_least?: boolean; copied_records: number };
 }
 interface Difference {
   kind: string; topic: string; name: string; source: string | null; target: string | null; state: string; why: string; remedy: string;

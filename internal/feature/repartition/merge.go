@@ -126,7 +126,7 @@ func (t *topic) advance(r *reader) bool {
 		r.fault.set(err)
 		return false
 	case !ok:
-		r.sent.Next, r.behindSince = r.to, time.Time{}
+		r.sent.Next, r.behindSince, r.caughtUp = r.to, time.Time{}, r.caughtUp || r.to >= r.readable
 	case next.Timestamp >= t.stopAt && t.stopAt < math.MaxInt64:
 		r.sent = cursor{Next: next.Offset, Reached: t.stopAt}
 	default:

@@ -151,6 +151,7 @@ func (t *topic) status(n int32) model.LaneStatus {
 		s.State, s.AfterStop = model.StateFinished, max(0, p.readable-p.Next)
 		s.Detail = fmt.Sprintf("reached stop_at, %s, at source offset %d", when.Text(time.UnixMilli(p.Reached)), p.Next)
 	}
+	s.LagAtLeast = !p.caughtUp && s.LagRecords() > 0
 	if t.fault.err != nil {
 		t.fault.showIn(&s)
 	} else if p.fault.err != nil {

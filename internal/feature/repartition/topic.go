@@ -60,6 +60,7 @@ type partition struct {
 	listedAt             time.Time
 	listErr              error
 	behindSince          time.Time // when the records at the cursor were first seen; zero without any
+	caughtUp             bool      // at some time in this process; until then the records may be older than behindSince
 	fault                fault
 	records, bytes       int64
 	counts               model.RuleStatus
@@ -341,7 +342,7 @@ func (t *topic) isBehind(n int32, p *partition) bool {
 	}
 	if p.Next >= p.readable {
 		p.fault.set(nil)
-		p.behindSince = time.Time{}
+		p.behindSince, p.caughtUp = time.Time{}, true
 		return false
 	}
 	if p.behindSince.IsZero() {

@@ -46,6 +46,11 @@ export function seconds(s) {
   return `${Math.round(s / 86400)} days`;
 }
 
+/** @param {{ lag_seconds: number | null, lag_at_least?: boolean }} of */
+export function lagTime(of) {
+  return (of.lag_at_least ? 'at least ' : '') + seconds(of.lag_seconds);
+}
+
 /** Times are in UTC, like those in the service's messages. @param {string | undefined} at */
 export function time(at) {
   if (!at || at.startsWith('0001')) return UNKNOWN;

@@ -2,7 +2,7 @@
 
 import { linkPath } from '../api.js';
 import { h, patch } from '../dom.js';
-import { count, number, offset, seconds } from '../format.js';
+import { count, lagTime, number, offset, seconds } from '../format.js';
 import { pagedList, stateOptions } from '../list.js';
 import { live } from '../live.js';
 import { orderButton } from '../orders.js';
@@ -10,9 +10,6 @@ import { advice, badge, facts, href, laneLink, name, notice, select, table, tone
 
 /** The states that an accept clears. */
 const ACCEPTABLE = ['suspect_source', 'moved_on_target', 'exists_on_target'];
-
-/** @param {Group} group */
-const lagTime = (group) => (group.lag_at_least ? 'at least ' : '') + seconds(group.lag_seconds);
 
 /** @param {string} link @param {Group[]} groups */
 export const groupTable = (link, groups) => table('Groups', groups, (g) => g.group, [

@@ -2,7 +2,7 @@
 
 import { get, linkPath } from '../api.js';
 import { h, patch } from '../dom.js';
-import { bytes, count, number, offset, seconds, time } from '../format.js';
+import { bytes, count, lagTime, number, offset, time } from '../format.js';
 import { pagedList, stateOptions, watch } from '../list.js';
 import { live } from '../live.js';
 import { orderButton } from '../orders.js';
@@ -24,7 +24,7 @@ export const laneTable = (label, lanes, refresh) => table(label, lanes, (l) => `
   { title: 'State', cell: (l) => [state(l), refresh && l.state === 'stopped' && [advice({ detail: l.detail }), buttons(l, refresh)]] },
   lanes.some((l) => l.node) && { title: 'Node', cell: (l) => name(l.node ?? '') },
   { title: 'Lag (records)', numeric: true, cell: (l) => number(l.lag_records) },
-  { title: 'Lag (time)', numeric: true, cell: (l) => seconds(l.lag_seconds) },
+  { title: 'Lag (time)', numeric: true, cell: lagTime },
   { title: 'Source offset', numeric: true, cell: (l) => offset(l.source_offset) },
   { title: 'Target offset', numeric: true, cell: (l) => offset(l.target_offset) },
 ]);
@@ -59,7 +59,7 @@ export function showLane(page) {
       buttons(lane, refresh),
       lane.bottleneck && notice('plain', h('strong', {}, `Limited by ${lane.bottleneck.limit}`), advice(lane.bottleneck)),
       facts([
-        ['Lag', lane.lag_records == null ? 'unknown' : `${count(lane.lag_records, 'record')}, ${seconds(lane.lag_seconds)}`],
+        ['Lag', lane.lag_records == null ? 'unknown' : `${count(lane.lag_records, 'record')}, ${lagTime(lane)}`],
         ['In this state since', time(lane.since)],
         ['Copied by this process', `${count(lane.copied_records, 'record')}, ${bytes(lane.copied_bytes)}`],
         ['Node', lane.node && name(lane.node)],

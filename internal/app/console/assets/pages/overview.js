@@ -105,7 +105,7 @@ function verdictOf(link) {
 
 /** Returns what a failover would lose, and a sentence about it. @param {Link} link @returns {[string, string]} */
 function lossOf(link) {
-  const { records, seconds: lag, unknown_lanes: unknownLanes } = link.rpo;
+  const { records, seconds: lag, at_least: atLeast, unknown_lanes: unknownLanes } = link.rpo;
   if (live.stale() || live.partial()) return ['Unknown', 'There are no current figures for all lanes.'];
   const down = link.safe_to_fail_over.source_down;
   if (down?.records === 0) return ['No known loss', `Everything up to ${time(down.last_seen)} was copied. Whether the source accepted later writes is unknown.`];
@@ -120,7 +120,7 @@ function lossOf(link) {
       `With ${count(retrying, 'lane')} retrying, this is as of the last contact. Whether the source accepted later writes is unknown.`];
   }
   if (records === 0) return ['0 records', copying === link.lanes.total ? 'Every lane has caught up: 0 s of lag.' : 'No records are waiting, but not every lane is copying.'];
-  return [count(records, 'record'), `The oldest has waited ${seconds(lag)} to be copied.`];
+  return [count(records, 'record'), `The oldest has waited ${atLeast ? 'at least ' : ''}${seconds(lag)} to be copied.`];
 }
 
 /** With several cards, their answers come first, so that none is below the fold. @param {Link[]} links @param {Archive[]} archives */

@@ -3,7 +3,7 @@
 import { get, linkPath } from '../api.js';
 import { causeCards } from '../causes.js';
 import { h, patch } from '../dom.js';
-import { byState, count, number, seconds } from '../format.js';
+import { byState, count, lagTime, number } from '../format.js';
 import { pagedList, stateOptions, watch } from '../list.js';
 import { live } from '../live.js';
 import { pauseButton, pauseOf } from '../orders.js';
@@ -52,7 +52,7 @@ export function showTopics(page) {
       topics.some((t) => t.target_topic !== t.topic) && { title: 'Target topic', cell: (t) => name(t.target_topic) },
       { title: 'Differences', cell: (t) => differences(page.link, t) },
       { title: 'Lag (records)', numeric: true, cell: (t) => (t.replication ? number(t.replication.lag_records) : '–') },
-      { title: 'Lag (time)', numeric: true, cell: (t) => (t.replication ? seconds(t.replication.lag_seconds) : '–') },
+      { title: 'Lag (time)', numeric: true, cell: (t) => (t.replication ? lagTime(t.replication) : '–') },
       { title: 'Records/s', numeric: true, cell: throughput },
       { title: 'Source partitions', numeric: true, cell: (t) => number(t.partitions) },
       { title: 'Target partitions', numeric: true, cell: (t) => (t.target_partitions ? number(t.target_partitions) : '–') },
@@ -103,7 +103,7 @@ function summary(linkName, t, rate, refresh) {
     causeCards(linkName, causes, refresh),
     advice(t),
     facts([
-      ['Lag', r && (r.lag_records == null ? 'unknown' : `${count(r.lag_records, 'record')}, ${seconds(r.lag_seconds)}`)],
+      ['Lag', r && (r.lag_records == null ? 'unknown' : `${count(r.lag_records, 'record')}, ${lagTime(r)}`)],
       ['Throughput', r && `${rate} records/s`],
       ['Lanes', r && byState(r.lanes)],
       ['Target topic', t.target_topic && name(t.target_topic)],
