@@ -279,7 +279,7 @@ func (s *Standby) gather(parts map[model.Lane]kafka.Part, meta kafka.Meta) []Lan
 		l.State, l.Found = s.View.Lane(id)
 		l.Expires = s.Expires != nil && s.Expires(id.Topic)
 		if x, ok := seen[id]; ok {
-			l.Seen, l.Readable, l.AsOf, l.Lag = x, x.End, x.At, x.Lag
+			l.Seen, l.Readable, l.AsOf, l.Lag = x, x.End, x.At, x.lagAt(x.At)
 		}
 		if l.Found && l.State.Opening.Identity.Dst.Differs(part.ID) {
 			l.stopAs(model.ReasonTargetLost)
@@ -377,23 +377,23 @@ func (s *Standby) sourceEnds(ctx context.Context, p *Picture, ends map[kafka.Par
 		if l.Lag = 0; l.Missing() <= 0 {
 			continue
 		}
-		sinceSeen := max(0, p.At.Sub(l.Seen.At).Seconds())
-		if l.Seen.End > l.State.Cursor.Src { // a node has seen the record, so this is the lag that it reports
-			l.Lag = l.Seen.Lag + sinceSeen
-			continue
-		}
-		g.Go(func() error { // the record was written after the last sighting, whatever its timestamp says
-			l.Lag = -1
-			for h, err := range replicator.Headers(ctx, s.Src, part, l.State.Cursor.Src, end.Offset) {
-				if err == nil && h.MaxTimestamp > 0 {
-					l.Lag = min(sinceSeen, max(0, p.At.Sub(time.UnixMilli(h.BaseTimestamp)).Seconds()))
-				}
-				break
-			}
+		g.Go(func() error {
+			l.Lag = l.Seen.waited(l.State.Cursor.Src, p.At, func() time.Time { return s.timestampAt(ctx, part, l.State.Cursor.Src, end.Offset) })
 			return nil
 		})
 	}
 	_ = g.Wait() // no call fails
+}
+
+// timestampAt returns the first timestamp of the source's batch at offset from, the zero time if there is none.
+func (s *Standby) timestampAt(ctx context.Context, part kafka.Part, from, end int64) time.Time {
+	for h, err := range replicator.Headers(ctx, s.Src, part, from, end) {
+		if err == nil && h.MaxTimestamp > 0 {
+			return time.UnixMilli(h.BaseTimestamp)
+		}
+		break
+	}
+	return time.Time{}
 }
 
 // promotion makes what belongs to topics ready for work, or says what that would be.

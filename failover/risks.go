@@ -32,7 +32,7 @@ func sumRisks(p Picture, more func(*Lane) int64) []model.TopicRisk {
 			records += n + more(&l)
 			bytes = records * size
 			if n > 0 {
-				lag, late = max(lag, l.Lag), late && l.Lag >= 0
+				lag, late = max(lag, l.leastLag()), late && l.Lag >= 0
 			}
 			if l.deleted() {
 				l.AsOf = p.At // nothing can have been written since
@@ -48,6 +48,8 @@ func sumRisks(p Picture, more func(*Lane) int64) []model.TopicRisk {
 			}
 			if late {
 				r.Seconds = &lag
+			} else if lag > 0 {
+				r.SecondsAtLeast = &lag
 			}
 		}
 		out = append(out, r)

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"slices"
 
 	"lockstep/checkpoint"
@@ -43,10 +44,8 @@ func (s *Standby) FromNode(k Known) Picture {
 		old := seen[st.Lane]
 		l := Lane{Lane: st.Lane, Part: kafka.Part{Topic: st.DstTopic, Partition: st.Partition}, Led: true, Seen: sightingOf(&st, old, k.Source == nil, p.At),
 			TargetStart: k.TargetStarts[st.Lane], Expires: s.Expires != nil && s.Expires(st.Topic)}
-		l.Readable, l.Lag, l.AsOf = l.Seen.End, l.Seen.Lag, l.Seen.Told
-		if l.AsOf.IsZero() {
-			l.AsOf = p.At
-		}
+		l.Seen.At = cmp.Or(l.Seen.Told, p.At)
+		l.Readable, l.Lag, l.AsOf = l.Seen.End, l.Seen.lagAt(l.Seen.At), l.Seen.At
 		if l.State, l.Found = s.View.Lane(st.Lane); l.Found {
 			l.State.Cursor.Src = max(l.State.Cursor.Src, st.Cursor.Src) // the stored cursor is up to a second old
 			l.Err = l.State.Fault

@@ -33,6 +33,10 @@ type Sighting struct {
 	Told time.Time `json:"told,omitzero"`
 	// Lag is for how many seconds the oldest record that was not copied had waited.
 	Lag float64 `json:"l,omitempty"`
+	// AtLeast says that Lag counts from the start of the node's lane. The record was written before that, and after ArrivedAfter,
+	// which is zero if no node has seen the lane earlier.
+	AtLeast      bool      `json:"al,omitempty"`
+	ArrivedAfter time.Time `json:"aa,omitzero"`
 	// Bytes is the mean size of a copied record, 0 when not known.
 	Bytes int64 `json:"b,omitempty"`
 	// Start is the source's log start offset, if StartKnown.
@@ -204,6 +208,9 @@ func sightingsOf(lanes []model.LaneStatus, answers bool, now time.Time, before m
 func sightingOf(l *model.LaneStatus, old Sighting, answers bool, now time.Time) Sighting {
 	s := Sighting{Topic: l.Topic, Partition: l.Partition, End: l.Readable, Lag: float64(int64(l.LagSeconds*10)) / 10,
 		Start: old.Start, StartKnown: old.StartKnown, Transactional: l.Transactional || old.Transactional}
+	if l.LagAtLeast {
+		s.AtLeast, s.ArrivedAfter = true, old.earliestArrival().UTC().Truncate(time.Second)
+	}
 	if l.Records > 0 {
 		s.Bytes = l.Bytes / l.Records
 	}
@@ -215,6 +222,7 @@ func sightingOf(l *model.LaneStatus, old Sighting, answers bool, now time.Time) 
 	}
 	if old.Topic != "" && (l.Readable < 0 || l.Readable == old.End && (!answers || l.State != model.StateCopying)) {
 		s.End, s.Lag, s.Told = old.End, old.Lag, old.At
+		s.AtLeast, s.ArrivedAfter = old.AtLeast, old.ArrivedAfter
 		s.Bytes = cmp.Or(s.Bytes, old.Bytes)
 	}
 	if l.State != model.StateCopying {

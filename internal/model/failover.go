@@ -64,6 +64,8 @@ type TopicRisk struct {
 	Records *int64   `json:"records"` // source offsets that were not copied
 	Bytes   *int64   `json:"bytes"`   // of them, estimated from the size of copied records
 	Seconds *float64 `json:"seconds"` // for how long the oldest of them had waited
+	// SecondsAtLeast is a lower bound of Seconds, where that is null.
+	SecondsAtLeast *float64 `json:"seconds_at_least,omitempty"`
 	// AsOf is when the source told its ends last: what was written to it since is not counted.
 	AsOf time.Time `json:"as_of,omitzero"`
 }

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"time"
@@ -49,7 +50,7 @@ func writeRisks(w io.Writer, rs []model.TopicRisk, at time.Time) {
 			t.Add("…", "", "", "")
 		}
 		if len(t.Rows) <= ui.MaxSteps {
-			t.Add(r.Topic, countOrUnknown(r.Records), bytesOrUnknown(r.Bytes), ui.Seconds(r.Seconds))
+			t.Add(r.Topic, countOrUnknown(r.Records), bytesOrUnknown(r.Bytes), ui.LagTime(cmp.Or(r.Seconds, r.SecondsAtLeast), r.Seconds == nil))
 		}
 	}
 	noun := "topic"

@@ -85,7 +85,7 @@ function missingTable(plan) {
       { title: 'Topic', cell: (r) => name(r.topic) },
       { title: 'Missing records', numeric: true, cell: (r) => number(r.records) },
       plan.kind === 'failover' && { title: 'Size', numeric: true, cell: (r) => bytes(r.bytes) },
-      plan.kind === 'failover' && { title: 'Lag', numeric: true, cell: (r) => seconds(r.seconds) },
+      plan.kind === 'failover' && { title: 'Lag', numeric: true, cell: (r) => (r.seconds_at_least ? `at least ${seconds(r.seconds_at_least)}` : seconds(r.seconds)) },
     ]),
     more(risks),
   ];
