@@ -42,6 +42,7 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	}
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
+		l.Moved = l.Moved && len(run.Plan.Options.Topics) == 0 // a wave has only its own topics
 		if l.Seen.Reason == model.ReasonSourceReplaced {
 			l.Readable = -1 // its offsets mean other records than those that were copied
 		}

@@ -84,6 +84,7 @@ type Lane struct {
 	TargetStart int64
 	Expires     bool // the mirror deletes records by a retention of its own
 	Extra       bool // the source has no such partition
+	Moved       bool // an earlier wave has handed its topic over
 }
 
 // Missing is how many source offsets were readable and are not on the target; -1 when not known.
@@ -269,10 +270,10 @@ func (s *Standby) targetStarts(ctx context.Context, lanes []Lane) {
 
 // gather joins what the target's metadata, the state topic and the nodes say of lanes.
 func (s *Standby) gather(parts map[model.Lane]kafka.Part, meta kafka.Meta) []Lane {
-	seen := s.Seen.All(s.Link.Name)
+	seen, moved := s.Seen.All(s.Link.Name), s.HandedOver()
 	lanes := make([]Lane, 0, len(parts))
 	for id, part := range parts {
-		l := Lane{Lane: id, Part: part, Readable: -1, Lag: -1}
+		l := Lane{Lane: id, Part: part, Readable: -1, Lag: -1, Moved: moved[id.Topic]}
 		if m, ok := meta.Topics[part.Topic].Part(part.Partition); ok {
 			l.Led = m.Leader >= 0
 		}

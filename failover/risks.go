@@ -20,6 +20,9 @@ func lagRisks(p Picture) []model.TopicRisk { return sumRisks(p, func(*Lane) int6
 func sumRisks(p Picture, more func(*Lane) int64) []model.TopicRisk {
 	out := []model.TopicRisk{}
 	for _, lanes := range byTopic(p.Lanes) {
+		if slices.ContainsFunc(lanes, func(l Lane) bool { return l.Moved && l.Seen.Reason.HidesLag() }) {
+			continue // its own wave has counted its loss, and what has its name now is not copied
+		}
 		r := model.TopicRisk{Topic: lanes[0].Topic}
 		records, bytes, size := int64(0), int64(0), meanSize(lanes)
 		lag, known, late := 0.0, true, true

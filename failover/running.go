@@ -35,7 +35,7 @@ func (s *Standby) FromNode(k Known) Picture {
 		}
 		p.Promotes[kind] = out
 	}
-	seen := s.Seen.All(s.Link.Name)
+	seen, moved := s.Seen.All(s.Link.Name), s.HandedOver()
 	p.Lanes = make([]Lane, 0, len(k.Lanes))
 	for _, st := range k.Lanes {
 		if st.State == model.StateClosed && st.Reason != model.ReasonSourceDeleted {
@@ -43,7 +43,7 @@ func (s *Standby) FromNode(k Known) Picture {
 		}
 		old := seen[st.Lane]
 		l := Lane{Lane: st.Lane, Part: kafka.Part{Topic: st.DstTopic, Partition: st.Partition}, Led: true, Seen: sightingOf(&st, old, k.Source == nil, p.At),
-			TargetStart: k.TargetStarts[st.Lane], Expires: s.Expires != nil && s.Expires(st.Topic)}
+			TargetStart: k.TargetStarts[st.Lane], Expires: s.Expires != nil && s.Expires(st.Topic), Moved: moved[st.Topic]}
 		l.Seen.At = cmp.Or(l.Seen.Told, p.At)
 		l.Readable, l.Lag, l.AsOf = l.Seen.End, l.Seen.lagAt(l.Seen.At), l.Seen.At
 		if l.State, l.Found = s.View.Lane(st.Lane); l.Found {

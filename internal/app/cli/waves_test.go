@@ -172,3 +172,17 @@ func TestWave_IsStillWatchedAfterAnotherTopicsRestore(t *testing.T) {
 	kafkatest.Produce(t, p.Src, "orders", 0, []*kgo.Record{{Value: []byte("stray"), Timestamp: time.Now()}})
 	awaitOutput(t, p, "status", "split brain: topic orders")
 }
+
+func TestWave_RecreatedTopicIsNoLossOfTheLastWave(t *testing.T) {
+	t.Parallel()
+	p := startPair(t)
+	failOver(t, p, "--topics", "orders")
+	if _, err := kadm.NewClient(p.Src.Admin()).DeleteTopic(t.Context(), "orders"); err != nil {
+		t.Fatal(err)
+	}
+	kafkatest.CreateTopic(t, p.Src, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
+	out := commandOf(t, p, ui.ExitOK, "failover", "plan", "dr") + failOver(t, p) + commandOf(t, p, ui.ExitOK, "failover", "status", "dr")
+	if strings.Contains(out, "unknown number") || strings.Contains(out, "not known") {
+		t.Errorf("the topic that has moved counts as a loss:\n%s", out)
+	}
+}
