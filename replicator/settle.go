@@ -133,8 +133,12 @@ func (l *lane) judgeLocked(o *outgoing, base int64, err error) {
 
 func (l *lane) judgeClassLocked(o *outgoing, err error, detail string) {
 	action, reason := kafka.Classify(err)
-	if errors.Is(err, kerr.InvalidRecord) && l.limits.Compacted {
-		reason = model.ReasonMissingKey
+	if errors.Is(err, kerr.InvalidRecord) && o.n == 1 {
+		if size := l.m.codecs.Oversized(o.raw, l.limits); size != "" {
+			detail = fmt.Sprintf("record at source offset %d takes %s (%s)", o.srcFrom, size, kerr.InvalidRecord.Message)
+		} else if l.limits.Compacted {
+			reason = model.ReasonMissingKey
+		}
 	}
 	switch {
 	case action == kafka.Stop && refusedForRecord(err) && o.n > 1, errors.Is(err, kerr.UnknownServerError) && l.chokesLocked(o):

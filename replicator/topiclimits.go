@@ -48,7 +48,7 @@ func (l *lane) setLimits(limits batch.Limits) {
 
 // setTargetLimitsLocked applies limits that were read from the target alone.
 func (l *lane) setTargetLimitsLocked(limits batch.Limits) {
-	limits.SourceMaxBytes = l.limits.SourceMaxBytes
+	limits.SourceMaxBytes, limits.SourceMaxDecompressed = l.limits.SourceMaxBytes, l.limits.SourceMaxDecompressed
 	l.limits = limits
 }
 

@@ -31,6 +31,8 @@ type TopicLimits struct {
 	Compression         string // compression.type; "": the producer's, or not known
 	// SourceMaxBytes is the source topic's max.message.bytes. Only offered lanes have it; 0: not known.
 	SourceMaxBytes int32
+	// MaxDecompressed is max.decompressed.message.bytes, and SourceMaxDecompressed the source topic's; 0: not known, or none.
+	MaxDecompressed, SourceMaxDecompressed int32
 }
 
 // Compacted reports whether every record needs a key.
@@ -44,12 +46,14 @@ func (l TopicLimits) Batch() batch.Limits {
 		MaxBytes: l.MaxMessageBytes, SegmentBytes: l.SegmentBytes,
 		Compacted: l.Compacted(), LogAppend: l.TimestampType == "LogAppendTime",
 		BeforeMS: l.BeforeMax, AfterMS: l.AfterMax, Compression: l.Compression, SourceMaxBytes: l.SourceMaxBytes,
+		MaxDecompressed: l.MaxDecompressed, SourceMaxDecompressed: l.SourceMaxDecompressed,
 	}
 }
 
 // limitKeys are the settings that make up TopicLimits.
 func limitKeys() []string {
-	return []string{keyMaxMessage, keySegment, keyCompression, configs.KeyCleanup, configs.KeyTimestampType, configs.KeyBeforeMax, configs.KeyAfterMax, keyDifferenceMax}
+	return []string{keyMaxMessage, keySegment, keyCompression, configs.KeyCleanup, configs.KeyTimestampType, configs.KeyBeforeMax, configs.KeyAfterMax, keyDifferenceMax,
+		configs.KeyMaxDecompressed}
 }
 
 // limitsOf reads limits from effective settings.
@@ -69,6 +73,7 @@ func limitsOf(effective map[string]string) TopicLimits {
 	return TopicLimits{
 		Compression:     compression,
 		MaxMessageBytes: int32(min(number(effective[keyMaxMessage]), math.MaxInt32)),
+		MaxDecompressed: int32(min(number(effective[configs.KeyMaxDecompressed]), math.MaxInt32)),
 		SegmentBytes:    int32(min(number(effective[keySegment]), math.MaxInt32)),
 		Cleanup:         strings.ReplaceAll(effective[configs.KeyCleanup], " ", ""),
 		TimestampType:   effective[configs.KeyTimestampType],

@@ -160,7 +160,8 @@ func (s *Syncer) withLimits(ctx context.Context, ready []Ready) []Ready {
 	}
 	for i := range ready {
 		ready[i].Limits = limits[ready[i].Identity.DstTopic]
-		ready[i].Limits.SourceMaxBytes = ofSource[ready[i].Lane.Topic].MaxMessageBytes
+		source := ofSource[ready[i].Lane.Topic]
+		ready[i].Limits.SourceMaxBytes, ready[i].Limits.SourceMaxDecompressed = source.MaxMessageBytes, source.MaxDecompressed
 	}
 	return ready
 }

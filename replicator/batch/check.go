@@ -16,6 +16,9 @@ type Limits struct {
 	Compacted    bool  // cleanup.policy names compact: every record needs a key
 	LogAppend    bool  // message.timestamp.type is LogAppendTime: the broker stamps, and bounds do not apply
 
+	// MaxDecompressed is max.decompressed.message.bytes: of each record of a compressed batch, without its length.
+	MaxDecompressed int32 `json:",omitzero"`
+
 	// Now is the present time in ms; without it the bounds below are not checked.
 	Now int64
 	// BeforeMS and AfterMS are message.timestamp.before.max.ms and message.timestamp.after.max.ms.
@@ -25,6 +28,8 @@ type Limits struct {
 	Compression    string `json:",omitzero"` // compression.type, unless the broker keeps the producer's
 	SourceMaxBytes int32  `json:",omitzero"` // the source topic's max.message.bytes, which its consumers may rely on
 	ZstdBytes      int32  `json:"-"`         // of the records of a zstd batch before compression
+	// SourceMaxDecompressed is the source topic's MaxDecompressed, which the mirror gets at a failover.
+	SourceMaxDecompressed int32 `json:",omitzero"`
 }
 
 // Refusal says that a broker with these limits would refuse the batch or the record.

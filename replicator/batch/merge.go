@@ -67,8 +67,9 @@ type mergeEnd struct {
 }
 
 var (
-	errMergeFull    = errors.New("the merged batch is full")
-	errNotMergeable = errors.New("the batch is empty or of an old format")
+	errMergeFull      = errors.New("the merged batch is full")
+	errNotMergeable   = errors.New("the batch is empty or of an old format")
+	errRecordTooLarge = errors.New("a record exceeds max.decompressed.message.bytes")
 )
 
 // add appends the records of b. After an error, raw may have bytes behind the last of ends.
@@ -96,7 +97,11 @@ func (m *merger) add(b []byte) error {
 			m.baseTime = r.Timestamp
 		}
 		timeDelta, offsetDelta := r.Timestamp-m.baseTime, int64(end.count)
-		m.raw = binary.AppendVarint(m.raw, int64(bodySize(&r, timeDelta, offsetDelta)))
+		size := bodySize(&r, timeDelta, offsetDelta)
+		if !m.limits.mayCompress(size) {
+			return errRecordTooLarge
+		}
+		m.raw = binary.AppendVarint(m.raw, int64(size))
 		m.raw = appendRecord(m.raw, &r, timeDelta, offsetDelta)
 		end.count, end.maxTime = end.count+1, max(end.maxTime, r.Timestamp)
 		return nil

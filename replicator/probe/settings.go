@@ -25,7 +25,11 @@ func (p *prober) largestBatch(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return "max.message.bytes of new topics is " + s["max.message.bytes"] + "; larger batches are split, a larger record stops its lane", nil
+	limits := s["max.message.bytes"]
+	if decompressed := s["max.decompressed.message.bytes"]; decompressed != "" {
+		limits += ", and max.decompressed.message.bytes " + decompressed
+	}
+	return "max.message.bytes of new topics is " + limits + "; larger batches are split, a larger record stops its lane", nil
 }
 
 // takesCompacted only asks, since it makes nothing: state topics are compacted.

@@ -37,7 +37,7 @@ func (s subject) acceptsRevert(key string) bool {
 // promotion restores it.
 func (s subject) overridesDeclared(key string) bool {
 	if s.reverted(key) && same(valueOf(s.record.Source, key), valueOf(s.source, key)) {
-		return s.rejecting && (isBound(key) || key == keyMaxMessage)
+		return s.rejecting && (isBound(key) || isSizeLimit(key))
 	}
 	return follows(key) && values(s.theirs).has(key) && !s.record.owns(key, s.theirs) && s.likeSource(key) && (s.reverse || !s.mirror.occupied)
 }

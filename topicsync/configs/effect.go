@@ -30,6 +30,8 @@ func effect(key string, source, target values) (text string, destroys bool) {
 		return "the target accepts timestamps that the source rejects", false
 	case key == keyMaxMessage && lower:
 		return fmt.Sprintf("the target rejects batches over %s bytes, which the source accepts up to %s", has, had), false
+	case key == KeyMaxDecompressed && lower:
+		return fmt.Sprintf("the target rejects compressed records of over %s bytes, which the source accepts up to %s", has, had), false
 	case key == KeyMinISR && lower:
 		return fmt.Sprintf("writes with acks=all are acknowledged by %s replicas instead of %s", has, had), false
 	case key == KeyMinISR:

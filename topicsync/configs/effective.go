@@ -13,6 +13,8 @@ const (
 	keyMinCompaction   = "min.compaction.lag.ms"
 	keyMaxCompaction   = "max.compaction.lag.ms"
 	keyMaxMessage      = "max.message.bytes"
+	// KeyMaxDecompressed limits each record of a compressed batch, from Kafka 4.4 on. The broker config has the same name.
+	KeyMaxDecompressed = "max.decompressed.message.bytes"
 
 	createTime    = "CreateTime"
 	logAppendTime = "LogAppendTime"
@@ -33,7 +35,10 @@ var recordConfigs = map[string]string{
 	KeyAfterMax:        "log.message.timestamp.after.max.ms",
 	keyDifferenceMax:   "log.message.timestamp.difference.max.ms",
 	keyMaxMessage:      "message.max.bytes",
+	KeyMaxDecompressed: KeyMaxDecompressed,
 }
+
+func isSizeLimit(key string) bool { return key == keyMaxMessage || key == KeyMaxDecompressed }
 
 // retentionKeys are the configs of which a lower value removes records sooner.
 var retentionKeys = []string{KeyRetention, KeyRetentionBytes, keyDeleteRetention, keyMinCompaction}

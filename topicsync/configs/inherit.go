@@ -104,7 +104,7 @@ func (m Mirror) needs(key, value string, source values) bool {
 	case m.Promoted:
 	case key == KeyCleanup, slices.Contains(retentionKeys, key) && source.applies(key):
 		return true
-	case key == keyMaxMessage && less(value, m.fallback[key]): // the source may hold batches from before its limit was lowered
+	case isSizeLimit(key) && less(value, m.fallback[key]): // the source may hold batches from before its limit was lowered
 		return false
 	}
 	return !equivalent(key, &value, valueOf(m.fallback, key))

@@ -80,7 +80,7 @@ func (o observed) origin(up Record) observed {
 	out := observed{explicit: maps.Clone(o.explicit), inherited: maps.Clone(o.inherited)}
 	standby := openBounds(o.explicit)
 	for _, key := range keys(up.Written, up.Source, up.Inherited) {
-		heldBack := standby && !values(o.explicit).has(key) && (follows(key) || key == keyMaxMessage)
+		heldBack := standby && !values(o.explicit).has(key) && (follows(key) || isSizeLimit(key))
 		if !up.owns(key, o.explicit) && !heldBack {
 			continue
 		}

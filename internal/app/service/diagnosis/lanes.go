@@ -101,6 +101,7 @@ func (d *diagnosis) laneRemedy(same []*api.Lane, topics []string) string {
 // rejectingConfigs are the starts of the names of topic configs under which a mirror rejects a record.
 var rejectingConfigs = map[model.Reason]string{
 	model.ReasonTooLarge: "max.message.bytes", model.ReasonTimestampRefused: "message.timestamp.", model.ReasonMissingKey: "cleanup.policy",
+	model.ReasonRefused: "max.decompressed.message.bytes",
 }
 
 // rejectingConfig returns the finding about a changed config of the mirror that has stopped the lane, or nil.
