@@ -218,6 +218,9 @@ func (v *verdict) checkGaps(l *Lane) {
 			e.text = "deleted on the source before lockstep read them (retention)"
 		case string(model.ReasonSourceTruncated):
 			e.text = "lost on the source after they were copied (source_truncated): the mirror still holds these records"
+			if g.Restored {
+				e.key, e.text = "restored", model.GapRestoredText+" (source_truncated): the mirror still holds these records"
+			}
 		case model.GapTombstones:
 			e.text = "compacted on the source before lockstep read them (" + word + "): keys that were deleted there may still exist on the mirror"
 		default:

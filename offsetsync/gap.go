@@ -22,7 +22,7 @@ func (l *lane) gap(key string, r laneRecord, value []byte) error {
 	if last := l.newest(); v.Opening > 0 && last != nil && last.N > v.Opening {
 		return nil
 	}
-	g := model.Gap{Lane: r.lane, From: int64(r.id.n), To: v.To, Reason: v.Reason, At: v.At, DstFrom: v.DstFrom, DstTo: v.DstTo, Records: v.Records}
+	g := model.Gap{Lane: r.lane, From: int64(r.id.n), To: v.To, Reason: v.Reason, At: v.At, DstFrom: v.DstFrom, DstTo: v.DstTo, Records: v.Records, Restored: v.Restored}
 	same := func(o model.Gap) bool {
 		return o.From == g.From && o.To == g.To && o.Reason == g.Reason && o.DstFrom == g.DstFrom && o.DstTo == g.DstTo
 	}

@@ -100,8 +100,9 @@ type gapValue struct {
 	DstFrom int64 `json:"dst_from,omitempty"`
 	DstTo   int64 `json:"dst_to,omitempty"`
 	// Opening is the number of the opening whose worker found the gap; 0 when it was nobody's who copies.
-	Opening uint64 `json:"opening,omitempty"`
-	Records int64  `json:"records,omitempty"`
+	Opening  uint64 `json:"opening,omitempty"`
+	Records  int64  `json:"records,omitempty"`
+	Restored bool   `json:"restored,omitempty"`
 }
 
 // DecodeJSON decodes the value of a state record whose format version, its first field, is 1. Errors wrap [ErrMalformed], or

@@ -181,7 +181,8 @@ func (s *Store) Gap(ctx context.Context, g model.Gap) error {
 	if g.From < 0 || g.To < g.From {
 		return &LaneError{g.Lane, fmt.Errorf("store gap: [%d, %d) is not a valid range", g.From, g.To)}
 	}
-	v := gapValue{V: recordVersion, To: g.To, Reason: g.Reason, At: g.At, DstFrom: g.DstFrom, DstTo: g.DstTo, Records: g.Records, Opening: s.openNumber(g.Lane)}
+	v := gapValue{V: recordVersion, To: g.To, Reason: g.Reason, At: g.At, DstFrom: g.DstFrom, DstTo: g.DstTo, Records: g.Records, Restored: g.Restored,
+		Opening: s.openNumber(g.Lane)}
 	return s.put(ctx, s.laneEntry(g.Lane, gapKey(g, s.fresh()), statelog.Marshal(v)))
 }
 

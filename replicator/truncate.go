@@ -67,7 +67,7 @@ func (op *opener) resumeAt(ctx context.Context, e *entry, tail offsetsync.Tailed
 		return on, err
 	}
 	e.cut = on.Cut
-	e.cut.Gap.Lane, e.cut.Gap.At = e.lane.id, op.now()
+	e.cut.Gap.Lane, e.cut.Gap.At, e.cut.Gap.Restored = e.lane.id, op.now(), op.accepted(e.state.Opening.Term.N)
 	failpoint.Pass("before_orphans")
 	if err := op.store.Gap(ctx, e.cut.Gap); err != nil {
 		return on, fmt.Errorf("record the gap: %w", err)

@@ -201,7 +201,12 @@ type Gap struct {
 	DstTo   int64 `json:"dst_to,omitempty"`
 	// Records is how many records of the range are missing; 0 if they were not counted.
 	Records int64 `json:"records,omitempty"`
+	// Restored says that the source lost the range when it was restored or replaced, and that an operator has accepted that.
+	Restored bool `json:"restored,omitempty"`
 }
+
+// GapRestoredText is how a finding describes the records of a restored gap.
+const GapRestoredText = "discarded when the source was restored"
 
 // GapMissing is the reason of a hole: records that the source had when a lane was adopted, and that the other program had not copied.
 const GapMissing = "missing: the adopted copy lacks records of this range"

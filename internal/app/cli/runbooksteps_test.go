@@ -386,6 +386,8 @@ func (o *operator) keepRestoredState() {
 	o.restoreFromBackup()
 	o.run("links accept")
 	o.watch("gaps", "orders", "payments", "source_truncated")
+	o.await("lockstep status", "source-restored#to-keep-the-restored-state")
+	o.await("lockstep failover plan dr --suspect hold", "source-restored#to-keep-the-restored-state")
 	o.deleteTopic(o.backup)
 	o.deleteTopic(o.backup)
 	o.watch("lanes list", "orders/0 target_lost", "payments/0 target_lost")

@@ -72,9 +72,7 @@ func Diagnose(f Facts) []model.Cause {
 	out := make([]model.Cause, len(d.causes))
 	for i, c := range d.causes {
 		c.Count, c.Items, c.Since = len(c.Items), slices.Clone(c.Items[:min(len(c.Items), listedItems)]), c.Since.UTC()
-		if c.Runbook != "" || c.Severity != model.SeverityInfo { // a note needs none
-			c.Runbook = cmp.Or(runbooks[c.Kind], c.Runbook)
-		}
+		c.Runbook = runbookOf(c)
 		out[i] = *c
 	}
 	slices.SortStableFunc(out, Compare)

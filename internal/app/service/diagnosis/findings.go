@@ -40,6 +40,9 @@ func (d *diagnosis) addFinding(f *model.Finding) *model.Cause {
 	switch {
 	case f.Kind == "gap" && strings.Contains(f.Detail, "("+string(model.ReasonSourceTruncated)+")"):
 		c.Kind = string(model.ReasonSourceTruncated)
+		if strings.Contains(f.Detail, model.GapRestoredText) {
+			c.Runbook = restoredRunbook
+		}
 	case f.Level == model.LevelNote:
 	case f.Kind == model.KindConnectOffsetsAhead:
 		c.Runbook = "connect"

@@ -1,5 +1,22 @@
 package diagnosis
 
+import (
+	"cmp"
+
+	"lockstep/internal/model"
+)
+
+// restoredRunbook removes from the mirrors what a restore of the source has discarded. Its cause has the kind of a lost disk.
+const restoredRunbook = "source-restored#to-keep-the-restored-state"
+
+// runbookOf returns the most specific page for a cause. A note needs none.
+func runbookOf(c *model.Cause) string {
+	if c.Runbook == restoredRunbook || c.Runbook == "" && c.Severity == model.SeverityInfo {
+		return c.Runbook
+	}
+	return cmp.Or(runbooks[c.Kind], c.Runbook)
+}
+
 // runbooks has the kinds of causes with a more specific page than the tables of lanes, groups and findings.
 var runbooks = map[string]string{
 	"source_deleted":     "topics-deleted",
