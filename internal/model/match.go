@@ -13,7 +13,7 @@ type Match struct {
 // MatchNote describes records in which the other program's copy is not exact. Each range is the offsets from its first number
 // up to, but not including, its second.
 type MatchNote struct {
-	Kind    string   `json:"kind"` // again, duplicate, aborted, missing, unknown, older, expired, stored, compacted, not_compared, groups, rewind, kept or forward
+	Kind    string   `json:"kind"` // again, duplicate, aborted, missing, unknown, older, expired, stored, misplaced, compacted, not_compared, groups, rewind, kept or forward
 	Source  [2]int64 `json:"source,omitzero"`
 	Target  [2]int64 `json:"target,omitzero"`
 	Records int64    `json:"records"`

@@ -37,6 +37,9 @@ type Log struct {
 	Cluster    Cluster
 	Part       kafka.Part
 	Start, End int64
+	// Partitions returns how many partitions the topic has, 0 if that is not known. It is called only for a copy that is not
+	// exact, and may be nil.
+	Partitions func(context.Context) int
 }
 
 // Request describes one partition. List the source's end after the target's, and only once the target's producer has stopped.
@@ -62,6 +65,8 @@ type Result struct {
 	Next  int64           // the source offset after the target's last record
 	Map   *offsetsync.Map // of the range that was read; it ends at Next and at the target's end
 	Notes []Note          // by kind, then by offset
+	// Misplaced names a Missing or Unknown record that was found in another partition, "" if none was.
+	Misplaced string
 	// Absent counts the records of a compacted topic that have no copy.
 	Absent int64
 	Bytes  int64 // fetched from both clusters
@@ -76,8 +81,9 @@ func Match(ctx context.Context, req Request) (Result, error) {
 		res, err = newMatcher(req, false, &fetched).run(ctx)
 	}
 	if errors.Is(err, ErrNoMatch) {
-		err = newMatcher(req, false, &fetched).withSimilar(ctx, err)
+		err = explainNoMatch(ctx, req, &fetched, err)
 	}
+	res.Misplaced = newMatcher(req, true, &fetched).misplaced(ctx, res.Notes)
 	res.Bytes = fetched
 	return res, err
 }

@@ -20,12 +20,16 @@ const similarWithin = 4096
 // unrelated stands for the differences of a record that is not similar. It is higher than any set of fields.
 const unrelated = logscan.All + 1
 
-// withSimilar adds to noMatch how the target's last record differs from the most similar source record, if one is found. That
-// shows a copier which changed records. It is only a hint, so a failed read leaves noMatch as it is.
-func (m *matcher) withSimilar(ctx context.Context, noMatch error) error {
+// explainNoMatch adds to noMatch that the target's last record is of another source partition, or how it differs from the most
+// similar source record, which shows a copier that changed records. It is only a hint, so a failed read leaves noMatch as it is.
+func explainNoMatch(ctx context.Context, req Request, fetched *int64, noMatch error) error {
+	m := newMatcher(req, false, fetched)
 	newest, err := m.target.before(ctx, m.target.End, 1)
 	if err != nil || len(newest) == 0 {
 		return noMatch
+	}
+	if found := newMatcher(req, true, fetched).locate(ctx, Unknown, newest[0].offset); found != "" {
+		return fmt.Errorf("%w; %s", noMatch, found)
 	}
 	for dst, err := range m.target.scan.Records(ctx, newest[0].offset, newest[0].offset+1) {
 		if err != nil {
@@ -34,6 +38,9 @@ func (m *matcher) withSimilar(ctx context.Context, noMatch error) error {
 		if src, d := m.mostSimilar(ctx, dst); d != unrelated {
 			return fmt.Errorf("%w; the record at source offset %d differs only in %s", noMatch, src.Offset, describe(d, src, dst.Record))
 		}
+	}
+	if m.source.partitions(ctx) > 1 {
+		return fmt.Errorf("%w; one possible cause is that %s", noMatch, misplacedCause)
 	}
 	return noMatch
 }

@@ -165,8 +165,8 @@ func (m *Matcher) match(ctx context.Context, r replicator.MatchRequest, dstEnd i
 func (m *Matcher) logs(ctx context.Context, r replicator.MatchRequest, dstEnd int64) (src, dst adopt.Log, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	src = adopt.Log{Cluster: kafka.Bulk{Cluster: m.src}, Part: srcPart(r)}
-	dst = adopt.Log{Cluster: kafka.Bulk{Cluster: m.dst}, Part: dstPart(r), End: dstEnd}
+	src = adopt.Log{Cluster: kafka.Bulk{Cluster: m.src}, Part: srcPart(r), Partitions: partitionsOf(m.src, r.Lane.Topic)}
+	dst = adopt.Log{Cluster: kafka.Bulk{Cluster: m.dst}, Part: dstPart(r), End: dstEnd, Partitions: partitionsOf(m.dst, r.Identity.DstTopic)}
 	list := func(l adopt.Log, at int64) int64 {
 		o := l.Cluster.ListOffsets(ctx, []kafka.Part{l.Part}, at, false)[l.Part]
 		if o.Err != nil {
@@ -178,6 +178,13 @@ func (m *Matcher) logs(ctx context.Context, r replicator.MatchRequest, dstEnd in
 	return src, dst, err
 }
 
+func partitionsOf(c *kafka.Cluster, topic string) func(context.Context) int {
+	return func(ctx context.Context) int {
+		meta, _ := c.Metadata(ctx, topic) // only for a hint
+		return len(meta.Topics[topic].Parts)
+	}
+}
+
 func matchOf(req adopt.Request, res adopt.Result, notes []model.MatchNote) replicator.Match {
 	srcFrom, dstFrom := res.Map.Start()
 	out := replicator.Match{Map: res.Map,
@@ -185,6 +192,9 @@ func matchOf(req adopt.Request, res adopt.Result, notes []model.MatchNote) repli
 	for _, n := range res.Notes {
 		out.Notes = append(out.Notes, model.MatchNote{Kind: string(n.Kind), Source: [2]int64{n.Source.From, n.Source.To},
 			Target: [2]int64{n.Target.From, n.Target.To}, Records: n.Records, Text: n.String()})
+	}
+	if res.Misplaced != "" {
+		out.Notes = append(out.Notes, model.MatchNote{Kind: "misplaced", Text: res.Misplaced})
 	}
 	if res.Absent > 0 {
 		out.Notes = append(out.Notes, model.MatchNote{Kind: "compacted", Records: res.Absent,
