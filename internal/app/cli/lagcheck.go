@@ -337,7 +337,7 @@ func (s *lagSeen) readLanes(ctx context.Context, svc *api.Client, link api.Link)
 			continue // its topic is gone or failed over: it owes nothing
 		}
 		s.lanes = append(s.lanes, lagSubject{name: fmt.Sprintf("lane %s:%s/%d", l.Link, l.Topic, l.Partition), state: l.Shown(),
-			records: l.LagRecords, seconds: l.LagSeconds, more: l.LagAtLeast, why: l.Reason})
+			records: l.LagRecords, seconds: l.LagSeconds, why: l.Reason})
 	}
 	if len(lanes) == 0 {
 		s.missing = append(s.missing, unknown("link "+link.Name, "the link has no lanes: "+cmp.Or(link.Detail, link.State)))

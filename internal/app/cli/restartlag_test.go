@@ -49,6 +49,6 @@ func TestLag_OfRecordsThatArrivedBeforeARestart(t *testing.T) {
 	for line, want := range map[string]string{"status": ` 1 +>=[\d.]+s `, "lag": ` 1 +>[\d.]+s`, "lanes show dr:orders/0": `1 record, >`, "links show dr": `1 record, >`} {
 		awaitOutput(t, p, line, want)
 	}
-	saysOnce(t, commandOf(t, p, pluginUnknown, "lag", "--lanes", "--warn", "1h"), "1 record behind, for at least")
+	commandOf(t, p, ui.ExitOK, "lag", "--lanes", "--warn", "1h") // every start with a backlog has such a lower bound
 	commandOf(t, p, ui.ExitOK, "lag", "--lanes", "--warn", "100")
 }
