@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 )
@@ -59,6 +61,33 @@ func (r *Results) StoreForeign(ctx context.Context, found map[model.Lane]model.F
 		entries = append(entries, r.mismatches.Set(m.key(), m))
 	}
 	return statelog.Commit(ctx, r.log, r.view, "other producers' records", entries...)
+}
+
+// RemoveNoops removes the mismatches that consist of a schema registry's NOOP records, which Release 4 stored. dst is the target.
+// One that cannot be read stays.
+func (r *Results) RemoveNoops(ctx context.Context, dst logscan.Cluster) error {
+	own := xslices.Map(r.view.Terms(), func(t model.Term) int64 { return t.PID })
+	noops := slices.DeleteFunc(r.Mismatches(), func(m Mismatch) bool {
+		if m.Kind != Extra || m.Lane.Partition != 0 { // a registry's topic has no other
+			return true
+		}
+		mirror := logscan.Log{Cluster: dst, Part: kafka.Part{Topic: r.view.Mapped(m.Lane).Identity.DstTopic}, Isolation: logscan.Uncommitted}
+		n, _ := mirror.CountNoops(ctx, m.Target.From, m.Target.To, own...)
+		return n == 0 || n != m.Records
+	})
+	if len(noops) == 0 {
+		return nil
+	}
+	if err := r.view.Barrier(ctx); err != nil {
+		return fmt.Errorf("read the stored results: %w", err)
+	}
+	var entries []statelog.Change
+	for _, m := range r.Mismatches() {
+		if slices.ContainsFunc(noops, func(was Mismatch) bool { return was.key() == m.key() && was.read == m.read }) { // it has not grown since
+			entries = append(entries, r.tombstones(m)...)
+		}
+	}
+	return statelog.Commit(ctx, r.log, r.view, "the removal of mismatches", entries...)
 }
 
 // Unreported returns the records that lie after those of a lane's mismatches, open or acknowledged.

@@ -105,7 +105,7 @@ func (l Lane) copied(r *kgo.Record, src Window, at map[int64]*kgo.Record) (same 
 	switch why := l.excuses().OnTarget(r.Offset); {
 	case r.Offset < first, why == logscan.InGap:
 		return false, "" // the target had it before, or the source lost it
-	case !ok && why != logscan.Unexcused:
+	case !ok && (why != logscan.Unexcused || logscan.IsNoop(recordOf(r))):
 		return false, ""
 	case !ok || r.Offset >= end:
 		return false, fmt.Sprintf("the record at target offset %d is no copy: another producer wrote it", r.Offset)

@@ -15,6 +15,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
@@ -230,8 +231,20 @@ func (j *job) place(ctx context.Context, l *lane, first int64, frozen map[model.
 		l.Next = l.state.Map.Translate(common).Offset
 		return nil
 	}
+	if j.tailIsNoops(ctx, l) {
+		l.From = l.End
+	}
 	if f, ok := frozen[l.Lane]; ok {
 		l.Next, err = j.Forth.FirstStranger(ctx, l.now, l.state, max(f.Dst, first))
 	}
 	return err
+}
+
+// tailIsNoops reports whether only a schema registry's starts have written the tail. One that cannot be read counts as records.
+func (j *job) tailIsNoops(ctx context.Context, l *lane) bool {
+	if l.Partition != 0 { // a registry's topic has no other
+		return false
+	}
+	n, _ := logscan.Log{Cluster: j.Forth.Src, Part: l.old, Isolation: logscan.Uncommitted}.CountNoops(ctx, max(l.From, l.start), l.End)
+	return n > 0
 }

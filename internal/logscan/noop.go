@@ -2,6 +2,8 @@ package logscan
 
 import (
 	"bytes"
+	"context"
+	"slices"
 
 	"lockstep/replicator/batch"
 )
@@ -42,4 +44,22 @@ func (n *Noops) Only(h batch.Header, raw []byte) bool {
 		return nil
 	})
 	return err == nil && noops > 0 && noops == all
+}
+
+// CountNoops returns how many NOOP records the offsets [from, to) hold, or 0 if they also hold another record. It skips the
+// batches of the given producers.
+func (l Log) CountNoops(ctx context.Context, from, to int64, skipped ...int64) (n int64, _ error) {
+	var noops Noops
+	for b, err := range l.Batches(ctx, from, to) {
+		switch {
+		case err != nil:
+			return 0, err
+		case slices.Contains(skipped, b.PID):
+		case !noops.Only(b.Header, b.Raw):
+			return 0, nil
+		default:
+			n += int64(b.Count)
+		}
+	}
+	return n, nil
 }

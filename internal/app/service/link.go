@@ -337,7 +337,8 @@ func (l *link) keep(ctx context.Context) error {
 				return
 			}
 		}
-		for _, task := range []func(context.Context){l.groups.Run, l.keepSinks, l.keeper.Run, l.trimmer.Run, l.keepDrills, l.keepVerified, l.keepInventory, l.watchAddresses, l.keepRestored, l.runRequested} {
+		for _, task := range []func(context.Context){l.groups.Run, l.keepSinks, l.keeper.Run, l.trimmer.Run, l.keepDrills, l.keepVerified, l.keepInventory,
+			l.removeNoopMismatches, l.watchAddresses, l.keepRestored, l.runRequested} {
 			others.Go(func() { task(ctx) })
 		}
 	})

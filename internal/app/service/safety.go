@@ -112,6 +112,14 @@ func (l *link) keepInventory(ctx context.Context) {
 	}
 }
 
+func (l *link) removeNoopMismatches(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
+	defer cancel()
+	if err := l.Verified.RemoveNoops(ctx, l.Dst); err != nil {
+		l.log.Debug("cannot remove the mismatches of a schema registry's starts", "error", err)
+	}
+}
+
 // storeInventory stores the source's topics and groups as the link saw them last.
 func (l *link) storeInventory(ctx context.Context, groups checkpoint.Pass) error {
 	if !l.cfg.Allows().Failover {
