@@ -26,7 +26,7 @@ type SchemaStatus struct {
 	Missing  int `json:"missing"`
 	Refused  int `json:"refused"`
 	OtherIDs int `json:"other_ids"`
-	// Subjects counts the target's subjects that hold the copies.
+	// Subjects counts the target's subjects that hold the copies, or without a sync the schemas of the records.
 	Subjects int `json:"subjects"`
 	// Problems are the first of the missing versions, refused ones first.
 	Problems []SchemaProblem `json:"problems,omitempty"`

@@ -91,3 +91,55 @@ func TestSync_AContextThatTheTargetCannotTakeIsRefusedOnlyIfNeeded(t *testing.T)
 		})
 	}
 }
+
+func TestSync_WithoutTheSourcesRegistryNewerSchemasNeedNoSubjectOfTheTopic(t *testing.T) {
+	t.Parallel()
+	src, dst := registries(t, kafkatest.RegistryOptions{})
+	proxy, garble := garbled(t, src.URL)
+	b := newBroker(t)
+	b.values("prod.a", encoded(src.Register("shop.A", avro("A", []string{"a"})), 2))
+	f := b.fixture(proxy, dst.URL, keeping)
+	f.inSync(1)
+	garble("", 401, "")
+	b.values("prod.a", encoded(src.Register("shop.B", avro("B", []string{"b"})), 2))
+	running := f.pass()
+	f.restart()
+	for by, s := range map[string]model.SchemaStatus{"the running sync": running, "a check": f.check()} {
+		if s.Missing != 1 {
+			t.Errorf("%s: %+v", by, s)
+		}
+	}
+}
+
+func TestCheck_WithoutTheSourcesRegistryTheTargetLosesASchemaAndGetsItBack(t *testing.T) {
+	t.Parallel()
+	src, dst := registries(t, kafkatest.RegistryOptions{})
+	proxy, garble := garbled(t, src.URL)
+	schema := avro("A", nil)
+	schema.ID = int(src.Register("prod.a-value", schema))
+	dst.Must("PUT", "/mode", `{"mode":"IMPORT"}`)
+	dst.Register("prod.a-value", schema)
+	b := newBroker(t)
+	b.values("prod.a", encoded(int32(schema.ID)))
+	f := b.fixture(proxy, dst.URL, unsynced)
+	if s := f.pass(); Err(s) != nil || s.InRecords != 1 {
+		t.Fatalf("status %+v", s)
+	}
+
+	garble("", 401, "")
+	dst.Must("DELETE", "/subjects/prod.a-value", "")
+	dst.Must("DELETE", "/subjects/prod.a-value?permanent=true", "")
+	running := f.Syncer
+	f.restart()
+	if s := f.check(); s.Missing == 0 {
+		t.Errorf("the check of another process: %+v", s)
+	}
+	f.Syncer = running
+	if s := f.pass(); s.Missing != 1 {
+		t.Errorf("the running check: %+v", s)
+	}
+	dst.Register("prod.a-value", schema)
+	if s := f.pass(); s.Missing != 0 || len(s.Problems) != 0 {
+		t.Errorf("after an import: %+v", s)
+	}
+}

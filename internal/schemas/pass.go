@@ -257,6 +257,9 @@ func (p *pass) status() model.SchemaStatus {
 		if u.confirmed {
 			s.InRecords++
 		}
+		if listed, ok := p.target.ids[u.schema]; ok && u.confirmed && !p.link.Schemas.Sync {
+			subjects[listed.Subject] = true
+		}
 		switch {
 		case u.problem == nil:
 			continue

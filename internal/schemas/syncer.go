@@ -107,7 +107,7 @@ func (p *pass) preview(ctx context.Context, ended map[string]bool) model.SchemaS
 	if err != nil {
 		p.at = time.Time{} // the stored status says more than a part of a comparison
 	}
-	return p.withNewerIDs(ctx, p.finish(err))
+	return p.withLackedIDs(ctx, p.finish(err))
 }
 
 // Sync copies what the target lacks, and stores the status.
@@ -147,7 +147,7 @@ func (s *Syncer) sync(ctx context.Context, link config.Link, ended map[string]bo
 	if err == nil {
 		err = p.syncConfigs(ctx, allConfigs)
 	}
-	return s.store(ctx, p.withNewerIDs(ctx, p.finish(cmp.Or(err, unresolved))))
+	return s.store(ctx, p.withLackedIDs(ctx, p.finish(cmp.Or(err, unresolved))))
 }
 
 func (s *Syncer) store(ctx context.Context, status model.SchemaStatus) model.SchemaStatus {
@@ -204,12 +204,13 @@ func (s *Syncer) Check(ctx context.Context, link config.Link, ended map[string]b
 	case targetErr != nil:
 		stored.Error = targetErr.Error()
 	default:
-		if stored.Error = sourceErr.Error(); subjects < stored.Subjects {
+		stored.Error = sourceErr.Error()
+		stored = p.withLackedIDs(ctx, stored)
+		if subjects < stored.Subjects {
 			stored.Missing += stored.Subjects - subjects // at least
 			stored.Problems = append(slices.Clip(stored.Problems), model.SchemaProblem{Detail: fmt.Sprintf("the target's registry has %s, but had %d after the last sync",
 				phrase.Count(subjects, "subject"), stored.Subjects)})
 		}
-		stored = p.withNewerIDs(ctx, stored)
 	}
 	return stored
 }

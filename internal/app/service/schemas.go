@@ -109,6 +109,7 @@ func (l *link) schemaStatus() *model.SchemaStatus {
 	if l.registry == nil || !l.cfg.Schemas.Sync && status.Missing == 0 && status.Unknown == "" {
 		return nil
 	}
+	status.CheckOnly = status.CheckOnly || !l.cfg.Schemas.Sync // also before the first comparison
 	return &status
 }
 

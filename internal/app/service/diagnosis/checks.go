@@ -44,8 +44,11 @@ func (d *diagnosis) schemas() {
 		}
 	}
 	if s.Error != "" {
-		d.add(model.Cause{Kind: "schemas_stale", Severity: model.SeverityWarning, Summary: "the schema sync failed", Since: s.At, Detail: s.Error,
+		c := d.add(model.Cause{Kind: "schemas_stale", Severity: model.SeverityWarning, Summary: "the schema sync failed", Since: s.At, Detail: s.Error,
 			Cost: "new schemas are not copied", Next: d.steps("check that both registries respond and accept the login"), Runbook: "schemas"})
+		if s.CheckOnly {
+			c.Summary, c.Cost = "the schemas of records could not be checked", "the target may lack new schemas"
+		}
 	}
 	for _, warning := range s.Warnings {
 		d.add(model.Cause{Kind: "schemas_differ", Severity: model.SeverityWarning, Summary: warning, Runbook: "schemas"})
