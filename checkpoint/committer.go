@@ -1,6 +1,9 @@
 package checkpoint
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Committer says who committed an offset on the target that is not lockstep's. Kafka does not record that, so it is inferred.
 type Committer int
@@ -47,6 +50,8 @@ const ReadAheadRemedy = "none: the group has read ahead on the target, and keeps
 func (s Summary) Remedy(state State, link string) string {
 	remedy := Remedy(state, link, s.Group)
 	switch {
+	case state == StateExcluded && strings.Contains(s.Detail, "groups.connect_sinks"):
+		return "if its Connect cluster fails over, set groups.connect_sinks: true; if the target has its own, none is needed"
 	case !state.CommittedOnTarget():
 	case slices.ContainsFunc(s.Rows, func(r Row) bool { return r.AheadBy(Member) }):
 		if slices.ContainsFunc(s.Rows, func(r Row) bool { return r.Again < 0 && r.Committer != Member }) {
