@@ -44,3 +44,17 @@ links:
 		}
 	}
 }
+
+// A proxy is never used for a loopback address.
+func TestValidate_ProxyAlwaysWithoutAProxy(t *testing.T) {
+	t.Parallel()
+	src, dst := kafkatest.FakePair(t)
+	file := writeTemp(t, "lockstep.yaml", fmt.Sprintf(`clusters:
+  primary: {brokers: [%q], schema_registry: {url: %q, proxy: always}}
+  backup: {brokers: [%q]}
+links: [{name: dr, source: primary, target: backup, topics: {include: [orders]}}]
+`, src.Brokers()[0], kafkatest.NewRegistry(t, kafkatest.RegistryOptions{}).URL, dst.Brokers()[0]))
+	if out, errs, code := lockstep(t, "validate", "--width", "200", "-c", file); code != ui.ExitOK || !strings.Contains(out, "names no proxy") {
+		t.Errorf("exit code %d:\n%s%s", code, out, errs)
+	}
+}

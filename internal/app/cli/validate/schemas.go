@@ -3,6 +3,8 @@ package validate
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/url"
 
 	"lockstep/config"
 	"lockstep/internal/app/service/standby"
@@ -19,11 +21,24 @@ func (v *validator) registry(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
 	what := "cluster " + name + " schema registry"
+	if r := cluster.SchemaRegistry; r.Proxy == config.ProxyAlways && !hasProxy(r.URL) {
+		v.add(what, resultWarning, "proxy is always, but the environment names no proxy for this URL, so it is reached directly",
+			"set HTTPS_PROXY or HTTP_PROXY, and check NO_PROXY; a loopback address never has a proxy")
+	}
 	if n, err := schemas.CountSubjects(ctx, cluster); err != nil {
 		v.add(what, resultFailed, err.Error(), "check clusters."+name+".schema_registry")
 	} else {
 		v.add(what, resultOK, phrase.GroupedCount(n, "subject")+" visible", "")
 	}
+}
+
+func hasProxy(server string) bool {
+	u, err := url.Parse(server)
+	if err != nil {
+		return false
+	}
+	proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: u}) // a request reports a malformed one
+	return proxy != nil
 }
 
 // schemas compares a link's registries with each other and with a sample of its records. A reverse link is left out: until a failback, its source has only copies.
