@@ -178,7 +178,7 @@ func hasAgeKey(file []byte) bool {
 	if err != nil {
 		text = string(file)
 	}
-	return strings.Contains(strings.ToUpper(text), "AGE-SECRET-KEY-")
+	return input.HasPrivateKey(text)
 }
 
 // canonicalStore returns the same text for different spellings of one location.

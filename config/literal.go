@@ -41,7 +41,7 @@ func (l *loader) checkDirectoryName(at path, dir string, creates bool) {
 		l.warn(at, fmt.Sprintf("%s; the directory %s exists, so it stays in use: stop Lockstep, move its content to the place that was meant, and %s",
 			why, input.Shown(input.Absolute(found)), remedy))
 	case creates && !l.source.Client:
-		l.reject(at, fmt.Sprintf("%s; the directory %s does not exist, and is not created: %s", why, input.Shown(input.Absolute(dir)), remedy), "")
+		l.reject(at, fmt.Sprintf("%s: %s; the directory %s is used only if it exists already", why, remedy, input.Shown(input.Absolute(dir))), "")
 	default:
 		l.warn(at, why+": "+remedy)
 	}

@@ -80,6 +80,9 @@ func (s Secret) read(limit int64) (place string, data []byte, err error) {
 		return "", nil, errors.New("read secret: none is set")
 	}
 	kind, text := s.ref.source()
+	if kind != "literal" && input.HasPrivateKey(text) {
+		return "", nil, fmt.Errorf("read secret: %s: takes a name, not the key itself", kind)
+	}
 	switch kind {
 	case "env":
 		value, ok := s.ref.lookup(text)

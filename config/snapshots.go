@@ -75,6 +75,9 @@ func CheckStore(url string) error {
 
 // checkStore checks the form of a place. It never repeats a text that may hold a password.
 func checkStore(text string) string {
+	if input.HasPrivateKey(text) {
+		return "takes a directory or a URL, not the key"
+	}
 	if !strings.Contains(text, "://") {
 		return ""
 	}

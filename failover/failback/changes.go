@@ -36,7 +36,7 @@ func (j *job) checkChanges(ctx context.Context, f *findings) {
 			}
 		}
 		if h.kind == drift.ACL && slices.ContainsFunc(h.items, func(i drift.Item) bool { return i.State == drift.Pending && i.Source == nil }) {
-			f.recommend(ctx, j.Forth.Src, "the revoked ACLs stay in force there", grants.Grant{Resource: grants.Cluster, Operation: grants.Alter, For: StepRelease})
+			f.recommend(ctx, j.Forth.Src, "the revoked ACLs still apply there", grants.Grant{Resource: grants.Cluster, Operation: grants.Alter, For: StepRelease})
 		}
 		if h.unread == nil && len(of[drift.Excluded]) == 0 && j.stopsSyncing(h.kind) {
 			f.others = append(f.others, model.Finding{Level: model.LevelWarning, Kind: string(h.kind) + "_not_synced", Remedy: j.syncRemedy(h.kind),

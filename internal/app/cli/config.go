@@ -5,6 +5,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/input"
 )
 
 func (a *app) configCommand() *cobra.Command {
@@ -28,6 +29,15 @@ func (a *app) configCommand() *cobra.Command {
 			for _, hook := range [][]string{cfg.Hooks.BeforeFailover, cfg.Hooks.AfterFailover} {
 				for i := 1; i < len(hook); i++ { // arguments often hold a token
 					hook[i] = config.Redacted
+				}
+			}
+			stores := []*string{&cfg.Snapshots.Store}
+			for i := range cfg.Archives {
+				stores = append(stores, &cfg.Archives[i].URL)
+			}
+			for _, store := range stores {
+				if input.MayHoldLogin(*store) {
+					*store = config.Redacted
 				}
 			}
 			return cfg.WriteYAML(a.Stdout)

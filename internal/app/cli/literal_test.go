@@ -100,3 +100,21 @@ func TestMisreadName_ArchiveDoesNotStartOnAnotherNode(t *testing.T) {
 	r.run("validate --cluster.listen 127.0.0.1:1 --cluster.peers n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3", ui.ExitFailed,
 		"warning:", "its url looks like a reference")
 }
+
+func TestMisreadName_SecretsInItAreNotPrinted(t *testing.T) {
+	r := newLiteralRig(t)
+	const key = "AGE-SECRET-KEY-PQ-1HUNTER2"
+	r.configure(t.TempDir(), "snapshots: {store: 's3:/ann:HUNTER2@bucket'}")
+	all := r.run("config show", ui.ExitOK, "looks like a URL") + r.run("archive list "+key, ui.ExitUsage, "not the key")
+	r.configure(t.TempDir(), "cluster: {secret: 'file:"+key+"'}")
+	if all += r.run("validate", ui.ExitUsage, "not the key"); strings.Contains(all, "HUNTER2") {
+		t.Errorf("a secret is printed:\n%s", all)
+	}
+}
+
+func TestMisreadName_DataDirectoryTakesSnapshots(t *testing.T) {
+	r := newLiteralRig(t)
+	r.configure(t.TempDir(), "")
+	t.Setenv("LOCKSTEP_NODE__DATA_DIR", "${STATE}/data")
+	r.run("snapshot create --cluster primary", ui.ExitOK)
+}

@@ -9,7 +9,7 @@ import (
 
 // The reasons that Misread gives.
 const (
-	IsReference = "looks like a reference, and only secrets can be given as env:NAME"
+	IsReference = "looks like a reference, and only the secrets of the configuration can be given as env:NAME"
 	HasVariable = "contains a variable, and Lockstep does not substitute variables"
 )
 
@@ -56,12 +56,20 @@ func Absolute(name string) string {
 	return name
 }
 
-// Shown returns a misread path for a message, unless it may be a URL with a login or a token in it.
+// MayHoldLogin reports whether a misread path may be a URL with a login or a token in it.
+func MayHoldLogin(name string) bool { return Misread(name) != "" && strings.ContainsAny(name, "@?") }
+
+// Shown returns a misread path for a message, unless it may hold a login.
 func Shown(name string) string {
 	if strings.ContainsAny(name, "@?") {
 		return "(not shown, since it may contain a login)"
 	}
 	return name
+}
+
+// HasPrivateKey reports whether a text holds anything like an archive's private key. No message may repeat such a name.
+func HasPrivateKey(text string) bool {
+	return strings.Contains(strings.ToUpper(text), "AGE-SECRET-KEY-")
 }
 
 // Explain adds to the error about a missing file why its name was probably misread. It returns other errors unchanged.

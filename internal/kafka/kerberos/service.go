@@ -41,7 +41,7 @@ func (t *Ticket) CanonicalTicket(ctx context.Context, service, alias string, pee
 	}
 	names, _ := t.client.resolver.LookupAddr(ctx, peer.String())
 	for _, name := range names {
-		// Whoever owns an address can give it any name, so the name must lead back to it.
+		// The owner of an address can give it any name, so the name must lead back to it.
 		addrs, _ := t.client.resolver.LookupHost(ctx, name)
 		if name = plainHost(name); name == alias || !slices.Contains(addrs, peer.String()) {
 			continue

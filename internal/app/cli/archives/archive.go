@@ -107,7 +107,7 @@ func readKey(file string) (key archive.Key, err error) {
 	if file == "" {
 		return key, nil
 	}
-	if strings.Contains(strings.ToUpper(file), "AGE-SECRET-KEY-") {
+	if input.HasPrivateKey(file) {
 		return key, errors.New("--key takes the name of a file, not the key itself")
 	}
 	name := strings.TrimPrefix(file, "file:")

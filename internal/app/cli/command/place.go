@@ -22,7 +22,7 @@ func (e *Env) CheckPath(what, name string) error {
 	case input.Exists(name) || input.Misread(parent) != "" && input.Exists(parent):
 		ui.Printf(e.Stderr, "warning: %s %s; the %s %s is used; move it, and give its new path\n", what, why, kind, shown)
 	default:
-		return ui.Usage(fmt.Errorf("%s %s; the local path %s does not exist", what, why, shown))
+		return ui.Usage(fmt.Errorf("%s %s: write an absolute path; %s is used only if it exists already", what, why, shown))
 	}
 	return nil
 }

@@ -82,11 +82,7 @@ func (v *archive) store(ctx context.Context, create bool) (*snapshot.Store, erro
 	if v.opened != nil {
 		return v.opened, nil
 	}
-	key, dir := "snapshots.store", input.StoreDirectory(v.Config.Snapshots.Store)
-	if v.Config.Snapshots.Store == "" {
-		key, dir = "node.data_dir", v.Config.Node.DataDir
-	}
-	err := v.env.CheckPath(key, dir)
+	err := v.env.CheckPath("snapshots.store", input.StoreDirectory(v.Config.Snapshots.Store))
 	if err != nil {
 		return nil, err
 	}

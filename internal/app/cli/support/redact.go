@@ -12,6 +12,7 @@ import (
 	"lockstep/api"
 	"lockstep/config"
 	"lockstep/failover"
+	"lockstep/internal/base/input"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
@@ -55,6 +56,8 @@ func redactNode(n *yaml.Node, key string) {
 			n.SetString(config.Redacted)
 		} else if strings.Contains(n.Value, "://") {
 			n.SetString(redactURL(n.Value))
+		} else if input.MayHoldLogin(n.Value) && (key == "snapshots.store" || key == "archives[].url") {
+			n.SetString(config.Redacted)
 		}
 	}
 }
