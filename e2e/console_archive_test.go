@@ -61,7 +61,7 @@ func TestArchive_ConsoleAgreesWithStatus(t *testing.T) {
 	const monthly, vault = "[data-archive=monthly]", "[data-archive=vault]"
 
 	b := openConsole(s)
-	b.shows(vault, "primary → "+dir, "writing", " ago", "Kept forever", "Partitions 3", "Gaps 0", "KiB")
+	b.shows(vault, "primary → directory "+dir, "writing", " ago", "Kept forever", "Partitions 3", "Gaps 0", "KiB")
 	b.shows(monthly, "writing", " ago", "Kept for 30 days")
 	b.shows(monthly, "Restorable from "+status().Archives[0].RestorableFrom.Truncate(time.Millisecond).Add(999*time.Millisecond).UTC().Format("2006-01-02 15:04:05 UTC"))
 	if nav, main := b.text("nav"), b.text("main"); nav != "Overview Changes Nodes" || strings.Contains(main, "No links") || b.text(".cause") != "" {
