@@ -166,6 +166,10 @@ func TestWayOut_SourceReplaced(t *testing.T) {
 				t.Errorf("the log says %d times that the source was replaced, want once", n)
 			}
 			was.unchanged(t, logEnds(t, dst, a, b))
+			kafkatest.Eventually(t, wayOutPatience, func() (bool, string) { // the lanes may reach the new source before the next probe does
+				out := s.command("status").stdout
+				return !strings.Contains(out, "does not respond"), out
+			})
 			s.status().says(t, "source_replaced", "lockstep links accept "+s.link(), "lockstep runbook source-restored")
 			args := adviceOn(t, link.Remedy, "links accept")
 			s.command(append(args, "--dry-run")...).want(t, 0)
