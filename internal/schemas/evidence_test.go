@@ -143,3 +143,24 @@ func TestCheck_WithoutTheSourcesRegistryTheTargetLosesASchemaAndGetsItBack(t *te
 		t.Errorf("after an import: %+v", s)
 	}
 }
+
+// A failover of one topic counts only the problems that name it.
+func TestSync_WithoutTheSourcesRegistryEachTopicOfANewerSchemaIsNamed(t *testing.T) {
+	t.Parallel()
+	src, dst := registries(t, kafkatest.RegistryOptions{})
+	proxy, garble := garbled(t, src.URL)
+	b := newBroker(t)
+	topics := []string{"prod.a", "prod.b"}
+	for _, topic := range topics {
+		b.values(topic, encoded(src.Register(topic+"-value", avro("A", nil))))
+	}
+	f := b.fixture(proxy, dst.URL, keeping)
+	f.inSync(2)
+	garble("", 401, "")
+	for _, topic := range topics {
+		b.values(topic, encoded(src.Register(topic+"-value", avro("A", []string{"a"})), 2))
+	}
+	if s := f.pass(); len(s.Problems) != 2 || s.Problems[0].ID != s.Problems[1].ID || s.Problems[0].Topic == s.Problems[1].Topic {
+		t.Errorf("status %+v", s)
+	}
+}

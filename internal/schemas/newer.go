@@ -26,7 +26,10 @@ func (p *pass) withLackedIDs(ctx context.Context, s model.SchemaStatus) model.Sc
 	}
 	problems := slices.DeleteFunc(slices.Clone(s.Problems), func(known model.SchemaProblem) bool { return known.Detail == lackedByTarget })
 	for _, u := range p.unlistedOn(newCatalog(versions), s) {
-		if len(problems) >= listedProblems || slices.ContainsFunc(problems, func(known model.SchemaProblem) bool { return known.ID == u.id }) {
+		covers := func(known model.SchemaProblem) bool {
+			return known.ID == u.id && (known.Topic == "" || known.Topic == u.topic)
+		}
+		if len(problems) >= listedProblems || slices.ContainsFunc(problems, covers) {
 			continue
 		}
 		if _, err := p.dst.byRef(ctx, u.ref(p.link.TargetTopic(u.topic))); notFound(err) {
