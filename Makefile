@@ -7,8 +7,6 @@ SHELL := /usr/bin/env bash
 
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 LDFLAGS = -s -w -X main.version=$(VERSION)
-# Object stores bring gRPC along, whose debugging pages make the linker keep every method of every type: 10 MB of them.
-TAGS := grpcnotrace
 
 # Real brokers are started by tests of several packages and share the machine's cores with them: two packages at a
 # time keep both cores busy and leave the brokers fast enough for the tests' patience.
@@ -38,7 +36,7 @@ GOFILES = $(shell find . -name .cache -prune -o -name '*.go' -print)
 
 build bin/lockstep: go.mod go.sum $(GOFILES)
 	@command -v go >/dev/null || { echo "Go is not in PATH. Install Go 1.26 or newer. With sudo, run make build first."; exit 1; }
-	go build -tags $(TAGS) -ldflags '$(LDFLAGS)' -o bin/lockstep ./cmd/lockstep
+	go build -ldflags '$(LDFLAGS)' -o bin/lockstep ./cmd/lockstep
 
 # The newest release, for trying a setup with both versions. Its commit is named where the compatibility tests read it.
 PREVIOUS = $(shell sed -n 's/^const Commit = "\(.*\)"$$/\1/p' internal/test/releasetest/release.go)
@@ -47,7 +45,7 @@ previous:
 	@git cat-file -e '$(PREVIOUS)^{commit}' 2>/dev/null || \
 		{ echo "The released commit $(VERSION) is not in this directory's git history. In a shallow clone, run: git fetch --unshallow" >&2; exit 1; }
 	tree=$$(mktemp -d); trap 'rm -rf "$$tree"' EXIT; git archive $(PREVIOUS) | tar -x -C "$$tree"; \
-		go build -C "$$tree" -buildvcs=false -tags $(TAGS) -ldflags '$(LDFLAGS)' -o '$(CURDIR)/bin/lockstep-previous' ./cmd/lockstep
+		go build -C "$$tree" -buildvcs=false -ldflags '$(LDFLAGS)' -o '$(CURDIR)/bin/lockstep-previous' ./cmd/lockstep
 
 # Root and package builds install to /usr/local, other users to ~/.local.
 PREFIX ?= $(if $(or $(DESTDIR),$(filter 0,$(shell id -u))),/usr/local,$(HOME)/.local)
@@ -58,7 +56,7 @@ install uninstall:
 
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 dist: build $(NFPM)
-	@VERSION='$(VERSION)' PLATFORMS='$(PLATFORMS)' TAGS='$(TAGS)' GO_LDFLAGS='$(LDFLAGS)' NFPM='$(NFPM)' packaging/dist.sh
+	@VERSION='$(VERSION)' PLATFORMS='$(PLATFORMS)' GO_LDFLAGS='$(LDFLAGS)' NFPM='$(NFPM)' packaging/dist.sh
 
 $(NFPM):
 	@mkdir -p $(CACHE)/bin

@@ -77,7 +77,7 @@ func (o *options) findPrograms(ctx context.Context, dir string) (err error) {
 // build compiles lockstep as `make build` does, but keeps the symbols for profilers.
 func build(ctx context.Context, dir string) (string, error) {
 	out := filepath.Join(dir, "lockstep")
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-tags", "grpcnotrace", "-ldflags", "-w", "-o", out, "./cmd/lockstep")
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags", "-w", "-o", out, "./cmd/lockstep")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if text, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build lockstep: %w\n%s", err, text)

@@ -6,7 +6,7 @@ COPY . .
 ARG VERSION=unknown
 ENV CGO_ENABLED=0
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
-    go build -trimpath -tags grpcnotrace -ldflags "-s -w -X main.version=${VERSION}" -o /image/usr/local/bin/lockstep ./cmd/lockstep
+    go build -trimpath -ldflags "-s -w -X main.version=${VERSION}" -o /image/usr/local/bin/lockstep ./cmd/lockstep
 # A new named volume takes content and owner from the image: without these directories it would be root's.
 RUN mkdir -p /image/var/lib/lockstep /image/keys
 

@@ -1,7 +1,6 @@
 package bucket
 
 import (
-	"cmp"
 	"context"
 	"crypto/md5"
 	"errors"
@@ -21,12 +20,11 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blockblob"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
-	"gocloud.dev/blob/azureblob"
 )
 
 const azureCredentialsHint = "set AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, or use az login or a managed identity"
 
-// azureStore sends its requests with Microsoft's client. gocloud only derives the account's address from the URL.
+// azureStore sends its requests with Microsoft's client.
 type azureStore struct {
 	location
 	client *container.Client
@@ -38,15 +36,18 @@ func openAzure(ctx context.Context, place string) (_ *azureStore, name string, e
 	return a, name, err
 }
 
-// configure takes the first that is set of a key, a SAS token and a connection string, as gocloud does, or else Entra ID. It drops
-// the clients' errors, which can quote a secret.
-func (a *azureStore) configure(ctx context.Context, q url.Values) (err error) {
+// configure takes the first that is set of a key, a SAS token and a connection string, or else Entra ID. It drops the
+// clients' errors, which can quote a secret.
+func (a *azureStore) configure(_ context.Context, q url.Values) (err error) {
 	if q.Has("versions") {
 		return errVersions
 	}
 	env := func(name string) string { return strings.TrimSpace(os.Getenv(name)) }
 	key, token := env("AZURE_STORAGE_KEY"), strings.TrimPrefix(env("AZURE_STORAGE_SAS_TOKEN"), "?")
-	options := &container.ClientOptions{ClientOptions: policy.ClientOptions{Retry: policy.RetryOptions{MaxRetries: 2, RetryDelay: 300 * time.Millisecond}}}
+	options := &container.ClientOptions{ClientOptions: policy.ClientOptions{
+		Retry:           policy.RetryOptions{MaxRetries: 2, RetryDelay: 300 * time.Millisecond},
+		PerCallPolicies: []policy.Policy{startFrom{}},
+	}}
 	if connection := env("AZURE_STORAGE_CONNECTION_STRING"); connection != "" && key == "" && token == "" {
 		if len(q) > 0 { // they would be ignored, and the objects would be in another account than the URL says
 			return errors.New("AZURE_STORAGE_CONNECTION_STRING sets the account: remove it or the URL's parameters")
@@ -59,21 +60,16 @@ func (a *azureStore) configure(ctx context.Context, q url.Values) (err error) {
 		}
 		return nil
 	}
-	defaults := azureblob.NewDefaultServiceURLOptions()
-	defaults.SASToken = ""
-	account := cmp.Or(q.Get("storage_account"), defaults.AccountName)
-	if account == "" {
-		return errors.New("no storage account: add one to the URL, as in ?storage_account=NAME, or set AZURE_STORAGE_ACCOUNT")
+	account := azureAccountFromEnv()
+	if err := account.applyParameters(q); err != nil {
+		return err
 	}
-	opener := azureblob.URLOpener{ServiceURLOptions: *defaults, MakeClient: func(service azureblob.ServiceURL, _ azureblob.ContainerName) (*container.Client, error) {
-		return azureClient(string(service)+"/"+a.bucket, account, key, token, options)
-	}}
-	opened, err := opener.OpenBucketURL(ctx, &url.URL{Host: a.bucket, RawQuery: q.Encode()})
+	address, err := account.address()
 	if err != nil {
 		return err
 	}
-	opened.As(&a.client)
-	return opened.Close() // the client stays usable
+	a.client, err = azureClient(address+"/"+a.bucket, account.name, key, token, options)
+	return err
 }
 
 func azureClient(address, account, key, token string, options *container.ClientOptions) (*container.Client, error) {
@@ -153,9 +149,9 @@ func (a *azureStore) remove(ctx context.Context, key string) error {
 }
 
 func (a *azureStore) list(prefix, after string) nextPage {
-	pages := a.client.NewListBlobsFlatPager(&container.ListBlobsFlatOptions{Prefix: new(a.prefix + prefix), StartFrom: a.marker(prefix, after)})
+	pages := a.client.NewListBlobsFlatPager(&container.ListBlobsFlatOptions{Prefix: new(a.prefix + prefix)})
 	return func(ctx context.Context) (page []Object, more bool, _ error) {
-		out, err := pages.NextPage(ctx)
+		out, err := pages.NextPage(context.WithValue(ctx, startFrom{}, a.marker(prefix, after)))
 		if err != nil {
 			return nil, false, explainAzure(err)
 		}
@@ -166,6 +162,16 @@ func (a *azureStore) list(prefix, after string) nextPage {
 		}
 		return page, pages.More(), nil
 	}
+}
+
+// startFrom starts a listing at the key that its context has under startFrom{}. Before v1.8.1, the client drops its option for that.
+type startFrom struct{}
+
+func (startFrom) Do(r *policy.Request) (*http.Response, error) {
+	if key, _ := r.Raw().Context().Value(startFrom{}).(*string); key != nil {
+		r.Raw().URL.RawQuery += "&startFrom=" + escapeReserved(*key)
+	}
+	return r.Next()
 }
 
 // explainAzure reduces an error of the client to its cause.

@@ -1,35 +1,37 @@
 package bucket
 
 import (
+	"bytes"
 	"context"
-	"encoding/base64"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
+	"mime/multipart"
 	"net"
 	"net/http"
+	"net/textproto"
 	"net/url"
 	"os"
-	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
-
-	"cloud.google.com/go/auth"
-	"cloud.google.com/go/auth/credentials"
-	"google.golang.org/api/googleapi"
-	"google.golang.org/api/option"
-	"google.golang.org/api/storage/v1"
 )
 
-const googleCredentialsHint = "name a valid key file in GOOGLE_APPLICATION_CREDENTIALS, or use gcloud's login or a workload identity"
-
-// googleStore is Google Cloud Storage through the client of its JSON API, which is a quarter of the size of gocloud's driver.
+// googleStore is Google Cloud Storage through its JSON API. Google's client for it would link gRPC and OpenTelemetry.
 type googleStore struct {
 	location
-	client  *http.Client
-	objects *storage.ObjectsService
+	client   *http.Client
+	endpoint string // the scheme and the host
+}
+
+// googleObject has the fields of the API's object resource that are used here.
+type googleObject struct {
+	Name        string `json:"name"`
+	ContentType string `json:"contentType,omitempty"`
+	CRC32C      []byte `json:"crc32c,omitempty"`
+	Size        int64  `json:"size,omitempty,string"`
 }
 
 func openGoogle(ctx context.Context, place string) (_ *googleStore, name string, err error) {
@@ -38,7 +40,7 @@ func openGoogle(ctx context.Context, place string) (_ *googleStore, name string,
 	return g, name, err
 }
 
-func (g *googleStore) configure(ctx context.Context, q url.Values) (err error) {
+func (g *googleStore) configure(_ context.Context, q url.Values) error {
 	endpoint, anonymous := "https://storage.googleapis.com", false
 	if host := os.Getenv("STORAGE_EMULATOR_HOST"); host != "" { // as in Google's own clients
 		endpoint, anonymous = host, true
@@ -51,8 +53,8 @@ func (g *googleStore) configure(ctx context.Context, q url.Values) (err error) {
 		case "endpoint":
 			endpoint = q.Get(key)
 		case "anonymous":
-			if anonymous, err = strconv.ParseBool(q.Get(key)); err != nil {
-				return errors.New("the parameter anonymous is neither true nor false")
+			if err := takeBool(q, key, &anonymous); err != nil {
+				return err
 			}
 		case "versions":
 			return errVersions
@@ -79,11 +81,7 @@ func (g *googleStore) configure(ctx context.Context, q url.Values) (err error) {
 	if !anonymous {
 		g.client.Transport = &googleLogin{Transport: transport}
 	}
-	service, err := storage.NewService(ctx, option.WithHTTPClient(g.client), option.WithEndpoint(u.Scheme+"://"+u.Host+"/storage/v1/"))
-	if err != nil {
-		return err
-	}
-	g.objects = service.Objects
+	g.endpoint = u.Scheme + "://" + u.Host
 	return nil
 }
 
@@ -94,156 +92,186 @@ func (g *googleStore) close() error {
 
 // write sends one request, without the copy that a resumable upload makes.
 func (g *googleStore) write(ctx context.Context, u upload, progress func()) error {
+	q := url.Values{"uploadType": {"multipart"}, "fields": {"name"}}
+	if u.ifAbsent {
+		q.Set("ifGenerationMatch", "0")
+	}
 	sum := binary.BigEndian.AppendUint32(nil, crc32.Checksum(u.data, crc32.MakeTable(crc32.Castagnoli)))
-	object := &storage.Object{Name: g.prefix + u.key, ContentType: u.contentType, Crc32c: base64.StdEncoding.EncodeToString(sum)}
-	_, err := sendGoogle(ctx, func(...googleapi.CallOption) (*storage.Object, error) {
-		call := g.objects.Insert(g.bucket, object).Context(ctx).Fields("name").
-			Media(uploadBody(u.data, progress), googleapi.ChunkSize(0), googleapi.ContentType(u.contentType))
-		if u.ifAbsent {
-			call.IfGenerationMatch(0)
-		}
-		return call.Do()
+	head, tail, contentType := multipartFrame(googleObject{Name: g.prefix + u.key, ContentType: u.contentType, CRC32C: sum})
+	response, err := g.send(ctx, http.MethodPost, "/upload"+g.objectsPath(), q, func(r *http.Request) {
+		r.Header.Set("Content-Type", contentType)
+		r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(head), uploadBody(u.data, progress), bytes.NewReader(tail)))
+		r.ContentLength = int64(len(head) + len(u.data) + len(tail))
 	})
 	if errors.Is(err, ErrNotFound) {
 		return errNoBucket
 	}
+	if err != nil {
+		return err
+	}
+	_, err = decodeGoogle[googleObject](response.Body) // a proxy's own page is no confirmation
 	return err
 }
 
+// multipartFrame returns what an upload has before and after the object's data. Writes to a buffer cannot fail.
+func multipartFrame(object googleObject) (head, tail []byte, contentType string) {
+	var frame bytes.Buffer
+	parts := multipart.NewWriter(&frame)
+	metadata, _ := parts.CreatePart(textproto.MIMEHeader{"Content-Type": {"application/json"}})
+	_ = json.NewEncoder(metadata).Encode(object)
+	_, _ = parts.CreatePart(textproto.MIMEHeader{"Content-Type": {object.ContentType}})
+	dataAt := frame.Len()
+	_ = parts.Close()
+	return frame.Bytes()[:dataAt], frame.Bytes()[dataAt:], "multipart/related; boundary=" + parts.Boundary()
+}
+
 func (g *googleStore) read(ctx context.Context, key string, offset, length int64, progress func()) ([]byte, error) {
-	call := g.objects.Get(g.bucket, g.prefix+key).Context(ctx)
-	call.Header().Set("Range", byteRange(offset, length))
-	out, err := sendGoogle(ctx, call.Download) //nolint:bodyclose // readRange closes it
+	//nolint:bodyclose // readRange closes it
+	response, err := g.send(ctx, http.MethodGet, g.objectPath(key), url.Values{"alt": {"media"}}, func(r *http.Request) {
+		r.Header.Set("Range", byteRange(offset, length))
+	})
 	if errors.Is(err, errPastTheEnd) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return readRange(out.Body, out.ContentLength, out.Header.Get("Content-Range") != "", offset, length, progress)
+	return readRange(response.Body, response.ContentLength, response.Header.Get("Content-Range") != "", offset, length, progress)
 }
 
 func (g *googleStore) size(ctx context.Context, key string) (int64, error) {
-	object, err := sendGoogle(ctx, g.objects.Get(g.bucket, g.prefix+key).Context(ctx).Fields("size").Do)
-	return int64(valueOf(object).Size), err
+	response, err := g.send(ctx, http.MethodGet, g.objectPath(key), url.Values{"fields": {"size"}}, nil)
+	if err != nil {
+		return 0, err
+	}
+	object, err := decodeGoogle[googleObject](response.Body)
+	return object.Size, err
 }
 
 func (g *googleStore) remove(ctx context.Context, key string) error {
-	_, err := sendGoogle(ctx, func(...googleapi.CallOption) (none struct{}, _ error) {
-		return none, g.objects.Delete(g.bucket, g.prefix+key).Context(ctx).Do()
-	})
+	response, err := g.send(ctx, http.MethodDelete, g.objectPath(key), nil, nil)
 	if errors.Is(err, ErrNotFound) {
 		return nil
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return response.Body.Close()
 }
 
 func (g *googleStore) list(prefix, after string) nextPage {
-	call := g.objects.List(g.bucket).Prefix(g.prefix+prefix).Fields("items(name,size)", "nextPageToken")
+	q := url.Values{"prefix": {g.prefix + prefix}, "fields": {"items(name,size),nextPageToken"}}
 	if marker := g.marker(prefix, after); marker != nil {
-		call.StartOffset(*marker)
+		q.Set("startOffset", *marker)
 	}
 	return func(ctx context.Context) (page []Object, more bool, _ error) {
-		out, err := sendGoogle(ctx, call.Context(ctx).Do)
+		response, err := g.send(ctx, http.MethodGet, g.objectsPath(), q, nil)
 		if errors.Is(err, ErrNotFound) {
 			err = errNoBucket
 		}
 		if err != nil {
 			return nil, false, err
 		}
-		for _, o := range out.Items {
-			page = g.appendObject(page, &o.Name, new(int64(o.Size)), after)
+		listing, err := decodeGoogle[struct {
+			Items         []googleObject
+			NextPageToken string
+		}](response.Body)
+		if err != nil {
+			return nil, false, err
 		}
-		call.PageToken(out.NextPageToken)
-		return page, out.NextPageToken != "", nil
+		for _, o := range listing.Items {
+			page = g.appendObject(page, &o.Name, &o.Size, after)
+		}
+		q.Set("pageToken", listing.NextPageToken)
+		return page, listing.NextPageToken != "", nil
 	}
 }
 
-var errPastTheEnd = errors.New("the range starts after the object's end")
+func (g *googleStore) objectsPath() string { return "/storage/v1/b/" + escapeReserved(g.bucket) + "/o" }
 
-// sendGoogle makes up to three attempts, since the client makes only one. The last waits out the limit of one write a second to a key.
-func sendGoogle[T any](ctx context.Context, call func(...googleapi.CallOption) (T, error)) (T, error) {
+func (g *googleStore) objectPath(key string) string {
+	return g.objectsPath() + "/" + escapeReserved(g.prefix+key)
+}
+
+// send returns a successful response, whose body the caller closes. prepare, unless nil, completes the request of each attempt.
+// The last of three attempts waits out the limit of one write a second to a key.
+func (g *googleStore) send(ctx context.Context, method, path string, q url.Values, prepare func(*http.Request)) (*http.Response, error) {
 	for pause := 200 * time.Millisecond; ; pause += time.Second {
-		out, err := call()
-		temporary, err := explainGoogle(err)
+		request, err := http.NewRequestWithContext(ctx, method, g.endpoint+path, nil)
+		if err != nil {
+			return nil, err
+		}
+		request.URL.RawQuery = q.Encode()
+		if prepare != nil {
+			prepare(request)
+		}
+		response, temporary, err := g.attempt(request)
 		if !temporary || pause > 2*time.Second {
-			return out, err
+			return response, err
 		}
 		select {
 		case <-ctx.Done():
-			return out, ctx.Err()
+			return nil, ctx.Err()
 		case <-time.After(pause):
 		}
 	}
 }
 
-// explainGoogle reduces an error of the client to its cause, and reports whether another attempt may succeed.
-func explainGoogle(err error) (temporary bool, cause error) {
+// attempt reduces a failure to its cause, and reports whether another attempt may succeed.
+func (g *googleStore) attempt(request *http.Request) (_ *http.Response, temporary bool, err error) {
+	response, err := g.client.Do(request)
 	if e, ok := errors.AsType[credentialsError](err); ok {
-		return false, e
+		return nil, false, e
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
-		return true, unreachable(e)
+		return nil, true, unreachable(e)
 	}
-	e, ok := errors.AsType[*googleapi.Error](err)
-	if !ok {
-		return false, err
+	if err != nil || response.StatusCode/100 == 2 {
+		return response, false, err
 	}
-	reason := http.StatusText(e.Code)
-	if len(e.Errors) > 0 {
-		reason = e.Errors[0].Reason
+	defer response.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(response.Body, 1<<20)) // the status says enough without it
+	status := response.StatusCode
+	return nil, status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError, explainGoogle(status, body)
+}
+
+// decodeGoogle reads and closes a response in JSON.
+func decodeGoogle[T any](body io.ReadCloser) (value T, err error) {
+	defer body.Close()
+	if err := json.NewDecoder(body).Decode(&value); err != nil {
+		return value, fmt.Errorf("read the response: %w", err)
+	}
+	return value, nil
+}
+
+var errPastTheEnd = errors.New("the range starts after the object's end")
+
+// explainGoogle reduces an error response to its cause.
+func explainGoogle(status int, body []byte) error {
+	var parsed struct {
+		Error struct {
+			Message string
+			Errors  []struct{ Reason string }
+		}
+	}
+	_ = json.Unmarshal(body, &parsed) // downloads and proxies respond in plain text
+	reason := http.StatusText(status)
+	if len(parsed.Error.Errors) > 0 {
+		reason = parsed.Error.Errors[0].Reason
 	}
 	switch {
-	case e.Code == http.StatusNotFound && strings.Contains(e.Body, "bucket does not exist"): // only the text tells it from a missing key
-		return false, errNoBucket
-	case e.Code == http.StatusNotFound:
-		return false, ErrNotFound
-	case e.Code == http.StatusPreconditionFailed && reason != "orgPolicyConstraintFailed":
-		return false, ErrExists
-	case e.Code == http.StatusRequestedRangeNotSatisfiable:
-		return false, errPastTheEnd
+	case status == http.StatusNotFound && bytes.Contains(body, []byte("bucket does not exist")): // only the text tells it from a missing key
+		return errNoBucket
+	case status == http.StatusNotFound:
+		return ErrNotFound
+	case status == http.StatusPreconditionFailed && reason != "orgPolicyConstraintFailed":
+		return ErrExists
+	case status == http.StatusRequestedRangeNotSatisfiable:
+		return errPastTheEnd
 	case reason == "retentionPolicyNotMet" || reason == "objectUnderActiveHold":
-		return false, fmt.Errorf("%w (%s)", errLocked, reason)
-	case e.Code == http.StatusForbidden || e.Code == http.StatusUnauthorized:
-		return false, fmt.Errorf("access denied (%.60s)", reason)
+		return fmt.Errorf("%w (%s)", errLocked, reason)
+	case status == http.StatusForbidden || status == http.StatusUnauthorized:
+		return fmt.Errorf("access denied (%.60s)", reason)
 	}
-	return e.Code == http.StatusRequestTimeout || e.Code == http.StatusTooManyRequests || e.Code >= http.StatusInternalServerError,
-		fmt.Errorf("HTTP %d %.60s: %.200s", e.Code, reason, e.Message)
-}
-
-// googleLogin adds an access token to requests. It looks for credentials only then, because the search may send requests itself.
-type googleLogin struct {
-	*http.Transport
-	found atomic.Pointer[auth.Credentials]
-}
-
-func (l *googleLogin) RoundTrip(r *http.Request) (*http.Response, error) {
-	token, err := l.token(r.Context())
-	if err != nil {
-		if r.Body != nil {
-			_ = r.Body.Close()
-		}
-		return nil, err
-	}
-	r = r.Clone(r.Context())
-	r.Header.Set("Authorization", "Bearer "+token.Value)
-	return l.Transport.RoundTrip(r)
-}
-
-func (l *googleLogin) token(ctx context.Context) (*auth.Token, error) {
-	if l.found.Load() == nil {
-		found, err := credentials.DetectDefault(&credentials.DetectOptions{Scopes: []string{storage.DevstorageReadWriteScope}})
-		if err != nil {
-			return nil, credentialsError(googleCredentialsHint)
-		}
-		l.found.CompareAndSwap(nil, found)
-	}
-	token, err := l.found.Load().Token(ctx)
-	if e, ok := errors.AsType[*auth.Error](err); ok && e.Response != nil {
-		return nil, credentialsError(fmt.Sprint("their provider responded with HTTP ", e.Response.StatusCode))
-	}
-	if err != nil {
-		return nil, credentialsError("their provider is unreachable, or the key is invalid")
-	}
-	return token, nil
+	return fmt.Errorf("HTTP %d %.60s: %.200s", status, reason, parsed.Error.Message)
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"net/url"
+	"strconv"
 	"strings"
 )
 
@@ -56,6 +57,18 @@ func (l *location) open(ctx context.Context, place, credentialsHint string, conf
 	return place, nil
 }
 
+// takeBool stores a parameter's value, if the URL has the parameter, and removes it.
+func takeBool(q url.Values, name string, value *bool) (err error) {
+	if !q.Has(name) {
+		return nil
+	}
+	if *value, err = strconv.ParseBool(q.Get(name)); err != nil {
+		return fmt.Errorf("the parameter %s is neither true nor false", name)
+	}
+	q.Del(name)
+	return nil
+}
+
 // marker is the key at or after which a listing starts. MinIO rejects one outside the prefix.
 func (l *location) marker(prefix, after string) *string {
 	if after == "" || !strings.HasPrefix(after, prefix) {
@@ -72,6 +85,9 @@ func (l *location) appendObject(page []Object, fullKey *string, size *int64, aft
 	}
 	return append(page, Object{key, valueOf(size)})
 }
+
+// escapeReserved escapes a name for a URL's path or query. url.PathEscape leaves + and &, and url.QueryEscape turns a space into +.
+func escapeReserved(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
 
 // byteRange returns the value of a Range header.
 func byteRange(offset, length int64) string {

@@ -1,7 +1,6 @@
 package bucket
 
 import (
-	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/base64"
@@ -9,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -17,15 +17,13 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/smithy-go/logging"
-	"gocloud.dev/blob"
-	"gocloud.dev/blob/s3blob"
+	gcaws "gocloud.dev/aws"
 )
 
-// s3Store sends its requests with Amazon's client. gocloud only configures that client from the URL: its writer copies the
-// data and sends no Content-MD5, and its errors do not tell a missing bucket from a missing key.
+// s3Store sends its requests with Amazon's client. gocloud only reads the URL's parameters for the region and the login. Its
+// own driver would link gRPC, copy the data and send no Content-MD5.
 type s3Store struct {
 	location
-	opened     *blob.Bucket
 	client     *s3.Client
 	encryption types.ServerSideEncryption
 	kmsKey     *string
@@ -51,27 +49,49 @@ func (s *s3Store) configure(ctx context.Context, q url.Values) (err error) {
 			}
 		}
 	}
-	if s.oldest = q.Has("versions"); s.oldest && q.Get("versions") != "oldest" {
-		return errors.New(`the parameter versions can only be "oldest"`)
+	if err := s.takeObjectParameters(q); err != nil {
+		return err
 	}
-	q.Del("versions")
-	for _, known := range s.encryption.Values() {
-		if strings.EqualFold(string(known), q.Get("ssetype")) {
-			s.encryption = known
-		}
-	}
-	if id := q.Get("kmskeyid"); id != "" {
-		s.kmsKey = &id
-	}
-	s.opened, err = new(s3blob.URLOpener).OpenBucketURL(ctx, &url.URL{Scheme: "s3", Host: s.bucket, RawQuery: q.Encode()})
+	var accelerate, disableHTTPS, pathStyle bool
+	err = errors.Join(takeBool(q, "accelerate", &accelerate), takeBool(q, "disable_https", &disableHTTPS),
+		takeBool(q, "use_path_style", &pathStyle), takeBool(q, "s3ForcePathStyle", &pathStyle))
 	if err != nil {
-		return cmp.Or(errors.Unwrap(err), err) // the outer error repeats the URL
+		return err
 	}
-	s.opened.As(&s.client)
+	config, err := gcaws.V2ConfigFromURLParams(ctx, q)
+	if err != nil {
+		return err
+	}
+	s.client = s3.NewFromConfig(config, func(o *s3.Options) {
+		o.UseAccelerate, o.EndpointOptions.DisableHTTPS, o.UsePathStyle = accelerate, disableHTTPS, pathStyle
+	})
 	return nil
 }
 
-func (s *s3Store) close() error { return s.opened.Close() }
+// takeObjectParameters applies and removes the parameters that say which versions are read and how objects are encrypted.
+func (s *s3Store) takeObjectParameters(q url.Values) error {
+	s.oldest = q.Has("versions")
+	if s.oldest && q.Get("versions") != "oldest" {
+		return errors.New(`the parameter versions can only be "oldest"`)
+	}
+	q.Del("versions")
+	if name := q.Get("ssetype"); name != "" {
+		known := s.encryption.Values()
+		i := slices.IndexFunc(known, func(e types.ServerSideEncryption) bool { return strings.EqualFold(string(e), name) })
+		if i < 0 {
+			return fmt.Errorf("the parameter ssetype is none of %v", known)
+		}
+		s.encryption = known[i]
+		q.Del("ssetype")
+	}
+	if id := q.Get("kmskeyid"); id != "" {
+		s.kmsKey = &id
+		q.Del("kmskeyid")
+	}
+	return nil
+}
+
+func (*s3Store) close() error { return nil }
 
 // requestOptions apply to every request.
 func requestOptions(o *s3.Options) {
