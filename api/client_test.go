@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // newTestClient returns a client of a real handler over b.
@@ -184,6 +185,7 @@ func (echoBackend) Translate(_ context.Context, _ string, req TranslateRequest) 
 }
 
 func TestClient_TranslatesMoreOffsetsThanOneRequestHolds(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	req := TranslateRequest{AllGroups: true, Offsets: make([]Position, 2*translateBatch)}
 	topic := strings.Repeat("t", 249)

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/storetest"
 )
 
 const caseArchive = "archive-memory"
@@ -26,13 +26,13 @@ archives:
 
 // archiveCase runs one of the two cases with a MinIO of its own, so that the bucket is deleted before the next case.
 func (s *stage) archiveCase(ctx context.Context, name string) (checks []check, err error) {
-	var store *kafkatest.MinIO
+	var store *storetest.MinIO
 	h, err := newHost(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, h.close()) }()
-	if err := h.catch(func() { store = kafkatest.StartMinIO(h) }); err != nil {
+	if err := h.catch(func() { store = storetest.StartMinIO(h) }); err != nil {
 		return nil, err
 	}
 	if name == caseArchiveSpeed {
@@ -42,7 +42,7 @@ func (s *stage) archiveCase(ctx context.Context, name string) (checks []check, e
 }
 
 // archiveMemory writes backlogs of 100 MB and 1 GB, restores them, and checks the peak memory of each process.
-func (s *stage) archiveMemory(ctx context.Context, store *kafkatest.MinIO) (checks []check, err error) {
+func (s *stage) archiveMemory(ctx context.Context, store *storetest.MinIO) (checks []check, err error) {
 	for _, batches := range []int{125, 1250} {
 		b := &backlog{topic: fmt.Sprint("archived-", batches), partitions: 16, batches: batches, batchRecords: 147, document: document}
 		more, err := s.archiveAndRestore(ctx, store, b)
@@ -55,7 +55,7 @@ func (s *stage) archiveMemory(ctx context.Context, store *kafkatest.MinIO) (chec
 }
 
 // archiveJobs prepares the commands that write a backlog to a new encrypted archive, and restore it.
-func (s *stage) archiveJobs(ctx context.Context, store *kafkatest.MinIO, b *backlog, url string) (write, restore *job, _ error) {
+func (s *stage) archiveJobs(ctx context.Context, store *storetest.MinIO, b *backlog, url string) (write, restore *job, _ error) {
 	dir := filepath.Join(s.logDir, b.topic)
 	config := fmt.Appendf(nil, archiveYAML, s.src.addrs[near], s.dst.addrs[near], filepath.Join(s.dir, b.topic), url, b.topic)
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "lockstep.yaml"), config, 0o600)); err != nil {
@@ -70,7 +70,7 @@ func (s *stage) archiveJobs(ctx context.Context, store *kafkatest.MinIO, b *back
 	return command("run", "--once"), command("restore", url, "--key", "vault.key", "--to", "target", "--yes"), nil
 }
 
-func (s *stage) archiveAndRestore(ctx context.Context, store *kafkatest.MinIO, b *backlog) (checks []check, _ error) {
+func (s *stage) archiveAndRestore(ctx context.Context, store *storetest.MinIO, b *backlog) (checks []check, _ error) {
 	size, err := s.load(ctx, b)
 	if err != nil {
 		return nil, err

@@ -7,13 +7,13 @@ import (
 	"os"
 	"path/filepath"
 
-	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/storetest"
 )
 
 const caseArchiveSpeed = "archive-speed"
 
 // archiveSpeed times whole commands on one backlog: a copy to Kafka, and for each store the writer and a restore.
-func (s *stage) archiveSpeed(ctx context.Context, store *kafkatest.MinIO) (checks []check, _ error) {
+func (s *stage) archiveSpeed(ctx context.Context, store *storetest.MinIO) (checks []check, _ error) {
 	b := &backlog{topic: "timed", partitions: 16, batches: 1000, batchRecords: 147, document: document}
 	size, err := s.load(ctx, b)
 	if err != nil {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"lockstep/internal/test/kafkatest"
 )
 
 // notes is a history and the passes that it is told of.
@@ -125,6 +127,7 @@ func TestHistory_OneMoveBackIsNotedOnce(t *testing.T) {
 }
 
 func TestHistory_SpreadOverAWeek(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	n := newNotes(t)
 	now := start

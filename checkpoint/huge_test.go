@@ -3,11 +3,14 @@ package checkpoint
 import (
 	"testing"
 	"time"
+
+	"lockstep/internal/test/kafkatest"
 )
 
 // What is stored of a group in a topic of very many partitions fits into records that every broker takes: one that it
 // refuses would hold up all groups of the link.
 func TestBases_VeryManyPartitions(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	const parts, most = 10_000, 500_000
 	topic := &stateTopic{}

@@ -19,6 +19,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
+
+	"lockstep/internal/test/kafkatest"
 )
 
 // childEnv says what this test binary does as a child process of a test, and childDir where.
@@ -119,6 +121,7 @@ func opened(t *testing.T, b []byte, want uint64) (whole bool) {
 
 // A log whose end is torn off is either whole, since nothing stood there, or refused.
 func TestDisk_TornLog(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	const entries = 300
 	b := logOf(t, entries)
@@ -146,6 +149,7 @@ func TestDisk_TornLog(t *testing.T) {
 
 // A log with damage anywhere is either whole, since nothing stood there, or refused.
 func TestDisk_DamagedLog(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	const entries = 300
 	b := logOf(t, entries)
@@ -225,11 +229,9 @@ func appendForEver(dir string) error {
 
 // A process that is killed in the middle of writing loses no entry that it told of, whenever that is.
 func TestDisk_KilledWhileAppending(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
-	kills := 100
-	if testing.Short() {
-		kills = 10
-	}
+	const kills = 100
 	dir, acked := t.TempDir(), uint64(0)
 	for kill := range kills {
 		acked = max(acked, killedAfter(t, dir, 1+kill%7))

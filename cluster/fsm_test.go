@@ -15,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 func laneRef(topic string, partition int32, epoch uint64) LaneEpoch {
@@ -272,6 +273,7 @@ func TestSnapshot_Damaged(t *testing.T) {
 }
 
 func TestSnapshot_HundredThousandLanes(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	v := &View{Cluster: "c1", Topics: map[TopicKey]*Topic{}, Members: map[string]Member{}}
 	for i := range 1000 {

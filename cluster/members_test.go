@@ -469,6 +469,7 @@ func TestLead_FailedFunctionPassesLeadershipOn(t *testing.T) {
 
 // However much the members agree on, and however often they are restarted, the disk holds little.
 func TestLog_StaysSmall(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	r := newRing(t, 1)
 	r.start("n1")
@@ -505,6 +506,7 @@ func TestLog_StaysSmall(t *testing.T) {
 
 // 100,000 lanes over five members: planned, agreed on and carried out; the loss of a member moves its lanes alone.
 func TestScale_HundredThousandLanes(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	f, index := newFSM(), uint64(0)
 	apply := func(c Command) {

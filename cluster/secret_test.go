@@ -14,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"lockstep/internal/test/kafkatest"
 )
 
 const (
@@ -84,6 +86,7 @@ func handshake(t *testing.T, client, server credentials) (clientErr, serverErr e
 }
 
 func TestSecret_MismatchNamesTheKeyOnBothSides(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	ca := newAuthority(t, "ours")
 	for name, c := range map[string]struct {
@@ -136,6 +139,7 @@ func (r *recorder) Write(b []byte) (int, error) {
 
 // Three nodes rotate their secret one at a time, behind relays that record every byte.
 func TestSecret_RotatesAndIsNeverSent(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	r := newCalmRing(t)
 	network, sent := newNetwork(r), &recorder{}

@@ -16,19 +16,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/storetest"
 )
 
 // testArchive is an encrypted archive of some topics of a cluster, on a MinIO of its own with object lock.
 type testArchive struct {
 	t        *testing.T
-	store    *kafkatest.MinIO
+	store    *storetest.MinIO
 	url, key string
 	conf     conf // of each writer
 }
 
 func newArchive(t *testing.T, src *kafkatest.Cluster, include string) *testArchive {
 	t.Helper()
-	a := &testArchive{t: t, store: kafkatest.StartMinIO(t), key: filepath.Join(t.TempDir(), "vault.key")}
+	a := &testArchive{t: t, store: storetest.StartMinIO(t), key: filepath.Join(t.TempDir(), "vault.key")}
 	a.url = a.store.URL("kafka")
 	lockstep(t, "archive", "keygen", a.key).want(t, 0)
 	a.conf = conf{primary: src.Brokers(), backup: src.Brokers(), more: fmt.Sprintf(

@@ -44,7 +44,7 @@ for platform in $PLATFORMS; do
 	name=lockstep_${VERSION}_${os}_$arch
 	echo "building $name"
 	cp -R "$work/common" "$work/$name"
-	GOOS=$os GOARCH=$arch go build -tags "$TAGS" -ldflags "$GO_LDFLAGS" -o "$work/$name/bin/lockstep" ./cmd/lockstep
+	GOOS=$os GOARCH=$arch go build -ldflags "$GO_LDFLAGS" -o "$work/$name/bin/lockstep" ./cmd/lockstep
 	# Files only: unpacking into ~/.local must not change the modes of the directories there.
 	(cd "$work" && find "$name" -type f | sort | tar --owner=0 --group=0 --numeric-owner -czf "$dist/$name.tar.gz" -T -)
 	[[ $os == linux ]] || continue

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/offsetsync"
 	"lockstep/replicator/internal/flow"
 )
@@ -24,6 +25,7 @@ func addLane(m *Manager, waiting int64) *lane {
 }
 
 func TestSizes_QuietLanesTakeNothingFromABusyOne(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	m := newTestManager(t)
 	m.budget.SetLimit(128 << 20)

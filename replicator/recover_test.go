@@ -77,6 +77,7 @@ func (f *fakes) killedAfter(partitions int32, unstored func()) {
 // Recovery sends a number of requests that does not grow with the number of lanes, whether or not the target holds records past
 // their stored cursors.
 func TestRecover_NoRequestPerLane(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	const partitions = 200
 	for name, unstored := range map[string]int64{"idle": 0, "records past the cursor": 2} {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // endClean is the part of a failover that writes no marker. It returns the lanes that are left to seal.
@@ -85,6 +86,7 @@ func lateOpenings(t *testing.T, owner string, f fault) (marked, unmarked int, fa
 }
 
 func TestWorld_LateOpeningAfterACleanEnd(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	for name, owner := range map[string]string{"in the same term": "a", "of another owner, who seals first": "b"} {
 		t.Run(name, func(t *testing.T) {

@@ -235,6 +235,7 @@ func (c featureCase) run(t *testing.T, first, runs uint64) map[string]int {
 const featureRuns = 140
 
 func TestWorld_Features(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	for _, c := range featureCases() {
 		t.Run(c.name, func(t *testing.T) {

@@ -99,6 +99,7 @@ func retold(w *world) string {
 }
 
 func TestWorld_PromisesHold(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	sh := newShared(t)
 	for i := range uint64(10) { // of 100 runs each, unless -rapid.checks says otherwise

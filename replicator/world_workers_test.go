@@ -163,6 +163,7 @@ func workersTraits(c chooser, n uint64) traits {
 // TestWorld_WorkersOfOneOwner has several workers of one owner in every run, some of them cut off from whoever assigns the
 // lanes, and not from the brokers. LOCKSTEP_WORLD_SEED makes one run.
 func TestWorld_WorkersOfOneOwner(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	runWorkers(t, 1, 1000)
 }
@@ -176,6 +177,7 @@ func TestWorld_WorkersOfOneOwnerInManyRuns(t *testing.T) {
 
 // A worker that does not give way takes the lane back, and so does the other one, for ever.
 func TestWorld_FindsWorkersThatDoNotGiveWay(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	sh := newShared(t)
 	for seed := range uint64(5000) {

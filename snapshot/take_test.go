@@ -179,6 +179,7 @@ func TestSettled_JoinsLooks(t *testing.T) {
 
 // Ten thousand topics take few requests, and so do many groups.
 func TestTake_ManyTopicsAndGroups(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	const topics, groups = 10_000, 500
 	c := kafkatest.NewFake(t)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/test/kafkatest"
 )
 
 const propertyRuns = 400
@@ -37,6 +38,7 @@ func randomCopy(t *testing.T, r *rand.Rand, record func(i int) rec) (m *memLink,
 
 // One fault is one finding of its kind at its offset, and an exact copy has none.
 func TestProperty_OneFaultIsOneFinding(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	for seed := range uint64(propertyRuns) {
 		r := rand.New(rand.NewPCG(seed, 1))
@@ -90,6 +92,7 @@ func (l *memLog) latestValues() map[string]string {
 // Each side compacts at its own time. A record that the target then loses is found if and only if a key's latest value differs,
 // also when memory allows for few keys at a time.
 func TestProperty_CompactedByLatestValue(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	differences := 0
 	for seed := range uint64(propertyRuns) {

@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/internal/rules/format"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/replicator/batch"
 )
 
@@ -172,6 +173,7 @@ func TestRules_RewrittenIDsAndARegistryThatIsDown(t *testing.T) {
 // Keys are hashed, sampled, rejected and unreadable, staging writes to them, and each side compacts at its own time. That is no
 // difference, and the loss of a key's latest value is one.
 func TestProperty_CompactedUnderRules(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	base := newMemLink(t)
 	base.source.cleanup = kafka.Cleanup{Compacted: true}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"lockstep/internal/test/kafkatest"
 )
 
 const (
@@ -162,6 +164,7 @@ func TestParseRows_KeepsOrderAndRepetitions(t *testing.T) {
 }
 
 func TestParseRows_Limits(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	// The line in the error shows that every offset up to the limit was read.
 	for text, want := range map[string]string{

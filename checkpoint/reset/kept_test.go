@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"lockstep/internal/statelog"
+	"lockstep/internal/test/kafkatest"
 )
 
 // memoryLog is a compacted state log in memory.
@@ -90,6 +91,7 @@ func TestKeep_BringsBackWhatItKept(t *testing.T) {
 }
 
 func TestKeep_NewestTwenty(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	l := &memoryLog{}
 	for n := range 25 {

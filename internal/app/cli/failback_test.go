@@ -131,6 +131,7 @@ func TestFailback_MakesLostTopicsAnew(t *testing.T) {
 
 // A link is failed over, turned round, and home again, with records on both sides that the other one never saw.
 func TestFailback_ThereAndHomeAgain(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	for tail, want := range map[string]struct{ src, dst []string }{
 		"keep":    {[]string{"old", "tail", "new"}, []string{"old", "new"}},

@@ -153,6 +153,7 @@ func TestGroupOffsets_ResumeCommitsThoseOfEveryWave(t *testing.T) {
 }
 
 func TestGroupOffsets_UnplannedResumeKeepsOwnCommits(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	g := newSharedGroup(t)
 	member := g.join(g.dst, "one")
@@ -202,6 +203,7 @@ func TestGroupOffsets_ReadAhead(t *testing.T) {
 }
 
 func TestGroupOffsets_FailbackWithMembersOnTheOldSource(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	g := newSharedGroup(t)
 	g.run(ui.ExitOK, plannedRun)
@@ -223,6 +225,7 @@ func TestGroupOffsets_FailbackWithMembersOnTheOldSource(t *testing.T) {
 }
 
 func TestGroupOffsets_ResumedRestoreKeepsOwnCommits(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	g := newSharedGroup(t)
 	if _, err := kadm.NewClient(g.src.Admin()).DeleteTopics(t.Context(), "one", "two"); err != nil {

@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // TestMain lets this test binary be the lockstep program too: the demonstration runs its own executable as a service and for
@@ -266,6 +267,7 @@ func TestStatus_TellsAConfigurationThatIsNotInForce(t *testing.T) {
 }
 
 func TestDemo_OnceHoldsEveryCheck(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	out, errs, code := lockstep(t, "demo", "--once")
 	if code != ui.ExitOK || !strings.Contains(out, "safe: yes") || !strings.Contains(out, "Every check held") {

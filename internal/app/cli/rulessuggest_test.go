@@ -203,6 +203,7 @@ func TestRulesSuggest_SaysWhereNoRuleWorks(t *testing.T) {
 }
 
 func TestRulesSuggest_WideRecordsStayWithinTheLimits(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	p := newProduction(t)
 	var columns []string

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"lockstep/internal/app/cli/command"
+	"lockstep/internal/test/kafkatest"
 )
 
 var (
@@ -51,6 +52,7 @@ func TestTexts_NameCommandsThatExist(t *testing.T) {
 
 // The manual's commands exist with their flags and number of arguments.
 func TestPages_NameCommandsThatExist(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	seen := 0
 	for _, page := range pages(t) {

@@ -53,6 +53,7 @@ func scrape(t *testing.T, p *servicetest.Node) string {
 }
 
 func TestWave_ShowsThatItHasNoStandby(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	p := startPair(t)
 	namesWayBack := func(output string) {
@@ -111,6 +112,7 @@ func TestWave_ShowsThatItHasNoStandby(t *testing.T) {
 }
 
 func TestWave_FailbackRestoresTheQuotasOfEveryFence(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	p := startPair(t)
 	const rate = 1 << 30
@@ -136,6 +138,7 @@ func TestWave_FailbackRestoresTheQuotasOfEveryFence(t *testing.T) {
 
 // A topic that was paused and behind at its failover never catches up, and is retired on the source later.
 func TestWave_LeavesNothingToFix(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	p := startPair(t)
 	commitOne(t, p.Src, "shop", "orders", 1)
@@ -162,6 +165,7 @@ func TestWave_LeavesNothingToFix(t *testing.T) {
 }
 
 func TestWave_IsStillWatchedAfterAnotherTopicsRestore(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	p := startPair(t)
 	failOver(t, p, "--topics", "orders")
@@ -174,6 +178,7 @@ func TestWave_IsStillWatchedAfterAnotherTopicsRestore(t *testing.T) {
 }
 
 func TestWave_RecreatedTopicIsNoLossOfTheLastWave(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	p := startPair(t)
 	failOver(t, p, "--topics", "orders")

@@ -9,11 +9,12 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/sas"
 
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/storetest"
 )
 
 func TestFakeGCS_Contract(t *testing.T) {
 	kafkatest.Long(t)
-	addr := kafkatest.StartFakeGCS(t, "backups")
+	addr := storetest.StartFakeGCS(t, "backups")
 	b := open(t, googleURL("http://"+addr))
 	testContract(t, b)
 	testChanges(t, b)
@@ -26,7 +27,7 @@ func TestFakeGCS_Contract(t *testing.T) {
 
 func TestAzurite_Contract(t *testing.T) {
 	kafkatest.Long(t)
-	addr, key := kafkatest.StartAzurite(t, "vault")
+	addr, key := storetest.StartAzurite(t, "vault")
 	place := azureURL("http://" + addr)
 	t.Setenv("AZURE_STORAGE_KEY", key)
 	b := open(t, place)

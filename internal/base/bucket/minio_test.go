@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/storetest"
 )
 
-func startMinIO(t *testing.T) *kafkatest.MinIO {
+func startMinIO(t *testing.T) *storetest.MinIO {
 	t.Helper()
-	m := kafkatest.StartMinIO(t)
+	m := storetest.StartMinIO(t)
 	for _, v := range m.Env() {
 		name, value, _ := strings.Cut(v, "=")
 		t.Setenv(name, value)

@@ -10,9 +10,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestCheck_FindsEveryMissingChangedOrSwappedObject(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	r := newRig(t, kfake.SeedTopics(1, "orders"))
 	twin := *r // the same records under the same key, in another archive

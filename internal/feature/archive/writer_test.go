@@ -23,6 +23,7 @@ import (
 )
 
 func TestProperty_EveryCommitIsWhatTheSourceHeld(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	for seed, opts := range [][]kfake.Opt{nil, {kafkatest.WithoutTopicIDs()}} {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/storetest"
 )
 
 // kubectlScript sends kubectl exec to runc, since there is no kubelet to serve it.
@@ -160,7 +161,7 @@ func (u *guideUser) runInstall() string {
 }
 
 // addArchive is a rolling update, of which each step must wait for the pod before.
-func (u *guideUser) addArchive(store *kafkatest.MinIO) {
+func (u *guideUser) addArchive(store *storetest.MinIO) {
 	t := u.t
 	u.rewrite = strings.NewReplacer("s3://bucket/kafka", store.URL("kafka"))
 	u.save("archive-values.yaml", guideBlocks(t, "Add an archive", "yaml")[0])
@@ -216,7 +217,7 @@ func TestPlatform_KubernetesGuide(t *testing.T) {
 	u.copies(orders)
 	commit(t, u.src, "billing", orders)
 	u.follow("Run commands in a pod")
-	u.addArchive(kafkatest.StartMinIO(t))
+	u.addArchive(storetest.StartMinIO(t))
 	u.upgradeToCrashingImage(orders)
 
 	u.awaitOutput("failover plan dr", "safe: yes")

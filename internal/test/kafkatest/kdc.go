@@ -75,12 +75,13 @@ func StartKDC(t testing.TB, o KDCOptions) *KDC {
 // kdcModules returns the directory of the database module that .ci/tools has unpacked. An installed KDC finds its own.
 func kdcModules(t testing.TB) string {
 	t.Helper()
+	RequireTool(t, "kadmin.local")
 	program, err := exec.LookPath("kadmin.local")
 	if err == nil {
 		program, err = filepath.EvalSymlinks(program)
 	}
 	if err != nil {
-		CannotRun(t, needs("kadmin.local"))
+		t.Fatal(err)
 	}
 	found, _ := filepath.Glob(filepath.Join(filepath.Dir(program), "usr/lib/*/krb5/plugins/kdb"))
 	return cmp.Or(append(found, filepath.Dir(program))...)

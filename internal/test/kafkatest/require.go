@@ -12,10 +12,10 @@ import (
 	"testing"
 )
 
-// Require skips the test, printing why, when no real Kafka can run here (no Java, or no jars and Maven cannot
-// fetch them). With CI=true it fails instead: there a missing tool must not look like a pass.
+// Require marks a test that needs Java. It skips the test under -short, and where no real Kafka can run: see CannotRun.
 func Require(t testing.TB) {
 	t.Helper()
+	leaveToCI(t, "java")
 	if why := missingTool(); why != "" {
 		CannotRun(t, why)
 	}
@@ -29,13 +29,30 @@ func Require(t testing.TB) {
 // RequireTool is Require for a program that has to be in PATH.
 func RequireTool(t testing.TB, name string) {
 	t.Helper()
+	leaveToCI(t, name)
 	if _, err := exec.LookPath(name); err != nil {
 		CannotRun(t, needs(name))
 	}
 }
 
-// Long marks a test that needs many seconds, private brokers or Kafka 3. `make test` does not select such tests and
-// `make e2e` does. A plain `go test` skips them unless LOCKSTEP_E2E=1.
+// leaveToCI skips the test under -short, even if the program is installed, so that `make test` is the same on every machine.
+func leaveToCI(t testing.TB, program string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skipf("needs %s: make ci runs it", program)
+	}
+}
+
+// NoRace marks a test that the race detector would slow down for little gain: one with bulk data or a model in one goroutine,
+// or a long one whose steps are also in shorter tests.
+func NoRace(t testing.TB) {
+	t.Helper()
+	if raceDetector {
+		t.Skip("too slow with the race detector: make test runs it")
+	}
+}
+
+// Long marks a test that needs many seconds, private brokers or Kafka 3. It skips the test unless LOCKSTEP_E2E=1, which `make e2e` sets.
 func Long(t testing.TB) {
 	t.Helper()
 	if !longTestsEnabled() {

@@ -92,12 +92,12 @@ var rules = []rule{
 		deny: []string{self, "github.com/twmb"}, allow: []string{self + "/internal/base/waiting"},
 	},
 	{
-		name: "only internal/base/bucket, the login to MSK and kafkatest know AWS", except: []string{"internal/base/bucket", "internal/kafka/login", "internal/test/kafkatest"}, tests: true,
+		name: "only internal/base/bucket, the login to MSK and storetest know AWS", except: []string{"internal/base/bucket", "internal/kafka/login", "internal/test/storetest"}, tests: true,
 		deny: []string{"github.com/aws"},
 	},
 	{
 		name: "api shows values and asks nobody", of: []string{"api"}, tests: true,
-		deny: []string{self, "github.com/twmb"}, allow: []string{self + "/internal/model"},
+		deny: []string{self, "github.com/twmb"}, allow: []string{self + "/internal/model", self + "/internal/test/kafkatest"},
 	},
 	{
 		name: "only the application imports the application and the API", tests: true,
@@ -142,7 +142,7 @@ var rules = []rule{
 	},
 	{
 		name: "the bare loop of the benchmark is independent of the product", of: []string{"bench"},
-		deny: []string{self}, allow: []string{self + "/internal/test/kafkatest", self + "/replicator/batch"},
+		deny: []string{self}, allow: []string{self + "/internal/test/kafkatest", self + "/internal/test/storetest", self + "/replicator/batch"},
 	},
 }
 
@@ -228,7 +228,7 @@ func TestImports_EveryRuleBites(t *testing.T) {
 		"the in-process S3 server stays in tests":                            {"internal/base/bucket/x.go", "github.com/johannesboyne/gofakes3"},
 		"internal/base/bucket knows nothing of what it stores":               {"internal/base/bucket/x.go", "lockstep/snapshot"},
 		"only internal/base/bucket knows object stores":                      {"cmd/lockstep/x.go", "gocloud.dev/blob"},
-		"only internal/base/bucket, the login to MSK and kafkatest know AWS": {"internal/kafka/x.go", "github.com/aws/aws-sdk-go-v2/aws"},
+		"only internal/base/bucket, the login to MSK and storetest know AWS": {"internal/kafka/x.go", "github.com/aws/aws-sdk-go-v2/aws"},
 		"api shows values and asks nobody":                                   {"api/x.go", "lockstep/internal/kafka"},
 		"only the application imports the application and the API":           {"internal/feature/archive/x.go", "lockstep/internal/app/ui"},
 		"replication imports no feature":                                     {"replicator/x.go", "lockstep/internal/feature/adopt"},

@@ -27,6 +27,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/storetest"
 )
 
 func shown(b []byte) string {
@@ -126,7 +127,7 @@ func TestExport_DuckDBReadsEveryRecordExactly(t *testing.T) {
 
 func TestExport_ToMinIO(t *testing.T) {
 	kafkatest.Long(t)
-	store := kafkatest.StartMinIO(t)
+	store := storetest.StartMinIO(t)
 	for _, setting := range store.Env() {
 		name, value, _ := strings.Cut(setting, "=")
 		t.Setenv(name, value)

@@ -1,18 +1,18 @@
-package kafkatest
+package storetest
 
 import (
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"lockstep/internal/test/kafkatest"
 )
 
 const (
@@ -26,13 +26,13 @@ type MinIO struct {
 	program, dir, addr string
 	password           string // keeps the machine's other users out
 	client             *s3.Client
-	server             *process
+	server             *kafkatest.Server
 }
 
-// StartMinIO starts a server that stops with the test. It skips the test as Require does. It is for long tests.
+// StartMinIO starts a server that stops with the test. It skips the test as kafkatest.Require does. It is for long tests.
 func StartMinIO(t testing.TB) *MinIO {
 	t.Helper()
-	m := &MinIO{program: loadMinIO(t), dir: t.TempDir(), addr: Address(t), password: Nonce(24)}
+	m := &MinIO{program: loadMinIO(t), dir: t.TempDir(), addr: kafkatest.Address(t), password: kafkatest.Nonce(24)}
 	m.client = s3.New(s3.Options{BaseEndpoint: new("http://" + m.addr), Region: "us-east-1", UsePathStyle: true, Retryer: aws.NopRetryer{},
 		Credentials: credentials.NewStaticCredentialsProvider(minioUser, m.password, "")})
 	m.Restart(t)
@@ -64,30 +64,19 @@ func (m *MinIO) Password() string { return m.password }
 // Kill stops the server with SIGKILL.
 func (m *MinIO) Kill(t testing.TB) {
 	t.Helper()
-	if err := m.server.kill(); err != nil {
-		t.Fatal(err)
-	}
+	m.server.Kill(t)
 }
 
 // Restart starts a killed server with its data and address, and waits until it serves requests.
 func (m *MinIO) Restart(t testing.TB) {
 	t.Helper()
-	log := filepath.Join(m.dir, "log")
-	server, err := startProcess(log, "env", "-i", "HOME="+m.dir, "MINIO_ROOT_USER="+minioUser, "MINIO_ROOT_PASSWORD="+m.password,
+	serves := func() error {
+		_, err := m.client.ListBuckets(t.Context(), nil)
+		return err
+	}
+	m.server = kafkatest.StartServer(t, serves, "env", "-i", "HOME="+m.dir, "MINIO_ROOT_USER="+minioUser, "MINIO_ROOT_PASSWORD="+m.password,
 		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off",
 		m.program, "server", "--quiet", "--address", m.addr, filepath.Join(m.dir, "data"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	m.server = server
-	t.Cleanup(func() { m.Kill(t) })
-	Eventually(t, 15*time.Second, func() (bool, string) {
-		if server.exited() {
-			t.Fatalf("MinIO exited: %v\n%s", server.err, tail(log, 20))
-		}
-		_, err := m.client.ListBuckets(t.Context(), nil)
-		return err == nil, fmt.Sprint(err, "\n", tail(log, 20))
-	})
 }
 
 // Objects returns the bucket's contents by key. It fails the test if an object was overwritten or deleted, or is not locked.
@@ -131,5 +120,5 @@ func loadMinIO(t testing.TB) string {
 	if program, err := exec.LookPath("minio"); err == nil {
 		return program
 	}
-	return CondaProgram(t, "minio-server="+minioVersion, "minio")
+	return kafkatest.CondaProgram(t, "minio-server="+minioVersion, "minio")
 }
