@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"lockstep/internal/base/network"
 )
 
 // Time limits of a connection. A client that sends its request slowly, or keeps an idle connection, holds a file
@@ -38,8 +40,7 @@ func ListenLoopback(ctx context.Context, addr string) (net.Listener, error) {
 
 // Listen opens addr, whatever it is. It is for MonitoringHandler, and for a handler with TLS and tokens.
 func Listen(ctx context.Context, addr string) (net.Listener, error) {
-	var lc net.ListenConfig
-	l, err := lc.Listen(ctx, "tcp", addr)
+	l, err := network.Listen(ctx, addr)
 	if err != nil {
 		return nil, fmt.Errorf("listen on %q: %w", addr, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 func testContext(t testing.TB) context.Context {
@@ -21,12 +22,7 @@ func testContext(t testing.TB) context.Context {
 
 func dial(t testing.TB, addrs []string, opts kafka.Options) *kafka.Cluster {
 	t.Helper()
-	c, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: addrs}, opts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	return c
+	return linktest.DialWith(t, config.Cluster{Name: "backup", Brokers: addrs}, opts)
 }
 
 // uniqueGroup returns a group name that no other test uses.

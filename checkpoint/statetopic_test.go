@@ -2,16 +2,13 @@ package checkpoint
 
 import (
 	"context"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
-	"lockstep/config"
-	"lockstep/internal/kafka"
-	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/offsetsync"
 )
 
@@ -25,20 +22,9 @@ type process struct {
 // startProcess follows the state topic on a target until the test ends.
 func startProcess(t *testing.T, fake *kafkatest.Fake) process {
 	t.Helper()
-	c, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: fake.Brokers()}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	log := statelog.New(c, "dr", statelog.Options{Poll: 50 * time.Millisecond})
-	if err := log.Ensure(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	p := process{view: offsetsync.NewView(log)}
-	p.bases, p.history = NewBases(p.view, log), NewHistory(p.view, log)
-	ctx, cancel := context.WithCancel(t.Context())
-	var wg sync.WaitGroup
-	wg.Go(func() { _ = p.view.Run(ctx) })
-	t.Cleanup(func() { cancel(); wg.Wait(); log.Close(); c.Close() })
+	state := linktest.OpenState(t, linktest.Dial(t, "backup", fake), "dr")
+	p := process{state.View, NewBases(state.View, state.Log), NewHistory(state.View, state.Log)}
+	state.Follow(t)
 	return p
 }
 

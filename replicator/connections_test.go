@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 )
 
 func TestLane_ChangesItsConnectionOnlyWithNothingInFlight(t *testing.T) {
@@ -47,7 +48,7 @@ func (l *farLine) dialer(t *testing.T, c *kafkatest.Fake) dialer {
 			l.refused.Add(1)
 			return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
 		}
-		conn, err := (&net.Dialer{}).DialContext(ctx, network, proxy)
+		conn, err := simnet.Dial(ctx, network, proxy)
 		if err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/test/linktest"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 )
@@ -22,11 +23,7 @@ func newTestManager(t *testing.T) *Manager {
 	t.Helper()
 	now := time.UnixMilli(1_700_000_000_000)
 	// The clients are made, and never asked: dialling does no I/O.
-	cl, err := kafka.Dial(config.Cluster{Name: "none", Brokers: []string{"127.0.0.1:1"}}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(cl.Close)
+	cl := linktest.DialWith(t, config.Cluster{Name: "none", Brokers: []string{"127.0.0.1:1"}}, kafka.Options{})
 	m, err := New(Options{Link: "dr", Owner: "me", Source: cl, Target: cl, Budget: NewBudget(1 << 20), Metrics: NewMetrics(prometheus.NewRegistry()),
 		Logger: slog.New(slog.DiscardHandler), Now: func() time.Time { return now }})
 	if err != nil {

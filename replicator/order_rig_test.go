@@ -15,11 +15,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 )
@@ -54,20 +54,10 @@ func onBoth(t *testing.T, scenario func(t *testing.T, src, dst kafkatest.Target)
 	kafkatest.EachPair(t, func(t *testing.T, src, dst *kafkatest.Cluster) { scenario(t, src, dst) })
 }
 
-func dialTest(t *testing.T, name string, c kafkatest.Target) *kafka.Cluster {
-	t.Helper()
-	k, err := kafka.Dial(config.Cluster{Name: name, Brokers: c.Brokers()}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(k.Close)
-	return k
-}
-
 func newRig(t *testing.T, src, dst kafkatest.Target, change func(*Options)) *rig {
 	t.Helper()
 	r := &rig{t: t, link: "o-" + kafkatest.Nonce(8), src: src, dst: dst, change: change,
-		s: dialTest(t, "src", src), d: dialTest(t, "dst", dst)}
+		s: linktest.Dial(t, "src", src), d: linktest.Dial(t, "dst", dst)}
 	r.start()
 	t.Cleanup(func() {
 		if r.m != nil {
@@ -194,7 +184,7 @@ func (r *rig) offer(topics ...string) {
 // beside starts another worker of the same owner.
 func (r *rig) beside() *rig {
 	r.t.Helper()
-	o := &rig{t: r.t, link: r.link, src: r.src, dst: r.dst, change: r.change, s: dialTest(r.t, "src", r.src), d: dialTest(r.t, "dst", r.dst), seed: 1 << 20}
+	o := &rig{t: r.t, link: r.link, src: r.src, dst: r.dst, change: r.change, s: linktest.Dial(r.t, "src", r.src), d: linktest.Dial(r.t, "dst", r.dst), seed: 1 << 20}
 	o.start()
 	r.t.Cleanup(func() {
 		if o.m != nil {

@@ -31,11 +31,7 @@ func countRequests(c *kafkatest.Fake, keys ...kmsg.Key) *atomic.Int64 {
 // produceToAll writes one record to each of the first n source partitions.
 func (f *fakes) produceToAll(n int32, value []byte) {
 	f.t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(f.src.Brokers()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	defer cl.Close()
+	cl := kafkatest.NewClient(f.t, f.src, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	var records []*kgo.Record
 	for p := range n {
 		records = append(records, &kgo.Record{Topic: f.topic, Partition: p, Value: value})

@@ -16,6 +16,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 	"lockstep/replicator/term"
@@ -101,18 +102,11 @@ func refusedFor(t *testing.T, c kafkatest.Target, p kafka.Part, of model.Term) {
 func TestShut_RefusesTermsOfAllIDs(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Shared(t, kafkatest.Kafka4, 1)
-	dst, ctx := dialTest(t, "dst", c), t.Context()
+	dst, ctx := linktest.Dial(t, "dst", c), t.Context()
 	topic, link := kafkatest.Topic(t, c, kafkatest.TopicOptions{Partitions: 2}), kafkatest.TopicName(t)
-	log := statelog.New(dst, link, statelog.Options{})
-	t.Cleanup(log.Close)
-	if err := log.Ensure(ctx); err != nil {
-		t.Fatal(err)
-	}
-	view := offsetsync.NewView(log)
-	following := make(chan struct{})
-	run, stop := context.WithCancel(ctx)
-	go func() { defer close(following); _ = view.Run(run) }()
-	t.Cleanup(func() { stop(); <-following })
+	state := linktest.OpenState(t, dst, link)
+	state.Follow(t)
+	log, view := state.Log, state.View
 
 	made := rand.Int64N(1<<40) + 1<<40
 	first, other := model.Term{N: 1, PID: made, Epoch: 3}, model.Term{N: 2, PID: made + 1}

@@ -14,6 +14,8 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
+	"lockstep/internal/test/simnet"
 	"lockstep/offsetsync"
 )
 
@@ -122,13 +124,9 @@ func mutedTarget(t *testing.T, m *Manager) {
 	fake := kafkatest.NewFake(t, kfake.NumBrokers(1))
 	proxy := kafkatest.NewProxy(t, fake.ListenAddrs()[0])
 	toProxy := func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, network, proxy.Addr())
+		return simnet.Dial(ctx, network, proxy.Addr())
 	}
-	target, err := kafka.Dial(config.Cluster{Name: "muted", Brokers: []string{proxy.Addr()}}, kafka.Options{Dialer: toProxy})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(target.Close)
+	target := linktest.DialWith(t, config.Cluster{Name: "muted", Brokers: []string{proxy.Addr()}}, kafka.Options{Dialer: toProxy})
 	// The connection is there and its versions are known before the broker falls silent, or nothing would be sent at all.
 	if _, err := target.Metadata(t.Context()); err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 func TestHeaders_ProveThatTheyReachedTheOffset(t *testing.T) {
@@ -39,11 +40,7 @@ func TestHeaders_ProveThatTheyReachedTheOffset(t *testing.T) {
 			if c.empties == math.MaxInt64 { // only the timeout ends these retries
 				timeout = 5 * time.Second
 			}
-			cl, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: fake.Brokers()}, kafka.Options{Timeout: timeout})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(cl.Close)
+			cl := linktest.DialWith(t, config.Cluster{Name: "backup", Brokers: fake.Brokers()}, kafka.Options{Timeout: timeout})
 			records, failure := 0, ""
 			for h, err := range Headers(t.Context(), cl, kafka.Part{Topic: topic}, 0, c.to) {
 				if records += int(h.Count); err != nil {
@@ -63,11 +60,7 @@ func TestHeaders_ThrottledReadsGetThrough(t *testing.T) {
 	fake := kafkatest.NewFake(t, kfake.NumBrokers(1))
 	topic := kafkatest.Topic(t, fake)
 	kafkatest.Produce(t, fake, topic, 0, kafkatest.Records(3, 1))
-	c, err := kafka.Dial(config.Cluster{Name: "slow", Brokers: fake.Brokers()}, kafka.Options{Timeout: 5 * time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
+	c := linktest.DialWith(t, config.Cluster{Name: "slow", Brokers: fake.Brokers()}, kafka.Options{Timeout: 5 * time.Second})
 	p := kafka.Part{Topic: topic}
 	if _, err := c.ReadAt(t.Context(), p, 0, 1<<20, false); err != nil {
 		t.Fatal(err)

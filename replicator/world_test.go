@@ -14,6 +14,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/internal/test/linktest"
 	"lockstep/replicator/batch"
 	"lockstep/replicator/term"
 )
@@ -38,11 +39,7 @@ func newShared(t testing.TB) *shared {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cl, err := kafka.Dial(config.Cluster{Name: "none", Brokers: []string{"127.0.0.1:1"}}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(cl.Close)
+	cl := linktest.DialWith(t, config.Cluster{Name: "none", Brokers: []string{"127.0.0.1:1"}}, kafka.Options{})
 	return &shared{codecs: codecs, metrics: NewMetrics(prometheus.NewRegistry()), budget: NewBudget(1 << 40),
 		quiet: slog.New(slog.DiscardHandler), nowhere: cl}
 }

@@ -17,16 +17,12 @@ import (
 	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 func dial(t testing.TB, c kafkatest.Target) *kafka.Cluster {
 	t.Helper()
-	k, err := kafka.Dial(config.Cluster{Name: "primary", Brokers: c.Brokers()}, kafka.Options{Timeout: 10 * time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(k.Close)
-	return k
+	return linktest.DialWith(t, config.Cluster{Name: "primary", Brokers: c.Brokers()}, kafka.Options{Timeout: 10 * time.Second})
 }
 
 func take(t testing.TB, k *kafka.Cluster) *Snapshot {

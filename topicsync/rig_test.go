@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/topicsync/configs"
 )
 
@@ -23,12 +24,7 @@ func dial(t *testing.T, name string, c kafkatest.Target, user string) *kafka.Clu
 	if user != "" {
 		cfg.SASL = &config.SASL{Mechanism: "plain", Username: user, Password: config.NewSecret(user)}
 	}
-	k, err := kafka.Dial(cfg, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(k.Close)
-	return k
+	return linktest.DialWith(t, cfg, kafka.Options{})
 }
 
 // within is a context of a minute.

@@ -2,23 +2,20 @@ package verify
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
-	"lockstep/config"
-	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/offsetsync"
 )
 
@@ -36,19 +33,9 @@ type stateReader struct {
 
 func followState(t *testing.T, target kafkatest.Target) stateReader {
 	t.Helper()
-	c, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: target.Brokers()}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	log := statelog.New(c, "dr", statelog.Options{Poll: 20 * time.Millisecond})
-	view := offsetsync.NewView(log)
-	p := stateReader{NewResults(view, log), t}
-	p.check(log.Ensure(t.Context()))
-	ctx, cancel := context.WithCancel(t.Context())
-	var wg sync.WaitGroup
-	wg.Go(func() { _ = view.Run(ctx) })
-	t.Cleanup(func() { cancel(); wg.Wait(); log.Close(); c.Close() })
-	p.check(view.Barrier(t.Context()))
+	state := linktest.OpenState(t, linktest.Dial(t, "backup", target), "dr")
+	p := stateReader{NewResults(state.View, state.Log), t}
+	state.Follow(t)
 	return p
 }
 

@@ -14,6 +14,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/offsetsync"
 )
 
@@ -70,7 +71,7 @@ func TestWriter_JavaReads(t *testing.T) {
 
 func javaReads(t *testing.T, java *kafkatest.Java, policy string, prefix bool) {
 	dst := kafkatest.Shared(t, kafkatest.Kafka4, 1)
-	cluster := dial(t, "backup", dst)
+	cluster := linktest.Dial(t, "backup", dst)
 	n := Names{Source: "src-" + policy, Target: "backup"}
 	w, _ := start(t, Options{Names: n, Src: cluster, Dst: cluster})
 	there := "orders"

@@ -13,6 +13,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 // startLink runs the writer of a link from A to B with the default policy.
@@ -20,7 +21,7 @@ func startLink(t *testing.T, src, dst kafkatest.Target, m config.MirrorMaker) *W
 	t.Helper()
 	m.Topics, m.Policy = true, config.PolicyDefault
 	l := config.Link{Source: "A", Target: "B", Topics: config.Topics{Include: []string{".*heartbeats"}, Exclude: []string{`orders\..*`}, Rename: "A" + m.Separator + "{topic}"}, MirrorMaker: m}
-	w, _ := start(t, Options{Names: NamesOf(l), Src: dial(t, "A", src), Dst: dial(t, "B", dst), Writes: m.Writes, Beat: 50 * time.Millisecond,
+	w, _ := start(t, Options{Names: NamesOf(l), Src: linktest.Dial(t, "A", src), Dst: linktest.Dial(t, "B", dst), Writes: m.Writes, Beat: 50 * time.Millisecond,
 		Copies: func(topic string) (string, bool) { return l.TargetTopic(topic), l.CopiesHeartbeats(topic) }})
 	return w
 }
@@ -85,7 +86,7 @@ func TestWriter_WritesOnlyWhatIsNotSkipped(t *testing.T) {
 	src, dst := kafkatest.FakePair(t)
 	for i, part := range parts {
 		m := config.MirrorMaker{Topics: true, Policy: config.PolicyDefault, Skip: &[]string{part}, OffsetSyncsTopic: "mm2-offset-syncs.A.internal"}
-		w := New(Options{Names: NamesOf(config.Link{Source: "A", Target: "B", MirrorMaker: m}), Src: dial(t, "A", src), Dst: dial(t, "B", dst), Writes: m.Writes})
+		w := New(Options{Names: NamesOf(config.Link{Source: "A", Target: "B", MirrorMaker: m}), Src: linktest.Dial(t, "A", src), Dst: linktest.Dial(t, "B", dst), Writes: m.Writes})
 		var got []string
 		for _, b := range w.boards {
 			got = append(got, b.cluster.Name()+" "+b.topic)

@@ -20,25 +20,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/checkpoint"
-	"lockstep/config"
-	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 func TestMain(m *testing.M) { kafkatest.Main(m) }
 
 var names = Names{Source: "primary", Target: "backup"}
-
-func dial(t testing.TB, name string, c interface{ Brokers() []string }) *kafka.Cluster {
-	t.Helper()
-	k, err := kafka.Dial(config.Cluster{Name: name, Brokers: c.Brokers()}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(k.Close)
-	return k
-}
 
 // start runs a writer until the test or the returned function ends it.
 func start(t testing.TB, o Options) (*Writer, func()) {
@@ -110,7 +99,7 @@ func cp(group string, up, down int64) Checkpoint {
 func TestWriter_TopicsAndFirstRecords(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
-	w, _ := start(t, Options{Names: names, Src: dial(t, "primary", src), Dst: dial(t, "backup", dst), Beat: 50 * time.Millisecond})
+	w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst), Beat: 50 * time.Millisecond})
 	r := row("g", 7, 7)
 	r.Metadata = "of the consumer"
 	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), r))
@@ -150,7 +139,7 @@ func TestWriter_TopicsAndFirstRecords(t *testing.T) {
 func TestWriter_OffsetSyncsOnTheSource(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
-	w, _ := start(t, Options{Names: names, Src: dial(t, "primary", src), Dst: dial(t, "backup", dst), SyncsOnSource: true, HeartbeatsCopied: func() bool { return true }})
+	w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst), SyncsOnSource: true, HeartbeatsCopied: func() bool { return true }})
 	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 1})))
 	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
 		rs := records(t, src, "mm2-offset-syncs.backup.internal")
@@ -167,7 +156,7 @@ func TestWriter_OffsetSyncsOnTheSource(t *testing.T) {
 func TestWriter_RestartUsesExistingCheckpoints(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
-	o := Options{Names: names, Src: dial(t, "primary", src), Dst: dial(t, "backup", dst)}
+	o := Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)}
 	w, stop := start(t, o)
 	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 201}), row("g", 200, 200), row("other", 5, 5)))
 	awaitCheckpoints(t, dst, cp("g", 200, 200), cp("other", 5, 5))
@@ -202,7 +191,7 @@ func TestWriter_RestartUsesExistingCheckpoints(t *testing.T) {
 func TestWriter_NothingBeforeLoaded(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
-	o := Options{Names: names, Src: dial(t, "primary", src), Dst: dial(t, "backup", dst)}
+	o := Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)}
 	w, stop := start(t, o)
 	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 7, 7)))
 	awaitCheckpoints(t, dst, cp("g", 7, 7))
@@ -259,7 +248,7 @@ func TestWriter_RefusedWritesAreRepeated(t *testing.T) {
 		return refuseProduce(req.(*kmsg.ProduceRequest)), nil, true
 	})
 	var told logLines
-	w, _ := start(t, Options{Names: names, Src: dial(t, "primary", src), Dst: dial(t, "backup", dst),
+	w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst),
 		Beat: 20 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&told, nil))})
 	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 7, 7)))
 	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
@@ -308,7 +297,7 @@ func TestWriter_WhatCannotBeToldHoldsUpNothing(t *testing.T) {
 		fetches.Add(1)
 		return nil, nil, false
 	})
-	w, _ := start(t, Options{Names: names, Src: dial(t, "primary", src), Dst: dial(t, "backup", dst)})
+	w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)})
 	lanes, bad := lanesOf(1, 0, model.Span{N: 9}), row("bad", 3, 3)
 	bad.Metadata = strings.Repeat("x", maxString+1)
 	w.Passed(passOf(lanes, bad, row("g", 1, 1)))
@@ -339,7 +328,7 @@ func TestWriter_WhatCannotBeToldHoldsUpNothing(t *testing.T) {
 func TestWriter_DeletedTopicComesBack(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
-	w, _ := start(t, Options{Names: names, Src: dial(t, "primary", src), Dst: dial(t, "backup", dst)})
+	w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)})
 	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 7, 7), row("h", 1, 1)))
 	awaitCheckpoints(t, dst, cp("g", 7, 7), cp("h", 1, 1))
 	if _, err := kadm.NewClient(dst.Admin()).DeleteTopic(t.Context(), names.Checkpoints()); err != nil {
@@ -368,7 +357,7 @@ func TestWriter_SettingsThatAreNotAllowed(t *testing.T) {
 		resp.Topics = append(resp.Topics, rt)
 		return resp, nil, true
 	})
-	w, _ := start(t, Options{Names: names, Src: dial(t, "primary", src), Dst: dial(t, "backup", dst)})
+	w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)})
 	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 7, 7)))
 	awaitCheckpoints(t, dst, cp("g", 7, 7))
 	awaitInSync(t, w)
@@ -383,7 +372,7 @@ func TestWriter_TopicThatIsNotCompacted(t *testing.T) {
 	src, dst := kafkatest.FakePair(t)
 	kafkatest.CreateTopic(t, dst, kafkatest.TopicOptions{Name: names.Checkpoints(), Partitions: 2, Configs: map[string]string{"cleanup.policy": "delete"}})
 	var told logLines
-	w, _ := start(t, Options{Names: names, Src: dial(t, "primary", src), Dst: dial(t, "backup", dst), Logger: slog.New(slog.NewTextHandler(&told, nil))})
+	w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst), Logger: slog.New(slog.NewTextHandler(&told, nil))})
 	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 7, 7)))
 	awaitCheckpoints(t, dst, cp("g", 7, 7))
 	awaitInSync(t, w)
@@ -413,11 +402,7 @@ func TestInbox_NewestWins(t *testing.T) {
 
 func produce(t testing.TB, c kafkatest.Target, topic string, rs []*kgo.Record) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Brokers()...), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableClientMetrics())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
+	cl := kafkatest.NewClient(t, c, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableClientMetrics())
 	if err := cl.ProduceSync(t.Context(), rs...).FirstErr(); err != nil {
 		t.Fatal(err)
 	}

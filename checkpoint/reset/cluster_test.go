@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 // On a cluster that never had a group, the first question about one makes the topic that groups live in, and is answered
@@ -31,7 +32,7 @@ func TestCluster_RereadWaitsForTheFirstCoordinator(t *testing.T) {
 		resp.ErrorCode = kerr.CoordinatorNotAvailable.Code
 		return resp, nil, true
 	})
-	p := Cluster{dial(t, fake)}.Reread(t.Context(), []string{"g"})
+	p := Cluster{linktest.Dial(t, "backup", fake)}.Reread(t.Context(), []string{"g"})
 	if len(p.Failed) > 0 || p.Partial != nil || asked.Load() <= 2 {
 		t.Errorf("%+v after %d questions", p, asked.Load())
 	}

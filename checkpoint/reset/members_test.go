@@ -9,6 +9,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 func TestMake_NamesTheMembersOfAnActiveGroup(t *testing.T) {
@@ -17,7 +18,7 @@ func TestMake_NamesTheMembersOfAnActiveGroup(t *testing.T) {
 	kafkatest.Topic(t, fake, kafkatest.TopicOptions{Name: "orders"})
 	kafkatest.Produce(t, fake, "orders", 0, kafkatest.Records(3, 1))
 	joinGroup(t, fake, "live", "orders")
-	c := dial(t, fake)
+	c := linktest.Dial(t, "backup", fake)
 	groups := Cluster{c}.Reread(t.Context(), []string{"live"})
 	p := Make(Input{Groups: groups, Members: Members(t.Context(), c, groups), Targets: []Target{{Group: "live", Key: key("orders", 0)}}})
 	if got := p.Moves[0].Refused; !strings.Contains(got, `stop its members first: client "shop" on 127.0.0.1`) {

@@ -6,9 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"lockstep/checkpoint"
-	"lockstep/config"
-	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 func TestPeek_EmptyResponseIsNotTheEnd(t *testing.T) {
@@ -17,11 +16,7 @@ func TestPeek_EmptyResponseIsNotTheEnd(t *testing.T) {
 	topic := kafkatest.Topic(t, fake)
 	kafkatest.Produce(t, fake, topic, 0, kafkatest.Records(3, 1))
 	fake.EmptyFetches(t, topic, 2)
-	c, err := kafka.Dial(config.Cluster{Name: "primary", Brokers: fake.Brokers()}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
+	c := linktest.Dial(t, "primary", fake)
 	at := Place{Key: checkpoint.Key{Topic: topic}, Offset: 1}
 	if r := Peek(t.Context(), c, []Place{at})[at]; r.End || r.Err != nil || r.Offset != 1 {
 		t.Errorf("the record at offset 1 is %+v", r)

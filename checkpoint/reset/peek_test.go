@@ -9,20 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/checkpoint"
-	"lockstep/config"
-	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
-
-func dial(t *testing.T, c kafkatest.Target) *kafka.Cluster {
-	t.Helper()
-	k, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: c.Brokers()}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(k.Close)
-	return k
-}
 
 // What is shown is what a consumer reads next: not a marker, nothing of an aborted transaction, and nothing behind an
 // open one.
@@ -55,7 +44,7 @@ func TestPeek_ShowsWhatAConsumerReadsNext(t *testing.T) {
 	for i := range places {
 		places[i] = Place{key(topic, 0), int64(i)}
 	}
-	got := Peek(t.Context(), dial(t, c), places)
+	got := Peek(t.Context(), linktest.Dial(t, "backup", c), places)
 	for off, want := range []string{"a", "", "c", "d", "d", "d", "d", "d"} {
 		r := got[places[off]]
 		if r.Err != nil || r.End || string(r.Key) != want || (r.Key == nil) != (want == "") || r.Time.IsZero() {
@@ -73,7 +62,7 @@ func TestPeek_ShowsWhatAConsumerReadsNext(t *testing.T) {
 	if r := got[places[10]]; !errors.Is(r.Err, kerr.OffsetOutOfRange) {
 		t.Errorf("behind the end: %+v", r)
 	}
-	log := Logs(t.Context(), dial(t, c), []checkpoint.Key{key(topic, 0), key(topic, 5), key("absent", 0)}, t0.Add(1500*time.Millisecond))
+	log := Logs(t.Context(), linktest.Dial(t, "backup", c), []checkpoint.Key{key(topic, 0), key(topic, 5), key("absent", 0)}, t0.Add(1500*time.Millisecond))
 	if l := log[key(topic, 0)]; len(log) != 1 || l != (Log{Start: 0, Stable: 8, End: 9, AtTime: 2}) {
 		t.Errorf("the logs are %+v", log)
 	}

@@ -6,9 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"lockstep/checkpoint"
-	"lockstep/config"
-	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 func TestRead_EmptyResponseIsNotTheEnd(t *testing.T) {
@@ -17,11 +16,7 @@ func TestRead_EmptyResponseIsNotTheEnd(t *testing.T) {
 	topic := kafkatest.Topic(t, fake)
 	kafkatest.Produce(t, fake, topic, 0, kafkatest.Records(3, 1))
 	fake.EmptyFetches(t, topic, 2)
-	c, err := kafka.Dial(config.Cluster{Name: "primary", Brokers: fake.Brokers()}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
+	c := linktest.Dial(t, "primary", fake)
 	w, err := NewSides(SidesOptions{Source: c}).Read(t.Context(), Source, checkpoint.Key{Topic: topic}, 0, 0, 2)
 	if err != nil || len(w.Records) != 2 {
 		t.Errorf("read %d records, want 2: %v", len(w.Records), err)

@@ -7,11 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/config"
-	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
-	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/offsetsync"
 )
 
@@ -26,24 +25,12 @@ func (nextID) Target(_ context.Context, _ string, id int32) (int32, error) { ret
 func mapUnder(t *testing.T, fingerprint uint64) *offsetsync.Map {
 	t.Helper()
 	_, dst := kafkatest.FakePair(t)
-	c, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: dst.Brokers()}, kafka.Options{})
-	if err != nil {
+	state, lane := linktest.OpenState(t, linktest.Dial(t, "backup", dst), "dr"), model.Lane{Link: "dr", Topic: "orders"}
+	state.Follow(t)
+	if _, err := offsetsync.NewStore(state.Log, state.View, "a").Open(t.Context(), []offsetsync.Opening{{Lane: lane, N: 1, Rules: fingerprint}}); err != nil {
 		t.Fatal(err)
 	}
-	defer c.Close()
-	log := statelog.New(c, "dr", statelog.Options{})
-	defer log.Close()
-	if err := log.Ensure(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	view, lane := offsetsync.NewView(log), model.Lane{Link: "dr", Topic: "orders"}
-	followed := view.Start(ctx)
-	defer func() { cancel(); _ = followed() }() // an error shows in Open
-	if _, err := offsetsync.NewStore(log, view, "a").Open(ctx, []offsetsync.Opening{{Lane: lane, N: 1, Rules: fingerprint}}); err != nil {
-		t.Fatal(err)
-	}
-	m := view.Mapped(lane).Map
+	m := state.View.Mapped(lane).Map
 	if err := m.Append(model.Span{N: 1}); err != nil {
 		t.Fatal(err)
 	}

@@ -9,13 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/internal/feature/produce"
 	"lockstep/internal/kafka"
-	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
-	"lockstep/offsetsync"
+	"lockstep/internal/test/linktest"
 	"lockstep/replicator/batch"
 )
 
@@ -66,11 +64,7 @@ func TestAppender_FrozenTryIsShutOut(t *testing.T) {
 // appenderOn returns an appender between topics of one cluster.
 func appenderOn(ctx context.Context, t *testing.T, kc *kafkatest.Cluster) *appender {
 	t.Helper()
-	c, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: kc.Brokers()}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
+	c := linktest.Dial(t, "backup", kc)
 	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {
 		t.Fatal(err)
@@ -82,17 +76,9 @@ func appenderOn(ctx context.Context, t *testing.T, kc *kafkatest.Cluster) *appen
 // runOf returns the journal of a link whose state is on a cluster, and the right to be at a run of it.
 func runOf(ctx context.Context, t *testing.T, c *kafka.Cluster, link string) (*failover.Journal, *failover.Hold) {
 	t.Helper()
-	log := statelog.New(c, link, statelog.Options{})
-	t.Cleanup(log.Close)
-	if err := log.Ensure(ctx); err != nil {
-		t.Fatal(err)
-	}
-	view := offsetsync.NewView(log)
-	journal := failover.NewJournal(view, log)
-	following, stop := context.WithCancel(context.WithoutCancel(ctx))
-	done := make(chan struct{})
-	go func() { defer close(done); _ = view.Run(following) }() // a fault of it shows in Barrier
-	t.Cleanup(func() { stop(); <-done })
+	state := linktest.OpenState(t, c, link)
+	journal := failover.NewJournal(state.View, state.Log)
+	state.Follow(t)
 	_, hold, err := journal.Hold(ctx, "run", false)
 	if err != nil {
 		t.Fatal(fmt.Errorf("hold the run: %w", err))

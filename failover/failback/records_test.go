@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/replicator/batch"
 )
 
@@ -33,11 +33,7 @@ func TestRecords_ProveThatTheyReachedTheOffset(t *testing.T) {
 				leaveOpen(t, fake, topic)
 			}
 			fake.EmptyFetches(t, topic, c.empties)
-			cl, err := kafka.Dial(config.Cluster{Name: "primary", Brokers: fake.Brokers()}, kafka.Options{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(cl.Close)
+			cl := linktest.Dial(t, "primary", fake)
 			codecs, err := batch.NewCodecs(1 << 20)
 			if err != nil {
 				t.Fatal(err)

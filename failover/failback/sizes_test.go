@@ -8,11 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/config"
 	"lockstep/internal/feature/produce"
-	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/replicator/batch"
 )
 
@@ -27,12 +26,9 @@ func TestTailWriter_KeepsBatchesWithinTheLimit(t *testing.T) {
 	const limit = 20_000
 	fake := kafkatest.NewFake(t)
 	topic := kafkatest.Topic(t, fake, kafkatest.TopicOptions{Partitions: 1, Configs: map[string]string{keyMaxMessage: strconv.Itoa(limit)}})
-	c, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: fake.Brokers()}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := linktest.Dial(t, "backup", fake)
 	w := &tailWriter{run: "run", topic: topic}
+	var err error
 	if w.Producer, err = produce.NewProducer(c, "tail", limit, kgo.ManualPartitioner()); err != nil {
 		t.Fatal(err)
 	}

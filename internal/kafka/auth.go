@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/network"
 	"lockstep/internal/kafka/login"
 )
 
@@ -29,7 +30,7 @@ func newAuth(cfg config.Cluster, dialer func(context.Context, string, string) (n
 	if cfg.DialArchive != nil {
 		dialer = func(context.Context, string, string) (net.Conn, error) { return cfg.DialArchive() }
 	} else if dialer == nil {
-		dialer = (&net.Dialer{KeepAlive: 15 * time.Second}).DialContext
+		dialer = network.Dialer((&net.Dialer{KeepAlive: 15 * time.Second}).DialContext)
 	}
 	a = &auth{cfg: cfg, tcp: dialer}
 	if cfg.TLS != nil {

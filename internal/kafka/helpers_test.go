@@ -16,6 +16,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 )
 
 func testContext(t *testing.T) context.Context {
@@ -27,12 +28,7 @@ func testContext(t *testing.T) context.Context {
 
 func newFake(t *testing.T, opts ...kfake.Opt) *kfake.Cluster {
 	t.Helper()
-	fake, err := kfake.NewCluster(opts...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(fake.Close)
-	return fake
+	return kafkatest.NewFake(t, opts...).Cluster
 }
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
@@ -170,7 +166,7 @@ func (c *cutter) dial(ctx context.Context, network, addr string) (net.Conn, erro
 	if refused {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: errors.New("refused by the test")}
 	}
-	conn, err := (&net.Dialer{}).DialContext(ctx, network, addr)
+	conn, err := simnet.Dial(ctx, network, addr)
 	if err != nil {
 		return nil, err
 	}

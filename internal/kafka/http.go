@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/network"
 )
 
 // httpIdleTimeout is also how long the certificates for connections through a proxy are used before they are read again.
@@ -41,7 +42,7 @@ func newTransport(t config.TLS, conns int) *http.Transport {
 		}
 		return (&tls.Dialer{NetDialer: dialer, Config: cfg}).DialContext(ctx, network, addr)
 	}
-	return &http.Transport{DialContext: dialer.DialContext, DialTLSContext: dialTLS, MaxConnsPerHost: conns, MaxIdleConnsPerHost: conns,
+	return &http.Transport{DialContext: network.Dialer(dialer.DialContext), DialTLSContext: dialTLS, MaxConnsPerHost: conns, MaxIdleConnsPerHost: conns,
 		IdleConnTimeout: httpIdleTimeout, TLSHandshakeTimeout: dialer.Timeout, MaxResponseHeaderBytes: 64 << 10}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 )
 
 // twoWays is an HTTPS server that echoes bodies. Its URL leads through front, and a proxy leads past that.
@@ -202,13 +203,12 @@ func TestHTTPClient_ReadsFromASlowPlainServerIfTheProxyRefuses(t *testing.T) {
 		close(refused)
 	}))
 	defer proxy.Close()
-	server := httptest.NewServer(http.NotFoundHandler())
-	defer server.Close()
+	server := kafkatest.ServeHTTP(t, http.NotFoundHandler())
 	c := HTTPClient(config.SchemaRegistry{}, 1, http.ProxyURL(&url.URL{Scheme: "http", Host: proxy.Listener.Addr().String()}))
 	defer c.CloseIdleConnections()
 	c.Transport.(*httpTransport).direct.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		<-refused
-		return new(net.Dialer).DialContext(ctx, network, addr)
+		return simnet.Dial(ctx, network, addr)
 	}
 	resp, err := c.Get(server.URL)
 	if err != nil {

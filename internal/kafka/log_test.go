@@ -3,7 +3,6 @@ package kafka
 import (
 	"io"
 	"log/slog"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/config"
+	"lockstep/internal/test/simnet"
 )
 
 func TestLogAdapter_RepeatsAreCountedAndRanksLowered(t *testing.T) {
@@ -47,7 +47,7 @@ func TestLogAdapter_RepeatsAreCountedAndRanksLowered(t *testing.T) {
 // A broker that is starting accepts connections and closes them.
 func TestLogAdapter_ClosedConnectionsAreNotBlamedOnTLSOrSASL(t *testing.T) {
 	t.Parallel()
-	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	listener, err := simnet.Listen(t.Context(), "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -23,6 +22,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 )
 
 // withoutAWS leaves the AWS SDK nothing but a directory of the test and an STS on loopback. Tests that call it are not parallel.
@@ -33,8 +33,7 @@ func withoutAWS(t *testing.T, sts http.HandlerFunc) (dir string) {
 			t.Setenv(name, "")
 		}
 	}
-	server := httptest.NewServer(sts)
-	t.Cleanup(server.Close)
+	server := kafkatest.ServeHTTP(t, sts)
 	dir = t.TempDir()
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	t.Setenv("AWS_ENDPOINT_URL", server.URL)
@@ -125,7 +124,7 @@ func TestIAM_SignsWithTheCredentialChain(t *testing.T) {
 	named := cfg
 	named.Brokers = []string{"b-1.shop.kafka.eu-west-1.amazonaws.com:9098"}
 	onlyLoopback := func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, network, cfg.Brokers[0])
+		return simnet.Dial(ctx, network, cfg.Brokers[0])
 	}
 	cl, err := dialConfig(t, named, Options{Dialer: onlyLoopback}).NewClient("test", kgo.SeedBrokers(cfg.Brokers...))
 	if err != nil {

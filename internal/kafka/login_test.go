@@ -6,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"strings"
 	"sync"
@@ -154,8 +153,7 @@ func TestOAuth_FailureNamesTheCauseAndNoSecret(t *testing.T) {
 	t.Parallel()
 	server, brokers := kafkatest.NewTokenServer(t, time.Hour), saslBroker(t, "OAUTHBEARER", (&tokenBroker{}).check)
 	serving := func(h http.HandlerFunc) func(*config.SASL) {
-		other := httptest.NewServer(h)
-		t.Cleanup(other.Close)
+		other := kafkatest.ServeHTTP(t, h)
 		return func(s *config.SASL) { s.TokenURL = other.URL }
 	}
 	closed := "http://" + kafkatest.Address(t)

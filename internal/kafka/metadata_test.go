@@ -3,7 +3,6 @@ package kafka
 import (
 	"context"
 	"errors"
-	"net"
 	"slices"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/model"
+	"lockstep/internal/test/simnet"
 )
 
 func TestMetadata_NamedAllAndUnknown(t *testing.T) {
@@ -77,7 +77,7 @@ func TestMetadata_IsNeverCached(t *testing.T) {
 
 func TestMetadata_HasADeadlineOfItsOwn(t *testing.T) {
 	t.Parallel()
-	silent, err := net.Listen("tcp", "127.0.0.1:0") // accepts, and says nothing
+	silent, err := simnet.Listen(t.Context(), "127.0.0.1:0") // accepts, and says nothing
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"lockstep/internal/model"
+	"lockstep/internal/test/simnet"
 )
 
 func TestReadAt_DataEndAndOutOfRange(t *testing.T) {
@@ -164,7 +165,7 @@ func (c tooSlowConn) Read(p []byte) (int, error) {
 func TestReadAt_RequestsLessAfterATimeout(t *testing.T) {
 	t.Parallel()
 	c := dialFake(t, newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t")), Options{Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		conn, err := simnet.Dial(ctx, network, addr)
 		return tooSlowConn{conn}, err
 	}})
 	p, value := Part{Topic: "t"}, make([]byte, 500_000)

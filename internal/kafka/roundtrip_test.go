@@ -10,6 +10,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 )
 
 // dialThroughProxies reaches each broker through a proxy of its own. The first broker is the seed.
@@ -24,7 +25,7 @@ func dialThroughProxies(t *testing.T, brokers []string) (*Cluster, []*kafkatest.
 	}
 	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
 		_, port, _ := net.SplitHostPort(addr)
-		return (&net.Dialer{}).DialContext(ctx, network, byPort[port])
+		return simnet.Dial(ctx, network, byPort[port])
 	}
 	return dialConfig(t, config.Cluster{Name: "far", Brokers: brokers[:1]}, Options{Dialer: dial}), proxies
 }

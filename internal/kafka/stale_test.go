@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/config"
+	"lockstep/internal/test/simnet"
 )
 
 // splitCluster is a fake of three brokers with topic "t". Broker 0 leads it.
@@ -295,7 +296,7 @@ func TestWrongAddresses_AddressReachesAnotherBroker(t *testing.T) {
 		if addr == addrs[0] {
 			addr = addrs[1]
 		}
-		return (&net.Dialer{}).DialContext(ctx, network, addr)
+		return simnet.Dial(ctx, network, addr)
 	}})
 	f.ignoreBrokerIDs()
 	if wrong := c.WrongAddresses(ctx); len(wrong) != 1 || wrong[0].Broker != 0 || wrong[0].Address != addrs[0] {

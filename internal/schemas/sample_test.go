@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/replicator/batch"
 )
 
@@ -30,11 +30,7 @@ type broker struct {
 func newBroker(t *testing.T) *broker {
 	t.Helper()
 	b := &broker{t: t, fake: kafkatest.NewFake(t, kfake.NumBrokers(1)), topics: make(map[string]bool)}
-	var err error
-	if b.cluster, err = kafka.Dial(config.Cluster{Name: "a", Brokers: b.fake.Brokers()}, kafka.Options{}); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(b.cluster.Close)
+	b.cluster = linktest.Dial(t, "a", b.fake)
 	return b
 }
 

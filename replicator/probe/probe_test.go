@@ -17,6 +17,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 func dialAs(t *testing.T, c kafkatest.Target, user string) *kafka.Cluster {
@@ -25,12 +26,7 @@ func dialAs(t *testing.T, c kafkatest.Target, user string) *kafka.Cluster {
 	if user != "" {
 		cfg.SASL = &config.SASL{Mechanism: "plain", Username: user, Password: config.NewSecret(user)}
 	}
-	dst, err := kafka.Dial(cfg, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(dst.Close)
-	return dst
+	return linktest.DialWith(t, cfg, kafka.Options{})
 }
 
 // mustRun probes, shows what was found, and returns the results by fact and by promise.

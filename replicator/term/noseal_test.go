@@ -12,16 +12,12 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 func dialOptedIn(t *testing.T, c kafkatest.Target) *kafka.Cluster {
 	t.Helper()
-	dst, err := kafka.Dial(config.Cluster{Name: "dst", Brokers: c.Brokers(), SealByTransaction: true}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(dst.Close)
-	return dst
+	return linktest.DialWith(t, config.Cluster{Name: "dst", Brokers: c.Brokers(), SealByTransaction: true}, kafka.Options{})
 }
 
 func mustNext(t *testing.T, dst *kafka.Cluster, last model.Term, way Way) model.Term {

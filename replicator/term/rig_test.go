@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/replicator/batch"
 )
 
@@ -27,12 +28,7 @@ func dialAs(t *testing.T, c kafkatest.Target, user string) *kafka.Cluster {
 	if user != "" {
 		cfg.SASL = &config.SASL{Mechanism: "plain", Username: user, Password: config.NewSecret(user)}
 	}
-	dst, err := kafka.Dial(cfg, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(dst.Close)
-	return dst
+	return linktest.DialWith(t, cfg, kafka.Options{})
 }
 
 // within is a context of a minute.

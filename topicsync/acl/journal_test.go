@@ -24,7 +24,7 @@ func TestJournal_ReadsWhatItWrote(t *testing.T) {
 	if err := r.node.note(t.Context(), map[Binding]mark{odd: 0, deny(odd): 0}); err != nil {
 		t.Fatal(err)
 	}
-	if next.catchUp(t); len(r.node.all()) != 1 || len(next.all()) != 1 {
+	if next.CatchUp(t); len(r.node.all()) != 1 || len(next.all()) != 1 {
 		t.Errorf("%v, %v: forgotten ACLs are still there", r.node.all(), next.all())
 	}
 }
@@ -32,7 +32,7 @@ func TestJournal_ReadsWhatItWrote(t *testing.T) {
 // put writes a record as another version would.
 func (r *rig) put(key, value string) {
 	r.t.Helper()
-	if err := r.node.log.Put(r.t.Context(), statelog.Entry{Partition: statelog.PartitionOf("orders", 0), Key: key, Value: []byte(value)}); err != nil {
+	if err := r.node.Log.Put(r.t.Context(), statelog.Entry{Partition: statelog.PartitionOf("orders", 0), Key: key, Value: []byte(value)}); err != nil {
 		r.t.Fatal(err)
 	}
 }
@@ -44,7 +44,7 @@ func TestJournal_ReadsReleasedRecords(t *testing.T) {
 		`"staged":[{"p":"User:c","h":"*","o":"WRITE"}],"away":[{"p":"User:d","h":"*","o":"READ"}]}`)
 	want := map[Binding]mark{on(topicType, "orders", literal, "a", read): created, deny(on(topicType, "orders", literal, "b", read)): pending,
 		on(topicType, "orders", literal, "c", write): staged, on(topicType, "orders", literal, "d", read): away}
-	if r.node.catchUp(t); !maps.Equal(r.node.all(), want) {
+	if r.node.CatchUp(t); !maps.Equal(r.node.all(), want) {
 		t.Errorf("%v, want %v", r.node.all(), want)
 	}
 }
@@ -54,7 +54,7 @@ func TestJournal_RejectsWhatItCannotRead(t *testing.T) {
 	for _, e := range [][2]string{{"acl/x/3/a", `{"v":1}`}, {"acl/2/3", `{"v":1}`}, {"acl/2/3/a", "{"}, {"acl/2/3/a", `{"v":9}`}} {
 		r := newRig(t)
 		r.put(e[0], e[1])
-		if err := r.node.view.Barrier(t.Context()); err == nil {
+		if err := r.node.View.Barrier(t.Context()); err == nil {
 			t.Errorf("%s was read", e)
 		}
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/topicsync/drift"
 )
 
@@ -39,11 +39,7 @@ func newRig(t *testing.T) *rig {
 	for i, name := range []string{"src", "dst"} {
 		r.fakes[i] = kafkatest.NewFake(t)
 		r.watch(i)
-		k, err := kafka.Dial(config.Cluster{Name: name, Brokers: r.fakes[i].Brokers()}, kafka.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(k.Close)
+		k := linktest.Dial(t, name, r.fakes[i])
 		dialled[i] = k
 	}
 	for _, t := range r.scope.Topics {
@@ -107,11 +103,7 @@ func (r *rig) holds(i int, want ...Binding) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	admin, err := kafka.Dial(config.Cluster{Name: "admin", Brokers: r.fakes[i].Brokers()}, kafka.Options{})
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	defer admin.Close()
+	admin := linktest.Dial(r.t, "admin", r.fakes[i])
 	r.asOperator(func() {
 		for _, err := range append(remove(ctx, admin, has), create(ctx, admin, want)...) {
 			if err != nil {
@@ -164,13 +156,13 @@ func TestPart_RoundTrip(t *testing.T) {
 	r.has(reads, ownsReading, theirs)
 
 	r.writes.Store(0)
-	stored := r.node.stored(t, r.fakes[1])
+	stored := r.node.Stored(t, r.fakes[1])
 	for range 3 {
 		if o := r.pass(nil); o.Condition != drift.OK || len(o.Items) != 2 { // what is staged
 			t.Fatalf("a pass with nothing to do: %+v", o)
 		}
 	}
-	if n, puts := r.writes.Load(), r.node.stored(t, r.fakes[1])-stored; n != 0 || puts != 0 {
+	if n, puts := r.writes.Load(), r.node.Stored(t, r.fakes[1])-stored; n != 0 || puts != 0 {
 		t.Errorf("passes with nothing to do sent %d requests, and wrote %d state records", n, puts)
 	}
 
@@ -275,7 +267,7 @@ func TestPart_NothingIsWrittenThatIsNotStored(t *testing.T) {
 	r := newRig(t)
 	reads := on(topicType, "orders", literal, "a", read)
 	r.holds(0, reads)
-	r.node.log.Close()
+	r.node.Log.Close()
 	if o := r.pass(nil); o.Condition != drift.Partly || r.writes.Load() != 0 || len(r.node.all()) != 0 {
 		t.Fatalf("%+v, %d writes", o, r.writes.Load())
 	}
@@ -287,7 +279,7 @@ func TestPart_NothingIsWrittenThatIsNotStored(t *testing.T) {
 // lead makes a node the one that syncs.
 func (r *rig) lead(n node) {
 	r.t.Helper()
-	n.catchUp(r.t)
+	n.CatchUp(r.t)
 	r.node, r.o.Journal = n, n.Journal
 }
 

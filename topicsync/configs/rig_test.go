@@ -16,6 +16,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/topicsync/drift"
 )
 
@@ -96,12 +97,7 @@ func dialed(t *testing.T, name string, c kafkatest.Target, cfg func(*config.Clus
 	if cfg != nil {
 		cfg(&cc)
 	}
-	k, err := kafka.Dial(cc, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(k.Close)
-	return k
+	return linktest.DialWith(t, cc, kafka.Options{})
 }
 
 func newRig(t *testing.T, src, dst kafkatest.Target) *rig {

@@ -13,18 +13,9 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/topicsync/drift"
 )
-
-func dial(t *testing.T, name string, c kafkatest.Target) *kafka.Cluster {
-	t.Helper()
-	k, err := kafka.Dial(config.Cluster{Name: name, Brokers: c.Brokers()}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(k.Close)
-	return k
-}
 
 func scope() drift.Scope {
 	return drift.Scope{Link: config.Link{Name: "dr", Quotas: config.Quotas{Sync: true}}, Now: time.Now()}
@@ -76,7 +67,7 @@ var (
 
 // follow takes quotas of all entities through a life: made, changed by hand, dropped.
 func follow(t *testing.T, srcSide, dstSide kafkatest.Target) {
-	src, dst := dial(t, "src", srcSide), dial(t, "dst", dstSide)
+	src, dst := linktest.Dial(t, "src", srcSide), linktest.Dial(t, "dst", dstSide)
 	n := startNode(t, dst)
 	foreign := rate(user("bob"))
 	all := map[limit]float64{alice: 1000, anybody: 2000, both: 50, anything: 3000, address: 7}
@@ -99,9 +90,9 @@ func follow(t *testing.T, srcSide, dstSide kafkatest.Target) {
 	}
 	all[foreign] = 5
 	has(t, dst, all)
-	puts := n.stored(t, dstSide)
-	if o := p.Pass(t.Context(), scope()); o.Condition != drift.OK || len(o.Items) != 0 || n.stored(t, dstSide) != puts {
-		t.Fatalf("a pass with nothing to do: %+v, %d state writes", o, n.stored(t, dstSide)-puts)
+	puts := n.Stored(t, dstSide)
+	if o := p.Pass(t.Context(), scope()); o.Condition != drift.OK || len(o.Items) != 0 || n.Stored(t, dstSide) != puts {
+		t.Fatalf("a pass with nothing to do: %+v, %d state writes", o, n.Stored(t, dstSide)-puts)
 	}
 
 	set(t, dst, map[limit]float64{alice: 1})
@@ -128,7 +119,7 @@ func follow(t *testing.T, srcSide, dstSide kafkatest.Target) {
 func TestFence_SlowsTheSourceAlone(t *testing.T) {
 	t.Parallel()
 	srcSide, dstSide := kafkatest.FakePair(t)
-	src, dst := dial(t, "src", srcSide), dial(t, "dst", dstSide)
+	src, dst := linktest.Dial(t, "src", srcSide), linktest.Dial(t, "dst", dstSide)
 	n := startNode(t, dst)
 	all := map[limit]float64{alice: 1000, anybody: 2000, both: 50, anything: 3000, address: 7}
 	set(t, src, all)
@@ -158,7 +149,7 @@ func TestFence_SlowsTheSourceAlone(t *testing.T) {
 // A failback may remove the fence days later.
 func TestUnslow_KeepsWhatAnOperatorSet(t *testing.T) {
 	t.Parallel()
-	c := dial(t, "src", kafkatest.NewFake(t))
+	c := linktest.Dial(t, "src", kafkatest.NewFake(t))
 	set(t, c, map[limit]float64{alice: 1000})
 	limits, err := Slowing(t.Context(), c)
 	if err = errors.Join(err, Slow(t.Context(), c, limits)); err != nil {
@@ -186,10 +177,10 @@ func TestPart_Real(t *testing.T) {
 	follow(t, src, dst)
 
 	for name, mechanism := range map[string]int8{"carol": 1, "dave": 2} {
-		upsert(t, dial(t, "src", src), name, mechanism)
+		upsert(t, linktest.Dial(t, "src", src), name, mechanism)
 	}
-	upsert(t, dial(t, "dst", dst), "dave", 2)
-	u := NewUsers(Options{Source: dial(t, "src", src), Target: dial(t, "dst", dst)})
+	upsert(t, linktest.Dial(t, "dst", dst), "dave", 2)
+	u := NewUsers(Options{Source: linktest.Dial(t, "src", src), Target: linktest.Dial(t, "dst", dst)})
 	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
 		o := u.Pass(t.Context(), scope())
 		if o.Condition != drift.OK {
@@ -221,7 +212,7 @@ func upsert(t *testing.T, c *kafka.Cluster, user string, mechanism int8) {
 func TestPart_Refusals(t *testing.T) {
 	t.Parallel()
 	src, dst := kafkatest.FakePair(t)
-	source, target := dial(t, "src", src), dial(t, "dst", dst)
+	source, target := linktest.Dial(t, "src", src), linktest.Dial(t, "dst", dst)
 	n := startNode(t, target)
 	set(t, source, map[limit]float64{alice: 1000})
 	p := New(Options{Source: source, Target: target, Journal: n.Journal})
@@ -233,8 +224,8 @@ func TestPart_Refusals(t *testing.T) {
 	if len(p.o.Journal.all()) > 0 {
 		t.Errorf("what was refused counts as written: %v", p.o.Journal.all())
 	}
-	puts := n.stored(t, dst)
-	if o := p.Pass(t.Context(), scope()); o.Condition != drift.Partly || n.stored(t, dst) != puts {
+	puts := n.Stored(t, dst)
+	if o := p.Pass(t.Context(), scope()); o.Condition != drift.Partly || n.Stored(t, dst) != puts {
 		t.Errorf("the refusal is asked for at each pass: %+v", o)
 	}
 	later := scope()
@@ -272,8 +263,8 @@ func refuseAlter(c *kafkatest.Fake, code int16) {
 // What could not be stored is not shown, and so not built upon.
 func TestJournal_NotStored(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, dial(t, "dst", kafkatest.NewFake(t)))
-	n.log.Close()
+	n := startNode(t, linktest.Dial(t, "dst", kafkatest.NewFake(t)))
+	n.Log.Close()
 	one := 1.0
 	if err := n.note(t.Context(), map[limit]*base{alice: {Value: &one}}); !errors.Is(err, statelog.ErrClosed) {
 		t.Error(err)
@@ -285,12 +276,12 @@ func TestJournal_NotStored(t *testing.T) {
 
 func TestJournal_ReadsReleasedRecords(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, dial(t, "dst", kafkatest.NewFake(t)))
+	n := startNode(t, linktest.Dial(t, "dst", kafkatest.NewFake(t)))
 	value := `{"v":1,"written":{"producer_byte_rate":{"value":2,"was":1,"pending":true,"found":true}}}`
-	if err := n.log.Put(t.Context(), statelog.Entry{Key: alice.entity.recordKey(), Value: []byte(value)}); err != nil {
+	if err := n.Log.Put(t.Context(), statelog.Entry{Key: alice.entity.recordKey(), Value: []byte(value)}); err != nil {
 		t.Fatal(err)
 	}
-	n.catchUp(t)
+	n.CatchUp(t)
 	one, two := 1.0, 2.0
 	if b := n.all()[alice]; !same(b.Value, &two) || !same(b.Was, &one) || !b.Pending || !b.Found {
 		t.Errorf("%+v", n.all())

@@ -11,6 +11,7 @@ import (
 	"net/http"
 
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/network"
 )
 
 // ErrHandshake means that a server listens, but no TLS connection that the client trusts was made.
@@ -42,6 +43,7 @@ func (t Trust) Client() (*http.Client, error) {
 		config.VerifyConnection = func(s tls.ConnectionState) error { return t.verify(s.PeerCertificates, config.RootCAs) }
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.DialContext = network.Dialer(transport.DialContext)
 	transport.TLSClientConfig = config
 	return &http.Client{Transport: explained{transport}}, nil
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -12,6 +11,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // matchBackend has 30 partitions: the match of partition 0 outlasts the first request, and partition 1 has no match.
@@ -43,8 +43,7 @@ func (b *matchBackend) Order(_ context.Context, _ string, o model.Order) (steps 
 func TestAdopt_WaitsForMatchesAndAdoptsThoseShown(t *testing.T) {
 	t.Parallel()
 	b := &matchBackend{}
-	srv := httptest.NewServer(api.Handler(b, nil, nil))
-	defer srv.Close()
+	srv := kafkatest.ServeHTTP(t, api.Handler(b, nil, nil))
 	out, errs, code := lockstep(t, "topics", "adopt", "dr:orders", "--match", "--yes", "--server", srv.URL)
 	if code != ui.ExitPartial || !strings.Contains(out, "adopted 29 of 30") || !strings.Contains(out, "dr:orders/1 is not adopted: no match") ||
 		strings.Count(errs, "3 records duplicated") != 29 || !strings.Contains(errs, "1 partition to go") {

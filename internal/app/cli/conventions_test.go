@@ -5,7 +5,6 @@ import (
 	"encoding/csv"
 	"encoding/json"
 	"fmt"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,8 +34,7 @@ func (twoLinks) Links(context.Context) ([]api.Link, error) {
 
 func serveBackend(t *testing.T, b api.Backend) string {
 	t.Helper()
-	srv := httptest.NewServer(api.Handler(b, nil, nil))
-	t.Cleanup(srv.Close)
+	srv := kafkatest.ServeHTTP(t, api.Handler(b, nil, nil))
 	return srv.URL
 }
 

@@ -20,11 +20,7 @@ func TestLane_StoppedByTheDecompressedLimitNamesIt(t *testing.T) {
 	src, dst := kafkatest.FakePair(t)
 	kafkatest.CreateTopic(t, src, kafkatest.TopicOptions{Name: "orders", Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}})
 	kafkatest.CreateTopic(t, dst, kafkatest.TopicOptions{Name: "orders", Partitions: 1, Configs: map[string]string{key: "1000"}})
-	producer, err := kgo.NewClient(kgo.SeedBrokers(src.Brokers()...), kgo.ProducerBatchCompression(kgo.GzipCompression()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer producer.Close()
+	producer := kafkatest.NewClient(t, src, kgo.ProducerBatchCompression(kgo.GzipCompression()))
 	if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Key: []byte("k"), Value: make([]byte, 5000), Timestamp: time.Now()}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}

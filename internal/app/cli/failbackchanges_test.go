@@ -15,11 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/api"
-	"lockstep/config"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/topicsync/acl"
 	"lockstep/topicsync/configs"
 	"lockstep/topicsync/quota"
@@ -33,11 +33,7 @@ type site struct {
 }
 
 func newSite(t *testing.T, f *kafkatest.Fake, topic string) site {
-	c, err := kafka.Dial(config.Cluster{Name: "site", Brokers: f.Brokers()}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
+	c := linktest.Dial(t, "site", f)
 	return site{t, c, topic}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/test/kafkatest"
 )
 
 // lagBackend shows lanes and groups as a test wants them.
@@ -43,8 +43,7 @@ func (b lagBackend) Group(_ context.Context, _, group string) (api.GroupDetail, 
 
 func (b lagBackend) serve(t *testing.T) (url string) {
 	t.Helper()
-	s := httptest.NewServer(api.Handler(b, prometheus.NewRegistry(), nil))
-	t.Cleanup(s.Close)
+	s := kafkatest.ServeHTTP(t, api.Handler(b, prometheus.NewRegistry(), nil))
 	return s.URL
 }
 

@@ -19,12 +19,11 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
-	"lockstep/config"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/cli/move"
 	"lockstep/internal/app/ui"
-	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 // offsetsWorld is a link "dr" from one cluster to another, with a topic "orders" of three partitions on both.
@@ -378,11 +377,7 @@ func TestOffsetsUndo_OfWhatWasOnlyKept(t *testing.T) {
 	t.Parallel()
 	w := fakeOffsetsWorld(t)
 	w.commit(w.dst, "billing", "orders", 5, -1, 7)
-	dst, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: w.dst.Brokers()}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(dst.Close)
+	dst := linktest.Dial(t, "backup", w.dst)
 	m := &move.Mover{Cluster: dst, Keep: move.KeepInState("dr", dst), Does: "reset --to-earliest"}
 	m.Targets = func(ctx context.Context) ([]reset.Target, checkpoint.Picture, error) {
 		var targets []reset.Target

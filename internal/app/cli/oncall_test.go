@@ -27,6 +27,7 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 )
 
 // incident is a node with the README's two links, two topics and a group, as an operator sees it in a terminal of 24 by 80.
@@ -322,7 +323,7 @@ func (i *incident) awaitMetric(sample string) {
 	i.t.Helper()
 	kafkatest.Eventually(i.t, 30*time.Second, func() (bool, string) {
 		req, _ := http.NewRequestWithContext(i.t.Context(), http.MethodGet, "http://"+i.Listen+"/metrics", nil)
-		resp, err := http.DefaultClient.Do(req)
+		resp, err := simnet.HTTPClient().Do(req)
 		if err != nil {
 			return false, err.Error()
 		}

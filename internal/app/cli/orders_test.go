@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -23,6 +22,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // orderBackend answers orders with the steps it holds, and remembers them.
@@ -65,8 +65,7 @@ func (b *orderBackend) done() (out []model.Order) {
 
 func (b *orderBackend) serve(t *testing.T) string {
 	t.Helper()
-	srv := httptest.NewServer(api.Handler(b, nil, nil))
-	t.Cleanup(srv.Close)
+	srv := kafkatest.ServeHTTP(t, api.Handler(b, nil, nil))
 	return srv.URL
 }
 
@@ -332,8 +331,7 @@ func (b troubledBackend) Links(ctx context.Context) ([]api.Link, error) {
 
 func TestStatus_ManyLanesOfOneReasonAreToldOnce(t *testing.T) {
 	t.Parallel()
-	srv := httptest.NewServer(api.Handler(troubledBackend{}, nil, nil))
-	t.Cleanup(srv.Close)
+	srv := kafkatest.ServeHTTP(t, api.Handler(troubledBackend{}, nil, nil))
 	out, errs, code := lockstep(t, "status", "--server", srv.URL)
 	if code != ui.ExitOK {
 		t.Fatalf("exit code %d: %s", code, errs)

@@ -16,6 +16,7 @@ import (
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 )
 
 // slowListener's connections send half a megabyte a second, so that one fetch of all records would time out.
@@ -53,7 +54,7 @@ func TestVerify_ShowsProgressFromADistantSource(t *testing.T) {
 	t.Parallel()
 	var slow atomic.Bool
 	src := kafkatest.NewFake(t, kfake.ClusterID("far"), kfake.SeedTopics(1, "orders"), kfake.ListenFn(func(network, addr string) (net.Listener, error) {
-		l, err := new(net.ListenConfig).Listen(t.Context(), network, addr)
+		l, err := simnet.Listen(t.Context(), addr)
 		return slowListener{l, t, &slow}, err
 	}))
 	records := make([]*kgo.Record, 70)

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +11,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // changingBackend has other steps from its second plan on, as a service does when something happens while the prompt is open.
@@ -37,8 +37,7 @@ func (b *changingBackend) Order(ctx context.Context, link string, o model.Order)
 func confirmedWhileItChanges(t *testing.T, line string, shown, then []model.OrderStep) (sent []model.Order, stderr string, code int) {
 	t.Helper()
 	b := &changingBackend{orderBackend: orderBackend{steps: shown}, then: then}
-	srv := httptest.NewServer(api.Handler(b, nil, nil))
-	defer srv.Close()
+	srv := kafkatest.ServeHTTP(t, api.Handler(b, nil, nil))
 	_, stderr, code = typed(t, strings.NewReader("y\n"), append(strings.Fields(line), "--server", srv.URL)...)
 	return b.done(), stderr, code
 }

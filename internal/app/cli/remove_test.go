@@ -19,6 +19,7 @@ import (
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/offsetsync"
 )
 
@@ -40,11 +41,7 @@ func newStoredLink(t *testing.T, released bool) *storedLink {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	dst, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: fake.Brokers()}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(dst.Close)
+	dst := linktest.Dial(t, "backup", fake)
 	log := statelog.New(dst, "dr", statelog.Options{})
 	t.Cleanup(log.Close)
 	s := &storedLink{fake: fake, dst: dst, store: offsetsync.NewStore(log, offsetsync.NewView(log), "n1"), file: file,

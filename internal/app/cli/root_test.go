@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +14,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
@@ -26,6 +26,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-test.") {
 		os.Exit(Run(command.NewEnv(os.Stdout, os.Stderr), os.Args[1:]))
 	}
+	servicetest.ShareMemory()
 	os.Exit(m.Run())
 }
 
@@ -100,8 +101,7 @@ func TestExitCodes(t *testing.T) {
 // cannedService starts the HTTP interface over a made-up backend.
 func cannedService(t *testing.T) string {
 	t.Helper()
-	srv := httptest.NewServer(api.Handler(cannedBackend{}, prometheus.NewRegistry(), nil))
-	t.Cleanup(srv.Close)
+	srv := kafkatest.ServeHTTP(t, api.Handler(cannedBackend{}, prometheus.NewRegistry(), nil))
 	return srv.URL
 }
 

@@ -130,8 +130,7 @@ api: {tls: {cert_file: none, key_file: none}, tokens: [{name: ann, role: admin, 
 
 func TestCommands_TakeTheTokenFileFromTheEnvironment(t *testing.T) {
 	tokens := api.Tokens{Required: true, Valid: []api.Token{api.NewToken(api.Caller{Name: "ann", Role: api.RoleViewer}, "the-token-of-ann")}}
-	srv := httptest.NewServer(api.NewHandler(cannedBackend{}, api.Options{Tokens: func() api.Tokens { return tokens }}))
-	defer srv.Close()
+	srv := kafkatest.ServeHTTP(t, api.NewHandler(cannedBackend{}, api.Options{Tokens: func() api.Tokens { return tokens }}))
 	file := filepath.Join(t.TempDir(), "token")
 	t.Setenv("LOCKSTEP_TOKEN_FILE", file)
 	if _, errs, code := lockstep(t, "gaps", "--server", srv.URL); code != ui.ExitUsage || !strings.Contains(errs, "LOCKSTEP_TOKEN_FILE: ") {

@@ -180,12 +180,8 @@ func TestSnapshotRestore_RefusesWithTheReason(t *testing.T) {
 // join keeps a member in a group until the test ends. It returns when the group has committed.
 func (w *offsetsWorld) join(c kafkatest.Target, group, topic string) {
 	w.t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Brokers()...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
+	cl := kafkatest.NewClient(w.t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	w.t.Cleanup(cl.Close)
 	fs := cl.PollFetches(w.t.Context())
 	if err := fs.Err(); err != nil {
 		w.t.Fatal(err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -14,6 +13,7 @@ import (
 	"lockstep/internal/app/service/apiview"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // limitedBackend is a link with a far target. Three of its four lanes are behind.
@@ -37,8 +37,7 @@ func serveLimited(t *testing.T) (url string) {
 	if err = errors.Join(err, json.Unmarshal(wire, &backend.lanes)); err != nil {
 		t.Fatal(err)
 	}
-	srv := httptest.NewServer(api.Handler(backend, prometheus.NewRegistry(), nil))
-	t.Cleanup(srv.Close)
+	srv := kafkatest.ServeHTTP(t, api.Handler(backend, prometheus.NewRegistry(), nil))
 	return srv.URL
 }
 

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,6 +21,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 )
 
 // planted is part of every value that must not be in a bundle.
@@ -100,7 +100,7 @@ func writeTemp(t *testing.T, name, text string) string {
 // silentAddress accepts connections and never responds.
 func silentAddress(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := simnet.Listen(t.Context(), "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}

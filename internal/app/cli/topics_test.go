@@ -2,12 +2,12 @@ package cli
 
 import (
 	"context"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"lockstep/api"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/test/kafkatest"
 )
 
 // topicsBackend is a link with one topic that is copied, one that cannot be, and one that is left out.
@@ -47,8 +47,7 @@ func (topicsBackend) Diff(_ context.Context, link string, topics []string) (api.
 
 func TestTopics_ListDiffAndStatus(t *testing.T) {
 	t.Parallel()
-	srv := httptest.NewServer(api.Handler(topicsBackend{}, nil, nil))
-	t.Cleanup(srv.Close)
+	srv := kafkatest.ServeHTTP(t, api.Handler(topicsBackend{}, nil, nil))
 	for name, c := range map[string]struct {
 		args  []string
 		code  int

@@ -18,6 +18,7 @@ import (
 	"lockstep/internal/app/ui"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 	"lockstep/replicator/probe"
 )
 
@@ -120,7 +121,7 @@ func (l proxiedListener) Addr() net.Addr { return l.advertised }
 func farFake(t *testing.T, id string, brokerConfigs map[string]string) *kafkatest.Fake {
 	t.Helper()
 	listen := func(network, address string) (net.Listener, error) {
-		l, err := (&net.ListenConfig{}).Listen(t.Context(), network, address)
+		l, err := simnet.Listen(t.Context(), address)
 		if err != nil {
 			return nil, err
 		}

@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 )
 
 // failOver runs a planned failover of link dr.
@@ -40,7 +41,7 @@ func scrape(t *testing.T, p *servicetest.Node) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := simnet.HTTPClient().Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

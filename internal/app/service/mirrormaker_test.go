@@ -15,6 +15,7 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 func mirrorTopicsOf(m config.MirrorMaker) []string {
@@ -51,11 +52,7 @@ func TestMirror_TopicsByTheConfiguration(t *testing.T) {
 // What cannot be written shows as a problem of the link, once it lasts.
 func TestMirror_ProblemsShow(t *testing.T) {
 	t.Parallel()
-	dead, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: []string{"127.0.0.1:1"}}, kafka.Options{Timeout: time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer dead.Close()
+	dead := linktest.DialWith(t, config.Cluster{Name: "backup", Brokers: []string{"127.0.0.1:1"}}, kafka.Options{Timeout: time.Second})
 	l := &link{log: slog.New(slog.DiscardHandler), src: dead, State: standby.State{Dst: dead}}
 	cfg := config.Link{Source: "primary", Target: "backup", MirrorMaker: config.MirrorMaker{Topics: true}}
 	l.setSelection(cfg)

@@ -15,6 +15,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"lockstep/internal/app/service/servicetest"
+	"lockstep/internal/test/simnet"
 )
 
 // documented finds the operations of api/openapi.json, and validates responses against them.
@@ -76,7 +77,7 @@ func send[T any](ctx context.Context, t *testing.T, p *servicetest.Node, path, b
 	}
 	req, _ := http.NewRequestWithContext(ctx, method, "http://"+p.Listen+"/api/v1"+path, strings.NewReader(body))
 	req.Header.Set("Content-Type", "application/json")
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := simnet.HTTPClient().Do(req)
 	if err != nil {
 		return out, 0
 	}

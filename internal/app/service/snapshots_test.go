@@ -3,7 +3,6 @@ package service_test
 import (
 	"fmt"
 	"io"
-	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 	"lockstep/snapshot"
 )
 
@@ -22,7 +22,7 @@ func TestSnapshots_ServiceFollowsItsFile(t *testing.T) {
 	metrics := func(want bool) {
 		t.Helper()
 		kafkatest.Eventually(t, 30*time.Second, func() (bool, string) {
-			resp, err := http.Get("http://" + p.Listen + "/metrics")
+			resp, err := simnet.HTTPClient().Get("http://" + p.Listen + "/metrics")
 			if err != nil {
 				return false, err.Error()
 			}

@@ -5,9 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"lockstep/config"
-	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 // A failback cannot be forced, so a service that leaves the authorized operations empty must not seem to deny them.
@@ -20,11 +19,7 @@ func TestLook_EmptyListOfOperationsIsNoDenial(t *testing.T) {
 			m.Topics[0].AuthorizedOperations = 0
 		}
 	})
-	c, err := kafka.Dial(config.Cluster{Name: "service", Brokers: relay.Brokers()}, kafka.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := linktest.Dial(t, "service", relay)
 	got, err := Look(t.Context(), c, []Grant{{Resource: Topic, Name: Name{Text: topic}, Operation: Write}}, nil)
 	if err != nil || len(got.Missing) > 0 || len(got.Unknown) != 1 {
 		t.Errorf("%+v, %v; want WRITE unknown", got, err)

@@ -15,6 +15,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 func TestMain(m *testing.M) { kafkatest.Main(m) }
@@ -273,11 +274,7 @@ func TestLook_NoAuthorizer(t *testing.T) {
 	t.Parallel()
 	kafkatest.ForVersions(t, func(t *testing.T, version string) {
 		kc := kafkatest.Start(t, kafkatest.Options{Version: version, HeapMB: 400})
-		c, err := kafka.Dial(config.Cluster{Name: "backup", Brokers: kc.Brokers()}, kafka.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
+		c := linktest.Dial(t, "backup", kc)
 		if r := look(t, c, Needed(everything(".*"), Target, onTarget())); r.Authorizer || !r.OK() {
 			t.Errorf("%+v", r)
 		}

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/config"
-	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 	"lockstep/replicator/batch"
 )
 
@@ -52,9 +52,7 @@ func (r *rig) must(err error) {
 
 func (r *rig) writer() *Writer {
 	r.Helper()
-	c, err := kafka.Dial(config.Cluster{Name: "primary", Brokers: r.src.Brokers()}, kafka.Options{})
-	r.must(err)
-	r.Cleanup(c.Close)
+	c := linktest.Dial(r.T, "primary", r.src)
 	w, err := NewWriter(r.cfg, c, slog.New(slog.DiscardHandler))
 	r.must(err)
 	r.Cleanup(w.close)

@@ -14,6 +14,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 type broker struct {
@@ -30,11 +31,7 @@ func newBroker(t *testing.T) *broker {
 		b.fetches.Add(1)
 		return nil, nil, false
 	})
-	var err error
-	if b.cluster, err = kafka.Dial(config.Cluster{Name: "c", Brokers: b.fake.Brokers()}, kafka.Options{}); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(b.cluster.Close)
+	b.cluster = linktest.Dial(t, "c", b.fake)
 	return b
 }
 

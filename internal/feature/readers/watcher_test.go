@@ -14,6 +14,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 // quotaServer is a cluster with one default quota.
@@ -35,11 +36,7 @@ func newQuotaServer(t *testing.T, rate int32, code int16) *quotaServer {
 			Values: []kmsg.DescribeClientQuotasResponseEntryValue{{Key: "producer_byte_rate", Value: 1000}, {Key: "consumer_byte_rate", Value: float64(s.rate.Load())}},
 		}}}, nil, true
 	})
-	var err error
-	if s.Cluster, err = kafka.Dial(config.Cluster{Name: "c", Brokers: f.Brokers()}, kafka.Options{}); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(s.Close)
+	s.Cluster = linktest.Dial(t, "c", f)
 	return s
 }
 

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"lockstep/internal/test/simnet"
 )
 
 // Distance describes a long network path. Unlike Proxy.Delay it keeps reading while earlier bytes are delayed, so it
@@ -128,7 +130,7 @@ func waitUntil(ctx context.Context, at time.Time) bool {
 // address. t.Cleanup stops it.
 func NewDistanceProxy(t testing.TB, upstream string, d Distance) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := simnet.Listen(t.Context(), "127.0.0.1:0")
 	if err != nil {
 		t.Fatalf("start proxy: %v", err)
 	}
@@ -155,7 +157,7 @@ func (d Distance) serve(ctx context.Context, client net.Conn, upstream string) {
 	if !waitUntil(ctx, time.Now().Add(d.RoundTrip)) {
 		return
 	}
-	server, err := net.Dial("tcp", upstream)
+	server, err := simnet.Dial(ctx, "tcp", upstream)
 	if err != nil {
 		return
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/test/simnet"
 )
 
 // Txn says how a produce call's transaction ends.
@@ -160,7 +162,7 @@ func seeds(c Target) []kgo.Opt {
 	if real, ok := c.(*Cluster); ok {
 		return real.internalOpts()
 	}
-	return []kgo.Opt{kgo.SeedBrokers(c.Brokers()...)}
+	return []kgo.Opt{kgo.SeedBrokers(c.Brokers()...), kgo.Dialer(simnet.Dial)}
 }
 
 // withPlace copies the records, since a client writes into what it sends, and callers send the same twice.

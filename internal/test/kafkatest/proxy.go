@@ -1,12 +1,15 @@
 package kafkatest
 
 import (
+	"context"
 	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"lockstep/internal/test/simnet"
 )
 
 // Proxy forwards TCP connections on loopback to one broker and can hurt them. Its methods are safe for concurrent
@@ -47,7 +50,7 @@ func NewProxy(t testing.TB, upstream string) *Proxy {
 func newProxy(upstream string) (*Proxy, error) { return newProxyAt("127.0.0.1:0", upstream) }
 
 func newProxyAt(address, upstream string) (*Proxy, error) {
-	l, err := net.Listen("tcp", address)
+	l, err := simnet.Listen(context.Background(), address)
 	if err != nil {
 		return nil, err
 	}
@@ -187,7 +190,7 @@ func (p *Proxy) serve(client net.Conn) {
 		return
 	}
 	defer p.untrack(client)
-	broker, err := net.Dial("tcp", p.Upstream())
+	broker, err := simnet.Dial(context.Background(), "tcp", p.Upstream())
 	if err != nil {
 		return
 	}

@@ -59,7 +59,7 @@ func NewRegistry(t testing.TB, opt RegistryOptions) *Registry {
 		}
 		routes.ServeHTTP(w, req)
 	})
-	server := httptest.NewUnstartedServer(r.handler)
+	server := unstartedServer(t, r.handler)
 	if c := opt.Certs; c != nil {
 		pair, err := tls.LoadX509KeyPair(c.serverFile, c.serverFile)
 		if err != nil {
@@ -70,7 +70,6 @@ func NewRegistry(t testing.TB, opt RegistryOptions) *Registry {
 	} else {
 		server.Start()
 	}
-	t.Cleanup(server.Close)
 	r.RegistryClient = RegistryClient{URL: server.URL, t: t, do: func(req *http.Request) (*http.Response, error) {
 		w := httptest.NewRecorder()
 		routes.ServeHTTP(w, req)

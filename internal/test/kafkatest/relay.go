@@ -1,6 +1,7 @@
 package kafkatest
 
 import (
+	"context"
 	"encoding/binary"
 	"io"
 	"maps"
@@ -13,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/test/simnet"
 )
 
 // Relay makes a plain-text cluster look like one that does not offer some requests: it removes them from ApiVersions, and
@@ -112,7 +115,7 @@ func (r *Relay) addrFor(broker string) *net.TCPAddr {
 		if r.closed {
 			return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} // for a response that has no connection left
 		}
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := simnet.Listen(context.Background(), "127.0.0.1:0")
 		if err != nil {
 			panic("kafkatest: listen on loopback: " + err.Error())
 		}
@@ -135,7 +138,7 @@ func (r *Relay) accept(l net.Listener, broker string) {
 // serve joins one client connection with one to the broker until either ends.
 func (r *Relay) serve(client net.Conn, addr string) {
 	defer client.Close()
-	broker, err := net.Dial("tcp", addr)
+	broker, err := simnet.Dial(context.Background(), "tcp", addr)
 	if err != nil {
 		return
 	}

@@ -97,7 +97,7 @@ var rules = []rule{
 	},
 	{
 		name: "api shows values and asks nobody", of: []string{"api"}, tests: true,
-		deny: []string{self, "github.com/twmb"}, allow: []string{self + "/internal/model", self + "/internal/test/kafkatest"},
+		deny: []string{self, "github.com/twmb"}, allow: []string{self + "/internal/model", self + "/internal/base/network", self + "/internal/test/kafkatest"},
 	},
 	{
 		name: "only the application imports the application and the API", tests: true,
@@ -110,7 +110,7 @@ var rules = []rule{
 		deny: []string{self + "/internal/feature", self + "/internal/schemas", self + "/verify", self + "/snapshot"},
 	},
 	{
-		name: "the foundation imports only the foundation", of: foundation,
+		name: "the foundation imports only the foundation", of: foundation, except: []string{"internal/base/network"},
 		deny: []string{self}, allow: importPaths(foundation),
 	},
 	{
@@ -132,12 +132,12 @@ var rules = []rule{
 		deny: []string{self + "/internal/app/cli"}, allow: []string{self + "/internal/app/cli/command", self + "/internal/app/cli/move"},
 	},
 	{
-		name: "kafkatest and soakcheck cannot inherit a fault of the product", of: []string{"internal/test/kafkatest", "internal/test/soakcheck"},
-		deny: []string{self},
+		name: "kafkatest and soakcheck cannot inherit a fault of the product", of: []string{"internal/test/kafkatest", "internal/test/soakcheck", "internal/test/simnet"},
+		deny: []string{self}, allow: []string{self + "/internal/test/simnet"},
 	},
 	{
 		name:   "test brokers stay in tests, the demo and the benchmark",
-		except: []string{"internal/test", "internal/app/service/servicetest", "internal/app/demo", "bench", "e2e"},
+		except: []string{"internal/test", "internal/base/network", "internal/app/service/servicetest", "internal/app/demo", "bench", "e2e"},
 		deny:   []string{self + "/internal/test", "github.com/twmb/franz-go/pkg/kfake", "testing"},
 	},
 	{

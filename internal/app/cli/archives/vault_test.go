@@ -16,10 +16,14 @@ import (
 
 	"lockstep/internal/app/cli"
 	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/test/kafkatest"
 )
 
-func TestMain(m *testing.M) { kafkatest.Main(m) }
+func TestMain(m *testing.M) {
+	servicetest.ShareMemory()
+	kafkatest.Main(m)
+}
 
 // vault is an archive in a directory, with its source and a target.
 type vault struct {

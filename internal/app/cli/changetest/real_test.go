@@ -6,10 +6,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/test/kafkatest"
 )
 
-func TestMain(m *testing.M) { kafkatest.Main(m) }
+func TestMain(m *testing.M) {
+	servicetest.ShareMemory()
+	kafkatest.Main(m)
+}
 
 // realWorld is newWorld on Kafka. Lockstep's user may do everything, unless an ACL denies it.
 func realWorld(t *testing.T, topics ...string) *world {

@@ -11,6 +11,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/kafka"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/linktest"
 )
 
 func TestSocketSide_Warning(t *testing.T) {
@@ -36,11 +37,7 @@ func TestValidate_FailedRoundTripIsNoFailure(t *testing.T) {
 	t.Parallel()
 	proxy := kafkatest.NewProxy(t, kafkatest.NewFake(t).Brokers()[0])
 	proxy.Refuse(true)
-	c, err := kafka.Dial(config.Cluster{Name: "a", Brokers: []string{proxy.Addr()}}, kafka.Options{Logger: slog.New(slog.DiscardHandler), Timeout: 200 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := linktest.DialWith(t, config.Cluster{Name: "a", Brokers: []string{proxy.Addr()}}, kafka.Options{Logger: slog.New(slog.DiscardHandler), Timeout: 200 * time.Millisecond})
 	v := &validator{cfg: &config.Config{Links: []config.Link{{Source: "a"}}}, clusters: map[string]*kafka.Cluster{"a": c}}
 	found := v.distance(t.Context(), "a", finding{Result: resultOK})
 	if len(found) != 1 || found[0].Result != resultOK || found[0].RoundTripSeconds != 0 || !strings.Contains(found[0].Detail, "round trip unknown") {

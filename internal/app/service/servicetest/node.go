@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/app/service"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 )
 
 // Node is a node of this test over two simulated clusters, with its configuration file.
@@ -105,12 +105,12 @@ func start(t testing.TB, src, dst kafkatest.Target, links, nodeKeys, clusterKeys
 func (p *Node) Run(links string) {
 	t := p.t
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := simnet.Listen(t.Context(), "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	p.Listen = l.Addr().String()
-	if p.Client, err = api.NewClient("http://"+p.Listen, nil); err != nil {
+	if p.Client, err = api.NewClient("http://"+p.Listen, simnet.HTTPClient()); err != nil {
 		t.Fatal(err)
 	}
 	p.writeConfig(links)

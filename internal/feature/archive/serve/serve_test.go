@@ -14,6 +14,7 @@ import (
 
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/kafka"
+	"lockstep/internal/test/linktest"
 	"lockstep/replicator/batch"
 )
 
@@ -46,9 +47,7 @@ func serveGolden(t testing.TB, commit int64) (_ *Server, _ *kafka.Cluster, dir s
 	s := New(t.Context(), Options{Reader: reader, State: state, Topics: []string{"orders"}, Log: slog.New(slog.DiscardHandler),
 		Start: func(r *archive.Run) int64 { return r.Start }, Overrides: func(string) map[string]string { return nil }})
 	t.Cleanup(s.Close)
-	c, err := kafka.Dial(s.Cluster("archive"), kafka.Options{})
-	must(t, err)
-	t.Cleanup(c.Close)
+	c := linktest.DialWith(t, s.Cluster("archive"), kafka.Options{})
 	return s, c, dir
 }
 
