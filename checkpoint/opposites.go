@@ -7,11 +7,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
@@ -33,7 +33,7 @@ type OppositeOptions struct {
 type Opposites struct {
 	opt OppositeOptions
 
-	mu       sync.Mutex // guards the fields below
+	mu       parallel.Mutex // guards the fields below
 	links    map[string]*sourceLink
 	listed   time.Time
 	targetID string

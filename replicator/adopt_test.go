@@ -39,20 +39,22 @@ func (r *rig) copiedByAnother(src, dst kafkatest.Target, n int) string {
 
 func TestMatch_WriteAfterTheMatchIsNoticed(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	run := func(context.Context) (Match, error) { return matchOf(29) }
-	r := newRig(t, src, dst, func(o *Options) { o.Adopting.Prepare = preparedAs(run) })
-	topic := r.copiedByAnother(src, dst, 30)
-	r.offer(topic)
-	r.stopsAs(topic, 0, model.ReasonNotEmpty)
-	steps := r.order(model.Order{Kind: model.OrderAdopt, Topics: []string{topic}, Match: true})
-	if len(steps) != 1 || steps[0].Done || !strings.Contains(steps[0].Error, "another producer wrote") {
-		t.Fatalf("steps %+v", steps)
-	}
-	r.stopsAs(topic, 0, model.ReasonNotEmpty)
-	if n := len(kafkatest.Read(t, dst, topic, 0, true)); n != 30 {
-		t.Errorf("the target holds %d records, want the 30 that it had", n)
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		run := func(context.Context) (Match, error) { return matchOf(29) }
+		r := newRig(t, src, dst, func(o *Options) { o.Adopting.Prepare = preparedAs(run) })
+		topic := r.copiedByAnother(src, dst, 30)
+		r.offer(topic)
+		r.stopsAs(topic, 0, model.ReasonNotEmpty)
+		steps := r.order(model.Order{Kind: model.OrderAdopt, Topics: []string{topic}, Match: true})
+		if len(steps) != 1 || steps[0].Done || !strings.Contains(steps[0].Error, "another producer wrote") {
+			t.Fatalf("steps %+v", steps)
+		}
+		r.stopsAs(topic, 0, model.ReasonNotEmpty)
+		if n := len(kafkatest.Read(t, dst, topic, 0, true)); n != 30 {
+			t.Errorf("the target holds %d records, want the 30 that it had", n)
+		}
+	})
 }
 
 func TestMatch_OutlastsItsOrderAndIsNotRepeated(t *testing.T) {

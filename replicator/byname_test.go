@@ -73,48 +73,52 @@ func TestByName_RecreatedWhileStopped(t *testing.T) {
 // The new topic's log starts at offset 20. Offsets below that must not be translated by the old topic's map.
 func TestByName_AcceptStartsAnEmptyMap(t *testing.T) {
 	t.Parallel()
-	r, topic := copiedByName(t)
-	refill(t, r.src, topic, 300)
-	r.stopsAs(topic, 0, model.ReasonRecreated)
-	deleteBelow(t, r.src, topic, 0, 20)
-	r.does(model.Order{Kind: model.OrderAccept, Topics: []string{topic}})
-	r.copied(topic, 0)
-	r.equal(topic, kafkatest.CompareOptions{DstFrom: map[int32]int64{0: 100}})
-	r.stop()
-	r.start()
-	r.offer(topic)
-	r.shows(topic, 0, model.StateCopying)
-	first := kafkatest.Read(t, r.dst, topic, 0, true)[100].Offset
-	for _, src := range []int64{5, 20} {
-		if got, _ := r.view.Translate(r.id(topic, 0), src); got.Offset != first {
-			t.Errorf("source offset %d is translated as %+v, want %d", src, got, first)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		r, topic := copiedByName(t)
+		refill(t, r.src, topic, 300)
+		r.stopsAs(topic, 0, model.ReasonRecreated)
+		deleteBelow(t, r.src, topic, 0, 20)
+		r.does(model.Order{Kind: model.OrderAccept, Topics: []string{topic}})
+		r.copied(topic, 0)
+		r.equal(topic, kafkatest.CompareOptions{DstFrom: map[int32]int64{0: 100}})
+		r.stop()
+		r.start()
+		r.offer(topic)
+		r.shows(topic, 0, model.StateCopying)
+		first := kafkatest.Read(t, r.dst, topic, 0, true)[100].Offset
+		for _, src := range []int64{5, 20} {
+			if got, _ := r.view.Translate(r.id(topic, 0), src); got.Offset != first {
+				t.Errorf("source offset %d is translated as %+v, want %d", src, got, first)
+			}
 		}
-	}
+	})
 }
 
 // Retention removes the batch that a lane reads again, and the records that the opener compares. Neither is a recreation, and the
 // mirror is trimmed.
 func TestByName_RetentionIsNoRecreation(t *testing.T) {
 	t.Parallel()
-	r, topic := copiedByName(t)
-	tr, now := r.trimmer(topic, true)
-	r.drops(r.s, topic, 100)
-	r.produce(topic, 0, 50)
-	r.copied(topic, 0)
-	if s := r.lane(topic, 0); s.Opening != 1 {
-		t.Errorf("the lane was opened %d times", s.Opening)
-	}
-	kafkatest.Eventually(t, orderPatience, func() (bool, string) {
-		*now = now.Add(11 * time.Minute)
-		tr.Pass(t.Context())
-		got := kafkatest.LogStart(t, r.dst, topic, 0)
-		return got == 100, fmt.Sprintf("the mirror starts at %d", got)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		r, topic := copiedByName(t)
+		tr, now := r.trimmer(topic, true)
+		r.drops(r.s, topic, 100)
+		r.produce(topic, 0, 50)
+		r.copied(topic, 0)
+		if s := r.lane(topic, 0); s.Opening != 1 {
+			t.Errorf("the lane was opened %d times", s.Opening)
+		}
+		kafkatest.Eventually(t, orderPatience, func() (bool, string) {
+			*now = now.Add(11 * time.Minute)
+			tr.Pass(t.Context())
+			got := kafkatest.LogStart(t, r.dst, topic, 0)
+			return got == 100, fmt.Sprintf("the mirror starts at %d", got)
+		})
+		r.stop()
+		r.drops(r.s, topic, 150)
+		r.produce(topic, 0, 50)
+		r.start()
+		r.offer(topic)
+		r.copied(topic, 0)
+		r.equal(topic, kafkatest.CompareOptions{DstFrom: map[int32]int64{0: 150}})
 	})
-	r.stop()
-	r.drops(r.s, topic, 150)
-	r.produce(topic, 0, 50)
-	r.start()
-	r.offer(topic)
-	r.copied(topic, 0)
-	r.equal(topic, kafkatest.CompareOptions{DstFrom: map[int32]int64{0: 150}})
 }

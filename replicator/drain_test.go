@@ -165,20 +165,22 @@ func TestRelease_ClosedStaysClosedOverPauses(t *testing.T) {
 // A stopped lane keeps its reason while the link is paused, and closes when its topic is excluded.
 func TestRelease_StoppedLane(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	r, topic := stuck(t, src, dst)
-	r.does(model.Order{Kind: model.OrderPause})
-	r.shows(topic, 1, model.StatePaused)
-	r.stopsAs(topic, 0, model.ReasonTooLarge)
-	r.does(model.Order{Kind: model.OrderResume})
-	r.copied(topic, 1)
-	r.m.Release(t.Context(), []model.Lane{r.id(topic, 0)}, model.StateClosed, model.ReasonNone)
-	r.shows(topic, 0, model.StateClosed)
-	r.offer(topic)
-	r.stopsAs(topic, 0, model.ReasonTooLarge)
-	if end := kafkatest.End(t, dst, topic, 0); end != 10 {
-		t.Errorf("the target ends at %d, want 10", end)
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		r, topic := stuck(t, src, dst)
+		r.does(model.Order{Kind: model.OrderPause})
+		r.shows(topic, 1, model.StatePaused)
+		r.stopsAs(topic, 0, model.ReasonTooLarge)
+		r.does(model.Order{Kind: model.OrderResume})
+		r.copied(topic, 1)
+		r.m.Release(t.Context(), []model.Lane{r.id(topic, 0)}, model.StateClosed, model.ReasonNone)
+		r.shows(topic, 0, model.StateClosed)
+		r.offer(topic)
+		r.stopsAs(topic, 0, model.ReasonTooLarge)
+		if end := kafkatest.End(t, dst, topic, 0); end != 10 {
+			t.Errorf("the target ends at %d, want 10", end)
+		}
+	})
 }
 
 // A target that does not answer holds a lane up; the others leave, and it leaves when the answer comes.

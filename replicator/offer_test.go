@@ -16,51 +16,53 @@ import (
 // Whoever is to get a lane says that it is ready once it knows the leaders, and does not wait for ever for what is not there.
 func TestExpect_LeadersFirst(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	r := newRig(t, src, dst, nil)
-	r.start()
-	there := kafkatest.Topic(t, src)
-	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: there})
-	for topic, exists := range map[string]bool{there: true, "nowhere": false} {
-		knows := func() bool {
-			_, source := r.m.srcLeaders.Lookup(kafka.Part{Topic: topic})
-			_, target := r.m.dstLeaders.Lookup(kafka.Part{Topic: topic})
-			return source && target
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		r := newRig(t, src, dst, nil)
+		there := kafkatest.Topic(t, src)
+		kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: there})
+		for topic, exists := range map[string]bool{there: true, "nowhere": false} {
+			knows := func() bool {
+				_, source := r.m.srcLeaders.Lookup(kafka.Part{Topic: topic})
+				_, target := r.m.dstLeaders.Lookup(kafka.Part{Topic: topic})
+				return source && target
+			}
+			began, ready := time.Now(), make(chan bool, 1)
+			end := r.m.Expect(model.Lane{Link: r.link, Topic: topic}, model.Identity{DstTopic: topic}, func() { ready <- knows() })
+			if known, took := <-ready, time.Since(began); took < expectMost && (!known || !exists) {
+				t.Errorf("topic %s: ready after %s, leaders known: %t", topic, took, known)
+			}
+			if exists {
+				kafkatest.Eventually(t, fakePatience, func() (bool, string) { return knows(), "nobody looks for the leaders" })
+			}
+			if end(); knows() {
+				t.Errorf("topic %s: somebody still looks for its leaders", topic)
+			}
 		}
-		began, ready := time.Now(), make(chan bool, 1)
-		end := r.m.Expect(model.Lane{Link: r.link, Topic: topic}, model.Identity{DstTopic: topic}, func() { ready <- knows() })
-		if known, took := <-ready, time.Since(began); took < expectMost && (!known || !exists) {
-			t.Errorf("topic %s: ready after %s, leaders known: %t", topic, took, known)
-		}
-		if exists {
-			kafkatest.Eventually(t, fakePatience, func() (bool, string) { return knows(), "nobody looks for the leaders" })
-		}
-		if end(); knows() {
-			t.Errorf("topic %s: somebody still looks for its leaders", topic)
-		}
-	}
+	})
 }
 
 // A poll cannot be woken, so a lane that joined quiet ones would stall until their long poll ends.
 func TestExpect_ShortensPollsFirst(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	r := newRig(t, src, dst, nil)
-	r.start()
-	topic := kafkatest.Topic(t, src)
-	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: topic})
-	f := &fetcher{pool: r.m.fetchers}
-	f.pool.longPolls.Add(1) // one that never ends
-	began, ready := time.Now(), make(chan struct{})
-	end := r.m.Expect(model.Lane{Link: r.link, Topic: topic}, model.Identity{DstTopic: topic}, func() { close(ready) })
-	if <-ready; time.Since(began) < expectMost {
-		t.Errorf("ready after %s, during a long poll", time.Since(began))
-	}
-	if wait := f.beginPoll(false, false); wait != shortPoll {
-		t.Errorf("while a lane is expected, a poll waits %s", wait)
-	}
-	end()
-	kafkatest.Eventually(t, 5*time.Second, func() (bool, string) { return f.beginPoll(false, false) == longPoll, "polls are still short" })
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		r := newRig(t, src, dst, nil)
+		topic := kafkatest.Topic(t, src)
+		kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: topic})
+		f := &fetcher{pool: r.m.fetchers}
+		f.pool.longPolls.Add(1) // one that never ends
+		began, ready := time.Now(), make(chan struct{})
+		end := r.m.Expect(model.Lane{Link: r.link, Topic: topic}, model.Identity{DstTopic: topic}, func() { close(ready) })
+		if <-ready; time.Since(began) < expectMost {
+			t.Errorf("ready after %s, during a long poll", time.Since(began))
+		}
+		if wait := f.beginPoll(false, false); wait != shortPoll {
+			t.Errorf("while a lane is expected, a poll waits %s", wait)
+		}
+		end()
+		kafkatest.Eventually(t, 5*time.Second, func() (bool, string) { return f.beginPoll(false, false) == longPoll, "polls are still short" })
+	})
 }
 
 // A worker hears that a lane is its own before it has read that the one before ended well. It must not take the lane for that of a

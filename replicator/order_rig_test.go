@@ -48,8 +48,10 @@ type rig struct {
 func onBoth(t *testing.T, scenario func(t *testing.T, src, dst kafkatest.Target)) {
 	t.Run("simulated", func(t *testing.T) {
 		t.Parallel()
-		src, dst := kafkatest.FakePair(t)
-		scenario(t, src, dst)
+		kafkatest.Simulate(t, func(t *testing.T) {
+			src, dst := kafkatest.FakePair(t)
+			scenario(t, src, dst)
+		})
 	})
 	kafkatest.EachPair(t, func(t *testing.T, src, dst *kafkatest.Cluster) { scenario(t, src, dst) })
 }

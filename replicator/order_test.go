@@ -201,7 +201,9 @@ func TestOrder_SkipWhatTheSourceCannotRead(t *testing.T) {
 	}{{kerr.CorruptMessage, model.StateStopped, model.ReasonCorrupt}, {kerr.KafkaStorageError, model.StateRetrying, model.ReasonLeaderUnavailable}} {
 		t.Run(c.answer.Message, func(t *testing.T) {
 			t.Parallel()
-			skipUnreadable(t, c.answer, c.state, c.reason)
+			kafkatest.Simulate(t, func(t *testing.T) {
+				skipUnreadable(t, c.answer, c.state, c.reason)
+			})
 		})
 	}
 }
@@ -296,35 +298,37 @@ func behind(q *kmsg.FetchRequest, id model.TopicID, off int64) bool {
 // be left out.
 func TestOrder_SkipADamagedBatch(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	r := newRig(t, src, dst, nil)
-	topic := r.topic(2, nil)
-	r.produce(topic, 1, 10)
-	b := kafkatest.NewBatch(-1, -1, -1, 3)
-	b.BaseOffset = 21
-	raw := b.Bytes()
-	raw[len(raw)-1] ^= 1
-	r.produce(topic, 0, 21)
-	r.offer(topic)
-	r.copied(topic, 0, 1)
-	r.does(model.Order{Kind: model.OrderPause, Topics: []string{topic}})
-	meta, err := r.s.Metadata(t.Context(), topic)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.produce(topic, 0, 9)
-	mended := answerBelow(src, meta.Topics[topic].ID, 24, func(p *kmsg.FetchResponseTopicPartition) { p.RecordBatches = raw })
-	r.does(model.Order{Kind: model.OrderResume, Topics: []string{topic}})
-	s := r.stopsAs(topic, 0, model.ReasonCorrupt)
-	if !strings.Contains(s.Detail, "21 to 23") || s.Cursor.Src != 21 {
-		t.Errorf("lane %s, cursor %+v; want source offsets 21 to 23", s.Detail, s.Cursor)
-	}
-	mended.Store(true)
-	r.does(model.Order{Kind: model.OrderSkip, Lanes: ref(topic, 0), To: 24, Reason: "damaged"})
-	r.copied(topic, 0)
-	r.gaps(topic + "/0 21 24 skipped: damaged")
-	end := kafkatest.End(t, dst, topic, 0)
-	r.translates(topic, 0, map[int64]string{20: "20 exact", 21: fmt.Sprint(end-6, " hole"), 24: fmt.Sprint(end-6, " exact"), 30: fmt.Sprint(end, " exact")})
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		r := newRig(t, src, dst, nil)
+		topic := r.topic(2, nil)
+		r.produce(topic, 1, 10)
+		b := kafkatest.NewBatch(-1, -1, -1, 3)
+		b.BaseOffset = 21
+		raw := b.Bytes()
+		raw[len(raw)-1] ^= 1
+		r.produce(topic, 0, 21)
+		r.offer(topic)
+		r.copied(topic, 0, 1)
+		r.does(model.Order{Kind: model.OrderPause, Topics: []string{topic}})
+		meta, err := r.s.Metadata(t.Context(), topic)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.produce(topic, 0, 9)
+		mended := answerBelow(src, meta.Topics[topic].ID, 24, func(p *kmsg.FetchResponseTopicPartition) { p.RecordBatches = raw })
+		r.does(model.Order{Kind: model.OrderResume, Topics: []string{topic}})
+		s := r.stopsAs(topic, 0, model.ReasonCorrupt)
+		if !strings.Contains(s.Detail, "21 to 23") || s.Cursor.Src != 21 {
+			t.Errorf("lane %s, cursor %+v; want source offsets 21 to 23", s.Detail, s.Cursor)
+		}
+		mended.Store(true)
+		r.does(model.Order{Kind: model.OrderSkip, Lanes: ref(topic, 0), To: 24, Reason: "damaged"})
+		r.copied(topic, 0)
+		r.gaps(topic + "/0 21 24 skipped: damaged")
+		end := kafkatest.End(t, dst, topic, 0)
+		r.translates(topic, 0, map[int64]string{20: "20 exact", 21: fmt.Sprint(end-6, " hole"), 24: fmt.Sprint(end-6, " exact"), 30: fmt.Sprint(end, " exact")})
+	})
 }
 
 func fetchAnswer(q *kmsg.FetchRequest, id model.TopicID, change func(*kmsg.FetchResponseTopicPartition)) kmsg.Response {
@@ -340,61 +344,67 @@ func fetchAnswer(q *kmsg.FetchRequest, id model.TopicID, change func(*kmsg.Fetch
 
 func TestOrder_SecondForTheSameLaneIsRefused(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	r, topic := stuck(t, src, dst)
-	if !r.m.commands.begins(r.id(topic, 0).String()) {
-		t.Fatal("the first is refused")
-	}
-	r.refuses(model.Order{Kind: model.OrderRetry, Lanes: ref(topic, 0)}, "another operation")
-	r.m.commands.ended(r.id(topic, 0).String())
-	r.does(model.Order{Kind: model.OrderSkip, Lanes: ref(topic, 0), To: 11})
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		r, topic := stuck(t, src, dst)
+		if !r.m.commands.begins(r.id(topic, 0).String()) {
+			t.Fatal("the first is refused")
+		}
+		r.refuses(model.Order{Kind: model.OrderRetry, Lanes: ref(topic, 0)}, "another operation")
+		r.m.commands.ended(r.id(topic, 0).String())
+		r.does(model.Order{Kind: model.OrderSkip, Lanes: ref(topic, 0), To: 11})
+	})
 }
 
 func TestOrder_NothingIsDoneForWhatIsUnknown(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	r, topic := stuck(t, src, dst)
-	for name, o := range map[string]model.Order{
-		"no such lane":    {Kind: model.OrderRetry, Lanes: ref(topic, 9)},
-		"no such topic":   {Kind: model.OrderAccept, Topics: []string{"none"}},
-		"no lane":         {Kind: model.OrderRebuild},
-		"skip of two":     {Kind: model.OrderSkip, Lanes: append(ref(topic, 0), ref(topic, 1)...), To: 11},
-		"no such kind":    {Kind: "melt"},
-		"adopt from when": {Kind: model.OrderAdopt, Topics: []string{topic}, From: "yesterday"},
-	} {
-		if steps, err := r.m.Order(t.Context(), o); err == nil {
-			t.Errorf("%s: %+v, want an error", name, steps)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		r, topic := stuck(t, src, dst)
+		for name, o := range map[string]model.Order{
+			"no such lane":    {Kind: model.OrderRetry, Lanes: ref(topic, 9)},
+			"no such topic":   {Kind: model.OrderAccept, Topics: []string{"none"}},
+			"no lane":         {Kind: model.OrderRebuild},
+			"skip of two":     {Kind: model.OrderSkip, Lanes: append(ref(topic, 0), ref(topic, 1)...), To: 11},
+			"no such kind":    {Kind: "melt"},
+			"adopt from when": {Kind: model.OrderAdopt, Topics: []string{topic}, From: "yesterday"},
+		} {
+			if steps, err := r.m.Order(t.Context(), o); err == nil {
+				t.Errorf("%s: %+v, want an error", name, steps)
+			}
 		}
-	}
+	})
 }
 
 // An order that ends before its lane has taken it is withdrawn; the lane is as it was, and the order can be given again.
 func TestOrder_NotDoneInTimeCanBeRepeated(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	r := newRig(t, src, dst, nil)
-	topic := r.topic(1, nil)
-	r.produce(topic, 0, 10)
-	r.offer(topic)
-	r.copied(topic, 0)
-	deleteTopicNow(t, dst, topic)
-	r.m.Gone([]model.Lane{r.id(topic, 0)}, model.ReasonTargetLost)
-	ctx, cancel := context.WithCancel(t.Context())
-	var once sync.Once
-	r.onRemake = func(string) { once.Do(cancel) }
-	rebuild := model.Order{Kind: model.OrderRebuild, Lanes: ref(topic, 0)}
-	steps, err := r.m.Order(ctx, rebuild)
-	if err != nil || len(steps) != 1 || steps[0].Done || !strings.Contains(steps[0].Error, "run the command again") {
-		t.Fatalf("%+v, %v", steps, err)
-	}
-	r.stopsAs(topic, 0, model.ReasonTargetLost)
-	r.onRemake = func(string) {
-		kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: topic})
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		r := newRig(t, src, dst, nil)
+		topic := r.topic(1, nil)
+		r.produce(topic, 0, 10)
 		r.offer(topic)
-	}
-	r.does(rebuild)
-	r.copied(topic, 0)
-	r.equal(topic, kafkatest.CompareOptions{})
+		r.copied(topic, 0)
+		deleteTopicNow(t, dst, topic)
+		r.m.Gone([]model.Lane{r.id(topic, 0)}, model.ReasonTargetLost)
+		ctx, cancel := context.WithCancel(t.Context())
+		var once sync.Once
+		r.onRemake = func(string) { once.Do(cancel) }
+		rebuild := model.Order{Kind: model.OrderRebuild, Lanes: ref(topic, 0)}
+		steps, err := r.m.Order(ctx, rebuild)
+		if err != nil || len(steps) != 1 || steps[0].Done || !strings.Contains(steps[0].Error, "run the command again") {
+			t.Fatalf("%+v, %v", steps, err)
+		}
+		r.stopsAs(topic, 0, model.ReasonTargetLost)
+		r.onRemake = func(string) {
+			kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: topic})
+			r.offer(topic)
+		}
+		r.does(rebuild)
+		r.copied(topic, 0)
+		r.equal(topic, kafkatest.CompareOptions{})
+	})
 }
 
 func growTopic(t *testing.T, c kafkatest.Target, topic string, n int32) {
@@ -421,32 +431,34 @@ func growTopic(t *testing.T, c kafkatest.Target, topic string, n int32) {
 // An order that was not done in time is not done later either, when whoever gave it has heard that it was not.
 func TestOrder_WithdrawnIsNotCarriedOut(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	r, topic := stuck(t, src, dst)
-	l := r.m.lane(r.id(topic, 0))
-	answer := make(chan struct{})
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	dst.ControlKey(int16(kmsg.ListOffsets), func(kmsg.Request) (kmsg.Response, error, bool) {
-		dst.KeepControl()
-		l.mu.Lock()
-		ordered := l.control.intent != nil
-		l.mu.Unlock()
-		if ordered {
-			cancel() // whoever ordered it waits no longer
-			dst.SleepControl(func() { <-answer })
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		r, topic := stuck(t, src, dst)
+		l := r.m.lane(r.id(topic, 0))
+		answer := make(chan struct{})
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		dst.ControlKey(int16(kmsg.ListOffsets), func(kmsg.Request) (kmsg.Response, error, bool) {
+			dst.KeepControl()
+			l.mu.Lock()
+			ordered := l.control.intent != nil
+			l.mu.Unlock()
+			if ordered {
+				cancel() // whoever ordered it waits no longer
+				dst.SleepControl(func() { <-answer })
+			}
+			return nil, nil, false
+		})
+		opening := r.lane(topic, 0).Opening
+		steps, err := r.m.Order(ctx, model.Order{Kind: model.OrderSkip, Lanes: ref(topic, 0), To: 11, Reason: "spam"})
+		if err != nil || len(steps) != 1 || !strings.Contains(steps[0].Error, "not done in time") {
+			t.Fatalf("%+v, %v", steps, err)
 		}
-		return nil, nil, false
+		close(answer)
+		r.await(topic, 0, func(s model.LaneStatus) bool { return s.Opening > opening && s.State != model.StateOpening })
+		if s := r.stopsAs(topic, 0, model.ReasonTooLarge); s.Cursor.Src != 10 {
+			t.Errorf("lane %+v", s)
+		}
+		r.gaps()
 	})
-	opening := r.lane(topic, 0).Opening
-	steps, err := r.m.Order(ctx, model.Order{Kind: model.OrderSkip, Lanes: ref(topic, 0), To: 11, Reason: "spam"})
-	if err != nil || len(steps) != 1 || !strings.Contains(steps[0].Error, "not done in time") {
-		t.Fatalf("%+v, %v", steps, err)
-	}
-	close(answer)
-	r.await(topic, 0, func(s model.LaneStatus) bool { return s.Opening > opening && s.State != model.StateOpening })
-	if s := r.stopsAs(topic, 0, model.ReasonTooLarge); s.Cursor.Src != 10 {
-		t.Errorf("lane %+v", s)
-	}
-	r.gaps()
 }

@@ -159,27 +159,29 @@ func TestPause_OfAnotherNodeIsFollowed(t *testing.T) {
 // a still later one names this worker.
 func TestOffer_LaterAssignmentOfAnotherWorker(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	one := newRig(t, src, dst, nil)
-	topic := one.topic(1, nil)
-	as := func(epoch uint64) Assignment {
-		a := one.assignments(topic)[0]
-		a.Epoch = epoch
-		return a
-	}
-	one.m.Offer([]Assignment{as(1)})
-	one.produce(topic, 0, 10)
-	one.copied(topic, 0)
-	two := one.beside()
-	two.m.Offer([]Assignment{as(2)})
-	one.produce(topic, 0, 10)
-	two.copied(topic, 0)
-	one.shows(topic, 0, model.StateClosed)
-	one.m.Offer([]Assignment{as(1)})
-	one.shows(topic, 0, model.StateClosed)
-	one.m.Offer([]Assignment{as(3)})
-	one.produce(topic, 0, 10)
-	one.copied(topic, 0)
-	two.shows(topic, 0, model.StateClosed)
-	one.equal(topic, kafkatest.CompareOptions{})
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		one := newRig(t, src, dst, nil)
+		topic := one.topic(1, nil)
+		as := func(epoch uint64) Assignment {
+			a := one.assignments(topic)[0]
+			a.Epoch = epoch
+			return a
+		}
+		one.m.Offer([]Assignment{as(1)})
+		one.produce(topic, 0, 10)
+		one.copied(topic, 0)
+		two := one.beside()
+		two.m.Offer([]Assignment{as(2)})
+		one.produce(topic, 0, 10)
+		two.copied(topic, 0)
+		one.shows(topic, 0, model.StateClosed)
+		one.m.Offer([]Assignment{as(1)})
+		one.shows(topic, 0, model.StateClosed)
+		one.m.Offer([]Assignment{as(3)})
+		one.produce(topic, 0, 10)
+		one.copied(topic, 0)
+		two.shows(topic, 0, model.StateClosed)
+		one.equal(topic, kafkatest.CompareOptions{})
+	})
 }

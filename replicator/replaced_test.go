@@ -62,62 +62,64 @@ func TestReplaced_RestoredFromAnOlderCopy(t *testing.T) {
 	for _, how := range []string{"running", "stopped"} {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()
-			f := newFakes(t, 2, nil)
-			f.produce(0, 4)
-			f.produce(0, 6)
-			f.produce(1, 3) // the older copy has all of these
-			f.copied(0)
-			f.copied(1)
-			var older atomic.Bool
-			if how == "stopped" {
+			kafkatest.Simulate(t, func(t *testing.T) {
+				f := newFakes(t, 2, nil)
+				f.produce(0, 4)
+				f.produce(0, 6)
+				f.produce(1, 3) // the older copy has all of these
+				f.copied(0)
+				f.copied(1)
+				var older atomic.Bool
+				if how == "stopped" {
+					f.stop()
+				}
+				f.endsEarlier(4, &older)
+				older.Store(true)
+				if how == "stopped" {
+					f.start()
+					f.offer()
+				}
+				for p := range int32(2) {
+					f.stopped(p, model.ReasonSourceReplaced)
+				}
+				s := f.m.Status()
+				if s.Reason != model.ReasonSourceReplaced || !strings.Contains(s.Detail, "orders/") || !strings.Contains(s.Remedy, "links accept dr") || s.Since.IsZero() {
+					t.Errorf("the link shows %q, %q, %q", s.Reason, s.Detail, s.Remedy)
+				}
+				f.offer() // again, as topicsync does
+				for p, want := range []int64{10, 3} {
+					if end := kafkatest.End(t, f.dst, f.topic, int32(p)); end != want {
+						t.Errorf("the target's partition %d ends at %d, want %d", p, end, want)
+					}
+				}
+				if steps, err := f.m.commands.acceptSource(t.Context(), model.Order{Kind: model.OrderAccept, DryRun: true}); err != nil || len(steps) != 1 || steps[0].Done {
+					t.Fatalf("%+v, %v", steps, err)
+				}
+				f.stopped(0, model.ReasonSourceReplaced)
+				steps, err := f.m.commands.acceptSource(t.Context(), model.Order{Kind: model.OrderAccept, By: "me"})
+				if err != nil || len(steps) != 1 || !steps[0].Done {
+					t.Fatalf("%+v, %v", steps, err)
+				}
+				f.offer()
+				f.copied(0)
+				f.copied(1)
+				f.produce(0, 3)
+				f.copied(0)
+				gaps := f.m.view.Gaps()
+				if len(gaps) != 1 || gaps[0].From != 4 || gaps[0].To != 10 || gaps[0].DstFrom != 4 || gaps[0].DstTo != 10 || gaps[0].Reason != "source_truncated" {
+					t.Errorf("the ledger has %+v", gaps)
+				}
+				if tr, _ := f.m.view.Translate(f.lane(0), 3); tr.Offset != 3 {
+					t.Errorf("source offset 3 is at %+v", tr)
+				}
 				f.stop()
-			}
-			f.endsEarlier(4, &older)
-			older.Store(true)
-			if how == "stopped" {
 				f.start()
 				f.offer()
-			}
-			for p := range int32(2) {
-				f.stopped(p, model.ReasonSourceReplaced)
-			}
-			s := f.m.Status()
-			if s.Reason != model.ReasonSourceReplaced || !strings.Contains(s.Detail, "orders/") || !strings.Contains(s.Remedy, "links accept dr") || s.Since.IsZero() {
-				t.Errorf("the link shows %q, %q, %q", s.Reason, s.Detail, s.Remedy)
-			}
-			f.offer() // again, as topicsync does
-			for p, want := range []int64{10, 3} {
-				if end := kafkatest.End(t, f.dst, f.topic, int32(p)); end != want {
-					t.Errorf("the target's partition %d ends at %d, want %d", p, end, want)
+				f.copied(0)
+				if r, _ := f.m.Replaced(); r != nil {
+					t.Errorf("asked again: %+v", r)
 				}
-			}
-			if steps, err := f.m.commands.acceptSource(t.Context(), model.Order{Kind: model.OrderAccept, DryRun: true}); err != nil || len(steps) != 1 || steps[0].Done {
-				t.Fatalf("%+v, %v", steps, err)
-			}
-			f.stopped(0, model.ReasonSourceReplaced)
-			steps, err := f.m.commands.acceptSource(t.Context(), model.Order{Kind: model.OrderAccept, By: "me"})
-			if err != nil || len(steps) != 1 || !steps[0].Done {
-				t.Fatalf("%+v, %v", steps, err)
-			}
-			f.offer()
-			f.copied(0)
-			f.copied(1)
-			f.produce(0, 3)
-			f.copied(0)
-			gaps := f.m.view.Gaps()
-			if len(gaps) != 1 || gaps[0].From != 4 || gaps[0].To != 10 || gaps[0].DstFrom != 4 || gaps[0].DstTo != 10 || gaps[0].Reason != "source_truncated" {
-				t.Errorf("the ledger has %+v", gaps)
-			}
-			if tr, _ := f.m.view.Translate(f.lane(0), 3); tr.Offset != 3 {
-				t.Errorf("source offset 3 is at %+v", tr)
-			}
-			f.stop()
-			f.start()
-			f.offer()
-			f.copied(0)
-			if r, _ := f.m.Replaced(); r != nil {
-				t.Errorf("asked again: %+v", r)
-			}
+			})
 		})
 	}
 }

@@ -52,50 +52,54 @@ func (f *fakes) mustEqual() {
 
 func TestRecover_WithoutSealWaitsForALateBatch(t *testing.T) {
 	t.Parallel()
-	f, old := killedWithoutMarkers(t)
-	f.produce(0, 1)
-	late := kafkatest.FetchRaw(t, f.src, f.topic, 0, 5, false).RecordBatches
-	clear(late[:8])                             // the base offset
-	copy(late[12:], []byte{255, 255, 255, 255}) // the leader epoch
-	batch.Stamp(late, old.PID, old.Epoch, 5)
-	var looks atomic.Int32
-	var written atomic.Bool
-	f.dst.ControlKey(int16(kmsg.DescribeProducers), func(kmsg.Request) (kmsg.Response, error, bool) {
-		f.dst.KeepControl()
-		if looks.Add(1) == 2 { // the first one is before the wait
-			f.dst.SleepControl(func() { written.Store(kafkatest.ProduceRaw(t, f.dst, f.topic, 0, late).ErrorCode == 0) })
+	kafkatest.Simulate(t, func(t *testing.T) {
+		f, old := killedWithoutMarkers(t)
+		f.produce(0, 1)
+		late := kafkatest.FetchRaw(t, f.src, f.topic, 0, 5, false).RecordBatches
+		clear(late[:8])                             // the base offset
+		copy(late[12:], []byte{255, 255, 255, 255}) // the leader epoch
+		batch.Stamp(late, old.PID, old.Epoch, 5)
+		var looks atomic.Int32
+		var written atomic.Bool
+		f.dst.ControlKey(int16(kmsg.DescribeProducers), func(kmsg.Request) (kmsg.Response, error, bool) {
+			f.dst.KeepControl()
+			if looks.Add(1) == 2 { // the first one is before the wait
+				f.dst.SleepControl(func() { written.Store(kafkatest.ProduceRaw(t, f.dst, f.topic, 0, late).ErrorCode == 0) })
+			}
+			return nil, nil, false
+		})
+		f.start()
+		f.offer()
+		if f.mustEqual(); !written.Load() {
+			t.Error("the lane was opened before the late batch was written")
 		}
-		return nil, nil, false
 	})
-	f.start()
-	f.offer()
-	if f.mustEqual(); !written.Load() {
-		t.Error("the lane was opened before the late batch was written")
-	}
 }
 
 func TestRecover_WithoutSealWaitsForUnreplicatedBatches(t *testing.T) {
 	t.Parallel()
-	f, old := killedWithoutMarkers(t)
-	var last atomic.Int32
-	last.Store(5) // one record more than can be read
-	f.dst.ControlKey(int16(kmsg.DescribeProducers), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		f.dst.KeepControl()
-		resp := req.ResponseKind().(*kmsg.DescribeProducersResponse)
-		resp.Topics = []kmsg.DescribeProducersResponseTopic{{Topic: f.topic, Partitions: []kmsg.DescribeProducersResponseTopicPartition{{
-			ActiveProducers: []kmsg.DescribeProducersResponseTopicPartitionActiveProducer{{ProducerID: old.PID, ProducerEpoch: int32(old.Epoch), LastSequence: last.Load()}},
-		}}}}
-		return resp, nil, true
+	kafkatest.Simulate(t, func(t *testing.T) {
+		f, old := killedWithoutMarkers(t)
+		var last atomic.Int32
+		last.Store(5) // one record more than can be read
+		f.dst.ControlKey(int16(kmsg.DescribeProducers), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			f.dst.KeepControl()
+			resp := req.ResponseKind().(*kmsg.DescribeProducersResponse)
+			resp.Topics = []kmsg.DescribeProducersResponseTopic{{Topic: f.topic, Partitions: []kmsg.DescribeProducersResponseTopicPartition{{
+				ActiveProducers: []kmsg.DescribeProducersResponseTopicPartitionActiveProducer{{ProducerID: old.PID, ProducerEpoch: int32(old.Epoch), LastSequence: last.Load()}},
+			}}}}
+			return resp, nil, true
+		})
+		f.produce(0, 1)
+		f.start()
+		f.offer()
+		f.awaitTrouble(model.ReasonLeaderUnavailable, "above its high watermark")
+		if end := kafkatest.End(t, f.dst, f.topic, 0); end != 5 {
+			t.Errorf("the target's end offset is %d while a batch was not replicated", end)
+		}
+		last.Store(4) // a new leader does not have it
+		f.mustEqual()
 	})
-	f.produce(0, 1)
-	f.start()
-	f.offer()
-	f.awaitTrouble(model.ReasonLeaderUnavailable, "above its high watermark")
-	if end := kafkatest.End(t, f.dst, f.topic, 0); end != 5 {
-		t.Errorf("the target's end offset is %d while a batch was not replicated", end)
-	}
-	last.Store(4) // a new leader does not have it
-	f.mustEqual()
 }
 
 // Event Hubs responds with POLICY_VIOLATION when it throttles a request beyond its timeout.

@@ -149,15 +149,17 @@ func TestRestart_WantedBeforeItHasLeft(t *testing.T) {
 // A lane that an order takes up while the link is being stopped is left to the next start.
 func TestRestart_NotWhileTheLinkStops(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	r, topic := stuck(t, src, dst)
-	l := r.m.lane(r.id(topic, 0))
-	r.m.drainer.beginDrain()
-	l.obey(&intent{kind: model.OrderRetry, was: l.stoppedFor(), answer: make(chan error, 1)}, false)
-	l.mu.Lock()
-	draining, entering := l.draining, fmt.Sprintf("state %s, entering %v", l.state, l.phase == phaseOpening)
-	l.mu.Unlock()
-	if !draining {
-		t.Errorf("it is opened: %s", entering)
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		r, topic := stuck(t, src, dst)
+		l := r.m.lane(r.id(topic, 0))
+		r.m.drainer.beginDrain()
+		l.obey(&intent{kind: model.OrderRetry, was: l.stoppedFor(), answer: make(chan error, 1)}, false)
+		l.mu.Lock()
+		draining, entering := l.draining, fmt.Sprintf("state %s, entering %v", l.state, l.phase == phaseOpening)
+		l.mu.Unlock()
+		if !draining {
+			t.Errorf("it is opened: %s", entering)
+		}
+	})
 }

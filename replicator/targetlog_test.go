@@ -32,24 +32,26 @@ func TestHeaders_ProveThatTheyReachedTheOffset(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			fake := kafkatest.NewFake(t, kfake.NumBrokers(1))
-			topic := kafkatest.Topic(t, fake, kafkatest.TopicOptions{Configs: map[string]string{"cleanup.policy": c.policy}})
-			kafkatest.Produce(t, fake, topic, 0, kafkatest.KeyedRecords(3, 100, 1))
-			fake.EmptyFetches(t, topic, c.empties)
-			timeout := kafkatest.Deadline(fakePatience)
-			if c.empties == math.MaxInt64 { // only the timeout ends these retries
-				timeout = 5 * time.Second
-			}
-			cl := linktest.DialWith(t, config.Cluster{Name: "backup", Brokers: fake.Brokers()}, kafka.Options{Timeout: timeout})
-			records, failure := 0, ""
-			for h, err := range Headers(t.Context(), cl, kafka.Part{Topic: topic}, 0, c.to) {
-				if records += int(h.Count); err != nil {
-					failure = err.Error()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				fake := kafkatest.NewFake(t, kfake.NumBrokers(1))
+				topic := kafkatest.Topic(t, fake, kafkatest.TopicOptions{Configs: map[string]string{"cleanup.policy": c.policy}})
+				kafkatest.Produce(t, fake, topic, 0, kafkatest.KeyedRecords(3, 100, 1))
+				fake.EmptyFetches(t, topic, c.empties)
+				timeout := kafkatest.Deadline(fakePatience)
+				if c.empties == math.MaxInt64 { // only the timeout ends these retries
+					timeout = 5 * time.Second
 				}
-			}
-			if records != c.records || (failure == "") != (c.err == "") || !strings.Contains(failure, c.err) {
-				t.Errorf("read %d records with error %q, want %d and %q", records, failure, c.records, c.err)
-			}
+				cl := linktest.DialWith(t, config.Cluster{Name: "backup", Brokers: fake.Brokers()}, kafka.Options{Timeout: timeout})
+				records, failure := 0, ""
+				for h, err := range Headers(t.Context(), cl, kafka.Part{Topic: topic}, 0, c.to) {
+					if records += int(h.Count); err != nil {
+						failure = err.Error()
+					}
+				}
+				if records != c.records || (failure == "") != (c.err == "") || !strings.Contains(failure, c.err) {
+					t.Errorf("read %d records with error %q, want %d and %q", records, failure, c.records, c.err)
+				}
+			})
 		})
 	}
 }
@@ -57,36 +59,38 @@ func TestHeaders_ProveThatTheyReachedTheOffset(t *testing.T) {
 // A quota makes the client wait for longer than a question may take. Reading goes on where it was.
 func TestHeaders_ThrottledReadsGetThrough(t *testing.T) {
 	t.Parallel()
-	fake := kafkatest.NewFake(t, kfake.NumBrokers(1))
-	topic := kafkatest.Topic(t, fake)
-	kafkatest.Produce(t, fake, topic, 0, kafkatest.Records(3, 1))
-	c := linktest.DialWith(t, config.Cluster{Name: "slow", Brokers: fake.Brokers()}, kafka.Options{Timeout: 5 * time.Second})
-	p := kafka.Part{Topic: topic}
-	if _, err := c.ReadAt(t.Context(), p, 0, 1<<20, false); err != nil {
-		t.Fatal(err)
-	}
-	fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		resp := req.ResponseKind().(*kmsg.FetchResponse)
-		resp.ThrottleMillis = 6000
-		return resp, nil, true // once
-	})
-	n := 0
-	for h, err := range Headers(t.Context(), c, p, 0, 3) {
-		if err != nil {
+	kafkatest.Simulate(t, func(t *testing.T) {
+		fake := kafkatest.NewFake(t, kfake.NumBrokers(1))
+		topic := kafkatest.Topic(t, fake)
+		kafkatest.Produce(t, fake, topic, 0, kafkatest.Records(3, 1))
+		c := linktest.DialWith(t, config.Cluster{Name: "slow", Brokers: fake.Brokers()}, kafka.Options{Timeout: 5 * time.Second})
+		p := kafka.Part{Topic: topic}
+		if _, err := c.ReadAt(t.Context(), p, 0, 1<<20, false); err != nil {
 			t.Fatal(err)
 		}
-		n += int(h.Count)
-	}
-	if n != 3 {
-		t.Fatalf("read %d records, want 3", n)
-	}
-	for h, b := range Batches(t.Context(), c, p, 0, 3) {
-		if b.Err != nil || int64(len(b.Raw)) != int64(h.Size()) {
-			t.Fatalf("a batch of %d bytes is read as %d bytes with error %v", h.Size(), len(b.Raw), b.Err)
+		fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			resp := req.ResponseKind().(*kmsg.FetchResponse)
+			resp.ThrottleMillis = 6000
+			return resp, nil, true // once
+		})
+		n := 0
+		for h, err := range Headers(t.Context(), c, p, 0, 3) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			n += int(h.Count)
 		}
-		n -= int(h.Count)
-	}
-	if n != 0 {
-		t.Fatalf("Batches yields %d records fewer than Headers", n)
-	}
+		if n != 3 {
+			t.Fatalf("read %d records, want 3", n)
+		}
+		for h, b := range Batches(t.Context(), c, p, 0, 3) {
+			if b.Err != nil || int64(len(b.Raw)) != int64(h.Size()) {
+				t.Fatalf("a batch of %d bytes is read as %d bytes with error %v", h.Size(), len(b.Raw), b.Err)
+			}
+			n -= int(h.Count)
+		}
+		if n != 0 {
+			t.Fatalf("Batches yields %d records fewer than Headers", n)
+		}
+	})
 }

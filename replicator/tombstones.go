@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -193,7 +193,7 @@ func (ps *preparers) reportExpired(ctx context.Context, l *lane, h holes, behind
 
 // cleanups caches the cleanup configs of a link's source topics. They are described only when a lane finds a hole.
 type cleanups struct {
-	describing sync.Mutex // held during the request, which serves all lanes that wait
+	describing parallel.Mutex // held during the request, which serves all lanes that wait
 	newest     atomic.Pointer[describedCleanups]
 }
 

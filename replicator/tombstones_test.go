@@ -16,53 +16,55 @@ import (
 
 func TestTombstones_OneGapPerEpisode(t *testing.T) {
 	t.Parallel()
-	var skew atomic.Int64
-	src, dst := kafkatest.FakePair(t, kfake.NumBrokers(1))
-	f := &fakes{t: t, src: src, dst: dst, topic: "orders", change: func(o *Options) {
-		o.Now = func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
-	}}
-	for _, c := range []kafkatest.Target{src, dst} {
-		kafkatest.Topic(t, c, kafkatest.TopicOptions{Name: f.topic, Configs: map[string]string{"cleanup.policy": "compact", "delete.retention.ms": "7200000"}})
-	}
-	for _, step := range []struct {
-		name  string
-		away  time.Duration
-		holes bool
-		gaps  int
-	}{
-		{"a first copy", 0, true, 0},
-		{"an outage shorter than the retention", 90 * time.Minute, true, 0},
-		{"another one", 90 * time.Minute, true, 0},
-		{"a longer one without holes", 3 * time.Hour, false, 0},
-		{"a longer one", 3 * time.Hour, true, 1},
-		{"a short one after it", time.Minute, true, 1},
-		{"the next long one", 3 * time.Hour, true, 2},
-	} {
-		skew.Add(int64(step.away))
-		for _, key := range []string{"a", "b", "a", "c", "b", "a", "b", "last"} {
-			kafkatest.Produce(t, src, f.topic, 0, []*kgo.Record{{Key: []byte(step.name + key), Value: []byte("v"), Timestamp: time.Now().Add(-100 * time.Hour)}})
+	kafkatest.Simulate(t, func(t *testing.T) {
+		var skew atomic.Int64
+		src, dst := kafkatest.FakePair(t, kfake.NumBrokers(1))
+		f := &fakes{t: t, src: src, dst: dst, topic: "orders", change: func(o *Options) {
+			o.Now = func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
+		}}
+		for _, c := range []kafkatest.Target{src, dst} {
+			kafkatest.Topic(t, c, kafkatest.TopicOptions{Name: f.topic, Configs: map[string]string{"cleanup.policy": "compact", "delete.retention.ms": "7200000"}})
 		}
-		if step.holes {
-			src.Compact()
+		for _, step := range []struct {
+			name  string
+			away  time.Duration
+			holes bool
+			gaps  int
+		}{
+			{"a first copy", 0, true, 0},
+			{"an outage shorter than the retention", 90 * time.Minute, true, 0},
+			{"another one", 90 * time.Minute, true, 0},
+			{"a longer one without holes", 3 * time.Hour, false, 0},
+			{"a longer one", 3 * time.Hour, true, 1},
+			{"a short one after it", time.Minute, true, 1},
+			{"the next long one", 3 * time.Hour, true, 2},
+		} {
+			skew.Add(int64(step.away))
+			for _, key := range []string{"a", "b", "a", "c", "b", "a", "b", "last"} {
+				kafkatest.Produce(t, src, f.topic, 0, []*kgo.Record{{Key: []byte(step.name + key), Value: []byte("v"), Timestamp: time.Now().Add(-100 * time.Hour)}})
+			}
+			if step.holes {
+				src.Compact()
+			}
+			f.start()
+			f.offer()
+			f.copied(0)
+			l, now := f.m.lane(f.lane(0)), f.m.now()
+			kafkatest.Eventually(t, fakePatience, func() (bool, string) {
+				l.mu.Lock()
+				defer l.mu.Unlock()
+				return l.source.caughtUp.asOf(l.landing.cursor.Src).After(now), "the lane does not know that it has caught up"
+			})
+			if err := f.m.view.Barrier(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			gaps := f.m.view.CurrentGaps()
+			if len(gaps) != step.gaps || slices.ContainsFunc(gaps, func(g model.Gap) bool { return g.Reason != model.GapTombstones }) {
+				t.Fatalf("after %s the gaps are %+v, want %d", step.name, gaps, step.gaps)
+			}
+			f.stop()
 		}
-		f.start()
-		f.offer()
-		f.copied(0)
-		l, now := f.m.lane(f.lane(0)), f.m.now()
-		kafkatest.Eventually(t, fakePatience, func() (bool, string) {
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			return l.source.caughtUp.asOf(l.landing.cursor.Src).After(now), "the lane does not know that it has caught up"
-		})
-		if err := f.m.view.Barrier(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		gaps := f.m.view.CurrentGaps()
-		if len(gaps) != step.gaps || slices.ContainsFunc(gaps, func(g model.Gap) bool { return g.Reason != model.GapTombstones }) {
-			t.Fatalf("after %s the gaps are %+v, want %d", step.name, gaps, step.gaps)
-		}
-		f.stop()
-	}
+	})
 }
 
 func TestTombstones_HowFarALaneIsBehind(t *testing.T) {

@@ -153,45 +153,49 @@ func TestTrim_LeavesOthersAlone(t *testing.T) {
 // Without DELETE on a topic the mirror keeps everything and says so; once it is granted, it follows.
 func TestTrim_Denied(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	r := newRig(t, src, dst, nil)
-	topic := r.topic(1, map[string]string{"retention.ms": "-1"})
-	r.produce(topic, 0, 100)
-	r.offer(topic)
-	r.copied(topic, 0)
-	dst.ControlKey(int16(kmsg.DeleteRecords), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		resp := req.ResponseKind().(*kmsg.DeleteRecordsResponse)
-		resp.Topics = []kmsg.DeleteRecordsResponseTopic{{Topic: topic,
-			Partitions: []kmsg.DeleteRecordsResponseTopicPartition{{LowWatermark: -1, ErrorCode: kerr.TopicAuthorizationFailed.Code}}}}
-		return resp, nil, true
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		r := newRig(t, src, dst, nil)
+		topic := r.topic(1, map[string]string{"retention.ms": "-1"})
+		r.produce(topic, 0, 100)
+		r.offer(topic)
+		r.copied(topic, 0)
+		dst.ControlKey(int16(kmsg.DeleteRecords), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			resp := req.ResponseKind().(*kmsg.DeleteRecordsResponse)
+			resp.Topics = []kmsg.DeleteRecordsResponseTopic{{Topic: topic,
+				Partitions: []kmsg.DeleteRecordsResponseTopicPartition{{LowWatermark: -1, ErrorCode: kerr.TopicAuthorizationFailed.Code}}}}
+			return resp, nil, true
+		})
+		tr, now := r.trimmer(topic, true)
+		tr.Pass(t.Context())
+		if tr.Can(topic) {
+			t.Fatal("it was denied, and does not say so")
+		}
+		*now = now.Add(6 * time.Minute)
+		tr.Pass(t.Context())
+		if !tr.Can(topic) || kafkatest.LogStart(t, dst, topic, 0) != 0 {
+			t.Errorf("granted by now: may delete: %v, the mirror begins at %d", tr.Can(topic), kafkatest.LogStart(t, dst, topic, 0))
+		}
 	})
-	tr, now := r.trimmer(topic, true)
-	tr.Pass(t.Context())
-	if tr.Can(topic) {
-		t.Fatal("it was denied, and does not say so")
-	}
-	*now = now.Add(6 * time.Minute)
-	tr.Pass(t.Context())
-	if !tr.Can(topic) || kafkatest.LogStart(t, dst, topic, 0) != 0 {
-		t.Errorf("granted by now: may delete: %v, the mirror begins at %d", tr.Can(topic), kafkatest.LogStart(t, dst, topic, 0))
-	}
 }
 
 // POLICY_VIOLATION for a topic that is not only compacted means that the cluster deletes records for nobody.
 func TestTrim_ForbiddenByPolicy(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	r := newRig(t, src, dst, nil)
-	topic := r.topic(1, map[string]string{"retention.ms": "-1"})
-	dst.ControlKey(int16(kmsg.DeleteRecords), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		resp := req.ResponseKind().(*kmsg.DeleteRecordsResponse)
-		resp.Topics = []kmsg.DeleteRecordsResponseTopic{{Topic: topic,
-			Partitions: []kmsg.DeleteRecordsResponseTopicPartition{{LowWatermark: -1, ErrorCode: kerr.PolicyViolation.Code}}}}
-		return resp, nil, true
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		r := newRig(t, src, dst, nil)
+		topic := r.topic(1, map[string]string{"retention.ms": "-1"})
+		dst.ControlKey(int16(kmsg.DeleteRecords), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			resp := req.ResponseKind().(*kmsg.DeleteRecordsResponse)
+			resp.Topics = []kmsg.DeleteRecordsResponseTopic{{Topic: topic,
+				Partitions: []kmsg.DeleteRecordsResponseTopicPartition{{LowWatermark: -1, ErrorCode: kerr.PolicyViolation.Code}}}}
+			return resp, nil, true
+		})
+		tr, _ := r.trimmer(topic, true)
+		tr.Pass(t.Context())
+		if tr.Can(topic) || tr.CanNew() || tr.Forbidden(topic) == nil {
+			t.Errorf("may delete: %v, in new topics: %v, forbidden by %v", tr.Can(topic), tr.CanNew(), tr.Forbidden(topic))
+		}
 	})
-	tr, _ := r.trimmer(topic, true)
-	tr.Pass(t.Context())
-	if tr.Can(topic) || tr.CanNew() || tr.Forbidden(topic) == nil {
-		t.Errorf("may delete: %v, in new topics: %v, forbidden by %v", tr.Can(topic), tr.CanNew(), tr.Forbidden(topic))
-	}
 }

@@ -53,29 +53,31 @@ func awaitHeartbeats(t *testing.T, c kafkatest.Target, topic string, want ...str
 
 func TestRelay_CopiesHeartbeatsOfAChain(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	for _, name := range []string{"heartbeats", "B.heartbeats", "orders.heartbeats", "orders.X.heartbeats"} {
-		kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: name})
-	}
-	produceHeartbeat(t, src, "B.heartbeats", "A", "B", 1)
-	kafkatest.Produce(t, src, "orders.heartbeats", 0, kafkatest.Records(3, 1))
-	produceHeartbeat(t, src, "orders.X.heartbeats", "orders", "X", 1)
-	produceHeartbeat(t, src, "orders.X.heartbeats", "orders", "X", 2)
-	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: "A.heartbeats"})
-	produceHeartbeat(t, dst, "A.heartbeats", "B", "A", 7) // as MirrorMaker 2 left it
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		for _, name := range []string{"heartbeats", "B.heartbeats", "orders.heartbeats", "orders.X.heartbeats"} {
+			kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: name})
+		}
+		produceHeartbeat(t, src, "B.heartbeats", "A", "B", 1)
+		kafkatest.Produce(t, src, "orders.heartbeats", 0, kafkatest.Records(3, 1))
+		produceHeartbeat(t, src, "orders.X.heartbeats", "orders", "X", 1)
+		produceHeartbeat(t, src, "orders.X.heartbeats", "orders", "X", 2)
+		kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: "A.heartbeats"})
+		produceHeartbeat(t, dst, "A.heartbeats", "B", "A", 7) // as MirrorMaker 2 left it
 
-	w := startLink(t, src, dst, config.MirrorMaker{Separator: "."})
-	awaitHeartbeats(t, dst, "heartbeats", "A,B", "A,B")
-	awaitHeartbeats(t, src, "heartbeats", "B,A", "B,A")
-	awaitHeartbeats(t, dst, "A.heartbeats", "B,A,7", "B,A", "B,A")
-	awaitHeartbeats(t, dst, "A.orders.X.heartbeats", "orders,X,2")
-	produceHeartbeat(t, src, "orders.X.heartbeats", "orders", "X", 3)
-	awaitHeartbeats(t, dst, "A.orders.X.heartbeats", "orders,X,2", "orders,X,3")
-	awaitInSync(t, w)
-	want := []string{"heartbeats", "A.heartbeats", "A.orders.X.heartbeats", "A.checkpoints.internal", "mm2-offset-syncs.A.internal"}
-	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-		diff := cmp.Diff(want, topicsOf(t, dst), cmpopts.SortSlices(strings.Compare))
-		return diff == "", diff
+		w := startLink(t, src, dst, config.MirrorMaker{Separator: "."})
+		awaitHeartbeats(t, dst, "heartbeats", "A,B", "A,B")
+		awaitHeartbeats(t, src, "heartbeats", "B,A", "B,A")
+		awaitHeartbeats(t, dst, "A.heartbeats", "B,A,7", "B,A", "B,A")
+		awaitHeartbeats(t, dst, "A.orders.X.heartbeats", "orders,X,2")
+		produceHeartbeat(t, src, "orders.X.heartbeats", "orders", "X", 3)
+		awaitHeartbeats(t, dst, "A.orders.X.heartbeats", "orders,X,2", "orders,X,3")
+		awaitInSync(t, w)
+		want := []string{"heartbeats", "A.heartbeats", "A.orders.X.heartbeats", "A.checkpoints.internal", "mm2-offset-syncs.A.internal"}
+		kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
+			diff := cmp.Diff(want, topicsOf(t, dst), cmpopts.SortSlices(strings.Compare))
+			return diff == "", diff
+		})
 	})
 }
 

@@ -98,125 +98,133 @@ func cp(group string, up, down int64) Checkpoint {
 
 func TestWriter_TopicsAndFirstRecords(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst), Beat: 50 * time.Millisecond})
-	r := row("g", 7, 7)
-	r.Metadata = "of the consumer"
-	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), r))
-	want := cp("g", 7, 7)
-	want.Metadata = "of the consumer"
-	awaitCheckpoints(t, dst, want)
-	if at := records(t, dst, names.Checkpoints())[0].Timestamp; at.UnixMilli() != 1700000000000 {
-		t.Errorf("the checkpoint's time is %s, want the pass's", at)
-	}
-	for _, topic := range []string{names.Heartbeats(), names.RemoteHeartbeats()} {
-		var rs []*kgo.Record
-		kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-			rs = records(t, dst, topic)
-			return len(rs) >= 2, fmt.Sprintf("%d records in %s", len(rs), topic)
-		})
-		h, err := DecodeHeartbeat(rs[0].Key, rs[0].Value)
-		if err != nil || h.Source != "primary" || h.Target != "backup" || h.Milliseconds != rs[0].Timestamp.UnixMilli() {
-			t.Errorf("%s: got %+v at %s, %v", topic, h, rs[0].Timestamp, err)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst), Beat: 50 * time.Millisecond})
+		r := row("g", 7, 7)
+		r.Metadata = "of the consumer"
+		w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), r))
+		want := cp("g", 7, 7)
+		want.Metadata = "of the consumer"
+		awaitCheckpoints(t, dst, want)
+		if at := records(t, dst, names.Checkpoints())[0].Timestamp; at.UnixMilli() != 1700000000000 {
+			t.Errorf("the checkpoint's time is %s, want the pass's", at)
 		}
-	}
-	awaitSyncs(t, dst, pair(0, 0), pair(4, 4), pair(7, 7), pair(8, 8))
-	awaitInSync(t, w)
-	wantTopics := []string{names.Heartbeats(), names.OffsetSyncs(false), names.Checkpoints(), names.RemoteHeartbeats()}
-	if diff := cmp.Diff(wantTopics, topicsOf(t, dst), cmpopts.SortSlices(strings.Compare)); diff != "" {
-		t.Errorf("topics of the target: %s", diff)
-	}
-	for name, made := range details(t, dst, wantTopics...) {
-		if len(made.Partitions) != 1 || len(made.Partitions[0].Replicas) != 3 || settingOf(t, dst, name, "cleanup.policy") != "compact" || settingOf(t, dst, name, "segment.bytes") != "16777216" {
-			t.Errorf("topic %s: %+v, %s", name, made.Partitions, settingOf(t, dst, name, "cleanup.policy"))
+		for _, topic := range []string{names.Heartbeats(), names.RemoteHeartbeats()} {
+			var rs []*kgo.Record
+			kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
+				rs = records(t, dst, topic)
+				return len(rs) >= 2, fmt.Sprintf("%d records in %s", len(rs), topic)
+			})
+			h, err := DecodeHeartbeat(rs[0].Key, rs[0].Value)
+			if err != nil || h.Source != "primary" || h.Target != "backup" || h.Milliseconds != rs[0].Timestamp.UnixMilli() {
+				t.Errorf("%s: got %+v at %s, %v", topic, h, rs[0].Timestamp, err)
+			}
 		}
-	}
-	if topics := topicsOf(t, src); len(topics) != 0 {
-		t.Errorf("something was written to the source: %v", topics)
-	}
+		awaitSyncs(t, dst, pair(0, 0), pair(4, 4), pair(7, 7), pair(8, 8))
+		awaitInSync(t, w)
+		wantTopics := []string{names.Heartbeats(), names.OffsetSyncs(false), names.Checkpoints(), names.RemoteHeartbeats()}
+		if diff := cmp.Diff(wantTopics, topicsOf(t, dst), cmpopts.SortSlices(strings.Compare)); diff != "" {
+			t.Errorf("topics of the target: %s", diff)
+		}
+		for name, made := range details(t, dst, wantTopics...) {
+			if len(made.Partitions) != 1 || len(made.Partitions[0].Replicas) != 3 || settingOf(t, dst, name, "cleanup.policy") != "compact" || settingOf(t, dst, name, "segment.bytes") != "16777216" {
+				t.Errorf("topic %s: %+v, %s", name, made.Partitions, settingOf(t, dst, name, "cleanup.policy"))
+			}
+		}
+		if topics := topicsOf(t, src); len(topics) != 0 {
+			t.Errorf("something was written to the source: %v", topics)
+		}
+	})
 }
 
 func TestWriter_OffsetSyncsOnTheSource(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst), SyncsOnSource: true, HeartbeatsCopied: func() bool { return true }})
-	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 1})))
-	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-		rs := records(t, src, "mm2-offset-syncs.backup.internal")
-		return len(rs) == 1, fmt.Sprintf("%d records; %+v", len(rs), w.Status())
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst), SyncsOnSource: true, HeartbeatsCopied: func() bool { return true }})
+		w.Passed(passOf(lanesOf(1, 0, model.Span{N: 1})))
+		kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
+			rs := records(t, src, "mm2-offset-syncs.backup.internal")
+			return len(rs) == 1, fmt.Sprintf("%d records; %+v", len(rs), w.Status())
+		})
+		awaitInSync(t, w)
+		want := []string{"heartbeats", "primary.checkpoints.internal"}
+		if diff := cmp.Diff(want, topicsOf(t, dst), cmpopts.SortSlices(strings.Compare)); diff != "" {
+			t.Errorf("topics of the target: %s", diff)
+		}
 	})
-	awaitInSync(t, w)
-	want := []string{"heartbeats", "primary.checkpoints.internal"}
-	if diff := cmp.Diff(want, topicsOf(t, dst), cmpopts.SortSlices(strings.Compare)); diff != "" {
-		t.Errorf("topics of the target: %s", diff)
-	}
 }
 
 // A restart takes up what stands in the topics, also what others left there: nulls, other versions, MirrorMaker's own.
 func TestWriter_RestartUsesExistingCheckpoints(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	o := Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)}
-	w, stop := start(t, o)
-	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 201}), row("g", 200, 200), row("other", 5, 5)))
-	awaitCheckpoints(t, dst, cp("g", 200, 200), cp("other", 5, 5))
-	before := []OffsetSync{pair(0, 0), pair(136, 136), pair(184, 184), pair(196, 196), pair(199, 199), pair(200, 200)}
-	awaitSyncs(t, dst, before...)
-	stop()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		o := Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)}
+		w, stop := start(t, o)
+		w.Passed(passOf(lanesOf(1, 0, model.Span{N: 201}), row("g", 200, 200), row("other", 5, 5)))
+		awaitCheckpoints(t, dst, cp("g", 200, 200), cp("other", 5, 5))
+		before := []OffsetSync{pair(0, 0), pair(136, 136), pair(184, 184), pair(196, 196), pair(199, 199), pair(200, 200)}
+		awaitSyncs(t, dst, before...)
+		stop()
 
-	key, value, err := cp("g", 200, 200).Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
-	mine, _, err := cp("of MirrorMaker", 90, 90).Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
-	produce(t, dst, names.Checkpoints(), []*kgo.Record{
-		{Key: []byte("g")}, {Value: []byte("x")}, {Key: key}, {Key: key, Value: append([]byte{0, 1}, value[2:]...)},
-		{Key: mine, Value: value},
+		key, value, err := cp("g", 200, 200).Encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		mine, _, err := cp("of MirrorMaker", 90, 90).Encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		produce(t, dst, names.Checkpoints(), []*kgo.Record{
+			{Key: []byte("g")}, {Value: []byte("x")}, {Key: key}, {Key: key, Value: append([]byte{0, 1}, value[2:]...)},
+			{Key: mine, Value: value},
+		})
+		produce(t, dst, names.OffsetSyncs(false), []*kgo.Record{{Key: []byte{0, 1, 'x', 0, 0, 0, 0}}, {}})
+
+		w, _ = start(t, o)
+		w.Passed(passOf(lanesOf(1, 0, model.Span{N: 201}), row("g", 200, 200), row("of MirrorMaker", 200, 180), row("other", 5, 5)))
+		awaitIdle(t, w)
+		// What comes next shows what came before it: the restart wrote nothing again but what somebody had spoilt.
+		w.Passed(passOf(lanesOf(1, 0, model.Span{N: 300}), row("g", 250, 250), row("of MirrorMaker", 250, 220), row("other", 4, 4)))
+		awaitCheckpoints(t, dst, cp("g", 200, 200), cp("other", 5, 5), cp("of MirrorMaker", 200, 200), cp("g", 200, 200), cp("g", 250, 250), cp("of MirrorMaker", 250, 220), cp("other", 4, 4))
+		awaitSyncs(t, dst, append(before, pair(235, 235), pair(283, 283), pair(295, 295), pair(298, 298), pair(299, 299))...)
 	})
-	produce(t, dst, names.OffsetSyncs(false), []*kgo.Record{{Key: []byte{0, 1, 'x', 0, 0, 0, 0}}, {}})
-
-	w, _ = start(t, o)
-	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 201}), row("g", 200, 200), row("of MirrorMaker", 200, 180), row("other", 5, 5)))
-	awaitIdle(t, w)
-	// What comes next shows what came before it: the restart wrote nothing again but what somebody had spoilt.
-	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 300}), row("g", 250, 250), row("of MirrorMaker", 250, 220), row("other", 4, 4)))
-	awaitCheckpoints(t, dst, cp("g", 200, 200), cp("other", 5, 5), cp("of MirrorMaker", 200, 200), cp("g", 200, 200), cp("g", 250, 250), cp("of MirrorMaker", 250, 220), cp("other", 4, 4))
-	awaitSyncs(t, dst, append(before, pair(235, 235), pair(283, 283), pair(295, 295), pair(298, 298), pair(299, 299))...)
 }
 
 // Nothing is written before it is known what stands there.
 func TestWriter_NothingBeforeLoaded(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	o := Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)}
-	w, stop := start(t, o)
-	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 7, 7)))
-	awaitCheckpoints(t, dst, cp("g", 7, 7))
-	awaitIdle(t, w)
-	stop()
-	var refusing atomic.Bool
-	refusing.Store(true)
-	dst.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		dst.KeepControl()
-		if !refusing.Load() {
-			return nil, nil, false
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		o := Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)}
+		w, stop := start(t, o)
+		w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 7, 7)))
+		awaitCheckpoints(t, dst, cp("g", 7, 7))
+		awaitIdle(t, w)
+		stop()
+		var refusing atomic.Bool
+		refusing.Store(true)
+		dst.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			dst.KeepControl()
+			if !refusing.Load() {
+				return nil, nil, false
+			}
+			return refuseFetch(req.(*kmsg.FetchRequest)), nil, true
+		})
+		w, _ = start(t, o)
+		w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 8, 8)))
+		kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
+			return statusOf(w, names.Checkpoints()) != nil, "the topic counts as in sync although it cannot be read"
+		})
+		if end := kafkatest.End(t, dst, names.Checkpoints(), 0); end != 1 {
+			t.Errorf("the topic ends at %d: something was written before it could be read", end)
 		}
-		return refuseFetch(req.(*kmsg.FetchRequest)), nil, true
+		refusing.Store(false)
+		awaitCheckpoints(t, dst, cp("g", 7, 7), cp("g", 8, 8))
+		awaitInSync(t, w)
 	})
-	w, _ = start(t, o)
-	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 8, 8)))
-	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-		return statusOf(w, names.Checkpoints()) != nil, "the topic counts as in sync although it cannot be read"
-	})
-	if end := kafkatest.End(t, dst, names.Checkpoints(), 0); end != 1 {
-		t.Errorf("the topic ends at %d: something was written before it could be read", end)
-	}
-	refusing.Store(false)
-	awaitCheckpoints(t, dst, cp("g", 7, 7), cp("g", 8, 8))
-	awaitInSync(t, w)
 }
 
 func refuseFetch(req *kmsg.FetchRequest) *kmsg.FetchResponse {
@@ -290,80 +298,86 @@ func refuseProduce(req *kmsg.ProduceRequest) *kmsg.ProduceResponse {
 // A position that the format cannot hold shows, holds up no other, and does not have the topic read again at each pass.
 func TestWriter_WhatCannotBeToldHoldsUpNothing(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	var fetches atomic.Int64
-	dst.ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
-		dst.KeepControl()
-		fetches.Add(1)
-		return nil, nil, false
-	})
-	w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)})
-	lanes, bad := lanesOf(1, 0, model.Span{N: 9}), row("bad", 3, 3)
-	bad.Metadata = strings.Repeat("x", maxString+1)
-	w.Passed(passOf(lanes, bad, row("g", 1, 1)))
-	awaitCheckpoints(t, dst, cp("g", 1, 1))
-	faulty := func() (bool, string) {
-		err := statusOf(w, names.Checkpoints())
-		return err != nil && strings.Contains(err.Error(), `group "bad"`), fmt.Sprint(err)
-	}
-	kafkatest.Eventually(t, 20*time.Second, faulty)
-	before := fetches.Load()
-	want := []Checkpoint{cp("g", 1, 1)}
-	for n := int64(2); n < 6; n++ {
-		want = append(want, cp("g", n, n))
-		w.Passed(passOf(lanes, bad, row("g", n, n)))
-		kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-			end := kafkatest.End(t, dst, names.Checkpoints(), 0)
-			return end == n, fmt.Sprintf("the topic ends at %d", end)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		var fetches atomic.Int64
+		dst.ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
+			dst.KeepControl()
+			fetches.Add(1)
+			return nil, nil, false
 		})
-	}
-	kafkatest.Eventually(t, 20*time.Second, faulty)
-	if n := fetches.Load() - before; n > 0 {
-		t.Errorf("%d more fetches for four passes", n)
-	}
-	awaitCheckpoints(t, dst, want...)
+		w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)})
+		lanes, bad := lanesOf(1, 0, model.Span{N: 9}), row("bad", 3, 3)
+		bad.Metadata = strings.Repeat("x", maxString+1)
+		w.Passed(passOf(lanes, bad, row("g", 1, 1)))
+		awaitCheckpoints(t, dst, cp("g", 1, 1))
+		faulty := func() (bool, string) {
+			err := statusOf(w, names.Checkpoints())
+			return err != nil && strings.Contains(err.Error(), `group "bad"`), fmt.Sprint(err)
+		}
+		kafkatest.Eventually(t, 20*time.Second, faulty)
+		before := fetches.Load()
+		want := []Checkpoint{cp("g", 1, 1)}
+		for n := int64(2); n < 6; n++ {
+			want = append(want, cp("g", n, n))
+			w.Passed(passOf(lanes, bad, row("g", n, n)))
+			kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
+				end := kafkatest.End(t, dst, names.Checkpoints(), 0)
+				return end == n, fmt.Sprintf("the topic ends at %d", end)
+			})
+		}
+		kafkatest.Eventually(t, 20*time.Second, faulty)
+		if n := fetches.Load() - before; n > 0 {
+			t.Errorf("%d more fetches for four passes", n)
+		}
+		awaitCheckpoints(t, dst, want...)
+	})
 }
 
 // A topic that somebody deletes is made and filled again with the next thing to write.
 func TestWriter_DeletedTopicComesBack(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)})
-	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 7, 7), row("h", 1, 1)))
-	awaitCheckpoints(t, dst, cp("g", 7, 7), cp("h", 1, 1))
-	if _, err := kadm.NewClient(dst.Admin()).DeleteTopic(t.Context(), names.Checkpoints()); err != nil {
-		t.Fatal(err)
-	}
-	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 8, 8), row("h", 1, 1)))
-	kafkatest.Eventually(t, 60*time.Second, func() (bool, string) {
-		got := checkpointsIn(t, dst)
-		return len(got) >= 2 && slices.Contains(got, cp("g", 8, 8)) && slices.Contains(got, cp("h", 1, 1)), fmt.Sprintf("%+v %+v", got, w.Status())
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)})
+		w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 7, 7), row("h", 1, 1)))
+		awaitCheckpoints(t, dst, cp("g", 7, 7), cp("h", 1, 1))
+		if _, err := kadm.NewClient(dst.Admin()).DeleteTopic(t.Context(), names.Checkpoints()); err != nil {
+			t.Fatal(err)
+		}
+		w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 8, 8), row("h", 1, 1)))
+		kafkatest.Eventually(t, 60*time.Second, func() (bool, string) {
+			got := checkpointsIn(t, dst)
+			return len(got) >= 2 && slices.Contains(got, cp("g", 8, 8)) && slices.Contains(got, cp("h", 1, 1)), fmt.Sprintf("%+v %+v", got, w.Status())
+		})
 	})
 }
 
 // Where a cluster allows none of the settings that keep a topic short, it is made with the one that it has to have.
 func TestWriter_SettingsThatAreNotAllowed(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	dst.ControlKey(int16(kmsg.CreateTopics), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		dst.KeepControl()
-		asked := req.(*kmsg.CreateTopicsRequest)
-		if len(asked.Topics[0].Configs) == 1 {
-			return nil, nil, false
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		dst.ControlKey(int16(kmsg.CreateTopics), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			dst.KeepControl()
+			asked := req.(*kmsg.CreateTopicsRequest)
+			if len(asked.Topics[0].Configs) == 1 {
+				return nil, nil, false
+			}
+			resp := asked.ResponseKind().(*kmsg.CreateTopicsResponse)
+			rt := kmsg.NewCreateTopicsResponseTopic()
+			rt.Topic, rt.ErrorCode = asked.Topics[0].Topic, kerr.PolicyViolation.Code
+			resp.Topics = append(resp.Topics, rt)
+			return resp, nil, true
+		})
+		w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)})
+		w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 7, 7)))
+		awaitCheckpoints(t, dst, cp("g", 7, 7))
+		awaitInSync(t, w)
+		if policy := settingOf(t, dst, names.Checkpoints(), "cleanup.policy"); policy != "compact" {
+			t.Errorf("cleanup.policy is %q", policy)
 		}
-		resp := asked.ResponseKind().(*kmsg.CreateTopicsResponse)
-		rt := kmsg.NewCreateTopicsResponseTopic()
-		rt.Topic, rt.ErrorCode = asked.Topics[0].Topic, kerr.PolicyViolation.Code
-		resp.Topics = append(resp.Topics, rt)
-		return resp, nil, true
 	})
-	w, _ := start(t, Options{Names: names, Src: linktest.Dial(t, "primary", src), Dst: linktest.Dial(t, "backup", dst)})
-	w.Passed(passOf(lanesOf(1, 0, model.Span{N: 9}), row("g", 7, 7)))
-	awaitCheckpoints(t, dst, cp("g", 7, 7))
-	awaitInSync(t, w)
-	if policy := settingOf(t, dst, names.Checkpoints(), "cleanup.policy"); policy != "compact" {
-		t.Errorf("cleanup.policy is %q", policy)
-	}
 }
 
 // A topic that is there and does not keep what it should is used, and told of once.

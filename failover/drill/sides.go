@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -47,7 +48,7 @@ type SidesOptions struct {
 type Sides struct {
 	SidesOptions
 
-	mu        sync.Mutex      // guards compacted
+	mu        parallel.Mutex  // guards compacted
 	compacted map[string]bool // by source topic, as far as it was asked for
 }
 

@@ -24,6 +24,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // authority is a CA that tests issue certificates with.
@@ -169,19 +170,21 @@ func TestAuth_TLS(t *testing.T) {
 
 func TestAuth_PlainTextAgainstTLSAndTheOtherWayRound(t *testing.T) {
 	t.Parallel()
-	ca := newAuthority(t)
-	secure := newFake(t, kfake.NumBrokers(1), kfake.TLS(ca.server("b", true)))
-	plain := newFake(t, kfake.NumBrokers(1))
-	for name, cfg := range map[string]config.Cluster{
-		"plain client": {Name: "x", Brokers: secure.ListenAddrs()},
-		"tls client":   {Name: "x", Brokers: plain.ListenAddrs(), TLS: &config.TLS{InsecureSkipVerify: true}},
-	} {
-		if err := ping(t, cfg, Options{Timeout: time.Second}); err == nil {
-			t.Errorf("%s: no error", name)
-		} else if action, _ := Classify(err); action == Stop || action == None {
-			t.Errorf("%s: Classify(%v) = %v", name, err, action)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		ca := newAuthority(t)
+		secure := newFake(t, kfake.NumBrokers(1), kfake.TLS(ca.server("b", true)))
+		plain := newFake(t, kfake.NumBrokers(1))
+		for name, cfg := range map[string]config.Cluster{
+			"plain client": {Name: "x", Brokers: secure.ListenAddrs()},
+			"tls client":   {Name: "x", Brokers: plain.ListenAddrs(), TLS: &config.TLS{InsecureSkipVerify: true}},
+		} {
+			if err := ping(t, cfg, Options{Timeout: time.Second}); err == nil {
+				t.Errorf("%s: no error", name)
+			} else if action, _ := Classify(err); action == Stop || action == None {
+				t.Errorf("%s: Classify(%v) = %v", name, err, action)
+			}
 		}
-	}
+	})
 }
 
 func TestAuth_MutualTLSReadsItsFilesForEachConnection(t *testing.T) {
@@ -266,33 +269,35 @@ func TestAuth_SASL(t *testing.T) {
 
 func TestAuth_SASLOverTLSReadsTheSecretForEachConnection(t *testing.T) {
 	t.Parallel()
-	ca := newAuthority(t)
-	fake := newFake(t, kfake.NumBrokers(1), kfake.TLS(ca.server("b", true)), kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-512", "sue", "second"))
-	dir := t.TempDir()
-	pass := write(t, dir, "pass", []byte("first\n"))
-	cut := newCutter()
-	c := dialConfig(t, config.Cluster{
-		Name: "both", Brokers: fake.ListenAddrs(), TLS: &config.TLS{CAFile: write(t, dir, "ca.pem", ca.pem())},
-		SASL: &config.SASL{Mechanism: "SCRAM-SHA-512", Username: "sue", Password: config.NewSecret("file:" + pass)},
-	}, Options{Dialer: cut.dial, Timeout: 5 * time.Second})
-	ask := func() error { _, err := c.ID(testContext(t)); return err }
-	if ask() == nil {
-		t.Fatal("it was let in with the old password")
-	}
-	write(t, dir, "pass", nil)
-	checkNotAuthorized(t, ask())
-	if err := os.Remove(pass); err != nil {
-		t.Fatal(err)
-	}
-	err := ask()
-	checkNotAuthorized(t, err)
-	if !strings.Contains(err.Error(), pass) {
-		t.Errorf("error %q does not name the file", err)
-	}
-	write(t, dir, "pass", []byte("second\n"))
-	if err := ask(); err != nil {
-		t.Errorf("after the change: %v", err)
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		ca := newAuthority(t)
+		fake := newFake(t, kfake.NumBrokers(1), kfake.TLS(ca.server("b", true)), kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-512", "sue", "second"))
+		dir := t.TempDir()
+		pass := write(t, dir, "pass", []byte("first\n"))
+		cut := newCutter()
+		c := dialConfig(t, config.Cluster{
+			Name: "both", Brokers: fake.ListenAddrs(), TLS: &config.TLS{CAFile: write(t, dir, "ca.pem", ca.pem())},
+			SASL: &config.SASL{Mechanism: "SCRAM-SHA-512", Username: "sue", Password: config.NewSecret("file:" + pass)},
+		}, Options{Dialer: cut.dial, Timeout: 5 * time.Second})
+		ask := func() error { _, err := c.ID(testContext(t)); return err }
+		if ask() == nil {
+			t.Fatal("it was let in with the old password")
+		}
+		write(t, dir, "pass", nil)
+		checkNotAuthorized(t, ask())
+		if err := os.Remove(pass); err != nil {
+			t.Fatal(err)
+		}
+		err := ask()
+		checkNotAuthorized(t, err)
+		if !strings.Contains(err.Error(), pass) {
+			t.Errorf("error %q does not name the file", err)
+		}
+		write(t, dir, "pass", []byte("second\n"))
+		if err := ask(); err != nil {
+			t.Errorf("after the change: %v", err)
+		}
+	})
 }
 
 // lockedBuffer is a log that several goroutines write.

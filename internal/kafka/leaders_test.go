@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
 )
 
 // metaOf builds the metadata of topic t with one partition.
@@ -231,32 +232,34 @@ func TestLeaders_RunRefreshesRegularly(t *testing.T) {
 
 func TestLeaders_ManyStaleAskOnce(t *testing.T) {
 	t.Parallel()
-	fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(100, "t"))
-	l := runLeaders(t, dialFake(t, fake, Options{}), LeadersOptions{Refresh: time.Hour})
-	parts := partsOf("t", 100)
-	l.Want(parts...)
-	l.waitFor(t, parts[99], 0)
-	var mu sync.Mutex
-	questions := 0
-	fake.ControlKey(kmsg.Metadata.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-		fake.KeepControl()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(100, "t"))
+		l := runLeaders(t, dialFake(t, fake, Options{}), LeadersOptions{Refresh: time.Hour})
+		parts := partsOf("t", 100)
+		l.Want(parts...)
+		l.waitFor(t, parts[99], 0)
+		var mu sync.Mutex
+		questions := 0
+		fake.ControlKey(kmsg.Metadata.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			mu.Lock()
+			defer mu.Unlock()
+			questions++
+			return nil, nil, false
+		})
+		start := time.Now()
+		for range 20 {
+			for _, p := range parts {
+				l.Stale(p, -1)
+			}
+			l.waitFor(t, parts[0], 0)
+		}
 		mu.Lock()
 		defer mu.Unlock()
-		questions++
-		return nil, nil, false
-	})
-	start := time.Now()
-	for range 20 {
-		for _, p := range parts {
-			l.Stale(p, -1)
+		if most := int(time.Since(start)/minMetadataAge) + 2; questions > most {
+			t.Errorf("%d questions in %v", questions, time.Since(start))
 		}
-		l.waitFor(t, parts[0], 0)
-	}
-	mu.Lock()
-	defer mu.Unlock()
-	if most := int(time.Since(start)/minMetadataAge) + 2; questions > most {
-		t.Errorf("%d questions in %v", questions, time.Since(start))
-	}
+	})
 }
 
 func TestLeaders_RunSurvivesADeadCluster(t *testing.T) {

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/goleak"
+
+	"lockstep/internal/test/kafkatest"
 )
 
 // runPipeline starts a pipeline's loop and ends it with the test, or by the returned function.
@@ -213,38 +215,40 @@ func TestPipeline_WriteThatFailsBeforeAByteIsRepeatedOnce(t *testing.T) {
 
 func TestPipeline_BrokerThatCannotBeReached(t *testing.T) {
 	t.Parallel()
-	fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
-	cut := newCutter()
-	c := dialFake(t, fake, Options{Dialer: cut.dial})
-	p := withID(t, c, Part{Topic: "t"})
-	if _, err := c.metadata(testContext(t), c.Produce(), []string{}); err != nil {
-		t.Fatal(err)
-	}
-	cut.setRefused(fake.ListenAddrs()[0], true)
-	cut.cut("")
-	for name, tc := range map[string]struct {
-		broker int32
-		want   Certainty
-	}{
-		"refused": {0, OutcomeNotWritten},
-		"unknown": {77, OutcomeUnknown}, // whatever the client tried to learn about it
-	} {
-		pipe := NewPipeline(c.Produce(), tc.broker, 5)
-		runPipeline(t, pipe)
-		var j journal
-		for i := range 3 {
-			if err := pipe.Send(testContext(t), produceRequest(p, testBatch(1, "x")), j.done(i)); err != nil {
-				t.Fatal(err)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
+		cut := newCutter()
+		c := dialFake(t, fake, Options{Dialer: cut.dial})
+		p := withID(t, c, Part{Topic: "t"})
+		if _, err := c.metadata(testContext(t), c.Produce(), []string{}); err != nil {
+			t.Fatal(err)
+		}
+		cut.setRefused(fake.ListenAddrs()[0], true)
+		cut.cut("")
+		for name, tc := range map[string]struct {
+			broker int32
+			want   Certainty
+		}{
+			"refused": {0, OutcomeNotWritten},
+			"unknown": {77, OutcomeUnknown}, // whatever the client tried to learn about it
+		} {
+			pipe := NewPipeline(c.Produce(), tc.broker, 5)
+			runPipeline(t, pipe)
+			var j journal
+			for i := range 3 {
+				if err := pipe.Send(testContext(t), produceRequest(p, testBatch(1, "x")), j.done(i)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			j.check(t, 3)
+			if action, _ := Classify(j.errs[0]); action != Refresh {
+				t.Errorf("%s: Classify(%v) = %v", name, j.errs[0], action)
+			}
+			if got := Outcome(j.errs[0]); tc.want == OutcomeNotWritten && got != tc.want {
+				t.Errorf("%s: Outcome(%v) = %v", name, j.errs[0], got)
 			}
 		}
-		j.check(t, 3)
-		if action, _ := Classify(j.errs[0]); action != Refresh {
-			t.Errorf("%s: Classify(%v) = %v", name, j.errs[0], action)
-		}
-		if got := Outcome(j.errs[0]); tc.want == OutcomeNotWritten && got != tc.want {
-			t.Errorf("%s: Outcome(%v) = %v", name, j.errs[0], got)
-		}
-	}
+	})
 }
 
 func TestPipeline_EndGivesEveryRequestItsDone(t *testing.T) {

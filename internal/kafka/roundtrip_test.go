@@ -44,16 +44,18 @@ func TestRoundTripAndSocketBuffer_SkipADeadBroker(t *testing.T) {
 	for name, kill := range map[string]func(*kafkatest.Proxy, bool){"refusing": (*kafkatest.Proxy).Refuse, "silent": (*kafkatest.Proxy).Drop} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			fake := newFake(t, kfake.BrokerConfigs(map[string]string{SendBufferConfig: "65536"}))
-			c, proxies := dialThroughProxies(t, fake.ListenAddrs())
-			proxies[1].Delay(10 * time.Millisecond)
-			kill(proxies[2], true)
-			if d, err := c.RoundTrip(t.Context()); err != nil || d < 20*time.Millisecond {
-				t.Errorf("round trip %v, %v; want at least 20ms", d, err)
-			}
-			if n, known := c.SocketBuffer(t.Context(), SendBufferConfig); n != 65536 || !known {
-				t.Errorf("socket buffer %d, known: %v", n, known)
-			}
+			kafkatest.Simulate(t, func(t *testing.T) {
+				fake := newFake(t, kfake.BrokerConfigs(map[string]string{SendBufferConfig: "65536"}))
+				c, proxies := dialThroughProxies(t, fake.ListenAddrs())
+				proxies[1].Delay(10 * time.Millisecond)
+				kill(proxies[2], true)
+				if d, err := c.RoundTrip(t.Context()); err != nil || d < 20*time.Millisecond {
+					t.Errorf("round trip %v, %v; want at least 20ms", d, err)
+				}
+				if n, known := c.SocketBuffer(t.Context(), SendBufferConfig); n != 65536 || !known {
+					t.Errorf("socket buffer %d, known: %v", n, known)
+				}
+			})
 		})
 	}
 }

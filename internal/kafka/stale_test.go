@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/config"
+	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/simnet"
 )
 
@@ -170,64 +171,68 @@ func (f splitCluster) hang(t *testing.T, key kmsg.Key) (asked func() bool) {
 
 func TestReadAt_LeavesAHungLeaderWhenItIsReplaced(t *testing.T) {
 	t.Parallel()
-	f := newSplitCluster(t)
-	c, p := dialFake(t, f.Cluster, Options{Timeout: 9 * time.Second}), Part{Topic: "t"} // less than the library waits
-	put(t, c, p, 3, "v")
-	if _, err := c.ReadAt(testContext(t), p, 0, 1000, false); err != nil {
-		t.Fatal(err)
-	}
-	asked := f.hang(t, kmsg.Fetch)
-	read := make(chan error, 1)
-	go func() {
-		_, err := c.ReadAt(testContext(t), p, 0, 1000, false)
-		read <- err
-	}()
-	eventually(t, "the leader got the fetch", asked)
-	f.lead(t, 1)
-	if err := <-read; err != nil {
-		t.Error(err)
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		f := newSplitCluster(t)
+		c, p := dialFake(t, f.Cluster, Options{Timeout: 9 * time.Second}), Part{Topic: "t"} // less than the library waits
+		put(t, c, p, 3, "v")
+		if _, err := c.ReadAt(testContext(t), p, 0, 1000, false); err != nil {
+			t.Fatal(err)
+		}
+		asked := f.hang(t, kmsg.Fetch)
+		read := make(chan error, 1)
+		go func() {
+			_, err := c.ReadAt(testContext(t), p, 0, 1000, false)
+			read <- err
+		}()
+		eventually(t, "the leader got the fetch", asked)
+		f.lead(t, 1)
+		if err := <-read; err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // A request for many topics may be slow because the cluster is busy. Metadata for all of them each second would make it slower.
 func TestWhileLeader_LooksUpFewTopicsAtATime(t *testing.T) {
 	t.Parallel()
-	names := make([]string, 250)
-	for i := range names {
-		names[i] = "t" + strconv.Itoa(1000+i)
-	}
-	f, ctx := newFake(t, kfake.NumBrokers(3), kfake.SeedTopics(1, names...)), testContext(t)
-	var parts []Part
-	for _, name := range names {
-		parts = append(parts, Part{Topic: name})
-		if err := f.MoveTopicPartition(name, 0, 0); err != nil {
+	kafkatest.Simulate(t, func(t *testing.T) {
+		names := make([]string, 250)
+		for i := range names {
+			names[i] = "t" + strconv.Itoa(1000+i)
+		}
+		f, ctx := newFake(t, kfake.NumBrokers(3), kfake.SeedTopics(1, names...)), testContext(t)
+		var parts []Part
+		for _, name := range names {
+			parts = append(parts, Part{Topic: name})
+			if err := f.MoveTopicPartition(name, 0, 0); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c := dialFake(t, f, Options{})
+		byBroker, lost := c.locate(ctx, c.admin, parts)
+		if len(lost) > 0 {
+			t.Fatal(lost)
+		}
+		var most atomic.Int64
+		f.ControlKey(kmsg.Metadata.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			f.KeepControl()
+			most.Store(max(most.Load(), int64(len(req.(*kmsg.MetadataRequest).Topics))))
+			return nil, nil, false
+		})
+		if err := f.MoveTopicPartition(names[len(names)-1], 0, 1); err != nil {
 			t.Fatal(err)
 		}
-	}
-	c := dialFake(t, f, Options{})
-	byBroker, lost := c.locate(ctx, c.admin, parts)
-	if len(lost) > 0 {
-		t.Fatal(lost)
-	}
-	var most atomic.Int64
-	f.ControlKey(kmsg.Metadata.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		f.KeepControl()
-		most.Store(max(most.Load(), int64(len(req.(*kmsg.MetadataRequest).Topics))))
-		return nil, nil, false
+		err := c.whileLeader(ctx, 0, byBroker[0], func(ctx context.Context) error {
+			<-ctx.Done()
+			return ctx.Err()
+		})
+		if !errors.Is(err, errLeaderMoved) {
+			t.Errorf("the last topic has another leader, and the request ends with: %v", err)
+		}
+		if n := most.Load(); n > 100 {
+			t.Errorf("a metadata request names %d topics", n)
+		}
 	})
-	if err := f.MoveTopicPartition(names[len(names)-1], 0, 1); err != nil {
-		t.Fatal(err)
-	}
-	err := c.whileLeader(ctx, 0, byBroker[0], func(ctx context.Context) error {
-		<-ctx.Done()
-		return ctx.Err()
-	})
-	if !errors.Is(err, errLeaderMoved) {
-		t.Errorf("the last topic has another leader, and the request ends with: %v", err)
-	}
-	if n := most.Load(); n > 100 {
-		t.Errorf("a metadata request names %d topics", n)
-	}
 }
 
 func TestReadAt_EmptyResponseOfAFormerLeaderIsNoProof(t *testing.T) {
@@ -253,17 +258,19 @@ func TestReadAt_EmptyResponseOfAFormerLeaderIsNoProof(t *testing.T) {
 
 func TestSkipSilent_NamesTheBrokerAndFailsAtOnceAfterwards(t *testing.T) {
 	t.Parallel()
-	f := newSplitCluster(t)
-	c, p := dialFake(t, f.Cluster, Options{Timeout: time.Minute}), Part{Topic: "t"}
-	f.hang(t, kmsg.ListOffsets)
-	err := c.ListOffsets(SkipSilent(testContext(t)), []Part{p}, AtEnd, false)[p].Err
-	if !errors.Is(err, errSilent) || !strings.Contains(err.Error(), "broker 0 at "+f.ListenAddrs()[0]) {
-		t.Errorf("error %v", err)
-	}
-	err = c.whileLeader(SkipSilent(testContext(t)), 0, nil, func(context.Context) error { return nil })
-	if !errors.Is(err, errSilent) {
-		t.Errorf("another request is sent to the silent broker: %v", err)
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		f := newSplitCluster(t)
+		c, p := dialFake(t, f.Cluster, Options{Timeout: time.Minute}), Part{Topic: "t"}
+		f.hang(t, kmsg.ListOffsets)
+		err := c.ListOffsets(SkipSilent(testContext(t)), []Part{p}, AtEnd, false)[p].Err
+		if !errors.Is(err, errSilent) || !strings.Contains(err.Error(), "broker 0 at "+f.ListenAddrs()[0]) {
+			t.Errorf("error %v", err)
+		}
+		err = c.whileLeader(SkipSilent(testContext(t)), 0, nil, func(context.Context) error { return nil })
+		if !errors.Is(err, errSilent) {
+			t.Errorf("another request is sent to the silent broker: %v", err)
+		}
+	})
 }
 
 func TestLeaders_MissingSaysWhy(t *testing.T) {
@@ -287,27 +294,29 @@ func TestLeaders_MissingSaysWhy(t *testing.T) {
 // The fake rejects another broker's config without Kafka's message, so the check falls back to the partition's leader.
 func TestWrongAddresses_AddressReachesAnotherBroker(t *testing.T) {
 	t.Parallel()
-	f := newSplitCluster(t)
-	addrs, ctx := f.ListenAddrs(), testContext(t)
-	if wrong := dialFake(t, f.Cluster, Options{}).WrongAddresses(ctx); len(wrong) > 0 {
-		t.Errorf("with right addresses: %v", wrong)
-	}
-	c := dialFake(t, f.Cluster, Options{Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
-		if addr == addrs[0] {
-			addr = addrs[1]
+	kafkatest.Simulate(t, func(t *testing.T) {
+		f := newSplitCluster(t)
+		addrs, ctx := f.ListenAddrs(), testContext(t)
+		if wrong := dialFake(t, f.Cluster, Options{}).WrongAddresses(ctx); len(wrong) > 0 {
+			t.Errorf("with right addresses: %v", wrong)
 		}
-		return simnet.Dial(ctx, network, addr)
-	}})
-	f.ignoreBrokerIDs()
-	if wrong := c.WrongAddresses(ctx); len(wrong) != 1 || wrong[0].Broker != 0 || wrong[0].Address != addrs[0] {
-		t.Errorf("wrong addresses: %v", wrong)
-	}
-	if _, err := c.ListGroups(ctx, 0, nil); err == nil || !strings.Contains(err.Error(), "address "+addrs[0]) {
-		t.Errorf("another broker's groups pass for those of broker 0: %v", err)
-	}
-	if _, err := c.ListGroups(ctx, 1, nil); err != nil {
-		t.Error(err)
-	}
+		c := dialFake(t, f.Cluster, Options{Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if addr == addrs[0] {
+				addr = addrs[1]
+			}
+			return simnet.Dial(ctx, network, addr)
+		}})
+		f.ignoreBrokerIDs()
+		if wrong := c.WrongAddresses(ctx); len(wrong) != 1 || wrong[0].Broker != 0 || wrong[0].Address != addrs[0] {
+			t.Errorf("wrong addresses: %v", wrong)
+		}
+		if _, err := c.ListGroups(ctx, 0, nil); err == nil || !strings.Contains(err.Error(), "address "+addrs[0]) {
+			t.Errorf("another broker's groups pass for those of broker 0: %v", err)
+		}
+		if _, err := c.ListGroups(ctx, 1, nil); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestWrongAddresses_TwoBrokersAdvertiseOne(t *testing.T) {
@@ -334,17 +343,19 @@ func (f splitCluster) ignoreBrokerIDs() {
 // A balancer sends the connections for two brokers to one of them, which hides the other's groups.
 func TestWrongAddresses_SharedOneHidesGroups(t *testing.T) {
 	t.Parallel()
-	f, ctx := newSplitCluster(t), testContext(t)
-	f.was.Brokers[0].Port = f.was.Brokers[1].Port
-	f.respond(func(int32) *kmsg.MetadataResponse { return f.was })
-	f.ignoreBrokerIDs()
-	c := dialFake(t, f.Cluster, Options{})
-	if wrong := c.WrongAddresses(ctx); len(wrong) != 2 || wrong[0].Unproven || !wrong[1].Unproven {
-		t.Errorf("want broker 0 wrong, and broker 1 only shared: %v", wrong)
-	}
-	if _, err := c.ListGroups(ctx, 0, nil); err == nil {
-		t.Error("another broker's groups pass for those of broker 0")
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		f, ctx := newSplitCluster(t), testContext(t)
+		f.was.Brokers[0].Port = f.was.Brokers[1].Port
+		f.respond(func(int32) *kmsg.MetadataResponse { return f.was })
+		f.ignoreBrokerIDs()
+		c := dialFake(t, f.Cluster, Options{})
+		if wrong := c.WrongAddresses(ctx); len(wrong) != 2 || wrong[0].Unproven || !wrong[1].Unproven {
+			t.Errorf("want broker 0 wrong, and broker 1 only shared: %v", wrong)
+		}
+		if _, err := c.ListGroups(ctx, 0, nil); err == nil {
+			t.Error("another broker's groups pass for those of broker 0")
+		}
+	})
 }
 
 func TestWrongAddresses_SameIDInAnotherCluster(t *testing.T) {

@@ -45,47 +45,49 @@ func TestMetadata_BrokerThatHasJustStarted(t *testing.T) {
 // A cluster on ZooKeeper that restarts lists no broker, then brokers without topics, then everything.
 func TestMetadata_TopicsAreNotDeletedByARestart(t *testing.T) {
 	t.Parallel()
-	fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
-	c := dialFake(t, fake, Options{})
-	if _, err := c.Metadata(testContext(t)); err != nil {
-		t.Fatal(err)
-	}
-	brokers, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(testContext(t), c.Admin())
-	if err != nil {
-		t.Fatal(err)
-	}
-	var listsBrokers, listsTopics atomic.Bool
-	fake.ControlKey(kmsg.Metadata.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		fake.KeepControl()
-		resp := req.ResponseKind().(*kmsg.MetadataResponse)
-		if listsBrokers.Load() {
-			resp.Brokers, resp.ClusterID = brokers.Brokers, brokers.ClusterID
+	kafkatest.Simulate(t, func(t *testing.T) {
+		fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
+		c := dialFake(t, fake, Options{})
+		if _, err := c.Metadata(testContext(t)); err != nil {
+			t.Fatal(err)
 		}
-		for _, topic := range req.(*kmsg.MetadataRequest).Topics {
-			resp.Topics = append(resp.Topics, kmsg.MetadataResponseTopic{Topic: topic.Topic, ErrorCode: kerr.UnknownTopicOrPartition.Code})
+		brokers, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(testContext(t), c.Admin())
+		if err != nil {
+			t.Fatal(err)
 		}
-		return resp, nil, !listsTopics.Load()
+		var listsBrokers, listsTopics atomic.Bool
+		fake.ControlKey(kmsg.Metadata.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			resp := req.ResponseKind().(*kmsg.MetadataResponse)
+			if listsBrokers.Load() {
+				resp.Brokers, resp.ClusterID = brokers.Brokers, brokers.ClusterID
+			}
+			for _, topic := range req.(*kmsg.MetadataRequest).Topics {
+				resp.Topics = append(resp.Topics, kmsg.MetadataResponseTopic{Topic: topic.Topic, ErrorCode: kerr.UnknownTopicOrPartition.Code})
+			}
+			return resp, nil, !listsTopics.Load()
+		})
+		wantStarting := func(topics ...string) {
+			t.Helper()
+			if meta, err := c.Metadata(testContext(t), topics...); !errors.Is(err, errNoMetadata) {
+				t.Errorf("a request for %q gave the topics %v and the error %v", topics, meta.Topics, err)
+			}
+		}
+		wantUnknown := func(when, topic string) {
+			t.Helper()
+			if meta, err := c.Metadata(testContext(t), topic); err != nil || !errors.Is(meta.Topics[topic].Err, kerr.UnknownTopicOrPartition) {
+				t.Errorf("%s, topic %s is %+v with the error %v", when, topic, meta.Topics[topic], err)
+			}
+		}
+		wantStarting("t")
+		listsBrokers.Store(true)
+		wantStarting("t")
+		wantStarting()
+		listsTopics.Store(true)
+		wantUnknown("after the restart", "other")
+		listsTopics.Store(false)
+		wantUnknown("without a restart", "t")
 	})
-	wantStarting := func(topics ...string) {
-		t.Helper()
-		if meta, err := c.Metadata(testContext(t), topics...); !errors.Is(err, errNoMetadata) {
-			t.Errorf("a request for %q gave the topics %v and the error %v", topics, meta.Topics, err)
-		}
-	}
-	wantUnknown := func(when, topic string) {
-		t.Helper()
-		if meta, err := c.Metadata(testContext(t), topic); err != nil || !errors.Is(meta.Topics[topic].Err, kerr.UnknownTopicOrPartition) {
-			t.Errorf("%s, topic %s is %+v with the error %v", when, topic, meta.Topics[topic], err)
-		}
-	}
-	wantStarting("t")
-	listsBrokers.Store(true)
-	wantStarting("t")
-	wantStarting()
-	listsTopics.Store(true)
-	wantUnknown("after the restart", "other")
-	listsTopics.Store(false)
-	wantUnknown("without a restart", "t")
 }
 
 // A cluster without topics tells only by its inter.broker.protocol.version.

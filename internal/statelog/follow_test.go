@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/base/grace"
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestFollow_FromTheStartInOrder(t *testing.T) {
@@ -157,14 +158,16 @@ func TestPut_RefusedWhileTooMuchIsOutstanding(t *testing.T) {
 
 func TestPut_PausesBetweenRetriesBelowMinISR(t *testing.T) {
 	t.Parallel()
-	l, fake := ready(t)
-	put(t, l, Entry{Key: "first", Value: []byte("v")})
-	failProduces(fake, kerr.NotEnoughReplicas, 4)
-	began := time.Now()
-	put(t, l, Entry{Key: "second", Value: []byte("v")})
-	if took := time.Since(began); took < time.Second {
-		t.Errorf("four retries in %s", took)
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		l, fake := ready(t)
+		put(t, l, Entry{Key: "first", Value: []byte("v")})
+		failProduces(fake, kerr.NotEnoughReplicas, 4)
+		began := time.Now()
+		put(t, l, Entry{Key: "second", Value: []byte("v")})
+		if took := time.Since(began); took < time.Second {
+			t.Errorf("four retries in %s", took)
+		}
+	})
 }
 
 func TestPut_WritesOnUnderAnotherProducer(t *testing.T) {
@@ -224,64 +227,68 @@ func TestFollow_LeadersMoveAndBrokersComeAndGo(t *testing.T) {
 
 func TestFollow_BrokerErrorsPass(t *testing.T) {
 	t.Parallel()
-	l, fake := ready(t)
-	put(t, l, Entry{Key: "a", Value: []byte("v")})
-	left := []*kerr.Error{kerr.UnknownServerError, kerr.KafkaStorageError, kerr.OffsetNotAvailable, kerr.FencedLeaderEpoch, nil}
-	fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		if len(left) == 0 {
-			return nil, nil, false
-		}
-		fake.KeepControl()
-		next := left[0]
-		left = left[1:]
-		if next == nil {
-			return nil, errors.New("the connection breaks"), true
-		}
-		return refuseFetch(req.(*kmsg.FetchRequest), next), nil, true
+	kafkatest.Simulate(t, func(t *testing.T) {
+		l, fake := ready(t)
+		put(t, l, Entry{Key: "a", Value: []byte("v")})
+		left := []*kerr.Error{kerr.UnknownServerError, kerr.KafkaStorageError, kerr.OffsetNotAvailable, kerr.FencedLeaderEpoch, nil}
+		fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			if len(left) == 0 {
+				return nil, nil, false
+			}
+			fake.KeepControl()
+			next := left[0]
+			left = left[1:]
+			if next == nil {
+				return nil, errors.New("the connection breaks"), true
+			}
+			return refuseFetch(req.(*kmsg.FetchRequest), next), nil, true
+		})
+		f := follow(t, l)
+		barrier(t, l)
+		equal(t, "partition 0", f.keys(0), []string{"a"})
 	})
-	f := follow(t, l)
-	barrier(t, l)
-	equal(t, "partition 0", f.keys(0), []string{"a"})
 }
 
 // The other brokers' responses are no sign that the partitions of a failing broker can be read again.
 func TestFollow_OneFailingBrokerIsLoggedOnce(t *testing.T) {
 	t.Parallel()
-	l, fake := ready(t, kfake.NumBrokers(2))
-	for p := range int32(Partitions) {
-		if err := fake.MoveTopicPartition(l.topic, p, p%2); err != nil {
+	kafkatest.Simulate(t, func(t *testing.T) {
+		l, fake := ready(t, kfake.NumBrokers(2))
+		for p := range int32(Partitions) {
+			if err := fake.MoveTopicPartition(l.topic, p, p%2); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var logged bytes.Buffer
+		l.log = slog.New(slog.NewTextHandler(&logged, nil))
+		now := time.Now()
+		l.now = func() time.Time { now = now.Add(grace.Period); return now } // the second failure is a lasting one
+		const failures = 3
+		failed, over := 0, make(chan struct{})
+		fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			if fake.CurrentNode() != 1 || failed == failures {
+				return nil, nil, false
+			}
+			if failed++; failed == failures {
+				close(over)
+			}
+			return refuseFetch(req.(*kmsg.FetchRequest), kerr.KafkaStorageError), nil, true
+		})
+		f := follow(t, l)
+		<-over
+		put(t, l, Entry{Partition: 0, Key: "a", Value: []byte("v")}, Entry{Partition: 1, Key: "b", Value: []byte("v")})
+		barrier(t, l)
+		f.stop()
+		if err := <-f.err; !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
-	}
-	var logged bytes.Buffer
-	l.log = slog.New(slog.NewTextHandler(&logged, nil))
-	now := time.Now()
-	l.now = func() time.Time { now = now.Add(grace.Period); return now } // the second failure is a lasting one
-	const failures = 3
-	failed, over := 0, make(chan struct{})
-	fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		fake.KeepControl()
-		if fake.CurrentNode() != 1 || failed == failures {
-			return nil, nil, false
+		for _, line := range []string{"cannot be read completely", "can be read again"} {
+			if n := strings.Count(logged.String(), line); n != 1 {
+				t.Errorf("%q is logged %d times, want once:\n%s", line, n, &logged)
+			}
 		}
-		if failed++; failed == failures {
-			close(over)
-		}
-		return refuseFetch(req.(*kmsg.FetchRequest), kerr.KafkaStorageError), nil, true
 	})
-	f := follow(t, l)
-	<-over
-	put(t, l, Entry{Partition: 0, Key: "a", Value: []byte("v")}, Entry{Partition: 1, Key: "b", Value: []byte("v")})
-	barrier(t, l)
-	f.stop()
-	if err := <-f.err; !errors.Is(err, context.Canceled) {
-		t.Fatal(err)
-	}
-	for _, line := range []string{"cannot be read completely", "can be read again"} {
-		if n := strings.Count(logged.String(), line); n != 1 {
-			t.Errorf("%q is logged %d times, want once:\n%s", line, n, &logged)
-		}
-	}
 }
 
 func refuseFetch(r *kmsg.FetchRequest, e *kerr.Error) kmsg.Response {

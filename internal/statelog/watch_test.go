@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestWatch_ReportsWhatItMayNotRepair(t *testing.T) {
@@ -54,15 +56,17 @@ func TestWatch_ReportsWhatItMayNotRepair(t *testing.T) {
 
 func TestWatch_DeletedAndCreatedAgain(t *testing.T) {
 	t.Parallel()
-	l, fake := ready(t)
-	if _, err := kadm.NewClient(fake.Admin()).DeleteTopic(testContext(t), l.Topic()); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := l.NewWatch().Check(testContext(t)); !errors.Is(err, ErrDeleted) {
-		t.Errorf("deleted: %v", err)
-	}
-	createTopic(t, fake, Partitions, map[string]string{"cleanup.policy": "compact"}) // fails if the check created it
-	if err := l.Deleted(testContext(t)); !errors.Is(err, ErrDeleted) || !strings.Contains(err.Error(), "created again") {
-		t.Errorf("created again: %v", err)
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		l, fake := ready(t)
+		if _, err := kadm.NewClient(fake.Admin()).DeleteTopic(testContext(t), l.Topic()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := l.NewWatch().Check(testContext(t)); !errors.Is(err, ErrDeleted) {
+			t.Errorf("deleted: %v", err)
+		}
+		createTopic(t, fake, Partitions, map[string]string{"cleanup.policy": "compact"}) // fails if the check created it
+		if err := l.Deleted(testContext(t)); !errors.Is(err, ErrDeleted) || !strings.Contains(err.Error(), "created again") {
+			t.Errorf("created again: %v", err)
+		}
+	})
 }

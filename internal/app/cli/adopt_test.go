@@ -42,15 +42,17 @@ func (b *matchBackend) Order(_ context.Context, _ string, o model.Order) (steps 
 
 func TestAdopt_WaitsForMatchesAndAdoptsThoseShown(t *testing.T) {
 	t.Parallel()
-	b := &matchBackend{}
-	srv := kafkatest.ServeHTTP(t, api.Handler(b, nil, nil))
-	out, errs, code := lockstep(t, "topics", "adopt", "dr:orders", "--match", "--yes", "--server", srv.URL)
-	if code != ui.ExitPartial || !strings.Contains(out, "adopted 29 of 30") || !strings.Contains(out, "dr:orders/1 is not adopted: no match") ||
-		strings.Count(errs, "3 records duplicated") != 29 || !strings.Contains(errs, "1 partition to go") {
-		t.Errorf("exit code %d:\n%s%s", code, out, errs)
-	}
-	want := []string{"match true, dry run true, 1 topics, 0 lanes", "match true, dry run true, 0 topics, 1 lanes", "match true, dry run false, 0 topics, 29 lanes"}
-	if diff := cmp.Diff(want, b.requests); diff != "" {
-		t.Error(diff)
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		b := &matchBackend{}
+		srv := kafkatest.ServeHTTP(t, api.Handler(b, nil, nil))
+		out, errs, code := lockstep(t, "topics", "adopt", "dr:orders", "--match", "--yes", "--server", srv.URL)
+		if code != ui.ExitPartial || !strings.Contains(out, "adopted 29 of 30") || !strings.Contains(out, "dr:orders/1 is not adopted: no match") ||
+			strings.Count(errs, "3 records duplicated") != 29 || !strings.Contains(errs, "1 partition to go") {
+			t.Errorf("exit code %d:\n%s%s", code, out, errs)
+		}
+		want := []string{"match true, dry run true, 1 topics, 0 lanes", "match true, dry run true, 0 topics, 1 lanes", "match true, dry run false, 0 topics, 29 lanes"}
+		if diff := cmp.Diff(want, b.requests); diff != "" {
+			t.Error(diff)
+		}
+	})
 }

@@ -96,35 +96,39 @@ func TestConnectSinks_ExplicitExcludeHolds(t *testing.T) {
 
 func TestConnectSinks_PlannedFailoverAndFailback(t *testing.T) {
 	t.Parallel()
-	g := newConnectLink(t, "", "")
-	if _, err := kadm.NewClient(g.src.Admin()).DeleteGroup(t.Context(), "connect-s3"); err != nil {
-		t.Fatal(err)
-	}
-	g.run(ui.ExitOK, "run --once")
-	commitOne(t, g.src, "connect-s3", "orders", 20) // no node has seen the group
-	g.run(ui.ExitOK, plannedRun)
-	awaitAt(t, g.dst, "connect-s3", "orders", 20)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		g := newConnectLink(t, "", "")
+		if _, err := kadm.NewClient(g.src.Admin()).DeleteGroup(t.Context(), "connect-s3"); err != nil {
+			t.Fatal(err)
+		}
+		g.run(ui.ExitOK, "run --once")
+		commitOne(t, g.src, "connect-s3", "orders", 20) // no node has seen the group
+		g.run(ui.ExitOK, plannedRun)
+		awaitAt(t, g.dst, "connect-s3", "orders", 20)
 
-	commitOne(t, g.dst, "connect-s3", "orders", 50)
-	addSink(t, g.dst, "ours", "later")
-	g.run(ui.ExitOK, "failback run dr --yes --quiet 10ms --export "+filepath.Join(t.TempDir(), "tail"))
-	g.run(ui.ExitOK, "run --once")
-	awaitAt(t, g.src, "connect-s3", "orders", 50)
-	awaitAt(t, g.src, "connect-later", "orders", 10)
+		commitOne(t, g.dst, "connect-s3", "orders", 50)
+		addSink(t, g.dst, "ours", "later")
+		g.run(ui.ExitOK, "failback run dr --yes --quiet 10ms --export "+filepath.Join(t.TempDir(), "tail"))
+		g.run(ui.ExitOK, "run --once")
+		awaitAt(t, g.src, "connect-s3", "orders", 50)
+		awaitAt(t, g.src, "connect-later", "orders", 10)
+	})
 }
 
 func TestConnectSinks_ServiceFindsNewOnes(t *testing.T) {
 	t.Parallel()
-	const link = "  - {name: dr, source: a, target: b, topics: {include: [orders, %s]}, groups: {interval: 500ms}}\n"
-	src, dst := connectPair(t)
-	node := servicetest.StartBetween(t, src, dst, fmt.Sprintf(link, "ours"))
-	awaitAt(t, dst, "connect-s3", "orders", 10)
-	addSink(t, src, "ours", "later")
-	awaitAt(t, dst, "connect-later", "orders", 10)
-	hasNoOffsets(t, dst, "connect-other")
-	node.Reload(fmt.Sprintf(link, "ours, theirs"))
-	awaitAt(t, dst, "connect-other", "orders", 10)
-	if strings.Contains(node.Log(), connectorPassword) {
-		t.Error("a connector's password was logged")
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		const link = "  - {name: dr, source: a, target: b, topics: {include: [orders, %s]}, groups: {interval: 500ms}}\n"
+		src, dst := connectPair(t)
+		node := servicetest.StartBetween(t, src, dst, fmt.Sprintf(link, "ours"))
+		awaitAt(t, dst, "connect-s3", "orders", 10)
+		addSink(t, src, "ours", "later")
+		awaitAt(t, dst, "connect-later", "orders", 10)
+		hasNoOffsets(t, dst, "connect-other")
+		node.Reload(fmt.Sprintf(link, "ours, theirs"))
+		awaitAt(t, dst, "connect-other", "orders", 10)
+		if strings.Contains(node.Log(), connectorPassword) {
+			t.Error("a connector's password was logged")
+		}
+	})
 }

@@ -38,17 +38,19 @@ func TestConnectSinks_RenamedConfigTopicLeavesTheTargetsOwnSink(t *testing.T) {
 	for name, topics := range map[string]string{"prefix": prefixed, "pattern": "renames: [{match: '(o.*)', to: 'a.$1'}]"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g := newConnectLink(t, topics, "")
-			g.edit("reverse_of: dr, topics: {include: ['.*']", "reverse_of: dr, topics: {include: [orders, ours]")
-			addSink(t, g.src, "ours", "s3x")
-			g.run(ui.ExitOK, "run --once")
-			hasNoOffsets(t, g.dst, "connect-s3")
-			g.startOwnSink()
-			g.run(ui.ExitOK, plannedRun)
-			commitOne(t, g.dst, "connect-s3x", "a.orders", 70)
-			g.run(ui.ExitOK, "failback run dr --yes --quiet 10ms")
-			g.run(ui.ExitOK, "run --once")
-			awaitAt(t, g.src, "connect-s3x", "orders", 10)
+			kafkatest.Simulate(t, func(t *testing.T) {
+				g := newConnectLink(t, topics, "")
+				g.edit("reverse_of: dr, topics: {include: ['.*']", "reverse_of: dr, topics: {include: [orders, ours]")
+				addSink(t, g.src, "ours", "s3x")
+				g.run(ui.ExitOK, "run --once")
+				hasNoOffsets(t, g.dst, "connect-s3")
+				g.startOwnSink()
+				g.run(ui.ExitOK, plannedRun)
+				commitOne(t, g.dst, "connect-s3x", "a.orders", 70)
+				g.run(ui.ExitOK, "failback run dr --yes --quiet 10ms")
+				g.run(ui.ExitOK, "run --once")
+				awaitAt(t, g.src, "connect-s3x", "orders", 10)
+			})
 		})
 	}
 }

@@ -210,27 +210,29 @@ func TestFirstRun_NeedsNoFlags(t *testing.T) {
 
 func TestFailover_TakesPatternsAndDurationsAndRecordsTheOperator(t *testing.T) {
 	t.Parallel()
-	p := servicetest.Start(t, servicetest.LinkLine("dr", ".*"))
-	for _, topic := range []string{"orders", "shop.a", "shop.b", "stays"} {
-		kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: topic, Partitions: 1})
-		records, names := numbered(topic, 3)
-		kafkatest.Produce(t, p.Src, topic, 0, records)
-		holds(t, p.Dst, topic, names...)
-	}
-	commandOf(t, p, ui.ExitUsage, "failover", "plan", "--topics", "none.*")
-	args := []string{"failover", "run", "--topics", `orders,shop\.[a-z]{1,2}`, "--planned", "--quiet", "500ms", "--force", "-o", "json", "-c", p.File}
-	if _, errs, code := typed(t, strings.NewReader("n\n"), args...); code != ui.ExitFailed || !strings.Contains(errs, "not confirmed") {
-		t.Fatalf("exit code %d: %s", code, errs)
-	}
-	out, errs, code := typed(t, strings.NewReader("y\n"), args...)
-	var got api.FailoverRunAnswer
-	if err := json.Unmarshal([]byte(out), &got); err != nil || code != ui.ExitOK || !strings.Contains(errs, "failover of link dr: done, ") {
-		t.Fatalf("exit code %d, %v: %s%s", code, err, out, errs)
-	}
-	o := got.Run.Plan.Options
-	if diff := cmp.Diff([]string{"orders", "shop.a", "shop.b"}, o.Topics); diff != "" || o.Quiet != 0.5 || got.Run.By != standby.Operator() {
-		t.Errorf("quiet %v, by %q, topics:\n%s", o.Quiet, got.Run.By, diff)
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := servicetest.Start(t, servicetest.LinkLine("dr", ".*"))
+		for _, topic := range []string{"orders", "shop.a", "shop.b", "stays"} {
+			kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: topic, Partitions: 1})
+			records, names := numbered(topic, 3)
+			kafkatest.Produce(t, p.Src, topic, 0, records)
+			holds(t, p.Dst, topic, names...)
+		}
+		commandOf(t, p, ui.ExitUsage, "failover", "plan", "--topics", "none.*")
+		args := []string{"failover", "run", "--topics", `orders,shop\.[a-z]{1,2}`, "--planned", "--quiet", "500ms", "--force", "-o", "json", "-c", p.File}
+		if _, errs, code := typed(t, strings.NewReader("n\n"), args...); code != ui.ExitFailed || !strings.Contains(errs, "not confirmed") {
+			t.Fatalf("exit code %d: %s", code, errs)
+		}
+		out, errs, code := typed(t, strings.NewReader("y\n"), args...)
+		var got api.FailoverRunAnswer
+		if err := json.Unmarshal([]byte(out), &got); err != nil || code != ui.ExitOK || !strings.Contains(errs, "failover of link dr: done, ") {
+			t.Fatalf("exit code %d, %v: %s%s", code, err, out, errs)
+		}
+		o := got.Run.Plan.Options
+		if diff := cmp.Diff([]string{"orders", "shop.a", "shop.b"}, o.Topics); diff != "" || o.Quiet != 0.5 || got.Run.By != standby.Operator() {
+			t.Errorf("quiet %v, by %q, topics:\n%s", o.Quiet, got.Run.By, diff)
+		}
+	})
 }
 
 // The line of configuration that a failback asks for is pasted as it is printed.
@@ -242,18 +244,20 @@ func TestFailback_PrintedLinkLoads(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			link := "  - {name: dr, source: a, target: b, topics: {" + topics + "}}\n"
-			p := servicetest.Start(t, link)
-			kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
-			records, _ := numbered("order", 20)
-			kafkatest.Produce(t, p.Src, "orders", 0, records)
-			p.Await("dr:orders/0 copying")
-			commandOf(t, p, ui.ExitOK, "failover", "run", "-y", "--force")
-			said := commandOf(t, p, ui.ExitFailed, "failback", "plan", "--width", "80")
-			p.Reload(link + said[strings.Index(said, "  - {"):])
-			if plan := commandOf(t, p, ui.ExitOK, "failback", "plan", "dr"); !strings.Contains(plan, "safe: yes") {
-				t.Error(plan)
-			}
+			kafkatest.Simulate(t, func(t *testing.T) {
+				link := "  - {name: dr, source: a, target: b, topics: {" + topics + "}}\n"
+				p := servicetest.Start(t, link)
+				kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
+				records, _ := numbered("order", 20)
+				kafkatest.Produce(t, p.Src, "orders", 0, records)
+				p.Await("dr:orders/0 copying")
+				commandOf(t, p, ui.ExitOK, "failover", "run", "-y", "--force")
+				said := commandOf(t, p, ui.ExitFailed, "failback", "plan", "--width", "80")
+				p.Reload(link + said[strings.Index(said, "  - {"):])
+				if plan := commandOf(t, p, ui.ExitOK, "failback", "plan", "dr"); !strings.Contains(plan, "safe: yes") {
+					t.Error(plan)
+				}
+			})
 		})
 	}
 }

@@ -16,15 +16,17 @@ import (
 // Kafka's response to a compressed record above max.decompressed.message.bytes is INVALID_RECORD, without a message.
 func TestLane_StoppedByTheDecompressedLimitNamesIt(t *testing.T) {
 	t.Parallel()
-	const key = "max.decompressed.message.bytes"
-	src, dst := kafkatest.FakePair(t)
-	kafkatest.CreateTopic(t, src, kafkatest.TopicOptions{Name: "orders", Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}})
-	kafkatest.CreateTopic(t, dst, kafkatest.TopicOptions{Name: "orders", Partitions: 1, Configs: map[string]string{key: "1000"}})
-	producer := kafkatest.NewClient(t, src, kgo.ProducerBatchCompression(kgo.GzipCompression()))
-	if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Key: []byte("k"), Value: make([]byte, 5000), Timestamp: time.Now()}).FirstErr(); err != nil {
-		t.Fatal(err)
-	}
-	dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "orders", Err: kerr.InvalidRecord, Count: -1})
-	p := servicetest.StartBetween(t, src, dst, servicetest.LinkLine("dr", "orders"))
-	awaitOutput(t, p, "lanes show dr:orders/0", `(?s)refused.*5008\s+bytes.*`+key+`\s+is\s+1000`)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		const key = "max.decompressed.message.bytes"
+		src, dst := kafkatest.FakePair(t)
+		kafkatest.CreateTopic(t, src, kafkatest.TopicOptions{Name: "orders", Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}})
+		kafkatest.CreateTopic(t, dst, kafkatest.TopicOptions{Name: "orders", Partitions: 1, Configs: map[string]string{key: "1000"}})
+		producer := kafkatest.NewClient(t, src, kgo.ProducerBatchCompression(kgo.GzipCompression()))
+		if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Key: []byte("k"), Value: make([]byte, 5000), Timestamp: time.Now()}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "orders", Err: kerr.InvalidRecord, Count: -1})
+		p := servicetest.StartBetween(t, src, dst, servicetest.LinkLine("dr", "orders"))
+		awaitOutput(t, p, "lanes show dr:orders/0", `(?s)refused.*5008\s+bytes.*`+key+`\s+is\s+1000`)
+	})
 }

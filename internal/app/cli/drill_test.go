@@ -19,80 +19,84 @@ import (
 // record in the mirror that somebody else wrote the next one fails, and names the group that would have read it.
 func TestDrill_OfARunningLink(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	topic := kafkatest.Topic(t, src, kafkatest.TopicOptions{Partitions: 2})
-	kafkatest.Produce(t, src, topic, 0, kafkatest.Records(100, 1))
-	for group, at := range map[string]int64{"begins": 0, "middle": 50, "done": 100} {
-		var os kadm.Offsets
-		os.Add(kadm.Offset{Topic: topic, Partition: 0, At: at, LeaderEpoch: -1})
-		if err := kadm.NewClient(src.Admin()).CommitAllOffsets(t.Context(), group, os); err != nil {
-			t.Fatal(err)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		topic := kafkatest.Topic(t, src, kafkatest.TopicOptions{Partitions: 2})
+		kafkatest.Produce(t, src, topic, 0, kafkatest.Records(100, 1))
+		for group, at := range map[string]int64{"begins": 0, "middle": 50, "done": 100} {
+			var os kadm.Offsets
+			os.Add(kadm.Offset{Topic: topic, Partition: 0, At: at, LeaderEpoch: -1})
+			if err := kadm.NewClient(src.Admin()).CommitAllOffsets(t.Context(), group, os); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	c := runningService(t, src, dst)
-	awaitLink(t, c, api.LinkStateCopying, func(lanes []api.Lane) bool { return len(lanes) == 2 && lanes[0].SourceOffset == 100 })
-	file := c.File
-	command := func(want int, args ...string) string {
-		t.Helper()
-		out, errs, code := lockstep(t, append(args, "-c", file)...)
-		if code != want {
-			t.Fatalf("%q: exit code %d, want %d\n%s\n%s%s", args, code, want, out, errs, c.Log())
+		c := runningService(t, src, dst)
+		awaitLink(t, c, api.LinkStateCopying, func(lanes []api.Lane) bool { return len(lanes) == 2 && lanes[0].SourceOffset == 100 })
+		file := c.File
+		command := func(want int, args ...string) string {
+			t.Helper()
+			out, errs, code := lockstep(t, append(args, "-c", file)...)
+			if code != want {
+				t.Fatalf("%q: exit code %d, want %d\n%s\n%s%s", args, code, want, out, errs, c.Log())
+			}
+			return out + errs
 		}
-		return out + errs
-	}
-	mustContain(t, command(ui.ExitUsage, "drill", "show", "dr"), "had no drill yet")
-	mustContain(t, command(ui.ExitOK, "drill", "run", "dr"), "a to b: ok", "3 committed offsets of 3 groups: 3 exact", "copies of 3 of 3 groups", "a failover would take")
-	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-		out := command(ui.ExitOK, "status", "--verbose")
-		return strings.Contains(out, "the last good drill was "), out
-	})
+		mustContain(t, command(ui.ExitUsage, "drill", "show", "dr"), "had no drill yet")
+		mustContain(t, command(ui.ExitOK, "drill", "run", "dr"), "a to b: ok", "3 committed offsets of 3 groups: 3 exact", "copies of 3 of 3 groups", "a failover would take")
+		kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
+			out := command(ui.ExitOK, "status", "--verbose")
+			return strings.Contains(out, "the last good drill was "), out
+		})
 
-	kafkatest.Produce(t, dst, topic, 0, []*kgo.Record{{Key: []byte("stranger")}})
-	out := command(ui.ExitFailed, "drill", "run", "dr", "--positions", "7")
-	mustContain(t, out, "group done", topic+"/0", "is no copy: another producer wrote it")
-	if strings.Contains(out, "group middle") || strings.Contains(out, "group begins") {
-		t.Errorf("groups that are far from it are named:\n%s", out)
-	}
-	var list struct {
-		Drills []struct {
-			ID     string
-			Result drill.Result
+		kafkatest.Produce(t, dst, topic, 0, []*kgo.Record{{Key: []byte("stranger")}})
+		out := command(ui.ExitFailed, "drill", "run", "dr", "--positions", "7")
+		mustContain(t, out, "group done", topic+"/0", "is no copy: another producer wrote it")
+		if strings.Contains(out, "group middle") || strings.Contains(out, "group begins") {
+			t.Errorf("groups that are far from it are named:\n%s", out)
 		}
-	}
-	text, _, _ := lockstep(t, "drill", "list", "-c", file, "-o", "json")
-	if err := json.Unmarshal([]byte(text), &list); err != nil || len(list.Drills) != 2 || list.Drills[0].Result != drill.Failed || list.Drills[1].Result != drill.OK {
-		t.Fatalf("%v\n%s", err, text)
-	}
-	mustContain(t, command(ui.ExitOK, "drill", "show", "dr", list.Drills[1].ID), "to b: ok")
-	mustContain(t, command(ui.ExitOK, "drill", "show", "dr"), "to b: failed")
-	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-		out := command(ui.ExitOK, "status", "--verbose")
-		return strings.Contains(out, "result of the latest drill: failed") && strings.Contains(out, "lockstep drill show dr "+list.Drills[0].ID), out
+		var list struct {
+			Drills []struct {
+				ID     string
+				Result drill.Result
+			}
+		}
+		text, _, _ := lockstep(t, "drill", "list", "-c", file, "-o", "json")
+		if err := json.Unmarshal([]byte(text), &list); err != nil || len(list.Drills) != 2 || list.Drills[0].Result != drill.Failed || list.Drills[1].Result != drill.OK {
+			t.Fatalf("%v\n%s", err, text)
+		}
+		mustContain(t, command(ui.ExitOK, "drill", "show", "dr", list.Drills[1].ID), "to b: ok")
+		mustContain(t, command(ui.ExitOK, "drill", "show", "dr"), "to b: failed")
+		kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
+			out := command(ui.ExitOK, "status", "--verbose")
+			return strings.Contains(out, "result of the latest drill: failed") && strings.Contains(out, "lockstep drill show dr "+list.Drills[0].ID), out
+		})
 	})
 }
 
 // What is not the link's any more is no part of a drill, and of a link that was failed over there is none.
 func TestDrill_AfterAFailover(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	topic, gone := kafkatest.Topic(t, src), kafkatest.Topic(t, src)
-	for _, name := range []string{topic, gone} {
-		kafkatest.Produce(t, src, name, 0, kafkatest.Records(20, 1))
-	}
-	c := runningService(t, src, dst)
-	awaitLink(t, c, api.LinkStateCopying, func(lanes []api.Lane) bool {
-		return len(lanes) == 2 && lanes[0].SourceOffset+lanes[1].SourceOffset == 40
-	})
-	command := func(want int, args ...string) string {
-		t.Helper()
-		out, errs, code := lockstep(t, append(args, "-c", c.File)...)
-		if code != want {
-			t.Fatalf("%q: exit code %d, want %d\n%s\n%s%s", args, code, want, out, errs, c.Log())
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		topic, gone := kafkatest.Topic(t, src), kafkatest.Topic(t, src)
+		for _, name := range []string{topic, gone} {
+			kafkatest.Produce(t, src, name, 0, kafkatest.Records(20, 1))
 		}
-		return out + errs
-	}
-	command(ui.ExitOK, "failover", "run", "dr", "--topics", gone, "--yes")
-	mustContain(t, command(ui.ExitPartial, "drill", "run", "dr"), "nothing was missing on the target, in 1 partition")
-	command(ui.ExitOK, "failover", "run", "dr", "--yes")
-	mustContain(t, command(ui.ExitRefused, "drill", "run", "dr"), "there is no failover left to test")
+		c := runningService(t, src, dst)
+		awaitLink(t, c, api.LinkStateCopying, func(lanes []api.Lane) bool {
+			return len(lanes) == 2 && lanes[0].SourceOffset+lanes[1].SourceOffset == 40
+		})
+		command := func(want int, args ...string) string {
+			t.Helper()
+			out, errs, code := lockstep(t, append(args, "-c", c.File)...)
+			if code != want {
+				t.Fatalf("%q: exit code %d, want %d\n%s\n%s%s", args, code, want, out, errs, c.Log())
+			}
+			return out + errs
+		}
+		command(ui.ExitOK, "failover", "run", "dr", "--topics", gone, "--yes")
+		mustContain(t, command(ui.ExitPartial, "drill", "run", "dr"), "nothing was missing on the target, in 1 partition")
+		command(ui.ExitOK, "failover", "run", "dr", "--yes")
+		mustContain(t, command(ui.ExitRefused, "drill", "run", "dr"), "there is no failover left to test")
+	})
 }

@@ -75,58 +75,60 @@ func awaitAt(t *testing.T, c kafkatest.Target, group, topic string, want int64) 
 // keeps what was written to it.
 func TestFailback_MakesLostTopicsAnew(t *testing.T) {
 	t.Parallel()
-	p := servicetest.Start(t, "  - {name: dr, source: a, target: b, topics: {include: ['.*']}, groups: {interval: 500ms}}\n")
-	topics := []string{"orders", "payments", "stays"}
-	want := map[string][]string{}
-	for _, topic := range topics {
-		rs, names := numbered(topic, 20)
-		kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: topic, Partitions: 1, Configs: map[string]string{"segment.ms": "700000"}})
-		kafkatest.Produce(t, p.Src, topic, 0, rs)
-		commitOne(t, p.Src, "g-"+topic, topic, 15)
-		want[topic] = names
-	}
-	p.Await("dr:orders/0 copying", "dr:payments/0 copying", "dr:stays/0 copying")
-	for _, topic := range topics {
-		awaitAt(t, p.Dst, "g-"+topic, topic, 15)
-	}
-	adm := kadm.NewClient(p.Src.Admin())
-	if _, err := adm.DeleteTopics(t.Context(), "orders", "payments"); err != nil {
-		t.Fatal(err)
-	}
-	p.Await("dr:orders/0 stopped", "dr:payments/0 stopped", "dr:stays/0 copying")
-	kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "payments", Partitions: 1})
-	fresh, names := numbered("fresh", 3)
-	kafkatest.Produce(t, p.Src, "payments", 0, fresh)
-
-	plan := commandOf(t, p, ui.ExitOK, "failback", "plan", "dr", "--topics", "orders|pay.*|stays")
-	if !strings.Contains(plan, "makes 2 topics") || !strings.Contains(plan, "recreated 1 topic since") {
-		t.Error(plan)
-	}
-	t.Log(plan)
-	t.Log(commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "--topics", "orders|pay.*", "--yes"))
-
-	holds(t, p.Src, "orders", want["orders"]...)
-	holds(t, p.Src, "payments", slices.Concat(names, want["payments"])...)
-	awaitAt(t, p.Src, "g-orders", "orders", 15)
-	awaitAt(t, p.Src, "g-payments", "payments", 0) // it has not read the new ones
-	more, later := numbered("later", 2)
-	for _, topic := range topics {
-		kafkatest.Produce(t, p.Src, topic, 0, more)
-	}
-	holds(t, p.Dst, "orders", slices.Concat(want["orders"], later)...)
-	holds(t, p.Dst, "payments", slices.Concat(want["payments"], names, later)...)
-	holds(t, p.Dst, "stays", slices.Concat(want["stays"], later)...)
-	commitOne(t, p.Src, "g-orders", "orders", 18)
-	awaitAt(t, p.Dst, "g-orders", "orders", 18)
-	got, err := adm.DescribeTopicConfigs(t.Context(), "orders", "payments")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, r := range got {
-		if i := slices.IndexFunc(r.Configs, func(c kadm.Config) bool { return c.Key == "segment.ms" }); i < 0 || r.Configs[i].MaybeValue() != "700000" {
-			t.Errorf("%s has not the settings that it had: %+v", r.Name, r.Configs)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := servicetest.Start(t, "  - {name: dr, source: a, target: b, topics: {include: ['.*']}, groups: {interval: 500ms}}\n")
+		topics := []string{"orders", "payments", "stays"}
+		want := map[string][]string{}
+		for _, topic := range topics {
+			rs, names := numbered(topic, 20)
+			kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: topic, Partitions: 1, Configs: map[string]string{"segment.ms": "700000"}})
+			kafkatest.Produce(t, p.Src, topic, 0, rs)
+			commitOne(t, p.Src, "g-"+topic, topic, 15)
+			want[topic] = names
 		}
-	}
+		p.Await("dr:orders/0 copying", "dr:payments/0 copying", "dr:stays/0 copying")
+		for _, topic := range topics {
+			awaitAt(t, p.Dst, "g-"+topic, topic, 15)
+		}
+		adm := kadm.NewClient(p.Src.Admin())
+		if _, err := adm.DeleteTopics(t.Context(), "orders", "payments"); err != nil {
+			t.Fatal(err)
+		}
+		p.Await("dr:orders/0 stopped", "dr:payments/0 stopped", "dr:stays/0 copying")
+		kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "payments", Partitions: 1})
+		fresh, names := numbered("fresh", 3)
+		kafkatest.Produce(t, p.Src, "payments", 0, fresh)
+
+		plan := commandOf(t, p, ui.ExitOK, "failback", "plan", "dr", "--topics", "orders|pay.*|stays")
+		if !strings.Contains(plan, "makes 2 topics") || !strings.Contains(plan, "recreated 1 topic since") {
+			t.Error(plan)
+		}
+		t.Log(plan)
+		t.Log(commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "--topics", "orders|pay.*", "--yes"))
+
+		holds(t, p.Src, "orders", want["orders"]...)
+		holds(t, p.Src, "payments", slices.Concat(names, want["payments"])...)
+		awaitAt(t, p.Src, "g-orders", "orders", 15)
+		awaitAt(t, p.Src, "g-payments", "payments", 0) // it has not read the new ones
+		more, later := numbered("later", 2)
+		for _, topic := range topics {
+			kafkatest.Produce(t, p.Src, topic, 0, more)
+		}
+		holds(t, p.Dst, "orders", slices.Concat(want["orders"], later)...)
+		holds(t, p.Dst, "payments", slices.Concat(want["payments"], names, later)...)
+		holds(t, p.Dst, "stays", slices.Concat(want["stays"], later)...)
+		commitOne(t, p.Src, "g-orders", "orders", 18)
+		awaitAt(t, p.Dst, "g-orders", "orders", 18)
+		got, err := adm.DescribeTopicConfigs(t.Context(), "orders", "payments")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, r := range got {
+			if i := slices.IndexFunc(r.Configs, func(c kadm.Config) bool { return c.Key == "segment.ms" }); i < 0 || r.Configs[i].MaybeValue() != "700000" {
+				t.Errorf("%s has not the settings that it had: %+v", r.Name, r.Configs)
+			}
+		}
+	})
 }
 
 // A link is failed over, turned round, and home again, with records on both sides that the other one never saw.
@@ -140,11 +142,15 @@ func TestFailback_ThereAndHomeAgain(t *testing.T) {
 	} {
 		t.Run(tail, func(t *testing.T) {
 			t.Parallel()
-			thereAndHome(t, tail, "", want.src, want.dst)
+			kafkatest.Simulate(t, func(t *testing.T) {
+				thereAndHome(t, tail, "", want.src, want.dst)
+			})
 		})
 		t.Run(tail+" with a prefix", func(t *testing.T) {
 			t.Parallel()
-			thereAndHome(t, tail, "a.", want.src, want.dst)
+			kafkatest.Simulate(t, func(t *testing.T) {
+				thereAndHome(t, tail, "a.", want.src, want.dst)
+			})
 		})
 	}
 }

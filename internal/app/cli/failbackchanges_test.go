@@ -168,30 +168,32 @@ func onOrders(verb, grant string) string {
 
 func TestFailback_ChangesComeHome(t *testing.T) {
 	t.Parallel()
-	r := startTrip(t, "a.", syncsAll, "READ ann", "READ bob", "WRITE cy", "WRITE di", "quota ann 1000", "quota bob 1000",
-		"config retention.ms 90000000", "config segment.ms 700000")
-	r.standby.has("READ ann", "READ bob", "quota ann 1000", "quota bob 1000", "config retention.ms -1", "config segment.ms 700000")
-	r.failOver("dr", "--fence", "quota")
-	r.standby.change("-READ ann", "-WRITE cy", "READ eve", "quota ann 2000", "-quota bob", "config retention.ms 80000000", "-config segment.ms")
-	r.plans("dr", map[string][]string{
-		"acls_changed":    {onOrders("remove", "ann READ"), onOrders("remove", "cy WRITE"), onOrders("add", "eve READ")},
-		"configs_changed": {"orders retention.ms: 90000000 to 80000000", "orders segment.ms: 700000 to unset"},
-		"quotas_changed":  {"user ann producer_byte_rate: 1000 to 2000", "user bob producer_byte_rate: 1000 to unset"},
+	kafkatest.Simulate(t, func(t *testing.T) {
+		r := startTrip(t, "a.", syncsAll, "READ ann", "READ bob", "WRITE cy", "WRITE di", "quota ann 1000", "quota bob 1000",
+			"config retention.ms 90000000", "config segment.ms 700000")
+		r.standby.has("READ ann", "READ bob", "quota ann 1000", "quota bob 1000", "config retention.ms -1", "config segment.ms 700000")
+		r.failOver("dr", "--fence", "quota")
+		r.standby.change("-READ ann", "-WRITE cy", "READ eve", "quota ann 2000", "-quota bob", "config retention.ms 80000000", "-config segment.ms")
+		r.plans("dr", map[string][]string{
+			"acls_changed":    {onOrders("remove", "ann READ"), onOrders("remove", "cy WRITE"), onOrders("add", "eve READ")},
+			"configs_changed": {"orders retention.ms: 90000000 to 80000000", "orders segment.ms: 700000 to unset"},
+			"quotas_changed":  {"user ann producer_byte_rate: 1000 to 2000", "user bob producer_byte_rate: 1000 to unset"},
+		})
+		r.failBack("dr")
+		r.home.has("READ bob", "READ eve", "WRITE di", "quota ann 2000", "config retention.ms 80000000")
+
+		r.standby.change("-READ bob", "-WRITE di", "config retention.ms 95000000")
+		commandOf(t, r.Node, ui.ExitOK, "topics", "sync", "dr-back", "--kinds", "partitions", "--yes") // starts an ordinary pass
+		r.home.has("READ eve", "quota ann 2000", "config retention.ms 95000000")
+		r.failOver("dr-back")
+
+		r.home.change("-READ eve", "READ ann", "quota ann 3000", "quota bob 500", "config segment.ms 800000")
+		r.failBack("dr-back")
+		r.standby.has("READ ann", "quota ann 3000", "quota bob 500", "config retention.ms -1", "config segment.ms 800000")
+		r.failOver("dr")
+		r.standby.has("READ ann", "quota ann 3000", "quota bob 500", "config retention.ms 95000000", "config segment.ms 800000")
+		r.plans("dr", map[string][]string{})
 	})
-	r.failBack("dr")
-	r.home.has("READ bob", "READ eve", "WRITE di", "quota ann 2000", "config retention.ms 80000000")
-
-	r.standby.change("-READ bob", "-WRITE di", "config retention.ms 95000000")
-	commandOf(t, r.Node, ui.ExitOK, "topics", "sync", "dr-back", "--kinds", "partitions", "--yes") // starts an ordinary pass
-	r.home.has("READ eve", "quota ann 2000", "config retention.ms 95000000")
-	r.failOver("dr-back")
-
-	r.home.change("-READ eve", "READ ann", "quota ann 3000", "quota bob 500", "config segment.ms 800000")
-	r.failBack("dr-back")
-	r.standby.has("READ ann", "quota ann 3000", "quota bob 500", "config retention.ms -1", "config segment.ms 800000")
-	r.failOver("dr")
-	r.standby.has("READ ann", "quota ann 3000", "quota bob 500", "config retention.ms 95000000", "config segment.ms 800000")
-	r.plans("dr", map[string][]string{})
 }
 
 func TestFailback_ChangesAtHomeStay(t *testing.T) {
@@ -216,19 +218,21 @@ func TestFailback_ChangesAtHomeStay(t *testing.T) {
 
 func TestFailback_NamesWhatTheReverseLinkDoesNotSync(t *testing.T) {
 	t.Parallel()
-	r := startTrip(t, "", ", configs: {sync: false}", "READ ann", "READ bob", "quota ann 1000", "config retention.ms 90000000")
-	r.standby.has("READ ann", "READ bob", "quota ann 1000", "config retention.ms -1")
-	r.failOver("dr")
-	r.standby.change("-READ ann", "-quota ann", "config retention.ms 95000000")
-	r.plans("dr", map[string][]string{
-		"acls_not_synced":    {onOrders("remove", "ann READ")},
-		"configs_not_synced": {"orders retention.ms: 90000000 to 95000000"},
-		"quotas_not_synced":  {"user ann producer_byte_rate: 1000 to unset"},
+	kafkatest.Simulate(t, func(t *testing.T) {
+		r := startTrip(t, "", ", configs: {sync: false}", "READ ann", "READ bob", "quota ann 1000", "config retention.ms 90000000")
+		r.standby.has("READ ann", "READ bob", "quota ann 1000", "config retention.ms -1")
+		r.failOver("dr")
+		r.standby.change("-READ ann", "-quota ann", "config retention.ms 95000000")
+		r.plans("dr", map[string][]string{
+			"acls_not_synced":    {onOrders("remove", "ann READ")},
+			"configs_not_synced": {"orders retention.ms: 90000000 to 95000000"},
+			"quotas_not_synced":  {"user ann producer_byte_rate: 1000 to unset"},
+		})
+		r.failBack("dr")
+		r.home.has("READ ann", "READ bob", "quota ann 1000", "config retention.ms 90000000")
+		r.Reload(tripLinks("", syncsAll))
+		r.home.has("READ bob", "config retention.ms 95000000")
 	})
-	r.failBack("dr")
-	r.home.has("READ ann", "READ bob", "quota ann 1000", "config retention.ms 90000000")
-	r.Reload(tripLinks("", syncsAll))
-	r.home.has("READ bob", "config retention.ms 95000000")
 }
 
 func TestFailback_TopicDeletedOnTheStandby(t *testing.T) {

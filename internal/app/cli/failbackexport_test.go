@@ -58,16 +58,18 @@ func TestFailbackExport_UsesTheDataDirectoryIfTheCurrentIsNotWritable(t *testing
 
 func TestFailbackExport_ToANamedPlace(t *testing.T) {
 	t.Parallel()
-	p, dir := failedOverWithTail(t), t.TempDir()
-	rejects := func(want string, args ...string) {
-		t.Helper()
-		if told := commandOf(t, p, ui.ExitRefused, append([]string{"failback"}, args...)...); !strings.Contains(strings.Join(strings.Fields(told), " "), want) {
-			t.Errorf("%v does not say %q:\n%s", args, want, told)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p, dir := failedOverWithTail(t), t.TempDir()
+		rejects := func(want string, args ...string) {
+			t.Helper()
+			if told := commandOf(t, p, ui.ExitRefused, append([]string{"failback"}, args...)...); !strings.Contains(strings.Join(strings.Fields(told), " "), want) {
+				t.Errorf("%v does not say %q:\n%s", args, want, told)
+			}
 		}
-	}
-	rejects("no such file or directory; name another place with --export", "run", "dr", "--yes", "--export", filepath.Join(dir, "missing", "tail"))
-	rejects("no failback of link dr has exported records", "export", "dr")
-	commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "--quiet", "0.1", "--yes", "--export", dir)
-	rejects("in topic lockstep.dr.tail", "export", "dr")
-	exportedIn(t, p, dir, "--dir", dir)
+		rejects("no such file or directory; name another place with --export", "run", "dr", "--yes", "--export", filepath.Join(dir, "missing", "tail"))
+		rejects("no failback of link dr has exported records", "export", "dr")
+		commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "--quiet", "0.1", "--yes", "--export", dir)
+		rejects("in topic lockstep.dr.tail", "export", "dr")
+		exportedIn(t, p, dir, "--dir", dir)
+	})
 }

@@ -56,46 +56,52 @@ func TestFailback_SaysNoOnlyIfTheRunWouldFail(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g := newSharedGroup(t)
-			g.run(ui.ExitOK, plannedRun)
-			if c.prepare != nil {
-				c.prepare(g)
-			}
-			for cluster, f := range map[*kafkatest.Fake]*kfake.Fault{g.src: c.onOld, g.dst: c.onNew} {
-				if f != nil {
-					f.Count = -1
-					cluster.Fault(*f)
+			kafkatest.Simulate(t, func(t *testing.T) {
+				g := newSharedGroup(t)
+				g.run(ui.ExitOK, plannedRun)
+				if c.prepare != nil {
+					c.prepare(g)
 				}
-			}
-			g.run(c.want, "failback run dr --yes --quiet 10ms --export "+t.TempDir(), c.says)
+				for cluster, f := range map[*kafkatest.Fake]*kfake.Fault{g.src: c.onOld, g.dst: c.onNew} {
+					if f != nil {
+						f.Count = -1
+						cluster.Fault(*f)
+					}
+				}
+				g.run(c.want, "failback run dr --yes --quiet 10ms --export "+t.TempDir(), c.says)
+			})
 		})
 	}
 }
 
 func TestFailback_UnreadGroupsStopTheRunWhileItCanBeAborted(t *testing.T) {
 	t.Parallel()
-	g := newSharedGroup(t)
-	g.run(ui.ExitOK, plannedRun)
-	fault := g.dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Group: "app", Err: kerr.UnknownServerError, Count: -1})
-	g.run(ui.ExitOK, "failback plan dr", "not checked", "read the groups of cluster b")
-	g.run(ui.ExitFailed, "failback run dr --yes --quiet 10ms", "step positions")
-	fault.Remove()
-	g.run(ui.ExitOK, "failback abort dr --yes")
+	kafkatest.Simulate(t, func(t *testing.T) {
+		g := newSharedGroup(t)
+		g.run(ui.ExitOK, plannedRun)
+		fault := g.dst.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Group: "app", Err: kerr.UnknownServerError, Count: -1})
+		g.run(ui.ExitOK, "failback plan dr", "not checked", "read the groups of cluster b")
+		g.run(ui.ExitFailed, "failback run dr --yes --quiet 10ms", "step positions")
+		fault.Remove()
+		g.run(ui.ExitOK, "failback abort dr --yes")
+	})
 }
 
 func TestFailback_RebuildNeedsNoDeleteOnAnEmptyTopic(t *testing.T) {
 	t.Parallel()
-	g := newSharedGroup(t)
-	g.edit("[one, two, three]", "[one, two, three, empty]")
-	g.edit("[one, two, three]", "[one, two, three, empty]")
-	kafkatest.Topic(t, g.src, kafkatest.TopicOptions{Name: "empty", Partitions: 1})
-	g.run(ui.ExitOK, "run --once")
-	g.run(ui.ExitOK, plannedRun)
-	g.src.Fault(kfake.Fault{Topic: "empty", Err: kerr.TopicAuthorizationFailed, Count: -1, When: func(r kmsg.Request) bool {
-		m, ok := r.(*kmsg.MetadataRequest)
-		return ok && m.IncludeTopicAuthorizedOperations
-	}})
-	g.run(ui.ExitOK, "failback run dr --yes --quiet 10ms --tail rebuild")
+	kafkatest.Simulate(t, func(t *testing.T) {
+		g := newSharedGroup(t)
+		g.edit("[one, two, three]", "[one, two, three, empty]")
+		g.edit("[one, two, three]", "[one, two, three, empty]")
+		kafkatest.Topic(t, g.src, kafkatest.TopicOptions{Name: "empty", Partitions: 1})
+		g.run(ui.ExitOK, "run --once")
+		g.run(ui.ExitOK, plannedRun)
+		g.src.Fault(kfake.Fault{Topic: "empty", Err: kerr.TopicAuthorizationFailed, Count: -1, When: func(r kmsg.Request) bool {
+			m, ok := r.(*kmsg.MetadataRequest)
+			return ok && m.IncludeTopicAuthorizedOperations
+		}})
+		g.run(ui.ExitOK, "failback run dr --yes --quiet 10ms --tail rebuild")
+	})
 }
 
 func TestFailback_RestoreWarnsOfACheckThatCannotRun(t *testing.T) {

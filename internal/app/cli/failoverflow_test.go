@@ -64,114 +64,124 @@ func lastCommand(output string) []string {
 
 func TestFailover_EachNextStepWorks(t *testing.T) {
 	t.Parallel()
-	p := startPair(t)
-	follow := func(output string, more ...string) (stdout, stderr string) {
-		t.Helper()
-		out, errs, code := typed(t, strings.NewReader("y\n"), append(append(lastCommand(output), "--width", "80", "--quiet", "0.5"), more...)...)
-		if code != ui.ExitOK {
-			t.Fatalf("exit code %d: %s%s", code, errs, out)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := startPair(t)
+		follow := func(output string, more ...string) (stdout, stderr string) {
+			t.Helper()
+			out, errs, code := typed(t, strings.NewReader("y\n"), append(append(lastCommand(output), "--width", "80", "--quiet", "0.5"), more...)...)
+			if code != ui.ExitOK {
+				t.Fatalf("exit code %d: %s%s", code, errs, out)
+			}
+			return out, errs
 		}
-		return out, errs
-	}
-	saysOnce(t, commandOf(t, p, ui.ExitOK, "failover", "plan", "dr", "--topics", "ord.*"), "lockstep failover run dr --topics 'ord.*' --planned -c")
-	plan, _, _ := lockstep(t, "failover", "plan", "dr", "-c", p.File)
-	out, errs := follow(plan)
-	saysOnce(t, errs+out, "freeze", "settle", "promote", "clients: stop", "is safe; it first waits until all records are copied it cannot be undone")
-	saysOnce(t, out, "with no standby; it lacks 0 records", "bootstrap.servers="+p.Dst.Brokers()[0])
-	for _, again := range []string{commandOf(t, p, ui.ExitOK, "failover", "plan", "dr"), commandOf(t, p, ui.ExitRefused, "failover", "run", "dr", "-y")} {
-		if strings.Contains(again, "failover run") || strings.Contains(again, "--force") {
-			t.Errorf("a second failover is suggested:\n%s", again)
+		saysOnce(t, commandOf(t, p, ui.ExitOK, "failover", "plan", "dr", "--topics", "ord.*"), "lockstep failover run dr --topics 'ord.*' --planned -c")
+		plan, _, _ := lockstep(t, "failover", "plan", "dr", "-c", p.File)
+		out, errs := follow(plan)
+		saysOnce(t, errs+out, "freeze", "settle", "promote", "clients: stop", "is safe; it first waits until all records are copied it cannot be undone")
+		saysOnce(t, out, "with no standby; it lacks 0 records", "bootstrap.servers="+p.Dst.Brokers()[0])
+		for _, again := range []string{commandOf(t, p, ui.ExitOK, "failover", "plan", "dr"), commandOf(t, p, ui.ExitRefused, "failover", "run", "dr", "-y")} {
+			if strings.Contains(again, "failover run") || strings.Contains(again, "--force") {
+				t.Errorf("a second failover is suggested:\n%s", again)
+			}
 		}
-	}
 
-	tail, _ := numbered("tail", 2)
-	kafkatest.Produce(t, p.Src, "orders", 0, tail)
-	out, errs = follow(out, "--export", filepath.Join(t.TempDir(), "tail"))
-	saysOnce(t, errs+out, "1 other topic complete", "2 records never reached the target", "release", "a is now the standby of b")
-	fresh, names := numbered("new", 1)
-	want := append(values(t, p.Src, "users"), names...)
-	kafkatest.Produce(t, p.Dst, "users", 0, fresh)
-	holds(t, p.Src, "users", want...)
-	out, _ = follow(out)
-	saysOnce(t, out, "bootstrap.servers="+p.Src.Brokers()[0], "lockstep failback run dr-back")
+		tail, _ := numbered("tail", 2)
+		kafkatest.Produce(t, p.Src, "orders", 0, tail)
+		out, errs = follow(out, "--export", filepath.Join(t.TempDir(), "tail"))
+		saysOnce(t, errs+out, "1 other topic complete", "2 records never reached the target", "release", "a is now the standby of b")
+		fresh, names := numbered("new", 1)
+		want := append(values(t, p.Src, "users"), names...)
+		kafkatest.Produce(t, p.Dst, "users", 0, fresh)
+		holds(t, p.Src, "users", want...)
+		out, _ = follow(out)
+		saysOnce(t, out, "bootstrap.servers="+p.Src.Brokers()[0], "lockstep failback run dr-back")
+	})
 }
 
 func TestActiveLink_OnlyForCommandsThatRead(t *testing.T) {
 	t.Parallel()
-	p := startPair(t)
-	silent := silentServer(t)
-	check := func(want string, source *kafkatest.Fake) {
-		t.Helper()
-		for _, where := range [][]string{{"-c", p.File}, {"-c", withAddresses(t, p, silent, source)}} {
-			_, errs, code := lockstep(t, append([]string{"failover", "list"}, where...)...)
-			if saysOnce(t, errs, "using link "+want+","); code != ui.ExitOK {
-				t.Fatalf("%v: exit code %d: %s", where, code, errs)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := startPair(t)
+		silent := silentServer(t)
+		check := func(want string, source *kafkatest.Fake) {
+			t.Helper()
+			for _, where := range [][]string{{"-c", p.File}, {"-c", withAddresses(t, p, silent, source)}} {
+				_, errs, code := lockstep(t, append([]string{"failover", "list"}, where...)...)
+				if saysOnce(t, errs, "using link "+want+","); code != ui.ExitOK {
+					t.Fatalf("%v: exit code %d: %s", where, code, errs)
+				}
+			}
+			kafkatest.Eventually(t, time.Minute, func() (bool, string) {
+				_, errs, _ := lockstep(t, "links", "show", "--server", "http://"+p.Listen)
+				return strings.Contains(errs, "using link "+want+","), errs
+			})
+			for _, line := range []string{"failover run -y", "failback run -y", "topics pause orders -y", "verify --acknowledge --reason r -y"} {
+				saysOnce(t, commandOf(t, p, ui.ExitUsage, strings.Fields(line)...), "lockstep "+line+" -c "+p.File+" --link dr-back")
 			}
 		}
-		kafkatest.Eventually(t, time.Minute, func() (bool, string) {
-			_, errs, _ := lockstep(t, "links", "show", "--server", "http://"+p.Listen)
-			return strings.Contains(errs, "using link "+want+","), errs
+		check("dr", p.Src)
+		kafkatest.Eventually(t, time.Minute, func() (bool, string) { // until the cursors are stored
+			_, errs, _ := lockstep(t, "verify", "-c", p.File)
+			return strings.Contains(errs, "result: link dr: no difference"), errs
 		})
-		for _, line := range []string{"failover run -y", "failback run -y", "topics pause orders -y", "verify --acknowledge --reason r -y"} {
-			saysOnce(t, commandOf(t, p, ui.ExitUsage, strings.Fields(line)...), "lockstep "+line+" -c "+p.File+" --link dr-back")
-		}
-	}
-	check("dr", p.Src)
-	kafkatest.Eventually(t, time.Minute, func() (bool, string) { // until the cursors are stored
-		_, errs, _ := lockstep(t, "verify", "-c", p.File)
-		return strings.Contains(errs, "result: link dr: no difference"), errs
-	})
-	commandOf(t, p, ui.ExitOK, "failover", "run", "-y", "--link", "dr")
-	check("dr", p.Src)
-	commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "-y", "--quiet", "0.5")
-	check("dr-back", p.Dst)
-	commandOf(t, p, ui.ExitRefused, "failover", "run", "dr", "-y")
-	saysOnce(t, commandOf(t, p, ui.ExitRefused, "failover", "status"), "link dr-back was never failed over")
+		commandOf(t, p, ui.ExitOK, "failover", "run", "-y", "--link", "dr")
+		check("dr", p.Src)
+		commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "-y", "--quiet", "0.5")
+		check("dr-back", p.Dst)
+		commandOf(t, p, ui.ExitRefused, "failover", "run", "dr", "-y")
+		saysOnce(t, commandOf(t, p, ui.ExitRefused, "failover", "status"), "link dr-back was never failed over")
 
-	cutOff := &servicetest.Node{File: withAddresses(t, p, silent, p.Src)}
-	cutOff.File = withAddresses(t, cutOff, silentServer(t), p.Dst)
-	saysOnce(t, commandOf(t, cutOff, ui.ExitUsage, "failover", "plan"), "cannot tell which link is active", "--link dr-back")
+		cutOff := &servicetest.Node{File: withAddresses(t, p, silent, p.Src)}
+		cutOff.File = withAddresses(t, cutOff, silentServer(t), p.Dst)
+		saysOnce(t, commandOf(t, cutOff, ui.ExitUsage, "failover", "plan"), "cannot tell which link is active", "--link dr-back")
+	})
 }
 
 func TestFailback_SaysThatTheOldSourceMustBeBack(t *testing.T) {
 	t.Parallel()
-	pair, down := startPair(t), kafkatest.NewFake(t)
-	p := &servicetest.Node{File: withAddresses(t, pair, down.Brokers()[0], pair.Src)}
-	down.Close()
-	saysOnce(t, commandOf(t, p, ui.ExitOK, "failover", "plan"), "down for its applications too:", "lockstep failover run dr -c")
-	commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "-y", "--force")
-	for _, line := range []string{"failback plan", "failback run dr -y", "failback run dr -y --topics orders"} {
-		saysOnce(t, commandOf(t, p, ui.ExitFailed, strings.Fields(line)...), "cluster a must be back before a failback")
-	}
-	pair.Src.Close()
-	saysOnce(t, commandOf(t, pair, ui.ExitRefused, "failback", "plan", "dr", "--server", "http://"+pair.Listen), "cluster a must be back before a failback")
+	kafkatest.Simulate(t, func(t *testing.T) {
+		pair, down := startPair(t), kafkatest.NewFake(t)
+		p := &servicetest.Node{File: withAddresses(t, pair, down.Brokers()[0], pair.Src)}
+		down.Close()
+		saysOnce(t, commandOf(t, p, ui.ExitOK, "failover", "plan"), "down for its applications too:", "lockstep failover run dr -c")
+		commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "-y", "--force")
+		for _, line := range []string{"failback plan", "failback run dr -y", "failback run dr -y --topics orders"} {
+			saysOnce(t, commandOf(t, p, ui.ExitFailed, strings.Fields(line)...), "cluster a must be back before a failback")
+		}
+		pair.Src.Close()
+		saysOnce(t, commandOf(t, pair, ui.ExitRefused, "failback", "plan", "dr", "--server", "http://"+pair.Listen), "cluster a must be back before a failback")
+	})
 }
 
 func TestFailover_PlanHasTheLagOfTheService(t *testing.T) {
 	t.Parallel()
-	p := startPair(t)
-	saysOnce(t, commandOf(t, p, ui.ExitOK, "topics", "pause", "dr:orders", "-y"), "result: 1 step done", "next: lockstep status")
-	records, _ := numbered("old", 1)
-	began := time.Now()
-	records[0].Timestamp = began.Add(-34 * time.Hour)
-	kafkatest.Produce(t, p.Src, "orders", 0, records)
-	var lag float64
-	kafkatest.Eventually(t, time.Minute, func() (bool, string) {
-		out, errs, _ := lockstep(t, "failover", "plan", "dr", "-o", "json", "-c", p.File)
-		var got api.FailoverPlan
-		if json.Unmarshal([]byte(out), &got) == nil && got.Plan.RPO[0].Seconds != nil {
-			lag = *got.Plan.RPO[0].Seconds
-		}
-		return lag > 2 && lag < time.Since(began).Seconds()+10, fmt.Sprint(lag, errs)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := startPair(t)
+		saysOnce(t, commandOf(t, p, ui.ExitOK, "topics", "pause", "dr:orders", "-y"), "result: 1 step done", "next: lockstep status")
+		records, _ := numbered("old", 1)
+		began := time.Now()
+		records[0].Timestamp = began.Add(-34 * time.Hour)
+		kafkatest.Produce(t, p.Src, "orders", 0, records)
+		var lag float64
+		kafkatest.Eventually(t, time.Minute, func() (bool, string) {
+			out, errs, _ := lockstep(t, "failover", "plan", "dr", "-o", "json", "-c", p.File)
+			var got api.FailoverPlan
+			if json.Unmarshal([]byte(out), &got) == nil && got.Plan.RPO[0].Seconds != nil {
+				lag = *got.Plan.RPO[0].Seconds
+			}
+			return lag > 2 && lag < time.Since(began).Seconds()+10, fmt.Sprint(lag, errs)
+		})
 	})
 }
 
 func TestValidate_HealthyPairFitsOneScreen(t *testing.T) {
 	t.Parallel()
-	p := startPair(t)
-	kafkatest.Eventually(t, time.Minute, func() (bool, string) { // a busy machine can add a warning about distance
-		out, _, _ := lockstep(t, "validate", "--width", "80", "-c", p.File)
-		return strings.Count(out, "\n") < 24 && strings.Contains(out, "\nresult: all ") && lastCommand(out)[0] == "status", out
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := startPair(t)
+		kafkatest.Eventually(t, time.Minute, func() (bool, string) { // a busy machine can add a warning about distance
+			out, _, _ := lockstep(t, "validate", "--width", "80", "-c", p.File)
+			return strings.Count(out, "\n") < 24 && strings.Contains(out, "\nresult: all ") && lastCommand(out)[0] == "status", out
+		})
+		saysOnce(t, commandOf(t, p, ui.ExitOK, "validate", "--verbose"), "idle until a failback of link dr")
 	})
-	saysOnce(t, commandOf(t, p, ui.ExitOK, "validate", "--verbose"), "idle until a failback of link dr")
 }

@@ -73,13 +73,9 @@ func (g sharedGroup) run(want int, line string, says ...string) string {
 func (g sharedGroup) join(c kafkatest.Target, topic string, more ...kgo.Opt) *kgo.Client {
 	g.Helper()
 	var assigned atomic.Bool
-	opts := []kgo.Opt{kgo.SeedBrokers(c.Brokers()...), kgo.ConsumerGroup("app"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(), kgo.FetchMaxWait(50 * time.Millisecond),
+	opts := []kgo.Opt{kgo.ConsumerGroup("app"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(), kgo.FetchMaxWait(50 * time.Millisecond),
 		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { assigned.Store(true) })}
-	cl, err := kgo.NewClient(append(opts, more...)...)
-	if err != nil {
-		g.Fatal(err)
-	}
-	g.Cleanup(cl.Close)
+	cl := kafkatest.NewClient(g.T, c, append(opts, more...)...)
 	kafkatest.Eventually(g.T, time.Minute, func() (bool, string) { return assigned.Load(), "the member has no assignment" })
 	return cl
 }
@@ -130,24 +126,26 @@ func TestGroupOffsets_ResumeCommitsThoseOfEveryWave(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g := newSharedGroup(t)
-			member := g.join(g.dst, "one")
-			commitOne(t, g.src, "app", "three", 30)
-			g.run(ui.ExitOK, "run --once")
-			commitOne(t, g.src, "app", "two", 90)
-			commitOne(t, g.src, "app", "three", 40)
-			g.run(ui.ExitRefused, plannedRun, "app in three/0", "stop the group's members on the target")
-			g.run(ui.ExitPartial, plannedRun+" --topics three --force", "app in three/0", "before the groups named above start")
-			g.run(ui.ExitPartial, plannedRun+" --topics two", "app in two/0")
-			g.run(ui.ExitOK, plannedRun+" --topics one")
-			g.run(ui.ExitOK, "failover resume dr --dry-run", "app in two/0")
-			g.run(ui.ExitPartial, "failover resume dr --yes")
-			member.Close()
-			meanwhile(g)
-			g.run(ui.ExitOK, "failover resume dr --yes")
-			awaitAt(t, g.dst, "app", "two", 90)
-			awaitAt(t, g.dst, "app", "three", 40)
-			g.run(ui.ExitRefused, "failover resume dr --yes", "no unfinished run")
+			kafkatest.Simulate(t, func(t *testing.T) {
+				g := newSharedGroup(t)
+				member := g.join(g.dst, "one")
+				commitOne(t, g.src, "app", "three", 30)
+				g.run(ui.ExitOK, "run --once")
+				commitOne(t, g.src, "app", "two", 90)
+				commitOne(t, g.src, "app", "three", 40)
+				g.run(ui.ExitRefused, plannedRun, "app in three/0", "stop the group's members on the target")
+				g.run(ui.ExitPartial, plannedRun+" --topics three --force", "app in three/0", "before the groups named above start")
+				g.run(ui.ExitPartial, plannedRun+" --topics two", "app in two/0")
+				g.run(ui.ExitOK, plannedRun+" --topics one")
+				g.run(ui.ExitOK, "failover resume dr --dry-run", "app in two/0")
+				g.run(ui.ExitPartial, "failover resume dr --yes")
+				member.Close()
+				meanwhile(g)
+				g.run(ui.ExitOK, "failover resume dr --yes")
+				awaitAt(t, g.dst, "app", "two", 90)
+				awaitAt(t, g.dst, "app", "three", 40)
+				g.run(ui.ExitRefused, "failover resume dr --yes", "no unfinished run")
+			})
 		})
 	}
 }
@@ -155,18 +153,20 @@ func TestGroupOffsets_ResumeCommitsThoseOfEveryWave(t *testing.T) {
 func TestGroupOffsets_UnplannedResumeKeepsOwnCommits(t *testing.T) {
 	kafkatest.NoRace(t)
 	t.Parallel()
-	g := newSharedGroup(t)
-	member := g.join(g.dst, "one")
-	commitOne(t, g.src, "app", "two", 90)
-	commitOne(t, g.src, "app", "three", 40)
-	g.run(ui.ExitOK, "run --once")
-	g.run(ui.ExitPartial, "failover run dr --yes --force")
-	g.run(ui.ExitOK, "failback plan dr", "lockstep failover resume dr")
-	member.Close()
-	g.readTo(g.dst, "two", 95)
-	g.run(ui.ExitOK, "failover resume dr --yes")
-	awaitAt(t, g.dst, "app", "two", 95)
-	awaitAt(t, g.dst, "app", "three", 40)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		g := newSharedGroup(t)
+		member := g.join(g.dst, "one")
+		commitOne(t, g.src, "app", "two", 90)
+		commitOne(t, g.src, "app", "three", 40)
+		g.run(ui.ExitOK, "run --once")
+		g.run(ui.ExitPartial, "failover run dr --yes --force")
+		g.run(ui.ExitOK, "failback plan dr", "lockstep failover resume dr")
+		member.Close()
+		g.readTo(g.dst, "two", 95)
+		g.run(ui.ExitOK, "failover resume dr --yes")
+		awaitAt(t, g.dst, "app", "two", 95)
+		awaitAt(t, g.dst, "app", "three", 40)
+	})
 }
 
 func TestGroupOffsets_RejectedCommit(t *testing.T) {
@@ -175,53 +175,59 @@ func TestGroupOffsets_RejectedCommit(t *testing.T) {
 	for _, err := range []*kerr.Error{kerr.UnknownMemberID, kerr.InconsistentGroupProtocol, kerr.GroupAuthorizationFailed} {
 		t.Run(err.Message, func(t *testing.T) {
 			t.Parallel()
-			g := newSharedGroup(t)
-			commitOne(t, g.dst, "app", "one", 5) // the group's worst state is that of another partition
-			commitOne(t, g.src, "app", "two", 90)
-			stop := rejectCommits(g.dst, err)
-			g.run(ui.ExitPartial, plannedRun)
-			stop()
-			g.run(ui.ExitOK, "failover resume dr --yes")
-			awaitAt(t, g.dst, "app", "two", 90)
+			kafkatest.Simulate(t, func(t *testing.T) {
+				g := newSharedGroup(t)
+				commitOne(t, g.dst, "app", "one", 5) // the group's worst state is that of another partition
+				commitOne(t, g.src, "app", "two", 90)
+				stop := rejectCommits(g.dst, err)
+				g.run(ui.ExitPartial, plannedRun)
+				stop()
+				g.run(ui.ExitOK, "failover resume dr --yes")
+				awaitAt(t, g.dst, "app", "two", 90)
+			})
 		})
 	}
 }
 
 func TestGroupOffsets_ReadAhead(t *testing.T) {
 	t.Parallel()
-	g := newSharedGroup(t)
-	g.readTo(g.dst, "one", 60)
-	commitOne(t, g.dst, "app", "two", 30) // a reset
-	text := g.run(ui.ExitRefused, plannedRun, "app skips 20 records", "--topic two:0 --to-offset 10") + g.run(ui.ExitOK, "groups show app --link dr")
-	if strings.Contains(text, "groups accept") {
-		t.Error("a remedy would rewind the group in the topic that it has read")
-	}
-	commitOne(t, g.dst, "app", "two", 10)
-	g.run(ui.ExitOK, "groups show app --link dr", "none: the group has read ahead")
-	g.run(ui.ExitOK, plannedRun, "read ahead")
-	awaitAt(t, g.dst, "app", "one", 60)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		g := newSharedGroup(t)
+		g.readTo(g.dst, "one", 60)
+		commitOne(t, g.dst, "app", "two", 30) // a reset
+		text := g.run(ui.ExitRefused, plannedRun, "app skips 20 records", "--topic two:0 --to-offset 10") + g.run(ui.ExitOK, "groups show app --link dr")
+		if strings.Contains(text, "groups accept") {
+			t.Error("a remedy would rewind the group in the topic that it has read")
+		}
+		commitOne(t, g.dst, "app", "two", 10)
+		g.run(ui.ExitOK, "groups show app --link dr", "none: the group has read ahead")
+		g.run(ui.ExitOK, plannedRun, "read ahead")
+		awaitAt(t, g.dst, "app", "one", 60)
+	})
 }
 
 func TestGroupOffsets_FailbackWithMembersOnTheOldSource(t *testing.T) {
 	kafkatest.NoRace(t)
 	t.Parallel()
-	g := newSharedGroup(t)
-	g.run(ui.ExitOK, plannedRun)
-	member := g.join(g.src, "one")
-	// The group moves on after the step that would wait for the member.
-	fault := g.src.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.InitProducerID}, Err: kerr.TransactionalIDAuthorizationFailed, Count: -1})
-	g.run(ui.ExitFailed, "failback run dr --yes --quiet 10ms", "step turn")
-	fault.Remove()
-	commitOne(t, g.dst, "app", "one", 50)
-	commitOne(t, g.dst, "app", "two", 50)
-	g.run(ui.ExitPartial, "failback resume dr --yes", "a is now the standby")
-	g.run(ui.ExitPartial, "failback resume dr --yes")
-	member.Close()
-	g.readTo(g.src, "one", 70)
-	g.run(ui.ExitOK, "failback resume dr --yes")
-	g.run(ui.ExitOK, "failover run back --yes --planned --quiet 10ms")
-	awaitAt(t, g.src, "app", "one", 70)
-	awaitAt(t, g.src, "app", "two", 50)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		g := newSharedGroup(t)
+		g.run(ui.ExitOK, plannedRun)
+		member := g.join(g.src, "one")
+		// The group moves on after the step that would wait for the member.
+		fault := g.src.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.InitProducerID}, Err: kerr.TransactionalIDAuthorizationFailed, Count: -1})
+		g.run(ui.ExitFailed, "failback run dr --yes --quiet 10ms", "step turn")
+		fault.Remove()
+		commitOne(t, g.dst, "app", "one", 50)
+		commitOne(t, g.dst, "app", "two", 50)
+		g.run(ui.ExitPartial, "failback resume dr --yes", "a is now the standby")
+		g.run(ui.ExitPartial, "failback resume dr --yes")
+		member.Close()
+		g.readTo(g.src, "one", 70)
+		g.run(ui.ExitOK, "failback resume dr --yes")
+		g.run(ui.ExitOK, "failover run back --yes --planned --quiet 10ms")
+		awaitAt(t, g.src, "app", "one", 70)
+		awaitAt(t, g.src, "app", "two", 50)
+	})
 }
 
 func TestGroupOffsets_ResumedRestoreKeepsOwnCommits(t *testing.T) {

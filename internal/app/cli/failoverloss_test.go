@@ -47,14 +47,16 @@ func TestFailover_CountsWhatWasWrittenSinceThePlan(t *testing.T) {
 // No node runs after the restore, so the last stored report of the lane is that it has stopped.
 func TestFailover_PlanAfterARestore(t *testing.T) {
 	t.Parallel()
-	g := newSharedGroup(t)
-	if _, err := kadm.NewClient(g.src.Admin()).DeleteTopics(t.Context(), "one", "two"); err != nil {
-		t.Fatal(err)
-	}
-	kafkatest.Topic(t, g.src, kafkatest.TopicOptions{Name: "one", Partitions: 1})
-	g.run(ui.ExitPartial, "run --once", "recreated")
-	g.run(ui.ExitOK, "failback run dr --yes --topics one,two")
-	if plan := g.run(ui.ExitOK, "failover plan dr", "safe: yes", "3 topics complete"); strings.Contains(plan, "deleted") {
-		t.Error("the plan calls a restored topic deleted")
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		g := newSharedGroup(t)
+		if _, err := kadm.NewClient(g.src.Admin()).DeleteTopics(t.Context(), "one", "two"); err != nil {
+			t.Fatal(err)
+		}
+		kafkatest.Topic(t, g.src, kafkatest.TopicOptions{Name: "one", Partitions: 1})
+		g.run(ui.ExitPartial, "run --once", "recreated")
+		g.run(ui.ExitOK, "failback run dr --yes --topics one,two")
+		if plan := g.run(ui.ExitOK, "failover plan dr", "safe: yes", "3 topics complete"); strings.Contains(plan, "deleted") {
+			t.Error("the plan calls a restored topic deleted")
+		}
+	})
 }

@@ -29,24 +29,26 @@ func TestAdopt_NamesRecordsInOtherPartitions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			src, dst := kafkatest.FakePair(t, kfake.SeedTopics(2, "orders"))
-			began := time.Now().Add(-time.Hour)
-			for cluster, partitions := range map[*kafkatest.Fake][2]string{src: c.source, dst: c.target} {
-				for n, letters := range partitions {
-					var records []*kgo.Record
-					for _, letter := range letters {
-						records = append(records, &kgo.Record{Value: fmt.Append(nil, letter), Timestamp: began.Add(time.Duration(letter) * time.Second)})
+			kafkatest.Simulate(t, func(t *testing.T) {
+				src, dst := kafkatest.FakePair(t, kfake.SeedTopics(2, "orders"))
+				began := time.Now().Add(-time.Hour)
+				for cluster, partitions := range map[*kafkatest.Fake][2]string{src: c.source, dst: c.target} {
+					for n, letters := range partitions {
+						var records []*kgo.Record
+						for _, letter := range letters {
+							records = append(records, &kgo.Record{Value: fmt.Append(nil, letter), Timestamp: began.Add(time.Duration(letter) * time.Second)})
+						}
+						kafkatest.Produce(t, cluster, "orders", int32(n), records)
 					}
-					kafkatest.Produce(t, cluster, "orders", int32(n), records)
 				}
-			}
-			p := servicetest.StartBetween(t, src, dst, servicetest.LinkLine("dr", "orders"))
-			awaitOutput(t, p, "lanes list", `(?s)not_empty.*not_empty`)
-			out, errs, _ := lockstep(t, "topics", "adopt", "dr:orders", "--match", "--dry-run", "-c", p.File)
-			out = strings.Join(strings.Fields(out+errs), " ")
-			if !strings.Contains(out, "orders/0") || !strings.Contains(out, c.want) || strings.Contains(out, cause) != (c.want != "") {
-				t.Errorf("want %q in: %s", c.want, out)
-			}
+				p := servicetest.StartBetween(t, src, dst, servicetest.LinkLine("dr", "orders"))
+				awaitOutput(t, p, "lanes list", `(?s)not_empty.*not_empty`)
+				out, errs, _ := lockstep(t, "topics", "adopt", "dr:orders", "--match", "--dry-run", "-c", p.File)
+				out = strings.Join(strings.Fields(out+errs), " ")
+				if !strings.Contains(out, "orders/0") || !strings.Contains(out, c.want) || strings.Contains(out, cause) != (c.want != "") {
+					t.Errorf("want %q in: %s", c.want, out)
+				}
+			})
 		})
 	}
 }

@@ -24,6 +24,7 @@ import (
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/linktest"
+	"lockstep/internal/test/simnet"
 )
 
 // offsetsWorld is a link "dr" from one cluster to another, with a topic "orders" of three partitions on both.
@@ -120,6 +121,7 @@ func (w *offsetsWorld) lockstep(code int, args ...string) (stdout, stderr string
 	}
 	var out, errs bytes.Buffer
 	a := &command.Env{Terminal: ui.Terminal{Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs}}
+	simnet.Tick()
 	if got := Run(a, append([]string{"offsets", "-c", w.file}, args...)); got != code {
 		w.t.Fatalf("lockstep offsets %q: exit code %d, want %d\n%s%s", args, got, code, out.String(), errs.String())
 	}
@@ -353,12 +355,14 @@ func TestOffsetsReset_HostZoneMakesNoDifference(t *testing.T) {
 // The source is gone: what the target says is shown, and the exit code tells that it is not all.
 func TestOffsetsList_WithoutTheSource(t *testing.T) {
 	t.Parallel()
-	w := fakeOffsetsWorld(t)
-	w.commit(w.dst, "billing", "orders", 6)
-	w.src.(*kafkatest.Fake).Close()
-	out, errs := w.lockstep(5, "list", "--link", "dr", "--group", "billing", "-o", "csv")
-	mustContain(t, out, "billing,orders,0,source,-,-,-,-,-,\n", "billing,orders,0,target,0,10,10,6,4,m6\n")
-	mustContain(t, errs, "source: ")
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := fakeOffsetsWorld(t)
+		w.commit(w.dst, "billing", "orders", 6)
+		w.src.(*kafkatest.Fake).Close()
+		out, errs := w.lockstep(5, "list", "--link", "dr", "--group", "billing", "-o", "csv")
+		mustContain(t, out, "billing,orders,0,source,-,-,-,-,-,\n", "billing,orders,0,target,0,10,10,6,4,m6\n")
+		mustContain(t, errs, "source: ")
+	})
 }
 
 func TestOffsetsUndo_ReadsOnlyWhatIsThere(t *testing.T) {

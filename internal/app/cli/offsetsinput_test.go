@@ -19,6 +19,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/test/kafkatest"
 )
 
 func TestOffsets_EveryCommandReadsAPastedFile(t *testing.T) {
@@ -35,20 +36,22 @@ func TestOffsets_EveryCommandReadsAPastedFile(t *testing.T) {
 
 func TestOffsets_LinkIsAnArgumentAFlagOrTheOnlyOne(t *testing.T) {
 	t.Parallel()
-	w := fakeOffsetsWorld(t)
-	file := w.write("offsets.csv", "g,orders,0,7\n")
-	for _, link := range [][]string{{"dr"}, {"--link", "dr"}, nil} {
-		with := func(command string, args ...string) []string { return slices.Concat([]string{command}, link, args) }
-		w.commit(w.dst, "g", "orders", 1)
-		done, _ := w.lockstep(0, with("import", file, "--yes")...)
-		if out, _ := w.lockstep(0, with("export", "--group", "g")...); out != "orders,0,7\n" {
-			t.Errorf("%q: exported %q", link, out)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := fakeOffsetsWorld(t)
+		file := w.write("offsets.csv", "g,orders,0,7\n")
+		for _, link := range [][]string{{"dr"}, {"--link", "dr"}, nil} {
+			with := func(command string, args ...string) []string { return slices.Concat([]string{command}, link, args) }
+			w.commit(w.dst, "g", "orders", 1)
+			done, _ := w.lockstep(0, with("import", file, "--yes")...)
+			if out, _ := w.lockstep(0, with("export", "--group", "g")...); out != "orders,0,7\n" {
+				t.Errorf("%q: exported %q", link, out)
+			}
+			w.lockstep(0, with("list", "--group", "g")...)
+			w.lockstep(0, with("undo", "--list")...)
+			w.lockstep(0, with("undo", undoID(t, done), "--yes")...)
+			w.wantPositions(w.dst, "g", "orders/0=1:m1")
 		}
-		w.lockstep(0, with("list", "--group", "g")...)
-		w.lockstep(0, with("undo", "--list")...)
-		w.lockstep(0, with("undo", undoID(t, done), "--yes")...)
-		w.wantPositions(w.dst, "g", "orders/0=1:m1")
-	}
+	})
 }
 
 func TestOffsetsReset_UndoCommandQuotesThePath(t *testing.T) {
@@ -97,21 +100,23 @@ func TestOffsetsExport_DefaultIsCSVAndEveryNameRoundTrips(t *testing.T) {
 
 func TestOffsetsReset_FailsWhenAClientWithoutMembershipOverwritesIt(t *testing.T) {
 	t.Parallel()
-	w := fakeOffsetsWorld(t)
-	w.commit(w.dst, "job", "orders", 5)
-	ctx, cancel := context.WithCancel(t.Context())
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	defer cancel()
-	wg.Go(func() { // an idle consumer with assign() commits the same offset again and again
-		var same kadm.Offsets
-		same.Add(kadm.Offset{Topic: "orders", At: 5, LeaderEpoch: -1})
-		for pause.For(ctx, time.Second) {
-			_ = kadm.NewClient(w.dst.Admin()).CommitAllOffsets(ctx, "job", same)
-		}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := fakeOffsetsWorld(t)
+		w.commit(w.dst, "job", "orders", 5)
+		ctx, cancel := context.WithCancel(t.Context())
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		defer cancel()
+		wg.Go(func() { // an idle consumer with assign() commits the same offset again and again
+			var same kadm.Offsets
+			same.Add(kadm.Offset{Topic: "orders", At: 5, LeaderEpoch: -1})
+			for pause.For(ctx, time.Second) {
+				_ = kadm.NewClient(w.dst.Admin()).CommitAllOffsets(ctx, "job", same)
+			}
+		})
+		out, errs := w.lockstep(ui.ExitFailed, "reset", "--link", "dr", "--group", "job", "--all-topics", "--to-earliest", "--yes", "--watch", "1m")
+		mustContain(t, out+errs, "a client commits for this group without being a member")
 	})
-	out, errs := w.lockstep(ui.ExitFailed, "reset", "--link", "dr", "--group", "job", "--all-topics", "--to-earliest", "--yes", "--watch", "1m")
-	mustContain(t, out+errs, "a client commits for this group without being a member")
 }
 
 func TestTranslate_RejectsAnExportOfTheOtherCluster(t *testing.T) {

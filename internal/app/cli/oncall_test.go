@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
@@ -74,12 +75,17 @@ func (i *incident) awaitHealthy(active string) {
 	})
 }
 
-// command runs lockstep in the directory of lockstep.yaml, as the README does.
+// command runs lockstep as in the directory of lockstep.yaml, as the README does.
 func (i *incident) command(args ...string) (string, error) {
-	cmd := exec.CommandContext(i.t.Context(), os.Args[0], append(args, "--width", "80")...)
-	cmd.Dir = filepath.Dir(i.File)
-	out, err := cmd.CombinedOutput()
-	return string(out), err
+	var out bytes.Buffer
+	both := ui.Synchronized(&out)
+	env := command.NewEnv(both, both)
+	env.ConfigDir = filepath.Dir(i.File)
+	simnet.Tick()
+	if code := Run(env, append(args, "--width", "80")); code != ui.ExitOK {
+		return out.String(), fmt.Errorf("exit status %d", code)
+	}
+	return out.String(), nil
 }
 
 func (i *incident) output(args ...string) string {
@@ -177,38 +183,44 @@ func (i *incident) failsBack(outputs ...string) {
 
 func TestOnCall_HealthyThenFailedOver(t *testing.T) {
 	t.Parallel()
-	i := fakeIncident(t)
-	_, plan := i.shows("healthy")
-	i.run("lockstep failover run", plan)
-	if out := commandOf(t, i.Node, ui.ExitOK, "failover", "plan", "dr"); !strings.Contains(out, "lockstep failback run dr -c "+i.File+"\n") {
-		t.Errorf("the command is for another configuration:\n%s", out)
-	}
-	i.failsBack(i.shows("failed-over"))
-	i.awaitHealthy("dr-back")
+	kafkatest.Simulate(t, func(t *testing.T) {
+		i := fakeIncident(t)
+		_, plan := i.shows("healthy")
+		i.run("lockstep failover run", plan)
+		if out := commandOf(t, i.Node, ui.ExitOK, "failover", "plan", "dr"); !strings.Contains(out, "lockstep failback run dr -c "+i.File+"\n") {
+			t.Errorf("the command is for another configuration:\n%s", out)
+		}
+		i.failsBack(i.shows("failed-over"))
+		i.awaitHealthy("dr-back")
+	})
 }
 
 func TestOnCall_SplitBrain(t *testing.T) {
 	t.Parallel()
-	i := fakeIncident(t)
-	commandOf(t, i.Node, ui.ExitOK, "failover", "run", "dr", "--yes")
-	i.writeOrders(i.src, "late")
-	status, plan := i.shows("split-brain")
-	if out := commandOf(t, i.Node, ui.ExitOK, i.printed("lockstep failback plan", status, plan)...); !regexp.MustCompile(`orders +3 `).MatchString(out) {
-		t.Errorf("the late records are not counted:\n%s", out)
-	}
-	i.failsBack(status, plan)
-	i.awaitHealthy("dr-back")
+	kafkatest.Simulate(t, func(t *testing.T) {
+		i := fakeIncident(t)
+		commandOf(t, i.Node, ui.ExitOK, "failover", "run", "dr", "--yes")
+		i.writeOrders(i.src, "late")
+		status, plan := i.shows("split-brain")
+		if out := commandOf(t, i.Node, ui.ExitOK, i.printed("lockstep failback plan", status, plan)...); !regexp.MustCompile(`orders +3 `).MatchString(out) {
+			t.Errorf("the late records are not counted:\n%s", out)
+		}
+		i.failsBack(status, plan)
+		i.awaitHealthy("dr-back")
+	})
 }
 
 func TestOnCall_PausedTopic(t *testing.T) {
 	t.Parallel()
-	i := fakeIncident(t)
-	commandOf(t, i.Node, ui.ExitOK, "topics", "pause", "dr:orders", "--yes", "--reason", "a test")
-	i.writeOrders(i.src, "paused")
-	status, plan := i.shows("paused-topic")
-	i.run("lockstep topics resume", status, plan)
-	holds(t, i.dst, "orders", i.orders...)
-	i.awaitHealthy("dr")
+	kafkatest.Simulate(t, func(t *testing.T) {
+		i := fakeIncident(t)
+		commandOf(t, i.Node, ui.ExitOK, "topics", "pause", "dr:orders", "--yes", "--reason", "a test")
+		i.writeOrders(i.src, "paused")
+		status, plan := i.shows("paused-topic")
+		i.run("lockstep topics resume", status, plan)
+		holds(t, i.dst, "orders", i.orders...)
+		i.awaitHealthy("dr")
+	})
 }
 
 func TestOnCall_StoppedLane(t *testing.T) {
@@ -216,66 +228,70 @@ func TestOnCall_StoppedLane(t *testing.T) {
 	for _, remedy := range []string{"sync", "skip"} {
 		t.Run(remedy, func(t *testing.T) {
 			t.Parallel()
-			i := fakeIncident(t)
-			if _, err := kadm.NewClient(i.dst.Admin()).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "max.message.bytes", Value: new("1000")}}, "orders"); err != nil {
-				t.Fatal(err)
-			}
-			large := make([]byte, 5000)
-			_, _ = rand.NewChaCha8([32]byte{}).Read(large)
-			kafkatest.Produce(t, i.src, "orders", 0, []*kgo.Record{{Value: large}})
-			if remedy == "sync" {
-				i.orders = append(i.orders, string(large))
-			}
-			i.writeOrders(i.src, "behind")
-			kafkatest.Eventually(t, time.Minute, func() (bool, string) { // topic configs are compared every 30 seconds
-				l, err := i.Client.Link(t.Context(), "dr")
-				return len(l.SafeToFailOver.Warnings) > 0, fmt.Sprint(l.SafeToFailOver, err)
+			kafkatest.Simulate(t, func(t *testing.T) {
+				i := fakeIncident(t)
+				if _, err := kadm.NewClient(i.dst.Admin()).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "max.message.bytes", Value: new("1000")}}, "orders"); err != nil {
+					t.Fatal(err)
+				}
+				large := make([]byte, 5000)
+				_, _ = rand.NewChaCha8([32]byte{}).Read(large)
+				kafkatest.Produce(t, i.src, "orders", 0, []*kgo.Record{{Value: large}})
+				if remedy == "sync" {
+					i.orders = append(i.orders, string(large))
+				}
+				i.writeOrders(i.src, "behind")
+				kafkatest.Eventually(t, time.Minute, func() (bool, string) { // topic configs are compared every 30 seconds
+					l, err := i.Client.Link(t.Context(), "dr")
+					return len(l.SafeToFailOver.Warnings) > 0, fmt.Sprint(l.SafeToFailOver, err)
+				})
+				if status, plan := i.shows("stopped-lane"); remedy == "sync" {
+					i.run("lockstep topics sync", status, plan)
+					i.run("lockstep lanes retry", status, plan)
+					i.awaitHealthy("dr")
+				} else {
+					i.run("lockstep lanes skip", status, plan)
+				}
+				holds(t, i.dst, "orders", i.orders...)
 			})
-			if status, plan := i.shows("stopped-lane"); remedy == "sync" {
-				i.run("lockstep topics sync", status, plan)
-				i.run("lockstep lanes retry", status, plan)
-				i.awaitHealthy("dr")
-			} else {
-				i.run("lockstep lanes skip", status, plan)
-			}
-			holds(t, i.dst, "orders", i.orders...)
 		})
 	}
 }
 
 func TestOnCall_TargetDown(t *testing.T) {
 	t.Parallel()
-	i := fakeIncident(t)
-	var down atomic.Bool
-	i.Dst.Control(func(kmsg.Request) (kmsg.Response, error, bool) {
-		i.Dst.KeepControl()
-		return nil, errors.New("down"), down.Load()
-	})
-	down.Store(true)
-	defer down.Store(false)
-	i.writeOrders(i.src, "waiting")
-	status, plan := i.shows("target-down", "--timeout", "5s")
-	i.awaitMetric(`lockstep_link_cluster_up{link="dr",side="target"} 0`)
-	// The printed tool sends ApiVersions. TestOnCall_SourceDown runs the tool itself.
-	check := func() error {
-		ctx, cancel := context.WithTimeout(t.Context(), kafkatest.Deadline(5*time.Second))
-		defer cancel()
-		client, err := kgo.NewClient(kgo.SeedBrokers(i.printed("kafka-broker-api-versions.sh", status, plan)[1]))
-		if err != nil {
-			t.Fatal(err)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		i := fakeIncident(t)
+		var down atomic.Bool
+		i.Dst.Control(func(kmsg.Request) (kmsg.Response, error, bool) {
+			i.Dst.KeepControl()
+			return nil, errors.New("down"), down.Load()
+		})
+		down.Store(true)
+		defer down.Store(false)
+		i.writeOrders(i.src, "waiting")
+		status, plan := i.shows("target-down", "--timeout", "5s")
+		i.awaitMetric(`lockstep_link_cluster_up{link="dr",side="target"} 0`)
+		// The printed tool sends ApiVersions. TestOnCall_SourceDown runs the tool itself.
+		check := func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), kafkatest.Deadline(5*time.Second))
+			defer cancel()
+			client, err := kgo.NewClient(kgo.Dialer(simnet.Dial), kgo.SeedBrokers(i.printed("kafka-broker-api-versions.sh", status, plan)[1]))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer client.Close()
+			return client.Ping(ctx)
 		}
-		defer client.Close()
-		return client.Ping(ctx)
-	}
-	if check() == nil {
-		t.Error("the printed check passes while the target is down")
-	}
-	down.Store(false)
-	if err := check(); err != nil {
-		t.Error(err)
-	}
-	holds(t, i.dst, "orders", i.orders...)
-	i.awaitHealthy("dr")
+		if check() == nil {
+			t.Error("the printed check passes while the target is down")
+		}
+		down.Store(false)
+		if err := check(); err != nil {
+			t.Error(err)
+		}
+		holds(t, i.dst, "orders", i.orders...)
+		i.awaitHealthy("dr")
+	})
 }
 
 func TestOnCall_SourceDown(t *testing.T) {
@@ -309,14 +325,16 @@ func TestOnCall_SourceDown(t *testing.T) {
 // A service that starts during the outage has no lanes that could show it.
 func TestOnCall_StartedWithoutTheSource(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t, kfake.NumBrokers(1))
-	src.Control(func(kmsg.Request) (kmsg.Response, error, bool) {
-		src.KeepControl()
-		return nil, errors.New("down"), true
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t, kfake.NumBrokers(1))
+		src.Control(func(kmsg.Request) (kmsg.Response, error, bool) {
+			src.KeepControl()
+			return nil, errors.New("down"), true
+		})
+		i := &incident{t: t, Node: servicetest.StartBetween(t, src, dst, readmeLinks)}
+		i.golden("started-without-source.status.txt", "status")
+		i.awaitMetric(`lockstep_link_cluster_up{link="dr",side="source"} 0`)
 	})
-	i := &incident{t: t, Node: servicetest.StartBetween(t, src, dst, readmeLinks)}
-	i.golden("started-without-source.status.txt", "status")
-	i.awaitMetric(`lockstep_link_cluster_up{link="dr",side="source"} 0`)
 }
 
 func (i *incident) awaitMetric(sample string) {

@@ -23,6 +23,7 @@ import (
 	"lockstep/internal/app/ui"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 )
 
 // orderBackend answers orders with the steps it holds, and remembers them.
@@ -74,6 +75,7 @@ func typed(t *testing.T, text io.Reader, args ...string) (stdout, stderr string,
 	t.Helper()
 	var out, errs bytes.Buffer
 	a := &command.Env{Terminal: ui.Terminal{Stdin: text, Interactive: true, Stdout: &out, Stderr: &errs}}
+	simnet.Tick()
 	code = Run(a, args)
 	return out.String(), errs.String(), code
 }

@@ -52,24 +52,26 @@ func (c slowConn) Write(p []byte) (written int, err error) {
 
 func TestVerify_ShowsProgressFromADistantSource(t *testing.T) {
 	t.Parallel()
-	var slow atomic.Bool
-	src := kafkatest.NewFake(t, kfake.ClusterID("far"), kfake.SeedTopics(1, "orders"), kfake.ListenFn(func(network, addr string) (net.Listener, error) {
-		l, err := simnet.Listen(t.Context(), addr)
-		return slowListener{l, t, &slow}, err
-	}))
-	records := make([]*kgo.Record, 70)
-	for i := range records {
-		records[i] = &kgo.Record{Value: make([]byte, 100_000)}
-		rand.Read(records[i].Value)
-	}
-	kafkatest.Produce(t, src, "orders", 0, records)
-	file := configFor(t, src, kafkatest.NewFake(t))
-	if _, log, code := lockstep(t, "run", "--once", "-c", file); code != ui.ExitOK {
-		t.Fatal(log)
-	}
-	slow.Store(true)
-	_, errs, code := lockstep(t, "verify", "-c", file)
-	if code != ui.ExitOK || !regexp.MustCompile(`working for \d+s: comparing .* %`).MatchString(errs) || strings.Contains(errs, " for cluster primary\n") {
-		t.Errorf("exit code %d: %s", code, errs)
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		var slow atomic.Bool
+		src := kafkatest.NewFake(t, kfake.ClusterID("far"), kfake.SeedTopics(1, "orders"), kfake.ListenFn(func(network, addr string) (net.Listener, error) {
+			l, err := simnet.Listen(t.Context(), addr)
+			return slowListener{l, t, &slow}, err
+		}))
+		records := make([]*kgo.Record, 70)
+		for i := range records {
+			records[i] = &kgo.Record{Value: make([]byte, 100_000)}
+			rand.Read(records[i].Value)
+		}
+		kafkatest.Produce(t, src, "orders", 0, records)
+		file := configFor(t, src, kafkatest.NewFake(t))
+		if _, log, code := lockstep(t, "run", "--once", "-c", file); code != ui.ExitOK {
+			t.Fatal(log)
+		}
+		slow.Store(true)
+		_, errs, code := lockstep(t, "verify", "-c", file)
+		if code != ui.ExitOK || !regexp.MustCompile(`working for \d+s: comparing .* %`).MatchString(errs) || strings.Contains(errs, " for cluster primary\n") {
+			t.Errorf("exit code %d: %s", code, errs)
+		}
+	})
 }

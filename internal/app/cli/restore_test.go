@@ -38,37 +38,41 @@ func lostOrders(t *testing.T) (*servicetest.Node, []string) {
 
 func TestRestore_IntoARecreatedCompactedTopic(t *testing.T) {
 	t.Parallel()
-	p, want := lostOrders(t)
-	newer, _ := numbered("old", 1)
-	kafkatest.Produce(t, p.Src, "orders", 0, newer)
-	if out := commandOf(t, p, ui.ExitOK, "failback", "plan", "dr", "--topics", "orders"); !strings.Contains(out, "UNSAFE: topic orders is compacted") {
-		t.Errorf("with a new record:\n%s", out)
-	}
-	recreateOrders(t, p)
-	t.Log(commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "--topics", "orders", "--yes"))
-	holds(t, p.Src, "orders", want...)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p, want := lostOrders(t)
+		newer, _ := numbered("old", 1)
+		kafkatest.Produce(t, p.Src, "orders", 0, newer)
+		if out := commandOf(t, p, ui.ExitOK, "failback", "plan", "dr", "--topics", "orders"); !strings.Contains(out, "UNSAFE: topic orders is compacted") {
+			t.Errorf("with a new record:\n%s", out)
+		}
+		recreateOrders(t, p)
+		t.Log(commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "--topics", "orders", "--yes"))
+		holds(t, p.Src, "orders", want...)
+	})
 }
 
 // A tool reverts the configs that a restore has set, and retention deletes records before their offsets are mapped.
 func TestRestore_MirrorLosesRecordsMeanwhile(t *testing.T) {
 	t.Parallel()
-	p, want := lostOrders(t)
-	p.Src.ControlKey(kmsg.Produce.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-		p.Src.DropControl()
-		var before kadm.Offsets
-		before.AddOffset("orders", 0, 5, -1)
-		if _, err := kadm.NewClient(p.Dst.Admin()).DeleteRecords(t.Context(), before); err != nil {
-			t.Error(err)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p, want := lostOrders(t)
+		p.Src.ControlKey(kmsg.Produce.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			p.Src.DropControl()
+			var before kadm.Offsets
+			before.AddOffset("orders", 0, 5, -1)
+			if _, err := kadm.NewClient(p.Dst.Admin()).DeleteRecords(t.Context(), before); err != nil {
+				t.Error(err)
+			}
+			return nil, nil, false
+		})
+		for _, args := range [][]string{{"run", "--topics", "orders"}, {"resume"}} {
+			out, errs, code := lockstep(t, append(append([]string{"failback"}, args...), "dr", "--yes", "-c", p.File)...)
+			if code == ui.ExitOK || !strings.Contains(strings.Join(strings.Fields(out+errs), " "), "delete topic orders on cluster a") {
+				t.Fatalf("%v: exit code %d:\n%s%s", args, code, out, errs)
+			}
 		}
-		return nil, nil, false
+		recreateOrders(t, p)
+		commandOf(t, p, ui.ExitOK, "failback", "resume", "dr", "--yes")
+		holds(t, p.Src, "orders", want[5:]...)
 	})
-	for _, args := range [][]string{{"run", "--topics", "orders"}, {"resume"}} {
-		out, errs, code := lockstep(t, append(append([]string{"failback"}, args...), "dr", "--yes", "-c", p.File)...)
-		if code == ui.ExitOK || !strings.Contains(strings.Join(strings.Fields(out+errs), " "), "delete topic orders on cluster a") {
-			t.Fatalf("%v: exit code %d:\n%s%s", args, code, out, errs)
-		}
-	}
-	recreateOrders(t, p)
-	commandOf(t, p, ui.ExitOK, "failback", "resume", "dr", "--yes")
-	holds(t, p.Src, "orders", want[5:]...)
 }

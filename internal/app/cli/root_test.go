@@ -18,6 +18,7 @@ import (
 	"lockstep/internal/app/ui"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 )
 
 // TestMain lets this test binary be the lockstep program too: the demonstration runs its own executable as a service and for
@@ -34,6 +35,7 @@ func TestMain(m *testing.M) {
 func lockstep(t *testing.T, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
 	var out, errs bytes.Buffer
+	simnet.Tick()
 	code = Run(command.NewEnv(&out, &errs), args)
 	return out.String(), errs.String(), code
 }

@@ -146,31 +146,33 @@ func TestStagingLink_CommandsThatFail(t *testing.T) {
 // Changing the purpose back does not make masked mirrors a standby.
 func TestFailoverPlan_MaskedMirrorsAreNotSafe(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	topic, dir := kafkatest.Topic(t, src), t.TempDir()
-	kafkatest.Produce(t, src, topic, 0, []*kgo.Record{{Value: []byte(`{"email":"a"}`)}})
-	run := func(keys string, args ...string) string {
-		t.Helper()
-		file := filepath.Join(dir, "lockstep.yaml")
-		text := fmt.Sprintf("node: {data_dir: %q}\napi: {listen: '127.0.0.1:0'}\nclusters: {a: {brokers: [%q]}, b: {brokers: [%q]}}\n"+
-			"links: [{name: l, source: a, target: b, topics: {include: ['.*']}%s}]", dir, src.Brokers()[0], dst.Brokers()[0], keys)
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		topic, dir := kafkatest.Topic(t, src), t.TempDir()
+		kafkatest.Produce(t, src, topic, 0, []*kgo.Record{{Value: []byte(`{"email":"a"}`)}})
+		run := func(keys string, args ...string) string {
+			t.Helper()
+			file := filepath.Join(dir, "lockstep.yaml")
+			text := fmt.Sprintf("node: {data_dir: %q}\napi: {listen: '127.0.0.1:0'}\nclusters: {a: {brokers: [%q]}, b: {brokers: [%q]}}\n"+
+				"links: [{name: l, source: a, target: b, topics: {include: ['.*']}%s}]", dir, src.Brokers()[0], dst.Brokers()[0], keys)
+			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			out, errs, code := lockstep(t, append(args, "-c", file)...)
+			if args[0] == "run" && code != ui.ExitOK {
+				t.Fatalf("exit code %d: %s", code, errs)
+			}
+			return out + errs
 		}
-		out, errs, code := lockstep(t, append(args, "-c", file)...)
-		if args[0] == "run" && code != ui.ExitOK {
-			t.Fatalf("exit code %d: %s", code, errs)
+		run(", purpose: staging, rules: [{topics: ['.*'], mask: [{field: value.email, with: remove}]}]", "run", "--once")
+		for _, when := range []string{"before", "after"} {
+			if plan := run("", "failover", "plan"); !strings.Contains(plan, "safe: no") || !strings.Contains(plan, "filtered, masked") {
+				t.Errorf("%s the link ran as a standby:\n%s", when, plan)
+			}
+			kafkatest.Produce(t, src, topic, 0, []*kgo.Record{{Value: []byte(`{"email":"b"}`)}})
+			run("", "run", "--once")
 		}
-		return out + errs
-	}
-	run(", purpose: staging, rules: [{topics: ['.*'], mask: [{field: value.email, with: remove}]}]", "run", "--once")
-	for _, when := range []string{"before", "after"} {
-		if plan := run("", "failover", "plan"); !strings.Contains(plan, "safe: no") || !strings.Contains(plan, "filtered, masked") {
-			t.Errorf("%s the link ran as a standby:\n%s", when, plan)
-		}
-		kafkatest.Produce(t, src, topic, 0, []*kgo.Record{{Value: []byte(`{"email":"b"}`)}})
-		run("", "run", "--once")
-	}
+	})
 }
 
 func TestDemoStaging_HoldsEveryCheck(t *testing.T) {

@@ -67,10 +67,12 @@ func TestRulesTest_WarnsOfWhatStillArrives(t *testing.T) {
 		"unchecked":      {keyed("k", with(""), "apicurio.value.globalId", "1"), byEmail, "the schema of 1 record cannot be looked up"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := newProduction(t)
-			p.topic("t", "compact", c.record)
-			out, _ := p.run(ui.ExitOK, c.rules, "rules test --show 0")
-			p.says(out, c.want, "!secret")
+			kafkatest.Simulate(t, func(t *testing.T) {
+				p := newProduction(t)
+				p.topic("t", "compact", c.record)
+				out, _ := p.run(ui.ExitOK, c.rules, "rules test --show 0")
+				p.says(out, c.want, "!secret")
+			})
 		})
 	}
 }

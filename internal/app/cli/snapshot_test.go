@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 	"lockstep/snapshot"
 )
 
@@ -22,6 +23,7 @@ func (w *offsetsWorld) snapshot(code int, args ...string) (stdout, stderr string
 	w.t.Helper()
 	var out, errs bytes.Buffer
 	a := &command.Env{Terminal: ui.Terminal{Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs}}
+	simnet.Tick()
 	if got := Run(a, append([]string{"snapshot", "-c", w.file}, args...)); got != code {
 		w.t.Fatalf("lockstep snapshot %q: exit code %d, want %d\n%s%s", args, got, code, out.String(), errs.String())
 	}

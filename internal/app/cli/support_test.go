@@ -118,11 +118,13 @@ func (stuck) Links(ctx context.Context) ([]api.Link, error) {
 
 func TestSupportBundle_HasProfilesWhenServiceAndClustersHang(t *testing.T) {
 	t.Parallel()
-	file := writeTemp(t, "lockstep.yaml", fmt.Sprintf("clusters: {a: {brokers: [%q]}, b: {brokers: [%q]}}\nlinks: [{name: dr, source: a, target: b, topics: {include: [x]}}]",
-		silentAddress(t), silentAddress(t)))
-	files := supportBundle(t, "-c", file, "--server", serveBackend(t, stuck{}), "--timeout", "8s")
-	wantFiles(t, files, map[string]string{"profiles/goroutine.pprof": "runtime.gopark", "config.yaml": "name: dr"})
-	mustContain(t, files["index.json"], `"file": "status.json"`, "does not answer", `"file": "link-dr/lanes.json"`, `"platform": "`+runtime.GOOS)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		file := writeTemp(t, "lockstep.yaml", fmt.Sprintf("clusters: {a: {brokers: [%q]}, b: {brokers: [%q]}}\nlinks: [{name: dr, source: a, target: b, topics: {include: [x]}}]",
+			silentAddress(t), silentAddress(t)))
+		files := supportBundle(t, "-c", file, "--server", serveBackend(t, stuck{}), "--timeout", "8s")
+		wantFiles(t, files, map[string]string{"profiles/goroutine.pprof": "runtime.gopark", "config.yaml": "name: dr"})
+		mustContain(t, files["index.json"], `"file": "status.json"`, "does not answer", `"file": "link-dr/lanes.json"`, `"platform": "`+runtime.GOOS)
+	})
 }
 
 func TestSupportBundle_QuotesNoInputFile(t *testing.T) {

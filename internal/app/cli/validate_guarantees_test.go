@@ -203,54 +203,56 @@ func changes(kreq kmsg.Request, exists func(topic string) bool) bool {
 
 func TestValidate_OnlyTheProbeWrites(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders"})
-	kafkatest.Produce(t, src, "orders", 0, kafkatest.Records(3, 1))
-	file := withLinkKeys(t, configFor(t, src, dst), "acls: {sync: true}, quotas: {sync: true},")
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders"})
+		kafkatest.Produce(t, src, "orders", 0, kafkatest.Records(3, 1))
+		file := withLinkKeys(t, configFor(t, src, dst), "acls: {sync: true}, quotas: {sync: true},")
 
-	var mu sync.Mutex // guards written and validated
-	var written, validated []string
-	for _, c := range []*kafkatest.Fake{src, dst} {
-		c.Control(func(req kmsg.Request) (kmsg.Response, error, bool) {
-			mu.Lock()
-			defer mu.Unlock()
-			if changes(req, func(topic string) bool {
-				return slices.Contains([]string{"orders", "payments", "lockstep.dr.state"}, topic)
-			}) {
-				written = append(written, kmsg.NameForKey(req.Key()))
-			} else if create, ok := req.(*kmsg.CreateTopicsRequest); ok {
-				for _, topic := range create.Topics {
-					if len(topic.Configs) > 0 {
-						validated = append(validated, topic.Topic)
+		var mu sync.Mutex // guards written and validated
+		var written, validated []string
+		for _, c := range []*kafkatest.Fake{src, dst} {
+			c.Control(func(req kmsg.Request) (kmsg.Response, error, bool) {
+				mu.Lock()
+				defer mu.Unlock()
+				if changes(req, func(topic string) bool {
+					return slices.Contains([]string{"orders", "payments", "lockstep.dr.state"}, topic)
+				}) {
+					written = append(written, kmsg.NameForKey(req.Key()))
+				} else if create, ok := req.(*kmsg.CreateTopicsRequest); ok {
+					for _, topic := range create.Topics {
+						if len(topic.Configs) > 0 {
+							validated = append(validated, topic.Topic)
+						}
 					}
 				}
-			}
-			return nil, nil, false
-		})
-	}
-	watch := func(args ...string) (writes, tried []string) {
-		mu.Lock()
-		written, validated = nil, nil
-		mu.Unlock()
-		if out, errs, code := lockstep(t, append(args, "-c", file)...); code != ui.ExitOK {
-			t.Fatalf("%v: exit code %d: %s%s", args, code, out, errs)
+				return nil, nil, false
+			})
 		}
-		mu.Lock()
-		defer mu.Unlock()
-		return written, validated
-	}
+		watch := func(args ...string) (writes, tried []string) {
+			mu.Lock()
+			written, validated = nil, nil
+			mu.Unlock()
+			if out, errs, code := lockstep(t, append(args, "-c", file)...); code != ui.ExitOK {
+				t.Fatalf("%v: exit code %d: %s%s", args, code, out, errs)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			return written, validated
+		}
 
-	if writes, tried := watch("validate"); len(writes) > 0 || !slices.Contains(tried, "lockstep.dr.state") || !slices.Contains(tried, "orders") {
-		t.Errorf("before the first run it sent %v, and tried the configs of %v", writes, tried)
-	}
-	watch("run", "--once")
-	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "payments"})
-	if writes, tried := watch("validate"); len(writes) > 0 || !slices.Equal(tried, []string{"payments"}) {
-		t.Errorf("after a run it sent %v, and tried the configs of %v", writes, tried)
-	}
-	if writes, _ := watch("validate", "--probe"); !slices.Contains(writes, "Produce") {
-		t.Errorf("the probe sent %v: this test misses writes", writes)
-	}
+		if writes, tried := watch("validate"); len(writes) > 0 || !slices.Contains(tried, "lockstep.dr.state") || !slices.Contains(tried, "orders") {
+			t.Errorf("before the first run it sent %v, and tried the configs of %v", writes, tried)
+		}
+		watch("run", "--once")
+		kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "payments"})
+		if writes, tried := watch("validate"); len(writes) > 0 || !slices.Equal(tried, []string{"payments"}) {
+			t.Errorf("after a run it sent %v, and tried the configs of %v", writes, tried)
+		}
+		if writes, _ := watch("validate", "--probe"); !slices.Contains(writes, "Produce") {
+			t.Errorf("the probe sent %v: this test misses writes", writes)
+		}
+	})
 }
 
 func TestValidate_TopicRecreatedWithoutIDs(t *testing.T) {

@@ -148,35 +148,37 @@ func TestValidate_FarClusters(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			file := configFor(t, farFake(t, "a", c.src), farFake(t, "b", c.dst))
-			text, errs, code := lockstep(t, "validate", "-c", file)
-			t.Log("\n" + text)
-			words := strings.Join(strings.Fields(text), " ")
-			if code != ui.ExitOK || strings.Count(words, "visible; round trip ") != 2 || len(regexp.MustCompile(`warning cluster \w+ socket buffers:`).FindAllString(words, -1)) != len(c.warnings) {
-				t.Errorf("exit code %d: %s", code, errs)
-			}
+			kafkatest.Simulate(t, func(t *testing.T) {
+				file := configFor(t, farFake(t, "a", c.src), farFake(t, "b", c.dst))
+				text, errs, code := lockstep(t, "validate", "-c", file)
+				t.Log("\n" + text)
+				words := strings.Join(strings.Fields(text), " ")
+				if code != ui.ExitOK || strings.Count(words, "visible; round trip ") != 2 || len(regexp.MustCompile(`warning cluster \w+ socket buffers:`).FindAllString(words, -1)) != len(c.warnings) {
+					t.Errorf("exit code %d: %s", code, errs)
+				}
 
-			out, errs, code := lockstep(t, "validate", "-o", "json", "-c", file)
-			type check struct {
-				What, Result, Detail string
-				RoundTripSeconds     float64 `json:"round_trip_seconds"`
-			}
-			var got struct{ Checks []check }
-			if err := json.Unmarshal([]byte(out), &got); err != nil || code != ui.ExitOK || strings.Count(out, `"round_trip_seconds"`) != 2 {
-				t.Fatalf("exit code %d, %v: %s%s", code, err, out, errs)
-			}
-			for _, f := range got.Checks {
-				if (f.What == "cluster primary" || f.What == "cluster backup") && f.RoundTripSeconds < 0.02 {
-					t.Errorf("want a round trip of at least 20 ms: %+v", f)
+				out, errs, code := lockstep(t, "validate", "-o", "json", "-c", file)
+				type check struct {
+					What, Result, Detail string
+					RoundTripSeconds     float64 `json:"round_trip_seconds"`
 				}
-			}
-			for what, detail := range c.warnings {
-				if !slices.ContainsFunc(got.Checks, func(f check) bool {
-					return f.What == what && f.Result == "warning" && strings.Contains(f.Detail, detail)
-				}) {
-					t.Errorf("no warning %q with %q: %s", what, detail, out)
+				var got struct{ Checks []check }
+				if err := json.Unmarshal([]byte(out), &got); err != nil || code != ui.ExitOK || strings.Count(out, `"round_trip_seconds"`) != 2 {
+					t.Fatalf("exit code %d, %v: %s%s", code, err, out, errs)
 				}
-			}
+				for _, f := range got.Checks {
+					if (f.What == "cluster primary" || f.What == "cluster backup") && f.RoundTripSeconds < 0.02 {
+						t.Errorf("want a round trip of at least 20 ms: %+v", f)
+					}
+				}
+				for what, detail := range c.warnings {
+					if !slices.ContainsFunc(got.Checks, func(f check) bool {
+						return f.What == what && f.Result == "warning" && strings.Contains(f.Detail, detail)
+					}) {
+						t.Errorf("no warning %q with %q: %s", what, detail, out)
+					}
+				}
+			})
 		})
 	}
 }

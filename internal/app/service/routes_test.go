@@ -95,7 +95,9 @@ func TestOverview_WithoutALeaderIsUnknown(t *testing.T) {
 
 func TestRoutes_OneNode(t *testing.T) {
 	t.Parallel()
-	checkRoutes(t, startWithOrders(t, 1, ""), 1)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		checkRoutes(t, startWithOrders(t, 1, ""), 1)
+	})
 }
 
 func TestRoutes_AtAFollower(t *testing.T) {
@@ -161,62 +163,68 @@ func checkRoutes(t *testing.T, p *servicetest.Node, lanes int) {
 
 func TestTraffic_IsRecordedWithoutAConsole(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
-	p := servicetest.StartBetween(t, src, dst, servicetest.LinkLine("dr", "orders"))
-	await(t, p, dr, func(l api.LinkStatus) bool { return l.Link.State == api.LinkStateCopying })
-	kafkatest.Produce(t, src, "orders", 0, kafkatest.Records(20, 1))
-	copied := func(h api.TrafficHistory) bool {
-		return slices.ContainsFunc(h.Traffic, func(s api.Traffic) bool { return s.RecordsPerSecond > 0 && s.LagRecords != nil })
-	}
-	await(t, p, dr+"/traffic", copied)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
+		p := servicetest.StartBetween(t, src, dst, servicetest.LinkLine("dr", "orders"))
+		await(t, p, dr, func(l api.LinkStatus) bool { return l.Link.State == api.LinkStateCopying })
+		kafkatest.Produce(t, src, "orders", 0, kafkatest.Records(20, 1))
+		copied := func(h api.TrafficHistory) bool {
+			return slices.ContainsFunc(h.Traffic, func(s api.Traffic) bool { return s.RecordsPerSecond > 0 && s.LagRecords != nil })
+		}
+		await(t, p, dr+"/traffic", copied)
 
-	p.Reload("  - {name: dr, source: a, target: b, isolation: read_uncommitted, topics: {include: [orders]}}\n")
-	kafkatest.Eventually(t, time.Minute, func() (bool, string) { return strings.Contains(p.Log(), "automatic link restart"), p.Log() })
-	if h := expect[api.TrafficHistory](t, p, 200, dr+"/traffic", ""); !copied(h) {
-		t.Errorf("after the link's restart: %+v", h)
-	}
+		p.Reload("  - {name: dr, source: a, target: b, isolation: read_uncommitted, topics: {include: [orders]}}\n")
+		kafkatest.Eventually(t, time.Minute, func() (bool, string) { return strings.Contains(p.Log(), "automatic link restart"), p.Log() })
+		if h := expect[api.TrafficHistory](t, p, 200, dr+"/traffic", ""); !copied(h) {
+			t.Errorf("after the link's restart: %+v", h)
+		}
+	})
 }
 
 func TestTopics_ShowTheirLanes(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	for _, topic := range []string{"clicks", "orders"} {
-		kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: topic, Partitions: 2})
-		kafkatest.Produce(t, src, topic, 0, kafkatest.Records(20, 1))
-		kafkatest.Produce(t, src, topic, 1, kafkatest.Records(20, 1))
-	}
-	p := servicetest.StartBetween(t, src, dst, servicetest.LinkLine("dr", "clicks, orders"))
-	shows := func(topic, state string, lag int64) {
-		t.Helper()
-		await(t, p, dr+"/topics?topic="+topic+"&state="+state, func(got api.Topics) bool {
-			if got.Total != 1 {
-				return false
-			}
-			r := got.Topics[0].Replication
-			return got.Topics[0].State == "copied" && r.Lanes.ByState[state] == 2 && r.CopiedRecords == 40 && r.LagRecords != nil && *r.LagRecords == lag
-		})
-	}
-	shows("clicks", "copying", 0)
-	expect[struct{}](t, p, 200, dr+"/orders", `{"kind":"pause","topics":["clicks"]}`)
-	kafkatest.Produce(t, src, "clicks", 1, kafkatest.Records(7, 2))
-	shows("clicks", "paused", 7)
-	shows("orders", "copying", 0)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		for _, topic := range []string{"clicks", "orders"} {
+			kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: topic, Partitions: 2})
+			kafkatest.Produce(t, src, topic, 0, kafkatest.Records(20, 1))
+			kafkatest.Produce(t, src, topic, 1, kafkatest.Records(20, 1))
+		}
+		p := servicetest.StartBetween(t, src, dst, servicetest.LinkLine("dr", "clicks, orders"))
+		shows := func(topic, state string, lag int64) {
+			t.Helper()
+			await(t, p, dr+"/topics?topic="+topic+"&state="+state, func(got api.Topics) bool {
+				if got.Total != 1 {
+					return false
+				}
+				r := got.Topics[0].Replication
+				return got.Topics[0].State == "copied" && r.Lanes.ByState[state] == 2 && r.CopiedRecords == 40 && r.LagRecords != nil && *r.LagRecords == lag
+			})
+		}
+		shows("clicks", "copying", 0)
+		expect[struct{}](t, p, 200, dr+"/orders", `{"kind":"pause","topics":["clicks"]}`)
+		kafkatest.Produce(t, src, "clicks", 1, kafkatest.Records(7, 2))
+		shows("clicks", "paused", 7)
+		shows("orders", "copying", 0)
+	})
 }
 
 func TestMismatch_IsRepairedByARebuild(t *testing.T) {
 	t.Parallel()
-	p := startWithOrders(t, 1, "")
-	const path = dr + "/verification"
-	kafkatest.Produce(t, p.Dst, "orders", 0, []*kgo.Record{{Value: []byte("by another producer")}})
-	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 2))
-	await(t, p, path, func(v api.VerificationAnswer) bool { return v.Verification.UnverifiedOffsets == 25 })
-	expect[struct{}](t, p, 202, path, `{}`)
-	await(t, p, path, func(v api.VerificationAnswer) bool { return v.Run.State == "different" })
-	if s := expect[api.OrderAnswer](t, p, 200, dr+"/orders", `{"kind":"rebuild","lanes":[{"topic":"orders","partition":0}]}`).Steps; !s[0].Done {
-		t.Fatalf("steps %+v", s)
-	}
-	await(t, p, path, func(v api.VerificationAnswer) bool { return v.Verification.Open == 0 })
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := startWithOrders(t, 1, "")
+		const path = dr + "/verification"
+		kafkatest.Produce(t, p.Dst, "orders", 0, []*kgo.Record{{Value: []byte("by another producer")}})
+		kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 2))
+		await(t, p, path, func(v api.VerificationAnswer) bool { return v.Verification.UnverifiedOffsets == 25 })
+		expect[struct{}](t, p, 202, path, `{}`)
+		await(t, p, path, func(v api.VerificationAnswer) bool { return v.Run.State == "different" })
+		if s := expect[api.OrderAnswer](t, p, 200, dr+"/orders", `{"kind":"rebuild","lanes":[{"topic":"orders","partition":0}]}`).Steps; !s[0].Done {
+			t.Fatalf("steps %+v", s)
+		}
+		await(t, p, path, func(v api.VerificationAnswer) bool { return v.Verification.Open == 0 })
+	})
 }
 
 // press sends the order of a lane's only action.
@@ -234,120 +242,128 @@ func press(t *testing.T, p *servicetest.Node, label string) {
 
 func TestActions_AreAccepted(t *testing.T) {
 	t.Parallel()
-	p := startWithOrders(t, 1, "")
-	expect[struct{}](t, p, 200, dr+"/orders", `{"kind":"pause","topics":["orders"]}`)
-	expect[struct{}](t, p, 200, dr+"/orders", `{"kind":"pause"}`)
-	press(t, p, "Resume link")
-	press(t, p, "Resume topic")
-	p.Await("dr:orders/0 copying")
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := startWithOrders(t, 1, "")
+		expect[struct{}](t, p, 200, dr+"/orders", `{"kind":"pause","topics":["orders"]}`)
+		expect[struct{}](t, p, 200, dr+"/orders", `{"kind":"pause"}`)
+		press(t, p, "Resume link")
+		press(t, p, "Resume topic")
+		p.Await("dr:orders/0 copying")
 
-	if _, err := kadm.NewClient(p.Dst.Admin()).DeleteTopic(t.Context(), "orders"); err != nil {
-		t.Fatal(err)
-	}
-	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(1, 2))
-	l := await(t, p, dr+"/lanes", func(l api.Lanes) bool {
-		return l.Lanes[0].Reason == string(model.ReasonTargetLost) && l.Lanes[0].Actions != nil
-	}).Lanes[0]
-	if a := (*l.Actions)[0]; a.Kind != model.OrderRebuild || a.Role != api.RoleAdmin {
-		t.Errorf("action %+v", a)
-	}
-	expect[struct{}](t, p, 200, dr+"/orders", `{"kind":"pause"}`)
-	if a := p.Lane("dr", "orders").Actions; a != nil {
-		t.Errorf("a paused link rejects %+v", *a)
-	}
-	expect[struct{}](t, p, 200, dr+"/orders", `{"kind":"resume"}`)
-	press(t, p, "Rebuild")
+		if _, err := kadm.NewClient(p.Dst.Admin()).DeleteTopic(t.Context(), "orders"); err != nil {
+			t.Fatal(err)
+		}
+		kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(1, 2))
+		l := await(t, p, dr+"/lanes", func(l api.Lanes) bool {
+			return l.Lanes[0].Reason == string(model.ReasonTargetLost) && l.Lanes[0].Actions != nil
+		}).Lanes[0]
+		if a := (*l.Actions)[0]; a.Kind != model.OrderRebuild || a.Role != api.RoleAdmin {
+			t.Errorf("action %+v", a)
+		}
+		expect[struct{}](t, p, 200, dr+"/orders", `{"kind":"pause"}`)
+		if a := p.Lane("dr", "orders").Actions; a != nil {
+			t.Errorf("a paused link rejects %+v", *a)
+		}
+		expect[struct{}](t, p, 200, dr+"/orders", `{"kind":"resume"}`)
+		press(t, p, "Rebuild")
+	})
 }
 
 func TestDrill_OverHTTP(t *testing.T) {
 	t.Parallel()
-	p := startWithOrders(t, 1, "")
-	release := make(chan struct{})
-	p.Dst.ControlKey(int16(kmsg.CreateTopics), func(kmsg.Request) (kmsg.Response, error, bool) { // the drill's scratch topic
-		p.Dst.DropControl()
-		p.Dst.SleepControl(func() { <-release })
-		return nil, nil, false
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := startWithOrders(t, 1, "")
+		release := make(chan struct{})
+		p.Dst.ControlKey(int16(kmsg.CreateTopics), func(kmsg.Request) (kmsg.Response, error, bool) { // the drill's scratch topic
+			p.Dst.DropControl()
+			p.Dst.SleepControl(func() { <-release })
+			return nil, nil, false
+		})
+		ctx, disconnect := context.WithCancel(t.Context())
+		gone := make(chan struct{})
+		go func() {
+			defer close(gone)
+			send[struct{}](ctx, t, p, dr+"/drills", `{"by":"ann"}`)
+		}()
+		await(t, p, dr+"/drills", func(d api.Drills) bool { return d.Running != nil && d.Running.By == "ann" && d.Running.ChecksDone == 4 })
+		expect[struct{}](t, p, 409, dr+"/drills", `{}`)
+		disconnect()
+		<-gone
+		close(release)
+		first := await(t, p, dr+"/drills", func(d api.Drills) bool { return d.Running == nil }).Drills
+		if len(first) != 1 || first[0].By != "ann" || first[0].Result != "ok" {
+			t.Fatalf("after the client has gone: %+v", first)
+		}
+		if r := expect[api.DrillAnswer](t, p, 200, dr+"/drills/"+first[0].ID, "").Drill; len(r.Checks) != 10 {
+			t.Errorf("report %+v", r)
+		}
+		if r := expect[api.DrillAnswer](t, p, 200, dr+"/drills", `{"seed":7}`).Drill; r.Seed != 7 || r.Result != "ok" {
+			t.Errorf("report %+v", r)
+		}
+		expect[struct{}](t, p, 400, dr+"/drills", `{"groups":-1}`)
 	})
-	ctx, disconnect := context.WithCancel(t.Context())
-	gone := make(chan struct{})
-	go func() {
-		defer close(gone)
-		send[struct{}](ctx, t, p, dr+"/drills", `{"by":"ann"}`)
-	}()
-	await(t, p, dr+"/drills", func(d api.Drills) bool { return d.Running != nil && d.Running.By == "ann" && d.Running.ChecksDone == 4 })
-	expect[struct{}](t, p, 409, dr+"/drills", `{}`)
-	disconnect()
-	<-gone
-	close(release)
-	first := await(t, p, dr+"/drills", func(d api.Drills) bool { return d.Running == nil }).Drills
-	if len(first) != 1 || first[0].By != "ann" || first[0].Result != "ok" {
-		t.Fatalf("after the client has gone: %+v", first)
-	}
-	if r := expect[api.DrillAnswer](t, p, 200, dr+"/drills/"+first[0].ID, "").Drill; len(r.Checks) != 10 {
-		t.Errorf("report %+v", r)
-	}
-	if r := expect[api.DrillAnswer](t, p, 200, dr+"/drills", `{"seed":7}`).Drill; r.Seed != 7 || r.Result != "ok" {
-		t.Errorf("report %+v", r)
-	}
-	expect[struct{}](t, p, 400, dr+"/drills", `{"groups":-1}`)
 }
 
 func TestVerification_OverHTTP(t *testing.T) {
 	t.Parallel()
-	p := startWithOrders(t, 1, "")
-	const path = dr + "/verification"
-	ended := func(v api.VerificationAnswer) bool { return v.Run.State != "running" }
-	expect[struct{}](t, p, 400, path, `{"topics":["nope"]}`)
-	expect[struct{}](t, p, 409, path+"/cancel", `{}`)
-	kafkatest.Produce(t, p.Dst, "orders", 0, []*kgo.Record{{Value: []byte("by another producer")}})
-	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 2))
-	await(t, p, path, func(v api.VerificationAnswer) bool { return v.Verification.UnverifiedOffsets == 25 })
-	expect[struct{}](t, p, 202, path, `{"by":"ann"}`)
-	v := await(t, p, path, ended)
-	if r := v.Run; r.State != "different" || r.Records != 25 || r.OffsetsDone != 25 || r.OffsetsTotal != 25 || v.Total != 1 || v.Verification.Open != 1 {
-		t.Fatalf("run %+v, results %+v", r, v.Verification)
-	}
-	await(t, p, "/overview", func(o api.Overview) bool { return o.Links[0].SafeToFailOver.Answer == "no" })
-	for body, records := range map[string]int64{`{}`: 0, `{"from_start":true}`: 25} {
-		if expect[struct{}](t, p, 202, path, body); await(t, p, path, ended).Run.Records != records {
-			t.Errorf("%s does not compare %d records", body, records)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := startWithOrders(t, 1, "")
+		const path = dr + "/verification"
+		ended := func(v api.VerificationAnswer) bool { return v.Run.State != "running" }
+		expect[struct{}](t, p, 400, path, `{"topics":["nope"]}`)
+		expect[struct{}](t, p, 409, path+"/cancel", `{}`)
+		kafkatest.Produce(t, p.Dst, "orders", 0, []*kgo.Record{{Value: []byte("by another producer")}})
+		kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5, 2))
+		await(t, p, path, func(v api.VerificationAnswer) bool { return v.Verification.UnverifiedOffsets == 25 })
+		expect[struct{}](t, p, 202, path, `{"by":"ann"}`)
+		v := await(t, p, path, ended)
+		if r := v.Run; r.State != "different" || r.Records != 25 || r.OffsetsDone != 25 || r.OffsetsTotal != 25 || v.Total != 1 || v.Verification.Open != 1 {
+			t.Fatalf("run %+v, results %+v", r, v.Verification)
 		}
-	}
+		await(t, p, "/overview", func(o api.Overview) bool { return o.Links[0].SafeToFailOver.Answer == "no" })
+		for body, records := range map[string]int64{`{}`: 0, `{"from_start":true}`: 25} {
+			if expect[struct{}](t, p, 202, path, body); await(t, p, path, ended).Run.Records != records {
+				t.Errorf("%s does not compare %d records", body, records)
+			}
+		}
 
-	found := v.Verification.Mismatches[0].FoundAt
-	until := func(at time.Time) string {
-		return `{"reason":"a test","by":"ann","found_until":"` + at.Format(time.RFC3339Nano) + `"}`
-	}
-	expect[struct{}](t, p, 400, path+"/acknowledge", `{"reason":" "}`)
-	for _, c := range []struct {
-		body        string
-		steps, open int
-	}{{`{"dry_run":true}`, 1, 1}, {until(found.Add(-time.Millisecond)), 0, 1}, {until(found), 1, 0}} {
-		steps := expect[api.OrderAnswer](t, p, 200, path+"/acknowledge", c.body).Steps
-		if v = expect[api.VerificationAnswer](t, p, 200, path, ""); len(steps) != c.steps || v.Verification.Open != int64(c.open) {
-			t.Errorf("%s: steps %+v, results %+v", c.body, steps, v.Verification)
+		found := v.Verification.Mismatches[0].FoundAt
+		until := func(at time.Time) string {
+			return `{"reason":"a test","by":"ann","found_until":"` + at.Format(time.RFC3339Nano) + `"}`
 		}
-	}
-	if m := v.Verification.Mismatches[0]; m.AcknowledgedBy != "ann" || m.Reason != "a test" {
-		t.Errorf("mismatch %+v", m)
-	}
+		expect[struct{}](t, p, 400, path+"/acknowledge", `{"reason":" "}`)
+		for _, c := range []struct {
+			body        string
+			steps, open int
+		}{{`{"dry_run":true}`, 1, 1}, {until(found.Add(-time.Millisecond)), 0, 1}, {until(found), 1, 0}} {
+			steps := expect[api.OrderAnswer](t, p, 200, path+"/acknowledge", c.body).Steps
+			if v = expect[api.VerificationAnswer](t, p, 200, path, ""); len(steps) != c.steps || v.Verification.Open != int64(c.open) {
+				t.Errorf("%s: steps %+v, results %+v", c.body, steps, v.Verification)
+			}
+		}
+		if m := v.Verification.Mismatches[0]; m.AcknowledgedBy != "ann" || m.Reason != "a test" {
+			t.Errorf("mismatch %+v", m)
+		}
+	})
 }
 
 func TestVerification_IsLimitedAndOneAtATime(t *testing.T) {
 	t.Parallel()
-	p := startWithOrders(t, 1, "    verify: {bytes_per_second: 1KiB}\n")
-	const path = dr + "/verification"
-	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5000, 2))
-	await(t, p, path, func(v api.VerificationAnswer) bool { return v.Verification.UnverifiedOffsets == 5020 })
-	for range 2 {
-		expect[struct{}](t, p, 202, path, `{}`)
-		await(t, p, path, func(v api.VerificationAnswer) bool { return v.Run.OffsetsTotal > 0 })
-		expect[struct{}](t, p, 409, path, `{}`)
-		if r := expect[api.VerificationAnswer](t, p, 200, path+"/cancel", `{}`).Run; r.State != "incomplete" || r.Error == "" || r.Ended.IsZero() {
-			t.Errorf("cancelled run %+v", r)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := startWithOrders(t, 1, "    verify: {bytes_per_second: 1KiB}\n")
+		const path = dr + "/verification"
+		kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(5000, 2))
+		await(t, p, path, func(v api.VerificationAnswer) bool { return v.Verification.UnverifiedOffsets == 5020 })
+		for range 2 {
+			expect[struct{}](t, p, 202, path, `{}`)
+			await(t, p, path, func(v api.VerificationAnswer) bool { return v.Run.OffsetsTotal > 0 })
+			expect[struct{}](t, p, 409, path, `{}`)
+			if r := expect[api.VerificationAnswer](t, p, 200, path+"/cancel", `{}`).Run; r.State != "incomplete" || r.Error == "" || r.Ended.IsZero() {
+				t.Errorf("cancelled run %+v", r)
+			}
 		}
-	}
-	expect[struct{}](t, p, 202, path, `{}`) // the node ends it when it stops
+		expect[struct{}](t, p, 202, path, `{}`) // the node ends it when it stops
+	})
 }
 
 // The hooks hold the run before the link stops, and after it. The second node started when the source was already down.

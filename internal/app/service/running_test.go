@@ -18,19 +18,21 @@ import (
 // What a service does from time to time is the same drill, and every node knows of it.
 func TestDrill_ByTheService(t *testing.T) {
 	t.Parallel()
-	p := servicetest.Start(t, servicetest.LinkLine("dr", "orders"))
-	kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
-	kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(20, 1))
-	var os kadm.Offsets
-	os.Add(kadm.Offset{Topic: "orders", At: 7, LeaderEpoch: -1})
-	if err := kadm.NewClient(p.Src.Admin()).CommitAllOffsets(t.Context(), "billing", os); err != nil {
-		t.Fatal(err)
-	}
-	p.Await("dr:orders/0 copying")
-	service.DrillFirstLink(t.Context(), p.Service)
-	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
-		l, err := p.Client.Link(t.Context(), "dr")
-		return err == nil && l.Drill != nil && l.Drill.Result == "ok" && l.Drill.GoodAgeSeconds != nil, fmt.Sprintf("%+v, %v\n%s", l.Drill, err, p.Log())
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := servicetest.Start(t, servicetest.LinkLine("dr", "orders"))
+		kafkatest.Topic(t, p.Src, kafkatest.TopicOptions{Name: "orders", Partitions: 1})
+		kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(20, 1))
+		var os kadm.Offsets
+		os.Add(kadm.Offset{Topic: "orders", At: 7, LeaderEpoch: -1})
+		if err := kadm.NewClient(p.Src.Admin()).CommitAllOffsets(t.Context(), "billing", os); err != nil {
+			t.Fatal(err)
+		}
+		p.Await("dr:orders/0 copying")
+		service.DrillFirstLink(t.Context(), p.Service)
+		kafkatest.Eventually(t, 20*time.Second, func() (bool, string) {
+			l, err := p.Client.Link(t.Context(), "dr")
+			return err == nil && l.Drill != nil && l.Drill.Result == "ok" && l.Drill.GoodAgeSeconds != nil, fmt.Sprintf("%+v, %v\n%s", l.Drill, err, p.Log())
+		})
 	})
 }
 

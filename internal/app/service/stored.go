@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"sync"
 	"time"
 
 	"lockstep/config"
 	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/base/waiting"
 )
 
@@ -40,7 +40,7 @@ const (
 
 // storedReader follows state topics with clients of its own while requests need them, so that polling reads each topic once.
 type storedReader struct {
-	mu   sync.Mutex // guards the fields below; held during a use, which ends with its request
+	mu   parallel.Mutex // guards the fields below; held during a use, which ends with its request
 	off  *standby.Offline
 	stop context.CancelFunc
 	cfg  *config.Config // of off

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 func TestFor_CallsEachOnceWithinTheLimit(t *testing.T) {
@@ -41,4 +42,20 @@ func TestStopEndsTheTasksAndWaitsForThem(t *testing.T) {
 	if n := ended.Load(); n != 2 {
 		t.Errorf("%d tasks had ended, want 2", n)
 	}
+}
+
+func TestMutex_ExcludesAndLetsSimulatedTimePass(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var mu Mutex
+		start := time.Now()
+		For(3, 3, func(int) {
+			mu.Lock()
+			defer mu.Unlock()
+			<-time.After(time.Second)
+		})
+		if took := time.Since(start); took != 3*time.Second {
+			t.Errorf("three turns of a second took %s", took)
+		}
+	})
 }

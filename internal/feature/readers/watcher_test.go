@@ -80,6 +80,8 @@ func TestWatcher_AppliesChangesAndOutlastsErrors(t *testing.T) {
 
 func TestWatcher_MergesAlthoughQuotasCannotBeRead(t *testing.T) {
 	t.Parallel()
-	_, await := watch(t, newQuotaServer(t, 5000, kerr.UnknownServerError.Code), newQuotaServer(t, 5000, kerr.UnsupportedVersion.Code))
-	await(1 << 20)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		_, await := watch(t, newQuotaServer(t, 5000, kerr.UnknownServerError.Code), newQuotaServer(t, 5000, kerr.UnsupportedVersion.Code))
+		await(1 << 20)
+	})
 }

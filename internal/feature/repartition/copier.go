@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
@@ -61,7 +62,7 @@ type Copier struct {
 	codecs func() (*batch.Codecs, error) // most links never need them
 	busy   chan struct{}                 // holds an element for each topic that is being copied
 
-	control sync.Mutex      // held while workers are stopped and started; taken before mu
+	control parallel.Mutex  // held while workers are stopped and started; taken before mu
 	running context.Context //nolint:containedctx // ends the workers, which outlive the calls that start them; nil outside Start
 
 	mu     sync.Mutex // guards topics and what they publish; never held across I/O

@@ -53,8 +53,22 @@ func Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	return conn, nil
 }
 
-// HTTPClient returns a client that uses Dial. It has its own connections, since those of one bubble cannot be used in another.
-func HTTPClient() *http.Client { return &http.Client{Transport: &http.Transport{DialContext: Dial}} }
+// Tick lets a millisecond pass in a bubble. Work takes no time there, so two commands would otherwise store the same time, and
+// their order would be lost. Helpers call it before each command.
+func Tick() {
+	if Active() {
+		<-time.After(time.Millisecond)
+	}
+}
+
+// HTTPClient returns a client that calls Tick and Dial for each request. It keeps no connection, which only one bubble could use.
+func HTTPClient() *http.Client {
+	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
+		Tick()
+		return Dial(ctx, network, addr)
+	}
+	return &http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
+}
 
 func portOf(addr string) (int, error) {
 	_, port, err := net.SplitHostPort(addr)

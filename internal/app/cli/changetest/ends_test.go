@@ -67,10 +67,12 @@ func TestEnd_OnBothClusters(t *testing.T) {
 	for name, remove := range deletions() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, old)
-			w.src.use(old) // the later topic's committed offset is lower
-			remove(w.start())
-			w.endsCleanly()
+			kafkatest.Simulate(t, func(t *testing.T) {
+				w := newWorld(t, old)
+				w.src.use(old) // the later topic's committed offset is lower
+				remove(w.start())
+				w.endsCleanly()
+			})
 		})
 	}
 }
@@ -136,77 +138,87 @@ func TestEnd_OnThreeNodes(t *testing.T) {
 
 func TestEnd_OnTheSourceOnly(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, old).start()
-	w.src.remove(old)
-	w.await(w.shows("copying", "yes", "source_deleted"), w.lagIsKnown)
-	if out := w.must("failover", "plan", w.link, "--planned"); !strings.Contains(out, "safe: yes") || !strings.Contains(out, "2 topics complete\n") {
-		t.Errorf("a planned failover:\n%s", out)
-	}
-	w.node.Stop()
-	w.must("run", "--once")
-	if out := w.must("topics", "list", w.link); !strings.Contains(out, "source_deleted") {
-		t.Errorf("without a node:\n%s", out)
-	}
-	w.node.Run(w.links)
-	w.await(w.shows("copying", "yes", "source_deleted"), w.lagIsKnown)
-	if n := strings.Count(w.node.Log(), "topics are gone"); n != 1 {
-		t.Errorf("the deletion was logged %d times", n)
-	}
-	w.must("failback", "run", w.link, "--topics", old, "--yes")
-	w.src.use(old)
-	w.await(w.copied, w.shows("copying", "yes", ""))
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := newWorld(t, old).start()
+		w.src.remove(old)
+		w.await(w.shows("copying", "yes", "source_deleted"), w.lagIsKnown)
+		if out := w.must("failover", "plan", w.link, "--planned"); !strings.Contains(out, "safe: yes") || !strings.Contains(out, "2 topics complete\n") {
+			t.Errorf("a planned failover:\n%s", out)
+		}
+		w.node.Stop()
+		w.must("run", "--once")
+		if out := w.must("topics", "list", w.link); !strings.Contains(out, "source_deleted") {
+			t.Errorf("without a node:\n%s", out)
+		}
+		w.node.Run(w.links)
+		w.await(w.shows("copying", "yes", "source_deleted"), w.lagIsKnown)
+		if n := strings.Count(w.node.Log(), "topics are gone"); n != 1 {
+			t.Errorf("the deletion was logged %d times", n)
+		}
+		w.must("failback", "run", w.link, "--topics", old, "--yes")
+		w.src.use(old)
+		w.await(w.copied, w.shows("copying", "yes", ""))
+	})
 }
 
 func TestEnd_RecreatedBetweenTwoSingleRuns(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, old).start()
-	w.node.Stop()
-	w.src.remove(old)
-	w.dst.remove(old)
-	w.src.create(old, 1)
-	w.src.use(old)
-	w.must("run", "--once")
-	w.await(w.copied)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := newWorld(t, old).start()
+		w.node.Stop()
+		w.src.remove(old)
+		w.dst.remove(old)
+		w.src.create(old, 1)
+		w.src.use(old)
+		w.must("run", "--once")
+		w.await(w.copied)
+	})
 }
 
 func TestEnd_OfAPartition(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, old).start()
-	w.discard(old)
-	w.src.remove(old)
-	w.src.create(old, 1)
-	w.src.use(old)
-	w.await(w.shows("degraded", "no", "more_partitions recreated"))
-	w.must("topics", "accept", "dr:"+old, "--yes")
-	w.await(w.copied, w.shows("copying", "yes", "more_partitions"), w.lagIsKnown)
-	w.restart()
-	w.await(w.shows("copying", "yes", "more_partitions"), w.lagIsKnown)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := newWorld(t, old).start()
+		w.discard(old)
+		w.src.remove(old)
+		w.src.create(old, 1)
+		w.src.use(old)
+		w.await(w.shows("degraded", "no", "more_partitions recreated"))
+		w.must("topics", "accept", "dr:"+old, "--yes")
+		w.await(w.copied, w.shows("copying", "yes", "more_partitions"), w.lagIsKnown)
+		w.restart()
+		w.await(w.shows("copying", "yes", "more_partitions"), w.lagIsKnown)
+	})
 }
 
 func TestEnd_ExcludedAndThenDeleted(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, old).start()
-	w.node.Reload(strings.ReplaceAll(w.links, "topics: {", "topics: {exclude: ["+old+"], "))
-	w.dst.remove(old)
-	w.await(w.hasLanes(2), w.shows("copying", "yes", ""))
-	w.node.Reload(w.links)
-	w.await(w.copied, w.shows("copying", "yes", ""))
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := newWorld(t, old).start()
+		w.node.Reload(strings.ReplaceAll(w.links, "topics: {", "topics: {exclude: ["+old+"], "))
+		w.dst.remove(old)
+		w.await(w.hasLanes(2), w.shows("copying", "yes", ""))
+		w.node.Reload(w.links)
+		w.await(w.copied, w.shows("copying", "yes", ""))
+	})
 }
 
 func TestEnd_RenameGivesTheOldMirrorItsRetention(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	w.src.configure(steady, "retention.ms", "86400000")
-	retention := func(mirror, want string) func() error {
-		return func() error {
-			if got := w.dst.config(mirror, "retention.ms"); got != want {
-				return fmt.Errorf("%s has retention.ms=%s, want %s", mirror, got, want)
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.src.configure(steady, "retention.ms", "86400000")
+		retention := func(mirror, want string) func() error {
+			return func() error {
+				if got := w.dst.config(mirror, "retention.ms"); got != want {
+					return fmt.Errorf("%s has retention.ms=%s, want %s", mirror, got, want)
+				}
+				return nil
 			}
-			return nil
 		}
-	}
-	w.start().await(retention(steady, "-1"))
-	w.node.Reload(strings.Replace(w.links, "topics: {", "topics: {rename: 'new.{topic}', ", 1))
-	w.await(retention(steady, "86400000"), retention("new."+steady, "-1"))
-	w.await(w.followRemedies, w.shows("copying", "yes", ""))
+		w.start().await(retention(steady, "-1"))
+		w.node.Reload(strings.Replace(w.links, "topics: {", "topics: {rename: 'new.{topic}', ", 1))
+		w.await(retention(steady, "86400000"), retention("new."+steady, "-1"))
+		w.await(w.followRemedies, w.shows("copying", "yes", ""))
+	})
 }

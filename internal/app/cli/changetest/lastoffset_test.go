@@ -67,80 +67,88 @@ func TestLastOffset_NoSealAfterACleanStop(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := withReaders(t)
-			failOver(w)
-			w.wantLogs("r", history, registry, plain)
-			w.must("verify", w.link)
+			kafkatest.Simulate(t, func(t *testing.T) {
+				w := withReaders(t)
+				failOver(w)
+				w.wantLogs("r", history, registry, plain)
+				w.must("verify", w.link)
+			})
 		})
 	}
 }
 
 func TestLastOffset_ThereAndBack(t *testing.T) {
 	t.Parallel()
-	w := withReaders(t)
-	w.needSeal(history, plain)
-	w.switchSides(func() {
-		w.src, w.dst = w.dst, w.src
-		w.wantLogs("r--f", history)
-		w.wantLogs("r--", plain)
-		w.src, w.dst = w.dst, w.src
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := withReaders(t)
+		w.needSeal(history, plain)
+		w.switchSides(func() {
+			w.src, w.dst = w.dst, w.src
+			w.wantLogs("r--f", history)
+			w.wantLogs("r--", plain)
+			w.src, w.dst = w.dst, w.src
+			w.must("verify", w.link)
+		})
+		w.await(w.copied, w.shows("copying", "yes", ""))
+		w.must("verify", w.link)
+		w.failOver()
+		w.wantLogs("r-f", history, registry) // the reverse link's seal; the history's filler record is a copy
+		w.wantLogs("r-", plain)
 		w.must("verify", w.link)
 	})
-	w.await(w.copied, w.shows("copying", "yes", ""))
-	w.must("verify", w.link)
-	w.failOver()
-	w.wantLogs("r-f", history, registry) // the reverse link's seal; the history's filler record is a copy
-	w.wantLogs("r-", plain)
-	w.must("verify", w.link)
 }
 
 func TestLastOffset_ResumeAppendsWhatWasRejected(t *testing.T) {
 	t.Parallel()
-	w := withReaders(t)
-	w.node.Stop()
-	w.needSeal(history)
-	var allowed atomic.Bool
-	id := w.node.Dst.TopicInfo(history).TopicID
-	w.node.Dst.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		w.node.Dst.KeepControl()
-		resp := r.ResponseKind().(*kmsg.ProduceResponse)
-		resp.Topics = []kmsg.ProduceResponseTopic{{Topic: history, TopicID: id, Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.TopicAuthorizationFailed.Code}}}}
-		return resp, nil, r.(*kmsg.ProduceRequest).Topics[0].TopicID == id && !allowed.Load()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := withReaders(t)
+		w.node.Stop()
+		w.needSeal(history)
+		var allowed atomic.Bool
+		id := w.node.Dst.TopicInfo(history).TopicID
+		w.node.Dst.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			w.node.Dst.KeepControl()
+			resp := r.ResponseKind().(*kmsg.ProduceResponse)
+			resp.Topics = []kmsg.ProduceResponseTopic{{Topic: history, TopicID: id, Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.TopicAuthorizationFailed.Code}}}}
+			return resp, nil, r.(*kmsg.ProduceRequest).Topics[0].TopicID == id && !allowed.Load()
+		})
+		_, err := w.run("failover", "run", w.link, "--yes")
+		if err == nil || !strings.Contains(err.Error(), "exit code 5") || !strings.Contains(err.Error(), history+" may end in a seal") {
+			t.Fatalf("with a rejected write: %v", err)
+		}
+		if !strings.Contains(err.Error(), "next: fix what is named above") {
+			t.Errorf("the next steps lack the resume: %v", err)
+		}
+		allowed.Store(true)
+		w.must("failover", "resume", w.link, "--yes")
+		w.wantLogs("r--f", history)
 	})
-	_, err := w.run("failover", "run", w.link, "--yes")
-	if err == nil || !strings.Contains(err.Error(), "exit code 5") || !strings.Contains(err.Error(), history+" may end in a seal") {
-		t.Fatalf("with a rejected write: %v", err)
-	}
-	if !strings.Contains(err.Error(), "next: fix what is named above") {
-		t.Errorf("the next steps lack the resume: %v", err)
-	}
-	allowed.Store(true)
-	w.must("failover", "resume", w.link, "--yes")
-	w.wantLogs("r--f", history)
 }
 
 func TestLastOffset_ResumeAppendsAfterALateSeal(t *testing.T) {
 	t.Parallel()
-	w := withReaders(t)
-	w.switchSides(func() {}) // the reverse link seals directly from now on
-	w.await(w.copied, w.shows("copying", "yes", ""))
-	w.node.Stop()
-	w.needSeal(history)
-	var allowed atomic.Bool
-	w.node.Src.ControlKey(kmsg.WriteTxnMarkers.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		w.node.Src.KeepControl()
-		denied := []kmsg.WriteTxnMarkersResponseMarkerTopicPartition{{ErrorCode: kerr.ClusterAuthorizationFailed.Code}}
-		resp := r.ResponseKind().(*kmsg.WriteTxnMarkersResponse)
-		resp.Markers = []kmsg.WriteTxnMarkersResponseMarker{{ProducerID: r.(*kmsg.WriteTxnMarkersRequest).Markers[0].ProducerID,
-			Topics: []kmsg.WriteTxnMarkersResponseMarkerTopic{{Topic: history, Partitions: denied}}}}
-		return resp, nil, !allowed.Load()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := withReaders(t)
+		w.switchSides(func() {}) // the reverse link seals directly from now on
+		w.await(w.copied, w.shows("copying", "yes", ""))
+		w.node.Stop()
+		w.needSeal(history)
+		var allowed atomic.Bool
+		w.node.Src.ControlKey(kmsg.WriteTxnMarkers.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			w.node.Src.KeepControl()
+			denied := []kmsg.WriteTxnMarkersResponseMarkerTopicPartition{{ErrorCode: kerr.ClusterAuthorizationFailed.Code}}
+			resp := r.ResponseKind().(*kmsg.WriteTxnMarkersResponse)
+			resp.Markers = []kmsg.WriteTxnMarkersResponseMarker{{ProducerID: r.(*kmsg.WriteTxnMarkersRequest).Markers[0].ProducerID,
+				Topics: []kmsg.WriteTxnMarkersResponseMarkerTopic{{Topic: history, Partitions: denied}}}}
+			return resp, nil, !allowed.Load()
+		})
+		if _, err := w.run("failover", "run", w.link, "--yes"); err == nil || !strings.Contains(err.Error(), "exit code 5") {
+			t.Fatalf("with a rejected seal: %v", err)
+		}
+		w.wantLogs("r--", history) // a lane that may still be copied to gets no filler record
+		allowed.Store(true)
+		w.must("failover", "resume", w.link, "--yes")
+		w.wantLogs("r---f", history)
+		w.wantLogs("r-f", registry)
 	})
-	if _, err := w.run("failover", "run", w.link, "--yes"); err == nil || !strings.Contains(err.Error(), "exit code 5") {
-		t.Fatalf("with a rejected seal: %v", err)
-	}
-	w.wantLogs("r--", history) // a lane that may still be copied to gets no filler record
-	allowed.Store(true)
-	w.must("failover", "resume", w.link, "--yes")
-	w.wantLogs("r---f", history)
-	w.wantLogs("r-f", registry)
 }

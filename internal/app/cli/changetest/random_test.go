@@ -36,7 +36,7 @@ func drawChanges(t *testing.T, first, seeds uint64, steps int, topics []string) 
 	for seed := first; seed < first+seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			newWorld(t, topics...).start().drawSteps(seed, steps, topics)
+			kafkatest.Simulate(t, func(t *testing.T) { newWorld(t, topics...).start().drawSteps(seed, steps, topics) })
 		})
 	}
 }

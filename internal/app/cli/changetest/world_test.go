@@ -18,6 +18,7 @@ import (
 	"lockstep/internal/app/service/servicetest"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 )
 
 // patience is how long a change usually takes to show, with a wide margin.
@@ -93,6 +94,7 @@ func (w *world) await(checks ...func() error) {
 // run runs a command, and returns its standard output. An exit code other than 0 is an error.
 func (w *world) run(args ...string) (string, error) {
 	var out, errs bytes.Buffer
+	simnet.Tick()
 	if code := cli.Run(command.NewEnv(&out, &errs), append(args, "-c", w.node.File)); code != 0 {
 		return out.String(), fmt.Errorf("%v: exit code %d:\n%s%s", args, code, &out, &errs)
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -31,6 +32,7 @@ func NewEnv(stdout, stderr io.Writer) *Env {
 type Env struct {
 	ui.Terminal
 	ConfigFile    string
+	ConfigDir     string   // where DefaultConfigFile is looked for; "" is the working directory
 	MM2Files      []string // of MirrorMaker 2, in place of ConfigFile
 	Server        string
 	TokenFile     string
@@ -87,9 +89,7 @@ func (e *Env) Source(cmd *cobra.Command) (config.Source, error) {
 	}
 	file := e.ConfigFile
 	if file == "" {
-		if _, err := os.Stat(DefaultConfigFile); err == nil {
-			file = DefaultConfigFile
-		}
+		file = e.defaultFile()
 	}
 	if file == "" && !hasEnvConfig() {
 		return config.Source{}, ui.Usage(fmt.Errorf("no configuration: name a file with -c or --mm2, or create %s with lockstep init", DefaultConfigFile))
@@ -110,8 +110,16 @@ func (e *Env) ConfigFlags() (flags string) {
 
 // hasConfig reports whether a flag, the default file or the environment gives a configuration.
 func (e *Env) hasConfig() bool {
-	_, err := os.Stat(DefaultConfigFile)
-	return e.ConfigFlags() != "" || err == nil || hasEnvConfig()
+	return e.ConfigFlags() != "" || e.defaultFile() != "" || hasEnvConfig()
+}
+
+// defaultFile returns the path of DefaultConfigFile, or "" if it does not exist.
+func (e *Env) defaultFile() string {
+	file := filepath.Join(e.ConfigDir, DefaultConfigFile)
+	if _, err := os.Stat(file); err != nil {
+		return ""
+	}
+	return file
 }
 
 func hasEnvConfig() bool {

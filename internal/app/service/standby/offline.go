@@ -12,6 +12,7 @@ import (
 	"lockstep/api"
 	"lockstep/config"
 	"lockstep/internal/app/service/apiview"
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -28,7 +29,7 @@ type Offline struct {
 
 	clusters Clusters
 
-	mu     sync.Mutex // guards opened
+	mu     parallel.Mutex // guards opened
 	opened map[string]*State
 }
 
