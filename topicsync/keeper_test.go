@@ -70,30 +70,32 @@ func awaitPasses(t *testing.T, c *counting, want int) {
 // A pass is made at the beginning and when it is woken, not more often, and orders go one after the other.
 func TestKeeper_PassesAndOrders(t *testing.T) {
 	t.Parallel()
-	c := &counting{}
-	k := keeping(t, c, nil)
-	awaitPasses(t, c, 1)
-	k.Wake()
-	awaitPasses(t, c, 2)
-	if r := k.Report(); r.At.IsZero() || len(r.Items()) != 1 {
-		t.Errorf("report %+v", r)
-	}
-	var wg sync.WaitGroup
-	for range 5 {
-		wg.Go(func() {
-			if _, err := k.Diff(t.Context(), []string{"orders"}); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	wg.Wait()
-	if s := c.last(); !s.Full || !s.DryRun() || len(s.Topics) != 1 || c.most.Load() != 1 || c.passes() != 7 {
-		t.Errorf("%d passes, %d at a time, the last: %+v", c.passes(), c.most.Load(), s)
-	}
-	r, err := k.Order(t.Context(), drift.Order{Kinds: []drift.Kind{drift.ACL}})
-	if err != nil || len(r.Outcomes) != 0 {
-		t.Errorf("an order for another kind: %+v, %v", r, err)
-	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		c := &counting{}
+		k := keeping(t, c, nil)
+		awaitPasses(t, c, 1)
+		k.Wake()
+		awaitPasses(t, c, 2)
+		if r := k.Report(); r.At.IsZero() || len(r.Items()) != 1 {
+			t.Errorf("report %+v", r)
+		}
+		var wg sync.WaitGroup
+		for range 5 {
+			wg.Go(func() {
+				if _, err := k.Diff(t.Context(), []string{"orders"}); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		wg.Wait()
+		if s := c.last(); !s.Full || !s.DryRun() || len(s.Topics) != 1 || c.most.Load() != 1 || c.passes() != 7 {
+			t.Errorf("%d passes, %d at a time, the last: %+v", c.passes(), c.most.Load(), s)
+		}
+		r, err := k.Order(t.Context(), drift.Order{Kinds: []drift.Kind{drift.ACL}})
+		if err != nil || len(r.Outcomes) != 0 {
+			t.Errorf("an order for another kind: %+v, %v", r, err)
+		}
+	})
 }
 
 // While something holds the link, nothing is written; comparing goes on.

@@ -111,15 +111,17 @@ func TestSyncer_NewTopicsAndPartitionsAreBornAfterStart(t *testing.T) {
 // With default settings a new source topic is offered within 5 s, after at most one interval and a few requests.
 func TestSyncer_NewTopicWithinFiveSeconds(t *testing.T) {
 	t.Parallel()
-	src, dst := kafkatest.FakePair(t)
-	s, b := syncer(t, src, dst, func(o *Options) { o.Interval = 0 })
-	running(t, s)
-	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "first"})
-	await(t, s, "first", TopicCopied)
-	began := time.Now()
-	kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "second"})
-	kafkatest.Eventually(t, 20*time.Second, func() (bool, string) { return len(b.lanes()) == 2, fmt.Sprint(b.lanes()) })
-	kafkatest.Measure(t, "new_topic_offered_seconds", time.Since(began).Seconds())
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t)
+		s, b := syncer(t, src, dst, func(o *Options) { o.Interval = 0 })
+		running(t, s)
+		kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "first"})
+		await(t, s, "first", TopicCopied)
+		began := time.Now()
+		kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: "second"})
+		kafkatest.Eventually(t, 20*time.Second, func() (bool, string) { return len(b.lanes()) == 2, fmt.Sprint(b.lanes()) })
+		kafkatest.Measure(t, "new_topic_offered_seconds", time.Since(began).Seconds())
+	})
 }
 
 func TestSyncer_LargerTargetIsLeftAlone(t *testing.T) {

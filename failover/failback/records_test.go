@@ -26,29 +26,31 @@ func TestRecords_ProveThatTheyReachedTheOffset(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			fake := kafkatest.NewFake(t, kfake.NumBrokers(1))
-			topic := kafkatest.Topic(t, fake)
-			kafkatest.Produce(t, fake, topic, 0, kafkatest.Records(3, 1))
-			if c.open {
-				leaveOpen(t, fake, topic)
-			}
-			fake.EmptyFetches(t, topic, c.empties)
-			cl := linktest.Dial(t, "primary", fake)
-			codecs, err := batch.NewCodecs(1 << 20)
-			if err != nil {
-				t.Fatal(err)
-			}
-			n, failure := 0, ""
-			for _, err := range records(t.Context(), cl, codecs, kafka.Part{Topic: topic}, 0, c.to, true) {
-				if err != nil {
-					failure = err.Error()
-				} else {
-					n++
+			kafkatest.Simulate(t, func(t *testing.T) {
+				fake := kafkatest.NewFake(t, kfake.NumBrokers(1))
+				topic := kafkatest.Topic(t, fake)
+				kafkatest.Produce(t, fake, topic, 0, kafkatest.Records(3, 1))
+				if c.open {
+					leaveOpen(t, fake, topic)
 				}
-			}
-			if n != 3 || (failure == "") != (c.err == "") || !strings.Contains(failure, c.err) {
-				t.Errorf("read %d records with error %q, want 3 and %q", n, failure, c.err)
-			}
+				fake.EmptyFetches(t, topic, c.empties)
+				cl := linktest.Dial(t, "primary", fake)
+				codecs, err := batch.NewCodecs(1 << 20)
+				if err != nil {
+					t.Fatal(err)
+				}
+				n, failure := 0, ""
+				for _, err := range records(t.Context(), cl, codecs, kafka.Part{Topic: topic}, 0, c.to, true) {
+					if err != nil {
+						failure = err.Error()
+					} else {
+						n++
+					}
+				}
+				if n != 3 || (failure == "") != (c.err == "") || !strings.Contains(failure, c.err) {
+					t.Errorf("read %d records with error %q, want 3 and %q", n, failure, c.err)
+				}
+			})
 		})
 	}
 }
@@ -56,11 +58,7 @@ func TestRecords_ProveThatTheyReachedTheOffset(t *testing.T) {
 // leaveOpen writes one record in a transaction that does not end.
 func leaveOpen(t *testing.T, c kafkatest.Target, topic string) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Brokers()...), kgo.TransactionalID("open"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(cl.Close)
+	cl := kafkatest.NewClient(t, c, kgo.TransactionalID("open"))
 	if err := cl.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,6 @@ package kafkatest
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
@@ -56,7 +55,7 @@ func NoRace(t testing.TB) {
 func Long(t testing.TB) {
 	t.Helper()
 	if !longTestsEnabled() {
-		t.Skip("long test: set LOCKSTEP_E2E=1 to run it")
+		t.Skip("long test, needs LOCKSTEP_E2E=1: make e2e runs it")
 	}
 }
 
@@ -119,15 +118,14 @@ func needs(program string) string {
 }
 
 // CannotRun skips the test, or fails it if CI=true. why says what this machine lacks, and the command that installs it.
-// make test and make e2e end with these reasons.
+// make ci and make e2e end with these reasons.
 func CannotRun(t testing.TB, why string) {
 	t.Helper()
 	if os.Getenv("CI") == "true" {
 		t.Fatalf("%s; CI=true forbids skipping", why)
 	}
-	if err := recordSkip(t.Name(), why); err != nil {
-		t.Fatalf("%s; record the skip: %v", why, err)
-	}
+	// The runner gives this variable a new value each time. Reading it keeps the skip out of Go's test cache.
+	_ = os.Getenv("LOCKSTEP_TEST_RUN")
 	t.Skip(why)
 }
 
@@ -142,19 +140,4 @@ func download(t testing.TB, what, stdin, name string, args ...string) {
 		t.Logf("%s: %v\n%s", cmd, err, out)
 		CannotRun(t, what+" could not be fetched; run the tests again with a network (TESTFLAGS=-v shows the error)")
 	}
-}
-
-// recordSkip appends a line to the file that .ci/skips.sh reads. It takes one write, since test processes share the file.
-func recordSkip(test, why string) error {
-	file := os.Getenv("LOCKSTEP_SKIPS")
-	if file == "" {
-		return nil
-	}
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	_, err = fmt.Fprintf(f, "%s\t%s\n", test, strings.Join(strings.Fields(why), " "))
-	return err
 }

@@ -32,21 +32,19 @@ func TestRequire_RecordsWhatIsMissing(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			skips := filepath.Join(dir, "skips")
-			run := func(ci string) ([]byte, error) {
-				cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestRequire_RecordsWhatIsMissing$")
-				cmd.Env = []string{needsKafkaVariable + "=1", "PATH=" + dir, "HOME=" + dir, "TMPDIR=" + dir, "LOCKSTEP_SKIPS=" + skips, "CI=" + ci}
+			run := func(ci string, flags ...string) ([]byte, error) {
+				cmd := exec.CommandContext(t.Context(), os.Args[0], append(flags, "-test.v", "-test.run=^TestRequire_RecordsWhatIsMissing$")...)
+				cmd.Env = []string{needsKafkaVariable + "=1", "PATH=" + dir, "HOME=" + dir, "TMPDIR=" + dir, "CI=" + ci}
 				return cmd.CombinedOutput()
 			}
-			if out, err := run(""); err != nil {
-				t.Fatalf("%v\n%s", err, out)
+			if out, err := run(""); err != nil || !strings.Contains(string(out), ": "+c.want) || !strings.Contains(string(out), "--- SKIP") {
+				t.Fatalf("want a skip with %q: %v\n%s", c.want, err, out)
+			}
+			if out, err := run("true", "-test.short"); err != nil || !strings.Contains(string(out), "needs java: make ci runs it\n") {
+				t.Errorf("with -short: %v\n%s", err, out)
 			}
 			if out, err := run("true"); err == nil || !strings.Contains(string(out), "CI=true forbids skipping") {
 				t.Errorf("with CI=true: %v\n%s", err, out)
-			}
-			got, err := os.ReadFile(skips)
-			if err != nil || !strings.HasPrefix(string(got), "TestRequire_RecordsWhatIsMissing\t"+c.want) || strings.Count(string(got), "\n") != 1 {
-				t.Errorf("recorded %q, %v; want one line with %q", got, err, c.want)
 			}
 		})
 	}

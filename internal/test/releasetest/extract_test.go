@@ -61,7 +61,7 @@ func commandNames(t *testing.T, program string, path ...string) []string {
 	return names
 }
 
-var notProduct = regexp.MustCompile(`^lockstep/(bench|e2e|internal/test/testlist|.*test)(/|$)`)
+var notProduct = regexp.MustCompile(`^lockstep/(bench|e2e|internal/test|.*test)(/|$)`)
 
 func productPackages(t *testing.T, tree string) []*packages.Package {
 	t.Helper()

@@ -16,7 +16,7 @@ import (
 	"path/filepath"
 )
 
-// Commit is the newest release. The Makefile reads the next line for make previous.
+// Commit is the newest release. packaging/previous.sh reads the next line.
 const Commit = "669974dfa0f56c47210cbcb5a652954aec467644"
 
 // Export writes the files of a commit from the git repository at root into dir, which must exist.

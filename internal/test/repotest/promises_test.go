@@ -16,7 +16,7 @@ const onlyLong = "jobs that keep offsets of their own"
 func TestPromises_EachHasATestInTheGate(t *testing.T) {
 	t.Parallel()
 	repo := repository(t)
-	list := exec.CommandContext(t.Context(), "go", "run", "./internal/test/testlist", "long")
+	list := exec.CommandContext(t.Context(), "go", "run", "./internal/test/runner", "long")
 	list.Dir = root
 	out, err := list.CombinedOutput()
 	if err != nil {
@@ -34,7 +34,7 @@ func TestPromises_EachHasATestInTheGate(t *testing.T) {
 		case strings.HasPrefix(promise, onlyLong):
 			excepted = true
 		case !slices.ContainsFunc(quoted(tests), inGate):
-			t.Errorf("make test runs no test of this promise: %s", promise)
+			t.Errorf("make ci runs no test of this promise: %s", promise)
 		}
 	}
 	if !excepted {

@@ -15,7 +15,7 @@ type part struct {
 }
 
 const (
-	// racePart repeats some scenarios of the gate. The Makefile knows its name, and has lockstep built with the race detector for it.
+	// racePart repeats some scenarios of the gate. Lockstep is built with the race detector for it.
 	racePart = "race"
 	// soakTest is run by `make soak` only, which gives it a seed and a duration.
 	soakTest = "TestSoak_Seed"
@@ -84,7 +84,7 @@ func assign(tests []test, parts []part) (map[string][]test, error) {
 	}
 	if len(missing) > 0 {
 		slices.Sort(missing)
-		return nil, fmt.Errorf("no part of make e2e has %s: add a pattern to internal/test/testlist/parts.go", strings.Join(missing, ", "))
+		return nil, fmt.Errorf("no part of make e2e has %s: add a pattern to internal/test/runner/parts.go", strings.Join(missing, ", "))
 	}
 	return assigned, nil
 }

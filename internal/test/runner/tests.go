@@ -1,90 +1,71 @@
-// Command testlist tells the Makefile which tests belong to `make e2e`. It reads the test files below the current
-// directory.
-//
-//	testlist long                prints a pattern for the tests that call kafkatest.Long
-//	testlist e2e PARTS PATTERN   prints a line for each of the parts: its name, and flags and packages for go test. They select
-//	                             its long tests, and the Kafka 3 half of those that `make test` runs on Kafka 4. An empty
-//	                             PARTS or PATTERN means all.
 package main
 
 import (
-	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"maps"
-	"os"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-func main() {
-	out, err := run(os.DirFS("."), parts(), os.Args[1:])
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "testlist:", err)
-		os.Exit(1)
-	}
-	fmt.Fprintln(os.Stdout, out)
+// selection is a part of make e2e, with the flags and packages for go test that select its tests.
+type selection struct {
+	part string
+	args []string
 }
 
-func run(repo fs.FS, parts []part, args []string) (string, error) {
-	tests, err := findTests(repo)
-	switch {
-	case err != nil:
-		return "", err
-	case len(args) == 1 && args[0] == "long":
-		return pattern(tests, func(t test) bool { return t.long }), nil
-	case len(args) == 3 && args[0] == "e2e":
-		return e2eLines(tests, parts, args[1], args[2])
-	default:
-		return "", errors.New("usage: testlist long | testlist e2e PARTS PATTERN")
-	}
-}
-
-// e2eLines leaves out parts without a matching test. With a pattern, the race part runs only if it is named.
-func e2eLines(tests []test, parts []part, names, match string) (string, error) {
+// selectParts selects the long tests, and the Kafka 3 half of those that make ci runs on Kafka 4. Empty names or an empty match mean
+// all. It leaves out parts without a matching test. With a match, the race part runs only if it is named.
+func selectParts(tests []test, parts []part, names, match string) ([]selection, error) {
 	wanted, err := regexp.Compile(match)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	chosen, err := named(parts, names)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	assigned, err := assign(tests, parts)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	if names == "" && match != "" {
 		delete(assigned, racePart)
 	}
-	var lines []string
+	var selections []selection
 	for _, p := range chosen {
 		selected := slices.DeleteFunc(assigned[p.name], func(t test) bool { return !wanted.MatchString(t.name) })
 		if len(selected) > 0 {
-			lines = append(lines, p.name+" "+goTestArgs(selected))
+			selections = append(selections, selection{p.name, goTestArgs(selected)})
 		}
 		delete(assigned, p.name) // a part that is named twice runs once
 	}
-	if len(lines) == 0 {
-		return "", fmt.Errorf("no test of make e2e matches PART=%q RUN=%q", names, match)
+	if len(selections) == 0 {
+		return nil, fmt.Errorf("no test of make e2e matches PART=%q RUN=%q", names, match)
 	}
-	return strings.Join(lines, "\n"), nil
+	return selections, nil
 }
 
-func goTestArgs(tests []test) string {
-	packages := map[string]bool{}
-	for _, t := range tests {
-		packages["./"+t.dir] = true
-	}
-	all := pattern(tests, func(test) bool { return true })
+func goTestArgs(tests []test) []string {
+	packages, all := selectExactly(tests)
 	gateRunsKafka4 := pattern(tests, func(t test) bool { return t.versioned && !t.long })
-	return fmt.Sprintf(`-run %s -skip %s/^4\. %s`, all, gateRunsKafka4, strings.Join(slices.Sorted(maps.Keys(packages)), " "))
+	return append([]string{"-run", all, "-skip", gateRunsKafka4 + `/^4\.`}, packages...)
 }
+
+// selectExactly returns the packages of some tests, and a pattern for their names.
+func selectExactly(tests []test) (packages []string, run string) {
+	for _, t := range tests {
+		packages = append(packages, "./"+t.dir)
+	}
+	slices.Sort(packages)
+	return slices.Compact(packages), pattern(tests, func(test) bool { return true })
+}
+
+func longPattern(tests []test) string { return pattern(tests, func(t test) bool { return t.long }) }
 
 // pattern matches exactly the names of the tests that keep accepts.
 func pattern(tests []test, keep func(test) bool) string {
@@ -95,7 +76,7 @@ func pattern(tests []test, keep func(test) bool) string {
 		}
 	}
 	slices.Sort(names)
-	return "^(" + strings.Join(names, "|") + ")$"
+	return "^(" + strings.Join(slices.Compact(names), "|") + ")$"
 }
 
 type test struct {
@@ -117,10 +98,13 @@ func findTests(repo fs.FS) ([]test, error) {
 	seen := map[string]test{}
 	for dir, g := range graphs {
 		for name, calls := range g {
+			t := test{dir: dir, name: name, long: slices.Contains(calls, "Long"), versioned: g.versioned(name, map[string]bool{})}
 			if !strings.HasPrefix(name, "Test") {
+				if t.long {
+					return nil, fmt.Errorf("%s in %s calls Long, so no part would have its tests: call Long in each test", name, dir)
+				}
 				continue
 			}
-			t := test{dir: dir, name: name, long: slices.Contains(calls, "Long"), versioned: g.versioned(name, map[string]bool{})}
 			if other, ok := seen[name]; ok && other.long != t.long {
 				return nil, fmt.Errorf("%s is a long test in only one of %s and %s: rename one", name, dir, other.dir)
 			}
@@ -144,18 +128,9 @@ func (g callGraph) versioned(name string, visited map[string]bool) bool {
 
 func readCalls(repo fs.FS) (map[string]callGraph, error) {
 	graphs := map[string]callGraph{}
-	err := fs.WalkDir(repo, ".", func(name string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case d.IsDir() && name != "." && strings.HasPrefix(d.Name(), "."):
-			return fs.SkipDir
-		case !strings.HasSuffix(name, "_test.go"):
+	err := eachFile(repo, func(name string, text []byte) error {
+		if !strings.HasSuffix(name, "_test.go") {
 			return nil
-		}
-		text, err := fs.ReadFile(repo, name)
-		if err != nil {
-			return err
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution)
 		if err != nil {

@@ -1,11 +1,26 @@
 package main
 
 import (
+	"io/fs"
 	"os"
 	"strings"
 	"testing"
 	"testing/fstest"
 )
+
+// describeParts returns a line for each selected part.
+func describeParts(repo fs.FS, parts []part, names, match string) (string, error) {
+	tests, err := findTests(repo)
+	if err != nil {
+		return "", err
+	}
+	selections, err := selectParts(tests, parts, names, match)
+	var lines []string
+	for _, s := range selections {
+		lines = append(lines, s.part+" "+strings.Join(s.args, " "))
+	}
+	return strings.Join(lines, "\n"), err
+}
 
 func TestRun_SelectsLongAndVersionedTests(t *testing.T) {
 	t.Parallel()
@@ -19,6 +34,9 @@ func TestRun_SelectsLongAndVersionedTests(t *testing.T) {
 		"b/b_test.go":      {Data: []byte("package b\nfunc TestOwn(t *testing.T) { Long(t) }\nfunc TestSoak_Seed(t *testing.T) { Long(t) }")},
 		".cache/c_test.go": {Data: []byte("not Go")},
 	}
+	if tests, err := findTests(repo); err != nil || longPattern(tests) != "^(TestOwn|TestSlow|TestSoak_Seed)$" {
+		t.Errorf("long tests: %s, %v", longPattern(tests), err)
+	}
 	parts := []part{{"slow", "a/Slow"}, {"rest", "a/* b/*"}, {racePart, "a/Unit"}}
 	const (
 		slow = `slow -run ^(TestSlow)$ -skip ^()$/^4\. ./a`
@@ -26,17 +44,17 @@ func TestRun_SelectsLongAndVersionedTests(t *testing.T) {
 		race = `race -run ^(TestUnit)$ -skip ^()$/^4\. ./a`
 	)
 	for args, want := range map[string]string{
-		"long":           "^(TestOwn|TestSlow|TestSoak_Seed)$",
-		"e2e;;":          slow + "\n" + rest + "\n" + race,
-		"e2e;race slow;": race + "\n" + slow,
-		"e2e;rest,rest;": rest,
-		"e2e;;Slow":      slow,
-		"e2e;race;Unit":  race,
-		"e2e;;Unit":      `no test of make e2e matches PART="" RUN="Unit"`,
-		"e2e;rest;Slow":  `no test of make e2e matches PART="rest" RUN="Slow"`,
-		"e2e;fast;":      `unknown part "fast"; the parts are: slow rest race`,
+		";":          slow + "\n" + rest + "\n" + race,
+		"race slow;": race + "\n" + slow,
+		"rest,rest;": rest,
+		";Slow":      slow,
+		"race;Unit":  race,
+		";Unit":      `no test of make e2e matches PART="" RUN="Unit"`,
+		"rest;Slow":  `no test of make e2e matches PART="rest" RUN="Slow"`,
+		"fast;":      `unknown part "fast"; the parts are: slow rest race`,
 	} {
-		got, err := run(repo, parts, strings.Split(args, ";"))
+		names, match, _ := strings.Cut(args, ";")
+		got, err := describeParts(repo, parts, names, match)
 		if err != nil {
 			got = err.Error()
 		}
@@ -45,12 +63,16 @@ func TestRun_SelectsLongAndVersionedTests(t *testing.T) {
 		}
 	}
 	onlyRace := []part{parts[0], {racePart, "*/*"}}
-	if _, err := run(repo, onlyRace, []string{"e2e", "slow", ""}); err == nil || !strings.Contains(err.Error(), "has a/TestBoth, b/TestOwn:") {
+	if _, err := describeParts(repo, onlyRace, "slow", ""); err == nil || !strings.Contains(err.Error(), "has a/TestBoth, b/TestOwn:") {
 		t.Errorf("tests without a part: %v", err)
 	}
 	repo["c/c_test.go"] = &fstest.MapFile{Data: []byte("package c\nfunc TestSlow(t *testing.T) {}")}
-	if _, err := run(repo, parts, []string{"long"}); err == nil || !strings.Contains(err.Error(), "TestSlow is a long test in only one") {
+	if _, err := findTests(repo); err == nil || !strings.Contains(err.Error(), "TestSlow is a long test in only one") {
 		t.Errorf("a name that would hide a short test: %v", err)
+	}
+	repo["c/c_test.go"] = &fstest.MapFile{Data: []byte("package c\nfunc slowly(t *testing.T) { kafkatest.Long(t) }")}
+	if _, err := findTests(repo); err == nil || !strings.Contains(err.Error(), "slowly in c calls Long") {
+		t.Errorf("a helper that would hide its tests from every run: %v", err)
 	}
 }
 
