@@ -76,7 +76,7 @@ func lines(text string) []string {
 // implement it, and they may change.
 const privateInterface = "./replicator.cluster."
 
-// breaks lists what of s is missing from next or incompatible there. Additions are allowed.
+// breaks lists what of s is missing from next or incompatible there.
 func (s surface) breaks(next surface) (found []string) {
 	for _, name := range s.names {
 		if _, ok := slices.BinarySearch(next.names, name); !ok {
@@ -111,8 +111,12 @@ func TestSurface_KeepsWhatWasReleased(t *testing.T) {
 	if len(was.packages) == 0 {
 		t.Errorf("%s has no package", packagesFile)
 	}
-	for _, b := range was.breaks(surfaceOf(t, root)) {
+	now := surfaceOf(t, root)
+	for _, b := range was.breaks(now) {
 		t.Errorf("incompatible with the release: %s", b)
+	}
+	for _, problem := range was.unexplained(now, string(readFile(t, additionsFile))) {
+		t.Errorf("%s: %s", additionsFile, problem)
 	}
 }
 
