@@ -34,6 +34,11 @@ type googleObject struct {
 	Size        int64  `json:"size,omitempty,string"`
 }
 
+type googleListing struct {
+	Items         []googleObject
+	NextPageToken string
+}
+
 func openGoogle(ctx context.Context, place string) (_ *googleStore, name string, err error) {
 	g := new(googleStore)
 	name, err = g.open(ctx, place, googleCredentialsHint, g.configure)
@@ -98,7 +103,8 @@ func (g *googleStore) write(ctx context.Context, u upload, progress func()) erro
 	}
 	sum := binary.BigEndian.AppendUint32(nil, crc32.Checksum(u.data, crc32.MakeTable(crc32.Castagnoli)))
 	head, tail, contentType := multipartFrame(googleObject{Name: g.prefix + u.key, ContentType: u.contentType, CRC32C: sum})
-	response, err := g.send(ctx, http.MethodPost, "/upload"+g.objectsPath(), q, func(r *http.Request) {
+	// The response is decoded, since a proxy's own page confirms nothing.
+	_, err := sendJSON[googleObject](ctx, g, http.MethodPost, "/upload"+g.objectsPath(), q, func(r *http.Request) {
 		r.Header.Set("Content-Type", contentType)
 		r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(head), uploadBody(u.data, progress), bytes.NewReader(tail)))
 		r.ContentLength = int64(len(head) + len(u.data) + len(tail))
@@ -106,10 +112,6 @@ func (g *googleStore) write(ctx context.Context, u upload, progress func()) erro
 	if errors.Is(err, ErrNotFound) {
 		return errNoBucket
 	}
-	if err != nil {
-		return err
-	}
-	_, err = decodeGoogle[googleObject](response.Body) // a proxy's own page is no confirmation
 	return err
 }
 
@@ -140,11 +142,7 @@ func (g *googleStore) read(ctx context.Context, key string, offset, length int64
 }
 
 func (g *googleStore) size(ctx context.Context, key string) (int64, error) {
-	response, err := g.send(ctx, http.MethodGet, g.objectPath(key), url.Values{"fields": {"size"}}, nil)
-	if err != nil {
-		return 0, err
-	}
-	object, err := decodeGoogle[googleObject](response.Body)
+	object, err := sendJSON[googleObject](ctx, g, http.MethodGet, g.objectPath(key), url.Values{"fields": {"size"}}, nil)
 	return object.Size, err
 }
 
@@ -165,17 +163,10 @@ func (g *googleStore) list(prefix, after string) nextPage {
 		q.Set("startOffset", *marker)
 	}
 	return func(ctx context.Context) (page []Object, more bool, _ error) {
-		response, err := g.send(ctx, http.MethodGet, g.objectsPath(), q, nil)
+		listing, err := sendJSON[googleListing](ctx, g, http.MethodGet, g.objectsPath(), q, nil)
 		if errors.Is(err, ErrNotFound) {
 			err = errNoBucket
 		}
-		if err != nil {
-			return nil, false, err
-		}
-		listing, err := decodeGoogle[struct {
-			Items         []googleObject
-			NextPageToken string
-		}](response.Body)
 		if err != nil {
 			return nil, false, err
 		}
@@ -235,10 +226,14 @@ func (g *googleStore) attempt(request *http.Request) (_ *http.Response, temporar
 	return nil, status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError, explainGoogle(status, body)
 }
 
-// decodeGoogle reads and closes a response in JSON.
-func decodeGoogle[T any](body io.ReadCloser) (value T, err error) {
-	defer body.Close()
-	if err := json.NewDecoder(body).Decode(&value); err != nil {
+// sendJSON is send for a request whose response is a T.
+func sendJSON[T any](ctx context.Context, g *googleStore, method, path string, q url.Values, prepare func(*http.Request)) (value T, _ error) {
+	response, err := g.send(ctx, method, path, q, prepare)
+	if err != nil {
+		return value, err
+	}
+	defer response.Body.Close()
+	if err := json.NewDecoder(response.Body).Decode(&value); err != nil {
 		return value, fmt.Errorf("read the response: %w", err)
 	}
 	return value, nil

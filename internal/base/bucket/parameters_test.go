@@ -78,13 +78,13 @@ func TestS3_ParametersReachTheClient(t *testing.T) {
 
 func TestGoogle_EscapesTheKey(t *testing.T) {
 	t.Parallel()
-	b := open(t, googleURL(serve(t, func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.RequestURI) })))
+	b := open(t, googleURL(serve(t, func(w http.ResponseWriter, r *http.Request) { fmt.Fprintf(w, "%s", r.RequestURI) })))
 	wantRead(t, b, "log/a b+c&é", 0, 99, "/storage/v1/b/backups/o/kafka%2Flog%2Fa%20b%2Bc%26%C3%A9?alt=media")
 }
 
 func TestGoogle_PageOfAProxyConfirmsNoWrite(t *testing.T) {
 	t.Parallel()
-	b := open(t, googleURL(serve(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>Please log in") })))
+	b := open(t, googleURL(serve(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "<html>Please log in") })))
 	if err := b.Put(t.Context(), "log/1", "text/plain", []byte("abc")); err == nil || !strings.Contains(err.Error(), "read the response") {
 		t.Error(err)
 	}

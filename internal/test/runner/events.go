@@ -42,7 +42,7 @@ func (e *events) Write(b []byte) (int, error) {
 		e.unparsed = rest
 		var next event
 		if json.Unmarshal(line, &next) != nil {
-			e.report.println(string(line))
+			e.report.writeLine(string(line))
 			continue
 		}
 		e.take(next)
@@ -56,10 +56,10 @@ func (e *events) take(next event) {
 	text := strings.TrimSuffix(next.Output, "\n")
 	switch next.Action {
 	case "build-output":
-		e.report.println(text)
+		e.report.writeLine(text)
 	case "output":
 		if e.report.verbose {
-			e.report.print(next.Output)
+			e.report.write(next.Output)
 		}
 		if !progressLine.MatchString(text) {
 			e.logs[id] = append(e.logs[id], next.Output)
@@ -68,7 +68,7 @@ func (e *events) take(next event) {
 		log := e.end(id)
 		e.report.pass(id, e.label, next.Elapsed)
 		if id.test == "" && !e.report.verbose {
-			e.report.println(lastLine(log) + e.label)
+			e.report.writeLine(lastLine(log) + e.label)
 		}
 	case "skip":
 		if log := e.end(id); id.test != "" {

@@ -45,13 +45,13 @@ func newReport(out io.Writer, verbose bool) *report {
 		packages: map[string]float64{}, tests: map[string]float64{}, phases: map[string]float64{}}
 }
 
-func (r *report) print(text string) {
+func (r *report) write(text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	fmt.Fprintf(r.out, "%s", text)
 }
 
-func (r *report) println(text string) { r.print(text + "\n") }
+func (r *report) writeLine(text string) { r.write(text + "\n") }
 
 func (r *report) timed(phase string, run func()) time.Duration {
 	began := time.Now()
@@ -155,24 +155,24 @@ func (r *report) printSlowest() {
 }
 
 func (r *report) printLongest(title string, seconds map[string]float64, n int) {
-	r.println(title)
+	r.writeLine(title)
 	names := slices.SortedFunc(maps.Keys(seconds), func(a, b string) int { return cmp.Or(cmp.Compare(seconds[b], seconds[a]), cmp.Compare(a, b)) })
 	for _, name := range names[:min(n, len(names))] {
-		r.println(fmt.Sprintf("%7.1f s  %s", seconds[name], name))
+		r.writeLine(fmt.Sprintf("%7.1f s  %s", seconds[name], name))
 	}
 }
 
 // printResult repeats the failures, lists the skips by their reason, and ends with the count. In CI, a skip is a failure.
 func (r *report) printResult(inCI bool, leftTo ...string) error {
 	if len(r.failures) > 0 {
-		r.print("\nFAILURES:\n" + strings.Join(r.failures, ""))
+		r.write("\nFAILURES:\n" + strings.Join(r.failures, ""))
 	}
 	r.printSkipped(r.notRun(leftTo...))
 	c := r.count(leftTo...)
 	if inCI && c.skipped > 0 {
-		r.println("CI=true forbids skipping")
+		r.writeLine("CI=true forbids skipping")
 	}
-	r.println(fmt.Sprintf("%d passed, %d failed, %d skipped", c.passed, c.failed, c.skipped))
+	r.writeLine(fmt.Sprintf("%d passed, %d failed, %d skipped", c.passed, c.failed, c.skipped))
 	if c.failed > 0 || inCI && c.skipped > 0 {
 		return errFailed
 	}
@@ -185,13 +185,13 @@ func (r *report) printSkipped(skipped map[testID]string) {
 		byReason[skipped[id]] = append(byReason[skipped[id]], id.test)
 	}
 	if len(byReason) > 0 {
-		r.println("\nSKIPPED, so this run is incomplete:")
+		r.writeLine("\nSKIPPED, so this run is incomplete:")
 	}
 	for _, why := range slices.Sorted(maps.Keys(byReason)) {
 		first, others := byReason[why][0], len(byReason[why])-1
 		if others > 0 {
 			first += fmt.Sprintf(" and %d more", others)
 		}
-		r.println("- " + first + "\n  " + why)
+		r.writeLine("- " + first + "\n  " + why)
 	}
 }

@@ -44,7 +44,7 @@ func (s *suite) test() error {
 	}
 	s.testWithGoAlone(repo)
 	err = s.report.printResult(s.inCI, byCI, byE2E)
-	s.report.println("make ci adds the linter, the race detector, and the tests that need real Kafka, a browser, Helm or other tools.")
+	s.report.writeLine("make ci adds the linter, the race detector, and the tests that need real Kafka, a browser, Helm or other tools.")
 	return err
 }
 
@@ -76,7 +76,7 @@ func (s *suite) ci() error {
 // lint has no deadlines, so it gets only the processor time that the tests leave.
 func (s *suite) lint() {
 	if out, err := exec.Command("make", "--silent", "linter").CombinedOutput(); err != nil {
-		s.report.println(string(out))
+		s.report.writeLine(string(out))
 		s.report.skip("the linter", "golangci-lint could not be fetched and built; with a network, run: make lint")
 		return
 	}
@@ -133,12 +133,12 @@ func (s *suite) e2e(names, match string) error {
 	}
 	var results []string
 	for _, selected := range selections {
-		s.report.println("== part " + selected.part)
+		s.report.writeLine("== part " + selected.part)
 		results = append(results, s.runPart(selected))
-		s.report.println(results[len(results)-1])
+		s.report.writeLine(results[len(results)-1])
 	}
 	if len(results) > 1 {
-		s.report.println("\n" + strings.Join(results, "\n"))
+		s.report.writeLine("\n" + strings.Join(results, "\n"))
 	}
 	return s.report.printResult(s.inCI)
 }
@@ -170,7 +170,7 @@ func (s *suite) runPart(selected selection) string {
 
 func (s *suite) phase(name string, run func()) {
 	took := s.report.timed(name, run)
-	s.report.println(fmt.Sprintf("== phase %s took %.0f s", name, took.Seconds()))
+	s.report.writeLine(fmt.Sprintf("== phase %s took %.0f s", name, took.Seconds()))
 }
 
 // goTest leaves go vet to the linter. The compiler and the linker take a quarter less time with rarer garbage collections.

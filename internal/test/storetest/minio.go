@@ -97,7 +97,7 @@ func (m *MinIO) Objects(t testing.TB) map[string][]byte {
 				t.Fatal(err)
 			}
 			objects[*v.Key], err = io.ReadAll(got.Body)
-			got.Body.Close()
+			_ = got.Body.Close()
 			if err != nil || got.ObjectLockMode != types.ObjectLockModeCompliance {
 				t.Fatalf("%s: lock %q, %v", *v.Key, got.ObjectLockMode, err)
 			}
