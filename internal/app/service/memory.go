@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"time"
 
 	"lockstep/config"
@@ -16,6 +17,9 @@ import (
 // heapFloorBytes is allocated and never touched, so it is not resident. The garbage collector runs whenever the heap has grown by
 // gcPercent: with only a few fetch responses in use, that would be dozens of times a second. Go has no setting for a minimum heap.
 const heapFloorBytes = 40 << 20
+
+// holdHeapFloor allocates the floor once, however many nodes the process runs.
+var holdHeapFloor = sync.OnceValue(func() []byte { return make([]byte, heapFloorBytes) })
 
 // gcPercent is lower than Go's 100. A collection that is short of CPU counts much garbage as in use, and the next one starts from that.
 const gcPercent = 70

@@ -50,7 +50,6 @@ type Node struct {
 	tokens    *tokens
 	registry  *prometheus.Registry
 	budget    *replicator.Budget
-	heapFloor []byte // see heapFloorBytes
 	metrics   *replicator.Metrics
 	process   string
 	member    *member.Member // nil on a node that works alone
@@ -93,11 +92,12 @@ func New(set *Settings, o Options) (*Node, error) {
 
 func newNode(set *Settings, o Options, rules ruleSets, home *cluster.Home) *Node {
 	cfg, log := set.First, o.Logger
+	holdHeapFloor()
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)
 	}
 	n := &Node{cfg: cfg, rules: rules, log: log, opts: o, home: home, registry: prometheus.NewRegistry(), process: uuid.NewString()[:8],
-		clients: standby.NewPool(log), budget: replicator.NewBudget(heldBytes(cfg)), heapFloor: make([]byte, heapFloorBytes)}
+		clients: standby.NewPool(log), budget: replicator.NewBudget(heldBytes(cfg))}
 	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo(o.Version), n.bufferGauge())
 	n.metrics = replicator.NewMetrics(n.registry)
 	n.links = newLinks(n)

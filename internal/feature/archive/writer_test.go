@@ -238,6 +238,7 @@ func TestWriter_EncryptsEverything(t *testing.T) {
 }
 
 func TestWriter_TenThousandQuietPartitionsCostTwoPUTs(t *testing.T) { //nolint:paralleltest // it sets the environment
+	kafkatest.NoRace(t)
 	const partitions = 10_000
 	r, store := newRig(t, kfake.NumBrokers(1), kfake.SeedTopics(partitions, "quiet")), newCountingStore(t, 0)
 	r.cfg.URL = store.url
