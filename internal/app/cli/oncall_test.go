@@ -168,7 +168,11 @@ func (i *incident) printed(start string, outputs ...string) []string {
 // run runs a printed command, and confirms its prompt.
 func (i *incident) run(start string, outputs ...string) {
 	i.t.Helper()
-	if out, err := i.command(append(i.printed(start, outputs...), "--yes")...); err != nil {
+	args := append(i.printed(start, outputs...), "--yes")
+	if args[0] == "failback" { // its export would go to this package's directory
+		args = append(args, "--export", filepath.Join(i.t.TempDir(), "tail.jsonl"))
+	}
+	if out, err := i.command(args...); err != nil {
 		i.t.Fatalf("%s: %v\n%s", start, err, out)
 	}
 }

@@ -37,7 +37,7 @@ func RequireTool(t testing.TB, name string) {
 // leaveToCI skips the test under -short, even if the program is installed, so that `make test` is the same on every machine.
 func leaveToCI(t testing.TB, program string) {
 	t.Helper()
-	if testing.Short() {
+	if testing.Testing() && testing.Short() { // the benchmark is no test, and has no such flag
 		t.Skipf("needs %s: make ci runs it", program)
 	}
 }
