@@ -56,10 +56,10 @@ clean: ## Remove bin and dist
 
 # Testing. TESTFLAGS are passed to go test: -count=1 ignores cached results, and -v shows all logs.
 
-test: fmt-check ## Run the tests that need only Go
+test: fmt-check ## Run the tests that need only Go; TESTFLAGS go to go test
 	@go run ./internal/test/runner test $(TESTFLAGS)
 
-ci: fmt-check ## Run those, the linter, the race detector, and the tests that need real Kafka or other tools
+ci: fmt-check ## Run those, the linter, the race detector, and the tests that need real Kafka or other tools, which it fetches
 	@.ci/tools
 	@go run ./internal/test/runner ci $(TESTFLAGS)
 
@@ -78,7 +78,7 @@ model: ## Run the model of the copy 30,000 times
 	LOCKSTEP_E2E=1 LOCKSTEP_WORLD_RUNS=30000 go test -count=1 -timeout 60m $(TESTFLAGS) -run 'InManyRuns|FindsEveryFault' ./replicator
 
 FUZZTIME ?= 20s
-fuzz: ## Run each fuzz target for FUZZTIME
+fuzz: ## Run each fuzz target for FUZZTIME (20s)
 	@for pkg in $$(go list ./...); do \
 		for f in $$(go test -list '^Fuzz' $$pkg | grep '^Fuzz' || true); do \
 			echo "== $$pkg $$f"; go test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$pkg; \
@@ -100,7 +100,7 @@ test-lint test-race test-plain: ci
 
 # Checking the source
 
-check: fmt-check vet lint ## Check the formatting, and run the linter
+check: fmt-check vet lint ## Check the formatting, and run go vet and the linter
 
 fmt: ## Format the Go files
 	@gofmt -s -w $(GOFILES)
@@ -112,7 +112,7 @@ fmt-check:
 vet:
 	go vet -tags synctests $(sort $(dir $(shell grep -lE '^//go:build (.*!failpoint|synctests)' $(GOFILES))))
 
-lint: linter ## Run the linter
+lint: linter
 	GOGC=300 GOMEMLIMIT=4GiB $(GOLANGCI) run --timeout 30m ./...
 
 linter: $(GOLANGCI)

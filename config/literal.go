@@ -2,23 +2,37 @@ package config
 
 import (
 	"fmt"
+	"net/url"
 	"path/filepath"
 	"slices"
 
 	"lockstep/internal/base/input"
 )
 
-// checkDirectoryNames looks for directories whose names were meant as references or URLs. It runs before they are located.
-func (l *loader) checkDirectoryNames(running *Config) {
+// checkPlaces looks for directories whose names were meant as references or URLs, and for misread URLs. It runs before they are located.
+func (l *loader) checkPlaces(running *Config) {
 	c, dataDir := l.config, path{"node", "data_dir"}
 	// Only the leader writes to a store, so the other nodes of an existing cluster lack a directory that is in use.
 	joined := len(c.Members.Peers) > 0 && l.source.Running == nil && l.find(dataDir, filepath.Join(c.Node.DataDir, identityFile)) != ""
 	l.checkDirectoryName(dataDir, c.Node.DataDir, false) // a container may start with an empty one each time, and loses nothing
 	l.checkDirectoryName(path{"snapshots", "store"}, input.StoreDirectory(c.Snapshots.Store),
 		c.Snapshots.Every > 0 && !joined && (running.Snapshots.Every == 0 || running.Snapshots.Store != c.Snapshots.Store))
+	l.checkParameters(path{"snapshots", "store"}, c.Snapshots.Store)
 	for i, a := range c.Archives {
+		l.checkParameters(path{"archives", index(i), "url"}, a.URL)
 		inUse := slices.ContainsFunc(running.Archives, func(o Archive) bool { return o.URL == a.URL })
 		l.checkDirectoryName(path{"archives", index(i), "url"}, input.StoreDirectory(a.URL), !joined && !inUse)
+	}
+}
+
+// checkParameters warns of a bucket's parameters that cannot be read. The store ignores them, even one that asks for encryption.
+func (l *loader) checkParameters(at path, store string) {
+	u, err := url.Parse(store)
+	if err != nil || !slices.Contains(bucketSchemes, u.Scheme) || !l.ok(at) {
+		return
+	}
+	if _, err := url.ParseQuery(u.RawQuery); err != nil {
+		l.warn(at, "a parameter is ignored because it has a ; or a lone %: separate parameters with &, and write those characters as %3B and %25")
 	}
 }
 

@@ -64,6 +64,18 @@ func TestDirectory_MisreadName(t *testing.T) {
 	}
 }
 
+func TestBucket_IgnoredParameterIsAWarning(t *testing.T) {
+	t.Parallel()
+	for _, key := range []string{"archives[0].url", "snapshots.store"} {
+		for query, want := range map[string]bool{"ssetype=aws:kms;kmskeyid=k": true, "region=x&%zz": true, "ssetype=aws:kms&kmskeyid=k%3B": false} {
+			got := warningsOf(t, Source{Text: fmt.Appendf(nil, directoryKeys[key], "s3://other/k?"+query)})
+			if strings.Contains(got, key+": a parameter is ignored") != want {
+				t.Errorf("%s with %s: %s", key, query, got)
+			}
+		}
+	}
+}
+
 func TestDirectory_OrdinaryNames(t *testing.T) {
 	t.Parallel()
 	for _, form := range directoryKeys {

@@ -57,7 +57,7 @@ func (l *loader) locateDirectories() {
 	if running == nil {
 		running = &Config{}
 	}
-	l.checkDirectoryNames(running)
+	l.checkPlaces(running)
 	c.Node.DataDir = l.locateDirectory(path{"node", "data_dir"}, c.Node.DataDir, running.Node.DataDir, identityFile)
 	c.Snapshots.Store = l.locateDirectory(path{"snapshots", "store"}, c.Snapshots.Store, running.Snapshots.Store, ".")
 	inUse, _ := archivesByName(running.Archives)

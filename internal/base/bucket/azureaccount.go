@@ -79,7 +79,7 @@ func (a azureAccount) address() (string, error) {
 	case strings.ContainsFunc(a.name, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) }):
 		return "", errors.New("the name of a storage account has only letters and digits")
 	case a.emulator && (protocol != "http" || !isLoopbackHost(domain)):
-		return "", errors.New("localemu=true needs protocol=http and a domain on this machine, such as domain=127.0.0.1:10000")
+		return "", errors.New("localemu=true needs protocol=http and a domain on this machine, as host:port without a path, such as 127.0.0.1:10000")
 	case a.emulator:
 		return "http://" + domain + "/" + a.name, nil
 	case protocol != "https":

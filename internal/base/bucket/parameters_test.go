@@ -58,6 +58,8 @@ func TestS3_ParametersReachTheClient(t *testing.T) {
 		"endpoint=http://127.0.0.1:1":   "path=true",
 		"ssetype=AWS:KMS&kmskeyid=key1": "path=false aws:kms key1",
 		"ssetype=rot13":                 "ssetype is none of [AES256",
+		"ssetype=":                      "ssetype is none of",
+		"kmskeyid=":                     "kmskeyid is empty",
 		"accelerate=maybe":              "accelerate is neither true nor false",
 		"role=admin":                    "must be a valid ARN",
 

@@ -75,7 +75,7 @@ func (s *s3Store) takeObjectParameters(q url.Values) error {
 		return errors.New(`the parameter versions can only be "oldest"`)
 	}
 	q.Del("versions")
-	if name := q.Get("ssetype"); name != "" {
+	if name := q.Get("ssetype"); q.Has("ssetype") {
 		known := s.encryption.Values()
 		i := slices.IndexFunc(known, func(e types.ServerSideEncryption) bool { return strings.EqualFold(string(e), name) })
 		if i < 0 {
@@ -84,7 +84,10 @@ func (s *s3Store) takeObjectParameters(q url.Values) error {
 		s.encryption = known[i]
 		q.Del("ssetype")
 	}
-	if id := q.Get("kmskeyid"); id != "" {
+	if id := q.Get("kmskeyid"); q.Has("kmskeyid") {
+		if id == "" {
+			return errors.New("the parameter kmskeyid is empty")
+		}
 		s.kmsKey = &id
 		q.Del("kmskeyid")
 	}

@@ -35,9 +35,10 @@ func RequireTool(t testing.TB, name string) {
 }
 
 // leaveToCI skips the test under -short, even if the program is installed, so that `make test` is the same on every machine.
+// The benchmark is exempt: its own process has no such flag, and it runs long tests with -short to shorten their outages.
 func leaveToCI(t testing.TB, program string) {
 	t.Helper()
-	if testing.Testing() && testing.Short() { // the benchmark is no test, and has no such flag
+	if testing.Testing() && testing.Short() && !longTestsEnabled() {
 		t.Skipf("needs %s: make ci runs it", program)
 	}
 }

@@ -32,18 +32,21 @@ func TestRequire_RecordsWhatIsMissing(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			run := func(ci string, flags ...string) ([]byte, error) {
+			run := func(env string, flags ...string) ([]byte, error) {
 				cmd := exec.CommandContext(t.Context(), os.Args[0], append(flags, "-test.v", "-test.run=^TestRequire_RecordsWhatIsMissing$")...)
-				cmd.Env = []string{needsKafkaVariable + "=1", "PATH=" + dir, "HOME=" + dir, "TMPDIR=" + dir, "CI=" + ci}
+				cmd.Env = []string{needsKafkaVariable + "=1", "PATH=" + dir, "HOME=" + dir, "TMPDIR=" + dir, env}
 				return cmd.CombinedOutput()
 			}
-			if out, err := run(""); err != nil || !strings.Contains(string(out), ": "+c.want) || !strings.Contains(string(out), "--- SKIP") {
+			if out, err := run("CI="); err != nil || !strings.Contains(string(out), ": "+c.want) || !strings.Contains(string(out), "--- SKIP") {
 				t.Fatalf("want a skip with %q: %v\n%s", c.want, err, out)
 			}
-			if out, err := run("true", "-test.short"); err != nil || !strings.Contains(string(out), "needs java: make ci runs it\n") {
+			if out, err := run("CI=true", "-test.short"); err != nil || !strings.Contains(string(out), "needs java: make ci runs it\n") {
 				t.Errorf("with -short: %v\n%s", err, out)
 			}
-			if out, err := run("true"); err == nil || !strings.Contains(string(out), "CI=true forbids skipping") {
+			if out, err := run("LOCKSTEP_E2E=1", "-test.short"); err != nil || !strings.Contains(string(out), ": "+c.want) {
+				t.Errorf("as make bench runs it: %v\n%s", err, out)
+			}
+			if out, err := run("CI=true"); err == nil || !strings.Contains(string(out), "CI=true forbids skipping") {
 				t.Errorf("with CI=true: %v\n%s", err, out)
 			}
 		})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -86,8 +87,12 @@ func (v *archive) store(ctx context.Context, create bool) (*snapshot.Store, erro
 	if err != nil {
 		return nil, err
 	}
-	if v.opened, err = snapshot.Open(ctx, v.Config.SnapshotStore(), create); err != nil {
+	v.opened, err = snapshot.Open(ctx, v.Config.SnapshotStore(), create)
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w (snapshots.store names it, and lockstep snapshot create creates a directory)", err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w (snapshots.store names it)", err)
 	}
 	return v.opened, nil
 }
