@@ -63,3 +63,8 @@ func isRunning(pid int) bool {
 	err := syscall.Kill(pid, 0)
 	return err == nil || errors.Is(err, syscall.EPERM)
 }
+
+func isWritable(path string) bool {
+	const write = 2 // W_OK
+	return syscall.Access(path, write) == nil
+}

@@ -28,8 +28,8 @@ func (p port) addr() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(
 
 // takePort reserves a free port by a file lock, which the kernel gives up when this process dies.
 func takePort() (port, error) {
-	dir := filepath.Join(os.TempDir(), "lockstep-test-ports")
-	if err := os.MkdirAll(dir, 0o777); err != nil {
+	dir, err := portLocks()
+	if err != nil {
 		return port{}, fmt.Errorf("make folder of port locks: %w", err)
 	}
 	for range 500 {
@@ -44,6 +44,16 @@ func takePort() (port, error) {
 		free()
 	}
 	return port{}, errors.New("find free port: 500 tries failed")
+}
+
+// portLocks returns the directory of the locks. A user who may not write to it, because another one has made it, gets a second one.
+func portLocks() (string, error) {
+	dir := filepath.Join(os.TempDir(), "lockstep-test-ports")
+	if os.MkdirAll(dir, 0o777) == nil && isWritable(dir) {
+		return dir, nil
+	}
+	dir += "-" + strconv.Itoa(os.Getuid())
+	return dir, os.MkdirAll(dir, 0o700)
 }
 
 // Address returns a loopback address (host:port) where nobody listens, and which no other test gets until this one ends: a process

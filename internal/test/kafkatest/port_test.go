@@ -3,7 +3,9 @@ package kafkatest
 import (
 	"context"
 	"net"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"sync"
 	"testing"
 )
@@ -35,4 +37,18 @@ func TestPort_IsFreeWhileProcessesStart(t *testing.T) {
 		}
 		l.Close()
 	}
+}
+
+// A file in the directory's place stands for another user's directory, which would not keep root out.
+func TestPort_IsFoundAfterAnotherUsersTests(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", dir)
+	if err := os.WriteFile(filepath.Join(dir, "lockstep-test-ports"), nil, 0o400); err != nil {
+		t.Fatal(err)
+	}
+	p, err := takePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.free()
 }
