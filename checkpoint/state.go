@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -117,8 +118,24 @@ func ShellWord(s string) string {
 	if s != "" && strings.TrimFunc(s, plain) == "" && s[0] != '-' {
 		return s
 	}
-	if q := strconv.Quote(s); strings.ContainsFunc(s, func(r rune) bool { return !strconv.IsPrint(r) }) {
-		return "$'" + strings.ReplaceAll(q[1:len(q)-1], "'", `\'`) + "'"
+	if strings.ContainsFunc(s, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return "$'" + shellEscapes(s) + "'"
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
+
+// goEscape matches an escape in a Go string, with the digits of a character beyond ASCII.
+var goEscape = regexp.MustCompile(`\\(u[0-9a-f]{4}|U[0-9a-f]{8}|.)`)
+
+// shellEscapes returns the text for $'...'. It escapes bytes and not characters, since bash reads \u only in a UTF-8 locale.
+func shellEscapes(s string) string {
+	quoted := strconv.Quote(s)
+	escaped := goEscape.ReplaceAllStringFunc(quoted[1:len(quoted)-1], func(escape string) string {
+		if len(escape) == len(`\n`) {
+			return escape
+		}
+		char, _ := strconv.Unquote(`"` + escape + `"`)
+		return `\x` + strings.ReplaceAll(fmt.Sprintf("% x", char), " ", `\x`)
+	})
+	return strings.ReplaceAll(escaped, "'", `\'`)
 }

@@ -103,7 +103,7 @@ func TestCommandLine_MistakesNameTheRemedy(t *testing.T) {
 	}
 }
 
-var awkwardNames = []string{"-dash", ".", "..", "=1+2", "@sum", "it's a  group", "red\x1b[31m", "csi\u009b31m", "two\nlines", "$(id)", "dr",
+var awkwardNames = []string{"-dash", ".", "..", "=1+2", "@sum", "it's a  group", "red\x1b[31m", "csi\u009b31m", "\U000e0001\\u0041é", "two\nlines", "$(id)", "dr",
 	strings.Repeat("long-name.", 7)}
 
 // awkwardGroups is a service whose groups have the awkward names, and were all moved on the target.
@@ -162,7 +162,9 @@ func TestGroupRemedy_RunsInAShellAsPrinted(t *testing.T) {
 		out, _, _ := lockstep(t, "groups", "show", "--group="+name, "--width", "80", "--server", url)
 		_, remedy, _ := strings.Cut(out, "lockstep ")
 		remedy, _, _ = strings.Cut(remedy, "--link dr")
-		said, err := exec.CommandContext(t.Context(), "bash", "-c", `"$0" `+remedy+`--link dr --yes --server "$1"`, self, url).CombinedOutput()
+		shell := exec.CommandContext(t.Context(), "bash", "-c", `"$0" `+remedy+`--link dr --yes --server "$1"`, self, url)
+		shell.Env = append(os.Environ(), "LC_ALL=C") // as in most containers
+		said, err := shell.CombinedOutput()
 		if done := b.done(); err != nil || len(done) != 1 || !slices.Equal(done[0].Groups, []string{name}) {
 			t.Errorf("group %q: lockstep %s: %v, orders %+v\n%s", name, remedy, err, done, said)
 		}
