@@ -42,7 +42,11 @@ func Open(dir string) (*Home, error) {
 }
 
 // Close gives the directory free.
-func (h *Home) Close() error { return h.lock.Close() }
+func (h *Home) Close() error {
+	// Closing alone would leave the lock with a child process that is just being started.
+	_ = unix.Flock(int(h.lock.Fd()), unix.LOCK_UN)
+	return h.lock.Close()
+}
 
 func identity(file string) (string, error) {
 	text, err := os.ReadFile(file)

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestOpen_KeepsItsIdentity(t *testing.T) {
@@ -43,6 +45,22 @@ func TestOpen_WaitsForTheLock(t *testing.T) {
 			t.Errorf("identity changed from %s to %s", dying.ID, next.ID)
 		}
 	})
+}
+
+// A process that is being started has copies of its parent's files until it executes its program.
+func TestClose_UnlocksAlthoughAChildHasTheFile(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	first := open(t, dir)
+	inherited, err := unix.FcntlInt(first.lock.Fd(), unix.F_DUPFD_CLOEXEC, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Close(inherited)
+	if err := first.Close(); err != nil {
+		t.Fatal(err)
+	}
+	open(t, dir)
 }
 
 func TestOpen_DamagedIdentityIsNamed(t *testing.T) {
