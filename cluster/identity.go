@@ -44,7 +44,9 @@ func Open(dir string) (*Home, error) {
 // Close gives the directory free.
 func (h *Home) Close() error {
 	// Closing alone would leave the lock with a child process that is just being started.
-	_ = unix.Flock(int(h.lock.Fd()), unix.LOCK_UN)
+	if file, err := h.lock.SyscallConn(); err == nil {
+		_ = file.Control(func(fd uintptr) { _ = unix.Flock(int(fd), unix.LOCK_UN) })
+	}
 	return h.lock.Close()
 }
 

@@ -8,6 +8,7 @@ import (
 	"go/token"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -193,22 +194,27 @@ func (l commandLine) check() error {
 // texts are the string literals of the program, and their concatenations, that may name a command.
 func texts(t *testing.T) (out []string) {
 	t.Helper()
-	err := filepath.WalkDir("../../..", func(path string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case d.IsDir() && path != "../../.." && (strings.HasPrefix(d.Name(), ".") || d.Name() == "testdata" || d.Name() == "e2e"):
-			return fs.SkipDir
-		case d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
-			return nil
+	// Reading the repository's directories would make Go's test cache repeat this package whenever an entry of one changes.
+	files, err := exec.CommandContext(t.Context(), "go", "list", "-find", "-buildvcs=false",
+		"-f", "{{range .GoFiles}}{{println (print $.Dir `/` .)}}{{end}}{{range .IgnoredGoFiles}}{{println (print $.Dir `/` .)}}{{end}}", "lockstep/...").Output()
+	if err != nil {
+		t.Fatalf("list the Go files: %v", err)
+	}
+	for line := range strings.Lines(string(files)) {
+		path := strings.TrimSuffix(line, "\n")
+		if path == "" || strings.HasSuffix(path, "_test.go") {
+			continue
 		}
 		source, err := os.ReadFile(path)
-		if err != nil || !bytes.Contains(source, []byte("lockstep ")) {
-			return err
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !bytes.Contains(source, []byte("lockstep ")) {
+			continue
 		}
 		f, err := parser.ParseFile(token.NewFileSet(), path, source, parser.SkipObjectResolution)
 		if err != nil {
-			return err
+			t.Fatal(err)
 		}
 		ast.Inspect(f, func(n ast.Node) bool {
 			if sum, ok := n.(*ast.BinaryExpr); ok && sum.Op == token.ADD {
@@ -219,10 +225,6 @@ func texts(t *testing.T) (out []string) {
 			}
 			return true
 		})
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 	return slices.DeleteFunc(out, func(text string) bool { return !strings.Contains(text, "lockstep ") })
 }

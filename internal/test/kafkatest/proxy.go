@@ -39,7 +39,7 @@ type Proxy struct {
 // NewProxy starts a proxy before the broker at upstream ("host:port"), closed by t.Cleanup.
 func NewProxy(t testing.TB, upstream string) *Proxy {
 	t.Helper()
-	p, err := newProxy(upstream)
+	p, err := newProxyAt(Address(t), upstream) // after Close, no other test's server gets its port
 	if err != nil {
 		t.Fatalf("start proxy: %v", err)
 	}

@@ -65,13 +65,13 @@ func (e *events) take(next event) {
 			e.logs[id] = append(e.logs[id], next.Output)
 		}
 	case "pass":
-		log := e.end(id)
+		log := e.endQuietly(id)
 		e.report.pass(id, e.label, next.Elapsed)
 		if id.test == "" && !e.report.verbose {
 			e.report.writeLine(lastLine(log) + e.label)
 		}
 	case "skip":
-		if log := e.end(id); id.test != "" {
+		if log := e.endQuietly(id); id.test != "" {
 			e.report.skipTest(id, skipReason(log))
 		}
 	case "fail":
@@ -100,6 +100,16 @@ func (e *events) fail(id testID) {
 func (e *events) end(id testID) string {
 	defer delete(e.logs, id)
 	return strings.Join(e.logs[id], "")
+}
+
+// endQuietly is end for a test that has not failed. go test may have put the report of another test's race into its log, which
+// then goes to the package's.
+func (e *events) endQuietly(id testID) string {
+	log := e.end(id)
+	if pkg := (testID{dir: id.dir}); id != pkg && strings.Contains(log, "WARNING: DATA RACE") {
+		e.logs[pkg] = append(e.logs[pkg], log)
+	}
+	return log
 }
 
 func lastLine(text string) string {
