@@ -112,7 +112,7 @@ fmt-check:
 vet:
 	go vet -tags synctests $(sort $(dir $(shell grep -lE '^//go:build (.*!failpoint|synctests)' $(GOFILES))))
 
-lint: linter
+lint: linter ## Run only the linter
 	GOGC=300 GOMEMLIMIT=4GiB $(GOLANGCI) run --timeout 30m ./...
 
 linter: $(GOLANGCI)
