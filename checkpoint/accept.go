@@ -122,6 +122,9 @@ func (a *attempt) steps(groups []string, refused map[string]string, planned, row
 		if len(out) == before {
 			state, detail := worst(planned[g])
 			why := nothingToDo(state, detail)
+			if state == StateFailedOver {
+				why += "; " + model.CarryRemedy(a.s.opt.Link)
+			}
 			if waits := a.resumption.waits(g); waits != "" && (state == StateSynced || state == StateUnstable) {
 				why = (&HeldError{waits}).Error()
 			}

@@ -55,9 +55,11 @@ func (q *place) carryMetadata() {
 	if r.Source < 0 || r.Translated < 0 || r.Write && r.State != StatePending { // the last: the target's own is committed again
 		return
 	}
-	onTarget := q.s.target.Offsets[r.dstKey()].Metadata
+	theirs := q.s.target.Offsets[r.dstKey()]
+	onTarget := theirs.Metadata
 	unmoved := q.mine && r.Source == q.base.Source && r.Target == q.base.Next
-	if unmoved && q.base.Home { // the consumer committed both offset and metadata on the target
+	// In these cases a consumer committed both offset and metadata on the target. Lockstep's commits have no leader epoch.
+	if unmoved && q.base.Home || r.Target == r.Translated && theirs.LeaderEpoch >= 0 || r.State == StateSynced && q.foreign() && r.Target != r.Translated {
 		r.Metadata = onTarget
 		return
 	}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"lockstep/internal/base/failpoint"
+	"lockstep/internal/base/ownership"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -28,6 +29,7 @@ type attempt struct {
 	source   Picture
 	listed   Picture      // of the target, without positions
 	lanes    map[Key]Lane // changed only by setLane
+	moved    ownership.Moved
 	accept   map[string]bool
 	unread   map[string]error // groups of the source that are there, or may be, and could not be read
 	// lanesShared says that lanes is also the map of an earlier Pass, which others may be reading.
@@ -93,6 +95,7 @@ func (a *attempt) see(ctx context.Context, want func(group string) bool) error {
 	}
 	// After the source: what was copied meanwhile is translated and not ahead.
 	a.readLanes()
+	a.markMoved()
 	if err := a.findStreams(ctx); err != nil {
 		return err
 	}
@@ -237,7 +240,7 @@ func (a *attempt) write(ctx context.Context, rows []Row) ([]Row, error) {
 	if err := a.mayWrite(ctx); err != nil {
 		return unwritten(rows, err), err
 	}
-	if err := a.s.opt.Store.Save(ctx, append(slices.Clip(rows), a.retired...)); err != nil {
+	if err := a.s.opt.Store.Save(ctx, append(slices.Clip(a.withoutMoved(rows)), a.retired...)); err != nil {
 		err = sideFault(StateTargetUnreadable, "store the offsets that are about to be committed", err)
 		return unwritten(rows, err), err
 	}
@@ -252,7 +255,7 @@ func (a *attempt) write(ctx context.Context, rows []Row) ([]Row, error) {
 		return unwritten(rows, err), err
 	}
 	failpoint.Pass("after_bases")
-	written := a.s.opt.Sides.Apply(ctx, rows)
+	written := a.s.opt.Sides.Apply(ctx, a.withoutMoved(rows))
 	failpoint.Pass("after_commit")
 	return written, nil
 }

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"lockstep/internal/model"
 )
 
 // A pipeline is a group that writes to Kafka what it derives from what it reads. Its committed offsets say that this output
@@ -129,7 +131,7 @@ func (ps *pipelines) rewound(name string, k Key) {
 func (ps *pipelines) holding(lanes map[Key]Lane) bool {
 	for _, p := range ps.groups {
 		for k := range p.seen {
-			if _, copied := lanes[k]; copied && p.holds(k) {
+			if l, copied := lanes[k]; copied && l.Held != model.ReasonFailedOver && p.holds(k) {
 				return true
 			}
 		}
@@ -194,7 +196,7 @@ func (ps *pipelines) hold(r *resumption) {
 			continue
 		}
 		for k, now := range p.seen {
-			if _, copied := r.lanes[k]; !copied {
+			if l, copied := r.lanes[k]; !copied || l.Held == model.ReasonFailedOver {
 				continue
 			}
 			safe, ok := p.safe[k]

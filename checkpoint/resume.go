@@ -147,11 +147,11 @@ func (a *attempt) holdPipelines(ctx context.Context) error {
 // selected returns a function that reports whether the link copies a topic.
 func (a *attempt) selected() func(topic string) bool {
 	if selects := a.s.opt.Selects; selects != nil {
-		return func(topic string) bool { _, ok := selects(topic); return ok }
+		return func(topic string) bool { _, ok := selects(topic); return ok && !a.moved[topic] }
 	}
 	withLanes := make(map[string]bool)
 	for k := range a.lanes {
-		withLanes[k.Topic] = true
+		withLanes[k.Topic] = !a.moved[k.Topic]
 	}
 	return func(topic string) bool { return withLanes[topic] }
 }
@@ -174,6 +174,10 @@ type ResumeOptions struct {
 	// Lanes need Map, SrcID and Held. StoredLanes returns them.
 	Lanes map[Key]Lane
 	Bases map[string]map[Key]Base
+	// Awaits reports whether pipelines wait for a selected topic. Without it they wait for all.
+	Awaits func(topic string) bool
+	// Held is called for each offset of a pipeline that is held, with the committed offset and what it waits for. Optional.
+	Held func(group string, k Key, committed int64, waits string)
 }
 
 // Resumable takes groups that were just read from the source, and returns them with the offsets at which they may resume on the
@@ -199,9 +203,15 @@ func Resumable(ctx context.Context, src *kafka.Cluster, p Picture, o ResumeOptio
 	MarkStreams(r.source.Groups, maps.Keys(topics))
 	var ps pipelines
 	if ps.see(r.source, o.Filter, o.Bases); ps.holding(lanes) {
-		ps.observe(time.Now(), readWatermarks(ctx, sides, topics, o.Selects, lanes))
+		awaits := func(topic string) bool { return o.Selects(topic) && (o.Awaits == nil || o.Awaits(topic)) }
+		ps.observe(time.Now(), readWatermarks(ctx, sides, topics, awaits, lanes))
 		ps.release(lanes)
 		ps.hold(r)
+	}
+	for id, e := range r.changed {
+		if e.waits != "" && o.Held != nil {
+			o.Held(id.group, id.Key, e.committed.Offset, e.waits)
+		}
 	}
 	new(truncations).validate(ctx, sides, r, nil, time.Now())
 	return r.source, ctx.Err()

@@ -31,11 +31,12 @@ func (q *place) plan() {
 	r.Target, q.unseen = q.s.target.theirs(Key{q.lane.DstTopic, r.Partition})
 	r.TargetUnknown = q.unseen != nil || q.s.blocked == StateTargetUnreadable
 	switch {
+	case q.lane.Held == model.ReasonFailedOver:
+		r.State, r.Detail = StateFailedOver, movedOver
+		q.last()
 	case q.lane.Map == nil:
 		r.State = StateNotYetCopied
 		q.stay()
-	case q.lane.Held == model.ReasonFailedOver:
-		q.keep(StateFailedOver, movedOver)
 	case q.lane.Held == model.ReasonSourceDeleted && r.Target >= 0:
 		q.keep(StateSynced, "the source partition was deleted; the target keeps the last committed offset")
 	case q.lane.Held != "":

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
@@ -83,6 +84,8 @@ type Options struct {
 	Hold func() Hold
 	// Selects tells the target's name of a source topic that the link copies. Nil: only topics with lanes are copied.
 	Selects func(topic string) (dst string, ok bool)
+	// Moved returns the topics that waves have failed over. Nothing is committed in them, and no pipeline waits for them. Optional.
+	Moved func() ownership.Moved
 	// RuleSet returns the link's rules for records, which comparisons apply. Optional.
 	RuleSet func() *rules.Set
 	Logger  *slog.Logger

@@ -11,6 +11,7 @@ import (
 	"lockstep/internal/base/grace"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator"
@@ -24,7 +25,7 @@ func (j *job) groups(ctx context.Context, run *model.FailoverRun) (Result, error
 		if err != nil {
 			return Result{}, err
 		}
-		run.Plan.Groups = outcomes(rows)
+		run.Plan.Groups = slices.Concat(outcomes(rows), heldOutcomes(rows), xslices.Filter(run.Plan.Groups, readsOnSource))
 		retry := checkpoint.IsMoving(unread) || slices.ContainsFunc(rows, func(r checkpoint.Row) bool {
 			return r.State == checkpoint.StatePending || r.State == checkpoint.StateTargetUnreadable || r.State == checkpoint.StateUnstable
 		})
@@ -89,6 +90,9 @@ func (j *job) groupsResult(rows []checkpoint.Row, unread error) Result {
 		return Result{Left: fmt.Sprintf("the newest offsets could not be read from %s, so groups have those that were synced last: %v", j.Src.Name(), unread)}
 	case held > 0:
 		detail += fmt.Sprintf(", %d of them keep their committed offsets on %s", held, j.Dst.Name())
+	}
+	if names := heldGroups(rows); len(names) > 0 {
+		detail += fmt.Sprintf("; %s held before the committed offsets (%s)", phrase.Count(len(names), "pipeline"), phrase.List(names))
 	}
 	return Result{Detail: detail, Skipped: all == 0}
 }

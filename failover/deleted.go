@@ -100,6 +100,6 @@ func (l *Lane) missingIn(meta kafka.Meta) bool {
 // Ended reports whether an earlier failover has ended a lane. The lane of a topic that was deleted before the failback still has the
 // stored state of that failover, but it is stopped, on a link that copies again.
 func (p *Picture) Ended(l *Lane) bool {
-	return l.Found && replicator.Ended(l.State) &&
-		(l.Seen.State != model.StateStopped || slices.Contains(p.FailedOver, "") || slices.Contains(p.FailedOver, l.Topic))
+	return slices.Contains(p.FailedOver, l.Topic) ||
+		l.Found && replicator.Ended(l.State) && (l.Seen.State != model.StateStopped || slices.Contains(p.FailedOver, ""))
 }

@@ -38,15 +38,20 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	kept = usable(kept, in, filter)
 	newest := withOffsets(bases, append(usable(s.Inventory.Stored().uncommitted(), in, filter), kept...))
 	observed, sinks := false, connect.Found{}
+	var held map[string]map[checkpoint.Key]heldOffset
 	if in.Source = checkpoint.LastSource(newest, follow); o.Planned && live {
-		now, err := s.observeResumable(ctx, filter, in.Lanes, newest)
+		awaits := s.awaitedInRun(o)
+		if frozen == nil {
+			awaits = s.awaitedInPlan(o)
+		}
+		now, err := s.observeResumable(ctx, filter, in.Lanes, newest, awaits)
 		var recreated map[checkpoint.Key]bool
 		if err == nil {
 			recreated, err = s.recreatedKeys(ctx, lanes)
 		}
 		last := in.Source
 		in.Source, unread = checkpoint.OrLast(now.Picture, err, last)
-		observed, sinks = err == nil, now.sinks
+		observed, sinks, held = err == nil, now.sinks, now.held
 		s.presentEnds(ctx, in.Lanes, recreated)
 		keepLast(in.Source, last, recreated)
 		restoreOffsets(in.Source, kept)
@@ -80,6 +85,9 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 			checkpoint.Doubt(r, bases[r.Group][r.Key].Suspect)
 		}
 		keepOwnCommit(r, in)
+		if h, ok := held[r.Group][r.Key]; ok {
+			markHeld(r, h, in.Lanes[r.Key].Map)
+		}
 		r.Blocked = r.Blocked && (filter.Excludes(r.Group) == "" || sinks[r.Group] != "")
 	}
 	if len(o.Topics) > 0 {

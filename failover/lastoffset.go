@@ -62,7 +62,7 @@ func (j *job) singlePartitions() map[kafka.Part]*offsetsync.Map {
 	out, spread := make(map[kafka.Part]*offsetsync.Map), make(map[string]bool)
 	for _, l := range j.p.Lanes {
 		switch st, found := j.View.Lane(l.Lane); {
-		case !found:
+		case !found, l.Moved && len(j.o.Topics) == 0:
 		case l.Partition == 0 && replicator.Ended(st):
 			out[l.Part] = st.Map
 		case l.Partition > 0 && !spread[l.Part.Topic]:

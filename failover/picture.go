@@ -191,7 +191,7 @@ func (s *Standby) lookOnce(ctx context.Context, o model.FailoverOptions) (Pictur
 	p.TargetGroups = s.targetGroups(ctx, &p)
 	wg.Wait()
 	p.Problems = slices.Concat(p.Problems, srcAddresses, dstAddresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(dstQuotas, srcQuotas)),
-		offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))
+		s.applicationFindings(&p, o, listed), offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))
 	p.Target, p.Lacks, p.Schemas = health, slices.Concat(srcLacks, dstLacks), schemaStatus
 	return p, ctx.Err()
 }
@@ -301,11 +301,11 @@ func (l *Lane) stopAs(r model.Reason) {
 // hidden returns the topics whose lanes nodes told of last, and that are not among parts. A topic that the source lost is nobody's
 // concern if its copy is gone too.
 func (s *Standby) hidden(parts map[model.Lane]kafka.Part, topics []string) (names []string) {
-	selects := selector(s.Link)
+	selects, moved := selector(s.Link), s.HandedOver()
 	for id, x := range s.Seen.All(s.Link.Name) {
 		_, shown := parts[id]
 		_, copied := s.View.Lane(id)
-		if copied && !shown && selects(id.Topic) && x.Reason != model.ReasonSourceDeleted && !slices.Contains(names, id.Topic) && (len(topics) == 0 || slices.Contains(topics, id.Topic)) {
+		if copied && !shown && !moved[id.Topic] && selects(id.Topic) && x.Reason != model.ReasonSourceDeleted && !slices.Contains(names, id.Topic) && (len(topics) == 0 || slices.Contains(topics, id.Topic)) {
 			names = append(names, id.Topic)
 		}
 	}

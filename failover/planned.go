@@ -2,6 +2,7 @@ package failover
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -54,7 +55,7 @@ func (j *job) planned() []Action {
 	}
 	return append(out,
 		Action{Name: StepQuiet, Does: quiet, CanUndo: true, Do: j.quiet},
-		Action{Name: StepDrain, Does: "waits until all records are on " + j.Dst.Name(), Lanes: len(j.p.Lanes), CanUndo: true, Do: j.drain})
+		Action{Name: StepDrain, Does: "waits until all records are on " + j.Dst.Name() + ", and up to " + consumersWithin.String() + " for consumers to finish", Lanes: len(j.p.Lanes), CanUndo: true, Do: j.drain})
 }
 
 // QuietFor is for how long the source's ends have to stand still.
@@ -163,7 +164,7 @@ func (p *Picture) awaited(meta kafka.Meta) map[kafka.Part]model.Lane {
 	for _, l := range p.Lanes {
 		part := kafka.Part{Topic: l.Topic, Partition: l.Partition}
 		switch {
-		case l.Seen.Reason == model.ReasonSourceDeleted || replicator.Ended(l.State):
+		case l.Seen.Reason == model.ReasonSourceDeleted || replicator.Ended(l.State) || l.Moved:
 			delete(of, part) // nothing more of it is copied
 		case !l.Extra && selects(l.Topic):
 			of[part] = l.Lane
@@ -223,8 +224,22 @@ func (j *job) quiet(ctx context.Context, _ *model.FailoverRun) (Result, error) {
 	}
 }
 
-// drain waits until all that the source holds was copied, up to where its logs end.
-func (j *job) drain(ctx context.Context, _ *model.FailoverRun) (Result, error) {
+// drain waits for the copy, and then for the source's consumers, which may write more.
+func (j *job) drain(ctx context.Context, run *model.FailoverRun) (Result, error) {
+	res, err := j.awaitCopy(ctx)
+	if err != nil {
+		return res, err
+	}
+	active, waited := j.awaitConsumers(ctx)
+	if waited {
+		res, err = j.awaitCopy(ctx)
+	}
+	res.Detail = phrase.Clauses(res.Detail, j.noteConsumers(run, active))
+	return res, cmp.Or(err, ctx.Err())
+}
+
+// awaitCopy waits until all that the source holds was copied, up to where its logs end.
+func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 	wait := waiting.BeginUnlimited(ctx, "the copy to cluster "+j.Dst.Name())
 	defer wait.End(ctx)
 	for began, poll := time.Now(), pause.NewPoll(watchEvery); ; {

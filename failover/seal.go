@@ -139,7 +139,7 @@ func denied(err error) bool { return errors.Is(err, term.ErrDenied) || errors.Is
 // unsettled are the lanes whose end is not stored yet.
 func (j *job) unsettled() (out []replicator.Shutting) {
 	for _, l := range j.p.Lanes {
-		if st, found := j.View.Lane(l.Lane); !found || !replicator.Ended(st) {
+		if st, found := j.View.Lane(l.Lane); !l.Moved && (!found || !replicator.Ended(st)) {
 			out = append(out, replicator.Shutting{Lane: l.Lane, Part: l.Part})
 		}
 	}

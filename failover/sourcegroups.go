@@ -11,8 +11,9 @@ import (
 // sourceGroups are the source's groups as they are now.
 type sourceGroups struct {
 	checkpoint.Picture
-	excluded []string      // groups that the link does not sync
-	sinks    connect.Found // Kafka Connect's sinks that no node has stored yet
+	excluded []string                                 // groups that the link does not sync
+	sinks    connect.Found                            // Kafka Connect's sinks that no node has stored yet
+	held     map[string]map[checkpoint.Key]heldOffset // by group; only observeResumable sets it
 }
 
 // observeGroups reads the groups that the link syncs, including those of sinks that no node has seen.

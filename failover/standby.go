@@ -12,6 +12,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/config"
+	"lockstep/internal/base/ownership"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -48,6 +49,8 @@ type Standby struct {
 	Copies func() map[string]string
 	// Settings returns a source topic's own settings as they were seen last.
 	Settings func(topic string) map[string]string
+	// Applications returns the groups and users of source topics. Optional.
+	Applications func(topics []string) ownership.Applications
 	// Parts keep what belongs to topics: they make it ready for work.
 	Parts []drift.Part
 	// Rules are applied to source records before they are compared. Without them, changed copies are not compared.
@@ -103,6 +106,9 @@ func (s *Standby) lanes(ctx context.Context, topics []string) (map[model.Lane]ka
 // scope says which topics a promotion is about, without asking the source.
 func (s *Standby) scope(topics []string, meta kafka.Meta, dryRun bool) drift.Scope {
 	sc := drift.Scope{Link: s.Link, Order: &drift.Order{Topics: topics, Promote: true, DryRun: dryRun}}
+	if s.Applications != nil {
+		sc.Moved = s.Applications(topics)
+	}
 	moved := s.HandedOver()
 	for src, dst := range s.copies(topics) {
 		if moved[src] {

@@ -3,7 +3,6 @@ package failover
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -133,6 +132,11 @@ func (j *job) goOn(ctx context.Context, run *model.FailoverRun) error {
 	return j.Store.PutStop(ctx, offsetsync.Stop{ID: run.ID, Lifted: true, At: time.Now()})
 }
 
+// promoted returns the mirrors that this run promotes, which are not those of earlier waves.
+func (j *job) promoted(meta kafka.Meta) []string {
+	return xslices.SortedKeys(j.scope(j.o.Topics, meta, true).Topics, func(t drift.Topic) string { return t.Dst })
+}
+
 // promote makes topics ready for work. What the target rejects is named and does not keep the run open: a retry cannot change it.
 func (j *job) promote(ctx context.Context, run *model.FailoverRun) (Result, error) {
 	_, meta, err := j.lanes(ctx, j.o.Topics)
@@ -142,7 +146,7 @@ func (j *job) promote(ctx context.Context, run *model.FailoverRun) (Result, erro
 	out := j.promotion(ctx, j.o, meta, false)
 	var left, rejected, limits []string
 	// A cluster that applications were led away from may still deny them to write.
-	if on, err := acl.Fenced(ctx, j.Dst, slices.Sorted(maps.Keys(meta.Topics))); err == nil && len(on) > 0 {
+	if on, err := acl.Fenced(ctx, j.Dst, j.promoted(meta)); err == nil && len(on) > 0 {
 		if err := acl.Unfence(ctx, j.Dst, on); err != nil {
 			left = append(left, "producers are still denied: "+err.Error())
 		}

@@ -240,6 +240,9 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		}
 		switch h, missing := v.missingHead(l); {
 		case !missing || o.source >= h.to || l.Expires && o.source < h.from:
+		case h.asSource:
+			v.add(entry{level: model.LevelWarning, kind: "group_before_start", key: "as source", noun: "group", text: "that the target deleted while it was the source"},
+				fmt.Sprintf("%s skips %s", name, phrase.Count(int(h.to-max(o.source, h.from)), "offset")))
 		case h.deleted:
 			deleted, deletedIn = deleted+h.to-max(o.source, h.from), l
 		default:

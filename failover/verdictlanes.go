@@ -133,6 +133,7 @@ type head struct {
 	from, to int64
 	deleted  bool // the mirror had them
 	chosen   bool // an operator left them out
+	asSource bool // the mirror deleted them while it was the source
 }
 
 // missingHead compares the log starts of both sides. It reports false when the mirror reaches back as far as the source.
@@ -141,7 +142,7 @@ func (v *verdict) missingHead(l *Lane) (head, bool) {
 		return head{}, false
 	}
 	h, known := l.State.Head(l.TargetStart, v.Link.StartsEarliest()) // if not, checkUnmapped says so
-	return head{from: l.Seen.Start, to: h.From, deleted: h.Deleted, chosen: h.Chosen}, known && l.Seen.Start < h.From
+	return head{from: l.Seen.Start, to: h.From, deleted: h.Deleted, chosen: h.Chosen, asSource: h.AsSource}, known && l.Seen.Start < h.From
 }
 
 func (v *verdict) checkLogStart(l *Lane) {
@@ -151,6 +152,9 @@ func (v *verdict) checkLogStart(l *Lane) {
 	}
 	e := entry{noun: "lane", remedy: "lockstep lanes rebuild " + l.Lane.String() + " copies the partition again", needsSource: true}
 	switch {
+	case h.asSource:
+		e.level, e.kind, e.key, e.remedy = model.LevelNote, "records_expired", "as source", ""
+		e.text = "deleted on the target while it was the source, and still on the source"
 	case h.deleted && l.Expires:
 		e.level, e.kind, e.remedy = model.LevelNote, "records_expired", ""
 		e.text = "deleted from a mirror that has a retention of its own, and still on the source"

@@ -14,7 +14,7 @@ func (v *verdict) checkMismatches() {
 	known := verify.ByLane(v.Mismatches)
 	for i := range v.Lanes {
 		l := &v.Lanes[i]
-		if !v.covers(l.Topic) || l.Found && replicator.Ended(l.State) {
+		if !v.covers(l.Topic) || v.Ended(l) || l.Found && replicator.Ended(l.State) {
 			continue
 		}
 		for _, m := range known[l.Lane] {

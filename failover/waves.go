@@ -3,6 +3,7 @@ package failover
 import (
 	"slices"
 
+	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 )
@@ -11,35 +12,21 @@ import (
 // the other topics, their offsets and their ACLs back into the cluster that they come from.
 
 // IsWave reports whether a pause stands for a topic that was failed over alone. A restore stops its topics in the same way.
-func (j *Journal) IsWave(p model.Pause) bool {
-	if !p.Final {
-		return false
-	}
-	run, _ := j.Run(p.ID)
-	return run.Plan.Kind != model.KindFailback
-}
+func (j *Journal) IsWave(p model.Pause) bool { return ownership.IsWave(p) }
 
 // WaveTopics returns the topics that were failed over alone.
-func (s *Standby) WaveTopics() (topics []string) {
-	for _, p := range s.View.Pauses() {
-		if s.Journal.IsWave(p) {
-			topics = append(topics, p.Topic)
-		}
-	}
-	return topics
-}
+func (s *Standby) WaveTopics() []string { return ownership.Of(s.View.Pauses()).Topics() }
 
 // repeated returns those of the topics that an earlier wave has failed over.
 func (s *Standby) repeated(topics []string) []string {
 	return slices.DeleteFunc(s.WaveTopics(), func(t string) bool { return !slices.Contains(topics, t) })
 }
 
-// HandedOver returns the topics of the waves that are done. Their offsets, configs and ACLs are the target's own, so a later
-// failover leaves them alone.
+// HandedOver returns the topics of the waves that are done, so that no run has anything left to do in them.
 func (s *Standby) HandedOver() map[string]bool {
 	topics := make(map[string]bool)
 	for _, p := range s.View.Pauses() {
-		if run, known := s.Journal.Run(p.ID); s.Journal.IsWave(p) && (!known || run.State == model.RunDone) {
+		if run, known := s.Journal.Run(p.ID); ownership.IsWave(p) && (!known || run.State == model.RunDone) {
 			topics[p.Topic] = true
 		}
 	}

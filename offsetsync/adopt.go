@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"lockstep/internal/model"
 )
@@ -102,6 +103,9 @@ func (o *Opening) inherit(prev Opening) {
 	}
 	if o.Unmapped == nil {
 		o.Unmapped = prev.Unmapped
+	}
+	if o.TurnedStart == nil && !strings.HasPrefix(o.Term.Owner, FailbackOwner) {
+		o.TurnedStart = prev.TurnedStart
 	}
 }
 

@@ -1,6 +1,7 @@
 package offsetsync
 
 import (
+	"cmp"
 	"slices"
 
 	"lockstep/internal/model"
@@ -11,6 +12,8 @@ type Head struct {
 	From    int64 // the first source offset
 	Deleted bool  // the mirror had earlier records, and deleted them
 	Chosen  bool  // an operator had the lane start there
+	// AsSource says that the mirror deleted them before a failback, when its applications and its retention decided what it keeps.
+	AsSource bool
 }
 
 // Head returns the head of a mirror whose log starts at dstStart. startsEarliest says that the link starts new lanes at the
@@ -31,5 +34,6 @@ func (s LaneState) Head(dstStart int64, startsEarliest bool) (Head, bool) {
 	// The map forgets what the target deleted, so where a link with a later start began can only be inferred.
 	untouched := dstStart < firstDst || s.Opening.N == 1 && s.Opening.Origin.Src == h.From
 	h.Deleted = dstStart > 0 && (startsEarliest || !untouched) && !h.Chosen
+	h.AsSource = h.Deleted && dstStart <= *cmp.Or(s.Opening.TurnedStart, &s.Turned.Dst)
 	return h, true
 }

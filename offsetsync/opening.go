@@ -42,6 +42,9 @@ type Opening struct {
 	Adoption *Adoption
 	// Unmapped is nil unless the target holds copies before the map's start. Store.Open hands it on.
 	Unmapped *Unmapped
+	// TurnedStart is the target's log start when the lane first started after a failback; nil before that, and after a failback by an
+	// earlier release. Store.Open hands it on.
+	TurnedStart *int64
 	// Provisional says that the opening only holds a map: see Store.Adopt. While it is the newest, the lane has no state.
 	Provisional bool
 }

@@ -49,6 +49,7 @@ type openingValue struct {
 	Provisional bool      `json:"provisional,omitempty"`
 	RulesFrom   int64     `json:"rules_from,omitempty"`
 	EpochsFirst bool      `json:"epochs_first,omitempty"`
+	TurnedStart *int64    `json:"turned_start,omitempty"`
 }
 
 // closedValue is the stored form of Closed. Landings are encoded as one segment.
@@ -140,7 +141,7 @@ func checkVersion(key string, b []byte) error {
 func encodeOpening(o Opening) []byte {
 	v := openingValue{V: recordVersion, Prev: o.Prev, Term: o.Term, Identity: o.Identity, Rules: o.Rules, Origin: o.Origin,
 		Assigned: o.Assigned, Anew: o.Anew, Epochs: o.Epochs, Prior: o.Prior.value(), Recreated: o.Recreated,
-		Adoption: o.Adoption, Unmapped: o.Unmapped, Provisional: o.Provisional, RulesFrom: o.RulesFrom, EpochsFirst: o.EpochsFirst}
+		Adoption: o.Adoption, Unmapped: o.Unmapped, Provisional: o.Provisional, RulesFrom: o.RulesFrom, EpochsFirst: o.EpochsFirst, TurnedStart: o.TurnedStart}
 	if c := o.Closed; c != nil {
 		v.Closed = &closedValue{Cursor: c.Cursor, PlanN: c.PlanN, LandN: c.LandN}
 		if len(c.Landings) > 0 {
@@ -158,7 +159,7 @@ func decodeOpening(key string, r laneRecord, b []byte) (Opening, error) {
 	o := Opening{
 		Lane: r.lane, N: r.id.n, Nonce: r.id.nonce, Prev: v.Prev, Term: v.Term, Identity: v.Identity,
 		Rules: v.Rules, Origin: v.Origin, Assigned: v.Assigned, Anew: v.Anew, Epochs: v.Epochs, Recreated: v.Recreated,
-		Adoption: v.Adoption, Unmapped: v.Unmapped, Provisional: v.Provisional, RulesFrom: v.RulesFrom, EpochsFirst: v.EpochsFirst,
+		Adoption: v.Adoption, Unmapped: v.Unmapped, Provisional: v.Provisional, RulesFrom: v.RulesFrom, EpochsFirst: v.EpochsFirst, TurnedStart: v.TurnedStart,
 	}
 	prior, err := v.Prior.prior()
 	if o.Prior = prior; err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"lockstep/internal/base/failpoint"
@@ -381,6 +382,9 @@ func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entr
 	for i, e := range es {
 		e.next.Assigned, e.next.Prior, e.next.Rules = e.lane.assignment(), e.prior(), e.rules.topic.Fingerprint()
 		e.next.EpochsFirst = true
+		if strings.HasPrefix(e.state.Opening.Term.Owner, offsetsync.FailbackOwner) {
+			e.next.TurnedStart = new(e.start)
+		}
 		openings[i] = e.next
 	}
 	failpoint.Pass("before_open")

@@ -21,7 +21,7 @@ func (s *Syncer) change(ctx context.Context, l *look) {
 	for name, err := range in.readSource(ctx, s.o.Src, missing) {
 		l.fail(name, err)
 	}
-	for _, w := range l.wanted {
+	for _, w := range l.staying() {
 		if !s.due(w.Src.Name, now) {
 			continue
 		}
@@ -56,7 +56,7 @@ func (s *Syncer) change(ctx context.Context, l *look) {
 
 // mirror says what settings of new topics depend on.
 func (s *Syncer) mirror(ctx context.Context, l *look) configs.Mirror {
-	if !slices.ContainsFunc(l.wanted, func(w Wanted) bool { return !w.Exists }) {
+	if !slices.ContainsFunc(l.wanted, func(w Wanted) bool { return !w.Exists && !l.moved[w.Src.Name] }) {
 		return configs.Mirror{}
 	}
 	return newMirror(ctx, l.link, s.o.Dst, s.defaults, s.o.Open != nil && s.o.Open())
@@ -117,7 +117,7 @@ func (s *Syncer) noteBrokers(n int) {
 
 // missing returns the source topics whose mirrors are to be created now.
 func (s *Syncer) missing(l *look, now time.Time) (names []string) {
-	for _, w := range l.wanted {
+	for _, w := range l.staying() {
 		if !w.Exists && l.errs[w.Src.Name] == nil && s.due(w.Src.Name, now) {
 			names = append(names, w.Src.Name)
 		}

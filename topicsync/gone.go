@@ -107,7 +107,7 @@ func unknown(ctx context.Context, c *kafka.Cluster, names []string) []string {
 // such as one that an ACL hides.
 func (s *Syncer) unprovenLosses(ctx context.Context, l *look) map[string]error {
 	var names []string
-	for _, w := range l.wanted {
+	for _, w := range l.staying() {
 		if !w.Exists && s.existed(w) {
 			s.with(w.Src.Name, func(t *topic) {
 				if !t.lost {

@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"lockstep/config"
+	"lockstep/internal/base/ownership"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -23,6 +25,7 @@ type look struct {
 	errs     map[string]error // by source topic: what is wrong with it now
 	// unclaimed are the source topics whose mirrors the link may not write, for good or not yet.
 	unclaimed map[string]error
+	moved     ownership.Moved
 }
 
 // fail notes what is wrong with a topic; the first error of a pass stays.
@@ -30,6 +33,11 @@ func (l *look) fail(topic string, err error) {
 	if _, ok := l.errs[topic]; !ok {
 		l.errs[topic] = err
 	}
+}
+
+// staying returns the wanted topics that have not moved.
+func (l *look) staying() []Wanted {
+	return xslices.Filter(l.wanted, func(w Wanted) bool { return !l.moved[w.Src.Name] })
 }
 
 // once makes one pass and returns how many wanted topics are neither ready nor in error.
@@ -47,7 +55,7 @@ func (s *Syncer) once(ctx context.Context) (open int, err error) {
 	}
 	r, retires := s.o.Lanes.(Retirer)
 	if retires {
-		if err := errors.Join(s.retire(ctx, l, r), r.Abandon(ctx, l.wanted, l.dst)); err != nil {
+		if err := errors.Join(s.retire(ctx, l, r), r.Abandon(ctx, l.staying(), l.dst)); err != nil {
 			return 0, fmt.Errorf("retire topics: %w", err)
 		}
 	}
@@ -94,6 +102,9 @@ func (s *Syncer) observe(ctx context.Context) (*look, error) {
 	}
 	s.listed.Store(countPartitions(l.src) + countPartitions(l.dst))
 	s.rememberStart(l)
+	if s.o.Moved != nil {
+		l.moved = s.o.Moved()
+	}
 	s.choose(l)
 	for _, w := range l.wanted {
 		if w.Src.Err != nil {
@@ -177,7 +188,7 @@ func (s *Syncer) born(t kafka.TopicMeta, partition int32) (born, chosen bool) {
 func (s *Syncer) markLost(ctx context.Context, l *look) {
 	var ended []model.Lane
 	unproven := s.unprovenLosses(ctx, l)
-	for _, w := range l.wanted {
+	for _, w := range l.staying() {
 		if l.unclaimed[w.Src.Name] != nil {
 			continue
 		}

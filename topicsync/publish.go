@@ -17,6 +17,9 @@ func (s *Syncer) publish(l *look) (open int) {
 	}
 	for _, w := range l.wanted {
 		st := statusOf(s.o.Link.Name, w, s.ready(w), l.errs[w.Src.Name])
+		if l.moved[w.Src.Name] { // nothing that either cluster does to it is a problem of the link
+			st.State, st.Detail, st.Remedy, st.Err = TopicCopied, "", "", nil
+		}
 		if st.State == TopicWaiting && st.Err == nil && !s.due(w.Src.Name, now) {
 			st = s.previous(w.Src.Name, st)
 		}

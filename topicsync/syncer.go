@@ -14,6 +14,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/base/grace"
+	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -67,6 +68,8 @@ type Options struct {
 	// Assigned returns the lanes that nodes copy of the topics that match accepts. Another node's Syncer may have offered them.
 	// Optional.
 	Assigned func(match func(topic string) bool) []model.Lane
+	// Moved returns the topics whose mirrors are neither created nor grown, and may be gone. Optional.
+	Moved func() ownership.Moved
 	// Journal is told what is created, before and after. Optional.
 	Journal Journal
 	// Open reports whether new topics keep records until the source dropped them. Optional.

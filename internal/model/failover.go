@@ -98,6 +98,12 @@ type GroupOutcome struct {
 	Again  int64  `json:"again,omitempty"` // records that it reads a second time
 }
 
+// The states of a GroupOutcome besides those of a synced group.
+const (
+	GroupActiveOnSource = "active_on_source" // it was still reading there when the run stopped waiting
+	GroupHeld           = "held"             // a pipeline resumes before its committed offsets
+)
+
 // FailoverRun is one run, as its journal keeps it.
 type FailoverRun struct {
 	ID     string    `json:"id"`

@@ -252,3 +252,8 @@ func WaveRemedy(link string) string {
 	return "a topic cannot fail back alone; once the rest of the link can move too: lockstep failover run " + link + " --planned; " +
 		"then make the old source the standby: lockstep failback run " + link
 }
+
+// CarryRemedy says what to do about offsets that were committed on the old source after a failover.
+func CarryRemedy(link string) string {
+	return "stop its members on both clusters, and carry over what it committed on the old source: lockstep failover carry " + link
+}

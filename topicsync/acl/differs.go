@@ -35,9 +35,12 @@ const (
 
 // Why the target differs although the ACL translates. It has the target's names.
 const (
-	rejected    cause = "rejected"     // the detail is the broker's error
-	revoked     cause = "revoked"      // its removal is held; the detail is the remedy
-	targetsDeny cause = "targets_deny" // a denial that only the target has
+	rejected     cause = "rejected"      // the detail is the broker's error
+	revoked      cause = "revoked"       // its removal is held; the detail is the remedy
+	targetsDeny  cause = "targets_deny"  // a denial that only the target has
+	targetsAllow cause = "targets_allow" // the source has lost it, and another client created it on the target
+	movedNeeds   cause = "moved_needs"   // its removal could take access from a moved application
+	movedDenied  cause = "moved_denied"  // so could its creation, or that of a denial which limits it
 )
 
 // Why the source's ACLs are not known. The detail is the error.

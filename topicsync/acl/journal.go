@@ -27,8 +27,10 @@ type record struct {
 	Staged []entry `json:"staged,omitempty"`
 	// Away are those that lockstep created and somebody else removed.
 	Away []entry `json:"away,omitempty"`
-	// Inherited are those that the link took over at a failback, or created for a topic that failed over alone.
+	// Inherited are those that the link took over at a failback or an adoption, or created in a wave.
 	Inherited []entry `json:"inherited,omitempty"`
+	// Promoted are those of Inherited that a wave created.
+	Promoted []entry `json:"promoted,omitempty"`
 	// Shared are the source's ACLs that the target has from another client.
 	Shared []entry `json:"shared,omitempty"`
 
@@ -75,7 +77,8 @@ const (
 	pending                   // it was about to
 	staged                    // it holds it back until the promotion
 	away                      // it created it, and somebody else removed it
-	inherited                 // it took it over at a failback, or promoted its topic alone: it is removed when the source loses it, but never staged
+	inherited                 // it took it over at a failback or an adoption: it is removed when the source loses it, but never staged
+	promoted                  // a wave created it; it reads back as inherited
 )
 
 // Journal keeps what lockstep wrote of permissions, in the state topic of a link. Its methods may be called from any
@@ -128,6 +131,17 @@ func (j *Journal) all() map[Binding]mark {
 	return out
 }
 
+// promoted returns the inherited ACLs that a wave created.
+func (j *Journal) promoted() map[Binding]mark {
+	out := make(map[Binding]mark)
+	for r, rec := range j.records.All() {
+		for _, e := range rec.Promoted {
+			out[e.on(r)] = promoted
+		}
+	}
+	return out
+}
+
 // findings returns what was stored last.
 func (j *Journal) findings() findings {
 	f := findings{differs: make(map[Binding]reason), synced: make(map[string]bool), shared: make(map[Binding]bool)}
@@ -156,6 +170,7 @@ func (j *Journal) note(ctx context.Context, changes map[Binding]mark) error {
 // store is note that also replaces the findings. It writes only records that change.
 func (j *Journal) store(ctx context.Context, changes map[Binding]mark, f findings) error {
 	marks := j.all()
+	maps.Copy(marks, j.promoted())
 	maps.Copy(marks, changes)
 	after := recordsOf(marks, f)
 	for r, was := range j.records.All() {
@@ -177,8 +192,13 @@ func recordsOf(marks map[Binding]mark, f findings) map[resource]*record {
 		return records[r]
 	}
 	for _, b := range sortedBindings(marks) {
-		if marks[b] != 0 {
-			list := of(b.resource()).lists()[marks[b]]
+		m := marks[b]
+		if m == promoted {
+			r := of(b.resource())
+			r.Promoted, m = append(r.Promoted, b.entry()), inherited
+		}
+		if m != 0 {
+			list := of(b.resource()).lists()[m]
 			*list = append(*list, b.entry())
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync/drift"
@@ -21,7 +22,9 @@ import (
 type Options struct {
 	Source, Target *kafka.Cluster
 	Journal        *Journal
-	Logger         *slog.Logger
+	// Adopted reports whether the link took a topic over from another program. Optional.
+	Adopted func(drift.Topic) bool
+	Logger  *slog.Logger
 }
 
 // Part keeps permissions. It implements drift.Part.
@@ -103,7 +106,19 @@ func (p *Part) follow(ctx context.Context, s drift.Scope, in input) drift.Outcom
 	if partial(s) {
 		in.keepOtherTopics()
 	}
+	outlived := in.outlived(found.shared, s.Moved)
+	left := in.leaveMoved(s.Moved, found.differs)
+	maps.Copy(left, outlived)
+	maps.DeleteFunc(left, func(_ Binding, r reason) bool { return r.Cause == "" })
+	taken := in.adopt(p.adoptedMirrors(s))
 	pl := in.plan()
+	maps.Copy(pl.notes, taken)
+	for b, r := range left {
+		if !b.onOneOf(s.Orphans) && b.owner(s.Moved) != ownership.Target {
+			pl.items[b] = new(r.item(b))
+			pl.items[b].Topic = in.topicOf(b)
+		}
+	}
 	if s.DryRun() {
 		return outcome(s, pl, fault)
 	}
@@ -118,6 +133,10 @@ func (p *Part) follow(ctx context.Context, s drift.Scope, in input) drift.Outcom
 	default:
 		found = findings{read: &reason{}, differs: w.leftOut(source, s.Link), synced: synced, shared: in.shared()}
 		maps.Copy(found.differs, w.targetDiffers(in, pl))
+		maps.Copy(found.differs, left)
+		for b := range outlived {
+			found.shared[b] = true
+		}
 	}
 	return outcome(s, pl, cmp.Or(errors.Join(err, p.o.Journal.store(ctx, done, found)), fault))
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,14 +27,13 @@ func (p *Part) promote(ctx context.Context, s drift.Scope, in input) drift.Outco
 	if s.DryRun() {
 		remaining := p.remaining(ctx, s, in, pl)
 		o := outcome(s, pl, nil)
-		o.Items = append(o.Items, remaining...)
+		o.Items = slices.Concat(o.Items, remaining, p.stillFollowing(s.Moved))
 		return o
 	}
 	if partial(s) { // not noted as created: the link keeps running, and would stage them again
 		done, err := p.carryOut(ctx, pl)
-		maps.DeleteFunc(done, func(b Binding, _ mark) bool { return in.topicOf(b) == "" }) // the source may lose those while they are in use
 		for b := range done {
-			done[b] = inherited
+			done[b] = promoted
 		}
 		return outcome(s, pl, errors.Join(err, p.o.Journal.note(ctx, done)))
 	}
@@ -61,15 +61,15 @@ func (in *input) promote() {
 // without leaves out the ACLs on topics that were promoted earlier, since they may have been revoked there. It returns those that
 // the earlier promotion created.
 func (in *input) without(topics []string) map[Binding]bool {
-	promoted := make(map[Binding]bool)
+	made := make(map[Binding]bool)
 	for b, m := range in.marks {
 		if b.onOneOf(topics) {
 			if delete(in.marks, b); m == staged {
-				promoted[b] = true
+				made[b] = true
 			}
 		}
 	}
-	return promoted
+	return made
 }
 
 // onlyFor limits a promotion to some topics. A staged ACL on many topics is created for these by name, since the others are
@@ -167,8 +167,8 @@ func differences(s drift.Scope, found findings, target map[Binding]bool) (items 
 		r, topics, topic := found.differs[b], w.Topics, b.Name
 		renamed, _ := w.renamed(b)
 		settled := target[renamed] || r.Cause == rejected // the plan has its item
-		if r.Cause == revoked || r.Cause == targetsDeny {
-			topics, topic, settled = sources, sources[b.Name], !target[b]
+		if slices.Contains([]cause{revoked, targetsDeny, targetsAllow, movedNeeds, movedDenied}, r.Cause) {
+			topics, topic, settled = sources, sources[b.Name], target[b] == (r.Cause == movedDenied)
 		}
 		if settled || b.Type == kmsg.ACLResourceTypeTopic && !coversOneOf(b, topics) {
 			continue
@@ -214,6 +214,15 @@ func (r reason) item(b Binding) drift.Item {
 	case targetsDeny:
 		i.Source, i.Target, i.State = nil, i.Source, drift.Kept
 		i.Why, i.Effect, i.Remedy = "only the target has it", having(b), "remove it on the target at the failover"
+	case targetsAllow:
+		i.Source, i.Target, i.State, i.Warning, i.Effect = nil, i.Source, drift.Kept, true, ""
+		i.Why, i.Remedy = "the source no longer has it, but another client created it on the target", "if it was revoked, remove it on the target too"
+	case movedNeeds:
+		i.Source, i.Target, i.State, i.Warning, i.Effect = nil, i.Source, drift.Held, true, ""
+		i.Why, i.Remedy = "its removal could take access from an application that has moved", "if no application on the target needs it, remove it there"
+	case movedDenied:
+		i.State, i.Warning, i.Effect = drift.Held, true, ""
+		i.Why, i.Remedy = "a new DENY could take access from an application that has moved", "if it is meant for the target too, create it there"
 	default:
 		i.Why = string(r.Cause)
 	}

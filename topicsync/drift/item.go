@@ -28,7 +28,7 @@ const (
 	Staged      State = "staged"      // it is written at promotion
 	Opened      State = "opened"      // it differs on purpose while the topic is a mirror, and is set right at promotion
 	Kept        State = "kept"        // somebody else wrote it on the target; it is not overwritten
-	Held        State = "held"        // a removal that waits for an operator
+	Held        State = "held"        // a change that waits for an operator
 	Refused     State = "refused"     // the target does not take it
 	Excluded    State = "excluded"    // the configuration, or its nature, leaves it out
 	Default     State = "default"     // neither side sets it, and the brokers' defaults differ

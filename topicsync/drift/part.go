@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/ownership"
 	"lockstep/internal/model"
 )
 
@@ -28,7 +29,9 @@ type Scope struct {
 	Foreign, Own []string
 	// Orphans are copies, by their names on the target, whose source topics are gone or failed over. They stay as they are.
 	Orphans []string
-	Now     time.Time
+	// Moved are the applications that waves have moved to the target. In the promotion of a wave, they are that wave's.
+	Moved ownership.Applications
+	Now   time.Time
 	// Full asks for everything that differs, brokers' defaults included.
 	Full bool
 	// Order is what an operator wants beyond an ordinary pass; nil for one.

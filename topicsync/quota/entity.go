@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/internal/base/ownership"
 	"lockstep/internal/statelog"
 )
 
@@ -53,6 +54,8 @@ func (e entity) String() string {
 
 // user returns the user that the entity names, if it names one.
 func (e entity) user() (string, bool) { return e[0].name, e[0].has && !e[0].isOther }
+
+func (e entity) owner(moved ownership.Applications) ownership.Owner { return moved.Quota(e[0].name) }
 
 // of reports whether the entity is a client id of one of the given clients: theirs are these ids, and these with a dash
 // and more behind.

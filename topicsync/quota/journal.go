@@ -27,6 +27,8 @@ type base struct {
 	Pending bool     `json:"pending,omitempty"`
 	// Found says that somebody else's limit stood there when lockstep wrote it on an operator's order. It is never removed.
 	Found bool `json:"found,omitempty"`
+	// Held says that its removal was held for a moved application. That lasts after its topic is deleted, since it may be created again.
+	Held bool `json:"held,omitempty"`
 }
 
 // is reports whether what the target has is what lockstep left there.

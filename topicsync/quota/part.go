@@ -5,10 +5,13 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/ownership"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync/drift"
 )
@@ -18,7 +21,9 @@ type Options struct {
 	Source, Target *kafka.Cluster
 	Journal        *Journal // of a Part
 	Own            []string // client ids of lockstep's own clients: an id, and what begins with it and a dash
-	Logger         *slog.Logger
+	// Adopted reports whether the link took a topic over from another program. Optional.
+	Adopted func(drift.Topic) bool
+	Logger  *slog.Logger
 }
 
 // Part keeps client quotas. It implements drift.Part.
@@ -61,10 +66,14 @@ func (p *Part) Kind() drift.Kind { return drift.Quota }
 
 // Pass implements drift.Part. Quotas concern no single topic: an order for some topics does not touch them.
 func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
-	if !s.Link.Quotas.Sync || s.Order != nil && !s.Order.Covers("") {
+	if !s.Link.Quotas.Sync {
 		return drift.Outcome{Condition: drift.Off}
 	}
-	in := input{link: s.Link.Name, bases: p.o.Journal.all(), own: p.o.Own, full: s.Full}
+	if s.Order != nil && !s.Order.Covers("") {
+		return drift.Outcome{Condition: drift.Off, Items: p.stillFollowing(s)}
+	}
+	in := input{link: s.Link.Name, bases: p.o.Journal.all(), own: p.o.Own, full: s.Full, moved: s.Moved,
+		adopted: p.o.Adopted != nil && slices.ContainsFunc(s.Topics, p.o.Adopted)}
 	if s.Order != nil {
 		in.takeover, in.confirm = s.Order.Takeover, s.Order.Confirm
 	}
@@ -83,6 +92,19 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 		in.source = written(in.bases) // the target's writers are to be as fast as they were
 	}
 	return p.finish(ctx, s, in.plan())
+}
+
+// stillFollowing returns, for the plan of a wave, the quotas of its applications.
+func (p *Part) stillFollowing(s drift.Scope) (items []drift.Item) {
+	if !s.Promotes() || !s.DryRun() {
+		return nil
+	}
+	for _, l := range slices.SortedFunc(maps.Keys(p.o.Journal.all()), limit.compare) {
+		if l.entity.owner(s.Moved) != ownership.Source {
+			items = append(items, drift.Item{Kind: drift.Quota, Name: l.String(), State: drift.InSync})
+		}
+	}
+	return items
 }
 
 // written returns the limits that lockstep wrote.

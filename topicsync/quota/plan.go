@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/xslices"
 	"lockstep/topicsync/drift"
 )
@@ -19,6 +20,8 @@ type input struct {
 	takeover       bool           // overwrite what somebody else set
 	full           bool           // show what only the target has, too
 	confirm        int            // removals that an operator agrees to
+	moved          ownership.Applications
+	adopted        bool // another program synced before, so the limits that are equal become lockstep's
 }
 
 // write is one change of the target; a nil value removes the limit.
@@ -68,12 +71,16 @@ func (in input) judge(l limit, i *drift.Item, p *plan) (remove bool) {
 		if in.full && !same(wanted, theirs) {
 			i.State, i.Why = drift.Excluded, "the client is lockstep's own"
 		}
+	case same(wanted, theirs) && theirs != nil && (!ours && in.adopted || b.Held):
+		p.notes[l] = &base{Value: theirs, Found: b.Found}
 	case same(wanted, theirs):
 		p.settle(l, b, ours, theirs)
 	case wanted == nil && !ours:
 		if in.full {
 			i.State, i.Side, i.Why = drift.Kept, drift.Target, "lockstep did not set it"
 		}
+	case in.holds(l, wanted, theirs):
+		p.hold(l, i, b, ours)
 	case wanted == nil && b.is(theirs) && !b.Found:
 		return true
 	case wanted == nil:
@@ -86,6 +93,24 @@ func (in input) judge(l limit, i *drift.Item, p *plan) (remove bool) {
 		i.Remedy = fmt.Sprintf("lockstep topics sync %s --kinds quotas overwrites it", in.link)
 	}
 	return false
+}
+
+// holds reports whether a write that would follow the source has to wait for a moved application: any write if the limit is its
+// user's, and a removal if it may be, since the default can be lower.
+func (in input) holds(l limit, wanted, theirs *float64) bool {
+	b, ours := in.bases[l]
+	writes := ours && b.is(theirs) || !ours && theirs == nil || in.takeover && wanted != nil
+	owner := l.entity.owner(in.moved)
+	return writes && (owner == ownership.Target || wanted == nil && !b.Found && (owner == ownership.Both || b.Held))
+}
+
+func (p *plan) hold(l limit, i *drift.Item, b base, ours bool) {
+	i.State, i.Side, i.Warning = drift.Held, drift.Target, true
+	i.Why, i.Remedy = "the change could slow an application that has moved", "if it is meant for the target too, make it there"
+	if ours && i.Source == nil && !b.Held {
+		b.Held = true
+		p.notes[l] = &b
+	}
 }
 
 func kept(ours bool, theirs *float64) string {

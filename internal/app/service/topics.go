@@ -27,7 +27,7 @@ func (l *link) newTopics(cfg config.Link, all *config.Config, log *slog.Logger) 
 	l.trimmer = trim.New(trim.Options{Link: cfg.Name, Source: l.src, Target: l.Dst, Maps: heldMaps{trim.Durable{View: l.View}, l.groups.Last}, Topics: l.trimmable,
 		Made: l.Configs.Made, Opened: l.Configs.Opened, Logger: l.log})
 	l.syncer = topicsync.New(topicsync.Options{Link: cfg, Links: all.Links, Src: l.src, Dst: l.Dst, Lanes: l, Logger: log, Known: l.Known,
-		Stored: l.stored, Journal: l.Configs, Open: l.trimmer.CanNew,
+		Stored: l.stored, Moved: l.Moved, Journal: l.Configs, Open: l.trimmer.CanNew,
 		Assigned: func(match func(string) bool) []model.Lane { return l.placement.Assigned(match) }})
 	l.abandoned = make(map[string]bool)
 	var parts []drift.Part
@@ -50,7 +50,7 @@ func (l *link) Prepare(ctx context.Context, s drift.Scope) map[string]error {
 	}
 	paused, ended := l.holdsSettings() != "", l.EndedTopics()
 	s.Topics = slices.DeleteFunc(s.Topics, func(t drift.Topic) bool {
-		return ended[""] || ended[t.Src] || l.madeAgain(t) || paused && l.Copied(t)
+		return ended[t.Src] || l.madeAgain(t) || paused && l.Copied(t)
 	})
 	return l.configSync.Prepare(ctx, s)
 }
@@ -157,9 +157,11 @@ func (l *link) scope() (drift.Scope, bool) {
 	s, ok := l.syncer.Scope()
 	s.Link = l.Sinks.Apply(s.Link)
 	s.Foreign, s.Topics = slices.Clone(s.Foreign), slices.Clone(s.Topics)
+	moved := l.Moved()
+	s.Moved = l.Applications(moved.Topics())
 	for src, dst := range l.Configs.Copies() {
 		selected, _ := s.Link.Selects(src)
-		if i, found := slices.BinarySearch(s.Foreign, dst); found && selected {
+		if i, found := slices.BinarySearch(s.Foreign, dst); found && (selected || moved[src]) {
 			s.Foreign, s.Orphans = slices.Delete(s.Foreign, i, i+1), append(s.Orphans, dst)
 		}
 	}

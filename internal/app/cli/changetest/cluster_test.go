@@ -95,29 +95,30 @@ func (c *cluster) config(topic, key string) string {
 	return ""
 }
 
-// use writes three records to each partition, and has the topic's group read all but the last one of partition 0.
-func (c *cluster) use(topic string) {
+// use writes three records to each partition, and has the topic's group read all but the last one of partition 0. It returns their values.
+func (c *cluster) use(topic string) (values []string) {
 	c.t.Helper()
 	for p := range c.topics()[topic] {
-		records := []*kgo.Record{kgo.StringRecord(kafkatest.Nonce(6)), kgo.StringRecord(kafkatest.Nonce(6)), kgo.StringRecord(kafkatest.Nonce(6))}
-		kafkatest.Produce(c.t, c.Target, topic, p, records)
+		batch := []string{kafkatest.Nonce(6), kafkatest.Nonce(6), kafkatest.Nonce(6)}
+		kafkatest.Produce(c.t, c.Target, topic, p, []*kgo.Record{kgo.StringRecord(batch[0]), kgo.StringRecord(batch[1]), kgo.StringRecord(batch[2])})
+		values = append(values, batch...)
 	}
-	var offsets kadm.Offsets
-	offsets.AddOffset(topic, 0, kafkatest.End(c.t, c.Target, topic, 0)-1, -1)
-	c.check(c.admin.CommitAllOffsets(c.t.Context(), "reads-"+topic, offsets))
+	c.commit(topic, kafkatest.End(c.t, c.Target, topic, 0)-1)
+	return values
 }
 
-// committed returns the offset of the topic's group in partition 0, or -1.
-func (c *cluster) committed(topic string) int64 {
+// deleteRecords deletes the records of partition 0 below an offset, and returns their values.
+func (c *cluster) deleteRecords(topic string, below int64) []string {
 	c.t.Helper()
-	got, err := c.admin.FetchOffsets(c.t.Context(), "reads-"+topic)
-	if !errors.Is(err, kerr.GroupIDNotFound) {
-		c.check(err)
+	all, kept := c.values(topic, 0, 0), c.values(topic, 0, below)
+	if len(kept) == len(all) {
+		return nil
 	}
-	if o, ok := got.Lookup(topic, 0); ok {
-		return o.At
-	}
-	return -1
+	var offsets kadm.Offsets
+	offsets.AddOffset(topic, 0, below, -1)
+	got, err := c.admin.DeleteRecords(c.t.Context(), offsets)
+	c.check(err, got.Error())
+	return all[:len(all)-len(kept)]
 }
 
 func (c *cluster) values(topic string, partition int32, from int64) (out []string) {
@@ -128,29 +129,4 @@ func (c *cluster) values(topic string, partition int32, from int64) (out []strin
 		}
 	}
 	return out
-}
-
-func readACL(topic string) *kadm.ACLBuilder {
-	return kadm.NewACLs().Topics(topic).ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:app").AllowHosts("*").Operations(kadm.OpRead)
-}
-
-func (c *cluster) granted(topic string) bool {
-	c.t.Helper()
-	got, err := c.admin.DescribeACLs(c.t.Context(), readACL(topic))
-	c.check(err)
-	c.check(got[0].Err)
-	return len(got[0].Described) > 0
-}
-
-func (c *cluster) grantOrRevoke(topic string) {
-	c.t.Helper()
-	var err error
-	was := c.granted(topic)
-	if was {
-		_, err = c.admin.DeleteACLs(c.t.Context(), readACL(topic))
-	} else {
-		_, err = c.admin.CreateACLs(c.t.Context(), readACL(topic))
-	}
-	c.check(err)
-	kafkatest.Eventually(c.t, patience, func() (bool, string) { return c.granted(topic) != was, "the ACL has not changed" })
 }

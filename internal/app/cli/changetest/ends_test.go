@@ -179,7 +179,7 @@ func TestEnd_OfAPartition(t *testing.T) {
 	t.Parallel()
 	kafkatest.Simulate(t, func(t *testing.T) {
 		w := newWorld(t, old).start()
-		w.discard(old)
+		w.discard(w.src, old)
 		w.src.remove(old)
 		w.src.create(old, 1)
 		w.src.use(old)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,22 +11,22 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
 )
 
-func TestChanges_FewSteps(t *testing.T) { drawChanges(t, 2, 3, 2, drawnTopics()[:2]) }
+func TestChanges_FewSteps(t *testing.T) { drawChanges(t, 1, 6, 4, drawnTopics()[:3]) }
 
-// LOCKSTEP_CHANGE_SEED sets the first seed.
+// LOCKSTEP_CHANGE_SEED sets the first seed, and LOCKSTEP_CHANGE_SEEDS their number.
 func TestChanges_ManySteps(t *testing.T) {
 	kafkatest.Long(t)
-	first, err := strconv.ParseUint(cmp.Or(os.Getenv("LOCKSTEP_CHANGE_SEED"), "100"), 10, 64)
-	if err != nil {
+	first, firstErr := strconv.ParseUint(cmp.Or(os.Getenv("LOCKSTEP_CHANGE_SEED"), "100"), 10, 64)
+	seeds, seedsErr := strconv.ParseUint(cmp.Or(os.Getenv("LOCKSTEP_CHANGE_SEEDS"), "6"), 10, 64)
+	if err := errors.Join(firstErr, seedsErr); err != nil {
 		t.Fatal(err)
 	}
-	drawChanges(t, first, 6, 8, drawnTopics())
+	drawChanges(t, first, seeds, 8, drawnTopics())
 }
 
 func drawChanges(t *testing.T, first, seeds uint64, steps int, topics []string) {
@@ -36,72 +35,12 @@ func drawChanges(t *testing.T, first, seeds uint64, steps int, topics []string) 
 	for seed := first; seed < first+seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			kafkatest.Simulate(t, func(t *testing.T) { newWorld(t, topics...).start().drawSteps(seed, steps, topics) })
+			kafkatest.Simulate(t, func(t *testing.T) { newWorld(t, topics...).drawSteps(seed, steps, topics) })
 		})
 	}
 }
 
 func drawnTopics() []string { return []string{"t.a", "t.b", "t.c", "t.d", "t.e"} }
-
-// drawSteps checks one sequence. A step changes several topics, since most of its time is spent waiting for the node.
-func (w *world) drawSteps(seed uint64, steps int, topics []string) {
-	rnd := rand.New(rand.NewPCG(seed, 0))
-	for step := range steps {
-		w.t.Logf("step %d at %s", step, time.Now().Format(time.TimeOnly))
-		if rnd.IntN(3) == 0 {
-			if seed%2 == 1 {
-				w.failOver("--topics", steady)
-			}
-			w.switchSides(func() {
-				for _, topic := range topics {
-					w.change(rnd, w.src, topic)
-				}
-			})
-		} else {
-			for _, topic := range topics {
-				w.change(rnd, w.src, topic)
-				if rnd.IntN(3) == 0 {
-					w.change(rnd, w.dst, topic)
-				}
-			}
-		}
-		w.checkStep()
-	}
-}
-
-// change does one ordinary thing to a topic. Applications and their ACLs are only on the active cluster.
-func (w *world) change(rnd *rand.Rand, c *cluster, topic string) {
-	changes := []string{"use", "grow", "reconfigure", "delete", "recreate", "grant or revoke"}
-	what, partitions, days := changes[rnd.IntN(len(changes))], 1+rnd.Int32N(3), 1+rnd.IntN(30)
-	if c.topics()[topic] == 0 {
-		what = "create"
-	}
-	w.t.Logf("%s %s on the source: %t (%d)", what, topic, c == w.src, partitions)
-	if c == w.src && (what == "delete" || what == "recreate") {
-		w.discard(topic)
-	}
-	switch what {
-	case "grow":
-		c.grow(topic)
-	case "reconfigure":
-		c.configure(topic, "segment.ms", fmt.Sprint(days*86400000))
-	case "delete":
-		c.remove(topic)
-		return
-	case "recreate":
-		c.remove(topic)
-		c.create(topic, partitions)
-	case "create":
-		c.create(topic, partitions)
-	case "grant or revoke":
-		if c == w.src {
-			c.grantOrRevoke(topic)
-		}
-	}
-	if c == w.src {
-		c.use(topic)
-	}
-}
 
 func (w *world) failOver(flags ...string) {
 	w.t.Log("failover of", w.link, flags)
@@ -119,32 +58,6 @@ func (w *world) switchSides(change func()) {
 	}
 	w.must(args...)
 	w.link, w.reverse = w.reverse, w.link
-}
-
-// checkStep checks that status and the plan agree, that a restart changes neither, and that their remedies lead to an exact standby.
-func (w *world) checkStep() {
-	w.awaitPasses()
-	var before string
-	w.await(func() (err error) { before, err = w.verdict(); return err })
-	w.restart()
-	w.await(func() error {
-		after, err := w.verdict()
-		if err == nil && after != before {
-			return fmt.Errorf("before the restart: %s; after it: %s", before, after)
-		}
-		return err
-	})
-	w.await(w.followRemedies, w.copied)
-	if w.sameGrants() != nil {
-		w.awaitPasses() // a new lane has the ACLs synced at once, not within 30 seconds
-	}
-	w.await(w.followRemedies, w.sameGrants, w.lagIsKnown, func() error {
-		got, err := w.verdict()
-		if err == nil && got != "copying, safe yes []" {
-			return fmt.Errorf("after the remedies: %s", got)
-		}
-		return err
-	})
 }
 
 // awaitPasses waits until the node has looked at all topics twice, which is when it believes a deletion.
@@ -188,6 +101,9 @@ func (w *world) verdict() (string, error) {
 func (w *world) followRemedies() error {
 	s, err := w.status()
 	for _, c := range s.Causes {
+		if strings.HasSuffix(c.Kind, "records_deleted") { // no test deletes records from a mirror
+			return fmt.Errorf("a false alarm: %+v", c)
+		}
 		for _, next := range c.Next {
 			if next.Action != nil || strings.HasPrefix(next.Command, "lockstep groups accept ") {
 				_, err := w.run(append(strings.Fields(next.Command)[1:], "--yes")...)
@@ -201,11 +117,27 @@ func (w *world) followRemedies() error {
 	return err
 }
 
-func (w *world) sameGrants() error {
-	for topic := range w.src.topics() {
-		if got, want := w.dst.granted(topic), w.src.granted(topic); got != want {
-			return fmt.Errorf("READ on %s: %t on the target, %t on the source", topic, got, want)
+func (w *world) splitBrain() bool {
+	s, _ := w.status()
+	return slices.ContainsFunc(s.Causes, func(c model.Cause) bool { return c.Kind == "split_brain" })
+}
+
+func (w *world) sameAccess() error { return w.sameAccessExcept(nil)() }
+
+// sameAccessExcept returns a check that the applications on the source may read on the target, and have their quotas there.
+func (w *world) sameAccessExcept(skip map[string]bool) func() error {
+	return func() error {
+		for topic := range w.src.topics() {
+			if w.moved[topic] || skip[topic] {
+				continue
+			}
+			if got, want := w.dst.granted(topic), w.src.granted(topic); got != want {
+				return fmt.Errorf("READ on %s: %t on the target, %t on the source", topic, got, want)
+			}
+			if got, want := w.dst.quota(topic), w.src.quota(topic); got != want {
+				return fmt.Errorf("the quota of %s: %v on the target, %v on the source", topic, got, want)
+			}
 		}
+		return nil
 	}
-	return nil
 }

@@ -74,5 +74,5 @@ func TestEnd_OnRealKafka(t *testing.T) {
 func TestChanges_OnRealKafka(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
-	realWorld(t, drawnTopics()...).start().drawSteps(106, 7, drawnTopics())
+	realWorld(t, drawnTopics()...).drawSteps(106, 7, drawnTopics())
 }

@@ -38,7 +38,8 @@ type world struct {
 	links         string
 	link, reverse string
 	src, dst      *cluster
-	deleted       []string // the values in topics that were deleted on the active cluster; a mirror may keep them
+	deleted       []string        // the values that only one cluster may have, such as those of a deleted topic
+	moved         map[string]bool // the topics of waves
 }
 
 // newWorld returns two fake clusters, of which the source has steady and the given topics.
@@ -50,7 +51,7 @@ func newWorld(t *testing.T, topics ...string) *world {
 
 func worldBetween(t *testing.T, a, b kafkatest.Target, topics ...string) *world {
 	t.Helper()
-	w := &world{t: t, links: bothLinks, link: "dr", reverse: "back", src: newCluster(t, a), dst: newCluster(t, b)}
+	w := &world{t: t, links: bothLinks, link: "dr", reverse: "back", src: newCluster(t, a), dst: newCluster(t, b), moved: map[string]bool{}}
 	for _, topic := range append(topics, steady) {
 		w.src.create(topic, 2)
 		w.src.use(topic)
@@ -168,30 +169,40 @@ func (w *world) lagIsKnown() error {
 // copied checks, without the node, that each mirror has the records of its source topic, and that the topic's group would
 // read the same records on both clusters.
 func (w *world) copied() error {
-	mirrors := w.dst.topics()
-	for topic, partitions := range w.src.topics() {
-		if mirrors[topic] < partitions {
-			return fmt.Errorf("the mirror of %s has %d of %d partitions", topic, mirrors[topic], partitions)
+	for topic := range w.src.topics() {
+		if w.moved[topic] {
+			continue
 		}
-		for p := range partitions {
-			want, got := w.current(w.src.values(topic, p, 0)), w.current(w.dst.values(topic, p, 0))
-			if !slices.Equal(got, want) {
-				return fmt.Errorf("%s/%d has %q on the target and %q on the source", topic, p, got, want)
-			}
-		}
-		if from := w.src.committed(topic); from >= 0 {
-			if want, got := w.src.values(topic, 0, from), w.dst.values(topic, 0, w.dst.committed(topic)); !slices.Equal(got, want) {
-				return fmt.Errorf("the group of %s would read %q on the target and %q on the source", topic, got, want)
-			}
+		if err := w.copiedTopic(topic); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// discard notes that a source topic is about to be deleted.
-func (w *world) discard(topic string) {
-	for p := range w.src.topics()[topic] {
-		w.deleted = append(w.deleted, w.src.values(topic, p, 0)...)
+func (w *world) copiedTopic(topic string) error {
+	partitions, mirrored := w.src.topics()[topic], w.dst.topics()[topic]
+	if mirrored < partitions {
+		return fmt.Errorf("the mirror of %s has %d of %d partitions", topic, mirrored, partitions)
+	}
+	for p := range partitions {
+		want, got := w.current(w.src.values(topic, p, 0)), w.current(w.dst.values(topic, p, 0))
+		if !slices.Equal(got, want) {
+			return fmt.Errorf("%s/%d has %q on the target and %q on the source", topic, p, got, want)
+		}
+	}
+	if from := w.src.committed(topic); from >= 0 {
+		if want, got := w.current(w.src.values(topic, 0, from)), w.current(w.dst.values(topic, 0, w.dst.committed(topic))); !slices.Equal(got, want) {
+			return fmt.Errorf("the group of %s would read %q on the target and %q on the source", topic, got, want)
+		}
+	}
+	return nil
+}
+
+// discard notes that a topic is about to be deleted.
+func (w *world) discard(c *cluster, topic string) {
+	for p := range c.topics()[topic] {
+		w.deleted = append(w.deleted, c.values(topic, p, 0)...)
 	}
 }
 

@@ -206,7 +206,7 @@ func (l *State) Standby(link config.Link) *failover.Standby {
 		return r.Source
 	}
 	return &failover.Standby{Link: l.Sinks.Apply(link), Sinks: l.Sinks, Dst: l.Dst, View: l.View, Bases: l.Bases, Journal: l.Runs, Seen: l.Seen, Inventory: l.Inventory,
-		Expires: l.Configs.Expires, Copies: l.Configs.Copies, Settings: settings, Verified: l.Verified, Problems: ClaimFindings(l.Claims)}
+		Expires: l.Configs.Expires, Copies: l.Configs.Copies, Settings: settings, Applications: l.Applications, Verified: l.Verified, Problems: ClaimFindings(l.Claims)}
 }
 
 // rulesIfAny returns a link's rules, or nil if they cannot be opened: that must not prevent a failover.

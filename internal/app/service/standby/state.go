@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -11,6 +12,8 @@ import (
 	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/failover/drill"
+	"lockstep/internal/base/ownership"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/feature/repartition"
 	"lockstep/internal/kafka"
@@ -83,13 +86,32 @@ func (l *State) NewStore() *offsetsync.Store {
 // FailedOver returns the stop with which the target took over the whole link, if it did.
 func (l *State) FailedOver() (offsetsync.Stop, bool) { return failover.LinkStop(l.View) }
 
-// EndedTopics returns the topics that a failover has ended; "" stands for the whole link.
-func (l *State) EndedTopics() map[string]bool {
-	ended := make(map[string]bool)
-	for _, p := range l.View.Pauses() {
-		ended[p.Topic] = ended[p.Topic] || p.Final
+// EndedTopics returns the topics that have moved, or are being restored.
+func (l *State) EndedTopics() map[string]bool { return ownership.Stopped(l.View.Pauses()) }
+
+// Moved returns the topics that waves have failed over.
+func (l *State) Moved() ownership.Moved { return ownership.Of(l.View.Pauses()) }
+
+// Applications returns the groups and users of source topics.
+func (l *State) Applications(topics []string) ownership.Applications {
+	if len(topics) == 0 {
+		return ownership.Applications{}
 	}
-	return ended
+	mirrors := l.Configs.Copies()
+	for id, m := range l.View.Maps() {
+		mirrors[id.Topic] = m.Identity.DstTopic
+	}
+	usage := ownership.Usage{Reads: make(map[string]map[string]bool), Grants: l.acls.Grants()}
+	for group, bases := range l.Bases.All() {
+		for k, b := range bases {
+			name := cmp.Or(b.DstGroup, group)
+			if usage.Reads[name] == nil {
+				usage.Reads[name] = make(map[string]bool)
+			}
+			usage.Reads[name][mirrors[k.Topic]] = true
+		}
+	}
+	return usage.Of(xslices.Set(topics, func(topic string) string { return cmp.Or(mirrors[topic], topic) }))
 }
 
 // Parts returns what syncs a link's partition counts, topic configs, ACLs and quotas, and among them the part for configs.
@@ -103,8 +125,8 @@ func (l *State) Parts(src *kafka.Cluster, all *config.Config, link config.Link, 
 	own := []string{all.Clusters[link.Source].ClientID, all.Clusters[link.Target].ClientID}
 	return []drift.Part{
 		topicsync.Sizes{Target: l.Dst, Journal: l.Configs}, c,
-		acl.New(acl.Options{Source: src, Target: l.Dst, Journal: l.acls, Logger: log}),
-		quota.New(quota.Options{Source: src, Target: l.Dst, Journal: l.quotas, Own: own, Logger: log}),
+		acl.New(acl.Options{Source: src, Target: l.Dst, Journal: l.acls, Adopted: l.adopted, Logger: log}),
+		quota.New(quota.Options{Source: src, Target: l.Dst, Journal: l.quotas, Own: own, Adopted: l.adopted, Logger: log}),
 		quota.NewUsers(quota.Options{Source: src, Target: l.Dst, Own: own, Logger: log}),
 	}, c
 }

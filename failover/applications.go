@@ -1,0 +1,105 @@
+package failover
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"lockstep/checkpoint"
+	"lockstep/internal/base/ownership"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/model"
+	"lockstep/topicsync/drift"
+)
+
+// applicationFindings says what a planned failover or a wave means for the applications that use its topics.
+func (s *Standby) applicationFindings(p *Picture, o model.FailoverOptions, listed listing) []model.Finding {
+	if !o.Planned && len(o.Topics) == 0 {
+		return nil
+	}
+	v := &verdict{options: o, link: s.Link.Name, index: make(map[string]int)}
+	v.Source, v.FailedOver = p.Source, p.FailedOver
+	groups, topics := checkpoint.LastSource(s.Bases.All(), nil).Groups, slices.Collect(maps.Keys(s.Inventory.Stored().Topics))
+	if listed.groups != nil && listed.meta != nil {
+		groups, topics = maps.Clone(listed.groups.Groups), slices.Collect(maps.Keys(listed.meta.Topics))
+	}
+	checkpoint.MarkStreams(groups, slices.Values(topics))
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		v.checkApplication(name, groups[name], topics)
+	}
+	for _, held := range heldOutcomes(p.Groups) {
+		v.add(entry{level: model.LevelWarning, kind: "group_held", key: held.Group, noun: "pipeline", text: "would process input again: " + held.Detail,
+			remedy: "let that topic copy again before the failover"}, held.Group)
+	}
+	if len(o.Topics) > 0 && s.Applications != nil {
+		v.checkWriters(s.Applications(o.Topics), s.copies(nil))
+		v.checkFollowing(p.Promotes)
+	}
+	return v.findings()
+}
+
+// checkApplication names a group of the failover's topics that has members on the source, or that uses topics which stay there.
+func (v *verdict) checkApplication(name string, g checkpoint.Group, topics []string) {
+	used := xslices.SortedKeys(slices.Collect(maps.Keys(g.Offsets)), func(k checkpoint.Key) string { return k.Topic })
+	if g.Streams {
+		used = slices.Sorted(xslices.Union(slices.Values(used), slices.Values(internalTopics(name, topics))))
+	}
+	used = slices.DeleteFunc(used, func(topic string) bool { return slices.Contains(v.FailedOver, topic) })
+	if !slices.ContainsFunc(used, v.covers) {
+		return
+	}
+	if hasMembers(g) && v.options.Planned {
+		v.add(entry{level: model.LevelWarning, kind: "group_on_source", noun: "group", text: "with members on the source: what they read after the failover is read again on the target",
+			remedy: "stop them after the producers; the run waits up to " + consumersWithin.String() + " for them to read the rest"}, name)
+	}
+	if left := slices.DeleteFunc(used, v.covers); len(left) > 0 {
+		v.leftBehind("group", name, "also using", left)
+	}
+}
+
+// internalTopics returns the changelog and repartition topics of a Kafka Streams application.
+func internalTopics(application string, topics []string) []string {
+	return xslices.Filter(topics, func(topic string) bool {
+		return strings.HasPrefix(topic, application+"-") && (strings.HasSuffix(topic, "-changelog") || strings.HasSuffix(topic, "-repartition"))
+	})
+}
+
+// checkWriters names the users of a wave's topics that may write to topics which stay on the source.
+func (v *verdict) checkWriters(wave ownership.Applications, mirrors map[string]string) {
+	staying := make(map[string]string, len(mirrors))
+	for topic, mirror := range mirrors {
+		if !slices.Contains(v.FailedOver, topic) {
+			staying[mirror] = topic
+		}
+	}
+	writes := wave.AlsoWrites()
+	for _, user := range slices.Sorted(maps.Keys(writes)) {
+		left := xslices.Filter(writes[user], func(mirror string) bool { return staying[mirror] != "" })
+		if len(left) > 0 {
+			v.leftBehind("principal", user, "also allowed to write to", xslices.SortedKeys(left, func(mirror string) string { return staying[mirror] }))
+		}
+	}
+}
+
+func (v *verdict) leftBehind(noun, name, verb string, topics []string) {
+	v.add(entry{level: model.LevelWarning, kind: "left_behind", key: noun + strings.Join(topics, ","), noun: noun,
+		text:   fmt.Sprintf("%s %s that this wave leaves on the source (%s)", verb, phrase.Count(len(topics), "topic"), phrase.ListUpTo(namedItems, topics)),
+		remedy: "if one application needs them all, add them to --topics"}, name)
+}
+
+// checkFollowing names the ACLs and quotas that a wave's applications share with the source.
+func (v *verdict) checkFollowing(promotes map[drift.Kind]drift.Outcome) {
+	for _, of := range []struct {
+		kind drift.Kind
+		noun string
+	}{{drift.ACL, "ACL"}, {drift.Quota, "quota"}} {
+		for _, i := range promotes[of.kind].Items {
+			if i.State == drift.InSync {
+				v.add(entry{level: model.LevelNote, kind: "follows_source", key: of.noun, noun: of.noun,
+					text: "still compared with the source after this wave: a change there that could take access from its applications is held"}, i.Name)
+			}
+		}
+	}
+}

@@ -1,0 +1,125 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"lockstep/checkpoint"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/waiting"
+	"lockstep/internal/model"
+	"lockstep/offsetsync"
+	"lockstep/replicator"
+)
+
+const (
+	// consumersWithin bounds waiting for the source's consumers. The producers are stopped meanwhile.
+	consumersWithin = 30 * time.Second
+	consumersEvery  = time.Second
+)
+
+// awaitConsumers waits until the groups with members on the source have committed all records of the run's topics, and the link has
+// released the offsets of pipelines. It returns those groups with their unread records. It fails nothing: after a read error, or
+// when the time is over, the run continues.
+func (j *job) awaitConsumers(ctx context.Context) (active map[string]int64, waited bool) {
+	if !j.Link.Groups.Sync {
+		return nil, false
+	}
+	limit := consumersWithin
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(deadline)/4) // the other steps need their time
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	wait := waiting.BeginUnlimited(ctx, fmt.Sprintf("the consumers on cluster %s, for up to %s", j.Src.Name(), limit.Round(time.Second)))
+	defer wait.End(ctx)
+	for {
+		now, busy, err := j.consumers(ctx)
+		if err != nil {
+			return active, waited
+		}
+		if active = now; len(busy) == 0 {
+			return active, waited
+		}
+		wait.Because(phrase.List(busy))
+		waited = true
+		if !pause.For(ctx, consumersEvery) {
+			return active, waited
+		}
+	}
+}
+
+// consumers returns the unread records of the groups that have members on the source, and says what is worth waiting for.
+func (j *job) consumers(ctx context.Context) (active map[string]int64, busy []string, _ error) {
+	filter, err := j.Link.Groups.Filter()
+	if err != nil {
+		return nil, nil, err
+	}
+	stored := make(map[model.Lane]offsetsync.LaneState)
+	for _, l := range j.p.Lanes {
+		if st, ok := j.View.Lane(l.Lane); ok && !j.p.Ended(&l) && l.Seen.State != model.StateStopped {
+			stored[l.Lane] = st
+		}
+	}
+	now, err := j.observeResumable(ctx, filter, nil, j.Bases.All(), j.awaitedInRun(j.o))
+	if err != nil {
+		return nil, nil, err
+	}
+	landed := sync.OnceValue(func() map[model.Lane]offsetsync.LaneState { l, _ := replicator.Landed(ctx, j.Dst, stored); return l })
+	active = make(map[string]int64)
+	for _, name := range slices.Sorted(maps.Keys(now.Groups)) {
+		held := false
+		for k, c := range now.Groups[name].Offsets {
+			id := model.Lane{Link: j.Link.Name, Topic: k.Topic, Partition: k.Partition}
+			if _, ok := stored[id]; !ok {
+				continue
+			}
+			if h, ok := now.held[name][k]; ok {
+				held, c.Offset = true, h.committed
+			}
+			if hasMembers(now.Groups[name]) {
+				active[name] += unread(landed()[id], c.Offset)
+			}
+		}
+		if active[name] > 0 {
+			busy = append(busy, fmt.Sprintf("group %s has %s left", name, phrase.Count(int(active[name]), "record")))
+		} else if held && !slices.Contains(heldGroups(j.p.Groups), name) { // the plan has said that it stays held
+			busy = append(busy, "the output of pipeline "+name+" is not copied yet")
+		}
+	}
+	return active, busy, ctx.Err()
+}
+
+func hasMembers(g checkpoint.Group) bool { return g.State != "" && !g.Idle() }
+
+// unread counts the copied records from a source offset on.
+func unread(st offsetsync.LaneState, from int64) int64 {
+	if st.Map == nil {
+		return 0
+	}
+	_, end := st.Map.End()
+	return st.Map.Records(st.Map.Translate(from).Offset, end)
+}
+
+// noteConsumers adds to a run the groups that are still reading on the source, and returns what to say of all with members there.
+func (j *job) noteConsumers(run *model.FailoverRun, active map[string]int64) string {
+	run.Plan.Groups = slices.DeleteFunc(run.Plan.Groups, readsOnSource)
+	names := slices.Sorted(maps.Keys(active))
+	for _, name := range names {
+		if active[name] > 0 {
+			run.Plan.Groups = append(run.Plan.Groups, model.GroupOutcome{Group: name, State: model.GroupActiveOnSource, Again: active[name],
+				Detail: fmt.Sprintf("it has members on %s: what they still read there is read again on %s", j.Src.Name(), j.Dst.Name())})
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s with members on %s (%s)", phrase.Count(len(names), "group"), j.Src.Name(), phrase.List(names))
+}
+
+func readsOnSource(o model.GroupOutcome) bool { return o.State == model.GroupActiveOnSource }

@@ -1,0 +1,283 @@
+package changetest
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"lockstep/internal/test/kafkatest"
+)
+
+// drawnLinks syncs all that a link can. Two of the groups are pipelines, and the first %s is what the link excludes.
+const drawnLinks = `  - {name: dr, source: a, target: b, %[1]s, acls: {sync: true}, quotas: {sync: true}}
+  - {name: back, source: b, target: a, reverse_of: dr, %[1]s, acls: {sync: true}, quotas: {sync: true}}
+`
+
+// linksWithout returns the links of a drawn sequence, which do not select a topic and its group.
+func linksWithout(topic string) string {
+	return fmt.Sprintf(drawnLinks, fmt.Sprintf(`topics: {include: ['t\..*'], exclude: ['%s']}, groups: {interval: 500ms, exclude: ['%s'], pipelines: ['reads-t\.(a|steady)']}`,
+		topic, groupOf(topic)))
+}
+
+// draw is a random sequence of changes, with its oracle: Lockstep changes nothing of an application on the cluster where that runs.
+type draw struct {
+	*world
+	rnd    *rand.Rand
+	topics []string
+
+	want  map[string]application // as each application left the cluster where it runs
+	early map[string]kadm.Offset // commits on a mirror, by consumers that moved before their topic
+	// replaced are the moved topics that were deleted on the old source, tidied those whose ACLs or quota were ever changed there.
+	replaced, tidied map[string]bool
+	excluded         bool
+}
+
+// drawSteps starts the node and checks one sequence. A step changes several topics, since most of its time is spent waiting for the node.
+func (w *world) drawSteps(seed uint64, steps int, topics []string) {
+	d := &draw{world: w, rnd: rand.New(rand.NewPCG(seed, 0)), topics: topics, want: map[string]application{}, early: map[string]kadm.Offset{},
+		replaced: map[string]bool{}, tidied: map[string]bool{}}
+	for _, topic := range topics {
+		w.src.grantOrRevoke(topic)
+		w.src.setQuota(topic, 1e7)
+		d.note(topic)
+	}
+	w.links = linksWithout("none")
+	w.start().await(w.sameAccess)
+	for step := range steps {
+		w.t.Logf("step %d at %s", step, time.Now().Format(time.TimeOnly))
+		d.step()
+		d.check()
+	}
+}
+
+func (d *draw) step() {
+	switch n := d.rnd.IntN(8); {
+	case n < 2:
+		d.roundTrip()
+	case n < 5:
+		d.wave()
+		d.changeAll()
+	default:
+		d.changeAll()
+	}
+}
+
+// sides returns the cluster where an application runs, and the other one.
+func (d *draw) sides(topic string) (active, other *cluster) {
+	if d.moved[topic] {
+		return d.dst, d.src
+	}
+	return d.src, d.dst
+}
+
+func (d *draw) note(topic string) {
+	active, _ := d.sides(topic)
+	d.want[topic] = active.application(topic)
+}
+
+func (d *draw) pick(choices ...string) string { return choices[d.rnd.IntN(len(choices))] }
+
+func (d *draw) wave() {
+	if topic := d.pick(d.topics...); !d.moved[topic] && d.src.topics()[topic] > 0 {
+		d.failOver("--topics", topic)
+		d.arrived(topic)
+		d.moved[topic] = true
+		d.note(topic)
+	}
+}
+
+// roundTrip moves all applications to the target, changes things there, and makes the old source the standby.
+func (d *draw) roundTrip() {
+	if d.rnd.IntN(2) == 0 {
+		d.failOver("--topics", steady)
+	}
+	d.switchSides(func() {
+		d.src, d.dst = d.dst, d.src
+		d.unchanged()
+		for _, topic := range d.topics {
+			if !d.moved[topic] && d.src.topics()[topic] > 0 {
+				d.arrived(topic)
+			}
+		}
+		d.src, d.dst = d.dst, d.src
+		clear(d.moved)
+		clear(d.replaced)
+		for _, topic := range d.topics {
+			d.changeActive(topic)
+		}
+	})
+}
+
+// arrived checks that an application which has just moved finds on the target what it had on the source.
+func (d *draw) arrived(topic string) {
+	d.t.Helper()
+	if err := d.copiedTopic(topic); err != nil {
+		d.t.Fatalf("after the failover: %v", err)
+	}
+	want, got := d.src.application(topic), d.dst.application(topic)
+	if !d.tidied[topic] && (!slices.Equal(got.ACLs, want.ACLs) || got.Quota != want.Quota) {
+		d.t.Fatalf("after the failover, %s has %q and quota %v instead of %q and %v", topic, got.ACLs, got.Quota, want.ACLs, want.Quota)
+	}
+}
+
+func (d *draw) changeAll() {
+	for _, topic := range d.topics {
+		if !d.moved[topic] && d.src.committed(topic) >= 0 && d.dst.topics()[topic] > 0 && d.rnd.IntN(6) == 0 {
+			d.t.Log("commit on the mirror of", topic)
+			d.src.use(topic)
+			d.await(func() error { return d.copiedTopic(topic) })
+			d.dst.commit(topic, kafkatest.End(d.t, d.dst.Target, topic, 0)-2) // Lockstep has never committed that offset
+			d.early[topic] = d.dst.commitOf(topic)
+		}
+	}
+	d.src.use(steady)
+	for _, topic := range d.topics {
+		d.changeActive(topic)
+		switch {
+		case d.moved[topic] && d.dst.topics()[topic] > 0:
+			for range 2 {
+				d.tidy(topic)
+			}
+		case !d.moved[topic] && d.rnd.IntN(3) == 0:
+			d.changeTopic(d.dst, topic, d.pick("grow", "reconfigure", "delete", "recreate"))
+			delete(d.early, topic)
+		}
+	}
+	if topic := d.pick(d.topics...); d.rnd.IntN(3) == 0 && d.dst.topics()[topic] > 0 {
+		d.t.Log("exclude", topic)
+		d.excluded, d.links = true, linksWithout(topic)
+		d.node.Reload(d.links)
+	}
+}
+
+// changeActive does one ordinary thing where the application runs.
+func (d *draw) changeActive(topic string) {
+	c, _ := d.sides(topic)
+	what := d.pick("use", "grow", "reconfigure", "delete", "recreate", "grant or revoke", "set quota", "delete records", "delete group", "rewind")
+	if what == "delete" || what == "recreate" {
+		d.discard(c, topic)
+	}
+	d.changeTopic(c, topic, what)
+	switch {
+	case c.topics()[topic] == 0 && d.replaced[topic]: // with its old source gone too, the name is free
+		if d.src.topics()[topic] > 0 {
+			d.src.remove(topic)
+		}
+		delete(d.moved, topic)
+		d.replaced[topic], d.tidied[topic] = false, true
+	case c.topics()[topic] == 0:
+		d.tidied[topic] = true // the mirror keeps its ACLs
+	case what == "delete group":
+		c.deleteGroup(topic)
+	case what == "rewind" && c.committed(topic) > kafkatest.End(d.t, c.Target, topic, 0)-2:
+		c.commit(topic, c.committed(topic)-1)
+		delete(d.early, topic) // the source may agree with it now
+	default:
+		c.use(topic)
+	}
+	d.note(topic)
+}
+
+// tidy does one thing on the old source of a topic that has moved.
+func (d *draw) tidy(topic string) {
+	what := d.pick("grow", "reconfigure", "delete", "recreate", "grant or revoke", "deny", "set quota", "delete records", "delete group", "use")
+	d.replaced[topic] = d.replaced[topic] || what == "delete" || what == "recreate"
+	d.tidied[topic] = d.tidied[topic] || what == "grant or revoke" || what == "deny" || what == "set quota"
+	d.changeTopic(d.src, topic, what)
+	switch {
+	case d.src.topics()[topic] == 0:
+	case what == "delete group":
+		d.src.deleteGroup(topic)
+	case what == "use": // by clients that were forgotten
+		d.deleted = append(d.deleted, d.src.use(topic)...)
+	}
+}
+
+// changeTopic makes a change on a cluster. A topic that it lacks is created instead.
+func (d *draw) changeTopic(c *cluster, topic, what string) {
+	partitions, n := 1+d.rnd.Int32N(3), d.rnd.IntN(3)
+	if c.topics()[topic] == 0 {
+		what = "create"
+	}
+	d.t.Logf("%s %s on the source: %t (%d, %d)", what, topic, c == d.src, partitions, n)
+	switch what {
+	case "grow":
+		c.grow(topic)
+	case "reconfigure":
+		c.configure(topic, "segment.ms", fmt.Sprint((n+1)*86400000))
+	case "delete":
+		c.remove(topic)
+	case "recreate":
+		c.remove(topic)
+		c.create(topic, partitions)
+	case "create":
+		c.create(topic, partitions)
+	case "grant or revoke":
+		c.grantOrRevoke(topic)
+	case "deny":
+		c.deny(topic)
+	case "set quota":
+		c.setQuota(topic, float64(n)*1e7)
+	case "delete records":
+		d.deleted = append(d.deleted, c.deleteRecords(topic, kafkatest.End(d.t, c.Target, topic, 0)-int64(n))...)
+	}
+}
+
+// unchanged is the oracle.
+func (d *draw) unchanged() {
+	d.t.Helper()
+	for _, topic := range slices.Sorted(maps.Keys(d.want)) {
+		active, _ := d.sides(topic)
+		if diff := cmp.Diff(d.want[topic], active.application(topic)); diff != "" {
+			d.t.Fatalf("Lockstep has changed %s where it runs (moved: %t):\n%s", topic, d.moved[topic], diff)
+		}
+	}
+	for topic, want := range d.early {
+		if got := d.dst.commitOf(topic); got.At != want.At || got.Metadata != want.Metadata {
+			d.t.Fatalf("Lockstep has committed %+v in %s over another client's %+v", got, topic, want)
+		}
+	}
+}
+
+// check checks the oracle, that status and the plan agree, that a restart changes neither, and that their remedies lead to an exact standby.
+func (d *draw) check() {
+	d.awaitPasses()
+	var before string
+	d.await(func() (err error) { before, err = d.verdict(); return err })
+	d.restart()
+	d.await(func() error {
+		after, err := d.verdict()
+		if err == nil && after != before {
+			return fmt.Errorf("before the restart: %s; after it: %s", before, after)
+		}
+		return err
+	})
+	d.awaitPasses() // a new lane has ACLs and quotas synced at once, not within 30 seconds
+	d.unchanged()
+	clear(d.early) // a remedy may overwrite them
+	if d.excluded {
+		d.excluded, d.links = false, linksWithout("none")
+		d.node.Reload(d.links)
+	}
+	d.await(d.followRemedies, d.copied)
+	d.awaitPasses()
+	d.await(d.followRemedies, d.sameAccessExcept(d.tidied), func() error {
+		if len(d.moved) == 0 {
+			return d.lagIsKnown()
+		}
+		return nil // lag warns of waves
+	}, func() error {
+		got, err := d.verdict()
+		if err == nil && got != "copying, safe yes []" && !(len(d.moved) > 0 && strings.HasSuffix(got, "safe yes []") && d.splitBrain()) {
+			return fmt.Errorf("after the remedies: %s", got)
+		}
+		return err
+	})
+	d.unchanged()
+}

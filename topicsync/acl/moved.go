@@ -1,0 +1,114 @@
+package acl
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/base/ownership"
+	"lockstep/internal/base/xslices"
+	"lockstep/topicsync/drift"
+)
+
+// Grants returns the ALLOWs on topics that the target has from the source, or will get at its promotion.
+func (j *Journal) Grants() (out []ownership.Grant) {
+	for b := range xslices.Union(maps.Keys(j.all()), maps.Keys(j.findings().shared)) {
+		if b.Type == kmsg.ACLResourceTypeTopic && !b.Deny {
+			out = append(out, ownership.Grant{Principal: b.Principal, Topics: b.resource().names(),
+				Writes: b.Operation == kmsg.ACLOperationWrite || b.Operation == kmsg.ACLOperationAll})
+		}
+	}
+	return out
+}
+
+func (r resource) names() ownership.Resource {
+	if r.wide() {
+		return ownership.Resource{Name: r.prefix(), Prefixed: true}
+	}
+	return ownership.Resource{Name: r.Name}
+}
+
+// owner returns the owner of an ACL with the target's names.
+func (b Binding) owner(moved ownership.Applications) ownership.Owner {
+	switch b.Type {
+	case kmsg.ACLResourceTypeTopic:
+		return moved.TopicACL(b.Principal, b.resource().names())
+	case kmsg.ACLResourceTypeGroup:
+		return moved.GroupACL(b.Principal, b.resource().names())
+	default:
+		return moved.TransactionalACL(b.Principal)
+	}
+}
+
+// leaveMoved takes out of the input what belongs to moved applications, and the changes that could take access from them. It
+// returns those changes. before are the differences of the last pass: a removal stays held after the moved topic was deleted, since
+// its application may create it again.
+func (in *input) leaveMoved(moved ownership.Applications, before map[Binding]reason) map[Binding]reason {
+	held := in.withheld(moved)
+	wanted, now, there := xslices.SetOf(slices.Concat(in.now, in.staged)), xslices.SetOf(in.now), xslices.SetOf(in.target)
+	replaced := func(b Binding) bool {
+		return b.Deny && slices.ContainsFunc(sortedBindings(held), func(o Binding) bool { return o.Deny && o.replaces(b) })
+	}
+	removals := make(map[Binding]reason)
+	for b, m := range in.marks {
+		owner := b.owner(moved)
+		goes := there[b] && m != staged && m != away && !now[b] && (!wanted[b] || m != inherited)
+		if goes && (owner != ownership.Source || before[b].Cause == movedNeeds || replaced(b)) {
+			removals[b] = reason{Cause: movedNeeds}
+		}
+		if _, isHeld := removals[b]; isHeld || owner == ownership.Target {
+			delete(in.marks, b)
+		}
+	}
+	maps.Copy(held, removals)
+	left := func(b Binding) bool { _, isHeld := held[b]; return isHeld || b.owner(moved) == ownership.Target }
+	in.now, in.staged = slices.DeleteFunc(in.now, left), slices.DeleteFunc(in.staged, left)
+	return held
+}
+
+// withheld returns the new DENYs that could hit a moved application, and the new ALLOWs that would allow too much without them.
+func (in *input) withheld(moved ownership.Applications) map[Binding]reason {
+	there := xslices.SetOf(in.target)
+	fresh := xslices.Filter(in.now, func(b Binding) bool {
+		return !there[b] && (in.marks[b] == 0 || in.marks[b] == pending) && b.owner(moved) != ownership.Target
+	})
+	denials := xslices.Filter(fresh, func(b Binding) bool { return b.Deny && b.owner(moved) == ownership.Both })
+	held := make(map[Binding]reason)
+	for _, b := range fresh {
+		if slices.ContainsFunc(denials, func(denial Binding) bool { return denial == b || !b.Deny && denial.limits(b) }) {
+			held[b] = reason{Cause: movedDenied}
+		}
+	}
+	return held
+}
+
+// limits reports whether a DENY may apply to a request that an ALLOW allows.
+func (b Binding) limits(allow Binding) bool {
+	r, o := b.resource(), allow.resource()
+	return r.Type == o.Type && (b.Principal == allow.Principal || b.Principal == everyUser || allow.Principal == everyUser) &&
+		(r.covers(o.Name) || o.covers(r.Name))
+}
+
+// stillFollowing returns an item for each ACL of a wave's applications that keeps following the source.
+func (p *Part) stillFollowing(wave ownership.Applications) (items []drift.Item) {
+	for _, b := range sortedBindings(p.o.Journal.all()) {
+		if b.owner(wave) == ownership.Both {
+			items = append(items, drift.Item{Kind: drift.ACL, Name: b.String(), State: drift.InSync})
+		}
+	}
+	return items
+}
+
+// Demote lets the link stage again the ACLs that waves have created, except those of the applications that stay moved.
+// It changes only the journal.
+func (p *Part) Demote(ctx context.Context, moved ownership.Applications) error {
+	changes := make(map[Binding]mark)
+	for b := range p.o.Journal.promoted() {
+		if b.owner(moved) == ownership.Source {
+			changes[b] = created
+		}
+	}
+	return p.o.Journal.note(ctx, changes)
+}

@@ -1,0 +1,71 @@
+package acl
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/base/ownership"
+	"lockstep/internal/base/xslices"
+	"lockstep/topicsync/drift"
+)
+
+// The target may have an ACL of the source from another client: from the program that copied the topics before, or from a tool that
+// declares it on both clusters.
+
+// adopt takes over such ACLs, if they are on adopted mirrors or on other resources than topics. It returns their new marks.
+func (in *input) adopt(mirrors map[string]string) map[Binding]mark {
+	taken := make(map[Binding]mark)
+	if len(mirrors) == 0 {
+		return taken
+	}
+	admins := in.admins()
+	for b := range in.shared() {
+		if in.marks[b] == 0 && !admins[b.Principal] && (b.Type != kmsg.ACLResourceTypeTopic || coversOneOf(b, mirrors)) {
+			taken[b] = inherited
+		}
+	}
+	maps.Copy(in.marks, taken)
+	return taken
+}
+
+// admins returns the principals that may change the target's ACLs. Lockstep's user is one of them, and needs its ACLs there
+// whatever it may do on the source.
+func (in *input) admins() map[string]bool {
+	out := make(map[string]bool)
+	for _, b := range in.target {
+		if b.Type == kmsg.ACLResourceTypeCluster && !b.Deny && (b.Operation == kmsg.ACLOperationAlter || b.Operation == kmsg.ACLOperationAll) {
+			out[b.Principal] = true
+		}
+	}
+	return out
+}
+
+// adoptedMirrors returns the source topics that the link took over from another program, by their names on the target.
+func (p *Part) adoptedMirrors(s drift.Scope) map[string]string {
+	out := make(map[string]string)
+	for _, t := range s.Topics {
+		if p.o.Adopted != nil && p.o.Adopted(t) {
+			out[t.Dst] = t.Src
+		}
+	}
+	return out
+}
+
+// outlived returns those of the ACLs that were shared at the last pass which stay so although the source may have lost them: the
+// ones of moved topics, and the ALLOWs that only the target has now. The latter have a cause.
+func (in *input) outlived(shared map[Binding]bool, moved ownership.Applications) map[Binding]reason {
+	out := make(map[Binding]reason)
+	there, wanted, admins := xslices.SetOf(in.target), xslices.SetOf(slices.Concat(in.now, in.staged)), in.admins()
+	for b := range shared {
+		switch {
+		case b.owner(moved) == ownership.Target:
+			out[b] = reason{}
+		case !there[b], wanted[b], b.Deny, in.marks[b] != 0, admins[b.Principal]:
+		case !slices.ContainsFunc(in.source, func(o Binding) bool { return o.replaces(b) }):
+			out[b] = reason{Cause: targetsAllow}
+		}
+	}
+	return out
+}
