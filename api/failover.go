@@ -22,6 +22,8 @@ type FailoverRunAnswer struct {
 	Lost []model.Lost `json:"lost,omitempty"`
 	// SplitBrain tells of a record that was written to the old source since; "" where there is none, or it does not answer.
 	SplitBrain string `json:"split_brain,omitempty"`
+	// LaterCommits are the groups that have committed on the old source since, and would read those records again.
+	LaterCommits []model.GroupOutcome `json:"later_commits,omitempty"`
 }
 
 // FailoverRuns is the answer of GET …/failover: the runs of a link, the newest first.

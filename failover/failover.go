@@ -45,7 +45,7 @@ func (e *UnderwayError) state() string {
 }
 
 func (e *UnderwayError) remedy() string {
-	return fmt.Sprintf("lockstep %s resume %s finishes it", e.Run.Plan.Kind, e.Run.Plan.Link)
+	return fmt.Sprintf("lockstep %s resume %s finishes it", e.Run.Plan.Kind.Command(), e.Run.Plan.Link)
 }
 
 // New looks at everything and plans a failover. It changes nothing.
@@ -118,10 +118,11 @@ func (s *Standby) Resume(ctx context.Context) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.resume(ctx, run)
+	return s.JobOf(ctx, run)
 }
 
-func (s *Standby) resume(ctx context.Context, run model.FailoverRun) (*Job, error) {
+// JobOf checks both clusters and returns the job of a stored failover.
+func (s *Standby) JobOf(ctx context.Context, run model.FailoverRun) (*Job, error) {
 	p, err := s.Look(ctx, run.Plan.Options)
 	if err != nil {
 		return nil, err

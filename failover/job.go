@@ -32,7 +32,7 @@ func (s *Standby) Unfinished(ctx context.Context, kind model.FailoverKind) (mode
 	case !ok:
 		return run, fmt.Errorf("link %s has no unfinished run", s.Link.Name)
 	case run.Plan.Kind != kind:
-		return run, fmt.Errorf("run %s is a %s: lockstep %s resume %s", run.ID, run.Plan.Kind, run.Plan.Kind, s.Link.Name)
+		return run, fmt.Errorf("run %s is a %s: lockstep %s resume %s", run.ID, run.Plan.Kind, run.Plan.Kind.Command(), s.Link.Name)
 	}
 	return run, nil
 }
@@ -49,7 +49,7 @@ func (f *Job) Run(ctx context.Context, r Request, changed func(model.FailoverRun
 		if run.ID == f.Unfinished.ID || run.Plan.Kind != model.KindFailover {
 			continue
 		}
-		earlier, err := f.Standby.resume(ctx, run)
+		earlier, err := f.Standby.JobOf(ctx, run)
 		if err != nil {
 			return run, err
 		}

@@ -10,7 +10,7 @@ import (
 // later ones move other topics, until a failback reverses the link.
 func OpenRuns(runs []model.FailoverRun) (open []model.FailoverRun) {
 	for i, r := range runs {
-		if !r.State.Over() && (i == 0 || r.Plan.Kind == model.KindFailover) {
+		if !r.State.Over() && (i == 0 || r.Plan.Kind == model.KindFailover && !model.Discarded(runs[:i], r.ID)) {
 			open = append(open, r)
 		}
 		if r.Plan.Kind == model.KindFailback && len(r.Plan.Options.Topics) == 0 && r.State != model.RunAborted {

@@ -53,6 +53,7 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 		v.add(entry{level: model.LevelNote, kind: "source_deleted", key: "uncopied", noun: "topic", text: "deleted on the source before copying had started: the mirror lacks its records"}, l.Topic)
 	case reason == model.ReasonSourceDeleted:
 		v.add(entry{level: model.LevelNote, kind: "source_deleted", noun: "topic", text: "deleted on the source: the target keeps its copy"}, l.Topic)
+	case l.Seen.State == model.StateStopped && v.Link.Name != "" && !v.selects(l.Topic): // checkTopics names the exclusion
 	case l.Seen.State == model.StateStopped:
 		unsafe("lane_stopped", string(reason), "stopped: "+string(reason)+sinceText(l), l.Remedy())
 		return l.Found && !reason.HidesLag()

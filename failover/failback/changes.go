@@ -43,7 +43,7 @@ func (j *job) checkChanges(ctx context.Context, f *findings) {
 				Detail: fmt.Sprintf("link %s does not sync %ss, so changes on %s will not reach %s", j.Back.Name, nouns[h.kind], j.Forth.Dst.Name(), j.Forth.Src.Name())})
 		}
 	}
-	f.others = append(f.others, j.deletedTopics()...)
+	f.others = slices.Concat(f.others, j.deletedTopics(), j.deletedRecords())
 }
 
 // stopsSyncing reports whether the link syncs a kind and the reverse link does not.

@@ -35,6 +35,36 @@ func (j *job) deletedTopics() (out []model.Finding) {
 	return out
 }
 
+// deletedRecords names the partitions in which the new source no longer has all that it had.
+func (j *job) deletedRecords() (out []model.Finding) {
+	var kept, missed, truncated []string
+	for _, l := range j.turning() {
+		name := fmt.Sprintf("%s/%d", l.Topic, l.Partition)
+		if !l.found || !l.there || l.remade || j.o.Tail == TailRebuild && !l.truncated() {
+			continue
+		}
+		switch m := l.state.Map; {
+		case l.truncated():
+			truncated = append(truncated, name)
+		case l.nowStart > l.Next:
+			missed = append(missed, name)
+		case m.Records(m.Translate(l.start).Offset, l.nowStart) > 0:
+			kept = append(kept, name)
+		}
+	}
+	old, now := j.Forth.Src.Name(), j.Forth.Dst.Name()
+	add := func(level model.Level, kind string, items []string, text, remedy string) {
+		if len(items) > 0 {
+			out = append(out, model.Finding{Level: level, Kind: kind, Items: items, Detail: "in " + phrase.Count(len(items), "partition") + ", " + text, Remedy: remedy})
+		}
+	}
+	add(model.LevelWarning, "records_truncated", truncated, fmt.Sprintf("%s has lost copied records from the end of the log: they count as never copied", now), "")
+	add(model.LevelWarning, "records_missed", missed, fmt.Sprintf("%s has deleted records that were written since the failover: link %s records a gap", now, j.Back.Name),
+		"with on_gap: pause, resume those lanes afterwards")
+	add(model.LevelNote, "records_kept", kept, fmt.Sprintf("%s has deleted records that %s keeps until its own retention deletes them", now, old), "")
+	return out
+}
+
 // lostMirrors returns lanes for the partitions that the reverse link had copied before its own failover, and that were deleted on the
 // old source since. The link that failed over may never have seen them, and the reverse link would stop at them as target_lost.
 func (j *job) lostMirrors(old kafka.Meta) (ids []model.Lane) {

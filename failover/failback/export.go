@@ -1,63 +1,21 @@
 package failback
 
 import (
-	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"strings"
-	"time"
+	"io"
 
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/recordjson"
+	"lockstep/internal/feature/tail"
 	"lockstep/internal/model"
 	"lockstep/replicator/batch"
 )
 
-// file returns where a run exports to on this machine.
-func (j *job) file(run string) string {
-	name := strings.ReplaceAll(j.Export, "%s", run)
-	if j.Fallback != "" && writable(filepath.Dir(name)) != nil && writable(j.Fallback) == nil {
-		return filepath.Join(j.Fallback, filepath.Base(name))
-	}
-	return name
-}
-
-// writable returns why no file can be created in dir.
-func writable(dir string) error {
-	f, err := os.CreateTemp(dir, ".lockstep-")
-	if failed, ok := errors.AsType[*fs.PathError](err); ok {
-		return failed.Err
-	} else if err != nil {
-		return err
-	}
-	return errors.Join(f.Close(), os.Remove(f.Name()))
-}
-
-// checkFile returns why a command cannot export the tail. A service's data directory is writable, or it would not have started.
-func (j *job) checkFile() error {
-	if j.tail() == 0 || j.Node != "" {
-		return nil
-	}
-	dir := filepath.Dir(j.file("RUN"))
-	if err := writable(dir); err != nil {
-		return fmt.Errorf("the uncopied records cannot be exported to directory %q: %w; name another place with --export", dir, err)
-	}
-	return nil
-}
-
-// located names a file for an operator, who may be on another machine than a service.
-func (j *job) located(file string) string {
-	if j.Node == "" {
-		return file
-	}
-	return file + " on node " + j.Node
+func (o Options) exportPlace() tail.Place {
+	return tail.Place{Name: o.Export, Fallback: o.Fallback, Node: o.Node}
 }
 
 // tailOf yields what of a lane never arrived.
@@ -78,34 +36,38 @@ func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Resu
 			return failover.Result{}, fmt.Errorf("%w; or abort the run", err)
 		}
 	}
-	name := j.file(run.ID)
+	place := j.exportPlace()
+	name := place.File(run.ID)
 	if j.o.Tail == TailRebuild && run.Step(StepTail).State != model.RunWaiting {
-		name += time.Now().UTC().Format(".20060102T150405") // what was deleted since is in the first one alone
+		name = tail.Further(name)
 	}
-	file, err := os.OpenFile(name+".part", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil && j.Node != "" {
-		return failover.Result{}, fmt.Errorf("%w: make the data directory of node %s writable", err, j.Node)
-	} else if err != nil {
-		return failover.Result{}, fmt.Errorf("%w: name another file with --export", err)
-	}
-	defer func() {
-		if ctx.Err() == nil { // otherwise the process that took the run over may be writing it
-			_ = os.Remove(name + ".part") // a failed export must not keep the disk full
+	var topic *tailWriter
+	total := 0
+	err := place.Write(ctx, name, func(out io.Writer) (err error) {
+		if topic, err = j.newTailWriter(ctx, run.ID); err != nil {
+			return err
 		}
-	}()
-	defer file.Close()
-	topic, err := j.newTailWriter(ctx, run.ID)
+		defer topic.Close()
+		total, err = j.exportLanes(ctx, run, out, topic)
+		return err
+	})
 	if err != nil {
 		return failover.Result{}, err
 	}
-	defer topic.Close()
-	out := bufio.NewWriter(file)
+	detail := fmt.Sprintf("%s, in %s and in topic %s", phrase.Count(total, "record"), place.Located(name), j.tailTopic())
+	if topic.omitted > 0 {
+		detail += fmt.Sprintf("; the topic omits the content of %s larger than its limit of %d bytes: keep the file", phrase.Count(topic.omitted, "record"), topic.Limit)
+	}
+	return failover.Result{Detail: detail}, nil
+}
+
+func (j *job) exportLanes(ctx context.Context, run *model.FailoverRun, out io.Writer, topic *tailWriter) (total int, _ error) {
 	progress(j.Progress).expect(int64(j.tail()))
-	total, of := 0, make(map[string]int64)
+	of := make(map[string]int64)
 	for _, l := range j.p.lanes {
 		n, err := j.exportLane(ctx, l, out, topic)
 		if err != nil {
-			return failover.Result{}, fmt.Errorf("export %s/%d: %w", l.Topic, l.Partition, err)
+			return 0, fmt.Errorf("export %s/%d: %w", l.Topic, l.Partition, err)
 		}
 		total, of[l.Topic] = total+n, of[l.Topic]+int64(n)
 	}
@@ -113,20 +75,10 @@ func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Resu
 		n := of[r.Topic]
 		run.Plan.RPO[i].Records = &n
 	}
-	if err := cmp.Or(topic.Flush(ctx), out.Flush(), file.Sync()); err != nil {
-		return failover.Result{}, err
-	}
-	if err := os.Rename(name+".part", name); err != nil {
-		return failover.Result{}, err
-	}
-	detail := fmt.Sprintf("%s, in %s and in topic %s", phrase.Count(total, "record"), j.located(name), j.tailTopic())
-	if topic.omitted > 0 {
-		detail += fmt.Sprintf("; the topic omits the content of %s larger than its limit of %d bytes: keep the file", phrase.Count(topic.omitted, "record"), topic.Limit)
-	}
-	return failover.Result{Detail: detail}, nil
+	return total, topic.Flush(ctx)
 }
 
-func (j *job) exportLane(ctx context.Context, l *lane, out *bufio.Writer, topic *tailWriter) (n int, err error) {
+func (j *job) exportLane(ctx context.Context, l *lane, out io.Writer, topic *tailWriter) (n int, err error) {
 	if l.tail() == 0 {
 		return 0, nil
 	}

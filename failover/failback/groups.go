@@ -91,7 +91,11 @@ func (j *job) groups(ctx context.Context, run *model.FailoverRun) (failover.Resu
 		})
 	}
 	rows, left := f.follow(now, old, time.Now())
-	if err := j.back.Bases.Save(ctx, rows); err != nil {
+	all := rows
+	if !released {
+		all = j.withOutdated(rows, j.goneOffsets(ctx, filter, now, denied))
+	}
+	if err := j.back.Bases.Save(ctx, all); err != nil {
 		return failover.Result{}, err
 	}
 	run.Plan.Groups = nil

@@ -11,7 +11,6 @@ const (
 	keptStands    = "stands"    // where each lane stood when the old source was at rest
 	keptExport    = "export"    // where the exported tail begins in its topic
 	keptAppending = "appending" // see appending
-	keptOpened    = "opened"    // compacted topics from which records may be deleted meanwhile
 )
 
 // frozen is where lanes stood when the failover began.

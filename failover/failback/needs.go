@@ -121,8 +121,8 @@ func (j *job) checkNeeds(ctx context.Context) (f findings) {
 		f.require(ctx, j.Forth.Dst, on(grants.Topic, topics, StepTail, grants.Write)...)
 	}
 	f.require(ctx, j.Forth.Src, old...)
-	f.fail(j.checkFile())
 	if j.tail() > 0 {
+		f.fail(j.exportPlace().Check())
 		f.recommend(ctx, j.Forth.Dst, "the uncopied records cannot be exported", on(grants.Topic, []string{j.tailTopic()}, StepExport, grants.Write)...)
 	}
 	f.failIfKnown(j.checkStateTopic(ctx))

@@ -34,14 +34,15 @@ type picture struct {
 
 // lane is one partition that the link copies, on one of the clusters or both.
 type lane struct {
-	model.Lane // of the link that failed over
-	found      bool
-	state      offsetsync.LaneState
-	old, now   kafka.Part // on the old source, and on what took over
-	there      bool       // the old source has it
-	here       bool       // what took over has it
-	remade     bool       // the topic is another one on a side than the one that was copied, or its copy
-	start      int64      // of the old source's log
+	model.Lane       // of the link that failed over
+	found            bool
+	state            offsetsync.LaneState
+	old, now         kafka.Part // on the old source, and on what took over
+	there            bool       // the old source has it
+	here             bool       // what took over has it
+	remade           bool       // the topic is another one on a side than the one that was copied, or its copy
+	start            int64      // of the old source's log
+	nowStart, nowEnd int64      // of the log on what took over
 	stand
 }
 
@@ -61,6 +62,15 @@ type stand struct {
 
 // tail is how many offsets of the old source never arrived.
 func (l *lane) tail() int64 { return max(0, l.End-max(l.From, l.start)) }
+
+// truncated reports whether what took over has lost copied records from the end of its log, as in an unclean election.
+func (l *lane) truncated() bool {
+	if !l.found || !l.here || l.remade {
+		return false
+	}
+	last, copied := l.state.Map.Newest(l.state.Cursor.Src - 1)
+	return copied && last.Dst >= l.nowEnd
+}
 
 // sourcePatience bounds waiting for an old source that does not take connections.
 const sourcePatience = 5 * time.Second
@@ -193,27 +203,28 @@ func (j *job) measure(ctx context.Context, lanes []*lane) error {
 		}
 	}
 	starts, ends := j.Forth.Src.ListOffsets(ctx, old, kafka.AtStart, false), j.Forth.Src.ListOffsets(ctx, old, kafka.AtEnd, false)
-	begin := j.Forth.Dst.ListOffsets(ctx, now, kafka.AtStart, false)
+	begin, last := j.Forth.Dst.ListOffsets(ctx, now, kafka.AtStart, false), j.Forth.Dst.ListOffsets(ctx, now, kafka.AtEnd, false)
 	frozen := j.frozen()
 	var g errgroup.Group
 	g.SetLimit(readAtOnce)
 	for _, l := range lanes {
-		for _, o := range []kafka.Offset{starts[l.old], ends[l.old], begin[l.now]} { // no answer was asked of a side that lacks it
+		for _, o := range []kafka.Offset{starts[l.old], ends[l.old], begin[l.now], last[l.now]} { // no answer was asked of a side that lacks it
 			if o.Err != nil {
 				return fmt.Errorf("list the offsets of %s/%d: %w", l.Topic, l.Partition, o.Err)
 			}
 		}
 		g.Go(func() error {
 			l.start, l.End = starts[l.old].Offset, ends[l.old].Offset
-			return j.place(ctx, l, begin[l.now].Offset, frozen)
+			l.nowStart, l.nowEnd = begin[l.now].Offset, last[l.now].Offset
+			return j.place(ctx, l, frozen)
 		})
 	}
 	return g.Wait()
 }
 
 // place finds out where one lane's sides part.
-func (j *job) place(ctx context.Context, l *lane, first int64, frozen map[model.Lane]failover.Frozen) error {
-	l.From, l.Next, l.Lost = 0, first, false
+func (j *job) place(ctx context.Context, l *lane, frozen map[model.Lane]failover.Frozen) error {
+	l.From, l.Next, l.Lost = 0, l.nowStart, false
 	switch {
 	case !l.found || !l.there || l.remade:
 		return nil // nothing of what is there was copied
@@ -221,21 +232,25 @@ func (j *job) place(ctx context.Context, l *lane, first int64, frozen map[model.
 		l.From = l.state.Cursor.Src
 		return nil
 	}
-	common, err := replicator.CommonUnder(ctx, j.Forth.Rules, j.Forth.Src, j.Forth.Dst, j.codecs, l.old, l.now, l.state, l.start, l.End)
+	held := l.state
+	if l.truncated() {
+		held.Cursor.Src = held.Map.Invert(l.nowEnd).Offset
+	}
+	common, err := replicator.CommonUnder(ctx, j.Forth.Rules, j.Forth.Src, j.Forth.Dst, j.codecs, l.old, l.now, held, l.start, l.End)
 	if err != nil {
 		return fmt.Errorf("compare %s/%d on both clusters: %w", l.Topic, l.Partition, err)
 	}
 	last, copied := l.state.Map.Newest(l.state.Cursor.Src - 1)
-	l.From, l.Next = common, l.state.Cursor.Dst
+	l.From, l.Next = common, min(l.state.Cursor.Dst, l.nowEnd)
 	if l.Lost = copied && last.Src >= common; l.Lost {
-		l.Next = l.state.Map.Translate(common).Offset
+		l.Next = min(l.state.Map.Translate(common).Offset, l.nowEnd)
 		return nil
 	}
 	if j.tailIsNoops(ctx, l) {
 		l.From = l.End
 	}
-	if f, ok := frozen[l.Lane]; ok {
-		l.Next, err = j.Forth.FirstStranger(ctx, l.now, l.state, max(f.Dst, first))
+	if f, ok := frozen[l.Lane]; ok && l.nowEnd >= l.state.Cursor.Dst {
+		l.Next, err = j.Forth.FirstStranger(ctx, l.now, l.state, max(f.Dst, l.nowStart))
 	}
 	return err
 }

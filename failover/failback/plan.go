@@ -37,7 +37,7 @@ func (j *job) actions() []failover.Action {
 	}
 	exports := "nothing: all records of " + old + " were copied"
 	if tail > 0 {
-		exports = fmt.Sprintf("exports up to %s of %s that were never copied, to %s and to topic %s of %s", phrase.Count(tail, "record"), phrase.Count(len(topics), "topic"), j.located(j.file("RUN")), j.tailTopic(), now)
+		exports = fmt.Sprintf("exports up to %s of %s that were never copied, to %s and to topic %s of %s", phrase.Count(tail, "record"), phrase.Count(len(topics), "topic"), j.exportPlace().Located(j.exportPlace().File("RUN")), j.tailTopic(), now)
 	}
 	return append(out,
 		failover.Action{Name: StepQuiet, CanUndo: true, Do: j.quiet, Does: fmt.Sprintf("waits until %s has had no writes for %s", old, failover.QuietFor(j.o))},
@@ -139,7 +139,7 @@ func (j *job) plan(ctx context.Context) model.FailoverPlan {
 func (j *job) judge(ctx context.Context) []string {
 	link, out := j.Forth.Link.Name, []string{}
 	if run, ok := j.Forth.Journal.Open(); ok && run.State != model.RunPartly { // lanes that it left open are named below
-		out = append(out, fmt.Sprintf("%s %s of link %s is %s: lockstep %s resume %s finishes it", run.Plan.Kind, run.ID, link, run.State, run.Plan.Kind, link))
+		out = append(out, fmt.Sprintf("%s %s of link %s is %s: lockstep %s resume %s finishes it", run.Plan.Kind, run.ID, link, run.State, run.Plan.Kind.Command(), link))
 	}
 	switch {
 	case j.p.run == "" && !j.p.partly:
@@ -236,7 +236,7 @@ func (j *job) notes() (out []string) {
 			left = append(left, name)
 		case l.here && !l.there:
 			gone = append(gone, name)
-		case l.Lost:
+		case l.Lost && !l.truncated():
 			lost = append(lost, name)
 		}
 	}

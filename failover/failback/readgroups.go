@@ -108,6 +108,7 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 	}
 	if j.back == nil || !j.copies() { // otherwise the reverse link has moved the offsets on
 		j.checkMembers(f, j.blockedGroups(filter, now, old))
+		j.checkGoneOffsets(f, j.goneOffsets(ctx, filter, now, denied))
 	}
 	synced := j.Forth.Bases.All() // by the old source's names
 	var committed, ours, others []string

@@ -49,7 +49,7 @@ func (j *job) forwarded() (lanes []*lane, topics []string) {
 // objections lists what speaks against what the operator chose for the tail.
 func (j *job) objections(ctx context.Context) (out []string) {
 	if j.o.Tail == TailRebuild {
-		if err := j.canEmpty(ctx); err != nil {
+		if err := j.emptier().Check(ctx); err != nil {
 			return []string{fmt.Sprintf("--tail rebuild cannot empty the topics: %v; delete them on cluster %s, or use --tail keep", err, j.Forth.Src.Name())}
 		}
 	}

@@ -92,8 +92,8 @@ func (j *job) openBack(ctx context.Context) (err error) {
 }
 
 // makeGone makes the topics anew that the old source does not have any more, with the settings that they have now.
-func (j *job) makeGone(ctx context.Context) (ready, error) {
-	made := make(ready)
+func (j *job) makeGone(ctx context.Context) (topicsync.Offered, error) {
+	made := make(topicsync.Offered)
 	for _, l := range j.turning() {
 		if l.there {
 			continue
@@ -105,7 +105,7 @@ func (j *job) makeGone(ctx context.Context) (ready, error) {
 }
 
 // turned returns what the way back has to know of each lane.
-func (j *job) turned(ctx context.Context, run *model.FailoverRun, made ready) ([]offsetsync.Turned, error) {
+func (j *job) turned(ctx context.Context, run *model.FailoverRun, made topicsync.Offered) ([]offsetsync.Turned, error) {
 	forwarding := j.forwarding(run)
 	tries, err := forwarding.tries()
 	if err != nil {

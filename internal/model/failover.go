@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // FailoverKind is what a run is for.
 type FailoverKind string
@@ -9,7 +12,16 @@ type FailoverKind string
 const (
 	KindFailover FailoverKind = "failover" // the target takes over from the source
 	KindFailback FailoverKind = "failback" // the old source is made the standby of what took over
+	KindDiscard  FailoverKind = "discard"  // the target is made a standby again, after a failover that production did not follow
 )
+
+// Command returns the group of commands that resumes and aborts runs of this kind.
+func (k FailoverKind) Command() FailoverKind {
+	if k == KindDiscard {
+		return KindFailover
+	}
+	return k
+}
 
 // FailoverOptions are what an operator chose for a run. A run that is resumed keeps them.
 type FailoverOptions struct {
@@ -26,6 +38,8 @@ type FailoverOptions struct {
 	Tail string `json:"tail,omitempty"`
 	// Reverse is the link that copies the other way, in a failback.
 	Reverse string `json:"reverse,omitempty"`
+	// Discards is the id of the failover that a discard undoes.
+	Discards string `json:"discards,omitempty"`
 }
 
 // RunState is how a run, or a step of it, stands.
@@ -134,6 +148,13 @@ func (r *FailoverRun) Stopped() time.Time {
 		return s.Began.UTC()
 	}
 	return r.Began
+}
+
+// Discarded reports whether one of the runs has discarded a failover, or has begun to.
+func Discarded(runs []FailoverRun, failover string) bool {
+	return slices.ContainsFunc(runs, func(r FailoverRun) bool {
+		return r.Plan.Kind == KindDiscard && r.Plan.Options.Discards == failover && r.State != RunAborted
+	})
 }
 
 // Step returns the step of a name, nil when the run has none.

@@ -95,14 +95,14 @@ interface Drill {
 }
 
 type RunKind = 'failover' | 'failback';
-interface FailoverOptions { planned?: boolean; topics?: string[]; suspect?: string; fence?: string; tail?: string; reverse?: string }
+interface FailoverOptions { planned?: boolean; topics?: string[]; suspect?: string; fence?: string; tail?: string; reverse?: string; discards?: string }
 /** adjust changes a default that does not fit a plan, and reports whether it did. */
 interface OptionsForm { form: HTMLFormElement; read(): FailoverOptions; adjust?(plan: Plan): boolean }
 interface Finding extends Advice { level: string; kind: string; items?: string[] }
 interface FailoverStep { name: string; does: string; can_undo: boolean; state?: string; detail?: string; began?: string; ended?: string }
 interface Risk { topic: string; records: number | null; bytes: number | null; seconds: number | null; seconds_at_least?: number; as_of?: string }
 interface Plan {
-  link: string; kind: RunKind; at: string; safe: string; options?: FailoverOptions; findings?: Finding[]; causes?: Cause[]; steps: FailoverStep[];
+  link: string; kind: RunKind | 'discard'; at: string; safe: string; options?: FailoverOptions; findings?: Finding[]; causes?: Cause[]; steps: FailoverStep[];
   because: string[] | null; rpo: Risk[] | null; groups?: { group: string; state: string; detail: string; again?: number }[]; clients?: string;
 }
 interface Run { id: string; state: string; by?: string; reason?: string; began: string; ended?: string; plan: Plan; unsealed?: string[] }

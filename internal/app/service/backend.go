@@ -117,6 +117,9 @@ func (b *nodeBackend) Order(ctx context.Context, name string, o model.Order) ([]
 	if r.over() {
 		return nil, stoppedError(r)
 	}
+	if err := r.takesNoOrders(); err != nil {
+		return nil, api.Refused("nothing was done; lockstep status shows more", "%v", err)
+	}
 	steps, err := r.link.order(ctx, o)
 	if err != nil && ctx.Err() != nil {
 		return nil, err // the time was over, or nobody waits for the answer

@@ -2,9 +2,11 @@ package service
 
 import (
 	"errors"
+	"slices"
 
 	"lockstep/api"
 	"lockstep/internal/app/service/diagnosis"
+	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/model"
 	"lockstep/replicator"
 )
@@ -38,6 +40,7 @@ func (r *running) causes(shown api.Link, lanes []api.Lane, a assessment) []api.C
 	if l == nil {
 		return diagnosis.Diagnose(f)
 	}
+	f.Findings = append(slices.Clip(f.Findings), latecommit.Findings(r.cfg, l.lateCommits())...)
 	if run, open := l.Runs.Open(); open {
 		f.Run = &run
 	}

@@ -3,6 +3,8 @@ package service
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -61,6 +63,7 @@ func (r *running) watchOldSource(ctx context.Context, stop offsetsync.Stop) erro
 	if err := l.View.Barrier(ctx); err != nil && ctx.Err() == nil {
 		return err
 	}
+	wg.Go(func() { l.watchLateCommits(following) })
 	w := failover.NewWatch(l.src, l.View, l.Runs, l.cfg.Name)
 	for ctx.Err() == nil {
 		if lifted(l.View, stop) {
@@ -116,7 +119,14 @@ const watchEvery = 2 * time.Second
 // watchMovedTopics watches the source for writers to topics that were failed over while the link goes on, until ctx ends.
 func (l *link) watchMovedTopics(ctx context.Context) {
 	w := failover.NewWatch(l.src, l.View, l.Runs, l.cfg.Name)
-	for pause.For(ctx, watchEvery) {
+	for moved := l.Moved(); pause.For(ctx, watchEvery); {
+		if now := l.Moved(); !maps.Equal(now, moved) {
+			moved = now
+			l.keeper.Wake() // after a discard, the mirrors are to lose their WRITE ACLs at once
+		}
+		if i := l.intruder.Load(); i != nil && !moved[i.Topic] {
+			l.intruder.Store(nil)
+		}
 		for _, stop := range l.View.Stops() {
 			if !stop.Lifted && len(stop.Topics) > 0 {
 				l.lookForIntruder(ctx, w, stop)
@@ -202,4 +212,16 @@ func (c failoverCollector) Collect(ch chan<- prometheus.Metric) {
 			ch <- prometheus.MustNewConstMetric(descFailoverSafe, prometheus.GaugeValue, safe, r.cfg.Name)
 		}
 	}
+}
+
+// takesNoOrders returns why a link that has failed over, or is idle, does nothing for an operator.
+func (r *running) takesNoOrders() error {
+	switch over := r.failedOver.Load(); {
+	case over == nil:
+		return nil
+	case over.rests():
+		return fmt.Errorf("link %s is idle while the link in the other direction copies", r.cfg.Name)
+	}
+	return fmt.Errorf("link %[1]s has failed over to %[2]s: lockstep failback run %[1]s makes %[3]s the standby, lockstep failover discard %[1]s undoes an exercise, "+
+		"and lockstep failover carry %[1]s carries over later commits", r.cfg.Name, r.cfg.Target, r.cfg.Source)
 }

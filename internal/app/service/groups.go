@@ -277,7 +277,7 @@ func (l *link) groupView() apiview.Groups {
 	if _, ok := l.FailedOver(); ok {
 		pass = pass.FailedOver()
 	}
-	return apiview.Groups{Link: l.cfg.Name, Pass: pass, Ages: l, Alarms: l.alarms, Paused: hold.Writes != "", Now: time.Now()}
+	return apiview.Groups{Link: l.cfg.Name, Pass: l.withLateCommits(pass), Ages: l, Alarms: l.alarms, Paused: hold.Writes != "", Now: time.Now()}
 }
 
 // groupOffsets tells where groups stand: on the source as the service saw it last, on the target as it is now. A service

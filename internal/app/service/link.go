@@ -66,6 +66,7 @@ type link struct {
 
 	selection atomic.Pointer[config.Link]       // which topics are selected now
 	intruder  atomic.Pointer[failover.Intruder] // the first record that was written to the source after a failover
+	late      atomic.Pointer[[]checkpoint.Row]  // see watchLateCommits
 	found     atomic.Pointer[[]linkFinding]     // by the newest check of the state topic
 	lacks     atomic.Pointer[[]kafka.Lack]      // requests that the clusters do not offer; set by check
 	stateLost atomic.Pointer[error]             // set once the state topic is gone
@@ -338,7 +339,7 @@ func (l *link) keep(ctx context.Context) error {
 			}
 		}
 		for _, task := range []func(context.Context){l.groups.Run, l.keepSinks, l.keeper.Run, l.trimmer.Run, l.keepDrills, l.keepVerified, l.keepInventory,
-			l.removeNoopMismatches, l.watchAddresses, l.keepRestored, l.runRequested} {
+			l.removeNoopMismatches, l.watchAddresses, l.keepRestored, l.runRequested, l.watchLateCommits} {
 			others.Go(func() { task(ctx) })
 		}
 	})

@@ -66,7 +66,7 @@ func linkStatus(f linkFacts) api.Link {
 		a.Remedy = "nothing; a failback switches the direction after a failover"
 	case f.stop != nil && f.intruder != nil:
 		a.State, a.Reason, a.Detail = api.LinkStateFailedOver, api.SplitBrain, f.intruder.String()
-		a.Remedy = "stop that writer now; lockstep failback plan " + a.Name + " lists what it wrote"
+		a.Remedy = "stop that writer now; lockstep failback plan " + a.Name + " lists what it wrote. If production never left " + a.Source + ", lockstep failover discard " + a.Name + " undoes the failover"
 	case f.stop != nil:
 		a.State, a.Reason = api.LinkStateFailedOver, string(model.ReasonFailedOver)
 		a.Detail = "cluster " + a.Target + " has taken over (" + f.stop.By + "); the old source is watched"

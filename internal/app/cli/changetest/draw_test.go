@@ -48,7 +48,8 @@ func (w *world) drawSteps(seed uint64, steps int, topics []string) {
 		d.note(topic)
 	}
 	w.links = linksWithout("none")
-	w.start().await(w.sameAccess)
+	w.start().awaitPasses() // the first ACL sync may precede the groups
+	w.await(w.sameAccess)
 	for step := range steps {
 		w.t.Logf("step %d at %s", step, time.Now().Format(time.TimeOnly))
 		d.step()
@@ -57,10 +58,12 @@ func (w *world) drawSteps(seed uint64, steps int, topics []string) {
 }
 
 func (d *draw) step() {
-	switch n := d.rnd.IntN(8); {
-	case n < 2:
+	switch n := d.rnd.IntN(10); {
+	case n < 3:
 		d.roundTrip()
-	case n < 5:
+	case n < 4:
+		d.exercise()
+	case n < 7:
 		d.wave()
 		d.changeAll()
 	default:
@@ -112,6 +115,29 @@ func (d *draw) roundTrip() {
 			d.changeActive(topic)
 		}
 	})
+}
+
+// exercise fails over while production stays where it is, uses the target, and discards the failover.
+func (d *draw) exercise() {
+	topics, args := d.topics, []string{"failover", "run", d.link, "--yes"}
+	if topic := d.pick(topics...); d.rnd.IntN(2) == 0 && !d.moved[topic] && d.src.topics()[topic] > 0 {
+		topics, args = []string{topic}, append(args, "--topics", topic)
+	}
+	d.t.Log(args)
+	d.must(args...)
+	for _, topic := range topics {
+		if d.moved[topic] || d.src.topics()[topic] == 0 {
+			continue
+		}
+		d.changeTopic(d.dst, topic, d.pick("use", "grow", "reconfigure", "delete", "recreate", "delete records"))
+		if d.dst.topics()[topic] > 0 && d.rnd.IntN(2) == 0 {
+			d.dst.use(topic)
+		}
+		d.src.use(topic)
+		d.note(topic)
+	}
+	d.must("failover", "discard", d.link, "--quiet", "0.1", "--yes", "--export", d.t.TempDir())
+	d.await(d.copied) // without a remedy
 }
 
 // arrived checks that an application which has just moved finds on the target what it had on the source.
@@ -258,7 +284,7 @@ func (d *draw) check() {
 		}
 		return err
 	})
-	d.awaitPasses() // a new lane has ACLs and quotas synced at once, not within 30 seconds
+	d.awaitPass()
 	d.unchanged()
 	clear(d.early) // a remedy may overwrite them
 	if d.excluded {
@@ -266,7 +292,7 @@ func (d *draw) check() {
 		d.node.Reload(d.links)
 	}
 	d.await(d.followRemedies, d.copied)
-	d.awaitPasses()
+	d.awaitPass()
 	d.await(d.followRemedies, d.sameAccessExcept(d.tidied), func() error {
 		if len(d.moved) == 0 {
 			return d.lagIsKnown()

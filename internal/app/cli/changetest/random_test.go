@@ -62,10 +62,14 @@ func (w *world) switchSides(change func()) {
 
 // awaitPasses waits until the node has looked at all topics twice, which is when it believes a deletion.
 func (w *world) awaitPasses() {
-	for range 2 {
-		w.src.grow(steady)
-		w.dst.awaitPartitions(steady, w.src.topics()[steady])
-	}
+	w.awaitPass()
+	w.awaitPass()
+}
+
+// awaitPass waits until the node has looked at all topics. A new lane also has ACLs and quotas synced at once, not within 30 seconds.
+func (w *world) awaitPass() {
+	w.src.grow(steady)
+	w.dst.awaitPartitions(steady, w.src.topics()[steady])
 }
 
 var topicName = regexp.MustCompile(`\bt\.\w+`)

@@ -40,7 +40,7 @@ func (a *app) failbackExportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export LINK",
 		Short: "Print the uncopied records that the latest failback exported",
-		Long: `Print the file of records that were never copied, as JSON lines. Run it where the failback ran.
+		Long: `Print the file that the latest failback or discard exported, as JSON lines. Run it where that ran.
 It gets the file out of a container, where kubectl cp fails because the image has no tar.`,
 		Example: `  lockstep failback export dr > tail.jsonl`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -64,7 +64,7 @@ It gets the file out of a container, where kubectl cp fails because the image ha
 // printExport prints the export of the first failback in runs. An earlier one's records may have been applied long ago.
 func (a *app) printExport(link string, runs []model.FailoverRun, dirs []string) error {
 	i := slices.IndexFunc(runs, func(r model.FailoverRun) bool {
-		return r.Plan.Kind == model.KindFailback && r.Step(failback.StepExport) != nil // a restore of topics has no such step
+		return r.Plan.Kind != model.KindFailover && r.Step(failback.StepExport) != nil // a restore of topics has no such step
 	})
 	if i < 0 {
 		return ui.Refused(fmt.Errorf("no failback of link %s has exported records", link))
@@ -72,12 +72,12 @@ func (a *app) printExport(link string, runs []model.FailoverRun, dirs []string) 
 	name := strings.Replace(standby.ExportName, "%s", runs[i].ID, 1)
 	files := exportFiles(dirs, name)
 	if step := runs[i].Step(failback.StepExport); len(files) == 0 && step.State == model.RunDone {
-		return ui.Refused(fmt.Errorf("%s is not in %q on this machine; failback %s exported %s", name, dirs, runs[i].ID, step.Detail))
+		return ui.Refused(fmt.Errorf("%s is not in %q on this machine; %s %s exported %s", name, dirs, runs[i].Plan.Kind, runs[i].ID, step.Detail))
 	} else if len(files) == 0 {
-		return ui.Refused(fmt.Errorf("failback %s of link %s has exported no records: its export step is %s", runs[i].ID, link, step.State))
+		return ui.Refused(fmt.Errorf("%s %s of link %s has exported no records: its export step is %s", runs[i].Plan.Kind, runs[i].ID, link, step.State))
 	}
 	for _, file := range files {
-		ui.Printf(a.Stderr, "failback %s: %s\n", runs[i].ID, file)
+		ui.Printf(a.Stderr, "%s %s: %s\n", runs[i].Plan.Kind, runs[i].ID, file)
 		if err := copyFile(a.Stdout, file); err != nil {
 			return err
 		}

@@ -11,12 +11,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/api"
+	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/model"
 )
 
@@ -35,7 +37,8 @@ interrupted run can be resumed from any machine.`,
 		Example: `  lockstep failover plan dr
   lockstep failover run dr`,
 	}
-	cmd.AddCommand(a.failoverPlanCommand(), a.failoverRunCommand(), a.failoverResumeCommand(), a.failoverAbortCommand(), a.failoverListCommand(), a.failoverStatusCommand())
+	cmd.AddCommand(a.failoverPlanCommand(), a.failoverRunCommand(), a.failoverResumeCommand(), a.failoverAbortCommand(), a.failoverListCommand(), a.failoverStatusCommand(),
+		a.failoverCarryCommand(), a.failoverDiscardCommand())
 	return cmd
 }
 
@@ -329,7 +332,7 @@ func newReason(confirmed, now model.FailoverPlan) string {
 
 // failoverVerdict gives the end of a run its exit code.
 func failoverVerdict(ctx context.Context, run model.FailoverRun, err error) error {
-	again := fmt.Sprintf("; lockstep %s resume %s resumes it", run.Plan.Kind, run.Plan.Link)
+	again := fmt.Sprintf("; lockstep %s resume %s resumes it", run.Plan.Kind.Command(), run.Plan.Link)
 	switch {
 	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return ui.WithExitCode(ui.ExitTimeout, fmt.Errorf("%w%s", err, again))
@@ -377,7 +380,7 @@ func (a *app) failoverStatusCommand() *cobra.Command {
 					return err
 				}
 				own, here := d.(*standby.Runner)
-				if !here || run.Plan.Kind != model.KindFailover || !hasSealed(run) {
+				if !here || run.Plan.Kind != model.KindFailover || !hasSealed(run) || model.Discarded(runs, run.ID) {
 					return a.showFailoverRun(run)
 				}
 				s, err := own.Offline.ForFailover(cmd.Context(), command.Link(cmd))
@@ -388,7 +391,11 @@ func (a *app) failoverStatusCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return a.showAftermath(run, after)
+				var late []checkpoint.Row
+				if after.Source == nil {
+					late, _ = latecommit.Find(cmd.Context(), s) // the losses matter more, and status reports these too
+				}
+				return a.showAftermath(run, after, late)
 			})
 		},
 	})

@@ -9,10 +9,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/api"
+	"lockstep/checkpoint"
 	"lockstep/failover"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/model"
 )
 
@@ -137,13 +139,13 @@ func (a *app) showFailoverRun(run model.FailoverRun) error {
 }
 
 // showAftermath prints a run that has ended the link's lanes, with what it turned out to have lost.
-func (a *app) showAftermath(run model.FailoverRun, after failover.Aftermath) error {
+func (a *app) showAftermath(run model.FailoverRun, after failover.Aftermath, late []checkpoint.Row) error {
 	split := ""
 	if after.Intruder != nil {
 		split = after.Intruder.String()
 	}
 	if a.Output == "json" {
-		return a.Print(api.FailoverRunAnswer{Schema: api.Schema, Run: run, Lost: after.Lost, SplitBrain: split}, nil)
+		return a.Print(api.FailoverRunAnswer{Schema: api.Schema, Run: run, Lost: after.Lost, SplitBrain: split, LaterCommits: latecommit.Outcomes(late)}, nil)
 	}
 	if len(after.Lost) > 0 || after.Source == nil {
 		run.Plan.RPO = after.Risks
@@ -151,7 +153,12 @@ func (a *app) showAftermath(run model.FailoverRun, after failover.Aftermath) err
 	writeRun(a.Stdout, run)
 	ui.WriteItem(a.Stdout, after.Text())
 	if split != "" {
-		ui.WriteItem(a.Stdout, "split_brain: "+split+"; stop that writer")
+		ui.WriteItem(a.Stdout, "split_brain: "+split+"; stop that writer, or, if production never left, discard the failover")
+	}
+	if len(late) > 0 {
+		fmt.Fprintln(a.Stdout)
+		writeGroups(a.Stdout, latecommit.Outcomes(late))
+		a.writeCarry(a.Stdout, run.Plan.Link)
 	}
 	return nil
 }

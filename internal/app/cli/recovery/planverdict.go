@@ -48,7 +48,7 @@ func writeAnswer(w io.Writer, p model.FailoverPlan) {
 
 // listed returns the items to print with a cause. A failback's summaries only count theirs.
 func listed(p model.FailoverPlan, c model.Cause) []string {
-	if p.Kind != model.KindFailback {
+	if p.Kind == model.KindFailover {
 		return nil
 	}
 	if more := c.Count - len(c.Items); more > 0 {

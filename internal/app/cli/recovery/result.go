@@ -36,6 +36,8 @@ func planSummary(p model.FailoverPlan) string {
 	}
 	text := fmt.Sprintf("a %s of link %s is %s", p.Kind, p.Link, verdict)
 	switch {
+	case p.Kind == model.KindDiscard:
+		return fmt.Sprintf("a discard of failover %s of link %s is %s", p.Options.Discards, p.Link, verdict)
 	case hasFinding(p, "failed_over") && len(p.Options.Topics) > 0:
 		return "--topics names a topic that is already failed over"
 	case hasFinding(p, "failed_over"):
@@ -74,6 +76,9 @@ func missing(p model.FailoverPlan) string {
 // writePlanResult ends a plan. flags are the options that it was made with.
 func (a *app) writePlanResult(w io.Writer, p model.FailoverPlan, flags []string) {
 	run := func(more ...string) string {
+		if p.Kind == model.KindDiscard {
+			return a.Line(slices.Concat([]string{"failover discard", p.Link, p.Options.Discards}, flags)...)
+		}
 		return a.Line(slices.Concat([]string{string(p.Kind), "run", p.Link}, flags, more)...)
 	}
 	ui.WriteResult(w, planSummary(p))
@@ -121,6 +126,9 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link) {
 		}
 		a.writeFailedOver(w, p, l)
 	case run.State != model.RunDone && run.State != model.RunPartly:
+	case p.Kind == model.KindDiscard:
+		ui.Printf(w, "  %s is the standby of %s again\n", l.Target, l.Source)
+		ui.WriteNext(w, "check that the service copies, and when it has caught up", a.Line("status"))
 	case len(p.Options.Topics) > 0:
 		ui.WriteNext(w, "start the consumers of the restored topics on "+l.Source, "")
 	default:
@@ -144,6 +152,9 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 	} else if slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.State == model.RunPartly }) {
 		ui.WriteNext(w, "fix what is named above, and finish the run", a.Line("failover resume", p.Link))
 	}
+	if slices.ContainsFunc(p.Groups, func(g model.GroupOutcome) bool { return g.State == model.GroupActiveOnSource }) {
+		a.writeCarry(w, p.Link)
+	}
 	if len(l.TargetBrokers) == 0 {
 		ui.WriteNext(w, "restart "+clients+" on "+l.Target, "")
 	} else {
@@ -155,6 +166,10 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 		when = "then make " + l.Source + " the standby"
 	}
 	ui.WriteNext(w, when, a.Line("failback run", p.Link))
+}
+
+func (a *app) writeCarry(w io.Writer, link string) {
+	ui.WriteNext(w, "stop those groups, and before they start on the target carry over what they committed on the old source", a.Line("failover carry", link))
 }
 
 func runSummary(run model.FailoverRun) string {

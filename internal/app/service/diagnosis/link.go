@@ -53,7 +53,14 @@ func (d *diagnosis) splitBrain() {
 	}
 	d.add(model.Cause{Kind: api.SplitBrain, Severity: model.SeverityCritical, Summary: "split brain: " + l.Source + " was written to after the failover", Detail: l.Detail,
 		Cost: "those records are not on " + l.Target + "; a failback exports them",
-		Next: []model.NextStep{{Text: "stop that producer and point it at " + l.Target + ". To count its records", Command: "lockstep failback plan " + l.Name}}})
+		Next: []model.NextStep{{Text: "if production is on " + l.Target + ", stop that producer and point it there. To count its records", Command: "lockstep failback plan " + l.Name},
+			d.discardStep()}})
+}
+
+// discardStep is the other remedy for a split brain.
+func (d *diagnosis) discardStep() model.NextStep {
+	return model.NextStep{Text: "if production never left " + d.Link.Source + ", stop the clients on " + d.Link.Target + " and make it the standby again",
+		Command: "lockstep failover discard " + d.Link.Name}
 }
 
 func (d *diagnosis) noStandby() {
@@ -67,6 +74,8 @@ func (d *diagnosis) noStandby() {
 	switch {
 	case d.Run != nil:
 		c.Next = nil // that run's cause has the command
+	case l.Reason == api.SplitBrain:
+		c.Next[0].Text = "if production is on " + l.Target + ", " + c.Next[0].Text
 	case d.Source != nil:
 		c.Next[0].Text = "once " + l.Source + " responds again, make it the standby"
 	}
@@ -78,7 +87,7 @@ func (d *diagnosis) unfinishedRun() {
 		return
 	}
 	c := d.add(model.Cause{Kind: "run_open", Severity: model.SeverityCritical, Summary: fmt.Sprintf("%s %s is not finished: %s", r.Plan.Kind, r.ID, r.State), Since: r.Began,
-		Next: []model.NextStep{{Text: "finish it", Command: fmt.Sprintf("lockstep %s resume %s", r.Plan.Kind, d.Link.Name)}}})
+		Next: []model.NextStep{{Text: "finish it", Command: fmt.Sprintf("lockstep %s resume %s", r.Plan.Kind.Command(), d.Link.Name)}}})
 	for _, s := range r.Plan.Steps {
 		if s.State != model.RunDone && s.State != model.RunSkipped {
 			if s.Name == failover.StepBefore || s.Name == failover.StepAfter { // a hook's output may hold secrets

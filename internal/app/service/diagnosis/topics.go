@@ -40,6 +40,7 @@ func (d *diagnosis) topics() {
 		switch first.State {
 		case api.SplitBrain:
 			c.Kind, c.Summary = first.State, "split brain: "+summary("topic", c.Items, " written to on "+d.Link.Source+" after the failover")
+			c.Next = append(c.Next, d.discardStep())
 		case api.TopicNotInSync:
 			c.Kind, c.Severity, c.Summary, c.Runbook = first.State, model.SeverityWarning, summary("topic", c.Items, " not in sync"), "mirrormaker"
 		default:

@@ -19,7 +19,7 @@ func (d *Runner) withCauses(ctx context.Context, job *failover.Job) model.Failov
 	plan, s := job.Plan, job.Standby
 	switch {
 	case job.Unfinished != nil:
-	case plan.Kind == model.KindFailback:
+	case plan.Kind != model.KindFailover:
 		plan.Causes = diagnosis.OfSentences(plan)
 	default:
 		f := diagnosis.Facts{Findings: plan.Findings, Link: d.Offline.named(s.Link)}

@@ -14,6 +14,8 @@ import (
 	"lockstep/failover/failback"
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/discard"
+	"lockstep/internal/feature/tail"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
 	"lockstep/internal/schemas"
@@ -35,7 +37,7 @@ const ExportName = "lockstep-tail-%s.jsonl"
 
 // forced says how to go ahead although a plan is not safe.
 func (of RunOptions) forced() string {
-	if of.Kind == model.KindFailback {
+	if of.Kind == model.KindFailback || of.Kind == model.KindDiscard {
 		return "fix them first"
 	}
 	return "--force overrides that"
@@ -117,12 +119,23 @@ func (d *Runner) planner(ctx context.Context, link string) (planner, error) {
 	if err != nil {
 		return nil, err
 	}
+	if d.Kind == model.KindDiscard {
+		return d.discarder(ctx, s)
+	}
 	if d.Kind != model.KindFailback {
 		s.Problems = append(s.Problems, d.Offline.stateFindings(ctx, link)...)
 		return s, nil
 	}
 	return failback.Options{Forth: s, Links: d.Offline.cfg.Links, Open: d.Offline.reverseState,
 		Export: d.Export, Fallback: d.Fallback, Node: d.Node, Progress: d.Progress}, nil
+}
+
+func (d *Runner) discarder(ctx context.Context, s *failover.Standby) (planner, error) {
+	l, err := d.Offline.Open(ctx, s.Link.Name)
+	if err != nil {
+		return nil, err
+	}
+	return discard.Options{Standby: s, Configs: l.Configs, Export: tail.Place{Name: cmp.Or(d.Export, ExportName), Fallback: d.Fallback, Node: d.Node}}, nil
 }
 
 // Failover implements api.FailoverKeeper.
@@ -142,6 +155,12 @@ func (d *Runner) Failover(ctx context.Context, link string, r api.FailoverReques
 		do = job.Abort
 	}
 	run, err := do(ctx, failover.Request{By: r.By, Reason: r.Reason, TakeOver: r.TakeOver}, d.Changed)
+	if run.Plan.Kind == model.KindDiscard && model.IsRefused(err) { // an open run would be in the way of a failback
+		job.Unfinished = &run
+		if _, undoing := job.Abort(ctx, failover.Request{}, nil); undoing == nil {
+			return model.FailoverRun{}, api.Refused("", "%v; the failover is not discarded", err)
+		}
+	}
 	var busy *failover.BusyError
 	var underway *failover.UnderwayError
 	if errors.As(err, &busy) || errors.As(err, &underway) || errors.Is(err, failover.ErrFinal) {
@@ -157,6 +176,13 @@ func (d *Runner) job(ctx context.Context, link string, r api.FailoverRequest) (*
 	p, err := d.planner(ctx, link)
 	if err != nil {
 		return nil, err
+	}
+	if s, ok := p.(*failover.Standby); ok {
+		if open, _ := s.Journal.Open(); open.Plan.Kind == model.KindDiscard {
+			if p, err = d.discarder(ctx, s); err != nil {
+				return nil, err
+			}
+		}
 	}
 	job, err := p.Resume(ctx)
 	if err != nil {

@@ -81,7 +81,7 @@ function showRuns(page, kind, obstacle) {
         /** @type {{runs: Run[]}} */
         const now = await get(path);
         if (now.runs[0]?.id !== run.id) throw new Error('Another run has replaced this one. Nothing was done.');
-        send(run.plan.kind, { [verb.toLowerCase()]: true, take_over: takeOver.checked });
+        send(run.plan.kind === 'failback' ? 'failback' : 'failover', { [verb.toLowerCase()]: true, take_over: takeOver.checked });
       },
     });
   }
@@ -99,12 +99,13 @@ function showRuns(page, kind, obstacle) {
     const link = live.link(page.link);
     // A failover stays open while later ones move other topics, until a failback reverses the link.
     const reversal = runs.findIndex((run) => run.plan.kind === 'failback' && !run.plan.options?.topics && run.state !== 'aborted');
-    const newest = (reversal < 0 ? runs : runs.slice(0, reversal)).find((run) => !isOver(run)) ?? runs.at(0);
+    const discarded = runs.filter((run) => run.state !== 'aborted').map((run) => run.plan.options?.discards);
+    const newest = (reversal < 0 ? runs : runs.slice(0, reversal)).find((run) => !isOver(run) && !discarded.includes(run.id)) ?? runs.at(0);
     // A failback may follow a failover that is only partly done.
     const open = newest !== undefined && !isOver(newest) && !(kind === 'failback' && newest.plan.kind === 'failover' && newest.state === 'partly');
     if (open) followed = newest.id;
     if (open && problem?.dropped) problem = undefined; // the run is there, and its steps say more
-    const failover = kind === 'failover' && link?.state === 'failed_over' ? runs.find((run) => run.plan.kind === kind) : undefined;
+    const failover = kind === 'failover' && link?.state === 'failed_over' ? runs.find((run) => run.plan.kind === kind && !discarded.includes(run.id)) : undefined;
     const current = newest?.id === followed || (link && isIdle(link)) ? newest : failover;
     const finished = current?.state === 'done' && current.plan.kind === kind && !current.plan.options?.topics;
     patch(top,

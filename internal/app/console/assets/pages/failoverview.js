@@ -135,7 +135,7 @@ export function runView(link, run, actions) {
   const promoted = plan.kind === 'failover' && (run.state === 'done' || run.state === 'partly');
   const quiet = run.state === 'running' && plan.steps.some((step) => step.name === 'quiet' && step.state === 'running');
   return h('section', { id: 'run', class: 'card padded', 'data-state': run.state, 'data-key': run.id },
-    h('div', { class: 'link-title' }, h('h2', {}, plan.kind === 'failback' ? 'Failback ' : 'Failover ', name(run.id)), badge(run.state)),
+    h('div', { class: 'link-title' }, h('h2', {}, { failover: 'Failover ', failback: 'Failback ', discard: 'Discard ' }[plan.kind], name(run.id)), badge(run.state)),
     muted(`Started ${time(run.began)}`, run.by && [' by ', name(run.by)], run.reason && `: ${run.reason}`),
     plan.options?.topics && muted(`Only ${count(plan.options.topics.length, 'topic')}: `, name(plan.options.topics.slice(0, MAX_ROWS).join(', '))),
     notice(toneOf(run.state), OUTCOMES[run.state] ?? run.state, actions),

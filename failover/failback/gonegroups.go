@@ -1,0 +1,89 @@
+package failback
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"lockstep/checkpoint"
+	"lockstep/config"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/kafka"
+	"lockstep/internal/model"
+)
+
+// goneOffset is an offset that the link had synced and that the old source still has, although it was deleted on the new source or
+// has expired there.
+type goneOffset struct {
+	group, oldGroup string
+	key             checkpoint.Key // on the new source
+	offset          int64          // on the old source
+}
+
+// goneOffsets returns those of the groups that can be read on both clusters.
+func (j *job) goneOffsets(ctx context.Context, filter *config.GroupFilter, now checkpoint.Picture, denied []deniedGroup) (gone []goneOffset) {
+	lanes := j.byKey(func(l *lane) kafka.Part { return l.old })
+	oldKeys := make(map[goneOffset]checkpoint.Key)
+	for oldName, bases := range j.Forth.Bases.All() {
+		name, ok := filter.Source(oldName)
+		if !ok || filter.Excludes(name) != "" || slices.ContainsFunc(denied, func(g deniedGroup) bool { return g.name == name }) {
+			continue
+		}
+		for k := range bases {
+			if l := lanes[k]; l != nil {
+				o := goneOffset{group: name, oldGroup: oldName, key: checkpoint.Key{Topic: l.now.Topic, Partition: k.Partition}}
+				if _, has := now.Groups[name].Offsets[o.key]; !has && now.Groups[name].Unstable[o.key] == nil {
+					oldKeys[o] = k
+				}
+			}
+		}
+	}
+	if len(oldKeys) == 0 {
+		return nil
+	}
+	old := checkpoint.Reread(ctx, j.Forth.Src, xslices.SortedKeys(slices.Collect(maps.Keys(oldKeys)), func(o goneOffset) string { return o.oldGroup }))
+	for o, k := range oldKeys {
+		if c, ok := old.Groups[o.oldGroup].Offsets[k]; ok {
+			o.offset = c.Offset
+			gone = append(gone, o)
+		}
+	}
+	return gone
+}
+
+// checkGoneOffsets names their groups.
+func (j *job) checkGoneOffsets(f *findings, gone []goneOffset) {
+	if len(gone) == 0 {
+		return
+	}
+	names, old := xslices.SortedKeys(gone, func(o goneOffset) string { return o.oldGroup }), j.Forth.Src.Name()
+	f.others = append(f.others, model.Finding{Level: model.LevelWarning, Kind: "groups_deleted", Items: names, Remedy: "if that was intended, delete them on " + old + " too",
+		Detail: fmt.Sprintf("%s with committed offsets that %s no longer has will keep the former ones on %s", phrase.Count(len(names), "group"), j.Forth.Dst.Name(), old)})
+}
+
+// withOutdated adds the rows that end what the reverse link knows from before its own failover. Otherwise it would take an offset
+// that was deleted since for one that has just vanished. A gone offset counts as expired: the link overwrites it if the group
+// commits again.
+func (j *job) withOutdated(rows []checkpoint.Row, gone []goneOffset) []checkpoint.Row {
+	for _, o := range gone {
+		b := checkpoint.Base{Next: o.offset, At: time.Now(), Expired: time.Now()}
+		if o.oldGroup != o.group {
+			b.DstGroup = o.oldGroup
+		}
+		rows = append(rows, checkpoint.Row{Group: o.group, Key: o.key, Base: b, Save: true})
+	}
+	known := xslices.Group(rows, func(r checkpoint.Row) string { return r.Group })
+	lanes := j.byKey(func(l *lane) kafka.Part { return l.now })
+	for group, bases := range j.back.Bases.All() {
+		current := xslices.Set(known[group], func(r checkpoint.Row) checkpoint.Key { return r.Key })
+		for k := range bases {
+			if lanes[k] != nil && !current[k] {
+				rows = append(rows, checkpoint.Row{Group: group, Key: k, Forget: true})
+			}
+		}
+	}
+	return rows
+}

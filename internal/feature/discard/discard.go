@@ -1,0 +1,164 @@
+// Package discard makes the target of a link a standby again, after a failover that production did not follow.
+//
+// Kafka cannot remove the end of a log. So a partition that clients have written to is exported, emptied and copied again, and the
+// others resume where the failover ended them. It is a run of package failover: it can be aborted until it empties a partition,
+// and from there on it needs no source.
+package discard
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"lockstep/failover"
+	"lockstep/internal/base/ownership"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/tail"
+	"lockstep/internal/model"
+	"lockstep/topicsync/configs"
+)
+
+// The names of the steps.
+const (
+	stepQuiet   = "quiet"
+	stepExport  = "export"
+	stepDemote  = "demote"
+	stepEmpty   = "empty"
+	stepGroups  = "groups"
+	stepRelease = "release"
+	stepUnfence = "unfence"
+)
+
+// Options are what a discard works on.
+type Options struct {
+	Standby *failover.Standby
+	Configs *configs.Journal
+	Export  tail.Place
+}
+
+// job is one discard, planned or under way.
+type job struct {
+	*failover.Standby
+	o        Options
+	chosen   model.FailoverOptions
+	failover model.FailoverRun // the one that is discarded
+	promoted *failover.Job     // its job, with a picture of the present
+	parts    []partition
+	hold     *failover.Hold
+}
+
+// New plans the discard of the failover that c names, or else of the newest one. It changes nothing.
+func (o Options) New(ctx context.Context, c model.FailoverOptions) (*failover.Job, error) {
+	if err := o.Standby.View.Barrier(ctx); err != nil {
+		return nil, err
+	}
+	run, err := o.choose(c.Discards)
+	if err != nil {
+		return nil, model.Refused(err)
+	}
+	j, err := o.newJob(ctx, model.FailoverOptions{Discards: run.ID, Topics: run.Plan.Options.Topics, Quiet: c.Quiet})
+	if err != nil {
+		return nil, err
+	}
+	plan, err := j.plan(ctx)
+	return j.asJob(plan, nil), err
+}
+
+// Resume returns the link's unfinished discard.
+func (o Options) Resume(ctx context.Context) (*failover.Job, error) {
+	run, err := o.Standby.Unfinished(ctx, model.KindDiscard)
+	if err != nil {
+		return nil, err
+	}
+	j, err := o.newJob(ctx, run.Plan.Options)
+	if err != nil {
+		return nil, err
+	}
+	if j.parts, err = failover.KeptOf[partition](j.Journal, run.ID, keptPartitions); err != nil {
+		return nil, err
+	}
+	return j.asJob(run.Plan, &run), nil
+}
+
+// choose returns the failover to discard. Without an id that is only ever the newest one, so that a repeated command does not go on
+// to a wave that production has followed.
+func (o Options) choose(id string) (model.FailoverRun, error) {
+	s, link := o.Standby, o.Standby.Link.Name
+	runs := s.Journal.Runs()
+	if open, ok := s.Journal.Open(); ok && (open.State != model.RunPartly || open.Plan.Kind == model.KindDiscard) {
+		return open, &failover.UnderwayError{Run: open}
+	}
+	for i, run := range slices.Backward(runs) {
+		if run.Plan.Kind != model.KindFailover || run.State == model.RunAborted || id != "" && run.ID != id {
+			continue
+		}
+		whole, stopped := failover.LinkStop(s.View)
+		switch {
+		case model.Discarded(runs, run.ID):
+			return run, fmt.Errorf("failover %s of link %s is already discarded; to discard an earlier one, name it: lockstep failover list %[2]s shows them", run.ID, link)
+		case slices.ContainsFunc(runs[i:], reverses):
+			return run, fmt.Errorf("a failback has followed failover %s, so %s is the active cluster; a planned failover of the reverse link returns to %s", run.ID, s.Dst.Name(), s.Src.Name())
+		case stopped && whole.ID != run.ID:
+			return run, fmt.Errorf("the whole link was failed over after that wave: discard failover %s first", whole.ID)
+		}
+		return run, nil
+	}
+	if id != "" {
+		return model.FailoverRun{}, fmt.Errorf("link %s has no failover %q; lockstep failover list %[1]s shows them", link, id)
+	}
+	return model.FailoverRun{}, fmt.Errorf("link %s was not failed over", link)
+}
+
+func reverses(r model.FailoverRun) bool {
+	return r.Plan.Kind == model.KindFailback && len(r.Plan.Options.Topics) == 0 && r.State != model.RunAborted
+}
+
+func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (_ *job, err error) {
+	j := &job{Standby: o.Standby, o: o, chosen: c}
+	j.failover, _ = j.Journal.Run(c.Discards)
+	j.promoted, err = j.JobOf(ctx, j.failover)
+	return j, err
+}
+
+func (j *job) asJob(plan model.FailoverPlan, run *model.FailoverRun) *failover.Job {
+	return &failover.Job{Plan: plan, Standby: j.Standby, Unfinished: run, Actions: func(h *failover.Hold) []failover.Action {
+		j.hold = h
+		return j.actions()
+	}}
+}
+
+// covers returns a function that reports whether the discarded failover has moved a topic.
+func (j *job) covers() func(topic string) bool {
+	if len(j.chosen.Topics) > 0 {
+		own := xslices.SetOf(j.chosen.Topics)
+		for _, stop := range j.View.Stops() {
+			if stop.ID == j.failover.ID && !stop.Lifted {
+				own = xslices.SetOf(stop.Topics) // without those that were deleted since
+			}
+		}
+		return func(topic string) bool { return own[topic] }
+	}
+	waves := ownership.Stopped(j.View.Pauses())
+	return func(topic string) bool { return !waves[topic] }
+}
+
+func (j *job) actions() []failover.Action {
+	dst, emptied := j.Dst.Name(), len(j.emptied())
+	exports := "nothing: no client wrote to " + dst
+	if n := j.written(); n > 0 {
+		exports = fmt.Sprintf("exports up to %s of %s to %s", phrase.Count(int(n), "record"), dst, j.o.Export.Located(j.o.Export.File("RUN")))
+	}
+	out := []failover.Action{
+		{Name: stepQuiet, CanUndo: true, Do: j.quiet, Does: fmt.Sprintf("checks for %s that no client writes to %s", failover.QuietFor(j.chosen), dst)},
+		{Name: stepExport, CanUndo: true, Do: j.export, Does: exports},
+		{Name: stepDemote, CanUndo: true, Do: j.demote, Undo: j.promote, Does: "gives the mirrors a standby's topic configs"},
+		{Name: stepEmpty, Lanes: emptied, Do: j.empty, Does: fmt.Sprintf("empties %s of %s", phrase.Count(emptied, "partition"), dst)},
+		{Name: stepGroups, Do: j.groups, Does: "takes back what synced groups have committed on " + dst},
+		{Name: stepRelease, Once: true, Do: j.release, Does: fmt.Sprintf("lets link %s copy from %s again", j.Link.Name, j.Src.Name())},
+	}
+	if j.failover.Step(failover.StepFence) != nil {
+		out = append(out, failover.Action{Name: stepUnfence, Do: j.unfence, Does: "removes the failover's fence from " + j.Src.Name()})
+	}
+	return out
+}

@@ -1,0 +1,104 @@
+package discard
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"lockstep/failover"
+	"lockstep/internal/base/grants"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/model"
+)
+
+// planWatch is how long a plan watches for writes. The run watches for the whole quiet period.
+const planWatch = 2 * time.Second
+
+// findings are the reasons against a discard, and what its operator should know.
+type findings []model.Finding
+
+func (f *findings) refuse(format string, args ...any) {
+	*f = append(*f, model.Finding{Level: model.LevelUnsafe, Kind: string(model.KindDiscard), Detail: fmt.Sprintf(format, args...)})
+}
+
+// add adds a finding about some items, unless there are none.
+func (f *findings) add(level model.Level, noun string, items []string, text string) {
+	if len(items) > 0 {
+		*f = append(*f, model.Finding{Level: level, Kind: string(model.KindDiscard), Items: items, Detail: phrase.Count(len(items), noun) + " " + text})
+	}
+}
+
+func (j *job) plan(ctx context.Context) (model.FailoverPlan, error) {
+	found, err := j.judge(ctx, min(planWatch, failover.QuietFor(j.chosen)))
+	plan := model.FailoverPlan{Link: j.Link.Name, Kind: model.KindDiscard, Options: j.chosen, At: time.Now().UTC(), Safe: "yes", Findings: found,
+		Because: model.Texts(found, model.LevelUnsafe), Notes: append(model.Texts(found, model.LevelWarning), model.Texts(found, model.LevelNote)...),
+		Steps: failover.Steps(j.actions()), RPO: []model.TopicRisk{}}
+	if len(plan.Because) > 0 {
+		plan.Safe = "no"
+	}
+	return plan, err
+}
+
+// judge measures the partitions, and watches them for a time.
+func (j *job) judge(ctx context.Context, watch time.Duration) (f findings, _ error) {
+	src, dst := j.Src.Name(), j.Dst.Name()
+	if err := j.promoted.Picture.Source; err != nil {
+		f.refuse("the source, %s, cannot be read (%v), so %s may have the only copy of its records", src, err, dst)
+		return f, nil
+	}
+	if err := j.measure(ctx); err != nil {
+		return nil, err
+	}
+	if err := j.stillWritten(ctx, watch); model.IsRefused(err) {
+		f.refuse("%v", err)
+	} else if err != nil {
+		return nil, err
+	}
+	j.judgePartitions(&f)
+	j.judgeNeeds(ctx, &f)
+	return f, j.judgeGroups(ctx, &f)
+}
+
+func (j *job) named(match func(partition) bool) []string {
+	return xslices.Map(xslices.Filter(j.parts, match), partition.String)
+}
+
+func (j *job) judgePartitions(f *findings) {
+	src, dst, link := j.Src.Name(), j.Dst.Name(), j.Link.Name
+	f.add(model.LevelUnsafe, "lane", j.named(func(p partition) bool { return p.open }),
+		"without a known last copied offset: lockstep failover resume "+link+" determines it")
+	f.add(model.LevelUnsafe, "partition", j.named(func(p partition) bool { return p.lost }),
+		fmt.Sprintf("with records that %s has lost and only %s still has: fail back instead", src, dst))
+	f.add(model.LevelWarning, "partition", j.named(func(p partition) bool { return p.Empty && p.Written < p.End }),
+		fmt.Sprintf("written to on %s: what clients wrote there is exported and deleted, and never reaches %s", dst, src))
+	f.add(model.LevelWarning, "partition", j.named(func(p partition) bool { return p.older > 0 }),
+		fmt.Sprintf("with older records that %s may no longer have: those are deleted without an export", src))
+	f.add(model.LevelWarning, "partition", j.named(func(p partition) bool { return !p.Empty && !p.open && p.Written < p.End }),
+		fmt.Sprintf("written to on %s and left as they are, since the link cannot copy them from %s again", dst, src))
+	f.add(model.LevelNote, "partition", j.named(func(p partition) bool { return p.Empty && p.SrcStart >= 0 }),
+		fmt.Sprintf("of %d will be copied again from the start, and have no standby until that is done", len(j.parts)))
+	if len(j.chosen.Topics) == 0 {
+		f.add(model.LevelNote, "topic", j.WaveTopics(), "of earlier waves will stay on "+dst)
+	}
+}
+
+// judgeNeeds checks what the steps need that cannot be undone.
+func (j *job) judgeNeeds(ctx context.Context, f *findings) {
+	emptier := j.emptier()
+	if err := emptier.Check(ctx); err != nil {
+		f.refuse("the partitions cannot be emptied: %v; delete their topics on %s, and the discard creates them again", err, j.Dst.Name())
+	}
+	if err := j.o.Export.Check(); err != nil && j.written() > 0 {
+		f.refuse("%v", err)
+	}
+	if len(emptier.Topics) == 0 {
+		return
+	}
+	report, _ := grants.Look(ctx, j.Dst, xslices.Map(emptier.Topics, func(topic string) grants.Grant {
+		return grants.Grant{Resource: grants.Topic, Name: grants.Name{Text: topic}, Operation: grants.Delete, For: stepEmpty}
+	}), nil) // a check that cannot run fails nothing
+	if len(report.Missing) > 0 {
+		f.refuse("the user of cluster %s lacks %s", j.Dst.Name(), phrase.List(xslices.Map(report.Missing, grants.Grant.String)))
+	}
+}

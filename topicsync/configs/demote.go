@@ -1,0 +1,50 @@
+package configs
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"lockstep/internal/base/xslices"
+	"lockstep/topicsync/drift"
+)
+
+// Demote makes promoted topics mirrors again. It also takes back the configs that other clients have changed since the promotion.
+func (p *Part) Demote(ctx context.Context, s drift.Scope) drift.Outcome {
+	s.Order = &drift.Order{}
+	for topics := range slices.Chunk(s.Topics, chunk) {
+		target := Read(ctx, p.o.Target, xslices.Map(topics, func(t drift.Topic) string { return t.Dst }), nil, true)
+		records := make(map[string]Record)
+		for _, t := range topics {
+			r, known := p.o.Journal.Of(t.Src)
+			switch {
+			case !known, target[t.Dst].Err != nil: // the pass reports it
+			case r.DstID.Differs(t.DstID) && r.Made: // it was created again
+				s.Order.Trim = append(s.Order.Trim, t.Src)
+			case s.Link.Configs.Sync:
+				records[t.Src] = r.reclaim(target[t.Dst].Explicit)
+			}
+		}
+		if err := p.o.Journal.put(ctx, records); err != nil {
+			return drift.Outcome{Condition: drift.Unreachable, Why: err.Error()}
+		}
+	}
+	return p.Pass(ctx, s)
+}
+
+// reclaim returns the record of a promoted topic in which the configs that were changed since count as written by Lockstep.
+func (r Record) reclaim(explicit map[string]string) Record {
+	written := make(map[string]Base)
+	for _, key := range keys(explicit, r.Written, r.Others) {
+		theirs := valueOf(explicit, key)
+		base, ours := r.Written[key]
+		switch unchanged := same(theirs, cmp.Or(valueOf(r.Others, key), base.Value)); {
+		case unchanged && ours:
+			written[key] = base
+		case !unchanged && theirs != nil:
+			written[key] = Base{Value: theirs}
+		}
+	}
+	r.Written = written
+	return r
+}
