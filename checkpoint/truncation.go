@@ -156,7 +156,8 @@ func truncatedAt(end, committed int64) string {
 // just below it are then no longer in the map. This decides where there is no epoch to validate, as when the source is gone.
 func (q *place) orphaned() (end int64, ok bool) {
 	b := q.base
-	if !q.followed() || b.Ahead || q.s.src.Offsets[q.r.Key].LeaderEpoch >= 0 {
+	untranslated := b.Opening == 0 && q.lane.Opening > 0 // a failback found it on the target, maybe among records that were never copied
+	if !q.followed() || b.Ahead || untranslated || q.s.src.Offsets[q.r.Key].LeaderEpoch >= 0 {
 		return 0, false
 	}
 	m := q.lane.Map

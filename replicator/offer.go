@@ -77,7 +77,7 @@ func (l *lane) offer(a Assignment) {
 		}
 	default:
 		l.compareLocked(a)
-		if l.recreatedLocked() {
+		if l.recreatedLocked() || l.lostLocked() {
 			l.restartRestoredLater()
 		}
 	}

@@ -58,6 +58,19 @@ func (l *lane) atRest() bool {
 // topic: Lockstep restored it from its copy and stored where every record is.
 func (m *Manager) restartRestored(lanes []*lane) {
 	m.restart(model.ReasonRecreated, xslices.Filter(lanes, (*lane).restored)...)
+	m.restart(model.ReasonTargetLost, xslices.Filter(lanes, (*lane).remade)...)
+}
+
+// remade reports whether a lane has lost its mirror, and a discarded failover has reopened it in the one that is offered now.
+func (l *lane) remade() bool {
+	l.mu.Lock()
+	lost, was, now := l.lostLocked(), l.ident.Dst, l.control.offered.Dst
+	l.mu.Unlock()
+	return lost && was.Differs(now) && l.m.view.Mapped(l.id).Identity.Dst == now
+}
+
+func (l *lane) lostLocked() bool {
+	return l.phase.stopped() && l.reason == model.ReasonTargetLost && l.control.intent == nil
 }
 
 func (l *lane) restored() bool {

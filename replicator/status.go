@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	moved "lockstep/internal/base/ownership"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator/internal/logread"
@@ -57,8 +58,9 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 		ls := l.status(now)
 		if p, ok := held.Of(l.id.Topic); ok && (ls.Reason == model.ReasonPaused || p.Final) {
 			ls.Remedy = p.Remedy(l.id.Link)
-			if p.Final && ls.State == model.StatePaused { // an operator may have paused it first
-				ls.Reason, ls.Detail = model.ReasonFailedOver, orders.PauseText(p)
+			// An operator may have paused it first. What becomes of a moved topic on either cluster is no fault of its lanes.
+			if p.Final && ls.State == model.StatePaused || moved.IsWave(p) && ls.State == model.StateStopped {
+				ls.State, ls.Reason, ls.Detail = model.StatePaused, model.ReasonFailedOver, orders.PauseText(p)
 			}
 		}
 		s.Lanes = append(s.Lanes, ls)

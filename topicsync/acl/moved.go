@@ -58,7 +58,8 @@ func (in *input) leaveMoved(moved ownership.Applications, before map[Binding]rea
 		if goes && (owner != ownership.Source || before[b].Cause == movedNeeds || replaced(b)) {
 			removals[b] = reason{Cause: movedNeeds}
 		}
-		if _, isHeld := removals[b]; isHeld || owner == ownership.Target {
+		revoked := owner == ownership.Both && !there[b] && !wanted[b] && m != staged // its mark keeps it from being created again
+		if _, isHeld := removals[b]; isHeld || revoked || owner == ownership.Target {
 			delete(in.marks, b)
 		}
 	}

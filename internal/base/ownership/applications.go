@@ -60,6 +60,7 @@ type Applications struct {
 	alsoRead              map[string]bool // other topics of those groups
 	otherGroups           map[string]bool
 	grants                []Grant
+	anyUser               bool // the ACLs do not say who uses one of the topics
 }
 
 // Of returns the applications of topics, which have their names on the target.
@@ -77,6 +78,9 @@ func (u Usage) Of(topics map[string]bool) Applications {
 		if g.Topics.coversOneOf(topics) {
 			a.users[g.Principal] = true
 		}
+	}
+	for topic := range topics {
+		a.anyUser = a.anyUser || !slices.ContainsFunc(u.Grants, func(g Grant) bool { return g.Topics.covers(topic) })
 	}
 	return a
 }
@@ -104,12 +108,12 @@ func (a Applications) GroupACL(principal string, r Resource) Owner {
 func (a Applications) TransactionalACL(principal string) Owner { return bothIf(a.uses(principal)) }
 
 // Quota returns the owner of a quota. user is "" for a default, a client id or an address, which any application may have.
-// Without ACLs on the topics, so may any user.
+// Without ACLs on one of the topics, so may any user.
 func (a Applications) Quota(user string) Owner {
 	if user != "" && a.users["User:"+user] {
 		return Target
 	}
-	return bothIf(len(a.topics) > 0 && (user == "" || len(a.users) == 0 || a.users[everyUser]))
+	return bothIf(len(a.topics) > 0 && (user == "" || a.anyUser || a.users[everyUser]))
 }
 
 // AlsoWrites returns, by user, the other topics on which the applications' users have WRITE by name.

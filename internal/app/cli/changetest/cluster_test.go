@@ -130,3 +130,26 @@ func (c *cluster) values(topic string, partition int32, from int64) (out []strin
 	}
 	return out
 }
+
+// surviveDeletions keeps kfake from panicking at a produce request for several topics that were deleted. Such a request gets an
+// error for each partition, which the producer retries.
+func surviveDeletions(f *kafkatest.Fake) {
+	f.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		f.KeepControl()
+		req, deleted := r.(*kmsg.ProduceRequest), 0
+		resp := req.ResponseKind().(*kmsg.ProduceResponse)
+		for _, t := range req.Topics {
+			topic, code := kmsg.ProduceResponseTopic{TopicID: t.TopicID}, kerr.NotLeaderForPartition.Code
+			if req.Version >= 13 && f.TopicIDInfo(t.TopicID) == nil {
+				deleted, code = deleted+1, kerr.UnknownTopicID.Code
+			}
+			for _, p := range t.Partitions {
+				partition := kmsg.NewProduceResponseTopicPartition()
+				partition.Partition, partition.ErrorCode = p.Partition, code
+				topic.Partitions = append(topic.Partitions, partition)
+			}
+			resp.Topics = append(resp.Topics, topic)
+		}
+		return resp, nil, deleted > 1
+	})
+}

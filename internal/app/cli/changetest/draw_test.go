@@ -35,13 +35,14 @@ type draw struct {
 	early map[string]kadm.Offset // commits on a mirror, by consumers that moved before their topic
 	// replaced are the moved topics that were deleted on the old source, tidied those whose ACLs or quota were ever changed there.
 	replaced, tidied map[string]bool
+	known            map[string]bool // the moved applications that had ACLs then
 	excluded         bool
 }
 
 // drawSteps starts the node and checks one sequence. A step changes several topics, since most of its time is spent waiting for the node.
 func (w *world) drawSteps(seed uint64, steps int, topics []string) {
 	d := &draw{world: w, rnd: rand.New(rand.NewPCG(seed, 0)), topics: topics, want: map[string]application{}, early: map[string]kadm.Offset{},
-		replaced: map[string]bool{}, tidied: map[string]bool{}}
+		replaced: map[string]bool{}, tidied: map[string]bool{}, known: map[string]bool{}}
 	for _, topic := range topics {
 		w.src.grantOrRevoke(topic)
 		w.src.setQuota(topic, 1e7)
@@ -90,7 +91,7 @@ func (d *draw) wave() {
 	if topic := d.pick(d.topics...); !d.moved[topic] && d.src.topics()[topic] > 0 {
 		d.failOver("--topics", topic)
 		d.arrived(topic)
-		d.moved[topic] = true
+		d.moved[topic], d.known[topic] = true, d.src.granted(topic) && !d.tidied[topic]
 		d.note(topic)
 	}
 }
@@ -164,13 +165,14 @@ func (d *draw) changeAll() {
 	}
 	d.src.use(steady)
 	for _, topic := range d.topics {
+		staying := !d.moved[topic]
 		d.changeActive(topic)
 		switch {
 		case d.moved[topic] && d.dst.topics()[topic] > 0:
 			for range 2 {
 				d.tidy(topic)
 			}
-		case !d.moved[topic] && d.rnd.IntN(3) == 0:
+		case staying && d.rnd.IntN(3) == 0:
 			d.changeTopic(d.dst, topic, d.pick("grow", "reconfigure", "delete", "recreate"))
 			delete(d.early, topic)
 		}
@@ -212,9 +214,12 @@ func (d *draw) changeActive(topic string) {
 
 // tidy does one thing on the old source of a topic that has moved.
 func (d *draw) tidy(topic string) {
-	what := d.pick("grow", "reconfigure", "delete", "recreate", "grant or revoke", "deny", "set quota", "delete records", "delete group", "use")
+	what := d.pick("grow", "reconfigure", "delete", "recreate", "revoke", "deny", "set quota", "remove quota", "delete records", "delete group", "use")
+	if !d.known[topic] && (what == "set quota" || what == "deny") { // only ACLs tell that this user has moved
+		what = "remove quota"
+	}
 	d.replaced[topic] = d.replaced[topic] || what == "delete" || what == "recreate"
-	d.tidied[topic] = d.tidied[topic] || what == "grant or revoke" || what == "deny" || what == "set quota"
+	d.tidied[topic] = d.tidied[topic] || what == "revoke" || what == "deny" || strings.HasSuffix(what, "quota")
 	d.changeTopic(d.src, topic, what)
 	switch {
 	case d.src.topics()[topic] == 0:
@@ -246,6 +251,12 @@ func (d *draw) changeTopic(c *cluster, topic, what string) {
 		c.create(topic, partitions)
 	case "grant or revoke":
 		c.grantOrRevoke(topic)
+	case "revoke":
+		if c.granted(topic) {
+			c.grantOrRevoke(topic)
+		}
+	case "remove quota":
+		c.setQuota(topic, 0)
 	case "deny":
 		c.deny(topic)
 	case "set quota":
@@ -276,10 +287,12 @@ func (d *draw) check() {
 	d.awaitPasses()
 	var before string
 	d.await(func() (err error) { before, err = d.verdict(); return err })
+	split := d.splitBrain()
 	d.restart()
 	d.await(func() error {
 		after, err := d.verdict()
-		if err == nil && after != before {
+		// A write to a recreated topic is seen only while it happens.
+		if err == nil && after != before && !(split && strings.Replace(before, "degraded", "copying", 1) == after) {
 			return fmt.Errorf("before the restart: %s; after it: %s", before, after)
 		}
 		return err

@@ -96,7 +96,7 @@ func (w *world) verdict() (string, error) {
 	}
 	p, err := w.plan()
 	if err == nil && (p.Safe != s.SafeToFailOver.Answer || !slices.Equal(unsafeTopics(p.Causes), unsafeTopics(s.Causes))) {
-		err = fmt.Errorf("status: %q\nplan: %q", s.SafeToFailOver.Because, p.Because)
+		err = fmt.Errorf("status: %v %q\nplan: %v %q", unsafeTopics(s.Causes), s.SafeToFailOver.Because, unsafeTopics(p.Causes), p.Because)
 	}
 	return fmt.Sprintf("%s, safe %s %v", s.State, p.Safe, unsafeTopics(p.Causes)), err
 }
@@ -109,7 +109,7 @@ func (w *world) followRemedies() error {
 			return fmt.Errorf("a false alarm: %+v", c)
 		}
 		for _, next := range c.Next {
-			if next.Action != nil || strings.HasPrefix(next.Command, "lockstep groups accept ") {
+			if next.Action != nil || strings.HasPrefix(next.Command, "lockstep groups accept ") || strings.Contains(next.Command, " --confirm ") {
 				_, err := w.run(append(strings.Fields(next.Command)[1:], "--yes")...)
 				return errors.Join(fmt.Errorf("%s: ran %s", c.Summary, next.Command), err)
 			}

@@ -46,6 +46,8 @@ type world struct {
 func newWorld(t *testing.T, topics ...string) *world {
 	t.Helper()
 	a, b := kafkatest.FakePair(t, kfake.NumBrokers(1))
+	surviveDeletions(a)
+	surviveDeletions(b)
 	return worldBetween(t, a, b, topics...)
 }
 
@@ -193,7 +195,8 @@ func (w *world) copiedTopic(topic string) error {
 	}
 	if from := w.src.committed(topic); from >= 0 {
 		if want, got := w.current(w.src.values(topic, 0, from)), w.current(w.dst.values(topic, 0, w.dst.committed(topic))); !slices.Equal(got, want) {
-			return fmt.Errorf("the group of %s would read %q on the target and %q on the source", topic, got, want)
+			shown, _ := w.run("groups", "show", groupOf(topic), "--link", w.link)
+			return fmt.Errorf("the group of %s would read %q on the target and %q on the source\n%s", topic, got, want, shown)
 		}
 	}
 	return nil

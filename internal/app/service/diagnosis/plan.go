@@ -51,8 +51,9 @@ func OfFailover(f Facts, p *failover.Picture) []model.Cause {
 // storedLane returns a lane as its node reported it last. Pauses are stored at once, and so are newer than that report.
 func storedLane(p *failover.Picture, l *failover.Lane) api.Lane {
 	out := api.Lane{Link: l.Link, Topic: l.Topic, Partition: l.Partition, LagRecords: api.Known(l.Missing())}
+	selected, _ := p.Link.Selects(l.Topic)
 	switch pause, paused := p.PauseOf(l.Topic); {
-	case p.Ended(l):
+	case p.Ended(l), !selected && p.Link.Name != "":
 	case paused && l.Seen.State != model.StateStopped:
 		out.State, out.Reason, out.Since, out.Remedy = string(model.StatePaused), string(model.ReasonPaused), pause.At, pause.Remedy(l.Link)
 	case l.Seen.Reason != model.ReasonNone && l.Seen.State != model.StatePaused:
