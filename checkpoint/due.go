@@ -14,7 +14,7 @@ func (a *attempt) due() []string {
 	a.m.round++
 	changed, longer := a.changedLanes()
 	var out []string
-	for _, name := range a.names(all) {
+	for _, name := range a.names(all || len(changed) > 0) { // a group that has vanished has no rows until its topic has lanes
 		if _, unread := a.unread[name]; unread && a.m.groups[name] != nil {
 			continue
 		}

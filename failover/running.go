@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"lockstep/checkpoint"
-	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
@@ -28,7 +27,7 @@ type Known struct {
 // FromNode builds the picture that Look would, from what a running node knows. It does no I/O.
 func (s *Standby) FromNode(k Known) Picture {
 	p := s.picture(nil)
-	p.Running, p.Source, p.Target, p.Groups, p.Lacks = true, k.Source, k.Target, withoutIdleSuspicions(k.Groups.Lasting().Rows), k.Lacks
+	p.Running, p.Source, p.Target, p.Groups, p.Lacks = true, k.Source, k.Target, k.Groups.Lasting().Rows, k.Lacks
 	p.Promotes = make(map[drift.Kind]drift.Outcome, len(k.Outcomes))
 	for kind, out := range k.Outcomes {
 		if k.Source != nil && (out.Condition == drift.Unreachable || out.Condition == drift.Partly) {
@@ -78,22 +77,4 @@ func (p *Picture) addExtra(topics []topicsync.TopicStatus) {
 	if len(extra) > 0 {
 		slices.SortFunc(p.Lanes, func(a, b Lane) int { return a.Lane.Compare(b.Lane) })
 	}
-}
-
-// withoutIdleSuspicions judges a suspect offset as a plan does if another client has committed on the target: that commit stays,
-// whatever an operator decides about the source's.
-func withoutIdleSuspicions(rows []checkpoint.Row) []checkpoint.Row {
-	idle := func(r checkpoint.Row) bool {
-		return r.State == checkpoint.StateSuspectSource && r.Base.Suspect != nil && r.Target >= 0 && r.Target != r.Base.Next &&
-			!slices.ContainsFunc(r.Base.Was, func(s checkpoint.Stamped) bool { return s.Offset == r.Target })
-	}
-	if !slices.ContainsFunc(rows, idle) {
-		return rows
-	}
-	return xslices.Map(rows, func(r checkpoint.Row) checkpoint.Row {
-		if idle(r) {
-			r.State, r.Source = checkpoint.StateMovedOnTarget, r.Base.Source
-		}
-		return r
-	})
 }

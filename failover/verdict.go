@@ -15,6 +15,7 @@ import (
 // either shown to be on the target or named in a finding. Unsafe findings come first. It is the one judgement behind the plan,
 // status, drill, validate and the metric, and it is pure.
 func Judge(p Picture, o model.FailoverOptions) []model.Finding {
+	p.Groups = withoutIdleSuspicions(p.Groups)
 	v := &verdict{Picture: p, options: o, link: p.Link.Name, selects: selector(p.Link), index: make(map[string]int)}
 	if v.link == "" && len(p.Lanes) > 0 {
 		v.link = p.Lanes[0].Link

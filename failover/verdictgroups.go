@@ -9,6 +9,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 )
 
@@ -358,4 +359,22 @@ func (v *verdict) checkTransactions() {
 		v.add(entry{level: model.LevelNote, kind: "streams_repeats", noun: "Kafka Streams application",
 			text: "would process some input again after an unplanned failover, also with exactly_once_v2: counts and sums can come out too high"}, name)
 	}
+}
+
+// withoutIdleSuspicions leaves a suspect offset unjudged if another client has committed on the target: that commit stays,
+// whatever an operator decides about the source's.
+func withoutIdleSuspicions(rows []checkpoint.Row) []checkpoint.Row {
+	idle := func(r checkpoint.Row) bool {
+		return r.State == checkpoint.StateSuspectSource && r.Base.Suspect != nil && r.Target >= 0 && r.Target != r.Base.Next &&
+			!slices.ContainsFunc(r.Base.Was, func(s checkpoint.Stamped) bool { return s.Offset == r.Target })
+	}
+	if !slices.ContainsFunc(rows, idle) {
+		return rows
+	}
+	return xslices.Map(rows, func(r checkpoint.Row) checkpoint.Row {
+		if idle(r) {
+			r.State, r.Source = checkpoint.StateMovedOnTarget, r.Base.Source
+		}
+		return r
+	})
 }

@@ -102,14 +102,14 @@ func (p *Part) follow(ctx context.Context, s drift.Scope, in input) drift.Outcom
 	in.none, in.source = len(source) == 0, w.onTarget(source, s.Link.ACLs.Mode)
 	in.now, in.staged = Translate(source, w, s.Link.ACLs.Mode)
 	in.keepInherited(w, source)
-	in.keepOrphans(slices.Concat(s.Orphans, p.justDeleted(ctx, in)))
-	if partial(s) {
-		in.keepOtherTopics()
-	}
 	outlived := in.outlived(found.shared, s.Moved)
 	left := in.leaveMoved(s.Moved, found.differs)
 	maps.Copy(left, outlived)
 	maps.DeleteFunc(left, func(_ Binding, r reason) bool { return r.Cause == "" })
+	in.keepOrphans(slices.Concat(s.Orphans, p.justDeleted(ctx, in)))
+	if partial(s) {
+		in.keepOtherTopics()
+	}
 	taken := in.adopt(p.adoptedMirrors(s))
 	pl := in.plan()
 	maps.Copy(pl.notes, taken)

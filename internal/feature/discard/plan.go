@@ -75,7 +75,7 @@ func (j *job) judgePartitions(f *findings) {
 	f.add(model.LevelWarning, "partition", j.named(func(p partition) bool { return p.older > 0 }),
 		fmt.Sprintf("with older records that %s may no longer have: those are deleted without an export", src))
 	f.add(model.LevelWarning, "partition", j.named(func(p partition) bool { return !p.Empty && !p.open && p.Written < p.End }),
-		fmt.Sprintf("written to on %s and left as they are, since the link cannot copy them from %s again", dst, src))
+		fmt.Sprintf("written to on %s and left as they are, since the link cannot copy them from %s again: lockstep verify names your choices", dst, src))
 	f.add(model.LevelNote, "partition", j.named(func(p partition) bool { return p.Empty && p.SrcStart >= 0 }),
 		fmt.Sprintf("of %d will be copied again from the start, and have no standby until that is done", len(j.parts)))
 	if len(j.chosen.Topics) == 0 {

@@ -122,7 +122,24 @@ func (j *job) reopen(ctx context.Context, run *model.FailoverRun) error {
 	if i := slices.Index(won, false); i >= 0 {
 		return fmt.Errorf("reopen lane %s: %w", openings[i].Lane, offsetsync.ErrForestalled)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return j.recordKept(ctx)
+}
+
+// recordKept stores as another producer's the records that stay, since a lane that cannot resume would never report them.
+func (j *job) recordKept(ctx context.Context) error {
+	kept := make(map[model.Lane]model.Foreign)
+	for _, p := range j.parts {
+		if !p.Empty && !p.Replaced && p.Written < p.End {
+			kept[j.lane(p)] = model.Foreign{From: p.Written, To: p.End, Records: p.End - p.Written}
+		}
+	}
+	if len(kept) == 0 {
+		return nil
+	}
+	return j.Verified.StoreForeign(ctx, kept)
 }
 
 // recordLoss records as a gap the older records that only the emptied mirror had, as lanes rebuild does.

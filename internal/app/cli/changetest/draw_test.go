@@ -130,8 +130,9 @@ func (d *draw) exercise() {
 		if d.moved[topic] || d.src.topics()[topic] == 0 {
 			continue
 		}
+		copiable := d.dst.topics()[topic] == d.src.topics()[topic] // a former topic may have had more partitions
 		d.changeTopic(d.dst, topic, d.pick("use", "grow", "reconfigure", "delete", "recreate", "delete records"))
-		if d.dst.topics()[topic] > 0 && d.rnd.IntN(2) == 0 {
+		if copiable && d.dst.topics()[topic] > 0 && d.rnd.IntN(2) == 0 {
 			d.dst.use(topic)
 		}
 		d.src.use(topic)
@@ -201,6 +202,8 @@ func (d *draw) changeActive(topic string) {
 		d.replaced[topic], d.tidied[topic] = false, true
 	case c.topics()[topic] == 0:
 		d.tidied[topic] = true // the mirror keeps its ACLs
+	case what == "set quota" && c.quota(topic) == 0 && slices.ContainsFunc(d.topics, func(t string) bool { return d.moved[t] && !d.known[t] }):
+		d.tidied[topic] = true // its user may be that of a moved application without ACLs
 	case what == "delete group":
 		c.deleteGroup(topic)
 	case what == "rewind" && c.committed(topic) > kafkatest.End(d.t, c.Target, topic, 0)-2:
@@ -303,6 +306,7 @@ func (d *draw) check() {
 	if d.excluded {
 		d.excluded, d.links = false, linksWithout("none")
 		d.node.Reload(d.links)
+		d.awaitPasses()
 	}
 	d.await(d.followRemedies, d.copied)
 	d.awaitPass()

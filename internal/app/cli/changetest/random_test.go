@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"lockstep/api"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
 )
@@ -85,6 +86,16 @@ func unsafeTopics(causes []model.Cause) (topics []string) {
 	return slices.Compact(topics)
 }
 
+// agree reports whether status and the plan say no for the same topics. A cause in status may name further groups in the same state.
+func agree(s api.Link, p model.FailoverPlan) bool {
+	planned, shown := unsafeTopics(p.Causes), unsafeTopics(s.Causes)
+	reasons := topicName.FindAllString(strings.Join(s.SafeToFailOver.Because, " "), -1)
+	missing := func(topics, in []string) bool {
+		return slices.ContainsFunc(topics, func(topic string) bool { return !slices.Contains(in, topic) })
+	}
+	return !missing(planned, shown) && !missing(reasons, planned)
+}
+
 // verdict returns the link's state, its verdict and the topics behind that, or an error unless the plan agrees with status.
 func (w *world) verdict() (string, error) {
 	s, err := w.status()
@@ -94,8 +105,8 @@ func (w *world) verdict() (string, error) {
 	if s.SafeToFailOver.Answer == "unknown" || s.Lanes.ByState["opening"]+s.Lanes.ByState["retrying"] > 0 {
 		return "", fmt.Errorf("the link is still busy: %v %v", s.Lanes.ByState, s.SafeToFailOver.Because)
 	}
-	p, err := w.plan()
-	if err == nil && (p.Safe != s.SafeToFailOver.Answer || !slices.Equal(unsafeTopics(p.Causes), unsafeTopics(s.Causes))) {
+	p, err := w.node.Client.PlanFailover(w.t.Context(), w.link, model.FailoverOptions{}) // it reads the clusters, like the command
+	if err == nil && (p.Safe != s.SafeToFailOver.Answer || !agree(s, p)) {
 		err = fmt.Errorf("status: %v %q\nplan: %v %q", unsafeTopics(s.Causes), s.SafeToFailOver.Because, unsafeTopics(p.Causes), p.Because)
 	}
 	return fmt.Sprintf("%s, safe %s %v", s.State, p.Safe, unsafeTopics(p.Causes)), err

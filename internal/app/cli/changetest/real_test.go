@@ -21,7 +21,7 @@ func realWorld(t *testing.T, topics ...string) *world {
 	o := kafkatest.Options{Authorizer: true, Properties: map[string]string{"super.users": "User:none", "allow.everyone.if.no.acl.found": "true"}}
 	both := kafkatest.StartAll(t, o, o)
 	for _, c := range both {
-		if _, err := kadm.NewClient(c.Admin()).CreateACLs(t.Context(), allOn("*").Allow("User:ANONYMOUS").AllowHosts("*")); err != nil {
+		if _, err := kadm.NewClient(c.Admin()).CreateACLs(t.Context(), allOn("*").Groups("*").Allow("User:ANONYMOUS").AllowHosts("*")); err != nil {
 			t.Fatal(err)
 		}
 	}

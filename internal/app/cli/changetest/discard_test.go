@@ -1,0 +1,175 @@
+package changetest
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"lockstep/internal/test/kafkatest"
+)
+
+func (w *world) discardFailover(flags ...string) []string {
+	return append([]string{"failover", "discard", w.link, "--quiet", "3", "--yes", "--export", filepath.Join(filepath.Dir(w.node.File), "export")}, flags...)
+}
+
+func (w *world) exported() string {
+	text, err := os.ReadFile(filepath.Join(filepath.Dir(w.node.File), "export"))
+	w.src.check(err)
+	return string(text)
+}
+
+// exercise fails over, uses the target while production continues on the source, and discards the failover.
+func (w *world) exercise(flags ...string) {
+	w.t.Helper()
+	w.says(w.refused(w.discardFailover()...), "link dr was not failed over")
+	w.must(append([]string{"failover", "run", w.link, "--yes"}, flags...)...)
+	kafkatest.Produce(w.t, w.dst.Target, orders, 0, []*kgo.Record{kgo.StringRecord("test-order")})
+	w.dst.commit(orders, kafkatest.End(w.t, w.dst.Target, orders, 0))
+	w.dst.configure(orders, "segment.ms", "86400000")
+	w.src.use(orders)
+	w.await(w.hasCause("split_brain", true))
+	status, _ := w.run("status")
+	w.says(status, "lockstep failover discard dr")
+
+	w.says(w.must(w.discardFailover("--dry-run")...), "safe: yes", "1 partition written to on b", "t.orders/0", "reads-t.orders", "lockstep failover discard dr")
+	w.must(w.discardFailover()...)
+	if got := w.exported(); strings.Count(got, "\n") != 1 || !strings.Contains(got, `"value":"test-order"`) {
+		w.t.Errorf("exported: %s", got)
+	}
+	w.await(w.copied, w.shows("copying", "yes", ""), func() error {
+		if got := w.dst.acls(orders); slices.ContainsFunc(got, func(acl string) bool { return strings.Contains(acl, "WRITE") }) {
+			return fmt.Errorf("the standby has %q", got)
+		}
+		return nil
+	})
+	if first := kafkatest.Read(w.t, w.dst.Target, orders, 1, true)[0].Offset; first != 0 {
+		w.t.Errorf("an untouched partition was copied again, to offset %d", first)
+	}
+	if retention, segment := w.dst.config(orders, "retention.ms"), w.dst.config(orders, "segment.ms"); retention != "-1" || segment == "86400000" {
+		w.t.Errorf("the mirror has retention.ms=%s and segment.ms=%s", retention, segment)
+	}
+	w.must("verify", w.link)
+	w.says(w.refused(w.discardFailover()...), "already discarded")
+}
+
+func TestDiscard_MakesTheTargetAStandbyAgain(t *testing.T) {
+	for name, flags := range map[string][]string{"the link": nil, "a wave": {"--topics", orders}} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				w.src.configure(orders, "message.timestamp.type", "LogAppendTime")
+				w.synced()
+				w.exercise(flags...)
+				w.switchSides(func() {})
+				w.await(w.copied, w.shows("copying", "yes", ""))
+			}, orders)
+		})
+	}
+}
+
+func TestDiscard_OnRealKafka(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	const compacted = "t.compacted"
+	w := realWorld(t, orders)
+	_, err := w.src.admin.CreateTopic(t.Context(), 2, 1, map[string]*string{"cleanup.policy": new("compact")}, compacted)
+	w.src.check(err)
+	w.src.awaitPartitions(compacted, 2)
+	write := func(c *cluster, partition int32, value string) {
+		kafkatest.Produce(t, c.Target, compacted, partition, []*kgo.Record{kgo.KeyStringRecord("key", value)})
+	}
+	write(w.src, 0, "kept")
+	write(w.src, 1, "untouched")
+	w.src.grantOrRevoke(orders)
+	w.synced()
+	w.exercise()
+
+	w.must("failover", "run", w.link, "--yes")
+	write(w.dst, 0, "test")
+	w.must(w.discardFailover()...)
+	w.await(w.copied, w.shows("copying", "yes", ""))
+	if policy := w.dst.config(compacted, "cleanup.policy"); policy != "compact" {
+		t.Errorf("the mirror has cleanup.policy=%s", policy)
+	}
+}
+
+func TestDiscard_RefusesWhileClientsUseTheTarget(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.must("failover", "run", w.link, "--yes")
+		w.says(w.refused("links", "resume", w.link, "--yes"), "link dr has failed over to b", "lockstep failover discard dr")
+
+		member := w.dst.join(orders)
+		w.says(w.refused(w.discardFailover()...), "1 group with members on b", "reads-t.orders")
+		member.Close()
+
+		for _, after := range []time.Duration{time.Second, 4 * time.Second} { // during the plan, and during the run
+			done := make(chan struct{})
+			time.AfterFunc(after, func() { defer close(done); w.dst.use(orders) })
+			w.says(w.refused(w.discardFailover()...), "a client still writes to t.orders/")
+			<-done
+		}
+		if got := len(w.dst.values(orders, 0, 0)); got != 9 {
+			w.t.Errorf("the target has %d records left", got)
+		}
+		w.says(w.must("failback", "plan", w.link), "safe: yes")
+		w.must("failback", "run", w.link, "--quiet", "0.1", "--yes")
+		w.says(w.refused(w.discardFailover()...), "a failback has followed")
+	}, orders)
+}
+
+func TestDiscard_LeavesAnEarlierWaveAndRemovesTheFence(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.failOver("--topics", old)
+		w.moved[old] = true
+		w.dst.use(old)
+		want := w.dst.application(old)
+		w.failOver("--fence", "quota")
+		w.dst.use(orders)
+		w.must(w.discardFailover()...)
+		w.awaitPasses()
+		w.await(w.copied, w.sameAccess, w.shows("copying", "yes", "topics_failed_over"))
+		if diff := cmp.Diff(want, w.dst.application(old)); diff != "" || w.src.quota(orders) != 1e7 {
+			w.t.Errorf("the source's quota is %v; the wave has changed:\n%s", w.src.quota(orders), diff)
+		}
+		w.says(w.refused(w.discardFailover()...), "already discarded")
+	}, orders, old)
+}
+
+func TestDiscard_IsResumed(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.must("failover", "run", w.link, "--yes")
+		w.dst.use(orders)
+		target := w.dst.Target.(*kafkatest.Fake)
+		var failing atomic.Bool
+		failing.Store(true)
+		target.ControlKey(int16(kmsg.DeleteRecords), func(kmsg.Request) (kmsg.Response, error, bool) {
+			target.KeepControl()
+			return nil, errors.New("the broker is gone"), failing.Load()
+		})
+		if _, err := w.run(w.discardFailover()...); err == nil || !strings.Contains(err.Error(), "lockstep failover resume dr") {
+			w.t.Fatalf("while the partitions are emptied: %v", err)
+		}
+		w.await(w.hasCause("run_open", true))
+		w.refused("failover", "abort", w.link, "--yes")
+		w.says(w.must("failback", "plan", w.link), "safe: no", "lockstep failover resume dr")
+
+		failing.Store(false)
+		w.must("failover", "resume", w.link, "--yes")
+		w.await(w.copied, w.shows("copying", "yes", ""))
+		if got := strings.Count(w.exported(), "\n"); got != 6 {
+			w.t.Errorf("%d records are exported", got)
+		}
+	}, orders)
+}

@@ -1,0 +1,305 @@
+package changetest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"lockstep/internal/model"
+	"lockstep/internal/test/kafkatest"
+)
+
+const orders = "t.orders"
+
+// simulate runs a scenario on simulated time, with a link that syncs everything and an application with ACLs and a quota on each topic.
+func simulate(t *testing.T, scenario func(w *world), topics ...string) {
+	t.Helper()
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		w := newWorld(t, topics...)
+		w.links = linksWithout("none")
+		for _, topic := range topics {
+			w.src.grantOrRevoke(topic)
+			w.src.setQuota(topic, 1e7)
+		}
+		scenario(w)
+	})
+}
+
+// synced starts the node, and waits until it has synced the ACLs and quotas too.
+func (w *world) synced() {
+	w.start().awaitPasses()
+	w.await(w.sameAccess)
+}
+
+// says fails unless a text has all parts, wherever its lines are wrapped.
+func (w *world) says(text string, parts ...string) {
+	w.t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(strings.Join(strings.Fields(text), " "), part) {
+			w.t.Errorf("no %q in:\n%s", part, text)
+		}
+	}
+}
+
+// refused runs a command that has to exit with 3, and returns all that it printed.
+func (w *world) refused(args ...string) string {
+	w.t.Helper()
+	_, err := w.run(args...)
+	if err == nil || !strings.Contains(err.Error(), "exit code 3") {
+		w.t.Fatalf("%v is not refused: %v", args, err)
+	}
+	return err.Error()
+}
+
+// hasCause returns a check that status has a cause of a kind, or with want false that it has none.
+func (w *world) hasCause(kind string, want bool) func() error {
+	return func() error {
+		s, err := w.status()
+		if err == nil && slices.ContainsFunc(s.Causes, func(c model.Cause) bool { return c.Kind == kind }) != want {
+			return fmt.Errorf("want cause %s: %t; status has %+v", kind, want, s.Causes)
+		}
+		return err
+	}
+}
+
+// join makes a member of the topic's group, which reads nothing and commits only when it is told to.
+func (c *cluster) join(topic string) *kgo.Client {
+	c.t.Helper()
+	assigned := make(chan struct{})
+	once := sync.OnceFunc(func() { close(assigned) })
+	member := kafkatest.NewClient(c.t, c.Target, kgo.ConsumerGroup(groupOf(topic)), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
+		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { once() }))
+	<-assigned
+	return member
+}
+
+func (c *cluster) commitAs(member *kgo.Client, topic string, next int64) {
+	c.t.Helper()
+	c.check(member.CommitRecords(c.t.Context(), &kgo.Record{Topic: topic, Offset: next - 1, LeaderEpoch: -1}))
+}
+
+func TestWave_KeepsItsCommitsWhenTheOldTopicIsDeleted(t *testing.T) {
+	for name, wave := range map[string]bool{"after its wave": true, "without a wave": false} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				w.synced()
+				if wave {
+					w.failOver("--topics", orders)
+				}
+				w.dst.commit(orders, 3)
+				want := w.dst.commitOf(orders)
+				w.src.remove(orders)
+				for range 2 {
+					w.awaitPasses()
+					w.awaitPasses()
+					if got := w.dst.commitOf(orders); got != want {
+						w.t.Fatalf("the group has %+v instead of %+v", got, want)
+					}
+					w.restart()
+				}
+			}, orders)
+		})
+	}
+}
+
+func TestWave_KeepsItsAccessAndShowsWhatIsHeld(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.says(w.must("failover", "plan", w.link, "--topics", orders), "READ group reads-t.orders", "user t.orders producer_byte_rate", "still compared with the source")
+		w.failOver("--topics", orders)
+		w.moved[orders] = true
+		want := w.dst.application(orders)
+		for _, topic := range []string{orders, old} {
+			w.src.grantOrRevoke(topic)
+			w.src.setQuota(topic, 0)
+		}
+		w.src.deny(orders)
+		w.awaitPasses()
+		w.await(w.sameAccess, w.hasCause("acls_differ", true), w.hasCause("quotas_differ", true))
+		w.says(w.must("topics", "diff", w.link), "held", "DESCRIBE transactional_id writes-t.orders", "deny User:t.orders READ group", "user t.orders producer_byte_rate")
+		_, _ = w.run("topics", "sync", w.link, "--confirm", "100", "--yes") // it refuses what is held
+		if diff := cmp.Diff(want, w.dst.application(orders)); diff != "" {
+			w.t.Fatal(diff)
+		}
+
+		w.t.Log("the application deletes its topic, and creates it again later")
+		w.src.remove(orders)
+		w.dst.remove(orders)
+		w.await(w.hasCause("topics_failed_over", false))
+		w.awaitPasses()
+		got := w.dst.application(orders)
+		if lost := slices.DeleteFunc(want.ACLs, func(acl string) bool { return slices.Contains(got.ACLs, acl) }); len(lost) > 0 || got.Quota != want.Quota {
+			w.t.Errorf("it has lost %q, and has quota %v", lost, got.Quota)
+		}
+	}, orders, old)
+}
+
+func TestWave_PlanNamesWhatStaysBehind(t *testing.T) {
+	const changelog = "t.app-counts-changelog"
+	simulate(t, func(w *world) {
+		var offsets kadm.Offsets
+		offsets.AddOffset(orders, 0, 1, -1)
+		offsets.AddOffset(old, 0, 1, -1)
+		w.src.check(w.src.admin.CommitAllOffsets(w.t.Context(), "t.app", offsets))
+		_, err := w.src.admin.CreateACLs(w.t.Context(), aclsOn(allowing(orders).Topics(steady), kadm.OpWrite))
+		w.src.check(err)
+		w.synced()
+		w.says(w.must("failover", "plan", w.link, "--topics", orders),
+			"group t.app also using 2 topics that this wave leaves on the source ("+changelog+", t.old)",
+			"principal User:t.orders also allowed to write to 1 topic that this wave leaves on the source (t.steady)")
+		if out := w.must("failover", "plan", w.link, "--topics", strings.Join([]string{orders, old, changelog, steady}, ",")); strings.Contains(out, "leaves on") {
+			w.t.Errorf("the whole application moves:\n%s", out)
+		}
+	}, orders, old, changelog)
+}
+
+func TestWave_PipelinesDoNotWaitForIt(t *testing.T) {
+	const input = "t.a"
+	simulate(t, func(w *world) {
+		w.synced()
+		w.failOver("--topics", orders)
+		w.moved[orders] = true
+		w.src.use(orders) // a late record
+		w.src.use(input)
+		w.await(w.copied)
+		w.src.use(input)
+		w.failOver("--topics", input)
+		if err := w.copiedTopic(input); err != nil {
+			w.t.Error(err)
+		}
+	}, orders, input)
+}
+
+func TestWave_SaysThatAPipelineIsHeld(t *testing.T) {
+	const input = "t.a"
+	simulate(t, func(w *world) {
+		w.synced()
+		w.must("topics", "pause", "dr:"+orders, "--yes")
+		w.src.use(orders)
+		w.src.use(input)
+		w.awaitPasses()
+		w.says(w.must("failover", "plan", w.link, "--planned", "--topics", input), "safe: yes", "pipeline reads-t.a would process input again", "3 records before", "t.orders/0")
+		w.failOver("--topics", input)
+		w.says(w.must("failover", "status", w.link), "reads-t.a held 3", "1 pipeline held")
+	}, orders, input)
+}
+
+func TestPlanned_WaitsForConsumersOnTheSource(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		member := w.src.join(orders)
+		w.says(w.must("failover", "plan", w.link, "--planned"), "safe: yes", "group reads-t.orders with members on the source")
+		began, done := time.Now(), make(chan struct{})
+		time.AfterFunc(5*time.Second, func() { defer close(done); w.src.commitAs(member, orders, 3) })
+		w.failOver()
+		<-done
+		if got, took := w.dst.committed(orders), time.Since(began); got != 3 || took > 10*time.Second {
+			w.t.Errorf("the group resumes at %d, after %s", got, took)
+		}
+	}, orders)
+}
+
+func TestPlanned_LaterCommitsAreReportedAndCarriedOver(t *testing.T) {
+	for name, flags := range map[string][]string{"the link": nil, "a wave": {"--topics", orders}} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				w.synced()
+				w.refused("failover", "carry", w.link, "--yes")
+				member := w.src.join(orders)
+				w.says(w.must(append([]string{"failover", "run", w.link, "--planned", "--quiet", "1", "--yes"}, flags...)...), "active_on_source", "lockstep failover carry dr")
+				w.src.commitAs(member, orders, 3)
+				member.Close()
+				w.await(w.hasCause("later_commits", true))
+				w.says(w.must("failover", "status", w.link), "reads-t.orders later_commits 1", "lockstep failover carry dr")
+				w.says(w.must("groups", "show", groupOf(orders), "--link", w.link), "would read again 1")
+				w.says(w.refused("groups", "accept", groupOf(orders), "--link", w.link, "--yes"), "lockstep failover carry dr")
+
+				early := w.dst.join(orders)
+				w.says(w.refused("failover", "carry", w.link, "--yes"), "has members on b")
+				early.Close()
+				w.refused("failover", "carry", w.link, "--group", "typo", "--yes")
+				w.must("failover", "carry", w.link, "--yes")
+				if got := w.dst.committed(orders); got != 3 {
+					w.t.Errorf("the group resumes at %d", got)
+				}
+				w.await(w.hasCause("later_commits", false))
+
+				w.dst.commit(orders, 1) // an operator rewinds it where it runs
+				w.must("failover", "carry", w.link, "--yes")
+				if got := w.dst.committed(orders); got != 1 {
+					w.t.Errorf("the rewound group resumes at %d", got)
+				}
+			}, orders)
+		})
+	}
+}
+
+func TestRoundTrip_RemembersWhatTheStandbyDeleted(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.src.use(orders)
+		w.synced()
+		w.switchSides(func() {
+			w.deleted = w.src.deleteRecords(orders, 2)
+			w.src.deleteGroup(old)
+			w.says(w.must("failback", "plan", w.link), "b has deleted records that a keeps", "t.orders/0", "offsets that b no longer has", "reads-t.old")
+		})
+		w.await(w.copied)
+		w.dst.deleteGroup(old)
+		w.switchSides(func() {})
+		w.await(w.copied, w.shows("copying", "yes", ""))
+		w.restart()
+		w.await(w.shows("copying", "yes", ""))
+		w.says(w.must("failover", "plan", w.link, "-o", "json"), "records_expired", "while it was the source")
+
+		w.dst.deleteRecords(orders, 4) // now it is a mirror again
+		w.await(w.shows("copying", "no", "records_deleted"))
+	}, orders, old)
+}
+
+func TestAdoption_TakesOverEqualACLsAndQuotas(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.node.Stop()
+		w.links = strings.NewReplacer("name: dr,", "name: dr2,", "reverse_of: dr,", "reverse_of: dr2,", "name: back,", "name: back2,").Replace(w.links)
+		w.link = "dr2"
+		w.dst.remove("lockstep.dr.state")
+		w.node.Run(w.links)
+		w.await(w.hasCause("not_empty", true))
+		for _, topic := range []string{orders, steady} {
+			w.must("topics", "adopt", "dr2:"+topic, "--match", "--yes")
+		}
+		w.awaitPasses()
+		w.src.grantOrRevoke(orders)
+		w.src.setQuota(orders, 0)
+		w.awaitPasses()
+		w.await(w.sameAccess)
+		if left := w.dst.acls(orders); len(left) > 0 {
+			w.t.Errorf("the target keeps %q", left)
+		}
+	}, orders)
+}
+
+func TestACLs_AGrantOfAnotherClientIsNamedWhenTheSourceLosesIt(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.dst.grantOrRevoke(orders)
+		w.synced()
+		w.src.grantOrRevoke(orders)
+		w.awaitPasses()
+		w.await(w.shows("copying", "yes", "acls_differ"))
+		w.says(w.must("topics", "diff", w.link), "allow User:t.orders READ topic t.orders", "the source no longer has it")
+		w.switchSides(func() {})
+		w.awaitPasses()
+		if again := w.dst.acls(orders); len(again) > 0 {
+			w.t.Errorf("the failback has granted %q again", again)
+		}
+	}, orders)
+}
