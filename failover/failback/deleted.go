@@ -53,15 +53,18 @@ func (j *job) deletedRecords() (out []model.Finding) {
 		}
 	}
 	old, now := j.Forth.Src.Name(), j.Forth.Dst.Name()
-	add := func(level model.Level, kind string, items []string, text, remedy string) {
-		if len(items) > 0 {
-			out = append(out, model.Finding{Level: level, Kind: kind, Items: items, Detail: "in " + phrase.Count(len(items), "partition") + ", " + text, Remedy: remedy})
+	all := []model.Finding{
+		{Level: model.LevelWarning, Kind: "records_truncated", Items: truncated, Detail: now + " has lost copied records from the end of the log: they count as never copied"},
+		{Level: model.LevelWarning, Kind: "records_missed", Items: missed, Remedy: "with on_gap: pause, resume those lanes afterwards",
+			Detail: fmt.Sprintf("%s has deleted records that were written since the failover: link %s records a gap", now, j.Back.Name)},
+		{Level: model.LevelNote, Kind: "records_kept", Items: kept, Detail: fmt.Sprintf("%s has deleted records that %s keeps until its own retention deletes them", now, old)},
+	}
+	for _, f := range all {
+		if len(f.Items) > 0 {
+			f.Detail = "in " + phrase.Count(len(f.Items), "partition") + ", " + f.Detail
+			out = append(out, f)
 		}
 	}
-	add(model.LevelWarning, "records_truncated", truncated, fmt.Sprintf("%s has lost copied records from the end of the log: they count as never copied", now), "")
-	add(model.LevelWarning, "records_missed", missed, fmt.Sprintf("%s has deleted records that were written since the failover: link %s records a gap", now, j.Back.Name),
-		"with on_gap: pause, resume those lanes afterwards")
-	add(model.LevelNote, "records_kept", kept, fmt.Sprintf("%s has deleted records that %s keeps until its own retention deletes them", now, old), "")
 	return out
 }
 

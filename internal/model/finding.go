@@ -45,3 +45,6 @@ func Texts(findings []Finding, level Level) []string {
 
 // KindConnectOffsetsAhead is the finding that a source connector's stored offset may cover records which the target lacks.
 const KindConnectOffsetsAhead = "connect_offsets_ahead"
+
+// KindLaterCommits is the kind of the finding about offsets that were committed on the old source after a failover.
+const KindLaterCommits = "later_commits"

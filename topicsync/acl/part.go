@@ -276,7 +276,7 @@ func cannot(c *kafka.Cluster, err error) drift.Outcome {
 }
 
 // world says what the link copies now, and which groups of the target are copies, by their names on the source. A group
-// that was a copy stays one when it expires on the source.
+// that was a copy stays one when it expires on the source, or is excluded for a time.
 func (p *Part) world(ctx context.Context, s drift.Scope, were map[string]bool) (w World, synced map[string]bool, err error) {
 	if !s.Link.ACLs.Groups || !s.Link.Groups.Sync {
 		w, err = newWorld(s, nil, nil)
@@ -291,7 +291,7 @@ func (p *Part) world(ctx context.Context, s drift.Scope, were map[string]bool) (
 	onTarget := func(group string) bool {
 		name, selected := w.Group(group)
 		_, there := slices.BinarySearch(target, name)
-		return selected && there
+		return there && (selected || were[group])
 	}
 	synced = make(map[string]bool)
 	for _, g := range slices.AppendSeq(slices.Clone(source), maps.Keys(were)) {

@@ -20,9 +20,6 @@ import (
 	"lockstep/offsetsync"
 )
 
-// Kind is that of the finding.
-const Kind = "later_commits"
-
 // Find returns a row for each partition in which a group would read again on the target what it has committed on the old source
 // since the failover. It sends no request unless a failover is done and no failback has followed.
 //
@@ -151,7 +148,7 @@ func Carry(ctx context.Context, s *failover.Standby, rows []checkpoint.Row) ([]c
 func Outcomes(rows []checkpoint.Row) (out []model.GroupOutcome) {
 	for _, r := range rows {
 		if len(out) == 0 || out[len(out)-1].Group != r.Group {
-			out = append(out, model.GroupOutcome{Group: r.Group, State: Kind, Detail: fmt.Sprintf("it has committed %d in %s on the old source", r.Source, r.Key)})
+			out = append(out, model.GroupOutcome{Group: r.Group, State: model.KindLaterCommits, Detail: fmt.Sprintf("it has committed %d in %s on the old source", r.Source, r.Key)})
 		}
 		out[len(out)-1].Again += r.Again
 	}
@@ -163,7 +160,7 @@ func Findings(link config.Link, rows []checkpoint.Row) []model.Finding {
 	if len(rows) == 0 {
 		return nil
 	}
-	f, again := model.Finding{Level: model.LevelWarning, Kind: Kind, Remedy: model.CarryRemedy(link.Name)}, 0
+	f, again := model.Finding{Level: model.LevelWarning, Kind: model.KindLaterCommits, Remedy: model.CarryRemedy(link.Name)}, 0
 	for _, o := range Outcomes(rows) {
 		f.Items, again = append(f.Items, o.Group), again+int(o.Again)
 	}

@@ -105,6 +105,8 @@ func drillChecks(s source) (names []string) {
 var computedKinds = map[string][]string{
 	"kind": nil, "e.kind": nil, `string(kind) + "_" + f.Kind`: nil, // they pass on a kind that is found where it is set
 	"model.KindConnectOffsetsAhead":  {model.KindConnectOffsetsAhead},
+	"string(model.KindDiscard)":      {string(model.KindDiscard)},
+	"model.KindLaterCommits":         {model.KindLaterCommits},
 	"string(plan.Kind)":              {string(model.KindFailback)},
 	`string(i.Kind) + "_differ"`:     {"acls_differ", "configs_differ", "quotas_differ", "users_differ"},
 	`string(h.kind) + "_not_synced"`: handedOver("not_synced"),

@@ -82,7 +82,7 @@ func (c *carrier) step(r checkpoint.Row) model.OrderStep {
 	if r.Target >= 0 {
 		from = fmt.Sprint(r.Target)
 	}
-	s := model.OrderStep{Subject: fmt.Sprintf("%s:%s %s", c.s.Link.Name, r.Group, r.Key), State: latecommit.Kind,
+	s := model.OrderStep{Subject: fmt.Sprintf("%s:%s %s", c.s.Link.Name, r.Group, r.Key), State: model.KindLaterCommits,
 		Does: fmt.Sprintf("target %s/%d: %s -> %d, past %s that it has read on %s", r.DstTopic, r.Partition, from, r.Translated, phrase.Count(int(r.Again), "record"), c.s.Src.Name())}
 	if r.Blocked {
 		s.Does, s.Refused = "", "the group has members on "+c.s.Dst.Name()+": stop them first"
