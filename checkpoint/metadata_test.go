@@ -100,3 +100,13 @@ func TestPlan_MetadataOnTheTargetIsCorrected(t *testing.T) {
 		}
 	}
 }
+
+func TestPlan_KeepsTheMetadataOfAConsumerAtTheSameOffset(t *testing.T) {
+	t.Parallel()
+	target := at(50)
+	target.Offsets[orders] = Committed{Offset: 50, LeaderEpoch: 0, Metadata: "theirs"}
+	r := situation{source: withMetadata(50, "ours"), target: target, base: base(50, 50), lane: laneOf(mapOf(t, 100, 100, model.Span{N: 100}))}.row(t)
+	if r.Write || r.Metadata != "theirs" {
+		t.Errorf("write %v, metadata %q", r.Write, r.Metadata)
+	}
+}

@@ -46,7 +46,7 @@ func (in *input) admins() map[string]bool {
 func (p *Part) adoptedMirrors(s drift.Scope) map[string]string {
 	out := make(map[string]string)
 	for _, t := range s.Topics {
-		if p.o.Adopted != nil && p.o.Adopted(t) {
+		if p.o.Adoptions != nil && p.o.Adoptions.Adopted(t) {
 			out[t.Dst] = t.Src
 		}
 	}

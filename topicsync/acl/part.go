@@ -22,9 +22,8 @@ import (
 type Options struct {
 	Source, Target *kafka.Cluster
 	Journal        *Journal
-	// Adopted reports whether the link took a topic over from another program. Optional.
-	Adopted func(drift.Topic) bool
-	Logger  *slog.Logger
+	Adoptions      drift.Adoptions // optional
+	Logger         *slog.Logger
 }
 
 // Part keeps permissions. It implements drift.Part.

@@ -109,3 +109,8 @@ const (
 	Partly        Condition = "partly"         // some things cannot be read or written; the items tell which
 	Unreachable   Condition = "unavailable"    // a side cannot be asked, refuses, or does not know the request
 )
+
+// Adoptions knows which topics a link took over from another program.
+type Adoptions interface {
+	Adopted(Topic) bool
+}

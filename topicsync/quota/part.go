@@ -19,11 +19,10 @@ import (
 // Options are what a Part and Users need.
 type Options struct {
 	Source, Target *kafka.Cluster
-	Journal        *Journal // of a Part
-	Own            []string // client ids of lockstep's own clients: an id, and what begins with it and a dash
-	// Adopted reports whether the link took a topic over from another program. Optional.
-	Adopted func(drift.Topic) bool
-	Logger  *slog.Logger
+	Journal        *Journal        // of a Part
+	Own            []string        // client ids of lockstep's own clients: an id, and what begins with it and a dash
+	Adoptions      drift.Adoptions // optional
+	Logger         *slog.Logger
 }
 
 // Part keeps client quotas. It implements drift.Part.
@@ -73,7 +72,7 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 		return drift.Outcome{Condition: drift.Off, Items: p.stillFollowing(s)}
 	}
 	in := input{link: s.Link.Name, bases: p.o.Journal.all(), own: p.o.Own, full: s.Full, moved: s.Moved,
-		adopted: p.o.Adopted != nil && slices.ContainsFunc(s.Topics, p.o.Adopted)}
+		adopted: p.o.Adoptions != nil && slices.ContainsFunc(s.Topics, p.o.Adoptions.Adopted)}
 	if s.Order != nil {
 		in.takeover, in.confirm = s.Order.Takeover, s.Order.Confirm
 	}

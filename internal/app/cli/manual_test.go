@@ -158,7 +158,7 @@ func (o *operator) try(line string) (string, error) {
 	if c, _, err := newRoot(&command.Env{}).Find(arguments(line)[1:]); err == nil && c.Flag("yes") != nil && c.Name() != "verify" && !strings.Contains(line, "--dry-run") {
 		line += " --yes"
 	}
-	if strings.Contains(line, "--planned") || strings.Contains(line, "failback run") && !strings.Contains(line, "--topics") {
+	if strings.Contains(line, "--planned") || strings.Contains(line, "failover discard") || strings.Contains(line, "failback run") && !strings.Contains(line, "--topics") {
 		line += " --quiet 0.3"
 	}
 	out, err := o.shell(o.t.Context(), line).CombinedOutput()

@@ -37,6 +37,7 @@ var rehearsals = []rehearsal{
 	{page: "archive-stale", headings: []string{"An archive is stale or has a gap", "A new gap"}, config: manualArchive, run: (*operator).archiveStale},
 	{page: "cut-off", headings: []string{"Steps"}, run: (*operator).cutOff},
 	{page: "disk-lost", headings: []string{"Steps"}, run: (*operator).diskLost},
+	{page: "exercise", headings: []string{"Steps"}, run: (*operator).exercise},
 	{page: "jobs", headings: []string{"Flink", "Spark", "Offsets stored in a database"}, run: (*operator).jobs},
 	{page: "offsets-lost", headings: []string{"Committed offsets are lost or wrong", "If the group is `suspect_source`"}, run: (*operator).offsetsLost},
 	{page: "offsets-lost", headings: []string{"If the group is `synced`"}, run: (*operator).offsetsWrong},
@@ -183,6 +184,20 @@ func (o *operator) cutOff() {
 	o.sh("lockstep failover run dr")
 	o.startPrimary()
 	o.run("failover status", "MISSING RECORDS BYTES LAG orders 3 ")
+}
+
+func (o *operator) exercise() {
+	o.sh("lockstep failover run dr")
+	o.writeOrders(o.backup, "test")
+	commitOne(o.t, o.backup, "billing", "orders", 23)
+	o.orders = append(o.orders, o.writeOrders(o.primary, "production")...)
+	o.await("lockstep status", "split brain", "lockstep failover discard dr")
+	o.run("failover discard", "orders/0", "billing")
+	o.run("failover discard", "3 records, in")
+	o.watch("status", "dr: safe to fail over: yes")
+	o.run("verify")
+	o.copies(o.primary, o.backup)
+	awaitAt(o.t, o.backup, "billing", "orders", 23+15)
 }
 
 func (o *operator) archiveStale() {

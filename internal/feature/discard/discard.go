@@ -81,8 +81,8 @@ func (o Options) Resume(ctx context.Context) (*failover.Job, error) {
 	return j.asJob(run.Plan, &run), nil
 }
 
-// choose returns the failover to discard. Without an id that is only ever the newest one, so that a repeated command does not go on
-// to a wave that production has followed.
+// choose returns the failover to discard. Without an id that is only ever the newest one, so that a repeated command does not discard
+// a wave that production has followed.
 func (o Options) choose(id string) (model.FailoverRun, error) {
 	s, link := o.Standby, o.Standby.Link.Name
 	runs := s.Journal.Runs()

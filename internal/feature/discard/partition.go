@@ -156,7 +156,8 @@ func (j *job) existing() []kafka.Part {
 // compare decides about a partition that the link has copied to.
 func (j *job) compare(ctx context.Context, p *partition, l *failover.Lane, frozen map[model.Lane]failover.Frozen, codecs *batch.Codecs) (err error) {
 	st, _ := j.View.Lane(l.Lane)
-	if p.open = st.Fault != nil || !replicator.Ended(st) && !strings.HasPrefix(st.Opening.Term.Owner, ownerPrefix); p.open {
+	p.open = st.Fault != nil || !replicator.Ended(st) && !strings.HasPrefix(st.Opening.Term.Owner, ownerPrefix)
+	if p.open {
 		return nil
 	}
 	from := st.Cursor.Dst

@@ -14,7 +14,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
-// drawnLinks syncs all that a link can. Two of the groups are pipelines, and the first %s is what the link excludes.
+// drawnLinks syncs all that a link can. The argument is their selection of topics and groups.
 const drawnLinks = `  - {name: dr, source: a, target: b, %[1]s, acls: {sync: true}, quotas: {sync: true}}
   - {name: back, source: b, target: a, reverse_of: dr, %[1]s, acls: {sync: true}, quotas: {sync: true}}
 `

@@ -265,6 +265,39 @@ func TestRoundTrip_RemembersWhatTheStandbyDeleted(t *testing.T) {
 	}, orders, old)
 }
 
+func TestRoundTrip_NamesNewRecordsThatTheStandbyDeleted(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.switchSides(func() {
+			w.src.use(orders)
+			w.deleted = w.src.deleteRecords(orders, 5)
+			w.says(w.must("failback", "plan", w.link), "safe: yes", "b has deleted records that were written since the failover", "t.orders/0")
+		})
+		w.await(w.copied)
+		w.says(w.must("gaps", w.link), orders)
+	}, orders)
+}
+
+func TestRoundTrip_AfterTheStandbyLostItsLogEnd(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	w := realWorld(t, orders)
+	w.deleted = w.src.use(orders)[:3]
+	w.src.commit(orders, 2)
+	w.synced()
+	w.switchSides(func() {
+		b := w.src.Target.(*kafkatest.Cluster)
+		b.Kill(t, 1)
+		b.CutLog(t, 1, orders, 0, 3)
+		b.Restart(t, 1)
+		kafkatest.AwaitLeaders(t, b, orders)
+		w.await(func() error { _, err := w.run("groups", "list"); return err })
+		w.says(w.must("failback", "plan", w.link), "b has lost copied records from the end of the log", "t.orders/0")
+	})
+	w.src.use(orders)
+	w.await(w.copied, w.shows("copying", "yes", ""))
+}
+
 func TestAdoption_TakesOverEqualACLsAndQuotas(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.synced()

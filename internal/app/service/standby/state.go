@@ -121,12 +121,12 @@ func (l *State) Parts(src *kafka.Cluster, all *config.Config, link config.Link, 
 		return l.recreated(ctx, src, ruleSet(), topics)
 	}
 	c := configs.New(configs.Options{Source: src, Target: l.Dst, Journal: l.Configs, CanTrim: canTrim, TrimForbidden: trimForbidden, Copied: l.Copied,
-		Adopted: l.adopted, Recreated: recreated, Logger: log})
+		Adopted: l.Adopted, Recreated: recreated, Logger: log})
 	own := []string{all.Clusters[link.Source].ClientID, all.Clusters[link.Target].ClientID}
 	return []drift.Part{
 		topicsync.Sizes{Target: l.Dst, Journal: l.Configs}, c,
-		acl.New(acl.Options{Source: src, Target: l.Dst, Journal: l.acls, Adopted: l.adopted, Logger: log}),
-		quota.New(quota.Options{Source: src, Target: l.Dst, Journal: l.quotas, Own: own, Adopted: l.adopted, Logger: log}),
+		acl.New(acl.Options{Source: src, Target: l.Dst, Journal: l.acls, Adoptions: l, Logger: log}),
+		quota.New(quota.Options{Source: src, Target: l.Dst, Journal: l.quotas, Own: own, Adoptions: l, Logger: log}),
 		quota.NewUsers(quota.Options{Source: src, Target: l.Dst, Own: own, Logger: log}),
 	}, c
 }
@@ -186,8 +186,8 @@ func (l *State) Copied(t drift.Topic) bool {
 	return false
 }
 
-// adopted reports whether a lane of the topic resumed after another program's copy.
-func (l *State) adopted(t drift.Topic) bool {
+// Adopted reports whether a lane of the topic resumed after another program's copy.
+func (l *State) Adopted(t drift.Topic) bool {
 	for p := range int32(t.DstPartitions) {
 		if m := l.View.Mapped(model.Lane{Link: l.StateLog.Link(), Topic: t.Src, Partition: p}); m.Map != nil && m.Identity.Dst == t.DstID {
 			if _, ok := m.Map.AdoptedTo(); ok {
