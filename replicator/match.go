@@ -73,6 +73,8 @@ type Adopting struct {
 	CheckEmpty bool
 	// Patience is how long such a lane waits for the other program to stop; 0 is without limit.
 	Patience time.Duration
+	// Adopted is called when a lane was adopted. It must not block. Optional.
+	Adopted func()
 }
 
 // matcher runs the matches of a link.

@@ -415,6 +415,9 @@ func (op *opener) begin(_ context.Context, es []*entry) []*entry {
 		op.drainer.reviewRules([]*lane{e.lane}, nil) // they may have changed since they were chosen
 		if e.ordered && e.intent != nil && e.intent.adoption != nil {
 			op.logAdopted(e.lane.id, e.intent.adoption.Match)
+			if adopted := op.opt.Adopting.Adopted; adopted != nil {
+				adopted()
+			}
 		}
 		e.lane.answer(e.intent, nil)
 		op.mirrors.watchLeaders([]*lane{e.lane})

@@ -140,7 +140,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.link }}: a producer wrote to the old source after the failover"
-          description: Stop that producer. lockstep failover status names the topic and the first such record, which no other cluster has.
+          description: Stop that producer. lockstep failover status names the topic and the first such record, which no other cluster has. After an exercise, run lockstep failover discard instead.
           runbook_url: https://lockstep.example/docs/failover.md#afterwards
       - alert: LockstepRecordsLost
         expr: |

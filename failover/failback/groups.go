@@ -19,7 +19,7 @@ import (
 // byKey returns the lanes that are turned round, by their partitions on one of the clusters.
 func (j *job) byKey(side func(*lane) kafka.Part) map[checkpoint.Key]*lane {
 	out := make(map[checkpoint.Key]*lane)
-	for _, l := range j.turning() {
+	for _, l := range j.mapped() {
 		out[checkpoint.Key{Topic: side(l).Topic, Partition: l.Partition}] = l
 	}
 	return out

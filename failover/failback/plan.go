@@ -68,6 +68,21 @@ func (j *job) turning() []*lane {
 	return xslices.Filter(j.p.lanes, func(l *lane) bool { return l.here && j.returns(l) })
 }
 
+// mapped are the lanes whose offset maps the reverse link gets: those that it copies, and those that it has copied before and
+// excludes now. What it knows of these is outdated, and would stop them or duplicate records if they were selected again.
+func (j *job) mapped() []*lane {
+	return xslices.Filter(j.p.lanes, func(l *lane) bool { return l.here && (j.returns(l) || j.outdated(l)) })
+}
+
+func (j *job) outdated(l *lane) bool {
+	if j.back == nil || !l.found || !l.there || l.remade || j.o.Tail == TailRebuild {
+		return false
+	}
+	copied, _ := j.Forth.Link.Selects(l.Topic)
+	was := j.back.View.Mapped(model.Lane{Link: j.Back.Name, Topic: l.now.Topic, Partition: l.Partition})
+	return copied && was.Map != nil && was.Identity.DstTopic == l.Topic
+}
+
 // returns reports whether the reverse link copies a lane's mirror into the topic that it came from.
 func (j *job) returns(l *lane) bool {
 	ok, _ := j.Back.Selects(l.now.Topic)

@@ -19,6 +19,7 @@ import (
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/connect"
+	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -109,6 +110,8 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 	if j.back == nil || !j.copies() { // otherwise the reverse link has moved the offsets on
 		j.checkMembers(f, j.blockedGroups(filter, now, old))
 		j.checkGoneOffsets(f, j.goneOffsets(ctx, filter, now, denied))
+		late, _ := latecommit.Find(ctx, j.Forth) // a check that cannot run fails nothing
+		f.others = append(f.others, latecommit.Findings(j.Forth.Link, late)...)
 	}
 	synced := j.Forth.Bases.All() // by the old source's names
 	var committed, ours, others []string

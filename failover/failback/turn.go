@@ -111,7 +111,7 @@ func (j *job) turned(ctx context.Context, run *model.FailoverRun, made topicsync
 	if err != nil {
 		return nil, err
 	}
-	lanes := j.turning()
+	lanes := j.mapped()
 	parts := xslices.Map(lanes, func(l *lane) kafka.Part { return l.now })
 	starts := j.Forth.Dst.ListOffsets(ctx, parts, kafka.AtStart, false)
 	out := make([]offsetsync.Turned, 0, len(lanes))

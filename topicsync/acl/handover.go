@@ -42,7 +42,7 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) ([]d
 	if h.DryRun {
 		return pl.sorted(), nil
 	}
-	if err := to.note(ctx, pl.notes); err != nil {
+	if err := to.release(ctx, pl.notes, func(Binding) bool { return true }); err != nil { // the applications of its waves are back
 		return nil, err
 	}
 	done := make(map[Binding]mark)

@@ -42,6 +42,14 @@ func (b Binding) owner(moved ownership.Applications) ownership.Owner {
 	}
 }
 
+// stagedOwner is owner for an ACL that a standby holds back. What it allows a reader stays allowed.
+func (b Binding) stagedOwner(moved ownership.Applications) ownership.Owner {
+	if b.Type == kmsg.ACLResourceTypeTopic {
+		return moved.WriteACL(b.resource().names())
+	}
+	return b.owner(moved)
+}
+
 // leaveMoved takes out of the input what belongs to moved applications, and the changes that could take access from them. It
 // returns those changes. before are the differences of the last pass: a removal stays held after the moved topic was deleted, since
 // its application may create it again.
@@ -54,6 +62,9 @@ func (in *input) leaveMoved(moved ownership.Applications, before map[Binding]rea
 	removals := make(map[Binding]reason)
 	for b, m := range in.marks {
 		owner := b.owner(moved)
+		if wanted[b] && !now[b] {
+			owner = b.stagedOwner(moved)
+		}
 		goes := there[b] && m != staged && m != away && !now[b] && (!wanted[b] || m != inherited)
 		if goes && (owner != ownership.Source || before[b].Cause == movedNeeds || replaced(b)) {
 			removals[b] = reason{Cause: movedNeeds}
@@ -102,14 +113,21 @@ func (p *Part) stillFollowing(wave ownership.Applications) (items []drift.Item) 
 	return items
 }
 
-// Demote lets the link stage again the ACLs that waves have created, except those of the applications that stay moved.
-// It changes only the journal.
-func (p *Part) Demote(ctx context.Context, moved ownership.Applications) error {
+// Demote lets the link stage again the ACLs that waves have created, and remove those that it has held for a discarded wave,
+// except for the applications that stay moved. It changes only the journal.
+func (p *Part) Demote(ctx context.Context, discarded, moved ownership.Applications) error {
 	changes := make(map[Binding]mark)
 	for b := range p.o.Journal.promoted() {
-		if b.owner(moved) == ownership.Source {
+		if b.stagedOwner(moved) == ownership.Source {
 			changes[b] = created
 		}
 	}
-	return p.o.Journal.note(ctx, changes)
+	return p.o.Journal.release(ctx, changes, func(b Binding) bool { return b.owner(discarded) != ownership.Source })
+}
+
+// release is note that also forgets some holds. The next pass holds again what a moved application still needs.
+func (j *Journal) release(ctx context.Context, changes map[Binding]mark, match func(Binding) bool) error {
+	found := j.findings()
+	maps.DeleteFunc(found.differs, func(b Binding, r reason) bool { return r.Cause == movedNeeds && match(b) })
+	return j.store(ctx, changes, found)
 }

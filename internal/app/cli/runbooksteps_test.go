@@ -197,7 +197,7 @@ func (o *operator) exercise() {
 	o.watch("status", "dr: safe to fail over: yes")
 	o.run("verify")
 	o.copies(o.primary, o.backup)
-	awaitAt(o.t, o.backup, "billing", "orders", 23+15)
+	awaitAt(o.t, o.backup, "billing", "orders", kafkatest.Read(o.t, o.backup, "orders", 0, true)[15].Offset)
 }
 
 func (o *operator) archiveStale() {

@@ -12,6 +12,7 @@ func (l *link) adopting(how Mode) replicator.Adopting {
 	forward := l.cfg.ReverseOf == ""
 	matcher := takeover.New(l.src, l.Dst, func() config.Link { return *l.selection.Load() }, takeover.Options{Started: l.Started, Adopting: how.Adopt})
 	a := replicator.Adopting{Prepare: matcher.Prepare, Automatic: how.Adopt && forward}
+	a.Adopted = func() { l.keeper.Wake() } // ACLs and quotas are taken over only while they equal the source's
 	a.CheckEmpty = forward && !l.cfg.HasRules() && (l.cfg.MirrorMaker.HasPolicy() || l.cfg.MirrorMaker.ConnectGroup != "")
 	if a.Automatic && l.cfg.HasRules() {
 		a.Automatic = false

@@ -93,10 +93,15 @@ func (a Applications) uses(principal string) bool {
 
 // TopicACL returns the owner of an ACL on topics. A moved group may read the mirrors of its other topics.
 func (a Applications) TopicACL(principal string, r Resource) Owner {
+	return max(a.WriteACL(r), bothIf(a.uses(principal) && r.coversOneOf(a.alsoRead)))
+}
+
+// WriteACL returns the owner of an ACL on topics that a mirror must not have.
+func (a Applications) WriteACL(r Resource) Owner {
 	if !r.Prefixed && a.topics[r.Name] {
 		return Target
 	}
-	return bothIf(r.coversOneOf(a.topics) || a.uses(principal) && r.coversOneOf(a.alsoRead))
+	return bothIf(r.coversOneOf(a.topics))
 }
 
 // GroupACL returns the owner of an ACL on groups. A moved user may have groups that only the target knows.

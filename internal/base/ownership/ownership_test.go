@@ -44,6 +44,7 @@ func TestApplications_Owners(t *testing.T) {
 		"another input of its group":           {moved.TopicACL("User:shop", name("prices")), Both},
 		"the same, for every user":             {moved.TopicACL("User:*", name("prices")), Both},
 		"the same, for another user":           {moved.TopicACL("User:audit", name("prices")), Source},
+		"WRITE on that input":                  {moved.WriteACL(name("prices")), Source},
 		"an unrelated topic of its user":       {moved.TopicACL("User:shop", name("logs")), Source},
 		"its group":                            {moved.GroupACL("User:audit", name("billing")), Both},
 		"an unknown group of its user":         {moved.GroupACL("User:shop", name("new")), Both},

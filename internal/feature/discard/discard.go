@@ -40,12 +40,13 @@ type Options struct {
 // job is one discard, planned or under way.
 type job struct {
 	*failover.Standby
-	o        Options
-	chosen   model.FailoverOptions
-	failover model.FailoverRun // the one that is discarded
-	promoted *failover.Job     // its job, with a picture of the present
-	parts    []partition
-	hold     *failover.Hold
+	o         Options
+	chosen    model.FailoverOptions
+	failover  model.FailoverRun // the one that is discarded
+	promoted  *failover.Job     // its job, with a picture of the present
+	parts     []partition
+	strangers []string // topics that have a mirror's name, and that the link neither created nor copied to
+	hold      *failover.Hold
 }
 
 // New plans the discard of the failover that c names, or else of the newest one. It changes nothing.
@@ -105,7 +106,7 @@ func (o Options) choose(id string) (model.FailoverRun, error) {
 		return run, nil
 	}
 	if id != "" {
-		return model.FailoverRun{}, fmt.Errorf("link %s has no failover %q; lockstep failover list %[1]s shows them", link, id)
+		return model.FailoverRun{}, fmt.Errorf("%q is neither a link nor a failover of link %s; lockstep failover list %[2]s shows its runs", id, link)
 	}
 	return model.FailoverRun{}, fmt.Errorf("link %s was not failed over", link)
 }
@@ -145,7 +146,7 @@ func (j *job) covers() func(topic string) bool {
 
 func (j *job) actions() []failover.Action {
 	dst, emptied := j.Dst.Name(), len(j.emptied())
-	exports := "nothing: no client wrote to " + dst
+	exports := nothingToExport
 	if n := j.written(); n > 0 {
 		exports = fmt.Sprintf("exports up to %s of %s to %s", phrase.Count(int(n), "record"), dst, j.o.Export.Located(j.o.Export.File("RUN")))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/failover"
+	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
@@ -17,7 +18,11 @@ import (
 // targetGroup is a group of the target with committed offsets in the mirrors.
 type targetGroup struct {
 	checkpoint.Group
-	name string // on the source; "" if the link does not sync it, or it had its own offsets on the target at the failover
+	name string // on the source; "" if its offsets on the target are its own
+	// onlyHere says that the link would sync it if the source had it.
+	onlyHere bool
+	// extra are the partitions in which the link has synced no offset for it.
+	extra []checkpoint.Key
 }
 
 func (j *job) byMirror() map[checkpoint.Key]partition {
@@ -38,17 +43,23 @@ func (j *job) targetGroups(ctx context.Context) (out []targetGroup, _ error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the groups of cluster %s: %w", j.Dst.Name(), err)
 	}
-	mirrors := j.byMirror()
+	mirrors, bases := j.byMirror(), j.Bases.All()
+	onSource := xslices.Set(j.promoted.Picture.Groups, func(r checkpoint.Row) string { return r.Group })
 	for _, dst := range slices.Sorted(maps.Keys(all.Groups)) {
 		g := targetGroup{Group: all.Groups[dst]}
 		g.Name, g.Offsets = dst, maps.Clone(g.Offsets)
 		maps.DeleteFunc(g.Offsets, func(k checkpoint.Key, _ checkpoint.Committed) bool { _, ok := mirrors[k]; return !ok })
-		if name, ok := filter.Source(dst); ok && filter.Excludes(name) == "" && !j.movedFirst(name) {
+		switch name, ok := filter.Source(dst); {
+		case len(g.Offsets) == 0:
+			continue
+		case !ok || filter.Excludes(name) != "" || j.movedFirst(name):
+		case len(bases[name]) == 0 && !onSource[name]:
+			g.onlyHere = true
+		default:
 			g.name = name
+			g.extra = xslices.Filter(slices.Collect(maps.Keys(g.Offsets)), func(k checkpoint.Key) bool { _, ok := bases[name][mirrors[k].key()]; return !ok })
 		}
-		if len(g.Offsets) > 0 {
-			out = append(out, g)
-		}
+		out = append(out, g)
 	}
 	return out, nil
 }
@@ -63,32 +74,39 @@ func (j *job) movedFirst(group string) bool {
 func (j *job) judgeGroups(ctx context.Context, f *findings) error {
 	groups, err := j.targetGroups(ctx)
 	bases, mirrors := j.Bases.All(), j.byMirror()
-	var active, rewound, rereading []string
+	var active, rewound, rereading, onlyHere, deleting []string
 	for _, g := range groups {
 		var moved, emptied bool
 		for k, c := range g.Offsets {
-			p := mirrors[k]
-			b, synced := bases[g.name][checkpoint.Key{Topic: p.Topic, Partition: p.Partition}]
-			moved, emptied = moved || synced && b.Next != c.Offset, emptied || p.Empty
+			b, synced := bases[g.name][mirrors[k].key()]
+			moved, emptied = moved || synced && b.Next != c.Offset, emptied || mirrors[k].Empty
 		}
-		switch synced := len(bases[g.name]) > 0; {
-		case synced && g.State != "" && !g.Idle():
+		switch {
+		case g.name != "" && g.State != "" && !g.Idle():
 			active = append(active, g.Name)
-		case moved:
+		case moved || len(g.extra) > 0:
 			rewound = append(rewound, g.Name)
-		case !synced && emptied:
+		case g.name == "" && emptied:
 			rereading = append(rereading, g.Name)
 		}
+		if g.onlyHere {
+			onlyHere = append(onlyHere, g.Name)
+		}
+		if len(g.extra) > 0 {
+			deleting = append(deleting, g.Name)
+		}
 	}
-	dst := j.Dst.Name()
+	src, dst := j.Src.Name(), j.Dst.Name()
 	f.add(model.LevelUnsafe, "group", active, "with members on "+dst+": stop them first. One that was killed stays a member for about 45 seconds")
-	f.add(model.LevelNote, "group", rewound, "will get the offsets of "+j.Src.Name()+" again, over what was committed on "+dst)
+	f.add(model.LevelNote, "group", rewound, "will get the offsets of "+src+" again, over what was committed on "+dst)
 	f.add(model.LevelNote, "group", rereading, "with offsets of their own on "+dst+" will read the emptied partitions again")
+	f.add(model.LevelNote, "group", onlyHere, "that only "+dst+" has will stay: delete those of the test, or a group of the same name on "+src+" is not synced")
+	j.needsDelete(ctx, f, grants.Group, deleting, stepGroups)
 	return err
 }
 
 // groups makes the offsets that were committed since the failover count as Lockstep's own, and commits the synced ones again. The
-// link repeats a commit that fails here.
+// link repeats a commit that fails here. Offsets without a synced one are deleted, or their group would skip records.
 func (j *job) groups(ctx context.Context, _ *model.FailoverRun) (failover.Result, error) {
 	groups, err := j.targetGroups(ctx)
 	if err != nil {
@@ -96,40 +114,37 @@ func (j *job) groups(ctx context.Context, _ *model.FailoverRun) (failover.Result
 	}
 	bases, mirrors := j.Bases.All(), j.byMirror()
 	var rows []checkpoint.Row
+	var left []string
+	deleted := 0
 	for _, g := range groups {
 		for k, c := range g.Offsets {
-			if g.name == "" {
-				break
-			}
-			if row := takeBack(g, c.Offset, mirrors[k], bases[g.name], time.Now()); row.Save {
-				rows = append(rows, row)
+			if b, synced := bases[g.name][mirrors[k].key()]; synced && (c.Offset != b.Next || mirrors[k].Empty) {
+				rows = append(rows, takeBack(g, c.Offset, mirrors[k], b, time.Now()))
 			}
 		}
+		if len(g.extra) == 0 {
+			continue
+		}
+		if err := checkpoint.DeleteOffsets(ctx, j.Dst, g.Name, g.extra); err != nil {
+			left = append(left, fmt.Sprintf("group %s keeps offsets that %s does not have: %v", g.Name, j.Src.Name(), err))
+			continue
+		}
+		deleted += len(g.extra)
 	}
 	if err := j.Bases.Save(ctx, rows); err != nil {
 		return failover.Result{}, err
 	}
-	commits := xslices.Count(rows, func(r checkpoint.Row) bool { return r.Write })
 	checkpoint.Apply(ctx, j.Dst, rows)
-	return failover.Result{Detail: phrase.Count(commits, "committed offset"), Skipped: len(rows) == 0}, ctx.Err()
+	n := len(rows) + deleted
+	return failover.Result{Detail: phrase.Count(n, "committed offset"), Left: phrase.List(left), Skipped: n+len(left) == 0}, ctx.Err()
 }
 
-// takeBack returns the row for an offset on the target. Without a synced offset it stays, as one that has expired on the source.
-func takeBack(g targetGroup, theirs int64, p partition, bases map[checkpoint.Key]checkpoint.Base, now time.Time) checkpoint.Row {
-	row := checkpoint.Row{Group: g.name, DstGroup: g.Name, Key: checkpoint.Key{Topic: p.Topic, Partition: p.Partition}, DstTopic: p.Mirror, Target: theirs}
-	b, synced := bases[row.Key]
-	if !synced {
-		row.Base, row.Save = checkpoint.Base{Next: theirs, At: now, Expired: now}, true
-		if g.name != g.Name {
-			row.Base.DstGroup = g.Name
-		}
-		return row
-	}
+// takeBack returns the row for an offset on the target. In an emptied partition the group waits at the end for the new copies.
+func takeBack(g targetGroup, theirs int64, p partition, b checkpoint.Base, now time.Time) checkpoint.Row {
 	if p.Empty {
 		b.Next, b.Home, b.Ahead = p.End, false, true
 	}
 	b.At, b.Was = now, []checkpoint.Stamped{{Offset: theirs, At: now, Landed: true}}
-	row.Base, row.Translated = b, b.Next
-	row.Write, row.Save = theirs != b.Next, theirs != b.Next || p.Empty
-	return row
+	return checkpoint.Row{Group: g.name, DstGroup: g.Name, Key: p.key(), DstTopic: p.Mirror, Target: theirs, Translated: b.Next,
+		Base: b, Write: theirs != b.Next, Save: true}
 }

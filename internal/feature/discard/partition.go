@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"lockstep/checkpoint"
 	"lockstep/failover"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
@@ -47,6 +48,10 @@ type partition struct {
 func (p partition) dst() kafka.Part { return kafka.Part{Topic: p.Mirror, Partition: p.Partition} }
 func (p partition) src() kafka.Part { return kafka.Part{Topic: p.Topic, Partition: p.Partition} }
 func (p partition) String() string  { return p.src().String() }
+
+func (p partition) key() checkpoint.Key {
+	return checkpoint.Key{Topic: p.Topic, Partition: p.Partition}
+}
 
 func (j *job) lane(p partition) model.Lane {
 	return model.Lane{Link: j.Link.Name, Topic: p.Topic, Partition: p.Partition}
@@ -103,10 +108,16 @@ func (j *job) gather() map[model.Lane]*failover.Lane {
 	covers, all := j.covers(), j.promoted.Picture.Lanes
 	copied := xslices.Set(j.View.Lanes(), func(id model.Lane) string { return id.Topic })
 	lanes := make(map[model.Lane]*failover.Lane)
-	j.parts = nil
+	j.parts, j.strangers = nil, nil
 	for i := range all {
 		l := &all[i]
-		if covers(l.Topic) && (copied[l.Topic] || j.o.Configs.Made(l.Topic, l.Part.ID)) {
+		switch {
+		case !covers(l.Topic):
+		case !copied[l.Topic] && !j.o.Configs.Made(l.Topic, l.Part.ID):
+			if l.Partition == 0 && !l.Extra {
+				j.strangers = append(j.strangers, l.Part.Topic)
+			}
+		default:
 			lanes[l.Lane] = l
 			j.parts = append(j.parts, partition{Topic: l.Topic, Partition: l.Partition, Mirror: l.Part.Topic, Replaced: l.Found && l.Seen.Reason == model.ReasonTargetLost})
 		}

@@ -74,8 +74,11 @@ func (j *job) judgePartitions(f *findings) {
 		fmt.Sprintf("written to on %s: what clients wrote there is exported and deleted, and never reaches %s", dst, src))
 	f.add(model.LevelWarning, "partition", j.named(func(p partition) bool { return p.older > 0 }),
 		fmt.Sprintf("with older records that %s may no longer have: those are deleted without an export", src))
-	f.add(model.LevelWarning, "partition", j.named(func(p partition) bool { return !p.Empty && !p.open && p.Written < p.End }),
-		fmt.Sprintf("written to on %s and left as they are, since the link cannot copy them from %s again: lockstep verify names your choices", dst, src))
+	f.add(model.LevelWarning, "partition", j.named(func(p partition) bool { return p.SrcStart < 0 && !p.Empty && !p.Missing }),
+		fmt.Sprintf("that the link will not copy to, since their source is deleted, recreated or not selected: they keep what clients wrote on %s, "+
+			"and the failover's topic configs. lockstep status names your choices", dst))
+	f.add(model.LevelWarning, "topic", j.strangers,
+		fmt.Sprintf("that clients created on %s, and that %s has too: delete those of the test, or the link stops at their records", dst, src))
 	f.add(model.LevelNote, "partition", j.named(func(p partition) bool { return p.Empty && p.SrcStart >= 0 }),
 		fmt.Sprintf("of %d will be copied again from the start, and have no standby until that is done", len(j.parts)))
 	if len(j.chosen.Topics) == 0 {
@@ -92,11 +95,16 @@ func (j *job) judgeNeeds(ctx context.Context, f *findings) {
 	if err := j.o.Export.Check(); err != nil && j.written() > 0 {
 		f.refuse("%v", err)
 	}
-	if len(emptier.Topics) == 0 {
+	j.needsDelete(ctx, f, grants.Topic, emptier.Topics, stepEmpty)
+}
+
+// needsDelete refuses if Lockstep's user lacks DELETE on one of the target's topics or groups.
+func (j *job) needsDelete(ctx context.Context, f *findings, kind grants.Resource, names []string, step string) {
+	if len(names) == 0 {
 		return
 	}
-	report, _ := grants.Look(ctx, j.Dst, xslices.Map(emptier.Topics, func(topic string) grants.Grant {
-		return grants.Grant{Resource: grants.Topic, Name: grants.Name{Text: topic}, Operation: grants.Delete, For: stepEmpty}
+	report, _ := grants.Look(ctx, j.Dst, xslices.Map(names, func(name string) grants.Grant {
+		return grants.Grant{Resource: kind, Name: grants.Name{Text: name}, Operation: grants.Delete, For: step}
 	}), nil) // a check that cannot run fails nothing
 	if len(report.Missing) > 0 {
 		f.refuse("the user of cluster %s lacks %s", j.Dst.Name(), phrase.List(xslices.Map(report.Missing, grants.Grant.String)))

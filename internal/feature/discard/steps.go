@@ -42,9 +42,11 @@ func (j *job) quiet(ctx context.Context, _ *model.FailoverRun) (failover.Result,
 	return failover.Result{Detail: "no writes for " + period.String()}, failover.KeepAll(ctx, j.hold, keptPartitions, j.parts)
 }
 
+const nothingToExport = "nothing: no partition to empty has a client's records"
+
 func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Result, error) {
 	if j.written() == 0 {
-		return failover.Result{Detail: "no client wrote to " + j.Dst.Name(), Skipped: true}, nil
+		return failover.Result{Skipped: true}, nil
 	}
 	name, total := j.o.Export.File(run.ID), 0
 	if _, err := os.Stat(name); err == nil { // of an earlier attempt or discard, whose records may be deleted
@@ -169,7 +171,7 @@ func nextOpening(p partition, st offsetsync.LaneState, t model.Term, mirror mode
 func (j *job) release(ctx context.Context, _ *model.FailoverRun) (failover.Result, error) {
 	if part, ok := partOf[*acl.Part](j.Parts); ok {
 		staying := slices.DeleteFunc(j.WaveTopics(), func(topic string) bool { return slices.Contains(j.chosen.Topics, topic) })
-		if err := part.Demote(ctx, j.Applications(staying)); err != nil {
+		if err := part.Demote(ctx, j.Applications(j.chosen.Topics), j.Applications(staying)); err != nil {
 			return failover.Result{}, err
 		}
 	}

@@ -47,6 +47,21 @@ func Find(ctx context.Context, s *failover.Standby) ([]checkpoint.Row, error) {
 	return behindOnTarget(ctx, s, rows, lanes), ctx.Err()
 }
 
+// Reading returns the groups that can still commit on the old source, since they have members there.
+func Reading(ctx context.Context, s *failover.Standby) (names []string) {
+	lanes := endedLanes(s)
+	synced := s.Bases.All()
+	source, _ := checkpoint.Observe(ctx, s.Src, func(group string) bool { return len(synced[group]) > 0 }) // Find reports the error
+	for name, g := range source.Groups {
+		ended := slices.ContainsFunc(slices.Collect(maps.Keys(g.Offsets)), func(k checkpoint.Key) bool { _, ok := lanes[k]; return ok })
+		if ended && g.State != "" && !g.Idle() {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 // endedLanes returns the lanes of the failovers that are done. One that is not commits the newest offsets when it is resumed.
 func endedLanes(s *failover.Standby) map[checkpoint.Key]offsetsync.Mapped {
 	stop, whole := failover.LinkStop(s.View)

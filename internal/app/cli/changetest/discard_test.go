@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -74,6 +75,88 @@ func TestDiscard_MakesTheTargetAStandbyAgain(t *testing.T) {
 			}, orders)
 		})
 	}
+}
+
+func TestDiscard_DeletesOffsetsThatTheSourceLacks(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		for round := range int64(2) {
+			w.must("failover", "run", w.link, "--yes")
+			var read kadm.Offsets
+			read.AddOffset(orders, 1, 2+round, -1)
+			for _, group := range []string{groupOf(orders), "only-there"} {
+				w.dst.check(w.dst.admin.CommitAllOffsets(w.t.Context(), group, read))
+			}
+			w.says(w.must(w.discardFailover("--dry-run")...), "1 group that only b has", "only-there")
+			w.must(w.discardFailover()...)
+			for group, stays := range map[string]bool{groupOf(orders): false, "only-there": true} {
+				got, err := w.dst.admin.FetchOffsets(w.t.Context(), group)
+				w.dst.check(err)
+				if o, has := got.Lookup(orders, 1); has != stays || has && o.At != 2+round {
+					w.t.Errorf("group %s has %+v", group, got)
+				}
+			}
+			w.await(w.copied, w.shows("copying", "yes", ""))
+		}
+	}, orders)
+}
+
+func TestDiscard_TakesWriteFromAMovedUserOnOtherMirrors(t *testing.T) {
+	for name, flags := range map[string][]string{"the link": nil, "a wave": {"--topics", old}} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				_, err := w.src.admin.CreateACLs(w.t.Context(), aclsOn(allowing(orders).Topics(old), kadm.OpAll))
+				var read kadm.Offsets
+				read.AddOffset(old, 0, 1, -1)
+				w.src.check(err, w.src.admin.CommitAllOffsets(w.t.Context(), groupOf(orders), read))
+				w.synced()
+				w.failOver("--topics", orders)
+				w.moved[orders] = true
+				standby := w.dst.acls(orders)
+				w.must(append([]string{"failover", "run", w.link, "--yes"}, flags...)...)
+				if slices.Equal(w.dst.acls(orders), standby) {
+					w.t.Fatal("the exercise has granted nothing")
+				}
+				w.must(w.discardFailover()...)
+				w.awaitPasses()
+				if diff := cmp.Diff(standby, w.dst.acls(orders)); diff != "" {
+					w.t.Error(diff)
+				}
+			}, orders, old)
+		})
+	}
+}
+
+func TestDiscard_OfAWaveEndsItsHolds(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.must("failover", "run", w.link, "--yes", "--topics", orders)
+		w.src.grantOrRevoke(orders)
+		w.await(w.hasCause("acls_differ", true))
+		w.must(w.discardFailover()...)
+		w.awaitPasses()
+		if left := w.dst.acls(orders); len(left) > 0 {
+			w.t.Errorf("the standby keeps %q", left)
+		}
+	}, orders)
+}
+
+func TestDiscard_NamesWhatTheLinkCannotCopy(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.must("failover", "run", w.link, "--yes")
+		w.src.remove(orders)
+		w.src.create(orders, 2)
+		w.dst.use(orders)
+		for _, c := range []*cluster{w.src, w.dst} {
+			c.create("t.both", 1)
+			c.use("t.both")
+		}
+		w.says(w.must(w.discardFailover("--dry-run")...), "2 partitions that the link will not copy to", "t.orders/0", "1 topic that clients created on b", "t.both",
+			"no partition to empty has a client's records")
+		w.must(w.discardFailover()...)
+		w.await(w.hasCause("recreated", true), w.hasCause("not_empty", true))
+	}, orders)
 }
 
 func TestDiscard_OnRealKafka(t *testing.T) {

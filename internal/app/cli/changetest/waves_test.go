@@ -216,12 +216,17 @@ func TestPlanned_LaterCommitsAreReportedAndCarriedOver(t *testing.T) {
 				w.refused("failover", "carry", w.link, "--yes")
 				member := w.src.join(orders)
 				w.says(w.must(append([]string{"failover", "run", w.link, "--planned", "--quiet", "1", "--yes"}, flags...)...), "active_on_source", "lockstep failover carry dr")
+				w.says(w.refused("failover", "carry", w.link, "--group", groupOf(orders), "--yes"), "1 group with members on a")
 				w.src.commitAs(member, orders, 3)
 				member.Close()
 				w.await(w.hasCause("later_commits", true))
 				w.says(w.must("failover", "status", w.link), "reads-t.orders later_commits 1", "lockstep failover carry dr")
 				w.says(w.must("groups", "show", groupOf(orders), "--link", w.link), "would read again 1")
 				w.says(w.refused("groups", "accept", groupOf(orders), "--link", w.link, "--yes"), "lockstep failover carry dr")
+
+				if flags == nil {
+					w.says(w.must("failback", "plan", w.link), "would read 1 record again", "lockstep failover carry dr")
+				}
 
 				early := w.dst.join(orders)
 				w.says(w.refused("failover", "carry", w.link, "--yes"), "has members on b")
@@ -263,6 +268,37 @@ func TestRoundTrip_RemembersWhatTheStandbyDeleted(t *testing.T) {
 		w.dst.deleteRecords(orders, 4) // now it is a mirror again
 		w.await(w.shows("copying", "no", "records_deleted"))
 	}, orders, old)
+}
+
+func TestRoundTrip_ResumesAMovedTopicThatWasExcluded(t *testing.T) {
+	for name, deleted := range map[string]bool{"and deleted": true, "and kept": false} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				w.synced()
+				w.failOver("--topics", orders)
+				w.dst.use(orders)
+				if deleted {
+					w.src.remove(orders)
+					w.src.grantOrRevoke(orders)
+				}
+				all := w.links
+				w.links = strings.Replace(all, "exclude: ['none']", "exclude: ['"+orders+"']", 1)
+				w.restart()
+				w.awaitPasses()
+				w.switchSides(func() {})
+				w.await(w.copied)
+				w.switchSides(func() {})
+				w.awaitPasses()
+				w.says(w.must("failover", "plan", w.link, "--planned"), "safe: yes")
+				w.await(w.hasCause("acls_differ", false))
+
+				w.src.use(orders)
+				w.links = all
+				w.restart()
+				w.await(w.copied, w.shows("copying", "yes", ""))
+			}, orders)
+		})
+	}
 }
 
 func TestRoundTrip_NamesNewRecordsThatTheStandbyDeleted(t *testing.T) {
@@ -307,10 +343,12 @@ func TestAdoption_TakesOverEqualACLsAndQuotas(t *testing.T) {
 		w.dst.remove("lockstep.dr.state")
 		w.node.Run(w.links)
 		w.await(w.hasCause("not_empty", true))
+		w.await(w.hasCause("quotas_differ", false))
+		time.Sleep(5 * time.Second)
 		for _, topic := range []string{orders, steady} {
 			w.must("topics", "adopt", "dr2:"+topic, "--match", "--yes")
 		}
-		w.awaitPasses()
+		time.Sleep(3 * time.Second) // of simulated time: far less than the pause between two passes over ACLs
 		w.src.grantOrRevoke(orders)
 		w.src.setQuota(orders, 0)
 		w.awaitPasses()

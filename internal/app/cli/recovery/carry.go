@@ -3,6 +3,7 @@ package recovery
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -39,7 +40,7 @@ that they do not read those records again. It never moves a group back. Stop its
 				if err != nil {
 					return err
 				}
-				carry := &carrier{s: s, groups: groups}
+				carry := &carrier{s: s, groups: groups, warnings: a.Stderr}
 				return a.CarryOut(cmd, &c, ui.Change{Plan: carry.plan, Do: carry.do, Next: a.Line("status")})
 			})
 		},
@@ -51,9 +52,10 @@ that they do not read those records again. It never moves a group back. Stop its
 
 // carrier commits the offsets that its plan has shown.
 type carrier struct {
-	s      *failover.Standby
-	groups []string
-	rows   []checkpoint.Row
+	s        *failover.Standby
+	groups   []string
+	rows     []checkpoint.Row
+	warnings io.Writer
 }
 
 func (c *carrier) plan(ctx context.Context) (steps []model.OrderStep, err error) {
@@ -66,6 +68,10 @@ func (c *carrier) plan(ctx context.Context) (steps []model.OrderStep, err error)
 	}
 	if run, open := c.s.Journal.Open(); open && len(c.rows) == 0 {
 		return nil, ui.Refused(&failover.UnderwayError{Run: run})
+	}
+	if names := latecommit.Reading(ctx, c.s); len(names) > 0 {
+		ui.WriteHanging(c.warnings, "warning: ", fmt.Sprintf("%s with members on %s (%s) can commit again: stop them, and repeat this command",
+			phrase.Count(len(names), "group"), c.s.Src.Name(), phrase.List(names)))
 	}
 	c.rows = xslices.Filter(c.rows, func(r checkpoint.Row) bool { return len(c.groups) == 0 || slices.Contains(c.groups, r.Group) })
 	steps = xslices.Map(c.rows, c.step)

@@ -51,10 +51,13 @@ func (d *diagnosis) splitBrain() {
 	if l.Reason != api.SplitBrain {
 		return
 	}
-	d.add(model.Cause{Kind: api.SplitBrain, Severity: model.SeverityCritical, Summary: "split brain: " + l.Source + " was written to after the failover", Detail: l.Detail,
+	c := d.add(model.Cause{Kind: api.SplitBrain, Severity: model.SeverityCritical, Summary: "split brain: " + l.Source + " was written to after the failover", Detail: l.Detail,
 		Cost: "those records are not on " + l.Target + "; a failback exports them",
 		Next: []model.NextStep{{Text: "if production is on " + l.Target + ", stop that producer and point it there. To count its records", Command: "lockstep failback plan " + l.Name},
 			d.discardStep()}})
+	if r := d.Run; r != nil && r.Plan.Kind == model.KindDiscard {
+		c.Next = []model.NextStep{{Text: "finish the discard, unless it is still running", Command: "lockstep failover resume " + l.Name}}
+	}
 }
 
 // discardStep is the other remedy for a split brain.
