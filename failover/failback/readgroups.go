@@ -110,8 +110,7 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 	if j.back == nil || !j.copies() { // otherwise the reverse link has moved the offsets on
 		j.checkMembers(f, j.blockedGroups(filter, now, old))
 		j.checkGoneOffsets(f, j.goneOffsets(ctx, filter, now, denied))
-		late, _ := latecommit.Find(ctx, j.Forth) // a check that cannot run fails nothing
-		f.others = append(f.others, latecommit.Findings(j.Forth.Link, late)...)
+		j.checkLaterCommits(ctx, f)
 	}
 	synced := j.Forth.Bases.All() // by the old source's names
 	var committed, ours, others []string
@@ -134,6 +133,15 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 	}
 	if len(others) > 0 {
 		f.notes = append(f.notes, fmt.Sprintf("%s may not be described, and will be skipped (%s): %s", phrase.Count(len(others), "group"), phrase.List(others), remedy))
+	}
+}
+
+// checkLaterCommits warns of the offsets that only the old source has, since the reverse link will overwrite them.
+func (j *job) checkLaterCommits(ctx context.Context, f *findings) {
+	rows, _ := latecommit.Find(ctx, j.Forth) // a check that cannot run fails nothing
+	for _, late := range latecommit.Findings(j.Forth.Link, rows) {
+		f.others = append(f.others, model.Finding{Level: late.Level, Kind: model.KindLaterCommits, Items: late.Items, Detail: late.Detail,
+			Remedy: "before the failback, " + late.Remedy})
 	}
 }
 

@@ -45,7 +45,7 @@ type job struct {
 	failover  model.FailoverRun // the one that is discarded
 	promoted  *failover.Job     // its job, with a picture of the present
 	parts     []partition
-	strangers []string // topics that have a mirror's name, and that the link neither created nor copied to
+	strangers []string // see findStrangers
 	hold      *failover.Hold
 }
 
@@ -142,6 +142,11 @@ func (j *job) covers() func(topic string) bool {
 	}
 	waves := ownership.Stopped(j.View.Pauses())
 	return func(topic string) bool { return !waves[topic] }
+}
+
+// staying returns the topics of the other waves.
+func (j *job) staying() []string {
+	return slices.DeleteFunc(j.WaveTopics(), func(topic string) bool { return slices.Contains(j.chosen.Topics, topic) })
 }
 
 func (j *job) actions() []failover.Action {

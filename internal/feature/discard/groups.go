@@ -43,7 +43,7 @@ func (j *job) targetGroups(ctx context.Context) (out []targetGroup, _ error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the groups of cluster %s: %w", j.Dst.Name(), err)
 	}
-	mirrors, bases := j.byMirror(), j.Bases.All()
+	mirrors, bases, staying := j.byMirror(), j.Bases.All(), xslices.SetOf(j.staying())
 	onSource := xslices.Set(j.promoted.Picture.Groups, func(r checkpoint.Row) string { return r.Group })
 	for _, dst := range slices.Sorted(maps.Keys(all.Groups)) {
 		g := targetGroup{Group: all.Groups[dst]}
@@ -52,7 +52,7 @@ func (j *job) targetGroups(ctx context.Context) (out []targetGroup, _ error) {
 		switch name, ok := filter.Source(dst); {
 		case len(g.Offsets) == 0:
 			continue
-		case !ok || filter.Excludes(name) != "" || j.movedFirst(name):
+		case !ok || filter.Excludes(name) != "" || j.movedFirst(name) || readsOneOf(bases[name], staying):
 		case len(bases[name]) == 0 && !onSource[name]:
 			g.onlyHere = true
 		default:
@@ -62,6 +62,10 @@ func (j *job) targetGroups(ctx context.Context) (out []targetGroup, _ error) {
 		out = append(out, g)
 	}
 	return out, nil
+}
+
+func readsOneOf(bases map[checkpoint.Key]checkpoint.Base, topics map[string]bool) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(bases)), func(k checkpoint.Key) bool { return topics[k.Topic] })
 }
 
 // movedFirst reports whether a group was on the target before the failover, which then left its offsets as they were.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -108,16 +109,10 @@ func (j *job) gather() map[model.Lane]*failover.Lane {
 	covers, all := j.covers(), j.promoted.Picture.Lanes
 	copied := xslices.Set(j.View.Lanes(), func(id model.Lane) string { return id.Topic })
 	lanes := make(map[model.Lane]*failover.Lane)
-	j.parts, j.strangers = nil, nil
+	j.parts = nil
 	for i := range all {
 		l := &all[i]
-		switch {
-		case !covers(l.Topic):
-		case !copied[l.Topic] && !j.o.Configs.Made(l.Topic, l.Part.ID):
-			if l.Partition == 0 && !l.Extra {
-				j.strangers = append(j.strangers, l.Part.Topic)
-			}
-		default:
+		if covers(l.Topic) && (copied[l.Topic] || j.o.Configs.Made(l.Topic, l.Part.ID)) {
 			lanes[l.Lane] = l
 			j.parts = append(j.parts, partition{Topic: l.Topic, Partition: l.Partition, Mirror: l.Part.Topic, Replaced: l.Found && l.Seen.Reason == model.ReasonTargetLost})
 		}
@@ -136,6 +131,11 @@ func (j *job) listOffsets(ctx context.Context, lanes map[model.Lane]*failover.La
 	if err != nil {
 		return fmt.Errorf("describe the topics of cluster %s: %w", j.Src.Name(), err)
 	}
+	target, err := j.Dst.Metadata(ctx)
+	if err != nil {
+		return fmt.Errorf("describe the topics of cluster %s: %w", j.Dst.Name(), err)
+	}
+	j.strangers = j.findStrangers(meta, target)
 	copiable := xslices.Filter(j.parts, func(p partition) bool {
 		t, l := meta.Topics[p.Topic], lanes[j.lane(p)]
 		_, exists := t.Part(p.Partition)
@@ -157,6 +157,19 @@ func (j *job) listOffsets(ctx context.Context, lanes map[model.Lane]*failover.La
 		}
 	}
 	return nil
+}
+
+// findStrangers returns the target's topics that have a mirror's name, and that the link neither created nor copied to.
+func (j *job) findStrangers(source, target kafka.Meta) (names []string) {
+	covers, known := j.covers(), xslices.Set(j.parts, func(p partition) string { return p.Topic })
+	for _, topic := range slices.Sorted(maps.Keys(source.Topics)) {
+		mirror := j.Link.TargetTopic(topic)
+		_, exists := target.Topics[mirror]
+		if selected, _ := j.Link.Selects(topic); selected && exists && covers(topic) && !known[topic] {
+			names = append(names, mirror)
+		}
+	}
+	return names
 }
 
 // existing returns the partitions that the target has.

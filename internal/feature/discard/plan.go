@@ -76,7 +76,7 @@ func (j *job) judgePartitions(f *findings) {
 		fmt.Sprintf("with older records that %s may no longer have: those are deleted without an export", src))
 	f.add(model.LevelWarning, "partition", j.named(func(p partition) bool { return p.SrcStart < 0 && !p.Empty && !p.Missing }),
 		fmt.Sprintf("that the link will not copy to, since their source is deleted, recreated or not selected: they keep what clients wrote on %s, "+
-			"and the failover's topic configs. lockstep status names your choices", dst))
+			"and the failover's topic configs", dst))
 	f.add(model.LevelWarning, "topic", j.strangers,
 		fmt.Sprintf("that clients created on %s, and that %s has too: delete those of the test, or the link stops at their records", dst, src))
 	f.add(model.LevelNote, "partition", j.named(func(p partition) bool { return p.Empty && p.SrcStart >= 0 }),

@@ -170,8 +170,7 @@ func nextOpening(p partition, st offsetsync.LaneState, t model.Term, mirror mode
 
 func (j *job) release(ctx context.Context, _ *model.FailoverRun) (failover.Result, error) {
 	if part, ok := partOf[*acl.Part](j.Parts); ok {
-		staying := slices.DeleteFunc(j.WaveTopics(), func(topic string) bool { return slices.Contains(j.chosen.Topics, topic) })
-		if err := part.Demote(ctx, j.Applications(j.chosen.Topics), j.Applications(staying)); err != nil {
+		if err := part.Demote(ctx, j.Applications(j.chosen.Topics), j.Applications(j.staying())); err != nil {
 			return failover.Result{}, err
 		}
 	}

@@ -101,7 +101,7 @@ func TestDiscard_DeletesOffsetsThatTheSourceLacks(t *testing.T) {
 	}, orders)
 }
 
-func TestDiscard_TakesWriteFromAMovedUserOnOtherMirrors(t *testing.T) {
+func TestDiscard_LeavesAMovedApplicationAsItWas(t *testing.T) {
 	for name, flags := range map[string][]string{"the link": nil, "a wave": {"--topics", old}} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(w *world) {
@@ -117,10 +117,16 @@ func TestDiscard_TakesWriteFromAMovedUserOnOtherMirrors(t *testing.T) {
 				if slices.Equal(w.dst.acls(orders), standby) {
 					w.t.Fatal("the exercise has granted nothing")
 				}
+				read.AddOffset(old, 0, 3, -1) // production, whose group has moved
+				w.dst.check(w.dst.admin.CommitAllOffsets(w.t.Context(), groupOf(orders), read))
 				w.must(w.discardFailover()...)
 				w.awaitPasses()
 				if diff := cmp.Diff(standby, w.dst.acls(orders)); diff != "" {
 					w.t.Error(diff)
+				}
+				got, err := w.dst.admin.FetchOffsets(w.t.Context(), groupOf(orders))
+				if o, _ := got.Lookup(old, 0); err != nil || o.At != 3 {
+					w.t.Errorf("the moved group is at %d: %v", o.At, err)
 				}
 			}, orders, old)
 		})
