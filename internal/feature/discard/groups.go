@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"lockstep/checkpoint"
@@ -44,7 +45,10 @@ func (j *job) targetGroups(ctx context.Context) (out []targetGroup, _ error) {
 		return nil, fmt.Errorf("read the groups of cluster %s: %w", j.Dst.Name(), err)
 	}
 	mirrors, bases, staying := j.byMirror(), j.Bases.All(), xslices.SetOf(j.staying())
-	onSource := xslices.Set(j.promoted.Picture.Groups, func(r checkpoint.Row) string { return r.Group })
+	onSource := sync.OnceValue(func() map[string]checkpoint.Group {
+		p, _ := checkpoint.Observe(ctx, j.Src, func(group string) bool { return len(bases[group]) == 0 && filter.Excludes(group) == "" })
+		return p.Groups // without an answer, a group keeps its offsets, and the link reports them
+	})
 	for _, dst := range slices.Sorted(maps.Keys(all.Groups)) {
 		g := targetGroup{Group: all.Groups[dst]}
 		g.Name, g.Offsets = dst, maps.Clone(g.Offsets)
@@ -53,7 +57,7 @@ func (j *job) targetGroups(ctx context.Context) (out []targetGroup, _ error) {
 		case len(g.Offsets) == 0:
 			continue
 		case !ok || filter.Excludes(name) != "" || j.movedFirst(name) || readsOneOf(bases[name], staying):
-		case len(bases[name]) == 0 && !onSource[name]:
+		case len(bases[name]) == 0 && len(onSource()[name].Offsets) == 0:
 			g.onlyHere = true
 		default:
 			g.name = name

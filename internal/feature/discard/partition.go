@@ -79,6 +79,7 @@ func (j *job) measure(ctx context.Context) error {
 	if err := j.listOffsets(ctx, lanes); err != nil {
 		return err
 	}
+	j.parts = slices.DeleteFunc(j.parts, j.endedEarlier)
 	codecs, err := batch.NewCodecs(batch.MaxDecompressed)
 	if err != nil {
 		return err
@@ -101,6 +102,12 @@ func (j *job) measure(ctx context.Context) error {
 		}
 	}
 	return g.Wait()
+}
+
+// endedEarlier reports whether a lane has not copied since an earlier failover, and cannot now. It stays as it is.
+func (j *job) endedEarlier(p partition) bool {
+	st, found := j.View.Lane(j.lane(p))
+	return found && p.SrcStart < 0 && replicator.Ended(st) && st.Opening.Term.Owner != replicator.EndOwner(j.failover.ID)
 }
 
 // gather lists the partitions, and returns the lanes of those that the target has. A topic that the link neither created nor

@@ -101,6 +101,18 @@ func TestDiscard_DeletesOffsetsThatTheSourceLacks(t *testing.T) {
 	}, orders)
 }
 
+func TestDiscard_SyncsAGroupThatBeganOnBothClusters(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.src.deleteGroup(orders)
+		w.synced()
+		w.must("failover", "run", w.link, "--yes")
+		w.dst.commit(orders, 3)
+		w.src.commit(orders, 1)
+		w.must(w.discardFailover()...)
+		w.await(w.copied, w.shows("copying", "yes", ""))
+	}, orders)
+}
+
 func TestDiscard_LeavesAMovedApplicationAsItWas(t *testing.T) {
 	for name, flags := range map[string][]string{"the link": nil, "a wave": {"--topics", old}} {
 		t.Run(name, func(t *testing.T) {
