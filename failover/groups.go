@@ -94,7 +94,12 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 		rows = slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return !slices.Contains(o.Topics, r.Topic) })
 	}
 	moved, off := s.HandedOver(), sinksOff(s.Link)
-	return slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return moved[r.Topic] || off(r.Group) }), unread, ctx.Err()
+	unsynced := func(r checkpoint.Row) bool { // its stored offsets are no longer kept up to date, so they say nothing of it
+		selected, _ := s.Link.Selects(r.Topic)
+		_, known := bases[r.Group][r.Key]
+		return known && !r.Write && (!selected || filter.Excludes(r.Group) != "" && sinks[r.Group] == "")
+	}
+	return slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return moved[r.Topic] || off(r.Group) || unsynced(r) }), unread, ctx.Err()
 }
 
 // keepOwnCommit takes back a write that would rewind what the group's members have committed on the target.

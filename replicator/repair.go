@@ -24,6 +24,10 @@ func (op *opener) repair(ctx context.Context, lanes []*lane) {
 	ends := op.dst.ListOffsets(ask, parts, kafka.AtEnd, false)
 	logread.InRounds(ctx, nil, op.dst, op.atOnce, len(lanes), func(i int, _, dst logread.Cluster) {
 		end := ends[parts[i]]
+		if errors.Is(end.Err, kafka.ErrRecreated) { // the batches went to a log that is gone
+			lanes[i].endRepair(end.Err)
+			return
+		}
 		if end.Err != nil {
 			op.laterErr(lanes[i], "query the target leader for the end offset", end.Err)
 			return

@@ -40,7 +40,8 @@ const (
 	targetsDeny  cause = "targets_deny"  // a denial that only the target has
 	targetsAllow cause = "targets_allow" // the source has lost it, and another client created it on the target
 	movedNeeds   cause = "moved_needs"   // its removal could take access from a moved application
-	movedDenied  cause = "moved_denied"  // so could its creation, or that of a denial which limits it
+	movedRevoked cause = "moved_revoked" // another client removed it on the target, where a moved application runs
+	movedDenied  cause = "moved_denied"  // its creation could take access, or that of a denial which limits it
 )
 
 // Why the source's ACLs are not known. The detail is the error.

@@ -42,7 +42,14 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) ([]d
 	if h.DryRun {
 		return pl.sorted(), nil
 	}
-	if err := to.release(ctx, pl.notes, func(Binding) bool { return true }); err != nil { // the applications of its waves are back
+	found := to.findings()
+	found.release(func(Binding) bool { return true }) // the applications of its waves are back
+	for group := range p.o.Journal.findings().synced {
+		if name, ok := forth.Group(group); ok {
+			found.synced[name] = true // the old source's group is no stranger, even if the new source has lost its copy
+		}
+	}
+	if err := to.store(ctx, pl.notes, found); err != nil {
 		return nil, err
 	}
 	done := make(map[Binding]mark)

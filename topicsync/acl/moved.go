@@ -69,7 +69,10 @@ func (in *input) leaveMoved(moved ownership.Applications, before map[Binding]rea
 		if goes && (owner != ownership.Source || before[b].Cause == movedNeeds || replaced(b)) {
 			removals[b] = reason{Cause: movedNeeds}
 		}
-		revoked := owner == ownership.Both && !there[b] && !wanted[b] && m != staged // its mark keeps it from being created again
+		revoked := owner == ownership.Both && !there[b] && m != staged && (!wanted[b] || m != pending) // its mark keeps it from being created again
+		if revoked && wanted[b] {
+			removals[b] = reason{Cause: movedRevoked}
+		}
 		if _, isHeld := removals[b]; isHeld || revoked || owner == ownership.Target {
 			delete(in.marks, b)
 		}
@@ -122,12 +125,12 @@ func (p *Part) Demote(ctx context.Context, discarded, moved ownership.Applicatio
 			changes[b] = created
 		}
 	}
-	return p.o.Journal.release(ctx, changes, func(b Binding) bool { return b.owner(discarded) != ownership.Source })
+	found := p.o.Journal.findings()
+	found.release(func(b Binding) bool { return b.owner(discarded) != ownership.Source })
+	return p.o.Journal.store(ctx, changes, found)
 }
 
-// release is note that also forgets some holds. The next pass holds again what a moved application still needs.
-func (j *Journal) release(ctx context.Context, changes map[Binding]mark, match func(Binding) bool) error {
-	found := j.findings()
-	maps.DeleteFunc(found.differs, func(b Binding, r reason) bool { return r.Cause == movedNeeds && match(b) })
-	return j.store(ctx, changes, found)
+// release forgets some holds. The next pass holds again what a moved application still needs.
+func (f findings) release(match func(Binding) bool) {
+	maps.DeleteFunc(f.differs, func(b Binding, r reason) bool { return r.Cause == movedNeeds && match(b) })
 }

@@ -167,8 +167,8 @@ func differences(s drift.Scope, found findings, target map[Binding]bool) (items 
 		r, topics, topic := found.differs[b], w.Topics, b.Name
 		renamed, _ := w.renamed(b)
 		settled := target[renamed] || r.Cause == rejected // the plan has its item
-		if slices.Contains([]cause{revoked, targetsDeny, targetsAllow, movedNeeds, movedDenied}, r.Cause) {
-			topics, topic, settled = sources, sources[b.Name], target[b] == (r.Cause == movedDenied)
+		if slices.Contains([]cause{revoked, targetsDeny, targetsAllow, movedNeeds, movedDenied, movedRevoked}, r.Cause) {
+			topics, topic, settled = sources, sources[b.Name], target[b] == (r.Cause == movedDenied || r.Cause == movedRevoked)
 		}
 		if settled || b.Type == kmsg.ACLResourceTypeTopic && !coversOneOf(b, topics) {
 			continue
@@ -220,6 +220,9 @@ func (r reason) item(b Binding) drift.Item {
 	case movedNeeds:
 		i.Source, i.Target, i.State, i.Warning, i.Effect = nil, i.Source, drift.Held, true, ""
 		i.Why, i.Remedy = "its removal could take access from an application that has moved", "if no application on the target needs it, remove it there"
+	case movedRevoked:
+		i.State, i.Warning, i.Effect = drift.Held, true, ""
+		i.Why, i.Remedy = "another client removed it on the target, and an application that has moved would get it back", "if it is still needed, create it there"
 	case movedDenied:
 		i.State, i.Warning, i.Effect = drift.Held, true, ""
 		i.Why, i.Remedy = "a new DENY could take access from an application that has moved", "if it is meant for the target too, create it there"

@@ -36,13 +36,15 @@ type draw struct {
 	// replaced are the moved topics that were deleted on the old source, tidied those whose ACLs or quota were ever changed there.
 	replaced, tidied map[string]bool
 	known            map[string]bool // the moved applications that had ACLs then
-	excluded         bool
+	// formerEnd is the highest offset of a deleted topic. Lockstep takes an offset for its own if it has committed that number lately.
+	formerEnd map[string]int64
+	excluded  bool
 }
 
 // drawSteps starts the node and checks one sequence. A step changes several topics, since most of its time is spent waiting for the node.
 func (w *world) drawSteps(seed uint64, steps int, topics []string) {
 	d := &draw{world: w, rnd: rand.New(rand.NewPCG(seed, 0)), topics: topics, want: map[string]application{}, early: map[string]kadm.Offset{},
-		replaced: map[string]bool{}, tidied: map[string]bool{}, known: map[string]bool{}}
+		replaced: map[string]bool{}, tidied: map[string]bool{}, known: map[string]bool{}, formerEnd: map[string]int64{}}
 	for _, topic := range topics {
 		w.src.grantOrRevoke(topic)
 		w.src.setQuota(topic, 1e7)
@@ -158,9 +160,13 @@ func (d *draw) changeAll() {
 	for _, topic := range d.topics {
 		if !d.moved[topic] && d.src.committed(topic) >= 0 && d.dst.topics()[topic] > 0 && d.rnd.IntN(6) == 0 {
 			d.t.Log("commit on the mirror of", topic)
-			d.src.use(topic)
-			d.await(func() error { return d.copiedTopic(topic) })
-			d.dst.commit(topic, kafkatest.End(d.t, d.dst.Target, topic, 0)-2) // Lockstep has never committed that offset
+			at := int64(-1) // one that Lockstep has never committed
+			for at <= d.formerEnd[topic] {
+				d.src.use(topic)
+				d.await(func() error { return d.copiedTopic(topic) })
+				at = kafkatest.End(d.t, d.dst.Target, topic, 0) - 2
+			}
+			d.dst.commit(topic, at)
 			d.early[topic] = d.dst.commitOf(topic)
 		}
 	}
@@ -240,6 +246,9 @@ func (d *draw) changeTopic(c *cluster, topic, what string) {
 		what = "create"
 	}
 	d.t.Logf("%s %s on the source: %t (%d, %d)", what, topic, c == d.src, partitions, n)
+	if what == "delete" || what == "recreate" {
+		d.formerEnd[topic] = max(d.formerEnd[topic], kafkatest.End(d.t, c.Target, topic, 0))
+	}
 	switch what {
 	case "grow":
 		c.grow(topic)
