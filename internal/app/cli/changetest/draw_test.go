@@ -91,6 +91,9 @@ func (d *draw) pick(choices ...string) string { return choices[d.rnd.IntN(len(ch
 
 func (d *draw) wave() {
 	if topic := d.pick(d.topics...); !d.moved[topic] && d.src.topics()[topic] > 0 {
+		if !d.src.granted(topic) && d.src.committed(topic) < 0 && len(d.dst.acls(topic)) > 0 {
+			return // neither an ALLOW nor an offset would tell that the ACLs on its group are a moved application's
+		}
 		d.failOver("--topics", topic)
 		d.arrived(topic)
 		d.moved[topic], d.known[topic] = true, d.src.granted(topic) && !d.tidied[topic]

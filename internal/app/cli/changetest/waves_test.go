@@ -193,6 +193,31 @@ func TestWave_SaysThatAPipelineIsHeld(t *testing.T) {
 	}, orders, input)
 }
 
+func TestWave_KeepsAnACLRevokedWhereTheApplicationRuns(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.failOver("--topics", orders)
+		w.dst.grantOrRevoke(orders)
+		w.awaitPasses()
+		w.says(w.refused("topics", "sync", w.link, "--yes"), "an application that has moved would get it back")
+		w.failOver()
+		if again := w.dst.acls(orders); len(again) > 0 {
+			w.t.Errorf("the application has %q again", again)
+		}
+	}, orders)
+}
+
+func TestPlan_IgnoresTheSuspicionOfAnExcludedGroup(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.synced()
+		w.src.deleteGroup(orders)
+		w.await(w.shows("copying", "no", "suspect_source"))
+		w.node.Reload(linksWithout(orders))
+		w.awaitPasses()
+		w.says(w.must("failover", "plan", w.link), "safe: yes")
+	}, orders)
+}
+
 func TestPlanned_WaitsForConsumersOnTheSource(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.synced()
