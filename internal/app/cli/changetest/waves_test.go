@@ -211,7 +211,7 @@ func TestPlan_IgnoresTheSuspicionOfAnExcludedGroup(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.synced()
 		w.src.deleteGroup(orders)
-		w.await(w.shows("copying", "no", "suspect_source"))
+		w.await(w.hasCause("suspect_source", true))
 		w.node.Reload(linksWithout(orders))
 		w.awaitPasses()
 		w.says(w.must("failover", "plan", w.link), "safe: yes")
