@@ -9,6 +9,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -94,10 +95,11 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 		rows = slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return !slices.Contains(o.Topics, r.Topic) })
 	}
 	moved, off := s.HandedOver(), sinksOff(s.Link)
-	unsynced := func(r checkpoint.Row) bool { // its stored offsets are no longer kept up to date, so they say nothing of it
+	own := xslices.Set(lanes, func(l Lane) string { return l.Topic }) // not the opposite link's mirrors
+	unsynced := func(r checkpoint.Row) bool {                         // its stored offsets are no longer kept up to date, so they say nothing of it
 		selected, _ := s.Link.Selects(r.Topic)
 		_, known := bases[r.Group][r.Key]
-		return known && !r.Write && (!selected || filter.Excludes(r.Group) != "" && sinks[r.Group] == "")
+		return known && !r.Write && (own[r.Topic] && !selected || filter.Excludes(r.Group) != "" && sinks[r.Group] == "")
 	}
 	return slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return moved[r.Topic] || off(r.Group) || unsynced(r) }), unread, ctx.Err()
 }
