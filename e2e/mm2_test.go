@@ -71,7 +71,8 @@ func TestMirrorMaker_JavaConsumersGoOn(t *testing.T) {
 func TestMirrorMaker_CheckpointsFollowTheGroups(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
-	src, dst := pair(t)
+	own := kafkatest.StartAll(t, kafkatest.Options{}, kafkatest.Options{}) // another scenario creates MirrorMaker's topics on the shared source
+	src, dst := own[0], own[1]
 	topic := kafkatest.Topic(t, src, kafkatest.TopicOptions{Partitions: 2}) // the second partition stays empty
 	elsewhere := kafkatest.Topic(t, src)
 	some := sequel()
