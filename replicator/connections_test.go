@@ -154,10 +154,15 @@ func (f *farFakes) copyBacklogsUntil(done func() bool) {
 func TestSpread_OpensConnectionsAndGivesThemBack(t *testing.T) {
 	t.Parallel()
 	onEachSide(t, func(t *testing.T, f *farFakes) {
-		f.copyBacklogsUntil(func() bool { return f.extra() > 0 })
-		opened, connections := f.extra(), int64(0)
+		var opened int
+		var connections int64
+		f.copyBacklogsUntil(func() bool {
+			f.copyAFew() // an extra sender dials only when it has a batch
+			connections, opened = f.line.open.Load(), f.extra()
+			return opened > 0
+		})
 		kafkatest.Eventually(t, fakePatience, func() (bool, string) {
-			connections = max(connections, f.line.open.Load()) // an extra sender is counted before it has dialled
+			connections = max(connections, f.line.open.Load())
 			if f.extra() > 0 {
 				f.ahead.Add(int64(time.Second))
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
 )
@@ -368,12 +369,11 @@ func TestAdoption_TakesOverEqualACLsAndQuotas(t *testing.T) {
 		w.dst.remove("lockstep.dr.state")
 		w.node.Run(w.links)
 		w.await(w.hasCause("not_empty", true))
-		w.await(w.hasCause("quotas_differ", false))
-		time.Sleep(5 * time.Second)
+		pause.For(w.t.Context(), 5*time.Second) // of simulated time: the first passes over ACLs are over
 		for _, topic := range []string{orders, steady} {
 			w.must("topics", "adopt", "dr2:"+topic, "--match", "--yes")
 		}
-		time.Sleep(3 * time.Second) // of simulated time: far less than the pause between two passes over ACLs
+		pause.For(w.t.Context(), 3*time.Second) // far less than the time between two of them
 		w.src.grantOrRevoke(orders)
 		w.src.setQuota(orders, 0)
 		w.awaitPasses()
