@@ -21,10 +21,10 @@ const archiveYAML = `clusters:
 node: {data_dir: %q}
 api: {listen: "127.0.0.1:0"}
 archives:
-  - {name: vault, source: source, url: %q, key: "file:vault.key", topics: {include: [%q]}}
+  - {name: vault, source: source, url: %q, key: "file:vault.key", topics: {include: [%q]}, every: %s}
 `
 
-// archiveCase runs one of the two cases with a MinIO of its own, so that the bucket is deleted before the next case.
+// archiveCase runs a case with a MinIO of its own, so that the bucket is deleted before the next case.
 func (s *stage) archiveCase(ctx context.Context, name string) (checks []check, err error) {
 	var store *storetest.MinIO
 	h, err := newHost(ctx)
@@ -35,8 +35,13 @@ func (s *stage) archiveCase(ctx context.Context, name string) (checks []check, e
 	if err := h.catch(func() { store = storetest.StartMinIO(h) }); err != nil {
 		return nil, err
 	}
-	if name == caseArchiveSpeed {
+	switch name {
+	case caseArchiveSpeed:
 		return s.archiveSpeed(ctx, store)
+	case caseArchiveAge:
+		return s.archiveAge(ctx, store)
+	case caseArchiveFar:
+		return s.archiveFar(ctx, store)
 	}
 	return s.archiveMemory(ctx, store)
 }
@@ -55,10 +60,10 @@ func (s *stage) archiveMemory(ctx context.Context, store *storetest.MinIO) (chec
 }
 
 // archiveJobs prepares the commands that write a backlog to a new encrypted archive, and restore it.
-func (s *stage) archiveJobs(ctx context.Context, store *storetest.MinIO, b *backlog, url string) (write, restore *job, _ error) {
-	dir := filepath.Join(s.logDir, b.topic)
-	config := fmt.Appendf(nil, archiveYAML, s.src.addrs[near], s.dst.addrs[near], filepath.Join(s.dir, b.topic), url, b.topic)
-	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "lockstep.yaml"), config, 0o600)); err != nil {
+func (s *stage) archiveJobs(ctx context.Context, store *storetest.MinIO, b *backlog, url string, src route, every string) (write, restore *job, _ error) {
+	dir, data := filepath.Join(s.logDir, b.topic), filepath.Join(s.dir, b.topic)
+	config := fmt.Appendf(nil, archiveYAML, s.src.addrs[src], s.dst.addrs[near], data, url, b.topic, every)
+	if err := errors.Join(os.RemoveAll(data), os.RemoveAll(dir), os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "lockstep.yaml"), config, 0o600)); err != nil {
 		return nil, nil, fmt.Errorf("write the configuration: %w", err)
 	}
 	if out, err := exec.CommandContext(ctx, s.binary, "archive", "keygen", filepath.Join(dir, "vault.key")).CombinedOutput(); err != nil {
@@ -75,7 +80,7 @@ func (s *stage) archiveAndRestore(ctx context.Context, store *storetest.MinIO, b
 	if err != nil {
 		return nil, err
 	}
-	write, restore, err := s.archiveJobs(ctx, store, b, store.URL(b.topic))
+	write, restore, err := s.archiveJobs(ctx, store, b, store.URL(b.topic), near, "10s")
 	if err != nil {
 		return nil, err
 	}

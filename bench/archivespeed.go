@@ -43,7 +43,7 @@ func (s *stage) archiveSpeed(ctx context.Context, store *storetest.MinIO) (check
 		}
 		directory := filepath.Join(s.dir, "vault")
 		for _, place := range [][2]string{{"a directory", directory}, {"MinIO", store.URL(fmt.Sprint(b.topic, round))}} {
-			write, restore, err := s.archiveJobs(ctx, store, b, place[1])
+			write, restore, err := s.archiveJobs(ctx, store, b, place[1], near, "10s")
 			if err == nil {
 				err = timed("archive to "+place[0], write)
 			}

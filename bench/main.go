@@ -142,7 +142,7 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 			checks, err = s.rate(ctx)
 			res.Checks = append(res.Checks, checks...)
 		}
-	case caseArchive, caseArchiveSpeed:
+	case caseArchive, caseArchiveSpeed, caseArchiveAge, caseArchiveFar:
 		if slices.Contains(s.copiers, lockstep) {
 			var checks []check
 			checks, err = s.archiveCase(ctx, name)

@@ -19,7 +19,7 @@ func (r *result) markdown() string {
 	}
 	other := [][]string{{"check", "measured", "must be", "met"}}
 	for _, c := range r.Checks {
-		if slices.Contains([]string{caseLive, caseDelay, caseSteady, caseVerify, caseAdopt, caseRate, caseArchive, caseArchiveSpeed, caseIdle}, c.Case) || c.What == floorCheck {
+		if slices.Contains([]string{caseLive, caseDelay, caseSteady, caseVerify, caseAdopt, caseRate, caseArchive, caseArchiveSpeed, caseArchiveAge, caseArchiveFar, caseIdle}, c.Case) || c.What == floorCheck {
 			other = append(other, []string{c.Case + ": " + c.What, number(c.Value), c.Relation + " " + number(c.Must), map[bool]string{true: "yes", false: "no"}[c.Met]})
 		}
 	}

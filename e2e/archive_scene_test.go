@@ -24,13 +24,22 @@ type testArchive struct {
 	t        *testing.T
 	store    *storetest.MinIO
 	url, key string
-	conf     conf // of each writer
+	env      []string // of the store's clients
+	conf     conf     // of each writer
 }
 
 func newArchive(t *testing.T, src *kafkatest.Cluster, include string) *testArchive {
 	t.Helper()
-	a := &testArchive{t: t, store: storetest.StartMinIO(t), key: filepath.Join(t.TempDir(), "vault.key")}
-	a.url = a.store.URL("kafka")
+	store := storetest.StartMinIO(t)
+	a := archiveAt(t, src, include, store.URL("kafka"), store.Env())
+	a.store = store
+	return a
+}
+
+// archiveAt returns an archive in another store.
+func archiveAt(t *testing.T, src *kafkatest.Cluster, include, url string, env []string) *testArchive {
+	t.Helper()
+	a := &testArchive{t: t, url: url, env: env, key: filepath.Join(t.TempDir(), "vault.key")}
 	lockstep(t, "archive", "keygen", a.key).want(t, 0)
 	a.conf = conf{primary: src.Brokers(), backup: src.Brokers(), more: fmt.Sprintf(
 		"archives: [{name: vault, source: primary, url: %q, key: %q, topics: {include: ['%s']}, every: 300ms}]", a.url, "file:"+a.key, include)}
@@ -40,14 +49,14 @@ func newArchive(t *testing.T, src *kafkatest.Cluster, include string) *testArchi
 // writer returns another instance with its own data directory, not yet started.
 func (a *testArchive) writer() *service {
 	s := newService(a.t, a.conf)
-	s.storeEnv = a.store.Env()
+	s.storeEnv = a.env
 	return s
 }
 
 // command runs a command on the archive, without a configuration file.
 func (a *testArchive) command(args ...string) result {
 	a.t.Helper()
-	return lockstep(a.t, slices.Concat(a.store.Env(), args, []string{a.url, "--key", a.key})...)
+	return lockstep(a.t, slices.Concat(a.env, args, []string{a.url, "--key", a.key})...)
 }
 
 func restoreArgs(dst kafkatest.Target, at string, more ...string) []string {

@@ -186,7 +186,7 @@ func TestArchive_StoreOutageLosesNothing(t *testing.T) {
 	}
 }
 
-// Object lock does not prevent delete markers. They make the archive incomplete until it is read with versions=oldest.
+// Object lock does not prevent delete markers. They make the archive incomplete until it is repaired, or read with versions=oldest.
 func TestArchive_DeletedObjectsAreFoundAndStillReadable(t *testing.T) {
 	kafkatest.Long(t)
 	src, dst := pair(t)
@@ -202,6 +202,13 @@ func TestArchive_DeletedObjectsAreFoundAndStillReadable(t *testing.T) {
 	a.store.Delete(t, keys[pack])
 	a.command("archive", "check").want(t, 1).says(t, strings.TrimPrefix(keys[pack], "kafka/")).show(t)
 	a.restore(dst, point).want(t, 5).show(t)
+	w := a.writer().start()
+	lockstep(t, slices.Concat(a.env, []string{"archive", "repair", "-c", w.file})...).want(t, 0).says(t, "repaired 1 object").show(t)
+	a.awaitCommit()
+	w.stop()
+	a.command("archive", "check", "--read-data").want(t, 0)
+	a.restore(dst, point, renamedTo("repaired.")...).want(t, 0)
+	contentsOf(t, src, "", []string{topic}).wantOn(t, dst, "repaired.")
 
 	for _, key := range keys {
 		a.store.Delete(t, key)

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Builds the newest release as bin/lockstep-previous. Its commit is named where the compatibility tests read it.
+# With the arguments COMMIT and FILE, it builds another one.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-commit=$(sed -n 's/^const Commit = "\(.*\)"$/\1/p' internal/test/releasetest/release.go)
+commit=${1:-$(sed -n 's/^const Commit = "\(.*\)"$/\1/p' internal/test/releasetest/release.go)}
 if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
 	echo "The released commit ${commit:0:8} is not in this directory's git history. In a shallow clone, run: git fetch --unshallow" >&2
 	exit 1
@@ -12,4 +13,4 @@ tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 git archive "$commit" | tar -x -C "$tree"
 # Release 4 links gRPC, and is 10 MB smaller with this tag.
-go build -C "$tree" -buildvcs=false -tags grpcnotrace -ldflags "-s -w -X main.version=${commit:0:8}" -o "$PWD/bin/lockstep-previous" ./cmd/lockstep
+go build -C "$tree" -buildvcs=false -tags grpcnotrace -ldflags "-s -w -X main.version=${commit:0:8}" -o "${2:-$PWD/bin/lockstep-previous}" ./cmd/lockstep

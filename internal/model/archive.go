@@ -39,3 +39,6 @@ type ArchiveStatus struct {
 	RestorableFrom time.Time `json:"restorable_from,omitzero"` // the earliest time that can be restored
 	ExpiryError    string    `json:"expiry_error,omitempty"`   // why old commits cannot be deleted
 }
+
+// WhyNotOpened is what a link reports if the target's policy forbids a standby's unlimited retention. A restore does not need that.
+const WhyNotOpened = "mirrors delete records by the source's retention configs, instead of keeping them until the source has deleted them"

@@ -27,6 +27,7 @@ type Watcher struct {
 
 	last    *sweep // the newest that has succeeded
 	running *sweep
+	failed  error            // of the newest that has ended
 	lastIDs map[string]int32 // the highest that each context is known to have had
 	changed time.Time        // when a poll last found something that last lacks
 }
@@ -107,7 +108,7 @@ func (w *Watcher) catchUp(ctx context.Context, stored *Backup, timeout time.Dura
 		select {
 		case <-w.running.done:
 		case <-brief.Done():
-			return context.Cause(brief)
+			return cmp.Or(w.failed, context.Cause(brief)) // its retries can outlast every timeout
 		}
 	}
 }
@@ -129,7 +130,7 @@ func (w *Watcher) collect(stored *Backup) *sweep {
 	default:
 		return nil
 	}
-	if w.running = nil; s.err != nil {
+	if w.running, w.failed = nil, s.err; s.err != nil {
 		return s
 	}
 	if w.last = s; w.lastIDs == nil {

@@ -14,6 +14,7 @@ import (
 
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
 
@@ -169,7 +170,7 @@ func (r *pass) outcome() drift.Outcome {
 		return o
 	case r.fault == nil && r.limited != nil:
 		o.Condition, o.Lasting, o.Remedy = drift.Partly, true, "to accept it, set configs.retention: source"
-		o.Why = fmt.Sprintf("mirrors delete records by the source's retention configs, instead of keeping them until the source has deleted them: %v", r.limited)
+		o.Why = fmt.Sprintf("%s: %v", model.WhyNotOpened, r.limited)
 	case r.fault == nil:
 		return o
 	case drift.Unsupported(r.fault):

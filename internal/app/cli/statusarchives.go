@@ -24,7 +24,7 @@ func writeArchives(w io.Writer, archives []model.ArchiveStatus, follows bool) er
 		}
 		complete, partitions := "not yet", strconv.Itoa(s.Partitions)
 		if !s.CompleteAt.IsZero() {
-			complete = ui.Age(s.CompleteAt) + " ago"
+			complete = ui.Ago(s.CompleteAt)
 		}
 		if s.Behind > 0 {
 			partitions = strconv.Itoa(s.Partitions-s.Behind) + " of " + partitions

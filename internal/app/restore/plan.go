@@ -29,6 +29,7 @@ type Plan struct {
 	// Lacks says what the source held at the time and the archive does not. The restore is then incomplete.
 	Lacks []string `json:"lacks"`
 
+	Changes []Change          `json:"changes,omitempty"`
 	Skipped []archive.Skipped `json:"skipped,omitempty"`
 	Schemas *Schemas          `json:"schemas,omitempty"` // nil if none are restored
 	Rules   string            `json:"rules,omitempty"`   // the staging link whose rules apply
@@ -50,7 +51,7 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	if !r.o.At.IsZero() {
 		asked = r.o.At.From(time.Now())
 	}
-	if r.state, err = r.o.Archive.At(ctx, asked); err != nil {
+	if r.state, err = r.o.Archive.Salvage(ctx, asked); err != nil {
 		return err
 	}
 	t, err := r.readTarget(ctx)
@@ -59,22 +60,24 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	}
 	// The same command means a later commit by now, unless its time is fixed.
 	if at, ok := t.unfinished(r.linkPrefix()); ok && (r.o.At.IsZero() || r.o.At.Relative) {
-		if r.state, err = r.o.Archive.At(ctx, at); err != nil {
+		if asked = (time.Time{}); !at.Equal(r.state.Time) {
+			r.state, err = r.o.Archive.Salvage(ctx, at)
+		}
+		if err != nil {
 			return err
 		}
-		asked = time.Time{}
 	}
 	r.Plan = Plan{Link: fmt.Sprint(r.linkPrefix(), r.state.Time.UnixMilli()), Target: r.o.Target.Name, Commit: r.state.Number, At: r.state.Time,
 		Groups: []string{}, Notes: []string{}, Lacks: []string{}}
 	topics, err := r.selectTopics()
-	if err == nil {
+	if err = cmp.Or(r.planLoss(topics), err); err == nil {
 		topics, err = r.selectRuled(topics)
 	}
 	if err == nil {
 		topics, err = r.readSchemas(ctx, topics)
 	}
 	if err == nil {
-		err = r.selectRecords(ctx, topics)
+		err = cmp.Or(r.selectRecords(ctx, topics), r.planConfigs(topics))
 	}
 	if err != nil {
 		return err
@@ -89,10 +92,31 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 		return err
 	}
 	r.planLacks(topics, asked)
+	if err := r.checkCoordinators(ctx, t.meta); err != nil {
+		return err
+	}
 	if err := r.checkTarget(ctx, t); err != nil {
 		return err
 	}
 	return r.checkSchemas(ctx)
+}
+
+// planLoss stops a restore that needs an unusable commit before it writes anything, unless it is forced.
+func (r *Restore) planLoss(topics []string) error {
+	o, loss := r.o, r.state.Loss()
+	needsAll := len(topics) == 0 || len(o.Topics) == 0 || o.ACLs || o.Quotas || o.Target.SchemaRegistry != nil && !o.NoSchemas
+	switch {
+	case loss == nil:
+	case !needsAll && !slices.ContainsFunc(topics, func(topic string) bool { return !r.state.Intact(topic) }):
+		r.notef("these topics were created after a commit that is unusable, so the brokers' defaults for their configs may be missing: %v", loss)
+	case o.Force && len(topics) > 0:
+		r.lackf("the records, committed offsets, configs and topics that some commits changed: %v", loss)
+	case o.Force:
+		return fmt.Errorf("no such topic is known without an unusable commit: %w", loss)
+	default:
+		return fmt.Errorf("%w; --force restores all the rest", loss)
+	}
+	return nil
 }
 
 func (r *Restore) selectTopics() (selected []string, _ error) {
@@ -188,7 +212,14 @@ func (r *Restore) planLacks(topics []string, asked time.Time) {
 	if early := asked.Sub(s.Time); early > s.Tolerance() {
 		r.lackf("there is no commit in the %s before %s; to accept that, give --at %s", early.Round(time.Second), archive.TimeText(asked), archive.TimeText(s.Time))
 	}
+	if twin := s.Twin(); !twin.IsZero() {
+		r.lackf("the writer's clock was set back, so that time came twice; give --at %s for the first, or --at %s for the second", archive.TimeText(s.Time), archive.TimeText(twin))
+	}
+	if at := s.ExpiresAt(); !at.IsZero() && time.Until(at) < min(at.Sub(s.Time)/4, keptAtLeast) {
+		r.notef("this time is about to expire, and a running writer then deletes what the restore needs; set keep_for: 0 for the archive and reload, until the restore is done")
+	}
 	for _, t := range r.Plan.Topics {
+		r.Plan.Notes = append(r.Plan.Notes, s.Waiting(t.Name)...)
 		if r.Plan.Lacks = append(r.Plan.Lacks, s.Lacking(t.Name)...); s.Topics[t.Name].Configs == nil {
 			r.lackf("%s: its configs were never read, so it gets the target's defaults and unlimited retention", t.Name)
 		}

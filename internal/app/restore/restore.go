@@ -35,7 +35,7 @@ type Options struct {
 
 	Topics, Groups       []string // names or patterns; empty is all
 	Rename, RenameGroups string
-	Configs              map[string]string // replace those of every topic
+	Configs              []Config // later ones win
 	NoGroups             bool
 	ACLs, Quotas         bool
 	Skips                []Skip
@@ -68,9 +68,11 @@ type Restore struct {
 	schemas     *schemas.Backup // nil if the archive has none
 	stopSchemas func()
 
-	oldest   map[string]int64            // by topic with records: not above the timestamp of any partition's first batch
-	offsets  map[string][]checkpoint.Key // by group, all with the target's names
-	stale    []string                    // topics to delete: the state and the empty topics of earlier restores that have no records
+	oldest   map[string]int64                             // by topic with records: not above the timestamp of any partition's first batch
+	offsets  map[string][]checkpoint.Key                  // by group, all with the target's names
+	stale    []string                                     // topics to delete: the state and the empty topics of earlier restores that have no records
+	configs  map[string]map[string]string                 // by topic, what Options.Configs replace
+	relaxed  atomic.Pointer[map[string]map[string]string] // see relax
 	progress atomic.Pointer[func() Progress]
 }
 

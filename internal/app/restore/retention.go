@@ -44,10 +44,10 @@ func (r *Restore) expiresSoon(topic string, retention int64) bool {
 func (r *Restore) retention(topic string) map[string]string {
 	out := make(map[string]string)
 	config := func(key string) string {
-		return cmp.Or(r.o.Configs[key], r.state.Settings.Config(r.state.Topics[topic], key))
+		return cmp.Or(r.configs[topic][key], r.state.Settings.Config(r.state.Topics[topic], key))
 	}
 	for _, key := range []string{configs.KeyRetention, configs.KeyRetentionBytes} {
-		if value := config(key); value != "" && value[0] != '-' && strings.Contains(config(configs.KeyCleanup), "delete") {
+		if value := config(key); value != "" && value[0] != '-' && strings.Contains(cmp.Or(config(configs.KeyCleanup), "delete"), "delete") {
 			out[key] = value
 		}
 	}
@@ -64,20 +64,6 @@ func (r *Restore) harmfulRetention(topic string) map[string]string {
 		}
 		return !slices.ContainsFunc(r.state.Topics[topic].Runs, func(id archive.RunID) bool { return r.state.Runs[id].Bytes > limit })
 	})
-	return out
-}
-
-// overrides shows the link such a config as unlimited, so that promotion keeps it so. It is decided at each request: a restore may
-// take longer than the records have left.
-func (r *Restore) overrides(topic string) map[string]string {
-	out := make(map[string]string)
-	if r.state.Topics[topic].Configs == nil {
-		out[configs.KeyRetention], out[configs.KeyRetentionBytes] = configs.Forever, configs.Forever
-	}
-	maps.Copy(out, r.o.Configs)
-	for key := range r.harmfulRetention(topic) {
-		out[key] = configs.Forever
-	}
 	return out
 }
 

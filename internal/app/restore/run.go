@@ -12,6 +12,8 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/app/service"
 	"lockstep/internal/app/service/standby"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/feature/archive"
 	"lockstep/internal/model"
 	"lockstep/verify"
 )
@@ -37,6 +39,9 @@ type Result struct {
 	Finished bool `json:"finished"`
 	// SchemaVersions counts those of Plan.Schemas that the target's registry has now.
 	SchemaVersions int `json:"schema_versions,omitempty"`
+	// Damaged and Expired say that some of Problems are about unusable objects, and about those that expiry has deleted meanwhile.
+	Damaged bool `json:"damaged,omitempty"`
+	Expired bool `json:"expired,omitempty"`
 }
 
 // Progress may be called from any goroutine.
@@ -61,6 +66,9 @@ func (r *Restore) Recheck(ctx context.Context) error {
 // Run does what is left of the restore. After an error it can be planned and run again.
 func (r *Restore) Run(ctx context.Context) (Result, error) {
 	res := Result{Problems: []string{}, Warnings: []string{}}
+	for _, t := range r.Plan.Topics {
+		res.Warnings = append(res.Warnings, r.state.Waiting(t.Name)...)
+	}
 	if err := r.clearTarget(ctx); err != nil {
 		return res, err
 	}
@@ -84,6 +92,12 @@ func (r *Restore) Run(ctx context.Context) (Result, error) {
 	if proceed() {
 		err = r.verify(ctx, offline, &res)
 	}
+	if relaxed := r.relaxed.Swap(nil); proceed() && relaxed != nil && len(*relaxed) > 0 {
+		var problem string
+		if _, problem, err = r.copyOnce(ctx); problem != "" && !r.failed(&res) { // it applies the archived configs
+			res.Problems = append(res.Problems, problem)
+		}
+	}
 	if proceed() && len(promotions) == 0 && r.o.Rules == nil {
 		err = r.checkSettings(ctx, runner, &res)
 	}
@@ -93,34 +107,49 @@ func (r *Restore) Run(ctx context.Context) (Result, error) {
 		closeOffline() // it reads the state topic
 		err = r.finishRuled(ctx, &res)
 	}
-	res.Problems = slices.Insert(res.Problems, 0, r.server.Damage()...)
+	damage := r.server.Damage()
+	res.Problems = slices.Insert(res.Problems, 0, xslices.Map(damage, error.Error)...)
+	res.Damaged, res.Expired = len(damage) > 0, errors.Is(errors.Join(damage...), archive.ErrExpired)
 	res.Complete = err == nil && res.Finished && len(res.Problems)+len(r.Plan.Lacks) == 0
 	return res, err
 }
 
 func (r *Restore) failed(res *Result) bool { return len(res.Problems)+len(r.server.Damage()) > 0 }
 
+// copy runs the link, and again as long as lenient configs let more of its lanes continue.
 func (r *Restore) copy(ctx context.Context, res *Result) error {
+	for {
+		lanes, problem, err := r.copyOnce(ctx)
+		for _, l := range lanes {
+			res.Copied += l.Records
+		}
+		if warnOfDropped(lanes, res); err != nil || problem == "" {
+			return err
+		}
+		if !r.relax(lanes, res) {
+			res.Problems = append(res.Problems, problem)
+			return nil
+		}
+	}
+}
+
+func (r *Restore) copyOnce(ctx context.Context) (lanes []model.LaneStatus, problem string, _ error) {
 	c, err := service.NewCopy(r.cfg, r.o.Log)
 	if err != nil {
-		return err
+		return nil, "", err
 	}
 	r.progress.Store(new(func() Progress { return r.copyProgress(c.Lanes()) }))
 	err = c.Run(ctx)
 	r.report(r.Progress()) // lets go of the lanes
-	for _, l := range c.Lanes() {
-		res.Copied += l.Records
-	}
-	switch warnOfDropped(c.Lanes(), res); {
+	switch lanes = c.Lanes(); {
 	case ctx.Err() != nil:
-		return context.Cause(ctx)
+		return lanes, "", context.Cause(ctx)
 	case model.IsRefused(err) && strings.Contains(err.Error(), "schemas.rewrite_"): // only an import shows that a registry allows none
-		return schemaError(err)
+		return lanes, "", schemaError(err)
 	case model.IsPartial(err):
-		res.Problems = append(res.Problems, strings.NewReplacer("link "+r.Plan.Link+": ", "", r.Plan.Link+":", "").Replace(err.Error()))
-		return nil
+		return lanes, strings.NewReplacer("link "+r.Plan.Link+": ", "", r.Plan.Link+":", "").Replace(err.Error()), nil
 	}
-	return err
+	return lanes, "", err
 }
 
 func (r *Restore) copyProgress(lanes []model.LaneStatus) Progress {
@@ -133,6 +162,9 @@ func (r *Restore) copyProgress(lanes []model.LaneStatus) Progress {
 		if p.Bytes += l.Bytes; l.Detail != "" {
 			p.Waits = fmt.Sprintf("%s/%d is %s: %s", l.Topic, l.Partition, l.State, l.Detail)
 		}
+	}
+	if err := r.server.StoreError(); err != nil {
+		p.Waits = err.Error()
 	}
 	return p
 }
@@ -193,6 +225,9 @@ func (r *Restore) checkSettings(ctx context.Context, runner *standby.Runner, res
 		switch f.Kind {
 		case "configs_differ", "replicas_missing", "replicas_limited":
 		case "acls_differ", "quotas_differ", "sync_limited", "promotion_blocked":
+			if strings.Contains(f.Detail, model.WhyNotOpened) { // only a standby needs that; checkRetention judges the result
+				continue
+			}
 			problem = f.Level != model.LevelNote
 		case "acls_off":
 			if problem = r.o.ACLs && len(r.state.Settings.ACLs) > 0; !problem {

@@ -41,7 +41,9 @@ func (s Skip) String() string { return archive.TimeText(s.From) + ".." + archive
 // selectRecords applies the options that change which records of the state are read.
 func (r *Restore) selectRecords(ctx context.Context, topics []string) error {
 	if r.o.IncludeExpired {
-		if err := r.o.Archive.History(ctx, r.state); err != nil {
+		if err := r.o.Archive.History(ctx, r.state); archive.Unusable(err) && r.o.Force {
+			r.lackf("records that the source had deleted or compacted: %v", err)
+		} else if err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -146,6 +147,36 @@ func (r *Restore) checkTarget(ctx context.Context, t target) error {
 	}
 	_, err = r.idleGroups(ctx)
 	return err
+}
+
+// checkCoordinators refuses a target that cannot create one of Kafka's internal topics, as a single broker with the default configs
+// cannot. The restore would wait for a coordinator until its timeout.
+func (r *Restore) checkCoordinators(ctx context.Context, meta kafka.Meta) error {
+	tooMany := func(topic, key string) error {
+		if len(meta.Topics[topic].Parts) > 0 {
+			return nil
+		}
+		value, _, _ := r.dst.BrokerConfig(ctx, key) // a check that cannot run fails nothing
+		if replicas, _ := strconv.Atoi(value); replicas <= len(meta.Brokers) {
+			return nil
+		}
+		return fmt.Errorf("%s has %s, so it cannot create %s with %s=%s", r.Plan.Target, phrase.Count(len(meta.Brokers), "broker"), topic, key, value)
+	}
+	if why := tooMany("__transaction_state", "transaction.state.log.replication.factor"); why != nil {
+		if _, err := r.dst.TransactionCoordinator(ctx, r.Plan.Link); errors.Is(err, kerr.CoordinatorNotAvailable) { // the topic may only be hidden
+			return refusedf("%v, and a restore needs transactions; start more brokers, or set that config and transaction.state.log.min.isr to %d and restart",
+				why, len(meta.Brokers))
+		}
+	}
+	if len(r.Plan.Groups) == 0 {
+		return nil
+	}
+	if why := tooMany("__consumer_offsets", "offsets.topic.replication.factor"); why != nil {
+		if _, errs := r.dst.Coordinators(ctx, r.Plan.Groups[:1]); errors.Is(errs[r.Plan.Groups[0]], kerr.CoordinatorNotAvailable) {
+			return refusedf("%v; start more brokers, set that config to %d and restart, or give --no-groups", why, len(meta.Brokers))
+		}
+	}
+	return nil
 }
 
 // idleGroups returns the restored groups that exist on the target. Kafka lets only members commit for a group that has any.

@@ -37,6 +37,6 @@ func (c archiveCollector) Collect(out chan<- prometheus.Metric) {
 		if s.ExpiryError != "" {
 			failing = 1
 		}
-		add("lockstep_archive_expiry_failing", "1 while old commits cannot be read again or deleted.", gauge, failing)
+		add("lockstep_archive_expiry_failing", "1 while expiry waits for a complete commit, or old commits cannot be read again or deleted.", gauge, failing)
 	}
 }

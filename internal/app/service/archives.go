@@ -56,7 +56,17 @@ func withWriter(clients *standby.Pool, cfg *config.Config, a config.Archive, log
 		return err
 	}
 	w.AddRegistry(cfg.Clusters[a.Source])
+	w.Remember(cfg.Node.DataDir)
 	return use(w)
+}
+
+// RepairArchive repairs an archive of a configuration, in this process.
+func RepairArchive(ctx context.Context, cfg *config.Config, a config.Archive, o archive.RepairOptions, log *slog.Logger) (result archive.RepairResult, _ error) {
+	err := withWriter(standby.NewPool(log), cfg, a, log, func(w *archive.Writer) (err error) {
+		result, err = w.Repair(ctx, o)
+		return err
+	})
+	return result, err
 }
 
 func archiveKeyHashes(cfg *config.Config) (hashes string) {

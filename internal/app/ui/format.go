@@ -83,6 +83,14 @@ func Age(t time.Time) string {
 	return time.Since(t).Round(time.Second).String()
 }
 
+// Ago is Age with its word, for a time that a wrong clock may have put into the future.
+func Ago(t time.Time) string {
+	if ahead := time.Until(t).Round(time.Second); ahead > 0 {
+		return ahead.String() + " in the future"
+	}
+	return Age(t) + " ago"
+}
+
 // HumanBytes prints a number of bytes with a binary unit.
 func HumanBytes(n float64) string {
 	for _, unit := range []string{"B", "KiB", "MiB", "GiB"} {

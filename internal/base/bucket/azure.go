@@ -44,8 +44,11 @@ func (a *azureStore) configure(_ context.Context, q url.Values) (err error) {
 	}
 	env := func(name string) string { return strings.TrimSpace(os.Getenv(name)) }
 	key, token := env("AZURE_STORAGE_KEY"), strings.TrimPrefix(env("AZURE_STORAGE_SAS_TOKEN"), "?")
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: ReadsAtOnce, IdleConnTimeout: time.Minute,
+		TLSHandshakeTimeout: 10 * time.Second, HTTP2: &http.HTTP2Config{SendPingTimeout: 30 * time.Second}}
 	options := &container.ClientOptions{ClientOptions: policy.ClientOptions{
 		Retry:           policy.RetryOptions{MaxRetries: 2, RetryDelay: 300 * time.Millisecond},
+		Transport:       &http.Client{Transport: transport},
 		PerCallPolicies: []policy.Policy{startFrom{}},
 	}}
 	if connection := env("AZURE_STORAGE_CONNECTION_STRING"); connection != "" && key == "" && token == "" {
@@ -198,5 +201,5 @@ func explainAzure(err error) error {
 	case e.StatusCode == http.StatusForbidden || e.StatusCode == http.StatusUnauthorized:
 		return fmt.Errorf("access denied (%.60s)", code)
 	}
-	return fmt.Errorf("HTTP %d %.60s", e.StatusCode, e.ErrorCode)
+	return statusError{e.StatusCode, fmt.Sprintf("%.60s", e.ErrorCode)}
 }

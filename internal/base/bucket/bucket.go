@@ -13,9 +13,9 @@ import (
 	"iter"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
-
-	"lockstep/internal/base/waiting"
 )
 
 var (
@@ -23,6 +23,8 @@ var (
 	ErrExists = errors.New("the object already exists")
 	// ErrNotFound is returned for a key that has no object.
 	ErrNotFound = errors.New("no such object")
+	// ErrUnreadable is returned by Read for an object that cannot be read while the store serves others, such as one in cold storage.
+	ErrUnreadable = errors.New("it cannot be read")
 	// ErrUnsafe is returned by Probe for a store on which two writers could overwrite each other's objects.
 	ErrUnsafe = errors.New("the store has no safe conditional write")
 )
@@ -56,14 +58,31 @@ type nextPage func(ctx context.Context) (page []Object, more bool, err error)
 type Bucket struct {
 	backend backend
 	name    string
-	timeout time.Duration // for a request without progress
+	timeout time.Duration // for a request without progress, and for its retries
+	writer  bool          // it reports a lost connection at once
+
+	responded  atomic.Bool            // a request has succeeded
+	lastRead   atomic.Pointer[string] // the key of the last read that succeeded
+	unreadable sync.Map               // of keys, whose reads are not retried any more
 }
+
+// ReadsAtOnce is how many concurrent requests keep their connections.
+const ReadsAtOnce = 64
 
 // Open opens a directory, file:///directory, s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix, with the client's
 // settings as parameters. It sends no request. A missing directory is an error that wraps fs.ErrNotExist, unless create makes it,
 // for its owner only.
 func Open(ctx context.Context, place string, create bool) (*Bucket, error) {
-	b := &Bucket{name: Describe(place), timeout: time.Minute}
+	return openWithMode(ctx, place, create, 0o700)
+}
+
+// OpenShared is Open with create, for files that other users may read as far as the umask allows.
+func OpenShared(ctx context.Context, place string) (*Bucket, error) {
+	return openWithMode(ctx, place, true, 0o777)
+}
+
+func openWithMode(ctx context.Context, place string, create bool, mode fs.FileMode) (*Bucket, error) {
+	b := &Bucket{name: Describe(place), timeout: time.Minute, writer: create}
 	var err error
 	place = lowerScheme(place)
 	switch path := strings.TrimPrefix(place, "file://"); {
@@ -76,7 +95,7 @@ func Open(ctx context.Context, place string, create bool) (*Bucket, error) {
 	case strings.Contains(path, "://"):
 		err = errors.New("the URL is neither file:///directory nor one of s3://, gs:// and azblob://")
 	default:
-		b.backend, err = openDirectory(path, create)
+		b.backend, err = openDirectory(path, create, mode)
 	}
 	if err != nil {
 		return nil, err
@@ -152,11 +171,19 @@ func (b *Bucket) Read(ctx context.Context, key string, offset, length int64) (da
 	if offset < 0 || length < 0 {
 		return nil, b.wrap("read", key, fmt.Errorf("invalid range of %d bytes at %d", length, offset))
 	}
-	err = b.request(ctx, "read", key, func(ctx context.Context, progress func()) error {
+	read := func(ctx context.Context, progress func()) (err error) {
 		data, err = b.backend.read(ctx, key, offset, length, progress)
 		return err
-	})
-	return data, err
+	}
+	err = b.request(ctx, "read", key, read)
+	if err != nil && !errors.Is(err, ErrNotFound) && b.servesOthers(ctx, key) {
+		err = b.readLastTime(ctx, key, read)
+	}
+	if err != nil {
+		return nil, err
+	}
+	b.lastRead.Store(&key)
+	return data, nil
 }
 
 // Size returns an object's size. S3 responds alike for a missing key and a missing bucket, so both are ErrNotFound.
@@ -176,11 +203,13 @@ func (b *Bucket) Delete(ctx context.Context, key string) error {
 // List yields, in key order, the objects whose keys start with prefix and are greater than after. An error ends it.
 func (b *Bucket) List(ctx context.Context, prefix, after string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
-		next := b.backend.list(prefix, after)
+		after, next := after, b.backend.list(prefix, after)
 		for more := true; more; {
 			var page []Object
 			err := b.request(ctx, "list", prefix+"*", func(ctx context.Context, _ func()) (err error) {
-				page, more, err = next(ctx)
+				if page, more, err = next(ctx); err != nil { // Azure's listing does not continue after an error
+					next = b.backend.list(prefix, after)
+				}
 				return err
 			})
 			if err != nil {
@@ -188,41 +217,12 @@ func (b *Bucket) List(ctx context.Context, prefix, after string) iter.Seq2[Objec
 				return
 			}
 			for _, o := range page {
-				if !yield(o, nil) {
+				if after = o.Key; !yield(o, nil) {
 					return
 				}
 			}
 		}
 	}
-}
-
-// request runs one request, reports it as a wait, and cancels it when it makes no progress.
-func (b *Bucket) request(ctx context.Context, verb, key string, do func(ctx context.Context, progress func()) error) error {
-	if !fs.ValidPath(key) { // keys are also read from stored objects, and must not lead out of the place
-		return b.wrap(verb, key, errors.New("invalid key"))
-	}
-	if err := ctx.Err(); err != nil {
-		return b.wrap(verb, key, err)
-	}
-	wait := waiting.Begin(ctx, "the store "+b.name, nil)
-	defer wait.End(ctx)
-	limited, cancel := context.WithCancel(ctx)
-	defer cancel()
-	timer := time.AfterFunc(b.timeout, cancel)
-	defer timer.Stop()
-	err := do(limited, func() {
-		timer.Reset(b.timeout)
-		wait.Progress()
-	})
-	switch {
-	case err == nil:
-		return nil
-	case ctx.Err() != nil:
-		err = ctx.Err()
-	case errors.Is(err, context.Canceled):
-		err = fmt.Errorf("the store is unreachable: no response for %s", b.timeout)
-	}
-	return b.wrap(verb, key, err)
 }
 
 func (b *Bucket) wrap(verb, key string, err error) error {

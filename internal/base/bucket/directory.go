@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,8 +13,11 @@ import (
 	"strings"
 )
 
-// directory is the absolute path of a directory with one file per object.
-type directory string
+// directory has one file per object.
+type directory struct {
+	root string      // absolute
+	mode fs.FileMode // of new directories; files get it without the right to execute
+}
 
 // tempPrefix starts the names of files that are being written, or that a crash has left.
 const tempPrefix = ".tmp-"
@@ -21,26 +25,27 @@ const tempPrefix = ".tmp-"
 // errNotDurable is a failure that reading the object back cannot disprove.
 var errNotDurable = errors.New("flush to disk")
 
-func openDirectory(dir string, create bool) (directory, error) {
+func openDirectory(dir string, create bool, mode fs.FileMode) (directory, error) {
 	dir, err := filepath.Abs(dir)
+	d := directory{dir, mode}
 	if err == nil && create {
-		err = makeDirectory(dir)
+		err = d.makeDirectory(dir)
 	}
 	if err != nil {
-		return "", err
+		return d, err
 	}
-	return directory(dir), directory(dir).check()
+	return d, d.check()
 }
 
 func (d directory) close() error { return nil }
 
-func (d directory) path(key string) string { return filepath.Join(string(d), filepath.FromSlash(key)) }
+func (d directory) path(key string) string { return filepath.Join(d.root, filepath.FromSlash(key)) }
 
 // check fails if the directory is gone, as after an unmount. That must not look like an empty store.
 func (d directory) check() error {
-	info, err := os.Stat(string(d))
+	info, err := os.Stat(d.root)
 	if err == nil && !info.IsDir() {
-		return fmt.Errorf("%s is not a directory", d)
+		return fmt.Errorf("%s is not a directory", d.root)
 	}
 	return err
 }
@@ -65,10 +70,10 @@ func (d directory) write(_ context.Context, u upload, _ func()) error {
 		}
 	}
 	dir := filepath.Dir(d.path(u.key))
-	if err := makeDirectory(dir); err != nil {
+	if err := d.makeDirectory(dir); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(dir, tempPrefix) // mode 0600
+	f, err := os.OpenFile(filepath.Join(dir, tempPrefix+rand.Text()), os.O_WRONLY|os.O_CREATE|os.O_EXCL, d.mode&^0o111)
 	if err != nil {
 		return err
 	}
@@ -89,15 +94,15 @@ func (d directory) write(_ context.Context, u upload, _ func()) error {
 }
 
 // makeDirectory is os.MkdirAll whose result survives a loss of power.
-func makeDirectory(dir string) error {
+func (d directory) makeDirectory(dir string) error {
 	parent := filepath.Dir(dir)
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || parent == dir {
 		return err
 	}
-	if err := makeDirectory(parent); err != nil {
+	if err := d.makeDirectory(parent); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := os.MkdirAll(dir, d.mode); err != nil {
 		return err
 	}
 	return flush(parent)
@@ -150,7 +155,7 @@ func (d directory) list(prefix, after string) nextPage {
 	return func(ctx context.Context) ([]Object, bool, error) {
 		var page []Object
 		start := path.Dir(prefix)
-		err := fs.WalkDir(os.DirFS(string(d)), start, func(key string, e fs.DirEntry, err error) error {
+		err := fs.WalkDir(os.DirFS(d.root), start, func(key string, e fs.DirEntry, err error) error {
 			switch {
 			case errors.Is(err, fs.ErrNotExist):
 				return d.check()
@@ -163,8 +168,8 @@ func (d directory) list(prefix, after string) nextPage {
 			if errors.Is(err, ErrNotFound) { // deleted since the directory was read
 				return nil
 			}
-			page = append(page, Object{key, size})
-			return err
+			page = append(page, Object{key, size}) // after another error too: whoever reads the file meets it again
+			return nil
 		})
 		slices.SortFunc(page, func(a, b Object) int { return strings.Compare(a.Key, b.Key) })
 		return page, false, err

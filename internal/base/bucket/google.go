@@ -75,7 +75,7 @@ func (g *googleStore) configure(_ context.Context, q url.Values) error {
 		return errors.New("the endpoint would get the access token unencrypted: use https, or anonymous=true")
 	}
 	// Cancelling a request leaves its HTTP/2 connection in use, so pings must find a dead one.
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute,
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: ReadsAtOnce, IdleConnTimeout: time.Minute,
 		TLSHandshakeTimeout: 10 * time.Second, HTTP2: &http.HTTP2Config{SendPingTimeout: 30 * time.Second}}
 	g.client = &http.Client{Transport: transport, CheckRedirect: func(next *http.Request, earlier []*http.Request) error {
 		if next.URL.Scheme != u.Scheme || next.URL.Host != u.Host || len(earlier) > 3 { // the token is for this host only
@@ -268,5 +268,5 @@ func explainGoogle(status int, body []byte) error {
 	case status == http.StatusForbidden || status == http.StatusUnauthorized:
 		return fmt.Errorf("access denied (%.60s)", reason)
 	}
-	return fmt.Errorf("HTTP %d %.60s: %.200s", status, reason, parsed.Error.Message)
+	return statusError{status, fmt.Sprintf("%.60s: %.200s", reason, parsed.Error.Message)}
 }

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	"lockstep/internal/base/pause"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/storetest"
 )
@@ -61,5 +63,32 @@ func TestMinIO_OldestVersions(t *testing.T) {
 		if !errors.Is(err, errReadOnly) {
 			t.Errorf("a change: %v", err)
 		}
+	}
+}
+
+func TestMinIO_VersionsOfATime(t *testing.T) {
+	kafkatest.Long(t)
+	ctx, m := t.Context(), startMinIO(t)
+	b := open(t, m.URL("kafka"))
+	var times []string
+	for _, use := range []struct {
+		content string
+		objects int
+	}{{"trial", 3}, {"real", 2}} {
+		for _, change := range []func(key string) error{func(key string) error { return b.Create(ctx, key, []byte(use.content)) }, func(key string) error { return b.Delete(ctx, key) }} {
+			for i := range use.objects {
+				must(t, change(fmt.Sprint("log/", i)))
+			}
+			times = append(times, time.Now().In(time.FixedZone("", 3600)).Format(time.RFC3339Nano))
+			pause.For(ctx, 5*time.Millisecond) // the store's times have milliseconds
+		}
+	}
+	at := func(i int) *Bucket { return open(t, m.URL("kafka")+"&versions="+times[i]) }
+	wantRead(t, at(0), "log/1", 0, 9, "trial")
+	wantList(t, at(1), "log/", "")
+	wantRead(t, at(2), "log/1", 0, 9, "real")
+	wantList(t, at(2), "log/", "", Object{"log/0", 4}, Object{"log/1", 4})
+	if _, err := at(2).Read(ctx, "log/2", 0, 1); !errors.Is(err, ErrNotFound) {
+		t.Errorf("an object of the trial: %v", err)
 	}
 }

@@ -27,7 +27,7 @@ type credentialsError string
 func (e credentialsError) Error() string { return "no credentials: " + string(e) }
 
 // unreachable omits the request's URL, which can hold a token.
-func unreachable(e *url.Error) error { return fmt.Errorf("the store is unreachable: %w", e.Err) }
+func unreachable(e *url.Error) error { return fmt.Errorf("%w: %w", errUnreachable, e.Err) }
 
 // location is a prefix in a bucket.
 type location struct{ bucket, prefix string }
@@ -109,7 +109,7 @@ func readRange(response io.ReadCloser, size int64, ranged bool, offset, length i
 	}
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("the response is incomplete: %w", err)
+		return nil, fmt.Errorf("%w: %w", errIncomplete, err)
 	case offset > 0 && len(data) > 0 && !ranged:
 		return nil, errors.New("the store does not support ranged reads")
 	}

@@ -10,10 +10,12 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/smithy-go/logging"
@@ -27,7 +29,7 @@ type s3Store struct {
 	client     *s3.Client
 	encryption types.ServerSideEncryption
 	kmsKey     *string
-	oldest     bool // read each key's oldest version
+	versions   *versions // nil reads the current objects
 }
 
 // openS3 also returns a name for messages.
@@ -64,17 +66,21 @@ func (s *s3Store) configure(ctx context.Context, q url.Values) (err error) {
 	}
 	s.client = s3.NewFromConfig(config, func(o *s3.Options) {
 		o.UseAccelerate, o.EndpointOptions.DisableHTTPS, o.UsePathStyle = accelerate, disableHTTPS, pathStyle
+		if client, ok := o.HTTPClient.(*awshttp.BuildableClient); ok {
+			o.HTTPClient = client.WithTransportOptions(func(t *http.Transport) { t.MaxIdleConnsPerHost = ReadsAtOnce })
+		}
 	})
 	return nil
 }
 
 // takeObjectParameters applies and removes the parameters that say which versions are read and how objects are encrypted.
-func (s *s3Store) takeObjectParameters(q url.Values) error {
-	s.oldest = q.Has("versions")
-	if s.oldest && q.Get("versions") != "oldest" {
-		return errors.New(`the parameter versions can only be "oldest"`)
+func (s *s3Store) takeObjectParameters(q url.Values) (err error) {
+	if q.Has("versions") {
+		if s.versions, err = parseVersions(q.Get("versions")); err != nil {
+			return err
+		}
+		q.Del("versions")
 	}
-	q.Del("versions")
 	if name := q.Get("ssetype"); q.Has("ssetype") {
 		known := s.encryption.Values()
 		i := slices.IndexFunc(known, func(e types.ServerSideEncryption) bool { return strings.EqualFold(string(e), name) })
@@ -106,6 +112,11 @@ func requestOptions(o *s3.Options) {
 	}
 }
 
+// shortPauses keeps one slow retry from holding up the reads after it. Bucket.request waits for longer.
+func shortPauses(o *s3.Options) {
+	o.Retryer = retry.AddWithMaxBackoffDelay(o.Retryer, 200*time.Millisecond)
+}
+
 // unsignedBody saves hashing a body a second time, as the client does over HTTPS anyway. The signature covers its Content-MD5.
 func unsignedBody(o *s3.Options) {
 	o.APIOptions = append(o.APIOptions, v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware)
@@ -113,7 +124,7 @@ func unsignedBody(o *s3.Options) {
 
 // write sends one PUT, which S3 allows for up to 5 GB.
 func (s *s3Store) write(ctx context.Context, u upload, progress func()) error {
-	if s.oldest {
+	if s.versions != nil {
 		return errReadOnly
 	}
 	sum := md5.Sum(u.data) // object lock requires a checksum, and every provider supports this one
@@ -138,7 +149,7 @@ func (s *s3Store) read(ctx context.Context, key string, offset, length int64, pr
 	if err != nil {
 		return nil, err
 	}
-	out, err := s.client.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.bucket, Key: new(s.prefix + key), Range: new(byteRange(offset, length)), VersionId: version}, requestOptions)
+	out, err := s.client.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.bucket, Key: new(s.prefix + key), Range: new(byteRange(offset, length)), VersionId: version}, requestOptions, shortPauses)
 	if statusOf(err) == http.StatusRequestedRangeNotSatisfiable {
 		return nil, nil
 	}
@@ -164,7 +175,7 @@ func (s *s3Store) size(ctx context.Context, key string) (int64, error) {
 }
 
 func (s *s3Store) remove(ctx context.Context, key string) error {
-	if s.oldest {
+	if s.versions != nil {
 		return errReadOnly
 	}
 	_, err := s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.bucket, Key: new(s.prefix + key)}, requestOptions)
@@ -175,8 +186,8 @@ func (s *s3Store) remove(ctx context.Context, key string) error {
 }
 
 func (s *s3Store) list(prefix, after string) nextPage {
-	if s.oldest {
-		return s.listOldest(prefix, after)
+	if s.versions != nil {
+		return s.listVersions(prefix, after)
 	}
 	pages := s3.NewListObjectsV2Paginator(s.client, &s3.ListObjectsV2Input{Bucket: &s.bucket, Prefix: new(s.prefix + prefix), StartAfter: s.marker(prefix, after)})
 	return func(ctx context.Context) ([]Object, bool, error) {

@@ -26,12 +26,14 @@ func explain(err error) error {
 			return ErrNotFound
 		case code == "NoSuchBucket":
 			return errNoBucket
+		case code == "InvalidObjectState":
+			return errors.New("it is in cold storage (InvalidObjectState)")
 		case status == http.StatusPreconditionFailed:
 			return ErrExists
 		case status == http.StatusForbidden || status == http.StatusUnauthorized:
 			return fmt.Errorf("access denied (%s)", code)
 		default:
-			return fmt.Errorf("HTTP %d %s: %.200s", status, code, e.ErrorMessage())
+			return statusError{status, fmt.Sprintf("%s: %.200s", code, e.ErrorMessage())}
 		}
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {

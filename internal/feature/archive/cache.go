@@ -3,7 +3,7 @@ package archive
 import "sync"
 
 // cache keeps the values that were loaded last, up to a number of bytes. Concurrent calls for one key share one load.
-type cache[K comparable, V []byte | *segment | cursors] struct {
+type cache[K comparable, V []byte | *segment | cursors | Window] struct {
 	limit int
 
 	mu      sync.Mutex // guards the fields below

@@ -34,7 +34,7 @@ func TestCheck_FindsEveryMissingChangedOrSwappedObject(t *testing.T) {
 	r.must(os.WriteFile(filepath.Join(r.cfg.URL, "log", "Thumbs.db"), nil, 0o600))
 	want := r.held("orders")
 	check := func(readData bool) []string {
-		report, err := r.w.archive.Check(t.Context(), readData, func(int64, int64) {})
+		report, err := r.w.archive.Check(t.Context(), map[bool]Share{true: Everything}[readData], func(int64, int64) {})
 		r.must(err)
 		return report.Faults
 	}
@@ -73,11 +73,8 @@ func TestAt_NamesTheLastTimeBeforeAMissingCommit(t *testing.T) {
 	r.step()
 	r.step()
 	r.must(os.Remove(r.files("log")[1]))
-	_, readErr := r.w.archive.At(t.Context(), time.Time{})
-	for _, err := range []error{readErr, r.writer().Once(t.Context())} {
-		if !errors.Is(err, errMissing) || !strings.Contains(err.Error(), TimeText(first)) {
-			t.Error(err)
-		}
+	if _, err := r.w.archive.At(t.Context(), time.Time{}); !errors.Is(err, errMissing) || !strings.Contains(err.Error(), TimeText(first)) {
+		t.Error(err)
 	}
 	if s := r.at(first); s.Number != 1 {
 		t.Errorf("commit %d", s.Number)

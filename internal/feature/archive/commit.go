@@ -24,6 +24,12 @@ type Head struct {
 
 	KeepFor time.Duration `json:"keep_for_ns,omitempty"` // 0 is forever
 	Kept    Window        `json:"kept,omitzero"`
+
+	Open map[RunID]OpenTransaction `json:"open,omitempty"`
+	// Again has the runs of which a new copy is due, and why.
+	Again   map[RunID]copyReason `json:"again,omitempty"`
+	SetBack []ClockStep          `json:"set_back,omitempty"` // those that have not expired
+	Keys    []string             `json:"keys,omitempty"`     // see KeyPeriod
 }
 
 // Tolerance is for how long after its time a commit stands for the source: three intervals, and at least a minute.
@@ -36,6 +42,22 @@ func (h Head) version() byte {
 		return 1
 	}
 	return Version
+}
+
+func (c commit) version() byte {
+	if len(c.Copies) > 0 {
+		return Version
+	}
+	return c.Head.version()
+}
+
+func (s State) version() byte {
+	for _, r := range s.Runs {
+		if r.Copies != (Copies{}) {
+			return Version
+		}
+	}
+	return s.Head.version()
 }
 
 // commit is the document of an object in log/: what changed since the commit before. In its maps, null removes an entry.
@@ -55,6 +77,8 @@ type commit struct {
 	Gaps     []Gap                    `json:"gaps,omitempty"`
 	Blocks   []block                  `json:"blocks,omitempty"`
 	Extents  []extent                 `json:"extents,omitempty"`
+
+	Repaired []repaired `json:"repaired,omitempty"` // only in a patch
 
 	stored
 }
@@ -97,7 +121,7 @@ func (c *commit) locations() []location {
 	out := make([]location, len(c.Blocks))
 	for i, b := range c.Blocks {
 		if out[i] = (location{packName(c.Number, b.Pack), b}); b.Pack == "" {
-			out[i].object, out[i].At = objectName(commitFolder, c.Number), c.size+b.At
+			out[i].object, out[i].At = c.object, c.size+b.At
 		}
 	}
 	return out
@@ -125,15 +149,15 @@ func (c *commit) validate() error {
 	return nil
 }
 
-// follows checks that c was written after the commit with that hash.
+// follows checks that c was written after the commit with that hash. A writer that could not read that commit names none.
 func (c *commit) follows(hash string) error {
-	if c.Previous != hash {
+	if c.Previous != hash && c.Previous != "" {
 		return fmt.Errorf("%w: it does not follow the commit before it, so one of the two was replaced", ErrDamaged)
 	}
 	return nil
 }
 
-// changes returns what patch needs to turn was into now.
+// changes returns what applyChanges needs to turn was into now.
 func changes[K comparable, V Topic | Committed](was, now map[K]V) map[K]*V {
 	out := make(map[K]*V)
 	for k := range was {
@@ -149,7 +173,7 @@ func changes[K comparable, V Topic | Committed](was, now map[K]V) map[K]*V {
 	return out
 }
 
-func patch[K comparable, V Topic | Committed](m map[K]V, changed map[K]*V) {
+func applyChanges[K comparable, V Topic | Committed](m map[K]V, changed map[K]*V) {
 	for k, v := range changed {
 		if delete(m, k); v != nil {
 			m[k] = *v

@@ -33,6 +33,29 @@ func (c Copies) valid(r *Run) bool {
 	return c.Done.Until <= min(c.Done.Next, r.Next) && c.Done.Start <= r.Start && min(c.Done.Start, c.Open.Start, c.Open.Next) >= 0 && c.Open.Until <= r.Next
 }
 
+// copyReason says why a run is copied although expiry does not need that. The empty one says that it is not.
+type copyReason string
+
+const (
+	forDamage copyReason = "damage" // the run is behind until then
+	forKeys   copyReason = "keys"
+)
+
+// markCopies carries the runs that need a copy over to the commit, with the changes that the writer has decided.
+func (r *round) markCopies(changed map[RunID]copyReason) {
+	for _, l := range r.lanes {
+		why, isChanged := changed[l.id]
+		if !isChanged {
+			why = r.state.Again[l.id]
+		} else if why != "" { // an open copy may have the fault too
+			r.setCopies(l, Copies{Done: l.Copies.Done})
+		}
+		if why != "" {
+			r.commit.Again[l.id] = why
+		}
+	}
+}
+
 // copiesAtOnce is low so that each copy is short: tombstones must not expire while it is made.
 const copiesAtOnce = 32
 
@@ -42,16 +65,17 @@ var errSlowCopy = errors.New("reading it took longer than its delete.retention.m
 func (r *round) readCopies(ctx context.Context, p *packer, deadline time.Time) error {
 	var open, due []*lane
 	for _, l := range r.lanes {
-		switch c := l.Copies.Open; {
-		case c.ID != 0 && r.commit.KeepFor == 0:
+		switch c, again := l.Copies.Open, r.commit.Again[l.id] != ""; {
+		case c.ID != 0 && r.commit.KeepFor == 0 && !again:
 			r.setCopies(l, Copies{Done: l.Copies.Done})
 		case l.err != nil || l.Next < l.stable:
 		case c.ID != 0 && c.Next >= c.Until:
 			// It was read in an earlier round, so this commit has every record that made compaction remove one from it.
 			r.setCopies(l, Copies{Done: c})
+			delete(r.commit.Again, l.id)
 		case c.ID != 0:
 			open = append(open, l)
-		case r.aging != nil && l.needs(l.id, r.aging):
+		case again || r.aging != nil && l.needs(l.id, r.aging):
 			due = append(due, l)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockstep/internal/base/parallel"
+	"lockstep/internal/base/phrase"
 )
 
 const (
@@ -31,14 +32,18 @@ type expiry struct {
 
 // needs reports whether a restore of a run reads a commit up to that of an earlier state.
 func (r *Run) needs(id RunID, earlier *State) bool {
+	return r.reads(earlier.LastRun, cmp.Or(earlier.Runs[id], &Run{}).Next)
+}
+
+// reads is needs for a commit with that highest ID, in which the run ended at next.
+func (r *Run) reads(lastRun RunID, next int64) bool {
 	first := r.Start
 	if c := r.Copies.Done; first < c.Until {
-		if first = c.Until; c.ID <= earlier.LastRun {
+		if first = c.Until; c.ID <= lastRun {
 			return true
 		}
 	}
-	old := earlier.Runs[id]
-	return old != nil && first < old.Next
+	return first < next
 }
 
 // needs reports whether a restore of this or any later state reads a commit up to that of an earlier state.
@@ -55,7 +60,7 @@ func (s *State) needs(earlier *State) bool {
 // commit should follow at once.
 func (w *Writer) expire(ctx context.Context) (more bool) {
 	e, s := &w.expiry, w.state
-	if e.planned != s.lastState || e.err != nil && s.Time.Sub(e.triedAt) >= expiryRetry {
+	if e.planned != s.lastState || e.err != nil && s.Time.Sub(e.triedAt).Abs() >= expiryRetry {
 		*e = expiry{planned: s.lastState, deleted: e.deleted, triedAt: s.Time}
 		if s.KeepFor > 0 {
 			e.window, e.aging, e.err = w.archive.planExpiry(ctx, s)
@@ -75,7 +80,7 @@ func (w *Writer) expire(ctx context.Context) (more bool) {
 // planExpiry returns the window that keeps every time within keep_for restorable, and the state after half of keep_for if runs need
 // its commits. It counts from the newest complete commit, so an archive that falls behind keeps its complete times.
 func (a *Archive) planExpiry(ctx context.Context, s *State) (w Window, aging *State, _ error) {
-	if s.CompleteAt.IsZero() {
+	if s.settledTime().IsZero() {
 		return s.Kept, nil, nil
 	}
 	states, _, err := a.outline(ctx)
@@ -85,18 +90,18 @@ func (a *Archive) planExpiry(ctx context.Context, s *State) (w Window, aging *St
 	states = s.Kept.states(states)
 	// upTo returns the states before the first that meets a condition, and the last of them. That is nil for the window's oldest.
 	upTo := func(states []int64, ends func(*State) bool) ([]int64, *State, error) {
-		n, err := search(1, len(states), func(i int) (bool, error) {
-			earlier, err := a.state(ctx, states[:i+1])
-			return err == nil && (earlier.Number >= s.Number || ends(earlier)), err
-		})
-		if err != nil || n == 1 {
+		before, err := a.searchStates(ctx, states, func(earlier *State) bool { return earlier.Number >= s.Number || ends(earlier) })
+		if err != nil || len(before) == 1 {
 			return states[:1], nil, err
 		}
-		last, err := a.state(ctx, states[:n])
-		return states[:n], last, err
+		last, err := a.storedState(ctx, before[len(before)-1])
+		if err != nil {
+			return states[:1], nil, err
+		}
+		return before, last, nil
 	}
 	within := func(age time.Duration) func(*State) bool {
-		return func(earlier *State) bool { return s.CompleteAt.Sub(earlier.Time) < age }
+		return func(earlier *State) bool { return s.settledTime().Sub(earlier.expiryTime()) < age }
 	}
 	if states, aging, err = upTo(states, within(s.KeepFor/2)); aging == nil {
 		return s.Kept, nil, err
@@ -109,10 +114,8 @@ func (a *Archive) planExpiry(ctx context.Context, s *State) (w Window, aging *St
 		return s.Kept, aging, err
 	}
 	_, oldest, err := upTo(states, func(earlier *State) bool { return first.needs(earlier) || s.needs(earlier) })
-	if oldest != nil {
-		_, err = a.storedState(ctx, oldest.Number) // once its commits are gone, it cannot be computed from them
-	}
-	if oldest == nil || err != nil {
+	// The window begins at a time that users can name, so it waits for a state that is rightly dated.
+	if oldest == nil || first.Time.After(s.Time) || first.Time.Before(oldest.Time) || first.Time.Before(s.Kept.From) && s.Kept.From.Before(s.Time) {
 		return s.Kept, aging, err
 	}
 	return Window{From: first.Time, After: oldest.Number, Bytes: oldest.Bytes}, aging, nil
@@ -126,11 +129,11 @@ func (a *Archive) deleteExpired(ctx context.Context, w Window, limit time.Durati
 	remove := func() error {
 		began = cmp.Or(began, time.Now())
 		errs := make([]error, len(names))
-		parallel.For(len(names), readsAtOnce, func(i int) { errs[i] = a.bucket.Delete(ctx, names[i]) })
+		parallel.For(len(names), blocksAtOnce, func(i int) { errs[i] = a.bucket.Delete(ctx, names[i]) })
 		names = names[:0]
 		return cmp.Or(errs...)
 	}
-	for _, folder := range []string{commitFolder, packFolder, stateFolder} {
+	for _, folder := range []string{commitFolder, patchFolder, packFolder, stateFolder} {
 		for o, err := range a.bucket.List(ctx, folder, "") {
 			if _, ours := numberOf(folder, o.Key); err != nil {
 				return false, err
@@ -158,9 +161,13 @@ func (w *Writer) expiryError() string {
 	if w.expiry.err != nil {
 		return w.expiry.err.Error()
 	}
+	if s := w.state; s != nil && s.KeepFor > 0 && !w.backlog && s.expiryTime().Sub(s.settledTime()) > s.Tolerance() && len(s.Problems()) > 0 {
+		return "expiry waits for a complete commit: " + phrase.ListUpTo(1, s.Problems())
+	}
 	errs := w.source.copyErrs
 	maps.DeleteFunc(errs, func(id RunID, _ copyFailure) bool {
-		return w.state == nil || w.expiry.aging == nil || w.state.Runs[id] == nil || !w.state.Runs[id].needs(id, w.expiry.aging)
+		s, aging := w.state, w.expiry.aging
+		return s == nil || s.Runs[id] == nil || s.Again[id] == "" && (aging == nil || !s.Runs[id].needs(id, aging))
 	})
 	for _, id := range slices.Sorted(maps.Keys(errs)) {
 		if err := errs[id].err; err != nil {

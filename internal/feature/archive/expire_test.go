@@ -80,7 +80,7 @@ func (r *rig) users(s *State) []string {
 
 func (r *rig) wantIntact() Report {
 	r.Helper()
-	report, err := r.w.archive.Check(r.Context(), true, func(int64, int64) {})
+	report, err := r.w.archive.Check(r.Context(), Everything, func(int64, int64) {})
 	if err != nil || report.Damaged > 0 {
 		r.Fatalf("check: %+v, %v", report, err)
 	}
@@ -318,14 +318,14 @@ func TestCheck_FindsDamageAtTheStartOfTheWindow(t *testing.T) {
 	for _, file := range []string{r.files("log")[0], r.files("state")[0]} {
 		intact := r.content(file)
 		r.must(os.Remove(file))
-		report, err := r.w.archive.Check(t.Context(), false, func(int64, int64) {})
+		report, err := r.w.archive.Check(t.Context(), Share{}, func(int64, int64) {})
 		if err != nil || len(report.Faults) != 1 || !strings.Contains(file, strings.Split(report.Faults[0], ":")[0]) {
 			t.Errorf("without %s: %+v, %v", file, report, err)
 		}
 		r.want(r.at(time.Time{}), "users", [][]string{{"0 a=1"}})
 		r.must(os.WriteFile(file, intact, 0o600))
 	}
-	report, err := r.w.archive.Check(t.Context(), true, func(done, _ int64) {
+	report, err := r.w.archive.Check(t.Context(), Everything, func(done, _ int64) {
 		if done == 1 {
 			r.hours(16)
 		}

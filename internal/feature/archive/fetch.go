@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/parallel"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/replicator/batch"
@@ -23,15 +24,21 @@ const (
 	longestRead = time.Minute
 	// firstPassTime is how long a new run may take over a compacted log, however short delete.retention.ms is.
 	firstPassTime = time.Hour
+
+	// A source is far if a fetch takes longer than farFetch. Then up to farLanes busy partitions get a connection each, and share
+	// as many bytes as arrive in about a second.
+	farFetch      = 20 * time.Millisecond
+	farLanes      = 16
+	farFetchBytes = 16 << 20
 )
 
 // read fetches records up to the listed offsets, for at most one interval, and uploads the packs. It returns the blocks that go
 // into the commit.
-func (r *round) read(ctx context.Context, a *Archive) ([]byte, error) {
+func (r *round) read(ctx context.Context, a *Archive, withCopies bool) ([]byte, error) {
 	p, ctx := newPacker(ctx, a, r.commit)
 	deadline := time.Now().Add(min(r.source.every, longestRead))
 	err := r.fetchAll(ctx, p, deadline)
-	if err == nil && !r.backlog {
+	if err == nil && !r.backlog && withCopies {
 		err = r.readCopies(ctx, p, deadline)
 	}
 	blocks, packErr := p.finish(ctx)
@@ -55,15 +62,7 @@ func (r *round) fetchAll(ctx context.Context, p *packer, deadline time.Time) err
 // fetchLanes fetches at least once, and returns the lanes that are not done at the deadline.
 func (r *round) fetchLanes(ctx context.Context, p *packer, queue []*lane, deadline time.Time) ([]*lane, error) {
 	for inTime := true; len(queue) > 0 && inTime && ctx.Err() == nil; inTime = time.Now().Before(deadline) {
-		asked := queue[:min(len(queue), lanesPerFetch)]
-		reads := make(map[kafka.Part]kafka.Read, len(asked))
-		for _, l := range asked {
-			reads[l.part] = kafka.Read{Offset: l.Next, MaxBytes: blockBytes}
-			if l.compare {
-				reads[l.part] = kafka.Read{Offset: l.Next - 1, MaxBytes: blockBytes}
-			}
-		}
-		got := r.source.cluster.ReadMany(ctx, reads, true)
+		asked, got := r.source.fetch(ctx, queue)
 		var omitted, served []*lane
 		for _, l := range asked {
 			f, ok := got[l.part]
@@ -76,11 +75,41 @@ func (r *round) fetchLanes(ctx context.Context, p *packer, queue []*lane, deadli
 					return nil, err
 				}
 			}
+			l.busy = true
 			served = append(served, l)
 		}
 		queue = slices.Concat(omitted, queue[len(asked):], slices.DeleteFunc(served, (*lane).done))
 	}
 	return queue, ctx.Err()
+}
+
+// fetch reads some lanes from the front of a queue.
+func (s *source) fetch(ctx context.Context, queue []*lane) (asked []*lane, got map[kafka.Part]kafka.Fetched) {
+	began := time.Now()
+	if asked = queue[:min(len(queue), farLanes)]; s.far && !slices.ContainsFunc(asked, func(l *lane) bool { return !l.busy }) {
+		fetched, size := make([]kafka.Fetched, len(asked)), int32(max(s.fetchBytes/len(asked), blockBytes))
+		parallel.For(len(asked), farLanes, func(i int) {
+			fetched[i].Partition, fetched[i].Err = kafka.Bulk{Cluster: s.cluster}.ReadAt(ctx, asked[i].part, asked[i].Next, size, true)
+		})
+		bytes := float64(size) * float64(len(asked))
+		s.fetchBytes = int(min(bytes/time.Since(began).Seconds(), 4*bytes, farFetchBytes))
+		got = make(map[kafka.Part]kafka.Fetched, len(asked))
+		for i, l := range asked {
+			got[l.part] = fetched[i]
+		}
+		return asked, got
+	}
+	asked = queue[:min(len(queue), lanesPerFetch)]
+	reads := make(map[kafka.Part]kafka.Read, len(asked))
+	for _, l := range asked {
+		reads[l.part] = kafka.Read{Offset: l.Next, MaxBytes: blockBytes}
+		if l.compare {
+			reads[l.part] = kafka.Read{Offset: l.Next - 1, MaxBytes: blockBytes}
+		}
+	}
+	got = s.cluster.ReadMany(ctx, reads, true)
+	s.far = time.Since(began) > farFetch
+	return asked, got
 }
 
 // take adds a fetch response to the commit. Its error is the store's; that of the partition is in the lane.
@@ -90,25 +119,36 @@ func (r *round) take(ctx context.Context, p *packer, l *lane, f kmsg.FetchRespon
 		r.restart(l, "the topic was recreated")
 		return nil
 	}
-	var k kept
-	if k, l.err = l.keep(f); k.Offsets == 0 {
-		if l.err == nil && !repeated {
-			l.err = fmt.Errorf("read at offset %d: %w", l.Next, kafka.ErrEmpty)
-		}
-		return nil
+	extents, err := l.keep(f)
+	if l.err = err; len(extents) == 0 && err == nil && !repeated {
+		l.err = fmt.Errorf("read at offset %d: %w", l.Next, kafka.ErrEmpty)
 	}
+	for _, k := range extents {
+		if !r.accept(l, k) {
+			break
+		}
+		l.add(k.extent)
+		if err := p.add(ctx, k); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// accept reports whether an extent can continue its lane.
+func (r *round) accept(l *lane, k kept) bool {
+	l.thinned = l.thinned || k.holes
 	if k.holes && r.tombstonesMayHaveExpired(l) {
 		if l.isCopy {
 			l.err = errSlowCopy
-			return nil
+			return false
 		}
 		if r.addGap(l, k.From, k.to(), model.GapTombstones); !l.CaughtUp.IsZero() {
 			r.restart(l, "tombstones may have expired unread") // a new run lacks the values that they deleted
-			return nil
+			return false
 		}
 	}
-	l.add(k.extent)
-	return p.add(ctx, k)
+	return true
 }
 
 // replaced reports whether the source has another batch where the last archived one was. The cleaner's work proves nothing.
@@ -139,9 +179,16 @@ type kept struct {
 
 var errNewLeader = errors.New("the leader changed during the commit")
 
-// keep selects the committed batches below the listed offset, up to the first error. It reuses the response's memory.
-func (l *lane) keep(f kmsg.FetchResponseTopicPartition) (k kept, err error) {
-	k = kept{extent: extent{Run: l.id, From: l.Next}, batches: f.RecordBatches[:0]}
+// keep selects the committed batches below the listed offset, up to the first error, in extents that fit a block. It reuses the
+// response's memory.
+func (l *lane) keep(f kmsg.FetchResponseTopicPartition) (extents []kept, err error) {
+	k := kept{extent: extent{Run: l.id, From: l.Next}, batches: f.RecordBatches[:0]}
+	all := func() []kept {
+		if k.Offsets == 0 {
+			return extents
+		}
+		return append(extents, k)
+	}
 	if len(f.RecordBatches) == 0 && min(f.HighWatermark, f.LastStableOffset) >= l.stable { // ReadMany has proved that it is compacted
 		k.emptyTo(l.stable)
 	}
@@ -152,15 +199,19 @@ func (l *lane) keep(f kmsg.FetchResponseTopicPartition) (k kept, err error) {
 		case h.Next() <= k.to():
 			continue
 		case k.to() >= l.stable:
-			return k, nil
+			return all(), nil
 		case l.leaderEpoch >= 0 && h.LeaderEpoch > l.leaderEpoch: // the next round checks for a truncation first
-			return k, errNewLeader
+			return all(), errNewLeader
 		case h.BaseOffset >= l.stable:
 			k.emptyTo(l.stable)
-			return k, nil
+			return all(), nil
 		}
 		if err := batch.VerifyCRC(h, b); err != nil {
-			return k, err
+			return all(), err
+		}
+		if k.Size > 0 && int(k.Size)+len(b) > blockBytes {
+			extents = append(extents, k)
+			k = kept{extent: extent{Run: l.id, From: k.to()}, batches: k.batches[k.Size:]}
 		}
 		k.holes = k.holes || h.BaseOffset > k.to() || !h.Dense()
 		if k.Offsets, k.Epoch = h.Next()-k.From, h.LeaderEpoch; l.part.ID.IsZero() {
@@ -170,7 +221,7 @@ func (l *lane) keep(f kmsg.FetchResponseTopicPartition) (k kept, err error) {
 			k.append(h, b)
 		}
 	}
-	return k, err
+	return all(), err
 }
 
 // emptyTo ends the extent in offsets that compaction has emptied. Their leader epoch is not known.

@@ -22,6 +22,7 @@ const (
 	commitFolder = "log/"
 	packFolder   = "pack/"
 	stateFolder  = "state/"
+	patchFolder  = "repair/"
 )
 
 // A commit or state begins with the magic, the version, whether it is encrypted, the length of its document, and the SHA-256 of
@@ -60,7 +61,7 @@ func objectName(folder string, number int64) string { return fmt.Sprintf("%s%012
 
 // numberOf returns the number of the commit that an object belongs to. ok is false for a file of another program.
 func numberOf(folder, name string) (number int64, ok bool) {
-	if folder == packFolder {
+	if folder == packFolder || folder == patchFolder {
 		name, _, _ = strings.Cut(name, "-")
 	}
 	number, err := strconv.ParseInt(strings.TrimPrefix(name, folder), 10, 64)
@@ -77,8 +78,9 @@ func hashOf(parts ...[]byte) []byte {
 
 // stored describes the header and document of an object.
 type stored struct {
-	hash string
-	size int64
+	hash   string
+	size   int64
+	object string
 }
 
 type document interface {
@@ -108,7 +110,7 @@ func encodeText(k Key, version byte, text []byte) ([]byte, stored, error) {
 	}
 	binary.BigEndian.PutUint32(out[atLength:], uint32(len(out)-headerSize))
 	copy(out[atHash:], hashOf(out[:atHash], out[headerSize:]))
-	return out, stored{hex.EncodeToString(out[atHash:headerSize]), int64(len(out))}, nil
+	return out, stored{hash: hex.EncodeToString(out[atHash:headerSize]), size: int64(len(out))}, nil
 }
 
 // documentEnd returns where the document of an object ends, from its first bytes.
@@ -143,7 +145,7 @@ func decode[D document](k Key, raw []byte) (*D, stored, error) {
 	if err := json.Unmarshal(text, doc); err != nil {
 		return nil, stored{}, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	return doc, stored{hex.EncodeToString(raw[atHash:headerSize]), end}, nil
+	return doc, stored{hash: hex.EncodeToString(raw[atHash:headerSize]), size: end}, nil
 }
 
 // open returns the content of a document or block.

@@ -41,7 +41,7 @@ func TestGolden_Version1(t *testing.T) {
 			r.want(s, topic, records)
 		}
 	}
-	if report, err := r.w.archive.Check(t.Context(), true, func(int64, int64) {}); err != nil || report.Damaged > 0 || report.Commits != 4 || report.Packs == 0 {
+	if report, err := r.w.archive.Check(t.Context(), Everything, func(int64, int64) {}); err != nil || report.Damaged > 0 || report.Commits != 4 || report.Packs == 0 {
 		t.Errorf("check: %+v, %v", report, err)
 	}
 }

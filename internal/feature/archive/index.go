@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 )
@@ -20,14 +21,16 @@ type cursor struct{ next, maxTime int64 }
 // segment has the extents of a reader's runs in the commits after one stored state, up to the next.
 type segment struct {
 	blocks []location
+	filled []int64 // by block, the bytes of batches in it and in those before it
 	spans  map[RunID][]span
 	damage error // why some commits are left out
+	bytes  int   // of memory
 }
 
 // span is an extent, and where its batches are in a block of the segment.
 type span struct {
 	from, to, minTime, maxTime int64
-	block, at, size            int32
+	block, at, size, records   int32
 }
 
 // found says that offsets [from, to) are in a segment, in the extents of a run or of its copy.
@@ -46,24 +49,30 @@ const (
 
 // cursorAfter returns how far a run or copy had come at the end of a segment.
 func (r *Reader) cursorAfter(ctx context.Context, segment int, run RunID) (cursor, error) {
-	all, err := r.cursors.get(segment, func() (_ cursors, _ int, err error) {
+	all, err := r.cursorsAfter(ctx, segment)
+	return all[run], err
+}
+
+func (r *Reader) cursorsAfter(ctx context.Context, segment int) (cursors, error) {
+	return r.cursors.get(segment, func() (_ cursors, _ int, err error) {
 		s := r.state
 		if segment+1 < len(r.states) {
-			s, err = r.archive.state(ctx, r.states[:segment+2])
+			s, err = r.archive.storedState(ctx, r.states[segment+1])
 		}
-		if errors.Is(err, ErrDamaged) { // a state that has expired since NewReader is before everything that can still be read
-			if w, windowErr := r.archive.currentWindow(ctx); windowErr != nil || r.states[segment+1] < w.After {
-				return nil, 0, windowErr
-			}
-		}
-		if err != nil {
+		switch err = r.explain(ctx, err); {
+		case errors.Is(err, ErrExpired): // it is before everything that can still be read
+			return nil, 0, nil
+		case Unusable(err):
+			out, err := r.cursorsOfSpans(ctx, segment)
+			return out, len(out) * cursorBytes, err
+		case err != nil:
 			return nil, 0, err
 		}
 		out := make(cursors)
 		for id, end := range r.ends {
 			if run := s.Runs[id]; run != nil {
 				out[id] = cursor{run.Next, run.MaxTime}
-			} else if id <= s.LastRun { // a copy, which is complete unless it is found below
+			} else if id <= s.LastRun && r.state.Runs[id] == nil { // a copy, which is complete unless it is found below
 				out[id] = cursor{next: end}
 			}
 		}
@@ -74,7 +83,28 @@ func (r *Reader) cursorAfter(ctx context.Context, segment int, run RunID) (curso
 		}
 		return out, len(out) * cursorBytes, nil
 	})
-	return all[run], err
+}
+
+// cursorsOfSpans makes up for the state at the end of a segment.
+func (r *Reader) cursorsOfSpans(ctx context.Context, segment int) (cursors, error) {
+	out := make(cursors)
+	if segment > 0 {
+		before, err := r.cursorsAfter(ctx, segment-1)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(out, before)
+	}
+	s, err := r.segment(ctx, segment)
+	if err != nil {
+		return nil, err
+	}
+	for id, spans := range s.spans {
+		for _, sp := range spans {
+			out[id] = cursor{max(out[id].next, sp.to), max(out[id].maxTime, sp.maxTime)}
+		}
+	}
+	return out, nil
 }
 
 // segmentOf returns the segment that holds an offset.
@@ -105,33 +135,52 @@ func (r *Reader) segmentOf(ctx context.Context, run RunID, offset int64) (found,
 
 func (r *Reader) segment(ctx context.Context, i int) (*segment, error) {
 	return r.segments.get(i, func() (*segment, int, error) {
-		last := r.state.Number
+		last, limit := r.state.Number, r.limit
 		if i+1 < len(r.states) {
-			last = r.states[i+1]
+			last, limit = r.states[i+1], r.states[i+1]
 		}
-		s, previous, bytes := &segment{spans: make(map[RunID][]span)}, "", 0
-		for c, err := range r.archive.commits(ctx, r.states[i], last) {
-			if err == nil {
-				err = inObject(objectName(commitFolder, c.Number), cmp.Or(c.of(r.state.Archive), c.follows(cmp.Or(previous, c.Previous))))
-			}
-			switch {
-			case err == nil:
-				previous, bytes = c.hash, bytes+s.add(c, r.ends, r.state.hidden)
-			case Permanent(err):
-				previous, s.damage = "", cmp.Or(s.damage, err)
-			default:
-				return nil, 0, err
-			}
+		s, err := r.archive.loadSegment(ctx, r.states[i], last, patchesOf(r.patches, r.states[i], limit), r.ends, r.state.hidden)
+		if err != nil {
+			return nil, 0, err
 		}
-		return s, bytes, nil
+		if i == 0 {
+			s.damage = cmp.Or(r.closed, s.damage)
+		}
+		s.damage = r.explain(ctx, s.damage)
+		return s, s.bytes, nil
 	})
 }
 
-func (s *segment) add(c *commit, runs map[RunID]int64, hidden map[RunID][]offsets) (bytes int) {
+// loadSegment reads the commits after one number up to another, and then their patches. ends says up to where each run is wanted.
+func (a *Archive) loadSegment(ctx context.Context, after, last int64, patches []string, ends map[RunID]int64, hidden map[RunID][]offsets) (*segment, error) {
+	s, previous := &segment{spans: make(map[RunID][]span)}, ""
+	for c, err := range a.commits(ctx, after, last) {
+		if err == nil {
+			err = inObject(c.object, c.follows(cmp.Or(previous, c.Previous)))
+		}
+		switch {
+		case err == nil:
+			previous = c.hash
+			s.add(c, ends, hidden)
+		case Permanent(err):
+			previous, s.damage = "", cmp.Or(s.damage, err)
+		default:
+			return nil, err
+		}
+	}
+	read, err := a.readPatches(ctx, patches)
+	for _, p := range read {
+		s.add(p, ends, hidden)
+	}
+	return s, err
+}
+
+func (s *segment) add(c *commit, ends map[RunID]int64, hidden map[RunID][]offsets) {
 	locations, used, index := c.locations(), make(map[int32]int32), make(map[int32]int32)
+	var added []int32
 	for _, e := range c.Extents {
 		at := used[e.Block]
-		if used[e.Block] += e.Size; e.From >= runs[e.Run] {
+		if used[e.Block] += e.Size; e.From >= ends[e.Run] || c.isPatch() && e.to() > ends[e.Run] {
 			continue
 		}
 		if slices.ContainsFunc(hidden[e.Run], func(o offsets) bool { return o.from <= e.From && e.From < o.to }) {
@@ -142,28 +191,59 @@ func (s *segment) add(c *commit, runs map[RunID]int64, hidden map[RunID][]offset
 			block = int32(len(s.blocks)) - 1 // only its place in the order of reading
 		} else if !known {
 			block = int32(len(s.blocks))
-			index[e.Block], s.blocks = block, append(s.blocks, locations[e.Block])
-			bytes += locationBytes
+			index[e.Block], s.blocks, added = block, append(s.blocks, locations[e.Block]), append(added, e.Block)
+			s.bytes += locationBytes
 		}
-		s.spans[e.Run] = append(s.spans[e.Run], span{e.From, e.to(), e.MinTime, e.MinTime + e.Millis, block, at, e.Size})
-		bytes += spanBytes
+		s.insert(e.Run, span{e.From, e.to(), e.MinTime, e.MinTime + e.Millis, block, at, e.Size, int32(e.Records)})
 	}
-	return bytes
+	for _, block := range added {
+		s.filled = append(s.filled, s.before(int32(len(s.filled)))+max(int64(used[block]), leastBlockBytes))
+	}
+}
+
+// before returns the bytes of batches in the blocks before one.
+func (s *segment) before(block int32) int64 {
+	if block <= 0 {
+		return 0
+	}
+	return s.filled[block-1]
+}
+
+// insert adds a span in place of those that begin in it: what was written later was written to replace them.
+func (s *segment) insert(run RunID, sp span) {
+	spans := s.spans[run]
+	s.spans[run] = slices.Replace(spans, firstFrom(spans, sp.from), firstFrom(spans, sp.to), sp)
+	s.bytes += spanBytes
+}
+
+// firstFrom returns the index of the first span that begins at an offset or later.
+func firstFrom(spans []span, offset int64) int {
+	return sort.Search(len(spans), func(i int) bool { return spans[i].from >= offset })
+}
+
+// endOf returns up to where a span is read. A patch has only the end of it if the source had deleted the rest.
+func (s *segment) endOf(run RunID, sp span) int64 {
+	spans := s.spans[run]
+	if i := firstFrom(spans, sp.from+1); i < len(spans) {
+		return min(sp.to, spans[i].from)
+	}
+	return sp.to
 }
 
 // spansOf returns the spans of a read, as long as no commit between them is left out. Without any it sets the read's error.
 func (s *segment) spansOf(read *Read) []span {
 	spans := s.spans[read.in.run]
-	spans = spans[sort.Search(len(spans), func(i int) bool { return spans[i].to > read.Offset }):]
-	if len(spans) == 0 || spans[0].from > read.Offset {
+	next := firstFrom(spans, read.Offset+1)
+	if next == 0 || spans[next-1].to <= read.Offset {
 		read.Err = cmp.Or(s.damage, inObject(commitFolder, fmt.Errorf("%w: a state has offsets that no commit has", ErrDamaged)))
-		if read.Intact = read.in.to; len(spans) > 0 {
-			read.Intact = spans[0].from
+		if read.Intact = read.in.to; next < len(spans) {
+			read.Intact = spans[next].from
 		}
 		return nil
 	}
+	spans = spans[next-1:]
 	n, room := 1, read.MaxBytes-spans[0].size
-	for ; n < min(len(spans), blocksPerFetch) && spans[n].from == spans[n-1].to && spans[n].size <= room; n++ {
+	for ; n < len(spans) && spans[n].from == spans[n-1].to && spans[n].block >= spans[n-1].block && spans[n].size <= room; n++ {
 		room -= spans[n].size
 	}
 	return spans[:n]

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	"filippo.io/age"
@@ -17,7 +18,11 @@ import (
 type Key struct {
 	identities []age.Identity
 	recipients []age.Recipient
+	names      []string // of the recipients, sorted
 }
+
+// KeyName returns the end of a public key, by which an archive lists it.
+func KeyName(publicKey string) string { return publicKey[max(len(publicKey)-10, 0):] }
 
 // ErrKey is wrapped by the errors about a key that does not open an object.
 var ErrKey = errors.New("wrong key")
@@ -65,6 +70,10 @@ func ParseKey(file []byte, recipients ...string) (Key, error) {
 		}
 		k.recipients = append(k.recipients, r)
 	}
+	for _, r := range k.recipients {
+		k.names = append(k.names, KeyName(fmt.Sprint(r)))
+	}
+	slices.Sort(k.names)
 	_, err = k.encrypt(nil, nil) // age rejects a mix of post-quantum and other recipients
 	return k, err
 }

@@ -24,6 +24,8 @@ type lane struct {
 	leaderEpoch            int32
 	logStart, stable, high int64
 	compare                bool  // the next fetch repeats the last archived batch
+	busy                   bool  // a fetch has left it with more to read
+	thinned                bool  // compaction has removed some of what it read
 	err                    error // ends its reading for this round
 }
 

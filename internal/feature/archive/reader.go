@@ -3,10 +3,12 @@ package archive
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"sync"
+	"time"
 )
 
 // Reader reads the batches of some topics as they were in one state. Its methods may be called from any goroutine.
@@ -14,12 +16,16 @@ type Reader struct {
 	archive *Archive
 	state   *State
 	states  []int64         // the stored ones before state; each begins a segment
+	patches []string        // the objects, in their order
+	limit   int64           // the last commit whose patches can be of use
+	closed  error           // why the commits before the first segment are unusable; nil if they have expired
 	ends    map[RunID]int64 // up to which offset each run and copy is read
 
 	cursors  cache[int, cursors]
 	segments cache[int, *segment]
 	blocks   cache[location, []byte]
-	loading  chan struct{} // holds an element for each block that is being read
+	windows  cache[int64, Window] // by the second in which it was read
+	loading  chan struct{}        // holds an element for each block that is being read
 
 	mu    sync.Mutex      // guards found
 	found map[RunID]found // the last result of segmentOf
@@ -27,14 +33,24 @@ type Reader struct {
 
 // NewReader returns a reader of topics of a state.
 func (a *Archive) NewReader(ctx context.Context, s *State, topics []string) (*Reader, error) {
-	states, _, err := a.outline(ctx)
+	t, err := a.timeline(ctx)
 	if err != nil {
 		return nil, err
 	}
+	r := &Reader{archive: a, state: s, limit: t.newest, closed: t.before,
+		ends: make(map[RunID]int64), found: make(map[RunID]found), loading: make(chan struct{}, blocksAtOnce)}
+	first := max(s.Kept.After, t.closed)
 	// The oldest state that is kept can be restored if it needs no commit. It then begins an empty segment.
-	states = slices.DeleteFunc(s.Kept.states(states), func(n int64) bool { return n >= s.Number && n != s.Kept.After })
-	r := &Reader{archive: a, state: s, states: states,
-		ends: make(map[RunID]int64), found: make(map[RunID]found), loading: make(chan struct{}, readsAtOnce)}
+	for _, n := range (Window{After: first}).states(t.all) {
+		if n >= s.Number && n != first {
+			r.limit = n
+			break
+		}
+		r.states = append(r.states, n)
+	}
+	if r.patches, err = a.listPatches(ctx); err != nil {
+		return nil, err
+	}
 	r.cursors.limit, r.segments.limit, r.blocks.limit = 8<<20, 20<<20, 24<<20
 	for _, name := range topics {
 		for _, id := range s.Topics[name].Runs {
@@ -76,15 +92,19 @@ type piece struct {
 	err     error
 }
 
-// blocksPerFetch is how far a fetch reaches beyond the first block that it needs. So many fit into the cache.
-const blocksPerFetch = 16
+// fetchReach is how far a fetch reaches beyond the first block that it needs. So much fits into the cache.
+const fetchReach = 16 * blockBytes
 
-const bytesAhead = 8 << 20
+const (
+	bytesAhead = 8 << 20
+	// A smaller block counts as this much, which bounds the blocks of a fetch.
+	leastBlockBytes = firstRead
+)
 
 // Fetch fills reads in the order in which the archive was written, so that partitions which share a block get it from one request.
 // At least one of them gets a chunk or an error.
 func (r *Reader) Fetch(ctx context.Context, reads []*Read, maxBytes int32) {
-	s, pieces := r.locate(ctx, reads, blocksPerFetch)
+	s, pieces := r.locate(ctx, reads, fetchReach)
 	slices.SortStableFunc(pieces, func(a, b piece) int { return cmp.Compare(a.block, b.block) })
 	var wg sync.WaitGroup
 	n, room := 0, int64(max(maxBytes, 1))
@@ -106,7 +126,7 @@ func (r *Reader) Fetch(ctx context.Context, reads []*Read, maxBytes int32) {
 		switch {
 		case p.read.Err != nil:
 		case p.err != nil:
-			p.read.Err, p.read.Intact = p.err, p.to
+			p.read.Err, p.read.Intact = p.err, s.endOf(p.read.in.run, p.span)
 		default:
 			p.read.Chunks = append(p.read.Chunks, Chunk{p.to, p.batches})
 		}
@@ -138,12 +158,31 @@ func (r *Reader) readAhead(ctx context.Context, s *segment, pieces []piece) {
 func (r *Reader) block(ctx context.Context, l location) ([]byte, error) {
 	return r.blocks.get(l, func() ([]byte, int, error) {
 		data, err := r.archive.block(ctx, l)
-		return data, cap(data), err
+		return data, cap(data), r.explain(ctx, err)
 	})
 }
 
-// locate returns the oldest segment that one of the reads needs, and what they need of so many of its blocks.
-func (r *Reader) locate(ctx context.Context, reads []*Read, blocks int32) (*segment, []piece) {
+// ErrExpired is wrapped by the error about an object that expiry has deleted since the reader began.
+var ErrExpired = errors.New("it has expired meanwhile")
+
+// explain tells expiry from damage.
+func (r *Reader) explain(ctx context.Context, err error) error {
+	fault, ok := errors.AsType[*objectError](err)
+	if !ok || !errors.Is(err, errMissing) {
+		return err
+	}
+	w, _ := r.windows.get(time.Now().Unix(), func() (Window, int, error) { // without a window the object is just missing
+		w, err := r.archive.currentWindow(ctx)
+		return w, 0, err
+	})
+	if w.expired(fault.Object) {
+		return inObject(fault.Object, ErrExpired)
+	}
+	return err
+}
+
+// locate returns the oldest segment that one of the reads needs, and what they need of so many bytes of its blocks.
+func (r *Reader) locate(ctx context.Context, reads []*Read, reach int64) (*segment, []piece) {
 	oldest := math.MaxInt
 	for _, read := range reads {
 		if read.in, read.Err = r.segmentOf(ctx, read.Run, read.Offset); read.Err != nil {
@@ -155,6 +194,9 @@ func (r *Reader) locate(ctx context.Context, reads []*Read, blocks int32) (*segm
 		return nil, nil
 	}
 	s, err := r.segment(ctx, oldest)
+	if next := oldest + 1; reach == fetchReach && next < len(r.states) && !r.segments.has(next) && err == nil && s.bytes < r.segments.limit/4 {
+		go r.segment(ctx, next) //nolint:errcheck // the fetch that needs the segment loads it again
+	}
 	spans, first := make([][]span, len(reads)), int32(math.MaxInt32)
 	for i, read := range reads {
 		if read.Err = err; err == nil && read.in.segment == oldest {
@@ -166,9 +208,10 @@ func (r *Reader) locate(ctx context.Context, reads []*Read, blocks int32) (*segm
 	var pieces []piece
 	for i, read := range reads {
 		for _, sp := range spans[i] {
-			if sp.block-first < blocks {
-				pieces = append(pieces, piece{span: sp, read: read})
+			if s.before(sp.block)-s.before(first) >= reach {
+				break
 			}
+			pieces = append(pieces, piece{span: sp, read: read})
 		}
 	}
 	return s, pieces
@@ -187,7 +230,7 @@ func (r *Reader) fill(ctx context.Context, s *segment, pieces []piece) {
 		case err != nil:
 			p.err = err
 		case p.at < 0 || int(p.at)+int(p.size) > len(data):
-			p.err = inObject(l.object, errShortBlock)
+			p.err = l.fault(errShortBlock)
 		default:
 			p.batches = slices.Clip(data[p.at:][:p.size])
 		}

@@ -98,7 +98,7 @@ func TestReader_ReadsOnlyTheBlocksOfItsTopic(t *testing.T) { //nolint:parallelte
 	store.take()
 	r.want(s, "small", r.held("small"))
 	got := slices.DeleteFunc(store.take(), func(r string) bool {
-		return strings.HasPrefix(r, "LIST") || strings.HasPrefix(r, "GET log/") && strings.HasSuffix(r, fmt.Sprint("bytes=0-", firstRead-1))
+		return strings.HasPrefix(r, "LIST") || !strings.HasPrefix(r, "GET pack/") && strings.HasSuffix(r, fmt.Sprint("bytes=0-", firstRead-1))
 	})
 	if slices.Sort(got); len(want) != 2 || !slices.Equal(got, slices.Sorted(maps.Keys(want))) {
 		t.Errorf("besides the commits' documents it read %q, want %v", got, want)
@@ -157,5 +157,27 @@ func TestScale_MonthOfCommits(t *testing.T) { //nolint:paralleltest // it sets t
 			t.Errorf("commit %d, first timestamp %d, after %d requests", got.Number, first[1], len(requests))
 		}
 		r.must(a.Close())
+	}
+}
+
+func TestReader_GetsASmallCommitOnce(t *testing.T) { //nolint:paralleltest // it sets the environment
+	const commits = 60
+	r, store := newRig(t, kfake.SeedTopics(2, "orders")), newCountingStore(t, 0)
+	r.cfg.URL = store.url
+	r.w = r.writer()
+	for i := range uint64(commits) {
+		r.produce("orders", int32(i%2), 3, i)
+		_, err := r.w.step(t.Context())
+		r.must(err)
+	}
+	store.take()
+	a := r.reader()
+	for range 2 { // a restore copies, and verifies
+		if got := r.force(a, time.Time{}); len(got.values) != 3*commits {
+			t.Fatalf("%d records", len(got.values))
+		}
+	}
+	if gets := count(store.take(), "GET"); gets > commits*11/10 {
+		t.Errorf("%d GETs for %d commits", gets, commits)
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/config"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/snapshot"
 )
@@ -32,9 +33,10 @@ type source struct {
 	settings    *snapshot.Snapshot
 	settingsDue time.Time
 	held        *heldOffsets
-	blocked     map[RunID]openTransaction
 	waiting     map[RunID]int // the order, below 0, of the lanes for which the last interval was too short
 	copyErrs    map[RunID]copyFailure
+	far         bool // the last shared fetch was slow
+	fetchBytes  int  // what the next fetches of busy partitions bring together
 }
 
 func newSource(cfg config.Archive, cluster *kafka.Cluster) (*source, error) {
@@ -45,7 +47,7 @@ func newSource(cfg config.Archive, cluster *kafka.Cluster) (*source, error) {
 }
 
 // forget drops what may be older than another writer's commits.
-func (s *source) forget() { s.settingsDue, s.held, s.blocked = time.Time{}, nil, nil }
+func (s *source) forget() { s.settingsDue, s.held = time.Time{}, nil }
 
 // round builds one commit. It does not change the state.
 type round struct {
@@ -66,12 +68,13 @@ type round struct {
 func (s *source) begin(ctx context.Context, state *State, e expiry) (*round, error) {
 	r := &round{source: s, state: state, aging: e.aging, topics: make(map[string]Topic), commit: &commit{
 		Head: Head{Archive: cmp.Or(state.Archive, rand.Text()), Number: state.Number + 1, Every: s.every, Behind: make(map[RunID]string),
-			KeepFor: s.keepFor, Kept: state.Kept},
+			KeepFor: s.keepFor, Kept: state.Kept, Open: make(map[RunID]OpenTransaction), Again: make(map[RunID]copyReason)},
 		Previous: state.Hash, LastState: state.lastState, Runs: make(map[RunID]Run), Starts: make(map[RunID]int64), Copies: make(map[RunID]Copies),
 	}}
 	if e.window.After > state.Kept.After {
 		r.commit.Kept = e.window
 	}
+	r.commit.SetBack = xslices.Filter(state.SetBack, func(step ClockStep) bool { return step.Commit > r.commit.Kept.After })
 	r.readGroups(ctx)
 	meta, err := r.readTopics(ctx)
 	if err != nil {
@@ -82,9 +85,9 @@ func (s *source) begin(ctx context.Context, state *State, e expiry) (*round, err
 	if err := r.readSettings(ctx, meta); err != nil {
 		return nil, err
 	}
-	// Rounded up, and later than the commit before even if this clock is behind.
-	r.commit.Time = time.UnixMilli(max(s.now().UnixMilli(), state.Time.UnixMilli()) + 1).UTC()
+	r.commit.date(s.now(), state.Time)
 	r.placeLanes(ctx)
+	r.findTransactions(ctx)
 	return r, ctx.Err()
 }
 
@@ -163,36 +166,21 @@ func (r *round) readSettings(ctx context.Context, meta kafka.Meta) error {
 // finish completes the commit once its records are read.
 func (r *round) finish() *commit {
 	c := r.commit
-	blocked := make(map[RunID]openTransaction)
 	for _, l := range r.lanes {
-		switch {
+		switch open, isOpen := c.Open[l.id]; {
 		case l.err != nil:
 			c.Behind[l.id] = l.err.Error()
 		case l.Next < l.stable:
 			c.Behind[l.id] = fmt.Sprintf("offsets %d to %d are not archived yet", l.Next, l.stable-1)
-		case l.stable < l.high:
-			open := r.source.blocked[l.id]
-			if open.since.IsZero() || open.offset != l.stable {
-				open = openTransaction{l.stable, c.Time}
-			}
-			if blocked[l.id] = open; c.Time.Sub(open.since) > longestTransaction {
-				c.Behind[l.id] = fmt.Sprintf("a transaction at offset %d is open since %s, and later records cannot be read", l.stable, TimeText(open.since))
-			}
+		case c.Again[l.id] == forDamage:
+			c.Behind[l.id] = "some of its records were in a damaged object, and are not archived again yet"
+		case isOpen && c.Time.Sub(open.Since) > longestTransaction:
+			c.Behind[l.id] = open.String()
 		}
 	}
-	r.source.blocked = blocked
 	c.Topics, c.Offsets = changes(r.state.Topics, r.topics), changes(r.state.Offsets, r.offsets())
 	if !reflect.DeepEqual(r.settings, r.state.Settings) {
 		c.Settings = &r.settings
 	}
 	return c
 }
-
-// openTransaction is a last stable offset below the high watermark.
-type openTransaction struct {
-	offset int64
-	since  time.Time
-}
-
-// longestTransaction is Kafka's default of transaction.max.timeout.ms.
-const longestTransaction = 15 * time.Minute

@@ -64,7 +64,7 @@ func (a *Archive) Schemas(ctx context.Context, s *State) (b *schemas.Backup, lis
 			return b, false, nil
 		case err != nil:
 			return nil, false, err
-		case c.of(s.Archive) != nil || c.Schemas == nil:
+		case c.Schemas == nil:
 			continue
 		}
 		if b = b.WithMissing(c.Schemas); covers() {

@@ -25,7 +25,7 @@ func (r *Reader) OffsetAt(ctx context.Context, run RunID, from, timestamp int64)
 	}
 	read, end := &Read{Run: run, Offset: max(from, before.next), Err: err}, r.state.Runs[run].Next
 	for read.Err == nil && read.Offset < end {
-		s, pieces := r.locate(ctx, []*Read{read}, math.MaxInt32)
+		s, pieces := r.locate(ctx, []*Read{read}, math.MaxInt64)
 		for i, p := range pieces {
 			if p.size > 0 && p.maxTime >= timestamp {
 				r.fill(ctx, s, pieces[i:i+1])
@@ -60,7 +60,7 @@ func (p piece) firstAt(from, timestamp int64) (_ batch.Record, ok bool, _ error)
 }
 
 // FirstTimes returns for each run a timestamp that is not above that of its first batch from an offset on. A run without such a
-// batch is absent, and one whose commit is damaged has 0.
+// batch is absent. Unusable commits are passed over.
 func (r *Reader) FirstTimes(ctx context.Context, offsets map[RunID]int64) (map[RunID]int64, error) {
 	out := make(map[RunID]int64)
 	var reads []*Read
@@ -72,14 +72,16 @@ func (r *Reader) FirstTimes(ctx context.Context, offsets map[RunID]int64) (map[R
 			_, done := out[read.Run]
 			return done || read.Offset >= r.state.Runs[read.Run].Next
 		})
-		_, pieces := r.locate(ctx, reads, math.MaxInt32)
+		_, pieces := r.locate(ctx, reads, math.MaxInt64)
 		for _, p := range pieces {
 			if p.read.Offset = p.to; p.size > 0 {
 				out[p.read.Run] = p.minTime
 			}
 		}
 		for _, read := range reads {
-			if Permanent(read.Err) {
+			if Unusable(read.Err) && read.Intact > read.Offset {
+				read.Offset = read.Intact
+			} else if Permanent(read.Err) {
 				out[read.Run] = 0
 			} else if read.Err != nil {
 				return nil, read.Err

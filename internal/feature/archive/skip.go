@@ -31,11 +31,11 @@ func (a *Archive) Skip(ctx context.Context, s *State, topics []string, from, to 
 	if to.After(s.Time) {
 		to = s.Time
 	}
-	before, err := a.replay(ctx, from)
+	before, err := a.replayIntact(ctx, from)
 	if err != nil {
 		return Skipped{}, err
 	}
-	after, err := a.replay(ctx, to)
+	after, err := a.replayIntact(ctx, to)
 	if err != nil {
 		return Skipped{}, err
 	}
@@ -56,7 +56,7 @@ func (a *Archive) Skip(ctx context.Context, s *State, topics []string, from, to 
 		}
 	}
 	// A run has all records up to a time in the first commit from then on in which it is not behind.
-	for ; err == nil; err = a.advance(ctx, after, after.Number+1, time.Time{}) {
+	for ; err == nil; err = a.applyNext(ctx, after) {
 		for id, topic := range open {
 			run := after.Runs[id]
 			if after.Number < s.Number && (after.Time.Before(to) || run != nil && run.CaughtUp.Before(to)) {

@@ -31,12 +31,20 @@ type State struct {
 	Gaps     []Gap                   `json:"gaps"`
 	Periods  map[string][]Period     `json:"periods"` // by topic, oldest first
 
+	Clock            clock       `json:"clock,omitzero"`
+	KeyPeriods       []KeyPeriod `json:"key_periods,omitempty"`          // oldest first
+	LastRunOfOldKeys RunID       `json:"last_run_of_old_keys,omitempty"` // LastRun before the newest of them
+
 	lastState   int64 // the number of the newest stored state
 	lastStateAt time.Time
 	extents     int // since then
 
 	oldest *State              // the stored state before the window; only readers have it
 	hidden map[RunID][]offsets // see Skip
+
+	loss          *loss         // nil if no commit was left out
+	twin          time.Time     // see Twin
+	newestKeepFor time.Duration // of the archive's newest commit; only readers have it
 }
 
 // Topic is a topic of the source.
@@ -67,7 +75,8 @@ type Run struct {
 	Began    time.Time `json:"began"`
 	CaughtUp time.Time `json:"caught_up,omitzero"` // the newest commit in which it was not behind
 
-	Copies Copies `json:"copies,omitzero"`
+	Copies       Copies `json:"copies,omitzero"`
+	OldKeysUntil int64  `json:"old_keys_until,omitempty"` // Next before the newest key period
 }
 
 func (r *Run) add(e extent) {
@@ -176,7 +185,7 @@ func (s Settings) Config(t Topic, key string) string {
 // Lacking describes the partitions of a topic that lack records which the source had.
 func (s *State) Lacking(topic string) (out []string) {
 	for partition, id := range s.Topics[topic].Runs {
-		if why, ok := s.Behind[id]; ok {
+		if why := s.Lacks(id); why != "" {
 			out = append(out, fmt.Sprintf("%s/%d: %s", topic, partition, why))
 		}
 	}
@@ -191,14 +200,20 @@ func (s *State) GapsOf(topics []string) []Gap {
 	})
 }
 
-// Problems says why the commit is not complete.
-func (s *State) Problems() (out []string) {
+// unread describes what the commit could not read and needs.
+func (s *State) unread() (out []string) {
 	for _, u := range s.Unread {
 		if !u.Optional {
 			out = append(out, u.String())
 		}
 	}
-	if len(s.Behind) > 0 {
+	return out
+}
+
+// Problems says why the commit is not complete.
+func (s *State) Problems() []string {
+	out := s.unread()
+	if len(s.Behind)+len(s.Open) > 0 {
 		for _, topic := range slices.Sorted(maps.Keys(s.Topics)) {
 			out = append(out, s.Lacking(topic)...)
 		}
@@ -211,6 +226,9 @@ func (s *State) apply(c *commit) error {
 	if err := c.follows(s.Hash); err != nil {
 		return err
 	}
+	if !slices.Equal(s.Keys, c.Keys) {
+		s.beginKeyPeriod(c)
+	}
 	expired, previous := c.Kept.After != s.Kept.After, s.Time
 	s.Head, s.Hash, s.lastState = c.Head, c.hash, max(s.lastState, c.LastState)
 	s.Bytes += c.size
@@ -221,7 +239,7 @@ func (s *State) apply(c *commit) error {
 		return err
 	}
 	s.applyTopics(c.Topics, previous)
-	if patch(s.Offsets, c.Offsets); c.Settings != nil {
+	if applyChanges(s.Offsets, c.Offsets); c.Settings != nil {
 		s.Settings = *c.Settings
 	}
 	s.Schemas = s.Schemas.Apply(c.Schemas)
@@ -232,9 +250,8 @@ func (s *State) apply(c *commit) error {
 	if s.extendPeriods(); expired {
 		s.forgetExpired()
 	}
-	if len(s.Behind) == 0 && len(s.Problems()) == 0 {
-		s.CompleteAt = s.Time
-	}
+	s.applyTime(previous)
+	s.settleKeyPeriod()
 	return nil
 }
 
@@ -287,7 +304,7 @@ func (s *State) applyTopics(changed map[string]*Topic, previous time.Time) {
 			s.Periods[name] = append(s.Periods[name], Period{})
 		}
 	}
-	patch(s.Topics, changed)
+	applyChanges(s.Topics, changed)
 }
 
 func (s *State) period(topic string) *Period { return &s.Periods[topic][len(s.Periods[topic])-1] }
@@ -299,6 +316,9 @@ func (s *State) extendPeriods() {
 		for _, id := range t.Runs {
 			r := s.Runs[id]
 			p.Records, p.Bytes, whole = p.Records+r.Records, p.Bytes+r.Bytes, whole && r.CaughtUp.Equal(s.Time)
+		}
+		if p.From.After(s.Time) { // it is wrongly dated
+			p.From, p.Until = time.Time{}, time.Time{}
 		}
 		if whole {
 			p.From, p.Until = cmp.Or(p.From, s.Time), s.Time

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -26,7 +27,7 @@ func (w Window) states(all []int64) []int64 {
 
 // expired reports whether expiry deletes an object.
 func (w Window) expired(object string) bool {
-	for folder, last := range map[string]int64{commitFolder: w.After, packFolder: w.After, stateFolder: w.After - 1} {
+	for folder, last := range map[string]int64{commitFolder: w.After, packFolder: w.After, patchFolder: w.After, stateFolder: w.After - 1} {
 		if n, ok := numberOf(folder, object); ok {
 			return n <= last
 		}
@@ -34,46 +35,38 @@ func (w Window) expired(object string) bool {
 	return false
 }
 
-// window returns that of the newest commit, or of the newest state if the commit is damaged.
-func (a *Archive) window(ctx context.Context, states []int64, newest int64) (Window, error) {
-	c, err := a.commit(ctx, newest)
-	if err == nil {
-		return c.Kept, nil
-	}
-	if errors.Is(err, ErrDamaged) {
-		var s *State
-		if s, err = a.state(ctx, states); err == nil {
-			return s.Kept, nil
-		}
-	}
-	if errors.Is(err, ErrDamaged) { // a reader of these objects reports it
+func (a *Archive) currentWindow(ctx context.Context) (Window, error) {
+	t, err := a.timeline(ctx)
+	if errors.Is(err, ErrEmpty) { // only packs are left
 		err = nil
 	}
-	return Window{}, err
-}
-
-func (a *Archive) currentWindow(ctx context.Context) (Window, error) {
-	states, newest, err := a.outline(ctx)
-	if errors.Is(err, ErrEmpty) { // only packs are left
-		return Window{}, nil
-	} else if err != nil {
-		return Window{}, err
-	}
-	return a.window(ctx, states, newest)
+	return t.head.Kept, err
 }
 
 // expiredAt returns the state of a time before the window, if the store still has its commits: a versioned bucket can undo an expiry.
-func (a *Archive) expiredAt(ctx context.Context, states []int64, newest int64, at time.Time, w Window) (*State, error) {
-	s, err := a.stateAt(ctx, states, newest, at)
-	if err == nil && s.Number > 0 {
+func (a *Archive) expiredAt(ctx context.Context, t timeline, at time.Time) (*State, error) {
+	states := t.all
+	if _, err := a.commit(ctx, 1); Unusable(err) && len(states) > 1 {
+		states = states[1:]
+	}
+	s, err := a.stateAt(ctx, t, states, at)
+	if err == nil && s.Number > 0 && s.loss == nil && !s.Time.After(at) {
 		if _, err = a.commit(ctx, s.Kept.After+1); err == nil {
 			return s, nil
 		}
 	}
-	if err != nil && !errors.Is(err, ErrDamaged) {
+	if err != nil && !Unusable(err) {
 		return nil, err
 	}
-	return nil, model.Refused(fmt.Errorf("%s has expired; the earliest time that can be restored is %s", TimeText(at), TimeText(w.From)))
+	return nil, model.Refused(fmt.Errorf("%s has expired; the earliest time that can be restored is %s", TimeText(at), TimeText(t.head.Kept.From)))
+}
+
+// ExpiresAt returns the time from which a running writer may delete objects that the state needs, or zero.
+func (s *State) ExpiresAt() time.Time {
+	if s.newestKeepFor == 0 {
+		return time.Time{}
+	}
+	return s.Time.Add(s.newestKeepFor)
 }
 
 // StoredBytes is the size of the commits and packs that have not expired.
@@ -106,6 +99,9 @@ func (s *State) forgetExpired() {
 			delete(s.Periods, name)
 		}
 	}
+	for len(s.KeyPeriods) > 1 && s.KeyPeriods[1].Commit <= s.Kept.After+1 {
+		s.KeyPeriods = s.KeyPeriods[1:]
+	}
 	s.Gaps = slices.DeleteFunc(s.Gaps, func(g Gap) bool {
 		run := s.Runs[g.Run]
 		return g.At.Before(s.Kept.From) && (run == nil || g.To <= run.Start)
@@ -117,7 +113,7 @@ func (a *Archive) limitToWindow(ctx context.Context, s *State) (err error) {
 	if s.Kept.After == 0 {
 		return nil
 	}
-	if s.oldest, err = a.storedState(ctx, s.Kept.After); errors.Is(err, ErrDamaged) {
+	if s.oldest, err = a.storedState(ctx, s.Kept.After); Unusable(err) {
 		s.oldest = nil
 		for _, run := range s.Runs {
 			run.From = run.Start // the window has everything from there
@@ -147,17 +143,23 @@ func (s *State) useCopy(id RunID, c Copy) {
 }
 
 // History changes a state so that readers get every record that the archive still has, also those that compaction had removed
-// before a later copy was made. Call it before NewReader.
+// before a later copy was made. Call it before NewReader. After an error the state is as it was.
 func (a *Archive) History(ctx context.Context, s *State) error {
+	if slices.ContainsFunc(slices.Collect(maps.Values(s.Runs)), func(r *Run) bool { return r.Copies.Done.ID != 0 }) {
+		if t, err := a.timeline(ctx); err != nil || t.keysChanged(s) { // the key may open only the copies
+			return cmp.Or(err, t.before)
+		}
+	}
 	if s.Kept.After == 0 {
 		for _, run := range s.Runs {
 			run.Copies.Done = Copy{}
 		}
 		return nil
 	}
-	first, err := a.replay(ctx, s.Kept.From)
+	first, err := a.replayIntact(ctx, s.Kept.From)
 	if err == nil && s.oldest == nil {
-		s.oldest, err = a.storedState(ctx, s.Kept.After)
+		_, err = a.storedState(ctx, s.Kept.After)
+		err = cmp.Or(err, inObject(objectName(stateFolder, s.Kept.After), errMissing))
 	}
 	if err != nil {
 		return err

@@ -6,13 +6,15 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"lockstep/config"
 	"lockstep/internal/base/bucket"
 	"lockstep/internal/base/failpoint"
-	"lockstep/internal/base/input"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
@@ -43,6 +45,17 @@ type Writer struct {
 	state      *State    // nil until it is read
 	otherWrote time.Time // when a commit of another writer was last seen
 	expiry     expiry
+	backlog    bool                 // the last step left work
+	again      map[RunID]copyReason // changes to Head.Again for the next commit
+	hurried    bool                 // a repair has lost its last commit
+	patched    int64                // offsets
+	stateDue   bool
+	newRuns    *rate.Limiter // of the states that are stored for them
+
+	marker      string // see Remember
+	marked      bool
+	lastArchive string // of the newest commit that this process has seen
+	lastCommit  int64
 
 	mu     sync.Mutex // guards status
 	status model.ArchiveStatus
@@ -50,7 +63,7 @@ type Writer struct {
 
 // NewWriter returns the writer of an archive. It reads the key, and sends no request.
 func NewWriter(cfg config.Archive, src *kafka.Cluster, log *slog.Logger) (_ *Writer, err error) {
-	w := &Writer{cfg: cfg, log: log.With("archive", cfg.Name),
+	w := &Writer{cfg: cfg, log: log.With("archive", cfg.Name), again: make(map[RunID]copyReason), newRuns: rate.NewLimiter(rate.Every(5*time.Minute), 10),
 		status: model.ArchiveStatus{Name: cfg.Name, Source: cfg.Source, URL: cfg.URL, Directory: bucket.Directory(cfg.URL), State: model.ArchiveStarting,
 			EverySeconds: time.Duration(cfg.Every).Seconds(), KeepForSeconds: time.Duration(cfg.KeepFor).Seconds()}}
 	if cfg.Encryption != config.EncryptionNone {
@@ -87,7 +100,7 @@ func (w *Writer) Validate(ctx context.Context) error {
 		return err
 	}
 	defer a.Close()
-	s, err := a.newest(ctx)
+	s, err := w.newest(ctx, a)
 	if err != nil {
 		return err
 	}
@@ -96,35 +109,6 @@ func (w *Writer) Validate(ctx context.Context) error {
 		return err
 	}
 	return s.sameCluster(id)
-}
-
-// checkDirectory keeps an archive from starting in a directory whose name was meant as a reference or a URL. The configuration of a
-// node with peers may have such a name, because the archive can be on another node.
-func (w *Writer) checkDirectory() error {
-	dir := input.StoreDirectory(w.cfg.URL)
-	if why := input.Misread(dir); why != "" && !input.Exists(dir) {
-		return model.Refused(fmt.Errorf("its url %s; the directory %s does not exist, and is not created", why, input.Shown(input.Absolute(dir))))
-	}
-	return nil
-}
-
-// newest returns the state that the next commit follows.
-func (a *Archive) newest(ctx context.Context) (*State, error) {
-	s, err := a.replay(ctx, time.Time{})
-	switch {
-	case errors.Is(err, ErrEmpty):
-		return emptyState(), nil
-	case errors.Is(err, ErrDamaged):
-		return nil, fmt.Errorf("%w; put the object back, or continue under a new url", err)
-	}
-	return s, err
-}
-
-func (s *State) sameCluster(id string) error {
-	if s.Number > 0 && s.ClusterID != id {
-		return model.Refused(fmt.Errorf("it holds the cluster with id %s, and the source has id %s: give each cluster its own url", s.ClusterID, id))
-	}
-	return nil
 }
 
 // Run commits at every interval until ctx ends.
@@ -191,7 +175,7 @@ func (w *Writer) step(ctx context.Context) (backlog bool, err error) {
 		err = w.follow(ctx)
 	}
 	if err == nil && !w.standsBy() {
-		if backlog, err = w.commit(ctx); errors.Is(err, bucket.ErrExists) {
+		if backlog, err = w.write(ctx); errors.Is(err, bucket.ErrExists) {
 			w.otherWrote, w.expiry = time.Now(), expiry{}
 			w.source.forget()
 			w.registry.watcher.Reset()
@@ -199,6 +183,10 @@ func (w *Writer) step(ctx context.Context) (backlog bool, err error) {
 		} else if err == nil {
 			backlog = w.expire(ctx) || backlog
 		}
+	}
+	if w.backlog = backlog; w.state != nil && w.state.Number > 0 {
+		w.lastArchive, w.lastCommit = w.state.Archive, w.state.Number
+		w.writeMarker()
 	}
 	if ctx.Err() == nil {
 		w.report(err)
@@ -215,34 +203,52 @@ func (w *Writer) open(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := b.Probe(ctx); err != nil {
-			if errors.Is(err, bucket.ErrUnsafe) {
-				err = model.Refused(err)
-			}
+		a := &Archive{bucket: b, key: w.key}
+		if _, _, err = a.outline(ctx); errors.Is(err, ErrEmpty) {
+			err = w.mayBegin() // before the probe writes under a mount point
+		}
+		if err == nil {
+			err = b.Probe(ctx)
+		}
+		if errors.Is(err, bucket.ErrUnsafe) {
+			err = model.Refused(err)
+		}
+		if err != nil {
 			return errors.Join(err, b.Close())
 		}
-		w.archive = &Archive{b, w.key}
+		w.archive = a
 		w.log.Info("archive store opened", "store", b.String())
 	}
 	if w.state != nil {
 		return nil
 	}
-	s, err := w.archive.newest(ctx)
-	if err == nil {
-		w.state = s
+	return w.load(ctx)
+}
+
+func (w *Writer) load(ctx context.Context) error {
+	s, err := w.newest(ctx, w.archive)
+	if err != nil {
+		s = nil
 	}
+	w.state = s
 	return err
 }
 
 // follow applies the commits of another writer, and ends the wait for it once it is silent.
 func (w *Writer) follow(ctx context.Context) error {
 	for {
-		switch err := w.archive.advance(ctx, w.state, w.state.Number+1, time.Time{}); {
+		next := w.state.Number + 1
+		switch err := w.archive.applyNext(ctx, w.state); {
 		case errors.Is(err, errMissing):
-			if time.Since(w.otherWrote) > max(standByIntervals*w.state.Every, minStandBy) {
-				w.otherWrote = time.Time{}
+			if time.Since(w.otherWrote) <= max(standByIntervals*w.state.Every, minStandBy) {
+				return nil
 			}
-			return nil
+			w.otherWrote = time.Time{}
+			return w.load(ctx) // the other writer may have stored a state that differs from this one
+		case Unusable(err):
+			if err := w.load(ctx); err != nil || w.state.Number < next {
+				return err
+			}
 		case err != nil:
 			w.state = nil
 			return err
@@ -251,15 +257,28 @@ func (w *Writer) follow(ctx context.Context) error {
 	}
 }
 
-func (w *Writer) commit(ctx context.Context) (backlog bool, err error) {
+// write makes the next commit.
+func (w *Writer) write(ctx context.Context) (backlog bool, err error) {
 	if err := w.checkLastCommit(ctx); err != nil {
 		return false, err
 	}
+	if w.state.loss != nil {
+		return true, w.resume(ctx)
+	}
+	// A commit with copies takes the whole interval, and would lose against a writer that does not stand by yet.
+	quick := w.hurried || len(w.again) > 0
+	backlog, err = w.commit(ctx, !quick)
+	return backlog || quick, err
+}
+
+func (w *Writer) commit(ctx context.Context, withCopies bool) (backlog bool, err error) {
 	r, err := w.source.begin(ctx, w.state, w.expiry)
 	if err != nil {
 		return false, err
 	}
-	blocks, err := r.read(ctx, w.archive)
+	r.commit.Keys = w.key.names
+	r.markCopies(w.again)
+	blocks, err := r.read(ctx, w.archive, withCopies)
 	if err != nil {
 		return false, err
 	}
@@ -268,9 +287,16 @@ func (w *Writer) commit(ctx context.Context) (backlog bool, err error) {
 	if err := w.archive.create(ctx, c, blocks); err != nil {
 		return false, err
 	}
+	// A state spares later times from this commit, whose loss would hide whole topics, and lets new keys read the archive.
+	w.stateDue = w.stateDue || w.state.loss != nil || !slices.Equal(c.Keys, w.state.Keys) || c.Time.Before(w.state.Time) || len(c.Runs) > 0 && w.newRuns.Allow()
+	w.state.loss = nil
+	clear(w.again)
 	if err := w.state.apply(c); err != nil {
 		w.state = nil
 		return false, err
+	}
+	if n := len(c.SetBack); n > 0 && c.SetBack[n-1].Commit == c.Number {
+		w.log.Warn("some commits have wrong times; check the clocks", "detail", c.SetBack[n-1].String())
 	}
 	if c.Number == 1 {
 		w.log.Warn("the store had no archive, so a new one begins", "url", w.cfg.URL, "store", w.archive.bucket.String())
@@ -281,26 +307,32 @@ func (w *Writer) commit(ctx context.Context) (backlog bool, err error) {
 	for _, g := range c.Gaps {
 		w.log.Warn("gap in the archive", "detail", g.String())
 	}
-	if s := w.state; s.Number-s.lastState >= commitsPerState || s.extents >= extentsPerState ||
+	if s := w.state; w.stateDue || s.Number-s.lastState >= commitsPerState || s.extents >= extentsPerState ||
 		s.KeepFor > 0 && s.Time.Sub(s.lastStateAt) >= s.KeepFor/statesPerKeepFor {
 		err = w.archive.storeState(ctx, s)
+		w.stateDue = err != nil
 	}
 	return r.backlog, err
 }
 
-// checkLastCommit fails if the commit that the next one follows is gone. The next one could then be created, and not restored.
+// checkLastCommit reads the archive again if the commit that the next one follows is gone or cut off. The next one could otherwise be
+// created, and not restored.
 func (w *Writer) checkLastCommit(ctx context.Context) error {
-	if w.state.Number == 0 {
+	was := w.state
+	if was.Number == 0 || was.loss != nil {
 		return nil
 	}
-	_, err := w.archive.read(ctx, objectName(commitFolder, w.state.Number), 0, 1)
-	if errors.Is(err, errMissing) {
-		if s, _ := w.archive.newest(ctx); s != nil && s.Archive == w.state.Archive && s.Kept.After >= w.state.Number {
-			w.state = s // this process was paused, and another has expired its commit
-			return bucket.ErrExists
-		}
+	raw, err := w.archive.read(ctx, objectName(commitFolder, was.Number), 0, headerSize)
+	if _, invalid := documentEnd(raw); err != nil && !Unusable(err) || invalid == nil {
+		return err
 	}
-	return err
+	if err := w.load(ctx); err != nil {
+		return err
+	}
+	if w.state.Number > was.Number { // this process was paused, and another has expired its commit
+		return bucket.ErrExists
+	}
+	return nil
 }
 
 // create stores a commit with the blocks that are in no pack.
@@ -309,9 +341,10 @@ func (a *Archive) create(ctx context.Context, c *commit, blocks []byte) error {
 	if err != nil {
 		return err
 	}
+	as.object = objectName(commitFolder, c.Number)
 	c.stored = as
 	failpoint.Pass("archive_before_commit")
-	if err := a.bucket.Create(ctx, objectName(commitFolder, c.Number), append(raw, blocks...)); err != nil {
+	if err := a.bucket.Create(ctx, c.object, append(raw, blocks...)); err != nil {
 		return err
 	}
 	failpoint.Pass("archive_after_commit")
@@ -363,7 +396,12 @@ func (s *State) describe(st *model.ArchiveStatus) {
 	st.Commit, st.CommittedAt, st.CompleteAt, st.Bytes = s.Number, s.Time, s.CompleteAt, s.StoredBytes()
 	st.RestorableFrom = s.RestorableFrom()
 	st.Topics, st.Partitions, st.Behind = len(s.Topics), len(s.Runs), len(s.Behind)
-	st.Problems, st.Notes, st.Gaps = problems[:min(len(problems), problemsShown)], nil, 0
+	for id := range s.Open {
+		if s.Behind[id] == "" && s.Lacks(id) != "" {
+			st.Behind++
+		}
+	}
+	st.Problems, st.Notes, st.Gaps = problems[:min(len(problems), problemsShown)], s.ClockNotes(s.Time.Add(-24*time.Hour)), 0
 	for _, g := range s.Gaps {
 		st.Gaps += g.Ranges
 	}

@@ -7,8 +7,10 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,6 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/config"
+	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
 )
@@ -55,7 +59,7 @@ func TestProperty_EveryCommitIsWhatTheSourceHeld(t *testing.T) {
 			for at, want := range held {
 				r.want(r.at(at), "orders", want)
 			}
-			report, err := r.w.archive.Check(t.Context(), true, func(int64, int64) {})
+			report, err := r.w.archive.Check(t.Context(), Everything, func(int64, int64) {})
 			if err != nil || report.Damaged > 0 || report.Commits != 40 || r.w.state.LastRun != 3 {
 				t.Errorf("check: %+v, %v; %d runs; want 40 intact commits and 3 runs", report, err, r.w.state.LastRun)
 			}
@@ -130,26 +134,6 @@ func TestWriter_UnreadablePartitionHoldsOnlyPipelines(t *testing.T) {
 	r.want(s, "out", r.held("out"))
 }
 
-func TestWriter_OpenTransactionIsLeftOutAndReportedWhenItHangs(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, kfake.SeedTopics(1, "orders"))
-	cl, err := kgo.NewClient(kgo.SeedBrokers(r.src.Brokers()...), kgo.TransactionalID("open"))
-	r.must(err)
-	defer cl.Close()
-	r.must(cl.BeginTransaction())
-	r.must(cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
-	s := r.step()
-	if r.want(s, "orders", [][]string{nil}); len(s.Problems()) > 0 {
-		t.Error(s.Problems())
-	}
-	r.w.source.blocked[1] = openTransaction{since: time.Now().Add(-time.Hour)}
-	if problems := r.step().Problems(); len(problems) != 1 || !strings.Contains(problems[0], "a transaction at offset 0") {
-		t.Error(problems)
-	}
-	r.must(cl.EndTransaction(t.Context(), kgo.TryCommit))
-	r.want(r.step(), "orders", [][]string{{"0 ="}})
-}
-
 func TestWriter_CommitsDuringABacklog(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, kfake.SeedTopics(1, "large", "small"))
@@ -178,8 +162,8 @@ func TestWriter_FailedWriteLosesNothing(t *testing.T) {
 	r.must(os.Remove(obstacle))
 	r.want(r.step(), "orders", r.held("orders"))
 
-	r.must(os.RemoveAll(filepath.Join(r.cfg.URL, "log")))
-	if _, err := r.w.step(t.Context()); !errors.Is(err, errMissing) {
+	r.must(errors.Join(os.RemoveAll(filepath.Join(r.cfg.URL, "log")), os.RemoveAll(filepath.Join(r.cfg.URL, "state"))))
+	if _, err := r.w.step(t.Context()); !model.IsRefused(err) || len(r.files("log")) > 0 {
 		t.Errorf("a commit into an emptied store: %v", err)
 	}
 }
@@ -215,8 +199,7 @@ func TestWriter_EncryptsEverything(t *testing.T) {
 		r.w = r.writer()
 		r.fillPack("planted")
 		r.commit("planted", "planted", 1)
-		s := r.step()
-		r.must(r.w.archive.storeState(t.Context(), s))
+		r.step()
 		records := kafkatest.Read(t, r.src, "planted", 0, true)
 		for folder, value := range map[string][]byte{"pack": records[0].Value, "log": records[len(records)-1].Value} {
 			if got := bytes.Contains(r.content(r.files(folder)[0]), value[200<<10:][:32]); got != readable {
@@ -282,4 +265,38 @@ func TestWriter_RecordsGapsExceptInRepartitionTopics(t *testing.T) {
 	if got := fmt.Sprint(s.Gaps); got != "[orders/0: 2 ranges within offsets 0 to 16 were deleted before they were archived]" || r.w.Status().Gaps != 2 {
 		t.Errorf("gaps: %s; status: %+v", got, r.w.Status())
 	}
+}
+
+// An aborted transaction of the same producer lies before the committed ones, in another block of the same response.
+func TestWriter_CutsALargeFetchIntoBlocks(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, kfake.SeedTopics(2, "orders"))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(r.src.Brokers()...), kgo.TransactionalID("t"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	r.must(err)
+	defer cl.Close()
+	for i := range 24 {
+		r.must(cl.BeginTransaction())
+		r.must(cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Partition: int32(i % 2), Value: bytes.Repeat([]byte{byte('a' + i)}, 600<<10)}).FirstErr())
+		r.must(cl.EndTransaction(t.Context(), i != 9 && i != 10 && i != 14))
+	}
+	var largest atomic.Int32
+	r.src.ControlKey(kmsg.Fetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		r.src.KeepControl()
+		largest.Store(max(largest.Load(), req.(*kmsg.FetchRequest).Topics[0].Partitions[0].PartitionMaxBytes))
+		pause.For(t.Context(), 2*farFetch)
+		return nil, nil, false
+	})
+	r.w.source.fetchBytes = farFetchBytes
+	s := r.step()
+	c, err := r.w.archive.commit(t.Context(), 1)
+	r.must(err)
+	if largest.Load() <= blockBytes || len(c.Blocks) != 21 {
+		t.Errorf("fetches of up to %d bytes gave %d blocks", largest.Load(), len(c.Blocks))
+	}
+	got, err := archived(t.Context(), r.w.archive, s, "orders")
+	r.must(err)
+	if letters := string(xslices.Map(slices.Concat(got...), func(record string) byte { return record[len(record)-1] })); letters != "acegimqsuwbdfhlnprtvx" {
+		t.Errorf("the archive has %s", letters)
+	}
+	r.wantIntact()
 }

@@ -26,7 +26,7 @@ func ReadAvroInPython(t testing.TB, registry RegistryClient, records []*kgo.Reco
 	return withParts(t, records, strings.Split(strings.TrimSpace(out), "\n"))
 }
 
-// RunPython runs a program that may import confluent_kafka and duckdb, and returns the lines that it printed.
+// RunPython runs a program that may import confluent_kafka, duckdb, pandas and pyarrow, and returns the lines that it printed.
 func RunPython(t testing.TB, file string, args ...string) []string {
 	t.Helper()
 	return strings.Split(strings.TrimSpace(execute(t, "", loadPython(t), append([]string{"-I", file}, args...)...)), "\n")
@@ -50,7 +50,7 @@ func loadPython(t testing.TB) string {
 		CannotRun(t, needs("python3"))
 	}
 	execute(t, "", "python3", "-m", "venv", "--clear", venv)
-	download(t, "confluent-kafka and duckdb", pythonRequirements, python, "-m", "pip", "install", "--quiet", "--requirement=/dev/stdin")
+	download(t, "the Python packages", pythonRequirements, python, "-m", "pip", "install", "--quiet", "--requirement=/dev/stdin")
 	if err := os.WriteFile(ready, []byte(pythonRequirements), 0o644); err != nil { // last, so that an interrupted install starts over
 		t.Fatal(err)
 	}

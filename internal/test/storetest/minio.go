@@ -17,8 +17,8 @@ import (
 
 const (
 	minioVersion = "2025.01.20.14.49.07"
-	minioUser    = "lockstep"
-	minioBucket  = "backups"
+	user         = "lockstep"
+	bucket       = "backups"
 )
 
 // MinIO is an S3 server on loopback with one bucket, whose default object lock keeps every version for a day.
@@ -33,28 +33,39 @@ type MinIO struct {
 func StartMinIO(t testing.TB) *MinIO {
 	t.Helper()
 	m := &MinIO{program: loadMinIO(t), dir: t.TempDir(), addr: kafkatest.Address(t), password: kafkatest.Nonce(24)}
-	m.client = s3.New(s3.Options{BaseEndpoint: new("http://" + m.addr), Region: "us-east-1", UsePathStyle: true, Retryer: aws.NopRetryer{},
-		Credentials: credentials.NewStaticCredentialsProvider(minioUser, m.password, "")})
+	m.client = newClient(m.addr, m.password)
 	m.Restart(t)
-	if _, err := m.client.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new(minioBucket), ObjectLockEnabledForBucket: new(true)}); err != nil {
+	if _, err := m.client.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new(bucket), ObjectLockEnabledForBucket: new(true)}); err != nil {
 		t.Fatal(err)
 	}
 	lock := &types.ObjectLockConfiguration{ObjectLockEnabled: types.ObjectLockEnabledEnabled,
 		Rule: &types.ObjectLockRule{DefaultRetention: &types.DefaultRetention{Mode: types.ObjectLockRetentionModeCompliance, Days: new(int32(1))}}}
-	if _, err := m.client.PutObjectLockConfiguration(t.Context(), &s3.PutObjectLockConfigurationInput{Bucket: new(minioBucket), ObjectLockConfiguration: lock}); err != nil {
+	if _, err := m.client.PutObjectLockConfiguration(t.Context(), &s3.PutObjectLockConfigurationInput{Bucket: new(bucket), ObjectLockConfiguration: lock}); err != nil {
 		t.Fatal(err)
 	}
 	return m
 }
 
 // URL returns the s3:// URL of a prefix in the bucket.
-func (m *MinIO) URL(prefix string) string {
-	return "s3://" + minioBucket + "/" + prefix + "?endpoint=http://" + m.addr
+func (m *MinIO) URL(prefix string) string { return bucketURL(m.addr, prefix) }
+
+// Address returns the server's host and port.
+func (m *MinIO) Address() string { return m.addr }
+
+func bucketURL(addr, prefix string) string {
+	return "s3://" + bucket + "/" + prefix + "?endpoint=http://" + addr
+}
+
+func newClient(addr, password string) *s3.Client {
+	return s3.New(s3.Options{BaseEndpoint: new("http://" + addr), Region: "us-east-1", UsePathStyle: true, Retryer: aws.NopRetryer{},
+		Credentials: credentials.NewStaticCredentialsProvider(user, password, "")})
 }
 
 // Env returns the variables with which a client logs in, and looks for no other credentials.
-func (m *MinIO) Env() []string {
-	return []string{"AWS_ACCESS_KEY_ID=" + minioUser, "AWS_SECRET_ACCESS_KEY=" + m.password, "AWS_SESSION_TOKEN=", "AWS_PROFILE=",
+func (m *MinIO) Env() []string { return clientEnv(m.password) }
+
+func clientEnv(password string) []string {
+	return []string{"AWS_ACCESS_KEY_ID=" + user, "AWS_SECRET_ACCESS_KEY=" + password, "AWS_SESSION_TOKEN=", "AWS_PROFILE=",
 		"AWS_CONFIG_FILE=" + os.DevNull, "AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull, "AWS_EC2_METADATA_DISABLED=true"}
 }
 
@@ -74,7 +85,7 @@ func (m *MinIO) Restart(t testing.TB) {
 		_, err := m.client.ListBuckets(t.Context(), nil)
 		return err
 	}
-	m.server = kafkatest.StartServer(t, serves, "env", "-i", "HOME="+m.dir, "MINIO_ROOT_USER="+minioUser, "MINIO_ROOT_PASSWORD="+m.password,
+	m.server = kafkatest.StartServer(t, serves, "env", "-i", "HOME="+m.dir, "MINIO_ROOT_USER="+user, "MINIO_ROOT_PASSWORD="+m.password,
 		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CALLHOME_ENABLE=off",
 		m.program, "server", "--quiet", "--address", m.addr, filepath.Join(m.dir, "data"))
 }
@@ -83,7 +94,7 @@ func (m *MinIO) Restart(t testing.TB) {
 func (m *MinIO) Objects(t testing.TB) map[string][]byte {
 	t.Helper()
 	objects := map[string][]byte{}
-	for pages := s3.NewListObjectVersionsPaginator(m.client, &s3.ListObjectVersionsInput{Bucket: new(minioBucket)}); pages.HasMorePages(); {
+	for pages := s3.NewListObjectVersionsPaginator(m.client, &s3.ListObjectVersionsInput{Bucket: new(bucket)}); pages.HasMorePages(); {
 		page, err := pages.NextPage(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -92,7 +103,7 @@ func (m *MinIO) Objects(t testing.TB) map[string][]byte {
 			if !aws.ToBool(v.IsLatest) {
 				t.Fatalf("%s was overwritten or deleted", *v.Key)
 			}
-			got, err := m.client.GetObject(t.Context(), &s3.GetObjectInput{Bucket: new(minioBucket), Key: v.Key})
+			got, err := m.client.GetObject(t.Context(), &s3.GetObjectInput{Bucket: new(bucket), Key: v.Key})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -109,7 +120,7 @@ func (m *MinIO) Objects(t testing.TB) map[string][]byte {
 // Delete hides an object behind a delete marker, which object lock allows.
 func (m *MinIO) Delete(t testing.TB, key string) {
 	t.Helper()
-	if _, err := m.client.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: new(minioBucket), Key: &key}); err != nil {
+	if _, err := m.client.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: new(bucket), Key: &key}); err != nil {
 		t.Fatal(err)
 	}
 }

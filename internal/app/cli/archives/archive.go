@@ -27,13 +27,13 @@ func Command(e *command.Env) *cobra.Command {
 	a := app{e}
 	cmd := &cobra.Command{
 		Use:   "archive",
-		Short: "List, check, export and serve a backup in an object store",
-		Long: `List, check, export and serve a backup in an object store. lockstep run writes the archives of
-its configuration. These commands need only the URL and the key.`,
+		Short: "List, check, repair, export and serve a backup in an object store",
+		Long: `List, check, repair, export and serve a backup in an object store. lockstep run writes the
+archives of its configuration. All commands but repair need only the URL and the key.`,
 		Example: `  lockstep archive keygen vault.key
   lockstep archive list s3://bucket/kafka --key vault.key`,
 	}
-	cmd.AddCommand(a.keygenCommand(), a.listCommand(), a.checkCommand(), a.exportCommand(), a.serveCommand())
+	cmd.AddCommand(a.keygenCommand(), a.listCommand(), a.checkCommand(), a.repairCommand(), a.exportCommand(), a.serveCommand())
 	return cmd
 }
 
@@ -161,4 +161,8 @@ func writeLines(w io.Writer, label string, lines []string) {
 	if len(lines) > shown {
 		ui.Printf(w, "%s: %d more, which -o json lists\n", label, len(lines)-shown)
 	}
+}
+
+func lossText(loss error) string {
+	return "what some commits changed is missing: " + loss.Error()
 }

@@ -49,7 +49,7 @@ The exit code is 5 if the archive lacks records of the period.`,
 		if err != nil {
 			return err
 		}
-		if o.Into, err = bucket.Open(ctx, e.into, true); err != nil {
+		if o.Into, err = bucket.OpenShared(ctx, e.into); err != nil {
 			return fmt.Errorf("--into: %w", err)
 		}
 		defer o.Into.Close()
@@ -90,7 +90,7 @@ func (a app) exportOptions(cmd *cobra.Command, f exportFlags, from *archive.Arch
 	if o.Period, err = f.period.Resolve(cmd, a.Stderr, time.Now()); err != nil {
 		return o, err
 	}
-	if o.Newest, err = export.FindNewest(cmd.Context(), from); err != nil {
+	if o.State, err = from.Salvage(cmd.Context(), time.Time{}); err != nil {
 		return o, err
 	}
 	o.Topics, err = matchTopics(f.topics, command.SortedKeys(o.State.Periods), "the archive")

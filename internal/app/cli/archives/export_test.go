@@ -1,9 +1,10 @@
 package archives_test
 
 import (
+	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -24,7 +25,6 @@ import (
 	"lockstep/internal/base/recordjson"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/feature/archive/export"
-	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
 	"lockstep/internal/test/storetest"
@@ -125,6 +125,54 @@ func TestExport_DuckDBReadsEveryRecordExactly(t *testing.T) {
 	}
 }
 
+func TestExport_PyArrowAndPandasReadIt(t *testing.T) {
+	t.Parallel()
+	kafkatest.Long(t)
+	v, _, _ := fakeVault(t)
+	into := t.TempDir()
+	for day, topic := range []string{"orders", "users"} { // the second export continues the first
+		v.topic(topic, 1, "retention.ms=-1")
+		v.write(topic, january(day+1, 0), "a", "b")
+		v.archive()
+		v.export(0, into, "--format", "parquet")
+	}
+	const records = "orders 2026-01-01 0 a, orders 2026-01-01 1 b, users 2026-01-02 0 a, users 2026-01-02 1 b"
+	want := []string{records, records, "orders orders"}
+	if diff := cmp.Diff(want, kafkatest.RunPython(t, "testdata/frames.py", into)); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestExport_FollowsTheUmaskAndTheEarlierFiles(t *testing.T) {
+	t.Parallel()
+	v, _, _ := fakeVault(t)
+	v.topic("orders", 1, "retention.ms=-1")
+	v.write("orders", january(1, 0), "a")
+	v.archive()
+	home := t.TempDir()
+	into, plainDir, plainFile := filepath.Join(home, "lake"), filepath.Join(home, "dir"), filepath.Join(home, "file")
+	v.must(errors.Join(os.Mkdir(plainDir, 0o777), os.WriteFile(plainFile, nil, 0o666)))
+	v.export(0, into, "--format", "parquet")
+	files, err := filepath.Glob(filepath.Join(into, "*/*/*"))
+	v.must(err)
+	for name, plain := range map[string]string{into: plainDir, filepath.Dir(files[0]): plainDir, files[0]: plainFile} {
+		got, err := os.Stat(name)
+		want, plainErr := os.Stat(plain)
+		if v.must(errors.Join(err, plainErr)); got.Mode() != want.Mode() {
+			t.Errorf("%s has the mode %s, want %s", name, got.Mode(), want.Mode())
+		}
+	}
+	raw, err := os.ReadFile(files[0])
+	v.must(errors.Join(err, os.WriteFile(files[0], bytes.ReplaceAll(raw, []byte("ARROW:schema"), []byte("other:schema")), 0o600)))
+	v.write("orders", january(2, 0), "b")
+	v.archive()
+	v.export(0, into, "--format", "parquet").says("an earlier release")
+	files, _ = filepath.Glob(filepath.Join(into, "*/*/*"))
+	if raw, err = os.ReadFile(files[1]); err != nil || bytes.Contains(raw, []byte("ARROW:schema")) {
+		t.Errorf("the new file does not match the earlier one: %v", err)
+	}
+}
+
 func TestExport_ToMinIO(t *testing.T) {
 	kafkatest.Long(t)
 	store := storetest.StartMinIO(t)
@@ -205,11 +253,11 @@ func TestExport_ResumesWithOtherPeriodsAndLittleMemory(t *testing.T) {
 	from, err := archive.Open(t.Context(), v.dir, key)
 	v.must(err)
 	run := func(dir string, p model.Period, memory int) export.Result {
-		newest, err := export.FindNewest(t.Context(), from)
+		newest, err := from.Salvage(t.Context(), time.Time{})
 		v.must(err)
 		into, err := bucket.Open(t.Context(), dir, false)
 		v.must(err)
-		r, err := export.Run(t.Context(), export.Options{Archive: from, Newest: newest, Topics: []string{"orders"}, Period: p, Into: into,
+		r, err := export.Run(t.Context(), export.Options{Archive: from, State: newest, Topics: []string{"orders"}, Period: p, Into: into,
 			Format: export.JSONLines, Memory: memory}, new(export.Progress))
 		v.must(err)
 		return r
@@ -327,14 +375,7 @@ func TestExport_AfterExpiry(t *testing.T) {
 	v.topic("orders", 1, "retention.ms=-1")
 	v.write("users", january(1, 0), "kept")
 	v.write("orders", january(1, 0), "expired")
-	cfg, err := config.Load(config.Source{File: v.config})
-	v.must(err)
-	cfg.Archives[0].KeepFor = config.Duration(500 * time.Millisecond) // below what a configuration may say
-	c, err := kafka.Dial(cfg.Clusters["primary"], kafka.Options{})
-	v.must(err)
-	defer c.Close()
-	w, err := archive.NewWriter(cfg.Archives[0], c, slog.New(slog.DiscardHandler))
-	v.must(err)
+	w := v.writer(func(a *config.Archive) { a.KeepFor = config.Duration(500 * time.Millisecond) })
 	v.must(w.Once(t.Context()))
 	into := t.TempDir()
 	v.export(0, into)
@@ -377,5 +418,5 @@ func TestExport_ReportsGapsAndDamage(t *testing.T) {
 	into = t.TempDir()
 	v.must(os.Remove(filepath.Join(v.dir, "log/000000000003")))
 	v.export(5, into).says("the newest commits are left out", "log/000000000003")
-	v.wantExported("a b", into)
+	v.wantExported("a b d", into)
 }

@@ -2,6 +2,7 @@ package archives
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -15,18 +16,21 @@ import (
 )
 
 type listing struct {
-	Schema         int           `json:"schema"`
-	ClusterID      string        `json:"cluster_id"`
-	Commit         int64         `json:"commit"`
-	CommittedAt    time.Time     `json:"committed_at"`
-	CompleteAt     time.Time     `json:"complete_at,omitzero"`
-	RestorableFrom time.Time     `json:"restorable_from,omitzero"`
-	KeepForSeconds float64       `json:"keep_for_seconds"` // 0 is forever
-	Problems       []string      `json:"problems"`         // of the newest commit
-	Bytes          int64         `json:"bytes"`
-	Groups         int           `json:"groups"`
-	Topics         []listedTopic `json:"topics"`
-	Gaps           []archive.Gap `json:"gaps"`
+	Schema         int                 `json:"schema"`
+	ClusterID      string              `json:"cluster_id"`
+	Commit         int64               `json:"commit"`
+	CommittedAt    time.Time           `json:"committed_at"`
+	CompleteAt     time.Time           `json:"complete_at,omitzero"`
+	RestorableFrom time.Time           `json:"restorable_from,omitzero"`
+	KeepForSeconds float64             `json:"keep_for_seconds"` // 0 is forever
+	Problems       []string            `json:"problems"`         // of the newest commit
+	Bytes          int64               `json:"bytes"`
+	Groups         int                 `json:"groups"`
+	Topics         []listedTopic       `json:"topics"`
+	Gaps           []archive.Gap       `json:"gaps"`
+	Notes          []string            `json:"notes"`
+	KeyPeriods     []archive.KeyPeriod `json:"key_periods"`
+	Access         *archive.Access     `json:"access,omitempty"` // absent if the key opens the oldest commit
 }
 
 type listedTopic struct {
@@ -42,11 +46,14 @@ func (a app) listCommand() *cobra.Command {
 excluded, recreated or truncated; it can still be restored to a time from FROM to UNTIL.`,
 		Example: `  lockstep archive list s3://bucket/kafka --key vault.key`,
 	}, func(cmd *cobra.Command, from *archive.Archive) error {
-		s, err := from.At(cmd.Context(), time.Time{})
+		s, err := from.Salvage(cmd.Context(), time.Time{})
 		if err != nil {
 			return err
 		}
 		l := listingOf(s)
+		if l.Access, err = from.Access(cmd.Context(), s); err != nil {
+			return err
+		}
 		if err := a.Print(l, l.table(a.Output == "csv")); err != nil || a.Output != "table" {
 			return err
 		}
@@ -56,6 +63,8 @@ excluded, recreated or truncated; it can still be restored to a time from FROM t
 			gaps = append(gaps, fmt.Sprintf("%s (found at %s)", g, archive.TimeText(g.At)))
 		}
 		writeLines(a.Stdout, "gap", gaps)
+		writeLines(a.Stdout, "keys", l.keyLines())
+		writeLines(a.Stdout, "note", l.Notes)
 		writeLines(a.Stdout, "incomplete", l.Problems)
 		complete := "no commit is complete"
 		if !l.CompleteAt.IsZero() {
@@ -68,7 +77,32 @@ excluded, recreated or truncated; it can still be restored to a time from FROM t
 }
 
 func timeAndAge(t time.Time) string {
-	return fmt.Sprintf("%s (%s ago)", archive.TimeText(t), ui.Age(t))
+	return fmt.Sprintf("%s (%s)", archive.TimeText(t), ui.Ago(t))
+}
+
+// keyLines says which keys open which times, unless they have never changed.
+func (l listing) keyLines() (lines []string) {
+	if len(l.KeyPeriods) > 1 {
+		for _, p := range l.KeyPeriods {
+			keys := "keys that were not recorded"
+			if len(p.Keys) > 0 {
+				keys = "the public keys that end in " + phrase.List(p.Keys)
+			}
+			lines = append(lines, fmt.Sprintf("from %s: %s", archive.TimeText(p.From), keys))
+		}
+	}
+	const rekey = "lockstep archive repair --rekey archives again what still needs older keys"
+	switch a := l.Access; {
+	case a != nil && a.Whole.IsZero():
+		lines = append(lines, fmt.Sprintf("this key opens the commits from %s on, which is not enough for every topic; %s", archive.TimeText(a.From), rekey))
+	case a != nil:
+		lines = append(lines, fmt.Sprintf("this key opens the commits from %s on, and restores everything from %s on", archive.TimeText(a.From), archive.TimeText(a.Whole)))
+	case len(lines) > 0 && l.KeyPeriods[len(lines)-1].Whole.IsZero():
+		lines = append(lines, rekey)
+	case len(lines) > 0:
+		lines = append(lines, "each of the last keys restores everything from "+archive.TimeText(l.KeyPeriods[len(lines)-1].Whole)+" on")
+	}
+	return lines
 }
 
 func listingOf(s *archive.State) listing {
@@ -78,7 +112,12 @@ func listingOf(s *archive.State) listing {
 	}
 	l := listing{Schema: api.Schema, ClusterID: s.ClusterID, Commit: s.Number, CommittedAt: s.Time, CompleteAt: s.CompleteAt, Bytes: s.StoredBytes(), Groups: len(groups),
 		RestorableFrom: s.RestorableFrom(), KeepForSeconds: s.KeepFor.Seconds(), Problems: append([]string{}, s.Problems()...), Topics: []listedTopic{}, Gaps: append([]archive.Gap{}, s.Gaps...)}
+	l.KeyPeriods, l.Notes = append([]archive.KeyPeriod{}, s.KeyPeriods...), append([]string{}, s.ClockNotes(time.Time{})...)
+	if err := s.Loss(); err != nil {
+		l.Problems = slices.Insert(l.Problems, 0, lossText(err))
+	}
 	for _, name := range command.SortedKeys(s.Periods) {
+		l.Notes = append(l.Notes, s.Waiting(name)...)
 		for _, p := range s.Periods[name] {
 			l.Topics = append(l.Topics, listedTopic{name, p})
 		}

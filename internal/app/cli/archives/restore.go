@@ -66,10 +66,10 @@ records or a schema id that is taken; 5 incomplete.`,
 	f.StringVar(&r.rules, "rules", "", "staging `link` of the configuration whose topics, names, filters and masks apply")
 	f.StringArrayVar(&r.skips, "skip", nil, "leave out the records that were archived in `FROM..TO`; may be repeated")
 	f.BoolVar(&o.IncludeExpired, "include-expired", false, "add the records that the source had deleted by that time")
-	f.StringArrayVar(&r.configs, "topic-config", nil, "`key=value` that replaces the archived config; may be repeated")
+	f.StringArrayVar(&r.configs, "topic-config", nil, "`[TOPICS:]key=value` that replaces an archived config; may be repeated")
 	f.IntVar(&o.ReplicationFactor, "replication-factor", 0, "replicas of new topics (default: as archived)")
 	f.BoolVar(&o.NoVerify, "no-verify", false, "do not read the records again to compare them")
-	f.BoolVar(&o.Force, "force", false, "skip damaged objects and finish despite problems, with exit code 5")
+	f.BoolVar(&o.Force, "force", false, "skip damaged and unreadable objects and finish despite problems, with exit code 5")
 	r.consent.AddFlags(cmd)
 	f.Lookup(command.TimeoutFlag).Usage = "how long to wait without progress"
 	return command.TrackItself(app{e}.reading(cmd, func(cmd *cobra.Command, from *archive.Archive) error {
@@ -126,12 +126,12 @@ func (a app) completeOptions(cmd *cobra.Command, f *restoreFlags) (err error) {
 		"rename": o.Rename, "rename-groups": o.RenameGroups, "rules": f.rules, "schema-registry": f.registry}); err != nil {
 		return err
 	}
-	o.Configs = make(map[string]string)
-	for _, c := range f.configs {
-		key, value, _ := strings.Cut(c, "=")
-		if o.Configs[key] = value; key == "" || value == "" {
-			return ui.Usage(fmt.Errorf("--topic-config %q is not key=value", c))
+	for _, text := range f.configs {
+		c, err := restore.ParseConfig(text)
+		if err != nil {
+			return ui.Usage(fmt.Errorf("--topic-config %w", err))
 		}
+		o.Configs = append(o.Configs, c)
 	}
 	for _, text := range f.skips {
 		skip, err := restore.ParseSkip(text, time.Now())

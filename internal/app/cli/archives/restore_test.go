@@ -314,27 +314,11 @@ links: [{name: %s, source: primary, target: backup, topics: {include: [".*"]}}]
 	v.run(0, "translate", "-c", v.config, "-o", "csv", "--topic", "orders", "--partition", "0", "--offset", "77").says(",37,")
 }
 
-func TestRestore_RecordsThatTheArchivedConfigsReject(t *testing.T) {
-	kafkatest.Long(t)
-	t.Parallel()
-	both := kafkatest.StartAll(t, kafkatest.Options{}, kafkatest.Options{})
-	v, src := newVault(t, both[0], both[1], ".*"), both[0]
-	v.topic("orders", 1)
-	v.produce("orders", 50, 1) // some have no key
-	_, err := kadm.NewClient(src.Admin()).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, "orders")
-	v.must(err)
-	kafkatest.AwaitApplied(t, src)
-	v.archive()
-	v.restore(5).says("missing_key", "--topic-config")
-	v.restore(0, "--topic-config", "cleanup.policy=delete")
-	v.wantRecords("orders", v.held("orders"))
-}
-
 func TestRestore_GivesUpOnAFailingStoreAndResumes(t *testing.T) {
 	t.Parallel()
 	v, src, dst := fakeVault(t)
 	v.topic("users", 1, "cleanup.policy=compact")
-	kafkatest.Produce(t, src, "users", 0, kafkatest.KeyedRecords(20, 1000, 1))
+	kafkatest.Produce(t, src, "users", 0, kafkatest.KeyedRecords(5000, 100_000, 1)) // the plan would read all of a small commit
 	v.archive()
 	log := filepath.Join(v.dir, "log")
 	dst.ControlKey(kmsg.CreateTopics.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) { // the plan is made
@@ -344,7 +328,7 @@ func TestRestore_GivesUpOnAFailingStoreAndResumes(t *testing.T) {
 		}
 		return nil, nil, false
 	})
-	v.restore(4, "--timeout", "5s").says("cannot read the archive", "the same command resumes it")
+	v.restore(4, "--timeout", "5s").says("cannot read the archive", "the same command resumes it").endsWith("symbolic links")
 	v.must(errors.Join(os.Remove(log), os.Rename(log+".away", log)))
 	v.restore(0)
 	v.wantRecords("users", v.held("users"))

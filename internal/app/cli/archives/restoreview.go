@@ -1,6 +1,7 @@
 package archives
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strconv"
@@ -50,6 +51,9 @@ func writePlan(w io.Writer, p restore.Plan) error {
 	if p.Rules != "" {
 		ui.WriteHanging(w, "rules: ", "those of link "+p.Rules)
 	}
+	for _, c := range p.Changes {
+		ui.WriteHanging(w, "changes: ", fmt.Sprintf("%s from %s to %s in %s", c.Key, cmp.Or(c.Archived, "the default"), c.Value, phrase.List(c.Topics)))
+	}
 	for _, s := range p.Skipped {
 		var records int64
 		for _, n := range s.Records {
@@ -91,7 +95,7 @@ func (a app) showResult(p restore.Plan, res restore.Result, target config.Cluste
 	ui.WriteResult(w, fmt.Sprintf("%s %s as of %s; %s copied, %s verified", outcome, contents(p), archive.TimeText(p.At),
 		phrase.GroupedCount(res.Copied, "record"), phrase.Grouped(res.Verified)))
 	if !res.Finished {
-		ui.WriteNext(w, "remove the causes and repeat the command; --topic-config replaces a config that rejects records, and --force finishes without them", "")
+		ui.WriteNext(w, remedy(res), "")
 		return nil
 	}
 	explained := false
@@ -108,4 +112,14 @@ func (a app) showResult(p restore.Plan, res restore.Result, target config.Cluste
 			phrase.ShellWord(target.Brokers[0]), phrase.ShellWord(t.As), phrase.ShellWord(strings.Join(settings, ",")))
 	}
 	return nil
+}
+
+func remedy(res restore.Result) string {
+	switch {
+	case res.Expired:
+		return "that time has expired during the restore: set keep_for: 0 for the archive and reload, delete the restored topics, and restore a later time"
+	case res.Damaged:
+		return "put the objects back, give their key, or run lockstep archive repair, and repeat the command; --force finishes without their records"
+	}
+	return "remove the causes and repeat the command; --topic-config TOPIC:key=value replaces a config that rejects records, and --force finishes without them"
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/feature/archive/serve"
 	"lockstep/internal/model"
@@ -72,7 +74,7 @@ the records, and --listen takes only a loopback address.`,
 			return fmt.Errorf("--listen: %w", err)
 		}
 		if damage := server.Damage(); len(damage) > 0 {
-			return model.Partial(fmt.Errorf("some records could not be served: %s", phrase.List(damage)))
+			return model.Partial(fmt.Errorf("some records could not be served: %s", phrase.List(xslices.Map(damage, error.Error))))
 		}
 		return nil
 	})
@@ -87,7 +89,7 @@ func (f serveFlags) options(ctx context.Context, from *archive.Archive) (o serve
 		}
 		at = m.From(time.Now())
 	}
-	if o.State, err = from.At(ctx, at); err != nil {
+	if o.State, err = from.Salvage(ctx, at); err != nil {
 		return o, err
 	}
 	if o.Topics, err = matchTopics(f.topics, command.SortedKeys(o.State.Topics), "the commit of "+archive.TimeText(o.State.Time)); err != nil {
@@ -106,8 +108,11 @@ func (f serveFlags) options(ctx context.Context, from *archive.Archive) (o serve
 
 func (a app) showServed(address string, o serve.Options) error {
 	s := served{api.Schema, address, o.State.Number, o.State.Time, append([]string{}, o.Topics...), []string{}}
+	if err := o.State.Loss(); err != nil {
+		s.Lacks = append(s.Lacks, lossText(err))
+	}
 	for _, topic := range o.Topics {
-		s.Lacks = append(s.Lacks, o.State.Lacking(topic)...)
+		s.Lacks = slices.Concat(s.Lacks, o.State.Lacking(topic), o.State.Waiting(topic))
 	}
 	for _, g := range o.State.GapsOf(o.Topics) {
 		if g.To > o.Start(o.State.Runs[g.Run]) {

@@ -74,6 +74,14 @@ func (o output) says(texts ...string) output {
 	return o
 }
 
+// endsWith checks the command's error.
+func (o output) endsWith(text string) {
+	o.t.Helper()
+	if last := o.stderr[max(strings.LastIndex(o.stderr, "lockstep: "), 0):]; !strings.Contains(strings.Join(strings.Fields(last), " "), text) {
+		o.t.Errorf("the error lacks %q:\n%s", text, o.stderr)
+	}
+}
+
 func (v *vault) run(exit int, args ...string) output {
 	v.Helper()
 	var stdout, stderr strings.Builder

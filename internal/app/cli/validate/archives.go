@@ -23,6 +23,7 @@ func (v *validator) archive(ctx context.Context, a config.Archive, log *slog.Log
 		v.add("configuration", resultFailed, err.Error(), "")
 		return
 	}
+	w.Remember(v.cfg.Node.DataDir)
 	src, reachable := v.metas[a.Source]
 	if !reachable {
 		v.add(what, resultFailed, "not checked: its source is unreachable", "")

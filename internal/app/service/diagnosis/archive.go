@@ -13,7 +13,7 @@ func Archive(a model.ArchiveStatus, now time.Time) (model.Cause, bool) {
 	c := model.Cause{Severity: model.SeverityWarning, Since: a.CompleteAt, Runbook: "archive-stale",
 		Cost: "a restore may lack what was written since then",
 		Next: []model.NextStep{{Text: "Lockstep keeps trying; check the store, the key and the source", Command: "lockstep validate"}}}
-	stale := !a.CompleteAt.IsZero() && now.Sub(a.CompleteAt).Seconds() > 2*a.EverySeconds+60
+	stale := !a.CompleteAt.IsZero() && now.Sub(a.CompleteAt).Abs().Seconds() > 2*a.EverySeconds+60
 	if stale || a.Error != "" {
 		c.Severity = model.SeverityCritical
 	}
@@ -28,6 +28,9 @@ func Archive(a model.ArchiveStatus, now time.Time) (model.Cause, bool) {
 		c.Next[0].Text = "wait if it is a backlog; otherwise check the source and its ACLs"
 	case stale:
 		c.Kind, c.Summary = "archive_stale", "the archive has no recent complete commit"
+		if a.CompleteAt.After(now) {
+			c.Detail = "its newest commit is dated in the future: check the writer's clock"
+		}
 	}
 	return c, c.Kind != ""
 }

@@ -2,7 +2,6 @@ package export
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"lockstep/internal/feature/archive"
@@ -26,7 +25,7 @@ func (e *exporter) newBound(ctx context.Context, at time.Time) (bound, error) {
 		return bound{}, nil
 	}
 	before, err := e.Archive.At(ctx, at.Add(-clockSkew))
-	if model.IsRefused(err) || errors.Is(err, archive.ErrDamaged) {
+	if model.IsRefused(err) || archive.Unusable(err) {
 		return bound{at: at}, nil
 	}
 	return bound{at, before}, err
@@ -70,8 +69,12 @@ func (e *exporter) place(ctx context.Context, s *archive.State, r *archive.Reade
 			e.lackf("%s", g)
 		}
 	}
-	if why, behind := s.Behind[st.run]; behind && st.end == run.Next && !s.Time.Before(e.from.at) && (e.to.at.IsZero() || run.CaughtUp.Before(e.to.at)) {
+	open, isOpen := s.Open[st.run]
+	openBeforeEnd := isOpen && (e.to.at.IsZero() || open.Since.Before(e.to.at))
+	if why := s.Lacks(st.run); why != "" && st.end == run.Next && !s.Time.Before(e.from.at) && (e.to.at.IsZero() || run.CaughtUp.Before(e.to.at) || openBeforeEnd) {
 		e.lackf("%s: %s", st, why)
+	} else if why == "" && st.end == run.Next && openBeforeEnd {
+		e.notef("%s: %s", st, open)
 	}
 	st.next = max(st.next, e.repeated[st.run])
 	st.written = st.next

@@ -3,7 +3,6 @@ package export
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -82,7 +81,7 @@ func (c *copier) read(ctx context.Context, reader *archive.Reader) error {
 }
 
 func (c *copier) take(ctx context.Context, s *stream, read *archive.Read) error {
-	if errors.Is(read.Err, archive.ErrDamaged) {
+	if archive.Unusable(read.Err) {
 		if read.Intact <= s.next {
 			read.Intact = s.end
 		}
@@ -192,7 +191,7 @@ func (c *copier) flush(ctx context.Context, s *stream) error {
 }
 
 func (c *copier) write(ctx context.Context, f file, records []batch.Record) error {
-	data, contentType, err := c.Format.encode(f.topic, f.partition, records)
+	data, contentType, err := c.Format.encode(f.topic, f.partition, records, c.forArrow)
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", f.name(c.Format), err)
 	}

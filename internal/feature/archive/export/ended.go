@@ -2,7 +2,6 @@ package export
 
 import (
 	"context"
-	"errors"
 	"math"
 	"reflect"
 	"slices"
@@ -24,7 +23,7 @@ func (e *exporter) exportEnded(ctx context.Context, topic string) error {
 		if err == nil && s != nil {
 			err = e.Archive.History(ctx, s)
 		}
-		if errors.Is(err, archive.ErrDamaged) {
+		if archive.Unusable(err) {
 			e.lackf("%s: its records from before it was deleted, recreated or truncated are left out: %v", topic, err)
 		} else if err != nil {
 			return err
@@ -104,7 +103,7 @@ func (e *exporter) findRepeated(ctx context.Context, topic string, earlier, late
 				y, err = e.firstRecord(ctx, old, a, x.Offset, high)
 			}
 			switch {
-			case errors.Is(err, archive.ErrDamaged):
+			case archive.Unusable(err):
 				e.lackf("%s/%d was archived twice, and records from offset %d on may be exported twice: %v", topic, p, low, err)
 				high = low
 			case err != nil:

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -18,46 +17,14 @@ import (
 	"lockstep/replicator/batch"
 )
 
-// Newest is the newest state that can be read.
-type Newest struct {
-	State  *archive.State
-	damage error // why later ones cannot
-}
-
-// FindNewest returns the state of the newest commit, or the last one before a damaged commit that no stored state follows.
-func FindNewest(ctx context.Context, a *archive.Archive) (Newest, error) {
-	s, damage := a.At(ctx, time.Time{})
-	if !errors.Is(damage, archive.ErrDamaged) {
-		return Newest{State: s}, damage
-	}
-	s = nil
-	for low, high := int64(0), time.Now().UnixMilli(); low+1 < high; {
-		middle := (low + high) / 2
-		switch found, err := a.At(ctx, time.UnixMilli(middle)); {
-		case err == nil:
-			low, s = middle, found
-		case model.IsRefused(err): // before the oldest commit
-			low = middle
-		case errors.Is(err, archive.ErrDamaged):
-			high = middle
-		default:
-			return Newest{}, err
-		}
-	}
-	if s == nil {
-		return Newest{}, damage
-	}
-	return Newest{s, damage}, nil
-}
-
 // Options say what is exported.
 type Options struct {
 	Archive *archive.Archive
-	Newest
-	Topics []string // sorted, of State.Periods
-	Period model.Period
-	Into   *bucket.Bucket
-	Format Format
+	State   *archive.State // the newest
+	Topics  []string       // sorted, of State.Periods
+	Period  model.Period
+	Into    *bucket.Bucket
+	Format  Format
 	// Memory bounds the bytes of records that wait for their file, and half of it those of one file. 0 is 128 MiB.
 	Memory int
 }
@@ -82,6 +49,7 @@ type exporter struct {
 	codecs   *batch.Codecs
 	progress *Progress
 	result   Result
+	forArrow bool // see matchEarlierFiles
 
 	from, to bound
 	exported map[archive.RunID]exported
@@ -91,7 +59,7 @@ type exporter struct {
 // Run writes the records of the period that the place does not have yet. Its result is also valid with an error.
 func Run(ctx context.Context, o Options, progress *Progress) (Result, error) {
 	o.Memory = cmp.Or(o.Memory, 128<<20)
-	e := &exporter{Options: o, id: fmt.Sprintf("%.4x", sha256.Sum256([]byte(o.State.Archive))), progress: progress,
+	e := &exporter{Options: o, id: fmt.Sprintf("%.4x", sha256.Sum256([]byte(o.State.Archive))), progress: progress, forArrow: true,
 		result: Result{Notes: []string{}, Lacks: []string{}}, exported: make(map[archive.RunID]exported), repeated: make(map[archive.RunID]int64)}
 	err := e.run(ctx)
 	return e.result, err
@@ -113,7 +81,9 @@ func (e *exporter) run(ctx context.Context) (err error) {
 	if e.to, err = e.newBound(ctx, e.Period.To); err != nil {
 		return err
 	}
-	if err := e.Archive.History(ctx, e.State); err != nil {
+	if err := e.Archive.History(ctx, e.State); archive.Unusable(err) {
+		e.lackf("records that the source had deleted or compacted may be left out: %v", err)
+	} else if err != nil {
 		return err
 	}
 	e.checkCoverage()
@@ -138,7 +108,7 @@ func (e *exporter) export(ctx context.Context, s *archive.State, topics []string
 				continue
 			}
 			st := &stream{topic: topic, partition: int32(partition), run: id, exported: e.exported[id]}
-			if err := e.place(ctx, s, reader, st); errors.Is(err, archive.ErrDamaged) {
+			if err := e.place(ctx, s, reader, st); archive.Unusable(err) {
 				e.lackf("%s is left out, because the period's start or end was not found: %v", st, err)
 			} else if err != nil {
 				return err
@@ -157,8 +127,8 @@ func (e *exporter) checkCoverage() {
 	if first := cmp.Or(e.Period.From, to); !first.IsZero() && first.Before(s.Kept.From) {
 		e.lackf("the period starts before %s, and older records have expired from the archive", archive.TimeText(s.Kept.From))
 	}
-	if e.damage != nil && (to.IsZero() || !to.Before(s.Time)) {
-		e.lackf("the newest commits are left out: %v", e.damage)
+	if err := s.Loss(); err != nil && (to.IsZero() || !to.Before(s.IntactUntil())) {
+		e.lackf("some of the newest commits are left out: %v", err)
 		return
 	}
 	if to.IsZero() || to.Before(s.Time) {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/internal/base/bucket"
 	"lockstep/internal/base/recordjson"
 	"lockstep/internal/feature/archive"
 	"lockstep/internal/model"
@@ -112,11 +113,16 @@ type exported struct {
 // listExported reads the names of the files that earlier exports of this archive wrote.
 func (e *exporter) listExported(ctx context.Context) error {
 	sets := make(map[file][]day) // by a file without its day
+	matched := e.Format != Parquet
 	for o, err := range e.Into.List(ctx, "topic=", "") {
 		if err != nil {
 			return err
 		}
 		f, ok := parseName(o.Key)
+		if ok && !matched && strings.HasSuffix(o.Key, "."+string(Parquet)) {
+			matched = true
+			e.matchEarlierFiles(ctx, o)
+		}
 		if _, selected := slices.BinarySearch(e.Topics, f.topic); !ok || !selected {
 			continue
 		}
@@ -148,4 +154,13 @@ func (e *exporter) listExported(ctx context.Context) error {
 		e.exported[run] = exported{x.whole.merged(), x.ofDay}
 	}
 	return nil
+}
+
+// matchEarlierFiles leaves out the Arrow schema if the place's files have none, since a reader may reject files whose types differ.
+// A user who may not read the files gets what every reader took so far.
+func (e *exporter) matchEarlierFiles(ctx context.Context, first bucket.Object) {
+	var err error
+	if e.forArrow, err = hasArrowSchema(ctx, e.Into, first); !e.forArrow && err == nil {
+		e.notef("the files match those that an earlier release wrote there, which pyarrow and pandas read only with partitioning=None; a new place needs no such option")
+	}
 }

@@ -2,10 +2,12 @@ package export
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 
 	"github.com/parquet-go/parquet-go"
 
+	"lockstep/internal/base/bucket"
 	"lockstep/internal/base/recordjson"
 	"lockstep/replicator/batch"
 )
@@ -19,10 +21,10 @@ const (
 	JSONLines Format = "jsonl"
 )
 
-func (f Format) encode(topic string, partition int32, records []batch.Record) (data []byte, contentType string, err error) {
+func (f Format) encode(topic string, partition int32, records []batch.Record, forArrow bool) (data []byte, contentType string, err error) {
 	var out bytes.Buffer
 	if f == Parquet {
-		err = writeParquet(&out, topic, partition, records)
+		err = writeParquet(&out, topic, partition, records, forArrow)
 		return out.Bytes(), "application/vnd.apache.parquet", err
 	}
 	enc := json.NewEncoder(&out)
@@ -50,10 +52,35 @@ type columns struct {
 	} `parquet:"headers,list"`
 }
 
-func writeParquet(out *bytes.Buffer, topic string, partition int32, records []batch.Record) error {
+// arrowSchema is columns as a serialized Arrow schema, in which topic is a dictionary of strings with 32-bit indices. pyarrow's
+// read_table gives that type to the directory topic=NAME, and rejects a file whose column has another. In pyarrow, it is the base64
+// of schema.serialize().
+const (
+	arrowSchemaKey = "ARROW:schema"
+	arrowSchema    = "/////5gCAAAQAAAAAAAKAAwABgAFAAgACgAAAAABBAAEAAAAsP3//wQAAAAIAAAAHAIAANQBAACQAQAATAEAAAQBAADcAAAAsAAAAAQAAABY/v//AAAADBQA" +
+		"AAAcAAAABAAAAAEAAAAUAAAABwAAAGhlYWRlcnMA4P3//4T+//8AAAANGAAAACAAAAAEAAAAAgAAAEAAAAAUAAAABwAAAGVsZW1lbnQAEP7//zT///8AAAEE" +
+		"EAAAABgAAAAEAAAAAAAAAAUAAAB2YWx1ZQAAADj+///c/v//AAAABBAAAAAUAAAABAAAAAAAAAADAAAAa2V5AFz+//+A////AAABBBAAAAAYAAAABAAAAAAA" +
+		"AAAFAAAAdmFsdWUAAACE/v//qP///wAAAQQQAAAAFAAAAAQAAAAAAAAAAwAAAGtleQCo/v//zP///wAAAQIQAAAAHAAAAAQAAAAAAAAACQAAAHRpbWVzdGFt" +
+		"cAAAAOj+//8AAAABQAAAABAAFAAIAAYABwAMAAAAEAAQAAAAAAABChAAAAAgAAAABAAAAAAAAAAEAAAAdGltZQAAAAAIAAwABgAIAAgAAAAAAAEABAAAAAMA" +
+		"AABVVEMA0P///wAAAAIQAAAAGAAAAAQAAAAAAAAABgAAAG9mZnNldAAAaP///wAAAAFAAAAAEAAUAAgAAAAHAAwAAAAQABAAAAAAAAACEAAAABwAAAAEAAAA" +
+		"AAAAAAkAAABwYXJ0aXRpb24AAACs////AAAAASAAAAAQABgACAAAAAcADAAQABQAEAAAAAAAAAUUAAAARAAAACAAAAAEAAAAAAAAAAUAAAB0b3BpYwAAAAgA" +
+		"CAAAAAQACAAAAAwAAAAIAAwACAAHAAgAAAAAAAABIAAAAAQABAAEAAAA"
+)
+
+// hasArrowSchema reads the end of a file's footer.
+func hasArrowSchema(ctx context.Context, place *bucket.Bucket, file bucket.Object) (bool, error) {
+	const footerEnd = 4 << 10
+	end, err := place.Read(ctx, file.Key, max(file.Size-footerEnd, 0), footerEnd)
+	return bytes.Contains(end, []byte(arrowSchemaKey)), err
+}
+
+func writeParquet(out *bytes.Buffer, topic string, partition int32, records []batch.Record, forArrow bool) error {
 	w := parquet.NewWriter(out, parquet.SchemaOf(columns{}), parquet.Compression(&parquet.Zstd), parquet.WriteBufferSize(0),
 		parquet.DefaultEncoding(&parquet.Plain), parquet.DataPageVersion(1), parquet.DataPageStatistics(false), // for the most readers
 		parquet.SkipPageBounds("key"), parquet.SkipPageBounds("value"), parquet.SkipPageBounds("headers", "list", "element", "value")) // they would repeat whole values
+	if forArrow {
+		w.SetKeyValueMetadata(arrowSchemaKey, arrowSchema)
+	}
 	rows, name := make([]parquet.Row, 1), parquet.ByteArrayValue([]byte(topic))
 	for _, r := range records {
 		rows[0] = appendRow(rows[0][:0], name, partition, r)

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -74,7 +74,7 @@ func (s *Server) fetch(ctx context.Context, req *kmsg.FetchRequest) kmsg.Respons
 func (s *Server) read(reads []*archive.Read, maxBytes int32, topics []string, into []*kmsg.FetchResponseTopicPartition) {
 	s.Reader.Fetch(s.ctx, reads, maxBytes)
 	for i, r := range reads {
-		if r.Err != nil && r.Intact > r.Offset && errors.Is(r.Err, archive.ErrDamaged) {
+		if r.Err != nil && r.Intact > r.Offset && archive.Unusable(r.Err) {
 			s.failed(fmt.Errorf("%w; it holds %s/%d from offset %d to %d", r.Err, topics[i], into[i].Partition, r.Offset, r.Intact-1))
 			if s.SkipDamaged {
 				r.Chunks, r.Err = []archive.Chunk{{To: r.Intact}}, nil
@@ -84,6 +84,11 @@ func (s *Server) read(reads []*archive.Read, maxBytes int32, topics []string, in
 		}
 	}
 	some := slices.ContainsFunc(reads, func(r *archive.Read) bool { return len(r.Chunks) > 0 })
+	if some {
+		s.mu.Lock()
+		s.storeErr = nil
+		s.mu.Unlock()
+	}
 	for i, r := range reads {
 		switch {
 		case archive.Permanent(r.Err):
@@ -103,8 +108,11 @@ func (s *Server) failed(err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if !archive.Permanent(err) {
+		s.storeErr = err
+	}
 	if _, known := s.failures[err.Error()]; !known {
-		if s.failures[err.Error()] = archive.Permanent(err); !archive.Permanent(err) {
+		if s.failures[err.Error()] = err; !archive.Permanent(err) {
 			s.Log.Warn("cannot read the archive; retrying", "error", err)
 		} else if s.listening {
 			s.Log.Error("cannot read the archive", "error", err)
@@ -113,16 +121,22 @@ func (s *Server) failed(err error) {
 }
 
 // Damage describes the objects that fetches needed and could not use.
-func (s *Server) Damage() (out []string) {
+func (s *Server) Damage() (out []error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for text, permanent := range s.failures {
-		if permanent {
-			out = append(out, text)
+	for _, text := range slices.Sorted(maps.Keys(s.failures)) {
+		if err := s.failures[text]; archive.Permanent(err) {
+			out = append(out, err)
 		}
 	}
-	slices.Sort(out)
 	return out
+}
+
+// StoreError returns why the store has failed since the last fetch that got records, or nil. A client sees only a broker's error.
+func (s *Server) StoreError() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.storeErr
 }
 
 // Positions in a batch of magic 2.

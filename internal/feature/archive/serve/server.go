@@ -67,12 +67,13 @@ type Server struct {
 
 	mu       sync.Mutex // guards the fields below
 	conns    sync.WaitGroup
-	failures map[string]bool // whether each is permanent
+	failures map[string]error // by their text
+	storeErr error
 }
 
 // New returns a server that responds until it is closed, also after ctx has ended: a link needs its source to stop cleanly.
 func New(ctx context.Context, o Options) *Server {
-	s := &Server{Options: o, host: pipeHost, port: pipePort, failures: make(map[string]bool)}
+	s := &Server{Options: o, host: pipeHost, port: pipePort, failures: make(map[string]error)}
 	s.ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	s.indexTopics()
 	s.indexGroups()
