@@ -85,6 +85,9 @@ var lenient = map[model.Reason]map[string]string{
 
 const keyMaxMessage = "max.message.bytes"
 
+// Overcomes reports whether a restore tries lenient configs for a lane that stops for a reason.
+func Overcomes(reason model.Reason) bool { return lenient[reason] != nil }
+
 // relax gives the topics of lanes that their own configs have stopped lenient ones until the records are verified. It reports
 // whether that is new.
 func (r *Restore) relax(lanes []model.LaneStatus, res *Result) (changed bool) {

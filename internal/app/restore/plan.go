@@ -157,6 +157,9 @@ func (r *Restore) serve(ctx context.Context, topics []string) error {
 	if err != nil {
 		return err
 	}
+	if r.o.NoGroups { // a link reads the groups on the target even if it does not sync them
+		clear(r.state.Offsets)
+	}
 	r.server = serve.New(ctx, serve.Options{Reader: reader, State: r.state, Topics: topics, Start: r.start, Overrides: r.overrides, SkipDamaged: r.o.Force, Log: r.o.Log})
 	r.cfg.Clusters[r.link().Source] = r.server.Cluster(r.link().Source)
 	return r.serveSchemas()

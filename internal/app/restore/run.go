@@ -159,7 +159,7 @@ func (r *Restore) copyProgress(lanes []model.LaneStatus) Progress {
 	}
 	for _, l := range lanes {
 		p.Done += max(l.Cursor.Src-r.start(r.state.Runs[r.state.Topics[l.Topic].Runs[l.Partition]]), 0)
-		if p.Bytes += l.Bytes; l.Detail != "" {
+		if p.Bytes += l.Bytes; l.Detail != "" && !Overcomes(l.Reason) {
 			p.Waits = fmt.Sprintf("%s/%d is %s: %s", l.Topic, l.Partition, l.State, l.Detail)
 		}
 	}

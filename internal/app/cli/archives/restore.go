@@ -83,7 +83,7 @@ func (a app) restore(cmd *cobra.Command, f restoreFlags) error {
 		return err
 	}
 	ctx, show := cmd.Context(), ui.NewProgress(a.Stderr)
-	f.options.Log = slog.New(slog.NewTextHandler(show.LogWriter(), &slog.HandlerOptions{Level: slog.LevelWarn, ReplaceAttr: withoutLink}))
+	f.options.Log = slog.New(withoutStops{slog.NewTextHandler(show.LogWriter(), &slog.HandlerOptions{Level: slog.LevelWarn, ReplaceAttr: withoutLink})})
 	r, err := restore.New(ctx, f.options)
 	if errors.Is(err, restore.ErrOptions) {
 		return ui.Usage(err)
@@ -118,6 +118,25 @@ func withoutLink(_ []string, a slog.Attr) slog.Attr {
 		return slog.Attr{}
 	}
 	return a
+}
+
+// withoutStops drops the stops that the restore may overcome with other configs. Its result reports those that it does not.
+type withoutStops struct{ slog.Handler }
+
+func (h withoutStops) Handle(ctx context.Context, r slog.Record) error {
+	drop := r.Message == "link stopped"
+	r.Attrs(func(a slog.Attr) bool {
+		drop = drop || a.Key == "reason" && restore.Overcomes(model.Reason(a.Value.String()))
+		return !drop
+	})
+	if drop {
+		return nil
+	}
+	return h.Handler.Handle(ctx, r)
+}
+
+func (h withoutStops) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return withoutStops{h.Handler.WithAttrs(attrs)}
 }
 
 func (a app) completeOptions(cmd *cobra.Command, f *restoreFlags) (err error) {
