@@ -130,7 +130,8 @@ func (w *Watcher) collect(stored *Backup) *sweep {
 	default:
 		return nil
 	}
-	if w.running, w.failed = nil, s.err; s.err != nil {
+	w.running, w.failed = nil, s.err
+	if s.err != nil {
 		return s
 	}
 	if w.last = s; w.lastIDs == nil {

@@ -98,7 +98,8 @@ func (r *Restore) relax(lanes []model.LaneStatus, res *Result) (changed bool) {
 	for _, l := range lanes {
 		now := make(map[string]string)
 		maps.Copy(now, relaxed[l.Topic])
-		if maps.Copy(now, lenient[l.Reason]); l.State != model.StateStopped || len(now) == len(relaxed[l.Topic]) {
+		maps.Copy(now, lenient[l.Reason])
+		if l.State != model.StateStopped || len(now) == len(relaxed[l.Topic]) {
 			continue
 		}
 		relaxed[l.Topic], changed = now, true

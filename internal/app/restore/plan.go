@@ -60,7 +60,8 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	}
 	// The same command means a later commit by now, unless its time is fixed.
 	if at, ok := t.unfinished(r.linkPrefix()); ok && (r.o.At.IsZero() || r.o.At.Relative) {
-		if asked = (time.Time{}); !at.Equal(r.state.Time) {
+		asked = time.Time{}
+		if !at.Equal(r.state.Time) {
 			r.state, err = r.o.Archive.Salvage(ctx, at)
 		}
 		if err != nil {

@@ -123,7 +123,8 @@ func (r *Restore) copy(ctx context.Context, res *Result) error {
 		for _, l := range lanes {
 			res.Copied += l.Records
 		}
-		if warnOfDropped(lanes, res); err != nil || problem == "" {
+		warnOfDropped(lanes, res)
+		if err != nil || problem == "" {
 			return err
 		}
 		if !r.relax(lanes, res) {

@@ -58,7 +58,7 @@ type nextPage func(ctx context.Context) (page []Object, more bool, err error)
 type Bucket struct {
 	backend backend
 	name    string
-	timeout time.Duration // for a request without progress, and for its retries
+	timeout time.Duration // for a request without progress
 	writer  bool          // it reports a lost connection at once
 
 	responded  atomic.Bool            // a request has succeeded
@@ -176,7 +176,7 @@ func (b *Bucket) Read(ctx context.Context, key string, offset, length int64) (da
 		return err
 	}
 	err = b.request(ctx, "read", key, read)
-	if err != nil && !errors.Is(err, ErrNotFound) && b.servesOthers(ctx, key) {
+	if err != nil && b.mayBeTheObjects(err) && b.servesOthers(ctx, key) {
 		err = b.readLastTime(ctx, key, read)
 	}
 	if err != nil {
@@ -217,7 +217,8 @@ func (b *Bucket) List(ctx context.Context, prefix, after string) iter.Seq2[Objec
 				return
 			}
 			for _, o := range page {
-				if after = o.Key; !yield(o, nil) {
+				after = o.Key
+				if !yield(o, nil) {
 					return
 				}
 			}

@@ -168,7 +168,7 @@ func (d directory) list(prefix, after string) nextPage {
 			if errors.Is(err, ErrNotFound) { // deleted since the directory was read
 				return nil
 			}
-			page = append(page, Object{key, size}) // after another error too: whoever reads the file meets it again
+			page = append(page, Object{key, size}) // after another error too: a read of the file returns it
 			return nil
 		})
 		slices.SortFunc(page, func(a, b Object) int { return strings.Compare(a.Key, b.Key) })

@@ -26,7 +26,7 @@ type statusError struct {
 func (e statusError) Error() string { return fmt.Sprintf("HTTP %d %s", e.status, e.detail) }
 
 // request runs a request, and reports it as a wait. The clients give up after three attempts, which a job of a million requests
-// would not survive. So a store that has responded before gets more, until the timeout.
+// would not survive. So a store that has responded before gets more, for half the timeout: a command gives up after all of it.
 func (b *Bucket) request(ctx context.Context, verb, key string, do func(ctx context.Context, progress func()) error) error {
 	if !fs.ValidPath(key) { // keys are also read from stored objects, and must not lead out of the place
 		return b.wrap(verb, key, errors.New("invalid key"))
@@ -43,7 +43,7 @@ func (b *Bucket) request(ctx context.Context, verb, key string, do func(ctx cont
 			b.responded.Store(true)
 			return nil
 		}
-		if _, known := b.unreadable.Load(key); known || !b.mayPass(err) || time.Since(began) >= b.timeout {
+		if _, known := b.unreadable.Load(key); known || !b.mayPass(err) || time.Since(began) >= b.timeout/2 {
 			return b.wrap(verb, key, err)
 		}
 		wait.Because(err.Error())
@@ -85,6 +85,11 @@ func (b *Bucket) mayPass(err error) bool {
 	return !b.writer && (errors.Is(err, errUnreachable) || errors.Is(err, errIncomplete))
 }
 
+// mayBeTheObjects reports whether a read's error can be the fault of an object that exists.
+func (b *Bucket) mayBeTheObjects(err error) bool {
+	return !errors.Is(err, ErrNotFound) && (!b.writer || !errors.Is(err, errUnreachable))
+}
+
 // servesOthers reports whether a failed read is the object's fault. Stores have too many reasons for a list of them: cold storage,
 // a disabled key, an ACL, a bad sector.
 func (b *Bucket) servesOthers(ctx context.Context, key string) bool {
@@ -104,7 +109,7 @@ func (b *Bucket) readLastTime(ctx context.Context, key string, read func(ctx con
 	switch err := b.attempt(ctx, func() {}, read); {
 	case err == nil:
 		return nil
-	case ctx.Err() != nil || errors.Is(err, ErrNotFound) || b.writer && errors.Is(err, errUnreachable):
+	case ctx.Err() != nil || !b.mayBeTheObjects(err):
 		return b.wrap("read", key, err)
 	default:
 		b.unreadable.Store(key, true)

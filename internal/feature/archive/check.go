@@ -36,6 +36,7 @@ type Report struct {
 	NeedsOtherKey bool  `json:"needs_other_key"` // the newest commit needs some of them
 
 	faults []*objectError // all those of the damaged objects
+	bad    map[part]bool  // those of the repaired ones too
 }
 
 const faultsListed = 100
@@ -79,7 +80,7 @@ type checked struct {
 // share of the objects it also reads every block and batch. Its error means that the check could not be made.
 func (a *Archive) Check(ctx context.Context, share Share, progress func(done, commits int64)) (Report, error) {
 	k := &checker{Archive: &Archive{bucket: a.bucket, key: a.key}, share: share, loading: make(chan struct{}, blocksAtOnce),
-		Report: Report{ReadData: share.Of > 0, Faults: []string{}, Lost: []string{}, Misdated: []string{}},
+		Report: Report{ReadData: share.Of > 0, Faults: []string{}, Lost: []string{}, Misdated: []string{}, bad: make(map[part]bool)},
 		sizes:  make(map[string]int64), used: make(map[string]bool), lost: make(map[int64]bool), repaired: make(map[part]repaired)}
 	if err := k.list(ctx); err != nil {
 		return Report{}, err
@@ -97,6 +98,11 @@ func (a *Archive) Check(ctx context.Context, share Share, progress func(done, co
 	for _, name := range patchesOf(k.patches, after, math.MaxInt64) {
 		number, _ := numberOf(patchFolder, name)
 		result := k.checkObject(ctx, name, number)
+		for _, named := range cmp.Or(result.c, &commit{}).Patches {
+			if _, listed := k.sizes[named]; !listed {
+				result.errs = append(result.errs, inObject(named, errMissing))
+			}
+		}
 		if err := k.note(result); err != nil {
 			return Report{}, err
 		}
@@ -171,7 +177,8 @@ func (k *checker) list(ctx context.Context) error {
 			if !ok {
 				continue
 			}
-			switch k.sizes[o.Key], k.Bytes = o.Size, k.Bytes+o.Size; folder {
+			k.sizes[o.Key], k.Bytes = o.Size, k.Bytes+o.Size
+			switch folder {
 			case packFolder:
 				k.Packs, lastPack = k.Packs+1, n
 			case patchFolder:
@@ -195,7 +202,7 @@ func (k *checker) list(ctx context.Context) error {
 func (k *checker) note(result *checked) error {
 	for _, err := range result.errs {
 		if fault, ok := errors.AsType[*objectError](err); ok && Unusable(err) {
-			k.faults = append(k.faults, fault)
+			k.faults, k.bad[fault.part] = append(k.faults, fault), true
 		} else if err != nil {
 			return err
 		}

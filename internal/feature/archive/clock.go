@@ -94,7 +94,8 @@ func (s *State) applyTime(previous time.Time) {
 			s.CompleteAt = s.Time
 		}
 	}
-	if s.Clock.Settled = settled; settled.Equal(s.CompleteAt) {
+	s.Clock.Settled = settled
+	if settled.Equal(s.CompleteAt) {
 		s.Clock.Settled = time.Time{}
 	}
 }

@@ -78,7 +78,9 @@ type commit struct {
 	Blocks   []block                  `json:"blocks,omitempty"`
 	Extents  []extent                 `json:"extents,omitempty"`
 
-	Repaired []repaired `json:"repaired,omitempty"` // only in a patch
+	// The last patch of a repair has the faults that it has dealt with, and names the patches that this relies on.
+	Repaired []repaired `json:"repaired,omitempty"`
+	Patches  []string   `json:"patches,omitempty"`
 
 	stored
 }

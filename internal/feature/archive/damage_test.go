@@ -447,3 +447,59 @@ func TestWriter_TakesNoAbsentArchiveForANewOne(t *testing.T) {
 	r.must(os.Remove(start().marker))
 	r.must(start().Once(t.Context()))
 }
+
+func TestRepair_OutlastsTheLossOfItsOwnObjects(t *testing.T) {
+	t.Parallel()
+	for _, how := range []string{"missing", "empty"} {
+		r, _ := sixCommits(t)
+		r.harm("log/000000000002", "changed")
+		r.repair(RepairOptions{Share: Everything})
+		r.harm(r.objects("repair")[0], how)
+		if report := r.check(Share{}); report.Damaged != 1 || !strings.HasPrefix(report.Faults[0], "repair/000000000002") {
+			t.Errorf("%s: %+v", how, report)
+		}
+		r.repair(RepairOptions{Share: Everything})
+		r.want(r.at(time.Time{}), "orders", r.held("orders"))
+		r.wantIntact()
+	}
+}
+
+func TestRepair_PatchesEachSegment(t *testing.T) {
+	t.Parallel()
+	intact := newRig(t, kfake.SeedTopics(1, "orders"))
+	for i := range uint64(6) {
+		intact.produce("orders", 0, 10, i)
+		if intact.step(); i == 3 {
+			intact.must(intact.w.archive.storeState(t.Context(), intact.w.state))
+		}
+	}
+	for _, objects := range [][]string{{"log/000000000001"}, {"log/000000000002", "state/000000000004"}, {"log/000000000002", "state/000000000004", "log/000000000005"}} {
+		r := intact.clone(t)
+		for _, name := range objects {
+			r.harm(name, "other key")
+		}
+		r.repair(RepairOptions{})
+		if got := r.force(r.reader(), time.Time{}); len(got.values) != 60 || got.reported {
+			t.Errorf("%v: %d records; reported: %t", objects, len(got.values), got.reported)
+		}
+	}
+}
+
+// One patch holds two commits that were unreadable for a while. A period that ends between them must not take it.
+func TestSkip_UsesNoPatchAcrossItsEnd(t *testing.T) {
+	t.Parallel()
+	r, times := sixCommits(t)
+	saved := r.clone(t)
+	names := []string{"log/000000000002", "log/000000000003"}
+	for _, name := range names {
+		r.harm(name, "missing")
+	}
+	r.repair(RepairOptions{})
+	for _, name := range names {
+		r.must(os.Link(filepath.Join(saved.cfg.URL, name), filepath.Join(r.cfg.URL, name)))
+	}
+	s := r.at(time.Time{})
+	_, err := r.w.archive.Skip(t.Context(), s, []string{"orders"}, times[1], times[2])
+	r.must(err)
+	r.want(s, "orders", [][]string{slices.Delete(r.held("orders")[0], 20, 30)})
+}

@@ -120,7 +120,8 @@ func (r *round) take(ctx context.Context, p *packer, l *lane, f kmsg.FetchRespon
 		return nil
 	}
 	extents, err := l.keep(f)
-	if l.err = err; len(extents) == 0 && err == nil && !repeated {
+	l.err = err
+	if len(extents) == 0 && err == nil && !repeated {
 		l.err = fmt.Errorf("read at offset %d: %w", l.Next, kafka.ErrEmpty)
 	}
 	for _, k := range extents {

@@ -23,14 +23,16 @@ type segment struct {
 	blocks []location
 	filled []int64 // by block, the bytes of batches in it and in those before it
 	spans  map[RunID][]span
-	damage error // why some commits are left out
-	bytes  int   // of memory
+	damage error   // why some commits are left out
+	lost   []int64 // their numbers
+	bytes  int     // of memory
 }
 
 // span is an extent, and where its batches are in a block of the segment.
 type span struct {
 	from, to, minTime, maxTime int64
 	block, at, size, records   int32
+	lostBefore                 int32 // how many commits of the segment
 }
 
 // found says that offsets [from, to) are in a segment, in the extents of a run or of its copy.
@@ -107,18 +109,31 @@ func (r *Reader) cursorsOfSpans(ctx context.Context, segment int) (cursors, erro
 	return out, nil
 }
 
+// holder returns the run or its copy, whichever an offset is read from.
+func (r *Reader) holder(run RunID, offset int64) RunID {
+	if c := r.state.Runs[run].Copies.Done; c.Start <= offset && offset < c.Until {
+		return c.ID
+	}
+	return run
+}
+
 // segmentOf returns the segment that holds an offset.
 func (r *Reader) segmentOf(ctx context.Context, run RunID, offset int64) (found, error) {
-	in := run
-	if c := r.state.Runs[run].Copies.Done; c.Start <= offset && offset < c.Until {
-		in = c.ID
-	}
+	in := r.holder(run, offset)
 	r.mu.Lock()
 	f := r.found[in]
 	r.mu.Unlock()
 	if f.from <= offset && offset < f.to {
 		return f, nil
 	}
+	f, err := r.findSegment(ctx, in, offset)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.found[in] = f
+	return f, err
+}
+
+func (r *Reader) findSegment(ctx context.Context, in RunID, offset int64) (found, error) {
 	segment, err := search(0, len(r.states)-1, func(i int) (bool, error) {
 		c, err := r.cursorAfter(ctx, i, in)
 		return c.next > offset, err
@@ -127,10 +142,7 @@ func (r *Reader) segmentOf(ctx context.Context, run RunID, offset int64) (found,
 		return found{}, err
 	}
 	end, err := r.cursorAfter(ctx, segment, in)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.found[in] = found{in, segment, offset, end.next}
-	return r.found[in], err
+	return found{in, segment, offset, end.next}, err
 }
 
 func (r *Reader) segment(ctx context.Context, i int) (*segment, error) {
@@ -151,10 +163,33 @@ func (r *Reader) segment(ctx context.Context, i int) (*segment, error) {
 	})
 }
 
+// indexAhead loads the segments that hold a run's offsets from one on, while they are small. Each takes several round trips, during
+// which a fetch would wait. The fetch that needs a segment reports its error.
+func (r *Reader) indexAhead(ctx context.Context, run RunID, offset int64, bytes int) {
+	defer r.indexing.Store(false)
+	const segments = 4
+	for range segments {
+		if offset >= r.ends[run] || bytes > r.segments.limit/4 {
+			return
+		}
+		f, err := r.findSegment(ctx, r.holder(run, offset), offset)
+		if err != nil {
+			return
+		}
+		s, err := r.segment(ctx, f.segment)
+		if err != nil {
+			return
+		}
+		offset, bytes = f.to, bytes+s.bytes
+	}
+}
+
 // loadSegment reads the commits after one number up to another, and then their patches. ends says up to where each run is wanted.
 func (a *Archive) loadSegment(ctx context.Context, after, last int64, patches []string, ends map[RunID]int64, hidden map[RunID][]offsets) (*segment, error) {
 	s, previous := &segment{spans: make(map[RunID][]span)}, ""
+	number := after
 	for c, err := range a.commits(ctx, after, last) {
+		number++
 		if err == nil {
 			err = inObject(c.object, c.follows(cmp.Or(previous, c.Previous)))
 		}
@@ -163,7 +198,7 @@ func (a *Archive) loadSegment(ctx context.Context, after, last int64, patches []
 			previous = c.hash
 			s.add(c, ends, hidden)
 		case Permanent(err):
-			previous, s.damage = "", cmp.Or(s.damage, err)
+			previous, s.damage, s.lost = "", cmp.Or(s.damage, err), append(s.lost, number)
 		default:
 			return nil, err
 		}
@@ -180,7 +215,10 @@ func (s *segment) add(c *commit, ends map[RunID]int64, hidden map[RunID][]offset
 	var added []int32
 	for _, e := range c.Extents {
 		at := used[e.Block]
-		if used[e.Block] += e.Size; e.From >= ends[e.Run] || c.isPatch() && e.to() > ends[e.Run] {
+		used[e.Block] += e.Size
+		cuts := func(o offsets) bool { return e.From < o.from && o.from < e.to() || e.From < o.to && o.to < e.to() }
+		// An extent of a patch can reach across commits, and so across the end of the state or of a hidden period.
+		if e.From >= ends[e.Run] || c.isPatch() && (e.to() > ends[e.Run] || slices.ContainsFunc(hidden[e.Run], cuts)) {
 			continue
 		}
 		if slices.ContainsFunc(hidden[e.Run], func(o offsets) bool { return o.from <= e.From && e.From < o.to }) {
@@ -194,7 +232,7 @@ func (s *segment) add(c *commit, ends map[RunID]int64, hidden map[RunID][]offset
 			index[e.Block], s.blocks, added = block, append(s.blocks, locations[e.Block]), append(added, e.Block)
 			s.bytes += locationBytes
 		}
-		s.insert(e.Run, span{e.From, e.to(), e.MinTime, e.MinTime + e.Millis, block, at, e.Size, int32(e.Records)})
+		s.insert(e.Run, span{e.From, e.to(), e.MinTime, e.MinTime + e.Millis, block, at, e.Size, int32(e.Records), int32(len(s.lost))})
 	}
 	for _, block := range added {
 		s.filled = append(s.filled, s.before(int32(len(s.filled)))+max(int64(used[block]), leastBlockBytes))
@@ -236,7 +274,8 @@ func (s *segment) spansOf(read *Read) []span {
 	next := firstFrom(spans, read.Offset+1)
 	if next == 0 || spans[next-1].to <= read.Offset {
 		read.Err = cmp.Or(s.damage, inObject(commitFolder, fmt.Errorf("%w: a state has offsets that no commit has", ErrDamaged)))
-		if read.Intact = read.in.to; next < len(spans) {
+		read.Intact = read.in.to
+		if next < len(spans) {
 			read.Intact = spans[next].from
 		}
 		return nil

@@ -78,6 +78,5 @@ func (t timeline) wholeFrom(s *State) (from time.Time) {
 
 // keysChanged reports whether the oldest commits were written for other keys, as opposed to replaced.
 func (t timeline) keysChanged(s *State) bool {
-	return t.closed > 0 && (t.closed-t.head.Kept.After > strayObjects || len(s.KeyPeriods) == 0 ||
-		slices.ContainsFunc(s.KeyPeriods, func(p KeyPeriod) bool { return p.Commit > t.closed }))
+	return t.passedOver() > 0 || t.closed > 0 && (len(s.KeyPeriods) == 0 || slices.ContainsFunc(s.KeyPeriods, func(p KeyPeriod) bool { return p.Commit == t.closed+1 }))
 }

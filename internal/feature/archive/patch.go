@@ -72,12 +72,6 @@ func (a *Archive) createPatch(ctx context.Context, p *commit, blocks []byte) err
 	return a.bucket.Create(ctx, objectName(patchFolder, p.Number)+"-"+rand.Text(), append(raw, blocks...))
 }
 
-// damage is what readers cannot get of one segment.
-type damage struct {
-	number int64 // of its last unusable object
-	ranges []*lostRange
-}
-
 // lostRange is offsets of a run, in its own extents or in those of a copy.
 type lostRange struct {
 	offsets
@@ -138,52 +132,78 @@ func (a *Archive) findDamage(ctx context.Context, before, after *State, first in
 	}
 	var lost []*lostRange
 	for _, w := range wanted {
-		lost = append(lost, s.lostOf(w, bad)...)
+		lost = append(lost, s.lostOf(w, bad, after.Number)...)
 	}
 	return lost, nil
 }
 
 // lostOf returns the parts of a range that are in no span, and the spans of its run that are in a bad block.
-func (s *segment) lostOf(wanted lostRange, bad map[part]bool) (lost []*lostRange) {
+func (s *segment) lostOf(wanted lostRange, bad map[part]bool, last int64) (lost []*lostRange) {
 	add := func(from, to, records int64, object part) {
 		if r := wanted; from < to {
 			r.offsets, r.records, r.object, r.patchedFrom = offsets{from, to}, records, object, to
 			lost = append(lost, &r)
 		}
 	}
-	var lostCommit part
-	if fault, ok := errors.AsType[*objectError](s.damage); ok {
-		lostCommit = fault.part
+	commitBefore := func(lostBefore int) part {
+		if lostBefore == 0 {
+			return part{Object: objectName(commitFolder, last)}
+		}
+		return part{Object: objectName(commitFolder, s.lost[lostBefore-1])}
 	}
 	next := wanted.from
 	for _, sp := range s.spans[wanted.in] {
-		add(next, min(sp.from, wanted.to), -1, lostCommit)
+		add(next, min(sp.from, wanted.to), -1, commitBefore(int(sp.lostBefore)))
 		if sp.size > 0 && bad[s.blocks[sp.block].part()] {
 			add(sp.from, s.endOf(wanted.in, sp), int64(sp.records), s.blocks[sp.block].part())
 		}
 		next = max(next, sp.to)
 	}
-	add(next, wanted.to, -1, lostCommit)
+	add(next, wanted.to, -1, commitBefore(len(s.lost)))
 	return lost
 }
 
-// patch reads the ranges from the source again, and stores those that it still has unchanged.
-func (w *Writer) patch(ctx context.Context, d damage) error {
+// number returns that of a commit, a pack or a patch, and 0 for a state.
+func (p part) number() int64 {
+	for _, folder := range []string{commitFolder, packFolder, patchFolder} {
+		if n, ok := numberOf(folder, p.Object); ok {
+			return n
+		}
+	}
+	return 0
+}
+
+// patch writes one for each segment of the ranges. Readers divide the commits at every stored state, also at an unusable one.
+func (w *Writer) patch(ctx context.Context, ranges []*lostRange) error {
+	states, _, err := w.archive.outline(ctx)
+	if err != nil {
+		return err
+	}
+	for _, same := range xslices.Group(ranges, func(l *lostRange) int { i, _ := slices.BinarySearch(states, l.object.number()); return i }) {
+		if err := w.patchSegment(ctx, same); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// patchSegment reads the ranges from the source again, and stores those that it still has unchanged.
+func (w *Writer) patchSegment(ctx context.Context, ranges []*lostRange) error {
 	r, err := w.source.begin(ctx, w.state, expiry{})
 	if err != nil {
 		return err
 	}
 	lanes := r.provenLanes(ctx)
-	r.commit = w.newPatch(d.number)
+	r.commit = w.newPatch(ranges[0].object.number())
 	p, packing := newPacker(ctx, w.archive, r.commit)
-	for left := d.ranges; len(left) > 0 && err == nil; {
+	for left := ranges; len(left) > 0 && err == nil; {
 		left, err = r.readRanges(packing, p, lanes, left)
 	}
 	blocks, packErr := p.finish(packing)
-	if err := cmp.Or(packErr, err); err != nil || !slices.ContainsFunc(d.ranges, func(l *lostRange) bool { return l.patchedFrom < l.to }) {
+	if err := cmp.Or(packErr, err); err != nil || !slices.ContainsFunc(ranges, func(l *lostRange) bool { return l.patchedFrom < l.to }) {
 		return err
 	}
-	for _, l := range d.ranges {
+	for _, l := range ranges {
 		w.patched += l.to - l.patchedFrom
 	}
 	return w.archive.createPatch(ctx, r.commit, blocks)
@@ -195,7 +215,8 @@ func (r *round) provenLanes(ctx context.Context) map[RunID]*lane {
 	for _, l := range r.lanes {
 		if l.compare && l.err == nil {
 			f, err := r.source.cluster.ReadAt(ctx, l.part, l.Next-1, blockBytes, true)
-			if l.err = err; l.replaced(f.RecordBatches) {
+			l.err = err
+			if l.replaced(f.RecordBatches) {
 				continue
 			}
 		}

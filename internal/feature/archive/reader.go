@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,6 +26,7 @@ type Reader struct {
 	segments cache[int, *segment]
 	blocks   cache[location, []byte]
 	windows  cache[int64, Window] // by the second in which it was read
+	indexing atomic.Bool          // indexAhead is running
 	loading  chan struct{}        // holds an element for each block that is being read
 
 	mu    sync.Mutex      // guards found
@@ -39,7 +41,7 @@ func (a *Archive) NewReader(ctx context.Context, s *State, topics []string) (*Re
 	}
 	r := &Reader{archive: a, state: s, limit: t.newest, closed: t.before,
 		ends: make(map[RunID]int64), found: make(map[RunID]found), loading: make(chan struct{}, blocksAtOnce)}
-	first := max(s.Kept.After, t.closed)
+	first := max(s.Kept.After, t.passedOver())
 	// The oldest state that is kept can be restored if it needs no commit. It then begins an empty segment.
 	for _, n := range (Window{After: first}).states(t.all) {
 		if n >= s.Number && n != first {
@@ -121,6 +123,9 @@ func (r *Reader) Fetch(ctx context.Context, reads []*Read, maxBytes int32) {
 		})
 	}
 	r.readAhead(ctx, s, pieces[n:])
+	if n > 0 && r.indexing.CompareAndSwap(false, true) {
+		go r.indexAhead(ctx, pieces[0].read.Run, pieces[0].read.in.to, s.bytes)
+	}
 	wg.Wait()
 	for _, p := range pieces[:n] {
 		switch {
@@ -194,9 +199,6 @@ func (r *Reader) locate(ctx context.Context, reads []*Read, reach int64) (*segme
 		return nil, nil
 	}
 	s, err := r.segment(ctx, oldest)
-	if next := oldest + 1; reach == fetchReach && next < len(r.states) && !r.segments.has(next) && err == nil && s.bytes < r.segments.limit/4 {
-		go r.segment(ctx, next) //nolint:errcheck // the fetch that needs the segment loads it again
-	}
 	spans, first := make([][]span, len(reads)), int32(math.MaxInt32)
 	for i, read := range reads {
 		if read.Err = err; err == nil && read.in.segment == oldest {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -36,7 +37,7 @@ type RepairResult struct {
 // needs commits. Repair excludes Run and Once.
 func (w *Writer) Repair(ctx context.Context, o RepairOptions) (RepairResult, error) {
 	defer w.close()
-	w.registry.once = true
+	w.registry.once, w.marked = true, true // its data directory may be another than the service's
 	result := RepairResult{Faults: []string{}, Lost: []string{}}
 	if dir := bucket.Directory(w.cfg.URL); dir != "" && !input.Exists(dir) {
 		return result, fmt.Errorf("%w at %s", ErrEmpty, bucket.Describe(w.cfg.URL))
@@ -56,7 +57,7 @@ func (w *Writer) Repair(ctx context.Context, o RepairOptions) (RepairResult, err
 	if err != nil {
 		return result, err
 	}
-	done, err := w.patchFaults(ctx, report.faults, &result, o.Progress)
+	done, err := w.patchFaults(ctx, report, &result, o.Progress)
 	if err != nil {
 		return result, err
 	}
@@ -76,6 +77,10 @@ func (w *Writer) Repair(ctx context.Context, o RepairOptions) (RepairResult, err
 	}
 	receipt := w.newPatch(w.state.Number)
 	receipt.Repaired = done
+	if receipt.Patches, err = w.archive.listPatches(ctx); err != nil {
+		return result, err
+	}
+	receipt.Patches = patchesOf(receipt.Patches, w.state.Kept.After, math.MaxInt64)
 	if err := w.archive.createPatch(ctx, receipt, nil); err != nil {
 		return result, err
 	}
@@ -108,15 +113,13 @@ func (w *Writer) takeOver(ctx context.Context, needed func() bool) error {
 }
 
 // patchFaults patches the segments that have faults, and marks the runs that need a copy. It returns the faults with what is lost.
-func (w *Writer) patchFaults(ctx context.Context, faults []*objectError, result *RepairResult, progress func(string, string, int64, int64)) ([]repaired, error) {
-	bad, lost := make(map[part]bool), make(map[part][]string)
+func (w *Writer) patchFaults(ctx context.Context, report Report, result *RepairResult, progress func(string, string, int64, int64)) ([]repaired, error) {
+	lost := make(map[part][]string)
 	var numbers []int64
-	for _, fault := range faults {
-		bad[fault.part] = true
-		for _, folder := range []string{commitFolder, packFolder, patchFolder} {
-			if n, ok := numberOf(folder, fault.Object); ok && n <= w.state.Number {
-				numbers = append(numbers, n)
-			}
+	for _, fault := range report.faults {
+		lost[fault.part] = nil
+		if n := fault.number(); n > 0 && n <= w.state.Number {
+			numbers = append(numbers, n)
 		}
 	}
 	slices.Sort(numbers)
@@ -126,25 +129,23 @@ func (w *Writer) patchFaults(ctx context.Context, faults []*objectError, result 
 		if err != nil {
 			return nil, err
 		}
-		var d damage
-		for ; i < len(numbers) && numbers[i] <= after.Number; i++ {
-			d.number = numbers[i]
-		}
-		if d.ranges, err = w.archive.findDamage(ctx, before, after, first, bad); err == nil && len(d.ranges) > 0 {
-			err = w.patch(ctx, d)
+		i, _ = slices.BinarySearch(numbers, after.Number+1)
+		ranges, err := w.archive.findDamage(ctx, before, after, first, report.bad)
+		if err == nil {
+			err = w.patch(ctx, ranges)
 		}
 		if err != nil {
 			return nil, err
 		}
-		w.markDamaged(d.ranges)
-		for _, l := range mergeLost(d.ranges) {
+		w.markDamaged(ranges)
+		for _, l := range mergeLost(ranges) {
 			text := fmt.Sprintf("%s: offsets %d to %d, since %s; earlier times that need them can be restored only with --force", l.of, l.from, l.patchedFrom-1, l.why)
 			result.Lost, lost[l.object] = append(result.Lost, text), append(lost[l.object], text)
 		}
 	}
 	var done []repaired
-	for p := range bad {
-		done = append(done, repaired{p, lost[p]})
+	for p, texts := range lost {
+		done = append(done, repaired{p, texts})
 	}
 	return done, nil
 }

@@ -70,7 +70,7 @@ func (a *Archive) replay(ctx context.Context, at time.Time) (*State, error) {
 }
 
 // stateAt returns the state of a time. Where the writer's clock was set back, each stretch of commits between two such steps is
-// searched by itself.
+// searched separately.
 func (a *Archive) stateAt(ctx context.Context, t timeline, states []int64, at time.Time) (*State, error) {
 	if at.IsZero() {
 		return a.stateIn(ctx, t, states, 0, t.newest, at)
@@ -85,7 +85,8 @@ func (a *Archive) stateAt(ctx context.Context, t timeline, states []int64, at ti
 			}
 			best = closer(at, s, best)
 		}
-		if last = step.Commit - 1; best != nil && step.From.Before(at) {
+		last = step.Commit - 1
+		if best != nil && step.From.Before(at) {
 			break
 		}
 	}
@@ -122,7 +123,7 @@ func (a *Archive) lastUsable(ctx context.Context, t timeline, states []int64) (s
 		}
 	}
 	s = emptyState()
-	if number != t.closed {
+	if number != t.passedOver() {
 		s.lose(err)
 		return s, number, nil
 	}
@@ -147,7 +148,8 @@ func (a *Archive) advance(ctx context.Context, s *State, after, last int64, unti
 		if !until.IsZero() && s.Time.Equal(until) || later == 2 || len(held) > commitsPerState {
 			break
 		}
-		if missing++; !errors.Is(err, errMissing) {
+		missing++
+		if !errors.Is(err, errMissing) {
 			missing = 0
 		}
 		if err != nil && !Unusable(err) || missing > mostMissing {

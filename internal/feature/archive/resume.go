@@ -112,26 +112,24 @@ func (w *Writer) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d, why, again := damage{number: w.state.Number}, w.state.Loss(), w.state.Again
-	if d.ranges, err = w.archive.findDamage(ctx, before, w.state, first, nil); err != nil {
+	why, again := w.state.Loss(), w.state.Again
+	ranges, err := w.archive.findDamage(ctx, before, w.state, first, nil)
+	if err != nil {
 		return err
 	}
-	w.markDamaged(d.ranges)
+	w.markDamaged(ranges)
 	w.state.LastRun = max(w.state.LastRun, RunID(w.state.Number)*runsPerCommit) // the lost commits may come back, with the IDs that they gave out
 	if _, err := w.commit(ctx, false); err != nil {
 		return err
 	}
 	w.log.Warn("archive continues without an unusable object; lockstep archive check lists all", "error", why)
-	if len(d.ranges) == 0 {
-		return nil
-	}
-	if err := w.patch(ctx, d); err != nil {
+	if err := w.patch(ctx, ranges); err != nil {
 		return err
 	}
-	for _, l := range d.ranges {
+	for _, l := range ranges {
 		w.again[l.run] = again[l.run]
 	}
-	for _, l := range d.ranges {
+	for _, l := range ranges {
 		if l.why != deleted && l.neededBy(w.state) {
 			delete(w.again, l.run)
 		}

@@ -22,7 +22,15 @@ type timeline struct {
 
 // states returns the stored states that can be used, after the number at which the commits begin.
 func (t timeline) states() []int64 {
-	return Window{After: max(t.head.Kept.After, t.closed)}.states(t.all)
+	return Window{After: max(t.head.Kept.After, t.passedOver())}.states(t.all)
+}
+
+// passedOver returns up to where readers do not even try the commits. A few are treated like any other unusable object.
+func (t timeline) passedOver() int64 {
+	if t.closed-t.head.Kept.After <= strayObjects {
+		return 0
+	}
+	return t.closed
 }
 
 // timeline fails with ErrKey if the key opens nothing.
@@ -67,7 +75,7 @@ func (a *Archive) outline(ctx context.Context) (states []int64, newest int64, er
 const headVoters = 5
 
 // newestHead returns the newest head of the archive to which most of the newest documents belong. If none is usable, it fails only
-// for a wrong key: whoever needs the documents reports other damage.
+// for a wrong key: a reader of the documents reports other damage.
 func (a *Archive) newestHead(ctx context.Context, state, newest int64) (Head, error) {
 	var heads []Head
 	var wrongKey error
@@ -133,7 +141,7 @@ const strayObjects = 2
 // lastClosed returns the end of the oldest commits that the key does not open, and the error of the first. It is 0 if there are none.
 func (a *Archive) lastClosed(ctx context.Context, after, newest int64) (last int64, why, _ error) {
 	if _, why = a.commit(ctx, after+1); !errors.Is(why, ErrKey) {
-		return 0, nil, nil // whoever needs the commit meets its error again
+		return 0, nil, nil // a reader of the commit gets its error again
 	}
 	first, err := search(int(after+2), int(newest+1), func(number int) (bool, error) {
 		for _, err := range a.commits(ctx, max(after, int64(number-1-strayObjects)), int64(number)) {

@@ -184,7 +184,8 @@ func (w *Writer) step(ctx context.Context) (backlog bool, err error) {
 			backlog = w.expire(ctx) || backlog
 		}
 	}
-	if w.backlog = backlog; w.state != nil && w.state.Number > 0 {
+	w.backlog = backlog
+	if w.state != nil && w.state.Number > 0 {
 		w.lastArchive, w.lastCommit = w.state.Archive, w.state.Number
 		w.writeMarker()
 	}

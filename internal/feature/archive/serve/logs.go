@@ -112,7 +112,8 @@ func (s *Server) failed(err error) {
 		s.storeErr = err
 	}
 	if _, known := s.failures[err.Error()]; !known {
-		if s.failures[err.Error()] = err; !archive.Permanent(err) {
+		s.failures[err.Error()] = err
+		if !archive.Permanent(err) {
 			s.Log.Warn("cannot read the archive; retrying", "error", err)
 		} else if s.listening {
 			s.Log.Error("cannot read the archive", "error", err)
