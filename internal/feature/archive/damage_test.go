@@ -503,3 +503,22 @@ func TestSkip_UsesNoPatchAcrossItsEnd(t *testing.T) {
 	r.must(err)
 	r.want(s, "orders", [][]string{slices.Delete(r.held("orders")[0], 20, 30)})
 }
+
+func TestCheck_TakesNoExpiryForDamageWhenItsCommitIsLost(t *testing.T) {
+	t.Parallel()
+	r := newExpiringRig(t)
+	r.set("a", "1")
+	r.hours(14)
+	for was := r.w.state.Kept; r.w.state.Kept == was || r.w.state.lastState == r.w.state.Number; r.step() {
+		was = r.w.state.Kept
+		r.ahead += 20 * time.Minute
+	}
+	r.harm(objectName(commitFolder, r.w.state.Number), "empty")
+	r.w = r.writer()
+	for range 2 {
+		if report := r.check(Everything); report.Damaged != 1 {
+			t.Errorf("%q", report.Faults)
+		}
+		r.want(r.at(r.step().Kept.From), "users", [][]string{{"0 a=1"}})
+	}
+}

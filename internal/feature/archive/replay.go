@@ -61,10 +61,7 @@ func (a *Archive) replay(ctx context.Context, at time.Time) (*State, error) {
 		}
 		return nil, model.Refused(fmt.Errorf("the archive begins at %s, after %s", TimeText(first.Time), TimeText(at)))
 	}
-	if w.After > s.Kept.After {
-		s.Kept = w
-		s.forgetExpired()
-	}
+	s.narrowTo(w)
 	s.newestKeepFor = t.head.KeepFor
 	return s, nil
 }

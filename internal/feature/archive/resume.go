@@ -80,6 +80,7 @@ func (w *Writer) newest(ctx context.Context, a *Archive) (*State, error) {
 	if s.loss.otherKeys > strayObjects || s.Number == 0 && s.loss.otherKeys+s.loss.unreadable > 0 {
 		return nil, s.Loss()
 	}
+	s.narrowTo(t.head.Kept)
 	if s.Number < t.newest {
 		s.Number, s.Hash = t.newest, ""
 	}

@@ -53,6 +53,9 @@ func (a *Archive) timeline(ctx context.Context) (t timeline, err error) {
 	if t.head.Archive != "" {
 		a.id.Store(new(t.head.Archive))
 	}
+	if t.head.Kept, err = a.inferWindow(ctx, t); err != nil {
+		return t, err
+	}
 	t.closed, t.before, err = a.lastClosed(ctx, t.head.Kept.After, t.newest)
 	return t, err
 }

@@ -43,6 +43,29 @@ func (a *Archive) currentWindow(ctx context.Context) (Window, error) {
 	return t.head.Kept, err
 }
 
+// inferWindow returns the window of the newest commit. If that commit is unusable it may have advanced the window, which then
+// begins at the oldest state.
+func (a *Archive) inferWindow(ctx context.Context, t timeline) (Window, error) {
+	h := t.head
+	if h.Number == t.newest || h.KeepFor == 0 || len(t.all) < 2 || t.all[1] <= h.Kept.After || t.all[1] >= h.Number {
+		return h.Kept, nil
+	}
+	if _, err := a.commit(ctx, t.all[1]); !errors.Is(err, errMissing) {
+		return h.Kept, nil
+	}
+	oldest, err := a.storedState(ctx, t.all[1])
+	if Unusable(err) {
+		return h.Kept, nil
+	} else if err != nil {
+		return h.Kept, err
+	}
+	from := h.Time.Add(-h.KeepFor)
+	if oldest.Time.After(from) { // too young to have ended an expiry
+		return h.Kept, nil
+	}
+	return Window{From: from, After: oldest.Number, Bytes: oldest.Bytes}, nil
+}
+
 // expiredAt returns the state of a time before the window, if the store still has its commits: a versioned bucket can undo an expiry.
 func (a *Archive) expiredAt(ctx context.Context, t timeline, at time.Time) (*State, error) {
 	states := t.all
@@ -82,6 +105,14 @@ func (s *State) RestorableFrom() (from time.Time) {
 		}
 	}
 	return from
+}
+
+// narrowTo gives the state the window of a later commit.
+func (s *State) narrowTo(w Window) {
+	if w.After > s.Kept.After {
+		s.Kept = w
+		s.forgetExpired()
+	}
 }
 
 // forgetExpired removes the periods and gaps of which the window has nothing.
