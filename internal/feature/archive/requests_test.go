@@ -27,6 +27,8 @@ type countingStore struct {
 	backend     *s3mem.Backend
 	url         string
 	denyDeletes atomic.Bool
+	coldPacks   atomic.Bool
+	busy        atomic.Bool // every third request fails
 
 	mu       sync.Mutex
 	requests []string // as "GET log/000000000001 bytes=0-9", "PUT ..." or "LIST log/"
@@ -47,13 +49,21 @@ func newCountingStore(t *testing.T, roundTrip time.Duration) *countingStore {
 		}
 		s.mu.Lock()
 		s.requests = append(s.requests, request)
+		slowDown := s.busy.Load() && len(s.requests)%3 == 0
 		s.mu.Unlock()
 		pause.For(req.Context(), roundTrip)
 		if req.Method == http.MethodDelete && s.denyDeletes.Load() {
 			w.WriteHeader(http.StatusForbidden)
 			return
 		}
-		store.ServeHTTP(w, req)
+		switch {
+		case slowDown:
+			http.Error(w, "<Error><Code>SlowDown</Code></Error>", http.StatusServiceUnavailable)
+		case s.coldPacks.Load() && strings.HasPrefix(request, "GET pack/"):
+			http.Error(w, "<Error><Code>InvalidObjectState</Code></Error>", http.StatusForbidden)
+		default:
+			store.ServeHTTP(w, req)
+		}
 	}))
 	t.Cleanup(server.Close)
 	for name, value := range map[string]string{"ACCESS_KEY_ID": "id", "SECRET_ACCESS_KEY": "secret", "EC2_METADATA_DISABLED": "true", "CONFIG_FILE": os.DevNull} {
@@ -179,5 +189,30 @@ func TestReader_GetsASmallCommitOnce(t *testing.T) { //nolint:paralleltest // it
 	}
 	if gets := count(store.take(), "GET"); gets > commits*11/10 {
 		t.Errorf("%d GETs for %d commits", gets, commits)
+	}
+}
+
+func TestCheck_FindsAPackInColdStorageAndOutlastsABusyStore(t *testing.T) { //nolint:paralleltest // it sets the environment
+	r, store := newRig(t, kfake.SeedTopics(1, "orders")), newCountingStore(t, 0)
+	r.cfg.URL = store.url
+	r.w = r.writer()
+	r.fillPack("orders")
+	for i := range uint64(100) {
+		r.produce("orders", 0, 1, i)
+		_, err := r.w.step(t.Context())
+		r.must(err)
+	}
+	store.coldPacks.Store(true)
+	if report := r.check(Share{}); report.Damaged != 1 || !strings.Contains(report.Faults[0], "cold storage") {
+		t.Errorf("%q", report.Faults)
+	}
+	if got := r.force(r.reader(), time.Time{}); len(got.values) != 102 || !got.reported {
+		t.Errorf("%d records; reported: %t", len(got.values), got.reported)
+	}
+	store.coldPacks.Store(false)
+	store.take()
+	store.busy.Store(true)
+	if report := r.check(Everything); report.Damaged > 0 || report.Commits != 100 {
+		t.Errorf("%+v", report)
 	}
 }
