@@ -1,11 +1,17 @@
 package restore
 
 import (
-	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"lockstep/internal/kafka"
+	"lockstep/internal/statelog"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/phrase"
@@ -15,21 +21,8 @@ import (
 
 // Config replaces an archived topic config.
 type Config struct {
-	Topics     string // a name or a pattern; empty is all
+	Topics     []string // names or patterns; empty is all
 	Key, Value string
-}
-
-// ParseConfig reads [TOPICS:]key=value.
-func ParseConfig(text string) (c Config, _ error) {
-	c.Key, c.Value, _ = strings.Cut(text, "=")
-	i := strings.LastIndexByte(c.Key, ':')
-	if i >= 0 {
-		c.Topics, c.Key = c.Key[:i], c.Key[i+1:]
-	}
-	if c.Key == "" || c.Value == "" || i == 0 {
-		return c, fmt.Errorf("%q is neither key=value nor TOPICS:key=value", text)
-	}
-	return c, nil
 }
 
 // Change is a config that --topic-config replaces in some topics.
@@ -47,14 +40,9 @@ func (r *Restore) planConfigs(topics []string) error {
 		r.configs[name] = make(map[string]string)
 	}
 	for _, c := range r.o.Configs {
-		found, err := input.Matching(cmp.Or(c.Topics, ".*"), topics)
-		switch {
-		case slices.Contains(topics, c.Topics):
-			found = []string{c.Topics}
-		case err != nil:
-			return fmt.Errorf("%w --topic-config %s: %w", ErrOptions, c.Topics, err)
-		case len(found) == 0:
-			return refusedf("--topic-config: %q matches none of the restored topics, by their archived names", c.Topics)
+		found, err := c.matching(topics)
+		if err != nil {
+			return err
 		}
 		for _, name := range found {
 			r.configs[name][c.Key] = c.Value
@@ -66,6 +54,54 @@ func (r *Restore) planConfigs(topics []string) error {
 		}
 	}
 	return nil
+}
+
+func (c Config) matching(topics []string) (all []string, _ error) {
+	if len(c.Topics) == 0 {
+		return topics, nil
+	}
+	for _, pattern := range c.Topics {
+		found, err := input.Matching(pattern, topics)
+		switch {
+		case slices.Contains(topics, pattern):
+			found = []string{pattern}
+		case err != nil:
+			return nil, fmt.Errorf("%w --topic-config %s: %w", ErrOptions, pattern, err)
+		case len(found) == 0:
+			return nil, refusedf("--topic-config: %q matches none of the restored topics, by their archived names", pattern)
+		}
+		all = append(all, found...)
+	}
+	return all, nil
+}
+
+// checkConfigs refuses one of Options.Configs that the target calls invalid. A link would only warn of it, after the copy. The request
+// creates nothing, and names a topic that the restore must be allowed to create.
+func (r *Restore) checkConfigs(ctx context.Context) error {
+	for _, c := range r.o.Configs {
+		topic := kafka.NewTopic{Name: statelog.Topic(r.Plan.Link), Partitions: 1, Replication: -1, Configs: map[string]string{c.Key: c.Value}}
+		if err := r.dst.CreateTopic(ctx, true, topic); errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), c.Key) {
+			return refusedf("--topic-config %s=%s: %s rejects it: %v", c.Key, c.Value, r.Plan.Target, err)
+		}
+	}
+	return nil
+}
+
+// unapplied describes those of Options.Configs that the topics of a finished restore lack: repeating it changes nothing.
+func (r *Restore) unapplied(ctx context.Context) (problems []string) {
+	for _, t := range r.Plan.Topics {
+		wanted, final := r.configs[t.Name], r.overrides(t.Name)
+		if len(wanted) == 0 {
+			continue
+		}
+		described, _ := r.dst.DescribeTopic(ctx, t.As) // checkRetention reports a failure
+		for _, key := range slices.Sorted(maps.Keys(wanted)) {
+			if has, ok := described.Value(key); ok && has != wanted[key] && has != final[key] && key != configs.KeyMinISR { // the replicas cap that
+				problems = append(problems, fmt.Sprintf("%s has %s=%s, and a finished restore changes no config; set it with kafka-configs.sh, or delete the topic and restore it again", t.As, key, has))
+			}
+		}
+	}
+	return problems
 }
 
 func (r *Restore) addChange(c Change) {
@@ -104,7 +140,7 @@ func (r *Restore) relax(lanes []model.LaneStatus, res *Result) (changed bool) {
 		}
 		relaxed[l.Topic], changed = now, true
 		if l.Reason == model.ReasonMissingKey {
-			res.Warnings = append(res.Warnings, fmt.Sprintf("%s has records without keys, which compaction removes; --topic-config %s keeps them",
+			res.Warnings = append(res.Warnings, fmt.Sprintf("%s has records without keys, which compaction will remove as on the source; to keep them, delete the topic and restore it with --topic-config %s",
 				l.Topic, phrase.ShellWord(l.Topic+":cleanup.policy=delete")))
 		}
 	}

@@ -96,7 +96,7 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	if err := r.checkCoordinators(ctx, t.meta); err != nil {
 		return err
 	}
-	if err := r.checkTarget(ctx, t); err != nil {
+	if err := cmp.Or(r.checkTarget(ctx, t), r.checkConfigs(ctx)); err != nil {
 		return err
 	}
 	return r.checkSchemas(ctx)
@@ -112,7 +112,7 @@ func (r *Restore) planLoss(topics []string) error {
 		r.notef("these topics were created after a commit that is unusable, so the brokers' defaults for their configs may be missing: %v", loss)
 	case o.Force && len(topics) > 0:
 		r.lackf("the records, committed offsets, configs and topics that some commits changed: %v", loss)
-	case o.Force:
+	case o.Force || len(r.state.Topics) == 0:
 		return fmt.Errorf("no such topic is known without an unusable commit: %w", loss)
 	default:
 		return fmt.Errorf("%w; --force restores all the rest", loss)
@@ -215,6 +215,9 @@ func (r *Restore) planLacks(topics []string, asked time.Time) {
 	s := r.state
 	if early := asked.Sub(s.Time); early > s.Tolerance() {
 		r.lackf("there is no commit in the %s before %s; to accept that, give --at %s", early.Round(time.Second), archive.TimeText(asked), archive.TimeText(s.Time))
+	}
+	if g, ok := s.Unnamed(); ok && r.o.IncludeExpired {
+		r.lackf("%s", g)
 	}
 	if twin := s.Twin(); !twin.IsZero() {
 		r.lackf("the writer's clock was set back, so that time came twice; give --at %s for the first, or --at %s for the second", archive.TimeText(s.Time), archive.TimeText(twin))

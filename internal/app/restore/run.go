@@ -255,12 +255,14 @@ func (r *Restore) promote(ctx context.Context, runner *standby.Runner, earlier [
 	request := api.FailoverRequest{Resume: len(earlier) > 0, Force: true, TakeOver: true, By: standby.Operator(), Reason: strings.TrimSuffix("restore: "+r.o.Reason, ": ")}
 	if r.failed(res) {
 		request.Reason = forced + request.Reason
-	} else if request.Resume && strings.HasPrefix(earlier[0].Reason, forced) {
+	}
+	if request.Resume && strings.HasPrefix(earlier[0].Reason, forced) {
 		res.Problems = append(res.Problems, "an earlier run finished this restore with --force; delete the topics to restore them again")
 	}
 	var run model.FailoverRun
 	if request.Resume && len(failover.OpenRuns(earlier)) == 0 {
 		run = earlier[0]
+		res.Problems = append(res.Problems, r.unapplied(ctx)...)
 	} else if run, err = runner.Failover(ctx, r.Plan.Link, request); err != nil {
 		return err
 	}

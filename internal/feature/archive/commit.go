@@ -27,9 +27,10 @@ type Head struct {
 
 	Open map[RunID]OpenTransaction `json:"open,omitempty"`
 	// Again has the runs of which a new copy is due, and why.
-	Again   map[RunID]copyReason `json:"again,omitempty"`
-	SetBack []ClockStep          `json:"set_back,omitempty"` // those that have not expired
-	Keys    []string             `json:"keys,omitempty"`     // see KeyPeriod
+	Again    map[RunID]copyReason `json:"again,omitempty"`
+	ByRepair bool                 `json:"by_repair,omitempty"` // and not by a writer that keeps running
+	SetBack  []ClockStep          `json:"set_back,omitempty"`  // those that have not expired
+	Keys     []string             `json:"keys,omitempty"`      // see KeyPeriod
 }
 
 // Tolerance is for how long after its time a commit stands for the source: three intervals, and at least a minute.

@@ -522,3 +522,14 @@ func TestCheck_TakesNoExpiryForDamageWhenItsCommitIsLost(t *testing.T) {
 		r.want(r.at(r.step().Kept.From), "users", [][]string{{"0 a=1"}})
 	}
 }
+
+func TestRepair_HandsBackToTheRunningWriterAtOnce(t *testing.T) {
+	t.Parallel()
+	r, _ := sixCommits(t)
+	r.harm("log/000000000003", "missing")
+	r.repair(RepairOptions{})
+	repaired := r.at(time.Time{}).Number
+	if backlog, err := r.w.step(t.Context()); err != nil || !backlog || r.step().Number != repaired+1 {
+		t.Errorf("%v; status %+v", err, r.w.Status())
+	}
+}

@@ -140,6 +140,9 @@ func (r *Reader) Fetch(ctx context.Context, reads []*Read, maxBytes int32) {
 		if len(read.Chunks) > 0 {
 			read.Err = nil // the next fetch meets it again
 		}
+		if c := r.state.Runs[read.Run].Copies.Done; read.Offset < c.Start && c.Start < c.Until {
+			read.Intact = min(read.Intact, c.Start)
+		}
 	}
 }
 

@@ -4,9 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
+
+	"lockstep/internal/base/xslices"
 
 	"lockstep/internal/base/bucket"
 	"lockstep/internal/base/input"
@@ -37,7 +41,7 @@ type RepairResult struct {
 // needs commits. Repair excludes Run and Once.
 func (w *Writer) Repair(ctx context.Context, o RepairOptions) (RepairResult, error) {
 	defer w.close()
-	w.registry.once, w.marked = true, true // its data directory may be another than the service's
+	w.registry.once, w.repairs = true, true
 	result := RepairResult{Faults: []string{}, Lost: []string{}}
 	if dir := bucket.Directory(w.cfg.URL); dir != "" && !input.Exists(dir) {
 		return result, fmt.Errorf("%w at %s", ErrEmpty, bucket.Describe(w.cfg.URL))
@@ -49,13 +53,20 @@ func (w *Writer) Repair(ctx context.Context, o RepairOptions) (RepairResult, err
 	if err == nil {
 		err = w.load(ctx)
 	}
-	if err == nil {
-		err = w.takeOver(ctx, func() bool {
-			return w.state.loss != nil || len(w.again) > 0 || o.Rekey && !slices.Equal(w.state.Keys, w.key.names)
-		})
-	}
 	if err != nil {
 		return result, err
+	}
+	known := maps.Clone(w.state.Runs)
+	begun := func(id RunID) bool { return known[id] == nil }
+	err = w.takeOver(ctx, func() bool {
+		reading := w.backlog && slices.ContainsFunc(slices.Collect(maps.Keys(w.state.Behind)), begun)
+		return w.state.loss != nil || len(w.again) > 0 || reading || o.Rekey && !slices.Equal(w.state.Keys, w.key.names)
+	})
+	if err != nil {
+		return result, err
+	}
+	if _, ok := w.state.Unnamed(); ok {
+		result.Copied = len(xslices.Filter(slices.Collect(maps.Keys(w.state.Runs)), begun))
 	}
 	done, err := w.patchFaults(ctx, report, &result, o.Progress)
 	if err != nil {
@@ -66,12 +77,14 @@ func (w *Writer) Repair(ctx context.Context, o RepairOptions) (RepairResult, err
 			w.again[id] = forKeys
 		}
 	}
+	copies := 0
 	err = w.takeOver(ctx, func() bool {
 		left := len(w.state.Again)
-		result.Copied = max(result.Copied, left)
-		o.Progress("archiving again", "partitions", int64(result.Copied-left), int64(result.Copied))
+		copies = max(copies, left)
+		o.Progress("archiving again", "partitions", int64(copies-left), int64(copies))
 		return len(w.again)+left > 0
 	})
+	result.Copied += copies
 	if err != nil || len(done) == 0 {
 		return result, err
 	}
@@ -141,6 +154,13 @@ func (w *Writer) patchFaults(ctx context.Context, report Report, result *RepairR
 		for _, l := range mergeLost(ranges) {
 			text := fmt.Sprintf("%s: offsets %d to %d, since %s; earlier times that need them can be restored only with --force", l.of, l.from, l.patchedFrom-1, l.why)
 			result.Lost, lost[l.object] = append(result.Lost, text), append(lost[l.object], text)
+		}
+	}
+	// The gap is reported with the first commit that may have caused it.
+	if g, ok := w.state.Unnamed(); ok {
+		if i := slices.IndexFunc(report.faults, func(f *objectError) bool { return f.Block == "" && strings.HasPrefix(f.Object, commitFolder) }); i >= 0 {
+			first := report.faults[i].part
+			result.Lost, lost[first] = append(result.Lost, g.String()), append(lost[first], g.String())
 		}
 	}
 	var done []repaired

@@ -22,7 +22,7 @@ func (w *Writer) Remember(dataDir string) {
 
 // writeMarker only warns: an archive without the guard is better than none.
 func (w *Writer) writeMarker() {
-	if w.marked || w.marker == "" {
+	if w.marked || w.marker == "" || w.repairs { // a repair's data directory may be another than the service's
 		return
 	}
 	w.marked = true
@@ -44,8 +44,12 @@ func (w *Writer) mayBegin() error {
 		w.lastCommit, w.marked = 0, false
 		return nil
 	}
-	return model.Refused(fmt.Errorf("%s has no archive, although this node has written one there: mount its volume or correct url; to begin a new archive, %s",
-		bucket.Describe(w.cfg.URL), remedy))
+	cure := "mount its volume"
+	if bucket.Directory(w.cfg.URL) == "" {
+		cure = "put its objects back, as from their earlier versions,"
+	}
+	return model.Refused(fmt.Errorf("%s has no archive, although this node has written one there: %s or correct url; to begin a new archive, %s",
+		bucket.Describe(w.cfg.URL), cure, remedy))
 }
 
 // checkDirectory keeps an archive from starting in a directory that was there, or whose name was meant as a reference or a URL. The

@@ -18,6 +18,7 @@ type loss struct {
 	intact time.Time // of the commit before the first; zero if there is none
 	// Some of them are not damaged: the key does not open them, or the store does not serve them.
 	otherKeys, unreadable int64
+	unnamed               bool           // they began runs, which no state has either
 	later                 map[RunID]bool // the runs that began after the last
 }
 
@@ -44,6 +45,15 @@ func (s *State) Loss() error {
 	return fmt.Errorf("%w; the last commit before that is of %s", s.loss.first, TimeText(s.loss.intact))
 }
 
+// Unnamed returns the gap for topics whose names are lost, if there is one.
+func (s *State) Unnamed() (Gap, bool) {
+	i := slices.IndexFunc(s.Gaps, func(g Gap) bool { return g.Reason == GapUnnamed })
+	if i < 0 {
+		return Gap{}, false
+	}
+	return s.Gaps[i], true
+}
+
 // IntactUntil returns the time of the last commit before those that Loss is about, or zero.
 func (s *State) IntactUntil() time.Time { return cmp.Or(s.loss, &loss{}).intact }
 
@@ -64,6 +74,7 @@ func (s *State) salvage(c *commit) error {
 		return s.apply(c)
 	}
 	s.Hash = c.Previous
+	s.loss.unnamed = s.loss.unnamed || s.Number == 0 || c.LastState > s.Number
 	for id := range c.Runs {
 		s.loss.later[id] = true
 	}
@@ -76,6 +87,11 @@ func (s *State) salvage(c *commit) error {
 	}
 	known := *c
 	known.Extents = xslices.Filter(c.Extents, func(e extent) bool { return s.Runs[e.Run] != nil || s.loss.later[e.Run] })
+	copies := make(map[RunID]bool)
+	for id, now := range c.Copies {
+		copies[now.Open.ID], copies[cmp.Or(s.Runs[id], &Run{}).Copies.Open.ID] = true, true
+	}
+	s.loss.unnamed = s.loss.unnamed || slices.ContainsFunc(c.Extents, func(e extent) bool { return s.Runs[e.Run] == nil && !s.loss.later[e.Run] && !copies[e.Run] })
 	for id, r := range s.Runs {
 		r.Start = max(r.Start, c.Copies[id].Done.Start)
 		if end := max(r.Start, c.Starts[id], c.Copies[id].Done.Until, c.Copies[id].Open.Until); end > r.Next {

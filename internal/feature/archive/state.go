@@ -133,6 +133,9 @@ func (u Unread) String() string { return string(u.Part) + ": " + u.Why }
 // [model.GapTombstones].
 const GapDeleted = "deleted"
 
+// GapUnnamed is the reason of a gap without a topic: up to its time, the archive may have records of topics whose names are lost.
+const GapUnnamed = "unnamed"
+
 // Gap is a range [From, To) of offsets from which the source removed records before they were archived.
 type Gap struct {
 	Topic     string    `json:"topic"`
@@ -146,6 +149,9 @@ type Gap struct {
 }
 
 func (g Gap) String() string {
+	if g.Reason == GapUnnamed {
+		return fmt.Sprintf("topics that unusable commits introduced cannot be read as they were before %s, only as the source had them then", TimeText(g.At))
+	}
 	what := "were deleted"
 	if g.Reason == model.GapTombstones {
 		what = "may have held tombstones that expired"

@@ -174,10 +174,13 @@ func (s *State) useCopy(id RunID, c Copy) {
 }
 
 // History changes a state so that readers get every record that the archive still has, also those that compaction had removed
-// before a later copy was made. Call it before NewReader. After an error the state is as it was.
+// before a later copy was made. Call it before NewReader. After an error that is Unusable, they still get what a restore would.
 func (a *Archive) History(ctx context.Context, s *State) error {
 	if slices.ContainsFunc(slices.Collect(maps.Values(s.Runs)), func(r *Run) bool { return r.Copies.Done.ID != 0 }) {
 		if t, err := a.timeline(ctx); err != nil || t.keysChanged(s) { // the key may open only the copies
+			for _, run := range s.Runs {
+				run.From = max(run.From, run.Copies.Done.Start)
+			}
 			return cmp.Or(err, t.before)
 		}
 	}

@@ -47,8 +47,9 @@ type Writer struct {
 	expiry     expiry
 	backlog    bool                 // the last step left work
 	again      map[RunID]copyReason // changes to Head.Again for the next commit
-	hurried    bool                 // a repair has lost its last commit
-	patched    int64                // offsets
+	repairs    bool
+	hurried    bool  // a repair has lost its last commit
+	patched    int64 // offsets
 	stateDue   bool
 	newRuns    *rate.Limiter // of the states that are stored for them
 
@@ -180,6 +181,7 @@ func (w *Writer) step(ctx context.Context) (backlog bool, err error) {
 			w.source.forget()
 			w.registry.watcher.Reset()
 			err = w.follow(ctx)
+			backlog = !w.standsBy()
 		} else if err == nil {
 			backlog = w.expire(ctx) || backlog
 		}
@@ -241,7 +243,8 @@ func (w *Writer) follow(ctx context.Context) error {
 		next := w.state.Number + 1
 		switch err := w.archive.applyNext(ctx, w.state); {
 		case errors.Is(err, errMissing):
-			if time.Since(w.otherWrote) <= max(standByIntervals*w.state.Every, minStandBy) {
+			repairEnded := w.state.ByRepair && len(w.state.Again) == 0
+			if !repairEnded && time.Since(w.otherWrote) <= max(standByIntervals*w.state.Every, minStandBy) {
 				return nil
 			}
 			w.otherWrote = time.Time{}
@@ -277,7 +280,7 @@ func (w *Writer) commit(ctx context.Context, withCopies bool) (backlog bool, err
 	if err != nil {
 		return false, err
 	}
-	r.commit.Keys = w.key.names
+	r.commit.Keys, r.commit.ByRepair = w.key.names, w.repairs
 	r.markCopies(w.again)
 	blocks, err := r.read(ctx, w.archive, withCopies)
 	if err != nil {
@@ -285,6 +288,9 @@ func (w *Writer) commit(ctx context.Context, withCopies bool) (backlog bool, err
 	}
 	w.registry.read(ctx, r)
 	c := r.finish()
+	if loss := w.state.loss; loss != nil && (loss.unnamed || w.state.Time.IsZero()) {
+		c.Gaps = append(c.Gaps, Gap{Reason: GapUnnamed, Ranges: 1, At: c.Time})
+	}
 	if err := w.archive.create(ctx, c, blocks); err != nil {
 		return false, err
 	}

@@ -417,6 +417,6 @@ func TestExport_ReportsGapsAndDamage(t *testing.T) {
 
 	into = t.TempDir()
 	v.must(os.Remove(filepath.Join(v.dir, "log/000000000003")))
-	v.export(5, into).says("the newest commits are left out", "log/000000000003")
+	v.export(5, into).says("some commits are left out", "log/000000000003")
 	v.wantExported("a b d", into)
 }

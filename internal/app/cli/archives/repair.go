@@ -31,7 +31,12 @@ code is 5 if the source no longer has something that an earlier time needs.`,
 	}
 	quick := cmd.Flags().Bool("quick", false, "repair only what a check without --read-data finds")
 	rekey := cmd.Flags().Bool("rekey", false, "also archive again, for the present keys, what still needs older ones")
+	cmd.Flags().String("key", "", "") // as the other commands take it; without this, the parser suggests --rekey
+	cmd.Flags().Lookup("key").Hidden = true
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("key") {
+			return ui.Usage(errors.New("a repair takes the key and the source from the writer's configuration: leave out --key, and give that with -c"))
+		}
 		if err := a.CheckOutput("table", "json"); err != nil {
 			return err
 		}

@@ -102,12 +102,15 @@ func TestRepair_RekeyLetsAnAddedKeyRestoreEverything(t *testing.T) {
 	recovery.restore(5, "--force", "--rename", "forced.{topic}").says("wrong key", "5 records copied")
 	recovery.export(5, t.TempDir()).says("wrote 5 records")
 
+	_, err := kadm.NewClient(v.src.Admin()).DeleteRecords(t.Context(), kadm.Offsets{"orders": {0: {Topic: "orders", At: 20}}})
+	v.must(err)
 	v.run(0, "archive", "repair", "--rekey", "-c", v.config).says("1 whole partition")
 	recovery.read(0, "list").says("restores")
 	recovery.read(0, "check", "--read-data")
 	recovery.restore(0, "--rename", "all.{topic}")
 	v.wantRecords("all.orders", v.held("orders"))
-	recovery.export(5, t.TempDir()).says("wrote 65 records")
+	recovery.export(5, t.TempDir()).says("wrote 45 records")
+	recovery.export(5, t.TempDir(), "--from", "1999-01-01").says("wrote 45 records")
 	v.export(0, t.TempDir()).says("wrote 65 records")
 }
 
@@ -117,6 +120,7 @@ func TestRepair_BadInput(t *testing.T) {
 	v.run(1, "archive", "repair", "-c", v.config).says("there is no archive")
 	v.archive()
 	v.run(2, "archive", "repair", "vualt", "-c", v.config).says("archives: vault")
+	v.run(2, "archive", "repair", v.dir, "--key", v.key, "-c", v.config).says("the writer's configuration")
 	for _, share := range []string{"", "0/7", "8/7", "1/0", "0%", "101%", "10", "-1%", "1%/2", "0.5%"} {
 		v.read(2, "check", "--share", share).says("--share")
 	}
@@ -126,4 +130,22 @@ func TestRepair_BadInput(t *testing.T) {
 	v.must(os.RemoveAll(v.dir))
 	v.run(3, "run", "--once", "-c", v.config).says("mount its volume")
 	v.run(1, "validate", "-c", v.config).says("mount its volume")
+}
+
+func TestRepair_SaysThatLostCommitsNamedTopics(t *testing.T) {
+	t.Parallel()
+	v, times := sixCommits(t)
+	v.must(errors.Join(os.Remove(filepath.Join(v.dir, "log/000000000001")), os.Remove(filepath.Join(v.dir, "state/000000000001"))))
+	if out := v.restore(1).says("log/000000000001"); strings.Contains(out.stderr, "--force") {
+		t.Errorf("--force would not help: %s", out.stderr)
+	}
+	const lost = "topics that unusable commits introduced"
+	v.run(5, "archive", "repair", "-c", v.config).says("lost: ", lost, "1 whole partition")
+	v.read(0, "check").says(lost)
+	v.read(0, "list").says(lost)
+	v.export(5, t.TempDir()).says(lost)
+	v.restore(1, "--at", times[4])
+	v.restore(5, "--include-expired", "--rename", "all.{topic}").says(lost)
+	v.restore(0)
+	v.wantRecords("orders", v.held("orders"))
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -146,9 +147,9 @@ func (a app) completeOptions(cmd *cobra.Command, f *restoreFlags) (err error) {
 		return err
 	}
 	for _, text := range f.configs {
-		c, err := restore.ParseConfig(text)
+		c, err := parseConfig(text)
 		if err != nil {
-			return ui.Usage(fmt.Errorf("--topic-config %w", err))
+			return ui.Usage(err)
 		}
 		o.Configs = append(o.Configs, c)
 	}
@@ -173,6 +174,19 @@ func (a app) completeOptions(cmd *cobra.Command, f *restoreFlags) (err error) {
 	}
 	o.Reason = f.consent.Reason
 	return a.CheckConsent(&f.consent)
+}
+
+func parseConfig(text string) (c restore.Config, err error) {
+	c.Key, c.Value, _ = strings.Cut(text, "=")
+	i := strings.LastIndexByte(c.Key, ':')
+	if i >= 0 {
+		err = (*command.Patterns)(&c.Topics).Set(c.Key[:i])
+		c.Key = c.Key[i+1:]
+	}
+	if err != nil || c.Key == "" || c.Value == "" || slices.Contains(c.Topics, "") {
+		return c, fmt.Errorf("--topic-config %q is neither key=value nor TOPICS:key=value", text)
+	}
+	return c, nil
 }
 
 func completeSchemasAndRules(cmd *cobra.Command, f *restoreFlags, load func() (*config.Config, error)) error {

@@ -119,11 +119,13 @@ func TestRestore_ForcedStaysIncomplete(t *testing.T) {
 		v.produce("orders", 10, seed)
 		v.archive()
 	}
-	v.damage(2)
+	repair := v.damage(2)
 	v.restore(5, "--force").says("it holds orders/0 from offset 10 to 19")
 	v.wantRecords("orders", slices.Delete(v.held("orders"), 10, 20))
 	v.wantConfigs("orders", "retention.ms=864000000")
 	v.restore(5, "--no-verify").says("finished this restore with --force")
+	repair()
+	v.restore(5).says("10 records are missing", "finished this restore with --force")
 }
 
 func TestRestore_RetentionKeepsWhatWasRestored(t *testing.T) {

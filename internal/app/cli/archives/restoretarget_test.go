@@ -40,6 +40,8 @@ func TestRestore_RecordsThatTheArchivedConfigsReject(t *testing.T) {
 	}
 	kafkatest.AwaitApplied(t, src)
 	v.archive()
+	v.restore(3, "--topic-config", "orders:cleanup.polcy=delete").says("cleanup.polcy")
+	v.restore(3, "--topic-config", "retention.ms=abc").says("abc")
 	if out := v.restore(0).says("orders has records without keys", "52 records copied, 52 verified"); strings.Contains(out.stderr, "level=") {
 		t.Errorf("it logs what it has solved:\n%s", out.stderr)
 	}
@@ -55,6 +57,7 @@ func TestRestore_TopicConfigNamesItsTopics(t *testing.T) {
 	v, _, _ := fakeVault(t)
 	for _, topic := range []string{"a.b", "axb", "users"} {
 		v.topic(topic, 1, "cleanup.policy=compact")
+		v.write(topic, time.Now(), "a")
 	}
 	v.archive()
 	v.restore(0, "--dry-run", "--topic-config", "cleanup.policy=delete").says("changes: cleanup.policy from compact to delete in a.b, axb, users")
@@ -65,6 +68,8 @@ func TestRestore_TopicConfigNamesItsTopics(t *testing.T) {
 	v.wantConfigs("a.b", "cleanup.policy=delete")
 	v.wantConfigs("axb", "cleanup.policy=compact")
 	v.wantConfigs("users", "cleanup.policy=compact", "segment.ms=700000")
+	v.restore(0, "--topic-config", "a.b:cleanup.policy=delete")
+	v.restore(5, "--topic-config", "a.b,axb:cleanup.policy=delete").says("axb has cleanup.policy=compact", "kafka-configs.sh")
 }
 
 func TestRestore_SaysAtOnceThatOneBrokerLacksItsCoordinators(t *testing.T) {

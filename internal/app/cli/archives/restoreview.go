@@ -119,7 +119,7 @@ func remedy(res restore.Result) string {
 	case res.Expired:
 		return "that time has expired during the restore: set keep_for: 0 for the archive and reload, delete the restored topics, and restore a later time"
 	case res.Damaged:
-		return "put the objects back, give their key, or run lockstep archive repair, and repeat the command; --force finishes without their records"
+		return "put the objects back, give their key, or run lockstep archive repair, and repeat the command; a key that was added later needs archive repair --rekey and a new restore; --force finishes without what stays lost"
 	}
 	return "remove the causes and repeat the command; --topic-config TOPIC:key=value replaces a config that rejects records, and --force finishes without them"
 }

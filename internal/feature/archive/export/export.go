@@ -127,8 +127,11 @@ func (e *exporter) checkCoverage() {
 	if first := cmp.Or(e.Period.From, to); !first.IsZero() && first.Before(s.Kept.From) {
 		e.lackf("the period starts before %s, and older records have expired from the archive", archive.TimeText(s.Kept.From))
 	}
+	if g, ok := s.Unnamed(); ok && e.Period.From.Before(g.At) {
+		e.lackf("%s", g)
+	}
 	if err := s.Loss(); err != nil && (to.IsZero() || !to.Before(s.IntactUntil())) {
-		e.lackf("some of the newest commits are left out: %v", err)
+		e.lackf("some commits are left out: %v", err)
 		return
 	}
 	if to.IsZero() || to.Before(s.Time) {
