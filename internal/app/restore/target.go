@@ -157,7 +157,12 @@ func (r *Restore) checkCoordinators(ctx context.Context, meta kafka.Meta) error 
 			return nil
 		}
 		value, _, _ := r.dst.BrokerConfig(ctx, key) // a check that cannot run fails nothing
-		if replicas, _ := strconv.Atoi(value); replicas <= len(meta.Brokers) {
+		replicas, _ := strconv.Atoi(value)
+		if replicas <= len(meta.Brokers) {
+			return nil
+		}
+		if all, err := r.dst.AllBrokers(ctx); err != nil || replicas <= len(all) { // one may be restarting
+			r.notef("with %s=%s, %s may need its brokers that are down to create %s", key, value, r.Plan.Target, topic)
 			return nil
 		}
 		return fmt.Errorf("%s has %s, so it cannot create %s with %s=%s", r.Plan.Target, phrase.Count(len(meta.Brokers), "broker"), topic, key, value)
