@@ -228,7 +228,7 @@ func (k *checker) follow(ctx context.Context, result *checked) error {
 		k.previous, k.lost[result.number] = "", true
 		return k.note(result)
 	}
-	result.errs = append(result.errs, inObject(c.object, c.follows(cmp.Or(k.previous, c.Previous))))
+	result.errs = append(result.errs, c.follows(cmp.Or(k.previous, c.Previous)))
 	k.previous, k.CommittedAt, k.times = c.hash, c.Time, append(k.times, dated{c.Number, c.Time.UnixMilli()})
 	if _, listed := k.sizes[objectName(stateFolder, c.LastState)]; c.LastState > k.lastState && !listed {
 		k.lastState = c.LastState

@@ -153,9 +153,10 @@ func (c *commit) validate() error {
 }
 
 // follows checks that c was written after the commit with that hash. A writer that could not read that commit names none.
+// The error blames the earlier commit, since the later ones vouch for c.
 func (c *commit) follows(hash string) error {
 	if c.Previous != hash && c.Previous != "" {
-		return fmt.Errorf("%w: it does not follow the commit before it, so one of the two was replaced", ErrDamaged)
+		return inObject(objectName(commitFolder, c.Number-1), fmt.Errorf("%w: the next commit does not follow it, so one of the two was replaced", ErrDamaged))
 	}
 	return nil
 }

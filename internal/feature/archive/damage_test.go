@@ -533,3 +533,25 @@ func TestRepair_HandsBackToTheRunningWriterAtOnce(t *testing.T) {
 		t.Errorf("%v; status %+v", err, r.w.Status())
 	}
 }
+
+// The later commits vouch for each other, so the edited one is to blame.
+func TestCheck_BlamesTheCommitThatWasEdited(t *testing.T) {
+	t.Parallel()
+	r, times := sixCommits(t)
+	c, err := r.w.archive.commit(t.Context(), 3)
+	r.must(err)
+	file := filepath.Join(r.cfg.URL, c.object)
+	c.Time = c.Time.Add(year)
+	raw, _, err := encode(r.w.key, c)
+	r.must(errors.Join(err, os.WriteFile(file, append(raw, r.content(file)[c.size:]...), 0o600)))
+	if report := r.check(Everything); report.Damaged != 1 || !strings.HasPrefix(report.Faults[0], c.object) || len(report.Misdated) != 1 {
+		t.Errorf("%+v", report)
+	}
+	got := r.force(r.reader(), times[4])
+	if _, has := got.values[recordID{"orders", 0, 30}]; !has || len(got.values) != 40 || !got.reported {
+		t.Errorf("%d records; reported: %t", len(got.values), got.reported)
+	}
+	r.repair(RepairOptions{})
+	r.want(r.at(time.Time{}), "orders", r.held("orders"))
+	r.wantIntact()
+}

@@ -186,22 +186,28 @@ func (r *Reader) indexAhead(ctx context.Context, run RunID, offset int64, bytes 
 
 // loadSegment reads the commits after one number up to another, and then their patches. ends says up to where each run is wanted.
 func (a *Archive) loadSegment(ctx context.Context, after, last int64, patches []string, ends map[RunID]int64, hidden map[RunID][]offsets) (*segment, error) {
-	s, previous := &segment{spans: make(map[RunID][]span)}, ""
+	s := &segment{spans: make(map[RunID][]span)}
+	lose := func(number int64, err error) { s.damage, s.lost = cmp.Or(s.damage, err), append(s.lost, number) }
+	var held *commit // until the next one has shown that it follows it
 	number := after
 	for c, err := range a.commits(ctx, after, last) {
 		number++
-		if err == nil {
-			err = inObject(c.object, c.follows(cmp.Or(previous, c.Previous)))
-		}
-		switch {
-		case err == nil:
-			previous = c.hash
-			s.add(c, ends, hidden)
-		case Permanent(err):
-			previous, s.damage, s.lost = "", cmp.Or(s.damage, err), append(s.lost, number)
-		default:
+		if err != nil && !Permanent(err) {
 			return nil, err
 		}
+		if held != nil && err == nil && c.follows(held.hash) != nil {
+			lose(held.Number, c.follows(held.hash))
+		} else if held != nil {
+			s.add(held, ends, hidden)
+		}
+		held = c
+		if err != nil {
+			held = nil
+			lose(number, err)
+		}
+	}
+	if held != nil {
+		s.add(held, ends, hidden)
 	}
 	read, err := a.readPatches(ctx, patches)
 	for _, p := range read {

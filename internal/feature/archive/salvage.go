@@ -65,7 +65,7 @@ func (s *State) Intact(topic string) bool {
 // salvage is apply for a commit that may not follow the state. Offsets that it passes over are in no extent, which readers report.
 func (s *State) salvage(c *commit) error {
 	if err := c.follows(s.Hash); err != nil && c.Number == s.Number+1 {
-		s.lose(inObject(c.object, err))
+		s.lose(err)
 	}
 	if s.loss == nil && !s.continuedBy(c) { // a writer did without a commit that is back by now
 		s.lose(inObject(c.object, fmt.Errorf("%w: it does not continue the commit before it", ErrDamaged)))
