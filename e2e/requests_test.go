@@ -41,6 +41,8 @@ var requestOutcomes = []struct {
 	{kmsg.EndTxn, unaffected, unaffected},
 	{kmsg.DescribeCluster, unaffected, unaffected},
 	{kmsg.DescribeQuorum, unaffected, unaffected},
+	{kmsg.ListTransactions, unaffected, unaffected},
+	{kmsg.DescribeTransactions, unaffected, unaffected},
 
 	{kmsg.FindCoordinator, stated, refusedGroups},
 	{kmsg.ListGroups, refusedGroups, unaffected},

@@ -93,6 +93,7 @@ func commandUses() []Use {
 		members = "the members of a group are not named when they prevent a reset"
 		drill   = "a drill cannot consume with copies of groups"
 		metrics = "the brokers get no client metrics"
+		age     = "an archive counts the age of an open transaction from the first commit that sees it"
 		repair  = "replicas have to be added with the cluster's own tools"
 		login   = "SASL logins fail"
 	)
@@ -105,6 +106,8 @@ func commandUses() []Use {
 		{Key: kmsg.AlterPartitionAssignments, Sides: Target, Without: repair},
 		{Key: kmsg.ListPartitionReassignments, Sides: Target, Without: repair},
 		{Key: kmsg.ListPartitionReassignments, Sides: Source, Without: "a mirror that is created during a reassignment may get more replicas"},
+		{Key: kmsg.ListTransactions, Sides: Source, Without: age},
+		{Key: kmsg.DescribeTransactions, Sides: Source, Without: age},
 		{Key: kmsg.DeleteGroups, Sides: Target, Without: "the groups of a drill stay until their offsets expire"},
 
 		// The client library sends these automatically.

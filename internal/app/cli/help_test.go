@@ -158,7 +158,7 @@ func commandRow(c *cobra.Command, keys *pflag.FlagSet) string {
 	var flags []string
 	changes := c.Flags().Lookup("yes") != nil
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if common := changes && strings.Contains(" yes dry-run reason timeout ", " "+f.Name+" "); !common && f.Name != "link" && keys.Lookup(f.Name) == nil {
+		if common := changes && strings.Contains(" yes dry-run reason timeout ", " "+f.Name+" "); !f.Hidden && !common && f.Name != "link" && keys.Lookup(f.Name) == nil {
 			flags = append(flags, "`--"+f.Name+"`")
 		}
 	})

@@ -88,7 +88,7 @@ func waitingLines(c *cobra.Command, dir string, silent []string) []string {
 }
 
 // silentSetup writes a configuration whose brokers and snapshot store are silent servers, and a file of offsets.
-func silentSetup(t *testing.T, silent []string, service string) (dir string) {
+func silentSetup(t *testing.T, silent []string, service string, keys ...string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	for name, text := range map[string]string{
@@ -97,10 +97,11 @@ func silentSetup(t *testing.T, silent []string, service string) (dir string) {
 api: {listen: %q}
 clusters: {primary: {brokers: [%[3]q]}, backup: {brokers: [%[4]q]}}
 snapshots: {store: "s3://bucket?endpoint=http://%[3]s&anonymous=true"}
+%[5]s
 links:
   - {name: dr, source: primary, target: backup, topics: {include: [orders]}}
   - {name: staging, purpose: staging, source: primary, target: backup, topics: {include: [users]}}
-`, dir, service, silent[0], silent[1]),
+`, dir, service, silent[0], silent[1], strings.Join(keys, "\n")),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -136,7 +137,11 @@ func startWaiting(t *testing.T, running *sync.WaitGroup, c *cobra.Command, varia
 	if !silentService {
 		service = kafkatest.Address(t)
 	}
-	dir := silentSetup(t, silent, service)
+	var keys []string
+	if c.CommandPath() == "lockstep archive repair" {
+		keys = []string{fmt.Sprintf(`archives: [{name: vault, source: primary, url: "s3://bucket/vault?endpoint=http://%s&anonymous=true", encryption: none, topics: {include: [orders]}}]`, silent[0])}
+	}
+	dir := silentSetup(t, silent, service, keys...)
 	line := waitingLines(c, dir, silent)[variant]
 	if line == "run --once" && silentService {
 		return // it would listen there

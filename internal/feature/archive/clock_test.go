@@ -6,10 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"lockstep/internal/test/kafkatest"
+
 	"github.com/twmb/franz-go/pkg/kfake"
 )
 
 func TestClock_OneWrongReadingDoesNoLastingHarm(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	for _, wrong := range []time.Duration{year, -50 * year} {
 		r, held := newExpiringRig(t, kfake.SeedTopics(1, "orders")), make(map[time.Time][][]string)

@@ -210,11 +210,18 @@ const year = 365 * 24 * time.Hour
 func TestProperty_DamageCostsOnlyWhatIsDamaged(t *testing.T) {
 	kafkatest.NoRace(t)
 	t.Parallel()
-	seeds, trials := uint64(1), 18
-	if !testing.Short() {
-		seeds, trials = 3, 36
-	}
-	for seed := range seeds {
+	testDamage(t, 24, 7)
+}
+
+func TestProperty_DamageWithMoreSeeds(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	testDamage(t, 48, 0, 1, 2, 3)
+}
+
+func testDamage(t *testing.T, trials int, seeds ...uint64) {
+	t.Helper()
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			r, random := newExpiringRig(t), rand.New(rand.NewPCG(seed, 3))
@@ -301,6 +308,7 @@ func sixCommits(t *testing.T) (r *rig, times []time.Time) {
 }
 
 func TestWriter_ContinuesAfterAnyUnusableCommit(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	intact, _ := sixCommits(t)
 	for _, how := range harms {

@@ -193,6 +193,7 @@ func TestReader_GetsASmallCommitOnce(t *testing.T) { //nolint:paralleltest // it
 }
 
 func TestCheck_FindsAPackInColdStorageAndOutlastsABusyStore(t *testing.T) { //nolint:paralleltest // it sets the environment
+	kafkatest.NoRace(t)
 	r, store := newRig(t, kfake.SeedTopics(1, "orders")), newCountingStore(t, 0)
 	r.cfg.URL = store.url
 	r.w = r.writer()

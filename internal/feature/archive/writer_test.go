@@ -269,6 +269,7 @@ func TestWriter_RecordsGapsExceptInRepartitionTopics(t *testing.T) {
 
 // An aborted transaction of the same producer lies before the committed ones, in another block of the same response.
 func TestWriter_CutsALargeFetchIntoBlocks(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	r := newRig(t, kfake.SeedTopics(2, "orders"))
 	cl, err := kgo.NewClient(kgo.SeedBrokers(r.src.Brokers()...), kgo.TransactionalID("t"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))

@@ -89,7 +89,7 @@ var rules = []rule{
 	},
 	{
 		name: "internal/base/bucket knows nothing of what it stores", of: []string{"internal/base/bucket"},
-		deny: []string{self, "github.com/twmb"}, allow: []string{self + "/internal/base/waiting"},
+		deny: []string{self, "github.com/twmb"}, allow: []string{self + "/internal/base/waiting", self + "/internal/base/pause"},
 	},
 	{
 		name: "only internal/base/bucket, the login to MSK and storetest know AWS", except: []string{"internal/base/bucket", "internal/kafka/login", "internal/test/storetest"}, tests: true,

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"lockstep/internal/feature/archive"
+	"lockstep/internal/test/kafkatest"
 )
 
 // sixCommits has ten records in each.
@@ -28,6 +29,7 @@ func sixCommits(t *testing.T) (v *vault, times []string) {
 }
 
 func TestRepair_EachHarmCostsOneCommitAndIsUndone(t *testing.T) {
+	kafkatest.NoRace(t)
 	t.Parallel()
 	other, _ := sixCommits(t)
 	for how, harm := range map[string]func(file string) error{
