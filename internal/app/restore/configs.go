@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"lockstep/internal/kafka"
@@ -96,12 +97,20 @@ func (r *Restore) unapplied(ctx context.Context) (problems []string) {
 		}
 		described, _ := r.dst.DescribeTopic(ctx, t.As) // checkRetention reports a failure
 		for _, key := range slices.Sorted(maps.Keys(wanted)) {
-			if has, ok := described.Value(key); ok && has != wanted[key] && has != final[key] && key != configs.KeyMinISR { // the replicas cap that
+			if has, ok := described.Value(key); ok && !sameValue(has, wanted[key]) && has != final[key] && key != configs.KeyMinISR { // the replicas cap that
 				problems = append(problems, fmt.Sprintf("%s has %s=%s, and a finished restore changes no config; set it with kafka-configs.sh, or delete the topic and restore it again", t.As, key, has))
 			}
 		}
 	}
 	return problems
+}
+
+// sameValue reports whether two spellings mean the same. Kafka describes lists, numbers and booleans as it has parsed them.
+func sameValue(a, b string) bool {
+	a, b = strings.ReplaceAll(a, " ", ""), strings.ReplaceAll(b, " ", "")
+	x, errA := strconv.ParseFloat(a, 64)
+	y, errB := strconv.ParseFloat(b, 64)
+	return strings.EqualFold(a, b) || errA == nil && errB == nil && x == y
 }
 
 func (r *Restore) addChange(c Change) {

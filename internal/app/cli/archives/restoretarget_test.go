@@ -72,6 +72,20 @@ func TestRestore_TopicConfigNamesItsTopics(t *testing.T) {
 	v.restore(5, "--topic-config", "a.b,axb:cleanup.policy=delete").says("axb has cleanup.policy=compact", "kafka-configs.sh")
 }
 
+// Kafka describes a value in its own spelling.
+func TestRestore_RepeatsWithOtherSpellingsOnKafka(t *testing.T) {
+	t.Parallel()
+	kafkatest.Long(t)
+	v := newVault(t, kafkatest.NewFake(t), kafkatest.Start(t, kafkatest.Options{}), ".*")
+	v.topic("users", 1)
+	v.write("users", time.Now(), "a")
+	v.archive()
+	for range 2 {
+		v.restore(0, "--topic-config", "cleanup.policy=compact, delete", "--topic-config", "min.cleanable.dirty.ratio=0.50", "--topic-config", "preallocate=FALSE")
+	}
+	v.restore(5, "--topic-config", "min.cleanable.dirty.ratio=0.4").says("min.cleanable.dirty.ratio=0.5")
+}
+
 func TestRestore_SaysAtOnceThatOneBrokerLacksItsCoordinators(t *testing.T) {
 	kafkatest.Long(t)
 	t.Parallel()
