@@ -52,3 +52,22 @@ func CountMasks(lanes []model.LaneStatus) (out []MaskCount) {
 	}
 	return out
 }
+
+// EntryCount counts the kept records of a topic that held something which an entry of their rule was not written for.
+type EntryCount struct {
+	Link       string `json:"link"`
+	Topic      string `json:"topic"`       // the name on the source
+	Entry      string `json:"entry"`       // an entry of allow, or a mask as in MaskCount
+	OtherShape int64  `json:"other_shape"` // a value had another shape, and was removed, or hashed in the key
+	Unread     int64  `json:"unread"`      // the mask has ** or a tag, and a value that it could not search was copied
+}
+
+// CountEntries adds up the lanes' counts for each topic and entry that has counted a record.
+func CountEntries(lanes []model.LaneStatus) (out []EntryCount) {
+	for _, t := range model.RulesByTopic(lanes) {
+		for _, e := range t.Entries {
+			out = append(out, EntryCount{Link: t.Link, Topic: t.Topic, Entry: e.Entry, OtherShape: e.OtherShape, Unread: e.Unread})
+		}
+	}
+	return out
+}

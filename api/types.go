@@ -89,6 +89,8 @@ type Link struct {
 	Rules *RuleCounts `json:"rules,omitempty"`
 	// Masks has an entry for each mask of each topic. An overview leaves it out, to stay small with many topics.
 	Masks []MaskCount `json:"masks,omitempty"`
+	// RuleEntries has the entries of rules that met a value of another shape, or one that they could not search. An overview leaves it out.
+	RuleEntries []EntryCount `json:"rule_entries,omitempty"`
 	// Kept tells how partitions, settings, permissions, quotas and users are kept in step; empty before the first look.
 	Kept []Kept `json:"kept,omitempty"`
 	// Pauses are in force.

@@ -89,15 +89,21 @@ func (l *loader) checkRule(link Link, at path, r Rule) {
 			l.reject(at.add(f[0]), fmt.Sprintf("%s needs clusters.%s.schema_registry", f[1], link.Source), "")
 		}
 	}
-	masks, allow := l.checkPaths(at, r)
-	if _, err := mask.NewTree(masks, allow); err != nil {
+	if r.Strict && s.absent("allow") {
+		l.reject(at.add("strict"), "has no effect without allow", "the fields that stay in clear, under allow")
+	}
+	paths := mask.Rule{Strict: r.Strict}
+	paths.Masks, paths.Allow = l.checkPaths(at, r)
+	if _, err := paths.Tree(); err != nil {
 		l.reject(at, err.Error(), "")
 	}
-	if link.MaskKey.IsSet() || !l.ok(at[:2].add("mask_key")) || !mask.NeedsKey(masks, allow) {
+	if link.MaskKey.IsSet() || !l.ok(at[:2].add("mask_key")) || !paths.NeedsKey() {
 		return
 	}
 	if k := slices.IndexFunc(r.Mask, Mask.needsKey); k >= 0 {
 		l.reject(at.add("mask", index(k), "with"), r.Mask[k].With+" needs the link's mask_key", "")
+	} else if r.Strict {
+		l.reject(at.add("strict"), "hashes a key that has another shape, which needs the link's mask_key", "mask_key, or key as any among the allowed fields")
 	} else {
 		l.reject(at.add("allow"), "hashes the record's key, which needs the link's mask_key", "mask_key, or key among the allowed fields")
 	}
@@ -125,7 +131,11 @@ func (l *loader) checkPaths(at path, r Rule) (masks []mask.Mask, allow []mask.Pa
 		masks = append(masks, mask.Mask{Path: p, Kind: mask.Kind(m.With)})
 	}
 	for _, field := range r.Allow {
-		if p, err := mask.ParsePath(field); err == nil && l.checkHasFields(at.add("allow"), r, p) {
+		switch p, err := mask.ParseAllowed(field); {
+		case err != nil, !l.checkHasFields(at.add("allow"), r, p):
+		case p.Shapes() != 0 && !r.Strict && l.ok(at.add("strict")):
+			l.reject(at.add("allow"), quote(field)+" names a shape, which only a strict rule enforces", "strict: true beside it")
+		default:
 			allow = append(allow, p)
 		}
 	}
@@ -159,7 +169,7 @@ func hasFields(format string) bool { return !slices.Contains([]string{"text", "i
 // checkHasFields rejects a path into a key or a value whose format has no fields.
 func (l *loader) checkHasFields(at path, r Rule, p mask.Path) (ok bool) {
 	format := map[string]string{mask.RootValue: r.Format, mask.RootKey: cmp.Or(r.KeyFormat, r.Format)}[p.Root()]
-	if p.Whole() || hasFields(format) {
+	if p.Whole() || hasFields(format) || format == "text" && p.StartsInDocument() {
 		return true
 	}
 	l.reject(at, fmt.Sprintf("%s names a field, but a %s of format %s has none", quote(p.String()), p.Root(), format), p.Root()+" as a whole, or another format")
@@ -167,17 +177,23 @@ func (l *loader) checkHasFields(at path, r Rule, p mask.Path) (ok bool) {
 }
 
 func checkField(text string) string {
-	if _, err := mask.ParsePath(text); err != nil {
+	switch p, err := mask.ParsePath(text); {
+	case err != nil:
 		return fmt.Sprintf("%s is not a path: %v", quote(text), err)
+	case p.EndsInDocument():
+		return quote(text) + " names no field of its document; without its last step it selects the whole document"
 	}
 	return ""
 }
 
 func checkAllowed(text string) string {
-	if p, err := mask.ParsePath(text); err == nil && p.AnyDepth() {
+	switch p, err := mask.ParseAllowed(text); {
+	case err != nil:
+		return fmt.Sprintf("%s is not a path: %v", quote(text), err)
+	case p.AnyDepth():
 		return quote(text) + " has **, which would also allow fields that are added later"
 	}
-	return checkField(text)
+	return ""
 }
 
 func checkSampleBy(text string) string {
@@ -185,7 +201,7 @@ func checkSampleBy(text string) string {
 	if err != nil {
 		return checkField(text)
 	}
-	if _, single := p.Names(); !single || p.Root() == mask.RootHeaders && p.Whole() {
+	if _, single := p.Steps(); !single || p.Root() == mask.RootHeaders && p.Whole() {
 		return quote(text) + " can select several fields"
 	}
 	return ""

@@ -18,6 +18,7 @@ type Rule struct {
 	Allow     []string `yaml:"allow" json:"allow"`           // if not empty, every other field is masked
 	Mask      []Mask   `yaml:"mask,omitempty" json:"mask,omitempty"`
 
+	Strict   bool     `yaml:"strict,omitempty" json:"strict,omitempty"`       // Allow and Mask apply only to values of the shapes that they name
 	SampleBy []string `yaml:"sample_by,omitempty" json:"sample_by,omitempty"` // paths, of which the first with a value replaces the key in Sample
 	Start    string   `yaml:"start,omitempty" json:"start,omitempty"`         // as Link.Start; "" is the link's
 	StopAt   string   `yaml:"stop_at,omitempty" json:"stop_at,omitempty"`     // as Link.StopAt, or StopNever; "" is the link's
@@ -77,9 +78,12 @@ func ruleKeys() []Key {
 		{Path: rule + ".on_error", Type: TypeEnum, Default: "stop", Values: []string{"stop", "drop"},
 			Help:   "What a record that the rule cannot read causes: the lane stops, or the record is counted and dropped.",
 			Advice: "Use drop if the copy may lack such records."},
-		{Path: rule + ".allow", Type: TypeList, Allowed: "at most 1000 paths such as value.id", check: checkAllowed,
+		{Path: rule + ".allow", Type: TypeList, Allowed: "at most 1000 paths such as value.id, or with strict such as value.id as number", check: checkAllowed,
 			Help:   "Fields that stay in clear; all others without a mask are removed, and the key is hashed unless it is listed.",
 			Advice: "Prefer it to masks alone, since it also covers fields that are added or renamed later."},
+		{Path: rule + ".strict", Type: TypeBool, Default: "false",
+			Help:   "Let an allowed or masked field hold only a single value of the shape after its as; an object, list or document in its place is removed.",
+			Advice: "Turn it on with allow, so that a field cannot later carry what was never reviewed."},
 		{Path: rule + ".mask", Type: TypeSeq, Allowed: "at most 200",
 			Help:   "Masks, each of which replaces or removes a field.",
 			Advice: "Add one for each field with personal data."},

@@ -31,8 +31,8 @@ type ruleRun struct {
 	counts    model.RuleStatus
 	countedTo int64
 	waitsFor  *batch.Record
-	matched   []bool // for each mask, of the last record
-	missing   bool   // the run ended at a schema that lacks a mask's field
+	found     rules.Found // in the last record
+	missing   bool        // the run ended at a schema that lacks a mask's field
 
 	kept   *keptRecords
 	first  batch.Header // of the batch that the first kept record is from
@@ -85,7 +85,7 @@ func (l *lane) newRunLocked() *ruleRun {
 		kept = new(keptRecords)
 	}
 	masks := l.rules.topic.MaskCounts(nil)
-	return &ruleRun{topic: l.rules.topic, counts: model.RuleStatus{Masks: masks}, matched: make([]bool, len(masks)), countedTo: l.rules.countedTo, kept: kept}
+	return &ruleRun{topic: l.rules.topic, counts: model.RuleStatus{Masks: masks}, found: rules.Found{Matched: make([]bool, len(masks))}, countedTo: l.rules.countedTo, kept: kept}
 }
 
 // halted reports whether the rest of the chunk must be left.
@@ -134,8 +134,7 @@ func (w *shaper) applyTo(ctx context.Context, r batch.Record) error {
 		ctx, cancel = context.WithTimeout(w.lane.m.work, rules.RegistryTimeout)
 		defer cancel()
 	}
-	clear(w.run.matched)
-	out, outcome, err := w.run.topic.ApplyGuarded(ctx, r, w.run.matched)
+	out, outcome, err := w.run.topic.ApplyGuarded(ctx, r, &w.run.found)
 	if err != nil {
 		return err
 	}
@@ -151,7 +150,7 @@ func (r *ruleRun) count(rec batch.Record, o rules.Outcome) {
 		return
 	}
 	r.countedTo = rec.Offset + 1
-	rules.Count(&r.counts, rec, o, r.matched)
+	rules.Count(&r.counts, rec, o, &r.found)
 }
 
 // encodeKept makes batches of the collected records. If the target would reject one, the shaper's place goes back to before them.

@@ -135,12 +135,14 @@ func NewCollector(perLane bool, links func() []LinkStatus) *Collector {
 	c.descs[roundTripMetric] = prometheus.NewDesc(roundTripMetric, "Network round trip to the farthest broker of the source or the target.", []string{"link", "side"}, nil)
 	c.descs[bottleneckMetric] = prometheus.NewDesc(bottleneckMetric, "Lanes that are behind, by the limit they meet.", []string{"link", "limit"}, nil)
 	c.descs[ruledMetric] = prometheus.NewDesc(ruledMetric, "Records that rules filtered, did not sample, turned into tombstones, or dropped as unreadable.", []string{"link", "topic", "outcome"}, nil)
+	c.descs[entryMetric] = prometheus.NewDesc(entryMetric, "Kept records with a value that an entry of their rule was not written for.", []string{"link", "topic", "entry", "outcome"}, nil)
 	c.descs[maskMetric] = prometheus.NewDesc(maskMetric, "Kept records, by whether a mask found its field.", []string{"link", "topic", "mask", "outcome"}, nil)
 	return c
 }
 
 const (
 	ruledMetric = "lockstep_rule_records_total"
+	entryMetric = "lockstep_rule_entry_records_total"
 	maskMetric  = "lockstep_mask_records_total"
 
 	stateMetric = "lockstep_lane_state"
@@ -236,16 +238,26 @@ func (c *Collector) bottlenecks(ch chan<- prometheus.Metric, s LinkStatus) {
 func (c *Collector) ruled(ch chan<- prometheus.Metric, s LinkStatus) {
 	for _, n := range model.RulesByTopic(s.Lanes) {
 		for _, m := range n.Masks {
-			if !utf8.ValidString(m.Mask) {
-				m.Mask = strconv.Quote(m.Mask)
-			}
+			m.Mask = asLabel(m.Mask)
 			ch <- prometheus.MustNewConstMetric(c.descs[maskMetric], prometheus.CounterValue, float64(m.Matched), s.Link, n.Topic, m.Mask, "matched")
 			ch <- prometheus.MustNewConstMetric(c.descs[maskMetric], prometheus.CounterValue, float64(m.Checked-m.Matched), s.Link, n.Topic, m.Mask, "unmatched")
+		}
+		for _, e := range n.Entries {
+			ch <- prometheus.MustNewConstMetric(c.descs[entryMetric], prometheus.CounterValue, float64(e.OtherShape), s.Link, n.Topic, asLabel(e.Entry), "other_shape")
+			ch <- prometheus.MustNewConstMetric(c.descs[entryMetric], prometheus.CounterValue, float64(e.Unread), s.Link, n.Topic, asLabel(e.Entry), "unread")
 		}
 		for outcome, v := range map[rules.Outcome]int64{rules.Filtered: n.Filtered, rules.NotSampled: n.NotSampled, rules.Tombstoned: n.Tombstoned, rules.Dropped: n.Dropped} {
 			ch <- prometheus.MustNewConstMetric(c.descs[ruledMetric], prometheus.CounterValue, float64(v), s.Link, n.Topic, outcome.String())
 		}
 	}
+}
+
+// asLabel quotes a path that is not UTF-8, as a label's value must be.
+func asLabel(path string) string {
+	if utf8.ValidString(path) {
+		return path
+	}
+	return strconv.Quote(path)
 }
 
 func (c *Collector) lanes(ch chan<- prometheus.Metric, s LinkStatus) {

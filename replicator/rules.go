@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"lockstep/internal/kafka"
@@ -57,10 +56,9 @@ func (l *lane) ruleStatusLocked() *model.RuleStatus {
 	if l.rules == nil {
 		return nil
 	}
-	s := l.rules.counts
-	s.Masks = slices.Clone(s.Masks)
+	s := l.rules.counts.Clone()
 	s.Older = l.rules.olderEnd > l.target.start
-	return &s
+	return s
 }
 
 // withRules chooses the rules of lanes that are being opened. It returns those that may be copied.
@@ -135,7 +133,7 @@ func (l *lane) setRulesLocked(r laneRules) {
 		l.rules = new(ruleState)
 	}
 	if l.rules.topic.Fingerprint() != r.topic.Fingerprint() {
-		l.rules.countedTo = 0
+		l.rules.countedTo, l.rules.counts.Entries = 0, nil
 	}
 	l.rules.laneRules, l.rules.counts.Masks = r, r.topic.MaskCounts(l.rules.counts.Masks)
 }

@@ -1036,10 +1036,16 @@ links:
         # on_error: stop
         # # Fields that stay in clear; all others without a mask are removed, and the key is hashed unless it is listed.
         # # Prefer it to masks alone, since it also covers fields that are added or renamed later.
-        # # Allowed: at most 1000 paths such as value.id.
+        # # Allowed: at most 1000 paths such as value.id, or with strict such as value.id as number.
         # # Default: empty. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__ALLOW.
         # # Reload: immediately.
         # allow: []
+        # # Let an allowed or masked field hold only a single value of the shape after its as; an object, list or document in its place is removed.
+        # # Turn it on with allow, so that a field cannot later carry what was never reviewed.
+        # # Allowed: true, false.
+        # # Default: false. Variable: LOCKSTEP_LINKS__<N>__RULES__<N>__STRICT.
+        # # Reload: immediately.
+        # strict: false
         # # Masks, each of which replaces or removes a field.
         # # Add one for each field with personal data.
         # mask:

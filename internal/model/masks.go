@@ -61,3 +61,30 @@ func RulesByTopic(lanes []LaneStatus) (out []TopicRules) {
 // MissingFieldRemedy is the remedy of ReasonUnreadable if a schema lacks a mask's field. Skipping does not help there, because the
 // next records have the same schema.
 const MissingFieldRemedy = "if the field was renamed, mask its new name too; give optional: true to each mask whose field some schemas lack, and the lane resumes"
+
+// EntryCount counts the kept records that held something which an entry of their rule was not written for.
+type EntryCount struct {
+	Entry      string // an entry of allow, or a mask as in MaskCount
+	OtherShape int64  // a value had another shape, and was removed, or hashed in the key
+	Unread     int64  // the mask has ** or a tag, and a value that it could not search was copied
+}
+
+// EntryCounts has the entries that have counted a record.
+type EntryCounts []EntryCount
+
+// Add adds a count to that of its entry.
+func (c *EntryCounts) Add(o EntryCount) {
+	i := slices.IndexFunc(*c, func(e EntryCount) bool { return e.Entry == o.Entry })
+	if i < 0 {
+		*c = append(*c, o)
+		return
+	}
+	(*c)[i].OtherShape += o.OtherShape
+	(*c)[i].Unread += o.Unread
+}
+
+// Clone returns counts that share no memory with s.
+func (s RuleStatus) Clone() *RuleStatus {
+	s.Masks, s.Entries = slices.Clone(s.Masks), slices.Clone(s.Entries)
+	return &s
+}

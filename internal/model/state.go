@@ -184,8 +184,9 @@ type RuleStatus struct {
 	Tombstoned int64 // rejected by keep or sample_by, on a compacted topic
 	Dropped    int64 // unreadable, under on_error: drop
 	// Older says that the mirror holds records that were copied before the rules or the key last changed.
-	Older bool
-	Masks MaskCounts `json:",omitempty"`
+	Older   bool
+	Masks   MaskCounts  `json:",omitempty"`
+	Entries EntryCounts `json:",omitempty"`
 }
 
 // Gap is a source range [From, To) that could not be copied. It never leaves the ledger.
@@ -245,6 +246,9 @@ func (s *RuleStatus) Add(o RuleStatus) {
 	s.Tombstoned += o.Tombstoned
 	s.Dropped += o.Dropped
 	s.Masks.Add(o.Masks)
+	for _, e := range o.Entries {
+		s.Entries.Add(e)
+	}
 }
 
 // WaveRemedy says how topics that were failed over alone get a standby again.

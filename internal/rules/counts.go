@@ -22,7 +22,7 @@ func (t *Topic) MaskCounts(old model.MaskCounts) model.MaskCounts {
 }
 
 // Count adds the result of ApplyMatching for a source record to counts, whose Masks are from MaskCounts.
-func Count(counts *model.RuleStatus, source batch.Record, o Outcome, matched []bool) {
+func Count(counts *model.RuleStatus, source batch.Record, o Outcome, found *Found) {
 	switch o {
 	case Filtered:
 		counts.Filtered++
@@ -33,7 +33,14 @@ func Count(counts *model.RuleStatus, source batch.Record, o Outcome, matched []b
 	case Dropped:
 		counts.Dropped++
 	case Kept:
-		countMatches(counts.Masks, source, matched)
+		countMatches(counts.Masks, source, found.Matched)
+		for _, n := range found.Notes {
+			count := model.EntryCount{Entry: n.Entry, OtherShape: 1}
+			if n.Unread {
+				count = model.EntryCount{Entry: n.Entry, Unread: 1}
+			}
+			counts.Entries.Add(count)
+		}
 	}
 }
 

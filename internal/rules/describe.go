@@ -2,6 +2,7 @@ package rules
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"lockstep/internal/rules/format"
@@ -12,6 +13,7 @@ import (
 // Description is what a record holds, whatever its rule is.
 type Description struct {
 	Format, KeyFormat string // as in the configuration; "" for a null or empty part
+	Unread            bool   // the value is binary or encoded, and no path leads into it
 	Fields            []Field
 }
 
@@ -26,6 +28,7 @@ func (s *Set) Describe(ctx context.Context, topic string, r batch.Record) (d Des
 	}
 	t.rule.keyFormat, t.rule.valueFormat = s.formats[d.KeyFormat], s.formats[d.Format]
 	d.Fields, err = t.fields(ctx, r, false, Kept)
+	d.Unread = d.Format == "text" && slices.ContainsFunc(d.Fields, func(f Field) bool { return f.Path == mask.RootValue && f.Shape != mask.String && f.Shape != 0 })
 	return d, err
 }
 

@@ -17,16 +17,19 @@ import (
 
 // Field is a single value of a source record, or a field that only its schema has. Value is in clear, and so may be names in Path.
 type Field struct {
-	Path     string // as masks write it; it repeats for the elements of a list
-	Name     string // the last one in Path
-	Type     string // such as string, integer or date
-	Tags     []string
-	Value    string    // "" if it is null or absent
-	Declared bool      // by a schema; otherwise names in Path come from the record
-	InMap    bool      // a [*] in Path stands for names, which are data, and not for the elements of a list
-	With     mask.Kind // what the rule does to it; "" if it stays in clear
-	Mask     string    // the name of the mask that does it, if one does
-	Unread   mask.Kind // the realistic mask that cannot read Value; With is then mask.Hash
+	Path       string // as masks write it; it repeats for the elements of a list
+	Name       string // the last one in Path
+	Type       string // such as string, integer or date
+	Tags       []string
+	Value      string     // "" if it is null or absent
+	Declared   bool       // by a schema; otherwise names in Path come from the record
+	InMap      bool       // a [*] in Path stands for names, which are data, and not for the elements of a list
+	With       mask.Kind  // what the rule does to it; "" if it stays in clear
+	Mask       string     // the name of the mask that does it, if one does
+	Unread     mask.Kind  // the realistic mask that cannot read Value; With is then mask.Hash
+	Shape      mask.Shape // of Value; without one, those that its declared type can have
+	Stray      bool       // With removes or hashes it only because the rule expects another shape
+	Unsearched []string   // the masks with ** or a tag that cannot look into it
 }
 
 // maxAbsent bounds the places that only a record's schema has. Types that contain each other have very many.
@@ -35,19 +38,22 @@ const maxAbsent = 20_000
 // fields lists a record's fields, without Connect's schema and the headers that name schemas.
 func (t *Topic) fields(ctx context.Context, r batch.Record, keyMasked bool, outcome Outcome) ([]Field, error) {
 	l := lister{masker: mask.NewMasker(t.set.key)}
-	l.masker.DeclaredOnly = len(t.rule.masks) > 0 && l.masker.Touches(t.rule.key)
+	l.masker.DeclaredOnly = t.rule.declaredOnly() && l.masker.Touches(t.rule.key)
 	if err := l.part(ctx, t.keyOf(&r)); err != nil {
 		return nil, err
 	}
 	ofKey := len(l.fields)
-	l.masker.DeclaredOnly = len(t.rule.masks) > 0
+	l.masker.DeclaredOnly = t.rule.declaredOnly()
 	if err := l.part(ctx, t.valueOf(&r)); err != nil {
 		return nil, err
 	}
+	l.format = format.Text{}
 	for _, h := range r.Headers {
 		if name := string(h.Key); schemaHeaders[name] == "" {
 			n, omit := t.headerNode(h, keyMasked, l.masker)
-			l.add(place{Field: Field{Path: mask.Child(mask.RootHeaders, name), Name: name}, node: n, omitted: omit}, asText(h.Value))
+			at := place{Field: Field{Path: mask.Child(mask.RootHeaders, name), Name: name}, node: n, omitted: omit}
+			at.Shape = l.shapeOf(at.Type, asText(h.Value))
+			l.add(at, asText(h.Value))
 		}
 	}
 	for i := ofKey; outcome == Tombstoned && i < len(l.fields); i++ {
@@ -58,11 +64,11 @@ func (t *Topic) fields(ctx context.Context, r batch.Record, keyMasked bool, outc
 
 // lister walks a decoded value together with its schema and its masks.
 type lister struct {
-	masker   *mask.Masker
-	fields   []Field
-	protobuf bool
-	within   []*mask.Outline // the schemas of the enclosing values
-	absent   int
+	masker *mask.Masker
+	format format.Format // of the part
+	fields []Field
+	within []*mask.Outline // the schemas of the enclosing values
+	absent int
 }
 
 // place is where the walk is.
@@ -98,7 +104,7 @@ func (l *lister) part(ctx context.Context, p part) error {
 	} else if enveloped {
 		delete(object, format.EnvelopeSchema)
 	}
-	_, l.protobuf = p.format.(*format.Protobuf)
+	l.format = p.format
 	l.walk(place{Field: Field{Path: p.root, Name: p.root, Declared: outline != nil}, node: p.node}, outline, v)
 	return nil
 }
@@ -116,8 +122,14 @@ func (l *lister) walk(at place, declared *mask.Outline, v any) {
 	object, isObject := v.(map[string]any)
 	list, isList := v.([]any)
 	if at.Type = o.Type; o.Compound && !l.selectsField(at.node, o) {
-		l.add(at, v)
+		l.single(at, o, v)
 		return
+	}
+	switch {
+	case isObject:
+		at.node = l.masker.Container(at.node, o.Shape())
+	case isList:
+		at.node = l.masker.Container(at.node, mask.List)
 	}
 	l.walkObject(at, o, object)
 	if len(list) == 0 && o.Items != nil {
@@ -128,7 +140,9 @@ func (l *lister) walk(at place, declared *mask.Outline, v any) {
 	}
 	switch {
 	case o.Compound:
-	case v != nil && !isObject && !isList, v == nil && o.Type != "", o.Open && len(l.fields) == before:
+	case v != nil && !isObject && !isList, v == nil && o.Type != "":
+		l.single(at, o, v)
+	case o.Open && len(l.fields) == before:
 		l.add(at, v)
 	}
 }
@@ -146,6 +160,7 @@ func (l *lister) walkObject(at place, o *mask.Outline, object map[string]any) {
 		delete(object, f.Names[0])
 	}
 	isMap := o.Values != nil && !o.Values.Open
+	_, isProtobuf := l.format.(*format.Protobuf)
 	entry := at
 	entry.InMap = true
 	if o.Values != nil && len(object) == 0 {
@@ -159,7 +174,7 @@ func (l *lister) walkObject(at place, o *mask.Outline, object map[string]any) {
 		child := at.child(name, at.node.Field(name))
 		switch child.Declared = false; {
 		case o.Open || o.Values != nil:
-		case l.protobuf:
+		case isProtobuf:
 			child.node, child.omitted = nil, l.masker.DeclaredOnly || at.node.Unnamed() != nil
 		default:
 			child.omitted = l.masker.Omits(child.node)
@@ -172,7 +187,12 @@ func (l *lister) add(at place, v any) {
 	f := at.Field
 	typeName, text := describeValue(v)
 	f.Type, f.Value = cmp.Or(f.Type, typeName), text
-	if n := at.node.Unnamed(); n != nil {
+	n := at.node.Unnamed()
+	if v == nil && at.node.Selected() && at.node.Mask() == nil { // null fits each shape
+		n = nil
+	}
+	f.Stray = n.Stray()
+	if n != nil {
 		if f.With = n.Mask().Kind; n.Selected() {
 			f.Mask = n.Mask().Path.String()
 		}

@@ -15,7 +15,7 @@ func (r *rule) addMask(c config.Mask) (err error) {
 			return fmt.Errorf("field %q: %w", c.Field, err)
 		}
 	}
-	r.masks, r.infos = append(r.masks, m), append(r.infos, MaskInfo{m.Path.String(), m.MayMiss()})
+	r.paths.Masks, r.infos = append(r.paths.Masks, m), append(r.infos, MaskInfo{m.Path.String(), m.MayMiss()})
 	r.masksKey = r.masksKey || m.Path.Root() == mask.RootKey
 	if m.Optional {
 		r.optional = append(r.optional, m.Path.String())
@@ -30,9 +30,9 @@ func maskFingerprint(m mask.Mask) string {
 
 // checkKeysStayDistinct fails if a mask could give two keys of a compacted topic the same result.
 func (r *rule) checkKeysStayDistinct(topic string) error {
-	if j := slices.IndexFunc(r.masks, func(m mask.Mask) bool { return m.Path.Root() == mask.RootKey && !m.Kind.KeepsDistinct() }); j >= 0 {
+	if j := slices.IndexFunc(r.paths.Masks, func(m mask.Mask) bool { return m.Path.Root() == mask.RootKey && !m.Kind.KeepsDistinct() }); j >= 0 {
 		return fmt.Errorf("topic %s is compacted, so its key can only be hashed or get an email, but rules[%d] masks %s with %s",
-			topic, r.index, r.masks[j].Path, r.masks[j].Kind)
+			topic, r.index, r.paths.Masks[j].Path, r.paths.Masks[j].Kind)
 	}
 	return nil
 }

@@ -17,13 +17,13 @@ type PanicError struct{ What, Stack string }
 func (e *PanicError) Error() string { return "bug in Lockstep while applying a rule: " + e.What }
 
 // ApplyGuarded is ApplyMatching, and returns a panic as a *PanicError, since the process may run other links too.
-func (t *Topic) ApplyGuarded(ctx context.Context, r batch.Record, matched []bool) (_ batch.Record, _ Outcome, err error) {
+func (t *Topic) ApplyGuarded(ctx context.Context, r batch.Record, found *Found) (_ batch.Record, _ Outcome, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = &PanicError{phrase.Panic(p), string(debug.Stack())}
 		}
 	}()
-	return t.ApplyMatching(ctx, r, matched)
+	return t.ApplyMatching(ctx, r, found)
 }
 
 // RegistryTimeout bounds the wait for a schema where other lanes wait too.

@@ -39,8 +39,7 @@ type rule struct {
 	config.Rule
 	index int // in the link's rules
 	keep  *keep.Filter
-	masks []mask.Mask
-	allow []mask.Path
+	paths mask.Rule
 	// sampleBy is empty if the key decides. Otherwise sampleVaries says that one key's records may be both in the sample and not.
 	sampleBy     []sampleField
 	sampleVaries bool
@@ -109,19 +108,23 @@ func (s *Set) compile(r *rule) (err error) {
 	}
 	slices.Sort(r.optional)
 	for _, field := range r.Allow {
-		p, err := mask.ParsePath(field)
+		p, err := mask.ParseAllowed(field)
 		if err != nil {
 			return fmt.Errorf("allowed field %q: %w", field, err)
 		}
-		r.allow = append(r.allow, p)
+		r.paths.Allow = append(r.paths.Allow, p)
 	}
-	if s.key == nil && mask.NeedsKey(r.masks, r.allow) {
+	r.paths.Strict, r.paths.Drops = r.Strict, r.OnError == "drop"
+	if s.key == nil && r.paths.NeedsKey() {
 		return errors.New("it hashes, and the link has no mask_key")
 	}
-	tree, err := mask.NewTree(r.masks, r.allow)
+	tree, err := r.paths.Tree()
 	r.key, r.value, r.headers = tree.Field(mask.RootKey), tree.Field(mask.RootValue), tree.Field(mask.RootHeaders)
 	return err
 }
+
+// declaredOnly reports whether the rule removes the fields that a record's schema lacks.
+func (r *rule) declaredOnly() bool { return len(r.paths.Masks) > 0 || r.Strict }
 
 // KeyFingerprint tells mask keys apart, and may be shown. It is empty without a key.
 func (s *Set) KeyFingerprint() string {
@@ -170,17 +173,20 @@ func (s *Set) newTopic(r *rule, compacted bool) *Topic {
 	t.compacted = compacted && (r.keep != nil || r.sampleVaries || mask.NewMasker(nil).Touches(r.key))
 	parts := []string{r.Format, r.KeyFormat, r.Keep, fmt.Sprint(r.sample(), r.OnError == "drop", t.compacted)}
 	var fields []string // in any order they give the same records
-	for _, m := range r.masks {
+	for _, m := range r.paths.Masks {
 		fields = append(fields, maskFingerprint(m))
 	}
-	for _, p := range r.allow {
-		fields = append(fields, fmt.Sprintf("allow %q", p))
+	for _, p := range r.paths.Allow {
+		fields = append(fields, fmt.Sprintf("allow %q", p.Entry()))
 	}
 	slices.Sort(fields)
+	if r.Strict {
+		fields = append(fields, "strict")
+	}
 	if len(r.sampleBy) > 0 {
 		fields = append(fields, fmt.Sprintf("sample_by %q", r.SampleBy))
 	}
-	if mask.NeedsKey(r.masks, r.allow) {
+	if r.paths.NeedsKey() {
 		parts = append(parts, s.KeyFingerprint())
 	}
 	t.fingerprint = fingerprint(append(parts, fields...)...)

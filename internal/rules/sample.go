@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/internal/rules/format"
 	"lockstep/internal/rules/mask"
 	"lockstep/replicator/batch"
 )
@@ -24,7 +25,7 @@ func (r *rule) sample() float64 {
 // sampleField is a path of sample_by.
 type sampleField struct {
 	root  string
-	names []string
+	steps []mask.Step
 	only  mask.Fields // what has to be decoded
 }
 
@@ -37,13 +38,16 @@ func (r *rule) compileSample() error {
 		if err != nil {
 			return fmt.Errorf("sample_by %q: %w", text, err)
 		}
-		names, single := p.Names()
+		steps, single := p.Steps()
 		if !single || p.Root() == mask.RootHeaders && p.Whole() {
 			return fmt.Errorf("sample_by %q can select several fields", text)
 		}
-		f := sampleField{root: p.Root(), names: names}
-		for _, name := range slices.Backward(names) {
-			f.only = mask.Fields{name: f.only}
+		f := sampleField{root: p.Root(), steps: steps}
+		for _, s := range slices.Backward(steps) {
+			f.only = mask.Fields{s.Name: f.only}
+			if s.Document != 0 {
+				f.only = nil
+			}
 		}
 		r.sampleBy, r.sampleVaries = append(r.sampleBy, f), r.sampleVaries || f.root != mask.RootKey
 	}
@@ -68,7 +72,7 @@ func (t *Topic) sampleValues(ctx context.Context, r batch.Record) ([]byte, error
 		return t.keyValues(ctx, r)
 	}
 	for _, f := range t.rule.sampleBy {
-		if f.root == mask.RootKey && len(f.names) == 0 {
+		if f.root == mask.RootKey && len(f.steps) == 0 {
 			return t.keyValues(ctx, r)
 		}
 		v, err := t.sampleField(ctx, r, f)
@@ -94,7 +98,7 @@ func (t *Topic) sampleField(ctx context.Context, r batch.Record, f sampleField) 
 	var p part
 	switch f.root {
 	case mask.RootHeaders:
-		return asText(lastHeader(r.Headers, f.names[0])), nil
+		return asText(lastHeader(r.Headers, f.steps[0].Name)), nil
 	case mask.RootKey:
 		p = t.keyOf(&r)
 	default:
@@ -103,15 +107,22 @@ func (t *Topic) sampleField(ctx context.Context, r batch.Record, f sampleField) 
 	if len(p.Data) == 0 && (f.root == mask.RootKey || p.Header == nil) {
 		return nil, nil
 	}
-	if len(f.names) == 0 {
+	if len(f.steps) == 0 {
 		if payload, ok := p.payload(); ok { // the schema names the table
 			p.Data = payload
 		}
 	}
+	p.Unpack = slices.Contains(f.steps, mask.Step{Document: mask.InAny})
 	v, err := p.format.Decode(ctx, p.Input, f.only)
-	for _, name := range f.names {
+	for _, s := range f.steps {
 		object, _ := v.(map[string]any)
-		v = object[name]
+		if s.Document == 0 {
+			v = object[s.Name]
+		} else if kind, content := format.Open(v); kind == s.Document {
+			v = content
+		} else {
+			v = nil
+		}
 	}
 	return v, t.in(p.root, err)
 }

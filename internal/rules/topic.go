@@ -83,12 +83,26 @@ func (t *Topic) Apply(ctx context.Context, r batch.Record) (batch.Record, Outcom
 	return t.ApplyMatching(ctx, r, nil)
 }
 
-// ApplyMatching is Apply, and sets matched[i] if the record or its schema has the field of Masks()[i].
-func (t *Topic) ApplyMatching(ctx context.Context, r batch.Record, matched []bool) (batch.Record, Outcome, error) {
+// Found is what a rule met in one record.
+type Found struct {
+	// Matched says for each of Topic.Masks whether the record or its schema has its field. The caller gives it its length.
+	Matched []bool
+	Notes   []mask.Note
+	// Revised says that Release 4 may have made another copy under the same fingerprint.
+	Revised bool
+}
+
+// ApplyMatching is Apply, and overwrites found unless it is nil.
+func (t *Topic) ApplyMatching(ctx context.Context, r batch.Record, found *Found) (batch.Record, Outcome, error) {
+	if found == nil {
+		found = &Found{}
+	}
+	clear(found.Matched)
+	found.Notes, found.Revised = found.Notes[:0], false
 	if t == nil {
 		return r, Kept, nil
 	}
-	out, outcome, err := t.apply(ctx, r, matched)
+	out, outcome, err := t.apply(ctx, r, found)
 	if t.drops(err) {
 		return batch.Record{}, Dropped, nil
 	}
@@ -107,10 +121,10 @@ func missing(err error) []string {
 	return nil
 }
 
-func (t *Topic) apply(ctx context.Context, r batch.Record, matched []bool) (batch.Record, Outcome, error) {
+func (t *Topic) apply(ctx context.Context, r batch.Record, found *Found) (batch.Record, Outcome, error) {
 	outcome, err := Kept, error(nil)
 	if t.rule != nil {
-		r, outcome, err = t.applyRule(ctx, r, matched)
+		r, outcome, err = t.applyRule(ctx, r, found)
 	}
 	if err == nil && outcome.Copied() {
 		r, err = t.rewriteIDs(ctx, r)
@@ -124,7 +138,7 @@ func (t *Topic) apply(ctx context.Context, r batch.Record, matched []bool) (batc
 	return r, outcome, nil
 }
 
-func (t *Topic) applyRule(ctx context.Context, r batch.Record, matched []bool) (batch.Record, Outcome, error) {
+func (t *Topic) applyRule(ctx context.Context, r batch.Record, found *Found) (batch.Record, Outcome, error) {
 	if err := t.checkFraming(&r); err != nil {
 		return r, Dropped, err
 	}
@@ -137,8 +151,10 @@ func (t *Topic) applyRule(ctx context.Context, r batch.Record, matched []bool) (
 	}
 	m := t.set.maskers.Get().(*mask.Masker)
 	defer t.set.maskers.Put(m)
-	m.Matched, m.DeclaredOnly = matched, len(t.rule.masks) > 0
+	m.Matched, m.Notes, m.DeclaredOnly = found.Matched, found.Notes, t.rule.declaredOnly()
+	m.Revised, m.Depth = false, 0
 	err = t.mask(ctx, &r, m)
+	found.Notes, found.Revised = m.Notes, m.Revised
 	return r, outcome, err
 }
 
@@ -241,12 +257,14 @@ func (t *Topic) keeps(ctx context.Context, r batch.Record) (bool, error) {
 	var err error
 	if f.Key.Read && r.Key != nil {
 		p := t.keyOf(&r)
+		p.Unpack = f.Unpacks
 		if in.Key, err = p.format.Decode(ctx, p.Input, f.Key.Fields); err != nil {
 			return false, t.in(mask.RootKey, err)
 		}
 	}
 	if f.Value.Read {
 		p := t.valueOf(&r)
+		p.Unpack = f.Unpacks
 		if in.Value, err = p.format.Decode(ctx, p.Input, f.Value.Fields); err != nil {
 			return false, t.in(mask.RootValue, err)
 		}

@@ -32,9 +32,9 @@ func (t *Topic) Trace(ctx context.Context, r batch.Record) (Trace, error) {
 	if t == nil || t.rule == nil {
 		return Trace{Record: r, Outcome: Kept, Key: asText(r.Key), Value: asText(r.Value)}, nil
 	}
-	matched := make([]bool, len(t.rule.masks)+len(t.rule.allow))
-	trace := Trace{Masks: matched[:len(t.rule.masks)], Allowed: matched[len(t.rule.masks):]}
-	out, outcome, err := t.applyRule(ctx, r, matched)
+	matched := make([]bool, len(t.rule.paths.Masks)+len(t.rule.paths.Allow))
+	trace := Trace{Masks: matched[:len(t.rule.paths.Masks)], Allowed: matched[len(t.rule.paths.Masks):]}
+	out, outcome, err := t.applyRule(ctx, r, &Found{Matched: matched})
 	switch {
 	case t.drops(err):
 		trace.Outcome, trace.Why = Dropped, err.Error()
@@ -65,7 +65,7 @@ func (t *Topic) unchecked(p part, headers []batch.RecordHeader) bool {
 
 // decoded decodes data in the part's format, or else as text: a part that no mask touches need not be readable.
 func (p part) decoded(ctx context.Context, data []byte) any {
-	if p.Data, p.Undeclared = data, true; data != nil {
+	if p.Data, p.Undeclared, p.Unpack = data, true, true; data != nil {
 		if v, err := p.format.Decode(ctx, p.Input, nil); err == nil {
 			return v
 		}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -48,23 +49,30 @@ func TestRulesTest_WarnsOfWhatStillArrives(t *testing.T) {
 		record      *kgo.Record
 		rules, want string
 	}{
-		"key and header": {keyed(email, with(""), "to", email), byEmail, arrives + "headers.to, key"},
-		"text":           {keyed("k", with(`,"log":"to SECRET@example.com."`)), byEmail, arrives + "value.log"},
-		"base64":         {keyed("k", with(`,"raw":"`+inBase64(with(""))+`"`)), byEmail, arrives + "value.raw"},
-		"URL":            {keyed("k", with(`,"url":"/?u=secret%40example.com"`)), byEmail, arrives + "value.url"},
-		"name":           {keyed("k", with(`,"by":{"`+email+`":1}`)), byEmail, arrives + "value"},
-		"below a name":   {keyed("k", with(`,"by":{"secret@example.org":"`+email+`"}`)), byEmail, arrives + "value.by[*]"},
-		"allow":          {keyed(email, with(`,"n":1`)), "rules: [{topics: [t], allow: [key, value.n]}]", arrives + "key"},
-		"trivial":        {keyed("1", `{"a":[1,true,"DE","Anna",12345],"b":[1,true,"DE","Savannah",9123456]}`), hashing("", "value.a"), "!warning"},
-		"snapshot":       {keyed("k", changeEvent(false, "null", changedRow)), hashing("", "value.after.email"), "but value.before.email is not"},
-		"delete":         {keyed("k", changeEvent(true, changedRow, "null")), hashing("", "value.payload.before.email"), "but value.payload.after.email is not"},
-		"both rows":      {keyed("k", changeEvent(false, "null", changedRow)), hashing("", "value.**.email"), "!warning"},
-		"hashed map":     {keyed("k", `{"by":{"`+email+`":1}}`), hashing("", "value.by"), "the names in value.by[*] stay in clear"},
-		"removed map":    {keyed("k", `{"n":1,"by":{"`+email+`":1}}`), "rules: [{topics: [t], allow: [value.n]}]", "!warning"},
-		"null row":       {keyed("k", changeEvent(true, "null", changedRow)), "rules: [{topics: [t], allow: [value.payload.before.id]}]", "!warning"},
-		"tombstone":      {keyed(email, with("")), hashing(rejecting, "value.email"), "as a tombstone with key in clear"},
-		"hashed key":     {keyed(email, with("")), hashing(rejecting, "key"), "!as a tombstone"},
-		"unchecked":      {keyed("k", with(""), "apicurio.value.globalId", "1"), byEmail, "the schema of 1 record cannot be looked up"},
+		"key and header":    {keyed(email, with(""), "to", email), byEmail, arrives + "headers.to, key"},
+		"text":              {keyed("k", with(`,"log":"to SECRET@example.com."`)), byEmail, arrives + "value.log"},
+		"base64":            {keyed("k", with(`,"raw":"`+inBase64(with(""))+`"`)), byEmail, arrives + "value.raw"},
+		"URL":               {keyed("k", with(`,"url":"/?u=secret%40example.com"`)), byEmail, arrives + "value.url"},
+		"name":              {keyed("k", with(`,"by":{"`+email+`":1}`)), byEmail, arrives + "value"},
+		"below a name":      {keyed("k", with(`,"by":{"secret@example.org":"`+email+`"}`)), byEmail, arrives + "value.by[*]"},
+		"allow":             {keyed(email, with(`,"n":1`)), "rules: [{topics: [t], allow: [key, value.n]}]", arrives + "key"},
+		"trivial":           {keyed("1", `{"a":[1,true,"DE","Anna",12345],"b":[1,true,"DE","Savannah",9123456]}`), hashing("", "value.a"), "!warning"},
+		"snapshot":          {keyed("k", changeEvent(false, "null", changedRow)), hashing("", "value.after.email"), "but value.before.email is not"},
+		"delete":            {keyed("k", changeEvent(true, changedRow, "null")), hashing("", "value.payload.before.email"), "but value.payload.after.email is not"},
+		"both rows":         {keyed("k", changeEvent(false, "null", changedRow)), hashing("", "value.**.email"), "!warning"},
+		"hashed map":        {keyed("k", `{"by":{"`+email+`":1}}`), hashing("", "value.by"), "the names in value.by[*] stay in clear"},
+		"removed map":       {keyed("k", `{"n":1,"by":{"`+email+`":1}}`), "rules: [{topics: [t], strict: true, allow: [value.n]}]", "!warning"},
+		"null row":          {keyed("k", changeEvent(true, "null", changedRow)), "rules: [{topics: [t], strict: true, allow: [value.payload.before.id]}]", "!warning"},
+		"Maxwell":           {keyed("k", `{"database":"d","table":"t","type":"insert","ts":1,"data":`+with("")+`}`), hashing("", "value.data.email"), "but value.old.email is not"},
+		"Canal":             {keyed("k", `{"data":[`+with("")+`],"old":[{"email":"secret@example.org"}]}`), hashing("", "'value.data[*].email'"), "but value.old[*].email is not"},
+		"namesake":          {keyed("k", with(`,"a":{"E_Mail":"secret@example.org"}`)), byEmail, "value.email is masked, but value.a.E_Mail is not"},
+		"harmless namesake": {keyed("k", `{"id":1,"a":{"id":2}}`), hashing("", "value.id"), "!warning"},
+		"document":          {keyed("k", `{"a":`+strconv.Quote(with(""))+`}`), hashing("", "value.**.email"), "!warning"},
+		"name in a schema":  {keyed("k", sharedWith), "rules: [{topics: [t], allow: [value.payload.id]}]", "the names in value.payload.shared_with[*] look like data"},
+		"other shape":       {keyed("k", `{"n":`+with("")+`}`), "rules: [{topics: [t], strict: true, allow: [value.n as number]}]", "another shape than the rule expects: value.n.email"},
+		"tombstone":         {keyed(email, with("")), hashing(rejecting, "value.email"), "as a tombstone with key in clear"},
+		"hashed key":        {keyed(email, with("")), hashing(rejecting, "key"), "!as a tombstone"},
+		"unchecked":         {keyed("k", with(""), "apicurio.value.globalId", "1"), byEmail, "the schema of 1 record cannot be looked up"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.Simulate(t, func(t *testing.T) {
@@ -136,6 +144,6 @@ func TestMasksThatNeedOptional_AreNamedByValidateAndRulesTest(t *testing.T) {
 	check(ui.ExitOK, hashing(avro, "value.id", "value.email, optional: true"), "!would stop")
 
 	p.registry.TakeRequests()
-	out, _ := p.run(ui.ExitOK, "rules: [{topics: [users], format: avro, allow: [value.id]}]", "validate --verbose")
+	out, _ := p.run(ui.ExitOK, "rules: [{topics: [users], format: avro, strict: true, allow: [value.id]}]", "validate --verbose")
 	p.says(out+strings.Join(p.registry.TakeRequests(), " "), "!staging masks", "!/schemas/ids", "!/versions")
 }

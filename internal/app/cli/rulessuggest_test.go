@@ -171,10 +171,10 @@ func TestRulesSuggest_CloudEventsKeepTheirAttributes(t *testing.T) {
 	t.Parallel()
 	p := newProduction(t)
 	const attributes = `{"specversion":"1.0","id":"e 1","source":"https://example.com/shop","type":"signed.up"`
-	p.topic("structured", "delete", keyed("", attributes+`,"subject":"secret","data_base64":"`+inBase64(`{"a":"b"}`)+`"}`))
+	p.topic("structured", "delete", keyed("", attributes+`,"subject":"secret","data_base64":"`+inBase64(`{"email":"secret"}`)+`"}`))
 	p.topic("binary", "delete", keyed("", `{"n":1}`, "ce_source", "/shop", "ce_id", "secret@example.com", "content-type", "application/json; charset=utf-8"))
 	_, tested := p.suggest()
-	p.says(tested, attributes+"}", `ce_source: "/shop"`, "header ce_id", "charset=utf-8")
+	p.says(tested, attributes+`,"data_base64":"`, "value.data_base64[base64].email 1 record", `ce_source: "/shop"`, "header ce_id", "charset=utf-8")
 }
 
 func TestRulesSuggest_Schemas(t *testing.T) {

@@ -171,13 +171,14 @@ type onceSummary struct {
 	Bytes   int64   `json:"bytes"`
 	Seconds float64 `json:"seconds"`
 
-	Masks    []api.MaskCount       `json:"masks,omitempty"`
-	Archives []model.ArchiveStatus `json:"archives,omitempty"`
+	Masks       []api.MaskCount       `json:"masks,omitempty"`
+	RuleEntries []api.EntryCount      `json:"rule_entries,omitempty"`
+	Archives    []model.ArchiveStatus `json:"archives,omitempty"`
 }
 
 func (a *app) printSummary(lanes []model.LaneStatus, archives []model.ArchiveStatus, took time.Duration) error {
 	w := ui.LaneWork(lanes)
-	s := onceSummary{api.Schema, len(lanes), w.Done, w.Bytes, took.Seconds(), api.CountMasks(lanes), archives}
+	s := onceSummary{api.Schema, len(lanes), w.Done, w.Bytes, took.Seconds(), api.CountMasks(lanes), api.CountEntries(lanes), archives}
 	if a.Output == "json" {
 		return a.Print(s, nil)
 	}
@@ -194,7 +195,7 @@ func (a *app) printSummary(lanes []model.LaneStatus, archives []model.ArchiveSta
 	}
 	ui.Printf(a.Stdout, "copied %s (%s) on %s in %s, %s records/s\n", phrase.GroupedCount(s.Records, "record"), ui.HumanBytes(float64(s.Bytes)),
 		w.Label, ui.Seconds(&s.Seconds), phrase.Grouped(int64(float64(s.Records)/s.Seconds)))
-	return a.maskLines(s.Masks)
+	return a.maskLines(s.Masks, s.RuleEntries)
 }
 
 // secondSignal returns a context that ends when a signal arrives after ctx has ended.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"lockstep/api"
+	"lockstep/internal/app/service/diagnosis"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
 )
@@ -20,11 +21,15 @@ const (
 const unmatchedMaskRemedy = "the field may have been copied in clear under another name; lockstep rules test LINK lists the fields"
 
 // maskLines prints the matches of masks and their warnings at the end of run --once.
-func (a *app) maskLines(masks []api.MaskCount) error {
+func (a *app) maskLines(masks []api.MaskCount, entries []api.EntryCount) error {
 	err := writeMasks(a.Stdout, masks)
 	if warnings := maskWarnings(masks); len(warnings) > 0 {
 		ui.Printf(a.Stdout, "\nwarning: %s\n", strings.Join(warnings, "\nwarning: "))
 		a.remedy(unmatchedMaskRemedy)
+	}
+	for _, c := range diagnosis.OfRuleEntries(entries) {
+		ui.Printf(a.Stdout, "\nwarning: %s\n", c.Summary)
+		a.remedy(c.Cost + "; lockstep rules test LINK names the fields in recent records")
 	}
 	return err
 }

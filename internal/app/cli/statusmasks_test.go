@@ -33,7 +33,7 @@ func TestMaskLines_SumPartitionsAndStayShort(t *testing.T) {
 	var out strings.Builder
 	a := &app{new(command.Env)}
 	a.Stdout = &out
-	if err := a.maskLines(api.CountMasks(lanes)); err != nil {
+	if err := a.maskLines(api.CountMasks(lanes), nil); err != nil {
 		t.Fatal(err)
 	}
 	words := strings.Join(strings.Fields(out.String()), " ")

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/api"
 	"lockstep/checkpoint"
 	"lockstep/config"
+	"lockstep/internal/app/service/diagnosis"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/archive"
@@ -108,11 +110,14 @@ func (r *Restore) planRules() error {
 	return nil
 }
 
-func warnOfDropped(lanes []model.LaneStatus, res *Result) {
+func warnOfRuleCounts(lanes []model.LaneStatus, res *Result) {
 	for _, t := range model.RulesByTopic(lanes) {
 		if t.Dropped > 0 {
 			res.Warnings = append(res.Warnings, fmt.Sprintf("%s: on_error dropped %s that the rule could not read", t.Topic, phrase.GroupedCount(t.Dropped, "record")))
 		}
+	}
+	for _, c := range diagnosis.OfRuleEntries(api.CountEntries(lanes)) {
+		res.Warnings = append(res.Warnings, c.Summary+"; "+c.Cost)
 	}
 }
 

@@ -123,7 +123,7 @@ func (r *Restore) copy(ctx context.Context, res *Result) error {
 		for _, l := range lanes {
 			res.Copied += l.Records
 		}
-		warnOfDropped(lanes, res)
+		warnOfRuleCounts(lanes, res)
 		if err != nil || problem == "" {
 			return err
 		}

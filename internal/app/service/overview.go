@@ -81,7 +81,7 @@ func (r *running) overview(b *laneBuffers) api.LinkOverview {
 		current, o.SafeToFailOver, o.Verification = a.assessment, a.safety, a.verification
 	}
 	o.Causes = r.causes(o.Link, b.shown, current)
-	o.Masks = nil
+	o.Masks, o.RuleEntries = nil, nil
 	o.Traffic = r.traffic.recent(now)
 	return o
 }

@@ -48,6 +48,7 @@ func linkStatus(f linkFacts) api.Link {
 	a.State, a.Lanes, a.RPO = api.Summarize(f.lanes)
 	a.SourceRoundTripSeconds, a.TargetRoundTripSeconds = api.RoundTripSeconds(s.SourceRoundTrip), api.RoundTripSeconds(s.TargetRoundTrip)
 	a.Bottlenecks, a.Rules, a.Masks = api.Bottlenecks(s.Lanes), api.CountRules(s.Lanes...), api.CountMasks(s.Lanes)
+	a.RuleEntries = api.CountEntries(s.Lanes)
 	if f.stop != nil {
 		why := "the link was failed over at "
 		if f.reversed {

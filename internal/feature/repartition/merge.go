@@ -96,10 +96,10 @@ func (t *topic) copy(ctx context.Context, behind []int32) error {
 			heap.Push(&active, r)
 		}
 	}
-	matched := make([]bool, len(t.rules.Masks()))
+	found := &rules.Found{Matched: make([]bool, len(t.rules.Masks()))}
 	for due := time.Now().Add(checkpointEvery); len(active) > 0 && ctx.Err() == nil; {
 		r := active[0]
-		sent, err := t.send(ctx, writing, r, matched)
+		sent, err := t.send(ctx, writing, r, found)
 		if err != nil {
 			return err
 		}
@@ -138,9 +138,8 @@ func (t *topic) advance(r *reader) bool {
 }
 
 // send applies the rules to a partition's head and writes the result. It returns false if the partition cannot pass that record.
-func (t *topic) send(ctx, writing context.Context, r *reader, matched []bool) (bool, error) {
-	clear(matched)
-	out, outcome, err := t.apply(ctx, r.head, matched)
+func (t *topic) send(ctx, writing context.Context, r *reader, found *rules.Found) (bool, error) {
+	out, outcome, err := t.apply(ctx, r.head, found)
 	if err == nil && outcome.Copied() {
 		err = t.writer.check(out)
 	}
@@ -156,15 +155,15 @@ func (t *topic) send(ctx, writing context.Context, r *reader, matched []bool) (b
 		}
 		r.records, r.bytes = r.records+1, r.bytes+size
 	}
-	rules.Count(&r.counts, r.head, outcome, matched)
+	rules.Count(&r.counts, r.head, outcome, found)
 	r.sent.Next = r.head.Offset + 1
 	r.fault.set(nil)
 	return true, nil
 }
 
 // apply applies the rules, and gives an error its reason.
-func (t *topic) apply(ctx context.Context, r batch.Record, matched []bool) (batch.Record, rules.Outcome, error) {
-	out, outcome, err := t.rules.ApplyGuarded(ctx, r, matched)
+func (t *topic) apply(ctx context.Context, r batch.Record, found *rules.Found) (batch.Record, rules.Outcome, error) {
+	out, outcome, err := t.rules.ApplyGuarded(ctx, r, found)
 	switch p, panicked := errors.AsType[*rules.PanicError](err); {
 	case panicked:
 		t.Logger.Error("bug in Lockstep: applying a rule panicked; please report it", "topic", t.name, "source_offset", r.Offset, "panic", p.What, "stack", p.Stack)

@@ -141,8 +141,7 @@ func (t *topic) status(n int32) model.LaneStatus {
 		State: model.StateCopying, Since: time.Now(), Cursor: model.Cursor{Src: p.Next, SrcEpoch: -1, Dst: -1}, DstEnd: -1,
 		SrcStart: p.start, SrcStable: p.readable, SrcEnd: p.end, Readable: p.readable, Told: p.listedAt, Records: p.records, Bytes: p.bytes}
 	if t.rules != nil {
-		s.Rules = new(p.counts)
-		s.Rules.Masks = slices.Clone(p.counts.Masks)
+		s.Rules = p.counts.Clone()
 	}
 	switch {
 	case !t.opened || !p.begun:

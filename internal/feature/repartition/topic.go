@@ -290,8 +290,12 @@ func (t *topic) readConfigs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	changed := t.rules.Fingerprint() != chosen.Fingerprint()
 	t.set, t.rules, t.configsAt = set, chosen, time.Now()
 	for _, p := range t.partitions {
+		if changed {
+			p.counts.Entries = nil
+		}
 		p.counts.Masks, p.fault.atRecord = chosen.MaskCounts(p.counts.Masks), false
 	}
 	return nil

@@ -58,7 +58,14 @@ func (a *Avro) Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Masker)
 	w := avroMasker{avroReader: avroReader{limits: limitsFor(in.Data), data: in.Data, at: f.start}, masker: m}
 	w.out = append(make([]byte, 0, len(in.Data)+64), in.Data[:f.start]...)
 	if t.kind == avroBytes {
-		if n, err = scalarNode(n, m); n == nil {
+		if !m.Touches(n) {
+			return in.Data, nil
+		}
+		c, err := MaskContent(in.Data[f.start:], t.shape(), n, m)
+		switch n = c.Node; {
+		case c.Masked != nil:
+			return append(w.out, c.Masked...), nil
+		case n == nil:
 			return in.Data, err
 		}
 		b, err := w.maskBytes(t, in.Data[f.start:], n)
@@ -86,13 +93,13 @@ func (w *avroMasker) mask(declared *avroType, n *mask.Node, depth int) error {
 	if err != nil {
 		return err
 	}
-	switch {
-	case !w.masker.Touches(n) || t.kind == avroNull:
-		n = nil
-	case t.kind != avroRecord && t.kind != avroArray && t.kind != avroMap:
-		if n, err = n.AtScalar(); err != nil {
-			return err
-		}
+	c, err := w.content(t, n)
+	if err != nil {
+		return err
+	}
+	if n = c.Node; c.Masked != nil {
+		w.out = appendAvroBytes(append(w.out, w.data[start:w.at]...), c.Masked)
+		return w.skip(t, depth)
 	}
 	if n == nil {
 		err := w.skip(t, depth)
@@ -118,6 +125,42 @@ func (w *avroMasker) mask(declared *avroType, n *mask.Node, depth int) error {
 		return err
 	}
 	return w.maskScalar(t, s, n)
+}
+
+// content says what happens to the next value, without reading past it.
+func (w *avroMasker) content(t *avroType, n *mask.Node) (c Content, err error) {
+	switch {
+	case !w.masker.Touches(n) || t.kind == avroNull:
+	case t.kind >= avroRecord:
+		c.Node = w.masker.Container(n, t.shape())
+	case (t.kind == avroString || t.kind == avroBytes) && n.Inspects():
+		ahead := w.avroReader
+		text, err := ahead.bytes()
+		if err != nil {
+			return c, err
+		}
+		return MaskContent(text, t.shape(), n, w.masker)
+	default:
+		c.Node, err = w.masker.Single(n, t.shape())
+	}
+	return c, err
+}
+
+// shape is for any type but null and a union.
+func (t *avroType) shape() mask.Shape {
+	switch {
+	case t.kind == avroArray:
+		return mask.List
+	case t.kind >= avroRecord:
+		return t.outline.Shape()
+	case t.kind == avroBoolean:
+		return mask.Boolean
+	case t.kind <= avroDouble, t.logical == logicalDecimal, t.logical == logicalBigDecimal:
+		return mask.Number
+	case t.kind == avroString, t.kind == avroEnum, t.logical == logicalUUID:
+		return mask.String
+	}
+	return mask.Encoded
 }
 
 func (w *avroMasker) maskRecord(t *avroType, n *mask.Node, depth int) error {

@@ -143,6 +143,9 @@ func (names avroNames) parseObject(s map[string]any, namespace string) (t *avroT
 	if t.setLogical(s); t.logical == logicalNone && err == nil {
 		t.setConnect(s)
 	}
+	if class, _ := s["java-class"].(string); t.kind == avroString && t.text == nil {
+		t.text = javaClasses[class]
+	}
 	return t, err
 }
 

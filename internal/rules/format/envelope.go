@@ -103,13 +103,19 @@ func (j *JSON) connectSchema(text []byte) *jsonSchema {
 	if ok {
 		return s
 	}
-	var parsed *connectSchema
-	if json.Unmarshal(text, &parsed) == nil && (parsed == nil || parsed.valid()) {
-		var envelope jsonType
-		s = &jsonSchema{root: parsed.compile(), outline: &envelope.outline, text: string(text)}
-		envelope.addField(&jsonField{Label: mask.Label{Names: []string{envelopePayload}}, typ: s.root})
-	}
+	s = compileConnectSchema(text)
 	j.connect.put(maphash.Bytes(schemaSeed, text), s, maxCompiled)
+	return s
+}
+
+func compileConnectSchema(text []byte) *jsonSchema {
+	var parsed *connectSchema
+	if json.Unmarshal(text, &parsed) != nil || parsed != nil && !parsed.valid() {
+		return nil
+	}
+	var envelope jsonType
+	s := &jsonSchema{root: parsed.compile(), outline: &envelope.outline, text: string(text)}
+	envelope.addField(&jsonField{Label: mask.Label{Names: []string{envelopePayload}}, typ: s.root})
 	return s
 }
 
@@ -179,6 +185,9 @@ func (t *jsonType) setStruct(name string) {
 	var parts map[string]logicalType
 	t.name, parts = connectStruct(name)
 	t.outline.Compound = t.name != ""
+	for _, f := range t.fields {
+		f.Part = t.outline.Compound
+	}
 	for field, l := range parts {
 		if f := t.fields[field]; f != nil && f.typ != nil {
 			f.typ.logicalType = l

@@ -31,6 +31,8 @@ type Input struct {
 	Header []byte
 	// Undeclared has Decode return the Protobuf fields that the schema lacks, under names such as #3.
 	Undeclared bool
+	// Unpack has Decode add the message in an Any as AnyContent.
+	Unpack bool
 }
 
 // framing says which schema an Input has.

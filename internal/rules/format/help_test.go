@@ -63,7 +63,7 @@ func masking(f Format, data []byte, rule ...string) ([]byte, error) {
 			masks = append(masks, mask.Mask{Path: must(mask.ParsePath(words[0])), Kind: mask.Kind(words[1]), Value: words[2], N: n, Optional: true})
 		}
 	}
-	return f.Mask(context.Background(), Input{Data: data}, must(mask.NewTree(masks, allow)).Field(mask.RootValue), m)
+	return f.Mask(context.Background(), Input{Data: data}, must(mask.Rule{Masks: masks, Allow: allow}.Tree()).Field(mask.RootValue), m)
 }
 
 func masked(t fataler, f Format, data []byte, rule ...string) []byte {

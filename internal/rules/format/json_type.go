@@ -2,6 +2,7 @@ package format
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -13,6 +14,7 @@ import (
 type jsonSchema struct {
 	root      *jsonType
 	outline   *mask.Outline
+	pruned    sync.Map           // of a Connect schema: from a strict rule's *mask.Node to the *jsonSchema that arrives
 	text      string             // of a Connect schema
 	validator *jsonschema.Schema // of a JSON Schema
 }
@@ -43,6 +45,13 @@ type jsonField struct {
 }
 
 var anyValue = &mask.Outline{Open: true}
+
+// extendedJSON has the members in which MongoDB's documents hold a value of a fixed form.
+var extendedJSON = map[string]*jsonType{
+	"$oid":           {logicalType: logicalType{text: objectIDText}},
+	"$numberDecimal": {logicalType: logicalType{text: numberText}},
+	"$numberDouble":  {logicalType: logicalType{text: numberText}},
+}
 
 func (t *jsonType) outlined() *mask.Outline {
 	if t == nil {
@@ -84,11 +93,11 @@ func (t *jsonType) replacedBy(k *mask.Mask, kind jsontext.Kind) bool {
 func (t *jsonType) element(n *mask.Node, i int) jsonMember {
 	switch {
 	case t == nil:
-		return jsonMember{nil, n, n.Removes()}
+		return jsonMember{node: n, optional: true}
 	case i < len(t.tuple):
-		return jsonMember{t.tuple[i], n, n.Removes() && i >= t.minItems}
+		return jsonMember{typ: t.tuple[i], node: n, optional: i >= t.minItems}
 	}
-	return jsonMember{t.items, n, n.Removes() && i >= t.minItems}
+	return jsonMember{typ: t.items, node: n, optional: i >= t.minItems}
 }
 
 // other returns the type of a member that is not in fields, and whether the schema declares it.

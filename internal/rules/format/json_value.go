@@ -70,6 +70,9 @@ func (w *jsonMasker) appendTyped(t *jsonType, n *mask.Node, raw jsontext.Value) 
 }
 
 func (t *jsonType) maskString(s string, scale int, n *mask.Node, m *mask.Masker) (string, error) {
+	if m.KeepsPlaceholder(n, s) {
+		return s, nil
+	}
 	if t.connectType == "bytes" {
 		return t.maskBase64(s, scale, n, m)
 	}

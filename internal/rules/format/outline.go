@@ -22,6 +22,7 @@ func (t *avroType) buildOutline(tags tagger) *mask.Outline {
 	t.outline = o
 	for i := range t.fields {
 		f := &t.fields[i]
+		f.Part = o.Compound
 		f.Tags = append(f.Tags, tags.of(t.fullName+"."+f.Names[0])...)
 		o.Fields = append(o.Fields, mask.OutlineField{Label: f.Label, Outline: f.typ.buildOutline(tags)})
 	}
@@ -50,6 +51,7 @@ func (t *protoMessage) buildOutline() {
 		case shapeWrapper:
 			o.Branches = append(o.Branches, f.outline())
 		default:
+			f.Part = o.Compound
 			o.Fields = append(o.Fields, mask.OutlineField{Label: f.Label, Outline: f.outline()})
 		}
 	}

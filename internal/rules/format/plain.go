@@ -38,8 +38,14 @@ func DecodeText(data []byte) any {
 
 // Mask implements Format.
 func (t Text) Mask(_ context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
-	n, err := scalarNode(n, m)
-	if n == nil {
+	if !m.Touches(n) {
+		return in.Data, nil
+	}
+	c, err := MaskContent(in.Data, ShapeOfData(in.Data), n, m)
+	switch n = c.Node; {
+	case c.Masked != nil:
+		return c.Masked, nil
+	case n == nil:
 		return in.Data, err
 	}
 	if t.Guessed && IsBinary(in.Data) {
@@ -48,12 +54,23 @@ func (t Text) Mask(_ context.Context, in Input, n *mask.Node, m *mask.Masker) ([
 	return m.Bytes(n, in.Data), nil
 }
 
-// scalarNode returns the node that masks a single value, or nil if there is none.
-func scalarNode(n *mask.Node, m *mask.Masker) (*mask.Node, error) {
+// ShapeOfData returns the declared shape of data without a format. Binary data of an integer's size is taken for one.
+func ShapeOfData(data []byte) mask.Shape {
+	switch {
+	case !IsBinary(data):
+		return mask.String
+	case len(data) == 4, len(data) == 8:
+		return mask.Number
+	}
+	return mask.Encoded
+}
+
+// singleNode returns the node that masks a single value without content, or nil if there is none.
+func singleNode(n *mask.Node, s mask.Shape, m *mask.Masker) (*mask.Node, error) {
 	if !m.Touches(n) {
 		return nil, nil
 	}
-	return n.AtScalar()
+	return m.Single(n, s)
 }
 
 // Integer is what Kafka's IntegerSerializer and LongSerializer write.
@@ -83,7 +100,7 @@ func (i Integer) Mask(_ context.Context, in Input, n *mask.Node, m *mask.Masker)
 	if err != nil {
 		return nil, err
 	}
-	if n, err = scalarNode(n, m); n == nil {
+	if n, err = singleNode(n, mask.Number, m); n == nil {
 		return in.Data, err
 	}
 	v, err = m.Int(n, v, 8*i.Bytes)

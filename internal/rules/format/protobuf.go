@@ -63,7 +63,7 @@ func (p *Protobuf) Decode(ctx context.Context, in Input, only mask.Fields) (any,
 	if err != nil {
 		return nil, err
 	}
-	r := protoReader{limits: limitsFor(in.Data), decodeUndeclared: in.Undeclared}
+	r := protoReader{limits: limitsFor(in.Data), decodeUndeclared: in.Undeclared, unpack: in.Unpack}
 	return r.decodeMessage(t, in.Data[start:], only, 0)
 }
 
@@ -86,10 +86,14 @@ func (p *Protobuf) Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Mas
 		return nil, err
 	}
 	w := protoMasker{protoReader: protoReader{limits: limitsFor(in.Data)}, masker: m}
-	if n, err = w.nodeFor(t, n); err != nil {
-		return nil, err
-	}
 	w.out = append(make([]byte, 0, len(in.Data)+64), in.Data[:start]...)
+	c, err := w.content(wireField{field: &protoField{message: t}, bytes: in.Data[start:]}, n, 0)
+	switch n = c.Node; {
+	case err != nil:
+		return nil, err
+	case c.Masked != nil:
+		return append(w.out, c.Masked...), nil
+	}
 	if n != nil {
 		err = w.maskMessage(t, in.Data[start:], n, 0)
 		return w.out, err
@@ -108,15 +112,35 @@ type protoMasker struct {
 	out    []byte
 }
 
-// nodeFor returns the node that applies to a message, or to a scalar if t is nil. It returns nil if the value is to be copied.
-func (p *protoMasker) nodeFor(t *protoMessage, n *mask.Node) (*mask.Node, error) {
-	if t == nil || t.shape == shapeAny || t.shape == shapeDecimal {
-		return scalarNode(n, p.masker)
+// content says what happens to a value. A map's entry counts as the map.
+func (p *protoMasker) content(w wireField, n *mask.Node, depth int) (c Content, err error) {
+	switch f := w.field; {
+	case !p.masker.Touches(n):
+	case f.kind == protoreflect.StringKind, f.kind == protoreflect.BytesKind:
+		return MaskContent(w.bytes, f.shape(), n, p.masker)
+	case f.message == nil, f.message.shape == shapeDecimal:
+		c.Node, err = p.masker.Single(n, f.shape())
+	case f.message.shape == shapeAny:
+		return p.maskAny(w, n, depth)
+	case f.message.shape == shapeWrapper, f.message.shape == shapeValue:
+		c.Node = n
+	default:
+		c.Node = p.masker.Container(n, f.message.outline.Shape())
 	}
-	if !p.masker.Touches(n) {
-		return nil, nil
+	return c, err
+}
+
+// shape is for a field that holds a single value.
+func (f *protoField) shape() mask.Shape {
+	switch f.kind {
+	case protoreflect.BytesKind:
+		return mask.Encoded
+	case protoreflect.StringKind, protoreflect.EnumKind:
+		return mask.String
+	case protoreflect.BoolKind:
+		return mask.Boolean
 	}
-	return n, nil
+	return mask.Number
 }
 
 func (p *protoMasker) maskMessage(t *protoMessage, data []byte, n *mask.Node, depth int) error {
@@ -247,12 +271,17 @@ func (p *protoMasker) maskField(w wireField, n *mask.Node, depth int) (err error
 	if f.repeated && !p.masker.Touches(n) {
 		n = nil
 	} else if f.repeated && !f.isMap() {
-		n = n.Element()
+		n = p.masker.Container(n, mask.List).Element()
 	}
-	if n, err = p.nodeFor(f.message, n); err != nil {
+	c, err := p.content(w, n, depth)
+	switch n = c.Node; {
+	case err != nil:
 		return err
-	}
-	switch {
+	case c.Masked != nil:
+		return p.nest(w, func() error {
+			p.out = append(p.out, c.Masked...)
+			return nil
+		})
 	case n == nil:
 		return p.copyField(w, depth)
 	case n.Removes() && !f.required:

@@ -59,7 +59,7 @@ const (
 	shapePlain   protoShape = iota
 	shapeWrapper            // stands for its only field, in paths and in keep
 	shapeValue              // stands for the field that is set, and must have one
-	shapeAny                // its content has no schema here, so it counts as a single value
+	shapeAny                // a document, or a single value if the schema lacks its type
 	shapeDecimal
 	shapeTimestamp
 	shapeDate

@@ -113,6 +113,7 @@ type protoReader struct {
 	limits
 	undeclared       int // fields that check found and the schema lacks
 	decodeUndeclared bool
+	unpack           bool
 }
 
 // check reads a field's content only to see that it is well formed.
@@ -212,6 +213,10 @@ func (r *protoReader) decodeMessage(t *protoMessage, data []byte, only mask.Fiel
 			}
 		}
 		return nil, nil
+	case shapeAny:
+		if r.unpack {
+			return object, r.decodePacked(t, data, object, depth)
+		}
 	case shapeDecimal:
 		d, unscaled := confluentDecimal(object)
 		return d.decode(unscaled)

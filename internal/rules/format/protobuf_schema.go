@@ -19,7 +19,8 @@ import (
 type protoMessage struct {
 	fields   []*protoField
 	byNumber map[protowire.Number]*protoField
-	nested   []*protoMessage // as message indexes count them
+	nested   []*protoMessage          // as message indexes count them
+	packed   map[string]*protoMessage // of an Any: what it may hold, by full name
 	mapEntry bool
 	shape    protoShape
 	outline  mask.Outline
@@ -50,6 +51,7 @@ type protoLinker struct {
 	extensions map[string]protoDeclaration[*descriptorpb.FieldDescriptorProto]
 	extending  []string // the keys of extensions, in a fixed order
 	linked     map[string]*protoMessage
+	order      []string // the keys of linked, as they were added
 	tags       tagger
 }
 
@@ -88,6 +90,7 @@ func compileProtobuf(s *Schema) (*protoMessage, error) {
 	if err := l.linkNested(root, scope, &descriptorpb.DescriptorProto{NestedType: file.MessageType}); err != nil {
 		return nil, err
 	}
+	l.linkPacked()
 	for _, t := range l.linked {
 		t.buildOutline()
 	}
@@ -154,7 +157,7 @@ func (l *protoLinker) link(name string) (*protoMessage, error) {
 	}
 	m := l.messages[name]
 	t := &protoMessage{byNumber: map[protowire.Number]*protoField{}, shape: shapeOf(name)}
-	l.linked[name] = t
+	l.linked[name], l.order = t, append(l.order, name)
 	taken := map[string]bool{}
 	for _, d := range l.fieldsOf(name) {
 		f, err := l.linkField(d)

@@ -2,7 +2,9 @@ package format
 
 import (
 	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
+	"math/big"
 	"net/netip"
 	"net/url"
 	"regexp"
@@ -21,18 +23,27 @@ type textType struct {
 	// hash returns a valid value for the original s and its hash as plain text. Without it the hash is zero.
 	hash     func(m *mask.Masker, s, hashed string) string
 	collides bool // hash may give different values the same result
+	advisory bool // only some readers demand it, so a constant need not be valid
 }
 
 // mask masks s as plain text if that gives a valid value.
 func (t *textType) mask(s string, n *mask.Node, m *mask.Masker) (string, error) {
 	masked := m.Text(n, s)
 	switch kind := n.Mask().Kind; {
-	case t == nil || t.valid(masked):
+	case t == nil || t.valid(masked), masked == s && mask.IsPlaceholder(s), t.advisory && kind == mask.Constant:
 		return masked, nil
 	case kind.Realistic() && s == "":
 		return "", nil
 	case kind.Realistic():
 		return t.mask(s, n.AsHash(), m)
+	}
+	m.Revised = m.Revised || t.advisory
+	return t.fit(s, masked, n, m)
+}
+
+// fit returns a valid value in place of s, whose mask as plain text is not one.
+func (t *textType) fit(s, masked string, n *mask.Node, m *mask.Masker) (string, error) {
+	switch kind := n.Mask().Kind; {
 	case kind == mask.Remove:
 		return t.zero, nil
 	case kind == mask.Constant:
@@ -40,6 +51,8 @@ func (t *textType) mask(s string, n *mask.Node, m *mask.Masker) (string, error) 
 	case t == uuidText && t.valid(s):
 		id, err := maskUUID(s, n, m)
 		return id.String(), err
+	case t == numberText && kind == mask.Hash && t.valid(s):
+		return hashDecimalText(s, n, m)
 	case m.Distinct && (t.hash == nil || t.collides):
 		return "", n.TooFewBits("a field of type " + t.name)
 	case kind == mask.Last || t.hash == nil:
@@ -70,9 +83,41 @@ var (
 	emailText    = &textType{name: "email", zero: "masked@example.com", valid: matching(`^[^@]+@[^@]+$`), hash: around("", "@example.com")}
 	hostnameText = &textType{name: "hostname", zero: "example.com", valid: matching(`^[^-*]`), hash: around("h", ".example.com")}
 	uriText      = &textType{name: "uri", zero: "https://example.com/", valid: isURI, hash: around("https://example.com/", "")}
+	urlText      = &textType{name: "url", zero: uriText.zero, valid: isURI, hash: uriText.hash, advisory: true}
 	ipv4Text     = addressText("ipv4", netip.MustParseAddr("10.0.0.0"))
 	ipv6Text     = addressText("ipv6", netip.MustParseAddr("fd00::"))
 )
+
+var (
+	numberText   = &textType{name: "number", zero: "0", valid: mask.IsNumber, hash: hashAsInteger, advisory: true}
+	objectIDText = &textType{name: "ObjectId", zero: strings.Repeat("0", objectIDLength), valid: matching(`^[[:xdigit:]]{24}$`), hash: hashAsObjectID}
+)
+
+// javaClasses are the values of Avro's java-class whose constructors reject a hash. Generated readers call them.
+var javaClasses = map[string]*textType{"java.math.BigDecimal": numberText, "java.math.BigInteger": numberText, "java.net.URL": urlText}
+
+// hashDecimalText hashes a number's digits as an integer, like those of a decimal, and keeps its scale.
+func hashDecimalText(s string, n *mask.Node, m *mask.Masker) (string, error) {
+	digits, exponent := s, ""
+	if e := strings.IndexAny(s, "eE"); e >= 0 {
+		digits, exponent = s[:e], s[e:]
+	}
+	_, fraction, _ := strings.Cut(digits, ".")
+	hashed, err := decimal{scale: len(fraction)}.maskText(digits, n, m)
+	return hashed + exponent, err
+}
+
+func hashAsInteger(_ *mask.Masker, _, hashed string) string {
+	sum := sha256.Sum256([]byte(hashed))
+	return new(big.Int).SetBytes(sum[:16]).String()
+}
+
+const objectIDLength = 24
+
+func hashAsObjectID(_ *mask.Masker, _, hashed string) string {
+	sum := sha256.Sum256([]byte(hashed))
+	return hex.EncodeToString(sum[:])[:objectIDLength]
+}
 
 const midnight = "00:00:00Z"
 

@@ -33,6 +33,7 @@ const timestampName = "timestamp"
 type Filter struct {
 	Key, Value Use
 	Headers    bool
+	Unpacks    bool // it needs format.Input.Unpack
 
 	program cel.Program
 	tree    *ast.AST
@@ -56,6 +57,7 @@ var environment = sync.OnceValues(func() (*cel.Env, error) {
 		cel.Variable(mask.RootKey, cel.DynType), cel.Variable(mask.RootValue, cel.DynType),
 		cel.Variable(mask.RootHeaders, cel.MapType(cel.StringType, cel.DynType)), cel.Variable(timestampName, cel.TimestampType),
 		cel.CrossTypeNumericComparisons(true), cel.OptionalTypes(), ext.Strings(),
+		opening(mask.InJSON), opening(mask.InBase64), opening(mask.InAny),
 		cel.ASTValidators(cel.ValidateRegexLiterals(), cel.ValidateTimestampLiterals(), cel.ValidateDurationLiterals()),
 		cel.ParserExpressionSizeLimit(maxLength), cel.ParserRecursionLimit(maxNesting),
 	)
@@ -86,6 +88,7 @@ func Compile(expression string) (*Filter, error) {
 	}
 	tree := ast.NavigateAST(f.tree)
 	f.Key, f.Value, f.Headers = use(tree, mask.RootKey), use(tree, mask.RootValue), use(tree, mask.RootHeaders).Read
+	f.Unpacks = len(ast.MatchDescendants(tree, ast.FunctionMatcher(functionName(mask.InAny)))) > 0
 	return f, nil
 }
 
@@ -151,6 +154,8 @@ func (f *Filter) Keeps(in *Input) (bool, error) {
 		return false, mask.Unreadablef("keep gives neither true nor false")
 	case errors.As(err, &cancelled) && cancelled.Cause == interpreter.CostLimitExceeded:
 		return false, mask.Unreadablef("keep takes more than %d steps", maxCost)
+	case errors.Is(err, errNoDocument):
+		return false, errNoDocument
 	case strings.HasPrefix(err.Error(), "no such key"):
 		return false, mask.Unreadablef("keep reads a field or header that the record lacks, or a field of null; test for it with has(%s)", f.testedPath(err))
 	}

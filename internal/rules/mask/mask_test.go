@@ -67,7 +67,7 @@ func FuzzParsePath(f *testing.F) {
 		if err != nil {
 			return
 		}
-		n, err := NewTree([]Mask{{Path: p, Kind: Remove}}, nil)
+		n, err := Rule{Masks: []Mask{{Path: p, Kind: Remove}}}.Tree()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -89,7 +89,7 @@ func TestNewTree_RefusesTooManyCases(t *testing.T) {
 		}
 		allow = append(allow, p)
 	}
-	if _, err := NewTree(nil, allow); err == nil {
+	if _, err := (Rule{Allow: allow}).Tree(); err == nil {
 		t.Error("no error")
 	}
 }

@@ -46,6 +46,12 @@ type Masker struct {
 	DeclaredOnly bool
 	// Matched has an entry for each mask and then each allowed field of the tree, which is set when it is found. It may be shorter.
 	Matched []bool
+	// Notes gets what the rule was not written for, each once.
+	Notes []Note
+	// Revised is set at a value that Release 4 masked differently under the same rule.
+	Revised bool
+	// Depth is the number of documents around the value that is being masked.
+	Depth int
 
 	key     *Key
 	mac     hash.Hash
@@ -66,7 +72,10 @@ func (m *Masker) Touches(n *Node) bool {
 }
 
 // Omits reports whether DeclaredOnly removes a named field that its schema lacks: it does unless the rule masks or names it.
-func (m *Masker) Omits(n *Node) bool { return m.DeclaredOnly && n.Mask() == nil && !n.Selected() }
+// A strict rule also names the objects around its fields.
+func (m *Masker) Omits(n *Node) bool {
+	return m.DeclaredOnly && n.Mask() == nil && !n.Selected() && !n.Strict()
+}
 
 func (m *Masker) match(paths []int) {
 	for _, i := range paths {
@@ -82,6 +91,9 @@ const hashBytes = 16
 // Text masks a string. The hash of an integer's digits is the hash of that integer, so that the key "42" joins the field 42. The
 // hash of a UUID is a UUID, and that of a date is a date.
 func (m *Masker) Text(n *Node, s string) string {
+	if m.KeepsPlaceholder(n, s) {
+		return s
+	}
 	if masked, ok := m.Realistic(n, s, Limits{}); ok {
 		return masked
 	}

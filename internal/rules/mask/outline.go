@@ -12,11 +12,12 @@ import (
 type Outline struct {
 	Type     string // of a single value, such as string or date
 	Fields   []OutlineField
-	Items    *Outline   // of a list
-	Values   *Outline   // of a map, whose names are data
-	Branches []*Outline // of a union
-	Open     bool       // the schema says nothing about the content
-	Compound bool       // the fields together are one value of Type
+	Items    *Outline            // of a list
+	Values   *Outline            // of a map, whose names are data
+	Branches []*Outline          // of a union
+	Open     bool                // the schema says nothing about the content
+	Compound bool                // the fields together are one value of Type
+	Packed   map[string]*Outline // of Protobuf's Any: the messages that its schema knows, by their full names
 
 	checked sync.Map // from the *Node of a key or value to its *coverage
 }
@@ -54,6 +55,17 @@ func (o *Outline) Merged() *Outline {
 		}
 	}
 	return all
+}
+
+// Shape returns the shape of an object with this outline.
+func (o *Outline) Shape() Shape {
+	switch {
+	case !o.Compound:
+		return Object
+	case o.Type == "geometry", o.Type == "bytes":
+		return Object | Encoded
+	}
+	return Object | Number
 }
 
 // either returns the union of two outlines, which may be nil.
@@ -110,7 +122,7 @@ func (p pathSearch) from(o *Outline, i int) (best presence) {
 		return absent
 	case i == len(p.steps):
 		return declared
-	case o.Open:
+	case o.Open, p.steps[i].document != 0:
 		return possible
 	}
 	p.seen[searched{o, i}] = true

@@ -20,17 +20,20 @@ const (
 // MaxDepth is how deep objects and lists may be nested in a record, and how many steps a path may have.
 const MaxDepth = 100
 
-// Path selects fields: value.email, value.cards[*].no, value["a.b"], value.**.email, key, headers.trace-id.
+// Path selects fields: value.email, value.cards[*].no, value["a.b"], value.**.email, value.after[json].id, key,
+// headers.trace-id.
 type Path struct {
-	text  string
-	steps []step // the first one is the root
+	text   string
+	steps  []step // the first one is the root
+	shapes Shape  // that an entry of allow names
 }
 
 type step struct {
-	name  string
-	every bool // [*]: each element of a list, or each value of a map
-	deep  bool // after **: any number of objects may come first
-	tag   bool // name is a tag of the field
+	name     string
+	every    bool     // [*]: each element of a list, or each value of a map
+	deep     bool     // after **: any number of objects may come first
+	tag      bool     // name is a tag of the field
+	document Document // the step leads into it
 }
 
 // TagPath selects the fields of the key and the value that their schema gives a tag.
@@ -73,8 +76,11 @@ func ParsePath(text string) (Path, error) {
 			return Path{}, fmt.Errorf("it has more than %d steps", MaxDepth)
 		}
 	}
-	if root == RootHeaders && len(p.steps) > 2 {
+	switch documents := len(slices.DeleteFunc(slices.Clone(p.steps), func(s step) bool { return s.document == 0 })); {
+	case root == RootHeaders && (len(p.steps) > 2 || documents > 0):
 		return Path{}, errors.New("a header has no fields; name the whole header")
+	case documents > MaxDocuments:
+		return Path{}, fmt.Errorf("it leads into more than %d documents", MaxDocuments)
 	}
 	return p, nil
 }
@@ -90,7 +96,7 @@ func cutName(text string) (name, rest string) {
 func parseStep(text string, header bool) (s step, rest string, err error) {
 	switch {
 	case strings.HasPrefix(text, ".**") && !header:
-		if text = text[3:]; text == "" || strings.HasPrefix(text, ".**") || strings.HasPrefix(text, "[*]") {
+		if text = text[3:]; text == "" || strings.HasPrefix(text, ".**") || strings.HasPrefix(text, "[*]") || DocumentAt(text) != 0 {
 			return step{}, "", errors.New("a name must follow **, as in value.**.email")
 		}
 		s, rest, err = parseStep(text, header)
@@ -98,6 +104,9 @@ func parseStep(text string, header bool) (s step, rest string, err error) {
 		return s, rest, err
 	case strings.HasPrefix(text, "[*]"):
 		return step{every: true}, text[3:], nil
+	case DocumentAt(text) != 0:
+		d := DocumentAt(text)
+		return step{document: d}, text[len(d.String()):], nil
 	case strings.HasPrefix(text, `["`), strings.HasPrefix(text, "['"):
 		name, rest, ok := strings.Cut(text[2:], text[1:2]+"]")
 		if !ok {
@@ -105,7 +114,7 @@ func parseStep(text string, header bool) (s step, rest string, err error) {
 		}
 		return step{name: name}, rest, nil
 	case text[0] != '.':
-		return step{}, "", errors.New(`expected .name, ["name"] or [*]`)
+		return step{}, "", errors.New(`expected .name, ["name"], [*], [json], [base64] or [any]`)
 	}
 	name, rest := cutName(text[1:])
 	if header {
@@ -122,6 +131,23 @@ func parseStep(text string, header bool) (s step, rest string, err error) {
 
 // String returns the path as it was written.
 func (p Path) String() string { return p.text }
+
+// Entry returns the path with the shapes that it allows.
+func (p Path) Entry() string {
+	if p.shapes == 0 {
+		return p.text
+	}
+	return p.text + " as " + p.shapes.String()
+}
+
+// Shapes returns those that an entry of allow names, or 0.
+func (p Path) Shapes() Shape { return p.shapes }
+
+// StartsInDocument reports whether the key or value is itself a document.
+func (p Path) StartsInDocument() bool { return !p.Whole() && p.steps[1].document != 0 }
+
+// EndsInDocument reports whether the path names no field of its last document.
+func (p Path) EndsInDocument() bool { return p.steps[len(p.steps)-1].document != 0 }
 
 // Root returns RootKey, RootValue or RootHeaders, and "" for a tag.
 func (p Path) Root() string { return p.steps[0].name }
@@ -145,7 +171,7 @@ func (p Path) Overlaps(o Path) bool {
 		return slices.Equal(p.steps, o.steps)
 	}
 	for i := range min(len(p.steps), len(o.steps)) {
-		if a, b := p.steps[i], o.steps[i]; !a.every && !b.every && a.name != b.name {
+		if a, b := p.steps[i], o.steps[i]; a.document != b.document || !a.every && !b.every && a.name != b.name {
 			return false
 		}
 	}

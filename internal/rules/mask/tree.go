@@ -40,8 +40,9 @@ func (m Mask) MayMiss() bool { return m.Optional || m.Path.AnyDepth() }
 //
 //   - If Masker.Touches is false, the value is copied as it is.
 //   - If Node.Removes, it is left out, or gets null or its type's zero where it cannot be.
-//   - Null stays null. An object or list is read further with Field or Element.
-//   - Anything else goes through AtScalar, and then through the Masker's function for its type.
+//   - Null stays null. An object or list goes through Masker.Container, and is read further with Field or Element.
+//   - A document that Masker.Open gives a node is read with that node.
+//   - Anything else goes through Masker.Single, and then through the Masker's function for its type.
 //
 // A nil Node touches nothing.
 type Node struct {
@@ -56,6 +57,16 @@ type Node struct {
 	rest     *Node         // for a value that no path selects
 	tagged   []*Node       // for fields with a tag, in the order of the masks
 	rooted   []indexedMask // in the node of a key or value: the masks that start there
+
+	documents [InAny + 1]*Node
+	opens     uint8    // has a bit for each Document that a path names here
+	searching []string // the masks with ** or a tag that look below
+
+	strict     bool   // only shapes pass
+	shapes     Shape  // that are allowed here, or that paths lead into
+	stray      *Node  // for a value of another shape; nil if that is no reason to remove it
+	entry      string // of the rule, under which such values are counted
+	hidesNames bool
 }
 
 type indexedMask struct {
@@ -95,6 +106,7 @@ func (n *Node) Other() *Node {
 type Label struct {
 	Names []string // paths may use any one; the first is the usual one
 	Tags  []string
+	Part  bool // of a value whose Outline is Compound
 }
 
 // Field returns the node of a field of a schema. A mask by name comes before one by tag.
@@ -123,6 +135,9 @@ func (m *Masker) Field(n *Node, l *Label) (*Node, error) {
 			}
 			return tagged, nil
 		}
+	}
+	if l.Part && found == n.rest && n.shapes&(Number|Encoded) != 0 {
+		return nil, nil
 	}
 	return found, nil
 }
@@ -167,15 +182,3 @@ func (n *Node) Mask() *Mask {
 
 // Removes reports whether the value is to be left out.
 func (n *Node) Removes() bool { return n.Mask() != nil && n.mask.Kind == Remove }
-
-// AtScalar returns the node for a value that is neither an object, a list nor null: one with a mask, or nil to copy it. If a
-// mask expects fields here, the value might hold them in a form that we cannot read.
-func (n *Node) AtScalar() (*Node, error) {
-	switch {
-	case n == nil || n.mask != nil:
-		return n, nil
-	case n.expects != nil:
-		return nil, Unreadablef("mask %s expects an object or a list where the record has a single value", n.expects.Path)
-	}
-	return n.rest, nil
-}

@@ -37,7 +37,8 @@ func RulesOf(set *rules.Set, topic string, m *offsetsync.Map) Rules {
 var ErrRegistry = errors.New("apply the rules to a source record")
 
 // Digest returns the digest that the copy of a source record has; that of a record which is not copied equals no other. ok is
-// false if it is not known. That includes a record that is unreadable now: the registry may have lost its schema.
+// false if it is not known. That includes a record that is unreadable now: the registry may have lost its schema. It also
+// includes one that an earlier release, which may have copied it, masked differently.
 func (c Rules) Digest(ctx context.Context, r batch.Record) (_ logscan.Digest, ok bool, err error) {
 	switch {
 	case r.Offset < c.from:
@@ -47,10 +48,11 @@ func (c Rules) Digest(ctx context.Context, r batch.Record) (_ logscan.Digest, ok
 	}
 	ctx, cancel := context.WithTimeout(ctx, rules.RegistryTimeout)
 	defer cancel()
-	switch out, outcome, err := c.topic.ApplyGuarded(ctx, r, nil); {
+	var found rules.Found
+	switch out, outcome, err := c.topic.ApplyGuarded(ctx, r, &found); {
 	case rules.Temporary(err):
 		return logscan.Digest{}, false, fmt.Errorf("%w: %w", ErrRegistry, err)
-	case err != nil, outcome == rules.Dropped:
+	case err != nil, outcome == rules.Dropped, found.Revised:
 		return logscan.Digest{}, false, nil
 	case outcome.Copied():
 		return digestOf(out), true, nil

@@ -44,7 +44,10 @@ func (t *topicSuggestion) choose(withValues bool) {
 			}
 		}
 		if f.root() == mask.RootKey && found.InMap {
-			t.note("the names in " + f.Path + " look like data, and stay in clear when the key is hashed")
+			t.note("the names in " + f.Path + " look like data; those that could be a field's stay in clear when the key is hashed")
+		}
+		if f.Path == mask.RootKey && f.replaced() && found.Shape&mask.Encoded != 0 {
+			t.note("the key is binary or encoded, so consumers that decode it will reject its hash")
 		}
 		t.Fields, byField[found] = append(t.Fields, f), f
 	}
@@ -55,7 +58,7 @@ func (t *topicSuggestion) choose(withValues bool) {
 func (t *topicSuggestion) action(f *fields.Field) (action, why string) {
 	personal, root := len(f.Personal()) > 0, fields.Root(f.Path)
 	switch {
-	case f.Path == mask.RootValue && t.format == "text" && (personal || f.Doubt() != ""):
+	case f.Path == mask.RootValue && t.format == "text" && !f.Encloses && (personal || f.Doubt() != ""):
 		return hashed, f.Doubt() // without its value the record would be a tombstone
 	case !t.nameable(f) && root == mask.RootKey:
 		return hashed, f.Opaque()
@@ -76,12 +79,12 @@ func (t *topicSuggestion) action(f *fields.Field) (action, why string) {
 // nameable reports whether the rule can have the field's path, and would select nothing else with it.
 func (t *topicSuggestion) nameable(f *fields.Field) bool {
 	p, err := mask.ParsePath(f.Path)
-	if err != nil || f.InMap || ui.Printable(f.Path) != f.Path {
+	if err != nil || p.EndsInDocument() || f.InMap || ui.Printable(f.Path) != f.Path {
 		return false
 	}
 	format := map[string]string{mask.RootValue: t.format, mask.RootKey: t.keyFormat}[p.Root()]
 	if slices.Contains([]string{"text", "int", "long"}, format) {
-		return p.Whole()
+		return !f.Encloses && (p.Whole() || format == "text" && p.StartsInDocument())
 	}
 	return !f.Encloses
 }
@@ -110,7 +113,10 @@ func (t *topicSuggestion) rule() suggestedRule {
 	for _, f := range t.Fields {
 		switch {
 		case f.Action == allowed:
-			r.Allow = append(r.Allow, f.Path)
+			r.Allow = append(r.Allow, f.entry())
+		case f.Action == removed && f.Why == fields.UnknownName:
+			r.unknown = append(r.unknown, f.entry())
+			continue
 		case f.replaced() && t.nameable(f.found):
 			r.Mask = append(r.Mask, suggestedMask{f.Path, f.Action, true})
 		default:
@@ -134,6 +140,9 @@ func (t *topicSuggestion) anyValueField() string {
 		if strings.HasPrefix(f.Path, "value.payload.") {
 			depth++
 		}
+		for depth <= len(steps) && fields.IsDocument(steps[depth-1]) {
+			depth++
+		}
 		if f.root() == mask.RootValue && len(steps) >= depth && ui.Printable(f.Path) == f.Path {
 			return strings.Join(steps[:depth], "")
 		}
@@ -142,5 +151,5 @@ func (t *topicSuggestion) anyValueField() string {
 }
 
 func (t *topicSuggestion) emptyRule() suggestedRule {
-	return suggestedRule{Topics: []string{regexp.QuoteMeta(t.Topic)}, Format: t.format, KeyFormat: t.keyFormat}
+	return suggestedRule{Topics: []string{regexp.QuoteMeta(t.Topic)}, Format: t.format, KeyFormat: t.keyFormat, Strict: true}
 }

@@ -1,6 +1,7 @@
 package preview
 
 import (
+	"cmp"
 	"io"
 	"strings"
 
@@ -66,9 +67,15 @@ func applyToUnseen(rule config.Rule, all []*fields.Field) error {
 			case n == nil:
 			case step == fields.Every:
 				n = n.Element()
+			case n.Mask() != nil:
+			case fields.IsDocument(step):
+				n = cmp.Or(mask.NewMasker(nil).Open(n, mask.DocumentAt(step)), n.Unnamed())
 			default:
 				n = n.Field(fields.Name(step))
 			}
+		}
+		if f.Shape != 0 {
+			n, _ = mask.NewMasker(nil).Single(n, f.Shape) // with an error, no such record is copied
 		}
 		m := n.Mask()
 		f.Clear, f.Masked = m == nil, m != nil && !m.Path.Whole() // what allow removes has the path of its root
@@ -86,13 +93,13 @@ func pathTree(rule config.Rule) (*mask.Node, error) {
 	}
 	var allow []mask.Path
 	for _, field := range rule.Allow {
-		p, err := mask.ParsePath(field)
+		p, err := mask.ParseAllowed(field)
 		if err != nil {
 			return nil, err
 		}
 		allow = append(allow, p)
 	}
-	return mask.NewTree(masks, allow)
+	return mask.Rule{Masks: masks, Allow: allow, Strict: rule.Strict}.Tree()
 }
 
 func (r report) clearList() clearList {

@@ -59,8 +59,13 @@ func MaskedKeys(ctx context.Context, cfg *config.Config, link config.Link, sourc
 
 // namesKey reports whether a rule masks the key by a path, or by not allowing it.
 func namesKey(rule config.Rule) bool {
-	return len(rule.Allow) > 0 && !slices.Contains(rule.Allow, mask.RootKey) ||
+	return len(rule.Allow) > 0 && !slices.ContainsFunc(rule.Allow, allowsKey) ||
 		slices.ContainsFunc(rule.Mask, func(m config.Mask) bool { return fields.Root(m.Field) == mask.RootKey })
+}
+
+func allowsKey(entry string) bool {
+	p, err := mask.ParseAllowed(entry)
+	return err == nil && p.String() == mask.RootKey
 }
 
 // changesKeys reports whether a topic's rule changes the key of a recent record. Other checks report what cannot be read.

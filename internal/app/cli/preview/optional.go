@@ -9,6 +9,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/cli/preview/fields"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/rules"
 	"lockstep/internal/rules/mask"
@@ -19,26 +20,27 @@ const optionalRemedy = "correct its path, or set optional: true if the field may
 // checkedRecords is how many records of a topic CheckMasks reads.
 const checkedRecords = 20
 
-// CheckMasks is the part of rules test that validate runs: it names the masks that need optional: true. It sends requests only for
-// topics with masks that need their field, and returns their number.
+// CheckMasks is the part of rules test that validate runs: it names the masks that need optional: true, and the entries that let
+// unread values through. It sends requests only for topics with masks that need their field or search for it, and returns their number.
 func CheckMasks(ctx context.Context, cfg *config.Config, link config.Link, source *kafka.Cluster, meta kafka.Meta) (n int, stops, warnings []string) {
-	names := slices.DeleteFunc(command.SortedKeys(meta.Topics), func(topic string) bool {
-		rule, _ := link.RuleFor(topic)
-		selected, _ := link.Selects(topic)
-		return !selected || !slices.ContainsFunc(rule.Mask, func(m config.Mask) bool { return m.Field != "" && !m.Optional })
+	topics := options{}.classify(link, command.SortedKeys(meta.Topics))
+	warnings = looseEntries(link, topics)
+	topics = xslices.Filter(topics, func(t topicReport) bool {
+		return t.Rule != nil && slices.ContainsFunc(link.Rules[*t.Rule].Mask, func(m config.Mask) bool {
+			p, err := mask.ParsePath(m.Field)
+			return err != nil || p.AnyDepth() || !m.Optional // a mask with a tag has no path
+		})
 	})
-	if len(names) == 0 {
-		return 0, nil, nil
+	if len(topics) == 0 {
+		return 0, nil, warnings
 	}
-	var topics []topicReport
 	s, err := newSampler(cfg, link, source, meta, options{records: checkedRecords})
 	if err == nil {
 		defer s.registry.Close()
-		topics = s.classify(names)
 		err = s.testTopics(ctx, topics)
 	}
 	if err != nil {
-		return len(names), nil, []string{"not checked: " + err.Error()}
+		return len(topics), nil, append(warnings, "not checked: "+err.Error())
 	}
 	var unchecked []string
 	var cause string
@@ -48,7 +50,7 @@ func CheckMasks(ctx context.Context, cfg *config.Config, link config.Link, sourc
 				stops = append(stops, fmt.Sprintf("%s: %s: %s", t.Topic, m.failure(), optionalRemedy))
 			}
 		}
-		for _, warning := range t.versionWarnings {
+		for _, warning := range slices.Concat(t.versionWarnings, t.unsearched) {
 			warnings = append(warnings, t.Topic+": "+warning)
 		}
 		if t.Error != "" {
@@ -60,7 +62,7 @@ func CheckMasks(ctx context.Context, cfg *config.Config, link config.Link, sourc
 	if len(unchecked) > 0 {
 		warnings = append(warnings, fmt.Sprintf("not checked for %s: %s", phrase.List(unchecked), cause))
 	}
-	return len(names), stops, warnings
+	return len(topics), stops, warnings
 }
 
 // checkVersions warns of the masks whose field a version in the registry lacks, unless a record has shown that already.

@@ -48,6 +48,7 @@ type topicReport struct {
 	ClearFields []clearField `json:"clear_fields,omitempty"`
 
 	droppable       bool     // on_error: drop would pass over a record that stops the lane
+	unsearched      []string // those of Warnings that are about content which a mask cannot search
 	versionWarnings []string // those of Warnings that are about the registry's versions
 }
 

@@ -12,6 +12,7 @@ import (
 	"lockstep/internal/app/cli/preview/fields"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/input"
+	"lockstep/internal/base/xslices"
 )
 
 // readReviewed reads the JSON of rules test, with or without --fields.
@@ -65,7 +66,7 @@ func (l clearList) check(now clearList) error {
 		}
 		for _, f := range t.ClearFields {
 			covers := func(o clearField) bool { return o.Path == f.Path || f.empty && fields.Within(o.Path, f.Path) }
-			if !slices.ContainsFunc(old.ClearFields, covers) {
+			if !slices.ContainsFunc(old.ClearFields, covers) && !old.hasWholeDocument(f.Path) {
 				added = append(added, t.Topic+": "+ui.Printable(f.Path)+" stays in clear")
 			}
 		}
@@ -74,4 +75,17 @@ func (l clearList) check(now clearList) error {
 		return nil
 	}
 	return fmt.Errorf("not reviewed; mask these, or review them and write the file again with --fields -o json:\n  %s", strings.Join(added, "\n  "))
+}
+
+// hasWholeDocument reports whether t lists a document around path as one value, as files do that were written without looking into it.
+func (t clearTopic) hasWholeDocument(path string) bool {
+	steps := fields.Steps(path)
+	i := slices.IndexFunc(steps, fields.IsDocument)
+	if i < 0 {
+		return false
+	}
+	outer := strings.Join(steps[:i], "")
+	within := xslices.Filter(t.ClearFields, func(f clearField) bool { return fields.Within(f.Path, outer) })
+	return slices.ContainsFunc(within, func(f clearField) bool { return f.Path == outer }) &&
+		!slices.ContainsFunc(within, func(f clearField) bool { return slices.ContainsFunc(fields.Steps(f.Path), fields.IsDocument) })
 }

@@ -77,6 +77,7 @@ func needs(link config.Link) []string {
 func (s *sampler) describe(ctx context.Context, set *rules.Set, t *topicSuggestion) error {
 	var inventory fields.Inventory
 	var unreadable error
+	unread := 0
 	formats, keyFormats := map[string]int{}, map[string]int{}
 	err := s.readRecent(ctx, t.Topic, func(partition int32, record batch.Record) error {
 		t.Read++
@@ -84,6 +85,9 @@ func (s *sampler) describe(ctx context.Context, set *rules.Set, t *topicSuggesti
 		if mask.IsUnreadable(err) {
 			unreadable = fmt.Errorf("partition %d, offset %d: %w", partition, record.Offset, err)
 			return nil
+		}
+		if d.Unread {
+			unread++
 		}
 		if len(record.Value) > 0 {
 			formats[d.Format]++
@@ -96,6 +100,12 @@ func (s *sampler) describe(ctx context.Context, set *rules.Set, t *topicSuggesti
 	})
 	if err != nil || len(formats) == 0 {
 		return cmp.Or(err, unreadable)
+	}
+	if commonest(formats) == "text" && 2*unread > formats["text"] {
+		t.noRule = "its values cannot be read"
+		t.note("the values are binary or encoded, and name no schema, as with Protobuf without Confluent's framing; consumers would reject their hash. " +
+			"Name the topic in unmasked if it holds no personal data")
+		return nil
 	}
 	t.found, t.format, t.keyFormat = inventory.Finish(), commonest(formats), commonest(keyFormats)
 	if len(keyFormats) == 2 && keyFormats["text"] > 0 && keyFormats[t.format] > 0 && t.format != "text" {

@@ -2,6 +2,7 @@ package preview
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/config"
 	"lockstep/internal/app/cli/preview/fields"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
@@ -36,6 +38,7 @@ type topicSuggestion struct {
 	Error  string            `json:"error,omitempty"`
 
 	format, keyFormat string
+	noRule            string // why not, although there are values
 	found             []*fields.Field
 }
 
@@ -54,8 +57,11 @@ type suggestedRule struct {
 	Topics    []string        `json:"topics"`
 	Format    string          `json:"format"`
 	KeyFormat string          `json:"key_format,omitempty"`
+	Strict    bool            `json:"strict"`
 	Allow     []string        `json:"allow"`
 	Mask      []suggestedMask `json:"mask,omitempty"`
+
+	unknown []string // the entries of Allow that are left out only for their names
 }
 
 type suggestedMask struct {
@@ -64,7 +70,23 @@ type suggestedMask struct {
 	Optional bool   `json:"optional"`
 }
 
+func (r suggestedRule) config() config.Rule {
+	rule := config.Rule{Topics: r.Topics, Format: r.Format, KeyFormat: r.KeyFormat, Strict: r.Strict, Allow: r.Allow}
+	for _, m := range r.Mask {
+		rule.Mask = append(rule.Mask, config.Mask{Field: m.Field, With: m.With, Optional: m.Optional})
+	}
+	return rule
+}
+
 func (f *suggestedField) root() string { return fields.Root(f.Path) }
+
+// entry returns the line of allow for the field. Without a shape it stands for any plain single value.
+func (f *suggestedField) entry() string {
+	if f.found.Shape == 0 {
+		return f.Path
+	}
+	return f.Path + " as " + f.found.Shape.String()
+}
 
 // replaced reports whether the field gets a hash or a realistic value.
 func (f *suggestedField) replaced() bool { return mask.Kind(f.Action).Hashes() }
@@ -101,7 +123,7 @@ func (s suggestion) failure() error {
 	case len(s.Topics) == 0:
 		return errors.New("no topic is selected: check the link's topics.include and topics.exclude, and --topics")
 	case len(s.Rules) == 0:
-		return errors.New("no selected topic has a record with a value, so there is no rule to suggest")
+		return errors.New("no selected topic has a record with a value that a rule can read, so there is no rule to suggest")
 	}
 	return nil
 }
@@ -111,7 +133,7 @@ func (s suggestion) write(out io.Writer) error {
 	w := bufio.NewWriter(out)
 	comment(w, s.Notice)
 	comment(w, "Put the rules under link "+s.Link+", then run: lockstep rules test "+s.Link)
-	comment(w, "A field that is neither allowed nor masked is removed; in the key it is hashed.")
+	comment(w, "A field that is neither allowed nor masked is removed, and so is a value of another shape; in the key they are hashed.")
 	for _, line := range s.Needs {
 		comment(w, "The link also needs "+line)
 	}
@@ -148,7 +170,7 @@ func (t topicSuggestion) write(w io.Writer) error {
 	if t.Error != "" {
 		comment(w, "  error: "+t.Error)
 	} else if t.Rule == nil {
-		comment(w, "  no rule, because no record has a value; a topic without a rule is not copied")
+		comment(w, "  no rule, because "+cmp.Or(t.noRule, "no record has a value")+"; a topic without a rule is not copied")
 	}
 	for _, note := range t.Notes {
 		comment(w, "  note: "+note)
@@ -157,7 +179,7 @@ func (t topicSuggestion) write(w io.Writer) error {
 }
 
 func (r suggestedRule) write(w io.Writer) {
-	fmt.Fprintf(w, "  - topics: [%s]\n    format: %s\n", quoted(r.Topics[0]), r.Format)
+	fmt.Fprintf(w, "  - topics: [%s]\n    strict: %t\n    format: %s\n", quoted(r.Topics[0]), r.Strict, r.Format)
 	if r.KeyFormat != "" {
 		fmt.Fprintf(w, "    key_format: %s\n", r.KeyFormat)
 	}
@@ -168,6 +190,12 @@ func (r suggestedRule) write(w io.Writer) {
 	for _, path := range r.Allow {
 		fmt.Fprintf(w, "      - %s\n", quoted(path))
 	}
+	if len(r.unknown) > 0 {
+		fmt.Fprintln(w, "      # These names are unknown. Allow those that say nothing about a person:")
+	}
+	for _, path := range r.unknown {
+		fmt.Fprintf(w, "      # - %s\n", quoted(path))
+	}
 	if len(r.Mask) > 0 {
 		fmt.Fprintln(w, "    mask:")
 	}
@@ -176,7 +204,7 @@ func (r suggestedRule) write(w io.Writer) {
 	}
 }
 
-var plainPath = regexp.MustCompile(`^(key|value|headers)[\w.-]*$`)
+var plainPath = regexp.MustCompile(`^(key|value|headers)[\w.-]*( [a-z]+)*$`)
 
 // quoted returns printable text as a YAML string.
 func quoted(text string) string {

@@ -23,8 +23,9 @@ type tally struct {
 	allowed   []bool // whether any record had the field
 	inventory fields.Inventory
 	leaks     map[fields.Leak]bool
-	values    int // copied records that are no tombstones
-	unchecked int // copied records whose schema cannot be looked up
+	named     map[string]bool // the paths whose names arrive in a record's schema
+	values    int             // copied records that are no tombstones
+	unchecked int             // copied records whose schema cannot be looked up
 }
 
 func newTally(r *topicReport, rule config.Rule, masks []rules.MaskInfo, show int) *tally {
@@ -32,7 +33,7 @@ func newTally(r *topicReport, rule config.Rule, masks []rules.MaskInfo, show int
 	for _, m := range masks {
 		r.Masks = append(r.Masks, maskReport{Mask: m.Name, MayMiss: m.MayMiss})
 	}
-	return &tally{report: r, rule: rule, show: show, allowed: make([]bool, len(rule.Allow)), leaks: map[fields.Leak]bool{}}
+	return &tally{report: r, rule: rule, show: show, allowed: make([]bool, len(rule.Allow)), leaks: map[fields.Leak]bool{}, named: map[string]bool{}}
 }
 
 // stops counts a record that would stop its lane.
@@ -77,6 +78,9 @@ func (t *tally) add(partition int32, source batch.Record, trace rules.Trace) err
 	}
 	t.inventory.Add(trace.Fields)
 	maps.Copy(t.leaks, fields.Leaks(trace))
+	for _, path := range fields.NamesInSchema(trace) {
+		t.named[path] = true
+	}
 	for i, matched := range trace.Allowed {
 		t.allowed[i] = t.allowed[i] || matched
 	}
@@ -100,6 +104,9 @@ func (t *tally) finish(compacted bool) error {
 	t.report.Warnings = append(t.report.Warnings, t.report.versionWarnings...)
 	t.checkLeaks()
 	t.checkFields(all)
+	t.checkNamesakes(all)
+	t.checkNames()
+	t.checkContent(all)
 	if compacted && t.rule.Keep != "" {
 		t.checkTombstones()
 	}

@@ -21,7 +21,8 @@ func (s *sampler) test(ctx context.Context) (report, error) {
 	if err != nil {
 		return report{}, err
 	}
-	r := report{Schema: api.Schema, Link: s.link.Name, Topics: s.classify(names), Warnings: s.warnings(all)}
+	r := report{Schema: api.Schema, Link: s.link.Name, Topics: s.classify(s.link, names), Warnings: s.warnings(all)}
+	r.Warnings = append(r.Warnings, looseEntries(s.link, r.Topics)...)
 	if err := s.testTopics(ctx, r.Topics); err != nil {
 		return r, err
 	}
@@ -53,19 +54,19 @@ func (s *sampler) testTopics(ctx context.Context, topics []topicReport) error {
 }
 
 // classify says how each topic is copied. Topics that the link's patterns leave out are listed only if --topics names them.
-func (s *sampler) classify(names []string) []topicReport {
+func (o options) classify(link config.Link, names []string) []topicReport {
 	out := []topicReport{}
 	for _, name := range names {
 		r := topicReport{Topic: name}
-		switch by, why := s.link.Excludes(name); {
-		case len(s.topics) == 0 && (by == config.ExcludedByConfig || by == config.ExcludedInternal):
+		switch by, why := link.Excludes(name); {
+		case len(o.topics) == 0 && (by == config.ExcludedByConfig || by == config.ExcludedInternal):
 			continue
 		case by != config.NotExcluded:
 			r.Copied, r.Why = notCopied, why
-		case s.link.Unchanged(name):
-			r.Copied, r.TargetTopic, r.ClearFields = unmasked, s.link.TargetTopic(name), whollyClear
+		case link.Unchanged(name):
+			r.Copied, r.TargetTopic, r.ClearFields = unmasked, link.TargetTopic(name), whollyClear
 		default:
-			r.Copied, r.TargetTopic, r.Rule = byRule, s.link.TargetTopic(name), new(s.link.RuleIndex(name))
+			r.Copied, r.TargetTopic, r.Rule = byRule, link.TargetTopic(name), new(link.RuleIndex(name))
 		}
 		out = append(out, r)
 	}

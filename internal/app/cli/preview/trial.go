@@ -65,7 +65,7 @@ func (t trial) run(ctx context.Context) error {
 func (t trial) repair(ctx context.Context, record batch.Record) {
 	fails := func(path, with string) bool {
 		r := t.topic.emptyRule()
-		r.Mask = []suggestedMask{{path, with, true}}
+		r.Mask, r.Strict = []suggestedMask{{path, with, true}}, false
 		apply, err := t.compile(r)
 		if err == nil {
 			_, _, err = apply.Apply(ctx, record)
@@ -83,26 +83,23 @@ func (t trial) repair(ctx context.Context, record batch.Record) {
 			f.set(hashed, "its schema needs a value")
 		case mask.Kind(f.Action).Realistic() && !fails(f.Path, hashed):
 			f.set(hashed, f.Action+" does not fit every record")
-		case f.replaced() && !fails(f.Path, removed), f.replaced() && t.inMixedField(f):
+		case t.inMixedField(f):
+		case f.replaced() && !fails(f.Path, removed):
 			f.set(removed, "a hash does not fit every record")
-		case !t.inMixedField(f):
+		default:
 			t.topic.note(f.Path + " needs a value that its schema accepts: mask it with a constant")
 		}
 	}
 	t.topic.limit(hashed, maxMasks)
 }
 
-// inMixedField reports whether some records have a single value in place of an object around f. A mask stops there; allow does not.
+// inMixedField reports whether some records have a single value in place of an object around f. A mask alone stops there; the rule does not.
 func (t trial) inMixedField(f *suggestedField) bool {
 	return slices.ContainsFunc(t.topic.found, func(o *fields.Field) bool { return o.Encloses && fields.Within(f.Path, o.Path) })
 }
 
 func (t trial) compile(r suggestedRule) (*rules.Topic, error) {
-	rule := config.Rule{Topics: r.Topics, Format: r.Format, KeyFormat: r.KeyFormat, Allow: r.Allow}
-	for _, m := range r.Mask {
-		rule.Mask = append(rule.Mask, config.Mask{Field: m.Field, With: m.With, Optional: m.Optional})
-	}
-	link := config.Link{Name: t.link.Name, MaskKey: t.link.MaskKey, Rules: []config.Rule{rule}}
+	link := config.Link{Name: t.link.Name, MaskKey: t.link.MaskKey, Rules: []config.Rule{r.config()}}
 	if !link.MaskKey.IsSet() {
 		link.MaskKey = config.NewSecret(trialKey)
 	}

@@ -3,10 +3,13 @@ package preview
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"lockstep/config"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/cli/preview/fields"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/rules"
 	"lockstep/internal/rules/mask"
 )
@@ -35,7 +38,8 @@ func (t *tally) checkMatches(all []*fields.Field) {
 			}
 		}
 		for i, field := range t.rule.Allow {
-			if !t.allowed[i] && !slices.ContainsFunc(all, func(f *fields.Field) bool { return fields.Within(f.Path, field) }) {
+			p, _ := mask.ParseAllowed(field) // the rule has compiled
+			if !t.allowed[i] && !slices.ContainsFunc(all, func(f *fields.Field) bool { return fields.Within(f.Path, p.String()) }) {
 				t.warn("allowed field %s %s", field, among)
 			}
 		}
@@ -67,6 +71,69 @@ func (t *tally) checkFields(all []*fields.Field) {
 			t.warn("the names in %s stay in clear; remove the object if they are personal data", f.Path)
 		}
 	}
+}
+
+// checkNamesakes names the fields that look personal, and are in clear although a field of their name is masked.
+func (t *tally) checkNamesakes(all []*fields.Field) {
+	masked := map[string]*fields.Field{}
+	for _, f := range all {
+		if f.Masked && masked[f.Word()] == nil {
+			masked[f.Word()] = f
+		}
+	}
+	for _, f := range all {
+		warned := f.Twin != nil && f.Twin.Masked && !f.Twin.Clear
+		if other := masked[f.Word()]; f.Clear && other != nil && other != f && !warned && len(f.Personal()) > 0 {
+			t.warn("%s is masked, but %s is not, and looks personal too", other.Path, f.Path)
+		}
+	}
+}
+
+func (t *tally) checkNames() {
+	shown := map[string]bool{}
+	for path := range t.named {
+		shown[t.inventory.Shown(path)] = true
+	}
+	remedy := "allow with strict: true leaves such names out of the value's schema"
+	if t.rule.Strict {
+		remedy = "remove the object, or leave the topic out"
+	}
+	for _, path := range command.SortedKeys(shown) {
+		t.warn("the names in %s look like data, and arrive in the record's schema; %s", path, remedy)
+	}
+}
+
+// checkContent names the fields that held what the rule was not written for.
+func (t *tally) checkContent(all []*fields.Field) {
+	var strays []string
+	for _, f := range all {
+		if f.Stray {
+			strays = append(strays, f.Path)
+		}
+		if len(f.Unsearched) > 0 {
+			warning := fmt.Sprintf("%s stays in clear with content that mask %s cannot search; mask or remove that field", f.Path, phrase.List(f.Unsearched))
+			t.report.Warnings, t.report.unsearched = append(t.report.Warnings, warning), append(t.report.unsearched, warning)
+		}
+	}
+	if len(strays) > 0 {
+		t.warn("removed, or hashed in the key, where a record has another shape than the rule expects: %s", phrase.ListUpTo(20, strays))
+	}
+}
+
+// looseEntries returns a warning for each of the topics' rules that allows fields in any shape.
+func looseEntries(link config.Link, topics []topicReport) (warnings []string) {
+	for i, rule := range link.Rules {
+		applies := func(t topicReport) bool { return t.Rule != nil && *t.Rule == i }
+		entries := xslices.Filter(rule.Allow, func(entry string) bool {
+			isInteger := entry == mask.RootKey && (rule.KeyFormat == "int" || rule.KeyFormat == "long")
+			return !isInteger && !slices.ContainsFunc(rule.Mask, func(m config.Mask) bool { return m.Field == entry })
+		})
+		if !rule.Strict && len(entries) > 0 && slices.ContainsFunc(topics, applies) {
+			warnings = append(warnings, fmt.Sprintf("rules[%d] lets a whole object or an unread document through at %s; "+
+				`set strict: true, and add "as any" to the entries that are meant to`, i, strings.Join(entries, ", ")))
+		}
+	}
+	return warnings
 }
 
 func (t *tally) checkTombstones() {

@@ -107,6 +107,10 @@ func (d *diagnosis) selection() {
 			Cost: "older records of " + phrase.GroupedCount(r.OlderLanes, "lane") + " stay as they are",
 			Next: d.steps("on a staging link, lockstep links refresh " + l.Name + " copies them again")})
 	}
+	for _, c := range OfRuleEntries(l.RuleEntries) {
+		c.Next = d.steps("lockstep rules test " + l.Name + " names the fields in recent records")
+		d.add(c)
+	}
 	for _, same := range groupBy(l.Masks, func(m *api.MaskCount) string {
 		if m.Warning {
 			return m.Mask

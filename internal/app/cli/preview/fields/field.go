@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/rules"
 	"lockstep/internal/rules/mask"
 )
@@ -18,14 +19,17 @@ const (
 
 // Field is what a topic's sample holds at one path.
 type Field struct {
-	Path     string // without record content
-	Clear    bool   // the rule left it unchanged in some record
-	Masked   bool   // a mask changed it in some record
-	Replaced bool   // it arrived with another value in some record
-	InMap    bool   // names in its path are data
-	Encloses bool   // other records have fields in it
-	Twin     *Field // before.X of after.X in a change event, and the reverse
-	Unseen   bool   // only Twin was in the sample
+	Path       string     // without record content
+	Clear      bool       // the rule left it unchanged in some record
+	Masked     bool       // a mask changed it in some record
+	Replaced   bool       // it arrived with another value in some record
+	InMap      bool       // names in its path are data
+	Encloses   bool       // other records have fields in it
+	Twin       *Field     // before.X of after.X in a change event, and the reverse
+	Unseen     bool       // only Twin was in the sample
+	Shape      mask.Shape // of its values, or else those of its declared type
+	Stray      bool       // the rule removed it from some record for its shape
+	Unsearched []string   // the masks that could not look into it in some record
 
 	Realistic mask.Kind // the mask to suggest in place of hash, if any
 	JoinsWith string    // the hashed field for whose sake Realistic is empty
@@ -35,6 +39,8 @@ type Field struct {
 	values             map[string]bool
 	count              int // of values that are not empty
 	shapes             shape
+	cards, cardLike    int  // numbers that pass as a card's, and all with such digits
+	paired             bool // a sibling's value is its name
 	envelope           envelope
 	repeats            []*Field // between a key's field and those that always equal it
 	inferred           string   // why other fields make it personal
@@ -61,8 +67,21 @@ func (f *Field) add(seen rules.Field) {
 	f.Clear, f.Masked, f.InMap = f.Clear || seen.With == "", f.Masked || seen.Mask != "", f.InMap || seen.InMap
 	f.Replaced = f.Replaced || seen.With != "" && seen.With != mask.Remove
 	f.Unread = cmp.Or(f.Unread, seen.Unread)
+	f.Stray, f.Unsearched = f.Stray || seen.Stray, union(f.Unsearched, seen.Unsearched...)
+	if seen.Value != "" && f.count == 0 {
+		f.Shape = 0
+	}
+	if seen.Value != "" || f.count == 0 {
+		f.Shape |= seen.Shape
+	}
 	if seen.Value == "" {
 		return
+	}
+	if seen.Shape == mask.Number && cardNumber.MatchString(seen.Value) {
+		f.cardLike++
+		if luhn(seen.Value) {
+			f.cards++
+		}
 	}
 	if f.count++; !plainTypes[seen.Type] && !f.values[seen.Value] {
 		f.shapes, f.kinds = f.shapes|shapeOf(seen.Value), union(f.kinds, personalValue(seen.Value))
@@ -82,6 +101,13 @@ func (f *Field) remember(value string) {
 // learn adds what is known of another field's content.
 func (f *Field) learn(o *Field) {
 	f.types, f.tags, f.kinds = union(f.types, o.types...), union(f.tags, o.tags...), union(f.kinds, o.kinds...)
+	switch {
+	case f.count == 0 && o.count > 0:
+		f.Shape = o.Shape
+	case f.count == 0 || o.count > 0:
+		f.Shape |= o.Shape
+	}
+	f.cards, f.cardLike, f.paired = max(f.cards, o.cards), max(f.cardLike, o.cardLike), f.paired || o.paired
 	f.count, f.shapes, f.InMap = max(f.count, o.count), f.shapes|o.shapes, f.InMap || o.InMap
 	for _, value := range o.Values() {
 		f.remember(value)
@@ -108,10 +134,16 @@ func (f *Field) Type() string {
 
 // name returns the last name in the path.
 func (f *Field) name() string {
-	for _, step := range slices.Backward(Steps(f.Path)) {
-		if step != Every {
-			return Name(step)
-		}
+	if all := names(f.Path); len(all) > 0 {
+		return all[len(all)-1]
 	}
-	return ""
+	return Root(f.Path)
 }
+
+// most reports whether more than half of the field's distinct values are of a kind.
+func (f *Field) most(is func(string) bool) bool {
+	return 2*len(xslices.Filter(f.Values(), is)) > len(f.values)
+}
+
+// Word returns the field's name without its case and separators.
+func (f *Field) Word() string { return strings.Join(words(f.name()), "") }

@@ -102,3 +102,26 @@ func TestInfer_IgnoresNumbersThatAreEqualByChance(t *testing.T) {
 		}
 	}
 }
+
+func TestInfer_DoesNotSpreadThroughCommonWords(t *testing.T) {
+	all := sample("value.gender=other;value.category=other;value.nick=lovelace;value.label=lovelace")
+	Infer(map[string][]*Field{"t": all})
+	for _, f := range all {
+		if (f.Personal() == nil) != (f.Path == "value.category") {
+			t.Errorf("%s: personal is %q", f.Path, f.Personal())
+		}
+	}
+}
+
+func TestFamiliar(t *testing.T) {
+	for want, names := range map[bool]string{
+		true:  "n order_total createdAt shipped_at lineItems aggregatetype ordertime itemid retries taxes X-Request-ID",
+		false: "hiv_status parole bmi verdict union_member immigration_status weightloss ada geburtstag",
+	} {
+		for name := range strings.FieldsSeq(names) {
+			if familiar(name) != want {
+				t.Errorf("%s: want %t", name, want)
+			}
+		}
+	}
+}

@@ -1,7 +1,10 @@
 package fields
 
 import (
+	"cmp"
+	"regexp"
 	"slices"
+	"strings"
 
 	"lockstep/internal/rules/mask"
 )
@@ -21,9 +24,15 @@ func (f *Field) Personal() (why []string) {
 			why = append(why, "type "+t)
 		}
 	}
-	if f.envelope != debezium {
+	if f.envelope != changeEvent {
 		for _, kind := range f.kinds {
 			why = append(why, "value: "+kind)
+		}
+		if 2*f.cards > f.cardLike && !slices.Contains(f.kinds, "card number") { // every tenth random id passes as one
+			why = append(why, "value: card number")
+		}
+		if f.holdsUserNames() {
+			why = append(why, "value: user name")
 		}
 	}
 	if f.inferred != "" {
@@ -32,11 +41,31 @@ func (f *Field) Personal() (why []string) {
 	return why
 }
 
+var (
+	userName = regexp.MustCompile(`^\pL\p{Ll}+([._-]?\pL\p{Ll}*){0,2}[._-]?\d{0,4}$`)
+	serialID = regexp.MustCompile(`^(\pL+[_-]|\pL{1,4})\d+$`)
+)
+
+// holdsUserNames reports whether the id of a user or the like is one that people choose, unlike cus_17.
+func (f *Field) holdsUserNames() bool {
+	w := words(f.name())
+	if len(w) < 2 || w[len(w)-1] != "id" || !has(roles, w[len(w)-2]) || !f.most(userName.MatchString) {
+		return false
+	}
+	stems := map[string]bool{}
+	for value := range f.values {
+		stems[strings.TrimRight(value, "0123456789")] = true
+	}
+	return len(stems) > 2 || !f.most(func(value string) bool { return serialID.MatchString(value) || familiar(value) })
+}
+
 // Opaque returns why the field's content cannot be judged and its hash would be of no use, or "".
 func (f *Field) Opaque() string {
 	switch {
 	case f.InMap:
 		return "map"
+	case f.paired && f.envelope == noEnvelope:
+		return "a pair of name and value"
 	case f.Encloses:
 		return "not always a single value"
 	case f.envelope != noEnvelope:
@@ -54,16 +83,57 @@ const minVaried = 5
 
 // Doubt returns why the field might hold personal data even if none was recognized, or "".
 func (f *Field) Doubt() string {
-	text := slices.ContainsFunc(f.contentTypes(), func(t string) bool { return !plainTypes[t] && t != "uuid" })
-	switch why := f.Opaque(); {
-	case why != "", !text, f.envelope != noEnvelope:
+	if why := f.Opaque(); why != "" || f.envelope != noEnvelope {
 		return why
+	}
+	return cmp.Or(f.textDoubt(), f.valueDoubt(), f.nameDoubt())
+}
+
+func (f *Field) textDoubt() string {
+	switch {
+	case !slices.ContainsFunc(f.contentTypes(), func(t string) bool { return !plainTypes[t] && t != "uuid" }):
 	case f.count == 0:
 		return "no value seen"
 	case f.shapes&(shapeFree|shapeEncoded) != 0, endsIn(freeText, f.name()), f.Path == mask.RootValue && f.shapes != shapeID:
 		return "free text"
 	case f.shapes&shapeCode != 0 && !endsIn(codeNames, f.name()) && len(f.values) >= max(minVaried, min(f.count, maxValues)/4):
 		return "text with many different values"
+	}
+	return ""
+}
+
+var (
+	// vagueWords do not say what a value is.
+	vagueWords = set(`value val data number num no ref reference identifier instrument to from target source input output result date since`)
+	idWords    = set(`id uuid`)
+	longNumber = regexp.MustCompile(`^\d{9,}$`)
+	epochTime  = regexp.MustCompile(`^1[4-9]\d{8}(\d{3}){0,3}$|^2[01]\d{8}(\d{3}){0,3}$`) // from 2014 to 2039
+	coordinate = regexp.MustCompile(`^-?([1-9]\d?|1[0-7]\d)\.\d{4,8}$`)
+	oldDate    = regexp.MustCompile(`^(19\d\d|200\d)-?(0[1-9]|1[0-2])-?([0-2]\d|3[01])(T00:00:00Z)?$`)
+)
+
+// valueDoubt judges the numbers and dates of a field whose name does not explain them.
+func (f *Field) valueDoubt() string {
+	switch {
+	case f.Path == Root(f.Path), slices.ContainsFunc(words(f.name()), func(w string) bool { return len(w) > 1 && !has(vagueWords, w) }):
+	case f.most(func(v string) bool { return longNumber.MatchString(v) && !epochTime.MatchString(v) }):
+		return "long numbers, as of a phone or an account"
+	case f.most(coordinate.MatchString):
+		return "numbers like coordinates"
+	case f.most(oldDate.MatchString):
+		return "dates like birthdays"
+	}
+	return ""
+}
+
+// UnknownName is the doubt about a field whose values look harmless.
+const UnknownName = "unknown name"
+
+// nameDoubt spares an id that is a number or a UUID, whatever it refers to.
+func (f *Field) nameDoubt() string {
+	isID := endsIn(idWords, f.name()) && f.shapes&^shapeID == 0
+	if !isID && slices.ContainsFunc(names(f.Path), func(name string) bool { return !familiar(name) }) {
+		return UnknownName
 	}
 	return ""
 }

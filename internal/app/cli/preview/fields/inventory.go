@@ -38,6 +38,11 @@ func (n *node) child(step string) *node {
 
 func (n *node) steps() []string { return slices.Sorted(maps.Keys(n.children)) }
 
+// onlyDocuments reports whether all fields below n were inside a string or bytes.
+func (n *node) onlyDocuments() bool {
+	return !slices.ContainsFunc(n.steps(), func(step string) bool { return !IsDocument(step) })
+}
+
 // Add adds the fields of one record.
 func (v *Inventory) Add(record []rules.Field) {
 	v.records++
@@ -68,8 +73,10 @@ func (v *Inventory) Finish() []*Field {
 			maps.Copy(personal, f.values)
 		}
 	}
+	rows := v.rows()
 	for root, n := range v.root.children {
-		n.collapseData(root, personal)
+		n.collapseData(root, rows, personal)
+		n.markPairs(false)
 	}
 	v.pairRows()
 	all := v.list()
@@ -77,11 +84,11 @@ func (v *Inventory) Finish() []*Field {
 	return all
 }
 
-// list returns the fields with their present paths. It leaves out null where other records have an object.
+// list returns the fields with their present paths. It leaves out null where other records have an object or a document.
 func (v *Inventory) list() (out []*Field) {
 	var visit func(n *node, path string, inMap bool)
 	visit = func(n *node, path string, inMap bool) {
-		if f := n.field; f != nil && (len(n.children) == 0 || !f.Empty()) {
+		if f := n.field; f != nil && (len(n.children) == 0 || !f.Empty() && (f.count > 0 || !n.onlyDocuments())) {
 			f.Path, f.InMap, f.Encloses, f.envelope = path, f.InMap || inMap, len(n.children) > 0, v.envelopeOf(path)
 			out = append(out, f)
 		}

@@ -1,6 +1,8 @@
 package fields
 
 import (
+	"bytes"
+	"slices"
 	"strings"
 
 	"lockstep/internal/rules"
@@ -48,4 +50,16 @@ func Leaks(trace rules.Trace) map[Leak]bool {
 		search(mask.RootHeaders, h.Key)
 	}
 	return out
+}
+
+// NamesInSchema returns the paths of a copied record's fields whose declared names look like data, and arrive in the record itself.
+func NamesInSchema(trace rules.Trace) (paths []string) {
+	for _, f := range trace.Fields {
+		data := map[string][]byte{mask.RootKey: trace.Record.Key, mask.RootValue: trace.Record.Value}[Root(f.Path)]
+		arrives := func(name string) bool { return DeclaredData(name) && bytes.Contains(data, []byte(name)) }
+		if f.Declared && f.With != "" && slices.ContainsFunc(names(f.Path), arrives) {
+			paths = append(paths, f.Path)
+		}
+	}
+	return paths
 }

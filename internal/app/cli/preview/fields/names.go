@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"lockstep/internal/rules/mask"
 )
 
 func set(words string) map[string]bool {
@@ -21,21 +23,29 @@ var (
 		addr city town zip postal housenumber lat lon lng geo gps location coordinates ip ipv mac imei imsi useragent cookie
 		dob born age gender sex race ethnicity religion nationality citizenship marital pregnant disability diagnosis medication allergy
 		ssn sin nino tin socialsecurity license licence plate vin insurance iban pan card cc cvv cvc accountnumber accountno bankaccount
-		taxnumber vatnumber idnumber salary income wage pin pwd passwd secret token apikey authorization credential photo avatar`)
+		taxnumber vatnumber idnumber salary income wage pin pwd passwd secret token apikey authorization credential photo avatar
+		hiv bmi blood disease illness symptom therapy prescription pregnancy sexual ethnic religious political affiliation criminal conviction
+		fico bonus payroll creditscore creditlimit hourlyrate payrate dayrate netpay grosspay basepay annualpay networth accountbalance
+		trackingnumber trackingno trackingcode routingnumber sortcode policynumber membernumber fingerprint biometric dni cpf aadhaar nhs`)
 	// personalParts also match inside a word, as in HOMEPHONE.
 	personalParts = regexp.MustCompile(`email|phone|address|street|zipcode|postcode|postalcode|birth|passport|password|latitude|longitude|` +
 		`creditcard|cardn|cardholder|(first|last|full|given|family|middle|maiden|sur|fore|nick|user|display|customer|contact)name`)
 	// personalIDs match the end of a name, and win over qualifiers.
-	personalIDs = regexp.MustCompile(`(tax|vat|national|passport|government|citizen|device|session|advertising|mail|login)id$|^device$|maritalstatus$|bloodtype$|bornat$`)
+	personalIDs = regexp.MustCompile(`(tax|vat|national|passport|government|citizen|device|session|advertising|mail|login|anonymous|visitor|distinct|browser|tracking)id$|^device$|maritalstatus$|bloodtype$|bornat$`)
 	// qualifiers end a name that is about a personal field, such as address_id or email_verified.
 	qualifiers = set(`id uuid type kind status count verified confirmed enabled format version at`)
+	// entities are the personal words that also name a table or a channel, so that a qualifier makes them harmless.
+	entities = set(`address addr email mail phone mobile contact login card location city town photo avatar token password signature`)
 	// things have names that are not a person's.
 	things = set(`product item event table column schema db database topic service app application class type field queue category
-		brand plan connector metric method country currency`)
+		brand plan connector metric method country currency os library lib sdk browser host server cluster node file package module
+		framework runtime platform campaign job task step stage queue rule tag feature project repo repository branch version model collection index
+		pk key span scope operation action function region warehouse store carrier channel page screen course game tier status state role`)
 	// codeNames end the names of text that has many values and is no person's.
 	codeNames = set(`id uuid guid key payload code sku no number ref reference type kind status state version country currency category traceparent`)
 	// roles name a person if their value is text.
-	roles        = set(`user customer owner author sender recipient buyer seller employee patient person member manager assignee holder by`)
+	roles = set(`user customer owner author sender recipient buyer seller employee patient person member manager assignee holder by
+		account viewer reader follower friend voter participant attendee reviewer`)
 	freeText     = set(`note comment description message msg text body content remark bio summary subject title reason query sql memo feedback details`)
 	personalTags = set(`pii phi pci gdpr personal private sensitive confidential restricted secret`)
 )
@@ -70,8 +80,8 @@ func personalName(outer, name string) bool {
 	if personalIDs.MatchString(strings.Join(w, "")) {
 		return true
 	}
-	if endsIn(qualifiers, name) {
-		return false
+	if endsIn(qualifiers, name) { // it is still personal if it qualifies an attribute, as in driver_license_id
+		w = slices.DeleteFunc(w[:len(w)-1], func(word string) bool { return has(entities, word) || word == "name" })
 	}
 	for i, word := range w {
 		if has(personalWords, word) || i > 0 && has(personalWords, w[i-1]+word) || (word == "name" || word == "names") && !endsIn(things, outer) {
@@ -85,10 +95,8 @@ func personalName(outer, name string) bool {
 // personalPath reports whether the name of a field, or of one that encloses it, suggests personal data.
 func personalPath(path string) bool {
 	personal, outer := false, ""
-	for _, step := range Steps(path)[1:] {
-		if name := Name(step); name != "" {
-			personal, outer = personalName(outer, name) || personal && !endsIn(qualifiers, name), name
-		}
+	for _, name := range names(path) {
+		personal, outer = personalName(outer, name) || personal && !endsIn(qualifiers, name), name
 	}
 	return personal
 }
@@ -109,4 +117,15 @@ var (
 // dataName reports whether a name that no schema declares looks like data, such as an id or an email address.
 func dataName(name string) bool {
 	return len(name) > maxCode || idLike.MatchString(name) || personalValue(name) != "" || personLike.MatchString(name) && !personalName("", name)
+}
+
+// DeclaredData is dataName for a name in a schema, which may have been inferred from data.
+func DeclaredData(name string) bool {
+	return !mask.IsIdentifier(name) && (dataName(name) || dottedName(name))
+}
+
+// dottedName reports whether a name is like ada.lovelace, and unlike http.method or address.city.
+func dottedName(name string) bool {
+	first, _, dotted := strings.Cut(name, ".")
+	return dotted && !familiar(first) && !personalName("", first)
 }

@@ -29,8 +29,11 @@ func Steps(path string) (out []string) {
 	return out
 }
 
-// Name returns the name in a step, or "" for Every.
+// Name returns the name in a step, or "" for Every and for a document.
 func Name(step string) string {
+	if IsDocument(step) {
+		return ""
+	}
 	if step[0] == '[' {
 		return step[min(2, len(step)):max(min(2, len(step)), len(step)-2)]
 	}
@@ -50,3 +53,18 @@ func Within(path, outer string) bool {
 	rest, ok := strings.CutPrefix(path, outer)
 	return ok && (rest == "" || rest[0] == '.' || rest[0] == '[')
 }
+
+// IsDocument reports whether a step leads into a document.
+func IsDocument(step string) bool { return mask.DocumentAt(step) != 0 }
+
+// names returns those in a path after its root. MongoDB's wrappers such as $oid say only what type a value has.
+func names(path string) (out []string) {
+	for _, step := range Steps(path)[1:] {
+		if name := Name(step); name != "" && !mongoWrappers[name] {
+			out = append(out, name)
+		}
+	}
+	return out
+}
+
+var mongoWrappers = set(`$oid $date $numberLong $numberInt $numberDouble $numberDecimal $uuid $timestamp`)

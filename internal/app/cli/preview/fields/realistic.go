@@ -58,7 +58,7 @@ type joinKey struct {
 func (f *Field) joinKeys(kind mask.Kind) []joinKey {
 	keys := []joinKey{{kind: kind}}
 	if kind != mask.Email && kind != mask.Phone {
-		keys[0].name = strings.Join(words(f.name()), "")
+		keys[0].name = f.Word()
 	}
 	for _, value := range f.Values() {
 		if kind != mask.Date && kind != mask.Noise && !trivial(value) {

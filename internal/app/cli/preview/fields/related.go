@@ -37,7 +37,7 @@ func (v *Inventory) linkKey() {
 	equal := map[*Field][]*Field{}
 	for p, times := range v.equal {
 		key, other := v.find(p.key), v.find(p.other)
-		if key != nil && other != nil && other.field.envelope != debezium && 2*times > min(key.field.count, other.field.count) {
+		if key != nil && other != nil && other.field.envelope != changeEvent && 2*times > min(key.field.count, other.field.count) {
 			equal[key.field] = append(equal[key.field], other.field)
 		}
 	}
@@ -76,7 +76,9 @@ func Infer(topics map[string][]*Field) {
 		}
 		if f.searchable() {
 			for value := range f.values {
-				known.add(value, origin{topic, f.Path})
+				if !commonWord(value) {
+					known.add(value, origin{topic, f.Path})
+				}
 			}
 		}
 		spread(topic, f.Twin, why)
@@ -105,7 +107,10 @@ func Infer(topics map[string][]*Field) {
 	}
 }
 
-func (f *Field) searchable() bool { return f.envelope != debezium && f.Type() != "enum" }
+// commonWord reports whether a value is one such as "other" or "online", which unrelated fields share.
+func commonWord(value string) bool { return familiarWord(strings.ToLower(value)) }
+
+func (f *Field) searchable() bool { return f.envelope != changeEvent && f.Type() != "enum" }
 
 func (f *Field) doubtfulKey() string {
 	switch {

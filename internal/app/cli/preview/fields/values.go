@@ -22,12 +22,14 @@ var (
 	iban       = regexp.MustCompile(`\b[A-Z]{2}\d{2} ?[A-Z\d]{4}( ?\d){7}( ?[A-Z\d]){0,19}\b`)
 	ssn        = regexp.MustCompile(`\b\d{3}-\d{2}-\d{4}\b`)
 	card       = regexp.MustCompile(`^[2-6]\d{3}([ -]?\d){10,12}$`)
+	cardNumber = regexp.MustCompile(`^(2[2-7]|3[04-8]|4\d|5[0-8]|6\d)\d{12,14}$`) // with an issuer's prefix, which a date lacks
 	macAddress = regexp.MustCompile(`^([[:xdigit:]]{2}[:-]){5}[[:xdigit:]]{2}$`)
 
-	number  = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
-	uuid    = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
-	instant = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T ]\d\d:[\d:.]+ ?(Z|[+-][\d:]+)?)?$`)
-	code    = regexp.MustCompile(`^([\w.:+-]+/?)+$`)
+	number   = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
+	uuid     = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
+	objectID = regexp.MustCompile(`^[\da-f]{24}$`)
+	instant  = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T ]\d\d:[\d:.]+ ?(Z|[+-][\d:]+)?)?$`)
+	code     = regexp.MustCompile(`^([\w.:+-]+/?)+$`)
 )
 
 // personalValue returns the kind of personal data that text seems to hold, or "".
@@ -118,7 +120,7 @@ func shapeOf(text string) shape {
 		return shapeEncoded
 	case len(text) > maxCode:
 		return shapeFree
-	case number.MatchString(text), uuid.MatchString(text), instant.MatchString(text):
+	case number.MatchString(text), uuid.MatchString(text), objectID.MatchString(text), instant.MatchString(text):
 		return shapeID
 	}
 	switch decoded, ok := fromBase64(text); {

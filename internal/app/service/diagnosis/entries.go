@@ -1,0 +1,31 @@
+package diagnosis
+
+import (
+	"lockstep/api"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/model"
+)
+
+// OfRuleEntries returns the causes for the values that a link's rules were not written for.
+func OfRuleEntries(entries []api.EntryCount) (causes []model.Cause) {
+	unread := model.Cause{Kind: "content_unread", Severity: model.SeverityWarning, Runbook: "masks#documents",
+		Summary: "copied with content that a mask cannot search: ", Cost: "such content may hold the masked field in clear"}
+	reshaped := model.Cause{Kind: "other_shape", Severity: model.SeverityInfo, Runbook: "masks#shapes",
+		Summary: "removed a value of another shape than the rule expects: ", Cost: "staging lacks these values"}
+	count := func(c *model.Cause, e api.EntryCount, records int64) {
+		if records > 0 {
+			c.Items = append(c.Items, e.Link+":"+e.Topic+" ("+e.Entry+", "+phrase.GroupedCount(records, "record")+")")
+		}
+	}
+	for _, e := range entries {
+		count(&unread, e, e.Unread)
+		count(&reshaped, e, e.OtherShape)
+	}
+	for _, c := range []model.Cause{unread, reshaped} {
+		if len(c.Items) > 0 {
+			c.Summary += phrase.ListUpTo(listedItems, c.Items)
+			causes = append(causes, c)
+		}
+	}
+	return causes
+}

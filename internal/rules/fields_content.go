@@ -1,0 +1,107 @@
+package rules
+
+import (
+	"slices"
+
+	"lockstep/internal/rules/format"
+	"lockstep/internal/rules/mask"
+)
+
+// single lists a value that has no fields of its own. Of a document that is not replaced as a whole, it lists the content.
+func (l *lister) single(at place, o *mask.Outline, v any) {
+	at.Shape = l.shapeOf(o.Type, v)
+	if o.Compound {
+		at.Shape = o.Shape() &^ mask.Object
+	}
+	if text, _ := v.(string); mask.IsPlaceholder(text) {
+		v, at.Shape = nil, 0
+	}
+	kind, content := format.Open(v)
+	l.masker.Notes = nil
+	inside := l.masker.Open(at.node, kind)
+	if inside == nil {
+		at.node = l.resolve(at, v)
+	}
+	for _, n := range l.masker.Notes {
+		if n.Unread {
+			at.Unsearched = append(slices.Clip(at.Unsearched), n.Entry)
+		}
+	}
+	if kind == 0 || inside == nil && at.node != nil || l.masker.Depth == mask.MaxDocuments {
+		l.add(at, v)
+		return
+	}
+	var declared *mask.Outline
+	if object, ok := v.(map[string]any); ok {
+		url, _ := object["type_url"].(string)
+		declared = o.Packed[format.PackedType(url)]
+	}
+	at.Path, at.node, at.Declared, at.Shape = at.Path+kind.String(), inside, declared != nil, 0
+	l.masker.Depth++
+	l.walk(at, declared, content)
+	l.masker.Depth--
+}
+
+// resolve returns the node that masks a single value as a whole, or nil if it stays.
+func (l *lister) resolve(at place, v any) *mask.Node {
+	shape := at.Shape
+	switch b, isBytes := v.([]byte); {
+	case (v == nil || v == "") && at.node.Opens():
+		return nil
+	case v == nil:
+		return at.node
+	case v == "", isBytes && len(b) == 0:
+		shape = mask.Single
+	}
+	n, _ := l.masker.Single(at.node, shape) // with an error, the record is not copied
+	return n
+}
+
+// shapeOf returns the shape that the part's format gives a decoded value of a declared type, which may be "".
+func (l *lister) shapeOf(declared string, decoded any) mask.Shape {
+	_, isJSON := l.format.(*format.JSON)
+	_, isText := l.format.(format.Text)
+	switch v := decoded.(type) {
+	case nil:
+		return shapesOfType(declared)
+	case string:
+		shape := mask.String
+		if isJSON {
+			shape = format.ShapeOfJSONString(declared)
+		} else if isText && l.masker.Depth == 0 {
+			shape = format.ShapeOfData([]byte(v))
+		}
+		if shape == mask.String && (isJSON || declared != "enum") {
+			return format.ShapeOfText([]byte(v))
+		}
+		return shape
+	case []byte:
+		if isText {
+			return format.ShapeOfData(v)
+		}
+		return mask.Encoded
+	case bool:
+		return mask.Boolean
+	}
+	if declared == "enum" && !isJSON { // a number that Protobuf's schema has no name for
+		return mask.String
+	}
+	return mask.Number
+}
+
+// shapesOfType returns the shapes that a declared type has in any format.
+func shapesOfType(declared string) mask.Shape {
+	switch declared {
+	case "":
+		return 0
+	case "integer", "number", "decimal", "year":
+		return mask.Number
+	case "boolean":
+		return mask.Boolean
+	case "bytes", "bits":
+		return mask.Encoded
+	case "date", "time", "timestamp", "enum":
+		return mask.String | mask.Number
+	}
+	return mask.String
+}

@@ -1,0 +1,175 @@
+package format
+
+import (
+	"bytes"
+	"encoding/base64"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"lockstep/internal/rules/mask"
+)
+
+// document is JSON that a string or bytes hold, in any format.
+type document struct {
+	kind     mask.Document // 0 if there is none
+	text     []byte
+	encoding *base64.Encoding
+}
+
+// documentIn returns the document that content is.
+func documentIn(content []byte) document {
+	if isDocument(content, 0) {
+		return document{kind: mask.InJSON, text: content}
+	}
+	var start [3]byte
+	if len(content) < 4 {
+		return document{}
+	}
+	if _, err := base64.StdEncoding.Decode(start[:], content[:4]); err != nil || strings.IndexByte("{[\" \t\r\n\xef", start[0]) < 0 {
+		return document{}
+	}
+	encoding := encodingOf(content)
+	text, err := encoding.AppendDecode(nil, content)
+	if err != nil || !isDocument(text, 0) {
+		return document{}
+	}
+	return document{mask.InBase64, text, encoding}
+}
+
+// encodingOf guesses the alphabet and the padding. Text without padding is usually meant for URLs.
+func encodingOf(content []byte) *base64.Encoding {
+	length := len(content) - bytes.Count(content, []byte("\n")) - bytes.Count(content, []byte("\r"))
+	switch padded := length%4 == 0; {
+	case padded && bytes.ContainsAny(content, "-_"):
+		return base64.URLEncoding
+	case padded:
+		return base64.StdEncoding
+	case bytes.ContainsAny(content, "+/"):
+		return base64.RawStdEncoding
+	}
+	return base64.RawURLEncoding
+}
+
+// isDocument reports whether text is a JSON object or list that masks can read, or one that was encoded as a string again.
+func isDocument(text []byte, depth int) bool {
+	start := skipSpace(text, len(text)-len(bytes.TrimPrefix(text, []byte(byteOrderMark))))
+	first := byteAt(text, start)
+	if first != '{' && first != '[' && first != '"' || depth > mask.MaxDocuments {
+		return false
+	}
+	end, ok := scanValue(text, start, maxScanDepth-mask.MaxDepth)
+	if !ok || skipSpace(text, end) < len(text) || !utf8.Valid(text) {
+		return false
+	}
+	var r jsonReader
+	return first != '"' || isDocument(r.unquote(text[start:end]), depth+1)
+}
+
+// mask returns the document's content with the masks applied, or nil if they change nothing.
+func (d document) mask(n *mask.Node, m *mask.Masker) ([]byte, error) {
+	m.Depth++
+	out, err := jsonDocument{start: jsonStart(d.text), end: len(d.text)}.mask(d.text, n, m)
+	m.Depth--
+	switch {
+	case err != nil, bytes.Equal(out, d.text):
+		return nil, err
+	case d.encoding != nil:
+		return d.encoding.AppendEncode(nil, out), nil
+	}
+	return out, nil
+}
+
+// AnyContent is the name under which Decode adds the message in an Any, if Input.Unpack is set and the schema knows its type.
+var AnyContent = mask.InAny.String()
+
+// Open returns the decoded content of a decoded value that is a document. The kind is 0 for other values.
+func Open(decoded any) (_ mask.Document, content any) {
+	var d document
+	switch v := decoded.(type) {
+	case string:
+		d = documentIn([]byte(v))
+	case []byte:
+		d = documentIn(v)
+	case map[string]any:
+		if content, ok := v[AnyContent]; ok && v["type_url"] != nil {
+			return mask.InAny, content
+		}
+	}
+	if d.kind != 0 {
+		content, _ = decodeJSON(d.text, jsonStart(d.text), nil) // isDocument has checked it
+	}
+	return d.kind, content
+}
+
+// brokenDocument matches the start of JSON that cannot be read, of its relatives, and of XML.
+var brokenDocument = regexp.MustCompile(`^\s*("?(\{\s*\\*["']|\[\s*\\*["'{[])|<\?xml|<[A-Za-z][\w:.-]*(\s[^<>]*)?>[^<]*<)`)
+
+// base64Start is how many characters of base64 must decode to text. A random id does so less than once in ten million.
+const base64Start = 24
+
+// looksEncoded reports whether a text that is no document hides its content: it is broken JSON, XML or base64.
+func looksEncoded(text []byte) bool {
+	if first := byteAt(text, skipSpace(text, 0)); first == '{' || first == '[' || first == '<' || first == '"' {
+		return brokenDocument.Match(text)
+	}
+	run := slices.IndexFunc(text, func(c byte) bool { return !inBase64(c) })
+	if run < 0 {
+		run = len(text)
+	}
+	if padding := string(text[run:min(len(text), run+3)]); run >= 12 && len(text)%4 == 0 && (padding == "=" || padding == "==") {
+		return true
+	}
+	if run < base64Start {
+		return false
+	}
+	var start [base64Start / 4 * 3]byte
+	_, err := base64.StdEncoding.Decode(start[:], text[:base64Start])
+	isText := err == nil && !slices.ContainsFunc(start[:], func(c byte) bool { return c > '~' }) && !IsBinary(start[:])
+	return isText || bytes.HasPrefix(text, []byte("H4sI")) || run == len(text) && run > 128 && bytes.ContainsAny(text, "+ZQzq") // gzip, or too long for an id
+}
+
+func inBase64(c byte) bool {
+	return isDigit(c) || 'a' <= c|0x20 && c|0x20 <= 'z' || c == '+' || c == '/' || c == '-' || c == '_'
+}
+
+// ShapeOfText returns mask.String, or mask.Encoded if the text hides its content.
+func ShapeOfText(text []byte) mask.Shape { return documentIn(text).shapeOf(text) }
+
+// shapeOf is ShapeOfText for the text in which d was sought.
+func (d document) shapeOf(text []byte) mask.Shape {
+	if d.kind != 0 || looksEncoded(text) {
+		return mask.Encoded
+	}
+	return mask.String
+}
+
+// Content says what a rule does to a string or to bytes. With neither field set, they are copied.
+type Content struct {
+	Masked []byte     // replaces them, since they hold a document that changed
+	Node   *mask.Node // masks them as a whole
+}
+
+// MaskContent is the step of every format's walk at a string or at bytes. declared is the shape of their type, unless that is
+// mask.String.
+func MaskContent(text []byte, declared mask.Shape, n *mask.Node, m *mask.Masker) (c Content, err error) {
+	switch {
+	case !n.Inspects(), declared == mask.Number:
+	case mask.IsPlaceholder(text), n.Opens() && (len(text) == 0 || string(text) == "null"):
+		return c, nil
+	case len(text) == 0:
+		declared = mask.Single
+	default:
+		d := documentIn(text)
+		if inside := m.Open(n, d.kind); inside != nil {
+			c.Masked, err = d.mask(inside, m)
+			return c, err
+		}
+		if declared == mask.String {
+			declared = d.shapeOf(text)
+		}
+	}
+	c.Node, err = m.Single(n, declared)
+	return c, err
+}
