@@ -42,9 +42,10 @@ func suggestCommand(e *command.Env) *cobra.Command {
 		Use:   "suggest [LINK]",
 		Short: "List the topics' fields and guess rules for them",
 		Long: `List the fields of recent records, mark those that look personal by name, value or schema tag,
-and print rules to start from, as YAML. This is a guess: review every allowed field. It only reads
-the source, and shows no value without --values. Exit code 1: a topic cannot be read, a suggested
-rule would stop a lane, or there is no rule to suggest.`,
+and print rules to start from, as YAML. They allow a field only in the shape that it has now, and
+remove those with unknown names. This is a guess: review every allowed field. It only reads the
+source, and shows no value without --values. Exit code 1: a topic cannot be read, a suggested rule
+would stop a lane, or there is no rule to suggest.`,
 		Example: `  lockstep rules suggest staging > rules.yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withSampler(e, cmd, o, func(s *sampler) error {

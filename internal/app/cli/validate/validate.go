@@ -64,8 +64,9 @@ func Command(e *command.Env, sampling Sampling) *cobra.Command {
 kafka-acls.sh commands. Each topic that would not be copied is named with its remedy. For a link
 that has run, it prints whether a failover would be safe now. The configs of a missing state topic
 and of missing mirrors are tried in validate-only requests. Masks are tried on a few recent records
-and on the registry's schemas, to name those that need optional: true. For an archive, it checks the
-store, the key, the topics and the ACLs.
+and on the registry's schemas, to name those that need optional: true or cannot search a field. It
+names the entries of allow that are not strict. For an archive, it checks the store, the key, the
+topics and the ACLs.
 
 It also says what each link's clusters give: exactly-once, seal, re-creation detection,
 trimming and ACLs. Each is yes, weaker, no or unknown, and none changes the exit code.
