@@ -40,14 +40,14 @@ type MaskCount struct {
 	Mask    string `json:"mask"`    // its path, or "tag NAME"
 	Checked int64  `json:"checked"` // kept records; for a mask of the value, without tombstones
 	Matched int64  `json:"matched"` // those that have the field, or whose schema has it
-	Warning bool   `json:"warning"` // records were checked, and none matched
+	Warning bool   `json:"warning"` // records were checked, none matched, and the field may have arrived under another name
 }
 
 // CountMasks adds up the lanes' counts for each topic and mask.
 func CountMasks(lanes []model.LaneStatus) (out []MaskCount) {
 	for _, t := range model.RulesByTopic(lanes) {
 		for _, m := range t.Masks {
-			out = append(out, MaskCount{Link: t.Link, Topic: t.Topic, Mask: m.Mask, Checked: m.Checked, Matched: m.Matched, Warning: m.Checked > 0 && m.Matched == 0})
+			out = append(out, MaskCount{Link: t.Link, Topic: t.Topic, Mask: m.Mask, Checked: m.Checked, Matched: m.Matched, Warning: m.Checked > 0 && m.Matched == 0 && !m.Harmless})
 		}
 	}
 	return out

@@ -13,8 +13,9 @@ func (s *service) metric(name string, labels ...string) float64 {
 	s.t.Helper()
 	sum, found := 0.0, false
 	for line := range strings.Lines(s.metrics()) {
-		series, value, ok := strings.Cut(strings.TrimSpace(line), " ")
-		if !ok || series != name && !strings.HasPrefix(series, name+"{") || !hasAll(series, labels) {
+		last := strings.LastIndexByte(line, ' ') // a label may have spaces
+		series, value := line[:max(0, last)], strings.TrimSpace(line[last+1:])
+		if series != name && !strings.HasPrefix(series, name+"{") || !hasAll(series, labels) {
 			continue
 		}
 		v, err := strconv.ParseFloat(value, 64)

@@ -7,9 +7,10 @@ import (
 
 // MaskCount says how often a mask has found its field.
 type MaskCount struct {
-	Mask    string // its path, or "tag NAME"
-	Checked int64  // kept records; for a mask of the value, without tombstones
-	Matched int64  // those that have the field, or whose schema has it
+	Mask     string // its path, or "tag NAME"
+	Checked  int64  // kept records; for a mask of the value, without tombstones
+	Matched  int64  // those that have the field, or whose schema has it
+	Harmless bool   `json:",omitempty"` // a miss leaves nothing in clear
 }
 
 // MaskCounts has one entry for each mask, in the rule's order.

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -91,6 +92,32 @@ func TestStrict_KeysStayDistinctAndHeadersHaveShapes(t *testing.T) {
 	}
 }
 
+func TestStrict_CountsHeadersThatAreNotNamed(t *testing.T) {
+	var found Found
+	out, _, err := topicOf(t, strictly("headers", "value.a"), false).ApplyMatching(t.Context(), record("-", "{}", "a=x"), &found)
+	if err != nil || out.Headers != nil || !slices.Equal(found.Notes, []mask.Note{{Entry: "headers"}}) {
+		t.Errorf("got %q, %v, %v", out.Headers, found.Notes, err)
+	}
+}
+
+func TestStrict_ValuesThatAreWrittenAsObjects(t *testing.T) {
+	schema := protoSchema(`google.protobuf.Timestamp at = 1; google.protobuf.StringValue note = 2; google.protobuf.Struct more = 3; confluent.type.Decimal sum = 4;`)
+	member := func(name, value string) string {
+		return protoText(3, protoText(1, protoText(1, name)+protoText(2, value)))
+	}
+	at, note, sum := protoText(1, "\x08\x07"), protoText(2, protoText(1, "red")), protoText(4, protoText(1, "\x01"))
+	in := framing + "\x00" + at + note + member("a", protoText(3, "red")) + sum
+	wantNotes(t, under(strictly("value.at as number", "value.note as string", "value.more.a as string", "value.sum as number"), schema), in, in)
+	wantNotes(t, under(strictly("value.at as string", "value.more.a as number"), schema), in, framing+"\x00"+member("a", "\x08\x00"),
+		"value.at as string removed", "value.more.a as number removed")
+
+	decimal := func(more string) string {
+		return envelope(`{"field":"a","type":"struct","name":"io.debezium.data.VariableScaleDecimal","fields":[{"field":"scale","type":"int32"},{"field":"value","type":"bytes"}]}`,
+			`{"a":{"scale":2,"value":"AQ=="`+more+`}}`)
+	}
+	wantValue(t, topicOf(t, strictly("value.payload.a as number"), false), decimal(`,"x":"ada"`), decimal(""))
+}
+
 func TestStrict_ChangesTheFingerprint(t *testing.T) {
 	seen := map[uint64]bool{}
 	for _, r := range []config.Rule{{Allow: []string{"value.a"}}, strictly("value.a"), strictly("value.a as number"), strictly("value.a as any")} {
@@ -135,6 +162,7 @@ func TestDocuments_InJSON(t *testing.T) {
 		wantNotes(t, deep, same, same)
 	}
 	for _, unread := range []string{nested(mask.MaxDocuments+1, adaObject), nested(1, adaObject[:20]), nested(1, inBase64("\x0a\x0fada@example.com")),
+		nested(1, inBase64("\x08\x01\x12\x0eada@mail.tests")), nested(1, "eyJhbGciOiJub25lIn0.e30."), nested(1, "data:application/json;base64,e30="), nested(1, `\x7b22656d61696c`),
 		nested(1, "H4sIAAAAAAAAA6tWSs1NzMxRsqoFAA"), nested(1, strings.Repeat("[", 101)+adaObject+strings.Repeat("]", 101))} {
 		wantNotes(t, deep, unread, unread, "value.**.email unread")
 	}
@@ -256,4 +284,24 @@ func FuzzDocuments(f *testing.F) {
 			}
 		}
 	})
+}
+
+// An id that is taken for encoded content is removed from staging, and breaks a join there.
+func TestShapeOfText_RandomIDsAreStrings(t *testing.T) {
+	random, mistaken := rand.New(rand.NewPCG(1, 2)), 0
+	for _, alphabet := range []string{"0123456789abcdef", "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ", "abcdefghijklmnopqrstuvwxyz0123456789",
+		"0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"} {
+		for range 25_000 {
+			id := make([]byte, 16+random.IntN(24))
+			for i := range id {
+				id[i] = alphabet[random.IntN(len(alphabet))]
+			}
+			if format.ShapeOfText(id) != mask.String {
+				mistaken++
+			}
+		}
+	}
+	if mistaken > 1 {
+		t.Errorf("%d of 100,000 ids count as encoded", mistaken)
+	}
 }

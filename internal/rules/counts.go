@@ -17,6 +17,7 @@ func (t *Topic) MaskCounts(old model.MaskCounts) model.MaskCounts {
 		if j := old.Index(m.Name); j >= 0 {
 			counts[i] = old[j]
 		}
+		counts[i].Harmless = m.Harmless
 	}
 	return counts
 }

@@ -16,7 +16,15 @@ func (l *lister) single(at place, o *mask.Outline, v any) {
 	if text, _ := v.(string); mask.IsPlaceholder(text) {
 		v, at.Shape = nil, 0
 	}
+	if at.node.Opens() && (v == nil || v == "" || v == "null") { // it stands for no document
+		return
+	}
 	kind, content := format.Open(v)
+	var declared *mask.Outline
+	if object, ok := v.(map[string]any); ok && o.Packed != nil {
+		url, _ := object["type_url"].(string)
+		declared, v = o.Packed[format.PackedType(url)], object["value"]
+	}
 	l.masker.Notes = nil
 	inside := l.masker.Open(at.node, kind)
 	if inside == nil {
@@ -31,11 +39,6 @@ func (l *lister) single(at place, o *mask.Outline, v any) {
 		l.add(at, v)
 		return
 	}
-	var declared *mask.Outline
-	if object, ok := v.(map[string]any); ok {
-		url, _ := object["type_url"].(string)
-		declared = o.Packed[format.PackedType(url)]
-	}
 	at.Path, at.node, at.Declared, at.Shape = at.Path+kind.String(), inside, declared != nil, 0
 	l.masker.Depth++
 	l.walk(at, declared, content)
@@ -46,8 +49,6 @@ func (l *lister) single(at place, o *mask.Outline, v any) {
 func (l *lister) resolve(at place, v any) *mask.Node {
 	shape := at.Shape
 	switch b, isBytes := v.([]byte); {
-	case (v == nil || v == "") && at.node.Opens():
-		return nil
 	case v == nil:
 		return at.node
 	case v == "", isBytes && len(b) == 0:

@@ -81,7 +81,7 @@ func repeatsKey(h batch.RecordHeader) bool {
 
 // headerNode returns the node that masks a header, or nil, and whether the header is left out.
 func (t *Topic) headerNode(h batch.RecordHeader, keyMasked bool, m *mask.Masker) (_ *mask.Node, omit bool) {
-	n := t.rule.headers.FieldBytes(h.Key)
+	n := m.Container(t.rule.headers, mask.Object).FieldBytes(h.Key)
 	switch {
 	case !m.Touches(n):
 		return nil, keyMasked && repeatsKey(h)

@@ -15,7 +15,7 @@ func (r *rule) addMask(c config.Mask) (err error) {
 			return fmt.Errorf("field %q: %w", c.Field, err)
 		}
 	}
-	r.paths.Masks, r.infos = append(r.paths.Masks, m), append(r.infos, MaskInfo{m.Path.String(), m.MayMiss()})
+	r.paths.Masks, r.infos = append(r.paths.Masks, m), append(r.infos, MaskInfo{Name: m.Path.String(), MayMiss: m.MayMiss()})
 	r.masksKey = r.masksKey || m.Path.Root() == mask.RootKey
 	if m.Optional {
 		r.optional = append(r.optional, m.Path.String())

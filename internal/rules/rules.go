@@ -114,6 +114,10 @@ func (s *Set) compile(r *rule) (err error) {
 		}
 		r.paths.Allow = append(r.paths.Allow, p)
 	}
+	closed := r.Strict && !slices.ContainsFunc(r.paths.Allow, func(p mask.Path) bool { return p.Shapes()&mask.Encoded != 0 })
+	for i, m := range r.paths.Masks {
+		r.infos[i].Harmless = closed && m.Optional
+	}
 	r.paths.Strict, r.paths.Drops = r.Strict, r.OnError == "drop"
 	if s.key == nil && r.paths.NeedsKey() {
 		return errors.New("it hashes, and the link has no mask_key")

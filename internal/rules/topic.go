@@ -52,8 +52,9 @@ func (t Topic) named(topic string) *Topic {
 
 // MaskInfo describes one mask of a rule.
 type MaskInfo struct {
-	Name    string // its path, or such as "tag PII"
-	MayMiss bool   // it is optional, has ** or is a tag's
+	Name     string // its path, or such as "tag PII"
+	MayMiss  bool   // it is optional, has ** or is a tag's
+	Harmless bool   // it is optional, and its strict rule would remove the field under any other name
 }
 
 // Masks returns the rule's masks in their order. The caller must not change them.

@@ -65,7 +65,8 @@ func (t *Topic) unchecked(p part, headers []batch.RecordHeader) bool {
 
 // decoded decodes data in the part's format, or else as text: a part that no mask touches need not be readable.
 func (p part) decoded(ctx context.Context, data []byte) any {
-	if p.Data, p.Undeclared, p.Unpack = data, true, true; data != nil {
+	p.Data, p.Undeclared, p.Unpack = data, true, true
+	if data != nil {
 		if v, err := p.format.Decode(ctx, p.Input, nil); err == nil {
 			return v
 		}

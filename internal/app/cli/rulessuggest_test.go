@@ -171,7 +171,7 @@ func TestRulesSuggest_CloudEventsKeepTheirAttributes(t *testing.T) {
 	t.Parallel()
 	p := newProduction(t)
 	const attributes = `{"specversion":"1.0","id":"e 1","source":"https://example.com/shop","type":"signed.up"`
-	p.topic("structured", "delete", keyed("", attributes+`,"subject":"secret","data_base64":"`+inBase64(`{"email":"secret"}`)+`"}`))
+	p.topic("structured", "delete", keyed("", attributes+`,"subject":"secret","data_base64":"`+inBase64(`{"email":"secret@example.org"}`)+`"}`))
 	p.topic("binary", "delete", keyed("", `{"n":1}`, "ce_source", "/shop", "ce_id", "secret@example.com", "content-type", "application/json; charset=utf-8"))
 	_, tested := p.suggest()
 	p.says(tested, attributes+`,"data_base64":"`, "value.data_base64[base64].email 1 record", `ce_source: "/shop"`, "header ce_id", "charset=utf-8")

@@ -106,28 +106,55 @@ func Open(decoded any) (_ mask.Document, content any) {
 // brokenDocument matches the start of JSON that cannot be read, of its relatives, and of XML.
 var brokenDocument = regexp.MustCompile(`^\s*("?(\{\s*\\*["']|\[\s*\\*["'{[])|<\?xml|<[A-Za-z][\w:.-]*(\s[^<>]*)?>[^<]*<)`)
 
-// base64Start is how many characters of base64 must decode to text. A random id does so less than once in ten million.
-const base64Start = 24
-
 // looksEncoded reports whether a text that is no document hides its content: it is broken JSON, XML or base64.
 func looksEncoded(text []byte) bool {
-	if first := byteAt(text, skipSpace(text, 0)); first == '{' || first == '[' || first == '<' || first == '"' {
+	switch first := byteAt(text, skipSpace(text, 0)); {
+	case first == '{', first == '[', first == '<', first == '"':
 		return brokenDocument.Match(text)
+	case bytes.HasPrefix(text, []byte("data:")), bytes.HasPrefix(text, []byte(`\x`)), bytes.HasPrefix(text, []byte("eyJ")) && bytes.Count(text, []byte(".")) > 1:
+		return len(text) > minBase64 // a data URL, PostgreSQL's bytes in hex, or a JWT
 	}
 	run := slices.IndexFunc(text, func(c byte) bool { return !inBase64(c) })
 	if run < 0 {
 		run = len(text)
 	}
-	if padding := string(text[run:min(len(text), run+3)]); run >= 12 && len(text)%4 == 0 && (padding == "=" || padding == "==") {
-		return true
-	}
-	if run < base64Start {
+	switch padding := string(text[run:min(len(text), run+3)]); {
+	case run < minBase64:
 		return false
+	case len(text)%4 == 0 && (padding == "=" || padding == "=="), bytes.HasPrefix(text, []byte("H4sI")): // gzip
+		return true
+	case run == len(text) && run > maxID:
+		return len(bytes.Trim(text, "0123456789abcdefABCDEF")) > 0
 	}
-	var start [base64Start / 4 * 3]byte
-	_, err := base64.StdEncoding.Decode(start[:], text[:base64Start])
-	isText := err == nil && !slices.ContainsFunc(start[:], func(c byte) bool { return c > '~' }) && !IsBinary(start[:])
-	return isText || bytes.HasPrefix(text, []byte("H4sI")) || run == len(text) && run > 128 && bytes.ContainsAny(text, "+ZQzq") // gzip, or too long for an id
+	var decoded [maxID]byte
+	size, err := base64.StdEncoding.Decode(decoded[:], text[:min(run, maxID)/4*4])
+	return err == nil && holdsText(decoded[:size])
+}
+
+// Lengths of base64, and of the text in it by which it is told from a random id. Less than one id in a million is taken for base64.
+const (
+	minBase64 = 12
+	maxID     = 128
+	minText   = 13
+)
+
+// holdsText reports whether some bytes in a row are those of words, addresses or JSON.
+func holdsText(data []byte) bool {
+	run, lower := 0, 0
+	for _, c := range data {
+		switch {
+		case 'a' <= c && c <= 'z':
+			run, lower = run+1, lower+1
+		case inBase64(c), strings.IndexByte(` @.":,{`, c) >= 0:
+			run++
+		default:
+			run, lower = 0, 0
+		}
+		if run >= minText && (3*lower >= 2*minText || bytes.HasPrefix(data, []byte(`{"`))) {
+			return true
+		}
+	}
+	return false
 }
 
 func inBase64(c byte) bool {

@@ -73,7 +73,8 @@ func (w *jsonMasker) replace(at jsonMember) (omit bool, _ error) {
 	}
 	t := at.typ
 	c, err := w.content(raw, at)
-	if at.node = c.Node; c.Node == nil && c.Masked == nil || at.omitsStray() {
+	at.node = c.Node
+	if c.Node == nil && c.Masked == nil || at.omitsStray() {
 		return at.omitsStray(), err
 	}
 	w.cut(w.at-len(raw), w.at)
@@ -182,7 +183,8 @@ func (w *jsonMasker) undeclaredMember(t *jsonType, n *mask.Node, name []byte) (m
 	}
 	var declared bool
 	m.typ, declared = t.other(name)
-	if m.omit = !declared && w.masker.Omits(m.node); m.omit && w.masker.Distinct {
+	m.omit = !declared && w.masker.Omits(m.node)
+	if m.omit && w.masker.Distinct {
 		err = errUndeclaredInKey
 	}
 	return m, err

@@ -60,6 +60,8 @@ func (t *topicSuggestion) action(f *fields.Field) (action, why string) {
 	switch {
 	case f.Path == mask.RootValue && t.format == "text" && !f.Encloses && (personal || f.Doubt() != ""):
 		return hashed, f.Doubt() // without its value the record would be a tombstone
+	case f.Encloses && t.reaches(f) && !personal && f.Doubt() == "": // an id in place of an object; a mask would overlap those of its fields
+		return allowed, ""
 	case !t.nameable(f) && root == mask.RootKey:
 		return hashed, f.Opaque()
 	case !t.nameable(f):
@@ -76,17 +78,17 @@ func (t *topicSuggestion) action(f *fields.Field) (action, why string) {
 	return allowed, ""
 }
 
-// nameable reports whether the rule can have the field's path, and would select nothing else with it.
-func (t *topicSuggestion) nameable(f *fields.Field) bool {
+// nameable reports whether a mask can have the field's path, and would select nothing else with it.
+func (t *topicSuggestion) nameable(f *fields.Field) bool { return !f.Encloses && t.reaches(f) }
+
+// reaches reports whether the rule can have the field's path.
+func (t *topicSuggestion) reaches(f *fields.Field) bool {
 	p, err := mask.ParsePath(f.Path)
 	if err != nil || p.EndsInDocument() || f.InMap || ui.Printable(f.Path) != f.Path {
 		return false
 	}
 	format := map[string]string{mask.RootValue: t.format, mask.RootKey: t.keyFormat}[p.Root()]
-	if slices.Contains([]string{"text", "int", "long"}, format) {
-		return !f.Encloses && (p.Whole() || format == "text" && p.StartsInDocument())
-	}
-	return !f.Encloses
+	return p.Whole() || !slices.Contains([]string{"text", "int", "long"}, format) || format == "text" && p.StartsInDocument()
 }
 
 // limit leaves no more than n fields with an action; realistic masks count as hashed.
@@ -114,18 +116,18 @@ func (t *topicSuggestion) rule() suggestedRule {
 		switch {
 		case f.Action == allowed:
 			r.Allow = append(r.Allow, f.entry())
-		case f.Action == removed && f.Why == fields.UnknownName:
-			r.unknown = append(r.unknown, f.entry())
+		case f.Action == removed && len(f.Personal) == 0 && t.reaches(f.found):
+			r.doubted = append(r.doubted, f)
 			continue
 		case f.replaced() && t.nameable(f.found):
-			r.Mask = append(r.Mask, suggestedMask{f.Path, f.Action, true})
+			r.Mask = append(r.Mask, f.mask())
 		default:
 			continue
 		}
 		hasValue = hasValue || f.root() == mask.RootValue
 	}
 	if !hasValue { // allow would remove the whole value, which makes a tombstone
-		r.Mask = append(r.Mask, suggestedMask{t.anyValueField(), removed, true})
+		r.Mask = append(r.Mask, suggestedMask{Field: t.anyValueField(), With: removed, Optional: true})
 	}
 	if len(r.Allow) == 0 { // an empty list would allow everything
 		r.Allow = []string{r.Mask[0].Field}

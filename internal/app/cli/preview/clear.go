@@ -13,10 +13,15 @@ import (
 
 // clearList is the output of rules test --fields: the part of report that holds no record content and no counts.
 type clearList struct {
-	Schema int          `json:"schema"`
-	Link   string       `json:"link"`
-	Topics []clearTopic `json:"topics"`
+	Schema  int          `json:"schema"`
+	Link    string       `json:"link"`
+	Listing int          `json:"listing"`
+	Topics  []clearTopic `json:"topics"`
 }
+
+// listing says how fields are listed. Files without it have a document as one value, tell maps from objects in another way, and lack
+// the old rows of Maxwell and Canal.
+const listing = 2
 
 type clearTopic struct {
 	Topic       string       `json:"topic"`
@@ -30,14 +35,15 @@ type clearField struct {
 	Type     string   `json:"type"`
 	Personal []string `json:"personal,omitempty"` // why it looks so
 
-	empty bool // only null, {} or [] was seen
+	empty   bool // only null, {} or [] was seen
+	implied bool // only another row of the change event had it, and no mask tells the two apart
 }
 
 // whollyClear stands for the fields of a topic that is copied unmasked.
 var whollyClear = []clearField{{Path: mask.RootHeaders, Type: "any"}, {Path: mask.RootKey, Type: "any"}, {Path: mask.RootValue, Type: "any"}}
 
 func describeField(f *fields.Field) clearField {
-	return clearField{Path: f.Path, Type: f.Type(), Personal: f.Personal(), empty: f.Empty()}
+	return clearField{Path: f.Path, Type: f.Type(), Personal: f.Personal(), empty: f.Empty(), implied: f.Unseen && (f.Twin == nil || f.Twin.Clear)}
 }
 
 func (f clearField) cells() []string { return []string{f.Path, f.Type, strings.Join(f.Personal, ", ")} }
@@ -103,7 +109,7 @@ func pathTree(rule config.Rule) (*mask.Node, error) {
 }
 
 func (r report) clearList() clearList {
-	l := clearList{Schema: r.Schema, Link: r.Link, Topics: []clearTopic{}}
+	l := clearList{Schema: r.Schema, Link: r.Link, Listing: r.Listing, Topics: []clearTopic{}}
 	for _, t := range r.Topics {
 		if t.Copied != notCopied {
 			l.Topics = append(l.Topics, clearTopic{t.Topic, t.Copied, append([]clearField{}, t.ClearFields...)})

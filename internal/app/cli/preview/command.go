@@ -108,6 +108,9 @@ func runTest(e *command.Env, cmd *cobra.Command, s *sampler) (err error) {
 		err = printResult(e, r)
 	}
 	if reviewed != nil {
+		if reviewed.Listing < listing && list.hasDocuments() {
+			ui.Printf(e.Stderr, "warning: %s has each document as one field, so any field in it counts as reviewed; review those, and write the file again\n", s.reviewed)
+		}
 		err = errors.Join(err, reviewed.check(list))
 	}
 	return errors.Join(err, r.failure())

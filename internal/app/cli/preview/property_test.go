@@ -61,7 +61,8 @@ func (w *drawer) value(outer string, depth int, inJSON bool) drawn {
 		d.members = []drawn{w.object(depth, inJSON || d.kind != "any")}
 	case "list", "map":
 		d.members = []drawn{w.value(d.kind, depth-1, inJSON)}
-		if d.members[0].name = "u1000"; w.planted > 0 {
+		d.members[0].name = "u1000"
+		if w.planted > 0 {
 			d.members[0].name = w.plant("p%d@mail.test")
 		}
 	default:
@@ -94,13 +95,15 @@ func (w *drawer) changed(d drawn, outer string, inJSON bool) drawn {
 		}
 		if d.kind == "object" && rapid.Bool().Draw(w.T, "add") {
 			added := w.value("object", 1, inJSON)
-			if added.name = "added"; inJSON || w.as == "json" || w.as == "connect" { // the registry has the names of other formats
+			added.name = "added"
+			if inJSON || w.as == "json" || w.as == "connect" { // the registry has the names of other formats
 				added.name = w.plant("p%d@mail.test")
 			}
 			out.members = append(out.members, added)
 		}
 	}
-	if out.name = d.name; outer == "map" {
+	out.name = d.name
+	if outer == "map" {
 		out.name = w.plant("p%d@mail.test")
 	}
 	return out
@@ -109,7 +112,7 @@ func (w *drawer) changed(d drawn, outer string, inJSON bool) drawn {
 // reviewedValues returns the planted numbers at the places that are listed as clear, with the listed type.
 func (d drawn) reviewedValues(path string, listed []clearField) (numbers []string) {
 	if d.members == nil && slices.ContainsFunc(listed, func(f clearField) bool { return f.Path == path && f.Type == d.kind }) {
-		return []string{strings.Trim(d.text, "p@mail.test")}
+		return []string{strings.TrimSuffix(strings.TrimPrefix(d.text, "p"), "@mail.test")}
 	}
 	for _, m := range d.members {
 		step := map[string]string{"list": "[*]", "json": "[json]", "base64": "[base64]", "any": "[any]"}[d.kind]

@@ -26,6 +26,7 @@ const stopsLane = "stops_lane"
 type report struct {
 	Schema   int           `json:"schema"`
 	Link     string        `json:"link"`
+	Listing  int           `json:"listing"`
 	Topics   []topicReport `json:"topics"`
 	Warnings []string      `json:"warnings"`
 }

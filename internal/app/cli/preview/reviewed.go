@@ -12,7 +12,6 @@ import (
 	"lockstep/internal/app/cli/preview/fields"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/input"
-	"lockstep/internal/base/xslices"
 )
 
 // readReviewed reads the JSON of rules test, with or without --fields.
@@ -65,8 +64,10 @@ func (l clearList) check(now clearList) error {
 			added = append(added, t.Topic+": the topic is new")
 		}
 		for _, f := range t.ClearFields {
-			covers := func(o clearField) bool { return o.Path == f.Path || f.empty && fields.Within(o.Path, f.Path) }
-			if !slices.ContainsFunc(old.ClearFields, covers) && !old.hasWholeDocument(f.Path) {
+			covers := func(o clearField) bool {
+				return o.Path == f.Path || f.empty && fields.Within(o.Path, f.Path) || l.Listing < listing && listedAs(f.Path, o.Path)
+			}
+			if !slices.ContainsFunc(old.ClearFields, covers) && (l.Listing >= listing || !f.implied) {
 				added = append(added, t.Topic+": "+ui.Printable(f.Path)+" stays in clear")
 			}
 		}
@@ -77,15 +78,16 @@ func (l clearList) check(now clearList) error {
 	return fmt.Errorf("not reviewed; mask these, or review them and write the file again with --fields -o json:\n  %s", strings.Join(added, "\n  "))
 }
 
-// hasWholeDocument reports whether t lists a document around path as one value, as files do that were written without looking into it.
-func (t clearTopic) hasWholeDocument(path string) bool {
+// listedAs reports whether a file without a listing can have had a field under another path.
+func listedAs(path, former string) bool {
 	steps := fields.Steps(path)
-	i := slices.IndexFunc(steps, fields.IsDocument)
-	if i < 0 {
-		return false
+	if i := slices.IndexFunc(steps, fields.IsDocument); i >= 0 {
+		steps = steps[:i]
 	}
-	outer := strings.Join(steps[:i], "")
-	within := xslices.Filter(t.ClearFields, func(f clearField) bool { return fields.Within(f.Path, outer) })
-	return slices.ContainsFunc(within, func(f clearField) bool { return f.Path == outer }) &&
-		!slices.ContainsFunc(within, func(f clearField) bool { return slices.ContainsFunc(fields.Steps(f.Path), fields.IsDocument) })
+	return slices.EqualFunc(steps, fields.Steps(former), func(a, b string) bool { return a == b || a == fields.Every || b == fields.Every })
+}
+
+func (l clearList) hasDocuments() bool {
+	inDocument := func(f clearField) bool { return slices.ContainsFunc(fields.Steps(f.Path), fields.IsDocument) }
+	return slices.ContainsFunc(l.Topics, func(t clearTopic) bool { return slices.ContainsFunc(t.ClearFields, inDocument) })
 }

@@ -61,19 +61,20 @@ type suggestedRule struct {
 	Allow     []string        `json:"allow"`
 	Mask      []suggestedMask `json:"mask,omitempty"`
 
-	unknown []string // the entries of Allow that are left out only for their names
+	doubted []*suggestedField // removed, although nothing personal was found
 }
 
 type suggestedMask struct {
 	Field    string `json:"field"`
 	With     string `json:"with"`
 	Optional bool   `json:"optional"`
+	Unit     string `json:"unit,omitempty"`
 }
 
 func (r suggestedRule) config() config.Rule {
 	rule := config.Rule{Topics: r.Topics, Format: r.Format, KeyFormat: r.KeyFormat, Strict: r.Strict, Allow: r.Allow}
 	for _, m := range r.Mask {
-		rule.Mask = append(rule.Mask, config.Mask{Field: m.Field, With: m.With, Optional: m.Optional})
+		rule.Mask = append(rule.Mask, config.Mask{Field: m.Field, With: m.With, Optional: m.Optional, Unit: m.Unit})
 	}
 	return rule
 }
@@ -86,6 +87,14 @@ func (f *suggestedField) entry() string {
 		return f.Path
 	}
 	return f.Path + " as " + f.found.Shape.String()
+}
+
+func (f *suggestedField) mask() suggestedMask {
+	m := suggestedMask{Field: f.Path, With: f.Action, Optional: true}
+	if f.Action == string(mask.Date) {
+		m.Unit = f.found.Unit()
+	}
+	return m
 }
 
 // replaced reports whether the field gets a hash or a realistic value.
@@ -190,17 +199,18 @@ func (r suggestedRule) write(w io.Writer) {
 	for _, path := range r.Allow {
 		fmt.Fprintf(w, "      - %s\n", quoted(path))
 	}
-	if len(r.unknown) > 0 {
-		fmt.Fprintln(w, "      # These names are unknown. Allow those that say nothing about a person:")
+	if len(r.doubted) > 0 {
+		fmt.Fprintln(w, "      # These are removed. Allow those that can say nothing about a person:")
 	}
-	for _, path := range r.unknown {
-		fmt.Fprintf(w, "      # - %s\n", quoted(path))
+	for _, f := range r.doubted {
+		fmt.Fprintf(w, "      # - %s  # %s\n", quoted(f.entry()), f.Why)
 	}
 	if len(r.Mask) > 0 {
 		fmt.Fprintln(w, "    mask:")
 	}
 	for _, m := range r.Mask {
-		fmt.Fprintf(w, "      - {field: %s, with: %s, optional: %t}\n", quoted(m.Field), m.With, m.Optional)
+		unit := strings.TrimSuffix(", unit: "+m.Unit, ", unit: ")
+		fmt.Fprintf(w, "      - {field: %s, with: %s%s, optional: %t}\n", quoted(m.Field), m.With, unit, m.Optional)
 	}
 }
 

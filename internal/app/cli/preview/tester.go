@@ -21,7 +21,7 @@ func (s *sampler) test(ctx context.Context) (report, error) {
 	if err != nil {
 		return report{}, err
 	}
-	r := report{Schema: api.Schema, Link: s.link.Name, Topics: s.classify(s.link, names), Warnings: s.warnings(all)}
+	r := report{Schema: api.Schema, Link: s.link.Name, Listing: listing, Topics: s.classify(s.link, names), Warnings: s.warnings(all)}
 	r.Warnings = append(r.Warnings, looseEntries(s.link, r.Topics)...)
 	if err := s.testTopics(ctx, r.Topics); err != nil {
 		return r, err

@@ -65,7 +65,7 @@ func (t trial) run(ctx context.Context) error {
 func (t trial) repair(ctx context.Context, record batch.Record) {
 	fails := func(path, with string) bool {
 		r := t.topic.emptyRule()
-		r.Mask, r.Strict = []suggestedMask{{path, with, true}}, false
+		r.Mask, r.Strict = []suggestedMask{{Field: path, With: with, Optional: true}}, false
 		apply, err := t.compile(r)
 		if err == nil {
 			_, _, err = apply.Apply(ctx, record)

@@ -32,8 +32,9 @@ func (t *tally) checkMatches(all []*fields.Field) {
 	default:
 		among := "matched nothing in " + phrase.GroupedCount(kept, "kept record")
 		for i, m := range t.report.Masks {
-			if m.Matched == 0 {
-				t.report.Masks[i].Missed = true
+			t.report.Masks[i].Missed = m.Matched == 0
+			inOtherRow := func(f *fields.Field) bool { return f.Unseen && f.Path == m.Mask }
+			if m.Matched == 0 && (!m.MayMiss || !slices.ContainsFunc(all, inOtherRow)) {
 				t.warn("mask %s %s", m.Mask, among)
 			}
 		}
@@ -129,7 +130,7 @@ func looseEntries(link config.Link, topics []topicReport) (warnings []string) {
 			return !isInteger && !slices.ContainsFunc(rule.Mask, func(m config.Mask) bool { return m.Field == entry })
 		})
 		if !rule.Strict && len(entries) > 0 && slices.ContainsFunc(topics, applies) {
-			warnings = append(warnings, fmt.Sprintf("rules[%d] lets a whole object or an unread document through at %s; "+
+			warnings = append(warnings, fmt.Sprintf("rules[%d] is not strict, so it would let a whole object or an unread document through at %s; "+
 				`set strict: true, and add "as any" to the entries that are meant to`, i, strings.Join(entries, ", ")))
 		}
 	}

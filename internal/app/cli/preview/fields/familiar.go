@@ -33,7 +33,7 @@ func familiarWord(word string) bool {
 }
 
 // shortEndings may follow a word without a separator. Other words that short would make most names familiar.
-var shortEndings = set(`id ids at ts no`)
+var shortEndings = set(`id ids at ts no key`)
 
 // familiarCompound also accepts two words without a separator, as in ordertime.
 func familiarCompound(word string) bool {

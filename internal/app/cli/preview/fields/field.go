@@ -63,11 +63,15 @@ var (
 )
 
 func (f *Field) add(seen rules.Field) {
+	if seen.Stray { // it does not arrive, and says nothing about the values that do
+		f.Stray = true
+		return
+	}
 	f.types, f.tags = union(f.types, seen.Type), union(f.tags, seen.Tags...)
 	f.Clear, f.Masked, f.InMap = f.Clear || seen.With == "", f.Masked || seen.Mask != "", f.InMap || seen.InMap
 	f.Replaced = f.Replaced || seen.With != "" && seen.With != mask.Remove
 	f.Unread = cmp.Or(f.Unread, seen.Unread)
-	f.Stray, f.Unsearched = f.Stray || seen.Stray, union(f.Unsearched, seen.Unsearched...)
+	f.Unsearched = union(f.Unsearched, seen.Unsearched...)
 	if seen.Value != "" && f.count == 0 {
 		f.Shape = 0
 	}
@@ -145,5 +149,16 @@ func (f *Field) most(is func(string) bool) bool {
 	return 2*len(xslices.Filter(f.Values(), is)) > len(f.values)
 }
 
-// Word returns the field's name without its case and separators.
-func (f *Field) Word() string { return strings.Join(words(f.name()), "") }
+// Word returns the field's name without its case and separators. Of a dotted name it takes the last part.
+func (f *Field) Word() string {
+	name := f.name()
+	return strings.Join(words(name[strings.LastIndexByte(name, '.')+1:]), "")
+}
+
+// Unit returns what the date mask needs to read the field, if it is a number.
+func (f *Field) Unit() string {
+	if strings.HasSuffix(strings.TrimSuffix(f.Path, ".$numberLong"), ".$date") { // MongoDB's
+		return "millis"
+	}
+	return ""
+}

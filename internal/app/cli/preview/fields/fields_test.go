@@ -60,6 +60,7 @@ func TestInventory_HidesNamesThatAreData(t *testing.T) {
 		"value.ids[*].n":                   {"value.ids.17.n;value.ids.bob.n"},
 		"value.uuids[*]":                   {"value.uuids.0a1b2c3d-aaaa-4bbb-8ccc-abcdefabcdef"},
 		"value.people[*]":                  {`value.people["Anna Weber"]`},
+		`value["Order Total"]`:             {`value["Order Total"]`},
 		"value.rare[*]":                    {"value.rare.ann", "value.rare.bob", "value.rare.cy", "value.rare.di"},
 		"value.login value.votes[*]":       {"value.login=bob;value.votes.bob"},
 		"value.a value.b value[*]":         {`value.a;value.b;value["a@example.com"]`},
@@ -104,10 +105,10 @@ func TestInfer_IgnoresNumbersThatAreEqualByChance(t *testing.T) {
 }
 
 func TestInfer_DoesNotSpreadThroughCommonWords(t *testing.T) {
-	all := sample("value.gender=other;value.category=other;value.nick=lovelace;value.label=lovelace")
+	all := sample("value.gender=other;value.category=other;value.last_name=Green;value.color=Green;value.nick=lovelace;value.label=lovelace")
 	Infer(map[string][]*Field{"t": all})
 	for _, f := range all {
-		if (f.Personal() == nil) != (f.Path == "value.category") {
+		if (f.Personal() == nil) != (f.Path == "value.category" || f.Path == "value.color") {
 			t.Errorf("%s: personal is %q", f.Path, f.Personal())
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/rules/mask"
 )
 
@@ -66,7 +67,7 @@ func (f *Field) Opaque() string {
 		return "map"
 	case f.paired && f.envelope == noEnvelope:
 		return "a pair of name and value"
-	case f.Encloses:
+	case f.Encloses && (f.count == 0 || f.Shape&^(mask.Number|mask.Boolean) != 0):
 		return "not always a single value"
 	case f.envelope != noEnvelope:
 		return ""
@@ -94,6 +95,7 @@ func (f *Field) textDoubt() string {
 	case !slices.ContainsFunc(f.contentTypes(), func(t string) bool { return !plainTypes[t] && t != "uuid" }):
 	case f.count == 0:
 		return "no value seen"
+	case f.isLabel():
 	case f.shapes&(shapeFree|shapeEncoded) != 0, endsIn(freeText, f.name()), f.Path == mask.RootValue && f.shapes != shapeID:
 		return "free text"
 	case f.shapes&shapeCode != 0 && !endsIn(codeNames, f.name()) && len(f.values) >= max(minVaried, min(f.count, maxValues)/4):
@@ -103,19 +105,38 @@ func (f *Field) textDoubt() string {
 }
 
 var (
+	shortText   = regexp.MustCompile(`^[\pL\d][\pL\d &'/().,+-]{0,59}$`)
+	productName = regexp.MustCompile(`\b(product|item|plan|brand|category|variant)s? (name|title)$`)
+)
+
+// isLabel reports whether text with spaces is a product's name, or one of a few choices such as "In Progress".
+func (f *Field) isLabel() bool {
+	values := f.Values()
+	all := func(is func(string) bool) bool { return len(xslices.Filter(values, is)) == len(values) }
+	if f.shapes&shapeFree == 0 || !all(shortText.MatchString) {
+		return false
+	}
+	return productName.MatchString(strings.Join(words(strings.Join(names(f.Path), " ")), " ")) ||
+		endsIn(choices, f.name()) && (3*len(values) <= min(f.count, maxValues) || all(familiar))
+}
+
+var (
 	// vagueWords do not say what a value is.
-	vagueWords = set(`value val data number num no ref reference identifier instrument to from target source input output result date since`)
-	idWords    = set(`id uuid`)
-	longNumber = regexp.MustCompile(`^\d{9,}$`)
-	epochTime  = regexp.MustCompile(`^1[4-9]\d{8}(\d{3}){0,3}$|^2[01]\d{8}(\d{3}){0,3}$`) // from 2014 to 2039
-	coordinate = regexp.MustCompile(`^-?([1-9]\d?|1[0-7]\d)\.\d{4,8}$`)
-	oldDate    = regexp.MustCompile(`^(19\d\d|200\d)-?(0[1-9]|1[0-2])-?([0-2]\d|3[01])(T00:00:00Z)?$`)
+	vagueWords = set(`value val data number num no ref reference identifier instrument to from target source input output result date since
+		account routing sender recipient id`)
+	idWords     = set(`id uuid`)
+	endsInParty = regexp.MustCompile(`(sender|recipient|from|to)id$`) // messengers know their users by phone number
+	longNumber  = regexp.MustCompile(`^\d{9,}$`)
+	epochTime   = regexp.MustCompile(`^1[4-9]\d{8}(\d{3}){0,3}$|^2[01]\d{8}(\d{3}){0,3}$`) // from 2014 to 2039
+	coordinate  = regexp.MustCompile(`^-?([1-9]\d?|1[0-7]\d)\.\d{4,8}$`)
+	oldDate     = regexp.MustCompile(`^(19\d\d|200\d)-?(0[1-9]|1[0-2])-?([0-2]\d|3[01])(T00:00:00Z)?$`)
 )
 
 // valueDoubt judges the numbers and dates of a field whose name does not explain them.
 func (f *Field) valueDoubt() string {
 	switch {
-	case f.Path == Root(f.Path), slices.ContainsFunc(words(f.name()), func(w string) bool { return len(w) > 1 && !has(vagueWords, w) }):
+	case f.Path == Root(f.Path), endsIn(idWords, f.name()) && !endsInParty.MatchString(f.Word()),
+		slices.ContainsFunc(words(f.name()), func(w string) bool { return len(w) > 1 && !has(vagueWords, w) }):
 	case f.most(func(v string) bool { return longNumber.MatchString(v) && !epochTime.MatchString(v) }):
 		return "long numbers, as of a phone or an account"
 	case f.most(coordinate.MatchString):
@@ -126,14 +147,11 @@ func (f *Field) valueDoubt() string {
 	return ""
 }
 
-// UnknownName is the doubt about a field whose values look harmless.
-const UnknownName = "unknown name"
-
-// nameDoubt spares an id that is a number or a UUID, whatever it refers to.
+// nameDoubt spares an id that is a UUID or a short number, whatever it refers to.
 func (f *Field) nameDoubt() string {
-	isID := endsIn(idWords, f.name()) && f.shapes&^shapeID == 0
+	isID := endsIn(idWords, f.name()) && f.shapes&^shapeID == 0 && !f.most(longNumber.MatchString)
 	if !isID && slices.ContainsFunc(names(f.Path), func(name string) bool { return !familiar(name) }) {
-		return UnknownName
+		return "unknown name"
 	}
 	return ""
 }

@@ -88,7 +88,7 @@ func (v *Inventory) Finish() []*Field {
 func (v *Inventory) list() (out []*Field) {
 	var visit func(n *node, path string, inMap bool)
 	visit = func(n *node, path string, inMap bool) {
-		if f := n.field; f != nil && (len(n.children) == 0 || !f.Empty() && (f.count > 0 || !n.onlyDocuments())) {
+		if f := n.field; f != nil && (len(n.children) == 0 || f.Stray || !f.Empty() && (f.count > 0 || !n.onlyDocuments())) {
 			f.Path, f.InMap, f.Encloses, f.envelope = path, f.InMap || inMap, len(n.children) > 0, v.envelopeOf(path)
 			out = append(out, f)
 		}

@@ -44,10 +44,12 @@ func (n *node) collapseData(path string, rows map[*node]bool, personal map[strin
 	}
 }
 
-// listsPersons reports whether an object such as read_by or members has only names that mean nothing.
+var plural = regexp.MustCompile(`[^su]s$`)
+
+// listsPersons reports whether an object such as read_by or shares has only names that mean nothing.
 func (n *node) listsPersons(path string) bool {
 	all := names(path)
-	return len(all) > 0 && endsIn(roles, all[len(all)-1]) && !slices.ContainsFunc(n.steps(), func(step string) bool {
+	return len(all) > 0 && (endsIn(roles, all[len(all)-1]) || plural.MatchString(all[len(all)-1])) && !slices.ContainsFunc(n.steps(), func(step string) bool {
 		name := Name(step)
 		return name == "" || mongoWrappers[name] || familiar(name) || personalName("", name)
 	})

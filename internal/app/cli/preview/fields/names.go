@@ -26,14 +26,15 @@ var (
 		taxnumber vatnumber idnumber salary income wage pin pwd passwd secret token apikey authorization credential photo avatar
 		hiv bmi blood disease illness symptom therapy prescription pregnancy sexual ethnic religious political affiliation criminal conviction
 		fico bonus payroll creditscore creditlimit hourlyrate payrate dayrate netpay grosspay basepay annualpay networth accountbalance
-		trackingnumber trackingno trackingcode routingnumber sortcode policynumber membernumber fingerprint biometric dni cpf aadhaar nhs`)
+		trackingnumber trackingno trackingcode routingnumber sortcode policynumber membernumber fingerprint biometric dni cpf aadhaar nhs
+		otp verificationcode resetcode accesscode authcode securitycode activationcode`)
 	// personalParts also match inside a word, as in HOMEPHONE.
 	personalParts = regexp.MustCompile(`email|phone|address|street|zipcode|postcode|postalcode|birth|passport|password|latitude|longitude|` +
 		`creditcard|cardn|cardholder|(first|last|full|given|family|middle|maiden|sur|fore|nick|user|display|customer|contact)name`)
 	// personalIDs match the end of a name, and win over qualifiers.
-	personalIDs = regexp.MustCompile(`(tax|vat|national|passport|government|citizen|device|session|advertising|mail|login|anonymous|visitor|distinct|browser|tracking)id$|^device$|maritalstatus$|bloodtype$|bornat$`)
+	personalIDs = regexp.MustCompile(`(tax|vat|national|passport|government|citizen|device|session|advertising|mail|login|anonymous|visitor|distinct|browser|tracking|personal|social|medicare|voter|resident|caller)id$|^device$|maritalstatus$|bloodtype$|bornat$`)
 	// qualifiers end a name that is about a personal field, such as address_id or email_verified.
-	qualifiers = set(`id uuid type kind status count verified confirmed enabled format version at`)
+	qualifiers = set(`id uuid type kind status count verified confirmed enabled format version at in optin consent`)
 	// entities are the personal words that also name a table or a channel, so that a qualifier makes them harmless.
 	entities = set(`address addr email mail phone mobile contact login card location city town photo avatar token password signature`)
 	// things have names that are not a person's.
@@ -43,9 +44,13 @@ var (
 		pk key span scope operation action function region warehouse store carrier channel page screen course game tier status state role`)
 	// codeNames end the names of text that has many values and is no person's.
 	codeNames = set(`id uuid guid key payload code sku no number ref reference type kind status state version country currency category traceparent`)
+	// choices end the names of fields that have one of a few values.
+	choices = set(`status state type kind category method event stage tier plan priority mode channel level phase brand color colour size currency
+		country region carrier department warehouse platform action`)
 	// roles name a person if their value is text.
 	roles = set(`user customer owner author sender recipient buyer seller employee patient person member manager assignee holder by
-		account viewer reader follower friend voter participant attendee reviewer`)
+		account viewer reader follower friend voter participant attendee reviewer actor operator agent player client partner guest driver creator
+		approver requester reporter caller first last display`)
 	freeText     = set(`note comment description message msg text body content remark bio summary subject title reason query sql memo feedback details`)
 	personalTags = set(`pii phi pci gdpr personal private sensitive confidential restricted secret`)
 )
@@ -60,7 +65,13 @@ func words(name string) []string {
 		}
 		b.WriteRune(unicode.ToLower(r))
 	}
-	return strings.FieldsFunc(b.String(), func(r rune) bool { return !unicode.IsLetter(r) })
+	all := strings.FieldsFunc(b.String(), func(r rune) bool { return !unicode.IsLetter(r) })
+	if last := len(all) - 1; last >= 0 {
+		if stem, ok := strings.CutSuffix(all[last], "id"); ok && len(stem) > 3 && familiarWords()[stem] { // as in userid
+			all = append(all[:last], stem, "id")
+		}
+	}
+	return all
 }
 
 // has reports whether a set has a word or its singular.
@@ -116,7 +127,7 @@ var (
 
 // dataName reports whether a name that no schema declares looks like data, such as an id or an email address.
 func dataName(name string) bool {
-	return len(name) > maxCode || idLike.MatchString(name) || personalValue(name) != "" || personLike.MatchString(name) && !personalName("", name)
+	return len(name) > maxCode || idLike.MatchString(name) || personalValue(name) != "" || personLike.MatchString(name) && !personalName("", name) && !familiar(name)
 }
 
 // DeclaredData is dataName for a name in a schema, which may have been inferred from data.

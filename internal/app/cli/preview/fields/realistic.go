@@ -15,7 +15,7 @@ var (
 	phoneName  = regexp.MustCompile(`(phone|\btel|mobile|\bcell|\bfax|msisdn) ?(number|no|num)?s?$`)
 	personName = regexp.MustCompile(`(^|(first|last|full|given|family|middle|maiden|sur|fore|nick|display|legal|customer|contact|holder|` +
 		`billing|shipping|recipient|sender|employee|patient|person) ?|^[fl])names?$|cardholder$`)
-	amountName = regexp.MustCompile(`\b(salary|income|wage|age|lat|lon|lng|latitude|longitude)( amount| cents| units)?$`)
+	amountName = regexp.MustCompile(`\b(salary|income|wage|age|lat|lon|lng|latitude|longitude|coordinates)( amount| cents| units)?$`)
 )
 
 var (
@@ -33,7 +33,7 @@ func (f *Field) realistic() mask.Kind {
 		return 2*len(slices.DeleteFunc(slices.Clone(values), is)) < max(1, len(values))
 	}
 	switch {
-	case only("date", "timestamp"), only("string") && len(values) > 0 && most(mask.IsDate):
+	case only("date", "timestamp"), f.Unit() != "", only("string") && len(values) > 0 && most(mask.IsDate):
 		return mask.Date
 	case slices.ContainsFunc(values, wholeEmail.MatchString), only("string", "email") && len(values) == 0 && emailName.MatchString(name):
 		return mask.Email
@@ -53,7 +53,7 @@ type joinKey struct {
 	name, value string
 }
 
-// joinKeys leaves out dates and numbers, which are equal by chance. Any two addresses or phone numbers may be joined, since samples
+// joinKeys leaves out dates, numbers and single words, which are equal by chance. Any two addresses or phone numbers may be joined, since samples
 // of two topics need not overlap.
 func (f *Field) joinKeys(kind mask.Kind) []joinKey {
 	keys := []joinKey{{kind: kind}}
@@ -61,7 +61,7 @@ func (f *Field) joinKeys(kind mask.Kind) []joinKey {
 		keys[0].name = f.Word()
 	}
 	for _, value := range f.Values() {
-		if kind != mask.Date && kind != mask.Noise && !trivial(value) {
+		if kind != mask.Date && kind != mask.Noise && !trivial(value) && (f.InKey() || f.inferred == "" || !plainWord.MatchString(value)) {
 			keys = append(keys, joinKey{value: value})
 		}
 	}

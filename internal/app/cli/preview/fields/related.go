@@ -130,6 +130,9 @@ func (f *Field) shares(topic string, known index[origin]) string {
 	weak := 0
 	for _, text := range f.Values() {
 		for value, from := range known.in(text) {
+			if plainWord.MatchString(value) && endsIn(choices, f.name()) { // such as a colour that is also a surname
+				continue
+			}
 			if len(value) < minDistinct && number.MatchString(value) || instant.MatchString(value) {
 				if weak++; 2*weak <= len(f.values) {
 					continue

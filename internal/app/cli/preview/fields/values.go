@@ -25,11 +25,12 @@ var (
 	cardNumber = regexp.MustCompile(`^(2[2-7]|3[04-8]|4\d|5[0-8]|6\d)\d{12,14}$`) // with an issuer's prefix, which a date lacks
 	macAddress = regexp.MustCompile(`^([[:xdigit:]]{2}[:-]){5}[[:xdigit:]]{2}$`)
 
-	number   = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
-	uuid     = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
-	objectID = regexp.MustCompile(`^[\da-f]{24}$`)
-	instant  = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T ]\d\d:[\d:.]+ ?(Z|[+-][\d:]+)?)?$`)
-	code     = regexp.MustCompile(`^([\w.:+-]+/?)+$`)
+	number    = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
+	uuid      = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
+	plainWord = regexp.MustCompile(`^\pL+$`)
+	objectID  = regexp.MustCompile(`^[\da-f]{24}$`)
+	instant   = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T ]\d\d:[\d:.]+ ?(Z|[+-][\d:]+)?)?$`)
+	code      = regexp.MustCompile(`^([\w.:+-]+/?)+$`)
 )
 
 // personalValue returns the kind of personal data that text seems to hold, or "".
