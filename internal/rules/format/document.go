@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/base64"
 	"regexp"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -20,14 +19,14 @@ type document struct {
 
 // documentIn returns the document that content is.
 func documentIn(content []byte) document {
-	if isDocument(content, 0) {
+	switch first := byteAt(content, 0); {
+	case classes[first]&startsJSON != 0 && isDocument(content, 0):
 		return document{kind: mask.InJSON, text: content}
-	}
-	var start [3]byte
-	if len(content) < 4 {
+	case len(content) < 4 || classes[first]&startsJSONInBase64 == 0:
 		return document{}
 	}
-	if _, err := base64.StdEncoding.Decode(start[:], content[:4]); err != nil || strings.IndexByte("{[\" \t\r\n\xef", start[0]) < 0 {
+	var start [3]byte
+	if _, err := base64.StdEncoding.Decode(start[:], content[:4]); err != nil || classes[start[0]]&startsJSON == 0 {
 		return document{}
 	}
 	encoding := encodingOf(content)
@@ -111,17 +110,19 @@ func looksEncoded(text []byte) bool {
 	switch first := byteAt(text, skipSpace(text, 0)); {
 	case first == '{', first == '[', first == '<', first == '"':
 		return brokenDocument.Match(text)
+	case len(text) < minBase64:
+		return false
 	case bytes.HasPrefix(text, []byte("data:")), bytes.HasPrefix(text, []byte(`\x`)), bytes.HasPrefix(text, []byte("eyJ")) && bytes.Count(text, []byte(".")) > 1:
-		return len(text) > minBase64 // a data URL, PostgreSQL's bytes in hex, or a JWT
+		return true // a data URL, PostgreSQL's bytes in hex, or a JWT
 	}
-	run := slices.IndexFunc(text, func(c byte) bool { return !inBase64(c) })
-	if run < 0 {
-		run = len(text)
+	run := 0
+	for run < len(text) && classes[text[run]]&inBase64 != 0 {
+		run++
 	}
-	switch padding := string(text[run:min(len(text), run+3)]); {
+	switch padding := text[run:]; {
 	case run < minBase64:
 		return false
-	case len(text)%4 == 0 && (padding == "=" || padding == "=="), bytes.HasPrefix(text, []byte("H4sI")): // gzip
+	case len(text)%4 == 0 && (string(padding) == "=" || string(padding) == "=="), bytes.HasPrefix(text, []byte("H4sI")): // gzip
 		return true
 	case run == len(text) && run > maxID:
 		return len(bytes.Trim(text, "0123456789abcdefABCDEF")) > 0
@@ -142,14 +143,9 @@ const (
 func holdsText(data []byte) bool {
 	run, lower := 0, 0
 	for _, c := range data {
-		switch {
-		case 'a' <= c && c <= 'z':
-			run, lower = run+1, lower+1
-		case inBase64(c), strings.IndexByte(` @.":,{`, c) >= 0:
-			run++
-		default:
-			run, lower = 0, 0
-		}
+		class := int(classes[c])
+		run = (run + 1) * (class & inText) // without a branch, which random bytes would mispredict
+		lower = (lower + class&lowerCase/lowerCase) * (class & inText)
 		if run >= minText && (3*lower >= 2*minText || bytes.HasPrefix(data, []byte(`{"`))) {
 			return true
 		}
@@ -157,9 +153,27 @@ func holdsText(data []byte) bool {
 	return false
 }
 
-func inBase64(c byte) bool {
-	return isDigit(c) || 'a' <= c|0x20 && c|0x20 <= 'z' || c == '+' || c == '/' || c == '-' || c == '_'
-}
+// The classes of a byte.
+const (
+	inText = 1 << iota
+	lowerCase
+	inBase64
+	startsJSON
+	startsJSONInBase64
+)
+
+var classes = func() (all [256]uint8) {
+	const lower = "abcdefghijklmnopqrstuvwxyz"
+	alphabet := lower + strings.ToUpper(lower) + "0123456789+/-_"
+	for class, members := range map[uint8]string{
+		inText: alphabet + ` @.":,{`, lowerCase: lower, inBase64: alphabet, startsJSON: "{[\" \t\r\n" + byteOrderMark[:1], startsJSONInBase64: "eWICD7",
+	} {
+		for _, c := range []byte(members) {
+			all[c] |= class
+		}
+	}
+	return all
+}()
 
 // ShapeOfText returns mask.String, or mask.Encoded if the text hides its content.
 func ShapeOfText(text []byte) mask.Shape { return documentIn(text).shapeOf(text) }
