@@ -160,6 +160,7 @@ func FuzzEnvelope(f *testing.F) {
 func checkJSONStaysJSON(t *testing.T, schema, prefix, doc string) {
 	for _, rule := range []config.Rule{
 		{Mask: masks("hash", "value")}, {Allow: []string{"value.payload.after.id"}}, {Mask: []config.Mask{{Field: "value.**.pairs", With: "constant", Value: `[[1,{}]]`}}},
+		strictly("value.payload.after.id as number", "value.payload.op[json].a", "value.payload[*]"),
 	} {
 		trace, err := under(rule, jsonSchema(schema)).Trace(t.Context(), record("-", prefix+doc))
 		if err != nil && !mask.IsUnreadable(err) || err == nil && json.Valid([]byte(doc)) && !json.Valid(trace.Record.Value[len(prefix):]) {

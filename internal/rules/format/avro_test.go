@@ -327,7 +327,8 @@ func FuzzAvro(f *testing.F) {
 		return err
 	}
 	fuzzFormat(f, avroOf(userAvro), avroUser(), valid, []string{"value hash"}, []string{"value last 2"}, []string{"value.cards[*].no allow"},
-		[]string{"value.contacts[*] hash", "value.chain.next remove"})
+		[]string{"value.contacts[*] hash", "value.chain.next remove"}, []string{"value.**.no hash"},
+		[]string{"strict", "value.cards[*].no[json].a allow", "value.contacts hash", "value.chain allow"})
 }
 
 func TestAvro_AliasDoesNotAllowAnotherField(t *testing.T) {

@@ -72,7 +72,8 @@ func FuzzSchema(f *testing.F) {
 		for _, format := range []Format{avroOf(schema), protobufOf(schema)} {
 			_, decodeErr := format.Decode(t.Context(), Input{Data: framed(1, body)}, nil)
 			_, maskErr := masking(format, framed(1, body), "value hash")
-			for _, err := range []error{decodeErr, maskErr} {
+			_, searchErr := masking(format, framed(1, body), "value.**.no hash")
+			for _, err := range []error{decodeErr, maskErr, searchErr} {
 				if _, ok := errors.AsType[*mask.Unreadable](err); err != nil && !ok {
 					t.Fatalf("a temporary error: %v", err)
 				}

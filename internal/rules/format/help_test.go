@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -46,7 +47,7 @@ func must[T any](v T, err error) T {
 }
 
 // masking applies a rule to a value. Its lines are "PATH allow", "PATH remove", "PATH hash", "PATH last N", "PATH constant TEXT",
-// and "distinct" for the key of a compacted topic. The masks are optional.
+// "strict", and "distinct" for the key of a compacted topic. The masks are optional.
 func masking(f Format, data []byte, rule ...string) ([]byte, error) {
 	m := mask.NewMasker(must(mask.NewKey([]byte("a key for tests"))))
 	var masks []mask.Mask
@@ -56,6 +57,8 @@ func masking(f Format, data []byte, rule ...string) ([]byte, error) {
 		switch {
 		case line == "distinct":
 			m.Distinct = true
+		case line == "strict":
+			m.DeclaredOnly = true
 		case words[1] == "allow":
 			allow = append(allow, must(mask.ParsePath(words[0])))
 		default:
@@ -63,7 +66,7 @@ func masking(f Format, data []byte, rule ...string) ([]byte, error) {
 			masks = append(masks, mask.Mask{Path: must(mask.ParsePath(words[0])), Kind: mask.Kind(words[1]), Value: words[2], N: n, Optional: true})
 		}
 	}
-	return f.Mask(context.Background(), Input{Data: data}, must(mask.Rule{Masks: masks, Allow: allow}.Tree()).Field(mask.RootValue), m)
+	return f.Mask(context.Background(), Input{Data: data}, must(mask.Rule{Masks: masks, Allow: allow, Strict: slices.Contains(rule, "strict")}.Tree()).Field(mask.RootValue), m)
 }
 
 func masked(t fataler, f Format, data []byte, rule ...string) []byte {

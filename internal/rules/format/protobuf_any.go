@@ -49,7 +49,7 @@ func (r *protoReader) unpacked(t *protoMessage, data []byte, depth int) (url, va
 			value = w
 		}
 	}
-	value.field = nil
+	value.number, value.typ, value.field = 2, protowire.BytesType, nil
 	if packed := t.packed[PackedType(string(url.bytes))]; packed != nil && r.checkMessage(packed, value.bytes, depth+1) == nil {
 		value.field = &protoField{number: value.number, kind: protoreflect.MessageKind, message: packed}
 	}

@@ -330,5 +330,6 @@ func FuzzProtobuf(f *testing.F) {
 		return proto.Unmarshal(data[FrameBytes+1:], dynamicpb.NewMessage(userType()))
 	}
 	fuzzFormat(f, protobufOf(userProto), protoRecord(userType(), userProtoFields), valid, []string{"value hash"}, []string{"value last 2"},
-		[]string{"value.cards[*].no allow", "value.extra.l.a allow"}, []string{"value.wallet[*].no hash", "value.friend.card remove"})
+		[]string{"value.cards[*].no allow", "value.extra.l.a allow"}, []string{"value.wallet[*].no hash", "value.friend.card remove"},
+		[]string{"value.**.no hash"}, []string{"strict", "value.attachment[any].no allow", "value.extra.city allow", "value.seen allow", "value.note[json].a hash"})
 }

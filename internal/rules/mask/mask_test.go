@@ -62,17 +62,25 @@ func TestParsePath(t *testing.T) {
 func FuzzParsePath(f *testing.F) {
 	f.Add(`value.a[*]["b.c"]`)
 	f.Add("headers.a.b")
+	f.Add("value.a[json][base64].b as number or string")
 	f.Fuzz(func(t *testing.T, text string) {
-		p, err := ParsePath(text)
+		p, err := ParseAllowed(text)
 		if err != nil {
 			return
+		}
+		if again, err := ParseAllowed(p.Entry()); err != nil || again.Entry() != p.Entry() {
+			t.Errorf("%q is written as %q: %v", text, p.Entry(), err)
 		}
 		n, err := Rule{Masks: []Mask{{Path: p, Kind: Remove}}}.Tree()
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, s := range p.steps {
-			n = n.Field(s.name)
+			if s.document != 0 {
+				n = NewMasker(nil).Open(n, s.document)
+			} else {
+				n = n.Field(s.name)
+			}
 		}
 		if !n.Removes() {
 			t.Errorf("%q does not select its own field", text)
@@ -80,7 +88,7 @@ func FuzzParsePath(f *testing.F) {
 	})
 }
 
-func TestNewTree_RefusesTooManyCases(t *testing.T) {
+func TestTree_RefusesTooManyCases(t *testing.T) {
 	var allow []Path
 	for i := range 24 {
 		p, err := ParsePath("value" + strings.Repeat("[*]", i) + ".a" + strings.Repeat("[*]", 24-i))
