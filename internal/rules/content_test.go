@@ -118,6 +118,17 @@ func TestStrict_ValuesThatAreWrittenAsObjects(t *testing.T) {
 	wantValue(t, topicOf(t, strictly("value.payload.a as number"), false), decimal(`,"x":"ada"`), decimal(""))
 }
 
+func TestStrict_ConnectsSchemaLosesNamesAtAnyDepth(t *testing.T) {
+	for _, depth := range []int{0, 1, mask.MaxDepth + 5} {
+		lists := strings.Repeat(`"type":"array","items":{`, depth) + `"type":"struct","fields":[{"field":"ada","type":"string"}]` + strings.Repeat("}", depth)
+		in := envelope(`{"field":"id","type":"int32"},{"field":"by","optional":true,`+lists+`}`, `{"id":1}`)
+		out := string(copyOf(t, topicOf(t, strictly("value.payload.id"), false), record("-", in)).Value)
+		if strings.Contains(out, "ada") || !strings.Contains(out, `"field":"by"`) || !strings.HasSuffix(out, `"payload":{"id":1}}`) {
+			t.Errorf("%d lists: %.200s", depth, out)
+		}
+	}
+}
+
 func TestStrict_ChangesTheFingerprint(t *testing.T) {
 	seen := map[uint64]bool{}
 	for _, r := range []config.Rule{{Allow: []string{"value.a"}}, strictly("value.a"), strictly("value.a as number"), strictly("value.a as any")} {

@@ -13,7 +13,7 @@ func (d jsonDocument) pruned(data []byte, payload *mask.Node) ([]byte, jsonDocum
 	stored, ok := d.schema.pruned.Load(payload)
 	if !ok {
 		s := d.schema
-		if text, changed := prune([]byte(s.text), payload, mask.NewMasker(nil)); changed {
+		if text, changed := prune([]byte(s.text), payload, 0); changed {
 			s = compileConnectSchema(text)
 		}
 		stored, _ = d.schema.pruned.LoadOrStore(payload, s)
@@ -29,19 +29,23 @@ func (d jsonDocument) pruned(data []byte, payload *mask.Node) ([]byte, jsonDocum
 
 // prune returns a valid Connect schema without the removed fields that lie in a removed struct, or whose names are no identifiers.
 // Other removed fields stay, since consumers look them up.
-func prune(text json.RawMessage, n *mask.Node, m *mask.Masker) (_ json.RawMessage, changed bool) {
+func prune(text json.RawMessage, n *mask.Node, depth int) (_ json.RawMessage, changed bool) {
 	var s connectSchema
 	var members map[string]json.RawMessage
-	if json.Unmarshal(text, &s) != nil || json.Unmarshal(text, &members) != nil || n == nil {
+	if depth > mask.MaxDepth { // no readable payload has a value here, and each level parses the rest again
+		return json.RawMessage(`{"type":"string","optional":true}`), true
+	}
+	if n == nil || json.Unmarshal(text, &s) != nil || json.Unmarshal(text, &members) != nil {
 		return text, false
 	}
+	m := mask.NewMasker(nil)
 	switch compound, _ := connectStruct(s.Name); {
 	case s.Type == "array":
-		members["items"], changed = prune(members["items"], m.Container(n, mask.List).Element(), m)
+		members["items"], changed = prune(members["items"], m.Container(n, mask.List).Element(), depth+1)
 	case s.Type == "map":
-		members["values"], changed = prune(members["values"], m.Container(n, mask.Object).Other(), m)
+		members["values"], changed = prune(members["values"], m.Container(n, mask.Object).Other(), depth+1)
 	case s.Type == "struct" && compound == "":
-		members["fields"], changed = pruneFields(members["fields"], m.Container(n, mask.Object), m)
+		members["fields"], changed = pruneFields(members["fields"], m.Container(n, mask.Object), depth+1)
 	}
 	if !changed {
 		return text, false
@@ -51,7 +55,7 @@ func prune(text json.RawMessage, n *mask.Node, m *mask.Masker) (_ json.RawMessag
 	return out, err == nil
 }
 
-func pruneFields(text json.RawMessage, n *mask.Node, m *mask.Masker) (_ json.RawMessage, changed bool) {
+func pruneFields(text json.RawMessage, n *mask.Node, depth int) (_ json.RawMessage, changed bool) {
 	var all []json.RawMessage
 	var named []connectSchema
 	if json.Unmarshal(text, &all) != nil || json.Unmarshal(text, &named) != nil {
@@ -61,7 +65,7 @@ func pruneFields(text json.RawMessage, n *mask.Node, m *mask.Masker) (_ json.Raw
 	for i, field := range all {
 		name := named[i].Field
 		if child := n.Field(name); !n.Removes() && (!child.Removes() || mask.IsIdentifier(name)) {
-			field, inside := prune(field, child, m)
+			field, inside := prune(field, child, depth)
 			kept, changed = append(kept, field), changed || inside
 		}
 	}
