@@ -74,7 +74,7 @@ links:
     target: b
     topics: {include: [users]}
     mask_key: hunter2-hunter2-hunter2
-    rules: [{topics: [users], keep: 'value.name != "hunter2"', mask: [{field: value.name, with: constant, value: hunter2}, {field: key, with: hash}]}]
+    rules: [{topics: [users], keep: 'value.name != "hunter2"', mask: [{field: value.name, with: constant, value: hunter2}, {field: key, with: hash}, {field: value.**.no, with: remove}]}]
 `
 
 // fullNode is a process that runs fullConfig.
@@ -91,7 +91,7 @@ func startFullNode(t *testing.T) *fullNode {
 	n.src, n.dst = kafkatest.FakePair(t)
 	for _, topic := range []string{"orders", "refunds", "users"} {
 		kafkatest.Topic(t, n.src, kafkatest.TopicOptions{Name: topic, Partitions: 1})
-		for _, value := range []string{`{"name":"hunter2"}`, `{"name":"hunter2b"}`, "hunter2 is no JSON"} {
+		for _, value := range []string{`{"name":"hunter2"}`, `{"name":"hunter2b","raw":"<a>hunter2</a>"}`, "hunter2 is no JSON"} {
 			kafkatest.Produce(t, n.src, topic, 0, []*kgo.Record{{Key: []byte(planted), Value: []byte(value), Headers: []kgo.RecordHeader{{Key: planted, Value: []byte(planted)}}}})
 		}
 	}

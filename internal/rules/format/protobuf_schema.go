@@ -73,16 +73,10 @@ func compileProtobuf(s *Schema) (*protoMessage, error) {
 	var file *descriptorpb.FileDescriptorProto
 	var scope string
 	for _, source := range append(sources, withReferences(s)...) {
-		handler := reporter.NewHandler(nil)
-		tree, err := parser.Parse(cmp.Or(source.Name, "schema"), strings.NewReader(source.Schema.Text), handler)
-		if err != nil {
+		var err error
+		if file, err = parseProtobuf(source); err != nil {
 			return nil, err
 		}
-		parsed, err := parser.ResultFromAST(tree, false, handler)
-		if err != nil {
-			return nil, err
-		}
-		file = parsed.FileDescriptorProto()
 		scope = strings.TrimSuffix("."+file.GetPackage(), ".")
 		l.declare(file, scope, &descriptorpb.DescriptorProto{NestedType: file.MessageType, EnumType: file.EnumType, Extension: file.Extension})
 	}
@@ -95,6 +89,25 @@ func compileProtobuf(s *Schema) (*protoMessage, error) {
 		t.buildOutline()
 	}
 	return root, nil
+}
+
+func parseProtobuf(source Reference) (_ *descriptorpb.FileDescriptorProto, err error) {
+	name := cmp.Or(source.Name, "schema")
+	defer func() {
+		if recover() != nil { // the parser panics while it locates some errors, such as an escape that is not UTF-8
+			err = fmt.Errorf("%s has a syntax error", name)
+		}
+	}()
+	handler := reporter.NewHandler(nil)
+	tree, err := parser.Parse(name, strings.NewReader(source.Schema.Text), handler)
+	if err != nil {
+		return nil, err
+	}
+	parsed, err := parser.ResultFromAST(tree, false, handler)
+	if err != nil {
+		return nil, err
+	}
+	return parsed.FileDescriptorProto(), nil
 }
 
 func (l *protoLinker) declare(file *descriptorpb.FileDescriptorProto, scope string, in *descriptorpb.DescriptorProto) {
