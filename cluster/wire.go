@@ -83,10 +83,13 @@ func (w *wire) open(ctx context.Context, listen string) error {
 	return nil
 }
 
-// run takes connections until ctx ends.
+// run takes connections until ctx ends. The port is free when it returns.
 func (w *wire) run(ctx context.Context) {
-	defer context.AfterFunc(ctx, func() { _ = w.ln.Close() })()
 	defer w.tasks.Wait()
+	w.tasks.Go(func() {
+		<-ctx.Done()
+		_ = w.ln.Close()
+	})
 	for {
 		conn, err := w.ln.Accept()
 		if ctx.Err() != nil {
