@@ -194,7 +194,7 @@ func chunks(rs []*kgo.Record, n int) func(yield func([]*kgo.Record) bool) {
 // repeat or have no value, time stamps that go back. They depend on n and seed alone; each value is different.
 func Records(n int, seed uint64) []*kgo.Record {
 	r := rand.New(rand.NewPCG(seed, 1))
-	base := time.Now().Add(-time.Hour).Truncate(time.Hour)
+	base := recordsHour()
 	out := make([]*kgo.Record, n)
 	for i := range out {
 		out[i] = &kgo.Record{
@@ -205,6 +205,18 @@ func Records(n int, seed uint64) []*kgo.Record {
 		oddities(out[i], i)
 	}
 	return out
+}
+
+var processStart = time.Now()
+
+// recordsHour returns the start of the hour that Records' timestamps lie in. It does not move when a test runs past a full hour, but
+// follows a simulated clock and a soak run.
+func recordsHour() time.Time {
+	now := processStart
+	if time.Since(now).Abs() > time.Hour {
+		now = time.Now()
+	}
+	return now.Add(-time.Hour).Truncate(time.Hour)
 }
 
 // oddities makes every few records a special one.
