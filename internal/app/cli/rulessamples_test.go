@@ -168,3 +168,14 @@ func TestRulesTest_JudgesOnlyTheValuesThatArrive(t *testing.T) {
 	p.says(out, "value.n integer", "!value.a", "!email address")
 	p.says(errs, "rule expects: value.a, value.n")
 }
+
+// An entry "as encoded" would pass every later document unread.
+func TestRulesSuggest_AllowsNeitherEncodedContentNorCredentials(t *testing.T) {
+	t.Parallel()
+	p := newProduction(t)
+	p.topic("t", "delete", keyed("", `{"id":1,"payload":"`+inBase64("\x08\x01\x12\x0eada@mail.local")[:24]+`","code":"H4sIAAAAAAAAA6tW",`+
+		`"access_key":"secretAK1","privatekey":"secretPK2","partitionkey":"p1"}`))
+	rules, _ := p.suggest()
+	inClear, _ := p.run(ui.ExitOK, rules, "rules test --fields")
+	p.says(inClear, "value.id", "value.partitionkey", "!value.payload", "!value.code", "!access_key", "!privatekey")
+}

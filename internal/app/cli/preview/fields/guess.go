@@ -95,6 +95,8 @@ func (f *Field) textDoubt() string {
 	case !slices.ContainsFunc(f.contentTypes(), func(t string) bool { return !plainTypes[t] && t != "uuid" }):
 	case f.count == 0:
 		return "no value seen"
+	case f.Shape&mask.Encoded != 0: // to allow it would allow any document in its place
+		return "encoded content"
 	case f.isLabel():
 	case f.shapes&(shapeFree|shapeEncoded) != 0, endsIn(freeText, f.name()), f.Path == mask.RootValue && f.shapes != shapeID:
 		return "free text"

@@ -27,7 +27,7 @@ var (
 		hiv bmi blood disease illness symptom therapy prescription pregnancy sexual ethnic religious political affiliation criminal conviction
 		fico bonus payroll creditscore creditlimit hourlyrate payrate dayrate netpay grosspay basepay annualpay networth accountbalance
 		trackingnumber trackingno trackingcode routingnumber sortcode policynumber membernumber fingerprint biometric dni cpf aadhaar nhs
-		otp verificationcode resetcode accesscode authcode securitycode activationcode`)
+		otp verificationcode resetcode accesscode authcode securitycode activationcode accesskey privatekey`)
 	// personalParts also match inside a word, as in HOMEPHONE.
 	personalParts = regexp.MustCompile(`email|phone|address|street|zipcode|postcode|postalcode|birth|passport|password|latitude|longitude|` +
 		`creditcard|cardn|cardholder|(first|last|full|given|family|middle|maiden|sur|fore|nick|user|display|customer|contact)name`)
