@@ -44,6 +44,7 @@ type keptRecords struct {
 	records []batch.Record
 	headers []batch.RecordHeader
 	data    []byte
+	masked  rules.Buffers // hold a record until it is added
 }
 
 func (k *keptRecords) add(r batch.Record) {
@@ -85,7 +86,8 @@ func (l *lane) newRunLocked() *ruleRun {
 		kept = new(keptRecords)
 	}
 	masks := l.rules.topic.MaskCounts(nil)
-	return &ruleRun{topic: l.rules.topic, counts: model.RuleStatus{Masks: masks}, found: rules.Found{Matched: make([]bool, len(masks))}, countedTo: l.rules.countedTo, kept: kept}
+	found := rules.Found{Matched: make([]bool, len(masks)), Buffers: &kept.masked}
+	return &ruleRun{topic: l.rules.topic, counts: model.RuleStatus{Masks: masks}, found: found, countedTo: l.rules.countedTo, kept: kept}
 }
 
 // halted reports whether the rest of the chunk must be left.

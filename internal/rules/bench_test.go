@@ -38,9 +38,10 @@ func BenchmarkFormats(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			topic, r := under(config.Rule{Mask: append(masks("hash", c.root+".field3"), masks("remove", c.root+".field7")...)}, c.schema), record("42", c.value)
 			must(topic.Trace(b.Context(), r)) // compiles the schema
+			found := &Found{Buffers: &Buffers{}}
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, _, err := topic.Apply(b.Context(), r); err != nil {
+				if _, _, err := topic.ApplyMatching(b.Context(), r, found); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -57,9 +58,10 @@ func BenchmarkOrder(b *testing.B) {
 		strings.Repeat(line+",", 3)+line+`],"payment":{"provider":"card","status":"authorized","token":"`+random(48)+`"},"source":"web","release":"2026.11.3"}`)
 	topic := topicOf(b, config.Rule{Keep: "value.lines[0].quantity < 9",
 		Mask: append(masks("hash", "value.customer.customer_id"), masks("remove", "value.payment.token")...)}, false)
+	found := &Found{Buffers: &Buffers{}}
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, outcome, err := topic.Apply(b.Context(), r); outcome != Kept {
+		if _, outcome, err := topic.ApplyMatching(b.Context(), r, found); outcome != Kept {
 			b.Fatal(outcome, err)
 		}
 	}

@@ -98,20 +98,26 @@ func (t *Topic) headerNode(h batch.RecordHeader, keyMasked bool, m *mask.Masker)
 }
 
 // maskHeaders masks each header as text, repeated ones too.
-func (t *Topic) maskHeaders(headers []batch.RecordHeader, keyMasked bool, m *mask.Masker) []batch.RecordHeader {
+func (t *Topic) maskHeaders(headers []batch.RecordHeader, keyMasked bool, m *mask.Masker, into *headerBuffer) []batch.RecordHeader {
 	if len(headers) == 0 || !m.Touches(t.rule.headers) && (!keyMasked || !slices.ContainsFunc(headers, repeatsKey)) {
 		return headers
 	}
-	var out []batch.RecordHeader
+	out, values := into.headers[:0], into.values[:0]
+	if values == nil {
+		values = []byte{} // an empty value is not null
+	}
 	for _, h := range headers {
 		n, omit := t.headerNode(h, keyMasked, m)
 		if omit {
 			continue
 		}
 		if n != nil && h.Value != nil {
-			h.Value = m.Bytes(n, h.Value)
+			from := len(values)
+			values = m.AppendBytes(values, n, h.Value)
+			h.Value = slices.Clip(values[from:])
 		}
 		out = append(out, h)
 	}
+	*into = headerBuffer{out, values}
 	return out
 }

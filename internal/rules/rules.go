@@ -25,13 +25,13 @@ type Options struct {
 
 // Set is the compiled rules of a link. A nil Set changes no record.
 type Set struct {
-	link    config.Link
-	ids     IDs
-	schemas format.Schemas
-	key     *mask.Key
-	formats map[string]format.Format
-	rules   []*rule
-	maskers sync.Pool
+	link       config.Link
+	ids        IDs
+	schemas    format.Schemas
+	key        *mask.Key
+	formats    map[string]format.Format
+	rules      []*rule
+	workspaces sync.Pool
 }
 
 // rule is a compiled config.Rule.
@@ -56,7 +56,7 @@ type rule struct {
 // New compiles a link's rules, and reads its mask key.
 func New(link config.Link, opt Options) (*Set, error) {
 	s := &Set{link: link, ids: opt.IDs, schemas: opt.Schemas, formats: formats(opt.Schemas)}
-	s.maskers.New = func() any { return mask.NewMasker(s.key) }
+	s.workspaces.New = func() any { return &workspace{masker: mask.NewMasker(s.key)} }
 	if link.MaskKey.IsSet() {
 		secret, err := link.MaskKey.Reveal()
 		if err == nil {

@@ -56,26 +56,26 @@ func (r *rule) compileSample() error {
 
 // sampled reports whether the record is in the sample. The values of its key or of sample_by decide, not their encoding or the mask
 // key, so every topic and link picks the same ones, and a larger sample contains a smaller one.
-func (t *Topic) sampled(ctx context.Context, r batch.Record) (bool, error) {
+func (t *Topic) sampled(ctx context.Context, r batch.Record, w *workspace) (bool, error) {
 	share := t.rule.sample()
 	if share >= 1 || t.rule.sampleVaries && r.Value == nil { // a tombstone may delete a value that is in the sample
 		return true, nil
 	}
-	values, err := t.sampleValues(ctx, r)
+	values, err := t.sampleValues(ctx, r, w)
 	sum := sha256.Sum256(values)
 	return float64(binary.BigEndian.Uint64(sum[:])>>11)/(1<<53) < share, err
 }
 
 // sampleValues returns what decides whether a record is in the sample.
-func (t *Topic) sampleValues(ctx context.Context, r batch.Record) ([]byte, error) {
+func (t *Topic) sampleValues(ctx context.Context, r batch.Record, w *workspace) ([]byte, error) {
 	if len(t.rule.sampleBy) == 0 {
-		return t.keyValues(ctx, r)
+		return t.keyValues(ctx, r, w)
 	}
 	for _, f := range t.rule.sampleBy {
 		if f.root == mask.RootKey && len(f.steps) == 0 {
-			return t.keyValues(ctx, r)
+			return t.keyValues(ctx, r, w)
 		}
-		v, err := t.sampleField(ctx, r, f)
+		v, err := t.sampleField(ctx, r, w, f)
 		if values := appendValues(nil, v); err != nil || values != nil {
 			return values, err
 		}
@@ -85,16 +85,16 @@ func (t *Topic) sampleValues(ctx context.Context, r batch.Record) ([]byte, error
 }
 
 // keyValues is sampleValues for the key. Records without one are picked one by one.
-func (t *Topic) keyValues(ctx context.Context, r batch.Record) ([]byte, error) {
+func (t *Topic) keyValues(ctx context.Context, r batch.Record, w *workspace) ([]byte, error) {
 	if r.Key == nil {
 		return fmt.Appendf(nil, "%d %d", r.Offset, r.Timestamp), nil
 	}
-	key, err := t.sampleField(ctx, r, sampleField{root: mask.RootKey})
+	key, err := t.sampleField(ctx, r, w, sampleField{root: mask.RootKey})
 	return appendValues(nil, key), err
 }
 
 // sampleField returns a decoded field, or nil if the record lacks it.
-func (t *Topic) sampleField(ctx context.Context, r batch.Record, f sampleField) (any, error) {
+func (t *Topic) sampleField(ctx context.Context, r batch.Record, w *workspace, f sampleField) (any, error) {
 	var p part
 	switch f.root {
 	case mask.RootHeaders:
@@ -113,6 +113,7 @@ func (t *Topic) sampleField(ctx context.Context, r batch.Record, f sampleField) 
 		}
 	}
 	p.Unpack = slices.Contains(f.steps, mask.Step{Document: mask.InAny})
+	p.Index = &w.of(p.root).index
 	v, err := p.format.Decode(ctx, p.Input, f.only)
 	for _, s := range f.steps {
 		object, _ := v.(map[string]any)

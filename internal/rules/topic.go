@@ -91,6 +91,8 @@ type Found struct {
 	Notes   []mask.Note
 	// Revised says that Release 4 may have made another copy under the same fingerprint.
 	Revised bool
+	// Buffers are the caller's. Unless they are nil, a masked record is valid only until they are used again.
+	Buffers *Buffers
 }
 
 // ApplyMatching is Apply, and overwrites found unless it is nil.
@@ -143,32 +145,33 @@ func (t *Topic) applyRule(ctx context.Context, r batch.Record, found *Found) (ba
 	if err := t.checkFraming(&r); err != nil {
 		return r, Dropped, err
 	}
-	outcome, err := t.choose(ctx, r)
+	w := t.set.workspaces.Get().(*workspace)
+	defer t.set.release(w)
+	outcome, err := t.choose(ctx, r, w)
 	if err != nil || !outcome.Copied() {
 		return r, outcome, err
 	}
 	if outcome == Tombstoned {
 		r.Value, r.Headers = nil, keySchemaHeaders(r.Headers)
 	}
-	m := t.set.maskers.Get().(*mask.Masker)
-	defer t.set.maskers.Put(m)
+	m := w.masker
 	m.Matched, m.Notes, m.DeclaredOnly = found.Matched, found.Notes, t.rule.declaredOnly()
 	m.Revised, m.Depth = false, 0
-	err = t.mask(ctx, &r, m)
+	err = t.mask(ctx, &r, w, found.Buffers)
 	found.Notes, found.Revised = m.Notes, m.Revised
 	return r, outcome, err
 }
 
 // choose applies sample and keep. A rejected record becomes a tombstone if the mirror may hold an older value of its key.
-func (t *Topic) choose(ctx context.Context, r batch.Record) (Outcome, error) {
+func (t *Topic) choose(ctx context.Context, r batch.Record, w *workspace) (Outcome, error) {
 	replaces := t.compacted && r.Key != nil
-	switch in, err := t.sampled(ctx, r); {
+	switch in, err := t.sampled(ctx, r, w); {
 	case err != nil, !in && (!replaces || !t.rule.sampleVaries):
 		return NotSampled, err
 	case !in:
 		return Tombstoned, nil
 	}
-	switch keeps, err := t.keeps(ctx, r); {
+	switch keeps, err := t.keeps(ctx, &r, w); {
 	case err != nil, !keeps && !replaces:
 		return Filtered, err
 	case !keeps:
@@ -177,19 +180,28 @@ func (t *Topic) choose(ctx context.Context, r batch.Record) (Outcome, error) {
 	return Kept, nil
 }
 
-func (t *Topic) mask(ctx context.Context, r *batch.Record, m *mask.Masker) error {
+func (t *Topic) mask(ctx context.Context, r *batch.Record, w *workspace, into *Buffers) error {
+	if into == nil {
+		into = &w.fresh
+	}
+	m := w.masker
 	key, keyErr := r.Key, error(nil)
-	if m.Distinct = t.compacted; t.rule.key != nil {
-		if key, keyErr = t.maskPart(ctx, t.keyOf(r), m); keyErr != nil && missing(keyErr) == nil {
+	if t.rule.key != nil {
+		m.Distinct = t.compacted
+		p := t.keyOf(r)
+		p.Index, p.Buffer = &w.key.index, &into.key
+		if key, keyErr = t.maskPart(ctx, &p, m); keyErr != nil && missing(keyErr) == nil {
 			return keyErr
 		}
 	}
 	m.Distinct = false
-	value, err := t.maskPart(ctx, t.valueOf(r), m)
+	p := t.valueOf(r)
+	p.Index, p.Buffer = &w.value.index, &into.value
+	value, err := t.maskPart(ctx, &p, m)
 	if keyErr != nil && missing(err) != nil {
 		return &mask.Unreadable{Why: keyErr.Error() + "; " + err.Error(), Missing: slices.Concat(missing(keyErr), missing(err))}
 	}
-	r.Headers = t.maskHeaders(r.Headers, t.masksKey(r.Key, key), m)
+	r.Headers = t.maskHeaders(r.Headers, t.masksKey(r.Key, key), m, &into.headers)
 	r.Key, r.Value = key, value
 	return cmp.Or(keyErr, err)
 }
@@ -249,24 +261,21 @@ func (t *Topic) in(root string, err error) error {
 }
 
 // keeps evaluates keep, which tombstones pass.
-func (t *Topic) keeps(ctx context.Context, r batch.Record) (bool, error) {
+func (t *Topic) keeps(ctx context.Context, r *batch.Record, w *workspace) (bool, error) {
 	f := t.rule.keep
 	if f == nil || r.Value == nil {
 		return true, nil
 	}
-	in := keep.Input{Timestamp: r.Timestamp}
+	in := &w.input
+	in.Timestamp = r.Timestamp
 	var err error
 	if f.Key.Read && r.Key != nil {
-		p := t.keyOf(&r)
-		p.Unpack = f.Unpacks
-		if in.Key, err = p.format.Decode(ctx, p.Input, f.Key.Fields); err != nil {
+		if in.Key, err = t.decodeForKeep(ctx, t.keyOf(r), f.Key, &w.key); err != nil {
 			return false, t.in(mask.RootKey, err)
 		}
 	}
 	if f.Value.Read {
-		p := t.valueOf(&r)
-		p.Unpack = f.Unpacks
-		if in.Value, err = p.format.Decode(ctx, p.Input, f.Value.Fields); err != nil {
+		if in.Value, err = t.decodeForKeep(ctx, t.valueOf(r), f.Value, &w.value); err != nil {
 			return false, t.in(mask.RootValue, err)
 		}
 	}
@@ -276,12 +285,20 @@ func (t *Topic) keeps(ctx context.Context, r batch.Record) (bool, error) {
 			in.Headers[string(h.Key)] = asText(h.Value)
 		}
 	}
-	keeps, err := f.Keeps(&in)
+	keeps, err := f.Keeps(in)
 	return keeps, t.in("record", err)
 }
 
+func (t *Topic) decodeForKeep(ctx context.Context, p part, use keep.Use, space *partSpace) (any, error) {
+	if _, ok := p.format.(*format.JSON); ok {
+		return space.decoder.Decode(t.rule.keep, p.root, p.Data, &space.index)
+	}
+	p.Unpack = t.rule.keep.Unpacks
+	return p.format.Decode(ctx, p.Input, use.Fields)
+}
+
 // maskPart masks a key or a value. One that is removed need not be readable.
-func (t *Topic) maskPart(ctx context.Context, p part, m *mask.Masker) ([]byte, error) {
+func (t *Topic) maskPart(ctx context.Context, p *part, m *mask.Masker) ([]byte, error) {
 	if p.Data == nil {
 		return nil, nil
 	}

@@ -141,10 +141,12 @@ type limits struct{ values, decoded int }
 
 func limitsFor(data []byte) limits { return limits{values: 100_000 + 8*len(data), decoded: maxDecoded} }
 
+var errTooDeep = mask.Unreadablef("it is nested more than %d levels deep", mask.MaxDepth)
+
 // visit counts a value that is inside depth others.
 func (l *limits) visit(depth int) error {
 	if depth > mask.MaxDepth {
-		return mask.Unreadablef("it is nested more than %d levels deep", mask.MaxDepth)
+		return errTooDeep
 	}
 	if l.values--; l.values < 0 {
 		return mask.Unreadablef("it has too many values for its size")

@@ -62,14 +62,14 @@ func isDocument(text []byte, depth int) bool {
 	if !ok || skipSpace(text, end) < len(text) || !utf8.Valid(text) {
 		return false
 	}
-	var r jsonReader
-	return first != '"' || isDocument(r.unquote(text[start:end]), depth+1)
+	var x JSONIndex
+	return first != '"' || isDocument(x.unquote(text[start:end]), depth+1)
 }
 
 // mask returns the document's content with the masks applied, or nil if they change nothing.
 func (d document) mask(n *mask.Node, m *mask.Masker) ([]byte, error) {
 	m.Depth++
-	out, err := jsonDocument{start: jsonStart(d.text), end: len(d.text)}.mask(d.text, n, m)
+	out, err := jsonDocument{start: jsonStart(d.text), end: len(d.text)}.mask(&Input{Data: d.text}, n, m)
 	m.Depth--
 	switch {
 	case err != nil, bytes.Equal(out, d.text):

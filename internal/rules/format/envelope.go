@@ -18,7 +18,7 @@ const (
 
 // Payload returns the payload of Connect's envelope, if data is one.
 func (j *JSON) Payload(data []byte) ([]byte, bool) {
-	d := j.payloadOf(data)
+	d := j.payloadOf(data, nil)
 	return data[d.start:d.end], d.schema != nil
 }
 
@@ -34,51 +34,36 @@ func (j *JSON) afterKnownSchema(data []byte) jsonDocument {
 	return jsonDocument{s, len(data) - 1 - len(payload), len(data) - 1, true}
 }
 
-// payloadOf returns a document without a schema if data is no envelope.
-func (j *JSON) payloadOf(data []byte) jsonDocument {
+// payloadOf returns a document without a schema if data is no envelope. x may be nil.
+func (j *JSON) payloadOf(data []byte, x *JSONIndex) jsonDocument {
 	first := bytes.TrimLeft(data[jsonStart(data):], "{ \t\r\n")
 	if !bytes.HasPrefix(first, []byte(`"schema"`)) && (!bytes.HasPrefix(first, []byte(`"payload"`)) || !bytes.Contains(first, []byte(`"schema"`))) {
 		return jsonDocument{}
 	}
-	r := jsonReader{data: data, at: jsonStart(data)}
-	d, err := j.readEnvelope(&r)
-	if r.end(err) != nil {
+	if x == nil {
+		x = borrowIndex()
+		defer x.release()
+	}
+	root, err := x.Read(data)
+	if err != nil || x.Kind(root) != '{' {
 		return jsonDocument{}
 	}
-	return d
-}
-
-var errNoEnvelope = mask.Unreadablef("it is no envelope")
-
-func (j *JSON) readEnvelope(r *jsonReader) (d jsonDocument, _ error) {
-	if r.peek() != '{' || r.enter() != nil {
-		return d, errNoEnvelope
-	}
-	for n := range 2 {
-		if n > 0 && !r.skip(',') {
-			return d, errNoEnvelope
-		}
-		name, _ := r.readName()
-		isPayload := string(name) == envelopePayload
-		if !isPayload && string(name) != EnvelopeSchema {
-			return d, errNoEnvelope
-		}
-		raw, err := r.readValue()
-		switch {
-		case err != nil:
-			return d, err
-		case isPayload:
-			d.start, d.end, d.payload = r.at-len(raw), r.at, true
+	var schema []byte
+	var d jsonDocument
+	for v := range x.Members(root) {
+		switch name := x.Name(v); {
+		case string(name) == envelopePayload && !d.payload:
+			d = jsonDocument{start: int(v.text.from), end: int(v.text.to), payload: true}
+		case string(name) == EnvelopeSchema && schema == nil:
+			schema = x.Text(v)
 		default:
-			if d.schema = j.connectSchema(raw); d.schema == nil {
-				return d, errNoEnvelope
-			}
+			return jsonDocument{}
 		}
 	}
-	if !d.payload || !r.skip('}') {
-		return d, errNoEnvelope
+	if d.payload {
+		d.schema = j.connectSchema(schema)
 	}
-	return d, nil
+	return d
 }
 
 // mayBeConnectSchema reports whether text starts as an object or null does. Other records often have a name or a version in "schema".

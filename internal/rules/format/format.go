@@ -33,6 +33,29 @@ type Input struct {
 	Undeclared bool
 	// Unpack has Decode add the message in an Any as AnyContent.
 	Unpack bool
+	// Index, unless nil, lets several calls share one pass over JSON.
+	Index *JSONIndex
+	// Buffer, unless nil, may hold the result of Mask.
+	Buffer *Buffer
+}
+
+// Buffer is memory that one result after another is built in. With a nil Buffer each gets its own.
+type Buffer struct{ data []byte }
+
+// empty returns a slice that is not nil, and has room for size bytes.
+func (b *Buffer) empty(size int) []byte {
+	if b == nil || cap(b.data) <= size {
+		return make([]byte, 0, size+1)
+	}
+	return b.data[:0]
+}
+
+// keep takes the result that was appended to empty's slice, and returns it.
+func (b *Buffer) keep(result []byte) []byte {
+	if b != nil {
+		b.data = result
+	}
+	return result
 }
 
 // framing says which schema an Input has.

@@ -1,6 +1,7 @@
 package format
 
 import (
+	"bytes"
 	"context"
 
 	"lockstep/internal/rules/mask"
@@ -18,6 +19,25 @@ func NewJSON(schemas Schemas) *JSON {
 	return &JSON{compiler: compiler[*jsonSchema]{schemas: schemas, schemaType: TypeJSON, compile: compileJSONSchema}}
 }
 
+const byteOrderMark = "\xef\xbb\xbf"
+
+// jsonStart returns where the JSON text starts in data.
+func jsonStart(data []byte) int {
+	if _, framed := SchemaID(data); framed {
+		return FrameBytes
+	}
+	return len(data) - len(bytes.TrimPrefix(data, []byte(byteOrderMark)))
+}
+
+// LooksLikeJSON reports whether data starts as a JSON object, list or string does, or has Confluent's framing.
+func LooksLikeJSON(data []byte) bool {
+	if _, framed := SchemaID(data); framed {
+		return true
+	}
+	text := bytes.TrimLeft(data[jsonStart(data):], " \t\r\n")
+	return len(text) > 0 && bytes.IndexByte([]byte(`{["`), text[0]) >= 0
+}
+
 // jsonDocument is the part of a key or value that masks apply to.
 type jsonDocument struct {
 	schema     *jsonSchema // nil if there is none
@@ -29,7 +49,7 @@ func (j *JSON) open(ctx context.Context, in *Input) (d jsonDocument, err error) 
 	d.start, d.end = jsonStart(in.Data), len(in.Data)
 	if j.compiler.schemas != nil && (in.Header != nil || d.start == FrameBytes) {
 		d.schema, _, err = j.compiler.schemaOf(ctx, in)
-	} else if payload := j.payloadOf(in.Data); payload.schema != nil {
+	} else if payload := j.payloadOf(in.Data, in.Index); payload.schema != nil {
 		d = payload
 	}
 	return d, err
@@ -37,7 +57,14 @@ func (j *JSON) open(ctx context.Context, in *Input) (d jsonDocument, err error) 
 
 // Decode implements Format. Of repeated names the last counts.
 func (*JSON) Decode(_ context.Context, in Input, only mask.Fields) (any, error) {
-	return decodeJSON(in.Data, jsonStart(in.Data), only)
+	if in.Index == nil {
+		return decodeJSON(in.Data, jsonStart(in.Data), only)
+	}
+	v, err := in.Index.Read(in.Data)
+	if err != nil {
+		return nil, err
+	}
+	return in.Index.Decode(v, only)
 }
 
 // Outline implements Format. Of Connect's envelope it has only the payload.
@@ -52,7 +79,7 @@ func (j *JSON) Outline(ctx context.Context, in Input) (*mask.Outline, error) {
 // Mask implements Format.
 func (j *JSON) Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
 	if d := j.afterKnownSchema(in.Data); d.schema != nil && in.Header == nil {
-		if out, err := d.mask(in.Data, n, m); err == nil {
+		if out, err := d.mask(&in, n, m); err == nil {
 			return out, nil
 		}
 	}
@@ -60,10 +87,11 @@ func (j *JSON) Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Masker)
 	if err != nil {
 		return nil, err
 	}
-	return d.mask(in.Data, n, m)
+	return d.mask(&in, n, m)
 }
 
-func (d jsonDocument) mask(data []byte, n *mask.Node, m *mask.Masker) (_ []byte, err error) {
+func (d jsonDocument) mask(in *Input, n *mask.Node, m *mask.Masker) (_ []byte, err error) {
+	data := in.Data
 	if d.payload && n.MasksByName(EnvelopeSchema) { // the rule gives up the envelope
 		d = jsonDocument{start: jsonStart(data), end: len(data)}
 	}
@@ -81,14 +109,10 @@ func (d jsonDocument) mask(data []byte, n *mask.Node, m *mask.Masker) (_ []byte,
 		m.Touches(n.Field(EnvelopeSchema))
 		t, n = d.schema.root, n.Field(envelopePayload)
 	}
-	w := jsonMasker{jsonReader: jsonReader{data: data[:d.end], at: d.start}, masker: m}
-	_, err = w.maskValue(jsonMember{typ: t, node: n})
-	if err = w.end(err); err != nil || w.out == nil {
-		return data, err
+	w := jsonMasker{JSONIndex: in.Index, masker: m, buffer: in.Buffer}
+	if w.JSONIndex == nil {
+		w.JSONIndex = borrowIndex()
+		defer w.release()
 	}
-	out := append(w.out, data[w.copied:]...)
-	if w.unsure {
-		err = d.schema.validate(data[d.start:], out[d.start:])
-	}
-	return out, err
+	return w.maskDocument(data, d, jsonMember{typ: t, node: n})
 }

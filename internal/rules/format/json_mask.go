@@ -8,14 +8,16 @@ import (
 	"lockstep/internal/rules/mask"
 )
 
-// jsonMasker reads one document, and builds its masked copy.
+// jsonMasker builds the masked copy of one document.
 type jsonMasker struct {
-	jsonReader
+	*JSONIndex
 	masker *mask.Masker
+	buffer *Buffer
 	out    []byte
-	copied int  // data up to here is in out, or was left out
-	scale  int  // of the last VariableScaleDecimal
-	unsure bool // only validation can show that the copy satisfies its JSON Schema
+	copied int // data up to here is in out, or was left out
+	depth  int
+	scale  int // of the last VariableScaleDecimal
+	doubts doubts
 }
 
 // jsonMember is a value's place in its document.
@@ -26,50 +28,72 @@ type jsonMember struct {
 	omit     bool // it is left out, whatever it holds
 }
 
+func (w *jsonMasker) maskDocument(data []byte, d jsonDocument, root jsonMember) ([]byte, error) {
+	v, err := w.read(data, d.start, d.end)
+	if err != nil {
+		return data, err
+	}
+	w.doubts.watching = d.schema != nil && d.schema.branches
+	if _, err = w.maskValue(v, root); err != nil || w.out == nil {
+		return data, err
+	}
+	out := w.buffer.keep(append(w.out, data[w.copied:]...))
+	if w.doubts.needValidation(w.JSONIndex) {
+		err = d.schema.validate(data[d.start:], out[d.start:])
+	}
+	return out, err
+}
+
 // cut leaves data[from:to] out of the copy.
 func (w *jsonMasker) cut(from, to int) {
 	if w.out == nil {
-		w.out = make([]byte, 0, len(w.data)+128)
+		w.out = w.buffer.empty(len(w.data) + 128)
 	}
 	w.out = append(w.out, w.data[w.copied:max(from, w.copied)]...)
 	w.copied = to
 }
 
-// maskValue reads the next value. It masks it, or reports that the caller is to leave it out.
-func (w *jsonMasker) maskValue(at jsonMember) (omit bool, err error) {
+// maskValue masks a value, or reports that the caller is to leave it out.
+func (w *jsonMasker) maskValue(v *JSONValue, at jsonMember) (omit bool, err error) {
 	t := at.typ
 	if !w.masker.Touches(at.node) {
 		at.node = nil
 	}
 	omit = at.omit || at.optional && at.node.Removes()
 	if omit || at.node == nil && (t == nil || !t.nests() || !w.masker.DeclaredOnly) {
-		_, err = w.readValue()
-		return omit, err
+		return omit, nil
 	}
-	kind, before := w.peek(), w.copied
+	kind := w.Kind(v)
 	switch kind {
 	case '{':
 		at.node = w.masker.Container(at.node, t.outlined().Shape())
 	case '[':
 		at.node = w.masker.Container(at.node, mask.List)
 	default:
-		return w.replace(at)
+		return w.replace(v, at)
 	}
 	if at.omitsStray() || t.replacedBy(at.node.Mask(), jsontext.Kind(kind)) {
-		return w.replace(at)
+		return w.replace(v, at)
 	}
-	err = w.maskContainer(t, at.node, kind)
-	w.unsure = w.unsure || t != nil && t.limits != nil && w.copied != before
+	if w.depth >= mask.MaxDepth {
+		return false, errTooDeep
+	}
+	before := w.copied
+	w.depth++
+	w.doubts.enter(t)
+	err = w.maskContainer(v, t, at.node)
+	w.doubts.leave(t, w.copied != before)
+	w.depth--
 	return false, err
 }
 
 func (at jsonMember) omitsStray() bool { return at.optional && at.node.Stray() && at.node.Removes() }
 
 // replace is maskValue for a value that is masked as a whole, or that holds a document.
-func (w *jsonMasker) replace(at jsonMember) (omit bool, _ error) {
-	raw, err := w.readValue()
-	if err != nil || raw[0] == 'n' {
-		return false, err
+func (w *jsonMasker) replace(v *JSONValue, at jsonMember) (omit bool, _ error) {
+	raw := w.Text(v)
+	if raw[0] == 'n' {
+		return false, nil
 	}
 	t := at.typ
 	c, err := w.content(raw, at)
@@ -77,18 +101,18 @@ func (w *jsonMasker) replace(at jsonMember) (omit bool, _ error) {
 	if c.Node == nil && c.Masked == nil || at.omitsStray() {
 		return at.omitsStray(), err
 	}
-	w.cut(w.at-len(raw), w.at)
+	w.cut(int(v.text.from), int(v.text.to))
 	start := len(w.out)
 	switch {
 	case c.Masked != nil:
-		w.appendText(string(c.Masked))
+		w.out = appendQuoted(w.out, c.Masked)
 	case t == nil || t.nullable && c.Node.Removes():
-		return false, w.appendMasked(c.Node, raw)
+		err = w.appendMasked(c.Node, raw)
 	default:
 		err = w.appendTyped(t, c.Node, raw)
 	}
-	if err == nil && t != nil && !t.inEnvelope && (t.limits != nil || c.Node != nil && c.Node.Mask().Kind == mask.Constant) {
-		w.unsure = w.unsure || !t.accepts(w.out[start:])
+	if err == nil && t != nil && !t.inEnvelope {
+		w.doubts.replaced(t, raw, w.out[start:], c.Node != nil && c.Node.Mask().Kind == mask.Constant)
 	}
 	return false, err
 }
@@ -119,36 +143,47 @@ func ShapeOfJSONString(declared string) mask.Shape {
 }
 
 // maskContainer masks what an object or list holds. A removed member goes with the comma before it, or after it if it is the first.
-func (w *jsonMasker) maskContainer(t *jsonType, n *mask.Node, kind byte) error {
-	err := w.enter()
-	for read, kept := 0, 0; err == nil; read++ {
-		previous := w.at
-		if more, err := w.more(kind, read); !more {
-			return err
+func (w *jsonMasker) maskContainer(container *JSONValue, t *jsonType, n *mask.Node) (err error) {
+	first := int(container.text.from) + 1
+	previous, kept, isList := first, 0, w.Kind(container) == '['
+	byName := !isList && t == nil && n.Other() == nil && !w.irregular // most members of such an object need no closer look
+	for v := range w.Members(container) {
+		if previous > first && kept == 0 {
+			w.cut(previous, w.afterToken(previous))
 		}
-		if read > 0 && kept == 0 {
-			w.cut(previous, w.at)
+		if byName && !named(n, w.Name(v)) {
+			kept++
+			previous = int(v.text.to)
+			continue
 		}
 		var member jsonMember
-		if kind == '[' {
+		if isList {
 			member = t.element(n.Element(), kept)
-		} else if member, err = w.readMember(t, n); err != nil {
-			break
+		} else if member, err = w.member(v, t, n); err != nil {
+			return err
 		}
-		var omit bool
-		if omit, err = w.maskValue(member); omit {
-			w.cut(previous, w.at)
-		} else {
+		omit, err := w.maskValue(v, member)
+		switch {
+		case err != nil:
+			return err
+		case omit:
+			w.cut(previous, int(v.text.to))
+			w.doubts.omitted(t, member.typ, w.Text(v))
+		default:
 			kept++
 		}
+		previous = int(v.text.to)
 	}
-	return err
+	return nil
 }
 
-// readMember reads the name of an object's member.
-func (w *jsonMasker) readMember(t *jsonType, n *mask.Node) (m jsonMember, err error) {
-	start := w.at
-	name, err := w.readName()
+func named(n *mask.Node, name []byte) bool {
+	return n.FieldBytes(name) != nil || string(name) == cloudEventData
+}
+
+// member finds the place of an object's member by its name, and masks the name if that is data.
+func (w *jsonMasker) member(v *JSONValue, t *jsonType, n *mask.Node) (m jsonMember, err error) {
+	name, err := w.checkedName(v)
 	if err != nil {
 		return m, err
 	}
@@ -165,9 +200,10 @@ func (w *jsonMasker) readMember(t *jsonType, n *mask.Node) (m jsonMember, err er
 		return m, err
 	}
 	if m.node == n.Unnamed() && m.node.HidesName(name) && !m.omit {
-		w.cut(start, w.at)
-		w.appendText(w.masker.Text(m.node, string(name)))
+		w.cut(len(bytes.TrimRight(w.data[:v.name.from], " \t\r\n")), w.afterToken(int(v.name.to)))
+		w.appendMaskedText(m.node, name)
 		w.out = append(w.out, ':')
+		w.doubts.unproven = true
 	}
 	return m, w.checkCloudEvent(name, n, m.node)
 }
@@ -190,9 +226,11 @@ func (w *jsonMasker) undeclaredMember(t *jsonType, n *mask.Node, name []byte) (m
 	return m, err
 }
 
+const cloudEventData = "data_base64"
+
 // checkCloudEvent rejects a member that holds what the masks of its sibling were meant for.
 func (w *jsonMasker) checkCloudEvent(name []byte, parent, n *mask.Node) error {
-	if string(name) == "data_base64" && n.Mask() == nil && !n.Selected() && !n.Opens() && parent.MasksByName("data") && bytes.Contains(w.data, []byte(`"specversion"`)) {
+	if string(name) == cloudEventData && n.Mask() == nil && !n.Selected() && !n.Opens() && parent.MasksByName("data") && bytes.Contains(w.data, []byte(`"specversion"`)) {
 		return mask.Unreadablef("it is a CloudEvent whose data is in data_base64, which the masks of data do not reach; mask that field too, or its content with [base64]")
 	}
 	return nil

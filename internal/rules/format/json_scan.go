@@ -3,6 +3,9 @@ package format
 import (
 	"encoding/binary"
 	"math/bits"
+	"unicode/utf8"
+
+	"lockstep/internal/rules/mask"
 )
 
 // Most of a masked record is only checked and passed over, so these functions decide the speed of rules. Each takes the start of
@@ -28,12 +31,25 @@ func byteAt(b []byte, i int) byte {
 	return 0
 }
 
+// jsonScanner notes the values that it passes in objects and lists. The zero value only checks them.
+type jsonScanner struct {
+	values    []JSONValue // in the order of their starts
+	room      int         // for so many of them
+	escapes   bool        // a name has some, or is not ASCII
+	irregular bool        // a name is not UTF-8, or the nesting is deeper than rules may read
+}
+
 func scanValue(b []byte, i, depth int) (int, bool) {
-	switch c := byteAt(b, i); c {
+	var s jsonScanner
+	return s.value(b, i, depth)
+}
+
+func (s *jsonScanner) value(b []byte, i, depth int) (int, bool) {
+	switch byteAt(b, i) {
 	case '"':
 		return scanString(b, i)
 	case '{', '[':
-		return scanContainer(b, i, depth+1)
+		return s.container(b, i, depth+1)
 	case 't':
 		return scanWord(b, i, "true")
 	case 'f':
@@ -44,26 +60,40 @@ func scanValue(b []byte, i, depth int) (int, bool) {
 	return scanNumber(b, i)
 }
 
-func scanContainer(b []byte, i, depth int) (_ int, ok bool) {
+func (s *jsonScanner) container(b []byte, i, depth int) (_ int, ok bool) {
 	if depth > maxScanDepth {
 		return i, false
 	}
+	s.irregular = s.irregular || depth > mask.MaxDepth
 	last := closing(b[i])
 	if i = skipSpace(b, i+1); byteAt(b, i) == last {
 		return i + 1, true
 	}
 	for {
+		name, nameEnd := i, i
 		if last == '}' {
-			if i, ok = scanString(b, i); !ok {
-				return i, false
+			if nameEnd, ok = s.name(b, i); !ok {
+				return nameEnd, false
 			}
-			if i = skipSpace(b, i); byteAt(b, i) != ':' {
+			if i = skipSpace(b, nameEnd); byteAt(b, i) != ':' {
 				return i, false
 			}
 			i = skipSpace(b, i+1)
 		}
-		if i, ok = scanValue(b, i, depth); !ok {
+		start, at := i, len(s.values)
+		if at < s.room {
+			s.values = append(s.values, JSONValue{})
+		}
+		if byteAt(b, i) == '"' { // saves most values a call
+			i, ok = scanString(b, i)
+		} else {
+			i, ok = s.value(b, i, depth)
+		}
+		if !ok {
 			return i, false
+		}
+		if at < len(s.values) {
+			s.values[at] = JSONValue{span{int32(name), int32(nameEnd)}, span{int32(start), int32(i)}, span{int32(at + 1), int32(len(s.values))}}
 		}
 		switch i = skipSpace(b, i); byteAt(b, i) {
 		case ',':
@@ -74,6 +104,39 @@ func scanContainer(b []byte, i, depth int) (_ int, ok bool) {
 			return i, false
 		}
 	}
+}
+
+func (s *jsonScanner) name(b []byte, start int) (int, bool) {
+	if byteAt(b, start) != '"' {
+		return start, false
+	}
+	for i := start + 1; i+8 <= len(b); i += 8 {
+		w := binary.LittleEndian.Uint64(b[i : i+8])
+		marks := endsText(w) | w&highBits
+		if marks == 0 {
+			continue
+		}
+		if i += bits.TrailingZeros64(marks) / 8; b[i] == '"' {
+			return i + 1, true
+		}
+		break
+	}
+	end, ok := scanString(b, start)
+	if !isPlain(b[start:end]) {
+		s.escapes = true
+		s.irregular = s.irregular || !utf8.Valid(b[start:end])
+	}
+	return end, ok
+}
+
+// isPlain reports whether a string is ASCII without escapes.
+func isPlain(raw []byte) bool {
+	for _, c := range raw {
+		if c == '\\' || c >= utf8.RuneSelf {
+			return false
+		}
+	}
+	return true
 }
 
 // closing returns } for {, and ] for [.

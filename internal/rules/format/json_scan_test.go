@@ -13,9 +13,8 @@ import (
 // checkAgainstLibrary requires that each way through a document accepts exactly what jsontext accepts.
 func checkAgainstLibrary(t interface{ Fatalf(string, ...any) }, data []byte) {
 	want := jsontext.Value(data).IsValid(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	skipping := jsonReader{data: data}
-	_, skipErr := skipping.readValue()
-	if skipErr = skipping.end(skipErr); (skipErr == nil) != want {
+	var x JSONIndex
+	if _, skipErr := x.read(data, 0, len(data)); (skipErr == nil) != want {
 		t.Fatalf("skipping %q: %v; jsontext accepts it: %t", data, skipErr, want)
 	}
 	for _, only := range []mask.Fields{nil, {}, {"a": {"1": nil}}} {

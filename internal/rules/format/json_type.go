@@ -17,6 +17,7 @@ type jsonSchema struct {
 	pruned    sync.Map           // of a Connect schema: from a strict rule's *mask.Node to the *jsonSchema that arrives
 	text      string             // of a Connect schema
 	validator *jsonschema.Schema // of a JSON Schema
+	branches  bool               // one of its types has them
 }
 
 // jsonType is what masking needs to know of a value's schema. Nil is any value.
@@ -28,6 +29,7 @@ type jsonType struct {
 	inEnvelope  bool                 // from Connect's envelope, and not from a JSON Schema
 	schemas     []*jsonschema.Schema // of a JSON Schema: those that apply to the value
 	limits      *jsonLimits          // nil if the schema demands only a type and required fields
+	facts       schemaFacts
 
 	fields   map[string]*jsonField
 	isMap    bool                // names that are not in fields are declared too

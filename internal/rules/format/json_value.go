@@ -19,12 +19,12 @@ func (w *jsonMasker) appendMasked(n *mask.Node, raw jsontext.Value) error {
 	case k.Kind == mask.Constant && kind != '"' && sameType(jsontext.Value(k.Value), kind):
 		w.out = append(w.out, k.Value...)
 	case k.Kind == mask.Constant:
-		w.appendText(k.Value)
+		w.out = appendQuoted(w.out, k.Value)
 	case kind == '"':
-		w.appendText(w.masker.Text(n, string(w.unquote(raw))))
+		w.appendMaskedText(n, w.unquote(raw))
 	case kind == '0':
-		number, err := w.masker.Number(n, string(raw))
-		w.out = append(w.out, number...)
+		var err error
+		w.out, err = w.masker.AppendNumber(w.out, n, raw)
 		return err
 	default:
 		b, err := w.masker.Bool(n)
@@ -34,8 +34,13 @@ func (w *jsonMasker) appendMasked(n *mask.Node, raw jsontext.Value) error {
 	return nil
 }
 
-func (w *jsonMasker) appendText(s string) {
-	w.out, _ = jsontext.AppendQuote(w.out, s) // bad characters become U+FFFD
+func (w *jsonMasker) appendMaskedText(n *mask.Node, text []byte) {
+	w.out = appendQuoted(w.out, w.masker.TextBytes(n, text))
+}
+
+func appendQuoted[T string | []byte](out []byte, text T) []byte {
+	out, _ = jsontext.AppendQuote(out, text) // bad characters become U+FFFD
+	return out
 }
 
 func sameType(v jsontext.Value, kind jsontext.Kind) bool {
@@ -50,9 +55,11 @@ func (w *jsonMasker) appendTyped(t *jsonType, n *mask.Node, raw jsontext.Value) 
 	case k.Kind != mask.Constant && t.limits != nil && t.limits.first != nil:
 		_, err = w.masker.Symbol(n, nil)
 		w.out = append(w.out, t.limits.first...)
+	case kind == '"' && t.limits == nil && t.text == nil && t.connectType != "bytes":
+		w.appendMaskedText(n, w.unquote(raw))
 	case kind == '"':
 		s, err = t.maskString(string(w.unquote(raw)), w.scale, n, w.masker)
-		w.appendText(s)
+		w.out = appendQuoted(w.out, s)
 	case kind == '0' && (k.Kind != mask.Constant || t.connectType != ""):
 		if t.logical == logicalUnit {
 			w.scale, _ = strconv.Atoi(string(raw))

@@ -18,9 +18,10 @@ const maxJSONTypes = 50_000
 // jsonSchemaCompiler turns a JSON Schema into jsonTypes. A value gets one type for all subschemas that may apply to it.
 type jsonSchemaCompiler struct {
 	jsonDocuments
-	tags  tagger
-	types map[string]*jsonType // by the locations of their subschemas
-	built int
+	tags     tagger
+	types    map[string]*jsonType // by the locations of their subschemas
+	built    int
+	branches bool // see jsonSchema
 }
 
 func compileJSONSchema(s *Schema) (*jsonSchema, error) {
@@ -33,7 +34,7 @@ func compileJSONSchema(s *Schema) (*jsonSchema, error) {
 	if c.built > maxJSONTypes {
 		return nil, fmt.Errorf("its subschemas combine to more than %d types", maxJSONTypes)
 	}
-	return &jsonSchema{root: root, outline: root.outlined(), validator: validator}, nil
+	return &jsonSchema{root: root, outline: root.outlined(), validator: validator, branches: c.branches}, nil
 }
 
 // applicable appends the schemas, and all others that they apply to the same value.
@@ -73,10 +74,13 @@ func (c *jsonSchemaCompiler) build(schemas []*jsonschema.Schema, path string) *j
 	}
 	id := strings.Join(locations, " ")
 	if t, ok := c.types[id]; ok || len(all) == 0 || c.built > maxJSONTypes {
+		if ok && !slices.Equal(c.described(t.schemas...), c.described(schemas...)) {
+			t.facts.contextual = true
+		}
 		return t
 	}
 	t := &jsonType{schemas: schemas}
-	t.nullable = t.accepts([]byte("null"))
+	t.nullable = t.validates([]byte("null"))
 	c.types[id] = t
 	if c.built++; len(c.tags) > 0 { // its tags depend on the path, so only the values in it may share it
 		defer delete(c.types, id)
@@ -84,6 +88,7 @@ func (c *jsonSchemaCompiler) build(schemas []*jsonschema.Schema, path string) *j
 	c.buildObject(t, all, path)
 	c.buildList(t, all, path)
 	c.buildScalar(t, all, kinds)
+	c.buildFacts(t, all)
 	if t.isMap && slices.Contains(kinds, "object") || t.values != nil || t.patterns != nil {
 		t.outline.Values = t.values.outlined()
 	}

@@ -19,15 +19,18 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-// limitingKeywords can reject a value that has the right type and all required fields.
+// limitingKeywords can reject a value that has the right type and all required fields. So can allOf, anyOf and oneOf.
 var limitingKeywords = strings.Fields(`enum const format pattern minLength maxLength minimum maximum exclusiveMinimum exclusiveMaximum
 	multipleOf uniqueItems contains minProperties patternProperties dependencies dependentRequired dependentSchemas
-	allOf anyOf oneOf not if $dynamicRef $recursiveRef`)
+	not if $dynamicRef $recursiveRef`)
 
 func limitsValue(s *jsonschema.Schema, keywords map[string]any) bool {
-	return slices.ContainsFunc(limitingKeywords, func(name string) bool {
-		return keywords[name] != nil && (name != "oneOf" || !orNull(s.OneOf)) && (name != "anyOf" || !orNull(s.AnyOf))
-	})
+	return hasAny(keywords, limitingKeywords...) || hasAny(keywords, "allOf") ||
+		hasAny(keywords, "oneOf") && !orNull(s.OneOf) || hasAny(keywords, "anyOf") && !orNull(s.AnyOf)
+}
+
+func hasAny(keywords map[string]any, names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return keywords[name] != nil })
 }
 
 // orNull reports whether alternatives only make a type optional.
@@ -156,7 +159,22 @@ func compilePattern(pattern string) (jsonschema.Regexp, error) {
 }
 
 // accepts reports whether a masked value satisfies its own subschemas, which is much faster than validating the document.
-func (t *jsonType) accepts(masked []byte) bool {
+func (t *jsonType) accepts(masked jsontext.Value) bool {
+	switch kind := masked.Kind(); {
+	case kind == 'n':
+		return t.nullable
+	case kind == '"' && t.facts.anyString, t.facts.anyInteger && isShortInteger(masked):
+		return true
+	}
+	return t.validates(masked)
+}
+
+func isShortInteger(text []byte) bool {
+	end, _ := scanDigits(text, 0)
+	return end == len(text) && end <= 20
+}
+
+func (t *jsonType) validates(masked []byte) bool {
 	var v any
 	switch masked[0] {
 	case '"':

@@ -51,7 +51,7 @@ func (t Text) Mask(_ context.Context, in Input, n *mask.Node, m *mask.Masker) ([
 	if t.Guessed && IsBinary(in.Data) {
 		return nil, mask.Unreadablef("it is %d bytes of binary data, which its consumers could not decode if it were masked as text", len(in.Data))
 	}
-	return m.Bytes(n, in.Data), nil
+	return in.Buffer.keep(m.AppendBytes(in.Buffer.empty(0), n, in.Data)), nil
 }
 
 // ShapeOfData returns the declared shape of data without a format. Binary data of an integer's size is taken for one.

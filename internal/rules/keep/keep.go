@@ -11,6 +11,7 @@ import (
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/cost"
 	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/ext"
@@ -35,8 +36,9 @@ type Filter struct {
 	Headers    bool
 	Unpacks    bool // it needs format.Input.Unpack
 
-	program cel.Program
-	tree    *ast.AST
+	program        cel.Program
+	tree           *ast.AST
+	inKey, inValue *selection
 }
 
 // Use says how much of a key or value an expression reads.
@@ -83,13 +85,32 @@ func Compile(expression string) (*Filter, error) {
 		return nil, fmt.Errorf("its result is %s, not true or false", t)
 	}
 	f := &Filter{tree: checked.NativeRep()}
-	if f.program, err = env.Program(checked, cel.EvalOptions(cel.OptOptimize), cel.CostLimit(maxCost)); err != nil {
+	if f.program, err = env.Program(checked, programOptions(env, checked)...); err != nil {
 		return nil, err
 	}
 	tree := ast.NavigateAST(f.tree)
 	f.Key, f.Value, f.Headers = use(tree, mask.RootKey), use(tree, mask.RootValue), use(tree, mask.RootHeaders).Read
+	f.inKey, f.inValue = selectionOf(tree, mask.RootKey), selectionOf(tree, mask.RootValue)
 	f.Unpacks = len(ast.MatchDescendants(tree, ast.FunctionMatcher(functionName(mask.InAny)))) > 0
 	return f, nil
+}
+
+// programOptions counts steps only where a record could take too many. Counting takes longer than most expressions do.
+func programOptions(env *cel.Env, checked *cel.Ast) []cel.ProgramOption {
+	options := []cel.ProgramOption{cel.EvalOptions(cel.OptOptimize)}
+	if estimate, err := env.EstimateCost(checked, unknownSizes{}); err != nil || estimate.Max > maxCost/10 {
+		options = append(options, cel.CostLimit(maxCost))
+	}
+	return options
+}
+
+// unknownSizes lets CEL assume that a record's strings and lists can have any size.
+type unknownSizes struct{}
+
+func (unknownSizes) EstimateSize(cost.AstNode) *cost.SizeEstimate { return nil }
+
+func (unknownSizes) EstimateCallCost(string, string, *cost.AstNode, []cost.AstNode) *cost.CallEstimate {
+	return nil
 }
 
 // errorOffset returns the number of characters before the place of an error.
@@ -105,16 +126,19 @@ func errorOffset(expression string, e *cel.Error) (int, bool) {
 // use finds the fields that an expression selects from a variable.
 func use(tree ast.NavigableExpr, variable string) Use {
 	var u Use
-	for _, e := range ast.MatchDescendants(tree, ast.KindMatcher(ast.IdentKind)) {
-		if strings.TrimPrefix(e.AsIdent(), ".") != variable {
-			continue
-		}
+	for _, e := range mentions(tree, variable) {
 		if !u.Read {
 			u = Use{Read: true, Fields: mask.Fields{}}
 		}
 		u.Fields = with(u.Fields, e)
 	}
 	return u
+}
+
+func mentions(tree ast.NavigableExpr, variable string) []ast.NavigableExpr {
+	return ast.MatchDescendants(tree, func(e ast.NavigableExpr) bool {
+		return e.Kind() == ast.IdentKind && strings.TrimPrefix(e.AsIdent(), ".") == variable
+	})
 }
 
 // with adds to f what is read of e: the chain of selections, and of indexes by a literal number, that starts there. What the chain

@@ -94,7 +94,7 @@ func (n *Node) Stray() bool { return n != nil && n.stray == n }
 
 // HidesName reports whether a member's name is data that a strict rule hashes together with the value at the node.
 func (n *Node) HidesName(name []byte) bool {
-	return n != nil && n.hidesNames && !IsIdentifier(string(name))
+	return n != nil && n.hidesNames && !IsIdentifier(name)
 }
 
 // IsPlaceholder reports whether text is what Debezium writes for a large column that an update left unchanged: as it is, in

@@ -48,9 +48,13 @@ func IsTimeOfDay(s string) bool {
 	return err == nil && isoTime.MatchString(s)
 }
 
+func startsLikeDate[T string | []byte](s T) bool {
+	return len(s) >= len(time.DateOnly) && s[4] == '-' && s[7] == '-'
+}
+
 // parseDate ignores the fraction and the zone. parts are the groups of isoDate, or nil if s is no date.
 func parseDate(s string) (_ time.Time, layout string, parts []string) {
-	if len(s) < len(time.DateOnly) || s[4] != '-' || s[7] != '-' {
+	if !startsLikeDate(s) {
 		return time.Time{}, "", nil
 	}
 	if parts = isoDate.FindStringSubmatch(s); parts == nil {

@@ -3,7 +3,6 @@ package mask
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash"
@@ -12,9 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
-
-	"github.com/google/uuid"
 )
 
 // Unreadable says that a rule cannot be applied to a record. Its text never holds any of the record's content.
@@ -53,10 +49,11 @@ type Masker struct {
 	// Depth is the number of documents around the value that is being masked.
 	Depth int
 
-	key     *Key
-	mac     hash.Hash
-	text    []byte
-	scratch [sha256.Size]byte
+	key            *Key
+	mac            hash.Hash
+	text           []byte // the input of draw
+	source, result []byte // of Text and TextBytes
+	scratch        [sha256.Size]byte
 }
 
 // NewMasker returns a masker. key may be nil if nothing is hashed.
@@ -83,83 +80,6 @@ func (m *Masker) match(paths []int) {
 			m.Matched[i] = true
 		}
 	}
-}
-
-// hashBytes is the length of a hash of text or bytes.
-const hashBytes = 16
-
-// Text masks a string. The hash of an integer's digits is the hash of that integer, so that the key "42" joins the field 42. The
-// hash of a UUID is a UUID, and that of a date is a date.
-func (m *Masker) Text(n *Node, s string) string {
-	if m.KeepsPlaceholder(n, s) {
-		return s
-	}
-	if masked, ok := m.Realistic(n, s, Limits{}); ok {
-		return masked
-	}
-	switch n.AsHash().mask.Kind {
-	case Constant:
-		return n.mask.Value
-	case Last:
-		return lastOf([]rune(s), n.mask.N)
-	case Hash:
-		if digits, ok := m.hashDigits(s); ok {
-			return digits
-		}
-		if date, ok := m.hashDate(s); ok {
-			return date
-		}
-		m.text = append(m.text[:0], s...)
-		sum := m.sum(m.text)[:hashBytes]
-		if len(s) != 36 || uuid.Validate(s) != nil {
-			m.text = hex.AppendEncode(m.text[:0], sum)
-			return string(m.text)
-		}
-		sum[6], sum[8] = sum[6]&0x0f|0x40, sum[8]&0x3f|0x80 // version 4, variant 1
-		return uuid.UUID(sum).String()
-	}
-	return ""
-}
-
-// lastOf hides all but the last n characters. A text that has no more than n is hidden whole, or it would pass unmasked.
-func lastOf(text []rune, n int) string {
-	if len(text) <= n {
-		n = 0
-	}
-	return strings.Repeat("*", len(text)-n) + string(text[len(text)-n:])
-}
-
-// hashDigits hashes s as an integer, if s is the usual spelling of an int64 or uint64.
-func (m *Masker) hashDigits(s string) (string, bool) {
-	if s == "" || len(s) > 20 || s[0] != '-' && (s[0] < '0' || s[0] > '9') {
-		return "", false
-	}
-	if v, err := strconv.ParseInt(s, 10, 64); err == nil && strconv.FormatInt(v, 10) == s {
-		return strconv.FormatInt(m.hashInt(v), 10), true
-	}
-	if v, err := strconv.ParseUint(s, 10, 64); err == nil && strconv.FormatUint(v, 10) == s {
-		return strconv.FormatUint(m.permute(v, false), 10), true
-	}
-	return "", false
-}
-
-// Bytes masks bytes of any length: as text if they are UTF-8. The result is never nil.
-func (m *Masker) Bytes(n *Node, b []byte) []byte {
-	switch {
-	case n.mask.Kind.Hashes() && !utf8.Valid(b):
-		return slices.Clone(m.sum(b)[:hashBytes])
-	case n.mask.Kind == Last && !utf8.Valid(b):
-		return lastBytes(b, n.mask.N)
-	}
-	return append([]byte{}, m.Text(n, string(b))...)
-}
-
-func lastBytes(b []byte, n int) []byte {
-	out := make([]byte, len(b))
-	if n < len(b) {
-		copy(out[len(b)-n:], b[len(b)-n:])
-	}
-	return out
 }
 
 // Fixed masks bytes whose length must stay. A hash is at most 32 bytes, and the rest is zero.
@@ -282,10 +202,21 @@ func (m *Masker) Number(n *Node, number string) (string, error) {
 	if n.mask.Kind == Last {
 		return lastDigits(number, n.mask.N), nil
 	}
-	if digits, ok := m.hashDigits(number); ok {
-		return digits, nil
+	if digits, ok := m.appendHashedDigits(nil, []byte(number)); ok {
+		return string(digits), nil
 	}
 	return new(big.Int).SetBytes(m.sum([]byte(number))[:hashBytes]).String(), nil
+}
+
+// AppendNumber appends the result of Number.
+func (m *Masker) AppendNumber(out []byte, n *Node, number []byte) ([]byte, error) {
+	if n.mask.Kind == Hash {
+		if out, ok := m.appendHashedDigits(out, number); ok {
+			return out, nil
+		}
+	}
+	masked, err := m.Number(n, string(number))
+	return append(out, masked...), err
 }
 
 // Bool masks true or false. Only a constant can make it true: a hash of two values would hide nothing.

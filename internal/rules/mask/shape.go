@@ -88,12 +88,19 @@ func DocumentAt(text string) Document {
 	return Document(1 + slices.IndexFunc(documentSteps[1:], func(s string) bool { return strings.HasPrefix(text, s) }))
 }
 
-var (
-	identifier = regexp.MustCompile(`^[A-Za-z_$][\w$]{0,63}$`)
-	longNumber = regexp.MustCompile(`\d{5}`)
-)
-
 // IsIdentifier reports whether a name is written as programs name fields, unlike an email address or an id.
-func IsIdentifier(name string) bool {
-	return identifier.MatchString(name) && !longNumber.MatchString(name)
+func IsIdentifier[T string | []byte](name T) bool {
+	const maxLength, maxDigits = 64, 4
+	digits := 0 // in a row
+	for i := range len(name) {
+		switch c := name[i]; {
+		case '0' <= c && c <= '9' && i > 0 && digits < maxDigits:
+			digits++
+		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', c == '_', c == '$':
+			digits = 0
+		default:
+			return false
+		}
+	}
+	return len(name) > 0 && len(name) <= maxLength
 }
