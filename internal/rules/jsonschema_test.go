@@ -89,3 +89,18 @@ func TestJSONSchema_CompilesWhatGeneratorsWrite(t *testing.T) {
 		wantValue(t, under(config.Rule{Mask: masks("hash", "value.f")}, schema), framing+`{"f":"ada@example.com"}`, framing+`{"f":"`+ada+`"}`)
 	}
 }
+
+func TestJSONSchema_StopsWhereAMaskChangesTheBranch(t *testing.T) {
+	for _, c := range []struct{ second, with, in string }{
+		{`"properties":{"f":{"type":"string"}}`, "remove", "1"},
+		{`"properties":{"f":{"minLength":9}}`, "hash", `"x"`},
+		{`"properties":{"f":false}`, "remove", "1"},
+		{`"additionalProperties":false`, "remove", "1"},
+		{`"additionalProperties":{"minLength":9}`, "hash", `"x"`},
+		{`"maxProperties":0`, "remove", "1"},
+		{`"not":{"required":["f"]}`, "remove", "1"},
+	} {
+		schema := jsonSchema(`{"oneOf":[{"properties":{"f":{}}},{` + c.second + `}]}`)
+		wantStop(t, under(config.Rule{Mask: masks(c.with, "value.f")}, schema), record("-", framing+`{"f":`+c.in+"}"), "oneOf")
+	}
+}

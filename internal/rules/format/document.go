@@ -68,8 +68,10 @@ func isDocument(text []byte, depth int) bool {
 
 // mask returns the document's content with the masks applied, or nil if they change nothing.
 func (d document) mask(n *mask.Node, m *mask.Masker) ([]byte, error) {
+	in := Input{Data: d.text, Index: borrowIndex()}
+	defer in.Index.release()
 	m.Depth++
-	out, err := jsonDocument{start: jsonStart(d.text), end: len(d.text)}.mask(&Input{Data: d.text}, n, m)
+	out, err := jsonDocument{start: jsonStart(d.text), end: len(d.text)}.mask(&in, n, m)
 	m.Depth--
 	switch {
 	case err != nil, bytes.Equal(out, d.text):

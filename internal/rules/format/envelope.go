@@ -22,16 +22,21 @@ func (j *JSON) Payload(data []byte) ([]byte, bool) {
 	return data[d.start:d.end], d.schema != nil
 }
 
-// afterKnownSchema returns what follows a known schema in JsonConverter's own layout, which saves parsing most of the record. It is
-// the payload if it is valid JSON.
-func (j *JSON) afterKnownSchema(data []byte) jsonDocument {
-	rest, ok := bytes.CutPrefix(data, []byte(`{"schema":`))
-	if !ok || !mayBeConnectSchema(rest) || data[len(data)-1] != '}' {
-		return jsonDocument{}
+// afterKnownSchema returns the payload that follows a known schema in JsonConverter's own layout, which saves parsing most of the record.
+func (j *JSON) afterKnownSchema(in *Input) (jsonDocument, bool) {
+	end := len(in.Data) - 1
+	rest, ok := bytes.CutPrefix(in.Data, []byte(`{"schema":`))
+	if !ok || !mayBeConnectSchema(rest) || in.Data[end] != '}' || in.Header != nil {
+		return jsonDocument{}, false
 	}
 	text, payload, _ := bytes.Cut(rest[:len(rest)-1], []byte(`,"payload":`))
 	s, _ := j.knownSchema(text)
-	return jsonDocument{s, len(data) - 1 - len(payload), len(data) - 1, true}
+	if s == nil {
+		return jsonDocument{}, false
+	}
+	d := jsonDocument{s, end - len(payload), end, true}
+	_, err := in.Index.read(in.Data, d.start, d.end)
+	return d, err == nil
 }
 
 // payloadOf returns a document without a schema if data is no envelope. x may be nil.

@@ -78,18 +78,26 @@ func (j *JSON) Outline(ctx context.Context, in Input) (*mask.Outline, error) {
 
 // Mask implements Format.
 func (j *JSON) Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Masker) ([]byte, error) {
-	if d := j.afterKnownSchema(in.Data); d.schema != nil && in.Header == nil {
-		if out, err := d.mask(&in, n, m); err == nil {
-			return out, nil
-		}
+	if in.Index == nil {
+		in.Index = borrowIndex()
+		defer in.Index.release()
+	}
+	if d, ok := j.afterKnownSchema(&in); ok {
+		return d.mask(&in, n, m)
 	}
 	d, err := j.open(ctx, &in)
 	if err != nil {
 		return nil, err
 	}
+	if d.payload && n.Strict() { // a pruned envelope keeps the same space around its payload as the later ones of its schema
+		if known, ok := j.afterKnownSchema(&in); ok {
+			d = known
+		}
+	}
 	return d.mask(&in, n, m)
 }
 
+// mask needs in.Index.
 func (d jsonDocument) mask(in *Input, n *mask.Node, m *mask.Masker) (_ []byte, err error) {
 	data := in.Data
 	if d.payload && n.MasksByName(EnvelopeSchema) { // the rule gives up the envelope
@@ -110,9 +118,5 @@ func (d jsonDocument) mask(in *Input, n *mask.Node, m *mask.Masker) (_ []byte, e
 		t, n = d.schema.root, n.Field(envelopePayload)
 	}
 	w := jsonMasker{JSONIndex: in.Index, masker: m, buffer: in.Buffer}
-	if w.JSONIndex == nil {
-		w.JSONIndex = borrowIndex()
-		defer w.release()
-	}
 	return w.maskDocument(data, d, jsonMember{typ: t, node: n})
 }

@@ -99,6 +99,7 @@ func (w *jsonMasker) replace(v *JSONValue, at jsonMember) (omit bool, _ error) {
 	c, err := w.content(raw, at)
 	at.node = c.Node
 	if c.Node == nil && c.Masked == nil || at.omitsStray() {
+		w.doubts.unproven = w.doubts.unproven || at.omitsStray() // an earlier member of the same name may count in its place
 		return at.omitsStray(), err
 	}
 	w.cut(int(v.text.from), int(v.text.to))
