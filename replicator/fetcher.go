@@ -31,9 +31,6 @@ const (
 	quietPoll = 3 * time.Second
 	// shortRest replaces shortPoll when there is nothing to ask for: that wait can be woken.
 	shortRest = 50 * time.Millisecond
-	// pollGap, times the lanes in a session, is the time from one poll to the next under steady traffic: 20 ms for a full fetcher.
-	// A broker reads every partition of the session for each poll, and would otherwise do so for each record that arrives.
-	pollGap = 80 * time.Microsecond
 	// fetchFloor is asked for even when the budget is nearly used up.
 	fetchFloor = 64 << 10
 )
@@ -128,8 +125,8 @@ func (f *fetcher) run(ctx context.Context) {
 			pause.OrWake(ctx, pollWait(hold, shortRest), f.wake) // a lane that is opened, or has room again, ends the wait
 			continue
 		}
-		sent, asked := f.pool.now(), len(f.asked)
-		resp, err := f.poll(ctx, f.responseLimit(room, busy), f.beginPoll(unchanged, hold))
+		sent, asked, limit := f.pool.now(), len(f.asked), f.responseLimit(room, busy)
+		resp, err := f.poll(ctx, limit, f.beginPoll(unchanged, hold))
 		f.closed.Store(false)
 		if err = f.session.Answer(resp, err); err != nil {
 			f.quiet = 0
@@ -138,23 +135,18 @@ func (f *fetcher) run(ctx context.Context) {
 		}
 		backoff.Reset()
 		took := f.pool.now().Sub(sent)
-		size, backlog := f.answered(resp)
+		poll := f.answered(resp)
+		poll.Lanes, poll.Limit, poll.Took = asked, int64(limit), took
 		f.observed(sent, resp.ThrottleMillis > 0)
-		f.measured(size, took, backlog)
+		f.measured(poll.Size, took, poll.Backlog)
 		f.held.Store(true)
-		f.pool.limit.Wait(ctx, size)
+		f.pool.limit.Wait(ctx, poll.Size)
 		f.held.Store(false)
 		failpoint.Pass("after_fetch")
-		if wait := untilNextPoll(asked, f.pool.now().Sub(sent)); wait > 0 && size > 0 && !backlog {
-			pause.For(ctx, wait)
+		if wait := poll.UntilNext(f.pool.now().Sub(sent), f.pool.load.Source.RoundTrip()); wait > 0 {
+			pause.OrWake(ctx, wait, f.wake)
 		}
 	}
-}
-
-// untilNextPoll returns how long a fetcher without a backlog waits after a poll that brought records. A shorter wait than a
-// millisecond would cost more than it saves.
-func untilNextPoll(lanes int, sinceLast time.Duration) time.Duration {
-	return max(0, time.Duration(lanes)*pollGap-sinceLast).Truncate(time.Millisecond)
 }
 
 // endSession frees the session's place on the broker, which has few of them. If that fails, the broker evicts it when it needs the place.
@@ -316,12 +308,12 @@ func (f *fetcher) failed(ctx context.Context, err error, b *pause.Backoff) {
 }
 
 // answered hands each partition's share to its lane. All shares point into one array, which counts until the last of
-// its batches is settled. It returns the size of the shares, and whether a lane that it names has a backlog on the source.
-func (f *fetcher) answered(resp *kmsg.FetchResponse) (size int64, backlog bool) {
+// its batches is settled.
+func (f *fetcher) answered(resp *kmsg.FetchResponse) (poll flow.Poll) {
 	for _, p := range f.session.Parts(resp) {
-		size += int64(len(p.RecordBatches))
+		poll.Add(len(p.RecordBatches))
 	}
-	buf := newBuffer(f.pool.budget, size)
+	buf := newBuffer(f.pool.budget, poll.Size)
 	defer buf.release()
 	var checks []nameCheck
 	var fetched []*lane
@@ -336,12 +328,15 @@ func (f *fetcher) answered(resp *kmsg.FetchResponse) (size int64, backlog bool) 
 		if f.deliver(*w, p, buf); len(p.RecordBatches) > 0 {
 			fetched = append(fetched, w.lane)
 		}
-		backlog = backlog || w.lane.unfetched() >= flow.BacklogBytes
+		poll.Backlog = poll.Backlog || w.lane.unfetched() >= flow.BacklogBytes
 		if part.ID.IsZero() && p.ErrorCode == 0 {
 			if c, ok := w.lane.nextCheck(); ok {
 				checks = append(checks, c)
 			}
 		}
+	}
+	if poll.Scattered() {
+		fetched = prepareSmall(fetched)
 	}
 	if len(fetched) > 0 {
 		f.pool.preparers.queue.push(fetched...) // all at once, so that their batches share a produce request
@@ -349,7 +344,7 @@ func (f *fetcher) answered(resp *kmsg.FetchResponse) (size int64, backlog bool) 
 	if len(checks) > 0 {
 		f.pool.spawn(func(ctx context.Context) { f.pool.confirm(ctx, checks) })
 	}
-	if size == 0 && f.quiet == 0 {
+	if poll.Size == 0 && f.quiet == 0 {
 		for _, w := range f.asked {
 			if !w.lane.leftFetcher(f) {
 				w.lane.idle(w.pos.Offset)
@@ -360,7 +355,7 @@ func (f *fetcher) answered(resp *kmsg.FetchResponse) (size int64, backlog bool) 
 		f.quiet = 0
 	}
 	f.pool.throttled(sideSource, &f.throttle, resp.ThrottleMillis)
-	return size, backlog
+	return poll
 }
 
 // measured sizes the next response, and spreads the lanes if the connection is the limit. More connections do not help against a

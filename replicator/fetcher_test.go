@@ -2,7 +2,6 @@ package replicator
 
 import (
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -63,22 +62,5 @@ func TestFetcher_PollsRarelyOnlyWhenNoLaneCanBeAdded(t *testing.T) {
 	wait := f.beginPoll(true, false)
 	if f.remove(l); wait != quietPoll || f.hasRoom() {
 		t.Errorf("a full and quiet fetcher waits %s, and has room: %v", wait, f.hasRoom())
-	}
-}
-
-func TestFetcher_WaitsBetweenPollsOnlyWithManyLanes(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		lanes           int
-		sinceLast, want time.Duration
-	}{
-		{12, 0, 0},
-		{fetcherLanes, 0, 20 * time.Millisecond},
-		{fetcherLanes, 15 * time.Millisecond, 5 * time.Millisecond},
-		{fetcherLanes, 70 * time.Millisecond, 0}, // a distant source, or a poll that waited for records
-	} {
-		if got := untilNextPoll(c.lanes, c.sinceLast); got != c.want {
-			t.Errorf("%d lanes, %s after the last poll: waits %s, want %s", c.lanes, c.sinceLast, got, c.want)
-		}
 	}
 }

@@ -28,11 +28,12 @@ type place struct {
 
 // lane is the replication of one partition in this process. It has no goroutine: loops call its methods, none of which does I/O.
 type lane struct {
-	m        *Manager
-	id       model.Lane
-	topics   atomic.Pointer[model.Identity] // ident, for readers that do not hold mu
-	slot     atomic.Int32                   // which connection to the target leader it uses; all lanes start on 0
-	restamps atomic.Bool                    // see checkAppendTime
+	m         *Manager
+	id        model.Lane
+	topics    atomic.Pointer[model.Identity] // ident, for readers that do not hold mu
+	slot      atomic.Int32                   // which connection to the target leader it uses; all lanes start on 0
+	lastRound atomic.Uint64                  // the number of the last produce request that took one of its batches
+	restamps  atomic.Bool                    // see checkAppendTime
 
 	mu     sync.Mutex // guards everything below, in all parts; never held across I/O
 	ident  model.Identity

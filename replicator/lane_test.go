@@ -57,6 +57,14 @@ func feed(t *testing.T, l *lane, from int64, counts ...int) {
 // feedAged is feed with records of a certain age.
 func feedAged(t *testing.T, l *lane, age time.Duration, from int64, counts ...int) {
 	t.Helper()
+	fetchInto(t, l, batch.CodecNone, age, from, counts...)
+	for l.prepareNext() {
+	}
+}
+
+// fetchInto gives the lane a chunk of such batches.
+func fetchInto(t *testing.T, l *lane, codec int8, age time.Duration, from int64, counts ...int) {
+	t.Helper()
 	codecs, err := batch.NewCodecs(1 << 20)
 	if err != nil {
 		t.Fatal(err)
@@ -68,7 +76,7 @@ func feedAged(t *testing.T, l *lane, age time.Duration, from int64, counts ...in
 		for i := range rs {
 			rs[i] = batch.Record{Offset: from + int64(i), Timestamp: l.m.now().Add(-age).UnixMilli(), Value: []byte("v")}
 		}
-		built, err := codecs.Encode(rs, batch.CodecNone, 0)
+		built, err := codecs.Encode(rs, codec, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -80,8 +88,6 @@ func feedAged(t *testing.T, l *lane, age time.Duration, from int64, counts ...in
 		from += int64(n)
 	}
 	l.accept(chunk{gen: l.gen, from: first, raw: raw, buf: newBuffer(l.m.budget, int64(len(raw))), at: l.m.now()})
-	for l.prepareNext() {
-	}
 }
 
 // A fault of lockstep's own in one lane's batch stops that lane, with its place, and sends nothing of what was half done. The

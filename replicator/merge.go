@@ -86,6 +86,7 @@ func (l *lane) mergeAheadLocked() {
 		o := rest[0]
 		if n >= 2 {
 			o = l.startMergeLocked(rest[:n])
+			l.m.mergers.queue.push(l)
 		}
 		kept, rest = append(kept, o), rest[max(n, 1):]
 	}
@@ -94,13 +95,18 @@ func (l *lane) mergeAheadLocked() {
 	l.send.queue = kept
 }
 
-// mergeFrontLocked starts a merge of the batches that are next to be sent, and reports whether it did. It takes none that
-// waits for the plan, since the others would then wait too.
+// mergeFrontLocked has the workers merge the batches that are next to be sent, and reports whether there are such.
 func (l *lane) mergeFrontLocked() bool {
 	rule, ok := l.mergeRuleLocked()
-	if !ok {
+	if !ok || !l.mergeFrontByLocked(rule) {
 		return false
 	}
+	l.m.mergers.queue.push(l)
+	return true
+}
+
+// mergeFrontByLocked starts such a merge. It takes no batch that waits for the plan, since the others would then wait too.
+func (l *lane) mergeFrontByLocked(rule merge.Rule) bool {
 	n := fitting(rule, l.send.queue)
 	for n > 0 && !l.plannedLocked(l.send.queue[n-1]) {
 		n--
@@ -114,12 +120,11 @@ func (l *lane) mergeFrontLocked() bool {
 	return true
 }
 
-// startMergeLocked queues batches for the merge workers and returns their placeholder.
+// startMergeLocked adds batches to the lane's merges, and returns their placeholder.
 func (l *lane) startMergeLocked(parts []*outgoing) *outgoing {
 	o := spanning(parts)
 	o.parts = slices.Clone(parts)
 	l.send.merges = append(l.send.merges, o)
-	l.m.mergers.queue.push(l)
 	return o
 }
 
@@ -159,8 +164,17 @@ type mergeJob struct {
 	limits  batch.Limits
 }
 
-// mergeNext does the lane's oldest merge that no worker has. It returns false when there is none.
+// mergeNext is mergeOldest, and wakes the lane's sender if it can send now.
 func (l *lane) mergeNext() bool {
+	merged := l.mergeOldest()
+	if merged && l.sendable() {
+		l.m.senders.wake(l)
+	}
+	return merged
+}
+
+// mergeOldest does the lane's oldest merge that no worker has. It returns false when there is none.
+func (l *lane) mergeOldest() bool {
 	job, ok := l.takeMerge()
 	if ok {
 		l.finishMerge(job, l.m.mergers.join(l.id, job))
@@ -223,9 +237,6 @@ func (l *lane) finishMerge(job mergeJob, results []merge.Result) {
 	}
 	at := slices.Index(l.send.queue, job.standIn)
 	l.send.queue = slices.Replace(l.send.queue, at, at+1, done...)
-	if at == 0 {
-		l.m.senders.wake(l)
-	}
 }
 
 // replaceLocked numbers a merged batch and releases the batches that it was made of.

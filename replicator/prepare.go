@@ -50,8 +50,17 @@ func (l *lane) hasChunks() bool {
 	return len(l.prepare.chunks) > 0
 }
 
-// prepareNext works on the lane's oldest chunk. It returns false when there is none, or another worker has the lane.
+// prepareNext is prepareChunk, and wakes the lane's sender.
 func (l *lane) prepareNext() bool {
+	prepared := l.prepareChunk()
+	if prepared {
+		l.m.senders.wake(l)
+	}
+	return prepared
+}
+
+// prepareChunk works on the lane's oldest chunk. It returns false when there is none, or another worker has the lane.
+func (l *lane) prepareChunk() bool {
 	l.mu.Lock()
 	if !l.mayPrepareLocked() {
 		l.mu.Unlock()
@@ -132,7 +141,6 @@ func (l *lane) preparedLocked(w *shaper) {
 	}
 	l.advanceLocked()
 	l.mergeAheadLocked()
-	l.m.senders.wake(l)
 	l.proceedLocked()
 }
 

@@ -3,7 +3,6 @@ package replicator
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -109,10 +108,10 @@ func (r *round) full() bool { return r.size >= sendBytes || len(r.batches) >= se
 // gather takes one batch of each ready lane, up to a request's bounds. A lane may come up twice meanwhile, since every
 // answer wakes it; its second batch has to wait for the next request, as a broker refuses two for one partition.
 func (s *sender) gather(first *lane) *round {
-	r := &round{}
+	r, id := &round{}, s.pool.rounds.Add(1)
 	var again []*lane
 	for l := first; l != nil; l = s.next(r) {
-		if slices.ContainsFunc(r.batches, func(o *outgoing) bool { return o.lane == l }) {
+		if l.lastRound.Load() == id {
 			again = append(again, l)
 			continue
 		}
@@ -120,6 +119,7 @@ func (s *sender) gather(first *lane) *round {
 		if o == nil {
 			continue
 		}
+		l.lastRound.Store(id)
 		r.batches = append(r.batches, o)
 		r.size += len(o.raw)
 		if l.sendable() {

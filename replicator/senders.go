@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -19,6 +20,7 @@ type senders struct {
 	crowded        chan *sender        // connections that ask for their lanes to be spread
 	delay          prometheus.Observer // from a batch's fetch to its acknowledgement
 	producerExpiry time.Duration
+	rounds         atomic.Uint64 // numbers the produce requests
 
 	mu       sync.Mutex // guards the maps below; a leaf, so that it may be taken under a lane's lock
 	byRoute  map[route]*sender

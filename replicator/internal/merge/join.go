@@ -1,4 +1,4 @@
-// Package merge decides which small batches are joined under a backlog, and joins them. It knows no lanes and does no I/O.
+// Package merge decides which small batches are joined, and joins them. It knows no lanes and does no I/O.
 package merge
 
 import (

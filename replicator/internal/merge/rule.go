@@ -77,6 +77,16 @@ func (in Inputs) Rule() (r Rule) {
 	return r
 }
 
+// WithoutBacklog is the rule for a lane that keeps up, given the size that a merged batch may have. Such a merge has few batches,
+// too few to pay for starting gzip or zstd.
+func WithoutBacklog(largest int64) Rule {
+	r := Rule{Total: min(flow.SmallShare, largest)}
+	r.small[batch.CodecNone] = 16 << 10
+	r.small[batch.CodecSnappy] = 2 << 10
+	r.small[batch.CodecLZ4] = 2 << 10
+	return r
+}
+
 // wanted returns the size of batches that the way to the target needs. For a near target, batches that already pass faster than
 // the cores could merge them are large enough.
 func (in Inputs) wanted(even breakEven) int64 {

@@ -1,0 +1,51 @@
+package replicator
+
+import (
+	"lockstep/replicator/internal/flow"
+	"lockstep/replicator/internal/merge"
+)
+
+// prepareSmall prepares and merges the small chunks of a scattered fetch response in the caller's goroutine, and returns the lanes
+// that are left for the workers. The senders are woken once at the end, so the response becomes one produce request for each
+// target broker. A request takes only one batch of a partition.
+func prepareSmall(lanes []*lane) (rest []*lane) {
+	prepared := make([]*lane, 0, len(lanes))
+	for _, l := range lanes {
+		if l.hasSmallChunk() && l.prepareChunk() {
+			l.mergeWaiting()
+			prepared = append(prepared, l)
+		}
+		if l.hasChunks() {
+			rest = append(rest, l)
+		}
+	}
+	if len(prepared) > 0 {
+		prepared[0].m.senders.wake(prepared...)
+	}
+	return rest
+}
+
+// hasSmallChunk reports whether the lane's oldest chunk takes too little time to be worth a worker.
+func (l *lane) hasSmallChunk() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.prepare.chunks) == 0 || l.rules != nil && l.rules.topic != nil {
+		return false
+	}
+	c := &l.prepare.chunks[0]
+	return len(c.raw) < flow.SmallShare && (c.last.Passable(c.from) || c.last.Control())
+}
+
+// mergeWaiting merges the small batches that are next to be sent, even if the lane's window has room for them.
+func (l *lane) mergeWaiting() {
+	l.mu.Lock()
+	started := false
+	if len(l.send.queue) >= 2 {
+		largest, _ := l.largestMergedLocked()
+		started = l.mergeFrontByLocked(merge.WithoutBacklog(int64(largest)))
+	}
+	l.mu.Unlock()
+	if started {
+		l.mergeOldest()
+	}
+}
