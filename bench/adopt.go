@@ -18,8 +18,8 @@ const (
 	caseAdopt = "adopt"
 	// adoptUnread is the share of each partition that the oldest group has not read yet.
 	adoptUnread = 0.1
-	// adoptMust limits the fetched bytes, as a multiple of the unread ones. Reading everything would give 1/adoptUnread.
-	adoptMust = 2
+	// adoptMostRead limits the fetched bytes, as a multiple of the unread ones. Reading everything would give 1/adoptUnread.
+	adoptMostRead = 2
 	// adoptLimit bounds the other program's copy, and then the adoption.
 	adoptLimit = 5 * time.Minute
 )
@@ -67,7 +67,7 @@ func (s *stage) adopt(ctx context.Context) (checks []check, err error) {
 			return nil, fmt.Errorf("the relay of the %s saw no fetch", side.name)
 		}
 		say("%s: fetched %.1f MB from the %s, whose topic has %.0f MB", caseAdopt, fetched/1e6, side.name, size/1e6)
-		checks = append(checks, atMost(caseAdopt, "bytes fetched from the "+side.name+" per byte after the oldest group's offset", fetched/(size*adoptUnread), adoptMust))
+		checks = append(checks, atMost(caseAdopt, "bytes fetched from the "+side.name+" per byte after the oldest group's offset", fetched/(size*adoptUnread), adoptMostRead))
 	}
 	return checks, nil
 }

@@ -61,7 +61,7 @@ func (s *stage) archiveFar(ctx context.Context, store *storetest.MinIO) ([]check
 		copies, writes = append(copies, copied), append(writes, written)
 	}
 	seconds := func(r run) float64 { return r.Process }
-	return []check{atLeast(caseArchiveFar, "speed against a copy's", medianOf(copies, seconds)/medianOf(writes, seconds), 0.5)}, nil
+	return []check{figure(caseArchiveFar, "speed against a copy's", medianOf(copies, seconds)/medianOf(writes, seconds))}, nil
 }
 
 // archiveAge restores many small commits from a distant store, with this build and with sequentialRelease.

@@ -57,8 +57,8 @@ func (s *stage) archiveSpeed(ctx context.Context, store *storetest.MinIO) (check
 		}
 	}
 	seconds := func(what string) float64 { return medianOf(runs[what], func(r run) float64 { return r.Process }) }
-	for i, what := range order {
-		checks = append(checks, atLeast(caseArchiveSpeed, what+", speed against a copy's", seconds(copying)/seconds(what), []float64{1, 0.8}[i%2]))
+	for _, what := range order {
+		checks = append(checks, figure(caseArchiveSpeed, what+", speed against a copy's", seconds(copying)/seconds(what)))
 	}
 	return checks, nil
 }

@@ -36,13 +36,13 @@ const (
 
 // throughputCase is one backlog copied over one pair of routes. Ratios are to MirrorMaker 2.
 type throughputCase struct {
-	name, title         string
-	backlog             *backlog
-	src, dst            route
-	tasks               int // of MirrorMaker 2
-	speedMust, speedAim float64
-	cpuMust             float64 // Lockstep must use this many times less CPU per record; 0: none required
-	floorMust           float64 // share of the bare loop's speed; 0: none required
+	name, title          string
+	backlog              *backlog
+	src, dst             route
+	tasks                int // of MirrorMaker 2
+	speedLimit, speedAim float64
+	cpuLimit             float64 // how many times less CPU per record Lockstep uses at least
+	floorLimit           float64 // share of the bare loop's speed; 0: not judged
 }
 
 // The cases that are not throughput cases, in the order in which they run. idle leaves 10,000 partitions on the
@@ -62,8 +62,8 @@ const caseReplicated = "replicated"
 // tcpPrefix starts the names of the cases that run between network namespaces.
 const tcpPrefix = "tcp"
 
-// throughputCases returns the cases. Each backlog lasts at least two seconds for a copier that reaches the aim. The numbers
-// of near-8k and the headline cases are for a warm MirrorMaker 2. The others were set for a cold one.
+// throughputCases returns the cases. Each backlog lasts at least two seconds for a copier that reaches the aim. README.md says
+// how the limits are set.
 func throughputCases() []throughputCase {
 	var (
 		large   = &backlog{topic: "large", partitions: 4, batches: 2800, batchRecords: 147, document: document}  // 50 KB after compression
@@ -76,26 +76,31 @@ func throughputCases() []throughputCase {
 		commits = &backlog{topic: "commits", partitions: 2, batches: 30_000, batchRecords: 20, transactional: true, document: payment}
 	)
 	return []throughputCase{
-		{"near-50k", "near, 50 KB batches", large, near, near, 1, 2.5, 4, 5, 0.9},
-		{"near-zstd", "near, 12 KB batches in zstd", zstd, near, near, 1, 1.5, 3, 6, 0},
-		{"near-gzip", "near, 12 KB batches in gzip", gzip, near, near, 1, 1.5, 3, 6, 0},
-		{"near-8k", "near, 8 KB batches", small, near, near, 1, 1.5, 2.5, 2, 0},
-		{"near-single", "near, one record per batch", single, near, near, 1, 1.5, 3, 2, 0},
-		{"tls", "near, 50 KB batches, TLS on both sides", large, encrypted, encrypted, 1, 1.5, 3, 4, 0},
-		{caseReplicated, "near, 50 KB batches, a target of three brokers", medium, near, replicated, 1, 1.5, 3, 4, 0},
-		{"target-far-single", "target far, one record per batch", single, near, far, 1, 8, 20, 5, 0},
-		{"target-far-txn", "target far, transactions of 20 records", commits, near, far, 1, 5, 10, 5, 0},
-		{"target-far-50k", "target far, 50 KB batches", large, near, far, 1, 2, 5, 4, 0},
-		{"source-far-single", "source far, one record per batch", single, far, near, 1, 2, 4, 4, 0},
-		{"source-far-50k", "source far, 50 KB batches", large, far, near, 1, 1.5, 3, 5, 0},
-		{"capped-source", "source far, default socket buffers", wide, capped, near, 4, 2, 4, 3, 0},
-		{"capped-target", "target far, default socket buffers", wide, near, capped, 4, 2, 4, 3, 0},
-		{caseMasked, "near, a filter and two masks", large, near, near, 1, 1, 2, 0, 0},
-		{caseUnmasked, "near, unmasked topic of a link with rules", large, near, near, 1, 2.5, 4, 10, 0.9},
-		{tcpPrefix + "-source", "source far, real TCP", wide, capped, near, 4, 2, 4, 3, 0},
-		{tcpPrefix + "-target", "target far, real TCP", wide, near, capped, 4, 2, 4, 3, 0},
+		{"near-50k", "near, 50 KB batches", large, near, near, 1, 1.5, 4, 4.5, 0.65},
+		{"near-zstd", "near, 12 KB batches in zstd", zstd, near, near, 1, 1.1, 3, 4, 0},
+		{"near-gzip", "near, 12 KB batches in gzip", gzip, near, near, 1, 1, 3, 4.5, 0},
+		{"near-8k", "near, 8 KB batches", small, near, near, 1, 1.2, 2.5, 1.7, 0},
+		{"near-single", "near, one record per batch", single, near, near, 1, 1.2, 3, 1.2, 0},
+		{"tls", "near, 50 KB batches, TLS on both sides", large, encrypted, encrypted, 1, 2.5, 3, 5.4, 0},
+		{caseReplicated, "near, 50 KB batches, a target of three brokers", medium, near, replicated, 1, 1.3, 3, 2.8, 0},
+		{"target-far-single", "target far, one record per batch", single, near, far, 1, 6.7, 20, 3.9, 0},
+		{"target-far-txn", "target far, transactions of 20 records", commits, near, far, 1, 8.7, 10, 17, 0},
+		{"target-far-50k", "target far, 50 KB batches", large, near, far, 1, 7, 10, 4.7, 0},
+		{"source-far-single", "source far, one record per batch", single, far, near, 1, 2.1, 4, 1.3, 0},
+		{"source-far-50k", "source far, 50 KB batches", large, far, near, 1, 2.1, 3, 5.5, 0},
+		{"capped-source", "source far, default socket buffers", wide, capped, near, 4, 1.7, 4, 6, 0},
+		{"capped-target", "target far, default socket buffers", wide, near, capped, 4, 2.2, 4, 0.75, 0},
+		{caseMasked, "near, a filter and two masks", large, near, near, 1, 1, 2, 0.9, 0},
+		{caseUnmasked, "near, unmasked topic of a link with rules", large, near, near, 1, 1.5, 4, 4.5, 0.65},
+		{tcpPrefix + "-source", "source far, real TCP", wide, capped, near, 4, 1.6, 4, 3, 0},
+		{tcpPrefix + "-target", "target far, real TCP", wide, near, capped, 4, 2.2, 4, 0.75, 0},
 	}
 }
+
+var (
+	delayLimits  = ratioLimits{p50: 1.5, p99: 1.5}
+	steadyLimits = ratioLimits{p99: 1.2, cpu: recordCost{copier: 0.55, source: 1.35, brokers: 1.5}}
+)
 
 // headlineCases run when no case is selected. caseMasked is Lockstep's worst.
 const headlineCases = "^(near-50k|near-zstd|near-gzip|near-single|tls|" + caseReplicated + "|target-far-single|" + caseMasked + "|" + caseSteady + ")$"

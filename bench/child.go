@@ -19,7 +19,7 @@ type child struct {
 	log     string
 	grace   time.Duration
 	done    chan struct{}
-	brokers []int // process ids
+	brokers brokerPIDs
 }
 
 // start runs the job in its directory and appends its output to copier.log there.
@@ -85,18 +85,6 @@ func (c *child) peakMemory() (float64, error) {
 
 // cpu returns the user and system time used so far.
 func (c *child) cpu() (time.Duration, error) { return processCPU(c.cmd.Process.Pid) }
-
-// brokerCPU returns the same for the brokers of both clusters together.
-func (c *child) brokerCPU() (sum time.Duration, err error) {
-	for _, pid := range c.brokers {
-		used, err := processCPU(pid)
-		if err != nil {
-			return 0, err
-		}
-		sum += used
-	}
-	return sum, nil
-}
 
 // stop sends SIGTERM, kills the process after its grace period, and waits for it. It may be called again.
 func (c *child) stop() {

@@ -38,15 +38,15 @@ type job struct {
 	dir     string        // holds its configuration and log, and is kept
 	prefix  string        // a target topic is named prefix + source topic
 	grace   time.Duration // between SIGTERM and SIGKILL
-	brokers []int         // process ids
-	stdout  io.Writer     // nil: to the log
+	brokers brokerPIDs
+	stdout  io.Writer // nil: to the log
 }
 
 // plan prepares a run. Each run has its own name, so it shares no state or target topic with an earlier one.
 func (s *stage) plan(ctx context.Context, c copier, t task) (j *job, err error) {
 	s.runs++
 	name := fmt.Sprintf("run%d", s.runs)
-	j = &job{dir: filepath.Join(s.logDir, fmt.Sprintf("%s-%s", t.label, c)), prefix: name + ".", brokers: slices.Concat(s.src.pids(), s.dst.pids())}
+	j = &job{dir: filepath.Join(s.logDir, fmt.Sprintf("%s-%s", t.label, c)), prefix: name + ".", brokers: brokerPIDs{s.src.pids(), s.dst.pids()}}
 	if err := os.RemoveAll(j.dir); err != nil {
 		return nil, fmt.Errorf("remove earlier logs: %w", err)
 	}

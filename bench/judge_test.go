@@ -25,18 +25,18 @@ func TestJudge_Throughput(t *testing.T) {
 		floor  float64
 		missed string
 	}{
-		"all met":             {near, runsAt(1, 199, 300), 300, ""},
+		"all met":             {near, runsAt(1, 249, 300), 300, ""},
 		"too slow":            {near, runsAt(1, 100, 240), 240, "speed ratio is 2.4"},
 		"too much CPU":        {near, runsAt(2.1, 100, 300), 300, "CPU ratio"},
 		"behind the loop":     {near, runsAt(1, 100, 300), 340, "bare loop"},
-		"memory in one round": {near, append(runsAt(1, 100, 300, 300), runsAt(1, 200, 300)...), 300, "peak memory"},
+		"memory in one round": {near, append(runsAt(1, 100, 300, 300), runsAt(1, 250, 300)...), 300, "peak memory"},
 		"far target's buffer": {far, runsAt(1, 368, 300), 300, ""},
-		"TLS is near":         {encrypted, runsAt(1, 200, 300), 300, "peak memory"},
+		"TLS is near":         {encrypted, runsAt(1, 250, 300), 300, "peak memory"},
 		"more than that":      {capped, runsAt(1, 369, 300), 300, "peak memory"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := throughputCase{name: "x", dst: tc.dst, speedMust: 2.5, speedAim: 4, cpuMust: 10, floorMust: 0.9}
+			c := throughputCase{name: "x", dst: tc.dst, speedLimit: 2.5, speedAim: 4, cpuLimit: 10, floorLimit: 0.9}
 			wantMissed(t, resultOf(c, map[copier][]run{lockstep: tc.ours, mirrorMaker: runsAt(20, 1500, 100), bareLoop: runsAt(1, 30, tc.floor)}), tc.missed)
 		})
 	}
@@ -50,7 +50,15 @@ func TestJudge_NoRatioWithoutMirrorMaker(t *testing.T) {
 func TestJudge_OtherCases(t *testing.T) {
 	t.Parallel()
 	beside := func(ours delays) *latency {
-		return &latency{Copiers: map[copier]delays{lockstep: ours, mirrorMaker: {P50: 3, P99: 10, Samples: 200, CPU: 6}}}
+		l := &latency{Copiers: map[copier]delays{}, Rounds: map[copier][]delays{}}
+		ours.Records = 100
+		l.add(lockstep, ours)
+		l.add(mirrorMaker, delays{P50: 3, P99: 10, Records: 200, cost: cost{CPU: 6, SourceCPU: 2, BrokerCPU: 4}})
+		return l
+	}
+	judgeDelay := func(l *latency) []check { return judgeLatency(caseDelay, l, ratioLimits{p50: 1, p99: 1}) }
+	judgeSteady := func(l *latency) []check {
+		return judgeLatency(caseSteady, l, ratioLimits{p99: 1, cpu: recordCost{copier: 1.0 / 3, source: 1, brokers: 1}})
 	}
 	for _, tc := range []struct {
 		checks []check
@@ -62,12 +70,14 @@ func TestJudge_OtherCases(t *testing.T) {
 		{judgeDelay(beside(delays{P50: 3.1, P99: 10})), "p50"},
 		{judgeDelay(beside(delays{P50: 3, P99: 11})), "p99"},
 		{judgeDelay(beside(delays{Missing: 1})), "did not arrive"},
-		{judgeSteady(beside(delays{P50: 9, P99: 10, Samples: 100, CPU: 0.99})), ""},
-		{judgeSteady(beside(delays{P99: 11, Samples: 100, CPU: 0.5})), "p99"},
-		{judgeSteady(beside(delays{Samples: 100, CPU: 1.01})), "CPU ratio"},
-		{judgeSteady(beside(delays{Samples: 100, CPU: 0.5, Missing: 1})), "did not arrive"},
-		{judgeIdle(&idle{RSS: 299e6, Cores: 0.049, Resume: 10}), ""},
-		{judgeIdle(&idle{RSS: 300e6}), "memory"},
+		{judgeSteady(beside(delays{P50: 9, P99: 10, cost: cost{CPU: 0.99}})), ""},
+		{judgeSteady(beside(delays{P99: 11, cost: cost{CPU: 0.5}})), "p99"},
+		{judgeSteady(beside(delays{cost: cost{CPU: 1.01}})), "Lockstep's CPU"},
+		{judgeSteady(beside(delays{cost: cost{SourceCPU: 1.01, BrokerCPU: 2}})), "the source's CPU"},
+		{judgeSteady(beside(delays{cost: cost{SourceCPU: 1, BrokerCPU: 2.01}})), "both clusters' CPU"},
+		{judgeSteady(beside(delays{cost: cost{CPU: 0.5}, Missing: 1})), "did not arrive"},
+		{judgeIdle(&idle{RSS: 349e6, Cores: 0.049, Resume: 10}), ""},
+		{judgeIdle(&idle{RSS: 350e6}), "memory"},
 		{judgeIdle(&idle{Cores: 0.05}), "CPU"},
 		{judgeIdle(&idle{Resume: 10.1}), "kill -9"},
 		{judgeIdle(&idle{FirstPage: 0.199, ConsoleCores: 0.019}), ""},

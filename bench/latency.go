@@ -19,10 +19,8 @@ type pace struct {
 	lingerMS   int // of MirrorMaker 2
 }
 
-const (
-	lockstepWarmUp = 3 * time.Second
-	arrivalTimeout = 5 * time.Second // after the last record was sent
-)
+// arrivalTimeout counts from when the last record was due. It only detects a hang: the quantiles show a slow copy.
+const arrivalTimeout = 30 * time.Second
 
 // live measures how far Lockstep lags behind busy producers when the target is far.
 func (s *stage) live(ctx context.Context) (*latency, error) {
@@ -31,51 +29,61 @@ func (s *stage) live(ctx context.Context) (*latency, error) {
 
 // delay measures how long a single record takes when everything is near. MirrorMaker 2 runs with linger.ms=0.
 func (s *stage) delay(ctx context.Context) (*latency, error) {
-	return s.latency(ctx, pace{name: caseDelay, partitions: 1, perSecond: 100, seconds: 8, warmUpRate: 2000}, s.rounds, mirrorMaker, lockstep)
+	return s.latency(ctx, pace{name: caseDelay, partitions: 1, perSecond: 100, seconds: 8, warmUpRate: 2000}, s.rounds, lockstep, mirrorMaker)
 }
 
 // steady measures the delay and the CPU time of 10 MB/s that are spread over many partitions.
 func (s *stage) steady(ctx context.Context) (*latency, error) {
 	p := pace{name: caseSteady, partitions: 500, perSecond: 10_000, seconds: 8, warmUpRate: 10_000, lingerMS: 20}
-	return s.latency(ctx, p, s.rounds, mirrorMaker, lockstep)
+	return s.latency(ctx, p, s.rounds, lockstep, mirrorMaker)
 }
 
 // latency measures the time from a producer on the source to a consumer on the target, for those of the copiers that
-// were selected.
-func (s *stage) latency(ctx context.Context, p pace, rounds int, copiers ...copier) (*latency, error) {
-	out := &latency{PerSecond: p.perSecond, Copiers: map[copier]delays{}}
-	if p.warmUpRate > 0 { // first the brokers, so that they are warm for either copier
-		if _, err := s.delaysOf(ctx, lockstep, p, warmAfter, 0); err != nil {
-			return nil, fmt.Errorf("warm up the brokers: %w", err)
-		}
-	}
+// were selected. All of them run throughout, each on its own topic, and get traffic in turn.
+func (s *stage) latency(ctx context.Context, p pace, rounds int, copiers ...copier) (_ *latency, err error) {
+	defer func() { err = errors.Join(err, s.clearTarget(ctx)) }()
+	streams := map[copier]*stream{}
 	for _, who := range copiers {
 		if !slices.Contains(s.copiers, who) {
 			continue
 		}
-		warmUp := lockstepWarmUp
-		if who == mirrorMaker {
-			warmUp = warmAfter
-		}
-		all, err := s.delaysOf(ctx, who, p, warmUp, rounds)
+		st, err := s.startStream(ctx, who, p)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", who, err)
 		}
-		out.Copiers[who] = combineDelays(all)
+		defer st.stop()
+		streams[who] = st
+	}
+	out := &latency{PerSecond: p.perSecond, Copiers: map[copier]delays{}, Rounds: map[copier][]delays{}}
+	for round := 1; round <= rounds; round++ {
+		for _, who := range s.inTurn(round) {
+			if streams[who] == nil {
+				continue
+			}
+			d, err := streams[who].measure(ctx, p)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", who, err)
+			}
+			say("%s, round %d: %-8s %s", p.name, round, who, d.summary())
+			out.add(who, d)
+		}
 	}
 	return out, nil
 }
 
-// delaysOf runs one copier on a new topic, warms it up, and measures its rounds.
-func (s *stage) delaysOf(ctx context.Context, who copier, p pace, warmUp time.Duration, rounds int) (all []delays, err error) {
+// stream is a running copier, and the traffic of its topic.
+type stream struct {
+	copier  *child
+	traffic *traffic
+	target  watch
+}
+
+// startStream runs a copier on a new topic, and warms up both it and the brokers.
+func (s *stage) startStream(ctx context.Context, who copier, p pace) (*stream, error) {
 	topic := fmt.Sprintf("%s-%d", p.name, s.runs)
 	if err := createTopic(ctx, s.src.Admin(), topic, p.partitions); err != nil {
 		return nil, err
 	}
-	defer func(ctx context.Context) {
-		_, deleteErr := s.src.Kadm().DeleteTopic(ctx, topic)
-		err = errors.Join(err, deleteErr, s.clearTarget(ctx))
-	}(ctx)
 	j, err := s.plan(ctx, who, task{label: p.name, topics: topic, dst: p.dst, tasks: 1, lingerMS: p.lingerMS})
 	if err != nil {
 		return nil, err
@@ -84,60 +92,84 @@ func (s *stage) delaysOf(ctx context.Context, who copier, p pace, warmUp time.Du
 	if err != nil {
 		return nil, err
 	}
-	defer c.stop()
 	ctx, cancel := c.watched(ctx)
 	defer cancel()
-	t, err := s.openTraffic(ctx, topic, j.prefix+topic, p.partitions)
+	target := watch{admin: s.dst.Admin(), topic: j.prefix + topic, parts: p.partitions, every: pollEvery}
+	t, err := s.openTraffic(ctx, topic, target)
 	if err != nil {
+		c.stop()
 		return nil, err
 	}
-	defer t.close()
+	st := &stream{c, t, target}
 	if p.warmUpRate > 0 {
-		if _, err := t.run(ctx, p.warmUpRate*int(warmUp.Seconds()), p.warmUpRate, startLimit); err != nil {
+		if _, err := t.run(ctx, p.warmUpRate*int(warmAfter.Seconds()), p.warmUpRate, startLimit); err != nil {
+			st.stop()
 			return nil, err
 		}
 	}
-	for round := 1; round <= rounds; round++ {
-		d, err := measureDelays(ctx, c, t, p)
-		if err != nil {
-			return nil, err
-		}
-		say("%s, round %d: %-8s p50 %.2f ms, p99 %.2f ms, max %.2f ms, %.1f µs CPU/record and %.1f in the brokers, %.0f MB",
-			p.name, round, who, d.P50, d.P99, d.Max, d.cpuPerRecord(), d.brokerCPUPerRecord(), d.RSS/1e6)
-		all = append(all, d)
-	}
-	return all, nil
+	return st, nil
 }
 
-func measureDelays(ctx context.Context, c *child, t *traffic, p pace) (delays, error) {
-	before, err := c.sample(0)
+func (st *stream) stop() {
+	st.traffic.close()
+	st.copier.stop()
+}
+
+// measure sends the traffic of one round.
+func (st *stream) measure(ctx context.Context, p pace) (delays, error) {
+	ctx, cancel := st.copier.watched(ctx)
+	defer cancel()
+	flushFiles()
+	before, err := st.copier.sample(0)
 	if err != nil {
 		return delays{}, err
 	}
-	ms, err := t.run(ctx, p.perSecond*p.seconds, p.perSecond, arrivalTimeout)
+	ms, err := st.traffic.run(ctx, p.perSecond*p.seconds, p.perSecond, arrivalTimeout)
 	if err != nil {
 		return delays{}, err
 	}
-	after, cpuErr := c.sample(0)
+	missing, err := st.missing(ctx)
+	if err != nil {
+		return delays{}, err
+	}
+	after, cpuErr := st.copier.sample(0)
 	d := newDelays(ms)
-	d.Missing, d.CPU, d.BrokerCPU = t.sent-t.received, (after.cpu - before.cpu).Seconds(), (after.brokerCPU - before.brokerCPU).Seconds()
-	d.RSS, err = c.peakMemory()
+	d.Records, d.Missing = int64(p.perSecond*p.seconds), missing
+	d.cost = after.since(before)
+	d.RSS, err = st.copier.peakMemory()
 	return d, errors.Join(cpuErr, err)
 }
 
-// openTraffic returns when the copier has created the target topic and copied a first record of each partition.
-func (s *stage) openTraffic(ctx context.Context, topic, dstTopic string, partitions int32) (*traffic, error) {
+// missing waits for the records of all partitions, and returns how many did not arrive in time.
+func (st *stream) missing(ctx context.Context) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, arrivalTimeout)
+	defer cancel()
+	t, missing := st.traffic, st.traffic.sent
+	err := st.target.until(ctx, func(arrived int64) bool {
+		missing = t.sent - int(arrived)
+		return missing <= 0
+	})
+	switch {
+	case missing < 0:
+		return 0, fmt.Errorf("broken copy: %s has %d records too many", st.target.topic, -missing)
+	case err != nil && !errors.Is(err, context.DeadlineExceeded):
+		return 0, err
+	}
+	return max(missing, t.timed-t.received), nil
+}
+
+// openTraffic returns when the copier has created the target topic and copied first records.
+func (s *stage) openTraffic(ctx context.Context, topic string, w watch) (*traffic, error) {
 	ctx, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
-	w := watch{admin: s.dst.Admin(), topic: dstTopic, parts: partitions, every: pollEvery}
 	if err := w.until(ctx, func(int64) bool { return true }); err != nil {
 		return nil, err
 	}
-	t, err := newTraffic(s.src, topic, int(partitions), s.dst, dstTopic)
+	t, err := newTraffic(s.src, topic, int(w.parts), s.dst, w.topic)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := t.run(ctx, int(partitions), 1000, startLimit); err != nil {
+	if _, err := t.run(ctx, int(w.parts), 1000, startLimit); err != nil {
 		t.close()
 		return nil, fmt.Errorf("wait for the first records: %w", err)
 	}

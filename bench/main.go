@@ -1,8 +1,8 @@
 // Command bench measures Lockstep beside MirrorMaker 2 and beside a bare fetch-and-produce loop, and fails when Lockstep
-// misses a required number.
+// has become slower than the noise explains.
 //
 // The three copiers run in turn, each as its own process, between the same two Kafka clusters. cases.go lists
-// the cases and their numbers, throughput.go says what is counted, and judge.go decides. Markdown tables go to standard
+// the cases and their limits, throughput.go says what is counted, and judge.go decides. Markdown tables go to standard
 // output, all values to $BENCH_OUT (default bench/out.json), and a bar chart to an SVG file beside it. The bare loop in
 // floor.go shares no code with the product except the patching of a batch header.
 package main
@@ -117,11 +117,11 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 		}
 	case caseDelay:
 		if res.Latency, err = s.delay(ctx); err == nil {
-			res.Checks = append(res.Checks, judgeDelay(res.Latency)...)
+			res.Checks = append(res.Checks, judgeLatency(name, res.Latency, delayLimits)...)
 		}
 	case caseSteady:
 		if res.Steady, err = s.steady(ctx); err == nil {
-			res.Checks = append(res.Checks, judgeSteady(res.Steady)...)
+			res.Checks = append(res.Checks, judgeLatency(name, res.Steady, steadyLimits)...)
 		}
 	case caseVerify:
 		if !slices.Contains(s.copiers, lockstep) {

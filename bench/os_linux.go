@@ -21,6 +21,9 @@ func processCPU(pid int) (time.Duration, error) {
 	return time.Duration(ts.Nano()), nil
 }
 
+// flushFiles writes the page cache to disk. The kernel otherwise does so half a minute later, in another copier's round.
+func flushFiles() { unix.Sync() }
+
 func freeDisk(dir string) (int64, error) {
 	var fs unix.Statfs_t
 	if err := unix.Statfs(dir, &fs); err != nil {

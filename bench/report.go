@@ -11,19 +11,48 @@ import (
 
 // markdown returns the results as tables that are readable in a terminal and in the documentation.
 func (r *result) markdown() string {
-	speed := [][]string{{"case", "Lockstep, records/s", "MirrorMaker 2", "bare loop", "speed ratio", "must", "aim"}}
-	cost := [][]string{{"case", "Lockstep, µs CPU/record", "MirrorMaker 2", "CPU ratio", "must", "Lockstep, peak MB", "MirrorMaker 2"}}
+	speed := [][]string{{"case", "Lockstep, records/s", "MirrorMaker 2", "bare loop", "speed ratio", "limit", "aim"}}
+	cost := [][]string{{"case", "Lockstep, µs CPU/record", "MirrorMaker 2", "CPU ratio", "limit", "Lockstep, peak MB", "MirrorMaker 2"}}
 	for _, t := range r.Cases {
-		speed = append(speed, []string{t.Title, measured(t.rate(lockstep)), measured(t.rate(mirrorMaker)), measured(t.rate(bareLoop)), measured(t.Speed), number(t.SpeedMust), number(t.SpeedAim)})
-		cost = append(cost, []string{t.Title, measured(t.cpuPerRecord(lockstep)), measured(t.cpuPerRecord(mirrorMaker)), measured(t.CPU), measured(t.CPUMust), measured(t.peakMB(lockstep)), measured(t.peakMB(mirrorMaker))})
+		speed = append(speed, []string{t.Title, measured(t.rate(lockstep)), measured(t.rate(mirrorMaker)), measured(t.rate(bareLoop)), measured(t.Speed), number(t.SpeedLimit), number(t.SpeedAim)})
+		cost = append(cost, []string{t.Title, measured(t.cpuPerRecord(lockstep)), measured(t.cpuPerRecord(mirrorMaker)), measured(t.CPU), measured(t.CPULimit), measured(t.peakMB(lockstep)), measured(t.peakMB(mirrorMaker))})
 	}
-	other := [][]string{{"check", "measured", "must be", "met"}}
+	other := [][]string{{"check", "measured", "limit", "met"}}
 	for _, c := range r.Checks {
 		if slices.Contains([]string{caseLive, caseDelay, caseSteady, caseVerify, caseAdopt, caseRate, caseArchive, caseArchiveSpeed, caseArchiveAge, caseArchiveFar, caseIdle}, c.Case) || c.What == floorCheck {
-			other = append(other, []string{c.Case + ": " + c.What, number(c.Value), c.Relation + " " + number(c.Must), map[bool]string{true: "yes", false: "no"}[c.Met]})
+			other = append(other, c.row())
 		}
 	}
-	return markdownTable(speed) + markdownTable(cost) + markdownTable(other) + r.conditions() + "\n"
+	return markdownTable(speed) + markdownTable(cost) + r.brokerTable() + r.steadyTable() + markdownTable(other) + r.conditions() + "\n"
+}
+
+func (c check) row() []string {
+	row := []string{c.Case + ": " + c.What, number(c.Value)}
+	if c.Relation == "" {
+		return append(row, "–", "–")
+	}
+	return append(row, c.Relation+" "+number(c.Limit), map[bool]string{true: "yes", false: "no"}[c.Met])
+}
+
+func (r *result) brokerTable() string {
+	rows := [][]string{{"case", "source, µs CPU/record with Lockstep", "with MirrorMaker 2", "target, with Lockstep", "with MirrorMaker 2"}}
+	for _, t := range r.Cases {
+		ours, theirs := medianCost(t.Copiers[lockstep]), medianCost(t.Copiers[mirrorMaker])
+		rows = append(rows, []string{t.Title, measured(ours.source), measured(theirs.source), measured(ours.target), measured(theirs.target)})
+	}
+	return markdownTable(rows)
+}
+
+func (r *result) steadyTable() string {
+	if r.Steady == nil {
+		return ""
+	}
+	rows := [][]string{{"steady traffic", "p50, ms", "p99", "copier, µs CPU/record", "source", "target", "peak MB"}}
+	for _, who := range []copier{lockstep, mirrorMaker} {
+		d, c := r.Steady.Copiers[who], medianCost(r.Steady.Rounds[who])
+		rows = append(rows, []string{string(who), measured(d.P50), measured(d.P99), measured(c.copier), measured(c.source), measured(c.target), measured(d.RSS / 1e6)})
+	}
+	return markdownTable(rows)
 }
 
 // conditions names the hardware and the versions.

@@ -35,49 +35,54 @@ type result struct {
 
 // throughput is one case: its backlog, every run, and the ratios of the medians. A ratio is 0 when a copier did not run.
 type throughput struct {
-	Name      string           `json:"name"`
-	Title     string           `json:"title"`
-	Records   int64            `json:"records"`
-	Bytes     int64            `json:"bytes"`
-	Batches   int64            `json:"batches"`
-	Copiers   map[copier][]run `json:"copiers"`
-	Speed     float64          `json:"speed_ratio"` // Lockstep's records/s ÷ MirrorMaker 2's
-	SpeedMust float64          `json:"speed_must"`
-	SpeedAim  float64          `json:"speed_aim"`
-	CPU       float64          `json:"cpu_ratio"` // MirrorMaker 2's CPU per record ÷ Lockstep's
-	CPUMust   float64          `json:"cpu_must"`
-	FloorWall float64          `json:"floor_wall"` // Lockstep's records/s ÷ the bare loop's
-	FloorCPU  float64          `json:"floor_cpu"`  // the bare loop's CPU per record ÷ Lockstep's
+	Name       string           `json:"name"`
+	Title      string           `json:"title"`
+	Records    int64            `json:"records"`
+	Bytes      int64            `json:"bytes"`
+	Batches    int64            `json:"batches"`
+	Copiers    map[copier][]run `json:"copiers"`
+	Speed      float64          `json:"speed_ratio"` // Lockstep's records/s ÷ MirrorMaker 2's
+	SpeedLimit float64          `json:"speed_must"`
+	SpeedAim   float64          `json:"speed_aim"`
+	CPU        float64          `json:"cpu_ratio"` // MirrorMaker 2's CPU per record ÷ Lockstep's
+	CPULimit   float64          `json:"cpu_must"`
+	FloorWall  float64          `json:"floor_wall"` // Lockstep's records/s ÷ the bare loop's
+	FloorCPU   float64          `json:"floor_cpu"`  // the bare loop's CPU per record ÷ Lockstep's
 }
 
 // run is one run of a copier. Records, Wall and CPU cover the same interval.
 type run struct {
+	cost
 	Records   int64   `json:"records"`
 	Wall      float64 `json:"wall_seconds"`
-	CPU       float64 `json:"cpu_seconds"`
 	CPUBefore float64 `json:"cpu_before_seconds"` // from the start of the process to the start of the interval
-	BrokerCPU float64 `json:"broker_cpu_seconds"` // of both clusters
 	RSS       float64 `json:"rss_bytes"`          // peak
 	Process   float64 `json:"process_seconds"`
 }
 
 // latency is the time from a producer on the source to a consumer on the target.
 type latency struct {
-	PerSecond int               `json:"records_per_second"`
-	Copiers   map[copier]delays `json:"copiers"`
+	PerSecond int                 `json:"records_per_second"`
+	Copiers   map[copier]delays   `json:"copiers"` // all rounds together
+	Rounds    map[copier][]delays `json:"rounds"`
+}
+
+func (l *latency) add(who copier, round delays) {
+	l.Rounds[who] = append(l.Rounds[who], round)
+	l.Copiers[who] = combineDelays(l.Rounds[who])
 }
 
 // delays are quantiles in milliseconds.
 type delays struct {
-	Samples   int     `json:"samples"`
-	Missing   int     `json:"missing"` // records that had not arrived when the run ended
-	P50       float64 `json:"p50_ms"`
-	P90       float64 `json:"p90_ms"`
-	P99       float64 `json:"p99_ms"`
-	Max       float64 `json:"max_ms"`
-	CPU       float64 `json:"cpu_seconds"`
-	BrokerCPU float64 `json:"broker_cpu_seconds"` // of both clusters
-	RSS       float64 `json:"rss_bytes"`          // peak
+	cost
+	Samples int     `json:"samples"` // records that were timed
+	Records int64   `json:"records"`
+	Missing int     `json:"missing"` // records that had not arrived when the run ended
+	P50     float64 `json:"p50_ms"`
+	P90     float64 `json:"p90_ms"`
+	P99     float64 `json:"p99_ms"`
+	Max     float64 `json:"max_ms"`
+	RSS     float64 `json:"rss_bytes"` // peak
 }
 
 // idle is the cost of lanes without traffic.
@@ -126,7 +131,7 @@ func (r *result) writeJSON(file string) error {
 }
 
 func (t *throughput) setRatios(c throughputCase) {
-	t.SpeedMust, t.SpeedAim, t.CPUMust = c.speedMust, c.speedAim, c.cpuMust
+	t.SpeedLimit, t.SpeedAim, t.CPULimit = c.speedLimit, c.speedAim, c.cpuLimit
 	t.Speed = ratio(t.rate(lockstep), t.rate(mirrorMaker))
 	t.CPU = ratio(t.cpuPerRecord(mirrorMaker), t.cpuPerRecord(lockstep))
 	t.FloorWall = ratio(t.rate(lockstep), t.rate(bareLoop))
@@ -134,7 +139,7 @@ func (t *throughput) setRatios(c throughputCase) {
 }
 
 func (t *throughput) rate(c copier) float64         { return medianOf(t.Copiers[c], run.rate) }
-func (t *throughput) cpuPerRecord(c copier) float64 { return medianOf(t.Copiers[c], run.cpuPerRecord) }
+func (t *throughput) cpuPerRecord(c copier) float64 { return medianCost(t.Copiers[c]).copier }
 
 // peakMB is the highest of all runs, since a memory limit must hold every time.
 func (t *throughput) peakMB(c copier) (mb float64) {
@@ -146,20 +151,18 @@ func (t *throughput) peakMB(c copier) (mb float64) {
 
 func (r run) rate() float64 { return ratio(float64(r.Records), r.Wall) }
 
-// cpuPerRecord is in microseconds.
-func (r run) cpuPerRecord() float64 { return ratio(r.CPU*1e6, float64(r.Records)) }
-
-func (r run) brokerCPUPerRecord() float64 { return ratio(r.BrokerCPU*1e6, float64(r.Records)) }
+func (r run) perRecord() recordCost { return r.per(r.Records) }
 
 // summary is the part of a progress line that all copiers share.
 func (r run) summary() string {
-	return fmt.Sprintf("%8.0f records/s, %6.2f µs CPU/record and %5.2f in the brokers, %4.0f MB, counted for %.1f", r.rate(), r.cpuPerRecord(), r.brokerCPUPerRecord(), r.RSS/1e6, r.Wall)
+	return fmt.Sprintf("%8.0f records/s, %s, %4.0f MB, counted for %.1f", r.rate(), r.perRecord(), r.RSS/1e6, r.Wall)
 }
 
-// cpuPerRecord is in microseconds.
-func (d delays) cpuPerRecord() float64 { return ratio(d.CPU*1e6, float64(d.Samples)) }
+func (d delays) perRecord() recordCost { return d.per(d.Records) }
 
-func (d delays) brokerCPUPerRecord() float64 { return ratio(d.BrokerCPU*1e6, float64(d.Samples)) }
+func (d delays) summary() string {
+	return fmt.Sprintf("p50 %.2f ms, p99 %.2f ms, max %.2f ms, %s, %.0f MB", d.P50, d.P99, d.Max, d.perRecord(), d.RSS/1e6)
+}
 
 func newDelays(ms []float64) delays {
 	slices.Sort(ms)
@@ -175,8 +178,12 @@ func combineDelays(rounds []delays) delays {
 		P99: medianOf(rounds, func(d delays) float64 { return d.P99 }),
 	}
 	for _, d := range rounds {
-		out.Samples, out.Missing, out.CPU = out.Samples+d.Samples, out.Missing+d.Missing, out.CPU+d.CPU
-		out.BrokerCPU, out.Max, out.RSS = out.BrokerCPU+d.BrokerCPU, max(out.Max, d.Max), max(out.RSS, d.RSS)
+		out.Samples += d.Samples
+		out.Records += d.Records
+		out.Missing += d.Missing
+		out.cost = out.plus(d.cost)
+		out.Max = max(out.Max, d.Max)
+		out.RSS = max(out.RSS, d.RSS)
 	}
 	return out
 }

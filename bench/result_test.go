@@ -28,7 +28,7 @@ func TestDelays_Quantiles(t *testing.T) {
 func runsAt(microseconds, mb float64, rates ...float64) []run {
 	var out []run
 	for _, rate := range rates {
-		out = append(out, run{Records: 1000, Wall: 1000 / rate, CPU: microseconds / 1000, RSS: mb * 1e6})
+		out = append(out, run{Records: 1000, Wall: 1000 / rate, cost: cost{CPU: microseconds / 1000}, RSS: mb * 1e6})
 	}
 	return out
 }
@@ -42,7 +42,7 @@ func resultOf(c throughputCase, copiers map[copier][]run) *result {
 
 func TestResult_ReportsRatiosOfMedians(t *testing.T) {
 	t.Parallel()
-	c := throughputCase{name: "x", title: "a < b", speedMust: 3, speedAim: 5, cpuMust: 4}
+	c := throughputCase{name: "x", title: "a < b", speedLimit: 3, speedAim: 5, cpuLimit: 4}
 	r := resultOf(c, map[copier][]run{lockstep: runsAt(2, 50, 1, 8000, 1e6), mirrorMaker: runsAt(20, 900, 2000, 2000, 10)})
 	text := strings.Join(strings.Fields(r.markdown()), " ")
 	for _, row := range []string{"| a < b | 8,000 | 2,000 | – | 4 | 3 | 5 |", "| a < b | 2 | 20 | 10 | 4 | 50 | 900 |"} {

@@ -47,8 +47,8 @@ func (s *stage) throughput(ctx context.Context, c throughputCase) (*throughput, 
 	t := &throughput{Name: c.name, Title: c.title, Records: b.records(), Bytes: size, Batches: int64(b.batches) * int64(b.partitions), Copiers: map[copier][]run{}}
 	for round := 1; round <= s.rounds; round++ {
 		for _, who := range s.inTurn(round) {
-			// The bare loop cannot copy transactions, and runs once unless a must depends on it.
-			if who == bareLoop && (b.transactional || !c.dst.suitsBareLoop() || round > 1 && c.floorMust == 0) {
+			// The bare loop cannot copy transactions, and runs once unless a limit depends on it.
+			if who == bareLoop && (b.transactional || !c.dst.suitsBareLoop() || round > 1 && c.floorLimit == 0) {
 				continue
 			}
 			runs, err := s.runsOf(ctx, who, c, round)
@@ -110,21 +110,6 @@ func (s *stage) copyOnce(ctx context.Context, who copier, c throughputCase, roun
 
 var errNothingCounted = errors.New("nothing to measure")
 
-// sample is a copier's progress at one moment.
-type sample struct {
-	at             time.Time
-	records        int64
-	cpu, brokerCPU time.Duration
-}
-
-// sample returns the CPU times now.
-func (c *child) sample(records int64) (sample, error) {
-	now := time.Now()
-	cpu, err := c.cpu()
-	brokerCPU, brokerErr := c.brokerCPU()
-	return sample{now, records, cpu, brokerCPU}, errors.Join(err, brokerErr)
-}
-
 // measureCopy counts records and CPU time over one interval: from the end of the first burst on the target until all
 // records are there or the time cap is reached.
 func measureCopy(ctx context.Context, p *child, w watch, total int64, timeCap time.Duration) (run, error) {
@@ -154,8 +139,7 @@ func measureCopy(ctx context.Context, p *child, w watch, total int64, timeCap ti
 	if to.records == from.records {
 		return run{}, fmt.Errorf("%w: %d of %d records came in the first burst, and none after it; see %s", errNothingCounted, to.records, total, p.log)
 	}
-	r := run{Records: to.records - from.records, Wall: to.at.Sub(from.at).Seconds(), CPU: (to.cpu - from.cpu).Seconds(), CPUBefore: from.cpu.Seconds(),
-		BrokerCPU: (to.brokerCPU - from.brokerCPU).Seconds()}
+	r := run{Records: to.records - from.records, Wall: to.at.Sub(from.at).Seconds(), cost: to.since(from), CPUBefore: from.cpu.Seconds()}
 	r.RSS, err = p.peakMemory()
 	return r, err
 }

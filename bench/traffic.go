@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -19,6 +20,10 @@ import (
 // producerLinger is the Java producer's default. Records for different partitions that are due within it share a request.
 const producerLinger = 5 * time.Millisecond
 
+// timedEvery says which partitions are consumed. A consumer of all would cost the target about as much as the copier does, and the
+// more the sooner records arrive.
+const timedEvery = 10
+
 // traffic writes numbered records to a source topic's partitions in turn, and times their arrival in another topic.
 type traffic struct {
 	topic      string
@@ -27,6 +32,7 @@ type traffic struct {
 	conn       net.Conn // a producer client would join records into larger batches
 	consumer   *kgo.Client
 	sent       int
+	timed      int // of those, to partitions that are consumed
 	received   int
 }
 
@@ -36,8 +42,12 @@ func newTraffic(src kafkatest.Target, topic string, partitions int, dst kafkates
 	if err != nil {
 		return nil, fmt.Errorf("connect to the source: %w", err)
 	}
+	starts := map[int32]kgo.Offset{}
+	for p := 0; p < partitions; p += timedEvery {
+		starts[int32(p)] = kgo.NewOffset().AtStart()
+	}
 	consumer, err := kgo.NewClient(kgo.SeedBrokers(dst.Brokers()...), kgo.DisableClientMetrics(), kgo.FetchMaxWait(500*time.Millisecond),
-		kgo.ConsumeTopics(dstTopic), kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()))
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{dstTopic: starts}))
 	if err != nil {
 		_ = conn.Close() // nothing was written
 		return nil, fmt.Errorf("create consumer: %w", err)
@@ -54,7 +64,7 @@ func (t *traffic) close() {
 	_ = t.conn.Close() // nothing is waiting to be sent
 }
 
-// run sends n single-record batches at a steady rate and returns the delay of each in milliseconds. It waits at most
+// run sends n single-record batches at a steady rate and returns the delays of the timed ones in milliseconds. It waits at most
 // timeout after the last one is due. A record that has not arrived by then counts with its delay so far.
 func (t *traffic) run(ctx context.Context, n, perSecond int, timeout time.Duration) ([]float64, error) {
 	every := time.Second / time.Duration(perSecond)
@@ -67,6 +77,13 @@ func (t *traffic) run(ctx context.Context, n, perSecond int, timeout time.Durati
 	receiving, cancel := context.WithDeadline(groupCtx, deadline)
 	defer cancel()
 	first := t.sent
+	var timed []int
+	for i := range n {
+		if (first+i)%t.partitions%timedEvery == 0 {
+			timed = append(timed, i)
+		}
+	}
+	t.timed += len(timed)
 	g.Go(func() error {
 		return t.send(groupCtx, sentAt, every, min(t.partitions, max(1, int(producerLinger/every))))
 	})
@@ -74,12 +91,9 @@ func (t *traffic) run(ctx context.Context, n, perSecond int, timeout time.Durati
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
-	ms := make([]float64, n)
-	for i, at := range seenAt {
-		if at.IsZero() {
-			at = time.Now()
-		}
-		ms[i] = at.Sub(sentAt[i]).Seconds() * 1000
+	var ms []float64
+	for _, i := range timed {
+		ms = append(ms, cmp.Or(seenAt[i], time.Now()).Sub(sentAt[i]).Seconds()*1000)
 	}
 	return ms, context.Cause(ctx)
 }
@@ -115,7 +129,7 @@ func (t *traffic) send(ctx context.Context, sentAt []time.Time, every time.Durat
 // receive notes the arrival of the records from number first on, until all are there or ctx ends. Records must arrive
 // once and in order.
 func (t *traffic) receive(ctx context.Context, first int, seenAt []time.Time) error {
-	for t.received < first+len(seenAt) {
+	for t.received < t.timed {
 		fetches := t.consumer.PollFetches(ctx)
 		now := time.Now()
 		for r := range fetches.RecordsAll() {

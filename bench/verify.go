@@ -50,7 +50,7 @@ func (s *stage) verifications(ctx context.Context) (out []verification, err erro
 				return nil, err
 			}
 			say("%s of %s, round %d: %8.0f records/s, %.2f µs CPU/record, %4.0f MB; the copy: %8.0f records/s, %.2f µs", caseVerify, c.name, round,
-				r.rate(), r.cpuPerRecord(), r.RSS/1e6, copied.rate(), copied.cpuPerRecord())
+				r.rate(), r.perRecord().copier, r.RSS/1e6, copied.rate(), copied.perRecord().copier)
 			rates, copyRates, v.RSS = append(rates, r.rate()), append(copyRates, copied.rate()), max(v.RSS, r.RSS)
 		}
 		v.Rate, v.CopyRate = median(rates), median(copyRates)
@@ -133,7 +133,7 @@ func (s *stage) verifyCompacted(ctx context.Context) (verification, error) {
 		return v, err
 	}
 	r, err := s.verifyOnce(ctx, j, manyKeys)
-	say("%s of %s: %8.0f records/s, %.2f µs CPU/record, %4.0f MB", caseVerify, v.Name, r.rate(), r.cpuPerRecord(), r.RSS/1e6)
+	say("%s of %s: %8.0f records/s, %.2f µs CPU/record, %4.0f MB", caseVerify, v.Name, r.rate(), r.perRecord().copier, r.RSS/1e6)
 	v.Rate, v.RSS = r.rate(), r.RSS
 	return v, err
 }
