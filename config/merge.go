@@ -31,7 +31,7 @@ func mergeKeys() []Key {
 	const allowed = "auto, off, or a size from 1KiB to 4MiB"
 	return []Key{
 		{Path: "links[].merge", Reload: ReloadLive, Type: TypeText, Default: MergeAuto, Allowed: allowed, check: checkMerge,
-			Help:   "Largest batch that a lane with a backlog makes by merging small ones; auto is 1MiB, or less if a quota requires it.",
+			Help:   "Largest batch that a lane makes by merging small ones; auto is 1MiB, or less if a quota requires it.",
 			Advice: "Lower it or turn it off for consumers with limits that Lockstep cannot see; a distant target is then slower."},
 		{Path: "links[].merge_topics", Reload: ReloadLive, Type: TypeSeq, Allowed: "a list of topics and merge",
 			Help:   "Topics with another limit than merge; the first match wins.",

@@ -35,6 +35,29 @@ func TestMerge_BacklogArrivesInFewBatchesAndTranslatesExactly(t *testing.T) {
 	truth.checkBack(t, s.translateAll(true, logEnds(t, dst, topic))[laneKey(topic, 0)])
 }
 
+// Three batches are no backlog, but one poll brings them for many partitions.
+func TestMerge_FewBatchesInManyPartitions(t *testing.T) {
+	t.Parallel()
+	const parts, batches = 48, 3
+	src, dst := pair(t)
+	topic := kafkatest.Topic(t, src, kafkatest.TopicOptions{Partitions: parts})
+	some := sequel()
+	for p := range int32(parts) {
+		kafkatest.Produce(t, src, topic, p, some(batches), kafkatest.ProduceOptions{Codec: []string{"", "lz4", "snappy"}[p%3], BatchRecords: 1})
+	}
+	s := newService(t, linkBetween(src, dst, []string{topic})).start()
+	s.equal(src, dst, topic)
+	s.stop()
+	translated, arrived := s.translateAll(false, logEnds(t, src, topic)), 0
+	for p := range int32(parts) {
+		readTruth(t, src, dst, topic, p).checkForth(t, translated[laneKey(topic, p)])
+		arrived += len(rawBatches(t, dst, topic, p))
+	}
+	if arrived >= parts*batches {
+		t.Errorf("%d batches of the source arrived as %d", parts*batches, arrived)
+	}
+}
+
 // A target topic with a compression.type of its own applies max.message.bytes to the batch that the broker makes. An open
 // lane learns of a new compression.type only from that rejection.
 func TestMerge_TargetThatRecompresses(t *testing.T) {

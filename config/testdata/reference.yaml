@@ -1273,7 +1273,7 @@ links:
       # Default: 0. Variable: LOCKSTEP_LINKS__<N>__LIMITS__BYTES_PER_SECOND.
       # Reload: immediately.
       bytes_per_second: 0
-    # Largest batch that a lane with a backlog makes by merging small ones; auto is 1MiB, or less if a quota requires it.
+    # Largest batch that a lane makes by merging small ones; auto is 1MiB, or less if a quota requires it.
     # Lower it or turn it off for consumers with limits that Lockstep cannot see; a distant target is then slower.
     # Allowed: auto, off, or a size from 1KiB to 4MiB.
     # Default: auto. Variable: LOCKSTEP_LINKS__<N>__MERGE.

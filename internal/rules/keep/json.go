@@ -87,7 +87,11 @@ type single struct {
 	value ref.Val
 }
 
-const maxRecentBytes = 64
+const (
+	maxRecentBytes = 64
+	// maxReused bounds the objects and lists that a decoder keeps. A record can repeat a name that the filter reads.
+	maxReused = 1000
+)
 
 var recentSeed = maphash.MakeSeed()
 
@@ -110,10 +114,11 @@ func (d *JSONDecoder) Decode(f *Filter, root string, data []byte, x *format.JSON
 
 // value takes a regular document, in which nothing fails to decode.
 func (d *JSONDecoder) value(x *format.JSONIndex, v *format.JSONValue, s *selection) any {
+	partly := !s.whole && d.usedObjects+d.usedLists < maxReused
 	switch kind := x.Kind(v); {
-	case kind == '{' && !s.whole:
+	case kind == '{' && partly:
 		return d.object(x, v, s)
-	case kind == '[' && !s.whole:
+	case kind == '[' && partly:
 		return d.list(x, v, s)
 	case kind != '{' && kind != '[' && len(x.Text(v)) <= maxRecentBytes:
 		return d.single(x, v)
