@@ -169,12 +169,12 @@ func checkJSONStaysJSON(t *testing.T, schema, prefix, doc string) {
 	}
 }
 
-func TestConnect_SchemaCountsOnlyInAnEnvelope(t *testing.T) {
-	topic, in := topicOf(t, config.Rule{Mask: masks("hash", "value.payload.a")}, false), envelope(`{"field":"a","type":"string"}`, "{}")
-	found := Found{Matched: make([]bool, 1)}
-	for _, value := range []string{in, in[:len(in)-1] + `,"third":1}`} {
-		if _, _, err := topic.ApplyMatching(t.Context(), record("-", value), &found); err != nil || found.Matched[0] != (value == in) {
-			t.Errorf("%s: matched %t, %v", value, found.Matched[0], err)
-		}
+// rules test fails for a mask that matches no record.
+func TestConnect_DeclaredFieldMatchesBesideAThirdMember(t *testing.T) {
+	topic := topicOf(t, config.Rule{Mask: masks("hash", "value.payload.a")}, false)
+	r := record("-", envelope(`{"field":"a","type":"string"}`, `{},"third":1`))
+	copyOf(t, topic, r)
+	if trace := must(topic.Trace(t.Context(), r)); !trace.Masks[0] {
+		t.Error("the mask matched nothing")
 	}
 }

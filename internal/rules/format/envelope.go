@@ -22,21 +22,16 @@ func (j *JSON) Payload(data []byte) ([]byte, bool) {
 	return data[d.start:d.end], d.schema != nil
 }
 
-// afterKnownSchema returns the payload that follows a known schema in JsonConverter's own layout, which saves parsing most of the record.
-func (j *JSON) afterKnownSchema(in *Input) (jsonDocument, bool) {
-	end := len(in.Data) - 1
-	rest, ok := bytes.CutPrefix(in.Data, []byte(`{"schema":`))
-	if !ok || !mayBeConnectSchema(rest) || in.Data[end] != '}' || in.Header != nil {
-		return jsonDocument{}, false
+// afterKnownSchema returns what follows a known schema in JsonConverter's own layout, which saves parsing most of the record. It is
+// the payload if it is valid JSON.
+func (j *JSON) afterKnownSchema(data []byte) jsonDocument {
+	rest, ok := bytes.CutPrefix(data, []byte(`{"schema":`))
+	if !ok || !mayBeConnectSchema(rest) || data[len(data)-1] != '}' {
+		return jsonDocument{}
 	}
 	text, payload, _ := bytes.Cut(rest[:len(rest)-1], []byte(`,"payload":`))
 	s, _ := j.knownSchema(text)
-	if s == nil {
-		return jsonDocument{}, false
-	}
-	d := jsonDocument{s, end - len(payload), end, true}
-	_, err := in.Index.read(in.Data, d.start, d.end)
-	return d, err == nil
+	return jsonDocument{s, len(data) - 1 - len(payload), len(data) - 1, true}
 }
 
 // payloadOf returns a document without a schema if data is no envelope. x may be nil.
@@ -53,20 +48,21 @@ func (j *JSON) payloadOf(data []byte, x *JSONIndex) jsonDocument {
 	if err != nil || x.Kind(root) != '{' {
 		return jsonDocument{}
 	}
-	var schema []byte
 	var d jsonDocument
 	for v := range x.Members(root) {
 		switch name := x.Name(v); {
 		case string(name) == envelopePayload && !d.payload:
-			d = jsonDocument{start: int(v.text.from), end: int(v.text.to), payload: true}
-		case string(name) == EnvelopeSchema && schema == nil:
-			schema = x.Text(v)
+			d.start, d.end, d.payload = int(v.text.from), int(v.text.to), true
+		case string(name) == EnvelopeSchema && d.schema == nil:
+			if d.schema = j.connectSchema(x.Text(v)); d.schema == nil {
+				return jsonDocument{}
+			}
 		default:
 			return jsonDocument{}
 		}
 	}
-	if d.payload {
-		d.schema = j.connectSchema(schema)
+	if !d.payload {
+		return jsonDocument{}
 	}
 	return d
 }

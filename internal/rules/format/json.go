@@ -82,19 +82,29 @@ func (j *JSON) Mask(ctx context.Context, in Input, n *mask.Node, m *mask.Masker)
 		in.Index = borrowIndex()
 		defer in.Index.release()
 	}
-	if d, ok := j.afterKnownSchema(&in); ok {
-		return d.mask(&in, n, m)
+	if out, ok := j.maskKnown(&in, n, m); ok {
+		return out, nil
 	}
 	d, err := j.open(ctx, &in)
 	if err != nil {
 		return nil, err
 	}
 	if d.payload && n.Strict() { // a pruned envelope keeps the same space around its payload as the later ones of its schema
-		if known, ok := j.afterKnownSchema(&in); ok {
-			d = known
+		if out, ok := j.maskKnown(&in, n, m); ok {
+			return out, nil
 		}
 	}
 	return d.mask(&in, n, m)
+}
+
+// maskKnown masks an envelope whose schema was seen before. That schema's fields count as matched even if more follows the payload.
+func (j *JSON) maskKnown(in *Input, n *mask.Node, m *mask.Masker) ([]byte, bool) {
+	d := j.afterKnownSchema(in.Data)
+	if d.schema == nil || in.Header != nil {
+		return nil, false
+	}
+	out, err := d.mask(in, n, m)
+	return out, err == nil
 }
 
 // mask needs in.Index.
