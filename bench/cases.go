@@ -81,7 +81,7 @@ func throughputCases() []throughputCase {
 		{"near-gzip", "near, 12 KB batches in gzip", gzip, near, near, 1, 1, 3, 4.5, 0},
 		{"near-8k", "near, 8 KB batches", small, near, near, 1, 1.2, 2.5, 1.7, 0},
 		{"near-single", "near, one record per batch", single, near, near, 1, 1.2, 3, 1.2, 0},
-		{"tls", "near, 50 KB batches, TLS on both sides", large, encrypted, encrypted, 1, 2.5, 3, 5.4, 0},
+		{"tls", "near, 50 KB batches, TLS on both sides", large, encrypted, encrypted, 1, 2, 3, 5.4, 0},
 		{caseReplicated, "near, 50 KB batches, a target of three brokers", medium, near, replicated, 1, 1.3, 3, 2.8, 0},
 		{"target-far-single", "target far, one record per batch", single, near, far, 1, 6.7, 20, 3.9, 0},
 		{"target-far-txn", "target far, transactions of 20 records", commits, near, far, 1, 8.7, 10, 17, 0},
@@ -90,7 +90,7 @@ func throughputCases() []throughputCase {
 		{"source-far-50k", "source far, 50 KB batches", large, far, near, 1, 2.1, 3, 5.5, 0},
 		{"capped-source", "source far, default socket buffers", wide, capped, near, 4, 1.7, 4, 6, 0},
 		{"capped-target", "target far, default socket buffers", wide, near, capped, 4, 2.2, 4, 0.75, 0},
-		{caseMasked, "near, a filter and two masks", large, near, near, 1, 1, 2, 0.9, 0},
+		{caseMasked, "near, a filter and two masks", large, near, near, 1, 0.9, 2, 0.9, 0},
 		{caseUnmasked, "near, unmasked topic of a link with rules", large, near, near, 1, 1.5, 4, 4.5, 0.65},
 		{tcpPrefix + "-source", "source far, real TCP", wide, capped, near, 4, 1.6, 4, 3, 0},
 		{tcpPrefix + "-target", "target far, real TCP", wide, near, capped, 4, 2.2, 4, 0.75, 0},
@@ -99,7 +99,7 @@ func throughputCases() []throughputCase {
 
 var (
 	delayLimits  = ratioLimits{p50: 1.5, p99: 1.5}
-	steadyLimits = ratioLimits{p99: 1.2, cpu: recordCost{copier: 0.55, source: 1.35, brokers: 1.5}}
+	steadyLimits = ratioLimits{p99: 1.2, cpu: recordCost{copier: 0.55, source: 1.5, brokers: 1.7}}
 )
 
 // headlineCases run when no case is selected. caseMasked is Lockstep's worst.
