@@ -54,7 +54,8 @@ func (j *JSON) payloadOf(data []byte, x *JSONIndex) jsonDocument {
 		case string(name) == envelopePayload && !d.payload:
 			d.start, d.end, d.payload = int(v.text.from), int(v.text.to), true
 		case string(name) == EnvelopeSchema && d.schema == nil:
-			if d.schema = j.connectSchema(x.Text(v)); d.schema == nil {
+			d.schema = j.connectSchema(x.Text(v))
+			if d.schema == nil {
 				return jsonDocument{}
 			}
 		default:
