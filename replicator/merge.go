@@ -105,10 +105,10 @@ func (l *lane) mergeFrontLocked() bool {
 	return true
 }
 
-// mergeFrontByLocked starts such a merge. It takes no batch that waits for the plan, since the others would then wait too.
+// mergeFrontByLocked starts such a merge. It takes no batch that would hold back the first.
 func (l *lane) mergeFrontByLocked(rule merge.Rule) bool {
 	n := fitting(rule, l.send.queue)
-	for n > 0 && !l.plannedLocked(l.send.queue[n-1]) {
+	for n > 0 && l.holdsBackLocked(l.send.queue[n-1], l.send.queue[0]) {
 		n--
 	}
 	if n < 2 {
@@ -118,6 +118,11 @@ func (l *lane) mergeFrontByLocked(rule merge.Rule) bool {
 	clear(l.send.queue[:n-1])
 	l.send.queue = l.send.queue[n-1:]
 	return true
+}
+
+// holdsBackLocked reports whether a batch waits longer for the plan than an earlier one. The jumps of one chunk are stored together.
+func (l *lane) holdsBackLocked(o, earlier *outgoing) bool {
+	return !l.plannedLocked(o) && (l.plannedLocked(earlier) || !o.fetched.Equal(earlier.fetched))
 }
 
 // startMergeLocked adds batches to the lane's merges, and returns their placeholder.
