@@ -199,7 +199,11 @@ func (p *proc) pump() {
 		return
 	default:
 	}
-	for _, l := range p.m.preparers.queue.drain() {
+	fetched := p.m.preparers.queue.drain()
+	if p.w.traits.scattered {
+		fetched = prepareSmall(fetched)
+	}
+	for _, l := range fetched {
 		for l.prepareNext() {
 			continue
 		}

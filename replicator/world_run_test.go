@@ -82,6 +82,7 @@ func drawTraits(c chooser) traits {
 func traitsOf(c chooser, n uint64) traits {
 	t := drawTraits(c)
 	t.stress, t.lateEpochs = n%3 != 2, n%7 == 6
+	t.scattered = n%11 < 4
 	return t
 }
 

@@ -106,6 +106,8 @@ type traits struct {
 	workers bool
 	// stress says that lanes merge whatever waits, and move between two connections. Two runs in three have it.
 	stress bool
+	// scattered says that chunks are prepared and merged as under steady traffic.
+	scattered bool
 	// uses are the features of the run. Only their own tests draw them: see TestWorld_Features.
 	uses uses
 }
