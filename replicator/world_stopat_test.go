@@ -118,8 +118,8 @@ func (s *stopTimes) round(p *proc) {
 	if !p.has("stop_at") {
 		p.start("stop_at", p.m.FinishLanes)
 		p.finishTask("stop_at")
+		s.applied[p] = true
 	}
-	s.applied[p] = true
 }
 
 func (s *stopTimes) restless(p *proc, i int) string {
