@@ -200,15 +200,15 @@ func choose(way Way, jobs []*job) Way {
 	return way
 }
 
-// report logs what was sealed. Each partition that was not is the caller's to tell: it knows for how long.
+// report logs how many partitions were sealed, and the first. Each one that was not is the caller's to tell: it knows for how long.
 func (s *Sealer) report(jobs []*job) {
-	sealed := len(healthy(jobs))
 	for _, j := range jobs {
 		if j.err != nil {
 			s.log.Debug("partition not sealed", "topic", j.Topic, "partition", j.Partition, "epoch", j.epoch, "error", j.err)
 		}
 	}
-	if sealed > 0 {
-		s.log.Info("sealed partitions", "way", s.Way(), "sealed", sealed, "unsealed", len(jobs)-sealed)
+	if sealed := healthy(jobs); len(sealed) > 0 {
+		s.log.Info("sealed partitions", "way", s.Way(), "sealed", len(sealed), "unsealed", len(jobs)-len(sealed),
+			"dst_topic", sealed[0].Topic, "partition", sealed[0].Partition)
 	}
 }

@@ -3,6 +3,9 @@ package term
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -100,6 +103,18 @@ func TestSeal_FakeDirect(t *testing.T) {
 	}
 	for _, target := range ts {
 		checkSealed(t, c, got[target.Part], target.Part, old, now, 4)
+	}
+}
+
+func TestSeal_LogNamesAPartition(t *testing.T) {
+	t.Parallel()
+	_, dst, _, now, ts := fakeSeal(t, 2)
+	for _, target := range ts {
+		var log strings.Builder
+		NewSealer(dst, "dr", Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}).Seal(within(t), now, []Target{target})
+		if want := fmt.Sprintf("sealed=1 unsealed=0 dst_topic=%s partition=%d", target.Topic, target.Partition); !strings.Contains(log.String(), want) {
+			t.Errorf("the log lacks %q:\n%s", want, &log)
+		}
 	}
 }
 
