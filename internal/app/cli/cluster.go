@@ -19,7 +19,7 @@ import (
 func (a *app) clusterCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "cluster",
-		Short:   "List, drain and remove Lockstep nodes",
+		Short:   "List, drain and remove Lockstep nodes (not Kafka brokers)",
 		Example: `  lockstep cluster members`,
 	}
 	c.AddCommand(a.clusterMembersCommand(), a.clusterDrainCommand(), a.clusterRemoveCommand(), a.clusterBackupCommand())
@@ -47,12 +47,12 @@ from the active one in the keys shown.`,
 			if w := quorumWarning(c); w != "" {
 				fmt.Fprintln(a.Stderr, "warning:", w)
 			}
-			return a.Print(c, membersTable(c))
+			return a.Print(c, a.membersTable(c))
 		},
 	}
 }
 
-func membersTable(c api.Cluster) *ui.Table {
+func (a *app) membersTable(c api.Cluster) *ui.Table {
 	t := &ui.Table{Head: []string{"NODE", "STATE", "ROLE", "LANES", "BYTES/S", "HEARD", "VERSION", "CONFIG", "DETAIL"}}
 	for _, m := range c.Members {
 		role := "follower"
@@ -69,7 +69,7 @@ func membersTable(c api.Cluster) *ui.Table {
 		if m.HeardSeconds != nil {
 			heard = fmt.Sprintf("%.1f s ago", *m.HeardSeconds)
 		}
-		t.Add(m.ID, m.State, role, fmt.Sprint(m.Lanes), rate, heard, cmp.Or(m.Version, "-"), m.Config, cmp.Or(strings.Join(m.Conflict, ", "), "-"))
+		t.Add(m.ID, m.State, role, fmt.Sprint(m.Lanes), rate, a.Cell(heard, m.HeardSeconds), cmp.Or(m.Version, "-"), m.Config, cmp.Or(strings.Join(m.Conflict, ", "), "-"))
 	}
 	return t
 }

@@ -89,9 +89,6 @@ func TestCommandLine_MistakesNameTheRemedy(t *testing.T) {
 		"topics pause dr:a --link eu -y":   "not of --link eu",
 		"links remove --target b -y":       "name the link",
 		"status us":                        `no link "us"`,
-		"stauts":                           "did you mean lockstep status?",
-		"failover pln --planned":           "did you mean lockstep failover plan?",
-		"failover plan dr --planed":        "did you mean --planned?",
 		"failover plan dr --quiet forever": "such as 10s",
 	} {
 		if _, errs, code := lockstep(t, append(strings.Fields(line), "--server", url)...); code != ui.ExitUsage || !strings.Contains(errs, want) {

@@ -182,6 +182,6 @@ func TestValidate_HealthyPairFitsOneScreen(t *testing.T) {
 			out, _, _ := lockstep(t, "validate", "--width", "80", "-c", p.File)
 			return strings.Count(out, "\n") < 24 && strings.Contains(out, "\nresult: all ") && lastCommand(out)[0] == "status", out
 		})
-		saysOnce(t, commandOf(t, p, ui.ExitOK, "validate", "--verbose"), "idle until a failback of link dr")
+		saysOnce(t, commandOf(t, p, ui.ExitOK, "validate", "--verbose"), "idle until a failback of the other direction")
 	})
 }

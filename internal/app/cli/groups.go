@@ -163,17 +163,9 @@ func (a *app) groupsTable(groups []api.Group) *ui.Table {
 func groupsCSV(groups []api.Group) *ui.Table {
 	t := &ui.Table{Head: []string{"LINK", "GROUP", "STATE", "TYPE", "PARTITIONS", "LAG", "LAG SECONDS", "AGAIN", "AGE SECONDS"}}
 	for _, g := range groups {
-		t.Add(g.Link, g.Group, g.State, g.Type, strconv.Itoa(g.Partitions.Total), ui.Offset(g.LagRecords), decimal(g.LagSeconds), ui.Offset(g.RecordsAgain), decimal(g.AgeSeconds))
+		t.Add(g.Link, g.Group, g.State, g.Type, strconv.Itoa(g.Partitions.Total), ui.Offset(g.LagRecords), ui.Decimal(g.LagSeconds), ui.Offset(g.RecordsAgain), ui.Decimal(g.AgeSeconds))
 	}
 	return t
-}
-
-// decimal prints a number for other programs, "-" when it is not known.
-func decimal(p *float64) string {
-	if p == nil {
-		return "-"
-	}
-	return strconv.FormatFloat(*p, 'f', -1, 64)
 }
 
 func (a *app) groupsShowCommand() *cobra.Command {

@@ -2,12 +2,10 @@ package cli
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"lockstep/internal/app/ui"
 )
@@ -62,48 +60,14 @@ func isIndented(paragraph string) bool {
 	return strings.Contains("\n"+paragraph, "\n ") || strings.Contains("\n"+paragraph, "\n\t")
 }
 
-// noUnknownCommand is the argument check of a command that only has subcommands.
-func noUnknownCommand(cmd *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return nil
-	}
-	var names []string
-	for _, c := range cmd.Commands() {
-		if c.IsAvailableCommand() {
-			names = append(names, c.Name())
-		}
-	}
-	return fmt.Errorf("unknown command %q%s", args[0], didYouMean(args[0], cmd.CommandPath()+" ", names))
-}
-
-// flagError adds the closest flags to the error of an unknown one.
+// flagError reports a misspelt command before its flags, which only seem unknown.
 func flagError(cmd *cobra.Command, err error) error {
-	unknown, ok := errors.AsType[*pflag.NotExistError](err)
-	switch {
-	case ok && cmd.HasSubCommands() && cmd.Flags().NArg() > 0: // the flag may be one of the misspelt command
-		err = noUnknownCommand(cmd, cmd.Flags().Args())
-	case ok && unknown.GetSpecifiedShortnames() == "":
-		var names []string
-		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-		err = fmt.Errorf("%w%s", err, didYouMean(unknown.GetSpecifiedName(), "--", names))
+	if cmd.HasSubCommands() {
+		err = cmp.Or(cobra.NoArgs(cmd, cmd.Flags().Args()), err)
 	}
 	return usageError(cmd, err)
 }
 
 func usageError(cmd *cobra.Command, err error) error {
 	return ui.Usage(fmt.Errorf("%w (see %s --help)", err, cmd.CommandPath()))
-}
-
-// didYouMean suggests the names that are closest to what was typed, each after prefix; "" if none is close.
-func didYouMean(typed, prefix string, names []string) string {
-	matcher := new(cobra.Command) // cobra offers its edit distance only for commands
-	for _, name := range names {
-		matcher.AddCommand(&cobra.Command{Use: name, RunE: help})
-	}
-	for matcher.SuggestionsMinimumDistance = range 3 {
-		if found := matcher.SuggestionsFor(typed); len(found) > 0 {
-			return "; did you mean " + prefix + strings.Join(found, " or "+prefix) + "?"
-		}
-	}
-	return ""
 }

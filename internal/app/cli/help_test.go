@@ -50,7 +50,7 @@ func TestHelp_EveryCommandFitsAndHasExamplesThatParse(t *testing.T) {
 func TestHelp_GroupsTheCommands(t *testing.T) {
 	t.Parallel()
 	out, _, _ := lockstep(t, "--help")
-	if !strings.Contains(out, "Disaster recovery:\n  drill") || strings.Contains(out, "Additional Commands") {
+	if !strings.Contains(out, "status\n\nEvery day:\n") || !strings.Contains(out, "Disaster recovery:\n  drill") || strings.Contains(out, "Additional Commands") {
 		t.Error(out)
 	}
 }
@@ -80,6 +80,8 @@ const commandsIntro = `# Commands
 - A command that changes something prints its plan and prompts. It takes '--yes' ('-y'), '--dry-run', '--reason' and '--timeout'.
 - A command that waits says so on standard error within five seconds, and [gives up](#waiting-and-timeouts) after '--timeout'.
 - 'run', 'validate' and 'config show' take configuration keys as flags, such as '--log.level debug'.
+- 'ls' is 'list'; 'describe' and 'get' are 'show'. Any other near miss runs nothing, and prints the commands that you may have meant.
+- CSV has plain numbers, durations in seconds, and times in RFC 3339. '-' is unknown. Counts by state, and whether a lag is only a lower bound, are in JSON.
 - Tables fit the terminal. In a pipe each row is one line with whole values.
 - Control characters in names are escaped. In CSV with a header, an apostrophe precedes a name that a spreadsheet would run as a formula.
 - Exit codes: 0 done, 1 failed, 2 wrong command line or configuration, 3 rejected, 4 timed out, 5 partly done.

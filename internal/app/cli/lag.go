@@ -24,6 +24,7 @@ type lagWanted struct {
 	lanesOnly  bool
 	groups     bool
 	group      string
+	topics     []string
 	top        int
 	warn, crit *string // nil: not given
 }
@@ -64,7 +65,10 @@ records (10000) or a duration with a unit (30s, 5m).`,
 			if err != nil {
 				return err
 			}
-			err = a.Print(out, lagTable(w, out, a.Output == "csv"))
+			err = a.Print(out, a.lagTable(w, out))
+			if a.Output == "table" && w.lanes() && len(out.Lag) == 0 {
+				ui.Printf(a.Stderr, "no lanes: the link is starting or idle, or no topic matches; see lockstep status\n")
+			}
 			if a.Output == "table" && slices.ContainsFunc(out.Lag, func(l api.Lag) bool { return l.State == api.TopicFailedOver }) {
 				ui.Printf(a.Stderr, "failed_over lanes have no standby; lockstep status shows what to do\n")
 			}
@@ -76,6 +80,7 @@ records (10000) or a duration with a unit (30s, 5m).`,
 	f.BoolVar(&w.lanesOnly, "lanes", false, "with --warn or --crit: check replication alone, without consumer groups")
 	f.BoolVar(&w.groups, "groups", false, "consumer groups instead of lanes")
 	f.StringVar(&w.group, "group", "", "each partition of this group")
+	f.StringSliceVar(&w.topics, "topic", nil, "only the lanes of these source topics")
 	f.IntVar(&w.top, "top", 0, "only this many rows (default all)")
 	f.String("warn", "", "exit 1 above this: records (10000), or a duration with unit (30s)")
 	f.String("crit", "", "exit 2 above this: records (100000), or a duration with unit (5m)")
@@ -104,6 +109,8 @@ func (w lagWanted) valid(args []string) error {
 		return errors.New("--groups and --group exclude each other")
 	case w.lanesOnly && !w.lanes():
 		return errors.New("--lanes excludes --groups and --group")
+	case len(w.topics) > 0 && (w.checks() || !w.lanes()):
+		return errors.New("--topic excludes --groups, --group, --warn and --crit")
 	case w.top < 0:
 		return fmt.Errorf("--top %d: a number from 1 on", w.top)
 	}
@@ -116,6 +123,7 @@ func (a *app) readLag(cmd *cobra.Command, w lagWanted) (api.LagAnswer, error) {
 	err := a.ask(cmd, w.link, func(svc *api.Client, name string) error {
 		if w.lanes() {
 			lag, err := svc.Lag(cmd.Context(), name)
+			lag = slices.DeleteFunc(lag, func(l api.Lag) bool { return len(w.topics) > 0 && !slices.Contains(w.topics, l.Topic) })
 			out.Lag = append(out.Lag, lag...)
 			return err
 		}
@@ -162,31 +170,30 @@ func valueOr[N int64 | float64](p *N, unknown N) N {
 	return *p
 }
 
-func lagTable(w lagWanted, out api.LagAnswer, csv bool) *ui.Table {
+func (a *app) lagTable(w lagWanted, out api.LagAnswer) *ui.Table {
 	switch {
 	case w.group != "":
 		t := &ui.Table{Head: []string{"LINK", "GROUP", "TOPIC", "PARTITION", "STATE", "RECORDS", "SECONDS"}, Labels: lagLabels}
 		for _, g := range out.Groups {
-			t.Add(g.Link, g.Group, g.Topic, strconv.Itoa(int(*g.Partition)), g.State, ui.Offset(g.Records), ui.LagTime(g.Seconds, g.AtLeast))
+			t.Add(g.Link, g.Group, g.Topic, strconv.Itoa(int(*g.Partition)), g.State, ui.Offset(g.Records), a.Cell(ui.LagTime(g.Seconds, g.AtLeast), g.Seconds))
 		}
 		return t
 	case w.groups:
 		t := &ui.Table{Head: []string{"LINK", "GROUP", "STATE", "RECORDS", "SECONDS", "ALARMS"}, Labels: lagLabels}
 		for _, g := range out.Groups {
-			t.Add(g.Link, g.Group, g.State, ui.Offset(g.Records), ui.LagTime(g.Seconds, g.AtLeast), alarmsText(g.Alarms))
+			t.Add(g.Link, g.Group, g.State, ui.Offset(g.Records), a.Cell(ui.LagTime(g.Seconds, g.AtLeast), g.Seconds), alarmsText(g.Alarms))
 		}
 		return t
 	}
 	t := &ui.Table{Head: []string{"LINK", "TOPIC", "PARTITION", "STATE", "RECORDS", "SECONDS"}, Labels: lagLabels}
 	for _, l := range out.Lag {
-		t.Add(l.Link, l.Topic, strconv.Itoa(int(l.Partition)), l.State, ui.Offset(l.Records), ui.LagTime(l.Seconds, l.AtLeast && !csv)) // scripts parse it
+		t.Add(l.Link, l.Topic, strconv.Itoa(int(l.Partition)), l.State, ui.Offset(l.Records), a.Cell(ui.LagTime(l.Seconds, l.AtLeast), l.Seconds))
 	}
 	return t
 }
 
 func alarmsText(as []api.Alarm) string {
-	parts := xslices.Map(as, func(al api.Alarm) string { return al.Kind + " " + al.Severity })
-	return strings.Join(parts, ", ")
+	return strings.Join(xslices.Map(as, func(al api.Alarm) string { return al.Kind + " " + al.Severity }), ", ")
 }
 
 var lagLabels = map[string]string{"SECONDS": "LAG-TIME"}

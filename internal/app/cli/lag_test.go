@@ -77,7 +77,7 @@ dr    orders    0          copying   3        0.2s
 `},
 		{"lag --top 2 -o csv", `link,topic,partition,state,records,seconds
 dr,deaf,0,retrying,-,-
-dr,payments,0,copying,900,12s
+dr,payments,0,copying,900,12
 `},
 		{"lag --groups", `LINK  GROUP    STATE              RECORDS  LAG-TIME  ALARMS
 dr    new      source_unreadable  -        -

@@ -66,7 +66,7 @@ func (a *app) lanesTable(lanes []api.Lane) *ui.Table {
 	}
 	for _, l := range lanes {
 		cells := []string{fmt.Sprintf("%s:%s/%d", l.Link, l.Topic, l.Partition), l.Shown(), strconv.FormatInt(l.SourceOffset, 10),
-			ui.Offset(api.Known(l.TargetOffset)), ui.Offset(l.LagRecords), strconv.FormatUint(l.Term, 10), phrase.Grouped(l.CopiedRecords)}
+			ui.Offset(api.Known(l.TargetOffset)), ui.Offset(l.LagRecords), strconv.FormatUint(l.Term, 10), a.Cell(phrase.Grouped(l.CopiedRecords), new(float64(l.CopiedRecords)))}
 		if nodes {
 			cells = append(cells, cmp.Or(l.Node, "none"), cmp.Or(l.Moved, "-"))
 		}

@@ -50,6 +50,9 @@ func (a *app) linksListCommand() *cobra.Command {
 			}
 			t := &ui.Table{Head: []string{"NAME", "FROM", "TO", "STATE", "REASON"}}
 			for _, l := range links {
+				if l.Idle() && a.Output == "table" {
+					l.State, l.Reason = "idle", "the other direction is active"
+				}
 				t.Add(l.Name, l.Source, l.Target, l.State, cmp.Or(l.Reason, "-"))
 			}
 			return a.Print(api.Status{Schema: api.Schema, Links: links}, t)

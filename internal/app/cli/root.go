@@ -37,11 +37,14 @@ func Run(a *command.Env, args []string) int {
 	root := newRoot(a)
 	root.SetArgs(args)
 	a.Args = args
-	err := root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return ui.ExitOK
 	}
 	ui.Printf(a.Stderr, "lockstep: %v\n", err)
+	if ui.ExitCode(err) == ui.ExitUsage {
+		(&app{a}).suggest(cmd, err)
+	}
 	return ui.ExitCode(err)
 }
 
@@ -77,12 +80,12 @@ with only one link, neither is needed.`,
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpFunc(printHelp)
 	a.addGlobalFlags(root)
-	addGroup(root, "Set up and run", a.demoCommand(), setup.Command(e), keygen.Command(e), validate.Command(e, validate.Sampling{Masks: preview.CheckMasks, Keys: preview.MaskedKeys}), preview.Command(e), a.runCommand(), a.configCommand(), a.importCommand())
-	addGroup(root, "Monitor", a.statusCommand(), a.lagCommand(), a.gapsCommand(), verification.Command(e), a.readyCommand(), support.Command(e))
-	addGroup(root, "Inspect and repair", a.linksCommand(), a.topicsCommand(), a.lanesCommand(), a.groupsCommand(), a.clusterCommand())
+	addGroup(root, "Every day", a.statusCommand(), a.lagCommand(), a.linksCommand(), a.topicsCommand(), a.lanesCommand(), a.groupsCommand())
 	addGroup(root, "Disaster recovery", recovery.FailoverCommand(e), recovery.FailbackCommand(e), recovery.DrillCommand(e), a.runbookCommand())
-	addGroup(root, "Backup", archives.Command(e), archives.RestoreCommand(e))
+	addGroup(root, "Check and diagnose", a.gapsCommand(), verification.Command(e), a.readyCommand(), support.Command(e))
 	addGroup(root, "Committed offsets", offsets.Command(e), offsets.TranslateCommand(e), snapshots.Command(e))
+	addGroup(root, "Backup", archives.Command(e), archives.RestoreCommand(e))
+	addGroup(root, "Set up and run", a.demoCommand(), setup.Command(e), keygen.Command(e), validate.Command(e, validate.Sampling{Masks: preview.CheckMasks, Keys: preview.MaskedKeys}), preview.Command(e), a.runCommand(), a.configCommand(), a.importCommand(), a.clusterCommand())
 	addGroup(root, "Other", a.versionCommand())
 	root.AddCommand(manpage.Command(e.Version))
 	addCobraCommands(root, "Other")
@@ -114,8 +117,9 @@ func (a *app) addGlobalFlags(root *cobra.Command) {
 // applyConventions gives a command what all commands have in common.
 func applyConventions(c *cobra.Command) {
 	command.ApplyFlagConventions(c)
+	c.Aliases = aliases[c.Name()]
 	if !c.Runnable() { // a group: without this its misspelt commands would print the help and succeed
-		c.Args, c.RunE = noUnknownCommand, help
+		c.Args, c.RunE = cobra.NoArgs, help
 	}
 	valid := c.Args
 	if valid == nil {

@@ -62,7 +62,7 @@ func eachLink(ctx context.Context, b api.Backend, only string, f func(name strin
 }
 
 func unknownLink(name string) error {
-	return ui.Usage(fmt.Errorf("no link %q: lockstep status lists the links", name))
+	return api.NotFound("", "no link %q: lockstep status lists the links", name)
 }
 
 func (a *app) statusCommand() *cobra.Command {
@@ -183,8 +183,8 @@ func atLeast(cell string) string {
 func statusCSV(links []api.Link) *ui.Table {
 	t := &ui.Table{Head: []string{"LINK", "FROM", "TO", "STATE", "BEHIND", "SECONDS", "LANES", "GROUPS", "TERM", "SEAL"}}
 	for _, l := range links {
-		t.Add(l.Name, l.Source, l.Target, l.State, ui.Offset(l.RPO.Records), ui.Seconds(l.RPO.Seconds), lanesText(l.Lanes),
-			shareText(l.Groups, checkpoint.StateSynced), strconv.FormatUint(l.Term, 10), l.Seal)
+		t.Add(l.Name, l.Source, l.Target, l.State, ui.Offset(l.RPO.Records), ui.Decimal(l.RPO.Seconds), strconv.Itoa(l.Lanes.Total),
+			strconv.Itoa(l.Groups.Total), strconv.FormatUint(l.Term, 10), l.Seal)
 	}
 	return t
 }

@@ -88,7 +88,8 @@ func (a *app) topicsTable(topics []api.Topic) *ui.Table {
 		if r := x.Replication; r != nil && r.State != api.LinkStateCopying && x.Detail == "" && a.Output == "table" {
 			x.Detail = "lanes: " + strings.Join(lanesParts(r.Lanes), ", ")
 		}
-		t.Add(x.Link+":"+ui.Printable(x.Topic), targetName(x), x.State, partitionsText(x), strings.Join(lanesParts(x.Differs), ", "), x.Detail)
+		differs := a.Cell(strings.Join(lanesParts(x.Differs), ", "), new(float64(x.Differs.Total)))
+		t.Add(x.Link+":"+ui.Printable(x.Topic), targetName(x), x.State, a.Cell(partitionsText(x), new(float64(x.Partitions))), differs, x.Detail)
 		repeated := i+1 < len(topics) && x.State == api.TopicFailedOver && topics[i+1].Remedy == x.Remedy
 		if x.Remedy != "" && a.Output == "table" && !repeated {
 			t.Add("", "", "what to do", ui.Harmless(remedyText(x.Remedy)))

@@ -107,7 +107,7 @@ func TestValidate_GuaranteesInEveryFormat(t *testing.T) {
 		t.Fatalf("%v: %+v", err, got.Guarantees)
 	}
 	for _, g := range got.Guarantees {
-		if want := g.Result + " " + g.Name + ": " + g.Detail; !strings.Contains(strings.Join(strings.Fields(table), " "), want) {
+		if want := g.Result + " " + strings.Replace(g.Name, "exactly-once", "no duplicates after a crash", 1) + ": " + g.Detail; !strings.Contains(strings.Join(strings.Fields(table), " "), want) {
 			t.Errorf("the table lacks %q", want)
 		}
 		want := []string{"link dr guarantee " + g.Name, g.Result, g.Detail}

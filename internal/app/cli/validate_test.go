@@ -144,7 +144,7 @@ func TestValidate_FarClusters(t *testing.T) {
 			map[string]string{"cluster primary socket buffers": send + " is 65536", "cluster backup socket buffers": receive + " is 102400"}},
 		"only the other direction is small": {map[string]string{send: "-1", receive: "1024"}, map[string]string{send: "1024", receive: "1073741824"}, nil},
 		"config not readable": {map[string]string{send: "-1"}, nil,
-			map[string]string{"cluster backup socket buffers": receive + " is assumed to be Kafka's default, 102400, because the broker config cannot be read"}},
+			map[string]string{"cluster backup socket buffers": receive + " is unreadable (102400 assumed)"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -55,6 +55,14 @@ func Offset(p *int64) string {
 	return strconv.FormatInt(*p, 10)
 }
 
+// Decimal prints a number for other programs, "-" when it is not known.
+func Decimal(p *float64) string {
+	if p == nil {
+		return "-"
+	}
+	return strconv.FormatFloat(*p, 'f', -1, 64)
+}
+
 // Seconds prints a number of seconds as a person says it, "-" when it is not known.
 func Seconds(p *float64) string {
 	if p == nil {

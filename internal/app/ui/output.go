@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"lockstep/internal/base/xslices"
 )
 
 // CheckOutput rejects an output format that is not among the allowed ones.
@@ -32,32 +34,35 @@ func (tty *Terminal) Print(v any, t *Table) error {
 	return t.Write(tty.Stdout)
 }
 
-func (t *Table) writeCSV(w io.Writer) error {
-	cw := csv.NewWriter(w)
-	if err := cw.Write(lower(t.Head)); err != nil {
-		return err
+// Cell returns a number's text for people, or in CSV the number itself. Durations are in seconds.
+func (tty *Terminal) Cell(text string, n *float64) string {
+	if tty.Output == "csv" && text != "-" {
+		return Decimal(n)
 	}
-	for _, row := range t.Rows {
-		cells := make([]string, len(row))
-		for i, text := range row {
-			cells[i] = spreadsheetText(text)
-		}
-		if err := cw.Write(cells); err != nil {
-			return err
-		}
-	}
-	cw.Flush()
-	return cw.Error()
+	return text
 }
+
+func (t *Table) writeCSV(w io.Writer) error {
+	rows := [][]string{xslices.Map(t.Head, columnName)}
+	for _, row := range t.Rows {
+		rows = append(rows, xslices.Map(row, spreadsheetText))
+	}
+	return csv.NewWriter(w).WriteAll(rows)
+}
+
+func columnName(heading string) string { return strings.ReplaceAll(strings.ToLower(heading), " ", "_") }
 
 var (
 	formula = regexp.MustCompile(`^ *[=+@-]`)
 	number  = regexp.MustCompile(`^(-|-[0-9]+(\.[0-9]+)?)$`) // "-" is an unknown number
 )
 
+// IsFormula reports whether a spreadsheet would execute a cell.
+func IsFormula(text string) bool { return formula.MatchString(text) && !number.MatchString(text) }
+
 // spreadsheetText returns a cell that neither a spreadsheet nor a terminal executes: an apostrophe precedes a formula.
 func spreadsheetText(text string) string {
-	if text = Printable(text); formula.MatchString(text) && !number.MatchString(text) {
+	if text = Printable(text); IsFormula(text) {
 		return "'" + text
 	}
 	return text
@@ -75,12 +80,4 @@ func (e jsonEscaper) Write(doc []byte) (int, error) {
 	}
 	_, err := e.w.Write(out)
 	return len(doc), err
-}
-
-func lower(head []string) []string {
-	out := make([]string, len(head))
-	for i, h := range head {
-		out[i] = strings.ReplaceAll(strings.ToLower(h), " ", "_")
-	}
-	return out
 }

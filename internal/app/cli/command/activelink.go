@@ -42,8 +42,9 @@ func (e *Env) chooseLink(cmd *cobra.Command, links []string) (string, error) {
 	}
 	lines := []string{why + ": name one with --link"}
 	const shown = 4
+	flagsEnd := slices.Index(append(slices.Clip(e.Args), "--"), "--")
 	for _, link := range links[:min(len(links), shown)] {
-		lines = append(lines, ui.CommandIndent+e.lineWithLink(link))
+		lines = append(lines, ui.CommandIndent+Typed(slices.Insert(slices.Clone(e.Args), flagsEnd, "--"+linkFlag, link)))
 	}
 	return "", ui.Usage(errors.New(strings.Join(lines, "\n")))
 }
@@ -71,17 +72,4 @@ func (e *Env) activeOfTwo(cmd *cobra.Command) (string, error) {
 		return "", err
 	}
 	return links[0].Name, nil
-}
-
-// lineWithLink returns the command line with --link added.
-func (e *Env) lineWithLink(link string) string {
-	words := []string{"lockstep"}
-	for _, arg := range e.Args {
-		words = append(words, phrase.ShellWord(strings.Replace(arg, e.Server, e.shownServer(), 1)))
-	}
-	at := len(words)
-	if i := slices.Index(e.Args, "--"); i >= 0 {
-		at = i + 1
-	}
-	return strings.Join(slices.Insert(words, at, "--"+linkFlag, phrase.ShellWord(link)), " ")
 }

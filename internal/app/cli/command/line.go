@@ -37,7 +37,19 @@ func (e *Env) Line(words ...string) string {
 	return line
 }
 
+// Typed returns arguments as a command to paste, without the password of --server.
+func Typed(args []string) string {
+	line := "lockstep"
+	for _, arg := range args {
+		if strings.HasSuffix(line, " --server") || strings.HasPrefix(arg, "--server=") {
+			arg = userInfo.ReplaceAllString(arg, "$1")
+		}
+		line += " " + phrase.ShellWord(arg)
+	}
+	return line
+}
+
 // shownServer returns --server without a password.
 func (e *Env) shownServer() string { return userInfo.ReplaceAllString(e.Server, "$1") }
 
-var userInfo = regexp.MustCompile(`^(\w+://)?.*@`)
+var userInfo = regexp.MustCompile(`^((?:--server=)?(?:\w+://)?).*@`)

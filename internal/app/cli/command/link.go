@@ -191,7 +191,7 @@ func (e *Env) DirectLink(cmd *cobra.Command, name string) (*config.Config, error
 		return nil, err
 	}
 	if _, ok := cfg.Link(Link(cmd)); !ok && Link(cmd) != "" {
-		return nil, ui.Usage(fmt.Errorf("the configuration has no link %q", Link(cmd)))
+		return nil, api.NotFound("", "the configuration has no link %q", Link(cmd))
 	}
 	return cfg, nil
 }

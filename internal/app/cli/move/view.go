@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -273,4 +274,12 @@ func (m *Mover) recordJSON(v reset.Move, off int64) *recordJSON {
 		out.Key = &q
 	}
 	return out
+}
+
+// WriteCSV prints offsets in Kafka's format, which cannot protect a group's name from a spreadsheet.
+func WriteCSV(tty *ui.Terminal, ps []reset.Position, alone bool) error {
+	if i := slices.IndexFunc(ps, func(p reset.Position) bool { return ui.IsFormula(p.Group) }); i >= 0 && !alone {
+		ui.Printf(tty.Stderr, "warning: do not open this in a spreadsheet, which would run group %q as a formula; Kafka's format cannot escape it\n", ps[i].Group)
+	}
+	return reset.WriteCSV(tty.Stdout, ps, alone)
 }

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/checkpoint/reset"
 	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/cli/move"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
 )
@@ -89,5 +90,5 @@ func (a *app) exportOffsets(cmd *cobra.Command, f *offsetsFlags) error {
 		}
 		return reset.Export(a.Stdout, reset.Origin{Cluster: c.Name(), ClusterID: id}, ps)
 	}
-	return reset.WriteCSV(a.Stdout, ps, len(f.groups) == 1)
+	return move.WriteCSV(&a.Terminal, ps, len(f.groups) == 1)
 }

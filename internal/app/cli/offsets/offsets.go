@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockstep/api"
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
 	"lockstep/config"
@@ -101,7 +102,7 @@ func (a *app) sides(cmd *cobra.Command) (*sides, error) {
 	}
 	l, ok := cfg.Link(command.Link(cmd))
 	if !ok {
-		return nil, ui.Usage(fmt.Errorf("the configuration has no link %q", command.Link(cmd)))
+		return nil, api.NotFound("", "the configuration has no link %q", command.Link(cmd))
 	}
 	log := command.NewLogger(a.Stderr, config.Log{Level: "error"})
 	return &sides{l, standby.NewClusters(cfg, log), cfg, log}, nil

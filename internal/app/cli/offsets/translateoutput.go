@@ -9,6 +9,7 @@ import (
 	"lockstep/api"
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
+	"lockstep/internal/app/cli/move"
 	"lockstep/internal/app/ui"
 )
 
@@ -94,7 +95,7 @@ func (a *app) printTranslated(t translation) error {
 		}
 		a.note(append(notes, t.lonely()...))
 		if a.Output == "csv" {
-			return reset.WriteCSV(a.Stdout, t.places(), len(t.query.groups) == 1)
+			return move.WriteCSV(&a.Terminal, t.places(), len(t.query.groups) == 1)
 		}
 	}
 	return a.Print(api.Offsets{Schema: api.Schema, Offsets: t.offsets}, offsetTable(t.offsets, t.query.ofGroups()))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"lockstep/api"
 	"lockstep/config"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
@@ -137,7 +138,7 @@ func withSampler(e *command.Env, cmd *cobra.Command, o options, run func(*sample
 	}
 	link, ok := cfg.Link(command.Link(cmd))
 	if !ok {
-		return ui.Usage(fmt.Errorf("the configuration has no link %q", command.Link(cmd)))
+		return api.NotFound("", "the configuration has no link %q", command.Link(cmd))
 	}
 	source, err := kafka.Dial(cfg.Clusters[link.Source], kafka.Options{Logger: command.NewLogger(e.Stderr, config.Log{Level: "error"})})
 	if err != nil {

@@ -130,5 +130,9 @@ func drillVerdict(r drill.Report) error {
 		return fmt.Errorf("drill %s: %s failed", r.ID, phrase.GroupedCount(counts[drill.Failed], "check"))
 	case drill.Warning, drill.NotRun:
 	}
-	return ui.WithExitCode(ui.ExitPartial, fmt.Errorf("drill %s: no check failed, but %s could not be run and %s", r.ID, phrase.GroupedCount(counts[drill.NotRun], "check"), phrase.GroupedCount(counts[drill.Warning], "warning")))
+	but := "it has " + phrase.GroupedCount(counts[drill.Warning], "warning")
+	if n := counts[drill.NotRun]; n > 0 {
+		but = phrase.GroupedCount(n, "check") + " could not be run"
+	}
+	return ui.WithExitCode(ui.ExitPartial, fmt.Errorf("drill %s: no check failed, but %s", r.ID, but))
 }

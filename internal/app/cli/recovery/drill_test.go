@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"strings"
 	"testing"
 
 	"lockstep/failover/drill"
@@ -13,6 +14,9 @@ func TestDrillVerdict(t *testing.T) {
 		got := ui.ExitOK
 		if err := drillVerdict(drill.Report{Result: result, Checks: []drill.Check{{Result: result}}}); err != nil {
 			got = ui.ExitCode(err)
+			if strings.Contains(err.Error(), " 0 ") {
+				t.Errorf("%s: %v", result, err)
+			}
 		}
 		if got != want {
 			t.Errorf("%s: exit code %d, want %d", result, got, want)

@@ -353,7 +353,8 @@ func (a *app) failoverListCommand() *cobra.Command {
 			return a.withRuns(cmd, func(_ api.FailoverKeeper, runs []model.FailoverRun) error {
 				t := &ui.Table{Head: []string{"RUN", "KIND", "STATE", "BEGAN", "TOOK", "BY", "REASON"}}
 				for _, r := range runs {
-					t.Add(r.ID, string(r.Plan.Kind), string(r.State), r.Began.UTC().Format(time.RFC3339), tookText(r.Began, r.Ended), r.By, r.Reason)
+					took := a.Cell(tookText(r.Began, r.Ended), new(float64(r.Ended.Sub(r.Began).Milliseconds())/1000))
+					t.Add(r.ID, string(r.Plan.Kind), string(r.State), r.Began.UTC().Format(time.RFC3339), took, r.By, r.Reason)
 				}
 				return a.Print(api.FailoverRuns{Schema: api.Schema, Runs: append([]model.FailoverRun{}, runs...)}, t)
 			})
@@ -378,6 +379,11 @@ func (a *app) failoverStatusCommand() *cobra.Command {
 				run, err := chosenRun(runs, command.Link(cmd), args)
 				if err != nil {
 					return err
+				}
+				if i := slices.IndexFunc(runs, func(r model.FailoverRun) bool { return r.Plan.Kind == model.KindFailover }); i > 0 && len(args) == 0 && a.Output != "json" {
+					writeRun(a.Stdout, run)
+					ui.WriteNext(a.Stdout, fmt.Sprintf("this is the link's newest run, a %s; to see the failover before it", run.Plan.Kind), a.Line("failover status", command.Link(cmd), runs[i].ID))
+					return nil
 				}
 				own, here := d.(*standby.Runner)
 				if !here || run.Plan.Kind != model.KindFailover || !hasSealed(run) || model.Discarded(runs, run.ID) {

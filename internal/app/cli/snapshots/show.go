@@ -72,7 +72,7 @@ func (a *app) showSnapshot(ctx context.Context, v *archive, name string, f *choi
 		return a.Print(s, nil)
 	case a.Output == "csv":
 		a.tellMissing([]snapshotJSON{snapshotOf(name, s.Summary(), 0, nil)})
-		return reset.WriteCSV(a.Stdout, resetPositions(s.Positions), len(f.groups) == 1)
+		return move.WriteCSV(&a.Terminal, resetPositions(s.Positions), len(f.groups) == 1)
 	case len(f.groups)+len(f.topics) > 0:
 		return storedPositions(s).Write(a.Stdout)
 	}

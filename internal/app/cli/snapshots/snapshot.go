@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -17,7 +18,6 @@ import (
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/input"
-	"lockstep/internal/base/phrase"
 	"lockstep/snapshot"
 )
 
@@ -220,8 +220,8 @@ type snapshotsAnswer struct {
 func (a *app) printSnapshots(all []snapshotJSON) error {
 	t := &ui.Table{Head: []string{"NAME", "AGE", "GROUPS", "POSITIONS", "TOPICS", "STATE", "WHY"}}
 	for _, s := range all {
-		t.Add(s.Name, ui.Age(s.TakenAt), phrase.Grouped(int64(s.Groups)), phrase.Grouped(int64(s.Positions)),
-			phrase.Grouped(int64(s.Topics)), s.state(), s.why())
+		age := a.Cell(ui.Age(s.TakenAt), new(time.Since(s.TakenAt).Round(time.Second).Seconds()))
+		t.Add(s.Name, age, strconv.Itoa(s.Groups), strconv.Itoa(s.Positions), strconv.Itoa(s.Topics), s.state(), s.why())
 	}
 	return a.Print(snapshotsAnswer{Schema: api.Schema, Snapshots: append([]snapshotJSON{}, all...)}, t)
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
+	"strings"
 
 	"lockstep/api"
 	"lockstep/config"
@@ -15,25 +15,18 @@ import (
 // slowConnection is the rate, in bytes per second, below which validate warns about a broker's socket buffer.
 const slowConnection = 10e6
 
-// socketSide is the broker socket buffer that limits a connection to a source or to a target.
-type socketSide struct {
-	role   string // "source" or "target"
-	config string // the broker config
-	sysctl string // the Linux limit for an explicit value of config
-}
-
-// socketSides returns the buffers that matter on a cluster, given its roles in the links.
-func socketSides(links []config.Link, cluster string) (sides []socketSide) {
+// socketConfigs returns the broker configs of the buffers that matter on a cluster, given its roles in the links.
+func socketConfigs(links []config.Link, cluster string) (configs []string) {
 	if slices.ContainsFunc(links, func(l config.Link) bool { return l.Source == cluster }) {
-		sides = append(sides, socketSide{"source", kafka.SendBufferConfig, "net.core.wmem_max"})
+		configs = append(configs, kafka.SendBufferConfig)
 	}
 	if slices.ContainsFunc(links, func(l config.Link) bool { return l.Target == cluster }) {
-		sides = append(sides, socketSide{"target", kafka.ReceiveBufferConfig, "net.core.rmem_max"})
+		configs = append(configs, kafka.ReceiveBufferConfig)
 	}
-	return sides
+	return configs
 }
 
-// distance adds the round trip to a reachable cluster's finding, and returns that finding followed by any warnings about the
+// distance adds the round trip to a reachable cluster's finding, and returns that finding followed by any warning about the
 // brokers' socket buffers. It never fails a check.
 func (v *validator) distance(ctx context.Context, name string, reachable finding) []finding {
 	roundTrip, err := v.clusters[name].RoundTrip(ctx)
@@ -43,32 +36,29 @@ func (v *validator) distance(ctx context.Context, name string, reachable finding
 	}
 	reachable.RoundTripSeconds = api.RoundTripSeconds(roundTrip)
 	reachable.Detail += "; round trip " + ui.RoundTripText(reachable.RoundTripSeconds)
-	found := []finding{reachable}
-	for _, side := range socketSides(v.cfg.Links, name) {
-		buffer, known := v.clusters[name].SocketBuffer(ctx, side.config)
-		if f, slow := side.warning(name, roundTrip, buffer, known); slow {
-			found = append(found, f)
+	var small, settings []string
+	slowest := slowConnection
+	for _, key := range socketConfigs(v.cfg.Links, name) {
+		buffer, known := v.clusters[name].SocketBuffer(ctx, key)
+		rate := float64(buffer) / roundTrip.Seconds()
+		if buffer < 0 || rate >= slowConnection { // the kernel sizes a buffer of -1
+			continue
 		}
+		value := fmt.Sprintf("%s is %d", key, buffer)
+		if !known {
+			value = fmt.Sprintf("%s is unreadable (%d assumed)", key, buffer)
+		}
+		small = append(small, value)
+		settings = append(settings, key+"=-1")
+		slowest = min(slowest, rate)
 	}
-	return found
-}
-
-// warning reports whether one socket buffer per round trip is less than slowConnection. A buffer of -1 is sized by the kernel.
-func (s socketSide) warning(cluster string, roundTrip time.Duration, buffer int64, known bool) (f finding, slow bool) {
-	rate := float64(buffer) / roundTrip.Seconds()
-	if buffer < 0 || rate >= slowConnection {
-		return finding{}, false
+	if len(small) == 0 {
+		return []finding{reachable}
 	}
-	value := fmt.Sprintf("%s is %d", s.config, buffer)
-	if !known {
-		value = fmt.Sprintf("%s is assumed to be Kafka's default, %d, because the broker config cannot be read", s.config, buffer)
-	}
-	return finding{
-		What:   "cluster " + cluster + " socket buffers",
+	return []finding{reachable, {
+		What:   "cluster " + name + " socket buffers",
 		Result: resultWarning,
-		Detail: fmt.Sprintf("one connection to this %s, and so one partition, is limited to about %.1f MB/s of compressed data: the round trip is %s and %s",
-			s.role, rate/1e6, ui.RoundTripText(roundTrip.Seconds()), value),
-		Remedy: fmt.Sprintf("if a partition needs more, set %s=-1 (the kernel sizes it) on the brokers of %s and restart them; or set it to %d and raise %s to match",
-			s.config, cluster, kafka.SocketBufferFor(roundTrip), s.sysctl),
-	}, true
+		Detail: fmt.Sprintf("at this round trip a partition is limited to about %.1f MB/s, compressed: %s", slowest/1e6, strings.Join(small, ", ")),
+		Remedy: "if that is too slow, set " + strings.Join(settings, " and ") + " on its brokers and restart them",
+	}}
 }

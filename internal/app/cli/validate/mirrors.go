@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"lockstep/config"
+	"lockstep/failover"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/feature/repartition"
@@ -30,6 +31,7 @@ type mirrorCheck struct {
 	view     *offsetsync.View
 	claims   *claims.Journal
 	progress *repartition.Journal
+	runs     *failover.Journal
 	stored   bool // the link has a state topic, and view follows it
 }
 
@@ -41,6 +43,7 @@ func (v *validator) mirrors(ctx context.Context, p *pair) {
 	defer log.Close()
 	c.view = offsetsync.NewView(log)
 	c.claims, c.progress = claims.NewJournal(c.view, log), repartition.NewJournal(c.view, log)
+	c.runs = failover.NewJournal(c.view, log)
 	claimer := claims.New(c.claims, v.clusters[l.Source], v.clusters[l.Target], nil)
 	defer claimer.Close()
 	if _, c.stored = c.dst.Topics[log.Topic()]; c.stored {
@@ -67,12 +70,12 @@ func (c *mirrorCheck) run(ctx context.Context, claimer *claims.Claimer) error {
 	}
 	stops := c.view.Stops()
 	switch i := slices.IndexFunc(stops, func(s offsetsync.Stop) bool { return !s.Lifted && len(s.Topics) == 0 }); {
-	case i >= 0 && stops[i].ID != offsetsync.BirthStop:
+	case i >= 0 && stops[i].ID != offsetsync.BirthStop && !c.runs.Returning(stops[i]):
 		c.found = append(c.found, finding{What: c.what, Result: resultOK, Detail: "the link was failed over, and copies nothing", main: true})
 		return nil
 	case i >= 0, c.link.ReverseOf != "" && len(stops) == 0:
 		c.pair.idle = true
-		c.found = append(c.found, finding{What: c.what, Result: resultOK, Detail: "idle until a failback of link " + c.link.ReverseOf, main: true})
+		c.found = append(c.found, finding{What: c.what, Result: resultOK, Detail: "idle until a failback of the other direction", main: true})
 		return nil
 	}
 	if owner, ok := c.view.Claim(); ok {

@@ -31,6 +31,7 @@ func writeChecks(w io.Writer, found []finding, all bool) {
 func writeGuarantees(w io.Writer, guarantees []guarantee, all bool) {
 	var rows []guarantee
 	for _, g := range guarantees {
+		g.Name = strings.Replace(g.Name, "exactly-once", "no duplicates after a crash", 1) // to Kafka users that name means transactions
 		if g.Result == givenYes && !all {
 			g.Detail = ""
 		}

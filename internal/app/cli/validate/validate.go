@@ -68,8 +68,8 @@ and on the registry's schemas, to name those that need optional: true or cannot 
 names the entries of allow that are not strict. For an archive, it checks the store, the key, the
 topics and the ACLs.
 
-It also says what each link's clusters give: exactly-once, seal, re-creation detection,
-trimming and ACLs. Each is yes, weaker, no or unknown, and none changes the exit code.
+It also says what each link's clusters give: no duplicates after a crash, seal, re-creation
+detection, trimming and ACLs. Each is yes, weaker, no or unknown, and none changes the exit code.
 
 It warns if the brokers' socket buffers limit a partition to less than about 10 MB/s at the
 measured round trip. Warnings do not change the exit code.

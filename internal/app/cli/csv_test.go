@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"encoding/csv"
+	"regexp"
+	"strings"
+	"testing"
+
+	"lockstep/api"
+	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/test/kafkatest"
+)
+
+var (
+	startsAsNumber = regexp.MustCompile(`^[<>=~]*\d`)
+	plainCell      = regexp.MustCompile(`^(\d+(\.\d+)?|\d{4}-\d\d-\d\dT[\d:.]+Z)$`)
+	textColumn     = regexp.MustCompile(`^(name|id|run|detail|config|a|b)$`) // snapshot diff describes a and b in words
+)
+
+func wantPlainCells(t *testing.T, what string, rows [][]string) {
+	t.Helper()
+	for _, row := range rows {
+		for i, cell := range row {
+			if startsAsNumber.MatchString(cell) && !plainCell.MatchString(cell) && !textColumn.MatchString(rows[0][i]) {
+				t.Errorf("%s: %q under %s", what, cell, rows[0][i])
+			}
+		}
+	}
+}
+
+func TestCSV_HoldsPlainNumbersAndTimes(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := startPair(t)
+		check := func(flag, value string, lines ...string) {
+			for _, line := range lines {
+				out, errs, _ := lockstep(t, append(strings.Fields(line), "-o", "csv", flag, value)...)
+				rows, err := csv.NewReader(strings.NewReader(out)).ReadAll()
+				if err != nil || len(rows) < 2 {
+					t.Errorf("%s: %v: %s%s", line, err, out, errs)
+				}
+				wantPlainCells(t, line, rows)
+			}
+		}
+		check("--server", cannedService(t), "status", "links list", "lanes list", "gaps", "lag", "lag --groups", "lag --warn 1",
+			"groups list", "groups show billing", "groups history billing", "translate --topic orders --partition 0 --offset 12345")
+		kafkatest.Produce(t, p.Src, "orders", 0, kafkatest.Records(2000, 1))
+		commitOne(t, p.Src, "billing", "orders", 1500)
+		awaitAt(t, p.Dst, "billing", "orders", 1500)
+		check("-c", p.File, "lag --group billing", "topics list dr", "topics diff dr", "validate")
+		commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--force", "-y")
+		commandOf(t, p, ui.ExitOK, "offsets", "reset", "dr", "--side", "target", "--group", "billing", "--all-topics", "--to-earliest", "-y")
+		check("-c", p.File, "failover list dr", "offsets list dr --group billing", "offsets undo dr --list", "snapshot create", "snapshot list", "snapshot diff a b")
+		const archive = "../../feature/archive/testdata/v1/"
+		check("--key", archive+"key.txt", "archive list "+archive+"archive")
+	})
+	a := &app{&command.Env{Terminal: ui.Terminal{Output: "csv"}}}
+	for name, table := range map[string]*ui.Table{
+		"cluster members": a.membersTable(api.Cluster{Members: []api.ClusterMember{{HeardSeconds: ptr(0.25), BytesPerSecond: ptr(1e7)}}}),
+		"topics list":     a.topicsTable([]api.Topic{{Partitions: 3, TargetPartitions: 2}}),
+	} {
+		wantPlainCells(t, name, append([][]string{table.Head}, table.Rows...))
+	}
+}
+
+func TestCSV_WarnsOfAFormulaInKafkasFormat(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := startPair(t)
+		commitOne(t, p.Src, "=1+1", "orders", 1)
+		awaitAt(t, p.Dst, "=1+1", "orders", 1)
+		snapshot := regexp.MustCompile(`\d{8}-\S+`).FindString(commandOf(t, p, ui.ExitOK, "snapshot", "create", "--cluster", "a"))
+		for line, named := range map[string]bool{
+			"offsets export dr --side source --all-groups": true,
+			"offsets export dr --side source --group =1+1": false,
+			"translate dr --all-groups":                    true,
+			"snapshot show " + snapshot:                    true,
+		} {
+			out, errs, code := lockstep(t, append(strings.Fields(line), "-o", "csv", "-c", p.File)...)
+			if code != ui.ExitOK || strings.Contains(out, `"=1+1",orders,0,1`) != named || strings.Contains(errs, "formula") != named {
+				t.Errorf("%s: exit code %d: %s%s", line, code, out, errs)
+			}
+		}
+	})
+}

@@ -1,0 +1,59 @@
+package cli
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"lockstep/api"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/test/kafkatest"
+)
+
+func TestFailback_LeavesTheLinkIdleAndItsFailoverVisible(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		p := startPair(t)
+		commandOf(t, p, ui.ExitOK, "failover", "run", "dr", "--force", "-y")
+		mustContain(t, commandOf(t, p, ui.ExitOK, "validate"), "the link was failed over")
+		commandOf(t, p, ui.ExitOK, "failback", "run", "dr", "-y")
+		awaitOutput(t, p, "status", `(?m)^dr .* idle`)
+		awaitOutput(t, p, "links list", `(?m)^dr .* idle`)
+		mustContain(t, commandOf(t, p, ui.ExitOK, "links", "list", "-o", "csv"), "closed,other_direction")
+		mustContain(t, commandOf(t, p, ui.ExitOK, "validate"), "link dr mirrors: idle until a failback")
+
+		said := commandOf(t, p, ui.ExitOK, "failover", "status", "dr")
+		mustContain(t, said, "newest run, a failback")
+		if out, errs, _ := lockstep(t, lastCommand(said)...); !strings.HasPrefix(out, "failover ") {
+			t.Errorf("%s\nleads to: %s%s", said, out, errs)
+		}
+	})
+}
+
+func TestLag_ExplainsAnEmptyTable(t *testing.T) {
+	t.Parallel()
+	_, errs, _ := lockstep(t, "lag", "--server", lagBackend{link: api.Link{Name: "dr"}}.serve(t))
+	mustContain(t, errs, "no lanes", "starting")
+	_, errs, _ = lockstep(t, "lag", "--topic", "other", "--server", cannedService(t))
+	mustContain(t, errs, "no lanes")
+}
+
+func TestValidate_FarSourceOfAPairFitsOneScreen(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		text, err := os.ReadFile(configFor(t, farFake(t, "a", nil), kafkatest.NewFake(t)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		head, _, _ := strings.Cut(string(text), "links:")
+		out, errs, _ := lockstep(t, "validate", "--width", "80", "-c", tempFile(t, "lockstep.yaml", head+`links:
+  - {name: dr, source: primary, target: backup, topics: {include: [orders]}}
+  - {name: dr-back, reverse_of: dr, source: backup, target: primary, topics: {include: [orders]}}`))
+		t.Log("\n" + out + errs)
+		saysOnce(t, out, "cluster primary socket buffers", "socket.send.buffer.bytes=-1", "socket.receive.buffer.bytes=-1")
+		mustContain(t, out, "no duplicates after a crash")
+		if n := strings.Count(out, "\n"); n >= 24 && !strings.Contains(out, "cluster backup socket buffers") { // a busy machine adds that
+			t.Errorf("%d lines", n)
+		}
+	})
+}
