@@ -161,6 +161,8 @@ type Groups struct {
 	Pipelines []string `yaml:"pipelines" json:"pipelines"`
 	// ConnectSinks exempts from the pattern connect-.* of Exclude the sinks whose Connect config topic the link copies.
 	ConnectSinks bool `yaml:"connect_sinks" json:"connect_sinks"`
+	// Alarms reports the groups that are behind or stalled on the source.
+	Alarms bool `yaml:"alarms" json:"alarms"`
 
 	forwardRename string  // in a reverse link, the forward link's Rename
 	sinks         sinkSet // see Link.WithSinks

@@ -234,6 +234,9 @@ func groupKeys() []Key {
 		{Path: "links[].groups.connect_sinks", Type: TypeBool, Default: "true",
 			Help:   "Sync the groups of Kafka Connect sinks whose config topic is copied, although exclude has connect-.* in it.",
 			Advice: "The default is false if you set exclude or the link renames the config topic, so set it to true if you need those sinks."},
+		{Path: "links[].groups.alarms", Type: TypeBool, Default: "true",
+			Help:   "Raise alarms for consumer groups that are behind or stalled on the source.",
+			Advice: "Turn it off if you monitor consumer lag elsewhere; offsets are still synced, and lag is still shown."},
 	}
 }
 

@@ -38,7 +38,7 @@ func TestLoad_SmallestFile(t *testing.T) {
 			Configs: Configs{Sync: true, Exclude: []string{}, Retention: "open"}, ACLs: ACLs{Mode: "dr", Groups: true},
 			Schemas: Schemas{Interval: Duration(time.Minute), Include: []string{}, Exclude: []string{}, RewriteKeys: []string{}, RewriteValues: []string{}},
 			Groups: Groups{Include: []string{".*"}, Exclude: []string{"console-consumer-.*", "connect-.*", "__.*"}, Rename: "{group}",
-				Interval: Duration(2 * time.Second), Sync: true, MaxRewind: 10_000, RewindHold: Duration(5 * time.Minute), Pipelines: []string{}, ConnectSinks: true},
+				Interval: Duration(2 * time.Second), Sync: true, MaxRewind: 10_000, RewindHold: Duration(5 * time.Minute), Pipelines: []string{}, ConnectSinks: true, Alarms: true},
 			MirrorMaker: MirrorMaker{OffsetSyncs: "target", Separator: ".", Skip: skipNothing},
 			Verify:      Verify{BytesPerSecond: 20_000_000},
 			Merge:       MergeAuto, MergeIgnores: []string{},

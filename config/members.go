@@ -218,7 +218,7 @@ func (c *Config) Digest() map[string]string {
 		// Older versions lack these keys, and would see their defaults as a conflict during an upgrade.
 		blank.Links = append(blank.Links, Link{Name: l.Name, Purpose: PurposeStandby, Merge: MergeAuto,
 			Verify: Verify{BytesPerSecond: defaultVerifyRate}, Schemas: Schemas{Interval: defaultSchemasInterval},
-			Groups: Groups{ConnectSinks: l.Groups.ConnectSinks, sinksByDefault: l.Groups.sinksByDefault}}) // both values are defaults, so the leader's applies
+			Groups: Groups{Alarms: true, ConnectSinks: l.Groups.ConnectSinks, sinksByDefault: l.Groups.sinksByDefault}}) // both values of connect_sinks are defaults, so the leader's applies
 		out["links["+l.Name+"]"] = digest("on")
 	}
 	for _, a := range c.Archives {

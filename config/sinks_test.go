@@ -118,3 +118,12 @@ func TestDiff_ConnectSinksGivenBesideRenames(t *testing.T) {
 		}
 	}
 }
+
+func TestDigest_HasAlarmsOnlyWhenOff(t *testing.T) {
+	t.Parallel()
+	for groups, want := range map[string]bool{"": false, "alarms: true": false, "alarms: false": true} {
+		if _, got := loadWithGroups(t, groups).Digest()["links[dr].groups.alarms"]; got != want {
+			t.Errorf("with groups {%s} the digest has the key: %v", groups, got)
+		}
+	}
+}

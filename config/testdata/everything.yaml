@@ -70,6 +70,7 @@ links:
       sync: false
       max_rewind: 5
       rewind_hold: 1h30m
+      alarms: false
       pipelines: [g]
     mirrormaker:
       topics: true

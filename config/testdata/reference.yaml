@@ -1203,6 +1203,12 @@ links:
       # Default: true. Variable: LOCKSTEP_LINKS__<N>__GROUPS__CONNECT_SINKS.
       # Reload: immediately.
       connect_sinks: true
+      # Raise alarms for consumer groups that are behind or stalled on the source.
+      # Turn it off if you monitor consumer lag elsewhere; offsets are still synced, and lag is still shown.
+      # Allowed: true, false.
+      # Default: true. Variable: LOCKSTEP_LINKS__<N>__GROUPS__ALARMS.
+      # Reload: immediately.
+      alarms: true
     # Topics for programs that read MirrorMaker 2's, and how to find the MirrorMaker 2 that the link takes over.
     mirrormaker:
       # Write MirrorMaker 2's checkpoints, offset syncs and heartbeats, in their original formats.

@@ -108,6 +108,7 @@ links:
       pipelines:
         - g
       connect_sinks: false
+      alarms: false
     mirrormaker:
       topics: true
       offset_syncs: source

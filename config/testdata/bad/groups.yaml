@@ -32,3 +32,4 @@ links:
       interval: 2h
       pipelines: ["("]
       connect_sinks: maybe
+      alarms: quiet

@@ -262,9 +262,20 @@ func heldFor(s *model.LaneStatus) model.Reason {
 	return model.ReasonNone
 }
 
+// alarmListener shows the alarms no group while groups.alarms is off, which also ends those that are raised.
+type alarmListener struct{ l *link }
+
+// Passed implements checkpoint.Listener.
+func (a alarmListener) Passed(p checkpoint.Pass) {
+	if !a.l.selection.Load().Groups.Alarms {
+		p.Rows = nil
+	}
+	a.l.alarms.Passed(p)
+}
+
 // listeners are told of every pass over the groups.
 func (l *link) listeners() []checkpoint.Listener {
-	out := []checkpoint.Listener{l.alarms}
+	out := []checkpoint.Listener{alarmListener{l}}
 	if l.mirror != nil {
 		out = append(out, l.mirror)
 	}
