@@ -1,14 +1,19 @@
 package api
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"lockstep/internal/model"
 )
 
 func changesOf(t *testing.T, h http.Handler, query string, with ...func(*http.Request)) (out Changes) {
@@ -56,5 +61,40 @@ func TestChanges_AreBounded(t *testing.T) {
 	got := changesOf(t, h, "").Changes
 	if oldest := got[len(got)-1]; len(got) != maxChanges || oldest.By != "user-1" || oldest.Reason != strings.Repeat("x", maxLogged)+"…" {
 		t.Errorf("%d changes, the oldest is %+v", len(got), oldest)
+	}
+}
+
+func TestChanges_MergeRequestsWithRuns(t *testing.T) {
+	t.Parallel()
+	const response = "internal: the hook's output"
+	for name, c := range map[string]struct {
+		by           string
+		after        time.Duration // from the request to the run
+		disconnected bool
+		results      []string
+	}{
+		"its own run":                   {by: "ann", results: []string{"failed"}},
+		"a run after a disconnect":      {by: "ann", after: 5 * time.Minute, disconnected: true, results: []string{"failed"}},
+		"a command after the response":  {by: "ann", after: 5 * time.Minute, results: []string{"failed", response}},
+		"a command before the request":  {by: "ann", after: -time.Minute, results: []string{response, "failed"}},
+		"another's command at the time": {by: "bob", results: []string{"failed", response}},
+	} {
+		var list RecentChanges
+		ctx, disconnect := context.WithCancel(t.Context())
+		end := list.begin(httptest.NewRequestWithContext(ctx, "POST", "/api/v1/links/dr/failover", nil), call{intent: intent{action: "forced failover", claimedBy: "ann"}})
+		run := model.FailoverRun{By: c.by, State: model.RunFailed, Began: time.Now().Add(c.after),
+			Plan: model.FailoverPlan{Link: "dr", Kind: model.KindFailover, Safe: "no", Steps: []model.FailoverStep{{Detail: response}}}}
+		if c.disconnected {
+			disconnect()
+		}
+		end(response)
+		disconnect()
+		var want []Change
+		for _, result := range c.results {
+			want = append(want, Change{Link: "dr", Action: "forced failover", Result: result})
+		}
+		if d := cmp.Diff(want, list.newestFirst([]model.FailoverRun{run}), cmpopts.IgnoreFields(Change{}, "At", "By")); d != "" {
+			t.Errorf("%s: -want +got\n%s", name, d)
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"lockstep/api"
 	"lockstep/failover"
@@ -100,6 +101,32 @@ func (k runKeeper) FailoverRuns(ctx context.Context, link string) (runs []model.
 	})
 	slices.Reverse(runs)
 	return runs, err
+}
+
+// storedRunsWait is how long the audit log waits for the state topic of a link that does not run.
+const storedRunsWait = 2 * time.Second
+
+// StoredRuns returns the runs of all links, for the audit log. While a target is down, it returns those that were read before.
+func (b *nodeBackend) StoredRuns(ctx context.Context) (all []model.FailoverRun) {
+	for _, r := range b.n.links.now() {
+		var runs []model.FailoverRun
+		if r.link != nil {
+			runs = r.link.Runs.Runs()
+		}
+		if follows := r.link != nil && r.link.followed.Load() && !r.over(); !follows && r.target.outage.Load() == nil {
+			read := make(chan []model.FailoverRun, 1)
+			go func() { // it outlives the request, so that the next one finds a large topic read
+				stored, _ := b.FailoverRuns(context.WithoutCancel(ctx), r.cfg.Name) // status reports a topic that cannot be read
+				read <- stored
+			}()
+			select {
+			case runs = <-read:
+			case <-time.After(storedRunsWait):
+			}
+		}
+		all = append(all, runs...)
+	}
+	return all
 }
 
 // runner has clients of its own: what it works on must not end with the link that it ends. A failback exports to the data

@@ -14,7 +14,7 @@ export function showChanges(page) {
     page.root.append(notice('plain', `${denied('operator')}.`));
     return page.ready();
   }
-  page.root.append(muted('The latest changes that were requested from this service since it started. Its log has all of them.'));
+  page.root.append(muted('Failovers, failbacks and discards, and the latest changes that were requested from this service since it started.'));
   pagedList(page, {
     path: 'audit',
     search: 'User, action or subject',
