@@ -15,6 +15,8 @@
 #   by the leader, and not at all for a link that has failed over or is idle.
 # - An unknown value has no series, which is never the same as 0.
 # - Alerts that only concern a failover exclude staging links.
+# - An outage is one page: its consequences are suppressed while LockstepSourceDown or LockstepTargetDown fires. The rules read
+#   ALERTS for that, so nothing is suppressed without the page. A rule that names itself keeps firing if it fired before the outage.
 # - A counter of something that should not happen first appears with a value above 0, which increase() misses. Such rules
 #   also match a series that is new, or whose process has just started. They repeat once if scrapes stop for over 10 minutes.
 groups:
@@ -56,7 +58,9 @@ groups:
           description: Their new records exist on one cluster only, until the rest of the link has failed over and a failback has run. lockstep status has the commands.
           runbook_url: https://lockstep.example/docs/migration.md#go-back
       - alert: LockstepBehind
-        expr: max by (link) (lockstep_lane_lag_seconds) > 60 unless on (link) lockstep_link_staging
+        expr: |
+          max by (link) (lockstep_lane_lag_seconds) > 60 unless on (link) lockstep_link_staging
+            unless on (link) last_over_time(ALERTS{alertname=~"LockstepSourceDown|LockstepTargetDown", alertstate="firing"}[5m])
         for: 2m
         labels: {severity: page}
         annotations:
@@ -64,7 +68,10 @@ groups:
           description: This much would be missing if the source were lost now. 60 s is an example; set what you can afford to lose. lockstep lag shows the lanes, and lockstep status names their bottleneck.
           runbook_url: https://lockstep.example/docs/lag.md#why-a-lane-is-behind
       - alert: LockstepFailoverUnsafe
-        expr: min by (link) (lockstep_failover_safe) == 0
+        expr: |
+          min by (link) (lockstep_failover_safe) == 0
+            unless on (link) (ALERTS{alertname="LockstepTargetDown", alertstate="firing"}
+              unless on (link) ALERTS{alertname="LockstepFailoverUnsafe", alertstate="firing"})
         for: 5m
         labels: {severity: page}
         annotations:
@@ -76,6 +83,7 @@ groups:
           sum by (link) (lockstep_lanes_lag_unknown) > 0
             unless sum by (link) (lockstep_lanes_lag_unknown) <= sum by (link) (lockstep_lane_state{reason="source_deleted"})
             unless on (link) lockstep_link_staging
+            unless on (link) ALERTS{alertname=~"LockstepSourceDown|LockstepTargetDown", alertstate="firing"}
         for: 5m
         labels: {severity: page}
         annotations:
@@ -89,6 +97,7 @@ groups:
             unless sum by (link) (rate(lockstep_copied_records_total[5m])) > 0
             unless sum by (link) (rate(lockstep_rule_records_total[5m])) > 0
             unless on (link) lockstep_link_held > 0
+            unless on (link) ALERTS{alertname=~"LockstepSourceDown|LockstepTargetDown", alertstate="firing"}
         for: 5m
         labels: {severity: page}
         annotations:
@@ -104,7 +113,12 @@ groups:
           description: They do not resume until an operator acts. lockstep status prints the command.
           runbook_url: https://lockstep.example/docs/lanes.md#stopped-lanes
       - alert: LockstepLanesRetrying
-        expr: sum by (link, reason) (lockstep_lane_state{state="retrying"}) > 0
+        expr: |
+          sum by (link, reason) (lockstep_lane_state{state="retrying"}) > 0
+            unless on (link, reason) (lockstep_lane_state{reason=~"network|leader_unavailable"}
+              and on (link) ALERTS{alertname="LockstepSourceDown", alertstate="firing"})
+            unless on (link, reason) (lockstep_lane_state{reason=~"network|leader_unavailable|min_isr|state_topic|unsealed"}
+              and on (link) ALERTS{alertname="LockstepTargetDown", alertstate="firing"})
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -112,7 +126,9 @@ groups:
           description: They resume automatically once the cause is gone. lockstep lanes list --state retrying has the details.
           runbook_url: https://lockstep.example/docs/lanes.md#temporary-conditions
       - alert: LockstepLanesUnsealed
-        expr: sum by (link) (lockstep_lanes_unsealed) > 0
+        expr: |
+          sum by (link) (lockstep_lanes_unsealed) > 0
+            unless on (link) ALERTS{alertname="LockstepTargetDown", alertstate="firing"}
         for: 5m
         labels: {severity: page}
         annotations:
@@ -179,7 +195,9 @@ groups:
           description: The cause is an unclean leader election or a lost disk. Those records now exist only on the target; lockstep gaps lists them.
           runbook_url: https://lockstep.example/docs/lanes.md#gaps
       - alert: LockstepOpenTransaction
-        expr: max by (link) (lockstep_open_transaction_seconds) > 900 unless on (link) lockstep_link_failed_over == 1
+        expr: |
+          max by (link) (lockstep_open_transaction_seconds) > 900 unless on (link) lockstep_link_failed_over == 1
+            unless on (link) last_over_time(ALERTS{alertname="LockstepSourceDown", alertstate="firing"}[5m])
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.link }}: a transaction on the source has been open for {{ $value | humanizeDuration }}"
@@ -207,7 +225,10 @@ groups:
   - name: lockstep-groups
     rules:
       - alert: LockstepGroupNotInStep
-        expr: count by (link, state) (max by (link, group, state) (lockstep_group_state{state=~"moved_on_target|exists_on_target|suspect_source|lane_held|target_unreadable|source_unreadable|not_authorized|type_conflict"}) > 0) unless on (link) lockstep_link_staging
+        expr: |
+          count by (link, state) (max by (link, group, state) (lockstep_group_state{state=~"moved_on_target|exists_on_target|suspect_source|lane_held|target_unreadable|source_unreadable|not_authorized|type_conflict"}) > 0) unless on (link) lockstep_link_staging
+            unless on (link, state) (lockstep_group_state{state="source_unreadable"} and on (link) ALERTS{alertname="LockstepSourceDown", alertstate="firing"})
+            unless on (link, state) (lockstep_group_state{state="target_unreadable"} and on (link) ALERTS{alertname="LockstepTargetDown", alertstate="firing"})
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -215,7 +236,9 @@ groups:
           description: Their committed offsets are not synced to the target. lockstep groups list shows which groups, and lockstep groups show why.
           runbook_url: https://lockstep.example/docs/groups.md#states
       - alert: LockstepGroupsOld
-        expr: max by (link) (lockstep_group_checkpoint_age_seconds) > 60 unless on (link) lockstep_link_staging
+        expr: |
+          max by (link) (lockstep_group_checkpoint_age_seconds) > 60 unless on (link) lockstep_link_staging
+            unless on (link) ALERTS{alertname=~"LockstepSourceDown|LockstepTargetDown", alertstate="firing"}
         for: 2m
         labels: {severity: page}
         annotations:
@@ -223,7 +246,11 @@ groups:
           description: Groups would read that much again after a failover. Check the source's group coordinators; lockstep status shows the error.
           runbook_url: https://lockstep.example/docs/groups.md#states
       - alert: LockstepGroupAlarm
-        expr: max by (link, group, alarm) (lockstep_group_alarm{severity="critical"}) > 0
+        expr: |
+          max by (link, group, alarm) (lockstep_group_alarm{severity="critical"}) > 0
+            unless on (link, group, alarm) (lockstep_group_alarm
+              and on (link) last_over_time(ALERTS{alertname="LockstepSourceDown", alertstate="firing"}[5m])
+              unless on (link, group, alarm) ALERTS{alertname="LockstepGroupAlarm", alertstate="firing"})
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.link }}: consumer group {{ $labels.group }} on the source: {{ $labels.alarm }}"
@@ -241,7 +268,9 @@ groups:
           description: lockstep topics list shows the cause and the remedy for each. A mirror that is target_lost needs lockstep lanes rebuild.
           runbook_url: https://lockstep.example/docs/topics.md#topics-configs-acls-and-quotas
       - alert: LockstepTopicsNotCompared
-        expr: time() - max by (link) (lockstep_topic_pass_timestamp_seconds) > 600 unless on (link) lockstep_link_held > 0
+        expr: |
+          time() - max by (link) (lockstep_topic_pass_timestamp_seconds) > 600 unless on (link) lockstep_link_held > 0
+            unless on (link) last_over_time(ALERTS{alertname=~"LockstepSourceDown|LockstepTargetDown", alertstate="firing"}[5m])
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -249,7 +278,11 @@ groups:
           description: They should be compared every 30 seconds. Check that both clusters respond; lockstep status shows the error.
           runbook_url: https://lockstep.example/docs/topics.md#differences-between-the-clusters
       - alert: LockstepTopicsKeptPartly
-        expr: max by (link, kind, condition) (lockstep_topic_kind_condition{condition=~"partly|unavailable"}) > 0
+        expr: |
+          max by (link, kind, condition) (lockstep_topic_kind_condition{condition=~"partly|unavailable"}) > 0
+            unless on (link, kind, condition) (lockstep_topic_kind_condition
+              and on (link) ALERTS{alertname=~"LockstepSourceDown|LockstepTargetDown", alertstate="firing"}
+              unless on (link, kind, condition) ALERTS{alertname="LockstepTopicsKeptPartly", alertstate="firing"})
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -290,7 +323,10 @@ groups:
           description: The failover verdict is no. lockstep status names the offsets and the remedy.
           runbook_url: https://lockstep.example/docs/verify.md#after-a-mismatch
       - alert: LockstepVerifyOverdue
-        expr: time() - max by (link) (lockstep_verify_last_success_timestamp_seconds) > 2 * max by (link) (lockstep_verify_interval_seconds) + 3600 or max by (link) (lockstep_verify_failed_lanes) > 0
+        expr: |
+          (time() - max by (link) (lockstep_verify_last_success_timestamp_seconds) > 2 * max by (link) (lockstep_verify_interval_seconds) + 3600 or max by (link) (lockstep_verify_failed_lanes) > 0)
+            unless on (link) (ALERTS{alertname=~"LockstepSourceDown|LockstepTargetDown", alertstate="firing"}
+              unless on (link) ALERTS{alertname="LockstepVerifyOverdue", alertstate="firing"})
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -309,7 +345,10 @@ groups:
           description: Consumers on the target cannot decode records that use them. lockstep status names each subject and its remedy.
           runbook_url: https://lockstep.example/docs/schemas.md#ids
       - alert: LockstepSchemaSyncFailing
-        expr: max by (link) (lockstep_schemas_sync_failed) > 0
+        expr: |
+          max by (link) (lockstep_schemas_sync_failed) > 0
+            unless on (link) (ALERTS{alertname=~"LockstepSourceDown|LockstepTargetDown", alertstate="firing"}
+              unless on (link) ALERTS{alertname="LockstepSchemaSyncFailing", alertstate="firing"})
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -317,7 +356,9 @@ groups:
           description: New schemas are not copied. lockstep status shows the error; check that both registries are reachable and accept the login.
           runbook_url: https://lockstep.example/docs/schemas.md#schema-registries
       - alert: LockstepSchemasNotCompared
-        expr: time() - max by (link) (lockstep_schemas_listed_timestamp_seconds) > 25 * 3600 unless on (link) lockstep_link_held > 0
+        expr: |
+          time() - max by (link) (lockstep_schemas_listed_timestamp_seconds) > 25 * 3600 unless on (link) lockstep_link_held > 0
+            unless on (link) ALERTS{alertname=~"LockstepSourceDown|LockstepTargetDown", alertstate="firing"}
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -328,7 +369,12 @@ groups:
   - name: lockstep-archives # reported by the leader
     rules:
       - alert: LockstepArchiveStale
-        expr: min by (archive) (lockstep_archive_age_seconds) > 2 * max by (archive) (lockstep_archive_interval_seconds) + 60
+        expr: |
+          min by (archive) (lockstep_archive_age_seconds) > 2 * max by (archive) (lockstep_archive_interval_seconds) + 60
+            unless on (archive) (lockstep_archive_source_info
+              and on (cluster) (lockstep_link_cluster_info and on (link, side) max by (link, side) (lockstep_link_cluster_up) == 0
+                and on (link) ALERTS{alertname=~"LockstepSourceDown|LockstepTargetDown", alertstate="firing"})
+              unless on (archive) ALERTS{alertname="LockstepArchiveStale", alertstate="firing"})
         for: 10m
         labels: {severity: page}
         annotations:
@@ -348,7 +394,11 @@ groups:
   - name: lockstep-snapshots
     rules:
       - alert: LockstepSnapshotsOld
-        expr: max by (cluster) (lockstep_snapshot_age_seconds) > 2 * max by (cluster) (lockstep_snapshot_interval_seconds)
+        expr: |
+          max by (cluster) (lockstep_snapshot_age_seconds) > 2 * max by (cluster) (lockstep_snapshot_interval_seconds)
+            unless on (cluster) (lockstep_link_cluster_info and on (link, side) max by (link, side) (lockstep_link_cluster_up) == 0
+              and on (link) ALERTS{alertname=~"LockstepSourceDown|LockstepTargetDown", alertstate="firing"}
+              unless on (cluster) ALERTS{alertname="LockstepSnapshotsOld", alertstate="firing"})
         for: 10m
         labels: {severity: ticket}
         annotations:

@@ -364,3 +364,118 @@ tests:
           - {value: 1, labels: '{alertname="LockstepArchiveStale", archive="vault"}'}
           - {value: 1, labels: '{alertname="LockstepArchiveStale", archive="new"}'}
           - {value: 1, labels: '{alertname="LockstepArchiveGap", archive="vault"}'}
+
+  # TestAlerts_AnOutageIsOnePage runs the rules on all series of one node. These cases add other nodes, archives and other faults.
+  - name: three nodes lose the source from minute 5 to 30
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="dr", side="source"}', values: 1x4 0x24 1x40}
+      - {series: 'lockstep_link_cluster_up{instance="n2", link="dr", side="source"}', values: 1x4 0x24 1x40}
+      - {series: 'lockstep_link_cluster_up{instance="n3", link="dr", side="source"}', values: 1x5 0x24 1x39}
+      - {series: 'lockstep_lane_state{instance="n1", link="dr", state="retrying", reason="network"}', values: _x5 1x25 stale}
+      - {series: 'lockstep_lane_state{instance="n2", link="dr", state="retrying", reason="network"}', values: _x5 1x25 stale}
+      - {series: 'lockstep_lane_state{instance="n3", link="dr", state="retrying", reason="network"}', values: _x5 1x25 stale}
+      - {series: 'lockstep_link_cluster_info{instance="n1", link="dr", side="source", cluster="a"}', values: 1x70}
+      - {series: 'lockstep_group_state{instance="n1", link="dr", group="g", state="source_unreadable"}', values: _x5 1x25 stale}
+      - {series: 'lockstep_group_checkpoint_age_seconds{instance="n1", link="dr", group="g"}', values: 0x4 30+60x25 0x39}
+      - {series: 'lockstep_topic_kind_condition{instance="n1", link="dr", kind="configs", condition="unavailable"}', values: _x5 1x25 stale}
+      - {series: 'lockstep_schemas_sync_failed{instance="n1", link="dr"}', values: 0x4 1x25 0x39}
+      - {series: 'lockstep_lanes_lag_unknown{instance="n1", link="dr"}', values: 0x4 1x25 0x39}
+      - {series: 'lockstep_lanes_lag_unknown{instance="n2", link="dr"}', values: 0x4 1x25 0x39}
+      - {series: 'lockstep_lanes_lag_unknown{instance="n3", link="dr"}', values: 0x4 1x25 0x39}
+      - {series: 'lockstep_group_alarm{instance="n1", link="dr", group="g", alarm="stalled", severity="critical"}', values: _x30 1 1 stale}
+      - {series: 'lockstep_open_transaction_seconds{instance="n1", link="dr"}', values: 0x29 1500 0x39}
+      - {series: 'lockstep_archive_source_info{instance="n1", archive="vault", cluster="a"}', values: 1x70}
+      - {series: 'lockstep_archive_interval_seconds{instance="n1", archive="vault"}', values: 10x70}
+      - {series: 'lockstep_archive_age_seconds{instance="n1", archive="vault"}', values: 0x4 30+60x25 0x39}
+    promql_expr_test:
+      - {eval_time: 7m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="LockstepSourceDown", link="dr"}'}]}
+      - {eval_time: 29m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="LockstepSourceDown", link="dr"}'}]}
+      - {eval_time: 60m, expr: *fired, exp_samples: [{value: 1, labels: '{alertname="LockstepSourceDown", link="dr"}'}]}
+
+  - name: three nodes lose the target from minute 5 to 30, and catch up in five minutes
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="dr", side="target"}', values: 1x4 0x24 1x40}
+      - {series: 'lockstep_link_cluster_up{instance="n2", link="dr", side="target"}', values: 1x4 0x24 1x40}
+      - {series: 'lockstep_link_cluster_up{instance="n3", link="dr", side="target"}', values: 1x5 0x24 1x39}
+      - {series: 'lockstep_lane_state{instance="n1", link="dr", state="retrying", reason="network"}', values: _x5 1x25 stale}
+      - {series: 'lockstep_lane_state{instance="n2", link="dr", state="retrying", reason="network"}', values: _x5 1x25 stale}
+      - {series: 'lockstep_lane_state{instance="n3", link="dr", state="retrying", reason="network"}', values: _x5 1x25 stale}
+      - {series: 'lockstep_link_cluster_info{instance="n1", link="dr", side="target", cluster="b"}', values: 1x70}
+      - {series: 'lockstep_group_state{instance="n1", link="dr", group="g", state="target_unreadable"}', values: _x5 1x25 stale}
+      - {series: 'lockstep_group_checkpoint_age_seconds{instance="n1", link="dr", group="g"}', values: 0x4 30+60x25 0x39}
+      - {series: 'lockstep_topic_kind_condition{instance="n1", link="dr", kind="configs", condition="unavailable"}', values: _x5 1x25 stale}
+      - {series: 'lockstep_schemas_sync_failed{instance="n1", link="dr"}', values: 0x4 1x25 0x39}
+      - {series: 'lockstep_failover_safe{instance="n1", link="dr"}', values: 1x4 0x25 1x39}
+      - {series: 'lockstep_lanes_unsealed{instance="n2", link="dr"}', values: 0x9 1x20 0x39}
+      - {series: 'lockstep_lane_lag_seconds{instance="n2", link="dr"}', values: 0x4 30+60x25 1200-300x4 0x34}
+    promql_expr_test:
+      - {eval_time: 7m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="LockstepTargetDown", link="dr"}'}]}
+      - {eval_time: 29m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="LockstepTargetDown", link="dr"}'}]}
+      - {eval_time: 60m, expr: *fired, exp_samples: [{value: 1, labels: '{alertname="LockstepTargetDown", link="dr"}'}]}
+
+  - name: an outage from minute 20 hides no other fault, no earlier one, and no other link
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="dr", side="source"}', values: 1x19 0x50}
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="dr", side="target"}', values: 1x70}
+      - {series: 'lockstep_link_cluster_info{instance="n1", link="dr", side="source", cluster="a"}', values: 1x70}
+      - {series: 'lockstep_link_cluster_info{instance="n1", link="dr", side="target", cluster="b"}', values: 1x70}
+      - {series: 'lockstep_failover_safe{instance="n1", link="dr"}', values: 1x24 0x45}
+      - {series: 'lockstep_lane_state{instance="n1", link="dr", state="retrying", reason="min_isr"}', values: _x25 1x45}
+      - {series: 'lockstep_group_state{instance="n1", link="dr", group="g", state="moved_on_target"}', values: _x25 1x45}
+      - {series: 'lockstep_topic_kind_condition{instance="n1", link="dr", kind="acls", condition="partly"}', values: 1x70}
+      - {series: 'lockstep_topic_kind_condition{instance="n1", link="dr", kind="configs", condition="unavailable"}', values: _x20 1x50}
+      - {series: 'lockstep_lane_lag_seconds{instance="n1", link="eu"}', values: 0x24 60+60x45}
+      - {series: 'lockstep_archive_source_info{instance="n1", archive="broken", cluster="a"}', values: 1x70}
+      - {series: 'lockstep_archive_interval_seconds{instance="n1", archive="broken"}', values: 10x70}
+      - {series: 'lockstep_archive_age_seconds{instance="n1", archive="broken"}', values: 0+60x70}
+      - {series: 'lockstep_archive_source_info{instance="n1", archive="other", cluster="b"}', values: 1x70}
+      - {series: 'lockstep_archive_interval_seconds{instance="n1", archive="other"}', values: 10x70}
+      - {series: 'lockstep_archive_age_seconds{instance="n1", archive="other"}', values: 0x24 60+60x45}
+    promql_expr_test:
+      - eval_time: 50m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="LockstepSourceDown", link="dr"}'}
+          - {value: 1, labels: '{alertname="LockstepFailoverUnsafe", link="dr"}'}
+          - {value: 1, labels: '{alertname="LockstepLanesRetrying", link="dr", reason="min_isr"}'}
+          - {value: 1, labels: '{alertname="LockstepGroupNotInStep", link="dr", state="moved_on_target"}'}
+          - {value: 1, labels: '{alertname="LockstepTopicsKeptPartly", link="dr", kind="acls", condition="partly"}'}
+          - {value: 1, labels: '{alertname="LockstepBehind", link="eu"}'}
+          - {value: 1, labels: '{alertname="LockstepArchiveStale", archive="broken"}'}
+          - {value: 1, labels: '{alertname="LockstepArchiveStale", archive="other"}'}
+
+  - name: without the page of an outage, its consequences page
+    interval: 1m
+    input_series:
+      - *up1
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="flaps", side="target"}', values: 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1}
+      - {series: 'lockstep_lane_lag_seconds{instance="n1", link="flaps"}', values: 0+60x70}
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="cut", side="source"}', values: 0x70}
+      - {series: 'lockstep_link_cluster_up{instance="n2", link="cut", side="source"}', values: 1x70}
+      - {series: 'lockstep_lanes_lag_unknown{instance="n1", link="cut"}', values: 1x70}
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="stuck", side="target"}', values: 0x9 1x60}
+      - {series: 'lockstep_lane_lag_seconds{instance="n1", link="stuck"}', values: 0+60x70}
+    promql_expr_test:
+      - eval_time: 18m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="LockstepBehind", link="flaps"}'}
+          - {value: 1, labels: '{alertname="LockstepLagUnknown", link="cut"}'}
+          - {value: 1, labels: '{alertname="LockstepBehind", link="stuck"}'}
+
+  - name: an outage of hours leaves verifications and comparisons overdue
+    interval: 1m
+    input_series:
+      - {series: 'up{job="lockstep", instance="n1"}', values: 1x150}
+      - {series: 'lockstep_link_cluster_up{instance="n1", link="dr", side="source"}', values: 0x150}
+      - {series: 'lockstep_verify_last_success_timestamp_seconds{instance="n1", link="dr"}', values: 0x150}
+      - {series: 'lockstep_verify_interval_seconds{instance="n1", link="dr"}', values: 120x150}
+      - {series: 'lockstep_topic_pass_timestamp_seconds{instance="n1", link="dr"}', values: 0x150}
+      - {series: 'lockstep_schemas_listed_timestamp_seconds{instance="n1", link="dr"}', values: -86000x150}
+    promql_expr_test: [{eval_time: 150m, expr: *fired, exp_samples: [*source]}]

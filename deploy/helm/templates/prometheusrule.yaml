@@ -16,7 +16,7 @@
 {{- range $group := $file.groups -}}
 {{- $rules := list -}}
 {{- range $rule := $group.rules -}}
-{{- $expr := regexReplaceAll `\b(lockstep|process)_\w+` .expr (printf "${0}{%s}" $scope) | replace "}{" "," -}}
+{{- $expr := regexReplaceAll `\b((lockstep|process)_\w+|ALERTS)` .expr (printf "${0}{%s}" $scope) | replace "}{" "," -}}
 {{- $_ := set . "expr" (replace `job="lockstep"` (printf `job="lockstep",%s` $scope) $expr) -}}
 {{- $_ = set . "labels" (merge (dict) $labels .labels) -}}
 {{- with get ($.Values.prometheusRule.severities | default dict) (.labels.severity | default "") -}}

@@ -16,10 +16,12 @@ func (archiveCollector) Describe(chan<- *prometheus.Desc) {}
 // Collect implements prometheus.Collector.
 func (c archiveCollector) Collect(out chan<- prometheus.Metric) {
 	const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
+	source := prometheus.NewDesc("lockstep_archive_source_info", "Always 1; names the archived cluster.", []string{"archive", "cluster"}, nil)
 	for _, s := range c.archives.status(false) {
 		add := func(name, help string, kind prometheus.ValueType, value float64) {
 			out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, []string{"archive"}, nil), kind, value, s.Name)
 		}
+		out <- prometheus.MustNewConstMetric(source, gauge, 1, s.Name, s.Source)
 		age := math.Inf(1)
 		if !s.CompleteAt.IsZero() {
 			age = time.Since(s.CompleteAt).Abs().Seconds() // a commit from the future must not hide a stale archive

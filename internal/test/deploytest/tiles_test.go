@@ -17,10 +17,20 @@ func TestGrafana_TilesInRareStates(t *testing.T) {
 	t.Parallel()
 	kafkatest.RequireTool(t, "promtool")
 	const lag = `lane_lag_seconds{link="dr"} 7`
+	const safe, unsafe = `failover_safe{link="dr",instance="n1"} 1`, `failover_safe{link="dr",instance="n1"} 0`
+	const down, retrying = `link_cluster_up{link="dr",instance="n1",side="source"} 0`, `lane_state{link="dr",instance="n2",state="retrying"} 1`
 	cases := []struct {
 		name, tile, want string // want is a word of the tile, or a number
 		series           []string
 	}{
+		// The verdicts are those of verdictOf in the console's overview.js.
+		{"safe", "Safe to fail over", "yes", []string{safe}},
+		{"safe without the source", "Safe to fail over", "yes, source down", []string{safe, down, retrying}},
+		{"unsafe without the source", "Safe to fail over", "no", []string{unsafe, down, retrying}},
+		{"not started without the source", "Safe to fail over", "unknown", []string{down}},
+		{"a lane retries", "Safe to fail over", "unknown", []string{safe, retrying}},
+		{"a lane waits", "Safe to fail over", "unknown", []string{safe, `lane_state{link="dr",state="waiting"} 1`}},
+		{"only a follower lacks the source", "Safe to fail over", "yes", []string{safe, `link_cluster_up{link="dr",instance="n2",side="source"} 0`}},
 		{"staging has no verdict", "Safe to fail over", "staging link", []string{`link_staging{link="dr"} 1`}},
 		{"staging has no drills", "Last good drill", "staging link", []string{`link_staging{link="dr"} 1`}},
 		{"one lane of unknown lag", "Recovery point", "unknown", []string{lag, `lanes_lag_unknown{link="dr"} 1`}},
