@@ -26,6 +26,15 @@ type FailoverRunAnswer struct {
 	LaterCommits []model.GroupOutcome `json:"later_commits,omitempty"`
 }
 
+// Loss is what a failover has lost, as the service counted it last.
+type Loss struct {
+	Run     string    `json:"run"`
+	Known   bool      `json:"known"` // if false, Records is what is known so far, and Detail says why
+	Records int64     `json:"records"`
+	Detail  string    `json:"detail"`
+	At      time.Time `json:"at"`
+}
+
 // FailoverRuns is the answer of GET …/failover: the runs of a link, the newest first.
 type FailoverRuns struct {
 	Schema int                 `json:"schema"`

@@ -89,7 +89,8 @@ func routeTexts() map[string]routeText {
 			description: "Made for polling every two seconds. Small links are always current. With 10,000 lanes, the response may be 2 s old, and " +
 				"`safe_to_fail_over` and `verification` 30 s unless a state has changed."},
 		"GET" + v1 + "/audit": {id: "listChanges", summary: "List recent changes", responses: returns[Changes](), query: paged("`by`, `link`, `action`, `subject` or `reason`"),
-			description: "The last 200 changes that reached the present leader through the API, newest first. They are kept in memory; the nodes' logs have all."},
+			description: "The last 200 changes that reached the present leader through the API, newest first. They are kept in memory; the nodes' logs have all. " +
+				"The list also has the failovers, failbacks and discards in the links' state topics, wherever they were run."},
 		"GET" + link + "/traffic": {id: "getTraffic", summary: "Show a day of throughput and lag", responses: returns[TrafficHistory](),
 			description: "Oldest first. Each entry has the mean rates and the highest known lag of the interval that starts at `at`. They are kept in " +
 				"memory, so intervals are missing before the present leader started, and while another node led."},
@@ -208,6 +209,8 @@ func fieldNotes() map[string]string {
 
 		"Link.state": "The worst of its lanes' states: `stopped`, `retrying`, `opening`, `paused`, `copying`, `finished` or `closed`. It is `degraded` if only " +
 			"some lanes have stopped, `not_owned` if another instance has the link, and `failed_over` after a failover.",
+		"Link.losses": "What the link's failover has lost, or each failover of some topics, until a failback or a discard. Absent until the first count.",
+		"Loss.known":  "If false, `records` is what is known so far, and `detail` says why.",
 		"Link.reason": held, "Link.detail": held, "Link.remedy": held, "Link.since": held,
 		"Link.source_brokers": brokers, "Link.target_brokers": brokers,
 		"Link.bottlenecks": sometimes, "Link.drill": sometimes, "Link.verification": sometimes, "Link.schemas": sometimes,

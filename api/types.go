@@ -110,6 +110,8 @@ type Link struct {
 	// Problems are topics that the link should copy, or write for readers of MirrorMaker 2, and cannot. They may have no lanes
 	// that would show it.
 	Problems []TopicProblem `json:"problems,omitempty"`
+	// Losses has an entry for the link's failover, or for each one of some topics, until a failback or a discard.
+	Losses []Loss `json:"losses,omitempty"`
 	// Causes explain the link's lanes, groups and verdict, the worst first. A healthy link has none. It is nil in the response of an
 	// older version.
 	Causes []Cause `json:"causes,omitzero"`

@@ -55,7 +55,7 @@ func TestConsole_FailsOverAndBack(t *testing.T) {
 	stand(t, dst, group, at(r.topic, 0, onTarget["record-40"]))
 
 	b.click("link", "Plan failback")
-	b.shows("#plan", "Is this failback safe? Yes", "The failback exports them first")
+	b.shows("#plan", "Is this failback safe? Yes", "What was never copied? 2 records", "lockstep-tail-RUN.jsonl")
 	b.screenshot("failback-plan")
 	b.fill("textbox", r.s.confirmLabel(), r.s.link())
 	b.click("button", "Fail back")
@@ -63,7 +63,7 @@ func TestConsole_FailsOverAndBack(t *testing.T) {
 	act(b, chromedp.Reload()) // drops the request
 	b.completesRun()
 	tail := "lockstep." + r.s.link() + ".tail"
-	b.shows("#run", "primary is the standby now", tail)
+	b.shows("#run", "primary is the standby now", tail, "What was never copied? 2 records", `Choice "keep"`)
 	b.screenshot("failed-back")
 	if got := kafkatest.Read(t, dst, tail, 0, true); len(got) != 2 || string(got[0].Value) != "record-31" {
 		t.Errorf("%s has %d records, want record-31 and record-32", tail, len(got))

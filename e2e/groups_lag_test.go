@@ -63,7 +63,7 @@ func TestGroups_LagAndAlarms(t *testing.T) {
 	if a := g.Alarms[0]; a.Kind != "lag" || a.Severity != "critical" || !strings.Contains(a.Detail, "250 records behind") {
 		t.Errorf("alarms %+v", g.Alarms)
 	}
-	s.command("status").want(t, 0).says(t, "group "+late+": lag critical", "250 records behind")
+	s.command("status", "--verbose").want(t, 0).says(t, "group "+late+": lag critical", "250 records behind")
 	if n := s.metric("lockstep_group_alarm", `group="`+late+`"`, `alarm="lag"`, `severity="critical"`); n != 1 {
 		t.Errorf("lockstep_group_alarm is %v", n)
 	}

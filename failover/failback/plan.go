@@ -10,6 +10,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/replicator"
 )
@@ -37,7 +38,7 @@ func (j *job) actions() []failover.Action {
 	}
 	exports := "nothing: all records of " + old + " were copied"
 	if tail > 0 {
-		exports = fmt.Sprintf("exports up to %s of %s that were never copied, to %s and to topic %s of %s", phrase.Count(tail, "record"), phrase.Count(len(topics), "topic"), j.exportPlace().Located(j.exportPlace().File("RUN")), j.tailTopic(), now)
+		exports = fmt.Sprintf("saves the uncopied records of %s to %s and to topic %s of %s", phrase.Count(len(topics), "topic"), j.exportPlace().Located(j.exportPlace().File("RUN")), j.tailTopic(), now)
 	}
 	return append(out,
 		failover.Action{Name: StepQuiet, CanUndo: true, Do: j.quiet, Does: fmt.Sprintf("waits until %s has had no writes for %s", old, failover.QuietFor(j.o))},
@@ -56,7 +57,7 @@ func (j *job) tailDoes(tail int) string {
 	case j.o.Tail == TailRebuild:
 		return fmt.Sprintf("empties %s of %s, which are then copied again from %s", phrase.Count(len(j.oldTopics()), "topic"), old, now)
 	case tail == 0:
-		return "nothing: all records were copied"
+		return "prepares the reversal; all records were copied"
 	case j.o.Tail == TailForward:
 		return fmt.Sprintf("appends the uncopied records to %s, before any new ones", now)
 	}
@@ -118,23 +119,15 @@ func (j *job) tail() (n int) {
 	return n
 }
 
-func (j *job) tailTopics() (names []string) {
-	for _, l := range j.p.lanes {
-		if l.tail() > 0 && !slices.Contains(names, l.Topic) {
-			names = append(names, l.Topic)
-		}
-	}
-	return names
+func (j *job) tailTopics() []string {
+	lanes := xslices.Filter(j.p.lanes, func(l *lane) bool { return l.tail() > 0 })
+	return slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.Topic }))
 }
 
 // oldTopics are the topics that the old source still has of those that are turned round.
-func (j *job) oldTopics() (names []string) {
-	for _, l := range j.turning() {
-		if l.there && !slices.Contains(names, l.Topic) {
-			names = append(names, l.Topic)
-		}
-	}
-	return names
+func (j *job) oldTopics() []string {
+	lanes := xslices.Filter(j.turning(), func(l *lane) bool { return l.there })
+	return slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.Topic }))
 }
 
 // plan says what a run would do now, and whether that is safe.
@@ -143,7 +136,7 @@ func (j *job) plan(ctx context.Context) model.FailoverPlan {
 	needs := j.checkNeeds(ctx)
 	because := append(j.judge(ctx), slices.Concat(unfit, needs.because)...)
 	plan := model.FailoverPlan{Link: j.Forth.Link.Name, Kind: model.KindFailback, Options: j.o, At: j.p.at.UTC(), Safe: "yes", Because: because,
-		Notes: slices.Concat(j.notes(), notes, needs.notes), Steps: failover.Steps(j.actions()), RPO: j.risks()}
+		Notes: slices.Concat(j.notes(), notes, needs.notes), Steps: failover.Steps(j.actions()), RPO: j.risks(ctx)}
 	if len(because) > 0 {
 		plan.Safe = "no"
 	}
@@ -273,13 +266,16 @@ func (j *job) notes() (out []string) {
 }
 
 // risks sums up, topic by topic, what never arrived.
-func (j *job) risks() []model.TopicRisk {
+func (j *job) risks(ctx context.Context) []model.TopicRisk {
+	ctx, cancel := context.WithTimeout(ctx, sourcePatience)
+	defer cancel()
 	out := []model.TopicRisk{}
 	for _, l := range j.p.lanes {
 		if n := len(out); n == 0 || out[n-1].Topic != l.Topic {
 			out = append(out, model.TopicRisk{Topic: l.Topic, Records: new(int64), AsOf: j.p.at.UTC()})
 		}
-		*out[len(out)-1].Records += l.tail()
+		log := logscan.Log{Cluster: j.Forth.Src, Part: l.old, Isolation: logscan.IsolationOf(j.Forth.Link.Isolation != "read_uncommitted")}
+		*out[len(out)-1].Records += log.Count(ctx, l.End-l.tail(), l.End)
 	}
 	return out
 }

@@ -66,7 +66,7 @@ func (j *job) rest(ctx context.Context, run *model.FailoverRun) (failover.Result
 		return failover.Result{}, errors.New(why[0])
 	}
 	stands := xslices.Map(j.p.lanes, func(l *lane) stand { return l.stand })
-	run.Plan.RPO = j.risks()
+	run.Plan.RPO = j.risks(ctx)
 	return failover.Result{Detail: "no writes for " + failover.QuietFor(j.o).String()}, failover.KeepAll(ctx, j.hold, keptStands, stands)
 }
 

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/topicsync"
 )
@@ -35,15 +37,8 @@ func (j *job) doTail(ctx context.Context, run *model.FailoverRun) (failover.Resu
 
 // forwarded are the lanes whose tail can be appended to what took over, and their topics there.
 func (j *job) forwarded() (lanes []*lane, topics []string) {
-	for _, l := range j.turning() {
-		if l.tail() == 0 {
-			continue
-		}
-		if lanes = append(lanes, l); len(topics) == 0 || topics[len(topics)-1] != l.now.Topic {
-			topics = append(topics, l.now.Topic)
-		}
-	}
-	return lanes, topics
+	lanes = xslices.Filter(j.turning(), func(l *lane) bool { return l.tail() > 0 })
+	return lanes, slices.Compact(xslices.Map(lanes, func(l *lane) string { return l.now.Topic }))
 }
 
 // objections lists what speaks against what the operator chose for the tail.

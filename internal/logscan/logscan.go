@@ -179,6 +179,18 @@ func (l Log) Decode(got kmsg.FetchResponseTopicPartition, from int64, fn func(ba
 // errEnough ends the reading of a response or a batch.
 var errEnough = errors.New("no more records are wanted")
 
+// Count returns the number of records at offsets [from, to). Offsets that cannot be read count as records.
+func (l Log) Count(ctx context.Context, from, to int64) (n int64) {
+	for b, err := range l.Batches(ctx, from, to) {
+		if err != nil || b.Count < 0 { // an old compressed message has no count
+			return n + to - from
+		}
+		n += min(int64(b.Count), min(to, b.Next())-max(from, b.BaseOffset))
+		from = b.Next()
+	}
+	return n
+}
+
 // Records yields the records at offsets [from, to), as Batches does.
 func (l Log) Records(ctx context.Context, from, to int64) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {

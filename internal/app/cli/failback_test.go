@@ -186,7 +186,7 @@ func thereAndHome(t *testing.T, tail, prefix string, src, dst []string) {
 
 	export := filepath.Join(t.TempDir(), "tail-%s")
 	args := []string{"dr", "--quiet", "0.5", "--tail", tail, "--export", export}
-	if plan := commandOf(t, p, ui.ExitOK, append([]string{"failback", "plan"}, args...)...); !strings.Contains(plan, "up to 3 records") {
+	if plan := commandOf(t, p, ui.ExitOK, append([]string{"failback", "plan"}, args...)...); !strings.Contains(plan, "; 3 records never reached") {
 		t.Error(plan)
 	}
 	commandOf(t, p, ui.ExitOK, append([]string{"failback", "run", "--yes"}, args...)...)

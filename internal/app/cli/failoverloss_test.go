@@ -26,7 +26,7 @@ func (f beforeSeal) Write(line []byte) (int, error) {
 // Minutes can pass between the plan and the seals, at the prompt or waiting for a broker.
 func TestFailover_CountsWhatWasWrittenSinceThePlan(t *testing.T) {
 	t.Parallel()
-	for want, sourceFails := range map[string]bool{"it lacks 7 records": false, "it lacks no known records": true} {
+	for want, sourceFails := range map[string]bool{"it lacks 7 records": false, "what it lacks is not known yet": true} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			g := newSharedGroup(t)

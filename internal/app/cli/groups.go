@@ -147,7 +147,7 @@ func (a *app) groupsTable(groups []api.Group) *ui.Table {
 	if a.Output == "csv" {
 		return groupsCSV(groups)
 	}
-	t := &ui.Table{Head: []string{"GROUP", "STATE", "TYPE", "PARTS", "LAG", "LAG-TIME", "REREAD", "AGE"}}
+	t := &ui.Table{Head: []string{"GROUP", "STATE", "TYPE", "PARTS", "LAG", "LAG-TIME", "REREAD", "AGE", "ALARMS"}}
 	several := slices.ContainsFunc(groups, func(g api.Group) bool { return g.Link != groups[0].Link })
 	for _, g := range groups {
 		name := g.Group
@@ -155,7 +155,7 @@ func (a *app) groupsTable(groups []api.Group) *ui.Table {
 			name = g.Link + ":" + name
 		}
 		t.Add(cmp.Or(name, `""`), g.State, cmp.Or(g.Type, "-"), strconv.Itoa(g.Partitions.Total), ui.Offset(g.LagRecords), ui.LagTime(g.LagSeconds, g.LagAtLeast),
-			ui.Offset(g.RecordsAgain), ui.Seconds(g.AgeSeconds))
+			ui.Offset(g.RecordsAgain), ui.Seconds(g.AgeSeconds), alarmsText(g.Alarms))
 	}
 	return t
 }

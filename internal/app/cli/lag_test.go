@@ -228,7 +228,7 @@ func TestStatus_ShowsTheWorstAlarms(t *testing.T) {
 		g.Alarms = []api.Alarm{{Kind: "stalled", Severity: severity, Detail: "stands still", Since: at.Add(-time.Duration(i) * time.Minute)}}
 		groups = append(groups, g)
 	}
-	out, errs, code := lockstep(t, "status", "--server", lagBackend{link: api.Link{Name: "dr"}, groups: groups}.serve(t))
+	out, errs, code := lockstep(t, "status", "--verbose", "--server", lagBackend{link: api.Link{Name: "dr"}, groups: groups}.serve(t))
 	critical, warning := strings.Index(out, "2 groups: stalled critical (group-e, group-b)"), strings.Index(out, "3 groups: stalled warning (group-d, group-c, group-a)")
 	if code != ui.ExitOK || critical < 0 || warning < critical || !strings.Contains(out, "lockstep lag --groups --link dr") {
 		t.Errorf("exit code %d: %s\n%s", code, errs, out)

@@ -108,6 +108,7 @@ var varying = [][2]string{
 	{`(?m)^waiting .*\n(?s:.*?)(CRITICAL)`, "$1"},
 	{`127\.0\.0\.\d+:\d+`, "HOST:PORT"},
 	{`\b(\d+m)?\d+(\.\d+)?m?s\b`, "Ns"},
+	{`(failover )[0-9a-f]{8}( lost is not known yet\n  detail:  ).*\n(?: {11}.*\n)*`, "${1}RUN${2}ERROR\n"},
 	{regexp.QuoteMeta(standby.Operator()), "USER"},
 	{`(does not respond\n(?:  since:.*\n)?  detail:  ).*\n(?: {11}.*\n)*`, "${1}ERROR\n"},
 	{`(takes \d+ bytes), .*\n(?: {11}.*\n)*`, "$1\n"}, // the lane or the broker notices it

@@ -9,6 +9,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/model"
 )
 
 // writeDetails prints what status --verbose and links show add about a link. None of it is a problem.
@@ -47,6 +48,8 @@ func writeDetails(w io.Writer, l api.Link) error {
 func verdictText(l api.Link) string {
 	s := l.SafeToFailOver
 	switch {
+	case l.Reason == string(model.ReasonFailedOver) && len(l.Losses) == 1 && l.Losses[0].Known && l.Losses[0].Records == 0:
+		return "the failover lost no records"
 	case l.Idle(), l.Staging, l.State == api.LinkStateFailedOver, s.Answer == "":
 		return ""
 	case s.Answer == "yes" && s.SourceDown != nil:

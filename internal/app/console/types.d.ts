@@ -30,12 +30,13 @@ interface Link extends Advice {
   safe_to_fail_over: { answer: string; because: string[] | null; source_down?: { last_seen?: string; records: number | null } };
   rpo: Loss; lanes: Counts; groups: Counts; groups_unread?: string; alarms: { warning: number; critical: number };
   causes?: Cause[]; pauses?: { topic: string; by: string; reason: string; failed_over?: boolean }[]; target_brokers?: string[];
+  losses?: { run: string; known: boolean; records: number; detail: string; at: string }[];
   drill?: { id: string; at: string; result: string };
   verification?: Verification;
   traffic: Sample[]; worst_lanes: Lane[];
 }
 interface Archive {
-  name: string; source: string; url: string; state: string; causes?: Cause[]; notes?: string[];
+  name: string; source: string; url: string; directory?: string; state: string; causes?: Cause[]; notes?: string[];
   committed_at?: string; complete_at?: string; restorable_from?: string; keep_for_seconds?: number; expiry_error?: string;
   partitions: number; behind: number; gaps: number; bytes: number;
 }

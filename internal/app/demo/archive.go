@@ -212,7 +212,7 @@ func (a *archiveDemo) comparePayments(ctx context.Context) error {
 }
 
 func (a *archiveDemo) reopen(ctx context.Context) error {
-	if err := a.moveShop(ctx, a.primary); err != nil {
+	if err := a.moveShop(ctx, a.primary, steadyWorkload(), true); err != nil {
 		return err
 	}
 	a.say("Every check held. docs/archive.md shows how to do this with your cluster.")

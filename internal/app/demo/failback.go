@@ -12,6 +12,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/recordjson"
 )
 
 // turnRound makes the old primary, which has what it had on its disks, the standby of the backup.
@@ -42,7 +43,7 @@ func (d *demo) goHome(ctx context.Context) error {
 	if err := d.run(ctx, "failover", "run", demoWayBack, "--planned", "--quiet", "1", "--yes"); err != nil {
 		return err
 	}
-	return d.moveShop(ctx, d.primary)
+	return d.moveShop(ctx, d.primary, steadyWorkload(), true)
 }
 
 // compare makes the backup the standby again, and holds both clusters against each other. Only the primary may have more: what the
@@ -97,11 +98,7 @@ func readExport(dir string) (map[demoPart]map[int64]bool, error) {
 			return nil, err
 		}
 		for line := range strings.Lines(string(text)) {
-			var r struct {
-				Topic     string
-				Partition int32
-				Offset    int64
-			}
+			var r recordjson.Line
 			if err := json.Unmarshal([]byte(line), &r); err != nil {
 				return nil, fmt.Errorf("%s: %w", file, err)
 			}

@@ -1,11 +1,14 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"strconv"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/api"
 	"lockstep/checkpoint"
@@ -22,8 +25,8 @@ func (d *demo) story() []chapter {
 			"Now the site of the primary loses power in the middle of the traffic. Its brokers are gone at once, and with them the shop, its " +
 				"groups and Lockstep itself. Nothing shuts down cleanly."},
 		{d.mayItBe, "Is it safe to switch?",
-			"Only the backup is left, and what it holds is enough to say what a failover would do and what would be missing. This is a plan: it " +
-				"changes nothing."},
+			"Only the backup is left, and what it holds is enough to plan a failover. The plan changes nothing. How many records are " +
+				"lost is not known until the primary responds again."},
 		{d.takeOver, "The backup takes over",
 			"One command stops and fences the old link, finds each partition's end offset, and commits the groups' offsets. It may be " +
 				"interrupted at any step, and resumed from another machine."},
@@ -32,7 +35,7 @@ func (d *demo) story() []chapter {
 				"committed on the primary: none skipped, none read twice."},
 		{d.turnRound, "The old primary comes back",
 			"The site has power again, and the disks of its brokers are intact. A failback makes the old primary the standby of the backup. The " +
-				"records that were never copied from it are exported first."},
+				"records that were never copied from it can be counted now, and are exported first."},
 		{d.goHome, "Back to the primary",
 			"Nothing is broken this time, so nothing may be lost. The shop closes for a moment, a planned failover waits until the last record " +
 				"is copied, and the shop opens on the primary."},
@@ -115,13 +118,13 @@ func (d *demo) takeOver(ctx context.Context) error {
 
 // openAgain moves the shop to the backup and checks where its groups go on.
 func (d *demo) openAgain(ctx context.Context) error {
-	return d.moveShop(ctx, d.backup)
+	return d.moveShop(ctx, d.backup, steadyWorkload(), true)
 }
 
-// moveShop opens the shop on another cluster, and checks that each group goes on there at the record after its last one.
-func (d *demo) moveShop(ctx context.Context, to *demoCluster) (err error) {
+// moveShop opens the shop on another cluster, and shows where each group resumes. With exact, that must be the record after its last one.
+func (d *demo) moveShop(ctx context.Context, to *demoCluster, load workload, exact bool) (err error) {
 	before := d.shop
-	if d.shop, err = openShop(to, steadyWorkload(), before.writer.last); err != nil {
+	if d.shop, err = openShop(to, load, before.writer.last); err != nil {
 		return err
 	}
 	rows := &ui.Table{Head: []string{"GROUP", "PARTITION", "LAST ON " + strings.ToUpper(before.at.name), "OFFSET", "NEXT ON " + strings.ToUpper(to.name), "OFFSET"}}
@@ -130,15 +133,15 @@ func (d *demo) moveShop(ctx context.Context, to *demoCluster) (err error) {
 		if err != nil {
 			return err
 		}
-		last := before.readers[i].last
 		for _, p := range demoParts(r.topic) {
-			if numberOf(next[p]) != numberOf(last[p])+1 {
-				return fmt.Errorf("group %s committed %q of %s last, and resumes at %q", r.name, last[p].Value, p, next[p].Value)
+			last := cmp.Or(before.readers[i].last[p], &kgo.Record{Value: []byte("nothing"), Offset: -1})
+			if exact && numberOf(next[p]) != numberOf(last)+1 {
+				return fmt.Errorf("group %s committed %q of %s last, and resumes at %q", r.name, last.Value, p, next[p].Value)
 			}
-			rows.Add(r.name, p.String(), string(last[p].Value), strconv.FormatInt(last[p].Offset, 10), string(next[p].Value), strconv.FormatInt(next[p].Offset, 10))
+			rows.Add(r.name, p.String(), string(last.Value), strconv.FormatInt(last.Offset, 10), string(next[p].Value), strconv.FormatInt(next[p].Offset, 10))
 		}
 	}
-	if err := d.showTable(rows); err != nil {
+	if err := d.showTable(rows); err != nil || !exact {
 		return err
 	}
 	d.say("Checked: it is the very next record in each of the %d partitions.", len(rows.Rows))

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
@@ -289,32 +288,15 @@ func (w *webDemo) reopenShop(at *demoCluster) (err error) {
 
 // moveTo starts the shop on the target of a link, and shows where each group resumes.
 func (w *webDemo) moveTo(ctx context.Context, to *demoCluster, link string) error {
-	before := w.shop
+	from := w.shop.at
 	w.run = model.FailoverRun{}
-	if err := w.reopenShop(to); err != nil {
+	w.say("The %s has taken over, and the shop now runs there. Each group resumes at its last synced offset:", to.name)
+	if err := w.moveShop(ctx, to, w.load, false); err != nil {
 		return err
 	}
-	rows := &ui.Table{Head: []string{"GROUP", "PARTITION", "LAST ON " + strings.ToUpper(before.at.name), "NEXT ON " + strings.ToUpper(to.name)}}
-	for i, r := range w.shop.readers {
-		next, err := r.awaitFirst(ctx)
-		if err != nil {
-			return err
-		}
-		for _, p := range demoParts(r.topic) {
-			last := "nothing"
-			if record := before.readers[i].last[p]; record != nil {
-				last = string(record.Value)
-			}
-			rows.Add(r.name, p.String(), last, string(next[p].Value))
-		}
-	}
-	w.say("The %s has taken over, and the shop now runs there. Each group resumed at its last synced offset:", to.name)
-	if err := w.showTable(rows); err != nil {
-		return err
-	}
-	if before.at.fake == nil {
+	if from.fake == nil {
 		w.say("Bring the primary back in the same way that you killed it.")
 	}
-	w.say("To make the %s the standby, fail back link %s in the console.", before.at.name, link)
+	w.say("To make the %s the standby, fail back link %s in the console.", from.name, link)
 	return nil
 }

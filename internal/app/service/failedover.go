@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,8 @@ import (
 	"lockstep/failover"
 	"lockstep/failover/failback"
 	"lockstep/internal/base/pause"
+	"lockstep/internal/base/xslices"
+	"lockstep/internal/model"
 	"lockstep/offsetsync"
 	"lockstep/replicator"
 )
@@ -148,6 +151,32 @@ func (l *link) lookForIntruder(ctx context.Context, w *failover.Watch, stop offs
 	l.log.Error("split_brain: stop that producer; its records are on no other cluster", "topic", i.Topic, "partition", i.Partition, "offset", i.Offset, "at", i.At)
 }
 
+// countLosses counts what the link's failovers have lost. A known loss is counted again every minute, since producers may still deliver
+// records from before the failover. It stays known if the source fails again.
+func (l *link) countLosses(ctx context.Context, s *failover.Standby) {
+	var losses []api.Loss
+	for _, stop := range slices.Backward(l.View.Stops()) {
+		run, _ := l.Runs.Run(stop.ID)
+		if settle := run.Step(failover.StepSettle); stop.Lifted || l.Runs.Returning(stop) || run.Plan.Kind != model.KindFailover || settle == nil || settle.Ended.IsZero() {
+			continue
+		}
+		loss := cmp.Or(xslices.Filter(l.countedLosses(), func(loss api.Loss) bool { return loss.Run == run.ID })...)
+		if !loss.Known || time.Since(loss.At) > time.Minute {
+			if a, err := s.After(ctx, run); err == nil && (a.Known || !loss.Known) {
+				loss = api.Loss{Run: run.ID, Known: a.Known, Records: a.Records, Detail: a.Text(), At: time.Now().UTC()}
+			}
+		}
+		losses = append(losses, loss)
+		if len(stop.Topics) == 0 {
+			break // it includes the earlier waves
+		}
+	}
+	losses = slices.DeleteFunc(losses, func(loss api.Loss) bool { return loss.Run == "" }) // the target did not respond
+	l.losses.Store(&losses)
+}
+
+func (l *link) countedLosses() []api.Loss { return *cmp.Or(l.losses.Load(), new([]api.Loss)) }
+
 // splitBrain returns the first record that was written to the old source since a failover; nil while there is none, and once a
 // failback has dealt with it.
 func (r *running) splitBrain() *failover.Intruder {
@@ -163,6 +192,7 @@ var (
 	descSplitBrain   = prometheus.NewDesc("lockstep_link_split_brain", "1 once a producer wrote to the old source after its target had taken over, else 0.", []string{"link"}, nil)
 	descStaging      = prometheus.NewDesc("lockstep_link_staging", "1 for a link with purpose: staging; otherwise the series is absent.", []string{"link"}, nil)
 	descClusterUp    = prometheus.NewDesc("lockstep_link_cluster_up", "1 while this node can read the metadata of the link's source or target, else 0. Absent for an idle or stopped link.", []string{"link", "side"}, nil)
+	descClusterInfo  = prometheus.NewDesc("lockstep_link_cluster_info", "Always 1; names the link's source or target.", []string{"link", "side", "cluster"}, nil)
 	descFailoverSafe = prometheus.NewDesc("lockstep_failover_safe", "1 while a failover of the link would be safe, 0 while it would not.", []string{"link"}, nil)
 )
 
@@ -177,6 +207,7 @@ func (c failoverCollector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- descFailoverSafe
 	ch <- descStaging
 	ch <- descClusterUp
+	ch <- descClusterInfo
 }
 
 // Collect implements prometheus.Collector.
@@ -195,6 +226,8 @@ func (c failoverCollector) Collect(ch chan<- prometheus.Metric) {
 			moved := slices.DeleteFunc(r.link.Pauses(), func(p api.Pause) bool { return !p.FailedOver })
 			ch <- prometheus.MustNewConstMetric(descWaveTopics, prometheus.GaugeValue, float64(len(moved)), r.cfg.Name)
 		}
+		ch <- prometheus.MustNewConstMetric(descClusterInfo, prometheus.GaugeValue, 1, r.cfg.Name, "source", r.cfg.Source)
+		ch <- prometheus.MustNewConstMetric(descClusterInfo, prometheus.GaugeValue, 1, r.cfg.Name, "target", r.cfg.Target)
 		for side, probe := range map[string]*clusterProbe{"source": &r.source, "target": &r.target} {
 			if up, known := probe.up(); known && !r.presumedIdle() {
 				ch <- prometheus.MustNewConstMetric(descClusterUp, prometheus.GaugeValue, up, r.cfg.Name, side)

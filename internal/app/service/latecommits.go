@@ -16,11 +16,12 @@ import (
 // lateEvery is the least pause between two reads of the old source's groups.
 const lateEvery = 5 * time.Second
 
-// watchLateCommits looks for offsets that are committed on the old source after a failover, until ctx ends.
+// watchLateCommits looks for offsets that are committed on the old source after a failover, and counts its loss, until ctx ends.
 func (l *link) watchLateCommits(ctx context.Context) {
 	for wait := watchEvery; pause.For(ctx, wait); {
 		s := l.Standby(*l.selection.Load())
 		s.Src = l.src
+		l.countLosses(ctx, s)
 		request, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 		rows, err := latecommit.Find(request, s)
 		cancel()

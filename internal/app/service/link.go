@@ -67,6 +67,7 @@ type link struct {
 	selection atomic.Pointer[config.Link]       // which topics are selected now
 	intruder  atomic.Pointer[failover.Intruder] // the first record that was written to the source after a failover
 	late      atomic.Pointer[[]checkpoint.Row]  // see watchLateCommits
+	losses    atomic.Pointer[[]api.Loss]        // see countLosses
 	found     atomic.Pointer[[]linkFinding]     // by the newest check of the state topic
 	lacks     atomic.Pointer[[]kafka.Lack]      // requests that the clusters do not offer; set by check
 	stateLost atomic.Pointer[error]             // set once the state topic is gone

@@ -64,6 +64,7 @@ func linkStatus(f linkFacts) api.Link {
 	switch {
 	case f.stop != nil && f.reversed:
 		a.State, a.Reason, a.Detail = api.LinkStateClosed, "other_direction", "the link in the other direction is active"
+		a.Losses = nil
 		a.Remedy = "nothing; a failback switches the direction after a failover"
 	case f.stop != nil && f.intruder != nil:
 		a.State, a.Reason, a.Detail = api.LinkStateFailedOver, api.SplitBrain, f.intruder.String()
@@ -117,6 +118,7 @@ func (r *running) facts(s replicator.LinkStatus, lanes []api.Lane) linkFacts {
 		}
 		a.Kept, a.GroupsUnread, a.Drill = apiview.Kept(l.keeper.Report()), groupsUnread(l.groups.Last()), apiDrill(l.Drills.History(), time.Now())
 		a.Schemas = l.schemaStatus()
+		a.Losses = l.countedLosses()
 	}
 	f := linkFacts{figures: s, lanes: lanes, details: a, intruder: r.splitBrain()}
 	if over := r.failedOver.Load(); over != nil {

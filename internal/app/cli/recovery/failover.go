@@ -271,6 +271,8 @@ func (a *app) previewUnfinished(ctx context.Context, d api.FailoverKeeper, link 
 	verb := "resumes"
 	if c.req.Abort {
 		verb = "undoes"
+	} else {
+		writeTail(a.Stderr, runs[0])
 	}
 	ui.Printf(a.Stderr, "\nthis %s %s %s of link %s\n", verb, runs[0].Plan.Kind, runs[0].ID, link)
 	if len(runs) > 1 && runs[0].Plan.Kind == model.KindFailover {
@@ -386,6 +388,11 @@ func (a *app) failoverStatusCommand() *cobra.Command {
 					return nil
 				}
 				own, here := d.(*standby.Runner)
+				for _, loss := range a.clustersOf(cmd.Context(), cmd, run.Plan.Link).Losses { // only a service has them
+					if loss.Run == run.ID && loss.Known {
+						return a.showAftermath(run, failover.Aftermath{Known: true, Records: loss.Records}, nil)
+					}
+				}
 				if !here || run.Plan.Kind != model.KindFailover || !hasSealed(run) || model.Discarded(runs, run.ID) {
 					return a.showFailoverRun(run)
 				}

@@ -147,7 +147,7 @@ func (a *app) showAftermath(run model.FailoverRun, after failover.Aftermath, lat
 	if a.Output == "json" {
 		return a.Print(api.FailoverRunAnswer{Schema: api.Schema, Run: run, Lost: after.Lost, SplitBrain: split, LaterCommits: latecommit.Outcomes(late)}, nil)
 	}
-	if len(after.Lost) > 0 || after.Source == nil {
+	if len(after.Lost) > 0 || after.Source == nil || after.Known {
 		run.Plan.RPO = after.Risks
 	}
 	writeRun(a.Stdout, run)

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/failover"
+	"lockstep/failover/failback"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
@@ -47,30 +49,40 @@ func planSummary(p model.FailoverPlan) string {
 	case p.Options.Planned:
 		return text + "; it first waits until all records are copied"
 	case p.Kind == model.KindFailback:
-		return text + "; " + missing(p) + " never reached the target"
+		records, _ := missing(p)
+		return text + "; " + phrase.GroupedCount(records, "record") + " never reached the target"
 	}
-	return text + "; it would lose " + missing(p)
+	return text + "; " + lossText("it would lose", p)
 }
 
 // missing counts the records that are not on the target. A source that is down may have more than it last reported.
-func missing(p model.FailoverPlan) string {
-	sum, unknown, old := 0, false, false
+func missing(p model.FailoverPlan) (records int64, known bool) {
 	for _, r := range p.RPO {
-		if r.Records == nil {
-			unknown = true
-			continue
-		}
-		sum, old = sum+int(*r.Records), old || !r.AsOf.IsZero() && r.AsOf.Before(p.At)
+		records += *cmp.Or(r.Records, new(int64))
 	}
-	switch {
-	case sum > 0 && (unknown || old):
-		return "at least " + phrase.GroupedCount(sum, "record")
-	case unknown:
-		return "an unknown number of records"
-	case old:
-		return "no known records"
+	return records, !slices.ContainsFunc(p.RPO, func(r model.TopicRisk) bool { return r.Records == nil || !r.AsOf.IsZero() && r.AsOf.Before(p.At) })
+}
+
+// lossText completes a clause such as "it lacks".
+func lossText(clause string, p model.FailoverPlan) string {
+	switch records, known := missing(p); {
+	case known:
+		return clause + " " + phrase.GroupedCount(records, "record")
+	case records > 0:
+		return "what " + clause + " is not known yet: at least " + phrase.GroupedCount(records, "offset") // some may be markers
 	}
-	return phrase.GroupedCount(sum, "record")
+	return "what " + clause + " is not known yet"
+}
+
+// writeTail says what a failback does, or did, with the records that were never copied. It reports whether there are any.
+func writeTail(w io.Writer, run model.FailoverRun) bool {
+	export, tail := run.Step(failback.StepExport), run.Step(failback.StepTail)
+	if records, _ := missing(run.Plan); records == 0 || export == nil || tail == nil {
+		return false
+	}
+	ui.WriteHanging(w, "  export: ", cmp.Or(export.Detail, export.Does))
+	ui.WriteHanging(w, "  --tail "+run.Plan.Options.Tail+": ", cmp.Or(tail.Detail, tail.Does))
+	return true
 }
 
 // writePlanResult ends a plan. flags are the options that it was made with.
@@ -105,11 +117,14 @@ func (a *app) writePlanResult(w io.Writer, p model.FailoverPlan, flags []string)
 // writeDecision repeats, right above the prompt, what the operator agrees to.
 func writeDecision(w io.Writer, p model.FailoverPlan) {
 	ui.Printf(w, "%s\n", planSummary(p))
+	if writeTail(w, model.FailoverRun{Plan: p}) && p.Options.Tail == failback.TailKeep {
+		ui.WriteHanging(w, "  instead, ", "--tail forward appends them to the target, and --tail rebuild empties the old topics and copies them again")
+	}
 	if withoutSource(p) {
 		ui.Printf(w, "if only the network is cut, both clusters will accept writes\n")
 	}
 	if i := slices.IndexFunc(p.Steps, func(s model.FailoverStep) bool { return !s.CanUndo }); i >= 0 {
-		ui.Printf(w, "it cannot be undone from step %s on (%s)\n", p.Steps[i].Name, p.Steps[i].Does)
+		ui.WriteHanging(w, "", "it cannot be undone once it reaches step "+p.Steps[i].Name+", which "+p.Steps[i].Does)
 	}
 }
 
@@ -133,6 +148,7 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link) {
 		ui.WriteNext(w, "start the consumers of the restored topics on "+l.Source, "")
 	default:
 		ui.Printf(w, "  %s is now the standby of %s, through link %s\n", l.Source, l.Target, p.Options.Reverse)
+		writeTail(w, run)
 		if run.State == model.RunPartly {
 			ui.WriteNext(w, "fix what is named above, and finish the run", a.Line("failback resume", p.Link))
 		}
@@ -146,7 +162,7 @@ func (a *app) writeFailedOver(w io.Writer, p model.FailoverPlan, l api.Link) {
 	if n := len(p.Options.Topics); n > 0 {
 		what, clients = " "+phrase.GroupedCount(n, "topic"), "their clients"
 	}
-	ui.Printf(w, "  %s has taken over%s, with no standby; it lacks %s\n", l.Target, what, missing(p))
+	ui.Printf(w, "  %s has taken over%s, with no standby; %s\n", l.Target, what, lossText("it lacks", p))
 	if slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.Name == failover.StepGroups && s.State == model.RunPartly }) {
 		ui.WriteNext(w, "before the groups named above start, commit their offsets", a.Line("failover resume", p.Link))
 	} else if slices.ContainsFunc(p.Steps, func(s model.FailoverStep) bool { return s.State == model.RunPartly }) {

@@ -69,6 +69,7 @@ func Diagnose(f Facts) []model.Cause {
 		d.selection()
 		d.drill()
 	}
+	d.losses()
 	out := make([]model.Cause, len(d.causes))
 	for i, c := range d.causes {
 		c.Count, c.Items, c.Since = len(c.Items), slices.Clone(c.Items[:min(len(c.Items), listedItems)]), c.Since.UTC()

@@ -49,8 +49,18 @@ const missing = (plan) => (plan.rpo ?? []).reduce((sum, r) => sum + (r.records ?
 
 /** A plan that is not safe may not have read the old source. @param {Plan} plan */
 const tailPanel = (plan) => headline({ class: 'panel loss' }, 'What was never copied?',
-  missing(plan) > 0 ? `Up to ${count(missing(plan), 'record')}` : plan.safe === 'yes' ? '0 records' : 'Unknown',
-  missing(plan) > 0 && h('p', {}, 'The failback exports them first.'));
+  missing(plan) > 0 ? count(missing(plan), 'record') : plan.safe === 'yes' ? '0 records' : 'Unknown',
+  missing(plan) > 0 && plan.steps.filter((step) => ['export', 'tail'].includes(step.name)).map((step) =>
+    h('p', {}, h('strong', {}, step.name === 'export' ? 'Export: ' : `Choice "${plan.options?.tail}": `), step.detail || step.does)));
+
+/** @param {boolean} known @param {number} records */
+export const lossText = (known, records) => (known ? count(records, 'record') : `Not known yet${records > 0 ? `: at least ${count(records, 'offset')}` : ''}`);
+
+/** What the service has counted of a failover, or else of the newest. @param {Link} link @param {string} [run] */
+export function countedLoss(link, run) {
+  const loss = link.losses?.find((l) => !run || l.run === run);
+  return loss && headline({ class: 'panel loss' }, 'What was lost?', lossText(loss.known, loss.records), h('p', {}, `As of ${time(loss.at)}, ${loss.detail}.`));
+}
 
 /** @param {Plan} plan @param {boolean} executed */
 function lossPanel(plan, executed) {
@@ -65,11 +75,7 @@ function lossPanel(plan, executed) {
   const asOf = risks.flatMap((r) => r.as_of ?? []).reduce((a, b) => (Date.parse(b) < Date.parse(a) ? b : a), plan.at);
   const old = asOf !== plan.at;
   const incomplete = old || (executed && !plan.options?.planned); // an unplanned run does not wait for the source's producers
-  let total = count(records, 'record');
-  if (records > 0 && (incomplete || unknown > 0)) total = `At least ${total}`;
-  else if (unknown > 0 || risks.length === 0) total = 'Unknown';
-  else if (incomplete) total = 'No known loss';
-  return headline({ class: 'panel loss' }, executed ? 'What was lost?' : 'What would I lose?', total,
+  return headline({ class: 'panel loss' }, executed ? 'What was lost?' : 'What would I lose?', lossText(!incomplete && unknown === 0 && risks.length > 0, records),
     unknown > 0 && h('p', {}, `The loss in ${count(unknown, 'topic')} is not known.`),
     h('p', {}, old
       ? `As of ${time(asOf)}, when the source was last reachable. Later writes are not counted.`
@@ -142,12 +148,13 @@ export function runView(link, run, actions) {
     quiet && notice('warn', h('strong', {}, `Stop the producers on ${link.source} now.`)),
     promoted && plan.clients && notice('warn', h('strong', {}, 'What to do next: '), plan.clients),
     promoted && bootstrapPanel(link),
-    promoted && causeCards(link.name, link.causes?.filter((c) => c.kind === 'no_standby' || c.kind === 'topics_failed_over')),
+    promoted && causeCards(link.name, link.causes?.filter((c) => ['no_standby', 'topics_failed_over', 'records_lost'].includes(c.kind))),
     plan.kind === 'failback' && run.state === 'done' && afterFailback(live.link(plan.options?.reverse ?? '')),
+    plan.kind === 'failback' && !plan.options?.topics && ['done', 'partly'].includes(run.state) && tailPanel(plan),
     unsealed && notice('warn', `${count(unsealed.length, 'partition')} not sealed, so a stale Lockstep process could still write there: `,
       name(unsealed.slice(0, MAX_ROWS).join(', '))),
     run.state !== 'aborted' && stepList(plan.steps), // its steps keep the states from before
-    promoted && [lossPanel(plan, true), missingTable(plan), groupTable(plan),
+    promoted && [countedLoss(link, run.id) ?? lossPanel(plan, true), !link.losses?.some((l) => l.run === run.id && l.known) && missingTable(plan), groupTable(plan),
       muted('Keep the old cluster. While it responds, this reports exactly which records never arrived:'), copyable(`lockstep failover status ${plan.link}`)]);
 }
 

@@ -8,7 +8,7 @@ import { pauseButton } from '../orders.js';
 import { trafficCharts } from '../traffic.js';
 import { badge, facts, headline, href, icon, muted, name, notice, toneOf } from '../widgets.js';
 import { archiveCard, archiveSummary } from './archives.js';
-import { bootstrapPanel } from './failoverview.js';
+import { bootstrapPanel, countedLoss, lossText } from './failoverview.js';
 import { laneTable } from './lanes.js';
 import { clusterNotices } from './nodes.js';
 
@@ -56,8 +56,11 @@ function updateCard(cards, subject, create) {
   return { element: card.element, urgency: urgency(subject) };
 }
 
+/** Consumers' own lag is on the Groups page. @param {Link | Archive} subject */
+const causesOf = (subject) => subject.causes?.filter((c) => c.kind !== 'group_alarm');
+
 /** @param {Link | Archive} subject */
-const urgency = (subject) => SEVERITIES.indexOf(subject.causes?.[0]?.severity ?? '');
+const urgency = (subject) => SEVERITIES.indexOf(causesOf(subject)?.[0]?.severity ?? '');
 
 /** @param {Link} link */
 const copies = (link) => link.state !== 'failed_over' && !isIdle(link);
@@ -108,15 +111,15 @@ function lossOf(link) {
   const { records, seconds: lag, at_least: atLeast, unknown_lanes: unknownLanes } = link.rpo;
   if (live.stale() || live.partial()) return ['Unknown', 'There are no current figures for all lanes.'];
   const down = link.safe_to_fail_over.source_down;
-  if (down?.records === 0) return ['No known loss', `Everything up to ${time(down.last_seen)} was copied. Whether the source accepted later writes is unknown.`];
-  if (down?.records) return [`At least ${count(down.records, 'record')}`, `As of ${time(down.last_seen)}. Later writes to the source are not counted.`];
-  if (down) return ['Unknown', 'The source does not respond. The failover plan has the last known figures by topic.'];
+  if (down?.records === 0) return ['Not known yet', `Everything up to ${time(down.last_seen)} was copied. Whether the source accepted later writes is unknown.`];
+  if (down?.records) return [lossText(false, down.records), `As of ${time(down.last_seen)}. Later writes to the source are not counted.`];
+  if (down) return ['Not known yet', 'The source does not respond. The failover plan has the last known figures by topic.'];
   const unknown = unknownLanes ? `The lag of ${count(unknownLanes, 'lane')} is not known. The failover plan has the last known figures.` : '';
   if (records == null) return ['Unknown', unknown || 'No lane has reported its lag.'];
   if (unknown) return [`At least ${count(records, 'record')}`, unknown];
   const { retrying, copying } = link.lanes.by_state;
   if (retrying) {
-    return [records ? `At least ${count(records, 'record')}` : 'No known loss',
+    return [lossText(false, records),
       `With ${count(retrying, 'lane')} retrying, this is as of the last contact. Whether the source accepted later writes is unknown.`];
   }
   if (records === 0) return ['0 records', copying === link.lanes.total ? 'Every lane has caught up: 0 s of lag.' : 'No records are waiting, but not every lane is copying.'];
@@ -147,7 +150,7 @@ function linkCard(linkName, signal) {
     const verdict = verdictOf(link);
     if (said && said !== verdict.text) announce(`Can ${link.name} fail over? ${verdict.text}.`);
     said = verdict.text;
-    patch(head, title(link), causeCards(link.name, link.causes), !isIdle(link) && answers(link, verdict), copies(link) && linkFacts(link));
+    patch(head, title(link), causeCards(link.name, causesOf(link)), !isIdle(link) && answers(link, verdict), copies(link) ? linkFacts(link) : countedLoss(link));
     traffic.element.hidden = !copies(link);
     traffic.draw();
     patch(lanes, copies(link) && lanesBehind(link));
@@ -182,12 +185,11 @@ function linkFacts(link) {
     return h('a', { href: href(page, { link: link.name }), class: tone }, tone && icon(), text);
   }
   const { drill, verification: v } = link;
-  const alarms = link.alarms.warning + link.alarms.critical;
   const verified = v?.at ? `${v.failed_lanes ? 'incomplete' : 'no open mismatches'}, ${live.ago(v.at)}` : 'never';
   return facts([
     ['Lanes', to('lanes', byState(link.lanes) || 'none', Object.keys(link.lanes.by_state))],
-    ['Groups', to('groups', link.groups_unread ? 'unknown' : (byState(link.groups) || 'none') + (alarms ? `, ${count(alarms, 'alarm')}` : ''),
-      [...Object.keys(link.groups.by_state), link.alarms.critical ? 'critical' : alarms || link.groups_unread ? 'warning' : 'ok'])],
+    ['Groups', to('groups', link.groups_unread ? 'unknown' : byState(link.groups) || 'none',
+      [...Object.keys(link.groups.by_state), link.groups_unread ? 'warning' : 'ok'])],
     ['Last drill', !link.staging && to('drills', drill ? `${drill.result}, ${live.ago(drill.at)}` : 'never', drill ? [drill.result] : [])],
     ['Last verification', to('verification', v?.open_mismatches ? count(v.open_mismatches, 'open mismatch', 'open mismatches') : verified,
       [v?.open_mismatches ? 'critical' : v?.failed_lanes ? 'warning' : 'ok'])],
