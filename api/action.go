@@ -19,8 +19,8 @@ func (l *Lane) SetActions(accepted func(*Lane, model.Order) bool) {
 		return
 	}
 	var actions []LaneAction
-	for _, a := range model.Actions(l.Remedy, model.Lane{Link: l.Link, Topic: l.Topic, Partition: l.Partition}) {
-		if accepted(l, a.Order) {
+	for _, c := range model.LaneAdviceOf(l.Remedy, l.Advice, model.Reason(l.Reason), model.Lane{Link: l.Link, Topic: l.Topic, Partition: l.Partition}) {
+		if a := c.Action; a != nil && accepted(l, a.Order) {
 			actions = append(actions, LaneAction{Kind: a.Order.Kind, Label: a.Label, Role: OrderRole(a.Order), NeedsOffset: a.NeedsOffset, Order: a.Order})
 		}
 	}

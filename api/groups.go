@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"lockstep/internal/model"
+)
 
 // Groups is the answer of GET …/groups.
 type Groups struct {
@@ -12,15 +16,16 @@ type Groups struct {
 
 // Group is one consumer group of the source, and how it stands on the target. Its state is the worst of its positions'.
 type Group struct {
-	Link        string `json:"link"`
-	Group       string `json:"group"`
-	TargetGroup string `json:"target_group"`
-	Type        string `json:"type"` // classic, consumer, share, streams; "" is not known
-	State       string `json:"state"`
-	Detail      string `json:"detail"`
-	Remedy      string `json:"remedy"`
-	SourceState string `json:"source_state"` // Kafka's word for the group on the source, "" when not known
-	TargetState string `json:"target_state"` // and on the target, "" when not known or not there
+	Link        string        `json:"link"`
+	Group       string        `json:"group"`
+	TargetGroup string        `json:"target_group"`
+	Type        string        `json:"type"` // classic, consumer, share, streams; "" is not known
+	State       string        `json:"state"`
+	Detail      string        `json:"detail"`
+	Remedy      string        `json:"remedy"`
+	Advice      *model.Advice `json:"-"`            // Remedy as data
+	SourceState string        `json:"source_state"` // Kafka's word for the group on the source, "" when not known
+	TargetState string        `json:"target_state"` // and on the target, "" when not known or not there
 	// Partitions counts the group's positions in topics of the link, by state.
 	Partitions Counts `json:"partitions"`
 	// Topics are the source topics of those positions.

@@ -13,7 +13,7 @@ import (
 func NewLane(s model.LaneStatus) Lane {
 	l := Lane{
 		Link: s.Link, Topic: s.Topic, Partition: s.Partition, TargetTopic: s.DstTopic,
-		State: string(s.State), Reason: string(s.Reason), Detail: s.Detail, Since: s.Since.UTC(), Remedy: s.Remedy,
+		State: string(s.State), Reason: string(s.Reason), Detail: s.Detail, Since: s.Since.UTC(), Remedy: s.Remedy, Advice: s.Advice,
 		Term: s.Term, Opening: s.Opening,
 		SourceOffset: s.Cursor.Src, TargetOffset: s.Cursor.Dst,
 		SourceStartOffset: Known(s.SrcStart), SourceStableOffset: Known(s.SrcStable), SourceEndOffset: Known(s.SrcEnd),
@@ -33,7 +33,7 @@ func NewGap(g model.Gap) Gap {
 	return Gap{
 		Link: g.Lane.Link, Topic: g.Lane.Topic, Partition: g.Lane.Partition,
 		From: g.From, To: g.To, Offsets: g.To - g.From, Reason: g.Reason, At: g.At.UTC(), TargetFrom: g.DstFrom, TargetTo: g.DstTo,
-		Remedy: model.GapRemedy(g),
+		Remedy: model.GapAdvice(g).String(),
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"lockstep/internal/model"
 )
 
 // Topics is the answer of GET …/topics.
@@ -77,10 +79,11 @@ func (d Difference) Open() bool {
 
 // Kept tells how things of one kind are kept in step on a link.
 type Kept struct {
-	Kind      string `json:"kind"`
-	Condition string `json:"condition"` // ok, off, not_applicable, partly, unavailable
-	Why       string `json:"why"`
-	Remedy    string `json:"remedy"`
+	Kind      string        `json:"kind"`
+	Condition string        `json:"condition"` // ok, off, not_applicable, partly, unavailable
+	Why       string        `json:"why"`
+	Remedy    string        `json:"remedy"`
+	Advice    *model.Advice `json:"-"` // Remedy as data
 	// Differs counts what differs, by state.
 	Differs Counts `json:"differs"`
 }

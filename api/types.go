@@ -58,16 +58,17 @@ type Link struct {
 	Target string `json:"target"`
 	State  string `json:"state"` // a LinkState… word
 	// Reason, Detail, Remedy and Since tell what holds the link as a whole, where something does.
-	Reason         string    `json:"reason,omitempty"`
-	Detail         string    `json:"detail,omitempty"`
-	Remedy         string    `json:"remedy,omitempty"`
-	Since          time.Time `json:"since,omitzero"`
-	SafeToFailOver Safety    `json:"safe_to_fail_over"`
-	RPO            RPO       `json:"rpo"`
-	Owner          string    `json:"owner"`
-	Term           uint64    `json:"term"`
-	Seal           string    `json:"seal"` // "direct", "transaction", "none" or "unknown"
-	Lanes          Counts    `json:"lanes"`
+	Reason         string        `json:"reason,omitempty"`
+	Detail         string        `json:"detail,omitempty"`
+	Remedy         string        `json:"remedy,omitempty"`
+	Advice         *model.Advice `json:"-"` // Remedy as data
+	Since          time.Time     `json:"since,omitzero"`
+	SafeToFailOver Safety        `json:"safe_to_fail_over"`
+	RPO            RPO           `json:"rpo"`
+	Owner          string        `json:"owner"`
+	Term           uint64        `json:"term"`
+	Seal           string        `json:"seal"` // "direct", "transaction", "none" or "unknown"
+	Lanes          Counts        `json:"lanes"`
 	// Groups are the link's consumer groups, without those that are left out or have nothing to do with it.
 	Groups Counts `json:"groups"`
 	// GroupsUnread is why nothing is known of the link's groups, not even which there are; "" when that is known.
@@ -161,10 +162,11 @@ const SplitBrain = "split_brain"
 
 // TopicProblem is a source topic that is not copied although it should be, or a topic of the link's own.
 type TopicProblem struct {
-	Topic  string `json:"topic"`
-	State  string `json:"state"` // failed, waiting or target_lost; not_in_sync; split_brain
-	Detail string `json:"detail"`
-	Remedy string `json:"remedy"`
+	Topic  string        `json:"topic"`
+	State  string        `json:"state"` // failed, waiting or target_lost; not_in_sync; split_brain
+	Detail string        `json:"detail"`
+	Remedy string        `json:"remedy"`
+	Advice *model.Advice `json:"-"` // Remedy as data
 }
 
 // The states of a link, the worst of its lanes first.
@@ -235,28 +237,29 @@ type Lanes struct {
 
 // Lane is one lane's figures. Offsets are "next to read"; one that is not known is null.
 type Lane struct {
-	Link               string    `json:"link"`
-	Topic              string    `json:"topic"` // the name on the source
-	Partition          int32     `json:"partition"`
-	TargetTopic        string    `json:"target_topic"`
-	State              string    `json:"state"`
-	Reason             string    `json:"reason"`
-	Detail             string    `json:"detail"`
-	Since              time.Time `json:"since"`
-	Remedy             string    `json:"remedy"`
-	Term               uint64    `json:"term"`
-	Opening            uint64    `json:"opening"`
-	SourceOffset       int64     `json:"source_offset"`
-	TargetOffset       int64     `json:"target_offset"` // -1 in a repartitioned topic
-	SourceStartOffset  *int64    `json:"source_start_offset"`
-	SourceStableOffset *int64    `json:"source_stable_offset"`
-	SourceEndOffset    *int64    `json:"source_end_offset"`
-	TargetEndOffset    *int64    `json:"target_end_offset"`
-	LagRecords         *int64    `json:"lag_records"`
-	LagSeconds         *float64  `json:"lag_seconds"`
-	LagAtLeast         bool      `json:"lag_at_least,omitempty"` // the wait may be longer than LagSeconds
-	CopiedRecords      int64     `json:"copied_records"`         // by the present process
-	CopiedBytes        int64     `json:"copied_bytes"`
+	Link               string        `json:"link"`
+	Topic              string        `json:"topic"` // the name on the source
+	Partition          int32         `json:"partition"`
+	TargetTopic        string        `json:"target_topic"`
+	State              string        `json:"state"`
+	Reason             string        `json:"reason"`
+	Detail             string        `json:"detail"`
+	Since              time.Time     `json:"since"`
+	Remedy             string        `json:"remedy"`
+	Advice             *model.Advice `json:"-"` // Remedy as data
+	Term               uint64        `json:"term"`
+	Opening            uint64        `json:"opening"`
+	SourceOffset       int64         `json:"source_offset"`
+	TargetOffset       int64         `json:"target_offset"` // -1 in a repartitioned topic
+	SourceStartOffset  *int64        `json:"source_start_offset"`
+	SourceStableOffset *int64        `json:"source_stable_offset"`
+	SourceEndOffset    *int64        `json:"source_end_offset"`
+	TargetEndOffset    *int64        `json:"target_end_offset"`
+	LagRecords         *int64        `json:"lag_records"`
+	LagSeconds         *float64      `json:"lag_seconds"`
+	LagAtLeast         bool          `json:"lag_at_least,omitempty"` // the wait may be longer than LagSeconds
+	CopiedRecords      int64         `json:"copied_records"`         // by the present process
+	CopiedBytes        int64         `json:"copied_bytes"`
 	// Bottleneck is what limits a lane that is copying and behind; absent for any other lane.
 	Bottleneck *Bottleneck `json:"bottleneck,omitempty"`
 	// Rules is absent for a lane without rules.

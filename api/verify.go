@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"lockstep/internal/model"
+)
 
 // Verification is what the state topic holds of a link's verifications.
 type Verification struct {
@@ -15,8 +19,9 @@ type Verification struct {
 	Open         int64 `json:"open_mismatches"`
 	Acknowledged int64 `json:"acknowledged_mismatches"`
 	// Mismatches are the first 20, open ones first.
-	Mismatches []Mismatch `json:"mismatches,omitempty"`
-	Remedy     string     `json:"remedy,omitempty"`
+	Mismatches []Mismatch    `json:"mismatches,omitempty"`
+	Remedy     string        `json:"remedy,omitempty"`
+	Advice     *model.Advice `json:"-"` // Remedy as data
 }
 
 // Mismatch is a range in which a mirror differs from the source. The To offsets are exclusive.

@@ -123,7 +123,7 @@ func (a *attempt) steps(groups []string, refused map[string]string, planned, row
 			state, detail := worst(planned[g])
 			why := nothingToDo(state, detail)
 			if state == StateFailedOver {
-				why += "; " + model.CarryRemedy(a.s.opt.Link)
+				why += "; " + model.CarryAdvice(a.s.opt.Link).String()
 			}
 			if waits := a.resumption.waits(g); waits != "" && (state == StateSynced || state == StateUnstable) {
 				why = (&HeldError{waits}).Error()

@@ -3,6 +3,8 @@ package checkpoint
 import (
 	"slices"
 	"strings"
+
+	"lockstep/internal/model"
 )
 
 // Committer says who committed an offset on the target that is not lockstep's. Kafka does not record that, so it is inferred.
@@ -47,19 +49,22 @@ func (r Row) AheadBy(c Committer) bool { return r.Again < 0 && r.Committer == c 
 const ReadAheadRemedy = "none: the group has read ahead on the target, and keeps its offsets there"
 
 // Remedy is [Remedy] for the group or one of its partitions, except that it does not rewind consumers that have read ahead.
-func (s Summary) Remedy(state State, link string) string {
-	remedy := Remedy(state, link, s.Group)
+func (s Summary) Remedy(state State, link string) string { return s.Advice(state, link).String() }
+
+// Advice is Remedy as data.
+func (s Summary) Advice(state State, link string) model.Advice {
+	remedy := adviceFor(state, link, s.Group)
 	switch {
 	case state == StateExcluded && strings.Contains(s.Detail, "groups.connect_sinks"):
-		return "if its Connect cluster fails over, set groups.connect_sinks: true; if the target has its own, none is needed"
+		return model.Say("if its Connect cluster fails over, set groups.connect_sinks: true; if the target has its own, none is needed")
 	case !state.CommittedOnTarget():
 	case slices.ContainsFunc(s.Rows, func(r Row) bool { return r.AheadBy(Member) }):
 		if slices.ContainsFunc(s.Rows, func(r Row) bool { return r.Again < 0 && r.Committer != Member }) {
-			return "it has read ahead only in some partitions; lockstep failover plan " + ShellWord(link) + " has the remedy for the others"
+			return model.CmdFailoverPlan.With(ShellWord(link), "").In("it has read ahead only in some partitions; ", " has the remedy for the others")
 		}
-		return ReadAheadRemedy
+		return model.Say(ReadAheadRemedy)
 	case slices.ContainsFunc(s.Rows, func(r Row) bool { return r.AheadBy(MaybeMember) }):
-		return "unless its consumers have read that far on the target, " + remedy
+		return remedy.Prefixed("unless its consumers have read that far on the target, ")
 	}
 	return remedy
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"lockstep/internal/model"
 )
 
 // State is where one position of a group stands between source and target. A group's state is the worst of its
@@ -70,35 +72,37 @@ func rank(s State) int {
 }
 
 // Remedy tells the operator what brings a group of this link out of a state.
-func Remedy(s State, link, group string) string {
-	accept := fmt.Sprintf("lockstep groups accept %s --link %s", GroupArgument(group), ShellWord(link))
+func Remedy(s State, link, group string) string { return adviceFor(s, link, group).String() }
+
+func adviceFor(s State, link, group string) model.Advice {
+	accept := func() model.Command { return model.CmdAcceptGroup.With(GroupArgument(group), ShellWord(link)) }
 	switch s {
 	case StateSynced, StateFailedOver:
-		return ""
+		return nil
 	case StatePending, StateUnstable, StateNotYetCopied, StateTargetUnreadable, StateSourceUnreadable:
-		return "by itself"
+		return model.Say(model.Automatic)
 	case StateSyncOff:
-		return "set groups.sync to true to commit offsets on the target"
+		return model.Say("set groups.sync to true to commit offsets on the target")
 	case StateExcluded:
-		return "name the group in groups.include, or take it out of groups.exclude"
+		return model.Say("name the group in groups.include, or take it out of groups.exclude")
 	case StateNoMirroredTopics:
-		return "none needed; topics.include decides which topics are copied"
+		return model.Say("none needed; topics.include decides which topics are copied")
 	case StateUnsupportedType:
-		return "none: such groups keep no offsets that could be translated; start them on the target with their own offset reset policy"
+		return model.Say("none: such groups keep no offsets that could be translated; start them on the target with their own offset reset policy")
 	case StateTypeConflict:
-		return "delete or rename the group on the target, or give it another name there with groups.rename"
+		return model.Say("delete or rename the group on the target, or give it another name there with groups.rename")
 	case StateActiveOnTarget:
-		return "none while the group is active on the target; syncing resumes when its members there have left, unless they changed its committed offsets"
+		return model.Say("none while the group is active on the target; syncing resumes when its members there have left, unless they changed its committed offsets")
 	case StateMovedOnTarget, StateExistsOnTarget:
-		return accept + " commits the source's offsets, translated, on the target"
+		return accept().In("", " commits the source's offsets, translated, on the target")
 	case StateSuspectSource:
-		return "check whether the change on the source is intended; " + accept + " syncs it to the target"
+		return accept().In("check whether the change on the source is intended; ", " syncs it to the target")
 	case StateLaneHeld:
-		return "lockstep lanes list --link " + ShellWord(link) + " shows the cause and the remedy"
+		return model.CmdListLanes.With(ShellWord(link)).In("", " shows the cause and the remedy")
 	case StateNotAuthorized:
-		return "grant the missing ACL (the detail names it); syncing resumes automatically"
+		return model.Say("grant the missing ACL (the detail names it); syncing resumes automatically")
 	}
-	return ""
+	return nil
 }
 
 // GroupArgument returns a group as the argument of a lockstep groups command, quoted for a shell.

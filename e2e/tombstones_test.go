@@ -75,7 +75,7 @@ func TestTombstones_ExpireBeforeTheyAreRead(t *testing.T) {
 		t.Fatal("the deleted key is not on the mirror: the test did not provoke the gap")
 	}
 
-	remedy := model.GapRemedy(model.Gap{Lane: model.Lane{Link: s.link(), Topic: expired}, Reason: model.GapTombstones})
+	remedy := model.GapAdvice(model.Gap{Lane: model.Lane{Link: s.link(), Topic: expired}, Reason: model.GapTombstones}).String()
 	_, command, _ := strings.Cut(remedy, "lockstep ")
 	s.command("gaps").want(t, 0).says(t, "lanes rebuild")
 	deleteTopic(t, dst, expired)

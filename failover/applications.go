@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
@@ -30,8 +31,8 @@ func (s *Standby) applicationFindings(p *Picture, o model.FailoverOptions, liste
 		v.checkApplication(name, groups[name], topics)
 	}
 	for _, held := range heldOutcomes(p.Groups) {
-		v.add(entry{level: model.LevelWarning, kind: "group_held", key: held.Group, noun: "pipeline", text: "would process input again: " + held.Detail,
-			remedy: "let that topic copy again before the failover"}, held.Group)
+		v.add(entry{kind: finding.GroupHeld, key: held.Group, noun: "pipeline", text: "would process input again: " + held.Detail,
+			remedy: model.Say("let that topic copy again before the failover")}, held.Group)
 	}
 	if len(o.Topics) > 0 && s.Applications != nil {
 		v.checkWriters(s.Applications(o.Topics), s.copies(nil))
@@ -51,8 +52,8 @@ func (v *verdict) checkApplication(name string, g checkpoint.Group, topics []str
 		return
 	}
 	if hasMembers(g) && v.options.Planned {
-		v.add(entry{level: model.LevelWarning, kind: "group_on_source", noun: "group", text: "with members on the source: what they read after the failover is read again on the target",
-			remedy: "stop them after the producers; the run waits up to " + consumersWithin.String() + " for them to read the rest"}, name)
+		v.add(entry{kind: finding.GroupOnSource, noun: "group", text: "with members on the source: what they read after the failover is read again on the target",
+			remedy: model.Say("stop them after the producers; the run waits up to " + consumersWithin.String() + " for them to read the rest")}, name)
 	}
 	if left := slices.DeleteFunc(used, v.covers); len(left) > 0 {
 		v.leftBehind("group", name, "also using", left)
@@ -84,9 +85,9 @@ func (v *verdict) checkWriters(wave ownership.Applications, mirrors map[string]s
 }
 
 func (v *verdict) leftBehind(noun, name, verb string, topics []string) {
-	v.add(entry{level: model.LevelWarning, kind: "left_behind", key: noun + strings.Join(topics, ","), noun: noun,
+	v.add(entry{kind: finding.LeftBehind, key: noun + strings.Join(topics, ","), noun: noun,
 		text:   fmt.Sprintf("%s %s that this wave leaves on the source (%s)", verb, phrase.Count(len(topics), "topic"), phrase.ListUpTo(namedItems, topics)),
-		remedy: "if one application needs them all, add them to --topics"}, name)
+		remedy: model.Say("if one application needs them all, add them to --topics")}, name)
 }
 
 // checkFollowing names the ACLs and quotas that a wave's applications share with the source.
@@ -97,7 +98,7 @@ func (v *verdict) checkFollowing(promotes map[drift.Kind]drift.Outcome) {
 	}{{drift.ACL, "ACL"}, {drift.Quota, "quota"}} {
 		for _, i := range promotes[of.kind].Items {
 			if i.State == drift.InSync {
-				v.add(entry{level: model.LevelNote, kind: "follows_source", key: of.noun, noun: of.noun,
+				v.add(entry{kind: finding.FollowsSource, key: of.noun, noun: of.noun,
 					text: "still compared with the source after this wave: a change there that could take access from its applications is held"}, i.Name)
 			}
 		}

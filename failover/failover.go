@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -38,14 +39,14 @@ func Check(o model.FailoverOptions) error {
 type UnderwayError struct{ Run model.FailoverRun }
 
 // Error implements error.
-func (e *UnderwayError) Error() string { return e.state() + ": " + e.remedy() }
+func (e *UnderwayError) Error() string { return e.state() + ": " + e.remedy().String() }
 
 func (e *UnderwayError) state() string {
 	return fmt.Sprintf("run %s of link %s started at %s and is %s", e.Run.ID, e.Run.Plan.Link, timeText(e.Run.Began), e.Run.State)
 }
 
-func (e *UnderwayError) remedy() string {
-	return fmt.Sprintf("lockstep %s resume %s finishes it", e.Run.Plan.Kind.Command(), e.Run.Plan.Link)
+func (e *UnderwayError) remedy() model.Advice {
+	return model.CmdResumeRun.With(string(e.Run.Plan.Kind.Command()), e.Run.Plan.Link).In("", " finishes it")
 }
 
 // New looks at everything and plans a failover. It changes nothing.
@@ -60,10 +61,10 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 	j := &job{Standby: s, o: o, p: p}
 	done, over := s.over()
 	if run, ok := s.Journal.Open(); ok && (over || len(s.repeated(o.Topics)) > 0 || !onlyGroupsLeft(run)) {
-		p.Problems = append(p.Problems, model.Finding{Level: model.LevelUnsafe, Kind: "run_open", Detail: (&UnderwayError{run}).state(), Remedy: (&UnderwayError{run}).remedy()})
+		p.Problems = append(p.Problems, finding.RunOpen.New((&UnderwayError{run}).state(), (&UnderwayError{run}).remedy()))
 	} else if over {
-		p.Problems = append(p.Problems, model.Finding{Level: model.LevelUnsafe, Kind: "failed_over",
-			Detail: fmt.Sprintf("link %s was failed over at %s (run %s)", s.Link.Name, timeText(done.Ended), done.ID), Remedy: "lockstep failback plan " + s.Link.Name + " shows how to reverse it"})
+		p.Problems = append(p.Problems, finding.FailedOver.New(fmt.Sprintf("link %s was failed over at %s (run %s)", s.Link.Name, timeText(done.Ended), done.ID),
+			model.CmdFailbackPlan.With(s.Link.Name).In("", " shows how to reverse it")))
 	} else {
 		p.Problems = append(p.Problems, s.waveFindings(o)...)
 	}

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 )
@@ -52,10 +54,11 @@ type verdict struct {
 
 // entry is a finding in the making. Items with the same level, kind and key share one, with the text and remedy of the first.
 type entry struct {
-	level        model.Level
-	kind, key    string
-	noun         string // what an item is, such as "lane"
-	text, remedy string // text follows the items, and fits one as well as many
+	kind   finding.Kind
+	key    string
+	noun   string // what an item is, such as "lane"
+	text   string // follows the items, and fits one as well as many
+	remedy model.Advice
 	// needsSource says that the remedy cannot work while the source is down.
 	needsSource bool
 	items       []string
@@ -63,7 +66,7 @@ type entry struct {
 
 // add notes a finding about an item, or about the link as a whole when item is "".
 func (v *verdict) add(e entry, item string) {
-	key := string(e.level) + "\x00" + e.kind + "\x00" + e.key
+	key := string(e.kind.Level) + "\x00" + e.kind.Name + "\x00" + e.key
 	i, ok := v.index[key]
 	if !ok {
 		i, v.index[key] = len(v.found), len(v.found)
@@ -80,15 +83,15 @@ const namedItems = 10
 func (v *verdict) findings() []model.Finding {
 	out := make([]model.Finding, 0, len(v.found)+len(v.Problems))
 	for _, e := range v.found {
-		f := model.Finding{Level: e.level, Kind: e.kind, Items: e.items, Detail: e.text, Remedy: e.remedy}
+		f := e.kind.New(e.text, e.remedy, e.items...)
 		switch n := len(e.items); {
 		case n == 1:
 			f.Detail = fmt.Sprintf("%s %s %s", e.noun, e.items[0], e.text)
 		case n > 1:
 			f.Detail = fmt.Sprintf("%s (%s) %s", phrase.Count(n, e.noun), phrase.ListUpTo(namedItems, e.items), e.text)
 		}
-		if e.level == model.LevelUnsafe && e.needsSource && v.Source != nil {
-			f.Remedy = fmt.Sprintf("once the source is back: %s; without it, %s", e.remedy, v.force())
+		if e.kind.Level == model.LevelUnsafe && e.needsSource && v.Source != nil {
+			f.Remedy, f.Advice = e.remedy.Prefixed("once the source is back: ").And(v.force("without it, ")).Fields()
 		}
 		out = append(out, f)
 	}
@@ -104,20 +107,23 @@ func (v *verdict) findings() []model.Finding {
 	return out
 }
 
-func (v *verdict) force() string { return v.command("run") + " --force accepts it" }
+func (v *verdict) force(before string) model.Advice {
+	return v.command(model.CmdForce).In(before, " accepts it")
+}
 
 // command returns a failover command with the options that decide what it fails over, and how.
-func (v *verdict) command(verb string) string {
-	o, line := v.options, "lockstep failover "+verb+" "+v.link
-	for _, topic := range o.Topics {
-		line += " --topics " + topic
+func (v *verdict) command(u model.Usage) model.Command {
+	var flags []string
+	for _, topic := range v.options.Topics {
+		flags = append(flags, "--topics", topic)
 	}
-	if o.Planned && v.Source == nil {
-		if line += " --planned"; o.Fence != "" {
-			line += " --fence=" + o.Fence
+	if v.options.Planned && v.Source == nil {
+		flags = append(flags, "--planned")
+		if v.options.Fence != "" {
+			flags = append(flags, "--fence="+v.options.Fence)
 		}
 	}
-	return line
+	return u.With(v.link, strings.Join(flags, " "))
 }
 
 // covers reports whether the failover is about a source topic.
@@ -127,33 +133,32 @@ func (v *verdict) covers(topic string) bool {
 
 // checkLink judges what concerns the link as a whole, and says how recent the knowledge of the source is.
 func (v *verdict) checkLink() {
-	unsafe := func(kind, text, remedy string) {
-		v.add(entry{level: model.LevelUnsafe, kind: kind, text: text, remedy: remedy}, "")
+	add := func(kind finding.Kind, text string, remedy model.Advice) {
+		v.add(entry{kind: kind, text: text, remedy: remedy}, "")
 	}
-	note := func(kind, text string) { v.add(entry{level: model.LevelNote, kind: kind, text: text}, "") }
 	if v.Link.StopAt != "" {
-		unsafe("stop_at", "the link has stop_at "+v.Link.StopAt+": later records are not copied", "remove stop_at from the link; or "+v.force())
+		add(finding.StopAt, "the link has stop_at "+v.Link.StopAt+": later records are not copied", v.force("remove stop_at from the link; or "))
 	}
 	if len(v.Lanes) == 0 && len(v.Hidden) == 0 {
-		unsafe("no_topics", "the target has no topic of this link", "lockstep validate shows what the link selects")
+		add(finding.NoTopics, "the target has no topic of this link", model.CmdValidate.With().In("", " shows what the link selects"))
 	}
 	if v.options.Planned && v.Source != nil {
-		unsafe("source_needed", "a planned failover needs the source: "+v.Source.Error(), v.command("run")+" works without the source")
+		add(finding.SourceNeeded, "a planned failover needs the source: "+v.Source.Error(), v.command(model.CmdFailover).In("", " works without the source"))
 	}
 	switch oldest, _ := v.asOf(); {
 	case v.Source == nil && !v.options.Planned && !v.Running:
-		note("source_alive", "the source is reachable: stop its producers first, or what they write from now on is not copied; --planned waits for that")
+		add(finding.SourceAlive, "the source is reachable: stop its producers first, or what they write from now on is not copied; --planned waits for that", nil)
 	case v.Source != nil && !oldest.IsZero():
-		note("source_down", fmt.Sprintf("the source does not answer; its ends were seen last at %s, and what was written to it later is not counted", timeText(oldest)))
+		add(finding.SourceDown, fmt.Sprintf("the source does not answer; its ends were seen last at %s, and what was written to it later is not counted", timeText(oldest)), nil)
 	}
 	if v.Source == nil && !v.Reported.IsZero() && !v.copying() {
-		v.add(entry{level: model.LevelWarning, kind: "not_running", text: "no lockstep node has reported on this link since " + timeText(v.Reported), remedy: "lockstep run resumes copying"}, "")
+		v.add(entry{kind: finding.NotRunning, text: "no lockstep node has reported on this link since " + timeText(v.Reported), remedy: model.CmdRun.With().In("", " resumes copying")}, "")
 	}
 	if v.Inventory.Topics == nil {
-		note("not_listed", "no list of the source's topics and groups is stored, so this plan cannot name those that never reached the target")
+		add(finding.NotListed, "no list of the source's topics and groups is stored, so this plan cannot name those that never reached the target", nil)
 	}
 	if v.Unlisted != nil {
-		v.add(entry{level: model.LevelWarning, kind: "listing_failed", remedy: v.command("plan") + " lists them again",
+		v.add(entry{kind: finding.ListingFailed, remedy: v.command(model.CmdFailoverPlan).In("", " lists them again"),
 			text: fmt.Sprintf("the source's topics and groups could not be listed (%v), so those created since lockstep last stored them are not named", v.Unlisted)}, "")
 	}
 }
@@ -200,3 +205,6 @@ const runningFor = 30 * time.Second
 func (p *Picture) copying() bool { return p.Running || !p.Silent && p.At.Sub(p.Reported) < runningFor }
 
 func timeText(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// Descriptions explains every kind of finding of a failover's plan.
+func Descriptions() []model.Description { return finding.Failover.Descriptions() }

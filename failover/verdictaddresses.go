@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
@@ -15,12 +16,11 @@ func AddressFindings(ctx context.Context, c *kafka.Cluster) []model.Finding {
 	defer cancel()
 	var out []model.Finding
 	for _, wrong := range c.WrongAddresses(ctx) {
-		level, kind := model.LevelUnsafe, "wrong_broker"
+		kind := finding.WrongBroker
 		if wrong.Unproven {
-			level, kind = model.LevelWarning, "shared_address"
+			kind = finding.SharedAddress
 		}
-		out = append(out, model.Finding{Level: level, Kind: kind, Items: []string{wrong.Address},
-			Detail: fmt.Sprintf("on cluster %s, %v", c.Name(), wrong), Remedy: kafka.AddressRemedy})
+		out = append(out, kind.New(fmt.Sprintf("on cluster %s, %v", c.Name(), wrong), model.Say(kafka.AddressRemedy), wrong.Address))
 	}
 	return out
 }

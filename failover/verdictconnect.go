@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/connect"
 	"lockstep/internal/kafka"
@@ -70,8 +71,8 @@ func (s *Standby) writtenSince(ctx context.Context, parts []kafka.Part, since ti
 // findings names the offsets topics that may be ahead of the link's other topics after a failover.
 func (c connectOffsets) findings(p *Picture, o model.FailoverOptions, writtenSince func([]kafka.Part, time.Time) bool) (out []model.Finding) {
 	if c.err != nil {
-		out = append(out, model.Finding{Level: model.LevelNote, Kind: "connect_unchecked", Remedy: "if you run source connectors, see lockstep runbook connect",
-			Detail: "not all mirrors were searched for Kafka Connect's source offsets: " + c.err.Error()})
+		out = append(out, finding.ConnectUnchecked.New("not all mirrors were searched for Kafka Connect's source offsets: "+c.err.Error(),
+			model.Say("if you run source connectors, see lockstep runbook connect")))
 	}
 	if len(c.topics) == 0 {
 		return out
@@ -108,8 +109,8 @@ func offsetsAhead(topics []string, more, remedy string) []model.Finding {
 	if len(topics) > 1 {
 		noun = "topics "
 	}
-	return []model.Finding{{Level: model.LevelWarning, Kind: model.KindConnectOffsetsAhead, Items: topics, Remedy: remedy,
-		Detail: "Kafka Connect's source offsets in " + noun + phrase.ListUpTo(namedItems, topics) + " may be ahead of the connectors' records on the target" + more}}
+	return []model.Finding{finding.ConnectOffsetsAhead.New("Kafka Connect's source offsets in "+noun+phrase.ListUpTo(namedItems, topics)+" may be ahead of the connectors' records on the target"+more,
+		model.Say(remedy), topics...)}
 }
 
 // separates reports whether a wave takes an offsets topic without another topic, or the reverse.
@@ -162,9 +163,9 @@ func sinksOff(link config.Link) func(group string) bool {
 func (v *verdict) addOfGroup(group string, e entry, item string) {
 	if filter, err := v.Link.Groups.Filter(); err == nil && filter.SyncsAsSink(group) {
 		e.key += " sink"
-		e.remedy += "; if the target has its own Connect cluster with such a sink, set groups.connect_sinks: false instead"
-	} else if e.remedy == stopMembers {
-		e.remedy += "; if they are the target's own application, add the group to groups.exclude instead"
+		e.remedy = e.remedy.And(model.Say("if the target has its own Connect cluster with such a sink, set groups.connect_sinks: false instead"))
+	} else if e.remedy.String() == stopMembers {
+		e.remedy = e.remedy.And(model.Say("if they are the target's own application, add the group to groups.exclude instead"))
 	}
 	v.add(e, item)
 }

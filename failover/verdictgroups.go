@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
@@ -29,7 +31,7 @@ type groupOffset struct {
 // checkGroups accounts for every group of the source.
 func (v *verdict) checkGroups() {
 	if v.Link.Name != "" && !v.Link.Groups.Sync {
-		v.add(entry{level: model.LevelNote, kind: "groups_off", text: "groups.sync is false: no committed offsets are synced, and consumers start where their auto.offset.reset says"}, "")
+		v.add(entry{kind: finding.GroupsOff, text: "groups.sync is false: no committed offsets are synced, and consumers start where their auto.offset.reset says"}, "")
 	}
 	v.checkListing()
 	lanes := make(map[checkpoint.Key]*Lane, len(v.Lanes))
@@ -38,8 +40,8 @@ func (v *verdict) checkGroups() {
 	}
 	if v.options.Suspect == "" {
 		for _, name := range suspects(v.Groups) {
-			v.add(entry{level: model.LevelUnsafe, kind: "group_suspect", noun: "group", text: "with a committed offset that moved far back or was deleted on the source, which no operator has accepted",
-				remedy: v.command("run") + " --suspect hold keeps the earlier offset, --suspect follow takes the new one"}, name)
+			v.add(entry{kind: finding.GroupSuspect, noun: "group", text: "with a committed offset that moved far back or was deleted on the source, which no operator has accepted",
+				remedy: v.command(model.CmdHoldSuspects).In("", " keeps the earlier offset, --suspect follow takes the new one")}, name)
 		}
 	}
 	if v.Link.Name == "" || v.Link.Groups.Sync {
@@ -49,7 +51,7 @@ func (v *verdict) checkGroups() {
 	}
 	for _, r := range v.Groups {
 		if strings.Contains(r.Detail, checkpoint.MetadataDropped) {
-			v.add(entry{level: model.LevelNote, kind: "metadata_dropped", noun: "group", text: "without commit metadata on the target, where offsets do not map one to one: finished work may be repeated"}, r.Group)
+			v.add(entry{kind: finding.MetadataDropped, noun: "group", text: "without commit metadata on the target, where offsets do not map one to one: finished work may be repeated"}, r.Group)
 		}
 	}
 	v.checkTransactions()
@@ -63,10 +65,10 @@ func (v *verdict) checkListing() {
 	}
 	switch {
 	case why != "" && v.Inventory.Groups == nil && len(v.Groups) == 0 && v.Link.Groups.Sync:
-		v.add(entry{level: model.LevelUnsafe, kind: "groups_unread", text: "the source's groups have never been read, so consumers start where their auto.offset.reset says: " + why,
-			remedy: "lockstep validate names missing ACLs; groups.sync: false does without groups", needsSource: true}, "")
+		v.add(entry{kind: finding.GroupsUnread, text: "the source's groups have never been read, so consumers start where their auto.offset.reset says: " + why,
+			remedy: model.CmdValidate.With().In("", " names missing ACLs").And(model.Say("groups.sync: false does without groups")), needsSource: true}, "")
 	case why != "":
-		v.add(entry{level: model.LevelWarning, kind: "groups_stale", text: fmt.Sprintf("not all groups of the source can be read (%s): they resume at the offsets that were synced last", why)}, "")
+		v.add(entry{kind: finding.GroupsStale, text: fmt.Sprintf("not all groups of the source can be read (%s): they resume at the offsets that were synced last", why)}, "")
 	}
 	filter, err := v.Link.Groups.Filter()
 	if err != nil {
@@ -76,16 +78,16 @@ func (v *verdict) checkListing() {
 		switch g, why := v.Inventory.Groups[name], filter.Excludes(name); {
 		case strings.HasPrefix(name, "lockstep."):
 		case filter.RenamedSink(name): // only a link that has synced it has stored it
-			v.add(entry{level: model.LevelWarning, kind: "sink_renamed", noun: "group", text: "no longer synced, because the link renames the config topic of Kafka Connect: older offsets may remain on the target",
-				remedy: "if that Connect cluster fails over, set groups.connect_sinks: true; if not, set it to false, and delete those offsets on the target"}, name)
+			v.add(entry{kind: finding.SinkRenamed, noun: "group", text: "no longer synced, because the link renames the config topic of Kafka Connect: older offsets may remain on the target",
+				remedy: model.Say("if that Connect cluster fails over, set groups.connect_sinks: true; if not, set it to false, and delete those offsets on the target")}, name)
 		case why != "":
-			v.add(entry{level: model.LevelNote, kind: "group_excluded", key: why, noun: "group", text: "not synced (" + why + "): on the target, auto.offset.reset decides where to start"}, name)
+			v.add(entry{kind: finding.GroupExcluded, key: why, noun: "group", text: "not synced (" + why + "): on the target, auto.offset.reset decides where to start"}, name)
 		case g.Type != "":
-			v.add(entry{level: model.LevelWarning, kind: "group_unsupported", key: string(g.Type), noun: "group",
+			v.add(entry{kind: finding.GroupUnsupported, key: string(g.Type), noun: "group",
 				text: "of type " + string(g.Type) + ", without committed offsets that could be synced: on the target, the group's reset policy decides where to start"}, name)
 		case g.equal(SourceGroup{}) && !v.planned(name) && (v.Link.Name == "" || v.Link.Groups.Sync):
-			v.add(entry{level: model.LevelUnsafe, kind: "group_unreadable", noun: "group", text: "never read from the source: on the target, auto.offset.reset decides where to start",
-				remedy: "lockstep groups show " + checkpoint.GroupArgument(name) + " --link " + v.link + " has the cause; groups.exclude excludes the group", needsSource: true}, name)
+			v.add(entry{kind: finding.GroupUnreadable, noun: "group", text: "never read from the source: on the target, auto.offset.reset decides where to start",
+				remedy: model.CmdShowGroup.With(checkpoint.GroupArgument(name), v.link).In("", " has the cause").And(model.Say("groups.exclude excludes the group")), needsSource: true}, name)
 		}
 	}
 }
@@ -211,18 +213,18 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 			continue
 		case checkpoint.StateLaneHeld, checkpoint.StateNotYetCopied, "":
 			if o.target < 0 && !o.unknown { // the lane's own finding says whether that is more than lag
-				v.add(entry{level: model.LevelNote, kind: "group_waiting", noun: "group", text: "with committed offsets that are not on the target yet: auto.offset.reset decides where to start in those partitions"}, name)
+				v.add(entry{kind: finding.GroupWaiting, noun: "group", text: "with committed offsets that are not on the target yet: auto.offset.reset decides where to start in those partitions"}, name)
 			}
 			continue
 		default:
 		}
 		if o.unknown {
-			v.add(entry{level: model.LevelUnsafe, kind: "group_unknown", noun: "group", remedy: v.unknownRemedy(name),
+			v.add(entry{kind: finding.GroupUnknown, noun: "group", remedy: v.unknownRemedy(name),
 				text: strings.TrimSuffix("with committed offsets on the target that are not known: "+o.detail, ": ")}, name)
 			continue
 		}
 		if o.skips > 0 && o.committer == checkpoint.Member {
-			v.add(entry{level: model.LevelNote, kind: "group_read_ahead", noun: "group", text: "with consumers that have read ahead on the target: their committed offsets stay"}, name)
+			v.add(entry{kind: finding.GroupReadAhead, noun: "group", text: "with consumers that have read ahead on the target: their committed offsets stay"}, name)
 			continue
 		}
 		if o.target < 0 && unplaced == nil {
@@ -236,13 +238,13 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		}
 		holes += l.inHoles(o.source)
 		if unmapped(l, o.source) {
-			v.add(entry{level: model.LevelWarning, kind: "group_unmapped", noun: "group",
+			v.add(entry{kind: finding.GroupUnmapped, noun: "group",
 				text: "before the offset map of an adopted topic: consumers resume at the mirror's log start and read records again"}, fmt.Sprintf("%s in %s", name, o.Key))
 		}
 		switch h, missing := v.missingHead(l); {
 		case !missing || o.source >= h.to || l.Expires && o.source < h.from:
 		case h.asSource:
-			v.add(entry{level: model.LevelWarning, kind: "group_before_start", key: "as source", noun: "group", text: "that the target deleted while it was the source"},
+			v.add(entry{kind: finding.GroupBeforeStart, key: "as source", noun: "group", text: "that the target deleted while it was the source"},
 				fmt.Sprintf("%s skips %s", name, phrase.Count(int(h.to-max(o.source, h.from)), "offset")))
 		case h.deleted:
 			deleted, deletedIn = deleted+h.to-max(o.source, h.from), l
@@ -251,22 +253,22 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		}
 	}
 	if unplaced != nil {
-		v.addOfGroup(name, entry{level: model.LevelUnsafe, kind: "group_not_synced", key: string(unplaced.state), noun: "group", remedy: v.groupRemedy(unplaced), needsSource: unplaced.state != checkpoint.StateActiveOnTarget,
+		v.addOfGroup(name, entry{kind: finding.GroupNotSynced, key: string(unplaced.state), noun: "group", remedy: v.groupRemedy(unplaced), needsSource: unplaced.state != checkpoint.StateActiveOnTarget,
 			text: "without a committed offset on the target (" + string(unplaced.state) + "): auto.offset.reset would decide where to start, and may skip records"}, fmt.Sprintf("%s in %s", name, unplaced.Key))
 	}
 	if skipping != nil {
-		v.addOfGroup(name, entry{level: model.LevelUnsafe, kind: "group_skips", noun: "group", text: "after a failover: the committed offset on the target is ahead of the source's",
+		v.addOfGroup(name, entry{kind: finding.GroupSkips, noun: "group", text: "after a failover: the committed offset on the target is ahead of the source's",
 			remedy: v.skipRemedy(skipping, lanes[skipping.Key], offsets)}, fmt.Sprintf("%s skips %s", name, phrase.Count(int(skips), "record")))
 	}
 	if deletedIn != nil {
-		v.add(entry{level: model.LevelUnsafe, kind: "group_records_deleted", noun: "group", text: "that the source still has and the mirror has deleted", needsSource: true,
-			remedy: "let the group catch up, or lockstep lanes rebuild " + deletedIn.Lane.String()}, fmt.Sprintf("%s skips %s", name, phrase.Count(int(deleted), "offset")))
+		v.add(entry{kind: finding.GroupRecordsDeleted, noun: "group", text: "that the source still has and the mirror has deleted", needsSource: true,
+			remedy: model.CmdRebuild.On(deletedIn.Lane).In("let the group catch up, or ", "")}, fmt.Sprintf("%s skips %s", name, phrase.Count(int(deleted), "offset")))
 	}
 	if holes > 0 { // the hole's own finding decides the verdict
-		v.add(entry{level: model.LevelNote, kind: "group_before_hole", noun: "group", text: "that the adopted copy lacks"}, fmt.Sprintf("%s skips %s", name, phrase.Count(holes, "record")))
+		v.add(entry{kind: finding.GroupBeforeHole, noun: "group", text: "that the adopted copy lacks"}, fmt.Sprintf("%s skips %s", name, phrase.Count(holes, "record")))
 	}
 	if uncopied > 0 {
-		v.add(entry{level: model.LevelWarning, kind: "group_before_start", noun: "group", text: "that were never copied, because the lane was started at a later offset"},
+		v.add(entry{kind: finding.GroupBeforeStart, noun: "group", text: "that were never copied, because the lane was started at a later offset"},
 			fmt.Sprintf("%s skips %s", name, phrase.Count(int(uncopied), "offset")))
 	}
 }
@@ -281,56 +283,57 @@ func (v *verdict) checkActive(o *groupOffset) bool {
 	case !o.unknown && (o.target < 0 || o.skips > 0 && o.committer != checkpoint.MaybeMember):
 		return false
 	case o.skips > 0:
-		v.add(entry{level: model.LevelWarning, kind: "group_ahead", noun: "group", text: "with members on the target, ahead of the source: it is not known whether they read or skipped the records between",
-			remedy: "lockstep groups show " + checkpoint.GroupArgument(o.group) + " --link " + v.link + " has the offsets"}, o.group)
+		v.add(entry{kind: finding.GroupAhead, noun: "group", text: "with members on the target, ahead of the source: it is not known whether they read or skipped the records between",
+			remedy: model.CmdShowGroup.With(checkpoint.GroupArgument(o.group), v.link).In("", " has the offsets")}, o.group)
 	case o.blocked:
-		v.addOfGroup(o.group, entry{level: model.LevelWarning, kind: "group_blocked", noun: "group", text: "with members on the target, where newer offsets cannot be committed: a failover would be incomplete",
-			remedy: stopMembers}, o.group)
+		v.addOfGroup(o.group, entry{kind: finding.GroupBlocked, noun: "group", text: "with members on the target, where newer offsets cannot be committed: a failover would be incomplete",
+			remedy: model.Say(stopMembers)}, o.group)
 	default:
-		v.add(entry{level: model.LevelNote, kind: "group_active", noun: "group", text: "with members on the target: what they commit there stays"}, o.group)
+		v.add(entry{kind: finding.GroupActive, noun: "group", text: "with members on the target: what they commit there stays"}, o.group)
 	}
 	return true
 }
 
-func (v *verdict) unknownRemedy(group string) string {
-	return "check the group's coordinator and ACLs on the target; lockstep groups show " + checkpoint.GroupArgument(group) + " --link " + v.link + " has the details"
+func (v *verdict) unknownRemedy(group string) model.Advice {
+	return model.CmdShowGroup.With(checkpoint.GroupArgument(group), v.link).In("check the group's coordinator and ACLs on the target; ", " has the details")
 }
 
-func (v *verdict) groupRemedy(o *groupOffset) string {
-	show := "lockstep groups show " + checkpoint.GroupArgument(o.group) + " --link " + v.link + " has the cause"
+func (v *verdict) groupRemedy(o *groupOffset) model.Advice {
+	show := model.CmdShowGroup.With(checkpoint.GroupArgument(o.group), v.link).In("", " has the cause")
 	switch {
 	case o.state == checkpoint.StateActiveOnTarget:
-		return stopMembers
+		return model.Say(stopMembers)
 	case !v.copying():
-		return "lockstep run syncs it"
+		return model.CmdRun.With().In("", " syncs it")
 	case o.state == checkpoint.StateTypeConflict:
-		return checkpoint.Remedy(o.state, v.link, o.group) + "; " + show
+		return show.Prefixed(checkpoint.Remedy(o.state, v.link, o.group) + "; ")
 	}
 	return show
 }
 
 // skipRemedy says what to do about offset o of a group, which is ahead on the target.
-func (v *verdict) skipRemedy(o *groupOffset, l *Lane, group []groupOffset) string {
+func (v *verdict) skipRemedy(o *groupOffset, l *Lane, group []groupOffset) model.Advice {
 	read := slices.ContainsFunc(group, func(o groupOffset) bool { return o.committer != checkpoint.NoMember })
 	command := v.rewindCommand(o, l, read || len(v.options.Topics) > 0)
 	switch {
 	case o.state == checkpoint.StateActiveOnTarget:
-		return "stop the group's members on the target; then " + command
+		return command.Prefixed("stop the group's members on the target; then ")
 	case o.committer == checkpoint.MaybeMember:
-		return "if its consumers have read that far on the target, start them there again; if not, " + command
+		return command.Prefixed("if its consumers have read that far on the target, start them there again; if not, ")
 	}
 	return command
 }
 
 // rewindCommand names the command that moves a group back. Only offsets reset works without the source and a running link, and
 // for one partition alone.
-func (v *verdict) rewindCommand(o *groupOffset, l *Lane, alone bool) string {
+func (v *verdict) rewindCommand(o *groupOffset, l *Lane, alone bool) model.Advice {
 	filter, err := v.Link.Groups.Filter()
 	if err != nil || l == nil || l.State.Map == nil || !alone && v.Source == nil && v.copying() {
-		return checkpoint.Remedy(checkpoint.StateMovedOnTarget, v.link, o.group)
+		return checkpoint.Summary{Group: o.group}.Advice(checkpoint.StateMovedOnTarget, v.link)
 	}
-	return fmt.Sprintf("lockstep offsets reset --link %s --group=%s --topic %s:%d --to-offset %d moves it back", v.link, checkpoint.ShellWord(filter.Target(o.group)),
-		l.Part.Topic, o.Partition, max(l.State.Map.Translate(o.source).Offset, l.TargetStart))
+	to := max(l.State.Map.Translate(o.source).Offset, l.TargetStart)
+	return model.CmdResetOffset.With(v.link, "--group="+checkpoint.ShellWord(filter.Target(o.group)), fmt.Sprintf("%s:%d", l.Part.Topic, o.Partition),
+		strconv.FormatInt(to, 10)).In("", " moves it back")
 }
 
 // checkTransactions names what relies on exactly-once processing. Partitions are copied independently of each other, so an
@@ -345,8 +348,12 @@ func (v *verdict) checkTransactions() {
 	if v.options.Planned || len(topics) == 0 {
 		return
 	}
+	var planned model.Advice
+	if v.Source == nil {
+		planned = model.Say("a planned failover (--planned) avoids that")
+	}
 	for _, topic := range topics {
-		v.add(entry{level: model.LevelNote, kind: "transactional_topics", noun: "topic", remedy: "a planned failover (--planned) avoids that",
+		v.add(entry{kind: finding.TransactionalTopics, noun: "topic", remedy: planned,
 			text: "written in transactions: exactly-once does not carry over an unplanned failover, and a transaction can be on the target in part"}, topic)
 	}
 	for name, g := range v.Inventory.Groups {
@@ -356,7 +363,7 @@ func (v *verdict) checkTransactions() {
 	}
 	slices.Sort(apps)
 	for _, name := range apps {
-		v.add(entry{level: model.LevelNote, kind: "streams_repeats", noun: "Kafka Streams application",
+		v.add(entry{kind: finding.StreamsRepeats, noun: "Kafka Streams application",
 			text: "would process some input again after an unplanned failover, also with exactly_once_v2: counts and sums can come out too high"}, name)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/model"
 )
 
@@ -23,7 +24,7 @@ func (v *verdict) checkLanes() {
 			v.checkGaps(l)
 		}
 		if l.Readable < 0 && !l.Extra && !l.deleted() {
-			v.add(entry{level: model.LevelNote, kind: "end_unknown", noun: "lane", text: "without a known end offset on the source: how much is missing is not known"}, l.name())
+			v.add(entry{kind: finding.EndUnknown, noun: "lane", text: "without a known end offset on the source: how much is missing is not known"}, l.name())
 		}
 	}
 }
@@ -38,41 +39,42 @@ func (l *Lane) name() string { return fmt.Sprintf("%s/%d", l.Topic, l.Partition)
 
 // checkState judges why a lane is not at the source's end offset. It reports whether the lane's offset map can be relied on.
 func (v *verdict) checkState(l *Lane, recent bool) bool {
-	unsafe := func(kind, key, text, remedy string) {
-		v.add(entry{level: model.LevelUnsafe, kind: kind, key: key, noun: "lane", text: text, remedy: remedy, needsSource: kind != "no_leader" && kind != "cursor_unknown"}, l.name())
+	unsafe := func(kind finding.Kind, key, text string, remedy model.Advice) {
+		v.add(entry{kind: kind, key: key, noun: "lane", text: text, remedy: remedy, needsSource: kind != finding.NoLeader && kind != finding.CursorUnknown}, l.name())
 	}
 	reason, behind := l.Seen.Reason, l.Missing() != 0
 	switch {
 	case v.leaderless[l.name()]: // checkTarget names it with the brokers
 	case !l.Led:
-		unsafe("no_leader", "", unsealedText, v.unsealedRemedy())
+		unsafe(finding.NoLeader, "", unsealedText, v.unsealedRemedy())
 	case l.Err != nil:
-		unsafe("cursor_unknown", "", "where it ends is not known: "+l.Err.Error(), "plan again; if it stays, lockstep lanes show "+l.Lane.String()+" names the remedy")
+		unsafe(finding.CursorUnknown, "", "where it ends is not known: "+l.Err.Error(), model.CmdShowLane.On(l.Lane).In("plan again; if it stays, ", " names the remedy"))
 	case l.Extra && reason == model.ReasonSourceDeleted: // the source topic was recreated without it; checkTopics names that
 	case l.deletedUncopied():
-		v.add(entry{level: model.LevelNote, kind: "source_deleted", key: "uncopied", noun: "topic", text: "deleted on the source before copying had started: the mirror lacks its records"}, l.Topic)
+		v.add(entry{kind: finding.SourceDeleted, key: "uncopied", noun: "topic", text: "deleted on the source before copying had started: the mirror lacks its records"}, l.Topic)
 	case reason == model.ReasonSourceDeleted:
-		v.add(entry{level: model.LevelNote, kind: "source_deleted", noun: "topic", text: "deleted on the source: the target keeps its copy"}, l.Topic)
+		v.add(entry{kind: finding.SourceDeleted, noun: "topic", text: "deleted on the source: the target keeps its copy"}, l.Topic)
 	case l.Seen.State == model.StateStopped && v.Link.Name != "" && !v.selects(l.Topic): // checkTopics names the exclusion
 	case l.Seen.State == model.StateStopped:
-		unsafe("lane_stopped", string(reason), "stopped: "+string(reason)+sinceText(l), l.Remedy())
+		unsafe(finding.LaneStopped, string(reason), "stopped: "+string(reason)+sinceText(l), l.Advice())
 		return l.Found && !reason.HidesLag()
 	case !l.Found && (l.Extra || !behind && l.Readable >= 0 || l.Readable == 0 || v.Link.Name != "" && !v.selects(l.Topic)):
 	case !l.Found && recent:
-		v.add(entry{level: model.LevelNote, kind: "lane_new", noun: "lane", text: "created on the source seconds ago and not copied yet"}, l.name())
+		v.add(entry{kind: finding.TopicNew.Of("lane"), noun: "lane", text: "created on the source seconds ago and not copied yet"}, l.name())
 	case !l.Found:
-		unsafe("never_copied", "", "never copied", v.copyIt())
+		unsafe(finding.NeverCopied, "", "never copied", v.copyIt())
 	case l.Seen.State == model.StatePaused && behind:
-		e := entry{level: model.LevelNote, kind: "paused", noun: "lane", text: "paused by an operator" + sinceText(l) + ": later records are missing"}
+		e := entry{kind: finding.Paused.At(model.LevelNote), noun: "lane", text: "paused by an operator" + sinceText(l) + ": later records are missing"}
 		if pause, ok := v.PauseOf(l.Topic); ok {
-			if e.remedy = pause.Remedy(v.link); v.options.Planned {
-				e.level, e.text = model.LevelUnsafe, e.text+", and a planned failover would wait for them with the producers stopped"
+			e.remedy = pause.Advice(v.link)
+			if v.options.Planned {
+				e.kind.Level, e.text = model.LevelUnsafe, e.text+", and a planned failover would wait for them with the producers stopped"
 			}
 		}
 		v.add(e, l.name())
 		return true
 	case l.Seen.State == model.StateRetrying && behind && !causesLag(reason):
-		unsafe("lane_blocked", string(reason), "not copying: "+string(reason)+sinceText(l), l.Remedy())
+		unsafe(finding.LaneBlocked, string(reason), "not copying: "+string(reason)+sinceText(l), l.Advice())
 		return true
 	default:
 		v.checkStalled(l)
@@ -93,13 +95,13 @@ func (v *verdict) checkStalled(l *Lane) {
 	if !stalled || s.Since.IsZero() || v.At.Sub(s.Since) < stalledAfter || !v.copying() || v.Source != nil && s.AtSource {
 		return
 	}
-	e := entry{level: model.LevelUnsafe, kind: "lane_stalled", key: string(s.State) + string(s.Reason), noun: "lane", remedy: l.Remedy(),
+	e := entry{kind: finding.LaneStalled, key: string(s.State) + string(s.Reason), noun: "lane", remedy: l.Advice(),
 		text: strings.TrimSuffix("still "+string(s.State)+sinceText(l)+": "+string(s.Reason), ": ")}
 	if s.AtSource {
 		e.key, e.text = e.key+"source", e.text+" on the source"
 	}
 	if s.AtSource || v.Source != nil || !causesLag(s.Reason) && s.State == model.StateRetrying || s.Reason == model.ReasonThrottled {
-		e.level = model.LevelWarning // with another reason, a lane that is behind is lane_blocked
+		e.kind.Level = model.LevelWarning // with another reason, a lane that is behind is lane_blocked
 	}
 	v.add(e, l.name())
 }
@@ -117,16 +119,18 @@ func sinceText(l *Lane) string {
 }
 
 // Remedy returns a remedy with a command in it for a lane that does not copy.
-func (l *Lane) Remedy() string {
-	show := "lockstep lanes show " + l.Lane.String() + " has the details"
-	switch remedy := model.WithSkipOffset(model.Remedy(l.Seen.Reason, l.Lane), l.Seen.SkipTo); {
-	case strings.Contains(remedy, "lockstep "):
-		return remedy
-	case remedy == "by itself" || remedy == "":
-		return show
-	default:
-		return remedy + "; " + show
+func (l *Lane) Remedy() string { return l.Advice().String() }
+
+// Advice is Remedy as data.
+func (l *Lane) Advice() model.Advice {
+	advice := model.LaneAdvice(l.Seen.Reason, l.Lane, l.Seen.SkipTo)
+	switch {
+	case advice.HasCommand():
+		return advice
+	case advice.String() == model.Automatic:
+		advice = nil
 	}
+	return advice.And(model.CmdShowLane.On(l.Lane).In("", " has the details"))
 }
 
 // head describes the records at the start of the source's log that the mirror lacks: source offsets [from, to).
@@ -151,18 +155,18 @@ func (v *verdict) checkLogStart(l *Lane) {
 	if !missing || h.chosen {
 		return // checkGaps names what an adoption left out
 	}
-	e := entry{noun: "lane", remedy: "lockstep lanes rebuild " + l.Lane.String() + " copies the partition again", needsSource: true}
+	e := entry{noun: "lane", remedy: model.CmdRebuild.On(l.Lane).In("", " copies the partition again"), needsSource: true}
 	switch {
 	case h.asSource:
-		e.level, e.kind, e.key, e.remedy = model.LevelNote, "records_expired", "as source", ""
+		e.kind, e.key, e.remedy = finding.RecordsExpired, "as source", nil
 		e.text = "deleted on the target while it was the source, and still on the source"
 	case h.deleted && l.Expires:
-		e.level, e.kind, e.remedy = model.LevelNote, "records_expired", ""
+		e.kind, e.remedy = finding.RecordsExpired, nil
 		e.text = "deleted from a mirror that has a retention of its own, and still on the source"
 	case h.deleted:
-		e.level, e.kind, e.text = model.LevelUnsafe, "records_deleted", "deleted from the mirror and still on the source"
+		e.kind, e.text = finding.RecordsDeleted, "deleted from the mirror and still on the source"
 	default:
-		e.level, e.kind, e.remedy = model.LevelNote, "started_later", ""
+		e.kind, e.remedy = finding.StartedLater, nil
 		e.text = "on the source and never copied: the lane started at a later offset"
 	}
 	v.add(e, rangeText(l, h.from, h.to))
@@ -174,7 +178,7 @@ func (v *verdict) checkUnmapped(l *Lane) {
 		return
 	}
 	to, _ := l.State.Map.Start()
-	v.add(entry{level: model.LevelNote, kind: "adopted_unmapped", noun: "lane",
+	v.add(entry{kind: finding.AdoptedUnmapped, noun: "lane",
 		text: "adopted, with older records that another program copied and lockstep has not compared"}, rangeText(l, l.Seen.Start, to))
 }
 
@@ -186,8 +190,8 @@ func (v *verdict) checkMasked(l *Lane) {
 	}
 	start, _ := m.Start()
 	if rules, from := m.Rules(); rules != 0 || from > start && m.Translate(from).Offset > l.TargetStart {
-		v.add(entry{level: model.LevelUnsafe, kind: "records_changed", noun: "lane", text: "with records that were filtered, masked or given other schema ids under an earlier configuration",
-			remedy: "copy the topics again into empty mirrors; or " + v.force()}, l.name())
+		v.add(entry{kind: finding.RecordsChanged, noun: "lane", text: "with records that were filtered, masked or given other schema ids under an earlier configuration",
+			remedy: v.force("copy the topics again into empty mirrors; or ")}, l.name())
 	}
 }
 
@@ -211,14 +215,14 @@ func (v *verdict) checkGaps(l *Lane) {
 			continue
 		}
 		word, _, _ := strings.Cut(g.Reason, ":")
-		e := entry{level: model.LevelWarning, kind: "gap", key: word, noun: "lane", remedy: model.GapRemedy(g)}
+		e := entry{kind: finding.Gap, key: word, noun: "lane", remedy: model.GapAdvice(g)}
 		switch word {
 		case "skipped", "rebuilt", model.GapAdopted:
-			e.level, e.text = model.LevelNote, "not copied by an operator's choice ("+word+"): consumers on the target do not get these records"
+			e.kind.Level, e.text = model.LevelNote, "not copied by an operator's choice ("+word+"): consumers on the target do not get these records"
 		case "recreated":
-			e.level, e.text = model.LevelNote, "continued with a recreated source topic by an operator's choice: the mirror also holds the old topic's records"
+			e.kind.Level, e.text = model.LevelNote, "continued with a recreated source topic by an operator's choice: the mirror also holds the old topic's records"
 		case model.NoteMissing:
-			e.text, e.remedy = "missing in the adopted copy, and since deleted on the source", ""
+			e.text, e.remedy = "missing in the adopted copy, and since deleted on the source", nil
 		case "retention":
 			e.text = "deleted on the source before lockstep read them (retention)"
 		case string(model.ReasonSourceTruncated):

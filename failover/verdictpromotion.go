@@ -7,28 +7,26 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
 
 // checkPromotion accounts for the topic configs, ACLs and quotas of the source.
 func (v *verdict) checkPromotion() {
-	diff := "lockstep topics diff " + v.link
+	diff := model.CmdDiff.With(v.link).In("", " lists them")
 	for _, kind := range slices.Sorted(maps.Keys(v.Promotes)) {
 		out := v.Promotes[kind]
 		switch {
 		case out.Lasting:
-			v.add(entry{level: model.LevelWarning, kind: "sync_limited", key: string(kind), text: fmt.Sprintf("%s are not fully synced: %s", kind, out.Why), remedy: out.Remedy}, "")
+			v.add(entry{kind: finding.SyncLimited, key: string(kind), text: fmt.Sprintf("%s are not fully synced: %s", kind, out.Why), remedy: model.AdviceOf(out.Remedy, out.Advice)}, "")
 		case out.Blocks():
-			remedy := diff + " lists them"
-			if out.Remedy != "" {
-				remedy = out.Remedy + "; " + remedy
-			}
-			v.add(entry{level: model.LevelUnsafe, kind: "promotion_blocked", key: string(kind), text: fmt.Sprintf("%s cannot all be made ready: %s", kind, out.Why), remedy: remedy}, "")
+			remedy := model.AdviceOf(out.Remedy, out.Advice).And(diff)
+			v.add(entry{kind: finding.PromotionBlocked, key: string(kind), text: fmt.Sprintf("%s cannot all be made ready: %s", kind, out.Why), remedy: remedy}, "")
 		case out.Condition == drift.Off && kind == drift.ACL:
-			v.add(entry{level: model.LevelNote, kind: "acls_off", text: "acls.sync is false: no ACL of the source is on the target, so applications need their own there if the target has an authorizer"}, "")
+			v.add(entry{kind: finding.ACLsOff, text: "acls.sync is false: no ACL of the source is on the target, so applications need their own there if the target has an authorizer"}, "")
 		case out.Condition == drift.NotApplicable && kind == drift.ACL:
-			v.add(entry{level: model.LevelNote, kind: "acls_off", text: "no ACLs are synced: " + out.Why}, "")
+			v.add(entry{kind: finding.ACLsOff, text: "no ACLs are synced: " + out.Why}, "")
 		}
 		for _, i := range out.Items {
 			switch {
@@ -44,9 +42,9 @@ func (v *verdict) checkPromotion() {
 
 // checkReplicas notes a mirror or state topic with fewer replicas than the source's topics.
 func (v *verdict) checkReplicas(i drift.Item) {
-	e := entry{level: model.LevelNote, kind: "replicas_missing", key: i.Why, noun: "topic", text: "with " + i.Why + " can survive fewer broker failures", remedy: i.Remedy}
+	e := entry{kind: finding.ReplicasMissing, key: i.Why, noun: "topic", text: "with " + i.Why + " can survive fewer broker failures", remedy: model.AdviceOf(i.Remedy, i.Advice)}
 	if i.State != drift.Missing {
-		e.kind, e.text = "replicas_limited", "cannot have as many replicas as on the source: "+i.Why
+		e.kind, e.text = finding.ReplicasLimited, "cannot have as many replicas as on the source: "+i.Why
 	}
 	if i.Effect != "" {
 		v.add(e, cmp.Or(i.Topic, i.DstTopic))
@@ -54,7 +52,7 @@ func (v *verdict) checkReplicas(i drift.Item) {
 }
 
 // checkItem names a config, ACL or quota that the target will not have as the source has it.
-func (v *verdict) checkItem(i drift.Item, diff string) {
+func (v *verdict) checkItem(i drift.Item, diff model.Advice) {
 	level := model.LevelWarning
 	switch i.State {
 	case drift.InSync, drift.Pending, drift.Staged, drift.Opened:
@@ -66,13 +64,14 @@ func (v *verdict) checkItem(i drift.Item, diff string) {
 		level = model.LevelNote
 	case drift.Kept, drift.Held, drift.Refused, drift.Missing, drift.Unavailable:
 	}
-	remedy := i.Remedy
+	remedy := model.AdviceOf(i.Remedy, i.Advice)
 	switch {
 	case i.Destroys && i.Side == drift.Configuration:
 		level = model.LevelWarning
 	case i.Destroys:
-		if level = model.LevelUnsafe; !strings.Contains(remedy, "lockstep ") && !strings.Contains(remedy, ".sh ") {
-			remedy = strings.TrimPrefix(remedy+"; "+diff+" lists them", "; ")
+		level = model.LevelUnsafe
+		if !remedy.HasCommand() {
+			remedy = remedy.And(diff)
 		}
 	}
 	nouns := map[drift.Kind]string{drift.Config: "topic config", drift.ACL: "ACL", drift.Quota: "quota", drift.User: "SCRAM user"}
@@ -84,6 +83,6 @@ func (v *verdict) checkItem(i drift.Item, diff string) {
 	if i.Kind == drift.Config {
 		key += "\x00" + i.Name
 	}
-	v.add(entry{level: level, kind: string(i.Kind) + "_differ", key: key, noun: cmp.Or(nouns[i.Kind], string(i.Kind)), text: text, remedy: remedy},
+	v.add(entry{kind: finding.ConfigsDiffer.Of(string(i.Kind)).At(level), key: key, noun: cmp.Or(nouns[i.Kind], string(i.Kind)), text: text, remedy: remedy},
 		strings.TrimSpace(i.Topic+" "+i.Name))
 }

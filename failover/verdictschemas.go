@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
@@ -15,14 +16,14 @@ import (
 func (v *verdict) checkSchemas() {
 	s, syncs := v.Schemas, v.Link.Schemas.Sync
 	if syncs && (s.At.IsZero() || s.CheckOnly) {
-		v.add(entry{level: model.LevelUnsafe, kind: "schemas_unknown", needsSource: true, remedy: v.copyIt(),
+		v.add(entry{kind: finding.SchemasUnknown, needsSource: true, remedy: v.copyIt(),
 			text: "schemas were never synced: " + cmp.Or(s.Error, "the first sync has not finished")}, "")
 		return
 	}
 	v.checkSchemaComparison()
 	for _, p := range s.Problems {
-		e := entry{level: model.LevelUnsafe, kind: "schema_missing", key: p.Detail, noun: "schema", needsSource: true,
-			text: "missing on the target, so consumers cannot decode its records: " + p.Detail, remedy: cmp.Or(p.Remedy, v.copyIt())}
+		e := entry{kind: finding.SchemaMissing, key: p.Detail, noun: "schema", needsSource: true,
+			text: "missing on the target, so consumers cannot decode its records: " + p.Detail, remedy: model.Say(p.Remedy).Or(v.copyIt())}
 		switch {
 		case p.Subject == "" && p.Record.Part == "":
 			e.text = "schemas are missing: " + p.Detail
@@ -32,18 +33,18 @@ func (v *verdict) checkSchemas() {
 		}
 	}
 	if len(s.Problems) > 0 && s.Missing > len(s.Problems) {
-		v.add(entry{level: model.LevelUnsafe, kind: "schemas_missing", needsSource: true, remedy: v.copyIt(),
+		v.add(entry{kind: finding.SchemaMissing.Of("schemas"), needsSource: true, remedy: v.copyIt(),
 			text: "the target lacks " + phrase.Count(s.Missing, "schema version") + " in all"}, "")
 	}
 	if s.Unchecked > 0 {
-		v.add(entry{level: model.LevelWarning, kind: "schemas_unchecked",
+		v.add(entry{kind: finding.SchemasUnchecked,
 			text: "the schema ids in the records of " + phrase.Count(s.Unchecked, "topic") + " could not be checked"}, "")
 	}
 	for _, text := range s.Warnings {
-		v.add(entry{level: model.LevelWarning, kind: "schemas_differ", key: text, text: text}, "")
+		v.add(entry{kind: finding.SchemasDiffer, key: text, text: text}, "")
 	}
 	if n := len(s.Importing); n > 0 {
-		v.add(entry{level: model.LevelNote, kind: "schemas_importing",
+		v.add(entry{kind: finding.SchemasImporting,
 			text: phrase.Count(n, "subject") + " of the target may be in IMPORT mode, which the failover ends"}, "")
 	}
 }
@@ -62,10 +63,10 @@ func (v *verdict) checkSchemaComparison() {
 	}
 	switch {
 	case s.Unknown != "", syncs && stale && s.Error != "" && v.Source == nil:
-		v.add(entry{level: model.LevelWarning, kind: "schemas_unknown", text: text,
-			remedy: "check the schema_registry of both clusters with lockstep validate"}, "")
+		v.add(entry{kind: finding.SchemasUnknown.At(model.LevelWarning), text: text,
+			remedy: model.CmdValidate.With().In("check the schema_registry of both clusters with ", "")}, "")
 	case s.Error != "", syncs && stale:
-		v.add(entry{level: model.LevelWarning, kind: "schemas_stale", text: text}, "")
+		v.add(entry{kind: finding.SchemasStale, text: text}, "")
 	}
 }
 

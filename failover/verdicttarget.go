@@ -3,6 +3,7 @@ package failover
 import (
 	"fmt"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/model"
 )
 
@@ -16,27 +17,27 @@ func (h TargetHealth) Reasons(link, target string) []string {
 
 // checkTarget judges whether the target would accept a failover's writes now.
 func (v *verdict) checkTarget() {
-	again := v.command("plan") + " checks again"
+	again := v.command(model.CmdFailoverPlan).In("", " checks again")
 	if err := v.Target.Err; err != nil {
-		v.add(entry{level: model.LevelUnsafe, kind: "target_down", text: fmt.Sprintf("target cluster %s does not respond: %v", v.Link.Target, err), remedy: "a failover needs it"}, "")
+		v.add(entry{kind: finding.TargetDown, text: fmt.Sprintf("target cluster %s does not respond: %v", v.Link.Target, err), remedy: model.Say("a failover needs it")}, "")
 	}
 	if v.Target.NoController {
-		v.add(entry{level: model.LevelUnsafe, kind: "no_controller",
-			remedy: "brokers take 30 seconds to turn from a controller that hangs to the next one; if it lasts longer, restore the controller quorum; " + again,
+		v.add(entry{kind: finding.NoController,
+			remedy: again.Prefixed("brokers take 30 seconds to turn from a controller that hangs to the next one; if it lasts longer, restore the controller quorum; "),
 			text:   fmt.Sprintf("target cluster %s has no active controller that its brokers reach, so a failover could not change its topic configs, ACLs or quotas", v.Link.Target)}, "")
 	}
 	nouns := map[PartitionRole]string{RoleMirror: "lane", RoleState: "state topic partition", RoleGroups: "group coordinator partition",
 		RoleTransactions: "transaction coordinator partition"}
 	v.leaderless = make(map[string]bool)
 	for _, f := range v.Target.Faults {
-		e := entry{level: model.LevelUnsafe, kind: "below_min_isr", key: string(f.Role) + f.Cause, noun: nouns[f.Role], text: "below min ISR on the target, with " + f.Cause,
-			remedy: "bring the brokers back in sync, or lower the topic's min.insync.replicas; " + again}
+		e := entry{kind: finding.BelowMinISR, key: string(f.Role) + f.Cause, noun: nouns[f.Role], text: "below min ISR on the target, with " + f.Cause,
+			remedy: again.Prefixed("bring the brokers back in sync, or lower the topic's min.insync.replicas; ")}
 		switch {
 		case f.NoLeader && f.Role == RoleMirror:
 			v.leaderless[f.Name] = true
-			e.kind, e.text, e.remedy = "no_leader", unsealedText+": "+f.Cause, v.unsealedRemedy()
+			e.kind, e.text, e.remedy = finding.NoLeader, unsealedText+": "+f.Cause, v.unsealedRemedy()
 		case f.NoLeader:
-			e.kind, e.text, e.remedy = "no_leader", "without a leader on the target: "+f.Cause, "start the target's broker; "+again
+			e.kind, e.text, e.remedy = finding.NoLeader, "without a leader on the target: "+f.Cause, again.Prefixed("start the target's broker; ")
 		}
 		v.add(e, f.Name)
 	}
@@ -44,6 +45,6 @@ func (v *verdict) checkTarget() {
 
 const unsealedText = "without a leader on the target, unsealed until there is one"
 
-func (v *verdict) unsealedRemedy() string {
-	return "start the target's broker; or " + v.force() + ", and lockstep failover resume " + v.link + " seals it later"
+func (v *verdict) unsealedRemedy() model.Advice {
+	return v.force("start the target's broker; or ").And(model.CmdResumeRun.With(string(model.KindFailover), v.link).In(", and ", " seals it later"))
 }

@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"lockstep/config"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/model"
 )
 
@@ -18,9 +18,9 @@ const newFor = 10 * time.Second
 // checkTopics accounts for every topic and partition of the source.
 func (v *verdict) checkTopics() {
 	for _, name := range v.Hidden {
-		v.add(entry{level: model.LevelUnsafe, kind: "mirror_missing", noun: "topic", needsSource: true,
+		v.add(entry{kind: finding.MirrorMissing, noun: "topic", needsSource: true,
 			text:   "not shown by the target: the mirror was deleted, or this user may not DESCRIBE it, and it cannot be sealed",
-			remedy: "grant DESCRIBE, or copy it again with lockstep lanes rebuild --link " + v.link + " --all"}, name)
+			remedy: model.CmdRebuildAll.On(model.Lane{Link: v.link}).In("grant DESCRIBE, or copy it again with ", "")}, name)
 	}
 	onTarget := make(map[string]int)
 	for _, lanes := range byTopic(v.Lanes) {
@@ -36,7 +36,7 @@ func (v *verdict) checkTopics() {
 		case have < max(t.Partitions, 1):
 			v.absentTopic(name, t, have, recent(name))
 		case have > t.Partitions && t.Partitions > 0:
-			v.add(entry{level: model.LevelWarning, kind: "more_partitions", noun: "topic",
+			v.add(entry{kind: finding.MorePartitions, noun: "topic",
 				text: "with more partitions on the target than on the source: after a failover, producers send keys to other partitions"},
 				fmt.Sprintf("%s (%d, not %d)", name, have, t.Partitions))
 		}
@@ -48,7 +48,7 @@ func (v *verdict) excludedTopic(name string, stale bool) {
 	if !stale && (by == config.ExcludedInternal || strings.HasPrefix(name, "lockstep.")) {
 		return
 	}
-	e := entry{level: model.LevelNote, kind: "topic_excluded", key: why, noun: "topic", text: "not copied: " + why}
+	e := entry{kind: finding.TopicExcluded, key: why, noun: "topic", text: "not copied: " + why}
 	if stale {
 		e.key, e.text = "stale", "no longer selected by the configuration: the mirror lacks everything written since"
 	}
@@ -62,27 +62,27 @@ func (v *verdict) absentTopic(name string, t SourceTopic, have int, recent bool)
 		item = fmt.Sprintf("%s (partitions %d to %d)", name, have, t.Partitions-1)
 	}
 	if recent {
-		v.add(entry{level: model.LevelNote, kind: "topic_new", noun: "topic", text: "created on the source seconds ago and not on the target yet"}, item)
+		v.add(entry{kind: finding.TopicNew, noun: "topic", text: "created on the source seconds ago and not on the target yet"}, item)
 		return
 	}
-	e := entry{level: model.LevelUnsafe, kind: "topic_missing", noun: "topic", text: "missing on the target, with all its records", needsSource: true, remedy: v.copyIt()}
+	e := entry{kind: finding.TopicMissing, noun: "topic", text: "missing on the target, with all its records", needsSource: true, remedy: v.copyIt()}
 	if t.Problem != "" {
 		e.key = strings.ReplaceAll(t.Problem, name, "")
 		e.text += ": " + t.Problem
-		e.remedy = cmp.Or(t.Remedy, "lockstep topics list "+v.link+" shows the cause") + "; or exclude it with topics.exclude"
+		e.remedy = model.TopicAdvice(t.Remedy, v.link, name).Or(model.CmdListTopics.With(v.link).In("", " shows the cause")).And(model.Say("or exclude it with topics.exclude"))
 	}
 	v.add(e, item)
 }
 
 // copyIt is the remedy for what a running link would copy without further help.
-func (v *verdict) copyIt() string {
+func (v *verdict) copyIt() model.Advice {
 	if v.Running {
-		return "wait for the link to copy it; if it does not, lockstep validate checks the clusters"
+		return model.CmdValidate.With().In("wait for the link to copy it; if it does not, ", " checks the clusters")
 	}
 	if v.copying() {
-		return "lockstep status shows what the link waits for"
+		return model.CmdStatus.With().In("", " shows what the link waits for")
 	}
-	return "lockstep run copies it"
+	return model.CmdRun.With().In("", " copies it")
 }
 
 // recent returns a function that reports whether a topic, or some of its partitions, had only just appeared when the source was

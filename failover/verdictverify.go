@@ -3,6 +3,7 @@ package failover
 import (
 	"fmt"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 	"lockstep/replicator"
@@ -29,16 +30,16 @@ func (v *verdict) checkMismatches() {
 }
 
 func (v *verdict) checkMismatch(l *Lane, m verify.Mismatch) {
-	e := entry{level: model.LevelUnsafe, kind: "mismatch", noun: "record range", text: "verified as different on source and target", remedy: m.Remedy(v.options.Topics)}
+	e := entry{kind: finding.Mismatch, noun: "record range", text: "verified as different on source and target", remedy: m.Advice(v.options.Topics)}
 	switch {
 	case m.Ack != nil:
-		e.level, e.kind, e.key, e.remedy = model.LevelNote, "mismatch_acknowledged", m.Ack.By+m.Ack.Reason, ""
+		e.kind, e.key, e.remedy = finding.MismatchAcknowledged, m.Ack.By+m.Ack.Reason, nil
 		e.text += ", acknowledged by " + m.Ack.By + " at " + timeText(m.Ack.At) + ": " + m.Ack.Reason
 	case m.Foreign && v.Source != nil && m.Source.From >= l.State.Cursor.Src:
 		v.checkForeign(l, model.Foreign{From: m.Target.From, To: m.Target.To, Records: m.Records})
 		return
 	case v.Source != nil:
-		e.remedy = verify.AcknowledgeCommand(v.link, v.options.Topics) + " accepts the difference"
+		e.remedy = model.Command{Line: verify.AcknowledgeCommand(v.link, v.options.Topics)}.In("", " accepts the difference")
 	}
 	v.add(e, l.name()+" ("+m.Detail()+")")
 }
@@ -46,9 +47,9 @@ func (v *verdict) checkMismatch(l *Lane, m verify.Mismatch) {
 // checkForeign names other producers' records at the end of a mirror. While the source is down they must not delay a failover,
 // since they are most likely from applications that have moved already.
 func (v *verdict) checkForeign(l *Lane, f model.Foreign) {
-	e := entry{level: model.LevelWarning, kind: "foreign_records", noun: "lane", text: "written by another producer: consumers on the target get records that are not from the source"}
+	e := entry{kind: finding.ForeignRecords.At(model.LevelWarning), noun: "lane", text: "written by another producer: consumers on the target get records that are not from the source"}
 	if v.Source == nil {
-		e.level, e.remedy = model.LevelUnsafe, "stop that producer, then lockstep verify "+v.link+" names the choices; or "+v.force()
+		e.kind.Level, e.remedy = model.LevelUnsafe, model.CmdVerify.With(v.link).In("stop that producer, then ", " names the choices").And(v.force("or "))
 	}
 	v.add(e, fmt.Sprintf("%s (%s from target offset %d on)", l.name(), phrase.GroupedCount(f.Records, "record"), f.From))
 }

@@ -3,6 +3,7 @@ package failover
 import (
 	"slices"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
@@ -39,14 +40,14 @@ func (s *Standby) waveFindings(o model.FailoverOptions) []model.Finding {
 		return nil
 	}
 	if again := s.repeated(o.Topics); len(again) > 0 {
-		return []model.Finding{{Level: model.LevelUnsafe, Kind: "failed_over", Items: again,
-			Detail: "already failed over: " + phrase.ListUpTo(namedItems, again), Remedy: "name only other topics in --topics"}}
+		return []model.Finding{finding.FailedOver.New("already failed over: "+phrase.ListUpTo(namedItems, again),
+			model.Say("name only other topics in --topics"), again...)}
 	}
-	found := []model.Finding{{Level: model.LevelWarning, Kind: "partial_failover", Items: o.Topics, Remedy: model.WaveRemedy(s.Link.Name),
-		Detail: phrase.Count(len(o.Topics), "topic") + " (" + phrase.List(o.Topics) + ") will have no standby"}}
+	found := []model.Finding{finding.PartialFailover.New(phrase.Count(len(o.Topics), "topic")+" ("+phrase.List(o.Topics)+") will have no standby",
+		model.WaveAdvice(s.Link.Name), o.Topics...)}
 	if o.Fence == FenceQuota {
-		found = append(found, model.Finding{Level: model.LevelWarning, Kind: "fence_too_wide", Remedy: "use --fence acl, or stop the producers yourself",
-			Detail: "--fence quota also throttles the producers of all other topics of " + s.Src.Name() + ", until a failback"})
+		found = append(found, finding.FenceTooWide.New("--fence quota also throttles the producers of all other topics of "+s.Src.Name()+", until a failback",
+			model.Say("use --fence acl, or stop the producers yourself")))
 	}
 	return found
 }

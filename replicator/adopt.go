@@ -164,7 +164,7 @@ func (j *matchJob) describe(s *model.OrderStep) bool {
 	case j.ended.IsZero():
 		s.Matching, s.Does = true, j.activity
 	case errors.Is(j.err, ErrUnmatched):
-		s.Refused, j.reported = j.err.Error()+"; "+model.UnmatchedRemedy(j.req.Lane), true
+		s.Refused, j.reported = j.err.Error()+"; "+model.UnmatchedAdvice(j.req.Lane).String(), true
 	case j.err != nil:
 		s.Refused, j.reported = j.err.Error(), true
 	default:

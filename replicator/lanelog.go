@@ -49,7 +49,7 @@ func (l *lane) logStateLocked(from model.State) {
 	attrs := []any{"topic", l.id.Topic, "partition", l.id.Partition, "state", l.state, "was", from,
 		"src_next", l.landing.cursor.Src, "dst_next", l.landing.cursor.Dst}
 	if l.reason != model.ReasonNone {
-		attrs = append(attrs, "reason", l.reason, "detail", l.detail, "remedy", l.remedyLocked())
+		attrs = append(attrs, "reason", l.reason, "detail", l.detail, "remedy", l.adviceLocked(0).String())
 	}
 	tell := func(level slog.Level, msg string) {
 		l.m.logLimited(event{level, msg, "reason", string(l.reason)}, attrs...)

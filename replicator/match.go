@@ -287,18 +287,18 @@ func (j *matchJob) handToOpener(it *intent) {
 	}
 }
 
-// remedyLocked returns the remedy of the lane's reason.
-func (l *lane) remedyLocked() string {
+// adviceLocked returns the remedy of the lane's reason.
+func (l *lane) adviceLocked(skipTo int64) model.Advice {
 	switch j := l.control.match; {
 	case l.reason == model.ReasonUnreadable && l.rules != nil && l.rules.missing:
-		return model.MissingFieldRemedy
+		return model.Say(model.MissingFieldRemedy)
 	case j == nil || l.reason != model.ReasonNotEmpty:
 	case !l.phase.stopped():
-		return "stop the program that writes the target topic, if it still runs; the lane resumes automatically"
+		return model.Say("stop the program that writes the target topic, if it still runs; the lane resumes automatically")
 	case errors.Is(j.err, ErrUnmatched):
-		return model.UnmatchedRemedy(l.id)
+		return model.UnmatchedAdvice(l.id)
 	}
-	return model.Remedy(l.reason, l.id)
+	return model.LaneAdvice(l.reason, l.id, skipTo)
 }
 
 // logAdopted logs a lane's match, with one line for each kind of note. It is not limited, since nothing else keeps the notes.

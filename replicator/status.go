@@ -23,6 +23,7 @@ type LinkStatus struct {
 	Reason  model.Reason
 	Detail  string
 	Remedy  string
+	Advice  *model.Advice // Remedy as data
 	Since   time.Time
 	Lanes   []model.LaneStatus
 	Batches map[string]int64 // by form
@@ -38,9 +39,9 @@ func (m *Manager) Status() LinkStatus { return m.StatusInto(nil) }
 // StatusInto is Status for a caller that polls: the result's Lanes overwrite buffer, if it is large enough.
 func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 	if b := m.Standby(); b != nil {
+		remedy, advice := model.CmdTakeOver.With().In("none needed: this instance takes over when that instance exits or sends no heartbeat for half a minute; ", " does not wait").Fields()
 		return LinkStatus{Link: m.opt.Link, Owner: b.Owner, Seal: m.sealWay(), Batches: map[string]int64{}, Reason: model.ReasonSuperseded, Since: b.Since,
-			Detail: fmt.Sprintf("standing by: instance %s owns the link since %s", b.Owner, b.Claimed.UTC().Format(time.RFC3339)),
-			Remedy: "none needed: this instance takes over when that instance exits or sends no heartbeat for half a minute; lockstep run --take-over does not wait"}
+			Detail: fmt.Sprintf("standing by: instance %s owns the link since %s", b.Owner, b.Claimed.UTC().Format(time.RFC3339)), Remedy: remedy, Advice: advice}
 	}
 	s := LinkStatus{Link: m.opt.Link, Owner: m.opt.Owner, Term: m.terms.newest().N, Seal: m.sealWay(), Batches: make(map[string]int64)}
 	s.SourceRoundTrip, s.TargetRoundTrip = m.load.Source.Shown(), m.load.Target.Shown()
@@ -50,14 +51,14 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 	} else if p, ok := held.Link(); ok {
 		s.Reason, s.Detail, s.Since = model.ReasonPaused, orders.PauseText(p), p.At
 	}
-	s.Remedy = model.Remedy(s.Reason, model.Lane{Link: m.opt.Link})
+	s.Remedy, s.Advice = model.LaneAdvice(s.Reason, model.Lane{Link: m.opt.Link}, 0).Fields()
 	lanes, removed := m.allAndRemoved()
 	s.Lanes, s.Removed = slices.Grow(buffer[:0], len(lanes)), removed.figures
 	forms := removed.forms
 	for _, l := range lanes {
 		ls := l.status(now)
 		if p, ok := held.Of(l.id.Topic); ok && (ls.Reason == model.ReasonPaused || p.Final) {
-			ls.Remedy = p.Remedy(l.id.Link)
+			ls.Remedy, ls.Advice = p.Advice(l.id.Link).Fields()
 			// An operator may have paused it first. What becomes of a moved topic on either cluster is no fault of its lanes.
 			if p.Final && ls.State == model.StatePaused || moved.IsWave(p) && ls.State == model.StateStopped {
 				ls.State, ls.Reason, ls.Detail = model.StatePaused, model.ReasonFailedOver, orders.PauseText(p)
@@ -79,14 +80,15 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 	defer l.mu.Unlock()
 	s := model.LaneStatus{
 		Lane: l.id, DstTopic: l.ident.DstTopic, State: l.state, Reason: l.reason, Detail: l.detail, Since: l.since,
-		Remedy: l.remedyLocked(), Term: l.opening.term.N, Opening: l.opening.n, Cursor: l.landing.cursor,
+		Term: l.opening.term.N, Opening: l.opening.n, Cursor: l.landing.cursor,
 		SrcStart: l.source.start, SrcStable: l.source.stable, SrcEnd: l.source.end, Readable: l.readable(), DstEnd: l.target.end,
 		Records: l.landing.copied.records, Bytes: l.landing.copied.bytes, Transactional: l.source.transactional,
 		Rules: l.ruleStatusLocked(), AtSource: l.state == model.StateRetrying && l.fault.atSource,
 	}
 	if l.phase.stopped() {
-		s.SkipTo, s.Remedy = l.skipTo, model.WithSkipOffset(s.Remedy, l.skipTo)
+		s.SkipTo = l.skipTo
 	}
+	s.Remedy, s.Advice = l.adviceLocked(s.SkipTo).Fields()
 	if s.Told = l.source.updatedAt; l.asksLocked(now) && !l.fetch.replica.inUse && !l.fault.atSource {
 		s.Told = now
 	}

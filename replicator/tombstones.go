@@ -187,7 +187,7 @@ func (ps *preparers) reportExpired(ctx context.Context, l *lane, h holes, behind
 	ps.metrics.gapRecords.WithLabelValues(ps.opt.Link).Add(float64(g.To - g.From))
 	ps.log.Warn("tombstones may have expired on the source before they were read; deleted keys may remain on the mirror",
 		"topic", l.id.Topic, "partition", l.id.Partition, "src_from", g.From, "behind", behind.Round(time.Millisecond),
-		"delete_retention", cleanup.DeleteRetention, "remedy", model.GapRemedy(g))
+		"delete_retention", cleanup.DeleteRetention, "remedy", model.GapAdvice(g).String())
 	return true, nil
 }
 

@@ -110,7 +110,7 @@ func (r *Result) explain(e *TopicError) *TopicError {
 	policy := errors.Is(e.Err, kerr.PolicyViolation)
 	switch {
 	case errors.Is(e.Err, kafka.ErrBrokersDown) && r.Kind == Create:
-		e.Hint = kafka.UnregisterRemedy + "; or set a lower replication_factor on the link"
+		e.Hint = kafka.UnregisterAdvice.String() + "; or set a lower replication_factor on the link"
 	case errors.Is(e.Err, kafka.ErrBrokersDown):
 		e.Hint = "start the brokers"
 	case kafka.Unsupported(e.Err) && r.Kind == Create:

@@ -10,6 +10,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 	"lockstep/topicsync/configs"
 	"lockstep/topicsync/drift"
@@ -103,7 +104,7 @@ func wantedReplicas(s drift.Scope, t drift.Topic) int {
 func tooFew(i drift.Item, link string, has, want int) drift.Item {
 	i.State, i.Side, i.Wanted = drift.Missing, drift.Target, drift.Text(strconv.Itoa(want))
 	i.Why, i.Effect = fmt.Sprintf("%s instead of %d", phrase.Count(has, "replica"), want), fewerFailures
-	i.Remedy = "lockstep topics repair " + link
+	i.Remedy, i.Advice = model.CmdRepair.With(link).In("", "").Fields()
 	return i
 }
 

@@ -135,22 +135,24 @@ func (m Mismatch) compare(o Mismatch) int {
 func AcknowledgeCommand(link string, topics []string) string {
 	only := ""
 	if len(topics) > 0 {
-		only = " --topics " + phrase.ShellWord(strings.Join(topics, ","))
+		only = "--topics " + phrase.ShellWord(strings.Join(topics, ","))
 	}
-	return "lockstep verify " + link + only + " --acknowledge --reason TEXT"
+	return model.CmdAcknowledge.With(link, only).Line
 }
 
 // Remedy says how an open mismatch of a lane is removed. The acknowledgement is limited to topics, unless that is empty.
-func Remedy(l model.Lane, topics []string) string {
-	return "lockstep lanes rebuild " + l.String() + " copies the partition again; or " + AcknowledgeCommand(l.Link, topics) + " accepts the difference"
-}
+func Remedy(l model.Lane, topics []string) string { return Mismatch{Lane: l}.Remedy(topics) }
 
 // Remedy is [Remedy] for this mismatch.
-func (m Mismatch) Remedy(topics []string) string {
+func (m Mismatch) Remedy(topics []string) string { return m.Advice(topics).String() }
+
+// Advice is Remedy as data.
+func (m Mismatch) Advice(topics []string) model.Advice {
+	rebuild := model.CmdRebuild.On(m.Lane).In("", " copies the partition again")
 	if m.Foreign {
-		return "stop that producer; then " + Remedy(m.Lane, topics)
+		rebuild = rebuild.Prefixed("stop that producer; then ")
 	}
-	return Remedy(m.Lane, topics)
+	return rebuild.And(model.Command{Line: AcknowledgeCommand(m.Lane.Link, topics)}.In("or ", " accepts the difference"))
 }
 
 // laneKey is the key of one of a lane's records. A position has no id.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
@@ -39,8 +40,8 @@ func (j *job) checkChanges(ctx context.Context, f *findings) {
 			f.recommend(ctx, j.Forth.Src, "the revoked ACLs still apply there", grants.Grant{Resource: grants.Cluster, Operation: grants.Alter, For: StepRelease})
 		}
 		if h.unread == nil && len(of[drift.Excluded]) == 0 && j.stopsSyncing(h.kind) {
-			f.others = append(f.others, model.Finding{Level: model.LevelWarning, Kind: string(h.kind) + "_not_synced", Remedy: j.syncRemedy(h.kind),
-				Detail: fmt.Sprintf("link %s does not sync %ss, so changes on %s will not reach %s", j.Back.Name, nouns[h.kind], j.Forth.Dst.Name(), j.Forth.Src.Name())})
+			detail := fmt.Sprintf("link %s does not sync %ss, so changes on %s will not reach %s", j.Back.Name, nouns[h.kind], j.Forth.Dst.Name(), j.Forth.Src.Name())
+			f.others = append(f.others, finding.NotSynced.Of(string(h.kind)).New(detail, model.Say(j.syncRemedy(h.kind))))
 		}
 	}
 	f.others = slices.Concat(f.others, j.deletedTopics(), j.deletedRecords())
@@ -82,29 +83,28 @@ func describe(i drift.Item) string {
 // finding words the items of one kind and state; see drift.Handover.
 func (j *job) finding(kind drift.Kind, state drift.State, items []string) model.Finding {
 	old, now, changes := j.Forth.Src.Name(), j.Forth.Dst.Name(), phrase.Count(len(items), nouns[kind]+" change")
-	f := model.Finding{Level: model.LevelWarning, Items: items}
+	found := func(k finding.Kind, detail, remedy string) model.Finding {
+		return k.Of(string(kind)).New(detail, model.Say(remedy), items...)
+	}
 	switch state {
 	case drift.Pending:
-		f.Level, f.Kind, f.Detail = model.LevelNote, "changed", fmt.Sprintf("%s gets %s from %s", old, changes, now)
+		return found(finding.Changed, fmt.Sprintf("%s gets %s from %s", old, changes, now), "")
 	case drift.Excluded:
-		f.Kind, f.Detail, f.Remedy = "not_synced", fmt.Sprintf("link %s does not sync %s from %s to %s", j.Back.Name, changes, now, old), j.syncRemedy(kind)
+		return found(finding.NotSynced, fmt.Sprintf("link %s does not sync %s from %s to %s", j.Back.Name, changes, now, old), j.syncRemedy(kind))
 	case drift.Kept:
-		f.Kind, f.Detail = "kept", fmt.Sprintf("%s keeps what another client set or removed there, and does not get %s from %s", old, changes, now)
-		f.Remedy = "make them the same on both clusters before the failback"
+		return found(finding.Kept, fmt.Sprintf("%s keeps what another client set or removed there, and does not get %s from %s", old, changes, now),
+			"make them the same on both clusters before the failback")
 	case drift.Missing:
-		f.Kind, f.Detail = "covered", fmt.Sprintf("%s removed on %s will still apply on %s", phrase.Count(len(items), "ACL"), now, old)
-		f.Remedy = "narrow or delete the broader ACL on " + old
+		return found(finding.ACLsCovered, fmt.Sprintf("%s removed on %s will still apply on %s", phrase.Count(len(items), "ACL"), now, old), "narrow or delete the broader ACL on "+old)
 	default:
-		f.Kind, f.Detail = "unread", fmt.Sprintf("changes to the configs of %s may not reach %s", phrase.Count(len(items), "topic"), old)
-		f.Remedy = "grant DESCRIBE_CONFIGS on them on both clusters before the failback"
+		return found(finding.Unread, fmt.Sprintf("changes to the configs of %s may not reach %s", phrase.Count(len(items), "topic"), old),
+			"grant DESCRIBE_CONFIGS on them on both clusters before the failback")
 	}
-	f.Kind = string(kind) + "_" + f.Kind
-	return f
 }
 
 func (j *job) unread(h handed) model.Finding {
-	f := model.Finding{Level: model.LevelWarning, Kind: string(h.kind) + "_unread",
-		Detail: fmt.Sprintf("%ss that were changed or removed on %s may stay as they are on %s: %v", nouns[h.kind], j.Forth.Dst.Name(), j.Forth.Src.Name(), h.unread)}
+	f := finding.Unread.Of(string(h.kind)).New(
+		fmt.Sprintf("%ss that were changed or removed on %s may stay as they are on %s: %v", nouns[h.kind], j.Forth.Dst.Name(), j.Forth.Src.Name(), h.unread), nil)
 	if drift.Denied(h.unread) {
 		f.Remedy = "grant DESCRIBE and DESCRIBE_CONFIGS on both clusters before the failback"
 	}
@@ -114,10 +114,10 @@ func (j *job) unread(h handed) model.Finding {
 // withFindings adds findings to a plan. Their notes name the first items, since a stored run keeps only the notes.
 func withFindings(plan model.FailoverPlan, others []model.Finding) model.FailoverPlan {
 	for _, text := range plan.Because {
-		plan.Findings = append(plan.Findings, model.Finding{Level: model.LevelUnsafe, Kind: string(plan.Kind), Detail: text})
+		plan.Findings = append(plan.Findings, finding.OfFailback.New(text, nil))
 	}
 	for _, text := range plan.Notes {
-		plan.Findings = append(plan.Findings, model.Finding{Level: model.LevelNote, Kind: string(plan.Kind), Detail: text})
+		plan.Findings = append(plan.Findings, finding.OfFailback.At(model.LevelNote).New(text, nil))
 	}
 	plan.Findings = append(plan.Findings, others...)
 	for _, f := range others {
@@ -128,3 +128,6 @@ func withFindings(plan model.FailoverPlan, others []model.Finding) model.Failove
 	}
 	return plan
 }
+
+// Descriptions explains every kind of finding of a failback's plan.
+func Descriptions() []model.Description { return finding.Failback.Descriptions() }

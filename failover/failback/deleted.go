@@ -3,6 +3,7 @@ package failback
 import (
 	"fmt"
 
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -22,13 +23,12 @@ func (j *job) deletedTopics() (out []model.Finding) {
 	}
 	old, now := j.Forth.Src.Name(), j.Forth.Dst.Name()
 	if len(deleted) > 0 {
-		out = append(out, model.Finding{Level: model.LevelWarning, Kind: "topics_deleted", Items: deleted, Remedy: "to retire a topic, delete it on " + old + " too",
-			Detail: fmt.Sprintf("%s deleted on %s will stay on %s, and be copied to %[2]s again after the failback of link %[4]s",
-				phrase.Count(len(deleted), "topic"), now, old, j.Back.Name)})
+		out = append(out, finding.TopicsDeleted.New(fmt.Sprintf("%s deleted on %s will stay on %s, and be copied to %[2]s again after the failback of link %[4]s",
+			phrase.Count(len(deleted), "topic"), now, old, j.Back.Name),
+			model.Say("to retire a topic, delete it on "+old+" too"), deleted...))
 	}
 	if len(recreated) > 0 {
-		f := model.Finding{Level: model.LevelWarning, Kind: "topics_recreated", Items: recreated,
-			Detail: fmt.Sprintf("%s still has the former version of %s deleted and created again on %s", old, phrase.Count(len(recreated), "topic"), now)}
+		f := finding.TopicsRecreated.New(fmt.Sprintf("%s still has the former version of %s deleted and created again on %s", old, phrase.Count(len(recreated), "topic"), now), nil, recreated...)
 		f.Remedy = "if a former topic is not needed, delete it on " + old + ", and the failback copies the new one"
 		out = append(out, f)
 	}
@@ -54,10 +54,10 @@ func (j *job) deletedRecords() (out []model.Finding) {
 	}
 	old, now := j.Forth.Src.Name(), j.Forth.Dst.Name()
 	all := []model.Finding{
-		{Level: model.LevelWarning, Kind: "records_truncated", Items: truncated, Detail: now + " has lost copied records from the end of the log: they count as never copied"},
-		{Level: model.LevelWarning, Kind: "records_missed", Items: missed, Remedy: "with on_gap: pause, resume those lanes afterwards",
-			Detail: fmt.Sprintf("%s has deleted records that were written since the failover: link %s records a gap", now, j.Back.Name)},
-		{Level: model.LevelNote, Kind: "records_kept", Items: kept, Detail: fmt.Sprintf("%s has deleted records that %s keeps until its own retention deletes them", now, old)},
+		finding.RecordsTruncated.New(now+" has lost copied records from the end of the log: they count as never copied", nil, truncated...),
+		finding.RecordsMissed.New(fmt.Sprintf("%s has deleted records that were written since the failover: link %s records a gap", now, j.Back.Name),
+			model.Say("with on_gap: pause, resume those lanes afterwards"), missed...),
+		finding.RecordsKept.New(fmt.Sprintf("%s has deleted records that %s keeps until its own retention deletes them", now, old), nil, kept...),
 	}
 	for _, f := range all {
 		if len(f.Items) > 0 {

@@ -9,6 +9,7 @@ import (
 
 	"lockstep/checkpoint"
 	"lockstep/config"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
@@ -60,8 +61,8 @@ func (j *job) checkGoneOffsets(f *findings, gone []goneOffset) {
 		return
 	}
 	names, old := xslices.SortedKeys(gone, func(o goneOffset) string { return o.oldGroup }), j.Forth.Src.Name()
-	f.others = append(f.others, model.Finding{Level: model.LevelWarning, Kind: "groups_deleted", Items: names, Remedy: "if that was intended, delete them on " + old + " too",
-		Detail: fmt.Sprintf("%s with committed offsets that %s no longer has will keep the former ones on %s", phrase.Count(len(names), "group"), j.Forth.Dst.Name(), old)})
+	f.others = append(f.others, finding.GroupsDeleted.New(fmt.Sprintf("%s with committed offsets that %s no longer has will keep the former ones on %s", phrase.Count(len(names), "group"), j.Forth.Dst.Name(), old),
+		model.Say("if that was intended, delete them on "+old+" too"), names...))
 }
 
 // withOutdated adds the rows that end what the reverse link knows from before its own failover. Otherwise it would take an offset

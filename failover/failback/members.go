@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
@@ -35,9 +36,8 @@ func (j *job) checkMembers(f *findings, blocked []string) {
 	if len(blocked) == 0 {
 		return
 	}
-	f.others = append(f.others, model.Finding{Level: model.LevelWarning, Kind: "group_blocked", Items: blocked,
-		Detail: fmt.Sprintf("%s with members on %s, where newer offsets cannot be committed: a failback would be incomplete", phrase.Count(len(blocked), "group"), j.Forth.Src.Name()),
-		Remedy: fmt.Sprintf("stop those members; the run waits up to %s for the sessions of killed ones to time out", sessionWait)})
+	f.others = append(f.others, finding.GroupBlockedAtFailback.New(fmt.Sprintf("%s with members on %s, where newer offsets cannot be committed: a failback would be incomplete", phrase.Count(len(blocked), "group"), j.Forth.Src.Name()),
+		model.Say(fmt.Sprintf("stop those members; the run waits up to %s for the sessions of killed ones to time out", sessionWait)), blocked...))
 }
 
 // awaitMembers waits until no group is blocked, or the members that were killed before the run began must have timed out. The

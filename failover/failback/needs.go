@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/checkpoint"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
@@ -48,8 +49,8 @@ func (f *findings) failIfKnown(err error) {
 // unchecked warns of a check that could not run.
 func (f *findings) unchecked(err error) {
 	if err != nil {
-		f.others = append(f.others, model.Finding{Level: model.LevelWarning, Kind: "needs_unchecked", Detail: "what the run needs was not checked in full: " + err.Error(),
-			Remedy: "if that lasts, the run stops at the step that needs it, and can be resumed"})
+		f.others = append(f.others, finding.NeedsUnchecked.New("what the run needs was not checked in full: "+err.Error(),
+			model.Say("if that lasts, the run stops at the step that needs it, and can be resumed")))
 	}
 }
 
@@ -76,8 +77,8 @@ func (f *findings) require(ctx context.Context, c *kafka.Cluster, needed ...gran
 // recommend warns of missing ACLs without which a run may still finish. otherwise is what their lack leads to.
 func (f *findings) recommend(ctx context.Context, c *kafka.Cluster, otherwise string, needed ...grants.Grant) {
 	if err := f.lacking(ctx, c, needed); err != nil {
-		f.others = append(f.others, model.Finding{Level: model.LevelWarning, Kind: "grants_missing", Detail: err.Error() + ": " + otherwise,
-			Remedy: "lockstep validate prints the commands that grant them"})
+		f.others = append(f.others, finding.GrantsMissing.New(err.Error()+": "+otherwise,
+			model.CmdValidate.With().In("", " prints the commands that grant them")))
 	}
 }
 

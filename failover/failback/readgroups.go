@@ -14,6 +14,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/checkpoint/reset"
 	"lockstep/failover"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/grace"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/pause"
@@ -53,9 +54,8 @@ func (j *job) findSinks(ctx context.Context) {
 // checkSinks warns of the groups that a failed search for sinks leaves excluded.
 func (j *job) checkSinks(f *findings) {
 	if u := j.unsearched; u != nil {
-		f.others = append(f.others, model.Finding{Level: model.LevelWarning, Kind: "sinks_unchecked", Items: u.Groups,
-			Detail: fmt.Sprintf("%s may stay excluded from link %s: %v", phrase.Count(len(u.Groups), "group"), j.Back.Name, u.Err),
-			Remedy: "if one is a sink's that must resume on " + j.Forth.Src.Name() + ", make its config topic readable before the failback"})
+		f.others = append(f.others, finding.SinksUnchecked.New(fmt.Sprintf("%s may stay excluded from link %s: %v", phrase.Count(len(u.Groups), "group"), j.Back.Name, u.Err),
+			model.Say("if one is a sink's that must resume on "+j.Forth.Src.Name()+", make its config topic readable before the failback"), u.Groups...))
 	}
 }
 
@@ -140,8 +140,7 @@ func (j *job) checkGroups(ctx context.Context, f *findings) {
 func (j *job) checkLaterCommits(ctx context.Context, f *findings) {
 	rows, _ := latecommit.Find(ctx, j.Forth) // a check that cannot run fails nothing
 	for _, late := range latecommit.Findings(j.Forth.Link, rows) {
-		f.others = append(f.others, model.Finding{Level: late.Level, Kind: model.KindLaterCommits, Items: late.Items, Detail: late.Detail,
-			Remedy: "before the failback, " + late.Remedy})
+		f.others = append(f.others, finding.LaterCommitsAtFailback.New(late.Detail, model.AdviceOf(late.Remedy, late.Advice).Prefixed("before the failback, "), late.Items...))
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // onlyWaves rejects the failback of topics that were failed over alone, and names the failback that works.
 func (o Options) onlyWaves(topics []string) string {
 	link := o.Forth.Link.Name
-	remedy := model.WaveRemedy(link)
+	remedy := model.WaveAdvice(link).String()
 	if _, whole := failover.LinkStop(o.Forth.View); whole {
 		remedy = "lockstep failback run " + link + " without --topics reverses the whole link"
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/model"
 )
 
 // Broker is a member of a cluster.
@@ -179,8 +180,8 @@ func (bs Brokers) ExplainShortage(err error, replicas int) error {
 	return fmt.Errorf("%w: %s, and the topic needs all its replicas: %w", ErrBrokersDown, cause, err)
 }
 
-// UnregisterRemedy says what to do about brokers that are down. KRaft places new replicas on them until they are unregistered.
-const UnregisterRemedy = "start the brokers, or on KRaft unregister those that are gone for good: kafka-cluster.sh unregister --bootstrap-server HOST:PORT --id ID"
+// UnregisterAdvice says what to do about brokers that are down. KRaft places new replicas on them until they are unregistered.
+var UnregisterAdvice = model.Command{Line: "kafka-cluster.sh unregister --bootstrap-server HOST:PORT --id ID"}.In("start the brokers, or on KRaft unregister those that are gone for good: ", "")
 
 const keyMinISR = "min.insync.replicas"
 

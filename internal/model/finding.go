@@ -21,7 +21,8 @@ type Finding struct {
 	Items  []string `json:"items,omitempty"`
 	Detail string   `json:"detail"`
 	// Remedy is the command or the configuration key that clears it, for the first item. Every unsafe finding has one.
-	Remedy string `json:"remedy,omitempty"`
+	Remedy string  `json:"remedy,omitempty"`
+	Advice *Advice `json:"-"`
 }
 
 // String returns the detail and the remedy as one sentence.
@@ -42,9 +43,3 @@ func Texts(findings []Finding, level Level) []string {
 	}
 	return out
 }
-
-// KindConnectOffsetsAhead is the finding that a source connector's stored offset may cover records which the target lacks.
-const KindConnectOffsetsAhead = "connect_offsets_ahead"
-
-// KindLaterCommits is the kind of the finding about offsets that were committed on the old source after a failover.
-const KindLaterCommits = "later_commits"

@@ -30,10 +30,3 @@ const (
 	NoteKept    = "kept"
 	NoteForward = "forward"
 )
-
-// UnmatchedRemedy returns what an operator does about a lane whose target records could not be matched with the source's.
-func UnmatchedRemedy(l Lane) string {
-	topic := l.Link + ":" + l.Topic
-	return "to copy the topic from the start, stop the service and delete the target topic; to keep its records, lockstep topics adopt " + topic +
-		" --from earliest appends all of the source after them, or set topics.rename"
-}

@@ -1,9 +1,6 @@
 package model
 
-import (
-	"strings"
-	"time"
-)
+import "time"
 
 // Order is what an operator asks of a link, of topics or of lanes.
 type Order struct {
@@ -88,18 +85,4 @@ type Pause struct {
 	Lifted bool      `json:"lifted,omitempty"`
 	// Final says that a failover ended the topic: nobody resumes it.
 	Final bool `json:"-"`
-}
-
-// Remedy returns the command that lifts the pause.
-func (p Pause) Remedy(link string) string {
-	if p.Final && strings.HasPrefix(p.By, string(KindFailback)) {
-		return "the topic is being restored: lockstep failback resume " + link + " finishes that"
-	}
-	if p.Final {
-		return WaveRemedy(link)
-	}
-	if p.Topic == "" {
-		return Remedy(ReasonPaused, Lane{Link: link})
-	}
-	return "lockstep topics resume " + link + ":" + p.Topic
 }

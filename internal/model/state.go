@@ -2,8 +2,6 @@ package model
 
 import (
 	"cmp"
-	"strconv"
-	"strings"
 	"time"
 )
 
@@ -26,7 +24,7 @@ const (
 // Reason says why a lane is stopped or retrying. The words are fixed: runbooks and alerts name them.
 type Reason string
 
-// The reasons. Each has a line in Remedy.
+// The reasons. Each has a line in LaneAdvice.
 const (
 	ReasonNone              Reason = ""
 	ReasonNotEmpty          Reason = "not_empty"           // the target partition holds records and there is no state
@@ -63,82 +61,6 @@ const (
 	ReasonInternal          Reason = "internal"            // a broken invariant of lockstep's own; please report it
 )
 
-// Remedy returns what an operator does about a reason: the command where there is one, or "by itself".
-func Remedy(r Reason, l Lane) string {
-	if r == ReasonNone {
-		return "" // before any text is built: this is called for every lane of a status
-	}
-	retry := "lockstep lanes retry " + l.String()
-	skip := "lockstep lanes skip " + l.String() + " --to OFFSET"
-	rebuild := "lockstep lanes rebuild " + l.String()
-	topic := l.Link + ":" + l.Topic
-	switch r {
-	case ReasonNone:
-	case ReasonNotEmpty:
-		return "if the target holds an earlier copy of the source, restart with run --adopt, or use lockstep topics adopt " + topic + " --match; " +
-			"otherwise lockstep topics adopt " + topic + " appends after its records, or topics.rename gives the mirror another name"
-	case ReasonOtherLink, ReasonCycle:
-		return "leave the topic out of one of the two links with topics.exclude, or rename it with topics.rename; the lane resumes automatically"
-	case ReasonRecreated:
-		return "lockstep topics accept " + topic + " copies the new topic after the old topic's records"
-	case ReasonTooLarge:
-		return "raise max.message.bytes of the target topic (kafka-configs.sh --alter), then " + retry + "; or skip the record: " + skip
-	case ReasonTimestampRefused:
-		return "raise message.timestamp.before.max.ms or message.timestamp.after.max.ms of the target topic (kafka-configs.sh --alter), then " + retry + "; or " + skip
-	case ReasonMissingKey, ReasonRefused:
-		return "change the target topic's configs so that it accepts the record (kafka-configs.sh --alter), then " + retry + "; or skip the record: " + skip
-	case ReasonCorrupt:
-		return "the batch is damaged where it is stored (kafka-dump-log.sh shows it); skip it: " + skip
-	case ReasonTargetLost, ReasonPlanLost:
-		return rebuild + " copies the partition again from the source"
-	case ReasonDiverged:
-		return "compare the source and target offsets; " + rebuild + " copies the partition again, " + skip + " resumes at another offset"
-	case ReasonNotAuthorized:
-		return "grant the missing ACL (the detail names it); the lane resumes automatically"
-	case ReasonMinISR:
-		return "start the target brokers that are out of sync, or find out why they lag; the lane resumes automatically"
-	case ReasonGap:
-		return retry + " resumes after the lost range, which is recorded as a gap"
-	case ReasonSourceTruncated:
-		return "compare the source and target offsets; " + rebuild + " copies the partition again, " + skip + " resumes at another offset"
-	case ReasonSourceReplaced:
-		return "if this is the right source, lockstep links accept " + l.Link + " resumes with it"
-	case ReasonSourceDeleted:
-		return "the target keeps its copy until you delete it there; if that was a mistake, lockstep failback plan " + l.Link + " --topics " + l.Topic + " shows how to restore it"
-	case ReasonSuperseded:
-		return "another instance owns the link; this one stops"
-	case ReasonPaused:
-		return "lockstep links resume " + l.Link
-	case ReasonFailedOver:
-		return "lockstep failback plan " + l.Link + " shows how the old source becomes the standby"
-	case ReasonStateLost:
-		return "restart the service with the flag --adopt, which compares records to find where each lane resumes; nothing is copied twice"
-	case ReasonHangingTxn:
-		return "end the transaction on the source: kafka-transactions.sh find-hanging"
-	case ReasonUnreadable:
-		return "fix the topic's rule or give it on_error: drop, and the lane resumes; or skip the record: " + skip
-	case ReasonRules:
-		return "fix the link's rules or its list of unmasked topics, and the lane resumes"
-	case ReasonRegistry:
-		return "check the cluster's schema_registry; the lane resumes automatically"
-	case ReasonNetwork:
-		return "check that the broker is running, and that this node can reach its advertised address; the lane resumes automatically"
-	case ReasonLeaderUnavailable:
-		return "check the brokers that hold the partition; the lane resumes automatically"
-	case ReasonInternal:
-		return retry + ", and please report this with the log"
-	}
-	return "by itself"
-}
-
-// WithSkipOffset puts the offset into a remedy's skip command, unless it is 0.
-func WithSkipOffset(remedy string, to int64) string {
-	if to == 0 {
-		return remedy
-	}
-	return strings.Replace(remedy, "--to OFFSET", "--to "+strconv.FormatInt(to, 10), 1)
-}
-
 // LaneStatus is a lane's present figures, for status, metrics and the log.
 type LaneStatus struct {
 	Lane
@@ -148,6 +70,7 @@ type LaneStatus struct {
 	Detail   string // what was seen, with positions
 	Since    time.Time
 	Remedy   string
+	Advice   *Advice `json:",omitempty"`
 	// SkipTo is the source offset after the records that have stopped the lane; 0 if that is not known.
 	SkipTo int64 `json:",omitempty"`
 	// AtSource says that a lane which is retrying cannot fetch from the source.
@@ -221,19 +144,6 @@ func (g Gap) MissingFrom(src int64) int64 {
 // the lane read them. Keys that were deleted on the source may still exist on the mirror.
 const GapTombstones = "tombstones_expired"
 
-// GapRemedy returns how to repair the mirror after a gap, ending with the command, or "" when there is none.
-func GapRemedy(g Gap) string {
-	if g.Reason == GapMissing {
-		return "while the source has these records, copy the partition again: lockstep lanes rebuild " + g.Lane.String()
-	}
-	if g.Reason == GapTombstones {
-		// Only a stopped lane is rebuilt, and Kafka deletes no records of a compacted topic on demand.
-		return "delete the mirror of " + g.Lane.Topic + " on the target (kafka-topics.sh --delete); when its lanes have stopped as target_lost, run " +
-			"lockstep lanes rebuild --link " + g.Lane.Link + " --all"
-	}
-	return ""
-}
-
 // LagRecords is how many source offsets are readable and not copied yet; 0 while the source's end is not known.
 func (s *LaneStatus) LagRecords() int64 {
 	return max(0, s.Readable-s.AfterStop-s.Cursor.Src)
@@ -249,15 +159,4 @@ func (s *RuleStatus) Add(o RuleStatus) {
 	for _, e := range o.Entries {
 		s.Entries.Add(e)
 	}
-}
-
-// WaveRemedy says how topics that were failed over alone get a standby again.
-func WaveRemedy(link string) string {
-	return "a topic cannot fail back alone; once the rest of the link can move too: lockstep failover run " + link + " --planned; " +
-		"then make the old source the standby: lockstep failback run " + link
-}
-
-// CarryRemedy says what to do about offsets that were committed on the old source after a failover.
-func CarryRemedy(link string) string {
-	return "stop its members on both clusters, and carry over what it committed on the old source: lockstep failover carry " + link
 }

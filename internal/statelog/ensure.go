@@ -15,6 +15,7 @@ import (
 
 	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 )
 
 const (
@@ -131,9 +132,9 @@ func (l *Log) createError(f found, mirrors Durability, tried kafka.Fitted, err e
 	needs := fmt.Sprintf("%d partitions and compaction as its only cleanup policy", Partitions)
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
-		err = fmt.Errorf("%w; create it manually (only the partition count and cleanup.policy are required): %s", err, mirrors.createLine(f.address, l.topic, int(tried.Replication)))
+		err = model.Command{Line: mirrors.createLine(f.address, l.topic, int(tried.Replication))}.In("create it manually (only the partition count and cleanup.policy are required): ", "").Wrap(err)
 	case errors.Is(err, kafka.ErrBrokersDown):
-		err = fmt.Errorf("%w; %s; or set replication_factor: %d on the link", err, kafka.UnregisterRemedy, f.brokers)
+		err = kafka.UnregisterAdvice.And(model.Say(fmt.Sprintf("or set replication_factor: %d on the link", f.brokers))).Wrap(err)
 	case kafka.Unsupported(err):
 		err = fmt.Errorf("%w; create it with the cluster's own tools, with %s", err, needs)
 	case kafka.Rejects(err):
@@ -225,9 +226,9 @@ func (l *Log) judge(ctx context.Context, t found) (lesser []Wrong, err error) {
 	}
 	vital, lesser := t.compare(is)
 	for i, w := range vital {
-		vital[i].Repair = alterConfigLine(t.address, l.topic, w.Setting, w.Want)
+		vital[i].Repair = alterConfig(t.address, l.topic, w.Setting, w.Want)
 		if kafka.Rejects(l.alter(ctx, true, w.Setting, w.Want)) { // some services fix cleanup.policy at creation
-			vital[i].Repair = deleteLine(t.address, l.topic)
+			vital[i].Repair = deleteAdvice(t.address, l.topic)
 		}
 	}
 	if n := len(t.Parts); n != Partitions {

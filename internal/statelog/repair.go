@@ -44,7 +44,7 @@ func (l *Log) repair(ctx context.Context, t found, lesser []Wrong) {
 			log.Debug("the cluster allows no better value for a config of the state topic", "error", err)
 		default:
 			log.Warn("a config of the state topic differs and could not be changed", "error", err,
-				"repair", alterConfigLine(t.address, l.topic, w.Setting, value))
+				"repair", alterConfig(t.address, l.topic, w.Setting, value).String())
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 )
 
 const keyMinISR = "min.insync.replicas"
@@ -74,7 +75,7 @@ type Wrong struct {
 	Is      string
 	Want    string
 	Why     string
-	Repair  string // the command line that repairs it
+	Repair  model.Advice
 
 	fallbacks []string
 }
@@ -89,12 +90,19 @@ type SettingsError struct {
 
 // Error implements error.
 func (e *SettingsError) Error() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "state topic %s on cluster %s is not usable as it is", e.Topic, e.Cluster)
+	text := fmt.Sprintf("state topic %s on cluster %s is not usable as it is", e.Topic, e.Cluster)
 	for _, w := range e.Wrong {
-		fmt.Fprintf(&b, "; %s is %s, must be %s (%s); repair: %s", w.Setting, w.Is, w.Want, w.Why, w.Repair)
+		text += fmt.Sprintf("; %s is %s, must be %s (%s)", w.Setting, w.Is, w.Want, w.Why)
 	}
-	return b.String()
+	return text + "; " + e.Advice().String()
+}
+
+// Advice implements model.AdvisedError.
+func (e *SettingsError) Advice() (all model.Advice) {
+	for _, w := range e.Wrong {
+		all = all.And(w.Repair.Prefixed("repair: "))
+	}
+	return all
 }
 
 // compare sorts the settings that differ from the wanted ones into those that forbid to go on and those that do not.
@@ -125,18 +133,18 @@ func sameValue(a, b string) bool {
 	return errX == nil && errY == nil && x == y
 }
 
-// alterConfigLine is the command that sets one topic setting.
-func alterConfigLine(bootstrap, topic, name, value string) string {
-	return fmt.Sprintf("kafka-configs.sh --bootstrap-server %s --entity-type topics --entity-name %s --alter --add-config %s=%s",
-		bootstrap, topic, name, value)
+// alterConfig is the command that sets one topic setting.
+func alterConfig(bootstrap, topic, name, value string) model.Advice {
+	return model.Command{Line: fmt.Sprintf("kafka-configs.sh --bootstrap-server %s --entity-type topics --entity-name %s --alter --add-config %s=%s",
+		bootstrap, topic, name, value)}.In("", "")
 }
 
 // partitionsWrong says what to do about a wrong number of partitions. Kafka can only add some; a lane's state stands in
 // a partition that follows from their number, so a topic that already holds state must not be changed either.
 func partitionsWrong(bootstrap, topic string, is int) Wrong {
-	repair := fmt.Sprintf("kafka-topics.sh --bootstrap-server %s --alter --topic %s --partitions %d (only while the topic is empty)", bootstrap, topic, Partitions)
+	repair := model.Command{Line: fmt.Sprintf("kafka-topics.sh --bootstrap-server %s --alter --topic %s --partitions %d", bootstrap, topic, Partitions)}.In("", " (only while the topic is empty)")
 	if is > Partitions {
-		repair = deleteLine(bootstrap, topic)
+		repair = deleteAdvice(bootstrap, topic)
 	}
 	return Wrong{
 		Setting: "number of partitions", Is: strconv.Itoa(is), Want: strconv.Itoa(Partitions),
@@ -144,9 +152,9 @@ func partitionsWrong(bootstrap, topic string, is int) Wrong {
 	}
 }
 
-// deleteLine is the remedy for a topic that cannot be changed into a state topic.
-func deleteLine(bootstrap, topic string) string {
-	return fmt.Sprintf("kafka-topics.sh --bootstrap-server %s --delete --topic %s (only while the topic is empty), then start again", bootstrap, topic)
+// deleteAdvice is the remedy for a topic that cannot be changed into a state topic.
+func deleteAdvice(bootstrap, topic string) model.Advice {
+	return model.Command{Line: fmt.Sprintf("kafka-topics.sh --bootstrap-server %s --delete --topic %s", bootstrap, topic)}.In("", " (only while the topic is empty), then start again")
 }
 
 // createLine is the command that makes the topic by hand, for clusters on which lockstep may not.

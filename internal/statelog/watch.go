@@ -12,6 +12,7 @@ import (
 
 	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 )
 
 // ErrDeleted is wrapped by the error that says that the state topic was deleted, and perhaps created again, since Ensure.
@@ -23,7 +24,8 @@ const confirmAfter = time.Second
 // Finding is what is wrong with a state topic that is in use.
 type Finding struct {
 	Detail string
-	Remedy string // "" when only deleting the topic and starting again helps
+	Remedy string        // "" when only deleting the topic and starting again helps
+	Advice *model.Advice // Remedy as data
 	// Vital says that state is lost or will be, or that the next start refuses the topic.
 	Vital bool
 }
@@ -168,7 +170,7 @@ func (w *Watch) repair(ctx context.Context, t found, wrong []Wrong, vital bool) 
 			w.repaired[c.Setting] = value
 			continue
 		case !forbidden(err):
-			f.Remedy = alterConfigLine(t.address, w.l.topic, c.Setting, value)
+			f.Remedy, f.Advice = alterConfig(t.address, w.l.topic, c.Setting, value).Fields()
 		case vital || c.Setting == keyMinISR:
 			f.Remedy = "ask the cluster's administrator to change it"
 		default:

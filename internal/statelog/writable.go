@@ -2,7 +2,6 @@ package statelog
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 
 	"lockstep/internal/kafka"
@@ -24,6 +23,6 @@ func (l *Log) CheckWritable(ctx context.Context) error {
 	if min(minISR, assigned) <= max(live, inSync) {
 		return nil
 	}
-	return l.errorf("write", fmt.Errorf("%w; %s; if they are gone, also run: %s", meta.AllBrokers().BelowMinISR(live, minISR),
-		kafka.UnregisterRemedy, alterConfigLine(l.bootstrap(meta), l.topic, keyMinISR, strconv.Itoa(live))))
+	lower := alterConfig(l.bootstrap(meta), l.topic, keyMinISR, strconv.Itoa(live)).Prefixed("if they are gone, also run: ")
+	return l.errorf("write", kafka.UnregisterAdvice.And(lower).Wrap(meta.AllBrokers().BelowMinISR(live, minISR)))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/grants"
 	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
@@ -114,7 +115,7 @@ func (p *Part) follow(ctx context.Context, s drift.Scope, in input) drift.Outcom
 	maps.Copy(pl.notes, taken)
 	for b, r := range left {
 		if !b.onOneOf(s.Orphans) && b.owner(s.Moved) != ownership.Target {
-			pl.items[b] = new(r.item(b))
+			pl.items[b] = new(r.item(s.Link.Name, b))
 			pl.items[b].Topic = in.topicOf(b)
 		}
 	}
@@ -194,7 +195,7 @@ func outcome(s drift.Scope, pl plan, fault error) drift.Outcome {
 	if fault != nil {
 		o.Condition, o.Why, o.Lasting = drift.Partly, fault.Error(), drift.Unsupported(fault)
 		if drift.Denied(fault) {
-			o.Remedy = drift.Grant("Alter", "--cluster")
+			o.Remedy, o.Advice = grants.Advice("Alter", "--cluster").Fields()
 		}
 	}
 	return o
@@ -250,7 +251,8 @@ func (p *Part) each(pl plan, bs []Binding, errs []error, done map[Binding]mark, 
 		}
 		i.Err, i.Why, i.State = errs[n], errs[n].Error(), drift.Refused
 		if drift.Denied(errs[n]) {
-			i.State, i.Remedy = drift.Unavailable, drift.Grant("Alter", "--cluster")
+			i.State = drift.Unavailable
+			i.Remedy, i.Advice = grants.Advice("Alter", "--cluster").Fields()
 		}
 		if first == nil {
 			first = fmt.Errorf("change ACLs on cluster %s: %w", p.o.Target.Name(), errs[n])
@@ -265,8 +267,8 @@ func cannot(c *kafka.Cluster, err error) drift.Outcome {
 	case errors.Is(err, kerr.SecurityDisabled):
 		return drift.Outcome{Condition: drift.NotApplicable, Why: fmt.Sprintf("cluster %s has no authorizer", c.Name())}
 	case drift.Denied(err):
-		return drift.Outcome{Condition: drift.Unreachable, Why: fmt.Sprintf("cluster %s does not let lockstep read ACLs: %v", c.Name(), err),
-			Remedy: drift.Grant("Describe", "--cluster")}
+		remedy, advice := grants.Advice("Describe", "--cluster").Fields()
+		return drift.Outcome{Condition: drift.Unreachable, Why: fmt.Sprintf("cluster %s does not let lockstep read ACLs: %v", c.Name(), err), Remedy: remedy, Advice: advice}
 	case drift.Unsupported(err):
 		return drift.Outcome{Condition: drift.Unreachable, Lasting: true, Why: fmt.Sprintf("cluster %s does not support ACL requests: %v", c.Name(), err),
 			Remedy: "give applications access to the target with its own tools, and set acls.sync: false"}

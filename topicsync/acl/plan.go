@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
 
@@ -90,7 +91,7 @@ func (p *plan) wanted(in input, b Binding, there bool) {
 			p.notes[b] = away
 		}
 		i.State, i.Side, i.Why = drift.Kept, drift.Target, "another client removed it on the target"
-		i.Remedy = "lockstep topics sync " + in.link + " --kinds acls recreates it"
+		i.Remedy, i.Advice = model.CmdSync.With(in.link, string(drift.ACL)).In("", " recreates it").Fields()
 	default:
 		i.State, i.Does = drift.Pending, "create it"
 		p.create = append(p.create, b)
@@ -150,7 +151,7 @@ func (p *plan) removals(in input, gone []Binding) {
 		if held && !narrowed[b] {
 			i.State, i.Does, i.Side = drift.Held, "", drift.Source
 			i.Why = fmt.Sprintf("the source lost %d of %d ACLs at once", lost, ours)
-			i.Remedy = fmt.Sprintf("lockstep topics sync %s --kinds acls --confirm %d removes them, if that is right", in.link, lost)
+			i.Remedy, i.Advice = model.RemovalAdvice(in.link, string(drift.ACL), lost).Fields()
 		} else {
 			p.remove = append(p.remove, b)
 		}

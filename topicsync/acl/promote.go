@@ -11,7 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/grants"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
 
@@ -101,7 +103,8 @@ func (p *Part) remaining(ctx context.Context, s drift.Scope, in input, pl plan) 
 		switch r := found.differs[b]; {
 		case i.State == drift.Kept:
 		case denied:
-			i.State, i.Does, i.Side, i.Remedy = drift.Unavailable, "", drift.Target, drift.Grant("Alter", "--cluster")
+			i.State, i.Does, i.Side = drift.Unavailable, "", drift.Target
+			i.Remedy, i.Advice = grants.Advice("Alter", "--cluster").Fields()
 			i.Why = "Lockstep's user may not create ACLs on cluster " + p.o.Target.Name()
 		case r.Cause == rejected:
 			i.State, i.Side, i.Why = drift.Refused, drift.Target, r.Detail
@@ -139,8 +142,8 @@ func (p *Part) unenforced(s drift.Scope) []drift.Item {
 
 // unknown returns an item if the stored differences are not the whole truth.
 func (p *Part) unknown(s drift.Scope, read *reason) []drift.Item {
-	i := drift.Item{Kind: drift.ACL, State: drift.Unavailable, Side: drift.Source, Effect: "applications may lack ACLs on the target",
-		Remedy: "while the source is up: lockstep topics sync " + s.Link.Name + " --kinds acls"}
+	i := drift.Item{Kind: drift.ACL, State: drift.Unavailable, Side: drift.Source, Effect: "applications may lack ACLs on the target"}
+	i.Remedy, i.Advice = model.CmdSync.With(s.Link.Name, string(drift.ACL)).In("while the source is up: ", "").Fields()
 	switch {
 	case read == nil:
 		i.Why = "no comparison with the source's ACLs is stored"
@@ -154,7 +157,8 @@ func (p *Part) unknown(s drift.Scope, read *reason) []drift.Item {
 	case read.Cause == groupsUnread:
 		i.Why, i.Effect = "the last pass could not list groups: "+read.Detail, "group ACLs on the target may be out of date"
 	default:
-		i.Why, i.Remedy = "the source's ACLs could not be read: "+read.Detail, drift.Grant("Describe", "--cluster")
+		i.Why = "the source's ACLs could not be read: " + read.Detail
+		i.Remedy, i.Advice = grants.Advice("Describe", "--cluster").Fields()
 	}
 	return []drift.Item{i}
 }
@@ -173,7 +177,7 @@ func differences(s drift.Scope, found findings, target map[Binding]bool) (items 
 		if settled || b.Type == kmsg.ACLResourceTypeTopic && !coversOneOf(b, topics) {
 			continue
 		}
-		i := r.item(b)
+		i := r.item(s.Link.Name, b)
 		if b.Type == kmsg.ACLResourceTypeTopic && !b.resource().wide() {
 			i.Topic, i.DstTopic = topic, w.Topics[topic]
 		}
@@ -183,7 +187,7 @@ func differences(s drift.Scope, found findings, target map[Binding]bool) (items 
 }
 
 // item puts a difference into words.
-func (r reason) item(b Binding) drift.Item {
+func (r reason) item(link string, b Binding) drift.Item {
 	i := drift.Item{Kind: drift.ACL, Name: b.String(), Source: drift.Text("set"), State: drift.Excluded, Side: drift.Target, Effect: lacking(b),
 		Remedy: "create it on the target if applications need it"}
 	kind := strings.ToLower(b.Type.String())
@@ -211,6 +215,7 @@ func (r reason) item(b Binding) drift.Item {
 	case revoked:
 		i.Source, i.Target, i.State, i.Side = nil, i.Source, drift.Held, drift.Source
 		i.Why, i.Effect, i.Remedy = "the source no longer has it, and its removal is held", having(b), r.Detail
+		i.Advice = new(model.RemovalAdvice(link, string(drift.ACL), int(model.NumberAfter("--confirm", r.Detail))))
 	case targetsDeny:
 		i.Source, i.Target, i.State = nil, i.Source, drift.Kept
 		i.Why, i.Effect, i.Remedy = "only the target has it", having(b), "remove it on the target at the failover"

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
 
@@ -52,10 +53,11 @@ func (s subject) explain(i drift.Item, p plan) drift.Item {
 	if planned.State == "" && isBound(i.Name) {
 		planned = p.find(keyDifferenceMax)
 	}
-	i.Side, i.Remedy = drift.Target, s.setCommand(i.Name, *i.Source)
+	i.Side = drift.Target
+	i.Remedy, i.Advice = s.setCommand(i.Name, *i.Source).Fields()
 	switch never := (Mirror{Promoted: true}).never(i.Name); {
 	case planned.State == drift.Refused, planned.State == drift.Unavailable:
-		i.State, i.Why, i.Remedy, i.Err = planned.State, planned.Why, planned.Remedy, planned.Err
+		i.State, i.Why, i.Remedy, i.Advice, i.Err = planned.State, planned.Why, planned.Remedy, planned.Advice, planned.Err
 	case s.mirror.unsynced:
 		i.State, i.Side, i.Why, i.Remedy = drift.Excluded, drift.Configuration, "configs.sync is false", "set configs.sync: true"
 	case s.mirror.Exclude(i.Name):
@@ -65,7 +67,8 @@ func (s subject) explain(i drift.Item, p plan) drift.Item {
 	case planned.Why == whyISRTooSmall:
 		i.State, i.Why = drift.Excluded, planned.Why
 	case i.Name == KeyMinISR && planned.Wanted != nil && planned.Why != "" && planned.State != drift.Kept:
-		i.State, i.Why, i.Remedy = drift.Excluded, planned.Why, "with enough target brokers and no lower replication_factor, lockstep topics repair "+s.mirror.Link+" adds replicas"
+		i.State, i.Why = drift.Excluded, planned.Why
+		i.Remedy, i.Advice = model.CmdRepair.With(s.mirror.Link).In("with enough target brokers and no lower replication_factor, ", " adds replicas").Fields()
 	case planned.State == drift.Kept, planned.State == drift.Excluded:
 		i.State, i.Why = planned.State, planned.Why
 	case planned.Why == whyNotShortened:
@@ -101,12 +104,13 @@ func (s subject) unseen() (drift.Item, bool) {
 	i.State, i.Side = drift.Unavailable, drift.Source
 	switch {
 	case s.upstream.Unknown != "":
-		i.Why, i.Remedy = s.upstream.Unknown, s.upstream.Remedy
+		i.Why = s.upstream.Unknown
+		i.Remedy, i.Advice = model.StoredAdvice(s.upstream.Remedy).Fields()
 		i.Effect = "the topic may be promoted with a standby's configs: unlimited retention, CreateTime and no timestamp bounds"
 	case s.mirror.inherited == nil:
 		i.Why = "the source topic's effective configs are not in the state topic"
 		i.Effect = "the topic may have other configs than on the source; unlimited retention stays unlimited"
-		i.Remedy = "lockstep run stores them when the source is reachable and allows DescribeConfigs on topic " + s.Src
+		i.Remedy, i.Advice = model.CmdRun.With().In("", " stores them when the source is reachable and allows DescribeConfigs on topic "+s.Src).Fields()
 	default:
 		return i, false
 	}
@@ -153,7 +157,7 @@ func (r *pass) shown(s subject, p plan) []drift.Item {
 		default:
 			i.Effect, i.Destroys = lasting[n].Effect, lasting[n].Destroys
 			if r.scope.Promotes() { // the change does not end the difference
-				i.State, i.Side, i.Why, i.Remedy = lasting[n].State, lasting[n].Side, lasting[n].Why, lasting[n].Remedy
+				i.State, i.Side, i.Why, i.Remedy, i.Advice = lasting[n].State, lasting[n].Side, lasting[n].Why, lasting[n].Remedy, lasting[n].Advice
 			}
 			lasting = slices.Delete(lasting, n, n+1)
 		}

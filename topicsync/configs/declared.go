@@ -1,8 +1,7 @@
 package configs
 
 import (
-	"fmt"
-
+	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
 
@@ -61,9 +60,9 @@ func (s subject) withToolRemedy(i drift.Item) drift.Item {
 	case i.State != drift.Kept || !s.reverted(i.Name) || i.Source == nil:
 	case s.restamps(i.Name) && s.likeSource(i.Name):
 		i.Why = whyReverted
-		i.Remedy = fmt.Sprintf(ifDeclared+"have it ignore %s first: %s", i.Name, i.Remedy)
+		i.Remedy, i.Advice = model.AdviceOf(i.Remedy, i.Advice).Prefixed(ifDeclared + "have it ignore " + i.Name + " first: ").Fields()
 	default:
-		i.Remedy = fmt.Sprintf(ifDeclared+"add %s=%s to its definition; otherwise %s", i.Name, *i.Source, i.Remedy)
+		i.Remedy, i.Advice = model.AdviceOf(i.Remedy, i.Advice).Prefixed(ifDeclared + "add " + i.Name + "=" + *i.Source + " to its definition; otherwise ").Fields()
 	}
 	return i
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
 
@@ -74,7 +75,7 @@ func quoteEmpty(value string) string {
 }
 
 // setCommand returns the command that gives the target topic a value.
-func (s subject) setCommand(key, value string) string {
+func (s subject) setCommand(key, value string) model.Advice {
 	pair := key + "=" + value
 	if strings.Contains(value, ",") {
 		pair = key + "=[" + value + "]"
@@ -85,8 +86,8 @@ func (s subject) setCommand(key, value string) string {
 	return s.alterCommand("--add-config " + pair)
 }
 
-func (s subject) alterCommand(change string) string {
-	return fmt.Sprintf("kafka-configs.sh --bootstrap-server %s --alter --entity-type topics --entity-name %s %s", s.server, s.Dst, change)
+func (s subject) alterCommand(change string) model.Advice {
+	return model.Command{Line: fmt.Sprintf("kafka-configs.sh --bootstrap-server %s --alter --entity-type topics --entity-name %s %s", s.server, s.Dst, change)}.In("", "")
 }
 
 func (s subject) item(key string) drift.Item {

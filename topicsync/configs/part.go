@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/grants"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -67,7 +68,7 @@ type pass struct {
 	exclude func(string) bool
 	items   []drift.Item
 	fault   error // the first that is not one topic's own
-	remedy  string
+	remedy  model.Advice
 	missed  map[string]error // source topics that could not be looked after
 	minISR  int              // see Mirror
 	closed  []string         // mirrors whose retention is not opened, since they may not be trimmed
@@ -143,7 +144,7 @@ func (p *Part) run(ctx context.Context, s drift.Scope, why occasion) (*pass, err
 			}
 			<-p.turn
 		case <-ctx.Done():
-			r.failed(context.Cause(ctx), "", topics...)
+			r.failed(context.Cause(ctx), nil, topics...)
 		}
 	}
 	return r, nil
@@ -165,7 +166,8 @@ func (r *pass) outcome() drift.Outcome {
 	o := drift.Outcome{Condition: drift.OK, Items: r.items}
 	switch {
 	case r.fault == nil && len(r.closed) > 0:
-		o.Condition, o.Remedy = drift.Partly, drift.Grant("Delete", "--topic "+r.closed[0])
+		o.Condition = drift.Partly
+		o.Remedy, o.Advice = grants.Advice("Delete", "--topic "+r.closed[0]).Fields()
 		o.Why = fmt.Sprintf("%d mirrors have the source's retention, since lockstep may not delete from them the records that the source deleted", len(r.closed))
 		return o
 	case r.fault == nil && r.limited != nil:
@@ -177,9 +179,11 @@ func (r *pass) outcome() drift.Outcome {
 		o.Condition, o.Lasting, o.Remedy = drift.Unreachable, true, "set the mirrors' configs with the cluster's own tools"
 		o.Why = fmt.Sprintf("mirrors keep the configs that they were created with, unlimited retention included: %v", r.fault)
 	case len(r.missed) >= len(r.scope.Topics):
-		o.Condition, o.Why, o.Remedy = drift.Unreachable, r.fault.Error(), r.remedy
+		o.Condition, o.Why = drift.Unreachable, r.fault.Error()
+		o.Remedy, o.Advice = r.remedy.Fields()
 	default:
-		o.Condition, o.Why, o.Remedy = drift.Partly, fmt.Sprintf("%d topics could not be synced: %v", len(r.missed), r.fault), r.remedy
+		o.Condition, o.Why = drift.Partly, fmt.Sprintf("%d topics could not be synced: %v", len(r.missed), r.fault)
+		o.Remedy, o.Advice = r.remedy.Fields()
 	}
 	return o
 }
@@ -209,7 +213,7 @@ func (r *pass) canTrim(t drift.Topic) bool {
 }
 
 // failed notes topics that could not be looked after.
-func (r *pass) failed(err error, remedy string, topics ...drift.Topic) {
+func (r *pass) failed(err error, remedy model.Advice, topics ...drift.Topic) {
 	for _, t := range topics {
 		r.missed[t.Src] = err
 	}
@@ -238,7 +242,7 @@ func (r *pass) compare(ctx context.Context, topics []drift.Topic, mayRepeat bool
 	}
 	if !r.scope.DryRun() && len(records) > 0 {
 		if err := r.o.Journal.put(ctx, records); err != nil {
-			r.failed(err, "", topics...)
+			r.failed(err, nil, topics...)
 			return nil
 		}
 		r.write(ctx, subjects, plans)
@@ -340,14 +344,14 @@ func (r *pass) read(ctx context.Context, topics []drift.Topic) []subject {
 }
 
 func (r *pass) failedTopic(t drift.Topic, side drift.Side, name, cluster string, err error) {
-	remedy := ""
+	var remedy model.Advice
 	if drift.Denied(err) {
-		remedy = drift.Grant("DescribeConfigs", "--topic "+name)
+		remedy = grants.Advice("DescribeConfigs", "--topic "+name)
 	}
 	r.failed(fmt.Errorf("read the configs of topic %q on cluster %s: %w", name, cluster, err), remedy, t)
 	if !r.off() && !drift.Unsupported(err) && (r.scope.Order != nil || drift.Denied(err)) {
 		r.items = append(r.items, drift.Item{Kind: drift.Config, Topic: t.Src, DstTopic: t.Dst, State: drift.Unavailable, Side: side,
-			Why: fmt.Sprintf("read topic configs on cluster %s: %v", cluster, err), Remedy: remedy, Effect: "the topic may have other configs than on the source"})
+			Why: fmt.Sprintf("read topic configs on cluster %s: %v", cluster, err), Remedy: remedy.String(), Advice: &remedy, Effect: "the topic may have other configs than on the source"})
 	}
 }
 
@@ -487,7 +491,8 @@ func (r *pass) rejected(s subject, i drift.Item, err error) drift.Item {
 	case kafka.Rejects(err), drift.Unsupported(err) && r.scope.Promotes():
 		return refusedItem(i, err.Error())
 	case drift.Denied(err):
-		i.State, i.Why, i.Remedy, i.Side = drift.Unavailable, err.Error(), drift.Grant("AlterConfigs", "--topic "+s.Dst), drift.Target
+		i.State, i.Why, i.Side = drift.Unavailable, err.Error(), drift.Target
+		i.Remedy, i.Advice = grants.Advice("AlterConfigs", "--topic "+s.Dst).Fields()
 		if s.mirror.unsynced { // such a link does not need the ACL
 			i.State = drift.Refused
 		}
@@ -500,7 +505,7 @@ func (r *pass) rejected(s subject, i drift.Item, err error) drift.Item {
 // blame makes a failed change a fault of the pass, unless a retry cannot help or the change would have had no effect.
 func (r *pass) blame(s subject, i drift.Item, err error) {
 	if i.State != drift.Refused && !s.idle(i) {
-		r.failed(fmt.Errorf("change the configs of topic %q on cluster %s: %w", s.Dst, r.o.Target.Name(), err), i.Remedy, s.Topic)
+		r.failed(fmt.Errorf("change the configs of topic %q on cluster %s: %w", s.Dst, r.o.Target.Name(), err), model.AdviceOf(i.Remedy, i.Advice), s.Topic)
 	}
 }
 

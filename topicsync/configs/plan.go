@@ -5,6 +5,7 @@ import (
 	"maps"
 	"strconv"
 
+	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
 
@@ -69,7 +70,8 @@ func (s subject) plan() plan {
 			i.State, i.Why = drift.Excluded, "configs.exclude names it"
 			p.items = append(p.items, i)
 		case left[key].Why == whyNotShortened, left[key].Why == whyNotCompacted:
-			i.State, i.Side, i.Why, i.Remedy = drift.Excluded, drift.Target, left[key].Why, s.setCommand(key, left[key].Value)
+			i.State, i.Side, i.Why = drift.Excluded, drift.Target, left[key].Why
+			i.Remedy, i.Advice = s.setCommand(key, left[key].Value).Fields()
 			if i.Target != nil && !s.record.owns(key, s.theirs) {
 				i.State = drift.Kept
 			}
@@ -117,8 +119,7 @@ func (p *plan) wanted(s subject, i drift.Item, w Want) {
 	case untrimmed:
 		i = kept(i, s)
 		i.Why = whyUntrimmed
-		i.Remedy = fmt.Sprintf("to delete those records, %s; to accept it, set configs.exclude: [%q], which ends trimming for all mirrors of the link",
-			i.Remedy, i.Name)
+		i.Remedy, i.Advice = model.AdviceOf(i.Remedy, i.Advice).Prefixed("to delete those records, ").And(acceptUntrimmed(i.Name)).Fields()
 	case equivalent(i.Name, i.Target, i.Wanted):
 		if w.State == drift.Pending {
 			i.State = drift.InSync
@@ -165,7 +166,7 @@ func kept(i drift.Item, s subject) drift.Item {
 	if i.Target == nil {
 		i.Why = "another client removed it on the target"
 	}
-	i.Remedy = fmt.Sprintf("lockstep topics sync %s:%s", s.mirror.Link, s.Src)
+	i.Remedy, i.Advice = model.CmdSyncTopic.On(model.Lane{Link: s.mirror.Link, Topic: s.Src}).In("", "").Fields()
 	return i
 }
 
@@ -207,7 +208,7 @@ func (p *plan) unwanted(s subject, i drift.Item) {
 		p.note(i.Name, nil) // somebody else's by now
 		i.State, i.Side = drift.Kept, drift.Target
 		i.Why = "the source does not set it any more, and another client changed what lockstep had written"
-		i.Remedy = s.alterCommand("--delete-config " + i.Name)
+		i.Remedy, i.Advice = s.alterCommand("--delete-config " + i.Name).Fields()
 	}
 	if i.State != "" {
 		p.items = append(p.items, i)

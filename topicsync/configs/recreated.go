@@ -29,7 +29,7 @@ func (r *pass) withoutRecreated(ctx context.Context, subjects []subject) []subje
 	return slices.DeleteFunc(subjects, func(s subject) bool {
 		err, ok := found[s.Src]
 		if err != nil {
-			r.failed(fmt.Errorf("check that topic %q was not recreated: %w", s.Src, err), "", s.Topic)
+			r.failed(fmt.Errorf("check that topic %q was not recreated: %w", s.Src, err), nil, s.Topic)
 		}
 		return ok
 	})
@@ -52,7 +52,7 @@ func (r *pass) withoutReplacedMirrors(ctx context.Context, subjects []subject) [
 	return slices.DeleteFunc(subjects, func(s subject) bool {
 		id, differs := recorded[s.Dst]
 		if differs && err != nil {
-			r.failed(fmt.Errorf("check that topic %q was not recreated: %w", s.Dst, err), "", s.Topic)
+			r.failed(fmt.Errorf("check that topic %q was not recreated: %w", s.Dst, err), nil, s.Topic)
 		}
 		return differs && (err != nil || now.Topics[s.Dst].ID == id)
 	})

@@ -3,6 +3,7 @@ package configs
 import (
 	"fmt"
 
+	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
 
@@ -21,11 +22,14 @@ func (s subject) withTrimRemedy(i drift.Item) drift.Item {
 		i.State, i.Warning = drift.Kept, true
 	}
 	if !s.mirror.Promoted { // the command needs the source
-		i.Remedy = fmt.Sprintf("to delete what the source has deleted, lockstep topics sync %s:%s --trim; to accept it, set configs.exclude: [%q], "+
-			"which ends trimming for all mirrors of the link", s.mirror.Link, s.Src, i.Name)
+		i.Remedy, i.Advice = model.CmdTrim.With(s.mirror.Link+":"+s.Src).In("to delete what the source has deleted, ", "").And(acceptUntrimmed(i.Name)).Fields()
 	}
 	return i
 }
 
 // Deletes reports whether the topic's cleanup policy deletes records by age or size.
 func (s Settings) Deletes() bool { return values(s.Effective).deletes() }
+
+func acceptUntrimmed(key string) model.Advice {
+	return model.Say(fmt.Sprintf("to accept it, set configs.exclude: [%q], which ends trimming for all mirrors of the link", key))
+}

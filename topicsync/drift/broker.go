@@ -14,7 +14,7 @@ func BrokerError(code int16, message *string) error { return kafka.CodeError(cod
 
 // Grant returns the command that adds a permission. Server and principal are the operator's to fill in: a client does
 // not know which principal the broker took it for.
-func Grant(operation, resource string) string { return "grant it: " + grants.Hint(operation, resource) }
+func Grant(operation, resource string) string { return grants.Advice(operation, resource).String() }
 
 // Denied reports whether a broker refused for a missing permission.
 func Denied(err error) bool {

@@ -3,7 +3,11 @@
 // promotion and the comparison that an operator asks for all speak it.
 package drift
 
-import "strings"
+import (
+	"strings"
+
+	"lockstep/internal/model"
+)
 
 // Kind is what an item is about.
 type Kind string
@@ -47,12 +51,13 @@ type Item struct {
 	// there is none.
 	Source, Target, Wanted *string
 	State                  State
-	Why                    string // in words; "" where the state says it all
-	Remedy                 string // a command or a setting; "" when nothing is to be done
-	Side                   Side   // who has to change for the difference to go; "" when lockstep does it by itself
-	Does                   string // what the pass does about it, such as "set retention.ms to 60000"; "" for nothing
-	Done                   bool   // it has been done
-	Err                    error  // doing it failed
+	Why                    string        // in words; "" where the state says it all
+	Remedy                 string        // a command or a setting; "" when nothing is to be done
+	Advice                 *model.Advice // Remedy as data
+	Side                   Side          // who has to change for the difference to go; "" when lockstep does it by itself
+	Does                   string        // what the pass does about it, such as "set retention.ms to 60000"; "" for nothing
+	Done                   bool          // it has been done
+	Err                    error         // doing it failed
 	// Effect is the consequence for applications after a failover, as one plain clause; "" when there is none to name.
 	Effect string
 	// Destroys says that the target would delete or compact away records that the source keeps.

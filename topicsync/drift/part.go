@@ -87,7 +87,8 @@ type Outcome struct {
 	Condition Condition
 	Why       string // in words; "" for OK
 	Remedy    string
-	Items     []Item // what differs or differed when the pass began; by topic and name
+	Advice    *model.Advice // Remedy as data
+	Items     []Item        // what differs or differed when the pass began; by topic and name
 	// Lasting says that the condition is Partly or Unreachable only because a cluster does not offer a request, or its policy
 	// forbids it. No retry and no ACL helps, so it is a warning and does not keep a failover from finishing.
 	Lasting bool

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"lockstep/internal/base/grants"
 	"lockstep/internal/base/ownership"
 	"lockstep/internal/kafka"
 	"lockstep/topicsync/drift"
@@ -123,14 +124,14 @@ func (p *Part) finish(ctx context.Context, s drift.Scope, pl plan) drift.Outcome
 	o := drift.Outcome{Condition: drift.OK}
 	for _, i := range pl.items {
 		if i.State == drift.Unavailable {
-			o.Condition, o.Why, o.Remedy = drift.Partly, i.Why, i.Remedy
+			o.Condition, o.Why, o.Remedy, o.Advice = drift.Partly, i.Why, i.Remedy, i.Advice
 		}
 	}
 	if !s.DryRun() {
 		if err := p.carryOut(ctx, s, pl); err != nil {
 			o.Condition, o.Why = drift.Partly, err.Error()
 			if drift.Denied(err) {
-				o.Remedy = drift.Grant("AlterConfigs", "--cluster")
+				o.Remedy, o.Advice = grants.Advice("AlterConfigs", "--cluster").Fields()
 			}
 		}
 	}
@@ -167,7 +168,8 @@ func (p plan) refuse(w write, err error) {
 	i := p.items[w.limit]
 	i.State, i.Err, i.Why, i.Side, i.Does = drift.Refused, err, err.Error(), drift.Target, ""
 	if drift.Denied(err) {
-		i.State, i.Remedy = drift.Unavailable, drift.Grant("AlterConfigs", "--cluster")
+		i.State = drift.Unavailable
+		i.Remedy, i.Advice = grants.Advice("AlterConfigs", "--cluster").Fields()
 	}
 }
 
@@ -210,8 +212,8 @@ func (p *Part) carryOut(ctx context.Context, s drift.Scope, pl plan) error {
 func cannot(c *kafka.Cluster, what, operation string, err error) drift.Outcome {
 	switch {
 	case drift.Denied(err):
-		return drift.Outcome{Condition: drift.Unreachable, Why: fmt.Sprintf("cluster %s does not let lockstep read %s: %v", c.Name(), what, err),
-			Remedy: drift.Grant(operation, "--cluster")}
+		remedy, advice := grants.Advice(operation, "--cluster").Fields()
+		return drift.Outcome{Condition: drift.Unreachable, Why: fmt.Sprintf("cluster %s does not let lockstep read %s: %v", c.Name(), what, err), Remedy: remedy, Advice: advice}
 	case drift.Unsupported(err):
 		return drift.Outcome{Condition: drift.Unreachable, Lasting: true, Why: fmt.Sprintf("cluster %s does not support requests for %s", c.Name(), what),
 			Remedy: "set up " + what + " on the target with its own tools"}

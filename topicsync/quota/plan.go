@@ -8,6 +8,7 @@ import (
 
 	"lockstep/internal/base/ownership"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
 
@@ -90,7 +91,7 @@ func (in input) judge(l limit, i *drift.Item, p *plan) (remove bool) {
 		p.write(l, wanted, theirs, b.Found || theirs != nil && !(ours && b.is(theirs)))
 	default:
 		i.Wanted, i.State, i.Side, i.Why = text(wanted), drift.Kept, drift.Target, kept(ours, theirs)
-		i.Remedy = fmt.Sprintf("lockstep topics sync %s --kinds quotas overwrites it", in.link)
+		i.Remedy, i.Advice = model.CmdSync.With(in.link, string(drift.Quota)).In("", " overwrites it").Fields()
 	}
 	return false
 }
@@ -152,7 +153,7 @@ func (p *plan) removals(in input, gone []limit) {
 		for _, l := range gone {
 			i := p.items[l]
 			i.State, i.Why = drift.Held, fmt.Sprintf("the source has %d fewer quotas than before", len(gone))
-			i.Remedy = fmt.Sprintf("lockstep topics sync %s --kinds quotas --confirm %d removes them, if that is right", in.link, len(gone))
+			i.Remedy, i.Advice = model.RemovalAdvice(in.link, string(drift.Quota), len(gone)).Fields()
 		}
 		return
 	}

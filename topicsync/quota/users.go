@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
 
@@ -137,8 +138,9 @@ func lackingUnread(named map[string]bool, target map[string]mechanisms) (items [
 }
 
 func missing(user, mechanism string) drift.Item {
-	return drift.Item{Kind: drift.User, Name: user + " " + mechanism, State: drift.Missing, Side: drift.Target,
-		Remedy: fmt.Sprintf("kafka-configs.sh --bootstrap-server SERVER --alter --add-config '%s=[password=…]' --entity-type users --entity-name %s", mechanism, quoted(user))}
+	create := fmt.Sprintf("kafka-configs.sh --bootstrap-server SERVER --alter --add-config '%s=[password=…]' --entity-type users --entity-name %s", mechanism, quoted(user))
+	remedy, advice := model.Command{Line: create}.In("", "").Fields()
+	return drift.Item{Kind: drift.User, Name: user + " " + mechanism, State: drift.Missing, Side: drift.Target, Remedy: remedy, Advice: advice}
 }
 
 // quoted returns a word for a shell.

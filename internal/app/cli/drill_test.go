@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"lockstep/api"
 	"lockstep/failover/drill"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/model"
 	"lockstep/internal/test/kafkatest"
 )
 
@@ -53,6 +55,13 @@ func TestDrill_OfARunningLink(t *testing.T) {
 		mustContain(t, out, "group done", topic+"/0", "is no copy: another producer wrote it")
 		if strings.Contains(out, "group middle") || strings.Contains(out, "group begins") {
 			t.Errorf("groups that are far from it are named:\n%s", out)
+		}
+		var shown api.DrillAnswer
+		if err := json.Unmarshal([]byte(command(ui.ExitOK, "drill", "show", "dr", "-o", "json")), &shown); err != nil {
+			t.Fatal(err)
+		}
+		if !slices.EqualFunc(shown.Drill.Checks, drill.Descriptions(), func(c api.DrillCheck, d model.Description) bool { return c.Check == d.Kinds[0] }) {
+			t.Errorf("the manual describes other checks than %+v", shown.Drill.Checks)
 		}
 		var list struct {
 			Drills []struct {

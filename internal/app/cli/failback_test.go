@@ -250,7 +250,7 @@ func TestNoState_DependsOnTheTargetsTopics(t *testing.T) {
 	}
 	kafkatest.Topic(t, dst, kafkatest.TopicOptions{Name: "orders"})
 	_, errs, code := lockstep(t, "failover", "plan", "dr", "-c", file)
-	if code == ui.ExitOK || strings.Contains(errs, "never copied") || !strings.Contains(errs, "lockstep.dr.state is missing") || !strings.Contains(errs, standby.StateLostRemedy("dr")) {
+	if code == ui.ExitOK || strings.Contains(errs, "never copied") || !strings.Contains(errs, "lockstep.dr.state is missing") || !strings.Contains(errs, standby.StateLostAdvice("dr").String()) {
 		t.Errorf("a target with a mirror: exit code %d: %s", code, errs)
 	}
 }

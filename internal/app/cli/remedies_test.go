@@ -5,12 +5,16 @@ import (
 	"go/parser"
 	"go/token"
 	"os"
-	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
+	"lockstep/internal/app/manual"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/model"
 )
 
@@ -39,28 +43,60 @@ func reasons(t *testing.T) (out []model.Reason) {
 	return out
 }
 
-var advised = regexp.MustCompile(`lockstep ((?:links|lanes|topics) [a-z]+ [^\s;,]+(?: --to OFFSET)?)`)
+// samples has a value for each placeholder of a usage.
+var samples = map[string]string{
+	"LINK": "dr", "LANE": "dr:orders/3", "LINK:TOPIC": "dr:orders", "TOPIC": "orders", "TOPIC:PARTITION": "orders:3", "TOPICS_FLAG": "--topics a,b",
+	"GROUP": "--group=-x", "GROUP_FLAG": "--group=g", "STATE": "stopped", "KIND": "acls", "N": "4", "OFFSET": "7", "TEXT": "why", "ID": "20260101-000000",
+	"OPTIONS": "--topics a --topics b --planned --fence=acl", "RUN": "failback",
+}
 
-// onlyLooks are commands that give no order.
-var onlyLooks = regexp.MustCompile(`lockstep (failover|failback) (plan|status) [^\s;,]+`)
+func TestFindings_HaveRunbooksAndCommandsThatParse(t *testing.T) {
+	t.Parallel()
+	for _, k := range finding.Table {
+		if _, err := manual.Text(k.Runbook); err != nil || k.Runbook == "" {
+			t.Errorf("%s has no runbook: %v", k.Name, err)
+		}
+	}
+	for _, section := range []finding.Section{finding.Failover, finding.Failback, finding.Status} {
+		for _, d := range section.Descriptions() {
+			if d.Level == "" || d.Meaning == "" || d.Action == "" && section != finding.Status {
+				t.Errorf("a level, a meaning or what to do is missing: %+v", d)
+			}
+		}
+	}
+	for _, u := range model.Usages {
+		var args []string
+		for word := range strings.FieldsSeq(u.With().Line) {
+			if word != strings.ToLower(word) {
+				args = append(args, samples[word])
+			}
+		}
+		line := strings.TrimPrefix(u.With(args...).Line, "lockstep ")
+		if err := (commandLine{line, true}).check(); err != nil || slices.Contains(args, "") {
+			t.Errorf("%s with %q: %v", u.With().Line, args, err)
+		}
+	}
+}
 
-// Whatever a lane stopped for: each command in its remedy is taken as it is written there, and gives one order.
-func TestRemedies_EachCommandGivesAnOrder(t *testing.T) {
+func TestButtons_SendTheOrderOfTheirCommand(t *testing.T) {
 	t.Parallel()
 	lane := model.Lane{Link: "dr", Topic: "orders", Partition: 3}
-	for _, r := range reasons(t) {
-		remedy := model.Remedy(r, lane)
-		remedy = onlyLooks.ReplaceAllString(remedy, "look")
-		commands := advised.FindAllStringSubmatch(remedy, -1)
-		if remedy == "" || strings.Count(remedy, "lockstep ") != len(commands) {
-			t.Errorf("%s: %q has commands of another form than those that are tried here", r, remedy)
+	buttons := []model.Command{model.LaneAdvice(model.ReasonCorrupt, lane, 7)[0].Command}
+	for _, u := range model.Usages {
+		if c := u.On(lane); c.Action != nil && !c.Action.NeedsOffset {
+			buttons = append(buttons, c)
 		}
-		for _, m := range commands {
-			b := &orderBackend{steps: []model.OrderStep{skipStep(isDone)}}
-			args := append(strings.Fields(strings.Replace(m[1], "OFFSET", "7", 1)), "--yes", "--server", b.serve(t))
-			if out, errs, code := lockstep(t, args...); code != ui.ExitOK || len(b.done()) != 1 {
-				t.Errorf("%s: lockstep %s: exit code %d, %d orders: %s%s", r, m[1], code, len(b.done()), out, errs)
-			}
+	}
+	for _, c := range buttons {
+		b := &orderBackend{steps: []model.OrderStep{skipStep(isDone)}}
+		out, errs, code := lockstep(t, append(strings.Fields(c.Line)[1:], "--yes", "--server", b.serve(t))...)
+		if code != ui.ExitOK || len(b.done()) != 1 {
+			t.Fatalf("%s: exit code %d, %d orders: %s%s", c.Line, code, len(b.done()), out, errs)
+		}
+		sent := b.done()[0]
+		sent.By = ""
+		if d := cmp.Diff(sent, c.Action.Order); d != "" {
+			t.Errorf("%s: -command +button\n%s", c.Line, d)
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service/diagnosis"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/model"
 )
 
@@ -110,7 +111,7 @@ func (a *app) writeStatus(ctx context.Context, b api.Backend, status api.Status,
 	if err != nil {
 		return err
 	}
-	causes = slices.DeleteFunc(causes, func(c linkCause) bool { return c.Kind == "group_alarm" && !verbose }) // no fault of the link
+	causes = slices.DeleteFunc(causes, func(c linkCause) bool { return c.Kind == finding.GroupAlarm.Name && !verbose }) // no fault of the link
 	var rest strings.Builder
 	width := ui.Width(a.Stdout)
 	w := ui.WithWidth(&rest, width)

@@ -184,7 +184,7 @@ func (r *running) ready() error {
 	}
 	why := "its state and topics are being read"
 	if w := r.link.waits.Load(); w != nil {
-		why = *w
+		why = (*w).Error()
 	}
 	if s := r.link.manager.Status(); s.Reason != model.ReasonNone {
 		why = s.Detail

@@ -36,9 +36,15 @@ func (r *running) causes(shown api.Link, lanes []api.Lane, a assessment) []api.C
 		return []api.Cause{}
 	}
 	f := diagnosis.Facts{Link: shown, Lanes: lanes, Groups: a.groups, Findings: a.findings, Source: r.source.outage.Load(), Target: r.target.outage.Load()}
+	if r.failed() {
+		f.Err = r.err
+	}
 	l := r.link
 	if l == nil {
 		return diagnosis.Diagnose(f)
+	}
+	if why := l.waits.Load(); why != nil && f.Err == nil {
+		f.Err = *why
 	}
 	f.Findings = append(slices.Clip(f.Findings), latecommit.Findings(r.cfg, l.lateCommits())...)
 	if run, open := l.Runs.Open(); open {

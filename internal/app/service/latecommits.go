@@ -30,7 +30,7 @@ func (l *link) watchLateCommits(ctx context.Context) {
 			continue // a source that does not respond is what a failover is for
 		}
 		if len(rows) > 0 && len(l.lateCommits()) == 0 {
-			l.log.Warn("a group has committed on the old source since the failover", "group", rows[0].Group, "topic", rows[0].Topic, "remedy", model.CarryRemedy(l.cfg.Name))
+			l.log.Warn("a group has committed on the old source since the failover", "group", rows[0].Group, "topic", rows[0].Topic, "remedy", model.CarryAdvice(l.cfg.Name).String())
 		}
 		l.late.Store(&rows)
 	}

@@ -58,11 +58,11 @@ type link struct {
 	alarms       *checkpoint.Alarms
 	clusters     map[string]config.Cluster // of the configuration, for drills, which have clients of their own
 	placement    placement
-	refreshing   sync.Mutex             // held during a refresh
-	firstRefresh *Refresh               // see Mode.Refresh
-	period       model.Period           // see Mode.Period
-	ready        atomic.Bool            // the first pass over the topics is done
-	waits        atomic.Pointer[string] // why it is not, as far as that is known
+	refreshing   sync.Mutex            // held during a refresh
+	firstRefresh *Refresh              // see Mode.Refresh
+	period       model.Period          // see Mode.Period
+	ready        atomic.Bool           // the first pass over the topics is done
+	waits        atomic.Pointer[error] // why it is not, as far as that is known
 
 	selection atomic.Pointer[config.Link]       // which topics are selected now
 	intruder  atomic.Pointer[failover.Intruder] // the first record that was written to the source after a failover
@@ -193,7 +193,7 @@ func (l *link) run(ctx, hard context.Context, once bool) error {
 	case lost == nil:
 		return l.wrap(err)
 	case once:
-		return l.wrap(model.Refused(fmt.Errorf("%w; %s", *lost, standby.StateLostRemedy(l.cfg.Name))))
+		return l.wrap(model.Refused(standby.StateLostAdvice(l.cfg.Name).Wrap(*lost)))
 	}
 	// The link stays, so that status shows the loss, and neither a supervisor nor a reload starts it with an empty state topic.
 	<-ctx.Done()
@@ -221,7 +221,7 @@ func (l *link) prepare(ctx context.Context, once bool) error {
 			said = err.Error()
 			l.log.Warn("link cannot start yet", "error", err)
 		}
-		l.waits.Store(&said)
+		l.waits.Store(new(err))
 		if n%15 == 0 { // every half minute
 			if err := l.tookOver(ctx); err != nil {
 				return err

@@ -40,16 +40,16 @@ func (l *link) hasLanes(topic string) (dst string, ok bool) {
 }
 
 // holdsTopic says why a topic may not be written now, and what ends that; or "".
-func (l *link) holdsTopic(topic string) (why, remedy string) {
+func (l *link) holdsTopic(topic string) (why string, remedy model.Advice) {
 	if r, _ := l.manager.Replaced(); r != nil {
-		return r.Detail, model.Remedy(model.ReasonSourceReplaced, model.Lane{Link: l.cfg.Name})
+		return r.Detail, model.LaneAdvice(model.ReasonSourceReplaced, model.Lane{Link: l.cfg.Name}, 0)
 	}
 	for _, p := range l.View.Pauses() {
 		if p.Topic == topic {
-			return fmt.Sprintf("the topic is paused by %s since %s", p.By, p.At.UTC().Format(time.RFC3339)), p.Remedy(l.cfg.Name)
+			return fmt.Sprintf("the topic is paused by %s since %s", p.By, p.At.UTC().Format(time.RFC3339)), p.Advice(l.cfg.Name)
 		}
 	}
-	return l.holdsSettings(), ""
+	return l.holdsSettings(), nil
 }
 
 // retireLanes removes the offset maps and the synced offsets of a topic that is repartitioned from now on.

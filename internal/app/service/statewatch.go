@@ -20,7 +20,8 @@ const recheckEvery = 10 * time.Second
 
 // linkFinding is something that is wrong with a running link as a whole.
 type linkFinding struct {
-	Detail, Remedy string
+	Detail string
+	Remedy model.Advice
 	// Vital says that the link's state is lost or at risk. Other findings only cost time or disk space.
 	Vital bool
 }
@@ -28,7 +29,7 @@ type linkFinding struct {
 // findings returns what the newest check of the state topic found.
 func (l *link) findings() []linkFinding {
 	if err := l.stateLost.Load(); err != nil {
-		return []linkFinding{{Detail: (*err).Error(), Remedy: standby.StateLostRemedy(l.cfg.Name), Vital: true}}
+		return []linkFinding{{Detail: (*err).Error(), Remedy: standby.StateLostAdvice(l.cfg.Name), Vital: true}}
 	}
 	if found := l.found.Load(); found != nil {
 		return *found
@@ -40,7 +41,7 @@ func (l *link) findings() []linkFinding {
 func (l *link) stateProblems() (out []api.TopicProblem) {
 	for _, f := range l.findings() {
 		if f.Vital {
-			out = append(out, api.TopicProblem{Topic: l.StateLog.Topic(), State: api.TopicNotInSync, Detail: f.Detail, Remedy: f.Remedy})
+			out = append(out, api.TopicProblem{Topic: l.StateLog.Topic(), State: api.TopicNotInSync, Detail: f.Detail, Remedy: f.Remedy.String(), Advice: &f.Remedy})
 		}
 	}
 	return out
@@ -65,11 +66,10 @@ func (l *link) watchState(ctx context.Context) {
 func (l *link) noteFindings(found []statelog.Finding) {
 	was, now := l.findings(), make([]linkFinding, len(found))
 	for i, f := range found {
-		if now[i] = linkFinding(f); f.Remedy == "" {
-			now[i].Remedy = "stop lockstep and delete topic " + l.StateLog.Topic() + "; " + standby.StateLostRemedy(l.cfg.Name)
-		}
-		if !slices.Contains(was, now[i]) {
-			l.log.Warn("the state topic needs attention", "detail", now[i].Detail, "remedy", now[i].Remedy)
+		recreate := standby.StateLostAdvice(l.cfg.Name).Prefixed("stop lockstep and delete topic " + l.StateLog.Topic() + "; ")
+		now[i] = linkFinding{Detail: f.Detail, Remedy: model.AdviceOf(f.Remedy, f.Advice).Or(recreate), Vital: f.Vital}
+		if !slices.ContainsFunc(was, func(w linkFinding) bool { return w.Detail == f.Detail }) {
+			l.log.Warn("the state topic needs attention", "detail", now[i].Detail, "remedy", now[i].Remedy.String())
 		}
 	}
 	if len(was) > 0 && len(now) == 0 {
@@ -85,7 +85,7 @@ func (l *link) loseState(err error) bool {
 		return false
 	}
 	if l.stateLost.CompareAndSwap(nil, &err) {
-		l.log.Error("the state topic is lost; the link stops", "detail", err.Error(), "remedy", standby.StateLostRemedy(l.cfg.Name))
+		l.log.Error("the state topic is lost; the link stops", "detail", err.Error(), "remedy", standby.StateLostAdvice(l.cfg.Name).String())
 		l.manager.Abort(model.ReasonStateLost, err)
 		l.StateLog.Close()
 	}

@@ -45,6 +45,7 @@ func linkStatus(f linkFacts) api.Link {
 	a, s := f.details, f.figures
 	a.Owner, a.Term, a.Seal = s.Owner, s.Term, cmp.Or(string(s.Seal), "unknown")
 	a.Reason, a.Detail, a.Remedy, a.Since = string(s.Reason), cmp.Or(s.Detail, a.Detail), s.Remedy, s.Since
+	a.Advice = s.Advice
 	a.State, a.Lanes, a.RPO = api.Summarize(f.lanes)
 	a.SourceRoundTripSeconds, a.TargetRoundTripSeconds = api.RoundTripSeconds(s.SourceRoundTrip), api.RoundTripSeconds(s.TargetRoundTrip)
 	a.Bottlenecks, a.Rules, a.Masks = api.Bottlenecks(s.Lanes), api.CountRules(s.Lanes...), api.CountMasks(s.Lanes)
@@ -105,7 +106,7 @@ func (r *running) facts(s replicator.LinkStatus, lanes []api.Lane) linkFacts {
 	a.Staging = r.cfg.Staging()
 	if l := r.link; l != nil {
 		if why := l.waits.Load(); why != nil {
-			a.Detail = "the link cannot start yet: " + *why
+			a.Detail = "the link cannot start yet: " + (*why).Error()
 		}
 		a.SourceBrokers, a.TargetBrokers = l.clusters[a.Source].Brokers, l.clusters[a.Target].Brokers
 		a.WithoutRule = l.withoutRule()

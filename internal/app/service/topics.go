@@ -89,7 +89,7 @@ func (l *link) syncTopics(ctx context.Context, o model.Order) ([]model.OrderStep
 	}
 	for _, p := range l.Pauses() {
 		if p.FailedOver && slices.Contains(o.Topics, p.Topic) {
-			return nil, fmt.Errorf("topic %s was failed over; %s", p.Topic, model.WaveRemedy(l.cfg.Name))
+			return nil, fmt.Errorf("topic %s was failed over; %s", p.Topic, model.WaveAdvice(l.cfg.Name).String())
 		}
 	}
 	scope, _ := l.scope()
@@ -288,5 +288,5 @@ func (l *link) copyOnceFrom(ctx context.Context) error {
 }
 
 func (l *link) refuseReplaced(detail string) error {
-	return model.Refused(fmt.Errorf("the source was replaced: %s; %s", detail, model.Remedy(model.ReasonSourceReplaced, model.Lane{Link: l.cfg.Name})))
+	return model.Refused(model.LaneAdvice(model.ReasonSourceReplaced, model.Lane{Link: l.cfg.Name}, 0).Wrap(errors.New("the source was replaced: " + detail)))
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockstep/failover"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/grace"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/model"
@@ -100,8 +101,8 @@ func (l *link) missingInput() string {
 // oldInputs names what this node knows too little of to say yes. A plan reads all of it from the clusters.
 func (l *link) oldInputs(now time.Time) (out []model.Finding) {
 	old := func(format string, args ...any) {
-		out = append(out, model.Finding{Level: model.LevelUnsafe, Kind: "inputs_old", Detail: fmt.Sprintf(format, args...),
-			Remedy: "lockstep failover plan " + l.cfg.Name + " reads the clusters directly"})
+		out = append(out, finding.InputsOld.New(fmt.Sprintf(format, args...),
+			model.CmdFailoverPlan.With(l.cfg.Name, "").In("", " reads the clusters directly")))
 	}
 	if check := l.facts.target.Load(); check != nil && now.After(check.expires) {
 		old("the target was last checked at %s", check.at.UTC().Format(time.RFC3339))

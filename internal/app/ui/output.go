@@ -9,8 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"lockstep/internal/base/xslices"
 )
 
 // CheckOutput rejects an output format that is not among the allowed ones.
@@ -43,14 +41,17 @@ func (tty *Terminal) Cell(text string, n *float64) string {
 }
 
 func (t *Table) writeCSV(w io.Writer) error {
-	rows := [][]string{xslices.Map(t.Head, columnName)}
-	for _, row := range t.Rows {
-		rows = append(rows, xslices.Map(row, spreadsheetText))
+	rows := make([][]string, 1+len(t.Rows))
+	for _, heading := range t.Head {
+		rows[0] = append(rows[0], strings.ReplaceAll(strings.ToLower(heading), " ", "_"))
+	}
+	for i, row := range t.Rows {
+		for _, text := range row {
+			rows[i+1] = append(rows[i+1], spreadsheetText(text))
+		}
 	}
 	return csv.NewWriter(w).WriteAll(rows)
 }
-
-func columnName(heading string) string { return strings.ReplaceAll(strings.ToLower(heading), " ", "_") }
 
 var (
 	formula = regexp.MustCompile(`^ *[=+@-]`)

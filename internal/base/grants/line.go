@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/model"
 )
 
 // Admin is how the administrator who runs the lines reaches the cluster, and for whom they are.
@@ -54,6 +55,11 @@ func Lines(a Admin, grants []Grant) (lines []Line) {
 // fill in.
 func Hint(operation, resource string) string {
 	return line(Admin{Bootstrap: "HOST:PORT", Principal: "User:NAME"}, "--operation "+operation, resource)
+}
+
+// Advice returns the remedy for a missing ACL.
+func Advice(operation, resource string) model.Advice {
+	return model.Command{Line: Hint(operation, resource)}.In("grant it: ", "")
 }
 
 // Named returns the options of kafka-acls.sh that name a resource; the name of the cluster is not looked at.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockstep/failover"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
@@ -19,13 +20,13 @@ const planWatch = 2 * time.Second
 type findings []model.Finding
 
 func (f *findings) refuse(format string, args ...any) {
-	*f = append(*f, model.Finding{Level: model.LevelUnsafe, Kind: string(model.KindDiscard), Detail: fmt.Sprintf(format, args...)})
+	*f = append(*f, finding.OfDiscard.New(fmt.Sprintf(format, args...), nil))
 }
 
 // add adds a finding about some items, unless there are none.
 func (f *findings) add(level model.Level, noun string, items []string, text string) {
 	if len(items) > 0 {
-		*f = append(*f, model.Finding{Level: level, Kind: string(model.KindDiscard), Items: items, Detail: phrase.Count(len(items), noun) + " " + text})
+		*f = append(*f, finding.OfDiscard.At(level).New(phrase.Count(len(items), noun)+" "+text, nil, items...))
 	}
 }
 

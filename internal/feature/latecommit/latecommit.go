@@ -13,6 +13,7 @@ import (
 	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/failover"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
@@ -134,7 +135,7 @@ func behindOnTarget(ctx context.Context, s *failover.Standby, rows []checkpoint.
 			r.Target = c.Offset
 		}
 		r.Again, r.Blocked = lanes[r.Key].Map.Records(max(r.Target, 0), r.Translated), read && !g.Idle()
-		r.State, r.Detail = checkpoint.StateFailedOver, "the group has committed on the old source since the failover: "+model.CarryRemedy(s.Link.Name)
+		r.State, r.Detail = checkpoint.StateFailedOver, "the group has committed on the old source since the failover: "+model.CarryAdvice(s.Link.Name).String()
 		if r.Again > 0 {
 			late = append(late, r)
 		}
@@ -163,7 +164,7 @@ func Carry(ctx context.Context, s *failover.Standby, rows []checkpoint.Row) ([]c
 func Outcomes(rows []checkpoint.Row) (out []model.GroupOutcome) {
 	for _, r := range rows {
 		if len(out) == 0 || out[len(out)-1].Group != r.Group {
-			out = append(out, model.GroupOutcome{Group: r.Group, State: model.KindLaterCommits, Detail: fmt.Sprintf("it has committed %d in %s on the old source", r.Source, r.Key)})
+			out = append(out, model.GroupOutcome{Group: r.Group, State: finding.LaterCommits.Name, Detail: fmt.Sprintf("it has committed %d in %s on the old source", r.Source, r.Key)})
 		}
 		out[len(out)-1].Again += r.Again
 	}
@@ -175,7 +176,7 @@ func Findings(link config.Link, rows []checkpoint.Row) []model.Finding {
 	if len(rows) == 0 {
 		return nil
 	}
-	f, again := model.Finding{Level: model.LevelWarning, Kind: model.KindLaterCommits, Remedy: model.CarryRemedy(link.Name)}, 0
+	f, again := finding.LaterCommits.New("", model.CarryAdvice(link.Name)), 0
 	for _, o := range Outcomes(rows) {
 		f.Items, again = append(f.Items, o.Group), again+int(o.Again)
 	}

@@ -46,7 +46,7 @@ type Options struct {
 	Source, Target *kafka.Cluster
 	Journal        *Journal
 	// Held says why a topic may not be written now, such as a pause, and what ends that; or "".
-	Held func(topic string) (why, remedy string)
+	Held func(topic string) (why string, remedy model.Advice)
 	// Retire removes what lanes have stored of a topic.
 	Retire func(ctx context.Context, topic string) error
 	// Remake has a topic's deleted mirror created and offered again.

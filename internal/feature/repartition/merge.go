@@ -169,7 +169,7 @@ func (t *topic) apply(ctx context.Context, r batch.Record, found *rules.Found) (
 		t.Logger.Error("bug in Lockstep: applying a rule panicked; please report it", "topic", t.name, "source_offset", r.Offset, "panic", p.What, "stack", p.Stack)
 		err = &StopError{Reason: model.ReasonInternal, Detail: p.Error()}
 	case mask.IsUnreadable(err):
-		err = &StopError{Reason: model.ReasonUnreadable, Detail: err.Error(), Remedy: "fix the topic's rule or give it on_error: drop, and the lane resumes"}
+		err = &StopError{Reason: model.ReasonUnreadable, Detail: err.Error(), Remedy: model.Say("fix the topic's rule or give it on_error: drop, and the lane resumes")}
 	case err != nil:
 		err = &registryError{err}
 	}

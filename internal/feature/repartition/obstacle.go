@@ -1,8 +1,6 @@
 package repartition
 
 import (
-	"fmt"
-
 	"lockstep/config"
 	"lockstep/internal/model"
 )
@@ -27,9 +25,9 @@ func (j *Journal) Obstacle(link config.Link, topic string, now model.Identity, e
 		return needsRefresh(link, topic, model.ReasonNotEmpty, "the mirror holds records that were copied without repartition")
 	}
 	return &StopError{model.ReasonNotEmpty, "target topic " + now.DstTopic + " holds records, and this link has no state for it",
-		"delete those records (kafka-delete-records.sh), or give the mirror another name with topics.rename; the lane then resumes"}
+		model.Say("delete those records (kafka-delete-records.sh), or give the mirror another name with topics.rename; the lane then resumes")}
 }
 
 func needsRefresh(link config.Link, topic string, reason model.Reason, detail string) *StopError {
-	return &StopError{reason, detail, fmt.Sprintf("lockstep links refresh %s --topics %s empties the mirror and copies the topic again", link.Name, topic)}
+	return &StopError{reason, detail, model.CmdRefreshTopic.With(link.Name, topic).In("", " empties the mirror and copies the topic again")}
 }

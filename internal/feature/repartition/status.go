@@ -1,7 +1,6 @@
 package repartition
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,8 +16,9 @@ const retryingAfter = 10 * time.Second
 
 // StopError lasts until an operator removes its cause. An empty Remedy stands for the reason's usual one.
 type StopError struct {
-	Reason         model.Reason
-	Detail, Remedy string
+	Reason model.Reason
+	Detail string
+	Remedy model.Advice
 }
 
 func (e *StopError) Error() string { return e.Detail }
@@ -36,7 +36,7 @@ func (t *topic) goneError() error {
 	case model.ReasonTargetLost:
 		return needsRefresh(t.Config(), t.name, t.gone, "the mirror was deleted")
 	case model.ReasonSourceDeleted:
-		return &StopError{t.gone, "the source topic was deleted", "the target keeps its copy until you delete it there"}
+		return &StopError{t.gone, "the source topic was deleted", model.Say("the target keeps its copy until you delete it there")}
 	}
 	return &StopError{Reason: t.gone, Detail: "the link may not write the mirror"}
 }
@@ -81,17 +81,17 @@ func (t *topic) temporaryFault() bool {
 // showIn sets the state that follows from the fault.
 func (f *fault) showIn(s *model.LaneStatus) {
 	_, reason := kafka.Classify(f.err)
-	state, remedy := model.StateRetrying, ""
+	state, remedy := model.StateRetrying, model.Advice(nil)
 	if stop, ok := errors.AsType[*StopError](f.err); ok {
 		state, reason, remedy = model.StateStopped, stop.Reason, stop.Remedy
 	} else if f.stops() {
-		state, remedy = model.StateStopped, "change the target topic's configs so that it accepts the records (kafka-configs.sh --alter), then lockstep lanes retry "+s.Lane.String()
+		state, remedy = model.StateStopped, model.RejectedAdvice(s.Lane)
 	} else if time.Since(f.since) < retryingAfter {
 		return
 	} else if _, ok := errors.AsType[*registryError](f.err); ok {
 		reason = model.ReasonRegistry
 	} else if !slices.Contains([]model.Reason{model.ReasonNotAuthorized, model.ReasonNetwork, model.ReasonLeaderUnavailable, model.ReasonMinISR}, reason) {
-		remedy = "none; Lockstep retries automatically"
+		remedy = model.Say("none; Lockstep retries automatically")
 	}
 	switch reason {
 	case model.ReasonPaused:
@@ -99,7 +99,8 @@ func (f *fault) showIn(s *model.LaneStatus) {
 	case model.ReasonSourceDeleted:
 		state = model.StateClosed
 	}
-	s.State, s.Reason, s.Detail, s.Since, s.Remedy = state, reason, f.err.Error(), f.since, cmp.Or(remedy, model.Remedy(reason, s.Lane))
+	s.State, s.Reason, s.Detail, s.Since = state, reason, f.err.Error(), f.since
+	s.Remedy, s.Advice = remedy.Or(model.LaneAdvice(reason, s.Lane, 0)).Fields()
 }
 
 // shown is what a worker has published of its topic.

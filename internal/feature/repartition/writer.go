@@ -57,7 +57,7 @@ func (w *writer) readLimits(ctx context.Context, target *kafka.Cluster, mirror s
 
 // check returns why the mirror would reject a record. Finding that out before it is sent stops its partition at that very record.
 func (w *writer) check(r batch.Record) error {
-	const remedy = "change the target topic's configs so that it accepts the record (kafka-configs.sh --alter), or filter it with keep; the lane then resumes"
+	remedy := model.Say("change the target topic's configs so that it accepts the record (kafka-configs.sh --alter), or filter it with keep; the lane then resumes")
 	w.limits.Now = time.Now().UnixMilli()
 	_, err := batch.CheckRecords([]batch.Record{r}, w.limits)
 	if refusal, ok := errors.AsType[*batch.Refusal](err); ok {

@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/latecommit"
@@ -88,7 +89,7 @@ func (c *carrier) step(r checkpoint.Row) model.OrderStep {
 	if r.Target >= 0 {
 		from = fmt.Sprint(r.Target)
 	}
-	s := model.OrderStep{Subject: fmt.Sprintf("%s:%s %s", c.s.Link.Name, r.Group, r.Key), State: model.KindLaterCommits,
+	s := model.OrderStep{Subject: fmt.Sprintf("%s:%s %s", c.s.Link.Name, r.Group, r.Key), State: finding.LaterCommits.Name,
 		Does: fmt.Sprintf("target %s/%d: %s -> %d, past %s that it has read on %s", r.DstTopic, r.Partition, from, r.Translated, phrase.Count(int(r.Again), "record"), c.s.Src.Name())}
 	if r.Blocked {
 		s.Does, s.Refused = "", "the group has members on "+c.s.Dst.Name()+": stop them first"

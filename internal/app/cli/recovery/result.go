@@ -10,6 +10,7 @@ import (
 	"lockstep/api"
 	"lockstep/failover"
 	"lockstep/failover/failback"
+	"lockstep/internal/app/service/diagnosis"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
@@ -65,13 +66,11 @@ func missing(p model.FailoverPlan) (records int64, known bool) {
 
 // lossText completes a clause such as "it lacks".
 func lossText(clause string, p model.FailoverPlan) string {
-	switch records, known := missing(p); {
-	case known:
+	records, known := missing(p)
+	if known {
 		return clause + " " + phrase.GroupedCount(records, "record")
-	case records > 0:
-		return "what " + clause + " is not known yet: at least " + phrase.GroupedCount(records, "offset") // some may be markers
 	}
-	return "what " + clause + " is not known yet"
+	return "what " + clause + " " + diagnosis.NotKnownYet(records)
 }
 
 // writeTail says what a failback does, or did, with the records that were never copied. It reports whether there are any.

@@ -200,7 +200,7 @@ func (c *mirrorCheck) repartitioned(w topicsync.Wanted, starts, ends map[kafka.P
 		return starts[part].Err == nil && ends[part].Offset > starts[part].Offset
 	})
 	if stop := c.progress.Obstacle(c.link, w.Src.Name, ident, !holdsRecords); stop != nil {
-		c.add(c.what, resultFailed, fmt.Sprintf("topic %s: %s: %s", w.Src.Name, stop.Reason, stop.Detail), stop.Remedy)
+		c.add(c.what, resultFailed, fmt.Sprintf("topic %s: %s: %s", w.Src.Name, stop.Reason, stop.Detail), stop.Remedy.String())
 	}
 }
 

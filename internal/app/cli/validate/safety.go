@@ -7,6 +7,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/app/service/standby"
+	kinds "lockstep/internal/base/finding"
 	"lockstep/internal/model"
 )
 
@@ -28,7 +29,7 @@ func verdictChecks(ctx context.Context, cfg *config.Config, link string, log *sl
 		out = append(out, finding{What: what, Result: resultOK, Detail: "safe: yes", main: true})
 	}
 	for _, f := range plan.Findings {
-		if f.Kind == model.KindConnectOffsetsAhead {
+		if f.Kind == kinds.ConnectOffsetsAhead.Name {
 			continue // it applies to a healthy link too, and needs action only at a failover
 		}
 		switch f.Level {

@@ -251,7 +251,7 @@ func (v *validator) cluster(ctx context.Context, name string) {
 		v.add("cluster "+name+" brokers", resultWarning, err.Error(), "start that broker, or check its advertised.listeners and the network to it")
 	}
 	if all, _ := v.clusters[name].AllBrokers(ctx); len(all.Down()) > 0 {
-		v.add("cluster "+name+" brokers", resultWarning, kafka.BrokersAre(all.Down(), "down"), kafka.UnregisterRemedy)
+		v.add("cluster "+name+" brokers", resultWarning, kafka.BrokersAre(all.Down(), "down"), kafka.UnregisterAdvice.String())
 	}
 	for _, wrong := range v.clusters[name].WrongAddresses(ctx) {
 		result := resultFailed
@@ -392,7 +392,7 @@ func (v *validator) stateTopic(ctx context.Context, l config.Link) (usable bool)
 		v.add(what, resultFailed, err.Error(), "")
 	case errors.As(err, &wrong):
 		for _, w := range wrong.Wrong {
-			v.add(what, resultFailed, fmt.Sprintf("%s is %s, must be %s (%s)", w.Setting, w.Is, w.Want, w.Why), w.Repair)
+			v.add(what, resultFailed, fmt.Sprintf("%s is %s, must be %s (%s)", w.Setting, w.Is, w.Want, w.Why), w.Repair.String())
 		}
 	case err != nil:
 		v.add(what, resultWarning, err.Error(), "")

@@ -63,7 +63,8 @@ func noGroup(link, name string) error {
 
 func (v Groups) group(s checkpoint.Summary) api.Group {
 	g := api.Group{Link: v.Link, Group: s.Group, TargetGroup: s.DstGroup, Type: string(s.Type), State: string(s.State), Detail: s.Detail,
-		Remedy: v.remedy(s.State, s), SourceState: s.SrcState, TargetState: s.DstState, Partitions: api.Counts{ByState: map[string]int{}}}
+		SourceState: s.SrcState, TargetState: s.DstState, Partitions: api.Counts{ByState: map[string]int{}}}
+	g.Remedy, g.Advice = v.remedy(s.State, s).Fields()
 	for state, n := range s.Positions {
 		g.Partitions.Total += n
 		g.Partitions.ByState[string(state)] = n
@@ -87,17 +88,17 @@ func (v Groups) group(s checkpoint.Summary) api.Group {
 	return g
 }
 
-func (v Groups) remedy(state checkpoint.State, group checkpoint.Summary) string {
+func (v Groups) remedy(state checkpoint.State, group checkpoint.Summary) model.Advice {
 	if state == checkpoint.StateSyncOff && v.Paused {
-		return model.Remedy(model.ReasonPaused, model.Lane{Link: v.Link})
+		return model.Pause{}.Advice(v.Link)
 	}
-	return group.Remedy(state, v.Link)
+	return group.Advice(state, v.Link)
 }
 
 func (v Groups) position(group checkpoint.Summary, r checkpoint.Row) api.GroupPosition {
 	p := api.GroupPosition{Topic: r.Topic, Partition: r.Partition, TargetTopic: r.DstTopic, SourceOffset: api.Known(r.Source),
 		TranslatedOffset: api.Known(r.Translated), TargetOffset: api.Known(r.Target), Translation: api.OffsetUnknown,
-		State: string(r.State), Detail: r.Detail, Remedy: v.remedy(r.State, group), Metadata: r.Metadata}
+		State: string(r.State), Detail: r.Detail, Remedy: v.remedy(r.State, group).String(), Metadata: r.Metadata}
 	if r.Resume != nil {
 		p.HeldOffset = api.Known(r.Resume.Offset)
 	}

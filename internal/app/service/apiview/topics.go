@@ -56,7 +56,7 @@ func (v Topics) markFailedOver(topics []api.Topic) {
 	for i := range topics {
 		t := &topics[i]
 		if p, ok := waves[t.Topic]; ok && t.State != api.TopicSkipped {
-			t.State, t.Since, t.Detail, t.Remedy = api.TopicFailedOver, p.At, "no standby", model.WaveRemedy(v.Link)
+			t.State, t.Since, t.Detail, t.Remedy = api.TopicFailedOver, p.At, "no standby", model.WaveAdvice(v.Link).String()
 		}
 	}
 }
@@ -93,7 +93,7 @@ func count(c *api.Counts, i drift.Item) {
 func Kept(r topicsync.Report) (out []api.Kept) {
 	for _, kind := range slices.Sorted(maps.Keys(r.Outcomes)) {
 		o := r.Outcomes[kind]
-		k := api.Kept{Kind: string(kind), Condition: string(o.Condition), Why: o.Why, Remedy: o.Remedy, Differs: api.Counts{ByState: map[string]int{}}}
+		k := api.Kept{Kind: string(kind), Condition: string(o.Condition), Why: o.Why, Remedy: o.Remedy, Advice: o.Advice, Differs: api.Counts{ByState: map[string]int{}}}
 		for _, i := range o.Items {
 			count(&k.Differs, i)
 		}

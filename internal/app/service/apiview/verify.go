@@ -20,7 +20,7 @@ func Verification(s verify.Summary, most int) api.Verification {
 	}
 	slices.SortStableFunc(s.Mismatches, func(a, b verify.Mismatch) int { return cmp.Compare(rank(a), rank(b)) })
 	if s.Open > 0 {
-		out.Remedy = s.Mismatches[0].Remedy(nil)
+		out.Remedy, out.Advice = s.Mismatches[0].Advice(nil).Fields()
 	}
 	for _, m := range s.Mismatches[:min(len(s.Mismatches), most)] {
 		a := api.Mismatch{Topic: m.Lane.Topic, Partition: m.Lane.Partition, Kind: string(m.Kind), Detail: m.Detail(), FoundAt: m.At.UTC(),

@@ -6,12 +6,13 @@ import (
 	"strings"
 
 	"lockstep/api"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 )
 
 // unwritable are the kinds of findings about target partitions that accept no writes.
-var unwritable = []string{"no_leader", "below_min_isr"}
+var unwritable = []string{finding.NoLeader.Name, finding.BelowMinISR.Name}
 
 // brokerState matches what those findings say of one broker.
 var brokerState = regexp.MustCompile(`broker \d+ (at \S+ )?(is down|does not respond|is out of sync)`)
@@ -27,7 +28,7 @@ func (d *diagnosis) targetBrokers() {
 			continue
 		}
 		if c == nil {
-			c = d.add(model.Cause{Kind: f.Kind, Severity: model.SeverityCritical, Cost: "a failover could not finish", Next: d.steps(f.Remedy)})
+			c = d.add(finding.Named(f.Kind), model.Cause{Cost: "a failover could not finish", Next: model.AdviceOf(f.Remedy, f.Advice).Steps()})
 		}
 		details, c.Items = append(details, f.Detail), append(c.Items, f.Items...)
 		for _, name := range f.Items {

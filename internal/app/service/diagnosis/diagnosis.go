@@ -2,10 +2,10 @@ package diagnosis
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 
 	"lockstep/api"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 )
@@ -19,11 +19,12 @@ type Facts struct {
 	Findings []model.Finding
 	// Source and Target are nil while that cluster responds.
 	Source, Target *Outage
+	// Err has stopped the link, or keeps it from starting.
+	Err error
 	// Run is a failover or failback that is not over.
 	Run *model.FailoverRun
 	// plan adds the notes that matter only to an operator who is about to fail over.
-	plan     bool
-	failback bool // that plan is a failback's
+	plan bool
 }
 
 // diagnosis collects the causes of one link. Those that explain others are added first.
@@ -32,7 +33,6 @@ type diagnosis struct {
 	causes []*model.Cause
 	// ofLane and ofGroup are the causes that name a lane (as topic/partition) or a group.
 	ofLane, ofGroup map[string]*model.Cause
-	commands        *regexp.Regexp // compiled for the first remedy
 }
 
 // listedItems is how many items a cause lists.
@@ -73,7 +73,12 @@ func Diagnose(f Facts) []model.Cause {
 	out := make([]model.Cause, len(d.causes))
 	for i, c := range d.causes {
 		c.Count, c.Items, c.Since = len(c.Items), slices.Clone(c.Items[:min(len(c.Items), listedItems)]), c.Since.UTC()
-		c.Runbook = runbookOf(c)
+		for i, step := range c.Next {
+			if step.Action != nil {
+				c.Next[i].Action = new(*step.Action) // other goroutines read the advice
+				c.Next[i].Action.Role = string(api.OrderRole(step.Action.Order))
+			}
+		}
 		out[i] = *c
 	}
 	slices.SortStableFunc(out, Compare)
@@ -91,9 +96,27 @@ func Compare(a, b model.Cause) int {
 	return cmp.Compare(rank(a), rank(b))
 }
 
-func (d *diagnosis) add(c model.Cause) *model.Cause {
+var severities = map[model.Level]model.Severity{
+	model.LevelUnsafe: model.SeverityCritical, model.LevelWarning: model.SeverityWarning, model.LevelNote: model.SeverityInfo,
+}
+
+// ofKind completes a cause from a row of the table. A cause that is named after a state keeps that name, and its runbook if it has one.
+func ofKind(k finding.Kind, c model.Cause) model.Cause {
+	c.Kind = cmp.Or(c.Kind, k.Name)
+	c.Severity = severities[k.Level]
+	c.Runbook = cmp.Or(finding.Named(c.Kind).Runbook, k.Runbook)
+	return c
+}
+
+func (d *diagnosis) add(k finding.Kind, c model.Cause) *model.Cause {
+	c = ofKind(k, c)
 	d.causes = append(d.causes, &c)
 	return &c
+}
+
+// steps returns the steps of a remedy, after the caution for its kind of cause.
+func steps(kind string, advice model.Advice) []model.NextStep {
+	return model.Say(finding.Named(kind).Caution).And(advice).Steps()
 }
 
 // find returns the first cause that has one of the kinds, or nil.

@@ -13,10 +13,8 @@ import (
 
 	"lockstep/api"
 	"lockstep/checkpoint"
-	"lockstep/internal/base/grants"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
-	"lockstep/topicsync/drift"
 )
 
 func lanesOf(topic string, n int32, state model.State, reason model.Reason) (out []api.Lane) {
@@ -28,7 +26,8 @@ func lanesOf(topic string, n int32, state model.State, reason model.Reason) (out
 }
 
 func groupIn(name string, s checkpoint.State) api.Group {
-	return api.Group{Group: name, State: string(s), Remedy: checkpoint.Remedy(s, "dr", name)}
+	remedy, advice := checkpoint.Summary{Group: name}.Advice(s, "dr").Fields()
+	return api.Group{Group: name, State: string(s), Remedy: remedy, Advice: advice}
 }
 
 func unsafe(kind string, items ...string) model.Finding {
@@ -100,36 +99,12 @@ func TestDiagnose_HidesNothing(t *testing.T) {
 	}
 }
 
-func commandsOf(remedy string) (commands []string) {
-	for _, s := range (&diagnosis{Facts: Facts{Link: api.Link{Name: "dr"}}}).steps(remedy) {
-		if s.Command != "" {
-			commands = append(commands, s.Command)
-		}
-	}
-	return commands
-}
-
-func TestSteps_CommandsEndWhereTheProseResumes(t *testing.T) {
+func TestWholeLink_ShowsTheCommandOfItsError(t *testing.T) {
 	t.Parallel()
-	lane := model.Lane{Link: "dr", Topic: "a.b-c.", Partition: 3}
-	const alter = "kafka-configs.sh --bootstrap-server b:9092 --alter --entity-type topics --entity-name a --add-config 'cleanup.policy=[compact,delete]'"
-	for remedy, want := range map[string][]string{
-		model.WithSkipOffset(model.Remedy(model.ReasonTooLarge, lane), 8):         {"lockstep lanes retry dr:a.b-c./3", "lockstep lanes skip dr:a.b-c./3 --to 8"},
-		model.Remedy(model.ReasonDiverged, lane):                                  {"lockstep lanes rebuild dr:a.b-c./3", "lockstep lanes skip dr:a.b-c./3 --to OFFSET"},
-		model.Remedy(model.ReasonNotEmpty, lane):                                  {"lockstep topics adopt dr:a.b-c. --match", "lockstep topics adopt dr:a.b-c."},
-		model.Remedy(model.ReasonSourceDeleted, lane):                             {"lockstep failback plan dr --topics a.b-c."},
-		drift.Grant("Describe", "--cluster") + "; see the log":                    {grants.Hint("Describe", "--cluster")},
-		drift.Grant("Read", "--resource-pattern-type prefixed --topic lockstep."): {grants.Hint("Read", "--resource-pattern-type prefixed --topic lockstep.")},
-		"lockstep run copies it":                                                  {"lockstep run"},
-		"make sure that no lockstep process runs":                                 nil,
-		"lockstep topics sync dr --kinds acls --confirm 4 removes them, if so":    {"lockstep topics sync dr --kinds acls --confirm 4"},
-		"if unused: lockstep links remove old --target b":                         {"lockstep links remove old --target b"},
-		alter + "; or lockstep failover run dr --force accepts it":                {alter, "lockstep failover run dr --force"},
-		"kafka-configs.sh --bootstrap-server b:1 --alter --delete-config x":       {"kafka-configs.sh --bootstrap-server b:1 --alter --delete-config x"},
-	} {
-		if d := cmp.Diff(want, commandsOf(remedy)); d != "" {
-			t.Errorf("%s: -want +got\n%s", remedy, d)
-		}
+	err := fmt.Errorf("link dr: %w", model.Command{Line: "kafka-topics.sh --create"}.In("create it: ", "").Wrap(io.EOF))
+	c := Diagnose(Facts{Link: api.Link{Name: "dr", Detail: err.Error()}, Err: err})[0]
+	if want := []model.NextStep{{Text: "create it", Command: "kafka-topics.sh --create"}}; c.Summary != "link dr: EOF" || !slices.Equal(c.Next, want) {
+		t.Errorf("%+v", c)
 	}
 }
 

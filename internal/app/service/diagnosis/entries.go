@@ -2,16 +2,15 @@ package diagnosis
 
 import (
 	"lockstep/api"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 )
 
 // OfRuleEntries returns the causes for the values that a link's rules were not written for.
 func OfRuleEntries(entries []api.EntryCount) (causes []model.Cause) {
-	unread := model.Cause{Kind: "content_unread", Severity: model.SeverityWarning, Runbook: "masks#documents",
-		Summary: "copied with content that a mask cannot search: ", Cost: "such content may hold the masked field in clear"}
-	reshaped := model.Cause{Kind: "other_shape", Severity: model.SeverityInfo, Runbook: "masks#shapes",
-		Summary: "removed a value of another shape than the rule expects: ", Cost: "staging lacks these values"}
+	unread := ofKind(finding.ContentUnread, model.Cause{Summary: "copied with content that a mask cannot search: ", Cost: "such content may hold the masked field in clear"})
+	reshaped := ofKind(finding.OtherShape, model.Cause{Summary: "removed a value of another shape than the rule expects: ", Cost: "staging lacks these values"})
 	count := func(c *model.Cause, e api.EntryCount, records int64) {
 		if records > 0 {
 			c.Items = append(c.Items, e.Link+":"+e.Topic+" ("+e.Entry+", "+phrase.GroupedCount(records, "record")+")")

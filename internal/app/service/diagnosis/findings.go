@@ -5,29 +5,24 @@ import (
 	"slices"
 	"strings"
 
+	"lockstep/checkpoint"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/model"
 )
-
-// unactionable are the notes that change nothing about what an operator does. A plan's table of missing records covers the first four.
-var unactionable = []string{"topic_new", "lane_new", "end_unknown", "paused", "not_offered", "schemas_importing", "replicas_limited", "records_expired"}
-
-var severities = map[model.Level]model.Severity{
-	model.LevelUnsafe: model.SeverityCritical, model.LevelWarning: model.SeverityWarning, model.LevelNote: model.SeverityInfo,
-}
 
 // findings makes each finding of the verdict a part of the cause that explains it, or else a cause of its own.
 func (d *diagnosis) findings() {
 	earlier := *d // a finding never explains another one of its kind
 	for i := range d.Findings {
 		f := &d.Findings[i]
-		if f.Level == model.LevelNote && (!d.plan || slices.Contains(unactionable, f.Kind)) {
+		if f.Level == model.LevelNote && (!d.plan || finding.Named(f.Kind).Minor) {
 			continue
 		}
 		c := earlier.explaining(f)
 		if c == nil {
 			c = d.addFinding(f)
-		} else if f.Level == model.LevelUnsafe && d.Source != nil && c != d.outage() && !slices.Contains([]string{"run_open", "failed_over"}, f.Kind) {
-			c.Next = d.remedyOf(c.Kind, f) // the verdict knows what works without the source
+		} else if f.Level == model.LevelUnsafe && d.Source != nil && c != d.outage() && !slices.Contains([]string{finding.RunOpen.Name, finding.FailedOver.Name}, f.Kind) {
+			c.Next = steps(c.Kind, model.AdviceOf(f.Remedy, f.Advice)) // the verdict knows what works without the source
 		}
 		if f.Level == model.LevelUnsafe {
 			c.Unsafe, c.Severity = true, model.SeverityCritical
@@ -36,31 +31,17 @@ func (d *diagnosis) findings() {
 }
 
 func (d *diagnosis) addFinding(f *model.Finding) *model.Cause {
-	c := d.add(model.Cause{Kind: f.Kind, Severity: severities[f.Level], Summary: f.Detail, Items: f.Items, Next: d.remedyOf(f.Kind, f)})
+	c := d.add(finding.Kind{Name: f.Kind, Level: f.Level, Runbook: string(finding.Failover)},
+		model.Cause{Summary: f.Detail, Items: f.Items, Next: steps(f.Kind, model.AdviceOf(f.Remedy, f.Advice))})
 	switch {
-	case f.Kind == "gap" && strings.Contains(f.Detail, "("+string(model.ReasonSourceTruncated)+")"):
-		c.Kind = string(model.ReasonSourceTruncated)
-		if strings.Contains(f.Detail, model.GapRestoredText) {
-			c.Runbook = restoredRunbook
-		}
+	case f.Kind == finding.Gap.Name && strings.Contains(f.Detail, model.GapRestoredText):
+		c.Kind, c.Runbook = finding.SourceRestored.Name, finding.SourceRestored.Runbook
+	case f.Kind == finding.Gap.Name && strings.Contains(f.Detail, "("+finding.SourceTruncated.Name+")"):
+		c.Kind, c.Runbook = finding.SourceTruncated.Name, finding.SourceTruncated.Runbook
 	case f.Level == model.LevelNote:
-	case f.Kind == model.KindConnectOffsetsAhead:
-		c.Runbook = "connect"
-	case f.Kind == string(model.KindFailback):
-		c.Runbook = "failback"
-	case d.failback:
-		c.Runbook = "failback#changes-since-the-failover"
-	default:
-		c.Runbook = "failover#the-verdict"
+		c.Runbook = ""
 	}
 	return c
-}
-
-func (d *diagnosis) remedyOf(kind string, f *model.Finding) []model.NextStep {
-	if f.Kind == "schema_missing" {
-		return asText(f.Remedy)
-	}
-	return d.remedy(kind, f.Remedy)
 }
 
 // explaining returns the cause that says all that a finding says, or nil.
@@ -69,36 +50,36 @@ func (d *diagnosis) explaining(f *model.Finding) *model.Cause {
 	switch f.Kind {
 	case sourceDown:
 		return d.find(sourceDown, sourceLogin, string(model.ReasonSourceReplaced))
-	case "groups_stale":
-		return d.find(sourceDown, sourceLogin, targetDown, targetLogin, "groups_unread", "source_unreadable")
-	case targetDown, "promotion_blocked":
+	case finding.GroupsStale.Name:
+		return d.find(sourceDown, sourceLogin, targetDown, targetLogin, finding.GroupsUnread.Name, string(checkpoint.StateSourceUnreadable))
+	case targetDown, finding.PromotionBlocked.Name:
 		return target
-	case "inputs_old", "no_leader", "below_min_isr":
+	case finding.InputsOld.Name, finding.NoLeader.Name, finding.BelowMinISR.Name:
 		return cmp.Or(target, d.find(unwritable...))
-	case "lane_stalled", "lane_stopped", "lane_blocked", "never_copied", "paused":
-		if f.Kind == "lane_stalled" && d.outage() != nil {
+	case finding.LaneStalled.Name, finding.LaneStopped.Name, finding.LaneBlocked.Name, finding.NeverCopied.Name, finding.Paused.Name:
+		if f.Kind == finding.LaneStalled.Name && d.outage() != nil {
 			return d.outage()
 		}
 		return shared(f.Items, func(lane string) *model.Cause { return d.ofLane[lane] })
-	case "source_deleted", "mirror_missing", "topic_missing":
+	case finding.SourceDeleted.Name, finding.MirrorMissing.Name, finding.TopicMissing.Name:
 		return shared(f.Items, d.ofTopic)
-	case "group_unknown", "group_suspect", "group_unreadable", "group_not_synced", "group_skips":
-		if f.Kind == "group_unknown" && target != nil {
+	case finding.GroupUnknown.Name, finding.GroupSuspect.Name, finding.GroupUnreadable.Name, finding.GroupNotSynced.Name, finding.GroupSkips.Name:
+		if f.Kind == finding.GroupUnknown.Name && target != nil {
 			return target
 		}
 		return d.explainingGroups(f)
-	case "configs_differ":
+	case finding.ConfigsDiffer.Name:
 		return d.stoppedBy(f)
-	case "state_topic":
+	case finding.StateTopic.Name:
 		if i := slices.IndexFunc(d.causes, func(c *model.Cause) bool { return c.Summary == f.Detail }); i >= 0 {
 			return d.causes[i]
 		}
 		return d.find(string(model.ReasonStateLost))
-	case "schemas_missing":
-		return d.find("schema_missing")
-	case "failed_over":
-		return d.find("no_standby")
-	case "run_open", "groups_unread", "mismatch", "schema_missing", "schemas_stale", "schemas_differ":
+	case finding.SchemaMissing.Of("schemas").Name:
+		return d.find(finding.SchemaMissing.Name)
+	case finding.FailedOver.Name:
+		return d.find(finding.NoStandby.Name)
+	case finding.RunOpen.Name, finding.GroupsUnread.Name, finding.Mismatch.Name, finding.SchemaMissing.Name, finding.SchemasStale.Name, finding.SchemasDiffer.Name:
 		return d.find(f.Kind)
 	}
 	return nil
@@ -119,7 +100,7 @@ func (d *diagnosis) ofTopic(item string) *model.Cause {
 		return c
 	}
 	for _, c := range d.causes {
-		if c.Kind == topicNotCopied && slices.Contains(c.Items, topic) {
+		if c.Kind == finding.TopicNotCopied.Name && slices.Contains(c.Items, topic) {
 			return c
 		}
 	}
@@ -128,12 +109,12 @@ func (d *diagnosis) ofTopic(item string) *model.Cause {
 
 // explainingGroups returns the cause of a finding's groups, and makes the finding its cost.
 func (d *diagnosis) explainingGroups(f *model.Finding) *model.Cause {
-	after := map[string]string{"group_skips": " skips ", "group_not_synced": " in "}[f.Kind] // what follows the name in an item
+	after := map[string]string{finding.GroupSkips.Name: " skips ", finding.GroupNotSynced.Name: " in "}[f.Kind] // what follows the name in an item
 	c := shared(f.Items, func(item string) *model.Cause { return d.ofGroup[item[:max(0, strings.LastIndex(item, after))]] })
 	switch {
 	case c == nil, c.Unsafe: // it has the cost of another finding
 		return nil
-	case f.Kind == "group_suspect":
+	case f.Kind == finding.GroupSuspect.Name:
 		c.Cost = "the target keeps the earlier offsets, and a failover needs --suspect"
 	default:
 		c.Cost = f.Detail
@@ -155,7 +136,6 @@ func (d *diagnosis) stoppedBy(f *model.Finding) *model.Cause {
 }
 
 // FromTexts returns findings for the sentences of a failback's plan, or of the verdict of an older service.
-// No command is taken from them, since they name groups without quotes.
 func FromTexts(kind string, level model.Level, texts []string) (findings []model.Finding) {
 	for _, text := range texts {
 		findings = append(findings, model.Finding{Level: level, Kind: kind, Detail: text})

@@ -6,6 +6,7 @@ import (
 
 	"lockstep/api"
 	"lockstep/checkpoint"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/model"
 )
 
@@ -22,8 +23,8 @@ func NeedsGroups(link api.Link) bool {
 // groups adds one cause for all groups in the same state, unless another cause explains them.
 func (d *diagnosis) groups() {
 	if why := d.Link.GroupsUnread; why != "" && why != api.GroupsNotReadYet && d.Link.Reason == "" && d.outage() == nil {
-		d.add(model.Cause{Kind: "groups_unread", Severity: model.SeverityWarning, Summary: "the source's consumer groups cannot be read", Detail: why,
-			Cost: "no committed offsets are synced", Next: []model.NextStep{{Text: "check the ACLs", Command: "lockstep validate"}}, Runbook: "groups#states"})
+		d.add(finding.GroupsUnread.At(model.LevelWarning), model.Cause{Summary: "the source's consumer groups cannot be read", Detail: why,
+			Cost: "no committed offsets are synced", Next: model.CmdValidate.With().In("check the ACLs", "").Steps()})
 	}
 	byState := groupBy(d.Groups, func(g *api.Group) string {
 		switch s := checkpoint.State(g.State); {
@@ -39,14 +40,14 @@ func (d *diagnosis) groups() {
 	slices.SortFunc(byState, func(a, b []*api.Group) int { return checkpoint.State(b[0].State).Compare(checkpoint.State(a[0].State)) })
 	for _, same := range byState {
 		first := same[0]
-		c := d.add(model.Cause{Kind: first.State, Severity: model.SeverityWarning, Detail: first.Detail, Next: d.remedy(first.State, first.Remedy),
-			Cost: "the committed offsets on the target are not updated", Runbook: "groups#states"})
+		c := d.add(finding.GroupNotSynced.At(model.LevelWarning), model.Cause{Kind: first.State, Detail: first.Detail,
+			Next: steps(first.State, model.AdviceOf(first.Remedy, first.Advice)), Cost: "the committed offsets on the target are not updated"})
 		for _, g := range same {
 			c.Items, d.ofGroup[g.Group] = append(c.Items, g.Group), c
 		}
 		c.Summary = summary("group", c.Items, " not synced: "+first.State)
 		if len(same) > 1 {
-			c.Next = append(c.Next, model.NextStep{Text: "for the other groups, see", Command: "lockstep groups list --link " + d.Link.Name + " --state " + first.State})
+			c.Next = append(c.Next, model.NextStep{Text: "for the other groups, see", Command: model.CmdGroupsInState.With(d.Link.Name, first.State).Line})
 		}
 	}
 }
@@ -69,8 +70,8 @@ func (d *diagnosis) alarms() {
 	slices.SortStableFunc(all, func(a, b raised) int { return cmp.Or(cmp.Compare(a.Severity, b.Severity), a.Since.Compare(b.Since)) })
 	for _, same := range groupBy(all, func(a *raised) string { return a.Kind + " " + a.Severity }) {
 		first := same[0]
-		c := d.add(model.Cause{Kind: "group_alarm", Severity: model.SeverityWarning, Since: first.Since, Detail: first.Detail, Runbook: "lag#group-alarms",
-			Next: []model.NextStep{{Text: "check the consumers on the source", Command: "lockstep lag --groups --link " + d.Link.Name}}})
+		c := d.add(finding.GroupAlarm, model.Cause{Since: first.Since, Detail: first.Detail,
+			Next: model.CmdGroupLag.With(d.Link.Name).In("check the consumers on the source", "").Steps()})
 		for _, alarms := range groupBy(same, func(a **raised) string { return (*a).group }) {
 			c.Items = append(c.Items, (*alarms[0]).group)
 		}

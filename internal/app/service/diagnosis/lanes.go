@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"lockstep/api"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
@@ -48,8 +49,11 @@ func waitsForBroker(l *api.Lane) bool {
 
 func (d *diagnosis) addLanes(same []*api.Lane) {
 	first := same[0]
-	c := d.add(model.Cause{Kind: first.Reason, Severity: model.SeverityWarning, Since: first.Since, Detail: first.Detail, Cost: uncopiedText(same),
-		Runbook: "lanes#temporary-conditions"})
+	kind := finding.LaneBlocked.At(model.LevelWarning)
+	if first.State == string(model.StateStopped) && !first.SourceDeleted() {
+		kind = finding.LaneStopped
+	}
+	c := d.add(kind, model.Cause{Kind: first.Reason, Since: first.Since, Detail: first.Detail, Cost: uncopiedText(same)})
 	var topics []string
 	for _, l := range same {
 		name := laneName(l)
@@ -60,42 +64,49 @@ func (d *diagnosis) addLanes(same []*api.Lane) {
 	}
 	topics = slices.Compact(topics)
 	c.Summary = summary("lane", c.Items, " "+first.State+": "+first.Reason)
-	switch {
-	case first.Reason == string(model.ReasonPaused):
+	switch first.Reason {
+	case string(model.ReasonPaused):
 		c.Summary, c.Detail = summary("topic", topics, " paused"), cmp.Or(d.pausedBy(first.Topic), c.Detail)
-	case first.Reason == string(model.ReasonSourceDeleted):
+	case string(model.ReasonSourceDeleted):
 		c.Summary, c.Detail, c.Cost = summary("topic", topics, " deleted on the source"), "", "only the target has those records"
-	case first.State == string(model.StateStopped):
-		c.Severity, c.Runbook = model.SeverityCritical, "lanes#stopped-lanes"
 	}
-	c.Next = d.remedy(c.Kind, d.laneRemedy(same, topics))
+	c.Next = steps(c.Kind, d.laneAdvice(same))
 }
 
-// laneRemedy extends the first lane's remedy to the others, or says how to list theirs.
-func (d *diagnosis) laneRemedy(same []*api.Lane, topics []string) string {
-	first, link := same[0], d.Link.Name
-	lane, topic, remedy := link+":"+laneName(first), link+":"+first.Topic, first.Remedy
-	if f := d.rejectingConfig(first.Reason, laneName(first)); f != nil {
-		if _, rest, ok := strings.Cut(remedy, ", then "); ok {
-			fix := f.Remedy
-			if strings.Contains(f.Detail, "("+string(drift.Kept)) { // a plan names the command that needs no service, but the retry needs one anyway
-				fix = "lockstep topics sync " + topic
-			}
-			remedy = "the mirror's " + strings.TrimPrefix(f.Items[0], first.Topic+" ") + " differs from the source's: " + fix + ", then " + rest
+func (d *diagnosis) adviceOf(l *api.Lane) model.Advice {
+	return model.LaneAdviceOf(l.Remedy, l.Advice, model.Reason(l.Reason), model.Lane{Link: d.Link.Name, Topic: l.Topic, Partition: l.Partition})
+}
+
+// laneAdvice extends the first lane's remedy to the others, or says how to list theirs.
+func (d *diagnosis) laneAdvice(same []*api.Lane) model.Advice {
+	first, link := same[0], model.Lane{Link: d.Link.Name}
+	advice, last := slices.Clone(d.adviceOf(first)), d.adviceOf(same[len(same)-1])
+	othersStopped := slices.ContainsFunc(d.Lanes, func(l api.Lane) bool { return l.State == string(model.StateStopped) && l.Reason != first.Reason })
+	all := len(same) > 1 && !othersStopped && !d.plan // a plan may be about some topics only
+	covered := true
+	for i, c := range advice {
+		switch {
+		case all && c.Orders(model.OrderRetry):
+			advice[i].Command = model.CmdRetryAll.On(link)
+		case all && c.Orders(model.OrderRebuild):
+			advice[i].Command = model.CmdRebuildAll.On(link)
+			advice[i].After = " copies the partitions again from the source"
+		case c.Line != "" && (i >= len(last) || last[i].Line != c.Line):
+			covered = false
 		}
 	}
-	if len(same) == 1 {
-		return remedy
+	if f := d.rejectingConfig(first.Reason, laneName(first)); f != nil && len(advice) > 0 && advice[0].Orders(model.OrderRetry) {
+		fix := model.AdviceOf(f.Remedy, f.Advice)
+		if strings.Contains(f.Detail, "("+string(drift.Kept)) { // a plan names the command that needs no service, but the retry needs one anyway
+			fix = model.CmdSyncTopic.On(model.Lane{Link: link.Link, Topic: first.Topic}).In("", "")
+		}
+		advice[0].Before = "then "
+		advice = fix.Prefixed("the mirror's " + strings.TrimPrefix(f.Items[0], first.Topic+" ") + " differs from the source's: ").And(advice)
 	}
-	othersStopped := slices.ContainsFunc(d.Lanes, func(l api.Lane) bool { return l.State == string(model.StateStopped) && l.Reason != first.Reason })
-	if !othersStopped && !d.plan { // a plan may be about some topics only
-		all := "--link " + link + " --all"
-		remedy = strings.NewReplacer("lanes retry "+lane, "lanes retry "+all, "lanes rebuild "+lane+" copies the partition", "lanes rebuild "+all+" copies the partitions").Replace(remedy)
+	if !covered {
+		return advice.And(model.CmdLanesInState.With(link.Link, first.Shown()).In("for the other lanes, see ", ""))
 	}
-	if strings.Contains(remedy, lane) || len(topics) > 1 && (strings.Contains(remedy, topic) || strings.Contains(remedy, "--topics ")) {
-		remedy += "; for the other lanes, see lockstep lanes list --link " + link + " --state " + first.Shown()
-	}
-	return remedy
+	return advice
 }
 
 // rejectingConfigs are the starts of the names of topic configs under which a mirror rejects a record.
@@ -109,7 +120,7 @@ func (d *diagnosis) rejectingConfig(reason, lane string) *model.Finding {
 	config, ok := rejectingConfigs[model.Reason(reason)]
 	topic, _, _ := strings.Cut(lane, "/")
 	for i, f := range d.Findings {
-		if ok && f.Kind == "configs_differ" && f.Remedy != "" && strings.HasPrefix(f.Items[0], topic+" "+config) {
+		if ok && f.Kind == finding.ConfigsDiffer.Name && f.Remedy != "" && strings.HasPrefix(f.Items[0], topic+" "+config) {
 			return &d.Findings[i]
 		}
 	}
@@ -137,13 +148,13 @@ func (d *diagnosis) bottlenecks() {
 	for _, b := range d.Link.Bottlenecks {
 		lane := b.Topic + "/" + strconv.Itoa(int(b.Partition))
 		if c := d.ofLane[lane]; c != nil && c.Kind == string(model.ReasonThrottled) {
-			c.Next = d.steps(b.Remedy)
+			c.Next = model.Say(b.Remedy).Steps()
 			continue
 		}
 		if b.Lanes > 1 {
 			lane = "furthest behind: " + lane
 		}
-		d.add(model.Cause{Kind: "bottleneck", Severity: model.SeverityWarning, Detail: b.Detail, Next: d.steps(b.Remedy), Runbook: "lag#why-a-lane-is-behind",
+		d.add(finding.Bottleneck, model.Cause{Detail: b.Detail, Next: model.Say(b.Remedy).Steps(),
 			Summary: phrase.GroupedCount(b.Lanes, "lane") + " behind, bottleneck: " + b.Limit + " (" + lane + ")"})
 	}
 }

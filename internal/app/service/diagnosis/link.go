@@ -2,11 +2,13 @@ package diagnosis
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 
 	"lockstep/api"
 	"lockstep/failover"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/model"
 )
 
@@ -16,23 +18,27 @@ func (d *diagnosis) wholeLink() {
 	if l.Reason == "" && l.Detail == "" {
 		return
 	}
-	detail, repair := cutRemedy(commandPattern(l.Name), l.Detail) // the error may name the command that ends it
+	detail, repair := l.Detail, model.Advice(nil)
+	if e, ok := errors.AsType[model.AdvisedError](d.Err); ok {
+		repair = e.Advice()
+		detail = strings.Replace(detail, "; "+repair.String(), "", 1)
+	}
 	if l.Reason == "" {
 		if d.outage() == nil {
-			d.add(model.Cause{Kind: "not_started", Severity: model.SeverityCritical, Summary: detail, Cost: "nothing is copied", Runbook: "lanes#stopped-links",
-				Next: d.steps(cmp.Or(repair, "check the clusters and ACLs: lockstep validate"))})
+			d.add(finding.NotStarted, model.Cause{Summary: detail, Cost: "nothing is copied",
+				Next: repair.Or(model.CmdValidate.With().In("check the clusters and ACLs: ", "")).Steps()})
 		}
 		return
 	}
-	c := d.add(model.Cause{Kind: l.Reason, Severity: model.SeverityCritical, Summary: "the link has stopped: " + l.Reason, Since: l.Since, Detail: l.Detail,
-		Cost: "no records or committed offsets are copied", Next: d.remedy(l.Reason, l.Remedy), Runbook: "lanes#stopped-links"})
+	c := d.add(finding.NotStarted, model.Cause{Kind: l.Reason, Summary: "the link has stopped: " + l.Reason, Since: l.Since, Detail: l.Detail,
+		Cost: "no records or committed offsets are copied", Next: steps(l.Reason, model.LaneAdviceOf(l.Remedy, l.Advice, model.Reason(l.Reason), model.Lane{Link: l.Name}))})
 	switch l.Reason {
 	case string(model.ReasonPaused):
 		c.Severity, c.Summary, c.Detail = model.SeverityWarning, "the link is paused", cmp.Or(d.pausedBy(""), l.Detail)
 	case string(model.ReasonSuperseded):
 		c.Severity, c.Summary, c.Cost = model.SeverityInfo, "another instance owns the link", ""
 	default:
-		c.Detail, c.Next = detail, append(d.steps(repair), c.Next...)
+		c.Detail, c.Next = detail, append(repair.Steps(), c.Next...)
 	}
 }
 
@@ -51,26 +57,26 @@ func (d *diagnosis) splitBrain() {
 	if l.Reason != api.SplitBrain {
 		return
 	}
-	c := d.add(model.Cause{Kind: api.SplitBrain, Severity: model.SeverityCritical, Summary: "split brain: " + l.Source + " was written to after the failover", Detail: l.Detail,
+	c := d.add(finding.SplitBrain, model.Cause{Summary: "split brain: " + l.Source + " was written to after the failover", Detail: l.Detail,
 		Cost: "those records are not on " + l.Target + "; a failback exports them",
-		Next: []model.NextStep{{Text: "if production is on " + l.Target + ", stop that producer and point it there. To count its records", Command: "lockstep failback plan " + l.Name},
+		Next: []model.NextStep{{Text: "if production is on " + l.Target + ", stop that producer and point it there. To count its records", Command: model.CmdFailbackPlan.With(l.Name).Line},
 			d.discardStep()}})
 	if r := d.Run; r != nil && r.Plan.Kind == model.KindDiscard {
-		c.Next = []model.NextStep{{Text: "finish the discard, unless it is still running", Command: "lockstep failover resume " + l.Name}}
+		c.Next = model.CmdResumeRun.With(string(model.KindFailover), l.Name).In("finish the discard, unless it is still running", "").Steps()
 	}
 }
 
 // discardStep is the other remedy for a split brain.
 func (d *diagnosis) discardStep() model.NextStep {
 	return model.NextStep{Text: "if production never left " + d.Link.Source + ", stop the clients on " + d.Link.Target + " and make it the standby again",
-		Command: "lockstep failover discard " + d.Link.Name}
+		Command: model.CmdDiscard.With(d.Link.Name).Line}
 }
 
 func (d *diagnosis) noStandby() {
 	l := &d.Link
-	c := d.add(model.Cause{Kind: "no_standby", Severity: model.SeverityCritical, Summary: "failed over to " + l.Target + ", which has no standby", Since: l.Since,
-		Cost: "new records exist only on " + l.Target, Runbook: "source-down#fail-back",
-		Next: []model.NextStep{{Text: "make " + l.Source + " the standby", Command: "lockstep failback run " + l.Name}}})
+	c := d.add(finding.NoStandby, model.Cause{Summary: "failed over to " + l.Target + ", which has no standby", Since: l.Since,
+		Cost: "new records exist only on " + l.Target,
+		Next: model.CmdFailback.With(l.Name).In("make "+l.Source+" the standby", "").Steps()})
 	if len(l.TargetBrokers) > 0 {
 		c.Detail = "bootstrap address: " + strings.Join(l.TargetBrokers, ",")
 	}
@@ -89,8 +95,8 @@ func (d *diagnosis) unfinishedRun() {
 	if r == nil {
 		return
 	}
-	c := d.add(model.Cause{Kind: "run_open", Severity: model.SeverityCritical, Summary: fmt.Sprintf("%s %s is not finished: %s", r.Plan.Kind, r.ID, r.State), Since: r.Began,
-		Next: []model.NextStep{{Text: "finish it", Command: fmt.Sprintf("lockstep %s resume %s", r.Plan.Kind.Command(), d.Link.Name)}}})
+	c := d.add(finding.RunOpen, model.Cause{Summary: fmt.Sprintf("%s %s is not finished: %s", r.Plan.Kind, r.ID, r.State), Since: r.Began,
+		Next: model.CmdResumeRun.With(string(r.Plan.Kind.Command()), d.Link.Name).In("finish it", "").Steps()})
 	for _, s := range r.Plan.Steps {
 		if s.State != model.RunDone && s.State != model.RunSkipped {
 			if s.Name == failover.StepBefore || s.Name == failover.StepAfter { // a hook's output may hold secrets

@@ -7,15 +7,16 @@ import (
 	"time"
 
 	"lockstep/api"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 )
 
 // The kinds of causes for a cluster that does not respond, or that rejects Lockstep's connections.
-const (
-	sourceDown, sourceLogin = "source_down", "source_login"
-	targetDown, targetLogin = "target_down", "target_login"
+var (
+	sourceDown, sourceLogin = finding.SourceDown.Name, finding.SourceLogin.Name
+	targetDown, targetLogin = finding.TargetDown.Name, finding.SourceLogin.Of("target").Name
 )
 
 // Outage is a cluster whose metadata cannot be read.
@@ -46,8 +47,8 @@ func (d *diagnosis) rejected(o *Outage, kind, cluster string) bool {
 	if !ok || !e.Rejected() {
 		return false
 	}
-	d.add(model.Cause{Kind: kind, Severity: model.SeverityCritical, Summary: "Lockstep cannot log in to " + cluster, Since: o.Since, Detail: e.Cause,
-		Cost: "copying stops, though the cluster's applications may be working", Next: []model.NextStep{{Text: e.Remedy}}, Runbook: "platforms"})
+	d.add(finding.Named(kind), model.Cause{Summary: "Lockstep cannot log in to " + cluster, Since: o.Since, Detail: e.Cause,
+		Cost: "copying stops, though the cluster's applications may be working", Next: []model.NextStep{{Text: e.Remedy}}})
 	return true
 }
 
@@ -56,16 +57,16 @@ func (d *diagnosis) sourceOutage() {
 	if o == nil || d.rejected(o, sourceLogin, link.Source) {
 		return
 	}
-	c := d.add(model.Cause{Kind: sourceDown, Severity: model.SeverityCritical, Summary: "the source, " + link.Source + ", does not respond",
-		Since: o.Since, Detail: o.detail(), Cost: lossText(link.SafeToFailOver.SourceDown), Runbook: "source-down"})
+	c := d.add(finding.SourceDown.At(model.LevelUnsafe), model.Cause{Summary: "the source, " + link.Source + ", does not respond",
+		Since: o.Since, Detail: o.detail(), Cost: lossText(link.SafeToFailOver.SourceDown)})
 	if link.Staging {
-		c.Cost, c.Runbook = "nothing is copied until it responds", "lanes#temporary-conditions"
+		c.Cost, c.Runbook = "nothing is copied until it responds", finding.LaneBlocked.Runbook
 		c.Next = []model.NextStep{checkBrokers("check its brokers and the network", link.SourceBrokers)}
 		return
 	}
 	c.Next = []model.NextStep{checkBrokers("a network cut looks the same. Before you fail over, check the source from its own network", link.SourceBrokers)}
 	if !d.plan {
-		c.Next = append(c.Next, model.NextStep{Text: "if that fails too, and you cannot wait", Command: "lockstep failover plan " + link.Name})
+		c.Next = append(c.Next, model.NextStep{Text: "if that fails too, and you cannot wait", Command: model.CmdFailoverPlan.With(link.Name, "").Line})
 	}
 }
 
@@ -74,9 +75,9 @@ func lossText(down *api.SourceDown) string {
 	case down == nil || down.Records == nil:
 		return "nothing is copied, and how many records the target lacks is not known"
 	case *down.Records == 0:
-		return "everything seen until then is copied; a failover loses later writes"
+		return "the loss is not known yet; everything seen until then is copied"
 	}
-	return "a failover loses " + phrase.GroupedCount(*down.Records, "uncopied record") + ", and any later writes"
+	return "what a failover loses " + NotKnownYet(*down.Records)
 }
 
 func (d *diagnosis) targetOutage() {
@@ -84,8 +85,8 @@ func (d *diagnosis) targetOutage() {
 	if o == nil || d.rejected(o, targetLogin, link.Target) {
 		return
 	}
-	c := d.add(model.Cause{Kind: targetDown, Severity: model.SeverityCritical, Summary: "the target, " + link.Target + ", does not respond",
-		Since: o.Since, Detail: o.detail(), Runbook: "target-down",
+	c := d.add(finding.TargetDown, model.Cause{Summary: "the target, " + link.Target + ", does not respond",
+		Since: o.Since, Detail: o.detail(),
 		Cost: "there is no standby, and records that expire on " + link.Source + " meanwhile are never copied",
 		Next: []model.NextStep{checkBrokers("repair it or the network to it. Copying resumes once this works", link.TargetBrokers)}})
 	switch {

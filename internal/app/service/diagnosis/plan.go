@@ -13,7 +13,7 @@ func OfSentences(plan model.FailoverPlan) []model.Cause {
 	if kind := string(plan.Kind); plan.Findings == nil {
 		plan.Findings = append(FromTexts(kind, model.LevelUnsafe, plan.Because), FromTexts(kind, model.LevelNote, plan.Notes)...)
 	}
-	return Diagnose(Facts{Link: api.Link{Name: plan.Link}, plan: true, failback: plan.Kind == model.KindFailback, Findings: plan.Findings})
+	return Diagnose(Facts{Link: api.Link{Name: plan.Link}, plan: true, Findings: plan.Findings})
 }
 
 // OfFailover returns the causes of a failover's plan. f has the findings, and what the picture lacks: the link's brokers and pauses, an
@@ -37,7 +37,8 @@ func OfFailover(f Facts, p *failover.Picture) []model.Cause {
 	}
 	for _, pause := range p.Pauses {
 		if pause.Topic == "" && f.Link.Reason == "" {
-			f.Link.Reason, f.Link.Since, f.Link.Remedy = string(model.ReasonPaused), pause.At, pause.Remedy(f.Link.Name)
+			f.Link.Reason, f.Link.Since = string(model.ReasonPaused), pause.At
+			f.Link.Remedy, f.Link.Advice = pause.Advice(f.Link.Name).Fields()
 		}
 	}
 	for i := range p.Lanes {
@@ -55,9 +56,11 @@ func storedLane(p *failover.Picture, l *failover.Lane) api.Lane {
 	switch pause, paused := p.PauseOf(l.Topic); {
 	case p.Ended(l), !selected && p.Link.Name != "":
 	case paused && l.Seen.State != model.StateStopped:
-		out.State, out.Reason, out.Since, out.Remedy = string(model.StatePaused), string(model.ReasonPaused), pause.At, pause.Remedy(l.Link)
+		out.State, out.Reason, out.Since = string(model.StatePaused), string(model.ReasonPaused), pause.At
+		out.Remedy, out.Advice = pause.Advice(l.Link).Fields()
 	case l.Seen.Reason != model.ReasonNone && l.Seen.State != model.StatePaused:
-		out.State, out.Reason, out.Since, out.Remedy = string(l.Seen.State), string(l.Seen.Reason), l.Seen.Since, l.Remedy()
+		out.State, out.Reason, out.Since = string(l.Seen.State), string(l.Seen.Reason), l.Seen.Since
+		out.Remedy, out.Advice = l.Advice().Fields()
 	}
 	return out
 }

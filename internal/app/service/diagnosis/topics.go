@@ -7,12 +7,11 @@ import (
 	"strings"
 
 	"lockstep/api"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 )
-
-const topicNotCopied = "topic_not_copied"
 
 // topics adds one cause for all topics with the same problem, unless their lanes or an outage explain it.
 func (d *diagnosis) topics() {
@@ -21,7 +20,7 @@ func (d *diagnosis) topics() {
 		switch {
 		case lane != nil && lane.Kind == p.State:
 		case lane != nil && lane.Detail == p.Detail:
-			lane.Next = d.steps(p.Remedy) // it names the other link, which the lane's remedy does not
+			lane.Next = model.TopicAdvice(p.Remedy, d.Link.Name, p.Topic).Steps() // it names the other link, which the lane's remedy does not
 		case d.outage() != nil && (p.State == "waiting" || p.State == api.TopicNotInSync) && p.Topic != statelog.Topic(d.Link.Name):
 		default:
 			return p.State + strings.ReplaceAll(p.Detail, p.Topic, "")
@@ -33,19 +32,20 @@ func (d *diagnosis) topics() {
 			d.stateTopic(first)
 			continue
 		}
-		c := d.add(model.Cause{Kind: topicNotCopied, Severity: model.SeverityCritical, Detail: first.Detail, Next: d.steps(first.Remedy), Runbook: "topics"})
+		kind, c := finding.TopicNotCopied, model.Cause{Detail: first.Detail, Next: model.TopicAdvice(first.Remedy, d.Link.Name, first.Topic).Steps()}
 		for _, p := range same {
 			c.Items = append(c.Items, p.Topic)
 		}
 		switch first.State {
 		case api.SplitBrain:
-			c.Kind, c.Summary = first.State, "split brain: "+summary("topic", c.Items, " written to on "+d.Link.Source+" after the failover")
+			kind, c.Summary = finding.SplitBrain, "split brain: "+summary("topic", c.Items, " written to on "+d.Link.Source+" after the failover")
 			c.Next = append(c.Next, d.discardStep())
 		case api.TopicNotInSync:
-			c.Kind, c.Severity, c.Summary, c.Runbook = first.State, model.SeverityWarning, summary("topic", c.Items, " not in sync"), "mirrormaker"
+			kind, c.Summary = finding.NotInSync, summary("topic", c.Items, " not in sync")
 		default:
 			c.Summary, c.Cost = summary("topic", c.Items, " not copied: "+first.State), "the target lacks those records"
 		}
+		d.add(kind, c)
 	}
 }
 
@@ -53,11 +53,11 @@ func (d *diagnosis) topics() {
 func (d *diagnosis) stateTopic(p *api.TopicProblem) {
 	c := d.find(string(model.ReasonStateLost))
 	if c == nil {
-		c = d.add(model.Cause{Kind: string(model.ReasonStateTopic), Severity: model.SeverityCritical, Summary: p.Detail})
+		c = d.add(finding.StateTopic, model.Cause{Summary: p.Detail})
 	} else {
 		c.Summary, c.Detail, c.Cost = "the link has stopped: "+c.Kind, p.Detail, "nothing is copied, and offsets cannot be translated"
 	}
-	c.Next = d.steps(p.Remedy)
+	c.Next = model.AdviceOf(p.Remedy, p.Advice).Steps()
 }
 
 // differences adds the configs, ACLs and quotas that are not synced, and that no finding has named.
@@ -78,15 +78,12 @@ func (d *diagnosis) differences() {
 			}
 			return f.Level != model.LevelNote && (f.Kind == k.Kind+"_differ" || f.Kind == "more_"+k.Kind)
 		})
-		c := model.Cause{Kind: k.Kind + "_differ", Severity: model.SeverityWarning, Runbook: "topics#differences-between-the-clusters"}
-		switch {
+		switch kind := finding.ConfigsDiffer.Of(k.Kind).At(model.LevelWarning); {
 		case named:
 		case k.Unkept():
-			c.Summary, c.Detail, c.Next = k.Kind+" are not fully synced: "+k.Condition, k.Why, d.steps(k.Remedy)
-			d.add(c)
+			d.add(kind, model.Cause{Summary: k.Kind + " are not fully synced: " + k.Condition, Detail: k.Why, Next: model.AdviceOf(k.Remedy, k.Advice).Steps()})
 		case len(open) > 0:
-			c.Summary, c.Next = "the target differs in "+k.Kind+": "+strings.Join(open, ", "), d.steps("lockstep topics diff "+d.Link.Name+" lists the remedies")
-			d.add(c)
+			d.add(kind, model.Cause{Summary: "the target differs in " + k.Kind + ": " + strings.Join(open, ", "), Next: model.CmdDiff.With(d.Link.Name).In("", " lists the remedies").Steps()})
 		}
 	}
 }
@@ -95,21 +92,21 @@ func (d *diagnosis) differences() {
 func (d *diagnosis) selection() {
 	l := &d.Link
 	for _, u := range l.Unmatched {
-		d.add(model.Cause{Kind: "unmatched_pattern", Severity: model.SeverityWarning, Detail: u.Hint, Runbook: "topics",
-			Summary: fmt.Sprintf("topics.include %q matches no topic of %s", u.Pattern, l.Source), Next: d.steps("correct the pattern, or create the topic")})
+		d.add(finding.UnmatchedPattern, model.Cause{Detail: u.Hint,
+			Summary: fmt.Sprintf("topics.include %q matches no topic of %s", u.Pattern, l.Source), Next: model.Say("correct the pattern, or create the topic").Steps()})
 	}
 	if len(l.WithoutRule) > 0 {
-		d.add(model.Cause{Kind: "without_rule", Severity: model.SeverityWarning, Items: l.WithoutRule, Runbook: "staging#finding-rules",
-			Summary: "not copied, because no rule matches: " + phrase.ListUpTo(listedItems, l.WithoutRule), Next: d.steps("add a rule, or name them in unmasked or topics.exclude")})
+		d.add(finding.WithoutRule, model.Cause{Items: l.WithoutRule,
+			Summary: "not copied, because no rule matches: " + phrase.ListUpTo(listedItems, l.WithoutRule), Next: model.Say("add a rule, or name them in unmasked or topics.exclude").Steps()})
 	}
 	if r := l.Rules; r != nil && r.OlderLanes > 0 {
-		d.add(model.Cause{Kind: "rules_changed", Severity: model.SeverityWarning, Summary: "the rules or the mask key changed", Runbook: "staging#changing-rules",
+		d.add(finding.RulesChanged, model.Cause{Summary: "the rules or the mask key changed",
 			Cost: "older records of " + phrase.GroupedCount(r.OlderLanes, "lane") + " stay as they are",
-			Next: d.steps("on a staging link, lockstep links refresh " + l.Name + " copies them again")})
+			Next: model.CmdRefresh.With(l.Name).In("on a staging link, ", " copies them again").Steps()})
 	}
 	for _, c := range OfRuleEntries(l.RuleEntries) {
-		c.Next = d.steps("lockstep rules test " + l.Name + " names the fields in recent records")
-		d.add(c)
+		c.Next = model.CmdTestRules.With(l.Name).In("", " names the fields in recent records").Steps()
+		d.causes = append(d.causes, &c)
 	}
 	for _, same := range groupBy(l.Masks, func(m *api.MaskCount) string {
 		if m.Warning {
@@ -117,8 +114,8 @@ func (d *diagnosis) selection() {
 		}
 		return ""
 	}) {
-		c := d.add(model.Cause{Kind: "mask_unmatched", Severity: model.SeverityWarning, Cost: "the field may have been copied in clear under another name",
-			Next: d.steps("lockstep rules test " + l.Name + " lists the fields"), Runbook: "masks#when-a-mask-misses"})
+		c := d.add(finding.MaskUnmatched, model.Cause{Cost: "the field may have been copied in clear under another name",
+			Next: model.CmdTestRules.With(l.Name).In("", " lists the fields").Steps()})
 		for _, m := range same {
 			c.Items = append(c.Items, m.Link+":"+m.Topic)
 		}

@@ -1,13 +1,14 @@
 package diagnosis
 
 import (
+	"lockstep/internal/base/finding"
 	"lockstep/internal/model"
 )
 
 // waves adds the topics that were failed over alone. It explains their lanes in any state, since those accept no command.
 func (d *diagnosis) waves() {
 	l := &d.Link
-	c := model.Cause{Kind: "topics_failed_over", Severity: model.SeverityWarning, Cost: "new records exist only on " + l.Target}
+	c := model.Cause{Cost: "new records exist only on " + l.Target}
 	moved := make(map[string]bool)
 	for _, p := range l.Pauses {
 		if !p.FailedOver {
@@ -22,9 +23,9 @@ func (d *diagnosis) waves() {
 	}
 	c.Summary = summary("topic", c.Items, " failed over to "+l.Target+", with no standby")
 	if d.Run == nil && d.Source == nil { // else the run or the outage has the command that works now
-		c.Next = d.steps(model.WaveRemedy(l.Name))
+		c.Next = model.WaveAdvice(l.Name).Steps()
 	}
-	added := d.add(c)
+	added := d.add(finding.TopicsFailedOver, c)
 	for i := range d.Lanes {
 		if lane := &d.Lanes[i]; moved[lane.Topic] {
 			d.ofLane[laneName(lane)] = added

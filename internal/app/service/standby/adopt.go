@@ -164,7 +164,7 @@ func describeMatch(ctx context.Context, s *model.OrderStep, id model.Lane, prepa
 	}
 	switch match, err := prepared.Run(ctx); {
 	case errors.Is(err, replicator.ErrUnmatched):
-		s.Refused = err.Error() + "; " + model.UnmatchedRemedy(id)
+		s.Refused = err.Error() + "; " + model.UnmatchedAdvice(id).String()
 	case err != nil:
 		s.Refused = err.Error()
 	default:

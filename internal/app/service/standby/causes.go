@@ -9,6 +9,7 @@ import (
 	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/internal/app/service/diagnosis"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/waiting"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
@@ -27,7 +28,7 @@ func (d *Runner) withCauses(ctx context.Context, job *failover.Job) model.Failov
 		if run, open := s.Journal.Open(); open {
 			f.Run = &run
 		}
-		if slices.ContainsFunc(plan.Findings, func(f model.Finding) bool { return f.Kind == "failed_over" }) {
+		if slices.ContainsFunc(plan.Findings, func(f model.Finding) bool { return f.Kind == finding.FailedOver.Name }) {
 			markFailedOver(ctx, &f.Link, s, job.Picture.Source == nil)
 		}
 		plan.Causes = diagnosis.OfFailover(f, job.Picture)

@@ -9,6 +9,7 @@ import (
 	"lockstep/config"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
+	"lockstep/internal/model"
 	"lockstep/internal/statelog"
 )
 
@@ -37,13 +38,13 @@ func noState(ctx context.Context, dst *kafka.Cluster, l config.Link) error {
 	return fmt.Errorf("state topic %s is missing on cluster %s, which has %s that link %s would write, such as %s. Unless the link has never run, "+
 		"its state topic was deleted: offsets cannot be translated, and lockstep cannot fail over. If the source is lost, stop lockstep and start the "+
 		"applications on %[2]s from the committed offsets that their groups have there. Otherwise %[6]s",
-		topic, l.Target, phrase.GroupedCount(len(mirrors), "topic"), l.Name, mirrors[0], StateLostRemedy(l.Name))
+		topic, l.Target, phrase.GroupedCount(len(mirrors), "topic"), l.Name, mirrors[0], StateLostAdvice(l.Name).String())
 }
 
-// StateLostRemedy says how a link resumes without its state topic.
-func StateLostRemedy(link string) string {
-	return "restart the service with --adopt, which compares records so that nothing is copied twice: lockstep run --adopt; " +
-		"after a plain restart, do that for each topic: lockstep topics adopt " + link + ":TOPIC --match; " + AdoptCopiesAgain
+// StateLostAdvice says how a link resumes without its state topic.
+func StateLostAdvice(link string) model.Advice {
+	return model.CmdRunAdopt.With().In("restart the service with --adopt, which compares records so that nothing is copied twice: ", "").
+		And(model.CmdAdoptMatch.With(link+":TOPIC").In("after a plain restart, do that for each topic: ", ""), model.Say(AdoptCopiesAgain))
 }
 
 // AdoptCopiesAgain belongs to every remedy that leads to topics adopt without --match.

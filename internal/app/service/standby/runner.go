@@ -12,6 +12,7 @@ import (
 	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/failover/failback"
+	"lockstep/internal/base/finding"
 	"lockstep/internal/base/input"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/feature/discard"
@@ -285,15 +286,15 @@ func (o *Offline) reverseState(ctx context.Context, link config.Link, create boo
 // ClaimFindings names the state topics of other links that could not be read.
 func ClaimFindings(j *claims.Journal) (out []model.Finding) {
 	for _, w := range j.Warnings() {
-		out = append(out, model.Finding{Level: model.LevelNote, Kind: "other_links_unknown", Detail: w.Detail, Remedy: w.Remedy})
+		out = append(out, finding.OtherLinksUnknown.New(w.Detail, model.StoredAdvice(w.Remedy)))
 	}
 	return out
 }
 
 // StateFinding returns the failover finding for a fault of a link's state topic.
-func StateFinding(link, detail, remedy string) model.Finding {
-	return model.Finding{Level: model.LevelUnsafe, Kind: "state_topic", Detail: detail,
-		Remedy: cmp.Or(remedy, "lockstep validate names the remedy") + "; or lockstep failover run " + link + " --force uses the state that is left"}
+func StateFinding(link, detail string, remedy model.Advice) model.Finding {
+	remedy = remedy.Or(model.CmdValidate.With().In("", " names the remedy"))
+	return finding.StateTopic.New(detail, remedy.And(model.CmdForce.With(link, "").In("or ", " uses the state that is left")))
 }
 
 // stateFindings names configs of a link's state topic under which the broker may have deleted state. A user who may not read

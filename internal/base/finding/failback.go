@@ -1,0 +1,56 @@
+package finding
+
+// The findings of a failback's plan.
+var (
+	OfFailback = Failback.add(Kind{Name: "failback", Level: unsafe, Runbook: "failback",
+		Meaning: "A reason against the failback, or a note on what it does, such as a missing ACL or a topic that is created again. These share one kind.",
+		Action:  "Apply the remedy in its text. A failback cannot be forced."})
+	SinksUnchecked = Failback.add(Kind{Name: "sinks_unchecked", Level: warning,
+		Meaning: "The search for [Connect's sinks](groups.md#kafka-connect) could not read a topic, so these `connect-` groups may stay excluded.",
+		Action:  "If one is a sink's, make its config topic readable first. Otherwise nothing is needed."})
+	GroupBlockedAtFailback = Failback.add(Kind{Name: "group_blocked", Level: warning, Runbook: "failover#groups",
+		Meaning: "A group has members on the old source, so Kafka rejects its newer offsets, and the run would exit with 5.",
+		Action:  "Stop those members. The run waits for the sessions of killed ones to time out."})
+	GrantsMissing = Failback.add(Kind{Name: "grants_missing", Level: warning,
+		Meaning: "Lockstep lacks an ACL to export the tail, to commit a group's offsets on the old source, or to delete revoked ACLs there.",
+		Action:  "Grant it, best before the failback. `lockstep validate` prints the commands."})
+	NeedsUnchecked = Failback.add(Kind{Name: "needs_unchecked", Level: warning,
+		Meaning: "A cluster did not respond to one of the plan's checks, or responded with an error that may pass.",
+		Action:  "Plan again. If the run stops at that step, resume it later."})
+	Changed = Failback.add(Kind{Name: "acls_changed", Level: note,
+		Meaning: "The old source gets these changes, which were made on the new source since the failover.",
+		Action:  "Read the list, above all for removed ACLs and shorter retention."}, "configs_changed", "quotas_changed")
+	Kept = Failback.add(Kind{Name: "acls_kept", Level: warning,
+		Meaning: "The old source has its own value, usually set after the failover. It stays, and an ACL that you deleted there is not created again.",
+		Action:  "Make it the same on both clusters before the failback."}, "configs_kept", "quotas_kept")
+	NotSynced = Failback.add(Kind{Name: "acls_not_synced", Level: warning,
+		Meaning: "The reverse link does not sync it, so changes do not reach the old source.",
+		Action:  "Give both links the same `acls`, `configs` and `quotas` keys."}, "configs_not_synced", "quotas_not_synced")
+	ACLsCovered = Failback.add(Kind{Name: "acls_covered", Level: warning,
+		Meaning: "The link had derived a removed ACL from a broader one, such as one on all topics, which still applies on the old source.",
+		Action:  "Narrow or delete the broader ACL there."})
+	Unread = Failback.add(Kind{Name: "acls_unread", Level: warning,
+		Meaning: "A cluster does not show them to Lockstep, so the reverse link does not take them over.",
+		Action:  "Grant DESCRIBE and DESCRIBE_CONFIGS on both clusters before the failback."}, "configs_unread", "quotas_unread")
+	TopicsDeleted = Failback.add(Kind{Name: "topics_deleted", Level: warning,
+		Meaning: "A topic was deleted on the new source. The old source keeps it, and the second failback mirrors it again.",
+		Action:  "To retire it, delete it on the old source too."})
+	TopicsRecreated = Failback.add(Kind{Name: "topics_recreated", Level: warning,
+		Meaning: "A topic was deleted on the new source and created again. While the former topic has records, the plan also says no.",
+		Action:  "Delete the former topic on the old source, or empty all topics with `--tail rebuild`."})
+	LaterCommitsAtFailback = Failback.add(Kind{Name: "later_commits", Level: warning, Runbook: "failover#afterwards",
+		Meaning: "A group has committed on the old source since the failover, and would read those records again.",
+		Action:  "[Carry them over](failover.md#afterwards) first. After the failback that is not possible."})
+	GroupsDeleted = Failback.add(Kind{Name: "groups_deleted", Level: warning,
+		Meaning: "A group's offsets were deleted on the new source, or have expired there. The old source keeps the former ones until the group commits again.",
+		Action:  "If the group must not resume at them after the return, delete it on the old source too."})
+	RecordsKept = Failback.add(Kind{Name: "records_kept", Level: note,
+		Meaning: "The new source has deleted records, by retention or DeleteRecords, that the old source still has.",
+		Action:  "If they must go, delete them there too, or use `--tail rebuild`."})
+	RecordsMissed = Failback.add(Kind{Name: "records_missed", Level: warning,
+		Meaning: "The new source has already deleted records that were written since the failover. The reverse link records a [gap](lanes.md#gaps).",
+		Action:  "With `on_gap: pause`, resume those lanes afterwards."})
+	RecordsTruncated = Failback.add(Kind{Name: "records_truncated", Level: warning,
+		Meaning: "The new source has lost copied records from the end of a log, as in an unclean election. They are part of the tail.",
+		Action:  "To give them back to the applications, use `--tail forward`."})
+)

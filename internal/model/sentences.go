@@ -1,0 +1,52 @@
+package model
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// This file reads the remedies that exist only as sentences: those of older nodes, and those in format 1 of the state topic.
+
+// LaneAdviceOf is AdviceOf for a lane, whose node may be of a release that sends only the sentence.
+func LaneAdviceOf(sentence string, a *Advice, r Reason, l Lane) Advice {
+	if a != nil || !strings.Contains(sentence, "lockstep ") {
+		return AdviceOf(sentence, a)
+	}
+	for _, known := range []Advice{LaneAdvice(r, l, NumberAfter("--to", sentence)), UnmatchedAdvice(l), RejectedAdvice(l), Pause{Topic: l.Topic}.Advice(l.Link)} {
+		if known.String() == sentence {
+			return known
+		}
+	}
+	return Say(sentence)
+}
+
+// NumberAfter returns the value of a flag in a sentence, or 0.
+func NumberAfter(flag, sentence string) (n int64) {
+	_, rest, _ := strings.Cut(sentence, " "+flag+" ")
+	_, _ = fmt.Sscan(rest, &n)
+	return n
+}
+
+// storedCommand is a clause that ends with a command in which a shell interprets nothing.
+var storedCommand = regexp.MustCompile(`^(.*: )((?:lockstep links remove|kafka-[a-z]+\.sh) [\w .:-]+)$`)
+
+// StoredAdvice returns the remedy of a topic or a claim as it is stored.
+func StoredAdvice(sentence string) (a Advice) {
+	for clause := range strings.SplitSeq(sentence, "; ") {
+		if m := storedCommand.FindStringSubmatch(clause); m != nil {
+			a = a.And(Command{Line: m[2]}.In(m[1], ""))
+		} else {
+			a = a.And(Say(clause))
+		}
+	}
+	return a
+}
+
+// TopicAdvice is StoredAdvice for a topic that is not copied, perhaps because its mirror was deleted.
+func TopicAdvice(sentence, link, topic string) Advice {
+	if lost := LaneAdvice(ReasonTargetLost, Lane{Link: link, Topic: topic}, 0); lost.String() == sentence {
+		return lost
+	}
+	return StoredAdvice(sentence)
+}
