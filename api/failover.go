@@ -29,8 +29,8 @@ type FailoverRunAnswer struct {
 // Loss is what a failover has lost, as the service counted it last.
 type Loss struct {
 	Run     string    `json:"run"`
-	Known   bool      `json:"known"` // if false, Records is what is known so far, and Detail says why
-	Records int64     `json:"records"`
+	Records *int64    `json:"records"`          // null while it is not known; Detail says why
+	Offsets int64     `json:"offsets_at_least"` // source offsets that are known to be missing
 	Detail  string    `json:"detail"`
 	At      time.Time `json:"at"`
 }

@@ -209,9 +209,9 @@ func fieldNotes() map[string]string {
 
 		"Link.state": "The worst of its lanes' states: `stopped`, `retrying`, `opening`, `paused`, `copying`, `finished` or `closed`. It is `degraded` if only " +
 			"some lanes have stopped, `not_owned` if another instance has the link, and `failed_over` after a failover.",
-		"Link.losses": "What the link's failover has lost, or each failover of some topics, until a failback or a discard. Absent until the first count.",
-		"Loss.known":  "If false, `records` is what is known so far, and `detail` says why.",
-		"Link.reason": held, "Link.detail": held, "Link.remedy": held, "Link.since": held,
+		"Link.losses":           "What the link's failover has lost, or each failover of some topics, until a failback or a discard. Absent until the first count.",
+		"Loss.offsets_at_least": "Source offsets that are known to be missing. Some may hold no record.",
+		"Link.reason":           held, "Link.detail": held, "Link.remedy": held, "Link.since": held,
 		"Link.source_brokers": brokers, "Link.target_brokers": brokers,
 		"Link.bottlenecks": sometimes, "Link.drill": sometimes, "Link.verification": sometimes, "Link.schemas": sometimes,
 		"Safety":               "Whether a failover would be safe now.",

@@ -3,10 +3,14 @@ package failover
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"lockstep/checkpoint"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
@@ -30,22 +34,23 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	if err := s.View.Barrier(ctx); err != nil {
 		return Aftermath{}, err
 	}
-	p := Picture{At: run.Stopped(), Link: s.Link, Inventory: s.picture(run.Plan.Options.Topics).Inventory} // what waited then did not wait any longer
+	p := Picture{At: run.Stopped()} // what waited then did not wait any longer
 	parts, meta, err := s.lanes(ctx, run.Plan.Options.Topics)
 	if err != nil {
 		return Aftermath{}, err
 	}
 	p.Lanes = s.gather(parts, meta)
 	s.landOpen(ctx, p.Lanes)
-	ends := s.askSource(ctx, &p, sourceParts(p.Lanes))
+	s.askSource(ctx, &p, nil)
 	stop := offsetsync.Stop{ID: run.ID, At: run.Stopped(), Topics: run.Plan.Options.Topics}
 	a := Aftermath{Source: p.Source}
+	var open map[checkpoint.Key]bool
 	if p.Source == nil {
-		w := NewWatch(s.Src, s.View, s.Journal, s.Link.Name)
-		since := w.since(ctx, stop, w.cursors(stop))
-		s.sourceEnds(ctx, &p, upTo(ends, since))
-		a.Known = s.endsAreFinal(ctx, p.Lanes, since)
-		a.Intruder, a.Source = w.Look(ctx, stop)
+		open, a.Source = s.endsAtStop(ctx, &p, stop)
+	}
+	counted := a.Source == nil
+	if counted {
+		a.Intruder, a.Source = NewWatch(s.Src, s.View, s.Journal, s.Link.Name).Look(ctx, stop)
 	}
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
@@ -61,31 +66,76 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 		if lost.To == nil || *lost.To > lost.From {
 			a.Lost = append(a.Lost, lost)
 		}
+		if open[checkpoint.Key{Topic: l.Topic, Partition: l.Partition}] {
+			l.Readable = -1
+		}
 	}
-	switch {
-	case a.Known:
+	a.Risks = risks(p)
+	if counted {
 		a.Risks = s.countedRisks(ctx, p)
-	case run.Plan.Options.Planned && run.State == model.RunDone: // it has read the end offsets after the producers stopped
-		a.Risks, a.Known = run.Plan.RPO, true
-	default:
-		a.Risks = risks(p)
 	}
+	if (!counted || len(a.unknown()) > 0) && run.Plan.Options.Planned && run.State == model.RunDone {
+		a.Risks, counted = run.Plan.RPO, true // it has read the end offsets after the producers stopped
+	}
+	a.Known = counted && len(a.unknown()) == 0
 	for _, r := range a.Risks {
-		a.Known = a.Known && r.Records != nil
 		a.Records += *cmp.Or(r.Records, new(int64))
 	}
 	return a, ctx.Err()
 }
 
-// endsAreFinal reports whether the old source still has the logs that were copied, and no transaction from before the failover is open.
-func (s *Standby) endsAreFinal(ctx context.Context, lanes []Lane, since map[kafka.Part]int64) bool {
-	recreated, err := s.recreatedKeys(ctx, lanes)
-	ends := upTo(s.Src.ListOffsets(ctx, sourceParts(lanes), kafka.AtEnd, false), since)
-	return err == nil && !slices.ContainsFunc(lanes, func(l Lane) bool {
-		end := ends[kafka.Part{Topic: l.Topic, Partition: l.Partition}]
-		differs := recreated[checkpoint.Key{Topic: l.Topic, Partition: l.Partition}] || end.Offset < l.State.Cursor.Src
-		return !l.deleted() && (end.Err != nil || differs || end.Offset > l.Readable)
-	})
+// unknown returns the topics without a count.
+func (a Aftermath) unknown() []string {
+	return xslices.Map(xslices.Filter(a.Risks, func(r model.TopicRisk) bool { return r.Records == nil }), func(r model.TopicRisk) string { return r.Topic })
+}
+
+// endsAtStop notes where the old source's logs ended at a stop. It returns the partitions for which that is open: the log is not the
+// one that was copied, or a transaction from before the stop has not ended.
+func (s *Standby) endsAtStop(ctx context.Context, p *Picture, stop offsetsync.Stop) (map[checkpoint.Key]bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*watchPatience)
+	defer cancel()
+	if err := s.addUnmirrored(ctx, p, stop.Topics); err != nil {
+		return nil, err
+	}
+	open, err := s.recreatedKeys(ctx, p.Lanes)
+	if err != nil {
+		return nil, err
+	}
+	w, parts := NewWatch(s.Src, s.View, s.Journal, s.Link.Name), sourceParts(p.Lanes)
+	cursors, starts := w.cursors(stop), s.Src.ListOffsets(ctx, parts, kafka.AtStart, false)
+	for i, part := range parts {
+		if l := &p.Lanes[i]; !l.Found && l.Err == nil {
+			l.Seen.Start, l.Seen.StartKnown = starts[part].Offset, starts[part].Err == nil
+			cursors[part] = 0
+		}
+	}
+	since := w.since(ctx, stop, cursors)
+	ends := upTo(s.Src.ListOffsets(ctx, parts, kafka.AtEnd, false), since)
+	s.sourceEnds(ctx, p, upTo(s.askSource(ctx, p, parts), since))
+	for i := range p.Lanes {
+		l := &p.Lanes[i]
+		key, end := checkpoint.Key{Topic: l.Topic, Partition: l.Partition}, ends[parts[i]]
+		l.Extra = errors.Is(end.Err, kerr.UnknownTopicOrPartition) // without a stored lane, it was added on the target
+		open[key] = !l.deleted() && (open[key] || end.Err != nil || end.Offset < l.State.Cursor.Src || end.Offset > l.Readable)
+	}
+	return open, p.Source
+}
+
+// addUnmirrored adds a lane for each selected partition of the source that the target lacks, such as one that no node has seen.
+func (s *Standby) addUnmirrored(ctx context.Context, p *Picture, topics []string) error {
+	meta, err := s.Src.Metadata(ctx, topics...)
+	mirrored, selects := xslices.SetOf(sourceParts(p.Lanes)), selector(s.Link)
+	for name, t := range meta.Topics {
+		for n := range int32(len(t.Parts)) {
+			if !mirrored[kafka.Part{Topic: name, Partition: n}] && !t.Internal && selects(name) {
+				l := Lane{Lane: model.Lane{Link: s.Link.Name, Topic: name, Partition: n}, Readable: -1}
+				l.State, l.Found = s.View.Lane(l.Lane) // its mirror may have been deleted since
+				p.Lanes = append(p.Lanes, l)
+			}
+		}
+	}
+	slices.SortFunc(p.Lanes, func(a, b Lane) int { return a.Compare(b.Lane) })
+	return err
 }
 
 // countedRisks is risks without the offsets that hold no record, such as markers.
@@ -136,7 +186,7 @@ func (a Aftermath) Text() string {
 	case a.Known:
 		return "the failover lost " + phrase.GroupedCount(a.Records, "record")
 	case a.Source == nil:
-		return "the old source has an open transaction, or differs from what was copied: lockstep failback plan compares the records"
+		return "the loss in " + phrase.List(a.unknown()) + " is not known: there the old source has an open transaction, or differs from what was copied, as after a deletion"
 	}
 	return "the loss is not known yet, since the old source cannot be read: " + a.Source.Error()
 }

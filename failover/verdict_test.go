@@ -132,3 +132,14 @@ func TestNotes_TellWhatIsNotCounted(t *testing.T) {
 		}
 	}
 }
+
+func TestJudge_AdvisesPlannedOnlyWithASource(t *testing.T) {
+	t.Parallel()
+	p := picture(lane("orders", 0, func(l *Lane) { l.Seen.Transactional = true }))
+	for _, p.Source = range []error{nil, errors.New("connection refused")} {
+		notes := strings.Join(model.Texts(Judge(p, model.FailoverOptions{}), model.LevelNote), "\n")
+		if !strings.Contains(notes, "written in transactions") || strings.Contains(notes, "(--planned)") != (p.Source == nil) {
+			t.Errorf("with the source's error %v: %s", p.Source, notes)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"lockstep/internal/base/finding"
 	"lockstep/internal/base/grants"
 	"lockstep/internal/base/phrase"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
 	"lockstep/topicsync/drift"
 )
@@ -20,6 +21,12 @@ var nouns = map[drift.Kind]string{drift.Config: "topic config", drift.ACL: "ACL"
 func (j *job) checkChanges(ctx context.Context, f *findings) {
 	if j.back != nil && j.copies() {
 		return
+	}
+	if j.back != nil {
+		for _, p := range xslices.Filter(j.back.View.Pauses(), func(p model.Pause) bool { return !p.Final }) {
+			detail := strings.TrimSuffix(j.Back.Name+":"+p.Topic, ":") + " is paused, so its records will not reach " + j.Forth.Src.Name()
+			f.others = append(f.others, finding.ReversePaused.New(detail, p.Advice(j.Back.Name).Prefixed("after the failback: ")))
+		}
 	}
 	all, err := j.handOver(ctx, true)
 	f.unchecked(err)

@@ -55,7 +55,8 @@ func TestLaneAdviceOf_AnOlderNode(t *testing.T) {
 		{ReasonPaused, "lockstep topics resume dr:a", []string{"lockstep topics resume dr:a"}},
 		{ReasonPaused, "lockstep links resume dr", []string{"lockstep links resume dr"}},
 		{ReasonUnreadable, MissingFieldRemedy, nil},
-		{ReasonTargetLost, "do not run " + rebuild, nil},
+		{ReasonTargetLost, rebuild + " in other words", []string{rebuild}},
+		{ReasonTargetLost, rebuild + "0 is another lane", nil},
 	} {
 		got := LaneAdviceOf(c.sentence, nil, c.reason, Lane{Link: "dr", Topic: "a", Partition: 3})
 		if got.String() != c.sentence || !slices.Equal(commandsOf(got), c.want) {

@@ -18,6 +18,11 @@ func LaneAdviceOf(sentence string, a *Advice, r Reason, l Lane) Advice {
 			return known
 		}
 	}
+	if usual := LaneAdvice(r, l, 0); len(usual) == 1 && usual.HasCommand() { // Release 1 has other words around it
+		if before, after, ok := strings.Cut(sentence, usual[0].Line+" "); ok {
+			return usual[0].In(before, " "+after)
+		}
+	}
 	return Say(sentence)
 }
 

@@ -20,13 +20,14 @@ var (
 	// synonyms are what a word may stand for in a suggestion.
 	synonyms = map[string][]string{
 		"ls": {"list", "members"}, "list": {"members"}, "get": {"show", "list", "status"}, "describe": {"show", "list", "status"}, "show": {"list", "status"},
-		"delete": {"remove"}, "rm": {"remove"}, "start": {"run", "resume"}, "stop": {"pause", "abort"},
+		"delete": {"remove"}, "rm": {"remove"}, "start": {"run", "resume"}, "stop": {"pause", "abort"}, "cancel": {"abort"}, "promote": {"failover"},
 		"undo": {"abort", "discard"}, "rollback": {"abort", "discard", "undo"}, "consumer-groups": {"groups"}, "nodes": {"cluster"}, "partitions": {"lanes"},
 	}
 	// phrases are the guesses that no rule leads from. The configuration's clusters are Kafka's, which validate lists.
 	phrases = map[string][]string{
 		"clusters": {"validate", "cluster members"}, "clusters list": {"validate", "cluster members"}, "config check": {"validate"},
 		"groups lag": {"lag --groups"}, "lag groups": {"lag --groups"}, "groups reset": {"offsets reset"}, "topics restore": {"failback plan --topics"},
+		"failback ls": {"failover list"}, "failback list": {"failover list"},
 	}
 	usualVerbs = []string{"list", "members", "plan", "run", "show"} // for a noun without one
 )
@@ -136,6 +137,8 @@ func (a *app) guessLink(cmd *cobra.Command, args []string) [][]string {
 	switch link := input.Nearest(name, links); {
 	case link != "":
 		return replaced(args, name, link)
+	case slices.Contains([]string{"ls", "list", "show"}, name):
+		return [][]string{without(args, name)}
 	case cmd.Flag("topic") != nil:
 		return replaced(args, name, "--"+cmd.Flag("topic").Name+"="+name)
 	}

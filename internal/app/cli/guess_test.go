@@ -19,6 +19,7 @@ func TestGuess_WorksOrNamesTheCommand(t *testing.T) {
 		for typed, want := range map[string]string{
 			"groups describe billing": works,
 			"lanes get dr:orders/0":   works,
+			"topics diff":             works,
 			"links ls":                works,
 			"lag --topic orders":      works,
 
@@ -56,6 +57,10 @@ func TestGuess_WorksOrNamesTheCommand(t *testing.T) {
 			"clusters list":                "validate; cluster members",
 			"cluster list":                 "cluster members",
 			"nodes":                        "cluster members",
+			"failback ls":                  "failover list",
+			"gaps ls":                      "gaps",
+			"failover cancel dr":           "failover abort dr",
+			"promote dr":                   "failover list dr; failover plan dr; failover run dr",
 			"stauts":                       "status",
 			"failover pln --planned":       "failover plan --planned",
 

@@ -89,12 +89,15 @@ func TestButtons_SendTheOrderOfTheirCommand(t *testing.T) {
 	}
 	for _, c := range buttons {
 		b := &orderBackend{steps: []model.OrderStep{skipStep(isDone)}}
+		if c.Action.Order.Match {
+			b.steps[0].Match = new(model.Match)
+		}
 		out, errs, code := lockstep(t, append(strings.Fields(c.Line)[1:], "--yes", "--server", b.serve(t))...)
 		if code != ui.ExitOK || len(b.done()) != 1 {
 			t.Fatalf("%s: exit code %d, %d orders: %s%s", c.Line, code, len(b.done()), out, errs)
 		}
-		sent := b.done()[0]
-		sent.By = ""
+		sent := b.got[0] // its dry run, after which an adoption names the lanes
+		sent.By, sent.DryRun = "", false
 		if d := cmp.Diff(sent, c.Action.Order); d != "" {
 			t.Errorf("%s: -command +button\n%s", c.Line, d)
 		}

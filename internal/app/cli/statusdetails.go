@@ -48,7 +48,7 @@ func writeDetails(w io.Writer, l api.Link) error {
 func verdictText(l api.Link) string {
 	s := l.SafeToFailOver
 	switch {
-	case l.Reason == string(model.ReasonFailedOver) && len(l.Losses) == 1 && l.Losses[0].Known && l.Losses[0].Records == 0:
+	case l.Reason == string(model.ReasonFailedOver) && len(l.Losses) == 1 && l.Losses[0].Records != nil && *l.Losses[0].Records == 0:
 		return "the failover lost no records"
 	case l.Idle(), l.Staging, l.State == api.LinkStateFailedOver, s.Answer == "":
 		return ""

@@ -3,11 +3,13 @@ package cli
 import (
 	"io"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -91,7 +93,7 @@ func TestLoss_IsToldOnceItIsKnown(t *testing.T) {
 
 		s.sourceDown.Store(false)
 		saysOnce(s.T, awaitService(s.T, p, "status", "lost 3 records"), "a failback exports them", "--tail forward")
-		awaitService(s.T, p, "status -o json", `"known": true`)
+		awaitService(s.T, p, "status -o json", `"records": 3`)
 		awaitService(s.T, p, "failover status dr", "lost 3 records")
 		s.run(ui.ExitOK, "failover status dr", "lost 3 records")
 
@@ -194,6 +196,52 @@ func TestLoss_OfAnotherSourceIsNotZero(t *testing.T) {
 		s.run(ui.ExitOK, "failover status dr", "differs from what was copied")
 		other := kafkatest.NewFake(s.T, kfake.ClusterID("other"))
 		awaitService(s.T, servicetest.StartBetween(s.T, other, s.dst, lossLinks), "status", "not the one that was copied")
+	})
+}
+
+func TestLoss_WhenTheClustersHaveOtherPartitions(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		source, target := kadm.NewClient(s.src.Admin()), kadm.NewClient(s.dst.Admin())
+		if _, err := source.CreatePartitions(s.Context(), 1, "two"); err != nil {
+			s.Fatal(err)
+		}
+		unseen, _ := numbered("unseen", 5)
+		kafkatest.Produce(s.T, s.src, "two", 1, unseen)
+		s.transact(3)(kgo.TryCommit)
+		s.sourceDown.Store(true)
+		s.run(ui.ExitOK, "failover run dr --yes --force")
+		s.sourceDown.Store(false)
+		s.run(ui.ExitOK, "failover status dr", "lost 8 records")
+
+		if _, err := target.CreatePartitions(s.Context(), 1, "one"); err != nil {
+			s.Fatal(err)
+		}
+		if _, err := target.DeleteTopic(s.Context(), "three"); err != nil {
+			s.Fatal(err)
+		}
+		s.run(ui.ExitOK, "failover status dr", "lost 8 records")
+
+		s.deleteOnSource("two")
+		s.run(ui.ExitOK, "failover status dr", "one 3 ", "the loss in two is not known")
+		awaitService(s.T, s.start(), "status", "WARNING dr: what failover")
+	})
+}
+
+func TestLoss_OutlastsTheReturnToThePrimary(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		p := s.start()
+		awaitService(s.T, p, "status", "dr: safe to fail over: yes")
+		s.run(ui.ExitOK, "links pause dr --yes --server http://"+p.Listen)
+		s.transact(3)(kgo.TryCommit)
+		id := regexp.MustCompile(`failover ([0-9a-f]{8})`).FindStringSubmatch(s.run(ui.ExitOK, "failover run dr --yes --force"))[1]
+		file := filepath.Join(s.TempDir(), "tail")
+		s.run(ui.ExitOK, "failback run dr --yes --export "+file)
+		awaitService(s.T, p, "status", "back: safe to fail over: yes")
+		s.run(ui.ExitOK, "failover run back --yes --planned")
+		s.run(ui.ExitOK, "failback run back --yes", "dr is paused", "lockstep links resume dr")
+		s.run(ui.ExitOK, "failover status dr "+id, "found 3 records", file)
 	})
 }
 

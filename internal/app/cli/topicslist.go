@@ -142,6 +142,9 @@ unavailable), or that something could not be compared. Intended differences do n
 					return nil
 				}
 				d, err := b.Diff(cmd.Context(), name, topics)
+				if err != nil && link == "" && len(orders) == 0 && isIdle(cmd.Context(), b, name) {
+					return nil // it compares nothing
+				}
 				out.Kinds, out.Differences = append(out.Kinds, d.Kinds...), append(out.Differences, d.Differences...)
 				for _, k := range d.Kinds {
 					if k.Why != "" {
@@ -176,6 +179,11 @@ func onlyLink(orders []linkOrder) string {
 		return orders[0].link
 	}
 	return ""
+}
+
+func isIdle(ctx context.Context, b api.Backend, link string) bool {
+	links, err := b.Links(ctx)
+	return err == nil && slices.ContainsFunc(links, func(l api.Link) bool { return l.Name == link && l.Idle() })
 }
 
 // topicsOf returns the topics that are named for a link; wanted is false for a link that nobody named.

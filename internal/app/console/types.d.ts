@@ -30,7 +30,7 @@ interface Link extends Advice {
   safe_to_fail_over: { answer: string; because: string[] | null; source_down?: { last_seen?: string; records: number | null } };
   rpo: Loss; lanes: Counts; groups: Counts; groups_unread?: string; alarms: { warning: number; critical: number };
   causes?: Cause[]; pauses?: { topic: string; by: string; reason: string; failed_over?: boolean }[]; target_brokers?: string[];
-  losses?: { run: string; known: boolean; records: number; detail: string; at: string }[];
+  losses?: { run: string; records: number | null; offsets_at_least: number; detail: string; at: string }[];
   drill?: { id: string; at: string; result: string };
   verification?: Verification;
   traffic: Sample[]; worst_lanes: Lane[];

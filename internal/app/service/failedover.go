@@ -151,8 +151,8 @@ func (l *link) lookForIntruder(ctx context.Context, w *failover.Watch, stop offs
 	l.log.Error("split_brain: stop that producer; its records are on no other cluster", "topic", i.Topic, "partition", i.Partition, "offset", i.Offset, "at", i.At)
 }
 
-// countLosses counts what the link's failovers have lost. A known loss is counted again every minute, since producers may still deliver
-// records from before the failover. It stays known if the source fails again.
+// countLosses counts what the link's failovers have lost. A known loss is counted again, since producers may still deliver
+// records from before the failover, but ever more seldom, since that reads them. It stays known if the source fails again.
 func (l *link) countLosses(ctx context.Context, s *failover.Standby) {
 	var losses []api.Loss
 	for _, stop := range slices.Backward(l.View.Stops()) {
@@ -161,9 +161,12 @@ func (l *link) countLosses(ctx context.Context, s *failover.Standby) {
 			continue
 		}
 		loss := cmp.Or(xslices.Filter(l.countedLosses(), func(loss api.Loss) bool { return loss.Run == run.ID })...)
-		if !loss.Known || time.Since(loss.At) > time.Minute {
-			if a, err := s.After(ctx, run); err == nil && (a.Known || !loss.Known) {
-				loss = api.Loss{Run: run.ID, Known: a.Known, Records: a.Records, Detail: a.Text(), At: time.Now().UTC()}
+		if loss.Records == nil || time.Since(loss.At) > max(time.Minute, loss.At.Sub(stop.At)/4) {
+			if a, err := s.After(ctx, run); err == nil && (a.Known || loss.Records == nil) {
+				loss = api.Loss{Run: run.ID, Offsets: a.Records, Detail: a.Text(), At: time.Now().UTC()}
+				if a.Known {
+					loss.Records = &a.Records
+				}
 			}
 		}
 		losses = append(losses, loss)

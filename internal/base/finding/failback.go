@@ -11,6 +11,9 @@ var (
 	GroupBlockedAtFailback = Failback.add(Kind{Name: "group_blocked", Level: warning, Runbook: "failover#groups",
 		Meaning: "A group has members on the old source, so Kafka rejects its newer offsets, and the run would exit with 5.",
 		Action:  "Stop those members. The run waits for the sessions of killed ones to time out."})
+	ReversePaused = Failback.add(Kind{Name: "reverse_paused", Level: warning, Runbook: "lanes#pauses",
+		Meaning: "The reverse link, or a topic of it, is still paused from when it last copied.",
+		Action:  "[Resume it](lanes.md#pauses) after the failback."})
 	GrantsMissing = Failback.add(Kind{Name: "grants_missing", Level: warning,
 		Meaning: "Lockstep lacks an ACL to export the tail, to commit a group's offsets on the old source, or to delete revoked ACLs there.",
 		Action:  "Grant it, best before the failback. `lockstep validate` prints the commands."})

@@ -387,10 +387,13 @@ func (a *app) failoverStatusCommand() *cobra.Command {
 					ui.WriteNext(a.Stdout, fmt.Sprintf("this is the link's newest run, a %s; to see the failover before it", run.Plan.Kind), a.Line("failover status", command.Link(cmd), runs[i].ID))
 					return nil
 				}
+				if a.Output != "json" && writeFailedBack(a.Stdout, run, runs) {
+					return nil
+				}
 				own, here := d.(*standby.Runner)
 				for _, loss := range a.clustersOf(cmd.Context(), cmd, run.Plan.Link).Losses { // only a service has them
-					if loss.Run == run.ID && loss.Known {
-						return a.showAftermath(run, failover.Aftermath{Known: true, Records: loss.Records}, nil)
+					if loss.Run == run.ID && loss.Records != nil {
+						return a.showAftermath(run, failover.Aftermath{Known: true, Records: *loss.Records}, nil)
 					}
 				}
 				if !here || run.Plan.Kind != model.KindFailover || !hasSealed(run) || model.Discarded(runs, run.ID) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -161,6 +162,23 @@ func (a *app) showAftermath(run model.FailoverRun, after failover.Aftermath, lat
 		a.writeCarry(a.Stdout, run.Plan.Link)
 	}
 	return nil
+}
+
+// writeFailedBack prints a failover with the count of its failback, after which the logs no longer show the loss. It reports whether
+// there is such a failback in runs, which start with the newest.
+func writeFailedBack(w io.Writer, run model.FailoverRun, runs []model.FailoverRun) bool {
+	for _, back := range slices.Backward(runs) {
+		follows := back.Plan.Kind == model.KindFailback && back.Began.After(run.Began) && len(back.Plan.Options.Topics) == 0 && back.State == model.RunDone
+		if follows && run.Plan.Kind == model.KindFailover && hasSealed(run) && !model.Discarded(runs, run.ID) {
+			run.Plan.RPO = back.Plan.RPO
+			writeRun(w, run)
+			records, _ := missing(back.Plan)
+			ui.Printf(w, "failback %s found %s that never reached the target\n", back.ID, phrase.GroupedCount(records, "record"))
+			writeTail(w, back)
+			return true
+		}
+	}
+	return false
 }
 
 func writeRun(w io.Writer, run model.FailoverRun) {

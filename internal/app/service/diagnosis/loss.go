@@ -12,10 +12,13 @@ func (d *diagnosis) losses() {
 	l := &d.Link
 	for _, loss := range l.Losses {
 		switch {
-		case !loss.Known:
-			d.add(finding.LossUnknown, model.Cause{Summary: "what failover " + loss.Run + " lost " + NotKnownYet(loss.Records), Detail: loss.Detail})
-		case loss.Records > 0:
-			c := d.add(finding.RecordsLost, model.Cause{Summary: "failover " + loss.Run + " lost " + phrase.GroupedCount(loss.Records, "record"),
+		case loss.Records == nil:
+			c := d.add(finding.LossUnknown, model.Cause{Summary: "what failover " + loss.Run + " lost " + NotKnownYet(loss.Offsets), Detail: loss.Detail})
+			if loss.Offsets > 0 {
+				c.Severity = model.SeverityWarning
+			}
+		case *loss.Records > 0:
+			c := d.add(finding.RecordsLost, model.Cause{Summary: "failover " + loss.Run + " lost " + phrase.GroupedCount(*loss.Records, "record"),
 				Cost: "they are only on " + l.Source + "; a failback exports them"})
 			if l.State == api.LinkStateFailedOver && d.Run == nil { // a wave cannot fail back alone
 				c.Next = model.CmdFailbackPlan.With(l.Name).In("choose --tail keep to leave them there, --tail forward to append them to "+l.Target+

@@ -59,7 +59,7 @@ export const lossText = (known, records) => (known ? count(records, 'record') : 
 /** What the service has counted of a failover, or else of the newest. @param {Link} link @param {string} [run] */
 export function countedLoss(link, run) {
   const loss = link.losses?.find((l) => !run || l.run === run);
-  return loss && headline({ class: 'panel loss' }, 'What was lost?', lossText(loss.known, loss.records), h('p', {}, `As of ${time(loss.at)}, ${loss.detail}.`));
+  return loss && headline({ class: 'panel loss' }, 'What was lost?', lossText(loss.records !== null, loss.records ?? loss.offsets_at_least), h('p', {}, `As of ${time(loss.at)}, ${loss.detail}.`));
 }
 
 /** @param {Plan} plan @param {boolean} executed */
@@ -154,7 +154,7 @@ export function runView(link, run, actions) {
     unsealed && notice('warn', `${count(unsealed.length, 'partition')} not sealed, so a stale Lockstep process could still write there: `,
       name(unsealed.slice(0, MAX_ROWS).join(', '))),
     run.state !== 'aborted' && stepList(plan.steps), // its steps keep the states from before
-    promoted && [countedLoss(link, run.id) ?? lossPanel(plan, true), !link.losses?.some((l) => l.run === run.id && l.known) && missingTable(plan), groupTable(plan),
+    promoted && [countedLoss(link, run.id) ?? lossPanel(plan, true), !link.losses?.some((l) => l.run === run.id && l.records !== null) && missingTable(plan), groupTable(plan),
       muted('Keep the old cluster. While it responds, this reports exactly which records never arrived:'), copyable(`lockstep failover status ${plan.link}`)]);
 }
 
