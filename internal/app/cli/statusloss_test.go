@@ -71,7 +71,7 @@ func (s *lossScene) transact(n int) (end func(kgo.TransactionEndTry)) {
 
 func awaitService(t *testing.T, p *servicetest.Node, line, want string) (out string) {
 	t.Helper()
-	kafkatest.Eventually(t, 5*time.Minute, func() (bool, string) {
+	kafkatest.Eventually(t, 30*time.Second, func() (bool, string) {
 		out, _, _ = lockstep(t, append(strings.Fields(line), "--server", "http://"+p.Listen)...)
 		return strings.Contains(out, want), out
 	})
@@ -235,7 +235,7 @@ func TestLoss_OutlastsTheReturnToThePrimary(t *testing.T) {
 		awaitService(s.T, p, "status", "dr: safe to fail over: yes")
 		s.run(ui.ExitOK, "links pause dr --yes --server http://"+p.Listen)
 		s.transact(3)(kgo.TryCommit)
-		id := regexp.MustCompile(`failover ([0-9a-f]{8})`).FindStringSubmatch(s.run(ui.ExitOK, "failover run dr --yes --force"))[1]
+		id := regexp.MustCompile(`run ([0-9a-f]{8})`).FindStringSubmatch(s.run(ui.ExitOK, "failover run dr --yes --force"))[1]
 		file := filepath.Join(s.TempDir(), "tail")
 		s.run(ui.ExitOK, "failback run dr --yes --export "+file)
 		awaitService(s.T, p, "status", "back: safe to fail over: yes")
@@ -258,7 +258,7 @@ func TestLoss_OfWavesOnThreeNodes(t *testing.T) {
 	}
 	s.run(ui.ExitOK, "failover run dr --yes --force")
 	for _, p := range nodes {
-		saysOnce(s.T, awaitService(s.T, p, "status", "--tail forward"), "lost 3 records")
+		saysOnce(s.T, awaitService(s.T, p, "status --verbose", "--tail forward"), "lost 3 records")
 	}
 }
 

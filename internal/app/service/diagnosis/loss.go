@@ -21,8 +21,8 @@ func (d *diagnosis) losses() {
 			c := d.add(finding.RecordsLost, model.Cause{Summary: "failover " + loss.Run + " lost " + phrase.GroupedCount(*loss.Records, "record"),
 				Cost: "they are only on " + l.Source + "; a failback exports them"})
 			if l.State == api.LinkStateFailedOver && d.Run == nil { // a wave cannot fail back alone
-				c.Next = model.CmdFailbackPlan.With(l.Name).In("choose --tail keep to leave them there, --tail forward to append them to "+l.Target+
-					", or --tail rebuild to empty the old topics and copy them again. The plan names the export file", "").Steps()
+				c.Next = model.CmdFailbackPlan.With(l.Name).In("--tail keep leaves them there, --tail forward appends them to "+l.Target+
+					"; the plan names the export file", "").Steps()
 			}
 		}
 	}
