@@ -56,6 +56,23 @@ func TestFailover_ClocksHideNoLoss(t *testing.T) {
 	}
 }
 
+func TestFailover_LossOfATopicWithoutAMirror(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	src, dst := pair(t)
+	topic := kafkatest.Topic(t, src)
+	kafkatest.Produce(t, src, topic, 0, dated(10, time.Now()))
+	s := newService(t, groupsBetween(src, dst, groupName("none"), []string{topic, topic + "-new"}))
+	s.once(0)
+	unseen := kafkatest.Topic(t, src, kafkatest.TopicOptions{Name: topic + "-new", Partitions: 2})
+	kafkatest.Produce(t, src, unseen, 1, dated(6, time.Now().Add(-time.Minute)))
+	s.command("failover", "run", s.link(), "--yes", "--force").want(t, 0)
+	s.command("failover", "status", s.link()).want(t, 0).says(t, "lost 6 records")
+	if a := s.aftermath(); len(a.Lost) != 1 || a.Lost[0].Topic != unseen || offset(a.Lost[0].To) != "6" {
+		t.Errorf("lost %+v, want the 6 offsets of %s", a.Lost, unseen)
+	}
+}
+
 // A transaction that was open at the failover is aborted afterwards. That marker is nobody's record; the next record is, however
 // old it says it is.
 func TestFailover_MarkersAreNoSplitBrain(t *testing.T) {

@@ -59,6 +59,9 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 			l.Readable = -1 // its offsets mean other records than those that were copied
 		}
 		lost := model.Lost{Topic: l.Topic, Partition: l.Partition, From: l.State.Cursor.Src}
+		if !l.Found && l.Seen.StartKnown {
+			lost.From = l.Seen.Start
+		}
 		if l.Readable >= 0 {
 			to := max(l.Readable, lost.From)
 			lost.To = &to
