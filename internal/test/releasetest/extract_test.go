@@ -90,12 +90,17 @@ var (
 )
 
 // constantNames lists the routes and metrics among a package's constant expressions. The states and reasons that users see are
-// constants of internal/model, which apidiff does not cover.
+// constants of internal/model and the names in the table of findings, which apidiff does not cover.
 func constantNames(p *packages.Package) (names []string) {
 	for _, file := range p.Syntax {
 		ast.Inspect(file, func(n ast.Node) bool {
 			if row := routeOf(p.TypesInfo, n); routeName.MatchString(row) {
 				names = append(names, "route "+row)
+			}
+			if field, ok := n.(*ast.KeyValueExpr); ok && p.PkgPath == module+"/internal/base/finding" && types.ExprString(field.Key) == "Name" {
+				if kind := stringOf(p.TypesInfo.Types[field.Value].Value); kind != "" {
+					names = append(names, "state "+kind)
+				}
 			}
 			expr, _ := n.(ast.Expr)
 			text := stringOf(p.TypesInfo.Types[expr].Value)
