@@ -59,7 +59,7 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 			l.Readable = -1 // its offsets mean other records than those that were copied
 		}
 		lost := model.Lost{Topic: l.Topic, Partition: l.Partition, From: l.State.Cursor.Src}
-		if !l.Found && l.Seen.StartKnown {
+		if !l.Found && l.Err == nil && l.Seen.StartKnown {
 			lost.From = l.Seen.Start
 		}
 		if l.Readable >= 0 {
@@ -93,7 +93,7 @@ func (a Aftermath) unknown() []string {
 }
 
 // endsAtStop notes where the old source's logs ended at a stop. It returns the partitions for which that is open: the log is not the
-// one that was copied, or a transaction from before the stop has not ended.
+// one that was copied, its mirror cannot be read, or a transaction from before the stop has not ended.
 func (s *Standby) endsAtStop(ctx context.Context, p *Picture, stop offsetsync.Stop) (map[checkpoint.Key]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*watchPatience)
 	defer cancel()
@@ -119,7 +119,7 @@ func (s *Standby) endsAtStop(ctx context.Context, p *Picture, stop offsetsync.St
 		l := &p.Lanes[i]
 		key, end := checkpoint.Key{Topic: l.Topic, Partition: l.Partition}, ends[parts[i]]
 		l.Extra = errors.Is(end.Err, kerr.UnknownTopicOrPartition) // without a stored lane, it was added on the target
-		open[key] = !l.deleted() && (open[key] || end.Err != nil || end.Offset < l.State.Cursor.Src || end.Offset > l.Readable)
+		open[key] = !l.deleted() && (open[key] || l.Err != nil || end.Err != nil || end.Offset < l.State.Cursor.Src || end.Offset > l.Readable)
 	}
 	return open, p.Source
 }
