@@ -342,6 +342,21 @@ func TestOnCall_StartedWithoutTheSource(t *testing.T) {
 	})
 }
 
+// Neither link has a state topic yet, from which it could read its direction.
+func TestOnCall_FirstStartWithoutTheTarget(t *testing.T) {
+	t.Parallel()
+	kafkatest.Simulate(t, func(t *testing.T) {
+		src, dst := kafkatest.FakePair(t, kfake.NumBrokers(1))
+		dst.Control(func(kmsg.Request) (kmsg.Response, error, bool) {
+			dst.KeepControl()
+			return nil, errors.New("down"), true
+		})
+		i := &incident{t: t, Node: servicetest.StartBetween(t, src, dst, readmeLinks)}
+		saysOnce(t, awaitService(t, i.Node, "status", "CRITICAL dr: the target, b, does not respond"), "CRITICAL")
+		i.awaitMetric(`lockstep_link_cluster_up{link="dr",side="target"} 0`)
+	})
+}
+
 func (i *incident) awaitMetric(sample string) {
 	i.t.Helper()
 	kafkatest.Eventually(i.t, 30*time.Second, func() (bool, string) {

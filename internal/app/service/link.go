@@ -63,6 +63,7 @@ type link struct {
 	period       model.Period          // see Mode.Period
 	ready        atomic.Bool           // the first pass over the topics is done
 	waits        atomic.Pointer[error] // why it is not, as far as that is known
+	neverRan     atomic.Bool           // while it waits: the target has no state topic
 
 	selection atomic.Pointer[config.Link]       // which topics are selected now
 	intruder  atomic.Pointer[failover.Intruder] // the first record that was written to the source after a failover
@@ -203,7 +204,8 @@ func (l *link) run(ctx, hard context.Context, once bool) error {
 // prepare checks both clusters and the state topic. A service waits for clusters that do not answer; with once it gives
 // up.
 func (l *link) prepare(ctx context.Context, once bool) error {
-	for said, n := "", 0; ; n++ {
+	var nextRead time.Time
+	for said := ""; ; {
 		err := l.check(ctx)
 		if err == nil {
 			err = refusedIf[*statelog.SettingsError](l.StateLog.EnsureFor(ctx, func(ctx context.Context) (statelog.Durability, error) {
@@ -222,10 +224,11 @@ func (l *link) prepare(ctx context.Context, once bool) error {
 			l.log.Warn("link cannot start yet", "error", err)
 		}
 		l.waits.Store(new(err))
-		if n%15 == 0 { // every half minute
+		if began := time.Now(); !began.Before(nextRead) {
 			if err := l.tookOver(ctx); err != nil {
 				return err
 			}
+			nextRead = time.Now().Add(min(50*time.Since(began), 30*time.Second)) // a large state topic is read less often
 		}
 		if !pause.For(ctx, retryEvery) {
 			return nil
@@ -236,9 +239,15 @@ func (l *link) prepare(ctx context.Context, once bool) error {
 // tookOver returns the stop of a link that a failover has ended: that is to be known although its source does not answer.
 func (l *link) tookOver(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
+	defer cancel()
+	exists, err := l.StateLog.Exists(ctx)
+	l.neverRan.Store(err == nil && !exists)
+	if !exists {
+		return nil
+	}
 	followed := l.View.Start(ctx)
 	defer func() { _ = followed() }() // a state that cannot be read says nothing
-	defer cancel()
+	defer cancel()                    // first, or followed would wait for the timeout
 	if l.View.Barrier(ctx) == nil {
 		if err := l.manager.Superseded(); failoverStop(err) != nil {
 			return err

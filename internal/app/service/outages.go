@@ -35,15 +35,24 @@ func (r *running) idle() bool {
 	return over != nil && over.rests()
 }
 
-// presumedIdle reports whether a link cannot read that it is idle, because its state is on a cluster that is down. The link in the
-// other direction is active then, and reports that outage.
+// presumedIdle reports whether an outage keeps a link from reading or storing that it is idle. The link in the other direction is
+// active then, and reports that outage.
 func (r *running) presumedIdle() bool {
-	if r.link == nil || r.link.waits.Load() == nil || r.target.outage.Load() == nil || r.source.outage.Load() != nil {
+	if r.link == nil || r.link.waits.Load() == nil {
 		return false
 	}
+	sourceDown, targetDown := r.source.outage.Load() != nil, r.target.outage.Load() != nil
 	return slices.ContainsFunc(r.all.now(), func(o *running) bool {
-		return (o.cfg.ReverseOf == r.cfg.Name || r.cfg.ReverseOf == o.cfg.Name) && !o.idle() && !o.over()
+		if o.cfg.ReverseOf != r.cfg.Name && r.cfg.ReverseOf != o.cfg.Name || o.idle() || o.over() || o.unusedReverse() {
+			return false
+		}
+		return targetDown && !sourceDown || r.unusedReverse() && o.target.outage.Load() != nil
 	})
+}
+
+// unusedReverse reports whether a reverse link waits for its first start. No failback has released it then.
+func (r *running) unusedReverse() bool {
+	return r.cfg.ReverseOf != "" && r.link != nil && r.link.waits.Load() != nil && r.link.neverRan.Load()
 }
 
 func (p *clusterProbe) run(ctx context.Context, c *kafka.Cluster, idle func() bool) {
