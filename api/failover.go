@@ -33,6 +33,8 @@ type Loss struct {
 	Offsets int64     `json:"offsets_at_least"` // source offsets that are known to be missing
 	Detail  string    `json:"detail"`
 	At      time.Time `json:"at"`
+	// MirrorUnreadable says that a topic has no count because its mirror was deleted or cannot be read.
+	MirrorUnreadable bool `json:"mirror_unreadable,omitempty"`
 }
 
 // FailoverRuns is the answer of GET …/failover: the runs of a link, the newest first.

@@ -27,6 +27,8 @@ type Aftermath struct {
 	Intruder *Intruder
 	Records  int64 // the sum of Risks
 	Known    bool  // false if the source may have held more than Records
+	// Unreadable names the topics without a count because their mirror was lost before the failover, or cannot be read.
+	Unreadable []string
 }
 
 // After looks at what a failover left. Once the old source answers again it tells exactly what never arrived.
@@ -58,6 +60,9 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 		if l.Seen.Reason == model.ReasonSourceReplaced {
 			l.Readable = -1 // its offsets mean other records than those that were copied
 		}
+		if l.Seen.Reason == model.ReasonTargetLost && replicator.Ended(l.State) && hasCount(run.Plan.RPO, l.Topic) {
+			l.Seen.Reason = model.ReasonNone // the mirror was recreated after the failover
+		}
 		lost := model.Lost{Topic: l.Topic, Partition: l.Partition, From: l.State.Cursor.Src}
 		if !l.Found && l.Err == nil && l.Seen.StartKnown {
 			lost.From = l.Seen.Start
@@ -69,7 +74,10 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 		if lost.To == nil || *lost.To > lost.From {
 			a.Lost = append(a.Lost, lost)
 		}
-		if open[checkpoint.Key{Topic: l.Topic, Partition: l.Partition}] {
+		if l.Err != nil || l.Seen.Reason == model.ReasonTargetLost {
+			a.Unreadable = append(a.Unreadable, l.Topic)
+		}
+		if l.Err != nil || open[checkpoint.Key{Topic: l.Topic, Partition: l.Partition}] {
 			l.Readable = -1
 		}
 	}
@@ -80,11 +88,16 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	if (!counted || len(a.unknown()) > 0) && run.Plan.Options.Planned && run.State == model.RunDone {
 		a.Risks, counted = run.Plan.RPO, true // it has read the end offsets after the producers stopped
 	}
+	a.Unreadable = xslices.Filter(a.unknown(), func(topic string) bool { return slices.Contains(a.Unreadable, topic) })
 	a.Known = counted && len(a.unknown()) == 0
 	for _, r := range a.Risks {
 		a.Records += *cmp.Or(r.Records, new(int64))
 	}
 	return a, ctx.Err()
+}
+
+func hasCount(risks []model.TopicRisk, topic string) bool {
+	return slices.ContainsFunc(risks, func(r model.TopicRisk) bool { return r.Topic == topic && r.Records != nil })
 }
 
 // unknown returns the topics without a count.
@@ -93,7 +106,7 @@ func (a Aftermath) unknown() []string {
 }
 
 // endsAtStop notes where the old source's logs ended at a stop. It returns the partitions for which that is open: the log is not the
-// one that was copied, its mirror cannot be read, or a transaction from before the stop has not ended.
+// one that was copied, or a transaction from before the stop has not ended.
 func (s *Standby) endsAtStop(ctx context.Context, p *Picture, stop offsetsync.Stop) (map[checkpoint.Key]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*watchPatience)
 	defer cancel()
@@ -119,7 +132,7 @@ func (s *Standby) endsAtStop(ctx context.Context, p *Picture, stop offsetsync.St
 		l := &p.Lanes[i]
 		key, end := checkpoint.Key{Topic: l.Topic, Partition: l.Partition}, ends[parts[i]]
 		l.Extra = errors.Is(end.Err, kerr.UnknownTopicOrPartition) // without a stored lane, it was added on the target
-		open[key] = !l.deleted() && (open[key] || l.Err != nil || end.Err != nil || end.Offset < l.State.Cursor.Src || end.Offset > l.Readable)
+		open[key] = !l.deleted() && (open[key] || end.Err != nil || end.Offset < l.State.Cursor.Src || end.Offset > l.Readable)
 	}
 	return open, p.Source
 }
@@ -132,7 +145,11 @@ func (s *Standby) addUnmirrored(ctx context.Context, p *Picture, topics []string
 		for n := range int32(len(t.Parts)) {
 			if !mirrored[kafka.Part{Topic: name, Partition: n}] && !t.Internal && selects(name) {
 				l := Lane{Lane: model.Lane{Link: s.Link.Name, Topic: name, Partition: n}, Readable: -1}
-				l.State, l.Found = s.View.Lane(l.Lane) // its mirror may have been deleted since
+				l.State, l.Found = s.View.Lane(l.Lane)
+				if l.Found && !replicator.Ended(l.State) { // the failover did not find its mirror either
+					l.Found = false
+					l.stopAs(model.ReasonTargetLost)
+				}
 				p.Lanes = append(p.Lanes, l)
 			}
 		}
@@ -185,9 +202,11 @@ func upTo(ends map[kafka.Part]kafka.Offset, since map[kafka.Part]int64) map[kafk
 func (a Aftermath) Text() string {
 	switch {
 	case a.Known && a.Records == 0:
-		return "nothing was lost: everything that the old source held at the failover has arrived"
+		return "nothing was lost: the copy had reached the end of the old source's partitions"
 	case a.Known:
 		return "the failover lost " + phrase.GroupedCount(a.Records, "record")
+	case a.Source == nil && len(a.Unreadable) > 0:
+		return "the loss in " + phrase.List(a.Unreadable) + " is not known: the mirror was deleted or cannot be read, so keep the topic on the old source"
 	case a.Source == nil:
 		return "the loss in " + phrase.List(a.unknown()) + " is not known: there the old source has an open transaction, or differs from what was copied, as after a deletion"
 	}

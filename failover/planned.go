@@ -14,6 +14,7 @@ import (
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/waiting"
+	"lockstep/internal/base/xslices"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/offsetsync"
@@ -249,7 +250,7 @@ func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 		}
 		wait.Because(left)
 		if err == nil && left == "" {
-			return Result{Detail: "everything is on " + j.Dst.Name()}, nil
+			return Result{Detail: j.drainedText()}, nil
 		}
 		if time.Since(began) > drainWithin {
 			if err == nil {
@@ -261,6 +262,16 @@ func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 			return Result{}, context.Cause(ctx)
 		}
 	}
+}
+
+// drainedText excepts the lost mirrors that a forced run has accepted.
+func (j *job) drainedText() string {
+	text := "everything is on " + j.Dst.Name()
+	recreated := xslices.Filter(j.p.Lanes, func(l Lane) bool { return !l.Moved && l.Seen.Reason == model.ReasonTargetLost })
+	if lost := slices.Concat(j.p.Hidden, xslices.SortedKeys(recreated, func(l Lane) string { return l.Topic })); len(lost) > 0 {
+		text += ", except perhaps " + phrase.List(lost)
+	}
+	return text
 }
 
 // behind says what is not copied yet, "" when nothing is.

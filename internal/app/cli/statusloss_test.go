@@ -242,6 +242,25 @@ func TestLoss_OutlastsTheReturnToThePrimary(t *testing.T) {
 		s.run(ui.ExitOK, "failover run back --yes --planned")
 		s.run(ui.ExitOK, "failback run back --yes", "dr is paused", "lockstep links resume dr")
 		s.run(ui.ExitOK, "failover status dr "+id, "found 3 records", file)
+		s.transact(5)(kgo.TryCommit)
+		if out := s.run(ui.ExitOK, "failover status dr -o json "+id); strings.Contains(out, `"lost"`) || strings.Contains(out, `"split_brain"`) {
+			s.Error("the link's present lag counts for the old failover")
+		}
+	})
+}
+
+func TestStatus_StartedInAnOutageNoticesTheFailover(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.sourceDown.Store(true)
+		p := s.start()
+		awaitService(s.T, p, "status", "does not respond")
+		s.run(ui.ExitOK, "failover run dr --yes --force")
+		ended := time.Now()
+		awaitService(s.T, p, "status", "failed_over")
+		if took := time.Since(ended); took > 10*time.Second {
+			s.Errorf("it took %s of simulated time", took)
+		}
 	})
 }
 

@@ -20,6 +20,7 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/model"
+	"lockstep/offsetsync"
 )
 
 // app holds the commands of this package.
@@ -402,6 +403,9 @@ func (a *app) failoverStatusCommand() *cobra.Command {
 				s, err := own.Offline.ForFailover(cmd.Context(), command.Link(cmd))
 				if err != nil {
 					return err
+				}
+				if slices.ContainsFunc(s.View.Stops(), func(stop offsetsync.Stop) bool { return stop.ID == run.ID && stop.Lifted }) {
+					return a.showFailoverRun(run) // the link copies again, so its lanes say nothing of that run
 				}
 				after, err := s.After(cmd.Context(), run)
 				if err != nil {

@@ -14,7 +14,7 @@ func (d *diagnosis) losses() {
 		switch {
 		case loss.Records == nil:
 			c := d.add(finding.LossUnknown, model.Cause{Summary: "what failover " + loss.Run + " lost " + NotKnownYet(loss.Offsets), Detail: loss.Detail})
-			if loss.Offsets > 0 {
+			if loss.Offsets > 0 || loss.MirrorUnreadable {
 				c.Severity = model.SeverityWarning
 			}
 		case *loss.Records > 0:
