@@ -24,6 +24,10 @@ type FailoverRunAnswer struct {
 	SplitBrain string `json:"split_brain,omitempty"`
 	// LaterCommits are the groups that have committed on the old source since, and would read those records again.
 	LaterCommits []model.GroupOutcome `json:"later_commits,omitempty"`
+	// Loss is the count of failover status, until FollowedBy replaces it.
+	Loss *Loss `json:"loss,omitempty"`
+	// FollowedBy is the finished failback or discard of this failover.
+	FollowedBy *model.FailoverRun `json:"followed_by,omitempty"`
 }
 
 // Loss is what a failover has lost, as the service counted it last.

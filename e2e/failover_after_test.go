@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"lockstep/api"
@@ -70,6 +71,33 @@ func TestFailover_LossOfATopicWithoutAMirror(t *testing.T) {
 	s.command("failover", "status", s.link()).want(t, 0).says(t, "lost 6 records")
 	if a := s.aftermath(); len(a.Lost) != 1 || a.Lost[0].Topic != unseen || offset(a.Lost[0].To) != "6" {
 		t.Errorf("lost %+v, want the 6 offsets of %s", a.Lost, unseen)
+	}
+}
+
+func TestFailover_LossOfDeletedTopics(t *testing.T) {
+	kafkatest.Long(t)
+	t.Parallel()
+	src, dst := pair(t)
+	unmirrored, behind := kafkatest.Topic(t, src), kafkatest.Topic(t, src)
+	deleteOn := func(client *kgo.Client, topic string) {
+		admin := kadm.NewClient(client)
+		if _, err := admin.DeleteTopic(t.Context(), topic); err != nil {
+			t.Fatal(err)
+		}
+		kafkatest.Eventually(t, copyPatience, func() (bool, string) {
+			topics, err := admin.ListTopics(t.Context(), topic)
+			return err == nil && !topics.Has(topic), topic + " is still listed"
+		})
+	}
+	kafkatest.Produce(t, src, unmirrored, 0, dated(10, time.Now()))
+	s := newService(t, groupsBetween(src, dst, groupName("none"), []string{unmirrored, behind}))
+	s.once(0)
+	kafkatest.Produce(t, src, behind, 0, dated(5, time.Now()))
+	deleteOn(dst.Admin(), unmirrored)
+	s.command("failover", "run", s.link(), "--yes", "--force").want(t, 0)
+	deleteOn(src.Admin(), behind)
+	if loss := s.aftermath().Loss; loss == nil || loss.Records != nil || loss.Offsets != 5 || !loss.MirrorUnreadable {
+		t.Errorf("loss %+v, want an unreadable mirror and at least 5 offsets", loss)
 	}
 }
 

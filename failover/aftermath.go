@@ -25,7 +25,7 @@ type Aftermath struct {
 	Risks  []model.TopicRisk
 	// Intruder is a record that was written to the old source since; nil where there is none.
 	Intruder *Intruder
-	Records  int64 // the sum of Risks
+	Records  int64 // the sum of Risks; for a topic without a count, the offsets that the run saw missing
 	Known    bool  // false if the source may have held more than Records
 	// Unreadable names the topics without a count because their mirror was lost before the failover, or cannot be read.
 	Unreadable []string
@@ -54,28 +54,19 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	if counted {
 		a.Intruder, a.Source = NewWatch(s.Src, s.View, s.Journal, s.Link.Name).Look(ctx, stop)
 	}
+	frozen, atRun := s.Journal.Frozen(s.Link.Name, run.ID), countsByTopic(run.Plan.RPO)
+	unreadable := make(map[string]bool)
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
 		l.Moved = l.Moved && len(run.Plan.Options.Topics) == 0 // a wave has only its own topics
-		if l.Seen.Reason == model.ReasonSourceReplaced {
-			l.Readable = -1 // its offsets mean other records than those that were copied
-		}
-		if l.Seen.Reason == model.ReasonTargetLost && replicator.Ended(l.State) && hasCount(run.Plan.RPO, l.Topic) {
+		if l.Seen.Reason == model.ReasonTargetLost && replicator.Ended(l.State) && atRun[l.Topic] != nil {
 			l.Seen.Reason = model.ReasonNone // the mirror was recreated after the failover
 		}
-		lost := model.Lost{Topic: l.Topic, Partition: l.Partition, From: l.State.Cursor.Src}
-		if !l.Found && l.Err == nil && l.Seen.StartKnown {
-			lost.From = l.Seen.Start
-		}
-		if l.Readable >= 0 {
-			to := max(l.Readable, lost.From)
-			lost.To = &to
-		}
-		if lost.To == nil || *lost.To > lost.From {
+		if lost := l.lostRange(frozen[l.Lane].Readable); lost.To == nil || *lost.To > lost.From {
 			a.Lost = append(a.Lost, lost)
 		}
 		if l.Err != nil || l.Seen.Reason == model.ReasonTargetLost {
-			a.Unreadable = append(a.Unreadable, l.Topic)
+			unreadable[l.Topic] = true
 		}
 		if l.Err != nil || open[checkpoint.Key{Topic: l.Topic, Partition: l.Partition}] {
 			l.Readable = -1
@@ -88,16 +79,45 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	if (!counted || len(a.unknown()) > 0) && run.Plan.Options.Planned && run.State == model.RunDone {
 		a.Risks, counted = run.Plan.RPO, true // it has read the end offsets after the producers stopped
 	}
-	a.Unreadable = xslices.Filter(a.unknown(), func(topic string) bool { return slices.Contains(a.Unreadable, topic) })
+	a.Unreadable = xslices.Filter(a.unknown(), func(topic string) bool { return unreadable[topic] })
 	a.Known = counted && len(a.unknown()) == 0
 	for _, r := range a.Risks {
-		a.Records += *cmp.Or(r.Records, new(int64))
+		if r.Records != nil || !unreadable[r.Topic] {
+			a.Records += *cmp.Or(r.Records, atRun[r.Topic], new(int64))
+		}
 	}
 	return a, ctx.Err()
 }
 
-func hasCount(risks []model.TopicRisk, topic string) bool {
-	return slices.ContainsFunc(risks, func(r model.TopicRisk) bool { return r.Topic == topic && r.Records != nil })
+// lostRange returns the source offsets that never arrived. had is the source's end offset as the failover saw it. Where the
+// source's present log cannot be counted, lostRange marks l.Readable as unknown.
+func (l *Lane) lostRange(had int64) model.Lost {
+	lost := model.Lost{Topic: l.Topic, Partition: l.Partition, From: l.State.Cursor.Src}
+	if !l.Found && l.Err == nil && l.Seen.StartKnown {
+		lost.From = l.Seen.Start
+	}
+	if l.Seen.Reason == model.ReasonSourceReplaced {
+		l.Readable = -1 // its offsets mean other records than those that were copied
+	}
+	if l.Readable >= 0 {
+		lost.To = new(max(l.Readable, had, lost.From))
+	}
+	switch {
+	case had <= max(l.Readable, lost.From):
+	case l.deleted():
+		l.Readable = had
+	default:
+		l.Readable = -1 // the source has lost records since
+	}
+	return lost
+}
+
+func countsByTopic(risks []model.TopicRisk) map[string]*int64 {
+	counts := make(map[string]*int64, len(risks))
+	for _, r := range risks {
+		counts[r.Topic] = r.Records
+	}
+	return counts
 }
 
 // unknown returns the topics without a count.

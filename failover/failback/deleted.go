@@ -7,25 +7,33 @@ import (
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
+	"lockstep/replicator"
 )
 
 // deletedTopics names the old source's topics whose mirrors were deleted since they were copied.
 func (j *job) deletedTopics() (out []model.Finding) {
-	var deleted, recreated []string
+	var deleted, unmirrored, recreated []string
 	for _, l := range j.p.lanes {
 		switch {
 		case l.Partition != 0, !l.there, !j.returns(l):
 		case l.found && !l.here:
 			deleted = append(deleted, l.Topic)
+			if !replicator.Ended(l.state) {
+				unmirrored = append(unmirrored, l.Topic)
+			}
 		case !l.found && l.remade:
 			recreated = append(recreated, l.Topic)
 		}
 	}
 	old, now := j.Forth.Src.Name(), j.Forth.Dst.Name()
 	if len(deleted) > 0 {
+		remedy := "to retire a topic, delete it on " + old + " too"
+		if len(unmirrored) > 0 {
+			remedy = "keep " + phrase.List(unmirrored) + " on " + old + ", which may have the only copy: the failover found no mirror, and the export omits what had been copied"
+		}
 		out = append(out, finding.TopicsDeleted.New(fmt.Sprintf("%s deleted on %s will stay on %s, and be copied to %[2]s again after the failback of link %[4]s",
 			phrase.Count(len(deleted), "topic"), now, old, j.Back.Name),
-			model.Say("to retire a topic, delete it on "+old+" too"), deleted...))
+			model.Say(remedy), deleted...))
 	}
 	if len(recreated) > 0 {
 		f := finding.TopicsRecreated.New(fmt.Sprintf("%s still has the former version of %s deleted and created again on %s", old, phrase.Count(len(recreated), "topic"), now), nil, recreated...)
@@ -66,6 +74,18 @@ func (j *job) deletedRecords() (out []model.Finding) {
 		}
 	}
 	return out
+}
+
+// deletedTails names the partitions in which the old source no longer has all that the failover saw missing on the target.
+func (j *job) deletedTails() (names []string) {
+	frozen := j.frozen()
+	for _, l := range j.p.lanes {
+		from, to := l.state.Cursor.Src, frozen[l.Lane].Readable
+		if l.found && from < to && (l.remade || l.start > from || l.End < to) {
+			names = append(names, fmt.Sprintf("%s/%d", l.Topic, l.Partition))
+		}
+	}
+	return names
 }
 
 // lostMirrors returns lanes for the partitions that the reverse link had copied before its own failover, and that were deleted on the

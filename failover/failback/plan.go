@@ -255,6 +255,10 @@ func (j *job) notes() (out []string) {
 	if len(lost) > 0 {
 		out = append(out, fmt.Sprintf("cluster %s came back without records that had been copied, in %s (%s): they are copied back", old, phrase.Count(len(lost), "partition"), phrase.List(lost)))
 	}
+	if names := j.deletedTails(); len(names) > 0 {
+		out = append(out, fmt.Sprintf("cluster %s no longer has offsets that were never copied, in %s (%s): they cannot be exported, and are not counted below",
+			old, phrase.Count(len(names), "partition"), phrase.List(names)))
+	}
 	if len(left) > 0 {
 		out = append(out, fmt.Sprintf("link %s does not select %s (%s): they stay as they are", j.Back.Name, phrase.Count(len(left), "partition"), phrase.List(left)))
 	}

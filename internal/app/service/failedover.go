@@ -15,6 +15,7 @@ import (
 	"lockstep/api"
 	"lockstep/failover"
 	"lockstep/failover/failback"
+	"lockstep/internal/app/service/standby"
 	"lockstep/internal/base/pause"
 	"lockstep/internal/base/xslices"
 	"lockstep/internal/model"
@@ -163,10 +164,7 @@ func (l *link) countLosses(ctx context.Context, s *failover.Standby) {
 		loss := cmp.Or(xslices.Filter(l.countedLosses(), func(loss api.Loss) bool { return loss.Run == run.ID })...)
 		if loss.Records == nil || time.Since(loss.At) > max(time.Minute, loss.At.Sub(stop.At)/4) {
 			if a, err := s.After(ctx, run); err == nil && (a.Known || loss.Records == nil) {
-				loss = api.Loss{Run: run.ID, Offsets: a.Records, Detail: a.Text(), At: time.Now().UTC(), MirrorUnreadable: len(a.Unreadable) > 0}
-				if a.Known {
-					loss.Records = &a.Records
-				}
+				loss = standby.Loss(run.ID, a)
 			}
 		}
 		losses = append(losses, loss)

@@ -37,7 +37,7 @@ var (
 		Action:  "Grant DESCRIBE and DESCRIBE_CONFIGS on both clusters before the failback."}, "configs_unread", "quotas_unread")
 	TopicsDeleted = Failback.add(Kind{Name: "topics_deleted", Level: warning,
 		Meaning: "A topic was deleted on the new source. The old source keeps it, and the second failback mirrors it again.",
-		Action:  "To retire it, delete it on the old source too."})
+		Action:  "To retire it, delete it on the old source too. If the mirror was lost before the failover, that is the only copy."})
 	TopicsRecreated = Failback.add(Kind{Name: "topics_recreated", Level: warning,
 		Meaning: "A topic was deleted on the new source and created again. While the former topic has records, the plan also says no.",
 		Action:  "Delete the former topic on the old source, or empty all topics with `--tail rebuild`."})

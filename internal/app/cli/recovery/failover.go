@@ -11,16 +11,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockstep/api"
-	"lockstep/checkpoint"
 	"lockstep/config"
 	"lockstep/failover"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/service/standby"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
-	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/model"
-	"lockstep/offsetsync"
 )
 
 // app holds the commands of this package.
@@ -370,61 +367,6 @@ func tookText(began, ended time.Time) string {
 		return "-"
 	}
 	return ended.Sub(began).Round(10 * time.Millisecond).String()
-}
-
-func (a *app) failoverStatusCommand() *cobra.Command {
-	return a.OneLink(&cobra.Command{
-		Use:     "status [LINK] [RUN]",
-		Short:   "Show a run's steps, its losses and writes to the old source",
-		Example: `  lockstep failover status dr`, Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withRuns(cmd, func(d api.FailoverKeeper, runs []model.FailoverRun) error {
-				run, err := chosenRun(runs, command.Link(cmd), args)
-				if err != nil {
-					return err
-				}
-				if i := slices.IndexFunc(runs, func(r model.FailoverRun) bool { return r.Plan.Kind == model.KindFailover }); i > 0 && len(args) == 0 && a.Output != "json" {
-					writeRun(a.Stdout, run)
-					ui.WriteNext(a.Stdout, fmt.Sprintf("this is the link's newest run, a %s; to see the failover before it", run.Plan.Kind), a.Line("failover status", command.Link(cmd), runs[i].ID))
-					return nil
-				}
-				if a.Output != "json" && writeFailedBack(a.Stdout, run, runs) {
-					return nil
-				}
-				own, here := d.(*standby.Runner)
-				for _, loss := range a.clustersOf(cmd.Context(), cmd, run.Plan.Link).Losses { // only a service has them
-					if loss.Run == run.ID && loss.Records != nil {
-						return a.showAftermath(run, failover.Aftermath{Known: true, Records: *loss.Records}, nil)
-					}
-				}
-				if !here || run.Plan.Kind != model.KindFailover || !hasSealed(run) || model.Discarded(runs, run.ID) {
-					return a.showFailoverRun(run)
-				}
-				s, err := own.Offline.ForFailover(cmd.Context(), command.Link(cmd))
-				if err != nil {
-					return err
-				}
-				if slices.ContainsFunc(s.View.Stops(), func(stop offsetsync.Stop) bool { return stop.ID == run.ID && stop.Lifted }) {
-					return a.showFailoverRun(run) // the link copies again, so its lanes say nothing of that run
-				}
-				after, err := s.After(cmd.Context(), run)
-				if err != nil {
-					return err
-				}
-				var late []checkpoint.Row
-				if after.Source == nil {
-					late, _ = latecommit.Find(cmd.Context(), s) // the losses matter more, and status reports these too
-				}
-				return a.showAftermath(run, after, late)
-			})
-		},
-	})
-}
-
-// hasSealed reports whether a run came so far that something may be lost by it.
-func hasSealed(run model.FailoverRun) bool {
-	s := run.Step(failover.StepSeal)
-	return s != nil && s.State != model.RunWaiting && s.State != ""
 }
 
 // chosenRun returns the run that a command line names, or the newest.

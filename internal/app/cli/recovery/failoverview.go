@@ -4,18 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"lockstep/api"
-	"lockstep/checkpoint"
-	"lockstep/failover"
 	"lockstep/internal/app/cli/command"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/base/phrase"
-	"lockstep/internal/feature/latecommit"
 	"lockstep/internal/model"
 )
 
@@ -137,48 +133,6 @@ func (a *app) showFailoverRun(run model.FailoverRun) error {
 	}
 	writeRun(a.Stdout, run)
 	return nil
-}
-
-// showAftermath prints a run that has ended the link's lanes, with what it turned out to have lost.
-func (a *app) showAftermath(run model.FailoverRun, after failover.Aftermath, late []checkpoint.Row) error {
-	split := ""
-	if after.Intruder != nil {
-		split = after.Intruder.String()
-	}
-	if a.Output == "json" {
-		return a.Print(api.FailoverRunAnswer{Schema: api.Schema, Run: run, Lost: after.Lost, SplitBrain: split, LaterCommits: latecommit.Outcomes(late)}, nil)
-	}
-	if len(after.Lost) > 0 || after.Source == nil || after.Known {
-		run.Plan.RPO = after.Risks
-	}
-	writeRun(a.Stdout, run)
-	ui.WriteItem(a.Stdout, after.Text())
-	if split != "" {
-		ui.WriteItem(a.Stdout, "split_brain: "+split+"; stop that writer, or, if production never left, discard the failover")
-	}
-	if len(late) > 0 {
-		fmt.Fprintln(a.Stdout)
-		writeGroups(a.Stdout, latecommit.Outcomes(late))
-		a.writeCarry(a.Stdout, run.Plan.Link)
-	}
-	return nil
-}
-
-// writeFailedBack prints a failover with the count of its failback, after which the logs no longer show the loss. It reports whether
-// there is such a failback in runs, which start with the newest.
-func writeFailedBack(w io.Writer, run model.FailoverRun, runs []model.FailoverRun) bool {
-	for _, back := range slices.Backward(runs) {
-		follows := back.Plan.Kind == model.KindFailback && back.Began.After(run.Began) && len(back.Plan.Options.Topics) == 0 && back.State == model.RunDone
-		if follows && run.Plan.Kind == model.KindFailover && hasSealed(run) && !model.Discarded(runs, run.ID) {
-			run.Plan.RPO = back.Plan.RPO
-			writeRun(w, run)
-			records, _ := missing(back.Plan)
-			ui.Printf(w, "failback %s found %s that never reached the target\n", back.ID, phrase.GroupedCount(records, "record"))
-			writeTail(w, back)
-			return true
-		}
-	}
-	return false
 }
 
 func writeRun(w io.Writer, run model.FailoverRun) {

@@ -141,7 +141,7 @@ func (a *app) writeRunResult(w io.Writer, run model.FailoverRun, l api.Link) {
 		a.writeFailedOver(w, p, l)
 	case run.State != model.RunDone && run.State != model.RunPartly:
 	case p.Kind == model.KindDiscard:
-		ui.Printf(w, "  %s is the standby of %s again\n", l.Target, l.Source)
+		ui.Printf(w, "  %s is the standby of %s again for the topics of failover %s\n", l.Target, l.Source, p.Options.Discards)
 		ui.WriteNext(w, "check that the service copies, and when it has caught up", a.Line("status"))
 	case len(p.Options.Topics) > 0:
 		ui.WriteNext(w, "start the consumers of the restored topics on "+l.Source, "")

@@ -1,0 +1,164 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"lockstep/api"
+	"lockstep/failover"
+	"lockstep/internal/app/cli/command"
+	"lockstep/internal/app/service/standby"
+	"lockstep/internal/app/ui"
+	"lockstep/internal/base/phrase"
+	"lockstep/internal/feature/latecommit"
+	"lockstep/internal/model"
+	"lockstep/offsetsync"
+)
+
+func (a *app) failoverStatusCommand() *cobra.Command {
+	return a.OneLink(&cobra.Command{
+		Use:     "status [LINK] [RUN]",
+		Short:   "Show a run's steps, its losses and writes to the old source",
+		Example: `  lockstep failover status dr`, Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.withRuns(cmd, func(d api.FailoverKeeper, runs []model.FailoverRun) error {
+				run, err := chosenRun(runs, command.Link(cmd), args)
+				if err != nil {
+					return err
+				}
+				if i := slices.IndexFunc(runs, func(r model.FailoverRun) bool { return r.Plan.Kind == model.KindFailover }); i > 0 && len(args) == 0 && a.Output != "json" {
+					writeRun(a.Stdout, run)
+					ui.WriteNext(a.Stdout, fmt.Sprintf("this is the link's newest run, a %s; to see the failover before it", run.Plan.Kind), a.Line("failover status", command.Link(cmd), runs[i].ID))
+					return nil
+				}
+				if run.Plan.Kind != model.KindFailover || !hasSealed(run) {
+					return a.showFailoverRun(run)
+				}
+				return a.showAftermath(cmd, d, run, runs)
+			})
+		},
+	})
+}
+
+// hasSealed reports whether a run came so far that something may be lost by it.
+func hasSealed(run model.FailoverRun) bool {
+	s := run.Step(failover.StepSeal)
+	return s != nil && s.State != model.RunWaiting && s.State != ""
+}
+
+// aftermath is a failover with what it turned out to have lost.
+type aftermath struct {
+	api.FailoverRunAnswer
+	table []model.TopicRisk // the newest counts by topic; only in the text
+}
+
+func (a *app) showAftermath(cmd *cobra.Command, d api.FailoverKeeper, run model.FailoverRun, runs []model.FailoverRun) error {
+	after := aftermath{api.FailoverRunAnswer{Schema: api.Schema, Run: run, FollowedBy: follower(run, runs)}, run.Plan.RPO}
+	switch own, here := d.(*standby.Runner); {
+	case after.FollowedBy != nil && a.Output != "json":
+		writeFollowed(a.Stdout, run, *after.FollowedBy)
+		return nil
+	case model.Discarded(runs, run.ID):
+	case here:
+		if err := after.readClusters(cmd.Context(), own.Offline); err != nil {
+			return err
+		}
+	default:
+		after.takeCounted(a.clustersOf(cmd.Context(), cmd, run.Plan.Link).Losses)
+	}
+	if after.FollowedBy != nil {
+		after.Loss = nil // a failback changes the old source's logs
+	}
+	if a.Output == "json" {
+		return a.Print(after.FailoverRunAnswer, nil)
+	}
+	a.writeAftermath(after)
+	return nil
+}
+
+func (a *aftermath) readClusters(ctx context.Context, o *standby.Offline) error {
+	s, err := o.ForFailover(ctx, a.Run.Plan.Link)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(s.View.Stops(), func(stop offsetsync.Stop) bool { return stop.ID == a.Run.ID && stop.Lifted }) {
+		return nil // the link copies again, so its lanes say nothing of that run
+	}
+	found, err := s.After(ctx, a.Run)
+	if err != nil {
+		return err
+	}
+	a.Lost = found.Lost
+	a.Loss = new(standby.Loss(a.Run.ID, found))
+	if found.Source == nil || found.Known {
+		a.table = found.Risks
+	}
+	if found.Intruder != nil {
+		a.SplitBrain = found.Intruder.String()
+	}
+	if found.Source == nil {
+		late, _ := latecommit.Find(ctx, s) // the losses matter more, and status reports these too
+		a.LaterCommits = latecommit.Outcomes(late)
+	}
+	return nil
+}
+
+// takeCounted takes the run's loss from those that a service has counted.
+func (a *aftermath) takeCounted(losses []api.Loss) {
+	i := slices.IndexFunc(losses, func(loss api.Loss) bool { return loss.Run == a.Run.ID })
+	if i < 0 {
+		return
+	}
+	a.Loss = &losses[i]
+	if planned, _ := missing(a.Run.Plan); a.Loss.Records != nil || a.Loss.Offsets != planned {
+		a.table = nil // it is outdated
+	}
+}
+
+func (a *app) writeAftermath(after aftermath) {
+	after.Run.Plan.RPO = after.table
+	writeRun(a.Stdout, after.Run)
+	if loss := after.Loss; loss != nil {
+		ui.WriteItem(a.Stdout, loss.Detail)
+		if loss.Records == nil && loss.Offsets > 0 {
+			ui.WriteItem(a.Stdout, "the target lacks at least "+phrase.GroupedCount(loss.Offsets, "offset"))
+		}
+	}
+	if after.SplitBrain != "" {
+		ui.WriteItem(a.Stdout, "split_brain: "+after.SplitBrain+"; stop that writer, or, if production never left, discard the failover")
+	}
+	if len(after.LaterCommits) > 0 {
+		fmt.Fprintln(a.Stdout)
+		writeGroups(a.Stdout, after.LaterCommits)
+		a.writeCarry(a.Stdout, after.Run.Plan.Link)
+	}
+}
+
+// follower returns the finished failback or discard of a failover, or nil. runs start with the newest.
+func follower(run model.FailoverRun, runs []model.FailoverRun) *model.FailoverRun {
+	for _, next := range slices.Backward(runs) {
+		failsBack := next.Plan.Kind == model.KindFailback && next.Began.After(run.Began) && len(next.Plan.Options.Topics) == 0
+		if next.State == model.RunDone && (next.Plan.Options.Discards == run.ID || failsBack && !model.Discarded(runs, run.ID)) {
+			return &next
+		}
+	}
+	return nil
+}
+
+// writeFollowed prints a failover and its follower. It shows both counts, since a failback finds only what the old source still has.
+func writeFollowed(w io.Writer, run, next model.FailoverRun) {
+	if next.Plan.Kind == model.KindDiscard {
+		run.Plan.RPO = nil
+		writeRun(w, run)
+		ui.Printf(w, "discard %s has undone this failover\n", next.ID)
+		return
+	}
+	writeRun(w, run)
+	records, _ := missing(next.Plan)
+	ui.WriteHanging(w, "", fmt.Sprintf("later, failback %s found %s on the old source that the link had not copied", next.ID, phrase.GroupedCount(records, "record")))
+	writeTail(w, next)
+}
