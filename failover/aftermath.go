@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -29,6 +31,25 @@ type Aftermath struct {
 	Known    bool  // false if the source may have held more than Records
 	// Unreadable names the topics without a count because their mirror was lost before the failover, or cannot be read.
 	Unreadable []string
+	doubts     map[string]doubt // by topic
+}
+
+// doubt is why the loss in a topic is not known although the old source responds. The highest of its partitions counts.
+type doubt int
+
+const (
+	noDoubt doubt = iota
+	openTransaction
+	tailExpired
+	logDiffers
+	mirrorUnreadable
+)
+
+var doubtTexts = map[doubt]string{
+	openTransaction:  " until a transaction on the old source ends",
+	tailExpired:      " exactly: the old source has deleted offsets that were never copied",
+	logDiffers:       ": there the old source cannot be read, or differs from what was copied, as after a deletion",
+	mirrorUnreadable: ": the mirror was deleted or cannot be read, so keep the topic on the old source",
 }
 
 // After looks at what a failover left. Once the old source answers again it tells exactly what never arrived.
@@ -46,16 +67,16 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	s.askSource(ctx, &p, nil)
 	stop := offsetsync.Stop{ID: run.ID, At: run.Stopped(), Topics: run.Plan.Options.Topics}
 	a := Aftermath{Source: p.Source}
-	var open map[checkpoint.Key]bool
+	var doubts map[model.Lane]doubt
 	if p.Source == nil {
-		open, a.Source = s.endsAtStop(ctx, &p, stop)
+		doubts, a.Source = s.endsAtStop(ctx, &p, stop)
 	}
 	counted := a.Source == nil
 	if counted {
 		a.Intruder, a.Source = NewWatch(s.Src, s.View, s.Journal, s.Link.Name).Look(ctx, stop)
 	}
 	frozen, atRun := s.Journal.Frozen(s.Link.Name, run.ID), countsByTopic(run.Plan.RPO)
-	unreadable := make(map[string]bool)
+	a.doubts = make(map[string]doubt)
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
 		l.Moved = l.Moved && len(run.Plan.Options.Topics) == 0 // a wave has only its own topics
@@ -65,10 +86,12 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 		if lost := l.lostRange(frozen[l.Lane].Readable); lost.To == nil || *lost.To > lost.From {
 			a.Lost = append(a.Lost, lost)
 		}
+		d := doubts[l.Lane]
 		if l.Err != nil || l.Seen.Reason == model.ReasonTargetLost {
-			unreadable[l.Topic] = true
+			d = mirrorUnreadable
 		}
-		if l.Err != nil || open[checkpoint.Key{Topic: l.Topic, Partition: l.Partition}] {
+		a.doubts[l.Topic] = max(a.doubts[l.Topic], d)
+		if d != noDoubt && d != tailExpired { // an expired tail still has its offsets
 			l.Readable = -1
 		}
 	}
@@ -78,11 +101,12 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	}
 	if (!counted || len(a.unknown()) > 0) && run.Plan.Options.Planned && run.State == model.RunDone {
 		a.Risks, counted = run.Plan.RPO, true // it has read the end offsets after the producers stopped
+		maps.DeleteFunc(a.doubts, func(topic string, _ doubt) bool { return atRun[topic] != nil })
 	}
-	a.Unreadable = xslices.Filter(a.unknown(), func(topic string) bool { return unreadable[topic] })
+	a.Unreadable = a.unknownFor(mirrorUnreadable)
 	a.Known = counted && len(a.unknown()) == 0
 	for _, r := range a.Risks {
-		if r.Records != nil || !unreadable[r.Topic] {
+		if r.Records != nil || a.doubts[r.Topic] != mirrorUnreadable {
 			a.Records += *cmp.Or(r.Records, atRun[r.Topic], new(int64))
 		}
 	}
@@ -120,20 +144,24 @@ func countsByTopic(risks []model.TopicRisk) map[string]*int64 {
 	return counts
 }
 
-// unknown returns the topics without a count.
+// unknown returns the topics without an exact count.
 func (a Aftermath) unknown() []string {
-	return xslices.Map(xslices.Filter(a.Risks, func(r model.TopicRisk) bool { return r.Records == nil }), func(r model.TopicRisk) string { return r.Topic })
+	risks := xslices.Filter(a.Risks, func(r model.TopicRisk) bool { return r.Records == nil || a.doubts[r.Topic] == tailExpired })
+	return xslices.Map(risks, func(r model.TopicRisk) string { return r.Topic })
 }
 
-// endsAtStop notes where the old source's logs ended at a stop. It returns the partitions for which that is open: the log is not the
-// one that was copied, or a transaction from before the stop has not ended.
-func (s *Standby) endsAtStop(ctx context.Context, p *Picture, stop offsetsync.Stop) (map[checkpoint.Key]bool, error) {
+func (a Aftermath) unknownFor(d doubt) []string {
+	return xslices.Filter(a.unknown(), func(topic string) bool { return cmp.Or(a.doubts[topic], logDiffers) == d })
+}
+
+// endsAtStop notes where the old source's logs ended at a stop. It returns the lanes whose loss cannot be counted there.
+func (s *Standby) endsAtStop(ctx context.Context, p *Picture, stop offsetsync.Stop) (map[model.Lane]doubt, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*watchPatience)
 	defer cancel()
 	if err := s.addUnmirrored(ctx, p, stop.Topics); err != nil {
 		return nil, err
 	}
-	open, err := s.recreatedKeys(ctx, p.Lanes)
+	recreated, err := s.recreatedKeys(ctx, p.Lanes)
 	if err != nil {
 		return nil, err
 	}
@@ -148,13 +176,22 @@ func (s *Standby) endsAtStop(ctx context.Context, p *Picture, stop offsetsync.St
 	since := w.since(ctx, stop, cursors)
 	ends := upTo(s.Src.ListOffsets(ctx, parts, kafka.AtEnd, false), since)
 	s.sourceEnds(ctx, p, upTo(s.askSource(ctx, p, parts), since))
+	doubts := make(map[model.Lane]doubt)
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
 		key, end := checkpoint.Key{Topic: l.Topic, Partition: l.Partition}, ends[parts[i]]
 		l.Extra = errors.Is(end.Err, kerr.UnknownTopicOrPartition) // without a stored lane, it was added on the target
-		open[key] = !l.deleted() && (open[key] || end.Err != nil || end.Offset < l.State.Cursor.Src || end.Offset > l.Readable)
+		switch {
+		case l.deleted():
+		case recreated[key] || end.Err != nil || end.Offset < l.State.Cursor.Src:
+			doubts[l.Lane] = logDiffers
+		case end.Offset > l.Readable:
+			doubts[l.Lane] = openTransaction
+		case l.Found && l.Missing() > 0 && starts[parts[i]].Offset > l.State.Cursor.Src:
+			doubts[l.Lane] = tailExpired
+		}
 	}
-	return open, p.Source
+	return doubts, p.Source
 }
 
 // addUnmirrored adds a lane for each selected partition of the source that the target lacks, such as one that no node has seen.
@@ -225,10 +262,14 @@ func (a Aftermath) Text() string {
 		return "nothing was lost: the copy had reached the end of the old source's partitions"
 	case a.Known:
 		return "the failover lost " + phrase.GroupedCount(a.Records, "record")
-	case a.Source == nil && len(a.Unreadable) > 0:
-		return "the loss in " + phrase.List(a.Unreadable) + " is not known: the mirror was deleted or cannot be read, so keep the topic on the old source"
 	case a.Source == nil:
-		return "the loss in " + phrase.List(a.unknown()) + " is not known: there the old source has an open transaction, or differs from what was copied, as after a deletion"
+		var clauses []string
+		for d := mirrorUnreadable; d > noDoubt; d-- {
+			if topics := a.unknownFor(d); len(topics) > 0 {
+				clauses = append(clauses, "the loss in "+phrase.List(topics)+" is not known"+doubtTexts[d])
+			}
+		}
+		return strings.Join(clauses, "; ")
 	}
 	return "the loss is not known yet, since the old source cannot be read: " + a.Source.Error()
 }

@@ -18,7 +18,7 @@ func (j *job) deletedTopics() (out []model.Finding) {
 		case l.Partition != 0, !l.there, !j.returns(l):
 		case l.found && !l.here:
 			deleted = append(deleted, l.Topic)
-			if !replicator.Ended(l.state) {
+			if l.mirrorLost() {
 				unmirrored = append(unmirrored, l.Topic)
 			}
 		case !l.found && l.remade:
@@ -43,7 +43,7 @@ func (j *job) deletedTopics() (out []model.Finding) {
 	return out
 }
 
-// deletedRecords names the partitions in which the new source no longer has all that it had.
+// deletedRecords names the partitions in which a cluster no longer has all that it had.
 func (j *job) deletedRecords() (out []model.Finding) {
 	var kept, missed, truncated []string
 	for _, l := range j.turning() {
@@ -62,6 +62,7 @@ func (j *job) deletedRecords() (out []model.Finding) {
 	}
 	old, now := j.Forth.Src.Name(), j.Forth.Dst.Name()
 	all := []model.Finding{
+		finding.TailDeleted.New(old+" has lost or deleted offsets that were never copied: their records are not counted or exported", nil, j.deletedTails()...),
 		finding.RecordsTruncated.New(now+" has lost copied records from the end of the log: they count as never copied", nil, truncated...),
 		finding.RecordsMissed.New(fmt.Sprintf("%s has deleted records that were written since the failover: link %s records a gap", now, j.Back.Name),
 			model.Say("with on_gap: pause, resume those lanes afterwards"), missed...),
@@ -76,17 +77,25 @@ func (j *job) deletedRecords() (out []model.Finding) {
 	return out
 }
 
-// deletedTails names the partitions in which the old source no longer has all that the failover saw missing on the target.
+// deletedTails names the partitions in which the old source no longer has all the offsets that were never copied.
 func (j *job) deletedTails() (names []string) {
 	frozen := j.frozen()
 	for _, l := range j.p.lanes {
-		from, to := l.state.Cursor.Src, frozen[l.Lane].Readable
-		if l.found && from < to && (l.remade || l.start > from || l.End < to) {
+		if l.tailDeleted(frozen[l.Lane].Readable) {
 			names = append(names, fmt.Sprintf("%s/%d", l.Topic, l.Partition))
 		}
 	}
 	return names
 }
+
+// tailDeleted reports whether uncopied offsets are gone from the old source. had is its end offset as the failover saw it.
+func (l *lane) tailDeleted(had int64) bool {
+	from := l.state.Cursor.Src
+	return l.found && (from < had && (l.remade || l.End < had) || !l.remade && l.start > from)
+}
+
+// mirrorLost reports whether the failover found no mirror of a partition that had been copied.
+func (l *lane) mirrorLost() bool { return l.found && !l.here && !replicator.Ended(l.state) }
 
 // lostMirrors returns lanes for the partitions that the reverse link had copied before its own failover, and that were deleted on the
 // old source since. The link that failed over may never have seen them, and the reverse link would stop at them as target_lost.

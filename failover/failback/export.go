@@ -29,7 +29,7 @@ func (j *job) export(ctx context.Context, run *model.FailoverRun) (failover.Resu
 		return failover.Result{}, err
 	}
 	if j.tail() == 0 {
-		return failover.Result{Detail: "all records were copied", Skipped: true}, nil
+		return failover.Result{Detail: "no uncopied records were found", Skipped: true}, nil
 	}
 	if j.o.Tail == TailForward && run.Step(StepTail).State == model.RunWaiting { // the tail may have grown since the plan
 		if err := j.canForward(ctx); err != nil {

@@ -10,6 +10,7 @@ import (
 	"lockstep/failover"
 	"lockstep/internal/base/phrase"
 	"lockstep/internal/base/xslices"
+	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
 	"lockstep/replicator"
@@ -36,7 +37,7 @@ func (j *job) actions() []failover.Action {
 		out = append(out, failover.Action{Name: StepFence, CanUndo: true, Do: j.fence, Undo: j.unfence,
 			Does: fmt.Sprintf("denies writes to %s of %s, except for super users", phrase.Count(len(j.oldTopics()), "topic"), old)})
 	}
-	exports := "nothing: all records of " + old + " were copied"
+	exports := "nothing: " + old + " has no uncopied records"
 	if tail > 0 {
 		exports = fmt.Sprintf("saves the uncopied records of %s to %s and to topic %s of %s", phrase.Count(len(topics), "topic"), j.exportPlace().Located(j.exportPlace().File("RUN")), j.tailTopic(), now)
 	}
@@ -57,7 +58,7 @@ func (j *job) tailDoes(tail int) string {
 	case j.o.Tail == TailRebuild:
 		return fmt.Sprintf("empties %s of %s, which are then copied again from %s", phrase.Count(len(j.oldTopics()), "topic"), old, now)
 	case tail == 0:
-		return "prepares the reversal; all records were copied"
+		return "prepares the reversal; no uncopied records were found"
 	case j.o.Tail == TailForward:
 		return fmt.Sprintf("appends the uncopied records to %s, before any new ones", now)
 	}
@@ -255,10 +256,6 @@ func (j *job) notes() (out []string) {
 	if len(lost) > 0 {
 		out = append(out, fmt.Sprintf("cluster %s came back without records that had been copied, in %s (%s): they are copied back", old, phrase.Count(len(lost), "partition"), phrase.List(lost)))
 	}
-	if names := j.deletedTails(); len(names) > 0 {
-		out = append(out, fmt.Sprintf("cluster %s no longer has offsets that were never copied, in %s (%s): they cannot be exported, and are not counted below",
-			old, phrase.Count(len(names), "partition"), phrase.List(names)))
-	}
 	if len(left) > 0 {
 		out = append(out, fmt.Sprintf("link %s does not select %s (%s): they stay as they are", j.Back.Name, phrase.Count(len(left), "partition"), phrase.List(left)))
 	}
@@ -273,13 +270,21 @@ func (j *job) notes() (out []string) {
 func (j *job) risks(ctx context.Context) []model.TopicRisk {
 	ctx, cancel := context.WithTimeout(ctx, sourcePatience)
 	defer cancel()
+	behind := xslices.Filter(j.p.lanes, func(l *lane) bool { return l.tail() > 0 })
+	stable := j.Forth.Src.ListOffsets(ctx, xslices.Map(behind, func(l *lane) kafka.Part { return l.old }), kafka.AtEnd, true)
+	frozen := j.frozen()
 	out := []model.TopicRisk{}
 	for _, l := range j.p.lanes {
 		if n := len(out); n == 0 || out[n-1].Topic != l.Topic {
 			out = append(out, model.TopicRisk{Topic: l.Topic, Records: new(int64), AsOf: j.p.at.UTC()})
 		}
 		log := logscan.Log{Cluster: j.Forth.Src, Part: l.old, Isolation: logscan.IsolationOf(j.Forth.Link.Isolation != "read_uncommitted")}
-		*out[len(out)-1].Records += log.Count(ctx, l.End-l.tail(), l.End)
+		from := l.End - l.tail()
+		decided := min(max(from, stable[l.old].Offset), l.End) // a read would wait at an open transaction, whose offsets count as records
+		*out[len(out)-1].Records += log.Count(ctx, from, decided) + l.End - decided
+		if l.tailDeleted(frozen[l.Lane].Readable) || l.mirrorLost() && j.returns(l) {
+			out[len(out)-1].AtLeast = true
+		}
 	}
 	return out
 }

@@ -28,7 +28,7 @@ func (j *job) doTail(ctx context.Context, run *model.FailoverRun) (failover.Resu
 	case j.o.Tail == TailRebuild:
 		return j.empty(ctx, run)
 	case j.tail() == 0:
-		return failover.Result{Detail: "all records were copied", Skipped: true}, nil
+		return failover.Result{Detail: "no uncopied records were found", Skipped: true}, nil
 	case j.o.Tail == TailForward:
 		return j.forward(ctx, run)
 	}

@@ -82,6 +82,8 @@ type TopicRisk struct {
 	SecondsAtLeast *float64 `json:"seconds_at_least,omitempty"`
 	// AsOf is when the source told its ends last: what was written to it since is not counted.
 	AsOf time.Time `json:"as_of,omitzero"`
+	// AtLeast says that the target may lack more than a failback counts and exports: the tail or the mirror was deleted.
+	AtLeast bool `json:"at_least,omitempty"`
 }
 
 // FailoverPlan says what a run would do now, and whether that is safe.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -66,7 +67,7 @@ func TestLoss_OutlastsTheRecordsOnTheOldSource(t *testing.T) {
 					s.Errorf("lost %+v, want offsets 100 up to 105", lost)
 				}
 				awaitService(s.T, s.start(), "status", "WARNING dr: what failover")
-				s.run(ui.ExitOK, "failback run dr --yes --export "+filepath.Join(s.TempDir(), "tail"), "(one/0): they cannot be exported")
+				s.run(ui.ExitOK, "failback run dr --yes --export "+filepath.Join(s.TempDir(), "tail"), "one/0", "not counted or exported")
 				s.run(ui.ExitOK, "failover status dr "+id, "one 5 ", "2 other topics complete")
 			})
 		})
@@ -127,5 +128,40 @@ func TestLoss_InTheJSONOfFailoverStatus(t *testing.T) {
 				s.Errorf("%s: %+v, want only the failback's count of 3", args, got)
 			}
 		}
+	})
+}
+
+func TestLoss_OfExpiredRecordsIsNeitherExactNorZero(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.transact(3)(kgo.TryCommit)
+		s.sourceDown.Store(true)
+		id := s.failOver("")
+		s.sourceDown.Store(false)
+		var upTo kadm.Offsets
+		upTo.AddOffset("one", 0, 104, -1)
+		if _, err := kadm.NewClient(s.src.Admin()).DeleteRecords(s.Context(), upTo); err != nil {
+			s.Fatal(err)
+		}
+		s.run(ui.ExitOK, "failover status dr", "has deleted offsets", "at least 4 offsets")
+		p := s.start()
+		awaitService(s.T, p, "status", "WARNING dr: what failover")
+		s.run(ui.ExitOK, "failback plan dr", "WARNING", "one/0", "how many records never reached the target is not known")
+		out := s.run(ui.ExitOK, "failback run dr --yes --server http://"+p.Listen, "not counted or exported")
+		if strings.Contains(out, "3 topics complete") || strings.Contains(out, "all records") {
+			s.Error("the failback denies the loss")
+		}
+		s.run(ui.ExitOK, "failover status dr "+id, "not counted or exported")
+	})
+}
+
+func TestLoss_InAFailbackPlanWithAnOpenTransaction(t *testing.T) {
+	t.Parallel()
+	simulateLoss(t, func(s *lossScene) {
+		s.transact(4)(kgo.TryAbort)
+		s.transact(2)
+		s.failOver("")
+		s.run(ui.ExitOK, "failover status dr", "until a transaction on the old source ends")
+		s.run(ui.ExitOK, "failback plan dr", "; 2 records never reached")
 	})
 }

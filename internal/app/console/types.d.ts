@@ -101,7 +101,7 @@ interface FailoverOptions { planned?: boolean; topics?: string[]; suspect?: stri
 interface OptionsForm { form: HTMLFormElement; read(): FailoverOptions; adjust?(plan: Plan): boolean }
 interface Finding extends Advice { level: string; kind: string; items?: string[] }
 interface FailoverStep { name: string; does: string; can_undo: boolean; state?: string; detail?: string; began?: string; ended?: string }
-interface Risk { topic: string; records: number | null; bytes: number | null; seconds: number | null; seconds_at_least?: number; as_of?: string }
+interface Risk { at_least?: boolean; topic: string; records: number | null; bytes: number | null; seconds: number | null; seconds_at_least?: number; as_of?: string }
 interface Plan {
   link: string; kind: RunKind | 'discard'; at: string; safe: string; options?: FailoverOptions; findings?: Finding[]; causes?: Cause[]; steps: FailoverStep[];
   because: string[] | null; rpo: Risk[] | null; groups?: { group: string; state: string; detail: string; again?: number }[]; clients?: string;

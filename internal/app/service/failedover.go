@@ -162,7 +162,7 @@ func (l *link) countLosses(ctx context.Context, s *failover.Standby) {
 			continue
 		}
 		loss := cmp.Or(xslices.Filter(l.countedLosses(), func(loss api.Loss) bool { return loss.Run == run.ID })...)
-		if loss.Records == nil || time.Since(loss.At) > max(time.Minute, loss.At.Sub(stop.At)/4) {
+		if time.Since(loss.At) >= recountAfter(loss, loss.At.Sub(stop.At)) {
 			if a, err := s.After(ctx, run); err == nil && (a.Known || loss.Records == nil) {
 				loss = standby.Loss(run.ID, a)
 			}
@@ -174,6 +174,17 @@ func (l *link) countLosses(ctx context.Context, s *failover.Standby) {
 	}
 	losses = slices.DeleteFunc(losses, func(loss api.Loss) bool { return loss.Run == "" }) // the target did not respond
 	l.losses.Store(&losses)
+}
+
+// recountAfter returns how long a count stands that was made when the failover had the given age.
+func recountAfter(loss api.Loss, age time.Duration) time.Duration {
+	switch {
+	case loss.Records != nil:
+		return max(time.Minute, age/4)
+	case loss.Offsets > 0:
+		return min(time.Minute, age/20)
+	}
+	return 0
 }
 
 func (l *link) countedLosses() []api.Loss { return *cmp.Or(l.losses.Load(), new([]api.Loss)) }

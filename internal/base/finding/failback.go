@@ -38,6 +38,9 @@ var (
 	TopicsDeleted = Failback.add(Kind{Name: "topics_deleted", Level: warning,
 		Meaning: "A topic was deleted on the new source. The old source keeps it, and the second failback mirrors it again.",
 		Action:  "To retire it, delete it on the old source too. If the mirror was lost before the failover, that is the only copy."})
+	TailDeleted = Failback.add(Kind{Name: "tail_deleted", Level: warning,
+		Meaning: "The old source no longer has all of the tail, as after retention. Those records are on neither cluster.",
+		Action:  "Note the offsets in `lockstep failover status -o json` before the failback, and look for the records in an [archive](archive.md)."})
 	TopicsRecreated = Failback.add(Kind{Name: "topics_recreated", Level: warning,
 		Meaning: "A topic was deleted on the new source and created again. While the former topic has records, the plan also says no.",
 		Action:  "Delete the former topic on the old source, or empty all topics with `--tail rebuild`."})

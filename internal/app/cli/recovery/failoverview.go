@@ -38,7 +38,7 @@ func writeRisks(w io.Writer, rs []model.TopicRisk, at time.Time) {
 	t := &ui.Table{Head: []string{"TOPIC", "MISSING RECORDS", "BYTES", "LAG"}}
 	whole, last := 0, at
 	for _, r := range rs {
-		if r.Records != nil && *r.Records == 0 {
+		if r.Records != nil && *r.Records == 0 && !r.AtLeast {
 			whole++
 			if r.AsOf.Before(last) {
 				last = r.AsOf
@@ -49,7 +49,7 @@ func writeRisks(w io.Writer, rs []model.TopicRisk, at time.Time) {
 			t.Add("…", "", "", "")
 		}
 		if len(t.Rows) <= ui.MaxSteps {
-			t.Add(r.Topic, countOrUnknown(r.Records), bytesOrUnknown(r.Bytes), ui.LagTime(cmp.Or(r.Seconds, r.SecondsAtLeast), r.Seconds == nil))
+			t.Add(r.Topic, missingText(r), bytesOrUnknown(r.Bytes), ui.LagTime(cmp.Or(r.Seconds, r.SecondsAtLeast), r.Seconds == nil))
 		}
 	}
 	noun := "topic"
@@ -66,11 +66,14 @@ func writeRisks(w io.Writer, rs []model.TopicRisk, at time.Time) {
 	fmt.Fprintln(w)
 }
 
-func countOrUnknown(n *int64) string {
-	if n == nil {
+func missingText(r model.TopicRisk) string {
+	switch {
+	case r.Records == nil, r.AtLeast && *r.Records == 0:
 		return "not known"
+	case r.AtLeast:
+		return "at least " + phrase.Grouped(*r.Records)
 	}
-	return phrase.Grouped(*n)
+	return phrase.Grouped(*r.Records)
 }
 
 func bytesOrUnknown(n *int64) string {

@@ -49,6 +49,8 @@ func planSummary(p model.FailoverPlan) string {
 		return text
 	case p.Options.Planned:
 		return text + "; it first waits until all records are copied"
+	case len(undercounted(p)) > 0:
+		return text + "; how many records never reached the target is not known"
 	case p.Kind == model.KindFailback:
 		records, _ := missing(p)
 		return text + "; " + phrase.GroupedCount(records, "record") + " never reached the target"
@@ -61,7 +63,12 @@ func missing(p model.FailoverPlan) (records int64, known bool) {
 	for _, r := range p.RPO {
 		records += *cmp.Or(r.Records, new(int64))
 	}
-	return records, !slices.ContainsFunc(p.RPO, func(r model.TopicRisk) bool { return r.Records == nil || !r.AsOf.IsZero() && r.AsOf.Before(p.At) })
+	return records, len(p.RPO) > 0 && !slices.ContainsFunc(p.RPO, func(r model.TopicRisk) bool { return r.Records == nil || !r.AsOf.IsZero() && r.AsOf.Before(p.At) })
+}
+
+func undercounted(p model.FailoverPlan) []string {
+	risks := xslices.Filter(p.RPO, func(r model.TopicRisk) bool { return r.AtLeast })
+	return xslices.Map(risks, func(r model.TopicRisk) string { return r.Topic })
 }
 
 // lossText completes a clause such as "it lacks".
@@ -75,6 +82,9 @@ func lossText(clause string, p model.FailoverPlan) string {
 
 // writeTail says what a failback does, or did, with the records that were never copied. It reports whether there are any.
 func writeTail(w io.Writer, run model.FailoverRun) bool {
+	if topics := undercounted(run.Plan); len(topics) > 0 {
+		ui.WriteHanging(w, "  ", "the target may lack records of "+phrase.List(topics)+" that are not counted or exported")
+	}
 	export, tail := run.Step(failback.StepExport), run.Step(failback.StepTail)
 	if records, _ := missing(run.Plan); records == 0 || export == nil || tail == nil {
 		return false

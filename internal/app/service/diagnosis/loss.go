@@ -19,7 +19,7 @@ func (d *diagnosis) losses() {
 			}
 		case *loss.Records > 0:
 			c := d.add(finding.RecordsLost, model.Cause{Summary: "failover " + loss.Run + " lost " + phrase.GroupedCount(*loss.Records, "record"),
-				Cost: "they are only on " + l.Source + "; a failback exports them"})
+				Cost: "they are not on " + l.Target + "; a failback exports them while " + l.Source + " has them"})
 			if l.State == api.LinkStateFailedOver && d.Run == nil { // a wave cannot fail back alone
 				c.Next = model.CmdFailbackPlan.With(l.Name).In("--tail keep leaves them there, --tail forward appends them to "+l.Target+
 					"; the plan names the export file", "").Steps()

@@ -47,9 +47,13 @@ const copiesAll = (plan) => plan.safe === 'yes' && plan.options?.planned === tru
 /** @param {Plan} plan */
 const missing = (plan) => (plan.rpo ?? []).reduce((sum, r) => sum + (r.records ?? 0), 0);
 
+/** @param {Plan} plan */
+const undercounted = (plan) => (plan.rpo ?? []).filter((r) => r.at_least).length;
+
 /** A plan that is not safe may not have read the old source. @param {Plan} plan */
 const tailPanel = (plan) => headline({ class: 'panel loss' }, 'What was never copied?',
-  missing(plan) > 0 ? count(missing(plan), 'record') : plan.safe === 'yes' ? '0 records' : 'Unknown',
+  undercounted(plan) === 0 && (missing(plan) > 0 || plan.safe === 'yes') ? count(missing(plan), 'record') : 'Unknown',
+  undercounted(plan) > 0 && h('p', {}, `The target may lack records of ${count(undercounted(plan), 'topic')} that are not counted or exported.`),
   missing(plan) > 0 && plan.steps.filter((step) => ['export', 'tail'].includes(step.name)).map((step) =>
     h('p', {}, h('strong', {}, step.name === 'export' ? 'Export: ' : `Choice "${plan.options?.tail}": `), step.detail || step.does)));
 
