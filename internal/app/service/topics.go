@@ -13,6 +13,7 @@ import (
 
 	"lockstep/config"
 	"lockstep/internal/app/service/apiview"
+	"lockstep/internal/base/pause"
 	"lockstep/internal/kafka"
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
@@ -264,8 +265,13 @@ func (l *link) syncUntil(ctx context.Context, changed <-chan struct{}) error {
 		}
 		return err
 	}
-	if replaced, lerr := l.manager.LookAtSource(ctx); lerr != nil || !replaced {
-		return errors.Join(err, lerr) // it is the target
+	replaced, lookErr := l.manager.LookAtSource(ctx)
+	if lookErr != nil { // also when a lane has noticed the new source first, which ends ctx
+		pause.For(ctx, retryEvery)
+		return nil
+	}
+	if !replaced {
+		return err // it is the target
 	}
 	l.syncer.Reset(l.dstID)
 	return nil
