@@ -94,6 +94,20 @@ func (l *lane) tailDeleted(had int64) bool {
 	return l.found && (from < had && (l.remade || l.End < had) || !l.remade && l.start > from)
 }
 
+// endsSeen returns the topics whose end offsets a failover could still read on the source.
+func (j *job) endsSeen() map[string]bool {
+	seen := make(map[string]bool)
+	for _, stop := range j.Forth.View.Stops() {
+		run, _ := j.Forth.Journal.Run(stop.ID)
+		for _, r := range run.Plan.RPO {
+			if !stop.Lifted && r.Records != nil && !r.AsOf.Before(run.Plan.At) {
+				seen[r.Topic] = true
+			}
+		}
+	}
+	return seen
+}
+
 // mirrorLost reports whether the failover found no mirror of a partition that had been copied.
 func (l *lane) mirrorLost() bool { return l.found && !l.here && !replicator.Ended(l.state) }
 

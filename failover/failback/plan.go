@@ -272,7 +272,7 @@ func (j *job) risks(ctx context.Context) []model.TopicRisk {
 	defer cancel()
 	behind := xslices.Filter(j.p.lanes, func(l *lane) bool { return l.tail() > 0 })
 	stable := j.Forth.Src.ListOffsets(ctx, xslices.Map(behind, func(l *lane) kafka.Part { return l.old }), kafka.AtEnd, true)
-	frozen := j.frozen()
+	frozen, endSeen := j.frozen(), j.endsSeen()
 	out := []model.TopicRisk{}
 	for _, l := range j.p.lanes {
 		if n := len(out); n == 0 || out[n-1].Topic != l.Topic {
@@ -282,7 +282,8 @@ func (j *job) risks(ctx context.Context) []model.TopicRisk {
 		from := l.End - l.tail()
 		decided := min(max(from, stable[l.old].Offset), l.End) // a read would wait at an open transaction, whose offsets count as records
 		*out[len(out)-1].Records += log.Count(ctx, from, decided) + l.End - decided
-		if l.tailDeleted(frozen[l.Lane].Readable) || l.mirrorLost() && j.returns(l) {
+		logGone := l.found && (!l.there || l.remade)
+		if l.tailDeleted(frozen[l.Lane].Readable) || j.returns(l) && (l.mirrorLost() || logGone && !endSeen[l.Topic]) {
 			out[len(out)-1].AtLeast = true
 		}
 	}

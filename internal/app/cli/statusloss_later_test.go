@@ -14,6 +14,7 @@ import (
 	"lockstep/api"
 	"lockstep/internal/app/ui"
 	"lockstep/internal/test/kafkatest"
+	"lockstep/internal/test/simnet"
 )
 
 // failOver forces a failover, and returns the run's ID.
@@ -164,4 +165,36 @@ func TestLoss_InAFailbackPlanWithAnOpenTransaction(t *testing.T) {
 		s.run(ui.ExitOK, "failover status dr", "until a transaction on the old source ends")
 		s.run(ui.ExitOK, "failback plan dr", "; 2 records never reached")
 	})
+}
+
+func TestLoss_InAFailbackToASourceWithoutItsTopic(t *testing.T) {
+	t.Parallel()
+	const unknown, none = "how many records never reached the target is not known", "; 0 records never reached"
+	for name, c := range map[string]struct {
+		wave, down, recreated bool
+		want                  string
+	}{
+		"deleted after an outage":   {down: true, want: unknown},
+		"recreated after an outage": {down: true, recreated: true, want: unknown},
+		"the failover saw its end":  {want: none},
+		"its wave saw its end":      {wave: true, down: true, want: none},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulateLoss(t, func(s *lossScene) {
+				if c.wave {
+					s.failOver("--planned --topics one")
+				}
+				simnet.Tick()
+				s.sourceDown.Store(c.down)
+				s.failOver("")
+				s.sourceDown.Store(false)
+				s.deleteOnSource("one")
+				if c.recreated {
+					kafkatest.Topic(s.T, s.src, kafkatest.TopicOptions{Name: "one", Partitions: 1})
+				}
+				s.run(ui.ExitOK, "failback plan dr", "safe: yes", c.want)
+			})
+		})
+	}
 }
