@@ -58,7 +58,8 @@ func (c *Client) send(req *http.Request) (*http.Response, error) {
 			return nil, ctx.Err()
 		}
 		if req = req.Clone(ctx); req.GetBody != nil {
-			if req.Body, err = req.GetBody(); err != nil {
+			req.Body, err = req.GetBody()
+			if err != nil {
 				return nil, err
 			}
 		}

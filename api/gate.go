@@ -54,7 +54,8 @@ type call struct {
 func (g *gate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var c call
 	_, key := g.mux.Handler(r)
-	if c.route, c.known = g.table[key]; !c.known {
+	c.route, c.known = g.table[key]
+	if !c.known {
 		c.route.role = RoleViewer
 	}
 	if bad := g.identify(w, r, &c); bad != nil {

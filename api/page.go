@@ -23,12 +23,14 @@ func pageOf(r *http.Request) (page, *Error) {
 	p := page{search: strings.ToLower(q.Get("q")), topics: q["topic"], limit: math.MaxInt32}
 	var err error
 	if text := q.Get("offset"); q.Has("offset") {
-		if p.offset, err = strconv.Atoi(text); err != nil || p.offset < 0 {
+		p.offset, err = strconv.Atoi(text)
+		if err != nil || p.offset < 0 {
 			return p, BadRequest("an offset is a number, 0 or greater", "offset %q is not allowed", text)
 		}
 	}
 	if text := q.Get("limit"); q.Has("limit") {
-		if p.limit, err = strconv.Atoi(text); err != nil || p.limit < 1 || p.limit > maxLimit {
+		p.limit, err = strconv.Atoi(text)
+		if err != nil || p.limit < 1 || p.limit > maxLimit {
 			return p, BadRequest("a limit is a number from 1 to "+strconv.Itoa(maxLimit)+"; omit it for the entire list", "limit %q is not allowed", text)
 		}
 	}

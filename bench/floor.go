@@ -82,7 +82,8 @@ func (f *floor) prepare(ctx context.Context, src, dst *kgo.Client, from, to stri
 	}
 	var parts int32
 	var err error
-	if f.dstTopic, parts, err = lookUp(ctx, dst, to); err != nil {
+	f.dstTopic, parts, err = lookUp(ctx, dst, to)
+	if err != nil {
 		return err
 	}
 	if int(parts) != len(f.next) {
@@ -105,13 +106,16 @@ func (f *floor) prepare(ctx context.Context, src, dst *kgo.Client, from, to stri
 func (f *floor) prepareSource(ctx context.Context, src *kgo.Client, from string) error {
 	var parts int32
 	var err error
-	if f.srcTopic, parts, err = lookUp(ctx, src, from); err != nil {
+	f.srcTopic, parts, err = lookUp(ctx, src, from)
+	if err != nil {
 		return err
 	}
-	if f.next, err = listOffsets(ctx, src, from, parts, -2); err != nil {
+	f.next, err = listOffsets(ctx, src, from, parts, -2)
+	if err != nil {
 		return err
 	}
-	if f.ends, err = listOffsets(ctx, src, from, parts, -1); err != nil {
+	f.ends, err = listOffsets(ctx, src, from, parts, -1)
+	if err != nil {
 		return err
 	}
 	f.src, err = onlyBroker(ctx, src)

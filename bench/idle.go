@@ -47,10 +47,12 @@ func (s *stage) idle(ctx context.Context) (*idle, error) {
 	if err := s.awaitIdleLanes(ctx, first, j, 1); err != nil {
 		return nil, err
 	}
-	if out.Cores, err = idleCores(ctx, first); err != nil {
+	out.Cores, err = idleCores(ctx, first)
+	if err != nil {
 		return nil, err
 	}
-	if out.RSS, err = first.peakMemory(); err != nil {
+	out.RSS, err = first.peakMemory()
+	if err != nil {
 		return nil, err
 	}
 	say("idle: %.1f %% of a core, %.0f MB", out.Cores*100, out.RSS/1e6)

@@ -112,22 +112,26 @@ func measureCases(ctx context.Context, o options, res *result) (err error) {
 func (s *stage) measureCase(ctx context.Context, name string, res *result) (err error) {
 	switch name {
 	case caseLive:
-		if res.Live, err = s.live(ctx); err == nil {
+		res.Live, err = s.live(ctx)
+		if err == nil {
 			res.Checks = append(res.Checks, judgeLive(res.Live)...)
 		}
 	case caseDelay:
-		if res.Latency, err = s.delay(ctx); err == nil {
+		res.Latency, err = s.delay(ctx)
+		if err == nil {
 			res.Checks = append(res.Checks, judgeLatency(name, res.Latency, delayLimits)...)
 		}
 	case caseSteady:
-		if res.Steady, err = s.steady(ctx); err == nil {
+		res.Steady, err = s.steady(ctx)
+		if err == nil {
 			res.Checks = append(res.Checks, judgeLatency(name, res.Steady, steadyLimits)...)
 		}
 	case caseVerify:
 		if !slices.Contains(s.copiers, lockstep) {
 			return nil
 		}
-		if res.Verify, err = s.verifications(ctx); err == nil {
+		res.Verify, err = s.verifications(ctx)
+		if err == nil {
 			res.Checks = append(res.Checks, judgeVerify(res.Verify)...)
 		}
 	case caseAdopt:
@@ -152,7 +156,8 @@ func (s *stage) measureCase(ctx context.Context, name string, res *result) (err 
 		if !slices.Contains(s.copiers, lockstep) {
 			return nil
 		}
-		if res.Idle, err = s.idle(ctx); err == nil {
+		res.Idle, err = s.idle(ctx)
+		if err == nil {
 			res.Checks = append(res.Checks, judgeIdle(res.Idle)...)
 		}
 	default:

@@ -59,7 +59,8 @@ func parseOptions(args []string) (o options, err error) {
 
 // findPrograms builds lockstep into dir unless a binary was given, and fetches Kafka's jars on first use.
 func (o *options) findPrograms(ctx context.Context, dir string) (err error) {
-	if o.self, err = os.Executable(); err != nil {
+	o.self, err = os.Executable()
+	if err != nil {
 		return fmt.Errorf("find own program: %w", err)
 	}
 	if o.binary == "" {

@@ -182,7 +182,8 @@ func (a *attempt) step(plan, end Row, dryRun bool) model.OrderStep {
 	if dryRun {
 		return s
 	}
-	if s.Done = end.State == StateSynced || end.Resume != nil && end.Target == plan.Translated; !s.Done {
+	s.Done = end.State == StateSynced || end.Resume != nil && end.Target == plan.Translated
+	if !s.Done {
 		s.Error = fmt.Sprintf("%s: %s", end.State, end.Detail)
 	}
 	return s

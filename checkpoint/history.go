@@ -96,7 +96,8 @@ func (h *History) Note(ctx context.Context, p Pass) error {
 			was = before[0]
 		}
 		// Most groups stand still from one pass to the next. After a while another node may have kept other moments.
-		if t.kept = was.kept && p.At.Sub(h.lastAt) < momentsFrom && slices.EqualFunc(was.rows, t.rows, sameStand); !t.kept {
+		t.kept = was.kept && p.At.Sub(h.lastAt) < momentsFrom && slices.EqualFunc(was.rows, t.rows, sameStand)
+		if !t.kept {
 			entries, t.kept = h.note(entries, *t, was.rows, p.At)
 		}
 	}
@@ -194,7 +195,8 @@ func unusual(s State) bool {
 
 // add puts a moment into a free slot, or into that of the one that is missed least.
 func add(had []moment, entries []statelog.Entry, t subjectTopic, m moment) ([]moment, []statelog.Entry) {
-	if m.slot = freeSlot(had); m.slot == keepMoments {
+	m.slot = freeSlot(had)
+	if m.slot == keepMoments {
 		m.slot = had[thin(had, m.at)].slot
 	}
 	return insert(had, m), append(entries, encodeMoment(t, m))

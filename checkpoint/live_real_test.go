@@ -110,7 +110,8 @@ func TestApply_GroupBecomesActiveBetweenLookAndWrite(t *testing.T) {
 				topic, group := kafkatest.Topic(t, kc), uniqueGroup("awakes")
 				mustCommit(t, c, group, map[Key]Committed{{topic, 0}: {Offset: 700}})
 				a := applier{c: c, now: observed(t, c, group)}
-				if a.topics, a.topicsErr = c.Metadata(testContext(t), topic); a.topicsErr != nil || !a.now.Groups[group].Idle() {
+				a.topics, a.topicsErr = c.Metadata(testContext(t), topic)
+				if a.topicsErr != nil || !a.now.Groups[group].Idle() {
 					t.Fatalf("%+v, %v", a.now, a.topicsErr)
 				}
 				join(t, kc, c, typ, group, topic)

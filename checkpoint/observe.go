@@ -161,7 +161,8 @@ func coordination(ctx context.Context, c *kafka.Cluster) (coordinators, error) {
 			leading[p.Leader] = true
 		}
 	}
-	if out.brokers = slices.Sorted(maps.Keys(leading)); len(out.brokers) == 0 {
+	out.brokers = slices.Sorted(maps.Keys(leading))
+	if len(out.brokers) == 0 {
 		out.brokers = slices.Sorted(maps.Keys(meta.Brokers))
 	}
 	return out, nil

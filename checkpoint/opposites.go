@@ -99,7 +99,8 @@ func (o *Opposites) readLinks(ctx context.Context, src kafka.Meta) error {
 			l.close()
 		}
 	}
-	if o.links = links; len(links) == 0 {
+	o.links = links
+	if len(links) == 0 {
 		return nil
 	}
 	if o.targetID == "" {

@@ -154,7 +154,8 @@ func (ps *pipelines) observe(at time.Time, marks watermarks) {
 	for _, older := range ps.waiting {
 		older.marks.complete(marks)
 	}
-	if ps.waiting = append(ps.waiting, o); len(ps.waiting) <= maxObservations {
+	ps.waiting = append(ps.waiting, o)
+	if len(ps.waiting) <= maxObservations {
 		return
 	}
 	// The oldest stays, or steady lag would let none be passed. So does the newest: older ones may wait for a deleted topic.
@@ -181,7 +182,8 @@ func (ps *pipelines) release(lanes map[Key]Lane) {
 		ps.waiting = slices.Delete(ps.waiting, 0, i+1)
 		break
 	}
-	if ps.waits = ""; !ps.holding(lanes) {
+	ps.waits = ""
+	if !ps.holding(lanes) {
 		ps.waiting = nil
 	}
 	if len(ps.waiting) > 0 {
@@ -205,7 +207,8 @@ func (ps *pipelines) hold(r *resumption) {
 				r.postpone(name, k, now, &HeldError{ps.waits}).waits = ps.waits
 			case safe.Offset != now.Offset:
 				e := r.replace(name, k, now, safe)
-				if e.waits = ps.waits; !p.released {
+				e.waits = ps.waits
+				if !p.released {
 					e.pending = &HeldError{ps.waits}
 				}
 			case r.source.Groups[name].Unstable[k] != nil:

@@ -124,10 +124,12 @@ func (p *planner) subject(name string) *subject {
 		s.dst = p.Rules.DstGroup(name)
 	}
 	src, there := p.Source.Groups[name]
-	if s.src = src; there {
+	s.src = src
+	if there {
 		s.src.Name = name
 	}
-	if s.unreadable = p.Source.Failed[name]; s.unreadable == nil && !there {
+	s.unreadable = p.Source.Failed[name]
+	if s.unreadable == nil && !there {
 		s.unreadable = p.Source.Partial
 	}
 	s.target, s.blocked, s.detail = p.target(s.dst)

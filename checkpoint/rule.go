@@ -136,7 +136,8 @@ func (q *place) translate() {
 		r.Detail = truncatedAt(end, r.Source)
 	}
 	r.Kind, r.Off, r.Translated = t.Kind, t.Off, q.raise(t.Offset)
-	switch r.Unmapped = q.lane.Map.Unmapped(t); {
+	r.Unmapped = q.lane.Map.Unmapped(t)
+	switch {
 	case r.Unmapped:
 		r.Detail = fmt.Sprintf("the offset map of the adopted topic starts at source offset %d, so the group resumes at the target's log start and reads records again", r.Source+t.Off)
 	case r.Translated > t.Offset:

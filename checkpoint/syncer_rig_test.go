@@ -138,7 +138,8 @@ func (s *fakeStore) Save(_ context.Context, rows []Row) error {
 		case r.Save:
 			of[r.Key] = r.Base
 		}
-		if s.of[r.Group] = of; len(of) == 0 {
+		s.of[r.Group] = of
+		if len(of) == 0 {
 			delete(s.of, r.Group)
 		}
 	}
@@ -285,7 +286,8 @@ func (f *fakeSides) Apply(ctx context.Context, rows []Row) []Row {
 		if g.Name == "" {
 			g = Group{Name: r.DstGroup, Type: TypeClassic, Protocol: "consumer", State: "Empty"}
 		}
-		if g.Offsets = maps.Clone(g.Offsets); g.Offsets == nil {
+		g.Offsets = maps.Clone(g.Offsets)
+		if g.Offsets == nil {
 			g.Offsets = map[Key]Committed{}
 		}
 		g.Offsets[r.dstKey()] = Committed{Offset: r.Translated, LeaderEpoch: -1, Metadata: r.Metadata}

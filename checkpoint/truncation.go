@@ -107,7 +107,8 @@ func (t *truncations) validate(ctx context.Context, logs sourceLogs, r *resumpti
 				}
 				was.stale = was.stale || c.Offset > was.Offset && now.Sub(was.since) > staleEpochAfter
 				was.Committed = c
-				if t.beyond[id] = was; !was.stale {
+				t.beyond[id] = was
+				if !was.stale {
 					r.truncate(id, c, end)
 				}
 			}

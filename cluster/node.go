@@ -102,10 +102,12 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	n.duties.recess, n.stopped = make(chan recess), make(chan struct{})
 	n.wire = &wire{id: o.Member.ID, address: n.addressOf, cluster: n.clusterID, member: n.isMember, log: n.log}
 	var err error
-	if n.wire.tls, err = newCredentials(o); err != nil {
+	n.wire.tls, err = newCredentials(o)
+	if err != nil {
 		return nil, err
 	}
-	if n.disk, err = openDisk(o.Dir, n.log); err != nil {
+	n.disk, err = openDisk(o.Dir, n.log)
+	if err != nil {
 		return nil, err
 	}
 	n.disk.log.fail = n.fsm.fail

@@ -116,7 +116,8 @@ func (r *ring) start(ids ...string) {
 		r.nodes[id] = run
 		go func() {
 			defer close(run.done)
-			if run.err = n.Run(ctx); run.err != nil && !r.mayEnd {
+			run.err = n.Run(ctx)
+			if run.err != nil && !r.mayEnd {
 				r.t.Errorf("%s ended: %v", id, run.err)
 			}
 		}()

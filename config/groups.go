@@ -30,13 +30,16 @@ type GroupFilter struct {
 func (g Groups) Filter() (*GroupFilter, error) {
 	f := &GroupFilter{excludes: slices.Clone(g.Exclude), rename: g.Rename, forwardRename: g.forwardRename, connectSinks: g.ConnectSinks, sinks: g.sinks}
 	var err error
-	if f.include, err = compileAll("groups.include", g.Include); err != nil {
+	f.include, err = compileAll("groups.include", g.Include)
+	if err != nil {
 		return nil, err
 	}
-	if f.exclude, err = compileAll("groups.exclude", g.Exclude); err != nil {
+	f.exclude, err = compileAll("groups.exclude", g.Exclude)
+	if err != nil {
 		return nil, err
 	}
-	if f.pipelines, err = compileAll("groups.pipelines", g.Pipelines); err != nil {
+	f.pipelines, err = compileAll("groups.pipelines", g.Pipelines)
+	if err != nil {
 		return nil, err
 	}
 	return f, nil

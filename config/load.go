@@ -69,7 +69,8 @@ func Endpoint(s Source) (a API, ok bool) {
 	if file := l.given.String(path{"api", "tls", "cert_file"}.key()); file != "" {
 		a.TLS = &APITLS{CertFile: file}
 	}
-	if a.Listen = l.given.String(path{"api", "listen"}.key()); a.Listen == "" || a.TLS == nil && !isLoopback(a.Listen) {
+	a.Listen = l.given.String(path{"api", "listen"}.key())
+	if a.Listen == "" || a.TLS == nil && !isLoopback(a.Listen) {
 		a.Listen = l.schema.child("api").child("listen").Default
 	}
 	return a, true

@@ -135,7 +135,8 @@ func TestMembers_TokensNeedSecuredPeers(t *testing.T) {
 		source := Source{File: "f.yaml", Text: []byte(c.running + membersBase), Env: []string{"S=" + longSecret}}
 		var err error
 		if c.running != "" {
-			if source.Running, err = Load(source); err != nil {
+			source.Running, err = Load(source)
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

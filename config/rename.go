@@ -97,11 +97,13 @@ func newRenamer(t TopicRename) (*renamer, error) {
 		return nil, err
 	}
 	r := &renamer{TopicRename: t, match: match, groups: make([]*syntax.Regexp, match.NumSubexp()+1)}
-	if r.to, err = parseTemplate(t.To, match); err != nil {
+	r.to, err = parseTemplate(t.To, match)
+	if err != nil {
 		return nil, fmt.Errorf("%s %w", quote(t.To), err)
 	}
 	r.groups[0] = r.collectGroups(tree)
-	if r.made, err = input.CompileWhole(r.madePattern()); err != nil {
+	r.made, err = input.CompileWhole(r.madePattern())
+	if err != nil {
 		return nil, fmt.Errorf("%s repeats too large a pattern", quote(t.To))
 	}
 	r.from, r.irreversible = r.sourceTemplate(tree)

@@ -18,7 +18,8 @@ const StopNever = "never"
 // ForTopic returns the link with the Start and StopAt that apply to a source topic: its rule's, or else the link's.
 func (l Link) ForTopic(topic string) Link {
 	r, _ := l.RuleFor(topic)
-	if l.Start, l.StopAt = cmp.Or(r.Start, l.Start), cmp.Or(r.StopAt, l.StopAt); l.StopAt == StopNever {
+	l.Start, l.StopAt = cmp.Or(r.Start, l.Start), cmp.Or(r.StopAt, l.StopAt)
+	if l.StopAt == StopNever {
 		l.StopAt = ""
 	}
 	return l

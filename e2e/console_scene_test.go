@@ -60,7 +60,8 @@ func (k apiKeys) RoundTrip(r *http.Request) (*http.Response, error) {
 func (k apiKeys) connect(s *service) *service {
 	s.t.Helper()
 	var err error
-	if s.client, err = api.NewClient("https://"+s.conf.listen, &http.Client{Timeout: pageTimeout, Transport: k}); err != nil {
+	s.client, err = api.NewClient("https://"+s.conf.listen, &http.Client{Timeout: pageTimeout, Transport: k})
+	if err != nil {
 		s.t.Fatal(err)
 	}
 	return s
@@ -173,7 +174,8 @@ func newConsoleScene(t testing.TB, src, dst *kafkatest.Cluster, groups []string,
 	if change != nil {
 		change(&settings)
 	}
-	if c.service = newService(t, settings); settings.apiMore != "" {
+	c.service = newService(t, settings)
+	if settings.apiMore != "" {
 		c.keys.connect(c.service)
 	}
 

@@ -34,7 +34,8 @@ func newRenamedTrip(t *testing.T, opposite bool) *renamedTrip {
 		r.topics = append(r.topics, kafkatest.Topic(t, r.src, kafkatest.TopicOptions{Name: r.base + name, Partitions: int32(3 - i)}))
 	}
 	include, name, rename := []string{beginning(r.base)}, linkName(), "dr-{group}"
-	if r.groupThere = "dr-" + r.group; opposite {
+	r.groupThere = "dr-" + r.group
+	if opposite {
 		r.groupThere, rename = r.group, "{group}"
 	}
 	c := linkBetween(r.src, r.dst, nil)

@@ -151,7 +151,8 @@ func failsBackBetween(t *testing.T, src, dst *kafkatest.Cluster, mode string, ch
 	for _, change := range changes {
 		change(&c)
 	}
-	if r.prefix = strings.TrimSuffix(c.links[0].rename, "{topic}"); r.prefix != "" {
+	r.prefix = strings.TrimSuffix(c.links[0].rename, "{topic}")
+	if r.prefix != "" {
 		c.links[0].more = []string{keeping(r.groups, "rename: '"+r.prefix+"{group}'")}
 	}
 	r.s = newService(t, c)

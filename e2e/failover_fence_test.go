@@ -68,7 +68,8 @@ func writeAs(t *testing.T, c *kafkatest.Cluster, user, topic string) *writer {
 		defer close(w.done)
 		defer cl.Close()
 		for w.err == nil {
-			if w.err = cl.ProduceSync(ctx, kgo.StringRecord(fmt.Sprintf("%s %d", user, w.n.Load()))).FirstErr(); w.err == nil {
+			w.err = cl.ProduceSync(ctx, kgo.StringRecord(fmt.Sprintf("%s %d", user, w.n.Load()))).FirstErr()
+			if w.err == nil {
 				w.n.Add(1)
 			}
 		}

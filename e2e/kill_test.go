@@ -21,7 +21,8 @@ func TestKill_ThirtyTimes(t *testing.T) {
 	r := rand.New(rand.NewPCG(seed, 100))
 	const kills = 30
 	for i := range kills {
-		if s.env = nil; i%3 > 0 {
+		s.env = nil
+		if i%3 > 0 {
 			s.env = []string{stress}
 		}
 		s.launch()

@@ -96,7 +96,8 @@ func TestMerge_FarTargetWithCutsAndKills(t *testing.T) {
 	s.repeats = 80
 	dst.Proxy(1).Delay(35 * time.Millisecond)
 	for run := range 4 {
-		if s.env = nil; run%2 == 1 {
+		s.env = nil
+		if run%2 == 1 {
 			s.env = []string{stress}
 		}
 		s.start()

@@ -49,7 +49,8 @@ func newService(t testing.TB, c conf) *service {
 	var err error
 	// A connection to a run that was killed must not be tried for the next.
 	hc := &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	if s.client, err = api.NewClient("http://"+c.listen, hc); err != nil {
+	s.client, err = api.NewClient("http://"+c.listen, hc)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.cleanUp)

@@ -195,7 +195,8 @@ func (a *soakApps) transaction(ctx context.Context, cl *kgo.Client, r *rand.Rand
 // startReader runs a member of the group. After a failover it reads nothing unless the group has committed offsets.
 func (a *soakApps) startReader() {
 	w, phase, from := a.newWorkers(), a.phase, kgo.NewOffset().AtStart()
-	if a.reader = w; phase > 0 {
+	a.reader = w
+	if phase > 0 {
 		from = kgo.NewOffset().AtCommitted()
 	}
 	cl := a.client(w, kgo.ConsumerGroup(soakGroup), kgo.ConsumeTopics(soakPlain), kgo.ConsumeResetOffset(from), kgo.SessionTimeout(10*time.Second),

@@ -129,7 +129,8 @@ func (l *soakLogs) add(lane soakcheck.Lane, p *kmsg.FetchResponseTopicPartition,
 		size := 12 + int(binary.BigEndian.Uint32(raw[8:]))
 		log.largestBatch, raw = max(log.largestBatch, size), raw[min(size, len(raw)):]
 	}
-	if log.next = next; next >= p.LastStableOffset {
+	log.next = next
+	if next >= p.LastStableOffset {
 		log.complete = sent
 	}
 	return next >= p.HighWatermark

@@ -89,7 +89,8 @@ func awaitFenced(t *testing.T, c *kafkatest.Cluster) (rest healthyNodes, moved t
 	awaitListed(t, c, false)
 	rest.brokers = c.Brokers()[:2]
 	var err error
-	if rest.client, err = kgo.NewClient(kgo.SeedBrokers(rest.brokers...), kgo.MetadataMinAge(100*time.Millisecond)); err != nil {
+	rest.client, err = kgo.NewClient(kgo.SeedBrokers(rest.brokers...), kgo.MetadataMinAge(100*time.Millisecond))
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(rest.client.Close)

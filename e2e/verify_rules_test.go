@@ -73,7 +73,8 @@ func TestVerify_CompactedUnderRules(t *testing.T) {
 	for round, c := range []*kafkatest.Cluster{src, dst} {
 		records := customers(round*200, 200)
 		for i, r := range records {
-			if r.Key = fmt.Appendf(nil, "c%d", i%50); i >= 190 {
+			r.Key = fmt.Appendf(nil, "c%d", i%50)
+			if i >= 190 {
 				r.Value = []byte("not JSON")
 			}
 		}

@@ -43,7 +43,8 @@ func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (rows []
 	lanes := slices.Clone(j.p.Lanes)
 	for i := range lanes {
 		l := &lanes[i]
-		if l.State, l.Found = j.View.Lane(l.Lane); l.Found && (replicator.Ended(l.State) || errors.Is(l.Err, term.ErrNoLeader)) {
+		l.State, l.Found = j.View.Lane(l.Lane)
+		if l.Found && (replicator.Ended(l.State) || errors.Is(l.Err, term.ErrNoLeader)) {
 			l.Err = l.State.Fault
 		}
 	}

@@ -40,7 +40,8 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	newest := withOffsets(bases, append(usable(s.Inventory.Stored().uncommitted(), in, filter), kept...))
 	observed, sinks := false, connect.Found{}
 	var held map[string]map[checkpoint.Key]heldOffset
-	if in.Source = checkpoint.LastSource(newest, follow); o.Planned && live {
+	in.Source = checkpoint.LastSource(newest, follow)
+	if o.Planned && live {
 		awaits := s.awaitedInRun(o)
 		if frozen == nil {
 			awaits = s.awaitedInPlan(o)

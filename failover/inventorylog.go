@@ -59,7 +59,8 @@ func (l *InventoryLog) Stored() (inv Inventory) {
 		return inv
 	}
 	listed, _ := l.listed.Get(statelog.Only{}) // first, since it is written last
-	if inv.GroupsError = listed.GroupsError; listed.Topics {
+	inv.GroupsError = listed.GroupsError
+	if listed.Topics {
 		inv.Topics = l.topics.All()
 	}
 	if listed.Groups {

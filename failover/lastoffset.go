@@ -49,7 +49,8 @@ func (j *job) withFillers(ctx context.Context, run *model.FailoverRun, res Resul
 	}
 	if len(filled) > 0 {
 		text := "appended a filler record to " + phrase.List(filled)
-		if res.Detail = phrase.Clauses(res.Detail, text); res.Left != "" {
+		res.Detail = phrase.Clauses(res.Detail, text)
+		if res.Left != "" {
 			res.Left = phrase.Clauses(res.Left, text)
 		}
 	}

@@ -35,7 +35,8 @@ func (s *Standby) listSource(ctx context.Context, parts []kafka.Part) (l listing
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		meta, err := s.Src.Metadata(ctx)
-		if l.metaErr = err; err == nil {
+		l.metaErr = err
+		if err == nil {
 			l.meta = &meta
 		}
 	})
@@ -44,7 +45,8 @@ func (s *Standby) listSource(ctx context.Context, parts []kafka.Part) (l listing
 	}
 	if s.Link.Groups.Sync && len(s.Link.Groups.Include) > 0 {
 		groups, err := s.observeGroups(ctx)
-		if l.groupsErr = err; err == nil {
+		l.groupsErr = err
+		if err == nil {
 			l.groups, l.excluded, l.sinks, l.groupsErr = &groups.Picture, groups.excluded, groups.sinks, groups.Incomplete()
 		}
 	}

@@ -182,7 +182,8 @@ func (s *Standby) lookOnce(ctx context.Context, o model.FailoverOptions) (Pictur
 	s.sourceEnds(ctx, &p, ends)
 	p.markDeleted(ends)
 	s.dropRetired(ctx, &p)
-	if p.Groups, p.Unread, err = s.planGroups(ctx, o, p.Lanes, nil, p.Source == nil); err != nil {
+	p.Groups, p.Unread, err = s.planGroups(ctx, o, p.Lanes, nil, p.Source == nil)
+	if err != nil {
 		return p, err
 	}
 	if err := s.ownCommits(ctx, p.Groups); err != nil {
@@ -348,14 +349,16 @@ func sourceParts(lanes []Lane) []kafka.Part {
 func (s *Standby) askSource(ctx context.Context, p *Picture, parts []kafka.Part) map[kafka.Part]kafka.Offset {
 	ctx, cancel := context.WithTimeoutCause(ctx, sourcePatience, fmt.Errorf("no response within %s", sourcePatience))
 	defer cancel()
-	if p.Source = s.Src.Reachable(ctx); p.Source != nil {
+	p.Source = s.Src.Reachable(ctx)
+	if p.Source != nil {
 		return nil
 	}
 	id, err := s.Src.ID(ctx)
 	if claim, ok := s.View.Claim(); err == nil && ok && claim.SourceCluster != id {
 		err = errOtherSource
 	}
-	if p.Source = err; err != nil {
+	p.Source = err
+	if err != nil {
 		return nil
 	}
 	return s.Src.ListOffsets(ctx, parts, kafka.AtEnd, s.Link.Isolation != "read_uncommitted")
@@ -375,7 +378,8 @@ func (s *Standby) sourceEnds(ctx context.Context, p *Picture, ends map[kafka.Par
 			continue
 		}
 		l.Readable, l.AsOf = end.Offset, p.At
-		if l.Lag = 0; l.Missing() <= 0 {
+		l.Lag = 0
+		if l.Missing() <= 0 {
 			continue
 		}
 		g.Go(func() error {

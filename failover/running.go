@@ -46,7 +46,8 @@ func (s *Standby) FromNode(k Known) Picture {
 			TargetStart: k.TargetStarts[st.Lane], Expires: s.Expires != nil && s.Expires(st.Topic), Moved: moved[st.Topic]}
 		l.Seen.At = cmp.Or(l.Seen.Told, p.At)
 		l.Readable, l.Lag, l.AsOf = l.Seen.End, l.Seen.lagAt(l.Seen.At), l.Seen.At
-		if l.State, l.Found = s.View.Lane(st.Lane); l.Found {
+		l.State, l.Found = s.View.Lane(st.Lane)
+		if l.Found {
 			l.State.Cursor.Src = max(l.State.Cursor.Src, st.Cursor.Src) // the stored cursor is up to a second old
 			l.Err = l.State.Fault
 		}

@@ -123,7 +123,8 @@ func (s *Sightings) All(link string) map[model.Lane]Sighting {
 	out := make(map[model.Lane]Sighting, n)
 	for _, r := range slices.SortedFunc(maps.Values(s.of), func(a, b seenRecord) int { return a.At.Compare(b.At) }) {
 		for _, x := range r.Lanes {
-			if x.At = r.At; !x.Told.IsZero() {
+			x.At = r.At
+			if !x.Told.IsZero() {
 				x.At = x.Told
 			}
 			out[model.Lane{Link: link, Topic: x.Topic, Partition: x.Partition}] = x

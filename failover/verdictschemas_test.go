@@ -36,7 +36,8 @@ func TestJudge_Schemas(t *testing.T) {
 		"that of another topic":         {status: lacking, unsynced: true, topics: []string{"users"}},
 	} {
 		p := picture(lane("orders", 0))
-		if p.Schemas, p.Link.Schemas = c.status, (config.Schemas{Sync: !c.unsynced, Interval: config.Duration(time.Minute)}); c.sourceUp {
+		p.Schemas, p.Link.Schemas = c.status, (config.Schemas{Sync: !c.unsynced, Interval: config.Duration(time.Minute)})
+		if c.sourceUp {
 			p.Source = nil
 		}
 		var got []string

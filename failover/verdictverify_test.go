@@ -57,7 +57,8 @@ func TestJudge_AnotherProducer(t *testing.T) {
 	} {
 		p := picture(lane("orders", 0))
 		l := &p.Lanes[0]
-		if l.State.Foreign = (model.Foreign{From: 200, To: 203, Records: 3}); c.sourceUp {
+		l.State.Foreign = (model.Foreign{From: 200, To: 203, Records: 3})
+		if c.sourceUp {
 			p.Source = nil
 		}
 		if src := l.State.Cursor.Src - c.copiedSince; c.stored {

@@ -45,7 +45,8 @@ func goldenEntries(t *testing.T) map[string]statelog.Entry {
 	o := goldenOpening()
 	turned := goldenOpening()
 	prior, err := NewPrior([]int64{4001, 5007}, 12_345, []model.Span{{Src: 12_350, Dst: 12_300, N: 9}, {Src: 12_400, Dst: 12_310, N: 20}})
-	if turned.Prior = prior; err != nil {
+	turned.Prior = prior
+	if err != nil {
 		t.Fatal(err)
 	}
 	behind := int64(10_003)

@@ -217,7 +217,8 @@ func (l *lane) trim(id openingID, t trimValue) error {
 	if err := errors.Join(o.plan.trimmed(t.PlanN), o.land.trimmed(t.LandN)); err != nil {
 		return err
 	}
-	if l.behind = t.Behind; l.m != nil && l.m.start.Dst <= t.Dst {
+	l.behind = t.Behind
+	if l.m != nil && l.m.start.Dst <= t.Dst {
 		l.m.startAt(l.behind)
 	}
 	l.settle()
@@ -230,7 +231,8 @@ func (l *lane) cursor(id openingID, c cursorValue) {
 	if o == nil || o.seen != nil && c.Count < o.seen.Count {
 		return
 	}
-	if o.seen = &c; c.CaughtUp != 0 {
+	o.seen = &c
+	if c.CaughtUp != 0 {
 		l.caughtUp = time.UnixMilli(c.CaughtUp).UTC()
 	}
 	l.settle()
@@ -243,7 +245,8 @@ func (l *lane) settle() {
 	}
 	l.fault = nil
 	for len(l.queue) > 1 {
-		if l.fault = l.finish(l.queue[0], l.queue[1].Closed); l.fault != nil {
+		l.fault = l.finish(l.queue[0], l.queue[1].Closed)
+		if l.fault != nil {
 			return
 		}
 		done := l.queue[0]

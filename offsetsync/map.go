@@ -110,7 +110,8 @@ func (m *Map) SetEnd(src, dst int64) error {
 // DropBefore forgets what stands below a target offset, the target's log start. The records that it forgets are
 // before_start from then on; source offsets behind them, of which nothing was copied, are not.
 func (m *Map) DropBefore(dst int64) {
-	if m.unmapped = m.unmapped.from(dst, m.start.Dst); dst <= m.start.Dst {
+	m.unmapped = m.unmapped.from(dst, m.start.Dst)
+	if dst <= m.start.Dst {
 		return
 	}
 	if dst >= m.stop.Dst {

@@ -162,7 +162,8 @@ func decodeOpening(key string, r laneRecord, b []byte) (Opening, error) {
 		Adoption: v.Adoption, Unmapped: v.Unmapped, Provisional: v.Provisional, RulesFrom: v.RulesFrom, EpochsFirst: v.EpochsFirst, TurnedStart: v.TurnedStart,
 	}
 	prior, err := v.Prior.prior()
-	if o.Prior = prior; err != nil {
+	o.Prior = prior
+	if err != nil {
 		return o, named(key, err)
 	}
 	if err := sound(key, o.Origin); err != nil || v.Closed == nil {

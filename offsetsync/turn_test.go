@@ -286,7 +286,8 @@ func TestPrior_PositionsAmongCopiedRecords(t *testing.T) {
 	for _, s := range []model.Span{{N: 10}, {Src: 10, Dst: 15, N: 2}, {Src: 15, Dst: 17, N: 1}, {Src: 18, Dst: 18, N: 5}} {
 		err = errors.Join(err, m.Append(s))
 	}
-	if m.prior = prior; err != nil {
+	m.prior = prior
+	if err != nil {
 		t.Fatal(err)
 	}
 	source := make([]int64, 23) // by target offset, the record's own offset

@@ -111,7 +111,8 @@ func (v *View) apply(entries []statelog.Entry) {
 		if v.err != nil {
 			return
 		}
-		if v.err = v.applyOne(e, now); v.err != nil && v.stopRun != nil {
+		v.err = v.applyOne(e, now)
+		if v.err != nil && v.stopRun != nil {
 			v.stopRun(v.err)
 		}
 	}

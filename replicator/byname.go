@@ -125,7 +125,8 @@ func (op *opener) sameSourceAfter(ctx context.Context, e *entry, tail offsetsync
 func (op *opener) compareSource(ctx context.Context, e *entry, st offsetsync.LaneState, src, dst logread.Cluster) error {
 	c := Copy{Src: e.srcPart(), Dst: e.part, Map: st.Map, Epochs: logread.History(st.Cursor, st.Epochs), Rules: op.tuning().Rules}
 	got := sourceComparer{c, src, dst, op.codecs}.compare(ctx)
-	if e.matched = got.matched; got.rewritten { // accepting it as a new topic would copy the older records twice
+	e.matched = got.matched
+	if got.rewritten { // accepting it as a new topic would copy the older records twice
 		return fmt.Errorf("%w: %s", recovery.ErrMismatch, got.Recreated)
 	}
 	if got.Recreated != "" {
@@ -153,7 +154,8 @@ func (l *lane) beginNames(e *entry) {
 
 // fetchedLocked notes the last batch of a chunk that was just accepted.
 func (l *lane) fetchedLocked(last batch.Header) {
-	if l.names.newest = last; l.names.fetches && l.names.known == nil {
+	l.names.newest = last
+	if l.names.fetches && l.names.known == nil {
 		l.names.known, l.names.confirmed = new(last), last.Next()
 	}
 }

@@ -351,7 +351,8 @@ func (f *fetcher) answered(resp *kmsg.FetchResponse) (poll flow.Poll) {
 			}
 		}
 	}
-	if f.quiet++; len(resp.Topics) > 0 {
+	f.quiet++
+	if len(resp.Topics) > 0 {
 		f.quiet = 0
 	}
 	f.pool.throttled(sideSource, &f.throttle, resp.ThrottleMillis)

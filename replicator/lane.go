@@ -248,7 +248,8 @@ func (l *lane) resetLocked(o offsetsync.Opening) {
 	l.send.unsureTo, l.send.proven, l.send.lastTS = at.Count, false, 0
 	l.landing.cursor, l.landing.saved, l.landing.savedClean, l.landing.exact = at, at, false, false
 	l.landing.unsaved, l.landing.copied.sinceSave = nil, 0
-	if l.opening.prior = nil; o.Prior != nil {
+	l.opening.prior = nil
+	if o.Prior != nil {
 		l.opening.prior = o.Prior.Producers
 	}
 	l.beginStopLocked()
@@ -321,7 +322,8 @@ const retryingAfter = 10 * time.Second
 func (l *lane) sourceTrouble(r model.Reason, detail string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.names.doubted = true; !l.phase.open() || l.stopAt.ended() || !l.fault.since.IsZero() && !l.fault.atSource {
+	l.names.doubted = true
+	if !l.phase.open() || l.stopAt.ended() || !l.fault.since.IsZero() && !l.fault.atSource {
 		return
 	}
 	l.fault.atSource = true

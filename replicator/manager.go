@@ -101,7 +101,8 @@ func New(opt Options) (*Manager, error) {
 		return nil, fmt.Errorf("set up codecs: %w", err)
 	}
 	m := newManager(opt, codecs, offsetsync.NewStore(opt.Log, opt.View, opt.Process))
-	if m.mergers.codecs, err = batch.NewCodecs(merge.MaxDecoded); err != nil {
+	m.mergers.codecs, err = batch.NewCodecs(merge.MaxDecoded)
+	if err != nil {
 		return nil, fmt.Errorf("set up codecs: %w", err)
 	}
 	m.src, m.dst, m.atOnce, m.mergers.cores = opt.Source, opt.Target, lanesPerRound, runtime.GOMAXPROCS(0)

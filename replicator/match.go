@@ -150,7 +150,8 @@ func (j *matchJob) show(s model.State, r model.Reason, activity string) {
 
 // showLocked notes what the job does. A lane that an operator has matched stays stopped meanwhile.
 func (j *matchJob) showLocked(s model.State, r model.Reason, activity string) {
-	if j.activity = activity; j.automatic && j.wantedLocked() {
+	j.activity = activity
+	if j.automatic && j.wantedLocked() {
 		j.lane.fault.since = time.Time{}
 		j.lane.reportLocked(s, r, activity, j.lane.m.now())
 	}

@@ -195,11 +195,13 @@ func (l *lane) takeMerge() (mergeJob, bool) {
 		return mergeJob{}, false
 	}
 	o := l.send.merges[0]
-	if l.send.merges = slices.Delete(l.send.merges, 0, 1); len(l.send.merges) > 0 {
+	l.send.merges = slices.Delete(l.send.merges, 0, 1)
+	if len(l.send.merges) > 0 {
 		l.m.mergers.queue.push(l)
 	}
 	job := mergeJob{standIn: o, gen: l.gen, raws: make([][]byte, len(o.parts)), limits: l.m.limitsNow(l.limits)}
-	if job.limits.MaxBytes, job.limits.ZstdBytes = l.largestMergedLocked(); job.limits.MaxBytes == 0 { // turned off since the merge was queued
+	job.limits.MaxBytes, job.limits.ZstdBytes = l.largestMergedLocked()
+	if job.limits.MaxBytes == 0 { // turned off since the merge was queued
 		job.raws = nil
 		return job, true
 	}

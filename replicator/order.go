@@ -156,7 +156,8 @@ func (cs *commands) give(ctx context.Context, o model.Order, l *lane, p orders.S
 	if o.Kind == model.OrderAdopt {
 		it.from, it.logStart = cs.adoptFrom(o, p), p.Src.Start
 	}
-	if it.retried = p.State != model.StateStopped; p.State == model.StateCopying || p.State == model.StateFinished {
+	it.retried = p.State != model.StateStopped
+	if p.State == model.StateCopying || p.State == model.StateFinished {
 		it.was = refusal{reason: model.ReasonDiverged, detail: "the mirror differs from the source, and an operator requested a rebuild"}
 	}
 	if err = cs.rest(ctx, l, it.was); err == nil {

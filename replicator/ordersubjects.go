@@ -130,7 +130,8 @@ func (cs *commands) snapshots(ctx context.Context, lanes []*lane, o model.Order)
 		ps[i].Stored, ps[i].Found = cs.view.Lane(l.id)
 		ps[i].Differs = cs.opt.Differs != nil && cs.opt.Differs(l.id)
 		if p, ok := held.Of(l.id.Topic); ok {
-			if ps[i].Held = orders.PauseText(p); p.Final {
+			ps[i].Held = orders.PauseText(p)
+			if p.Final {
 				ps[i].Ended = p.Remedy(l.id.Link)
 			}
 		}

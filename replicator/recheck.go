@@ -92,7 +92,8 @@ func (mc *mirrorChecks) syncedLimits(ctx context.Context, topic, mirror string) 
 func (l *lane) rechecked(limits *batch.Limits, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.recheck.queued, l.recheck.failed = false, err != nil; err == nil {
+	l.recheck.queued, l.recheck.failed = false, err != nil
+	if err == nil {
 		l.recheck.done++
 	}
 	if !l.phase.open() {

@@ -62,7 +62,8 @@ func TestReached_NotWhileARefusedRecordIsRechecked(t *testing.T) {
 	if l.reached(105) {
 		t.Error("the end counts as reached, and nothing is copied")
 	}
-	if l.stopAt = (&stopState{end: 105}); len(l.m.slicer.atStop([]*lane{l})) > 0 {
+	l.stopAt = (&stopState{end: 105})
+	if len(l.m.slicer.atStop([]*lane{l})) > 0 {
 		t.Error("stop_at counts as reached, and nothing is copied")
 	}
 }

@@ -83,7 +83,8 @@ func (l *lane) chooseBroker(leader int32) int32 {
 	case !l.m.srcLeaders.InSync(l.srcPart(), r.broker):
 		l.leaveReplicaLocked("the follower is not in the ISR")
 	}
-	if r.inUse = r.broker >= 0 && r.broker != leader; r.inUse {
+	r.inUse = r.broker >= 0 && r.broker != leader
+	if r.inUse {
 		return r.broker
 	}
 	return leader

@@ -85,7 +85,8 @@ func (l *lane) obey(it *intent, waits bool) bool {
 	}
 	l.control.intent, l.send.corrupt, l.send.serverErrors, l.send.sequenceErrors, l.prepare.singlyTo = it, 0, 0, 0, 0
 	l.fetch.corrupt, l.fetch.errors = 0, 0
-	if it.waits = waits && l.control.offered.Dst == it.lost; it.waits { // another worker's order may have had the topic made meanwhile
+	it.waits = waits && l.control.offered.Dst == it.lost
+	if it.waits { // another worker's order may have had the topic made meanwhile
 		l.awaitTopicLocked()
 		return true
 	}

@@ -78,7 +78,8 @@ func (op *opener) withRules(ctx context.Context, es []*entry) (ok []*entry) {
 			op.laterErr(e.lane, "check whether the topic is compacted, which its rule depends on", cleanup.Err)
 			continue
 		}
-		if e.rules = chooseRules(set, e.lane.id.Topic, cleanup.Compacted); e.rules.refused != "" {
+		e.rules = chooseRules(set, e.lane.id.Topic, cleanup.Compacted)
+		if e.rules.refused != "" {
 			e.lane.refuseRules(e.rules)
 			continue
 		}
@@ -151,7 +152,8 @@ func (l *lane) beginRules(e *entry) {
 		return
 	}
 	l.setRulesLocked(e.rules)
-	if l.rules.olderEnd = olderEnd; e.ordered {
+	l.rules.olderEnd = olderEnd
+	if e.ordered {
 		l.rules.countedTo = 0
 	}
 }

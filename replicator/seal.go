@@ -166,7 +166,8 @@ const sealMost = 10 * time.Second
 // termEnded reports whether the outcome of a seal lets the lane continue, and otherwise queues it again. A lane whose older term
 // has not ended writes nothing new, however long that takes, except where no marker can ever end it.
 func (op *opener) termEnded(e *entry, t model.Term, out term.Outcome) bool {
-	switch e.sealed = out; {
+	e.sealed = out
+	switch {
 	case out.Sealed():
 		e.term, e.marker = t, out.Marker
 		if out.LeaderEpoch >= 0 {

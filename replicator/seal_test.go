@@ -55,7 +55,8 @@ func (s *markers) Seal(_ context.Context, t model.Term, targets []term.Target) (
 	out := make(map[kafka.Part]term.Outcome)
 	for _, x := range targets {
 		o := term.Outcome{Marker: s.next, PID: x.Ends.PID, Way: term.WayDirect, Was: &kafka.Producer{PID: x.Ends.PID}}
-		if s.next++; x.Ends.N > 0 && x.Ends.PID == s.refused {
+		s.next++
+		if x.Ends.N > 0 && x.Ends.PID == s.refused {
 			o.Marker, o.Err = -1, term.ErrOldID
 		}
 		out[x.Part] = o

@@ -89,10 +89,12 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 		s.SkipTo = l.skipTo
 	}
 	s.Remedy, s.Advice = l.adviceLocked(s.SkipTo).Fields()
-	if s.Told = l.source.updatedAt; l.asksLocked(now) && !l.fetch.replica.inUse && !l.fault.atSource {
+	s.Told = l.source.updatedAt
+	if l.asksLocked(now) && !l.fetch.replica.inUse && !l.fault.atSource {
 		s.Told = now
 	}
-	if s.AfterStop = l.afterStopLocked(); l.opening.n > 0 && (s.AfterStop == 0 || s.LagRecords() > 0) {
+	s.AfterStop = l.afterStopLocked()
+	if l.opening.n > 0 && (s.AfterStop == 0 || s.LagRecords() > 0) {
 		waited, atLeast := l.source.points.age(l.landing.cursor.Src, now)
 		s.LagSeconds, s.LagAtLeast = waited.Seconds(), atLeast
 	} else {

@@ -56,7 +56,8 @@ func (sl *slicer) stopAt(t Tuning, topic string) (int64, bool) {
 // beginStopLocked applies stop_at to a lane that is at its cursor.
 func (l *lane) beginStopLocked() {
 	at, stops := l.m.slicer.stopAt(l.m.tuning(), l.id.Topic)
-	if l.stopAt = nil; !stops {
+	l.stopAt = nil
+	if !stops {
 		return
 	}
 	l.m.slicer.hadStop.Store(true) // it may be a stored period's
@@ -251,7 +252,8 @@ func (w *shaper) shapeUpToStop(h batch.Header, b []byte) {
 	if i > 0 {
 		w.rebuild(h, b)
 	}
-	if w.stop.found = !w.halted(); w.stop.found && i > 0 {
+	w.stop.found = !w.halted()
+	if w.stop.found && i > 0 {
 		w.pass(h, w.stop.below)
 	}
 }

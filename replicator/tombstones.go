@@ -61,7 +61,8 @@ type catchUp struct {
 func (c *catchUp) restore(st offsetsync.LaneState) {
 	c.stored, c.next, c.reported = st.CaughtUp, time.Time{}, time.Time{}
 	c.advance(st.CaughtUp)
-	if c.holds = false; st.Map != nil {
+	c.holds = false
+	if st.Map != nil {
 		_, c.holds = st.Map.Newest(st.Cursor.Src)
 	}
 	for _, g := range st.CurrentGaps() {

@@ -172,7 +172,8 @@ func (o *operator) give(p *proc, kind model.OrderKind, i int, to int64) {
 		lifts := o.lifts
 		steps, err := p.m.Order(c, c.Order)
 		o.w.logf("%s: %+v: %+v, %v", p.name, c.Order, steps, err)
-		if c.ended, c.done = true, len(steps) == 1 && steps[0].Done; c.done {
+		c.ended, c.done = true, len(steps) == 1 && steps[0].Done
+		if c.done {
 			o.w.reach(string(kind) + " done")
 		}
 		if c.done && kind == model.OrderPause && lifts == o.lifts {

@@ -159,7 +159,8 @@ func (w *world) newProc(owner string) *proc {
 	p.m.terms.ask = p.takeTerm
 	p.m.preparers.cleanups.newest.Store(&describedCleanups{w.now.AddDate(1000, 0, 0), map[string]kafka.Cleanup{"orders": {}}}) // its records are no tombstones
 	p.conns = []*conn{w.dial(p, 0)}
-	if p.m.stress = w.traits.stress; p.m.stress {
+	p.m.stress = w.traits.stress
+	if p.m.stress {
 		p.conns = append(p.conns, w.dial(p, 1))
 	}
 	return p

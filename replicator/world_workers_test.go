@@ -26,7 +26,8 @@ func (p *proc) mine() (as []Assignment) {
 		return all
 	}
 	for i, a := range all {
-		if a.Epoch = p.told[i]; a.Epoch > 0 {
+		a.Epoch = p.told[i]
+		if a.Epoch > 0 {
 			if p.w.fault == faultNoRank {
 				a.Epoch = 1 << 40
 			}

@@ -166,7 +166,8 @@ func (k *Keeper) take(ctx context.Context, store *Store, cluster string, before 
 	if !e.Good() && len(before) > 0 && time.Since(before[0].TakenAt) < k.o.Every {
 		return e, lacking(e.Summary)
 	}
-	if e.Name, err = store.Put(ctx, s); err != nil {
+	e.Name, err = store.Put(ctx, s)
+	if err != nil {
 		return e, err
 	}
 	if !e.Good() {

@@ -120,7 +120,8 @@ func (t *taker) access(ctx context.Context) {
 
 func (t *taker) acls(ctx context.Context) {
 	has, err := acl.Read(ctx, t.c)
-	if t.s.Authorizer = !unguarded(err); !t.s.Authorizer {
+	t.s.Authorizer = !unguarded(err)
+	if !t.s.Authorizer {
 		t.s.ACLs = []ACL{}
 		return
 	}

@@ -127,7 +127,8 @@ func confirm(cs []Change, now *Snapshot) (err error) {
 		if !c.open() {
 			continue
 		}
-		if c.Done = same(has.things[c.Part][c.String()].Value, c.Value); !c.Done {
+		c.Done = same(has.things[c.Part][c.String()].Value, c.Value)
+		if !c.Done {
 			err = errOtherwise
 		}
 	}

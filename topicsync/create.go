@@ -35,7 +35,8 @@ func (c creator) createAll(ctx context.Context, rs []*Result) {
 	var actions []Action
 	for i, f := range kafka.Fit(specs, errs, func(topics []kafka.NewTopic) []error { return c.validate(ctx, topics) }) {
 		r := rs[i]
-		if r.Err = f.Err; r.Err != nil {
+		r.Err = f.Err
+		if r.Err != nil {
 			continue
 		}
 		if r.adopt(f); !r.Strict || len(r.Refused) == 0 {
@@ -67,7 +68,8 @@ func (c creator) writable(ctx context.Context, rs []*Result) (out []*Result) {
 		if _, ok := checked[d]; !ok {
 			checked[d] = c.dst.CheckWritable(ctx, t)
 		}
-		if r.Err = checked[d]; r.Err == nil {
+		r.Err = checked[d]
+		if r.Err == nil {
 			out = append(out, r)
 		}
 	}
@@ -134,7 +136,8 @@ func (r *Result) adopt(f kafka.Fitted) {
 			if r.Unknown == nil {
 				r.Unknown = make(map[string]string)
 			}
-			if r.Unknown[x.Key] = why; bound {
+			r.Unknown[x.Key] = why
+			if bound {
 				continue
 			}
 		}

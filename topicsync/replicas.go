@@ -23,7 +23,8 @@ const replicasTimeout = 5 * time.Second
 // above statelog.MinReplicas, where it can matter to the state topic, and only as far as the source shows it to this user.
 func Durability(ctx context.Context, link config.Link, src *kafka.Cluster) (d statelog.Durability, err error) {
 	d.Configured = link.ReplicationFactor > 0
-	if d.Replicas = max(link.ReplicationFactor, 0); link.ReplicationFactor != 0 && d.Replicas <= statelog.MinReplicas {
+	d.Replicas = max(link.ReplicationFactor, 0)
+	if link.ReplicationFactor != 0 && d.Replicas <= statelog.MinReplicas {
 		return d, nil
 	}
 	meta, err := src.Metadata(ctx)

@@ -47,7 +47,8 @@ func (s *Syncer) countShrunk(w Wanted, parts int, known []model.Lane) (lanes []m
 				lanes = append(lanes, id)
 			}
 		}
-		if t.shrunk++; len(lanes) == 0 {
+		t.shrunk++
+		if len(lanes) == 0 {
 			t.shrunk = 0
 		}
 		if t.shrunk != goneAfter {

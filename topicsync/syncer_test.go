@@ -393,7 +393,8 @@ func TestSyncer_TopicIsVisibleLate(t *testing.T) {
 		resp := kreq.ResponseKind().(*kmsg.CreateTopicsResponse)
 		for _, rt := range kreq.(*kmsg.CreateTopicsRequest).Topics {
 			x := kmsg.NewCreateTopicsResponseTopic()
-			if x.Topic = rt.Topic; n > 1 {
+			x.Topic = rt.Topic
+			if n > 1 {
 				x.ErrorCode = kerr.TopicAlreadyExists.Code
 			}
 			resp.Topics = append(resp.Topics, x)

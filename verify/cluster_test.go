@@ -110,7 +110,8 @@ func (c *memCluster) ReadMany(_ context.Context, reads map[kafka.Part]kafka.Read
 		if r.Offset < l.start || r.Offset > l.end {
 			f.Err = kerr.OffsetOutOfRange
 		}
-		if f.Partition.HighWatermark, f.Partition.LastStableOffset = l.end, l.end; f.Err == nil {
+		f.Partition.HighWatermark, f.Partition.LastStableOffset = l.end, l.end
+		if f.Err == nil {
 			f.Partition.RecordBatches = l.fetch(r.Offset, cmp.Or(c.fetchSize, r.MaxBytes))
 		}
 		out[p] = f

@@ -110,7 +110,8 @@ func (r *run) describeSources(ctx context.Context, lanes []*lane) error {
 	}
 	at := r.src.ListOffsets(ctx, partsOf(logs), max(0, r.o.Since.UnixMilli()), false)
 	for _, p := range logs {
-		if p.since = p.offset(at); p.since < 0 {
+		p.since = p.offset(at)
+		if p.since < 0 {
 			p.since = p.log.To
 		}
 	}

@@ -57,7 +57,8 @@ func (f *findings) add(n finding) {
 		}
 		return
 	}
-	if f.open = len(f.list) < findingsPerLane; f.open {
+	f.open = len(f.list) < findingsPerLane
+	if f.open {
 		n.Records = 1
 		f.list = append(f.list, n)
 	}
@@ -103,7 +104,8 @@ func (f *findings) joinReordered() {
 			continue
 		}
 		f.counts.add(b.Kind, -b.Records)
-		if f.list = slices.Delete(f.list, j, j+1); j < i {
+		f.list = slices.Delete(f.list, j, j+1)
+		if j < i {
 			i--
 		}
 	}

@@ -104,7 +104,8 @@ func (l *lane) walkSegments(ctx context.Context, w *walk) error {
 			if err = l.overtaken(ctx, err, w.at); err != nil {
 				return err
 			}
-			if _, s.from = l.advance(w.at); !w.repeat {
+			_, s.from = l.advance(w.at)
+			if !w.repeat {
 				l.retained(w.at)
 				l.run.done.Add(min(s.from.src, s.to.src) - w.at.src)
 			}
@@ -187,7 +188,8 @@ func (l *lane) finish(at point, err error) {
 	at = point{min(at.src, end.src), min(at.dst, end.dst)}
 	l.out.Source.To, l.out.Target.To = at.src, at.dst
 	rest := NotCompared{Reason: Failed, Source: Range{at.src, end.src}, Target: Range{at.dst, end.dst}, Detail: "left after an error"}
-	if l.limited = errors.Is(err, errLimit); l.limited {
+	l.limited = errors.Is(err, errLimit)
+	if l.limited {
 		rest.Reason, rest.Detail = ByteLimit, "the byte limit was reached"
 	} else if err != nil {
 		l.out.Error = err.Error()

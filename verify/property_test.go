@@ -100,7 +100,8 @@ func TestProperty_CompactedByLatestValue(t *testing.T) {
 		keys := 1 + r.IntN(60)
 		m, _ := randomCopy(t, r, func(i int) rec {
 			out := numbered(i)
-			if out.key = fmt.Append(nil, r.IntN(keys)); r.IntN(5) == 0 {
+			out.key = fmt.Append(nil, r.IntN(keys))
+			if r.IntN(5) == 0 {
 				out.value = nil
 			}
 			return out

@@ -84,7 +84,8 @@ func lastRun(report Report, before LastRun) LastRun {
 		if l.Error == "" {
 			continue
 		}
-		if run.Failed++; run.Failed == 1 {
+		run.Failed++
+		if run.Failed == 1 {
 			text := fmt.Sprintf("%s/%d: %s", l.Topic, l.Partition, l.Error)
 			run.Error, run.Succeeded = strings.ToValidUTF8(text[:min(len(text), maxStoredError)], ""), before.Succeeded
 		}
@@ -136,7 +137,8 @@ func (u laneUpdate) entries(r *Results, known []Mismatch) (out []statelog.Change
 			unexplained -= k.Records
 		}
 	}
-	if rest.Records = unexplained; unexplained > 0 {
+	rest.Records = unexplained
+	if unexplained > 0 {
 		fresh = append(fresh, newMismatch(u.lane, rest, u.opening, u.at))
 	}
 	doubtful = unlisted > 0 && len(fresh) == 0

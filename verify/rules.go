@@ -12,7 +12,8 @@ import (
 func (l *lane) chooseRules() {
 	fingerprint, from := l.st.Opening.Rules, l.st.Opening.RulesFrom
 	why := "copied under earlier rules, or with another mask key; older records stay as they are"
-	if l.rules, l.presentRules = presentRules(l.run.link.Rules, l.id.Topic, fingerprint); !l.presentRules {
+	l.rules, l.presentRules = presentRules(l.run.link.Rules, l.id.Topic, fingerprint)
+	if !l.presentRules {
 		from, why = l.whole.to.src, "copied under other rules, or with another mask key, than this configuration has"
 	}
 	l.rulesFrom = from

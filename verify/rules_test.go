@@ -30,7 +30,8 @@ links: [{name: dr, purpose: staging, source: a, target: b, topics: {include: [t]
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	if m.rules, err = rules.New(c.Links[0], opt); err != nil {
+	m.rules, err = rules.New(c.Links[0], opt)
+	if err != nil {
 		m.t.Fatal(err)
 	}
 	topic, err := m.rules.For("t", m.source.cleanup.Compacted)
@@ -154,7 +155,8 @@ func TestRules_RewrittenIDsAndARegistryThatIsDown(t *testing.T) {
 	t.Parallel()
 	m, ids := newMemLink(t), &registry{}
 	var err error
-	if m.rules, err = rules.New(config.Link{}, rules.Options{IDs: ids}); err != nil {
+	m.rules, err = rules.New(config.Link{}, rules.Options{IDs: ids})
+	if err != nil {
 		t.Fatal(err)
 	}
 	topic, _ := m.rules.For("t", false)

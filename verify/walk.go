@@ -181,13 +181,15 @@ func (w *walk) byMap(ctx context.Context, s, d *entry) error {
 func (w *walk) sourceOnly(ctx context.Context, compaction bool) error {
 	s := &w.src.entries[w.src.head]
 	w.src.head++
-	if w.at.src = s.offset + 1; s.beyond || s.withheld {
+	w.at.src = s.offset + 1
+	if s.beyond || s.withheld {
 		return nil
 	}
 	if w.l.out.ByKey && compaction && s.Key != 0 {
 		return w.keys.sourceOnly(ctx, s)
 	}
-	if w.explained = true; !w.repeat {
+	w.explained = true
+	if !w.repeat {
 		w.l.found.missing(*s, w.at.dst)
 	}
 	return nil
@@ -197,13 +199,15 @@ func (w *walk) sourceOnly(ctx context.Context, compaction bool) error {
 func (w *walk) targetOnly(ctx context.Context, compaction bool) error {
 	d := &w.dst.entries[w.dst.head]
 	w.dst.head++
-	if w.at.dst = d.offset + 1; d.beyond {
+	w.at.dst = d.offset + 1
+	if d.beyond {
 		return nil
 	}
 	if w.l.out.ByKey && compaction && d.Key != 0 && (w.shifted || w.isCopy(d.offset)) {
 		return w.keys.targetOnly(ctx, d)
 	}
-	if w.explained = true; !w.repeat {
+	w.explained = true
+	if !w.repeat {
 		w.l.found.extra(*d, w.at.src)
 	}
 	return nil

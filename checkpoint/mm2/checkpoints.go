@@ -97,7 +97,8 @@ func (c *checkpoints) load(ctx context.Context) error {
 }
 
 func readCheckpoint(r *kgo.Record) (w written, err error) {
-	if w.Checkpoint, err = DecodeCheckpoint(r.Key, r.Value); err != nil {
+	w.Checkpoint, err = DecodeCheckpoint(r.Key, r.Value)
+	if err != nil {
 		return w, err
 	}
 	for _, h := range r.Headers {

@@ -61,7 +61,8 @@ func look(ctx context.Context, o Offsets, cluster string, moves []Move) {
 		if !m.open() {
 			continue
 		}
-		if m.Refused = now.refusal(m.Group); m.Refused != "" {
+		m.Refused = now.refusal(m.Group)
+		if m.Refused != "" {
 			continue
 		}
 		g := now.Groups.Groups[m.Group]

@@ -29,7 +29,8 @@ func splitCells(line string, separator byte) ([]cell, error) {
 		line = strings.TrimLeftFunc(line, func(r rune) bool { return input.IsBlank(r) && r != rune(separator) })
 		if strings.HasPrefix(line, `"`) {
 			var closed bool
-			if c.text, line, closed = cutQuoted(line); !closed {
+			c.text, line, closed = cutQuoted(line)
+			if !closed {
 				return nil, errors.New("a quote is not closed: the line is cut off, or a cell has a line break")
 			}
 			c.quoted = true

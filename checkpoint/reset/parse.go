@@ -56,7 +56,8 @@ func ParseFile(text []byte, group string) (File, error) {
 		return File{}, err
 	}
 	if all := len(f.Positions); group != "" {
-		if f.Positions = slices.DeleteFunc(f.Positions, func(pos Position) bool { return pos.Group != group }); len(f.Positions) == 0 {
+		f.Positions = slices.DeleteFunc(f.Positions, func(pos Position) bool { return pos.Group != group })
+		if len(f.Positions) == 0 {
 			return File{}, fmt.Errorf("it has no offset of group %q, but %d of other groups", group, all)
 		}
 	}

@@ -89,7 +89,8 @@ func (in Input) move(t Target) Move {
 	if c, ok := g.Offsets[t.Key]; ok {
 		m.Old, m.OldMetadata = c.Offset, c.Metadata
 	}
-	if m.Refused = cmp.Or(in.refusal(t.Group), t.Refused); m.Refused != "" {
+	m.Refused = cmp.Or(in.refusal(t.Group), t.Refused)
+	if m.Refused != "" {
 		return m
 	}
 	if err := g.Unstable[t.Key]; err != nil {
@@ -107,7 +108,8 @@ func (in Input) move(t Target) Move {
 		return m
 	}
 	var err error
-	if m.New, m.Note, err = t.place(m.Old, l); err != nil {
+	m.New, m.Note, err = t.place(m.Old, l)
+	if err != nil {
 		m.New, m.Refused = -1, err.Error()
 		return m
 	}

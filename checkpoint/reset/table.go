@@ -194,14 +194,17 @@ func (t *table) parse(cells []cell, complete bool) (r row, err error) {
 	if t.hasHeader && offset == "-" && (isDigits(partition) || partition == "-") {
 		return row{none: true}, nil
 	}
-	if r.key.Topic, err = parseTopic(topic); err != nil {
+	r.key.Topic, err = parseTopic(topic)
+	if err != nil {
 		return row{}, err
 	}
 	// Data tools write whole numbers as 120.0. With more zeros, the point may separate thousands.
-	if r.key.Partition, err = parsePartition(strings.TrimSuffix(partition, ".0")); err != nil {
+	r.key.Partition, err = parsePartition(strings.TrimSuffix(partition, ".0"))
+	if err != nil {
 		return row{}, err
 	}
-	if r.offset, err = parseOffset(strings.TrimSuffix(offset, ".0")); err != nil {
+	r.offset, err = parseOffset(strings.TrimSuffix(offset, ".0"))
+	if err != nil {
 		return row{}, err
 	}
 	if t.logEnd >= 0 {

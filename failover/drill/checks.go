@@ -28,7 +28,8 @@ func (d *drill) translation(ctx context.Context, f *findings) (string, error) {
 	if len(want) == 0 {
 		return "", errors.Join(errNoGroups, d.ends(ctx))
 	}
-	if d.lanes, err = d.see.Lanes(ctx, want); err != nil {
+	d.lanes, err = d.see.Lanes(ctx, want)
+	if err != nil {
 		return "", err
 	}
 	began := time.Now()
@@ -51,7 +52,8 @@ var errNoGroups = errors.New("no group has a committed offset in a topic of the 
 
 // ends takes the ends of all lanes for positions, where there are no groups: records can be compared all the same.
 func (d *drill) ends(ctx context.Context) (err error) {
-	if d.lanes, err = d.see.Lanes(ctx, nil); err != nil {
+	d.lanes, err = d.see.Lanes(ctx, nil)
+	if err != nil {
 		return err
 	}
 	for k, l := range d.lanes {

@@ -26,7 +26,8 @@ func (m *memory) Handle(_ string, fn func(statelog.Entry) error) { m.read = fn }
 
 func (m *memory) Put(_ context.Context, entries ...statelog.Entry) error {
 	for _, e := range entries {
-		if m.entries[e.Key] = e; e.Value == nil {
+		m.entries[e.Key] = e
+		if e.Value == nil {
 			delete(m.entries, e.Key)
 		}
 		if err := m.read(e); err != nil {

@@ -74,7 +74,8 @@ func (m *missing) begin(keys []checkpoint.Key, reached map[checkpoint.Key]int64)
 // arrived takes out what the target has by now.
 func (m *missing) arrived(reached map[checkpoint.Key]int64) {
 	for k, at := range reached {
-		if m.left[k] = max(m.left[k], at); m.left[k] >= m.ends[k] {
+		m.left[k] = max(m.left[k], at)
+		if m.left[k] >= m.ends[k] {
 			delete(m.left, k)
 			m.Took = time.Since(m.began)
 		}
@@ -90,7 +91,8 @@ func (m *missing) none(k checkpoint.Key) {
 }
 
 func (m *missing) result() Lag {
-	if m.Behind = len(m.left); m.Behind > 0 {
+	m.Behind = len(m.left)
+	if m.Behind > 0 {
 		m.Took = time.Since(m.began)
 		if !m.oldest.IsZero() {
 			m.Took = max(m.Took, time.Since(m.oldest))

@@ -32,7 +32,8 @@ func (s *Sides) Read(ctx context.Context, side Side, k checkpoint.Key, from, at 
 	for range readMost {
 		began := time.Now()
 		records, next, err := log.Poll(ctx, w.Next)
-		if w.Records = append(w.Records, records...); err != nil || w.cut(at, n) || next == w.Next {
+		w.Records = append(w.Records, records...)
+		if err != nil || w.cut(at, n) || next == w.Next {
 			return w, err
 		}
 		w.Next = next

@@ -47,7 +47,8 @@ func newWorld(t testing.TB) *world {
 
 func (w *world) stands(group string, partition int32, at int64) {
 	g := w.groups.Groups[group]
-	if g.Name = group; g.Offsets == nil {
+	g.Name = group
+	if g.Offsets == nil {
 		g.Type, g.Offsets = checkpoint.TypeClassic, map[checkpoint.Key]checkpoint.Committed{}
 	}
 	g.Offsets[checkpoint.Key{Topic: "orders", Partition: partition}] = checkpoint.Committed{Offset: at}

@@ -128,7 +128,8 @@ func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, err
 		return nil, err
 	}
 	j := &job{Options: o, o: c, codecs: codecs}
-	if j.Back, err = Reverse(o.Links, o.Forth.Link); err != nil {
+	j.Back, err = Reverse(o.Links, o.Forth.Link)
+	if err != nil {
 		return nil, err
 	}
 	if c.Reverse != "" && c.Reverse != j.Back.Name {
@@ -141,7 +142,8 @@ func (o Options) newJob(ctx context.Context, c model.FailoverOptions) (*job, err
 	if err := o.Forth.View.Barrier(ctx); err != nil {
 		return nil, err
 	}
-	if j.back, err = o.Open(ctx, j.Back, false); err != nil {
+	j.back, err = o.Open(ctx, j.Back, false)
+	if err != nil {
 		return nil, err
 	}
 	j.findSinks(ctx)

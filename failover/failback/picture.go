@@ -242,7 +242,8 @@ func (j *job) place(ctx context.Context, l *lane, frozen map[model.Lane]failover
 	}
 	last, copied := l.state.Map.Newest(l.state.Cursor.Src - 1)
 	l.From, l.Next = common, min(l.state.Cursor.Dst, l.nowEnd)
-	if l.Lost = copied && last.Src >= common; l.Lost {
+	l.Lost = copied && last.Src >= common
+	if l.Lost {
 		l.Next = min(l.state.Map.Translate(common).Offset, l.nowEnd)
 		return nil
 	}

@@ -200,7 +200,8 @@ func (r *restorer) joinsOf(ctx context.Context, run *model.FailoverRun) error {
 		if err != nil {
 			return err
 		}
-		if j.spans, err = a.joined(ctx, m, there); err != nil {
+		j.spans, err = a.joined(ctx, m, there)
+		if err != nil {
 			return err
 		}
 		joins[id] = j

@@ -91,7 +91,8 @@ func (o Options) restore(ctx context.Context, c model.FailoverOptions) (*restore
 		return nil, err
 	}
 	r := &restorer{Options: o, o: model.FailoverOptions{Topics: c.Topics}, codecs: codecs}
-	if r.ends, err = o.Forth.New(ctx, r.o); err != nil {
+	r.ends, err = o.Forth.New(ctx, r.o)
+	if err != nil {
 		return nil, err
 	}
 	copies, names := o.copies(), make([]string, len(c.Topics))

@@ -29,7 +29,8 @@ func TestTailWriter_KeepsBatchesWithinTheLimit(t *testing.T) {
 	c := linktest.Dial(t, "backup", fake)
 	w := &tailWriter{run: "run", topic: topic}
 	var err error
-	if w.Producer, err = produce.NewProducer(c, "tail", limit, kgo.ManualPartitioner()); err != nil {
+	w.Producer, err = produce.NewProducer(c, "tail", limit, kgo.ManualPartitioner())
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer w.Close()

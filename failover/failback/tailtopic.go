@@ -153,7 +153,8 @@ func (w *tailWriter) export(ctx context.Context, l *lane, r batch.Record) error 
 		origin = append(origin, kgo.RecordHeader{Key: h[0], Value: []byte(h[1])})
 	}
 	rec := produce.RecordOf(r)
-	if rec.Topic, rec.Headers = w.topic, append(rec.Headers, origin...); !produce.Fits(rec, w.Limit) {
+	rec.Topic, rec.Headers = w.topic, append(rec.Headers, origin...)
+	if !produce.Fits(rec, w.Limit) {
 		rec.Key, rec.Value, rec.Headers = nil, nil, append(origin, kgo.RecordHeader{Key: headerOmitted, Value: []byte("too_large")})
 		w.omitted++
 	}

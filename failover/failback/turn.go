@@ -82,7 +82,8 @@ func (j *job) atRest(ctx context.Context, run *model.FailoverRun) error {
 
 // openBack makes the way back's state if there is none, and ends it until it is released: nobody may copy in the middle of this.
 func (j *job) openBack(ctx context.Context) (err error) {
-	if j.back, err = j.Open(ctx, j.Back, true); err != nil {
+	j.back, err = j.Open(ctx, j.Back, true)
+	if err != nil {
 		return err
 	}
 	if err := Withhold(ctx, j.back.View, j.back.Store); err != nil {
@@ -136,7 +137,8 @@ func (j *job) turned(ctx context.Context, run *model.FailoverRun, made topicsync
 		}
 		t.Recreated = (l.remade || !l.there) && (t.Identity.Src.IsZero() || t.Identity.Dst.IsZero())
 		if l.there && j.o.Tail != TailRebuild {
-			if t.Prior, err = j.prior(ctx, l, forwarding, tries); err != nil {
+			t.Prior, err = j.prior(ctx, l, forwarding, tries)
+			if err != nil {
 				return nil, err
 			}
 		}

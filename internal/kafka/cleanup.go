@@ -67,7 +67,8 @@ func cleanupOf(d Configs) Cleanup {
 	}
 	if strings.Contains(values[keyCleanupPolicy], "delete") {
 		ms, err := strconv.ParseInt(values[keyRetentionTime], 10, 64)
-		if c.TimeLimited = err == nil && ms >= 0; c.TimeLimited {
+		c.TimeLimited = err == nil && ms >= 0
+		if c.TimeLimited {
 			c.Retention = time.Duration(min(ms, maxMillis)) * time.Millisecond
 		}
 		size, err := strconv.ParseInt(values[keyRetentionSize], 10, 64)

@@ -121,21 +121,26 @@ func Dial(cfg config.Cluster, opts Options) (*Cluster, error) {
 }
 
 func (c *Cluster) dialRoles() (err error) {
-	if c.admin, err = c.NewClient("admin"); err != nil {
+	c.admin, err = c.NewClient("admin")
+	if err != nil {
 		return err
 	}
-	if c.offsets, err = c.NewClient(offsetsRole); err != nil {
+	c.offsets, err = c.NewClient(offsetsRole)
+	if err != nil {
 		return err
 	}
 	c.commits.all, c.commits.most = []*way{{cl: c.offsets}}, commitWays
-	if c.read, err = c.NewClient("read"); err != nil {
+	c.read, err = c.NewClient("read")
+	if err != nil {
 		return err
 	}
 	c.bulk.all, c.bulk.most = []*way{{cl: c.read}}, bulkWays
-	if c.probe, err = c.NewClient("probe"); err != nil {
+	c.probe, err = c.NewClient("probe")
+	if err != nil {
 		return err
 	}
-	if c.controller, err = c.NewClient(controllerRole); err != nil {
+	c.controller, err = c.NewClient(controllerRole)
+	if err != nil {
 		return err
 	}
 	c.produce, err = c.NewClient("produce")

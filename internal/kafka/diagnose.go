@@ -68,7 +68,8 @@ func (c *connections) dialing(addr string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.pending[addr]
-	if p.n++; p.n == 1 {
+	p.n++
+	if p.n == 1 {
 		p.since = time.Now()
 	}
 	c.pending[addr] = p

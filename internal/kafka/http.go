@@ -139,7 +139,8 @@ func send(ctx context.Context, transport *http.Transport, req *http.Request) (_ 
 	var got atomic.Bool
 	attempt := req.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { got.Store(true) }}))
 	if req.GetBody != nil {
-		if attempt.Body, err = req.GetBody(); err != nil {
+		attempt.Body, err = req.GetBody()
+		if err != nil {
 			return nil, false, err
 		}
 	}

@@ -43,7 +43,8 @@ func TestHTTPClient_KeepsItsTLSSettingsThroughAProxy(t *testing.T) {
 	if err := get(settings, "other.test"); err == nil || !strings.Contains(err.Error(), "proxy "+via.Host+": Forbidden (HTTP 403)") || strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("rejected by the proxy: %v", err)
 	}
-	if settings.ServerName = ""; get(settings, "registry.test") == nil {
+	settings.ServerName = ""
+	if get(settings, "registry.test") == nil {
 		t.Error("a certificate for another host is accepted")
 	}
 }

@@ -90,7 +90,8 @@ func (l *Leaders) Drop(parts ...Part) {
 	defer l.mu.Unlock()
 	for _, p := range parts {
 		if t := l.parts[p.key()]; t != nil {
-			if t.wants--; t.wants <= 0 {
+			t.wants--
+			if t.wants <= 0 {
 				delete(l.parts, p.key())
 			}
 		}

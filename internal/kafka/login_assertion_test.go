@@ -41,7 +41,8 @@ func tokenEndpoint(t *testing.T, settings *tls.Config, login config.SASL, want s
 		fmt.Fprintf(w, `{"access_token": %q}`, kafkatest.Token("pat", "", time.Hour))
 	}))
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
-	if server.TLS = settings; settings == nil {
+	server.TLS = settings
+	if settings == nil {
 		server.Start()
 	} else {
 		server.StartTLS()

@@ -27,7 +27,8 @@ func saslBroker(t *testing.T, mechanism string, check func(message []byte) (resp
 	fake.ControlKey(int16(kmsg.SASLHandshake), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
 		resp := r.ResponseKind().(*kmsg.SASLHandshakeResponse)
-		if resp.SupportedMechanisms = []string{mechanism}; r.(*kmsg.SASLHandshakeRequest).Mechanism != mechanism {
+		resp.SupportedMechanisms = []string{mechanism}
+		if r.(*kmsg.SASLHandshakeRequest).Mechanism != mechanism {
 			resp.ErrorCode = kerr.UnsupportedSaslMechanism.Code
 		}
 		return resp, nil, true
@@ -36,7 +37,8 @@ func saslBroker(t *testing.T, mechanism string, check func(message []byte) (resp
 		fake.KeepControl()
 		resp := r.ResponseKind().(*kmsg.SASLAuthenticateResponse)
 		var err error
-		if resp.SASLAuthBytes, err = check(r.(*kmsg.SASLAuthenticateRequest).SASLAuthBytes); err != nil {
+		resp.SASLAuthBytes, err = check(r.(*kmsg.SASLAuthenticateRequest).SASLAuthBytes)
+		if err != nil {
 			resp.ErrorCode, resp.ErrorMessage = kerr.SaslAuthenticationFailed.Code, new(err.Error())
 		}
 		return resp, nil, true
@@ -87,7 +89,8 @@ type tokenBroker struct {
 func (b *tokenBroker) check(message []byte) ([]byte, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.last = string(message); b.last == b.revoked {
+	b.last = string(message)
+	if b.last == b.revoked {
 		return nil, io.ErrNoProgress
 	}
 	return nil, nil

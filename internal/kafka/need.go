@@ -109,7 +109,8 @@ func (c Capabilities) refusal(cluster string, uses []Use) error {
 			if u.Effect != Refusal || text == "" {
 				continue
 			}
-			if e.Lacks = append(e.Lacks, text); e.Remedy != otherBrokers {
+			e.Lacks = append(e.Lacks, text)
+			if e.Remedy != otherBrokers {
 				e.Remedy = cmp.Or(u.Without, otherBrokers)
 			}
 		}

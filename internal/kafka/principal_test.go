@@ -116,7 +116,8 @@ func TestPrincipal(t *testing.T) {
 	} {
 		c := &Cluster{cfg: tc.cfg, auth: &auth{}} // Dial would reject the certificates, which have no key
 		if tc.cfg.SASL != nil {
-			if c.auth.login, err = login.New(tc.cfg, quiet()); err != nil {
+			c.auth.login, err = login.New(tc.cfg, quiet())
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

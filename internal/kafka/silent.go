@@ -102,7 +102,8 @@ func (c *Cluster) isSilent(ctx context.Context, broker int32) (silent bool) {
 	}
 	silent = isTimeout(err) && !c.ThrottledSince(began)
 	c.roster.update(broker, func(m *member) {
-		if m.silent = (time.Time{}); silent {
+		m.silent = (time.Time{})
+		if silent {
 			m.silent, m.avoided = time.Now(), time.Now()
 		}
 	})

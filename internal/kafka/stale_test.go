@@ -55,7 +55,8 @@ func (f splitCluster) respond(of func(broker int32) *kmsg.MetadataResponse) {
 	f.ControlKey(kmsg.Metadata.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		f.KeepControl()
 		resp := *of(f.CurrentNode())
-		if resp.Version = req.GetVersion(); req.(*kmsg.MetadataRequest).Topics != nil && len(req.(*kmsg.MetadataRequest).Topics) == 0 {
+		resp.Version = req.GetVersion()
+		if req.(*kmsg.MetadataRequest).Topics != nil && len(req.(*kmsg.MetadataRequest).Topics) == 0 {
 			resp.Topics = nil
 		}
 		return &resp, nil, true

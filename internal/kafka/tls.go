@@ -28,11 +28,13 @@ func tlsConfig(t config.TLS, addr string) (*tls.Config, error) {
 		cfg.MinVersion = tls.VersionTLS13
 	}
 	if cas := caSource(t); cas.IsSet() {
-		if cfg.RootCAs, err = keystore.Roots(cas); err != nil {
+		cfg.RootCAs, err = keystore.Roots(cas)
+		if err != nil {
 			return nil, &certError{err}
 		}
 	}
-	if cfg.Certificates, err = clientCertificates(t); err != nil {
+	cfg.Certificates, err = clientCertificates(t)
+	if err != nil {
 		return nil, &certError{err}
 	}
 	if t.SkipHostnameVerification && !t.InsecureSkipVerify {

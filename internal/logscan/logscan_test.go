@@ -85,7 +85,8 @@ func (b *broker) Name() string                  { return "primary" }
 func (b *broker) ThrottledSince(time.Time) bool { return b.quota }
 
 func (b *broker) ReadAt(ctx context.Context, _ kafka.Part, from int64, size int32, committed bool) (got kmsg.FetchResponseTopicPartition, _ error) {
-	if b.sizes = append(b.sizes, size); len(b.sizes) <= b.failures {
+	b.sizes = append(b.sizes, size)
+	if len(b.sizes) <= b.failures {
 		if !pause.For(ctx, 10*time.Second) {
 			return got, ctx.Err()
 		}

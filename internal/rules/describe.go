@@ -20,10 +20,12 @@ type Description struct {
 // Describe detects the formats of a record and lists its fields. It is unreadable if it names a schema and cannot be decoded.
 func (s *Set) Describe(ctx context.Context, topic string, r batch.Record) (d Description, err error) {
 	t := Topic{set: s, rule: &rule{}}.named(topic)
-	if d.KeyFormat, err = s.detect(ctx, t.keyOf(&r)); err != nil {
+	d.KeyFormat, err = s.detect(ctx, t.keyOf(&r))
+	if err != nil {
 		return d, err
 	}
-	if d.Format, err = s.detect(ctx, t.valueOf(&r)); err != nil {
+	d.Format, err = s.detect(ctx, t.valueOf(&r))
+	if err != nil {
 		return d, err
 	}
 	t.rule.keyFormat, t.rule.valueFormat = s.formats[d.KeyFormat], s.formats[d.Format]

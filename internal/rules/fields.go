@@ -112,7 +112,8 @@ func (l *lister) part(ctx context.Context, p part) error {
 func (l *lister) walk(at place, declared *mask.Outline, v any) {
 	if v == nil && declared != nil {
 		same := func(o *mask.Outline) bool { return slices.Equal(o.Alternatives(), declared.Alternatives()) }
-		if l.absent++; l.absent > maxAbsent || slices.ContainsFunc(l.within, same) {
+		l.absent++
+		if l.absent > maxAbsent || slices.ContainsFunc(l.within, same) {
 			return
 		}
 	}
@@ -121,7 +122,8 @@ func (l *lister) walk(at place, declared *mask.Outline, v any) {
 	o, before := declared.Merged(), len(l.fields)
 	object, isObject := v.(map[string]any)
 	list, isList := v.([]any)
-	if at.Type = o.Type; o.Compound && !l.selectsField(at.node, o) {
+	at.Type = o.Type
+	if o.Compound && !l.selectsField(at.node, o) {
 		l.single(at, o, v)
 		return
 	}
@@ -172,7 +174,8 @@ func (l *lister) walkObject(at place, o *mask.Outline, object map[string]any) {
 			continue
 		}
 		child := at.child(name, at.node.Field(name))
-		switch child.Declared = false; {
+		child.Declared = false
+		switch {
 		case o.Open || o.Values != nil:
 		case isProtobuf:
 			child.node, child.omitted = nil, l.masker.DeclaredOnly || at.node.Unnamed() != nil
@@ -193,7 +196,8 @@ func (l *lister) add(at place, v any) {
 	}
 	f.Stray = n.Stray()
 	if n != nil {
-		if f.With = n.Mask().Kind; n.Selected() {
+		f.With = n.Mask().Kind
+		if n.Selected() {
 			f.Mask = n.Mask().Path.String()
 		}
 		if f.With.Realistic() && !at.omitted && !l.reads(n, f) {

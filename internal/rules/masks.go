@@ -11,7 +11,8 @@ import (
 func (r *rule) addMask(c config.Mask) (err error) {
 	m := mask.Mask{Path: mask.TagPath(c.Tag), Kind: mask.Kind(c.With), Value: c.Value, N: c.N, Days: c.Days, Unit: c.Unit, Fraction: c.Fraction, Optional: c.Optional}
 	if c.Tag == "" {
-		if m.Path, err = mask.ParsePath(c.Field); err != nil {
+		m.Path, err = mask.ParsePath(c.Field)
+		if err != nil {
 			return fmt.Errorf("field %q: %w", c.Field, err)
 		}
 	}

@@ -67,7 +67,8 @@ func drawObject(t *rapid.T, name string, singles []drawnType, depth int) (o draw
 			o.proto, f.proto = o.proto+"message "+name+field+" {"+f.proto+"}", name+field
 		}
 		o.fields = append(o.fields, f)
-		switch f.avro = "{" + f.avro + "}"; {
+		f.avro = "{" + f.avro + "}"
+		switch {
 		case f.optional:
 			f.jsonSchema, f.connect, f.avro = `"oneOf":[{"type":"null"},{`+f.jsonSchema+"}]", f.connect+`,"optional":true`, `["null",`+f.avro+"]"
 		case f.list:

@@ -94,7 +94,8 @@ func (s *Set) compile(r *rule) (err error) {
 		return errors.New("its format is unknown, or needs the source's schema_registry")
 	}
 	if r.Keep != "" {
-		if r.keep, err = keep.Compile(r.Keep); err != nil {
+		r.keep, err = keep.Compile(r.Keep)
+		if err != nil {
 			return fmt.Errorf("keep: %w", err)
 		}
 	}

@@ -270,12 +270,14 @@ func (t *Topic) keeps(ctx context.Context, r *batch.Record, w *workspace) (bool,
 	in.Timestamp = r.Timestamp
 	var err error
 	if f.Key.Read && r.Key != nil {
-		if in.Key, err = t.decodeForKeep(ctx, t.keyOf(r), f.Key, &w.key); err != nil {
+		in.Key, err = t.decodeForKeep(ctx, t.keyOf(r), f.Key, &w.key)
+		if err != nil {
 			return false, t.in(mask.RootKey, err)
 		}
 	}
 	if f.Value.Read {
-		if in.Value, err = t.decodeForKeep(ctx, t.valueOf(r), f.Value, &w.value); err != nil {
+		in.Value, err = t.decodeForKeep(ctx, t.valueOf(r), f.Value, &w.value)
+		if err != nil {
 			return false, t.in(mask.RootValue, err)
 		}
 	}

@@ -52,7 +52,8 @@ func (b *Backup) Apply(changes *Backup) *Backup {
 	b.Listed = changes.Listed
 	maps.Copy(b.Versions, changes.Versions)
 	for subject, config := range changes.Configs {
-		if b.Configs[subject] = config; len(config) == 0 {
+		b.Configs[subject] = config
+		if len(config) == 0 {
 			delete(b.Configs, subject)
 		}
 	}

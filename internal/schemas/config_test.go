@@ -123,7 +123,8 @@ func TestSync_WarnsOfAConfigThatTheTargetDoesNotKeep(t *testing.T) {
 		src.Must("PUT", "/config/prod.a-value", `{"compatibility":"FULL","defaultRuleSet":{"domainRules":[]}}`)
 		dst.Intercept(func(r *http.Request) int {
 			body, _ := io.ReadAll(r.Body)
-			if r.Body = io.NopCloser(bytes.NewReader(body)); rejects && bytes.Contains(body, []byte("RuleSet")) {
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			if rejects && bytes.Contains(body, []byte("RuleSet")) {
 				return http.StatusUnprocessableEntity
 			}
 			return 0

@@ -115,7 +115,8 @@ func (p *pass) sourceConfig(ctx context.Context, subject string) (subjectConfig,
 }
 
 func (p *pass) targetConfig(ctx context.Context, subject string) (have targetConfig, err error) {
-	if have.inherited, err = p.read.inherited.get(ctx, configScope{p.dst, contextOf(subject)}); err == nil {
+	have.inherited, err = p.read.inherited.get(ctx, configScope{p.dst, contextOf(subject)})
+	if err == nil {
 		have.own, err = p.read.own.get(ctx, subject)
 	}
 	return have, err

@@ -132,7 +132,8 @@ func (p *pass) identifyUse(ctx context.Context, u *use, source []version) (err e
 		if u.confirmed || u.context != "" && u.context != prefix {
 			continue
 		}
-		if u.confirmed, err = p.fits(ctx, u, byContext[prefix]); err != nil || u.confirmed {
+		u.confirmed, err = p.fits(ctx, u, byContext[prefix])
+		if err != nil || u.confirmed {
 			u.schema, u.context = byContext[prefix][0].contextID(), prefix
 			break
 		}

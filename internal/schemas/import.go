@@ -92,10 +92,12 @@ func (w *write) switchesMode() bool {
 }
 
 func (p *pass) readMode(ctx context.Context, w *write) (err error) {
-	if w.noImport = p.importRefusal(); w.noImport != nil {
+	w.noImport = p.importRefusal()
+	if w.noImport != nil {
 		return nil
 	}
-	switch w.ownMode, err = p.dst.mode(ctx, w.subject); {
+	w.ownMode, err = p.dst.mode(ctx, w.subject)
+	switch {
 	case rejected(err):
 		w.noImport = err
 	case err != nil:
@@ -113,7 +115,8 @@ func (p *pass) importRefusal() error {
 }
 
 func (p *pass) rejectImport(w *write, err error) {
-	if w.noImport = err; !hasStatus(err, http.StatusForbidden) { // which may concern only this subject
+	w.noImport = err
+	if !hasStatus(err, http.StatusForbidden) { // which may concern only this subject
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.noImport = err
@@ -122,7 +125,8 @@ func (p *pass) rejectImport(w *write, err error) {
 
 // importSubject copies versions with their ids and numbers. It leaves an item absent if it is rewritable or w.noImport is set.
 func (p *pass) importSubject(ctx context.Context, w *write) error {
-	if w.noImport = cmp.Or(w.noImport, p.importRefusal()); w.noImport != nil || !w.items[0].keepID {
+	w.noImport = cmp.Or(w.noImport, p.importRefusal())
+	if w.noImport != nil || !w.items[0].keepID {
 		return nil
 	}
 	if err := p.suspendConfig(ctx, w.items[0], true); err != nil {

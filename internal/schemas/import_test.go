@@ -36,7 +36,8 @@ func TestSync_LeavesNoSubjectInImportMode(t *testing.T) {
 			dst.Intercept(nil)
 			src.SetDown(true)
 			f.restart()
-			if f.src.http.Transport, f.dst.http.Transport = src, dst; by == "next sync" {
+			f.src.http.Transport, f.dst.http.Transport = src, dst
+			if by == "next sync" {
 				f.pass()
 			} else if _, err := f.Promote(t.Context(), f.link, nil, false); err != nil {
 				t.Fatal(err)

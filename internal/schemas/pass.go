@@ -107,7 +107,8 @@ func (p *pass) checkRecords(ctx context.Context) error {
 // list reads both registries, and chooses the versions to copy.
 func (p *pass) list(ctx context.Context, ended map[string]bool) (err error) {
 	defer func() { err = p.noteUnknown(err) }()
-	if p.scope, err = newScope(p.link); err != nil {
+	p.scope, err = newScope(p.link)
+	if err != nil {
 		return err
 	}
 	if err := p.findRestored(ctx); err != nil {
@@ -139,11 +140,13 @@ func (p *pass) list(ctx context.Context, ended map[string]bool) (err error) {
 		p.unknown = err.Error()
 	}
 	p.unresolved = p.identify(ctx, source)
-	if p.at, source = at, p.withUsed(source, p.scope); !p.link.Schemas.Sync {
+	p.at, source = at, p.withUsed(source, p.scope)
+	if !p.link.Schemas.Sync {
 		return err
 	}
 	var hidden []string
-	if p.items, hidden = choose(source, p.scope, ended); len(hidden) > 0 {
+	p.items, hidden = choose(source, p.scope, ended)
+	if len(hidden) > 0 {
 		p.warn("the source's registry does not show these soft-deleted versions, so they cannot be copied: " + phrase.List(hidden))
 	}
 	if err != nil {
@@ -157,10 +160,12 @@ func (p *pass) listTarget(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if p.target = newCatalog(versions); !p.link.Schemas.Sync {
+	p.target = newCatalog(versions)
+	if !p.link.Schemas.Sync {
 		return nil
 	}
-	switch p.globalMode, err = p.dst.mode(ctx, ""); {
+	p.globalMode, err = p.dst.mode(ctx, "")
+	switch {
 	case hasStatus(err, http.StatusForbidden): // the user may still change the modes of subjects
 	case notFound(err) && p.dst.urlNamesContext(): // the context has no mode of its own
 	case rejected(err):
@@ -234,7 +239,8 @@ func (p *pass) status() model.SchemaStatus {
 	if !p.at.IsZero() {
 		s = model.SchemaStatus{At: p.at, Versions: len(p.items), Warnings: slices.Clone(p.warnings)}
 	}
-	if s.Error, s.Unknown, s.Importing = "", p.unknown, nil; len(p.importing) > 0 {
+	s.Error, s.Unknown, s.Importing = "", p.unknown, nil
+	if len(p.importing) > 0 {
 		s.Importing = maps.Clone(p.importing)
 	}
 	if p.at.IsZero() {
@@ -270,7 +276,8 @@ func (p *pass) status() model.SchemaStatus {
 		}
 		s.Versions++
 	}
-	if s.CheckOnly, s.Unchecked = !p.link.Schemas.Sync, len(p.unchecked); !p.sampled {
+	s.CheckOnly, s.Unchecked = !p.link.Schemas.Sync, len(p.unchecked)
+	if !p.sampled {
 		s.InRecords, s.Unchecked = max(s.InRecords, p.before.InRecords), max(s.Unchecked, p.before.Unchecked)
 	}
 	s.Subjects, s.Refused, s.Missing = len(subjects), len(refused), len(refused)+len(others)
@@ -310,7 +317,8 @@ func (p *pass) finish(err error) model.SchemaStatus {
 			copied[it.key()] = id
 		}
 	}
-	if p.copied = copied; err == nil {
+	p.copied = copied
+	if err == nil {
 		p.oldLookups = p.lookups
 	}
 	return s

@@ -79,7 +79,8 @@ func (p *pass) resolveUse(ctx context.Context, u *use, it *item) error {
 	if err != nil {
 		return err
 	}
-	if u.checkedIn, u.listed, u.problem = p.resolved, listed, nil; !same {
+	u.checkedIn, u.listed, u.problem = p.resolved, listed, nil
+	if !same {
 		u.problem = p.useProblem(u, it, found)
 	}
 	return nil
@@ -93,7 +94,8 @@ func (p *pass) sameSchema(ctx context.Context, want, have content, subject strin
 	}
 	if want.Schema != have.Schema {
 		asked := have
-		if asked.Schema = want.Schema; subject == "" {
+		asked.Schema = want.Schema
+		if subject == "" {
 			return false, nil
 		}
 		if v, ok, err := p.dst.lookUp(ctx, subject, asked); !ok || v.Schema != have.Schema {

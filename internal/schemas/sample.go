@@ -61,7 +61,8 @@ func (s *sampler) sample(ctx context.Context, copied func(topic string) bool, co
 		return nil
 	}
 	if s.codecs == nil {
-		if s.codecs, err = batch.NewCodecs(batch.MaxDecompressed); err != nil {
+		s.codecs, err = batch.NewCodecs(batch.MaxDecompressed)
+		if err != nil {
 			return err
 		}
 	}
@@ -179,7 +180,8 @@ func (s *sampler) read(ctx context.Context, spans []*span, committed bool) (left
 func (s *sampler) scan(sp *span, got kafka.Fetched, committed bool) (next int64, ok bool) {
 	log := logscan.Log{Codecs: s.codecs, Isolation: logscan.IsolationOf(committed)}
 	next, err := log.Decode(got.Partition, 0, func(r batch.Record) { // records below the span count as decoded too
-		if s.decodedBytes += len(r.Key) + len(r.Value); r.Offset >= sp.Offset && r.Offset < sp.end {
+		s.decodedBytes += len(r.Key) + len(r.Value)
+		if r.Offset >= sp.Offset && r.Offset < sp.end {
 			key, value := rules.SchemaInputs(r)
 			s.note(sp.Part, r.Offset, partKey, key)
 			s.note(sp.Part, r.Offset, partValue, value)
@@ -197,13 +199,15 @@ func (s *sampler) note(p kafka.Part, offset int64, part string, in format.Input)
 	u := s.uses[k]
 	isNew := u == nil
 	if isNew {
-		if s.candidates[group]++; s.candidates[group] > maxCandidates {
+		s.candidates[group]++
+		if s.candidates[group] > maxCandidates {
 			return
 		}
 		u = &use{useKey: k}
 		s.uses[k] = u
 	}
-	if u.partition, u.offset = p.Partition, offset; !k.inHeader && (isNew || len(u.examples) > 0) {
+	u.partition, u.offset = p.Partition, offset
+	if !k.inHeader && (isNew || len(u.examples) > 0) {
 		u.addExample(in.Data)
 	}
 }

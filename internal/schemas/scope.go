@@ -63,7 +63,8 @@ func (s *scope) roleOf(v version) role {
 	topic, suffix, named := splitSubject(v)
 	if !named {
 		r.wanted = s.link.Allows().AllSchemas // any record may use it, but staging gets only what it is known to need
-	} else if r.wanted, _ = s.link.Selects(topic); r.wanted {
+	} else if selected, _ := s.link.Selects(topic); selected {
+		r.wanted = true
 		r.target, r.topic = prefix+s.link.TargetTopic(topic)+"-"+suffix, topic
 		switch parts := s.Rewrites(topic); suffix {
 		case "key":
@@ -144,7 +145,8 @@ func messageNames(schema string) (names []string) {
 func (c content) withReferences(to []versionKey) content {
 	c.References = slices.Clone(c.References)
 	for i, r := range c.References {
-		if c.References[i].versionKey = to[i]; contextOf(r.Subject) == "" {
+		c.References[i].versionKey = to[i]
+		if contextOf(r.Subject) == "" {
 			c.References[i].Subject = strings.TrimPrefix(to[i].Subject, contextOf(to[i].Subject))
 		}
 	}

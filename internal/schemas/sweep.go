@@ -52,10 +52,12 @@ func startSweep(ctx context.Context, c *client, before *sweep, stored *Backup) *
 }
 
 func (s *sweep) read(ctx context.Context, c *client, before *sweep, stored *Backup) (err error) {
-	if s.subjects, err = c.subjects(ctx); err != nil {
+	s.subjects, err = c.subjects(ctx)
+	if err != nil {
 		return err
 	}
-	if s.versions, err = c.listOf(ctx, slices.Clone(s.subjects)); err != nil {
+	s.versions, err = c.listOf(ctx, slices.Clone(s.subjects))
+	if err != nil {
 		return err
 	}
 	if err := s.findHidden(ctx, c, before, stored); err != nil {
@@ -76,7 +78,8 @@ func (s *sweep) findHidden(ctx context.Context, c *client, before *sweep, stored
 			hidden[v.versionKey] = i
 		}
 	}
-	if s.triedIDs = before.triedIDs; len(hidden) == 0 {
+	s.triedIDs = before.triedIDs
+	if len(hidden) == 0 {
 		return nil
 	}
 	for _, v := range before.versions {
@@ -142,7 +145,8 @@ func (s *sweep) readConfigs(ctx context.Context, c *client, before *sweep) error
 		if err != nil {
 			return err
 		}
-		if s.configs[prefix], inherited[prefix] = config, config; !reflect.DeepEqual(config, before.configs[prefix]) {
+		s.configs[prefix], inherited[prefix] = config, config
+		if !reflect.DeepEqual(config, before.configs[prefix]) {
 			known = nil
 		}
 	}

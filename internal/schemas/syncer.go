@@ -166,7 +166,8 @@ func (s *Syncer) HasNew(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	contexts := slices.Sorted(maps.Keys(s.lastIDs))
-	if s.polls++; len(contexts) > 1 {
+	s.polls++
+	if len(contexts) > 1 {
 		contexts = []string{"", contexts[1+s.polls%(len(contexts)-1)]}
 	}
 	for _, prefix := range contexts {

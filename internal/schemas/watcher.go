@@ -134,7 +134,8 @@ func (w *Watcher) collect(stored *Backup) *sweep {
 	if s.err != nil {
 		return s
 	}
-	if w.last = s; w.lastIDs == nil {
+	w.last = s
+	if w.lastIDs == nil {
 		w.lastIDs = map[string]int32{"": 0}
 		for _, v := range stored.clone().Versions {
 			if v != nil {

@@ -85,7 +85,8 @@ func (b *pending) settle(key string, err error) {
 	if err != nil && b.err == nil {
 		b.err = fmt.Errorf("entry %s: %w", key, err)
 	}
-	if b.left--; b.left == 0 {
+	b.left--
+	if b.left == 0 {
 		close(b.done)
 	}
 }

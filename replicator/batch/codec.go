@@ -50,16 +50,19 @@ func NewCodecs(maxDecompressed int32) (*Codecs, error) {
 	fast := []kgo.CompressionCodec{kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
 	level := []int{9, 0, 1 << 17, 3}
 	for i, codec := range fast {
-		if c.fast[i+1], err = kgo.DefaultCompressor(codec); err != nil {
+		c.fast[i+1], err = kgo.DefaultCompressor(codec)
+		if err != nil {
 			return nil, fmt.Errorf("prepare codec %d: %w", i+1, err)
 		}
-		if c.best[i+1], err = kgo.DefaultCompressor(codec.WithLevel(level[i])); err != nil {
+		c.best[i+1], err = kgo.DefaultCompressor(codec.WithLevel(level[i]))
+		if err != nil {
 			return nil, fmt.Errorf("prepare codec %d: %w", i+1, err)
 		}
 	}
 	c.fast[CodecLZ4] = newLZ4Framer()
 	c.merging = c.fast // gzip's fastest level would make merged batches larger than their parts
-	if c.merging[CodecZstd], err = kgo.DefaultCompressor(kgo.ZstdCompression().WithLevel(int(zstd.SpeedFastest))); err != nil {
+	c.merging[CodecZstd], err = kgo.DefaultCompressor(kgo.ZstdCompression().WithLevel(int(zstd.SpeedFastest)))
+	if err != nil {
 		return nil, fmt.Errorf("prepare codec %d: %w", CodecZstd, err)
 	}
 	return c, nil
@@ -92,7 +95,8 @@ func (c *Codecs) inflate(h Header, src []byte, s *scratch) ([]byte, error) {
 	}
 	if s != nil && codec == CodecLZ4 {
 		var ok bool
-		if s.inflated, ok = inflateLZ4(s.inflated, src, c.maxInflated); ok {
+		s.inflated, ok = inflateLZ4(s.inflated, src, c.maxInflated)
+		if ok {
 			return s.inflated, nil
 		}
 	}

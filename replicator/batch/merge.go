@@ -109,7 +109,8 @@ func (m *merger) add(b []byte) error {
 	if err != nil {
 		return err
 	}
-	if end.size = len(m.raw); end.size > most {
+	end.size = len(m.raw)
+	if end.size > most {
 		return errMergeFull // larger deltas take more bytes
 	}
 	end.codec, end.compressed = h.Codec(), end.compressed || h.Codec() != CodecNone

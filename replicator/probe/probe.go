@@ -127,7 +127,8 @@ func (p *prober) try(ctx context.Context, s step) {
 		defer cancel()
 		p.lookAtEnd(ctx)
 		detail, err := s.try(ctx)
-		if f.Detail = detail; err != nil {
+		f.Detail = detail
+		if err != nil {
 			f.Result, f.Detail = Failed, err.Error()
 		}
 		if err != nil && s.soft {

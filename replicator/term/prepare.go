@@ -103,7 +103,8 @@ func (s *Sealer) askEnds(ctx context.Context, jobs []*job) {
 			j.search = end.Offset
 		default:
 			j.silent = fmt.Errorf("query the end offset: %w", cmp.Or(end.Err, error(kerr.UnknownServerError)))
-			if j.search = j.From; j.From == 0 {
+			j.search = j.From
+			if j.From == 0 {
 				j.err = j.silent
 			}
 		}

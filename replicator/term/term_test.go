@@ -67,7 +67,8 @@ func TestTake_TermsNeverRepeat(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		now := producer{id: 1, epoch: int16(rapid.IntRange(29_900, 32_700).Draw(t, "epoch"))}
 		ask := func(context.Context) (producer, error) {
-			if now.epoch++; now.epoch >= 32_766 {
+			now.epoch++
+			if now.epoch >= 32_766 {
 				now = producer{id: now.id + 1}
 			}
 			return now, nil

@@ -173,7 +173,8 @@ func (m merge) revoked(p *plan, b Binding) {
 	i := &drift.Item{Kind: drift.ACL, Name: b.String(), Target: drift.Text("set"), State: m.state(b)}
 	if m.old[b] {
 		m.inherit(p, b)
-		if p.items[b] = i; i.State == drift.Pending && !b.Deny && !stillApplies { // the link removes those after it has created their successors
+		p.items[b] = i
+		if i.State == drift.Pending && !b.Deny && !stillApplies { // the link removes those after it has created their successors
 			p.remove = append(p.remove, b)
 		}
 	}

@@ -37,7 +37,8 @@ func (p *Part) ToRestore(ctx context.Context, c *kafka.Cluster, topics map[strin
 		if !b.onOneOf(copies) {
 			continue
 		}
-		if b.Name = topics[b.Name]; !slices.Contains(have, b) {
+		b.Name = topics[b.Name]
+		if !slices.Contains(have, b) {
 			missing = append(missing, b)
 		}
 	}

@@ -33,7 +33,8 @@ func (p *Part) HandOver(ctx context.Context, h drift.Handover, to *Journal) (ite
 			} else if err != nil {
 				return nil, fmt.Errorf("topic %s: %w", t.Dst, err)
 			}
-			if m.base, _ = p.o.Journal.Of(t.Dst); m.base.Source == nil {
+			m.base, _ = p.o.Journal.Of(t.Dst)
+			if m.base.Source == nil {
 				continue
 			}
 			var r Record

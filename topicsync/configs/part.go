@@ -459,7 +459,8 @@ func (r *pass) write(ctx context.Context, subjects []subject, plans []plan) {
 func (r *pass) settle(s subject, p *plan, ch change, err error) {
 	item := &p.items[ch.item]
 	if err == nil {
-		if item.Done = true; !s.idle(*item) {
+		item.Done = true
+		if !s.idle(*item) {
 			r.written[s.Dst] = append(r.written[s.Dst], ch)
 		}
 		if ch.value == nil {

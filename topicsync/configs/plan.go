@@ -199,7 +199,8 @@ func (p *plan) unwanted(s subject, i drift.Item) {
 		i.State, i.Why = drift.Pending, whyISRTooSmall
 	case ours && base.is(i.Target):
 		i.State, i.Does = drift.Pending, "remove "+i.Name
-		if i.Why = "the source does not set it any more"; s.mirror.Promoted {
+		i.Why = "the source does not set it any more"
+		if s.mirror.Promoted {
 			i.Why = "the target's broker default applies"
 		}
 		p.write(i, nil)

@@ -82,7 +82,8 @@ func (j *Journal[K, R]) read(e statelog.Entry) error {
 
 // dropLocked stops waiting for some writes of a key.
 func (j *Journal[K, R]) dropLocked(key K, drop func(*write[R]) bool) {
-	if j.unread[key] = slices.DeleteFunc(j.unread[key], drop); len(j.unread[key]) == 0 {
+	j.unread[key] = slices.DeleteFunc(j.unread[key], drop)
+	if len(j.unread[key]) == 0 {
 		delete(j.unread, key)
 	}
 }
@@ -132,7 +133,8 @@ func (j *Journal[K, R]) Put(ctx context.Context, records map[K]*R) error {
 		e.Key, e.Partition = j.format.Key(key)
 		if record != nil {
 			var err error
-			if e.Value, err = json.Marshal(record); err != nil {
+			e.Value, err = json.Marshal(record)
+			if err != nil {
 				return fmt.Errorf("encode state record %q: %w", e.Key, err)
 			}
 		}
@@ -147,7 +149,8 @@ func (j *Journal[K, R]) Put(ctx context.Context, records map[K]*R) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for key, w := range writes {
-		if w.durable, w.at = err == nil, time.Now(); err != nil {
+		w.durable, w.at = err == nil, time.Now()
+		if err != nil {
 			j.dropLocked(key, func(o *write[R]) bool { return o == w })
 		}
 	}

@@ -78,7 +78,8 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 		in.takeover, in.confirm = s.Order.Takeover, s.Order.Confirm
 	}
 	var err error
-	if in.target, err = observe(ctx, p.o.Target); err == nil {
+	in.target, err = observe(ctx, p.o.Target)
+	if err == nil {
 		err = p.o.Target.Require(ctx, kmsg.AlterClientQuotas)
 	}
 	if err != nil {
@@ -86,10 +87,14 @@ func (p *Part) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	}
 	if s.Promotes() {
 		in.source = written(in.bases) // without the source: what was under way is finished
-	} else if in.source, err = observe(ctx, p.o.Source); err != nil {
-		return cannot(p.o.Source, "client quotas", "DescribeConfigs", err)
-	} else if isSlowed(in.source) {
-		in.source = written(in.bases) // the target's writers are to be as fast as they were
+	} else {
+		in.source, err = observe(ctx, p.o.Source)
+		if err != nil {
+			return cannot(p.o.Source, "client quotas", "DescribeConfigs", err)
+		}
+		if isSlowed(in.source) {
+			in.source = written(in.bases) // the target's writers are to be as fast as they were
+		}
 	}
 	return p.finish(ctx, s, in.plan())
 }

@@ -39,7 +39,8 @@ func (u *Users) Pass(ctx context.Context, s drift.Scope) drift.Outcome {
 	source, err := observeUsers(ctx, u.o.Source)
 	if err != nil {
 		o := cannot(u.o.Source, "SCRAM users", "Describe", err)
-		if o.Items = lackingUnread(named, target); len(o.Items) > 0 {
+		o.Items = lackingUnread(named, target)
+		if len(o.Items) > 0 {
 			o.Condition = drift.Partly
 		}
 		return o

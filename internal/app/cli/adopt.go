@@ -58,7 +58,8 @@ type matchOrders struct {
 
 // plan repeats the dry run for the lanes that are still being matched, until none is.
 func (m *matchOrders) plan(ctx context.Context) (_ []model.OrderStep, err error) {
-	if m.steps, err = giveAll(ctx, m.svc, m.orders, true); err != nil {
+	m.steps, err = giveAll(ctx, m.svc, m.orders, true)
+	if err != nil {
 		return nil, err
 	}
 	matching := func(s model.OrderStep) bool { return s.Matching }

@@ -23,7 +23,8 @@ type confirmedOrders struct {
 func (c *confirmedOrders) plan(ctx context.Context) (all []model.OrderStep, err error) {
 	c.shown = make([][]model.OrderStep, len(c.orders))
 	for i := range c.orders {
-		if c.shown[i], err = giveAll(ctx, c.svc, c.orders[i:i+1], true); err != nil {
+		c.shown[i], err = giveAll(ctx, c.svc, c.orders[i:i+1], true)
+		if err != nil {
 			return nil, err
 		}
 		all = append(all, c.shown[i]...)

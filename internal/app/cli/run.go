@@ -65,7 +65,8 @@ before, --from must be the earlier --from or the end of the earlier --to; otherw
 			if err != nil {
 				return err
 			}
-			if how.Period, err = period.Resolve(cmd, a.Stderr, time.Now()); err != nil {
+			how.Period, err = period.Resolve(cmd, a.Stderr, time.Now())
+			if err != nil {
 				return err
 			}
 			if err := checkRunPeriod(set.First, how); err != nil {

@@ -91,7 +91,8 @@ complete commit.`,
 			}
 			if only := command.Link(cmd); only != "" {
 				status.Archives = nil
-				if status.Links = slices.DeleteFunc(status.Links, func(l api.Link) bool { return l.Name != only }); len(status.Links) == 0 {
+				status.Links = slices.DeleteFunc(status.Links, func(l api.Link) bool { return l.Name != only })
+				if len(status.Links) == 0 {
 					return unknownLink(only)
 				}
 			}

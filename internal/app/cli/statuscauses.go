@@ -30,7 +30,8 @@ func (c linkCause) label() string { return strings.ToUpper(string(c.Severity)) +
 func (a *app) causesOf(ctx context.Context, b api.Backend, status api.Status) (all []linkCause, err error) {
 	for _, l := range status.Links {
 		if l.Causes == nil {
-			if l.Causes, err = diagnoseOlder(ctx, b, l); err != nil {
+			l.Causes, err = diagnoseOlder(ctx, b, l)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -53,16 +54,19 @@ func diagnoseOlder(ctx context.Context, b api.Backend, l api.Link) (_ []model.Ca
 	if l.Idle() || l.State == api.LinkStateFailedOver {
 		return diagnosis.Diagnose(f), nil
 	}
-	if f.Lanes, err = b.Lanes(ctx, l.Name); err != nil {
+	f.Lanes, err = b.Lanes(ctx, l.Name)
+	if err != nil {
 		return nil, err
 	}
-	if f.Groups, err = b.Groups(ctx, l.Name); err != nil {
+	f.Groups, err = b.Groups(ctx, l.Name)
+	if err != nil {
 		return nil, err
 	}
 	if verdict.SourceDown != nil && l.Reason != string(model.ReasonSourceReplaced) {
 		f.Source = &diagnosis.Outage{Since: verdict.SourceDown.LastSeen}
 	}
-	if f.Findings = diagnosis.FromTexts("verdict", model.LevelWarning, verdict.Warnings); verdict.Answer == "no" {
+	f.Findings = diagnosis.FromTexts("verdict", model.LevelWarning, verdict.Warnings)
+	if verdict.Answer == "no" {
 		f.Findings = append(f.Findings, diagnosis.FromTexts("verdict", model.LevelUnsafe, verdict.Because)...)
 	}
 	return diagnosis.Diagnose(f), nil

@@ -70,7 +70,8 @@ func (d *demo) archiveStory() []chapter {
 }
 
 func (d *demo) openArchive(dir string) (err error) {
-	if d.primary, err = newDemoCluster("primary", dir); err != nil {
+	d.primary, err = newDemoCluster("primary", dir)
+	if err != nil {
 		return err
 	}
 	port, err := demoPort()
@@ -89,7 +90,8 @@ func (a *archiveDemo) startArchive(ctx context.Context) (err error) {
 		return err
 	}
 	a.show(archiveConfig)
-	if a.shop, err = openShop(a.primary, steadyWorkload(), map[demoPart]int{}); err != nil {
+	a.shop, err = openShop(a.primary, steadyWorkload(), map[demoPart]int{})
+	if err != nil {
 		return err
 	}
 	if err := a.copier.start(ctx); err != nil {
@@ -130,7 +132,8 @@ func (a *archiveDemo) deletePayments(ctx context.Context) (err error) {
 	if err := a.shop.close(); err != nil {
 		return err
 	}
-	if a.before, err = readPayments(ctx, a.primary); err != nil {
+	a.before, err = readPayments(ctx, a.primary)
+	if err != nil {
 		return err
 	}
 	if err := a.awaitArchived(ctx); err != nil {
@@ -250,7 +253,8 @@ func (s paymentsState) consumed(p demoPart) int {
 func readPayments(ctx context.Context, c *demoCluster) (s paymentsState, err error) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	if s.records, err = readAll(ctx, c.brokers); err != nil {
+	s.records, err = readAll(ctx, c.brokers)
+	if err != nil {
 		return s, err
 	}
 	maps.DeleteFunc(s.records, func(p demoPart, _ []*kgo.Record) bool { return p.topic != paymentsTopic })

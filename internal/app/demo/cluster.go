@@ -54,7 +54,8 @@ func demoPort() (port int, err error) {
 }
 
 func (c *demoCluster) start() (err error) {
-	if c.fake, err = kfake.NewCluster(c.opts...); err != nil {
+	c.fake, err = kfake.NewCluster(c.opts...)
+	if err != nil {
 		return fmt.Errorf("start the %s: %w", c.name, err)
 	}
 	return nil

@@ -82,10 +82,12 @@ func (d *demo) open(dir string) error {
 }
 
 func (d *demo) openAt(dir, addr string) (err error) {
-	if d.primary, err = newDemoCluster("primary", dir); err != nil {
+	d.primary, err = newDemoCluster("primary", dir)
+	if err != nil {
 		return err
 	}
-	if d.backup, err = newDemoCluster("backup", dir); err != nil {
+	d.backup, err = newDemoCluster("backup", dir)
+	if err != nil {
 		return err
 	}
 	d.copier, err = newCopier(dir, addr, "links:\n"+forwardLink+reverseLink, d.primary, d.backup)

@@ -68,7 +68,8 @@ func (c *copier) start(ctx context.Context) error {
 		return err
 	}
 	defer log.Close()
-	if c.cmd, err = c.program(context.WithoutCancel(ctx), "run"); err != nil {
+	c.cmd, err = c.program(context.WithoutCancel(ctx), "run")
+	if err != nil {
 		return err
 	}
 	c.cmd.Stdout, c.cmd.Stderr = log, log

@@ -28,10 +28,12 @@ type writer struct {
 // startWriter begins to write to a cluster, with the numbers after those that were given.
 func startWriter(brokers []string, load workload, last map[demoPart]int) (w *writer, err error) {
 	w = &writer{load: load, last: maps.Clone(last), quit: make(chan struct{}), done: make(chan error, 1)}
-	if w.plain, err = kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner())); err != nil {
+	w.plain, err = kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
 		return nil, err
 	}
-	if w.txn, err = kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.TransactionalID("demo-payments")); err != nil {
+	w.txn, err = kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.TransactionalID("demo-payments"))
+	if err != nil {
 		w.plain.Close()
 		return nil, err
 	}

@@ -84,7 +84,8 @@ func openShop(at *demoCluster, load workload, numbers map[demoPart]int) (*shop, 
 		s.readers = append(s.readers, r)
 	}
 	var err error
-	if s.writer, err = startWriter(at.brokers, load, numbers); err != nil {
+	s.writer, err = startWriter(at.brokers, load, numbers)
+	if err != nil {
 		s.die()
 		return nil, err
 	}

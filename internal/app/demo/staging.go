@@ -83,10 +83,12 @@ func (d *demo) stagingStory() []chapter {
 }
 
 func (d *demo) openStaging(dir string) (err error) {
-	if d.primary, err = newDemoCluster("prod", dir); err != nil {
+	d.primary, err = newDemoCluster("prod", dir)
+	if err != nil {
 		return err
 	}
-	if d.backup, err = newDemoCluster("staging", dir); err != nil {
+	d.backup, err = newDemoCluster("staging", dir)
+	if err != nil {
 		return err
 	}
 	d.copier = &copier{dir: dir}

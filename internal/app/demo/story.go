@@ -53,7 +53,8 @@ func (d *demo) ordinaryDay(ctx context.Context) (err error) {
 	if err := d.copier.start(ctx); err != nil {
 		return err
 	}
-	if d.shop, err = openShop(d.primary, steadyWorkload(), map[demoPart]int{}); err != nil {
+	d.shop, err = openShop(d.primary, steadyWorkload(), map[demoPart]int{})
+	if err != nil {
 		return err
 	}
 	if err := d.copier.copied(ctx, demoLink, func(l api.Lane) bool { return l.CopiedRecords >= 500 }); err != nil {
@@ -124,7 +125,8 @@ func (d *demo) openAgain(ctx context.Context) error {
 // moveShop opens the shop on another cluster, and shows where each group resumes. With exact, that must be the record after its last one.
 func (d *demo) moveShop(ctx context.Context, to *demoCluster, load workload, exact bool) (err error) {
 	before := d.shop
-	if d.shop, err = openShop(to, load, before.writer.last); err != nil {
+	d.shop, err = openShop(to, load, before.writer.last)
+	if err != nil {
 		return err
 	}
 	rows := &ui.Table{Head: []string{"GROUP", "PARTITION", "LAST ON " + strings.ToUpper(before.at.name), "OFFSET", "NEXT ON " + strings.ToUpper(to.name), "OFFSET"}}

@@ -149,7 +149,8 @@ func (w *webDemo) start(ctx context.Context) (err error) {
 	if err := w.load.createTopics(w.primary, map[string]string{"retention.ms": "300000"}); err != nil {
 		return err
 	}
-	if w.shop, err = openShop(w.primary, w.load, map[demoPart]int{}); err != nil {
+	w.shop, err = openShop(w.primary, w.load, map[demoPart]int{})
+	if err != nil {
 		return err
 	}
 	if err := w.copier.start(ctx); err != nil {

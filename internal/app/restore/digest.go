@@ -107,7 +107,8 @@ func (d *digester) read(ctx context.Context, c *kafka.Cluster, parts []kafka.Par
 		got, wait := c.ReadMany(ctx, reads, false), time.Second
 		for _, l := range asked {
 			if f, ok := got[l.part]; ok && !kafka.Transient(f.Err) {
-				if l.err, wait = f.Err, 0; l.err == nil {
+				l.err, wait = f.Err, 0
+				if l.err == nil {
 					l.err = d.add(l, f)
 				}
 			}

@@ -51,7 +51,8 @@ func (r *Restore) plan(ctx context.Context) (err error) {
 	if !r.o.At.IsZero() {
 		asked = r.o.At.From(time.Now())
 	}
-	if r.state, err = r.o.Archive.Salvage(ctx, asked); err != nil {
+	r.state, err = r.o.Archive.Salvage(ctx, asked)
+	if err != nil {
 		return err
 	}
 	t, err := r.readTarget(ctx)
@@ -176,11 +177,13 @@ func (r *Restore) planTopics(topics []string) error {
 		t := Topic{Name: name, As: r.link().TargetTopic(name), Partitions: len(runs), Unlimited: r.harmfulRetention(name)}
 		for _, id := range runs {
 			run := r.state.Runs[id]
-			if t.Offsets += run.Next - r.start(run); run.From < r.start(run) {
+			t.Offsets += run.Next - r.start(run)
+			if run.From < r.start(run) {
 				expired = append(expired, name)
 			}
 		}
-		if r.Plan.Topics = append(r.Plan.Topics, t); len(r.state.Periods[name]) > 1 {
+		r.Plan.Topics = append(r.Plan.Topics, t)
+		if len(r.state.Periods[name]) > 1 {
 			restarted = append(restarted, name)
 		}
 	}
@@ -205,7 +208,8 @@ func (r *Restore) planGroups(topics []string) error {
 			r.offsets[group] = append(r.offsets[group], checkpoint.Key{Topic: r.link().TargetTopic(k.Topic), Partition: k.Partition})
 		}
 	}
-	if r.Plan.Groups = append(r.Plan.Groups, slices.Sorted(maps.Keys(r.offsets))...); len(r.offsets) == 0 && len(r.o.Groups) > 0 {
+	r.Plan.Groups = append(r.Plan.Groups, slices.Sorted(maps.Keys(r.offsets))...)
+	if len(r.offsets) == 0 && len(r.o.Groups) > 0 {
 		return refusedf("--groups matches no group that had committed offsets in these topics at %s", archive.TimeText(r.state.Time))
 	}
 	return nil
@@ -227,7 +231,8 @@ func (r *Restore) planLacks(topics []string, asked time.Time) {
 	}
 	for _, t := range r.Plan.Topics {
 		r.Plan.Notes = append(r.Plan.Notes, s.Waiting(t.Name)...)
-		if r.Plan.Lacks = append(r.Plan.Lacks, s.Lacking(t.Name)...); s.Topics[t.Name].Configs == nil {
+		r.Plan.Lacks = append(r.Plan.Lacks, s.Lacking(t.Name)...)
+		if s.Topics[t.Name].Configs == nil {
 			r.lackf("%s: its configs were never read, so it gets the target's defaults and unlimited retention", t.Name)
 		}
 	}

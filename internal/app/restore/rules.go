@@ -74,7 +74,8 @@ func (r *Restore) selectRuled(topics []string) (selected []string, _ error) {
 	if len(selected) == 0 {
 		return nil, refusedf("link %s copies none of these topics: %s", link.Name, phrase.List(left))
 	}
-	if r.Plan.Rules = link.Name; len(left) > 0 {
+	r.Plan.Rules = link.Name
+	if len(left) > 0 {
 		r.notef("not restored, since link %s does not copy them: %s", link.Name, phrase.List(left))
 	}
 	return selected, nil
@@ -91,7 +92,8 @@ func (r *Restore) planRules() error {
 		if rule, _ := link.RuleFor(t.Name); needsSchemas(rule) && r.schemas.Len() == 0 {
 			return refusedf("the rule for %s needs schemas, and the archive has none at %s", t.Name, archive.TimeText(r.state.Time))
 		}
-		if r.Plan.Topics[i].Ruled = !link.Unchanged(t.Name); link.Unchanged(t.Name) {
+		r.Plan.Topics[i].Ruled = !link.Unchanged(t.Name)
+		if link.Unchanged(t.Name) {
 			unmasked = append(unmasked, t.Name)
 		}
 		if own := link.ForTopic(t.Name); !own.StartsEarliest() || own.StopAt != "" {
@@ -137,7 +139,8 @@ func (r *Restore) finishRuled(ctx context.Context, res *Result) error {
 			res.Problems = append(res.Problems, "groups are not placed: "+phrase.List(lacking))
 		}
 	}
-	if res.Finished = !r.failed(res) || r.o.Force; !r.failed(res) {
+	res.Finished = !r.failed(res) || r.o.Force
+	if !r.failed(res) {
 		if err := r.deleteTopic(ctx, statelog.Topic(r.Plan.Link)); err != nil {
 			res.Warnings = append(res.Warnings, fmt.Sprintf("delete the topic %s, or the same command repeats this restore: %v", statelog.Topic(r.Plan.Link), err))
 		}

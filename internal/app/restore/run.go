@@ -57,7 +57,8 @@ func (r *Restore) report(p Progress) { r.progress.Store(new(func() Progress { re
 // Recheck plans the changes to the target again, after a prompt.
 func (r *Restore) Recheck(ctx context.Context) error {
 	t, err := r.readTarget(ctx)
-	if r.stale = nil; err != nil {
+	r.stale = nil
+	if err != nil {
 		return err
 	}
 	return r.checkTarget(ctx, t)
@@ -160,7 +161,8 @@ func (r *Restore) copyProgress(lanes []model.LaneStatus) Progress {
 	}
 	for _, l := range lanes {
 		p.Done += max(l.Cursor.Src-r.start(r.state.Runs[r.state.Topics[l.Topic].Runs[l.Partition]]), 0)
-		if p.Bytes += l.Bytes; l.Detail != "" && !Overcomes(l.Reason) {
+		p.Bytes += l.Bytes
+		if l.Detail != "" && !Overcomes(l.Reason) {
 			p.Waits = fmt.Sprintf("%s/%d is %s: %s", l.Topic, l.Partition, l.State, l.Detail)
 		}
 	}
@@ -188,7 +190,8 @@ func (r *Restore) verify(ctx context.Context, offline *standby.Offline, res *Res
 		return nil
 	}
 	var differing []string
-	if res.Verified, differing, err = r.compareDigests(ctx); err != nil || len(differing) == 0 {
+	res.Verified, differing, err = r.compareDigests(ctx)
+	if err != nil || len(differing) == 0 {
 		return err
 	}
 	report, err := offline.Verify(ctx, r.Plan.Link, verify.Options{Topics: differing, Progress: func(p verify.Progress) {

@@ -29,7 +29,8 @@ const schemasTopic = "_schemas"
 // readSchemas decides whether schemas are restored. It returns the topics without that of the registry, if they are.
 func (r *Restore) readSchemas(ctx context.Context, topics []string) (_ []string, err error) {
 	var listed bool
-	if r.schemas, listed, err = r.o.Archive.Schemas(ctx, r.state); err != nil {
+	r.schemas, listed, err = r.o.Archive.Schemas(ctx, r.state)
+	if err != nil {
 		return nil, err
 	}
 	switch has := phrase.GroupedCount(r.schemas.Len(), "schema version"); {

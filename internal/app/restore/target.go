@@ -39,13 +39,15 @@ type earlier struct {
 }
 
 func (r *Restore) readTarget(ctx context.Context) (t target, err error) {
-	if t.meta, err = r.dst.Metadata(ctx); err != nil {
+	t.meta, err = r.dst.Metadata(ctx)
+	if err != nil {
 		return t, err
 	}
 	t.restores = make(map[string]earlier)
 	for topic := range t.meta.Topics {
 		if link, ok := statelog.LinkOf(topic); ok && linkName.MatchString(link) {
-			if t.restores[link], err = r.readEarlier(ctx, t.meta, link); err != nil {
+			t.restores[link], err = r.readEarlier(ctx, t.meta, link)
+			if err != nil {
 				return t, fmt.Errorf("read %s, the state of an earlier restore: %w", topic, err)
 			}
 		}

@@ -141,7 +141,8 @@ func (s *archives) once(ctx context.Context) error {
 func (s *archives) set(name string, status func() model.ArchiveStatus) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.writers[name] = status; status == nil {
+	s.writers[name] = status
+	if status == nil {
 		delete(s.writers, name)
 	}
 }

@@ -21,10 +21,12 @@ type assessment struct {
 
 // assess judges a link that has not failed over.
 func (r *running) assess(s replicator.LinkStatus, shown api.Link) (a assessment) {
-	if a.safety, a.findings = r.safety(s); r.link == nil {
+	a.safety, a.findings = r.safety(s)
+	if r.link == nil {
 		return a
 	}
-	if a.verification = r.link.apiVerification(); diagnosis.NeedsGroups(shown) {
+	a.verification = r.link.apiVerification()
+	if diagnosis.NeedsGroups(shown) {
 		a.groups = r.link.groupView().All()
 	}
 	return a

@@ -89,10 +89,12 @@ func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, 
 			l.close()
 		}
 	}()
-	if l.src, err = n.clients.Take(all.Clusters[cfg.Source]); err != nil {
+	l.src, err = n.clients.Take(all.Clusters[cfg.Source])
+	if err != nil {
 		return nil, err
 	}
-	if l.Dst, err = n.clients.Take(all.Clusters[cfg.Target]); err != nil {
+	l.Dst, err = n.clients.Take(all.Clusters[cfg.Target])
+	if err != nil {
 		return nil, err
 	}
 	tuning, err := tuningOf(cfg)

@@ -189,13 +189,15 @@ func (n *Node) apply(ctx context.Context, next *config.Config, rules ruleSets, w
 type listeners struct{ api, metrics net.Listener }
 
 func (n *Node) listen(ctx context.Context) (ls listeners, err error) {
-	if ls.api, err = n.listenAPI(ctx); err != nil {
+	ls.api, err = n.listenAPI(ctx)
+	if err != nil {
 		return ls, err
 	}
 	if n.cfg.Metrics.Listen == "" {
 		return ls, nil
 	}
-	if ls.metrics, err = api.Listen(ctx, n.cfg.Metrics.Listen); err != nil {
+	ls.metrics, err = api.Listen(ctx, n.cfg.Metrics.Listen)
+	if err != nil {
 		return ls, errors.Join(fmt.Errorf("metrics.listen: %w", err), ls.close())
 	}
 	return ls, nil

@@ -93,7 +93,8 @@ func possibleTopics(plan []standby.RefreshStep) (topics []string) {
 
 // orderRefresh gives the order to the lanes of the steps that are not refused, and notes their outcomes in the steps.
 func (l *link) orderRefresh(ctx context.Context, o model.Order, plan []standby.RefreshStep, dryRun bool) error {
-	if o.Topics, o.DryRun = possibleTopics(plan), dryRun; len(o.Topics) == 0 {
+	o.Topics, o.DryRun = possibleTopics(plan), dryRun
+	if len(o.Topics) == 0 {
 		return nil
 	}
 	steps, err := l.placement.Order(ctx, o)

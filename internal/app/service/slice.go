@@ -21,7 +21,8 @@ import (
 
 // tuneSlice sets the start and stop_at of a link and its rules.
 func tuneSlice(t *replicator.Tuning, cfg config.Link) (err error) {
-	if t.Start, t.Stop, err = parseSlice(cfg); err != nil {
+	t.Start, t.Stop, err = parseSlice(cfg)
+	if err != nil {
 		return err
 	}
 	for i, r := range cfg.Rules {

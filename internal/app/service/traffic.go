@@ -45,7 +45,8 @@ func (t *traffic) add(now time.Time, copied map[string]model.Copied, lag api.RPO
 		s.RecordsPerSecond += n.records
 		s.BytesPerSecond += n.bytes
 	}
-	if t.at, t.nodes = now, nodes; known {
+	t.at, t.nodes = now, nodes
+	if known {
 		t.samples = append(t.samples[max(0, len(t.samples)+1-trafficSamples):], rounded(s))
 	}
 }

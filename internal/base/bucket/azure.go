@@ -55,7 +55,8 @@ func (a *azureStore) configure(_ context.Context, q url.Values) (err error) {
 		if len(q) > 0 { // they would be ignored, and the objects would be in another account than the URL says
 			return errors.New("AZURE_STORAGE_CONNECTION_STRING sets the account: remove it or the URL's parameters")
 		}
-		if a.client, err = container.NewClientFromConnectionString(connection, a.bucket, options); err == nil {
+		a.client, err = container.NewClientFromConnectionString(connection, a.bucket, options)
+		if err == nil {
 			_, err = url.Parse(a.client.URL())
 		}
 		if err != nil {

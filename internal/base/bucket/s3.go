@@ -76,7 +76,8 @@ func (s *s3Store) configure(ctx context.Context, q url.Values) (err error) {
 // takeObjectParameters applies and removes the parameters that say which versions are read and how objects are encrypted.
 func (s *s3Store) takeObjectParameters(q url.Values) (err error) {
 	if q.Has("versions") {
-		if s.versions, err = parseVersions(q.Get("versions")); err != nil {
+		s.versions, err = parseVersions(q.Get("versions"))
+		if err != nil {
 			return err
 		}
 		q.Del("versions")

@@ -149,7 +149,8 @@ func (c *converter) clientSettings(k *connector, cluster string, client keys) (s
 		case strings.HasSuffix(p.Key, properties.InFile):
 			s.Key, s.Value = strings.TrimSuffix(p.Key, properties.InFile), "file:"+p.Value
 		case properties.IsSecret(p.Key):
-			if s.Value = k.providers.Reference(p.Value); s.Value == "" {
+			s.Value = k.providers.Reference(p.Value)
+			if s.Value == "" {
 				s.Secret = func() (string, error) { return k.providers.Expand(p.Value) }
 				s.Comment = "set this variable to the secret of " + e.where()
 			}

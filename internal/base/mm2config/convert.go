@@ -244,7 +244,8 @@ func (e *entry) report() (notes []Note) {
 		notes = append(notes, Note{Place: e.Place, Key: e.name, Verdict: Mapped, Text: strings.Join(e.mapped, ", ")})
 	}
 	for _, n := range e.notes {
-		if n.Key = e.name; n.Verdict == Refused || !e.has(Refused) && (n.Verdict == Warning || len(notes) == 0 && !e.has(Warning)) {
+		n.Key = e.name
+		if n.Verdict == Refused || !e.has(Refused) && (n.Verdict == Warning || len(notes) == 0 && !e.has(Warning)) {
 			notes = append(notes, n)
 		}
 	}

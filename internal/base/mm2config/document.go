@@ -84,7 +84,8 @@ type treeReader struct {
 }
 
 func (r *treeReader) visit(line, depth int) (*node, error) {
-	if r.nodes++; r.nodes > maxNodes || depth > maxDepth {
+	r.nodes++
+	if r.nodes > maxNodes || depth > maxDepth {
 		return nil, &input.LineError{Line: line, Problem: fmt.Sprintf("is past the limit of %d values or %d levels", maxNodes, maxDepth)}
 	}
 	return &node{Place: Place{r.file, line}}, nil
@@ -340,7 +341,8 @@ func (c *converter) readConnector(class *entry, config keys) *connector {
 	if source == nil {
 		class.refuse("has no source.cluster.alias")
 	}
-	if k.source, k.target = k.text(source, ""), k.text(target, ""); k.source == "" {
+	k.source, k.target = k.text(source, ""), k.text(target, "")
+	if k.source == "" {
 		k.source = "source"
 	}
 	if k.target == "" {

@@ -105,7 +105,8 @@ func WantsFailback(lookupEnv func(string) (string, bool)) bool {
 func (s Section) reverse() Section {
 	back := Section{Place: s.Place, Name: s.Name + reverseSuffix, Settings: []Setting{{Place: s.Place, Key: "reverse_of", Value: s.Name}}}
 	for _, setting := range s.Settings {
-		switch setting.Comment = ""; {
+		setting.Comment = ""
+		switch {
 		case setting.Key == "source":
 			setting.Value = s.find("target").Value
 		case setting.Key == "target":

@@ -94,13 +94,15 @@ func (e *entry) checkForeign(fails bool) {
 	key, _, _ := strings.Cut(line, "=")
 	switch comment := foreignLines.in(line); {
 	case unknown && comment != "":
-		if e.name, cause = "", comment; e.written != "" {
+		e.name, cause = "", comment
+		if e.written != "" {
 			verdict = Warning // MirrorMaker 2 ignores it as an unknown key
 		}
 	case unknown && heading.MatchString(line):
 		cause = "is a heading, which has no effect on the keys below it: put # before it"
 	case unknown && !knows(e.key) && !isSecurityKey(e.key) && unfilled.in(key) != "":
-		if e.name, cause = "", unfilled.in(key); fails {
+		e.name, cause = "", unfilled.in(key)
+		if fails {
 			verdict = Refused
 		}
 	case isSecurityKey(e.key) || len(e.mapped) == 0 && verdict != Refused:

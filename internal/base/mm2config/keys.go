@@ -182,7 +182,8 @@ const maxSuggestions = 200
 
 func (c *converter) explainUnknown(e *entry) {
 	right := ""
-	if c.unknown++; c.unknown <= maxSuggestions {
+	c.unknown++
+	if c.unknown <= maxSuggestions {
 		right = e.nearest()
 	}
 	switch {
@@ -190,7 +191,8 @@ func (c *converter) explainUnknown(e *entry) {
 		e.refuse("has a blank beside ->, which ends the key: write SOURCE->TARGET.KEY without blanks")
 	case e.written != "" && strings.HasPrefix(e.name, `"`):
 		e.warn("is a line of JSON; MirrorMaker 2 ignores it, and so does Lockstep: write KEY = VALUE without quotes and comma")
-		if e.key = strings.Trim(e.name, `"`); !knows(e.key) {
+		e.key = strings.Trim(e.name, `"`)
+		if !knows(e.key) {
 			e.hideOddName()
 		}
 	case e.key == "clusters":

@@ -44,7 +44,8 @@ func (k *connector) naming() naming {
 		n.separatorKey.refuse("has characters that no topic name can have, such as quotes or blanks after the value")
 		n.separator = "."
 	}
-	if n.inner = n.separator; !k.flag("replication.policy.internal.topic.separator.enabled", true) {
+	n.inner = n.separator
+	if !k.flag("replication.policy.internal.topic.separator.enabled", true) {
 		n.inner = "."
 	}
 	switch {

@@ -76,7 +76,8 @@ func ParseWritten(data []byte) (f File, written []string, err error) {
 		if err != nil {
 			return nil, nil, &input.LineError{Line: first, Problem: err.Error()}
 		}
-		if e.Line = first; e.Key != "" {
+		e.Line = first
+		if e.Key != "" {
 			f, written = append(f, e), append(written, strings.Join(lines[first-1:min(i+1, len(lines))], "\n"))
 		}
 	}

@@ -75,7 +75,8 @@ func (w *Wait) describe(ctx context.Context) (text, cause string) {
 		cause = "; " + cause
 	}
 	cause = w.reason + cause
-	if w.reported = w.what; cause != "" {
+	w.reported = w.what
+	if cause != "" {
 		w.reported += ": " + cause
 	}
 	return w.reported, cause

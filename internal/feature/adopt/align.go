@@ -211,7 +211,8 @@ func (a *aligner) passTo(ctx context.Context, s entry) (int64, error) {
 			return 0, fmt.Errorf("the copy of source offset %d was deleted from %s during the comparison; try again", s.offset, a.target.Part)
 		}
 		t := a.loaded[len(a.loaded)-1]
-		if a.loaded = a.loaded[:len(a.loaded)-1]; t.fingerprint == s.fingerprint {
+		a.loaded = a.loaded[:len(a.loaded)-1]
+		if t.fingerprint == s.fingerprint {
 			return t.offset, a.explain(ctx, passed, s.offset+1)
 		}
 		passed.add(t)

@@ -23,7 +23,8 @@ func (u *unmapped) add(t entry) {
 		u.offsets.To = t.offset + 1
 	}
 	u.offsets.From = t.offset
-	if u.count++; u.count <= fewRecords {
+	u.count++
+	if u.count <= fewRecords {
 		u.few = append(u.few, t)
 	}
 }
@@ -164,7 +165,8 @@ func (w *window) push(s entry) {
 func (w *window) advanceTo(t entry) (s entry, found bool, _ error) {
 	for !found && w.places[t.fingerprint] > 0 {
 		s, w.records = w.records[0], w.records[1:]
-		if w.places[s.fingerprint]--; w.places[s.fingerprint] == 0 {
+		w.places[s.fingerprint]--
+		if w.places[s.fingerprint] == 0 {
 			delete(w.places, s.fingerprint)
 		}
 		w.passed++

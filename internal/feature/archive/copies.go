@@ -110,7 +110,8 @@ func (r *round) copyLanes(ctx context.Context, p *packer, lanes []*lane, deadlin
 	}
 	for i, pass := range passes {
 		l, c := lanes[i], lanes[i].Copies.Open
-		if c.Start, c.Next, c.Records, c.Bytes = pass.Start, pass.Next, pass.Records, pass.Bytes; errors.Is(pass.err, errSlowCopy) {
+		c.Start, c.Next, c.Records, c.Bytes = pass.Start, pass.Next, pass.Records, pass.Bytes
+		if errors.Is(pass.err, errSlowCopy) {
 			c = Copy{} // the next round begins another
 		}
 		r.setCopies(l, Copies{l.Copies.Done, c})
@@ -134,7 +135,8 @@ func (r *round) noteCopy(l, pass *lane) {
 		return
 	}
 	transient := kafka.Retriable(pass.err) && !errors.Is(pass.err, errSlowCopy)
-	if f.since = cmp.Or(f.since, r.commit.Time); !transient || r.commit.Time.Sub(f.since) >= expiryRetry {
+	f.since = cmp.Or(f.since, r.commit.Time)
+	if !transient || r.commit.Time.Sub(f.since) >= expiryRetry {
 		f.err = fmt.Errorf("%s: %w", l.part, pass.err)
 	}
 	r.source.copyErrs[l.id] = f

@@ -194,7 +194,8 @@ func (r *rig) liveHours(random *rand.Rand) (misdated string) {
 		case n < 3:
 			r.src.Compact()
 		}
-		if r.ahead += 14 * time.Minute; i != wrong {
+		r.ahead += 14 * time.Minute
+		if i != wrong {
 			r.step()
 			continue
 		}

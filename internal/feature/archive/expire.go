@@ -71,7 +71,8 @@ func (w *Writer) expire(ctx context.Context) (more bool) {
 		return more
 	}
 	var done bool
-	if done, e.err = w.archive.deleteExpired(ctx, s.Kept, min(s.Every, longestRead)/2); done {
+	done, e.err = w.archive.deleteExpired(ctx, s.Kept, min(s.Every, longestRead)/2)
+	if done {
 		e.deleted = s.Kept.After
 	}
 	return more || !done && e.err == nil

@@ -70,7 +70,8 @@ func (r *round) fetchLanes(ctx context.Context, p *packer, queue []*lane, deadli
 				omitted = append(omitted, l)
 				continue
 			}
-			if l.err = f.Err; l.err == nil {
+			l.err = f.Err
+			if l.err == nil {
 				if err := r.take(ctx, p, l, f.Partition); err != nil {
 					return nil, err
 				}
@@ -115,7 +116,8 @@ func (s *source) fetch(ctx context.Context, queue []*lane) (asked []*lane, got m
 // take adds a fetch response to the commit. Its error is the store's; that of the partition is in the lane.
 func (r *round) take(ctx context.Context, p *packer, l *lane, f kmsg.FetchResponseTopicPartition) error {
 	repeated := l.compare
-	if l.compare = false; repeated && l.replaced(f.RecordBatches) {
+	l.compare = false
+	if repeated && l.replaced(f.RecordBatches) {
 		r.restart(l, "the topic was recreated")
 		return nil
 	}
@@ -215,7 +217,8 @@ func (l *lane) keep(f kmsg.FetchResponseTopicPartition) (extents []kept, err err
 			k = kept{extent: extent{Run: l.id, From: k.to()}, batches: k.batches[k.Size:]}
 		}
 		k.holes = k.holes || h.BaseOffset > k.to() || !h.Dense()
-		if k.Offsets, k.Epoch = h.Next()-k.From, h.LeaderEpoch; l.part.ID.IsZero() {
+		k.Offsets, k.Epoch = h.Next()-k.From, h.LeaderEpoch
+		if l.part.ID.IsZero() {
 			k.CRC = h.CRC
 		}
 		if keep && h.Count != 0 {

@@ -56,7 +56,8 @@ func ParseKey(file []byte, recipients ...string) (Key, error) {
 		if err != nil {
 			return Key{}, fmt.Errorf("line %d %s", i+1, whyNoKey(line))
 		}
-		if k.identities = append(k.identities, id); k.recipients == nil {
+		k.identities = append(k.identities, id)
+		if k.recipients == nil {
 			k.recipients = append(k.recipients, recipient)
 		}
 	}

@@ -49,7 +49,8 @@ func (r *round) addLanes(meta kafka.Meta) {
 		for p, id := range t.Runs {
 			l := &lane{id: id, part: kafka.Part{Topic: name, ID: m.ID, Partition: int32(p)}, err: cmp.Or[error](m.Err, kerr.UnknownTopicOrPartition)}
 			if pm, ok := m.Part(int32(p)); ok {
-				if l.leaderEpoch, l.err = pm.Epoch, nil; pm.Leader < 0 {
+				l.leaderEpoch, l.err = pm.Epoch, nil
+				if pm.Leader < 0 {
 					l.err = pm.Err
 				}
 			}
@@ -110,7 +111,8 @@ func (r *round) placeLanes(ctx context.Context) {
 }
 
 func (r *round) raiseStart(l *lane) {
-	if r.commit.Starts[l.id], l.Start = l.logStart, l.logStart; l.logStart <= l.Next {
+	r.commit.Starts[l.id], l.Start = l.logStart, l.logStart
+	if l.logStart <= l.Next {
 		return
 	}
 	if !strings.HasSuffix(l.part.Topic, "-repartition") { // Kafka Streams deletes there, every few seconds, what it has processed

@@ -114,7 +114,8 @@ func (p *packer) pack(ctx context.Context, open openBlock) (err error) {
 	if b.Zstd {
 		content = compressor().EncodeAll(content, nil)
 	}
-	if p.packed, err = p.archive.key.encrypt(p.packed, content); err != nil {
+	p.packed, err = p.archive.key.encrypt(p.packed, content)
+	if err != nil {
 		return err
 	}
 	b.Size, b.SHA256 = int64(len(p.packed))-b.At, hex.EncodeToString(hashOf(p.packed[b.At:]))

@@ -50,14 +50,16 @@ func (a *Archive) NewReader(ctx context.Context, s *State, topics []string) (*Re
 		}
 		r.states = append(r.states, n)
 	}
-	if r.patches, err = a.listPatches(ctx); err != nil {
+	r.patches, err = a.listPatches(ctx)
+	if err != nil {
 		return nil, err
 	}
 	r.cursors.limit, r.segments.limit, r.blocks.limit = 8<<20, 20<<20, 24<<20
 	for _, name := range topics {
 		for _, id := range s.Topics[name].Runs {
 			run := s.Runs[id]
-			if r.ends[id] = run.Next; run.Copies.Done.ID != 0 {
+			r.ends[id] = run.Next
+			if run.Copies.Done.ID != 0 {
 				r.ends[run.Copies.Done.ID] = run.Copies.Done.Until
 			}
 		}
@@ -193,7 +195,8 @@ func (r *Reader) explain(ctx context.Context, err error) error {
 func (r *Reader) locate(ctx context.Context, reads []*Read, reach int64) (*segment, []piece) {
 	oldest := math.MaxInt
 	for _, read := range reads {
-		if read.in, read.Err = r.segmentOf(ctx, read.Run, read.Offset); read.Err != nil {
+		read.in, read.Err = r.segmentOf(ctx, read.Run, read.Offset)
+		if read.Err != nil {
 			return nil, nil
 		}
 		oldest = min(oldest, read.in.segment)
@@ -204,7 +207,8 @@ func (r *Reader) locate(ctx context.Context, reads []*Read, reach int64) (*segme
 	s, err := r.segment(ctx, oldest)
 	spans, first := make([][]span, len(reads)), int32(math.MaxInt32)
 	for i, read := range reads {
-		if read.Err = err; err == nil && read.in.segment == oldest {
+		read.Err = err
+		if err == nil && read.in.segment == oldest {
 			if spans[i] = s.spansOf(read); len(spans[i]) > 0 {
 				first = min(first, spans[i][0].block)
 			}

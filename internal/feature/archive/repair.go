@@ -90,7 +90,8 @@ func (w *Writer) Repair(ctx context.Context, o RepairOptions) (RepairResult, err
 	}
 	receipt := w.newPatch(w.state.Number)
 	receipt.Repaired = done
-	if receipt.Patches, err = w.archive.listPatches(ctx); err != nil {
+	receipt.Patches, err = w.archive.listPatches(ctx)
+	if err != nil {
 		return result, err
 	}
 	receipt.Patches = patchesOf(receipt.Patches, w.state.Kept.After, math.MaxInt64)

@@ -43,7 +43,8 @@ func (g *registry) read(ctx context.Context, r *round) {
 		wait = onceRegistryWait
 	}
 	changes, notes, err := g.watcher.Changes(ctx, r.state.Schemas, wait)
-	if r.commit.Schemas = changes; err != nil {
+	r.commit.Schemas = changes
+	if err != nil {
 		r.unread(PartSchemas, err)
 	}
 	for _, note := range notes {

@@ -74,7 +74,8 @@ func (r *Reader) FirstTimes(ctx context.Context, offsets map[RunID]int64) (map[R
 		})
 		_, pieces := r.locate(ctx, reads, math.MaxInt64)
 		for _, p := range pieces {
-			if p.read.Offset = p.to; p.size > 0 {
+			p.read.Offset = p.to
+			if p.size > 0 {
 				out[p.read.Run] = p.minTime
 			}
 		}

@@ -67,7 +67,8 @@ func (a *Archive) Skip(ctx context.Context, s *State, topics []string, from, to 
 				out.Records[topic] += n
 			}
 		}
-		if out.Until = after.Time; len(open) == 0 {
+		out.Until = after.Time
+		if len(open) == 0 {
 			return out, nil
 		}
 	}

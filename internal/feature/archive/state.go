@@ -301,7 +301,8 @@ func (s *State) applyTopics(changed map[string]*Topic, previous time.Time) {
 			if now == nil || p >= len(now.Runs) || now.Runs[p] != id {
 				delete(s.Runs, id)
 				ended := s.period(name)
-				if ended.Ended, continues = true, false; previous.After(ended.Until) {
+				ended.Ended, continues = true, false
+				if previous.After(ended.Until) {
 					ended.Last = previous
 				}
 			}

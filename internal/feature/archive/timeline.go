@@ -35,13 +35,15 @@ func (t timeline) passedOver() int64 {
 
 // timeline fails with ErrKey if the key opens nothing.
 func (a *Archive) timeline(ctx context.Context) (t timeline, err error) {
-	if t.all, t.newest, err = a.outline(ctx); err != nil {
+	t.all, t.newest, err = a.outline(ctx)
+	if err != nil {
 		return t, err
 	}
 	t.head, err = a.newestHead(ctx, t.all[len(t.all)-1], t.newest)
 	if errors.Is(err, ErrKey) {
 		t.after = err
-		if t.newest, err = a.lastOpened(ctx, t.all, t.newest); err != nil || t.newest == 0 {
+		t.newest, err = a.lastOpened(ctx, t.all, t.newest)
+		if err != nil || t.newest == 0 {
 			return t, cmp.Or(err, t.after)
 		}
 		t.all = slices.DeleteFunc(t.all, func(n int64) bool { return n > t.newest })
@@ -53,7 +55,8 @@ func (a *Archive) timeline(ctx context.Context) (t timeline, err error) {
 	if t.head.Archive != "" {
 		a.id.Store(new(t.head.Archive))
 	}
-	if t.head.Kept, err = a.inferWindow(ctx, t); err != nil {
+	t.head.Kept, err = a.inferWindow(ctx, t)
+	if err != nil {
 		return t, err
 	}
 	t.closed, t.before, err = a.lastClosed(ctx, t.head.Kept.After, t.newest)

@@ -126,7 +126,8 @@ func (s *State) forgetExpired() {
 				periods[i].From = s.Kept.From
 			}
 		}
-		if s.Periods[name] = periods; len(periods) == 0 {
+		s.Periods[name] = periods
+		if len(periods) == 0 {
 			delete(s.Periods, name)
 		}
 	}
@@ -144,7 +145,8 @@ func (a *Archive) limitToWindow(ctx context.Context, s *State) (err error) {
 	if s.Kept.After == 0 {
 		return nil
 	}
-	if s.oldest, err = a.storedState(ctx, s.Kept.After); Unusable(err) {
+	s.oldest, err = a.storedState(ctx, s.Kept.After)
+	if Unusable(err) {
 		s.oldest = nil
 		for _, run := range s.Runs {
 			run.From = run.Start // the window has everything from there
@@ -168,7 +170,8 @@ func (a *Archive) limitToWindow(ctx context.Context, s *State) (err error) {
 // useCopy sets the copy from which a run is read, unless it has expired. The run began before the window.
 func (s *State) useCopy(id RunID, c Copy) {
 	run := s.Runs[id]
-	if run.From, run.Copies.Done = s.oldest.Runs[id].Next, (Copy{}); c.ID > s.oldest.LastRun {
+	run.From, run.Copies.Done = s.oldest.Runs[id].Next, (Copy{})
+	if c.ID > s.oldest.LastRun {
 		run.From, run.Copies.Done = min(run.From, c.Start), c
 	}
 }

@@ -76,7 +76,8 @@ func NewWriter(cfg config.Archive, src *kafka.Cluster, log *slog.Logger) (_ *Wri
 			return nil, fmt.Errorf("archive %s: key: %w", cfg.Name, err)
 		}
 	}
-	if w.source, err = newSource(cfg, src); err != nil {
+	w.source, err = newSource(cfg, src)
+	if err != nil {
 		return nil, fmt.Errorf("archive %s: %w", cfg.Name, err)
 	}
 	return w, nil
@@ -377,20 +378,24 @@ func (w *Writer) report(err error) {
 	if w.state != nil {
 		w.state.describe(st)
 	}
-	switch st.State, st.Error = model.ArchiveWriting, ""; {
+	st.State, st.Error = model.ArchiveWriting, ""
+	switch {
 	case err != nil:
 		st.State, st.Error = model.ArchiveFailing, err.Error()
-		if st.Failures++; st.Error != was.Error {
+		st.Failures++
+		if st.Error != was.Error {
 			w.log.Error("archive cannot commit", "error", err)
 		}
 	case w.standsBy():
-		if st.State = model.ArchiveStandingBy; was.State != st.State {
+		st.State = model.ArchiveStandingBy
+		if was.State != st.State {
 			w.log.Info("another process writes the archive; this one takes over if it stops")
 		}
 	case was.State != st.State:
 		w.log.Info("archiving", "url", st.URL, "commit", st.Commit, "topics", st.Topics, "partitions", st.Partitions)
 	}
-	if st.ExpiryError = w.expiryError(); st.ExpiryError != "" && was.ExpiryError == "" {
+	st.ExpiryError = w.expiryError()
+	if st.ExpiryError != "" && was.ExpiryError == "" {
 		w.log.Warn("archive cannot expire old commits", "error", st.ExpiryError)
 	}
 	if len(st.Problems) > 0 && len(was.Problems) == 0 {

@@ -145,7 +145,8 @@ func (t *configTopic) read(ctx context.Context, log logscan.Log, s logscan.Span)
 		if group != "" {
 			t.groups[group] = true
 		}
-		if t.next, t.recognised = r.Offset+1, t.recognised || ok; t.recognised {
+		t.next, t.recognised = r.Offset+1, t.recognised || ok
+		if t.recognised {
 			continue
 		}
 		if t.others.add(r); t.others.full() {

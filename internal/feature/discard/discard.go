@@ -76,7 +76,8 @@ func (o Options) Resume(ctx context.Context) (*failover.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	if j.parts, err = failover.KeptOf[partition](j.Journal, run.ID, keptPartitions); err != nil {
+	j.parts, err = failover.KeptOf[partition](j.Journal, run.ID, keptPartitions)
+	if err != nil {
 		return nil, err
 	}
 	return j.asJob(run.Plan, &run), nil

@@ -197,7 +197,8 @@ func (j *job) compare(ctx context.Context, p *partition, l *failover.Lane, froze
 			return fmt.Errorf("read %s on cluster %s: %w", l.Part, j.Dst.Name(), err)
 		}
 	}
-	if p.Written, err = j.firstRecord(ctx, l.Part, max(from, p.Start), p.End); err != nil {
+	p.Written, err = j.firstRecord(ctx, l.Part, max(from, p.Start), p.End)
+	if err != nil {
 		return fmt.Errorf("read %s on cluster %s: %w", l.Part, j.Dst.Name(), err)
 	}
 	p.Empty = p.SrcStart >= 0 && (p.Written < p.End || p.End < st.Cursor.Dst || p.Start > st.Cursor.Dst || j.lacksHead(*p, l, st))

@@ -129,7 +129,8 @@ func (t *topic) publish(idle bool, copiedAsOf time.Time) {
 			logged = t.fault.err != nil // which all partitions share
 		}
 	}
-	if next.copiedAsOf = copiedAsOf; copiedAsOf.IsZero() {
+	next.copiedAsOf = copiedAsOf
+	if copiedAsOf.IsZero() {
 		next.copiedAsOf = t.shown.copiedAsOf
 	}
 	t.shown = next

@@ -73,7 +73,8 @@ func (w *writer) check(r batch.Record) error {
 // put buffers a copy of a record of a source partition, and returns its size. The error may be that of an earlier record.
 func (w *writer) put(ctx context.Context, r batch.Record, partition int32) (size int64, err error) {
 	if w.producer == nil {
-		if w.producer, err = produce.NewProducer(w.target, "repartition", w.maxBatch, byKey()); err != nil {
+		w.producer, err = produce.NewProducer(w.target, "repartition", w.maxBatch, byKey())
+		if err != nil {
 			w.producer = nil
 			return 0, err
 		}

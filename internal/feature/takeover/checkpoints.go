@@ -110,7 +110,8 @@ func (t targetOffsets) judge(k checkpoint.Key, match *replicator.Match) {
 	if !t.sync {
 		return
 	}
-	if match.Notes = append(match.Notes, slices.Concat(rewinds, kept)...); len(unchecked) > 0 {
+	match.Notes = append(match.Notes, slices.Concat(rewinds, kept)...)
+	if len(unchecked) > 0 {
 		match.Notes = append(match.Notes, model.MatchNote{Kind: model.NoteForward, Text: fmt.Sprintf("the offsets of %s (%s) are moved forward to the source's; %s",
 			phrase.GroupedCount(len(unchecked), "group"), phrase.ListUpTo(5, unchecked), noCheckpoints)})
 	}

@@ -75,7 +75,8 @@ func (g groupOffsets) add(p checkpoint.Picture) {
 				continue
 			}
 			g.lowest[k] = g.oldest(k, c.Offset)
-			if g.unstable[k] = slices.DeleteFunc(g.unstable[k], func(n string) bool { return n == name }); len(g.unstable[k]) == 0 {
+			g.unstable[k] = slices.DeleteFunc(g.unstable[k], func(n string) bool { return n == name })
+			if len(g.unstable[k]) == 0 {
 				delete(g.unstable, k)
 			}
 		}

@@ -32,7 +32,8 @@ func (r *recent[T]) get(ctx context.Context, read func(context.Context) (T, erro
 		within, cancel := context.WithTimeout(ctx, readTimeout)
 		defer cancel()
 		began := time.Now()
-		if g.value, g.err = read(within); g.err == nil {
+		g.value, g.err = read(within)
+		if g.err == nil {
 			g.until = time.Now().Add(max(recentFor, 10*time.Since(began))) // at most a tenth of the time goes to reading
 		}
 		close(g.done)

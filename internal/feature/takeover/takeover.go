@@ -68,7 +68,8 @@ func (m *Matcher) Prepare(ctx context.Context, reqs []replicator.MatchRequest) [
 	compacted := sync.OnceValue(func() map[string]bool { return m.compacted(ctx, reqs) })
 	targets, unchecked := m.checkWriters(ctx, reqs)
 	for i, t := range targets {
-		if out[i].Err, out[i].Unchecked = t.err, unchecked; t.end >= 0 && !reqs[i].Empty {
+		out[i].Err, out[i].Unchecked = t.err, unchecked
+		if t.end >= 0 && !reqs[i].Empty {
 			out[i].Run = func(ctx context.Context) (replicator.Match, error) {
 				return m.match(ctx, reqs[i], t.end, compacted()[reqs[i].Lane.Topic])
 			}
@@ -97,7 +98,8 @@ func (m *Matcher) resumeEmpty(ctx context.Context, reqs []replicator.MatchReques
 	for n, s := range logscan.Spans(ctx, m.src, parts, false) {
 		o := &out[at[n]]
 		offset, ok := stored[checkpoint.Key{Topic: s.Topic, Partition: s.Partition}]
-		if o.Err = err; ok {
+		o.Err = err
+		if ok {
 			o.Err = s.Err
 			o.ResumeAt = adopt.Request{Source: adopt.Log{Start: s.Start, End: s.End}, Stored: offset}.StoredResume()
 		}
@@ -134,7 +136,8 @@ func (m *Matcher) match(ctx context.Context, r replicator.MatchRequest, dstEnd i
 		return replicator.Match{}, fmt.Errorf("set up codecs: %w", err)
 	}
 	req := adopt.Request{Codecs: codecs, Compacted: compacted, Uncommitted: m.link().Isolation == "read_uncommitted", FromStart: m.link().StartsEarliest(), Stored: -1}
-	if req.Source, req.Target, err = m.logs(ctx, r, dstEnd); err != nil {
+	req.Source, req.Target, err = m.logs(ctx, r, dstEnd)
+	if err != nil {
 		return replicator.Match{}, err
 	}
 	groups, err := m.groups.get(ctx, m.readGroups)
@@ -142,7 +145,8 @@ func (m *Matcher) match(ctx context.Context, r replicator.MatchRequest, dstEnd i
 		return replicator.Match{}, err
 	}
 	key, notes := checkpoint.Key{Topic: r.Lane.Topic, Partition: r.Lane.Partition}, []model.MatchNote{}
-	if req.From = req.Source.Start; !r.Whole {
+	req.From = req.Source.Start
+	if !r.Whole {
 		req.From, notes = max(req.From, groups.oldest(key, req.Source.End)), groups.notes(key)
 	}
 	stored, _ := m.stored.get(ctx, m.readStoredOffsets) // only a hint

@@ -92,7 +92,8 @@ func (m *Matcher) unstarted(ctx context.Context, reqs []replicator.MatchRequest)
 	}
 	for name, r := range topics {
 		for _, p := range meta.Topics[name].Parts {
-			if r.Lane.Partition = p.Partition; !m.Started(r.Lane) {
+			r.Lane.Partition = p.Partition
+			if !m.Started(r.Lane) {
 				out[dstPart(r)] = r.Lane
 			}
 		}

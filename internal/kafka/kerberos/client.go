@@ -30,21 +30,25 @@ type Client struct {
 // Load reads a keytab and a krb5.conf. An empty confFile stands for KRB5_CONFIG, or else /etc/krb5.conf.
 func Load(name, keytabFile, confFile string) (c *Client, err error) {
 	c = &Client{}
-	if c.conf, err = readConf(confFile); err != nil {
+	c.conf, err = readConf(confFile)
+	if err != nil {
 		return nil, err
 	}
 	name, realm, _ := strings.Cut(name, "@")
-	if c.name = (principal{name, cmp.Or(realm, c.conf.option("default_realm"))}); c.name.realm == "" {
+	c.name = (principal{name, cmp.Or(realm, c.conf.option("default_realm"))})
+	if c.name.realm == "" {
 		return nil, errorf(PartPrincipal, "the principal has no @REALM, and %s has no default_realm", c.conf.source)
 	}
-	if c.keys, err = readKeys(keytabFile, c.name); err != nil {
+	c.keys, err = readKeys(keytabFile, c.name)
+	if err != nil {
 		return nil, err
 	}
 	allowed := c.conf.encryptionTypes("default_tkt_enctypes")
 	if len(allowed) == 0 || len(c.conf.encryptionTypes("default_tgs_enctypes")) == 0 {
 		return nil, errorf(PartConf, "the enctypes of %s exclude AES, and Lockstep supports no other cipher", c.conf.source)
 	}
-	if c.keyTypes = slices.DeleteFunc(allowed, func(id int32) bool { return c.keys.byType[id].KeyValue == nil }); len(c.keyTypes) == 0 {
+	c.keyTypes = slices.DeleteFunc(allowed, func(id int32) bool { return c.keys.byType[id].KeyValue == nil })
+	if len(c.keyTypes) == 0 {
 		return nil, errorf(PartKeytab, "the keytab %s has no AES key of %s that %s allows, and Lockstep supports no other cipher", keytabFile, c.name, c.conf.source)
 	}
 	return c, nil
@@ -62,7 +66,8 @@ func (c *Client) LogIn(ctx context.Context) (*Ticket, error) {
 	request.ReqBody.CName = c.name.encoded()
 	response, err := c.sendLogin(ctx, request)
 	if e, ok := errors.AsType[messages.KRBError](err); ok && e.ErrorCode == errorcode.KDC_ERR_PREAUTH_REQUIRED && !c.isSkewed(e.STime) {
-		if request.PAData, err = encryptedTimestamp(c.keyFor(e)); err == nil {
+		request.PAData, err = encryptedTimestamp(c.keyFor(e))
+		if err == nil {
 			response, err = c.sendLogin(ctx, request)
 		}
 	}

@@ -47,7 +47,8 @@ type jksReader struct {
 }
 
 func (r *jksReader) take(n uint32) (field []byte) {
-	if r.failed = r.failed || uint64(n) > uint64(len(r.rest)); r.failed {
+	r.failed = r.failed || uint64(n) > uint64(len(r.rest))
+	if r.failed {
 		return make([]byte, 4)
 	}
 	field, r.rest = r.rest[:n], r.rest[n:]

@@ -43,7 +43,8 @@ func parseToken(text string) (token, error) {
 	if err != nil || json.Unmarshal(payload, &claims) != nil {
 		return t, nil
 	}
-	if t.subject = claims.Sub; claims.Exp > 0 && claims.Exp < 1e11 {
+	t.subject = claims.Sub
+	if claims.Exp > 0 && claims.Exp < 1e11 {
 		t.expires = time.UnixMilli(int64(claims.Exp * 1000))
 	}
 	return t, nil

@@ -60,8 +60,11 @@ func tokenRequest(cfg config.SASL, signed string) (grant *clientcredentials.Conf
 	grant = &clientcredentials.Config{TokenURL: cfg.TokenURL, ClientID: cfg.ClientID, Scopes: cfg.Scopes, EndpointParams: form}
 	if !cfg.ClientSecret.IsSet() {
 		grant.AuthStyle = oauth2.AuthStyleInParams // else the library first tries an empty password, which uses up the assertion
-	} else if grant.ClientSecret, err = cfg.ClientSecret.Reveal(); err != nil {
-		return nil, &Error{Cause: err.Error(), Keys: "client_secret"}
+	} else {
+		grant.ClientSecret, err = cfg.ClientSecret.Reveal()
+		if err != nil {
+			return nil, &Error{Cause: err.Error(), Keys: "client_secret"}
+		}
 	}
 	if cfg.Audience != "" {
 		form.Set("audience", cfg.Audience)
@@ -85,7 +88,8 @@ func tokenClient(cfg config.SASL) (*http.Client, error) {
 	}
 	settings := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: certificates}
 	if cas := (keystore.Source{Key: "token_ca", File: cfg.TokenCAFile, PEM: cfg.TokenCAPEM, Password: cfg.TokenCAPassword}); cas.IsSet() {
-		if settings.RootCAs, err = keystore.Roots(cas); err != nil {
+		settings.RootCAs, err = keystore.Roots(cas)
+		if err != nil {
 			return nil, &Error{Cause: err.Error(), Keys: "token_ca_file"}
 		}
 	}

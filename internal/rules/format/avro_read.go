@@ -63,8 +63,10 @@ func (r *avroReader) bytes() ([]byte, error) {
 func (r *avroReader) scalar(t *avroType) (s avroScalar, err error) {
 	switch t.kind {
 	case avroBoolean:
-		if s.bytes, err = r.take(1); err == nil {
-			if s.integer = int64(s.bytes[0]); s.integer > 1 {
+		s.bytes, err = r.take(1)
+		if err == nil {
+			s.integer = int64(s.bytes[0])
+			if s.integer > 1 {
 				err = r.malformed()
 			}
 		}
@@ -75,11 +77,13 @@ func (r *avroReader) scalar(t *avroType) (s avroScalar, err error) {
 	case avroEnum:
 		s.integer, err = r.integer(0, int64(len(t.symbols))-1)
 	case avroFloat:
-		if s.bytes, err = r.take(4); err == nil {
+		s.bytes, err = r.take(4)
+		if err == nil {
 			s.float = float64(math.Float32frombits(binary.LittleEndian.Uint32(s.bytes)))
 		}
 	case avroDouble:
-		if s.bytes, err = r.take(8); err == nil {
+		s.bytes, err = r.take(8)
+		if err == nil {
 			s.float = math.Float64frombits(binary.LittleEndian.Uint64(s.bytes))
 		}
 	case avroBytes, avroString:

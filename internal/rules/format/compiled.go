@@ -106,10 +106,14 @@ func (c *compiler[T]) add(s *Schema) *compiled[T] {
 	if ok {
 		return done
 	}
-	if done = new(compiled[T]); s.Type != c.schemaType {
+	done = new(compiled[T])
+	if s.Type != c.schemaType {
 		done.err = fmt.Errorf("has type %s, not %s", s.Type, c.schemaType)
-	} else if done.schema, done.err = c.compile(s); done.err != nil {
-		done.err = fmt.Errorf("does not compile: %w", done.err)
+	} else {
+		done.schema, done.err = c.compile(s)
+		if done.err != nil {
+			done.err = fmt.Errorf("does not compile: %w", done.err)
+		}
 	}
 	c.bySchema.put(s, done, maxCompiled)
 	return done
@@ -148,7 +152,8 @@ func (l *limits) visit(depth int) error {
 	if depth > mask.MaxDepth {
 		return errTooDeep
 	}
-	if l.values--; l.values < 0 {
+	l.values--
+	if l.values < 0 {
 		return mask.Unreadablef("it has too many values for its size")
 	}
 	return nil
@@ -156,7 +161,8 @@ func (l *limits) visit(depth int) error {
 
 // build counts a value that Decode returns.
 func (l *limits) build(depth int) error {
-	if l.decoded--; l.decoded < 0 {
+	l.decoded--
+	if l.decoded < 0 {
 		return mask.Unreadablef("it has more than %d values to decode", maxDecoded)
 	}
 	return l.visit(depth)

@@ -78,7 +78,8 @@ func (in *Input) framing() (f framing, ok bool) {
 		f.indexes = from[1+copy(f.ref.GUID[:], from[1:]):]
 		return f, true
 	}
-	if f.ref.ID, ok = SchemaID(from); ok {
+	f.ref.ID, ok = SchemaID(from)
+	if ok {
 		f.indexes = from[FrameBytes:]
 	}
 	return f, ok

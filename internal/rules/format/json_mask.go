@@ -191,7 +191,8 @@ func (w *jsonMasker) member(v *JSONValue, t *jsonType, n *mask.Node) (m jsonMemb
 	if t != nil {
 		if f := t.fields[string(name)]; f != nil {
 			m.typ, m.optional = f.typ, !f.required
-			if m.node, err = w.masker.Field(n, &f.Label); err != nil {
+			m.node, err = w.masker.Field(n, &f.Label)
+			if err != nil {
 				return m, err
 			}
 			return m, w.checkCloudEvent(name, n, m.node)

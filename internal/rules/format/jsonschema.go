@@ -82,7 +82,8 @@ func (c *jsonSchemaCompiler) build(schemas []*jsonschema.Schema, path string) *j
 	t := &jsonType{schemas: schemas}
 	t.nullable = t.validates([]byte("null"))
 	c.types[id] = t
-	if c.built++; len(c.tags) > 0 { // its tags depend on the path, so only the values in it may share it
+	c.built++
+	if len(c.tags) > 0 { // its tags depend on the path, so only the values in it may share it
 		defer delete(c.types, id)
 	}
 	c.buildObject(t, all, path)
@@ -146,7 +147,8 @@ func (c *jsonSchemaCompiler) buildList(t *jsonType, all []*jsonschema.Schema, pa
 		t.tuple = append(t.tuple, c.build(tuple[i:i+1], path+"[]"))
 		elements.Branches = append(elements.Branches, t.tuple[i].outlined())
 	}
-	if t.items = c.build(items, path+"[]"); t.items != nil {
+	t.items = c.build(items, path+"[]")
+	if t.items != nil {
 		elements.Branches = append(elements.Branches, t.items.outlined())
 	}
 	if len(elements.Branches) > 0 {

@@ -50,7 +50,8 @@ func (w *wireField) readValue(data []byte) (size int) {
 // next reads the field at the start of data.
 func (t *protoMessage) next(data []byte) (w wireField, err error) {
 	var tag int
-	if w.number, w.typ, tag = protowire.ConsumeTag(data); tag < 0 || w.number > protowire.MaxValidNumber {
+	w.number, w.typ, tag = protowire.ConsumeTag(data)
+	if tag < 0 || w.number > protowire.MaxValidNumber {
 		return w, malformedProtobuf()
 	}
 	size := w.readValue(data[tag:])
@@ -124,7 +125,8 @@ func (r *protoReader) check(w wireField, depth int) error {
 	case w.field != nil:
 		return w.eachValue(func(wireField) error { return nil })
 	}
-	if r.undeclared++; w.typ == protowire.StartGroupType {
+	r.undeclared++
+	if w.typ == protowire.StartGroupType {
 		return r.checkMessage(&protoMessage{}, w.bytes, depth)
 	}
 	return nil

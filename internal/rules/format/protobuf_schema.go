@@ -187,7 +187,8 @@ func (l *protoLinker) link(name string) (*protoMessage, error) {
 		t.fields, t.byNumber[f.number], taken[f.Names[0]] = append(t.fields, f), f, true
 	}
 	for i, f := range t.fields {
-		if f.slot = i; i > 0 && f.oneof > 0 && f.oneof == t.fields[i-1].oneof {
+		f.slot = i
+		if i > 0 && f.oneof > 0 && f.oneof == t.fields[i-1].oneof {
 			f.slot = t.fields[i-1].slot
 		}
 		f.Names = withoutTaken(f.Names, taken)

@@ -85,7 +85,8 @@ func Compile(expression string) (*Filter, error) {
 		return nil, fmt.Errorf("its result is %s, not true or false", t)
 	}
 	f := &Filter{tree: checked.NativeRep()}
-	if f.program, err = env.Program(checked, programOptions(env, checked)...); err != nil {
+	f.program, err = env.Program(checked, programOptions(env, checked)...)
+	if err != nil {
 		return nil, err
 	}
 	tree := ast.NavigateAST(f.tree)

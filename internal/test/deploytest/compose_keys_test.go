@@ -88,7 +88,8 @@ func checkConsole(t *testing.T, cs []*container) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if req.Host = "localhost:" + port.Published; step.token != "" {
+			req.Host = "localhost:" + port.Published
+			if step.token != "" {
 				req.Header.Set("Authorization", "Bearer "+step.token)
 			}
 			resp, err := client.Do(req)

@@ -68,7 +68,8 @@ func (b *BenchCluster) Close() {
 func (b *BenchCluster) LogDir() string { return b.nodes[0].dataDir() }
 
 func (b *BenchCluster) addListeners(extra []Listener) (err error) {
-	if b.certs, err = NewCerts(b.dir); err != nil {
+	b.certs, err = NewCerts(b.dir)
+	if err != nil {
 		return err
 	}
 	n := b.nodes[0]

@@ -138,7 +138,8 @@ func (c *Cluster) prepare() error {
 		n := &node{id: int32(i + 1), dir: filepath.Join(c.dir, "node"+strconv.Itoa(i+1)), ports: ps, krb5Conf: c.opts.krb5Conf}
 		c.nodes = append(c.nodes, n)
 		if c.opts.Proxied {
-			if n.proxy, err = newProxy(ps[listenClient].addr()); err != nil {
+			n.proxy, err = newProxy(ps[listenClient].addr())
+			if err != nil {
 				return err
 			}
 		}

@@ -104,7 +104,8 @@ func (k *KDC) Start(t testing.TB) {
 	before := k.Logged(ready)
 	var err error
 	argv := append([]string{"env"}, k.command("krb5kdc", "-n", "-T", fmt.Sprint(int(k.offset.Seconds())))...)
-	if k.proc, err = startProcess(k.path("log"), argv...); err != nil {
+	k.proc, err = startProcess(k.path("log"), argv...)
+	if err != nil {
 		t.Fatal(err)
 	}
 	Eventually(t, 15*time.Second, func() (bool, string) { return k.Logged(ready) > before, tail(k.path("log"), 20) })

@@ -71,7 +71,8 @@ func (r *Registry) flavoured(route string, handle registryHandler) registryHandl
 		}
 		query := q.URL.Query()
 		query.Del("subject")
-		if q.URL.RawQuery = query.Encode(); own != nil {
+		q.URL.RawQuery = query.Encode()
+		if own != nil {
 			return own(q)
 		}
 		return handle(q)

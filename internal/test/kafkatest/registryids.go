@@ -89,7 +89,8 @@ func (r *Registry) inAnyContext(handle registryHandler) registryHandler {
 			return first
 		}
 		for _, context := range r.contexts()[1:] {
-			if q.subject = qualify(context, subject); handle(q).status == http.StatusOK {
+			q.subject = qualify(context, subject)
+			if handle(q).status == http.StatusOK {
 				return handle(q)
 			}
 		}
@@ -121,7 +122,8 @@ func (r *Registry) schemaByID(q *registryRequest) registryResponse {
 	if !ok {
 		return failure(40403, "Schema %s not found", q.PathValue("id"))
 	}
-	if s.ID = 0; r.opt.Before8 || !q.URL.Query().Has("subject") {
+	s.ID = 0
+	if r.opt.Before8 || !q.URL.Query().Has("subject") {
 		s.Subject, s.Version = "", 0
 	}
 	return success(s)

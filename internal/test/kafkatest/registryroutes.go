@@ -210,7 +210,8 @@ func (r *Registry) register(q *registryRequest) registryResponse {
 	if !imported && len(live) > 0 && strings.Contains(s.Schema, "INCOMPATIBLE") && r.level(s.Subject) != "NONE" {
 		return failure(409, "Schema being registered is incompatible with an earlier schema for subject %q", s.Subject)
 	}
-	if s.Version = cmp.Or(s.Version, next); !imported && s.Version != next {
+	s.Version = cmp.Or(s.Version, next)
+	if !imported && s.Version != next {
 		return failure(42201, "Version is not one more than previous version")
 	}
 	if !imported {
@@ -278,7 +279,8 @@ func (r *Registry) delete(q *registryRequest, versions []*storedSchema, body any
 		return failure(42206, "One or more references exist to the schema")
 	}
 	for _, s := range versions {
-		if s.deleted = true; permanent {
+		s.deleted = true
+		if permanent {
 			r.subjects[q.subject] = slices.DeleteFunc(r.subjects[q.subject], func(o *storedSchema) bool { return o == s })
 			if !slices.ContainsFunc(r.all(true), func(o *storedSchema) bool { return o.contextID() == s.contextID() }) {
 				delete(r.ids, s.contextID())

@@ -143,7 +143,8 @@ func (r *Registry) applyConfig(q *registryRequest) {
 	if !strings.Contains(q.Pattern, "/subjects/") {
 		return
 	}
-	if q.subject = r.aliased(q.subject); q.Method != http.MethodPost {
+	q.subject = r.aliased(q.subject)
+	if q.Method != http.MethodPost {
 		return
 	}
 	config, s := r.config(q.subject), &q.body.RegistrySchema

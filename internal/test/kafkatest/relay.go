@@ -213,7 +213,8 @@ func (r *Relay) request(frame []byte, waiting *sync.Map) []byte {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.sent[key]++; transactional {
+	r.sent[key]++
+	if transactional {
 		r.transactional++
 	}
 	return frame

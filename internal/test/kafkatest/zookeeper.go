@@ -42,7 +42,8 @@ func (c *Cluster) startZooKeeper(ctx context.Context) error {
 	in.training = false // the class archive is the broker's
 	argv := append([]string{in.java}, in.jvmFlags(c.nodes[0].dir, 128)...)
 	var err error
-	if c.zooKeeper, err = startProcess(log, append(argv, "-cp", in.classPath(), "org.apache.zookeeper.server.ZooKeeperServerMain", conf)...); err != nil {
+	c.zooKeeper, err = startProcess(log, append(argv, "-cp", in.classPath(), "org.apache.zookeeper.server.ZooKeeperServerMain", conf)...)
+	if err != nil {
 		return err
 	}
 	var ended error

@@ -54,7 +54,8 @@ func (p *problems) add(kind Kind, detail string) {
 	if p.count == nil {
 		p.count = map[Kind]int{}
 	}
-	if p.count[kind]++; p.count[kind] <= problemsPerKind {
+	p.count[kind]++
+	if p.count[kind] <= problemsPerKind {
 		p.list = append(p.list, Problem{kind, detail})
 	}
 }

@@ -22,7 +22,8 @@ func TestLoad_SizesGrowWithTheRoundTripInsideTheBudget(t *testing.T) {
 	}
 	l.Target.SetRoundTrip(time.Second)
 	for _, limit := range []int64{128 << 20, 8 << 20} {
-		if l.Budget = fixedBudget(limit); l.Room() > limit || l.LaneShare() > limit || !l.ShortOfMemory() {
+		l.Budget = fixedBudget(limit)
+		if l.Room() > limit || l.LaneShare() > limit || !l.ShortOfMemory() {
 			t.Errorf("with a budget of %d the link may hold %d and a lane %d; short of memory: %v", limit, l.Room(), l.LaneShare(), l.ShortOfMemory())
 		}
 	}

@@ -149,7 +149,8 @@ func LeaderEpoch(ctx context.Context, src Cluster, p kafka.Part) (int32, error) 
 // removed all records. The list is empty if the leader keeps no epochs.
 func EpochsAfter(ctx context.Context, src Cluster, p kafka.Part, known int32) (log Epochs, err error) {
 	log.Known = known
-	if log.Leader, err = LeaderEpoch(ctx, src, p); err != nil {
+	log.Leader, err = LeaderEpoch(ctx, src, p)
+	if err != nil {
 		return log, err
 	}
 	at := kafka.EpochEnd{Epoch: -1}

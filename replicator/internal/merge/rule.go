@@ -60,7 +60,8 @@ type Rule struct {
 // Rule decides which batches are merged.
 func (in Inputs) Rule() (r Rule) {
 	in.Busy = max(1, in.Busy)
-	if r.Total = minMerged; !in.Throttled {
+	r.Total = minMerged
+	if !in.Throttled {
 		// A broker pays for each request, and few busy lanes can fill one only with large batches.
 		r.Total = max(r.Total, 2*flow.RequestBytes/in.Busy, 2*in.wanted(breakEvens[batch.CodecNone]))
 	}

@@ -289,7 +289,8 @@ func planAdopt(s *model.OrderStep, o model.Order, p Snapshot) {
 	case o.Match: // the match says what it does
 	default:
 		s.Does = fmt.Sprintf("copies from source offset %d, after target offset %d; the target's existing records stay", p.From, p.Dst.End)
-		if s.Leaves = max(0, p.From-p.Src.Start); s.Leaves > 0 {
+		s.Leaves = max(0, p.From-p.Src.Start)
+		if s.Leaves > 0 {
 			s.Does += fmt.Sprintf("; source offsets %d to %d are not copied, and a group whose committed offset is below %d skips them on the target", p.Src.Start, p.From-1, p.From)
 		}
 		if p.From < p.Src.End {

@@ -139,13 +139,15 @@ func (c Check) beyond(ctx context.Context, f logread.Fork, on Onward, from int64
 	if leader, err := logread.LeaderEpoch(ctx, c.Src, c.From); err != nil || leader != log.Leader || f.Leader >= 0 && f.Leader != leader {
 		return on, cmp.Or(err, logread.ErrElected)
 	}
-	if f.Leader = log.Leader; len(log.Starts) == 0 && f.End < common {
+	f.Leader = log.Leader
+	if len(log.Starts) == 0 && f.End < common {
 		on.Epochs = nil // the source does not report the epochs of the common records
 	}
 	for _, s := range model.EpochsBelow(log.Starts, common) {
 		on.Epochs = model.AppendEpoch(on.Epochs, s.Epoch, s.Src)
 	}
-	if f.Split = common < c.Tail.Cursor.Src; f.Split {
+	f.Split = common < c.Tail.Cursor.Src
+	if f.Split {
 		f.Common = common
 		return c.cutAt(ctx, f, on)
 	}

@@ -49,7 +49,8 @@ The exit code is 5 if the archive lacks records of the period.`,
 		if err != nil {
 			return err
 		}
-		if o.Into, err = bucket.OpenShared(ctx, e.into); err != nil {
+		o.Into, err = bucket.OpenShared(ctx, e.into)
+		if err != nil {
 			return fmt.Errorf("--into: %w", err)
 		}
 		defer o.Into.Close()
@@ -84,13 +85,16 @@ func (a app) exportOptions(cmd *cobra.Command, f exportFlags, from *archive.Arch
 	if err := a.CheckPath("--into", input.StoreDirectory(f.into)); err != nil {
 		return o, err
 	}
-	if o.Archive, o.Format = from, export.Format(f.format); o.Format != export.Parquet && o.Format != export.JSONLines {
+	o.Archive, o.Format = from, export.Format(f.format)
+	if o.Format != export.Parquet && o.Format != export.JSONLines {
 		return o, ui.Usage(fmt.Errorf("--format %q is neither %s nor %s", f.format, export.Parquet, export.JSONLines))
 	}
-	if o.Period, err = f.period.Resolve(cmd, a.Stderr, time.Now()); err != nil {
+	o.Period, err = f.period.Resolve(cmd, a.Stderr, time.Now())
+	if err != nil {
 		return o, err
 	}
-	if o.State, err = from.Salvage(cmd.Context(), time.Time{}); err != nil {
+	o.State, err = from.Salvage(cmd.Context(), time.Time{})
+	if err != nil {
 		return o, err
 	}
 	o.Topics, err = matchTopics(f.topics, command.SortedKeys(o.State.Periods), "the archive")

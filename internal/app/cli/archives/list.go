@@ -51,7 +51,8 @@ excluded, recreated or truncated; it can still be restored to a time from FROM t
 			return err
 		}
 		l := listingOf(s)
-		if l.Access, err = from.Access(cmd.Context(), s); err != nil {
+		l.Access, err = from.Access(cmd.Context(), s)
+		if err != nil {
 			return err
 		}
 		if err := a.Print(l, l.table(a.Output == "csv")); err != nil || a.Output != "table" {

@@ -161,12 +161,14 @@ func (a app) completeOptions(cmd *cobra.Command, f *restoreFlags) (err error) {
 		o.Skips = append(o.Skips, skip)
 	}
 	if f.at != "" {
-		if o.At, err = when.ParseMoment(f.at, time.Now()); err != nil {
+		o.At, err = when.ParseMoment(f.at, time.Now())
+		if err != nil {
 			return ui.Usage(fmt.Errorf("--at: %w", err))
 		}
 	}
 	load := sync.OnceValues(func() (*config.Config, error) { return a.LoadClusters(cmd) }) // it may come from a pipe
-	if o.Target, err = restoreTarget(f.to, load); err != nil {
+	o.Target, err = restoreTarget(f.to, load)
+	if err != nil {
 		return err
 	}
 	if err := completeSchemasAndRules(cmd, f, load); err != nil {

@@ -89,10 +89,12 @@ func (f serveFlags) options(ctx context.Context, from *archive.Archive) (o serve
 		}
 		at = m.From(time.Now())
 	}
-	if o.State, err = from.Salvage(ctx, at); err != nil {
+	o.State, err = from.Salvage(ctx, at)
+	if err != nil {
 		return o, err
 	}
-	if o.Topics, err = matchTopics(f.topics, command.SortedKeys(o.State.Topics), "the commit of "+archive.TimeText(o.State.Time)); err != nil {
+	o.Topics, err = matchTopics(f.topics, command.SortedKeys(o.State.Topics), "the commit of "+archive.TimeText(o.State.Time))
+	if err != nil {
 		return o, err
 	}
 	o.Start = func(r *archive.Run) int64 { return max(r.Start, r.From) }

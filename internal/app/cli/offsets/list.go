@@ -130,7 +130,8 @@ func (l *lister) look(ctx context.Context) error {
 			fmt.Fprintf(l.notes, "group %s has no committed offsets on cluster %s%s\n", ui.Printable(g), c.Name(), because(p, g))
 		}
 	}
-	if l.keys, err = l.choose(ctx, c, p); err != nil {
+	l.keys, err = l.choose(ctx, c, p)
+	if err != nil {
 		return err
 	}
 	l.seen = make(map[string]oneSide)

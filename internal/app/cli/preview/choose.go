@@ -39,7 +39,8 @@ func (t *topicSuggestion) choose(withValues bool) {
 			f.Values = values[:min(len(values), shownValues)]
 		}
 		if twin := byField[found.Twin]; twin != nil {
-			if f.twin, twin.twin = twin, f; f.replaced() && twin.replaced() && f.Action != twin.Action {
+			f.twin, twin.twin = twin, f
+			if f.replaced() && twin.replaced() && f.Action != twin.Action {
 				f.set(hashed, "")
 			}
 		}

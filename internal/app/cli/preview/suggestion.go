@@ -102,7 +102,8 @@ func (f *suggestedField) replaced() bool { return mask.Kind(f.Action).Hashes() }
 
 // set changes the action of the field and its twin.
 func (f *suggestedField) set(action, why string) {
-	if f.Action, f.Why = action, why; f.twin != nil {
+	f.Action, f.Why = action, why
+	if f.twin != nil {
 		f.twin.Action, f.twin.Why = action, why
 	}
 }

@@ -64,7 +64,8 @@ func (c *carrier) plan(ctx context.Context) (steps []model.OrderStep, err error)
 	if stop, whole := failover.LinkStop(c.s.View); whole && c.s.Journal.Returning(stop) || stop.ID == offsetsync.BirthStop || !whole && len(c.s.WaveTopics()) == 0 {
 		return nil, ui.Refused(fmt.Errorf("link %s is not failed over", link))
 	}
-	if c.rows, err = latecommit.Find(ctx, c.s); err != nil {
+	c.rows, err = latecommit.Find(ctx, c.s)
+	if err != nil {
 		return nil, fmt.Errorf("read the groups of cluster %s: %w", c.s.Src.Name(), err)
 	}
 	if run, open := c.s.Journal.Open(); open && len(c.rows) == 0 {

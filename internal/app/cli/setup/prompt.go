@@ -32,10 +32,12 @@ func (o *options) prompt(ctx context.Context, e *command.Env) (err error) {
 				return ui.Usage(fmt.Errorf("there is no terminal to prompt on: give --%s or --%[1]s-properties", c.Role))
 			}
 			ui.Printf(e.Stderr, "The %s cluster (%s). Give one or both; Enter skips.\n", c.Role, c.Name)
-			if c.Servers, err = ask("Bootstrap servers (host:port)"); err != nil {
+			c.Servers, err = ask("Bootstrap servers (host:port)")
+			if err != nil {
 				return err
 			}
-			if c.Properties, err = ask("client.properties file, for TLS or a login"); err != nil {
+			c.Properties, err = ask("client.properties file, for TLS or a login")
+			if err != nil {
 				return err
 			}
 			c.Properties = expandHome(c.Properties)

@@ -58,7 +58,8 @@ func (r *restorer) look(ctx context.Context) ([]model.OrderStep, error) {
 		if err != nil {
 			return nil, err
 		}
-		if r.changes, err = r.things(now); err != nil {
+		r.changes, err = r.things(now)
+		if err != nil {
 			return nil, ui.Refused(err)
 		}
 	}
@@ -68,7 +69,8 @@ func (r *restorer) look(ctx context.Context) ([]model.OrderStep, error) {
 // do takes the snapshot first: that may take some seconds, in which the groups could change.
 func (r *restorer) do(ctx context.Context) ([]model.OrderStep, error) {
 	var err error
-	if r.before, err = snapshot.Take(ctx, r.Cluster); err != nil {
+	r.before, err = snapshot.Take(ctx, r.Cluster)
+	if err != nil {
 		return nil, fmt.Errorf("nothing was done: %w", err)
 	}
 	snapshot.Recheck(r.changes, r.before)
@@ -79,7 +81,8 @@ func (r *restorer) do(ctx context.Context) ([]model.OrderStep, error) {
 	}
 	if snapshot.Pending(r.changes) > 0 {
 		if r.ID == "" { // no position is written
-			if r.ID, err = r.keepInStore(ctx, &r.Mover, nil); err != nil {
+			r.ID, err = r.keepInStore(ctx, &r.Mover, nil)
+			if err != nil {
 				return nil, fmt.Errorf("nothing was done: save the current state: %w", err)
 			}
 		}

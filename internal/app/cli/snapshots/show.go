@@ -63,7 +63,8 @@ func (a *app) showSnapshot(ctx context.Context, v *archive, name string, f *choi
 		return err
 	}
 	if s.Positions != nil || len(f.groups)+len(f.topics) > 0 {
-		if s.Positions, err = s.Chosen(choice); err != nil {
+		s.Positions, err = s.Chosen(choice)
+		if err != nil {
 			return ui.Usage(err)
 		}
 	}

@@ -74,7 +74,8 @@ func (b *bundle) write(w io.Writer) error {
 	b.index.Files = slices.Sorted(maps.Keys(b.files))
 	slices.SortFunc(b.index.Missing, func(x, y missing) int { return cmp.Compare(x.File, y.File) })
 	var err error
-	if b.files["index.json"], err = asJSON(b.index, nil); err != nil {
+	b.files["index.json"], err = asJSON(b.index, nil)
+	if err != nil {
 		return err
 	}
 	zipped := gzip.NewWriter(w)

@@ -46,7 +46,8 @@ func (v *validator) mirrors(ctx context.Context, p *pair) {
 	c.runs = failover.NewJournal(c.view, log)
 	claimer := claims.New(c.claims, v.clusters[l.Source], v.clusters[l.Target], nil)
 	defer claimer.Close()
-	if _, c.stored = c.dst.Topics[log.Topic()]; c.stored {
+	_, c.stored = c.dst.Topics[log.Topic()]
+	if c.stored {
 		following, stop := context.WithCancel(ctx)
 		followed := c.view.Start(following)
 		defer func() { _ = followed() }() // a barrier has reported it

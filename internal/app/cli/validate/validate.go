@@ -238,7 +238,8 @@ func (v *validator) cluster(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(ctx, standby.RequestTimeout)
 	defer cancel()
 	meta, err := v.clusters[name].Metadata(ctx)
-	if v.unsupported[name] = kafka.Unsupported(err); v.unsupported[name] {
+	v.unsupported[name] = kafka.Unsupported(err)
+	if v.unsupported[name] {
 		return // its links report that
 	}
 	if err != nil {
@@ -314,7 +315,8 @@ func (v *validator) link(ctx context.Context, p *pair) {
 		v.add("link "+l.Name, resultFailed, "not checked: a cluster is unreachable", "")
 		return
 	}
-	if p.refused = src.ClusterID == dst.ClusterID; p.refused {
+	p.refused = src.ClusterID == dst.ClusterID
+	if p.refused {
 		same := kafka.ExplainSameID(l.Source, l.Target, src, dst)
 		v.add("link "+l.Name, resultFailed, same.Cause, same.Remedy)
 		return

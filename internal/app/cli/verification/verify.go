@@ -93,7 +93,8 @@ range to compare.`,
 
 // options checks the flags. One that is given empty, as by an unset shell variable, is an error.
 func (f flags) options(changed func(name string) bool, now time.Time) (o verify.Options, err error) {
-	if o.Topics = f.topics; slices.Contains(o.Topics, "") {
+	o.Topics = f.topics
+	if slices.Contains(o.Topics, "") {
 		return o, errors.New("--topics has an empty name")
 	}
 	for _, flag := range []struct {

@@ -55,7 +55,8 @@ func translated(link string, p api.Position, reverse bool, st offsetsync.LaneSta
 	*answer, o.State = &t.Offset, t.Kind.String()
 	switch t.Kind {
 	case offsetsync.BeforeStart:
-		if o.Unmapped = st.Map.Unmapped(t); !o.Unmapped {
+		o.Unmapped = st.Map.Unmapped(t)
+		if !o.Unmapped {
 			o.NeverCopied = t.Off
 		}
 	case offsetsync.Ahead:
@@ -173,7 +174,8 @@ func OffsetsOfCluster(link string, p checkpoint.Picture, req api.TranslateReques
 			}
 		}
 		for k := range g.Unstable {
-			if s.key, s.copied, s.next = lanes.of(k), lanes.has(k), -1; s.copied {
+			s.key, s.copied, s.next = lanes.of(k), lanes.has(k), -1
+			if s.copied {
 				out = append(out, s)
 			}
 		}

@@ -14,7 +14,8 @@ func (d *diagnosis) waves() {
 		if !p.FailedOver {
 			continue
 		}
-		if c.Items, moved[p.Topic] = append(c.Items, p.Topic), true; c.Since.IsZero() {
+		c.Items, moved[p.Topic] = append(c.Items, p.Topic), true
+		if c.Since.IsZero() {
 			c.Since = p.At
 		}
 	}

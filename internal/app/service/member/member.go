@@ -65,7 +65,8 @@ func Start(ctx context.Context, opts Options) (*Member, error) {
 		o.Secrets = c.Secrets
 	}
 	var err error
-	if m.node, err = cluster.Start(ctx, o); err != nil {
+	m.node, err = cluster.Start(ctx, o)
+	if err != nil {
 		return nil, err
 	}
 	if c.Unsecured() {

@@ -84,7 +84,8 @@ func (c *Placement) share(o model.Order) (map[string]model.Order, error) {
 			part := o
 			part.Topics = append(slices.Clone(parts[s.Node].Topics), s.Topic)
 			slices.Sort(part.Topics)
-			if part.Topics = slices.Compact(part.Topics); len(o.Topics) == 0 {
+			part.Topics = slices.Compact(part.Topics)
+			if len(o.Topics) == 0 {
 				part.Topics = nil
 			}
 			parts[s.Node] = part

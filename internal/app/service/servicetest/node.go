@@ -110,7 +110,8 @@ func (p *Node) Run(links string) {
 		t.Fatal(err)
 	}
 	p.Listen = l.Addr().String()
-	if p.Client, err = api.NewClient("http://"+p.Listen, simnet.HTTPClient()); err != nil {
+	p.Client, err = api.NewClient("http://"+p.Listen, simnet.HTTPClient())
+	if err != nil {
 		t.Fatal(err)
 	}
 	p.writeConfig(links)

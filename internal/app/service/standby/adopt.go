@@ -113,7 +113,8 @@ func (p *adoptionPlan) addLanes(w topicsync.Wanted, starts, ends map[kafka.Part]
 			s.State, s.Refused = "unknown", fmt.Sprintf("list the offsets of target %s: %v", part, err)
 		default:
 			req := replicator.MatchRequest{Lane: id, Identity: ident, Empty: starts[part].Offset == ends[part].Offset}
-			if s.State = string(model.ReasonNotEmpty); req.Empty {
+			s.State = string(model.ReasonNotEmpty)
+			if req.Empty {
 				s.State, s.Does = "empty", p.emptyText(part, ends[part].Offset)
 			}
 			p.matches, p.stepOf = append(p.matches, req), append(p.stepOf, len(p.steps))
@@ -154,7 +155,8 @@ func (p *adoptionPlan) match(ctx context.Context, progress func(matched, all int
 }
 
 func describeMatch(ctx context.Context, s *model.OrderStep, id model.Lane, prepared replicator.PreparedMatch) {
-	if s.Unchecked = prepared.Unchecked; prepared.Err != nil {
+	s.Unchecked = prepared.Unchecked
+	if prepared.Err != nil {
 		s.Refused, s.Does = prepared.Err.Error(), ""
 	} else if prepared.ResumeAt > 0 {
 		s.Does = fmt.Sprintf("the target holds no record; resumes at source offset %d, after MirrorMaker 2's stored offset", prepared.ResumeAt)

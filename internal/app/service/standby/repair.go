@@ -56,7 +56,8 @@ func (r *Repair) Plan(ctx context.Context) ([]model.OrderStep, error) {
 	for name, w := range found {
 		want[name] = w.replicas
 	}
-	if r.additions, err = replicas.Plan(ctx, r.dst, want); err != nil {
+	r.additions, err = replicas.Plan(ctx, r.dst, want)
+	if err != nil {
 		return nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(found)) {
@@ -146,7 +147,8 @@ func (r *Repair) inspect(ctx context.Context) (map[string]weakness, error) {
 	if err := apiview.CheckTopics(r.Link, scope, r.Topics); err != nil {
 		return nil, err
 	}
-	if r.dst, err = r.Offline.clusters.Named(scope.Link.Target); err != nil {
+	r.dst, err = r.Offline.clusters.Named(scope.Link.Target)
+	if err != nil {
 		return nil, err
 	}
 	order := drift.Order{Topics: r.Topics, Kinds: []drift.Kind{drift.Partitions, drift.Config}, DryRun: true}
@@ -173,7 +175,8 @@ func (r *Repair) inspect(ctx context.Context) (map[string]weakness, error) {
 		case i.Kind == drift.Replication && i.State == drift.Missing:
 			w.replicas = number(i.Wanted)
 		case i.Name == configs.KeyMinISR && i.State == drift.Pending && scope.Link.Configs.Sync && number(cmp.Or(i.Wanted, i.Source)) > number(i.Target):
-			if w.minISRDue = true; i.Does != "" {
+			w.minISRDue = true
+			if i.Does != "" {
 				w.minISR = &configs.Setting{Topic: i.DstTopic, Key: i.Name, Value: i.Wanted}
 			}
 		}

@@ -85,7 +85,8 @@ func (d *Runner) plan(ctx context.Context, link string, o model.FailoverOptions)
 		return nil, err
 	}
 	if s, ok := p.(*failover.Standby); ok { // a failback matches its patterns itself
-		if o.Topics, err = expandTopics(o.Topics, s.View.Lanes()); err != nil {
+		o.Topics, err = expandTopics(o.Topics, s.View.Lanes())
+		if err != nil {
 			return nil, api.BadRequest("lockstep topics list "+link+" shows the topics", "%v", err)
 		}
 	}

@@ -52,12 +52,14 @@ func (e *exporter) place(ctx context.Context, s *archive.State, r *archive.Reade
 	run, endTime := s.Runs[st.run], int64(-1)
 	st.next, st.end = run.From, run.Next
 	if !e.from.at.IsZero() {
-		if st.next, _, err = e.from.offset(ctx, s, r, st.run, run.From); err != nil {
+		st.next, _, err = e.from.offset(ctx, s, r, st.run, run.From)
+		if err != nil {
 			return err
 		}
 	}
 	if !e.to.at.IsZero() {
-		if st.end, endTime, err = e.to.offset(ctx, s, r, st.run, st.next); err != nil {
+		st.end, endTime, err = e.to.offset(ctx, s, r, st.run, st.next)
+		if err != nil {
 			return err
 		}
 	}

@@ -64,7 +64,8 @@ func (c *copier) read(ctx context.Context, reader *archive.Reader) error {
 				}
 			}
 		}
-		if c.streams = slices.DeleteFunc(c.streams, func(s *stream) bool { return s.next >= s.end }); len(c.streams) == 0 {
+		c.streams = slices.DeleteFunc(c.streams, func(s *stream) bool { return s.next >= s.end })
+		if len(c.streams) == 0 {
 			return nil
 		}
 		reads := make([]*archive.Read, len(c.streams))

@@ -69,16 +69,19 @@ func (e *exporter) run(ctx context.Context) (err error) {
 	if i := slices.IndexFunc(e.Topics, func(topic string) bool { return !legalTopic.MatchString(topic) }); i >= 0 {
 		return model.Refused(fmt.Errorf("%q is not a name that Kafka allows for a topic: leave it out with --topics", e.Topics[i]))
 	}
-	if e.codecs, err = batch.NewCodecs(batch.MaxDecompressed); err != nil {
+	e.codecs, err = batch.NewCodecs(batch.MaxDecompressed)
+	if err != nil {
 		return err
 	}
 	if err := e.listExported(ctx); err != nil {
 		return err
 	}
-	if e.from, err = e.newBound(ctx, e.Period.From); err != nil {
+	e.from, err = e.newBound(ctx, e.Period.From)
+	if err != nil {
 		return err
 	}
-	if e.to, err = e.newBound(ctx, e.Period.To); err != nil {
+	e.to, err = e.newBound(ctx, e.Period.To)
+	if err != nil {
 		return err
 	}
 	if err := e.Archive.History(ctx, e.State); archive.Unusable(err) {

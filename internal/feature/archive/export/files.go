@@ -160,7 +160,8 @@ func (e *exporter) listExported(ctx context.Context) error {
 // A user who may not read the files gets what every reader took so far.
 func (e *exporter) matchEarlierFiles(ctx context.Context, first bucket.Object) {
 	var err error
-	if e.forArrow, err = hasArrowSchema(ctx, e.Into, first); !e.forArrow && err == nil {
+	e.forArrow, err = hasArrowSchema(ctx, e.Into, first)
+	if !e.forArrow && err == nil {
 		e.notef("the files match those that an earlier release wrote there, which pyarrow and pandas read only with partitioning=None; a new place needs no such option")
 	}
 }

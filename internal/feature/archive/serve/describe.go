@@ -50,7 +50,8 @@ func (s *Server) metadata(req *kmsg.MetadataRequest) kmsg.Response {
 // topicMetadata lists as many replicas as the topic had, since a mirror inherits their number.
 func (s *Server) topicMetadata(name string) kmsg.MetadataResponseTopic {
 	out, t := kmsg.NewMetadataResponseTopic(), s.State.Topics[name]
-	if out.Topic, out.TopicID, out.ErrorCode = &name, s.ids[name], s.partition(name, 0).code; out.ErrorCode != 0 {
+	out.Topic, out.TopicID, out.ErrorCode = &name, s.ids[name], s.partition(name, 0).code
+	if out.ErrorCode != 0 {
 		return out
 	}
 	replicas := make([]int32, max(t.Replicas, 1))
@@ -65,7 +66,8 @@ func (s *Server) describeConfigs(req *kmsg.DescribeConfigsRequest) kmsg.Response
 	for _, r := range req.Resources {
 		out := kmsg.DescribeConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName}
 		if r.ResourceType == kmsg.ConfigResourceTypeTopic {
-			if out.ErrorCode = s.partition(r.ResourceName, 0).code; out.ErrorCode == 0 {
+			out.ErrorCode = s.partition(r.ResourceName, 0).code
+			if out.ErrorCode == 0 {
 				out.Configs = s.configs(r.ResourceName, r.ConfigNames)
 			}
 		}

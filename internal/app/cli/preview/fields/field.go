@@ -87,7 +87,8 @@ func (f *Field) add(seen rules.Field) {
 			f.cards++
 		}
 	}
-	if f.count++; !plainTypes[seen.Type] && !f.values[seen.Value] {
+	f.count++
+	if !plainTypes[seen.Type] && !f.values[seen.Value] {
 		f.shapes, f.kinds = f.shapes|shapeOf(seen.Value), union(f.kinds, personalValue(seen.Value))
 	}
 	f.remember(seen.Value)
