@@ -280,7 +280,9 @@ func (w *watched) follow(rows []Row, p Pass) {
 		}
 		old, ok := find(was, r.Key, len(now))
 		if ok && pos.lag != 0 && (old.source == r.Source || r.State == StateSourceUnreadable) {
-			pos.source, pos.since, pos.readable = old.source, old.since, old.readable
+			pos.source = old.source
+			pos.since = old.since
+			pos.readable = old.readable
 			if old.readable < 0 {
 				pos.readable = l.Readable
 			}
@@ -379,7 +381,9 @@ func (w *watched) judgeTrend(t total, now time.Time) {
 	if tr.rises > 0 {
 		w.rising.detail = fmt.Sprintf("the group's minimum lag per minute rose %d times in a row, to %d records", tr.rises, tr.low)
 	}
-	tr.began, tr.before, tr.judged = now, tr.low, !tr.holes && tr.low > 0
+	tr.began = now
+	tr.before = tr.low
+	tr.judged = !tr.holes && tr.low > 0
 	tr.low, tr.holes = t.lag, t.partial
 }
 

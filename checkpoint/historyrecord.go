@@ -61,7 +61,9 @@ func decodeMoment(e statelog.Entry, slot int) (moment, error) {
 	if err := offsetsync.DecodeJSON(e.Key, e.Value, &v); err != nil {
 		return m, err
 	}
-	m.at, m.mark, m.spots = time.UnixMilli(v.At), v.Mark, make([]spot, len(v.Parts))
+	m.at = time.UnixMilli(v.At)
+	m.mark = v.Mark
+	m.spots = make([]spot, len(v.Parts))
 	for i, p := range v.Parts {
 		m.spots[i] = spot{p.Partition, p.Source, p.Translated, p.Target, p.State}
 		if p.State == "" {

@@ -60,5 +60,8 @@ func Doubt(r *Row, s *Suspicion) {
 	if r.State != StateSynced && r.State != StatePending {
 		return
 	}
-	r.Source, r.State, r.Detail, r.Write = s.Source, StateSuspectSource, s.Why, false
+	r.Source = s.Source
+	r.State = StateSuspectSource
+	r.Detail = s.Why
+	r.Write = false
 }

@@ -72,7 +72,9 @@ func (m *memory) put(group string, rows []Row) {
 		m.changes.note(group, k.state, state)
 		k.state, k.lasting = state, rows
 	}
-	k.stale, k.open, k.ahead = time.Time{}, false, nil
+	k.stale = time.Time{}
+	k.open = false
+	k.ahead = nil
 	for i := range rows {
 		k.open = k.open || unsettled(rows[i].State) || rows[i].TargetUnknown || rows[i].Resume != nil
 		if rows[i].Kind == offsetsync.Ahead || rows[i].Base.Ahead {

@@ -71,7 +71,9 @@ func (l *sourceLink) read(ctx context.Context, src *kafka.Cluster, targetID stri
 	case !ok: // it has not started yet
 	case claim.SourceCluster != targetID, slices.ContainsFunc(stops, func(s offsetsync.Stop) bool { return s.ID == offsetsync.BirthStop }):
 		l.close()
-		l.unrelated, l.mirrors, l.committed = true, nil, nil
+		l.unrelated = true
+		l.mirrors = nil
+		l.committed = nil
 	default:
 		l.invert()
 		l.committed = l.bases.All()

@@ -55,7 +55,9 @@ func (o *Opposites) Close() {
 	for _, l := range o.links {
 		l.close()
 	}
-	o.links, o.listed, o.inverse = make(map[string]*sourceLink), time.Time{}, nil
+	o.links = make(map[string]*sourceLink)
+	o.listed = time.Time{}
+	o.inverse = nil
 }
 
 // Refresh reads the opposite links' state. Call it after reading the source's committed offsets: a link stores a base
@@ -185,7 +187,9 @@ func (l *sourceLink) lane(m mirror, src, dst kafka.Meta) Lane {
 	if lane.Inverse.Err != nil {
 		return lane
 	}
-	lane.Map, lane.Opening, lane.SrcID = m.inverse, m.opening, m.identity.Dst
+	lane.Map = m.inverse
+	lane.Opening = m.opening
+	lane.SrcID = m.identity.Dst
 	lane.ByName = m.identity.Dst.IsZero()
 	lane.SrcStart, _ = m.inverse.Start()
 	lane.Readable, _ = m.inverse.End()

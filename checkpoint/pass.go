@@ -303,7 +303,9 @@ func (a *attempt) remember(names []string, rows []Row) {
 		a.m.put(name, []Row{a.chosen.row(name)})
 	}
 	a.dropOthers()
-	a.m.source, a.m.target, a.m.at = a.source.Groups, a.listed.Groups, a.at
+	a.m.source = a.source.Groups
+	a.m.target = a.listed.Groups
+	a.m.at = a.at
 }
 
 // rememberUnread keeps a group's rows, and since when they are old.

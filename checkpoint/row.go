@@ -131,7 +131,10 @@ const movedOver = "the target has taken over: the group continues there"
 
 // FailedOver returns the pass as it stands once the target has taken over: nobody looks at the source's positions any more.
 func (p Pass) FailedOver() Pass {
-	p.Rows, p.Err, p.Stale, p.Steady = slices.Clone(p.Rows), nil, nil, nil
+	p.Rows = slices.Clone(p.Rows)
+	p.Err = nil
+	p.Stale = nil
+	p.Steady = nil
 	for i := range p.Rows {
 		switch r := &p.Rows[i]; r.State {
 		case StateExcluded, StateNoMirroredTopics, StateUnsupportedType, StateTypeConflict: // nothing was kept of them

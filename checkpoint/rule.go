@@ -109,7 +109,9 @@ func (q *place) refresh() {
 	}
 	r := q.r
 	r.Base.At = q.p.Now
-	r.Translated, r.Write, r.Save = q.base.Next, true, true
+	r.Translated = q.base.Next
+	r.Write = true
+	r.Save = true
 	if r.State == StateSynced {
 		r.State, r.Detail = StatePending, "committed again before the offset expires on the target"
 		return
@@ -168,7 +170,9 @@ func (q *place) raise(dst int64) int64 {
 // decide is the three-way rule: base is what lockstep wrote last, theirs what the target has, ours what it should have.
 func (q *place) decide() {
 	if q.base.Home && q.mine && q.r.Source == q.base.Source && q.r.Target == q.base.Next {
-		q.r.Translated, q.r.Kind, q.r.Off = q.base.Next, offsetsync.Exact, 0
+		q.r.Translated = q.base.Next
+		q.r.Kind = offsetsync.Exact
+		q.r.Off = 0
 	}
 	r, ours, theirs := q.r, q.r.Translated, q.r.Target
 	switch {

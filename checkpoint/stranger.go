@@ -79,5 +79,8 @@ func (a *attempt) holdRecreated(ctx context.Context, rows []Row) {
 
 // hold leaves a row's write out.
 func (r *Row) hold(state State, detail string) {
-	r.Write, r.Save, r.State, r.Detail = false, false, state, detail
+	r.Write = false
+	r.Save = false
+	r.State = state
+	r.Detail = detail
 }

@@ -68,7 +68,9 @@ func (p Pass) summarize(rows []Row, ages Ages) Summary {
 		s.LagSeconds, s.LagAtLeast = max(s.LagSeconds, seconds), s.LagAtLeast || atLeast
 	}
 	if !known {
-		s.LagRecords, s.LagSeconds, s.LagAtLeast = -1, -1, false
+		s.LagRecords = -1
+		s.LagSeconds = -1
+		s.LagAtLeast = false
 	}
 	return s
 }

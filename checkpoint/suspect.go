@@ -30,7 +30,9 @@ func (q *place) suspect() bool {
 	}
 	if r.Source < 0 {
 		q.last()
-		r.Source, r.State, r.Detail = -1, StateSuspectSource, s.Why
+		r.Source = -1
+		r.State = StateSuspectSource
+		r.Detail = s.Why
 		return true
 	}
 	q.keep(StateSuspectSource, s.Why+q.until(s))
@@ -108,7 +110,9 @@ func (q *place) suspicion(why objection) *Suspicion {
 // forget ends what is known of a position that vanished. The target keeps it.
 func (q *place) forget() {
 	q.last()
-	q.r.Source, q.r.State, q.r.Forget = -1, StatePending, true
+	q.r.Source = -1
+	q.r.State = StatePending
+	q.r.Forget = true
 	q.r.Detail = "accepted: the offset is no longer synced; the target keeps its committed offset"
 }
 

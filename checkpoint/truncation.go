@@ -103,7 +103,9 @@ func (t *truncations) validate(ctx context.Context, logs sourceLogs, r *resumpti
 				r.unvalidated(id, c, !noted && seen && old != c)
 			case end >= 0 && end < c.Offset && !r.readPast(id, end):
 				if !noted {
-					was.Committed, was.since, was.stale = c, now, false
+					was.Committed = c
+					was.since = now
+					was.stale = false
 				}
 				was.stale = was.stale || c.Offset > was.Offset && now.Sub(was.since) > staleEpochAfter
 				was.Committed = c

@@ -72,7 +72,9 @@ func (q *place) planEitherWay() {
 			if q.s.dst != q.s.name {
 				q.base.DstGroup = q.s.dst
 			}
-			r.Base, q.known, q.mine = q.base, true, true
+			r.Base = q.base
+			q.known = true
+			q.mine = true
 		}
 	}
 	q.plan()

@@ -154,10 +154,14 @@ const maxPartitions = 1 << 20
 func (d *draft) offer(o Offer) {
 	for _, ot := range o.Topics {
 		t := d.topic(TopicKey{o.Link, ot.Topic})
-		t.Identity, t.Limits, t.Target = ot.Identity, ot.Limits, o.Target
+		t.Identity = ot.Identity
+		t.Limits = ot.Limits
+		t.Target = o.Target
 		for _, ol := range ot.Lanes {
 			if l := t.lane(ol.Partition); l != nil {
-				l.Offered, l.Born, l.Gone = true, ol.Born, ""
+				l.Offered = true
+				l.Born = ol.Born
+				l.Gone = ""
 			}
 		}
 	}
@@ -206,7 +210,10 @@ func (d *draft) assign(m Move) {
 		if m.Why != WhyNew || l.Why == "" { // why it has no owner is known better
 			l.Why = m.Why
 		}
-		l.Owner, l.Next, l.Release, l.Epoch = m.To, "", false, d.index
+		l.Owner = m.To
+		l.Next = ""
+		l.Release = false
+		l.Epoch = d.index
 	}
 }
 
@@ -223,7 +230,10 @@ func (d *draft) plan(m Move) {
 // released passes a lane on, when it is its owner who says so.
 func (d *draft) released(ref LaneEpoch, by string) {
 	if l := d.lane(ref); l != nil && l.Owner == by && l.Release {
-		l.Owner, l.Next, l.Release, l.Epoch = l.Next, "", false, d.index
+		l.Owner = l.Next
+		l.Next = ""
+		l.Release = false
+		l.Epoch = d.index
 	}
 }
 

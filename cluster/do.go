@@ -30,7 +30,9 @@ func (n *Node) Do(ctx context.Context, c Command) error {
 		return context.Cause(ctx)
 	}
 	n.request++
-	c.By, c.Boot, c.Request = n.o.Member.ID, n.boot, n.request
+	c.By = n.o.Member.ID
+	c.Boot = n.boot
+	c.Request = n.request
 	var last error
 	for {
 		refused, err := n.try(ctx, c)

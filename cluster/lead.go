@@ -190,7 +190,9 @@ func (p *planner) assign(ctx context.Context, heard map[string]heard, now time.T
 	if !slices.Equal(ableOf(members), ableOf(p.there)) {
 		p.balanced = time.Time{} // who comes gets lanes at once
 	}
-	p.planned, p.plannedAt, p.there = v.Index, now, members
+	p.planned = v.Index
+	p.plannedAt = now
+	p.there = members
 	rates := make(map[model.Lane]float64)
 	for _, h := range heard {
 		for _, r := range h.Rates {

@@ -34,7 +34,9 @@ func (p *Picture) markDeleted(ends map[kafka.Part]kafka.Offset) {
 			deleted = !l.Found && (l.Seen.Since.IsZero() || lastSeen.Sub(l.Seen.Since) >= newFor)
 		}
 		if deleted && !l.deleted() { // it replaces any other reason, as on a node
-			l.Seen.State, l.Seen.Reason, l.Seen.Since = model.StateStopped, model.ReasonSourceDeleted, time.Time{}
+			l.Seen.State = model.StateStopped
+			l.Seen.Reason = model.ReasonSourceDeleted
+			l.Seen.Since = time.Time{}
 		}
 	}
 }

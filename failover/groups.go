@@ -108,7 +108,9 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 // keepOwnCommit takes back a write that would rewind what the group's members have committed on the target.
 func keepOwnCommit(r *checkpoint.Row, in checkpoint.Input) {
 	if r.Write && r.Translated < r.Target && r.Committer != checkpoint.NoMember {
-		r.Write, r.Save, r.Base = false, false, in.Bases[r.Group][r.Key]
+		r.Write = false
+		r.Save = false
+		r.Base = in.Bases[r.Group][r.Key]
 		r.State, r.Detail = checkpoint.StateMovedOnTarget, fmt.Sprintf("the group has committed %d on the target", r.Target)
 	}
 }

@@ -38,7 +38,10 @@ func runHook(ctx context.Context, args []string, run model.FailoverRun, timeout 
 	defer waiting.BeginUnlimited(ctx, "the hook "+args[0]).End(ctx)
 	var out bytes.Buffer
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = bytes.NewReader(in), &out, &out, hookGrace
+	cmd.Stdin = bytes.NewReader(in)
+	cmd.Stdout = &out
+	cmd.Stderr = &out
+	cmd.WaitDelay = hookGrace
 	err = cmd.Run()
 	said := lastLine(out.String())
 	switch {

@@ -130,6 +130,8 @@ func (l *Lane) checkSourceID(now model.TopicID) {
 	case copied.Differs(now):
 		l.stopAs(model.ReasonRecreated)
 	case copied == now && !now.IsZero() && (l.deleted() || l.Seen.Reason == model.ReasonRecreated):
-		l.Seen.State, l.Seen.Reason, l.Seen.Since = "", "", time.Time{}
+		l.Seen.State = ""
+		l.Seen.Reason = ""
+		l.Seen.Since = time.Time{}
 	}
 }

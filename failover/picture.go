@@ -295,7 +295,9 @@ func (s *Standby) gather(parts map[model.Lane]kafka.Part, meta kafka.Meta) []Lan
 // stopAs records what a node would report of the lane, if none has yet.
 func (l *Lane) stopAs(r model.Reason) {
 	if l.Seen.State != model.StateStopped || l.Seen.Reason == model.ReasonSourceDeleted {
-		l.Seen.State, l.Seen.Reason, l.Seen.Since = model.StateStopped, r, time.Time{}
+		l.Seen.State = model.StateStopped
+		l.Seen.Reason = r
+		l.Seen.Since = time.Time{}
 	}
 }
 

@@ -31,7 +31,9 @@ func (h *Hold) recordOf(ctx context.Context, run model.FailoverRun) (stateRecord
 	}
 	// The name changes with the content, so parts are never overwritten, and precede the run's record even after compaction.
 	rec.Lists = fmt.Sprintf("lists-%s-%.8x", h.id, sha256.Sum256(lists))
-	rec.Run.Plan.RPO, rec.Run.Plan.Groups, rec.Run.Unsealed = []model.TopicRisk{}, nil, nil
+	rec.Run.Plan.RPO = []model.TopicRisk{}
+	rec.Run.Plan.Groups = nil
+	rec.Run.Unsealed = nil
 	if bytes.Equal(bytes.Join(h.j.Kept(h.run, rec.Lists), nil), lists) {
 		return rec, nil
 	}
@@ -43,7 +45,9 @@ func (j *Journal) withListsLocked(rec stateRecord) model.FailoverRun {
 	run := rec.Run
 	var lists runLists
 	if rec.Lists != "" && json.Unmarshal(bytes.Join(j.keptLocked(run.ID, rec.Lists), nil), &lists) == nil {
-		run.Plan.RPO, run.Plan.Groups, run.Unsealed = lists.RPO, lists.Groups, lists.Unsealed
+		run.Plan.RPO = lists.RPO
+		run.Plan.Groups = lists.Groups
+		run.Unsealed = lists.Unsealed
 	}
 	return run
 }

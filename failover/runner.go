@@ -80,7 +80,10 @@ func (r *Runner) Run(ctx context.Context, h *Hold, run model.FailoverRun, action
 func (r *Runner) step(ctx context.Context, h *Hold, run *model.FailoverRun, s *model.FailoverStep, a Action) error {
 	was := *s
 	before := was.State
-	s.State, s.Began, s.Ended, s.Detail = model.RunRunning, time.Now(), time.Time{}, ""
+	s.State = model.RunRunning
+	s.Began = time.Now()
+	s.Ended = time.Time{}
+	s.Detail = ""
 	if err := r.save(ctx, h, run); err != nil {
 		*s = was // it has not begun
 		return err
@@ -91,7 +94,10 @@ func (r *Runner) step(ctx context.Context, h *Hold, run *model.FailoverRun, s *m
 	s.Ended, s.Detail = time.Now(), res.Detail
 	switch {
 	case errors.Is(err, ErrNotBegun) && before == model.RunWaiting:
-		s.State, s.Began, s.Ended, s.Detail = before, time.Time{}, time.Time{}, err.Error()
+		s.State = before
+		s.Began = time.Time{}
+		s.Ended = time.Time{}
+		s.Detail = err.Error()
 		return fmt.Errorf("step %s: %w", a.Name, err)
 	case err != nil:
 		s.State, s.Detail = model.RunFailed, err.Error()

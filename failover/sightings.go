@@ -222,7 +222,9 @@ func sightingOf(l *model.LaneStatus, old Sighting, answers bool, now time.Time) 
 		s.Told = l.Told.UTC().Truncate(time.Second)
 	}
 	if old.Topic != "" && (l.Readable < 0 || l.Readable == old.End && (!answers || l.State != model.StateCopying)) {
-		s.End, s.Lag, s.Told = old.End, old.Lag, old.At
+		s.End = old.End
+		s.Lag = old.Lag
+		s.Told = old.At
 		s.AtLeast, s.ArrivedAfter = old.AtLeast, old.ArrivedAfter
 		s.Bytes = cmp.Or(s.Bytes, old.Bytes)
 	}

@@ -29,8 +29,13 @@ func (s *Standby) ownCommits(ctx context.Context, rows []checkpoint.Row) error {
 	for i := range rows {
 		r := &rows[i]
 		if b, ok := bases[r.Group][r.Key]; ok && foreign(*r) && !b.At.Equal(r.Base.At) {
-			r.Source, r.Translated, r.Target, r.Base = b.Source, b.Next, b.Next, b
-			r.State, r.Detail, r.Again = checkpoint.StateSynced, "", 0
+			r.Source = b.Source
+			r.Translated = b.Next
+			r.Target = b.Next
+			r.Base = b
+			r.State = checkpoint.StateSynced
+			r.Detail = ""
+			r.Again = 0
 		}
 	}
 	return nil

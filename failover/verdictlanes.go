@@ -158,7 +158,9 @@ func (v *verdict) checkLogStart(l *Lane) {
 	e := entry{noun: "lane", remedy: model.CmdRebuild.On(l.Lane).In("", " copies the partition again"), needsSource: true}
 	switch {
 	case h.asSource:
-		e.kind, e.key, e.remedy = finding.RecordsExpired, "as source", nil
+		e.kind = finding.RecordsExpired
+		e.key = "as source"
+		e.remedy = nil
 		e.text = "deleted on the target while it was the source, and still on the source"
 	case h.deleted && l.Expires:
 		e.kind, e.remedy = finding.RecordsExpired, nil

@@ -33,7 +33,9 @@ func (v *verdict) checkMismatch(l *Lane, m verify.Mismatch) {
 	e := entry{kind: finding.Mismatch, noun: "record range", text: "verified as different on source and target", remedy: m.Advice(v.options.Topics)}
 	switch {
 	case m.Ack != nil:
-		e.kind, e.key, e.remedy = finding.MismatchAcknowledged, m.Ack.By+m.Ack.Reason, nil
+		e.kind = finding.MismatchAcknowledged
+		e.key = m.Ack.By + m.Ack.Reason
+		e.remedy = nil
 		e.text += ", acknowledged by " + m.Ack.By + " at " + timeText(m.Ack.At) + ": " + m.Ack.Reason
 	case m.Foreign && v.Source != nil && m.Source.From >= l.State.Cursor.Src:
 		v.checkForeign(l, model.Foreign{From: m.Target.From, To: m.Target.To, Records: m.Records})

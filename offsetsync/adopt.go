@@ -112,7 +112,9 @@ func (o *Opening) inherit(prev Opening) {
 // First returns o as the first opening of a lane for which Lane reports false. An adoption that was not finished may be stored,
 // which o then replaces.
 func (v *View) First(o Opening) Opening {
-	o.N, o.Prev, o.Closed = 1, "", nil
+	o.N = 1
+	o.Prev = ""
+	o.Closed = nil
 	if st, ok := v.stored(o.Lane); ok && st.Opening.Provisional {
 		o.N, o.Prev = st.Opening.N+1, st.Opening.Nonce
 	}

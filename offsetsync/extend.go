@@ -29,7 +29,10 @@ func (s LaneState) Extend(t Tailed) (LaneState, error) {
 	if err := m.SetEnd(t.Cursor.Src, t.Cursor.Dst); err != nil {
 		return s, fmt.Errorf("%w: %w", ErrDiverged, err)
 	}
-	s.Map, s.Cursor, s.Landings, s.Clean = m, t.Cursor, land, false
+	s.Map = m
+	s.Cursor = t.Cursor
+	s.Landings = land
+	s.Clean = false
 	s.Foreign = t.ForeignAt
 	return s, nil
 }

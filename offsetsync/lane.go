@@ -88,14 +88,18 @@ func (l *lane) open(o Opening) {
 	}
 	chained := last != nil && o.Prev == last.Nonce
 	if last != nil && !chained {
-		l.void, l.queue, last = append(l.void, last.id()), nil, nil
+		l.void = append(l.void, last.id())
+		l.queue = nil
+		last = nil
 	}
 	n := &opened{chained: chained, Opening: o, plan: newLine(point{o.Origin.Count, o.Origin.Src}), land: newLine(point{o.Origin.Count, o.Origin.Dst})}
 	known, same := merge(l.ident, o.Identity)
 	l.ident = known
 	if last == nil || !same || o.Anew || o.Recreated || last.Provisional && o.Closed == nil {
 		l.retire() // another topic, or copied anew: what was copied before never answers again
-		l.queue, l.m, l.behind = []*opened{n}, nil, nil
+		l.queue = []*opened{n}
+		l.m = nil
+		l.behind = nil
 		l.oldest, l.turned = o.N, model.Cursor{}
 		l.begin(n)
 	} else {
@@ -161,7 +165,9 @@ func (l *lane) drop(id openingID) {
 	if i < 0 {
 		return
 	}
-	l.queue, l.m, l.fault = slices.Delete(l.queue, 0, i+1), nil, nil
+	l.queue = slices.Delete(l.queue, 0, i+1)
+	l.m = nil
+	l.fault = nil
 	if len(l.queue) > 0 {
 		l.begin(l.queue[0])
 		l.settle()
@@ -428,7 +434,9 @@ func (l *lane) offsets() *Map {
 	if u := o.Unmapped; u != nil && m.start.Src <= u.SrcTo { // a later start means that the target has deleted mapped records too
 		m.unmapped = u.from(l.dropped, m.start.Dst)
 	}
-	m.adoption, m.rules, m.rulesFrom = o.Adoption, o.Rules, o.RulesFrom
+	m.adoption = o.Adoption
+	m.rules = o.Rules
+	m.rulesFrom = o.RulesFrom
 	return m
 }
 

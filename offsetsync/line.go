@@ -141,7 +141,10 @@ func (l *line) trimmed(first int64) error {
 	if l.closed || l.total >= first {
 		return nil
 	}
-	l.pts, l.total, l.r, l.firsts = nil, first, segmentReader{}, nil
+	l.pts = nil
+	l.total = first
+	l.r = segmentReader{}
+	l.firsts = nil
 	return l.catchUp()
 }
 

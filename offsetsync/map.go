@@ -64,7 +64,9 @@ func (m *Map) Rules() (fingerprint uint64, srcFrom int64) { return m.rules, m.ru
 // begins there. It refuses a span that begins before the end of the one before, on either side.
 func (m *Map) Append(s model.Span) error {
 	if !m.begun {
-		m.begun, m.start, m.stop = true, position{s.Src, s.Dst}, position{s.Src, s.Dst}
+		m.begun = true
+		m.start = position{s.Src, s.Dst}
+		m.stop = position{s.Src, s.Dst}
 	}
 	low := m.start
 	if m.some {

@@ -111,7 +111,9 @@ func (l Turned) isDone(st LaneState, t model.Term) bool {
 func (s *Store) following(l Turned, t model.Term, at model.Cursor) Opening {
 	o := s.view.First(Opening{Lane: l.Lane, Term: t, Identity: l.Identity, Origin: at, Recreated: l.Recreated})
 	if st, ok := s.view.Lane(l.Lane); ok {
-		o.N, o.Prev, o.Closed = st.Opening.N+1, st.Opening.Nonce, &Closed{Cursor: st.Cursor}
+		o.N = st.Opening.N + 1
+		o.Prev = st.Opening.Nonce
+		o.Closed = &Closed{Cursor: st.Cursor}
 		if _, same := merge(st.Opening.Identity, l.Identity); same && !l.Anew && !l.Recreated {
 			o.Prior = st.Opening.Prior
 		}

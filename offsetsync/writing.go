@@ -103,7 +103,9 @@ func (t *tail) push(p point) {
 	const most = 20 // bytes of one entry
 	if t.inSeg > 0 && len(t.enc)+most > t.size.piece {
 		t.full = append(t.full, segment{t.seg, t.enc})
-		t.seg, t.inSeg, t.enc = t.seg+1, 0, nil
+		t.seg = t.seg + 1
+		t.inSeg = 0
+		t.enc = nil
 		if len(t.joined.enc)+most > t.size.whole {
 			t.join()
 		}
@@ -118,7 +120,10 @@ func (t *tail) push(p point) {
 	} else {
 		t.joined.enc = appendPoint(t.joined.enc, &t.last, p)
 	}
-	t.last, t.total, t.inSeg, t.dirty = p, t.total+1, t.inSeg+1, true
+	t.last = p
+	t.total = t.total + 1
+	t.inSeg = t.inSeg + 1
+	t.dirty = true
 }
 
 // join puts one segment in the place of all full ones since the last join. It stands in front of their tombstones, and its

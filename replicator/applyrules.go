@@ -73,7 +73,9 @@ func (k *keptRecords) copy(b []byte) []byte {
 func (k *keptRecords) size() int { return len(k.data) + 16*len(k.records) }
 
 func (k *keptRecords) reset() {
-	k.records, k.headers, k.data = k.records[:0], k.headers[:0], k.data[:0]
+	k.records = k.records[:0]
+	k.headers = k.headers[:0]
+	k.data = k.data[:0]
 }
 
 // newRunLocked returns nil for a lane whose records are copied unchanged.
@@ -169,7 +171,9 @@ func (w *shaper) encodeKept() {
 		w.refusal = later
 		return
 	}
-	w.at.src, w.at.srcEpoch, w.at.epochs = run.before.src, run.before.srcEpoch, run.before.epochs
+	w.at.src = run.before.src
+	w.at.srcEpoch = run.before.srcEpoch
+	w.at.epochs = run.before.epochs
 }
 
 // stopAt ends the chunk before a record of batch h to which the rules could not be applied.

@@ -106,7 +106,9 @@ func (l *lane) watchLoad(now time.Time) (stalled int64) {
 				l.load.losing, l.load.losingRate = true, rate
 			}
 		}
-		l.load.lagMark, l.load.bytesMark, l.load.markedAt = lag, l.landing.copied.bytes, now
+		l.load.lagMark = lag
+		l.load.bytesMark = l.landing.copied.bytes
+		l.load.markedAt = now
 	}
 	if l.landing.copied.records == l.load.lastSeen {
 		stalled = l.load.held

@@ -241,7 +241,9 @@ func (fs *fetchers) finishCheck(c nameCheck, same bool) (nameCheck, bool) {
 	l.mu.Lock()
 	current := l.gen == c.gen
 	if current && same {
-		l.names.known, l.names.confirmed, l.names.checking = &c.newest, c.upTo, false
+		l.names.known = &c.newest
+		l.names.confirmed = c.upTo
+		l.names.checking = false
 		fs.preparers.queue.push(l)
 	}
 	l.mu.Unlock()

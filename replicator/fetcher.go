@@ -136,7 +136,9 @@ func (f *fetcher) run(ctx context.Context) {
 		backoff.Reset()
 		took := f.pool.now().Sub(sent)
 		poll := f.answered(resp)
-		poll.Lanes, poll.Limit, poll.Took = asked, int64(limit), took
+		poll.Lanes = asked
+		poll.Limit = int64(limit)
+		poll.Took = took
 		f.observed(sent, resp.ThrottleMillis > 0)
 		f.measured(poll.Size, took, poll.Backlog)
 		f.held.Store(true)

@@ -238,7 +238,9 @@ func (l *lane) noteEnds(start, stable, end int64, now time.Time) {
 
 func (l *lane) endsLocked(start, stable, end int64, now time.Time) {
 	nothingWaited := l.source.stable >= l.source.end
-	l.source.start, l.source.end, l.source.updatedAt = start, end, now
+	l.source.start = start
+	l.source.end = end
+	l.source.updatedAt = now
 	if stable < 0 {
 		stable = end
 	}

@@ -221,7 +221,12 @@ func (l *lane) dropBuffersLocked() {
 	for _, o := range l.send.failed {
 		o.drop()
 	}
-	l.prepare.chunks, l.send.queue, l.send.merges, l.send.failed, l.plan.pending, l.prepare.refusal = nil, nil, nil, nil, nil, nil
+	l.prepare.chunks = nil
+	l.send.queue = nil
+	l.send.merges = nil
+	l.send.failed = nil
+	l.plan.pending = nil
+	l.prepare.refusal = nil
 	l.holdLocked(-l.load.held)
 	l.fetch.idleAt = -1
 	l.countLocked()
@@ -240,13 +245,29 @@ func (l *lane) beginChecks(marker int64, dstEpoch int32) {
 func (l *lane) resetLocked(o offsetsync.Opening) {
 	at := o.Origin
 	l.dropBuffersLocked()
-	l.opening.n, l.opening.term, l.opening.local, l.control.match = o.N, o.Term, true, nil
-	l.opening.termAbove, l.opening.checkOwner, l.opening.unsealed = 0, false, false
-	l.fetch.next, l.fetch.epoch, l.fetch.respondedAt, l.fetch.resolving, l.fetch.forked = at.Src, at.SrcEpoch, l.m.now(), false, false
+	l.opening.n = o.N
+	l.opening.term = o.Term
+	l.opening.local = true
+	l.control.match = nil
+	l.opening.termAbove = 0
+	l.opening.checkOwner = false
+	l.opening.unsealed = false
+	l.fetch.next = at.Src
+	l.fetch.epoch = at.SrcEpoch
+	l.fetch.respondedAt = l.m.now()
+	l.fetch.resolving = false
+	l.fetch.forked = false
 	l.prepare.at = place{src: at.Src, planSrc: at.Src, count: at.Count, srcEpoch: at.SrcEpoch, epochs: logread.History(at, o.Epochs)}
-	l.plan.durable, l.plan.epochsTaken, l.plan.epochsDurable = 0, len(o.Epochs), len(o.Epochs)
-	l.send.unsureTo, l.send.proven, l.send.lastTS = at.Count, false, 0
-	l.landing.cursor, l.landing.saved, l.landing.savedClean, l.landing.exact = at, at, false, false
+	l.plan.durable = 0
+	l.plan.epochsTaken = len(o.Epochs)
+	l.plan.epochsDurable = len(o.Epochs)
+	l.send.unsureTo = at.Count
+	l.send.proven = false
+	l.send.lastTS = 0
+	l.landing.cursor = at
+	l.landing.saved = at
+	l.landing.savedClean = false
+	l.landing.exact = false
 	l.landing.unsaved, l.landing.copied.sinceSave = nil, 0
 	l.opening.prior = nil
 	if o.Prior != nil {
@@ -264,7 +285,11 @@ func (l *lane) leaving() bool {
 
 // healthyLocked ends a fault: the lane copies.
 func (l *lane) healthyLocked(now time.Time) {
-	l.fault.since, l.fault.attempts, l.fault.atSource, l.fault.noData, l.fault.hangingTxn = time.Time{}, 0, false, false, false
+	l.fault.since = time.Time{}
+	l.fault.attempts = 0
+	l.fault.atSource = false
+	l.fault.noData = false
+	l.fault.hangingTxn = false
 	if d := l.leave; d != nil {
 		l.reportLocked(model.StateDraining, d.reason, d.detail, now)
 		return

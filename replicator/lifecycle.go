@@ -180,12 +180,16 @@ func (l *lane) proceedLocked() {
 	}
 	switch l.phase {
 	case phaseRepairDue:
-		l.phase, l.send.queue, l.send.failed = phaseRepairing, append(l.send.failed, l.send.queue...), nil
+		l.phase = phaseRepairing
+		l.send.queue = append(l.send.failed, l.send.queue...)
+		l.send.failed = nil
 		if !l.recheck.queued { // otherwise the check queues it
 			l.queueLocked(l.m.opener.repairQ)
 		}
 	case phaseReopenDue, phaseFenced:
-		l.opening.unsealed, l.opening.termAbove, l.opening.checkOwner = true, l.opening.term.N, l.phase == phaseFenced
+		l.opening.unsealed = true
+		l.opening.termAbove = l.opening.term.N
+		l.opening.checkOwner = l.phase == phaseFenced
 		l.dropBuffersLocked()
 		l.enterLocked(phaseOpening, model.StateOpening, model.ReasonNone, "")
 		l.queueLocked(l.m.opener.openQ)
@@ -246,7 +250,9 @@ func (l *lane) departLocked(d *departure) {
 	if d.state != model.StateClosed && (l.phase.stopped() || l.phase == phaseClosed) {
 		return
 	}
-	l.leave, l.draining, l.returns = d, true, d.state == model.StateOpening
+	l.leave = d
+	l.draining = true
+	l.returns = d.state == model.StateOpening
 	if l.phase.open() {
 		l.reportLocked(model.StateDraining, d.reason, d.detail, l.m.now())
 	}
@@ -278,7 +284,11 @@ var errReleased = errors.New("the lane was paused or released meanwhile")
 
 // releaseLocked ends the departure of a lane that has nothing in flight.
 func (l *lane) releaseLocked(d *departure) {
-	l.leave, l.draining, l.landing.exact, l.fetch.resolving, l.fault.since = nil, false, false, false, time.Time{}
+	l.leave = nil
+	l.draining = false
+	l.landing.exact = false
+	l.fetch.resolving = false
+	l.fault.since = time.Time{}
 	l.answerLocked(l.control.intent, errReleased)
 	l.enterLocked(d.phase(), d.state, d.reason, d.detail)
 	l.dropBuffersLocked()
@@ -324,6 +334,10 @@ func (l *lane) setStateLocked(s model.State, r model.Reason, detail string, now 
 		return
 	}
 	from := l.state
-	l.state, l.reason, l.detail, l.since, l.skipTo = s, r, detail, now, 0
+	l.state = s
+	l.reason = r
+	l.detail = detail
+	l.since = now
+	l.skipTo = 0
 	l.logStateLocked(from)
 }

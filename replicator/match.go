@@ -268,7 +268,9 @@ func (j *matchJob) end(match Match, err error) {
 	l := j.lane
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	j.match, j.err, j.ended = match, err, l.m.now()
+	j.match = match
+	j.err = err
+	j.ended = l.m.now()
 	close(j.done)
 	if j.automatic && err != nil && j.wantedLocked() {
 		j.reported = true

@@ -61,7 +61,9 @@ func (op *opener) enterAll(lanes []*lane) {
 func (l *lane) offer(a Assignment) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.control.offered, l.control.assigned, l.control.wasOffered = a.Identity, max(l.control.assigned, a.Epoch), true
+	l.control.offered = a.Identity
+	l.control.assigned = max(l.control.assigned, a.Epoch)
+	l.control.wasOffered = true
 	switch {
 	case l.control.assigned < l.control.outranked: // who assigns it does not know yet, or is cut off from this worker
 	case l.leave != nil:

@@ -309,7 +309,9 @@ func (w *shaper) emit(raw []byte, runs []model.Run, h batch.Header, maxTS int64,
 		w.at.planSrc = r.Src + r.N
 		o.n += r.N
 	}
-	o.srcTo, o.srcEnd, o.needPlan = w.at.planSrc, w.at.planSrc, w.at.jumps
+	o.srcTo = w.at.planSrc
+	o.srcEnd = w.at.planSrc
+	o.needPlan = w.at.jumps
 	w.out = append(w.out, o)
 }
 

@@ -83,7 +83,11 @@ func (l *lane) obey(it *intent, waits bool) bool {
 	if l.phase != phaseStopped || l.control.intent != nil {
 		return false
 	}
-	l.control.intent, l.send.corrupt, l.send.serverErrors, l.send.sequenceErrors, l.prepare.singlyTo = it, 0, 0, 0, 0
+	l.control.intent = it
+	l.send.corrupt = 0
+	l.send.serverErrors = 0
+	l.send.sequenceErrors = 0
+	l.prepare.singlyTo = 0
 	l.fetch.corrupt, l.fetch.errors = 0, 0
 	it.waits = waits && l.control.offered.Dst == it.lost
 	if it.waits { // another worker's order may have had the topic made meanwhile
@@ -294,7 +298,9 @@ func (op *opener) joined(ctx context.Context, e *entry) bool {
 		return false
 	}
 	prev := e.state.Opening
-	e.next.N, e.next.Prev, e.next.Closed = prev.N+1, prev.Nonce, &closed
+	e.next.N = prev.N + 1
+	e.next.Prev = prev.Nonce
+	e.next.Closed = &closed
 	switch e.intent.kind {
 	case model.OrderRebuild:
 		return op.rebuild(ctx, e)

@@ -80,7 +80,10 @@ func (l *lane) landLocked(o *outgoing, base int64) {
 	}
 	l.landing.cursor = model.Cursor{Src: o.srcEnd, Dst: base + o.n, Count: o.count + o.n, SrcEpoch: o.srcEpoch}
 	l.target.end = max(l.target.end, l.landing.cursor.Dst)
-	l.send.proven, l.send.failures, l.send.sequenceErrors, l.send.lastTS = true, 0, 0, o.maxTS
+	l.send.proven = true
+	l.send.failures = 0
+	l.send.sequenceErrors = 0
+	l.send.lastTS = o.maxTS
 	l.target.belowMinISR = ""
 	l.holdLocked(-o.size())
 	l.landing.copied.records += o.n
@@ -174,7 +177,9 @@ func refusedForRecord(err error) bool {
 // After several, the batch is decoded here, and the lane stops as corrupt if that fails.
 func (l *lane) chokesLocked(o *outgoing) bool {
 	if l.send.corruptAt != l.landing.cursor.Src {
-		l.send.corruptAt, l.send.corrupt, l.send.serverErrors = l.landing.cursor.Src, 0, 0
+		l.send.corruptAt = l.landing.cursor.Src
+		l.send.corrupt = 0
+		l.send.serverErrors = 0
 	}
 	l.send.serverErrors++
 	return l.send.serverErrors >= corruptTries && o.srcTo > l.prepare.singlyTo
@@ -214,7 +219,9 @@ const corruptTries = 3
 
 func (l *lane) corruptLocked(next int64, detail string) {
 	if l.send.corruptAt != l.landing.cursor.Src {
-		l.send.corruptAt, l.send.corrupt, l.send.serverErrors = l.landing.cursor.Src, 0, 0
+		l.send.corruptAt = l.landing.cursor.Src
+		l.send.corrupt = 0
+		l.send.serverErrors = 0
 	}
 	l.send.corrupt++
 	if l.send.corrupt >= corruptTries {

@@ -176,7 +176,9 @@ func (l *lane) stuck(end int64, now time.Time) *fetcher {
 	}
 	detail := fmt.Sprintf("the source has offsets up to %d and sends nothing from %d on, for %s: reconnecting to the source broker",
 		end, l.fetch.next, now.Sub(l.fetch.respondedAt).Truncate(time.Second))
-	l.fault.atSource, l.fault.noData, l.fetch.behindSince = true, true, time.Time{}
+	l.fault.atSource = true
+	l.fault.noData = true
+	l.fetch.behindSince = time.Time{}
 	if l.fault.since.IsZero() {
 		l.fault.since = l.fetch.respondedAt
 	}

@@ -47,7 +47,9 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 	s.SourceRoundTrip, s.TargetRoundTrip = m.load.Source.Shown(), m.load.Target.Shown()
 	now, held := m.now(), m.holds()
 	if r := m.source.replacement(); r != nil {
-		s.Reason, s.Detail, s.Since = model.ReasonSourceReplaced, r.Detail, r.Since
+		s.Reason = model.ReasonSourceReplaced
+		s.Detail = r.Detail
+		s.Since = r.Since
 	} else if p, ok := held.Link(); ok {
 		s.Reason, s.Detail, s.Since = model.ReasonPaused, orders.PauseText(p), p.At
 	}

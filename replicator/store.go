@@ -143,7 +143,9 @@ func (l *lane) planStored(p planned) {
 	defer l.mu.Unlock()
 	l.plan.writes--
 	if p.gen == l.gen {
-		l.plan.durable, l.plan.epochsDurable, l.plan.awaitedSince = l.plan.durable+len(p.jumps), p.epochsN, time.Time{}
+		l.plan.durable = l.plan.durable + len(p.jumps)
+		l.plan.epochsDurable = p.epochsN
+		l.plan.awaitedSince = time.Time{}
 	}
 	l.m.senders.wake(l)
 	l.proceedLocked()

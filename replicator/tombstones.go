@@ -59,7 +59,9 @@ type catchUp struct {
 
 // restore takes what the state topic says of a lane that is being opened.
 func (c *catchUp) restore(st offsetsync.LaneState) {
-	c.stored, c.next, c.reported = st.CaughtUp, time.Time{}, time.Time{}
+	c.stored = st.CaughtUp
+	c.next = time.Time{}
+	c.reported = time.Time{}
 	c.advance(st.CaughtUp)
 	c.holds = false
 	if st.Map != nil {

@@ -138,7 +138,9 @@ func (l *lane) show(st offsetsync.LaneState) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.opening.n == 0 {
-		l.landing.cursor, l.landing.saved, l.landing.savedClean = st.Cursor, st.Cursor, st.Clean
+		l.landing.cursor = st.Cursor
+		l.landing.saved = st.Cursor
+		l.landing.savedClean = st.Clean
 		l.opening.term, l.opening.n, l.prepare.at.epochs = st.Opening.Term, st.Opening.N, st.Epochs // a recovery reads them with the cursor
 	}
 }

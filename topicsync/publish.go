@@ -18,7 +18,10 @@ func (s *Syncer) publish(l *look) (open int) {
 	for _, w := range l.wanted {
 		st := statusOf(s.o.Link.Name, w, s.ready(w), l.errs[w.Src.Name])
 		if l.moved[w.Src.Name] { // nothing that either cluster does to it is a problem of the link
-			st.State, st.Detail, st.Remedy, st.Err = TopicCopied, "", "", nil
+			st.State = TopicCopied
+			st.Detail = ""
+			st.Remedy = ""
+			st.Err = nil
 		}
 		if st.State == TopicWaiting && st.Err == nil && !s.due(w.Src.Name, now) {
 			st = s.previous(w.Src.Name, st)
@@ -36,7 +39,10 @@ func (s *Syncer) publish(l *look) (open int) {
 func (s *Syncer) previous(name string, st TopicStatus) TopicStatus {
 	s.with(name, func(t *topic) {
 		if t.status.Err != nil {
-			st.State, st.Detail, st.Remedy, st.Err = t.status.State, t.status.Detail, t.status.Remedy, t.status.Err
+			st.State = t.status.State
+			st.Detail = t.status.Detail
+			st.Remedy = t.status.Remedy
+			st.Err = t.status.Err
 		}
 	})
 	return st

@@ -76,7 +76,9 @@ func (s *Syncer) leaving() (topics []string) {
 			continue
 		}
 		clear(t.offered)
-		t.lost, t.retry, t.refused = false, retry{}, refusedLanes{}
+		t.lost = false
+		t.retry = retry{}
+		t.refused = refusedLanes{}
 		t.status = TopicStatus{}
 		topics = append(topics, name)
 	}

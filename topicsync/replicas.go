@@ -87,7 +87,9 @@ func (z Sizes) replicaItems(ctx context.Context, s drift.Scope) (items []drift.I
 	if len(items) > 0 && z.Target != nil && !z.Target.ReassignsReplicas(ctx) {
 		for n := range items {
 			if i := &items[n]; i.State == drift.Missing {
-				i.State, i.Wanted, i.Remedy = drift.Excluded, nil, ""
+				i.State = drift.Excluded
+				i.Wanted = nil
+				i.Remedy = ""
 				i.Why, i.Effect = "the target shows "+i.Why+", and offers no request to add any", "the topic's durability is up to the service"
 			}
 		}

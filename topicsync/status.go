@@ -74,6 +74,9 @@ func statusOf(link string, w Wanted, ready int, err error) TopicStatus {
 }
 
 func (s *TopicStatus) sourceDeleted() {
-	s.State, s.Since, s.Ready, s.Err = TopicSourceDeleted, time.Now(), 0, nil
+	s.State = TopicSourceDeleted
+	s.Since = time.Now()
+	s.Ready = 0
+	s.Err = nil
 	s.Detail, s.Remedy = "the source topic is gone; the target keeps its copy", ""
 }

@@ -248,7 +248,10 @@ func (s *Syncer) Topics() []TopicStatus {
 func (s *Syncer) Remake(name string) {
 	s.with(name, func(t *topic) {
 		clear(t.offered)
-		t.remade, t.lost, t.dstMissing, t.retry = true, false, 0, retry{}
+		t.remade = true
+		t.lost = false
+		t.dstMissing = 0
+		t.retry = retry{}
 	})
 }
 

@@ -224,7 +224,11 @@ func (r *keptReader) all() []Kept {
 				continue
 			}
 			k.stored = append(k.stored, part)
-			k.At, k.By, k.Reason, k.Does, k.Cluster = v.At, v.By, v.Reason, v.Does, v.Cluster
+			k.At = v.At
+			k.By = v.By
+			k.Reason = v.Reason
+			k.Does = v.Does
+			k.Cluster = v.Cluster
 			k.Whole = k.Whole && v.Parts == maxPart(parts)+1
 			for _, p := range v.Positions {
 				k.Positions = append(k.Positions, KeptPosition{p.Group, checkpoint.Key{Topic: p.Topic, Partition: p.Partition}, p.Was, p.Metadata, p.Became})

@@ -224,7 +224,9 @@ func (j *job) measure(ctx context.Context, lanes []*lane) error {
 
 // place finds out where one lane's sides part.
 func (j *job) place(ctx context.Context, l *lane, frozen map[model.Lane]failover.Frozen) error {
-	l.From, l.Next, l.Lost = 0, l.nowStart, false
+	l.From = 0
+	l.Next = l.nowStart
+	l.Lost = false
 	switch {
 	case !l.found || !l.there || l.remade:
 		return nil // nothing of what is there was copied

@@ -330,7 +330,9 @@ func (r *restorer) groups(ctx context.Context, run *model.FailoverRun) (failover
 			return failover.Result{}, err
 		}
 		// Somebody else's records were read by nobody yet.
-		row.Translated, row.Write, row.Save = min(back.Translate(row.Base.Next).Offset, j.alone), true, true
+		row.Translated = min(back.Translate(row.Base.Next).Offset, j.alone)
+		row.Write = true
+		row.Save = true
 		row.Base = checkpoint.Base{Source: row.Translated, Next: row.Base.Next, At: time.Now(), DstGroup: row.Base.DstGroup}
 	}
 	if err := r.keepOwnCommits(ctx, run, rows); err != nil {

@@ -84,7 +84,9 @@ func (c *coordinator) addPartitions(ctx context.Context, p producer, parts []par
 // addRequest is built anew for each try: a client fills in parts of it that depend on the version.
 func (c *coordinator) addRequest(p producer, parts []partition) kmsg.Request {
 	req := kmsg.NewPtrAddPartitionsToTxnRequest()
-	req.TransactionalID, req.ProducerID, req.ProducerEpoch = c.txnID, p.id, p.epoch
+	req.TransactionalID = c.txnID
+	req.ProducerID = p.id
+	req.ProducerEpoch = p.epoch
 	for topic, ps := range byTopic(parts) {
 		t := kmsg.NewAddPartitionsToTxnRequestTopic()
 		t.Topic, t.Partitions = topic, ps
@@ -113,7 +115,9 @@ func addErrors(resp *kmsg.AddPartitionsToTxnResponse) (map[partition]error, erro
 func (c *coordinator) abort(ctx context.Context, p producer) error {
 	return c.repeat(ctx, func(ctx context.Context) error {
 		req := kmsg.NewPtrEndTxnRequest()
-		req.TransactionalID, req.ProducerID, req.ProducerEpoch = c.txnID, p.id, p.epoch
+		req.TransactionalID = c.txnID
+		req.ProducerID = p.id
+		req.ProducerEpoch = p.epoch
 		resp, err := ask[*kmsg.EndTxnResponse](ctx, c, kafka.Pinned{Request: req, Max: maxEndTxn})
 		if err != nil {
 			return err

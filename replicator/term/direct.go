@@ -113,7 +113,9 @@ func markerRequest(jobs []*job) *kmsg.WriteTxnMarkersRequest {
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
 	for _, m := range order {
 		entry := kmsg.NewWriteTxnMarkersRequestMarker()
-		entry.ProducerID, entry.ProducerEpoch, entry.CoordinatorEpoch = m.pid, m.epoch, m.coordinator
+		entry.ProducerID = m.pid
+		entry.ProducerEpoch = m.epoch
+		entry.CoordinatorEpoch = m.coordinator
 		for topic, ps := range byTopic(parts[m]) {
 			t := kmsg.NewWriteTxnMarkersRequestMarkerTopic()
 			t.Topic, t.Partitions = topic, ps

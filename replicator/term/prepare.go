@@ -66,7 +66,9 @@ func locate(meta kafka.Meta, jobs []*job) {
 			j.err = err
 			continue
 		}
-		j.leader, j.isr, j.replicas = p.Leader, len(p.ISR), len(p.Replicas)
+		j.leader = p.Leader
+		j.isr = len(p.ISR)
+		j.replicas = len(p.Replicas)
 		if p.Leader < 0 {
 			j.err = ErrNoLeader
 		}

@@ -132,7 +132,9 @@ func fetchRequest(jobs []*job) *kmsg.FetchRequest {
 		t.Topic = topic
 		for _, index := range indexes {
 			p := kmsg.NewFetchRequestTopicPartition()
-			p.Partition, p.FetchOffset, p.PartitionMaxBytes = index, from[partition{topic, index}], readBytes
+			p.Partition = index
+			p.FetchOffset = from[partition{topic, index}]
+			p.PartitionMaxBytes = readBytes
 			t.Partitions = append(t.Partitions, p)
 		}
 		req.Topics = append(req.Topics, t)

@@ -53,7 +53,9 @@ func create(ctx context.Context, c *kafka.Cluster, bs []Binding) []error {
 		req := kmsg.NewPtrCreateACLsRequest()
 		for _, b := range bs {
 			x := kmsg.NewCreateACLsRequestCreation()
-			x.ResourceType, x.ResourceName, x.ResourcePatternType = b.Type, b.Name, b.Pattern
+			x.ResourceType = b.Type
+			x.ResourceName = b.Name
+			x.ResourcePatternType = b.Pattern
 			x.Principal, x.Host, x.Operation, x.PermissionType = b.Principal, b.Host, b.Operation, permission(b)
 			req.Creations = append(req.Creations, x)
 		}

@@ -90,7 +90,9 @@ func (p *plan) wanted(in input, b Binding, there bool) {
 		if m != away {
 			p.notes[b] = away
 		}
-		i.State, i.Side, i.Why = drift.Kept, drift.Target, "another client removed it on the target"
+		i.State = drift.Kept
+		i.Side = drift.Target
+		i.Why = "another client removed it on the target"
 		i.Remedy, i.Advice = model.CmdSync.With(in.link, string(drift.ACL)).In("", " recreates it").Fields()
 	default:
 		i.State, i.Does = drift.Pending, "create it"
@@ -121,7 +123,9 @@ func (p *plan) staged(in input, b Binding, there bool) {
 		p.notes[b] = staged
 	}
 	i := in.item(b)
-	i.Source, i.State, i.Why = drift.Text("set"), drift.Staged, "it is created at promotion"
+	i.Source = drift.Text("set")
+	i.State = drift.Staged
+	i.Why = "it is created at promotion"
 	p.items[b] = i
 }
 
@@ -144,12 +148,16 @@ func (p *plan) removals(in input, gone []Binding) {
 	for _, b := range gone {
 		i := in.item(b)
 		i.Target = drift.Text("set")
-		i.State, i.Does, i.Why = drift.Pending, "remove it", "the source does not have it any more"
+		i.State = drift.Pending
+		i.Does = "remove it"
+		i.Why = "the source does not have it any more"
 		if narrowed[b] {
 			i.Why = "the source's ACL translates differently now"
 		}
 		if held && !narrowed[b] {
-			i.State, i.Does, i.Side = drift.Held, "", drift.Source
+			i.State = drift.Held
+			i.Does = ""
+			i.Side = drift.Source
 			i.Why = fmt.Sprintf("the source lost %d of %d ACLs at once", lost, ours)
 			i.Remedy, i.Advice = model.RemovalAdvice(in.link, string(drift.ACL), lost).Fields()
 		} else {

@@ -103,11 +103,15 @@ func (p *Part) remaining(ctx context.Context, s drift.Scope, in input, pl plan) 
 		switch r := found.differs[b]; {
 		case i.State == drift.Kept:
 		case denied:
-			i.State, i.Does, i.Side = drift.Unavailable, "", drift.Target
+			i.State = drift.Unavailable
+			i.Does = ""
+			i.Side = drift.Target
 			i.Remedy, i.Advice = grants.Advice("Alter", "--cluster").Fields()
 			i.Why = "Lockstep's user may not create ACLs on cluster " + p.o.Target.Name()
 		case r.Cause == rejected:
-			i.State, i.Side, i.Why = drift.Refused, drift.Target, r.Detail
+			i.State = drift.Refused
+			i.Side = drift.Target
+			i.Why = r.Detail
 		default:
 			continue
 		}
@@ -150,7 +154,9 @@ func (p *Part) unknown(s drift.Scope, read *reason) []drift.Item {
 	case read.Cause == "":
 		return nil
 	case read.Cause == sourceOpen:
-		i.State, i.Side, i.Why = drift.Excluded, drift.Target, "the source has no authorizer, and the target has one"
+		i.State = drift.Excluded
+		i.Side = drift.Target
+		i.Why = "the source has no authorizer, and the target has one"
 		i.Effect, i.Remedy = "applications need ACLs on the target that they did not need on the source", "create their ACLs on the target"
 	case read.Cause == sourceLacks:
 		i.Why, i.Remedy = "the source's ACLs could not be read: "+read.Detail, "create the applications' ACLs on the target"
@@ -193,7 +199,9 @@ func (r reason) item(link string, b Binding) drift.Item {
 	kind := strings.ToLower(b.Type.String())
 	switch r.Cause {
 	case groupsOff:
-		i.Why, i.Side, i.Remedy = r.Detail+" is false", drift.Configuration, "set "+r.Detail+": true"
+		i.Why = r.Detail + " is false"
+		i.Side = drift.Configuration
+		i.Remedy = "set " + r.Detail + ": true"
 	case groupExcluded:
 		i.Why = "the group is not synced: " + r.Detail
 	case groupTaken:
@@ -226,10 +234,14 @@ func (r reason) item(link string, b Binding) drift.Item {
 		i.Source, i.Target, i.State, i.Warning, i.Effect = nil, i.Source, drift.Held, true, ""
 		i.Why, i.Remedy = "its removal could take access from an application that has moved", "if no application on the target needs it, remove it there"
 	case movedRevoked:
-		i.State, i.Warning, i.Effect = drift.Held, true, ""
+		i.State = drift.Held
+		i.Warning = true
+		i.Effect = ""
 		i.Why, i.Remedy = "another client removed it on the target, and an application that has moved would get it back", "if it is still needed, create it there"
 	case movedDenied:
-		i.State, i.Warning, i.Effect = drift.Held, true, ""
+		i.State = drift.Held
+		i.Warning = true
+		i.Effect = ""
 		i.Why, i.Remedy = "a new DENY could take access from an application that has moved", "if it is meant for the target too, create it there"
 	default:
 		i.Why = string(r.Cause)

@@ -60,7 +60,9 @@ func New(journal *Journal, src, dst *kafka.Cluster, log *slog.Logger) *Claimer {
 func (c *Claimer) Close() {
 	c.source.close()
 	c.target.close()
-	c.claims, c.next, c.nextTarget = nil, time.Time{}, time.Time{}
+	c.claims = nil
+	c.next = time.Time{}
+	c.nextTarget = time.Time{}
 	clear(c.waiting)
 }
 

@@ -57,13 +57,25 @@ func (s subject) explain(i drift.Item, p plan) drift.Item {
 	i.Remedy, i.Advice = s.setCommand(i.Name, *i.Source).Fields()
 	switch never := (Mirror{Promoted: true}).never(i.Name); {
 	case planned.State == drift.Refused, planned.State == drift.Unavailable:
-		i.State, i.Why, i.Remedy, i.Advice, i.Err = planned.State, planned.Why, planned.Remedy, planned.Advice, planned.Err
+		i.State = planned.State
+		i.Why = planned.Why
+		i.Remedy = planned.Remedy
+		i.Advice = planned.Advice
+		i.Err = planned.Err
 	case s.mirror.unsynced:
-		i.State, i.Side, i.Why, i.Remedy = drift.Excluded, drift.Configuration, "configs.sync is false", "set configs.sync: true"
+		i.State = drift.Excluded
+		i.Side = drift.Configuration
+		i.Why = "configs.sync is false"
+		i.Remedy = "set configs.sync: true"
 	case s.mirror.Exclude(i.Name):
-		i.State, i.Side, i.Why, i.Remedy = drift.Excluded, drift.Configuration, "configs.exclude names it", "remove "+i.Name+" from configs.exclude"
+		i.State = drift.Excluded
+		i.Side = drift.Configuration
+		i.Why = "configs.exclude names it"
+		i.Remedy = "remove " + i.Name + " from configs.exclude"
 	case never != "":
-		i.State, i.Why, i.Remedy = drift.Excluded, never, "to accept it, set configs.exclude: [\""+i.Name+"\"]"
+		i.State = drift.Excluded
+		i.Why = never
+		i.Remedy = "to accept it, set configs.exclude: [\"" + i.Name + "\"]"
 	case planned.Why == whyISRTooSmall:
 		i.State, i.Why = drift.Excluded, planned.Why
 	case i.Name == KeyMinISR && planned.Wanted != nil && planned.Why != "" && planned.State != drift.Kept:
@@ -74,7 +86,9 @@ func (s subject) explain(i drift.Item, p plan) drift.Item {
 	case planned.Why == whyNotShortened:
 		i.State, i.Why = drift.Excluded, planned.Why
 	case planned.Why == whyKeptWhole:
-		i.State, i.Why, i.Remedy = drift.Excluded, planned.Why, ""
+		i.State = drift.Excluded
+		i.Why = planned.Why
+		i.Remedy = ""
 	case values(s.theirs).has(i.Name):
 		i.State, i.Why = drift.Kept, "only the target sets it"
 	default:

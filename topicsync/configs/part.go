@@ -171,12 +171,16 @@ func (r *pass) outcome() drift.Outcome {
 		o.Why = fmt.Sprintf("%d mirrors have the source's retention, since lockstep may not delete from them the records that the source deleted", len(r.closed))
 		return o
 	case r.fault == nil && r.limited != nil:
-		o.Condition, o.Lasting, o.Remedy = drift.Partly, true, "to accept it, set configs.retention: source"
+		o.Condition = drift.Partly
+		o.Lasting = true
+		o.Remedy = "to accept it, set configs.retention: source"
 		o.Why = fmt.Sprintf("%s: %v", model.WhyNotOpened, r.limited)
 	case r.fault == nil:
 		return o
 	case drift.Unsupported(r.fault):
-		o.Condition, o.Lasting, o.Remedy = drift.Unreachable, true, "set the mirrors' configs with the cluster's own tools"
+		o.Condition = drift.Unreachable
+		o.Lasting = true
+		o.Remedy = "set the mirrors' configs with the cluster's own tools"
 		o.Why = fmt.Sprintf("mirrors keep the configs that they were created with, unlimited retention included: %v", r.fault)
 	case len(r.missed) >= len(r.scope.Topics):
 		o.Condition, o.Why = drift.Unreachable, r.fault.Error()
@@ -492,7 +496,9 @@ func (r *pass) rejected(s subject, i drift.Item, err error) drift.Item {
 	case kafka.Rejects(err), drift.Unsupported(err) && r.scope.Promotes():
 		return refusedItem(i, err.Error())
 	case drift.Denied(err):
-		i.State, i.Why, i.Side = drift.Unavailable, err.Error(), drift.Target
+		i.State = drift.Unavailable
+		i.Why = err.Error()
+		i.Side = drift.Target
 		i.Remedy, i.Advice = grants.Advice("AlterConfigs", "--topic "+s.Dst).Fields()
 		if s.mirror.unsynced { // such a link does not need the ACL
 			i.State = drift.Refused

@@ -57,7 +57,9 @@ func (s subject) plan() plan {
 	want, left := s.mirror.Wanted(s.source)
 	p := plan{record: s.record}
 	p.record.Written, p.record.Source = maps.Clone(s.record.Written), s.source
-	p.record.Inherited, p.record.Replicas, p.record.Upstream = s.mirror.inherited, s.mirror.srcReplicas, s.upstream
+	p.record.Inherited = s.mirror.inherited
+	p.record.Replicas = s.mirror.srcReplicas
+	p.record.Upstream = s.upstream
 	p.record.Limited = s.limited
 	for _, key := range keys(want, s.record.Written, left) {
 		w, wanted := want[key]
@@ -132,7 +134,9 @@ func (p *plan) wanted(s subject, i drift.Item, w Want) {
 	case s.refusal(i.Name, i.Wanted) != "":
 		i = refusedItem(i, s.refusal(i.Name, i.Wanted))
 	case unreported && ours && !base.Pending && same(base.Value, i.Wanted) && !overwrite:
-		i.State, i.Side, i.Why = drift.Excluded, drift.Target, "the target accepts it, but does not report it"
+		i.State = drift.Excluded
+		i.Side = drift.Target
+		i.Why = "the target accepts it, but does not report it"
 	case !overwrite && s.acceptsRevert(i.Name):
 		i.State, i.Why = drift.Excluded, whyReverted
 	case !overwrite && ours && !base.is(i.Target) && !unreported:
@@ -180,7 +184,9 @@ func (s subject) refusal(key string, value *string) string {
 
 // refusedItem is an item that the target does not take.
 func refusedItem(i drift.Item, why string) drift.Item {
-	i.State, i.Why, i.Side = drift.Refused, why, drift.Target
+	i.State = drift.Refused
+	i.Why = why
+	i.Side = drift.Target
 	i.Remedy = fmt.Sprintf("exclude it with configs.exclude: [%q]", i.Name)
 	return i
 }

@@ -101,8 +101,15 @@ func (j *Journal) Intend(ctx context.Context, creations []Creation) error {
 	records := make(map[string]Record, len(creations))
 	for _, c := range creations {
 		r, _ := j.Of(c.Topic)
-		r.Dst, r.DstID, r.Made, r.Written, r.Intent, r.Source = c.Dst, model.TopicID{}, false, nil, c.Settings, c.Source
-		r.Inherited, r.Replicas, r.Upstream = nil, 0, Upstream{}
+		r.Dst = c.Dst
+		r.DstID = model.TopicID{}
+		r.Made = false
+		r.Written = nil
+		r.Intent = c.Settings
+		r.Source = c.Source
+		r.Inherited = nil
+		r.Replicas = 0
+		r.Upstream = Upstream{}
 		if r.Intent == nil {
 			r.Intent = map[string]string{}
 		}

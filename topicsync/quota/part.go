@@ -129,7 +129,10 @@ func (p *Part) finish(ctx context.Context, s drift.Scope, pl plan) drift.Outcome
 	o := drift.Outcome{Condition: drift.OK}
 	for _, i := range pl.items {
 		if i.State == drift.Unavailable {
-			o.Condition, o.Why, o.Remedy, o.Advice = drift.Partly, i.Why, i.Remedy, i.Advice
+			o.Condition = drift.Partly
+			o.Why = i.Why
+			o.Remedy = i.Remedy
+			o.Advice = i.Advice
 		}
 	}
 	if !s.DryRun() {
@@ -171,7 +174,11 @@ func describe(v *float64) string {
 // refuse says that the target does not take a write.
 func (p plan) refuse(w write, err error) {
 	i := p.items[w.limit]
-	i.State, i.Err, i.Why, i.Side, i.Does = drift.Refused, err, err.Error(), drift.Target, ""
+	i.State = drift.Refused
+	i.Err = err
+	i.Why = err.Error()
+	i.Side = drift.Target
+	i.Does = ""
 	if drift.Denied(err) {
 		i.State = drift.Unavailable
 		i.Remedy, i.Advice = grants.Advice("AlterConfigs", "--cluster").Fields()

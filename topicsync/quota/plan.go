@@ -78,14 +78,18 @@ func (in input) judge(l limit, i *drift.Item, p *plan) (remove bool) {
 		p.settle(l, b, ours, theirs)
 	case wanted == nil && !ours:
 		if in.full {
-			i.State, i.Side, i.Why = drift.Kept, drift.Target, "lockstep did not set it"
+			i.State = drift.Kept
+			i.Side = drift.Target
+			i.Why = "lockstep did not set it"
 		}
 	case in.holds(l, wanted, theirs):
 		p.hold(l, i, b, ours)
 	case wanted == nil && b.is(theirs) && !b.Found:
 		return true
 	case wanted == nil:
-		i.State, i.Side, i.Why = drift.Kept, drift.Target, "the source does not have it any more, but another client set it on the target"
+		i.State = drift.Kept
+		i.Side = drift.Target
+		i.Why = "the source does not have it any more, but another client set it on the target"
 	case !ours && theirs == nil, ours && b.is(theirs), in.takeover:
 		i.Wanted = text(wanted)
 		p.write(l, wanted, theirs, b.Found || theirs != nil && !(ours && b.is(theirs)))
@@ -106,7 +110,9 @@ func (in input) holds(l limit, wanted, theirs *float64) bool {
 }
 
 func (p *plan) hold(l limit, i *drift.Item, b base, ours bool) {
-	i.State, i.Side, i.Warning = drift.Held, drift.Target, true
+	i.State = drift.Held
+	i.Side = drift.Target
+	i.Warning = true
 	i.Why, i.Remedy = "the change could slow an application that has moved", "if it is meant for the target too, make it there"
 	if ours && i.Source == nil && !b.Held {
 		b.Held = true

@@ -114,7 +114,9 @@ func (s *archives) write(ctx context.Context, cfg *config.Config, a config.Archi
 			s.n.log.Error("archive cannot start", "archive", a.Name, "error", err)
 		}
 		status := startingArchive(a)
-		status.State, status.Error, status.Failures = model.ArchiveFailing, err.Error(), failures
+		status.State = model.ArchiveFailing
+		status.Error = err.Error()
+		status.Failures = failures
 		s.set(a.Name, func() model.ArchiveStatus { return status })
 		pause.For(ctx, pollEvery)
 	}

@@ -102,7 +102,9 @@ func (n *Node) newLink(cfg config.Link, all *config.Config, how Mode) (_ *link, 
 		return nil, err
 	}
 	tuning.Rules = n.links.rulesOf(cfg.Name)
-	l.State, l.clusters, l.node = standby.NewState(l.Dst, cfg.Name, n.log), all.Clusters, n.cfg.Node
+	l.State = standby.NewState(l.Dst, cfg.Name, n.log)
+	l.clusters = all.Clusters
+	l.node = n.cfg.Node
 	l.readers = readers.NewWatcher(cfg, l.src, l.Dst, l.log)
 	l.manager, err = replicator.New(replicator.Options{
 		Link: cfg.Name, Source: l.src, Target: l.Dst, Log: l.StateLog, View: l.View, Slices: l.Slices, Owner: n.owner(), Process: n.process,

@@ -78,7 +78,9 @@ func (r *running) overview(b *laneBuffers) api.LinkOverview {
 			a.state, a.until = state, now.Add(min(time.Duration(r.size(o.Link))*assessmentAgeEach, maxAssessmentAge(o.Link)))
 			a.assessment = r.assess(s, o.Link)
 		}
-		current, o.SafeToFailOver, o.Verification = a.assessment, a.safety, a.verification
+		current = a.assessment
+		o.SafeToFailOver = a.safety
+		o.Verification = a.verification
 	}
 	o.Causes = r.causes(o.Link, b.shown, current)
 	o.Masks, o.RuleEntries = nil, nil

@@ -64,7 +64,9 @@ func linkStatus(f linkFacts) api.Link {
 	}
 	switch {
 	case f.stop != nil && f.reversed:
-		a.State, a.Reason, a.Detail = api.LinkStateClosed, "other_direction", "the link in the other direction is active"
+		a.State = api.LinkStateClosed
+		a.Reason = "other_direction"
+		a.Detail = "the link in the other direction is active"
 		a.Losses = nil
 		a.Remedy = "nothing; a failback switches the direction after a failover"
 	case f.stop != nil && f.intruder != nil:
@@ -146,7 +148,10 @@ func (r *running) ownStatusInto(buffer []model.LaneStatus) (s replicator.LinkSta
 		s.Seal, s.Reason = replicator.SealWay(r.link.View), model.ReasonNone // what held it before does not matter any more
 		for i := range s.Lanes {
 			l := &s.Lanes[i]
-			l.State, l.Reason, l.Detail, l.Remedy = model.StateClosed, model.ReasonFailedOver, "the target has taken over", ""
+			l.State = model.StateClosed
+			l.Reason = model.ReasonFailedOver
+			l.Detail = "the target has taken over"
+			l.Remedy = ""
 		}
 	} else if r.failed() {
 		clearSpeed(&s)
@@ -156,7 +161,11 @@ func (r *running) ownStatusInto(buffer []model.LaneStatus) (s replicator.LinkSta
 		}
 		for i := range s.Lanes {
 			if l := &s.Lanes[i]; l.State != model.StateStopped && l.State != model.StateClosed {
-				l.State, l.Reason, l.Detail, l.Since, l.Remedy = model.StateStopped, s.Reason, s.Detail, s.Since, s.Remedy
+				l.State = model.StateStopped
+				l.Reason = s.Reason
+				l.Detail = s.Detail
+				l.Since = s.Since
+				l.Remedy = s.Remedy
 			}
 		}
 	}

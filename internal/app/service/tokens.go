@@ -60,7 +60,9 @@ func (t *tokens) current() api.Tokens {
 			next.Valid = append(next.Valid, api.NewToken(api.Caller{Name: token.Name, Role: api.Role(token.Role)}, values[i]))
 		}
 	}
-	t.cached, t.invalid, t.readAt = next, invalid, time.Now()
+	t.cached = next
+	t.invalid = invalid
+	t.readAt = time.Now()
 	return next
 }
 

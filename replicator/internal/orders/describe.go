@@ -49,7 +49,9 @@ func Describe(ctx context.Context, src, dst Cluster, kind model.OrderKind, ps []
 	for i := range ps {
 		p := &ps[i]
 		at := dstMeta.Topics[p.Now.DstTopic]
-		p.dstID, p.dstParts, p.Dst.Err = at.ID, len(at.Parts), at.Err
+		p.dstID = at.ID
+		p.dstParts = len(at.Parts)
+		p.Dst.Err = at.Err
 		p.dstGone = errors.Is(at.Err, kerr.UnknownTopicOrPartition)
 		if t := srcMeta.Topics[p.Lane.Topic]; t.Err == nil && int(p.Lane.Partition) >= len(t.Parts) {
 			p.Src.Err = errNoPartition

@@ -71,7 +71,9 @@ func replicationByTopic(lanes []api.Lane) map[string]*api.TopicReplication {
 		}
 		var lag api.RPO
 		r.State, r.Lanes, lag = api.Summarize(lanes[:n])
-		r.LagRecords, r.LagSeconds, r.LagAtLeast = lag.Records, lag.Seconds, lag.AtLeast
+		r.LagRecords = lag.Records
+		r.LagSeconds = lag.Seconds
+		r.LagAtLeast = lag.AtLeast
 		out[lanes[0].Topic], lanes = r, lanes[n:]
 	}
 	return out

@@ -238,7 +238,9 @@ func (s GroupOffset) translated(link string, reverse bool, lane LaneReader) (api
 	var st offsetsync.LaneState
 	var known bool
 	if s.inverse != nil {
-		st.Map, st.Opening.Identity.DstTopic, known = s.inverse.Map, s.inverse.DstTopic, s.next >= 0
+		st.Map = s.inverse.Map
+		st.Opening.Identity.DstTopic = s.inverse.DstTopic
+		known = s.next >= 0
 	} else if s.copied && s.next >= 0 {
 		var err error
 		if st, known, err = lane(model.Lane{Link: link, Topic: p.Topic, Partition: p.Partition}); err != nil {
@@ -253,6 +255,9 @@ func (s GroupOffset) translated(link string, reverse bool, lane LaneReader) (api
 		o.SourceOffset, o.TargetOffset = nil, nil
 	}
 	at := s.at.UTC()
-	o.Group, o.TargetGroup, o.PositionFrom, o.AsOf = s.group, s.dstGroup, s.from, &at
+	o.Group = s.group
+	o.TargetGroup = s.dstGroup
+	o.PositionFrom = s.from
+	o.AsOf = &at
 	return o, nil
 }

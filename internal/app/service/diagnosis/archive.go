@@ -20,7 +20,9 @@ func Archive(a model.ArchiveStatus, now time.Time) (model.Cause, bool) {
 	var kind finding.Kind
 	switch {
 	case a.Error != "":
-		kind, c.Summary, c.Detail = finding.ArchiveFailing, "the archive is not being written", a.Error
+		kind = finding.ArchiveFailing
+		c.Summary = "the archive is not being written"
+		c.Detail = a.Error
 	case len(a.Problems) > 0 || a.Behind > 0:
 		kind, c.Summary, c.Detail = finding.ArchiveIncomplete, "the archive's newest commit is not complete", strings.Join(a.Problems, "; ")
 		c.Next[0].Text = "wait if it is a backlog; otherwise check the source and its ACLs"

@@ -68,7 +68,9 @@ func (d *diagnosis) addLanes(same []*api.Lane) {
 	case string(model.ReasonPaused):
 		c.Summary, c.Detail = summary("topic", topics, " paused"), cmp.Or(d.pausedBy(first.Topic), c.Detail)
 	case string(model.ReasonSourceDeleted):
-		c.Summary, c.Detail, c.Cost = summary("topic", topics, " deleted on the source"), "", "only the target has those records"
+		c.Summary = summary("topic", topics, " deleted on the source")
+		c.Detail = ""
+		c.Cost = "only the target has those records"
 	}
 	c.Next = steps(c.Kind, d.laneAdvice(same))
 }

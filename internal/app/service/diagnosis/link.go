@@ -36,7 +36,9 @@ func (d *diagnosis) wholeLink() {
 	case string(model.ReasonPaused):
 		c.Severity, c.Summary, c.Detail = model.SeverityWarning, "the link is paused", cmp.Or(d.pausedBy(""), l.Detail)
 	case string(model.ReasonSuperseded):
-		c.Severity, c.Summary, c.Cost = model.SeverityInfo, "another instance owns the link", ""
+		c.Severity = model.SeverityInfo
+		c.Summary = "another instance owns the link"
+		c.Cost = ""
 	default:
 		c.Detail, c.Next = detail, append(repair.Steps(), c.Next...)
 	}

@@ -56,10 +56,14 @@ func storedLane(p *failover.Picture, l *failover.Lane) api.Lane {
 	switch pause, paused := p.PauseOf(l.Topic); {
 	case p.Ended(l), !selected && p.Link.Name != "":
 	case paused && l.Seen.State != model.StateStopped:
-		out.State, out.Reason, out.Since = string(model.StatePaused), string(model.ReasonPaused), pause.At
+		out.State = string(model.StatePaused)
+		out.Reason = string(model.ReasonPaused)
+		out.Since = pause.At
 		out.Remedy, out.Advice = pause.Advice(l.Link).Fields()
 	case l.Seen.Reason != model.ReasonNone && l.Seen.State != model.StatePaused:
-		out.State, out.Reason, out.Since = string(l.Seen.State), string(l.Seen.Reason), l.Seen.Since
+		out.State = string(l.Seen.State)
+		out.Reason = string(l.Seen.Reason)
+		out.Since = l.Seen.Since
 		out.Remedy, out.Advice = l.Advice().Fields()
 	}
 	return out

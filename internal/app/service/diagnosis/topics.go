@@ -55,7 +55,9 @@ func (d *diagnosis) stateTopic(p *api.TopicProblem) {
 	if c == nil {
 		c = d.add(finding.StateTopic, model.Cause{Summary: p.Detail})
 	} else {
-		c.Summary, c.Detail, c.Cost = "the link has stopped: "+c.Kind, p.Detail, "nothing is copied, and offsets cannot be translated"
+		c.Summary = "the link has stopped: " + c.Kind
+		c.Detail = p.Detail
+		c.Cost = "nothing is copied, and offsets cannot be translated"
 	}
 	c.Next = model.AdviceOf(p.Remedy, p.Advice).Steps()
 }

@@ -42,7 +42,9 @@ func markFailedOver(ctx context.Context, link *api.Link, s *failover.Standby, so
 		if stop.Lifted || len(stop.Topics) > 0 || s.Journal.Returning(stop) {
 			continue
 		}
-		link.State, link.Reason, link.Since = api.LinkStateFailedOver, string(model.ReasonFailedOver), stop.At
+		link.State = api.LinkStateFailedOver
+		link.Reason = string(model.ReasonFailedOver)
+		link.Since = stop.At
 		if !sourceUp {
 			return
 		}

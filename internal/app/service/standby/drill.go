@@ -38,7 +38,10 @@ func Drill(ctx context.Context, cfg *config.Config, name string, o drill.Options
 	if err != nil {
 		return drill.Report{}, err
 	}
-	o.Link, o.Source, o.Target, o.NoGroups = name, link.Source, link.Target, !link.Groups.Sync || len(link.Groups.Include) == 0
+	o.Link = name
+	o.Source = link.Source
+	o.Target = link.Target
+	o.NoGroups = !link.Groups.Sync || len(link.Groups.Include) == 0
 	ended := l.EndedTopics()
 	o.Copied = func(topic string) bool { ok, _ := link.Selects(topic); return ok && !ended[topic] }
 	o.StateRead = l.StateLog.Stats().Read
