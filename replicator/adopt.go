@@ -17,8 +17,8 @@ import (
 const (
 	// matchPoll is how long an order waits for matches. They continue afterwards, and the same order finds their results.
 	matchPoll = 10 * time.Second
-	// failureKept is how long the error of a match is kept for the order that started it.
-	failureKept = time.Minute
+	// matchErrorRetention is how long the error of a match is kept for the order that started it.
+	matchErrorRetention = time.Minute
 )
 
 // adoption is a match whose map is stored, and the opening that makes it count.
@@ -32,8 +32,8 @@ type adoption struct {
 // startsEmpty reports whether the intent only permits the first start of a lane with an empty target.
 func (it *intent) startsEmpty() bool { return it != nil && it.adoption != nil && it.adoption.empty }
 
-// checksEmpty reports whether a new lane with an empty target must be checked for other producers first.
-func (op *opener) checksEmpty(e *entry) bool {
+// mustCheckEmpty reports whether a new lane with an empty target must be checked for other producers first.
+func (op *opener) mustCheckEmpty(e *entry) bool {
 	return e.intent == nil && (op.opt.Adopting.Automatic || op.opt.Adopting.CheckEmpty)
 }
 
@@ -43,7 +43,7 @@ func (op *opener) adoptEmpty(e *entry) {
 		e.next.Adoption = &offsetsync.Adoption{To: e.end}
 	}
 	// A topic that is newer than the link is not the one of the stored offset.
-	if e.intent.startsEmpty() && e.intent.adoption.ResumeAt > 0 && !e.born {
+	if e.intent.startsEmpty() && e.intent.adoption.ResumeAt > 0 && !e.newTopic {
 		e.next.Origin.Src = e.intent.adoption.ResumeAt
 	}
 }
@@ -57,11 +57,11 @@ func (mt *matcher) storeMatch(ctx context.Context, req MatchRequest, match Match
 	}
 	failpoint.Pass("after_adopted_map")
 	next.Adoption.Groups = match.Groups
-	return &intent{kind: model.OrderAdopt, adoption: &adoption{Match: match.Match, copies: match.Map, opening: next}, answer: make(chan error, 1)}, nil
+	return &intent{kind: model.OrderAdopt, adoption: &adoption{Match: match.Match, copies: match.Map, opening: next}, result: make(chan error, 1)}, nil
 }
 
-// adopted makes the opening of a matched lane whose target was sealed below offset end, if the match still holds.
-func (op *opener) adopted(ctx context.Context, e *entry, end int64) bool {
+// openAdopted makes the opening of a matched lane whose target was sealed below offset end, if the match still holds.
+func (op *opener) openAdopted(ctx context.Context, e *entry, end int64) bool {
 	it, a := e.intent, e.intent.adoption
 	written, err := logread.HoldsRecords(ctx, e.dst, e.part, min(max(a.TargetEnd, e.start), end), end)
 	if err == nil && e.ident.Src.IsZero() { // the lane needs a batch to check its first fetch against
@@ -71,7 +71,7 @@ func (op *opener) adopted(ctx context.Context, e *entry, end int64) bool {
 	var outdated string
 	switch {
 	case err != nil:
-		op.laterErr(e.lane, "read what the target holds", err)
+		op.retryOrStop(e.lane, "read what the target holds", err)
 		return false
 	case written:
 		outdated = fmt.Sprintf("another producer wrote to target %s at offset %d or later, after the records were matched", e.part, a.TargetEnd)
@@ -87,8 +87,8 @@ func (op *opener) adopted(ctx context.Context, e *entry, end int64) bool {
 		return op.recordMissing(ctx, e, a.Notes)
 	}
 	if it.automatic {
-		e.lane.answer(it, nil)
-		op.later(e.lane, model.ReasonNotEmpty, outdated)
+		e.lane.finishIntent(it, nil)
+		op.retryLater(e.lane, model.ReasonNotEmpty, outdated)
 	} else {
 		e.lane.stop(model.ReasonNotEmpty, outdated)
 	}
@@ -120,7 +120,7 @@ func (cs *commands) orderMatch(ctx context.Context, o model.Order, lanes []*lane
 		if steps[i].Refused != "" {
 			continue
 		}
-		j, isNew := l.matchFor(ps[i], o.From == "earliest")
+		j, isNew := l.jobForCommand(ps[i], o.From == "earliest")
 		if isNew {
 			fresh = append(fresh, j)
 		}
@@ -131,7 +131,7 @@ func (cs *commands) orderMatch(ctx context.Context, o model.Order, lanes []*lane
 			}
 			switch s := &steps[i]; {
 			case j.describe(s) && !o.DryRun:
-				*s = cs.done(o, *s, cs.adoptMatched(ctx, j))
+				*s = cs.finishStep(o, *s, cs.adoptMatched(ctx, j))
 			case s.Matching && !o.DryRun:
 				s.Error = "the match has not finished, and continues; run the command again"
 			}
@@ -141,8 +141,8 @@ func (cs *commands) orderMatch(ctx context.Context, o model.Order, lanes []*lane
 	working.Wait()
 }
 
-// matchFor returns the lane's job for an operator's order: the last one if that is under way or its result still holds.
-func (l *lane) matchFor(p orders.Snapshot, whole bool) (j *matchJob, isNew bool) {
+// jobForCommand returns the lane's job for an operator's order: the last one if that is under way or its result still holds.
+func (l *lane) jobForCommand(p orders.Snapshot, whole bool) (j *matchJob, isNew bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	req := MatchRequest{Lane: l.id, Identity: p.Now, Whole: whole}
@@ -150,10 +150,10 @@ func (l *lane) matchFor(p orders.Snapshot, whole bool) (j *matchJob, isNew bool)
 	case j == nil || j.automatic || j.req != req:
 	case j.ended.IsZero(),
 		j.err == nil && j.match.TargetEnd == p.Dst.End,
-		j.err != nil && !j.reported && l.m.now().Sub(j.ended) < failureKept:
+		j.err != nil && !j.reported && l.m.now().Sub(j.ended) < matchErrorRetention:
 		return j, false
 	}
-	return l.newMatchLocked(req, false), true
+	return l.newJobLocked(req, false), true
 }
 
 // describe fills in an order's step, and reports whether the lane is matched.
@@ -179,7 +179,7 @@ func (cs *commands) adoptMatched(ctx context.Context, j *matchJob) error {
 	if err != nil {
 		return err
 	}
-	it.was = j.lane.stoppedFor()
+	it.stoppedFor = j.lane.currentCause()
 	if err := cs.handOver(j.lane, it, false); err != nil {
 		return err
 	}

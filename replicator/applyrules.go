@@ -35,8 +35,8 @@ type ruleRun struct {
 	missing   bool        // the run ended at a schema that lacks a mask's field
 
 	kept   *keptRecords
-	first  batch.Header // of the batch that the first kept record is from
-	before place        // the shaper's place before that batch
+	first  batch.Header  // of the batch that the first kept record is from
+	before prepareCursor // the shaper's place before that batch
 }
 
 // keptRecords are copies of records, which outlive the decompressed batches that they are from.
@@ -93,10 +93,12 @@ func (l *lane) newRunLocked() *ruleRun {
 }
 
 // halted reports whether the rest of the chunk must be left.
-func (w *shaper) halted() bool { return w.refusal != nil || w.run != nil && w.run.waitsFor != nil }
+func (w *batchBuilder) halted() bool {
+	return w.refusal != nil || w.run != nil && w.run.waitsFor != nil
+}
 
 // applyRules collects the records of a batch that the rules keep, up to the first that they cannot decide.
-func (w *shaper) applyRules(h batch.Header, b []byte) {
+func (w *batchBuilder) applyRules(h batch.Header, b []byte) {
 	run := w.run
 	if h.Codec() != run.first.Codec() || h.LeaderEpoch != run.first.LeaderEpoch || run.first.BaseOffset < w.singlyTo || run.kept.size() >= keptBytes {
 		if w.encodeKept(); w.refusal != nil {
@@ -126,13 +128,13 @@ func (w *shaper) applyRules(h batch.Header, b []byte) {
 	switch w.encodeKept(); {
 	case w.refusal != nil: // an earlier record comes first
 	case failure == nil:
-		w.undecodable(h, err)
+		w.refuseCorrupt(h, err)
 	default:
-		w.stopAt(h, failed, failure)
+		w.endBefore(h, failed, failure)
 	}
 }
 
-func (w *shaper) applyTo(ctx context.Context, r batch.Record) error {
+func (w *batchBuilder) applyTo(ctx context.Context, r batch.Record) error {
 	if r.Offset+1 == w.chunk.waitedTo { // its schema was just fetched, but the result need not be cached
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(w.lane.m.work, rules.RegistryTimeout)
@@ -158,7 +160,7 @@ func (r *ruleRun) count(rec batch.Record, o rules.Outcome) {
 }
 
 // encodeKept makes batches of the collected records. If the target would reject one, the shaper's place goes back to before them.
-func (w *shaper) encodeKept() {
+func (w *batchBuilder) encodeKept() {
 	run := w.run
 	if run == nil || len(run.kept.records) == 0 {
 		return
@@ -176,10 +178,10 @@ func (w *shaper) encodeKept() {
 	w.at.epochs = run.before.epochs
 }
 
-// stopAt ends the chunk before a record of batch h to which the rules could not be applied.
-func (w *shaper) stopAt(h batch.Header, r batch.Record, err error) {
+// endBefore ends the chunk before a record of batch h to which the rules could not be applied.
+func (w *batchBuilder) endBefore(h batch.Header, r batch.Record, err error) {
 	if r.Offset > h.BaseOffset {
-		w.pass(h, r.Offset)
+		w.advance(h, r.Offset)
 	}
 	if p, ok := errors.AsType[*rules.PanicError](err); ok {
 		w.lane.m.log.Error("bug in Lockstep: applying a rule panicked; please report it", "lane", w.lane.id.String(), "source_offset", r.Offset,
@@ -204,7 +206,7 @@ func cloneRecord(r batch.Record) batch.Record {
 }
 
 // finishRunLocked takes the counts of a shaper whose result is used, and the chunk if it has to wait for a schema.
-func (l *lane) finishRunLocked(w *shaper) {
+func (l *lane) finishRunLocked(w *batchBuilder) {
 	s, run := l.rules, w.run
 	s.counts.Add(run.counts)
 	s.countedTo, s.missing = run.countedTo, run.missing
@@ -214,7 +216,7 @@ func (l *lane) finishRunLocked(w *shaper) {
 	c := w.chunk
 	c.waits, c.waitedTo, c.buf = true, run.waitsFor.Offset+1, c.buf.hold()
 	l.prepare.chunks = slices.Insert(l.prepare.chunks, 0, c)
-	l.holdLocked(int64(len(c.raw)))
+	l.addBufferedLocked(int64(len(c.raw)))
 	r := *run.waitsFor
 	l.m.spawn(func(ctx context.Context) { l.awaitSchema(ctx, c.gen, r) })
 }
@@ -225,17 +227,17 @@ func (l *lane) awaitSchema(ctx context.Context, gen uint32, r batch.Record) {
 		l.mu.Lock()
 		topic := l.rules.topic
 		l.mu.Unlock()
-		ask, cancel := context.WithTimeout(ctx, askTimeout)
-		_, _, err := topic.ApplyGuarded(ask, r, nil)
+		reqCtx, cancel := context.WithTimeout(ctx, requestTimeout)
+		_, _, err := topic.ApplyGuarded(reqCtx, r, nil)
 		cancel()
-		if !l.stillWaits(gen, r.Offset, err) {
+		if !l.schemaStillMissing(gen, r.Offset, err) {
 			return
 		}
 	}
 }
 
-// stillWaits takes the result of an attempt of awaitSchema.
-func (l *lane) stillWaits(gen uint32, off int64, err error) bool {
+// schemaStillMissing takes the result of an attempt of awaitSchema.
+func (l *lane) schemaStillMissing(gen uint32, off int64, err error) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -243,10 +245,10 @@ func (l *lane) stillWaits(gen uint32, off int64, err error) bool {
 		return false
 	case rules.Temporary(err):
 		l.fault.atSource = false // a successful fetch does not end it
-		l.troubleLocked(model.ReasonRegistry, fmt.Sprintf("source offset %d: %v", off, err), l.m.now())
+		l.noteFaultLocked(model.ReasonRegistry, fmt.Sprintf("source offset %d: %v", off, err), l.m.now())
 		return true
 	case !l.fault.since.IsZero() && l.fault.cause.reason == model.ReasonRegistry:
-		l.healthyLocked(l.m.now())
+		l.clearFaultLocked(l.m.now())
 	}
 	l.prepare.chunks[0].waits = false
 	l.m.preparers.queue.push(l)

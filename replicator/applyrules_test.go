@@ -124,8 +124,8 @@ func TestRules_WhatALaneSends(t *testing.T) {
 			if got := l.status(l.m.now()); got.Cursor.Src != c.next || got.Reason != c.reason || strings.Contains(got.Detail, "hidden") {
 				t.Errorf("the lane is at %d, %s %s: %s", got.Cursor.Src, got.State, got.Reason, got.Detail)
 			}
-			if l.load.held != 0 || l.m.budget.Used() != 0 {
-				t.Errorf("the lane holds %d bytes, the budget %d", l.load.held, l.m.budget.Used())
+			if l.load.buffered != 0 || l.m.budget.Used() != 0 {
+				t.Errorf("the lane holds %d bytes, the budget %d", l.load.buffered, l.m.budget.Used())
 			}
 		})
 	}
@@ -181,7 +181,7 @@ func TestRules_LaneWaitsForTheRegistryWithoutAPreparer(t *testing.T) {
 		t.Fatalf("sent %q while the registry is down", sent)
 	}
 	kafkatest.Eventually(t, fakePatience, func() (bool, string) {
-		l.overdue(l.m.now().Add(time.Minute))
+		l.checkOverdue(l.m.now().Add(time.Minute))
 		got := l.status(l.m.now())
 		return got.State == model.StateRetrying && got.Reason == model.ReasonRegistry && strings.Contains(got.Detail, "offset 101"), fmt.Sprintf("%+v", got)
 	})
@@ -286,7 +286,7 @@ func TestRules_LaneCopiesNothingWhileCompactionIsUnknown(t *testing.T) {
 	f.m.SetRules(evenOnly(t, "drop"))
 	f.produce(0, 3)
 	s := f.await(0, func(s model.LaneStatus) bool {
-		f.m.lane(s.Lane).overdue(time.Now().Add(time.Minute))
+		f.m.lane(s.Lane).checkOverdue(time.Now().Add(time.Minute))
 		return s.Reason == model.ReasonNotAuthorized
 	})
 	if s.State != model.StateRetrying || s.Cursor.Src != 0 || !strings.Contains(s.Detail, "DESCRIBE_CONFIGS") {

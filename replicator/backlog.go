@@ -10,25 +10,25 @@ import (
 
 // loadState is the size of a lane's backlog.
 type loadState struct {
-	held      int64       // bytes of its chunks and of its unacknowledged batches
-	perOffset int64       // bytes per source offset in the last fetch response
-	busy      atomic.Bool // it is counted in flow.Load.Busy; may be read without the lane's lock
-	wasFull   bool        // its fetcher omitted it for lack of room, and is woken when there is some
-	// losing says that its lag grew while it was busy. It stays set until the backlog is gone, or the remedy would undo itself.
-	losing     bool
-	losingRate int64 // the lowest bytes per second with which it did
-	lagMark    int64 // its lag in offsets at markedAt
-	bytesMark  int64 // the bytes that it had copied then
-	markedAt   time.Time
-	lastSeen   int64 // records copied at the last call of watchLoad
+	buffered       int64       // bytes of its chunks and of its unacknowledged batches
+	bytesPerOffset int64       // bytes per source offset in the last fetch response
+	busy           atomic.Bool // it is counted in flow.Load.Busy; may be read without the lane's lock
+	wasFull        bool        // its fetcher omitted it for lack of room, and is woken when there is some
+	// fallingBehind says that its lag grew while it was busy. It stays set until the backlog is gone, or the remedy would undo itself.
+	fallingBehind      bool
+	fallingBehindRate  int64 // the lowest bytes per second with which it did
+	lagMark            int64 // its lag in offsets at markedAt
+	bytesMark          int64 // the bytes that it had copied then
+	markedAt           time.Time
+	recordsAtLastCheck int64 // records copied at the last call of watchLoad
 }
 
-// firstPerOffset is what an offset is taken to weigh before the first fetch response.
-const firstPerOffset = 1 << 10
+// initialBytesPerOffset is what an offset is taken to weigh before the first fetch response.
+const initialBytesPerOffset = 1 << 10
 
-// holdLocked changes the bytes that the lane holds.
-func (l *lane) holdLocked(change int64) {
-	l.load.held += change
+// addBufferedLocked changes the bytes that the lane holds.
+func (l *lane) addBufferedLocked(change int64) {
+	l.load.buffered += change
 	l.m.load.Held.Add(change)
 	if l.load.wasFull && !l.fullLocked() && l.fetch.via != nil {
 		l.load.wasFull = false
@@ -47,7 +47,7 @@ func (l *lane) backlogLocked() int64 {
 	if !l.phase.open() {
 		return 0
 	}
-	return l.load.held + l.unfetchedLocked()
+	return l.load.buffered + l.unfetchedLocked()
 }
 
 func (l *lane) unfetched() int64 {
@@ -61,11 +61,11 @@ func (l *lane) unfetchedLocked() int64 {
 	if l.stopAt.ended() {
 		return 0
 	}
-	return min(max(0, l.readable()-l.fetch.next), 1<<32) * l.load.perOffset
+	return min(max(0, l.readableLocked()-l.fetch.next), 1<<32) * l.load.bytesPerOffset
 }
 
-// countLocked keeps the lane's part of flow.Load.Busy up to date.
-func (l *lane) countLocked() {
+// updateBusyLocked keeps the lane's part of flow.Load.Busy up to date.
+func (l *lane) updateBusyLocked() {
 	busy := l.backlogLocked() >= flow.BacklogBytes
 	if busy == l.load.busy.Load() {
 		return
@@ -76,11 +76,11 @@ func (l *lane) countLocked() {
 		return
 	}
 	l.m.load.Busy.Add(-1)
-	l.load.losing, l.load.markedAt = false, time.Time{}
+	l.load.fallingBehind, l.load.markedAt = false, time.Time{}
 }
 
-// losingAfter is the time over which a lane's lag is compared.
-const losingAfter = 5 * time.Second
+// lagTrendWindow is the time over which a lane's lag is compared.
+const lagTrendWindow = 5 * time.Second
 
 // watchLoad notes which lanes lose ground, and what lanes hold that copy nothing. It is called every watchEvery.
 func (m *Manager) watchLoad(context.Context) {
@@ -98,24 +98,24 @@ func (m *Manager) watchLoad(context.Context) {
 func (l *lane) watchLoad(now time.Time) (stalled int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.countLocked(); l.load.busy.Load() && now.Sub(l.load.markedAt) >= losingAfter {
-		lag := l.readable() - l.landing.cursor.Src
+	if l.updateBusyLocked(); l.load.busy.Load() && now.Sub(l.load.markedAt) >= lagTrendWindow {
+		lag := l.readableLocked() - l.landing.cursor.Src
 		if !l.load.markedAt.IsZero() && lag > l.load.lagMark && len(l.send.inflight) >= l.windowLocked() {
 			rate := int64(float64(l.landing.copied.bytes-l.load.bytesMark) / now.Sub(l.load.markedAt).Seconds())
-			if !l.load.losing || rate < l.load.losingRate {
-				l.load.losing, l.load.losingRate = true, rate
+			if !l.load.fallingBehind || rate < l.load.fallingBehindRate {
+				l.load.fallingBehind, l.load.fallingBehindRate = true, rate
 			}
 		}
 		l.load.lagMark = lag
 		l.load.bytesMark = l.landing.copied.bytes
 		l.load.markedAt = now
 	}
-	if l.landing.copied.records == l.load.lastSeen {
-		stalled = l.load.held
+	if l.landing.copied.records == l.load.recordsAtLastCheck {
+		stalled = l.load.buffered
 	}
-	l.load.lastSeen = l.landing.copied.records
+	l.load.recordsAtLastCheck = l.landing.copied.records
 	return stalled
 }
 
 // fullLocked reports whether the lane holds so many bytes that it is omitted from fetches.
-func (l *lane) fullLocked() bool { return l.m.load.Full(l.load.held) }
+func (l *lane) fullLocked() bool { return l.m.load.Full(l.load.buffered) }

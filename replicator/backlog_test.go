@@ -19,8 +19,8 @@ func addLane(m *Manager, waiting int64) *lane {
 	l := newLane(m, Assignment{Lane: id, Identity: model.Identity{DstTopic: id.Topic}}, m.now())
 	m.lanes[id] = l
 	l.begin(offsetsync.Opening{N: 1, Term: testTerm, Origin: model.Cursor{Src: 100, SrcEpoch: -1}})
-	l.observe(0, 100+waiting, 100+waiting, m.now())
-	l.position()
+	l.noteFetchResponse(0, 100+waiting, 100+waiting, m.now())
+	l.nextFetch()
 	return l
 }
 
@@ -67,23 +67,23 @@ func TestLoad_LosingLastsUntilTheBacklogIsGone(t *testing.T) {
 	feed(t, l, 100, slices.Repeat([]int{recordsFor(50 << 10)}, 8)...)
 	o := l.take(s)
 	look := func(end int64) bool {
-		l.observe(0, end, end, m.now())
-		pass(losingAfter)
+		l.noteFetchResponse(0, end, end, m.now())
+		pass(lagTrendWindow)
 		m.watchLoad(t.Context())
-		return l.load.losing
+		return l.load.fallingBehind
 	}
 	if look(1e6); look(1e6) {
 		t.Fatal("a lane with a backlog that does not grow is losing")
 	}
 	l.landing.copied.bytes += 5000
-	if !look(2e6) || l.load.losingRate != 1000 {
-		t.Fatalf("a lane whose lag grows while its window is full: losing %v at %d bytes per second", l.load.losing, l.load.losingRate)
+	if !look(2e6) || l.load.fallingBehindRate != 1000 {
+		t.Fatalf("a lane whose lag grows while its window is full: losing %v at %d bytes per second", l.load.fallingBehind, l.load.fallingBehindRate)
 	}
 	l.settle(o, 10, nil)
 	if sendAll(l, s); !look(2e6) {
 		t.Fatal("losing ended with the first progress")
 	}
 	if look(l.landing.cursor.Src) || m.load.Busy.Load() != 0 {
-		t.Fatalf("without a backlog: losing %v, %d busy lanes", l.load.losing, m.load.Busy.Load())
+		t.Fatalf("without a backlog: losing %v, %d busy lanes", l.load.fallingBehind, m.load.Busy.Load())
 	}
 }

@@ -44,7 +44,7 @@ func TestBottleneck_NamesTheLimit(t *testing.T) {
 		"a quota makes a connection slow": {func(t *testing.T, m *Manager, l *lane) {
 			s := sending(t, l)
 			slowAt(m, &m.load.Target, &s.usage, receive, 2e6)
-			m.throttled(sideTarget, &s.throttle, 500)
+			m.noteThrottle(sideTarget, &s.throttle, 500)
 		}, model.LimitQuota, []string{"target broker 2", "producer_byte_rate"}},
 		"the link's limit": {func(_ *testing.T, m *Manager, _ *lane) {
 			m.Tune(Tuning{BytesPerSecond: 5e6})
@@ -62,7 +62,7 @@ func TestBottleneck_NamesTheLimit(t *testing.T) {
 			t.Parallel()
 			m, l, pass := clocked(t)
 			m.budget.SetLimit(128 << 20)
-			l.observe(0, 1e6, 1e6, m.now())
+			l.noteFetchResponse(0, 1e6, 1e6, m.now())
 			if b := l.status(m.now()).Bottleneck; b != (model.Bottleneck{}) {
 				t.Fatalf("a lane whose records have just arrived names %+v", b)
 			}
@@ -87,7 +87,7 @@ func TestBottleneck_LateResponseAdvisesNoLargerBatches(t *testing.T) {
 	m, l, pass := clocked(t)
 	m.budget.SetLimit(128 << 20)
 	m.load.Target.SetRoundTrip(distantRoundTrip)
-	l.observe(0, 1e6, 1e6, m.now())
+	l.noteFetchResponse(0, 1e6, 1e6, m.now())
 	feed(t, l, 100, 1, 1)
 	l.take(&sender{pool: m.senders})
 	pass(behindAfter + time.Second)

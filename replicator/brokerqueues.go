@@ -13,8 +13,8 @@ import (
 // own, so that one that hangs delays no lane of another.
 type brokerQueues struct {
 	*link
-	mu    sync.Mutex // guards unled, and is held while a leader is looked up for it; a leaf
-	unled map[parked]struct{}
+	mu         sync.Mutex // guards unled, and is held while a leader is looked up for it; a leaf
+	leaderless map[parked]struct{}
 }
 
 // serve passes the lanes of a queue to work until ctx ends.
@@ -73,13 +73,13 @@ func (bq *brokerQueues) leaderOrPark(l *lane, q *queue) (kafka.Leader, bool) {
 	bq.mu.Lock()
 	leader, ok := bq.dstLeaders.Lookup(l.dstPart())
 	if !ok {
-		bq.unled[parked{l, q}] = struct{}{}
+		bq.leaderless[parked{l, q}] = struct{}{}
 	}
 	bq.mu.Unlock()
 	if !ok {
-		bq.knowUnsealed(l)
+		bq.lookUpUnsealed(l)
 		if reason, detail := l.missingLeader(bq.dstLeaders, l.dstPart(), "target"); detail != "" {
-			l.trouble(reason, detail)
+			l.noteFault(reason, detail)
 		}
 	}
 	return leader, ok
@@ -88,11 +88,11 @@ func (bq *brokerQueues) leaderOrPark(l *lane, q *queue) (kafka.Leader, bool) {
 // unpark queues the parked lanes again, after leaders have changed.
 func (bq *brokerQueues) unpark() {
 	bq.mu.Lock()
-	unled := bq.unled
-	bq.unled = make(map[parked]struct{})
+	leaderless := bq.leaderless
+	bq.leaderless = make(map[parked]struct{})
 	bq.mu.Unlock()
 	back := make(map[*queue][]*lane)
-	for p := range unled {
+	for p := range leaderless {
 		back[p.queue] = append(back[p.queue], p.lane)
 	}
 	for q, lanes := range back {

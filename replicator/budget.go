@@ -35,8 +35,8 @@ func (b *Budget) Limit() int64 { return b.limit.Load() }
 // Used returns the bytes held now.
 func (b *Budget) Used() int64 { return b.used.Load() }
 
-// room waits until something is free and returns how much, or false when ctx has ended.
-func (b *Budget) room(ctx context.Context) (int64, bool) {
+// awaitRoom waits until something is free and returns how much, or false when ctx has ended.
+func (b *Budget) awaitRoom(ctx context.Context) (int64, bool) {
 	for {
 		b.mu.Lock()
 		freed := b.freed
@@ -52,9 +52,9 @@ func (b *Budget) room(ctx context.Context) (int64, bool) {
 	}
 }
 
-func (b *Budget) take(n int64) { b.used.Add(n) }
+func (b *Budget) reserve(n int64) { b.used.Add(n) }
 
-func (b *Budget) give(n int64) {
+func (b *Budget) release(n int64) {
 	before, limit := b.used.Add(-n)+n, b.limit.Load()
 	if before >= limit && before-n < limit {
 		b.wake()
@@ -79,7 +79,7 @@ type buffer struct {
 
 // newBuffer takes size bytes; the caller holds the first reference.
 func newBuffer(b *Budget, size int64) *buffer {
-	b.take(size)
+	b.reserve(size)
 	buf := &buffer{budget: b, size: size}
 	buf.refs.Store(1)
 	return buf
@@ -92,6 +92,6 @@ func (b *buffer) hold() *buffer {
 
 func (b *buffer) release() {
 	if b.refs.Add(-1) == 0 {
-		b.budget.give(b.size)
+		b.budget.release(b.size)
 	}
 }

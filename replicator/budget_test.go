@@ -9,10 +9,10 @@ func TestBudget_LargerLimitLetsWaitersGo(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := NewBudget(100)
-		b.take(150)
+		b.reserve(150)
 		got := make(chan int64, 1)
 		go func() {
-			n, _ := b.room(t.Context())
+			n, _ := b.awaitRoom(t.Context())
 			got <- n
 		}()
 		synctest.Wait()
@@ -27,16 +27,16 @@ func TestBudget_LargerLimitLetsWaitersGo(t *testing.T) {
 		}
 		b.SetLimit(40) // what is held goes back as it is settled
 		go func() {
-			n, _ := b.room(t.Context())
+			n, _ := b.awaitRoom(t.Context())
 			got <- n
 		}()
 		synctest.Wait()
-		b.give(100)
+		b.release(100)
 		synctest.Wait()
 		if len(got) > 0 {
 			t.Fatalf("there is room for %d with 50 held of 40", <-got)
 		}
-		b.give(20)
+		b.release(20)
 		if n := <-got; n != 10 {
 			t.Errorf("room for %d, want 10", n)
 		}

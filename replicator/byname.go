@@ -23,12 +23,12 @@ var errRecreated = errors.New("the source topic was recreated")
 
 // nameState is what a lane needs for topics without ids.
 type nameState struct {
-	fetches   bool          // the opening fetches by name
-	known     *batch.Header // a batch of the copied topic; nil before the first one
-	newest    batch.Header  // the last batch that was fetched
-	confirmed int64         // chunks that begin below this source offset are of the copied topic
-	doubted   bool          // a fetch has failed since the last check
-	checking  bool
+	fetchesByName bool          // the opening fetches by name
+	known         *batch.Header // a batch of the copied topic; nil before the first one
+	newest        batch.Header  // the last batch that was fetched
+	confirmedTo   int64         // chunks that begin below this source offset are of the copied topic
+	fetchFailed   bool          // a fetch has failed since the last check
+	checking      bool
 
 	recreatedAt uint64 // the stored opening whose source topic was found recreated; 0: none
 	dstEnd      int64  // the mirror's high watermark when it was last listed
@@ -44,13 +44,13 @@ func (e *entry) dstByName() bool {
 	return e.found && (e.ident.Dst.IsZero() || e.state.Opening.Identity.Dst.IsZero())
 }
 
-// sameNames stops the lanes whose topics have no ids and were recreated, and returns those that may be opened.
-func (op *opener) sameNames(ctx context.Context, es []*entry) (ok []*entry) {
+// checkTopicsWithoutIDs stops the lanes whose topics have no ids and were recreated, and returns those that may be opened.
+func (op *opener) checkTopicsWithoutIDs(ctx context.Context, es []*entry) (ok []*entry) {
 	var named []*entry
 	for _, e := range es {
 		was := e.state.Opening.Identity
-		rebuilds := e.takes(model.OrderRebuild) // it keeps nothing of either topic
-		e.newSource = e.srcByName() && e.takes(model.OrderAccept)
+		rebuilds := e.carriesOut(model.OrderRebuild) // it keeps nothing of either topic
+		e.newSource = e.srcByName() && e.carriesOut(model.OrderAccept)
 		if (e.srcByName() || e.dstByName()) && !was.Differs(e.ident) && !rebuilds {
 			named = append(named, e)
 		} else {
@@ -72,9 +72,9 @@ func (op *opener) sameNames(ctx context.Context, es []*entry) (ok []*entry) {
 	return ok
 }
 
-// takes reports whether the entry's next opening carries out an operator's command of that kind.
-func (e *entry) takes(kind model.OrderKind) bool {
-	return e.intent != nil && e.intent.kind == kind && !e.intent.takenBy(e.state.Opening)
+// carriesOut reports whether the entry's next opening carries out an operator's command of that kind.
+func (e *entry) carriesOut(kind model.OrderKind) bool {
+	return e.intent != nil && e.intent.kind == kind && !e.intent.carriedOutBy(e.state.Opening)
 }
 
 func (op *opener) sameMirror(ctx context.Context, e *entry, dst logread.Cluster, terms []model.Term) bool {
@@ -84,7 +84,7 @@ func (op *opener) sameMirror(ctx context.Context, e *entry, dst logread.Cluster,
 	got := compareMirror(ctx, dst, e.part, logread.Bounds{Start: e.start, End: e.end}, terms, e.state)
 	switch {
 	case got.Err != nil:
-		op.laterErr(e.lane, "check that the target topic was not recreated", got.Err)
+		op.retryOrStop(e.lane, "check that the target topic was not recreated", got.Err)
 	case got.Recreated != "":
 		e.lane.stop(model.ReasonTargetLost, "the target topic was recreated: "+got.Recreated)
 	default:
@@ -99,10 +99,10 @@ func (op *opener) sameSource(ctx context.Context, e *entry, src, dst logread.Clu
 	}
 	switch err := op.compareSource(ctx, e, e.state, src, dst); {
 	case errors.Is(err, errRecreated), errors.Is(err, recovery.ErrMismatch):
-		op.joinFailed(e, err)
+		op.recoveryFailed(e, err)
 	case err != nil:
 		op.srcLeaders.Stale(e.srcPart(), -1)
-		op.laterErr(e.lane, "check that the source topic was not recreated", err)
+		op.retryOrStop(e.lane, "check that the source topic was not recreated", err)
 	default:
 		return true
 	}
@@ -149,19 +149,21 @@ func (l *lane) beginNames(e *entry) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.names = nameState{fetches: e.ident.Src.IsZero(), known: e.matched}
+	l.names = nameState{fetchesByName: e.ident.Src.IsZero(), known: e.matched}
 }
 
-// fetchedLocked notes the last batch of a chunk that was just accepted.
-func (l *lane) fetchedLocked(last batch.Header) {
+// noteFetchedLocked notes the last batch of a chunk that was just accepted.
+func (l *lane) noteFetchedLocked(last batch.Header) {
 	l.names.newest = last
-	if l.names.fetches && l.names.known == nil {
-		l.names.known, l.names.confirmed = new(last), last.Next()
+	if l.names.fetchesByName && l.names.known == nil {
+		l.names.known, l.names.confirmedTo = new(last), last.Next()
 	}
 }
 
 // confirmedLocked reports whether a chunk is known to be of the copied topic.
-func (l *lane) confirmedLocked(c *chunk) bool { return !l.names.fetches || c.from < l.names.confirmed }
+func (l *lane) confirmedLocked(c *chunk) bool {
+	return !l.names.fetchesByName || c.from < l.names.confirmedTo
+}
 
 // nameCheck is one check of a lane: if known is unchanged, everything up to newest is of the copied topic.
 type nameCheck struct {
@@ -173,25 +175,25 @@ type nameCheck struct {
 	deleted       bool  // the source's log starts after known, so there is nothing to compare
 }
 
-// nextCheck starts a check, unless the lane needs none or has one in progress.
-func (l *lane) nextCheck() (nameCheck, bool) {
+// startNameCheck starts a check, unless the lane needs none or has one in progress.
+func (l *lane) startNameCheck() (nameCheck, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := &l.names
 	unconfirmed := len(l.prepare.chunks) > 0 && !l.confirmedLocked(&l.prepare.chunks[len(l.prepare.chunks)-1])
-	if !n.fetches || n.known == nil || n.checking || !l.phase.open() || l.fetch.forked || !unconfirmed && !n.doubted {
+	if !n.fetchesByName || n.known == nil || n.checking || !l.phase.open() || l.fetch.truncated || !unconfirmed && !n.fetchFailed {
 		return nameCheck{}, false
 	}
-	n.checking, n.doubted = true, false
-	c := nameCheck{lane: l, gen: l.gen, opening: l.opening.n, known: *n.known, newest: *n.known, upTo: n.confirmed, deleted: l.source.start > n.known.LastOffset()}
+	n.checking, n.fetchFailed = true, false
+	c := nameCheck{lane: l, gen: l.gen, opening: l.opening.n, known: *n.known, newest: *n.known, upTo: n.confirmedTo, deleted: l.source.start > n.known.LastOffset()}
 	if unconfirmed {
 		c.newest, c.upTo = n.newest, n.newest.Next()
 	}
 	return c, true
 }
 
-// confirm checks lanes of one fetch response, and continues while they fetch more. Fetching does not wait for it.
-func (fs *fetchers) confirm(ctx context.Context, checks []nameCheck) {
+// runNameChecks checks lanes of one fetch response, and continues while they fetch more. Fetching does not wait for it.
+func (fs *fetchers) runNameChecks(ctx context.Context, checks []nameCheck) {
 	for len(checks) > 0 && ctx.Err() == nil {
 		same, errs := make([]bool, len(checks)), make([]error, len(checks))
 		logread.InRounds(ctx, fs.src, nil, fs.atOnce, len(checks), func(i int, src, _ logread.Cluster) {
@@ -200,8 +202,8 @@ func (fs *fetchers) confirm(ctx context.Context, checks []nameCheck) {
 		var next []nameCheck
 		for i, c := range checks {
 			if errs[i] != nil {
-				fs.confirmLater(c, errs[i])
-			} else if again, ok := fs.finishCheck(c, same[i]); ok {
+				fs.retryNameCheck(c, errs[i])
+			} else if again, ok := fs.finishNameCheck(c, same[i]); ok {
 				next = append(next, again)
 			}
 		}
@@ -209,12 +211,12 @@ func (fs *fetchers) confirm(ctx context.Context, checks []nameCheck) {
 	}
 }
 
-func (fs *fetchers) confirmLater(c nameCheck, err error) {
+func (fs *fetchers) retryNameCheck(c nameCheck, err error) {
 	_, reason := kafka.Classify(err)
-	c.lane.sourceTrouble(reason, "check that the source topic was not recreated: "+err.Error())
+	c.lane.noteSourceFault(reason, "check that the source topic was not recreated: "+err.Error())
 	fs.spawn(func(ctx context.Context) {
-		if fs.pause(ctx, pauseForFault); c.lane.current(c.gen) {
-			fs.confirm(ctx, []nameCheck{c})
+		if fs.pause(ctx, pauseForFault); c.lane.inGeneration(c.gen) {
+			fs.runNameChecks(ctx, []nameCheck{c})
 		}
 	})
 }
@@ -234,23 +236,23 @@ func (c nameCheck) unchanged(ctx context.Context, src logread.Cluster) (bool, er
 	return start.Offset > off, start.Err
 }
 
-// finishCheck releases the chunks that a check covers, and starts the next one. A changed batch may also be the work of compaction
+// finishNameCheck releases the chunks that a check covers, and starts the next one. A changed batch may also be the work of compaction
 // or of an unclean election, so the lane is reopened, which compares records.
-func (fs *fetchers) finishCheck(c nameCheck, same bool) (nameCheck, bool) {
+func (fs *fetchers) finishNameCheck(c nameCheck, same bool) (nameCheck, bool) {
 	l := c.lane
 	l.mu.Lock()
 	current := l.gen == c.gen
 	if current && same {
 		l.names.known = &c.newest
-		l.names.confirmed = c.upTo
+		l.names.confirmedTo = c.upTo
 		l.names.checking = false
 		fs.preparers.queue.push(l)
 	}
 	l.mu.Unlock()
 	if current && !same {
-		l.cutOff(c.opening)
+		l.reopenTruncated(c.opening)
 	}
-	return l.nextCheck()
+	return l.startNameCheck()
 }
 
 // mirrorsEvery is how often the high watermarks of mirrors without ids are listed.
@@ -272,17 +274,17 @@ func (mc *mirrorChecks) watchMirrors(ctx context.Context) {
 	if len(parts) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	for p, end := range mc.dst.ListOffsets(ctx, parts, kafka.AtEnd, false) {
-		if end.Err == nil && lanes[p].endsElsewhere(cursors[p], end.Offset) {
+		if end.Err == nil && lanes[p].mirrorEndUnexpected(cursors[p], end.Offset) {
 			mc.checkQ.push(lanes[p])
 		}
 	}
 }
 
-// endsElsewhere reports whether the mirror ends before the cursor, or has grown although the lane wrote nothing.
-func (l *lane) endsElsewhere(cursor, end int64) bool {
+// mirrorEndUnexpected reports whether the mirror ends before the cursor, or has grown although the lane wrote nothing.
+func (l *lane) mirrorEndUnexpected(cursor, end int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	moved := end != l.names.dstEnd

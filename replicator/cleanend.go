@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// failoverDrainTime bounds a node's attempt to stop its lanes cleanly for a failover, which seals the others.
-	failoverDrainTime = 3 * time.Second
-	// cleanEndsTime bounds listing the end offsets of clean lanes, so that a broker that hangs hardly delays the seals.
-	cleanEndsTime = 2 * time.Second
+	// failoverDrainTimeout bounds a node's attempt to stop its lanes cleanly for a failover, which seals the others.
+	failoverDrainTimeout = 3 * time.Second
+	// cleanEndsTimeout bounds listing the end offsets of clean lanes, so that a broker that hangs hardly delays the seals.
+	cleanEndsTimeout = 2 * time.Second
 )
 
 // EndClean ends lanes for good without a marker, where no writer can follow, and returns the others, which need [Shut]. The
@@ -38,7 +38,7 @@ func EndClean(ctx context.Context, dst logread.Cluster, store *offsetsync.Store,
 	if len(parts) == 0 {
 		return lanes, nil
 	}
-	listing, cancel := context.WithTimeout(kafka.SkipSilent(ctx), cleanEndsTime)
+	listing, cancel := context.WithTimeout(kafka.SkipSilent(ctx), cleanEndsTimeout)
 	defer cancel()
 	ends := dst.ListOffsets(listing, parts, kafka.AtEnd, false)
 	var unchanged []offsetsync.Opening
@@ -71,13 +71,13 @@ func (dr *drainer) drainForFailover(hard context.Context, cause error) {
 	if owned, ok := errors.AsType[*OwnedError](cause); !ok || owned.Stop == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(hard, failoverDrainTime)
+	ctx, cancel := context.WithTimeout(hard, failoverDrainTimeout)
 	defer cancel()
 	dr.beginDrain()
 	for {
 		drained := dr.drained()
 		dr.recorder.flush(ctx, true)
-		if drained || !pause.For(ctx, lookEvery) {
+		if drained || !pause.For(ctx, statePollEvery) {
 			return
 		}
 	}

@@ -75,8 +75,8 @@ func (ss *senders) retire() {
 			l.slot.Store(0)
 		}
 		ss.wake(lanes...)
-		if !slices.ContainsFunc(ss.all(), s.owes) {
-			ss.leave(s)
+		if !slices.ContainsFunc(ss.all(), s.hasInFlight) {
+			ss.disconnect(s)
 		}
 	}
 }
@@ -92,8 +92,8 @@ func (ss *senders) extra() (extra []*sender) {
 	return extra
 }
 
-// owes reports whether the lane has a batch in flight on the sender's connection.
-func (s *sender) owes(l *lane) bool {
+// hasInFlight reports whether the lane has a batch in flight on the sender's connection.
+func (s *sender) hasInFlight(l *lane) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.send.via == s && len(l.send.inflight) > 0

@@ -17,14 +17,14 @@ type drainer struct {
 
 // departure is how a lane that ends cleanly is shown afterwards.
 type departure struct {
-	state  model.State
-	reason model.Reason
-	detail string
-	left   func(model.Lane) // told when a lane has left; optional
+	state      model.State
+	reason     model.Reason
+	detail     string
+	onReleased func(model.Lane) // told when a lane has left; optional
 }
 
-// releaseLook is how often draining lanes are polled.
-const releaseLook = 5 * time.Millisecond
+// drainPollEvery is how often draining lanes are polled.
+const drainPollEvery = 5 * time.Millisecond
 
 // Release ends lanes cleanly, while all others go on: nothing more of them is sent, what was sent is waited for, and their
 // clean ends are stored. Then they show state s and reason r, and Offer takes them up again in the same term, without a
@@ -46,7 +46,7 @@ func (m *Manager) Release(ctx context.Context, lanes []model.Lane, s model.State
 // Depart is Release into StateClosed for who does not wait: left is told each lane as it has left, also one that this process
 // does not know. A lane that was offered again meanwhile is not told.
 func (m *Manager) Depart(lanes []model.Lane, left func(model.Lane)) {
-	d := &departure{state: model.StateClosed, left: left}
+	d := &departure{state: model.StateClosed, onReleased: left}
 	var ls []*lane
 	for _, id := range lanes {
 		l := m.lane(id)
@@ -94,8 +94,8 @@ func (dr *drainer) awaitDrained(ctx context.Context, lanes []*lane, d *departure
 			gone, drained := l.finishDeparture(d)
 			if !gone {
 				rest = append(rest, l)
-			} else if d.left != nil && l.currentPhase() == phaseClosed {
-				d.left(l.id)
+			} else if d.onReleased != nil && l.currentPhase() == phaseClosed {
+				d.onReleased(l.id)
 			}
 			save = save || drained
 		}
@@ -111,22 +111,22 @@ func (dr *drainer) awaitDrained(ctx context.Context, lanes []*lane, d *departure
 				dr.pause(ctx, b.Next())
 			}
 		}
-		dr.pause(ctx, releaseLook)
+		dr.pause(ctx, drainPollEvery)
 	}
 }
 
-// wantLocked starts to track the leaders of the lane's partitions, and unwantLocked stops that.
-func (l *lane) wantLocked() {
-	if !l.control.wantsLeaders {
-		l.control.wantsLeaders = true
+// trackLeadersLocked starts to track the leaders of the lane's partitions, and untrackLeadersLocked stops that.
+func (l *lane) trackLeadersLocked() {
+	if !l.control.tracksLeaders {
+		l.control.tracksLeaders = true
 		l.m.srcLeaders.Want(l.srcPart())
 		l.m.dstLeaders.Want(l.dstPart())
 	}
 }
 
-func (l *lane) unwantLocked() {
-	if l.control.wantsLeaders {
-		l.control.wantsLeaders = false
+func (l *lane) untrackLeadersLocked() {
+	if l.control.tracksLeaders {
+		l.control.tracksLeaders = false
 		l.m.srcLeaders.Drop(l.srcPart())
 		l.m.dstLeaders.Drop(l.dstPart())
 	}
@@ -141,7 +141,7 @@ func (l *lane) unwantLocked() {
 func (dr *drainer) drain(ctx context.Context) bool {
 	dr.beginDrain()
 	for !dr.drained() {
-		if !pause.For(ctx, releaseLook) {
+		if !pause.For(ctx, drainPollEvery) {
 			dr.recorder.flush(context.WithoutCancel(ctx), true)
 			return false
 		}
@@ -167,7 +167,7 @@ func (dr *drainer) drained() bool {
 	}
 	for _, l := range dr.all() {
 		l.mu.Lock()
-		busy := l.phase.open() && !l.drainedLocked() && !(l.unsureLocked() && len(l.send.inflight) == 0 && l.phase == phaseCopying)
+		busy := l.phase.open() && !l.drainedLocked() && !(l.inDoubtLocked() && len(l.send.inflight) == 0 && l.phase == phaseCopying)
 		l.mu.Unlock()
 		if busy {
 			return false

@@ -80,7 +80,7 @@ func TestLane_StoredCleanEndIsNotTakenBack(t *testing.T) {
 	if !ok || !p.Clean {
 		t.Fatalf("progress %+v, %v", p, ok)
 	}
-	l.stored(p)
+	l.progressStored(p)
 	if p, ok := l.progress(false); ok {
 		t.Fatalf("the timer would store %+v over the clean end", p)
 	}

@@ -84,7 +84,7 @@ func TestPositions_TimeAfterEveryRecord(t *testing.T) {
 	m, _, _ := newOpenLane(t)
 	m.src = &growingLog{}
 	p := kafka.Part{Topic: "orders"}
-	if got := m.slicer.positions(t.Context(), []kafka.Part{p}, []int64{time.Now().UnixMilli()})[p]; got.Err != nil || got.Offset != 10 {
+	if got := m.slicer.listOffsets(t.Context(), []kafka.Part{p}, []int64{time.Now().UnixMilli()})[p]; got.Err != nil || got.Offset != 10 {
 		t.Errorf("the start is %+v, want offset 10", got)
 	}
 }

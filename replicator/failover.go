@@ -33,27 +33,29 @@ type Shutting struct {
 // A lane whose outcome is not sealed may still be written to; Shut may be repeated for it. The error is that of the state
 // topic, and then nothing is known to be sealed.
 func Shut(ctx context.Context, store *offsetsync.Store, view *offsetsync.View, s sealer, t model.Term, lanes []Shutting, now time.Time) (map[kafka.Part]term.Outcome, error) {
-	endings, known := make([]ending, len(lanes)), view.Terms()
+	plans, known := make([]sealPlan, len(lanes)), view.Terms()
 	for i, x := range lanes {
 		st, _ := view.Lane(x.Lane)
-		endings[i] = newEnding(x.Lane, x.Part, st, t, known)
+		plans[i] = planSeal(x.Lane, x.Part, st, t, known)
 	}
-	if err := intend(ctx, store, t, endings, term.WayUnknown, now); err != nil {
+	if err := announceSeals(ctx, store, t, plans, term.WayUnknown, now); err != nil {
 		return nil, err
 	}
-	out, way := endAll(ctx, s, t, endings)
-	return out, confirm(ctx, store, t, endings, out, way, now)
+	out, way := sealAll(ctx, s, t, plans)
+	return out, confirmSeals(ctx, store, t, plans, out, way, now)
 }
 
-// endedBy begins the owner of terms in which lanes are ended for good.
-const endedBy = "failover/"
+// failoverOwnerPrefix begins the owner of terms in which lanes are ended for good.
+const failoverOwnerPrefix = "failover/"
 
 // EndOwner returns the owner of a term that a failover takes to end lanes in.
-func EndOwner(run string) string { return endedBy + run }
+func EndOwner(run string) string { return failoverOwnerPrefix + run }
 
 // Ended reports whether a failover has ended a lane: nobody copies into it any more, and what stands behind its origin is not
 // the link's.
-func Ended(st offsetsync.LaneState) bool { return strings.HasPrefix(st.Opening.Term.Owner, endedBy) }
+func Ended(st offsetsync.LaneState) bool {
+	return strings.HasPrefix(st.Opening.Term.Owner, failoverOwnerPrefix)
+}
 
 // Ending is a lane that was shut, and the offset behind the marker that ended it; -1 where no marker can, and the log's present
 // end has to do.
@@ -69,7 +71,7 @@ type Ending struct {
 // Lanes whose end could not be stored have an error; Final may be repeated for them.
 func Final(ctx context.Context, dst *kafka.Cluster, store *offsetsync.Store, view *offsetsync.View, t model.Term, lanes []Ending) map[model.Lane]error {
 	f := finisher{dst: dst, view: view, term: t, errs: make(map[model.Lane]error)}
-	f.look(ctx, lanes)
+	f.listBounds(ctx, lanes)
 	openings := make([]*offsetsync.Opening, len(lanes))
 	failed := make([]error, len(lanes))
 	logread.InRounds(ctx, nil, dst, lanesPerRound, len(lanes), func(i int, _, dst logread.Cluster) {
@@ -91,7 +93,7 @@ func Final(ctx context.Context, dst *kafka.Cluster, store *offsetsync.Store, vie
 	won, err := store.Open(ctx, next)
 	for i, o := range next {
 		if err == nil && !won[i] {
-			f.errs[o.Lane] = errForestalled
+			f.errs[o.Lane] = errOpenedFirst
 		} else if err != nil {
 			f.errs[o.Lane] = err
 		}
@@ -99,9 +101,9 @@ func Final(ctx context.Context, dst *kafka.Cluster, store *offsetsync.Store, vie
 	return f.errs
 }
 
-// errForestalled says that a worker which did not know of the failover yet opened the lane first. Nothing that it sends is
+// errOpenedFirst says that a worker which did not know of the failover yet opened the lane first. Nothing that it sends is
 // taken.
-var errForestalled = errors.New("another start of the lane was stored first")
+var errOpenedFirst = errors.New("another start of the lane was stored first")
 
 // finisher is one Final.
 type finisher struct {
@@ -112,7 +114,7 @@ type finisher struct {
 	logs map[kafka.Part]logread.Bounds
 }
 
-func (f *finisher) look(ctx context.Context, lanes []Ending) {
+func (f *finisher) listBounds(ctx context.Context, lanes []Ending) {
 	parts := make([]kafka.Part, len(lanes))
 	for i, l := range lanes {
 		parts[i] = l.Part
@@ -149,7 +151,7 @@ func (f *finisher) finish(ctx context.Context, l Ending) (*offsetsync.Opening, e
 			return nil, err
 		}
 	}
-	from, err := f.strangers(ctx, l.Part, tail, readTo, end)
+	from, err := f.resumeOffset(ctx, l.Part, tail, readTo, end)
 	if err != nil {
 		return nil, err
 	}
@@ -164,9 +166,9 @@ func lastOpening(id model.Lane, st offsetsync.LaneState, t model.Term, tail offs
 		Origin: model.Cursor{Src: c.Src, Dst: max(from, c.Dst), SrcEpoch: c.SrcEpoch}, Closed: &offsetsync.Closed{Cursor: c, Landings: tail.Landings}}
 }
 
-// strangers returns where a consumer resumes that has read all copied records: at another producer's first record after the
+// resumeOffset returns where a consumer resumes that has read all copied records: at another producer's first record after the
 // lane's last one, or after the marker.
-func (f *finisher) strangers(ctx context.Context, p kafka.Part, tail offsetsync.Tailed, readTo, end int64) (int64, error) {
+func (f *finisher) resumeOffset(ctx context.Context, p kafka.Part, tail offsetsync.Tailed, readTo, end int64) (int64, error) {
 	if tail.Foreign == 0 {
 		return end, nil
 	}

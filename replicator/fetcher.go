@@ -29,10 +29,10 @@ const (
 	shortPoll = 5 * time.Millisecond
 	// quietPoll is the wait of a fetcher that is full of quiet lanes. Records end it at once, and no lane is added meanwhile.
 	quietPoll = 3 * time.Second
-	// shortRest replaces shortPoll when there is nothing to ask for: that wait can be woken.
-	shortRest = 50 * time.Millisecond
-	// fetchFloor is asked for even when the budget is nearly used up.
-	fetchFloor = 64 << 10
+	// shortIdleWait replaces shortPoll when there is nothing to ask for: that wait can be woken.
+	shortIdleWait = 50 * time.Millisecond
+	// minFetchBytes is asked for even when the budget is nearly used up.
+	minFetchBytes = 64 << 10
 )
 
 // fetcher reads from one source broker for up to 256 lanes, over a connection of its own: a broker serves one request
@@ -45,30 +45,30 @@ type fetcher struct {
 	mu    sync.Mutex // guards lanes
 	lanes map[*lane]struct{}
 
-	wake  chan struct{}
-	stale atomic.Bool // client and session bring nothing any more
-	held  atomic.Bool // it waits for memory, or for the link's limit: nothing can come meanwhile
-	// closed says that it is in a quiet poll, and so takes no lane in the place of one that left.
-	closed atomic.Bool
+	wake    chan struct{}
+	stale   atomic.Bool // client and session bring nothing any more
+	blocked atomic.Bool // it waits for memory, or for the link's limit: nothing can come meanwhile
+	// inQuietPoll says that it is in a quiet poll, and so takes no lane in the place of one that left.
+	inQuietPoll atomic.Bool
 
 	usage    flow.Usage
 	throttle flow.Throttle
 
 	// Of the run loop alone.
-	client     *kgo.Client
-	session    *kafka.Session
-	window     flow.FetchWindow
-	rack       string            // "" while one of its lanes has to stay at the leader
-	observedAt time.Time         // see observed
-	quiet      int               // responses in a row that named no partition, since arrange
-	asked      map[*lane]*wanted // the lanes that the session asks for
-	byPart     map[kafka.Part]*wanted
+	client         *kgo.Client
+	session        *kafka.Session
+	window         flow.FetchWindow
+	rack           string                  // "" while one of its lanes has to stay at the leader
+	pollNotedAt    time.Time               // see observed
+	emptyResponses int                     // responses in a row that named no partition, since arrange
+	requested      map[*lane]*sessionEntry // the lanes that the session asks for
+	byPart         map[kafka.Part]*sessionEntry
 }
 
 func (f *fetcher) hasRoom() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.lanes) < fetcherLanes && !f.closed.Load()
+	return len(f.lanes) < fetcherLanes && !f.inQuietPoll.Load()
 }
 
 func (f *fetcher) all() []*lane {
@@ -111,39 +111,39 @@ func (f *fetcher) run(ctx context.Context) {
 			return
 		}
 		if f.stale.Swap(false) {
-			f.renew("lanes are behind and receive no records")
+			f.reconnect("lanes are behind and receive no records")
 		}
 		room, ok := f.awaitRoom(ctx)
 		if !ok {
 			return
 		}
-		busy, hold, unchanged := int64(0), false, f.unchanged()
+		busy, pollShort, unchanged := int64(0), false, f.unchanged()
 		if !unchanged {
-			busy, hold = f.arrange()
+			busy, pollShort = f.updateSession()
 		}
-		if len(f.asked) == 0 {
-			pause.OrWake(ctx, pollWait(hold, shortRest), f.wake) // a lane that is opened, or has room again, ends the wait
+		if len(f.requested) == 0 {
+			pause.OrWake(ctx, pollWait(pollShort, shortIdleWait), f.wake) // a lane that is opened, or has room again, ends the wait
 			continue
 		}
-		sent, asked, limit := f.pool.now(), len(f.asked), f.responseLimit(room, busy)
-		resp, err := f.poll(ctx, limit, f.beginPoll(unchanged, hold))
-		f.closed.Store(false)
+		sent, requested, limit := f.pool.now(), len(f.requested), f.responseLimit(room, busy)
+		resp, err := f.poll(ctx, limit, f.beginPoll(unchanged, pollShort))
+		f.inQuietPoll.Store(false)
 		if err = f.session.Answer(resp, err); err != nil {
-			f.quiet = 0
-			f.failed(ctx, err, &backoff)
+			f.emptyResponses = 0
+			f.handleFailure(ctx, err, &backoff)
 			continue
 		}
 		backoff.Reset()
 		took := f.pool.now().Sub(sent)
-		poll := f.answered(resp)
-		poll.Lanes = asked
+		poll := f.handleResponse(resp)
+		poll.Lanes = requested
 		poll.Limit = int64(limit)
 		poll.Took = took
-		f.observed(sent, resp.ThrottleMillis > 0)
-		f.measured(poll.Size, took, poll.Backlog)
-		f.held.Store(true)
+		f.notePoll(sent, resp.ThrottleMillis > 0)
+		f.adjustFlow(poll.Size, took, poll.Backlog)
+		f.blocked.Store(true)
 		f.pool.limit.Wait(ctx, poll.Size)
-		f.held.Store(false)
+		f.blocked.Store(false)
 		failpoint.Pass("after_fetch")
 		if wait := poll.UntilNext(f.pool.now().Sub(sent), f.pool.load.Source.RoundTrip()); wait > 0 {
 			pause.OrWake(ctx, wait, f.wake)
@@ -160,8 +160,8 @@ func (f *fetcher) endSession(ctx context.Context) {
 	}
 }
 
-// wanted is a lane that takes part in a poll.
-type wanted struct {
+// sessionEntry is a lane that takes part in a poll.
+type sessionEntry struct {
 	lane *lane
 	part kafka.Part
 	gen  uint32
@@ -182,31 +182,31 @@ func (f *fetcher) unchanged() bool {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.quiet > 0 && f.quiet < quietPolls && len(f.asked) == len(f.lanes)
+	return f.emptyResponses > 0 && f.emptyResponses < quietPolls && len(f.requested) == len(f.lanes)
 }
 
-// arrange brings the session in line with what the lanes want now, and counts the busy ones in it.
-func (f *fetcher) arrange() (busy int64, hold bool) {
+// updateSession brings the session in line with what the lanes want now, and counts the busy ones in it.
+func (f *fetcher) updateSession() (busy int64, pollShort bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.quiet, f.rack = 0, f.pool.opt.Rack
+	f.emptyResponses, f.rack = 0, f.pool.opt.Rack
 	now := f.pool.now()
-	for l, w := range f.asked {
+	for l, w := range f.requested {
 		if _, ok := f.lanes[l]; !ok {
 			f.forget(w)
 		}
 	}
 	for l := range f.lanes {
-		pos, gen, ok, later := l.position()
-		hold = hold || later
+		pos, gen, ok, soon := l.nextFetch()
+		pollShort = pollShort || soon
 		if f.rack != "" && l.wantsLeader(now) {
 			f.rack = ""
 		}
 		if ok && l.load.busy.Load() {
 			busy++
 		}
-		want := wanted{lane: l, part: l.srcPart(), gen: gen, pos: pos}
-		if w := f.asked[l]; w != nil {
+		want := sessionEntry{lane: l, part: l.srcPart(), gen: gen, pos: pos}
+		if w := f.requested[l]; w != nil {
 			if ok && *w == want {
 				continue
 			}
@@ -214,22 +214,22 @@ func (f *fetcher) arrange() (busy int64, hold bool) {
 		}
 		if ok {
 			w := new(want)
-			f.asked[l], f.byPart[w.part] = w, w
+			f.requested[l], f.byPart[w.part] = w, w
 			f.session.Set(w.part, pos)
 		}
 	}
-	return busy, hold
+	return busy, pollShort
 }
 
-func (f *fetcher) forget(w *wanted) {
+func (f *fetcher) forget(w *sessionEntry) {
 	f.session.Forget(w.part)
-	delete(f.asked, w.lane)
+	delete(f.requested, w.lane)
 	delete(f.byPart, w.part)
 }
 
 // pollWait is short while a lane is only left out for the moment, else longPoll.
-func pollWait(hold bool, short time.Duration) time.Duration {
-	if hold {
+func pollWait(pollShort bool, short time.Duration) time.Duration {
+	if pollShort {
 		return short
 	}
 	return longPoll
@@ -237,15 +237,15 @@ func pollWait(hold bool, short time.Duration) time.Duration {
 
 // awaitRoom waits until the process's budget and the link's window allow a fetch, and returns how much; false when ctx has ended.
 func (f *fetcher) awaitRoom(ctx context.Context) (int64, bool) {
-	f.held.Store(true)
-	defer f.held.Store(false)
+	f.blocked.Store(true)
+	defer f.blocked.Store(false)
 	for f.pool.load.Room() <= 0 && ctx.Err() == nil {
 		pause.OrWake(ctx, shortPoll, f.wake)
 	}
 	if f.pool.budget.Used() >= f.pool.budget.limit.Load() {
 		f.pool.outOfMemory.Set(f.pool.now())
 	}
-	room, ok := f.pool.budget.room(ctx)
+	room, ok := f.pool.budget.awaitRoom(ctx)
 	return min(room, f.pool.load.Room()), ok
 }
 
@@ -253,19 +253,19 @@ func (f *fetcher) awaitRoom(ctx context.Context) (int64, bool) {
 func (f *fetcher) responseLimit(room, busy int64) int32 {
 	room = min(room, f.pool.limit.Burst()) // or the link would copy in bursts, with long pauses for all lanes
 	share := max(room/max(1, f.pool.running.Load()), room*busy/max(1, busy, f.pool.load.Busy.Load()))
-	return int32(max(fetchFloor, min(share, f.window.Size(), f.pool.load.Window()/2)))
+	return int32(max(minFetchBytes, min(share, f.window.Size(), f.pool.load.Window()/2)))
 }
 
 // beginPoll returns how long the next poll may wait. Every poll costs both ends something for each partition, and a link with
 // 10,000 idle lanes has forty fetchers.
-func (f *fetcher) beginPoll(unchanged, hold bool) time.Duration {
+func (f *fetcher) beginPoll(unchanged, pollShort bool) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if unchanged && len(f.lanes) == fetcherLanes {
-		f.closed.Store(true)
+		f.inQuietPoll.Store(true)
 		return quietPoll
 	}
-	return pollWait(hold || f.pool.expected.Load() > 0, shortPoll)
+	return pollWait(pollShort || f.pool.expected.Load() > 0, shortPoll)
 }
 
 func (f *fetcher) poll(ctx context.Context, limit int32, wait time.Duration) (*kmsg.FetchResponse, error) {
@@ -275,11 +275,11 @@ func (f *fetcher) poll(ctx context.Context, limit int32, wait time.Duration) (*k
 	}
 	req := f.session.Next(wait, limit, !f.pool.opt.ReadUncommitted, f.rack)
 	broker := kafka.BrokerOf(ctx, f.client, f.broker)
-	ask, cancel := context.WithTimeout(ctx, f.pool.patience)
+	reqCtx, cancel := context.WithTimeout(ctx, f.pool.timeout)
 	defer cancel()
-	resp, err := broker.Request(ask, req)
+	resp, err := broker.Request(reqCtx, req)
 	if err != nil {
-		f.stale.Store(ask.Err() != nil && ctx.Err() == nil)
+		f.stale.Store(reqCtx.Err() != nil && ctx.Err() == nil)
 		f.usage.Failed.Store(true)
 		return nil, err
 	}
@@ -291,17 +291,17 @@ func (f *fetcher) poll(ctx context.Context, limit int32, wait time.Duration) (*k
 	return fr, nil
 }
 
-// failed handles a fetch that brought no usable answer.
-func (f *fetcher) failed(ctx context.Context, err error, b *pause.Backoff) {
+// handleFailure handles a fetch that brought no usable answer.
+func (f *fetcher) handleFailure(ctx context.Context, err error, b *pause.Backoff) {
 	if ctx.Err() != nil {
 		return
 	}
 	f.window.Failed()
 	_, reason := kafka.Classify(err)
 	detail := fmt.Sprintf("source %s: %v", f.pool.opt.Source.BrokerName(f.broker), err)
-	for _, w := range f.asked {
-		if !w.lane.leftFetcher(f) && !f.pool.leaveReplica(w.lane, "a fetch from the follower failed") {
-			w.lane.sourceTrouble(reason, detail)
+	for _, w := range f.requested {
+		if !w.lane.movedFrom(f) && !f.pool.leaveReplica(w.lane, "a fetch from the follower failed") {
+			w.lane.noteSourceFault(reason, detail)
 			f.pool.srcLeaders.Stale(w.lane.srcPart(), -1)
 		}
 	}
@@ -309,9 +309,9 @@ func (f *fetcher) failed(ctx context.Context, err error, b *pause.Backoff) {
 	b.Wait(ctx)
 }
 
-// answered hands each partition's share to its lane. All shares point into one array, which counts until the last of
+// handleResponse hands each partition's share to its lane. All shares point into one array, which counts until the last of
 // its batches is settled.
-func (f *fetcher) answered(resp *kmsg.FetchResponse) (poll flow.Poll) {
+func (f *fetcher) handleResponse(resp *kmsg.FetchResponse) (poll flow.Poll) {
 	for _, p := range f.session.Parts(resp) {
 		poll.Add(len(p.RecordBatches))
 	}
@@ -332,7 +332,7 @@ func (f *fetcher) answered(resp *kmsg.FetchResponse) (poll flow.Poll) {
 		}
 		poll.Backlog = poll.Backlog || w.lane.unfetched() >= flow.BacklogBytes
 		if part.ID.IsZero() && p.ErrorCode == 0 {
-			if c, ok := w.lane.nextCheck(); ok {
+			if c, ok := w.lane.startNameCheck(); ok {
 				checks = append(checks, c)
 			}
 		}
@@ -344,26 +344,26 @@ func (f *fetcher) answered(resp *kmsg.FetchResponse) (poll flow.Poll) {
 		f.pool.preparers.queue.push(fetched...) // all at once, so that their batches share a produce request
 	}
 	if len(checks) > 0 {
-		f.pool.spawn(func(ctx context.Context) { f.pool.confirm(ctx, checks) })
+		f.pool.spawn(func(ctx context.Context) { f.pool.runNameChecks(ctx, checks) })
 	}
-	if poll.Size == 0 && f.quiet == 0 {
-		for _, w := range f.asked {
-			if !w.lane.leftFetcher(f) {
-				w.lane.idle(w.pos.Offset)
+	if poll.Size == 0 && f.emptyResponses == 0 {
+		for _, w := range f.requested {
+			if !w.lane.movedFrom(f) {
+				w.lane.noteEmptyPoll(w.pos.Offset)
 			}
 		}
 	}
-	f.quiet++
+	f.emptyResponses++
 	if len(resp.Topics) > 0 {
-		f.quiet = 0
+		f.emptyResponses = 0
 	}
-	f.pool.throttled(sideSource, &f.throttle, resp.ThrottleMillis)
+	f.pool.noteThrottle(sideSource, &f.throttle, resp.ThrottleMillis)
 	return poll
 }
 
-// measured sizes the next response, and spreads the lanes if the connection is the limit. More connections do not help against a
+// adjustFlow sizes the next response, and spreads the lanes if the connection is the limit. More connections do not help against a
 // quota or the link's limit.
-func (f *fetcher) measured(size int64, took time.Duration, backlog bool) {
+func (f *fetcher) adjustFlow(size int64, took time.Duration, backlog bool) {
 	if size == 0 {
 		return
 	}
@@ -378,21 +378,21 @@ func (f *fetcher) measured(size int64, took time.Duration, backlog bool) {
 	}
 }
 
-func (f *fetcher) deliver(w wanted, p *kmsg.FetchResponseTopicPartition, buf *buffer) {
+func (f *fetcher) deliver(w sessionEntry, p *kmsg.FetchResponseTopicPartition, buf *buffer) {
 	err := kerr.ErrorForCode(p.ErrorCode)
 	switch {
-	case w.lane.leftFetcher(f): // a former leader or a follower; the lane's new fetcher requests the same offset
+	case w.lane.movedFrom(f): // a former leader or a follower; the lane's new fetcher requests the same offset
 	case err != nil:
-		f.pool.fetchError(w.lane, w, f.broker, err)
+		f.pool.handlePartitionError(w.lane, w, f.broker, err)
 	case kafka.Diverged(p):
 		f.pool.leaveReplica(w.lane, "the follower's log has diverged")
-		f.pool.lookAt(w.lane, w)
+		f.pool.startOffsetCheck(w.lane, w)
 	case p.PreferredReadReplica >= 0:
 		f.readFrom(w.lane, p.PreferredReadReplica)
-	case !w.lane.current(w.gen): // a poll of before the lane was opened again says nothing of whether it can be read now
+	case !w.lane.inGeneration(w.gen): // a poll of before the lane was opened again says nothing of whether it can be read now
 	default:
 		now := f.pool.now()
-		w.lane.observe(p.LogStartOffset, p.LastStableOffset, p.HighWatermark, now)
+		w.lane.noteFetchResponse(p.LogStartOffset, p.LastStableOffset, p.HighWatermark, now)
 		if len(p.RecordBatches) > 0 {
 			w.lane.accept(chunk{gen: w.gen, from: w.pos.Offset, raw: p.RecordBatches, aborted: p.AbortedTransactions, buf: buf.hold(), at: now})
 		}

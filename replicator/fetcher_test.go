@@ -20,23 +20,23 @@ func TestFetcher_LooksAtQuietLanesOnlyWhenSomethingChanged(t *testing.T) {
 		"nothing":                  {func(*fetcher, *lane) {}, true},
 		"a lane is added":          {func(f *fetcher, l *lane) { f.add(addLane(l.m, 0)) }, false},
 		"a lane is removed":        {func(f *fetcher, l *lane) { f.remove(l) }, false},
-		"a response names a topic": {func(f *fetcher, _ *lane) { f.answered(named) }, false},
+		"a response names a topic": {func(f *fetcher, _ *lane) { f.handleResponse(named) }, false},
 		"a lane is opened again": {func(f *fetcher, l *lane) {
 			l.begin(offsetsync.Opening{N: 2, Term: testTerm, Origin: model.Cursor{Src: 7}})
 			f.signal()
 		}, false},
-		"a lane is left out of polls": {func(f *fetcher, l *lane) { f.forget(f.asked[l]) }, false},
+		"a lane is left out of polls": {func(f *fetcher, l *lane) { f.forget(f.requested[l]) }, false},
 		"many polls": {func(f *fetcher, _ *lane) {
 			for range quietPolls {
-				f.answered(&kmsg.FetchResponse{})
+				f.handleResponse(&kmsg.FetchResponse{})
 			}
 		}, false},
 	} {
 		m, l, _ := newOpenLane(t)
 		f := &fetcher{pool: m.fetchers, lanes: map[*lane]struct{}{l: {}}, wake: make(chan struct{}, 1), session: kafka.NewSession(),
-			asked: make(map[*lane]*wanted), byPart: make(map[kafka.Part]*wanted)}
-		f.arrange()
-		f.answered(&kmsg.FetchResponse{})
+			requested: make(map[*lane]*sessionEntry), byPart: make(map[kafka.Part]*sessionEntry)}
+		f.updateSession()
+		f.handleResponse(&kmsg.FetchResponse{})
 		if l.fetch.idleAt != 100 {
 			t.Fatalf("after an empty response the lane is idle at %d", l.fetch.idleAt)
 		}

@@ -20,43 +20,43 @@ import (
 const (
 	pauseForLeader = 50 * time.Millisecond
 	pauseForFault  = time.Second
-	pauseLongest   = 5 * time.Second
+	maxFetchPause  = 5 * time.Second
 	shortPauses    = 3 // after so many errors in a row nobody waits for the lane any more
 )
 
-// fetchError handles a partition's error in a fetch response.
-func (fs *fetchers) fetchError(l *lane, w wanted, broker int32, err error) {
+// handlePartitionError handles a partition's error in a fetch response.
+func (fs *fetchers) handlePartitionError(l *lane, w sessionEntry, broker int32, err error) {
 	fs.leaveReplica(l, "the follower responded with an error")
 	switch {
 	case errors.Is(err, kerr.OffsetOutOfRange):
-		fs.lookAt(l, w)
+		fs.startOffsetCheck(l, w)
 		return
 	case errors.Is(err, kerr.CorruptMessage):
-		l.corruptAtSource(w.pos.Offset)
+		l.handleCorrupt(w.pos.Offset)
 		return
 	}
 	action, reason := kafka.Classify(err)
 	if action == kafka.Refresh {
 		fs.srcLeaders.Stale(l.srcPart(), -1)
-		l.pauseAgain(pauseForLeader)
+		l.backOff(pauseForLeader)
 	} else {
-		l.pauseAgain(pauseForFault)
+		l.backOff(pauseForFault)
 	}
-	l.sourceTrouble(reason, explainDenied(err, "READ", l.id.Topic, fs.src.Name(),
+	l.noteSourceFault(reason, explainDenied(err, "READ", l.id.Topic, fs.src.Name(),
 		fmt.Sprintf("fetch at source offset %d from source %s: %v", w.pos.Offset, fs.opt.Source.BrokerName(broker), err)))
 }
 
-// pauseAgain omits the lane from fetches, twice as long with each error in a row.
-func (l *lane) pauseAgain(first time.Duration) {
+// backOff omits the lane from fetches, twice as long with each error in a row.
+func (l *lane) backOff(first time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	d := min(first<<min(l.fetch.errors, 10), pauseLongest)
+	d := min(first<<min(l.fetch.errors, 10), maxFetchPause)
 	l.fetch.errors++
 	l.fetch.pauseUntil, l.fetch.pauseShort = l.m.now().Add(d), d < pauseForFault && l.fetch.errors <= shortPauses
 }
 
-// corruptAtSource handles CORRUPT_MESSAGE from the source, which does not say how far the damage reaches.
-func (l *lane) corruptAtSource(off int64) {
+// handleCorrupt handles CORRUPT_MESSAGE from the source, which does not say how far the damage reaches.
+func (l *lane) handleCorrupt(off int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.fetch.pauseUntil, l.fetch.pauseShort = l.m.now().Add(pauseForFault), false
@@ -70,7 +70,7 @@ func (l *lane) corruptAtSource(off int64) {
 	}
 	if l.fetch.corrupt < corruptTries || len(l.prepare.chunks) > 0 || l.prepare.running {
 		l.fault.atSource = true
-		l.troubleLocked(model.ReasonCorrupt, detail, l.m.now())
+		l.noteFaultLocked(model.ReasonCorrupt, detail, l.m.now())
 		return
 	}
 	// What was read before it is good, and is copied first.
@@ -78,63 +78,63 @@ func (l *lane) corruptAtSource(off int64) {
 	l.proceedLocked()
 }
 
-// lookAt starts to check a fetch offset that is out of range, or on another branch of the source's log.
-func (fs *fetchers) lookAt(l *lane, w wanted) {
+// startOffsetCheck starts to check a fetch offset that is out of range, or on another branch of the source's log.
+func (fs *fetchers) startOffsetCheck(l *lane, w sessionEntry) {
 	l.mu.Lock()
-	busy := l.fetch.resolving || !l.phase.open() || l.stopAt.ended() || l.gen != w.gen
-	l.fetch.resolving = l.fetch.resolving || !busy
+	busy := l.fetch.checkingOffset || !l.phase.open() || l.stopAt.ended() || l.gen != w.gen
+	l.fetch.checkingOffset = l.fetch.checkingOffset || !busy
 	opening, term := l.opening.n, l.opening.term.N
 	l.mu.Unlock()
 	if !busy {
-		fs.spawn(func(ctx context.Context) { fs.resolve(ctx, l, w, opening, term) })
+		fs.spawn(func(ctx context.Context) { fs.checkOffset(ctx, l, w, opening, term) })
 	}
 }
 
-// resolve queries the leader. An offset on another branch or after the log's end means a truncation, and one before the log
+// checkOffset queries the leader. An offset on another branch or after the log's end means a truncation, and one before the log
 // start offset a gap. If the leader has the offset, the error came from a lagging replica.
-func (fs *fetchers) resolve(ctx context.Context, l *lane, w wanted, opening, term uint64) {
-	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), askTimeout)
+func (fs *fetchers) checkOffset(ctx context.Context, l *lane, w sessionEntry, opening, term uint64) {
+	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), requestTimeout)
 	defer cancel()
-	f, ferr := fs.lookForFork(ctx, l, w.pos.Offset, w.pos.LastEpoch)
+	f, ferr := fs.findTruncation(ctx, l, w.pos.Offset, w.pos.LastEpoch)
 	log := logread.ListBounds(ctx, fs.src, []kafka.Part{l.srcPart()})[l.srcPart()]
 	switch err := cmp.Or(ferr, log.Err); {
 	case err != nil:
-		l.sourceTrouble(model.ReasonLeaderUnavailable, "query the source leader for start and end offsets: "+err.Error())
+		l.noteSourceFault(model.ReasonLeaderUnavailable, "query the source leader for start and end offsets: "+err.Error())
 		fs.srcLeaders.Stale(l.srcPart(), -1)
-		l.inRange(opening, -1)
+		l.endOffsetCheck(opening, -1)
 	case f.Rewound() && !fs.accepted(term) && !l.srcPart().ID.IsZero(): // without an id it may be a new topic, which the opener finds out
-		fs.source.rewound(rewoundText(l, f, w.pos.Offset))
+		fs.source.stopForRestored(rewoundText(l, f, w.pos.Offset))
 	case f.Split, w.pos.Offset > log.End && w.pos.LastEpoch < 0:
-		l.cutOff(opening)
+		l.reopenTruncated(opening)
 	case w.pos.Offset < log.Start:
-		fs.gap(ctx, l, opening, w.pos.Offset, log.Start)
+		fs.handleGap(ctx, l, opening, w.pos.Offset, log.Start)
 	default:
-		l.inRange(opening, -1)
+		l.endOffsetCheck(opening, -1)
 	}
 }
 
-// gap records the lost range and continues after it, or stops the lane, as the link's on_gap says.
-func (fs *fetchers) gap(ctx context.Context, l *lane, opening uint64, from, to int64) {
+// handleGap records the lost range and continues after it, or stops the lane, as the link's on_gap says.
+func (fs *fetchers) handleGap(ctx context.Context, l *lane, opening uint64, from, to int64) {
 	known := fs.isRecorded(l.id, from, to)
 	if fs.tuning().PauseOnGap && !known {
 		l.stop(model.ReasonGap, fmt.Sprintf("source offsets %d to %d were deleted before they were read", from, to-1))
 		return
 	}
 	if !known {
-		if err := fs.leaveOut(ctx, model.Gap{Lane: l.id, From: from, To: to, Reason: byRetention}); err != nil {
-			l.trouble(model.ReasonStateTopic, "write gap: "+err.Error())
-			l.inRange(opening, -1)
+		if err := fs.storeGap(ctx, model.Gap{Lane: l.id, From: from, To: to, Reason: byRetention}); err != nil {
+			l.noteFault(model.ReasonStateTopic, "write gap: "+err.Error())
+			l.endOffsetCheck(opening, -1)
 			return
 		}
 	}
-	l.inRange(opening, to)
+	l.endOffsetCheck(opening, to)
 }
 
 // byRetention is the reason of a gap that the source deleted before it was read.
 const byRetention = "retention"
 
-// leaveOut durably records a gap: source offsets that are not copied.
-func (lk *link) leaveOut(ctx context.Context, g model.Gap) error {
+// storeGap durably records a gap: source offsets that are not copied.
+func (lk *link) storeGap(ctx context.Context, g model.Gap) error {
 	g.At = lk.now()
 	if err := lk.store.Gap(ctx, g); err != nil {
 		return err
@@ -152,14 +152,14 @@ func (fs *fetchers) isRecorded(id model.Lane, from, to int64) bool {
 	})
 }
 
-// inRange lets the lane fetch again, from next unless that is -1.
-func (l *lane) inRange(opening uint64, next int64) {
+// endOffsetCheck lets the lane fetch again, from next unless that is -1.
+func (l *lane) endOffsetCheck(opening uint64, next int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.opening.n != opening {
 		return
 	}
-	l.fetch.resolving, l.fetch.idleAt = false, -1 // what a poll saw was perhaps another branch
+	l.fetch.checkingOffset, l.fetch.idleAt = false, -1 // what a poll saw was perhaps another branch
 	if next >= 0 && l.phase.open() {
 		l.fetch.next, l.fetch.epoch = next, -1
 		return

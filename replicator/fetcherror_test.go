@@ -127,7 +127,7 @@ func TestSource_PollThatNeverReturns(t *testing.T) {
 		f := newFakes(t, 1, nil)
 		f.stop()
 		f.start()
-		f.m.fetchers.patience = 700 * time.Millisecond
+		f.m.fetchers.timeout = 700 * time.Millisecond
 		f.offer()
 		f.produce(0, 5)
 		f.copied(0)

@@ -17,7 +17,7 @@ type fetchers struct {
 	preparers *preparers
 
 	limit       *flow.RateLimit
-	patience    time.Duration // see fetchPatience
+	timeout     time.Duration // see fetchTimeout
 	running     atomic.Int64
 	expected    atomic.Int64 // lanes that are about to come from another node; polls are short meanwhile
 	longPolls   atomic.Int64 // in flight; a lane that joins their fetcher waits for them
@@ -29,30 +29,30 @@ type fetchers struct {
 }
 
 func newFetchers(lk *link, source *sourceGuard, p *preparers) *fetchers {
-	return &fetchers{link: lk, source: source, preparers: p, limit: flow.NewRateLimit(), patience: fetchPatience, byBroker: make(map[int32][]*fetcher)}
+	return &fetchers{link: lk, source: source, preparers: p, limit: flow.NewRateLimit(), timeout: fetchTimeout, byBroker: make(map[int32][]*fetcher)}
 }
 
 // place gives an open lane to a fetcher of its source leader, or of the follower that the leader named.
 func (fs *fetchers) place(l *lane) {
-	if fs.source.holdReplaced(l) {
+	if fs.source.stopIfReplaced(l) {
 		return
 	}
 	leader, ok := fs.srcLeaders.Lookup(l.srcPart())
 	if !ok {
 		if reason, detail := l.missingLeader(fs.srcLeaders, l.srcPart(), "source"); detail != "" {
-			l.sourceTrouble(reason, detail)
+			l.noteSourceFault(reason, detail)
 		}
 		return
 	}
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	now, broker := l.fetcher(), l.chooseBroker(leader.Broker)
-	if now != nil && now.broker == broker {
-		now.signal()
+	current, broker := l.fetcher(), l.chooseBroker(leader.Broker)
+	if current != nil && current.broker == broker {
+		current.signal()
 		return
 	}
-	if now != nil {
-		now.remove(l)
+	if current != nil {
+		current.remove(l)
 	}
 	f := fs.withRoomLocked(broker)
 	if l.setFetcher(f); f != nil {
@@ -66,10 +66,10 @@ func (l *lane) fetcher() *fetcher {
 	return l.fetch.via
 }
 
-// leftFetcher reports whether the lane has moved to another fetcher than f.
-func (l *lane) leftFetcher(f *fetcher) bool {
-	now := l.fetcher()
-	return now != nil && now != f
+// movedFrom reports whether the lane has moved to another fetcher than f.
+func (l *lane) movedFrom(f *fetcher) bool {
+	current := l.fetcher()
+	return current != nil && current != f
 }
 
 func (l *lane) setFetcher(f *fetcher) {
@@ -96,7 +96,7 @@ func (fs *fetchers) startLocked(broker int32, extra bool) *fetcher {
 		return nil
 	}
 	f := &fetcher{pool: fs, broker: broker, extra: extra, client: client, lanes: make(map[*lane]struct{}), wake: make(chan struct{}, 1),
-		session: kafka.NewSession(), asked: make(map[*lane]*wanted), byPart: make(map[kafka.Part]*wanted)}
+		session: kafka.NewSession(), requested: make(map[*lane]*sessionEntry), byPart: make(map[kafka.Part]*sessionEntry)}
 	fs.byBroker[broker] = append(fs.byBroker[broker], f)
 	fs.running.Add(1)
 	fs.tasks.Go(func() {

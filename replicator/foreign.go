@@ -43,27 +43,27 @@ func (mc *mirrorChecks) watchForeign(ctx context.Context) {
 
 // checkIdle reads the headers after the cursors of lanes whose mirror has grown without them.
 func (mc *mirrorChecks) checkIdle(ctx context.Context, lanes []*lane) {
-	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), askTimeout)
+	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), requestTimeout)
 	defer cancel()
-	idle, parts := byPart(lanes, (*lane).dstPart, func(l *lane) bool { _, ok := l.idleAt(); return ok })
+	idle, parts := byPart(lanes, (*lane).dstPart, func(l *lane) bool { _, ok := l.uncheckedFrom(); return ok })
 	if len(idle) == 0 {
 		return
 	}
 	var grown []kafka.Part
 	ends := mc.dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	for p, end := range ends {
-		if at, ok := idle[p].idleAt(); ok && end.Err == nil && end.Offset > at {
+		if at, ok := idle[p].uncheckedFrom(); ok && end.Err == nil && end.Offset > at {
 			grown = append(grown, p)
 		}
 	}
 	if len(grown) == 0 || mc.view.Barrier(ctx) != nil { // a successor stores its term before it writes
 		return
 	}
-	ours, held, starts := mc.producers(), mc.holds(), mc.dst.ListOffsets(ctx, grown, kafka.AtStart, false)
+	ours, pauses, starts := mc.producers(), mc.pauses(), mc.dst.ListOffsets(ctx, grown, kafka.AtStart, false)
 	logread.InRounds(ctx, nil, mc.dst, mc.atOnce, len(grown), func(i int, _, dst logread.Cluster) {
 		p, l := grown[i], idle[grown[i]]
-		at, ok := l.idleAt()
-		if !ok || held.Final(l.id.Topic) {
+		at, ok := l.uncheckedFrom()
+		if !ok || pauses.Final(l.id.Topic) {
 			return
 		}
 		var noops logscan.Noops
@@ -76,8 +76,8 @@ func (mc *mirrorChecks) checkIdle(ctx context.Context, lanes []*lane) {
 	})
 }
 
-// idleAt returns the first target offset that was not checked, if the lane is open and has no batch in flight.
-func (l *lane) idleAt() (int64, bool) {
+// uncheckedFrom returns the first target offset that was not checked, if the lane is open and has no batch in flight.
+func (l *lane) uncheckedFrom() (int64, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return max(l.landing.cursor.Dst, l.target.foreign.checkedTo), l.phase.open() && !l.draining && !l.target.inspecting && len(l.send.inflight) == 0
@@ -113,7 +113,7 @@ func (mc *mirrorChecks) noteForeign(l *lane, f model.Foreign) int64 {
 }
 
 // notInspected counts offsets that could not be read as another producer's. They are not stored, since they may be markers.
-func (mc *mirrorChecks) notInspected(l *lane, ranges []stretch, err error) {
+func (mc *mirrorChecks) notInspected(l *lane, ranges []foreignRange, err error) {
 	if mc.opt.Staging || len(ranges) == 0 {
 		return
 	}
@@ -139,7 +139,7 @@ func (mc *mirrorChecks) storeForeign(ctx context.Context, lanes []*lane) {
 	if len(found) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if err := mc.opt.Foreign(ctx, found); err != nil {
 		mc.log.Debug("store other producers' records", "error", err)

@@ -19,9 +19,9 @@ import (
 // be written long after their time stamp says, and only batches that the lane itself copies pass by. So nothing is known of
 // what was readable before the first sight; see age.
 type lagPoints struct {
-	began  time.Time  // the first sight; points count from here, by the monotonic clock
-	points []lagPoint // ascending, without overlap
-	coarse float64    // how much of their age points were joined over, last time
+	began     time.Time  // the first sight; points count from here, by the monotonic clock
+	points    []lagPoint // ascending, without overlap
+	tolerance float64    // how much of their age points were joined over, last time
 }
 
 // lagPoint says that the offsets behind the point before it, and below end, were first seen between from and to. Only
@@ -32,17 +32,17 @@ type lagPoint struct {
 }
 
 const (
-	// lagKeep is how many points a lane keeps at most (24 bytes each), lagThin to how many they are thinned then.
-	lagKeep, lagThin = 128, 112
-	// lagFresh is how many of the newest points are left as they are: a healthy lane's lag is among them.
-	lagFresh = 16
-	// lagFine is the least share of their age that points are joined over, lagCoarser by how much more where that leaves
+	// maxLagPoints is how many points a lane keeps at most (24 bytes each), thinnedLagPoints to how many they are thinned then.
+	maxLagPoints, thinnedLagPoints = 128, 112
+	// exactLagPoints is how many of the newest points are left as they are: a healthy lane's lag is among them.
+	exactLagPoints = 16
+	// minLagTolerance is the least share of their age that points are joined over, lagToleranceStep by how much more where that leaves
 	// too many.
-	lagFine, lagCoarser = 0.02, 1.1
-	// lagYoung is added to ages, so that the youngest points are not kept finer than anybody asks.
-	lagYoung = 5 * time.Second
-	// lagOld is how long anything is remembered.
-	lagOld = 8 * 24 * time.Hour
+	minLagTolerance, lagToleranceStep = 0.02, 1.1
+	// lagAgeOffset is added to ages, so that the youngest points are not kept finer than anybody asks.
+	lagAgeOffset = 5 * time.Second
+	// lagRetention is how long anything is remembered.
+	lagRetention = 8 * 24 * time.Hour
 )
 
 // add notes that the source could be read up to end at a moment.
@@ -58,7 +58,7 @@ func (p *lagPoints) add(end int64, now time.Time) {
 		p.began = now
 	}
 	at := now.Sub(p.began)
-	if len(p.points) == lagKeep {
+	if len(p.points) == maxLagPoints {
 		p.thin(at)
 	}
 	p.points = append(p.points, lagPoint{end: end, from: at, to: at})
@@ -67,12 +67,12 @@ func (p *lagPoints) add(end int64, now time.Time) {
 // thin forgets what is too old, and joins neighbours whose times differ little for their age: the distance between points
 // grows with the age, so that any age stays right within 8 %. The tolerance follows from how many points there are.
 func (p *lagPoints) thin(now time.Duration) {
-	if old := sort.Search(len(p.points), func(i int) bool { return now-p.points[i].to <= lagOld }); old > 1 {
+	if old := sort.Search(len(p.points), func(i int) bool { return now-p.points[i].to <= lagRetention }); old > 1 {
 		p.points = slices.Delete(p.points, 0, old-1) // the last of them tells where those begin that are known
 	}
-	p.coarse = max(lagFine, p.coarse/lagCoarser)
-	for p.join(now); len(p.points) > lagThin; p.join(now) {
-		p.coarse *= lagCoarser
+	p.tolerance = max(minLagTolerance, p.tolerance/lagToleranceStep)
+	for p.join(now); len(p.points) > thinnedLagPoints; p.join(now) {
+		p.tolerance *= lagToleranceStep
 	}
 }
 
@@ -81,8 +81,8 @@ func (p *lagPoints) join(now time.Duration) {
 	kept := p.points[:min(1, len(p.points))] // nothing is known of what is below the first point: it stays
 	for i := 1; i < len(p.points); i++ {
 		pt, last := p.points[i], &kept[len(kept)-1]
-		near := float64(pt.to-last.from) <= p.coarse*float64(now-pt.to+lagYoung)
-		if near && len(kept) > 1 && i < len(p.points)-lagFresh {
+		near := float64(pt.to-last.from) <= p.tolerance*float64(now-pt.to+lagAgeOffset)
+		if near && len(kept) > 1 && i < len(p.points)-exactLagPoints {
 			last.end, last.to = pt.end, pt.to
 			continue
 		}
@@ -172,71 +172,71 @@ func (a *Ages) Age(id model.Lane, src int64, now time.Time) (age time.Duration, 
 // refused, nobody would hear: their lag would stand still where it was, perhaps at 0, while records pile up.
 
 const (
-	// lookEach is how often the source is asked for the ends of lanes that hear nothing of them.
-	lookEach = 2 * time.Second
+	// listOffsetsEvery is how often the source is asked for the ends of lanes that hear nothing of them.
+	listOffsetsEvery = 2 * time.Second
 	// staleAfter is how old ends may be that cannot be asked for; then they are not known any more.
 	staleAfter = 15 * time.Second
 )
 
-// watchEnds lists the source's offsets for lanes that do not fetch, so that their lag is seen to grow. Offsets that cannot be
+// listSourceOffsets lists the source's offsets for lanes that do not fetch, so that their lag is seen to grow. Offsets that cannot be
 // listed become unknown rather than stale.
-func (fs *fetchers) watchEnds(ctx context.Context) {
+func (fs *fetchers) listSourceOffsets(ctx context.Context) {
 	replaced := fs.source.replacement()
-	deaf := make(map[kafka.Part]*lane)
+	notFetching := make(map[kafka.Part]*lane)
 	var parts []kafka.Part
 	now := fs.now()
 	for _, l := range fs.all() {
 		switch {
-		case !l.needsEnds(now):
+		case !l.needsSourceOffsets(now):
 		case replaced != nil: // its offsets mean other records
-			l.forgetEnds(fs.now())
+			l.forgetIfStale(fs.now())
 		default:
-			deaf[l.srcPart()] = l
+			notFetching[l.srcPart()] = l
 			parts = append(parts, l.srcPart())
 		}
 	}
 	if len(parts) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), askTimeout)
+	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), requestTimeout)
 	defer cancel()
 	logs, stable := logread.ListBounds(ctx, fs.src, parts), fs.src.ListOffsets(ctx, parts, kafka.AtEnd, true)
-	for p, l := range deaf {
+	for p, l := range notFetching {
 		if logs[p].Err == nil && stable[p].Err == nil {
-			l.noteEnds(logs[p].Start, stable[p].Offset, logs[p].End, fs.now())
+			l.setSourceOffsets(logs[p].Start, stable[p].Offset, logs[p].End, fs.now())
 		} else {
-			l.forgetEnds(fs.now())
+			l.forgetIfStale(fs.now())
 		}
 	}
 }
 
-// needsEnds reports whether the source's offsets must be listed, because no fetch response has reported them or will.
-func (l *lane) needsEnds(now time.Time) bool {
+// needsSourceOffsets reports whether the source's offsets must be listed, because no fetch response has reported them or will.
+func (l *lane) needsSourceOffsets(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
 	case l.opening.n == 0 && l.phase != phasePaused, l.phase == phaseClosed:
 		return false // without a position there is no lag
-	case now.Sub(l.source.updatedAt) < lookEach/2 && !l.fetch.replica.inUse: // watchReplicas lists only the readable end
+	case now.Sub(l.source.updatedAt) < listOffsetsEvery/2 && !l.fetch.replica.inUse: // watchReplicas lists only the readable end
 		return false
 	}
-	return l.source.end < 0 || !l.fault.since.IsZero() || !l.asksLocked(now)
+	return l.source.end < 0 || !l.fault.since.IsZero() || !l.fetchingLocked(now)
 }
 
-// asksLocked reports whether the lane is included in its fetcher's requests.
-func (l *lane) asksLocked(now time.Time) bool {
-	return l.phase == phaseCopying && l.mayFetchLocked() && !l.fetch.resolving && !l.fetch.forked && !l.fullLocked() &&
-		l.fetch.via != nil && !l.fetch.via.held.Load() && l.throttledLocked(now) == ""
+// fetchingLocked reports whether the lane is included in its fetcher's requests.
+func (l *lane) fetchingLocked(now time.Time) bool {
+	return l.phase == phaseCopying && l.mayFetchLocked() && !l.fetch.checkingOffset && !l.fetch.truncated && !l.fullLocked() &&
+		l.fetch.via != nil && !l.fetch.via.blocked.Load() && l.throttledLocked(now) == ""
 }
 
-// noteEnds notes the source's offsets as they are now.
-func (l *lane) noteEnds(start, stable, end int64, now time.Time) {
+// setSourceOffsets notes the source's offsets as they are now.
+func (l *lane) setSourceOffsets(start, stable, end int64, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.endsLocked(start, stable, end, now)
+	l.setSourceOffsetsLocked(start, stable, end, now)
 }
 
-func (l *lane) endsLocked(start, stable, end int64, now time.Time) {
+func (l *lane) setSourceOffsetsLocked(start, stable, end int64, now time.Time) {
 	nothingWaited := l.source.stable >= l.source.end
 	l.source.start = start
 	l.source.end = end
@@ -247,20 +247,20 @@ func (l *lane) endsLocked(start, stable, end int64, now time.Time) {
 	if stable != l.source.stable || stable >= end || nothingWaited {
 		l.source.stableAt = now
 		if l.fault.hangingTxn && l.phase.open() {
-			l.healthyLocked(now)
+			l.clearFaultLocked(now)
 		}
 	}
 	l.source.stable = stable
-	l.source.points.add(l.readable(), now)
+	l.source.points.add(l.readableLocked(), now)
 }
 
-// forgetEnds marks the source's offsets as unknown once they are stale.
-func (l *lane) forgetEnds(now time.Time) {
+// forgetIfStale marks the source's offsets as unknown once they are stale.
+func (l *lane) forgetIfStale(now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now.Sub(l.source.updatedAt) >= staleAfter {
-		l.unknownEndsLocked()
+		l.forgetLocked()
 	}
 }
 
-func (l *lane) unknownEndsLocked() { l.source.start, l.source.stable, l.source.end = -1, -1, -1 }
+func (l *lane) forgetLocked() { l.source.start, l.source.stable, l.source.end = -1, -1, -1 }

@@ -73,7 +73,7 @@ func (s sightings) age(off int64, now time.Duration) time.Duration {
 const lagBound = 0.08
 
 func share(got, want time.Duration) float64 {
-	return (got - want).Abs().Seconds() / (want + lagYoung).Seconds()
+	return (got - want).Abs().Seconds() / (want + lagAgeOffset).Seconds()
 }
 
 // Whatever comes in whatever rhythm over two days: the age of any record is right within 8 %.
@@ -95,7 +95,7 @@ func TestLagPoints_AgesAreRightWithinEightPerCent(t *testing.T) {
 					all = append(all, lagPoint{end: end, to: at})
 				}
 			}
-			if len(p.points) > lagKeep {
+			if len(p.points) > maxLagPoints {
 				t.Fatalf("%d points", len(p.points))
 			}
 			at += quiet
@@ -196,38 +196,38 @@ func TestWatchEnds_LaneThatMayNotRead(t *testing.T) {
 	src := &toldEnds{end: 100}
 	m.src, m.lanes[l.id] = src, l
 	l.opening.n = 1
-	l.observe(0, 100, 100, m.now())
+	l.noteFetchResponse(0, 100, 100, m.now())
 	l.landing.cursor.Src = 100
 	pass(time.Hour)
-	if m.fetchers.watchEnds(t.Context()); src.asked != 0 {
+	if m.fetchers.listSourceOffsets(t.Context()); src.asked != 0 {
 		t.Fatal("the source is asked for an idle lane's ends, which its fetch session would tell")
 	}
 	shows := func(what string, state model.State, readable int64, lag time.Duration) {
 		t.Helper()
-		l.overdue(m.now())
+		l.checkOverdue(m.now())
 		s := l.status(m.now())
 		if s.State != state || s.Readable != readable || s.LagSeconds != lag.Seconds() {
 			t.Fatalf("%s: %s, readable up to %d, %v seconds; want %s, %d, %v", what, s.State, s.Readable, s.LagSeconds, state, readable, lag)
 		}
 	}
-	l.sourceTrouble(model.ReasonNotAuthorized, "no READ")
+	l.noteSourceFault(model.ReasonNotAuthorized, "no READ")
 	pass(11 * time.Second)
 	src.end = 130
-	m.fetchers.watchEnds(t.Context())
+	m.fetchers.listSourceOffsets(t.Context())
 	pass(time.Minute)
 	shows("DESCRIBE is left", model.StateRetrying, 130, time.Minute)
 	src.err = kerr.TopicAuthorizationFailed
-	m.fetchers.watchEnds(t.Context())
+	m.fetchers.listSourceOffsets(t.Context())
 	shows("nothing is left", model.StateRetrying, -1, time.Minute)
 	src.err = nil
-	m.fetchers.watchEnds(t.Context())
+	m.fetchers.listSourceOffsets(t.Context())
 	shows("DESCRIBE is back", model.StateRetrying, 130, time.Minute)
 	src.err = kerr.NotLeaderForPartition
-	pass(lookEach)
-	m.fetchers.watchEnds(t.Context())
-	shows("a moment without leader", model.StateRetrying, 130, time.Minute+lookEach)
-	l.observe(0, 130, 130, m.now())
-	shows("READ is back", model.StateCopying, 130, time.Minute+lookEach)
+	pass(listOffsetsEvery)
+	m.fetchers.listSourceOffsets(t.Context())
+	shows("a moment without leader", model.StateRetrying, 130, time.Minute+listOffsetsEvery)
+	l.noteFetchResponse(0, 130, 130, m.now())
+	shows("READ is back", model.StateCopying, 130, time.Minute+listOffsetsEvery)
 }
 
 // A lane whose ends could not be asked for while it was in trouble asks again when it is not: an idle one would hear nothing.
@@ -237,10 +237,10 @@ func TestWatchEnds_IdleLaneWithoutEnds(t *testing.T) {
 	src := &toldEnds{end: 100}
 	m.src, m.lanes[l.id] = src, l
 	l.opening.n = 1
-	l.observe(0, 100, 100, m.now())
+	l.noteFetchResponse(0, 100, 100, m.now())
 	pass(time.Minute)
-	l.forgetEnds(m.now())
-	m.fetchers.watchEnds(t.Context())
+	l.forgetIfStale(m.now())
+	m.fetchers.listSourceOffsets(t.Context())
 	if s := l.status(m.now()); s.Readable != 100 {
 		t.Errorf("readable up to %d, want 100", s.Readable)
 	}
@@ -253,10 +253,10 @@ func TestWatchEnds_OtherSourceTellsNothing(t *testing.T) {
 	m.src, m.lanes[l.id] = src, l
 	m.view = offsetsync.NewView(statelog.New(m.opt.Target, "dr", statelog.Options{}))
 	l.opening.n = 1
-	l.observe(0, 100, 100, m.now())
-	m.source.replaced("another cluster answers")
+	l.noteFetchResponse(0, 100, 100, m.now())
+	m.source.stopForOtherCluster("another cluster answers")
 	pass(time.Minute)
-	m.fetchers.watchEnds(t.Context())
+	m.fetchers.listSourceOffsets(t.Context())
 	if s := l.status(m.now()); s.Readable != -1 || src.asked != 0 {
 		t.Errorf("readable up to %d, asked %d times", s.Readable, src.asked)
 	}

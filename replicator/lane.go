@@ -16,8 +16,8 @@ import (
 // maxInFlight is how many of a producer's last batches a broker remembers in order to detect duplicates.
 const maxInFlight = 5
 
-// place is how far a lane's batches are prepared. It is ahead of the cursor.
-type place struct {
+// prepareCursor is how far a lane's batches are prepared. It is ahead of the cursor.
+type prepareCursor struct {
 	src      int64 // next source offset to look at
 	planSrc  int64 // source offset that the plan expects for the next record
 	count    int64 // number of the next record
@@ -28,18 +28,18 @@ type place struct {
 
 // lane is the replication of one partition in this process. It has no goroutine: loops call its methods, none of which does I/O.
 type lane struct {
-	m         *Manager
-	id        model.Lane
-	topics    atomic.Pointer[model.Identity] // ident, for readers that do not hold mu
-	slot      atomic.Int32                   // which connection to the target leader it uses; all lanes start on 0
-	lastRound atomic.Uint64                  // the number of the last produce request that took one of its batches
-	restamps  atomic.Bool                    // see checkAppendTime
+	m           *Manager
+	id          model.Lane
+	topics      atomic.Pointer[model.Identity] // ident, for readers that do not hold mu
+	slot        atomic.Int32                   // which connection to the target leader it uses; all lanes start on 0
+	lastRequest atomic.Uint64                  // the number of the last produce request that took one of its batches
+	restamps    atomic.Bool                    // see checkAppendTime
 
-	mu     sync.Mutex // guards everything below, in all parts; never held across I/O
-	ident  model.Identity
-	limits batch.Limits
-	born   bool   // see Assignment.Born
-	gen    uint32 // incremented when buffered batches are dropped; chunks of an older generation are discarded
+	mu       sync.Mutex // guards everything below, in all parts; never held across I/O
+	ident    model.Identity
+	limits   batch.Limits
+	newTopic bool   // see Assignment.Born
+	gen      uint32 // incremented when buffered batches are dropped; chunks of an older generation are discarded
 
 	lifecycle
 	fault   faultState
@@ -71,13 +71,13 @@ type faultState struct {
 
 // controlState is what operators and the assignment of lanes require of the lane.
 type controlState struct {
-	offered      model.Identity // its topics in the last offer; lane.ident are those in use
-	assigned     uint64         // see Assignment.Epoch
-	outranked    uint64         // a later assignment under which another worker opened the lane; 0: none is known
-	intent       *intent        // an operator's command for the next opening
-	match        *matchJob      // the newest match of its target's records; nil once the lane has started
-	wasOffered   bool           // it was not only shown
-	wantsLeaders bool           // the leaders of its partitions are being tracked
+	offered       model.Identity // its topics in the last offer; lane.ident are those in use
+	assigned      uint64         // see Assignment.Epoch
+	supersededBy  uint64         // a later assignment under which another worker opened the lane; 0: none is known
+	intent        *intent        // an operator's command for the next opening
+	match         *matchJob      // the newest match of its target's records; nil once the lane has started
+	wasOffered    bool           // it was not only shown
+	tracksLeaders bool           // the leaders of its partitions are being tracked
 }
 
 // openingState is the current opening, and what the next one needs.
@@ -99,20 +99,20 @@ type openingState struct {
 
 // fetchState is the lane's place in its fetcher's session.
 type fetchState struct {
-	via         *fetcher
-	replica     replicaState
-	next        int64 // source offset to fetch
-	epoch       int32 // leader epoch of the batch before next
-	maxBytes    int32
-	idleAt      int64     // the offset at which a whole poll returned nothing; -1: none
-	resolving   bool      // next was reported as out of range or diverged, and that is being checked
-	forked      bool      // the source's log was truncated: nothing more of the old branch is sent
-	errors      int       // fetch errors in a row
-	corrupt     int       // how many of them were CORRUPT_MESSAGE
-	respondedAt time.Time // when a fetch response last included the lane
-	behindSince time.Time // since when it is known to be behind without such a response
-	pauseUntil  time.Time // it is omitted from fetches until then
-	pauseShort  bool      // that pause is so short that the fetcher should not start a long poll
+	via            *fetcher
+	replica        replicaState
+	next           int64 // source offset to fetch
+	epoch          int32 // leader epoch of the batch before next
+	maxBytes       int32
+	idleAt         int64     // the offset at which a whole poll returned nothing; -1: none
+	checkingOffset bool      // next was reported as out of range or diverged, and that is being checked
+	truncated      bool      // the source's log was truncated: nothing more of the old branch is sent
+	errors         int       // fetch errors in a row
+	corrupt        int       // how many of them were CORRUPT_MESSAGE
+	respondedAt    time.Time // when a fetch response last included the lane
+	behindSince    time.Time // since when it is known to be behind without such a response
+	pauseUntil     time.Time // it is omitted from fetches until then
+	pauseShort     bool      // that pause is so short that the fetcher should not start a long poll
 }
 
 // sourceState is what is known of the source partition.
@@ -129,23 +129,23 @@ type sourceState struct {
 type prepareState struct {
 	chunks   []chunk
 	running  bool // a worker has the oldest chunk
-	at       place
+	at       prepareCursor
 	refusal  *refusal // the record after the prepared ones cannot be sent
 	singlyTo int64    // records below this source offset are sent one per batch, to find the one that the target rejects
 }
 
 // sendState holds numbered batches until the target has acknowledged them.
 type sendState struct {
-	via      *sender
-	queue    []*outgoing // not sent yet
-	merges   []*outgoing // merges in queue that no worker has taken yet
-	inflight []*outgoing
-	failed   []*outgoing // the first batch that failed and those after it, in the order of sending
-	mergeCap int32       // limits merged batches since the target rejected one as too large; 0: it never did
-	proven   bool        // a batch was acknowledged since the lane was opened or repaired
-	unsureTo int64       // records below this count have an unknown outcome, and may still be written
-	lastTS   int64       // largest timestamp of the last acknowledged batch
-	sentAt   time.Time
+	via          *sender
+	queue        []*outgoing // not sent yet
+	merges       []*outgoing // merges in queue that no worker has taken yet
+	inflight     []*outgoing
+	failed       []*outgoing // the first batch that failed and those after it, in the order of sending
+	mergeCap     int32       // limits merged batches since the target rejected one as too large; 0: it never did
+	acknowledged bool        // a batch was acknowledged since the lane was opened or repaired
+	inDoubtTo    int64       // records below this count have an unknown outcome, and may still be written
+	lastTS       int64       // largest timestamp of the last acknowledged batch
+	sentAt       time.Time
 
 	failures              int   // rounds of sending that failed since a batch was acknowledged
 	sequenceErrors        int   // in a row
@@ -177,25 +177,25 @@ type landingState struct {
 
 // targetState is what is known of the target partition.
 type targetState struct {
-	start       int64     // log start offset up to which the state topic was trimmed
-	end         int64     // offset after the last batch that this process wrote; -1: none
-	unchecked   []stretch // offsets that another producer took and that are not inspected yet
+	start       int64          // log start offset up to which the state topic was trimmed
+	end         int64          // offset after the last batch that this process wrote; -1: none
+	unchecked   []foreignRange // offsets that another producer took and that are not inspected yet
 	inspecting  bool
 	belowMinISR string // how the partition that the lane waits for falls short of min.insync.replicas; see watchISRs
 	foreign     foreignState
 }
 
 func newLane(m *Manager, a Assignment, now time.Time) *lane {
-	l := &lane{m: m, id: a.Lane, limits: a.Limits, born: a.Born, lifecycle: lifecycle{state: model.StateWaiting, since: now},
+	l := &lane{m: m, id: a.Lane, limits: a.Limits, newTopic: a.Born, lifecycle: lifecycle{state: model.StateWaiting, since: now},
 		control: controlState{offered: a.Identity, assigned: a.Epoch}, opening: openingState{marker: -1},
 		fetch: fetchState{maxBytes: flow.LaneFetch, idleAt: -1, replica: replicaState{broker: -1}}, source: sourceState{start: -1, stable: -1, end: -1},
-		load: loadState{perOffset: firstPerOffset}, target: targetState{end: -1}}
-	l.joinsLocked(a.Identity)
+		load: loadState{bytesPerOffset: initialBytesPerOffset}, target: targetState{end: -1}}
+	l.setTopicsLocked(a.Identity)
 	return l
 }
 
-// joinsLocked sets the lane's topics. They change only while the lane has nothing in flight.
-func (l *lane) joinsLocked(ident model.Identity) {
+// setTopicsLocked sets the lane's topics. They change only while the lane has nothing in flight.
+func (l *lane) setTopicsLocked(ident model.Identity) {
 	l.ident = ident
 	l.topics.Store(&ident)
 }
@@ -227,9 +227,9 @@ func (l *lane) dropBuffersLocked() {
 	l.send.failed = nil
 	l.plan.pending = nil
 	l.prepare.refusal = nil
-	l.holdLocked(-l.load.held)
+	l.addBufferedLocked(-l.load.buffered)
 	l.fetch.idleAt = -1
-	l.countLocked()
+	l.updateBusyLocked()
 }
 
 // beginChecks records a new opening's marker and leader epoch, and restores since when the lane is behind.
@@ -255,14 +255,14 @@ func (l *lane) resetLocked(o offsetsync.Opening) {
 	l.fetch.next = at.Src
 	l.fetch.epoch = at.SrcEpoch
 	l.fetch.respondedAt = l.m.now()
-	l.fetch.resolving = false
-	l.fetch.forked = false
-	l.prepare.at = place{src: at.Src, planSrc: at.Src, count: at.Count, srcEpoch: at.SrcEpoch, epochs: logread.History(at, o.Epochs)}
+	l.fetch.checkingOffset = false
+	l.fetch.truncated = false
+	l.prepare.at = prepareCursor{src: at.Src, planSrc: at.Src, count: at.Count, srcEpoch: at.SrcEpoch, epochs: logread.History(at, o.Epochs)}
 	l.plan.durable = 0
 	l.plan.epochsTaken = len(o.Epochs)
 	l.plan.epochsDurable = len(o.Epochs)
-	l.send.unsureTo = at.Count
-	l.send.proven = false
+	l.send.inDoubtTo = at.Count
+	l.send.acknowledged = false
 	l.send.lastTS = 0
 	l.landing.cursor = at
 	l.landing.saved = at
@@ -276,21 +276,21 @@ func (l *lane) resetLocked(o offsetsync.Opening) {
 	l.beginStopLocked()
 }
 
-// leaving reports whether the lane must not be opened, because it is draining or stopped.
-func (l *lane) leaving() bool {
+// drainingOrStopped reports whether the lane must not be opened, because it is draining or stopped.
+func (l *lane) drainingOrStopped() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.draining || l.phase.stopped()
 }
 
-// healthyLocked ends a fault: the lane copies.
-func (l *lane) healthyLocked(now time.Time) {
+// clearFaultLocked ends a fault: the lane copies.
+func (l *lane) clearFaultLocked(now time.Time) {
 	l.fault.since = time.Time{}
 	l.fault.attempts = 0
 	l.fault.atSource = false
 	l.fault.noData = false
 	l.fault.hangingTxn = false
-	if d := l.leave; d != nil {
+	if d := l.departure; d != nil {
 		l.reportLocked(model.StateDraining, d.reason, d.detail, now)
 		return
 	}
@@ -299,26 +299,26 @@ func (l *lane) healthyLocked(now time.Time) {
 	}
 }
 
-// troubleLocked records an error that is retried. The lane shows as retrying once it has lasted for retryingAfter.
-func (l *lane) troubleLocked(r model.Reason, detail string, now time.Time) {
+// noteFaultLocked records an error that is retried. The lane shows as retrying once it has lasted for retryingAfter.
+func (l *lane) noteFaultLocked(r model.Reason, detail string, now time.Time) {
 	if l.fault.since.IsZero() {
 		l.fault.since = now
 	}
-	r, detail = l.unsealedLocked(r, detail)
+	r, detail = l.explainUnsealedLocked(r, detail)
 	l.fault.cause = refusal{reason: r, detail: detail}
-	l.overdueLocked(now)
+	l.showLastingFaultLocked(now)
 }
 
-// overdueLocked shows a fault that has lasted.
-func (l *lane) overdueLocked(now time.Time) {
+// showLastingFaultLocked shows a fault that has lasted.
+func (l *lane) showLastingFaultLocked(now time.Time) {
 	if !l.fault.since.IsZero() && now.Sub(l.fault.since) >= retryingAfter {
 		reason, detail := l.causeLocked()
 		l.reportLocked(model.StateRetrying, reason, detail, now)
 	}
 }
 
-// overdue checks whether a fault has lasted, or the response to a batch or to a write of its jumps is late.
-func (l *lane) overdue(now time.Time) {
+// checkOverdue checks whether a fault has lasted, or the response to a batch or to a write of its jumps is late.
+func (l *lane) checkOverdue(now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fault.since.IsZero() && len(l.send.inflight) > 0 && now.Sub(l.send.sentAt) > retryingAfter && l.throttledLocked(now) == "" {
@@ -334,31 +334,31 @@ func (l *lane) overdue(now time.Time) {
 		l.fault.since = l.plan.awaitedSince
 		l.fault.cause = refusal{reason: model.ReasonStateTopic, detail: "the target has not acknowledged a write to the state topic"}
 	}
-	l.overdueLocked(now)
+	l.showLastingFaultLocked(now)
 }
 
-// stalled reports whether the lane has been failing for so long that its fetcher should not wait for it.
-func (l *lane) stalled() bool { return l.state == model.StateRetrying }
+// retryingLocked reports whether the lane has been failing for so long that its fetcher should not wait for it.
+func (l *lane) retryingLocked() bool { return l.state == model.StateRetrying }
 
 // retryingAfter is how long a fault lasts before the lane is shown as retrying.
 const retryingAfter = 10 * time.Second
 
-// sourceTrouble records an error that keeps the lane from fetching. It does not replace an error on the target.
-func (l *lane) sourceTrouble(r model.Reason, detail string) {
+// noteSourceFault records an error that keeps the lane from fetching. It does not replace an error on the target.
+func (l *lane) noteSourceFault(r model.Reason, detail string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.names.doubted = true
+	l.names.fetchFailed = true
 	if !l.phase.open() || l.stopAt.ended() || !l.fault.since.IsZero() && !l.fault.atSource {
 		return
 	}
 	l.fault.atSource = true
-	l.troubleLocked(r, detail, l.m.now())
+	l.noteFaultLocked(r, detail, l.m.now())
 }
 
-func (l *lane) trouble(r model.Reason, detail string) {
+func (l *lane) noteFault(r model.Reason, detail string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.phase.active() && !l.waitsLocked() {
-		l.troubleLocked(r, detail, l.m.now())
+	if l.phase.active() && !l.awaitsTopicLocked() {
+		l.noteFaultLocked(r, detail, l.m.now())
 	}
 }

@@ -104,8 +104,8 @@ func TestLane_PanicStopsOnlyItsLane(t *testing.T) {
 	if got := l.status(m.now()); got.State != model.StateStopped || got.Reason != model.ReasonInternal || !strings.Contains(got.Detail, "source offset 100") {
 		t.Errorf("the lane is %s %s: %s", got.State, got.Reason, got.Detail)
 	}
-	if sent := takeAll(l, s); len(sent) > 0 || l.load.held != 0 || l.landing.cursor.Src != 100 {
-		t.Errorf("%d batches were sent, %d bytes are held, next is %d", len(sent), l.load.held, l.landing.cursor.Src)
+	if sent := takeAll(l, s); len(sent) > 0 || l.load.buffered != 0 || l.landing.cursor.Src != 100 {
+		t.Errorf("%d batches were sent, %d bytes are held, next is %d", len(sent), l.load.buffered, l.landing.cursor.Src)
 	}
 	feed(t, other, 0, 3)
 	if sent := takeAll(other, s); len(sent) != 1 {
@@ -191,8 +191,8 @@ func TestLane_SettleMovesTheCursor(t *testing.T) {
 	if want := (model.Cursor{Src: 105, Dst: 15, Count: 5, SrcEpoch: -1}); l.landing.cursor != want {
 		t.Fatalf("cursor is %+v, want %+v", l.landing.cursor, want)
 	}
-	if l.load.held != 0 || l.m.budget.Used() != 0 {
-		t.Fatalf("lane holds %d bytes, budget %d, after everything was settled", l.load.held, l.m.budget.Used())
+	if l.load.buffered != 0 || l.m.budget.Used() != 0 {
+		t.Fatalf("lane holds %d bytes, budget %d, after everything was settled", l.load.buffered, l.m.budget.Used())
 	}
 }
 
@@ -320,13 +320,13 @@ func TestLane_StoppedAtAGapKeepsNoFetcherBusy(t *testing.T) {
 	t.Parallel()
 	_, l, _ := newOpenLane(t)
 	l.mu.Lock()
-	l.fetch.resolving = true
+	l.fetch.checkingOffset = true
 	l.mu.Unlock()
-	if _, _, _, hold := l.position(); !hold {
+	if _, _, _, hold := l.nextFetch(); !hold {
 		t.Fatal("a lane that is being looked into is wanted soon")
 	}
 	l.stop(model.ReasonGap, "deleted before it was read")
-	if _, _, ok, hold := l.position(); ok || hold {
+	if _, _, ok, hold := l.nextFetch(); ok || hold {
 		t.Fatalf("a stopped lane: ok %v, hold %v", ok, hold)
 	}
 }
@@ -335,8 +335,8 @@ func TestLane_StoppedAtAGapKeepsNoFetcherBusy(t *testing.T) {
 func TestLater_LeavesAnOpenLaneAlone(t *testing.T) {
 	t.Parallel()
 	m, l, _ := newOpenLane(t)
-	l.observe(0, 100, 100, m.now()) // its source answers
-	m.opener.later(l, model.ReasonSuperseded, "another start of the lane was stored first")
+	l.noteFetchResponse(0, 100, 100, m.now()) // its source answers
+	m.opener.retryLater(l, model.ReasonSuperseded, "another start of the lane was stored first")
 	if !l.fault.since.IsZero() {
 		t.Fatalf("an open lane shows %+v", l.fault.cause)
 	}
@@ -396,19 +396,19 @@ func TestLane_SourceFaultEndsWithTheNextGoodAnswer(t *testing.T) {
 	start := m.now()
 	now := start
 	m.now = func() time.Time { return now }
-	l.sourceTrouble(model.ReasonNetwork, "connection cut")
+	l.noteSourceFault(model.ReasonNetwork, "connection cut")
 	now = start.Add(retryingAfter)
-	l.overdue(now)
+	l.checkOverdue(now)
 	if l.state != model.StateRetrying || l.reason != model.ReasonNetwork {
 		t.Fatalf("state %s, reason %s after a fault of %v", l.state, l.reason, retryingAfter)
 	}
-	l.observe(0, 100, 100, now)
+	l.noteFetchResponse(0, 100, 100, now)
 	if l.state != model.StateCopying {
 		t.Fatalf("state %s although the source answers again", l.state)
 	}
-	l.trouble(model.ReasonLeaderUnavailable, "no leader on the target")
-	l.sourceTrouble(model.ReasonNetwork, "connection cut")
-	l.observe(0, 100, 100, now)
+	l.noteFault(model.ReasonLeaderUnavailable, "no leader on the target")
+	l.noteSourceFault(model.ReasonNetwork, "connection cut")
+	l.noteFetchResponse(0, 100, 100, now)
 	if l.fault.since.IsZero() {
 		t.Fatal("an answer of the source ended a fault of the target")
 	}

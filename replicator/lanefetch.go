@@ -41,13 +41,13 @@ func (c *chunk) scan() (next int64, epoch int32, largest int64) {
 	return next, epoch, largest
 }
 
-// position returns what to fetch next. hold means that the lane is omitted only briefly, so the poll should be short.
-func (l *lane) position() (pos kafka.Position, gen uint32, ok, hold bool) {
+// nextFetch returns what to fetch next. hold means that the lane is omitted only briefly, so the poll should be short.
+func (l *lane) nextFetch() (pos kafka.Position, gen uint32, ok, soon bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.countLocked()
+	l.updateBusyLocked()
 	switch {
-	case l.phase == phaseOpening && !l.stalled() || l.fetch.resolving && l.phase.open():
+	case l.phase == phaseOpening && !l.retryingLocked() || l.fetch.checkingOffset && l.phase.open():
 		return pos, 0, false, true
 	case !l.fetch.pauseUntil.IsZero() && l.m.now().Before(l.fetch.pauseUntil):
 		return pos, 0, false, l.fetch.pauseShort
@@ -55,7 +55,7 @@ func (l *lane) position() (pos kafka.Position, gen uint32, ok, hold bool) {
 		return pos, 0, false, false
 	case l.fullLocked():
 		l.load.wasFull = true
-		return pos, 0, false, !l.stalled()
+		return pos, 0, false, !l.retryingLocked()
 	}
 	return kafka.Position{Offset: l.fetch.next, LeaderEpoch: -1, LastEpoch: l.fetch.epoch, MaxBytes: l.fetch.maxBytes}, l.gen, true, false
 }
@@ -84,48 +84,48 @@ func (l *lane) accept(c chunk) {
 	l.fetch.errors, l.fetch.corrupt = 0, 0
 	l.prepare.chunks = append(l.prepare.chunks, c)
 	size := int64(len(c.raw))
-	l.holdLocked(size)
-	l.load.perOffset = max(1, size/(next-l.fetch.next))
+	l.addBufferedLocked(size)
+	l.load.bytesPerOffset = max(1, size/(next-l.fetch.next))
 	l.fetch.next, l.fetch.epoch = next, epoch
-	l.fetchedLocked(c.last)
-	l.countLocked()
+	l.noteFetchedLocked(c.last)
+	l.updateBusyLocked()
 	// A lane asks for more only when it got much, so that a quiet one's entry in the fetch session does not change. It always has
 	// room for a batch like its last: a broker exceeds the limit only for the first partition of a response.
 	l.fetch.maxBytes = int32(min(max(min(max(flow.LaneFetch, 4*size), l.m.load.FetchSize()), largest+largest/4), 1<<29))
 }
 
-// current reports whether a fetch of that generation is still wanted.
-func (l *lane) current(gen uint32) bool {
+// inGeneration reports whether a fetch of that generation is still wanted.
+func (l *lane) inGeneration(gen uint32) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return gen == l.gen
 }
 
-// observe records the source's offsets from a successful fetch response.
-func (l *lane) observe(start, stable, end int64, now time.Time) {
+// noteFetchResponse records the source's offsets from a successful fetch response.
+func (l *lane) noteFetchResponse(start, stable, end int64, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.fetch.respondedAt = now
 	if l.fetch.replica.inUse {
-		l.raiseEndsLocked(start, stable, end, now)
+		l.raiseSourceOffsetsLocked(start, stable, end, now)
 	} else {
-		l.endsLocked(start, stable, end, now)
+		l.setSourceOffsetsLocked(start, stable, end, now)
 	}
 	if l.fault.atSource && l.phase == phaseCopying {
-		l.healthyLocked(now)
+		l.clearFaultLocked(now)
 	}
 }
 
-// readable is the last stable offset, or the high watermark if the link reads uncommitted records.
-func (l *lane) readable() int64 {
+// readableLocked is the last stable offset, or the high watermark if the link reads uncommitted records.
+func (l *lane) readableLocked() int64 {
 	if l.m.opt.ReadUncommitted {
 		return l.source.end
 	}
 	return l.source.stable
 }
 
-// idle records that a poll at off returned nothing: the offsets from off to the readable end may hold no records.
-func (l *lane) idle(off int64) {
+// noteEmptyPoll records that a poll at off returned nothing: the offsets from off to the readable end may hold no records.
+func (l *lane) noteEmptyPoll(off int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fetch.next == off {
@@ -144,5 +144,5 @@ func (l *lane) reached(end int64) bool {
 		return l.stopAt.finished
 	}
 	quiet := l.prepare.refusal == nil && !l.prepare.running && len(l.prepare.chunks)+len(l.send.queue)+len(l.send.inflight)+len(l.send.failed) == 0
-	return l.landing.cursor.Src >= end || quiet && l.fetch.idleAt == l.fetch.next && l.readable() >= end
+	return l.landing.cursor.Src >= end || quiet && l.fetch.idleAt == l.fetch.next && l.readableLocked() >= end
 }

@@ -32,7 +32,7 @@ func TestLane_LateAnswerOfAFormerLeaderChangesNothing(t *testing.T) {
 	l.fetch.epoch = 7 // of offset 104
 	l.mu.Unlock()
 	feed(t, l, 100, 3)
-	pos, _, _, _ := l.position()
+	pos, _, _, _ := l.nextFetch()
 	if pos.Offset != 105 || pos.LastEpoch != 7 {
 		t.Fatalf("the lane fetches at %d behind epoch %d, want 105 and 7", pos.Offset, pos.LastEpoch)
 	}

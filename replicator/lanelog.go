@@ -51,18 +51,18 @@ func (l *lane) logStateLocked(from model.State) {
 	if l.reason != model.ReasonNone {
 		attrs = append(attrs, "reason", l.reason, "detail", l.detail, "remedy", l.adviceLocked(0).String())
 	}
-	tell := func(level slog.Level, msg string) {
+	logEvent := func(level slog.Level, msg string) {
 		l.m.logLimited(event{level, msg, "reason", string(l.reason)}, attrs...)
 	}
 	switch {
 	case l.phase.stopped():
-		tell(slog.LevelError, "lane stopped")
+		logEvent(slog.LevelError, "lane stopped")
 	case l.state == model.StateRetrying:
-		tell(slog.LevelWarn, "lane in trouble")
+		logEvent(slog.LevelWarn, "lane in trouble")
 	case l.state == model.StateFinished:
-		tell(slog.LevelInfo, "lane reached stop_at")
+		logEvent(slog.LevelInfo, "lane reached stop_at")
 	case from == model.StateRetrying:
-		tell(slog.LevelInfo, "lane recovered")
+		logEvent(slog.LevelInfo, "lane recovered")
 	default:
 		l.m.log.Debug("lane state", attrs...)
 	}

@@ -47,15 +47,15 @@ func (p phase) active() bool { return !p.stopped() && !p.released() }
 
 // lifecycle is a lane's phase, and how it is shown. It is guarded by lane.mu.
 type lifecycle struct {
-	phase    phase
-	draining bool       // it starts nothing new, in any phase
-	leave    *departure // what it becomes once it has drained; nil when the whole manager drains
-	returns  bool       // it restarts as soon as it has drained
+	phase             phase
+	draining          bool       // it starts nothing new, in any phase
+	departure         *departure // what it becomes once it has drained; nil when the whole manager drains
+	restartAfterDrain bool       // it restarts as soon as it has drained
 
 	state  model.State // follows the phase; an active lane also shows retrying, draining or finished
 	reason model.Reason
 	detail string
-	skipTo int64 // see haltLocked
+	skipTo int64 // see needStopLocked
 	since  time.Time
 }
 
@@ -74,7 +74,7 @@ func (l *lane) mayPrepareLocked() bool {
 
 // maySendLocked reports whether the lane has a batch that may be sent now.
 func (l *lane) maySendLocked() bool {
-	return l.runningLocked() && !l.fetch.forked && len(l.send.queue) > 0 && l.send.queue[0].parts == nil && !l.waitsForPlanLocked() &&
+	return l.runningLocked() && !l.fetch.truncated && len(l.send.queue) > 0 && l.send.queue[0].parts == nil && !l.waitsForPlanLocked() &&
 		(len(l.send.inflight) == 0 || len(l.send.inflight) < l.windowLocked())
 }
 
@@ -89,7 +89,7 @@ func (l *lane) atRestLocked() bool {
 // drainedLocked reports whether every produce request and plan write has a response, so that nothing can be written later.
 func (l *lane) drainedLocked() bool {
 	return l.draining && l.phase == phaseCopying && len(l.send.inflight) == 0 && len(l.send.failed) == 0 && l.plan.writes == 0 &&
-		!l.prepare.running && !l.unsureLocked()
+		!l.prepare.running && !l.inDoubtLocked()
 }
 
 func (l *lane) currentPhase() phase {
@@ -100,17 +100,17 @@ func (l *lane) currentPhase() phase {
 
 // startLocked puts a new lane into phaseOpening. The caller queues it.
 func (l *lane) startLocked() {
-	l.wantLocked()
+	l.trackLeadersLocked()
 	l.enterLocked(phaseOpening, model.StateOpening, model.ReasonNone, "")
 }
 
 // restartLocked queues a waiting, stopped or released lane for the opener, with the topics of the last offer.
 func (l *lane) restartLocked() {
 	l.useOfferedLocked()
-	l.landing.exact, l.leave, l.draining = false, nil, l.m.closing.Load()
+	l.landing.exact, l.departure, l.draining = false, nil, l.m.closing.Load()
 	l.fault.since, l.fault.attempts = time.Time{}, 0
 	if l.control.intent != nil {
-		l.control.intent.waits = false
+		l.control.intent.awaitsTopic = false
 	}
 	l.startLocked()
 	l.m.opener.openQ.push(l)
@@ -119,8 +119,8 @@ func (l *lane) restartLocked() {
 // resumeLocked restarts a lane that has nothing in flight, unless its topic is paused. A pause is visible here once it is durable,
 // and the code that stored it checks every lane afterwards.
 func (l *lane) resumeLocked() {
-	l.returns = false
-	if p, ok := l.m.holds().Of(l.id.Topic); ok {
+	l.restartAfterDrain = false
+	if p, ok := l.m.pauses().Of(l.id.Topic); ok {
 		l.pauseLocked(p)
 		return
 	}
@@ -130,7 +130,7 @@ func (l *lane) resumeLocked() {
 // pauseLocked pauses a lane that is not open. An open one drains first.
 func (l *lane) pauseLocked(p model.Pause) {
 	l.enterLocked(phasePaused, model.StatePaused, orders.PauseReason(p), orders.PauseText(p))
-	l.unwantLocked()
+	l.untrackLeadersLocked()
 }
 
 // awaitTopicLocked has a stopped lane wait for the offer of a new target topic.
@@ -148,18 +148,18 @@ func (l *lane) begin(o offsetsync.Opening) {
 		return
 	}
 	l.phase = phaseCopying
-	l.healthyLocked(l.m.now())
+	l.clearFaultLocked(l.m.now())
 	l.mu.Unlock()
 	l.m.fetchers.place(l)
 }
 
-// needRepairLocked, needReopenLocked and fencedLocked make a phase due. The caller then calls proceedLocked.
+// needRepairLocked, needReopenLocked and markFencedLocked make a phase due. The caller then calls proceedLocked.
 func (l *lane) needRepairLocked() { l.phase = phaseRepairDue }
 func (l *lane) needReopenLocked() { l.phase = phaseReopenDue }
-func (l *lane) fencedLocked()     { l.phase = phaseFenced }
+func (l *lane) markFencedLocked() { l.phase = phaseFenced }
 
-// repairedLocked ends a repair. The lane continues with a window of one.
-func (l *lane) repairedLocked() { l.phase, l.send.proven = phaseCopying, false }
+// finishRepairLocked ends a repair. The lane continues with a window of one.
+func (l *lane) finishRepairLocked() { l.phase, l.send.acknowledged = phaseCopying, false }
 
 // reopenLocked has an open lane opened in a new term, as soon as it has nothing in flight.
 func (l *lane) reopenLocked() {
@@ -172,11 +172,11 @@ func (l *lane) proceedLocked() {
 	if len(l.send.inflight) > 0 || l.plan.writes > 0 && l.phase != phaseRepairDue {
 		return
 	}
-	if l.phase == phaseCopying && l.fetch.forked {
+	if l.phase == phaseCopying && l.fetch.truncated {
 		l.needReopenLocked()
 	}
 	if l.phase == phaseCopying {
-		l.refusedLocked()
+		l.stopAtRefusalLocked()
 	}
 	switch l.phase {
 	case phaseRepairDue:
@@ -194,15 +194,15 @@ func (l *lane) proceedLocked() {
 		l.enterLocked(phaseOpening, model.StateOpening, model.ReasonNone, "")
 		l.queueLocked(l.m.opener.openQ)
 	case phaseStopDue:
-		l.stoppedLocked()
+		l.finishStopLocked()
 	case phaseWaiting, phaseOpening, phaseCopying, phaseRepairing, phaseStopped, phasePaused, phaseClosed:
 	}
 }
 
-// haltLocked makes phaseStopDue due. skipTo is the source offset after the records that an operator can skip, or 0. The caller then
+// needStopLocked makes phaseStopDue due. skipTo is the source offset after the records that an operator can skip, or 0. The caller then
 // calls proceedLocked.
-func (l *lane) haltLocked(r model.Reason, skipTo int64, detail string) {
-	l.answerLocked(l.control.intent, stopError(r, detail))
+func (l *lane) needStopLocked(r model.Reason, skipTo int64, detail string) {
+	l.finishIntentLocked(l.control.intent, stopError(r, detail))
 	l.enterLocked(phaseStopDue, model.StateStopped, r, detail)
 	l.skipTo = max(l.skipTo, skipTo)
 }
@@ -216,8 +216,8 @@ func (l *lane) stop(r model.Reason, detail string) {
 
 func (l *lane) stopLocked(r model.Reason, detail string) {
 	known := l.phase.open() || l.landing.exact // else how it ended was decided before, or is what the opener was to find out
-	if l.haltLocked(r, 0, detail); len(l.send.inflight) == 0 {
-		l.stoppedLocked()
+	if l.needStopLocked(r, 0, detail); len(l.send.inflight) == 0 {
+		l.finishStopLocked()
 		l.landing.exact = l.landing.exact && known
 	}
 }
@@ -230,11 +230,11 @@ func (l *lane) stopQuietly(r model.Reason, detail string) {
 	l.stopLocked(r, detail)
 }
 
-// stoppedLocked releases what a stopped lane holds. If the outcome of every batch is known, its cursor is a clean end, and the
+// finishStopLocked releases what a stopped lane holds. If the outcome of every batch is known, its cursor is a clean end, and the
 // next start needs no seal.
-func (l *lane) stoppedLocked() {
+func (l *lane) finishStopLocked() {
 	l.phase = phaseStopped
-	l.landing.exact = l.opening.local && !l.unsureLocked() && l.plan.writes == 0 && cleanReason(l.reason)
+	l.landing.exact = l.opening.local && !l.inDoubtLocked() && l.plan.writes == 0 && cleanReason(l.reason)
 	l.dropBuffersLocked()
 }
 
@@ -250,25 +250,25 @@ func (l *lane) departLocked(d *departure) {
 	if d.state != model.StateClosed && (l.phase.stopped() || l.phase == phaseClosed) {
 		return
 	}
-	l.leave = d
+	l.departure = d
 	l.draining = true
-	l.returns = d.state == model.StateOpening
+	l.restartAfterDrain = d.state == model.StateOpening
 	if l.phase.open() {
 		l.reportLocked(model.StateDraining, d.reason, d.detail, l.m.now())
 	}
 }
 
-// returnLocked has a departing lane restart once it has drained.
-func (l *lane) returnLocked() { l.returns = true }
+// restartAfterDrainLocked has a departing lane restart once it has drained.
+func (l *lane) restartAfterDrainLocked() { l.restartAfterDrain = true }
 
 // finishDeparture releases the lane if it has drained. unsaved says that only its clean end is still to be stored.
 func (l *lane) finishDeparture(d *departure) (gone, unsaved bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case l.leave != d: // it was restarted, or departs in another way
+	case l.departure != d: // it was restarted, or departs in another way
 	case l.phase.stopped() && d.state != model.StateClosed: // an operator has to act first
-		l.leave, l.draining = nil, false
+		l.departure, l.draining = nil, false
 	case !l.atRestLocked():
 		return false, false
 	case (l.drainedLocked() || l.landing.exact) && (l.landing.cursor != l.landing.saved || !l.landing.savedClean || len(l.landing.unsaved) > 0):
@@ -284,19 +284,19 @@ var errReleased = errors.New("the lane was paused or released meanwhile")
 
 // releaseLocked ends the departure of a lane that has nothing in flight.
 func (l *lane) releaseLocked(d *departure) {
-	l.leave = nil
+	l.departure = nil
 	l.draining = false
 	l.landing.exact = false
-	l.fetch.resolving = false
+	l.fetch.checkingOffset = false
 	l.fault.since = time.Time{}
-	l.answerLocked(l.control.intent, errReleased)
+	l.finishIntentLocked(l.control.intent, errReleased)
 	l.enterLocked(d.phase(), d.state, d.reason, d.detail)
 	l.dropBuffersLocked()
 	if l.phase != phasePaused {
-		l.unknownEndsLocked() // they are no longer listed
+		l.forgetLocked() // they are no longer listed
 	}
-	l.unwantLocked()
-	if l.returns {
+	l.untrackLeadersLocked()
+	if l.restartAfterDrain {
 		l.resumeLocked()
 	}
 }

@@ -88,7 +88,7 @@ func TestLifecycle_WhatEachPhaseAllows(t *testing.T) {
 		"fenced":        {first: kerr.ProducerFenced, due: phaseFenced, after: phaseOpening},
 		"rejected":      {first: kerr.InvalidRecord, due: phaseStopDue, after: phaseStopped},
 		"stopped":       {then: func(l *lane) { l.stop(model.ReasonSourceDeleted, "") }, due: phaseStopDue, after: phaseStopped},
-		"source forked": {then: func(l *lane) { l.cutOff(1) }, due: phaseCopying, after: phaseOpening, fetch: true},
+		"source forked": {then: func(l *lane) { l.reopenTruncated(1) }, due: phaseCopying, after: phaseOpening, fetch: true},
 		"draining":      {then: func(l *lane) { l.departLocked(paused) }, due: phaseCopying, after: phaseCopying},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -123,13 +123,13 @@ func TestLifecycle_EndOfAHangingTransactionDoesNotResumeALane(t *testing.T) {
 	} {
 		m, l, _ := newOpenLane(t)
 		l.fault = faultState{} // it has no source leader
-		l.noteEnds(0, 100, 200, m.now())
-		l.hangs(waitsForTxn{stable: 100}, kafka.Producer{TxnStart: 100}, time.Hour, m.now())
+		l.setSourceOffsets(0, 100, 200, m.now())
+		l.showHangingTxn(txnWait{stable: 100}, kafka.Producer{TxnStart: 100}, time.Hour, m.now())
 		if l.reason != model.ReasonHangingTxn {
 			t.Fatalf("the lane is %s %s", l.state, l.reason)
 		}
 		end(l)
-		if l.noteEnds(0, 200, 200, m.now()); l.state != want {
+		if l.setSourceOffsets(0, 200, 200, m.now()); l.state != want {
 			t.Errorf("a lane that was %s shows as %s", want, l.state)
 		}
 	}

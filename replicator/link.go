@@ -69,8 +69,8 @@ func newLink(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *link {
 	return lk
 }
 
-// take returns the lane of an assignment and whether it was there before. While the manager drains there are no new ones.
-func (lk *link) take(a Assignment) (l *lane, found bool) {
+// laneFor returns the lane of an assignment and whether it was there before. While the manager drains there are no new ones.
+func (lk *link) laneFor(a Assignment) (l *lane, found bool) {
 	lk.lanesMu.Lock()
 	defer lk.lanesMu.Unlock()
 	if l, found = lk.lanes[a.Lane]; found || lk.closing.Load() {
@@ -151,7 +151,7 @@ func (lk *link) onChange(ctx context.Context, f func()) {
 		f()
 		select {
 		case <-changed:
-			pause.For(ctx, lookEvery) // one call covers many changes
+			pause.For(ctx, statePollEvery) // one call covers many changes
 		case <-ctx.Done():
 		}
 	}

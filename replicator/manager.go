@@ -117,7 +117,7 @@ func newManager(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *Man
 	m := &Manager{link: lk}
 	lk.newLane = func(a Assignment) *lane { return newLane(m, a, lk.now()) }
 	m.source = &sourceGuard{link: lk, changed: make(chan struct{})}
-	m.queues = &brokerQueues{link: lk, unled: make(map[parked]struct{})}
+	m.queues = &brokerQueues{link: lk, leaderless: make(map[parked]struct{})}
 	m.matcher = &matcher{link: lk, slots: make(chan struct{}, MatchesAtOnce)}
 	m.mirrors = &mirrorChecks{link: lk, checkQ: newQueue(), recheckQ: newQueue()}
 	m.preparers = &preparers{link: lk, queue: newQueue()}
@@ -131,13 +131,13 @@ func newManager(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *Man
 	m.opener = &opener{link: lk, source: m.source, matcher: m.matcher, mirrors: m.mirrors, slicer: m.slicer, drainer: m.drainer,
 		openQ: newQueue(), repairQ: newQueue()}
 	m.commands = &commands{link: lk, source: m.source, matcher: m.matcher, recorder: m.recorder, slicer: m.slicer, drainer: m.drainer,
-		ordering: make(map[string]bool)}
+		inProgress: make(map[string]bool)}
 	m.Tune(opt.Tuning)
 	return m
 }
 
-// drainTime bounds how long a stop waits for answers.
-const drainTime = 20 * time.Second
+// drainTimeout bounds how long a stop waits for answers.
+const drainTimeout = 20 * time.Second
 
 // Run copies until ctx ends, then drains: it finishes what was sent and stores clean ends. It returns nil after a clean
 // end, ErrForced when draining was cut short, an OwnedError when another instance owns the link.
@@ -161,7 +161,7 @@ func (m *Manager) Run(ctx, hard context.Context) error {
 	case cause = <-m.fatal:
 		m.drainer.drainForFailover(hard, cause)
 	}
-	clean := cause == nil && work.Err() == nil && m.finish(ctx, hard)
+	clean := cause == nil && work.Err() == nil && m.shutDown(ctx, hard)
 	m.stopWork(errStopped)
 	err := g.Wait()
 	m.tasks.Wait()
@@ -182,14 +182,14 @@ var ErrForced = errors.New("stopped before every produce request had a response"
 
 var errStopped = errors.New("stopped")
 
-// finish drains within its time, or until hard ends.
-func (m *Manager) finish(ctx, hard context.Context) bool {
-	drainCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTime)
+// shutDown drains within its time, or until hard ends.
+func (m *Manager) shutDown(ctx, hard context.Context) bool {
+	drainCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
 	defer cancel()
 	defer context.AfterFunc(hard, cancel)()
 	clean := m.drainer.drain(drainCtx)
 	if clean {
-		m.owner.disown(drainCtx)
+		m.owner.releaseClaim(drainCtx)
 	}
 	return clean
 }
@@ -207,7 +207,7 @@ func (m *Manager) loops(ctx context.Context, g *errgroup.Group) {
 		start(func(ctx context.Context) { m.queues.serve(ctx, q, work) })
 	}
 
-	start(m.owner.beat, m.owner.guard, m.owner.watchSuspension, m.terms.renewDaily, m.follow, m.runRouter)
+	start(m.owner.sendHeartbeats, m.owner.guard, m.owner.watchSuspension, m.terms.renewDaily, m.followOtherWorkers, m.runRouter)
 	start(m.senders.runSpreader, m.recorder.runFlusher, m.mirrors.watchForeign, m.mirrors.runRechecks)
 	start(func(ctx context.Context) { m.load.Source.Measure(ctx, m.opt.Source, kafka.SendBufferConfig, m.log) })
 	start(func(ctx context.Context) { m.load.Target.Measure(ctx, m.opt.Target, kafka.ReceiveBufferConfig, m.log) })
@@ -217,14 +217,14 @@ func (m *Manager) loops(ctx context.Context, g *errgroup.Group) {
 	for _, q := range m.recorder.planQs {
 		start(func(ctx context.Context) { m.recorder.runPlanner(ctx, q) })
 	}
-	serve(m.opener.openQ, m.opener.enter)
+	serve(m.opener.openQ, m.opener.open)
 	serve(m.opener.repairQ, m.opener.repairWhileLeader)
 	serve(m.mirrors.checkQ, m.mirrors.checkAll)
 	repeat(watchEvery, m.watch)
 	repeat(watchEvery, m.watchLoad)
 	repeat(watchEvery, m.FinishLanes)
-	repeat(lookEach, m.fetchers.watchEnds)
-	repeat(lookEach, m.fetchers.watchReplicas)
+	repeat(listOffsetsEvery, m.fetchers.listSourceOffsets)
+	repeat(listOffsetsEvery, m.fetchers.watchReplicas)
 	repeat(quietEvery, m.fetchers.watchQuiet)
 	repeat(isrEvery, m.senders.watchISRs)
 	repeat(trimEvery, m.recorder.trim)
@@ -289,7 +289,7 @@ func (m *Manager) reroute() {
 func (m *Manager) watch(context.Context) {
 	now, lanes := m.now(), m.all()
 	for _, l := range lanes {
-		l.overdue(now)
+		l.checkOverdue(now)
 		l.noticeOtherWorker(m.view)
 		if m.opt.Shared {
 			m.removeIfRetired(l)

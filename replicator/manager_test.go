@@ -26,7 +26,7 @@ func TestLanes_SortedAndCurrent(t *testing.T) {
 	expect(0, 1)
 	f.m.Gone([]model.Lane{f.lane(9)}, model.ReasonSourceReplaced)
 	expect(0, 1, 9)
-	f.m.source.enterAgain() // which forgets a lane that was only shown
+	f.m.source.restartLanes() // which forgets a lane that was only shown
 	f.m.Gone([]model.Lane{f.lane(5)}, model.ReasonTargetLost)
 	expect(0, 1, 5)
 }

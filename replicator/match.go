@@ -106,21 +106,21 @@ const (
 	comparingRecords = "comparing the target's records with the source's"
 )
 
-func (l *lane) newMatchLocked(req MatchRequest, automatic bool) *matchJob {
+func (l *lane) newJobLocked(req MatchRequest, automatic bool) *matchJob {
 	j := &matchJob{lane: l, req: req, automatic: automatic, began: l.m.now(), done: make(chan struct{})}
 	l.control.match = j
 	j.showLocked(model.StateOpening, model.ReasonNone, checkingTarget)
 	return j
 }
 
-// matchAutomatically returns a new job for a lane in the opener, or nil if one is under way.
-func (l *lane) matchAutomatically(empty bool) *matchJob {
+// automaticJob returns a new job for a lane in the opener, or nil if one is under way.
+func (l *lane) automaticJob(empty bool) *matchJob {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if j := l.control.match; l.control.intent != nil || j != nil && j.automatic && j.ended.IsZero() && j.req.Identity == l.ident {
 		return nil
 	}
-	return l.newMatchLocked(MatchRequest{Lane: l.id, Identity: l.ident, Empty: empty}, true)
+	return l.newJobLocked(MatchRequest{Lane: l.id, Identity: l.ident, Empty: empty}, true)
 }
 
 // wantedLocked reports whether the lane still waits for the job. Once it does not, it never will.
@@ -188,12 +188,12 @@ func (mt *matcher) prepare(ctx context.Context, jobs []*matchJob) (waiting []*ma
 		case ctx.Err() != nil:
 			return nil
 		case p.Err == nil && j.req.Empty:
-			j.handToOpener(&intent{kind: model.OrderAdopt, adoption: &adoption{Match: model.Match{ResumeAt: p.ResumeAt}, empty: true}, answer: make(chan error, 1)})
+			j.handToOpener(&intent{kind: model.OrderAdopt, adoption: &adoption{Match: model.Match{ResumeAt: p.ResumeAt}, empty: true}, result: make(chan error, 1)})
 		case p.Err == nil:
 			j.noteUnchecked(p.Unchecked)
 			j.show(model.StateOpening, model.ReasonNone, comparingRecords)
 			mt.spawn(func(ctx context.Context) { mt.runMatch(ctx, j, p.Run) })
-		case mt.waitsOut(j, p.Err):
+		case mt.shouldRetry(j, p.Err):
 			j.show(model.StateRetrying, model.ReasonNotEmpty, p.Err.Error())
 			waiting = append(waiting, j)
 		default:
@@ -213,13 +213,13 @@ func (j *matchJob) noteUnchecked(text string) {
 	j.unchecked = text
 }
 
-// waitsOut reports whether a job is prepared again after an error.
-func (mt *matcher) waitsOut(j *matchJob, err error) bool {
-	waited, patience := mt.now().Sub(j.began), mt.opt.Adopting.Patience
+// shouldRetry reports whether a job is prepared again after an error.
+func (mt *matcher) shouldRetry(j *matchJob, err error) bool {
+	waited, timeout := mt.now().Sub(j.began), mt.opt.Adopting.Patience
 	if !j.automatic {
 		return errors.Is(err, ErrOpenTransaction) && waited < TransactionPatience
 	}
-	return !endsMatch(err) && (patience == 0 || waited < patience)
+	return !endsMatch(err) && (timeout == 0 || waited < timeout)
 }
 
 // endsMatch reports whether an error of matching needs an operator.
@@ -255,7 +255,7 @@ func (mt *matcher) runMatch(ctx context.Context, j *matchJob, run func(context.C
 	case ctx.Err() != nil:
 	case it != nil:
 		j.handToOpener(it)
-	case err != nil && j.wanted() && j.automatic && mt.waitsOut(j, err):
+	case err != nil && j.wanted() && j.automatic && mt.shouldRetry(j, err):
 		j.show(model.StateRetrying, model.ReasonNotEmpty, err.Error())
 		mt.after(matchRetry, func() { mt.start([]*matchJob{j}) })
 	default:

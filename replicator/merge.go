@@ -26,7 +26,7 @@ func (l *lane) mergeRuleLocked() (merge.Rule, bool) {
 		return merge.Rule{}, false
 	}
 	window := maxInFlight
-	if l.old(l.send.queue[0].maxTS) {
+	if l.mayExpire(l.send.queue[0].maxTS) {
 		window = 1
 	}
 	if len(l.send.inflight)+len(l.send.queue) <= window && !l.m.stress {
@@ -38,7 +38,7 @@ func (l *lane) mergeRuleLocked() (merge.Rule, bool) {
 		Window: window, RoundTrip: l.m.load.Target.RoundTrip(), Busy: l.m.load.Busy.Load(), Cores: l.m.mergers.cores, Largest: int64(largest), LargestZstd: int64(zstd),
 		Replicated: l.m.dstLeaders.Replicated(l.dstPart()),
 		Throttled:  l.send.via != nil && l.send.via.throttle.Recent(now) > 0,
-		Losing:     l.load.losing && l.throttledLocked(now) == "", LosingRate: l.load.losingRate,
+		Losing:     l.load.fallingBehind && l.throttledLocked(now) == "", LosingRate: l.load.fallingBehindRate,
 	}.Rule(), largest > 0
 }
 
@@ -163,10 +163,10 @@ func (ms *mergers) serve(ctx context.Context) {
 
 // mergeJob is a worker's own copy of what a merge needs: the lane may drop its buffers at any time.
 type mergeJob struct {
-	standIn *outgoing
-	gen     uint32
-	raws    [][]byte
-	limits  batch.Limits
+	placeholder *outgoing
+	gen         uint32
+	raws        [][]byte
+	limits      batch.Limits
 }
 
 // mergeNext is mergeOldest, and wakes the lane's sender if it can send now.
@@ -199,7 +199,7 @@ func (l *lane) takeMerge() (mergeJob, bool) {
 	if len(l.send.merges) > 0 {
 		l.m.mergers.queue.push(l)
 	}
-	job := mergeJob{standIn: o, gen: l.gen, raws: make([][]byte, len(o.parts)), limits: l.m.limitsNow(l.limits)}
+	job := mergeJob{placeholder: o, gen: l.gen, raws: make([][]byte, len(o.parts)), limits: l.m.limitsNow(l.limits)}
 	job.limits.MaxBytes, job.limits.ZstdBytes = l.largestMergedLocked()
 	if job.limits.MaxBytes == 0 { // turned off since the merge was queued
 		job.raws = nil
@@ -229,9 +229,9 @@ func (l *lane) finishMerge(job mergeJob, results []merge.Result) {
 	if job.gen != l.gen {
 		return
 	}
-	parts := job.standIn.parts
+	parts := job.placeholder.parts
 	last := parts[len(parts)-1]
-	last.srcEnd, last.srcEpoch = job.standIn.srcEnd, job.standIn.srcEpoch // see advanceLocked
+	last.srcEnd, last.srcEpoch = job.placeholder.srcEnd, job.placeholder.srcEpoch // see advanceLocked
 	var done []*outgoing
 	next := 0
 	for _, r := range results {
@@ -242,7 +242,7 @@ func (l *lane) finishMerge(job mergeJob, results []merge.Result) {
 	for _, o := range done {
 		o.final = true
 	}
-	at := slices.Index(l.send.queue, job.standIn)
+	at := slices.Index(l.send.queue, job.placeholder)
 	l.send.queue = slices.Replace(l.send.queue, at, at+1, done...)
 }
 
@@ -256,6 +256,6 @@ func (l *lane) replaceLocked(parts []*outgoing, raw []byte) *outgoing {
 		change -= p.size()
 		p.drop()
 	}
-	l.holdLocked(change)
+	l.addBufferedLocked(change)
 	return o
 }

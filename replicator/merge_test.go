@@ -69,8 +69,8 @@ func TestMerge_WhatArrivesWhileTheWindowIsFull(t *testing.T) {
 	for _, o := range append(inflight[1:], o) {
 		l.settle(o, l.landing.cursor.Dst, nil)
 	}
-	if want := (model.Cursor{Src: 246, Dst: 156, Count: 146, SrcEpoch: -1}); l.landing.cursor != want || l.load.held != 0 || m.load.Held.Load() != 0 || m.budget.Used() != 0 {
-		t.Fatalf("cursor %+v, want %+v; the lane holds %d bytes, the link %d, the budget %d", l.landing.cursor, want, l.load.held, m.load.Held.Load(), m.budget.Used())
+	if want := (model.Cursor{Src: 246, Dst: 156, Count: 146, SrcEpoch: -1}); l.landing.cursor != want || l.load.buffered != 0 || m.load.Held.Load() != 0 || m.budget.Used() != 0 {
+		t.Fatalf("cursor %+v, want %+v; the lane holds %d bytes, the link %d, the budget %d", l.landing.cursor, want, l.load.buffered, m.load.Held.Load(), m.budget.Used())
 	}
 }
 
@@ -119,8 +119,8 @@ func TestMerge_WhatIsSmallDependsOnTheRoundTrip(t *testing.T) {
 		m, l, s := provenLane(t)
 		m.load.Target.SetRoundTrip(c.roundTrip)
 		m.load.Busy.Add(c.busy)
-		l.load.losing, l.send.via = c.losing, s
-		m.throttled(sideTarget, &s.throttle, c.throttled)
+		l.load.fallingBehind, l.send.via = c.losing, s
+		m.noteThrottle(sideTarget, &s.throttle, c.throttled)
 		feed(t, l, 101, slices.Repeat([]int{recordsFor(c.size)}, 8)...)
 		if first := sendAll(l, s)[0]; (first.form == formMerge) != c.merged {
 			t.Errorf("%s: the first batch has the form %s", name, first.form)
@@ -205,8 +205,8 @@ func TestMerge_ResultForDroppedBuffersIsVoid(t *testing.T) {
 	}
 	l.begin(offsetsync.Opening{N: 2, Term: testTerm, Origin: l.landing.cursor})
 	l.finishMerge(job, l.m.mergers.join(l.id, job))
-	if len(l.send.queue) > 0 || l.load.held != 0 || m.budget.Used() != 0 {
-		t.Fatalf("%d batches wait; the lane holds %d bytes, the budget %d", len(l.send.queue), l.load.held, m.budget.Used())
+	if len(l.send.queue) > 0 || l.load.buffered != 0 || m.budget.Used() != 0 {
+		t.Fatalf("%d batches wait; the lane holds %d bytes, the budget %d", len(l.send.queue), l.load.buffered, m.budget.Used())
 	}
 }
 

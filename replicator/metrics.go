@@ -86,17 +86,17 @@ type Collector struct {
 	descs   map[string]*prometheus.Desc
 }
 
-// laneFigure is one per-lane metric.
-type laneFigure struct {
-	name, help string
-	kind       prometheus.ValueType
-	value      func(*model.LaneStatus) float64
-	source     bool // means something only once the source has told its end
+// laneMetric is one per-lane metric.
+type laneMetric struct {
+	name, help         string
+	kind               prometheus.ValueType
+	value              func(*model.LaneStatus) float64
+	needsSourceOffsets bool // means something only once the source has told its end
 }
 
-func laneFigures() []laneFigure {
+func laneMetrics() []laneMetric {
 	g, c := prometheus.GaugeValue, prometheus.CounterValue
-	return []laneFigure{
+	return []laneMetric{
 		{"lockstep_lane_source_start_offset", "Start of the source log.", g, func(s *model.LaneStatus) float64 { return float64(s.SrcStart) }, true},
 		{"lockstep_lane_source_stable_offset", "Last stable offset of the source.", g, func(s *model.LaneStatus) float64 { return float64(s.SrcStable) }, true},
 		{"lockstep_lane_source_end_offset", "End of the source log.", g, func(s *model.LaneStatus) float64 { return float64(s.SrcEnd) }, true},
@@ -124,7 +124,7 @@ func NewCollector(perLane bool, links func() []LinkStatus) *Collector {
 	if perLane {
 		labels = append(labels, "topic", "partition")
 	}
-	for _, f := range laneFigures() {
+	for _, f := range laneMetrics() {
 		c.descs[f.name] = prometheus.NewDesc(f.name, f.help, labels, nil)
 	}
 	c.descs[stateMetric] = prometheus.NewDesc(stateMetric, "Lanes by state.", []string{"link", "state", "reason"}, nil)
@@ -170,11 +170,11 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	for _, s := range c.links() {
 		c.lanes(ch, s)
 		c.states(ch, s)
-		c.held(ch, s)
+		c.linkStall(ch, s)
 		c.roundTrip(ch, s.Link, "source", s.SourceRoundTrip)
 		c.roundTrip(ch, s.Link, "target", s.TargetRoundTrip)
 		c.bottlenecks(ch, s)
-		c.ruled(ch, s)
+		c.ruleCounts(ch, s)
 		for form, n := range s.Batches {
 			ch <- prometheus.MustNewConstMetric(c.descs[formMetric], prometheus.CounterValue, float64(n), s.Link, form)
 		}
@@ -205,8 +205,8 @@ func (c *Collector) states(ch chan<- prometheus.Metric, s LinkStatus) {
 	}
 }
 
-// held shows what holds a link as a whole: one that has no lanes yet is in no lane's figure.
-func (c *Collector) held(ch chan<- prometheus.Metric, s LinkStatus) {
+// linkStall shows what holds a link as a whole: one that has no lanes yet is in no lane's figure.
+func (c *Collector) linkStall(ch chan<- prometheus.Metric, s LinkStatus) {
 	v := 0.0
 	if s.Reason != model.ReasonNone {
 		v = 1
@@ -234,8 +234,8 @@ func (c *Collector) bottlenecks(ch chan<- prometheus.Metric, s LinkStatus) {
 	}
 }
 
-// ruled exports the outcomes and the masks' matches of each topic that has rules.
-func (c *Collector) ruled(ch chan<- prometheus.Metric, s LinkStatus) {
+// ruleCounts exports the outcomes and the masks' matches of each topic that has rules.
+func (c *Collector) ruleCounts(ch chan<- prometheus.Metric, s LinkStatus) {
 	for _, n := range model.RulesByTopic(s.Lanes) {
 		for _, m := range n.Masks {
 			m.Mask = asLabel(m.Mask)
@@ -261,12 +261,12 @@ func asLabel(path string) string {
 }
 
 func (c *Collector) lanes(ch chan<- prometheus.Metric, s LinkStatus) {
-	for _, f := range laneFigures() {
+	for _, f := range laneMetrics() {
 		sum, known := s.Removed[f.name], false
 		for i := range s.Lanes {
 			l := &s.Lanes[i]
 			v := f.value(l)
-			if f.source && (l.SrcEnd < 0 || v < 0) {
+			if f.needsSourceOffsets && (l.SrcEnd < 0 || v < 0) {
 				continue // unknown is no figure: a missing series, not a lag of 0
 			}
 			known = true
@@ -280,7 +280,7 @@ func (c *Collector) lanes(ch chan<- prometheus.Metric, s LinkStatus) {
 				sum += max(0, v)
 			}
 		}
-		if !c.perLane && (known || !f.source) {
+		if !c.perLane && (known || !f.needsSourceOffsets) {
 			ch <- prometheus.MustNewConstMetric(c.descs[f.name], f.kind, sum, s.Link)
 		}
 	}

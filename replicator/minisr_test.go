@@ -67,7 +67,7 @@ func TestLane_NamesTheBrokersOutOfSync(t *testing.T) {
 	}
 	m, l, pass := clocked(t)
 	s := &sender{pool: m.senders}
-	l.healthyLocked(m.now()) // it has no source here
+	l.clearFaultLocked(m.now()) // it has no source here
 	feed(t, l, 100, 1)
 	o := l.take(s)
 	if parts := l.awaitedParts(m.now()); len(parts) > 0 {
@@ -78,7 +78,7 @@ func TestLane_NamesTheBrokersOutOfSync(t *testing.T) {
 		t.Errorf("a lane without a response waits for %v", parts)
 	}
 	l.noteISR(belowMinISR("orders", part, 2))
-	l.overdue(m.now())
+	l.checkOverdue(m.now())
 	got := l.status(m.now())
 	if got.State != model.StateRetrying || got.Reason != model.ReasonMinISR || !strings.Contains(got.Detail, "min.insync.replicas=2: brokers 2, 3 are out of sync") {
 		t.Errorf("the lane is %s %s: %s", got.State, got.Reason, got.Detail)
@@ -93,11 +93,11 @@ func TestLane_NamesTheBrokersOutOfSync(t *testing.T) {
 func TestLane_RetriesWhileItsJumpsAreNotStored(t *testing.T) {
 	t.Parallel()
 	m, l, pass := clocked(t)
-	l.healthyLocked(m.now())
+	l.clearFaultLocked(m.now())
 	after := func(d time.Duration) model.LaneStatus {
-		l.overdue(m.now())
+		l.checkOverdue(m.now())
 		pass(d)
-		l.overdue(m.now())
+		l.checkOverdue(m.now())
 		return l.status(m.now())
 	}
 	feed(t, l, 105, 1)

@@ -28,26 +28,26 @@ type Assignment struct {
 func (m *Manager) Offer(as []Assignment) {
 	m.offers.Lock()
 	defer m.offers.Unlock()
-	held := m.holds()
+	pauses := m.pauses()
 	var fresh []*lane
 	for _, a := range as {
-		l, found := m.take(a)
-		switch pause, paused := held.Of(a.Lane.Topic); {
+		l, found := m.laneFor(a)
+		switch pause, paused := pauses.Of(a.Lane.Topic); {
 		case l == nil:
 		case found:
 			l.offer(a)
 		case paused:
-			l.hold(m.view, pause)
+			l.showPaused(m.view, pause)
 		default:
 			fresh = append(fresh, l)
 		}
 	}
-	m.opener.enterAll(fresh)
-	m.outnumbered(as)
+	m.opener.queueAll(fresh)
+	m.stopMissingPartitions(as)
 }
 
-// enterAll queues lanes for the opener together, so that the lanes of one broker share their requests.
-func (op *opener) enterAll(lanes []*lane) {
+// queueAll queues lanes for the opener together, so that the lanes of one broker share their requests.
+func (op *opener) queueAll(lanes []*lane) {
 	for _, l := range lanes {
 		l.mu.Lock()
 		l.control.wasOffered = true
@@ -65,29 +65,29 @@ func (l *lane) offer(a Assignment) {
 	l.control.assigned = max(l.control.assigned, a.Epoch)
 	l.control.wasOffered = true
 	switch {
-	case l.control.assigned < l.control.outranked: // who assigns it does not know yet, or is cut off from this worker
-	case l.leave != nil:
-		l.limits, l.born = a.Limits, a.Born
-		l.returnLocked()
+	case l.control.assigned < l.control.supersededBy: // who assigns it does not know yet, or is cut off from this worker
+	case l.departure != nil:
+		l.limits, l.newTopic = a.Limits, a.Born
+		l.restartAfterDrainLocked()
 	case l.phase.released():
-		l.limits, l.born = a.Limits, a.Born
+		l.limits, l.newTopic = a.Limits, a.Born
 		l.resumeLocked()
-	case l.waitsLocked():
+	case l.awaitsTopicLocked():
 		if a.Identity.Dst != l.control.intent.lost || a.Identity.Dst.IsZero() { // what an order waits for
 			l.limits = a.Limits
 			l.restartLocked()
 		}
 	default:
-		l.compareLocked(a)
-		if l.recreatedLocked() || l.lostLocked() {
+		l.applyTopicChangeLocked(a)
+		if l.recreatedLocked() || l.mirrorLostLocked() {
 			l.restartRestoredLater()
 		}
 	}
 }
 
-// expectMost is how long a lane's next worker waits for its leaders before it takes the lane anyway: a cluster that is down
+// expectTimeout is how long a lane's next worker waits for its leaders before it takes the lane anyway: a cluster that is down
 // must not keep a node from being drained.
-const expectMost = time.Second
+const expectTimeout = time.Second
 
 // Expect looks up the leaders of a lane that this worker is about to get, so that the lane resumes at once when it is offered.
 // ready is called when they are known and no long poll would keep the lane waiting, or after a second.
@@ -98,7 +98,7 @@ func (m *Manager) Expect(id model.Lane, ident model.Identity, ready func()) (end
 	m.srcLeaders.Want(src)
 	m.dstLeaders.Want(dst)
 	m.fetchers.expected.Add(1)
-	ctx, stop := context.WithTimeout(m.work, expectMost)
+	ctx, stop := context.WithTimeout(m.work, expectTimeout)
 	m.spawn(func(context.Context) {
 		_ = m.srcLeaders.Await(ctx, src) && m.dstLeaders.Await(ctx, dst)
 		for m.fetchers.longPolls.Load() > 0 && pause.For(ctx, 2*shortPoll) {
@@ -125,11 +125,11 @@ func (l *lane) assignment() uint64 {
 	return l.control.assigned
 }
 
-// dropOutranked gives up lanes that a worker of a later assignment has opened, and returns the others.
-func (op *opener) dropOutranked(_ context.Context, es []*entry) (ok []*entry) {
+// dropReassigned gives up lanes that a worker of a later assignment has opened, and returns the others.
+func (op *opener) dropReassigned(_ context.Context, es []*entry) (ok []*entry) {
 	for _, e := range es {
-		if e.found && e.lane.outrankedBy(e.state.Opening, op.opt.Owner) {
-			e.lane.giveUp()
+		if e.found && e.lane.noteSuperseded(e.state.Opening, op.opt.Owner) {
+			e.lane.closeReassigned()
 			continue
 		}
 		ok = append(ok, e)
@@ -137,22 +137,22 @@ func (op *opener) dropOutranked(_ context.Context, es []*entry) (ok []*entry) {
 	return ok
 }
 
-// outrankedBy reports whether an opening belongs to a later assignment than the lane's, of the same owner.
-func (l *lane) outrankedBy(o offsetsync.Opening, owner string) bool {
+// noteSuperseded reports whether an opening belongs to a later assignment than the lane's, of the same owner.
+func (l *lane) noteSuperseded(o offsetsync.Opening, owner string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if o.Term.Owner != owner || o.Assigned <= l.control.assigned {
 		return false
 	}
-	l.control.outranked = max(l.control.outranked, o.Assigned)
+	l.control.supersededBy = max(l.control.supersededBy, o.Assigned)
 	return true
 }
 
-// giveUp closes a lane that another worker has. It is called by the opener, so nothing is in flight.
-func (l *lane) giveUp() {
+// closeReassigned closes a lane that another worker has. It is called by the opener, so nothing is in flight.
+func (l *lane) closeReassigned() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.releaseLocked(&departure{state: model.StateClosed, detail: fmt.Sprintf("another worker has the lane by assignment %d, this one by %d", l.control.outranked, l.control.assigned)})
+	l.releaseLocked(&departure{state: model.StateClosed, detail: fmt.Sprintf("another worker has the lane by assignment %d, this one by %d", l.control.supersededBy, l.control.assigned)})
 }
 
 // noticeOtherWorker reopens a lane that another worker has opened since, under any assignment: an idle lane gets no fencing
@@ -167,8 +167,8 @@ func (l *lane) noticeOtherWorker(v *offsetsync.View) {
 	if !ok || st.Opening.N <= l.opening.n || st.Opening.Term.Owner != l.m.opt.Owner {
 		return
 	}
-	if l.phase == phaseCopying && l.leave == nil {
-		l.fencedLocked()
+	if l.phase == phaseCopying && l.departure == nil {
+		l.markFencedLocked()
 		l.proceedLocked()
 	}
 }

@@ -29,7 +29,7 @@ func TestExpect_LeadersFirst(t *testing.T) {
 			}
 			began, ready := time.Now(), make(chan bool, 1)
 			end := r.m.Expect(model.Lane{Link: r.link, Topic: topic}, model.Identity{DstTopic: topic}, func() { ready <- knows() })
-			if known, took := <-ready, time.Since(began); took < expectMost && (!known || !exists) {
+			if known, took := <-ready, time.Since(began); took < expectTimeout && (!known || !exists) {
 				t.Errorf("topic %s: ready after %s, leaders known: %t", topic, took, known)
 			}
 			if exists {
@@ -54,7 +54,7 @@ func TestExpect_ShortensPollsFirst(t *testing.T) {
 		f.pool.longPolls.Add(1) // one that never ends
 		began, ready := time.Now(), make(chan struct{})
 		end := r.m.Expect(model.Lane{Link: r.link, Topic: topic}, model.Identity{DstTopic: topic}, func() { close(ready) })
-		if <-ready; time.Since(began) < expectMost {
+		if <-ready; time.Since(began) < expectTimeout {
 			t.Errorf("ready after %s, during a long poll", time.Since(began))
 		}
 		if wait := f.beginPoll(false, false); wait != shortPoll {

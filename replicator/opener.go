@@ -22,8 +22,8 @@ import (
 const (
 	// openGroup is how many lanes of one target broker are opened together: one request asks for all of them.
 	openGroup = lanesPerRound
-	// askTimeout bounds one question to the brokers.
-	askTimeout = 15 * time.Second
+	// requestTimeout bounds one question to the brokers.
+	requestTimeout = 15 * time.Second
 )
 
 // opener finds where lanes resume, stores that and starts them. It also repairs lanes whose last batches have an unknown outcome.
@@ -38,18 +38,18 @@ type opener struct {
 	openQ, repairQ *queue
 }
 
-// later queues a lane again for opening or repair, after a backoff.
-func (op *opener) later(l *lane, r model.Reason, detail string) {
+// retryLater queues a lane again for opening or repair, after a backoff.
+func (op *opener) retryLater(l *lane, r model.Reason, detail string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.mayOpenLocked() && l.phase != phaseRepairing { // a drain waits for a repair
 		return
 	}
 	l.fault.attempts++
-	l.troubleLocked(r, detail, op.now())
+	l.noteFaultLocked(r, detail, op.now())
 	backoff := newBackoff()
 	if l.fault.cause.reason == model.ReasonUnsealed {
-		backoff.Max = sealMost
+		backoff.Max = maxSealBackoff
 	}
 	q := op.openQ
 	if l.phase == phaseRepairing {
@@ -59,7 +59,7 @@ func (op *opener) later(l *lane, r model.Reason, detail string) {
 	op.after(backoff.Delay(l.fault.attempts), func() { q.push(l) })
 }
 
-func (op *opener) laterErr(l *lane, what string, err error) {
+func (op *opener) retryOrStop(l *lane, what string, err error) {
 	action, reason := kafka.Classify(err)
 	if errors.Is(err, recovery.ErrRegistry) {
 		action, reason = kafka.Retry, model.ReasonRegistry
@@ -68,33 +68,33 @@ func (op *opener) laterErr(l *lane, what string, err error) {
 		l.stop(reason, what+": "+err.Error())
 		return
 	}
-	op.later(l, reason, what+": "+err.Error())
+	op.retryLater(l, reason, what+": "+err.Error())
 }
 
 // entry is a lane on its way to its next opening.
 type entry struct {
-	lane       *lane
-	src, dst   logread.Cluster // set during readTails: they combine the lane's requests with those of others
-	ident      model.Identity
-	part       kafka.Part
-	above      uint64
-	born       bool
-	fenced     bool  // the link may have a newer owner
-	start, end int64 // the target's log
-	state      offsetsync.LaneState
-	found      bool // the state topic knows the lane
-	next       offsetsync.Opening
-	intent     *intent      // what an operator ordered, if anything
-	ordered    bool         // its place is the ordered one, not the recovered one
-	from       int64        // the source offset that the intent has to be told: see intent.asks
-	term       model.Term   // that the lane continues in, once its older one has ended
-	sealed     term.Outcome // of ending the older one
-	marker     int64        // offset of the marker that ended it; -1: none
-	dstEpoch   int32        // of the target leader that told the log's end, or that wrote the marker
-	cut        *recovery.Truncation
-	matched    *batch.Header // of a source without ids: a batch whose record the mirror has
-	rules      laneRules
-	newSource  bool // an operator accepted a recreated source topic without an id
+	lane         *lane
+	src, dst     logread.Cluster // set during readTails: they combine the lane's requests with those of others
+	ident        model.Identity
+	part         kafka.Part
+	termAbove    uint64
+	newTopic     bool
+	fenced       bool  // the link may have a newer owner
+	start, end   int64 // the target's log
+	state        offsetsync.LaneState
+	found        bool // the state topic knows the lane
+	next         offsetsync.Opening
+	intent       *intent      // what an operator ordered, if anything
+	repositioned bool         // its place is the ordered one, not the recovered one
+	from         int64        // the source offset that the intent has to be told: see intent.asks
+	term         model.Term   // that the lane continues in, once its older one has ended
+	sealed       term.Outcome // of ending the older one
+	marker       int64        // offset of the marker that ended it; -1: none
+	dstEpoch     int32        // of the target leader that told the log's end, or that wrote the marker
+	truncation   *recovery.Truncation
+	matched      *batch.Header // of a source without ids: a batch whose record the mirror has
+	rules        laneRules
+	newSource    bool // an operator accepted a recreated source topic without an id
 }
 
 // stage is one step of opening a group of lanes. It returns the entries that continue, and has stopped or queued the other lanes.
@@ -110,8 +110,8 @@ func runStages(ctx context.Context, es []*entry, stages ...stage) []*entry {
 	return es
 }
 
-// enter opens a group of lanes of one target broker.
-func (op *opener) enter(ctx context.Context, lanes []*lane) {
+// open opens a group of lanes of one target broker.
+func (op *opener) open(ctx context.Context, lanes []*lane) {
 	if !op.suspension.await(ctx) {
 		return
 	}
@@ -122,23 +122,23 @@ func (op *opener) enter(ctx context.Context, lanes []*lane) {
 		op.storeSliceTimes,
 		op.shrinkLimits,
 		op.withRules,
-		op.targetEnds,
-		op.dropOutranked,
-		op.sameNames,
-		op.rewindCheck,
-		op.intentOffsets,
+		op.listTargetOffsets,
+		op.dropReassigned,
+		op.checkTopicsWithoutIDs,
+		op.checkSourceRestored,
+		op.listIntentOffsets,
 		op.emptyTargets,
 	))
-	runStages(ctx, by[stepStop], op.notEmpty)
+	runStages(ctx, by[stepStop], op.stopOrMatch)
 	// Lanes that need no seal do not wait for those that do.
-	ready := append(runStages(ctx, by[stepFresh], op.first), runStages(ctx, by[stepClean], op.continueTerms)...)
+	ready := append(runStages(ctx, by[stepFresh], op.firstOpenings), runStages(ctx, by[stepClean], op.continueTerms)...)
 	runStages(ctx, ready, op.storeOpenings, op.emptyTargets, op.begin)
 	runStages(ctx, by[stepRecover], op.endTerms, op.readTails, op.storeOpenings, op.emptyTargets, op.begin)
 }
 
 func (op *opener) storeSliceTimes(ctx context.Context, es []*entry) []*entry {
 	if err := op.slicer.storeNow(ctx); err != nil {
-		return op.laterAll(es, "write the state topic", err)
+		return op.retryOrStopAll(es, "write the state topic", err)
 	}
 	return es
 }
@@ -151,13 +151,13 @@ func (op *opener) byStep(es []*entry) map[step][]*entry {
 		s, reason, detail := decide(e, op.opt.Owner)
 		switch s {
 		case stepFresh:
-			if op.checksEmpty(e) {
+			if op.mustCheckEmpty(e) {
 				s = stepStop
 			}
 		case stepClean:
-		case stepRecover, stepOrdered:
+		case stepRecover, stepReposition:
 			e.lane.setUnsealed(true)
-			e.ordered, s = s == stepOrdered, stepRecover
+			e.repositioned, s = s == stepReposition, stepRecover
 		case stepStop:
 			if e.found {
 				e.lane.stop(reason, detail)
@@ -169,26 +169,26 @@ func (op *opener) byStep(es []*entry) map[step][]*entry {
 	return by
 }
 
-// notEmpty stops or matches lanes whose target holds something, unless the state tells by now who wrote it. It also starts the
+// stopOrMatch stops or matches lanes whose target holds something, unless the state tells by now who wrote it. It also starts the
 // check of an empty target that another program may be about to write.
-func (op *opener) notEmpty(ctx context.Context, es []*entry) []*entry {
+func (op *opener) stopOrMatch(ctx context.Context, es []*entry) []*entry {
 	if err := op.view.Barrier(ctx); err != nil {
-		return op.laterAll(es, "read the state topic", err)
+		return op.retryOrStopAll(es, "read the state topic", err)
 	}
 	var jobs []*matchJob
 	for _, e := range es {
 		if _, found := op.view.Lane(e.lane.id); found {
-			op.later(e.lane, model.ReasonSuperseded, "another start of the lane was stored first")
+			op.retryLater(e.lane, model.ReasonSuperseded, "another start of the lane was stored first")
 			continue
 		}
 		// It was written meanwhile, or is retried. No match starts while the lane has an intent.
-		if e.intent.startsEmpty() || op.opt.Adopting.Automatic && e.takes(model.OrderRetry) {
-			e.lane.answer(e.intent, nil)
+		if e.intent.startsEmpty() || op.opt.Adopting.Automatic && e.carriesOut(model.OrderRetry) {
+			e.lane.finishIntent(e.intent, nil)
 		}
 		if empty := e.start == e.end; !empty && !op.opt.Adopting.Automatic {
 			_, reason, detail := decide(e, op.opt.Owner)
 			e.lane.stop(reason, detail)
-		} else if j := e.lane.matchAutomatically(empty); j != nil {
+		} else if j := e.lane.automaticJob(empty); j != nil {
 			jobs = append(jobs, j)
 		}
 	}
@@ -203,7 +203,7 @@ func (op *opener) entries(lanes []*lane) (es []*entry) {
 	for _, l := range lanes {
 		l.mu.Lock()
 		if l.mayOpenLocked() {
-			es = append(es, &entry{lane: l, ident: l.ident, part: l.dstPart(), above: max(l.opening.termAbove, above), born: l.born,
+			es = append(es, &entry{lane: l, ident: l.ident, part: l.dstPart(), termAbove: max(l.opening.termAbove, above), newTopic: l.newTopic,
 				intent: l.control.intent, fenced: l.opening.checkOwner, marker: -1})
 			l.opening.groups++
 		}
@@ -212,12 +212,12 @@ func (op *opener) entries(lanes []*lane) (es []*entry) {
 	return es
 }
 
-// targetEnds asks the leader for both ends of every target log. A lane whose leader does not answer waits: right after
+// listTargetOffsets asks the leader for both ends of every target log. A lane whose leader does not answer waits: right after
 // a topic was created, leaders refuse batches until they answer this.
-func (op *opener) targetEnds(ctx context.Context, es []*entry) []*entry {
+func (op *opener) listTargetOffsets(ctx context.Context, es []*entry) []*entry {
 	if slices.ContainsFunc(es, func(e *entry) bool { return op.storedUnread(e.lane) }) {
 		if err := op.view.Barrier(ctx); err != nil {
-			return op.laterAll(es, "read the state topic", err)
+			return op.retryOrStopAll(es, "read the state topic", err)
 		}
 	}
 	parts := make([]kafka.Part, len(es))
@@ -229,7 +229,7 @@ func (op *opener) targetEnds(ctx context.Context, es []*entry) []*entry {
 			e.dstEpoch = leader.Epoch
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	ends := op.dst.ListOffsets(ctx, parts, kafka.AtEnd, false)
 	starts := op.dst.ListOffsets(ctx, parts, kafka.AtStart, false)
@@ -237,7 +237,7 @@ func (op *opener) targetEnds(ctx context.Context, es []*entry) []*entry {
 	for _, e := range es {
 		end, start := ends[e.part], starts[e.part]
 		if end.Err != nil || start.Err != nil {
-			op.laterErr(e.lane, "query the target leader for the end offset", cmp.Or(end.Err, start.Err))
+			op.retryOrStop(e.lane, "query the target leader for the end offset", cmp.Or(end.Err, start.Err))
 			continue
 		}
 		e.start, e.end = start.Offset, end.Offset
@@ -263,17 +263,17 @@ func (op *opener) storedUnread(l *lane) bool {
 type step int
 
 const (
-	stepFresh   step = iota // never copied: from the link's start position
-	stepClean               // drained, and nothing happened since: same term
-	stepRecover             // seal, then read what landed
-	stepOrdered             // seal, then go on where an operator said
+	stepFresh      step = iota // never copied: from the link's start position
+	stepClean                  // drained, and nothing happened since: same term
+	stepRecover                // seal, then read what landed
+	stepReposition             // seal, then go on where an operator said
 	stepStop
 )
 
 // decide chooses how a lane enters, from its state on the target alone.
 func decide(e *entry, owner string) (step, model.Reason, string) {
 	if e.intent.repositions(e, owner) {
-		return stepOrdered, "", ""
+		return stepReposition, "", ""
 	}
 	if !e.found {
 		if e.start != e.end {
@@ -293,7 +293,7 @@ func decide(e *entry, owner string) (step, model.Reason, string) {
 		return stepRecover, "", ""
 	case e.end < e.state.Cursor.Dst:
 		return stepStop, model.ReasonDiverged, fmt.Sprintf("target log ends at %d, the state says %d records were copied up to %d%s",
-			e.end, e.state.Cursor.Count, e.state.Cursor.Dst, leftOf(e.state, e.end))
+			e.end, e.state.Cursor.Count, e.state.Cursor.Dst, remainderText(e.state, e.end))
 	case e.clean(owner):
 		return stepClean, "", ""
 	}
@@ -322,7 +322,7 @@ func OtherSource(name string, c offsetsync.Claim, id string) string {
 
 // clean reports whether the lane ended cleanly and nothing happened to its target log since.
 func (e *entry) clean(owner string) bool {
-	return e.state.Clean && e.end == e.state.Cursor.Dst && e.state.Opening.Term.N > e.above && e.state.Opening.Term.Owner == owner
+	return e.state.Clean && e.end == e.state.Cursor.Dst && e.state.Opening.Term.N > e.termAbove && e.state.Opening.Term.Owner == owner
 }
 
 // continueTerms gives lanes that ended cleanly their next opening in the same term.
@@ -331,26 +331,26 @@ func (op *opener) continueTerms(ctx context.Context, es []*entry) []*entry {
 		prev, at := e.state.Opening, e.state.Cursor
 		e.next = offsetsync.Opening{Lane: e.lane.id, N: prev.N + 1, Prev: prev.Nonce, Term: prev.Term, Identity: e.ident,
 			Origin: at, Epochs: e.state.Epochs, Closed: &offsetsync.Closed{Cursor: at}}
-		return !op.moved(ctx, e)
+		return !op.applyCleanSkip(ctx, e)
 	})
 }
 
-// first gives lanes that were never copied their origin.
-func (op *opener) first(ctx context.Context, es []*entry) []*entry {
+// firstOpenings gives lanes that were never copied their origin.
+func (op *opener) firstOpenings(ctx context.Context, es []*entry) []*entry {
 	t, err := op.terms.forOpening(ctx, 0)
 	if err != nil {
-		return op.laterAll(es, "start a term", err)
+		return op.retryOrStopAll(es, "start a term", err)
 	}
 	parts, ats := make([]kafka.Part, len(es)), make([]int64, len(es))
 	for i, e := range es {
-		parts[i], ats[i] = e.srcPart(), op.slicer.startOffset(e.lane.id.Topic, e.born && !e.intent.refreshes())
+		parts[i], ats[i] = e.srcPart(), op.slicer.startOffset(e.lane.id.Topic, e.newTopic && !e.intent.refreshes())
 	}
-	froms := op.slicer.positions(ctx, parts, ats)
+	froms := op.slicer.listOffsets(ctx, parts, ats)
 	var ready []*entry
 	for _, e := range es {
 		from := froms[e.srcPart()]
 		if from.Err != nil {
-			op.laterErr(e.lane, "query the source leader for the offset to start at", from.Err)
+			op.retryOrStop(e.lane, "query the source leader for the offset to start at", from.Err)
 			continue
 		}
 		e.next = op.view.First(offsetsync.Opening{Lane: e.lane.id, Term: t, Identity: e.ident,
@@ -361,10 +361,10 @@ func (op *opener) first(ctx context.Context, es []*entry) []*entry {
 	return ready
 }
 
-// laterAll is laterErr for a stage that fails as a whole. It returns no entries.
-func (op *opener) laterAll(es []*entry, what string, err error) []*entry {
+// retryOrStopAll is retryOrStop for a stage that fails as a whole. It returns no entries.
+func (op *opener) retryOrStopAll(es []*entry, what string, err error) []*entry {
 	for _, e := range es {
-		op.laterErr(e.lane, what, err)
+		op.retryOrStop(e.lane, what, err)
 	}
 	return nil
 }
@@ -373,8 +373,10 @@ func (op *opener) laterAll(es []*entry, what string, err error) []*entry {
 func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entry) {
 	// The state was read after the term was taken. So a failover of the topic with an older term is known by now, and one with a
 	// newer term ends this one.
-	held := op.holds()
-	es = slices.DeleteFunc(es, func(e *entry) bool { return e.lane.leaving() || !op.stillOrdered(e) || held.Final(e.lane.id.Topic) })
+	pauses := op.pauses()
+	es = slices.DeleteFunc(es, func(e *entry) bool {
+		return e.lane.drainingOrStopped() || !op.intentApplies(e) || pauses.Final(e.lane.id.Topic)
+	})
 	if len(es) == 0 {
 		return nil
 	}
@@ -391,11 +393,11 @@ func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entr
 	won, err := op.store.Open(ctx, openings)
 	failpoint.Pass("after_open")
 	if err != nil {
-		return op.laterAll(es, "store lane starts", err)
+		return op.retryOrStopAll(es, "store lane starts", err)
 	}
 	for i, e := range es {
 		if !won[i] {
-			op.later(e.lane, model.ReasonSuperseded, "another start of the lane was stored first")
+			op.retryLater(e.lane, model.ReasonSuperseded, "another start of the lane was stored first")
 			continue
 		}
 		begun = append(begun, e)
@@ -407,19 +409,19 @@ func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entr
 func (op *opener) begin(_ context.Context, es []*entry) []*entry {
 	for _, e := range es {
 		e.lane.beginChecks(e.marker, e.dstEpoch)
-		op.reportCut(e)
+		op.reportTruncation(e)
 		e.lane.beginNames(e)
 		e.lane.beginRules(e)
 		e.lane.beginForeign(e)
 		e.lane.begin(e.next)
 		op.drainer.reviewRules([]*lane{e.lane}, nil) // they may have changed since they were chosen
-		if e.ordered && e.intent != nil && e.intent.adoption != nil {
+		if e.repositioned && e.intent != nil && e.intent.adoption != nil {
 			op.logAdopted(e.lane.id, e.intent.adoption.Match)
 			if adopted := op.opt.Adopting.Adopted; adopted != nil {
 				adopted()
 			}
 		}
-		e.lane.answer(e.intent, nil)
+		e.lane.finishIntent(e.intent, nil)
 		op.mirrors.watchLeaders([]*lane{e.lane})
 	}
 	return es

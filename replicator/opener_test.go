@@ -25,7 +25,7 @@ func TestDecide_EveryWayToEnter(t *testing.T) {
 		"clean":                        {e: entry{found: true, end: 50, state: known(true, "me", 50)}, step: stepClean},
 		"clean, but written since":     {e: entry{found: true, end: 51, state: known(true, "me", 50)}, step: stepRecover},
 		"clean, but of another owner":  {e: entry{found: true, end: 50, state: known(true, "you", 50)}, step: stepRecover},
-		"clean, but a new term needed": {e: entry{found: true, end: 50, above: 4, state: known(true, "me", 50)}, step: stepRecover},
+		"clean, but a new term needed": {e: entry{found: true, end: 50, termAbove: 4, state: known(true, "me", 50)}, step: stepRecover},
 		"not clean":                    {e: entry{found: true, end: 50, state: known(false, "me", 50)}, step: stepRecover},
 		"target shorter than the state": {e: entry{found: true, end: 49, state: known(true, "me", 50)}, step: stepStop,
 			reason: model.ReasonDiverged},

@@ -24,8 +24,8 @@ type commands struct {
 	slicer   *slicer
 	drainer  *drainer
 
-	mu       sync.Mutex      // guards ordering; a leaf
-	ordering map[string]bool // the subjects of commands in progress
+	mu         sync.Mutex      // guards ordering; a leaf
+	inProgress map[string]bool // the subjects of commands in progress
 }
 
 // Order plans what an operator ordered and, unless it is a dry run, does it. It returns one step for each subject once each
@@ -57,51 +57,51 @@ func (cs *commands) order(ctx context.Context, o model.Order) ([]model.OrderStep
 	return cs.orderLanes(ctx, o, lanes)
 }
 
-// begins reserves a subject for an order; ended frees it.
-func (cs *commands) begins(subject string) bool {
+// reserve reserves a subject for an order; ended frees it.
+func (cs *commands) reserve(subject string) bool {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if cs.ordering[subject] {
+	if cs.inProgress[subject] {
 		return false
 	}
-	cs.ordering[subject] = true
+	cs.inProgress[subject] = true
 	return true
 }
 
-func (cs *commands) ended(subject string) {
+func (cs *commands) unreserve(subject string) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	delete(cs.ordering, subject)
+	delete(cs.inProgress, subject)
 }
 
 // orderLanes plans and carries out an order about lanes.
 func (cs *commands) orderLanes(ctx context.Context, o model.Order, lanes []*lane) ([]model.OrderStep, error) {
-	var mine []*lane
+	var reserved []*lane
 	var steps []model.OrderStep
 	for _, l := range lanes {
-		if !cs.begins(l.id.String()) {
+		if !cs.reserve(l.id.String()) {
 			p := l.snapshot()
 			steps = append(steps, model.OrderStep{Subject: l.id.String(), State: string(p.State), Refused: busy})
 			continue
 		}
-		defer cs.ended(l.id.String())
-		mine = append(mine, l)
+		defer cs.unreserve(l.id.String())
+		reserved = append(reserved, l)
 	}
-	if len(mine) == 0 {
+	if len(reserved) == 0 {
 		return steps, nil
 	}
-	pictures, err := cs.snapshots(ctx, mine, o)
+	snapshots, err := cs.snapshots(ctx, reserved, o)
 	if err != nil {
 		return nil, fmt.Errorf("check both clusters: %w", err)
 	}
-	planned := make([]model.OrderStep, len(mine))
-	for i, p := range pictures {
+	planned := make([]model.OrderStep, len(reserved))
+	for i, p := range snapshots {
 		planned[i] = orders.Plan(o, p)
 	}
 	if o.Match {
-		cs.orderMatch(ctx, o, mine, pictures, planned)
+		cs.orderMatch(ctx, o, reserved, snapshots, planned)
 	} else if !o.DryRun {
-		cs.carryOut(ctx, o, mine, pictures, planned)
+		cs.carryOut(ctx, o, reserved, snapshots, planned)
 	}
 	return append(planned, steps...), nil
 }
@@ -116,12 +116,12 @@ func (cs *commands) carryOut(ctx context.Context, o model.Order, lanes []*lane, 
 		if steps[i].Refused != "" {
 			continue
 		}
-		it, waits, err := cs.give(ctx, o, l, ps[i])
+		it, needsTopic, err := cs.giveIntent(ctx, o, l, ps[i])
 		if err != nil || it == nil { // it was not given, or there is nothing to open
-			steps[i] = cs.done(o, steps[i], err)
+			steps[i] = cs.finishStep(o, steps[i], err)
 			continue
 		}
-		if intents[i] = it; waits && !slices.Contains(remake, l.id.Topic) {
+		if intents[i] = it; needsTopic && !slices.Contains(remake, l.id.Topic) {
 			remake = append(remake, l.id.Topic)
 		}
 	}
@@ -130,19 +130,19 @@ func (cs *commands) carryOut(ctx context.Context, o model.Order, lanes []*lane, 
 	}
 	for i, it := range intents {
 		if it != nil {
-			steps[i] = cs.done(o, steps[i], cs.await(ctx, lanes[i], it))
+			steps[i] = cs.finishStep(o, steps[i], cs.await(ctx, lanes[i], it))
 		}
 	}
 }
 
-// give brings a lane to rest and hands it its intent; nil when there is nothing to open.
-func (cs *commands) give(ctx context.Context, o model.Order, l *lane, p orders.Snapshot) (it *intent, waits bool, err error) {
+// giveIntent brings a lane to rest and hands it its intent; nil when there is nothing to open.
+func (cs *commands) giveIntent(ctx context.Context, o model.Order, l *lane, p orders.Snapshot) (it *intent, needsTopic bool, err error) {
 	if o.Kind == model.OrderAccept && p.Src.Err != nil {
 		l.stop(model.ReasonSourceDeleted, "the new source topic has no such partition; the target keeps its copy")
 		return nil, false, nil
 	}
-	it = &intent{kind: o.Kind, reason: o.Reason, opening: p.Stored.Opening.N, to: o.To, was: l.stoppedFor(), answer: make(chan error, 1)}
-	if waits = (o.Kind == model.OrderRebuild || o.Kind == model.OrderRefresh) && p.NeedsNewTarget(); waits {
+	it = &intent{kind: o.Kind, reason: o.Reason, opening: p.Stored.Opening.N, to: o.To, stoppedFor: l.currentCause(), result: make(chan error, 1)}
+	if needsTopic = (o.Kind == model.OrderRebuild || o.Kind == model.OrderRefresh) && p.NeedsNewTarget(); needsTopic {
 		if cs.opt.Remake == nil {
 			return nil, false, errors.New("this process does not create target topics")
 		}
@@ -150,52 +150,52 @@ func (cs *commands) give(ctx context.Context, o model.Order, l *lane, p orders.S
 	}
 	if o.Kind == model.OrderRefresh {
 		it.kind, it.refresh, it.from = model.OrderRebuild, true, cs.slicer.startOffset(l.id.Topic, false)
-		return it, waits, cs.giveRefresh(ctx, l, it, waits)
+		return it, needsTopic, cs.giveRefresh(ctx, l, it, needsTopic)
 	}
-	it.behindGap = o.Kind == model.OrderRetry && p.Reason == model.ReasonGap
+	it.afterGap = o.Kind == model.OrderRetry && p.Reason == model.ReasonGap
 	if o.Kind == model.OrderAdopt {
 		it.from, it.logStart = cs.adoptFrom(o, p), p.Src.Start
 	}
-	it.retried = p.State != model.StateStopped
+	it.wasRunning = p.State != model.StateStopped
 	if p.State == model.StateCopying || p.State == model.StateFinished {
-		it.was = refusal{reason: model.ReasonDiverged, detail: "the mirror differs from the source, and an operator requested a rebuild"}
+		it.stoppedFor = refusal{reason: model.ReasonDiverged, detail: "the mirror differs from the source, and an operator requested a rebuild"}
 	}
-	if err = cs.rest(ctx, l, it.was); err == nil {
-		err = cs.handOver(l, it, waits)
+	if err = cs.stopAndWait(ctx, l, it.stoppedFor); err == nil {
+		err = cs.handOver(l, it, needsTopic)
 	}
-	if err != nil && it.retried {
-		cs.restart(it.was.reason, l) // it was stopped for the order alone
+	if err != nil && it.wasRunning {
+		cs.restart(it.stoppedFor.reason, l) // it was stopped for the order alone
 	}
-	return it, waits, err
+	return it, needsTopic, err
 }
 
 // handOver gives an intent to its lane, unless a pause came first.
-func (cs *commands) handOver(l *lane, it *intent, waits bool) error {
+func (cs *commands) handOver(l *lane, it *intent, needsTopic bool) error {
 	cs.offers.Lock() // see hold
 	defer cs.offers.Unlock()
-	if held, ok := cs.holds().Of(l.id.Topic); ok {
+	if held, ok := cs.pauses().Of(l.id.Topic); ok {
 		return errors.New("the lane was " + orders.PauseText(held))
 	}
-	if !l.obey(it, waits) {
+	if !l.restartWith(it, needsTopic) {
 		return errors.New("the lane's state changed in the meantime: check its status again")
 	}
 	return nil
 }
 
-// stoppedFor is why the lane stopped, or what holds it up.
-func (l *lane) stoppedFor() refusal {
+// currentCause is why the lane stopped, or what holds it up.
+func (l *lane) currentCause() refusal {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return refusal{reason: l.reason, detail: l.detail}
 }
 
-// rest stops a lane that does not go on by itself, waits until nothing of it is under way, and has its end stored.
-func (cs *commands) rest(ctx context.Context, l *lane, why refusal) error {
+// stopAndWait stops a lane that does not go on by itself, waits until nothing of it is under way, and has its end stored.
+func (cs *commands) stopAndWait(ctx context.Context, l *lane, why refusal) error {
 	if p := l.snapshot(); p.State != model.StateStopped {
 		l.stop(why.reason, why.detail)
 	}
 	for !l.atRest() {
-		if !cs.pause(ctx, releaseLook) {
+		if !cs.pause(ctx, drainPollEvery) {
 			return fmt.Errorf("the lane still has produce requests in flight: %w", context.Cause(ctx))
 		}
 	}
@@ -206,7 +206,7 @@ func (cs *commands) rest(ctx context.Context, l *lane, why refusal) error {
 // await waits until a lane has taken its intent.
 func (cs *commands) await(ctx context.Context, l *lane, it *intent) error {
 	select {
-	case err := <-it.answer:
+	case err := <-it.result:
 		return err
 	case <-cs.work.Done():
 		return errStopped
@@ -214,7 +214,7 @@ func (cs *commands) await(ctx context.Context, l *lane, it *intent) error {
 	}
 	l.withdraw(it)
 	select {
-	case err := <-it.answer:
+	case err := <-it.result:
 		return err // just in time
 	default:
 		p := l.snapshot()
@@ -222,8 +222,8 @@ func (cs *commands) await(ctx context.Context, l *lane, it *intent) error {
 	}
 }
 
-// done notes what became of a step, and logs it.
-func (cs *commands) done(o model.Order, s model.OrderStep, err error) model.OrderStep {
+// finishStep notes what became of a step, and logs it.
+func (cs *commands) finishStep(o model.Order, s model.OrderStep, err error) model.OrderStep {
 	s.Done = err == nil
 	attrs := []any{"order", o.Kind, "subject", s.Subject, "was", s.State, "does", s.Does, "by", o.By, "reason", o.Reason}
 	if err != nil {

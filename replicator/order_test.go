@@ -347,11 +347,11 @@ func TestOrder_SecondForTheSameLaneIsRefused(t *testing.T) {
 	kafkatest.Simulate(t, func(t *testing.T) {
 		src, dst := kafkatest.FakePair(t)
 		r, topic := stuck(t, src, dst)
-		if !r.m.commands.begins(r.id(topic, 0).String()) {
+		if !r.m.commands.reserve(r.id(topic, 0).String()) {
 			t.Fatal("the first is refused")
 		}
 		r.refuses(model.Order{Kind: model.OrderRetry, Lanes: ref(topic, 0)}, "another operation")
-		r.m.commands.ended(r.id(topic, 0).String())
+		r.m.commands.unreserve(r.id(topic, 0).String())
 		r.does(model.Order{Kind: model.OrderSkip, Lanes: ref(topic, 0), To: 11})
 	})
 }

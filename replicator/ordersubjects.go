@@ -34,7 +34,7 @@ func (cs *commands) subjects(o model.Order) ([]*lane, error) {
 		return nil, fmt.Errorf("unknown operation %q", o.Kind)
 	}
 	if o.Kind == model.OrderRebuild {
-		cs.recallLost(o)
+		cs.showLostPartitions(o)
 	}
 	if o.All {
 		return cs.stoppedLanes(o.Kind), nil
@@ -58,17 +58,17 @@ func (cs *commands) subjects(o model.Order) ([]*lane, error) {
 
 // stoppedLanes returns the lanes that "all" means.
 func (cs *commands) stoppedLanes(kind model.OrderKind) []*lane {
-	return cs.sorted(func(p orders.Snapshot) bool {
+	return cs.lanesWhere(func(p orders.Snapshot) bool {
 		return p.State == model.StateStopped && (kind != model.OrderRebuild || orders.RebuildHelps(p.Reason))
 	})
 }
 
-func (lk *link) sorted(want func(orders.Snapshot) bool) []*lane {
+func (lk *link) lanesWhere(want func(orders.Snapshot) bool) []*lane {
 	return slices.DeleteFunc(lk.all(), func(l *lane) bool { return !want(l.snapshot()) })
 }
 
-// recallLost shows the lanes that are not offered because their recreated target topic has too few partitions. A rebuild adds those.
-func (cs *commands) recallLost(o model.Order) {
+// showLostPartitions shows the lanes that are not offered because their recreated target topic has too few partitions. A rebuild adds those.
+func (cs *commands) showLostPartitions(o model.Order) {
 	lost := make(map[string]bool)
 	for _, l := range cs.all() {
 		if p := l.snapshot(); p.State == model.StateStopped && p.Reason == model.ReasonTargetLost {
@@ -102,7 +102,7 @@ func (cs *commands) ofTopics(o model.Order) ([]*lane, error) {
 	}
 	var lanes []*lane
 	for _, topic := range o.Topics {
-		all := cs.sorted(func(p orders.Snapshot) bool { return p.Lane.Topic == topic })
+		all := cs.lanesWhere(func(p orders.Snapshot) bool { return p.Lane.Topic == topic })
 		if len(all) == 0 {
 			return nil, fmt.Errorf("link %s has no lane of topic %s", cs.opt.Link, topic)
 		}
@@ -121,15 +121,15 @@ func (cs *commands) snapshots(ctx context.Context, lanes []*lane, o model.Order)
 	if err := cs.view.Barrier(ctx); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	held := cs.holds()
+	pauses := cs.pauses()
 	ps := make([]orders.Snapshot, len(lanes))
 	for i, l := range lanes {
 		ps[i] = l.snapshot()
 		ps[i].Stored, ps[i].Found = cs.view.Lane(l.id)
 		ps[i].Differs = cs.opt.Differs != nil && cs.opt.Differs(l.id)
-		if p, ok := held.Of(l.id.Topic); ok {
+		if p, ok := pauses.Of(l.id.Topic); ok {
 			ps[i].Held = orders.PauseText(p)
 			if p.Final {
 				ps[i].Ended = p.Remedy(l.id.Link)
@@ -146,7 +146,7 @@ func (cs *commands) snapshots(ctx context.Context, lanes []*lane, o model.Order)
 			parts, at = append(parts, p.SrcPart()), append(at, cs.adoptFrom(o, p))
 		}
 	}
-	starts := cs.slicer.positions(ctx, parts, at)
+	starts := cs.slicer.listOffsets(ctx, parts, at)
 	for i := range ps {
 		ps[i].From = starts[ps[i].SrcPart()].Offset
 	}
@@ -156,7 +156,7 @@ func (cs *commands) snapshots(ctx context.Context, lanes []*lane, o model.Order)
 func (l *lane) snapshot() orders.Snapshot {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return orders.Snapshot{Lane: l.id, State: l.state, Reason: l.reason, Cursor: l.landing.cursor, Now: l.control.offered, Born: l.born}
+	return orders.Snapshot{Lane: l.id, State: l.state, Reason: l.reason, Cursor: l.landing.cursor, Now: l.control.offered, Born: l.newTopic}
 }
 
 // adoptFrom returns the special offset or timestamp at which an adopted topic starts.

@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// beatEvery is how often an owner shows that it is alive, silentAfter how long a judge hears nothing, on its own
+	// heartbeatEvery is how often an owner shows that it is alive, heartbeatTimeout how long a judge hears nothing, on its own
 	// clock, before it takes the owner for dead.
-	beatEvery   = 3 * time.Second
-	silentAfter = 30 * time.Second
-	lookEvery   = 100 * time.Millisecond
+	heartbeatEvery   = 3 * time.Second
+	heartbeatTimeout = 30 * time.Second
+	statePollEvery   = 100 * time.Millisecond
 )
 
 // OwnedError says that the link may not be run here, and why.
@@ -40,9 +40,9 @@ type ownership struct {
 	source  *sourceGuard
 	senders *senders
 
-	owned   chan struct{} // closed once the link is claimed
-	standby atomic.Pointer[Standby]
-	keeps   atomic.Bool // the claim outlives Run
+	owned     chan struct{} // closed once the link is claimed
+	standby   atomic.Pointer[Standby]
+	keepClaim atomic.Bool // the claim outlives Run
 }
 
 // Owned is closed once this process owns the link: nothing may be changed on the target before.
@@ -69,7 +69,7 @@ func (ow *ownership) own(ctx context.Context) error {
 		if won {
 			ow.standby.Store(nil)
 			if r := ow.source.replacement(); r != nil {
-				ow.source.showHeld()
+				ow.source.showStoppedLanes()
 			}
 			close(ow.owned)
 			return nil
@@ -82,14 +82,14 @@ func (ow *ownership) tryOwn(ctx context.Context, ours offsetsync.Claim) (bool, e
 	if err := ow.view.Barrier(ctx); err != nil {
 		return false, err
 	}
-	if err := ow.stopped(); err != nil {
+	if err := ow.stopError(); err != nil {
 		return false, err
 	}
 	held, found := ow.view.Claim()
 	other := found && otherSource(held, ours.SourceCluster)
 	if other {
 		// The link is ours to look after, but its claim names the old source until an operator accepts the new one.
-		ow.source.replaced(otherSourceText(ow.src.Name(), held, ours.SourceCluster))
+		ow.source.stopForOtherCluster(otherSourceText(ow.src.Name(), held, ours.SourceCluster))
 		ours.SourceCluster = held.SourceCluster
 	}
 	if found && !held.Released {
@@ -100,10 +100,10 @@ func (ow *ownership) tryOwn(ctx context.Context, ours offsetsync.Claim) (bool, e
 		case ow.opt.TakeOver:
 			ow.log.Warn("taking the link over without waiting for its owner's heartbeats to stop", "owner", held.Owner)
 		default:
-			if gone, err := ow.judge(ctx, held); err != nil || !gone {
+			if gone, err := ow.awaitOwnerGone(ctx, held); err != nil || !gone {
 				return false, err
 			}
-			if err := ow.stopped(); err != nil { // by a failover, while we listened
+			if err := ow.stopError(); err != nil { // by a failover, while we listened
 				return false, err
 			}
 		}
@@ -120,29 +120,29 @@ func (ow *ownership) claim(ctx context.Context, held, ours offsetsync.Claim) (bo
 	if err := ow.view.Barrier(ctx); err != nil {
 		return false, err
 	}
-	now, _ := ow.view.Claim()
+	current, _ := ow.view.Claim()
 	switch {
-	case now.ID == ours.ID:
+	case current.ID == ours.ID:
 		ow.log.Info("claimed the link", "owner", ow.opt.Owner)
 		return true, nil
-	case now.Owner == ow.opt.Owner, ow.opt.Wait: // another node of this cluster was faster: look again
+	case current.Owner == ow.opt.Owner, ow.opt.Wait: // another node of this cluster was faster: look again
 		return false, nil
 	}
-	return false, &OwnedError{Link: ow.opt.Link, Owner: now.Owner, Why: "another instance claimed it at the same moment"}
+	return false, &OwnedError{Link: ow.opt.Link, Owner: current.Owner, Why: "another instance claimed it at the same moment"}
 }
 
-// judge listens to the owner of another claim. It returns true once the owner has been silent for long enough on our own
+// awaitOwnerGone listens to the owner of another claim. It returns true once the owner has been silent for long enough on our own
 // clock, false when the claim is not the newest any more or was released. While the owner lives it goes on with
 // Options.Wait, else it returns an OwnedError.
-func (ow *ownership) judge(ctx context.Context, held offsetsync.Claim) (gone bool, err error) {
-	ow.log.Info("another instance owns the link; checking whether it is alive", "owner", held.Owner, "seconds", silentAfter.Seconds())
+func (ow *ownership) awaitOwnerGone(ctx context.Context, held offsetsync.Claim) (gone bool, err error) {
+	ow.log.Info("another instance owns the link; checking whether it is alive", "owner", held.Owner, "seconds", heartbeatTimeout.Seconds())
 	if ow.opt.Wait {
 		ow.standby.Store(&Standby{Owner: held.Owner, Claimed: held.At, Since: ow.now()})
 	}
-	heard, _ := ow.view.LastBeat()
+	lastBeat, _ := ow.view.LastBeat()
 	alive := false
 	for since := ow.now(); ; {
-		if ow.now().Sub(since) >= silentAfter {
+		if ow.now().Sub(since) >= heartbeatTimeout {
 			// Who does not hear may be deaf: what was said up to now counts.
 			if err := ow.view.Barrier(ctx); err != nil {
 				return false, err
@@ -153,20 +153,20 @@ func (ow *ownership) judge(ctx context.Context, held offsetsync.Claim) (gone boo
 		}
 		beat, ok := ow.view.LastBeat()
 		switch {
-		case ok && !beat.Seen.Equal(heard.Seen) && !ow.opt.Wait:
+		case ok && !beat.Seen.Equal(lastBeat.Seen) && !ow.opt.Wait:
 			return false, &OwnedError{Link: ow.opt.Link, Owner: beat.Owner, Why: "its owner is alive; stop that instance first, or stand by " +
 				"until it is gone (run --wait), or take the link away from it (run --take-over)"}
-		case ok && !beat.Seen.Equal(heard.Seen):
-			heard, since = beat, ow.now()
+		case ok && !beat.Seen.Equal(lastBeat.Seen):
+			lastBeat, since = beat, ow.now()
 			if !alive {
 				alive = true
 				ow.log.Info("the owner is alive; standing by until it is gone", "owner", held.Owner)
 			}
-		case ow.now().Sub(since) >= silentAfter:
+		case ow.now().Sub(since) >= heartbeatTimeout:
 			ow.log.Warn("the owner sends no heartbeats; taking the link over", "owner", held.Owner)
 			return true, nil
 		}
-		ow.pause(ctx, lookEvery)
+		ow.pause(ctx, statePollEvery)
 		if ctx.Err() != nil {
 			return false, ctx.Err()
 		}
@@ -192,9 +192,9 @@ func (ow *ownership) guard(ctx context.Context) {
 	})
 }
 
-// beat shows that the owner lives.
-func (ow *ownership) beat(ctx context.Context) {
-	tick := time.NewTicker(beatEvery)
+// sendHeartbeats shows that the owner lives.
+func (ow *ownership) sendHeartbeats(ctx context.Context) {
+	tick := time.NewTicker(heartbeatEvery)
 	defer tick.Stop()
 	var failure grace.Failure
 	for n := uint64(1); ; n++ {
@@ -222,7 +222,7 @@ func (m *Manager) Superseded() error { return m.superseded() }
 
 // superseded returns an error when the state topic says that somebody else owns the link, or that it was stopped.
 func (lk *link) superseded() error {
-	if err := lk.stopped(); err != nil {
+	if err := lk.stopError(); err != nil {
 		return err
 	}
 	if c, ok := lk.view.Claim(); ok && c.Owner != lk.opt.Owner {
@@ -231,8 +231,8 @@ func (lk *link) superseded() error {
 	return nil
 }
 
-// stopped returns an error when a stop of the link is in force.
-func (lk *link) stopped() error {
+// stopError returns an error when a stop of the link is in force.
+func (lk *link) stopError() error {
 	for _, s := range lk.view.Stops() {
 		if !s.Lifted && len(s.Topics) == 0 {
 			return &OwnedError{Link: lk.opt.Link, Owner: s.By, Why: fmt.Sprintf("it was stopped at %s (%s)", s.At.Format(time.RFC3339), s.Reason), Stop: &s}
@@ -247,7 +247,7 @@ func (op *opener) checkOwner(ctx context.Context, es []*entry) []*entry {
 		return es
 	}
 	if err := op.view.Barrier(ctx); err != nil {
-		return op.laterAll(es, "read the state topic", err)
+		return op.retryOrStopAll(es, "read the state topic", err)
 	}
 	if err := op.superseded(); err != nil {
 		for _, e := range es {
@@ -260,12 +260,12 @@ func (op *opener) checkOwner(ctx context.Context, es []*entry) []*entry {
 }
 
 // KeepClaim lets the claim stand when Run ends: the link is about to be started again by its present owner.
-func (m *Manager) KeepClaim() { m.owner.keeps.Store(true) }
+func (m *Manager) KeepClaim() { m.owner.keepClaim.Store(true) }
 
-// disown marks the claim as given up, after everything ended cleanly, so that another instance need not wait.
-func (ow *ownership) disown(ctx context.Context) {
+// releaseClaim marks the claim as given up, after everything ended cleanly, so that another instance need not wait.
+func (ow *ownership) releaseClaim(ctx context.Context) {
 	c, ok := ow.view.Claim()
-	if !ok || c.Owner != ow.opt.Owner || ow.keeps.Load() {
+	if !ok || c.Owner != ow.opt.Owner || ow.keepClaim.Load() {
 		return
 	}
 	c.Released = true

@@ -66,7 +66,7 @@ func (l *lane) prepareChunk() bool {
 		l.mu.Unlock()
 		return false
 	}
-	if !l.mayPassLocked(&l.prepare.chunks[0]) {
+	if !l.holesHarmlessLocked(&l.prepare.chunks[0]) {
 		l.checkHolesLocked()
 		l.mu.Unlock()
 		return false
@@ -74,13 +74,13 @@ func (l *lane) prepareChunk() bool {
 	c := l.prepare.chunks[0]
 	l.prepare.chunks = withoutFirst(l.prepare.chunks)
 	l.prepare.running = true
-	w := &shaper{lane: l, term: l.opening.term, at: l.prepare.at, limits: l.m.limitsNow(l.limits), codecs: l.m.codecs,
+	w := &batchBuilder{lane: l, term: l.opening.term, at: l.prepare.at, limits: l.m.limitsNow(l.limits), codecs: l.m.codecs,
 		chunk: c, singlyTo: l.prepare.singlyTo, prior: l.opening.prior}
 	w.run = l.newRunLocked()
 	w.stop = l.stopAt.cutter()
 	l.mu.Unlock()
 
-	if w.shapeOrRefuse(); w.run != nil {
+	if w.buildOrRefuse(); w.run != nil {
 		w.run.kept.reset()
 		l.m.preparers.kept.Put(w.run.kept)
 	}
@@ -88,13 +88,13 @@ func (l *lane) prepareChunk() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.prepare.running = false
-	l.preparedLocked(w)
+	l.queuePreparedLocked(w)
 	c.buf.release()
 	return true
 }
 
-// shapeOrRefuse is shape for batches of any kind: one that lockstep itself stumbles over stops its lane, and no other one.
-func (w *shaper) shapeOrRefuse() {
+// buildOrRefuse is shape for batches of any kind: one that lockstep itself stumbles over stops its lane, and no other one.
+func (w *batchBuilder) buildOrRefuse() {
 	before := w.at
 	defer func() {
 		r := recover()
@@ -109,12 +109,12 @@ func (w *shaper) shapeOrRefuse() {
 		w.out, w.jumps, w.at = nil, nil, before // nothing of the chunk is half done
 		w.refuse(model.ReasonInternal, 0, fmt.Sprintf("bug in Lockstep while processing the records from source offset %d on: %s", before.src, phrase.Panic(r)))
 	}()
-	w.shape()
+	w.build()
 	w.encodeKept()
 }
 
-// preparedLocked queues the batches that a worker made of a chunk, unless the lane dropped its buffers meanwhile.
-func (l *lane) preparedLocked(w *shaper) {
+// queuePreparedLocked queues the batches that a worker made of a chunk, unless the lane dropped its buffers meanwhile.
+func (l *lane) queuePreparedLocked(w *batchBuilder) {
 	if w.chunk.gen != l.gen {
 		for _, o := range w.out {
 			o.drop()
@@ -125,7 +125,7 @@ func (l *lane) preparedLocked(w *shaper) {
 	for _, o := range w.out {
 		change += o.size()
 	}
-	if l.holdLocked(change); w.run != nil {
+	if l.addBufferedLocked(change); w.run != nil {
 		l.finishRunLocked(w)
 	}
 	l.send.queue = append(l.send.queue, w.out...)
@@ -133,7 +133,7 @@ func (l *lane) preparedLocked(w *shaper) {
 	if w.stop.found && w.refusal == nil {
 		l.stopAt = &stopState{at: w.stop.at, end: -1, expected: -1, cut: true} // stop_at may have changed meanwhile
 	}
-	l.source.caughtUp.holds = l.source.caughtUp.holds || len(w.out) > 0
+	l.source.caughtUp.hasRecords = l.source.caughtUp.hasRecords || len(w.out) > 0
 	l.source.transactional = l.source.transactional || w.transactional
 	if len(w.jumps) > 0 || len(w.at.epochs) > l.plan.epochsTaken {
 		l.plan.pending = append(l.plan.pending, w.jumps...)
@@ -160,8 +160,8 @@ func (l *lane) advanceLocked() {
 	l.landing.cursor.Src, l.landing.cursor.SrcEpoch = max(l.landing.cursor.Src, l.prepare.at.src), l.prepare.at.srcEpoch
 }
 
-// shaper turns one chunk into numbered batches and plan entries. It touches no shared state.
-type shaper struct {
+// batchBuilder turns one chunk into numbered batches and plan entries. It touches no shared state.
+type batchBuilder struct {
 	lane   *lane
 	term   model.Term
 	limits batch.Limits
@@ -172,7 +172,7 @@ type shaper struct {
 	prior    []int64  // see openingState.prior
 	run      *ruleRun // nil: records are copied unchanged
 
-	at            place
+	at            prepareCursor
 	out           []*outgoing
 	jumps         []model.Jump
 	refusal       *refusal
@@ -181,7 +181,7 @@ type shaper struct {
 	transactional bool // the chunk holds transactional records
 }
 
-func (w *shaper) shape() {
+func (w *batchBuilder) build() {
 	aborted := batch.NewAborted(w.chunk.aborted)
 	w.at.src = max(w.at.src, w.chunk.from)
 	var fault error
@@ -192,26 +192,26 @@ func (w *shaper) shape() {
 		}
 		w.at.epochs = model.AppendEpoch(w.at.epochs, h.LeaderEpoch, max(h.BaseOffset, w.at.src))
 		w.transactional = w.transactional || h.Transactional() && !h.Control()
-		if keep && !w.known(h) {
-			w.shapeUpToStop(h, b)
+		if keep && !w.alreadyOnTarget(h) {
+			w.addUpToStop(h, b)
 		}
 		if w.stop.found || w.halted() {
 			return
 		}
-		w.pass(h, h.Next())
+		w.advance(h, h.Next())
 	}
 	if fault != nil && w.refusal == nil {
 		w.refuse(model.ReasonCorrupt, 0, fmt.Sprintf("from source offset %d on, and where the damage ends is not known: %v", w.at.src, fault))
 	}
 }
 
-// pass moves the shaper's place over batch h, up to source offset next.
-func (w *shaper) pass(h batch.Header, next int64) {
+// advance moves the shaper's place over batch h, up to source offset next.
+func (w *batchBuilder) advance(h batch.Header, next int64) {
 	w.at.src, w.at.srcEpoch = next, h.LeaderEpoch
 }
 
-// shapeBatch chooses the form: pass when nothing in the batch has to change, else rebuild. Under rules no batch passes.
-func (w *shaper) shapeBatch(h batch.Header, b []byte) {
+// addBatch chooses the form: pass when nothing in the batch has to change, else rebuild. Under rules no batch passes.
+func (w *batchBuilder) addBatch(h batch.Header, b []byte) {
 	singly := h.BaseOffset < w.singlyTo
 	if w.run == nil && !singly && h.Passable(w.at.src) && w.limits.Admit(h) {
 		w.emit(b, []model.Run{{Src: h.BaseOffset, N: int64(h.Count)}}, h, h.MaxTimestamp, formPass)
@@ -221,21 +221,21 @@ func (w *shaper) shapeBatch(h batch.Header, b []byte) {
 }
 
 // rebuild decodes a batch, leaves out what was copied before, and encodes the rest as dense create-time batches.
-func (w *shaper) rebuild(h batch.Header, b []byte) {
+func (w *batchBuilder) rebuild(h batch.Header, b []byte) {
 	if w.run != nil {
 		w.applyRules(h, b)
 		return
 	}
 	rs, err := w.codecs.AppendRecords(nil, b, w.at.src)
 	if err != nil {
-		w.undecodable(h, err)
+		w.refuseCorrupt(h, err)
 		return
 	}
 	w.encodeAll(slices.DeleteFunc(rs, w.stop.excludes), h)
 }
 
 // encodeAll encodes records from batch h on together, or each alone where the lane looks for one that the target rejects.
-func (w *shaper) encodeAll(rs []batch.Record, h batch.Header) {
+func (w *batchBuilder) encodeAll(rs []batch.Record, h batch.Header) {
 	if h.BaseOffset >= w.singlyTo {
 		w.encode(rs, h)
 		return
@@ -247,12 +247,12 @@ func (w *shaper) encodeAll(rs []batch.Record, h batch.Header) {
 	}
 }
 
-func (w *shaper) undecodable(h batch.Header, err error) {
+func (w *batchBuilder) refuseCorrupt(h batch.Header, err error) {
 	w.refuse(model.ReasonCorrupt, h.Next(), fmt.Sprintf("source offsets %d to %d: %v", h.BaseOffset, h.Next()-1, err))
 }
 
 // encode makes batches of records, up to the first that the target would refuse.
-func (w *shaper) encode(rs []batch.Record, h batch.Header) {
+func (w *batchBuilder) encode(rs []batch.Record, h batch.Header) {
 	good, err := batch.CheckRecords(rs, w.limits)
 	if len(good) > 0 {
 		w.encodeGood(good, h)
@@ -263,10 +263,10 @@ func (w *shaper) encode(rs []batch.Record, h batch.Header) {
 }
 
 // encodeGood makes batches in the codec of h, as many as the target's limit asks for.
-func (w *shaper) encodeGood(rs []batch.Record, h batch.Header) {
+func (w *batchBuilder) encodeGood(rs []batch.Record, h batch.Header) {
 	built, err := w.codecs.Encode(rs, h.Codec(), w.limits.MaxBytes)
 	if err != nil {
-		w.undecodable(h, err)
+		w.refuseCorrupt(h, err)
 		return
 	}
 	for _, part := range built {
@@ -276,7 +276,7 @@ func (w *shaper) encodeGood(rs []batch.Record, h batch.Header) {
 	}
 }
 
-func (w *shaper) emitBuilt(h batch.Header, part batch.Built) {
+func (w *batchBuilder) emitBuilt(h batch.Header, part batch.Built) {
 	if part.TooLarge {
 		w.refuse(model.ReasonTooLarge, part.Runs[0].Src+1, fmt.Sprintf("record at source offset %d takes %d bytes, the target accepts %d",
 			part.Runs[0].Src, len(part.Bytes), w.limits.MaxBytes))
@@ -286,7 +286,7 @@ func (w *shaper) emitBuilt(h batch.Header, part batch.Built) {
 }
 
 // emit numbers a batch and notes where its records' source offsets jump.
-func (w *shaper) emit(raw []byte, runs []model.Run, h batch.Header, maxTS int64, f form) {
+func (w *batchBuilder) emit(raw []byte, runs []model.Run, h batch.Header, maxTS int64, f form) {
 	batch.Stamp(raw, w.term.PID, w.term.Epoch, model.Seq(w.at.count))
 	if err := batch.Check(raw, w.limits); err != nil {
 		w.refuse(refusalReason(err), 0, fmt.Sprintf("source offset %d: %v", runs[0].Src, err))
@@ -316,7 +316,7 @@ func (w *shaper) emit(raw []byte, runs []model.Run, h batch.Header, maxTS int64,
 }
 
 // newOutgoing allocates in growing groups: a fetch response can hold tens of thousands of batches.
-func (w *shaper) newOutgoing() *outgoing {
+func (w *batchBuilder) newOutgoing() *outgoing {
 	if len(w.spare) == 0 {
 		w.spare = make([]outgoing, min(1+len(w.out), 128))
 	}
@@ -325,7 +325,7 @@ func (w *shaper) newOutgoing() *outgoing {
 	return o
 }
 
-func (w *shaper) refuse(r model.Reason, next int64, detail string) {
+func (w *batchBuilder) refuse(r model.Reason, next int64, detail string) {
 	w.refusal = &refusal{next: next, reason: r, detail: detail, limits: w.limits}
 	w.refusal.limits.Now = 0
 }
@@ -367,8 +367,8 @@ func (e *entry) prior() *offsetsync.Prior {
 	return e.state.Opening.Prior
 }
 
-// known reports whether the target has a batch already. It is skipped like a marker.
-func (w *shaper) known(h batch.Header) bool {
+// alreadyOnTarget reports whether the target has a batch already. It is skipped like a marker.
+func (w *batchBuilder) alreadyOnTarget(h batch.Header) bool {
 	return len(w.prior) > 0 && slices.Contains(w.prior, h.PID)
 }
 

@@ -42,7 +42,7 @@ func TestBudget_RoomComesBackWithTheLastReference(t *testing.T) {
 	second := buf.hold()
 	got := make(chan int64)
 	go func() {
-		n, _ := b.room(t.Context())
+		n, _ := b.awaitRoom(t.Context())
 		got <- n
 	}()
 	buf.release()

@@ -51,14 +51,14 @@ func (l *lane) awaitsRecheckLocked(r model.Reason) bool {
 	return true
 }
 
-// rejectedLocked handles a record that the target rejected. After each check it is sent again unchanged, since only the leader
+// handleRejectedLocked handles a record that the target rejected. After each check it is sent again unchanged, since only the leader
 // knows which configs it applies.
-func (l *lane) rejectedLocked(r model.Reason, next int64, detail string) {
+func (l *lane) handleRejectedLocked(r model.Reason, next int64, detail string) {
 	if l.awaitsRecheckLocked(r) {
 		l.needRepairLocked()
 		return
 	}
-	l.haltLocked(r, next, detail)
+	l.needStopLocked(r, next, detail)
 }
 
 // runRechecks checks the queued lanes until ctx ends, those of one topic together.
@@ -67,7 +67,7 @@ func (mc *mirrorChecks) runRechecks(ctx context.Context) {
 		for topic, lanes := range xslices.Group(waiting, func(l *lane) string { return l.id.Topic }) {
 			limits, err := mc.syncedLimits(ctx, topic, lanes[0].dstPart().Topic)
 			for _, l := range lanes {
-				l.rechecked(limits, err)
+				l.finishRecheck(limits, err)
 			}
 		}
 	}
@@ -77,7 +77,7 @@ func (mc *mirrorChecks) runRechecks(ctx context.Context) {
 // read they are empty, so that the broker decides. An error is worth a retry.
 func (mc *mirrorChecks) syncedLimits(ctx context.Context, topic, mirror string) (_ *batch.Limits, syncErr error) {
 	if mc.opt.SyncConfigs != nil {
-		request, cancel := context.WithTimeout(ctx, askTimeout)
+		request, cancel := context.WithTimeout(ctx, requestTimeout)
 		syncErr = mc.opt.SyncConfigs(request, topic)
 		cancel()
 	}
@@ -88,8 +88,8 @@ func (mc *mirrorChecks) syncedLimits(ctx context.Context, topic, mirror string) 
 	return &limits, syncErr
 }
 
-// rechecked continues a lane after a check. It may have been stopped or reopened meanwhile.
-func (l *lane) rechecked(limits *batch.Limits, err error) {
+// finishRecheck continues a lane after a check. It may have been stopped or reopened meanwhile.
+func (l *lane) finishRecheck(limits *batch.Limits, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.recheck.queued, l.recheck.failed = false, err != nil
@@ -105,7 +105,7 @@ func (l *lane) rechecked(limits *batch.Limits, err error) {
 	refused := l.prepare.refusal
 	if err != nil && (refused != nil || l.phase == phaseRepairing) {
 		l.fault.atSource = false
-		l.troubleLocked(model.ReasonNetwork, "the mirror's configs do not allow a record, and syncing them failed: "+err.Error(), l.m.now())
+		l.noteFaultLocked(model.ReasonNetwork, "the mirror's configs do not allow a record, and syncing them failed: "+err.Error(), l.m.now())
 	}
 	switch {
 	case l.phase == phaseRepairing:

@@ -13,16 +13,16 @@ import (
 
 // readTails reads from the target what the ended terms wrote, and returns the entries whose next opening is known by that.
 func (op *opener) readTails(ctx context.Context, es []*entry) (ready []*entry) {
-	joined := make([]bool, len(es))
+	recovered := make([]bool, len(es))
 	logread.InRounds(ctx, op.src, op.dst, op.atOnce, len(es), func(i int, src, dst logread.Cluster) {
 		e := es[i]
 		e.src, e.dst = src, logread.UpToMarker(dst, e.sealed.Marker)
-		joined[i] = op.joined(ctx, e)
+		recovered[i] = op.openingAfterSeal(ctx, e)
 		e.src, e.dst = nil, nil
 	})
 	var lanes []*lane
 	for i, e := range es {
-		if joined[i] {
+		if recovered[i] {
 			ready, lanes = append(ready, e), append(lanes, e.lane)
 		}
 	}
@@ -30,39 +30,39 @@ func (op *opener) readTails(ctx context.Context, es []*entry) (ready []*entry) {
 	return ready
 }
 
-// join reads what the old term appended up to its marker, and joins it with the plan: the lane's exact position.
-func (op *opener) join(ctx context.Context, e *entry) bool {
+// recoverCursor reads what the old term appended up to its marker, and joins it with the plan: the lane's exact position.
+func (op *opener) recoverCursor(ctx context.Context, e *entry) bool {
 	st, ok := op.view.Lane(e.lane.id)
 	if !ok || st.Opening.N != e.state.Opening.N || st.Opening.Nonce != e.state.Opening.Nonce {
-		op.later(e.lane, model.ReasonSuperseded, "another start of the lane was stored while this one was in progress")
+		op.retryLater(e.lane, model.ReasonSuperseded, "another start of the lane was stored while this one was in progress")
 		return false
 	}
 	e.state = st
 	end, err := sealedEnd(ctx, e)
 	if err != nil {
-		op.laterErr(e.lane, "query the target leader for the end offset", err)
+		op.retryOrStop(e.lane, "query the target leader for the end offset", err)
 		return false
 	}
 	tail, err := logread.Tail(ctx, e.dst, e.part, st, e.start, end, e.sealed.Was)
 	if err != nil {
-		op.joinFailed(e, err)
+		op.recoveryFailed(e, err)
 		return false
 	}
 	if !e.sealed.Sealed() && unreplicated(e.sealed.Was, st.Opening.Term, tail.Cursor.Count) {
-		op.later(e.lane, model.ReasonLeaderUnavailable, "the target leader holds batches of the previous term above its high watermark; waiting for its replicas")
+		op.retryLater(e.lane, model.ReasonLeaderUnavailable, "the target leader holds batches of the previous term above its high watermark; waiting for its replicas")
 		return false
 	}
 	if err := op.checkTail(ctx, e, tail, end); err != nil {
-		op.joinFailed(e, err)
+		op.recoveryFailed(e, err)
 		return false
 	}
 	if err := op.sameSourceAfter(ctx, e, tail); err != nil {
-		op.joinFailed(e, err)
+		op.recoveryFailed(e, err)
 		return false
 	}
 	on, err := op.resumeAt(ctx, e, tail)
 	if err != nil {
-		op.joinFailed(e, err)
+		op.recoveryFailed(e, err)
 		return false
 	}
 	op.mirrors.noteForeign(e.lane, tail.ForeignAt) // not in the metric, where the previous process may have counted them
@@ -89,7 +89,7 @@ func sealedEnd(ctx context.Context, e *entry) (int64, error) {
 	return now.Offset, now.Err
 }
 
-func (op *opener) joinFailed(e *entry, err error) {
+func (op *opener) recoveryFailed(e *entry, err error) {
 	switch {
 	case errors.Is(err, errReplaced): // the whole link has been stopped
 	case errors.Is(err, errRecreated):
@@ -101,7 +101,7 @@ func (op *opener) joinFailed(e *entry, err error) {
 	case errors.Is(err, offsetsync.ErrDiverged), errors.Is(err, recovery.ErrMismatch), errors.Is(err, errTailLost):
 		e.lane.stop(model.ReasonDiverged, err.Error())
 	default:
-		op.laterErr(e.lane, "read what was written to the target", err)
+		op.retryOrStop(e.lane, "read what was written to the target", err)
 	}
 }
 

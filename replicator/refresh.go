@@ -15,20 +15,20 @@ import (
 
 // refreshSubjects returns this process's lanes of an order's topics.
 func (cs *commands) refreshSubjects(o model.Order) []*lane {
-	return cs.sorted(func(p orders.Snapshot) bool {
+	return cs.lanesWhere(func(p orders.Snapshot) bool {
 		return slices.Contains(o.Topics, p.Lane.Topic) && p.State != model.StateClosed
 	})
 }
 
 // giveRefresh hands a lane the intent to be refreshed, as soon as it can take one. waits is as in give.
-func (cs *commands) giveRefresh(ctx context.Context, l *lane, it *intent, waits bool) error {
+func (cs *commands) giveRefresh(ctx context.Context, l *lane, it *intent, needsTopic bool) error {
 	for !l.interrupt(it) {
 		switch phase := l.currentPhase(); {
 		case phase.stopped() && l.atRest():
-			return cs.handOver(l, it, waits)
+			return cs.handOver(l, it, needsTopic)
 		case phase.released():
 			return errReleased
-		case !cs.pause(ctx, releaseLook):
+		case !cs.pause(ctx, drainPollEvery):
 			return fmt.Errorf("the lane is still being opened or repaired: %w", context.Cause(ctx))
 		}
 	}
@@ -57,7 +57,7 @@ func (l *lane) interrupt(it *intent) bool {
 // refreshes reports whether the intent is a refresh. it may be nil.
 func (it *intent) refreshes() bool { return it != nil && it.refresh }
 
-// takenBy reports whether an opening has carried out the intent. A lane that is refreshed may have been opened as usual since the order.
-func (it *intent) takenBy(o offsetsync.Opening) bool {
+// carriedOutBy reports whether an opening has carried out the intent. A lane that is refreshed may have been opened as usual since the order.
+func (it *intent) carriedOutBy(o offsetsync.Opening) bool {
 	return o.N > it.opening && (o.Anew || !it.refresh)
 }

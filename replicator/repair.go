@@ -19,9 +19,9 @@ import (
 // and its repetition are one to the broker.
 func (op *opener) repair(ctx context.Context, lanes []*lane) {
 	parts := xslices.Map(lanes, (*lane).dstPart)
-	ask, cancel := context.WithTimeout(ctx, askTimeout)
+	reqCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	ends := op.dst.ListOffsets(ask, parts, kafka.AtEnd, false)
+	ends := op.dst.ListOffsets(reqCtx, parts, kafka.AtEnd, false)
 	logread.InRounds(ctx, nil, op.dst, op.atOnce, len(lanes), func(i int, _, dst logread.Cluster) {
 		end := ends[parts[i]]
 		if errors.Is(end.Err, kafka.ErrRecreated) { // the batches went to a log that is gone
@@ -29,7 +29,7 @@ func (op *opener) repair(ctx context.Context, lanes []*lane) {
 			return
 		}
 		if end.Err != nil {
-			op.laterErr(lanes[i], "query the target leader for the end offset", end.Err)
+			op.retryOrStop(lanes[i], "query the target leader for the end offset", end.Err)
 			return
 		}
 		op.repairLane(ctx, dst, lanes[i], parts[i], end.Offset)
@@ -37,17 +37,17 @@ func (op *opener) repair(ctx context.Context, lanes []*lane) {
 }
 
 func (op *opener) repairLane(ctx context.Context, dst logread.Cluster, l *lane, p kafka.Part, end int64) {
-	from, mine := l.mended()
+	from, term := l.mended()
 	for h, err := range logread.Headers(ctx, dst, p, from, end) {
 		if errors.Is(err, kerr.OffsetOutOfRange) {
 			l.endRepair(err) // what stood there was deleted: only an opening finds the position then
 			return
 		}
 		if err != nil {
-			op.laterErr(l, "read what was written to the target", err)
+			op.retryOrStop(l, "read what was written to the target", err)
 			return
 		}
-		if err := l.mend(h, mine); err != nil {
+		if err := l.settleByHeader(h, term); err != nil {
 			l.endRepair(err)
 			return
 		}
@@ -63,36 +63,36 @@ func (l *lane) mended() (int64, model.Term) {
 }
 
 var (
-	errEnded     = errors.New("the lane no longer waits for this repair")
-	errOutrun    = errors.New("the target log holds a newer epoch")
-	errNotOurs   = errors.New("the target holds other batches of this term than were sent")
-	errCompacted = errors.New("compaction has removed a batch that was written but not acknowledged")
+	errRepairObsolete  = errors.New("the lane no longer waits for this repair")
+	errNewerEpoch      = errors.New("the target log holds a newer epoch")
+	errUnexpectedBatch = errors.New("the target holds other batches of this term than were sent")
+	errCompacted       = errors.New("compaction has removed a batch that was written but not acknowledged")
 )
 
-// mend settles the lane's oldest unacknowledged batch if h is its header. Markers and other producers' batches only move
+// settleByHeader settles the lane's oldest unacknowledged batch if h is its header. Markers and other producers' batches only move
 // offsets. A lane that was stopped and reopened while its log was read has other batches by now, which may look like the
 // earlier ones.
-func (l *lane) mend(h batch.Header, t model.Term) error {
+func (l *lane) settleByHeader(h batch.Header, t model.Term) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if h.PID != t.PID || h.Epoch < t.Epoch {
 		return nil
 	}
 	if h.Epoch > t.Epoch {
-		return errOutrun
+		return errNewerEpoch
 	}
 	if h.Control() {
 		return nil
 	}
 	if l.phase != phaseRepairing || l.opening.term != t {
-		return errEnded
+		return errRepairObsolete
 	}
 	if h.Next() <= l.landing.cursor.Dst {
 		return nil // a repair at another broker has settled it meanwhile
 	}
 	switch skipped := l.sentBeforeLocked(h); {
 	case skipped < 0, h.BaseOffset-l.landing.cursor.Dst < skipped:
-		return fmt.Errorf("%w: at target offset %d, sequence %d", errNotOurs, h.BaseOffset, h.BaseSeq)
+		return fmt.Errorf("%w: at target offset %d, sequence %d", errUnexpectedBatch, h.BaseOffset, h.BaseSeq)
 	case skipped > 0:
 		return errCompacted
 	}
@@ -124,10 +124,10 @@ func (l *lane) endRepair(err error) {
 	if l.phase != phaseRepairing {
 		return // stopped or drained meanwhile
 	}
-	l.repairedLocked()
+	l.finishRepairLocked()
 	switch {
-	case errors.Is(err, errOutrun):
-		l.fencedLocked()
+	case errors.Is(err, errNewerEpoch):
+		l.markFencedLocked()
 	case errors.Is(err, errCompacted): // only a recovery can tell where its records were
 		l.needReopenLocked()
 	case err != nil:

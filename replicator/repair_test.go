@@ -31,7 +31,7 @@ func TestLane_RepairSendsTheSameBytesAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.BaseOffset = 11
-	if err := l.mend(h, testTerm); err != nil {
+	if err := l.settleByHeader(h, testTerm); err != nil {
 		t.Fatal(err)
 	}
 	l.endRepair(nil)
@@ -56,8 +56,8 @@ func TestLane_RepairMeetsWhatItNeverSent(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.BaseOffset, h.Count, h.LastOffsetDelta = 10, 1, 0
-	err = l.mend(h, testTerm)
-	if !errors.Is(err, errNotOurs) {
+	err = l.settleByHeader(h, testTerm)
+	if !errors.Is(err, errUnexpectedBatch) {
 		t.Fatalf("mend: %v", err)
 	}
 	l.endRepair(err)
@@ -89,7 +89,7 @@ func TestLane_RepairOfAnEarlierOpeningSettlesNothing(t *testing.T) {
 	l.mu.Unlock()
 	l.begin(offsetsync.Opening{N: 2, Term: next, Origin: model.Cursor{Src: 102, Dst: 13, SrcEpoch: -1}})
 	feed(t, l, 102, 2)
-	l.endRepair(l.mend(h, term))
+	l.endRepair(l.settleByHeader(h, term))
 	if o = l.take(s); o == nil || o.srcFrom != 102 || l.landing.cursor.Src != 102 {
 		t.Fatalf("the cursor is %+v and %+v is sent next: records of the new opening were never sent", l.landing.cursor, o)
 	}
@@ -106,7 +106,7 @@ func TestLane_RepairMeetsItsOwnBatchesCompacted(t *testing.T) {
 	}{
 		"the first has lost records":          {0, 11, nil, 14},
 		"the first is gone":                   {1, 14, errCompacted, 11},
-		"the first is missing without a hole": {1, 11, errNotOurs, 11},
+		"the first is missing without a hole": {1, 11, errUnexpectedBatch, 11},
 		"it was settled before":               {0, 8, nil, 11},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -124,7 +124,7 @@ func TestLane_RepairMeetsItsOwnBatchesCompacted(t *testing.T) {
 				l.settle(o, -1, errors.New("connection cut"))
 			}
 			h.BaseOffset, h.Count = c.base, 1
-			if err := l.mend(h, testTerm); !errors.Is(err, c.want) || l.landing.cursor.Dst != c.dstNext {
+			if err := l.settleByHeader(h, testTerm); !errors.Is(err, c.want) || l.landing.cursor.Dst != c.dstNext {
 				t.Errorf("mend: %v, and the cursor is %+v; want %v and target offset %d", err, l.landing.cursor, c.want, c.dstNext)
 			}
 		})

@@ -30,7 +30,7 @@ func (m *Manager) StartOffsets(ctx context.Context, parts []kafka.Part, born boo
 	for i, p := range parts {
 		at[i] = m.slicer.startOffset(p.Topic, born)
 	}
-	return m.slicer.positions(ctx, parts, at), nil
+	return m.slicer.listOffsets(ctx, parts, at), nil
 }
 
 // StopAt returns a source topic's stop_at in milliseconds since 1970, and false if it has none.

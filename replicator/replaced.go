@@ -50,7 +50,7 @@ func (sg *sourceGuard) replacement() *Replacement {
 	return sg.current
 }
 
-func (sg *sourceGuard) setReplaced(r *Replacement) (news bool) {
+func (sg *sourceGuard) setReplaced(r *Replacement) (changed bool) {
 	sg.mu.Lock()
 	defer sg.mu.Unlock()
 	if (sg.current == nil) == (r == nil) {
@@ -73,13 +73,13 @@ func (lk *link) acceptance() Acceptance {
 	return Acceptance{c.SourceCluster, c.AcceptedTerm}
 }
 
-// replaced stops the whole link for a source that is another cluster.
-func (sg *sourceGuard) replaced(detail string) {
+// stopForOtherCluster stops the whole link for a source that is another cluster.
+func (sg *sourceGuard) stopForOtherCluster(detail string) {
 	sg.stopFor(Replacement{Detail: detail, Since: sg.now(), Under: sg.acceptance()})
 }
 
-// rewound stops the whole link for a source that was restored from an older copy.
-func (sg *sourceGuard) rewound(detail string) {
+// stopForRestored stops the whole link for a source that was restored from an older copy.
+func (sg *sourceGuard) stopForRestored(detail string) {
 	sg.stopFor(Replacement{Detail: detail, Since: sg.now(), Under: sg.acceptance(), Rewound: true})
 }
 
@@ -97,13 +97,13 @@ func (sg *sourceGuard) stopFor(r Replacement) {
 			"remedy", model.Remedy(model.ReasonSourceReplaced, model.Lane{Link: sg.opt.Link}))
 	}
 	for _, l := range sg.all() {
-		sg.holdReplaced(l)
+		sg.stopIfReplaced(l)
 	}
 }
 
-// holdReplaced stops a lane while the source is a replaced one, and reports whether it is. A lane that had stopped before
+// stopIfReplaced stops a lane while the source is a replaced one, and reports whether it is. A lane that had stopped before
 // keeps its own reason: accepting the source would not help it. One that is paused reads nothing, and stays so.
-func (sg *sourceGuard) holdReplaced(l *lane) bool {
+func (sg *sourceGuard) stopIfReplaced(l *lane) bool {
 	l.mu.Lock() // first: whoever accepts the source looks at each lane afterwards
 	defer l.mu.Unlock()
 	r := sg.replacement()
@@ -124,7 +124,7 @@ func (m *Manager) LookAtSource(ctx context.Context) (bool, error) {
 		return false, fmt.Errorf("reach cluster %s: %w", m.src.Name(), err)
 	}
 	if c, ok := m.view.Claim(); ok && otherSource(c, id) {
-		m.source.replaced(otherSourceText(m.src.Name(), c, id))
+		m.source.stopForOtherCluster(otherSourceText(m.src.Name(), c, id))
 	}
 	r := m.source.replacement()
 	return r != nil, nil
@@ -143,53 +143,53 @@ func rewoundText(l *lane, f logread.Fork, top int64) string {
 		"it was restored from an older copy", l.id.Topic, l.id.Partition, top, f.Last, f.Leader, f.End)
 }
 
-// showHeld makes lanes that an earlier run copied visible while the link is stopped and nobody offers any.
-func (sg *sourceGuard) showHeld() {
+// showStoppedLanes makes lanes that an earlier run copied visible while the link is stopped and nobody offers any.
+func (sg *sourceGuard) showStoppedLanes() {
 	for _, id := range sg.earlierLanes() {
 		st, _ := sg.view.Lane(id)
-		if l, found := sg.take(Assignment{Lane: id, Identity: st.Opening.Identity}); l != nil && !found {
+		if l, found := sg.laneFor(Assignment{Lane: id, Identity: st.Opening.Identity}); l != nil && !found {
 			l.mu.Lock()
 			l.landing.cursor = st.Cursor
 			l.mu.Unlock()
-			sg.holdReplaced(l)
+			sg.stopIfReplaced(l)
 		}
 	}
 }
 
-// rewindCheck looks whether the source still has what the given lanes copied, before anything is written for them, and
+// checkSourceRestored looks whether the source still has what the given lanes copied, before anything is written for them, and
 // returns them; none when the source was replaced. A source that does not answer says nothing: whoever reads from it next
 // looks again.
-func (op *opener) rewindCheck(ctx context.Context, es []*entry) []*entry {
-	asks, by := make(map[kafka.Part]int32), make(map[kafka.Part]*entry)
+func (op *opener) checkSourceRestored(ctx context.Context, es []*entry) []*entry {
+	epochs, by := make(map[kafka.Part]int32), make(map[kafka.Part]*entry)
 	for _, e := range es {
 		if c := e.state.Cursor; e.found && c.SrcEpoch >= 0 && !e.otherSource() && !op.accepted(e.state.Opening.Term.N) {
 			p := e.lane.srcPart()
-			asks[p], by[p] = c.SrcEpoch, e
+			epochs[p], by[p] = c.SrcEpoch, e
 		}
 	}
-	if len(asks) > 0 {
-		ask, cancel := context.WithTimeout(ctx, rewindPatience)
+	if len(epochs) > 0 {
+		reqCtx, cancel := context.WithTimeout(ctx, restoreCheckTimeout)
 		defer cancel()
-		for p, a := range op.src.EpochEnds(ask, asks) {
+		for p, a := range op.src.EpochEnds(reqCtx, epochs) {
 			c := by[p].state.Cursor
 			f := logread.Fork{Split: a.Epoch != c.SrcEpoch || a.End < c.Src, Leader: a.Leader, Last: c.SrcEpoch, End: a.End}
 			if a.Err == nil && f.Rewound() {
-				op.source.rewound(rewoundText(by[p].lane, f, c.Src))
+				op.source.stopForRestored(rewoundText(by[p].lane, f, c.Src))
 				break
 			}
 		}
 	}
 	if r := op.source.replacement(); r != nil {
 		for _, e := range es {
-			op.source.holdReplaced(e.lane)
+			op.source.stopIfReplaced(e.lane)
 		}
 		return nil
 	}
 	return es
 }
 
-// rewindPatience bounds that look.
-const rewindPatience = 5 * time.Second
+// restoreCheckTimeout bounds that look.
+const restoreCheckTimeout = 5 * time.Second
 
 // accepted reports whether an operator accepted the source as it is after lanes of this term were copied: a source log that
 // is behind them is then one that was truncated.
@@ -223,7 +223,7 @@ func (cs *commands) acceptSource(ctx context.Context, o model.Order) ([]model.Or
 	}
 	step.Done = true
 	cs.source.setReplaced(nil)
-	cs.source.enterAgain()
+	cs.source.restartLanes()
 	return []model.OrderStep{step}, nil
 }
 
@@ -249,16 +249,16 @@ func (cs *commands) claimSource(ctx context.Context, id string, o model.Order) e
 	return nil
 }
 
-// enterAgain opens the lanes that the replaced source had stopped. Those that nobody has offered yet are forgotten: they
+// restartLanes opens the lanes that the replaced source had stopped. Those that nobody has offered yet are forgotten: they
 // were only shown.
-func (sg *sourceGuard) enterAgain() {
+func (sg *sourceGuard) restartLanes() {
 	var back []*lane
 	sg.lanesMu.Lock()
 	for id, l := range sg.lanes {
-		switch held, offered := l.heldByReplacement(); {
-		case held && offered:
+		switch stopped, offered := l.stoppedByReplacement(); {
+		case stopped && offered:
 			back = append(back, l)
-		case held:
+		case stopped:
 			delete(sg.lanes, id)
 			sg.inOrder = nil
 		}
@@ -267,8 +267,8 @@ func (sg *sourceGuard) enterAgain() {
 	sg.restart(model.ReasonSourceReplaced, back...)
 }
 
-func (l *lane) heldByReplacement() (held, offered bool) {
+func (l *lane) stoppedByReplacement() (stopped, offered bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.phase.stopped() && l.reason == model.ReasonSourceReplaced, l.control.wantsLeaders
+	return l.phase.stopped() && l.reason == model.ReasonSourceReplaced, l.control.tracksLeaders
 }

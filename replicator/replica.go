@@ -39,11 +39,11 @@ func (f *fetcher) readFrom(l *lane, replica int32) {
 	f.pool.followers.Store(true)
 	l.mu.Lock()
 	r := &l.fetch.replica
-	held := now.Before(r.leaderUntil)
-	if held && f.rack == "" { // a custom replica selector needs no rack, and leaves no choice
-		held, l.fetch.pauseUntil, l.fetch.pauseShort = false, now.Add(pauseForFault), false
+	stayAtLeader := now.Before(r.leaderUntil)
+	if stayAtLeader && f.rack == "" { // a custom replica selector needs no rack, and leaves no choice
+		stayAtLeader, l.fetch.pauseUntil, l.fetch.pauseShort = false, now.Add(pauseForFault), false
 	}
-	if r.broker != replica && !held {
+	if r.broker != replica && !stayAtLeader {
 		r.broker, r.namedBy, r.since, r.behindSince = replica, f.broker, now, time.Time{}
 	}
 	l.mu.Unlock()
@@ -112,12 +112,12 @@ func (fs *fetchers) watchReplicas(ctx context.Context) {
 	if replaced := fs.source.replacement(); len(parts) == 0 || replaced != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), askTimeout)
+	ctx, cancel := context.WithTimeout(kafka.SkipSilent(ctx), requestTimeout)
 	defer cancel()
 	for p, end := range fs.src.ListOffsets(ctx, parts, kafka.AtEnd, !fs.opt.ReadUncommitted) {
 		switch l := lanes[p]; {
 		case end.Err != nil:
-			l.forgetEnds(fs.now())
+			l.forgetIfStale(fs.now())
 		case l.checkReplica(end.Offset, fs.now()):
 			fs.place(l)
 		}
@@ -132,16 +132,16 @@ func (l *lane) checkReplica(readable int64, now time.Time) (leave bool) {
 	if !r.inUse {
 		return false
 	}
-	if s := l.source; s.end >= 0 { // else watchEnds lists all three offsets
+	if s := l.source; s.end >= 0 { // else listSourceOffsets lists all three offsets
 		if !l.m.opt.ReadUncommitted {
 			s.stable = max(s.stable, readable)
 		}
 		// The follower may have reported higher offsets since the request. A truncation comes with another leader.
-		l.endsLocked(s.start, s.stable, max(s.end, readable), now)
+		l.setSourceOffsetsLocked(s.start, s.stable, max(s.end, readable), now)
 	}
 	switch {
 	case r.broker < 0:
-	case l.fetch.next >= readable || !l.asksLocked(now):
+	case l.fetch.next >= readable || !l.fetchingLocked(now):
 		r.behindSince = time.Time{}
 	case r.behindSince.IsZero() || r.behindAt != l.fetch.next:
 		r.behindAt, r.behindSince = l.fetch.next, now
@@ -151,13 +151,13 @@ func (l *lane) checkReplica(readable int64, now time.Time) (leave bool) {
 	return r.broker < 0 || now.Sub(r.since) >= replicaFor
 }
 
-// raiseEndsLocked records a follower's offsets. The leader's are at least as high, so they never lower or renew what is known.
-func (l *lane) raiseEndsLocked(start, stable, end int64, now time.Time) {
+// raiseSourceOffsetsLocked records a follower's offsets. The leader's are at least as high, so they never lower or renew what is known.
+func (l *lane) raiseSourceOffsetsLocked(start, stable, end int64, now time.Time) {
 	if s := l.source; s.end >= 0 {
 		if stable < 0 {
 			stable = end
 		}
-		l.endsLocked(max(s.start, start), max(s.stable, stable), max(s.end, end), now)
+		l.setSourceOffsetsLocked(max(s.start, start), max(s.stable, stable), max(s.end, end), now)
 		l.source.updatedAt = s.updatedAt
 	}
 }

@@ -12,7 +12,7 @@ func onFollower(t *testing.T) (*lane, time.Time) {
 	now := m.now()
 	l.fetch.via, l.fetch.next = &fetcher{pool: m.fetchers, broker: 2}, 0
 	l.fetch.replica = replicaState{broker: 2, namedBy: 1, since: now, inUse: true}
-	l.noteEnds(0, 10, 10, now)
+	l.setSourceOffsets(0, 10, 10, now)
 	return l, now
 }
 
@@ -20,16 +20,16 @@ func TestReplica_LagComesFromTheLeader(t *testing.T) {
 	t.Parallel()
 	l, now := onFollower(t)
 	l.checkReplica(842, now.Add(time.Second))
-	l.observe(0, 10, 10, now.Add(2*time.Second))
+	l.noteFetchResponse(0, 10, 10, now.Add(2*time.Second))
 	if s := l.status(now.Add(3 * time.Second)); s.Readable != 842 || s.SrcEnd != 842 || !s.Told.Equal(now.Add(time.Second)) {
 		t.Errorf("readable %d and end %d as of %v, want the leader's 842 after 1s", s.Readable, s.SrcEnd, s.Told.Sub(now))
 	}
-	l.observe(0, 900, 900, now.Add(3*time.Second))
+	l.noteFetchResponse(0, 900, 900, now.Add(3*time.Second))
 	if l.checkReplica(842, now.Add(3*time.Second)); l.status(now).Readable != 900 {
 		t.Error("a late response of the leader is taken for a truncation")
 	}
-	l.forgetEnds(now.Add(time.Minute))
-	if l.observe(0, 10, 10, now.Add(time.Minute)); l.status(now).Readable != -1 {
+	l.forgetIfStale(now.Add(time.Minute))
+	if l.noteFetchResponse(0, 10, 10, now.Add(time.Minute)); l.status(now).Readable != -1 {
 		t.Error("a follower's offsets stand in for those of an unreachable leader")
 	}
 }
@@ -41,9 +41,9 @@ func TestReplica_LaneReturnsToTheLeader(t *testing.T) {
 		after        time.Duration
 		leaves, held bool
 	}{
-		"stalled":     {0, lookEach, true, true},
-		"progressing": {5, lookEach, false, false},
-		"caught up":   {10, lookEach, false, false},
+		"stalled":     {0, listOffsetsEvery, true, true},
+		"progressing": {5, listOffsetsEvery, false, false},
+		"caught up":   {10, listOffsetsEvery, false, false},
 		"after long":  {10, replicaFor, true, false},
 	} {
 		l, now := onFollower(t)

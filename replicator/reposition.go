@@ -28,22 +28,22 @@ import (
 //   - accept and adopt: marker, gap, opening. Before the opening the lane is unchanged, and after it the command is done.
 //     An adopt that has matched records stores its map first, which counts only with that opening.
 type intent struct {
-	kind      model.OrderKind
-	reason    string
-	was       refusal   // what the lane was stopped for
-	retried   bool      // it was not: it was retrying or copying
-	opening   uint64    // the lane's newest opening when it was ordered: a newer one has taken the order
-	to        int64     // skip: the source offset to resume at
-	behindGap bool      // retry: resume after what the source has deleted
-	from      int64     // adopt, refresh: what to ask the source's leader for
-	logStart  int64     // adopt: the source's log start offset; what is not copied from there on is a gap
-	adoption  *adoption // adopt: the match to resume after; nil: at from
-	automatic bool      // adopt: no command waits for it
-	refresh   bool      // rebuild: it is a refresh
-	waits     bool      // rebuild: until the lane is offered with a target topic that is not the lost one
-	lost      model.TopicID
-	written   model.Gap  // what went to the ledger
-	answer    chan error // one element: nil once the lane goes, or why it does not
+	kind        model.OrderKind
+	reason      string
+	stoppedFor  refusal   // what the lane was stopped for
+	wasRunning  bool      // it was not: it was retrying or copying
+	opening     uint64    // the lane's newest opening when it was ordered: a newer one has taken the order
+	to          int64     // skip: the source offset to resume at
+	afterGap    bool      // retry: resume after what the source has deleted
+	from        int64     // adopt, refresh: what to ask the source's leader for
+	logStart    int64     // adopt: the source's log start offset; what is not copied from there on is a gap
+	adoption    *adoption // adopt: the match to resume after; nil: at from
+	automatic   bool      // adopt: no command waits for it
+	refresh     bool      // rebuild: it is a refresh
+	awaitsTopic bool      // rebuild: until the lane is offered with a target topic that is not the lost one
+	lost        model.TopicID
+	storedGap   model.Gap  // what went to the ledger
+	result      chan error // one element: nil once the lane goes, or why it does not
 }
 
 // stopError is what an order hears when its lane stops instead of going.
@@ -51,19 +51,19 @@ func stopError(r model.Reason, detail string) error {
 	return fmt.Errorf("stopped as %s: %s", r, detail)
 }
 
-// answer reports an intent's outcome to the command that waits for it.
-func (l *lane) answer(it *intent, err error) {
+// finishIntent reports an intent's outcome to the command that waits for it.
+func (l *lane) finishIntent(it *intent, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.answerLocked(it, err)
+	l.finishIntentLocked(it, err)
 }
 
-func (l *lane) answerLocked(it *intent, err error) {
+func (l *lane) finishIntentLocked(it *intent, err error) {
 	if it == nil || l.control.intent != it {
 		return
 	}
 	l.control.intent = nil
-	it.answer <- err
+	it.result <- err
 }
 
 // leaveOpener records that the opener has finished a group of lanes.
@@ -75,9 +75,9 @@ func leaveOpener(es []*entry) {
 	}
 }
 
-// obey queues a stopped lane for the opener with an intent. It returns false if the lane is no longer stopped. A lane whose
+// restartWith queues a stopped lane for the opener with an intent. It returns false if the lane is no longer stopped. A lane whose
 // target topic must be created first waits for its next offer.
-func (l *lane) obey(it *intent, waits bool) bool {
+func (l *lane) restartWith(it *intent, needsTopic bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.phase != phaseStopped || l.control.intent != nil {
@@ -89,8 +89,8 @@ func (l *lane) obey(it *intent, waits bool) bool {
 	l.send.sequenceErrors = 0
 	l.prepare.singlyTo = 0
 	l.fetch.corrupt, l.fetch.errors = 0, 0
-	it.waits = waits && l.control.offered.Dst == it.lost
-	if it.waits { // another worker's order may have had the topic made meanwhile
+	it.awaitsTopic = needsTopic && l.control.offered.Dst == it.lost
+	if it.awaitsTopic { // another worker's order may have had the topic made meanwhile
 		l.awaitTopicLocked()
 		return true
 	}
@@ -98,9 +98,11 @@ func (l *lane) obey(it *intent, waits bool) bool {
 	return true
 }
 
-// waitsLocked reports whether a rebuild has the lane wait for its target topic to be created. Errors of requests for the lost
+// awaitsTopicLocked reports whether a rebuild has the lane wait for its target topic to be created. Errors of requests for the lost
 // topic are ignored meanwhile.
-func (l *lane) waitsLocked() bool { return l.control.intent != nil && l.control.intent.waits }
+func (l *lane) awaitsTopicLocked() bool {
+	return l.control.intent != nil && l.control.intent.awaitsTopic
+}
 
 // withdraw cancels an intent whose command has timed out. The lane is opened without it, or returns to its stopped state.
 func (l *lane) withdraw(it *intent) {
@@ -110,31 +112,31 @@ func (l *lane) withdraw(it *intent) {
 		return
 	}
 	l.control.intent = nil
-	if it.waits {
-		l.stopLocked(it.was.reason, it.was.detail)
+	if it.awaitsTopic {
+		l.stopLocked(it.stoppedFor.reason, it.stoppedFor.detail)
 	}
 }
 
-// stillOrdered reports whether an entry's intent still applies. The command of a withdrawn intent has reported failure, so the
+// intentApplies reports whether an entry's intent still applies. The command of a withdrawn intent has reported failure, so the
 // lane is queued again without it. So is a lane whose source topic has lost its id meanwhile.
-func (op *opener) stillOrdered(e *entry) bool {
+func (op *opener) intentApplies(e *entry) bool {
 	e.lane.mu.Lock()
 	defer e.lane.mu.Unlock()
-	holds := (e.intent == nil || e.lane.control.intent == e.intent) && e.lane.ident.Src == e.ident.Src
-	if !holds {
+	applies := (e.intent == nil || e.lane.control.intent == e.intent) && e.lane.ident.Src == e.ident.Src
+	if !applies {
 		op.openQ.push(e.lane)
 	}
-	return holds
+	return applies
 }
 
-// asks returns the special offset or the time stamp that the source's leader is asked for; false when the intent needs none.
-func (it *intent) asks() (at int64, ok bool) {
+// offsetQuery returns the special offset or the time stamp that the source's leader is asked for; false when the intent needs none.
+func (it *intent) offsetQuery() (at int64, ok bool) {
 	switch {
 	case it == nil, it.adoption != nil:
 		return 0, false
 	case it.kind == model.OrderAdopt, it.refresh:
 		return it.from, true
-	case it.kind == model.OrderRebuild, it.kind == model.OrderAccept, it.behindGap:
+	case it.kind == model.OrderRebuild, it.kind == model.OrderAccept, it.afterGap:
 		return kafka.AtStart, true
 	}
 	return 0, false
@@ -143,7 +145,7 @@ func (it *intent) asks() (at int64, ok bool) {
 // repositions reports whether an entry is to be sealed and then placed where the operator said. It is false once an opening
 // has taken the order.
 func (it *intent) repositions(e *entry, owner string) bool {
-	if it == nil || e.found && it.takenBy(e.state.Opening) {
+	if it == nil || e.found && it.carriedOutBy(e.state.Opening) {
 		return false
 	}
 	was := e.state.Opening.Identity
@@ -158,7 +160,7 @@ func (it *intent) repositions(e *entry, owner string) bool {
 		back := it.to < e.state.Cursor.Src
 		return e.found && !was.Src.Differs(e.ident.Src) && recovery.SameTarget(was, e.ident) && (back || !e.clean(owner))
 	case model.OrderRetry:
-		return it.behindGap && e.found && !was.Src.Differs(e.ident.Src) && recovery.SameTarget(was, e.ident) && !e.clean(owner)
+		return it.afterGap && e.found && !was.Src.Differs(e.ident.Src) && recovery.SameTarget(was, e.ident) && !e.clean(owner)
 	case model.OrderPause, model.OrderResume:
 	}
 	return false
@@ -169,28 +171,28 @@ func (e *entry) otherSource() bool {
 	return e.newSource || e.state.Opening.Identity.Src.Differs(e.ident.Src)
 }
 
-// leftOf says up to where a lane's source is still on its target, when the target lost its log's end.
-func leftOf(st offsetsync.LaneState, end int64) string {
+// remainderText says up to where a lane's source is still on its target, when the target lost its log's end.
+func remainderText(st offsetsync.LaneState, end int64) string {
 	if st.Map == nil {
 		return ""
 	}
 	return fmt.Sprintf("; what is left of them reaches up to source offset %d", recovery.Certain(st, end).Src)
 }
 
-// intentOffsets lists the source offsets that operators' commands need. A lane whose leader does not respond is queued again.
-func (op *opener) intentOffsets(ctx context.Context, es []*entry) (ok []*entry) {
+// listIntentOffsets lists the source offsets that operators' commands need. A lane whose leader does not respond is queued again.
+func (op *opener) listIntentOffsets(ctx context.Context, es []*entry) (ok []*entry) {
 	var parts []kafka.Part
 	var ats []int64
 	for _, e := range es {
-		if at, needs := e.intent.asks(); needs {
+		if at, needs := e.intent.offsetQuery(); needs {
 			parts, ats = append(parts, e.srcPart()), append(ats, at)
 		}
 	}
-	got := op.slicer.positions(ctx, parts, ats)
+	got := op.slicer.listOffsets(ctx, parts, ats)
 	for _, e := range es {
 		o := got[e.srcPart()] // the zero value for those that need none
 		if o.Err != nil {
-			op.laterErr(e.lane, "query the source leader for the offset to resume at", o.Err)
+			op.retryOrStop(e.lane, "query the source leader for the offset to resume at", o.Err)
 			continue
 		}
 		e.from = o.Offset
@@ -203,9 +205,9 @@ func (e *entry) srcPart() kafka.Part {
 	return kafka.Part{Topic: e.lane.id.Topic, ID: e.ident.Src, Partition: e.lane.id.Partition}
 }
 
-// moved places the next opening of a cleanly ended lane where an operator said, in the same term: nothing of the old
+// applyCleanSkip places the next opening of a cleanly ended lane where an operator said, in the same term: nothing of the old
 // position is in doubt. It reports false when the lane does not go.
-func (op *opener) moved(ctx context.Context, e *entry) bool {
+func (op *opener) applyCleanSkip(ctx context.Context, e *entry) bool {
 	it := e.intent
 	if it == nil || e.state.Opening.N > it.opening {
 		return true
@@ -214,7 +216,7 @@ func (op *opener) moved(ctx context.Context, e *entry) bool {
 	switch {
 	case it.kind == model.OrderSkip:
 		to = it.to
-	case it.behindGap:
+	case it.afterGap:
 		to = max(to, e.from)
 	}
 	return to == e.state.Cursor.Src || op.skip(ctx, e, op.src, e.state.Cursor, to)
@@ -225,7 +227,7 @@ func (op *opener) moved(ctx context.Context, e *entry) bool {
 func (op *opener) skip(ctx context.Context, e *entry, src logread.Cluster, at model.Cursor, to int64) bool {
 	var epochs []model.EpochStart
 	var err error
-	if was := e.intent.was.reason; e.intent.kind == model.OrderSkip && cleanReason(was) && was != model.ReasonSourceTruncated {
+	if was := e.intent.stoppedFor.reason; e.intent.kind == model.OrderSkip && cleanReason(was) && was != model.ReasonSourceTruncated {
 		history := e.state.SentEpochs(at.Src)
 		if history == nil && at.Count == e.state.Cursor.Count {
 			history = logread.History(e.state.Cursor, e.state.Epochs)
@@ -233,21 +235,21 @@ func (op *opener) skip(ctx context.Context, e *entry, src logread.Cluster, at mo
 		epochs, err = recovery.SkippedEpochs(ctx, src, e.srcPart(), history, at.Src, to)
 	}
 	if errors.Is(err, recovery.ErrTruncated) {
-		e.lane.answer(e.intent, fmt.Errorf("%w, so nothing was skipped; the lane resumes where the logs diverge", err))
+		e.lane.finishIntent(e.intent, fmt.Errorf("%w, so nothing was skipped; the lane resumes where the logs diverge", err))
 		op.openQ.push(e.lane)
 		return false
 	}
 	if err != nil {
-		op.laterErr(e.lane, "query the source leader for its epochs", err)
+		op.retryOrStop(e.lane, "query the source leader for its epochs", err)
 		return false
 	}
 	e.next.Origin.Src, e.next.Origin.SrcEpoch, e.next.Epochs = to, logread.NewestEpoch(epochs), epochs
-	return op.recordGap(ctx, e, skipped(e, at, to))
+	return op.recordGap(ctx, e, skipGap(e, at, to))
 }
 
-// skipped is the gap of resuming at another source offset. Going back happens only where the source lost what the
+// skipGap is the gap of resuming at another source offset. Going back happens only where the source lost what the
 // target holds.
-func skipped(e *entry, at model.Cursor, to int64) model.Gap {
+func skipGap(e *entry, at model.Cursor, to int64) model.Gap {
 	g := model.Gap{Lane: e.lane.id, From: at.Src, To: to, Reason: byRetention}
 	if e.intent.kind == model.OrderSkip {
 		g.Reason = "skipped: " + cmp.Or(strings.TrimSpace(e.intent.reason), "no reason given")
@@ -261,40 +263,40 @@ func skipped(e *entry, at model.Cursor, to int64) model.Gap {
 
 // recordGap makes a lost range durable before the lane passes it.
 func (op *opener) recordGap(ctx context.Context, e *entry, g model.Gap) bool {
-	if g == e.intent.written {
+	if g == e.intent.storedGap {
 		return true // an attempt before this one came so far
 	}
-	if !op.stillOrdered(e) {
+	if !op.intentApplies(e) {
 		return false
 	}
-	if err := op.leaveOut(ctx, g); err != nil {
-		op.laterErr(e.lane, "record the gap", err)
+	if err := op.storeGap(ctx, g); err != nil {
+		op.retryOrStop(e.lane, "record the gap", err)
 		return false
 	}
-	e.intent.written = g
+	e.intent.storedGap = g
 	return true
 }
 
-// joined makes the next opening of a lane that was sealed: at its recovered position, or where an operator said.
-func (op *opener) joined(ctx context.Context, e *entry) bool {
-	if !e.ordered {
-		return op.join(ctx, e)
+// openingAfterSeal makes the next opening of a lane that was sealed: at its recovered position, or where an operator said.
+func (op *opener) openingAfterSeal(ctx context.Context, e *entry) bool {
+	if !e.repositioned {
+		return op.recoverCursor(ctx, e)
 	}
 	end, err := sealedEnd(ctx, e)
 	if err != nil {
-		op.laterErr(e.lane, "query the target leader for the end offset", err)
+		op.retryOrStop(e.lane, "query the target leader for the end offset", err)
 		return false
 	}
 	if e.intent.adoption != nil {
-		return op.adopted(ctx, e, end)
+		return op.openAdopted(ctx, e, end)
 	}
 	e.next = op.view.First(offsetsync.Opening{Lane: e.lane.id, Term: e.term, Identity: e.ident, Origin: model.Cursor{Src: e.from, Dst: end, SrcEpoch: -1}})
 	if !e.found { // adopted
 		return e.from <= e.intent.logStart || op.recordGap(ctx, e, model.Gap{Lane: e.lane.id, From: e.intent.logStart, To: e.from, Reason: model.GapAdopted})
 	}
-	closed, err := op.closed(ctx, e, end, e.sealed.Was)
+	closed, err := op.previousEnd(ctx, e, end, e.sealed.Was)
 	if err != nil {
-		op.joinFailed(e, err)
+		op.recoveryFailed(e, err)
 		return false
 	}
 	prev := e.state.Opening
@@ -310,13 +312,13 @@ func (op *opener) joined(ctx context.Context, e *entry) bool {
 		return op.recordGap(ctx, e, model.Gap{Lane: e.lane.id, From: at, To: at, Reason: "recreated: what the old topic held behind this offset is unknown"})
 	case model.OrderSkip, model.OrderRetry, model.OrderAdopt, model.OrderPause, model.OrderResume:
 	}
-	return op.elsewhere(ctx, e, closed.Cursor)
+	return op.skipAfterSeal(ctx, e, closed.Cursor)
 }
 
-// closed is how the lane's last opening ended, as far as that is certain: what the headers say, or, where they say nothing or
+// previousEnd is how the lane's last opening ended, as far as that is certain: what the headers say, or, where they say nothing or
 // nothing that fits, what is stored; cut to what the target still holds. Where the target lost its log's end and others have
 // written in its place, nobody knows what that is (errTailLost): such a lane can only be rebuilt.
-func (op *opener) closed(ctx context.Context, e *entry, end int64, was *kafka.Producer) (offsetsync.Closed, error) {
+func (op *opener) previousEnd(ctx context.Context, e *entry, end int64, was *kafka.Producer) (offsetsync.Closed, error) {
 	st, ok := op.view.Lane(e.lane.id)
 	if !ok || st.Opening.Nonce != e.state.Opening.Nonce {
 		return offsetsync.Closed{}, errors.New("another start of the lane was stored while this one was in progress")
@@ -343,17 +345,17 @@ func (op *opener) closed(ctx context.Context, e *entry, end int64, was *kafka.Pr
 	return offsetsync.Closed{Cursor: tail.Cursor, Landings: tail.Landings}, nil
 }
 
-// elsewhere goes on at another source offset. What the target certainly holds is never copied a second time.
-func (op *opener) elsewhere(ctx context.Context, e *entry, at model.Cursor) bool {
+// skipAfterSeal goes on at another source offset. What the target certainly holds is never copied a second time.
+func (op *opener) skipAfterSeal(ctx context.Context, e *entry, at model.Cursor) bool {
 	to := e.intent.to
-	if e.intent.behindGap {
+	if e.intent.afterGap {
 		to = max(at.Src, e.from)
 	}
-	if to < at.Src && e.intent.was.reason != model.ReasonSourceTruncated {
+	if to < at.Src && e.intent.stoppedFor.reason != model.ReasonSourceTruncated {
 		it := e.intent
-		e.lane.answer(it, errors.New(orders.Twice(to, at)))
-		if !it.retried {
-			e.lane.stop(it.was.reason, it.was.detail)
+		e.lane.finishIntent(it, errors.New(orders.Twice(to, at)))
+		if !it.wasRunning {
+			e.lane.stop(it.stoppedFor.reason, it.stoppedFor.detail)
 			return false
 		}
 		to, e.intent = at.Src, nil // it goes on trying where it stands
@@ -366,7 +368,7 @@ func (op *opener) elsewhere(ctx context.Context, e *entry, at model.Cursor) bool
 func (op *opener) rebuild(ctx context.Context, e *entry) bool {
 	holds, err := logread.HoldsRecords(ctx, e.dst, e.part, e.start, e.next.Origin.Dst)
 	if err != nil {
-		op.laterErr(e.lane, "read what the target holds", err)
+		op.retryOrStop(e.lane, "read what the target holds", err)
 		return false
 	}
 	e.next.Anew = holds || recovery.SameTarget(e.state.Opening.Identity, e.ident)
@@ -381,10 +383,10 @@ func (op *opener) rebuild(ctx context.Context, e *entry) bool {
 func (op *opener) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
 	due := make(map[kafka.Part]int64)
 	for _, e := range es {
-		to, err := op.due(ctx, e)
+		to, err := op.deleteBelow(ctx, e)
 		switch {
 		case err != nil:
-			op.laterErr(e.lane, "read what the target holds", err)
+			op.retryOrStop(e.lane, "read what the target holds", err)
 			continue
 		case to > 0:
 			due[e.part] = to
@@ -395,19 +397,19 @@ func (op *opener) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
 		return ok
 	}
 	failpoint.Pass("before_delete")
-	ask, cancel := context.WithTimeout(ctx, askTimeout)
+	reqCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	deleted := op.dst.DeleteRecords(ask, due)
+	deleted := op.dst.DeleteRecords(reqCtx, due)
 	failpoint.Pass("after_delete")
 	ready := ok[:0]
 	for _, e := range ok {
 		d, asked := deleted[e.part]
 		if asked && e.intent.refreshes() && errors.Is(d.Err, kerr.PolicyViolation) { // the leader does not have the new cleanup.policy yet
-			op.later(e.lane, model.ReasonRefused, "delete the target's records: "+d.Err.Error())
+			op.retryLater(e.lane, model.ReasonRefused, "delete the target's records: "+d.Err.Error())
 			continue
 		}
 		if asked && d.Err != nil {
-			op.laterErr(e.lane, "delete the target's records", d.Err)
+			op.retryOrStop(e.lane, "delete the target's records", d.Err)
 			continue
 		}
 		if asked {
@@ -418,9 +420,9 @@ func (op *opener) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
 	return ready
 }
 
-// due returns up to where an entry's target log has to be emptied, 0 when it need not be. A log that lost its end, with the
+// deleteBelow returns up to where an entry's target log has to be emptied, 0 when it need not be. A log that lost its end, with the
 // marker in front of the origin, has nothing to be deleted there, and Kafka refuses to.
-func (op *opener) due(ctx context.Context, e *entry) (int64, error) {
+func (op *opener) deleteBelow(ctx context.Context, e *entry) (int64, error) {
 	o, to := e.next, e.next.Origin.Dst
 	if o.N == 0 {
 		o, to = e.state.Opening, min(e.state.Opening.Origin.Dst, e.end)

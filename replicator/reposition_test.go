@@ -36,8 +36,8 @@ func TestIntent_Repositions(t *testing.T) {
 		"skip that was taken":      {&intent{kind: model.OrderSkip, to: 160, opening: 0}, entryOf(unclean), false},
 		"skip into another topic":  {&intent{kind: model.OrderSkip, to: 160, opening: 1}, entryOf(newSrc), false},
 		"retry":                    {&intent{kind: model.OrderRetry, opening: 1}, entryOf(unclean), false},
-		"retry behind a gap":       {&intent{kind: model.OrderRetry, behindGap: true, opening: 1}, entryOf(unclean), true},
-		"clean retry behind a gap": {&intent{kind: model.OrderRetry, behindGap: true, opening: 1}, entryOf(same), false},
+		"retry behind a gap":       {&intent{kind: model.OrderRetry, afterGap: true, opening: 1}, entryOf(unclean), true},
+		"clean retry behind a gap": {&intent{kind: model.OrderRetry, afterGap: true, opening: 1}, entryOf(same), false},
 		"rebuild":                  {&intent{kind: model.OrderRebuild, opening: 1}, entryOf(newDst), true},
 		"rebuild that was taken":   {&intent{kind: model.OrderRebuild, opening: 0}, entryOf(same), false},
 		"accept":                   {&intent{kind: model.OrderAccept, opening: 1}, entryOf(newSrc), true},
@@ -58,19 +58,19 @@ func TestIntent_WaitsForItsTargetWhateverIsSaidOfTheLostOne(t *testing.T) {
 	m := newTestManager(t)
 	lost, made := model.TopicID{1}, model.TopicID{2}
 	l := newLane(m, Assignment{Lane: model.Lane{Link: "dr", Topic: "orders"}, Identity: model.Identity{DstTopic: "orders", Dst: lost}}, m.now())
-	l.trouble(model.ReasonLeaderUnavailable, "the target partition has no known leader")
+	l.noteFault(model.ReasonLeaderUnavailable, "the target partition has no known leader")
 	l.stop(model.ReasonTargetLost, "the topic does not exist any more")
-	it := &intent{kind: model.OrderRebuild, lost: lost, answer: make(chan error, 1)}
-	if !l.obey(it, true) {
+	it := &intent{kind: model.OrderRebuild, lost: lost, result: make(chan error, 1)}
+	if !l.restartWith(it, true) {
 		t.Fatal("a stopped lane does not obey")
 	}
-	l.trouble(model.ReasonLeaderUnavailable, "the target partition has no known leader")
-	l.overdue(m.now().Add(time.Minute))
+	l.noteFault(model.ReasonLeaderUnavailable, "the target partition has no known leader")
+	l.checkOverdue(m.now().Add(time.Minute))
 	if s := l.status(m.now()); s.State != model.StateWaiting {
 		t.Fatalf("the lane is %s: %s, want waiting", s.State, s.Reason)
 	}
 	l.offer(Assignment{Lane: l.id, Identity: model.Identity{DstTopic: "orders", Dst: made}})
-	if s := l.status(m.now()); s.State != model.StateOpening || len(it.answer) > 0 {
+	if s := l.status(m.now()); s.State != model.StateOpening || len(it.result) > 0 {
 		t.Fatalf("the lane is %s: %s (%s), want opening", s.State, s.Reason, s.Detail)
 	}
 }
@@ -89,7 +89,7 @@ func TestDue_BehindALostMarker(t *testing.T) {
 	ident := l.snapshot().Now
 	e := &entry{lane: l, ident: ident, part: l.dstPart(), end: 5, found: true,
 		state: offsetsync.LaneState{Opening: offsetsync.Opening{N: 2, Anew: true, Identity: ident, Origin: model.Cursor{Dst: 6}}}}
-	to, err := r.m.opener.due(t.Context(), e)
+	to, err := r.m.opener.deleteBelow(t.Context(), e)
 	if to != 5 || err != nil {
 		t.Fatalf("the log, which ends at 5, is to be emptied up to %d (%v)", to, err)
 	}
@@ -102,7 +102,7 @@ func TestSkipped_WithoutAReason(t *testing.T) {
 	t.Parallel()
 	for _, reason := range []string{"", " "} {
 		e := &entry{lane: &lane{}, intent: &intent{kind: model.OrderSkip, reason: reason}}
-		if got := skipped(e, model.Cursor{Src: 10}, 11).Reason; got != "skipped: no reason given" {
+		if got := skipGap(e, model.Cursor{Src: 10}, 11).Reason; got != "skipped: no reason given" {
 			t.Errorf("reason %q gives %q", reason, got)
 		}
 	}

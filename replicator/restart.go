@@ -15,7 +15,7 @@ func (lk *link) restart(was model.Reason, lanes ...*lane) {
 		return
 	}
 	lk.spawn(func(ctx context.Context) {
-		for len(wait) > 0 && lk.pause(ctx, releaseLook) {
+		for len(wait) > 0 && lk.pause(ctx, drainPollEvery) {
 			wait = slices.DeleteFunc(wait, func(l *lane) bool { return l.restart(was) })
 		}
 	})
@@ -38,13 +38,13 @@ func (l *lane) restart(was model.Reason) bool {
 // useOfferedLocked gives a lane that is not open the topics of the last offer.
 func (l *lane) useOfferedLocked() {
 	if l.ident.DstTopic != l.control.offered.DstTopic {
-		l.unwantLocked()
+		l.untrackLeadersLocked()
 	}
 	if l.ident.Src.Differs(l.control.offered.Src) || l.reason == model.ReasonRecreated { // the old topic's ends say nothing about the new one's
-		l.unknownEndsLocked()
+		l.forgetLocked()
 		l.source.points = lagPoints{}
 	}
-	l.joinsLocked(l.control.offered)
+	l.setTopicsLocked(l.control.offered)
 }
 
 // atRest reports whether a stopped lane has nothing in flight any more, so that its cursor is final.
@@ -57,25 +57,25 @@ func (l *lane) atRest() bool {
 // restartRestored restarts lanes that stopped because their source topic was recreated, once the state topic knows the new
 // topic: Lockstep restored it from its copy and stored where every record is.
 func (m *Manager) restartRestored(lanes []*lane) {
-	m.restart(model.ReasonRecreated, xslices.Filter(lanes, (*lane).restored)...)
-	m.restart(model.ReasonTargetLost, xslices.Filter(lanes, (*lane).remade)...)
+	m.restart(model.ReasonRecreated, xslices.Filter(lanes, (*lane).sourceRestored)...)
+	m.restart(model.ReasonTargetLost, xslices.Filter(lanes, (*lane).mirrorRestored)...)
 }
 
-// remade reports whether a lane has lost its mirror, and a discarded failover has reopened it in the one that is offered now.
-func (l *lane) remade() bool {
+// mirrorRestored reports whether a lane has lost its mirror, and a discarded failover has reopened it in the one that is offered now.
+func (l *lane) mirrorRestored() bool {
 	l.mu.Lock()
-	lost, was, now := l.lostLocked(), l.ident.Dst, l.control.offered.Dst
+	lost, was, offered := l.mirrorLostLocked(), l.ident.Dst, l.control.offered.Dst
 	l.mu.Unlock()
-	return lost && was.Differs(now) && l.m.view.Mapped(l.id).Identity.Dst == now
+	return lost && was.Differs(offered) && l.m.view.Mapped(l.id).Identity.Dst == offered
 }
 
-func (l *lane) lostLocked() bool {
+func (l *lane) mirrorLostLocked() bool {
 	return l.phase.stopped() && l.reason == model.ReasonTargetLost && l.control.intent == nil
 }
 
-func (l *lane) restored() bool {
+func (l *lane) sourceRestored() bool {
 	l.mu.Lock()
-	stopped, now, foundAt := l.recreatedLocked(), l.control.offered, l.names.recreatedAt
+	stopped, offered, foundAt := l.recreatedLocked(), l.control.offered, l.names.recreatedAt
 	l.mu.Unlock()
 	if !stopped {
 		return false
@@ -85,7 +85,7 @@ func (l *lane) restored() bool {
 	if foundAt > 0 { // found by its records, so the opener compares them again
 		return ok && st.Opening.N > foundAt
 	}
-	return ok && was.Src == now.Src && !was.Src.IsZero() && !was.Dst.Differs(now.Dst)
+	return ok && was.Src == offered.Src && !was.Src.IsZero() && !was.Dst.Differs(offered.Dst)
 }
 
 func (l *lane) recreatedLocked() bool {

@@ -47,9 +47,9 @@ func TestRestart_AcceptedWhilePaused(t *testing.T) {
 			r.copied(topic, 0)
 			if first == "paused" {
 				r.does(model.Order{Kind: model.OrderPause})
-				r.m.source.replaced("test")
+				r.m.source.stopForOtherCluster("test")
 			} else {
-				r.m.source.replaced("test")
+				r.m.source.stopForOtherCluster("test")
 				r.stopsAs(topic, 0, model.ReasonSourceReplaced)
 				r.does(model.Order{Kind: model.OrderPause})
 			}
@@ -75,7 +75,7 @@ func TestRestart_AcceptedBeforeTheLastAnswer(t *testing.T) {
 	r.offer(topic)
 	r.copied(topic, 0)
 	answer := r.sendsInVain(dst, topic)
-	r.m.source.replaced("test")
+	r.m.source.stopForOtherCluster("test")
 	r.stopsAs(topic, 0, model.ReasonSourceReplaced)
 	r.accept()
 	close(answer)
@@ -154,7 +154,7 @@ func TestRestart_NotWhileTheLinkStops(t *testing.T) {
 		r, topic := stuck(t, src, dst)
 		l := r.m.lane(r.id(topic, 0))
 		r.m.drainer.beginDrain()
-		l.obey(&intent{kind: model.OrderRetry, was: l.stoppedFor(), answer: make(chan error, 1)}, false)
+		l.restartWith(&intent{kind: model.OrderRetry, stoppedFor: l.currentCause(), result: make(chan error, 1)}, false)
 		l.mu.Lock()
 		draining, entering := l.draining, fmt.Sprintf("state %s, entering %v", l.state, l.phase == phaseOpening)
 		l.mu.Unlock()

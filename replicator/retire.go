@@ -10,8 +10,8 @@ import (
 
 // removedCounts are the counters of removed lanes. They stay in the link's sums, where a decrease would look like a restart.
 type removedCounts struct {
-	figures map[string]float64 // by metric; replaced, never changed
-	forms   [formCount]int64
+	counters map[string]float64 // by metric; replaced, never changed
+	forms    [formCount]int64
 }
 
 // Retire removes the stored state of closed lanes whose topics exist on neither cluster.
@@ -39,13 +39,13 @@ func (m *Manager) removeIfRetired(l *lane) {
 	delete(m.lanes, l.id)
 	m.inOrder = nil
 	m.store.Forget(l.id)
-	figures := make(map[string]float64)
-	for _, f := range laneFigures() {
+	counters := make(map[string]float64)
+	for _, f := range laneMetrics() {
 		if f.kind == prometheus.CounterValue {
-			figures[f.name] = m.removed.figures[f.name] + f.value(&s)
+			counters[f.name] = m.removed.counters[f.name] + f.value(&s)
 		}
 	}
-	m.removed.figures = figures
+	m.removed.counters = counters
 	l.countForms(&m.removed.forms)
 }
 

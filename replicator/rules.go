@@ -51,8 +51,8 @@ func (s *ruleState) chosen() laneRules {
 	return s.laneRules
 }
 
-// ruleStatusLocked returns nil for a lane that has nothing to report.
-func (l *lane) ruleStatusLocked() *model.RuleStatus {
+// statusLocked returns nil for a lane that has nothing to report.
+func (l *lane) statusLocked() *model.RuleStatus {
 	if l.rules == nil {
 		return nil
 	}
@@ -75,7 +75,7 @@ func (op *opener) withRules(ctx context.Context, es []*entry) (ok []*entry) {
 	for _, e := range es {
 		cleanup := cleanups[e.lane.id.Topic]
 		if cleanup.Err != nil {
-			op.laterErr(e.lane, "check whether the topic is compacted, which its rule depends on", cleanup.Err)
+			op.retryOrStop(e.lane, "check whether the topic is compacted, which its rule depends on", cleanup.Err)
 			continue
 		}
 		e.rules = chooseRules(set, e.lane.id.Topic, cleanup.Compacted)
@@ -100,7 +100,7 @@ func (lk *link) compaction(ctx context.Context, set *rules.Set, mirrors map[stri
 	if len(src) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	ofMirrors, ofSources := lk.dst.Cleanups(ctx, dst), lk.src.Cleanups(ctx, src)
 	out := make(map[string]kafka.Cleanup, len(src))
@@ -153,7 +153,7 @@ func (l *lane) beginRules(e *entry) {
 	}
 	l.setRulesLocked(e.rules)
 	l.rules.olderEnd = olderEnd
-	if e.ordered {
+	if e.repositioned {
 		l.rules.countedTo = 0
 	}
 }
@@ -179,7 +179,7 @@ func (dr *drainer) reviewRules(lanes []*lane, cleanups map[string]kafka.Cleanup)
 	stopped := make(map[model.Reason][]*lane)
 	for _, l := range lanes {
 		l.mu.Lock()
-		switch changed := l.rulesChangedLocked(cleanups); {
+		switch changed := l.refreshLocked(cleanups); {
 		case !changed:
 		case l.phase.stopped() && (l.reason == model.ReasonUnreadable || l.reason == model.ReasonRules):
 			stopped[l.reason] = append(stopped[l.reason], l)
@@ -197,8 +197,8 @@ func (dr *drainer) reviewRules(lanes []*lane, cleanups map[string]kafka.Cleanup)
 	}
 }
 
-// rulesChangedLocked reports whether the link's present rules give other records than the lane's. If not, the lane takes them.
-func (l *lane) rulesChangedLocked(cleanups map[string]kafka.Cleanup) bool {
+// refreshLocked reports whether the link's present rules give other records than the lane's. If not, the lane takes them.
+func (l *lane) refreshLocked(cleanups map[string]kafka.Cleanup) bool {
 	was := l.rules.chosen()
 	compacted := was.compacted
 	if c, ok := cleanups[l.id.Topic]; ok && c.Err == nil {

@@ -19,19 +19,19 @@ import (
 func (op *opener) endTerms(ctx context.Context, es []*entry) []*entry {
 	above := uint64(0)
 	for _, e := range es {
-		above = max(above, e.above, e.state.Opening.Term.N)
+		above = max(above, e.termAbove, e.state.Opening.Term.N)
 	}
 	t, err := op.terms.forOpening(ctx, above)
 	if err != nil {
-		return op.laterAll(es, "start a term", err)
+		return op.retryOrStopAll(es, "start a term", err)
 	}
 	sealed, err := op.seal(ctx, t, es)
 	if err != nil {
-		return op.laterAll(es, "store seals", err)
+		return op.retryOrStopAll(es, "store seals", err)
 	}
 	failpoint.Pass("after_seal")
-	if err := op.recheck(ctx); err != nil {
-		return op.laterAll(es, "read the state topic", err)
+	if err := op.confirmOwnership(ctx); err != nil {
+		return op.retryOrStopAll(es, "read the state topic", err)
 	}
 	return slices.DeleteFunc(es, func(e *entry) bool { return !op.termEnded(e, t, sealed[e.part]) })
 }
@@ -39,28 +39,28 @@ func (op *opener) endTerms(ctx context.Context, es []*entry) []*entry {
 // seal ends the older terms of lanes by markers of t, and makes durable what is known. Every lane is sealed or not, never
 // assumed.
 func (op *opener) seal(ctx context.Context, t model.Term, es []*entry) (map[kafka.Part]term.Outcome, error) {
-	endings := make([]ending, len(es))
+	plans := make([]sealPlan, len(es))
 	for i, e := range es {
-		endings[i] = newEnding(e.lane.id, e.part, e.state, t, nil)
+		plans[i] = planSeal(e.lane.id, e.part, e.state, t, nil)
 	}
-	if err := intend(ctx, op.store, t, endings, op.sealWay(), op.now()); err != nil {
+	if err := announceSeals(ctx, op.store, t, plans, op.sealWay(), op.now()); err != nil {
 		return nil, err
 	}
 	// A failover that ends a lane without a marker has either read the intent, or its stop is read here.
-	if err := op.recheck(ctx); err != nil {
+	if err := op.confirmOwnership(ctx); err != nil {
 		return nil, err
 	}
-	if held := op.holds(); slices.ContainsFunc(es, func(e *entry) bool { return held.Final(e.lane.id.Topic) }) {
+	if pauses := op.pauses(); slices.ContainsFunc(es, func(e *entry) bool { return pauses.Final(e.lane.id.Topic) }) {
 		return nil, errors.New("a failover has stopped one of the topics") // its lanes leave, and the others retry
 	}
 	failpoint.Pass("before_seal")
-	out, way := endAll(ctx, op.sealer, t, endings)
+	out, way := sealAll(ctx, op.sealer, t, plans)
 	op.way.Store(way)
-	return out, confirm(ctx, op.store, t, endings, out, way, op.now())
+	return out, confirmSeals(ctx, op.store, t, plans, out, way, op.now())
 }
 
-// ending is a lane whose older terms are to end.
-type ending struct {
+// sealPlan is a lane whose older terms are to end.
+type sealPlan struct {
 	lane   model.Lane
 	target term.Target
 	// under are terms of one producer id each, all of which somebody may still open the lane in: a marker of one id ends
@@ -68,13 +68,13 @@ type ending struct {
 	under []model.Term
 }
 
-// newEnding works out under which producer ids a lane has to be sealed by a marker of t: the one that it was last opened
+// planSeal works out under which producer ids a lane has to be sealed by a marker of t: the one that it was last opened
 // in, t's own, since somebody else may have taken a term of that one and not have written here yet, and those of the known
 // terms that are not older than the lane's. In an older one nobody can open it any more: of two openings behind the same
 // one the first counts, and each is in a term that is not older than its predecessor's.
-func newEnding(id model.Lane, p kafka.Part, st offsetsync.LaneState, t model.Term, known []model.Term) ending {
+func planSeal(id model.Lane, p kafka.Part, st offsetsync.LaneState, t model.Term, known []model.Term) sealPlan {
 	last := st.Opening.Term
-	e := ending{lane: id, target: term.Target{Part: p, From: st.Cursor.Dst, Ends: last}, under: []model.Term{last}}
+	e := sealPlan{lane: id, target: term.Target{Part: p, From: st.Cursor.Dst, Ends: last}, under: []model.Term{last}}
 	has := map[int64]bool{t.PID: true}
 	if last.N > 0 && last.PID != t.PID {
 		has[last.PID] = true
@@ -89,12 +89,12 @@ func newEnding(id model.Lane, p kafka.Part, st offsetsync.LaneState, t model.Ter
 	return e
 }
 
-// endAll seals lanes under all their producer ids, one id of each at a time. A lane that was refused under one of them is
+// sealAll seals lanes under all their producer ids, one id of each at a time. A lane that was refused under one of them is
 // not sealed. What the leader knew is that of the first, and the marker is the last one: nothing older stands behind it.
-func endAll(ctx context.Context, s sealer, t model.Term, es []ending) (map[kafka.Part]term.Outcome, term.Way) {
-	out, way := s.Seal(ctx, t, nextTargets(es, 0, nil))
+func sealAll(ctx context.Context, s sealer, t model.Term, plans []sealPlan) (map[kafka.Part]term.Outcome, term.Way) {
+	out, way := s.Seal(ctx, t, nextTargets(plans, 0, nil))
 	for i := 1; ; i++ {
-		targets := nextTargets(es, i, out)
+		targets := nextTargets(plans, i, out)
 		if len(targets) == 0 {
 			return out, way
 		}
@@ -108,8 +108,8 @@ func endAll(ctx context.Context, s sealer, t model.Term, es []ending) (map[kafka
 }
 
 // nextTargets returns what is to be sealed under its i-th producer id, of the lanes that are sealed so far.
-func nextTargets(es []ending, i int, out map[kafka.Part]term.Outcome) (targets []term.Target) {
-	for _, e := range es {
+func nextTargets(plans []sealPlan, i int, out map[kafka.Part]term.Outcome) (targets []term.Target) {
+	for _, e := range plans {
 		if i < len(e.under) && (i == 0 || out[e.target.Part].Sealed()) {
 			e.target.Ends = e.under[i]
 			targets = append(targets, e.target)
@@ -118,19 +118,19 @@ func nextTargets(es []ending, i int, out map[kafka.Part]term.Outcome) (targets [
 	return targets
 }
 
-// intend stores that lanes are about to be sealed.
-func intend(ctx context.Context, store *offsetsync.Store, t model.Term, es []ending, way term.Way, at time.Time) error {
-	seals := make([]offsetsync.Seal, len(es))
-	for i, e := range es {
+// announceSeals stores that lanes are about to be sealed.
+func announceSeals(ctx context.Context, store *offsetsync.Store, t model.Term, plans []sealPlan, way term.Way, at time.Time) error {
+	seals := make([]offsetsync.Seal, len(plans))
+	for i, e := range plans {
 		seals[i] = offsetsync.Seal{Lane: e.lane, Term: t, DstTopic: e.target.Topic, Marker: -1, LeaderEpoch: -1, Way: string(way), At: at}
 	}
 	return store.PutSeal(ctx, seals...)
 }
 
-// confirm stores the seals whose markers were seen, and which lanes the target offers no seal for.
-func confirm(ctx context.Context, store *offsetsync.Store, t model.Term, es []ending, out map[kafka.Part]term.Outcome, way term.Way, at time.Time) error {
+// confirmSeals stores the seals whose markers were seen, and which lanes the target offers no seal for.
+func confirmSeals(ctx context.Context, store *offsetsync.Store, t model.Term, plans []sealPlan, out map[kafka.Part]term.Outcome, way term.Way, at time.Time) error {
 	var seals []offsetsync.Seal
-	for _, e := range es {
+	for _, e := range plans {
 		if o := out[e.target.Part]; o.Sealed() {
 			seals = append(seals, offsetsync.Seal{Lane: e.lane, Term: t, DstTopic: e.target.Topic, Confirmed: true,
 				Marker: o.Marker, LeaderEpoch: o.LeaderEpoch, Way: string(way), At: at})
@@ -160,8 +160,8 @@ func SealWay(view *offsetsync.View) term.Way {
 	return way
 }
 
-// sealMost is the longest pause between two attempts to seal a lane.
-const sealMost = 10 * time.Second
+// maxSealBackoff is the longest pause between two attempts to seal a lane.
+const maxSealBackoff = 10 * time.Second
 
 // termEnded reports whether the outcome of a seal lets the lane continue, and otherwise queues it again. A lane whose older term
 // has not ended writes nothing new, however long that takes, except where no marker can ever end it.
@@ -178,19 +178,19 @@ func (op *opener) termEnded(e *entry, t model.Term, out term.Outcome) bool {
 	case errors.Is(out.Err, term.ErrSuperseded):
 		// Either somebody else took the link, or the coordinator ended a transaction of ours that a dead sealer left
 		// open. The state tells which; in the second case only a newer term gets through.
-		e.lane.outrun(t.N)
-		op.later(e.lane, model.ReasonSuperseded, out.Err.Error())
+		e.lane.requireTermAbove(t.N)
+		op.retryLater(e.lane, model.ReasonSuperseded, out.Err.Error())
 		return false
 	case op.withoutSeal(out):
 		e.term, e.marker = t, -1
 		if errors.Is(out.Err, term.ErrOldID) {
-			e.term = heir(t, e.state.Opening.Term, op.view.Terms())
+			e.term = termOnOldProducerID(t, e.state.Opening.Term, op.view.Terms())
 		}
 		e.lane.setUnsealed(false)
 		return true
 	}
 	_, reason := kafka.Classify(out.Err) // whatever it is, it is tried again: nobody has to act for a seal
-	op.later(e.lane, reason, out.Err.Error())
+	op.retryLater(e.lane, reason, out.Err.Error())
 	return false
 }
 
@@ -207,10 +207,10 @@ func (op *opener) withoutSeal(out term.Outcome) bool {
 	return errors.Is(out.Err, term.ErrNoSeal) || op.noSeal() && errors.Is(out.Err, term.ErrDenied)
 }
 
-// heir returns the term for a lane whose previous producer id no marker can fence. The lane keeps that id, because a batch of
+// termOnOldProducerID returns the term for a lane whose previous producer id no marker can fence. The lane keeps that id, because a batch of
 // another id would fence nothing. Its epoch is above all that this link is known to have used, and every opening is stored
 // before it is used. When epochs have run out, only the new id is left.
-func heir(t, old model.Term, known []model.Term) model.Term {
+func termOnOldProducerID(t, old model.Term, known []model.Term) model.Term {
 	top := old.Epoch
 	for _, k := range known {
 		if k.PID == old.PID {
@@ -224,8 +224,8 @@ func heir(t, old model.Term, known []model.Term) model.Term {
 	return t
 }
 
-// outrun requires a term above n for the next opening, and a check of the link's owner before it.
-func (l *lane) outrun(n uint64) {
+// requireTermAbove requires a term above n for the next opening, and a check of the link's owner before it.
+func (l *lane) requireTermAbove(n uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.opening.termAbove, l.opening.checkOwner = max(l.opening.termAbove, n), true
@@ -238,8 +238,8 @@ func (l *lane) setUnsealed(unsealed bool) {
 	l.opening.unsealed = unsealed
 }
 
-// unsealedLocked reports an unsealed lane's error as unsealed, because until the seal an older term may still write.
-func (l *lane) unsealedLocked(r model.Reason, detail string) (model.Reason, string) {
+// explainUnsealedLocked reports an unsealed lane's error as unsealed, because until the seal an older term may still write.
+func (l *lane) explainUnsealedLocked(r model.Reason, detail string) (model.Reason, string) {
 	if !l.opening.unsealed || l.phase != phaseOpening || r == model.ReasonSuperseded || l.m.noSeal() {
 		return r, detail
 	}
@@ -254,9 +254,9 @@ func (l *lane) unsealedLocked(r model.Reason, detail string) (model.Reason, stri
 	return model.ReasonUnsealed, detail
 }
 
-// knowUnsealed looks up in the state topic whether a lane that was never opened here needs a seal. It is called while the lane
+// lookUpUnsealed looks up in the state topic whether a lane that was never opened here needs a seal. It is called while the lane
 // has no target leader, when nothing else can be requested.
-func (bq *brokerQueues) knowUnsealed(l *lane) {
+func (bq *brokerQueues) lookUpUnsealed(l *lane) {
 	l.mu.Lock()
 	known := l.opening.unsealed || l.opening.n > 0 || l.opening.sealKnown
 	l.opening.sealKnown = true
@@ -269,9 +269,9 @@ func (bq *brokerQueues) knowUnsealed(l *lane) {
 	}
 }
 
-// recheck reads the state topic to its end after a seal. Only then is the old worker's plan complete, and a new owner is seen
+// confirmOwnership reads the state topic to its end after a seal. Only then is the old worker's plan complete, and a new owner is seen
 // before anything is opened.
-func (op *opener) recheck(ctx context.Context) error {
+func (op *opener) confirmOwnership(ctx context.Context) error {
 	if err := op.view.Barrier(ctx); err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ func TestNewEnding_EveryIDThatTheLaneMayStillBeOpenedIn(t *testing.T) {
 		"opened in the newest":       {mine, known, []model.Term{mine}},
 		"others are not asked after": {first, nil, []model.Term{first, {}}},
 	} {
-		got := newEnding(model.Lane{}, kafka.Part{}, offsetsync.LaneState{Opening: offsetsync.Opening{Term: c.last}}, mine, c.known)
+		got := planSeal(model.Lane{}, kafka.Part{}, offsetsync.LaneState{Opening: offsetsync.Opening{Term: c.last}}, mine, c.known)
 		if !slices.Equal(got.under, c.want) {
 			t.Errorf("%s: under %+v, want %+v", name, got.under, c.want)
 		}
@@ -68,11 +68,11 @@ func TestEndAll_SealedOnlyUnderAllItsIDs(t *testing.T) {
 	t.Parallel()
 	now, old, older := model.Term{N: 3, PID: 9}, model.Term{N: 2, PID: 8}, model.Term{N: 1, PID: 7}
 	one, two := kafka.Part{Topic: "orders"}, kafka.Part{Topic: "orders", Partition: 1}
-	es := []ending{
+	es := []sealPlan{
 		{target: term.Target{Part: one}, under: []model.Term{old, {}}},
 		{target: term.Target{Part: two}, under: []model.Term{old, {}, older}},
 	}
-	out, way := endAll(t.Context(), &markers{refused: 7}, now, es)
+	out, way := sealAll(t.Context(), &markers{refused: 7}, now, es)
 	if o := out[one]; way != term.WayDirect || !o.Sealed() || o.Marker != 2 || o.Was.PID != 8 {
 		t.Errorf("%s: %+v, want the last marker, and what was known before the first", way, o)
 	}
@@ -164,7 +164,7 @@ func TestHeir_IsAboveEveryKnownEpochOfTheOldID(t *testing.T) {
 		"a later one":         {old, []model.Term{{N: 4, PID: 7, Epoch: 20}, {N: 5, PID: 8, Epoch: 30}}, model.Term{N: 9, PID: 7, Epoch: 21, Owner: "me"}},
 		"epochs have run out": {model.Term{PID: 7, Epoch: math.MaxInt16}, nil, now},
 	} {
-		if got := heir(now, c.old, c.known); got != c.want {
+		if got := termOnOldProducerID(now, c.old, c.known); got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}
 	}
@@ -232,8 +232,8 @@ func TestVerdictOn_WaitsUnlessNoMarkerIsEverAllowed(t *testing.T) {
 func TestUnsealed_ShowsAsRetrying(t *testing.T) {
 	t.Parallel()
 	m, e := newEntering(t, term.WayDirect)
-	m.opener.later(e.lane, model.ReasonUnsealed, "partition has no leader")
-	e.lane.overdue(m.now().Add(retryingAfter))
+	m.opener.retryLater(e.lane, model.ReasonUnsealed, "partition has no leader")
+	e.lane.checkOverdue(m.now().Add(retryingAfter))
 	if e.lane.state != model.StateRetrying || e.lane.reason != model.ReasonUnsealed {
 		t.Fatalf("%s %s", e.lane.state, e.lane.reason)
 	}

@@ -58,7 +58,7 @@ func (s *sender) run(ctx context.Context) {
 	unsent, err := s.loop(ctx)
 	<-done
 	if unsent != nil {
-		s.answered(unsent, nil, err) // only now: answers come in the order of sending
+		s.handleResponse(unsent, nil, err) // only now: answers come in the order of sending
 	}
 	if s.pool.work.Err() == nil {
 		s.pool.wake(s.ready.drain()...)
@@ -66,7 +66,7 @@ func (s *sender) run(ctx context.Context) {
 }
 
 // loop sends until ctx ends. It returns the batches that it could not send any more, if there are such, and why.
-func (s *sender) loop(ctx context.Context) (unsent *round, err error) {
+func (s *sender) loop(ctx context.Context) (unsent *produceRequest, err error) {
 	crowded := 0
 	for {
 		// First the window, then the batches: what becomes ready meanwhile fills the request.
@@ -96,22 +96,22 @@ func (s *sender) loop(ctx context.Context) (unsent *round, err error) {
 	}
 }
 
-// round is one produce request and the batches in it, in order.
-type round struct {
+// produceRequest is one produce request and the batches in it, in order.
+type produceRequest struct {
 	batches []*outgoing
 	size    int
 	crowded bool // more lanes wait than the connection serves
 }
 
-func (r *round) full() bool { return r.size >= sendBytes || len(r.batches) >= sendParts }
+func (r *produceRequest) full() bool { return r.size >= sendBytes || len(r.batches) >= sendParts }
 
 // gather takes one batch of each ready lane, up to a request's bounds. A lane may come up twice meanwhile, since every
 // answer wakes it; its second batch has to wait for the next request, as a broker refuses two for one partition.
-func (s *sender) gather(first *lane) *round {
-	r, id := &round{}, s.pool.rounds.Add(1)
+func (s *sender) gather(first *lane) *produceRequest {
+	r, id := &produceRequest{}, s.pool.requests.Add(1)
 	var again []*lane
 	for l := first; l != nil; l = s.next(r) {
-		if l.lastRound.Load() == id {
+		if l.lastRequest.Load() == id {
 			again = append(again, l)
 			continue
 		}
@@ -119,7 +119,7 @@ func (s *sender) gather(first *lane) *round {
 		if o == nil {
 			continue
 		}
-		l.lastRound.Store(id)
+		l.lastRequest.Store(id)
 		r.batches = append(r.batches, o)
 		r.size += len(o.raw)
 		if l.sendable() {
@@ -134,7 +134,7 @@ func (s *sender) gather(first *lane) *round {
 }
 
 // next returns the next lane for a request, nil when it is full or nobody waits.
-func (s *sender) next(r *round) *lane {
+func (s *sender) next(r *produceRequest) *lane {
 	if r.full() {
 		return nil
 	}
@@ -143,13 +143,13 @@ func (s *sender) next(r *round) *lane {
 }
 
 // send puts a request on its way. An error means that it was not sent, because the pipeline has ended.
-func (s *sender) send(ctx context.Context, r *round) error {
+func (s *sender) send(ctx context.Context, r *produceRequest) error {
 	failpoint.Pass("before_send")
 	f := s.window.Sent(int64(r.size), s.pool.now())
-	err := s.pipe.Send(ctx, s.request(r), func(resp kmsg.Response, err error) {
+	err := s.pipe.Send(ctx, s.encode(r), func(resp kmsg.Response, err error) {
 		failpoint.Pass("before_answer")
-		s.answered(r, resp, err)
-		s.measured(f, r.crowded, err == nil)
+		s.handleResponse(r, resp, err)
+		s.adjustFlow(f, r.crowded, err == nil)
 	})
 	failpoint.Pass("after_send")
 	if s.slot != 0 {
@@ -158,9 +158,9 @@ func (s *sender) send(ctx context.Context, r *round) error {
 	return err
 }
 
-// measured ends a request's flight, and asks for more connections if this one is the limit. They do not help against a quota,
+// adjustFlow ends a request's flight, and asks for more connections if this one is the limit. They do not help against a quota,
 // which counts all connections of a client together.
-func (s *sender) measured(f flow.Flight, crowded, responded bool) {
+func (s *sender) adjustFlow(f flow.Flight, crowded, responded bool) {
 	now := s.pool.now()
 	rate, slow := s.window.Done(f, s.pool.load.Target.RoundTrip(), now)
 	if !responded {
@@ -180,7 +180,7 @@ func (s *sender) measured(f flow.Flight, crowded, responded bool) {
 	}
 }
 
-func (s *sender) request(r *round) kmsg.Request {
+func (s *sender) encode(r *produceRequest) kmsg.Request {
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks = -1
 	req.TimeoutMillis = int32(produceTimeout.Milliseconds())
@@ -205,11 +205,11 @@ func (s *sender) request(r *round) kmsg.Request {
 	return req
 }
 
-// errUnanswered is the outcome of a batch that the broker's answer does not mention.
-var errUnanswered = errors.New("the response omits the partition")
+// errPartitionOmitted is the outcome of a batch that the broker's answer does not mention.
+var errPartitionOmitted = errors.New("the response omits the partition")
 
-// answer is what a broker says of one partition: by the topic's id from version 13 of produce on, else by its name.
-type answer struct {
+// partitionResponse is what a broker says of one partition: by the topic's id from version 13 of produce on, else by its name.
+type partitionResponse struct {
 	topic      string
 	id         model.TopicID
 	partition  int32
@@ -218,17 +218,17 @@ type answer struct {
 	err        error
 }
 
-func (s *sender) answered(r *round, resp kmsg.Response, err error) {
-	var answers []answer
+func (s *sender) handleResponse(r *produceRequest, resp kmsg.Response, err error) {
+	var responses []partitionResponse
 	if pr, ok := resp.(*kmsg.ProduceResponse); ok && err == nil {
-		s.pool.throttled(sideTarget, &s.throttle, pr.ThrottleMillis)
-		answers = collect(pr, len(r.batches))
+		s.pool.noteThrottle(sideTarget, &s.throttle, pr.ThrottleMillis)
+		responses = partitionResponses(pr, len(r.batches))
 	}
 	var lanes []*lane
 	for i, o := range r.batches {
-		a := answer{err: err}
+		a := partitionResponse{err: err}
 		if err == nil {
-			a = find(answers, o.lane.dstPart(), i)
+			a = responseFor(responses, o.lane.dstPart(), i)
 		}
 		if a.err == nil {
 			o.lane.checkAppendTime(o, a.appendTime)
@@ -241,25 +241,25 @@ func (s *sender) answered(r *round, resp kmsg.Response, err error) {
 	s.pool.wake(lanes...)
 }
 
-func collect(pr *kmsg.ProduceResponse, expected int) []answer {
-	answers := make([]answer, 0, expected)
+func partitionResponses(pr *kmsg.ProduceResponse, expected int) []partitionResponse {
+	responses := make([]partitionResponse, 0, expected)
 	for i := range pr.Topics {
 		t := &pr.Topics[i]
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
-			answers = append(answers, answer{t.Topic, t.TopicID, p.Partition, p.BaseOffset, p.LogAppendTime, kafka.ProduceError(p)})
+			responses = append(responses, partitionResponse{t.Topic, t.TopicID, p.Partition, p.BaseOffset, p.LogAppendTime, kafka.ProduceError(p)})
 		}
 	}
-	return answers
+	return responses
 }
 
-// find looks for a partition's answer, first where it usually stands.
-func find(answers []answer, p kafka.Part, usually int) answer {
-	for i := range answers {
-		a := &answers[(usually+i)%len(answers)]
+// responseFor looks for a partition's answer, first where it usually stands.
+func responseFor(responses []partitionResponse, p kafka.Part, likelyIndex int) partitionResponse {
+	for i := range responses {
+		a := &responses[(likelyIndex+i)%len(responses)]
 		if a.partition == p.Partition && (a.id == p.ID && a.topic == "" || a.topic == p.Topic) {
 			return *a
 		}
 	}
-	return answer{err: errUnanswered}
+	return partitionResponse{err: errPartitionOmitted}
 }

@@ -58,26 +58,26 @@ func TestSender_FillsARequestWithManyLanes(t *testing.T) {
 	if left != 10 {
 		t.Fatalf("%d lanes wait for the next request, want 10", left)
 	}
-	req, ok := s.request(r).(*kmsg.ProduceRequest)
+	req, ok := s.encode(r).(*kmsg.ProduceRequest)
 	if !ok || len(req.Topics) != 1 || len(req.Topics[0].Partitions) != sendParts {
 		t.Fatalf("request is %+v", req)
 	}
-	r.batches[0].lane.joinsLocked(model.Identity{DstTopic: "without an id"})
-	if v := s.request(r).MaxVersion(); v >= kafka.ProduceByID {
+	r.batches[0].lane.setTopicsLocked(model.Identity{DstTopic: "without an id"})
+	if v := s.encode(r).MaxVersion(); v >= kafka.ProduceByID {
 		t.Errorf("a topic without an id may be produced to in version %d", v)
 	}
 }
 
 func TestSender_BatchesOfOneNameKeepTheirOwnTopicIDs(t *testing.T) {
 	t.Parallel()
-	var r round
+	var r produceRequest
 	for _, id := range []model.TopicID{{8}, {9}} { // a lane of a deleted mirror, and one of its successor
 		_, l, s := newOpenLane(t)
-		l.joinsLocked(model.Identity{DstTopic: "orders", Dst: id})
+		l.setTopicsLocked(model.Identity{DstTopic: "orders", Dst: id})
 		feed(t, l, 100, 1)
 		r.batches = append(r.batches, l.take(s))
 	}
-	topics := new(sender).request(&r).(*kmsg.ProduceRequest).Topics
+	topics := new(sender).encode(&r).(*kmsg.ProduceRequest).Topics
 	if len(topics) != 2 || topics[0].TopicID != [16]byte{8} || topics[1].TopicID != [16]byte{9} {
 		t.Errorf("the request has %d topics, the first with id %x", len(topics), topics[0].TopicID)
 	}
@@ -99,20 +99,20 @@ func TestSender_AnswersFindTheirLanesByIDOrName(t *testing.T) {
 		rt.Partitions = append(rt.Partitions, rp)
 		resp.Topics = append(resp.Topics, rt)
 	}
-	answers := collect(resp, 0)
+	answers := partitionResponses(resp, 0)
 	l := &lane{id: model.Lane{Partition: 1}}
 	for usually := range 2 * len(answers) { // wherever it is expected
 		l.id.Partition = 1
-		l.joinsLocked(model.Identity{DstTopic: "orders", Dst: model.TopicID{1}})
-		if a := find(answers, l.dstPart(), usually); a.err != nil || a.base != 5 {
+		l.setTopicsLocked(model.Identity{DstTopic: "orders", Dst: model.TopicID{1}})
+		if a := responseFor(answers, l.dstPart(), usually); a.err != nil || a.base != 5 {
 			t.Fatalf("by name: %+v", a)
 		}
-		l.joinsLocked(model.Identity{DstTopic: "other", Dst: id})
-		if a := find(answers, l.dstPart(), usually); a.err != nil || a.base != 6 {
+		l.setTopicsLocked(model.Identity{DstTopic: "other", Dst: id})
+		if a := responseFor(answers, l.dstPart(), usually); a.err != nil || a.base != 6 {
 			t.Fatalf("by id: %+v", a)
 		}
 		l.id.Partition = 2
-		if a := find(answers, l.dstPart(), usually); !errors.Is(a.err, errUnanswered) {
+		if a := responseFor(answers, l.dstPart(), usually); !errors.Is(a.err, errPartitionOmitted) {
 			t.Fatalf("found an answer for a partition that was not named: %+v", a)
 		}
 	}
@@ -148,7 +148,7 @@ func TestSender_GivenUpKeepsTheOrderOfBatches(t *testing.T) {
 	feed(t, l, 100, 1, 1, 1, 1, 1, 1)
 	const sendWindow = maxInFlight - 1
 	l.mu.Lock()
-	l.send.proven, l.send.lastTS = true, m.now().UnixMilli()
+	l.send.acknowledged, l.send.lastTS = true, m.now().UnixMilli()
 	l.mu.Unlock()
 	m.suspension = newSuspendGuard()
 	s := &sender{pool: m.senders, ready: newQueue(), pipe: kafka.NewPipeline(m.opt.Target.Produce(), 0, sendWindow)}

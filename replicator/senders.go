@@ -20,7 +20,7 @@ type senders struct {
 	crowded        chan *sender        // connections that ask for their lanes to be spread
 	delay          prometheus.Observer // from a batch's fetch to its acknowledgement
 	producerExpiry time.Duration
-	rounds         atomic.Uint64 // numbers the produce requests
+	requests       atomic.Uint64 // numbers the produce requests
 
 	mu       sync.Mutex // guards the maps below; a leaf, so that it may be taken under a lane's lock
 	byRoute  map[route]*sender
@@ -110,8 +110,8 @@ func (s *sender) name() string {
 	return "target " + s.pool.opt.Target.BrokerName(s.broker)
 }
 
-// leave ends a sender; the next batch for its broker starts another one.
-func (ss *senders) leave(s *sender) {
+// disconnect ends a sender; the next batch for its broker starts another one.
+func (ss *senders) disconnect(s *sender) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	if ss.byRoute[s.route] == s {
@@ -120,8 +120,8 @@ func (ss *senders) leave(s *sender) {
 	s.cancel()
 }
 
-// leaveAll ends all senders.
-func (ss *senders) leaveAll() {
+// disconnectAll ends all senders.
+func (ss *senders) disconnectAll() {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	for _, s := range ss.byRoute {
@@ -136,7 +136,7 @@ const defaultExpiry = 24 * time.Hour
 // learnExpiry reads after how long, by record timestamps, the target forgets a producer. If that fails it uses Kafka's default.
 func (ss *senders) learnExpiry(ctx context.Context) {
 	ss.producerExpiry = defaultExpiry
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	text, ok, err := ss.opt.Target.BrokerConfig(ctx, "producer.id.expiration.ms")
 	if err != nil {

@@ -38,20 +38,20 @@ func (l *lane) sendable() bool {
 // so only one batch is sent until the first response: if it were rejected, the next one would take its place. The same holds
 // while the broker may expire the producer at any moment, which it does by record timestamps.
 func (l *lane) windowLocked() int {
-	if !l.send.proven || l.agedLocked() {
+	if !l.send.acknowledged || l.producerMayExpireLocked() {
 		return 1
 	}
 	return maxInFlight
 }
 
-// agedLocked reports whether the target may expire this producer: the newest timestamp of the last acknowledged batch is older
+// producerMayExpireLocked reports whether the target may expire this producer: the newest timestamp of the last acknowledged batch is older
 // than half of producer.id.expiration.ms.
-func (l *lane) agedLocked() bool {
-	return l.send.proven && l.old(l.send.lastTS)
+func (l *lane) producerMayExpireLocked() bool {
+	return l.send.acknowledged && l.mayExpire(l.send.lastTS)
 }
 
-// old reports whether a record time is so far back that a broker may forget the producer of such records.
-func (l *lane) old(ts int64) bool {
+// mayExpire reports whether a record time is so far back that a broker may forget the producer of such records.
+func (l *lane) mayExpire(ts int64) bool {
 	return l.m.now().UnixMilli()-ts > l.m.senders.producerExpiry.Milliseconds()/2
 }
 
@@ -65,9 +65,9 @@ func (l *lane) settle(o *outgoing, base int64, err error) {
 	} else {
 		l.send.failed = append(l.send.failed, o)
 		if kafka.Outcome(err) != kafka.OutcomeNotWritten {
-			l.send.unsureTo = max(l.send.unsureTo, o.count+o.n)
+			l.send.inDoubtTo = max(l.send.inDoubtTo, o.count+o.n)
 		}
-		l.judgeLocked(o, base, err)
+		l.handleFailureLocked(o, base, err)
 	}
 	l.proceedLocked()
 }
@@ -80,12 +80,12 @@ func (l *lane) landLocked(o *outgoing, base int64) {
 	}
 	l.landing.cursor = model.Cursor{Src: o.srcEnd, Dst: base + o.n, Count: o.count + o.n, SrcEpoch: o.srcEpoch}
 	l.target.end = max(l.target.end, l.landing.cursor.Dst)
-	l.send.proven = true
+	l.send.acknowledged = true
 	l.send.failures = 0
 	l.send.sequenceErrors = 0
 	l.send.lastTS = o.maxTS
 	l.target.belowMinISR = ""
-	l.holdLocked(-o.size())
+	l.addBufferedLocked(-o.size())
 	l.landing.copied.records += o.n
 	l.landing.copied.bytes += int64(len(o.raw))
 	l.landing.copied.sinceSave += int64(len(o.raw))
@@ -96,16 +96,16 @@ func (l *lane) landLocked(o *outgoing, base int64) {
 		l.send.corrupt, l.send.serverErrors = 0, 0
 	}
 	if l.phase.open() && (l.state != model.StateCopying || !l.fault.since.IsZero()) {
-		l.healthyLocked(l.m.now())
+		l.clearFaultLocked(l.m.now())
 	}
 	if l.landing.copied.sinceSave >= saveBytes {
 		l.m.recorder.flushSoon()
 	}
 }
 
-// judgeLocked decides what a failed batch means for its lane. Only the first failure counts: the batches after it are rejected
+// handleFailureLocked decides what a failed batch means for its lane. Only the first failure counts: the batches after it are rejected
 // because of it.
-func (l *lane) judgeLocked(o *outgoing, base int64, err error) {
+func (l *lane) handleFailureLocked(o *outgoing, base int64, err error) {
 	if l.phase != phaseCopying {
 		return
 	}
@@ -119,22 +119,22 @@ func (l *lane) judgeLocked(o *outgoing, base int64, err error) {
 		l.needReopenLocked()
 		l.m.log.Warn("target acknowledged a batch at an older offset", "lane", l.id.String(), "dst", base, "dst_next", l.landing.cursor.Dst)
 	case errors.Is(err, kerr.OutOfOrderSequenceNumber), errors.Is(err, kerr.UnknownProducerID):
-		l.sequenceLocked(fmt.Sprintf("%s (sequence %d, target offset %d)", detail, model.Seq(o.count), l.landing.cursor.Dst))
+		l.handleSequenceErrorLocked(fmt.Sprintf("%s (sequence %d, target offset %d)", detail, model.Seq(o.count), l.landing.cursor.Dst))
 	case errors.Is(err, kerr.InvalidProducerEpoch), errors.Is(err, kerr.ProducerFenced):
-		l.fencedLocked()
+		l.markFencedLocked()
 	case errors.Is(err, kerr.MessageTooLarge), errors.Is(err, kerr.RecordListTooLarge):
 		code, _ := errors.AsType[*kerr.Error](err)
-		l.tooLargeLocked(o, code)
+		l.handleTooLargeLocked(o, code)
 	case errors.Is(err, kerr.CorruptMessage) && o.form == formMerge: // a skip would leave out intact batches too
-		l.corruptLocked(0, detail)
+		l.handleCorruptLocked(0, detail)
 	case errors.Is(err, kerr.CorruptMessage):
-		l.corruptLocked(o.srcTo, detail)
+		l.handleCorruptLocked(o.srcTo, detail)
 	default:
-		l.judgeClassLocked(o, err, detail)
+		l.handleOtherErrorLocked(o, err, detail)
 	}
 }
 
-func (l *lane) judgeClassLocked(o *outgoing, err error, detail string) {
+func (l *lane) handleOtherErrorLocked(o *outgoing, err error, detail string) {
 	action, reason := kafka.Classify(err)
 	if errors.Is(err, kerr.InvalidRecord) && o.n == 1 {
 		if size := l.m.codecs.Oversized(o.raw, l.limits); size != "" {
@@ -144,20 +144,20 @@ func (l *lane) judgeClassLocked(o *outgoing, err error, detail string) {
 		}
 	}
 	switch {
-	case action == kafka.Stop && refusedForRecord(err) && o.n > 1, errors.Is(err, kerr.UnknownServerError) && l.chokesLocked(o):
+	case action == kafka.Stop && rejectedForOneRecord(err) && o.n > 1, errors.Is(err, kerr.UnknownServerError) && l.countServerErrorLocked(o):
 		l.prepare.singlyTo = o.srcTo
 		l.needReopenLocked()
 		return
-	case action == kafka.Stop && refusedForRecord(err):
-		l.rejectedLocked(reason, o.srcFrom+1, detail)
+	case action == kafka.Stop && rejectedForOneRecord(err):
+		l.handleRejectedLocked(reason, o.srcFrom+1, detail)
 		return
 	case action == kafka.Stop:
-		l.haltLocked(reason, 0, detail)
+		l.needStopLocked(reason, 0, detail)
 		return
 	}
 	l.fault.atSource = false // a fetch does not end this fault
-	l.troubleLocked(reason, explainDenied(err, "WRITE", l.ident.DstTopic, l.m.dst.Name(), detail), l.m.now())
-	if kafka.Outcome(err) == kafka.OutcomeUnknown && (l.agedLocked() || l.old(o.maxTS)) {
+	l.noteFaultLocked(reason, explainDenied(err, "WRITE", l.ident.DstTopic, l.m.dst.Name(), detail), l.m.now())
+	if kafka.Outcome(err) == kafka.OutcomeUnknown && (l.producerMayExpireLocked() || l.mayExpire(o.maxTS)) {
 		l.needReopenLocked() // the broker may have forgotten the sequence, so sending again could write it twice
 		return
 	}
@@ -167,15 +167,15 @@ func (l *lane) judgeClassLocked(o *outgoing, err error, detail string) {
 	}
 }
 
-// refusedForRecord reports whether a broker refuses a whole batch that way for a single one of its records. Sent one by one,
+// rejectedForOneRecord reports whether a broker refuses a whole batch that way for a single one of its records. Sent one by one,
 // only that record is refused, and an operator who leaves it out leaves out no other.
-func refusedForRecord(err error) bool {
+func rejectedForOneRecord(err error) bool {
 	return errors.Is(err, kerr.InvalidTimestamp) || errors.Is(err, kerr.InvalidRecord)
 }
 
-// chokesLocked counts UNKNOWN_SERVER_ERRORs at one offset, which is a broker's response to a batch that it cannot decompress.
+// countServerErrorLocked counts UNKNOWN_SERVER_ERRORs at one offset, which is a broker's response to a batch that it cannot decompress.
 // After several, the batch is decoded here, and the lane stops as corrupt if that fails.
-func (l *lane) chokesLocked(o *outgoing) bool {
+func (l *lane) countServerErrorLocked(o *outgoing) bool {
 	if l.send.corruptAt != l.landing.cursor.Src {
 		l.send.corruptAt = l.landing.cursor.Src
 		l.send.corrupt = 0
@@ -185,8 +185,8 @@ func (l *lane) chokesLocked(o *outgoing) bool {
 	return l.send.serverErrors >= corruptTries && o.srcTo > l.prepare.singlyTo
 }
 
-// sequenceLocked handles a sequence error: first by reading the target's headers, then by a new term, then by stopping.
-func (l *lane) sequenceLocked(detail string) {
+// handleSequenceErrorLocked handles a sequence error: first by reading the target's headers, then by a new term, then by stopping.
+func (l *lane) handleSequenceErrorLocked(detail string) {
 	l.send.sequenceErrors++
 	switch {
 	case l.send.sequenceErrors == 1:
@@ -194,13 +194,13 @@ func (l *lane) sequenceLocked(detail string) {
 	case l.send.sequenceErrors <= 3:
 		l.needReopenLocked()
 	default:
-		l.haltLocked(model.ReasonDiverged, 0, detail)
+		l.needStopLocked(model.ReasonDiverged, 0, detail)
 	}
 }
 
-func (l *lane) tooLargeLocked(o *outgoing, code *kerr.Error) {
+func (l *lane) handleTooLargeLocked(o *outgoing, code *kerr.Error) {
 	if o.n == 1 {
-		l.rejectedLocked(model.ReasonTooLarge, o.srcFrom+1, fmt.Sprintf("record at source offset %d takes %d bytes, more than the target accepts (%s)", o.srcFrom, len(o.raw), code.Message))
+		l.handleRejectedLocked(model.ReasonTooLarge, o.srcFrom+1, fmt.Sprintf("record at source offset %d takes %d bytes, more than the target accepts (%s)", o.srcFrom, len(o.raw), code.Message))
 		return
 	}
 	// Batches are cut differently in a new opening.
@@ -217,7 +217,7 @@ func (l *lane) tooLargeLocked(o *outgoing, code *kerr.Error) {
 // corruptTries is how often a batch with a bad checksum is fetched again before the lane stops.
 const corruptTries = 3
 
-func (l *lane) corruptLocked(next int64, detail string) {
+func (l *lane) handleCorruptLocked(next int64, detail string) {
 	if l.send.corruptAt != l.landing.cursor.Src {
 		l.send.corruptAt = l.landing.cursor.Src
 		l.send.corrupt = 0
@@ -225,7 +225,7 @@ func (l *lane) corruptLocked(next int64, detail string) {
 	}
 	l.send.corrupt++
 	if l.send.corrupt >= corruptTries {
-		l.haltLocked(model.ReasonCorrupt, next, detail)
+		l.needStopLocked(model.ReasonCorrupt, next, detail)
 		return
 	}
 	l.needReopenLocked()
@@ -242,8 +242,8 @@ func (l *lane) queueLocked(q *queue) {
 	l.m.after(newBackoff().Delay(l.send.failures), func() { q.push(l) })
 }
 
-// unsureLocked reports whether a batch with an unknown outcome may still be written: one that the cursor has not passed.
-func (l *lane) unsureLocked() bool { return l.landing.cursor.Count < l.send.unsureTo }
+// inDoubtLocked reports whether a batch with an unknown outcome may still be written: one that the cursor has not passed.
+func (l *lane) inDoubtLocked() bool { return l.landing.cursor.Count < l.send.inDoubtTo }
 
 // cleanReason reports whether a lane that stopped for this reason still knows for certain what it copied.
 func cleanReason(r model.Reason) bool {
@@ -254,21 +254,21 @@ func cleanReason(r model.Reason) bool {
 	return true
 }
 
-// refusedLocked stops the lane once everything before a record that cannot be sent has been acknowledged.
-func (l *lane) refusedLocked() {
+// stopAtRefusalLocked stops the lane once everything before a record that cannot be sent has been acknowledged.
+func (l *lane) stopAtRefusalLocked() {
 	if l.prepare.refusal == nil || len(l.send.queue) > 0 || l.prepare.running {
 		return
 	}
 	r := *l.prepare.refusal
-	if r.reason == model.ReasonUnreadable && l.leave != nil {
+	if r.reason == model.ReasonUnreadable && l.departure != nil {
 		return // the next opening may have other rules
 	}
 	if r.reason == model.ReasonCorrupt && !r.final {
-		l.corruptLocked(r.next, r.detail)
+		l.handleCorruptLocked(r.next, r.detail)
 		return
 	}
 	if !l.awaitsRecheckLocked(r.reason) {
-		l.haltLocked(r.reason, r.next, r.detail)
+		l.needStopLocked(r.reason, r.next, r.detail)
 	}
 }
 

@@ -19,7 +19,7 @@ const watchEvery = time.Second
 func (ss *senders) watchHung(lanes []*lane, now time.Time) {
 	hung := map[*sender]bool{}
 	for _, l := range lanes {
-		if s := ss.leaveHung(l, now); s != nil {
+		if s := ss.disconnectIfHung(l, now); s != nil {
 			hung[s] = true
 		}
 	}
@@ -41,22 +41,22 @@ func (ss *senders) noteUnsent(l *lane, hung map[*sender]bool, now time.Time) {
 	leader, ok := ss.dstLeaders.Lookup(l.dstPart())
 	if !ok {
 		if reason, detail := l.missingLeader(ss.dstLeaders, l.dstPart(), "target"); detail != "" {
-			l.trouble(reason, detail)
+			l.noteFault(reason, detail)
 		}
 		return
 	}
 	for s := range hung {
 		if s.route == (route{broker: leader.Broker, slot: l.slot.Load()}) && s.throttle.Recent(now) == 0 {
-			l.troubleUnsent(s, now)
+			l.noteBlockedBy(s, now)
 		}
 	}
 }
 
-func (l *lane) troubleUnsent(s *sender, now time.Time) {
+func (l *lane) noteBlockedBy(s *sender, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fault.since.IsZero() && len(l.send.inflight) == 0 && l.maySendLocked() {
-		l.troubleLocked(model.ReasonLeaderUnavailable, s.name()+" does not respond to a produce request", now)
+		l.noteFaultLocked(model.ReasonLeaderUnavailable, s.name()+" does not respond to a produce request", now)
 	}
 }
 
@@ -64,21 +64,21 @@ func (l *lane) troubleUnsent(s *sender, now time.Time) {
 const hungAfter = 3 * time.Second
 
 // targetLeaderAge, per lane, spaces out the routine metadata requests of a large link to its target. They are rarely needed
-// there: a produce response reports a new leader, and leaveHung requests metadata when there is no response.
+// there: a produce response reports a new leader, and disconnectIfHung requests metadata when there is no response.
 const targetLeaderAge = 2 * time.Millisecond
 
-// leaveHung disconnects from a broker that has not responded to a lane whose leader has changed: a frozen broker keeps its
+// disconnectIfHung disconnects from a broker that has not responded to a lane whose leader has changed: a frozen broker keeps its
 // connections open. The batches that were sent to it are looked for in the new leaders' logs. It returns the sender whose
 // response to the lane is overdue, or nil.
-func (ss *senders) leaveHung(l *lane, now time.Time) *sender {
-	s := l.waitsFor(now)
+func (ss *senders) disconnectIfHung(l *lane, now time.Time) *sender {
+	s := l.overdueSender(now)
 	if s == nil {
 		return nil
 	}
 	ss.dstLeaders.Refresh()
 	if leader, ok := ss.dstLeaders.Lookup(l.dstPart()); ok && leader.Broker != s.broker {
 		ss.log.Info("a broker does not respond and is no longer the partition leader", "broker", s.broker, "lane", l.id.String())
-		ss.leave(s)
+		ss.disconnect(s)
 	}
 	return s
 }
@@ -105,8 +105,8 @@ func (op *opener) repairWhileLeader(ctx context.Context, lanes []*lane) {
 	wg.Wait()
 }
 
-// waitsFor returns the sender whose response to the lane is overdue, or nil.
-func (l *lane) waitsFor(now time.Time) *sender {
+// overdueSender returns the sender whose response to the lane is overdue, or nil.
+func (l *lane) overdueSender(now time.Time) *sender {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.send.inflight) == 0 || now.Sub(l.send.sentAt) < hungAfter {
@@ -121,8 +121,8 @@ const (
 	quietEvery = 15 * time.Second
 	quietAfter = 45 * time.Second
 	behindFor  = 15 * time.Second
-	// fetchPatience is how long a fetch may take before its client is given up.
-	fetchPatience = time.Minute
+	// fetchTimeout is how long a fetch may take before its client is given up.
+	fetchTimeout = time.Minute
 )
 
 // watchQuiet finds lanes that look healthy but are behind and get no records, because a broker or client has lost them. Their
@@ -133,15 +133,15 @@ func (fs *fetchers) watchQuiet(ctx context.Context) {
 	if len(parts) == 0 {
 		return
 	}
-	ask, cancel := context.WithTimeout(ctx, askTimeout)
+	reqCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	ends := fs.src.ListOffsets(ask, parts, kafka.AtEnd, !fs.opt.ReadUncommitted)
+	ends := fs.src.ListOffsets(reqCtx, parts, kafka.AtEnd, !fs.opt.ReadUncommitted)
 	now = fs.now()
 	for p, end := range ends {
 		if end.Err != nil {
 			continue
 		}
-		if f := quiet[p].stuck(end.Offset, now); f != nil {
+		if f := quiet[p].checkStuck(end.Offset, now); f != nil {
 			f.stale.Store(true)
 			f.signal()
 		}
@@ -152,16 +152,16 @@ func (fs *fetchers) watchQuiet(ctx context.Context) {
 func (l *lane) quiet(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	asks := l.asksLocked(now)
-	if !asks {
+	fetching := l.fetchingLocked(now)
+	if !fetching {
 		l.fetch.behindSince = time.Time{}
 	}
-	return asks && (l.fault.since.IsZero() || l.fault.noData) && !l.fault.hangingTxn && now.Sub(l.fetch.respondedAt) >= quietAfter
+	return fetching && (l.fault.since.IsZero() || l.fault.noData) && !l.fault.hangingTxn && now.Sub(l.fetch.respondedAt) >= quietAfter
 }
 
-// stuck takes the source's end offset from ListOffsets. It returns the lane's fetcher if the lane has been behind it for too
+// checkStuck takes the source's end offset from ListOffsets. It returns the lane's fetcher if the lane has been behind it for too
 // long.
-func (l *lane) stuck(end int64, now time.Time) *fetcher {
+func (l *lane) checkStuck(end int64, now time.Time) *fetcher {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -183,12 +183,12 @@ func (l *lane) stuck(end int64, now time.Time) *fetcher {
 		l.fault.since = l.fetch.respondedAt
 	}
 	l.fault.cause = refusal{reason: model.ReasonInternal, detail: detail}
-	l.overdueLocked(now)
+	l.showLastingFaultLocked(now)
 	return l.fetch.via
 }
 
-// renew replaces a fetcher's client and session.
-func (f *fetcher) renew(why string) {
+// reconnect replaces a fetcher's client and session.
+func (f *fetcher) reconnect(why string) {
 	f.pool.metrics.rebuilt.WithLabelValues(f.pool.opt.Link).Inc()
 	client, err := f.pool.opt.Source.NewFetch()
 	if err != nil {
@@ -198,20 +198,20 @@ func (f *fetcher) renew(why string) {
 	f.pool.log.Warn("fetch stalled; reconnecting to source broker", "broker", f.broker, "why", why)
 	f.client.Close()
 	f.client, f.session = client, kafka.NewSession()
-	clear(f.asked)
+	clear(f.requested)
 	clear(f.byPart)
 }
 
 const (
-	// txnEvery is how often open transactions are asked for, and txnPatience how long a stable end stands still before.
-	txnEvery    = 5 * time.Second
-	txnPatience = 10 * time.Second
+	// txnEvery is how often open transactions are asked for, and txnCheckAfter how long a stable end stands still before.
+	txnEvery      = 5 * time.Second
+	txnCheckAfter = 10 * time.Second
 	// hangingAfter is how long a stable end stands still before the lane shows that a transaction holds it.
 	hangingAfter = time.Minute
 )
 
-// waitsForTxn is a lane that has copied all that it may read, and whose source has more behind an open transaction.
-type waitsForTxn struct {
+// txnWait is a lane that has copied all that it may read, and whose source has more behind an open transaction.
+type txnWait struct {
 	lane    *lane
 	stable  int64
 	waiting int64 // source offsets behind the stable end
@@ -222,7 +222,7 @@ type waitsForTxn struct {
 // record can be copied. A leader that does not respond, or denies the request, is skipped.
 func (fs *fetchers) watchTransactions(ctx context.Context) {
 	now := fs.now()
-	waits := make(map[kafka.Part]waitsForTxn)
+	waits := make(map[kafka.Part]txnWait)
 	var parts []kafka.Part
 	for _, l := range fs.all() {
 		if w, ok := l.waitsForTxn(now); ok {
@@ -233,9 +233,9 @@ func (fs *fetchers) watchTransactions(ctx context.Context) {
 	}
 	oldest := time.Duration(0)
 	if len(parts) > 0 {
-		ask, cancel := context.WithTimeout(ctx, askTimeout)
+		reqCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
-		for p, got := range fs.src.DescribeProducers(ask, parts) {
+		for p, got := range fs.src.DescribeProducers(reqCtx, parts) {
 			if got.Err != nil {
 				fs.log.Debug("query open transactions", "lane", waits[p].lane.id.String(), "error", got.Err)
 				continue
@@ -243,7 +243,7 @@ func (fs *fetchers) watchTransactions(ctx context.Context) {
 			if x, ok := openTxn(got.Active, waits[p].stable); ok {
 				age := txnAge(x, waits[p].since, now)
 				oldest = max(oldest, age)
-				waits[p].lane.hangs(waits[p], x, age, now)
+				waits[p].lane.showHangingTxn(waits[p], x, age, now)
 			}
 		}
 	}
@@ -251,12 +251,12 @@ func (fs *fetchers) watchTransactions(ctx context.Context) {
 }
 
 // waitsForTxn reports whether the lane is at a last stable offset that has not moved for a while, below the high watermark.
-func (l *lane) waitsForTxn(now time.Time) (waitsForTxn, bool) {
+func (l *lane) waitsForTxn(now time.Time) (txnWait, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	waits := l.phase == phaseCopying && !l.stopAt.ended() && !l.m.opt.ReadUncommitted && l.source.stable >= 0 && l.source.stable < l.source.end &&
-		l.fetch.next >= l.source.stable && now.Sub(l.source.stableAt) >= txnPatience
-	return waitsForTxn{lane: l, stable: l.source.stable, waiting: l.source.end - l.source.stable, since: l.source.stableAt}, waits
+		l.fetch.next >= l.source.stable && now.Sub(l.source.stableAt) >= txnCheckAfter
+	return txnWait{lane: l, stable: l.source.stable, waiting: l.source.end - l.source.stable, since: l.source.stableAt}, waits
 }
 
 // openTxn returns the producer whose open transaction holds a stable end: the one that began first.
@@ -279,8 +279,8 @@ func txnAge(p kafka.Producer, since, now time.Time) time.Duration {
 	return age.Truncate(time.Second)
 }
 
-// hangs shows the transaction that blocks the lane, once it has lasted. That ends when the last stable offset moves.
-func (l *lane) hangs(w waitsForTxn, p kafka.Producer, age time.Duration, now time.Time) {
+// showHangingTxn shows the transaction that blocks the lane, once it has lasted. That ends when the last stable offset moves.
+func (l *lane) showHangingTxn(w txnWait, p kafka.Producer, age time.Duration, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.phase.open() || l.source.stable != w.stable || !l.fault.since.IsZero() || now.Sub(w.since) < hangingAfter {

@@ -116,28 +116,28 @@ func (s Start) setting() string {
 	return ""
 }
 
-// positions lists source offsets at the link's isolation level: at[i], a special offset or a timestamp, is for parts[i]. A
+// listOffsets lists source offsets at the link's isolation level: at[i], a special offset or a timestamp, is for parts[i]. A
 // timestamp after every record gives the end offset from before the lookup, so that records which arrive meanwhile are not
 // skipped.
-func (sl *slicer) positions(ctx context.Context, parts []kafka.Part, at []int64) map[kafka.Part]kafka.Offset {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+func (sl *slicer) listOffsets(ctx context.Context, parts []kafka.Part, at []int64) map[kafka.Part]kafka.Offset {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	tuning := sl.tuning()
-	alike := make(map[int64][]kafka.Part)
+	byQuery := make(map[int64][]kafka.Part)
 	out := make(map[kafka.Part]kafka.Offset, len(parts))
 	countBack := make(map[kafka.Part]int64)
 	for i, p := range parts {
-		ask := at[i]
-		if ask == atRelativeStart || ask == atRelativeStartBorn {
+		query := at[i]
+		if query == atRelativeStart || query == atRelativeStartBorn {
 			t := sl.sliced(tuning, p.Topic)
-			if ask = sl.relativeStart(t, p.Topic, ask == atRelativeStartBorn); t.Start.Last > 0 {
+			if query = sl.relativeStart(t, p.Topic, query == atRelativeStartBorn); t.Start.Last > 0 {
 				countBack[p] = t.Start.Last
 			}
 		}
-		alike[ask] = append(alike[ask], p)
+		byQuery[query] = append(byQuery[query], p)
 		out[p] = kafka.Offset{Offset: -1, Err: errors.New("no response")}
 	}
-	for at, parts := range alike {
+	for at, parts := range byQuery {
 		var ends map[kafka.Part]kafka.Offset
 		if at != kafka.AtStart && at != kafka.AtEnd {
 			ends = sl.src.ListOffsets(ctx, parts, kafka.AtEnd, !sl.opt.ReadUncommitted)
@@ -217,7 +217,7 @@ func (sl *slicer) setNow(ctx context.Context, topics, settings []string) error {
 	if len(settings) == 0 || sl.opt.Slices == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if err := sl.opt.Slices.SetNow(ctx, sl.now(), settings, topics); err != nil {
 		return fmt.Errorf("store the time from which start and stop_at count: %w", err)

@@ -45,21 +45,21 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 	}
 	s := LinkStatus{Link: m.opt.Link, Owner: m.opt.Owner, Term: m.terms.newest().N, Seal: m.sealWay(), Batches: make(map[string]int64)}
 	s.SourceRoundTrip, s.TargetRoundTrip = m.load.Source.Shown(), m.load.Target.Shown()
-	now, held := m.now(), m.holds()
+	now, pauses := m.now(), m.pauses()
 	if r := m.source.replacement(); r != nil {
 		s.Reason = model.ReasonSourceReplaced
 		s.Detail = r.Detail
 		s.Since = r.Since
-	} else if p, ok := held.Link(); ok {
+	} else if p, ok := pauses.Link(); ok {
 		s.Reason, s.Detail, s.Since = model.ReasonPaused, orders.PauseText(p), p.At
 	}
 	s.Remedy, s.Advice = model.LaneAdvice(s.Reason, model.Lane{Link: m.opt.Link}, 0).Fields()
 	lanes, removed := m.allAndRemoved()
-	s.Lanes, s.Removed = slices.Grow(buffer[:0], len(lanes)), removed.figures
+	s.Lanes, s.Removed = slices.Grow(buffer[:0], len(lanes)), removed.counters
 	forms := removed.forms
 	for _, l := range lanes {
 		ls := l.status(now)
-		if p, ok := held.Of(l.id.Topic); ok && (ls.Reason == model.ReasonPaused || p.Final) {
+		if p, ok := pauses.Of(l.id.Topic); ok && (ls.Reason == model.ReasonPaused || p.Final) {
 			ls.Remedy, ls.Advice = p.Advice(l.id.Link).Fields()
 			// An operator may have paused it first. What becomes of a moved topic on either cluster is no fault of its lanes.
 			if p.Final && ls.State == model.StatePaused || moved.IsWave(p) && ls.State == model.StateStopped {
@@ -83,16 +83,16 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 	s := model.LaneStatus{
 		Lane: l.id, DstTopic: l.ident.DstTopic, State: l.state, Reason: l.reason, Detail: l.detail, Since: l.since,
 		Term: l.opening.term.N, Opening: l.opening.n, Cursor: l.landing.cursor,
-		SrcStart: l.source.start, SrcStable: l.source.stable, SrcEnd: l.source.end, Readable: l.readable(), DstEnd: l.target.end,
+		SrcStart: l.source.start, SrcStable: l.source.stable, SrcEnd: l.source.end, Readable: l.readableLocked(), DstEnd: l.target.end,
 		Records: l.landing.copied.records, Bytes: l.landing.copied.bytes, Transactional: l.source.transactional,
-		Rules: l.ruleStatusLocked(), AtSource: l.state == model.StateRetrying && l.fault.atSource,
+		Rules: l.statusLocked(), AtSource: l.state == model.StateRetrying && l.fault.atSource,
 	}
 	if l.phase.stopped() {
 		s.SkipTo = l.skipTo
 	}
 	s.Remedy, s.Advice = l.adviceLocked(s.SkipTo).Fields()
 	s.Told = l.source.updatedAt
-	if l.asksLocked(now) && !l.fetch.replica.inUse && !l.fault.atSource {
+	if l.fetchingLocked(now) && !l.fetch.replica.inUse && !l.fault.atSource {
 		s.Told = now
 	}
 	s.AfterStop = l.afterStopLocked()
@@ -143,7 +143,7 @@ func (m *Manager) Reached(ends map[model.Lane]int64) (done bool, stopped []model
 			continue
 		case model.StateWaiting, model.StateOpening, model.StateCopying, model.StateRetrying, model.StateDraining:
 		}
-		next := l.fetchOffset() // first: a response that arrives after reached is not copied yet
+		next := l.nextOffset() // first: a response that arrives after reached is not copied yet
 		if done = done && l.reached(end); next < end {
 			rest[l.srcPart()] = kafka.Read{Offset: next, MaxBytes: logread.OneBatchFetch}
 		}
@@ -166,7 +166,7 @@ func (lk *link) noRecords(from map[kafka.Part]kafka.Read) bool {
 	return true
 }
 
-func (l *lane) fetchOffset() int64 {
+func (l *lane) nextOffset() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.fetch.next

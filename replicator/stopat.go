@@ -116,7 +116,7 @@ func (m *Manager) FinishLanes(ctx context.Context) {
 // listStop lists where lanes end whose stop_at has passed. The high watermark counts, and not the last stable offset: an open
 // transaction may hold older records.
 func (sl *slicer) listStop(ctx context.Context, at int64, lanes []*lane) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	parts := xslices.Map(lanes, (*lane).srcPart)
 	ends, first := sl.src.ListOffsets(ctx, parts, kafka.AtEnd, false), sl.src.ListOffsets(ctx, parts, at, false)
@@ -142,7 +142,7 @@ func (sl *slicer) atStop(lanes []*lane) map[*lane]slicelog.End {
 		end, next := slicelog.End{Stop: s.at, Src: l.landing.cursor.Src, Topic: l.ident.Src}, l.fetch.next
 		passed := s.cut || s.end >= 0 && end.Src >= s.end
 		// Retention or compaction may have left no record between the cursor and the high watermark.
-		idle := s.end >= 0 && l.fetch.idleAt == next && l.readable() >= s.end && len(l.prepare.chunks) == 0 && l.prepare.refusal == nil
+		idle := s.end >= 0 && l.fetch.idleAt == next && l.readableLocked() >= s.end && len(l.prepare.chunks) == 0 && l.prepare.refusal == nil
 		beyond := next >= s.end
 		l.mu.Unlock()
 		if passed || idle && (beyond || sl.noRecords(map[kafka.Part]kafka.Read{l.srcPart(): {Offset: next, MaxBytes: logread.OneBatchFetch}})) {
@@ -163,7 +163,7 @@ func (sl *slicer) storeEnds(ctx context.Context, ends map[*lane]slicelog.End) {
 	if len(ends) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	byID, lanes := make(map[model.Lane]slicelog.End, len(ends)), make([]*lane, 0, len(ends))
 	for l, end := range ends {
@@ -190,7 +190,7 @@ func (l *lane) finish(end slicelog.End) {
 	}
 	l.stopAt.finished = true
 	l.dropBuffersLocked()
-	l.healthyLocked(l.m.now())
+	l.clearFaultLocked(l.m.now())
 }
 
 // showFinishedLocked sets the state of a finished lane, and reports whether it is one.
@@ -210,9 +210,9 @@ func (l *lane) showFinishedLocked(now time.Time) bool {
 func (l *lane) afterStopLocked() int64 {
 	switch s := l.stopAt; {
 	case s.ended():
-		return max(0, l.readable()-l.prepare.at.src)
+		return max(0, l.readableLocked()-l.prepare.at.src)
 	case s != nil && s.expected >= l.prepare.at.src:
-		return max(0, l.readable()-s.expected)
+		return max(0, l.readableLocked()-s.expected)
 	}
 	return 0
 }
@@ -232,20 +232,20 @@ func (s *stopState) cutter() stopCut {
 	return stopCut{stops: true, at: s.at}
 }
 
-// shapeUpToStop shapes a batch, or its records before the first one that is not before stop_at.
-func (w *shaper) shapeUpToStop(h batch.Header, b []byte) {
+// addUpToStop shapes a batch, or its records before the first one that is not before stop_at.
+func (w *batchBuilder) addUpToStop(h batch.Header, b []byte) {
 	if !w.stop.stops || h.MaxTimestamp < w.stop.at {
-		w.shapeBatch(h, b)
+		w.addBatch(h, b)
 		return
 	}
 	rs, err := w.codecs.AppendRecords(nil, b, w.at.src)
 	if err != nil {
-		w.undecodable(h, err)
+		w.refuseCorrupt(h, err)
 		return
 	}
 	i := slices.IndexFunc(rs, func(r batch.Record) bool { return r.Timestamp >= w.stop.at })
 	if i < 0 { // the newest record is before the cursor, or was compacted away
-		w.shapeBatch(h, b)
+		w.addBatch(h, b)
 		return
 	}
 	w.stop.found, w.stop.below = true, rs[i].Offset
@@ -254,7 +254,7 @@ func (w *shaper) shapeUpToStop(h batch.Header, b []byte) {
 	}
 	w.stop.found = !w.halted()
 	if w.stop.found && i > 0 {
-		w.pass(h, w.stop.below)
+		w.advance(h, w.stop.below)
 	}
 }
 

@@ -52,8 +52,8 @@ func (rc *recorder) runPlanner(ctx context.Context, q *queue) {
 	}
 }
 
-// planned is one lane's share of a plan write.
-type planned struct {
+// planWrite is one lane's share of a plan write.
+type planWrite struct {
 	gen     uint32
 	opening uint64
 	jumps   []model.Jump
@@ -61,11 +61,11 @@ type planned struct {
 	epochsN int                // planState.epochsDurable after the write
 }
 
-func (p planned) empty() bool { return len(p.jumps)+len(p.epochs) == 0 }
+func (p planWrite) empty() bool { return len(p.jumps)+len(p.epochs) == 0 }
 
 func (rc *recorder) plan(ctx context.Context, lanes []*lane) {
 	adds := make(map[model.Lane]offsetsync.PlanAdd, len(lanes))
-	shares := make(map[*lane]planned, len(lanes))
+	shares := make(map[*lane]planWrite, len(lanes))
 	for _, l := range lanes {
 		if p := l.takePlan(); !p.empty() {
 			shares[l] = p
@@ -80,7 +80,7 @@ func (rc *recorder) plan(ctx context.Context, lanes []*lane) {
 		err := rc.store.Plan(ctx, adds)
 		if wrong, ok := errors.AsType[*offsetsync.LaneError](err); ok {
 			// Nothing of this write is durable, and this lane's share never will be.
-			rc.contradicted(wrong)
+			rc.stopContradicted(wrong)
 			delete(adds, wrong.Lane)
 		}
 		return err
@@ -106,25 +106,25 @@ func (rc *recorder) untilDone(ctx context.Context, what string, r model.Reason, 
 			return false
 		}
 		for _, l := range lanes {
-			l.trouble(r, what+": "+err.Error())
+			l.noteFault(r, what+": "+err.Error())
 		}
 		rc.pause(ctx, b.Next())
 	}
 }
 
-// contradicted stops a lane whose plan or landing does not fit what was stored before.
-func (rc *recorder) contradicted(wrong *offsetsync.LaneError) {
+// stopContradicted stops a lane whose plan or landing does not fit what was stored before.
+func (rc *recorder) stopContradicted(wrong *offsetsync.LaneError) {
 	if l := rc.lane(wrong.Lane); l != nil {
 		l.stop(model.ReasonInternal, wrong.Error())
 	}
 }
 
 // takePlan returns the lane's pending jumps and new leader epochs for writing.
-func (l *lane) takePlan() planned {
+func (l *lane) takePlan() planWrite {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	epochs := l.prepare.at.epochs
-	p := planned{gen: l.gen, opening: l.opening.n, jumps: l.plan.pending, epochsN: len(epochs)}
+	p := planWrite{gen: l.gen, opening: l.opening.n, jumps: l.plan.pending, epochsN: len(epochs)}
 	if len(epochs) > l.plan.epochsTaken && l.phase.open() {
 		// A recovery may end anywhere from the cursor on, so only older epochs may be left out.
 		ahead := slices.DeleteFunc(slices.Clone(epochs), func(e model.EpochStart) bool { return e.Src < l.landing.cursor.Src })
@@ -138,7 +138,7 @@ func (l *lane) takePlan() planned {
 }
 
 // planStored releases the batches that waited for a write.
-func (l *lane) planStored(p planned) {
+func (l *lane) planStored(p planWrite) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.plan.writes--
@@ -221,7 +221,7 @@ func (rc *recorder) save(ctx context.Context, of []*lane, clean bool) {
 	failpoint.Pass("after_state")
 	for _, p := range ps {
 		if l := rc.lane(p.Lane); l != nil {
-			l.stored(p)
+			l.progressStored(p)
 		}
 	}
 	rc.metrics.lastSave.WithLabelValues(rc.opt.Link).Set(float64(rc.now().Unix()))
@@ -247,7 +247,7 @@ func (rc *recorder) saveGood(ctx context.Context, ps []offsetsync.Progress) ([]o
 			return ps, err
 		}
 		if !errors.Is(wrong, offsetsync.ErrNotOpen) {
-			rc.contradicted(wrong)
+			rc.stopContradicted(wrong)
 		}
 		rest := slices.DeleteFunc(slices.Clone(ps), func(p offsetsync.Progress) bool { return p.Lane == wrong.Lane })
 		if len(rest) == len(ps) {
@@ -274,8 +274,8 @@ func (l *lane) progress(clean bool) (offsetsync.Progress, bool) {
 		Landings: append([]model.Landing(nil), l.landing.unsaved...), Epochs: l.epochsLocked(), CaughtUp: caughtUp}, true
 }
 
-// stored records that progress is durable.
-func (l *lane) stored(p offsetsync.Progress) {
+// progressStored records that progress is durable.
+func (l *lane) progressStored(p offsetsync.Progress) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.opening.n != p.Opening {
@@ -296,11 +296,11 @@ const trimEvery = time.Minute
 // start offset moved.
 func (rc *recorder) trim(ctx context.Context) {
 	lanes, parts := byPart(rc.all(), (*lane).dstPart, func(l *lane) bool { return l.currentPhase().open() })
-	ask, cancel := context.WithTimeout(ctx, askTimeout)
+	reqCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	for p, start := range rc.dst.ListOffsets(ask, parts, kafka.AtStart, false) {
+	for p, start := range rc.dst.ListOffsets(reqCtx, parts, kafka.AtStart, false) {
 		l := lanes[p]
-		if start.Err != nil || !l.deleted(start.Offset) {
+		if start.Err != nil || !l.needsTrim(start.Offset) {
 			continue
 		}
 		n, err := rc.store.Trim(ctx, l.id, start.Offset)
@@ -308,19 +308,19 @@ func (rc *recorder) trim(ctx context.Context) {
 			rc.log.Debug("trim state", "lane", l.id.String(), "error", err)
 			continue
 		}
-		l.trimmed(start.Offset)
+		l.noteTrimmed(start.Offset)
 		rc.log.Debug("trimmed state", "lane", l.id.String(), "dst_start", start.Offset, "removed", n)
 	}
 }
 
-// deleted reports whether the target's log start offset has moved since the lane's state was last trimmed.
-func (l *lane) deleted(start int64) bool {
+// needsTrim reports whether the target's log start offset has moved since the lane's state was last trimmed.
+func (l *lane) needsTrim(start int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.phase.open() && start > l.target.start
 }
 
-func (l *lane) trimmed(start int64) {
+func (l *lane) noteTrimmed(start int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.target.start = start

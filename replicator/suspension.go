@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// aliveEvery is how often the process records that it runs. After a gap of asleepAfter it may have lost the link.
-	aliveEvery  = time.Second
-	asleepAfter = 5 * time.Second
-	// checkPatience bounds one attempt to read the state topic after a suspension.
-	checkPatience = 3 * time.Second
+	// aliveEvery is how often the process records that it runs. After a gap of suspendedAfter it may have lost the link.
+	aliveEvery     = time.Second
+	suspendedAfter = 5 * time.Second
+	// ownershipCheckTimeout bounds one attempt to read the state topic after a suspension.
+	ownershipCheckTimeout = 3 * time.Second
 )
 
 // suspendGuard detects that this process was suspended, and blocks sending until the link's ownership has been checked. It
@@ -28,10 +28,10 @@ const (
 type suspendGuard struct {
 	clocks     func() (mono, wall time.Duration)
 	mono, wall atomic.Int64 // when the process was last seen running
-	closed     atomic.Bool  // ownership must be checked before anything is sent
+	blocked    atomic.Bool  // ownership must be checked before anything is sent
 
-	mu     sync.Mutex // orders tick and open
-	sleeps int        // how often the process was suspended
+	mu          sync.Mutex // orders tick and open
+	suspensions int        // how often the process was suspended
 }
 
 func newSuspendGuard() *suspendGuard {
@@ -39,58 +39,58 @@ func newSuspendGuard() *suspendGuard {
 	p := &suspendGuard{clocks: func() (mono, wall time.Duration) {
 		return time.Since(base), time.Duration(time.Now().UnixNano())
 	}}
-	p.begin()
+	p.markAlive()
 	return p
 }
 
-// begin records that the process runs now.
-func (p *suspendGuard) begin() {
+// markAlive records that the process runs now.
+func (p *suspendGuard) markAlive() {
 	mono, wall := p.clocks()
 	p.mono.Store(int64(mono))
 	p.wall.Store(int64(wall))
 }
 
-// silence is how long the process has not been seen running, by the clock that shows more.
-func (p *suspendGuard) silence() time.Duration {
+// sinceAlive is how long the process has not been seen running, by the clock that shows more.
+func (p *suspendGuard) sinceAlive() time.Duration {
 	mono, wall := p.clocks()
 	return max(mono-time.Duration(p.mono.Load()), (wall - time.Duration(p.wall.Load())).Abs())
 }
 
 // awake reports whether sending is allowed.
-func (p *suspendGuard) awake() bool { return !p.closed.Load() && p.silence() <= asleepAfter }
+func (p *suspendGuard) awake() bool { return !p.blocked.Load() && p.sinceAlive() <= suspendedAfter }
 
 // tick records that the process runs. It returns how long it was suspended, or 0, and whether this call blocked sending.
 func (p *suspendGuard) tick() (slept time.Duration, closing bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if was := p.silence(); was > asleepAfter {
-		slept, closing = was, !p.closed.Swap(true) // before the clocks say that all is well
-		p.sleeps++
+	if was := p.sinceAlive(); was > suspendedAfter {
+		slept, closing = was, !p.blocked.Swap(true) // before the clocks say that all is well
+		p.suspensions++
 	}
-	p.begin()
+	p.markAlive()
 	return slept, closing
 }
 
-// open allows sending again, unless the process was suspended again since slept returned n.
-func (p *suspendGuard) open(n int) bool {
+// unblock allows sending again, unless the process was suspended again since slept returned n.
+func (p *suspendGuard) unblock(n int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.sleeps == n {
-		p.closed.Store(false)
+	if p.suspensions == n {
+		p.blocked.Store(false)
 	}
-	return p.sleeps == n
+	return p.suspensions == n
 }
 
-func (p *suspendGuard) slept() int {
+func (p *suspendGuard) count() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.sleeps
+	return p.suspensions
 }
 
 // await returns once sending is allowed, or false when ctx has ended. A nil guard, as before Run, always allows it.
 func (p *suspendGuard) await(ctx context.Context) bool {
 	for p != nil && !p.awake() {
-		if !pause.For(ctx, lookEvery) {
+		if !pause.For(ctx, statePollEvery) {
 			return false
 		}
 	}
@@ -108,7 +108,7 @@ func (ow *ownership) watchSuspension(ctx context.Context) {
 			return
 		}
 		ow.log.Warn("this process did not run for a while; nothing is sent until ownership is checked", "seconds", d.Seconds())
-		ow.senders.leaveAll()
+		ow.senders.disconnectAll()
 		if closing {
 			checking.Go(func() { ow.checkOwnership(ctx, d) })
 		}
@@ -119,13 +119,13 @@ func (ow *ownership) watchSuspension(ctx context.Context) {
 func (ow *ownership) checkOwnership(ctx context.Context, d time.Duration) {
 	b := newBackoff()
 	for ctx.Err() == nil {
-		n := ow.suspension.slept()
+		n := ow.suspension.count()
 		err := ow.reread(ctx)
 		switch {
 		case err == nil && ow.superseded() != nil:
 			ow.fail(ow.superseded())
 			return
-		case err == nil && ow.suspension.open(n):
+		case err == nil && ow.suspension.unblock(n):
 			ow.log.Info("the link is still ours")
 			return
 		case err != nil:
@@ -136,7 +136,7 @@ func (ow *ownership) checkOwnership(ctx context.Context, d time.Duration) {
 }
 
 func (ow *ownership) reread(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, checkPatience)
+	ctx, cancel := context.WithTimeout(ctx, ownershipCheckTimeout)
 	defer cancel()
 	return ow.view.Barrier(ctx)
 }
@@ -145,7 +145,7 @@ func (ow *ownership) reread(ctx context.Context) error {
 func (ow *ownership) waitForState(why string) {
 	for _, l := range ow.all() {
 		if l.sendable() {
-			l.trouble(model.ReasonStateTopic, why)
+			l.noteFault(model.ReasonStateTopic, why)
 		}
 	}
 }

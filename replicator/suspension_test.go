@@ -15,7 +15,7 @@ func handGuard() (*suspendGuard, *handClock) {
 	c := &handClock{wall: time.Duration(1_700_000_000) * time.Second}
 	p := newSuspendGuard()
 	p.clocks = func() (mono, wall time.Duration) { return c.mono, c.wall }
-	p.begin()
+	p.markAlive()
 	return p, c
 }
 
@@ -55,15 +55,15 @@ func TestSuspension_OpensOnlyForTheNewestSilence(t *testing.T) {
 	p, clock := handGuard()
 	clock.mono += time.Minute
 	p.tick()
-	n := p.slept()
+	n := p.count()
 	clock.wall += time.Minute // once more, while the state topic is being read
 	if _, closing := p.tick(); closing {
 		t.Error("a second silence starts a second look")
 	}
-	if p.open(n) || p.awake() {
+	if p.unblock(n) || p.awake() {
 		t.Fatal("a look that began before the newest silence lets senders go on")
 	}
-	if !p.open(p.slept()) || !p.awake() {
+	if !p.unblock(p.count()) || !p.awake() {
 		t.Fatal("a look that nothing disturbed does not")
 	}
 }

@@ -53,12 +53,12 @@ func (h expectedTail) newest() int64 {
 
 // verify returns an error if the batch at the newest offset is not the expected one.
 func (h expectedTail) verify(got batch.Header) error {
-	mine := got.Control() // any marker that stands there proves that the log was not cut
+	expected := got.Control() // any marker that stands there proves that the log was not cut
 	if h.cursor.Count > 0 {
-		mine = !got.Control() && got.PID == h.term.PID && got.Epoch == h.term.Epoch &&
+		expected = !got.Control() && got.PID == h.term.PID && got.Epoch == h.term.Epoch &&
 			model.Seq(model.Unwrap(got.BaseSeq, h.cursor.Count)+h.cursor.Dst-got.BaseOffset) == model.Seq(h.cursor.Count)
 	}
-	if !mine {
+	if !expected {
 		return fmt.Errorf("%w: offset %d holds a batch of producer %d, epoch %d", errTailLost, h.newest(), got.PID, got.Epoch)
 	}
 	return nil
@@ -112,14 +112,14 @@ type mirrorChecks struct {
 // removed the seal's marker or records.
 func (mc *mirrorChecks) watchLeaders(lanes []*lane) {
 	for _, l := range lanes {
-		if leader, ok := mc.dstLeaders.Lookup(l.dstPart()); ok && l.ledSince(leader.Epoch) {
+		if leader, ok := mc.dstLeaders.Lookup(l.dstPart()); ok && l.hasNewerLeader(leader.Epoch) {
 			mc.checkQ.push(l)
 		}
 	}
 }
 
-// ledSince reports whether a leader epoch is newer than the one up to which the lane's target log is verified.
-func (l *lane) ledSince(epoch int32) bool {
+// hasNewerLeader reports whether a leader epoch is newer than the one up to which the lane's target log is verified.
+func (l *lane) hasNewerLeader(epoch int32) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.phase.open() && epoch > l.opening.dstEpoch
@@ -143,15 +143,15 @@ func (mc *mirrorChecks) checkAll(ctx context.Context, lanes []*lane) {
 	for i, l := range lanes {
 		before[i] = l.expectedTail() // before the end is asked for: what was acknowledged by then lies below it
 	}
-	ask, cancel := context.WithTimeout(ctx, askTimeout)
+	reqCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	ends := mc.dst.ListOffsets(ask, parts, kafka.AtEnd, false)
+	ends := mc.dst.ListOffsets(reqCtx, parts, kafka.AtEnd, false)
 	logread.InRounds(ctx, nil, mc.dst, mc.atOnce, len(lanes), func(i int, _, dst logread.Cluster) {
 		err := ends[parts[i]].Err
 		if err == nil {
 			err = before[i].check(ctx, dst, parts[i], ends[parts[i]].Offset)
 		}
-		mc.checked(lanes[i], before[i], epochs[i], err)
+		mc.finishCheck(lanes[i], before[i], epochs[i], err)
 	})
 }
 
@@ -161,8 +161,8 @@ func (l *lane) expectedTail() expectedTail {
 	return expectedTail{l.landing.cursor, l.opening.term, l.opening.marker}
 }
 
-// checked acts on the result of a lane's check.
-func (mc *mirrorChecks) checked(l *lane, was expectedTail, epoch int32, err error) {
+// finishCheck acts on the result of a lane's check.
+func (mc *mirrorChecks) finishCheck(l *lane, was expectedTail, epoch int32, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -177,8 +177,8 @@ func (mc *mirrorChecks) checked(l *lane, was expectedTail, epoch int32, err erro
 	}
 }
 
-// stretch is a range [from, to) of target offsets that another producer took, and the lane's tail before it.
-type stretch struct {
+// foreignRange is a range [from, to) of target offsets that another producer took, and the lane's tail before it.
+type foreignRange struct {
 	from, to int64
 	was      expectedTail
 }
@@ -189,7 +189,7 @@ type stretch struct {
 // runs at a time and the next takes all ranges found since, because a foreign producer may write as fast as the lane. The
 // caller holds l.mu.
 func (mc *mirrorChecks) inspect(l *lane, from, to int64) {
-	l.target.unchecked = append(l.target.unchecked, stretch{from, to, expectedTail{l.landing.cursor, l.opening.term, l.opening.marker}})
+	l.target.unchecked = append(l.target.unchecked, foreignRange{from, to, expectedTail{l.landing.cursor, l.opening.term, l.opening.marker}})
 	if l.target.inspecting {
 		return
 	}
@@ -200,13 +200,13 @@ func (mc *mirrorChecks) inspect(l *lane, from, to int64) {
 			if len(ranges) == 0 || ctx.Err() != nil {
 				return
 			}
-			mc.look(ctx, l, ranges)
+			mc.inspectRanges(ctx, l, ranges)
 		}
 	})
 }
 
 // takeUnchecked returns the ranges to inspect, in order.
-func (l *lane) takeUnchecked() []stretch {
+func (l *lane) takeUnchecked() []foreignRange {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	ranges := l.target.unchecked
@@ -214,8 +214,8 @@ func (l *lane) takeUnchecked() []stretch {
 	return ranges
 }
 
-func (mc *mirrorChecks) look(ctx context.Context, l *lane, ranges []stretch) {
-	if err := mc.between(ctx, l, ranges); err != nil {
+func (mc *mirrorChecks) inspectRanges(ctx context.Context, l *lane, ranges []foreignRange) {
+	if err := mc.readRanges(ctx, l, ranges); err != nil {
 		l.stopDiverged(ranges[0].was.term, err)
 	}
 }
@@ -230,8 +230,8 @@ func (l *lane) stopDiverged(t model.Term, err error) {
 	}
 }
 
-// between reports other producers' records in ranges of the target log, which are in order.
-func (mc *mirrorChecks) between(ctx context.Context, l *lane, ranges []stretch) error {
+// readRanges reports other producers' records in ranges of the target log, which are in order.
+func (mc *mirrorChecks) readRanges(ctx context.Context, l *lane, ranges []foreignRange) error {
 	if err := ranges[0].was.check(ctx, mc.dst, l.dstPart(), ranges[0].to); errors.Is(err, errTailLost) {
 		return err
 	}

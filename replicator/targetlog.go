@@ -53,15 +53,15 @@ func Landed(ctx context.Context, dst *kafka.Cluster, lanes map[model.Lane]offset
 		return out, errs
 	}
 	logs := logread.ListBounds(ctx, dst, parts) // each question has a deadline of its own: a broker that is gone may take all of one
-	var behind []kafka.Part                     // logs that may hold more than is stored
+	var longer []kafka.Part                     // logs that may hold more than is stored
 	for i, id := range ids {
 		if l := logs[parts[i]]; l.Err == nil && l.End != lanes[id].Cursor.Dst {
-			behind = append(behind, parts[i])
+			longer = append(longer, parts[i])
 		}
 	}
 	known := map[kafka.Part]kafka.Producers{}
-	if len(behind) > 0 {
-		known = dst.DescribeProducers(ctx, behind)
+	if len(longer) > 0 {
+		known = dst.DescribeProducers(ctx, longer)
 	}
 	var mu sync.Mutex // guards out and errs
 	logread.InRounds(ctx, nil, dst, lanesPerRound, len(ids), func(i int, _, dst logread.Cluster) {
@@ -70,7 +70,7 @@ func Landed(ctx context.Context, dst *kafka.Cluster, lanes map[model.Lane]offset
 		if log.Err == nil && log.End < st.Cursor.Dst { // the state was read before the response
 			err = fmt.Errorf("%w: it ends at offset %d, the lane was at %d", errTailLost, log.End, st.Cursor.Dst)
 		} else {
-			st, err = upTo(ctx, dst, parts[i], st, log, known[parts[i]])
+			st, err = extendToLogEnd(ctx, dst, parts[i], st, log, known[parts[i]])
 		}
 		mu.Lock()
 		defer mu.Unlock()
@@ -85,8 +85,8 @@ func dstPartOf(id model.Lane, st offsetsync.LaneState) kafka.Part {
 	return kafka.Part{Topic: st.Opening.Identity.DstTopic, ID: st.Opening.Identity.Dst, Partition: id.Partition}
 }
 
-// upTo brings one lane's state up to the end of its target log.
-func upTo(ctx context.Context, dst logread.Cluster, p kafka.Part, st offsetsync.LaneState, log logread.Bounds, known kafka.Producers) (offsetsync.LaneState, error) {
+// extendToLogEnd brings one lane's state up to the end of its target log.
+func extendToLogEnd(ctx context.Context, dst logread.Cluster, p kafka.Part, st offsetsync.LaneState, log logread.Bounds, known kafka.Producers) (offsetsync.LaneState, error) {
 	if log.Err != nil || log.End == st.Cursor.Dst {
 		return st, log.Err
 	}
@@ -114,7 +114,7 @@ func Reached(ctx context.Context, dst *kafka.Cluster, view *offsetsync.View, id 
 	}
 	for {
 		part := dstPartOf(id, st)
-		log, known := ask(ctx, dst, part)
+		log, known := describeLog(ctx, dst, part)
 		if err := view.Barrier(ctx); err != nil {
 			return st, true, err
 		}
@@ -126,15 +126,15 @@ func Reached(ctx context.Context, dst *kafka.Cluster, view *offsetsync.View, id 
 			return st, true, nil
 		}
 		if st.Opening.N == was.N && st.Opening.Nonce == was.Nonce {
-			st, err := upTo(ctx, dst, part, st, log, known)
+			st, err := extendToLogEnd(ctx, dst, part, st, log, known)
 			return st, true, err
 		}
 	}
 }
 
-// ask returns the bounds of one log and its producer states.
-func ask(ctx context.Context, dst *kafka.Cluster, part kafka.Part) (logread.Bounds, kafka.Producers) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+// describeLog returns the bounds of one log and its producer states.
+func describeLog(ctx context.Context, dst *kafka.Cluster, part kafka.Part) (logread.Bounds, kafka.Producers) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	parts := []kafka.Part{part}
 	return logread.ListBounds(ctx, dst, parts)[part], dst.DescribeProducers(ctx, parts)[part]

@@ -16,29 +16,29 @@ import (
 type terms struct {
 	link *link
 	gate chan struct{} // one taker at a time
-	// ask asks the coordinator for the term behind last.
-	ask func(ctx context.Context, last model.Term) (model.Term, error)
+	// request asks the coordinator for the term behind last.
+	request func(ctx context.Context, last model.Term) (model.Term, error)
 }
 
 func newTerms(lk *link) *terms {
 	t := &terms{link: lk, gate: make(chan struct{}, 1)}
-	t.ask = t.take
+	t.request = t.take
 	return t
 }
 
 // above returns the newest term of this owner if it is newer than n, else takes the next one and makes it durable
 // before it is used.
 func (t *terms) above(ctx context.Context, n uint64) (model.Term, error) {
-	if !t.enter(ctx) {
+	if !t.lock(ctx) {
 		return model.Term{}, ctx.Err()
 	}
-	defer t.leave()
+	defer t.unlock()
 	last := t.newest()
 	if last.Owner == t.link.opt.Owner && last.N > n {
 		return last, nil
 	}
 	for {
-		next, err := t.ask(ctx, last)
+		next, err := t.request(ctx, last)
 		if err != nil {
 			return model.Term{}, err
 		}
@@ -67,7 +67,7 @@ func (t *terms) forOpening(ctx context.Context, n uint64) (model.Term, error) {
 	return next, nil
 }
 
-func (t *terms) enter(ctx context.Context) bool {
+func (t *terms) lock(ctx context.Context) bool {
 	select {
 	case t.gate <- struct{}{}:
 		return true
@@ -76,7 +76,7 @@ func (t *terms) enter(ctx context.Context) bool {
 	}
 }
 
-func (t *terms) leave() { <-t.gate }
+func (t *terms) unlock() { <-t.gate }
 
 // announce makes a term durable, and then reads the state to its end: whoever claimed or stopped the link did so before
 // asking for an epoch, so of two actors the one with the higher epoch sees the other's announcement now. Where the
@@ -96,7 +96,7 @@ func (t *terms) announce(ctx context.Context, next model.Term) error {
 // which only the claims in the state topic order. A coordinator that keeps its answer back, as for a transaction that
 // hangs, is given up after a while, so that the lanes which wait for the term say so.
 func (t *terms) take(ctx context.Context, last model.Term) (model.Term, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	return term.Next(ctx, t.link.opt.Target, t.link.opt.Link, last, t.link.opt.Owner, term.Options{Logger: t.link.log, Way: t.link.sealWay()})
 }
@@ -130,13 +130,13 @@ func (t *terms) renewDaily(ctx context.Context) {
 
 // renew takes a term only to use the transactional id. If that id cannot be used, there is nothing to renew.
 func (t *terms) renew(ctx context.Context) error {
-	if !t.enter(ctx) {
+	if !t.lock(ctx) {
 		return ctx.Err()
 	}
-	defer t.leave()
-	ask, cancel := context.WithTimeout(ctx, askTimeout) // lanes that need a term wait meanwhile
+	defer t.unlock()
+	reqCtx, cancel := context.WithTimeout(ctx, requestTimeout) // lanes that need a term wait meanwhile
 	defer cancel()
-	next, err := term.Take(ask, t.link.opt.Target, t.link.opt.Link, t.newest(), t.link.opt.Owner)
+	next, err := term.Take(reqCtx, t.link.opt.Target, t.link.opt.Link, t.newest(), t.link.opt.Owner)
 	if errors.Is(err, term.ErrDenied) || errors.Is(err, term.ErrNoTransactions) {
 		return nil
 	}

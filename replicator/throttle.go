@@ -13,8 +13,8 @@ const (
 	sideTarget = "target"
 )
 
-// throttled records the throttle time of a response.
-func (lk *link) throttled(side string, t *flow.Throttle, millis int32) {
+// noteThrottle records the throttle time of a response.
+func (lk *link) noteThrottle(side string, t *flow.Throttle, millis int32) {
 	if millis <= 0 {
 		return
 	}

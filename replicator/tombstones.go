@@ -22,8 +22,8 @@ import (
 // How far a lane is behind is measured by this process's clock: record timestamps are the producer's.
 
 const (
-	// observeEvery is how often a fetcher tells its lanes that their view of the source's end is up to date.
-	observeEvery = 250 * time.Millisecond
+	// notePollEvery is how often a fetcher tells its lanes that their view of the source's end is up to date.
+	notePollEvery = 250 * time.Millisecond
 	// storeCaughtUpEvery is how often an idle lane stores that it is still caught up.
 	storeCaughtUpEvery = 10 * time.Minute
 	// firstCopyTime is how long a first copy may take over the holes that were there when it began, however short
@@ -48,13 +48,13 @@ func (h *holes) add(from, to int64) {
 
 // catchUp tracks how far a lane is behind in time. It is guarded by lane.mu.
 type catchUp struct {
-	at       time.Time // see [offsetsync.LaneState.CaughtUp]
-	stored   time.Time // at, as it was last stored
-	next     time.Time // becomes at when the cursor reaches nextEnd; zero: none
-	nextEnd  int64
-	holds    bool      // the mirror has records of this lane
-	firstEnd int64     // the source's end when this process began the first copy
-	reported time.Time // when the newest gap of expired tombstones that still applies was recorded
+	at         time.Time // see [offsetsync.LaneState.CaughtUp]
+	stored     time.Time // at, as it was last stored
+	next       time.Time // becomes at when the cursor reaches nextEnd; zero: none
+	nextEnd    int64
+	hasRecords bool      // the mirror has records of this lane
+	firstEnd   int64     // the source's end when this process began the first copy
+	reported   time.Time // when the newest gap of expired tombstones that still applies was recorded
 }
 
 // restore takes what the state topic says of a lane that is being opened.
@@ -63,9 +63,9 @@ func (c *catchUp) restore(st offsetsync.LaneState) {
 	c.next = time.Time{}
 	c.reported = time.Time{}
 	c.advance(st.CaughtUp)
-	c.holds = false
+	c.hasRecords = false
 	if st.Map != nil {
-		_, c.holds = st.Map.Newest(st.Cursor.Src)
+		_, c.hasRecords = st.Map.Newest(st.Cursor.Src)
 	}
 	for _, g := range st.CurrentGaps() {
 		if g.Reason == model.GapTombstones && g.At.After(c.reported) {
@@ -93,12 +93,12 @@ func (c *catchUp) due(at time.Time) bool {
 	return !c.stored.IsZero() && at.Sub(c.stored) >= storeCaughtUpEvery || c.reported.After(c.stored) && !c.reported.After(at)
 }
 
-// polled records the response to a poll that was sent at a time: the source's end was then no higher than the lane knows it. An
+// notePoll records the response to a poll that was sent at a time: the source's end was then no higher than the lane knows it. An
 // observation that the cursor has not reached is kept, so that a lane with steady lag advances too.
-func (l *lane) polled(gen uint32, sent time.Time) {
+func (l *lane) notePoll(gen uint32, sent time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	c, end := &l.source.caughtUp, l.readable()
+	c, end := &l.source.caughtUp, l.readableLocked()
 	if gen != l.gen || !l.phase.open() || end < 0 {
 		return
 	}
@@ -108,22 +108,22 @@ func (l *lane) polled(gen uint32, sent time.Time) {
 	}
 }
 
-// observed passes a successful poll on to the lanes. A throttled response says nothing about them.
-func (f *fetcher) observed(sent time.Time, throttled bool) {
-	if throttled || sent.Sub(f.observedAt) < observeEvery {
+// notePoll passes a successful poll on to the lanes. A throttled response says nothing about them.
+func (f *fetcher) notePoll(sent time.Time, throttled bool) {
+	if throttled || sent.Sub(f.pollNotedAt) < notePollEvery {
 		return
 	}
-	f.observedAt = sent
-	for _, w := range f.asked {
-		w.lane.polled(w.gen, sent)
+	f.pollNotedAt = sent
+	for _, w := range f.requested {
+		w.lane.notePoll(w.gen, sent)
 	}
 }
 
-// mayPassLocked reports whether a chunk can be prepared without first reading the source's configs or recording a gap.
-func (l *lane) mayPassLocked(c *chunk) bool {
-	if !l.source.caughtUp.holds { // a key that was deleted before now has no value left to copy
+// holesHarmlessLocked reports whether a chunk can be prepared without first reading the source's configs or recording a gap.
+func (l *lane) holesHarmlessLocked(c *chunk) bool {
+	if !l.source.caughtUp.hasRecords { // a key that was deleted before now has no value left to copy
 		l.source.caughtUp.advance(c.at)
-		l.source.caughtUp.firstEnd = l.readable()
+		l.source.caughtUp.firstEnd = l.readableLocked()
 		return true
 	}
 	if c.holes.end == 0 {
@@ -171,12 +171,12 @@ func (ps *preparers) reportExpired(ctx context.Context, l *lane, h holes, behind
 	if ps.opt.Source.IsArchive() { // nothing expires there, and it has its own list of gaps
 		return false, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	cleanup := ps.cleanupOf(ctx, l.id.Topic)
 	if cleanup.Err != nil {
 		_, reason := kafka.Classify(cleanup.Err)
-		l.sourceTrouble(reason, cleanup.Err.Error())
+		l.noteSourceFault(reason, cleanup.Err.Error())
 		return false, cleanup.Err
 	}
 	if !mayHaveExpired(cleanup, behind) {
@@ -184,7 +184,7 @@ func (ps *preparers) reportExpired(ctx context.Context, l *lane, h holes, behind
 	}
 	g := model.Gap{Lane: l.id, From: h.from, To: h.to, Reason: model.GapTombstones, At: ps.now()}
 	if err := ps.store.Gap(ctx, g); err != nil {
-		l.trouble(model.ReasonStateTopic, "write gap: "+err.Error())
+		l.noteFault(model.ReasonStateTopic, "write gap: "+err.Error())
 		return false, err
 	}
 	ps.metrics.gapRecords.WithLabelValues(ps.opt.Link).Add(float64(g.To - g.From))

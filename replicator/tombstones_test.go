@@ -86,15 +86,15 @@ func TestTombstones_HowFarALaneIsBehind(t *testing.T) {
 		m, l, _ := newOpenLane(t)
 		now := m.now()
 		m.preparers.cleanups.newest.Store(&describedCleanups{now, map[string]kafka.Cleanup{"orders": {Compacted: true, DeleteRetention: retention}}})
-		l.source.caughtUp = catchUp{at: now, holds: true, firstEnd: c.firstEnd}
+		l.source.caughtUp = catchUp{at: now, hasRecords: true, firstEnd: c.firstEnd}
 		for end, minute := l.landing.cursor.Src+c.lag, 0; minute < 100; end, minute = end+c.perMinute, minute+1 {
 			now, l.landing.cursor.Src = now.Add(time.Minute), end-c.lag
-			l.observe(0, end, end, now)
-			l.polled(l.gen, now)
+			l.noteFetchResponse(0, end, end, now)
+			l.notePoll(l.gen, now)
 		}
 		next := chunk{at: now.Add(c.silent)}
 		next.holes.add(l.landing.cursor.Src, l.landing.cursor.Src+1)
-		if got := l.mayPassLocked(&next); got != c.passes {
+		if got := l.holesHarmlessLocked(&next); got != c.passes {
 			t.Errorf("%s: the lane passes the hole: %v, after %s", name, got, next.at.Sub(l.source.caughtUp.asOf(l.landing.cursor.Src)))
 		}
 	}

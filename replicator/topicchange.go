@@ -11,14 +11,14 @@ import (
 	"lockstep/offsetsync"
 )
 
-// compareLocked applies changed limits, and stops a lane whose topic was recreated. A lane whose source topic was missing and
+// applyTopicChangeLocked applies changed limits, and stops a lane whose topic was recreated. A lane whose source topic was missing and
 // is back with the same id resumes.
-func (l *lane) compareLocked(a Assignment) {
+func (l *lane) applyTopicChangeLocked(a Assignment) {
 	was := l.ident
 	back := l.phase.stopped() && l.reason == model.ReasonSourceDeleted
 	switch reason := l.reason; {
 	case l.phase.stopped() && refusedMirror(reason):
-		l.limits, l.born = a.Limits, a.Born
+		l.limits, l.newTopic = a.Limits, a.Born
 		l.m.spawn(func(context.Context) { l.m.restart(reason, l) })
 	case l.phase.stopped() && !back:
 	case was.Src.Differs(a.Identity.Src):
@@ -29,35 +29,35 @@ func (l *lane) compareLocked(a Assignment) {
 		l.limits = a.Limits
 		l.m.spawn(func(context.Context) { l.m.restart(model.ReasonSourceDeleted, l) })
 	case a.Identity.Src.IsZero() && !was.Src.IsZero(): // an accepted source cluster without ids must not be sent the former one's
-		l.limits, l.fetch.forked = a.Limits, l.phase.open()
-		l.joinsLocked(model.Identity{DstTopic: was.DstTopic, Dst: was.Dst})
+		l.limits, l.fetch.truncated = a.Limits, l.phase.open()
+		l.setTopicsLocked(model.Identity{DstTopic: was.DstTopic, Dst: was.Dst})
 		l.proceedLocked()
 	default:
 		l.limits = a.Limits
 	}
 }
 
-// outnumbered stops the lanes of partitions that a recreated target topic lacks, also those of an earlier run. They are never
+// stopMissingPartitions stops the lanes of partitions that a recreated target topic lacks, also those of an earlier run. They are never
 // offered, but their topic is lost like the others'.
-func (m *Manager) outnumbered(as []Assignment) {
-	now := make(map[string]model.Identity)
+func (m *Manager) stopMissingPartitions(as []Assignment) {
+	offered := make(map[string]model.Identity)
 	for _, a := range as {
-		now[a.Lane.Topic] = a.Identity
+		offered[a.Lane.Topic] = a.Identity
 	}
 	for _, l := range m.all() {
-		if id, ok := now[l.id.Topic]; ok {
-			l.outlived(id)
+		if id, ok := offered[l.id.Topic]; ok {
+			l.stopIfMirrorRecreated(id)
 		}
 	}
-	m.showGone(m.leftBehind(as), model.ReasonTargetLost, (*lane).stop)
+	m.showGone(m.earlierLanesOfLostMirrors(as), model.ReasonTargetLost, (*lane).stop)
 }
 
-// leftBehind returns lanes that only an earlier run copied, into a target topic that was another one than what is offered
+// earlierLanesOfLostMirrors returns lanes that only an earlier run copied, into a target topic that was another one than what is offered
 // now for other lanes of their topic.
-func (m *Manager) leftBehind(as []Assignment) (lanes []model.Lane) {
+func (m *Manager) earlierLanesOfLostMirrors(as []Assignment) (lanes []model.Lane) {
 	lost := make(map[string]model.TopicID)
 	for _, a := range as {
-		if m.movedAway(a.Lane, a.Identity.Dst) {
+		if m.copiedToOtherMirror(a.Lane, a.Identity.Dst) {
 			lost[a.Lane.Topic] = a.Identity.Dst
 		}
 	}
@@ -65,7 +65,7 @@ func (m *Manager) leftBehind(as []Assignment) (lanes []model.Lane) {
 		return nil
 	}
 	for _, id := range m.earlierLanes() {
-		if now, ok := lost[id.Topic]; ok && m.lane(id) == nil && m.movedAway(id, now) {
+		if now, ok := lost[id.Topic]; ok && m.lane(id) == nil && m.copiedToOtherMirror(id, now) {
 			lanes = append(lanes, id)
 		}
 	}
@@ -81,19 +81,19 @@ func (lk *link) earlierLanes() []model.Lane {
 	return lk.view.Lanes()
 }
 
-// movedAway reports whether a lane copied the present source topic, into another target topic than the present one.
-func (m *Manager) movedAway(id model.Lane, dst model.TopicID) bool {
+// copiedToOtherMirror reports whether a lane copied the present source topic, into another target topic than the present one.
+func (m *Manager) copiedToOtherMirror(id model.Lane, dst model.TopicID) bool {
 	st, ok := m.view.Lane(id)
 	l := m.lane(id)
 	return ok && st.Opening.Identity.Dst.Differs(dst) && (l == nil || !st.Opening.Identity.Src.Differs(l.snapshot().Now.Src))
 }
 
-// outlived stops a lane whose target topic was recreated.
-func (l *lane) outlived(now model.Identity) {
+// stopIfMirrorRecreated stops a lane whose target topic was recreated.
+func (l *lane) stopIfMirrorRecreated(offered model.Identity) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.phase.active() && l.control.intent == nil && l.control.offered.Dst.Differs(now.Dst) {
-		l.stopLocked(model.ReasonTargetLost, fmt.Sprintf("target topic has id %s now and lacks this partition, but the lane copied to id %s", now.Dst, l.control.offered.Dst))
+	if l.phase.active() && l.control.intent == nil && l.control.offered.Dst.Differs(offered.Dst) {
+		l.stopLocked(model.ReasonTargetLost, fmt.Sprintf("target topic has id %s now and lacks this partition, but the lane copied to id %s", offered.Dst, l.control.offered.Dst))
 	}
 }
 
@@ -122,19 +122,19 @@ func (lk *link) showGone(lanes []model.Lane, why model.Reason, stop func(l *lane
 		if known {
 			a.Identity = st.Opening.Identity
 		}
-		l, found := lk.take(a)
+		l, found := lk.laneFor(a)
 		if l == nil {
 			continue
 		}
 		if !found && known {
-			l.show(st)
+			l.showStored(st)
 		}
 		stop(l, why, detail)
 	}
 }
 
-// show sets the stored cursor and term of a lane that is not opened.
-func (l *lane) show(st offsetsync.LaneState) {
+// showStored sets the stored cursor and term of a lane that is not opened.
+func (l *lane) showStored(st offsetsync.LaneState) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.opening.n == 0 {
@@ -167,20 +167,20 @@ func (lk *link) refusal(topic string) Refusal {
 func (l *lane) stillRefused() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.control.intent == nil || !refusedMirror(l.control.intent.was.reason) {
+	if l.control.intent == nil || !refusedMirror(l.control.intent.stoppedFor.reason) {
 		return false
 	}
 	r := l.m.refusal(l.id.Topic)
 	if r.Reason == model.ReasonNone && (l.control.wasOffered || !l.control.offered.Dst.IsZero()) {
 		if l.ident != l.control.offered { // it was offered after the retry
-			l.unwantLocked()
-			l.joinsLocked(l.control.offered)
-			l.wantLocked()
+			l.untrackLeadersLocked()
+			l.setTopicsLocked(l.control.offered)
+			l.trackLeadersLocked()
 		}
 		return false
 	}
-	l.stopLocked(cmp.Or(r.Reason, l.control.intent.was.reason), cmp.Or(r.Detail, "the conflict is over; the lane resumes when its target topic is ready"))
-	l.unwantLocked()
+	l.stopLocked(cmp.Or(r.Reason, l.control.intent.stoppedFor.reason), cmp.Or(r.Detail, "the conflict is over; the lane resumes when its target topic is ready"))
+	l.untrackLeadersLocked()
 	return true
 }
 

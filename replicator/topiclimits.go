@@ -34,7 +34,7 @@ func (lk *link) readLimits(ctx context.Context, mirror string) (batch.Limits, er
 	if lk.opt.Limits == nil {
 		return batch.Limits{}, errors.ErrUnsupported
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	return lk.opt.Limits(ctx, mirror)
 }

@@ -13,9 +13,9 @@ import (
 	"lockstep/replicator/internal/recovery"
 )
 
-// lookForFork asks the source's leader whether it really has another branch below off, or ends before it. It is the
+// findTruncation asks the source's leader whether it really has another branch below off, or ends before it. It is the
 // leader's word alone that counts: a follower that lags says so too.
-func (fs *fetchers) lookForFork(ctx context.Context, l *lane, off int64, epoch int32) (f logread.Fork, err error) {
+func (fs *fetchers) findTruncation(ctx context.Context, l *lane, off int64, epoch int32) (f logread.Fork, err error) {
 	if epoch < 0 {
 		return logread.Fork{Leader: -1, Last: -1}, nil
 	}
@@ -27,17 +27,17 @@ func (fs *fetchers) lookForFork(ctx context.Context, l *lane, off int64, epoch i
 	return logread.Fork{Split: a.Err == nil && (a.Epoch != epoch || a.End < off), Leader: a.Leader, Last: epoch, End: a.End}, a.Err
 }
 
-// cutOff has the lane reopened in a new term, which finds its offset again, once it has nothing in flight. What was fetched of
+// reopenTruncated has the lane reopened in a new term, which finds its offset again, once it has nothing in flight. What was fetched of
 // the old branch and not sent is dropped.
-func (l *lane) cutOff(opening uint64) {
+func (l *lane) reopenTruncated(opening uint64) {
 	failpoint.Pass("before_cut")
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.fetch.resolving = false
+	l.fetch.checkingOffset = false
 	if !l.phase.open() || l.opening.n != opening {
 		return
 	}
-	l.fetch.forked = true
+	l.fetch.truncated = true
 	l.proceedLocked()
 }
 
@@ -60,33 +60,33 @@ var errReplaced = errors.New("the source was replaced")
 func (op *opener) resumeAt(ctx context.Context, e *entry, tail offsetsync.Tailed) (recovery.Onward, error) {
 	on, err := op.check(e, tail).OnSource(ctx, e.known(tail.Cursor))
 	if r, ok := errors.AsType[*recovery.RewoundError](err); ok {
-		op.source.rewound(rewoundText(e.lane, r.Fork, tail.Cursor.Src))
+		op.source.stopForRestored(rewoundText(e.lane, r.Fork, tail.Cursor.Src))
 		return on, errReplaced
 	}
 	if err != nil || on.Cut == nil {
 		return on, err
 	}
-	e.cut = on.Cut
-	e.cut.Gap.Lane, e.cut.Gap.At, e.cut.Gap.Restored = e.lane.id, op.now(), op.accepted(e.state.Opening.Term.N)
+	e.truncation = on.Cut
+	e.truncation.Gap.Lane, e.truncation.Gap.At, e.truncation.Gap.Restored = e.lane.id, op.now(), op.accepted(e.state.Opening.Term.N)
 	failpoint.Pass("before_orphans")
-	if err := op.store.Gap(ctx, e.cut.Gap); err != nil {
+	if err := op.store.Gap(ctx, e.truncation.Gap); err != nil {
 		return on, fmt.Errorf("record the gap: %w", err)
 	}
 	failpoint.Pass("after_orphans")
 	return on, nil
 }
 
-// reportCut counts and logs a truncation of the source, once the lane resumes after it.
-func (op *opener) reportCut(e *entry) {
-	if e.cut == nil {
+// reportTruncation counts and logs a truncation of the source, once the lane resumes after it.
+func (op *opener) reportTruncation(e *entry) {
+	if e.truncation == nil {
 		return
 	}
-	g := e.cut.Gap
+	g := e.truncation.Gap
 	op.metrics.truncations.WithLabelValues(op.opt.Link).Inc()
-	op.metrics.orphans.WithLabelValues(op.opt.Link).Add(float64(e.cut.Records))
+	op.metrics.orphans.WithLabelValues(op.opt.Link).Add(float64(e.truncation.Records))
 	op.log.Warn("the source was truncated; the lane continues with the new records", "topic", g.Lane.Topic, "partition", g.Lane.Partition,
-		"src_from", g.From, "src_to", g.To, "dst_from", g.DstFrom, "dst_to", g.DstTo, "records", e.cut.Records,
-		"epoch_was", e.cut.Fork.Last, "epoch", e.cut.Fork.Leader)
+		"src_from", g.From, "src_to", g.To, "dst_from", g.DstFrom, "dst_to", g.DstTo, "records", e.truncation.Records,
+		"epoch_was", e.truncation.Fork.Last, "epoch", e.truncation.Fork.Leader)
 }
 
 // epochsLocked returns the leader epochs of what was copied below the cursor; preparation is ahead of it.

@@ -83,8 +83,8 @@ func (w *world) mutate(p *proc) {
 	for _, l := range p.m.lanes {
 		switch w.fault {
 		case faultWindowOfFive:
-			if l.phase.open() && !l.send.proven {
-				l.send.proven, l.send.lastTS = true, w.now.UnixMilli()
+			if l.phase.open() && !l.send.acknowledged {
+				l.send.acknowledged, l.send.lastTS = true, w.now.UnixMilli()
 			}
 		case faultPlanNotDurable:
 			l.plan.durable = 1 << 30
@@ -93,7 +93,7 @@ func (w *world) mutate(p *proc) {
 		case faultSameTermAgain:
 			l.opening.termAbove = 0
 		case faultCleanWhileUnsure:
-			l.send.unsureTo = 0
+			l.send.inDoubtTo = 0
 		case faultNoOwnHistory:
 			l.prepare.at.epochs, l.plan.epochsTaken, l.plan.epochsDurable = nil, 0, 0
 		case faultEpochOfOtherOffset:
@@ -107,7 +107,7 @@ func (w *world) mutate(p *proc) {
 		case faultMovedInFlight:
 			l.send.via = p.conns[l.slot.Load()].s
 		case faultFetchNotConfirmed:
-			l.names.fetches = false
+			l.names.fetchesByName = false
 		case faultSequenceReset:
 			if l.phase == phaseRepairing {
 				w.resetSequence(l)

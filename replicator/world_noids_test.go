@@ -38,12 +38,12 @@ func (n *topicNames) steps() []worldStep {
 
 // confirmFetch is what a fetcher does after a response for a topic without an id.
 func (p *proc) confirmFetch(l *lane) {
-	c, ok := l.nextCheck()
+	c, ok := l.startNameCheck()
 	if !ok {
 		return
 	}
 	p.start("confirm", func(ctx context.Context) {
-		p.m.fetchers.confirm(ctx, []nameCheck{c})
+		p.m.fetchers.runNameChecks(ctx, []nameCheck{c})
 		p.w.reach("fetch confirmed")
 	})
 	if p.w.healing || p.w.choose.pick(3) > 0 {

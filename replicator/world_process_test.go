@@ -156,7 +156,7 @@ func (w *world) newProc(owner string) *proc {
 			return ctx.Err() == nil
 		},
 	}
-	p.m.terms.ask = p.takeTerm
+	p.m.terms.request = p.takeTerm
 	p.m.preparers.cleanups.newest.Store(&describedCleanups{w.now.AddDate(1000, 0, 0), map[string]kafka.Cleanup{"orders": {}}}) // its records are no tombstones
 	p.conns = []*conn{w.dial(p, 0)}
 	p.m.stress = w.traits.stress
@@ -210,7 +210,7 @@ func (p *proc) pump() {
 		}
 	}
 	p.pumpMerges()
-	p.pumpQueue("enter", p.m.opener.openQ, p.m.opener.enter)
+	p.pumpQueue("enter", p.m.opener.openQ, p.m.opener.open)
 	p.pumpQueue("repair", p.m.opener.repairQ, p.m.opener.repair)
 	p.pumpPlan()
 	p.w.mutate(p)
@@ -264,7 +264,7 @@ func (p *proc) fetch(i, most int) {
 	if l == nil || !p.alive {
 		return
 	}
-	pos, gen, ok, _ := l.position()
+	pos, gen, ok, _ := l.nextFetch()
 	if !ok {
 		return
 	}
@@ -277,10 +277,10 @@ func (p *proc) fetch(i, most int) {
 	}
 	buf := newBuffer(p.m.budget, int64(len(answer.RecordBatches)))
 	defer buf.release()
-	(&fetcher{pool: p.m.fetchers}).deliver(wanted{lane: l, gen: gen, pos: pos}, answer, buf)
+	(&fetcher{pool: p.m.fetchers}).deliver(sessionEntry{lane: l, gen: gen, pos: pos}, answer, buf)
 	p.m.preparers.queue.push(l)
 	if len(answer.RecordBatches) == 0 && answer.ErrorCode == 0 {
-		l.idle(pos.Offset)
+		l.noteEmptyPoll(pos.Offset)
 	}
 	if p.w.traits.uses.noIDs && answer.ErrorCode == 0 {
 		p.confirmFetch(l)

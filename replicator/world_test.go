@@ -364,7 +364,7 @@ func (p *proc) finish() {
 	}
 	p.start("finish", func(ctx context.Context) {
 		p.m.recorder.flush(ctx, true)
-		p.m.owner.disown(ctx)
+		p.m.owner.releaseClaim(ctx)
 		p.w.later = append(p.w.later, func() { p.end("clean") })
 	})
 }
