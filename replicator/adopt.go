@@ -15,18 +15,19 @@ import (
 )
 
 const (
-	// matchPoll is how long an order waits for matches. They continue afterwards, and the same order finds their results.
+	// matchPoll is how long an adopt command waits for matches. They continue afterwards, and repeating the command returns their results.
 	matchPoll = 10 * time.Second
-	// matchErrorRetention is how long the error of a match is kept for the order that started it.
+	// matchErrorRetention is how long a failed match keeps its error for the command that started it.
 	matchErrorRetention = time.Minute
 )
 
-// adoption is a match whose map is stored, and the opening that makes it count.
+// adoption lets a lane resume after the records that another program copied. Its offset map is stored already, but is valid
+// only once the opening is stored too.
 type adoption struct {
 	model.Match
 	copies  *offsetsync.Map
 	opening offsetsync.Opening
-	empty   bool // there is neither: the target was empty, and no other producer is active
+	empty   bool // there is no map or opening: the target was empty, and no other producer is active
 }
 
 // startsEmpty reports whether the intent only permits the first start of a lane with an empty target.
@@ -37,12 +38,12 @@ func (op *opener) mustCheckEmpty(e *entry) bool {
 	return e.intent == nil && (op.opt.Adopting.Automatic || op.opt.Adopting.CheckEmpty)
 }
 
-// adoptEmpty moves the first opening of a lane with an empty target after what the other program had copied.
+// adoptEmpty starts a lane with an empty target after the source offset that the other program recorded as copied.
 func (op *opener) adoptEmpty(e *entry) {
 	if op.opt.Adopting.Automatic { // the other program may have committed offsets in an empty partition too
 		e.next.Adoption = &offsetsync.Adoption{To: e.end}
 	}
-	// A topic that is newer than the link is not the one of the stored offset.
+	// That offset cannot belong to a topic that is newer than the link.
 	if e.intent.startsEmpty() && e.intent.adoption.ResumeAt > 0 && !e.newTopic {
 		e.next.Origin.Src = e.intent.adoption.ResumeAt
 	}
@@ -60,7 +61,8 @@ func (mt *matcher) storeMatch(ctx context.Context, req MatchRequest, match Match
 	return &intent{kind: model.OrderAdopt, adoption: &adoption{Match: match.Match, copies: match.Map, opening: next}, result: make(chan error, 1)}, nil
 }
 
-// openAdopted makes the opening of a matched lane whose target was sealed below offset end, if the match still holds.
+// openAdopted sets the opening of a matched lane whose target was sealed below offset end. It returns false if the match is
+// outdated or cannot be checked.
 func (op *opener) openAdopted(ctx context.Context, e *entry, end int64) bool {
 	it, a := e.intent, e.intent.adoption
 	written, err := logread.HoldsRecords(ctx, e.dst, e.part, min(max(a.TargetEnd, e.start), end), end)
@@ -95,7 +97,7 @@ func (op *opener) openAdopted(ctx context.Context, e *entry, end int64) bool {
 	return false
 }
 
-// recordMissing records as gaps what the other program did not copy.
+// recordMissing stores a gap for each source range that the other program did not copy.
 func (op *opener) recordMissing(ctx context.Context, e *entry, notes []model.MatchNote) bool {
 	for _, n := range notes {
 		g := model.Gap{Lane: e.lane.id, From: n.Source[0], To: n.Source[1], Records: n.Records, Reason: model.GapMissing}
@@ -106,7 +108,7 @@ func (op *opener) recordMissing(ctx context.Context, e *entry, notes []model.Mat
 	return true
 }
 
-// orderMatch matches the lanes whose steps are not refused and, unless the order is a dry run, adopts them.
+// orderMatch matches the lanes whose steps are not refused and, unless the command is a dry run, adopts them.
 func (cs *commands) orderMatch(ctx context.Context, o model.Order, lanes []*lane, ps []orders.Snapshot, steps []model.OrderStep) {
 	wait := matchPoll
 	if deadline, ok := ctx.Deadline(); ok {
@@ -141,7 +143,7 @@ func (cs *commands) orderMatch(ctx context.Context, o model.Order, lanes []*lane
 	working.Wait()
 }
 
-// jobForCommand returns the lane's job for an operator's order: the last one if that is under way or its result still holds.
+// jobForCommand returns the lane's last match if that is still running or its result is still valid, and otherwise a new one.
 func (l *lane) jobForCommand(p orders.Snapshot, whole bool) (j *matchJob, isNew bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -156,7 +158,7 @@ func (l *lane) jobForCommand(p orders.Snapshot, whole bool) (j *matchJob, isNew 
 	return l.newJobLocked(req, false), true
 }
 
-// describe fills in an order's step, and reports whether the lane is matched.
+// describe fills in a command's step, and reports whether the lane is matched.
 func (j *matchJob) describe(s *model.OrderStep) bool {
 	j.lane.mu.Lock()
 	defer j.lane.mu.Unlock()
@@ -173,7 +175,7 @@ func (j *matchJob) describe(s *model.OrderStep) bool {
 	return s.Match != nil
 }
 
-// adoptMatched has the stopped lane of a finished job resume after the copy.
+// adoptMatched stores the result of a finished match, and resumes the stopped lane after the other program's records.
 func (cs *commands) adoptMatched(ctx context.Context, j *matchJob) error {
 	it, err := cs.matcher.storeMatch(ctx, j.req, j.match)
 	if err != nil {

@@ -24,19 +24,19 @@ var noWait = func() context.Context {
 	return ctx
 }()
 
-// ruleRun is a shaper's state for a lane with rules. A preparer never waits for a schema registry: at a record that needs one it
-// returns the chunk to the lane, which waits in a task of its own.
+// ruleRun is a batchBuilder's state for a lane with rules. A preparer never waits for a schema registry: at a record whose
+// schema is not cached, it returns the chunk to the lane and starts awaitSchema.
 type ruleRun struct {
 	topic     *rules.Topic
 	counts    model.RuleStatus
 	countedTo int64
 	waitsFor  *batch.Record
-	found     rules.Found // in the last record
+	found     rules.Found // the fields that masks found in the last record
 	missing   bool        // the run ended at a schema that lacks a mask's field
 
 	kept   *keptRecords
 	first  batch.Header  // of the batch that the first kept record is from
-	before prepareCursor // the shaper's place before that batch
+	before prepareCursor // the builder's cursor before that batch
 }
 
 // keptRecords are copies of records, which outlive the decompressed batches that they are from.
@@ -92,7 +92,7 @@ func (l *lane) newRunLocked() *ruleRun {
 	return &ruleRun{topic: l.rules.topic, counts: model.RuleStatus{Masks: masks}, found: found, countedTo: l.rules.countedTo, kept: kept}
 }
 
-// halted reports whether the rest of the chunk must be left.
+// halted reports whether the builder must stop before the end of the chunk.
 func (w *batchBuilder) halted() bool {
 	return w.refusal != nil || w.run != nil && w.run.waitsFor != nil
 }
@@ -159,7 +159,7 @@ func (r *ruleRun) count(rec batch.Record, o rules.Outcome) {
 	rules.Count(&r.counts, rec, o, &r.found)
 }
 
-// encodeKept makes batches of the collected records. If the target would reject one, the shaper's place goes back to before them.
+// encodeKept makes batches of the collected records. If the target would reject one, the builder's cursor goes back to before them.
 func (w *batchBuilder) encodeKept() {
 	run := w.run
 	if run == nil || len(run.kept.records) == 0 {
@@ -205,7 +205,8 @@ func cloneRecord(r batch.Record) batch.Record {
 	return r
 }
 
-// finishRunLocked takes the counts of a shaper whose result is used, and the chunk if it has to wait for a schema.
+// finishRunLocked adds a builder's counts to the lane's. If a record waits for a schema, it puts the chunk back and fetches
+// the schema.
 func (l *lane) finishRunLocked(w *batchBuilder) {
 	s, run := l.rules, w.run
 	s.counts.Add(run.counts)
@@ -236,7 +237,7 @@ func (l *lane) awaitSchema(ctx context.Context, gen uint32, r batch.Record) {
 	}
 }
 
-// schemaStillMissing takes the result of an attempt of awaitSchema.
+// schemaStillMissing records the result of an attempt of awaitSchema, and reports whether another attempt is needed.
 func (l *lane) schemaStillMissing(gen uint32, off int64, err error) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -244,7 +245,7 @@ func (l *lane) schemaStillMissing(gen uint32, off int64, err error) bool {
 	case gen != l.gen || !l.phase.open():
 		return false
 	case rules.Temporary(err):
-		l.fault.atSource = false // a successful fetch does not end it
+		l.fault.atSource = false // a successful fetch does not end this fault
 		l.noteFaultLocked(model.ReasonRegistry, fmt.Sprintf("source offset %d: %v", off, err), l.m.now())
 		return true
 	case !l.fault.since.IsZero() && l.fault.cause.reason == model.ReasonRegistry:

@@ -10,23 +10,24 @@ import (
 
 // loadState is the size of a lane's backlog.
 type loadState struct {
-	buffered       int64       // bytes of its chunks and of its unacknowledged batches
+	buffered       int64       // bytes of the lane's chunks and unacknowledged batches
 	bytesPerOffset int64       // bytes per source offset in the last fetch response
-	busy           atomic.Bool // it is counted in flow.Load.Busy; may be read without the lane's lock
-	wasFull        bool        // its fetcher omitted it for lack of room, and is woken when there is some
-	// fallingBehind says that its lag grew while it was busy. It stays set until the backlog is gone, or the remedy would undo itself.
+	busy           atomic.Bool // the lane is counted in flow.Load.Busy; may be read without the lane's lock
+	wasFull        bool        // the fetcher omitted the lane for lack of room, and is woken when there is some
+	// fallingBehind says that the lag grew while the lane was busy, which makes it merge more. It stays set until the backlog is
+	// gone; otherwise merging would end as soon as it helped.
 	fallingBehind      bool
-	fallingBehindRate  int64 // the lowest bytes per second with which it did
-	lagMark            int64 // its lag in offsets at markedAt
-	bytesMark          int64 // the bytes that it had copied then
+	fallingBehindRate  int64 // the lowest bytes per second at which the lag grew
+	lagMark            int64 // the lag in offsets at markedAt
+	bytesMark          int64 // the bytes copied at markedAt
 	markedAt           time.Time
 	recordsAtLastCheck int64 // records copied at the last call of watchLoad
 }
 
-// initialBytesPerOffset is what an offset is taken to weigh before the first fetch response.
+// initialBytesPerOffset is the estimate before the first fetch response.
 const initialBytesPerOffset = 1 << 10
 
-// addBufferedLocked changes the bytes that the lane holds.
+// addBufferedLocked changes the bytes that the lane buffers, and wakes its fetcher when it has room again.
 func (l *lane) addBufferedLocked(change int64) {
 	l.load.buffered += change
 	l.m.load.Held.Add(change)
@@ -64,7 +65,7 @@ func (l *lane) unfetchedLocked() int64 {
 	return min(max(0, l.readableLocked()-l.fetch.next), 1<<32) * l.load.bytesPerOffset
 }
 
-// updateBusyLocked keeps the lane's part of flow.Load.Busy up to date.
+// updateBusyLocked counts the lane in flow.Load.Busy while it has a backlog.
 func (l *lane) updateBusyLocked() {
 	busy := l.backlogLocked() >= flow.BacklogBytes
 	if busy == l.load.busy.Load() {
@@ -82,7 +83,7 @@ func (l *lane) updateBusyLocked() {
 // lagTrendWindow is the time over which a lane's lag is compared.
 const lagTrendWindow = 5 * time.Second
 
-// watchLoad notes which lanes lose ground, and what lanes hold that copy nothing. It is called every watchEvery.
+// watchLoad notes which lanes fall behind, and how many bytes stalled lanes buffer. It is called every watchEvery.
 func (m *Manager) watchLoad(context.Context) {
 	now, stalled := m.now(), int64(0)
 	m.cpu.Sample(now)

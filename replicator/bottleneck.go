@@ -9,7 +9,7 @@ import (
 	"lockstep/replicator/internal/flow"
 )
 
-// behindAfter is the lag from which on a lane names its bottleneck.
+// behindAfter is the lag at which a lane's status starts to name its bottleneck.
 const behindAfter = 2 * time.Second
 
 // bottleneckLocked names the limit that a lane meets. Limits of the whole link or process come first, since they also make
@@ -28,7 +28,7 @@ func (l *lane) bottleneckLocked(now time.Time) model.Bottleneck {
 		return model.Bottleneck{Limit: model.LimitCPU, Detail: fmt.Sprintf("Lockstep uses all of its %d cores", cores),
 			Remedy: "give it more cores or add nodes; larger producer batches (linger.ms) need no merging"}
 	}
-	// A lane that has batches waiting is held by the target's side, any other by the source's.
+	// A lane with queued batches is limited on the target's side, any other on the source's.
 	if len(l.send.queue) > 0 && l.send.via != nil {
 		return l.sendBottleneckLocked(now)
 	}

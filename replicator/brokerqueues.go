@@ -13,7 +13,7 @@ import (
 // own, so that one that hangs delays no lane of another.
 type brokerQueues struct {
 	*link
-	mu         sync.Mutex // guards unled, and is held while a leader is looked up for it; a leaf
+	mu         sync.Mutex // guards leaderless, and is held while a lane's leader is looked up; a leaf
 	leaderless map[parked]struct{}
 }
 
@@ -47,8 +47,8 @@ func (bq *brokerQueues) serveBroker(ctx context.Context, q *queue, work func(con
 	}
 }
 
-// byTargetLeader groups lanes by the broker that leads their target partition. A lane whose leader is not known comes
-// up again, together with others, when leaders change.
+// byTargetLeader groups lanes by the broker that leads their target partition. A lane without a known leader is queued again
+// when leaders change.
 func (bq *brokerQueues) byTargetLeader(q *queue, lanes []*lane) map[int32][]*lane {
 	at := make(map[int32][]*lane)
 	for _, l := range lanes {
@@ -62,7 +62,7 @@ func (bq *brokerQueues) byTargetLeader(q *queue, lanes []*lane) map[int32][]*lan
 	return at
 }
 
-// parked is a lane that waits for a leader, and the queue that it goes back to. It may wait for several.
+// parked is a lane that waits for a leader, and the queue that it returns to. One lane may be parked for several queues.
 type parked struct {
 	lane  *lane
 	queue *queue

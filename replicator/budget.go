@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// Budget bounds the bytes of fetch answers that the process holds, over all links and lanes. The largest single
-// answer may exceed it: a batch is never cut.
+// Budget bounds the bytes of fetch responses that the process buffers, over all links and lanes. One large response may exceed
+// it, because a batch is never cut.
 type Budget struct {
 	limit atomic.Int64
 	used  atomic.Int64
@@ -16,14 +16,14 @@ type Budget struct {
 	freed chan struct{}
 }
 
-// NewBudget returns a budget of so many bytes.
+// NewBudget returns a budget of the given size.
 func NewBudget(bytes int64) *Budget {
 	b := &Budget{freed: make(chan struct{})}
 	b.limit.Store(bytes)
 	return b
 }
 
-// SetLimit changes the budget while it is used. What is held above a smaller limit is given back as it is settled.
+// SetLimit changes the size of a budget in use. Bytes above a smaller limit are released as their batches are acknowledged.
 func (b *Budget) SetLimit(bytes int64) {
 	b.limit.Store(bytes)
 	b.wake()
@@ -35,7 +35,7 @@ func (b *Budget) Limit() int64 { return b.limit.Load() }
 // Used returns the bytes held now.
 func (b *Budget) Used() int64 { return b.used.Load() }
 
-// awaitRoom waits until something is free and returns how much, or false when ctx has ended.
+// awaitRoom waits until the budget has free bytes and returns how many. It returns false if ctx ends first.
 func (b *Budget) awaitRoom(ctx context.Context) (int64, bool) {
 	for {
 		b.mu.Lock()
@@ -61,7 +61,7 @@ func (b *Budget) release(n int64) {
 	}
 }
 
-// wake lets everyone look again who waits for room.
+// wake unblocks all calls of awaitRoom.
 func (b *Budget) wake() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -69,8 +69,8 @@ func (b *Budget) wake() {
 	b.freed = make(chan struct{})
 }
 
-// buffer counts one fetch answer's memory: every batch of it points into the same array, so the bytes are free only
-// when the last batch has been settled.
+// buffer counts one fetch response against the budget. All its batches point into the same array, so the bytes are free only
+// when the last batch has been acknowledged or dropped.
 type buffer struct {
 	budget *Budget
 	size   int64

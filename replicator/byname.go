@@ -18,12 +18,12 @@ import (
 // partitions with what is stored (recreated.go). From then on the lane keeps the header of a source batch that it knows to be of the
 // copied topic, and reads that batch again after each fetch. If it is unchanged, the topic was the same at the fetch too.
 
-// errRecreated says that a recovery found a source topic without an id to be another one.
+// errRecreated says that a source topic without an id was deleted and created again, as its records show.
 var errRecreated = errors.New("the source topic was recreated")
 
 // nameState is what a lane needs for topics without ids.
 type nameState struct {
-	fetchesByName bool          // the opening fetches by name
+	fetchesByName bool          // the source topic has no id in this opening
 	known         *batch.Header // a batch of the copied topic; nil before the first one
 	newest        batch.Header  // the last batch that was fetched
 	confirmedTo   int64         // chunks that begin below this source offset are of the copied topic
@@ -34,8 +34,8 @@ type nameState struct {
 	dstEnd      int64  // the mirror's high watermark when it was last listed
 }
 
-// srcByName and dstByName report whether ids cannot tell if a topic is the stored one. That includes the first opening after a
-// cluster has gained ids.
+// srcByName and dstByName report whether a topic must be recognised by its records, for lack of an id. That includes the first
+// opening after a cluster has gained ids.
 func (e *entry) srcByName() bool {
 	return e.found && (e.ident.Src.IsZero() || e.state.Opening.Identity.Src.IsZero())
 }
@@ -49,7 +49,7 @@ func (op *opener) checkTopicsWithoutIDs(ctx context.Context, es []*entry) (ok []
 	var named []*entry
 	for _, e := range es {
 		was := e.state.Opening.Identity
-		rebuilds := e.carriesOut(model.OrderRebuild) // it keeps nothing of either topic
+		rebuilds := e.carriesOut(model.OrderRebuild) // a rebuild keeps nothing of either topic
 		e.newSource = e.srcByName() && e.carriesOut(model.OrderAccept)
 		if (e.srcByName() || e.dstByName()) && !was.Differs(e.ident) && !rebuilds {
 			named = append(named, e)
@@ -109,7 +109,7 @@ func (op *opener) sameSource(ctx context.Context, e *entry, src, dst logread.Clu
 	return false
 }
 
-// sameSourceAfter repeats a comparison that had no record to go by, when a recovery has found some beyond the stored cursor.
+// sameSourceAfter repeats a comparison that found no record to compare, if a recovery has found records beyond the stored cursor.
 func (op *opener) sameSourceAfter(ctx context.Context, e *entry, tail offsetsync.Tailed) error {
 	if !e.srcByName() || e.matched != nil || tail.Cursor.Count == e.state.Cursor.Count {
 		return nil
@@ -165,7 +165,8 @@ func (l *lane) confirmedLocked(c *chunk) bool {
 	return !l.names.fetchesByName || c.from < l.names.confirmedTo
 }
 
-// nameCheck is one check of a lane: if known is unchanged, everything up to newest is of the copied topic.
+// nameCheck is one check that a source topic was not recreated: if the batch known is unchanged, all batches up to newest
+// belong to the copied topic.
 type nameCheck struct {
 	lane          *lane
 	gen           uint32
@@ -258,8 +259,8 @@ func (fs *fetchers) finishNameCheck(c nameCheck, same bool) (nameCheck, bool) {
 // mirrorsEvery is how often the high watermarks of mirrors without ids are listed.
 const mirrorsEvery = 2 * time.Second
 
-// watchMirrors has idle lanes checked whose mirror has no id and ends elsewhere than they expect. No produce response would show
-// them that it was recreated.
+// watchMirrors queues a check for each idle lane whose mirror has no id and an unexpected high watermark. An idle lane gets no
+// produce response that would show that the mirror was recreated.
 func (mc *mirrorChecks) watchMirrors(ctx context.Context) {
 	if !mc.byName.Load() {
 		return

@@ -21,7 +21,7 @@ const (
 	cleanEndsTimeout = 2 * time.Second
 )
 
-// EndClean ends lanes for good without a marker, where no writer can follow, and returns the others, which need [Shut]. The
+// EndClean ends the lanes that stopped cleanly for a failover, without a marker. It returns the others, which need [Shut]. The
 // caller has done what Shut requires.
 //
 // A clean end says that every batch of the last opening has a response. Another batch needs a new opening, and only the first
@@ -66,7 +66,7 @@ func sealPending(view *offsetsync.View, o offsetsync.Opening) bool {
 	})
 }
 
-// drainForFailover stores clean ends if a failover is what ends the manager. Each lane's is stored as soon as it has drained.
+// drainForFailover stores clean ends if the manager stops because of a failover. Each lane's is stored as soon as it has drained.
 func (dr *drainer) drainForFailover(hard context.Context, cause error) {
 	if owned, ok := errors.AsType[*OwnedError](cause); !ok || owned.Stop == nil {
 		return

@@ -10,13 +10,13 @@ import (
 	"lockstep/replicator/internal/recovery"
 )
 
-// Common returns the source offset up to which a source still has what was copied of it: the lane's next one, or less when the
-// source came back without its newest records, or with others in their place. end is where the source's log ends.
+// Common returns the source offset below which a source partition and its mirror agree. That is the lane's cursor, or less if
+// the source lost its newest records or has others in their place. start and end bound the source's log.
 func Common(ctx context.Context, src, dst *kafka.Cluster, codecs *batch.Codecs, from, to kafka.Part, st offsetsync.LaneState, start, end int64) (int64, error) {
 	return CommonUnder(ctx, nil, src, dst, codecs, from, to, st, start, end)
 }
 
-// CommonUnder is Common for a link whose present rules are set.
+// CommonUnder is [Common] for a link with rules.
 func CommonUnder(ctx context.Context, set *rules.Set, src, dst *kafka.Cluster, codecs *batch.Codecs, from, to kafka.Part, st offsetsync.LaneState, start, end int64) (int64, error) {
 	return recovery.Comparer{Src: src, Dst: dst, Codecs: codecs, From: from, To: to, Rules: recovery.RulesOf(set, from.Topic, st.Map)}.Common(ctx, st, start, end)
 }

@@ -25,7 +25,7 @@ func (ss *senders) runSpreader(ctx context.Context) {
 	}
 }
 
-// spread moves lanes of a sender to extra ones. Each sends its next batch there once all before it are acknowledged.
+// spread moves some of a sender's lanes to extra connections. A lane changes over once its batches in flight are acknowledged.
 func (ss *senders) spread(s *sender) {
 	lanes := ss.lanesBySlot(s.broker)
 	var slots []int32 // of the other extra connections: first those that are in use
@@ -59,7 +59,7 @@ func (ss *senders) lanesBySlot(broker int32) (lanes [flow.MaxExtra + 1][]*lane) 
 	return lanes
 }
 
-// retire gives the lanes of spent extra connections back, and closes each once its last response has come.
+// retire moves the lanes of idle or failed extra connections back to the first one, and closes each after its last response.
 func (ss *senders) retire() {
 	for _, s := range ss.extra() {
 		if !s.retiring && !s.usage.Spent(&ss.load.Target, ss.now(), ss.stress) {
@@ -67,7 +67,7 @@ func (ss *senders) retire() {
 		}
 		lanes := ss.lanesBySlot(s.broker)[s.slot]
 		if s.retiring && len(lanes) > 0 && !s.usage.Failed.Load() {
-			s.retiring = false // it is needed again
+			s.retiring = false // the connection is needed again
 			continue
 		}
 		s.retiring = true

@@ -1,9 +1,17 @@
-// Package replicator is the copy plane: it fetches record batches from the source's leaders, numbers them, and
-// produces them to the target's leaders, each exactly once and in order.
+// Package replicator copies records. It fetches record batches from the source, gives them producer sequence numbers, and
+// produces them to the target, each exactly once and in order. It owns a link's claim, its terms, and the lanes' progress in
+// the state topic. It knows nothing of Raft, topic configs or consumer groups.
 //
-// A Manager runs one link. A lane (lane.go) is one partition's state; it has no goroutine, and its parts share one lock. Its
-// phases are in lifecycle.go. The manager's parts work on lanes: a record passes fetchers, preparers, the recorder, which stores
-// jumps before the batches after them, mergers under a backlog, and senders. The opener finds where lanes start.
+// Start with manager.go: a Manager runs one link, and composes its workers. A record passes fetchers, preparers, mergers
+// (under a backlog) and senders; the recorder writes the state topic, and the opener finds where lanes start. They all work on
+// lanes. lane.go lists a lane's parts, and lifecycle.go has its phases.
+//
+// Terms:
+//   - A lane is the replication of one partition, and its cursor the next offset to copy on each cluster.
+//   - A term is a producer id and epoch. A seal is a transaction marker that fences older terms.
+//   - An opening is one start of a lane. It has a clean end if every batch got a response before the lane stopped.
+//   - The plan maps a term's nth record to its source offset, by listing the jumps. Landings do that for target offsets.
+//   - An order is an operator's command, and an intent the part of it that a lane's next opening carries out.
 //
 // Invariants, enforced in lifecycle.go, prepare.go and settle.go:
 //   - a batch carries, as its sequence, the number of records that the lane copied in its term before it;
@@ -12,6 +20,4 @@
 //   - a batch whose outcome is unknown is sent again byte for byte, or the term ends with a seal; nothing else;
 //   - all batches that a lane has in flight are on one connection;
 //   - lane.mu is never held across I/O, and queue and budget locks are leaves below it.
-//
-// The package knows nothing of Raft, of topic configs or of groups.
 package replicator

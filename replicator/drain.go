@@ -15,24 +15,23 @@ type drainer struct {
 	recorder *recorder
 }
 
-// departure is how a lane that ends cleanly is shown afterwards.
+// departure is the state that a draining lane enters once it has drained.
 type departure struct {
 	state      model.State
 	reason     model.Reason
 	detail     string
-	onReleased func(model.Lane) // told when a lane has left; optional
+	onReleased func(model.Lane) // called when the lane is closed; optional
 }
 
 // drainPollEvery is how often draining lanes are polled.
 const drainPollEvery = 5 * time.Millisecond
 
-// Release ends lanes cleanly, while all others go on: nothing more of them is sent, what was sent is waited for, and their
-// clean ends are stored. Then they show state s and reason r, and Offer takes them up again in the same term, without a
-// marker. Lanes that this process does not know are left out. A lane that an operator has to act upon stays as it is, unless
-// s is StateClosed.
+// Release drains some lanes while the others keep copying: it stops sending, waits for the produce responses and stores clean
+// ends. The lanes then show state s and reason r, and Offer resumes them in the same term, without a marker. Unknown lanes are
+// ignored. A stopped lane stays stopped, unless s is StateClosed.
 //
-// Release returns when all have left or ctx ends. What has not left by then goes on leaving: a target that does not answer
-// may keep a lane for long. One whose last batch is in doubt leaves without a clean end, and is sealed when it comes back.
+// Release returns when all lanes have drained or ctx ends. Draining continues afterwards, and takes long if the target does
+// not respond. A lane whose last batch has an unknown outcome gets no clean end, and is sealed when it resumes.
 func (m *Manager) Release(ctx context.Context, lanes []model.Lane, s model.State, r model.Reason) {
 	var ls []*lane
 	for _, id := range lanes {
@@ -43,8 +42,8 @@ func (m *Manager) Release(ctx context.Context, lanes []model.Lane, s model.State
 	m.drainer.release(ctx, ls, departure{state: s, reason: r})
 }
 
-// Depart is Release into StateClosed for who does not wait: left is told each lane as it has left, also one that this process
-// does not know. A lane that was offered again meanwhile is not told.
+// Depart is Release into StateClosed without waiting. It calls left for each lane once that is closed, and at once for an
+// unknown lane. It does not call left for a lane that was offered again meanwhile.
 func (m *Manager) Depart(lanes []model.Lane, left func(model.Lane)) {
 	d := &departure{state: model.StateClosed, onReleased: left}
 	var ls []*lane
@@ -59,7 +58,7 @@ func (m *Manager) Depart(lanes []model.Lane, left func(model.Lane)) {
 	m.drainer.departAll(ls, d)
 }
 
-// departAll begins to end lanes. The returned channel is closed when all have left.
+// departAll starts to drain lanes. The returned channel is closed when all are released.
 func (dr *drainer) departAll(lanes []*lane, d *departure) (left <-chan struct{}) {
 	for _, l := range lanes {
 		l.mu.Lock()
@@ -74,7 +73,7 @@ func (dr *drainer) departAll(lanes []*lane, d *departure) (left <-chan struct{})
 	return done
 }
 
-// release is Release for lanes at hand. It reports whether all of them have left.
+// release is departAll, and waits. It reports whether all lanes were released before ctx ended.
 func (dr *drainer) release(ctx context.Context, lanes []*lane, d departure) bool {
 	select {
 	case <-dr.departAll(lanes, &d):
@@ -86,7 +85,7 @@ func (dr *drainer) release(ctx context.Context, lanes []*lane, d departure) bool
 
 // awaitDrained waits until lanes have drained and their clean ends are stored.
 func (dr *drainer) awaitDrained(ctx context.Context, lanes []*lane, d *departure) {
-	b := newBackoff() // between attempts to store: a state topic that refuses does so at once
+	b := newBackoff() // between attempts to store: a rejected write to the state topic fails at once
 	for ctx.Err() == nil {
 		var rest []*lane
 		save := false
@@ -132,7 +131,7 @@ func (l *lane) untrackLeadersLocked() {
 	}
 	if f := l.fetch.via; f != nil {
 		l.fetch.via = nil
-		l.m.spawn(func(context.Context) { f.dismiss(l) }) // its lock is taken before a lane's
+		l.m.spawn(func(context.Context) { f.dismiss(l) }) // the fetcher's lock is taken before a lane's
 	}
 }
 

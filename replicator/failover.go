@@ -15,23 +15,23 @@ import (
 	"lockstep/replicator/term"
 )
 
-// Shutting is a lane that is ended for good, and the target partition that it writes to.
+// Shutting is a lane that a failover seals, and its target partition.
 type Shutting struct {
 	Lane model.Lane
 	Part kafka.Part
 }
 
-// Shut ends all that a link may still append to lanes, for a failover, by markers of t, and stores what is known of that at
-// time now. It needs no running service. Lanes are those of the target's metadata: whoever runs may open one that the
-// state does not know yet.
+// Shut seals lanes for a failover: it fences the link's producers with markers of term t, and stores the seals with the time
+// now. It needs no running service. lanes must come from the target's metadata, because a running node may open a lane that
+// the state topic does not know yet.
 //
-// The caller has announced its stop durably, then taken t, which is the newest term, then stored it, and then read the
-// state to its end: whoever takes a term that does not stand in view sees the stop before it acts. A stop alone holds up
-// nobody who looked for one before it was there, and unlike [EndClean], Shut opens no lane: an
-// opening that comes late counts. So each lane is sealed under every producer id that it may still be opened in.
+// The caller has, in this order, stored its stop, taken and stored the newest term t, and read the state topic to its end. So
+// a node whose term is not in view sees the stop before it acts. A node that checked for stops earlier is not held up by this
+// one, and since Shut, unlike [EndClean], stores no opening, that node's late opening is valid. Therefore each lane is sealed
+// under every producer id that it may still be opened with.
 //
-// A lane whose outcome is not sealed may still be written to; Shut may be repeated for it. The error is that of the state
-// topic, and then nothing is known to be sealed.
+// A lane whose outcome is not sealed may still be written to; Shut may be repeated for it. An error comes from the state
+// topic, and then no lane is known to be sealed.
 func Shut(ctx context.Context, store *offsetsync.Store, view *offsetsync.View, s sealer, t model.Term, lanes []Shutting, now time.Time) (map[kafka.Part]term.Outcome, error) {
 	plans, known := make([]sealPlan, len(lanes)), view.Terms()
 	for i, x := range lanes {
@@ -45,30 +45,30 @@ func Shut(ctx context.Context, store *offsetsync.Store, view *offsetsync.View, s
 	return out, confirmSeals(ctx, store, t, plans, out, way, now)
 }
 
-// failoverOwnerPrefix begins the owner of terms in which lanes are ended for good.
+// failoverOwnerPrefix starts the owner of a term that a failover took.
 const failoverOwnerPrefix = "failover/"
 
 // EndOwner returns the owner of a term that a failover takes to end lanes in.
 func EndOwner(run string) string { return failoverOwnerPrefix + run }
 
-// Ended reports whether a failover has ended a lane: nobody copies into it any more, and what stands behind its origin is not
-// the link's.
+// Ended reports whether a failover has ended a lane. No node copies it any more, and target records from its opening's origin
+// on were not written by the link.
 func Ended(st offsetsync.LaneState) bool {
 	return strings.HasPrefix(st.Opening.Term.Owner, failoverOwnerPrefix)
 }
 
-// Ending is a lane that was shut, and the offset behind the marker that ended it; -1 where no marker can, and the log's present
-// end has to do.
+// Ending is a lane that [Shut] has sealed. End is the target offset after the marker, or -1 if the target allows no marker, so
+// that its high watermark is used.
 type Ending struct {
 	Shutting
 	End int64
 }
 
-// Final works out from the target's headers how lanes ended, and stores that as an opening of each in t that nobody copies in:
-// from then on the state topic alone translates exactly, up to the last record that landed. A position at the lane's end is
-// behind the marker, or at the first record that somebody else wrote before the lane was shut.
+// Final reads from the target's batch headers how far sealed lanes got, and stores that as a last opening in term t, in which
+// nothing is copied. From then on the state topic alone translates offsets exactly, up to the last copied record. The end of a
+// lane translates to the offset after the marker, or to the first record that another producer wrote before the seal.
 //
-// Lanes whose end could not be stored have an error; Final may be repeated for them.
+// The result has an error for each lane whose end could not be stored; Final may be repeated for those.
 func Final(ctx context.Context, dst *kafka.Cluster, store *offsetsync.Store, view *offsetsync.View, t model.Term, lanes []Ending) map[model.Lane]error {
 	f := finisher{dst: dst, view: view, term: t, errs: make(map[model.Lane]error)}
 	f.listBounds(ctx, lanes)
@@ -101,11 +101,10 @@ func Final(ctx context.Context, dst *kafka.Cluster, store *offsetsync.Store, vie
 	return f.errs
 }
 
-// errOpenedFirst says that a worker which did not know of the failover yet opened the lane first. Nothing that it sends is
-// taken.
+// errOpenedFirst says that a worker which did not know of the failover yet opened the lane first. The seal rejects its batches.
 var errOpenedFirst = errors.New("another start of the lane was stored first")
 
-// finisher is one Final.
+// finisher is the state of one call of [Final].
 type finisher struct {
 	dst  logread.Cluster
 	view *offsetsync.View
@@ -119,10 +118,10 @@ func (f *finisher) listBounds(ctx context.Context, lanes []Ending) {
 	for i, l := range lanes {
 		parts[i] = l.Part
 	}
-	f.logs = logread.ListBounds(ctx, f.dst, parts) // each question has a deadline of its own: a broker that is gone may take all of one
+	f.logs = logread.ListBounds(ctx, f.dst, parts) // each request has its own deadline, which a broker that is down may use up
 }
 
-// finish returns the opening that says how a lane ended, nil for one that never was opened or is ended already.
+// finish returns a lane's last opening, or nil if the lane was never opened or is ended already.
 func (f *finisher) finish(ctx context.Context, l Ending) (*offsetsync.Opening, error) {
 	st, found := f.view.Lane(l.Lane)
 	log := f.logs[l.Part]
@@ -142,10 +141,10 @@ func (f *finisher) finish(ctx context.Context, l Ending) (*offsetsync.Opening, e
 	if log.End < end { // the target lost the marker since it was stored
 		dst, readTo = f.dst, log.End
 	}
-	last, tail := end-min(1, l.End+1), offsetsync.Tailed{Cursor: st.Cursor} // the marker stands behind the last record
+	last, tail := end-min(1, l.End+1), offsetsync.Tailed{Cursor: st.Cursor} // the marker, if there is one, follows the last record
 	if last < st.Cursor.Dst && st.Cursor.Count > 0 {
-		tail.Cursor = recovery.Certain(st, last) // the target lost its log's end: what is left counts
-	} else if end-1 != st.Cursor.Dst || l.End < 0 { // else only the marker stands behind what is stored
+		tail.Cursor = recovery.Certain(st, last) // the target's log was truncated: only the remaining records count
+	} else if end-1 != st.Cursor.Dst || l.End < 0 { // otherwise only the marker follows the stored cursor
 		var err error
 		if tail, err = logread.Tail(ctx, dst, l.Part, st, log.Start, readTo, nil); err != nil {
 			return nil, err

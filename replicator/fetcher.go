@@ -23,15 +23,15 @@ import (
 const (
 	// fetcherLanes is how many lanes share a fetch session: brokers spend time per session partition on every poll.
 	fetcherLanes = 256
-	// longPoll and shortPoll are the waits of a fetch. A poll cannot be woken, so it is short while a lane is only
-	// left out for the moment.
+	// longPoll and shortPoll are a fetch request's maximum wait. A request cannot be interrupted, so the wait is short while a
+	// lane is omitted only briefly.
 	longPoll  = 500 * time.Millisecond
 	shortPoll = 5 * time.Millisecond
 	// quietPoll is the wait of a fetcher that is full of quiet lanes. Records end it at once, and no lane is added meanwhile.
 	quietPoll = 3 * time.Second
-	// shortIdleWait replaces shortPoll when there is nothing to ask for: that wait can be woken.
+	// shortIdleWait replaces shortPoll when no lane is to be fetched. Unlike a request, that wait can be interrupted.
 	shortIdleWait = 50 * time.Millisecond
-	// minFetchBytes is asked for even when the budget is nearly used up.
+	// minFetchBytes is requested even when the budget is nearly used up.
 	minFetchBytes = 64 << 10
 )
 
@@ -40,28 +40,28 @@ const (
 type fetcher struct {
 	pool   *fetchers
 	broker int32
-	extra  bool // it has lanes that another connection limited, and ends when it is idle
+	extra  bool // an additional connection for lanes that the first one limited; it ends when it is idle
 
 	mu    sync.Mutex // guards lanes
 	lanes map[*lane]struct{}
 
 	wake    chan struct{}
-	stale   atomic.Bool // client and session bring nothing any more
-	blocked atomic.Bool // it waits for memory, or for the link's limit: nothing can come meanwhile
-	// inQuietPoll says that it is in a quiet poll, and so takes no lane in the place of one that left.
+	stale   atomic.Bool // the client and the fetch session have stalled, and must be replaced
+	blocked atomic.Bool // the fetcher waits for memory or for the link's rate limit, so its lanes get no responses
+	// inQuietPoll keeps lanes from being added during a quietPoll, even if one has left.
 	inQuietPoll atomic.Bool
 
 	usage    flow.Usage
 	throttle flow.Throttle
 
-	// Of the run loop alone.
+	// Only the goroutine of run uses the fields below.
 	client         *kgo.Client
 	session        *kafka.Session
 	window         flow.FetchWindow
 	rack           string                  // "" while one of its lanes has to stay at the leader
-	pollNotedAt    time.Time               // see observed
-	emptyResponses int                     // responses in a row that named no partition, since arrange
-	requested      map[*lane]*sessionEntry // the lanes that the session asks for
+	pollNotedAt    time.Time               // see notePoll
+	emptyResponses int                     // responses in a row without any partition, since updateSession
+	requested      map[*lane]*sessionEntry // the lanes in the fetch session
 	byPart         map[kafka.Part]*sessionEntry
 }
 
@@ -151,7 +151,7 @@ func (f *fetcher) run(ctx context.Context) {
 	}
 }
 
-// endSession frees the session's place on the broker, which has few of them. If that fails, the broker evicts it when it needs the place.
+// endSession frees the session's slot in the broker's fetch session cache. If that fails, the broker evicts the session later.
 func (f *fetcher) endSession(ctx context.Context) {
 	if req := f.session.End(); req != nil && !f.usage.Failed.Load() {
 		ctx, cancel := context.WithTimeout(ctx, kafka.BrokerPatience)
@@ -160,7 +160,7 @@ func (f *fetcher) endSession(ctx context.Context) {
 	}
 }
 
-// sessionEntry is a lane that takes part in a poll.
+// sessionEntry is a lane's partition and fetch offset in the fetch session.
 type sessionEntry struct {
 	lane *lane
 	part kafka.Part
@@ -168,12 +168,12 @@ type sessionEntry struct {
 	pos  kafka.Position
 }
 
-// quietPolls is how many polls in a row ask for the same without a look at the lanes.
+// quietPolls is how many empty polls in a row may reuse the session without checking the lanes.
 const quietPolls = 8
 
-// unchanged reports whether the next poll may ask for the same as the last. A lane that is asked for wants another position only
-// after a response has named it, or after it was opened again, which wakes the fetcher. One that has stopped is asked for a little
-// longer, as it is while a poll is in flight.
+// unchanged reports whether the next poll may skip updateSession. A lane's fetch offset changes only after a response has
+// included it, or after it was reopened, which wakes the fetcher. A lane that has stopped stays in the session a little
+// longer, as it does while a poll is in flight.
 func (f *fetcher) unchanged() bool {
 	select {
 	case <-f.wake:
@@ -185,7 +185,8 @@ func (f *fetcher) unchanged() bool {
 	return f.emptyResponses > 0 && f.emptyResponses < quietPolls && len(f.requested) == len(f.lanes)
 }
 
-// updateSession brings the session in line with what the lanes want now, and counts the busy ones in it.
+// updateSession sets each lane's current fetch offset in the session, and removes the lanes that must not fetch. It returns
+// how many lanes in it have a backlog, and whether an omitted one will be back soon.
 func (f *fetcher) updateSession() (busy int64, pollShort bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -227,7 +228,7 @@ func (f *fetcher) forget(w *sessionEntry) {
 	delete(f.byPart, w.part)
 }
 
-// pollWait is short while a lane is only left out for the moment, else longPoll.
+// pollWait returns short while an omitted lane will be back soon, and otherwise longPoll.
 func pollWait(pollShort bool, short time.Duration) time.Duration {
 	if pollShort {
 		return short
@@ -235,7 +236,8 @@ func pollWait(pollShort bool, short time.Duration) time.Duration {
 	return longPoll
 }
 
-// awaitRoom waits until the process's budget and the link's window allow a fetch, and returns how much; false when ctx has ended.
+// awaitRoom waits until the process's budget and the link's window allow a fetch, and returns how many bytes. It returns false
+// if ctx ends first.
 func (f *fetcher) awaitRoom(ctx context.Context) (int64, bool) {
 	f.blocked.Store(true)
 	defer f.blocked.Store(false)
@@ -291,7 +293,7 @@ func (f *fetcher) poll(ctx context.Context, limit int32, wait time.Duration) (*k
 	return fr, nil
 }
 
-// handleFailure handles a fetch that brought no usable answer.
+// handleFailure reports a failed fetch request to its lanes, and backs off.
 func (f *fetcher) handleFailure(ctx context.Context, err error, b *pause.Backoff) {
 	if ctx.Err() != nil {
 		return
@@ -309,8 +311,8 @@ func (f *fetcher) handleFailure(ctx context.Context, err error, b *pause.Backoff
 	b.Wait(ctx)
 }
 
-// handleResponse hands each partition's share to its lane. All shares point into one array, which counts until the last of
-// its batches is settled.
+// handleResponse passes each partition of a response to its lane. All batches point into one array, which counts against the
+// budget until the last of them is acknowledged.
 func (f *fetcher) handleResponse(resp *kmsg.FetchResponse) (poll flow.Poll) {
 	for _, p := range f.session.Parts(resp) {
 		poll.Add(len(p.RecordBatches))
@@ -325,7 +327,7 @@ func (f *fetcher) handleResponse(resp *kmsg.FetchResponse) (poll flow.Poll) {
 			continue
 		}
 		if kafka.Answered(p) {
-			f.forget(w) // as the session has
+			f.forget(w) // the session has dropped the partition too
 		}
 		if f.deliver(*w, p, buf); len(p.RecordBatches) > 0 {
 			fetched = append(fetched, w.lane)
@@ -389,7 +391,7 @@ func (f *fetcher) deliver(w sessionEntry, p *kmsg.FetchResponseTopicPartition, b
 		f.pool.startOffsetCheck(w.lane, w)
 	case p.PreferredReadReplica >= 0:
 		f.readFrom(w.lane, p.PreferredReadReplica)
-	case !w.lane.inGeneration(w.gen): // a poll of before the lane was opened again says nothing of whether it can be read now
+	case !w.lane.inGeneration(w.gen): // a poll from before the lane was reopened does not show that it can be read now
 	default:
 		now := f.pool.now()
 		w.lane.noteFetchResponse(p.LogStartOffset, p.LastStableOffset, p.HighWatermark, now)

@@ -15,13 +15,13 @@ import (
 	"lockstep/replicator/internal/logread"
 )
 
-// How long a lane is left out of fetches after an error. An error that stays in a fetch session would be answered
-// thousands of times a second; one that lasts is asked about more and more rarely.
+// How long a lane is omitted from fetches after an error. A broker responds at once while a session has a partition with an
+// error, which would mean thousands of requests a second. The pause grows while the error lasts.
 const (
 	pauseForLeader = 50 * time.Millisecond
 	pauseForFault  = time.Second
 	maxFetchPause  = 5 * time.Second
-	shortPauses    = 3 // after so many errors in a row nobody waits for the lane any more
+	shortPauses    = 3 // after that many errors in a row, the fetcher no longer shortens its polls for the lane
 )
 
 // handlePartitionError handles a partition's error in a fetch response.
@@ -73,7 +73,7 @@ func (l *lane) handleCorrupt(off int64) {
 		l.noteFaultLocked(model.ReasonCorrupt, detail, l.m.now())
 		return
 	}
-	// What was read before it is good, and is copied first.
+	// The records before the damage are intact, and are copied first.
 	l.prepare.refusal = &refusal{reason: model.ReasonCorrupt, detail: detail, final: true}
 	l.proceedLocked()
 }
@@ -152,14 +152,14 @@ func (fs *fetchers) isRecorded(id model.Lane, from, to int64) bool {
 	})
 }
 
-// endOffsetCheck lets the lane fetch again, from next unless that is -1.
+// endOffsetCheck lets the lane fetch again: from next, or, if that is -1, from the same offset after a pause.
 func (l *lane) endOffsetCheck(opening uint64, next int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.opening.n != opening {
 		return
 	}
-	l.fetch.checkingOffset, l.fetch.idleAt = false, -1 // what a poll saw was perhaps another branch
+	l.fetch.checkingOffset, l.fetch.idleAt = false, -1 // the empty poll may have read another branch of the log
 	if next >= 0 && l.phase.open() {
 		l.fetch.next, l.fetch.epoch = next, -1
 		return

@@ -78,7 +78,7 @@ func (l *lane) setFetcher(f *fetcher) {
 	l.fetch.via = f
 }
 
-// withRoomLocked returns a shard with room for a lane, or starts another one. It returns nil when that fails; the next
+// withRoomLocked returns a fetcher with room for a lane, and starts one if needed. It returns nil if that fails; the next
 // change of leaders tries again.
 func (fs *fetchers) withRoomLocked(broker int32) *fetcher {
 	for _, f := range fs.byBroker[broker] {

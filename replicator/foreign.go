@@ -123,7 +123,7 @@ func (mc *mirrorChecks) notInspected(l *lane, ranges []foreignRange, err error) 
 	mc.log.Debug("inspect target log", "lane", l.id.String(), "error", err)
 }
 
-// storeForeign passes what was found in lanes to Options.Foreign. After an error the next call passes it again.
+// storeForeign passes the lanes' unstored findings to Options.Foreign. After an error the next call passes them again.
 func (mc *mirrorChecks) storeForeign(ctx context.Context, lanes []*lane) {
 	if !mc.storesForeign() {
 		return

@@ -12,44 +12,43 @@ import (
 	"lockstep/replicator/internal/logread"
 )
 
-// lagPoints remembers when source offsets were first seen to be readable, before and behind the cursor. Seconds of lag of
-// lanes and of groups come from these points, so that nothing has to be fetched for them. The zero value is ready to use.
+// lagPoints remembers when source offsets were first seen to be readable, on both sides of the cursor. The lag in seconds of
+// lanes and of groups comes from these points, without any fetch. The zero value is ready to use.
 //
-// The clock is the one of this process, at sight. Time stamps of batches are not used: producers choose them, records may
-// be written long after their time stamp says, and only batches that the lane itself copies pass by. So nothing is known of
-// what was readable before the first sight; see age.
+// Times are those of this process's clock. Record timestamps are not used: producers choose them, a record may be written long
+// after its timestamp, and the lane sees only the batches that it copies. So the age of records from before the first
+// observation is only a lower bound; see age.
 type lagPoints struct {
-	began     time.Time  // the first sight; points count from here, by the monotonic clock
+	began     time.Time  // the first observation; points count from here, by the monotonic clock
 	points    []lagPoint // ascending, without overlap
-	tolerance float64    // how much of their age points were joined over, last time
+	tolerance float64    // points whose distance was within this share of their age were joined by the last thin
 }
 
-// lagPoint says that the offsets behind the point before it, and below end, were first seen between from and to. Only
-// points that were joined have both apart.
+// lagPoint says that the offsets from the previous point's end up to end were first seen between the times from and to. Those
+// differ only after points were joined.
 type lagPoint struct {
 	end      int64
 	from, to time.Duration
 }
 
 const (
-	// maxLagPoints is how many points a lane keeps at most (24 bytes each), thinnedLagPoints to how many they are thinned then.
+	// A lane that has maxLagPoints (24 bytes each) thins them to thinnedLagPoints.
 	maxLagPoints, thinnedLagPoints = 128, 112
-	// exactLagPoints is how many of the newest points are left as they are: a healthy lane's lag is among them.
+	// exactLagPoints is how many of the newest points are never joined: a healthy lane's lag is among them.
 	exactLagPoints = 16
-	// minLagTolerance is the least share of their age that points are joined over, lagToleranceStep by how much more where that leaves
-	// too many.
+	// minLagTolerance is the lowest lagPoints.tolerance, and lagToleranceStep the factor by which it grows while too many points remain.
 	minLagTolerance, lagToleranceStep = 0.02, 1.1
-	// lagAgeOffset is added to ages, so that the youngest points are not kept finer than anybody asks.
+	// lagAgeOffset is added to ages, so that the newest points are not kept with needless precision.
 	lagAgeOffset = 5 * time.Second
-	// lagRetention is how long anything is remembered.
+	// lagRetention is how long a point is kept.
 	lagRetention = 8 * 24 * time.Hour
 )
 
-// add notes that the source could be read up to end at a moment.
+// add records that the source is readable up to end now.
 func (p *lagPoints) add(end int64, now time.Time) {
 	if n := len(p.points); n > 0 {
 		if end < p.points[n-1].end {
-			*p = lagPoints{} // truncated: what was known belongs to another branch
+			*p = lagPoints{} // the log was truncated, so the points describe other records
 		} else if end == p.points[n-1].end {
 			return
 		}
@@ -64,11 +63,11 @@ func (p *lagPoints) add(end int64, now time.Time) {
 	p.points = append(p.points, lagPoint{end: end, from: at, to: at})
 }
 
-// thin forgets what is too old, and joins neighbours whose times differ little for their age: the distance between points
-// grows with the age, so that any age stays right within 8 %. The tolerance follows from how many points there are.
+// thin drops expired points, and joins neighbours whose times differ little for their age. The distance between points grows
+// with their age, so that every age stays correct within 8 %.
 func (p *lagPoints) thin(now time.Duration) {
 	if old := sort.Search(len(p.points), func(i int) bool { return now-p.points[i].to <= lagRetention }); old > 1 {
-		p.points = slices.Delete(p.points, 0, old-1) // the last of them tells where those begin that are known
+		p.points = slices.Delete(p.points, 0, old-1) // the last expired point stays, as the lower bound of the next
 	}
 	p.tolerance = max(minLagTolerance, p.tolerance/lagToleranceStep)
 	for p.join(now); len(p.points) > thinnedLagPoints; p.join(now) {
@@ -76,9 +75,9 @@ func (p *lagPoints) thin(now time.Duration) {
 	}
 }
 
-// join goes from the older points to the newer ones and lets each take up those behind it that are near enough.
+// join merges each point into the one before it, if their times are within the tolerance.
 func (p *lagPoints) join(now time.Duration) {
-	kept := p.points[:min(1, len(p.points))] // nothing is known of what is below the first point: it stays
+	kept := p.points[:min(1, len(p.points))] // the first point is never joined: the age of its offsets is unknown
 	for i := 1; i < len(p.points); i++ {
 		pt, last := p.points[i], &kept[len(kept)-1]
 		near := float64(pt.to-last.from) <= p.tolerance*float64(now-pt.to+lagAgeOffset)
@@ -91,8 +90,8 @@ func (p *lagPoints) join(now time.Duration) {
 	p.points = kept
 }
 
-// age returns how long the record at off, or the first one behind it, has been readable; 0 when there is none. With atLeast
-// it was readable when this process first looked, or is older than anything remembered: it may be more.
+// age returns how long the first record at or after off has been readable, or 0 if there is none. atLeast says that the record
+// is older than the first point, so that the age is a lower bound.
 func (p *lagPoints) age(off int64, now time.Time) (age time.Duration, atLeast bool) {
 	i := sort.Search(len(p.points), func(i int) bool { return p.points[i].end > off })
 	if i == len(p.points) {
@@ -103,10 +102,9 @@ func (p *lagPoints) age(off int64, now time.Time) (age time.Duration, atLeast bo
 	return max(0, now.Sub(p.began)-seen), i == 0
 }
 
-// Age returns how long the record at source offset src of a lane, or the first one behind it, has been readable: since this
-// process, while it looked, first saw that it was. It is 0 when there is no such record, or no such lane. With atLeast it
-// is older than anything that is remembered, so it may be more; after a start that holds for all that was there already.
-// Other ages are right within 8 %, mostly within half of that.
+// Age returns how long a lane's first record at or after source offset src has been readable, as this process observed it. It
+// is 0 without such a record or lane. atLeast says that the age is a lower bound, as it is for records from before the process
+// started. Other ages are correct within 8 %, mostly within half of that.
 func (m *Manager) Age(l model.Lane, src int64) (age time.Duration, atLeast bool) {
 	if ln := m.lane(l); ln != nil {
 		return ln.age(src, m.now())
@@ -117,7 +115,7 @@ func (m *Manager) Age(l model.Lane, src int64) (age time.Duration, atLeast bool)
 func (l *lane) age(src int64, now time.Time) (time.Duration, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.source.points.age(max(src, l.source.start), now) // what retention took is no record that waits
+	return l.source.points.age(max(src, l.source.start), now) // records that retention has deleted do not count
 }
 
 // waitedLocked returns how long the oldest uncopied record has been readable; for a backlog, since the lane first saw it.
@@ -134,11 +132,11 @@ type Ages struct {
 }
 
 type seenLane struct {
-	start  int64 // of the source's log
+	start  int64 // the source's log start offset
 	points lagPoints
 }
 
-// See notes how lanes stand at a moment. Lanes that are not among them are forgotten.
+// See records the lanes' source offsets at the time now. Lanes that are not among them are forgotten.
 func (a *Ages) See(lanes []model.LaneStatus, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -157,7 +155,7 @@ func (a *Ages) See(lanes []model.LaneStatus, now time.Time) {
 	a.lanes = seen
 }
 
-// Age is as [Manager.Age], less up to the time between two calls of See. Of a lane that was never seen it is "at least 0".
+// Age is as [Manager.Age], but may be too low by the time between two calls of See. For an unknown lane it is "at least 0".
 func (a *Ages) Age(id model.Lane, src int64, now time.Time) (age time.Duration, atLeast bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -168,13 +166,13 @@ func (a *Ages) Age(id model.Lane, src int64, now time.Time) (age time.Duration, 
 	return l.points.age(max(src, l.start), now)
 }
 
-// The source's ends come with fetch answers, which mention a lane whenever they change. Of lanes that fetch nothing, or are
-// refused, nobody would hear: their lag would stand still where it was, perhaps at 0, while records pile up.
+// A fetch response reports a partition's log start offset, last stable offset and high watermark whenever they change. A lane
+// that does not fetch, or whose fetches fail, gets no such report. Its lag would stay as it was, perhaps 0, while records pile up.
 
 const (
-	// listOffsetsEvery is how often the source is asked for the ends of lanes that hear nothing of them.
+	// listOffsetsEvery is how often the source's offsets are listed for such lanes.
 	listOffsetsEvery = 2 * time.Second
-	// staleAfter is how old ends may be that cannot be asked for; then they are not known any more.
+	// staleAfter is the age at which source offsets that cannot be listed become unknown.
 	staleAfter = 15 * time.Second
 )
 
@@ -188,7 +186,7 @@ func (fs *fetchers) listSourceOffsets(ctx context.Context) {
 	for _, l := range fs.all() {
 		switch {
 		case !l.needsSourceOffsets(now):
-		case replaced != nil: // its offsets mean other records
+		case replaced != nil: // a replaced source's offsets mean other records
 			l.forgetIfStale(fs.now())
 		default:
 			notFetching[l.srcPart()] = l
@@ -216,7 +214,7 @@ func (l *lane) needsSourceOffsets(now time.Time) bool {
 	defer l.mu.Unlock()
 	switch {
 	case l.opening.n == 0 && l.phase != phasePaused, l.phase == phaseClosed:
-		return false // without a position there is no lag
+		return false // without a cursor there is no lag
 	case now.Sub(l.source.updatedAt) < listOffsetsEvery/2 && !l.fetch.replica.inUse: // watchReplicas lists only the readable end
 		return false
 	}
@@ -229,7 +227,7 @@ func (l *lane) fetchingLocked(now time.Time) bool {
 		l.fetch.via != nil && !l.fetch.via.blocked.Load() && l.throttledLocked(now) == ""
 }
 
-// setSourceOffsets notes the source's offsets as they are now.
+// setSourceOffsets records the source's log start offset, last stable offset and high watermark.
 func (l *lane) setSourceOffsets(start, stable, end int64, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

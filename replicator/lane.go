@@ -16,22 +16,25 @@ import (
 // maxInFlight is how many of a producer's last batches a broker remembers in order to detect duplicates.
 const maxInFlight = 5
 
-// prepareCursor is how far a lane's batches are prepared. It is ahead of the cursor.
+// prepareCursor is how far a lane's batches are prepared. It is ahead of the lane's cursor, which only acknowledgements move.
 type prepareCursor struct {
-	src      int64 // next source offset to look at
+	src      int64 // next source offset to prepare
 	planSrc  int64 // source offset that the plan expects for the next record
 	count    int64 // number of the next record
 	srcEpoch int32
 	jumps    int                // jumps handed out in this opening
-	epochs   []model.EpochStart // of all that was looked at; never changed in place
+	epochs   []model.EpochStart // the source's leader epochs up to src; never changed in place
 }
 
-// lane is the replication of one partition in this process. It has no goroutine: loops call its methods, none of which does I/O.
+// lane is the replication of one partition in this process. It has no goroutine and does no I/O: the manager's workers call it.
+//
+// Its state is divided into parts, which share one lock. A method that needs one part belongs to that part's type, and those
+// of lane join parts. Everywhere, a method whose name ends in Locked needs the lock held.
 type lane struct {
 	m           *Manager
 	id          model.Lane
 	topics      atomic.Pointer[model.Identity] // ident, for readers that do not hold mu
-	slot        atomic.Int32                   // which connection to the target leader it uses; all lanes start on 0
+	slot        atomic.Int32                   // the route.slot of its connection to the target leader; all lanes start on 0
 	lastRequest atomic.Uint64                  // the number of the last produce request that took one of its batches
 	restamps    atomic.Bool                    // see checkAppendTime
 
@@ -61,35 +64,35 @@ type lane struct {
 
 // faultState is an error that the lane retries.
 type faultState struct {
-	since      time.Time // zero while there is none
+	since      time.Time // zero while there is no error
 	cause      refusal
 	attempts   int  // failed attempts to open or repair the lane
-	atSource   bool // it is on the source, so a successful fetch ends it
+	atSource   bool // the error is on the source, so a successful fetch ends it
 	noData     bool // the lane is behind, and fetches return nothing
 	hangingTxn bool // the lane shows that an open transaction holds the last stable offset
 }
 
 // controlState is what operators and the assignment of lanes require of the lane.
 type controlState struct {
-	offered       model.Identity // its topics in the last offer; lane.ident are those in use
+	offered       model.Identity // the topics of the last offer; lane.ident has those in use
 	assigned      uint64         // see Assignment.Epoch
 	supersededBy  uint64         // a later assignment under which another worker opened the lane; 0: none is known
 	intent        *intent        // an operator's command for the next opening
 	match         *matchJob      // the newest match of its target's records; nil once the lane has started
-	wasOffered    bool           // it was not only shown
+	wasOffered    bool           // false for a lane that exists only to be shown in the status
 	tracksLeaders bool           // the leaders of its partitions are being tracked
 }
 
-// openingState is the current opening, and what the next one needs.
+// openingState is the lane's current opening (one start of the lane), and the conditions for the next one.
 type openingState struct {
-	n        uint64 // its number; 0: the lane has none
+	n        uint64 // the opening's number; 0: the lane has none
 	term     model.Term
-	local    bool    // this process made it, and so may store its progress
+	local    bool    // this process stored the opening, and so may store its progress
 	marker   int64   // offset of the marker that started the term; -1: none
 	dstEpoch int32   // the target's leader epoch up to which its log has been verified
 	prior    []int64 // producer ids whose batches the target has already
 
-	groups       int    // how many of the opener's groups contain it now
+	groups       int    // how many calls of opener.open are working on the lane
 	termAbove    uint64 // the next opening needs a term above this one; 0: any
 	rejectedSize int32  // a batch of this size was rejected, so read the topic's limits first; 0: none was
 	checkOwner   bool   // a batch was fenced, so check for a stop or a newer owner first
@@ -97,7 +100,7 @@ type openingState struct {
 	sealKnown    bool   // unsealed has been looked up in the state topic
 }
 
-// fetchState is the lane's place in its fetcher's session.
+// fetchState is what the lane fetches next, and from which broker.
 type fetchState struct {
 	via            *fetcher
 	replica        replicaState
@@ -110,8 +113,8 @@ type fetchState struct {
 	errors         int       // fetch errors in a row
 	corrupt        int       // how many of them were CORRUPT_MESSAGE
 	respondedAt    time.Time // when a fetch response last included the lane
-	behindSince    time.Time // since when it is known to be behind without such a response
-	pauseUntil     time.Time // it is omitted from fetches until then
+	behindSince    time.Time // since when the lane is known to be behind without such a response
+	pauseUntil     time.Time // the lane is omitted from fetches until then
 	pauseShort     bool      // that pause is so short that the fetcher should not start a long poll
 }
 
@@ -125,7 +128,7 @@ type sourceState struct {
 	transactional      bool // see model.LaneStatus.Transactional
 }
 
-// prepareState is what was fetched and is not numbered yet.
+// prepareState holds the chunks that are fetched, until a preparer turns them into batches with sequence numbers.
 type prepareState struct {
 	chunks   []chunk
 	running  bool // a worker has the oldest chunk
@@ -156,8 +159,8 @@ type sendState struct {
 // planState tracks what must be durable before the batches after it are sent: jumps of source offsets, and new leader epochs.
 type planState struct {
 	pending []model.Jump
-	durable int // how many jumps of this opening are
-	writes  int // in flight
+	durable int // how many jumps of this opening are stored
+	writes  int // writes to the state topic in flight
 
 	epochsTaken, epochsDurable int // how many of prepareState.at.epochs a write has taken, and has stored
 
@@ -283,7 +286,7 @@ func (l *lane) drainingOrStopped() bool {
 	return l.draining || l.phase.stopped()
 }
 
-// clearFaultLocked ends a fault: the lane copies.
+// clearFaultLocked ends a fault, and shows the lane as copying, draining or finished.
 func (l *lane) clearFaultLocked(now time.Time) {
 	l.fault.since = time.Time{}
 	l.fault.attempts = 0
@@ -309,7 +312,7 @@ func (l *lane) noteFaultLocked(r model.Reason, detail string, now time.Time) {
 	l.showLastingFaultLocked(now)
 }
 
-// showLastingFaultLocked shows a fault that has lasted.
+// showLastingFaultLocked shows the lane as retrying once its fault has lasted for retryingAfter.
 func (l *lane) showLastingFaultLocked(now time.Time) {
 	if !l.fault.since.IsZero() && now.Sub(l.fault.since) >= retryingAfter {
 		reason, detail := l.causeLocked()

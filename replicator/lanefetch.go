@@ -13,15 +13,15 @@ import (
 // chunk is one partition's part of a fetch response.
 type chunk struct {
 	gen     uint32
-	from    int64 // the position that was asked for: what lies before it in its first batch is not wanted, or deleted
+	from    int64 // the fetch offset; earlier records of the first batch are copied already, or deleted
 	raw     []byte
 	aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction
 	buf     *buffer
-	at      time.Time // of the answer
+	at      time.Time // when the response arrived
 	holes   holes
 	last    batch.Header // of its last whole batch
 
-	waits    bool  // it is not prepared until a schema is fetched
+	waits    bool  // the chunk is not prepared until a schema is fetched
 	waitedTo int64 // the source offset after the record that needed the schema
 }
 
@@ -41,7 +41,8 @@ func (c *chunk) scan() (next int64, epoch int32, largest int64) {
 	return next, epoch, largest
 }
 
-// nextFetch returns what to fetch next. hold means that the lane is omitted only briefly, so the poll should be short.
+// nextFetch returns what to fetch next, or false if the lane is omitted from the fetch. soon says that it is omitted only
+// briefly, so the poll should be short.
 func (l *lane) nextFetch() (pos kafka.Position, gen uint32, ok, soon bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -72,12 +73,12 @@ func (l *lane) accept(c chunk) {
 	}
 	if largest == 0 {
 		c.buf.release()
-		l.fetch.maxBytes = min(l.fetch.maxBytes*2, 1<<29) // the batch did not fit into the answer
+		l.fetch.maxBytes = min(l.fetch.maxBytes*2, 1<<29) // the batch did not fit into the response
 		l.fetch.idleAt = -1
 		return
 	}
 	if next <= l.fetch.next {
-		c.buf.release() // an answer of a former leader that came late; its epoch does not belong to the present position
+		c.buf.release() // a late response of a former leader; its epoch does not belong to the current fetch offset
 		return
 	}
 	l.fetch.respondedAt = c.at
@@ -89,12 +90,12 @@ func (l *lane) accept(c chunk) {
 	l.fetch.next, l.fetch.epoch = next, epoch
 	l.noteFetchedLocked(c.last)
 	l.updateBusyLocked()
-	// A lane asks for more only when it got much, so that a quiet one's entry in the fetch session does not change. It always has
-	// room for a batch like its last: a broker exceeds the limit only for the first partition of a response.
+	// The limit grows only after large responses, so that a quiet lane's entry in the fetch session does not change. It always has
+	// room for a batch like the last: a broker exceeds the limit only for the first partition of a response.
 	l.fetch.maxBytes = int32(min(max(min(max(flow.LaneFetch, 4*size), l.m.load.FetchSize()), largest+largest/4), 1<<29))
 }
 
-// inGeneration reports whether a fetch of that generation is still wanted.
+// inGeneration reports whether the lane has not dropped its buffers since it had generation gen.
 func (l *lane) inGeneration(gen uint32) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

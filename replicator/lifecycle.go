@@ -48,9 +48,9 @@ func (p phase) active() bool { return !p.stopped() && !p.released() }
 // lifecycle is a lane's phase, and how it is shown. It is guarded by lane.mu.
 type lifecycle struct {
 	phase             phase
-	draining          bool       // it starts nothing new, in any phase
-	departure         *departure // what it becomes once it has drained; nil when the whole manager drains
-	restartAfterDrain bool       // it restarts as soon as it has drained
+	draining          bool       // the lane starts nothing new, in any phase
+	departure         *departure // its state once it has drained; nil when the whole manager drains
+	restartAfterDrain bool
 
 	state  model.State // follows the phase; an active lane also shows retrying, draining or finished
 	reason model.Reason
@@ -158,7 +158,7 @@ func (l *lane) needRepairLocked() { l.phase = phaseRepairDue }
 func (l *lane) needReopenLocked() { l.phase = phaseReopenDue }
 func (l *lane) markFencedLocked() { l.phase = phaseFenced }
 
-// finishRepairLocked ends a repair. The lane continues with a window of one.
+// finishRepairLocked lets the lane copy again, with one batch in flight until the next acknowledgement.
 func (l *lane) finishRepairLocked() { l.phase, l.send.acknowledged = phaseCopying, false }
 
 // reopenLocked has an open lane opened in a new term, as soon as it has nothing in flight.
@@ -199,8 +199,8 @@ func (l *lane) proceedLocked() {
 	}
 }
 
-// needStopLocked makes phaseStopDue due. skipTo is the source offset after the records that an operator can skip, or 0. The caller then
-// calls proceedLocked.
+// needStopLocked enters phaseStopDue. skipTo is the source offset after the records that an operator can skip, or 0. The
+// caller then calls proceedLocked.
 func (l *lane) needStopLocked(r model.Reason, skipTo int64, detail string) {
 	l.finishIntentLocked(l.control.intent, stopError(r, detail))
 	l.enterLocked(phaseStopDue, model.StateStopped, r, detail)
@@ -215,7 +215,7 @@ func (l *lane) stop(r model.Reason, detail string) {
 }
 
 func (l *lane) stopLocked(r model.Reason, detail string) {
-	known := l.phase.open() || l.landing.exact // else how it ended was decided before, or is what the opener was to find out
+	known := l.phase.open() || l.landing.exact // otherwise the lane stopped uncleanly before, or its recovery has not finished
 	if l.needStopLocked(r, 0, detail); len(l.send.inflight) == 0 {
 		l.finishStopLocked()
 		l.landing.exact = l.landing.exact && known
@@ -293,7 +293,7 @@ func (l *lane) releaseLocked(d *departure) {
 	l.enterLocked(d.phase(), d.state, d.reason, d.detail)
 	l.dropBuffersLocked()
 	if l.phase != phasePaused {
-		l.forgetLocked() // they are no longer listed
+		l.forgetLocked() // the source's offsets are no longer listed
 	}
 	l.untrackLeadersLocked()
 	if l.restartAfterDrain {

@@ -20,7 +20,7 @@ import (
 	"lockstep/replicator/term"
 )
 
-// link is what all parts of a manager share: the options, both clusters, the state topic and the lanes.
+// link holds what all workers of a manager share: the options, both clusters, the state topic and the lanes.
 type link struct {
 	environment
 	opt     Options
@@ -44,9 +44,9 @@ type link struct {
 	logLimit   logLimiter
 	suspension *suspendGuard // while Run runs
 
-	work     context.Context // ends everything that runs
+	work     context.Context // the context of all loops and tasks
 	stopWork context.CancelCauseFunc
-	tasks    sync.WaitGroup // what runs beside the loops of Run
+	tasks    sync.WaitGroup // goroutines other than the loops of Run
 	fatal    chan error
 
 	offers sync.Mutex // held while lanes are started, so that code which has stored a pause and then holds it sees every lane
@@ -69,7 +69,8 @@ func newLink(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *link {
 	return lk
 }
 
-// laneFor returns the lane of an assignment and whether it was there before. While the manager drains there are no new ones.
+// laneFor returns the lane of an assignment, and creates it unless it is found. While the manager drains, it creates none and
+// returns nil.
 func (lk *link) laneFor(a Assignment) (l *lane, found bool) {
 	lk.lanesMu.Lock()
 	defer lk.lanesMu.Unlock()
@@ -87,8 +88,8 @@ func (lk *link) lane(id model.Lane) *lane {
 	return lk.lanes[id]
 }
 
-// all returns the lanes, sorted, in a slice that the caller may change. Several loops call it every second, so the order is kept
-// from one call to the next: an added lane shows in the length, and code that removes a lane resets m.inOrder.
+// all returns the lanes, sorted, in a slice that the caller may change. Several loops call it every second, so the order is
+// cached: an added lane shows in the length, and code that removes a lane resets inOrder.
 func (lk *link) all() []*lane {
 	lk.lanesMu.Lock()
 	defer lk.lanesMu.Unlock()
@@ -102,7 +103,8 @@ func (lk *link) allLocked() []*lane {
 	return slices.Clone(lk.inOrder)
 }
 
-// byPart returns the lanes that want accepts by one of their partitions, and those partitions in the order of the lanes.
+// byPart indexes the lanes that want accepts by their source or target partition. It also returns those partitions, in the
+// lanes' order.
 func byPart(lanes []*lane, part func(*lane) kafka.Part, want func(*lane) bool) (found map[kafka.Part]*lane, parts []kafka.Part) {
 	found = make(map[kafka.Part]*lane)
 	for _, l := range lanes {

@@ -38,8 +38,8 @@ type Options struct {
 	Limits func(ctx context.Context, topic string) (batch.Limits, error)
 	// SyncConfigs syncs a source topic's configs to its mirror now, before a lane stops for them. Errors are retried. Optional.
 	SyncConfigs func(ctx context.Context, topic string) error
-	// Remake has a source topic's target topic made again, or made to grow, although it is not the one that was copied to:
-	// an operator ordered it. Its lanes are offered afterwards. Optional.
+	// Remake recreates a source topic's mirror, or adds partitions to a recreated one, for an operator's rebuild. The topic's
+	// lanes are offered afterwards. Optional.
 	Remake func(topic string)
 	// Refusal returns why the link may not write the mirror of a source topic. It is called under a lane's lock. Optional.
 	Refusal func(topic string) Refusal
@@ -52,20 +52,20 @@ type Options struct {
 
 	Adopting Adopting
 
-	TakeOver bool // claim the link at once, whoever owns it
+	TakeOver bool // claim the link at once, even from an owner that is alive
 	Wait     bool // stand by while another instance owns the link
 	Shared   bool // other workers of this owner have lanes of the link too
 	Staging  bool // other producers are expected to write to the mirrors, and are not reported
 
 	ReadUncommitted bool
-	Tuning          Tuning // to begin with; see Tune
+	Tuning          Tuning // the initial value; see Tune
 	Rack            string
 	Logger          *slog.Logger
 	Now             func() time.Time
 }
 
-// Manager runs the copy plane of one link. It composes the parts below, and runs their loops. A part holds only the parts that it
-// calls; a lane reaches all of them through the manager.
+// Manager copies the records of one link. It composes the workers below, and runs their loops. A worker holds only the workers
+// that it calls; a lane reaches all of them through the manager.
 type Manager struct {
 	*link
 	owner     *ownership
@@ -136,13 +136,12 @@ func newManager(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *Man
 	return m
 }
 
-// drainTimeout bounds how long a stop waits for answers.
+// drainTimeout bounds how long a shutdown waits for produce responses.
 const drainTimeout = 20 * time.Second
 
-// Run copies until ctx ends, then drains: it finishes what was sent and stores clean ends. It returns nil after a clean
-// end, ErrForced when draining was cut short, an OwnedError when another instance owns the link.
-//
-// hard ends at once: nothing is waited for any more.
+// Run copies until ctx ends, then drains: it waits for the batches in flight and stores clean ends. Cancelling hard cuts that
+// wait short. Run returns nil after a clean shutdown, ErrForced if draining was cut short, and an OwnedError if another
+// instance owns the link or a failover has stopped it.
 func (m *Manager) Run(ctx, hard context.Context) error {
 	defer m.stopWork(errStopped)
 	if err := m.owner.own(ctx); err != nil {
@@ -177,12 +176,12 @@ func (m *Manager) Run(ctx, hard context.Context) error {
 	return nil
 }
 
-// ErrForced says that a stop did not wait for all answers; the next start seals and recovers the lanes concerned.
+// ErrForced says that a shutdown did not wait for all produce responses. The next start seals and recovers those lanes.
 var ErrForced = errors.New("stopped before every produce request had a response")
 
 var errStopped = errors.New("stopped")
 
-// shutDown drains within its time, or until hard ends.
+// shutDown drains all lanes until drainTimeout has passed or hard ends. If they ended cleanly, it releases the link and returns true.
 func (m *Manager) shutDown(ctx, hard context.Context) bool {
 	drainCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
 	defer cancel()

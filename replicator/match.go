@@ -29,8 +29,8 @@ var (
 const (
 	// MatchesAtOnce is how many partitions of a link one process compares at a time.
 	MatchesAtOnce = 8
-	// TransactionPatience outlasts the transaction of a killed producer with Kafka's defaults: a timeout of one minute, which the
-	// coordinator checks every ten seconds.
+	// TransactionPatience is how long a match waits for an open transaction. It outlasts that of a killed producer with Kafka's
+	// defaults: a timeout of one minute, which the coordinator checks every ten seconds.
 	TransactionPatience = 90 * time.Second
 	// matchRetry is the pause before a match is tried again.
 	matchRetry = 2 * time.Second
@@ -71,7 +71,7 @@ type Adopting struct {
 	Automatic bool
 	// CheckEmpty has a new lane with an empty target wait for the other program to stop, as it does with Automatic.
 	CheckEmpty bool
-	// Patience is how long such a lane waits for the other program to stop; 0 is without limit.
+	// Patience is the timeout of that wait; 0 is none.
 	Patience time.Duration
 	// Adopted is called when a lane was adopted. It must not block. Optional.
 	Adopted func()
@@ -203,7 +203,7 @@ func (mt *matcher) prepare(ctx context.Context, jobs []*matchJob) (waiting []*ma
 	return waiting
 }
 
-// noteUnchecked keeps a warning for the job's order, and logs the link's first one.
+// noteUnchecked keeps a warning for the job's command, and logs the link's first one.
 func (j *matchJob) noteUnchecked(text string) {
 	if m := j.lane.m; text != "" && !m.matcher.uncheckedLogged.Swap(true) {
 		m.log.Warn("adopting without a check", "detail", text)

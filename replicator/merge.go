@@ -13,12 +13,12 @@ import (
 	"lockstep/replicator/internal/merge"
 )
 
-// A partition takes five batches per round trip, whatever their size. So a lane that has more waiting than that joins its small
-// batches. Merging works on batches that are numbered and planned already: it changes where batches end, never which record has
-// which sequence, and so needs nothing from the state topic. A batch that was sent is never merged, because a broker recognises a
-// repeat only by its exact sequence range.
+// A partition takes five batches per round trip, whatever their size. So a lane that has more waiting than that joins its
+// small batches. Merging works on batches that are numbered and planned already: it changes where batches end, never which
+// record has which sequence, and so needs nothing from the state topic. A batch that was sent is never merged, because a
+// broker recognises a retry only by its exact sequence range.
 //
-// In lane.send.queue, one outgoing without bytes stands for each merge until a worker has done it.
+// In lane.send.queue, each merge has a placeholder without bytes until a worker has done it.
 
 // mergeRuleLocked returns false while the lane's window can send all that waits, or merging is off.
 func (l *lane) mergeRuleLocked() (merge.Rule, bool) {
@@ -95,7 +95,7 @@ func (l *lane) mergeAheadLocked() {
 	l.send.queue = kept
 }
 
-// mergeFrontLocked has the workers merge the batches that are next to be sent, and reports whether there are such.
+// mergeFrontLocked queues a merge of the batches that are next to be sent, and reports whether it did.
 func (l *lane) mergeFrontLocked() bool {
 	rule, ok := l.mergeRuleLocked()
 	if !ok || !l.mergeFrontByLocked(rule) {
@@ -105,7 +105,8 @@ func (l *lane) mergeFrontLocked() bool {
 	return true
 }
 
-// mergeFrontByLocked starts such a merge. It takes no batch that would hold back the first.
+// mergeFrontByLocked starts a merge at the front of the send queue, if the rule allows one. It takes no batch that would delay
+// the first.
 func (l *lane) mergeFrontByLocked(rule merge.Rule) bool {
 	n := fitting(rule, l.send.queue)
 	for n > 0 && l.holdsBackLocked(l.send.queue[n-1], l.send.queue[0]) {

@@ -79,7 +79,7 @@ func (m *Metrics) Forget(link string) {
 	m.rebuilt.DeletePartialMatch(of)
 }
 
-// Collector reads the lanes' figures when they are scraped, so that copying pays nothing for them.
+// Collector computes the lanes' metrics at each scrape, so that they cost the copy path nothing.
 type Collector struct {
 	links   func() []LinkStatus
 	perLane bool
@@ -91,7 +91,7 @@ type laneMetric struct {
 	name, help         string
 	kind               prometheus.ValueType
 	value              func(*model.LaneStatus) float64
-	needsSourceOffsets bool // means something only once the source has told its end
+	needsSourceOffsets bool // the value has no meaning until the source has reported its high watermark
 }
 
 func laneMetrics() []laneMetric {
@@ -116,8 +116,8 @@ func knownLag(s *model.LaneStatus, lag float64) float64 {
 	return lag
 }
 
-// NewCollector returns a collector over the links that there are when it is asked; perLane adds topic and partition labels, else figures are summed, or
-// the largest taken where a sum means nothing, by link.
+// NewCollector returns a collector that calls links at each scrape. perLane adds topic and partition labels. Without it, a
+// link's values are summed, except for the lag in seconds, which is their maximum.
 func NewCollector(perLane bool, links func() []LinkStatus) *Collector {
 	c := &Collector{links: links, perLane: perLane, descs: make(map[string]*prometheus.Desc)}
 	labels := []string{"link"}
@@ -205,7 +205,7 @@ func (c *Collector) states(ch chan<- prometheus.Metric, s LinkStatus) {
 	}
 }
 
-// linkStall shows what holds a link as a whole: one that has no lanes yet is in no lane's figure.
+// linkStall exports why a whole link is stalled. No lane's metric shows that for a link that has no lanes yet.
 func (c *Collector) linkStall(ch chan<- prometheus.Metric, s LinkStatus) {
 	v := 0.0
 	if s.Reason != model.ReasonNone {
@@ -267,7 +267,7 @@ func (c *Collector) lanes(ch chan<- prometheus.Metric, s LinkStatus) {
 			l := &s.Lanes[i]
 			v := f.value(l)
 			if f.needsSourceOffsets && (l.SrcEnd < 0 || v < 0) {
-				continue // unknown is no figure: a missing series, not a lag of 0
+				continue // an unknown lag is a missing series, not 0
 			}
 			known = true
 			if c.perLane {

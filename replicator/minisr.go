@@ -74,10 +74,10 @@ func (ss *senders) minISRs(ctx context.Context, meta kafka.Meta) map[string]int 
 	broker := kafka.AnyBroker
 	for name, t := range meta.Topics {
 		if i := slices.IndexFunc(t.Parts, func(p kafka.PartMeta) bool { return p.Leader >= 0 && len(p.ISR) < len(p.Replicas) }); i >= 0 {
-			topics, broker = append(topics, name), t.Parts[i].Leader // unlike any broker, it is not one of those that are missing
+			topics, broker = append(topics, name), t.Parts[i].Leader // this broker is known to be up
 		}
 	}
-	described, _ := ss.opt.Target.DescribeTopics(ctx, broker, topics, keyMinISR) // without it the broker's own error stays
+	described, _ := ss.opt.Target.DescribeTopics(ctx, broker, topics, keyMinISR) // if that fails, the lane keeps showing the produce error
 	out := make(map[string]int, len(described))
 	for _, d := range described {
 		value, _ := d.Value(keyMinISR)

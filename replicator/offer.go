@@ -17,14 +17,14 @@ type Assignment struct {
 	Lane     model.Lane
 	Identity model.Identity
 	Limits   batch.Limits
-	Born     bool // the topic is younger than the link: it is copied from its beginning whatever `start` says
+	Born     bool // the topic is newer than the link, so a fixed `start` does not apply to it
 	// Epoch orders the assignments of one lane to the workers of one owner: a later one has a larger number. 0 where there is
 	// one worker only.
 	Epoch uint64
 }
 
-// Offer tells the manager of lanes that it is to copy; it may be called again with the same ones. A lane whose topic
-// was created again on either side stops. One that was released is taken up again, unless a pause holds it.
+// Offer assigns lanes to the manager; it may be called again with the same ones. A lane whose topic was recreated on either
+// cluster stops. A released lane resumes, unless its topic is paused.
 func (m *Manager) Offer(as []Assignment) {
 	m.offers.Lock()
 	defer m.offers.Unlock()
@@ -65,7 +65,7 @@ func (l *lane) offer(a Assignment) {
 	l.control.assigned = max(l.control.assigned, a.Epoch)
 	l.control.wasOffered = true
 	switch {
-	case l.control.assigned < l.control.supersededBy: // who assigns it does not know yet, or is cut off from this worker
+	case l.control.assigned < l.control.supersededBy: // a stale offer: another worker has a later assignment
 	case l.departure != nil:
 		l.limits, l.newTopic = a.Limits, a.Born
 		l.restartAfterDrainLocked()
@@ -73,7 +73,7 @@ func (l *lane) offer(a Assignment) {
 		l.limits, l.newTopic = a.Limits, a.Born
 		l.resumeLocked()
 	case l.awaitsTopicLocked():
-		if a.Identity.Dst != l.control.intent.lost || a.Identity.Dst.IsZero() { // what an order waits for
+		if a.Identity.Dst != l.control.intent.lost || a.Identity.Dst.IsZero() { // the new mirror that a rebuild waits for
 			l.limits = a.Limits
 			l.restartLocked()
 		}
@@ -113,10 +113,9 @@ func (m *Manager) Expect(id model.Lane, ident model.Identity, ready func()) (end
 	}
 }
 
-// The workers of one owner share its lanes. Who assigns them may give a lane to another worker while the one that had it
-// cannot be reached, and still copies. The new one then opens the lane in a new term, which ends what the old one may
-// write; and the old one, once it is refused, finds a later assignment than its own in the state topic and gives the lane
-// up, instead of taking it back.
+// The workers of one owner share its lanes. The Raft leader may reassign a lane whose worker is unreachable but still copies.
+// The new worker opens the lane in a new term, which fences the old one. When the old worker's batch is rejected, it finds the
+// later assignment in the state topic and closes the lane, instead of taking it back.
 
 // assignment returns the number of the assignment under which this worker has the lane.
 func (l *lane) assignment() uint64 {
@@ -125,7 +124,7 @@ func (l *lane) assignment() uint64 {
 	return l.control.assigned
 }
 
-// dropReassigned gives up lanes that a worker of a later assignment has opened, and returns the others.
+// dropReassigned closes the lanes that a worker with a later assignment has opened, and returns the others.
 func (op *opener) dropReassigned(_ context.Context, es []*entry) (ok []*entry) {
 	for _, e := range es {
 		if e.found && e.lane.noteSuperseded(e.state.Opening, op.opt.Owner) {
@@ -137,7 +136,7 @@ func (op *opener) dropReassigned(_ context.Context, es []*entry) (ok []*entry) {
 	return ok
 }
 
-// noteSuperseded reports whether an opening belongs to a later assignment than the lane's, of the same owner.
+// noteSuperseded reports whether an opening belongs to a later assignment of the same owner, and remembers that assignment.
 func (l *lane) noteSuperseded(o offsetsync.Opening, owner string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -159,7 +158,7 @@ func (l *lane) closeReassigned() {
 // error. The opener then finds out which worker has it.
 func (l *lane) noticeOtherWorker(v *offsetsync.View) {
 	if l.assignment() == 0 {
-		return // one worker alone: there is nobody else, and the state need not be looked up
+		return // there is only one worker
 	}
 	st, ok := v.Lane(l.id)
 	l.mu.Lock()

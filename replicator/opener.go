@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	// openGroup is how many lanes of one target broker are opened together: one request asks for all of them.
+	// openGroup is how many lanes of one target broker are opened together, sharing each request.
 	openGroup = lanesPerRound
-	// requestTimeout bounds one question to the brokers.
+	// requestTimeout bounds one request to the brokers.
 	requestTimeout = 15 * time.Second
 )
 
@@ -71,7 +71,7 @@ func (op *opener) retryOrStop(l *lane, what string, err error) {
 	op.retryLater(l, reason, what+": "+err.Error())
 }
 
-// entry is a lane on its way to its next opening.
+// entry collects what the stages of open find out about one lane, and the opening that they build for it.
 type entry struct {
 	lane         *lane
 	src, dst     logread.Cluster // set during readTails: they combine the lane's requests with those of others
@@ -80,17 +80,17 @@ type entry struct {
 	termAbove    uint64
 	newTopic     bool
 	fenced       bool  // the link may have a newer owner
-	start, end   int64 // the target's log
+	start, end   int64 // the target's log start offset and high watermark
 	state        offsetsync.LaneState
 	found        bool // the state topic knows the lane
 	next         offsetsync.Opening
-	intent       *intent      // what an operator ordered, if anything
-	repositioned bool         // its place is the ordered one, not the recovered one
-	from         int64        // the source offset that the intent has to be told: see intent.asks
-	term         model.Term   // that the lane continues in, once its older one has ended
-	sealed       term.Outcome // of ending the older one
-	marker       int64        // offset of the marker that ended it; -1: none
-	dstEpoch     int32        // of the target leader that told the log's end, or that wrote the marker
+	intent       *intent      // an operator's command, or nil
+	repositioned bool         // the lane resumes where the command says, not at its recovered cursor
+	from         int64        // the source offset that was listed for the command; see intent.offsetQuery
+	term         model.Term   // the new term, once the older one has ended
+	sealed       term.Outcome // the outcome of sealing the older term
+	marker       int64        // offset of the seal's marker; -1: none
+	dstEpoch     int32        // of the target leader that reported the high watermark, or wrote the marker
 	truncation   *recovery.Truncation
 	matched      *batch.Header // of a source without ids: a batch whose record the mirror has
 	rules        laneRules
@@ -169,8 +169,9 @@ func (op *opener) byStep(es []*entry) map[step][]*entry {
 	return by
 }
 
-// stopOrMatch stops or matches lanes whose target holds something, unless the state tells by now who wrote it. It also starts the
-// check of an empty target that another program may be about to write.
+// stopOrMatch handles lanes without state whose target is not empty: it stops them, or starts an automatic match. A lane that
+// another worker has opened meanwhile is retried. It also starts the check of an empty target that another program may be
+// about to write.
 func (op *opener) stopOrMatch(ctx context.Context, es []*entry) []*entry {
 	if err := op.view.Barrier(ctx); err != nil {
 		return op.retryOrStopAll(es, "read the state topic", err)
@@ -181,7 +182,7 @@ func (op *opener) stopOrMatch(ctx context.Context, es []*entry) []*entry {
 			op.retryLater(e.lane, model.ReasonSuperseded, "another start of the lane was stored first")
 			continue
 		}
-		// It was written meanwhile, or is retried. No match starts while the lane has an intent.
+		// The empty target was written meanwhile, or the lane is retried. No match starts while the lane has an intent.
 		if e.intent.startsEmpty() || op.opt.Adopting.Automatic && e.carriesOut(model.OrderRetry) {
 			e.lane.finishIntent(e.intent, nil)
 		}
@@ -199,7 +200,7 @@ func (op *opener) stopOrMatch(ctx context.Context, es []*entry) []*entry {
 // entries returns the lanes that still need to be opened.
 func (op *opener) entries(lanes []*lane) (es []*entry) {
 	claim, _ := op.view.Claim()
-	above := claim.AcceptedTerm // what was copied before that may be of another source
+	above := claim.AcceptedTerm // terms up to this one may have copied from a source that was since replaced
 	for _, l := range lanes {
 		l.mu.Lock()
 		if l.mayOpenLocked() {
@@ -212,8 +213,8 @@ func (op *opener) entries(lanes []*lane) (es []*entry) {
 	return es
 }
 
-// listTargetOffsets asks the leader for both ends of every target log. A lane whose leader does not answer waits: right after
-// a topic was created, leaders refuse batches until they answer this.
+// listTargetOffsets reads each lane's stored state, and its target's log start offset and high watermark. A lane whose leader
+// does not respond is retried: the leader of a new topic rejects batches until it serves ListOffsets.
 func (op *opener) listTargetOffsets(ctx context.Context, es []*entry) []*entry {
 	if slices.ContainsFunc(es, func(e *entry) bool { return op.storedUnread(e.lane) }) {
 		if err := op.view.Barrier(ctx); err != nil {
@@ -223,7 +224,7 @@ func (op *opener) listTargetOffsets(ctx context.Context, es []*entry) []*entry {
 	parts := make([]kafka.Part, len(es))
 	for i, e := range es {
 		parts[i] = e.part
-		// Before the log: what somebody else stores and appends meanwhile must not look like records that are gone.
+		// The state is read first. Otherwise records that another worker appends and stores meanwhile would seem lost.
 		e.state, e.found = op.view.Lane(e.lane.id)
 		if leader, ok := op.dstLeaders.Lookup(e.part); ok {
 			e.dstEpoch = leader.Epoch
@@ -259,18 +260,18 @@ func (op *opener) storedUnread(l *lane) bool {
 	return found && l.opening.n == st.Opening.N && (l.landing.saved != st.Cursor || l.landing.savedClean != st.Clean)
 }
 
-// step is how a lane enters.
+// step is how a lane is opened.
 type step int
 
 const (
-	stepFresh      step = iota // never copied: from the link's start position
-	stepClean                  // drained, and nothing happened since: same term
-	stepRecover                // seal, then read what landed
-	stepReposition             // seal, then go on where an operator said
+	stepFresh      step = iota // never copied: from the link's start
+	stepClean                  // drained, and the target is unchanged since: same term
+	stepRecover                // seal, then read how far the older term got
+	stepReposition             // seal, then resume where an operator's command says
 	stepStop
 )
 
-// decide chooses how a lane enters, from its state on the target alone.
+// decide chooses how a lane is opened, from its stored state and its target's offsets. For stepStop it also returns why.
 func decide(e *entry, owner string) (step, model.Reason, string) {
 	if e.intent.repositions(e, owner) {
 		return stepReposition, "", ""
@@ -335,7 +336,7 @@ func (op *opener) continueTerms(ctx context.Context, es []*entry) []*entry {
 	})
 }
 
-// firstOpenings gives lanes that were never copied their origin.
+// firstOpenings sets the openings of lanes that were never copied.
 func (op *opener) firstOpenings(ctx context.Context, es []*entry) []*entry {
 	t, err := op.terms.forOpening(ctx, 0)
 	if err != nil {
@@ -414,7 +415,7 @@ func (op *opener) begin(_ context.Context, es []*entry) []*entry {
 		e.lane.beginRules(e)
 		e.lane.beginForeign(e)
 		e.lane.begin(e.next)
-		op.drainer.reviewRules([]*lane{e.lane}, nil) // they may have changed since they were chosen
+		op.drainer.reviewRules([]*lane{e.lane}, nil) // the rules may have changed since they were chosen
 		if e.repositioned && e.intent != nil && e.intent.adoption != nil {
 			op.logAdopted(e.lane.id, e.intent.adoption.Match)
 			if adopted := op.opt.Adopting.Adopted; adopted != nil {

@@ -12,7 +12,7 @@ import (
 	"lockstep/replicator/internal/orders"
 )
 
-// busy is why an order is refused whose subject another one has.
+// busy is why a command is refused while another one works on the same lane, topic or link.
 const busy = "another operation on it is in progress"
 
 // commands carries out operators' commands. The package orders plans them.
@@ -24,13 +24,13 @@ type commands struct {
 	slicer   *slicer
 	drainer  *drainer
 
-	mu         sync.Mutex      // guards ordering; a leaf
+	mu         sync.Mutex      // guards inProgress; a leaf
 	inProgress map[string]bool // the subjects of commands in progress
 }
 
-// Order plans what an operator ordered and, unless it is a dry run, does it. It returns one step for each subject once each
-// has taken its step: opened again, refused with why, or failed; at the latest when ctx ends. An order that was not done in
-// time is withdrawn, and can be given again like one that failed half-way. An error says that nothing was done at all.
+// Order plans an operator's command and, unless it is a dry run, carries it out. It returns one step for each subject, once
+// each is done, refused or failed, and at the latest when ctx ends. A command that timed out is withdrawn, and can be repeated
+// like one that failed half-way. An error says that nothing was done.
 func (m *Manager) Order(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
 	select {
 	case <-m.owner.owned:
@@ -57,7 +57,7 @@ func (cs *commands) order(ctx context.Context, o model.Order) ([]model.OrderStep
 	return cs.orderLanes(ctx, o, lanes)
 }
 
-// reserve reserves a subject for an order; ended frees it.
+// reserve marks a subject as in use by a command. It returns false if another command has it.
 func (cs *commands) reserve(subject string) bool {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -74,7 +74,7 @@ func (cs *commands) unreserve(subject string) {
 	delete(cs.inProgress, subject)
 }
 
-// orderLanes plans and carries out an order about lanes.
+// orderLanes plans and carries out a command on lanes.
 func (cs *commands) orderLanes(ctx context.Context, o model.Order, lanes []*lane) ([]model.OrderStep, error) {
 	var reserved []*lane
 	var steps []model.OrderStep
@@ -106,8 +106,8 @@ func (cs *commands) orderLanes(ctx context.Context, o model.Order, lanes []*lane
 	return append(planned, steps...), nil
 }
 
-// carryOut does the steps that are not refused: first every lane gets its intent, so that lanes of one broker are opened
-// together, then each is waited for.
+// carryOut does the steps that are not refused. It gives every lane its intent before it waits for any, so that the lanes of
+// one broker are opened together.
 func (cs *commands) carryOut(ctx context.Context, o model.Order, lanes []*lane, ps []orders.Snapshot, steps []model.OrderStep) {
 	cs.rereadLimits(ctx, lanes, steps)
 	intents := make([]*intent, len(lanes))
@@ -117,7 +117,7 @@ func (cs *commands) carryOut(ctx context.Context, o model.Order, lanes []*lane, 
 			continue
 		}
 		it, needsTopic, err := cs.giveIntent(ctx, o, l, ps[i])
-		if err != nil || it == nil { // it was not given, or there is nothing to open
+		if err != nil || it == nil { // the lane got no intent, or needs none
 			steps[i] = cs.finishStep(o, steps[i], err)
 			continue
 		}
@@ -135,7 +135,8 @@ func (cs *commands) carryOut(ctx context.Context, o model.Order, lanes []*lane, 
 	}
 }
 
-// giveIntent brings a lane to rest and hands it its intent; nil when there is nothing to open.
+// giveIntent stops a lane and hands it the command as an intent. The intent is nil if there is nothing to open. needsTopic
+// says that the mirror must be created first.
 func (cs *commands) giveIntent(ctx context.Context, o model.Order, l *lane, p orders.Snapshot) (it *intent, needsTopic bool, err error) {
 	if o.Kind == model.OrderAccept && p.Src.Err != nil {
 		l.stop(model.ReasonSourceDeleted, "the new source topic has no such partition; the target keeps its copy")
@@ -164,14 +165,14 @@ func (cs *commands) giveIntent(ctx context.Context, o model.Order, l *lane, p or
 		err = cs.handOver(l, it, needsTopic)
 	}
 	if err != nil && it.wasRunning {
-		cs.restart(it.stoppedFor.reason, l) // it was stopped for the order alone
+		cs.restart(it.stoppedFor.reason, l) // the lane was stopped only for this command
 	}
 	return it, needsTopic, err
 }
 
 // handOver gives an intent to its lane, unless a pause came first.
 func (cs *commands) handOver(l *lane, it *intent, needsTopic bool) error {
-	cs.offers.Lock() // see hold
+	cs.offers.Lock() // see pauseLanes
 	defer cs.offers.Unlock()
 	if held, ok := cs.pauses().Of(l.id.Topic); ok {
 		return errors.New("the lane was " + orders.PauseText(held))
@@ -182,14 +183,14 @@ func (cs *commands) handOver(l *lane, it *intent, needsTopic bool) error {
 	return nil
 }
 
-// currentCause is why the lane stopped, or what holds it up.
+// currentCause returns why the lane is stopped or retrying.
 func (l *lane) currentCause() refusal {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return refusal{reason: l.reason, detail: l.detail}
 }
 
-// stopAndWait stops a lane that does not go on by itself, waits until nothing of it is under way, and has its end stored.
+// stopAndWait stops a lane, waits until it has no request in flight, and stores its cursor.
 func (cs *commands) stopAndWait(ctx context.Context, l *lane, why refusal) error {
 	if p := l.snapshot(); p.State != model.StateStopped {
 		l.stop(why.reason, why.detail)
@@ -203,7 +204,7 @@ func (cs *commands) stopAndWait(ctx context.Context, l *lane, why refusal) error
 	return cs.view.Barrier(ctx)
 }
 
-// await waits until a lane has taken its intent.
+// await waits for an intent's result, and withdraws the intent if ctx ends first.
 func (cs *commands) await(ctx context.Context, l *lane, it *intent) error {
 	select {
 	case err := <-it.result:
@@ -222,7 +223,7 @@ func (cs *commands) await(ctx context.Context, l *lane, it *intent) error {
 	}
 }
 
-// finishStep notes what became of a step, and logs it.
+// finishStep records and logs the result of a step.
 func (cs *commands) finishStep(o model.Order, s model.OrderStep, err error) model.OrderStep {
 	s.Done = err == nil
 	attrs := []any{"order", o.Kind, "subject", s.Subject, "was", s.State, "does", s.Does, "by", o.By, "reason", o.Reason}

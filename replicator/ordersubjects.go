@@ -11,7 +11,7 @@ import (
 	"lockstep/replicator/internal/orders"
 )
 
-// subjects returns the lanes that an order is about.
+// subjects returns the lanes that a command applies to.
 func (cs *commands) subjects(o model.Order) ([]*lane, error) {
 	switch o.Kind {
 	case model.OrderAccept:
@@ -56,7 +56,7 @@ func (cs *commands) subjects(o model.Order) ([]*lane, error) {
 	return lanes, nil
 }
 
-// stoppedLanes returns the lanes that "all" means.
+// stoppedLanes returns the lanes that --all selects.
 func (cs *commands) stoppedLanes(kind model.OrderKind) []*lane {
 	return cs.lanesWhere(func(p orders.Snapshot) bool {
 		return p.State == model.StateStopped && (kind != model.OrderRebuild || orders.RebuildHelps(p.Reason))
@@ -87,8 +87,8 @@ func (cs *commands) showLostPartitions(o model.Order) {
 	cs.showGone(missing, model.ReasonTargetLost, (*lane).stop)
 }
 
-// ofTopics returns the lanes of an order's topics that stopped for what the order is the remedy of; where a topic has none,
-// all of its lanes, so that the plan says why.
+// ofTopics returns those lanes of a command's topics that stopped for the reason which the command fixes. If a topic has none,
+// it returns all its lanes, so that the plan says why each is refused.
 func (cs *commands) ofTopics(o model.Order) ([]*lane, error) {
 	if len(o.Topics) == 0 {
 		return nil, errors.New("the operation names no topic")
@@ -117,7 +117,7 @@ func (cs *commands) ofTopics(o model.Order) ([]*lane, error) {
 
 // snapshots collects the state of lanes from this process and both clusters.
 func (cs *commands) snapshots(ctx context.Context, lanes []*lane, o model.Order) ([]orders.Snapshot, error) {
-	cs.recorder.save(ctx, lanes, false) // ends that are clean and not stored yet
+	cs.recorder.save(ctx, lanes, false) // stores the clean ends that are not stored yet
 	if err := cs.view.Barrier(ctx); err != nil {
 		return nil, err
 	}

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// heartbeatEvery is how often an owner shows that it is alive, heartbeatTimeout how long a judge hears nothing, on its own
-	// clock, before it takes the owner for dead.
+	// heartbeatEvery is how often the owner writes a heartbeat. Another instance takes the link over once it has seen none for
+	// heartbeatTimeout, by its own clock.
 	heartbeatEvery   = 3 * time.Second
 	heartbeatTimeout = 30 * time.Second
 	statePollEvery   = 100 * time.Millisecond
@@ -26,7 +26,7 @@ const (
 type OwnedError struct {
 	Link, Owner string
 	Why         string
-	Stop        *offsetsync.Stop // that ended the link; nil where another instance has it
+	Stop        *offsetsync.Stop // the failover's stop that ended the link; nil if another instance owns it
 }
 
 // Error implements error.
@@ -48,9 +48,8 @@ type ownership struct {
 // Owned is closed once this process owns the link: nothing may be changed on the target before.
 func (m *Manager) Owned() <-chan struct{} { return m.owner.owned }
 
-// own makes this lockstep cluster the link's owner, or returns an OwnedError. It looks before it claims: while another
-// owner beats, nothing is written and no producer id asked for, unless Options.TakeOver says so. With Options.Wait it
-// stands by as long as that lasts.
+// own makes this instance the link's owner, or returns an OwnedError. While another owner sends heartbeats, it writes nothing
+// and requests no producer id, unless Options.TakeOver is set. With Options.Wait it stands by until that owner is gone.
 func (ow *ownership) own(ctx context.Context) error {
 	src, err := ow.src.ID(ctx)
 	if err != nil {
@@ -77,7 +76,7 @@ func (ow *ownership) own(ctx context.Context) error {
 	}
 }
 
-// tryOwn claims the link when its present owner is gone. It returns false when there is another owner to be judged.
+// tryOwn claims the link if its owner is gone. It returns false if the claim has changed meanwhile, and must be read again.
 func (ow *ownership) tryOwn(ctx context.Context, ours offsetsync.Claim) (bool, error) {
 	if err := ow.view.Barrier(ctx); err != nil {
 		return false, err
@@ -88,7 +87,7 @@ func (ow *ownership) tryOwn(ctx context.Context, ours offsetsync.Claim) (bool, e
 	held, found := ow.view.Claim()
 	other := found && otherSource(held, ours.SourceCluster)
 	if other {
-		// The link is ours to look after, but its claim names the old source until an operator accepts the new one.
+		// The claim keeps naming the old source cluster until an operator accepts the new one.
 		ow.source.stopForOtherCluster(otherSourceText(ow.src.Name(), held, ours.SourceCluster))
 		ours.SourceCluster = held.SourceCluster
 	}
@@ -103,7 +102,7 @@ func (ow *ownership) tryOwn(ctx context.Context, ours offsetsync.Claim) (bool, e
 			if gone, err := ow.awaitOwnerGone(ctx, held); err != nil || !gone {
 				return false, err
 			}
-			if err := ow.stopError(); err != nil { // by a failover, while we listened
+			if err := ow.stopError(); err != nil { // a failover may have stopped the link during the wait
 				return false, err
 			}
 		}
@@ -125,15 +124,14 @@ func (ow *ownership) claim(ctx context.Context, held, ours offsetsync.Claim) (bo
 	case current.ID == ours.ID:
 		ow.log.Info("claimed the link", "owner", ow.opt.Owner)
 		return true, nil
-	case current.Owner == ow.opt.Owner, ow.opt.Wait: // another node of this cluster was faster: look again
+	case current.Owner == ow.opt.Owner, ow.opt.Wait: // another node or instance was faster: read its claim
 		return false, nil
 	}
 	return false, &OwnedError{Link: ow.opt.Link, Owner: current.Owner, Why: "another instance claimed it at the same moment"}
 }
 
-// awaitOwnerGone listens to the owner of another claim. It returns true once the owner has been silent for long enough on our own
-// clock, false when the claim is not the newest any more or was released. While the owner lives it goes on with
-// Options.Wait, else it returns an OwnedError.
+// awaitOwnerGone watches the heartbeats of a claim's owner. It returns true after heartbeatTimeout without one, and false if
+// the claim is replaced or released. On a heartbeat it returns an OwnedError, or keeps waiting with Options.Wait.
 func (ow *ownership) awaitOwnerGone(ctx context.Context, held offsetsync.Claim) (gone bool, err error) {
 	ow.log.Info("another instance owns the link; checking whether it is alive", "owner", held.Owner, "seconds", heartbeatTimeout.Seconds())
 	if ow.opt.Wait {
@@ -143,7 +141,7 @@ func (ow *ownership) awaitOwnerGone(ctx context.Context, held offsetsync.Claim) 
 	alive := false
 	for since := ow.now(); ; {
 		if ow.now().Sub(since) >= heartbeatTimeout {
-			// Who does not hear may be deaf: what was said up to now counts.
+			// This process may lag in reading the state topic, so read it to its end before deciding.
 			if err := ow.view.Barrier(ctx); err != nil {
 				return false, err
 			}
@@ -180,7 +178,7 @@ type Standby struct {
 	Since   time.Time // since when this instance stands by
 }
 
-// Standby returns whom this instance waits for, nil when it does not stand by.
+// Standby returns the owner that this instance waits for, or nil.
 func (m *Manager) Standby() *Standby { return m.owner.standby.Load() }
 
 // guard ends the manager as soon as another claim or a stop appears.
@@ -192,7 +190,7 @@ func (ow *ownership) guard(ctx context.Context) {
 	})
 }
 
-// sendHeartbeats shows that the owner lives.
+// sendHeartbeats writes a heartbeat to the state topic every heartbeatEvery, until ctx ends.
 func (ow *ownership) sendHeartbeats(ctx context.Context) {
 	tick := time.NewTicker(heartbeatEvery)
 	defer tick.Stop()
@@ -217,10 +215,9 @@ func (ow *ownership) sendHeartbeats(ctx context.Context) {
 	}
 }
 
-// Superseded says that the link is not ours any more, as far as the state topic was read; nil while it is.
+// Superseded returns an OwnedError if another instance owns the link or a failover has stopped it, as far as the state topic was read.
 func (m *Manager) Superseded() error { return m.superseded() }
 
-// superseded returns an error when the state topic says that somebody else owns the link, or that it was stopped.
 func (lk *link) superseded() error {
 	if err := lk.stopError(); err != nil {
 		return err
@@ -231,7 +228,7 @@ func (lk *link) superseded() error {
 	return nil
 }
 
-// stopError returns an error when a stop of the link is in force.
+// stopError returns an OwnedError if a stop of the whole link is active.
 func (lk *link) stopError() error {
 	for _, s := range lk.view.Stops() {
 		if !s.Lifted && len(s.Topics) == 0 {
@@ -259,10 +256,10 @@ func (op *opener) checkOwner(ctx context.Context, es []*entry) []*entry {
 	return es
 }
 
-// KeepClaim lets the claim stand when Run ends: the link is about to be started again by its present owner.
+// KeepClaim keeps the link claimed when Run ends, because the same owner is about to restart it.
 func (m *Manager) KeepClaim() { m.owner.keepClaim.Store(true) }
 
-// releaseClaim marks the claim as given up, after everything ended cleanly, so that another instance need not wait.
+// releaseClaim gives the link up after a clean shutdown, so that another instance need not wait for the heartbeat timeout.
 func (ow *ownership) releaseClaim(ctx context.Context) {
 	c, ok := ow.view.Claim()
 	if !ok || c.Owner != ow.opt.Owner || ow.keepClaim.Load() {

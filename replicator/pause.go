@@ -12,17 +12,17 @@ import (
 	"lockstep/replicator/internal/orders"
 )
 
-// A pause is durable before the first lane leaves, and lifted before the first one comes back. Whoever dies in between leaves
-// a link that starts paused, or copying; ordering the same again finishes it.
+// A pause is stored before the first lane drains, and lifted before the first one resumes. After a crash in between, the link
+// starts as the state topic says, and repeating the command finishes it.
 
 func (lk *link) pauses() orders.Pauses { return lk.view.Pauses() }
 
-// pausing is how a lane leaves for a pause.
+// pausing returns the departure of a lane that drains for a pause.
 func pausing(p model.Pause) departure {
 	return departure{state: model.StatePaused, reason: orders.PauseReason(p), detail: orders.PauseText(p)}
 }
 
-// showPaused shows a lane as paused that was not opened, with its stored figures.
+// showPaused shows a lane that was never opened here as paused, with its stored cursor.
 func (l *lane) showPaused(v *offsetsync.View, p model.Pause) {
 	if st, ok := v.Lane(l.id); ok {
 		l.showStored(st)
@@ -85,7 +85,7 @@ func (cs *commands) pauseOne(ctx context.Context, o model.Order, topic, subject 
 	return cs.finishStep(o, step, err)
 }
 
-// pausable lists the lanes that a pause of a topic, "" for all, would end, or lifting it would open.
+// pausable lists the lanes that pausing or resuming a topic would change. The topic "" is the whole link.
 func (cs *commands) pausable(kind model.OrderKind, topic string) (lanes []*lane) {
 	otherPauses := slices.DeleteFunc(cs.pauses(), func(p model.Pause) bool { return p.Topic == topic })
 	for _, l := range cs.all() {
@@ -112,7 +112,7 @@ func (cs *commands) pauseLanes(ctx context.Context, o model.Order, topic string,
 			return err
 		}
 	}
-	cs.offers.Lock() // lanes that are taken up from here on see the pause; those before are in this list
+	cs.offers.Lock() // lanes that are offered from now on see the pause; earlier ones are in this list
 	lanes := cs.pausable(model.OrderPause, topic)
 	cs.offers.Unlock()
 	if !cs.drainer.release(ctx, lanes, pausing(*stored)) {
@@ -150,7 +150,7 @@ func (l *lane) unpause() {
 	defer l.mu.Unlock()
 	switch {
 	case l.pausingLocked():
-		l.restartAfterDrainLocked() // only a lane that has ended is opened again
+		l.restartAfterDrainLocked() // a lane is reopened only after it has drained
 	case l.phase == phasePaused:
 		l.resumeLocked()
 	}
@@ -166,7 +166,7 @@ func (m *Manager) followOtherWorkers(ctx context.Context) {
 	})
 }
 
-// followPauses ends lanes that a pause holds, and opens those that none holds any more.
+// followPauses drains the lanes of paused topics, and resumes all others.
 func (dr *drainer) followPauses() {
 	pauses := dr.pauses()
 	for _, l := range dr.all() {

@@ -16,12 +16,12 @@ import (
 	"lockstep/replicator/internal/recovery"
 )
 
-// refusal is why a lane cannot go on behind what it has prepared.
+// refusal is why a lane cannot continue, usually a record after the prepared ones that cannot be sent.
 type refusal struct {
 	reason model.Reason
 	detail string
 	next   int64        // the source offset after the records, 0 if it is not known
-	final  bool         // it was tried again often enough
+	final  bool         // its retries are used up
 	limits batch.Limits // that the record was checked against, without Now
 }
 
@@ -33,8 +33,8 @@ type preparers struct {
 	cleanups cleanups  // of the source's topics
 }
 
-// serve checks, shapes and numbers what was fetched, one lane at a time. Several run side by side, so that one
-// lane's expensive batch delays no other.
+// serve prepares the chunks of queued lanes until ctx ends. Several run side by side, so that one lane's expensive batch
+// delays no other lane.
 func (ps *preparers) serve(ctx context.Context) {
 	for ctx.Err() == nil {
 		// One chunk at a time, so that a busy lane keeps no worker from the others.
@@ -93,7 +93,7 @@ func (l *lane) prepareChunk() bool {
 	return true
 }
 
-// buildOrRefuse is shape for batches of any kind: one that lockstep itself stumbles over stops its lane, and no other one.
+// buildOrRefuse is build, but turns a panic into a refusal, so that a bug stops only one lane.
 func (w *batchBuilder) buildOrRefuse() {
 	before := w.at
 	defer func() {
@@ -106,7 +106,7 @@ func (w *batchBuilder) buildOrRefuse() {
 		for _, o := range w.out {
 			o.drop()
 		}
-		w.out, w.jumps, w.at = nil, nil, before // nothing of the chunk is half done
+		w.out, w.jumps, w.at = nil, nil, before // discard the partial result
 		w.refuse(model.ReasonInternal, 0, fmt.Sprintf("bug in Lockstep while processing the records from source offset %d on: %s", before.src, phrase.Panic(r)))
 	}()
 	w.build()
@@ -160,7 +160,8 @@ func (l *lane) advanceLocked() {
 	l.landing.cursor.Src, l.landing.cursor.SrcEpoch = max(l.landing.cursor.Src, l.prepare.at.src), l.prepare.at.srcEpoch
 }
 
-// batchBuilder turns one chunk into numbered batches and plan entries. It touches no shared state.
+// batchBuilder turns one chunk into batches with sequence numbers, and the jumps of their source offsets. It runs without the
+// lane's lock.
 type batchBuilder struct {
 	lane   *lane
 	term   model.Term
@@ -205,12 +206,12 @@ func (w *batchBuilder) build() {
 	}
 }
 
-// advance moves the shaper's place over batch h, up to source offset next.
+// advance moves the builder's cursor over batch h, up to source offset next.
 func (w *batchBuilder) advance(h batch.Header, next int64) {
 	w.at.src, w.at.srcEpoch = next, h.LeaderEpoch
 }
 
-// addBatch chooses the form: pass when nothing in the batch has to change, else rebuild. Under rules no batch passes.
+// addBatch passes a batch through if only its header has to change, and otherwise rebuilds it. Under rules no batch passes through.
 func (w *batchBuilder) addBatch(h batch.Header, b []byte) {
 	singly := h.BaseOffset < w.singlyTo
 	if w.run == nil && !singly && h.Passable(w.at.src) && w.limits.Admit(h) {
@@ -220,7 +221,7 @@ func (w *batchBuilder) addBatch(h batch.Header, b []byte) {
 	w.rebuild(h, b)
 }
 
-// rebuild decodes a batch, leaves out what was copied before, and encodes the rest as dense create-time batches.
+// rebuild decodes a batch, drops the records before the cursor, and encodes the rest without offset holes and with CreateTime.
 func (w *batchBuilder) rebuild(h batch.Header, b []byte) {
 	if w.run != nil {
 		w.applyRules(h, b)
@@ -234,7 +235,8 @@ func (w *batchBuilder) rebuild(h batch.Header, b []byte) {
 	w.encodeAll(slices.DeleteFunc(rs, w.stop.excludes), h)
 }
 
-// encodeAll encodes records from batch h on together, or each alone where the lane looks for one that the target rejects.
+// encodeAll encodes records together, or one per batch while the lane searches for the one that the target rejects. h is the
+// header of their first source batch.
 func (w *batchBuilder) encodeAll(rs []batch.Record, h batch.Header) {
 	if h.BaseOffset >= w.singlyTo {
 		w.encode(rs, h)
@@ -251,7 +253,7 @@ func (w *batchBuilder) refuseCorrupt(h batch.Header, err error) {
 	w.refuse(model.ReasonCorrupt, h.Next(), fmt.Sprintf("source offsets %d to %d: %v", h.BaseOffset, h.Next()-1, err))
 }
 
-// encode makes batches of records, up to the first that the target would refuse.
+// encode makes batches of records, up to the first that the target would reject.
 func (w *batchBuilder) encode(rs []batch.Record, h batch.Header) {
 	good, err := batch.CheckRecords(rs, w.limits)
 	if len(good) > 0 {
@@ -262,7 +264,7 @@ func (w *batchBuilder) encode(rs []batch.Record, h batch.Header) {
 	}
 }
 
-// encodeGood makes batches in the codec of h, as many as the target's limit asks for.
+// encodeGood makes batches in the codec of h, each within the target's size limit.
 func (w *batchBuilder) encodeGood(rs []batch.Record, h batch.Header) {
 	built, err := w.codecs.Encode(rs, h.Codec(), w.limits.MaxBytes)
 	if err != nil {
@@ -285,7 +287,7 @@ func (w *batchBuilder) emitBuilt(h batch.Header, part batch.Built) {
 	w.emit(part.Bytes, part.Runs, h, part.MaxTimestamp, formRebuild)
 }
 
-// emit numbers a batch and notes where its records' source offsets jump.
+// emit stamps a batch with the producer id and its sequence, and notes where its records' source offsets jump.
 func (w *batchBuilder) emit(raw []byte, runs []model.Run, h batch.Header, maxTS int64, f form) {
 	batch.Stamp(raw, w.term.PID, w.term.Epoch, model.Seq(w.at.count))
 	if err := batch.Check(raw, w.limits); err != nil {
@@ -296,7 +298,7 @@ func (w *batchBuilder) emit(raw []byte, runs []model.Run, h batch.Header, maxTS 
 	*o = outgoing{lane: w.lane, raw: raw, count: w.at.count, srcEpoch: h.LeaderEpoch, maxTS: maxTS, form: f, fetched: w.chunk.at,
 		srcFrom: runs[0].Src, final: h.BaseOffset < w.singlyTo}
 	if f == formPass {
-		o.buf = w.chunk.buf.hold() // raw points into the fetch answer
+		o.buf = w.chunk.buf.hold() // raw points into the fetch response
 	} else {
 		o.buf = newBuffer(w.lane.m.budget, int64(len(raw)))
 	}
@@ -335,7 +337,7 @@ type form int
 
 const (
 	formPass    form = iota // the compressed bytes as they came, with a patched header
-	formRebuild             // decoded and encoded anew
+	formRebuild             // decoded and encoded again
 	formMerge               // several small batches, decoded and joined
 	formCount
 )
@@ -350,7 +352,7 @@ func (f form) String() string {
 	return "rebuild"
 }
 
-// refusalReason maps what batch.Check refuses to the lane's reason.
+// refusalReason returns the lane's reason for an error of batch.Check.
 func refusalReason(err error) model.Reason {
 	var r *batch.Refusal
 	if errors.As(err, &r) {
@@ -359,7 +361,7 @@ func refusalReason(err error) model.Reason {
 	return model.ReasonRefused
 }
 
-// prior returns the records that the target has already, for the next opening. A rebuilt or recreated target has none.
+// prior returns, for the next opening, the producers whose records the target has already. A rebuilt or recreated target has none.
 func (e *entry) prior() *offsetsync.Prior {
 	if !e.found || e.next.Anew || !recovery.SameTarget(e.state.Opening.Identity, e.ident) || e.otherSource() {
 		return nil
@@ -372,7 +374,7 @@ func (w *batchBuilder) alreadyOnTarget(h batch.Header) bool {
 	return len(w.prior) > 0 && slices.Contains(w.prior, h.PID)
 }
 
-// outgoing is one numbered batch. It keeps its bytes until it is settled, so that it can be sent again unchanged.
+// outgoing is one batch with its sequence number. It keeps its bytes until it is acknowledged, so that a retry is identical.
 type outgoing struct {
 	lane     *lane
 	raw      []byte
@@ -380,7 +382,7 @@ type outgoing struct {
 	n        int64
 	srcFrom  int64 // its records' source offsets: [srcFrom, srcTo)
 	srcTo    int64
-	srcEnd   int64 // the cursor's Src once this batch has landed
+	srcEnd   int64 // the cursor's Src once this batch is acknowledged
 	srcEpoch int32
 	maxTS    int64
 	form     form
@@ -388,13 +390,13 @@ type outgoing struct {
 	buf      *buffer
 	fetched  time.Time
 	final    bool        // it is not to be merged: it was sent, has been through a merge, or must go alone
-	parts    []*outgoing // set while it has no bytes and stands for the merge of these
+	parts    []*outgoing // of a placeholder without bytes: the batches that are being merged
 }
 
 // outgoingBytes is about the memory that an outgoing takes besides its bytes. It counts where batches are tiny.
 const outgoingBytes = 192
 
-// size is what the batch adds to lane.load.held.
+// size is what the batch adds to loadState.buffered.
 func (o *outgoing) size() int64 { return int64(len(o.raw)) + outgoingBytes }
 
 // drop releases the bytes, so that nothing keeps more memory than the budget counts.

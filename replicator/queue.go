@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// queue hands lanes to workers: a lane stands in it at most once, and one that is pushed while a worker has it comes
-// up again. Its lock is a leaf: nothing else is locked under it.
+// queue hands lanes to workers. It holds a lane at most once; a lane that is pushed while a worker has it is queued again. Its
+// lock is a leaf: no other lock is taken under it.
 type queue struct {
 	mu    sync.Mutex // guards the two fields below
 	items []*lane
@@ -98,7 +98,7 @@ func (q *queue) signal() {
 }
 
 // withoutFirst clears and removes the first item, which could otherwise keep a whole fetch response in memory. A slice that
-// becomes empty keeps its place, so that steady traffic allocates nothing for it.
+// becomes empty keeps its capacity, so that steady traffic allocates nothing for it.
 func withoutFirst[T any](items []T) []T {
 	if clear(items[:1]); len(items) == 1 {
 		return items[:0]

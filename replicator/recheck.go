@@ -24,7 +24,7 @@ const (
 type recheckState struct {
 	at     int64 // a source offset
 	done   int
-	failed bool // the last attempt did, and is not counted
+	failed bool // the last check failed, and is not counted
 	queued bool
 }
 

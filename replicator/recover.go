@@ -11,7 +11,8 @@ import (
 	"lockstep/replicator/internal/recovery"
 )
 
-// readTails reads from the target what the ended terms wrote, and returns the entries whose next opening is known by that.
+// readTails reads what the sealed terms wrote to the target after their stored cursors. It returns the entries whose next
+// opening it has set.
 func (op *opener) readTails(ctx context.Context, es []*entry) (ready []*entry) {
 	recovered := make([]bool, len(es))
 	logread.InRounds(ctx, op.src, op.dst, op.atOnce, len(es), func(i int, src, dst logread.Cluster) {
@@ -30,7 +31,8 @@ func (op *opener) readTails(ctx context.Context, es []*entry) (ready []*entry) {
 	return ready
 }
 
-// recoverCursor reads what the old term appended up to its marker, and joins it with the plan: the lane's exact position.
+// recoverCursor reads the old term's batch headers up to the marker, and joins them with the stored plan. That gives the exact
+// source offset at which the next opening starts.
 func (op *opener) recoverCursor(ctx context.Context, e *entry) bool {
 	st, ok := op.view.Lane(e.lane.id)
 	if !ok || st.Opening.N != e.state.Opening.N || st.Opening.Nonce != e.state.Opening.Nonce {
@@ -79,7 +81,7 @@ func unreplicated(was *kafka.Producer, t model.Term, count int64) bool {
 	return was != nil && was.PID == t.PID && was.Epoch == t.Epoch && was.LastSequence >= 0 && model.Unwrap(was.LastSequence, count) >= count
 }
 
-// sealedEnd is the target offset behind the marker, at or behind which nothing of an older term stands.
+// sealedEnd returns the target offset after the marker. No older term has records from there on.
 func sealedEnd(ctx context.Context, e *entry) (int64, error) {
 	if e.sealed.Sealed() {
 		return e.sealed.Marker + 1, nil
@@ -105,7 +107,7 @@ func (op *opener) recoveryFailed(e *entry, err error) {
 	}
 }
 
-// check compares what a recovery found on the target with the source.
+// check returns the comparison of a recovered tail with the source.
 func (op *opener) check(e *entry, tail offsetsync.Tailed) recovery.Check {
 	return recovery.Check{
 		Comparer: recovery.Comparer{Src: e.src, Dst: e.dst, Codecs: op.codecs,

@@ -35,7 +35,7 @@ func CopyOf(id model.Lane, st offsetsync.LaneState) Copy {
 		Map: st.Map, Epochs: logread.History(st.Cursor, st.Epochs)}
 }
 
-// Under returns c for a link whose present rules are set.
+// Under returns c with the link's current rules.
 func (c Copy) Under(set *rules.Set) Copy {
 	c.Rules = set
 	return c
@@ -77,8 +77,8 @@ type sourceComparer struct {
 // compareWindow is how many source offsets are searched for a record that both sides have, when compaction removed the newest one.
 const compareWindow = 256
 
-// compare looks at the newest copied record first, which settles the usual case with one read on each side. Otherwise an unclean
-// election may have replaced the end of the log, so the records below the offset at which the logs diverge decide.
+// compare checks the newest copied record first, which settles the usual case with one read on each cluster. Otherwise an
+// unclean election may have replaced the end of the log, so the records below the offset at which the logs diverge decide.
 func (c sourceComparer) compare(ctx context.Context) Comparison {
 	if c.Map == nil {
 		return Comparison{}
@@ -196,7 +196,8 @@ func CompareMirrors(ctx context.Context, dst *kafka.Cluster, terms []model.Term,
 	return out
 }
 
-// compareMirror looks at the newest copied record that the log is long enough for. A log that only lost its end still has it.
+// compareMirror checks the producer of the newest copied record below the mirror's high watermark. A mirror that was only
+// truncated still has that record.
 func compareMirror(ctx context.Context, dst logread.Cluster, p kafka.Part, log logread.Bounds, terms []model.Term, st offsetsync.LaneState) Comparison {
 	if log.Err != nil || st.Map == nil {
 		return Comparison{Err: log.Err}
@@ -217,7 +218,7 @@ func compareMirror(ctx context.Context, dst logread.Cluster, p kafka.Part, log l
 	return Comparison{Recreated: fmt.Sprintf("offset %d of %s holds a batch of producer %d, not the record that was copied there", at.Dst, p, h.PID)}
 }
 
-// copiedBy reports whether a batch can be the one in which a lane's record stands at a target offset below the stored cursor.
+// copiedBy reports whether h can be the batch that holds a lane's record at target offset off, which is below the stored cursor.
 func copiedBy(h batch.Header, off int64, terms []model.Term, st offsetsync.LaneState) bool {
 	t := st.Opening.Term
 	switch {
@@ -235,5 +236,5 @@ func copiedBy(h batch.Header, off int64, terms []model.Term, st offsetsync.LaneS
 	return slices.ContainsFunc(terms, func(t model.Term) bool { return t.PID == h.PID || strings.HasPrefix(t.Owner, FailbackOwner) })
 }
 
-// FailbackOwner is how the owner of a term begins in which a failback stored the offset map of the other direction.
+// FailbackOwner starts the owner of a term in which a failback stored the offset map of the other direction.
 const FailbackOwner = offsetsync.FailbackOwner

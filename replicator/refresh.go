@@ -10,17 +10,17 @@ import (
 	"lockstep/replicator/internal/orders"
 )
 
-// A refresh is a rebuild that starts at the topic's start, records no gap, and needs no stopped lane. The caller has checked that the
-// link is a staging link, has stored the order's period, and has made compacted mirrors accept DeleteRecords.
+// A refresh is a rebuild that starts at the topic's configured start, records no gap, and needs no stopped lane. The caller
+// has checked that the link is a staging link, has stored the command's period, and has made compacted mirrors accept DeleteRecords.
 
-// refreshSubjects returns this process's lanes of an order's topics.
+// refreshSubjects returns this process's lanes of a command's topics.
 func (cs *commands) refreshSubjects(o model.Order) []*lane {
 	return cs.lanesWhere(func(p orders.Snapshot) bool {
 		return slices.Contains(o.Topics, p.Lane.Topic) && p.State != model.StateClosed
 	})
 }
 
-// giveRefresh hands a lane the intent to be refreshed, as soon as it can take one. waits is as in give.
+// giveRefresh hands a lane the intent to be refreshed, as soon as it can take one. needsTopic is as in giveIntent.
 func (cs *commands) giveRefresh(ctx context.Context, l *lane, it *intent, needsTopic bool) error {
 	for !l.interrupt(it) {
 		switch phase := l.currentPhase(); {
@@ -57,7 +57,8 @@ func (l *lane) interrupt(it *intent) bool {
 // refreshes reports whether the intent is a refresh. it may be nil.
 func (it *intent) refreshes() bool { return it != nil && it.refresh }
 
-// carriedOutBy reports whether an opening has carried out the intent. A lane that is refreshed may have been opened as usual since the order.
+// carriedOutBy reports whether an opening has carried out the intent. A lane that is refreshed may have had an ordinary
+// opening since the command.
 func (it *intent) carriedOutBy(o offsetsync.Opening) bool {
 	return o.N > it.opening && (o.Anew || !it.refresh)
 }

@@ -14,9 +14,9 @@ import (
 	"lockstep/replicator/internal/logread"
 )
 
-// repair finds out what became of batches without a clear answer, for a group of lanes of one target broker. The lane
-// still holds their bytes: what the log has is settled, the rest is sent again byte for byte, so that a late first copy
-// and its repetition are one to the broker.
+// repair finds out which failed batches the target has written, for a group of lanes of one broker. Batches that are in the
+// log count as acknowledged. The others are sent again byte for byte, so that the broker drops the duplicate if the first
+// attempt still arrives.
 func (op *opener) repair(ctx context.Context, lanes []*lane) {
 	parts := xslices.Map(lanes, (*lane).dstPart)
 	reqCtx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -40,7 +40,7 @@ func (op *opener) repairLane(ctx context.Context, dst logread.Cluster, l *lane, 
 	from, term := l.mended()
 	for h, err := range logread.Headers(ctx, dst, p, from, end) {
 		if errors.Is(err, kerr.OffsetOutOfRange) {
-			l.endRepair(err) // what stood there was deleted: only an opening finds the position then
+			l.endRepair(err) // the batches were deleted, so only a recovery can find the cursor
 			return
 		}
 		if err != nil {
@@ -69,9 +69,8 @@ var (
 	errCompacted       = errors.New("compaction has removed a batch that was written but not acknowledged")
 )
 
-// settleByHeader settles the lane's oldest unacknowledged batch if h is its header. Markers and other producers' batches only move
-// offsets. A lane that was stopped and reopened while its log was read has other batches by now, which may look like the
-// earlier ones.
+// settleByHeader acknowledges the lane's oldest queued batch if h is its header. It skips markers and other producers'
+// batches. A lane that was reopened while its log was read has other batches by now, which may look like the earlier ones.
 func (l *lane) settleByHeader(h batch.Header, t model.Term) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -128,7 +127,7 @@ func (l *lane) endRepair(err error) {
 	switch {
 	case errors.Is(err, errNewerEpoch):
 		l.markFencedLocked()
-	case errors.Is(err, errCompacted): // only a recovery can tell where its records were
+	case errors.Is(err, errCompacted): // only a recovery can find the offsets of its records
 		l.needReopenLocked()
 	case err != nil:
 		l.m.log.Warn("target log disagrees", "lane", l.id.String(), "error", err)

@@ -15,17 +15,17 @@ import (
 	"lockstep/replicator/internal/logread"
 )
 
-// A source is replaced when another cluster answers in its place, or the same one after it was restored from an older
-// copy. Offsets then mean other records. The link stops as a whole, before anything is written, until an operator has
-// looked: nothing is cut and nothing is mixed.
+// A source is replaced when another cluster responds at its address, or the same cluster after it was restored from an older
+// backup. Its offsets then mean other records. The whole link stops before it writes anything, until an operator accepts the source.
 
-// Replacement says that the link's source is not what was copied from.
+// Replacement says that the link's source is no longer the one that it copied from.
 type Replacement struct {
 	Detail string
 	Since  time.Time
-	// Rewound says that it is the same cluster, restored from an older copy: only who reads a partition that lost records sees that.
+	// Rewound says that the same cluster was restored from an older backup. Only a worker that reads a partition which lost
+	// records detects that.
 	Rewound bool
-	Under   Acceptance // what was accepted when it was found
+	Under   Acceptance // the accepted source when the replacement was found
 }
 
 // sourceGuard keeps every lane stopped while the source is a replaced one.
@@ -36,8 +36,7 @@ type sourceGuard struct {
 	changed chan struct{} // closed when current changes
 }
 
-// Replaced returns what is known about a replaced source, nil while there is nothing, and a channel that is closed when
-// that changes.
+// Replaced returns the source's replacement, or nil, and a channel that is closed when that changes.
 func (m *Manager) Replaced() (*Replacement, <-chan struct{}) {
 	m.source.mu.Lock()
 	defer m.source.mu.Unlock()
@@ -83,7 +82,8 @@ func (sg *sourceGuard) stopForRestored(detail string) {
 	sg.stopFor(Replacement{Detail: detail, Since: sg.now(), Under: sg.acceptance(), Rewound: true})
 }
 
-// Heed stops the whole link for what another worker of this owner has found, unless an operator has accepted the source since.
+// Heed stops the whole link for a replacement that another worker of this owner has found, unless an operator has accepted the
+// source since.
 func (m *Manager) Heed(r Replacement) {
 	if r.Under == m.acceptance() {
 		m.source.stopFor(r)
@@ -101,10 +101,10 @@ func (sg *sourceGuard) stopFor(r Replacement) {
 	}
 }
 
-// stopIfReplaced stops a lane while the source is a replaced one, and reports whether it is. A lane that had stopped before
-// keeps its own reason: accepting the source would not help it. One that is paused reads nothing, and stays so.
+// stopIfReplaced reports whether the source is replaced, and then stops the lane. A lane that had stopped before keeps its own
+// reason, since accepting the source would not help it. A paused lane stays paused.
 func (sg *sourceGuard) stopIfReplaced(l *lane) bool {
-	l.mu.Lock() // first: whoever accepts the source looks at each lane afterwards
+	l.mu.Lock() // before the check: acceptSource clears the replacement, and then restarts the stopped lanes
 	defer l.mu.Unlock()
 	r := sg.replacement()
 	if r == nil {
@@ -116,8 +116,8 @@ func (sg *sourceGuard) stopIfReplaced(l *lane) bool {
 	return true
 }
 
-// LookAtSource compares the source's cluster id with the one that the link copied from, and stops the link when it is
-// another one. It reports whether the link is stopped for that.
+// LookAtSource compares the source's cluster id with the one that the link copied from, and stops the link if they differ. It
+// reports whether the link is stopped for a replaced source.
 func (m *Manager) LookAtSource(ctx context.Context) (bool, error) {
 	id, err := m.src.ID(ctx)
 	if err != nil {
@@ -143,7 +143,7 @@ func rewoundText(l *lane, f logread.Fork, top int64) string {
 		"it was restored from an older copy", l.id.Topic, l.id.Partition, top, f.Last, f.Leader, f.End)
 }
 
-// showStoppedLanes makes lanes that an earlier run copied visible while the link is stopped and nobody offers any.
+// showStoppedLanes adds the lanes of earlier runs to the status, since none is offered while the source is replaced.
 func (sg *sourceGuard) showStoppedLanes() {
 	for _, id := range sg.earlierLanes() {
 		st, _ := sg.view.Lane(id)
@@ -156,9 +156,8 @@ func (sg *sourceGuard) showStoppedLanes() {
 	}
 }
 
-// checkSourceRestored looks whether the source still has what the given lanes copied, before anything is written for them, and
-// returns them; none when the source was replaced. A source that does not answer says nothing: whoever reads from it next
-// looks again.
+// checkSourceRestored compares the source's leader epochs with the lanes' cursors, before anything is written. It returns no
+// entries if the source was replaced. An unreachable source passes: the next fetch or recovery checks again.
 func (op *opener) checkSourceRestored(ctx context.Context, es []*entry) []*entry {
 	epochs, by := make(map[kafka.Part]int32), make(map[kafka.Part]*entry)
 	for _, e := range es {
@@ -188,19 +187,18 @@ func (op *opener) checkSourceRestored(ctx context.Context, es []*entry) []*entry
 	return es
 }
 
-// restoreCheckTimeout bounds that look.
+// restoreCheckTimeout bounds checkSourceRestored.
 const restoreCheckTimeout = 5 * time.Second
 
-// accepted reports whether an operator accepted the source as it is after lanes of this term were copied: a source log that
-// is behind them is then one that was truncated.
+// accepted reports whether an operator accepted the source after this term started. A source log that ends before such a
+// term's cursor then counts as truncated, not as replaced.
 func (lk *link) accepted(term uint64) bool {
 	c, ok := lk.view.Claim()
 	return ok && term <= c.AcceptedTerm
 }
 
-// acceptSource goes on with a source that was replaced on purpose: a claim that follows the present one says so for ever.
-// Lanes whose topic has the same id go on, or are cut where the source's log ends; others show that their topic is another
-// one.
+// acceptSource resumes the link with a source that was replaced on purpose, and records that in a new claim. Lanes whose topic
+// has the same id resume, at the truncation point if the source lost records. The others stop as recreated.
 func (cs *commands) acceptSource(ctx context.Context, o model.Order) ([]model.OrderStep, error) {
 	step := model.OrderStep{Subject: cs.opt.Link, State: string(model.StateStopped) + ": " + string(model.ReasonSourceReplaced)}
 	r := cs.source.replacement()
@@ -227,7 +225,7 @@ func (cs *commands) acceptSource(ctx context.Context, o model.Order) ([]model.Or
 	return []model.OrderStep{step}, nil
 }
 
-// claimSource makes durable that the link copies from this cluster, as it is now.
+// claimSource stores a claim that names the source's current cluster id and the newest term.
 func (cs *commands) claimSource(ctx context.Context, id string, o model.Order) error {
 	held, ok := cs.view.Claim()
 	if !ok || held.Owner != cs.opt.Owner {
@@ -249,8 +247,7 @@ func (cs *commands) claimSource(ctx context.Context, id string, o model.Order) e
 	return nil
 }
 
-// restartLanes opens the lanes that the replaced source had stopped. Those that nobody has offered yet are forgotten: they
-// were only shown.
+// restartLanes restarts the lanes that the replaced source had stopped. It removes those that were never offered, and only shown.
 func (sg *sourceGuard) restartLanes() {
 	var back []*lane
 	sg.lanesMu.Lock()

@@ -30,23 +30,23 @@ import (
 type intent struct {
 	kind        model.OrderKind
 	reason      string
-	stoppedFor  refusal   // what the lane was stopped for
-	wasRunning  bool      // it was not: it was retrying or copying
-	opening     uint64    // the lane's newest opening when it was ordered: a newer one has taken the order
+	stoppedFor  refusal   // why the lane was stopped
+	wasRunning  bool      // the lane was retrying or copying, and was stopped for this command
+	opening     uint64    // the lane's newest opening before the command; a newer one has carried it out
 	to          int64     // skip: the source offset to resume at
 	afterGap    bool      // retry: resume after what the source has deleted
-	from        int64     // adopt, refresh: what to ask the source's leader for
+	from        int64     // adopt, refresh: the timestamp or special offset for ListOffsets
 	logStart    int64     // adopt: the source's log start offset; what is not copied from there on is a gap
 	adoption    *adoption // adopt: the match to resume after; nil: at from
 	automatic   bool      // adopt: no command waits for it
 	refresh     bool      // rebuild: it is a refresh
 	awaitsTopic bool      // rebuild: until the lane is offered with a target topic that is not the lost one
 	lost        model.TopicID
-	storedGap   model.Gap  // what went to the ledger
-	result      chan error // one element: nil once the lane goes, or why it does not
+	storedGap   model.Gap  // the gap that an earlier attempt has stored
+	result      chan error // gets one value: nil once the lane has started, or why it did not
 }
 
-// stopError is what an order hears when its lane stops instead of going.
+// stopError is the result of a command whose lane has stopped again.
 func stopError(r model.Reason, detail string) error {
 	return fmt.Errorf("stopped as %s: %s", r, detail)
 }
@@ -90,7 +90,7 @@ func (l *lane) restartWith(it *intent, needsTopic bool) bool {
 	l.prepare.singlyTo = 0
 	l.fetch.corrupt, l.fetch.errors = 0, 0
 	it.awaitsTopic = needsTopic && l.control.offered.Dst == it.lost
-	if it.awaitsTopic { // another worker's order may have had the topic made meanwhile
+	if it.awaitsTopic { // otherwise another worker may have created the topic meanwhile
 		l.awaitTopicLocked()
 		return true
 	}
@@ -129,7 +129,7 @@ func (op *opener) intentApplies(e *entry) bool {
 	return applies
 }
 
-// offsetQuery returns the special offset or the time stamp that the source's leader is asked for; false when the intent needs none.
+// offsetQuery returns the timestamp or special offset to list on the source, or false if the intent needs none.
 func (it *intent) offsetQuery() (at int64, ok bool) {
 	switch {
 	case it == nil, it.adoption != nil:
@@ -142,8 +142,8 @@ func (it *intent) offsetQuery() (at int64, ok bool) {
 	return 0, false
 }
 
-// repositions reports whether an entry is to be sealed and then placed where the operator said. It is false once an opening
-// has taken the order.
+// repositions reports whether an entry must be sealed, and then resumed where the command says. It is false once an opening
+// has carried out the command.
 func (it *intent) repositions(e *entry, owner string) bool {
 	if it == nil || e.found && it.carriedOutBy(e.state.Opening) {
 		return false
@@ -171,7 +171,7 @@ func (e *entry) otherSource() bool {
 	return e.newSource || e.state.Opening.Identity.Src.Differs(e.ident.Src)
 }
 
-// remainderText says up to where a lane's source is still on its target, when the target lost its log's end.
+// remainderText says up to which source offset a truncated target still has the lane's records.
 func remainderText(st offsetsync.LaneState, end int64) string {
 	if st.Map == nil {
 		return ""
@@ -205,8 +205,8 @@ func (e *entry) srcPart() kafka.Part {
 	return kafka.Part{Topic: e.lane.id.Topic, ID: e.ident.Src, Partition: e.lane.id.Partition}
 }
 
-// applyCleanSkip places the next opening of a cleanly ended lane where an operator said, in the same term: nothing of the old
-// position is in doubt. It reports false when the lane does not go.
+// applyCleanSkip applies a skip, or a retry after a gap, to a lane that ended cleanly. Its cursor is certain, so it stays in
+// its term. It returns false if the lane cannot be opened now.
 func (op *opener) applyCleanSkip(ctx context.Context, e *entry) bool {
 	it := e.intent
 	if it == nil || e.state.Opening.N > it.opening {
@@ -247,8 +247,8 @@ func (op *opener) skip(ctx context.Context, e *entry, src logread.Cluster, at mo
 	return op.recordGap(ctx, e, skipGap(e, at, to))
 }
 
-// skipGap is the gap of resuming at another source offset. Going back happens only where the source lost what the
-// target holds.
+// skipGap returns the gap of resuming at another source offset. That offset is lower only if the source lost records that the
+// target has.
 func skipGap(e *entry, at model.Cursor, to int64) model.Gap {
 	g := model.Gap{Lane: e.lane.id, From: at.Src, To: to, Reason: byRetention}
 	if e.intent.kind == model.OrderSkip {
@@ -264,7 +264,7 @@ func skipGap(e *entry, at model.Cursor, to int64) model.Gap {
 // recordGap makes a lost range durable before the lane passes it.
 func (op *opener) recordGap(ctx context.Context, e *entry, g model.Gap) bool {
 	if g == e.intent.storedGap {
-		return true // an attempt before this one came so far
+		return true // an earlier attempt has stored it
 	}
 	if !op.intentApplies(e) {
 		return false
@@ -277,7 +277,7 @@ func (op *opener) recordGap(ctx context.Context, e *entry, g model.Gap) bool {
 	return true
 }
 
-// openingAfterSeal makes the next opening of a lane that was sealed: at its recovered position, or where an operator said.
+// openingAfterSeal sets the next opening of a sealed lane: at its recovered cursor, or where an operator's command says.
 func (op *opener) openingAfterSeal(ctx context.Context, e *entry) bool {
 	if !e.repositioned {
 		return op.recoverCursor(ctx, e)
@@ -315,9 +315,9 @@ func (op *opener) openingAfterSeal(ctx context.Context, e *entry) bool {
 	return op.skipAfterSeal(ctx, e, closed.Cursor)
 }
 
-// previousEnd is how the lane's last opening ended, as far as that is certain: what the headers say, or, where they say nothing or
-// nothing that fits, what is stored; cut to what the target still holds. Where the target lost its log's end and others have
-// written in its place, nobody knows what that is (errTailLost): such a lane can only be rebuilt.
+// previousEnd returns how far the lane's last opening certainly got. It uses the batch headers or, if they are missing or do
+// not fit, the stored cursor, limited to the records that the target still has. If the target was truncated and other
+// producers wrote in that place, the end is unknown (errTailLost), and the lane can only be rebuilt.
 func (op *opener) previousEnd(ctx context.Context, e *entry, end int64, was *kafka.Producer) (offsetsync.Closed, error) {
 	st, ok := op.view.Lane(e.lane.id)
 	if !ok || st.Opening.Nonce != e.state.Opening.Nonce {
@@ -325,7 +325,7 @@ func (op *opener) previousEnd(ctx context.Context, e *entry, end int64, was *kaf
 	}
 	e.state = st
 	if !recovery.SameTarget(st.Opening.Identity, e.ident) {
-		return offsetsync.Closed{Cursor: st.Cursor}, nil // its log is gone
+		return offsetsync.Closed{Cursor: st.Cursor}, nil // the old mirror is gone
 	}
 	if recovery.LostEnd(st, e.end) {
 		return offsetsync.Closed{Cursor: recovery.Certain(st, e.end)}, nil
@@ -345,7 +345,7 @@ func (op *opener) previousEnd(ctx context.Context, e *entry, end int64, was *kaf
 	return offsetsync.Closed{Cursor: tail.Cursor, Landings: tail.Landings}, nil
 }
 
-// skipAfterSeal goes on at another source offset. What the target certainly holds is never copied a second time.
+// skipAfterSeal resumes a sealed lane at another source offset. Records that the target certainly has are never copied again.
 func (op *opener) skipAfterSeal(ctx context.Context, e *entry, at model.Cursor) bool {
 	to := e.intent.to
 	if e.intent.afterGap {
@@ -358,13 +358,14 @@ func (op *opener) skipAfterSeal(ctx context.Context, e *entry, at model.Cursor) 
 			e.lane.stop(it.stoppedFor.reason, it.stoppedFor.detail)
 			return false
 		}
-		to, e.intent = at.Src, nil // it goes on trying where it stands
+		to, e.intent = at.Src, nil // the lane keeps retrying at its cursor
 	}
 	e.next.Origin.Src = to
 	return to == at.Src || op.skip(ctx, e, e.src, at, to)
 }
 
-// rebuild copies a lane from the source log's start on. What is neither on the source nor, afterwards, on the target is lost.
+// rebuild has the next opening empty the mirror and copy it again. Records that only the mirror still had are recorded as a
+// gap, except in a refresh.
 func (op *opener) rebuild(ctx context.Context, e *entry) bool {
 	holds, err := logread.HoldsRecords(ctx, e.dst, e.part, e.start, e.next.Origin.Dst)
 	if err != nil {
@@ -420,8 +421,8 @@ func (op *opener) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
 	return ready
 }
 
-// deleteBelow returns up to where an entry's target log has to be emptied, 0 when it need not be. A log that lost its end, with the
-// marker in front of the origin, has nothing to be deleted there, and Kafka refuses to.
+// deleteBelow returns the offset below which a rebuild must delete the target's records, or 0. It is at most the high
+// watermark of a log that has lost the marker, since Kafka rejects a higher one.
 func (op *opener) deleteBelow(ctx context.Context, e *entry) (int64, error) {
 	o, to := e.next, e.next.Origin.Dst
 	if o.N == 0 {

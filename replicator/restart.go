@@ -26,7 +26,7 @@ func (l *lane) restart(was model.Reason) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case !l.phase.stopped() || l.reason != was || l.control.intent != nil: // something else came first
+	case !l.phase.stopped() || l.reason != was || l.control.intent != nil: // another restart or command came first
 	case !l.atRestLocked():
 		return false
 	default:
@@ -40,7 +40,7 @@ func (l *lane) useOfferedLocked() {
 	if l.ident.DstTopic != l.control.offered.DstTopic {
 		l.untrackLeadersLocked()
 	}
-	if l.ident.Src.Differs(l.control.offered.Src) || l.reason == model.ReasonRecreated { // the old topic's ends say nothing about the new one's
+	if l.ident.Src.Differs(l.control.offered.Src) || l.reason == model.ReasonRecreated { // the old topic's offsets say nothing about the new one's
 		l.forgetLocked()
 		l.source.points = lagPoints{}
 	}

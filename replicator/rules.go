@@ -171,8 +171,8 @@ func olderEnd(m *offsetsync.Map, dstStart int64) int64 {
 	return 0
 }
 
-// reviewRules reopens the lanes to which other rules apply now, and restarts those that had stopped for their rules. cleanups has
-// what was newly read of source topics.
+// reviewRules reopens the lanes to which other rules apply now, and restarts those that had stopped for their rules. cleanups
+// has the newly described cleanup policies of source topics.
 func (dr *drainer) reviewRules(lanes []*lane, cleanups map[string]kafka.Cleanup) {
 	d := &departure{state: model.StateOpening, detail: "its rules changed"}
 	var draining []*lane
@@ -197,7 +197,7 @@ func (dr *drainer) reviewRules(lanes []*lane, cleanups map[string]kafka.Cleanup)
 	}
 }
 
-// refreshLocked reports whether the link's present rules give other records than the lane's. If not, the lane takes them.
+// refreshLocked reports whether a topic's rules in set give other records than the lane's. If not, it stores them. s may be nil.
 func (l *lane) refreshLocked(cleanups map[string]kafka.Cleanup) bool {
 	was := l.rules.chosen()
 	compacted := was.compacted

@@ -36,8 +36,7 @@ func (op *opener) endTerms(ctx context.Context, es []*entry) []*entry {
 	return slices.DeleteFunc(es, func(e *entry) bool { return !op.termEnded(e, t, sealed[e.part]) })
 }
 
-// seal ends the older terms of lanes by markers of t, and makes durable what is known. Every lane is sealed or not, never
-// assumed.
+// seal fences the lanes' older terms with markers of t, and stores the outcomes. A lane counts as sealed only if its marker was seen.
 func (op *opener) seal(ctx context.Context, t model.Term, es []*entry) (map[kafka.Part]term.Outcome, error) {
 	plans := make([]sealPlan, len(es))
 	for i, e := range es {
@@ -46,12 +45,12 @@ func (op *opener) seal(ctx context.Context, t model.Term, es []*entry) (map[kafk
 	if err := announceSeals(ctx, op.store, t, plans, op.sealWay(), op.now()); err != nil {
 		return nil, err
 	}
-	// A failover that ends a lane without a marker has either read the intent, or its stop is read here.
+	// A failover that ends a lane without a marker has either read the announcement, or its stop is read here.
 	if err := op.confirmOwnership(ctx); err != nil {
 		return nil, err
 	}
 	if pauses := op.pauses(); slices.ContainsFunc(es, func(e *entry) bool { return pauses.Final(e.lane.id.Topic) }) {
-		return nil, errors.New("a failover has stopped one of the topics") // its lanes leave, and the others retry
+		return nil, errors.New("a failover has stopped one of the topics") // that topic's lanes drain, and the others retry
 	}
 	failpoint.Pass("before_seal")
 	out, way := sealAll(ctx, op.sealer, t, plans)
@@ -59,26 +58,28 @@ func (op *opener) seal(ctx context.Context, t model.Term, es []*entry) (map[kafk
 	return out, confirmSeals(ctx, op.store, t, plans, out, way, op.now())
 }
 
-// sealPlan is a lane whose older terms are to end.
+// sealPlan lists the markers that one lane needs.
 type sealPlan struct {
 	lane   model.Lane
 	target term.Target
-	// under are terms of one producer id each, all of which somebody may still open the lane in: a marker of one id ends
-	// nothing of another. The first is the one that the lane was last opened in.
+	// under has one term for each producer id that the lane may still be opened with, since a marker fences only its own id. The
+	// first is the term of the lane's last opening.
 	under []model.Term
 }
 
-// planSeal works out under which producer ids a lane has to be sealed by a marker of t: the one that it was last opened
-// in, t's own, since somebody else may have taken a term of that one and not have written here yet, and those of the known
-// terms that are not older than the lane's. In an older one nobody can open it any more: of two openings behind the same
-// one the first counts, and each is in a term that is not older than its predecessor's.
+// planSeal finds the producer ids under which term t must seal a lane:
+//   - the id of the lane's last opening;
+//   - t's own id, since another worker may have taken a term with it and not written here yet;
+//   - the ids of the known terms that are not older than the lane's.
+//
+// Older terms cannot open the lane any more: only the first successor of an opening is valid, and its term is never older.
 func planSeal(id model.Lane, p kafka.Part, st offsetsync.LaneState, t model.Term, known []model.Term) sealPlan {
 	last := st.Opening.Term
 	e := sealPlan{lane: id, target: term.Target{Part: p, From: st.Cursor.Dst, Ends: last}, under: []model.Term{last}}
 	has := map[int64]bool{t.PID: true}
 	if last.N > 0 && last.PID != t.PID {
 		has[last.PID] = true
-		e.under = append(e.under, model.Term{}) // which is one of t's id
+		e.under = append(e.under, model.Term{}) // the zero term means t's own id
 	}
 	for _, k := range known {
 		if k.N >= last.N && !has[k.PID] {
@@ -89,8 +90,9 @@ func planSeal(id model.Lane, p kafka.Part, st offsetsync.LaneState, t model.Term
 	return e
 }
 
-// sealAll seals lanes under all their producer ids, one id of each at a time. A lane that was refused under one of them is
-// not sealed. What the leader knew is that of the first, and the marker is the last one: nothing older stands behind it.
+// sealAll seals lanes under all their producer ids, one id of each lane at a time. A lane is sealed only if every marker
+// succeeds. Its outcome has the leader's producer state for the first id, and the last marker, which no batch of an older term
+// follows.
 func sealAll(ctx context.Context, s sealer, t model.Term, plans []sealPlan) (map[kafka.Part]term.Outcome, term.Way) {
 	out, way := s.Seal(ctx, t, nextTargets(plans, 0, nil))
 	for i := 1; ; i++ {
@@ -107,7 +109,7 @@ func sealAll(ctx context.Context, s sealer, t model.Term, plans []sealPlan) (map
 	}
 }
 
-// nextTargets returns what is to be sealed under its i-th producer id, of the lanes that are sealed so far.
+// nextTargets returns the i-th marker of each lane whose earlier markers have succeeded.
 func nextTargets(plans []sealPlan, i int, out map[kafka.Part]term.Outcome) (targets []term.Target) {
 	for _, e := range plans {
 		if i < len(e.under) && (i == 0 || out[e.target.Part].Sealed()) {
@@ -141,13 +143,13 @@ func confirmSeals(ctx context.Context, store *offsetsync.Store, t model.Term, pl
 	return store.PutSeal(ctx, seals...)
 }
 
-// sealWay is how this link seals, as far as that is known.
+// sealWay returns how this link writes markers, or the zero value while that is unknown.
 func (lk *link) sealWay() term.Way {
 	w, _ := lk.way.Load().(term.Way)
 	return w
 }
 
-// SealWay is how a link seals, as its newest seal says that was confirmed, or that was not allowed: the ways must not be mixed.
+// SealWay returns how a link writes markers, by its newest seal that was confirmed or not allowed. A link must not mix the ways.
 func SealWay(view *offsetsync.View) term.Way {
 	newest, way := uint64(0), term.WayUnknown
 	for _, id := range view.SealedLanes() {
@@ -176,8 +178,8 @@ func (op *opener) termEnded(e *entry, t model.Term, out term.Outcome) bool {
 		e.lane.setUnsealed(false)
 		return true
 	case errors.Is(out.Err, term.ErrSuperseded):
-		// Either somebody else took the link, or the coordinator ended a transaction of ours that a dead sealer left
-		// open. The state tells which; in the second case only a newer term gets through.
+		// Either another instance took the link, or the coordinator aborted a transaction that a dead sealer left open. The state
+		// topic shows which; in the second case only a newer term succeeds.
 		e.lane.requireTermAbove(t.N)
 		op.retryLater(e.lane, model.ReasonSuperseded, out.Err.Error())
 		return false
@@ -189,17 +191,17 @@ func (op *opener) termEnded(e *entry, t model.Term, out term.Outcome) bool {
 		e.lane.setUnsealed(false)
 		return true
 	}
-	_, reason := kafka.Classify(out.Err) // whatever it is, it is tried again: nobody has to act for a seal
+	_, reason := kafka.Classify(out.Err) // every error is retried: a seal never waits for an operator
 	op.retryLater(e.lane, reason, out.Err.Error())
 	return false
 }
 
-// noSeal reports whether neither way to seal is allowed: nothing is unsealed then, since nothing is ever sealed.
+// noSeal reports whether the target allows no way to seal. No lane is shown as unsealed then.
 func (lk *link) noSeal() bool { return lk.sealWay() == term.WayNone }
 
-// withoutSeal reports whether no marker can end the lane's older term on this link: neither way is allowed or offered, or the term
-// is of a producer id that the coordinator forgot and direct markers are not allowed. There the next batch's higher
-// epoch ends it, and what the older term appends before that batch is found by its header (see between).
+// withoutSeal reports whether no marker can end the lane's older term: the target allows no way to seal, or the coordinator
+// forgot the term's producer id and direct markers are not allowed. The next batch's higher epoch then fences the term, and
+// readRanges finds any batch that it appends before that.
 func (op *opener) withoutSeal(out term.Outcome) bool {
 	if errors.Is(out.Err, term.ErrOldID) {
 		return op.sealWay() != term.WayDirect

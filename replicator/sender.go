@@ -15,8 +15,7 @@ import (
 )
 
 const (
-	// sendBytes and sendParts bound one produce request: many ready partitions share it, since a request per batch
-	// loses against every rival on small batches.
+	// sendBytes and sendParts bound one produce request. Many partitions share it, since a request per batch is slow for small batches.
 	sendBytes = flow.RequestBytes
 	sendParts = 256
 	// linger is how long a request waits for lanes that are still being prepared, unless a lane has a backlog.
@@ -44,11 +43,10 @@ type sender struct {
 	window   flow.SendWindow
 	usage    flow.Usage
 	throttle flow.Throttle
-	retiring bool // of the spreader alone: its lanes were given back
+	retiring bool // its lanes were moved back to the first connection; only runSpreader uses this
 }
 
-// run sends until ctx ends. Requests without an answer then count as lost, and lanes that wait are woken for whoever
-// comes next.
+// run sends until ctx ends. Requests without a response then fail, and waiting lanes are passed to the next sender.
 func (s *sender) run(ctx context.Context) {
 	done := make(chan struct{})
 	go func() {
@@ -58,18 +56,18 @@ func (s *sender) run(ctx context.Context) {
 	unsent, err := s.loop(ctx)
 	<-done
 	if unsent != nil {
-		s.handleResponse(unsent, nil, err) // only now: answers come in the order of sending
+		s.handleResponse(unsent, nil, err) // after the pipeline has ended: lanes need their responses in the order of sending
 	}
 	if s.pool.work.Err() == nil {
 		s.pool.wake(s.ready.drain()...)
 	}
 }
 
-// loop sends until ctx ends. It returns the batches that it could not send any more, if there are such, and why.
+// loop sends until ctx ends. If a request could not be sent, it returns that request and the error.
 func (s *sender) loop(ctx context.Context) (unsent *produceRequest, err error) {
 	crowded := 0
 	for {
-		// First the window, then the batches: what becomes ready meanwhile fills the request.
+		// Wait for the window before taking batches, so that those which become ready meanwhile fill the request.
 		waited := s.window.Await(ctx, s.pool.load.Target.RoundTrip())
 		l, ok := s.ready.wait(ctx)
 		if !ok {
@@ -96,7 +94,7 @@ func (s *sender) loop(ctx context.Context) (unsent *produceRequest, err error) {
 	}
 }
 
-// produceRequest is one produce request and the batches in it, in order.
+// produceRequest is the batches of one request, in order.
 type produceRequest struct {
 	batches []*outgoing
 	size    int
@@ -105,8 +103,8 @@ type produceRequest struct {
 
 func (r *produceRequest) full() bool { return r.size >= sendBytes || len(r.batches) >= sendParts }
 
-// gather takes one batch of each ready lane, up to a request's bounds. A lane may come up twice meanwhile, since every
-// answer wakes it; its second batch has to wait for the next request, as a broker refuses two for one partition.
+// gather takes one batch of each ready lane, up to a request's bounds. Every response queues its lanes again, so a lane may
+// appear twice. Its second batch waits for the next request, since a broker rejects two for one partition.
 func (s *sender) gather(first *lane) *produceRequest {
 	r, id := &produceRequest{}, s.pool.requests.Add(1)
 	var again []*lane
@@ -133,7 +131,7 @@ func (s *sender) gather(first *lane) *produceRequest {
 	return r
 }
 
-// next returns the next lane for a request, nil when it is full or nobody waits.
+// next returns the next lane for a request, or nil if the request is full or no lane is ready.
 func (s *sender) next(r *produceRequest) *lane {
 	if r.full() {
 		return nil
@@ -142,7 +140,7 @@ func (s *sender) next(r *produceRequest) *lane {
 	return l
 }
 
-// send puts a request on its way. An error means that it was not sent, because the pipeline has ended.
+// send starts a request. An error means that it was not sent, because the pipeline has ended.
 func (s *sender) send(ctx context.Context, r *produceRequest) error {
 	failpoint.Pass("before_send")
 	f := s.window.Sent(int64(r.size), s.pool.now())
@@ -158,8 +156,8 @@ func (s *sender) send(ctx context.Context, r *produceRequest) error {
 	return err
 }
 
-// adjustFlow ends a request's flight, and asks for more connections if this one is the limit. They do not help against a quota,
-// which counts all connections of a client together.
+// adjustFlow records a finished request in the window, and asks runSpreader for more connections if this one is the limit.
+// They do not help against a quota, which counts all connections of a client together.
 func (s *sender) adjustFlow(f flow.Flight, crowded, responded bool) {
 	now := s.pool.now()
 	rate, slow := s.window.Done(f, s.pool.load.Target.RoundTrip(), now)
@@ -175,7 +173,7 @@ func (s *sender) adjustFlow(f flow.Flight, crowded, responded bool) {
 	if s.usage.Limited(rate, slow, now) {
 		select {
 		case s.pool.crowded <- s:
-		default: // it asks again with its next response
+		default: // the next response tries again
 		}
 	}
 }
@@ -205,10 +203,10 @@ func (s *sender) encode(r *produceRequest) kmsg.Request {
 	return req
 }
 
-// errPartitionOmitted is the outcome of a batch that the broker's answer does not mention.
+// errPartitionOmitted is the outcome of a batch whose partition is missing from the response.
 var errPartitionOmitted = errors.New("the response omits the partition")
 
-// partitionResponse is what a broker says of one partition: by the topic's id from version 13 of produce on, else by its name.
+// partitionResponse is one partition's part of a produce response. It has the topic's id from version 13 on, and its name before.
 type partitionResponse struct {
 	topic      string
 	id         model.TopicID
@@ -253,7 +251,7 @@ func partitionResponses(pr *kmsg.ProduceResponse, expected int) []partitionRespo
 	return responses
 }
 
-// responseFor looks for a partition's answer, first where it usually stands.
+// responseFor finds a partition's response. It starts at likelyIndex, since responses are usually in the request's order.
 func responseFor(responses []partitionResponse, p kafka.Part, likelyIndex int) partitionResponse {
 	for i := range responses {
 		a := &responses[(likelyIndex+i)%len(responses)]

@@ -24,7 +24,7 @@ type senders struct {
 
 	mu       sync.Mutex // guards the maps below; a leaf, so that it may be taken under a lane's lock
 	byRoute  map[route]*sender
-	unrouted map[*lane]struct{} // may have something to send, and no leader
+	unrouted map[*lane]struct{} // lanes that may have batches to send, but no target leader
 }
 
 func newSenders(lk *link) *senders {
@@ -32,12 +32,12 @@ func newSenders(lk *link) *senders {
 		producerExpiry: defaultExpiry, byRoute: make(map[route]*sender), unrouted: make(map[*lane]struct{})}
 }
 
-// wake tells the senders of the lanes' target leaders that these lanes may have something to send. It takes no
-// lane's lock, so that callers may hold one.
+// wake queues lanes that may have batches to send at the senders of their target leaders. It takes no lane's lock, so that
+// callers may hold one.
 func (ss *senders) wake(lanes ...*lane) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	var at *sender // of the lanes from here on
+	var at *sender // the sender of lanes[first:i]
 	first := 0
 	for i, l := range lanes {
 		s := ss.senderLocked(l)

@@ -50,7 +50,7 @@ func (l *lane) producerMayExpireLocked() bool {
 	return l.send.acknowledged && l.mayExpire(l.send.lastTS)
 }
 
-// mayExpire reports whether a record time is so far back that a broker may forget the producer of such records.
+// mayExpire reports whether a record timestamp is so old that the target may expire the producer which wrote it.
 func (l *lane) mayExpire(ts int64) bool {
 	return l.m.now().UnixMilli()-ts > l.m.senders.producerExpiry.Milliseconds()/2
 }
@@ -59,7 +59,7 @@ func (l *lane) mayExpire(ts int64) bool {
 func (l *lane) settle(o *outgoing, base int64, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.send.inflight = slices.Delete(l.send.inflight, 0, 1) // few; their place is used again
+	l.send.inflight = slices.Delete(l.send.inflight, 0, 1) // at most five; the slice keeps its capacity
 	if err == nil && len(l.send.failed) == 0 && base >= l.landing.cursor.Dst {
 		l.landLocked(o, base)
 	} else {
@@ -115,7 +115,7 @@ func (l *lane) handleFailureLocked(o *outgoing, base int64, err error) {
 		detail = fmt.Sprintf("record at source offset %d: %v", o.srcFrom, err)
 	}
 	switch {
-	case err == nil: // base below what is expected: the broker took it for a repetition of something else
+	case err == nil: // the base offset is below the cursor: the broker took the batch for a duplicate of another
 		l.needReopenLocked()
 		l.m.log.Warn("target acknowledged a batch at an older offset", "lane", l.id.String(), "dst", base, "dst_next", l.landing.cursor.Dst)
 	case errors.Is(err, kerr.OutOfOrderSequenceNumber), errors.Is(err, kerr.UnknownProducerID):
@@ -167,14 +167,14 @@ func (l *lane) handleOtherErrorLocked(o *outgoing, err error, detail string) {
 	}
 }
 
-// rejectedForOneRecord reports whether a broker refuses a whole batch that way for a single one of its records. Sent one by one,
-// only that record is refused, and an operator who leaves it out leaves out no other.
+// rejectedForOneRecord reports whether one record causes this error for its whole batch. If the records are sent one by one,
+// only that one is rejected, so an operator's skip loses no other.
 func rejectedForOneRecord(err error) bool {
 	return errors.Is(err, kerr.InvalidTimestamp) || errors.Is(err, kerr.InvalidRecord)
 }
 
-// countServerErrorLocked counts UNKNOWN_SERVER_ERRORs at one offset, which is a broker's response to a batch that it cannot decompress.
-// After several, the batch is decoded here, and the lane stops as corrupt if that fails.
+// countServerErrorLocked counts UNKNOWN_SERVER_ERRORs at one offset, which is a broker's response to a batch that it cannot
+// decompress. After several it returns true: the batch is then decoded here, and the lane stops as corrupt if that fails.
 func (l *lane) countServerErrorLocked(o *outgoing) bool {
 	if l.send.corruptAt != l.landing.cursor.Src {
 		l.send.corruptAt = l.landing.cursor.Src

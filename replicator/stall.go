@@ -116,12 +116,12 @@ func (l *lane) overdueSender(now time.Time) *sender {
 }
 
 const (
-	// quietEvery is how often lanes are looked at that no fetch answer has mentioned for quietAfter. That is normal while
-	// nothing is written; a lane that is behind for behindFor all the same is stuck.
+	// quietEvery is how often lanes are checked that no fetch response has included for quietAfter. That is normal for an idle
+	// partition. Such a lane is stuck if it has also had a lag for behindFor.
 	quietEvery = 15 * time.Second
 	quietAfter = 45 * time.Second
 	behindFor  = 15 * time.Second
-	// fetchTimeout is how long a fetch may take before its client is given up.
+	// fetchTimeout is how long a fetch may take before its client is replaced.
 	fetchTimeout = time.Minute
 )
 
@@ -203,18 +203,18 @@ func (f *fetcher) reconnect(why string) {
 }
 
 const (
-	// txnEvery is how often open transactions are asked for, and txnCheckAfter how long a stable end stands still before.
+	// txnEvery is how often open transactions are described, in partitions whose last stable offset has not moved for txnCheckAfter.
 	txnEvery      = 5 * time.Second
 	txnCheckAfter = 10 * time.Second
-	// hangingAfter is how long a stable end stands still before the lane shows that a transaction holds it.
+	// hangingAfter is how long the last stable offset stalls before the lane shows a hanging transaction.
 	hangingAfter = time.Minute
 )
 
-// txnWait is a lane that has copied all that it may read, and whose source has more behind an open transaction.
+// txnWait is a lane that has fetched up to the last stable offset, while an open transaction holds that below the high watermark.
 type txnWait struct {
 	lane    *lane
 	stable  int64
-	waiting int64 // source offsets behind the stable end
+	waiting int64 // source offsets after the last stable offset
 	since   time.Time
 }
 
@@ -259,7 +259,7 @@ func (l *lane) waitsForTxn(now time.Time) (txnWait, bool) {
 	return txnWait{lane: l, stable: l.source.stable, waiting: l.source.end - l.source.stable, since: l.source.stableAt}, waits
 }
 
-// openTxn returns the producer whose open transaction holds a stable end: the one that began first.
+// openTxn returns the producer whose open transaction holds the last stable offset: the one that started first.
 func openTxn(ps []kafka.Producer, stable int64) (first kafka.Producer, ok bool) {
 	for _, p := range ps {
 		if p.TxnStart < 0 || p.TxnStart > stable || ok && p.TxnStart >= first.TxnStart {
@@ -270,7 +270,8 @@ func openTxn(ps []kafka.Producer, stable int64) (first kafka.Producer, ok bool) 
 	return first, ok
 }
 
-// txnAge is how old an open transaction is by its last record's time, and at least how long the stable end has stood.
+// txnAge estimates an open transaction's age by its last record's timestamp. It is at least the time since the last stable
+// offset moved.
 func txnAge(p kafka.Producer, since, now time.Time) time.Duration {
 	age := now.Sub(since)
 	if p.LastTimestamp > 0 {

@@ -82,13 +82,13 @@ func (sl *slicer) startOffset(topic string, born bool) int64 {
 	return sl.sliced(sl.tuning(), topic).Start.offset(born)
 }
 
-// Special offsets that positions resolves by a topic's relative start, for a partition that the link found at first or later.
+// Special offsets that listOffsets resolves by a topic's relative start. The second is for a partition that is newer than the link.
 const (
 	atRelativeStart     int64 = -100
 	atRelativeStartBorn int64 = -101
 )
 
-// offset returns the special offset or timestamp for which positions finds the start offset.
+// offset returns the special offset or timestamp for listOffsets. born says that the partition is newer than the link.
 func (s Start) offset(born bool) int64 {
 	switch relative := s.setting() != ""; {
 	case relative && born:

@@ -18,8 +18,8 @@ type LinkStatus struct {
 	Link  string
 	Owner string
 	Term  uint64
-	Seal  term.Way // how this link seals; empty until it had to
-	// Reason, Detail, Remedy and Since tell what holds the link as a whole, where something does.
+	Seal  term.Way // how this link writes markers; empty before its first seal
+	// Reason, Detail, Remedy and Since are set while the whole link is stalled.
 	Reason  model.Reason
 	Detail  string
 	Remedy  string
@@ -61,7 +61,7 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 		ls := l.status(now)
 		if p, ok := pauses.Of(l.id.Topic); ok && (ls.Reason == model.ReasonPaused || p.Final) {
 			ls.Remedy, ls.Advice = p.Advice(l.id.Link).Fields()
-			// An operator may have paused it first. What becomes of a moved topic on either cluster is no fault of its lanes.
+			// The topic may have been paused before its failover. Later changes to a moved topic are no fault of its lanes.
 			if p.Final && ls.State == model.StatePaused || moved.IsWave(p) && ls.State == model.StateStopped {
 				ls.State, ls.Reason, ls.Detail = model.StatePaused, model.ReasonFailedOver, orders.PauseText(p)
 			}
@@ -123,8 +123,8 @@ func (l *lane) countForms(into *[formCount]int64) {
 	}
 }
 
-// Reached reports whether every given lane has copied everything below its source offset. Lanes that stopped, are paused or
-// were released are returned apart: they will not get there by themselves.
+// Reached reports whether every given lane has copied all records below its source offset. Stopped, paused and closed lanes
+// are not waited for, and are returned instead.
 func (m *Manager) Reached(ends map[model.Lane]int64) (done bool, stopped []model.LaneStatus) {
 	done = true
 	now := m.now()

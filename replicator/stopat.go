@@ -60,7 +60,7 @@ func (l *lane) beginStopLocked() {
 	if !stops {
 		return
 	}
-	l.m.slicer.hadStop.Store(true) // it may be a stored period's
+	l.m.slicer.hadStop.Store(true) // stop_at may come from a stored period, which Tune does not see
 	l.stopAt = &stopState{at: at, end: -1, expected: -1}
 	if l.m.opt.Slices != nil {
 		end, ok := l.m.opt.Slices.End(l.id)
@@ -217,7 +217,7 @@ func (l *lane) afterStopLocked() int64 {
 	return 0
 }
 
-// stopCut is the part of a shaper that finds a lane's end.
+// stopCut is the part of a batchBuilder that finds a lane's end.
 type stopCut struct {
 	stops bool
 	at    int64 // as stopState.at
@@ -232,7 +232,7 @@ func (s *stopState) cutter() stopCut {
 	return stopCut{stops: true, at: s.at}
 }
 
-// addUpToStop shapes a batch, or its records before the first one that is not before stop_at.
+// addUpToStop adds a batch, or only its records before the first one whose timestamp has reached stop_at.
 func (w *batchBuilder) addUpToStop(h batch.Header, b []byte) {
 	if !w.stop.stops || h.MaxTimestamp < w.stop.at {
 		w.addBatch(h, b)

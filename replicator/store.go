@@ -94,7 +94,7 @@ func (rc *recorder) plan(ctx context.Context, lanes []*lane) {
 	}
 }
 
-// untilDone repeats a state write until it succeeds, showing the lanes that wait for it as in trouble.
+// untilDone repeats a write to the state topic until it succeeds, and records each error as a fault of the lanes that wait for it.
 func (rc *recorder) untilDone(ctx context.Context, what string, r model.Reason, lanes []*lane, f func(context.Context) error) bool {
 	b := newBackoff()
 	for {
@@ -265,7 +265,7 @@ func (l *lane) progress(clean bool) (offsetsync.Progress, bool) {
 		return offsetsync.Progress{}, false
 	}
 	clean = l.landing.exact || clean && l.drainedLocked()
-	// A clean end that is stored stays: whoever stores cursors afterwards must not take it back.
+	// A stored clean end must not be overwritten by a periodic save of the same cursor.
 	caughtUp := l.source.caughtUp.asOf(l.landing.cursor.Src)
 	if l.landing.cursor == l.landing.saved && len(l.landing.unsaved) == 0 && (l.landing.savedClean || !clean && !l.source.caughtUp.due(caughtUp)) {
 		return offsetsync.Progress{}, false

@@ -30,7 +30,7 @@ type suspendGuard struct {
 	mono, wall atomic.Int64 // when the process was last seen running
 	blocked    atomic.Bool  // ownership must be checked before anything is sent
 
-	mu          sync.Mutex // orders tick and open
+	mu          sync.Mutex // orders tick and unblock
 	suspensions int        // how often the process was suspended
 }
 
@@ -64,14 +64,14 @@ func (p *suspendGuard) tick() (slept time.Duration, closing bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if was := p.sinceAlive(); was > suspendedAfter {
-		slept, closing = was, !p.blocked.Swap(true) // before the clocks say that all is well
+		slept, closing = was, !p.blocked.Swap(true) // block before markAlive resets the clocks
 		p.suspensions++
 	}
 	p.markAlive()
 	return slept, closing
 }
 
-// unblock allows sending again, unless the process was suspended again since slept returned n.
+// unblock allows sending again, unless the process was suspended again since count returned n.
 func (p *suspendGuard) unblock(n int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -53,7 +53,7 @@ func (h expectedTail) newest() int64 {
 
 // verify returns an error if the batch at the newest offset is not the expected one.
 func (h expectedTail) verify(got batch.Header) error {
-	expected := got.Control() // any marker that stands there proves that the log was not cut
+	expected := got.Control() // any marker at that offset proves that the log was not truncated
 	if h.cursor.Count > 0 {
 		expected = !got.Control() && got.PID == h.term.PID && got.Epoch == h.term.Epoch &&
 			model.Seq(model.Unwrap(got.BaseSeq, h.cursor.Count)+h.cursor.Dst-got.BaseOffset) == model.Seq(h.cursor.Count)
@@ -76,7 +76,7 @@ func markerLost(e *entry) bool {
 // stops.
 func (op *opener) checkTail(ctx context.Context, e *entry, tail offsetsync.Tailed, end int64) error {
 	if e.start > e.state.Cursor.Dst {
-		return nil // trimmed: there is nothing to look at
+		return nil // retention has deleted the records to check
 	}
 	was, closed := expectedTail{tail.Cursor, e.state.Opening.Term, e.state.Cursor.Dst - 1}, e.state.Opening.Closed
 	if tail.Cursor.Count > 0 {
@@ -141,7 +141,7 @@ func (mc *mirrorChecks) checkAll(ctx context.Context, lanes []*lane) {
 	}
 	before := make([]expectedTail, len(lanes))
 	for i, l := range lanes {
-		before[i] = l.expectedTail() // before the end is asked for: what was acknowledged by then lies below it
+		before[i] = l.expectedTail() // before ListOffsets, so that the acknowledged records are below the listed end
 	}
 	reqCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -230,7 +230,8 @@ func (l *lane) stopDiverged(t model.Term, err error) {
 	}
 }
 
-// readRanges reports other producers' records in ranges of the target log, which are in order.
+// readRanges reads ascending ranges of the target log, and reports other producers' records in them. It returns an error if
+// the lane has diverged.
 func (mc *mirrorChecks) readRanges(ctx context.Context, l *lane, ranges []foreignRange) error {
 	if err := ranges[0].was.check(ctx, mc.dst, l.dstPart(), ranges[0].to); errors.Is(err, errTailLost) {
 		return err
@@ -248,7 +249,7 @@ func (mc *mirrorChecks) readRanges(ctx context.Context, l *lane, ranges []foreig
 		}
 		switch {
 		case len(rest) == 0:
-		case h.Next() == rest[0].from: // the batch before the next stretch
+		case h.Next() == rest[0].from: // the lane's batch before the next range
 			if err := rest[0].was.verify(h); err != nil {
 				return err
 			}

@@ -37,9 +37,9 @@ func Batches(ctx context.Context, c cluster, p kafka.Part, from, to int64) iter.
 	}
 }
 
-// Landed brings lanes' stored states up to what the target's logs hold, by their headers: the state topic is up to a second
-// behind. It writes nothing, and needs neither the source nor a running service. Lanes that a failover has ended stay as they
-// are, because records after their end are not the link's. A lane that cannot be resolved has an error, and its stored state.
+// Landed extends lanes' stored states by the batch headers on the target, since the state topic is up to a second behind. It
+// writes nothing, and needs neither the source nor a running service. Lanes that a failover has ended stay as they are,
+// because records after their end are not the link's. A lane that cannot be resolved has an error, and its stored state.
 func Landed(ctx context.Context, dst *kafka.Cluster, lanes map[model.Lane]offsetsync.LaneState) (map[model.Lane]offsetsync.LaneState, map[model.Lane]error) {
 	out, errs := maps.Clone(lanes), make(map[model.Lane]error)
 	var ids []model.Lane
@@ -52,7 +52,7 @@ func Landed(ctx context.Context, dst *kafka.Cluster, lanes map[model.Lane]offset
 	if len(parts) == 0 {
 		return out, errs
 	}
-	logs := logread.ListBounds(ctx, dst, parts) // each question has a deadline of its own: a broker that is gone may take all of one
+	logs := logread.ListBounds(ctx, dst, parts) // each request has its own deadline, which a broker that is down may use up
 	var longer []kafka.Part                     // logs that may hold more than is stored
 	for i, id := range ids {
 		if l := logs[parts[i]]; l.Err == nil && l.End != lanes[id].Cursor.Dst {
@@ -105,8 +105,8 @@ func extendToLogEnd(ctx context.Context, dst logread.Cluster, p kafka.Part, st o
 	return next, nil
 }
 
-// Reached is [Landed] for a lane that is being copied meanwhile: what it read of the target's log is joined with a plan that
-// was read after it, and so is complete for it. It reports false for a lane that was never opened.
+// Reached is [Landed] for a lane that is still being copied. It reads the plan after the target's high watermark, so the plan
+// covers every record below that. It reports false for a lane that was never opened.
 func Reached(ctx context.Context, dst *kafka.Cluster, view *offsetsync.View, id model.Lane) (offsetsync.LaneState, bool, error) {
 	st, ok := view.Lane(id)
 	if !ok {

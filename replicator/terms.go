@@ -15,8 +15,8 @@ import (
 // terms hands out the link's terms. A term serves all lanes that need one newer than theirs.
 type terms struct {
 	link *link
-	gate chan struct{} // one taker at a time
-	// request asks the coordinator for the term behind last.
+	gate chan struct{} // held while a term is requested
+	// request gets the term after last from the transaction coordinator.
 	request func(ctx context.Context, last model.Term) (model.Term, error)
 }
 
@@ -49,12 +49,12 @@ func (t *terms) above(ctx context.Context, n uint64) (model.Term, error) {
 		if last = t.newest(); last == next {
 			return next, nil
 		}
-		// Somebody took one at the same moment. Which of the two the coordinator gave first is not known when their
-		// producer ids differ, so neither may be ended as the older one.
+		// Another worker took a term at the same moment. With different producer ids it is unknown which came first, so neither may be
+		// sealed as the older one. Take another.
 	}
 }
 
-// forOpening is above for whoever opens lanes: it gives no term when somebody else has taken or stopped the link.
+// forOpening is above, but fails the link if another instance has taken it or a failover has stopped it.
 func (t *terms) forOpening(ctx context.Context, n uint64) (model.Term, error) {
 	next, err := t.above(ctx, n)
 	if err != nil {
@@ -78,9 +78,9 @@ func (t *terms) lock(ctx context.Context) bool {
 
 func (t *terms) unlock() { <-t.gate }
 
-// announce makes a term durable, and then reads the state to its end: whoever claimed or stopped the link did so before
-// asking for an epoch, so of two actors the one with the higher epoch sees the other's announcement now. Where the
-// coordinator does not order terms, this reading alone does.
+// announce stores a term, and then reads the state topic to its end. An instance stores its claim or stop before it requests
+// an epoch, so of two instances the one with the higher epoch sees the other's record now. Where the coordinator does not
+// order terms, only this read does.
 func (t *terms) announce(ctx context.Context, next model.Term) error {
 	if err := t.link.store.PutTerm(ctx, next); err != nil {
 		return fmt.Errorf("store term %d: %w", next.N, err)
@@ -92,9 +92,9 @@ func (t *terms) announce(ctx context.Context, next model.Term) error {
 	return nil
 }
 
-// take asks the coordinator for the next term. A target without the transactional id gives plain terms,
-// which only the claims in the state topic order. A coordinator that keeps its answer back, as for a transaction that
-// hangs, is given up after a while, so that the lanes which wait for the term say so.
+// take requests the next term from the coordinator. A target without the transactional id gives plain terms, which only the
+// claims in the state topic order. The coordinator may delay its response, as for a hanging transaction; the timeout lets the
+// waiting lanes report that.
 func (t *terms) take(ctx context.Context, last model.Term) (model.Term, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -2,7 +2,7 @@
 
 package replicator
 
-// firstCount is the count at which lanes begin that were never copied; a test build may have them begin elsewhere.
+// firstCount is the record count, and so the sequence, at which new lanes start. Only a test build changes it.
 func firstCount() int64 { return 0 }
 
 // stressed is false; a test build may merge and spread without a reason.

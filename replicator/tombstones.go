@@ -22,7 +22,7 @@ import (
 // How far a lane is behind is measured by this process's clock: record timestamps are the producer's.
 
 const (
-	// notePollEvery is how often a fetcher tells its lanes that their view of the source's end is up to date.
+	// notePollEvery is how often a fetcher confirms to its lanes that their source offsets are up to date.
 	notePollEvery = 250 * time.Millisecond
 	// storeCaughtUpEvery is how often an idle lane stores that it is still caught up.
 	storeCaughtUpEvery = 10 * time.Minute
@@ -57,7 +57,7 @@ type catchUp struct {
 	reported   time.Time // when the newest gap of expired tombstones that still applies was recorded
 }
 
-// restore takes what the state topic says of a lane that is being opened.
+// restore loads the stored values of a lane that is being opened.
 func (c *catchUp) restore(st offsetsync.LaneState) {
 	c.stored = st.CaughtUp
 	c.next = time.Time{}
@@ -88,13 +88,13 @@ func (c *catchUp) asOf(off int64) time.Time {
 	return c.at
 }
 
-// due reports whether a newer time is worth storing although the cursor has not moved. One that ends a reported episode is.
+// due reports whether a newer time is worth storing although the cursor has not moved. The first time after a reported gap always is.
 func (c *catchUp) due(at time.Time) bool {
 	return !c.stored.IsZero() && at.Sub(c.stored) >= storeCaughtUpEvery || c.reported.After(c.stored) && !c.reported.After(at)
 }
 
-// notePoll records the response to a poll that was sent at a time: the source's end was then no higher than the lane knows it. An
-// observation that the cursor has not reached is kept, so that a lane with steady lag advances too.
+// notePoll records that the source's readable end was no higher than the lane knows it when a poll was sent. An observation
+// that the cursor has not reached is kept, so that a lane with steady lag advances too.
 func (l *lane) notePoll(gen uint32, sent time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -142,7 +142,8 @@ func mayHaveExpired(c kafka.Cleanup, behind time.Duration) bool {
 	return c.Compacted && behind > c.DeleteRetention
 }
 
-// checkHolesLocked decides about the holes of the lane's oldest chunk. Nothing of the lane is prepared meanwhile.
+// checkHolesLocked checks in the background whether the holes of the lane's oldest chunk need a gap. The lane is not prepared
+// meanwhile.
 func (l *lane) checkHolesLocked() {
 	c := l.prepare.chunks[0]
 	gen, found, behind := c.gen, c.holes, c.at.Sub(l.source.caughtUp.asOf(c.holes.from))

@@ -52,8 +52,7 @@ func (m *Manager) stopMissingPartitions(as []Assignment) {
 	m.showGone(m.earlierLanesOfLostMirrors(as), model.ReasonTargetLost, (*lane).stop)
 }
 
-// earlierLanesOfLostMirrors returns lanes that only an earlier run copied, into a target topic that was another one than what is offered
-// now for other lanes of their topic.
+// earlierLanesOfLostMirrors returns the lanes that only an earlier run copied, into a mirror that has been recreated since.
 func (m *Manager) earlierLanesOfLostMirrors(as []Assignment) (lanes []model.Lane) {
 	lost := make(map[string]model.TopicID)
 	for _, a := range as {
@@ -81,7 +80,7 @@ func (lk *link) earlierLanes() []model.Lane {
 	return lk.view.Lanes()
 }
 
-// copiedToOtherMirror reports whether a lane copied the present source topic, into another target topic than the present one.
+// copiedToOtherMirror reports whether a lane copied the current source topic into a mirror with another id than dst.
 func (m *Manager) copiedToOtherMirror(id model.Lane, dst model.TopicID) bool {
 	st, ok := m.view.Lane(id)
 	l := m.lane(id)
@@ -97,8 +96,8 @@ func (l *lane) stopIfMirrorRecreated(offered model.Identity) {
 	}
 }
 
-// Gone stops lanes whose topic does not exist any more or whose mirror is refused, also lanes that were never offered: they
-// are shown.
+// Gone stops lanes whose topic no longer exists or whose mirror the link may not write. Lanes that were never offered are
+// added, so that the status shows them.
 func (m *Manager) Gone(lanes []model.Lane, why model.Reason) {
 	if why == model.ReasonSourceDeleted && !m.opt.Shared {
 		m.CountDeleted(lanes)

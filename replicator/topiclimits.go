@@ -73,7 +73,7 @@ func (cs *commands) rereadLimits(ctx context.Context, lanes []*lane, steps []mod
 	}
 }
 
-// limitsNow completes a topic's limits with the present time, which time-stamp bounds count from.
+// limitsNow adds the current time to a topic's limits, since its timestamp bounds count from that.
 func (lk *link) limitsNow(l batch.Limits) batch.Limits {
 	l.Now = lk.now().UnixMilli()
 	return l

@@ -13,8 +13,8 @@ import (
 	"lockstep/replicator/internal/recovery"
 )
 
-// findTruncation asks the source's leader whether it really has another branch below off, or ends before it. It is the
-// leader's word alone that counts: a follower that lags says so too.
+// findTruncation asks the source's leader whether its log diverges or ends below off. Only the leader's response counts, since
+// a lagging follower looks truncated too.
 func (fs *fetchers) findTruncation(ctx context.Context, l *lane, off int64, epoch int32) (f logread.Fork, err error) {
 	if epoch < 0 {
 		return logread.Fork{Leader: -1, Last: -1}, nil
@@ -27,8 +27,8 @@ func (fs *fetchers) findTruncation(ctx context.Context, l *lane, off int64, epoc
 	return logread.Fork{Split: a.Err == nil && (a.Epoch != epoch || a.End < off), Leader: a.Leader, Last: epoch, End: a.End}, a.Err
 }
 
-// reopenTruncated has the lane reopened in a new term, which finds its offset again, once it has nothing in flight. What was fetched of
-// the old branch and not sent is dropped.
+// reopenTruncated reopens the lane in a new term once it has nothing in flight, and the recovery finds the truncation point.
+// Unsent records of the old branch are dropped.
 func (l *lane) reopenTruncated(opening uint64) {
 	failpoint.Pass("before_cut")
 	l.mu.Lock()
@@ -53,7 +53,7 @@ func (e *entry) known(at model.Cursor) recovery.Known {
 	return recovery.Known{Cursor: c, Epochs: logread.History(c, epochs)}
 }
 
-// errReplaced says that the link was stopped because its source is an older copy of itself.
+// errReplaced says that the link was stopped because its source was restored from an older backup.
 var errReplaced = errors.New("the source was replaced")
 
 // resumeAt returns where a recovered lane resumes. A truncation of the source is recorded as a gap first.

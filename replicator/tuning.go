@@ -27,7 +27,7 @@ func (m *Manager) Tune(t Tuning) {
 	m.fetchers.limit.Set(t.BytesPerSecond, t.SharedLimit)
 }
 
-// Share tells the manager how many of the link's lanes are assigned to this process. See Tuning.SharedLimit.
+// Share sets how many of the link's lanes are assigned to this process. See Tuning.SharedLimit.
 func (m *Manager) Share(own, all int) { m.fetchers.limit.Share(own, all) }
 
 // SetRules is Tune for the rules alone.
