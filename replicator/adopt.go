@@ -148,7 +148,8 @@ func (l *lane) jobForCommand(p orders.Snapshot, whole bool) (j *matchJob, isNew 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	req := MatchRequest{Lane: l.id, Identity: p.Now, Whole: whole}
-	switch j = l.control.match; {
+	j = l.control.match
+	switch {
 	case j == nil || j.automatic || j.req != req:
 	case j.ended.IsZero(),
 		j.err == nil && j.match.TargetEnd == p.Dst.End,
@@ -170,7 +171,9 @@ func (j *matchJob) describe(s *model.OrderStep) bool {
 	case j.err != nil:
 		s.Refused, j.reported = j.err.Error(), true
 	default:
-		s.Match, s.Does, s.Unchecked = new(j.match.Match), MatchText(j.match.Match), j.unchecked
+		s.Match = new(j.match.Match)
+		s.Does = MatchText(j.match.Match)
+		s.Unchecked = j.unchecked
 	}
 	return s.Match != nil
 }

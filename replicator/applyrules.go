@@ -101,7 +101,8 @@ func (w *batchBuilder) halted() bool {
 func (w *batchBuilder) applyRules(h batch.Header, b []byte) {
 	run := w.run
 	if h.Codec() != run.first.Codec() || h.LeaderEpoch != run.first.LeaderEpoch || run.first.BaseOffset < w.singlyTo || run.kept.size() >= keptBytes {
-		if w.encodeKept(); w.refusal != nil {
+		w.encodeKept()
+		if w.refusal != nil {
 			return
 		}
 	}
@@ -113,7 +114,8 @@ func (w *batchBuilder) applyRules(h batch.Header, b []byte) {
 	var failure error
 	err := w.codecs.Visit(b, func(r batch.Record) error {
 		if r.Offset >= w.at.src && !w.stop.excludes(r) {
-			if failure = w.applyTo(noWait, r); failure != nil {
+			failure = w.applyTo(noWait, r)
+			if failure != nil {
 				failed = cloneRecord(r)
 			}
 		}
@@ -125,7 +127,8 @@ func (w *batchBuilder) applyRules(h batch.Header, b []byte) {
 	if failure == nil {
 		run.kept.records = run.kept.records[:had]
 	}
-	switch w.encodeKept(); {
+	w.encodeKept()
+	switch {
 	case w.refusal != nil: // an earlier record comes first
 	case failure == nil:
 		w.refuseCorrupt(h, err)
@@ -198,7 +201,9 @@ func (w *batchBuilder) endBefore(h batch.Header, r batch.Record, err error) {
 }
 
 func cloneRecord(r batch.Record) batch.Record {
-	r.Key, r.Value, r.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers)
+	r.Key = bytes.Clone(r.Key)
+	r.Value = bytes.Clone(r.Value)
+	r.Headers = slices.Clone(r.Headers)
 	for i, h := range r.Headers {
 		r.Headers[i] = batch.RecordHeader{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)}
 	}
@@ -215,7 +220,9 @@ func (l *lane) finishRunLocked(w *batchBuilder) {
 		return
 	}
 	c := w.chunk
-	c.waits, c.waitedTo, c.buf = true, run.waitsFor.Offset+1, c.buf.hold()
+	c.waits = true
+	c.waitedTo = run.waitsFor.Offset + 1
+	c.buf = c.buf.hold()
 	l.prepare.chunks = slices.Insert(l.prepare.chunks, 0, c)
 	l.addBufferedLocked(int64(len(c.raw)))
 	r := *run.waitsFor

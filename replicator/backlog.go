@@ -99,7 +99,8 @@ func (m *Manager) watchLoad(context.Context) {
 func (l *lane) watchLoad(now time.Time) (stalled int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.updateBusyLocked(); l.load.busy.Load() && now.Sub(l.load.markedAt) >= lagTrendWindow {
+	l.updateBusyLocked()
+	if l.load.busy.Load() && now.Sub(l.load.markedAt) >= lagTrendWindow {
 		lag := l.readableLocked() - l.landing.cursor.Src
 		if !l.load.markedAt.IsZero() && lag > l.load.lagMark && len(l.send.inflight) >= l.windowLocked() {
 			rate := int64(float64(l.landing.copied.bytes-l.load.bytesMark) / now.Sub(l.load.markedAt).Seconds())

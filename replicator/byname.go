@@ -216,7 +216,8 @@ func (fs *fetchers) retryNameCheck(c nameCheck, err error) {
 	_, reason := kafka.Classify(err)
 	c.lane.noteSourceFault(reason, "check that the source topic was not recreated: "+err.Error())
 	fs.spawn(func(ctx context.Context) {
-		if fs.pause(ctx, pauseForFault); c.lane.inGeneration(c.gen) {
+		fs.pause(ctx, pauseForFault)
+		if c.lane.inGeneration(c.gen) {
 			fs.runNameChecks(ctx, []nameCheck{c})
 		}
 	})

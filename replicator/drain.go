@@ -101,7 +101,8 @@ func (dr *drainer) awaitDrained(ctx context.Context, lanes []*lane, d *departure
 		if len(rest) < len(lanes) {
 			b.Reset()
 		}
-		if lanes = rest; len(lanes) == 0 {
+		lanes = rest
+		if len(lanes) == 0 {
 			return
 		}
 		if save {

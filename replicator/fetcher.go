@@ -329,7 +329,8 @@ func (f *fetcher) handleResponse(resp *kmsg.FetchResponse) (poll flow.Poll) {
 		if kafka.Answered(p) {
 			f.forget(w) // the session has dropped the partition too
 		}
-		if f.deliver(*w, p, buf); len(p.RecordBatches) > 0 {
+		f.deliver(*w, p, buf)
+		if len(p.RecordBatches) > 0 {
 			fetched = append(fetched, w.lane)
 		}
 		poll.Backlog = poll.Backlog || w.lane.unfetched() >= flow.BacklogBytes

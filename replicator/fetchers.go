@@ -55,7 +55,8 @@ func (fs *fetchers) place(l *lane) {
 		current.remove(l)
 	}
 	f := fs.withRoomLocked(broker)
-	if l.setFetcher(f); f != nil {
+	l.setFetcher(f)
+	if f != nil {
 		f.add(l)
 	}
 }
@@ -117,7 +118,8 @@ func (f *fetcher) spread(rate int64) {
 		if !o.extra {
 			continue
 		}
-		if open++; o != f {
+		open++
+		if o != f {
 			extra, others = append(extra, o), append(others, o.all())
 		}
 	}

@@ -147,7 +147,8 @@ func (a *Ages) See(lanes []model.LaneStatus, now time.Time) {
 		if l == nil {
 			l = &seenLane{}
 		}
-		if seen[s.Lane] = l; s.Readable >= 0 {
+		seen[s.Lane] = l
+		if s.Readable >= 0 {
 			l.start = s.SrcStart
 			l.points.add(s.Readable, now)
 		}

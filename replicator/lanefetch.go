@@ -36,7 +36,10 @@ func (c *chunk) scan() (next int64, epoch int32, largest int64) {
 		if !h.Dense() && h.Magic == 2 && !h.Control() && h.Next() > c.from {
 			c.holes.add(max(h.BaseOffset, c.from), h.Next())
 		}
-		next, epoch, largest, c.last = h.Next(), h.LeaderEpoch, max(largest, int64(h.Size())), h
+		next = h.Next()
+		epoch = h.LeaderEpoch
+		largest = max(largest, int64(h.Size()))
+		c.last = h
 	}
 	return next, epoch, largest
 }

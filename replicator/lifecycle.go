@@ -107,7 +107,9 @@ func (l *lane) startLocked() {
 // restartLocked queues a waiting, stopped or released lane for the opener, with the topics of the last offer.
 func (l *lane) restartLocked() {
 	l.useOfferedLocked()
-	l.landing.exact, l.departure, l.draining = false, nil, l.m.closing.Load()
+	l.landing.exact = false
+	l.departure = nil
+	l.draining = l.m.closing.Load()
 	l.fault.since, l.fault.attempts = time.Time{}, 0
 	if l.control.intent != nil {
 		l.control.intent.awaitsTopic = false
@@ -142,7 +144,8 @@ func (l *lane) awaitTopicLocked() {
 // begin starts copying at a stored opening's origin. A lane that was stopped meanwhile stays stopped, with a clean end there.
 func (l *lane) begin(o offsetsync.Opening) {
 	l.mu.Lock()
-	if l.resetLocked(o); l.phase.stopped() {
+	l.resetLocked(o)
+	if l.phase.stopped() {
 		l.phase, l.landing.exact = phaseStopped, cleanReason(l.reason)
 		l.mu.Unlock()
 		return
@@ -216,7 +219,8 @@ func (l *lane) stop(r model.Reason, detail string) {
 
 func (l *lane) stopLocked(r model.Reason, detail string) {
 	known := l.phase.open() || l.landing.exact // otherwise the lane stopped uncleanly before, or its recovery has not finished
-	if l.needStopLocked(r, 0, detail); len(l.send.inflight) == 0 {
+	l.needStopLocked(r, 0, detail)
+	if len(l.send.inflight) == 0 {
 		l.finishStopLocked()
 		l.landing.exact = l.landing.exact && known
 	}
@@ -226,7 +230,9 @@ func (l *lane) stopLocked(r model.Reason, detail string) {
 func (l *lane) stopQuietly(r model.Reason, detail string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.state, l.reason, l.since = model.StateStopped, r, l.m.now() // only a change of state is logged
+	l.state = model.StateStopped // only a change of state is logged
+	l.reason = r
+	l.since = l.m.now()
 	l.stopLocked(r, detail)
 }
 

@@ -105,7 +105,10 @@ func New(opt Options) (*Manager, error) {
 	if err != nil {
 		return nil, fmt.Errorf("set up codecs: %w", err)
 	}
-	m.src, m.dst, m.atOnce, m.mergers.cores = opt.Source, opt.Target, lanesPerRound, runtime.GOMAXPROCS(0)
+	m.src = opt.Source
+	m.dst = opt.Target
+	m.atOnce = lanesPerRound
+	m.mergers.cores = runtime.GOMAXPROCS(0)
 	m.pause = pause.For
 	m.run = func(task func(context.Context)) { m.tasks.Go(func() { task(m.work) }) }
 	return m, nil

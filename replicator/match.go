@@ -310,7 +310,8 @@ func (op *opener) logAdopted(id model.Lane, match model.Match) {
 	log.Info("lane adopted", "src_next", match.ResumeAt, "dst_next", match.TargetEnd, "mapped_from", match.MappedFrom, "bytes_read", match.BytesRead)
 	var texts []string
 	for i, n := range match.Notes {
-		if texts = append(texts, n.Text); i+1 == len(match.Notes) || match.Notes[i+1].Kind != n.Kind {
+		texts = append(texts, n.Text)
+		if i+1 == len(match.Notes) || match.Notes[i+1].Kind != n.Kind {
 			noted := log.With("kind", n.Kind, "detail", strings.Join(texts, "; "))
 			if n.Kind == model.NoteRewind || n.Kind == model.NoteKept || n.Kind == model.NoteForward {
 				noted.Warn("committed offsets on the target differ from the source's")

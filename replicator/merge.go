@@ -63,7 +63,8 @@ func (l *lane) largestMergedLocked() (size, zstd int32) {
 func fitting(r merge.Rule, os []*outgoing) int {
 	size := int64(0)
 	for i, o := range os {
-		if size += int64(len(o.raw)); o.final || !r.Takes(o.raw) || size > r.Total {
+		size += int64(len(o.raw))
+		if o.final || !r.Takes(o.raw) || size > r.Total {
 			return i
 		}
 	}
@@ -251,7 +252,9 @@ func (l *lane) finishMerge(job mergeJob, results []merge.Result) {
 func (l *lane) replaceLocked(parts []*outgoing, raw []byte) *outgoing {
 	o := spanning(parts)
 	batch.Stamp(raw, l.opening.term.PID, l.opening.term.Epoch, model.Seq(o.count))
-	o.raw, o.buf, o.maxTS = raw, newBuffer(l.m.budget, int64(len(raw))), batch.MaxTimestamp(raw)
+	o.raw = raw
+	o.buf = newBuffer(l.m.budget, int64(len(raw)))
+	o.maxTS = batch.MaxTimestamp(raw)
 	change := o.size()
 	for _, p := range parts {
 		change -= p.size()

@@ -383,7 +383,9 @@ func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entr
 	}
 	openings := make([]offsetsync.Opening, len(es))
 	for i, e := range es {
-		e.next.Assigned, e.next.Prior, e.next.Rules = e.lane.assignment(), e.prior(), e.rules.topic.Fingerprint()
+		e.next.Assigned = e.lane.assignment()
+		e.next.Prior = e.prior()
+		e.next.Rules = e.rules.topic.Fingerprint()
 		e.next.EpochsFirst = true
 		if strings.HasPrefix(e.state.Opening.Term.Owner, offsetsync.FailbackOwner) {
 			e.next.TurnedStart = new(e.start)

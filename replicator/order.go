@@ -121,7 +121,8 @@ func (cs *commands) carryOut(ctx context.Context, o model.Order, lanes []*lane, 
 			steps[i] = cs.finishStep(o, steps[i], err)
 			continue
 		}
-		if intents[i] = it; needsTopic && !slices.Contains(remake, l.id.Topic) {
+		intents[i] = it
+		if needsTopic && !slices.Contains(remake, l.id.Topic) {
 			remake = append(remake, l.id.Topic)
 		}
 	}
@@ -143,14 +144,17 @@ func (cs *commands) giveIntent(ctx context.Context, o model.Order, l *lane, p or
 		return nil, false, nil
 	}
 	it = &intent{kind: o.Kind, reason: o.Reason, opening: p.Stored.Opening.N, to: o.To, stoppedFor: l.currentCause(), result: make(chan error, 1)}
-	if needsTopic = (o.Kind == model.OrderRebuild || o.Kind == model.OrderRefresh) && p.NeedsNewTarget(); needsTopic {
+	needsTopic = (o.Kind == model.OrderRebuild || o.Kind == model.OrderRefresh) && p.NeedsNewTarget()
+	if needsTopic {
 		if cs.opt.Remake == nil {
 			return nil, false, errors.New("this process does not create target topics")
 		}
 		it.lost = p.Now.Dst
 	}
 	if o.Kind == model.OrderRefresh {
-		it.kind, it.refresh, it.from = model.OrderRebuild, true, cs.slicer.startOffset(l.id.Topic, false)
+		it.kind = model.OrderRebuild
+		it.refresh = true
+		it.from = cs.slicer.startOffset(l.id.Topic, false)
 		return it, needsTopic, cs.giveRefresh(ctx, l, it, needsTopic)
 	}
 	it.afterGap = o.Kind == model.OrderRetry && p.Reason == model.ReasonGap

@@ -112,7 +112,10 @@ func (ow *ownership) tryOwn(ctx context.Context, ours offsetsync.Claim) (bool, e
 
 // claim writes the successor of a claim. Of several successors the first in the log is valid.
 func (ow *ownership) claim(ctx context.Context, held, ours offsetsync.Claim) (bool, error) {
-	ours.ID, ours.Prev, ours.At, ours.AcceptedTerm = uuid.NewString(), held.ID, ow.now(), held.AcceptedTerm
+	ours.ID = uuid.NewString()
+	ours.Prev = held.ID
+	ours.At = ow.now()
+	ours.AcceptedTerm = held.AcceptedTerm
 	if err := ow.store.PutClaim(ctx, ours); err != nil {
 		return false, fmt.Errorf("claim link: %w", err)
 	}

@@ -126,7 +126,10 @@ func (cs *commands) resume(ctx context.Context, o model.Order, topic string) err
 		if p.Topic != topic || p.Final {
 			continue
 		}
-		p.Lifted, p.By, p.Reason, p.At = true, o.By, o.Reason, cs.now()
+		p.Lifted = true
+		p.By = o.By
+		p.Reason = o.Reason
+		p.At = cs.now()
 		if err := cs.store.PutPause(ctx, p); err != nil {
 			return fmt.Errorf("lift pause: %w", err)
 		}

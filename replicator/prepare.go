@@ -80,7 +80,8 @@ func (l *lane) prepareChunk() bool {
 	w.stop = l.stopAt.cutter()
 	l.mu.Unlock()
 
-	if w.buildOrRefuse(); w.run != nil {
+	w.buildOrRefuse()
+	if w.run != nil {
 		w.run.kept.reset()
 		l.m.preparers.kept.Put(w.run.kept)
 	}
@@ -106,7 +107,10 @@ func (w *batchBuilder) buildOrRefuse() {
 		for _, o := range w.out {
 			o.drop()
 		}
-		w.out, w.jumps, w.at = nil, nil, before // discard the partial result
+		// Discard the partial result.
+		w.out = nil
+		w.jumps = nil
+		w.at = before
 		w.refuse(model.ReasonInternal, 0, fmt.Sprintf("bug in Lockstep while processing the records from source offset %d on: %s", before.src, phrase.Panic(r)))
 	}()
 	w.build()
@@ -125,7 +129,8 @@ func (l *lane) queuePreparedLocked(w *batchBuilder) {
 	for _, o := range w.out {
 		change += o.size()
 	}
-	if l.addBufferedLocked(change); w.run != nil {
+	l.addBufferedLocked(change)
+	if w.run != nil {
 		l.finishRunLocked(w)
 	}
 	l.send.queue = append(l.send.queue, w.out...)

@@ -100,7 +100,8 @@ func (q *queue) signal() {
 // withoutFirst clears and removes the first item, which could otherwise keep a whole fetch response in memory. A slice that
 // becomes empty keeps its capacity, so that steady traffic allocates nothing for it.
 func withoutFirst[T any](items []T) []T {
-	if clear(items[:1]); len(items) == 1 {
+	clear(items[:1])
+	if len(items) == 1 {
 		return items[:0]
 	}
 	return items[1:]

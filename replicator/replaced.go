@@ -232,7 +232,10 @@ func (cs *commands) claimSource(ctx context.Context, id string, o model.Order) e
 		return errors.New("this instance no longer owns the link")
 	}
 	c := held
-	c.ID, c.Prev, c.At, c.Released = uuid.NewString(), held.ID, cs.now(), false
+	c.ID = uuid.NewString()
+	c.Prev = held.ID
+	c.At = cs.now()
+	c.Released = false
 	c.SourceCluster, c.AcceptedTerm = id, cs.terms.newest().N
 	if err := cs.store.PutClaim(ctx, c); err != nil {
 		return fmt.Errorf("claim the new source: %w", err)

@@ -41,10 +41,15 @@ func (f *fetcher) readFrom(l *lane, replica int32) {
 	r := &l.fetch.replica
 	stayAtLeader := now.Before(r.leaderUntil)
 	if stayAtLeader && f.rack == "" { // a custom replica selector needs no rack, and leaves no choice
-		stayAtLeader, l.fetch.pauseUntil, l.fetch.pauseShort = false, now.Add(pauseForFault), false
+		stayAtLeader = false
+		l.fetch.pauseUntil = now.Add(pauseForFault)
+		l.fetch.pauseShort = false
 	}
 	if r.broker != replica && !stayAtLeader {
-		r.broker, r.namedBy, r.since, r.behindSince = replica, f.broker, now, time.Time{}
+		r.broker = replica
+		r.namedBy = f.broker
+		r.since = now
+		r.behindSince = time.Time{}
 	}
 	l.mu.Unlock()
 	f.pool.spawn(func(context.Context) { f.pool.place(l) })

@@ -243,7 +243,9 @@ func (op *opener) skip(ctx context.Context, e *entry, src logread.Cluster, at mo
 		op.retryOrStop(e.lane, "query the source leader for its epochs", err)
 		return false
 	}
-	e.next.Origin.Src, e.next.Origin.SrcEpoch, e.next.Epochs = to, logread.NewestEpoch(epochs), epochs
+	e.next.Origin.Src = to
+	e.next.Origin.SrcEpoch = logread.NewestEpoch(epochs)
+	e.next.Epochs = epochs
 	return op.recordGap(ctx, e, skipGap(e, at, to))
 }
 

@@ -84,7 +84,8 @@ func (s *sender) loop(ctx context.Context) (unsent *produceRequest, err error) {
 		if r == nil {
 			continue
 		}
-		if crowded++; !waited || !r.full() {
+		crowded++
+		if !waited || !r.full() {
 			crowded = 0
 		}
 		r.crowded = crowded >= crowdedAfter
@@ -231,7 +232,8 @@ func (s *sender) handleResponse(r *produceRequest, resp kmsg.Response, err error
 		if a.err == nil {
 			o.lane.checkAppendTime(o, a.appendTime)
 		}
-		if o.lane.settle(o, a.base, a.err); o.lane.sendable() {
+		o.lane.settle(o, a.base, a.err)
+		if o.lane.sendable() {
 			lanes = append(lanes, o.lane)
 		}
 	}

@@ -95,7 +95,8 @@ func (ss *senders) startLocked(r route, client *kgo.Client) *sender {
 	s := &sender{pool: ss, route: r, ready: newQueue(), pipe: kafka.NewPipeline(client, r.broker, flow.MaxRequests), cancel: cancel}
 	ss.byRoute[r] = s
 	ss.tasks.Go(func() {
-		if s.run(ctx); r.slot != 0 {
+		s.run(ctx)
+		if r.slot != 0 {
 			client.Close()
 		}
 	})

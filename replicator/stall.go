@@ -95,7 +95,8 @@ func (op *opener) repairWhileLeader(ctx context.Context, lanes []*lane) {
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for wait := hungAfter; pause.For(ctx, wait); wait = watchEvery {
-			if op.dstLeaders.Refresh(); slices.ContainsFunc(lanes, moved) {
+			op.dstLeaders.Refresh()
+			if slices.ContainsFunc(lanes, moved) {
 				cancel()
 			}
 		}

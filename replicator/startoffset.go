@@ -130,7 +130,8 @@ func (sl *slicer) listOffsets(ctx context.Context, parts []kafka.Part, at []int6
 		query := at[i]
 		if query == atRelativeStart || query == atRelativeStartBorn {
 			t := sl.sliced(tuning, p.Topic)
-			if query = sl.relativeStart(t, p.Topic, query == atRelativeStartBorn); t.Start.Last > 0 {
+			query = sl.relativeStart(t, p.Topic, query == atRelativeStartBorn)
+			if t.Start.Last > 0 {
 				countBack[p] = t.Start.Last
 			}
 		}

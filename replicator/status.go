@@ -51,7 +51,9 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 		s.Detail = r.Detail
 		s.Since = r.Since
 	} else if p, ok := pauses.Link(); ok {
-		s.Reason, s.Detail, s.Since = model.ReasonPaused, orders.PauseText(p), p.At
+		s.Reason = model.ReasonPaused
+		s.Detail = orders.PauseText(p)
+		s.Since = p.At
 	}
 	s.Remedy, s.Advice = model.LaneAdvice(s.Reason, model.Lane{Link: m.opt.Link}, 0).Fields()
 	lanes, removed := m.allAndRemoved()
@@ -63,7 +65,9 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 			ls.Remedy, ls.Advice = p.Advice(l.id.Link).Fields()
 			// The topic may have been paused before its failover. Later changes to a moved topic are no fault of its lanes.
 			if p.Final && ls.State == model.StatePaused || moved.IsWave(p) && ls.State == model.StateStopped {
-				ls.State, ls.Reason, ls.Detail = model.StatePaused, model.ReasonFailedOver, orders.PauseText(p)
+				ls.State = model.StatePaused
+				ls.Reason = model.ReasonFailedOver
+				ls.Detail = orders.PauseText(p)
 			}
 		}
 		s.Lanes = append(s.Lanes, ls)
@@ -104,10 +108,14 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 	}
 	if s.State == model.StateCopying && s.LagRecords() > 0 {
 		if detail := l.throttledLocked(now); detail != "" {
-			s.Reason, s.Detail, s.Remedy = model.ReasonThrottled, detail, model.Remedy(model.ReasonThrottled, l.id)
+			s.Reason = model.ReasonThrottled
+			s.Detail = detail
+			s.Remedy = model.Remedy(model.ReasonThrottled, l.id)
 		}
 		if detail := l.target.belowMinISR; detail != "" {
-			s.Reason, s.Detail, s.Remedy = model.ReasonMinISR, detail, model.Remedy(model.ReasonMinISR, l.id)
+			s.Reason = model.ReasonMinISR
+			s.Detail = detail
+			s.Remedy = model.Remedy(model.ReasonMinISR, l.id)
 		} else if s.LagSeconds >= behindAfter.Seconds() && l.fault.since.IsZero() {
 			s.Bottleneck = l.bottleneckLocked(now)
 		}
@@ -144,7 +152,8 @@ func (m *Manager) Reached(ends map[model.Lane]int64) (done bool, stopped []model
 		case model.StateWaiting, model.StateOpening, model.StateCopying, model.StateRetrying, model.StateDraining:
 		}
 		next := l.nextOffset() // first: a response that arrives after reached is not copied yet
-		if done = done && l.reached(end); next < end {
+		done = done && l.reached(end)
+		if next < end {
 			rest[l.srcPart()] = kafka.Read{Offset: next, MaxBytes: logread.OneBatchFetch}
 		}
 	}

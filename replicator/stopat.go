@@ -44,7 +44,8 @@ func (t Tuning) stopSetting() string {
 
 // stopAt returns a topic's stop_at in milliseconds since 1970, and false if it has none.
 func (sl *slicer) stopAt(t Tuning, topic string) (int64, bool) {
-	switch t = sl.sliced(t, topic); {
+	t = sl.sliced(t, topic)
+	switch {
 	case t.Stop.IsZero():
 		return 0, false
 	case t.Stop.Relative:

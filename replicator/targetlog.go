@@ -74,7 +74,8 @@ func Landed(ctx context.Context, dst *kafka.Cluster, lanes map[model.Lane]offset
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		if out[ids[i]] = st; err != nil {
+		out[ids[i]] = st
+		if err != nil {
 			errs[ids[i]] = err
 		}
 	})

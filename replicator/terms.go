@@ -46,7 +46,8 @@ func (t *terms) above(ctx context.Context, n uint64) (model.Term, error) {
 		if err := t.announce(ctx, next); err != nil {
 			return model.Term{}, err
 		}
-		if last = t.newest(); last == next {
+		last = t.newest()
+		if last == next {
 			return next, nil
 		}
 		// Another worker took a term at the same moment. With different producer ids it is unknown which came first, so neither may be

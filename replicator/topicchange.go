@@ -140,7 +140,9 @@ func (l *lane) showStored(st offsetsync.LaneState) {
 		l.landing.cursor = st.Cursor
 		l.landing.saved = st.Cursor
 		l.landing.savedClean = st.Clean
-		l.opening.term, l.opening.n, l.prepare.at.epochs = st.Opening.Term, st.Opening.N, st.Epochs // a recovery reads them with the cursor
+		l.opening.term = st.Opening.Term
+		l.opening.n = st.Opening.N
+		l.prepare.at.epochs = st.Epochs // a recovery reads them with the cursor
 	}
 }
 

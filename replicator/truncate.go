@@ -67,7 +67,9 @@ func (op *opener) resumeAt(ctx context.Context, e *entry, tail offsetsync.Tailed
 		return on, err
 	}
 	e.truncation = on.Cut
-	e.truncation.Gap.Lane, e.truncation.Gap.At, e.truncation.Gap.Restored = e.lane.id, op.now(), op.accepted(e.state.Opening.Term.N)
+	e.truncation.Gap.Lane = e.lane.id
+	e.truncation.Gap.At = op.now()
+	e.truncation.Gap.Restored = op.accepted(e.state.Opening.Term.N)
 	failpoint.Pass("before_orphans")
 	if err := op.store.Gap(ctx, e.truncation.Gap); err != nil {
 		return on, fmt.Errorf("record the gap: %w", err)
