@@ -89,7 +89,7 @@ func (op *opener) openAdopted(ctx context.Context, e *entry, end int64) bool {
 		return op.recordMissing(ctx, e, a.Notes)
 	}
 	if it.automatic {
-		e.lane.finishIntent(it, nil)
+		e.lane.control.finishIntent(it, nil)
 		op.retryLater(e.lane, model.ReasonNotEmpty, outdated)
 	} else {
 		e.lane.stop(model.ReasonNotEmpty, outdated)
@@ -122,7 +122,7 @@ func (cs *commands) orderMatch(ctx context.Context, o model.Order, lanes []*lane
 		if steps[i].Refused != "" {
 			continue
 		}
-		j, isNew := l.jobForCommand(ps[i], o.From == "earliest")
+		j, isNew := cs.matcher.jobForCommand(l, ps[i], o.From == "earliest")
 		if isNew {
 			fresh = append(fresh, j)
 		}
@@ -144,7 +144,7 @@ func (cs *commands) orderMatch(ctx context.Context, o model.Order, lanes []*lane
 }
 
 // jobForCommand returns the lane's last match if that is still running or its result is still valid, and otherwise a new one.
-func (l *lane) jobForCommand(p orders.Snapshot, whole bool) (j *matchJob, isNew bool) {
+func (mt *matcher) jobForCommand(l *lane, p orders.Snapshot, whole bool) (j *matchJob, isNew bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	req := MatchRequest{Lane: l.id, Identity: p.Now, Whole: whole}
@@ -153,10 +153,10 @@ func (l *lane) jobForCommand(p orders.Snapshot, whole bool) (j *matchJob, isNew 
 	case j == nil || j.automatic || j.req != req:
 	case j.ended.IsZero(),
 		j.err == nil && j.match.TargetEnd == p.Dst.End,
-		j.err != nil && !j.reported && l.m.now().Sub(j.ended) < matchErrorRetention:
+		j.err != nil && !j.reported && mt.now().Sub(j.ended) < matchErrorRetention:
 		return j, false
 	}
-	return l.newJobLocked(req, false), true
+	return mt.newJobLocked(l, req, false), true
 }
 
 // describe fills in a command's step, and reports whether the lane is matched.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"lockstep/internal/model"
 	"lockstep/internal/rules"
@@ -78,18 +79,18 @@ func (k *keptRecords) reset() {
 	k.data = k.data[:0]
 }
 
-// newRunLocked returns nil for a lane whose records are copied unchanged.
-func (l *lane) newRunLocked() *ruleRun {
-	if l.rules == nil || l.rules.topic == nil {
+// newRunLocked returns nil for a lane whose records are copied unchanged. s may be nil.
+func (s *ruleState) newRunLocked(pool *sync.Pool) *ruleRun {
+	if s == nil || s.topic == nil {
 		return nil
 	}
-	kept, ok := l.m.preparers.kept.Get().(*keptRecords)
+	kept, ok := pool.Get().(*keptRecords)
 	if !ok {
 		kept = new(keptRecords)
 	}
-	masks := l.rules.topic.MaskCounts(nil)
+	masks := s.topic.MaskCounts(nil)
 	found := rules.Found{Matched: make([]bool, len(masks)), Buffers: &kept.masked}
-	return &ruleRun{topic: l.rules.topic, counts: model.RuleStatus{Masks: masks}, found: found, countedTo: l.rules.countedTo, kept: kept}
+	return &ruleRun{topic: s.topic, counts: model.RuleStatus{Masks: masks}, found: found, countedTo: s.countedTo, kept: kept}
 }
 
 // halted reports whether the builder must stop before the end of the chunk.
@@ -212,7 +213,7 @@ func cloneRecord(r batch.Record) batch.Record {
 
 // finishRunLocked adds a builder's counts to the lane's. If a record waits for a schema, it puts the chunk back and fetches
 // the schema.
-func (l *lane) finishRunLocked(w *batchBuilder) {
+func (ps *preparers) finishRunLocked(l *lane, w *batchBuilder) {
 	s, run := l.rules, w.run
 	s.counts.Add(run.counts)
 	s.countedTo, s.missing = run.countedTo, run.missing
@@ -226,26 +227,26 @@ func (l *lane) finishRunLocked(w *batchBuilder) {
 	l.prepare.chunks = slices.Insert(l.prepare.chunks, 0, c)
 	l.addBufferedLocked(int64(len(c.raw)))
 	r := *run.waitsFor
-	l.m.spawn(func(ctx context.Context) { l.awaitSchema(ctx, c.gen, r) })
+	ps.spawn(func(ctx context.Context) { ps.awaitSchema(l, ctx, c.gen, r) })
 }
 
 // awaitSchema applies the rules to a record until the error is not temporary, and then has the lane's oldest chunk prepared again.
-func (l *lane) awaitSchema(ctx context.Context, gen uint32, r batch.Record) {
-	for b := newBackoff(); ctx.Err() == nil; l.m.pause(ctx, b.Next()) {
+func (ps *preparers) awaitSchema(l *lane, ctx context.Context, gen uint32, r batch.Record) {
+	for b := newBackoff(); ctx.Err() == nil; ps.pause(ctx, b.Next()) {
 		l.mu.Lock()
 		topic := l.rules.topic
 		l.mu.Unlock()
 		reqCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 		_, _, err := topic.ApplyGuarded(reqCtx, r, nil)
 		cancel()
-		if !l.schemaStillMissing(gen, r.Offset, err) {
+		if !ps.schemaStillMissing(l, gen, r.Offset, err) {
 			return
 		}
 	}
 }
 
 // schemaStillMissing records the result of an attempt of awaitSchema, and reports whether another attempt is needed.
-func (l *lane) schemaStillMissing(gen uint32, off int64, err error) bool {
+func (ps *preparers) schemaStillMissing(l *lane, gen uint32, off int64, err error) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -253,12 +254,12 @@ func (l *lane) schemaStillMissing(gen uint32, off int64, err error) bool {
 		return false
 	case rules.Temporary(err):
 		l.fault.atSource = false // a successful fetch does not end this fault
-		l.noteFaultLocked(model.ReasonRegistry, fmt.Sprintf("source offset %d: %v", off, err), l.m.now())
+		l.noteFaultLocked(model.ReasonRegistry, fmt.Sprintf("source offset %d: %v", off, err), ps.now())
 		return true
-	case !l.fault.since.IsZero() && l.fault.cause.reason == model.ReasonRegistry:
-		l.clearFaultLocked(l.m.now())
+	case l.fault.activeLocked() && l.fault.cause.reason == model.ReasonRegistry:
+		l.clearFaultLocked(ps.now())
 	}
 	l.prepare.chunks[0].waits = false
-	l.m.preparers.queue.push(l)
+	ps.queue.push(l)
 	return false
 }

@@ -69,7 +69,7 @@ func feedValues(t *testing.T, l *lane, batches ...[]string) {
 		raw, next = append(raw, built[0].Bytes...), next+int64(len(rs))
 	}
 	l.accept(chunk{gen: l.gen, from: 100, raw: raw, buf: newBuffer(l.m.budget, int64(len(raw))), at: l.m.now()})
-	for l.prepareNext() {
+	for l.m.preparers.prepareNext(l) {
 	}
 }
 
@@ -186,7 +186,7 @@ func TestRules_LaneWaitsForTheRegistryWithoutAPreparer(t *testing.T) {
 		return got.State == model.StateRetrying && got.Reason == model.ReasonRegistry && strings.Contains(got.Detail, "offset 101"), fmt.Sprintf("%+v", got)
 	})
 	r.down.Store(false)
-	kafkatest.Eventually(t, fakePatience, func() (bool, string) { return l.prepareNext(), "the chunk still waits" })
+	kafkatest.Eventually(t, fakePatience, func() (bool, string) { return l.m.preparers.prepareNext(l), "the chunk still waits" })
 	if sent := sentValues(t, l, s); len(sent) != 1 || !slices.Equal(sent[0], []string{"\x00\x00\x00\x00\x02a", "after"}) {
 		t.Errorf("sent %q afterwards", sent)
 	}

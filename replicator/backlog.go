@@ -10,6 +10,8 @@ import (
 
 // loadState is the size of a lane's backlog.
 type loadState struct {
+	link *flow.Load // the sums over all lanes
+
 	buffered       int64       // bytes of the lane's chunks and unacknowledged batches
 	bytesPerOffset int64       // bytes per source offset in the last fetch response
 	busy           atomic.Bool // the lane is counted in flow.Load.Busy; may be read without the lane's lock
@@ -31,7 +33,7 @@ const initialBytesPerOffset = 1 << 10
 func (l *lane) addBufferedLocked(change int64) {
 	l.load.buffered += change
 	l.m.load.Held.Add(change)
-	if l.load.wasFull && !l.fullLocked() && l.fetch.via != nil {
+	if l.load.wasFull && !l.load.fullLocked() && l.fetch.via != nil {
 		l.load.wasFull = false
 		l.fetch.via.signal()
 	}
@@ -62,22 +64,26 @@ func (l *lane) unfetchedLocked() int64 {
 	if l.stopAt.ended() {
 		return 0
 	}
-	return min(max(0, l.readableLocked()-l.fetch.next), 1<<32) * l.load.bytesPerOffset
+	return min(max(0, l.source.readableLocked()-l.fetch.next), 1<<32) * l.load.bytesPerOffset
 }
 
 // updateBusyLocked counts the lane in flow.Load.Busy while it has a backlog.
 func (l *lane) updateBusyLocked() {
-	busy := l.backlogLocked() >= flow.BacklogBytes
-	if busy == l.load.busy.Load() {
+	l.load.setBusyLocked(l.backlogLocked() >= flow.BacklogBytes)
+}
+
+func (s *loadState) setBusyLocked(busy bool) {
+	if busy == s.busy.Load() {
 		return
 	}
-	l.load.busy.Store(busy)
+	s.busy.Store(busy)
 	if busy {
-		l.m.load.Busy.Add(1)
+		s.link.Busy.Add(1)
 		return
 	}
-	l.m.load.Busy.Add(-1)
-	l.load.fallingBehind, l.load.markedAt = false, time.Time{}
+	s.link.Busy.Add(-1)
+	s.fallingBehind = false
+	s.markedAt = time.Time{}
 }
 
 // lagTrendWindow is the time over which a lane's lag is compared.
@@ -101,8 +107,8 @@ func (l *lane) watchLoad(now time.Time) (stalled int64) {
 	defer l.mu.Unlock()
 	l.updateBusyLocked()
 	if l.load.busy.Load() && now.Sub(l.load.markedAt) >= lagTrendWindow {
-		lag := l.readableLocked() - l.landing.cursor.Src
-		if !l.load.markedAt.IsZero() && lag > l.load.lagMark && len(l.send.inflight) >= l.windowLocked() {
+		lag := l.source.readableLocked() - l.landing.cursor.Src
+		if !l.load.markedAt.IsZero() && lag > l.load.lagMark && len(l.send.inflight) >= l.send.windowLocked(l.m.senders) {
 			rate := int64(float64(l.landing.copied.bytes-l.load.bytesMark) / now.Sub(l.load.markedAt).Seconds())
 			if !l.load.fallingBehind || rate < l.load.fallingBehindRate {
 				l.load.fallingBehind, l.load.fallingBehindRate = true, rate
@@ -120,4 +126,4 @@ func (l *lane) watchLoad(now time.Time) (stalled int64) {
 }
 
 // fullLocked reports whether the lane holds so many bytes that it is omitted from fetches.
-func (l *lane) fullLocked() bool { return l.m.load.Full(l.load.buffered) }
+func (s *loadState) fullLocked() bool { return s.link.Full(s.buffered) }

@@ -14,8 +14,7 @@ const behindAfter = 2 * time.Second
 
 // bottleneckLocked names the limit that a lane meets. Limits of the whole link or process come first, since they also make
 // connections look slow or lanes look starved.
-func (l *lane) bottleneckLocked(now time.Time) model.Bottleneck {
-	m := l.m
+func (m *Manager) bottleneckLocked(l *lane, now time.Time) model.Bottleneck {
 	if detail := l.throttledLocked(now); detail != "" {
 		return model.Bottleneck{Limit: model.LimitQuota, Detail: detail,
 			Remedy: "raise the quota of Lockstep's user or client id (consumer_byte_rate on the source, producer_byte_rate on the target)"}
@@ -30,7 +29,7 @@ func (l *lane) bottleneckLocked(now time.Time) model.Bottleneck {
 	}
 	// A lane with queued batches is limited on the target's side, any other on the source's.
 	if len(l.send.queue) > 0 && l.send.via != nil {
-		return l.sendBottleneckLocked(now)
+		return m.sendBottleneckLocked(l, now)
 	}
 	if f := l.fetch.via; f != nil {
 		if rate, slow := f.usage.SlowRate(now); slow {
@@ -46,15 +45,15 @@ func (l *lane) bottleneckLocked(now time.Time) model.Bottleneck {
 		Remedy: "check the source broker's load and disks"}
 }
 
-func (l *lane) sendBottleneckLocked(now time.Time) model.Bottleneck {
-	m, s := l.m, l.send.via
+func (m *Manager) sendBottleneckLocked(l *lane, now time.Time) model.Bottleneck {
+	s := l.send.via
 	if len(l.send.inflight) == 0 && l.waitsForPlanLocked() {
 		return model.Bottleneck{Limit: model.LimitTarget, Detail: "the lane waits for a write to the state topic", Remedy: checkTarget}
 	}
 	if rate, slow := s.usage.SlowRate(now); slow {
 		return m.load.Target.Bottleneck(sideTarget, s.broker, rate)
 	}
-	if l.send.queue[0].parts != nil && len(l.send.inflight) < l.windowLocked() {
+	if l.send.queue[0].parts != nil && len(l.send.inflight) < l.send.windowLocked(l.m.senders) {
 		return model.Bottleneck{Limit: model.LimitCPU, Detail: "batches wait to be merged",
 			Remedy: "give Lockstep more cores or add nodes; larger producer batches (linger.ms) need no merging"}
 	}
@@ -65,7 +64,7 @@ func (l *lane) sendBottleneckLocked(now time.Time) model.Bottleneck {
 	if roundTrip >= flow.RequestEvery && len(l.send.inflight) > 0 && now.Sub(l.send.sentAt) < 2*roundTrip+flow.QueueTime {
 		b.Remedy += "; over a distance, raise the topic's max.message.bytes and the link's merge, or run Lockstep near the target"
 	}
-	if limit := l.mergeLimit(); limit.Cause != "" {
+	if limit := m.mergers.mergeLimit(l.id.Topic); limit.Cause != "" {
 		extent := "off"
 		if limit.Bytes > 0 {
 			extent = fmt.Sprintf("limited to %d bytes", limit.Bytes)

@@ -52,7 +52,7 @@ func (bq *brokerQueues) serveBroker(ctx context.Context, q *queue, work func(con
 func (bq *brokerQueues) byTargetLeader(q *queue, lanes []*lane) map[int32][]*lane {
 	at := make(map[int32][]*lane)
 	for _, l := range lanes {
-		if l.stillRefused() {
+		if bq.stillRefused(l) {
 			continue
 		}
 		if leader, ok := bq.leaderOrPark(l, q); ok {
@@ -109,7 +109,7 @@ func (l *lane) missingLeader(leaders *kafka.Leaders, p kafka.Part, side string) 
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.fault.since.IsZero() {
+	if l.fault.activeLocked() {
 		return model.ReasonNone, ""
 	}
 	return model.ReasonLeaderUnavailable, "waiting for the " + side + " cluster to name the partition's leader"

@@ -142,27 +142,17 @@ func (e *entry) stopRecreated(err error) {
 	e.lane.stopLocked(model.ReasonRecreated, err.Error())
 }
 
-// beginNames prepares the lane for the opening of an entry.
-func (l *lane) beginNames(e *entry) {
-	if e.ident.Dst.IsZero() {
-		l.m.mirrors.byName.Store(true)
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.names = nameState{fetchesByName: e.ident.Src.IsZero(), known: e.matched}
-}
-
 // noteFetchedLocked notes the last batch of a chunk that was just accepted.
-func (l *lane) noteFetchedLocked(last batch.Header) {
-	l.names.newest = last
-	if l.names.fetchesByName && l.names.known == nil {
-		l.names.known, l.names.confirmedTo = new(last), last.Next()
+func (s *nameState) noteFetchedLocked(last batch.Header) {
+	s.newest = last
+	if s.fetchesByName && s.known == nil {
+		s.known, s.confirmedTo = new(last), last.Next()
 	}
 }
 
 // confirmedLocked reports whether a chunk is known to be of the copied topic.
-func (l *lane) confirmedLocked(c *chunk) bool {
-	return !l.names.fetchesByName || c.from < l.names.confirmedTo
+func (s *nameState) confirmedLocked(c *chunk) bool {
+	return !s.fetchesByName || c.from < s.confirmedTo
 }
 
 // nameCheck is one check that a source topic was not recreated: if the batch known is unchanged, all batches up to newest
@@ -181,7 +171,7 @@ func (l *lane) startNameCheck() (nameCheck, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := &l.names
-	unconfirmed := len(l.prepare.chunks) > 0 && !l.confirmedLocked(&l.prepare.chunks[len(l.prepare.chunks)-1])
+	unconfirmed := len(l.prepare.chunks) > 0 && !l.names.confirmedLocked(&l.prepare.chunks[len(l.prepare.chunks)-1])
 	if !n.fetchesByName || n.known == nil || n.checking || !l.phase.open() || l.fetch.truncated || !unconfirmed && !n.fetchFailed {
 		return nameCheck{}, false
 	}

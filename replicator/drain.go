@@ -116,23 +116,23 @@ func (dr *drainer) awaitDrained(ctx context.Context, lanes []*lane, d *departure
 }
 
 // trackLeadersLocked starts to track the leaders of the lane's partitions, and untrackLeadersLocked stops that.
-func (l *lane) trackLeadersLocked() {
+func (lk *link) trackLeadersLocked(l *lane) {
 	if !l.control.tracksLeaders {
 		l.control.tracksLeaders = true
-		l.m.srcLeaders.Want(l.srcPart())
-		l.m.dstLeaders.Want(l.dstPart())
+		lk.srcLeaders.Want(l.srcPart())
+		lk.dstLeaders.Want(l.dstPart())
 	}
 }
 
-func (l *lane) untrackLeadersLocked() {
+func (lk *link) untrackLeadersLocked(l *lane) {
 	if l.control.tracksLeaders {
 		l.control.tracksLeaders = false
-		l.m.srcLeaders.Drop(l.srcPart())
-		l.m.dstLeaders.Drop(l.dstPart())
+		lk.srcLeaders.Drop(l.srcPart())
+		lk.dstLeaders.Drop(l.dstPart())
 	}
 	if f := l.fetch.via; f != nil {
 		l.fetch.via = nil
-		l.m.spawn(func(context.Context) { f.dismiss(l) }) // the fetcher's lock is taken before a lane's
+		lk.spawn(func(context.Context) { f.dismiss(l) }) // the fetcher's lock is taken before a lane's
 	}
 }
 
@@ -167,7 +167,9 @@ func (dr *drainer) drained() bool {
 	}
 	for _, l := range dr.all() {
 		l.mu.Lock()
-		busy := l.phase.open() && !l.drainedLocked() && !(l.inDoubtLocked() && len(l.send.inflight) == 0 && l.phase == phaseCopying)
+		// Waiting cannot resolve a batch in doubt, because a draining lane does not send it again.
+		needsSeal := l.inDoubtLocked() && len(l.send.inflight) == 0 && l.phase == phaseCopying
+		busy := l.phase.open() && !l.drainedLocked() && !needsSeal
 		l.mu.Unlock()
 		if busy {
 			return false

@@ -42,7 +42,7 @@ func TestLane_DrainIsNotCleanWhileABatchMayStillLand(t *testing.T) {
 	feed(t, l, 100, 1)
 	l.settle(l.take(s), -1, errors.New("connection cut"))
 	l.drain()
-	l.endRepair(nil) // the log did not show it: a late copy may still come
+	l.m.opener.endRepair(l, nil) // the log did not show it: a late copy may still come
 	if p, ok := l.progress(true); ok && p.Clean {
 		t.Fatal("ended cleanly although a batch may still land")
 	}

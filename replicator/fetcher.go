@@ -200,7 +200,7 @@ func (f *fetcher) updateSession() (busy int64, pollShort bool) {
 	for l := range f.lanes {
 		pos, gen, ok, soon := l.nextFetch()
 		pollShort = pollShort || soon
-		if f.rack != "" && l.wantsLeader(now) {
+		if f.rack != "" && l.fetch.wantsLeader(now) {
 			f.rack = ""
 		}
 		if ok && l.load.busy.Load() {
@@ -302,7 +302,7 @@ func (f *fetcher) handleFailure(ctx context.Context, err error, b *pause.Backoff
 	_, reason := kafka.Classify(err)
 	detail := fmt.Sprintf("source %s: %v", f.pool.opt.Source.BrokerName(f.broker), err)
 	for _, w := range f.requested {
-		if !w.lane.movedFrom(f) && !f.pool.leaveReplica(w.lane, "a fetch from the follower failed") {
+		if !w.lane.fetch.movedFrom(f) && !f.pool.leaveReplica(w.lane, "a fetch from the follower failed") {
 			w.lane.noteSourceFault(reason, detail)
 			f.pool.srcLeaders.Stale(w.lane.srcPart(), -1)
 		}
@@ -341,7 +341,7 @@ func (f *fetcher) handleResponse(resp *kmsg.FetchResponse) (poll flow.Poll) {
 		}
 	}
 	if poll.Scattered() {
-		fetched = prepareSmall(fetched)
+		fetched = f.pool.preparers.prepareSmall(fetched)
 	}
 	if len(fetched) > 0 {
 		f.pool.preparers.queue.push(fetched...) // all at once, so that their batches share a produce request
@@ -351,8 +351,8 @@ func (f *fetcher) handleResponse(resp *kmsg.FetchResponse) (poll flow.Poll) {
 	}
 	if poll.Size == 0 && f.emptyResponses == 0 {
 		for _, w := range f.requested {
-			if !w.lane.movedFrom(f) {
-				w.lane.noteEmptyPoll(w.pos.Offset)
+			if !w.lane.fetch.movedFrom(f) {
+				w.lane.fetch.noteEmptyPoll(w.pos.Offset)
 			}
 		}
 	}
@@ -384,7 +384,7 @@ func (f *fetcher) adjustFlow(size int64, took time.Duration, backlog bool) {
 func (f *fetcher) deliver(w sessionEntry, p *kmsg.FetchResponseTopicPartition, buf *buffer) {
 	err := kerr.ErrorForCode(p.ErrorCode)
 	switch {
-	case w.lane.movedFrom(f): // a former leader or a follower; the lane's new fetcher requests the same offset
+	case w.lane.fetch.movedFrom(f): // a former leader or a follower; the lane's new fetcher requests the same offset
 	case err != nil:
 		f.pool.handlePartitionError(w.lane, w, f.broker, err)
 	case kafka.Diverged(p):

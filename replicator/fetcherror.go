@@ -32,45 +32,46 @@ func (fs *fetchers) handlePartitionError(l *lane, w sessionEntry, broker int32, 
 		fs.startOffsetCheck(l, w)
 		return
 	case errors.Is(err, kerr.CorruptMessage):
-		l.handleCorrupt(w.pos.Offset)
+		fs.handleCorrupt(l, w.pos.Offset)
 		return
 	}
 	action, reason := kafka.Classify(err)
 	if action == kafka.Refresh {
 		fs.srcLeaders.Stale(l.srcPart(), -1)
-		l.backOff(pauseForLeader)
+		l.fetch.backOff(pauseForLeader, fs.now())
 	} else {
-		l.backOff(pauseForFault)
+		l.fetch.backOff(pauseForFault, fs.now())
 	}
 	l.noteSourceFault(reason, explainDenied(err, "READ", l.id.Topic, fs.src.Name(),
 		fmt.Sprintf("fetch at source offset %d from source %s: %v", w.pos.Offset, fs.opt.Source.BrokerName(broker), err)))
 }
 
 // backOff omits the lane from fetches, twice as long with each error in a row.
-func (l *lane) backOff(first time.Duration) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	d := min(first<<min(l.fetch.errors, 10), maxFetchPause)
-	l.fetch.errors++
-	l.fetch.pauseUntil, l.fetch.pauseShort = l.m.now().Add(d), d < pauseForFault && l.fetch.errors <= shortPauses
+func (s *fetchState) backOff(first time.Duration, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	d := min(first<<min(s.errors, 10), maxFetchPause)
+	s.errors++
+	s.pauseUntil = now.Add(d)
+	s.pauseShort = d < pauseForFault && s.errors <= shortPauses
 }
 
 // handleCorrupt handles CORRUPT_MESSAGE from the source, which does not say how far the damage reaches.
-func (l *lane) handleCorrupt(off int64) {
+func (fs *fetchers) handleCorrupt(l *lane, off int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.fetch.pauseUntil, l.fetch.pauseShort = l.m.now().Add(pauseForFault), false
+	l.fetch.pauseLocked(fs.now())
 	if !l.phase.open() || l.fetch.next != off || l.prepare.refusal != nil {
 		return
 	}
 	l.fetch.corrupt++
 	detail := fmt.Sprintf("source offset %d: the source broker itself reports a damaged batch; where it ends is not known (kafka-dump-log.sh shows it)", off)
-	if l.m.opt.Source.IsArchive() {
+	if fs.opt.Source.IsArchive() {
 		detail = fmt.Sprintf("the archive's object with offset %d cannot be used", off)
 	}
 	if l.fetch.corrupt < corruptTries || len(l.prepare.chunks) > 0 || l.prepare.running {
 		l.fault.atSource = true
-		l.noteFaultLocked(model.ReasonCorrupt, detail, l.m.now())
+		l.noteFaultLocked(model.ReasonCorrupt, detail, fs.now())
 		return
 	}
 	// The records before the damage are intact, and are copied first.
@@ -82,7 +83,9 @@ func (l *lane) handleCorrupt(off int64) {
 func (fs *fetchers) startOffsetCheck(l *lane, w sessionEntry) {
 	l.mu.Lock()
 	busy := l.fetch.checkingOffset || !l.phase.open() || l.stopAt.ended() || l.gen != w.gen
-	l.fetch.checkingOffset = l.fetch.checkingOffset || !busy
+	if !busy {
+		l.fetch.checkingOffset = true
+	}
 	opening, term := l.opening.n, l.opening.term.N
 	l.mu.Unlock()
 	if !busy {
@@ -101,7 +104,7 @@ func (fs *fetchers) checkOffset(ctx context.Context, l *lane, w sessionEntry, op
 	case err != nil:
 		l.noteSourceFault(model.ReasonLeaderUnavailable, "query the source leader for start and end offsets: "+err.Error())
 		fs.srcLeaders.Stale(l.srcPart(), -1)
-		l.endOffsetCheck(opening, -1)
+		fs.endOffsetCheck(l, opening, -1)
 	case f.Rewound() && !fs.accepted(term) && !l.srcPart().ID.IsZero(): // without an id it may be a new topic, which the opener finds out
 		fs.source.stopForRestored(rewoundText(l, f, w.pos.Offset))
 	case f.Split, w.pos.Offset > log.End && w.pos.LastEpoch < 0:
@@ -109,7 +112,7 @@ func (fs *fetchers) checkOffset(ctx context.Context, l *lane, w sessionEntry, op
 	case w.pos.Offset < log.Start:
 		fs.handleGap(ctx, l, opening, w.pos.Offset, log.Start)
 	default:
-		l.endOffsetCheck(opening, -1)
+		fs.endOffsetCheck(l, opening, -1)
 	}
 }
 
@@ -123,11 +126,11 @@ func (fs *fetchers) handleGap(ctx context.Context, l *lane, opening uint64, from
 	if !known {
 		if err := fs.storeGap(ctx, model.Gap{Lane: l.id, From: from, To: to, Reason: byRetention}); err != nil {
 			l.noteFault(model.ReasonStateTopic, "write gap: "+err.Error())
-			l.endOffsetCheck(opening, -1)
+			fs.endOffsetCheck(l, opening, -1)
 			return
 		}
 	}
-	l.endOffsetCheck(opening, to)
+	fs.endOffsetCheck(l, opening, to)
 }
 
 // byRetention is the reason of a gap that the source deleted before it was read.
@@ -153,7 +156,7 @@ func (fs *fetchers) isRecorded(id model.Lane, from, to int64) bool {
 }
 
 // endOffsetCheck lets the lane fetch again: from next, or, if that is -1, from the same offset after a pause.
-func (l *lane) endOffsetCheck(opening uint64, next int64) {
+func (fs *fetchers) endOffsetCheck(l *lane, opening uint64, next int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.opening.n != opening {
@@ -164,7 +167,7 @@ func (l *lane) endOffsetCheck(opening uint64, next int64) {
 		l.fetch.next, l.fetch.epoch = next, -1
 		return
 	}
-	l.fetch.pauseUntil, l.fetch.pauseShort = l.m.now().Add(pauseForFault), false
+	l.fetch.pauseLocked(fs.now())
 }
 
 // explainDenied prefixes an authorization error with the missing ACL operation, topic and cluster, which brokers do not name.

@@ -46,7 +46,7 @@ func (fs *fetchers) place(l *lane) {
 	}
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	current, broker := l.fetcher(), l.chooseBroker(leader.Broker)
+	current, broker := l.fetch.fetcher(), fs.chooseBroker(l, leader.Broker)
 	if current != nil && current.broker == broker {
 		current.signal()
 		return
@@ -55,28 +55,28 @@ func (fs *fetchers) place(l *lane) {
 		current.remove(l)
 	}
 	f := fs.withRoomLocked(broker)
-	l.setFetcher(f)
+	l.fetch.setFetcher(f)
 	if f != nil {
 		f.add(l)
 	}
 }
 
-func (l *lane) fetcher() *fetcher {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.fetch.via
+func (s *fetchState) fetcher() *fetcher {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.via
 }
 
 // movedFrom reports whether the lane has moved to another fetcher than f.
-func (l *lane) movedFrom(f *fetcher) bool {
-	current := l.fetcher()
+func (s *fetchState) movedFrom(f *fetcher) bool {
+	current := s.fetcher()
 	return current != nil && current != f
 }
 
-func (l *lane) setFetcher(f *fetcher) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.fetch.via = f
+func (s *fetchState) setFetcher(f *fetcher) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.via = f
 }
 
 // withRoomLocked returns a fetcher with room for a lane, and starts one if needed. It returns nil if that fails; the next
@@ -161,7 +161,7 @@ func (f *fetcher) retire() {
 	for _, l := range f.all() {
 		to := f.pool.withRoomLocked(f.broker)
 		if to == nil {
-			l.setFetcher(nil) // the next change of leaders places it
+			l.fetch.setFetcher(nil) // the next change of leaders places it
 			continue
 		}
 		f.handOverLocked(l, to)

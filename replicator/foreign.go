@@ -8,6 +8,7 @@ import (
 	"lockstep/internal/kafka"
 	"lockstep/internal/logscan"
 	"lockstep/internal/model"
+	"lockstep/offsetsync"
 	"lockstep/replicator/batch"
 	"lockstep/replicator/internal/logread"
 )
@@ -154,11 +155,9 @@ func (mc *mirrorChecks) storeForeign(ctx context.Context, lanes []*lane) {
 	}
 }
 
-// beginForeign forgets the findings in a log that an opening has emptied or replaced.
-func (l *lane) beginForeign(e *entry) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if s := &l.target.foreign; e.next.Anew || e.next.Origin.Dst < s.checkedTo {
-		*s = foreignState{checkedTo: e.next.Origin.Dst}
+// beginLocked forgets the findings in a log that an opening has emptied or replaced.
+func (s *foreignState) beginLocked(o offsetsync.Opening) {
+	if o.Anew || o.Origin.Dst < s.checkedTo {
+		*s = foreignState{checkedTo: o.Origin.Dst}
 	}
 }

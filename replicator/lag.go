@@ -107,15 +107,15 @@ func (p *lagPoints) age(off int64, now time.Time) (age time.Duration, atLeast bo
 // started. Other ages are correct within 8 %, mostly within half of that.
 func (m *Manager) Age(l model.Lane, src int64) (age time.Duration, atLeast bool) {
 	if ln := m.lane(l); ln != nil {
-		return ln.age(src, m.now())
+		return ln.source.age(src, m.now())
 	}
 	return 0, false
 }
 
-func (l *lane) age(src int64, now time.Time) (time.Duration, bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.source.points.age(max(src, l.source.start), now) // records that retention has deleted do not count
+func (s *sourceState) age(src int64, now time.Time) (time.Duration, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.points.age(max(src, s.start), now) // records that retention has deleted do not count
 }
 
 // waitedLocked returns how long the oldest uncopied record has been readable; for a backlog, since the lane first saw it.
@@ -188,7 +188,7 @@ func (fs *fetchers) listSourceOffsets(ctx context.Context) {
 		switch {
 		case !l.needsSourceOffsets(now):
 		case replaced != nil: // a replaced source's offsets mean other records
-			l.forgetIfStale(fs.now())
+			l.source.forgetIfStale(fs.now())
 		default:
 			notFetching[l.srcPart()] = l
 			parts = append(parts, l.srcPart())
@@ -204,7 +204,7 @@ func (fs *fetchers) listSourceOffsets(ctx context.Context) {
 		if logs[p].Err == nil && stable[p].Err == nil {
 			l.setSourceOffsets(logs[p].Start, stable[p].Offset, logs[p].End, fs.now())
 		} else {
-			l.forgetIfStale(fs.now())
+			l.source.forgetIfStale(fs.now())
 		}
 	}
 }
@@ -219,12 +219,12 @@ func (l *lane) needsSourceOffsets(now time.Time) bool {
 	case now.Sub(l.source.updatedAt) < listOffsetsEvery/2 && !l.fetch.replica.inUse: // watchReplicas lists only the readable end
 		return false
 	}
-	return l.source.end < 0 || !l.fault.since.IsZero() || !l.fetchingLocked(now)
+	return l.source.end < 0 || l.fault.activeLocked() || !l.fetchingLocked(now)
 }
 
 // fetchingLocked reports whether the lane is included in its fetcher's requests.
 func (l *lane) fetchingLocked(now time.Time) bool {
-	return l.phase == phaseCopying && l.mayFetchLocked() && !l.fetch.checkingOffset && !l.fetch.truncated && !l.fullLocked() &&
+	return l.phase == phaseCopying && l.mayFetchLocked() && !l.fetch.checkingOffset && !l.fetch.truncated && !l.load.fullLocked() &&
 		l.fetch.via != nil && !l.fetch.via.blocked.Load() && l.throttledLocked(now) == ""
 }
 
@@ -250,16 +250,16 @@ func (l *lane) setSourceOffsetsLocked(start, stable, end int64, now time.Time) {
 		}
 	}
 	l.source.stable = stable
-	l.source.points.add(l.readableLocked(), now)
+	l.source.points.add(l.source.readableLocked(), now)
 }
 
 // forgetIfStale marks the source's offsets as unknown once they are stale.
-func (l *lane) forgetIfStale(now time.Time) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if now.Sub(l.source.updatedAt) >= staleAfter {
-		l.forgetLocked()
+func (s *sourceState) forgetIfStale(now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now.Sub(s.updatedAt) >= staleAfter {
+		s.forgetLocked()
 	}
 }
 
-func (l *lane) forgetLocked() { l.source.start, l.source.stable, l.source.end = -1, -1, -1 }
+func (s *sourceState) forgetLocked() { s.start, s.stable, s.end = -1, -1, -1 }

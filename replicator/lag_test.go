@@ -239,7 +239,7 @@ func TestWatchEnds_IdleLaneWithoutEnds(t *testing.T) {
 	l.opening.n = 1
 	l.noteFetchResponse(0, 100, 100, m.now())
 	pass(time.Minute)
-	l.forgetIfStale(m.now())
+	l.source.forgetIfStale(m.now())
 	m.fetchers.listSourceOffsets(t.Context())
 	if s := l.status(m.now()); s.Readable != 100 {
 		t.Errorf("readable up to %d, want 100", s.Readable)

@@ -74,6 +74,8 @@ type faultState struct {
 
 // controlState is what operators and the assignment of lanes require of the lane.
 type controlState struct {
+	mu *sync.Mutex // lane.mu
+
 	offered       model.Identity // the topics of the last offer; lane.ident has those in use
 	assigned      uint64         // see Assignment.Epoch
 	supersededBy  uint64         // a later assignment under which another worker opened the lane; 0: none is known
@@ -85,6 +87,8 @@ type controlState struct {
 
 // openingState is the lane's current opening (one start of the lane), and the conditions for the next one.
 type openingState struct {
+	mu *sync.Mutex // lane.mu
+
 	n        uint64 // the opening's number; 0: the lane has none
 	term     model.Term
 	local    bool    // this process stored the opening, and so may store its progress
@@ -102,6 +106,8 @@ type openingState struct {
 
 // fetchState is what the lane fetches next, and from which broker.
 type fetchState struct {
+	mu *sync.Mutex // lane.mu
+
 	via            *fetcher
 	replica        replicaState
 	next           int64 // source offset to fetch
@@ -120,16 +126,21 @@ type fetchState struct {
 
 // sourceState is what is known of the source partition.
 type sourceState struct {
+	mu *sync.Mutex // lane.mu
+
 	start, stable, end int64     // log start offset, last stable offset and high watermark; -1: unknown
 	updatedAt          time.Time // when those were last reported
 	stableAt           time.Time // when the last stable offset last moved or equalled the high watermark
 	points             lagPoints
 	caughtUp           catchUp
 	transactional      bool // see model.LaneStatus.Transactional
+	readUncommitted    bool // the link's isolation level
 }
 
 // prepareState holds the chunks that are fetched, until a preparer turns them into batches with sequence numbers.
 type prepareState struct {
+	mu *sync.Mutex // lane.mu
+
 	chunks   []chunk
 	running  bool // a worker has the oldest chunk
 	at       prepareCursor
@@ -139,6 +150,8 @@ type prepareState struct {
 
 // sendState holds numbered batches until the target has acknowledged them.
 type sendState struct {
+	mu *sync.Mutex // lane.mu
+
 	via          *sender
 	queue        []*outgoing // not sent yet
 	merges       []*outgoing // merges in queue that no worker has taken yet
@@ -169,6 +182,8 @@ type planState struct {
 
 // landingState is what the target has acknowledged, and how much of that is stored in the state topic.
 type landingState struct {
+	mu *sync.Mutex // lane.mu
+
 	cursor     model.Cursor
 	exact      bool // the lane has stopped, and no batch can be written after the cursor
 	unsaved    []model.Landing
@@ -180,6 +195,8 @@ type landingState struct {
 
 // targetState is what is known of the target partition.
 type targetState struct {
+	mu *sync.Mutex // lane.mu
+
 	start       int64          // log start offset up to which the state topic was trimmed
 	end         int64          // offset after the last batch that this process wrote; -1: none
 	unchecked   []foreignRange // offsets that another producer took and that are not inspected yet
@@ -189,10 +206,21 @@ type targetState struct {
 }
 
 func newLane(m *Manager, a Assignment, now time.Time) *lane {
-	l := &lane{m: m, id: a.Lane, limits: a.Limits, newTopic: a.Born, lifecycle: lifecycle{state: model.StateWaiting, since: now},
-		control: controlState{offered: a.Identity, assigned: a.Epoch}, opening: openingState{marker: -1},
-		fetch: fetchState{maxBytes: flow.LaneFetch, idleAt: -1, replica: replicaState{broker: -1}}, source: sourceState{start: -1, stable: -1, end: -1},
-		load: loadState{bytesPerOffset: initialBytesPerOffset}, target: targetState{end: -1}}
+	l := new(lane)
+	*l = lane{
+		m: m, id: a.Lane, limits: a.Limits, newTopic: a.Born,
+
+		lifecycle: lifecycle{mu: &l.mu, state: model.StateWaiting, since: now},
+		control:   controlState{mu: &l.mu, offered: a.Identity, assigned: a.Epoch},
+		opening:   openingState{mu: &l.mu, marker: -1},
+		fetch:     fetchState{mu: &l.mu, maxBytes: flow.LaneFetch, idleAt: -1, replica: replicaState{broker: -1}},
+		source:    sourceState{mu: &l.mu, readUncommitted: m.opt.ReadUncommitted, start: -1, stable: -1, end: -1},
+		prepare:   prepareState{mu: &l.mu},
+		load:      loadState{link: &m.load, bytesPerOffset: initialBytesPerOffset},
+		send:      sendState{mu: &l.mu},
+		landing:   landingState{mu: &l.mu},
+		target:    targetState{mu: &l.mu, end: -1},
+	}
 	l.setTopicsLocked(a.Identity)
 	return l
 }
@@ -215,96 +243,49 @@ func (l *lane) dstPart() kafka.Part {
 // dropBuffersLocked discards what was fetched and not sent; the lane will fetch it again. Nothing may be in flight.
 func (l *lane) dropBuffersLocked() {
 	l.gen++
-	for _, c := range l.prepare.chunks {
-		c.buf.release()
-	}
-	for _, o := range l.send.queue {
-		o.drop()
-	}
-	for _, o := range l.send.failed {
-		o.drop()
-	}
-	l.prepare.chunks = nil
-	l.send.queue = nil
-	l.send.merges = nil
-	l.send.failed = nil
+	l.prepare.dropLocked()
+	l.send.dropLocked()
 	l.plan.pending = nil
-	l.prepare.refusal = nil
 	l.addBufferedLocked(-l.load.buffered)
 	l.fetch.idleAt = -1
 	l.updateBusyLocked()
 }
 
-// beginChecks records a new opening's marker and leader epoch, and restores since when the lane is behind.
-func (l *lane) beginChecks(marker int64, dstEpoch int32) {
-	st, _ := l.m.view.Lane(l.id)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.source.caughtUp.restore(st)
-	l.opening.marker, l.opening.dstEpoch = marker, dstEpoch
-}
-
 // resetLocked moves the lane to the origin of a stored opening.
 func (l *lane) resetLocked(o offsetsync.Opening) {
-	at := o.Origin
 	l.dropBuffersLocked()
-	l.opening.n = o.N
-	l.opening.term = o.Term
-	l.opening.local = true
 	l.control.match = nil
-	l.opening.termAbove = 0
-	l.opening.checkOwner = false
-	l.opening.unsealed = false
-	l.fetch.next = at.Src
-	l.fetch.epoch = at.SrcEpoch
-	l.fetch.respondedAt = l.m.now()
-	l.fetch.checkingOffset = false
-	l.fetch.truncated = false
-	l.prepare.at = prepareCursor{src: at.Src, planSrc: at.Src, count: at.Count, srcEpoch: at.SrcEpoch, epochs: logread.History(at, o.Epochs)}
-	l.plan.durable = 0
-	l.plan.epochsTaken = len(o.Epochs)
-	l.plan.epochsDurable = len(o.Epochs)
-	l.send.inDoubtTo = at.Count
-	l.send.acknowledged = false
-	l.send.lastTS = 0
-	l.landing.cursor = at
-	l.landing.saved = at
-	l.landing.savedClean = false
-	l.landing.exact = false
-	l.landing.unsaved, l.landing.copied.sinceSave = nil, 0
-	l.opening.prior = nil
-	if o.Prior != nil {
-		l.opening.prior = o.Prior.Producers
-	}
-	l.beginStopLocked()
+	l.opening.resetLocked(o)
+	l.fetch.resetLocked(o.Origin, l.m.now())
+	l.prepare.resetLocked(o.Origin, o.Epochs)
+	l.plan.resetLocked(len(o.Epochs))
+	l.send.resetLocked(o.Origin)
+	l.landing.resetLocked(o.Origin)
+	l.m.slicer.beginStopLocked(l)
 }
 
 // drainingOrStopped reports whether the lane must not be opened, because it is draining or stopped.
-func (l *lane) drainingOrStopped() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.draining || l.phase.stopped()
+func (lc *lifecycle) drainingOrStopped() bool {
+	lc.mu.Lock()
+	defer lc.mu.Unlock()
+	return lc.draining || lc.phase.stopped()
 }
 
 // clearFaultLocked ends a fault, and shows the lane as copying, draining or finished.
 func (l *lane) clearFaultLocked(now time.Time) {
-	l.fault.since = time.Time{}
-	l.fault.attempts = 0
-	l.fault.atSource = false
-	l.fault.noData = false
-	l.fault.hangingTxn = false
+	l.fault.clearLocked()
 	if d := l.departure; d != nil {
 		l.reportLocked(model.StateDraining, d.reason, d.detail, now)
 		return
 	}
-	if !l.showFinishedLocked(now) {
+	if !l.m.slicer.showFinishedLocked(l, now) {
 		l.reportLocked(model.StateCopying, model.ReasonNone, "", now)
 	}
 }
 
 // noteFaultLocked records an error that is retried. The lane shows as retrying once it has lasted for retryingAfter.
 func (l *lane) noteFaultLocked(r model.Reason, detail string, now time.Time) {
-	if l.fault.since.IsZero() {
+	if !l.fault.activeLocked() {
 		l.fault.since = now
 	}
 	r, detail = l.explainUnsealedLocked(r, detail)
@@ -314,8 +295,8 @@ func (l *lane) noteFaultLocked(r model.Reason, detail string, now time.Time) {
 
 // showLastingFaultLocked shows the lane as retrying once its fault has lasted for retryingAfter.
 func (l *lane) showLastingFaultLocked(now time.Time) {
-	if !l.fault.since.IsZero() && now.Sub(l.fault.since) >= retryingAfter {
-		reason, detail := l.causeLocked()
+	if l.fault.activeLocked() && now.Sub(l.fault.since) >= retryingAfter {
+		reason, detail := l.fault.causeLocked(l.target.belowMinISR)
 		l.reportLocked(model.StateRetrying, reason, detail, now)
 	}
 }
@@ -324,7 +305,7 @@ func (l *lane) showLastingFaultLocked(now time.Time) {
 func (l *lane) checkOverdue(now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.fault.since.IsZero() && len(l.send.inflight) > 0 && now.Sub(l.send.sentAt) > retryingAfter && l.throttledLocked(now) == "" {
+	if !l.fault.activeLocked() && len(l.send.inflight) > 0 && now.Sub(l.send.sentAt) > retryingAfter && l.throttledLocked(now) == "" {
 		l.fault.since = l.send.sentAt
 		l.fault.cause = refusal{reason: model.ReasonLeaderUnavailable, detail: l.send.via.name() + " does not respond to a produce request"}
 	}
@@ -333,7 +314,7 @@ func (l *lane) checkOverdue(now time.Time) {
 		l.plan.awaitedSince = time.Time{}
 	case l.plan.awaitedSince.IsZero():
 		l.plan.awaitedSince = now
-	case l.fault.since.IsZero() && now.Sub(l.plan.awaitedSince) > retryingAfter:
+	case !l.fault.activeLocked() && now.Sub(l.plan.awaitedSince) > retryingAfter:
 		l.fault.since = l.plan.awaitedSince
 		l.fault.cause = refusal{reason: model.ReasonStateTopic, detail: "the target has not acknowledged a write to the state topic"}
 	}
@@ -341,7 +322,7 @@ func (l *lane) checkOverdue(now time.Time) {
 }
 
 // retryingLocked reports whether the lane has been failing for so long that its fetcher should not wait for it.
-func (l *lane) retryingLocked() bool { return l.state == model.StateRetrying }
+func (lc *lifecycle) retryingLocked() bool { return lc.state == model.StateRetrying }
 
 // retryingAfter is how long a fault lasts before the lane is shown as retrying.
 const retryingAfter = 10 * time.Second
@@ -351,7 +332,7 @@ func (l *lane) noteSourceFault(r model.Reason, detail string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.names.fetchFailed = true
-	if !l.phase.open() || l.stopAt.ended() || !l.fault.since.IsZero() && !l.fault.atSource {
+	if !l.phase.open() || l.stopAt.ended() || l.fault.activeLocked() && !l.fault.atSource {
 		return
 	}
 	l.fault.atSource = true
@@ -361,7 +342,165 @@ func (l *lane) noteSourceFault(r model.Reason, detail string) {
 func (l *lane) noteFault(r model.Reason, detail string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.phase.active() && !l.awaitsTopicLocked() {
+	if l.phase.active() && !l.control.awaitsTopicLocked() {
 		l.noteFaultLocked(r, detail, l.m.now())
 	}
+}
+
+// resetLocked makes o the current opening, and clears the conditions that it has met.
+func (s *openingState) resetLocked(o offsetsync.Opening) {
+	s.n = o.N
+	s.term = o.Term
+	s.local = true
+	s.termAbove = 0
+	s.checkOwner = false
+	s.unsealed = false
+	s.prior = nil
+	if o.Prior != nil {
+		s.prior = o.Prior.Producers
+	}
+}
+
+// resetLocked starts fetching at the origin of an opening.
+func (s *fetchState) resetLocked(at model.Cursor, now time.Time) {
+	s.next = at.Src
+	s.epoch = at.SrcEpoch
+	s.respondedAt = now
+	s.checkingOffset = false
+	s.truncated = false
+}
+
+// resetLocked starts preparing at the origin of an opening.
+func (s *prepareState) resetLocked(at model.Cursor, epochs []model.EpochStart) {
+	s.at = prepareCursor{src: at.Src, planSrc: at.Src, count: at.Count, srcEpoch: at.SrcEpoch, epochs: logread.History(at, epochs)}
+}
+
+// resetLocked starts an empty plan. The opening itself has stored that many leader epochs.
+func (s *planState) resetLocked(epochs int) {
+	s.durable = 0
+	s.epochsTaken = epochs
+	s.epochsDurable = epochs
+}
+
+// resetLocked starts sending at the origin of an opening, with a window of one batch.
+func (s *sendState) resetLocked(at model.Cursor) {
+	s.inDoubtTo = at.Count
+	s.acknowledged = false
+	s.lastTS = 0
+}
+
+// resetLocked sets the cursor to the origin of an opening, which is stored.
+func (s *landingState) resetLocked(at model.Cursor) {
+	s.cursor = at
+	s.saved = at
+	s.savedClean = false
+	s.exact = false
+	s.unsaved = nil
+	s.copied.sinceSave = 0
+}
+
+// dropLocked releases all chunks.
+func (s *prepareState) dropLocked() {
+	for _, c := range s.chunks {
+		c.buf.release()
+	}
+	s.chunks = nil
+	s.refusal = nil
+}
+
+// dropLocked releases all batches that are not in flight.
+func (s *sendState) dropLocked() {
+	for _, o := range s.queue {
+		o.drop()
+	}
+	for _, o := range s.failed {
+		o.drop()
+	}
+	s.queue = nil
+	s.merges = nil
+	s.failed = nil
+}
+
+// clearLocked ends the fault. Its cause is kept.
+func (s *faultState) clearLocked() {
+	s.since = time.Time{}
+	s.attempts = 0
+	s.atSource = false
+	s.noData = false
+	s.hangingTxn = false
+}
+
+// countErrorsAtLocked restarts the counts of corrupt and serverErrors if the cursor has moved.
+func (s *sendState) countErrorsAtLocked(srcNext int64) {
+	if s.corruptAt != srcNext {
+		s.corruptAt = srcNext
+		s.corrupt = 0
+		s.serverErrors = 0
+	}
+}
+
+// acknowledgeLocked opens the window and resets the error counts, after the target has written a batch.
+func (s *sendState) acknowledgeLocked(o *outgoing) {
+	s.acknowledged = true
+	s.failures = 0
+	s.sequenceErrors = 0
+	s.lastTS = o.maxTS
+	if o.srcEnd > s.corruptAt {
+		s.corrupt, s.serverErrors = 0, 0
+	}
+}
+
+// advanceLocked moves the cursor past a batch that the target has written at offset base, and counts it.
+func (s *landingState) advanceLocked(o *outgoing, base int64) {
+	s.cursor = model.Cursor{Src: o.srcEnd, Dst: base + o.n, Count: o.count + o.n, SrcEpoch: o.srcEpoch}
+	s.copied.records += o.n
+	s.copied.bytes += int64(len(o.raw))
+	s.copied.sinceSave += int64(len(o.raw))
+	s.forms[o.form]++
+}
+
+// takeLocked moves the first queued batch to those in flight.
+func (s *sendState) takeLocked(via *sender, now time.Time) *outgoing {
+	o := s.queue[0]
+	o.final = true
+	s.via = via
+	s.queue = withoutFirst(s.queue)
+	s.inflight = append(s.inflight, o)
+	s.sentAt = now
+	return o
+}
+
+// storedLocked records that a write is durable.
+func (s *planState) storedLocked(p planWrite) {
+	s.durable += len(p.jumps)
+	s.epochsDurable = p.epochsN
+	s.awaitedSince = time.Time{}
+}
+
+// storedLocked records that a cursor and its landings are durable.
+func (s *landingState) storedLocked(p offsetsync.Progress) {
+	s.unsaved = s.unsaved[len(p.Landings):]
+	s.saved, s.savedClean = p.Cursor, p.Clean
+	s.copied.sinceSave = 0
+}
+
+func (s *faultState) activeLocked() bool { return !s.since.IsZero() }
+
+// emptyLocked reports whether every batch is acknowledged.
+func (s *sendState) emptyLocked() bool { return len(s.queue)+len(s.inflight)+len(s.failed) == 0 }
+
+// lastLocked returns the newest batch that is not acknowledged, or nil.
+func (s *sendState) lastLocked() *outgoing {
+	for _, batches := range [][]*outgoing{s.queue, s.inflight, s.failed} {
+		if len(batches) > 0 {
+			return batches[len(batches)-1]
+		}
+	}
+	return nil
+}
+
+// pauseLocked omits the lane from fetches for pauseForFault.
+func (s *fetchState) pauseLocked(now time.Time) {
+	s.pauseUntil = now.Add(pauseForFault)
+	s.pauseShort = false
 }

@@ -58,7 +58,7 @@ func feed(t *testing.T, l *lane, from int64, counts ...int) {
 func feedAged(t *testing.T, l *lane, age time.Duration, from int64, counts ...int) {
 	t.Helper()
 	fetchInto(t, l, batch.CodecNone, age, from, counts...)
-	for l.prepareNext() {
+	for l.m.preparers.prepareNext(l) {
 	}
 }
 
@@ -118,7 +118,7 @@ func withoutMerging(l *lane) { l.limits.MaxBytes = 100 }
 
 // takeMerged is take as a sender meets it: where a merge comes first, that is done.
 func takeMerged(l *lane, s *sender) *outgoing {
-	if o := l.take(s); o != nil || !l.mergeNext() {
+	if o := l.take(s); o != nil || !l.m.mergers.mergeNext(l) {
 		return o
 	}
 	return takeMerged(l, s)

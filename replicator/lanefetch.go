@@ -10,6 +10,9 @@ import (
 	"lockstep/replicator/internal/flow"
 )
 
+// maxLaneFetch bounds a partition's max bytes in a fetch request, so that doubling them cannot overflow.
+const maxLaneFetch = 1 << 29
+
 // chunk is one partition's part of a fetch response.
 type chunk struct {
 	gen     uint32
@@ -57,7 +60,7 @@ func (l *lane) nextFetch() (pos kafka.Position, gen uint32, ok, soon bool) {
 		return pos, 0, false, l.fetch.pauseShort
 	case !l.mayFetchLocked():
 		return pos, 0, false, false
-	case l.fullLocked():
+	case l.load.fullLocked():
 		l.load.wasFull = true
 		return pos, 0, false, !l.retryingLocked()
 	}
@@ -76,7 +79,7 @@ func (l *lane) accept(c chunk) {
 	}
 	if largest == 0 {
 		c.buf.release()
-		l.fetch.maxBytes = min(l.fetch.maxBytes*2, 1<<29) // the batch did not fit into the response
+		l.fetch.maxBytes = min(l.fetch.maxBytes*2, maxLaneFetch) // the batch did not fit into the response
 		l.fetch.idleAt = -1
 		return
 	}
@@ -91,11 +94,13 @@ func (l *lane) accept(c chunk) {
 	l.addBufferedLocked(size)
 	l.load.bytesPerOffset = max(1, size/(next-l.fetch.next))
 	l.fetch.next, l.fetch.epoch = next, epoch
-	l.noteFetchedLocked(c.last)
+	l.names.noteFetchedLocked(c.last)
 	l.updateBusyLocked()
 	// The limit grows only after large responses, so that a quiet lane's entry in the fetch session does not change. It always has
 	// room for a batch like the last: a broker exceeds the limit only for the first partition of a response.
-	l.fetch.maxBytes = int32(min(max(min(max(flow.LaneFetch, 4*size), l.m.load.FetchSize()), largest+largest/4), 1<<29))
+	limit := min(max(flow.LaneFetch, 4*size), l.m.load.FetchSize())
+	limit = max(limit, largest+largest/4)
+	l.fetch.maxBytes = int32(min(limit, maxLaneFetch))
 }
 
 // inGeneration reports whether the lane has not dropped its buffers since it had generation gen.
@@ -121,19 +126,19 @@ func (l *lane) noteFetchResponse(start, stable, end int64, now time.Time) {
 }
 
 // readableLocked is the last stable offset, or the high watermark if the link reads uncommitted records.
-func (l *lane) readableLocked() int64 {
-	if l.m.opt.ReadUncommitted {
-		return l.source.end
+func (s *sourceState) readableLocked() int64 {
+	if s.readUncommitted {
+		return s.end
 	}
-	return l.source.stable
+	return s.stable
 }
 
 // noteEmptyPoll records that a poll at off returned nothing: the offsets from off to the readable end may hold no records.
-func (l *lane) noteEmptyPoll(off int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.fetch.next == off {
-		l.fetch.idleAt = off
+func (s *fetchState) noteEmptyPoll(off int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.next == off {
+		s.idleAt = off
 	}
 }
 
@@ -147,6 +152,6 @@ func (l *lane) reached(end int64) bool {
 	if l.stopAt.ended() {
 		return l.stopAt.finished
 	}
-	quiet := l.prepare.refusal == nil && !l.prepare.running && len(l.prepare.chunks)+len(l.send.queue)+len(l.send.inflight)+len(l.send.failed) == 0
-	return l.landing.cursor.Src >= end || quiet && l.fetch.idleAt == l.fetch.next && l.readableLocked() >= end
+	quiet := l.prepare.refusal == nil && !l.prepare.running && len(l.prepare.chunks) == 0 && l.send.emptyLocked()
+	return l.landing.cursor.Src >= end || quiet && l.fetch.idleAt == l.fetch.next && l.source.readableLocked() >= end
 }

@@ -45,14 +45,14 @@ func (lk *link) logSuppressed(before time.Time) {
 	}
 }
 
-func (l *lane) logStateLocked(from model.State) {
+func (lk *link) logStateLocked(l *lane, from model.State) {
 	attrs := []any{"topic", l.id.Topic, "partition", l.id.Partition, "state", l.state, "was", from,
 		"src_next", l.landing.cursor.Src, "dst_next", l.landing.cursor.Dst}
 	if l.reason != model.ReasonNone {
 		attrs = append(attrs, "reason", l.reason, "detail", l.detail, "remedy", l.adviceLocked(0).String())
 	}
 	logEvent := func(level slog.Level, msg string) {
-		l.m.logLimited(event{level, msg, "reason", string(l.reason)}, attrs...)
+		lk.logLimited(event{level, msg, "reason", string(l.reason)}, attrs...)
 	}
 	switch {
 	case l.phase.stopped():
@@ -64,6 +64,6 @@ func (l *lane) logStateLocked(from model.State) {
 	case from == model.StateRetrying:
 		logEvent(slog.LevelInfo, "lane recovered")
 	default:
-		l.m.log.Debug("lane state", attrs...)
+		lk.log.Debug("lane state", attrs...)
 	}
 }

@@ -2,6 +2,7 @@ package replicator
 
 import (
 	"errors"
+	"sync"
 	"time"
 
 	"lockstep/internal/model"
@@ -45,8 +46,10 @@ func (p phase) released() bool { return p == phasePaused || p == phaseClosed }
 
 func (p phase) active() bool { return !p.stopped() && !p.released() }
 
-// lifecycle is a lane's phase, and how it is shown. It is guarded by lane.mu.
+// lifecycle is a lane's phase, and how it is shown.
 type lifecycle struct {
+	mu *sync.Mutex // lane.mu
+
 	phase             phase
 	draining          bool       // the lane starts nothing new, in any phase
 	departure         *departure // its state once it has drained; nil when the whole manager drains
@@ -60,7 +63,7 @@ type lifecycle struct {
 }
 
 // mayOpenLocked reports whether the opener is to work on the lane.
-func (l *lane) mayOpenLocked() bool { return l.phase == phaseOpening && !l.draining }
+func (lc *lifecycle) mayOpenLocked() bool { return lc.phase == phaseOpening && !lc.draining }
 
 // mayFetchLocked reports whether the lane wants more records. It also does during a repair.
 func (l *lane) mayFetchLocked() bool {
@@ -69,17 +72,17 @@ func (l *lane) mayFetchLocked() bool {
 
 // mayPrepareLocked reports whether a worker may take the lane's oldest chunk.
 func (l *lane) mayPrepareLocked() bool {
-	return l.mayFetchLocked() && !l.prepare.running && len(l.prepare.chunks) > 0 && !l.prepare.chunks[0].waits && l.confirmedLocked(&l.prepare.chunks[0])
+	return l.mayFetchLocked() && !l.prepare.running && len(l.prepare.chunks) > 0 && !l.prepare.chunks[0].waits && l.names.confirmedLocked(&l.prepare.chunks[0])
 }
 
 // maySendLocked reports whether the lane has a batch that may be sent now.
 func (l *lane) maySendLocked() bool {
 	return l.runningLocked() && !l.fetch.truncated && len(l.send.queue) > 0 && l.send.queue[0].parts == nil && !l.waitsForPlanLocked() &&
-		(len(l.send.inflight) == 0 || len(l.send.inflight) < l.windowLocked())
+		(len(l.send.inflight) == 0 || len(l.send.inflight) < l.send.windowLocked(l.m.senders))
 }
 
 // runningLocked reports whether the lane copies, and no other phase is due.
-func (l *lane) runningLocked() bool { return l.phase == phaseCopying && !l.draining }
+func (lc *lifecycle) runningLocked() bool { return lc.phase == phaseCopying && !lc.draining }
 
 // atRestLocked reports whether no request, worker or opener can change the lane's cursor any more.
 func (l *lane) atRestLocked() bool {
@@ -92,15 +95,15 @@ func (l *lane) drainedLocked() bool {
 		!l.prepare.running && !l.inDoubtLocked()
 }
 
-func (l *lane) currentPhase() phase {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.phase
+func (lc *lifecycle) currentPhase() phase {
+	lc.mu.Lock()
+	defer lc.mu.Unlock()
+	return lc.phase
 }
 
 // startLocked puts a new lane into phaseOpening. The caller queues it.
 func (l *lane) startLocked() {
-	l.trackLeadersLocked()
+	l.m.trackLeadersLocked(l)
 	l.enterLocked(phaseOpening, model.StateOpening, model.ReasonNone, "")
 }
 
@@ -132,7 +135,7 @@ func (l *lane) resumeLocked() {
 // pauseLocked pauses a lane that is not open. An open one drains first.
 func (l *lane) pauseLocked(p model.Pause) {
 	l.enterLocked(phasePaused, model.StatePaused, orders.PauseReason(p), orders.PauseText(p))
-	l.untrackLeadersLocked()
+	l.m.untrackLeadersLocked(l)
 }
 
 // awaitTopicLocked has a stopped lane wait for the offer of a new target topic.
@@ -157,9 +160,9 @@ func (l *lane) begin(o offsetsync.Opening) {
 }
 
 // needRepairLocked, needReopenLocked and markFencedLocked make a phase due. The caller then calls proceedLocked.
-func (l *lane) needRepairLocked() { l.phase = phaseRepairDue }
-func (l *lane) needReopenLocked() { l.phase = phaseReopenDue }
-func (l *lane) markFencedLocked() { l.phase = phaseFenced }
+func (lc *lifecycle) needRepairLocked() { lc.phase = phaseRepairDue }
+func (lc *lifecycle) needReopenLocked() { lc.phase = phaseReopenDue }
+func (lc *lifecycle) markFencedLocked() { lc.phase = phaseFenced }
 
 // finishRepairLocked lets the lane copy again, with one batch in flight until the next acknowledgement.
 func (l *lane) finishRepairLocked() { l.phase, l.send.acknowledged = phaseCopying, false }
@@ -187,7 +190,7 @@ func (l *lane) proceedLocked() {
 		l.send.queue = append(l.send.failed, l.send.queue...)
 		l.send.failed = nil
 		if !l.recheck.queued { // otherwise the check queues it
-			l.queueLocked(l.m.opener.repairQ)
+			l.m.opener.queueLocked(l, l.m.opener.repairQ)
 		}
 	case phaseReopenDue, phaseFenced:
 		l.opening.unsealed = true
@@ -195,7 +198,7 @@ func (l *lane) proceedLocked() {
 		l.opening.checkOwner = l.phase == phaseFenced
 		l.dropBuffersLocked()
 		l.enterLocked(phaseOpening, model.StateOpening, model.ReasonNone, "")
-		l.queueLocked(l.m.opener.openQ)
+		l.m.opener.queueLocked(l, l.m.opener.openQ)
 	case phaseStopDue:
 		l.finishStopLocked()
 	case phaseWaiting, phaseOpening, phaseCopying, phaseRepairing, phaseStopped, phasePaused, phaseClosed:
@@ -205,7 +208,7 @@ func (l *lane) proceedLocked() {
 // needStopLocked enters phaseStopDue. skipTo is the source offset after the records that an operator can skip, or 0. The
 // caller then calls proceedLocked.
 func (l *lane) needStopLocked(r model.Reason, skipTo int64, detail string) {
-	l.finishIntentLocked(l.control.intent, stopError(r, detail))
+	l.control.finishIntentLocked(l.control.intent, stopError(r, detail))
 	l.enterLocked(phaseStopDue, model.StateStopped, r, detail)
 	l.skipTo = max(l.skipTo, skipTo)
 }
@@ -245,10 +248,10 @@ func (l *lane) finishStopLocked() {
 }
 
 // drain lets the lane start nothing new, because the manager stops.
-func (l *lane) drain() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.draining = true
+func (lc *lifecycle) drain() {
+	lc.mu.Lock()
+	defer lc.mu.Unlock()
+	lc.draining = true
 }
 
 // departLocked starts to drain the lane, or changes what it becomes afterwards. Only closing applies to a stopped or closed lane.
@@ -265,7 +268,7 @@ func (l *lane) departLocked(d *departure) {
 }
 
 // restartAfterDrainLocked has a departing lane restart once it has drained.
-func (l *lane) restartAfterDrainLocked() { l.restartAfterDrain = true }
+func (lc *lifecycle) restartAfterDrainLocked() { lc.restartAfterDrain = true }
 
 // finishDeparture releases the lane if it has drained. unsaved says that only its clean end is still to be stored.
 func (l *lane) finishDeparture(d *departure) (gone, unsaved bool) {
@@ -295,13 +298,13 @@ func (l *lane) releaseLocked(d *departure) {
 	l.landing.exact = false
 	l.fetch.checkingOffset = false
 	l.fault.since = time.Time{}
-	l.finishIntentLocked(l.control.intent, errReleased)
+	l.control.finishIntentLocked(l.control.intent, errReleased)
 	l.enterLocked(d.phase(), d.state, d.reason, d.detail)
 	l.dropBuffersLocked()
 	if l.phase != phasePaused {
-		l.forgetLocked() // the source's offsets are no longer listed
+		l.source.forgetLocked() // the source's offsets are no longer listed
 	}
-	l.untrackLeadersLocked()
+	l.m.untrackLeadersLocked(l)
 	if l.restartAfterDrain {
 		l.resumeLocked()
 	}
@@ -345,5 +348,5 @@ func (l *lane) setStateLocked(s model.State, r model.Reason, detail string, now 
 	l.detail = detail
 	l.since = now
 	l.skipTo = 0
-	l.logStateLocked(from)
+	l.m.logStateLocked(l, from)
 }

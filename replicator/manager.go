@@ -124,7 +124,7 @@ func newManager(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *Man
 	m.matcher = &matcher{link: lk, slots: make(chan struct{}, MatchesAtOnce)}
 	m.mirrors = &mirrorChecks{link: lk, checkQ: newQueue(), recheckQ: newQueue()}
 	m.preparers = &preparers{link: lk, queue: newQueue()}
-	m.mergers = &mergers{queue: newQueue(), codecs: codecs, cores: 1, log: lk.log}
+	m.mergers = &mergers{link: lk, queue: newQueue(), codecs: codecs, cores: 1}
 	m.senders = newSenders(lk)
 	m.fetchers = newFetchers(lk, m.source, m.preparers)
 	m.recorder = newRecorder(lk, m.mirrors)
@@ -292,7 +292,7 @@ func (m *Manager) watch(context.Context) {
 	now, lanes := m.now(), m.all()
 	for _, l := range lanes {
 		l.checkOverdue(now)
-		l.noticeOtherWorker(m.view)
+		m.noticeOtherWorker(l, m.view)
 		if m.opt.Shared {
 			m.removeIfRetired(l)
 		}

@@ -46,7 +46,7 @@ func TestMaskCounts_FollowTheirMasksThroughReloads(t *testing.T) {
 func TestMaskCounts_TombstonesDoNotCountForTheValue(t *testing.T) {
 	t.Parallel()
 	l, _ := newRuledLane(t, removing(t, false, "value.a", "key.a", "key.b", "headers.a"))
-	w := &batchBuilder{lane: l, run: l.newRunLocked()}
+	w := &batchBuilder{lane: l, run: l.rules.newRunLocked(&l.m.preparers.kept)}
 	if err := w.applyTo(t.Context(), batch.Record{Key: []byte(`{"a":1}`)}); err != nil {
 		t.Fatal(err)
 	}

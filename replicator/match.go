@@ -106,21 +106,21 @@ const (
 	comparingRecords = "comparing the target's records with the source's"
 )
 
-func (l *lane) newJobLocked(req MatchRequest, automatic bool) *matchJob {
-	j := &matchJob{lane: l, req: req, automatic: automatic, began: l.m.now(), done: make(chan struct{})}
+func (mt *matcher) newJobLocked(l *lane, req MatchRequest, automatic bool) *matchJob {
+	j := &matchJob{lane: l, req: req, automatic: automatic, began: mt.now(), done: make(chan struct{})}
 	l.control.match = j
 	j.showLocked(model.StateOpening, model.ReasonNone, checkingTarget)
 	return j
 }
 
 // automaticJob returns a new job for a lane in the opener, or nil if one is under way.
-func (l *lane) automaticJob(empty bool) *matchJob {
+func (mt *matcher) automaticJob(l *lane, empty bool) *matchJob {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if j := l.control.match; l.control.intent != nil || j != nil && j.automatic && j.ended.IsZero() && j.req.Identity == l.ident {
 		return nil
 	}
-	return l.newJobLocked(MatchRequest{Lane: l.id, Identity: l.ident, Empty: empty}, true)
+	return mt.newJobLocked(l, MatchRequest{Lane: l.id, Identity: l.ident, Empty: empty}, true)
 }
 
 // wantedLocked reports whether the lane still waits for the job. Once it does not, it never will.

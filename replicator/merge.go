@@ -2,7 +2,6 @@ package replicator
 
 import (
 	"context"
-	"log/slog"
 	"runtime/debug"
 	"slices"
 
@@ -21,22 +20,22 @@ import (
 // In lane.send.queue, each merge has a placeholder without bytes until a worker has done it.
 
 // mergeRuleLocked returns false while the lane's window can send all that waits, or merging is off.
-func (l *lane) mergeRuleLocked() (merge.Rule, bool) {
+func (ms *mergers) mergeRuleLocked(l *lane) (merge.Rule, bool) {
 	if len(l.send.queue) < 2 {
 		return merge.Rule{}, false
 	}
 	window := maxInFlight
-	if l.mayExpire(l.send.queue[0].maxTS) {
+	if l.m.senders.mayExpire(l.send.queue[0].maxTS) {
 		window = 1
 	}
-	if len(l.send.inflight)+len(l.send.queue) <= window && !l.m.stress {
+	if len(l.send.inflight)+len(l.send.queue) <= window && !ms.stress {
 		return merge.Rule{}, false
 	}
-	now := l.m.now()
-	largest, zstd := l.largestMergedLocked()
+	now := ms.now()
+	largest, zstd := ms.largestMergedLocked(l)
 	return merge.Inputs{
-		Window: window, RoundTrip: l.m.load.Target.RoundTrip(), Busy: l.m.load.Busy.Load(), Cores: l.m.mergers.cores, Largest: int64(largest), LargestZstd: int64(zstd),
-		Replicated: l.m.dstLeaders.Replicated(l.dstPart()),
+		Window: window, RoundTrip: ms.load.Target.RoundTrip(), Busy: ms.load.Busy.Load(), Cores: ms.cores, Largest: int64(largest), LargestZstd: int64(zstd),
+		Replicated: ms.dstLeaders.Replicated(l.dstPart()),
 		Throttled:  l.send.via != nil && l.send.via.throttle.Recent(now) > 0,
 		Losing:     l.load.fallingBehind && l.throttledLocked(now) == "", LosingRate: l.load.fallingBehindRate,
 	}.Rule(), largest > 0
@@ -48,15 +47,15 @@ type MergeLimit struct {
 	Cause, Remedy string // of a limit below the usual one
 }
 
-func (l *lane) mergeLimit() MergeLimit {
-	if l.m.opt.MergeLimit == nil {
+func (ms *mergers) mergeLimit(topic string) MergeLimit {
+	if ms.opt.MergeLimit == nil {
 		return MergeLimit{Bytes: merge.MaxBytes}
 	}
-	return l.m.opt.MergeLimit(l.id.Topic)
+	return ms.opt.MergeLimit(topic)
 }
 
-func (l *lane) largestMergedLocked() (size, zstd int32) {
-	return merge.Largest(l.limits, l.mergeLimit().Bytes, l.send.mergeCap)
+func (ms *mergers) largestMergedLocked(l *lane) (size, zstd int32) {
+	return merge.Largest(l.limits, ms.mergeLimit(l.id.Topic).Bytes, l.send.mergeCap)
 }
 
 // fitting returns how many batches at the front of os go into one merge.
@@ -73,8 +72,8 @@ func fitting(r merge.Rule, os []*outgoing) int {
 
 // mergeAheadLocked starts every merge that more batches could not make larger, so that several cores work ahead of the sender.
 // The newest batches wait for more, or for their turn.
-func (l *lane) mergeAheadLocked() {
-	rule, ok := l.mergeRuleLocked()
+func (ms *mergers) mergeAheadLocked(l *lane) {
+	rule, ok := ms.mergeRuleLocked(l)
 	if !ok {
 		return
 	}
@@ -86,8 +85,8 @@ func (l *lane) mergeAheadLocked() {
 	for n := fitting(rule, rest); n < len(rest); n = fitting(rule, rest) {
 		o := rest[0]
 		if n >= 2 {
-			o = l.startMergeLocked(rest[:n])
-			l.m.mergers.queue.push(l)
+			o = l.send.startMergeLocked(rest[:n])
+			ms.queue.push(l)
 		}
 		kept, rest = append(kept, o), rest[max(n, 1):]
 	}
@@ -97,12 +96,12 @@ func (l *lane) mergeAheadLocked() {
 }
 
 // mergeFrontLocked queues a merge of the batches that are next to be sent, and reports whether it did.
-func (l *lane) mergeFrontLocked() bool {
-	rule, ok := l.mergeRuleLocked()
+func (ms *mergers) mergeFrontLocked(l *lane) bool {
+	rule, ok := ms.mergeRuleLocked(l)
 	if !ok || !l.mergeFrontByLocked(rule) {
 		return false
 	}
-	l.m.mergers.queue.push(l)
+	ms.queue.push(l)
 	return true
 }
 
@@ -116,7 +115,7 @@ func (l *lane) mergeFrontByLocked(rule merge.Rule) bool {
 	if n < 2 {
 		return false
 	}
-	l.send.queue[n-1] = l.startMergeLocked(l.send.queue[:n])
+	l.send.queue[n-1] = l.send.startMergeLocked(l.send.queue[:n])
 	clear(l.send.queue[:n-1])
 	l.send.queue = l.send.queue[n-1:]
 	return true
@@ -128,10 +127,10 @@ func (l *lane) holdsBackLocked(o, earlier *outgoing) bool {
 }
 
 // startMergeLocked adds batches to the lane's merges, and returns their placeholder.
-func (l *lane) startMergeLocked(parts []*outgoing) *outgoing {
+func (s *sendState) startMergeLocked(parts []*outgoing) *outgoing {
 	o := spanning(parts)
 	o.parts = slices.Clone(parts)
-	l.send.merges = append(l.send.merges, o)
+	s.merges = append(s.merges, o)
 	return o
 }
 
@@ -148,17 +147,17 @@ func spanning(parts []*outgoing) *outgoing {
 
 // mergers does the merges that lanes have queued.
 type mergers struct {
+	*link
 	queue  *queue
 	codecs *batch.Codecs // decode no more than one merge may hold
 	cores  int           // that merges may use
-	log    *slog.Logger
 }
 
 // serve does merges, one lane's after another's. Several run side by side, also on one lane.
 func (ms *mergers) serve(ctx context.Context) {
 	for ctx.Err() == nil {
 		if l, ok := ms.queue.wait(ctx); ok {
-			l.mergeNext()
+			ms.mergeNext(l)
 		}
 	}
 }
@@ -172,8 +171,8 @@ type mergeJob struct {
 }
 
 // mergeNext is mergeOldest, and wakes the lane's sender if it can send now.
-func (l *lane) mergeNext() bool {
-	merged := l.mergeOldest()
+func (ms *mergers) mergeNext(l *lane) bool {
+	merged := ms.mergeOldest(l)
 	if merged && l.sendable() {
 		l.m.senders.wake(l)
 	}
@@ -181,16 +180,16 @@ func (l *lane) mergeNext() bool {
 }
 
 // mergeOldest does the lane's oldest merge that no worker has. It returns false when there is none.
-func (l *lane) mergeOldest() bool {
-	job, ok := l.takeMerge()
+func (ms *mergers) mergeOldest(l *lane) bool {
+	job, ok := ms.takeMerge(l)
 	if ok {
-		l.finishMerge(job, l.m.mergers.join(l.id, job))
+		ms.finishMerge(l, job, ms.join(l.id, job))
 		failpoint.Pass("after_merge")
 	}
 	return ok
 }
 
-func (l *lane) takeMerge() (mergeJob, bool) {
+func (ms *mergers) takeMerge(l *lane) (mergeJob, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.send.merges) == 0 {
@@ -199,10 +198,10 @@ func (l *lane) takeMerge() (mergeJob, bool) {
 	o := l.send.merges[0]
 	l.send.merges = slices.Delete(l.send.merges, 0, 1)
 	if len(l.send.merges) > 0 {
-		l.m.mergers.queue.push(l)
+		ms.queue.push(l)
 	}
-	job := mergeJob{placeholder: o, gen: l.gen, raws: make([][]byte, len(o.parts)), limits: l.m.limitsNow(l.limits)}
-	job.limits.MaxBytes, job.limits.ZstdBytes = l.largestMergedLocked()
+	job := mergeJob{placeholder: o, gen: l.gen, raws: make([][]byte, len(o.parts)), limits: ms.limitsNow(l.limits)}
+	job.limits.MaxBytes, job.limits.ZstdBytes = ms.largestMergedLocked(l)
 	if job.limits.MaxBytes == 0 { // turned off since the merge was queued
 		job.raws = nil
 		return job, true
@@ -225,7 +224,7 @@ func (ms *mergers) join(id model.Lane, job mergeJob) (results []merge.Result) {
 }
 
 // finishMerge replaces the merge's placeholder with the results, unless the lane dropped its buffers meanwhile.
-func (l *lane) finishMerge(job mergeJob, results []merge.Result) {
+func (ms *mergers) finishMerge(l *lane, job mergeJob, results []merge.Result) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if job.gen != l.gen {
@@ -237,7 +236,7 @@ func (l *lane) finishMerge(job mergeJob, results []merge.Result) {
 	var done []*outgoing
 	next := 0
 	for _, r := range results {
-		done = append(append(done, parts[next:r.From]...), l.replaceLocked(parts[r.From:r.To], r.Raw))
+		done = append(append(done, parts[next:r.From]...), ms.replaceLocked(l, parts[r.From:r.To], r.Raw))
 		next = r.To
 	}
 	done = append(done, parts[next:]...)
@@ -249,11 +248,11 @@ func (l *lane) finishMerge(job mergeJob, results []merge.Result) {
 }
 
 // replaceLocked numbers a merged batch and releases the batches that it was made of.
-func (l *lane) replaceLocked(parts []*outgoing, raw []byte) *outgoing {
+func (ms *mergers) replaceLocked(l *lane, parts []*outgoing, raw []byte) *outgoing {
 	o := spanning(parts)
 	batch.Stamp(raw, l.opening.term.PID, l.opening.term.Epoch, model.Seq(o.count))
 	o.raw = raw
-	o.buf = newBuffer(l.m.budget, int64(len(raw)))
+	o.buf = newBuffer(ms.budget, int64(len(raw)))
 	o.maxTS = batch.MaxTimestamp(raw)
 	change := o.size()
 	for _, p := range parts {

@@ -137,11 +137,11 @@ func TestMerge_StaysWithinWhatTheTargetAccepts(t *testing.T) {
 		t.Fatalf("%d merges wait for a worker: the cores cannot work side by side", len(l.send.merges))
 	}
 	var jobs []mergeJob
-	for job, ok := l.takeMerge(); ok; job, ok = l.takeMerge() {
+	for job, ok := l.m.mergers.takeMerge(l); ok; job, ok = l.m.mergers.takeMerge(l) {
 		jobs = append(jobs, job)
 	}
 	for _, job := range slices.Backward(jobs) { // workers finish in any order
-		l.finishMerge(job, l.m.mergers.join(l.id, job))
+		l.m.mergers.finishMerge(l, job, l.m.mergers.join(l.id, job))
 	}
 	next := int64(1)
 	for o := takeMerged(l, s); o != nil; o = takeMerged(l, s) {
@@ -169,7 +169,7 @@ func TestMerge_SentBatchesAreSentAgainByteForByte(t *testing.T) {
 		l.settle(o, -1, errors.New("connection cut"))
 	}
 	feed(t, l, 124, ones(20)...) // a backlog, which the four would fit into
-	l.endRepair(nil)
+	l.m.opener.endRepair(l, nil)
 	for i, want := range before {
 		o := takeMerged(l, s)
 		if o == nil || !bytes.Equal(o.raw, want) {
@@ -199,12 +199,12 @@ func TestMerge_ResultForDroppedBuffersIsVoid(t *testing.T) {
 	m, l, s := provenLane(t)
 	feed(t, l, 101, ones(9)...)
 	l.take(s)
-	job, ok := l.takeMerge()
+	job, ok := l.m.mergers.takeMerge(l)
 	if !ok {
 		t.Fatal("no merge waits")
 	}
 	l.begin(offsetsync.Opening{N: 2, Term: testTerm, Origin: l.landing.cursor})
-	l.finishMerge(job, l.m.mergers.join(l.id, job))
+	l.m.mergers.finishMerge(l, job, l.m.mergers.join(l.id, job))
 	if len(l.send.queue) > 0 || l.load.buffered != 0 || m.budget.Used() != 0 {
 		t.Fatalf("%d batches wait; the lane holds %d bytes, the budget %d", len(l.send.queue), l.load.buffered, m.budget.Used())
 	}
@@ -249,8 +249,8 @@ func TestMerge_TurnedOffWhileMergesWait(t *testing.T) {
 	}
 	limit = MergeLimit{Cause: "share group jobs", Remedy: "name it"}
 	l.send.via = s
-	l.mergeNext()
-	if b := l.sendBottleneckLocked(m.now()); !strings.Contains(b.Detail, "merging is off because of share group jobs") || !strings.Contains(b.Remedy, "name it") {
+	l.m.mergers.mergeNext(l)
+	if b := l.m.sendBottleneckLocked(l, m.now()); !strings.Contains(b.Detail, "merging is off because of share group jobs") || !strings.Contains(b.Remedy, "name it") {
 		t.Errorf("the bottleneck is %+v", b)
 	}
 	if sent := sendAll(l, s); len(sent) != 200 {
@@ -271,7 +271,7 @@ func TestMerge_LargestSizes(t *testing.T) {
 		l.setLimits(batch.Limits{MaxBytes: 2 << 20}) // as after a reread of the target's
 		feed(t, l, 101, ones(9)...)
 		l.take(s)
-		if job, _ := l.takeMerge(); job.limits.MaxBytes != c.size || job.limits.ZstdBytes != c.zstd {
+		if job, _ := l.m.mergers.takeMerge(l); job.limits.MaxBytes != c.size || job.limits.ZstdBytes != c.zstd {
 			t.Errorf("%+v: a merge has the limits %+v", c, job.limits)
 		}
 	}

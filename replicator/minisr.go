@@ -47,7 +47,7 @@ func (ss *senders) watchISRs(ctx context.Context) {
 				text = belowMinISR(p.Topic, part, minISR[p.Topic])
 			}
 		}
-		l.noteISR(text)
+		l.target.noteISR(text)
 	}
 }
 
@@ -55,11 +55,12 @@ func (ss *senders) watchISRs(ctx context.Context) {
 func (l *lane) awaitedParts(now time.Time) (parts []kafka.Part) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	fails := !l.fault.since.IsZero() && !l.fault.atSource && l.phase.active()
+	fails := l.fault.activeLocked() && !l.fault.atSource && l.phase.active()
 	if fails || len(l.send.inflight) > 0 && now.Sub(l.send.sentAt) >= hungAfter {
 		parts = append(parts, l.dstPart())
 	}
-	if l.plan.writes > 0 && l.waitsForPlanLocked() && l.waitedLocked(now) >= hungAfter || fails && l.fault.cause.reason == model.ReasonStateTopic {
+	planOverdue := l.plan.writes > 0 && l.waitsForPlanLocked() && l.waitedLocked(now) >= hungAfter
+	if planOverdue || fails && l.fault.cause.reason == model.ReasonStateTopic {
 		parts = append(parts, kafka.Part{Topic: statelog.Topic(l.id.Link), Partition: statelog.PartitionOf(l.id.Topic, l.id.Partition)})
 	}
 	if len(parts) == 0 {
@@ -96,23 +97,23 @@ func belowMinISR(topic string, p kafka.PartMeta, minISR int) string {
 		topic, p.Partition, len(p.ISR), len(p.Replicas), keyMinISR, minISR, kafka.BrokersAre(missing, "out of sync"))
 }
 
-func (l *lane) noteISR(belowMinISR string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.target.belowMinISR = belowMinISR
+func (s *targetState) noteISR(belowMinISR string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.belowMinISR = belowMinISR
 }
 
 // causeLocked returns why a lane retries. A partition below min.insync.replicas explains the errors that it can cause.
-func (l *lane) causeLocked() (model.Reason, string) {
-	c := l.fault.cause
-	if l.target.belowMinISR == "" || l.fault.atSource {
+func (s *faultState) causeLocked(belowMinISR string) (model.Reason, string) {
+	c := s.cause
+	if belowMinISR == "" || s.atSource {
 		return c.reason, c.detail
 	}
 	switch c.reason {
 	case model.ReasonMinISR, model.ReasonLeaderUnavailable, model.ReasonNetwork:
-		return model.ReasonMinISR, l.target.belowMinISR
+		return model.ReasonMinISR, belowMinISR
 	case model.ReasonStateTopic, model.ReasonUnsealed:
-		return c.reason, c.detail + "; " + l.target.belowMinISR
+		return c.reason, c.detail + "; " + belowMinISR
 	default:
 		return c.reason, c.detail
 	}

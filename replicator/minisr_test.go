@@ -38,7 +38,7 @@ func TestLane_RetriesBackOff(t *testing.T) {
 					feedAged(t, l, c.age, l.landing.cursor.Src, 1)
 				}
 				l.settle(l.take(s), -1, c.err)
-				if l.endRepair(nil); l.phase == phaseOpening {
+				if l.m.opener.endRepair(l, nil); l.phase == phaseOpening {
 					l.begin(offsetsync.Opening{N: l.opening.n + 1, Term: testTerm, Origin: l.landing.cursor})
 				}
 			}
@@ -77,7 +77,7 @@ func TestLane_NamesTheBrokersOutOfSync(t *testing.T) {
 	if parts := l.awaitedParts(m.now()); len(parts) != 1 || parts[0] != l.dstPart() {
 		t.Errorf("a lane without a response waits for %v", parts)
 	}
-	l.noteISR(belowMinISR("orders", part, 2))
+	l.target.noteISR(belowMinISR("orders", part, 2))
 	l.checkOverdue(m.now())
 	got := l.status(m.now())
 	if got.State != model.StateRetrying || got.Reason != model.ReasonMinISR || !strings.Contains(got.Detail, "min.insync.replicas=2: brokers 2, 3 are out of sync") {

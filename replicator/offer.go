@@ -37,7 +37,7 @@ func (m *Manager) Offer(as []Assignment) {
 		case found:
 			l.offer(a)
 		case paused:
-			l.showPaused(m.view, pause)
+			m.showPaused(l, m.view, pause)
 		default:
 			fresh = append(fresh, l)
 		}
@@ -72,7 +72,7 @@ func (l *lane) offer(a Assignment) {
 	case l.phase.released():
 		l.limits, l.newTopic = a.Limits, a.Born
 		l.resumeLocked()
-	case l.awaitsTopicLocked():
+	case l.control.awaitsTopicLocked():
 		if a.Identity.Dst != l.control.intent.lost || a.Identity.Dst.IsZero() { // the new mirror that a rebuild waits for
 			l.limits = a.Limits
 			l.restartLocked()
@@ -80,7 +80,7 @@ func (l *lane) offer(a Assignment) {
 	default:
 		l.applyTopicChangeLocked(a)
 		if l.recreatedLocked() || l.mirrorLostLocked() {
-			l.restartRestoredLater()
+			l.m.restartRestoredLater(l)
 		}
 	}
 }
@@ -118,16 +118,16 @@ func (m *Manager) Expect(id model.Lane, ident model.Identity, ready func()) (end
 // later assignment in the state topic and closes the lane, instead of taking it back.
 
 // assignment returns the number of the assignment under which this worker has the lane.
-func (l *lane) assignment() uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.control.assigned
+func (s *controlState) assignment() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.assigned
 }
 
 // dropReassigned closes the lanes that a worker with a later assignment has opened, and returns the others.
 func (op *opener) dropReassigned(_ context.Context, es []*entry) (ok []*entry) {
 	for _, e := range es {
-		if e.found && e.lane.noteSuperseded(e.state.Opening, op.opt.Owner) {
+		if e.found && e.lane.control.noteSuperseded(e.state.Opening, op.opt.Owner) {
 			e.lane.closeReassigned()
 			continue
 		}
@@ -137,13 +137,13 @@ func (op *opener) dropReassigned(_ context.Context, es []*entry) (ok []*entry) {
 }
 
 // noteSuperseded reports whether an opening belongs to a later assignment of the same owner, and remembers that assignment.
-func (l *lane) noteSuperseded(o offsetsync.Opening, owner string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if o.Term.Owner != owner || o.Assigned <= l.control.assigned {
+func (s *controlState) noteSuperseded(o offsetsync.Opening, owner string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if o.Term.Owner != owner || o.Assigned <= s.assigned {
 		return false
 	}
-	l.control.supersededBy = max(l.control.supersededBy, o.Assigned)
+	s.supersededBy = max(s.supersededBy, o.Assigned)
 	return true
 }
 
@@ -156,14 +156,14 @@ func (l *lane) closeReassigned() {
 
 // noticeOtherWorker reopens a lane that another worker has opened since, under any assignment: an idle lane gets no fencing
 // error. The opener then finds out which worker has it.
-func (l *lane) noticeOtherWorker(v *offsetsync.View) {
-	if l.assignment() == 0 {
+func (m *Manager) noticeOtherWorker(l *lane, v *offsetsync.View) {
+	if l.control.assignment() == 0 {
 		return // there is only one worker
 	}
 	st, ok := v.Lane(l.id)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !ok || st.Opening.N <= l.opening.n || st.Opening.Term.Owner != l.m.opt.Owner {
+	if !ok || st.Opening.N <= l.opening.n || st.Opening.Term.Owner != m.opt.Owner {
 		return
 	}
 	if l.phase == phaseCopying && l.departure == nil {

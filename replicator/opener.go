@@ -156,7 +156,7 @@ func (op *opener) byStep(es []*entry) map[step][]*entry {
 			}
 		case stepClean:
 		case stepRecover, stepReposition:
-			e.lane.setUnsealed(true)
+			e.lane.opening.setUnsealed(true)
 			e.repositioned, s = s == stepReposition, stepRecover
 		case stepStop:
 			if e.found {
@@ -184,12 +184,12 @@ func (op *opener) stopOrMatch(ctx context.Context, es []*entry) []*entry {
 		}
 		// The empty target was written meanwhile, or the lane is retried. No match starts while the lane has an intent.
 		if e.intent.startsEmpty() || op.opt.Adopting.Automatic && e.carriesOut(model.OrderRetry) {
-			e.lane.finishIntent(e.intent, nil)
+			e.lane.control.finishIntent(e.intent, nil)
 		}
 		if empty := e.start == e.end; !empty && !op.opt.Adopting.Automatic {
 			_, reason, detail := decide(e, op.opt.Owner)
 			e.lane.stop(reason, detail)
-		} else if j := e.lane.automaticJob(empty); j != nil {
+		} else if j := op.matcher.automaticJob(e.lane, empty); j != nil {
 			jobs = append(jobs, j)
 		}
 	}
@@ -383,7 +383,7 @@ func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entr
 	}
 	openings := make([]offsetsync.Opening, len(es))
 	for i, e := range es {
-		e.next.Assigned = e.lane.assignment()
+		e.next.Assigned = e.lane.control.assignment()
 		e.next.Prior = e.prior()
 		e.next.Rules = e.rules.topic.Fingerprint()
 		e.next.EpochsFirst = true
@@ -411,11 +411,9 @@ func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entr
 // begin lets lanes copy in their stored openings.
 func (op *opener) begin(_ context.Context, es []*entry) []*entry {
 	for _, e := range es {
-		e.lane.beginChecks(e.marker, e.dstEpoch)
+		op.beginChecks(e)
 		op.reportTruncation(e)
-		e.lane.beginNames(e)
-		e.lane.beginRules(e)
-		e.lane.beginForeign(e)
+		op.beginRules(e)
 		e.lane.begin(e.next)
 		op.drainer.reviewRules([]*lane{e.lane}, nil) // the rules may have changed since they were chosen
 		if e.repositioned && e.intent != nil && e.intent.adoption != nil {
@@ -424,10 +422,26 @@ func (op *opener) begin(_ context.Context, es []*entry) []*entry {
 				adopted()
 			}
 		}
-		e.lane.finishIntent(e.intent, nil)
+		e.lane.control.finishIntent(e.intent, nil)
 		op.mirrors.watchLeaders([]*lane{e.lane})
 	}
 	return es
+}
+
+// beginChecks gives a lane the values that later checks of its source and its mirror compare with.
+func (op *opener) beginChecks(e *entry) {
+	if e.ident.Dst.IsZero() {
+		op.mirrors.byName.Store(true)
+	}
+	l := e.lane
+	st, _ := op.view.Lane(l.id)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.source.caughtUp.restore(st)
+	l.opening.marker = e.marker
+	l.opening.dstEpoch = e.dstEpoch
+	l.names = nameState{fetchesByName: e.ident.Src.IsZero(), known: e.matched}
+	l.target.foreign.beginLocked(e.next)
 }
 
 // lanesPerRound is how many lanes share requests. Each of them takes a goroutine while it does.

@@ -188,10 +188,10 @@ func (cs *commands) handOver(l *lane, it *intent, needsTopic bool) error {
 }
 
 // currentCause returns why the lane is stopped or retrying.
-func (l *lane) currentCause() refusal {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return refusal{reason: l.reason, detail: l.detail}
+func (lc *lifecycle) currentCause() refusal {
+	lc.mu.Lock()
+	defer lc.mu.Unlock()
+	return refusal{reason: lc.reason, detail: lc.detail}
 }
 
 // stopAndWait stops a lane, waits until it has no request in flight, and stores its cursor.

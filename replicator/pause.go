@@ -23,7 +23,7 @@ func pausing(p model.Pause) departure {
 }
 
 // showPaused shows a lane that was never opened here as paused, with its stored cursor.
-func (l *lane) showPaused(v *offsetsync.View, p model.Pause) {
+func (m *Manager) showPaused(l *lane, v *offsetsync.View, p model.Pause) {
 	if st, ok := v.Lane(l.id); ok {
 		l.showStored(st)
 	}
@@ -144,8 +144,8 @@ func (cs *commands) resume(ctx context.Context, o model.Order, topic string) err
 }
 
 // pausingLocked reports whether the lane is still draining for a pause.
-func (l *lane) pausingLocked() bool {
-	return l.departure != nil && l.departure.state == model.StatePaused
+func (lc *lifecycle) pausingLocked() bool {
+	return lc.departure != nil && lc.departure.state == model.StatePaused
 }
 
 func (l *lane) unpause() {

@@ -38,21 +38,21 @@ type preparers struct {
 func (ps *preparers) serve(ctx context.Context) {
 	for ctx.Err() == nil {
 		// One chunk at a time, so that a busy lane keeps no worker from the others.
-		if l, ok := ps.queue.wait(ctx); ok && l.prepareNext() && l.hasChunks() {
+		if l, ok := ps.queue.wait(ctx); ok && ps.prepareNext(l) && l.prepare.hasChunks() {
 			ps.queue.push(l)
 		}
 	}
 }
 
-func (l *lane) hasChunks() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.prepare.chunks) > 0
+func (s *prepareState) hasChunks() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.chunks) > 0
 }
 
 // prepareNext is prepareChunk, and wakes the lane's sender.
-func (l *lane) prepareNext() bool {
-	prepared := l.prepareChunk()
+func (ps *preparers) prepareNext(l *lane) bool {
+	prepared := ps.prepareChunk(l)
 	if prepared {
 		l.m.senders.wake(l)
 	}
@@ -60,30 +60,30 @@ func (l *lane) prepareNext() bool {
 }
 
 // prepareChunk works on the lane's oldest chunk. It returns false when there is none, or another worker has the lane.
-func (l *lane) prepareChunk() bool {
+func (ps *preparers) prepareChunk(l *lane) bool {
 	l.mu.Lock()
 	if !l.mayPrepareLocked() {
 		l.mu.Unlock()
 		return false
 	}
-	if !l.holesHarmlessLocked(&l.prepare.chunks[0]) {
-		l.checkHolesLocked()
+	if !ps.holesHarmlessLocked(l, &l.prepare.chunks[0]) {
+		ps.checkHolesLocked(l)
 		l.mu.Unlock()
 		return false
 	}
 	c := l.prepare.chunks[0]
 	l.prepare.chunks = withoutFirst(l.prepare.chunks)
 	l.prepare.running = true
-	w := &batchBuilder{lane: l, term: l.opening.term, at: l.prepare.at, limits: l.m.limitsNow(l.limits), codecs: l.m.codecs,
+	w := &batchBuilder{lane: l, term: l.opening.term, at: l.prepare.at, limits: ps.limitsNow(l.limits), codecs: ps.codecs,
 		chunk: c, singlyTo: l.prepare.singlyTo, prior: l.opening.prior}
-	w.run = l.newRunLocked()
+	w.run = l.rules.newRunLocked(&ps.kept)
 	w.stop = l.stopAt.cutter()
 	l.mu.Unlock()
 
 	w.buildOrRefuse()
 	if w.run != nil {
 		w.run.kept.reset()
-		l.m.preparers.kept.Put(w.run.kept)
+		ps.kept.Put(w.run.kept)
 	}
 
 	l.mu.Lock()
@@ -131,7 +131,7 @@ func (l *lane) queuePreparedLocked(w *batchBuilder) {
 	}
 	l.addBufferedLocked(change)
 	if w.run != nil {
-		l.finishRunLocked(w)
+		l.m.preparers.finishRunLocked(l, w)
 	}
 	l.send.queue = append(l.send.queue, w.out...)
 	l.prepare.at, l.prepare.refusal = w.at, w.refusal
@@ -145,20 +145,13 @@ func (l *lane) queuePreparedLocked(w *batchBuilder) {
 		l.m.recorder.planQ(l).push(l)
 	}
 	l.advanceLocked()
-	l.mergeAheadLocked()
+	l.m.mergers.mergeAheadLocked(l)
 	l.proceedLocked()
 }
 
 // advanceLocked moves the cursor, or what the cursor will become, over source offsets that hold nothing to copy.
 func (l *lane) advanceLocked() {
-	var last *outgoing
-	for _, os := range [][]*outgoing{l.send.queue, l.send.inflight, l.send.failed} {
-		if len(os) > 0 {
-			last = os[len(os)-1]
-			break
-		}
-	}
-	if last != nil {
+	if last := l.send.lastLocked(); last != nil {
 		last.srcEnd, last.srcEpoch = max(last.srcEnd, l.prepare.at.src), l.prepare.at.srcEpoch
 		return
 	}

@@ -69,7 +69,7 @@ func throughALane(t *testing.T, codecs *batch.Codecs, raw []byte) (rs []batch.Re
 	_, l, s := newOpenLane(t)
 	l.begin(offsetsync.Opening{N: 2, Term: testTerm, Origin: model.Cursor{SrcEpoch: -1}})
 	l.accept(chunk{gen: l.gen, raw: append([]byte(nil), raw...), buf: newBuffer(l.m.budget, int64(len(raw))), at: l.m.now()})
-	for l.prepareNext() {
+	for l.m.preparers.prepareNext(l) {
 	}
 	if l.prepare.refusal != nil {
 		t.Fatalf("refused: %+v", *l.prepare.refusal)
@@ -124,7 +124,7 @@ func TestLane_LeavesOutWhatTheTargetHasAlready(t *testing.T) {
 		raw = append(raw, b...)
 	}
 	l.accept(chunk{gen: l.gen, raw: raw, buf: newBuffer(l.m.budget, int64(len(raw))), at: l.m.now()})
-	for l.prepareNext() {
+	for l.m.preparers.prepareNext(l) {
 	}
 	p := l.takePlan()
 	if len(p.jumps) != 1 || p.jumps[0] != (model.Jump{Count: 2, Src: 106}) {
@@ -198,7 +198,7 @@ func TestLane_UndecodableNamesTheRange(t *testing.T) {
 		b[7] = 200          // base offset
 		b[len(b)-1] ^= 0xff // a bit has flipped; a batch of which only a part is wanted is decoded
 		l.accept(chunk{gen: l.gen, from: 201, raw: b, buf: newBuffer(l.m.budget, int64(len(b))), at: l.m.now()})
-		for l.prepareNext() {
+		for l.m.preparers.prepareNext(l) {
 		}
 		if try < corruptTries-1 {
 			if l.state != model.StateOpening {

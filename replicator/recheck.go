@@ -29,9 +29,9 @@ type recheckState struct {
 }
 
 // awaitsRecheckLocked reports whether a lane must not stop for a reason yet, and if so queues it for a check.
-func (l *lane) awaitsRecheckLocked(r model.Reason) bool {
+func (mc *mirrorChecks) awaitsRecheckLocked(l *lane, r model.Reason) bool {
 	byConfig := r == model.ReasonTooLarge || r == model.ReasonTimestampRefused || r == model.ReasonMissingKey || r == model.ReasonRefused
-	if !byConfig || l.m.opt.Limits == nil {
+	if !byConfig || mc.opt.Limits == nil {
 		return false
 	}
 	if l.recheck.at != l.landing.cursor.Src {
@@ -43,9 +43,9 @@ func (l *lane) awaitsRecheckLocked(r model.Reason) bool {
 		l.recheck = recheckState{} // for an operator's retry
 		return false
 	case l.recheck.done > 0 || l.recheck.failed:
-		l.m.after(recheckPause, func() { l.m.mirrors.recheckQ.push(l) })
+		mc.after(recheckPause, func() { mc.recheckQ.push(l) })
 	default:
-		l.m.mirrors.recheckQ.push(l)
+		mc.recheckQ.push(l)
 	}
 	l.recheck.queued = true
 	return true
@@ -54,7 +54,7 @@ func (l *lane) awaitsRecheckLocked(r model.Reason) bool {
 // handleRejectedLocked handles a record that the target rejected. After each check it is sent again unchanged, since only the leader
 // knows which configs it applies.
 func (l *lane) handleRejectedLocked(r model.Reason, next int64, detail string) {
-	if l.awaitsRecheckLocked(r) {
+	if l.m.mirrors.awaitsRecheckLocked(l, r) {
 		l.needRepairLocked()
 		return
 	}
@@ -67,7 +67,7 @@ func (mc *mirrorChecks) runRechecks(ctx context.Context) {
 		for topic, lanes := range xslices.Group(waiting, func(l *lane) string { return l.id.Topic }) {
 			limits, err := mc.syncedLimits(ctx, topic, lanes[0].dstPart().Topic)
 			for _, l := range lanes {
-				l.finishRecheck(limits, err)
+				mc.finishRecheck(l, limits, err)
 			}
 		}
 	}
@@ -89,7 +89,7 @@ func (mc *mirrorChecks) syncedLimits(ctx context.Context, topic, mirror string) 
 }
 
 // finishRecheck continues a lane after a check. It may have been stopped or reopened meanwhile.
-func (l *lane) finishRecheck(limits *batch.Limits, err error) {
+func (mc *mirrorChecks) finishRecheck(l *lane, limits *batch.Limits, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.recheck.queued, l.recheck.failed = false, err != nil
@@ -105,7 +105,7 @@ func (l *lane) finishRecheck(limits *batch.Limits, err error) {
 	refused := l.prepare.refusal
 	if err != nil && (refused != nil || l.phase == phaseRepairing) {
 		l.fault.atSource = false
-		l.noteFaultLocked(model.ReasonNetwork, "the mirror's configs do not allow a record, and syncing them failed: "+err.Error(), l.m.now())
+		l.noteFaultLocked(model.ReasonNetwork, "the mirror's configs do not allow a record, and syncing them failed: "+err.Error(), mc.now())
 	}
 	switch {
 	case l.phase == phaseRepairing:

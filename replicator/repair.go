@@ -25,7 +25,7 @@ func (op *opener) repair(ctx context.Context, lanes []*lane) {
 	logread.InRounds(ctx, nil, op.dst, op.atOnce, len(lanes), func(i int, _, dst logread.Cluster) {
 		end := ends[parts[i]]
 		if errors.Is(end.Err, kafka.ErrRecreated) { // the batches went to a log that is gone
-			lanes[i].endRepair(end.Err)
+			op.endRepair(lanes[i], end.Err)
 			return
 		}
 		if end.Err != nil {
@@ -37,10 +37,10 @@ func (op *opener) repair(ctx context.Context, lanes []*lane) {
 }
 
 func (op *opener) repairLane(ctx context.Context, dst logread.Cluster, l *lane, p kafka.Part, end int64) {
-	from, term := l.mended()
+	from, term := l.repairStart()
 	for h, err := range logread.Headers(ctx, dst, p, from, end) {
 		if errors.Is(err, kerr.OffsetOutOfRange) {
-			l.endRepair(err) // the batches were deleted, so only a recovery can find the cursor
+			op.endRepair(l, err) // the batches were deleted, so only a recovery can find the cursor
 			return
 		}
 		if err != nil {
@@ -48,15 +48,15 @@ func (op *opener) repairLane(ctx context.Context, dst logread.Cluster, l *lane, 
 			return
 		}
 		if err := l.settleByHeader(h, term); err != nil {
-			l.endRepair(err)
+			op.endRepair(l, err)
 			return
 		}
 	}
-	l.endRepair(nil)
+	op.endRepair(l, nil)
 }
 
-// mended returns the target offset from which a repair must read, and the lane's term.
-func (l *lane) mended() (int64, model.Term) {
+// repairStart returns the target offset from which a repair must read, and the lane's term.
+func (l *lane) repairStart() (int64, model.Term) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.landing.cursor.Dst, l.opening.term
@@ -89,7 +89,7 @@ func (l *lane) settleByHeader(h batch.Header, t model.Term) error {
 	if h.Next() <= l.landing.cursor.Dst {
 		return nil // a repair at another broker has settled it meanwhile
 	}
-	switch skipped := l.sentBeforeLocked(h); {
+	switch skipped := l.send.sentBeforeLocked(h); {
 	case skipped < 0, h.BaseOffset-l.landing.cursor.Dst < skipped:
 		return fmt.Errorf("%w: at target offset %d, sequence %d", errUnexpectedBatch, h.BaseOffset, h.BaseSeq)
 	case skipped > 0:
@@ -104,20 +104,20 @@ func (l *lane) settleByHeader(h batch.Header, t model.Term) error {
 
 // sentBeforeLocked returns how many unacknowledged records precede the batch whose header h is, or -1 if it is none of the lane's.
 // Compaction lowers a batch's record count, but keeps its range of offsets.
-func (l *lane) sentBeforeLocked(h batch.Header) int64 {
-	for _, o := range l.send.queue {
+func (s *sendState) sentBeforeLocked(h batch.Header) int64 {
+	for _, o := range s.queue {
 		if o.parts != nil {
 			break
 		}
 		if h.BaseSeq == model.Seq(o.count) && int64(h.LastOffsetDelta)+1 == o.n {
-			return o.count - l.send.queue[0].count
+			return o.count - s.queue[0].count
 		}
 	}
 	return -1
 }
 
 // endRepair lets the lane continue, or reopens it after an error.
-func (l *lane) endRepair(err error) {
+func (op *opener) endRepair(l *lane, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.phase != phaseRepairing {
@@ -130,7 +130,7 @@ func (l *lane) endRepair(err error) {
 	case errors.Is(err, errCompacted): // only a recovery can find the offsets of its records
 		l.needReopenLocked()
 	case err != nil:
-		l.m.log.Warn("target log disagrees", "lane", l.id.String(), "error", err)
+		op.log.Warn("target log disagrees", "lane", l.id.String(), "error", err)
 		l.needReopenLocked()
 	}
 	l.m.senders.wake(l)

@@ -34,7 +34,7 @@ func TestLane_RepairSendsTheSameBytesAgain(t *testing.T) {
 	if err := l.settleByHeader(h, testTerm); err != nil {
 		t.Fatal(err)
 	}
-	l.endRepair(nil)
+	l.m.opener.endRepair(l, nil)
 	again := takeAll(l, s)
 	if len(again) != 1 || string(again[0].raw) != before[1] {
 		t.Fatalf("after the repair %d batches went out, want the second one alone", len(again))
@@ -60,7 +60,7 @@ func TestLane_RepairMeetsWhatItNeverSent(t *testing.T) {
 	if !errors.Is(err, errUnexpectedBatch) {
 		t.Fatalf("mend: %v", err)
 	}
-	l.endRepair(err)
+	l.m.opener.endRepair(l, err)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.phase != phaseOpening || l.opening.termAbove != testTerm.N {
@@ -80,7 +80,7 @@ func TestLane_RepairOfAnEarlierOpeningSettlesNothing(t *testing.T) {
 	}
 	h.BaseOffset = 10
 	l.settle(o, -1, errors.New("connection cut"))
-	_, term := l.mended()
+	_, term := l.repairStart()
 	l.stop(model.ReasonRefused, "by an order")
 	next := testTerm
 	next.N, next.Epoch = next.N+1, next.Epoch+1
@@ -89,7 +89,7 @@ func TestLane_RepairOfAnEarlierOpeningSettlesNothing(t *testing.T) {
 	l.mu.Unlock()
 	l.begin(offsetsync.Opening{N: 2, Term: next, Origin: model.Cursor{Src: 102, Dst: 13, SrcEpoch: -1}})
 	feed(t, l, 102, 2)
-	l.endRepair(l.settleByHeader(h, term))
+	l.m.opener.endRepair(l, l.settleByHeader(h, term))
 	if o = l.take(s); o == nil || o.srcFrom != 102 || l.landing.cursor.Src != 102 {
 		t.Fatalf("the cursor is %+v and %+v is sent next: records of the new opening were never sent", l.landing.cursor, o)
 	}

@@ -42,8 +42,7 @@ func (f *fetcher) readFrom(l *lane, replica int32) {
 	stayAtLeader := now.Before(r.leaderUntil)
 	if stayAtLeader && f.rack == "" { // a custom replica selector needs no rack, and leaves no choice
 		stayAtLeader = false
-		l.fetch.pauseUntil = now.Add(pauseForFault)
-		l.fetch.pauseShort = false
+		l.fetch.pauseLocked(now)
 	}
 	if r.broker != replica && !stayAtLeader {
 		r.broker = replica
@@ -60,7 +59,7 @@ func (fs *fetchers) leaveReplica(l *lane, why string) bool {
 	l.mu.Lock()
 	was := l.fetch.replica.broker >= 0
 	if was {
-		l.leaveReplicaLocked(why)
+		fs.leaveReplicaLocked(l, why)
 	}
 	l.mu.Unlock()
 	if was {
@@ -69,24 +68,24 @@ func (fs *fetchers) leaveReplica(l *lane, why string) bool {
 	return was
 }
 
-func (l *lane) leaveReplicaLocked(why string) {
+func (fs *fetchers) leaveReplicaLocked(l *lane, why string) {
 	r := &l.fetch.replica
-	l.m.logLimited(event{slog.LevelInfo, "fetching from the leader instead of a follower", "why", why},
+	fs.logLimited(event{slog.LevelInfo, "fetching from the leader instead of a follower", "why", why},
 		"topic", l.id.Topic, "partition", l.id.Partition, "broker", r.broker, "why", why)
-	r.broker, r.leaderUntil = -1, l.m.now().Add(leaderFor)
+	r.broker, r.leaderUntil = -1, fs.now().Add(leaderFor)
 }
 
 // chooseBroker returns the broker that the lane is to fetch from, given the partition's leader.
-func (l *lane) chooseBroker(leader int32) int32 {
+func (fs *fetchers) chooseBroker(l *lane, leader int32) int32 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := &l.fetch.replica
 	switch {
 	case r.broker < 0:
-	case r.namedBy != leader || l.m.now().Sub(r.since) >= replicaFor:
+	case r.namedBy != leader || fs.now().Sub(r.since) >= replicaFor:
 		r.broker = -1
-	case !l.m.srcLeaders.InSync(l.srcPart(), r.broker):
-		l.leaveReplicaLocked("the follower is not in the ISR")
+	case !fs.srcLeaders.InSync(l.srcPart(), r.broker):
+		fs.leaveReplicaLocked(l, "the follower is not in the ISR")
 	}
 	r.inUse = r.broker >= 0 && r.broker != leader
 	if r.inUse {
@@ -96,16 +95,16 @@ func (l *lane) chooseBroker(leader int32) int32 {
 }
 
 // wantsLeader reports whether the lane's fetches must name no rack.
-func (l *lane) wantsLeader(now time.Time) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return now.Before(l.fetch.replica.leaderUntil)
+func (s *fetchState) wantsLeader(now time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return now.Before(s.replica.leaderUntil)
 }
 
-func (l *lane) usesReplica() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.fetch.replica.inUse
+func (s *fetchState) usesReplica() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.replica.inUse
 }
 
 // watchReplicas lists the leaders' readable ends for lanes that fetch from followers, with one request for each leader.
@@ -113,7 +112,7 @@ func (fs *fetchers) watchReplicas(ctx context.Context) {
 	if !fs.followers.Load() {
 		return
 	}
-	lanes, parts := byPart(fs.all(), (*lane).srcPart, func(l *lane) bool { return l.usesReplica() && l.currentPhase() != phaseClosed })
+	lanes, parts := byPart(fs.all(), (*lane).srcPart, func(l *lane) bool { return l.fetch.usesReplica() && l.currentPhase() != phaseClosed })
 	if replaced := fs.source.replacement(); len(parts) == 0 || replaced != nil {
 		return
 	}
@@ -122,15 +121,15 @@ func (fs *fetchers) watchReplicas(ctx context.Context) {
 	for p, end := range fs.src.ListOffsets(ctx, parts, kafka.AtEnd, !fs.opt.ReadUncommitted) {
 		switch l := lanes[p]; {
 		case end.Err != nil:
-			l.forgetIfStale(fs.now())
-		case l.checkReplica(end.Offset, fs.now()):
+			l.source.forgetIfStale(fs.now())
+		case fs.checkReplica(l, end.Offset, fs.now()):
 			fs.place(l)
 		}
 	}
 }
 
 // checkReplica records the leader's readable end. It reports whether the lane is to leave its follower.
-func (l *lane) checkReplica(readable int64, now time.Time) (leave bool) {
+func (fs *fetchers) checkReplica(l *lane, readable int64, now time.Time) (leave bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := &l.fetch.replica
@@ -138,7 +137,7 @@ func (l *lane) checkReplica(readable int64, now time.Time) (leave bool) {
 		return false
 	}
 	if s := l.source; s.end >= 0 { // else listSourceOffsets lists all three offsets
-		if !l.m.opt.ReadUncommitted {
+		if !fs.opt.ReadUncommitted {
 			s.stable = max(s.stable, readable)
 		}
 		// The follower may have reported higher offsets since the request. A truncation comes with another leader.
@@ -151,7 +150,7 @@ func (l *lane) checkReplica(readable int64, now time.Time) (leave bool) {
 	case r.behindSince.IsZero() || r.behindAt != l.fetch.next:
 		r.behindAt, r.behindSince = l.fetch.next, now
 	case now.Sub(r.behindSince) >= replicaStall:
-		l.leaveReplicaLocked("the follower does not send records that the leader has")
+		fs.leaveReplicaLocked(l, "the follower does not send records that the leader has")
 	}
 	return r.broker < 0 || now.Sub(r.since) >= replicaFor
 }

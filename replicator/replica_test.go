@@ -19,16 +19,16 @@ func onFollower(t *testing.T) (*lane, time.Time) {
 func TestReplica_LagComesFromTheLeader(t *testing.T) {
 	t.Parallel()
 	l, now := onFollower(t)
-	l.checkReplica(842, now.Add(time.Second))
+	l.m.fetchers.checkReplica(l, 842, now.Add(time.Second))
 	l.noteFetchResponse(0, 10, 10, now.Add(2*time.Second))
 	if s := l.status(now.Add(3 * time.Second)); s.Readable != 842 || s.SrcEnd != 842 || !s.Told.Equal(now.Add(time.Second)) {
 		t.Errorf("readable %d and end %d as of %v, want the leader's 842 after 1s", s.Readable, s.SrcEnd, s.Told.Sub(now))
 	}
 	l.noteFetchResponse(0, 900, 900, now.Add(3*time.Second))
-	if l.checkReplica(842, now.Add(3*time.Second)); l.status(now).Readable != 900 {
+	if l.m.fetchers.checkReplica(l, 842, now.Add(3*time.Second)); l.status(now).Readable != 900 {
 		t.Error("a late response of the leader is taken for a truncation")
 	}
-	l.forgetIfStale(now.Add(time.Minute))
+	l.source.forgetIfStale(now.Add(time.Minute))
 	if l.noteFetchResponse(0, 10, 10, now.Add(time.Minute)); l.status(now).Readable != -1 {
 		t.Error("a follower's offsets stand in for those of an unreachable leader")
 	}
@@ -47,12 +47,12 @@ func TestReplica_LaneReturnsToTheLeader(t *testing.T) {
 		"after long":  {10, replicaFor, true, false},
 	} {
 		l, now := onFollower(t)
-		if l.checkReplica(10, now) {
+		if l.m.fetchers.checkReplica(l, 10, now) {
 			t.Errorf("%s: the lane leaves at the first check", name)
 		}
 		l.fetch.next = tc.next
-		if leaves := l.checkReplica(10, now.Add(tc.after)); leaves != tc.leaves || l.wantsLeader(now) != tc.held {
-			t.Errorf("%s: leaves %t, stays at the leader %t", name, leaves, l.wantsLeader(now))
+		if leaves := l.m.fetchers.checkReplica(l, 10, now.Add(tc.after)); leaves != tc.leaves || l.fetch.wantsLeader(now) != tc.held {
+			t.Errorf("%s: leaves %t, stays at the leader %t", name, leaves, l.fetch.wantsLeader(now))
 		}
 	}
 }
@@ -61,8 +61,8 @@ func TestReplica_NotUsedOutsideTheISROrUnderAnotherLeader(t *testing.T) {
 	t.Parallel()
 	for leader, held := range map[int32]bool{1: true, 3: false} { // no metadata lists the follower as in sync
 		l, now := onFollower(t)
-		if got := l.chooseBroker(leader); got != leader || l.usesReplica() || l.wantsLeader(now) != held {
-			t.Errorf("with leader %d the lane fetches from broker %d; stays at the leader: %t", leader, got, l.wantsLeader(now))
+		if got := l.m.fetchers.chooseBroker(l, leader); got != leader || l.fetch.usesReplica() || l.fetch.wantsLeader(now) != held {
+			t.Errorf("with leader %d the lane fetches from broker %d; stays at the leader: %t", leader, got, l.fetch.wantsLeader(now))
 		}
 	}
 }

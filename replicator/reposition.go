@@ -52,17 +52,17 @@ func stopError(r model.Reason, detail string) error {
 }
 
 // finishIntent reports an intent's outcome to the command that waits for it.
-func (l *lane) finishIntent(it *intent, err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.finishIntentLocked(it, err)
+func (s *controlState) finishIntent(it *intent, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.finishIntentLocked(it, err)
 }
 
-func (l *lane) finishIntentLocked(it *intent, err error) {
-	if it == nil || l.control.intent != it {
+func (s *controlState) finishIntentLocked(it *intent, err error) {
+	if it == nil || s.intent != it {
 		return
 	}
-	l.control.intent = nil
+	s.intent = nil
 	it.result <- err
 }
 
@@ -100,8 +100,8 @@ func (l *lane) restartWith(it *intent, needsTopic bool) bool {
 
 // awaitsTopicLocked reports whether a rebuild has the lane wait for its target topic to be created. Errors of requests for the lost
 // topic are ignored meanwhile.
-func (l *lane) awaitsTopicLocked() bool {
-	return l.control.intent != nil && l.control.intent.awaitsTopic
+func (s *controlState) awaitsTopicLocked() bool {
+	return s.intent != nil && s.intent.awaitsTopic
 }
 
 // withdraw cancels an intent whose command has timed out. The lane is opened without it, or returns to its stopped state.
@@ -235,7 +235,7 @@ func (op *opener) skip(ctx context.Context, e *entry, src logread.Cluster, at mo
 		epochs, err = recovery.SkippedEpochs(ctx, src, e.srcPart(), history, at.Src, to)
 	}
 	if errors.Is(err, recovery.ErrTruncated) {
-		e.lane.finishIntent(e.intent, fmt.Errorf("%w, so nothing was skipped; the lane resumes where the logs diverge", err))
+		e.lane.control.finishIntent(e.intent, fmt.Errorf("%w, so nothing was skipped; the lane resumes where the logs diverge", err))
 		op.openQ.push(e.lane)
 		return false
 	}
@@ -355,7 +355,7 @@ func (op *opener) skipAfterSeal(ctx context.Context, e *entry, at model.Cursor) 
 	}
 	if to < at.Src && e.intent.stoppedFor.reason != model.ReasonSourceTruncated {
 		it := e.intent
-		e.lane.finishIntent(it, errors.New(orders.Twice(to, at)))
+		e.lane.control.finishIntent(it, errors.New(orders.Twice(to, at)))
 		if !it.wasRunning {
 			e.lane.stop(it.stoppedFor.reason, it.stoppedFor.detail)
 			return false

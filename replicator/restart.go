@@ -38,10 +38,10 @@ func (l *lane) restart(was model.Reason) bool {
 // useOfferedLocked gives a lane that is not open the topics of the last offer.
 func (l *lane) useOfferedLocked() {
 	if l.ident.DstTopic != l.control.offered.DstTopic {
-		l.untrackLeadersLocked()
+		l.m.untrackLeadersLocked(l)
 	}
 	if l.ident.Src.Differs(l.control.offered.Src) || l.reason == model.ReasonRecreated { // the old topic's offsets say nothing about the new one's
-		l.forgetLocked()
+		l.source.forgetLocked()
 		l.source.points = lagPoints{}
 	}
 	l.setTopicsLocked(l.control.offered)
@@ -57,30 +57,30 @@ func (l *lane) atRest() bool {
 // restartRestored restarts lanes that stopped because their source topic was recreated, once the state topic knows the new
 // topic: Lockstep restored it from its copy and stored where every record is.
 func (m *Manager) restartRestored(lanes []*lane) {
-	m.restart(model.ReasonRecreated, xslices.Filter(lanes, (*lane).sourceRestored)...)
-	m.restart(model.ReasonTargetLost, xslices.Filter(lanes, (*lane).mirrorRestored)...)
+	m.restart(model.ReasonRecreated, xslices.Filter(lanes, m.sourceRestored)...)
+	m.restart(model.ReasonTargetLost, xslices.Filter(lanes, m.mirrorRestored)...)
 }
 
 // mirrorRestored reports whether a lane has lost its mirror, and a discarded failover has reopened it in the one that is offered now.
-func (l *lane) mirrorRestored() bool {
+func (m *Manager) mirrorRestored(l *lane) bool {
 	l.mu.Lock()
 	lost, was, offered := l.mirrorLostLocked(), l.ident.Dst, l.control.offered.Dst
 	l.mu.Unlock()
-	return lost && was.Differs(offered) && l.m.view.Mapped(l.id).Identity.Dst == offered
+	return lost && was.Differs(offered) && m.view.Mapped(l.id).Identity.Dst == offered
 }
 
 func (l *lane) mirrorLostLocked() bool {
 	return l.phase.stopped() && l.reason == model.ReasonTargetLost && l.control.intent == nil
 }
 
-func (l *lane) sourceRestored() bool {
+func (m *Manager) sourceRestored(l *lane) bool {
 	l.mu.Lock()
 	stopped, offered, foundAt := l.recreatedLocked(), l.control.offered, l.names.recreatedAt
 	l.mu.Unlock()
 	if !stopped {
 		return false
 	}
-	st, ok := l.m.view.Lane(l.id)
+	st, ok := m.view.Lane(l.id)
 	was := st.Opening.Identity
 	if foundAt > 0 { // found by its records, so the opener compares them again
 		return ok && st.Opening.N > foundAt
@@ -88,11 +88,11 @@ func (l *lane) sourceRestored() bool {
 	return ok && was.Src == offered.Src && !was.Src.IsZero() && !was.Dst.Differs(offered.Dst)
 }
 
-func (l *lane) recreatedLocked() bool {
-	return l.phase.stopped() && l.reason == model.ReasonRecreated
+func (lc *lifecycle) recreatedLocked() bool {
+	return lc.phase.stopped() && lc.reason == model.ReasonRecreated
 }
 
 // restartRestoredLater is restartRestored for a caller that holds the lane's lock.
-func (l *lane) restartRestoredLater() {
-	l.m.spawn(func(context.Context) { l.m.restartRestored([]*lane{l}) })
+func (m *Manager) restartRestoredLater(l *lane) {
+	m.spawn(func(context.Context) { m.restartRestored([]*lane{l}) })
 }

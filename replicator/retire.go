@@ -46,7 +46,7 @@ func (m *Manager) removeIfRetired(l *lane) {
 		}
 	}
 	m.removed.counters = counters
-	l.countForms(&m.removed.forms)
+	l.landing.countForms(&m.removed.forms)
 }
 
 // allAndRemoved returns the lanes, and the counters of exactly those that are not among them.

@@ -51,14 +51,14 @@ func (s *ruleState) chosen() laneRules {
 	return s.laneRules
 }
 
-// statusLocked returns nil for a lane that has nothing to report.
-func (l *lane) statusLocked() *model.RuleStatus {
-	if l.rules == nil {
+// statusLocked returns nil for a lane that has nothing to report. dstStart is the mirror's log start offset. s may be nil.
+func (s *ruleState) statusLocked(dstStart int64) *model.RuleStatus {
+	if s == nil {
 		return nil
 	}
-	s := l.rules.counts.Clone()
-	s.Older = l.rules.olderEnd > l.target.start
-	return s
+	status := s.counts.Clone()
+	status.Older = s.olderEnd > dstStart
+	return status
 }
 
 // withRules chooses the rules of lanes that are being opened. It returns those that may be copied.
@@ -140,10 +140,11 @@ func (l *lane) setRulesLocked(r laneRules) {
 }
 
 // beginRules sets the rules of an entry's opening, which is stored.
-func (l *lane) beginRules(e *entry) {
-	olderEnd := olderEnd(l.m.view.Mapped(l.id).Map, e.start)
+func (op *opener) beginRules(e *entry) {
+	l := e.lane
+	olderEnd := olderEnd(op.view.Mapped(l.id).Map, e.start)
 	if olderEnd > 0 && e.state.Opening.Rules != e.rules.topic.Fingerprint() {
-		l.m.logLimited(event{slog.LevelWarn, "the lane's rules or mask key changed; older records on the target stay as they are", "topic", l.id.Topic},
+		op.logLimited(event{slog.LevelWarn, "the lane's rules or mask key changed; older records on the target stay as they are", "topic", l.id.Topic},
 			"topic", l.id.Topic, "partition", l.id.Partition, "src_next", e.next.Origin.Src, "dst_next", e.next.Origin.Dst)
 	}
 	l.mu.Lock()
@@ -179,7 +180,7 @@ func (dr *drainer) reviewRules(lanes []*lane, cleanups map[string]kafka.Cleanup)
 	stopped := make(map[model.Reason][]*lane)
 	for _, l := range lanes {
 		l.mu.Lock()
-		switch changed := l.refreshLocked(cleanups); {
+		switch changed := l.rules.refreshLocked(dr.tuning().Rules, l.id.Topic, cleanups); {
 		case !changed:
 		case l.phase.stopped() && (l.reason == model.ReasonUnreadable || l.reason == model.ReasonRules):
 			stopped[l.reason] = append(stopped[l.reason], l)
@@ -198,18 +199,18 @@ func (dr *drainer) reviewRules(lanes []*lane, cleanups map[string]kafka.Cleanup)
 }
 
 // refreshLocked reports whether a topic's rules in set give other records than the lane's. If not, it stores them. s may be nil.
-func (l *lane) refreshLocked(cleanups map[string]kafka.Cleanup) bool {
-	was := l.rules.chosen()
+func (s *ruleState) refreshLocked(set *rules.Set, topic string, cleanups map[string]kafka.Cleanup) bool {
+	was := s.chosen()
 	compacted := was.compacted
-	if c, ok := cleanups[l.id.Topic]; ok && c.Err == nil {
+	if c, ok := cleanups[topic]; ok && c.Err == nil {
 		compacted = c.Compacted
 	}
-	now := chooseRules(l.m.tuning().Rules, l.id.Topic, compacted)
+	now := chooseRules(set, topic, compacted)
 	if !now.same(was) {
 		return true
 	}
-	if l.rules != nil {
-		l.rules.laneRules = now
+	if s != nil {
+		s.laneRules = now
 	}
 	return false
 }

@@ -8,14 +8,14 @@ import (
 // prepareSmall prepares and merges the small chunks of a scattered fetch response in the caller's goroutine, and returns the lanes
 // that are left for the workers. The senders are woken once at the end, so the response becomes one produce request for each
 // target broker. A request takes only one batch of a partition.
-func prepareSmall(lanes []*lane) (rest []*lane) {
+func (ps *preparers) prepareSmall(lanes []*lane) (rest []*lane) {
 	prepared := make([]*lane, 0, len(lanes))
 	for _, l := range lanes {
-		if l.hasSmallChunk() && l.prepareChunk() {
-			l.mergeWaiting()
+		if l.hasSmallChunk() && ps.prepareChunk(l) {
+			l.m.mergers.mergeWaiting(l)
 			prepared = append(prepared, l)
 		}
-		if l.hasChunks() {
+		if l.prepare.hasChunks() {
 			rest = append(rest, l)
 		}
 	}
@@ -37,15 +37,15 @@ func (l *lane) hasSmallChunk() bool {
 }
 
 // mergeWaiting merges the small batches that are next to be sent, even if the lane's window has room for them.
-func (l *lane) mergeWaiting() {
+func (ms *mergers) mergeWaiting(l *lane) {
 	l.mu.Lock()
 	started := false
 	if len(l.send.queue) >= 2 {
-		largest, _ := l.largestMergedLocked()
+		largest, _ := ms.largestMergedLocked(l)
 		started = l.mergeFrontByLocked(merge.WithoutBacklog(int64(largest)))
 	}
 	l.mu.Unlock()
 	if started {
-		l.mergeOldest()
+		ms.mergeOldest(l)
 	}
 }

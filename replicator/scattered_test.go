@@ -29,7 +29,7 @@ func TestPrepareSmall(t *testing.T) {
 		m.opt.MergeLimit = func(string) MergeLimit { return MergeLimit{Bytes: c.limit} }
 		clear(m.senders.unrouted)
 		fetchInto(t, l, c.codec, 0, c.from, c.counts...)
-		rest := prepareSmall([]*lane{l})
+		rest := l.m.preparers.prepareSmall([]*lane{l})
 		_, woken := m.senders.unrouted[l]
 		var sent []int64
 		for _, o := range sendAll(l, s) {
@@ -58,7 +58,7 @@ func TestPrepareSmall_BatchesThatWaitForThePlan(t *testing.T) {
 		}
 		fetchInto(t, l, batch.CodecNone, 0, 105, ones(2)...)
 		l.prepare.chunks[0].at = l.m.now().Add(time.Millisecond)
-		prepareSmall([]*lane{l})
+		l.m.preparers.prepareSmall([]*lane{l})
 		early := takeAll(l, s)
 		l.planStored(l.takePlan())
 		var late []int64

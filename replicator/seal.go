@@ -175,12 +175,12 @@ func (op *opener) termEnded(e *entry, t model.Term, out term.Outcome) bool {
 		if out.LeaderEpoch >= 0 {
 			e.dstEpoch = out.LeaderEpoch
 		}
-		e.lane.setUnsealed(false)
+		e.lane.opening.setUnsealed(false)
 		return true
 	case errors.Is(out.Err, term.ErrSuperseded):
 		// Either another instance took the link, or the coordinator aborted a transaction that a dead sealer left open. The state
 		// topic shows which; in the second case only a newer term succeeds.
-		e.lane.requireTermAbove(t.N)
+		e.lane.opening.requireTermAbove(t.N)
 		op.retryLater(e.lane, model.ReasonSuperseded, out.Err.Error())
 		return false
 	case op.withoutSeal(out):
@@ -188,7 +188,7 @@ func (op *opener) termEnded(e *entry, t model.Term, out term.Outcome) bool {
 		if errors.Is(out.Err, term.ErrOldID) {
 			e.term = termOnOldProducerID(t, e.state.Opening.Term, op.view.Terms())
 		}
-		e.lane.setUnsealed(false)
+		e.lane.opening.setUnsealed(false)
 		return true
 	}
 	_, reason := kafka.Classify(out.Err) // every error is retried: a seal never waits for an operator
@@ -227,17 +227,17 @@ func termOnOldProducerID(t, old model.Term, known []model.Term) model.Term {
 }
 
 // requireTermAbove requires a term above n for the next opening, and a check of the link's owner before it.
-func (l *lane) requireTermAbove(n uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.opening.termAbove, l.opening.checkOwner = max(l.opening.termAbove, n), true
+func (s *openingState) requireTermAbove(n uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.termAbove, s.checkOwner = max(s.termAbove, n), true
 }
 
 // setUnsealed records whether the lane's older term must still be sealed before anything is written.
-func (l *lane) setUnsealed(unsealed bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.opening.unsealed = unsealed
+func (s *openingState) setUnsealed(unsealed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unsealed = unsealed
 }
 
 // explainUnsealedLocked reports an unsealed lane's error as unsealed, because until the seal an older term may still write.
@@ -267,7 +267,7 @@ func (bq *brokerQueues) lookUpUnsealed(l *lane) {
 		return
 	}
 	if st, ok := bq.view.Lane(l.id); ok && (!st.Clean || st.Opening.Term.Owner != bq.opt.Owner) {
-		l.setUnsealed(true)
+		l.opening.setUnsealed(true)
 	}
 }
 

@@ -230,7 +230,7 @@ func (s *sender) handleResponse(r *produceRequest, resp kmsg.Response, err error
 			a = responseFor(responses, o.lane.dstPart(), i)
 		}
 		if a.err == nil {
-			o.lane.checkAppendTime(o, a.appendTime)
+			s.pool.checkAppendTime(o.lane, o, a.appendTime)
 		}
 		o.lane.settle(o, a.base, a.err)
 		if o.lane.sendable() {

@@ -16,15 +16,14 @@ import (
 func (l *lane) take(s *sender) *outgoing {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.maySendLocked() || l.slot.Load() != s.slot || len(l.send.inflight) > 0 && l.send.via != s || l.mergeFrontLocked() {
+	otherSender := l.slot.Load() != s.slot || len(l.send.inflight) > 0 && l.send.via != s
+	if !l.maySendLocked() || otherSender {
 		return nil
 	}
-	o := l.send.queue[0]
-	l.send.via, o.final = s, true
-	l.send.queue = withoutFirst(l.send.queue)
-	l.send.inflight = append(l.send.inflight, o)
-	l.send.sentAt = l.m.now()
-	return o
+	if l.m.mergers.mergeFrontLocked(l) {
+		return nil
+	}
+	return l.send.takeLocked(s, l.m.now())
 }
 
 // sendable reports whether take would hand out a batch.
@@ -37,8 +36,8 @@ func (l *lane) sendable() bool {
 // windowLocked is how many batches may be in flight. A partition that does not know the producer id accepts any first sequence,
 // so only one batch is sent until the first response: if it were rejected, the next one would take its place. The same holds
 // while the broker may expire the producer at any moment, which it does by record timestamps.
-func (l *lane) windowLocked() int {
-	if !l.send.acknowledged || l.producerMayExpireLocked() {
+func (s *sendState) windowLocked(target *senders) int {
+	if !s.acknowledged || s.producerMayExpireLocked(target) {
 		return 1
 	}
 	return maxInFlight
@@ -46,13 +45,13 @@ func (l *lane) windowLocked() int {
 
 // producerMayExpireLocked reports whether the target may expire this producer: the newest timestamp of the last acknowledged batch is older
 // than half of producer.id.expiration.ms.
-func (l *lane) producerMayExpireLocked() bool {
-	return l.send.acknowledged && l.mayExpire(l.send.lastTS)
+func (s *sendState) producerMayExpireLocked(target *senders) bool {
+	return s.acknowledged && target.mayExpire(s.lastTS)
 }
 
 // mayExpire reports whether a record timestamp is so old that the target may expire the producer which wrote it.
-func (l *lane) mayExpire(ts int64) bool {
-	return l.m.now().UnixMilli()-ts > l.m.senders.producerExpiry.Milliseconds()/2
+func (ss *senders) mayExpire(ts int64) bool {
+	return ss.now().UnixMilli()-ts > ss.producerExpiry.Milliseconds()/2
 }
 
 // settle processes the response for one batch. A lane's responses come in the order of sending. The caller wakes the sender.
@@ -78,24 +77,14 @@ func (l *lane) landLocked(o *outgoing, base int64) {
 		l.landing.unsaved = append(l.landing.unsaved, model.Landing{Count: o.count, Dst: base})
 		l.m.mirrors.inspect(l, l.landing.cursor.Dst, base)
 	}
-	l.landing.cursor = model.Cursor{Src: o.srcEnd, Dst: base + o.n, Count: o.count + o.n, SrcEpoch: o.srcEpoch}
+	l.landing.advanceLocked(o, base)
 	l.target.end = max(l.target.end, l.landing.cursor.Dst)
-	l.send.acknowledged = true
-	l.send.failures = 0
-	l.send.sequenceErrors = 0
-	l.send.lastTS = o.maxTS
+	l.send.acknowledgeLocked(o)
 	l.target.belowMinISR = ""
 	l.addBufferedLocked(-o.size())
-	l.landing.copied.records += o.n
-	l.landing.copied.bytes += int64(len(o.raw))
-	l.landing.copied.sinceSave += int64(len(o.raw))
-	l.landing.forms[o.form]++
 	l.m.senders.delay.Observe(l.m.now().Sub(o.fetched).Seconds())
 	o.drop()
-	if l.landing.cursor.Src > l.send.corruptAt {
-		l.send.corrupt, l.send.serverErrors = 0, 0
-	}
-	if l.phase.open() && (l.state != model.StateCopying || !l.fault.since.IsZero()) {
+	if l.phase.open() && (l.state != model.StateCopying || l.fault.activeLocked()) {
 		l.clearFaultLocked(l.m.now())
 	}
 	if l.landing.copied.sinceSave >= saveBytes {
@@ -157,7 +146,7 @@ func (l *lane) handleOtherErrorLocked(o *outgoing, err error, detail string) {
 	}
 	l.fault.atSource = false // a fetch does not end this fault
 	l.noteFaultLocked(reason, explainDenied(err, "WRITE", l.ident.DstTopic, l.m.dst.Name(), detail), l.m.now())
-	if kafka.Outcome(err) == kafka.OutcomeUnknown && (l.producerMayExpireLocked() || l.mayExpire(o.maxTS)) {
+	if kafka.Outcome(err) == kafka.OutcomeUnknown && (l.send.producerMayExpireLocked(l.m.senders) || l.m.senders.mayExpire(o.maxTS)) {
 		l.needReopenLocked() // the broker may have forgotten the sequence, so sending again could write it twice
 		return
 	}
@@ -176,11 +165,7 @@ func rejectedForOneRecord(err error) bool {
 // countServerErrorLocked counts UNKNOWN_SERVER_ERRORs at one offset, which is a broker's response to a batch that it cannot
 // decompress. After several it returns true: the batch is then decoded here, and the lane stops as corrupt if that fails.
 func (l *lane) countServerErrorLocked(o *outgoing) bool {
-	if l.send.corruptAt != l.landing.cursor.Src {
-		l.send.corruptAt = l.landing.cursor.Src
-		l.send.corrupt = 0
-		l.send.serverErrors = 0
-	}
+	l.send.countErrorsAtLocked(l.landing.cursor.Src)
 	l.send.serverErrors++
 	return l.send.serverErrors >= corruptTries && o.srcTo > l.prepare.singlyTo
 }
@@ -218,11 +203,7 @@ func (l *lane) handleTooLargeLocked(o *outgoing, code *kerr.Error) {
 const corruptTries = 3
 
 func (l *lane) handleCorruptLocked(next int64, detail string) {
-	if l.send.corruptAt != l.landing.cursor.Src {
-		l.send.corruptAt = l.landing.cursor.Src
-		l.send.corrupt = 0
-		l.send.serverErrors = 0
-	}
+	l.send.countErrorsAtLocked(l.landing.cursor.Src)
 	l.send.corrupt++
 	if l.send.corrupt >= corruptTries {
 		l.needStopLocked(model.ReasonCorrupt, next, detail)
@@ -233,13 +214,13 @@ func (l *lane) handleCorruptLocked(next int64, detail string) {
 
 // queueLocked queues the lane for a repair or an opening. The first retry of a batch is immediate, as after a change of leader,
 // unless the target throttles the lane: each retry counts against the quota. Further ones back off.
-func (l *lane) queueLocked(q *queue) {
+func (op *opener) queueLocked(l *lane, q *queue) {
 	throttled := l.send.failures > 0 && l.fault.cause.reason == model.ReasonThrottled
 	if l.send.failures <= 1 && !throttled || l.control.intent != nil {
 		q.push(l)
 		return
 	}
-	l.m.after(newBackoff().Delay(l.send.failures), func() { q.push(l) })
+	op.after(newBackoff().Delay(l.send.failures), func() { q.push(l) })
 }
 
 // inDoubtLocked reports whether a batch with an unknown outcome may still be written: one that the cursor has not passed.
@@ -267,7 +248,7 @@ func (l *lane) stopAtRefusalLocked() {
 		l.handleCorruptLocked(r.next, r.detail)
 		return
 	}
-	if !l.awaitsRecheckLocked(r.reason) {
+	if !l.m.mirrors.awaitsRecheckLocked(l, r.reason) {
 		l.needStopLocked(r.reason, r.next, r.detail)
 	}
 }

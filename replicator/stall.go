@@ -55,7 +55,7 @@ func (ss *senders) noteUnsent(l *lane, hung map[*sender]bool, now time.Time) {
 func (l *lane) noteBlockedBy(s *sender, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.fault.since.IsZero() && len(l.send.inflight) == 0 && l.maySendLocked() {
+	if !l.fault.activeLocked() && len(l.send.inflight) == 0 && l.maySendLocked() {
 		l.noteFaultLocked(model.ReasonLeaderUnavailable, s.name()+" does not respond to a produce request", now)
 	}
 }
@@ -71,7 +71,7 @@ const targetLeaderAge = 2 * time.Millisecond
 // connections open. The batches that were sent to it are looked for in the new leaders' logs. It returns the sender whose
 // response to the lane is overdue, or nil.
 func (ss *senders) disconnectIfHung(l *lane, now time.Time) *sender {
-	s := l.overdueSender(now)
+	s := l.send.overdueSender(now)
 	if s == nil {
 		return nil
 	}
@@ -107,13 +107,13 @@ func (op *opener) repairWhileLeader(ctx context.Context, lanes []*lane) {
 }
 
 // overdueSender returns the sender whose response to the lane is overdue, or nil.
-func (l *lane) overdueSender(now time.Time) *sender {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.send.inflight) == 0 || now.Sub(l.send.sentAt) < hungAfter {
+func (s *sendState) overdueSender(now time.Time) *sender {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.inflight) == 0 || now.Sub(s.sentAt) < hungAfter {
 		return nil
 	}
-	return l.send.via
+	return s.via
 }
 
 const (
@@ -157,7 +157,7 @@ func (l *lane) quiet(now time.Time) bool {
 	if !fetching {
 		l.fetch.behindSince = time.Time{}
 	}
-	return fetching && (l.fault.since.IsZero() || l.fault.noData) && !l.fault.hangingTxn && now.Sub(l.fetch.respondedAt) >= quietAfter
+	return fetching && (!l.fault.activeLocked() || l.fault.noData) && !l.fault.hangingTxn && now.Sub(l.fetch.respondedAt) >= quietAfter
 }
 
 // checkStuck takes the source's end offset from ListOffsets. It returns the lane's fetcher if the lane has been behind it for too
@@ -180,7 +180,7 @@ func (l *lane) checkStuck(end int64, now time.Time) *fetcher {
 	l.fault.atSource = true
 	l.fault.noData = true
 	l.fetch.behindSince = time.Time{}
-	if l.fault.since.IsZero() {
+	if !l.fault.activeLocked() {
 		l.fault.since = l.fetch.respondedAt
 	}
 	l.fault.cause = refusal{reason: model.ReasonInternal, detail: detail}
@@ -285,7 +285,7 @@ func txnAge(p kafka.Producer, since, now time.Time) time.Duration {
 func (l *lane) showHangingTxn(w txnWait, p kafka.Producer, age time.Duration, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.phase.open() || l.source.stable != w.stable || !l.fault.since.IsZero() || now.Sub(w.since) < hangingAfter {
+	if !l.phase.open() || l.source.stable != w.stable || l.fault.activeLocked() || now.Sub(w.since) < hangingAfter {
 		return
 	}
 	l.fault.hangingTxn = true

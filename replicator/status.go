@@ -71,7 +71,7 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 			}
 		}
 		s.Lanes = append(s.Lanes, ls)
-		l.countForms(&forms)
+		l.landing.countForms(&forms)
 	}
 	for f := range formCount {
 		if len(lanes) > 0 {
@@ -87,9 +87,9 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 	s := model.LaneStatus{
 		Lane: l.id, DstTopic: l.ident.DstTopic, State: l.state, Reason: l.reason, Detail: l.detail, Since: l.since,
 		Term: l.opening.term.N, Opening: l.opening.n, Cursor: l.landing.cursor,
-		SrcStart: l.source.start, SrcStable: l.source.stable, SrcEnd: l.source.end, Readable: l.readableLocked(), DstEnd: l.target.end,
+		SrcStart: l.source.start, SrcStable: l.source.stable, SrcEnd: l.source.end, Readable: l.source.readableLocked(), DstEnd: l.target.end,
 		Records: l.landing.copied.records, Bytes: l.landing.copied.bytes, Transactional: l.source.transactional,
-		Rules: l.statusLocked(), AtSource: l.state == model.StateRetrying && l.fault.atSource,
+		Rules: l.rules.statusLocked(l.target.start), AtSource: l.state == model.StateRetrying && l.fault.atSource,
 	}
 	if l.phase.stopped() {
 		s.SkipTo = l.skipTo
@@ -99,7 +99,7 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 	if l.fetchingLocked(now) && !l.fetch.replica.inUse && !l.fault.atSource {
 		s.Told = now
 	}
-	s.AfterStop = l.afterStopLocked()
+	s.AfterStop = l.stopAt.afterStopLocked(l.source.readableLocked(), l.prepare.at.src)
 	if l.opening.n > 0 && (s.AfterStop == 0 || s.LagRecords() > 0) {
 		waited, atLeast := l.source.points.age(l.landing.cursor.Src, now)
 		s.LagSeconds, s.LagAtLeast = waited.Seconds(), atLeast
@@ -116,18 +116,18 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 			s.Reason = model.ReasonMinISR
 			s.Detail = detail
 			s.Remedy = model.Remedy(model.ReasonMinISR, l.id)
-		} else if s.LagSeconds >= behindAfter.Seconds() && l.fault.since.IsZero() {
-			s.Bottleneck = l.bottleneckLocked(now)
+		} else if s.LagSeconds >= behindAfter.Seconds() && !l.fault.activeLocked() {
+			s.Bottleneck = l.m.bottleneckLocked(l, now)
 		}
 	}
 	return s
 }
 
-func (l *lane) countForms(into *[formCount]int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (s *landingState) countForms(into *[formCount]int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for f := range formCount {
-		into[f] += l.landing.forms[f]
+		into[f] += s.forms[f]
 	}
 }
 
@@ -151,7 +151,7 @@ func (m *Manager) Reached(ends map[model.Lane]int64) (done bool, stopped []model
 			continue
 		case model.StateWaiting, model.StateOpening, model.StateCopying, model.StateRetrying, model.StateDraining:
 		}
-		next := l.nextOffset() // first: a response that arrives after reached is not copied yet
+		next := l.fetch.nextOffset() // first: a response that arrives after reached is not copied yet
 		done = done && l.reached(end)
 		if next < end {
 			rest[l.srcPart()] = kafka.Read{Offset: next, MaxBytes: logread.OneBatchFetch}
@@ -175,8 +175,8 @@ func (lk *link) noRecords(from map[kafka.Part]kafka.Read) bool {
 	return true
 }
 
-func (l *lane) nextOffset() int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.fetch.next
+func (s *fetchState) nextOffset() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.next
 }

@@ -55,24 +55,24 @@ func (sl *slicer) stopAt(t Tuning, topic string) (int64, bool) {
 }
 
 // beginStopLocked applies stop_at to a lane that is at its cursor.
-func (l *lane) beginStopLocked() {
-	at, stops := l.m.slicer.stopAt(l.m.tuning(), l.id.Topic)
+func (sl *slicer) beginStopLocked(l *lane) {
+	at, stops := sl.stopAt(sl.tuning(), l.id.Topic)
 	l.stopAt = nil
 	if !stops {
 		return
 	}
-	l.m.slicer.hadStop.Store(true) // stop_at may come from a stored period, which Tune does not see
+	sl.hadStop.Store(true) // stop_at may come from a stored period, which Tune does not see
 	l.stopAt = &stopState{at: at, end: -1, expected: -1}
-	if l.m.opt.Slices != nil {
-		end, ok := l.m.opt.Slices.End(l.id)
+	if sl.opt.Slices != nil {
+		end, ok := sl.opt.Slices.End(l.id)
 		l.stopAt.finished = ok && end.Stop >= at && end.Src == l.landing.cursor.Src && !end.Topic.Differs(l.ident.Src)
 	}
 }
 
 // retuneStop applies a changed stop_at. A lane that has ended is reopened if the time is later, since it discarded what it had
 // fetched beyond its end. It returns stop_at if the source's offsets are due to be listed for it.
-func (l *lane) retuneStop(t Tuning, now time.Time) (at int64, list bool) {
-	at, stops := l.m.slicer.stopAt(t, l.id.Topic)
+func (sl *slicer) retuneStop(l *lane, t Tuning, now time.Time) (at int64, list bool) {
+	at, stops := sl.stopAt(t, l.id.Topic)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.stopAt
@@ -104,7 +104,7 @@ func (m *Manager) FinishLanes(ctx context.Context) {
 	}
 	lanes, now, due := m.all(), m.now(), make(map[int64][]*lane)
 	for _, l := range lanes {
-		if at, list := l.retuneStop(t, now); list {
+		if at, list := m.slicer.retuneStop(l, t, now); list {
 			due[at] = append(due[at], l)
 		}
 	}
@@ -143,7 +143,7 @@ func (sl *slicer) atStop(lanes []*lane) map[*lane]slicelog.End {
 		end, next := slicelog.End{Stop: s.at, Src: l.landing.cursor.Src, Topic: l.ident.Src}, l.fetch.next
 		passed := s.cut || s.end >= 0 && end.Src >= s.end
 		// Retention or compaction may have left no record between the cursor and the high watermark.
-		idle := s.end >= 0 && l.fetch.idleAt == next && l.readableLocked() >= s.end && len(l.prepare.chunks) == 0 && l.prepare.refusal == nil
+		idle := s.end >= 0 && l.fetch.idleAt == next && l.source.readableLocked() >= s.end && len(l.prepare.chunks) == 0 && l.prepare.refusal == nil
 		beyond := next >= s.end
 		l.mu.Unlock()
 		if passed || idle && (beyond || sl.noRecords(map[kafka.Part]kafka.Read{l.srcPart(): {Offset: next, MaxBytes: logread.OneBatchFetch}})) {
@@ -156,7 +156,7 @@ func (sl *slicer) atStop(lanes []*lane) map[*lane]slicelog.End {
 // mayFinishLocked reports whether a lane with stop_at is not finished, and has no batch that is not acknowledged.
 func (l *lane) mayFinishLocked() bool {
 	return l.stopAt != nil && !l.stopAt.finished && l.runningLocked() && !l.prepare.running &&
-		len(l.send.queue)+len(l.send.inflight)+len(l.send.failed)+l.plan.writes == 0
+		l.send.emptyLocked() && l.plan.writes == 0
 }
 
 // storeEnds stores the cursors and ends of lanes, and then shows them as finished. What fails is repeated a second later.
@@ -178,12 +178,12 @@ func (sl *slicer) storeEnds(ctx context.Context, ends map[*lane]slicelog.End) {
 		}
 	}
 	for l, end := range ends {
-		l.finish(end)
+		sl.finish(l, end)
 	}
 }
 
 // finish shows the lane as finished, unless it has moved since its end was taken.
-func (l *lane) finish(end slicelog.End) {
+func (sl *slicer) finish(l *lane, end slicelog.End) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.mayFinishLocked() || l.stopAt.at != end.Stop || l.landing.cursor.Src != end.Src || l.landing.saved != l.landing.cursor {
@@ -191,29 +191,30 @@ func (l *lane) finish(end slicelog.End) {
 	}
 	l.stopAt.finished = true
 	l.dropBuffersLocked()
-	l.clearFaultLocked(l.m.now())
+	l.clearFaultLocked(sl.now())
 }
 
 // showFinishedLocked sets the state of a finished lane, and reports whether it is one.
-func (l *lane) showFinishedLocked(now time.Time) bool {
+func (sl *slicer) showFinishedLocked(l *lane, now time.Time) bool {
 	if l.stopAt == nil || !l.stopAt.finished {
 		return false
 	}
 	detail := fmt.Sprintf("reached stop_at, %s, at source offset %d", when.Text(time.UnixMilli(l.stopAt.at)), l.landing.cursor.Src)
-	if log := l.m.opt.Slices; log != nil && log.Period(l.id.Topic).To.UnixMilli() == l.stopAt.at {
+	if log := sl.opt.Slices; log != nil && log.Period(l.id.Topic).To.UnixMilli() == l.stopAt.at {
 		detail += "; --to has set that time until the next refresh"
 	}
 	l.reportLocked(model.StateFinished, model.ReasonNone, detail, now)
 	return true
 }
 
-// afterStopLocked returns how many readable offsets are known to be after the lane's end.
-func (l *lane) afterStopLocked() int64 {
-	switch s := l.stopAt; {
+// afterStopLocked returns how many readable offsets are known to be after the lane's end. prepared is the next source offset to
+// prepare. s may be nil.
+func (s *stopState) afterStopLocked(readable, prepared int64) int64 {
+	switch {
 	case s.ended():
-		return max(0, l.readableLocked()-l.prepare.at.src)
-	case s != nil && s.expected >= l.prepare.at.src:
-		return max(0, l.readableLocked()-s.expected)
+		return max(0, readable-prepared)
+	case s != nil && s.expected >= prepared:
+		return max(0, readable-s.expected)
 	}
 	return 0
 }

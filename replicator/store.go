@@ -143,9 +143,7 @@ func (l *lane) planStored(p planWrite) {
 	defer l.mu.Unlock()
 	l.plan.writes--
 	if p.gen == l.gen {
-		l.plan.durable = l.plan.durable + len(p.jumps)
-		l.plan.epochsDurable = p.epochsN
-		l.plan.awaitedSince = time.Time{}
+		l.plan.storedLocked(p)
 	}
 	l.m.senders.wake(l)
 	l.proceedLocked()
@@ -281,9 +279,8 @@ func (l *lane) progressStored(p offsetsync.Progress) {
 	if l.opening.n != p.Opening {
 		return
 	}
-	l.landing.unsaved = l.landing.unsaved[len(p.Landings):]
-	l.landing.saved, l.landing.savedClean = p.Cursor, p.Clean
-	l.landing.copied.sinceSave, l.source.caughtUp.stored = 0, p.CaughtUp
+	l.landing.storedLocked(p)
+	l.source.caughtUp.stored = p.CaughtUp
 }
 
 // Flush stores every cursor that moved, now.
@@ -308,7 +305,7 @@ func (rc *recorder) trim(ctx context.Context) {
 			rc.log.Debug("trim state", "lane", l.id.String(), "error", err)
 			continue
 		}
-		l.noteTrimmed(start.Offset)
+		l.target.noteTrimmed(start.Offset)
 		rc.log.Debug("trimmed state", "lane", l.id.String(), "dst_start", start.Offset, "removed", n)
 	}
 }
@@ -320,8 +317,8 @@ func (l *lane) needsTrim(start int64) bool {
 	return l.phase.open() && start > l.target.start
 }
 
-func (l *lane) noteTrimmed(start int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.target.start = start
+func (s *targetState) noteTrimmed(start int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.start = start
 }

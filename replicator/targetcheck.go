@@ -196,7 +196,7 @@ func (mc *mirrorChecks) inspect(l *lane, from, to int64) {
 	l.target.inspecting = true
 	mc.spawn(func(ctx context.Context) {
 		for {
-			ranges := l.takeUnchecked()
+			ranges := l.target.takeUnchecked()
 			if len(ranges) == 0 || ctx.Err() != nil {
 				return
 			}
@@ -206,11 +206,11 @@ func (mc *mirrorChecks) inspect(l *lane, from, to int64) {
 }
 
 // takeUnchecked returns the ranges to inspect, in order.
-func (l *lane) takeUnchecked() []foreignRange {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	ranges := l.target.unchecked
-	l.target.unchecked, l.target.inspecting = nil, len(ranges) > 0
+func (s *targetState) takeUnchecked() []foreignRange {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ranges := s.unchecked
+	s.unchecked, s.inspecting = nil, len(ranges) > 0
 	return ranges
 }
 

@@ -98,7 +98,7 @@ func (c *catchUp) due(at time.Time) bool {
 func (l *lane) notePoll(gen uint32, sent time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	c, end := &l.source.caughtUp, l.readableLocked()
+	c, end := &l.source.caughtUp, l.source.readableLocked()
 	if gen != l.gen || !l.phase.open() || end < 0 {
 		return
 	}
@@ -120,10 +120,10 @@ func (f *fetcher) notePoll(sent time.Time, throttled bool) {
 }
 
 // holesHarmlessLocked reports whether a chunk can be prepared without first reading the source's configs or recording a gap.
-func (l *lane) holesHarmlessLocked(c *chunk) bool {
+func (ps *preparers) holesHarmlessLocked(l *lane, c *chunk) bool {
 	if !l.source.caughtUp.hasRecords { // a key that was deleted before now has no value left to copy
 		l.source.caughtUp.advance(c.at)
-		l.source.caughtUp.firstEnd = l.readableLocked()
+		l.source.caughtUp.firstEnd = l.source.readableLocked()
 		return true
 	}
 	if c.holes.end == 0 {
@@ -134,7 +134,7 @@ func (l *lane) holesHarmlessLocked(c *chunk) bool {
 	if behind <= 0 || l.source.caughtUp.reported.After(since) || c.holes.end <= l.source.caughtUp.firstEnd && behind <= firstCopyTime {
 		return true
 	}
-	cleanup, known := l.m.preparers.cleanups.cached(l.id.Topic, l.m.now())
+	cleanup, known := ps.cleanups.cached(l.id.Topic, ps.now())
 	return known && !mayHaveExpired(cleanup, behind)
 }
 
@@ -144,25 +144,25 @@ func mayHaveExpired(c kafka.Cleanup, behind time.Duration) bool {
 
 // checkHolesLocked checks in the background whether the holes of the lane's oldest chunk need a gap. The lane is not prepared
 // meanwhile.
-func (l *lane) checkHolesLocked() {
+func (ps *preparers) checkHolesLocked(l *lane) {
 	c := l.prepare.chunks[0]
 	gen, found, behind := c.gen, c.holes, c.at.Sub(l.source.caughtUp.asOf(c.holes.from))
 	l.prepare.running = true
-	l.m.spawn(func(ctx context.Context) {
-		reported, err := l.m.preparers.reportExpired(ctx, l, found, behind)
+	ps.spawn(func(ctx context.Context) {
+		reported, err := ps.reportExpired(ctx, l, found, behind)
 		if err != nil {
-			l.m.pause(ctx, pauseForFault)
+			ps.pause(ctx, pauseForFault)
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.prepare.running = false
 		if reported {
-			l.source.caughtUp.reported = l.m.now()
+			l.source.caughtUp.reported = ps.now()
 		}
 		if err == nil && gen == l.gen {
 			l.prepare.chunks[0].holes = holes{}
 		}
-		l.m.preparers.queue.push(l)
+		ps.queue.push(l)
 		l.proceedLocked()
 	})
 }

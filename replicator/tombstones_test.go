@@ -94,7 +94,7 @@ func TestTombstones_HowFarALaneIsBehind(t *testing.T) {
 		}
 		next := chunk{at: now.Add(c.silent)}
 		next.holes.add(l.landing.cursor.Src, l.landing.cursor.Src+1)
-		if got := l.holesHarmlessLocked(&next); got != c.passes {
+		if got := l.m.preparers.holesHarmlessLocked(l, &next); got != c.passes {
 			t.Errorf("%s: the lane passes the hole: %v, after %s", name, got, next.at.Sub(l.source.caughtUp.asOf(l.landing.cursor.Src)))
 		}
 	}

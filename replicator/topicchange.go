@@ -165,23 +165,23 @@ func (lk *link) refusal(topic string) Refusal {
 }
 
 // stillRefused stops a lane again that an operator retries while its mirror is refused, or before it has been offered.
-func (l *lane) stillRefused() bool {
+func (lk *link) stillRefused(l *lane) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.control.intent == nil || !refusedMirror(l.control.intent.stoppedFor.reason) {
 		return false
 	}
-	r := l.m.refusal(l.id.Topic)
+	r := lk.refusal(l.id.Topic)
 	if r.Reason == model.ReasonNone && (l.control.wasOffered || !l.control.offered.Dst.IsZero()) {
 		if l.ident != l.control.offered { // it was offered after the retry
-			l.untrackLeadersLocked()
+			lk.untrackLeadersLocked(l)
 			l.setTopicsLocked(l.control.offered)
-			l.trackLeadersLocked()
+			lk.trackLeadersLocked(l)
 		}
 		return false
 	}
 	l.stopLocked(cmp.Or(r.Reason, l.control.intent.stoppedFor.reason), cmp.Or(r.Detail, "the conflict is over; the lane resumes when its target topic is ready"))
-	l.untrackLeadersLocked()
+	lk.untrackLeadersLocked(l)
 	return true
 }
 

@@ -202,10 +202,10 @@ func (p *proc) pump() {
 	}
 	fetched := p.m.preparers.queue.drain()
 	if p.w.traits.scattered {
-		fetched = prepareSmall(fetched)
+		fetched = p.m.preparers.prepareSmall(fetched)
 	}
 	for _, l := range fetched {
-		for l.prepareNext() {
+		for l.m.preparers.prepareNext(l) {
 			continue
 		}
 	}
@@ -219,12 +219,12 @@ func (p *proc) pump() {
 // pumpMerges does the merges that wait. Under stress each is a task, so that anything can happen while it is under way.
 func (p *proc) pumpMerges() {
 	for _, l := range p.m.mergers.queue.drain() {
-		for job, ok := l.takeMerge(); ok; job, ok = l.takeMerge() {
+		for job, ok := l.m.mergers.takeMerge(l); ok; job, ok = l.m.mergers.takeMerge(l) {
 			if !p.w.traits.stress {
-				l.finishMerge(job, l.m.mergers.join(l.id, job))
+				l.m.mergers.finishMerge(l, job, l.m.mergers.join(l.id, job))
 				continue
 			}
-			p.start("merge", func(context.Context) { l.finishMerge(job, l.m.mergers.join(l.id, job)) })
+			p.start("merge", func(context.Context) { l.m.mergers.finishMerge(l, job, l.m.mergers.join(l.id, job)) })
 		}
 	}
 }
@@ -280,7 +280,7 @@ func (p *proc) fetch(i, most int) {
 	(&fetcher{pool: p.m.fetchers}).deliver(sessionEntry{lane: l, gen: gen, pos: pos}, answer, buf)
 	p.m.preparers.queue.push(l)
 	if len(answer.RecordBatches) == 0 && answer.ErrorCode == 0 {
-		l.noteEmptyPoll(pos.Offset)
+		l.fetch.noteEmptyPoll(pos.Offset)
 	}
 	if p.w.traits.uses.noIDs && answer.ErrorCode == 0 {
 		p.confirmFetch(l)

@@ -124,7 +124,7 @@ func (w *world) gather() {
 	for _, p := range w.alive(false) {
 		for i := range w.exist {
 			if l := p.lane(i); l != nil {
-				l.noticeOtherWorker(p.view)
+				l.m.noticeOtherWorker(l, p.view)
 				p.pump()
 			}
 		}
