@@ -68,7 +68,8 @@ func (op *opener) openAdopted(ctx context.Context, e *entry, end int64) bool {
 	written, err := logread.HoldsRecords(ctx, e.dst, e.part, min(max(a.TargetEnd, e.start), end), end)
 	if err == nil && e.ident.Src.IsZero() { // the lane needs a batch to check its first fetch against
 		got := sourceComparer{Copy{Src: e.srcPart(), Dst: e.part, Map: a.copies}, e.src, e.dst, op.codecs}.compare(ctx)
-		e.matched, err = got.matched, got.Err
+		e.matched = got.matched
+		err = got.Err
 	}
 	var outdated string
 	switch {
@@ -85,7 +86,8 @@ func (op *opener) openAdopted(ctx context.Context, e *entry, end int64) bool {
 		outdated = "another start of the lane was stored first"
 	default:
 		e.next = a.opening
-		e.next.Term, e.next.Origin.Dst = e.term, end
+		e.next.Term = e.term
+		e.next.Origin.Dst = end
 		return op.recordMissing(ctx, e, a.Notes)
 	}
 	if it.automatic {
@@ -165,11 +167,14 @@ func (j *matchJob) describe(s *model.OrderStep) bool {
 	defer j.lane.mu.Unlock()
 	switch {
 	case j.ended.IsZero():
-		s.Matching, s.Does = true, j.activity
+		s.Matching = true
+		s.Does = j.activity
 	case errors.Is(j.err, ErrUnmatched):
-		s.Refused, j.reported = j.err.Error()+"; "+model.UnmatchedAdvice(j.req.Lane).String(), true
+		s.Refused = j.err.Error() + "; " + model.UnmatchedAdvice(j.req.Lane).String()
+		j.reported = true
 	case j.err != nil:
-		s.Refused, j.reported = j.err.Error(), true
+		s.Refused = j.err.Error()
+		j.reported = true
 	default:
 		s.Match = new(j.match.Match)
 		s.Does = MatchText(j.match.Match)

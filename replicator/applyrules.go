@@ -49,7 +49,8 @@ type keptRecords struct {
 }
 
 func (k *keptRecords) add(r batch.Record) {
-	r.Key, r.Value = k.copy(r.Key), k.copy(r.Value)
+	r.Key = k.copy(r.Key)
+	r.Value = k.copy(r.Value)
 	from := len(k.headers)
 	for _, h := range r.Headers {
 		k.headers = append(k.headers, batch.RecordHeader{Key: k.copy(h.Key), Value: k.copy(h.Value)})
@@ -109,7 +110,8 @@ func (w *batchBuilder) applyRules(h batch.Header, b []byte) {
 	}
 	had := len(run.kept.records)
 	if had == 0 {
-		run.first, run.before = h, w.at
+		run.first = h
+		run.before = w.at
 	}
 	var failed batch.Record
 	var failure error
@@ -216,7 +218,8 @@ func cloneRecord(r batch.Record) batch.Record {
 func (ps *preparers) finishRunLocked(l *lane, w *batchBuilder) {
 	s, run := l.rules, w.run
 	s.counts.Add(run.counts)
-	s.countedTo, s.missing = run.countedTo, run.missing
+	s.countedTo = run.countedTo
+	s.missing = run.missing
 	if run.waitsFor == nil {
 		return
 	}

@@ -111,7 +111,8 @@ func (l *lane) watchLoad(now time.Time) (stalled int64) {
 		if !l.load.markedAt.IsZero() && lag > l.load.lagMark && len(l.send.inflight) >= l.send.windowLocked(l.m.senders) {
 			rate := int64(float64(l.landing.copied.bytes-l.load.bytesMark) / now.Sub(l.load.markedAt).Seconds())
 			if !l.load.fallingBehind || rate < l.load.fallingBehindRate {
-				l.load.fallingBehind, l.load.fallingBehindRate = true, rate
+				l.load.fallingBehind = true
+				l.load.fallingBehindRate = rate
 			}
 		}
 		l.load.lagMark = lag

@@ -146,7 +146,8 @@ func (e *entry) stopRecreated(err error) {
 func (s *nameState) noteFetchedLocked(last batch.Header) {
 	s.newest = last
 	if s.fetchesByName && s.known == nil {
-		s.known, s.confirmedTo = new(last), last.Next()
+		s.known = new(last)
+		s.confirmedTo = last.Next()
 	}
 }
 
@@ -175,10 +176,12 @@ func (l *lane) startNameCheck() (nameCheck, bool) {
 	if !n.fetchesByName || n.known == nil || n.checking || !l.phase.open() || l.fetch.truncated || !unconfirmed && !n.fetchFailed {
 		return nameCheck{}, false
 	}
-	n.checking, n.fetchFailed = true, false
+	n.checking = true
+	n.fetchFailed = false
 	c := nameCheck{lane: l, gen: l.gen, opening: l.opening.n, known: *n.known, newest: *n.known, upTo: n.confirmedTo, deleted: l.source.start > n.known.LastOffset()}
 	if unconfirmed {
-		c.newest, c.upTo = n.newest, n.newest.Next()
+		c.newest = n.newest
+		c.upTo = n.newest.Next()
 	}
 	return c, true
 }

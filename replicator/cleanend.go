@@ -32,7 +32,8 @@ func EndClean(ctx context.Context, dst logread.Cluster, store *offsetsync.Store,
 	for _, l := range lanes {
 		st, found := view.Lane(l.Lane)
 		if found && st.Clean && st.Fault == nil && !sealPending(view, st.Opening) && recovery.SameTarget(st.Opening.Identity, model.Identity{DstTopic: l.Part.Topic, Dst: l.Part.ID}) {
-			parts, openings = append(parts, l.Part), append(openings, lastOpening(l.Lane, st, t, offsetsync.Tailed{Cursor: st.Cursor}, st.Cursor.Dst))
+			parts = append(parts, l.Part)
+			openings = append(openings, lastOpening(l.Lane, st, t, offsetsync.Tailed{Cursor: st.Cursor}, st.Cursor.Dst))
 		}
 	}
 	if len(parts) == 0 {

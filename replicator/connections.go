@@ -32,7 +32,8 @@ func (ss *senders) spread(s *sender) {
 	var others [][]*lane
 	for slot := int32(1); slot <= flow.MaxExtra; slot++ {
 		if slot != s.slot && len(lanes[slot]) > 0 {
-			slots, others = append(slots, slot), append(others, lanes[slot])
+			slots = append(slots, slot)
+			others = append(others, lanes[slot])
 		}
 	}
 	inUse := len(slots)

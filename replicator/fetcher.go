@@ -190,7 +190,8 @@ func (f *fetcher) unchanged() bool {
 func (f *fetcher) updateSession() (busy int64, pollShort bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.emptyResponses, f.rack = 0, f.pool.opt.Rack
+	f.emptyResponses = 0
+	f.rack = f.pool.opt.Rack
 	now := f.pool.now()
 	for l, w := range f.requested {
 		if _, ok := f.lanes[l]; !ok {
@@ -215,7 +216,8 @@ func (f *fetcher) updateSession() (busy int64, pollShort bool) {
 		}
 		if ok {
 			w := new(want)
-			f.requested[l], f.byPart[w.part] = w, w
+			f.requested[l] = w
+			f.byPart[w.part] = w
 			f.session.Set(w.part, pos)
 		}
 	}

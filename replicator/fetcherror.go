@@ -162,7 +162,8 @@ func (fs *fetchers) endOffsetCheck(l *lane, opening uint64, next int64) {
 	if l.opening.n != opening {
 		return
 	}
-	l.fetch.checkingOffset, l.fetch.idleAt = false, -1 // the empty poll may have read another branch of the log
+	l.fetch.checkingOffset = false
+	l.fetch.idleAt = -1 // the empty poll may have read another branch of the log
 	if next >= 0 && l.phase.open() {
 		l.fetch.next, l.fetch.epoch = next, -1
 		return

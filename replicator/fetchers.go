@@ -120,7 +120,8 @@ func (f *fetcher) spread(rate int64) {
 		}
 		open++
 		if o != f {
-			extra, others = append(extra, o), append(others, o.all())
+			extra = append(extra, o)
+			others = append(others, o.all())
 		}
 	}
 	for _, mv := range flow.PlanSpread(f.all(), others, (*lane).backlog, f.pool.load.Source.CanOpen(open, rate, f.pool.now(), f.pool.stress)) {

@@ -104,7 +104,8 @@ func (mc *mirrorChecks) noteForeign(l *lane, f model.Foreign) int64 {
 	defer l.mu.Unlock()
 	s := &l.target.foreign
 	f = f.After(s.checkedTo)
-	s.checkedTo, s.unstored = max(s.checkedTo, f.To), s.unstored.Join(f)
+	s.checkedTo = max(s.checkedTo, f.To)
+	s.unstored = s.unstored.Join(f)
 	if f.Records > 0 && !s.logged {
 		s.logged = true
 		mc.log.Warn("another producer wrote to a mirror topic", "topic", l.dstPart().Topic, "partition", l.id.Partition,

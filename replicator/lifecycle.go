@@ -149,7 +149,8 @@ func (l *lane) begin(o offsetsync.Opening) {
 	l.mu.Lock()
 	l.resetLocked(o)
 	if l.phase.stopped() {
-		l.phase, l.landing.exact = phaseStopped, cleanReason(l.reason)
+		l.phase = phaseStopped
+		l.landing.exact = cleanReason(l.reason)
 		l.mu.Unlock()
 		return
 	}
@@ -165,7 +166,10 @@ func (lc *lifecycle) needReopenLocked() { lc.phase = phaseReopenDue }
 func (lc *lifecycle) markFencedLocked() { lc.phase = phaseFenced }
 
 // finishRepairLocked lets the lane copy again, with one batch in flight until the next acknowledgement.
-func (l *lane) finishRepairLocked() { l.phase, l.send.acknowledged = phaseCopying, false }
+func (l *lane) finishRepairLocked() {
+	l.phase = phaseCopying
+	l.send.acknowledged = false
+}
 
 // reopenLocked has an open lane opened in a new term, as soon as it has nothing in flight.
 func (l *lane) reopenLocked() {
@@ -277,7 +281,8 @@ func (l *lane) finishDeparture(d *departure) (gone, unsaved bool) {
 	switch {
 	case l.departure != d: // it was restarted, or departs in another way
 	case l.phase.stopped() && d.state != model.StateClosed: // an operator has to act first
-		l.departure, l.draining = nil, false
+		l.departure = nil
+		l.draining = false
 	case !l.atRestLocked():
 		return false, false
 	case (l.drainedLocked() || l.landing.exact) && (l.landing.cursor != l.landing.saved || !l.landing.savedClean || len(l.landing.unsaved) > 0):

@@ -65,7 +65,8 @@ func newLink(opt Options, codecs *batch.Codecs, store *offsetsync.Store) *link {
 		dstLeaders: kafka.NewLeaders(opt.Target, kafka.LeadersOptions{PerPartition: targetLeaderAge}),
 	}
 	lk.work, lk.stopWork = context.WithCancelCause(context.Background())
-	lk.terms, lk.load.Budget = newTerms(lk), opt.Budget
+	lk.terms = newTerms(lk)
+	lk.load.Budget = opt.Budget
 	return lk
 }
 
@@ -110,7 +111,8 @@ func byPart(lanes []*lane, part func(*lane) kafka.Part, want func(*lane) bool) (
 	for _, l := range lanes {
 		if want(l) {
 			p := part(l)
-			found[p], parts = l, append(parts, p)
+			found[p] = l
+			parts = append(parts, p)
 		}
 	}
 	return found, parts

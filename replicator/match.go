@@ -285,7 +285,8 @@ func (j *matchJob) handToOpener(it *intent) {
 	defer l.mu.Unlock()
 	if j.wantedLocked() {
 		it.automatic = true
-		l.control.match, l.control.intent = nil, it
+		l.control.match = nil
+		l.control.intent = it
 		l.m.opener.openQ.push(l)
 	}
 }

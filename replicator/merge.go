@@ -88,7 +88,8 @@ func (ms *mergers) mergeAheadLocked(l *lane) {
 			o = l.send.startMergeLocked(rest[:n])
 			ms.queue.push(l)
 		}
-		kept, rest = append(kept, o), rest[max(n, 1):]
+		kept = append(kept, o)
+		rest = rest[max(n, 1):]
 	}
 	kept = append(kept, rest...)
 	clear(l.send.queue[len(kept):])

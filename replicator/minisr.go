@@ -29,7 +29,8 @@ func (ss *senders) watchISRs(ctx context.Context) {
 	now := ss.now()
 	for _, l := range ss.all() {
 		for _, p := range l.awaitedParts(now) {
-			waits[l], topics[p.Topic] = append(waits[l], p), true
+			waits[l] = append(waits[l], p)
+			topics[p.Topic] = true
 		}
 	}
 	if len(waits) == 0 {
@@ -75,7 +76,8 @@ func (ss *senders) minISRs(ctx context.Context, meta kafka.Meta) map[string]int 
 	broker := kafka.AnyBroker
 	for name, t := range meta.Topics {
 		if i := slices.IndexFunc(t.Parts, func(p kafka.PartMeta) bool { return p.Leader >= 0 && len(p.ISR) < len(p.Replicas) }); i >= 0 {
-			topics, broker = append(topics, name), t.Parts[i].Leader // this broker is known to be up
+			topics = append(topics, name)
+			broker = t.Parts[i].Leader // this broker is known to be up
 		}
 	}
 	described, _ := ss.opt.Target.DescribeTopics(ctx, broker, topics, keyMinISR) // if that fails, the lane keeps showing the produce error

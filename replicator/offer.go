@@ -67,10 +67,12 @@ func (l *lane) offer(a Assignment) {
 	switch {
 	case l.control.assigned < l.control.supersededBy: // a stale offer: another worker has a later assignment
 	case l.departure != nil:
-		l.limits, l.newTopic = a.Limits, a.Born
+		l.limits = a.Limits
+		l.newTopic = a.Born
 		l.restartAfterDrainLocked()
 	case l.phase.released():
-		l.limits, l.newTopic = a.Limits, a.Born
+		l.limits = a.Limits
+		l.newTopic = a.Born
 		l.resumeLocked()
 	case l.control.awaitsTopicLocked():
 		if a.Identity.Dst != l.control.intent.lost || a.Identity.Dst.IsZero() { // the new mirror that a rebuild waits for

@@ -157,7 +157,8 @@ func (op *opener) byStep(es []*entry) map[step][]*entry {
 		case stepClean:
 		case stepRecover, stepReposition:
 			e.lane.opening.setUnsealed(true)
-			e.repositioned, s = s == stepReposition, stepRecover
+			e.repositioned = s == stepReposition
+			s = stepRecover
 		case stepStop:
 			if e.found {
 				e.lane.stop(reason, detail)
@@ -344,7 +345,8 @@ func (op *opener) firstOpenings(ctx context.Context, es []*entry) []*entry {
 	}
 	parts, ats := make([]kafka.Part, len(es)), make([]int64, len(es))
 	for i, e := range es {
-		parts[i], ats[i] = e.srcPart(), op.slicer.startOffset(e.lane.id.Topic, e.newTopic && !e.intent.refreshes())
+		parts[i] = e.srcPart()
+		ats[i] = op.slicer.startOffset(e.lane.id.Topic, e.newTopic && !e.intent.refreshes())
 	}
 	froms := op.slicer.listOffsets(ctx, parts, ats)
 	var ready []*entry

@@ -159,7 +159,8 @@ func (cs *commands) giveIntent(ctx context.Context, o model.Order, l *lane, p or
 	}
 	it.afterGap = o.Kind == model.OrderRetry && p.Reason == model.ReasonGap
 	if o.Kind == model.OrderAdopt {
-		it.from, it.logStart = cs.adoptFrom(o, p), p.Src.Start
+		it.from = cs.adoptFrom(o, p)
+		it.logStart = p.Src.Start
 	}
 	it.wasRunning = p.State != model.StateStopped
 	if p.State == model.StateCopying || p.State == model.StateFinished {

@@ -143,7 +143,8 @@ func (cs *commands) snapshots(ctx context.Context, lanes []*lane, o model.Order)
 	var at []int64
 	for _, p := range ps {
 		if p.Src.Err == nil {
-			parts, at = append(parts, p.SrcPart()), append(at, cs.adoptFrom(o, p))
+			parts = append(parts, p.SrcPart())
+			at = append(at, cs.adoptFrom(o, p))
 		}
 	}
 	starts := cs.slicer.listOffsets(ctx, parts, at)

@@ -158,7 +158,8 @@ func (ow *ownership) awaitOwnerGone(ctx context.Context, held offsetsync.Claim) 
 			return false, &OwnedError{Link: ow.opt.Link, Owner: beat.Owner, Why: "its owner is alive; stop that instance first, or stand by " +
 				"until it is gone (run --wait), or take the link away from it (run --take-over)"}
 		case ok && !beat.Seen.Equal(lastBeat.Seen):
-			lastBeat, since = beat, ow.now()
+			lastBeat = beat
+			since = ow.now()
 			if !alive {
 				alive = true
 				ow.log.Info("the owner is alive; standing by until it is gone", "owner", held.Owner)

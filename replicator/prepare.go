@@ -134,7 +134,8 @@ func (l *lane) queuePreparedLocked(w *batchBuilder) {
 		l.m.preparers.finishRunLocked(l, w)
 	}
 	l.send.queue = append(l.send.queue, w.out...)
-	l.prepare.at, l.prepare.refusal = w.at, w.refusal
+	l.prepare.at = w.at
+	l.prepare.refusal = w.refusal
 	if w.stop.found && w.refusal == nil {
 		l.stopAt = &stopState{at: w.stop.at, end: -1, expected: -1, cut: true} // stop_at may have changed meanwhile
 	}
@@ -152,10 +153,12 @@ func (l *lane) queuePreparedLocked(w *batchBuilder) {
 // advanceLocked moves the cursor, or what the cursor will become, over source offsets that hold nothing to copy.
 func (l *lane) advanceLocked() {
 	if last := l.send.lastLocked(); last != nil {
-		last.srcEnd, last.srcEpoch = max(last.srcEnd, l.prepare.at.src), l.prepare.at.srcEpoch
+		last.srcEnd = max(last.srcEnd, l.prepare.at.src)
+		last.srcEpoch = l.prepare.at.srcEpoch
 		return
 	}
-	l.landing.cursor.Src, l.landing.cursor.SrcEpoch = max(l.landing.cursor.Src, l.prepare.at.src), l.prepare.at.srcEpoch
+	l.landing.cursor.Src = max(l.landing.cursor.Src, l.prepare.at.src)
+	l.landing.cursor.SrcEpoch = l.prepare.at.srcEpoch
 }
 
 // batchBuilder turns one chunk into batches with sequence numbers, and the jumps of their source offsets. It runs without the

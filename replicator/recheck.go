@@ -92,7 +92,8 @@ func (mc *mirrorChecks) syncedLimits(ctx context.Context, topic, mirror string) 
 func (mc *mirrorChecks) finishRecheck(l *lane, limits *batch.Limits, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.recheck.queued, l.recheck.failed = false, err != nil
+	l.recheck.queued = false
+	l.recheck.failed = err != nil
 	if err == nil {
 		l.recheck.done++
 	}

@@ -17,14 +17,16 @@ func (op *opener) readTails(ctx context.Context, es []*entry) (ready []*entry) {
 	recovered := make([]bool, len(es))
 	logread.InRounds(ctx, op.src, op.dst, op.atOnce, len(es), func(i int, src, dst logread.Cluster) {
 		e := es[i]
-		e.src, e.dst = src, logread.UpToMarker(dst, e.sealed.Marker)
+		e.src = src
+		e.dst = logread.UpToMarker(dst, e.sealed.Marker)
 		recovered[i] = op.openingAfterSeal(ctx, e)
 		e.src, e.dst = nil, nil
 	})
 	var lanes []*lane
 	for i, e := range es {
 		if recovered[i] {
-			ready, lanes = append(ready, e), append(lanes, e.lane)
+			ready = append(ready, e)
+			lanes = append(lanes, e.lane)
 		}
 	}
 	op.mirrors.storeForeign(ctx, lanes) // no later recovery reads that part of the log again

@@ -236,7 +236,8 @@ func (cs *commands) claimSource(ctx context.Context, id string, o model.Order) e
 	c.Prev = held.ID
 	c.At = cs.now()
 	c.Released = false
-	c.SourceCluster, c.AcceptedTerm = id, cs.terms.newest().N
+	c.SourceCluster = id
+	c.AcceptedTerm = cs.terms.newest().N
 	if err := cs.store.PutClaim(ctx, c); err != nil {
 		return fmt.Errorf("claim the new source: %w", err)
 	}

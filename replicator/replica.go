@@ -72,7 +72,8 @@ func (fs *fetchers) leaveReplicaLocked(l *lane, why string) {
 	r := &l.fetch.replica
 	fs.logLimited(event{slog.LevelInfo, "fetching from the leader instead of a follower", "why", why},
 		"topic", l.id.Topic, "partition", l.id.Partition, "broker", r.broker, "why", why)
-	r.broker, r.leaderUntil = -1, fs.now().Add(leaderFor)
+	r.broker = -1
+	r.leaderUntil = fs.now().Add(leaderFor)
 }
 
 // chooseBroker returns the broker that the lane is to fetch from, given the partition's leader.

@@ -185,7 +185,8 @@ func (op *opener) listIntentOffsets(ctx context.Context, es []*entry) (ok []*ent
 	var ats []int64
 	for _, e := range es {
 		if at, needs := e.intent.offsetQuery(); needs {
-			parts, ats = append(parts, e.srcPart()), append(ats, at)
+			parts = append(parts, e.srcPart())
+			ats = append(ats, at)
 		}
 	}
 	got := op.slicer.listOffsets(ctx, parts, ats)
@@ -258,7 +259,8 @@ func skipGap(e *entry, at model.Cursor, to int64) model.Gap {
 	}
 	if to < at.Src {
 		g.From, g.To = to, at.Src
-		g.DstFrom, g.DstTo = e.state.Map.Translate(to).Offset, at.Dst
+		g.DstFrom = e.state.Map.Translate(to).Offset
+		g.DstTo = at.Dst
 	}
 	return g
 }
@@ -360,7 +362,8 @@ func (op *opener) skipAfterSeal(ctx context.Context, e *entry, at model.Cursor) 
 			e.lane.stop(it.stoppedFor.reason, it.stoppedFor.detail)
 			return false
 		}
-		to, e.intent = at.Src, nil // the lane keeps retrying at its cursor
+		to = at.Src
+		e.intent = nil // the lane keeps retrying at its cursor
 	}
 	e.next.Origin.Src = to
 	return to == at.Src || op.skip(ctx, e, e.src, at, to)
@@ -428,7 +431,8 @@ func (op *opener) emptyTargets(ctx context.Context, es []*entry) (ok []*entry) {
 func (op *opener) deleteBelow(ctx context.Context, e *entry) (int64, error) {
 	o, to := e.next, e.next.Origin.Dst
 	if o.N == 0 {
-		o, to = e.state.Opening, min(e.state.Opening.Origin.Dst, e.end)
+		o = e.state.Opening
+		to = min(e.state.Opening.Origin.Dst, e.end)
 	}
 	if !o.Anew || e.start >= to || !recovery.SameTarget(o.Identity, e.ident) {
 		return 0, nil

@@ -94,7 +94,8 @@ func (lk *link) compaction(ctx context.Context, set *rules.Set, mirrors map[stri
 	var src, dst []string
 	for topic, mirror := range mirrors {
 		if !chooseRules(set, topic, false).same(chooseRules(set, topic, true)) {
-			src, dst = append(src, topic), append(dst, mirror)
+			src = append(src, topic)
+			dst = append(dst, mirror)
 		}
 	}
 	if len(src) == 0 {
@@ -134,9 +135,11 @@ func (l *lane) setRulesLocked(r laneRules) {
 		l.rules = new(ruleState)
 	}
 	if l.rules.topic.Fingerprint() != r.topic.Fingerprint() {
-		l.rules.countedTo, l.rules.counts.Entries = 0, nil
+		l.rules.countedTo = 0
+		l.rules.counts.Entries = nil
 	}
-	l.rules.laneRules, l.rules.counts.Masks = r, r.topic.MaskCounts(l.rules.counts.Masks)
+	l.rules.laneRules = r
+	l.rules.counts.Masks = r.topic.MaskCounts(l.rules.counts.Masks)
 }
 
 // beginRules sets the rules of an entry's opening, which is stored.
@@ -226,7 +229,8 @@ func (dr *drainer) watchCompaction(ctx context.Context) {
 	for _, l := range dr.all() {
 		l.mu.Lock()
 		if l.rules != nil && !l.phase.released() {
-			lanes, mirrors[l.id.Topic] = append(lanes, l), l.ident.DstTopic
+			lanes = append(lanes, l)
+			mirrors[l.id.Topic] = l.ident.DstTopic
 		}
 		l.mu.Unlock()
 	}

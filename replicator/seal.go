@@ -155,7 +155,8 @@ func SealWay(view *offsetsync.View) term.Way {
 	for _, id := range view.SealedLanes() {
 		for _, s := range view.Seals(id) {
 			if (s.Confirmed || s.Way == string(term.WayNone)) && s.Term.N >= newest {
-				newest, way = s.Term.N, term.Way(s.Way)
+				newest = s.Term.N
+				way = term.Way(s.Way)
 			}
 		}
 	}
@@ -230,7 +231,8 @@ func termOnOldProducerID(t, old model.Term, known []model.Term) model.Term {
 func (s *openingState) requireTermAbove(n uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.termAbove, s.checkOwner = max(s.termAbove, n), true
+	s.termAbove = max(s.termAbove, n)
+	s.checkOwner = true
 }
 
 // setUnsealed records whether the lane's older term must still be sealed before anything is written.

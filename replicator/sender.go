@@ -192,7 +192,8 @@ func (s *sender) encode(r *produceRequest) kmsg.Request {
 			index[p.TopicKey()] = i
 			t := kmsg.NewProduceRequestTopic()
 			t.Topic, t.TopicID = p.Topic, p.ID
-			req.Topics, byName = append(req.Topics, t), byName || p.ID.IsZero()
+			req.Topics = append(req.Topics, t)
+			byName = byName || p.ID.IsZero()
 		}
 		part := kmsg.NewProduceRequestTopicPartition()
 		part.Partition, part.Records = p.Partition, o.raw

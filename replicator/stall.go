@@ -198,7 +198,8 @@ func (f *fetcher) reconnect(why string) {
 	}
 	f.pool.log.Warn("fetch stalled; reconnecting to source broker", "broker", f.broker, "why", why)
 	f.client.Close()
-	f.client, f.session = client, kafka.NewSession()
+	f.client = client
+	f.session = kafka.NewSession()
 	clear(f.requested)
 	clear(f.byPart)
 }

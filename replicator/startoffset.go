@@ -73,7 +73,8 @@ func (sl *slicer) sliced(t Tuning, topic string) Tuning {
 }
 
 func (t Tuning) under(r RuleSlice) Tuning {
-	t.Start, t.Stop = *cmp.Or(r.Start, &t.Start), *cmp.Or(r.Stop, &t.Stop)
+	t.Start = *cmp.Or(r.Start, &t.Start)
+	t.Stop = *cmp.Or(r.Stop, &t.Stop)
 	return t
 }
 

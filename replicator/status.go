@@ -44,7 +44,8 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 			Detail: fmt.Sprintf("standing by: instance %s owns the link since %s", b.Owner, b.Claimed.UTC().Format(time.RFC3339)), Remedy: remedy, Advice: advice}
 	}
 	s := LinkStatus{Link: m.opt.Link, Owner: m.opt.Owner, Term: m.terms.newest().N, Seal: m.sealWay(), Batches: make(map[string]int64)}
-	s.SourceRoundTrip, s.TargetRoundTrip = m.load.Source.Shown(), m.load.Target.Shown()
+	s.SourceRoundTrip = m.load.Source.Shown()
+	s.TargetRoundTrip = m.load.Target.Shown()
 	now, pauses := m.now(), m.pauses()
 	if r := m.source.replacement(); r != nil {
 		s.Reason = model.ReasonSourceReplaced
@@ -57,7 +58,8 @@ func (m *Manager) StatusInto(buffer []model.LaneStatus) LinkStatus {
 	}
 	s.Remedy, s.Advice = model.LaneAdvice(s.Reason, model.Lane{Link: m.opt.Link}, 0).Fields()
 	lanes, removed := m.allAndRemoved()
-	s.Lanes, s.Removed = slices.Grow(buffer[:0], len(lanes)), removed.counters
+	s.Lanes = slices.Grow(buffer[:0], len(lanes))
+	s.Removed = removed.counters
 	forms := removed.forms
 	for _, l := range lanes {
 		ls := l.status(now)
@@ -102,7 +104,8 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 	s.AfterStop = l.stopAt.afterStopLocked(l.source.readableLocked(), l.prepare.at.src)
 	if l.opening.n > 0 && (s.AfterStop == 0 || s.LagRecords() > 0) {
 		waited, atLeast := l.source.points.age(l.landing.cursor.Src, now)
-		s.LagSeconds, s.LagAtLeast = waited.Seconds(), atLeast
+		s.LagSeconds = waited.Seconds()
+		s.LagAtLeast = atLeast
 	} else {
 		s.LagAtLeast = s.LagRecords() > 0
 	}

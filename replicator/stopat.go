@@ -168,7 +168,8 @@ func (sl *slicer) storeEnds(ctx context.Context, ends map[*lane]slicelog.End) {
 	defer cancel()
 	byID, lanes := make(map[model.Lane]slicelog.End, len(ends)), make([]*lane, 0, len(ends))
 	for l, end := range ends {
-		byID[l.id], lanes = end, append(lanes, l)
+		byID[l.id] = end
+		lanes = append(lanes, l)
 	}
 	sl.recorder.save(ctx, lanes, false)
 	if sl.opt.Slices != nil {
@@ -250,7 +251,8 @@ func (w *batchBuilder) addUpToStop(h batch.Header, b []byte) {
 		w.addBatch(h, b)
 		return
 	}
-	w.stop.found, w.stop.below = true, rs[i].Offset
+	w.stop.found = true
+	w.stop.below = rs[i].Offset
 	if i > 0 {
 		w.rebuild(h, b)
 	}

@@ -130,7 +130,8 @@ func (l *lane) takePlan() planWrite {
 		ahead := slices.DeleteFunc(slices.Clone(epochs), func(e model.EpochStart) bool { return e.Src < l.landing.cursor.Src })
 		p.epochs = append(l.epochsLocked(), ahead...)
 	}
-	l.plan.pending, l.plan.epochsTaken = nil, len(epochs)
+	l.plan.pending = nil
+	l.plan.epochsTaken = len(epochs)
 	if !p.empty() {
 		l.plan.writes++
 	}

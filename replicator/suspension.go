@@ -64,7 +64,8 @@ func (p *suspendGuard) tick() (slept time.Duration, closing bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if was := p.sinceAlive(); was > suspendedAfter {
-		slept, closing = was, !p.blocked.Swap(true) // block before markAlive resets the clocks
+		slept = was
+		closing = !p.blocked.Swap(true) // block before markAlive resets the clocks
 		p.suspensions++
 	}
 	p.markAlive()

@@ -210,7 +210,8 @@ func (s *targetState) takeUnchecked() []foreignRange {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	ranges := s.unchecked
-	s.unchecked, s.inspecting = nil, len(ranges) > 0
+	s.unchecked = nil
+	s.inspecting = len(ranges) > 0
 	return ranges
 }
 

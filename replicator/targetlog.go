@@ -46,7 +46,8 @@ func Landed(ctx context.Context, dst *kafka.Cluster, lanes map[model.Lane]offset
 	var parts []kafka.Part
 	for id, st := range lanes {
 		if !Ended(st) {
-			ids, parts = append(ids, id), append(parts, dstPartOf(id, st))
+			ids = append(ids, id)
+			parts = append(parts, dstPartOf(id, st))
 		}
 	}
 	if len(parts) == 0 {

@@ -18,7 +18,8 @@ func (l *lane) applyTopicChangeLocked(a Assignment) {
 	back := l.phase.stopped() && l.reason == model.ReasonSourceDeleted
 	switch reason := l.reason; {
 	case l.phase.stopped() && refusedMirror(reason):
-		l.limits, l.newTopic = a.Limits, a.Born
+		l.limits = a.Limits
+		l.newTopic = a.Born
 		l.m.spawn(func(context.Context) { l.m.restart(reason, l) })
 	case l.phase.stopped() && !back:
 	case was.Src.Differs(a.Identity.Src):
@@ -29,7 +30,8 @@ func (l *lane) applyTopicChangeLocked(a Assignment) {
 		l.limits = a.Limits
 		l.m.spawn(func(context.Context) { l.m.restart(model.ReasonSourceDeleted, l) })
 	case a.Identity.Src.IsZero() && !was.Src.IsZero(): // an accepted source cluster without ids must not be sent the former one's
-		l.limits, l.fetch.truncated = a.Limits, l.phase.open()
+		l.limits = a.Limits
+		l.fetch.truncated = l.phase.open()
 		l.setTopicsLocked(model.Identity{DstTopic: was.DstTopic, Dst: was.Dst})
 		l.proceedLocked()
 	default:
@@ -115,7 +117,8 @@ func (lk *link) showGone(lanes []model.Lane, why model.Reason, stop func(l *lane
 		a, detail := Assignment{Lane: id}, "the topic does not exist any more"
 		if refusedMirror(why) {
 			r := lk.refusal(id.Topic)
-			a.Identity.DstTopic, detail = r.DstTopic, cmp.Or(r.Detail, "the link may not write the target topic; lockstep topics list says why")
+			a.Identity.DstTopic = r.DstTopic
+			detail = cmp.Or(r.Detail, "the link may not write the target topic; lockstep topics list says why")
 		}
 		st, known := lk.view.Lane(id)
 		if known {
