@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"lockstep/internal/kafka"
-	"lockstep/internal/model"
 )
 
 // brokerQueues groups the lanes that wait for an opening, a repair or a check by their target leader. Each broker has a worker of its
@@ -98,19 +97,4 @@ func (bq *brokerQueues) unpark() {
 	for q, lanes := range back {
 		q.push(lanes...)
 	}
-}
-
-// missingLeader returns why Lookup gives no leader for one of the lane's partitions. It returns "" if the leader is only being
-// looked up again after a fault, which names the real cause.
-func (l *lane) missingLeader(leaders *kafka.Leaders, p kafka.Part, side string) (model.Reason, string) {
-	if err := leaders.Missing(p); err != nil {
-		_, reason := kafka.Classify(err)
-		return reason, err.Error()
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.fault.activeLocked() {
-		return model.ReasonNone, ""
-	}
-	return model.ReasonLeaderUnavailable, "waiting for the " + side + " cluster to name the partition's leader"
 }

@@ -13,7 +13,7 @@
 //   - The plan maps a term's nth record to its source offset, by listing the jumps. Landings do that for target offsets.
 //   - An order is an operator's command, and an intent the part of it that a lane's next opening carries out.
 //
-// Invariants, enforced in lifecycle.go, prepare.go and settle.go:
+// Invariants, enforced in lifecycle.go, batchbuilder.go and settle.go:
 //   - a batch carries, as its sequence, the number of records that the lane copied in its term before it;
 //   - nothing is sent before the opening, and the plan and the source's leader epochs up to it, are durable in the state topic;
 //   - at most one batch is in flight until the first response of an opening, at most five afterwards;

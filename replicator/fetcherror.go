@@ -46,16 +46,6 @@ func (fs *fetchers) handlePartitionError(l *lane, w sessionEntry, broker int32, 
 		fmt.Sprintf("fetch at source offset %d from source %s: %v", w.pos.Offset, fs.opt.Source.BrokerName(broker), err)))
 }
 
-// backOff omits the lane from fetches, twice as long with each error in a row.
-func (s *fetchState) backOff(first time.Duration, now time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	d := min(first<<min(s.errors, 10), maxFetchPause)
-	s.errors++
-	s.pauseUntil = now.Add(d)
-	s.pauseShort = d < pauseForFault && s.errors <= shortPauses
-}
-
 // handleCorrupt handles CORRUPT_MESSAGE from the source, which does not say how far the damage reaches.
 func (fs *fetchers) handleCorrupt(l *lane, off int64) {
 	l.mu.Lock()

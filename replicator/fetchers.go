@@ -61,24 +61,6 @@ func (fs *fetchers) place(l *lane) {
 	}
 }
 
-func (s *fetchState) fetcher() *fetcher {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.via
-}
-
-// movedFrom reports whether the lane has moved to another fetcher than f.
-func (s *fetchState) movedFrom(f *fetcher) bool {
-	current := s.fetcher()
-	return current != nil && current != f
-}
-
-func (s *fetchState) setFetcher(f *fetcher) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.via = f
-}
-
 // withRoomLocked returns a fetcher with room for a lane, and starts one if needed. It returns nil if that fails; the next
 // change of leaders tries again.
 func (fs *fetchers) withRoomLocked(broker int32) *fetcher {

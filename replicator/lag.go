@@ -112,12 +112,6 @@ func (m *Manager) Age(l model.Lane, src int64) (age time.Duration, atLeast bool)
 	return 0, false
 }
 
-func (s *sourceState) age(src int64, now time.Time) (time.Duration, bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.points.age(max(src, s.start), now) // records that retention has deleted do not count
-}
-
 // waitedLocked returns how long the oldest uncopied record has been readable; for a backlog, since the lane first saw it.
 func (l *lane) waitedLocked(now time.Time) time.Duration {
 	age, _ := l.source.points.age(l.landing.cursor.Src, now)
@@ -252,14 +246,3 @@ func (l *lane) setSourceOffsetsLocked(start, stable, end int64, now time.Time) {
 	l.source.stable = stable
 	l.source.points.add(l.source.readableLocked(), now)
 }
-
-// forgetIfStale marks the source's offsets as unknown once they are stale.
-func (s *sourceState) forgetIfStale(now time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if now.Sub(s.updatedAt) >= staleAfter {
-		s.forgetLocked()
-	}
-}
-
-func (s *sourceState) forgetLocked() { s.start, s.stable, s.end = -1, -1, -1 }

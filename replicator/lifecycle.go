@@ -101,6 +101,32 @@ func (lc *lifecycle) currentPhase() phase {
 	return lc.phase
 }
 
+// drainingOrStopped reports whether the lane must not be opened, because it is draining or stopped.
+func (lc *lifecycle) drainingOrStopped() bool {
+	lc.mu.Lock()
+	defer lc.mu.Unlock()
+	return lc.draining || lc.phase.stopped()
+}
+
+// retryingLocked reports whether the lane has been failing for so long that its fetcher should not wait for it.
+func (lc *lifecycle) retryingLocked() bool { return lc.state == model.StateRetrying }
+
+// currentCause returns why the lane is stopped or retrying.
+func (lc *lifecycle) currentCause() refusal {
+	lc.mu.Lock()
+	defer lc.mu.Unlock()
+	return refusal{reason: lc.reason, detail: lc.detail}
+}
+
+// pausingLocked reports whether the lane is still draining for a pause.
+func (lc *lifecycle) pausingLocked() bool {
+	return lc.departure != nil && lc.departure.state == model.StatePaused
+}
+
+func (lc *lifecycle) recreatedLocked() bool {
+	return lc.phase.stopped() && lc.reason == model.ReasonRecreated
+}
+
 // startLocked puts a new lane into phaseOpening. The caller queues it.
 func (l *lane) startLocked() {
 	l.m.trackLeadersLocked(l)

@@ -127,14 +127,6 @@ func (l *lane) holdsBackLocked(o, earlier *outgoing) bool {
 	return !l.plannedLocked(o) && (l.plannedLocked(earlier) || !o.fetched.Equal(earlier.fetched))
 }
 
-// startMergeLocked adds batches to the lane's merges, and returns their placeholder.
-func (s *sendState) startMergeLocked(parts []*outgoing) *outgoing {
-	o := spanning(parts)
-	o.parts = slices.Clone(parts)
-	s.merges = append(s.merges, o)
-	return o
-}
-
 // spanning returns an outgoing without bytes for the records of consecutive batches.
 func spanning(parts []*outgoing) *outgoing {
 	first, last := parts[0], parts[len(parts)-1]

@@ -98,25 +98,3 @@ func belowMinISR(topic string, p kafka.PartMeta, minISR int) string {
 	return fmt.Sprintf("target %s/%d has %d of %d replicas in sync, below %s=%d: %s",
 		topic, p.Partition, len(p.ISR), len(p.Replicas), keyMinISR, minISR, kafka.BrokersAre(missing, "out of sync"))
 }
-
-func (s *targetState) noteISR(belowMinISR string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.belowMinISR = belowMinISR
-}
-
-// causeLocked returns why a lane retries. A partition below min.insync.replicas explains the errors that it can cause.
-func (s *faultState) causeLocked(belowMinISR string) (model.Reason, string) {
-	c := s.cause
-	if belowMinISR == "" || s.atSource {
-		return c.reason, c.detail
-	}
-	switch c.reason {
-	case model.ReasonMinISR, model.ReasonLeaderUnavailable, model.ReasonNetwork:
-		return model.ReasonMinISR, belowMinISR
-	case model.ReasonStateTopic, model.ReasonUnsealed:
-		return c.reason, c.detail + "; " + belowMinISR
-	default:
-		return c.reason, c.detail
-	}
-}

@@ -119,13 +119,6 @@ func (m *Manager) Expect(id model.Lane, ident model.Identity, ready func()) (end
 // The new worker opens the lane in a new term, which fences the old one. When the old worker's batch is rejected, it finds the
 // later assignment in the state topic and closes the lane, instead of taking it back.
 
-// assignment returns the number of the assignment under which this worker has the lane.
-func (s *controlState) assignment() uint64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.assigned
-}
-
 // dropReassigned closes the lanes that a worker with a later assignment has opened, and returns the others.
 func (op *opener) dropReassigned(_ context.Context, es []*entry) (ok []*entry) {
 	for _, e := range es {
@@ -136,17 +129,6 @@ func (op *opener) dropReassigned(_ context.Context, es []*entry) (ok []*entry) {
 		ok = append(ok, e)
 	}
 	return ok
-}
-
-// noteSuperseded reports whether an opening belongs to a later assignment of the same owner, and remembers that assignment.
-func (s *controlState) noteSuperseded(o offsetsync.Opening, owner string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if o.Term.Owner != owner || o.Assigned <= s.assigned {
-		return false
-	}
-	s.supersededBy = max(s.supersededBy, o.Assigned)
-	return true
 }
 
 // closeReassigned closes a lane that another worker has. It is called by the opener, so nothing is in flight.

@@ -410,6 +410,14 @@ func (op *opener) storeOpenings(ctx context.Context, es []*entry) (begun []*entr
 	return begun
 }
 
+// prior returns, for the next opening, the producers whose records the target has already. A rebuilt or recreated target has none.
+func (e *entry) prior() *offsetsync.Prior {
+	if !e.found || e.next.Anew || !recovery.SameTarget(e.state.Opening.Identity, e.ident) || e.otherSource() {
+		return nil
+	}
+	return e.state.Opening.Prior
+}
+
 // begin lets lanes copy in their stored openings.
 func (op *opener) begin(_ context.Context, es []*entry) []*entry {
 	for _, e := range es {

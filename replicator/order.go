@@ -188,13 +188,6 @@ func (cs *commands) handOver(l *lane, it *intent, needsTopic bool) error {
 	return nil
 }
 
-// currentCause returns why the lane is stopped or retrying.
-func (lc *lifecycle) currentCause() refusal {
-	lc.mu.Lock()
-	defer lc.mu.Unlock()
-	return refusal{reason: lc.reason, detail: lc.detail}
-}
-
 // stopAndWait stops a lane, waits until it has no request in flight, and stores its cursor.
 func (cs *commands) stopAndWait(ctx context.Context, l *lane, why refusal) error {
 	if p := l.snapshot(); p.State != model.StateStopped {

@@ -143,11 +143,6 @@ func (cs *commands) resume(ctx context.Context, o model.Order, topic string) err
 	return nil
 }
 
-// pausingLocked reports whether the lane is still draining for a pause.
-func (lc *lifecycle) pausingLocked() bool {
-	return lc.departure != nil && lc.departure.state == model.StatePaused
-}
-
 func (l *lane) unpause() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -102,20 +102,6 @@ func (l *lane) settleByHeader(h batch.Header, t model.Term) error {
 	return nil
 }
 
-// sentBeforeLocked returns how many unacknowledged records precede the batch whose header h is, or -1 if it is none of the lane's.
-// Compaction lowers a batch's record count, but keeps its range of offsets.
-func (s *sendState) sentBeforeLocked(h batch.Header) int64 {
-	for _, o := range s.queue {
-		if o.parts != nil {
-			break
-		}
-		if h.BaseSeq == model.Seq(o.count) && int64(h.LastOffsetDelta)+1 == o.n {
-			return o.count - s.queue[0].count
-		}
-	}
-	return -1
-}
-
 // endRepair lets the lane continue, or reopens it after an error.
 func (op *opener) endRepair(l *lane, err error) {
 	l.mu.Lock()

@@ -95,19 +95,6 @@ func (fs *fetchers) chooseBroker(l *lane, leader int32) int32 {
 	return leader
 }
 
-// wantsLeader reports whether the lane's fetches must name no rack.
-func (s *fetchState) wantsLeader(now time.Time) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return now.Before(s.replica.leaderUntil)
-}
-
-func (s *fetchState) usesReplica() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.replica.inUse
-}
-
 // watchReplicas lists the leaders' readable ends for lanes that fetch from followers, with one request for each leader.
 func (fs *fetchers) watchReplicas(ctx context.Context) {
 	if !fs.followers.Load() {

@@ -51,21 +51,6 @@ func stopError(r model.Reason, detail string) error {
 	return fmt.Errorf("stopped as %s: %s", r, detail)
 }
 
-// finishIntent reports an intent's outcome to the command that waits for it.
-func (s *controlState) finishIntent(it *intent, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.finishIntentLocked(it, err)
-}
-
-func (s *controlState) finishIntentLocked(it *intent, err error) {
-	if it == nil || s.intent != it {
-		return
-	}
-	s.intent = nil
-	it.result <- err
-}
-
 // leaveOpener records that the opener has finished a group of lanes.
 func leaveOpener(es []*entry) {
 	for _, e := range es {
@@ -96,12 +81,6 @@ func (l *lane) restartWith(it *intent, needsTopic bool) bool {
 	}
 	l.restartLocked()
 	return true
-}
-
-// awaitsTopicLocked reports whether a rebuild has the lane wait for its target topic to be created. Errors of requests for the lost
-// topic are ignored meanwhile.
-func (s *controlState) awaitsTopicLocked() bool {
-	return s.intent != nil && s.intent.awaitsTopic
 }
 
 // withdraw cancels an intent whose command has timed out. The lane is opened without it, or returns to its stopped state.

@@ -88,10 +88,6 @@ func (m *Manager) sourceRestored(l *lane) bool {
 	return ok && was.Src == offered.Src && !was.Src.IsZero() && !was.Dst.Differs(offered.Dst)
 }
 
-func (lc *lifecycle) recreatedLocked() bool {
-	return lc.phase.stopped() && lc.reason == model.ReasonRecreated
-}
-
 // restartRestoredLater is restartRestored for a caller that holds the lane's lock.
 func (m *Manager) restartRestoredLater(l *lane) {
 	m.spawn(func(context.Context) { m.restartRestored([]*lane{l}) })

@@ -227,21 +227,6 @@ func termOnOldProducerID(t, old model.Term, known []model.Term) model.Term {
 	return t
 }
 
-// requireTermAbove requires a term above n for the next opening, and a check of the link's owner before it.
-func (s *openingState) requireTermAbove(n uint64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.termAbove = max(s.termAbove, n)
-	s.checkOwner = true
-}
-
-// setUnsealed records whether the lane's older term must still be sealed before anything is written.
-func (s *openingState) setUnsealed(unsealed bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.unsealed = unsealed
-}
-
 // explainUnsealedLocked reports an unsealed lane's error as unsealed, because until the seal an older term may still write.
 func (l *lane) explainUnsealedLocked(r model.Reason, detail string) (model.Reason, string) {
 	if !l.opening.unsealed || l.phase != phaseOpening || r == model.ReasonSuperseded || l.m.noSeal() {

@@ -148,3 +148,8 @@ func (ss *senders) learnExpiry(ctx context.Context) {
 		ss.producerExpiry = time.Duration(min(ms, int64(365*24*time.Hour/time.Millisecond))) * time.Millisecond
 	}
 }
+
+// mayExpire reports whether a record timestamp is so old that the target may expire the producer which wrote it.
+func (ss *senders) mayExpire(ts int64) bool {
+	return ss.now().UnixMilli()-ts > ss.producerExpiry.Milliseconds()/2
+}

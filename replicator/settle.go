@@ -33,27 +33,6 @@ func (l *lane) sendable() bool {
 	return l.maySendLocked()
 }
 
-// windowLocked is how many batches may be in flight. A partition that does not know the producer id accepts any first sequence,
-// so only one batch is sent until the first response: if it were rejected, the next one would take its place. The same holds
-// while the broker may expire the producer at any moment, which it does by record timestamps.
-func (s *sendState) windowLocked(target *senders) int {
-	if !s.acknowledged || s.producerMayExpireLocked(target) {
-		return 1
-	}
-	return maxInFlight
-}
-
-// producerMayExpireLocked reports whether the target may expire this producer: the newest timestamp of the last acknowledged batch is older
-// than half of producer.id.expiration.ms.
-func (s *sendState) producerMayExpireLocked(target *senders) bool {
-	return s.acknowledged && target.mayExpire(s.lastTS)
-}
-
-// mayExpire reports whether a record timestamp is so old that the target may expire the producer which wrote it.
-func (ss *senders) mayExpire(ts int64) bool {
-	return ss.now().UnixMilli()-ts > ss.producerExpiry.Milliseconds()/2
-}
-
 // settle processes the response for one batch. A lane's responses come in the order of sending. The caller wakes the sender.
 func (l *lane) settle(o *outgoing, base int64, err error) {
 	l.mu.Lock()

@@ -106,16 +106,6 @@ func (op *opener) repairWhileLeader(ctx context.Context, lanes []*lane) {
 	wg.Wait()
 }
 
-// overdueSender returns the sender whose response to the lane is overdue, or nil.
-func (s *sendState) overdueSender(now time.Time) *sender {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.inflight) == 0 || now.Sub(s.sentAt) < hungAfter {
-		return nil
-	}
-	return s.via
-}
-
 const (
 	// quietEvery is how often lanes are checked that no fetch response has included for quietAfter. That is normal for an idle
 	// partition. Such a lane is stuck if it has also had a lag for behindFor.

@@ -126,14 +126,6 @@ func (l *lane) status(now time.Time) model.LaneStatus {
 	return s
 }
 
-func (s *landingState) countForms(into *[formCount]int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for f := range formCount {
-		into[f] += s.forms[f]
-	}
-}
-
 // Reached reports whether every given lane has copied all records below its source offset. Stopped, paused and closed lanes
 // are not waited for, and are returned instead.
 func (m *Manager) Reached(ends map[model.Lane]int64) (done bool, stopped []model.LaneStatus) {
@@ -176,10 +168,4 @@ func (lk *link) noRecords(from map[kafka.Part]kafka.Read) bool {
 		}
 	}
 	return true
-}
-
-func (s *fetchState) nextOffset() int64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.next
 }

@@ -317,9 +317,3 @@ func (l *lane) needsTrim(start int64) bool {
 	defer l.mu.Unlock()
 	return l.phase.open() && start > l.target.start
 }
-
-func (s *targetState) noteTrimmed(start int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.start = start
-}

@@ -205,16 +205,6 @@ func (mc *mirrorChecks) inspect(l *lane, from, to int64) {
 	})
 }
 
-// takeUnchecked returns the ranges to inspect, in order.
-func (s *targetState) takeUnchecked() []foreignRange {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	ranges := s.unchecked
-	s.unchecked = nil
-	s.inspecting = len(ranges) > 0
-	return ranges
-}
-
 func (mc *mirrorChecks) inspectRanges(ctx context.Context, l *lane, ranges []foreignRange) {
 	if err := mc.readRanges(ctx, l, ranges); err != nil {
 		l.stopDiverged(ranges[0].was.term, err)

@@ -1,0 +1,32 @@
+package replicator
+
+import (
+	"time"
+
+	"lockstep/internal/model"
+)
+
+// planState tracks what must be durable before the batches after it are sent: jumps of source offsets, and new leader epochs.
+type planState struct {
+	pending []model.Jump
+	durable int // how many jumps of this opening are stored
+	writes  int // writes to the state topic in flight
+
+	epochsTaken, epochsDurable int // how many of prepareState.at.epochs a write has taken, and has stored
+
+	awaitedSince time.Time // when the next batch was first seen to wait for a write; zero if it does not
+}
+
+// resetLocked starts an empty plan. The opening itself has stored that many leader epochs.
+func (s *planState) resetLocked(epochs int) {
+	s.durable = 0
+	s.epochsTaken = epochs
+	s.epochsDurable = epochs
+}
+
+// storedLocked records that a write is durable.
+func (s *planState) storedLocked(p planWrite) {
+	s.durable += len(p.jumps)
+	s.epochsDurable = p.epochsN
+	s.awaitedSince = time.Time{}
+}

@@ -1,0 +1,44 @@
+package replicator
+
+import (
+	"sync"
+	"time"
+)
+
+// sourceState is what is known of the source partition.
+type sourceState struct {
+	mu *sync.Mutex // lane.mu
+
+	start, stable, end int64     // log start offset, last stable offset and high watermark; -1: unknown
+	updatedAt          time.Time // when those were last reported
+	stableAt           time.Time // when the last stable offset last moved or equalled the high watermark
+	points             lagPoints
+	caughtUp           catchUp
+	transactional      bool // see model.LaneStatus.Transactional
+	readUncommitted    bool // the link's isolation level
+}
+
+// readableLocked is the last stable offset, or the high watermark if the link reads uncommitted records.
+func (s *sourceState) readableLocked() int64 {
+	if s.readUncommitted {
+		return s.end
+	}
+	return s.stable
+}
+
+func (s *sourceState) age(src int64, now time.Time) (time.Duration, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.points.age(max(src, s.start), now) // records that retention has deleted do not count
+}
+
+// forgetIfStale marks the source's offsets as unknown once they are stale.
+func (s *sourceState) forgetIfStale(now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now.Sub(s.updatedAt) >= staleAfter {
+		s.forgetLocked()
+	}
+}
+
+func (s *sourceState) forgetLocked() { s.start, s.stable, s.end = -1, -1, -1 }
