@@ -31,12 +31,12 @@ func (s *Standby) applicationFindings(p *Picture, o model.FailoverOptions, liste
 		v.checkApplication(name, groups[name], topics)
 	}
 	for _, held := range heldOutcomes(p.Groups) {
-		v.add(entry{kind: finding.GroupHeld, key: held.Group, noun: "pipeline", text: "would process input again: " + held.Detail,
+		v.add(draft{kind: finding.GroupHeld, key: held.Group, noun: "pipeline", text: "would process input again: " + held.Detail,
 			remedy: model.Say("let that topic copy again before the failover")}, held.Group)
 	}
 	if len(o.Topics) > 0 && s.Applications != nil {
-		v.checkWriters(s.Applications(o.Topics), s.copies(nil))
-		v.checkFollowing(p.Promotes)
+		v.checkProducers(s.Applications(o.Topics), s.mirrorNames(nil))
+		v.checkStillSynced(p.Promotes)
 	}
 	return v.findings()
 }
@@ -52,11 +52,11 @@ func (v *verdict) checkApplication(name string, g checkpoint.Group, topics []str
 		return
 	}
 	if hasMembers(g) && v.options.Planned {
-		v.add(entry{kind: finding.GroupOnSource, noun: "group", text: "with members on the source: what they read after the failover is read again on the target",
-			remedy: model.Say("stop them after the producers; the run waits up to " + consumersWithin.String() + " for them to read the rest")}, name)
+		v.add(draft{kind: finding.GroupOnSource, noun: "group", text: "with members on the source: what they read after the failover is read again on the target",
+			remedy: model.Say("stop them after the producers; the run waits up to " + consumersTimeout.String() + " for them to read the rest")}, name)
 	}
 	if left := slices.DeleteFunc(used, v.covers); len(left) > 0 {
-		v.leftBehind("group", name, "also using", left)
+		v.addLeftBehind("group", name, "also using", left)
 	}
 }
 
@@ -67,8 +67,8 @@ func internalTopics(application string, topics []string) []string {
 	})
 }
 
-// checkWriters names the users of a wave's topics that may write to topics which stay on the source.
-func (v *verdict) checkWriters(wave ownership.Applications, mirrors map[string]string) {
+// checkProducers names the users of a wave's topics that may write to topics which stay on the source.
+func (v *verdict) checkProducers(wave ownership.Applications, mirrors map[string]string) {
 	staying := make(map[string]string, len(mirrors))
 	for topic, mirror := range mirrors {
 		if !slices.Contains(v.FailedOver, topic) {
@@ -79,26 +79,26 @@ func (v *verdict) checkWriters(wave ownership.Applications, mirrors map[string]s
 	for _, user := range slices.Sorted(maps.Keys(writes)) {
 		left := xslices.Filter(writes[user], func(mirror string) bool { return staying[mirror] != "" })
 		if len(left) > 0 {
-			v.leftBehind("principal", user, "also allowed to write to", xslices.SortedKeys(left, func(mirror string) string { return staying[mirror] }))
+			v.addLeftBehind("principal", user, "also allowed to write to", xslices.SortedKeys(left, func(mirror string) string { return staying[mirror] }))
 		}
 	}
 }
 
-func (v *verdict) leftBehind(noun, name, verb string, topics []string) {
-	v.add(entry{kind: finding.LeftBehind, key: noun + strings.Join(topics, ","), noun: noun,
+func (v *verdict) addLeftBehind(noun, name, verb string, topics []string) {
+	v.add(draft{kind: finding.LeftBehind, key: noun + strings.Join(topics, ","), noun: noun,
 		text:   fmt.Sprintf("%s %s that this wave leaves on the source (%s)", verb, phrase.Count(len(topics), "topic"), phrase.ListUpTo(namedItems, topics)),
 		remedy: model.Say("if one application needs them all, add them to --topics")}, name)
 }
 
-// checkFollowing names the ACLs and quotas that a wave's applications share with the source.
-func (v *verdict) checkFollowing(promotes map[drift.Kind]drift.Outcome) {
+// checkStillSynced names the ACLs and quotas that a wave's applications share with the source.
+func (v *verdict) checkStillSynced(promotes map[drift.Kind]drift.Outcome) {
 	for _, of := range []struct {
 		kind drift.Kind
 		noun string
 	}{{drift.ACL, "ACL"}, {drift.Quota, "quota"}} {
 		for _, i := range promotes[of.kind].Items {
 			if i.State == drift.InSync {
-				v.add(entry{kind: finding.FollowsSource, key: of.noun, noun: of.noun,
+				v.add(draft{kind: finding.FollowsSource, key: of.noun, noun: of.noun,
 					text: "still compared with the source after this wave: a change there that could take access from its applications is held"}, i.Name)
 			}
 		}

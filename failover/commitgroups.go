@@ -18,10 +18,10 @@ import (
 	"lockstep/replicator/term"
 )
 
-// groups commits the groups' offsets, and retries for the grace period those that a moving coordinator may have rejected.
-func (j *job) groups(ctx context.Context, run *model.FailoverRun) (Result, error) {
+// commitGroups commits the groups' offsets, and retries for the grace period those that a moving coordinator may have rejected.
+func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (Result, error) {
 	for until := time.Now().Add(grace.Period); ; {
-		rows, unread, err := j.commitGroups(ctx, run)
+		rows, unread, err := j.commitGroupsOnce(ctx, run)
 		if err != nil {
 			return Result{}, err
 		}
@@ -35,12 +35,12 @@ func (j *job) groups(ctx context.Context, run *model.FailoverRun) (Result, error
 	}
 }
 
-// commitGroups commits the offsets at which groups resume, and keeps with the run those that it cannot. For unread, see planGroups.
-func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (rows []checkpoint.Row, unread, err error) {
+// commitGroupsOnce commits the offsets at which groups resume, and keeps with the run those that it cannot. For unread, see planGroups.
+func (j *job) commitGroupsOnce(ctx context.Context, run *model.FailoverRun) (rows []checkpoint.Row, unread, err error) {
 	if err := j.View.Barrier(ctx); err != nil {
 		return nil, nil, err
 	}
-	lanes := slices.Clone(j.p.Lanes)
+	lanes := slices.Clone(j.observed.Lanes)
 	for i := range lanes {
 		l := &lanes[i]
 		l.State, l.Found = j.View.Lane(l.Lane)
@@ -48,7 +48,7 @@ func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (rows []
 			l.Err = l.State.Fault
 		}
 	}
-	rows, unread, err = j.planGroups(ctx, j.o, lanes, j.Journal.Frozen(j.Link.Name, run.ID), !j.resumed || j.p.Source == nil)
+	rows, unread, err = j.planGroups(ctx, j.opts, lanes, j.Journal.Frozen(j.Link.Name, run.ID), !j.resumed || j.observed.Source == nil)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -56,11 +56,11 @@ func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (rows []
 		return nil, nil, err
 	}
 	rows = checkpoint.Apply(ctx, j.Dst, rows)
-	return rows, unread, j.keepUncommitted(ctx, rows)
+	return rows, unread, j.storeUncommitted(ctx, rows)
 }
 
-// keepUncommitted stores the offsets that are still to be committed. An older list may stay: newer bases make it out of date.
-func (j *job) keepUncommitted(ctx context.Context, rows []checkpoint.Row) error {
+// storeUncommitted stores the offsets that are still to be committed. An older list may stay: newer bases make it out of date.
+func (j *job) storeUncommitted(ctx context.Context, rows []checkpoint.Row) error {
 	if left := uncommittedOf(rows); len(left) > 0 {
 		return KeepAll(ctx, j.hold, keptUncommitted, left)
 	}

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// consumersWithin bounds waiting for the source's consumers. The producers are stopped meanwhile.
-	consumersWithin = 30 * time.Second
-	consumersEvery  = time.Second
+	// consumersTimeout bounds waiting for the source's consumers. The producers are stopped meanwhile.
+	consumersTimeout      = 30 * time.Second
+	consumersPollInterval = time.Second
 )
 
 // awaitConsumers waits until the groups with members on the source have committed all records of the run's topics, and the link has
@@ -30,7 +30,7 @@ func (j *job) awaitConsumers(ctx context.Context) (active map[string]int64, wait
 	if !j.Link.Groups.Sync {
 		return nil, false
 	}
-	limit := consumersWithin
+	limit := consumersTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(deadline)/4) // the other steps need their time
 	}
@@ -39,7 +39,7 @@ func (j *job) awaitConsumers(ctx context.Context) (active map[string]int64, wait
 	wait := waiting.BeginUnlimited(ctx, fmt.Sprintf("the consumers on cluster %s, for up to %s", j.Src.Name(), limit.Round(time.Second)))
 	defer wait.End(ctx)
 	for {
-		now, busy, err := j.consumers(ctx)
+		now, busy, err := j.pollConsumers(ctx)
 		if err != nil {
 			return active, waited
 		}
@@ -48,25 +48,25 @@ func (j *job) awaitConsumers(ctx context.Context) (active map[string]int64, wait
 		}
 		wait.Because(phrase.List(busy))
 		waited = true
-		if !pause.For(ctx, consumersEvery) {
+		if !pause.For(ctx, consumersPollInterval) {
 			return active, waited
 		}
 	}
 }
 
-// consumers returns the unread records of the groups that have members on the source, and says what is worth waiting for.
-func (j *job) consumers(ctx context.Context) (active map[string]int64, busy []string, _ error) {
+// pollConsumers returns the unread records of the groups that have members on the source, and says what is worth waiting for.
+func (j *job) pollConsumers(ctx context.Context) (active map[string]int64, busy []string, _ error) {
 	filter, err := j.Link.Groups.Filter()
 	if err != nil {
 		return nil, nil, err
 	}
 	stored := make(map[model.Lane]offsetsync.LaneState)
-	for _, l := range j.p.Lanes {
-		if st, ok := j.View.Lane(l.Lane); ok && !j.p.Ended(&l) && l.Seen.State != model.StateStopped {
+	for _, l := range j.observed.Lanes {
+		if st, ok := j.View.Lane(l.Lane); ok && !j.observed.Ended(&l) && l.Seen.State != model.StateStopped {
 			stored[l.Lane] = st
 		}
 	}
-	now, err := j.observeResumable(ctx, filter, nil, j.Bases.All(), j.awaitedInRun(j.o))
+	now, err := j.observeResumable(ctx, filter, nil, j.Bases.All(), j.awaitedInRun(j.opts))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -83,12 +83,12 @@ func (j *job) consumers(ctx context.Context) (active map[string]int64, busy []st
 				held, c.Offset = true, h.committed
 			}
 			if hasMembers(now.Groups[name]) {
-				active[name] += unread(landed()[id], c.Offset)
+				active[name] += unreadRecords(landed()[id], c.Offset)
 			}
 		}
 		if active[name] > 0 {
 			busy = append(busy, fmt.Sprintf("group %s has %s left", name, phrase.Count(int(active[name]), "record")))
-		} else if held && !slices.Contains(heldGroups(j.p.Groups), name) { // the plan has said that it stays held
+		} else if held && !slices.Contains(heldGroups(j.observed.Groups), name) { // the plan has said that it stays held
 			busy = append(busy, "the output of pipeline "+name+" is not copied yet")
 		}
 	}
@@ -97,8 +97,8 @@ func (j *job) consumers(ctx context.Context) (active map[string]int64, busy []st
 
 func hasMembers(g checkpoint.Group) bool { return g.State != "" && !g.Idle() }
 
-// unread counts the copied records from a source offset on.
-func unread(st offsetsync.LaneState, from int64) int64 {
+// unreadRecords counts the copied records from a source offset on.
+func unreadRecords(st offsetsync.LaneState, from int64) int64 {
 	if st.Map == nil {
 		return 0
 	}
@@ -106,8 +106,8 @@ func unread(st offsetsync.LaneState, from int64) int64 {
 	return st.Map.Records(st.Map.Translate(from).Offset, end)
 }
 
-// noteConsumers adds to a run the groups that are still reading on the source, and returns what to say of all with members there.
-func (j *job) noteConsumers(run *model.FailoverRun, active map[string]int64) string {
+// recordConsumers adds to a run the groups that are still reading on the source, and returns what to say of all with members there.
+func (j *job) recordConsumers(run *model.FailoverRun, active map[string]int64) string {
 	run.Plan.Groups = slices.DeleteFunc(run.Plan.Groups, readsOnSource)
 	names := slices.Sorted(maps.Keys(active))
 	for _, name := range names {

@@ -31,7 +31,7 @@ func (p *Picture) markDeleted(ends map[kafka.Part]kafka.Offset) {
 		// A listing also omits the topics that this user may not describe, and the stored one those of the last seconds.
 		deleted := errors.Is(ends[kafka.Part{Topic: l.Topic, Partition: l.Partition}].Err, kerr.UnknownTopicOrPartition)
 		if p.Source != nil {
-			deleted = !l.Found && (l.Seen.Since.IsZero() || lastSeen.Sub(l.Seen.Since) >= newFor)
+			deleted = !l.Found && (l.Seen.Since.IsZero() || lastSeen.Sub(l.Seen.Since) >= newTopicGrace)
 		}
 		if deleted && !l.deleted() { // it replaces any other reason, as on a node
 			l.Seen.State = model.StateStopped
@@ -62,10 +62,10 @@ func (s *Standby) dropRetired(ctx context.Context, p *Picture) {
 	if len(p.Hidden) == 0 || p.Source != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, sourcePatience)
+	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
 	src, err := s.Src.Metadata(ctx, p.Hidden...)
-	mirrors := s.copies(p.Hidden)
+	mirrors := s.mirrorNames(p.Hidden)
 	p.Hidden = slices.DeleteFunc(p.Hidden, func(topic string) bool {
 		return err == nil && errors.Is(src.Topics[topic].Err, kerr.UnknownTopicOrPartition) &&
 			errors.Is(p.Meta.Topics[mirrors[topic]].Err, kerr.UnknownTopicOrPartition)
@@ -81,12 +81,12 @@ func withoutDeletedSuspects(bases map[string]map[checkpoint.Key]checkpoint.Base,
 			deleted[checkpoint.Key{Topic: l.Topic, Partition: l.Partition}] = true
 		}
 	}
-	for group, of := range bases {
-		own := sync.OnceValue(func() map[checkpoint.Key]checkpoint.Base { return maps.Clone(of) })
-		for k, b := range of {
+	for group, groupBases := range bases {
+		cloned := sync.OnceValue(func() map[checkpoint.Key]checkpoint.Base { return maps.Clone(groupBases) })
+		for k, b := range groupBases {
 			if deleted[k] && b.Suspect != nil && b.Suspect.Source < 0 {
 				b.Suspect = nil
-				bases[group], own()[k] = own(), b
+				bases[group], cloned()[k] = cloned(), b
 			}
 		}
 	}

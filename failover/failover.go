@@ -27,7 +27,7 @@ func Check(o model.FailoverOptions) error {
 		return fmt.Errorf("--suspect %s: want %s or %s", o.Suspect, SuspectHold, SuspectFollow)
 	case o.Fence != "" && o.Fence != FenceACL && o.Fence != FenceQuota:
 		return fmt.Errorf("--fence %s: want %s or %s", o.Fence, FenceACL, FenceQuota)
-	case o.Quiet < 0 || o.Quiet > maxQuiet:
+	case o.Quiet < 0 || o.Quiet > maxQuietSeconds:
 		return fmt.Errorf("--quiet %v: want a number of seconds, up to a day", o.Quiet)
 	case o.Fence != "" && !o.Planned:
 		return errors.New("--fence belongs to --planned: a source that is gone has no producers to block")
@@ -58,24 +58,24 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 	if unknown := unknownTopics(p, o.Topics); len(unknown) > 0 {
 		return nil, fmt.Errorf("link %s copies no topic %s", s.Link.Name, phrase.List(unknown))
 	}
-	j := &job{Standby: s, o: o, p: p}
-	done, over := s.over()
-	if run, ok := s.Journal.Open(); ok && (over || len(s.repeated(o.Topics)) > 0 || !onlyGroupsLeft(run)) {
+	j := &job{Standby: s, opts: o, observed: p}
+	done, failedOver := s.linkFailover()
+	if run, ok := s.Journal.Open(); ok && (failedOver || len(s.alreadyFailedOver(o.Topics)) > 0 || !onlyGroupsLeft(run)) {
 		p.Problems = append(p.Problems, finding.RunOpen.New((&UnderwayError{run}).state(), (&UnderwayError{run}).remedy()))
-	} else if over {
+	} else if failedOver {
 		p.Problems = append(p.Problems, finding.FailedOver.New(fmt.Sprintf("link %s was failed over at %s (run %s)", s.Link.Name, timeText(done.Ended), done.ID),
 			model.CmdFailbackPlan.With(s.Link.Name).In("", " shows how to reverse it")))
 	} else {
 		p.Problems = append(p.Problems, s.waveFindings(o)...)
 	}
-	return j.asJob(plan(p, o, j.actions()), nil), nil
+	return j.asJob(buildPlan(p, o, j.actions()), nil), nil
 }
 
 // restartClients is part of every plan, because a consumer that uses assign() may be unknown to the brokers.
 const restartClients = "stop all consumers and producers before they can reach the target; a running consumer can skip or repeat records there without an error"
 
-// plan says what a run would do with a picture, and whether that is safe.
-func plan(p Picture, o model.FailoverOptions, actions []Action) model.FailoverPlan {
+// buildPlan says what a run would do with a picture, and whether that is safe.
+func buildPlan(p Picture, o model.FailoverOptions, actions []Action) model.FailoverPlan {
 	found := Judge(p, o)
 	plan := model.FailoverPlan{Link: p.Link.Name, Kind: model.KindFailover, Options: o, At: p.At.UTC(), Safe: "yes", Because: model.Texts(found, model.LevelUnsafe),
 		Notes: append(model.Texts(found, model.LevelWarning), model.Texts(found, model.LevelNote)...), Findings: found,
@@ -96,8 +96,8 @@ func LinkStop(view *offsetsync.View) (offsetsync.Stop, bool) {
 	return offsetsync.Stop{}, false
 }
 
-// over returns the run that has failed over the whole link, if its stop is in force.
-func (s *Standby) over() (model.FailoverRun, bool) {
+// linkFailover returns the run that has failed over the whole link, if its stop is in force.
+func (s *Standby) linkFailover() (model.FailoverRun, bool) {
 	if stop, ok := LinkStop(s.View); ok {
 		return s.Journal.Run(stop.ID)
 	}
@@ -128,12 +128,12 @@ func (s *Standby) JobOf(ctx context.Context, run model.FailoverRun) (*Job, error
 	if err != nil {
 		return nil, err
 	}
-	j := &job{Standby: s, o: run.Plan.Options, p: p, resumed: true}
+	j := &job{Standby: s, opts: run.Plan.Options, observed: p, resumed: true}
 	return j.asJob(run.Plan, &run), nil
 }
 
 func (j *job) asJob(plan model.FailoverPlan, run *model.FailoverRun) *Job {
-	return &Job{Plan: plan, Standby: j.Standby, Picture: &j.p, Unfinished: run, Actions: func(h *Hold) []Action {
+	return &Job{Plan: plan, Standby: j.Standby, Picture: &j.observed, Unfinished: run, Actions: func(h *Hold) []Action {
 		j.hold = h
 		return j.actions()
 	}}

@@ -23,7 +23,7 @@ const (
 
 // planGroups decides where every group goes on. Without the source, or where that does not tell, it goes by the positions that were
 // seen last; unread says why it did so although the source is there. frozen is nil before a run has begun.
-func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes []Lane, frozen map[model.Lane]Frozen, live bool) (rows []checkpoint.Row, unread, err error) {
+func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes []Lane, frozen map[model.Lane]Frozen, readSource bool) (rows []checkpoint.Row, unread, err error) {
 	filter, err := s.Link.Groups.Filter()
 	if err != nil || !s.Link.Groups.Sync {
 		return nil, nil, err
@@ -32,16 +32,16 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	in := checkpoint.Input{Now: time.Now(), Bases: bases, Lanes: s.groupLanes(ctx, lanes, frozen), Accept: map[string]bool{},
 		Rules: checkpoint.Rules{Link: s.Link.Name, Sync: true, MaxRewind: int64(s.Link.Groups.MaxRewind), RewindHold: time.Duration(s.Link.Groups.RewindHold), DstGroup: filter.Target}}
 	follow := func(string) bool { return o.Suspect == SuspectFollow }
-	kept, err := s.Journal.uncommitted()
+	pending, err := s.Journal.uncommitted()
 	if err != nil {
 		return nil, nil, err
 	}
-	kept = usable(kept, in, filter)
-	newest := withOffsets(bases, append(usable(s.Inventory.Stored().uncommitted(), in, filter), kept...))
+	pending = usableOffsets(pending, in, filter)
+	newest := withOffsets(bases, append(usableOffsets(s.Inventory.Stored().uncommitted(), in, filter), pending...))
 	observed, sinks := false, connect.Found{}
 	var held map[string]map[checkpoint.Key]heldOffset
 	in.Source = checkpoint.LastSource(newest, follow)
-	if o.Planned && live {
+	if o.Planned && readSource {
 		awaits := s.awaitedInRun(o)
 		if frozen == nil {
 			awaits = s.awaitedInPlan(o)
@@ -54,9 +54,9 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 		last := in.Source
 		in.Source, unread = checkpoint.OrLast(now.Picture, err, last)
 		observed, sinks, held = err == nil, now.sinks, now.held
-		s.presentEnds(ctx, in.Lanes, recreated)
-		keepLast(in.Source, last, recreated)
-		restoreOffsets(in.Source, kept)
+		s.readHighWatermarks(ctx, in.Lanes, recreated)
+		keepOldTopicOffsets(in.Source, last, recreated)
+		restoreOffsets(in.Source, pending)
 	}
 	if frozen != nil { // a resume may have to do without the source
 		if err := s.Sinks.Store(ctx, sinks); err != nil {
@@ -68,8 +68,8 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 			return nil, unread, err
 		}
 	}
-	for name, of := range bases {
-		for k, b := range of {
+	for name, groupBases := range bases {
+		for k, b := range groupBases {
 			if _, covered := in.Lanes[k]; covered && b.Suspect != nil && o.Suspect == SuspectFollow {
 				in.Accept[name] = true
 			}
@@ -95,14 +95,14 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	if len(o.Topics) > 0 {
 		rows = slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return !slices.Contains(o.Topics, r.Topic) })
 	}
-	moved, off := s.HandedOver(), sinksOff(s.Link)
+	moved, sinkExcluded := s.HandedOver(), excludedSinks(s.Link)
 	own := xslices.Set(lanes, func(l Lane) string { return l.Topic }) // not the opposite link's mirrors
 	unsynced := func(r checkpoint.Row) bool {                         // its stored offsets are no longer kept up to date, so they say nothing of it
 		selected, _ := s.Link.Selects(r.Topic)
 		_, known := bases[r.Group][r.Key]
 		return known && !r.Write && (own[r.Topic] && !selected || filter.Excludes(r.Group) != "" && sinks[r.Group] == "")
 	}
-	return slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return moved[r.Topic] || off(r.Group) || unsynced(r) }), unread, ctx.Err()
+	return slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return moved[r.Topic] || sinkExcluded(r.Group) || unsynced(r) }), unread, ctx.Err()
 }
 
 // keepOwnCommit takes back a write that would rewind what the group's members have committed on the target.
@@ -115,9 +115,9 @@ func keepOwnCommit(r *checkpoint.Row, in checkpoint.Input) {
 	}
 }
 
-// presentEnds asks where the source's logs end, except in recreated topics. It has to come after the groups' positions, which
+// readHighWatermarks asks where the source's logs end, except in recreated topics. It has to come after the groups' positions, which
 // move with them.
-func (s *Standby) presentEnds(ctx context.Context, lanes map[checkpoint.Key]checkpoint.Lane, recreated map[checkpoint.Key]bool) {
+func (s *Standby) readHighWatermarks(ctx context.Context, lanes map[checkpoint.Key]checkpoint.Lane, recreated map[checkpoint.Key]bool) {
 	var parts []kafka.Part
 	for k := range lanes {
 		if !recreated[k] {

@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	// beatEvery is how often whoever is at a run shows that it lives, silentAfter how long a judge hears nothing, on its own
+	// heartbeatInterval is how often whoever is at a run shows that it lives, heartbeatTimeout how long a judge hears nothing, on its own
 	// clock, before it takes it for dead.
-	beatEvery   = time.Second
-	silentAfter = 6 * time.Second
-	lookEvery   = 100 * time.Millisecond
-	// closeTime bounds letting go. If that is not stored, the next holder waits for silentAfter.
-	closeTime = 3 * time.Second
+	heartbeatInterval     = time.Second
+	heartbeatTimeout      = 6 * time.Second
+	heartbeatPollInterval = 100 * time.Millisecond
+	// releaseTimeout bounds letting go. If that is not stored, the next holder waits for heartbeatTimeout.
+	releaseTimeout = 3 * time.Second
 )
 
 // BusyError says that somebody else is at a run of the link.
@@ -43,11 +43,11 @@ var ErrTaken = errors.New("another machine has taken the run over")
 
 // Hold is the right to be at a link's runs. It lasts until Close, or until somebody else takes it.
 type Hold struct {
-	j    *Journal
-	id   string
-	run  string
-	stop func()
-	done chan struct{}
+	journal *Journal
+	id      string
+	run     string
+	stop    func()
+	done    chan struct{}
 }
 
 // Hold makes this process the one that is at a run, or returns a [BusyError] when another one lives: takeOver does not look
@@ -56,13 +56,13 @@ func (j *Journal) Hold(ctx context.Context, run string, takeOver bool) (context.
 	if err := j.view.Barrier(ctx); err != nil {
 		return nil, nil, err
 	}
-	last, _, held := j.newest()
+	last, _, held := j.currentHold()
 	if held && !takeOver {
-		if err := j.judge(ctx, last); err != nil {
+		if err := j.awaitRelease(ctx, last); err != nil {
 			return nil, nil, err
 		}
 	}
-	h := &Hold{j: j, id: uuid.NewString(), run: run, done: make(chan struct{})}
+	h := &Hold{journal: j, id: uuid.NewString(), run: run, done: make(chan struct{})}
 	rec := holdRecord{V: recordVersion, ID: h.id, Prev: last.ID, Run: run, Host: Host(), At: j.now()}
 	if err := j.put(ctx, statelog.Key(kindRun, keyHold, h.id), rec); err != nil {
 		return nil, nil, fmt.Errorf("store the owner of run %s: %w", run, err)
@@ -70,13 +70,13 @@ func (j *Journal) Hold(ctx context.Context, run string, takeOver bool) (context.
 	if err := j.view.Barrier(ctx); err != nil {
 		return nil, nil, err
 	}
-	if now, _, _ := j.newest(); now.ID != h.id {
+	if now, _, _ := j.currentHold(); now.ID != h.id {
 		return nil, nil, &BusyError{Run: now.Run, Host: now.Host, Since: now.At}
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	beating, stop := context.WithCancel(waiting.Untracked(context.WithoutCancel(ctx)))
 	h.stop = stop
-	go func() { defer close(h.done); h.beat(beating, cancel) }()
+	go func() { defer close(h.done); h.sendHeartbeats(beating, cancel) }()
 	return ctx, h, nil
 }
 
@@ -89,27 +89,27 @@ func Host() string {
 	return name + ":" + strconv.Itoa(os.Getpid())
 }
 
-// judge returns a BusyError as soon as the holder shows that it lives, and nil once it has let go or was silent for long
+// awaitRelease returns a BusyError as soon as the holder shows that it lives, and nil once it has let go or was silent for long
 // enough.
-func (j *Journal) judge(ctx context.Context, last holdRecord) error {
-	defer waiting.BeginUnlimited(ctx, fmt.Sprintf("a heartbeat of %s, which had run %s, for up to %s", last.Host, last.Run, silentAfter)).End(ctx)
-	for since, first := j.now(), j.beatOf(last.ID); ; {
-		now := j.beatOf(last.ID)
+func (j *Journal) awaitRelease(ctx context.Context, last holdRecord) error {
+	defer waiting.BeginUnlimited(ctx, fmt.Sprintf("a heartbeat of %s, which had run %s, for up to %s", last.Host, last.Run, heartbeatTimeout)).End(ctx)
+	for since, first := j.now(), j.lastHeartbeat(last.ID); ; {
+		now := j.lastHeartbeat(last.ID)
 		switch {
 		case now.Over:
 			return nil
 		case now.Seq != first.Seq:
 			return &BusyError{Run: last.Run, Host: last.Host, Since: last.At}
-		case j.now().Sub(since) >= silentAfter:
+		case j.now().Sub(since) >= heartbeatTimeout:
 			return nil
 		}
-		if !pause.For(ctx, lookEvery) {
+		if !pause.For(ctx, heartbeatPollInterval) {
 			return context.Cause(ctx)
 		}
 	}
 }
 
-func (j *Journal) beatOf(hold string) beatRecord {
+func (j *Journal) lastHeartbeat(hold string) beatRecord {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.beats[hold]
@@ -123,16 +123,16 @@ func (j *Journal) put(ctx context.Context, key string, v any) error {
 	return j.log.Put(ctx, statelog.Entry{Partition: statelog.LinkPartition, Key: key, Value: value})
 }
 
-// beat shows that the holder lives, and ends its work when somebody else has taken it over.
-func (h *Hold) beat(ctx context.Context, lost context.CancelCauseFunc) {
+// sendHeartbeats shows that the holder lives, and ends its work when somebody else has taken it over.
+func (h *Hold) sendHeartbeats(ctx context.Context, lost context.CancelCauseFunc) {
 	for seq := uint64(1); ; seq++ {
 		// One that cannot be written says nothing; the next one may.
-		_ = h.j.put(ctx, statelog.Key(kindRun, keyBeat, h.id), beatRecord{V: recordVersion, Seq: seq, At: h.j.now()})
+		_ = h.journal.put(ctx, statelog.Key(kindRun, keyBeat, h.id), beatRecord{V: recordVersion, Seq: seq, At: h.journal.now()})
 		if err := h.Check(); err != nil {
 			lost(err)
 			return
 		}
-		if !pause.For(ctx, beatEvery) {
+		if !pause.For(ctx, heartbeatInterval) {
 			return
 		}
 	}
@@ -140,7 +140,7 @@ func (h *Hold) beat(ctx context.Context, lost context.CancelCauseFunc) {
 
 // Check returns an error when somebody else is at the link's runs now, as far as the state topic was read.
 func (h *Hold) Check() error {
-	if now, _, _ := h.j.newest(); now.ID != h.id {
+	if now, _, _ := h.journal.currentHold(); now.ID != h.id {
 		return fmt.Errorf("%w: %s", ErrTaken, now.Host)
 	}
 	return nil
@@ -151,14 +151,14 @@ func (h *Hold) Save(ctx context.Context, run model.FailoverRun) error {
 	if err := h.Check(); err != nil {
 		return err
 	}
-	rec, err := h.recordOf(ctx, run)
+	rec, err := h.prepareRecord(ctx, run)
 	if err == nil {
-		err = h.j.put(ctx, statelog.Key(kindRun, keyState, run.ID, h.id), rec)
+		err = h.journal.put(ctx, statelog.Key(kindRun, keyState, run.ID, h.id), rec)
 	}
 	if err != nil {
 		return fmt.Errorf("store run %s: %w", run.ID, err)
 	}
-	if err := h.j.view.Barrier(ctx); err != nil {
+	if err := h.journal.view.Barrier(ctx); err != nil {
 		return err
 	}
 	return h.Check() // whoever took it over in front of this record counts
@@ -170,14 +170,14 @@ func (h *Hold) Keep(ctx context.Context, name string, parts [][]byte) error {
 		return err
 	}
 	var entries []statelog.Entry
-	for i := range max(len(parts), len(h.j.Kept(h.run, name))) {
+	for i := range max(len(parts), len(h.journal.Kept(h.run, name))) {
 		e := statelog.Entry{Partition: statelog.LinkPartition, Key: statelog.Key(kindRun, keyKept, h.run, name, strconv.Itoa(i))}
 		if i < len(parts) {
 			e.Value = parts[i]
 		}
 		entries = append(entries, e)
 	}
-	if err := h.j.log.Put(ctx, entries...); err != nil {
+	if err := h.journal.log.Put(ctx, entries...); err != nil {
 		return fmt.Errorf("store %s of run %s: %w", name, h.run, err)
 	}
 	return nil
@@ -190,10 +190,10 @@ func (h *Hold) Close(ctx context.Context) {
 	if h.Check() != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(waiting.Untracked(ctx), closeTime)
+	ctx, cancel := context.WithTimeout(waiting.Untracked(ctx), releaseTimeout)
 	defer cancel()
-	_ = h.j.put(ctx, statelog.Key(kindRun, keyBeat, h.id), beatRecord{V: recordVersion, Over: true, At: h.j.now()})
-	if old := h.j.old(); len(old) > 0 {
-		_ = h.j.log.Put(ctx, old...)
+	_ = h.journal.put(ctx, statelog.Key(kindRun, keyBeat, h.id), beatRecord{V: recordVersion, Over: true, At: h.journal.now()})
+	if old := h.journal.expiredTombstones(); len(old) > 0 {
+		_ = h.journal.log.Put(ctx, old...)
 	}
 }

@@ -35,7 +35,7 @@ func TestHold_PassesOn(t *testing.T) {
 		most     time.Duration // that the next one waits
 	}{
 		"let go":     {end: func(t *testing.T, _ *topic, h *Hold) { h.Close(t.Context()) }, most: time.Second},
-		"died":       {end: func(_ *testing.T, _ *topic, h *Hold) { h.stop(); <-h.done }, most: silentAfter + time.Second},
+		"died":       {end: func(_ *testing.T, _ *topic, h *Hold) { h.stop(); <-h.done }, most: heartbeatTimeout + time.Second},
 		"taken over": {end: func(*testing.T, *topic, *Hold) {}, takeOver: true, most: time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -54,7 +54,7 @@ func TestHold_PassesOn(t *testing.T) {
 				if err := next.Save(t.Context(), model.FailoverRun{ID: "one", State: model.RunRunning, Host: "second"}); err != nil {
 					t.Error(err)
 				}
-				pause.For(t.Context(), 2*beatEvery) // of the bubble's clock
+				pause.For(t.Context(), 2*heartbeatInterval) // of the bubble's clock
 				if err := h.Save(t.Context(), model.FailoverRun{ID: "one", State: model.RunDone, Host: "first"}); !errors.Is(err, ErrTaken) {
 					t.Errorf("the first one stores a run that is not its any more: %v", err)
 				}
@@ -111,7 +111,7 @@ func TestJournal_TheLastValidHolderIsBelieved(t *testing.T) {
 		defer now.Close(t.Context())
 		mustSave(t, now, model.RunPartly)
 		// As if it had been on its way for long.
-		if err := old.j.put(t.Context(), "run/state/one/"+old.id, stateRecord{V: recordVersion, Run: model.FailoverRun{ID: "one", State: model.RunDone}}); err != nil {
+		if err := old.journal.put(t.Context(), "run/state/one/"+old.id, stateRecord{V: recordVersion, Run: model.FailoverRun{ID: "one", State: model.RunDone}}); err != nil {
 			t.Fatal(err)
 		}
 		run, ok := l.machine(t).Run("one")
@@ -170,7 +170,7 @@ func TestJournal_ForgetsOldRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &topic{}
 		j := l.machine(t)
-		for i := range keepRuns + 5 {
+		for i := range retainedRuns + 5 {
 			id := string(rune('a'+i/26)) + string(rune('a'+i%26))
 			_, h := hold(t, j, id, false)
 			if err := h.Keep(t.Context(), keptFrozen, [][]byte{[]byte(id)}); err != nil {
@@ -183,7 +183,7 @@ func TestJournal_ForgetsOldRuns(t *testing.T) {
 			h.Close(t.Context())
 		}
 		j = l.machine(t)
-		if runs := j.Runs(); len(runs) != keepRuns || runs[0].ID != "af" {
+		if runs := j.Runs(); len(runs) != retainedRuns || runs[0].ID != "af" {
 			t.Errorf("%d runs are kept, the oldest is %s", len(runs), runs[0].ID)
 		}
 		if j.Kept("aa", keptFrozen) != nil || j.Kept("cc", keptFrozen) == nil {

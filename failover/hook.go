@@ -43,23 +43,23 @@ func runHook(ctx context.Context, args []string, run model.FailoverRun, timeout 
 	cmd.Stderr = &out
 	cmd.WaitDelay = hookGrace
 	err = cmd.Run()
-	said := lastLine(out.String())
+	line := lastLine(out.String())
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return said, fmt.Errorf("%s did not finish within %s (hooks.timeout)", args[0], timeout)
-	case err != nil && said != "":
-		return said, fmt.Errorf("%s: %w: %s", args[0], err, said)
+		return line, fmt.Errorf("%s did not finish within %s (hooks.timeout)", args[0], timeout)
+	case err != nil && line != "":
+		return line, fmt.Errorf("%s: %w: %s", args[0], err, line)
 	case err != nil:
-		return said, fmt.Errorf("%s: %w", args[0], err)
+		return line, fmt.Errorf("%s: %w", args[0], err)
 	}
-	return said, nil
+	return line, nil
 }
 
 func lastLine(text string) string {
-	const most = 200
+	const maxBytes = 200
 	text = strings.TrimSpace(text)
 	if i := strings.LastIndexByte(text, '\n'); i >= 0 {
 		text = text[i+1:]
 	}
-	return text[:min(len(text), most)]
+	return text[:min(len(text), maxBytes)]
 }

@@ -66,7 +66,7 @@ func (g SourceGroup) equal(o SourceGroup) bool {
 func (inv Inventory) WithTopics(topics []topicsync.TopicStatus, now time.Time) Inventory {
 	next := make(map[string]SourceTopic, len(topics))
 	for _, s := range topics {
-		if s.State == topicsync.TopicSourceDeleted || brokersOwn(s.Topic) {
+		if s.State == topicsync.TopicSourceDeleted || isBrokerInternal(s.Topic) {
 			continue
 		}
 		t := inv.topic(s.Topic, s.Partitions, now)
@@ -107,7 +107,7 @@ func (inv Inventory) topic(name string, partitions int, now time.Time) SourceTop
 	return t
 }
 
-func brokersOwn(topic string) bool {
+func isBrokerInternal(topic string) bool {
 	return slices.Contains([]string{"__consumer_offsets", "__transaction_state", "__share_group_state"}, topic)
 }
 

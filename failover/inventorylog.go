@@ -76,7 +76,7 @@ func (l *InventoryLog) Store(ctx context.Context, inv Inventory) error {
 		g.Unsynced = g.Unsynced[:min(len(g.Unsynced), maxUnsynced)]
 		groups[name] = g
 	}
-	changes := slices.Concat(changed(l.topics, inv.Topics, func(a, b SourceTopic) bool { return a == b }), changed(l.groups, groups, SourceGroup.equal))
+	changes := slices.Concat(diffTable(l.topics, inv.Topics, func(a, b SourceTopic) bool { return a == b }), diffTable(l.groups, groups, SourceGroup.equal))
 	listed := listedRecord{inv.Topics != nil, inv.Groups != nil, inv.GroupsError}
 	if was, ok := l.listed.Get(statelog.Only{}); !ok || was != listed {
 		changes = append(changes, l.listed.Set(statelog.Only{}, listed))
@@ -84,8 +84,8 @@ func (l *InventoryLog) Store(ctx context.Context, inv Inventory) error {
 	return statelog.Commit(ctx, l.log, l.view, "the source's topics and groups", changes...)
 }
 
-// changed returns the records and tombstones that turn the stored list into the next one, in the order of their keys.
-func changed[T SourceTopic | SourceGroup](list *statelog.Table[string, T], next map[string]T, equal func(a, b T) bool) (changes []statelog.Change) {
+// diffTable returns the records and tombstones that turn the stored list into the next one, in the order of their keys.
+func diffTable[T SourceTopic | SourceGroup](list *statelog.Table[string, T], next map[string]T, equal func(a, b T) bool) (changes []statelog.Change) {
 	stored := list.All()
 	for name, v := range next {
 		if was, ok := stored[name]; !ok || !equal(was, v) {

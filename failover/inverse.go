@@ -51,12 +51,12 @@ func (s *Standby) addInverseLanes(ctx context.Context, in *checkpoint.Input, obs
 			in.Lanes[k] = lane
 		}
 	}
-	s.inverseEnds(ctx, in.Lanes)
+	s.readInverseOffsets(ctx, in.Lanes)
 	return nil
 }
 
-// inverseEnds fills in the original topics' log start offsets, and the high watermarks of the mirrors whose maps were read.
-func (s *Standby) inverseEnds(ctx context.Context, lanes map[checkpoint.Key]checkpoint.Lane) {
+// readInverseOffsets fills in the original topics' log start offsets, and the high watermarks of the mirrors whose maps were read.
+func (s *Standby) readInverseOffsets(ctx context.Context, lanes map[checkpoint.Key]checkpoint.Lane) {
 	var originals []kafka.Part
 	mapped := make(map[checkpoint.Key]checkpoint.Lane)
 	for k, l := range lanes {
@@ -71,7 +71,7 @@ func (s *Standby) inverseEnds(ctx context.Context, lanes map[checkpoint.Key]chec
 		return
 	}
 	if len(mapped) > 0 {
-		s.presentEnds(ctx, mapped, nil)
+		s.readHighWatermarks(ctx, mapped, nil)
 	}
 	starts := s.Dst.ListOffsets(ctx, originals, kafka.AtStart, false)
 	for k, l := range lanes {

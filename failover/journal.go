@@ -35,8 +35,8 @@ const recordVersion = 1
 
 var unmarshal = statelog.Version(recordVersion).Unmarshal
 
-// keepRuns is how many runs the journal keeps.
-const keepRuns = 50
+// retainedRuns is how many runs the journal keeps.
+const retainedRuns = 50
 
 // View is what the journal needs of a link's followed state topic: [offsetsync.View] is one.
 type View interface {
@@ -105,7 +105,7 @@ func (j *Journal) read(e statelog.Entry) error {
 	defer j.mu.Unlock()
 	switch {
 	case parts[1] == keyHold && len(parts) == 3:
-		return decode(e, func(h holdRecord) { j.takeLocked(h) }, func() {})
+		return decode(e, func(h holdRecord) { j.appendHoldLocked(h) }, func() {})
 	case parts[1] == keyBeat && len(parts) == 3:
 		return decode(e, func(b beatRecord) { j.beats[parts[2]] = b }, func() {})
 	case parts[1] == keyState && len(parts) == 4:
@@ -116,7 +116,7 @@ func (j *Journal) read(e statelog.Entry) error {
 			j.runs[parts[2]][parts[3]] = j.withListsLocked(s)
 		}, func() { delete(j.runs[parts[2]], parts[3]) })
 	case parts[1] == keyKept && len(parts) == 5:
-		j.keepLocked(keptName(parts[2], parts[3]), parts[4], e.Value)
+		j.setPartLocked(keptName(parts[2], parts[3]), parts[4], e.Value)
 	}
 	return nil
 }
@@ -135,8 +135,8 @@ func decode[T any](e statelog.Entry, set func(T), gone func()) error {
 	return nil
 }
 
-// takeLocked adds a hold to the chain if it follows the newest one.
-func (j *Journal) takeLocked(h holdRecord) {
+// appendHoldLocked adds a hold to the chain if it follows the newest one.
+func (j *Journal) appendHoldLocked(h holdRecord) {
 	prev := ""
 	if n := len(j.holds); n > 0 {
 		prev = j.holds[n-1].ID
@@ -148,7 +148,7 @@ func (j *Journal) takeLocked(h holdRecord) {
 
 func keptName(run, name string) string { return statelog.Key(run, name) }
 
-func (j *Journal) keepLocked(name, part string, value []byte) {
+func (j *Journal) setPartLocked(name, part string, value []byte) {
 	i, err := strconv.Atoi(part)
 	switch {
 	case err != nil:
@@ -201,10 +201,10 @@ func (j *Journal) Kept(run, name string) [][]byte {
 }
 
 func (j *Journal) keptLocked(run, name string) [][]byte {
-	of := j.kept[keptName(run, name)]
+	parts := j.kept[keptName(run, name)]
 	var out [][]byte
-	for i := range len(of) {
-		part, ok := of[i]
+	for i := range len(parts) {
+		part, ok := parts[i]
 		if !ok {
 			return nil // a part is missing: it was not all written
 		}
@@ -213,8 +213,8 @@ func (j *Journal) keptLocked(run, name string) [][]byte {
 	return out
 }
 
-// newest returns the hold that is in force, and its last sign of life.
-func (j *Journal) newest() (holdRecord, beatRecord, bool) {
+// currentHold returns the hold that is in force, and its last sign of life.
+func (j *Journal) currentHold() (holdRecord, beatRecord, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if len(j.holds) == 0 {
@@ -224,24 +224,24 @@ func (j *Journal) newest() (holdRecord, beatRecord, bool) {
 	return h, j.beats[h.ID], true
 }
 
-// old returns tombstones for all that is kept of runs which are neither open nor among the newest. Holds stay: their successors name them.
-func (j *Journal) old() (entries []statelog.Entry) {
+// expiredTombstones returns tombstones for all that is kept of runs which are neither open nor among the newest. Holds stay: their successors name them.
+func (j *Journal) expiredTombstones() (entries []statelog.Entry) {
 	open := j.unfinished()
 	runs := slices.DeleteFunc(j.Runs(), func(r model.FailoverRun) bool {
 		return slices.ContainsFunc(open, func(o model.FailoverRun) bool { return o.ID == r.ID })
 	})
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for _, r := range runs[:max(0, len(runs)-keepRuns)] {
+	for _, r := range runs[:max(0, len(runs)-retainedRuns)] {
 		for hold := range j.runs[r.ID] {
 			entries = append(entries, statelog.Entry{Partition: statelog.LinkPartition, Key: statelog.Key(kindRun, keyState, r.ID, hold)})
 		}
 		for name, parts := range j.kept {
-			if of, ok := statelog.SplitKey(name); !ok || len(of) != 2 || of[0] != r.ID {
+			if key, ok := statelog.SplitKey(name); !ok || len(key) != 2 || key[0] != r.ID {
 				continue
 			} else {
 				for i := range parts {
-					entries = append(entries, statelog.Entry{Partition: statelog.LinkPartition, Key: statelog.Key(kindRun, keyKept, r.ID, of[1], strconv.Itoa(i))})
+					entries = append(entries, statelog.Entry{Partition: statelog.LinkPartition, Key: statelog.Key(kindRun, keyKept, r.ID, key[1], strconv.Itoa(i))})
 				}
 			}
 		}

@@ -16,21 +16,21 @@ import (
 	"lockstep/replicator"
 )
 
-// withFillers appends filler records where readers would stall on a seal, and adds the outcome to a step's result. The records
+// appendFillers appends filler records where readers would stall on a seal, and adds the outcome to a step's result. The records
 // follow their lanes' stored ends, so verification and a failback treat them like any record written after the failover.
-func (j *job) withFillers(ctx context.Context, run *model.FailoverRun, res Result) (Result, error) {
-	maybe := j.singlePartitions()
-	if len(maybe) == 0 {
+func (j *job) appendFillers(ctx context.Context, run *model.FailoverRun, res Result) (Result, error) {
+	candidates := j.singlePartitions()
+	if len(candidates) == 0 {
 		return res, ctx.Err()
 	}
 	defer waiting.Begin(ctx, "the last records of topics on cluster "+j.Dst.Name(), nil).End(ctx)
 	var filled, failed []string
 	var cause error
 	ends := make(map[kafka.Part]int64)
-	for p, end := range j.Dst.ListOffsets(ctx, slices.Collect(maps.Keys(maybe)), kafka.AtEnd, false) {
+	for p, end := range j.Dst.ListOffsets(ctx, slices.Collect(maps.Keys(candidates)), kafka.AtEnd, false) {
 		if end.Err != nil {
 			failed, cause = append(failed, p.Topic), end.Err
-		} else if _, copied := maybe[p].Original(end.Offset - 1); !copied {
+		} else if _, copied := candidates[p].Original(end.Offset - 1); !copied {
 			ends[p] = end.Offset
 		}
 	}
@@ -61,9 +61,9 @@ func (j *job) withFillers(ctx context.Context, run *model.FailoverRun, res Resul
 // one that the known readers use.
 func (j *job) singlePartitions() map[kafka.Part]*offsetsync.Map {
 	out, spread := make(map[kafka.Part]*offsetsync.Map), make(map[string]bool)
-	for _, l := range j.p.Lanes {
+	for _, l := range j.observed.Lanes {
 		switch st, found := j.View.Lane(l.Lane); {
-		case !found, l.Moved && len(j.o.Topics) == 0:
+		case !found, l.Moved && len(j.opts.Topics) == 0:
 		case l.Partition == 0 && replicator.Ended(st):
 			out[l.Part] = st.Map
 		case l.Partition > 0 && !spread[l.Part.Topic]:

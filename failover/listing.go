@@ -54,9 +54,9 @@ func (s *Standby) listSource(ctx context.Context, parts []kafka.Part) (l listing
 	return l
 }
 
-// hasNews reports whether the source has something that the state topic knows nothing of: a selected partition, a group in one,
+// hasUnstoredChanges reports whether the source has something that the state topic knows nothing of: a selected partition, a group in one,
 // or a committed offset that went back.
-func (l listing) hasNews(p *Picture, stored Inventory, bases map[string]map[checkpoint.Key]checkpoint.Base) bool {
+func (l listing) hasUnstoredChanges(p *Picture, stored Inventory, bases map[string]map[checkpoint.Key]checkpoint.Base) bool {
 	selects := selector(p.Link)
 	if l.meta != nil {
 		for name, t := range l.meta.Topics {
@@ -81,8 +81,8 @@ func (l listing) hasNews(p *Picture, stored Inventory, bases map[string]map[chec
 // heartbeatWait is longer than the three seconds between two heartbeats of a node.
 const heartbeatWait = 4 * time.Second
 
-// heartbeatAfter waits until deadline for a heartbeat that follows last.
-func (s *Standby) heartbeatAfter(ctx context.Context, last offsetsync.Beat, deadline time.Time) bool {
+// awaitHeartbeat waits until deadline for a heartbeat that follows last.
+func (s *Standby) awaitHeartbeat(ctx context.Context, last offsetsync.Beat, deadline time.Time) bool {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	for {
@@ -103,7 +103,7 @@ func (l listing) apply(p *Picture, topics []string) {
 	p.Unlisted = cmp.Or(l.metaErr, l.groupsErr)
 	if l.meta != nil {
 		var grown time.Time // without a running node, what is new will not arrive
-		if p.copying() {
+		if p.linkRunning() {
 			grown = p.At
 		}
 		p.Inventory = p.Inventory.withMetadata(*l.meta, grown)
@@ -128,7 +128,7 @@ func (l listing) apply(p *Picture, topics []string) {
 func (l *Lane) checkSourceID(now model.TopicID) {
 	switch copied := l.State.Opening.Identity.Src; {
 	case copied.Differs(now):
-		l.stopAs(model.ReasonRecreated)
+		l.markStopped(model.ReasonRecreated)
 	case copied == now && !now.IsZero() && (l.deleted() || l.Seen.Reason == model.ReasonRecreated):
 		l.Seen.State = ""
 		l.Seen.Reason = ""

@@ -32,31 +32,31 @@ const (
 const (
 	// keptFenced is the name under which a run keeps what its fence changed.
 	keptFenced = "fenced"
-	// quietUsually is for how long the source's ends have to stand still before its writers count as gone, unless the operator
+	// defaultQuiet is for how long the source's ends have to stand still before its writers count as gone, unless the operator
 	// says otherwise.
-	quietUsually = 10 * time.Second
-	// quietWithin bounds waiting for that, drainWithin waiting for the copy.
-	quietWithin = 5 * time.Minute
-	drainWithin = 10 * time.Minute
-	watchEvery  = 300 * time.Millisecond
-	maxQuiet    = 86400 // seconds
+	defaultQuiet = 10 * time.Second
+	// quietTimeout bounds waiting for that, drainTimeout waiting for the copy.
+	quietTimeout       = 5 * time.Minute
+	drainTimeout       = 10 * time.Minute
+	sourcePollInterval = 300 * time.Millisecond
+	maxQuietSeconds    = 86400 // seconds
 )
 
-// planned are the steps in front of a failover whose source is alive: nothing is lost.
-func (j *job) planned() []Action {
-	quiet := "waits until " + j.Src.Name() + " has had no writes for " + QuietFor(j.o).String()
+// plannedActions are the steps in front of a failover whose source is alive: nothing is lost.
+func (j *job) plannedActions() []Action {
+	quiet := "waits until " + j.Src.Name() + " has had no writes for " + QuietFor(j.opts).String()
 	var out []Action
-	switch j.o.Fence {
+	switch j.opts.Fence {
 	case "":
 		quiet += ": stop the producers now"
 	case FenceACL:
-		out = append(out, Action{Name: StepFence, Does: "denies writes to " + phrase.Count(len(j.sources()), "topic") + " of " + j.Src.Name(), CanUndo: true, Do: j.fence, Undo: j.unfence})
+		out = append(out, Action{Name: StepFence, Does: "denies writes to " + phrase.Count(len(j.sourceTopics()), "topic") + " of " + j.Src.Name(), CanUndo: true, Do: j.fence, Undo: j.unfence})
 	case FenceQuota:
 		out = append(out, Action{Name: StepFence, Does: "throttles all producers of " + j.Src.Name() + "; stop them too", CanUndo: true, Do: j.fence, Undo: j.unfence})
 	}
 	return append(out,
-		Action{Name: StepQuiet, Does: quiet, CanUndo: true, Do: j.quiet},
-		Action{Name: StepDrain, Does: "waits until all records are on " + j.Dst.Name() + ", and up to " + consumersWithin.String() + " for consumers to finish", Lanes: len(j.p.Lanes), CanUndo: true, Do: j.drain})
+		Action{Name: StepQuiet, Does: quiet, CanUndo: true, Do: j.awaitQuiet},
+		Action{Name: StepDrain, Does: "waits until all records are on " + j.Dst.Name() + ", and up to " + consumersTimeout.String() + " for consumers to finish", Lanes: len(j.observed.Lanes), CanUndo: true, Do: j.drain})
 }
 
 // QuietFor is for how long the source's ends have to stand still.
@@ -64,19 +64,19 @@ func QuietFor(o model.FailoverOptions) time.Duration {
 	if o.Quiet > 0 {
 		return time.Duration(o.Quiet * float64(time.Second))
 	}
-	return quietUsually
+	return defaultQuiet
 }
 
-// sources are the names of the run's topics on the source.
-func (j *job) sources() (topics []string) {
-	for _, lanes := range byTopic(j.p.Lanes) {
+// sourceTopics are the names of the run's topics on the source.
+func (j *job) sourceTopics() (topics []string) {
+	for _, lanes := range byTopic(j.observed.Lanes) {
 		topics = append(topics, lanes[0].Topic)
 	}
 	return topics
 }
 
-// fenced is what a fence has changed, so that it is taken back and nothing else.
-type fenced struct {
+// fenceChanges is what a fence has changed, so that it is taken back and nothing else.
+type fenceChanges struct {
 	Topics []string       `json:"topics,omitempty"`
 	Limits []quota.Slowed `json:"limits,omitempty"`
 }
@@ -86,8 +86,8 @@ func (j *job) fence(ctx context.Context, run *model.FailoverRun) (Result, error)
 	f, known := j.Journal.fencedBy(run.ID)
 	if !known {
 		var err error
-		if j.o.Fence == FenceACL {
-			f.Topics, err = acl.Unfenced(ctx, j.Fence, j.sources())
+		if j.opts.Fence == FenceACL {
+			f.Topics, err = acl.Unfenced(ctx, j.Fence, j.sourceTopics())
 		} else {
 			f.Limits, err = quota.Slowing(ctx, j.Fence)
 		}
@@ -98,11 +98,11 @@ func (j *job) fence(ctx context.Context, run *model.FailoverRun) (Result, error)
 		if err != nil {
 			return Result{}, err
 		}
-		if err := j.hold.Keep(ctx, keptFenced, slices.Collect(slices.Chunk(b, recordBytes))); err != nil {
+		if err := j.hold.Keep(ctx, keptFenced, slices.Collect(slices.Chunk(b, maxRecordBytes))); err != nil {
 			return Result{}, err
 		}
 	}
-	if j.o.Fence == FenceACL {
+	if j.opts.Fence == FenceACL {
 		return Result{Detail: phrase.Count(len(f.Topics), "topic")}, acl.Fence(ctx, j.Fence, f.Topics)
 	}
 	return Result{Detail: phrase.Count(len(f.Limits), "quota")}, quota.Slow(ctx, j.Fence, f.Limits)
@@ -116,7 +116,7 @@ func (j *Journal) Throttled(run string) []quota.Slowed {
 	return nil
 }
 
-func (j *Journal) fencedBy(run string) (f fenced, known bool) {
+func (j *Journal) fencedBy(run string) (f fenceChanges, known bool) {
 	parts := j.Kept(run, keptFenced)
 	return f, json.Unmarshal(bytes.Join(parts, nil), &f) == nil
 }
@@ -126,8 +126,8 @@ func (j *job) unfence(ctx context.Context, run *model.FailoverRun) error {
 	if !known {
 		return nil // nothing was changed
 	}
-	if j.p.Source != nil { // it died meanwhile: whoever fails over for that must not wait for it
-		run.Step(StepFence).Detail = "the fence stays, because the source is unreachable: " + j.p.Source.Error()
+	if j.observed.Source != nil { // it died meanwhile: whoever fails over for that must not wait for it
+		run.Step(StepFence).Detail = "the fence stays, because the source is unreachable: " + j.observed.Source.Error()
 		return nil
 	}
 	if len(f.Topics) > 0 {
@@ -139,16 +139,16 @@ func (j *job) unfence(ctx context.Context, run *model.FailoverRun) error {
 // sourceLanes returns the source's partitions that the run has to wait for: its lanes, and selected topics and partitions that
 // have appeared since the plan.
 func (j *job) sourceLanes(ctx context.Context) (map[kafka.Part]model.Lane, error) {
-	meta, err := j.Src.Metadata(ctx, j.o.Topics...)
+	meta, err := j.Src.Metadata(ctx, j.opts.Topics...)
 	if err != nil {
 		return nil, fmt.Errorf("list the topics of cluster %s: %w", j.Src.Name(), err)
 	}
-	return j.p.awaited(meta), nil
+	return j.observed.awaited(meta), nil
 }
 
 // awaited returns the partitions of meta, the source's present topics, that a run planned from p waits for.
 func (p *Picture) awaited(meta kafka.Meta) map[kafka.Part]model.Lane {
-	of := make(map[kafka.Part]model.Lane, len(p.Lanes))
+	lanes := make(map[kafka.Part]model.Lane, len(p.Lanes))
 	selects := selector(p.Link)
 	for name, t := range meta.Topics {
 		if t.Internal || !selects(name) || slices.Contains(p.FailedOver, name) {
@@ -158,7 +158,7 @@ func (p *Picture) awaited(meta kafka.Meta) map[kafka.Part]model.Lane {
 		for _, part := range t.Parts {
 			// The plan has named the partitions that cannot be copied, and the operator has accepted that.
 			if named := planned.Problem != "" && (planned.Partitions == 0 || int(part.Partition) < planned.Partitions); !named {
-				of[kafka.Part{Topic: name, Partition: part.Partition}] = model.Lane{Link: p.Link.Name, Topic: name, Partition: part.Partition}
+				lanes[kafka.Part{Topic: name, Partition: part.Partition}] = model.Lane{Link: p.Link.Name, Topic: name, Partition: part.Partition}
 			}
 		}
 	}
@@ -166,58 +166,58 @@ func (p *Picture) awaited(meta kafka.Meta) map[kafka.Part]model.Lane {
 		part := kafka.Part{Topic: l.Topic, Partition: l.Partition}
 		switch {
 		case l.Seen.Reason == model.ReasonSourceDeleted || replicator.Ended(l.State) || l.Moved:
-			delete(of, part) // nothing more of it is copied
+			delete(lanes, part) // nothing more of it is copied
 		case !l.Extra && selects(l.Topic):
-			of[part] = l.Lane
+			lanes[part] = l.Lane
 		}
 	}
-	return of
+	return lanes
 }
 
-// ends returns the high watermarks of source partitions, or with committed their last stable offsets.
-func (j *job) ends(ctx context.Context, of map[kafka.Part]model.Lane, committed bool) (map[model.Lane]int64, error) {
-	parts := slices.Collect(maps.Keys(of))
+// listEndOffsets returns the high watermarks of source partitions, or with committed their last stable offsets.
+func (j *job) listEndOffsets(ctx context.Context, lanes map[kafka.Part]model.Lane, committed bool) (map[model.Lane]int64, error) {
+	parts := slices.Collect(maps.Keys(lanes))
 	out := make(map[model.Lane]int64, len(parts))
 	for p, o := range j.Src.ListOffsets(ctx, parts, kafka.AtEnd, committed) {
 		if o.Err != nil {
 			return nil, fmt.Errorf("list the end offset of %s/%d on cluster %s: %w", p.Topic, p.Partition, j.Src.Name(), o.Err)
 		}
-		out[of[p]] = o.Offset
+		out[lanes[p]] = o.Offset
 	}
 	return out, nil
 }
 
-// quiet waits until the source's logs do not grow any more.
-func (j *job) quiet(ctx context.Context, _ *model.FailoverRun) (Result, error) {
+// awaitQuiet waits until the source's logs do not grow any more.
+func (j *job) awaitQuiet(ctx context.Context, _ *model.FailoverRun) (Result, error) {
 	var last map[model.Lane]int64
-	began, still, moved := time.Now(), time.Now(), "no response yet"
-	wait := waiting.BeginUnlimited(ctx, fmt.Sprintf("%s without writes on cluster %s", QuietFor(j.o), j.Src.Name()))
+	began, quietSince, reason := time.Now(), time.Now(), "no response yet"
+	wait := waiting.BeginUnlimited(ctx, fmt.Sprintf("%s without writes on cluster %s", QuietFor(j.opts), j.Src.Name()))
 	defer wait.End(ctx)
-	for poll := pause.NewPoll(watchEvery); ; {
+	for poll := pause.NewPoll(sourcePollInterval); ; {
 		var now map[model.Lane]int64
-		of, err := j.sourceLanes(ctx)
+		lanes, err := j.sourceLanes(ctx)
 		if err == nil {
-			now, err = j.ends(ctx, of, false)
+			now, err = j.listEndOffsets(ctx, lanes, false)
 		}
 		for id, end := range now {
 			if was := last[id]; last != nil && was != end {
-				still, moved = time.Now(), fmt.Sprintf("%s/%d went from %d to %d", id.Topic, id.Partition, was, end)
-				wait.Because(moved)
+				quietSince, reason = time.Now(), fmt.Sprintf("%s/%d went from %d to %d", id.Topic, id.Partition, was, end)
+				wait.Because(reason)
 			}
 		}
 		switch {
 		case err != nil:
-			last, still, moved = nil, time.Now(), err.Error()
-			wait.Because(moved)
-		case last != nil && time.Since(still) >= QuietFor(j.o):
-			return Result{Detail: "no writes for " + QuietFor(j.o).String()}, nil
+			last, quietSince, reason = nil, time.Now(), err.Error()
+			wait.Because(reason)
+		case last != nil && time.Since(quietSince) >= QuietFor(j.opts):
+			return Result{Detail: "no writes for " + QuietFor(j.opts).String()}, nil
 		default:
 			last = now
 		}
-		if late := time.Since(began) > quietWithin+QuietFor(j.o); late && err != nil {
+		if late := time.Since(began) > quietTimeout+QuietFor(j.opts); late && err != nil {
 			return Result{}, fmt.Errorf("%w; resume the run once cluster %s responds, or abort it", err, j.Src.Name())
 		} else if late {
-			return Result{}, fmt.Errorf("producers still write to cluster %s: %s; stop them, then resume the run", j.Src.Name(), moved)
+			return Result{}, fmt.Errorf("producers still write to cluster %s: %s; stop them, then resume the run", j.Src.Name(), reason)
 		}
 		if !poll.Wait(ctx, err) {
 			return Result{}, context.Cause(ctx)
@@ -235,7 +235,7 @@ func (j *job) drain(ctx context.Context, run *model.FailoverRun) (Result, error)
 	if waited {
 		res, err = j.awaitCopy(ctx)
 	}
-	res.Detail = phrase.Clauses(res.Detail, j.noteConsumers(run, active))
+	res.Detail = phrase.Clauses(res.Detail, j.recordConsumers(run, active))
 	return res, cmp.Or(err, ctx.Err())
 }
 
@@ -243,8 +243,8 @@ func (j *job) drain(ctx context.Context, run *model.FailoverRun) (Result, error)
 func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 	wait := waiting.BeginUnlimited(ctx, "the copy to cluster "+j.Dst.Name())
 	defer wait.End(ctx)
-	for began, poll := time.Now(), pause.NewPoll(watchEvery); ; {
-		left, err := j.behind(ctx)
+	for began, poll := time.Now(), pause.NewPoll(sourcePollInterval); ; {
+		left, err := j.describeBacklog(ctx)
 		if err != nil {
 			left = err.Error()
 		}
@@ -252,7 +252,7 @@ func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 		if err == nil && left == "" {
 			return Result{Detail: j.drainedText()}, nil
 		}
-		if time.Since(began) > drainWithin {
+		if time.Since(began) > drainTimeout {
 			if err == nil {
 				err = errors.New(left)
 			}
@@ -267,44 +267,44 @@ func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 // drainedText excepts the lost mirrors that a forced run has accepted.
 func (j *job) drainedText() string {
 	text := "everything is on " + j.Dst.Name()
-	recreated := xslices.Filter(j.p.Lanes, func(l Lane) bool { return !l.Moved && l.Seen.Reason == model.ReasonTargetLost })
-	if lost := slices.Concat(j.p.Hidden, xslices.SortedKeys(recreated, func(l Lane) string { return l.Topic })); len(lost) > 0 {
+	recreated := xslices.Filter(j.observed.Lanes, func(l Lane) bool { return !l.Moved && l.Seen.Reason == model.ReasonTargetLost })
+	if lost := slices.Concat(j.observed.Hidden, xslices.SortedKeys(recreated, func(l Lane) string { return l.Topic })); len(lost) > 0 {
 		text += ", except perhaps " + phrase.List(lost)
 	}
 	return text
 }
 
-// behind says what is not copied yet, "" when nothing is.
-func (j *job) behind(ctx context.Context) (string, error) {
-	of, err := j.sourceLanes(ctx)
+// describeBacklog says what is not copied yet, "" when nothing is.
+func (j *job) describeBacklog(ctx context.Context) (string, error) {
+	lanes, err := j.sourceLanes(ctx)
 	if err != nil {
 		return "", err
 	}
-	all, err := j.ends(ctx, of, false)
+	highWatermarks, err := j.listEndOffsets(ctx, lanes, false)
 	if err != nil {
 		return "", err
 	}
-	readable := all
+	readable := highWatermarks
 	if j.Link.Isolation != "read_uncommitted" {
-		if readable, err = j.ends(ctx, of, true); err != nil {
+		if readable, err = j.listEndOffsets(ctx, lanes, true); err != nil {
 			return "", err
 		}
 	}
 	stored := make(map[model.Lane]offsetsync.LaneState)
-	for id := range all {
+	for id := range highWatermarks {
 		if st, ok := j.View.Lane(id); ok {
 			stored[id] = st
 		}
 	}
 	landed, _ := replicator.Landed(ctx, j.Dst, stored)
 	var late, open []string
-	for id, end := range all {
+	for id, end := range highWatermarks {
 		name := fmt.Sprintf("%s/%d", id.Topic, id.Partition)
 		st, ok := landed[id]
 		switch {
 		case readable[id] < end:
 			open = append(open, name)
-		case ok && st.Cursor.Src >= end, !ok && end == 0 && slices.ContainsFunc(j.p.Lanes, func(l Lane) bool { return l.Lane == id }):
+		case ok && st.Cursor.Src >= end, !ok && end == 0 && slices.ContainsFunc(j.observed.Lanes, func(l Lane) bool { return l.Lane == id }):
 		default:
 			late = append(late, name)
 		}

@@ -30,9 +30,9 @@ func (s *Standby) recreatedKeys(ctx context.Context, lanes []Lane) (map[checkpoi
 	return out, nil
 }
 
-// keepLast replaces the committed offsets in recreated partitions with the last ones of the old topic, since the mirror holds
+// keepOldTopicOffsets replaces the committed offsets in recreated partitions with the last ones of the old topic, since the mirror holds
 // that topic's records.
-func keepLast(now, last checkpoint.Picture, recreated map[checkpoint.Key]bool) {
+func keepOldTopicOffsets(now, last checkpoint.Picture, recreated map[checkpoint.Key]bool) {
 	if len(recreated) == 0 {
 		return
 	}
@@ -61,18 +61,18 @@ func keepLast(now, last checkpoint.Picture, recreated map[checkpoint.Key]bool) {
 // recreatedSources returns the lanes whose source topic has no id and holds other records than were copied. A lane that cannot be
 // compared in time is not among them.
 func (s *Standby) recreatedSources(ctx context.Context, lanes []Lane) (out []*Lane) {
-	var named []*Lane
+	var withoutID []*Lane
 	var copies []replicator.Copy
 	for i := range lanes {
 		if l := &lanes[i]; l.Found && l.Led && l.Err == nil && l.State.Opening.Identity.Src.IsZero() && l.Seen.Reason != model.ReasonTargetLost {
-			named, copies = append(named, l), append(copies, replicator.CopyOf(l.Lane, l.State).Under(s.Rules))
+			withoutID, copies = append(withoutID, l), append(copies, replicator.CopyOf(l.Lane, l.State).Under(s.Rules))
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	for i, got := range replicator.CompareSources(ctx, s.Src, s.Dst, copies) {
 		if got.Recreated != "" {
-			out = append(out, named[i])
+			out = append(out, withoutID[i])
 		}
 	}
 	return out
@@ -80,16 +80,16 @@ func (s *Standby) recreatedSources(ctx context.Context, lanes []Lane) (out []*La
 
 // markRecreatedMirrors marks the lanes whose mirror has no id and is another topic than they copied to.
 func (s *Standby) markRecreatedMirrors(ctx context.Context, lanes []Lane) {
-	var named []*Lane
+	var withoutID []*Lane
 	var states []offsetsync.LaneState
 	for i := range lanes {
 		if l := &lanes[i]; l.Found && l.Led && l.State.Opening.Identity.Dst.IsZero() {
-			named, states = append(named, l), append(states, l.State)
+			withoutID, states = append(withoutID, l), append(states, l.State)
 		}
 	}
 	for i, got := range replicator.CompareMirrors(ctx, s.Dst, s.View.Terms(), states) {
 		if got.Recreated != "" {
-			named[i].stopAs(model.ReasonTargetLost)
+			withoutID[i].markStopped(model.ReasonTargetLost)
 		}
 	}
 }

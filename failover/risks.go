@@ -17,7 +17,7 @@ func risks(p Picture) []model.TopicRisk {
 // lagRisks is risks for the records after the lanes' cursors alone.
 func lagRisks(p Picture) []model.TopicRisk { return sumRisks(p, func(*Lane) int64 { return 0 }) }
 
-func sumRisks(p Picture, more func(*Lane) int64) []model.TopicRisk {
+func sumRisks(p Picture, adjust func(*Lane) int64) []model.TopicRisk {
 	out := []model.TopicRisk{}
 	for _, lanes := range byTopic(p.Lanes) {
 		if slices.ContainsFunc(lanes, func(l Lane) bool { return l.Moved && l.Seen.Reason.HidesLag() }) {
@@ -25,17 +25,17 @@ func sumRisks(p Picture, more func(*Lane) int64) []model.TopicRisk {
 		}
 		r := model.TopicRisk{Topic: lanes[0].Topic}
 		records, bytes, size := int64(0), int64(0), meanSize(lanes)
-		lag, known, late := 0.0, true, true
+		lag, known, lagKnown := 0.0, true, true
 		for _, l := range lanes {
 			n := l.Missing()
 			if n < 0 {
 				known = false
 				continue
 			}
-			records += n + more(&l)
+			records += n + adjust(&l)
 			bytes = records * size
 			if n > 0 {
-				lag, late = max(lag, l.leastLag()), late && l.Lag >= 0
+				lag, lagKnown = max(lag, l.leastLag()), lagKnown && l.Lag >= 0
 			}
 			if l.deleted() {
 				l.AsOf = p.At // nothing can have been written since
@@ -49,7 +49,7 @@ func sumRisks(p Picture, more func(*Lane) int64) []model.TopicRisk {
 			if size > 0 || records == 0 {
 				r.Bytes = &bytes
 			}
-			if late {
+			if lagKnown {
 				r.Seconds = &lag
 			} else if lag > 0 {
 				r.SecondsAtLeast = &lag

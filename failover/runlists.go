@@ -19,10 +19,10 @@ type runLists struct {
 	Unsealed []string             `json:"unsealed,omitempty"`
 }
 
-// recordOf returns the record of a run, after it has stored the lists that do not fit.
-func (h *Hold) recordOf(ctx context.Context, run model.FailoverRun) (stateRecord, error) {
+// prepareRecord returns the record of a run, after it has stored the lists that do not fit.
+func (h *Hold) prepareRecord(ctx context.Context, run model.FailoverRun) (stateRecord, error) {
 	rec := stateRecord{V: recordVersion, Run: run}
-	if whole, err := json.Marshal(rec); err != nil || len(whole) <= recordBytes {
+	if whole, err := json.Marshal(rec); err != nil || len(whole) <= maxRecordBytes {
 		return rec, err
 	}
 	lists, err := json.Marshal(runLists{run.Plan.RPO, run.Plan.Groups, run.Unsealed})
@@ -34,10 +34,10 @@ func (h *Hold) recordOf(ctx context.Context, run model.FailoverRun) (stateRecord
 	rec.Run.Plan.RPO = []model.TopicRisk{}
 	rec.Run.Plan.Groups = nil
 	rec.Run.Unsealed = nil
-	if bytes.Equal(bytes.Join(h.j.Kept(h.run, rec.Lists), nil), lists) {
+	if bytes.Equal(bytes.Join(h.journal.Kept(h.run, rec.Lists), nil), lists) {
 		return rec, nil
 	}
-	return rec, h.Keep(ctx, rec.Lists, slices.Collect(slices.Chunk(lists, recordBytes)))
+	return rec, h.Keep(ctx, rec.Lists, slices.Collect(slices.Chunk(lists, maxRecordBytes)))
 }
 
 // withListsLocked returns the run of a record, with the lists that were stored apart.

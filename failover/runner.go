@@ -53,20 +53,20 @@ type Runner struct {
 // error is that of the step, or says that the run was taken over or interrupted; the run then tells where it stands.
 func (r *Runner) Run(ctx context.Context, h *Hold, run model.FailoverRun, actions []Action) (model.FailoverRun, error) {
 	run.State, run.Host, run.Ended = model.RunRunning, Host(), time.Time{}
-	again := false // a step before was not done: all behind it build upon it
+	repeatRest := false // a step before was not done: all behind it build upon it
 	partly := false
 	for _, a := range actions {
 		s := run.Step(a.Name)
 		if s == nil {
 			return run, fmt.Errorf("run %s has no step %q: it was started by another release of lockstep", run.ID, a.Name)
 		}
-		if done := s.State == model.RunDone || s.State == model.RunSkipped; done && (!again || a.Once) {
+		if done := s.State == model.RunDone || s.State == model.RunSkipped; done && (!repeatRest || a.Once) {
 			continue
 		}
-		again = true
-		err := r.step(ctx, h, &run, s, a)
+		repeatRest = true
+		err := r.runStep(ctx, h, &run, s, a)
 		if err != nil {
-			return run, r.end(ctx, h, &run, err)
+			return run, r.finish(ctx, h, &run, err)
 		}
 		partly = partly || s.State == model.RunPartly
 	}
@@ -74,10 +74,10 @@ func (r *Runner) Run(ctx context.Context, h *Hold, run model.FailoverRun, action
 	if partly {
 		run.State = model.RunPartly
 	}
-	return run, r.end(ctx, h, &run, nil)
+	return run, r.finish(ctx, h, &run, nil)
 }
 
-func (r *Runner) step(ctx context.Context, h *Hold, run *model.FailoverRun, s *model.FailoverStep, a Action) error {
+func (r *Runner) runStep(ctx context.Context, h *Hold, run *model.FailoverRun, s *model.FailoverStep, a Action) error {
 	was := *s
 	before := was.State
 	s.State = model.RunRunning
@@ -117,11 +117,11 @@ func (r *Runner) step(ctx context.Context, h *Hold, run *model.FailoverRun, s *m
 	return r.save(ctx, h, run)
 }
 
-// saveTime bounds storing how a run ended when its context is over.
-const saveTime = 10 * time.Second
+// saveTimeout bounds storing how a run ended when its context is over.
+const saveTimeout = 10 * time.Second
 
-// end stores how the run ended. What ended it is the error, unless that cannot be stored.
-func (r *Runner) end(ctx context.Context, h *Hold, run *model.FailoverRun, err error) error {
+// finish stores how the run ended. What ended it is the error, unless that cannot be stored.
+func (r *Runner) finish(ctx context.Context, h *Hold, run *model.FailoverRun, err error) error {
 	run.Ended = time.Now()
 	switch {
 	case err == nil:
@@ -133,7 +133,7 @@ func (r *Runner) end(ctx context.Context, h *Hold, run *model.FailoverRun, err e
 	if errors.Is(err, ErrTaken) {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTimeout)
 	defer cancel()
 	return errors.Join(err, r.save(ctx, h, run))
 }

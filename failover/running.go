@@ -26,7 +26,7 @@ type Known struct {
 
 // FromNode builds the picture that Look would, from what a running node knows. It does no I/O.
 func (s *Standby) FromNode(k Known) Picture {
-	p := s.picture(nil)
+	p := s.storedState(nil)
 	p.Running, p.Source, p.Target, p.Groups, p.Lacks = true, k.Source, k.Target, k.Groups.Lasting().Rows, k.Lacks
 	p.Promotes = make(map[drift.Kind]drift.Outcome, len(k.Outcomes))
 	for kind, out := range k.Outcomes {

@@ -20,19 +20,19 @@ import (
 )
 
 const (
-	// sealFor bounds repeating seals that failed for a passing reason; what is left then, a resumed run seals.
-	sealFor      = 15 * time.Second
-	sealAgain    = 200 * time.Millisecond // doubles up to sealAgainMax
-	sealAgainMax = 2 * time.Second
-	// sealAll bounds one try at all partitions, termWithin taking the term for it.
-	sealAll    = 2 * time.Minute
-	termWithin = 30 * time.Second
+	// sealRetryFor bounds repeating seals that failed for a passing reason; what is left then, a resumed run seals.
+	sealRetryFor   = 15 * time.Second
+	sealBackoff    = 200 * time.Millisecond // doubles up to sealBackoffMax
+	sealBackoffMax = 2 * time.Second
+	// sealAttemptTimeout bounds one try at all partitions, termTimeout taking the term for it.
+	sealAttemptTimeout = 2 * time.Minute
+	termTimeout        = 30 * time.Second
 )
 
 // How long running nodes get to stop their lanes cleanly.
 const (
-	cleanWithin        = time.Second
-	cleanWithinPlanned = 5 * time.Second
+	cleanStopTimeout        = time.Second
+	cleanStopTimeoutPlanned = 5 * time.Second
 )
 
 // seal makes sure that nothing more is copied: it ends the lanes that have stopped cleanly, and seals the others.
@@ -43,7 +43,7 @@ func (j *job) seal(ctx context.Context, run *model.FailoverRun) (Result, error) 
 		return Result{Detail: "all lanes have ended"}, nil
 	}
 	began := time.Now()
-	t, err := j.take(ctx, run)
+	t, err := j.takeTerm(ctx, run)
 	if err != nil {
 		return Result{}, err
 	}
@@ -66,16 +66,16 @@ func (j *job) seal(ctx context.Context, run *model.FailoverRun) (Result, error) 
 
 // awaitCleanEnds waits briefly for the nodes, if any may be running, to store the clean ends of their lanes.
 func (j *job) awaitCleanEnds(ctx context.Context, since time.Time) {
-	if !j.p.copying() {
+	if !j.observed.linkRunning() {
 		return
 	}
-	limit := cleanWithin
-	if j.o.Planned {
-		limit = cleanWithinPlanned
+	limit := cleanStopTimeout
+	if j.opts.Planned {
+		limit = cleanStopTimeoutPlanned
 	}
 	ctx, cancel := context.WithDeadline(ctx, since.Add(limit))
 	defer cancel()
-	for lanes := j.p.Lanes; len(lanes) > 0 && ctx.Err() == nil; {
+	for lanes := j.observed.Lanes; len(lanes) > 0 && ctx.Err() == nil; {
 		changed := j.View.Changed()
 		l := &lanes[0]
 		if st, found := j.View.Lane(l.Lane); !found || st.Clean || replicator.Ended(st) || l.Seen.State == model.StateStopped {
@@ -91,24 +91,24 @@ func (j *job) awaitCleanEnds(ctx context.Context, since time.Time) {
 
 // writeSeals ends everything older than t on each partition, until all are sealed or time is over.
 func (j *job) writeSeals(ctx context.Context, run *model.FailoverRun, t model.Term, todo []replicator.Shutting) (Result, error) {
-	sealer := term.NewSealer(j.Dst, j.Link.Name, term.Options{Logger: j.Log, Way: j.p.Way, Timeout: sealAll})
+	sealer := term.NewSealer(j.Dst, j.Link.Name, term.Options{Logger: j.Log, Way: j.observed.Way, Timeout: sealAttemptTimeout})
 	began, lanes, last := time.Now(), slices.Clone(todo), map[kafka.Part]term.Outcome{}
 	wait := waiting.Begin(ctx, "the seals on cluster "+j.Dst.Name(), j.Dst.TopicsCause(topicsOf(todo)...))
 	defer wait.End(ctx)
-	for backoff := (pause.Backoff{First: sealAgain, Max: sealAgainMax}); ; {
+	for backoff := (pause.Backoff{First: sealBackoff, Max: sealBackoffMax}); ; {
 		out, err := replicator.Shut(ctx, j.Store, j.View, sealer, t, todo, time.Now())
 		if err != nil {
 			return Result{}, err
 		}
 		if w := sealer.Way(); w != term.WayUnknown {
-			j.p.Way = w
+			j.observed.Way = w
 		}
 		maps.Copy(last, out)
 		todo = slices.DeleteFunc(todo, func(s replicator.Shutting) bool {
 			return out[s.Part].Sealed() || errors.Is(out[s.Part].Err, term.ErrNoSeal)
 		})
-		final := !slices.ContainsFunc(todo, func(s replicator.Shutting) bool { return !denied(last[s.Part].Err) })
-		if len(todo) == 0 || final || time.Since(began) > sealFor || !backoff.Wait(ctx) {
+		allDenied := !slices.ContainsFunc(todo, func(s replicator.Shutting) bool { return !denied(last[s.Part].Err) })
+		if len(todo) == 0 || allDenied || time.Since(began) > sealRetryFor || !backoff.Wait(ctx) {
 			break
 		}
 		wait.Because(fmt.Sprintf("%s: %v", todo[0].Part, last[todo[0].Part].Err))
@@ -138,7 +138,7 @@ func denied(err error) bool { return errors.Is(err, term.ErrDenied) || errors.Is
 
 // unsettled are the lanes whose end is not stored yet.
 func (j *job) unsettled() (out []replicator.Shutting) {
-	for _, l := range j.p.Lanes {
+	for _, l := range j.observed.Lanes {
 		if st, found := j.View.Lane(l.Lane); !l.Moved && (!found || !replicator.Ended(st)) {
 			out = append(out, replicator.Shutting{Lane: l.Lane, Part: l.Part})
 		}
@@ -146,15 +146,15 @@ func (j *job) unsettled() (out []replicator.Shutting) {
 	return out
 }
 
-// take takes the newest term for this run.
-func (j *job) take(ctx context.Context, run *model.FailoverRun) (model.Term, error) {
+// takeTerm takes the newest term for this run.
+func (j *job) takeTerm(ctx context.Context, run *model.FailoverRun) (model.Term, error) {
 	return TakeTerm(ctx, j.Dst, j.Link.Name, j.View, j.Store, replicator.EndOwner(run.ID))
 }
 
 // TakeTerm takes the newest term of a link whose state is on cluster c, and stores it. Nothing is copied in it. Somebody who takes one
 // at the same moment has not seen yet that the link is ended, and sees it now.
 func TakeTerm(ctx context.Context, c *kafka.Cluster, link string, view *offsetsync.View, store *offsetsync.Store, owner string) (model.Term, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, termWithin, errors.New("the cluster returns no producer epoch; check that its transaction coordinators are available"))
+	ctx, cancel := context.WithTimeoutCause(ctx, termTimeout, errors.New("the cluster returns no producer epoch; check that its transaction coordinators are available"))
 	defer cancel()
 	for backoff := (pause.Backoff{First: 10 * time.Millisecond, Max: time.Second, Jitter: 0.5}); ; backoff.Wait(ctx) {
 		var last model.Term
@@ -185,19 +185,19 @@ func (j *job) settle(ctx context.Context, run *model.FailoverRun) (Result, error
 	if err != nil {
 		return res, err
 	}
-	run.Plan.RPO = risks(j.ended(ctx, run))
+	run.Plan.RPO = risks(j.observeAfterSettle(ctx, run))
 	// A promotion is not repeated for partitions that were sealed late. A restore has none.
 	if promote := run.Step(StepPromote); promote != nil && promote.State == model.RunDone {
-		return j.withFillers(ctx, run, res)
+		return j.appendFillers(ctx, run, res)
 	}
 	return res, nil
 }
 
-// ended is the picture with lanes as they stand now, against what the source held when the run began. Unless the run has waited for
+// observeAfterSettle is the picture with lanes as they stand now, against what the source held when the run began. Unless the run has waited for
 // the producers to stop, a source that responded to the plan is asked again.
-func (j *job) ended(ctx context.Context, run *model.FailoverRun) Picture {
+func (j *job) observeAfterSettle(ctx context.Context, run *model.FailoverRun) Picture {
 	frozen := j.Journal.Frozen(j.Link.Name, run.ID)
-	p := j.p
+	p := j.observed
 	p.Lanes = slices.Clone(p.Lanes)
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
@@ -208,9 +208,9 @@ func (j *job) ended(ctx context.Context, run *model.FailoverRun) Picture {
 			l.State = st
 		}
 	}
-	if !j.o.Planned && p.Source == nil {
+	if !j.opts.Planned && p.Source == nil {
 		p.At = time.Now()
-		j.sourceEnds(ctx, &p, j.askSource(ctx, &p, sourceParts(p.Lanes)))
+		j.applySourceEnds(ctx, &p, j.listSourceEnds(ctx, &p, sourceParts(p.Lanes)))
 	}
 	return p
 }
@@ -233,7 +233,7 @@ func (j *job) endLanes(ctx context.Context, run *model.FailoverRun) (Result, err
 			switch {
 			case i >= 0:
 				todo, t = append(todo, replicator.Ending{Shutting: s, End: seals[i].Marker + 1}), seals[i].Term
-			case len(seals) > 0 && (j.p.Way == term.WayNone || seals[len(seals)-1].Way == string(term.WayNone)):
+			case len(seals) > 0 && (j.observed.Way == term.WayNone || seals[len(seals)-1].Way == string(term.WayNone)):
 				todo, t = append(todo, replicator.Ending{Shutting: s, End: -1}), seals[len(seals)-1].Term
 			default:
 				unsealed++
@@ -242,12 +242,12 @@ func (j *job) endLanes(ctx context.Context, run *model.FailoverRun) (Result, err
 		errs := replicator.Final(ctx, j.Dst, j.Store, j.View, t, todo)
 		left := fmt.Sprintf("%s not sealed yet", phrase.Count(unsealed, "lane"))
 		if len(errs) == 0 && unsealed == 0 {
-			return Result{Detail: phrase.Count(len(j.p.Lanes), "lane")}, nil
+			return Result{Detail: phrase.Count(len(j.observed.Lanes), "lane")}, nil
 		}
 		if len(errs) == 0 {
 			return Result{Left: left}, nil
 		}
-		if try < 5 && pause.For(ctx, sealAgain) {
+		if try < 5 && pause.For(ctx, sealBackoff) {
 			continue
 		}
 		for id, err := range errs {

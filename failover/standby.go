@@ -59,39 +59,39 @@ type Standby struct {
 	Log   *slog.Logger
 }
 
-// copies returns the target's name of every source topic that the link copies or could: those with lanes, and those that it
+// mirrorNames returns the target's name of every source topic that the link copies or could: those with lanes, and those that it
 // has made. Whoever runs may open a lane that the state does not know yet.
-func (s *Standby) copies(topics []string) map[string]string {
-	of := s.Copies()
+func (s *Standby) mirrorNames(topics []string) map[string]string {
+	mirrors := s.Copies()
 	for _, id := range s.View.Lanes() {
 		if st, ok := s.View.Lane(id); ok {
-			of[id.Topic] = st.Opening.Identity.DstTopic
+			mirrors[id.Topic] = st.Opening.Identity.DstTopic
 		}
 	}
 	if len(topics) == 0 {
-		return of
+		return mirrors
 	}
 	out := make(map[string]string, len(topics))
 	for _, t := range topics {
-		if dst, ok := of[t]; ok {
+		if dst, ok := mirrors[t]; ok {
 			out[t] = dst
 		}
 	}
 	return out
 }
 
-// lanes returns every partition that the target has of the topics, as lanes, and the topics that could not be looked at.
-func (s *Standby) lanes(ctx context.Context, topics []string) (map[model.Lane]kafka.Part, kafka.Meta, error) {
-	copies := s.copies(topics)
+// mirrorPartitions returns every partition that the target has of the topics, as lanes, and the topics that could not be looked at.
+func (s *Standby) mirrorPartitions(ctx context.Context, topics []string) (map[model.Lane]kafka.Part, kafka.Meta, error) {
+	mirrors := s.mirrorNames(topics)
 	out := make(map[model.Lane]kafka.Part)
-	if len(copies) == 0 {
+	if len(mirrors) == 0 {
 		return out, kafka.Meta{}, nil // no names would ask for all topics
 	}
-	meta, err := s.Dst.Metadata(ctx, slices.Collect(maps.Values(copies))...)
+	meta, err := s.Dst.Metadata(ctx, slices.Collect(maps.Values(mirrors))...)
 	if err != nil {
 		return nil, meta, err
 	}
-	for src, dst := range copies {
+	for src, dst := range mirrors {
 		t := meta.Topics[dst]
 		if kafka.Transient(t.Err) && !errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
 			return nil, meta, fmt.Errorf("topic %s: %w", dst, t.Err) // it may exist, and would stay unsealed
@@ -103,14 +103,14 @@ func (s *Standby) lanes(ctx context.Context, topics []string) (map[model.Lane]ka
 	return out, meta, nil
 }
 
-// scope says which topics a promotion is about, without asking the source.
-func (s *Standby) scope(topics []string, meta kafka.Meta, dryRun bool) drift.Scope {
+// promotionScope says which topics a promotion is about, without asking the source.
+func (s *Standby) promotionScope(topics []string, meta kafka.Meta, dryRun bool) drift.Scope {
 	sc := drift.Scope{Link: s.Link, Order: &drift.Order{Topics: topics, Promote: true, DryRun: dryRun}}
 	if s.Applications != nil {
 		sc.Moved = s.Applications(topics)
 	}
 	moved := s.HandedOver()
-	for src, dst := range s.copies(topics) {
+	for src, dst := range s.mirrorNames(topics) {
 		if moved[src] {
 			sc.Orphans = append(sc.Orphans, dst)
 			continue

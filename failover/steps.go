@@ -34,49 +34,49 @@ const (
 // job is one failover under way, or planned.
 type job struct {
 	*Standby
-	o       model.FailoverOptions
-	p       Picture
-	hold    *Hold // nil in a plan
-	resumed bool
+	opts     model.FailoverOptions
+	observed Picture
+	hold     *Hold // nil in a plan
+	resumed  bool
 }
 
 // actions are the steps of a failover, in order.
 func (j *job) actions() []Action {
-	lanes := len(j.p.Lanes)
+	lanes := len(j.observed.Lanes)
 	var out []Action
 	if len(j.Hooks.BeforeFailover) > 0 {
 		out = append(out, j.hook(StepBefore, j.Hooks.BeforeFailover, true))
 	}
-	if j.o.Planned {
-		out = append(out, j.planned()...)
+	if j.opts.Planned {
+		out = append(out, j.plannedActions()...)
 	}
 	what := "link " + j.Link.Name
-	if len(j.o.Topics) > 0 {
-		what = phrase.Count(len(j.o.Topics), "topic") + " of " + what
+	if len(j.opts.Topics) > 0 {
+		what = phrase.Count(len(j.opts.Topics), "topic") + " of " + what
 	}
 	seals := "seals " + phrase.Count(lanes, "partition") + " of " + j.Dst.Name() + ", unless stopped cleanly"
-	if slices.ContainsFunc(j.p.Lacks, kafka.Lack.NoSeal) {
+	if slices.ContainsFunc(j.observed.Lacks, kafka.Lack.NoSeal) {
 		seals = "waits for late batches in " + phrase.Count(lanes, "partition") + " of " + j.Dst.Name() + ", which offers no seal"
 	}
 	out = append(out,
-		Action{Name: StepFreeze, Does: "records the offsets of " + phrase.Count(lanes, "lane") + " and " + phrase.Count(countGroups(j.p.Groups), "group"), Lanes: lanes, CanUndo: true, Do: j.freeze},
-		Action{Name: StepStop, Does: "stops " + what + ": records, offsets and configs", Lanes: lanes, CanUndo: true, Do: j.stop, Undo: j.goOn},
+		Action{Name: StepFreeze, Does: "records the offsets of " + phrase.Count(lanes, "lane") + " and " + phrase.Count(countGroups(j.observed.Groups), "group"), Lanes: lanes, CanUndo: true, Do: j.freeze},
+		Action{Name: StepStop, Does: "stops " + what + ": records, offsets and configs", Lanes: lanes, CanUndo: true, Do: j.stop, Undo: j.liftStop},
 		Action{Name: StepSeal, Does: seals, Lanes: lanes, Do: j.seal},
 		Action{Name: StepSettle, Does: "reads each lane's last copied offset from " + j.Dst.Name(), Lanes: lanes, Do: j.settle},
-		Action{Name: StepGroups, Does: "commits the offsets of " + phrase.Count(countGroups(j.p.Groups), "group"), Do: j.groups},
-		Action{Name: StepPromote, Does: "prepares " + j.Dst.Name() + " for clients: " + promotions(j.p.Promotes), Once: true, Do: j.promote})
+		Action{Name: StepGroups, Does: "commits the offsets of " + phrase.Count(countGroups(j.observed.Groups), "group"), Do: j.commitGroups},
+		Action{Name: StepPromote, Does: "prepares " + j.Dst.Name() + " for clients: " + promotionText(j.observed.Promotes), Once: true, Do: j.promote})
 	if len(j.Hooks.AfterFailover) > 0 {
 		out = append(out, j.hook(StepAfter, j.Hooks.AfterFailover, false))
 	}
 	return out
 }
 
-// promotions says in words what a promotion would change.
-func promotions(of map[drift.Kind]drift.Outcome) string {
+// promotionText says in words what a promotion would change.
+func promotionText(byKind map[drift.Kind]drift.Outcome) string {
 	names := map[drift.Kind]string{drift.Config: "topic config", drift.ACL: "ACL", drift.Quota: "quota"}
 	var out []string
 	for _, kind := range []drift.Kind{drift.Config, drift.ACL, drift.Quota} {
-		n := xslices.Count(of[kind].Items, func(i drift.Item) bool { return i.Does != "" && i.State != drift.Refused })
+		n := xslices.Count(byKind[kind].Items, func(i drift.Item) bool { return i.Does != "" && i.State != drift.Refused })
 		if n > 0 {
 			out = append(out, phrase.Count(n, names[kind]))
 		}
@@ -93,17 +93,17 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 		return Result{Detail: "already recorded when the run started"}, nil
 	}
 	if run.Step(StepDrain) != nil || run.Step(StepBefore) != nil { // minutes may have gone by, and topics have come
-		p, err := j.Look(ctx, j.o)
+		p, err := j.Look(ctx, j.opts)
 		if err != nil {
 			return Result{}, err
 		}
-		j.p = p
+		j.observed = p
 	}
-	if err := j.keepUncommitted(ctx, j.p.Groups); err != nil { // the inventory drops them once the link is stopped
+	if err := j.storeUncommitted(ctx, j.observed.Groups); err != nil { // the inventory drops them once the link is stopped
 		return Result{}, err
 	}
 	var all []Frozen
-	for _, l := range j.p.Lanes {
+	for _, l := range j.observed.Lanes {
 		all = append(all, Frozen{Topic: l.Topic, Partition: l.Partition, Src: l.State.Cursor.Src, Dst: l.State.Cursor.Dst, Readable: l.Readable})
 	}
 	return Result{Detail: phrase.Count(len(all), "lane")}, KeepAll(ctx, j.hold, keptFrozen, all)
@@ -127,27 +127,27 @@ func (j *job) stop(ctx context.Context, run *model.FailoverRun) (Result, error) 
 	return Result{}, nil
 }
 
-// goOn lifts the stop.
-func (j *job) goOn(ctx context.Context, run *model.FailoverRun) error {
+// liftStop lifts the stop.
+func (j *job) liftStop(ctx context.Context, run *model.FailoverRun) error {
 	return j.Store.PutStop(ctx, offsetsync.Stop{ID: run.ID, Lifted: true, At: time.Now()})
 }
 
-// promoted returns the mirrors that this run promotes, which are not those of earlier waves.
-func (j *job) promoted(meta kafka.Meta) []string {
-	return xslices.SortedKeys(j.scope(j.o.Topics, meta, true).Topics, func(t drift.Topic) string { return t.Dst })
+// promotedMirrors returns the mirrors that this run promotes, which are not those of earlier waves.
+func (j *job) promotedMirrors(meta kafka.Meta) []string {
+	return xslices.SortedKeys(j.promotionScope(j.opts.Topics, meta, true).Topics, func(t drift.Topic) string { return t.Dst })
 }
 
 // promote makes topics ready for work. What the target rejects is named and does not keep the run open: a retry cannot change it.
 func (j *job) promote(ctx context.Context, run *model.FailoverRun) (Result, error) {
-	_, meta, err := j.lanes(ctx, j.o.Topics)
+	_, meta, err := j.mirrorPartitions(ctx, j.opts.Topics)
 	if err != nil {
 		return Result{}, err
 	}
-	out := j.promotion(ctx, j.o, meta, false)
+	out := j.runPromotion(ctx, j.opts, meta, false)
 	var left, rejected, limits []string
 	// A cluster that applications were led away from may still deny them to write.
-	if on, err := acl.Fenced(ctx, j.Dst, j.promoted(meta)); err == nil && len(on) > 0 {
-		if err := acl.Unfence(ctx, j.Dst, on); err != nil {
+	if denying, err := acl.Fenced(ctx, j.Dst, j.promotedMirrors(meta)); err == nil && len(denying) > 0 {
+		if err := acl.Unfence(ctx, j.Dst, denying); err != nil {
 			left = append(left, "producers are still denied: "+err.Error())
 		}
 	}
@@ -172,11 +172,11 @@ func (j *job) promote(ctx context.Context, run *model.FailoverRun) (Result, erro
 		limits = append(limits, note)
 	}
 	if len(left) > 0 {
-		return j.withFillers(ctx, run, Result{Left: phrase.List(left)})
+		return j.appendFillers(ctx, run, Result{Left: phrase.List(left)})
 	}
-	detail := promotions(out)
+	detail := promotionText(out)
 	if len(rejected) > 0 {
 		detail += "; " + j.Dst.Name() + " rejects " + phrase.List(rejected)
 	}
-	return j.withFillers(ctx, run, Result{Detail: strings.Join(append([]string{detail}, limits...), "; ")})
+	return j.appendFillers(ctx, run, Result{Detail: strings.Join(append([]string{detail}, limits...), "; ")})
 }

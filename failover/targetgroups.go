@@ -13,9 +13,9 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// ownCommits corrects rows that take a commit of the running link for another client's: the link stored a newer base, and
+// recognizeOwnCommits corrects rows that take a commit of the running link for another client's: the link stored a newer base, and
 // committed it, between the reads of the bases and of the target.
-func (s *Standby) ownCommits(ctx context.Context, rows []checkpoint.Row) error {
+func (s *Standby) recognizeOwnCommits(ctx context.Context, rows []checkpoint.Row) error {
 	foreign := func(r checkpoint.Row) bool {
 		return r.State == checkpoint.StateMovedOnTarget || r.State == checkpoint.StateExistsOnTarget
 	}
@@ -58,8 +58,8 @@ func (s *Standby) readTargetGroups(ctx context.Context, names []string) checkpoi
 	}
 }
 
-// targetGroups reads from the target the groups that have committed offsets on the source which the plan does not write.
-func (s *Standby) targetGroups(ctx context.Context, p *Picture) checkpoint.Picture {
+// readUnplannedGroups reads from the target the groups that have committed offsets on the source which the plan does not write.
+func (s *Standby) readUnplannedGroups(ctx context.Context, p *Picture) checkpoint.Picture {
 	filter, err := s.Link.Groups.Filter()
 	if err != nil || !s.Link.Groups.Sync {
 		return checkpoint.Picture{}

@@ -88,7 +88,7 @@ func (s *Standby) CheckTarget(ctx context.Context, topics []string) (h TargetHea
 }
 
 func (s *Standby) checkTargetOnce(ctx context.Context, topics []string) TargetHealth {
-	mirrors := s.copies(topics)
+	mirrors := s.mirrorNames(topics)
 	for _, p := range s.View.Pauses() {
 		if p.Final {
 			delete(mirrors, p.Topic)
@@ -102,11 +102,11 @@ func (s *Standby) checkTargetOnce(ctx context.Context, topics []string) TargetHe
 		return TargetHealth{Err: err}
 	}
 	b := brokerStates{meta.Brokers, failed}
-	var weak []writtenPartition
+	var degraded []writtenPartition
 	add := func(role PartitionRole, name, topic string, written func(partition int32) bool) {
 		for _, p := range meta.Topics[topic].Parts {
 			if (b.inSync(p) < len(p.Replicas) || !b.responds(p.Leader)) && (written == nil || written(p.Partition)) {
-				weak = append(weak, writtenPartition{p, role, name, topic})
+				degraded = append(degraded, writtenPartition{p, role, name, topic})
 			}
 		}
 	}
@@ -118,7 +118,7 @@ func (s *Standby) checkTargetOnce(ctx context.Context, topics []string) TargetHe
 	add(RoleTransactions, transactionsTopic, transactionsTopic, func(p int32) bool {
 		return p == coordinatorPartition(term.TransactionalID(s.Link.Name), len(meta.Topics[transactionsTopic].Parts))
 	})
-	h := TargetHealth{Faults: b.faults(weak, s.minISRs(ctx, b, weak))}
+	h := TargetHealth{Faults: b.faults(degraded, s.minISRs(ctx, b, degraded))}
 	h.Faults = s.checkTransactionCoordinator(ctx, b, h.Faults, meta.Topics[transactionsTopic].Err)
 	h.NoController = h.OK() && s.Dst.LacksController(ctx, b.responding())
 	return h

@@ -90,8 +90,8 @@ func (j *Journal) uncommitted() (out []uncommitted, err error) {
 	return out, nil
 }
 
-// usable returns the offsets that are newer than their bases and can be translated. One beyond the copy is lowered to its end.
-func usable(offsets []uncommitted, in checkpoint.Input, filter checkpoint.Filter) (out []uncommitted) {
+// usableOffsets returns the offsets that are newer than their bases and can be translated. One beyond the copy is lowered to its end.
+func usableOffsets(offsets []uncommitted, in checkpoint.Input, filter checkpoint.Filter) (out []uncommitted) {
 	for _, u := range offsets {
 		base, m := in.Bases[u.Group][u.key()], in.Lanes[u.key()].Map
 		if m != nil && u.replaces(base) && filter.Excludes(u.Group) == "" {

@@ -17,7 +17,7 @@ import (
 // either shown to be on the target or named in a finding. Unsafe findings come first. It is the one judgement behind the plan,
 // status, drill, validate and the metric, and it is pure.
 func Judge(p Picture, o model.FailoverOptions) []model.Finding {
-	p.Groups = withoutIdleSuspicions(p.Groups)
+	p.Groups = withoutOverriddenSuspects(p.Groups)
 	v := &verdict{Picture: p, options: o, link: p.Link.Name, selects: selector(p.Link), index: make(map[string]int)}
 	if v.link == "" && len(p.Lanes) > 0 {
 		v.link = p.Lanes[0].Link
@@ -48,12 +48,12 @@ type verdict struct {
 	// leaderless are the lanes that checkTarget has named for lack of a leader.
 	leaderless map[string]bool
 
-	found []entry
+	found []draft
 	index map[string]int // of found, by entry.key
 }
 
-// entry is a finding in the making. Items with the same level, kind and key share one, with the text and remedy of the first.
-type entry struct {
+// draft is a finding in the making. Items with the same level, kind and key share one, with the text and remedy of the first.
+type draft struct {
 	kind   finding.Kind
 	key    string
 	noun   string // what an item is, such as "lane"
@@ -65,7 +65,7 @@ type entry struct {
 }
 
 // add notes a finding about an item, or about the link as a whole when item is "".
-func (v *verdict) add(e entry, item string) {
+func (v *verdict) add(e draft, item string) {
 	key := string(e.kind.Level) + "\x00" + e.kind.Name + "\x00" + e.key
 	i, ok := v.index[key]
 	if !ok {
@@ -91,7 +91,7 @@ func (v *verdict) findings() []model.Finding {
 			f.Detail = fmt.Sprintf("%s (%s) %s", phrase.Count(n, e.noun), phrase.ListUpTo(namedItems, e.items), e.text)
 		}
 		if e.kind.Level == model.LevelUnsafe && e.needsSource && v.Source != nil {
-			f.Remedy, f.Advice = e.remedy.Prefixed("once the source is back: ").And(v.force("without it, ")).Fields()
+			f.Remedy, f.Advice = e.remedy.Prefixed("once the source is back: ").And(v.forceAdvice("without it, ")).Fields()
 		}
 		out = append(out, f)
 	}
@@ -107,7 +107,7 @@ func (v *verdict) findings() []model.Finding {
 	return out
 }
 
-func (v *verdict) force(before string) model.Advice {
+func (v *verdict) forceAdvice(before string) model.Advice {
 	return v.command(model.CmdForce).In(before, " accepts it")
 }
 
@@ -134,10 +134,10 @@ func (v *verdict) covers(topic string) bool {
 // checkLink judges what concerns the link as a whole, and says how recent the knowledge of the source is.
 func (v *verdict) checkLink() {
 	add := func(kind finding.Kind, text string, remedy model.Advice) {
-		v.add(entry{kind: kind, text: text, remedy: remedy}, "")
+		v.add(draft{kind: kind, text: text, remedy: remedy}, "")
 	}
 	if v.Link.StopAt != "" {
-		add(finding.StopAt, "the link has stop_at "+v.Link.StopAt+": later records are not copied", v.force("remove stop_at from the link; or "))
+		add(finding.StopAt, "the link has stop_at "+v.Link.StopAt+": later records are not copied", v.forceAdvice("remove stop_at from the link; or "))
 	}
 	if len(v.Lanes) == 0 && len(v.Hidden) == 0 {
 		add(finding.NoTopics, "the target has no topic of this link", model.CmdValidate.With().In("", " shows what the link selects"))
@@ -151,14 +151,14 @@ func (v *verdict) checkLink() {
 	case v.Source != nil && !oldest.IsZero():
 		add(finding.SourceDown, fmt.Sprintf("the source does not answer; its ends were seen last at %s, and what was written to it later is not counted", timeText(oldest)), nil)
 	}
-	if v.Source == nil && !v.Reported.IsZero() && !v.copying() {
-		v.add(entry{kind: finding.NotRunning, text: "no lockstep node has reported on this link since " + timeText(v.Reported), remedy: model.CmdRun.With().In("", " resumes copying")}, "")
+	if v.Source == nil && !v.Reported.IsZero() && !v.linkRunning() {
+		v.add(draft{kind: finding.NotRunning, text: "no lockstep node has reported on this link since " + timeText(v.Reported), remedy: model.CmdRun.With().In("", " resumes copying")}, "")
 	}
 	if v.Inventory.Topics == nil {
 		add(finding.NotListed, "no list of the source's topics and groups is stored, so this plan cannot name those that never reached the target", nil)
 	}
 	if v.Unlisted != nil {
-		v.add(entry{kind: finding.ListingFailed, remedy: v.command(model.CmdFailoverPlan).In("", " lists them again"),
+		v.add(draft{kind: finding.ListingFailed, remedy: v.command(model.CmdFailoverPlan).In("", " lists them again"),
 			text: fmt.Sprintf("the source's topics and groups could not be listed (%v), so those created since lockstep last stored them are not named", v.Unlisted)}, "")
 	}
 }
@@ -201,8 +201,10 @@ func (p *Picture) PauseOf(topic string) (model.Pause, bool) {
 // runningFor is how long after its last report a link still counts as running. Nodes report at least every ten seconds.
 const runningFor = 30 * time.Second
 
-// copying reports whether a lockstep node runs the link.
-func (p *Picture) copying() bool { return p.Running || !p.Silent && p.At.Sub(p.Reported) < runningFor }
+// linkRunning reports whether a lockstep node runs the link.
+func (p *Picture) linkRunning() bool {
+	return p.Running || !p.Silent && p.At.Sub(p.Reported) < runningFor
+}
 
 func timeText(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 

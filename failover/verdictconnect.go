@@ -39,7 +39,7 @@ func (s *Standby) findConnectOffsets(ctx context.Context, o model.FailoverOption
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	lanes, meta, listErr := s.lanes(ctx, nil)
+	lanes, meta, listErr := s.mirrorPartitions(ctx, nil)
 	led := slices.DeleteFunc(slices.Collect(maps.Values(lanes)), func(p kafka.Part) bool {
 		m, _ := meta.Topics[p.Topic].Part(p.Partition)
 		return m.Leader < 0 // it has a finding of its own
@@ -84,7 +84,7 @@ func (c connectOffsets) findings(p *Picture, o model.FailoverOptions, writtenSin
 		case c.separates(p, o.Topics, topic):
 			separated = append(separated, topic)
 		case o.Planned:
-		case complete.Equal(p.At) && !p.copying(): // no record is missing, and no later offset will arrive
+		case complete.Equal(p.At) && !p.linkRunning(): // no record is missing, and no later offset will arrive
 		case !complete.IsZero() && p.Source != nil && !writtenSince(c.topics[topic], complete.Add(-clockMargin)):
 		default:
 			ahead = append(ahead, topic)
@@ -140,9 +140,9 @@ func (c connectOffsets) completeUpTo(p *Picture) time.Time {
 	return at
 }
 
-// sinksOff returns a test for the groups that groups.connect_sinks leaves out. A failover ignores what was stored of them earlier,
+// excludedSinks returns a test for the groups that groups.connect_sinks leaves out. A failover ignores what was stored of them earlier,
 // since the target may have its own sinks of those names.
-func sinksOff(link config.Link) func(group string) bool {
+func excludedSinks(link config.Link) func(group string) bool {
 	filter, err := link.Groups.Filter()
 	if err != nil {
 		return func(string) bool { return false } // a loaded configuration has valid patterns
@@ -160,7 +160,7 @@ func sinksOff(link config.Link) func(group string) bool {
 
 // addOfGroup adds a finding about a group's offsets on the target. Where the group may be the target's own, it names the key
 // that ends its sync.
-func (v *verdict) addOfGroup(group string, e entry, item string) {
+func (v *verdict) addOfGroup(group string, e draft, item string) {
 	if filter, err := v.Link.Groups.Filter(); err == nil && filter.SyncsAsSink(group) {
 		e.key += " sink"
 		e.remedy = e.remedy.And(model.Say("if the target has its own Connect cluster with such a sink, set groups.connect_sinks: false instead"))

@@ -31,7 +31,7 @@ type groupOffset struct {
 // checkGroups accounts for every group of the source.
 func (v *verdict) checkGroups() {
 	if v.Link.Name != "" && !v.Link.Groups.Sync {
-		v.add(entry{kind: finding.GroupsOff, text: "groups.sync is false: no committed offsets are synced, and consumers start where their auto.offset.reset says"}, "")
+		v.add(draft{kind: finding.GroupsOff, text: "groups.sync is false: no committed offsets are synced, and consumers start where their auto.offset.reset says"}, "")
 	}
 	v.checkListing()
 	lanes := make(map[checkpoint.Key]*Lane, len(v.Lanes))
@@ -40,18 +40,18 @@ func (v *verdict) checkGroups() {
 	}
 	if v.options.Suspect == "" {
 		for _, name := range suspects(v.Groups) {
-			v.add(entry{kind: finding.GroupSuspect, noun: "group", text: "with a committed offset that moved far back or was deleted on the source, which no operator has accepted",
+			v.add(draft{kind: finding.GroupSuspect, noun: "group", text: "with a committed offset that moved far back or was deleted on the source, which no operator has accepted",
 				remedy: v.command(model.CmdHoldSuspects).In("", " keeps the earlier offset, --suspect follow takes the new one")}, name)
 		}
 	}
 	if v.Link.Name == "" || v.Link.Groups.Sync {
-		for of := range eachGroupOf(v.groupOffsets(lanes)) {
-			v.checkGroup(of, lanes)
+		for offsets := range eachGroupOf(v.groupOffsets(lanes)) {
+			v.checkGroup(offsets, lanes)
 		}
 	}
 	for _, r := range v.Groups {
 		if strings.Contains(r.Detail, checkpoint.MetadataDropped) {
-			v.add(entry{kind: finding.MetadataDropped, noun: "group", text: "without commit metadata on the target, where offsets do not map one to one: finished work may be repeated"}, r.Group)
+			v.add(draft{kind: finding.MetadataDropped, noun: "group", text: "without commit metadata on the target, where offsets do not map one to one: finished work may be repeated"}, r.Group)
 		}
 	}
 	v.checkTransactions()
@@ -65,10 +65,10 @@ func (v *verdict) checkListing() {
 	}
 	switch {
 	case why != "" && v.Inventory.Groups == nil && len(v.Groups) == 0 && v.Link.Groups.Sync:
-		v.add(entry{kind: finding.GroupsUnread, text: "the source's groups have never been read, so consumers start where their auto.offset.reset says: " + why,
+		v.add(draft{kind: finding.GroupsUnread, text: "the source's groups have never been read, so consumers start where their auto.offset.reset says: " + why,
 			remedy: model.CmdValidate.With().In("", " names missing ACLs").And(model.Say("groups.sync: false does without groups")), needsSource: true}, "")
 	case why != "":
-		v.add(entry{kind: finding.GroupsStale, text: fmt.Sprintf("not all groups of the source can be read (%s): they resume at the offsets that were synced last", why)}, "")
+		v.add(draft{kind: finding.GroupsStale, text: fmt.Sprintf("not all groups of the source can be read (%s): they resume at the offsets that were synced last", why)}, "")
 	}
 	filter, err := v.Link.Groups.Filter()
 	if err != nil {
@@ -78,23 +78,23 @@ func (v *verdict) checkListing() {
 		switch g, why := v.Inventory.Groups[name], filter.Excludes(name); {
 		case strings.HasPrefix(name, "lockstep."):
 		case filter.RenamedSink(name): // only a link that has synced it has stored it
-			v.add(entry{kind: finding.SinkRenamed, noun: "group", text: "no longer synced, because the link renames the config topic of Kafka Connect: older offsets may remain on the target",
+			v.add(draft{kind: finding.SinkRenamed, noun: "group", text: "no longer synced, because the link renames the config topic of Kafka Connect: older offsets may remain on the target",
 				remedy: model.Say("if that Connect cluster fails over, set groups.connect_sinks: true; if not, set it to false, and delete those offsets on the target")}, name)
 		case why != "":
-			v.add(entry{kind: finding.GroupExcluded, key: why, noun: "group", text: "not synced (" + why + "): on the target, auto.offset.reset decides where to start"}, name)
+			v.add(draft{kind: finding.GroupExcluded, key: why, noun: "group", text: "not synced (" + why + "): on the target, auto.offset.reset decides where to start"}, name)
 		case g.Type != "":
-			v.add(entry{kind: finding.GroupUnsupported, key: string(g.Type), noun: "group",
+			v.add(draft{kind: finding.GroupUnsupported, key: string(g.Type), noun: "group",
 				text: "of type " + string(g.Type) + ", without committed offsets that could be synced: on the target, the group's reset policy decides where to start"}, name)
-		case g.equal(SourceGroup{}) && !v.planned(name) && (v.Link.Name == "" || v.Link.Groups.Sync):
-			v.add(entry{kind: finding.GroupUnreadable, noun: "group", text: "never read from the source: on the target, auto.offset.reset decides where to start",
+		case g.equal(SourceGroup{}) && !v.hasPlannedRow(name) && (v.Link.Name == "" || v.Link.Groups.Sync):
+			v.add(draft{kind: finding.GroupUnreadable, noun: "group", text: "never read from the source: on the target, auto.offset.reset decides where to start",
 				remedy: model.CmdShowGroup.With(checkpoint.GroupArgument(name), v.link).In("", " has the cause").And(model.Say("groups.exclude excludes the group")), needsSource: true}, name)
 		}
 	}
 }
 
-// planned reports whether a committed offset of the group is known, or the link's last pass had none to sync. A group that was
+// hasPlannedRow reports whether a committed offset of the group is known, or the link's last pass had none to sync. A group that was
 // excluded until a moment ago is empty in the inventory, like one that cannot be read.
-func (v *verdict) planned(group string) bool {
+func (v *verdict) hasPlannedRow(group string) bool {
 	i, found := slices.BinarySearchFunc(v.Groups, group, func(r checkpoint.Row, name string) int { return cmp.Compare(r.Group, name) })
 	return found && (v.Groups[i].Topic != "" || v.Running && (v.Groups[i].State == checkpoint.StateExcluded || v.Groups[i].State == checkpoint.StateNoMirroredTopics))
 }
@@ -123,10 +123,10 @@ func (v *verdict) groupOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 			i, planned := at[id{name, s.key()}]
 			switch {
 			case !planned:
-				i, all = len(all), append(all, v.unplanned(name, s))
+				i, all = len(all), append(all, v.unplannedOffset(name, s))
 			case all[i].state == checkpoint.StateSuspectSource:
 				continue // it has its own finding
-			case !overwritten(all[i].state) && (v.copying() || v.Source != nil):
+			case !overwritten(all[i].state) && (v.linkRunning() || v.Source != nil):
 				continue // lockstep syncs it, so the row is newer than the inventory
 			}
 			o := &all[i]
@@ -139,8 +139,8 @@ func (v *verdict) groupOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 		}
 	}
 	all = slices.DeleteFunc(all, func(o groupOffset) bool { return !v.covers(o.Topic) || slices.Contains(v.FailedOver, o.Topic) })
-	off := sinksOff(v.Link) // the inventory may be older than the configuration
-	all = slices.DeleteFunc(all, func(o groupOffset) bool { return off(o.group) })
+	sinkExcluded := excludedSinks(v.Link) // the inventory may be older than the configuration
+	all = slices.DeleteFunc(all, func(o groupOffset) bool { return sinkExcluded(o.group) })
 	all = slices.DeleteFunc(all, func(o groupOffset) bool { // the source has no offset left that the target's could differ from
 		return o.target >= 0 && lanes[o.Key] != nil && lanes[o.Key].deleted()
 	})
@@ -153,24 +153,24 @@ func overwritten(s checkpoint.State) bool {
 	return s == checkpoint.StateMovedOnTarget || s == checkpoint.StateExistsOnTarget || s == checkpoint.StateActiveOnTarget || s == checkpoint.StateTypeConflict
 }
 
-// unplanned returns a committed offset that the failover does not write, with what the target has in its place.
-func (v *verdict) unplanned(group string, s SourceOffset) groupOffset {
+// unplannedOffset returns a committed offset that the failover does not write, with what the target has in its place.
+func (v *verdict) unplannedOffset(group string, s SourceOffset) groupOffset {
 	o := groupOffset{group: group, Key: s.key(), source: s.Offset, target: -1, state: s.State}
-	theirs, exists := v.TargetGroups.Groups[group]
+	onTarget, exists := v.TargetGroups.Groups[group]
 	key := checkpoint.Key{Topic: v.Link.TargetTopic(s.Topic), Partition: s.Partition}
-	if c, ok := theirs.Offsets[key]; ok {
+	if c, ok := onTarget.Offsets[key]; ok {
 		o.target = c.Offset
-		if theirs.Protocol != "" || !theirs.Idle() {
+		if onTarget.Protocol != "" || !onTarget.Idle() {
 			o.committer = checkpoint.MaybeMember
 		}
 	}
 	o.unknown = v.Running // a node reads from the target only the groups of its last pass
-	switch err := cmp.Or(v.TargetGroups.Failed[group], theirs.Unstable[key]); {
+	switch err := cmp.Or(v.TargetGroups.Failed[group], onTarget.Unstable[key]); {
 	case err != nil:
 		o.state, o.unknown, o.detail = checkpoint.StateTargetUnreadable, true, err.Error() // its offset there may be ahead
-	case exists && !theirs.Idle() && s.State != checkpoint.StateTypeConflict:
+	case exists && !onTarget.Idle() && s.State != checkpoint.StateTypeConflict:
 		o.state = checkpoint.StateActiveOnTarget
-	case o.state != checkpoint.StateActiveOnTarget && (o.state != "" || v.copying()):
+	case o.state != checkpoint.StateActiveOnTarget && (o.state != "" || v.linkRunning()):
 	case o.target >= 0:
 		o.state = checkpoint.StateExistsOnTarget
 	default:
@@ -197,11 +197,11 @@ func eachGroupOf(all []groupOffset) func(func([]groupOffset) bool) {
 func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*Lane) {
 	name := offsets[0].group
 	var skips, deleted, uncopied, holes int64
-	var skipping, unplaced *groupOffset
+	var skipping, unsynced *groupOffset
 	var deletedIn *Lane
 	for i := range offsets {
 		o, l := &offsets[i], lanes[offsets[i].Key]
-		if o.state == checkpoint.StatePending && o.target < 0 && v.Source == nil && v.copying() {
+		if o.state == checkpoint.StatePending && o.target < 0 && v.Source == nil && v.linkRunning() {
 			o.state = "" // the running link commits it as soon as it may
 		}
 		switch o.state {
@@ -213,22 +213,22 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 			continue
 		case checkpoint.StateLaneHeld, checkpoint.StateNotYetCopied, "":
 			if o.target < 0 && !o.unknown { // the lane's own finding says whether that is more than lag
-				v.add(entry{kind: finding.GroupWaiting, noun: "group", text: "with committed offsets that are not on the target yet: auto.offset.reset decides where to start in those partitions"}, name)
+				v.add(draft{kind: finding.GroupWaiting, noun: "group", text: "with committed offsets that are not on the target yet: auto.offset.reset decides where to start in those partitions"}, name)
 			}
 			continue
 		default:
 		}
 		if o.unknown {
-			v.add(entry{kind: finding.GroupUnknown, noun: "group", remedy: v.unknownRemedy(name),
+			v.add(draft{kind: finding.GroupUnknown, noun: "group", remedy: v.unknownRemedy(name),
 				text: strings.TrimSuffix("with committed offsets on the target that are not known: "+o.detail, ": ")}, name)
 			continue
 		}
 		if o.skips > 0 && o.committer == checkpoint.Member {
-			v.add(entry{kind: finding.GroupReadAhead, noun: "group", text: "with consumers that have read ahead on the target: their committed offsets stay"}, name)
+			v.add(draft{kind: finding.GroupReadAhead, noun: "group", text: "with consumers that have read ahead on the target: their committed offsets stay"}, name)
 			continue
 		}
-		if o.target < 0 && unplaced == nil {
-			unplaced = o
+		if o.target < 0 && unsynced == nil {
+			unsynced = o
 		}
 		if skips += o.skips; o.skips > 0 && skipping == nil {
 			skipping = o
@@ -238,13 +238,13 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		}
 		holes += l.inHoles(o.source)
 		if unmapped(l, o.source) {
-			v.add(entry{kind: finding.GroupUnmapped, noun: "group",
+			v.add(draft{kind: finding.GroupUnmapped, noun: "group",
 				text: "before the offset map of an adopted topic: consumers resume at the mirror's log start and read records again"}, fmt.Sprintf("%s in %s", name, o.Key))
 		}
 		switch h, missing := v.missingHead(l); {
 		case !missing || o.source >= h.to || l.Expires && o.source < h.from:
 		case h.asSource:
-			v.add(entry{kind: finding.GroupBeforeStart, key: "as source", noun: "group", text: "that the target deleted while it was the source"},
+			v.add(draft{kind: finding.GroupBeforeStart, key: "as source", noun: "group", text: "that the target deleted while it was the source"},
 				fmt.Sprintf("%s skips %s", name, phrase.Count(int(h.to-max(o.source, h.from)), "offset")))
 		case h.deleted:
 			deleted, deletedIn = deleted+h.to-max(o.source, h.from), l
@@ -252,23 +252,23 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 			uncopied += h.to - max(o.source, h.from)
 		}
 	}
-	if unplaced != nil {
-		v.addOfGroup(name, entry{kind: finding.GroupNotSynced, key: string(unplaced.state), noun: "group", remedy: v.groupRemedy(unplaced), needsSource: unplaced.state != checkpoint.StateActiveOnTarget,
-			text: "without a committed offset on the target (" + string(unplaced.state) + "): auto.offset.reset would decide where to start, and may skip records"}, fmt.Sprintf("%s in %s", name, unplaced.Key))
+	if unsynced != nil {
+		v.addOfGroup(name, draft{kind: finding.GroupNotSynced, key: string(unsynced.state), noun: "group", remedy: v.groupRemedy(unsynced), needsSource: unsynced.state != checkpoint.StateActiveOnTarget,
+			text: "without a committed offset on the target (" + string(unsynced.state) + "): auto.offset.reset would decide where to start, and may skip records"}, fmt.Sprintf("%s in %s", name, unsynced.Key))
 	}
 	if skipping != nil {
-		v.addOfGroup(name, entry{kind: finding.GroupSkips, noun: "group", text: "after a failover: the committed offset on the target is ahead of the source's",
+		v.addOfGroup(name, draft{kind: finding.GroupSkips, noun: "group", text: "after a failover: the committed offset on the target is ahead of the source's",
 			remedy: v.skipRemedy(skipping, lanes[skipping.Key], offsets)}, fmt.Sprintf("%s skips %s", name, phrase.Count(int(skips), "record")))
 	}
 	if deletedIn != nil {
-		v.add(entry{kind: finding.GroupRecordsDeleted, noun: "group", text: "that the source still has and the mirror has deleted", needsSource: true,
+		v.add(draft{kind: finding.GroupRecordsDeleted, noun: "group", text: "that the source still has and the mirror has deleted", needsSource: true,
 			remedy: model.CmdRebuild.On(deletedIn.Lane).In("let the group catch up, or ", "")}, fmt.Sprintf("%s skips %s", name, phrase.Count(int(deleted), "offset")))
 	}
 	if holes > 0 { // the hole's own finding decides the verdict
-		v.add(entry{kind: finding.GroupBeforeHole, noun: "group", text: "that the adopted copy lacks"}, fmt.Sprintf("%s skips %s", name, phrase.Count(holes, "record")))
+		v.add(draft{kind: finding.GroupBeforeHole, noun: "group", text: "that the adopted copy lacks"}, fmt.Sprintf("%s skips %s", name, phrase.Count(holes, "record")))
 	}
 	if uncopied > 0 {
-		v.add(entry{kind: finding.GroupBeforeStart, noun: "group", text: "that were never copied, because the lane was started at a later offset"},
+		v.add(draft{kind: finding.GroupBeforeStart, noun: "group", text: "that were never copied, because the lane was started at a later offset"},
 			fmt.Sprintf("%s skips %s", name, phrase.Count(int(uncopied), "offset")))
 	}
 }
@@ -283,13 +283,13 @@ func (v *verdict) checkActive(o *groupOffset) bool {
 	case !o.unknown && (o.target < 0 || o.skips > 0 && o.committer != checkpoint.MaybeMember):
 		return false
 	case o.skips > 0:
-		v.add(entry{kind: finding.GroupAhead, noun: "group", text: "with members on the target, ahead of the source: it is not known whether they read or skipped the records between",
+		v.add(draft{kind: finding.GroupAhead, noun: "group", text: "with members on the target, ahead of the source: it is not known whether they read or skipped the records between",
 			remedy: model.CmdShowGroup.With(checkpoint.GroupArgument(o.group), v.link).In("", " has the offsets")}, o.group)
 	case o.blocked:
-		v.addOfGroup(o.group, entry{kind: finding.GroupBlocked, noun: "group", text: "with members on the target, where newer offsets cannot be committed: a failover would be incomplete",
+		v.addOfGroup(o.group, draft{kind: finding.GroupBlocked, noun: "group", text: "with members on the target, where newer offsets cannot be committed: a failover would be incomplete",
 			remedy: model.Say(stopMembers)}, o.group)
 	default:
-		v.add(entry{kind: finding.GroupActive, noun: "group", text: "with members on the target: what they commit there stays"}, o.group)
+		v.add(draft{kind: finding.GroupActive, noun: "group", text: "with members on the target: what they commit there stays"}, o.group)
 	}
 	return true
 }
@@ -303,7 +303,7 @@ func (v *verdict) groupRemedy(o *groupOffset) model.Advice {
 	switch {
 	case o.state == checkpoint.StateActiveOnTarget:
 		return model.Say(stopMembers)
-	case !v.copying():
+	case !v.linkRunning():
 		return model.CmdRun.With().In("", " syncs it")
 	case o.state == checkpoint.StateTypeConflict:
 		return show.Prefixed(checkpoint.Remedy(o.state, v.link, o.group) + "; ")
@@ -328,7 +328,7 @@ func (v *verdict) skipRemedy(o *groupOffset, l *Lane, group []groupOffset) model
 // for one partition alone.
 func (v *verdict) rewindCommand(o *groupOffset, l *Lane, alone bool) model.Advice {
 	filter, err := v.Link.Groups.Filter()
-	if err != nil || l == nil || l.State.Map == nil || !alone && v.Source == nil && v.copying() {
+	if err != nil || l == nil || l.State.Map == nil || !alone && v.Source == nil && v.linkRunning() {
 		return checkpoint.Summary{Group: o.group}.Advice(checkpoint.StateMovedOnTarget, v.link)
 	}
 	to := max(l.State.Map.Translate(o.source).Offset, l.TargetStart)
@@ -353,7 +353,7 @@ func (v *verdict) checkTransactions() {
 		planned = model.Say("a planned failover (--planned) avoids that")
 	}
 	for _, topic := range topics {
-		v.add(entry{kind: finding.TransactionalTopics, noun: "topic", remedy: planned,
+		v.add(draft{kind: finding.TransactionalTopics, noun: "topic", remedy: planned,
 			text: "written in transactions: exactly-once does not carry over an unplanned failover, and a transaction can be on the target in part"}, topic)
 	}
 	for name, g := range v.Inventory.Groups {
@@ -363,23 +363,23 @@ func (v *verdict) checkTransactions() {
 	}
 	slices.Sort(apps)
 	for _, name := range apps {
-		v.add(entry{kind: finding.StreamsRepeats, noun: "Kafka Streams application",
+		v.add(draft{kind: finding.StreamsRepeats, noun: "Kafka Streams application",
 			text: "would process some input again after an unplanned failover, also with exactly_once_v2: counts and sums can come out too high"}, name)
 	}
 }
 
-// withoutIdleSuspicions leaves a suspect offset unjudged if another client has committed on the target: that commit stays,
+// withoutOverriddenSuspects leaves a suspect offset unjudged if another client has committed on the target: that commit stays,
 // whatever an operator decides about the source's.
-func withoutIdleSuspicions(rows []checkpoint.Row) []checkpoint.Row {
-	idle := func(r checkpoint.Row) bool {
+func withoutOverriddenSuspects(rows []checkpoint.Row) []checkpoint.Row {
+	overridden := func(r checkpoint.Row) bool {
 		return r.State == checkpoint.StateSuspectSource && r.Base.Suspect != nil && r.Target >= 0 && r.Target != r.Base.Next &&
 			!slices.ContainsFunc(r.Base.Was, func(s checkpoint.Stamped) bool { return s.Offset == r.Target })
 	}
-	if !slices.ContainsFunc(rows, idle) {
+	if !slices.ContainsFunc(rows, overridden) {
 		return rows
 	}
 	return xslices.Map(rows, func(r checkpoint.Row) checkpoint.Row {
-		if idle(r) {
+		if overridden(r) {
 			r.State, r.Source = checkpoint.StateMovedOnTarget, r.Base.Source
 		}
 		return r

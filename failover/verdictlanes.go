@@ -24,7 +24,7 @@ func (v *verdict) checkLanes() {
 			v.checkGaps(l)
 		}
 		if l.Readable < 0 && !l.Extra && !l.deleted() {
-			v.add(entry{kind: finding.EndUnknown, noun: "lane", text: "without a known end offset on the source: how much is missing is not known"}, l.name())
+			v.add(draft{kind: finding.EndUnknown, noun: "lane", text: "without a known end offset on the source: how much is missing is not known"}, l.name())
 		}
 	}
 }
@@ -32,7 +32,7 @@ func (v *verdict) checkLanes() {
 // newerThanInventory reports whether a running node has just started a lane, and has not stored its partition in the inventory yet.
 func (v *verdict) newerThanInventory(l *Lane) bool {
 	return v.Running && v.Inventory.Topics != nil && int(l.Partition) >= v.Inventory.Topics[l.Topic].Partitions &&
-		(l.Seen.Since.IsZero() || v.At.Sub(l.Seen.Since) < newFor)
+		(l.Seen.Since.IsZero() || v.At.Sub(l.Seen.Since) < newTopicGrace)
 }
 
 func (l *Lane) name() string { return fmt.Sprintf("%s/%d", l.Topic, l.Partition) }
@@ -40,7 +40,7 @@ func (l *Lane) name() string { return fmt.Sprintf("%s/%d", l.Topic, l.Partition)
 // checkState judges why a lane is not at the source's end offset. It reports whether the lane's offset map can be relied on.
 func (v *verdict) checkState(l *Lane, recent bool) bool {
 	unsafe := func(kind finding.Kind, key, text string, remedy model.Advice) {
-		v.add(entry{kind: kind, key: key, noun: "lane", text: text, remedy: remedy, needsSource: kind != finding.NoLeader && kind != finding.CursorUnknown}, l.name())
+		v.add(draft{kind: kind, key: key, noun: "lane", text: text, remedy: remedy, needsSource: kind != finding.NoLeader && kind != finding.CursorUnknown}, l.name())
 	}
 	reason, behind := l.Seen.Reason, l.Missing() != 0
 	switch {
@@ -51,20 +51,20 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 		unsafe(finding.CursorUnknown, "", "where it ends is not known: "+l.Err.Error(), model.CmdShowLane.On(l.Lane).In("plan again; if it stays, ", " names the remedy"))
 	case l.Extra && reason == model.ReasonSourceDeleted: // the source topic was recreated without it; checkTopics names that
 	case l.deletedUncopied():
-		v.add(entry{kind: finding.SourceDeleted, key: "uncopied", noun: "topic", text: "deleted on the source before copying had started: the mirror lacks its records"}, l.Topic)
+		v.add(draft{kind: finding.SourceDeleted, key: "uncopied", noun: "topic", text: "deleted on the source before copying had started: the mirror lacks its records"}, l.Topic)
 	case reason == model.ReasonSourceDeleted:
-		v.add(entry{kind: finding.SourceDeleted, noun: "topic", text: "deleted on the source: the target keeps its copy"}, l.Topic)
+		v.add(draft{kind: finding.SourceDeleted, noun: "topic", text: "deleted on the source: the target keeps its copy"}, l.Topic)
 	case l.Seen.State == model.StateStopped && v.Link.Name != "" && !v.selects(l.Topic): // checkTopics names the exclusion
 	case l.Seen.State == model.StateStopped:
 		unsafe(finding.LaneStopped, string(reason), "stopped: "+string(reason)+sinceText(l), l.Advice())
 		return l.Found && !reason.HidesLag()
 	case !l.Found && (l.Extra || !behind && l.Readable >= 0 || l.Readable == 0 || v.Link.Name != "" && !v.selects(l.Topic)):
 	case !l.Found && recent:
-		v.add(entry{kind: finding.TopicNew.Of("lane"), noun: "lane", text: "created on the source seconds ago and not copied yet"}, l.name())
+		v.add(draft{kind: finding.TopicNew.Of("lane"), noun: "lane", text: "created on the source seconds ago and not copied yet"}, l.name())
 	case !l.Found:
-		unsafe(finding.NeverCopied, "", "never copied", v.copyIt())
+		unsafe(finding.NeverCopied, "", "never copied", v.copyAdvice())
 	case l.Seen.State == model.StatePaused && behind:
-		e := entry{kind: finding.Paused.At(model.LevelNote), noun: "lane", text: "paused by an operator" + sinceText(l) + ": later records are missing"}
+		e := draft{kind: finding.Paused.At(model.LevelNote), noun: "lane", text: "paused by an operator" + sinceText(l) + ": later records are missing"}
 		if pause, ok := v.PauseOf(l.Topic); ok {
 			e.remedy = pause.Advice(v.link)
 			if v.options.Planned {
@@ -92,10 +92,10 @@ const stalledAfter = 20 * time.Second
 func (v *verdict) checkStalled(l *Lane) {
 	s := l.Seen
 	stalled := s.State == model.StateWaiting || s.State == model.StateOpening || s.State == model.StateRetrying
-	if !stalled || s.Since.IsZero() || v.At.Sub(s.Since) < stalledAfter || !v.copying() || v.Source != nil && s.AtSource {
+	if !stalled || s.Since.IsZero() || v.At.Sub(s.Since) < stalledAfter || !v.linkRunning() || v.Source != nil && s.AtSource {
 		return
 	}
-	e := entry{kind: finding.LaneStalled, key: string(s.State) + string(s.Reason), noun: "lane", remedy: l.Advice(),
+	e := draft{kind: finding.LaneStalled, key: string(s.State) + string(s.Reason), noun: "lane", remedy: l.Advice(),
 		text: strings.TrimSuffix("still "+string(s.State)+sinceText(l)+": "+string(s.Reason), ": ")}
 	if s.AtSource {
 		e.key, e.text = e.key+"source", e.text+" on the source"
@@ -155,7 +155,7 @@ func (v *verdict) checkLogStart(l *Lane) {
 	if !missing || h.chosen {
 		return // checkGaps names what an adoption left out
 	}
-	e := entry{noun: "lane", remedy: model.CmdRebuild.On(l.Lane).In("", " copies the partition again"), needsSource: true}
+	e := draft{noun: "lane", remedy: model.CmdRebuild.On(l.Lane).In("", " copies the partition again"), needsSource: true}
 	switch {
 	case h.asSource:
 		e.kind = finding.RecordsExpired
@@ -180,7 +180,7 @@ func (v *verdict) checkUnmapped(l *Lane) {
 		return
 	}
 	to, _ := l.State.Map.Start()
-	v.add(entry{kind: finding.AdoptedUnmapped, noun: "lane",
+	v.add(draft{kind: finding.AdoptedUnmapped, noun: "lane",
 		text: "adopted, with older records that another program copied and lockstep has not compared"}, rangeText(l, l.Seen.Start, to))
 }
 
@@ -192,8 +192,8 @@ func (v *verdict) checkMasked(l *Lane) {
 	}
 	start, _ := m.Start()
 	if rules, from := m.Rules(); rules != 0 || from > start && m.Translate(from).Offset > l.TargetStart {
-		v.add(entry{kind: finding.RecordsChanged, noun: "lane", text: "with records that were filtered, masked or given other schema ids under an earlier configuration",
-			remedy: v.force("copy the topics again into empty mirrors; or ")}, l.name())
+		v.add(draft{kind: finding.RecordsChanged, noun: "lane", text: "with records that were filtered, masked or given other schema ids under an earlier configuration",
+			remedy: v.forceAdvice("copy the topics again into empty mirrors; or ")}, l.name())
 	}
 }
 
@@ -217,7 +217,7 @@ func (v *verdict) checkGaps(l *Lane) {
 			continue
 		}
 		word, _, _ := strings.Cut(g.Reason, ":")
-		e := entry{kind: finding.Gap, key: word, noun: "lane", remedy: model.GapAdvice(g)}
+		e := draft{kind: finding.Gap, key: word, noun: "lane", remedy: model.GapAdvice(g)}
 		switch word {
 		case "skipped", "rebuilt", model.GapAdopted:
 			e.kind.Level, e.text = model.LevelNote, "not copied by an operator's choice ("+word+"): consumers on the target do not get these records"

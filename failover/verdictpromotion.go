@@ -19,14 +19,14 @@ func (v *verdict) checkPromotion() {
 		out := v.Promotes[kind]
 		switch {
 		case out.Lasting:
-			v.add(entry{kind: finding.SyncLimited, key: string(kind), text: fmt.Sprintf("%s are not fully synced: %s", kind, out.Why), remedy: model.AdviceOf(out.Remedy, out.Advice)}, "")
+			v.add(draft{kind: finding.SyncLimited, key: string(kind), text: fmt.Sprintf("%s are not fully synced: %s", kind, out.Why), remedy: model.AdviceOf(out.Remedy, out.Advice)}, "")
 		case out.Blocks():
 			remedy := model.AdviceOf(out.Remedy, out.Advice).And(diff)
-			v.add(entry{kind: finding.PromotionBlocked, key: string(kind), text: fmt.Sprintf("%s cannot all be made ready: %s", kind, out.Why), remedy: remedy}, "")
+			v.add(draft{kind: finding.PromotionBlocked, key: string(kind), text: fmt.Sprintf("%s cannot all be made ready: %s", kind, out.Why), remedy: remedy}, "")
 		case out.Condition == drift.Off && kind == drift.ACL:
-			v.add(entry{kind: finding.ACLsOff, text: "acls.sync is false: no ACL of the source is on the target, so applications need their own there if the target has an authorizer"}, "")
+			v.add(draft{kind: finding.ACLsOff, text: "acls.sync is false: no ACL of the source is on the target, so applications need their own there if the target has an authorizer"}, "")
 		case out.Condition == drift.NotApplicable && kind == drift.ACL:
-			v.add(entry{kind: finding.ACLsOff, text: "no ACLs are synced: " + out.Why}, "")
+			v.add(draft{kind: finding.ACLsOff, text: "no ACLs are synced: " + out.Why}, "")
 		}
 		for _, i := range out.Items {
 			switch {
@@ -42,7 +42,7 @@ func (v *verdict) checkPromotion() {
 
 // checkReplicas notes a mirror or state topic with fewer replicas than the source's topics.
 func (v *verdict) checkReplicas(i drift.Item) {
-	e := entry{kind: finding.ReplicasMissing, key: i.Why, noun: "topic", text: "with " + i.Why + " can survive fewer broker failures", remedy: model.AdviceOf(i.Remedy, i.Advice)}
+	e := draft{kind: finding.ReplicasMissing, key: i.Why, noun: "topic", text: "with " + i.Why + " can survive fewer broker failures", remedy: model.AdviceOf(i.Remedy, i.Advice)}
 	if i.State != drift.Missing {
 		e.kind, e.text = finding.ReplicasLimited, "cannot have as many replicas as on the source: "+i.Why
 	}
@@ -83,6 +83,6 @@ func (v *verdict) checkItem(i drift.Item, diff model.Advice) {
 	if i.Kind == drift.Config {
 		key += "\x00" + i.Name
 	}
-	v.add(entry{kind: finding.ConfigsDiffer.Of(string(i.Kind)).At(level), key: key, noun: cmp.Or(nouns[i.Kind], string(i.Kind)), text: text, remedy: remedy},
+	v.add(draft{kind: finding.ConfigsDiffer.Of(string(i.Kind)).At(level), key: key, noun: cmp.Or(nouns[i.Kind], string(i.Kind)), text: text, remedy: remedy},
 		strings.TrimSpace(i.Topic+" "+i.Name))
 }

@@ -22,7 +22,7 @@ const responseOverhead = 4 << 10
 
 // smallQuotas returns the consumer quotas of a cluster that some merged batch could exceed, if they can be read at once.
 func (s *Standby) smallQuotas(ctx context.Context, c *kafka.Cluster) []readers.Quota {
-	ctx, cancel := context.WithTimeout(ctx, sourcePatience)
+	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
 	quotas, _ := readers.Quotas(ctx, s.Link, c) // a failover does not depend on them
 	merging := s.Link.Merging()

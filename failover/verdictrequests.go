@@ -18,15 +18,15 @@ func (v *verdict) checkRequests() {
 		case l.Key == kmsg.WriteTxnMarkers:
 			if markersOffered = false; l.NoSeal() || v.Way == term.WayNone {
 				l.Without = kafka.WithoutSeal
-				v.add(entry{kind: finding.NoSeal.At(model.LevelWarning), text: l.String(),
+				v.add(draft{kind: finding.NoSeal.At(model.LevelWarning), text: l.String(),
 					remedy: model.Say("before a failover, make sure that no lockstep process of this link is frozen or cut off from the target")}, "")
 			}
 		case l.Effect == kafka.Weaker:
-			v.add(entry{kind: finding.NotOffered, key: l.String(), text: l.String()}, "")
+			v.add(draft{kind: finding.NotOffered, key: l.String(), text: l.String()}, "")
 		}
 	}
 	if v.Way == term.WayNone && markersOffered {
-		v.add(entry{kind: finding.NoSeal, text: "the target allows no seal: a lockstep process that was frozen could still write",
+		v.add(draft{kind: finding.NoSeal, text: "the target allows no seal: a lockstep process that was frozen could still write",
 			remedy: model.CmdValidate.With().In("grant ALTER on the cluster or WRITE on the transactional id; ", " prints the commands")}, "")
 	}
 }

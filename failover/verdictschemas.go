@@ -16,14 +16,14 @@ import (
 func (v *verdict) checkSchemas() {
 	s, syncs := v.Schemas, v.Link.Schemas.Sync
 	if syncs && (s.At.IsZero() || s.CheckOnly) {
-		v.add(entry{kind: finding.SchemasUnknown, needsSource: true, remedy: v.copyIt(),
+		v.add(draft{kind: finding.SchemasUnknown, needsSource: true, remedy: v.copyAdvice(),
 			text: "schemas were never synced: " + cmp.Or(s.Error, "the first sync has not finished")}, "")
 		return
 	}
 	v.checkSchemaComparison()
 	for _, p := range s.Problems {
-		e := entry{kind: finding.SchemaMissing, key: p.Detail, noun: "schema", needsSource: true,
-			text: "missing on the target, so consumers cannot decode its records: " + p.Detail, remedy: model.Say(p.Remedy).Or(v.copyIt())}
+		e := draft{kind: finding.SchemaMissing, key: p.Detail, noun: "schema", needsSource: true,
+			text: "missing on the target, so consumers cannot decode its records: " + p.Detail, remedy: model.Say(p.Remedy).Or(v.copyAdvice())}
 		switch {
 		case p.Subject == "" && p.Record.Part == "":
 			e.text = "schemas are missing: " + p.Detail
@@ -33,18 +33,18 @@ func (v *verdict) checkSchemas() {
 		}
 	}
 	if len(s.Problems) > 0 && s.Missing > len(s.Problems) {
-		v.add(entry{kind: finding.SchemaMissing.Of("schemas"), needsSource: true, remedy: v.copyIt(),
+		v.add(draft{kind: finding.SchemaMissing.Of("schemas"), needsSource: true, remedy: v.copyAdvice(),
 			text: "the target lacks " + phrase.Count(s.Missing, "schema version") + " in all"}, "")
 	}
 	if s.Unchecked > 0 {
-		v.add(entry{kind: finding.SchemasUnchecked,
+		v.add(draft{kind: finding.SchemasUnchecked,
 			text: "the schema ids in the records of " + phrase.Count(s.Unchecked, "topic") + " could not be checked"}, "")
 	}
 	for _, text := range s.Warnings {
-		v.add(entry{kind: finding.SchemasDiffer, key: text, text: text}, "")
+		v.add(draft{kind: finding.SchemasDiffer, key: text, text: text}, "")
 	}
 	if n := len(s.Importing); n > 0 {
-		v.add(entry{kind: finding.SchemasImporting,
+		v.add(draft{kind: finding.SchemasImporting,
 			text: phrase.Count(n, "subject") + " of the target may be in IMPORT mode, which the failover ends"}, "")
 	}
 }
@@ -63,10 +63,10 @@ func (v *verdict) checkSchemaComparison() {
 	}
 	switch {
 	case s.Unknown != "", syncs && stale && s.Error != "" && v.Source == nil:
-		v.add(entry{kind: finding.SchemasUnknown.At(model.LevelWarning), text: text,
+		v.add(draft{kind: finding.SchemasUnknown.At(model.LevelWarning), text: text,
 			remedy: model.CmdValidate.With().In("check the schema_registry of both clusters with ", "")}, "")
 	case s.Error != "", syncs && stale:
-		v.add(entry{kind: finding.SchemasStale, text: text}, "")
+		v.add(draft{kind: finding.SchemasStale, text: text}, "")
 	}
 }
 
@@ -76,8 +76,8 @@ func (j *job) promoteSchemas(ctx context.Context) (note string, _ error) {
 	if j.Registry == nil {
 		return "", nil
 	}
-	ended := xslices.SetOf(j.p.FailedOver)
-	missing, err := j.Registry.Promote(ctx, j.Link, ended, j.p.Schemas.Error == "" && !ended[""])
+	ended := xslices.SetOf(j.observed.FailedOver)
+	missing, err := j.Registry.Promote(ctx, j.Link, ended, j.observed.Schemas.Error == "" && !ended[""])
 	if missing > 0 {
 		note = "the target lacks " + phrase.Count(missing, "schema version")
 	}

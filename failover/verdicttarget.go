@@ -19,10 +19,10 @@ func (h TargetHealth) Reasons(link, target string) []string {
 func (v *verdict) checkTarget() {
 	again := v.command(model.CmdFailoverPlan).In("", " checks again")
 	if err := v.Target.Err; err != nil {
-		v.add(entry{kind: finding.TargetDown, text: fmt.Sprintf("target cluster %s does not respond: %v", v.Link.Target, err), remedy: model.Say("a failover needs it")}, "")
+		v.add(draft{kind: finding.TargetDown, text: fmt.Sprintf("target cluster %s does not respond: %v", v.Link.Target, err), remedy: model.Say("a failover needs it")}, "")
 	}
 	if v.Target.NoController {
-		v.add(entry{kind: finding.NoController,
+		v.add(draft{kind: finding.NoController,
 			remedy: again.Prefixed("brokers take 30 seconds to turn from a controller that hangs to the next one; if it lasts longer, restore the controller quorum; "),
 			text:   fmt.Sprintf("target cluster %s has no active controller that its brokers reach, so a failover could not change its topic configs, ACLs or quotas", v.Link.Target)}, "")
 	}
@@ -30,7 +30,7 @@ func (v *verdict) checkTarget() {
 		RoleTransactions: "transaction coordinator partition"}
 	v.leaderless = make(map[string]bool)
 	for _, f := range v.Target.Faults {
-		e := entry{kind: finding.BelowMinISR, key: string(f.Role) + f.Cause, noun: nouns[f.Role], text: "below min ISR on the target, with " + f.Cause,
+		e := draft{kind: finding.BelowMinISR, key: string(f.Role) + f.Cause, noun: nouns[f.Role], text: "below min ISR on the target, with " + f.Cause,
 			remedy: again.Prefixed("bring the brokers back in sync, or lower the topic's min.insync.replicas; ")}
 		switch {
 		case f.NoLeader && f.Role == RoleMirror:
@@ -46,5 +46,5 @@ func (v *verdict) checkTarget() {
 const unsealedText = "without a leader on the target, unsealed until there is one"
 
 func (v *verdict) unsealedRemedy() model.Advice {
-	return v.force("start the target's broker; or ").And(model.CmdResumeRun.With(string(model.KindFailover), v.link).In(", and ", " seals it later"))
+	return v.forceAdvice("start the target's broker; or ").And(model.CmdResumeRun.With(string(model.KindFailover), v.link).In(", and ", " seals it later"))
 }

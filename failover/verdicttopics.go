@@ -12,13 +12,13 @@ import (
 	"lockstep/internal/model"
 )
 
-// newFor is how long a new topic or partition may take to reach the target and still count as lag.
-const newFor = 10 * time.Second
+// newTopicGrace is how long a new topic or partition may take to reach the target and still count as lag.
+const newTopicGrace = 10 * time.Second
 
 // checkTopics accounts for every topic and partition of the source.
 func (v *verdict) checkTopics() {
 	for _, name := range v.Hidden {
-		v.add(entry{kind: finding.MirrorMissing, noun: "topic", needsSource: true,
+		v.add(draft{kind: finding.MirrorMissing, noun: "topic", needsSource: true,
 			text:   "not shown by the target: the mirror was deleted, or this user may not DESCRIBE it, and it cannot be sealed",
 			remedy: model.CmdRebuildAll.On(model.Lane{Link: v.link}).In("grant DESCRIBE, or copy it again with ", "")}, name)
 	}
@@ -32,40 +32,40 @@ func (v *verdict) checkTopics() {
 		switch {
 		case !v.covers(name), slices.Contains(v.Hidden, name), slices.Contains(v.FailedOver, name):
 		case !v.selects(name) && t.Problem == "":
-			v.excludedTopic(name, have > 0)
+			v.addExcludedTopic(name, have > 0)
 		case have < max(t.Partitions, 1):
-			v.absentTopic(name, t, have, recent(name))
+			v.addAbsentTopic(name, t, have, recent(name))
 		case have > t.Partitions && t.Partitions > 0:
-			v.add(entry{kind: finding.MorePartitions, noun: "topic",
+			v.add(draft{kind: finding.MorePartitions, noun: "topic",
 				text: "with more partitions on the target than on the source: after a failover, producers send keys to other partitions"},
 				fmt.Sprintf("%s (%d, not %d)", name, have, t.Partitions))
 		}
 	}
 }
 
-func (v *verdict) excludedTopic(name string, stale bool) {
+func (v *verdict) addExcludedTopic(name string, stale bool) {
 	by, why := v.Link.Excludes(name)
 	if !stale && (by == config.ExcludedInternal || strings.HasPrefix(name, "lockstep.")) {
 		return
 	}
-	e := entry{kind: finding.TopicExcluded, key: why, noun: "topic", text: "not copied: " + why}
+	e := draft{kind: finding.TopicExcluded, key: why, noun: "topic", text: "not copied: " + why}
 	if stale {
 		e.key, e.text = "stale", "no longer selected by the configuration: the mirror lacks everything written since"
 	}
 	v.add(e, name)
 }
 
-// absentTopic names a selected topic of which the target has fewer partitions than the source.
-func (v *verdict) absentTopic(name string, t SourceTopic, have int, recent bool) {
+// addAbsentTopic names a selected topic of which the target has fewer partitions than the source.
+func (v *verdict) addAbsentTopic(name string, t SourceTopic, have int, recent bool) {
 	item := name
 	if have > 0 {
 		item = fmt.Sprintf("%s (partitions %d to %d)", name, have, t.Partitions-1)
 	}
 	if recent {
-		v.add(entry{kind: finding.TopicNew, noun: "topic", text: "created on the source seconds ago and not on the target yet"}, item)
+		v.add(draft{kind: finding.TopicNew, noun: "topic", text: "created on the source seconds ago and not on the target yet"}, item)
 		return
 	}
-	e := entry{kind: finding.TopicMissing, noun: "topic", text: "missing on the target, with all its records", needsSource: true, remedy: v.copyIt()}
+	e := draft{kind: finding.TopicMissing, noun: "topic", text: "missing on the target, with all its records", needsSource: true, remedy: v.copyAdvice()}
 	if t.Problem != "" {
 		e.key = strings.ReplaceAll(t.Problem, name, "")
 		e.text += ": " + t.Problem
@@ -74,12 +74,12 @@ func (v *verdict) absentTopic(name string, t SourceTopic, have int, recent bool)
 	v.add(e, item)
 }
 
-// copyIt is the remedy for what a running link would copy without further help.
-func (v *verdict) copyIt() model.Advice {
+// copyAdvice is the remedy for what a running link would copy without further help.
+func (v *verdict) copyAdvice() model.Advice {
 	if v.Running {
 		return model.CmdValidate.With().In("wait for the link to copy it; if it does not, ", " checks the clusters")
 	}
-	if v.copying() {
+	if v.linkRunning() {
 		return model.CmdStatus.With().In("", " shows what the link waits for")
 	}
 	return model.CmdRun.With().In("", " copies it")
@@ -94,6 +94,6 @@ func (v *verdict) recent() func(topic string) bool {
 	}
 	return func(topic string) bool {
 		t := v.Inventory.Topics[topic]
-		return t.Problem == "" && !t.Grown.IsZero() && !seen.IsZero() && seen.Sub(t.Grown) < newFor
+		return t.Problem == "" && !t.Grown.IsZero() && !seen.IsZero() && seen.Sub(t.Grown) < newTopicGrace
 	}
 }

@@ -30,7 +30,7 @@ func (v *verdict) checkMismatches() {
 }
 
 func (v *verdict) checkMismatch(l *Lane, m verify.Mismatch) {
-	e := entry{kind: finding.Mismatch, noun: "record range", text: "verified as different on source and target", remedy: m.Advice(v.options.Topics)}
+	e := draft{kind: finding.Mismatch, noun: "record range", text: "verified as different on source and target", remedy: m.Advice(v.options.Topics)}
 	switch {
 	case m.Ack != nil:
 		e.kind = finding.MismatchAcknowledged
@@ -49,9 +49,9 @@ func (v *verdict) checkMismatch(l *Lane, m verify.Mismatch) {
 // checkForeign names other producers' records at the end of a mirror. While the source is down they must not delay a failover,
 // since they are most likely from applications that have moved already.
 func (v *verdict) checkForeign(l *Lane, f model.Foreign) {
-	e := entry{kind: finding.ForeignRecords.At(model.LevelWarning), noun: "lane", text: "written by another producer: consumers on the target get records that are not from the source"}
+	e := draft{kind: finding.ForeignRecords.At(model.LevelWarning), noun: "lane", text: "written by another producer: consumers on the target get records that are not from the source"}
 	if v.Source == nil {
-		e.kind.Level, e.remedy = model.LevelUnsafe, model.CmdVerify.With(v.link).In("stop that producer, then ", " names the choices").And(v.force("or "))
+		e.kind.Level, e.remedy = model.LevelUnsafe, model.CmdVerify.With(v.link).In("stop that producer, then ", " names the choices").And(v.forceAdvice("or "))
 	}
 	v.add(e, fmt.Sprintf("%s (%s from target offset %d on)", l.name(), phrase.GroupedCount(f.Records, "record"), f.From))
 }

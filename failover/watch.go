@@ -37,15 +37,15 @@ type Watch struct {
 	view *offsetsync.View
 	runs *Journal
 	link string
-	// ends are where the logs ended when they were seen first: a record whose time tells nothing is told by their growth.
-	ends map[kafka.Part]int64
-	// markers are stretches of the logs in which no record stands; they are not read again.
-	markers map[kafka.Part][2]int64
+	// firstEnds are where the logs ended when they were seen first: a record whose time tells nothing is told by their growth.
+	firstEnds map[kafka.Part]int64
+	// emptyRanges are stretches of the logs in which no record stands; they are not read again.
+	emptyRanges map[kafka.Part][2]int64
 }
 
 // NewWatch returns a Watch for the source of a link.
 func NewWatch(src *kafka.Cluster, view *offsetsync.View, runs *Journal, link string) *Watch {
-	return &Watch{src: src, view: view, runs: runs, link: link, ends: make(map[kafka.Part]int64), markers: make(map[kafka.Part][2]int64)}
+	return &Watch{src: src, view: view, runs: runs, link: link, firstEnds: make(map[kafka.Part]int64), emptyRanges: make(map[kafka.Part][2]int64)}
 }
 
 // Look returns the first record that it finds which was written since a stop, to a topic that the stop has ended; nil when there is
@@ -58,19 +58,19 @@ func (w *Watch) Look(ctx context.Context, stop offsetsync.Stop) (*Intruder, erro
 	if len(cursors) == 0 || w.runs.Returning(stop) {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, watchPatience)
+	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
 	defer cancel()
 	if err := w.src.Reachable(ctx); err != nil {
 		return nil, err
 	}
-	since := w.since(ctx, stop, cursors)
+	since := w.firstOffsetsAfter(ctx, stop, cursors)
 	for p, end := range w.src.ListOffsets(ctx, slices.Collect(maps.Keys(cursors)), kafka.AtEnd, false) {
 		if end.Err != nil {
 			continue
 		}
-		from, known := w.ends[p]
+		from, known := w.firstEnds[p]
 		if !known {
-			from, w.ends[p] = end.Offset, end.Offset
+			from, w.firstEnds[p] = end.Offset, end.Offset
 		}
 		if at, ok := since[p]; ok {
 			from = min(from, at)
@@ -96,9 +96,9 @@ func (w *Watch) cursors(stop offsetsync.Stop) map[kafka.Part]int64 {
 	return out
 }
 
-// since returns from which offset on, behind what was copied, logs were written after a stop, as far as their times tell. They tell
+// firstOffsetsAfter returns from which offset on, behind what was copied, logs were written after a stop, as far as their times tell. They tell
 // nothing where a record that was there before the stop says that it is younger: its writer's clock is ahead of ours.
-func (w *Watch) since(ctx context.Context, stop offsetsync.Stop, cursors map[kafka.Part]int64) map[kafka.Part]int64 {
+func (w *Watch) firstOffsetsAfter(ctx context.Context, stop offsetsync.Stop, cursors map[kafka.Part]int64) map[kafka.Part]int64 {
 	out := make(map[kafka.Part]int64)
 	if len(cursors) == 0 {
 		return out
@@ -116,7 +116,7 @@ func (w *Watch) since(ctx context.Context, stop offsetsync.Stop, cursors map[kaf
 // firstRecord returns the first record at offsets [from, to) of a log, nil when none can be read. Markers are none: a cluster that
 // comes back ends the transactions that were open. Nor is the NOOP record of a schema registry that comes back with it.
 func (w *Watch) firstRecord(ctx context.Context, p kafka.Part, from, to int64) *Intruder {
-	if w.markers[p] == [2]int64{from, to} {
+	if w.emptyRanges[p] == [2]int64{from, to} {
 		return nil
 	}
 	var noops logscan.Noops
@@ -133,12 +133,12 @@ func (w *Watch) firstRecord(ctx context.Context, p kafka.Part, from, to int64) *
 		}
 		return i
 	}
-	w.markers[p] = [2]int64{from, to}
+	w.emptyRanges[p] = [2]int64{from, to}
 	return nil
 }
 
-// watchPatience bounds one look at the old source.
-const watchPatience = 5 * time.Second
+// watchTimeout bounds one look at the old source.
+const watchTimeout = 5 * time.Second
 
 // Returning reports whether a failback has released the reverse link since the stop, or is about to: from then on that one writes to
 // the old source, and tells of strangers there itself.

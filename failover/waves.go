@@ -18,8 +18,8 @@ func (j *Journal) IsWave(p model.Pause) bool { return ownership.IsWave(p) }
 // WaveTopics returns the topics that were failed over alone.
 func (s *Standby) WaveTopics() []string { return ownership.Of(s.View.Pauses()).Topics() }
 
-// repeated returns those of the topics that an earlier wave has failed over.
-func (s *Standby) repeated(topics []string) []string {
+// alreadyFailedOver returns those of the topics that an earlier wave has failed over.
+func (s *Standby) alreadyFailedOver(topics []string) []string {
 	return slices.DeleteFunc(s.WaveTopics(), func(t string) bool { return !slices.Contains(topics, t) })
 }
 
@@ -39,7 +39,7 @@ func (s *Standby) waveFindings(o model.FailoverOptions) []model.Finding {
 	if len(o.Topics) == 0 {
 		return nil
 	}
-	if again := s.repeated(o.Topics); len(again) > 0 {
+	if again := s.alreadyFailedOver(o.Topics); len(again) > 0 {
 		return []model.Finding{finding.FailedOver.New("already failed over: "+phrase.ListUpTo(namedItems, again),
 			model.Say("name only other topics in --topics"), again...)}
 	}

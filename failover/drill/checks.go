@@ -11,31 +11,31 @@ import (
 	"lockstep/internal/base/phrase"
 )
 
-// translation finds out where every group would go on.
-func (d *drill) translation(ctx context.Context, f *findings) (string, error) {
-	if d.o.NoGroups {
-		return "groups.sync is false for this link", d.ends(ctx)
+// checkTranslation finds out where every group would go on.
+func (d *drill) checkTranslation(ctx context.Context, f *findings) (string, error) {
+	if d.opts.NoGroups {
+		return "groups.sync is false for this link", d.useLaneEnds(ctx)
 	}
-	groups, err := d.see.Groups(ctx)
+	groups, err := d.observer.Groups(ctx)
 	if err != nil {
 		return "", fmt.Errorf("read the groups of the source: %w", err)
 	}
-	ps, elsewhere := standing(groups, d.o.Copied, f)
+	ps, elsewhere := committedOffsets(groups, d.opts.Copied, f)
 	want := make(map[checkpoint.Key]int64)
 	for _, p := range ps {
 		want[p.Key] = max(want[p.Key], p.src)
 	}
 	if len(want) == 0 {
-		return "", errors.Join(errNoGroups, d.ends(ctx))
+		return "", errors.Join(errNoGroups, d.useLaneEnds(ctx))
 	}
-	d.lanes, err = d.see.Lanes(ctx, want)
+	d.lanes, err = d.observer.Lanes(ctx, want)
 	if err != nil {
 		return "", err
 	}
 	began := time.Now()
-	good, n := translate(ps, d.lanes, f)
-	d.translates, d.positions, d.groups = time.Since(began), good, len(byGroup(ps))
-	text := fmt.Sprintf("%s of %s: %d exact", phrase.Count(len(ps), "committed offset"), phrase.Count(d.groups, "group"), n.exact)
+	translatable, n := translate(ps, d.lanes, f)
+	d.translateTime, d.offsets, d.groupCount = time.Since(began), translatable, len(byGroup(ps))
+	text := fmt.Sprintf("%s of %s: %d exact", phrase.Count(len(ps), "committed offset"), phrase.Count(d.groupCount, "group"), n.exact)
 	for _, more := range []struct {
 		n    int
 		what string
@@ -50,9 +50,9 @@ func (d *drill) translation(ctx context.Context, f *findings) (string, error) {
 // errNoGroups is no success: a user that may not see groups is shown none.
 var errNoGroups = errors.New("no group has a committed offset in a topic of the link, or lockstep may not describe the source's groups")
 
-// ends takes the ends of all lanes for positions, where there are no groups: records can be compared all the same.
-func (d *drill) ends(ctx context.Context) (err error) {
-	d.lanes, err = d.see.Lanes(ctx, nil)
+// useLaneEnds takes the ends of all lanes for positions, where there are no groups: records can be compared all the same.
+func (d *drill) useLaneEnds(ctx context.Context) (err error) {
+	d.lanes, err = d.observer.Lanes(ctx, nil)
 	if err != nil {
 		return err
 	}
@@ -61,25 +61,25 @@ func (d *drill) ends(ctx context.Context) (err error) {
 			continue
 		}
 		end, _ := l.Map.End()
-		d.positions = append(d.positions, position{Key: k, src: end})
+		d.offsets = append(d.offsets, groupOffset{Key: k, src: end})
 	}
-	sortPositions(d.positions)
+	sortOffsets(d.offsets)
 	return nil
 }
 
-// maxBytes bounds what a drill reads of the topics' records, both sides together.
-const maxBytes = 128 << 20
+// maxCompareBytes bounds what a drill reads of the topics' records, both sides together.
+const maxCompareBytes = 128 << 20
 
-// records reads the records around positions on both clusters and compares them.
-func (d *drill) records(ctx context.Context, f *findings) (string, error) {
-	if len(d.positions) == 0 {
+// checkRecords reads the records around positions on both clusters and compares them.
+func (d *drill) checkRecords(ctx context.Context, f *findings) (string, error) {
+	if len(d.offsets) == 0 {
 		return "", errors.New("there is no committed offset to check")
 	}
-	chosen := choose(d.positions, d.o.Seed, d.o.Positions)
-	var looked, equal int
-	var read int64
+	chosen := sample(d.offsets, d.opts.Seed, d.opts.Positions)
+	var compared, equal int
+	var bytesRead int64
 	for _, p := range chosen {
-		if read >= maxBytes || ctx.Err() != nil {
+		if bytesRead >= maxCompareBytes || ctx.Err() != nil {
 			break
 		}
 		a, err := d.compare(ctx, p)
@@ -87,14 +87,14 @@ func (d *drill) records(ctx context.Context, f *findings) (string, error) {
 			f.add(NotRun, p.group, p.String(), err.Error())
 			continue
 		}
-		looked, equal, read = looked+1, equal+a.equal, read+a.bytes
+		compared, equal, bytesRead = compared+1, equal+a.equal, bytesRead+a.bytes
 		if len(a.differences) > 0 {
 			f.add(Failed, p.group, p.String(), fmt.Sprintf("at source offset %d: %s", p.src, strings.Join(a.differences, "; ")))
 		}
 	}
-	text := fmt.Sprintf("%s equal on both clusters, around %d of %s", phrase.Count(equal, "record"), looked, phrase.Count(len(d.positions), "committed offset"))
-	if looked < len(d.positions) {
-		text += fmt.Sprintf(" (seed %d)", d.o.Seed)
+	text := fmt.Sprintf("%s equal on both clusters, around %d of %s", phrase.Count(equal, "record"), compared, phrase.Count(len(d.offsets), "committed offset"))
+	if compared < len(d.offsets) {
+		text += fmt.Sprintf(" (seed %d)", d.opts.Seed)
 	}
 	if equal == 0 && len(*f) == 0 {
 		return "", errors.New("no committed offset has records around it that both clusters hold")
@@ -102,22 +102,22 @@ func (d *drill) records(ctx context.Context, f *findings) (string, error) {
 	return text, ctx.Err()
 }
 
-// answer is what a comparison found.
-type answer struct {
+// comparison is what a comparison found.
+type comparison struct {
 	equal       int
 	differences []string
 	bytes       int64
 }
 
 // compare looks at a position, and once more where something differs: logs move meanwhile.
-func (d *drill) compare(ctx context.Context, p position) (a answer, err error) {
+func (d *drill) compare(ctx context.Context, p groupOffset) (a comparison, err error) {
 	for range 2 {
-		again, err := d.compareOnce(ctx, p)
+		latest, err := d.compareOnce(ctx, p)
 		if err != nil {
 			return a, err
 		}
-		again.bytes += a.bytes
-		if a = again; len(a.differences) == 0 {
+		latest.bytes += a.bytes
+		if a = latest; len(a.differences) == 0 {
 			break
 		}
 	}
@@ -125,24 +125,24 @@ func (d *drill) compare(ctx context.Context, p position) (a answer, err error) {
 }
 
 // compareOnce reads the copy first: what it holds, the source has had before.
-func (d *drill) compareOnce(ctx context.Context, p position) (answer, error) {
+func (d *drill) compareOnce(ctx context.Context, p groupOffset) (comparison, error) {
 	l := d.lanes[p.Key]
-	srcFrom, dstFrom, at := l.around(p.src, nearby)
-	dst, err := d.see.Read(ctx, Target, checkpoint.Key{Topic: l.DstTopic, Partition: p.Partition}, dstFrom, at, nearby)
+	srcFrom, dstFrom, at := l.around(p.src, recordsAround)
+	dst, err := d.observer.Read(ctx, Target, checkpoint.Key{Topic: l.DstTopic, Partition: p.Partition}, dstFrom, at, recordsAround)
 	if err != nil {
-		return answer{}, fmt.Errorf("read the target: %w", err)
+		return comparison{}, fmt.Errorf("read the target: %w", err)
 	}
-	if l, err = d.see.Lane(ctx, p.Key); err != nil {
-		return answer{}, err
+	if l, err = d.observer.Lane(ctx, p.Key); err != nil {
+		return comparison{}, err
 	}
-	src, err := d.see.Read(ctx, Source, p.Key, max(srcFrom, l.SrcStart), p.src, nearby)
+	src, err := d.observer.Read(ctx, Source, p.Key, max(srcFrom, l.SrcStart), p.src, recordsAround)
 	if err != nil {
-		return answer{}, fmt.Errorf("read the source: %w", err)
+		return comparison{}, fmt.Errorf("read the source: %w", err)
 	}
 	if src, err = l.asCopied(ctx, p.Topic, src); err != nil {
-		return answer{}, err
+		return comparison{}, err
 	}
-	a := answer{bytes: src.Bytes + dst.Bytes}
-	a.equal, a.differences = l.agree(src, dst)
+	a := comparison{bytes: src.Bytes + dst.Bytes}
+	a.equal, a.differences = l.compareWindows(src, dst)
 	return a, nil
 }

@@ -13,85 +13,85 @@ import (
 )
 
 const (
-	// lagTime is for how long the target may take to get what the source had.
-	lagTime = 10 * time.Second
-	// lagRead is for how many lanes the source is read to find out whether anything is missing but markers.
-	lagRead = 20
+	// lagTimeout is for how long the target may take to get what the source had.
+	lagTimeout = 10 * time.Second
+	// maxMarkerLanes is for how many lanes the source is read to find out whether anything is missing but markers.
+	maxMarkerLanes = 20
 )
 
 // Lag implements Observer. The ends of the copies are asked for first, then those of the source: what was written between the
 // two is taken for missing, never the other way round. Then it looks how long the copying needs for it.
 func (s *Sides) Lag(ctx context.Context) (Lag, error) {
-	keys, err := s.all(ctx)
+	keys, err := s.copiedPartitions(ctx)
 	if err != nil {
 		return Lag{}, err
 	}
 	dst := s.targetEnds(ctx, keys)
-	m := missing{Lag: Lag{Lanes: len(keys)}, ends: s.sourceEnds(ctx, keys), began: time.Now(), first: make(map[checkpoint.Key]int64)}
-	reached, err := s.reached(ctx, dst)
+	m := backlog{Lag: Lag{Lanes: len(keys)}, srcEnds: s.sourceEnds(ctx, keys), began: time.Now(), firstMissing: make(map[checkpoint.Key]int64)}
+	reached, err := s.copiedUpTo(ctx, dst)
 	if err != nil {
 		return m.Lag, err
 	}
-	m.begin(keys, reached)
+	m.start(keys, reached)
 	backoff := pause.Backoff{First: time.Millisecond, Max: 200 * time.Millisecond}
-	for len(m.left) > 0 && time.Since(m.began) < lagTime && backoff.Wait(ctx) {
-		if reached, err = s.reached(ctx, s.targetEnds(ctx, slices.Collect(maps.Keys(m.left)))); err != nil {
+	for len(m.nextMissing) > 0 && time.Since(m.began) < lagTimeout && backoff.Wait(ctx) {
+		if reached, err = s.copiedUpTo(ctx, s.targetEnds(ctx, slices.Collect(maps.Keys(m.nextMissing)))); err != nil {
 			return m.Lag, err
 		}
-		m.arrived(reached)
-		if len(m.left) <= lagRead {
-			s.passMarkers(ctx, &m)
+		m.advance(reached)
+		if len(m.nextMissing) <= maxMarkerLanes {
+			s.dropMarkerOnlyLanes(ctx, &m)
 		}
 	}
 	return m.result(), ctx.Err()
 }
 
-// missing is what the source had at one moment and the target had not.
-type missing struct {
+// backlog is what the source had at one moment and the target had not.
+type backlog struct {
 	Lag
-	began  time.Time
-	ends   map[checkpoint.Key]int64 // where a consumer of the source could read up to then
-	first  map[checkpoint.Key]int64 // the first source offsets that were missing
-	left   map[checkpoint.Key]int64 // those that still are
-	oldest time.Time                // the time of the oldest record that is known to be missing
+	began        time.Time
+	srcEnds      map[checkpoint.Key]int64 // where a consumer of the source could read up to then
+	firstMissing map[checkpoint.Key]int64 // the first source offsets that were missing
+	nextMissing  map[checkpoint.Key]int64 // those that still are
+	oldest       time.Time                // the time of the oldest record that is known to be missing
 }
 
-func (m *missing) begin(keys []checkpoint.Key, reached map[checkpoint.Key]int64) {
+func (m *backlog) start(keys []checkpoint.Key, reached map[checkpoint.Key]int64) {
 	for _, k := range keys {
-		end, told := m.ends[k]
+		end, listed := m.srcEnds[k]
 		at, known := reached[k]
 		switch {
-		case !told || !known:
+		case !listed || !known:
 			m.Unknown++
 		case at < end:
-			m.first[k] = at
+			m.firstMissing[k] = at
 			m.Records += end - at
 		}
 	}
-	m.left = maps.Clone(m.first)
+	m.nextMissing = maps.Clone(m.firstMissing)
 }
 
-// arrived takes out what the target has by now.
-func (m *missing) arrived(reached map[checkpoint.Key]int64) {
+// advance takes out what the target has by now.
+func (m *backlog) advance(reached map[checkpoint.Key]int64) {
 	for k, at := range reached {
-		m.left[k] = max(m.left[k], at)
-		if m.left[k] >= m.ends[k] {
-			delete(m.left, k)
+		m.nextMissing[k] = max(m.nextMissing[k], at)
+		if m.nextMissing[k] >= m.srcEnds[k] {
+			delete(m.nextMissing, k)
 			m.Took = time.Since(m.began)
 		}
 	}
 }
 
-// none says that there is no record from a lane's first missing offset on.
-func (m *missing) none(k checkpoint.Key) {
-	if m.left[k] == m.first[k] { // there never was one
-		m.Records -= m.ends[k] - m.first[k]
+// dropEmpty says that there is no record from a lane's first missing offset on.
+func (m *backlog) dropEmpty(k checkpoint.Key) {
+	if m.nextMissing[k] == m.firstMissing[k] { // there never was one
+		m.Records -= m.srcEnds[k] - m.firstMissing[k]
 	}
-	delete(m.left, k)
+	delete(m.nextMissing, k)
 }
 
-func (m *missing) result() Lag {
-	m.Behind = len(m.left)
+func (m *backlog) result() Lag {
+	m.Behind = len(m.nextMissing)
 	if m.Behind > 0 {
 		m.Took = time.Since(m.began)
 		if !m.oldest.IsZero() {
@@ -101,14 +101,14 @@ func (m *missing) result() Lag {
 	return m.Lag
 }
 
-// passMarkers finds out which lanes miss nothing but markers, of which there is no copy.
-func (s *Sides) passMarkers(ctx context.Context, m *missing) {
-	for k, from := range maps.Clone(m.left) {
+// dropMarkerOnlyLanes finds out which lanes miss nothing but markers, of which there is no copy.
+func (s *Sides) dropMarkerOnlyLanes(ctx context.Context, m *backlog) {
+	for k, from := range maps.Clone(m.nextMissing) {
 		w, err := s.Read(ctx, Source, k, from, from, 1)
 		switch {
 		case err != nil: // the next look may tell
-		case len(w.Records) == 0 || w.Records[0].Offset >= m.ends[k]:
-			m.none(k)
+		case len(w.Records) == 0 || w.Records[0].Offset >= m.srcEnds[k]:
+			m.dropEmpty(k)
 		case m.oldest.IsZero() || w.Records[0].Timestamp.Before(m.oldest):
 			m.oldest = w.Records[0].Timestamp
 		}
@@ -117,32 +117,32 @@ func (s *Sides) passMarkers(ctx context.Context, m *missing) {
 
 // targetEnds returns the ends of the copies, as far as they are told.
 func (s *Sides) targetEnds(ctx context.Context, keys []checkpoint.Key) map[checkpoint.Key]int64 {
-	return s.endsOf(ctx, s.Target, keys, false, dstPart)
+	return s.listEndOffsets(ctx, s.Target, keys, false, dstPart)
 }
 
 // sourceEnds returns where a consumer of the source can read up to.
 func (s *Sides) sourceEnds(ctx context.Context, keys []checkpoint.Key) map[checkpoint.Key]int64 {
-	return s.endsOf(ctx, s.Source, keys, !s.Uncommitted, srcPart)
+	return s.listEndOffsets(ctx, s.Source, keys, !s.Uncommitted, srcPart)
 }
 
-func (s *Sides) endsOf(ctx context.Context, c *kafka.Cluster, keys []checkpoint.Key, committed bool, part func(checkpoint.Key, offsetsync.LaneState) kafka.Part) map[checkpoint.Key]int64 {
-	of := make(map[kafka.Part]checkpoint.Key, len(keys))
+func (s *Sides) listEndOffsets(ctx context.Context, c *kafka.Cluster, keys []checkpoint.Key, committed bool, part func(checkpoint.Key, offsetsync.LaneState) kafka.Part) map[checkpoint.Key]int64 {
+	keyOf := make(map[kafka.Part]checkpoint.Key, len(keys))
 	for _, k := range keys {
 		if st, ok := s.View.Lane(s.lane(k)); ok {
-			of[part(k, st)] = k
+			keyOf[part(k, st)] = k
 		}
 	}
 	out := make(map[checkpoint.Key]int64, len(keys))
-	for p, o := range c.ListOffsets(ctx, slices.Collect(maps.Keys(of)), kafka.AtEnd, committed) {
+	for p, o := range c.ListOffsets(ctx, slices.Collect(maps.Keys(keyOf)), kafka.AtEnd, committed) {
 		if o.Err == nil {
-			out[of[p]] = o.Offset
+			out[keyOf[p]] = o.Offset
 		}
 	}
 	return out
 }
 
-// reached returns up to which source offset copies reached when they had these ends.
-func (s *Sides) reached(ctx context.Context, ends map[checkpoint.Key]int64) (map[checkpoint.Key]int64, error) {
+// copiedUpTo returns up to which source offset copies reached when they had these ends.
+func (s *Sides) copiedUpTo(ctx context.Context, ends map[checkpoint.Key]int64) (map[checkpoint.Key]int64, error) {
 	if err := s.View.Barrier(ctx); err != nil { // the plan of everything below the ends
 		return nil, err
 	}

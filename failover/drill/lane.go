@@ -64,19 +64,19 @@ func (l Lane) around(src int64, n int) (srcFrom, dstFrom, dst int64) {
 	return srcFrom, dstFrom, dst
 }
 
-// agree compares a stretch of the source with one of its copy through the map, which has to be newer than the copy's. It
+// compareWindows compares a stretch of the source with one of its copy through the map, which has to be newer than the copy's. It
 // returns how many records are equal, and every difference in words, without the records: a report is kept for long. What was
 // not copied yet, what the ledger tells about and what compaction or retention took from one side is none.
-func (l Lane) agree(src, dst Window) (equal int, differences []string) {
+func (l Lane) compareWindows(src, dst Window) (equal int, differences []string) {
 	end, _ := l.Map.End()
-	at := make(map[int64]*kgo.Record, len(src.Records))
+	srcByOffset := make(map[int64]*kgo.Record, len(src.Records))
 	for _, r := range src.Records {
-		at[r.Offset] = r
+		srcByOffset[r.Offset] = r
 	}
-	there := make(map[int64]bool, len(dst.Records))
+	onTarget := make(map[int64]bool, len(dst.Records))
 	for _, r := range dst.Records {
-		there[r.Offset] = true
-		same, wrong := l.copied(r, src, at)
+		onTarget[r.Offset] = true
+		same, wrong := l.compareRecord(r, src, srcByOffset)
 		if same {
 			equal++
 		}
@@ -90,15 +90,15 @@ func (l Lane) agree(src, dst Window) (equal int, differences []string) {
 		case r.Offset >= end, l.Map.Translate(r.Offset).Kind == offsetsync.BeforeStart:
 		case !copied && l.excuses().OnSource(r.Offset) == logscan.Unexcused:
 			differences = append(differences, fmt.Sprintf("the record at source offset %d was not copied", r.Offset))
-		case copied && dst.covers(to) && !there[to] && !l.Compacted:
+		case copied && dst.covers(to) && !onTarget[to] && !l.Compacted:
 			differences = append(differences, fmt.Sprintf("the record at source offset %d is not at target offset %d", r.Offset, to))
 		}
 	}
 	return equal, differences
 }
 
-// copied compares a record of the target with the one of the source that it is the copy of.
-func (l Lane) copied(r *kgo.Record, src Window, at map[int64]*kgo.Record) (same bool, wrong string) {
+// compareRecord compares a record of the target with the one of the source that it is the copy of.
+func (l Lane) compareRecord(r *kgo.Record, src Window, srcByOffset map[int64]*kgo.Record) (same bool, wrong string) {
 	_, first := l.Map.Start()
 	_, end := l.Map.End()
 	off, ok := l.Map.Original(r.Offset)
@@ -112,7 +112,7 @@ func (l Lane) copied(r *kgo.Record, src Window, at map[int64]*kgo.Record) (same 
 	case !src.covers(off), src.incomparable[off]:
 		return false, ""
 	}
-	s := at[off]
+	s := srcByOffset[off]
 	if s == nil {
 		if l.Compacted || off < l.SrcStart {
 			return false, ""

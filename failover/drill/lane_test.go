@@ -85,7 +85,7 @@ func TestLane_Agree(t *testing.T) {
 			if c.lane != nil {
 				c.lane(&l)
 			}
-			equal, differences := l.agree(c.src, c.dst)
+			equal, differences := l.compareWindows(c.src, c.dst)
 			if text := strings.Join(differences, "; "); equal != c.equal || (text == "") != (c.says == "") || !strings.Contains(text, c.says) {
 				t.Errorf("%d records are equal, want %d; differences %q, want %q", equal, c.equal, text, c.says)
 			}

@@ -16,14 +16,14 @@ const TopicPrefix = config.DrillTopics
 // GroupPrefix begins the names of the copies of groups.
 const GroupPrefix = config.DrillGroups
 
-// leftover is how old something must be before another drill takes it for one's that was killed.
-const leftover = time.Hour
+// leftoverAge is how old something must be before another drill takes it for one's that was killed.
+const leftoverAge = time.Hour
 
-const stamp = "20060102-150405"
+const idTimeLayout = "20060102-150405"
 
 // newID returns a name for a drill. Later ones sort behind earlier ones, and it tells when the drill began.
 func newID(now time.Time) string {
-	return now.UTC().Format(stamp) + fmt.Sprintf("-%04x", rand.Uint32N(1<<16))
+	return now.UTC().Format(idTimeLayout) + fmt.Sprintf("-%04x", rand.Uint32N(1<<16))
 }
 
 var (
@@ -31,9 +31,9 @@ var (
 	ownGroup = regexp.MustCompile(`^lockstep-drill-([0-9]{8}-[0-9]{6})-[0-9a-f]{4}-`)
 )
 
-// bornAt tells when the drill began that a topic or group on the target belongs to; false for what is no drill's, as the
+// drillStartOf tells when the drill began that a topic or group on the target belongs to; false for what is no drill's, as the
 // state topic of a link that is called drill.
-func bornAt(name string) (time.Time, bool) {
+func drillStartOf(name string) (time.Time, bool) {
 	m := ownTopic.FindStringSubmatch(name)
 	if m == nil {
 		m = ownGroup.FindStringSubmatch(name)
@@ -41,12 +41,12 @@ func bornAt(name string) (time.Time, bool) {
 	if m == nil {
 		return time.Time{}, false
 	}
-	at, err := time.Parse(stamp, m[1])
+	at, err := time.Parse(idTimeLayout, m[1])
 	return at, err == nil
 }
 
 // isLeftover reports whether a name is that of something which a drill left behind.
 func isLeftover(name string, now time.Time) bool {
-	at, ok := bornAt(name)
-	return ok && now.Sub(at) > leftover
+	at, ok := drillStartOf(name)
+	return ok && now.Sub(at) > leftoverAge
 }

@@ -12,9 +12,9 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// plan asks whether a failover would be safe now.
-func (d *drill) plan(ctx context.Context, f *findings) (string, error) {
-	p, err := d.see.Plan(ctx)
+// checkPlan asks whether a failover would be safe now.
+func (d *drill) checkPlan(ctx context.Context, f *findings) (string, error) {
+	p, err := d.observer.Plan(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -41,13 +41,13 @@ type Lag struct {
 	Behind int
 }
 
-// rpo measures what would be missing if the source were gone now.
-func (d *drill) rpo(ctx context.Context, f *findings) (string, error) {
-	l, err := d.see.Lag(ctx)
+// measureRPO measures what would be missing if the source were gone now.
+func (d *drill) measureRPO(ctx context.Context, f *findings) (string, error) {
+	l, err := d.observer.Lag(ctx)
 	if err != nil {
 		return "", err
 	}
-	d.all = l.Lanes
+	d.laneCount = l.Lanes
 	if l.Unknown > 0 {
 		f.add(NotRun, "", "", fmt.Sprintf("the end offsets of %d of %s are not known", l.Unknown, phrase.Count(l.Lanes, "partition")))
 	} else {
@@ -67,8 +67,8 @@ func (d *drill) rpo(ctx context.Context, f *findings) (string, error) {
 // commitsAtOnce is how many groups a failover commits at the same time.
 const commitsAtOnce = 32
 
-// rto reckons how long a failover would take. It only measures what earlier checks tried.
-func (d *drill) rto(context.Context, *findings) (string, error) {
+// estimateRTO reckons how long a failover would take. It only measures what earlier checks tried.
+func (d *drill) estimateRTO(context.Context, *findings) (string, error) {
 	part := func(name string, known bool, took time.Duration, how string) {
 		p := Part{Name: name, How: how}
 		if known {
@@ -77,21 +77,21 @@ func (d *drill) rto(context.Context, *findings) (string, error) {
 		}
 		d.report.RTO.Parts = append(d.report.RTO.Parts, p)
 	}
-	part("read the state", d.o.StateRead > 0, d.o.StateRead, "measured")
+	part("read the state", d.opts.StateRead > 0, d.opts.StateRead, "measured")
 	part("take the right to write", d.sealed.Partitions > 0, d.sealed.Term, "measured")
 	if d.noSeal {
 		part("seal", true, 0, "not allowed, so it is skipped")
 	} else {
-		part("seal", d.sealed.Partitions > 0 && d.all > 0, time.Duration(d.all)*d.sealed.each(),
-			fmt.Sprintf("%s, %s each as measured on %d", phrase.Count(d.all, "partition"), shortTime(d.sealed.each()), d.sealed.Partitions))
+		part("seal", d.sealed.Partitions > 0 && d.laneCount > 0, time.Duration(d.laneCount)*d.sealed.perPartition(),
+			fmt.Sprintf("%s, %s each as measured on %d", phrase.Count(d.laneCount, "partition"), shortTime(d.sealed.perPartition()), d.sealed.Partitions))
 	}
-	part("translate", true, d.translates, "measured, "+phrase.Count(len(d.positions), "committed offset"))
-	if d.o.NoGroups {
+	part("translate", true, d.translateTime, "measured, "+phrase.Count(len(d.offsets), "committed offset"))
+	if d.opts.NoGroups {
 		part("commit groups", true, 0, "groups.sync is false for this link")
 	} else {
-		rounds := (d.groups + commitsAtOnce - 1) / commitsAtOnce
-		each := average(d.commits)
-		part("commit groups", len(d.commits) > 0, time.Duration(rounds)*each, fmt.Sprintf("%s, %d at a time, %s each as measured on %d", phrase.Count(d.groups, "group"), commitsAtOnce, shortTime(each), len(d.commits)))
+		rounds := (d.groupCount + commitsAtOnce - 1) / commitsAtOnce
+		each := average(d.commitTimes)
+		part("commit groups", len(d.commitTimes) > 0, time.Duration(rounds)*each, fmt.Sprintf("%s, %d at a time, %s each as measured on %d", phrase.Count(d.groupCount, "group"), commitsAtOnce, shortTime(each), len(d.commitTimes)))
 	}
 	total := 0.0
 	for _, p := range d.report.RTO.Parts {
@@ -124,9 +124,9 @@ func shortTime(d time.Duration) string {
 	return d.String()
 }
 
-// promotion tells what a promotion would change, and what people have to do before.
-func (d *drill) promotion(ctx context.Context, f *findings) (string, error) {
-	outcomes, err := d.see.Promotion(ctx)
+// checkPromotion tells what a promotion would change, and what people have to do before.
+func (d *drill) checkPromotion(ctx context.Context, f *findings) (string, error) {
+	outcomes, err := d.observer.Promotion(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -140,7 +140,7 @@ func (d *drill) promotion(ctx context.Context, f *findings) (string, error) {
 			if i.Does != "" {
 				changes[kind]++
 			}
-			if wrong := needsPeople(i); wrong != "" {
+			if wrong := operatorProblem(i); wrong != "" {
 				*f = append(*f, Finding{Result: Warning, Place: i.String(), Detail: wrong, Remedy: i.Remedy})
 			}
 		}
@@ -154,8 +154,8 @@ func (d *drill) promotion(ctx context.Context, f *findings) (string, error) {
 	return text, nil
 }
 
-// needsPeople says what is wrong with an item that lockstep does not put right by itself; "" for nothing.
-func needsPeople(i drift.Item) string {
+// operatorProblem says what is wrong with an item that lockstep does not put right by itself; "" for nothing.
+func operatorProblem(i drift.Item) string {
 	if i.Destroys {
 		return fmt.Sprintf("%s: %s", i.State, i.Effect)
 	}

@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	readBytes = 64 << 10 // of one fetch; a first batch may be larger
-	readMost  = 20       // fetches for one window: behind markers and holes the next batch is looked at
+	readBytes  = 64 << 10 // of one fetch; a first batch may be larger
+	maxFetches = 20       // fetches for one window: behind markers and holes the next batch is looked at
 )
 
-// errFar says that a window is not complete after many fetches.
-var errFar = errors.New("no record near that offset")
+// errNoRecordNearby says that a window is not complete after many fetches.
+var errNoRecordNearby = errors.New("no record near that offset")
 
 // Read implements Observer. It rests as long as each fetch took.
 func (s *Sides) Read(ctx context.Context, side Side, k checkpoint.Key, from, at int64, n int) (Window, error) {
@@ -29,21 +29,21 @@ func (s *Sides) Read(ctx context.Context, side Side, k checkpoint.Key, from, at 
 	w := Window{From: from, Next: from}
 	log := logscan.Log{Cluster: c, Part: kafka.Part{Topic: k.Topic, Partition: k.Partition}, Isolation: logscan.IsolationOf(!s.Uncommitted),
 		FetchBytes: readBytes, Fetched: &w.Bytes}
-	for range readMost {
+	for range maxFetches {
 		began := time.Now()
 		records, next, err := log.Poll(ctx, w.Next)
 		w.Records = append(w.Records, records...)
-		if err != nil || w.cut(at, n) || next == w.Next {
+		if err != nil || w.endAtNth(at, n) || next == w.Next {
 			return w, err
 		}
 		w.Next = next
 		pause.For(ctx, time.Since(began))
 	}
-	return w, fmt.Errorf("%s from offset %d on: %w", k, at, errFar)
+	return w, fmt.Errorf("%s from offset %d on: %w", k, at, errNoRecordNearby)
 }
 
-// cut ends a window with the nth record at or behind an offset, and reports whether it has as many.
-func (w *Window) cut(at int64, n int) bool {
+// endAtNth ends a window with the nth record at or behind an offset, and reports whether it has as many.
+func (w *Window) endAtNth(at int64, n int) bool {
 	for i, r := range w.Records {
 		if r.Offset < at {
 			continue

@@ -134,7 +134,7 @@ func (f findings) result() Result {
 
 // check makes a check of the findings, the worst first.
 func (f findings) check(name, detail string) Check {
-	c := Check{Name: name, Result: f.result(), Detail: cut(detail)}
+	c := Check{Name: name, Result: f.result(), Detail: truncate(detail)}
 	all := slices.Clone(f)
 	slices.SortStableFunc(all, func(a, b Finding) int {
 		if a.Result == b.Result {
@@ -147,15 +147,15 @@ func (f findings) check(name, detail string) Check {
 	})
 	shown := all[:min(len(all), maxFindings)]
 	for _, x := range shown {
-		x.Group, x.Place, x.Detail, x.Remedy = cut(x.Group), cut(x.Place), cut(x.Detail), cut(x.Remedy)
+		x.Group, x.Place, x.Detail, x.Remedy = truncate(x.Group), truncate(x.Place), truncate(x.Detail), truncate(x.Remedy)
 		c.Findings = append(c.Findings, x)
 	}
 	c.More = len(all) - len(shown)
 	return c
 }
 
-// cut shortens a text that is too long for a report. Characters that JSON writes as six count as six.
-func cut(text string) string {
+// truncate shortens a text that is too long for a report. Characters that JSON writes as six count as six.
+func truncate(text string) string {
 	size := 0
 	for i, r := range text {
 		if size += utf8.RuneLen(r); !strconv.IsPrint(r) || strings.ContainsRune("<>&\u2028\u2029\ufffd", r) {

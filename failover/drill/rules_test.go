@@ -59,7 +59,7 @@ func TestLane_AgreeUnderRewrittenIDs(t *testing.T) {
 	} {
 		l := Lane{Map: m, Rules: c.set}
 		src, err := l.asCopied(t.Context(), "orders", withID(1))
-		if equal, differences := l.agree(src, withID(c.id)); err != nil || equal != c.equal || len(differences) != c.differ {
+		if equal, differences := l.compareWindows(src, withID(c.id)); err != nil || equal != c.equal || len(differences) != c.differ {
 			t.Errorf("%s: %d equal, %q, %v", name, equal, differences, err)
 		}
 	}

@@ -71,46 +71,46 @@ type Options struct {
 const (
 	defaultPositions = 200
 	defaultGroups    = 10
-	nearby           = 2 // records that are compared before a position, and behind it
+	recordsAround    = 2 // records that are compared before a position, and behind it
 
-	checkTime   = 3 * time.Minute
-	cleanupTime = 15 * time.Second
+	checkTimeout   = 3 * time.Minute
+	cleanupTimeout = 15 * time.Second
 )
 
 // drill is one drill.
 type drill struct {
-	see    Observer
-	do     Trials
-	o      Options
-	report Report
+	observer Observer
+	trials   Trials
+	opts     Options
+	report   Report
 
 	// What earlier checks found.
-	positions  []position // that have a place on the target
-	lanes      map[checkpoint.Key]Lane
-	groups     int // with positions in the link's topics
-	all        int // lanes of the link
-	translates time.Duration
-	commits    []time.Duration
-	sealed     Sealed
-	noSeal     bool // nobody may seal
-	canary     bool // the topic can be written
+	offsets        []groupOffset // that have a place on the target
+	lanes          map[checkpoint.Key]Lane
+	groupCount     int // with positions in the link's topics
+	laneCount      int // lanes of the link
+	translateTime  time.Duration
+	commitTimes    []time.Duration
+	sealed         Sealed
+	noSeal         bool // nobody may seal
+	scratchWritten bool // the topic can be written
 
-	mu   sync.Mutex // guards the fields below
-	made []string   // topics and groups that are there, or may be
+	mu      sync.Mutex // guards the fields below
+	created []string   // topics and groups that are there, or may be
 }
 
 // Run makes a drill. What it made on the target is removed at the end, also when ctx ends: then the error says so, and the
 // report has what was found until then.
-func Run(ctx context.Context, see Observer, do Trials, o Options) (Report, error) {
+func Run(ctx context.Context, observer Observer, trials Trials, o Options) (Report, error) {
 	began := time.Now()
-	d := newDrill(see, do, o, began)
+	d := newDrill(observer, trials, o, began)
 	for _, s := range d.steps() {
-		d.try(ctx, checkTime, s)
+		d.runCheck(ctx, checkTimeout, s)
 		if ctx.Err() != nil {
 			break
 		}
 	}
-	d.try(context.WithoutCancel(ctx), cleanupTime, step{CheckCleanup, "cleaning up", d.cleanup})
+	d.runCheck(context.WithoutCancel(ctx), cleanupTimeout, step{CheckCleanup, "cleaning up", d.cleanup})
 	d.report.Seconds = time.Since(began).Seconds()
 	d.report.Result = OK
 	for _, c := range d.report.Checks {
@@ -122,20 +122,20 @@ func Run(ctx context.Context, see Observer, do Trials, o Options) (Report, error
 	return d.report, nil
 }
 
-func newDrill(see Observer, do Trials, o Options, now time.Time) *drill {
+func newDrill(observer Observer, trials Trials, o Options, now time.Time) *drill {
 	o.Positions, o.Groups = cmp.Or(o.Positions, defaultPositions), cmp.Or(o.Groups, defaultGroups)
 	o.Seed = cmp.Or(o.Seed, rand.Uint32(), 1)
 	if o.Progress == nil {
 		o.Progress = func(string) {}
 	}
-	return &drill{see: see, do: do, o: o, report: Report{ID: newID(now), Link: o.Link, Source: o.Source, Target: o.Target,
+	return &drill{observer: observer, trials: trials, opts: o, report: Report{ID: newID(now), Link: o.Link, Source: o.Source, Target: o.Target,
 		At: now.UTC().Truncate(time.Millisecond), By: o.By, Seed: o.Seed, RTO: RTO{Parts: []Part{}}}}
 }
 
 // step is a check and how it is done. run returns what was seen, and findings; its error means that it could not be run.
 type step struct {
-	name, does string
-	run        func(ctx context.Context, f *findings) (string, error)
+	name, progress string
+	run            func(ctx context.Context, f *findings) (string, error)
 }
 
 // CheckCount returns the number of checks in a drill; the last one is the cleanup.
@@ -143,32 +143,32 @@ func CheckCount() int { return len(new(drill).steps()) + 1 }
 
 func (d *drill) steps() []step {
 	return []step{
-		{CheckPlan, "planning a failover", d.plan},
-		{CheckTranslation, "translating committed offsets", d.translation},
-		{CheckRecords, "comparing records around committed offsets", d.records},
-		{CheckGroups, "consuming with copies of groups", d.copiesRead},
-		{CheckWrite, "writing on the target", d.write},
-		{CheckSeal, "sealing", d.seal},
-		{CheckPromotion, "checking what a promotion would change", d.promotion},
-		{CheckRPO, "measuring how far the target is behind", d.rpo},
-		{CheckRTO, "estimating how long a failover would take", d.rto},
+		{CheckPlan, "planning a failover", d.checkPlan},
+		{CheckTranslation, "translating committed offsets", d.checkTranslation},
+		{CheckRecords, "comparing records around committed offsets", d.checkRecords},
+		{CheckGroups, "consuming with copies of groups", d.checkGroups},
+		{CheckWrite, "writing on the target", d.checkWrite},
+		{CheckSeal, "sealing", d.checkSeal},
+		{CheckPromotion, "checking what a promotion would change", d.checkPromotion},
+		{CheckRPO, "measuring how far the target is behind", d.measureRPO},
+		{CheckRTO, "estimating how long a failover would take", d.estimateRTO},
 	}
 }
 
-func (d *drill) try(ctx context.Context, limit time.Duration, s step) {
-	d.o.Progress(s.does)
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, errSlow)
+func (d *drill) runCheck(ctx context.Context, limit time.Duration, s step) {
+	d.opts.Progress(s.progress)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, errCheckTimeout)
 	defer cancel()
 	began := time.Now()
 	var f findings
 	detail, err := s.run(ctx, &f)
 	c := f.check(s.name, detail)
 	if err != nil {
-		c.Result, c.Detail = worse(c.Result, NotRun), cut(err.Error())
+		c.Result, c.Detail = worse(c.Result, NotRun), truncate(err.Error())
 	}
 	c.Seconds = time.Since(began).Seconds()
 	d.report.Checks = append(d.report.Checks, c)
 }
 
-// errSlow is the cause when a check takes too long.
-var errSlow = errors.New("the check took too long")
+// errCheckTimeout is the cause when a check takes too long.
+var errCheckTimeout = errors.New("the check took too long")

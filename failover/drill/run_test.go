@@ -139,7 +139,7 @@ func TestRun_InterruptedLeavesNothing(t *testing.T) {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		reason := errors.New("somebody pressed Ctrl-C")
 		r, err := w.drill(ctx, Options{Progress: func(what string) {
-			if what == s.does {
+			if what == s.progress {
 				cancel(reason)
 			}
 		}})
@@ -177,20 +177,20 @@ func TestRun_NamesWhatItCouldNotRemove(t *testing.T) {
 // Of very many positions some are chosen, of every group if there can be, the same for the same seed.
 func TestChoose(t *testing.T) {
 	t.Parallel()
-	var ps []position
+	var ps []groupOffset
 	for g := range 50 {
 		for p := range int32(40) {
-			ps = append(ps, position{fmt.Sprintf("g%02d", g), checkpoint.Key{Topic: "orders", Partition: p}, 1})
+			ps = append(ps, groupOffset{fmt.Sprintf("g%02d", g), checkpoint.Key{Topic: "orders", Partition: p}, 1})
 		}
 	}
-	a, b, c := choose(ps, 7, 100), choose(ps, 7, 100), choose(ps, 8, 100)
+	a, b, c := sample(ps, 7, 100), sample(ps, 7, 100), sample(ps, 8, 100)
 	if len(a) != 100 || len(byGroup(a)) != 50 || fmt.Sprint(a) != fmt.Sprint(b) || fmt.Sprint(a) == fmt.Sprint(c) {
 		t.Errorf("%d positions of %d groups", len(a), len(byGroup(a)))
 	}
-	if got := choose(ps, 7, 30); len(got) != 30 || len(byGroup(got)) != 30 {
+	if got := sample(ps, 7, 30); len(got) != 30 || len(byGroup(got)) != 30 {
 		t.Errorf("%d positions of %d groups", len(got), len(byGroup(got)))
 	}
-	if got := choose(ps, 7, 5000); len(got) != len(ps) {
+	if got := sample(ps, 7, 5000); len(got) != len(ps) {
 		t.Errorf("%d of %d positions", len(got), len(ps))
 	}
 }

@@ -21,8 +21,8 @@ import (
 
 // A canary topic has a partition for each broker, within these bounds.
 const (
-	leastCanary = 3
-	mostCanary  = 12
+	minScratchPartitions = 3
+	maxScratchPartitions = 12
 )
 
 // Write implements Trials.
@@ -35,11 +35,11 @@ func (s *Sides) Write(ctx context.Context, topic string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	parts, made, err := s.Target.MakeScratch(ctx, topic, int32(max(leastCanary, min(mostCanary, len(meta.Brokers)))))
+	parts, made, err := s.Target.MakeScratch(ctx, topic, int32(max(minScratchPartitions, min(maxScratchPartitions, len(meta.Brokers)))))
 	if err != nil {
 		err = fmt.Errorf("make topic %s: %w", topic, err)
 		if !made {
-			err = denied(err, "All", ownTopics(), kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed)
+			err = withGrantHint(err, "All", scratchTopicsResource(), kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed)
 		}
 		if !made && kafka.Rejects(err) {
 			err = fmt.Errorf("%w: %w; the cluster's topic policy has to allow topics whose names start with %s", ErrNotTried, err, TopicPrefix)
@@ -59,7 +59,7 @@ func (s *Sides) Write(ctx context.Context, topic string) (int, error) {
 	return len(parts), nil
 }
 
-func ownTopics() string {
+func scratchTopicsResource() string {
 	return grants.Named(grants.Topic, grants.Name{Text: TopicPrefix, Prefixed: true})
 }
 

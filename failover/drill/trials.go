@@ -20,8 +20,8 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// readTime is for how long a copy of a group may take to read: brokers let the first member wait for others.
-const readTime = 30 * time.Second
+// consumeTimeout is for how long a copy of a group may take to read: brokers let the first member wait for others.
+const consumeTimeout = 30 * time.Second
 
 // Consume implements Trials.
 func (s *Sides) Consume(ctx context.Context, group string, from map[checkpoint.Key]int64, want []checkpoint.Key) (Consumed, error) {
@@ -40,11 +40,11 @@ func (s *Sides) Consume(ctx context.Context, group string, from map[checkpoint.K
 		break // one tells enough
 	}
 	if err != nil {
-		return got, denied(fmt.Errorf("commit the group's offsets: %w", err), "Read", grants.Named(grants.Group, grants.Name{Text: GroupPrefix, Prefixed: true}), kerr.GroupAuthorizationFailed)
+		return got, withGrantHint(fmt.Errorf("commit the group's offsets: %w", err), "Read", grants.Named(grants.Group, grants.Name{Text: GroupPrefix, Prefixed: true}), kerr.GroupAuthorizationFailed)
 	}
-	ctx, cancel := context.WithTimeout(ctx, readTime)
+	ctx, cancel := context.WithTimeout(ctx, consumeTimeout)
 	defer cancel()
-	cl, err := s.member(group, slices.Collect(maps.Keys(topics)), want)
+	cl, err := s.newConsumer(group, slices.Collect(maps.Keys(topics)), want)
 	if err != nil {
 		return got, err
 	}
@@ -52,8 +52,8 @@ func (s *Sides) Consume(ctx context.Context, group string, from map[checkpoint.K
 	return got, readFirst(ctx, cl, want, got.First)
 }
 
-// member joins a group. It reads wanted partitions only, and little at a time.
-func (s *Sides) member(group string, topics []string, want []checkpoint.Key) (*kgo.Client, error) {
+// newConsumer joins a group. It reads wanted partitions only, and little at a time.
+func (s *Sides) newConsumer(group string, topics []string, want []checkpoint.Key) (*kgo.Client, error) {
 	return s.Target.NewClient("drill", kgo.ConsumerGroup(group), kgo.ConsumeTopics(topics...), kgo.DisableAutoCommit(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NoResetOffset().AtEnd()),
 		kgo.FetchMaxPartitionBytes(readBytes), kgo.FetchMaxBytes(1<<20), kgo.MaxConcurrentFetches(1),
@@ -86,8 +86,8 @@ func readFirst(ctx context.Context, cl *kgo.Client, want []checkpoint.Key, first
 	return nil
 }
 
-// denied adds to an error for a permission that only drills need how to give it.
-func denied(err error, operation, resource string, refusals ...error) error {
+// withGrantHint adds to an error for a permission that only drills need how to give it.
+func withGrantHint(err error, operation, resource string, refusals ...error) error {
 	if slices.ContainsFunc(refusals, func(e error) bool { return errors.Is(err, e) }) {
 		return fmt.Errorf("%w: %w; grant it: %s", ErrNotTried, err, grants.Hint(operation, resource))
 	}
@@ -144,10 +144,10 @@ func (s *Sides) Remove(ctx context.Context, topics, groups []string) map[string]
 // deleteGroups deletes groups at their coordinators, and returns those that are still there. One that is not there is deleted.
 func (s *Sides) deleteGroups(ctx context.Context, groups []string) map[string]error {
 	left := make(map[string]error)
-	at, lost := s.Target.Coordinators(ctx, groups)
-	maps.Copy(left, lost)
+	coordinators, lookupErrs := s.Target.Coordinators(ctx, groups)
+	maps.Copy(left, lookupErrs)
 	for _, group := range groups {
-		broker, ok := at[group]
+		broker, ok := coordinators[group]
 		if !ok {
 			continue
 		}

@@ -76,7 +76,7 @@ func (w *world) Read(_ context.Context, side Side, _ checkpoint.Key, from, at in
 	out := Window{From: from, Next: from}
 	for off := max(from, first); off < first+100; off++ {
 		out.Records, out.Next = append(out.Records, numbered(off, int(off-first))), off+1
-		if out.cut(at, n) {
+		if out.endAtNth(at, n) {
 			break
 		}
 	}

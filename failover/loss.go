@@ -31,21 +31,21 @@ type Aftermath struct {
 	Known    bool  // false if the source may have held more than Records
 	// Unreadable names the topics without a count because their mirror was lost before the failover, or cannot be read.
 	Unreadable []string
-	doubts     map[string]doubt // by topic
+	uncertain  map[string]uncertainty // by topic
 }
 
-// doubt is why the loss in a topic is not known although the old source responds. The highest of its partitions counts.
-type doubt int
+// uncertainty is why the loss in a topic is not known although the old source responds. The highest of its partitions counts.
+type uncertainty int
 
 const (
-	noDoubt doubt = iota
+	certain uncertainty = iota
 	openTransaction
 	tailExpired
 	logDiffers
 	mirrorUnreadable
 )
 
-var doubtTexts = map[doubt]string{
+var uncertaintyTexts = map[uncertainty]string{
 	openTransaction:  " until a transaction on the old source ends",
 	tailExpired:      " exactly: the old source has deleted offsets that were never copied",
 	logDiffers:       ": there the old source cannot be read, or differs from what was copied, as after a deletion",
@@ -58,25 +58,25 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 		return Aftermath{}, err
 	}
 	p := Picture{At: run.Stopped()} // what waited then did not wait any longer
-	parts, meta, err := s.lanes(ctx, run.Plan.Options.Topics)
+	parts, meta, err := s.mirrorPartitions(ctx, run.Plan.Options.Topics)
 	if err != nil {
 		return Aftermath{}, err
 	}
-	p.Lanes = s.gather(parts, meta)
-	s.landOpen(ctx, p.Lanes)
-	s.askSource(ctx, &p, nil)
+	p.Lanes = s.buildLanes(parts, meta)
+	s.advanceOpenLanes(ctx, p.Lanes)
+	s.listSourceEnds(ctx, &p, nil)
 	stop := offsetsync.Stop{ID: run.ID, At: run.Stopped(), Topics: run.Plan.Options.Topics}
 	a := Aftermath{Source: p.Source}
-	var doubts map[model.Lane]doubt
+	var uncertain map[model.Lane]uncertainty
 	if p.Source == nil {
-		doubts, a.Source = s.endsAtStop(ctx, &p, stop)
+		uncertain, a.Source = s.readEndsAtStop(ctx, &p, stop)
 	}
 	counted := a.Source == nil
 	if counted {
 		a.Intruder, a.Source = NewWatch(s.Src, s.View, s.Journal, s.Link.Name).Look(ctx, stop)
 	}
 	frozen, atRun := s.Journal.Frozen(s.Link.Name, run.ID), countsByTopic(run.Plan.RPO)
-	a.doubts = make(map[string]doubt)
+	a.uncertain = make(map[string]uncertainty)
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
 		l.Moved = l.Moved && len(run.Plan.Options.Topics) == 0 // a wave has only its own topics
@@ -86,12 +86,12 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 		if lost := l.lostRange(frozen[l.Lane].Readable); lost.To == nil || *lost.To > lost.From {
 			a.Lost = append(a.Lost, lost)
 		}
-		d := doubts[l.Lane]
+		d := uncertain[l.Lane]
 		if l.Err != nil || l.Seen.Reason == model.ReasonTargetLost {
 			d = mirrorUnreadable
 		}
-		a.doubts[l.Topic] = max(a.doubts[l.Topic], d)
-		if d != noDoubt && d != tailExpired { // an expired tail still has its offsets
+		a.uncertain[l.Topic] = max(a.uncertain[l.Topic], d)
+		if d != certain && d != tailExpired { // an expired tail still has its offsets
 			l.Readable = -1
 		}
 	}
@@ -101,12 +101,12 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	}
 	if (!counted || len(a.unknown()) > 0) && run.Plan.Options.Planned && run.State == model.RunDone {
 		a.Risks, counted = run.Plan.RPO, true // it has read the end offsets after the producers stopped
-		maps.DeleteFunc(a.doubts, func(topic string, _ doubt) bool { return atRun[topic] != nil })
+		maps.DeleteFunc(a.uncertain, func(topic string, _ uncertainty) bool { return atRun[topic] != nil })
 	}
 	a.Unreadable = a.unknownFor(mirrorUnreadable)
 	a.Known = counted && len(a.unknown()) == 0
 	for _, r := range a.Risks {
-		if r.Records != nil || a.doubts[r.Topic] != mirrorUnreadable {
+		if r.Records != nil || a.uncertain[r.Topic] != mirrorUnreadable {
 			a.Records += *cmp.Or(r.Records, atRun[r.Topic], new(int64))
 		}
 	}
@@ -115,7 +115,7 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 
 // lostRange returns the source offsets that never arrived. had is the source's end offset as the failover saw it. Where the
 // source's present log cannot be counted, lostRange marks l.Readable as unknown.
-func (l *Lane) lostRange(had int64) model.Lost {
+func (l *Lane) lostRange(endAtFailover int64) model.Lost {
 	lost := model.Lost{Topic: l.Topic, Partition: l.Partition, From: l.State.Cursor.Src}
 	if !l.Found && l.Err == nil && l.Seen.StartKnown {
 		lost.From = l.Seen.Start
@@ -124,12 +124,12 @@ func (l *Lane) lostRange(had int64) model.Lost {
 		l.Readable = -1 // its offsets mean other records than those that were copied
 	}
 	if l.Readable >= 0 {
-		lost.To = new(max(l.Readable, had, lost.From))
+		lost.To = new(max(l.Readable, endAtFailover, lost.From))
 	}
 	switch {
-	case had <= max(l.Readable, lost.From):
+	case endAtFailover <= max(l.Readable, lost.From):
 	case l.deleted():
-		l.Readable = had
+		l.Readable = endAtFailover
 	default:
 		l.Readable = -1 // the source has lost records since
 	}
@@ -146,17 +146,17 @@ func countsByTopic(risks []model.TopicRisk) map[string]*int64 {
 
 // unknown returns the topics without an exact count.
 func (a Aftermath) unknown() []string {
-	risks := xslices.Filter(a.Risks, func(r model.TopicRisk) bool { return r.Records == nil || a.doubts[r.Topic] == tailExpired })
+	risks := xslices.Filter(a.Risks, func(r model.TopicRisk) bool { return r.Records == nil || a.uncertain[r.Topic] == tailExpired })
 	return xslices.Map(risks, func(r model.TopicRisk) string { return r.Topic })
 }
 
-func (a Aftermath) unknownFor(d doubt) []string {
-	return xslices.Filter(a.unknown(), func(topic string) bool { return cmp.Or(a.doubts[topic], logDiffers) == d })
+func (a Aftermath) unknownFor(d uncertainty) []string {
+	return xslices.Filter(a.unknown(), func(topic string) bool { return cmp.Or(a.uncertain[topic], logDiffers) == d })
 }
 
-// endsAtStop notes where the old source's logs ended at a stop. It returns the lanes whose loss cannot be counted there.
-func (s *Standby) endsAtStop(ctx context.Context, p *Picture, stop offsetsync.Stop) (map[model.Lane]doubt, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*watchPatience)
+// readEndsAtStop notes where the old source's logs ended at a stop. It returns the lanes whose loss cannot be counted there.
+func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsync.Stop) (map[model.Lane]uncertainty, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*watchTimeout)
 	defer cancel()
 	if err := s.addUnmirrored(ctx, p, stop.Topics); err != nil {
 		return nil, err
@@ -173,10 +173,10 @@ func (s *Standby) endsAtStop(ctx context.Context, p *Picture, stop offsetsync.St
 			cursors[part] = 0
 		}
 	}
-	since := w.since(ctx, stop, cursors)
-	ends := upTo(s.Src.ListOffsets(ctx, parts, kafka.AtEnd, false), since)
-	s.sourceEnds(ctx, p, upTo(s.askSource(ctx, p, parts), since))
-	doubts := make(map[model.Lane]doubt)
+	since := w.firstOffsetsAfter(ctx, stop, cursors)
+	ends := capEnds(s.Src.ListOffsets(ctx, parts, kafka.AtEnd, false), since)
+	s.applySourceEnds(ctx, p, capEnds(s.listSourceEnds(ctx, p, parts), since))
+	uncertain := make(map[model.Lane]uncertainty)
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
 		key, end := checkpoint.Key{Topic: l.Topic, Partition: l.Partition}, ends[parts[i]]
@@ -184,14 +184,14 @@ func (s *Standby) endsAtStop(ctx context.Context, p *Picture, stop offsetsync.St
 		switch {
 		case l.deleted():
 		case recreated[key] || end.Err != nil || end.Offset < l.State.Cursor.Src:
-			doubts[l.Lane] = logDiffers
+			uncertain[l.Lane] = logDiffers
 		case end.Offset > l.Readable:
-			doubts[l.Lane] = openTransaction
+			uncertain[l.Lane] = openTransaction
 		case l.Found && l.Missing() > 0 && starts[parts[i]].Offset > l.State.Cursor.Src:
-			doubts[l.Lane] = tailExpired
+			uncertain[l.Lane] = tailExpired
 		}
 	}
-	return doubts, p.Source
+	return uncertain, p.Source
 }
 
 // addUnmirrored adds a lane for each selected partition of the source that the target lacks, such as one that no node has seen.
@@ -205,7 +205,7 @@ func (s *Standby) addUnmirrored(ctx context.Context, p *Picture, topics []string
 				l.State, l.Found = s.View.Lane(l.Lane)
 				if l.Found && !replicator.Ended(l.State) { // the failover did not find its mirror either
 					l.Found = false
-					l.stopAs(model.ReasonTargetLost)
+					l.markStopped(model.ReasonTargetLost)
 				}
 				p.Lanes = append(p.Lanes, l)
 			}
@@ -217,7 +217,7 @@ func (s *Standby) addUnmirrored(ctx context.Context, p *Picture, topics []string
 
 // countedRisks is risks without the offsets that hold no record, such as markers.
 func (s *Standby) countedRisks(ctx context.Context, p Picture) []model.TopicRisk {
-	ctx, cancel := context.WithTimeout(ctx, watchPatience)
+	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
 	defer cancel()
 	log := logscan.Log{Cluster: s.Src, Isolation: logscan.IsolationOf(s.Link.Isolation != "read_uncommitted")}
 	return sumRisks(p, func(l *Lane) int64 {
@@ -226,26 +226,26 @@ func (s *Standby) countedRisks(ctx context.Context, p Picture) []model.TopicRisk
 	})
 }
 
-// landOpen brings lanes whose end is not stored yet up to what the target holds. Where that is not known nothing is said of them.
-func (s *Standby) landOpen(ctx context.Context, lanes []Lane) {
+// advanceOpenLanes brings lanes whose end is not stored yet up to what the target holds. Where that is not known nothing is said of them.
+func (s *Standby) advanceOpenLanes(ctx context.Context, lanes []Lane) {
 	var open []Lane
-	var at []int
+	var indexes []int
 	for i, l := range lanes {
 		if !replicator.Ended(l.State) {
-			open, at = append(open, l), append(at, i)
+			open, indexes = append(open, l), append(indexes, i)
 		}
 	}
-	s.land(ctx, open)
+	s.advanceFromTarget(ctx, open)
 	for i, l := range open {
 		if l.Err != nil {
 			l.Found = false
 		}
-		lanes[at[i]] = l
+		lanes[indexes[i]] = l
 	}
 }
 
-// upTo leaves out what was written to the source since a stop: that is a stranger's, and not what the failover lost.
-func upTo(ends map[kafka.Part]kafka.Offset, since map[kafka.Part]int64) map[kafka.Part]kafka.Offset {
+// capEnds leaves out what was written to the source since a stop: that is a stranger's, and not what the failover lost.
+func capEnds(ends map[kafka.Part]kafka.Offset, since map[kafka.Part]int64) map[kafka.Part]kafka.Offset {
 	for p, e := range ends {
 		if at, ok := since[p]; ok && at < e.Offset {
 			e.Offset = at
@@ -264,9 +264,9 @@ func (a Aftermath) Text() string {
 		return "the failover lost " + phrase.GroupedCount(a.Records, "record")
 	case a.Source == nil:
 		var clauses []string
-		for d := mirrorUnreadable; d > noDoubt; d-- {
+		for d := mirrorUnreadable; d > certain; d-- {
 			if topics := a.unknownFor(d); len(topics) > 0 {
-				clauses = append(clauses, "the loss in "+phrase.List(topics)+" is not known"+doubtTexts[d])
+				clauses = append(clauses, "the loss in "+phrase.List(topics)+" is not known"+uncertaintyTexts[d])
 			}
 		}
 		return strings.Join(clauses, "; ")

@@ -68,16 +68,16 @@ type Sightings struct {
 	log Writer
 
 	mu        sync.Mutex // guards of and undecoded
-	of        map[string]seenRecord
+	decoded   map[string]seenRecord
 	undecoded map[string][]byte // newer than what of has under the same key
 
-	last  map[string][]Sighting // as Note stored them; Note's alone
-	parts int
+	written      map[string][]Sighting // as Note stored them; Note's alone
+	writtenParts int
 }
 
 // NewSightings returns the sightings of the view's link. It has to be called before the view runs.
 func NewSightings(view View, log Writer) *Sightings {
-	s := &Sightings{log: log, of: map[string]seenRecord{}, undecoded: map[string][]byte{}, last: map[string][]Sighting{}}
+	s := &Sightings{log: log, decoded: map[string]seenRecord{}, undecoded: map[string][]byte{}, written: map[string][]Sighting{}}
 	view.Handle(kindSeen, s.read)
 	return s
 }
@@ -95,7 +95,7 @@ func (s *Sightings) read(e statelog.Entry) error {
 		return nil
 	}
 	delete(s.undecoded, e.Key)
-	return decode(e, func(r seenRecord) { s.of[e.Key] = r }, func() { delete(s.of, e.Key) })
+	return decode(e, func(r seenRecord) { s.decoded[e.Key] = r }, func() { delete(s.decoded, e.Key) })
 }
 
 // decodeLocked decodes the newest records. The lanes of one that cannot be decoded have no sighting, so their loss is
@@ -106,7 +106,7 @@ func (s *Sightings) decodeLocked() {
 		if json.Unmarshal(value, &r) != nil {
 			r = seenRecord{}
 		}
-		s.of[key] = r
+		s.decoded[key] = r
 	}
 	clear(s.undecoded)
 }
@@ -117,11 +117,11 @@ func (s *Sightings) All(link string) map[model.Lane]Sighting {
 	defer s.mu.Unlock()
 	s.decodeLocked()
 	n := 0
-	for _, r := range s.of {
+	for _, r := range s.decoded {
 		n += len(r.Lanes)
 	}
 	out := make(map[model.Lane]Sighting, n)
-	for _, r := range slices.SortedFunc(maps.Values(s.of), func(a, b seenRecord) int { return a.At.Compare(b.At) }) {
+	for _, r := range slices.SortedFunc(maps.Values(s.decoded), func(a, b seenRecord) int { return a.At.Compare(b.At) }) {
 		for _, x := range r.Lanes {
 			x.At = r.At
 			if !x.Told.IsZero() {
@@ -138,7 +138,7 @@ func (s *Sightings) Reported() (at time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.decodeLocked()
-	for _, r := range s.of {
+	for _, r := range s.decoded {
 		if r.At.After(at) {
 			at = r.At
 		}
@@ -157,13 +157,13 @@ func NoteEvery(lanes []model.LaneStatus) time.Duration {
 
 // Note stores what this node sees of its lanes at time now, and whether the source answers. Where nothing has changed nothing is stored, but for the first
 // record, which shows that somebody looks.
-func (s *Sightings) Note(ctx context.Context, node string, lanes []model.LaneStatus, answers bool, now time.Time) error {
-	seen := sightingsOf(lanes, answers, now, s.All(""))
+func (s *Sightings) Note(ctx context.Context, node string, lanes []model.LaneStatus, reachable bool, now time.Time) error {
+	seen := sightingsOf(lanes, reachable, now, s.All(""))
 	var entries []statelog.Entry
 	n := 0
 	for part := range slices.Chunk(seen, lanesPerRecord) {
 		key := statelog.Key(kindSeen, node, strconv.Itoa(n))
-		if n > 0 && slices.Equal(s.last[key], part) {
+		if n > 0 && slices.Equal(s.written[key], part) {
 			n++
 			continue
 		}
@@ -172,31 +172,31 @@ func (s *Sightings) Note(ctx context.Context, node string, lanes []model.LaneSta
 			return err
 		}
 		entries = append(entries, statelog.Entry{Partition: statelog.LinkPartition, Key: key, Value: value})
-		s.last[key] = part
+		s.written[key] = part
 		n++
 	}
-	for i := n; i < s.parts; i++ {
+	for i := n; i < s.writtenParts; i++ {
 		key := statelog.Key(kindSeen, node, strconv.Itoa(i))
-		delete(s.last, key)
+		delete(s.written, key)
 		entries = append(entries, statelog.Entry{Partition: statelog.LinkPartition, Key: key})
 	}
-	s.parts = n
+	s.writtenParts = n
 	if len(entries) == 0 {
 		return nil
 	}
 	if err := s.log.Put(ctx, entries...); err != nil {
-		clear(s.last) // whether they are stored is not known
+		clear(s.written) // whether they are stored is not known
 		return fmt.Errorf("store the last known source offsets: %w", err)
 	}
 	return nil
 }
 
 // sightingsOf returns the sightings of a node's lanes, in order.
-func sightingsOf(lanes []model.LaneStatus, answers bool, now time.Time, before map[model.Lane]Sighting) []Sighting {
+func sightingsOf(lanes []model.LaneStatus, reachable bool, now time.Time, before map[model.Lane]Sighting) []Sighting {
 	out := slices.Grow([]Sighting(nil), len(lanes))
 	for i := range lanes {
 		l := &lanes[i]
-		out = append(out, sightingOf(l, before[model.Lane{Topic: l.Topic, Partition: l.Partition}], answers, now))
+		out = append(out, sightingOf(l, before[model.Lane{Topic: l.Topic, Partition: l.Partition}], reachable, now))
 	}
 	slices.SortFunc(out, func(a, b Sighting) int {
 		return model.Lane{Topic: a.Topic, Partition: a.Partition}.Compare(model.Lane{Topic: b.Topic, Partition: b.Partition})
@@ -206,7 +206,7 @@ func sightingsOf(lanes []model.LaneStatus, answers bool, now time.Time, before m
 
 // sightingOf returns a lane's sighting. For a lane that does not copy, and while the source is not reachable, what the source
 // reported last is kept from the old one, which is the zero value if there is none.
-func sightingOf(l *model.LaneStatus, old Sighting, answers bool, now time.Time) Sighting {
+func sightingOf(l *model.LaneStatus, old Sighting, reachable bool, now time.Time) Sighting {
 	s := Sighting{Topic: l.Topic, Partition: l.Partition, End: l.Readable, Lag: float64(int64(l.LagSeconds*10)) / 10,
 		Start: old.Start, StartKnown: old.StartKnown, Transactional: l.Transactional || old.Transactional}
 	if l.LagAtLeast {
@@ -221,7 +221,7 @@ func sightingOf(l *model.LaneStatus, old Sighting, answers bool, now time.Time) 
 	if !l.Told.IsZero() && now.Sub(l.Told) > time.Second {
 		s.Told = l.Told.UTC().Truncate(time.Second)
 	}
-	if old.Topic != "" && (l.Readable < 0 || l.Readable == old.End && (!answers || l.State != model.StateCopying)) {
+	if old.Topic != "" && (l.Readable < 0 || l.Readable == old.End && (!reachable || l.State != model.StateCopying)) {
 		s.End = old.End
 		s.Lag = old.Lag
 		s.Told = old.At

@@ -14,8 +14,8 @@ import (
 	"lockstep/offsetsync"
 )
 
-// position is where a group stands on the source. The ends of lanes, which are looked at where there are no groups, have none.
-type position struct {
+// groupOffset is where a group stands on the source. The ends of lanes, which are looked at where there are no groups, have none.
+type groupOffset struct {
 	group string
 	checkpoint.Key
 	src int64
@@ -33,9 +33,9 @@ func (s *Sides) resumable(ctx context.Context, p checkpoint.Picture) (checkpoint
 	return checkpoint.Resumable(ctx, s.Source, p, o)
 }
 
-// standing lists, in order, where groups stand in topics that the link copies. Positions elsewhere are only counted; groups and
+// committedOffsets lists, in order, where groups stand in topics that the link copies. Positions elsewhere are only counted; groups and
 // positions that cannot be read are findings.
-func standing(p checkpoint.Picture, copied func(topic string) bool, f *findings) (out []position, elsewhere int) {
+func committedOffsets(p checkpoint.Picture, copied func(topic string) bool, f *findings) (out []groupOffset, elsewhere int) {
 	for name, g := range p.Groups {
 		if !g.Supported() {
 			continue
@@ -45,7 +45,7 @@ func standing(p checkpoint.Picture, copied func(topic string) bool, f *findings)
 				elsewhere++
 				continue
 			}
-			out = append(out, position{name, k, c.Offset})
+			out = append(out, groupOffset{name, k, c.Offset})
 		}
 		for k, err := range g.Unstable {
 			switch {
@@ -63,15 +63,15 @@ func standing(p checkpoint.Picture, copied func(topic string) bool, f *findings)
 	if p.Partial != nil {
 		f.add(NotRun, "", "", fmt.Sprintf("some groups of the source may be missing: %v", p.Partial))
 	}
-	sortPositions(out)
+	sortOffsets(out)
 	return out, elsewhere
 }
 
-// translated counts how positions were translated.
-type translated struct{ exact, holes, before int }
+// translationCounts counts how positions were translated.
+type translationCounts struct{ exact, holes, before int }
 
 // translate keeps the positions that have a place on the target, and says of the others why they have none.
-func translate(ps []position, lanes map[checkpoint.Key]Lane, f *findings) (good []position, n translated) {
+func translate(ps []groupOffset, lanes map[checkpoint.Key]Lane, f *findings) (translatable []groupOffset, n translationCounts) {
 	for _, p := range ps {
 		l, ok := lanes[p.Key]
 		switch {
@@ -98,14 +98,14 @@ func translate(ps []position, lanes map[checkpoint.Key]Lane, f *findings) (good 
 		case offsetsync.Exact:
 			n.exact++
 		}
-		good = append(good, p)
+		translatable = append(translatable, p)
 	}
-	return good, n
+	return translatable, n
 }
 
-// choose returns at most n positions, in order. By the seed it is as many groups as there can be, and of each about as many
+// sample returns at most n positions, in order. By the seed it is as many groups as there can be, and of each about as many
 // positions.
-func choose(ps []position, seed uint32, n int) []position {
+func sample(ps []groupOffset, seed uint32, n int) []groupOffset {
 	if len(ps) <= n {
 		return ps
 	}
@@ -115,7 +115,7 @@ func choose(ps []position, seed uint32, n int) []position {
 	for _, g := range groups {
 		r.Shuffle(len(g), func(i, j int) { g[i], g[j] = g[j], g[i] })
 	}
-	var out []position
+	var out []groupOffset
 	for round := 0; len(out) < n; round++ {
 		for _, g := range groups {
 			if round < len(g) && len(out) < n {
@@ -123,16 +123,16 @@ func choose(ps []position, seed uint32, n int) []position {
 			}
 		}
 	}
-	sortPositions(out)
+	sortOffsets(out)
 	return out
 }
 
-func sortPositions(ps []position) {
-	slices.SortFunc(ps, func(a, b position) int { return cmp.Or(cmp.Compare(a.group, b.group), a.Key.Compare(b.Key)) })
+func sortOffsets(ps []groupOffset) {
+	slices.SortFunc(ps, func(a, b groupOffset) int { return cmp.Or(cmp.Compare(a.group, b.group), a.Key.Compare(b.Key)) })
 }
 
 // byGroup cuts positions, which are in order, into those of each group. They are copies.
-func byGroup(ps []position) (out [][]position) {
+func byGroup(ps []groupOffset) (out [][]groupOffset) {
 	for len(ps) > 0 {
 		n := 1
 		for n < len(ps) && ps[n].group == ps[0].group {

@@ -34,29 +34,29 @@ type Sealed struct {
 	Took       time.Duration // sealing all of them
 }
 
-func (d *drill) topic() string { return TopicPrefix + d.report.ID }
+func (d *drill) scratchTopic() string { return TopicPrefix + d.report.ID }
 
-// write tries whether the target takes writes, on a topic of the drill's own.
-func (d *drill) write(ctx context.Context, f *findings) (string, error) {
-	n, err := d.do.Write(ctx, d.topic())
-	d.maybe(d.topic(), err)
+// checkWrite tries whether the target takes writes, on a topic of the drill's own.
+func (d *drill) checkWrite(ctx context.Context, f *findings) (string, error) {
+	n, err := d.trials.Write(ctx, d.scratchTopic())
+	d.registerForCleanup(d.scratchTopic(), err)
 	switch {
 	case err != nil && resultOf(err) == NotRun:
 		return "", err
 	case err != nil:
-		f.add(Failed, "", d.topic(), err.Error())
+		f.add(Failed, "", d.scratchTopic(), err.Error())
 		return "the target does not accept writes", nil
 	}
-	d.canary = true
-	return fmt.Sprintf("%s of %s accepted a record with acks=all, and returned it in a fetch", phrase.Count(n, "partition"), d.topic()), nil
+	d.scratchWritten = true
+	return fmt.Sprintf("%s of %s accepted a record with acks=all, and returned it in a fetch", phrase.Count(n, "partition"), d.scratchTopic()), nil
 }
 
-// seal tries whether older terms can be ended, on the same topic and in a term of the drill's own.
-func (d *drill) seal(ctx context.Context, f *findings) (string, error) {
-	if !d.canary {
+// checkSeal tries whether older terms can be ended, on the same topic and in a term of the drill's own.
+func (d *drill) checkSeal(ctx context.Context, f *findings) (string, error) {
+	if !d.scratchWritten {
 		return "", errors.New("there is no topic to seal, since nothing could be written")
 	}
-	s, err := d.do.Seal(ctx, d.topic())
+	s, err := d.trials.Seal(ctx, d.scratchTopic())
 	switch {
 	case errors.Is(err, ErrNoSeal):
 		d.sealed, d.noSeal = s, true
@@ -65,56 +65,56 @@ func (d *drill) seal(ctx context.Context, f *findings) (string, error) {
 	case err != nil && resultOf(err) == NotRun:
 		return "", err
 	case err != nil:
-		f.add(Failed, "", d.topic(), err.Error())
+		f.add(Failed, "", d.scratchTopic(), err.Error())
 		return "not every partition could be sealed", nil
 	}
 	d.sealed = s
-	return fmt.Sprintf("%s sealed (%s), %s each", phrase.Count(s.Partitions, "partition"), s.Way, shortTime(s.each())), nil
+	return fmt.Sprintf("%s sealed (%s), %s each", phrase.Count(s.Partitions, "partition"), s.Way, shortTime(s.perPartition())), nil
 }
 
-func (s Sealed) each() time.Duration { return s.Took / time.Duration(max(1, s.Partitions)) }
+func (s Sealed) perPartition() time.Duration { return s.Took / time.Duration(max(1, s.Partitions)) }
 
-// mostLeft is how many names a report lists that could not be removed.
-const mostLeft = 100
+// maxLeftBehind is how many names a report lists that could not be removed.
+const maxLeftBehind = 100
 
-// maybe notes that a topic or group is to be removed at the end, unless its trial's error says that it was never made.
-func (d *drill) maybe(name string, err error) {
+// registerForCleanup notes that a topic or group is to be removed at the end, unless its trial's error says that it was never made.
+func (d *drill) registerForCleanup(name string, err error) {
 	if errors.Is(err, ErrNotTried) {
 		return
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.made = append(d.made, name)
+	d.created = append(d.created, name)
 }
 
 // cleanup removes everything that this drill made, and what older ones left behind.
 func (d *drill) cleanup(ctx context.Context, f *findings) (string, error) {
 	var topics, groups []string
-	for _, name := range d.made {
-		if name == d.topic() {
+	for _, name := range d.created {
+		if name == d.scratchTopic() {
 			topics = append(topics, name)
 		} else {
 			groups = append(groups, name)
 		}
 	}
-	mine, old, left := len(d.made), 0, 0
-	lost, lostGroups, err := d.do.Names(ctx)
+	own, leftovers, undeleted := len(d.created), 0, 0
+	listedTopics, listedGroups, err := d.trials.Names(ctx)
 	now := time.Now()
-	for _, t := range lost {
+	for _, t := range listedTopics {
 		if isLeftover(t, now) {
-			topics, old = append(topics, t), old+1
+			topics, leftovers = append(topics, t), leftovers+1
 		}
 	}
-	for _, g := range lostGroups {
+	for _, g := range listedGroups {
 		if isLeftover(g, now) {
-			groups, old = append(groups, g), old+1
+			groups, leftovers = append(groups, g), leftovers+1
 		}
 	}
-	for name, err := range d.do.Remove(ctx, topics, groups) {
-		if len(d.report.LeftBehind) < mostLeft {
-			d.report.LeftBehind = append(d.report.LeftBehind, cut(name))
+	for name, err := range d.trials.Remove(ctx, topics, groups) {
+		if len(d.report.LeftBehind) < maxLeftBehind {
+			d.report.LeftBehind = append(d.report.LeftBehind, truncate(name))
 		}
-		left++
+		undeleted++
 		result := Failed
 		if kafka.Unsupported(err) {
 			result = Warning // that says nothing about a failover
@@ -122,12 +122,12 @@ func (d *drill) cleanup(ctx context.Context, f *findings) (string, error) {
 		f.add(result, "", name, fmt.Sprintf("it could not be deleted from the target: %v", err))
 	}
 	slices.Sort(d.report.LeftBehind)
-	text := fmt.Sprintf("%s that the drill had created are deleted", phrase.Count(mine, "name"))
-	if left > 0 {
-		text = fmt.Sprintf("%d of %s could not be removed; the next drill tries again", left, phrase.Count(len(topics)+len(groups), "name"))
+	text := fmt.Sprintf("%s that the drill had created are deleted", phrase.Count(own, "name"))
+	if undeleted > 0 {
+		text = fmt.Sprintf("%d of %s could not be removed; the next drill tries again", undeleted, phrase.Count(len(topics)+len(groups), "name"))
 	}
-	if old > 0 {
-		text += fmt.Sprintf(", and %d that older drills had left behind", old)
+	if leftovers > 0 {
+		text += fmt.Sprintf(", and %d that older drills had left behind", leftovers)
 	}
 	if err != nil {
 		f.add(Warning, "", "", fmt.Sprintf("cannot check for leftovers of older drills: %v", err))

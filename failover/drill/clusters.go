@@ -64,8 +64,8 @@ func NewSides(o SidesOptions) *Sides {
 }
 
 const (
-	unstableLooks = 5
-	unstablePause = 300 * time.Millisecond
+	unstableRetries = 5
+	unstablePause   = 300 * time.Millisecond
 )
 
 // Groups implements Observer. Positions that a transaction is about to change are asked for again, for a second or two.
@@ -74,17 +74,17 @@ func (s *Sides) Groups(ctx context.Context) (checkpoint.Picture, error) {
 	if err != nil {
 		return p, err
 	}
-	for range unstableLooks {
-		names := unstable(p)
+	for range unstableRetries {
+		names := unstableGroups(p)
 		if len(names) == 0 || !pause.For(ctx, unstablePause) {
 			break
 		}
-		steady(&p, checkpoint.Reread(ctx, s.Source, names))
+		mergeStableOffsets(&p, checkpoint.Reread(ctx, s.Source, names))
 	}
 	return s.resumable(ctx, p)
 }
 
-func unstable(p checkpoint.Picture) (names []string) {
+func unstableGroups(p checkpoint.Picture) (names []string) {
 	for name, g := range p.Groups {
 		if len(g.Unstable) > 0 {
 			names = append(names, name)
@@ -93,8 +93,8 @@ func unstable(p checkpoint.Picture) (names []string) {
 	return names
 }
 
-// steady takes over positions that are known by now. Those that are on their way again keep what was seen.
-func steady(p *checkpoint.Picture, now checkpoint.Picture) {
+// mergeStableOffsets takes over positions that are known by now. Those that are on their way again keep what was seen.
+func mergeStableOffsets(p *checkpoint.Picture, now checkpoint.Picture) {
 	for name, g := range now.Groups {
 		was := p.Groups[name]
 		offsets, left := maps.Clone(was.Offsets), maps.Clone(was.Unstable)
@@ -113,19 +113,19 @@ func steady(p *checkpoint.Picture, now checkpoint.Picture) {
 }
 
 const (
-	// headersOf is for how many lanes the target's headers are read at most, and lanesAtOnce how many at the same time.
-	headersOf   = 100
-	lanesAtOnce = 4
-	// catchUp is for how long lanes are waited for that the copying has not brought up to the wanted offsets yet.
-	catchUp      = 10 * time.Second
-	catchUpPause = time.Second
+	// maxHeaderLanes is for how many lanes the target's headers are read at most, and lanesAtOnce how many at the same time.
+	maxHeaderLanes = 100
+	lanesAtOnce    = 4
+	// catchUpTimeout is for how long lanes are waited for that the copying has not brought up to the wanted offsets yet.
+	catchUpTimeout = 10 * time.Second
+	catchUpPause   = time.Second
 )
 
 // Lanes implements Observer. A link that copies stores its cursors every second: where many lanes are behind, waiting for that
 // costs the brokers nothing. Of fewer, the target's headers are read.
 func (s *Sides) Lanes(ctx context.Context, want map[checkpoint.Key]int64) (map[checkpoint.Key]Lane, error) {
 	if want == nil {
-		all, err := s.all(ctx)
+		all, err := s.copiedPartitions(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -149,26 +149,26 @@ func (s *Sides) Lanes(ctx context.Context, want map[checkpoint.Key]int64) (map[c
 			}
 		}
 		late = slices.DeleteFunc(late, func(k checkpoint.Key) bool { return !behind(k) })
-		if len(late) <= headersOf {
-			if err := s.readOn(ctx, states, late); err != nil {
+		if len(late) <= maxHeaderLanes {
+			if err := s.advanceFromTarget(ctx, states, late); err != nil {
 				return nil, err
 			}
 			late = slices.DeleteFunc(late, func(k checkpoint.Key) bool { return !behind(k) })
 		}
-		if len(late) == 0 || time.Since(began) > catchUp || !pause.For(ctx, catchUpPause) {
-			return s.bounded(ctx, states), ctx.Err()
+		if len(late) == 0 || time.Since(began) > catchUpTimeout || !pause.For(ctx, catchUpPause) {
+			return s.trimmedLanes(ctx, states), ctx.Err()
 		}
 	}
 }
 
-// all returns the lanes that the link copies now: the state topic remembers those too whose topic is gone.
-func (s *Sides) all(ctx context.Context) (out []checkpoint.Key, err error) {
+// copiedPartitions returns the lanes that the link copies now: the state topic remembers those too whose topic is gone.
+func (s *Sides) copiedPartitions(ctx context.Context) (out []checkpoint.Key, err error) {
 	meta, err := s.Source.Metadata(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, id := range s.View.Lanes() {
-		if _, there := meta.Topics[id.Topic]; there && s.Copied(id.Topic) {
+		if _, exists := meta.Topics[id.Topic]; exists && s.Copied(id.Topic) {
 			out = append(out, checkpoint.Key{Topic: id.Topic, Partition: id.Partition})
 		}
 	}
@@ -179,8 +179,8 @@ func (s *Sides) lane(k checkpoint.Key) model.Lane {
 	return model.Lane{Link: s.Link, Topic: k.Topic, Partition: k.Partition}
 }
 
-// readOn brings lanes up to what the target's logs hold.
-func (s *Sides) readOn(ctx context.Context, states map[checkpoint.Key]offsetsync.LaneState, keys []checkpoint.Key) error {
+// advanceFromTarget brings lanes up to what the target's logs hold.
+func (s *Sides) advanceFromTarget(ctx context.Context, states map[checkpoint.Key]offsetsync.LaneState, keys []checkpoint.Key) error {
 	var mu sync.Mutex // guards states
 	var g errgroup.Group
 	g.SetLimit(lanesAtOnce)
@@ -206,8 +206,8 @@ func wrapLane(k checkpoint.Key, err error) error {
 	return fmt.Errorf("read the copied records of %s: %w", k, err)
 }
 
-// bounded gives lanes the form that a drill works with, without what the logs no longer hold.
-func (s *Sides) bounded(ctx context.Context, states map[checkpoint.Key]offsetsync.LaneState) map[checkpoint.Key]Lane {
+// trimmedLanes gives lanes the form that a drill works with, without what the logs no longer hold.
+func (s *Sides) trimmedLanes(ctx context.Context, states map[checkpoint.Key]offsetsync.LaneState) map[checkpoint.Key]Lane {
 	src, dst := make([]kafka.Part, 0, len(states)), make([]kafka.Part, 0, len(states))
 	for k, st := range states {
 		src, dst = append(src, srcPart(k, st)), append(dst, dstPart(k, st))
@@ -254,7 +254,7 @@ func (s *Sides) Lane(ctx context.Context, k checkpoint.Key) (Lane, error) {
 	if err != nil {
 		return Lane{}, wrapLane(k, err)
 	}
-	l := s.bounded(ctx, map[checkpoint.Key]offsetsync.LaneState{k: st})[k]
+	l := s.trimmedLanes(ctx, map[checkpoint.Key]offsetsync.LaneState{k: st})[k]
 	l.Compacted, l.Rules = s.isCompacted(ctx, k.Topic, l.DstTopic), s.Rules
 	return l, l.Fault
 }
@@ -264,16 +264,16 @@ func (s *Sides) Lane(ctx context.Context, k checkpoint.Key) (Lane, error) {
 func (s *Sides) isCompacted(ctx context.Context, src, dst string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if is, ok := s.compacted[src]; ok {
-		return is
+	if compacted, ok := s.compacted[src]; ok {
+		return compacted
 	}
-	from, errs := topicsync.ReadLimits(ctx, s.Source, []string{src})
-	to, more := topicsync.ReadLimits(ctx, s.Target, []string{dst})
-	is := errs[src] != nil || more[dst] != nil || from[src].Compacted() || to[dst].Compacted()
+	srcLimits, srcErrs := topicsync.ReadLimits(ctx, s.Source, []string{src})
+	dstLimits, dstErrs := topicsync.ReadLimits(ctx, s.Target, []string{dst})
+	compacted := srcErrs[src] != nil || dstErrs[dst] != nil || srcLimits[src].Compacted() || dstLimits[dst].Compacted()
 	if ctx.Err() == nil {
-		s.compacted[src] = is
+		s.compacted[src] = compacted
 	}
-	return is
+	return compacted
 }
 
 // Plan implements Observer.

@@ -6,19 +6,19 @@ import (
 	"fmt"
 )
 
-// recordBytes bounds the value of a record of the journal. Kafka's and the client's default limits are about 1 MB.
-const recordBytes = 900_000
+// maxRecordBytes bounds the value of a record of the journal. Kafka's and the client's default limits are about 1 MB.
+const maxRecordBytes = 900_000
 
-// perRecord is how many elements of a list one record of the journal holds at most.
-const perRecord = 2000
+// maxItemsPerRecord is how many elements of a list one record of the journal holds at most.
+const maxItemsPerRecord = 2000
 
 // KeepAll keeps a list with a run, as JSON in parts. The error is that of [Hold.Keep].
 func KeepAll[T any](ctx context.Context, h *Hold, name string, all []T) error {
 	var parts [][]byte
 	for len(all) > 0 {
-		n := min(len(all), perRecord)
+		n := min(len(all), maxItemsPerRecord)
 		b, err := json.Marshal(all[:n])
-		for err == nil && len(b) > recordBytes && n > 1 {
+		for err == nil && len(b) > maxRecordBytes && n > 1 {
 			n /= 2
 			b, err = json.Marshal(all[:n])
 		}

@@ -18,8 +18,8 @@ const (
 
 // Reports are the reports of a link's drills that its state topic holds. Their methods may be called by many goroutines at once.
 type Reports struct {
-	log statelog.Writer
-	of  *statelog.Table[string, Report] // by id
+	log  statelog.Writer
+	byID *statelog.Table[string, Report] // by id
 }
 
 // NewReports returns the reports of the view's link. It has to be called before the view runs; they are complete after the
@@ -27,8 +27,8 @@ type Reports struct {
 func NewReports(view *offsetsync.View, log *statelog.Log) *Reports { return newReports(view, log) }
 
 func newReports(view statelog.Handler, log statelog.Writer) *Reports {
-	r := &Reports{log: log, of: statelog.NewTable(statelog.Keys[string]{Format: reportKey, Parse: statelog.Named(kindDrill).Parse}, decodeReport)}
-	view.Handle(kindDrill, r.of.Read)
+	r := &Reports{log: log, byID: statelog.NewTable(statelog.Keys[string]{Format: reportKey, Parse: statelog.Named(kindDrill).Parse}, decodeReport)}
+	view.Handle(kindDrill, r.byID.Read)
 	return r
 }
 
@@ -49,17 +49,17 @@ func decodeReport(e statelog.Entry) (*Report, error) {
 
 // All returns the reports, the newest first.
 func (r *Reports) All() []Report {
-	return slices.SortedFunc(maps.Values(r.of.All()), func(a, b Report) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(b.ID, a.ID)) })
+	return slices.SortedFunc(maps.Values(r.byID.All()), func(a, b Report) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(b.ID, a.ID)) })
 }
 
 // Keep makes a report durable, and forgets those that are too many.
 func (r *Reports) Keep(ctx context.Context, n Report) error {
-	changes := []statelog.Change{r.of.Set(n.ID, n)}
+	changes := []statelog.Change{r.byID.Set(n.ID, n)}
 	if old := r.All(); len(old) >= KeepNewest {
 		good := r.History().Good.ID // its age is shown, and somebody is paged by it
 		for _, o := range old[KeepNewest-1:] {
 			if o.ID != good {
-				changes = append(changes, r.of.Delete(o.ID))
+				changes = append(changes, r.byID.Delete(o.ID))
 			}
 		}
 	}

@@ -102,13 +102,13 @@ func (l *Lane) Missing() int64 {
 	return -1
 }
 
-// sourcePatience bounds waiting for a source that may be gone: who fails over because of it has no time for it.
-const sourcePatience = 2 * time.Second
+// sourceTimeout bounds waiting for a source that may be gone: who fails over because of it has no time for it.
+const sourceTimeout = 2 * time.Second
 
 // Look takes a picture of the link, or of some of its topics. It writes nothing. The source is asked, and need not answer.
 func (s *Standby) Look(ctx context.Context, o model.FailoverOptions) (p Picture, err error) {
 	confirm(ctx, func() bool {
-		p, err = s.lookOnce(ctx, o)
+		p, err = s.observeOnce(ctx, o)
 		return err != nil || !p.Target.OK() || !p.failedRead()
 	})
 	return p, cmp.Or(err, ctx.Err())
@@ -124,18 +124,18 @@ func (p *Picture) failedRead() bool {
 	return slices.ContainsFunc(p.Lanes, func(l Lane) bool { return !l.Led || l.State.Fault == nil && kafka.Transient(l.Err) })
 }
 
-func (s *Standby) lookOnce(ctx context.Context, o model.FailoverOptions) (Picture, error) {
+func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Picture, error) {
 	if err := s.View.Barrier(ctx); err != nil {
 		return Picture{}, err
 	}
-	p := s.picture(o.Topics)
+	p := s.storedState(o.Topics)
 	beat, _ := s.View.LastBeat()
-	parts, meta, err := s.lanes(ctx, o.Topics)
+	parts, meta, err := s.mirrorPartitions(ctx, o.Topics)
 	if err != nil {
 		return p, fmt.Errorf("describe the topics of cluster %s: %w", s.Dst.Name(), err)
 	}
 	p.Meta = meta
-	p.Lanes, p.Hidden = s.gather(parts, meta), s.hidden(parts, o.Topics)
+	p.Lanes, p.Hidden = s.buildLanes(parts, meta), s.hiddenTopics(parts, o.Topics)
 	var wg, source sync.WaitGroup
 	defer wg.Wait()
 	var ends map[kafka.Part]kafka.Offset
@@ -146,11 +146,11 @@ func (s *Standby) lookOnce(ctx context.Context, o model.FailoverOptions) (Pictur
 	var srcQuotas, dstQuotas []readers.Quota
 	src := sourceParts(p.Lanes)
 	source.Go(func() {
-		if ends = s.askSource(ctx, &p, src); p.Source == nil {
+		if ends = s.listSourceEnds(ctx, &p, src); p.Source == nil {
 			wg.Go(func() { srcAddresses = AddressFindings(ctx, s.Src) })
 			wg.Go(func() { srcQuotas = s.smallQuotas(ctx, s.Src) })
 			listed = s.listSource(ctx, src)
-			srcLacks = s.lacks(ctx, s.Src, kafka.Source)
+			srcLacks = s.unsupportedRequests(ctx, s.Src, kafka.Source)
 		}
 	})
 	var offsets connectOffsets
@@ -159,37 +159,37 @@ func (s *Standby) lookOnce(ctx context.Context, o model.FailoverOptions) (Pictur
 	wg.Go(func() { health = s.CheckTarget(ctx, o.Topics) })
 	wg.Go(func() { dstAddresses = AddressFindings(ctx, s.Dst) })
 	wg.Go(func() { dstQuotas = s.smallQuotas(ctx, s.Dst) })
-	wg.Go(func() { dstLacks = s.lacks(ctx, s.Dst, kafka.Target) })
-	wg.Go(func() { p.Promotes = s.promotion(ctx, o, meta, true) })
+	wg.Go(func() { dstLacks = s.unsupportedRequests(ctx, s.Dst, kafka.Target) })
+	wg.Go(func() { p.Promotes = s.runPromotion(ctx, o, meta, true) })
 	if s.Registry != nil {
 		ended := xslices.SetOf(p.FailedOver)
 		wg.Go(func() { schemaStatus = s.Registry.Check(ctx, s.Link, ended) })
 	}
 	s.markRecreatedMirrors(ctx, p.Lanes)
-	s.land(ctx, p.Lanes)
-	s.targetStarts(ctx, p.Lanes)
+	s.advanceFromTarget(ctx, p.Lanes)
+	s.readTargetStarts(ctx, p.Lanes)
 	source.Wait()
-	if p.copying() && listed.hasNews(&p, s.Inventory.Stored(), s.Bases.All()) { // that is lag only if a node is alive
-		p.Silent = !s.heartbeatAfter(ctx, beat, p.At.Add(heartbeatWait))
+	if p.linkRunning() && listed.hasUnstoredChanges(&p, s.Inventory.Stored(), s.Bases.All()) { // that is lag only if a node is alive
+		p.Silent = !s.awaitHeartbeat(ctx, beat, p.At.Add(heartbeatWait))
 	}
 	listed.apply(&p, o.Topics)
 	if p.Source == nil {
 		for _, l := range s.recreatedSources(ctx, p.Lanes) {
-			l.stopAs(model.ReasonRecreated)
+			l.markStopped(model.ReasonRecreated)
 		}
 	}
 	p.markExtra()
-	s.sourceEnds(ctx, &p, ends)
+	s.applySourceEnds(ctx, &p, ends)
 	p.markDeleted(ends)
 	s.dropRetired(ctx, &p)
 	p.Groups, p.Unread, err = s.planGroups(ctx, o, p.Lanes, nil, p.Source == nil)
 	if err != nil {
 		return p, err
 	}
-	if err := s.ownCommits(ctx, p.Groups); err != nil {
+	if err := s.recognizeOwnCommits(ctx, p.Groups); err != nil {
 		return p, err
 	}
-	p.TargetGroups = s.targetGroups(ctx, &p)
+	p.TargetGroups = s.readUnplannedGroups(ctx, &p)
 	wg.Wait()
 	p.Problems = slices.Concat(p.Problems, srcAddresses, dstAddresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(dstQuotas, srcQuotas)),
 		s.applicationFindings(&p, o, listed), offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))
@@ -197,20 +197,20 @@ func (s *Standby) lookOnce(ctx context.Context, o model.FailoverOptions) (Pictur
 	return p, ctx.Err()
 }
 
-// lacks returns the requests that a cluster does not offer. A failover does not depend on knowing them: a step that needs one
+// unsupportedRequests returns the requests that a cluster does not offer. A failover does not depend on knowing them: a step that needs one
 // names it.
-func (s *Standby) lacks(ctx context.Context, c *kafka.Cluster, side kafka.Side) []kafka.Lack {
+func (s *Standby) unsupportedRequests(ctx context.Context, c *kafka.Cluster, side kafka.Side) []kafka.Lack {
 	if side == kafka.Source {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, sourcePatience)
+		ctx, cancel = context.WithTimeout(ctx, sourceTimeout)
 		defer cancel()
 	}
 	lacks, _ := c.CheckRequests(ctx, side, s.Link)
 	return lacks
 }
 
-// picture returns what the state topic says of the link as a whole. The inventory is narrowed to topics, unless that is empty.
-func (s *Standby) picture(topics []string) Picture {
+// storedState returns what the state topic says of the link as a whole. The inventory is narrowed to topics, unless that is empty.
+func (s *Standby) storedState(topics []string) Picture {
 	p := Picture{At: time.Now(), Way: replicator.SealWay(s.View), Link: s.Link, Inventory: s.Inventory.Stored(), Reported: s.Seen.Reported(),
 		Problems: slices.Clone(s.Problems)}
 	if beat, ok := s.View.LastBeat(); ok && beat.At.After(p.Reported) {
@@ -247,8 +247,8 @@ func (p *Picture) markExtra() {
 	}
 }
 
-// targetStarts reads the mirrors' log start offsets.
-func (s *Standby) targetStarts(ctx context.Context, lanes []Lane) {
+// readTargetStarts reads the mirrors' log start offsets.
+func (s *Standby) readTargetStarts(ctx context.Context, lanes []Lane) {
 	var parts []kafka.Part
 	for _, l := range lanes {
 		if l.Found && l.Led {
@@ -269,8 +269,8 @@ func (s *Standby) targetStarts(ctx context.Context, lanes []Lane) {
 	}
 }
 
-// gather joins what the target's metadata, the state topic and the nodes say of lanes.
-func (s *Standby) gather(parts map[model.Lane]kafka.Part, meta kafka.Meta) []Lane {
+// buildLanes joins what the target's metadata, the state topic and the nodes say of lanes.
+func (s *Standby) buildLanes(parts map[model.Lane]kafka.Part, meta kafka.Meta) []Lane {
 	seen, moved := s.Seen.All(s.Link.Name), s.HandedOver()
 	lanes := make([]Lane, 0, len(parts))
 	for id, part := range parts {
@@ -284,7 +284,7 @@ func (s *Standby) gather(parts map[model.Lane]kafka.Part, meta kafka.Meta) []Lan
 			l.Seen, l.Readable, l.AsOf, l.Lag = x, x.End, x.At, x.lagAt(x.At)
 		}
 		if l.Found && l.State.Opening.Identity.Dst.Differs(part.ID) {
-			l.stopAs(model.ReasonTargetLost)
+			l.markStopped(model.ReasonTargetLost)
 		}
 		lanes = append(lanes, l)
 	}
@@ -292,8 +292,8 @@ func (s *Standby) gather(parts map[model.Lane]kafka.Part, meta kafka.Meta) []Lan
 	return lanes
 }
 
-// stopAs records what a node would report of the lane, if none has yet.
-func (l *Lane) stopAs(r model.Reason) {
+// markStopped records what a node would report of the lane, if none has yet.
+func (l *Lane) markStopped(r model.Reason) {
 	if l.Seen.State != model.StateStopped || l.Seen.Reason == model.ReasonSourceDeleted {
 		l.Seen.State = model.StateStopped
 		l.Seen.Reason = r
@@ -301,9 +301,9 @@ func (l *Lane) stopAs(r model.Reason) {
 	}
 }
 
-// hidden returns the topics whose lanes nodes told of last, and that are not among parts. A topic that the source lost is nobody's
+// hiddenTopics returns the topics whose lanes nodes told of last, and that are not among parts. A topic that the source lost is nobody's
 // concern if its copy is gone too.
-func (s *Standby) hidden(parts map[model.Lane]kafka.Part, topics []string) (names []string) {
+func (s *Standby) hiddenTopics(parts map[model.Lane]kafka.Part, topics []string) (names []string) {
 	selects, moved := selector(s.Link), s.HandedOver()
 	for id, x := range s.Seen.All(s.Link.Name) {
 		_, shown := parts[id]
@@ -316,8 +316,8 @@ func (s *Standby) hidden(parts map[model.Lane]kafka.Part, topics []string) (name
 	return names
 }
 
-// land brings lanes up to what the target's logs really hold.
-func (s *Standby) land(ctx context.Context, lanes []Lane) {
+// advanceFromTarget brings lanes up to what the target's logs really hold.
+func (s *Standby) advanceFromTarget(ctx context.Context, lanes []Lane) {
 	stored := make(map[model.Lane]offsetsync.LaneState)
 	for _, l := range lanes {
 		if l.Found && l.Led {
@@ -347,9 +347,9 @@ func sourceParts(lanes []Lane) []kafka.Part {
 	return xslices.Map(lanes, func(l Lane) kafka.Part { return kafka.Part{Topic: l.Topic, Partition: l.Partition} })
 }
 
-// askSource asks the source for the ends of logs, and notes in p why it does not answer. It touches nothing else of p.
-func (s *Standby) askSource(ctx context.Context, p *Picture, parts []kafka.Part) map[kafka.Part]kafka.Offset {
-	ctx, cancel := context.WithTimeoutCause(ctx, sourcePatience, fmt.Errorf("no response within %s", sourcePatience))
+// listSourceEnds asks the source for the ends of logs, and notes in p why it does not answer. It touches nothing else of p.
+func (s *Standby) listSourceEnds(ctx context.Context, p *Picture, parts []kafka.Part) map[kafka.Part]kafka.Offset {
+	ctx, cancel := context.WithTimeoutCause(ctx, sourceTimeout, fmt.Errorf("no response within %s", sourceTimeout))
 	defer cancel()
 	p.Source = s.Src.Reachable(ctx)
 	if p.Source != nil {
@@ -366,9 +366,9 @@ func (s *Standby) askSource(ctx context.Context, p *Picture, parts []kafka.Part)
 	return s.Src.ListOffsets(ctx, parts, kafka.AtEnd, s.Link.Isolation != "read_uncommitted")
 }
 
-// sourceEnds notes the source's present ends, and since when the oldest record waits that was not copied.
-func (s *Standby) sourceEnds(ctx context.Context, p *Picture, ends map[kafka.Part]kafka.Offset) {
-	ctx, cancel := context.WithTimeout(ctx, sourcePatience)
+// applySourceEnds notes the source's present ends, and since when the oldest record waits that was not copied.
+func (s *Standby) applySourceEnds(ctx context.Context, p *Picture, ends map[kafka.Part]kafka.Offset) {
+	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
 	var g errgroup.Group
 	g.SetLimit(16)
@@ -403,9 +403,9 @@ func (s *Standby) timestampAt(ctx context.Context, part kafka.Part, from, end in
 	return time.Time{}
 }
 
-// promotion makes what belongs to topics ready for work, or says what that would be.
-func (s *Standby) promotion(ctx context.Context, o model.FailoverOptions, meta kafka.Meta, dryRun bool) map[drift.Kind]drift.Outcome {
-	scope := s.scope(o.Topics, meta, dryRun)
+// runPromotion makes what belongs to topics ready for work, or says what that would be.
+func (s *Standby) runPromotion(ctx context.Context, o model.FailoverOptions, meta kafka.Meta, dryRun bool) map[drift.Kind]drift.Outcome {
+	scope := s.promotionScope(o.Topics, meta, dryRun)
 	scope.Now = time.Now()
 	out := make(map[drift.Kind]drift.Outcome)
 	for _, part := range s.Parts {
