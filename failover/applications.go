@@ -90,7 +90,7 @@ func (v *verdict) addLeftBehind(noun, name, verb string, topics []string) {
 		remedy: model.Say("if one application needs them all, add them to --topics")}, name)
 }
 
-// checkStillSynced names the ACLs and quotas that a wave's applications share with the source.
+// checkStillSynced names the ACLs and quotas of a wave's applications that the link keeps comparing with the source.
 func (v *verdict) checkStillSynced(promotes map[drift.Kind]drift.Outcome) {
 	for _, of := range []struct {
 		kind drift.Kind

@@ -35,7 +35,8 @@ func (j *job) commitGroups(ctx context.Context, run *model.FailoverRun) (Result,
 	}
 }
 
-// commitGroupsOnce commits the offsets at which groups resume, and keeps with the run those that it cannot. For unread, see planGroups.
+// commitGroupsOnce commits the offsets at which groups resume, and stores with the run those that it cannot commit. For
+// unread, see planGroups.
 func (j *job) commitGroupsOnce(ctx context.Context, run *model.FailoverRun) (rows []checkpoint.Row, unread, err error) {
 	if err := j.View.Barrier(ctx); err != nil {
 		return nil, nil, err

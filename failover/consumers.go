@@ -23,9 +23,9 @@ const (
 	consumersPollInterval = time.Second
 )
 
-// awaitConsumers waits until the groups with members on the source have committed all records of the run's topics, and the link has
-// released the offsets of pipelines. It returns those groups with their unread records. It fails nothing: after a read error, or
-// when the time is over, the run continues.
+// awaitConsumers waits until the groups with members on the source have committed all records of the run's topics, and the
+// link has released the offsets of pipelines. It returns the number of unread records of each such group. A read error or a
+// timeout only ends the wait, and the run continues.
 func (j *job) awaitConsumers(ctx context.Context) (active map[string]int64, waited bool) {
 	if !j.Link.Groups.Sync {
 		return nil, false
@@ -54,7 +54,7 @@ func (j *job) awaitConsumers(ctx context.Context) (active map[string]int64, wait
 	}
 }
 
-// pollConsumers returns the unread records of the groups that have members on the source, and says what is worth waiting for.
+// pollConsumers counts the unread records of the groups with members on the source. busy lists the reasons to keep waiting.
 func (j *job) pollConsumers(ctx context.Context) (active map[string]int64, busy []string, _ error) {
 	filter, err := j.Link.Groups.Filter()
 	if err != nil {
@@ -88,7 +88,7 @@ func (j *job) pollConsumers(ctx context.Context) (active map[string]int64, busy 
 		}
 		if active[name] > 0 {
 			busy = append(busy, fmt.Sprintf("group %s has %s left", name, phrase.Count(int(active[name]), "record")))
-		} else if held && !slices.Contains(heldGroups(j.observed.Groups), name) { // the plan has said that it stays held
+		} else if held && !slices.Contains(heldGroups(j.observed.Groups), name) { // the plan has already reported those as held
 			busy = append(busy, "the output of pipeline "+name+" is not copied yet")
 		}
 	}
@@ -106,7 +106,8 @@ func unreadRecords(st offsetsync.LaneState, from int64) int64 {
 	return st.Map.Records(st.Map.Translate(from).Offset, end)
 }
 
-// recordConsumers adds to a run the groups that are still reading on the source, and returns what to say of all with members there.
+// recordConsumers adds to a run the groups with unread records on the source. It returns a text that names all groups with
+// members there.
 func (j *job) recordConsumers(run *model.FailoverRun, active map[string]int64) string {
 	run.Plan.Groups = slices.DeleteFunc(run.Plan.Groups, readsOnSource)
 	names := slices.Sorted(maps.Keys(active))

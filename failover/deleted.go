@@ -28,12 +28,12 @@ func (p *Picture) markDeleted(ends map[kafka.Part]kafka.Offset) {
 		if _, listed := p.Inventory.Topics[l.Topic]; listed && !(l.Extra && l.Found && p.Source == nil) {
 			continue
 		}
-		// A listing also omits the topics that this user may not describe, and the stored one those of the last seconds.
+		// Absence from the inventory is no proof: a listing omits topics that this user may not describe, and a stored one lacks the newest.
 		deleted := errors.Is(ends[kafka.Part{Topic: l.Topic, Partition: l.Partition}].Err, kerr.UnknownTopicOrPartition)
 		if p.Source != nil {
 			deleted = !l.Found && (l.Seen.Since.IsZero() || lastSeen.Sub(l.Seen.Since) >= newTopicGrace)
 		}
-		if deleted && !l.deleted() { // it replaces any other reason, as on a node
+		if deleted && !l.deleted() { // deletion replaces any other reason, as on a node
 			l.Seen.State = model.StateStopped
 			l.Seen.Reason = model.ReasonSourceDeleted
 			l.Seen.Since = time.Time{}
@@ -72,8 +72,8 @@ func (s *Standby) dropRetired(ctx context.Context, p *Picture) {
 	})
 }
 
-// withoutDeletedSuspects returns the bases without the suspicion of committed offsets that Kafka deleted along with their topic. A
-// node may see them vanish before it sees that the topic is gone.
+// withoutDeletedSuspects clears the suspect mark of committed offsets that Kafka deleted along with their topic, and returns
+// bases. A node may see the offsets vanish before it sees that the topic is gone.
 func withoutDeletedSuspects(bases map[string]map[checkpoint.Key]checkpoint.Base, lanes []Lane) map[string]map[checkpoint.Key]checkpoint.Base {
 	deleted := make(map[checkpoint.Key]bool)
 	for i := range lanes {

@@ -12,15 +12,15 @@ import (
 	"lockstep/offsetsync"
 )
 
-// Request is what an operator asks for.
+// Request is an operator's request to start, resume or abort a run.
 type Request struct {
 	model.FailoverOptions
 	By, Reason string
-	// TakeOver takes a run from another machine without looking whether that one lives.
+	// TakeOver takes the lease from another process without waiting for its heartbeats to stop.
 	TakeOver bool
 }
 
-// Check returns what is wrong with options, before anything is asked.
+// Check validates failover options. It does no I/O.
 func Check(o model.FailoverOptions) error {
 	switch {
 	case o.Suspect != "" && o.Suspect != SuspectHold && o.Suspect != SuspectFollow:
@@ -35,7 +35,7 @@ func Check(o model.FailoverOptions) error {
 	return nil
 }
 
-// UnderwayError says that a link has a run that is not over.
+// UnderwayError says that a link has an unfinished run.
 type UnderwayError struct{ Run model.FailoverRun }
 
 // Error implements error.
@@ -49,7 +49,7 @@ func (e *UnderwayError) remedy() model.Advice {
 	return model.CmdResumeRun.With(string(e.Run.Plan.Kind.Command()), e.Run.Plan.Link).In("", " finishes it")
 }
 
-// New looks at everything and plans a failover. It changes nothing.
+// New reads both clusters and plans a failover. It changes nothing.
 func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error) {
 	p, err := s.Look(ctx, o)
 	if err != nil {
@@ -74,7 +74,7 @@ func (s *Standby) New(ctx context.Context, o model.FailoverOptions) (*Job, error
 // restartClients is part of every plan, because a consumer that uses assign() may be unknown to the brokers.
 const restartClients = "stop all consumers and producers before they can reach the target; a running consumer can skip or repeat records there without an error"
 
-// buildPlan says what a run would do with a picture, and whether that is safe.
+// buildPlan returns the steps, the expected loss and the verdict of a failover from the observed state p.
 func buildPlan(p Picture, o model.FailoverOptions, actions []Action) model.FailoverPlan {
 	found := Judge(p, o)
 	plan := model.FailoverPlan{Link: p.Link.Name, Kind: model.KindFailover, Options: o, At: p.At.UTC(), Safe: "yes", Because: model.Texts(found, model.LevelUnsafe),
@@ -86,7 +86,7 @@ func buildPlan(p Picture, o model.FailoverOptions, actions []Action) model.Failo
 	return plan
 }
 
-// LinkStop returns the stop that has ended a whole link, if one is in force.
+// LinkStop returns the stop of the whole link, if there is one that has not been lifted.
 func LinkStop(view *offsetsync.View) (offsetsync.Stop, bool) {
 	for _, s := range view.Stops() {
 		if !s.Lifted && len(s.Topics) == 0 {
@@ -96,7 +96,7 @@ func LinkStop(view *offsetsync.View) (offsetsync.Stop, bool) {
 	return offsetsync.Stop{}, false
 }
 
-// linkFailover returns the run that has failed over the whole link, if its stop is in force.
+// linkFailover returns the run that has failed over the whole link, unless its stop was lifted.
 func (s *Standby) linkFailover() (model.FailoverRun, bool) {
 	if stop, ok := LinkStop(s.View); ok {
 		return s.Journal.Run(stop.ID)
@@ -113,7 +113,7 @@ func unknownTopics(p Picture, topics []string) (unknown []string) {
 	return unknown
 }
 
-// Resume looks at everything and returns the link's newest unfinished failover. Running it resumes the earlier ones too.
+// Resume returns the job of the link's newest unfinished failover. Running it resumes the earlier ones too.
 func (s *Standby) Resume(ctx context.Context) (*Job, error) {
 	run, err := s.Unfinished(ctx, model.KindFailover)
 	if err != nil {

@@ -11,10 +11,11 @@ import (
 	"lockstep/replicator"
 )
 
-// keptFrozen is the name under which a run keeps its list of [Frozen].
+// keptFrozen is the name under which a run stores its list of [Frozen].
 const keptFrozen = "frozen"
 
-// Frozen is where a lane stood when a run began. What others wrote behind it, in front of a seal that came late, is theirs.
+// Frozen is a lane's cursor as the freeze step recorded it, just before the stop. If the seal is late, other producers may
+// have written between Dst and the seal.
 type Frozen struct {
 	Topic     string `json:"topic"` // on the source
 	Partition int32  `json:"partition"`
@@ -23,10 +24,10 @@ type Frozen struct {
 	Readable  int64  `json:"readable"` // as Lane.Readable
 }
 
-// Frozen returns where a link's lanes stood before a run stopped them; nothing of a run that did not come so far, or that kept it
-// in the form of another release.
+// Frozen returns the cursors that a run's freeze step recorded. The map is empty if the run has not reached that step, or
+// stored them in another release's format.
 func (j *Journal) Frozen(link, run string) map[model.Lane]Frozen {
-	all, _ := KeptOf[Frozen](j, run, keptFrozen) // then the lanes' own ends are all that is known
+	all, _ := KeptOf[Frozen](j, run, keptFrozen) // on an error, callers have only the lanes' final cursors
 	out := make(map[model.Lane]Frozen, len(all))
 	for _, f := range all {
 		out[model.Lane{Link: link, Topic: f.Topic, Partition: f.Partition}] = f
@@ -34,12 +35,13 @@ func (j *Journal) Frozen(link, run string) map[model.Lane]Frozen {
 	return out
 }
 
-// FirstStranger returns the offset of the first record that somebody else wrote to a lane's target partition p, from offset from
-// on: it may have been sealed late. Without any in front of the lane's cursor it returns that. The error is that of reading p.
+// FirstStranger returns the offset of the first record that another producer wrote to the mirror partition p, between offset
+// from and the lane's cursor. That happens if p was sealed late. If there is none, or p cannot be read, it returns the
+// cursor's target offset.
 func (s *Standby) FirstStranger(ctx context.Context, p kafka.Part, st offsetsync.LaneState, from int64) (int64, error) {
 	end, copied := st.Cursor.Dst, st.Cursor.Dst
 	if replicator.Ended(st) && st.Opening.Closed != nil {
-		copied = st.Opening.Closed.Cursor.Dst // only markers stand between that and the cursor
+		copied = st.Opening.Closed.Cursor.Dst // only markers lie between this offset and the cursor
 	}
 	if st.Map.Records(from, copied) >= copied-from {
 		return end, nil
@@ -57,7 +59,7 @@ func (s *Standby) FirstStranger(ctx context.Context, p kafka.Part, st offsetsync
 	return end, nil
 }
 
-// Producers returns the ids that the link has written with.
+// Producers returns the producer ids of all the link's terms.
 func (s *Standby) Producers() (ids []int64) {
 	for _, t := range s.View.Terms() {
 		if !slices.Contains(ids, t.PID) {

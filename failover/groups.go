@@ -15,14 +15,15 @@ import (
 	"lockstep/internal/model"
 )
 
-// What becomes of groups whose newest position on the source was not believed.
+// The choices for a suspect committed offset: one that moved far back or was deleted on the source.
 const (
-	SuspectHold   = "hold"   // they go on at the position before
-	SuspectFollow = "follow" // they go on at the newest one
+	SuspectHold   = "hold"   // resume at the offset that was synced before
+	SuspectFollow = "follow" // resume at the new offset
 )
 
-// planGroups decides where every group goes on. Without the source, or where that does not tell, it goes by the positions that were
-// seen last; unread says why it did so although the source is there. frozen is nil before a run has begun.
+// planGroups decides at which target offset each group resumes. A planned failover with readSource fetches the committed
+// offsets from the source. Otherwise, or where that fails, the stored offsets are used; unread is the error of that fetch.
+// frozen is nil in a plan, and not nil in a run.
 func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes []Lane, frozen map[model.Lane]Frozen, readSource bool) (rows []checkpoint.Row, unread, err error) {
 	filter, err := s.Link.Groups.Filter()
 	if err != nil || !s.Link.Groups.Sync {
@@ -63,7 +64,7 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 			return nil, unread, err
 		}
 	}
-	if len(o.Topics) == 0 { // a failover of some topics is about the link's own
+	if len(o.Topics) == 0 { // a wave moves only the link's own topics
 		if err := s.addInverseLanes(ctx, &in, observed); err != nil {
 			return nil, unread, err
 		}
@@ -97,7 +98,7 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	}
 	moved, sinkExcluded := s.HandedOver(), excludedSinks(s.Link)
 	own := xslices.Set(lanes, func(l Lane) string { return l.Topic }) // not the opposite link's mirrors
-	unsynced := func(r checkpoint.Row) bool {                         // its stored offsets are no longer kept up to date, so they say nothing of it
+	unsynced := func(r checkpoint.Row) bool {                         // the stored offset is stale, because the link no longer syncs it
 		selected, _ := s.Link.Selects(r.Topic)
 		_, known := bases[r.Group][r.Key]
 		return known && !r.Write && (own[r.Topic] && !selected || filter.Excludes(r.Group) != "" && sinks[r.Group] == "")
@@ -105,7 +106,7 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 	return slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return moved[r.Topic] || sinkExcluded(r.Group) || unsynced(r) }), unread, ctx.Err()
 }
 
-// keepOwnCommit takes back a write that would rewind what the group's members have committed on the target.
+// keepOwnCommit cancels a planned commit that would rewind an offset which the group's members have committed on the target.
 func keepOwnCommit(r *checkpoint.Row, in checkpoint.Input) {
 	if r.Write && r.Translated < r.Target && r.Committer != checkpoint.NoMember {
 		r.Write = false
@@ -115,8 +116,8 @@ func keepOwnCommit(r *checkpoint.Row, in checkpoint.Input) {
 	}
 }
 
-// readHighWatermarks asks where the source's logs end, except in recreated topics. It has to come after the groups' positions, which
-// move with them.
+// readHighWatermarks sets the lanes' SrcEnd, except in recreated topics. Call it after fetching the committed offsets, or
+// those could be beyond the high watermarks.
 func (s *Standby) readHighWatermarks(ctx context.Context, lanes map[checkpoint.Key]checkpoint.Lane, recreated map[checkpoint.Key]bool) {
 	var parts []kafka.Part
 	for k := range lanes {
@@ -133,9 +134,9 @@ func (s *Standby) readHighWatermarks(ctx context.Context, lanes map[checkpoint.K
 	}
 }
 
-// groupLanes are the lanes as a plan for groups needs them, with the starts of the target's logs: below them nobody can go on.
-// They have no ends of the source's logs: a position that was followed was held against the end then, and what was seen of the
-// end last may be older than that.
+// groupLanes converts lanes for checkpoint.Plan, and adds the mirrors' log start offsets, below which no group can resume. It
+// leaves the source's end offsets unknown: each stored offset was checked against the end offset when it was synced, and the
+// last known end offset may be older than that.
 func (s *Standby) groupLanes(ctx context.Context, lanes []Lane, frozen map[model.Lane]Frozen) map[checkpoint.Key]checkpoint.Lane {
 	var parts []kafka.Part
 	for _, l := range lanes {
@@ -172,7 +173,7 @@ func (s *Standby) groupLanes(ctx context.Context, lanes []Lane, frozen map[model
 	return out
 }
 
-// outcomes tells, group by group, of those that do not simply go on where they stood, the worst state of each.
+// outcomes returns the worst state of each group that does not simply resume at its committed offsets, sorted by name.
 func outcomes(rows []checkpoint.Row) []model.GroupOutcome {
 	worst := make(map[string]model.GroupOutcome)
 	for _, r := range rows {
@@ -207,7 +208,7 @@ func outcomeDetail(r checkpoint.Row) string {
 	return r.Detail
 }
 
-// suspects returns the groups whose newest position was not believed, and that nobody has decided about.
+// suspects returns the groups with a suspect committed offset that no operator has accepted.
 func suspects(rows []checkpoint.Row) (names []string) {
 	for _, r := range rows {
 		if r.State == checkpoint.StateSuspectSource && !slices.Contains(names, r.Group) {

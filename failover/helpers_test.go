@@ -15,11 +15,11 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// topic is a state topic in memory. Each reader has a journal and sightings of its own, as processes do.
+// topic is a state topic in memory. Each reader has its own Journal and Sightings, as processes do.
 type topic struct {
 	mu      sync.Mutex // guards the fields below
 	entries []statelog.Entry
-	broken  error // what writers are answered
+	broken  error // returned by every write
 }
 
 func (l *topic) Put(ctx context.Context, entries ...statelog.Entry) error {
@@ -38,7 +38,7 @@ func (l *topic) breakWith(err error) {
 	l.broken = err
 }
 
-// reader is one process's view of the topic. With steady set it is handed what is new all the time, as a followed topic is.
+// reader is one process's view of the topic.
 type reader struct {
 	topic *topic
 	of    map[string]func(statelog.Entry) error
@@ -71,7 +71,7 @@ func (r *reader) Barrier(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// follow hands the reader what is new until the test ends.
+// follow delivers new records to the reader until the test ends.
 func (r *reader) follow(t *testing.T) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -91,7 +91,7 @@ func (r *reader) follow(t *testing.T) {
 	t.Cleanup(func() { cancel(); <-done })
 }
 
-// machine is a process that reads the topic and can be at runs.
+// machine is a process that reads the topic and can take the lease.
 func (l *topic) machine(t *testing.T) *Journal {
 	t.Helper()
 	r := l.reader()

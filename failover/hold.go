@@ -18,16 +18,16 @@ import (
 )
 
 const (
-	// heartbeatInterval is how often whoever is at a run shows that it lives, heartbeatTimeout how long a judge hears nothing, on its own
-	// clock, before it takes it for dead.
+	// The holder of the lease writes a heartbeat every heartbeatInterval. Another process considers the holder dead after
+	// heartbeatTimeout without one, measured on its own clock.
 	heartbeatInterval     = time.Second
 	heartbeatTimeout      = 6 * time.Second
 	heartbeatPollInterval = 100 * time.Millisecond
-	// releaseTimeout bounds letting go. If that is not stored, the next holder waits for heartbeatTimeout.
+	// releaseTimeout bounds releasing the lease. If the release is not stored, the next holder waits for heartbeatTimeout.
 	releaseTimeout = 3 * time.Second
 )
 
-// BusyError says that somebody else is at a run of the link.
+// BusyError says that another process holds the lease on the link's runs.
 type BusyError struct {
 	Run, Host string
 	Since     time.Time
@@ -41,7 +41,7 @@ func (e *BusyError) Error() string {
 // ErrTaken ends a run that another machine has taken over.
 var ErrTaken = errors.New("another machine has taken the run over")
 
-// Hold is the right to be at a link's runs. It lasts until Close, or until somebody else takes it.
+// Hold is the exclusive lease on a link's runs. It lasts until Close, or until another process takes it over.
 type Hold struct {
 	journal *Journal
 	id      string
@@ -50,8 +50,8 @@ type Hold struct {
 	done    chan struct{}
 }
 
-// Hold makes this process the one that is at a run, or returns a [BusyError] when another one lives: takeOver does not look
-// whether it does. The returned context ends when somebody else takes the run over.
+// Hold acquires the lease for a run. It returns a [BusyError] if the present holder still sends heartbeats, which takeOver
+// ignores, or if another process acquires the lease first. The returned context is cancelled when the lease is taken over.
 func (j *Journal) Hold(ctx context.Context, run string, takeOver bool) (context.Context, *Hold, error) {
 	if err := j.view.Barrier(ctx); err != nil {
 		return nil, nil, err
@@ -80,7 +80,7 @@ func (j *Journal) Hold(ctx context.Context, run string, takeOver bool) (context.
 	return ctx, h, nil
 }
 
-// Host names this process for people: the machine and the process id.
+// Host returns this process's host name and process id, for display.
 func Host() string {
 	name, err := os.Hostname()
 	if err != nil {
@@ -89,8 +89,8 @@ func Host() string {
 	return name + ":" + strconv.Itoa(os.Getpid())
 }
 
-// awaitRelease returns a BusyError as soon as the holder shows that it lives, and nil once it has let go or was silent for long
-// enough.
+// awaitRelease waits until the last holder has released the lease, or has sent no heartbeat for heartbeatTimeout. It returns a
+// BusyError as soon as a new heartbeat arrives.
 func (j *Journal) awaitRelease(ctx context.Context, last holdRecord) error {
 	defer waiting.BeginUnlimited(ctx, fmt.Sprintf("a heartbeat of %s, which had run %s, for up to %s", last.Host, last.Run, heartbeatTimeout)).End(ctx)
 	for since, first := j.now(), j.lastHeartbeat(last.ID); ; {
@@ -123,10 +123,10 @@ func (j *Journal) put(ctx context.Context, key string, v any) error {
 	return j.log.Put(ctx, statelog.Entry{Partition: statelog.LinkPartition, Key: key, Value: value})
 }
 
-// sendHeartbeats shows that the holder lives, and ends its work when somebody else has taken it over.
+// sendHeartbeats writes heartbeats until ctx is cancelled. If the lease is taken over, it calls lost and returns.
 func (h *Hold) sendHeartbeats(ctx context.Context, lost context.CancelCauseFunc) {
 	for seq := uint64(1); ; seq++ {
-		// One that cannot be written says nothing; the next one may.
+		// A failed write does not end the lease, and the next one may succeed.
 		_ = h.journal.put(ctx, statelog.Key(kindRun, keyBeat, h.id), beatRecord{V: recordVersion, Seq: seq, At: h.journal.now()})
 		if err := h.Check(); err != nil {
 			lost(err)
@@ -138,7 +138,7 @@ func (h *Hold) sendHeartbeats(ctx context.Context, lost context.CancelCauseFunc)
 	}
 }
 
-// Check returns an error when somebody else is at the link's runs now, as far as the state topic was read.
+// Check returns [ErrTaken] if the records read from the state topic so far show another holder.
 func (h *Hold) Check() error {
 	if now, _, _ := h.journal.currentHold(); now.ID != h.id {
 		return fmt.Errorf("%w: %s", ErrTaken, now.Host)
@@ -146,7 +146,7 @@ func (h *Hold) Check() error {
 	return nil
 }
 
-// Save stores the run as it stands. It refuses once somebody else has taken it over.
+// Save stores the run. It fails once the lease has been taken over.
 func (h *Hold) Save(ctx context.Context, run model.FailoverRun) error {
 	if err := h.Check(); err != nil {
 		return err
@@ -161,10 +161,10 @@ func (h *Hold) Save(ctx context.Context, run model.FailoverRun) error {
 	if err := h.journal.view.Barrier(ctx); err != nil {
 		return err
 	}
-	return h.Check() // whoever took it over in front of this record counts
+	return h.Check() // a takeover that precedes this record in the log wins
 }
 
-// Keep stores what a step of the run has for later ones, or for a later run. Fewer parts than before take the place of all.
+// Keep stores data under a name, one record per part, for later steps or runs. It replaces all earlier parts of that name.
 func (h *Hold) Keep(ctx context.Context, name string, parts [][]byte) error {
 	if err := h.Check(); err != nil {
 		return err
@@ -183,7 +183,7 @@ func (h *Hold) Keep(ctx context.Context, name string, parts [][]byte) error {
 	return nil
 }
 
-// Close lets the run go, so that nobody has to wait for this process's silence.
+// Close releases the lease, so that the next holder need not wait for a timeout. It also deletes the oldest runs from the journal.
 func (h *Hold) Close(ctx context.Context) {
 	h.stop()
 	<-h.done

@@ -32,7 +32,7 @@ func TestHold_PassesOn(t *testing.T) {
 	for name, c := range map[string]struct {
 		end      func(t *testing.T, l *topic, h *Hold)
 		takeOver bool
-		most     time.Duration // that the next one waits
+		most     time.Duration // the longest that the next holder may wait
 	}{
 		"let go":     {end: func(t *testing.T, _ *topic, h *Hold) { h.Close(t.Context()) }, most: time.Second},
 		"died":       {end: func(_ *testing.T, _ *topic, h *Hold) { h.stop(); <-h.done }, most: heartbeatTimeout + time.Second},
@@ -66,7 +66,7 @@ func TestHold_PassesOn(t *testing.T) {
 	}
 }
 
-// Two machines that begin at once have both seen nobody: the order of the log decides.
+// Two machines that start at once both see no holder: the order of the log decides.
 func TestHold_OfTwoAtOnceOneWins(t *testing.T) {
 	t.Parallel()
 	l := &topic{}
@@ -85,7 +85,7 @@ func TestHold_OfTwoAtOnceOneWins(t *testing.T) {
 	}
 }
 
-// secondWriter lets somebody else write in front of its first record.
+// secondWriter lets another process write before its own first record.
 type secondWriter struct {
 	topic *topic
 	first func()
@@ -99,7 +99,7 @@ func (v *secondWriter) Put(ctx context.Context, entries ...statelog.Entry) error
 	return v.topic.Put(ctx, entries...)
 }
 
-// What a machine writes that was replaced stands beside what its successor writes, and counts for nothing.
+// A replaced holder's late record does not overwrite its successor's, and is ignored.
 func TestJournal_TheLastValidHolderIsBelieved(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -110,7 +110,7 @@ func TestJournal_TheLastValidHolderIsBelieved(t *testing.T) {
 		_, now := hold(t, l.machine(t), "one", true)
 		defer now.Close(t.Context())
 		mustSave(t, now, model.RunPartly)
-		// As if it had been on its way for long.
+		// As if the write had been in flight for a long time.
 		if err := old.journal.put(t.Context(), "run/state/one/"+old.id, stateRecord{V: recordVersion, Run: model.FailoverRun{ID: "one", State: model.RunDone}}); err != nil {
 			t.Fatal(err)
 		}

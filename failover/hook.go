@@ -14,7 +14,8 @@ import (
 	"lockstep/internal/model"
 )
 
-// hook runs a program of the operator's. What it prints last is the step's detail. The plan omits its arguments, which may be secret.
+// hook returns the step that runs an operator's program. The last line of output is the step's detail. The plan omits the
+// arguments, which may be secret.
 func (j *job) hook(name string, args []string, undo bool) Action {
 	return Action{Name: name, Does: "runs " + args[0], CanUndo: undo, Once: true,
 		Do: func(ctx context.Context, run *model.FailoverRun) (Result, error) {
@@ -23,7 +24,7 @@ func (j *job) hook(name string, args []string, undo bool) Action {
 		}}
 }
 
-// hookGrace is how long a program may take to end after it was told to.
+// hookGrace bounds waiting for a hook's output pipes to close after it has exited or was killed.
 const hookGrace = 5 * time.Second
 
 // runHook gives the run to a program as JSON on its standard input and returns the last line that it prints. No shell reads the

@@ -205,7 +205,7 @@ func (inv Inventory) withObserved(now checkpoint.Picture, excluded []string, cop
 	return inv
 }
 
-// selector returns a function that reports whether the link selects a topic. It remembers its answers.
+// selector returns a function that reports whether the link selects a topic. The function caches results, and is for one goroutine.
 func selector(link config.Link) func(topic string) bool {
 	known := make(map[string]bool)
 	return func(topic string) bool {

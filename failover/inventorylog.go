@@ -32,8 +32,8 @@ type listedRecord struct {
 // enough to name the group in the verdict.
 const maxUnsynced = 2000
 
-// InventoryLog keeps a link's Inventory in its state topic, for the day the source is gone. Its methods may be called from any
-// goroutine, Store from one at a time.
+// InventoryLog stores a link's Inventory in its state topic, for use when the source is down. Its methods may be called from
+// any goroutine, Store from one at a time.
 type InventoryLog struct {
 	view View
 	log  Writer

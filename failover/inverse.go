@@ -15,7 +15,7 @@ func (s *Standby) addInverseLanes(ctx context.Context, in *checkpoint.Input, obs
 	if s.Link.ReverseOf != "" {
 		return nil
 	}
-	stored := make(map[checkpoint.Key]bool) // have a base, and no lane of this link
+	stored := make(map[checkpoint.Key]bool) // partitions with a base, but no lane of this link
 	for _, of := range in.Bases {
 		for k := range of {
 			if _, own := in.Lanes[k]; !own {

@@ -10,19 +10,19 @@ import (
 	"lockstep/internal/model"
 )
 
-// Job is a run of one link, of any kind, that was planned and not begun, or that is to be resumed.
+// Job is a run of any kind, such as a failover or a failback, that is ready to be started or resumed.
 type Job struct {
 	Plan    model.FailoverPlan
 	Standby *Standby
-	// Picture is what the plan of a failover was made from; nil for a failback.
+	// Picture is the observed state that a failover was planned from; nil for a failback.
 	Picture *Picture
 	// Unfinished is the run that is resumed, nil for a new one.
 	Unfinished *model.FailoverRun
-	// Actions returns the steps, which may keep what they need with the run.
+	// Actions returns the steps. They use the lease to store their data with the run.
 	Actions func(*Hold) []Action
 }
 
-// Unfinished returns the link's run that is not over, if it is of a kind.
+// Unfinished returns the link's newest unfinished run. It fails if there is none, or if that run is of another kind.
 func (s *Standby) Unfinished(ctx context.Context, kind model.FailoverKind) (model.FailoverRun, error) {
 	if err := s.View.Barrier(ctx); err != nil {
 		return model.FailoverRun{}, err
@@ -37,9 +37,9 @@ func (s *Standby) Unfinished(ctx context.Context, kind model.FailoverKind) (mode
 	return run, nil
 }
 
-// Run carries the run out, or goes on with it. changed is called whenever a step begins or ends. The run that is returned tells
-// how far it came; with an error it can be resumed. A resumed failover also resumes the link's other unfinished ones, and returns
-// one that is still unfinished, if any is.
+// Run starts or resumes the run, and calls changed whenever a step starts or ends. The returned run shows the progress, and
+// can be resumed after an error. A resumed failover also resumes the link's other unfinished failovers, and returns one that
+// is still unfinished, if any is.
 func (f *Job) Run(ctx context.Context, r Request, changed func(model.FailoverRun)) (model.FailoverRun, error) {
 	result, err := f.run(ctx, r, changed)
 	if err != nil || f.Unfinished == nil || f.Plan.Kind != model.KindFailover {
@@ -81,11 +81,11 @@ func (f *Job) run(ctx context.Context, r Request, changed func(model.FailoverRun
 		return run, err
 	}
 	defer hold.Close(context.WithoutCancel(ctx))
-	if open, ok := journal.Open(); ok && open.ID != run.ID && open.State != model.RunPartly { // what is left of that one may never be finished
+	if open, ok := journal.Open(); ok && open.ID != run.ID && open.State != model.RunPartly { // a partly done run may never finish, so it blocks no other
 		return run, &UnderwayError{open}
 	}
 	if now, ok := journal.Run(run.ID); ok {
-		switch run = now; run.State { // another machine may have ended it while this one waited
+		switch run = now; run.State { // another process may have finished the run while this one waited for the lease
 		case model.RunDone:
 			return run, nil
 		case model.RunAborted:
@@ -96,7 +96,7 @@ func (f *Job) run(ctx context.Context, r Request, changed func(model.FailoverRun
 	return runner.Run(ctx, hold, run, f.Actions(hold))
 }
 
-// Abort undoes what the run has done, as long as that can be undone.
+// Abort undoes the steps of the unfinished run, unless a step that cannot be undone has started.
 func (f *Job) Abort(ctx context.Context, r Request, changed func(model.FailoverRun)) (model.FailoverRun, error) {
 	ctx, hold, err := f.Standby.Journal.Hold(ctx, f.Unfinished.ID, r.TakeOver)
 	if err != nil {

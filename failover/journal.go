@@ -12,15 +12,15 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// Keys of the journal. Everything stands in the partition of the link, in order:
+// Keys of the journal. All are in the link's partition, so their records have one order:
 //
-//	run/hold/HOLD          who is at a run; written once
-//	run/beat/HOLD          that it lives, or has let go
-//	run/state/RUN/HOLD     the run as that one left it
-//	run/kept/RUN/NAME/I    what a step keeps for later ones, in parts
+//	run/hold/HOLD          a claim to the lease; written once
+//	run/beat/HOLD          the holder's last heartbeat, or its release
+//	run/state/RUN/HOLD     the run as that holder stored it
+//	run/kept/RUN/NAME/I    part I of the data that a step stores for later ones
 //
-// A hold names the one that it follows; in the order of the log the first successor is valid, all others are void. So of two
-// machines that begin at once one wins, and what a replaced one writes late stands beside its successor's record and not over it.
+// Each hold names its predecessor, and only the first successor in the log is valid. So one of two concurrent claims wins. A run's
+// state is keyed by hold, so a late write of a replaced holder cannot overwrite its successor's.
 const (
 	kindRun = "run"
 
@@ -30,30 +30,30 @@ const (
 	keyKept  = "kept"
 )
 
-// recordVersion is the form of records that this version writes.
+// recordVersion is the version of the record format that this release writes.
 const recordVersion = 1
 
 var unmarshal = statelog.Version(recordVersion).Unmarshal
 
-// retainedRuns is how many runs the journal keeps.
+// retainedRuns is how many runs the journal retains, besides those that can be resumed.
 const retainedRuns = 50
 
-// View is what the journal needs of a link's followed state topic: [offsetsync.View] is one.
+// View is the part of [offsetsync.View] that delivers the records of a link's state topic.
 type View interface {
 	Handle(kind string, fn func(statelog.Entry) error)
 	Barrier(ctx context.Context) error
 }
 
-// Writer makes records of a link's state topic durable: [statelog.Log] is one.
+// Writer is the part of [statelog.Log] that writes records durably to a link's state topic.
 type Writer interface {
 	Put(ctx context.Context, entries ...statelog.Entry) error
 }
 
-// holdRecord says that somebody is at a run.
+// holdRecord is a process's claim to the lease.
 type holdRecord struct {
 	V    int       `json:"v"`
 	ID   string    `json:"id"`
-	Prev string    `json:"prev"` // the hold that it follows, "" for the link's first
+	Prev string    `json:"prev"` // the id of the previous hold, "" for the link's first
 	Run  string    `json:"run"`
 	Host string    `json:"host"`
 	At   time.Time `json:"at"`
@@ -62,18 +62,18 @@ type holdRecord struct {
 type beatRecord struct {
 	V    int       `json:"v"`
 	Seq  uint64    `json:"seq"`
-	Over bool      `json:"over,omitempty"` // it has let go
+	Over bool      `json:"over,omitempty"` // the lease was released
 	At   time.Time `json:"at"`
 }
 
 type stateRecord struct {
 	V   int               `json:"v"`
 	Run model.FailoverRun `json:"run"`
-	// Lists is the name under which the run keeps its [runLists]; "" if Run has them.
+	// Lists is the name under which the [runLists] are stored; "" if Run has them.
 	Lists string `json:"lists,omitempty"`
 }
 
-// Journal keeps the runs of one link. Its methods may be called from any goroutine.
+// Journal stores the runs of one link, and the lease on them, in the state topic. Its methods may be called from any goroutine.
 type Journal struct {
 	view View
 	log  Writer
@@ -95,11 +95,11 @@ func NewJournal(view View, log Writer) *Journal {
 	return j
 }
 
-// read takes a record of the state topic.
+// read applies a record of the state topic.
 func (j *Journal) read(e statelog.Entry) error {
 	parts, ok := statelog.SplitKey(e.Key)
 	if !ok || len(parts) < 3 {
-		return nil // of a release that stores something else under this name
+		return nil // another release's key
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -183,7 +183,7 @@ func (j *Journal) Run(id string) (model.FailoverRun, bool) {
 	return j.runLocked(id)
 }
 
-// runLocked returns a run as the last one left it that was validly at it.
+// runLocked returns a run as its newest valid holder stored it.
 func (j *Journal) runLocked(id string) (model.FailoverRun, bool) {
 	for _, h := range slices.Backward(j.holds) {
 		if r, ok := j.runs[id][h.ID]; ok && h.Run == id {
@@ -193,7 +193,7 @@ func (j *Journal) runLocked(id string) (model.FailoverRun, bool) {
 	return model.FailoverRun{}, false
 }
 
-// Kept returns what a step of a run has kept under a name, in parts, nil when there is nothing.
+// Kept returns the parts that [Hold.Keep] stored under a name, or nil if there are none.
 func (j *Journal) Kept(run, name string) [][]byte {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -206,14 +206,14 @@ func (j *Journal) keptLocked(run, name string) [][]byte {
 	for i := range len(parts) {
 		part, ok := parts[i]
 		if !ok {
-			return nil // a part is missing: it was not all written
+			return nil // not all parts were written
 		}
 		out = append(out, part)
 	}
 	return out
 }
 
-// currentHold returns the hold that is in force, and its last sign of life.
+// currentHold returns the newest valid hold and its last heartbeat, or false if the lease was never taken.
 func (j *Journal) currentHold() (holdRecord, beatRecord, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -224,7 +224,8 @@ func (j *Journal) currentHold() (holdRecord, beatRecord, bool) {
 	return h, j.beats[h.ID], true
 }
 
-// expiredTombstones returns tombstones for all that is kept of runs which are neither open nor among the newest. Holds stay: their successors name them.
+// expiredTombstones returns tombstones for the state and data of runs that are neither open nor among the newest. Hold records
+// stay, because their successors refer to them.
 func (j *Journal) expiredTombstones() (entries []statelog.Entry) {
 	open := j.unfinished()
 	runs := slices.DeleteFunc(j.Runs(), func(r model.FailoverRun) bool {

@@ -13,8 +13,8 @@ import (
 	"lockstep/offsetsync"
 )
 
-// listing is what a reachable source reports besides its end offsets. A part that could not be read is nil, and the stored
-// inventory stands in for it.
+// listing holds the topics, log start offsets and groups of a reachable source. A field that could not be read is nil, and the
+// stored inventory is used instead.
 type listing struct {
 	meta     *kafka.Meta
 	starts   map[kafka.Part]kafka.Offset
@@ -54,8 +54,8 @@ func (s *Standby) listSource(ctx context.Context, parts []kafka.Part) (l listing
 	return l
 }
 
-// hasUnstoredChanges reports whether the source has something that the state topic knows nothing of: a selected partition, a group in one,
-// or a committed offset that went back.
+// hasUnstoredChanges reports whether the source has a change that the state topic lacks: a new selected partition, a group's
+// first committed offset in a selected partition, or a rewound committed offset.
 func (l listing) hasUnstoredChanges(p *Picture, stored Inventory, bases map[string]map[checkpoint.Key]checkpoint.Base) bool {
 	selects := selector(p.Link)
 	if l.meta != nil {
@@ -98,11 +98,11 @@ func (s *Standby) awaitHeartbeat(ctx context.Context, last offsetsync.Beat, dead
 	}
 }
 
-// apply updates a picture that is about topics, or about the whole link if that is empty.
+// apply merges the listing into p. topics are those of a wave, or empty for the whole link.
 func (l listing) apply(p *Picture, topics []string) {
 	p.Unlisted = cmp.Or(l.metaErr, l.groupsErr)
 	if l.meta != nil {
-		var grown time.Time // without a running node, what is new will not arrive
+		var grown time.Time // stays zero without a running node, since new partitions are then not mere lag
 		if p.linkRunning() {
 			grown = p.At
 		}

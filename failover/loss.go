@@ -20,12 +20,12 @@ import (
 	"lockstep/replicator"
 )
 
-// Aftermath is what can be said of a failover once it is over.
+// Aftermath reports which records a failover lost, and whether producers still write to the old source.
 type Aftermath struct {
-	Source error        // why the old source does not answer; nil when it does
-	Lost   []model.Lost // what never arrived, in order
+	Source error        // why the old source cannot be read; nil if it can
+	Lost   []model.Lost // source offset ranges that were never copied, sorted by lane
 	Risks  []model.TopicRisk
-	// Intruder is a record that was written to the old source since; nil where there is none.
+	// Intruder is a record that was produced to the old source after the failover; nil if none was found.
 	Intruder *Intruder
 	Records  int64 // the sum of Risks; for a topic without a count, the offsets that the run saw missing
 	Known    bool  // false if the source may have held more than Records
@@ -34,7 +34,7 @@ type Aftermath struct {
 	uncertain  map[string]uncertainty // by topic
 }
 
-// uncertainty is why the loss in a topic is not known although the old source responds. The highest of its partitions counts.
+// uncertainty is why a topic's loss is not known although the old source responds. A topic has the highest value of its partitions.
 type uncertainty int
 
 const (
@@ -52,12 +52,12 @@ var uncertaintyTexts = map[uncertainty]string{
 	mirrorUnreadable: ": the mirror was deleted or cannot be read, so keep the topic on the old source",
 }
 
-// After looks at what a failover left. Once the old source answers again it tells exactly what never arrived.
+// After determines the loss of a failover. The count is exact once the old source is reachable again, or if the failover was planned.
 func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, error) {
 	if err := s.View.Barrier(ctx); err != nil {
 		return Aftermath{}, err
 	}
-	p := Picture{At: run.Stopped()} // what waited then did not wait any longer
+	p := Picture{At: run.Stopped()} // lag is measured up to the stop, not up to now
 	parts, meta, err := s.mirrorPartitions(ctx, run.Plan.Options.Topics)
 	if err != nil {
 		return Aftermath{}, err
@@ -100,7 +100,7 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 		a.Risks = s.countedRisks(ctx, p)
 	}
 	if (!counted || len(a.unknown()) > 0) && run.Plan.Options.Planned && run.State == model.RunDone {
-		a.Risks, counted = run.Plan.RPO, true // it has read the end offsets after the producers stopped
+		a.Risks, counted = run.Plan.RPO, true // a planned run read the end offsets after the producers had stopped
 		maps.DeleteFunc(a.uncertain, func(topic string, _ uncertainty) bool { return atRun[topic] != nil })
 	}
 	a.Unreadable = a.unknownFor(mirrorUnreadable)
@@ -113,15 +113,15 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 	return a, ctx.Err()
 }
 
-// lostRange returns the source offsets that never arrived. had is the source's end offset as the failover saw it. Where the
-// source's present log cannot be counted, lostRange marks l.Readable as unknown.
+// lostRange returns the source offsets that were never copied. endAtFailover is the source's end offset as the failover saw
+// it. If the loss cannot be counted in the source's present log, lostRange sets l.Readable to -1.
 func (l *Lane) lostRange(endAtFailover int64) model.Lost {
 	lost := model.Lost{Topic: l.Topic, Partition: l.Partition, From: l.State.Cursor.Src}
 	if !l.Found && l.Err == nil && l.Seen.StartKnown {
 		lost.From = l.Seen.Start
 	}
 	if l.Seen.Reason == model.ReasonSourceReplaced {
-		l.Readable = -1 // its offsets mean other records than those that were copied
+		l.Readable = -1 // the offsets belong to another cluster's records
 	}
 	if l.Readable >= 0 {
 		lost.To = new(max(l.Readable, endAtFailover, lost.From))
@@ -154,7 +154,8 @@ func (a Aftermath) unknownFor(d uncertainty) []string {
 	return xslices.Filter(a.unknown(), func(topic string) bool { return cmp.Or(a.uncertain[topic], logDiffers) == d })
 }
 
-// readEndsAtStop notes where the old source's logs ended at a stop. It returns the lanes whose loss cannot be counted there.
+// readEndsAtStop sets the end offsets of p's lanes to those that the old source had at the stop. It returns the lanes whose
+// loss cannot be counted exactly.
 func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsync.Stop) (map[model.Lane]uncertainty, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*watchTimeout)
 	defer cancel()
@@ -180,7 +181,7 @@ func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsyn
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
 		key, end := checkpoint.Key{Topic: l.Topic, Partition: l.Partition}, ends[parts[i]]
-		l.Extra = errors.Is(end.Err, kerr.UnknownTopicOrPartition) // without a stored lane, it was added on the target
+		l.Extra = errors.Is(end.Err, kerr.UnknownTopicOrPartition) // without a stored lane, the partition was added on the target
 		switch {
 		case l.deleted():
 		case recreated[key] || end.Err != nil || end.Offset < l.State.Cursor.Src:
@@ -226,7 +227,7 @@ func (s *Standby) countedRisks(ctx context.Context, p Picture) []model.TopicRisk
 	})
 }
 
-// advanceOpenLanes brings lanes whose end is not stored yet up to what the target holds. Where that is not known nothing is said of them.
+// advanceOpenLanes is advanceFromTarget for the lanes that have not ended yet. A lane that cannot be read is marked as not found.
 func (s *Standby) advanceOpenLanes(ctx context.Context, lanes []Lane) {
 	var open []Lane
 	var indexes []int
@@ -244,7 +245,7 @@ func (s *Standby) advanceOpenLanes(ctx context.Context, lanes []Lane) {
 	}
 }
 
-// capEnds leaves out what was written to the source since a stop: that is a stranger's, and not what the failover lost.
+// capEnds lowers each end offset to the first offset written after the stop. The failover did not lose those later records.
 func capEnds(ends map[kafka.Part]kafka.Offset, since map[kafka.Part]int64) map[kafka.Part]kafka.Offset {
 	for p, e := range ends {
 		if at, ok := since[p]; ok && at < e.Offset {

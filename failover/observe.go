@@ -25,19 +25,19 @@ import (
 	"lockstep/verify"
 )
 
-// Picture is how a link stands: everything that a plan depends on. Nothing of it is changed.
+// Picture is the observed state of a link: all the input of a failover's plan and verdict.
 type Picture struct {
 	At time.Time
-	// Source says why the source does not answer; nil when it does.
+	// Source says why the source is unreachable; nil if it is reachable.
 	Source error
 	Target TargetHealth
-	Lanes  []Lane // in order
+	Lanes  []Lane // sorted by topic and partition
 	// Hidden are topics that nodes copy and that the target does not show to this user.
 	Hidden []string
 	Groups []checkpoint.Row
-	// Unread says why the source did not tell where all groups stand, although it answers; nil when it did or was not asked.
+	// Unread says why not all committed offsets could be fetched from a reachable source; nil if they were, or were not requested.
 	Unread error
-	// Promotes is what belongs to topics and is to be made ready for work.
+	// Promotes are the changes that a promotion would make to topic configs, ACLs and quotas.
 	Promotes map[drift.Kind]drift.Outcome
 	Way      term.Way // how the link seals, as far as that is known
 	Meta     kafka.Meta
@@ -50,36 +50,35 @@ type Picture struct {
 	Unlisted error
 	// TargetGroups are the target's groups with offsets in Inventory that are not in Groups, by their names on the source.
 	TargetGroups checkpoint.Picture
-	// FailedOver are the topics that an earlier failover has ended.
+	// FailedOver are the topics that an earlier failover has stopped; "" means the whole link.
 	FailedOver []string
-	// Pauses are those of operators.
+	// Pauses are the pauses that operators have set.
 	Pauses []model.Pause
-	// Reported is when a node last reported on the link. Silent says that a heartbeat was waited for and none came, Running that
-	// the picture is a running node's own.
+	// Reported is when a node last reported on the link. Silent says that a wait for a node's heartbeat timed out. Running says
+	// that a running node built this value, with [Standby.FromNode].
 	Reported        time.Time
 	Silent, Running bool
-	// Mismatches are what verifications found.
+	// Mismatches are the differences that verifications found.
 	Mismatches []verify.Mismatch
 	// Schemas says which schemas the target lacks, if the link has two registries.
 	Schemas model.SchemaStatus
-	// Problems are findings that were made elsewhere.
+	// Problems are findings from outside [Judge], which adds them to the verdict.
 	Problems []model.Finding
 }
 
-// Lane is one lane in a picture.
+// Lane is the observed state of one lane.
 type Lane struct {
 	model.Lane
 	Part  kafka.Part
 	Led   bool                 // the target partition has a leader
-	Found bool                 // it was copied
-	State offsetsync.LaneState // up to what the target really holds
-	Err   error                // why State is not that
-	// Readable is the source offset up to which records could be read when the source told last, at time AsOf; -1 when it
-	// never did.
+	Found bool                 // the state topic has an opening of the lane
+	State offsetsync.LaneState // advanced to the last copied record on the target
+	Err   error                // why State cannot be relied on
+	// Readable is the source's last stable offset at time AsOf, or its high watermark on a read_uncommitted link; -1 if not known.
 	Readable int64
 	AsOf     time.Time
-	Lag      float64  // for how many seconds the oldest record that was not copied had waited; -1 when not known
-	Seen     Sighting // what a node of lockstep told last, updated with what the source says now
+	Lag      float64  // seconds that the oldest uncopied record had waited; -1 if not known
+	Seen     Sighting // a node's last report, updated from the clusters' responses
 	// TargetStart is the mirror's log start offset, 0 when it is not known.
 	TargetStart int64
 	Expires     bool // the mirror deletes records by a retention of its own
@@ -102,10 +101,11 @@ func (l *Lane) Missing() int64 {
 	return -1
 }
 
-// sourceTimeout bounds waiting for a source that may be gone: who fails over because of it has no time for it.
+// sourceTimeout bounds requests to the source. It is short, so that a source that is down does not delay the failover.
 const sourceTimeout = 2 * time.Second
 
-// Look takes a picture of the link, or of some of its topics. It writes nothing. The source is asked, and need not answer.
+// Look returns the observed state of the link, or of the topics in o. It writes nothing, and the source may be unreachable.
+// Reads of a healthy target that fail are retried for a few seconds.
 func (s *Standby) Look(ctx context.Context, o model.FailoverOptions) (p Picture, err error) {
 	confirm(ctx, func() bool {
 		p, err = s.observeOnce(ctx, o)
@@ -114,7 +114,7 @@ func (s *Standby) Look(ctx context.Context, o model.FailoverOptions) (p Picture,
 	return p, cmp.Or(err, ctx.Err())
 }
 
-// failedRead reports whether a request to the target failed that may only have met a leader's move.
+// failedRead reports whether a request to the target failed in a way that a leader change could explain.
 func (p *Picture) failedRead() bool {
 	for _, out := range p.Promotes {
 		if out.Blocks() && out.Remedy == "" {
@@ -124,6 +124,7 @@ func (p *Picture) failedRead() bool {
 	return slices.ContainsFunc(p.Lanes, func(l Lane) bool { return !l.Led || l.State.Fault == nil && kafka.Transient(l.Err) })
 }
 
+// observeOnce is one attempt of Look. It queries source and target in parallel, so that their timeouts overlap.
 func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Picture, error) {
 	if err := s.View.Barrier(ctx); err != nil {
 		return Picture{}, err
@@ -169,7 +170,7 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 	s.advanceFromTarget(ctx, p.Lanes)
 	s.readTargetStarts(ctx, p.Lanes)
 	source.Wait()
-	if p.linkRunning() && listed.hasUnstoredChanges(&p, s.Inventory.Stored(), s.Bases.All()) { // that is lag only if a node is alive
+	if p.linkRunning() && listed.hasUnstoredChanges(&p, s.Inventory.Stored(), s.Bases.All()) { // the changes are mere lag only if a node is alive
 		p.Silent = !s.awaitHeartbeat(ctx, beat, p.At.Add(heartbeatWait))
 	}
 	listed.apply(&p, o.Topics)
@@ -197,8 +198,8 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 	return p, ctx.Err()
 }
 
-// unsupportedRequests returns the requests that a cluster does not offer. A failover does not depend on knowing them: a step that needs one
-// names it.
+// unsupportedRequests returns the requests that a cluster does not offer. It ignores errors, since a step that needs such a
+// request names it when it fails.
 func (s *Standby) unsupportedRequests(ctx context.Context, c *kafka.Cluster, side kafka.Side) []kafka.Lack {
 	if side == kafka.Source {
 		var cancel context.CancelFunc
@@ -209,7 +210,8 @@ func (s *Standby) unsupportedRequests(ctx context.Context, c *kafka.Cluster, sid
 	return lacks
 }
 
-// storedState returns what the state topic says of the link as a whole. The inventory is narrowed to topics, unless that is empty.
+// storedState returns the link-wide fields of a Picture from the state topic. The inventory is narrowed to topics, unless that
+// is empty.
 func (s *Standby) storedState(topics []string) Picture {
 	p := Picture{At: time.Now(), Way: replicator.SealWay(s.View), Link: s.Link, Inventory: s.Inventory.Stored(), Reported: s.Seen.Reported(),
 		Problems: slices.Clone(s.Problems)}
@@ -269,7 +271,7 @@ func (s *Standby) readTargetStarts(ctx context.Context, lanes []Lane) {
 	}
 }
 
-// buildLanes joins what the target's metadata, the state topic and the nodes say of lanes.
+// buildLanes joins the target's metadata, the stored lane states and the nodes' last reports into sorted lanes.
 func (s *Standby) buildLanes(parts map[model.Lane]kafka.Part, meta kafka.Meta) []Lane {
 	seen, moved := s.Seen.All(s.Link.Name), s.HandedOver()
 	lanes := make([]Lane, 0, len(parts))
@@ -292,7 +294,8 @@ func (s *Standby) buildLanes(parts map[model.Lane]kafka.Part, meta kafka.Meta) [
 	return lanes
 }
 
-// markStopped records what a node would report of the lane, if none has yet.
+// markStopped marks the lane as stopped for reason r, as a node would. A stopped lane keeps its reason, unless that is a
+// deleted source topic.
 func (l *Lane) markStopped(r model.Reason) {
 	if l.Seen.State != model.StateStopped || l.Seen.Reason == model.ReasonSourceDeleted {
 		l.Seen.State = model.StateStopped
@@ -301,8 +304,8 @@ func (l *Lane) markStopped(r model.Reason) {
 	}
 }
 
-// hiddenTopics returns the topics whose lanes nodes told of last, and that are not among parts. A topic that the source lost is nobody's
-// concern if its copy is gone too.
+// hiddenTopics returns the copied topics that nodes last reported on and whose mirror partitions are not among parts. It omits
+// topics that were deleted on the source too.
 func (s *Standby) hiddenTopics(parts map[model.Lane]kafka.Part, topics []string) (names []string) {
 	selects, moved := selector(s.Link), s.HandedOver()
 	for id, x := range s.Seen.All(s.Link.Name) {
@@ -316,7 +319,7 @@ func (s *Standby) hiddenTopics(parts map[model.Lane]kafka.Part, topics []string)
 	return names
 }
 
-// advanceFromTarget brings lanes up to what the target's logs really hold.
+// advanceFromTarget advances the lanes' stored cursors to the last copied record on the target, and sets Err where it cannot.
 func (s *Standby) advanceFromTarget(ctx context.Context, lanes []Lane) {
 	stored := make(map[model.Lane]offsetsync.LaneState)
 	for _, l := range lanes {
@@ -339,7 +342,7 @@ func (s *Standby) advanceFromTarget(ctx context.Context, lanes []Lane) {
 	}
 }
 
-// errOtherSource says that what answers as the source is another cluster than the one that was copied.
+// errOtherSource says that the cluster at the source's address has another cluster id than the one that was copied.
 var errOtherSource = errors.New("the cluster at that address is not the one that was copied")
 
 // sourceParts are the lanes' partitions on the source.
@@ -347,7 +350,7 @@ func sourceParts(lanes []Lane) []kafka.Part {
 	return xslices.Map(lanes, func(l Lane) kafka.Part { return kafka.Part{Topic: l.Topic, Partition: l.Partition} })
 }
 
-// listSourceEnds asks the source for the ends of logs, and notes in p why it does not answer. It touches nothing else of p.
+// listSourceEnds lists the source's end offsets at the link's isolation level. It sets p.Source, and touches no other field of p.
 func (s *Standby) listSourceEnds(ctx context.Context, p *Picture, parts []kafka.Part) map[kafka.Part]kafka.Offset {
 	ctx, cancel := context.WithTimeoutCause(ctx, sourceTimeout, fmt.Errorf("no response within %s", sourceTimeout))
 	defer cancel()
@@ -366,7 +369,7 @@ func (s *Standby) listSourceEnds(ctx context.Context, p *Picture, parts []kafka.
 	return s.Src.ListOffsets(ctx, parts, kafka.AtEnd, s.Link.Isolation != "read_uncommitted")
 }
 
-// applySourceEnds notes the source's present ends, and since when the oldest record waits that was not copied.
+// applySourceEnds copies the end offsets into p's lanes, and computes each lane's Lag, for which it may fetch from the source.
 func (s *Standby) applySourceEnds(ctx context.Context, p *Picture, ends map[kafka.Part]kafka.Offset) {
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
@@ -403,7 +406,7 @@ func (s *Standby) timestampAt(ctx context.Context, part kafka.Part, from, end in
 	return time.Time{}
 }
 
-// runPromotion makes what belongs to topics ready for work, or says what that would be.
+// runPromotion prepares the target's topic configs, ACLs and quotas for clients. With dryRun it only reports the changes.
 func (s *Standby) runPromotion(ctx context.Context, o model.FailoverOptions, meta kafka.Meta, dryRun bool) map[drift.Kind]drift.Outcome {
 	scope := s.promotionScope(o.Topics, meta, dryRun)
 	scope.Now = time.Now()

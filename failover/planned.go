@@ -23,26 +23,25 @@ import (
 	"lockstep/topicsync/quota"
 )
 
-// How the source's writers are kept out.
+// The ways to fence the source's producers: deny their writes with ACLs, or throttle them with quotas.
 const (
 	FenceACL   = "acl"
 	FenceQuota = "quota"
 )
 
 const (
-	// keptFenced is the name under which a run keeps what its fence changed.
+	// keptFenced is the name under which a run stores its [fenceChanges].
 	keptFenced = "fenced"
-	// defaultQuiet is for how long the source's ends have to stand still before its writers count as gone, unless the operator
-	// says otherwise.
+	// defaultQuiet is the default of [QuietFor].
 	defaultQuiet = 10 * time.Second
-	// quietTimeout bounds waiting for that, drainTimeout waiting for the copy.
+	// quietTimeout bounds waiting for the producers to stop, and drainTimeout waiting for the copy.
 	quietTimeout       = 5 * time.Minute
 	drainTimeout       = 10 * time.Minute
 	sourcePollInterval = 300 * time.Millisecond
-	maxQuietSeconds    = 86400 // seconds
+	maxQuietSeconds    = 86400
 )
 
-// plannedActions are the steps in front of a failover whose source is alive: nothing is lost.
+// plannedActions returns the steps that a planned failover runs first, so that no record is lost: fence, quiet and drain.
 func (j *job) plannedActions() []Action {
 	quiet := "waits until " + j.Src.Name() + " has had no writes for " + QuietFor(j.opts).String()
 	var out []Action
@@ -59,7 +58,7 @@ func (j *job) plannedActions() []Action {
 		Action{Name: StepDrain, Does: "waits until all records are on " + j.Dst.Name() + ", and up to " + consumersTimeout.String() + " for consumers to finish", Lanes: len(j.observed.Lanes), CanUndo: true, Do: j.drain})
 }
 
-// QuietFor is for how long the source's ends have to stand still.
+// QuietFor returns how long the source's high watermarks must stay unchanged before its producers count as stopped.
 func QuietFor(o model.FailoverOptions) time.Duration {
 	if o.Quiet > 0 {
 		return time.Duration(o.Quiet * float64(time.Second))
@@ -75,13 +74,13 @@ func (j *job) sourceTopics() (topics []string) {
 	return topics
 }
 
-// fenceChanges is what a fence has changed, so that it is taken back and nothing else.
+// fenceChanges lists the topics and quotas that a fence changes, so that an undo reverts only those.
 type fenceChanges struct {
 	Topics []string       `json:"topics,omitempty"`
 	Limits []quota.Slowed `json:"limits,omitempty"`
 }
 
-// fence keeps the source's writers out. What it is about to change is durable before.
+// fence blocks or throttles the source's producers. It stores the changes before it makes them.
 func (j *job) fence(ctx context.Context, run *model.FailoverRun) (Result, error) {
 	f, known := j.Journal.fencedBy(run.ID)
 	if !known {
@@ -126,7 +125,7 @@ func (j *job) unfence(ctx context.Context, run *model.FailoverRun) error {
 	if !known {
 		return nil // nothing was changed
 	}
-	if j.observed.Source != nil { // it died meanwhile: whoever fails over for that must not wait for it
+	if j.observed.Source != nil { // the source has gone down, and an unplanned failover must not wait for it
 		run.Step(StepFence).Detail = "the fence stays, because the source is unreachable: " + j.observed.Source.Error()
 		return nil
 	}
@@ -166,7 +165,7 @@ func (p *Picture) awaited(meta kafka.Meta) map[kafka.Part]model.Lane {
 		part := kafka.Part{Topic: l.Topic, Partition: l.Partition}
 		switch {
 		case l.Seen.Reason == model.ReasonSourceDeleted || replicator.Ended(l.State) || l.Moved:
-			delete(lanes, part) // nothing more of it is copied
+			delete(lanes, part) // no more records of this partition are copied
 		case !l.Extra && selects(l.Topic):
 			lanes[part] = l.Lane
 		}
@@ -187,7 +186,7 @@ func (j *job) listEndOffsets(ctx context.Context, lanes map[kafka.Part]model.Lan
 	return out, nil
 }
 
-// awaitQuiet waits until the source's logs do not grow any more.
+// awaitQuiet waits until the source's high watermarks have not changed for [QuietFor]. An error restarts that period.
 func (j *job) awaitQuiet(ctx context.Context, _ *model.FailoverRun) (Result, error) {
 	var last map[model.Lane]int64
 	began, quietSince, reason := time.Now(), time.Now(), "no response yet"
@@ -239,7 +238,7 @@ func (j *job) drain(ctx context.Context, run *model.FailoverRun) (Result, error)
 	return res, cmp.Or(err, ctx.Err())
 }
 
-// awaitCopy waits until all that the source holds was copied, up to where its logs end.
+// awaitCopy waits until every awaited partition is copied up to its high watermark.
 func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 	wait := waiting.BeginUnlimited(ctx, "the copy to cluster "+j.Dst.Name())
 	defer wait.End(ctx)
@@ -264,7 +263,7 @@ func (j *job) awaitCopy(ctx context.Context) (Result, error) {
 	}
 }
 
-// drainedText excepts the lost mirrors that a forced run has accepted.
+// drainedText returns the drain step's detail. It names the lost mirrors that a forced run has accepted.
 func (j *job) drainedText() string {
 	text := "everything is on " + j.Dst.Name()
 	recreated := xslices.Filter(j.observed.Lanes, func(l Lane) bool { return !l.Moved && l.Seen.Reason == model.ReasonTargetLost })
@@ -274,7 +273,7 @@ func (j *job) drainedText() string {
 	return text
 }
 
-// describeBacklog says what is not copied yet, "" when nothing is.
+// describeBacklog names the partitions that have open transactions or uncopied records. It returns "" if all are copied.
 func (j *job) describeBacklog(ctx context.Context) (string, error) {
 	lanes, err := j.sourceLanes(ctx)
 	if err != nil {

@@ -47,7 +47,8 @@ func (s *Standby) awaitedInRun(o model.FailoverOptions) func(topic string) bool 
 	return func(topic string) bool { return !moved[topic] || slices.Contains(o.Topics, topic) }
 }
 
-// awaitedInPlan selects those of them that do not copy. The others will have caught up when the run commits.
+// awaitedInPlan narrows awaitedInRun to the topics that are stopped, retrying or paused. The others will have caught up when
+// the run commits.
 func (s *Standby) awaitedInPlan(o model.FailoverOptions) func(topic string) bool {
 	inRun, stalled := s.awaitedInRun(o), make(map[string]bool)
 	for id, seen := range s.Seen.All(s.Link.Name) {
@@ -80,7 +81,7 @@ func heldGroups(rows []checkpoint.Row) []string {
 	return xslices.SortedKeys(xslices.Filter(rows, isHeld), func(r checkpoint.Row) string { return r.Group })
 }
 
-// heldOutcomes returns an outcome for each of those pipelines.
+// heldOutcomes returns an outcome for each pipeline that resumes before its committed offsets. rows must be sorted by group.
 func heldOutcomes(rows []checkpoint.Row) (out []model.GroupOutcome) {
 	for _, r := range xslices.Filter(rows, isHeld) {
 		if len(out) == 0 || out[len(out)-1].Group != r.Group {

@@ -9,7 +9,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// risks sums up, topic by topic, what is missing on the target.
+// risks returns the loss that a failover would cause in each topic: the uncopied offsets, and the holes of an adopted copy.
 func risks(p Picture) []model.TopicRisk {
 	return sumRisks(p, func(l *Lane) int64 { return l.inHoles(0) })
 }
@@ -17,11 +17,12 @@ func risks(p Picture) []model.TopicRisk {
 // lagRisks is risks for the records after the lanes' cursors alone.
 func lagRisks(p Picture) []model.TopicRisk { return sumRisks(p, func(*Lane) int64 { return 0 }) }
 
+// sumRisks sums the missing offsets of each topic. adjust returns a correction to one lane's count.
 func sumRisks(p Picture, adjust func(*Lane) int64) []model.TopicRisk {
 	out := []model.TopicRisk{}
 	for _, lanes := range byTopic(p.Lanes) {
 		if slices.ContainsFunc(lanes, func(l Lane) bool { return l.Moved && l.Seen.Reason.HidesLag() }) {
-			continue // its own wave has counted its loss, and what has its name now is not copied
+			continue // the topic's own wave has counted its loss, and a new topic of that name is not copied
 		}
 		r := model.TopicRisk{Topic: lanes[0].Topic}
 		records, bytes, size := int64(0), int64(0), meanSize(lanes)
@@ -60,7 +61,7 @@ func sumRisks(p Picture, adjust func(*Lane) int64) []model.TopicRisk {
 	return withAbsent(out, p)
 }
 
-// withAbsent marks the figures as unknown for selected topics of which the target lacks partitions, or everything.
+// withAbsent marks the loss as unknown for selected topics of which the target lacks some or all partitions.
 func withAbsent(risks []model.TopicRisk, p Picture) []model.TopicRisk {
 	have := make(map[string]int)
 	for _, l := range p.Lanes {
@@ -103,7 +104,7 @@ func byTopic(lanes []Lane) (out [][]Lane) {
 	return out
 }
 
-// meanSize is the mean size of a topic's records as far as nodes told it, 0 when none did.
+// meanSize returns the mean record size in bytes that nodes reported for the lanes, or 0 if none did.
 func meanSize(lanes []Lane) int64 {
 	sum, n := int64(0), int64(0)
 	for _, l := range lanes {

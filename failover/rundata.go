@@ -12,7 +12,7 @@ const maxRecordBytes = 900_000
 // maxItemsPerRecord is how many elements of a list one record of the journal holds at most.
 const maxItemsPerRecord = 2000
 
-// KeepAll keeps a list with a run, as JSON in parts. The error is that of [Hold.Keep].
+// KeepAll stores a list with a run as JSON, split into parts that each fit into a record.
 func KeepAll[T any](ctx context.Context, h *Hold, name string, all []T) error {
 	var parts [][]byte
 	for len(all) > 0 {
@@ -30,7 +30,7 @@ func KeepAll[T any](ctx context.Context, h *Hold, name string, all []T) error {
 	return h.Keep(ctx, name, parts)
 }
 
-// KeptOf reads what KeepAll kept with a run, nil when there is nothing. What is no list of T is an error.
+// KeptOf reads the list that KeepAll stored with a run, or nil if there is none. It fails if the data is not a list of T.
 func KeptOf[T any](j *Journal, run, name string) (all []T, err error) {
 	for _, part := range j.Kept(run, name) {
 		var some []T

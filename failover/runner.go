@@ -11,22 +11,22 @@ import (
 	"lockstep/internal/model"
 )
 
-// Action does one step of a run. Doing it again does no harm: a run that was interrupted in it begins it anew.
+// Action is one step of a run. Do must be idempotent, because a resumed run repeats an interrupted step from its start.
 type Action struct {
 	Name    string
-	Does    string // for the plan: what it is going to do, in words with figures
+	Does    string // describes the step in the plan
 	Lanes   int
 	CanUndo bool
-	// Once says that it is not repeated when a run is resumed that had done it, although a step before it is.
+	// Once says that a resumed run does not repeat this step once it is done, even if it repeats an earlier step.
 	Once bool
 	Do   func(ctx context.Context, run *model.FailoverRun) (Result, error)
 	Undo func(ctx context.Context, run *model.FailoverRun) error // nil where there is nothing to undo
 }
 
-// Result is how a step ended that did not fail.
+// Result is the outcome of a step that did not fail.
 type Result struct {
 	Detail string
-	// Left is what it could not do and resuming the run does, in words; "" for nothing.
+	// Left describes the work that remains for a resumed run; "" if the step is complete.
 	Left string
 	// Skipped says that there was nothing to do.
 	Skipped bool
@@ -41,19 +41,19 @@ func Steps(actions []Action) []model.FailoverStep {
 	return steps
 }
 
-// Runner carries runs out.
+// Runner executes and undoes the steps of a run.
 type Runner struct {
 	Log *slog.Logger
 	// Changed is called whenever a step begins or ends. Optional.
 	Changed func(model.FailoverRun)
 }
 
-// Run does the steps of a run that are not done yet, in order, and stores the run before and after each. The run's plan has a
-// step for each action. It ends at the first step that fails; what a step leaves over does not hold up those behind it. The
-// error is that of the step, or says that the run was taken over or interrupted; the run then tells where it stands.
+// Run executes the steps in order, from the first that is not done, and stores the run before and after each. The run's plan
+// must have a step for each action. A failed step ends the run, and a partly done one does not. The error is that of the step,
+// or says that the run was taken over or interrupted. The returned run shows the progress in every case.
 func (r *Runner) Run(ctx context.Context, h *Hold, run model.FailoverRun, actions []Action) (model.FailoverRun, error) {
 	run.State, run.Host, run.Ended = model.RunRunning, Host(), time.Time{}
-	repeatRest := false // a step before was not done: all behind it build upon it
+	repeatRest := false // later steps build on earlier ones, so they run again after any step that does
 	partly := false
 	for _, a := range actions {
 		s := run.Step(a.Name)
@@ -85,7 +85,7 @@ func (r *Runner) runStep(ctx context.Context, h *Hold, run *model.FailoverRun, s
 	s.Ended = time.Time{}
 	s.Detail = ""
 	if err := r.save(ctx, h, run); err != nil {
-		*s = was // it has not begun
+		*s = was // the step has not started
 		return err
 	}
 	failpoint.Pass("failover_" + a.Name)
@@ -117,10 +117,10 @@ func (r *Runner) runStep(ctx context.Context, h *Hold, run *model.FailoverRun, s
 	return r.save(ctx, h, run)
 }
 
-// saveTimeout bounds storing how a run ended when its context is over.
+// saveTimeout bounds storing a run's final state, which happens even after its context is cancelled.
 const saveTimeout = 10 * time.Second
 
-// finish stores how the run ended. What ended it is the error, unless that cannot be stored.
+// finish stores the run's final state, unless the run was taken over. It returns err, joined with any error of that write.
 func (r *Runner) finish(ctx context.Context, h *Hold, run *model.FailoverRun, err error) error {
 	run.Ended = time.Now()
 	switch {
@@ -145,14 +145,15 @@ func (r *Runner) save(ctx context.Context, h *Hold, run *model.FailoverRun) erro
 	return h.Save(ctx, *run)
 }
 
-// ErrNotBegun is wrapped by the error of a step that has changed nothing: the run can still be aborted as if it had not come there.
+// ErrNotBegun is wrapped by the error of a step that has changed nothing. The run can still be aborted as if that step had not
+// started.
 var ErrNotBegun = errors.New("the step changed nothing")
 
-// ErrFinal is wrapped by the error of Abort when a step was begun that cannot be undone.
+// ErrFinal is wrapped by the error of Abort when a step that cannot be undone has started.
 var ErrFinal = errors.New("the run can no longer be undone")
 
-// Abort undoes what a run has done, the last step first. It refuses, and undoes nothing, once a step was begun that cannot be
-// undone.
+// Abort undoes a run's steps, the last one first. Once a step that cannot be undone has started, it undoes nothing and returns
+// [ErrFinal].
 func (r *Runner) Abort(ctx context.Context, h *Hold, run model.FailoverRun, actions []Action) (model.FailoverRun, error) {
 	for _, a := range actions {
 		if s := run.Step(a.Name); s != nil && !a.CanUndo && s.State != "" && s.State != model.RunWaiting && s.State != model.RunSkipped {
@@ -174,7 +175,7 @@ func (r *Runner) Abort(ctx context.Context, h *Hold, run model.FailoverRun, acti
 	}
 	run.State, run.Ended = model.RunAborted, time.Now()
 	for i, s := range run.Plan.Steps {
-		if s.State == model.RunRunning { // its process died or was taken over, and it has nothing to undo
+		if s.State == model.RunRunning { // the step's process died or lost the lease, and the step has no Undo
 			run.Plan.Steps[i].State = model.RunAborted
 		}
 	}

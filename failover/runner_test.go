@@ -15,7 +15,7 @@ import (
 // recorder makes actions that note when they are done and undone.
 type recorder struct {
 	did  []string
-	left map[string]string // what a step leaves over
+	left map[string]string // Result.Left, by step
 	fail map[string]error
 }
 
@@ -37,7 +37,7 @@ func (r *recorder) actions() []Action {
 	return out
 }
 
-// carry runs, or aborts, as another machine that reads the journal anew does.
+// carry runs or aborts a run as a new process, which reads the journal from the start.
 func (r *recorder) carry(t *testing.T, l *topic, abort bool) (model.FailoverRun, error) {
 	t.Helper()
 	j := l.machine(t)
@@ -59,7 +59,7 @@ func TestRunner_ResumesWhereItStopped(t *testing.T) {
 	for name, c := range map[string]struct {
 		recorder
 		state model.RunState
-		then  string // what the second machine does, with everything mended
+		then  string // the second machine's steps, once the faults are fixed
 	}{
 		"all went well":         {state: model.RunDone},
 		"the hook failed":       {recorder: recorder{fail: map[string]error{"hook": errDead}}, state: model.RunFailed, then: "hook stop seal groups"},
@@ -170,7 +170,7 @@ func TestRunner_AbortThatFailedGoesOn(t *testing.T) {
 	})
 }
 
-// Somebody who looked before another machine sealed must not undo what can no longer be undone.
+// A process that read the run before another one sealed must not abort it.
 func TestJob_AbortGoesByWhatTheJournalSaysNow(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

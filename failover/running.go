@@ -11,7 +11,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Known is what a running node knows of its link without a request to either cluster.
+// Known is the state of a link that a running node has in memory.
 type Known struct {
 	Source error // why the source is not reachable; nil when it is
 	Target TargetHealth
@@ -24,7 +24,7 @@ type Known struct {
 	Lacks        []kafka.Lack                 // requests that the clusters do not offer
 }
 
-// FromNode builds the picture that Look would, from what a running node knows. It does no I/O.
+// FromNode builds the same observed state as [Standby.Look] from a running node's memory. It does no I/O.
 func (s *Standby) FromNode(k Known) Picture {
 	p := s.storedState(nil)
 	p.Running, p.Source, p.Target, p.Groups, p.Lacks = true, k.Source, k.Target, k.Groups.Lasting().Rows, k.Lacks
@@ -39,7 +39,7 @@ func (s *Standby) FromNode(k Known) Picture {
 	p.Lanes = make([]Lane, 0, len(k.Lanes))
 	for _, st := range k.Lanes {
 		if st.State == model.StateClosed && st.Reason != model.ReasonSourceDeleted {
-			continue // it is not selected any more, or was failed over
+			continue // the topic is no longer selected, or was failed over
 		}
 		old := seen[st.Lane]
 		l := Lane{Lane: st.Lane, Part: kafka.Part{Topic: st.DstTopic, Partition: st.Partition}, Led: true, Seen: sightingOf(&st, old, k.Source == nil, p.At),

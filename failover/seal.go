@@ -20,11 +20,11 @@ import (
 )
 
 const (
-	// sealRetryFor bounds repeating seals that failed for a passing reason; what is left then, a resumed run seals.
+	// sealRetryFor bounds retrying seals after transient errors. A resumed run seals the remaining partitions.
 	sealRetryFor   = 15 * time.Second
 	sealBackoff    = 200 * time.Millisecond // doubles up to sealBackoffMax
 	sealBackoffMax = 2 * time.Second
-	// sealAttemptTimeout bounds one try at all partitions, termTimeout taking the term for it.
+	// sealAttemptTimeout bounds one attempt to seal all partitions, and termTimeout taking the term for the seals.
 	sealAttemptTimeout = 2 * time.Minute
 	termTimeout        = 30 * time.Second
 )
@@ -89,7 +89,8 @@ func (j *job) awaitCleanEnds(ctx context.Context, since time.Time) {
 	}
 }
 
-// writeSeals ends everything older than t on each partition, until all are sealed or time is over.
+// writeSeals fences the terms before t on each partition. It retries until all are sealed, the rest are denied, or
+// sealRetryFor has passed, and lists the unsealed ones in run.Unsealed.
 func (j *job) writeSeals(ctx context.Context, run *model.FailoverRun, t model.Term, todo []replicator.Shutting) (Result, error) {
 	sealer := term.NewSealer(j.Dst, j.Link.Name, term.Options{Logger: j.Log, Way: j.observed.Way, Timeout: sealAttemptTimeout})
 	began, lanes, last := time.Now(), slices.Clone(todo), map[kafka.Part]term.Outcome{}
@@ -146,13 +147,13 @@ func (j *job) unsettled() (out []replicator.Shutting) {
 	return out
 }
 
-// takeTerm takes the newest term for this run.
+// takeTerm starts a new term that this run owns.
 func (j *job) takeTerm(ctx context.Context, run *model.FailoverRun) (model.Term, error) {
 	return TakeTerm(ctx, j.Dst, j.Link.Name, j.View, j.Store, replicator.EndOwner(run.ID))
 }
 
-// TakeTerm takes the newest term of a link whose state is on cluster c, and stores it. Nothing is copied in it. Somebody who takes one
-// at the same moment has not seen yet that the link is ended, and sees it now.
+// TakeTerm starts and stores a new term of a link whose state topic is on cluster c. No records are copied in that term. If a
+// node takes a term at the same time, TakeTerm tries again: that node had not read the stop yet, and reads it now.
 func TakeTerm(ctx context.Context, c *kafka.Cluster, link string, view *offsetsync.View, store *offsetsync.Store, owner string) (model.Term, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, termTimeout, errors.New("the cluster returns no producer epoch; check that its transaction coordinators are available"))
 	defer cancel()
@@ -179,22 +180,23 @@ func TakeTerm(ctx context.Context, c *kafka.Cluster, link string, view *offsetsy
 	}
 }
 
-// settle stores how each sealed lane ended, and what is missing then: more may have arrived since the plan.
+// settle stores each sealed lane's final cursor. It then computes the loss again, since more may have been copied since the plan.
 func (j *job) settle(ctx context.Context, run *model.FailoverRun) (Result, error) {
 	res, err := j.endLanes(ctx, run)
 	if err != nil {
 		return res, err
 	}
 	run.Plan.RPO = risks(j.observeAfterSettle(ctx, run))
-	// A promotion is not repeated for partitions that were sealed late. A restore has none.
+	// The promote step appends fillers, but is not repeated for partitions that were sealed late. A restore has no such step.
 	if promote := run.Step(StepPromote); promote != nil && promote.State == model.RunDone {
 		return j.appendFillers(ctx, run, res)
 	}
 	return res, nil
 }
 
-// observeAfterSettle is the picture with lanes as they stand now, against what the source held when the run began. Unless the run has waited for
-// the producers to stop, a source that responded to the plan is asked again.
+// observeAfterSettle returns the observed state with the lanes' final cursors, and the source's end offsets from the freeze
+// step. An unplanned run has not waited for the producers to stop, so it lists the end offsets again if the source responded
+// to the plan.
 func (j *job) observeAfterSettle(ctx context.Context, run *model.FailoverRun) Picture {
 	frozen := j.Journal.Frozen(j.Link.Name, run.ID)
 	p := j.observed
@@ -215,6 +217,7 @@ func (j *job) observeAfterSettle(ctx context.Context, run *model.FailoverRun) Pi
 	return p
 }
 
+// endLanes stores the final cursor of each lane that this run has sealed, or for which the target offers no seal.
 func (j *job) endLanes(ctx context.Context, run *model.FailoverRun) (Result, error) {
 	owner := replicator.EndOwner(run.ID)
 	for try := 0; ; try++ {

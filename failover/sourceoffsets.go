@@ -16,22 +16,22 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// kindSeen begins the keys of what nodes saw of the source last: seen/NODE/I, each with some of the node's lanes.
+// kindSeen starts the keys of the nodes' reports: seen/NODE/I, each with some of the node's lanes.
 const kindSeen = "seen"
 
 // lanesPerRecord bounds a record of sightings to some 100 KiB.
 const lanesPerRecord = 1000
 
-// Sighting is what a node last saw of a lane's source. When source and nodes are gone together, it is all that tells how much
-// was not copied.
+// Sighting is a node's last report on a lane: the last known source offsets, the lag and the lane's state. If the source and
+// the nodes fail together, it is the only evidence of how much was not copied.
 type Sighting struct {
 	Topic     string `json:"t"`
 	Partition int32  `json:"p"`
-	// End is the source offset up to which records could be read, -1 when the source never told.
+	// End is the source's end offset at the link's isolation level; -1 if it was never read.
 	End int64 `json:"e"`
-	// Told is when the source told that, where it does not answer any more; otherwise it was when the record was written.
+	// Told is when the source reported End. It is zero if End was current when this report was stored.
 	Told time.Time `json:"told,omitzero"`
-	// Lag is for how many seconds the oldest record that was not copied had waited.
+	// Lag is how many seconds the oldest uncopied record had waited.
 	Lag float64 `json:"l,omitempty"`
 	// AtLeast says that Lag counts from the start of the node's lane. The record was written before that, and after ArrivedAfter,
 	// which is zero if no node has seen the lane earlier.
@@ -44,16 +44,16 @@ type Sighting struct {
 	StartKnown bool  `json:"fk,omitempty"`
 	// Transactional says that the lane has ever copied transactional records.
 	Transactional bool `json:"x,omitempty"`
-	// State, Reason and Since tell of a lane that did not copy.
+	// State, Reason and Since are set only for a lane that was not copying.
 	State  model.State  `json:"s,omitempty"`
 	Reason model.Reason `json:"r,omitempty"`
 	Since  time.Time    `json:"at,omitzero"`
 	// AtSource says that a retrying lane could not fetch from the source.
 	AtSource bool `json:"as,omitempty"`
-	// SkipTo is model.LaneStatus.SkipTo.
+	// SkipTo is the source offset after the records that stopped the lane; 0 if not known.
 	SkipTo int64 `json:"st,omitempty"`
 
-	At time.Time `json:"-"` // Told, or when the record was written
+	At time.Time `json:"-"` // Told, or else when the report was stored
 }
 
 type seenRecord struct {
@@ -62,16 +62,16 @@ type seenRecord struct {
 	Lanes []Sighting `json:"lanes"`
 }
 
-// Sightings keep, in a link's state topic, what its nodes see of the source. The methods may be called from any goroutine, Note
-// from one at a time.
+// Sightings stores the nodes' reports on their lanes in a link's state topic. Its methods may be called from any goroutine,
+// Note from one at a time.
 type Sightings struct {
 	log Writer
 
-	mu        sync.Mutex // guards of and undecoded
+	mu        sync.Mutex // guards decoded and undecoded
 	decoded   map[string]seenRecord
-	undecoded map[string][]byte // newer than what of has under the same key
+	undecoded map[string][]byte // newer than the entry of decoded with the same key
 
-	written      map[string][]Sighting // as Note stored them; Note's alone
+	written      map[string][]Sighting // by key; only Note uses it
 	writtenParts int
 }
 
@@ -82,11 +82,11 @@ func NewSightings(view View, log Writer) *Sightings {
 	return s
 }
 
-// seenPrefix is how a seenRecord of this version begins.
+// seenPrefix is the start of an encoded seenRecord of this version.
 var seenPrefix = fmt.Appendf(nil, `{"v":%d,`, recordVersion)
 
-// read puts off decoding. Until the broker compacts them, the state topic holds thousands of older records under each key,
-// and a start would spend most of its time on them.
+// read defers decoding. Until the broker compacts them, the state topic holds thousands of older records under each key, and
+// startup would spend most of its time on them.
 func (s *Sightings) read(e statelog.Entry) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -146,8 +146,8 @@ func (s *Sightings) Reported() (at time.Time) {
 	return at
 }
 
-// NoteEvery returns how long to wait before these lanes are noted again: a second, and where there are many as long as keeps it at
-// some 20 KiB a second. Lanes whose source has not told its end yet are looked at again soon.
+// NoteEvery returns the interval between calls of Note. It grows from one to ten seconds with the number of lanes, to write
+// about 20 KiB a second. It stays at one second while any lane's end offset is unknown.
 func NoteEvery(lanes []model.LaneStatus) time.Duration {
 	if slices.ContainsFunc(lanes, func(l model.LaneStatus) bool { return l.Readable < 0 }) {
 		return time.Second
@@ -155,8 +155,8 @@ func NoteEvery(lanes []model.LaneStatus) time.Duration {
 	return min(time.Second+time.Duration(len(lanes)/200)*time.Second, 10*time.Second)
 }
 
-// Note stores what this node sees of its lanes at time now, and whether the source answers. Where nothing has changed nothing is stored, but for the first
-// record, which shows that somebody looks.
+// Note stores this node's report on its lanes at time now. reachable says whether the source responds. Unchanged records are
+// skipped, except the first, whose time shows that the node is alive.
 func (s *Sightings) Note(ctx context.Context, node string, lanes []model.LaneStatus, reachable bool, now time.Time) error {
 	seen := sightingsOf(lanes, reachable, now, s.All(""))
 	var entries []statelog.Entry
@@ -185,7 +185,7 @@ func (s *Sightings) Note(ctx context.Context, node string, lanes []model.LaneSta
 		return nil
 	}
 	if err := s.log.Put(ctx, entries...); err != nil {
-		clear(s.written) // whether they are stored is not known
+		clear(s.written) // the records may or may not be stored
 		return fmt.Errorf("store the last known source offsets: %w", err)
 	}
 	return nil
@@ -204,8 +204,8 @@ func sightingsOf(lanes []model.LaneStatus, reachable bool, now time.Time, before
 	return out
 }
 
-// sightingOf returns a lane's sighting. For a lane that does not copy, and while the source is not reachable, what the source
-// reported last is kept from the old one, which is the zero value if there is none.
+// sightingOf returns the report on one lane. It keeps the end offset, lag and time of the old report if the end offset is
+// unknown, or is unchanged while the source is unreachable or the lane is not copying. old is the zero value if there is none.
 func sightingOf(l *model.LaneStatus, old Sighting, reachable bool, now time.Time) Sighting {
 	s := Sighting{Topic: l.Topic, Partition: l.Partition, End: l.Readable, Lag: float64(int64(l.LagSeconds*10)) / 10,
 		Start: old.Start, StartKnown: old.StartKnown, Transactional: l.Transactional || old.Transactional}

@@ -35,7 +35,7 @@ func TestSightings_TheNewestOfEachLane(t *testing.T) {
 	if err := r.Barrier(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	note(n1, "n1", 3*time.Second, status("orders", 0, -1)) // opening anew: the source has not told yet
+	note(n1, "n1", 3*time.Second, status("orders", 0, -1)) // the lane reopens, and has no end offset yet
 
 	r = l.reader()
 	seen := NewSightings(r, l)
@@ -86,7 +86,7 @@ func TestSightings_OnlyTheLastRecordOfAKeyCounts(t *testing.T) {
 	}
 }
 
-// While a source does not answer, nodes go on telling how their lanes stand; when the source told its ends stays what it was.
+// While the source is unreachable, nodes keep reporting their lanes' states, but the time of the end offsets does not advance.
 func TestSightings_SourceThatDoesNotAnswer(t *testing.T) {
 	t.Parallel()
 	l := &topic{}
@@ -95,7 +95,7 @@ func TestSightings_SourceThatDoesNotAnswer(t *testing.T) {
 	x := status("orders", 0, 100)
 	x.LagSeconds = 2
 	for i := range 6 {
-		if i > 1 { // the lane notices later than who asks
+		if i > 1 { // the lane notices the outage later than the caller
 			x.State, x.Reason, x.Since, x.LagSeconds = model.StateRetrying, model.ReasonNetwork, t0, float64(2+i)
 		}
 		if err := s.Note(t.Context(), "n1", []model.LaneStatus{x}, i == 0, t0.Add(time.Duration(i)*time.Second)); err != nil {

@@ -23,11 +23,11 @@ import (
 	"lockstep/verify"
 )
 
-// Standby is the target of a link with everything that its state topic tells, which a run works on. The view has to be running.
+// Standby gives a run access to a link's clusters and to the contents of its state topic. View has to be running.
 type Standby struct {
 	Link     config.Link
-	Src, Dst *kafka.Cluster // Src need not answer
-	Fence    *kafka.Cluster // the source as a user who may keep writers out
+	Src, Dst *kafka.Cluster // Src may be unreachable
+	Fence    *kafka.Cluster // the source, as a user who may fence producers
 	View     *offsetsync.View
 	Store    *offsetsync.Store
 	Bases    *checkpoint.Bases
@@ -45,13 +45,13 @@ type Standby struct {
 	Expires func(topic string) bool
 	// Problems are findings about the link that come from outside this package.
 	Problems []model.Finding
-	// Copies returns the names on the target of the topics that the link made or looks after, by their names on the source.
+	// Copies returns the names of the mirrors that the link created or manages, by source topic.
 	Copies func() map[string]string
-	// Settings returns a source topic's own settings as they were seen last.
+	// Settings returns a source topic's last known config overrides.
 	Settings func(topic string) map[string]string
 	// Applications returns the groups and users of source topics. Optional.
 	Applications func(topics []string) ownership.Applications
-	// Parts keep what belongs to topics: they make it ready for work.
+	// Parts sync and promote topic configs, ACLs and quotas.
 	Parts []drift.Part
 	// Rules are applied to source records before they are compared. Without them, changed copies are not compared.
 	Rules *rules.Set
@@ -59,8 +59,8 @@ type Standby struct {
 	Log   *slog.Logger
 }
 
-// mirrorNames returns the target's name of every source topic that the link copies or could: those with lanes, and those that it
-// has made. Whoever runs may open a lane that the state does not know yet.
+// mirrorNames returns the mirror of each named source topic, or of all if none is named. It includes mirrors without a stored
+// lane, since a running node may open one at any time.
 func (s *Standby) mirrorNames(topics []string) map[string]string {
 	mirrors := s.Copies()
 	for _, id := range s.View.Lanes() {
@@ -80,12 +80,12 @@ func (s *Standby) mirrorNames(topics []string) map[string]string {
 	return out
 }
 
-// mirrorPartitions returns every partition that the target has of the topics, as lanes, and the topics that could not be looked at.
+// mirrorPartitions returns the partitions of the topics' mirrors by lane, and the target's metadata for those mirrors.
 func (s *Standby) mirrorPartitions(ctx context.Context, topics []string) (map[model.Lane]kafka.Part, kafka.Meta, error) {
 	mirrors := s.mirrorNames(topics)
 	out := make(map[model.Lane]kafka.Part)
 	if len(mirrors) == 0 {
-		return out, kafka.Meta{}, nil // no names would ask for all topics
+		return out, kafka.Meta{}, nil // a metadata request without names would return all topics
 	}
 	meta, err := s.Dst.Metadata(ctx, slices.Collect(maps.Values(mirrors))...)
 	if err != nil {
@@ -94,7 +94,7 @@ func (s *Standby) mirrorPartitions(ctx context.Context, topics []string) (map[mo
 	for src, dst := range mirrors {
 		t := meta.Topics[dst]
 		if kafka.Transient(t.Err) && !errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
-			return nil, meta, fmt.Errorf("topic %s: %w", dst, t.Err) // it may exist, and would stay unsealed
+			return nil, meta, fmt.Errorf("topic %s: %w", dst, t.Err) // the mirror may exist, and would stay unsealed
 		}
 		for _, p := range t.Parts {
 			out[model.Lane{Link: s.Link.Name, Topic: src, Partition: p.Partition}] = kafka.Part{Topic: dst, ID: t.ID, Partition: p.Partition}
@@ -103,7 +103,7 @@ func (s *Standby) mirrorPartitions(ctx context.Context, topics []string) (map[mo
 	return out, meta, nil
 }
 
-// promotionScope says which topics a promotion is about, without asking the source.
+// promotionScope returns the topics and applications that a promotion covers. It sends no request to the source.
 func (s *Standby) promotionScope(topics []string, meta kafka.Meta, dryRun bool) drift.Scope {
 	sc := drift.Scope{Link: s.Link, Order: &drift.Order{Topics: topics, Promote: true, DryRun: dryRun}}
 	if s.Applications != nil {

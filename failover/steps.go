@@ -16,7 +16,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// The names of a failover's steps, as they stand in plans, journals and reports.
+// The names of a failover's steps in plans, journals and reports.
 const (
 	StepBefore  = "hook_before"
 	StepFence   = "fence"
@@ -31,7 +31,7 @@ const (
 	StepAfter   = "hook_after"
 )
 
-// job is one failover under way, or planned.
+// job holds the state that the steps of one failover share.
 type job struct {
 	*Standby
 	opts     model.FailoverOptions
@@ -87,19 +87,20 @@ func promotionText(byKind map[drift.Kind]drift.Outcome) string {
 	return strings.Join(out, ", ")
 }
 
-// freeze keeps where the lanes stand. It is written once: what a second try sees may hold what others wrote.
+// freeze stores the lanes' cursors. Once the stop step has started they are not stored again, because by then the mirrors may
+// hold other producers' records.
 func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error) {
 	if len(j.Journal.Kept(run.ID, keptFrozen)) > 0 && run.Step(StepStop).State != model.RunWaiting {
 		return Result{Detail: "already recorded when the run started"}, nil
 	}
-	if run.Step(StepDrain) != nil || run.Step(StepBefore) != nil { // minutes may have gone by, and topics have come
+	if run.Step(StepDrain) != nil || run.Step(StepBefore) != nil { // those steps can take minutes, in which topics may be created
 		p, err := j.Look(ctx, j.opts)
 		if err != nil {
 			return Result{}, err
 		}
 		j.observed = p
 	}
-	if err := j.storeUncommitted(ctx, j.observed.Groups); err != nil { // the inventory drops them once the link is stopped
+	if err := j.storeUncommitted(ctx, j.observed.Groups); err != nil { // the inventory drops these offsets once the link is stopped
 		return Result{}, err
 	}
 	var all []Frozen
@@ -109,7 +110,8 @@ func (j *job) freeze(ctx context.Context, run *model.FailoverRun) (Result, error
 	return Result{Detail: phrase.Count(len(all), "lane")}, KeepAll(ctx, j.hold, keptFrozen, all)
 }
 
-// stop ends the link, durably and before a term is taken: whoever takes a newer term sees it.
+// stop stores the record that makes nodes stop copying. It is durable before the run takes a term, so any node that takes a
+// newer term reads it.
 func (j *job) stop(ctx context.Context, run *model.FailoverRun) (Result, error) {
 	s := offsetsync.Stop{ID: run.ID, By: string(run.Plan.Kind) + " " + run.ID, Reason: run.Reason, At: run.Stopped(), Topics: run.Plan.Options.Topics}
 	if s.Reason == "" {
@@ -127,7 +129,7 @@ func (j *job) stop(ctx context.Context, run *model.FailoverRun) (Result, error) 
 	return Result{}, nil
 }
 
-// liftStop lifts the stop.
+// liftStop undoes stop, so that nodes resume copying.
 func (j *job) liftStop(ctx context.Context, run *model.FailoverRun) error {
 	return j.Store.PutStop(ctx, offsetsync.Stop{ID: run.ID, Lifted: true, At: time.Now()})
 }
@@ -137,7 +139,8 @@ func (j *job) promotedMirrors(meta kafka.Meta) []string {
 	return xslices.SortedKeys(j.promotionScope(j.opts.Topics, meta, true).Topics, func(t drift.Topic) string { return t.Dst })
 }
 
-// promote makes topics ready for work. What the target rejects is named and does not keep the run open: a retry cannot change it.
+// promote prepares the mirrors for clients. A change that the target rejects is reported but does not keep the run open, since
+// a retry cannot help.
 func (j *job) promote(ctx context.Context, run *model.FailoverRun) (Result, error) {
 	_, meta, err := j.mirrorPartitions(ctx, j.opts.Topics)
 	if err != nil {
@@ -145,7 +148,7 @@ func (j *job) promote(ctx context.Context, run *model.FailoverRun) (Result, erro
 	}
 	out := j.runPromotion(ctx, j.opts, meta, false)
 	var left, rejected, limits []string
-	// A cluster that applications were led away from may still deny them to write.
+	// The target may still have the ACL fence of an earlier failover in the other direction.
 	if denying, err := acl.Fenced(ctx, j.Dst, j.promotedMirrors(meta)); err == nil && len(denying) > 0 {
 		if err := acl.Unfence(ctx, j.Dst, denying); err != nil {
 			left = append(left, "producers are still denied: "+err.Error())

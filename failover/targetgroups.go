@@ -13,8 +13,8 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// recognizeOwnCommits corrects rows that take a commit of the running link for another client's: the link stored a newer base, and
-// committed it, between the reads of the bases and of the target.
+// recognizeOwnCommits corrects rows that mistake a commit of the running link for another client's: the link stored a newer
+// base, and committed it, between the reads of the bases and of the target.
 func (s *Standby) recognizeOwnCommits(ctx context.Context, rows []checkpoint.Row) error {
 	foreign := func(r checkpoint.Row) bool {
 		return r.State == checkpoint.StateMovedOnTarget || r.State == checkpoint.StateExistsOnTarget

@@ -39,12 +39,12 @@ func (h TargetHealth) OK() bool { return h.Err == nil && len(h.Faults) == 0 && !
 type PartitionFault struct {
 	Role PartitionRole
 	Name string // topic/partition; for a mirror, that of its lane
-	// NoLeader says that it has no leader that responds. Otherwise it is below its min ISR.
+	// NoLeader says that the partition has no leader that responds. Otherwise the partition is below its min ISR.
 	NoLeader bool
 	Cause    string // names the brokers, and the min ISR
 }
 
-// PartitionRole is what a failover writes to a partition.
+// PartitionRole says why a failover writes to a partition.
 type PartitionRole string
 
 // The roles.
@@ -230,7 +230,7 @@ func (b brokerStates) responding() []int32 {
 // inSync counts the members of a partition's ISR that respond.
 func (b brokerStates) inSync(p kafka.PartMeta) int { return xslices.Count(p.ISR, b.responds) }
 
-// assumedMinISR stands in for a min.insync.replicas that cannot be read. It is the usual value for three replicas.
+// assumedMinISR replaces a min.insync.replicas that cannot be read. It is the usual value for three replicas.
 const assumedMinISR = 2
 
 // faults returns the partitions that accept no writes. Like a broker, it requires no more replicas than a partition has.

@@ -9,7 +9,7 @@ import (
 // A base is not updated while the target accepts no commit for its group. The newer source offset is stored in the inventory while
 // the link runs, and then with the failover, so that it can be committed without the source.
 
-// keptUncommitted is the name under which a run keeps its list of [uncommitted].
+// keptUncommitted is the name under which a run stores its list of [uncommitted].
 const keptUncommitted = "uncommitted"
 
 // ResumeOffset is the source offset at which a group is to resume, where its stored base has an older one.
@@ -35,7 +35,7 @@ func (o ResumeOffset) replaces(b checkpoint.Base) bool {
 	return o.Offset >= 0 && b.Suspect == nil && (syncedOffset(b) == o.Synced || syncedOffset(b) == o.Offset)
 }
 
-// uncommitted is a source offset that the target does not have yet.
+// uncommitted is a group's committed offset on the source that is not committed on the target yet.
 type uncommitted struct {
 	Group     string `json:"group"`
 	Topic     string `json:"topic"`

@@ -34,7 +34,7 @@ func Judge(p Picture, o model.FailoverOptions) []model.Finding {
 	return v.findings()
 }
 
-// Dangers lists why a failover would not be safe, as far as a picture tells; nothing where it would be.
+// Dangers lists the reasons why an unplanned failover of the whole link would be unsafe. It is empty if there are none.
 func Dangers(p Picture) []string {
 	return model.Texts(Judge(p, model.FailoverOptions{}), model.LevelUnsafe)
 }
@@ -49,15 +49,16 @@ type verdict struct {
 	leaderless map[string]bool
 
 	found []draft
-	index map[string]int // of found, by entry.key
+	index map[string]int // into found, by level, kind and key
 }
 
-// draft is a finding in the making. Items with the same level, kind and key share one, with the text and remedy of the first.
+// draft is a finding that is still collecting items. Items with the same level, kind and key share one, with the text and
+// remedy of the first.
 type draft struct {
 	kind   finding.Kind
 	key    string
 	noun   string // what an item is, such as "lane"
-	text   string // follows the items, and fits one as well as many
+	text   string // follows the items in the sentence, so it must suit singular and plural
 	remedy model.Advice
 	// needsSource says that the remedy cannot work while the source is down.
 	needsSource bool
@@ -97,7 +98,7 @@ func (v *verdict) findings() []model.Finding {
 	}
 	first := 0
 	if v.Target.Err != nil {
-		first = 1 // the cause of most others
+		first = 1 // an unreachable target stays first, since it causes most other findings
 	}
 	out = slices.Insert(out, first, v.Problems...)
 	levels := []model.Level{model.LevelUnsafe, model.LevelWarning, model.LevelNote}
@@ -131,7 +132,7 @@ func (v *verdict) covers(topic string) bool {
 	return len(v.options.Topics) == 0 || slices.Contains(v.options.Topics, topic)
 }
 
-// checkLink judges what concerns the link as a whole, and says how recent the knowledge of the source is.
+// checkLink adds the link-wide findings, including how old the information about the source is.
 func (v *verdict) checkLink() {
 	add := func(kind finding.Kind, text string, remedy model.Advice) {
 		v.add(draft{kind: kind, text: text, remedy: remedy}, "")

@@ -25,7 +25,7 @@ const (
 	longestTransaction = 15 * time.Minute
 )
 
-// connectOffsets is what a search of the mirrors found. Topics have their names on the source.
+// connectOffsets is the result of searching the mirrors for Kafka Connect's offsets topics. Topics have their names on the source.
 type connectOffsets struct {
 	topics map[string][]kafka.Part // Connect's offsets topics, with their partitions on the target
 	others []string                // the link's other topics
@@ -42,7 +42,7 @@ func (s *Standby) findConnectOffsets(ctx context.Context, o model.FailoverOption
 	lanes, meta, listErr := s.mirrorPartitions(ctx, nil)
 	led := slices.DeleteFunc(slices.Collect(maps.Values(lanes)), func(p kafka.Part) bool {
 		m, _ := meta.Topics[p.Topic].Part(p.Partition)
-		return m.Leader < 0 // it has a finding of its own
+		return m.Leader < 0 // a leaderless partition has a finding of its own
 	})
 	mirrors, err := connect.OffsetsTopics(ctx, s.Dst, led)
 	c, selects := connectOffsets{topics: make(map[string][]kafka.Part), err: cmp.Or(listErr, err)}, selector(s.Link)
@@ -121,8 +121,8 @@ func (c connectOffsets) separates(p *Picture, wave []string, offsets string) boo
 	})
 }
 
-// completeUpTo returns the time up to which the target has all records of the other topics, or zero if that is not known. A lane's
-// lag does not tell: it leaves out the age of a backlog that a node found when it started.
+// completeUpTo returns the time up to which the target has all records of the other topics, or zero if that is not known. A
+// lane's lag cannot be used, because it omits the age of a backlog that a node found when it started.
 func (c connectOffsets) completeUpTo(p *Picture) time.Time {
 	at := p.At
 	for _, r := range lagRisks(*p) {
@@ -140,14 +140,14 @@ func (c connectOffsets) completeUpTo(p *Picture) time.Time {
 	return at
 }
 
-// excludedSinks returns a test for the groups that groups.connect_sinks leaves out. A failover ignores what was stored of them earlier,
-// since the target may have its own sinks of those names.
+// excludedSinks returns a predicate for the groups that groups.connect_sinks excludes. A failover ignores their stored
+// offsets, since the target may have its own sinks of those names.
 func excludedSinks(link config.Link) func(group string) bool {
 	filter, err := link.Groups.Filter()
 	if err != nil {
 		return func(string) bool { return false } // a loaded configuration has valid patterns
 	}
-	known := make(map[string]bool) // it is called for each partition
+	known := make(map[string]bool) // a cache: the predicate is called for each partition
 	return func(group string) bool {
 		off, ok := known[group]
 		if !ok {
@@ -158,8 +158,8 @@ func excludedSinks(link config.Link) func(group string) bool {
 	}
 }
 
-// addOfGroup adds a finding about a group's offsets on the target. Where the group may be the target's own, it names the key
-// that ends its sync.
+// addOfGroup adds a finding about a group's offsets on the target. If the group may be the target's own, the remedy also names
+// the configuration key that stops syncing it.
 func (v *verdict) addOfGroup(group string, e draft, item string) {
 	if filter, err := v.Link.Groups.Filter(); err == nil && filter.SyncsAsSink(group) {
 		e.key += " sink"

@@ -15,14 +15,14 @@ import (
 	"lockstep/internal/model"
 )
 
-// groupOffset is one committed offset of the source, and what the target has of it after the failover.
+// groupOffset is a group's committed offset in one partition: on the source, and on the target after the failover.
 type groupOffset struct {
 	group string
 	checkpoint.Key
 	source, target int64 // target is -1 when the group has no committed offset there
 	state          checkpoint.State
 	skips          int64 // copied records that the group has not read on the source and would not read on the target
-	unknown        bool  // target could not be read, and says nothing
+	unknown        bool  // the target's offset could not be read, so target is meaningless
 	detail         string
 	blocked        bool // see checkpoint.Row
 	committer      checkpoint.Committer
@@ -77,7 +77,7 @@ func (v *verdict) checkListing() {
 	for _, name := range slices.Sorted(maps.Keys(v.Inventory.Groups)) {
 		switch g, why := v.Inventory.Groups[name], filter.Excludes(name); {
 		case strings.HasPrefix(name, "lockstep."):
-		case filter.RenamedSink(name): // only a link that has synced it has stored it
+		case filter.RenamedSink(name): // the sink is stored only if the link once synced it
 			v.add(draft{kind: finding.SinkRenamed, noun: "group", text: "no longer synced, because the link renames the config topic of Kafka Connect: older offsets may remain on the target",
 				remedy: model.Say("if that Connect cluster fails over, set groups.connect_sinks: true; if not, set it to false, and delete those offsets on the target")}, name)
 		case why != "":
@@ -125,9 +125,9 @@ func (v *verdict) groupOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 			case !planned:
 				i, all = len(all), append(all, v.unplannedOffset(name, s))
 			case all[i].state == checkpoint.StateSuspectSource:
-				continue // it has its own finding
+				continue // a suspect offset has its own finding
 			case !overwritten(all[i].state) && (v.linkRunning() || v.Source != nil):
-				continue // lockstep syncs it, so the row is newer than the inventory
+				continue // the link syncs this offset, so the row is newer than the inventory
 			}
 			o := &all[i]
 			o.source = s.Offset
@@ -153,7 +153,8 @@ func overwritten(s checkpoint.State) bool {
 	return s == checkpoint.StateMovedOnTarget || s == checkpoint.StateExistsOnTarget || s == checkpoint.StateActiveOnTarget || s == checkpoint.StateTypeConflict
 }
 
-// unplannedOffset returns a committed offset that the failover does not write, with what the target has in its place.
+// unplannedOffset returns a committed offset that the failover does not write, with the group's present offset and state on
+// the target.
 func (v *verdict) unplannedOffset(group string, s SourceOffset) groupOffset {
 	o := groupOffset{group: group, Key: s.key(), source: s.Offset, target: -1, state: s.State}
 	onTarget, exists := v.TargetGroups.Groups[group]
@@ -167,7 +168,7 @@ func (v *verdict) unplannedOffset(group string, s SourceOffset) groupOffset {
 	o.unknown = v.Running // a node reads from the target only the groups of its last pass
 	switch err := cmp.Or(v.TargetGroups.Failed[group], onTarget.Unstable[key]); {
 	case err != nil:
-		o.state, o.unknown, o.detail = checkpoint.StateTargetUnreadable, true, err.Error() // its offset there may be ahead
+		o.state, o.unknown, o.detail = checkpoint.StateTargetUnreadable, true, err.Error() // the offset on the target may be ahead
 	case exists && !onTarget.Idle() && s.State != checkpoint.StateTypeConflict:
 		o.state = checkpoint.StateActiveOnTarget
 	case o.state != checkpoint.StateActiveOnTarget && (o.state != "" || v.linkRunning()):
@@ -202,7 +203,7 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 	for i := range offsets {
 		o, l := &offsets[i], lanes[offsets[i].Key]
 		if o.state == checkpoint.StatePending && o.target < 0 && v.Source == nil && v.linkRunning() {
-			o.state = "" // the running link commits it as soon as it may
+			o.state = "" // the running link will commit this offset
 		}
 		switch o.state {
 		case checkpoint.StateActiveOnTarget:
@@ -368,8 +369,8 @@ func (v *verdict) checkTransactions() {
 	}
 }
 
-// withoutOverriddenSuspects leaves a suspect offset unjudged if another client has committed on the target: that commit stays,
-// whatever an operator decides about the source's.
+// withoutOverriddenSuspects treats a suspect offset as moved on the target if another client has committed there. That commit
+// stays, whatever an operator decides about the source's offset.
 func withoutOverriddenSuspects(rows []checkpoint.Row) []checkpoint.Row {
 	overridden := func(r checkpoint.Row) bool {
 		return r.State == checkpoint.StateSuspectSource && r.Base.Suspect != nil && r.Target >= 0 && r.Target != r.Base.Next &&

@@ -49,7 +49,7 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 		unsafe(finding.NoLeader, "", unsealedText, v.unsealedRemedy())
 	case l.Err != nil:
 		unsafe(finding.CursorUnknown, "", "where it ends is not known: "+l.Err.Error(), model.CmdShowLane.On(l.Lane).In("plan again; if it stays, ", " names the remedy"))
-	case l.Extra && reason == model.ReasonSourceDeleted: // the source topic was recreated without it; checkTopics names that
+	case l.Extra && reason == model.ReasonSourceDeleted: // the source topic was recreated with fewer partitions; checkTopics names that
 	case l.deletedUncopied():
 		v.add(draft{kind: finding.SourceDeleted, key: "uncopied", noun: "topic", text: "deleted on the source before copying had started: the mirror lacks its records"}, l.Topic)
 	case reason == model.ReasonSourceDeleted:
@@ -106,7 +106,7 @@ func (v *verdict) checkStalled(l *Lane) {
 	v.add(e, l.name())
 }
 
-// causesLag reports whether a lane that retries for this reason is merely late. A source that fails looks like this.
+// causesLag reports whether a lane that retries for this reason is merely late. A failing source causes such retries.
 func causesLag(r model.Reason) bool {
 	return r == model.ReasonNetwork || r == model.ReasonLeaderUnavailable || r == model.ReasonThrottled || r == model.ReasonNone
 }
@@ -137,23 +137,24 @@ func (l *Lane) Advice() model.Advice {
 type head struct {
 	from, to int64
 	deleted  bool // the mirror had them
-	chosen   bool // an operator left them out
+	chosen   bool // an operator chose to skip them
 	asSource bool // the mirror deleted them while it was the source
 }
 
-// missingHead compares the log starts of both sides. It reports false when the mirror reaches back as far as the source.
+// missingHead compares the log start offsets of source and mirror. It reports false if the mirror reaches back as far as the
+// source, or if that is not known.
 func (v *verdict) missingHead(l *Lane) (head, bool) {
 	if !l.Found || l.State.Map == nil || !l.Seen.StartKnown || l.Seen.Reason.HidesLag() || l.Seen.Reason == model.ReasonSourceDeleted {
 		return head{}, false
 	}
-	h, known := l.State.Head(l.TargetStart, v.Link.StartsEarliest()) // if not, checkUnmapped says so
+	h, known := l.State.Head(l.TargetStart, v.Link.StartsEarliest()) // checkUnmapped reports an unknown head
 	return head{from: l.Seen.Start, to: h.From, deleted: h.Deleted, chosen: h.Chosen, asSource: h.AsSource}, known && l.Seen.Start < h.From
 }
 
 func (v *verdict) checkLogStart(l *Lane) {
 	h, missing := v.missingHead(l)
 	if !missing || h.chosen {
-		return // checkGaps names what an adoption left out
+		return // checkGaps names the offsets that an adoption skipped
 	}
 	e := draft{noun: "lane", remedy: model.CmdRebuild.On(l.Lane).In("", " copies the partition again"), needsSource: true}
 	switch {
@@ -241,7 +242,7 @@ func (v *verdict) checkGaps(l *Lane) {
 	}
 }
 
-// gapMatters reports whether a gap lies in what the mirror or the source still holds.
+// gapMatters reports whether the mirror's or the source's log still reaches back to a gap, or may. Missed tombstones always matter.
 func gapMatters(l *Lane, g model.Gap) bool {
 	if g.Reason == model.GapTombstones || l.State.Map == nil || !l.Seen.StartKnown || g.To > l.Seen.Start {
 		return true

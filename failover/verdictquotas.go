@@ -20,7 +20,7 @@ import (
 // responseOverhead is room for the fields of a fetch response around its batch.
 const responseOverhead = 4 << 10
 
-// smallQuotas returns the consumer quotas of a cluster that some merged batch could exceed, if they can be read at once.
+// smallQuotas returns the consumer quotas of a cluster that some merged batch could exceed, if they can be read within sourceTimeout.
 func (s *Standby) smallQuotas(ctx context.Context, c *kafka.Cluster) []readers.Quota {
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()

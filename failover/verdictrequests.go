@@ -9,7 +9,7 @@ import (
 	"lockstep/replicator/term"
 )
 
-// checkRequests names the promises that are weaker because a cluster does not offer or allow a request. A seal that is not
+// checkRequests names the guarantees that are weaker because a cluster does not offer or allow a request. A seal that is not
 // offered is a warning, since no operator can change that; one that is denied is unsafe until the ACL is granted.
 func (v *verdict) checkRequests() {
 	markersOffered := true

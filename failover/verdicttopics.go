@@ -74,7 +74,7 @@ func (v *verdict) addAbsentTopic(name string, t SourceTopic, have int, recent bo
 	v.add(e, item)
 }
 
-// copyAdvice is the remedy for what a running link would copy without further help.
+// copyAdvice is the remedy for missing data that a running link would copy automatically.
 func (v *verdict) copyAdvice() model.Advice {
 	if v.Running {
 		return model.CmdValidate.With().In("wait for the link to copy it; if it does not, ", " checks the clusters")

@@ -28,7 +28,7 @@ func (s Sighting) lagAt(at time.Time) float64 {
 	return lag + max(0, at.Sub(s.At).Seconds())
 }
 
-// leastLag is Lag or, where that is not known, what a node has seen of the wait.
+// leastLag returns Lag or, if that is not known, the lower bound from a node's last report.
 func (l *Lane) leastLag() float64 {
 	if l.Lag < 0 && l.Seen.End > l.State.Cursor.Src {
 		return l.Seen.Lag + max(0, l.AsOf.Sub(l.Seen.At).Seconds())

@@ -14,15 +14,15 @@ import (
 	"lockstep/replicator"
 )
 
-// Intruder is a record that somebody wrote to the old source after the target had taken over: two clusters live.
+// Intruder is a record that was produced to the old source after a failover, which means that both clusters are in use.
 type Intruder struct {
 	Topic     string    `json:"topic"`
 	Partition int32     `json:"partition"`
 	Offset    int64     `json:"offset"`
-	At        time.Time `json:"at,omitzero"` // the time that its batch carries; zero when not known
+	At        time.Time `json:"at,omitzero"` // the batch's max timestamp; zero if not known
 }
 
-// String tells an intruder in one line.
+// String describes the record in one line.
 func (i Intruder) String() string {
 	text := fmt.Sprintf("a producer wrote to %s/%d at offset %d of the old source", i.Topic, i.Partition, i.Offset)
 	if !i.At.IsZero() {
@@ -31,15 +31,15 @@ func (i Intruder) String() string {
 	return text
 }
 
-// Watch looks whether anybody still writes to a source that was left. It is for one goroutine.
+// Watch detects producers that still write to the old source after a failover. It is for one goroutine.
 type Watch struct {
 	src  *kafka.Cluster
 	view *offsetsync.View
 	runs *Journal
 	link string
-	// firstEnds are where the logs ended when they were seen first: a record whose time tells nothing is told by their growth.
+	// firstEnds are the high watermarks at the first poll. A record beyond them is new, whatever its timestamp.
 	firstEnds map[kafka.Part]int64
-	// emptyRanges are stretches of the logs in which no record stands; they are not read again.
+	// emptyRanges are offset ranges [from, to) in which firstRecord found nothing. They are not read again.
 	emptyRanges map[kafka.Part][2]int64
 }
 
@@ -48,11 +48,11 @@ func NewWatch(src *kafka.Cluster, view *offsetsync.View, runs *Journal, link str
 	return &Watch{src: src, view: view, runs: runs, link: link, firstEnds: make(map[kafka.Part]int64), emptyRanges: make(map[kafka.Part][2]int64)}
 }
 
-// Look returns the first record that it finds which was written since a stop, to a topic that the stop has ended; nil when there is
-// none, or a failback has turned the link round. A source that does not answer is an error.
+// Look polls the old source, and returns a record that was written to one of the stop's topics after the stop. It returns nil
+// if there is none, or if a failback has reversed the link. An unreachable source is an error.
 func (w *Watch) Look(ctx context.Context, stop offsetsync.Stop) (*Intruder, error) {
 	if run, ok := w.runs.Run(stop.ID); ok && run.Plan.Kind == model.KindFailback {
-		return nil, nil // the restore of deleted topics writes to them itself
+		return nil, nil // a failback writes to the deleted topics that it restores
 	}
 	cursors := w.cursors(stop)
 	if len(cursors) == 0 || w.runs.Returning(stop) {
@@ -96,8 +96,8 @@ func (w *Watch) cursors(stop offsetsync.Stop) map[kafka.Part]int64 {
 	return out
 }
 
-// firstOffsetsAfter returns from which offset on, behind what was copied, logs were written after a stop, as far as their times tell. They tell
-// nothing where a record that was there before the stop says that it is younger: its writer's clock is ahead of ours.
+// firstOffsetsAfter returns each partition's first uncopied offset that was written after the stop, found by timestamp. It
+// omits a partition in which a record from before the stop has a later timestamp, because that producer's clock is ahead.
 func (w *Watch) firstOffsetsAfter(ctx context.Context, stop offsetsync.Stop, cursors map[kafka.Part]int64) map[kafka.Part]int64 {
 	out := make(map[kafka.Part]int64)
 	if len(cursors) == 0 {
@@ -113,8 +113,8 @@ func (w *Watch) firstOffsetsAfter(ctx context.Context, stop offsetsync.Stop, cur
 	return out
 }
 
-// firstRecord returns the first record at offsets [from, to) of a log, nil when none can be read. Markers are none: a cluster that
-// comes back ends the transactions that were open. Nor is the NOOP record of a schema registry that comes back with it.
+// firstRecord returns the first record at offsets [from, to), or nil if none can be read. It skips transaction markers, since
+// a restarted cluster ends its open transactions, and the NOOP record that a restarted schema registry writes.
 func (w *Watch) firstRecord(ctx context.Context, p kafka.Part, from, to int64) *Intruder {
 	if w.emptyRanges[p] == [2]int64{from, to} {
 		return nil
@@ -122,7 +122,7 @@ func (w *Watch) firstRecord(ctx context.Context, p kafka.Part, from, to int64) *
 	var noops logscan.Noops
 	for h, b := range replicator.Batches(ctx, w.src, p, from, to) {
 		if b.Err != nil {
-			return nil // the next look reads again
+			return nil // the next poll reads again
 		}
 		if h.Control() || noops.Only(h, b.Raw) {
 			continue
@@ -137,11 +137,11 @@ func (w *Watch) firstRecord(ctx context.Context, p kafka.Part, from, to int64) *
 	return nil
 }
 
-// watchTimeout bounds one look at the old source.
+// watchTimeout bounds one poll of the old source.
 const watchTimeout = 5 * time.Second
 
-// Returning reports whether a failback has released the reverse link since the stop, or is about to: from then on that one writes to
-// the old source, and tells of strangers there itself.
+// Returning reports whether a failback has started to release the reverse link since the stop. From then on the reverse link
+// writes to the old source, and reports other producers there itself.
 func (j *Journal) Returning(stop offsetsync.Stop) bool {
 	for _, r := range j.Runs() {
 		s := r.Step("release")

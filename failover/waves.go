@@ -12,10 +12,10 @@ import (
 // A wave is a failover of some topics. It cannot be reversed alone: a reverse link is released as a whole, and would then copy
 // the other topics, their offsets and their ACLs back into the cluster that they come from.
 
-// IsWave reports whether a pause stands for a topic that was failed over alone. A restore stops its topics in the same way.
+// IsWave reports whether a pause belongs to a topic that a wave has failed over. A restore stops its topics in the same way.
 func (j *Journal) IsWave(p model.Pause) bool { return ownership.IsWave(p) }
 
-// WaveTopics returns the topics that were failed over alone.
+// WaveTopics returns the topics that waves have failed over.
 func (s *Standby) WaveTopics() []string { return ownership.Of(s.View.Pauses()).Topics() }
 
 // alreadyFailedOver returns those of the topics that an earlier wave has failed over.

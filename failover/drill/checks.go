@@ -11,7 +11,7 @@ import (
 	"lockstep/internal/base/phrase"
 )
 
-// checkTranslation finds out where every group would go on.
+// checkTranslation translates every group's committed offsets, and saves the translatable ones for later checks.
 func (d *drill) checkTranslation(ctx context.Context, f *findings) (string, error) {
 	if d.opts.NoGroups {
 		return "groups.sync is false for this link", d.useLaneEnds(ctx)
@@ -47,10 +47,10 @@ func (d *drill) checkTranslation(ctx context.Context, f *findings) (string, erro
 	return text, nil
 }
 
-// errNoGroups is no success: a user that may not see groups is shown none.
+// errNoGroups keeps an empty list of groups from passing: brokers also return one to a user without DESCRIBE on groups.
 var errNoGroups = errors.New("no group has a committed offset in a topic of the link, or lockstep may not describe the source's groups")
 
-// useLaneEnds takes the ends of all lanes for positions, where there are no groups: records can be compared all the same.
+// useLaneEnds uses the end of each lane's offset map in place of committed offsets, so that records are compared even without groups.
 func (d *drill) useLaneEnds(ctx context.Context) (err error) {
 	d.lanes, err = d.observer.Lanes(ctx, nil)
 	if err != nil {
@@ -67,10 +67,10 @@ func (d *drill) useLaneEnds(ctx context.Context) (err error) {
 	return nil
 }
 
-// maxCompareBytes bounds what a drill reads of the topics' records, both sides together.
+// maxCompareBytes bounds the bytes that checkRecords fetches from source and target together.
 const maxCompareBytes = 128 << 20
 
-// checkRecords reads the records around positions on both clusters and compares them.
+// checkRecords compares the records around a sample of the committed offsets on both clusters.
 func (d *drill) checkRecords(ctx context.Context, f *findings) (string, error) {
 	if len(d.offsets) == 0 {
 		return "", errors.New("there is no committed offset to check")
@@ -102,14 +102,14 @@ func (d *drill) checkRecords(ctx context.Context, f *findings) (string, error) {
 	return text, ctx.Err()
 }
 
-// comparison is what a comparison found.
+// comparison is the result of comparing the records around one offset.
 type comparison struct {
 	equal       int
 	differences []string
 	bytes       int64
 }
 
-// compare looks at a position, and once more where something differs: logs move meanwhile.
+// compare compares the records around an offset. It tries once more after a difference, since the logs change while they are read.
 func (d *drill) compare(ctx context.Context, p groupOffset) (a comparison, err error) {
 	for range 2 {
 		latest, err := d.compareOnce(ctx, p)
@@ -124,7 +124,7 @@ func (d *drill) compare(ctx context.Context, p groupOffset) (a comparison, err e
 	return a, nil
 }
 
-// compareOnce reads the copy first: what it holds, the source has had before.
+// compareOnce reads the mirror first, so that the offset map and the source, which are read later, cover all of its records.
 func (d *drill) compareOnce(ctx context.Context, p groupOffset) (comparison, error) {
 	l := d.lanes[p.Key]
 	srcFrom, dstFrom, at := l.around(p.src, recordsAround)

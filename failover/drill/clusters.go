@@ -25,16 +25,16 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// SidesOptions are what Sides need to know of a link.
+// SidesOptions describe the link that [Sides] works on.
 type SidesOptions struct {
 	Link           string
 	Source, Target *kafka.Cluster
-	View           *offsetsync.View // which runs, and has read the state topic
+	View           *offsetsync.View // must be running, and have read the state topic
 	Filter         checkpoint.Filter
 	Uncommitted    bool // the link copies records of open and aborted transactions too
 	// Copied reports whether the link copies a topic of the source.
 	Copied func(topic string) bool
-	// Planned plans a failover, and Promote tells what a promotion would do. They change nothing.
+	// Planned plans a failover, and Promote dry-runs a promotion. They change nothing.
 	Planned func(ctx context.Context) (model.FailoverPlan, error)
 	Promote func(ctx context.Context) (map[drift.Kind]drift.Outcome, error)
 	Logger  *slog.Logger
@@ -44,12 +44,12 @@ type SidesOptions struct {
 	Rules *rules.Set
 }
 
-// Sides are the real clusters of a link. They close nothing.
+// Sides implements [Observer] and [Trials] on a link's source and target. The caller closes the clusters.
 type Sides struct {
 	SidesOptions
 
 	mu        parallel.Mutex  // guards compacted
-	compacted map[string]bool // by source topic, as far as it was asked for
+	compacted map[string]bool // isCompacted's cache, by source topic
 }
 
 var (
@@ -68,7 +68,7 @@ const (
 	unstablePause   = 300 * time.Millisecond
 )
 
-// Groups implements Observer. Positions that a transaction is about to change are asked for again, for a second or two.
+// Groups implements Observer. Offsets with a pending transactional commit are fetched again, for a second or two.
 func (s *Sides) Groups(ctx context.Context) (checkpoint.Picture, error) {
 	p, err := checkpoint.Observe(ctx, s.Source, func(group string) bool { return s.Filter.Excludes(group) == "" })
 	if err != nil {
@@ -93,7 +93,7 @@ func unstableGroups(p checkpoint.Picture) (names []string) {
 	return names
 }
 
-// mergeStableOffsets takes over positions that are known by now. Those that are on their way again keep what was seen.
+// mergeStableOffsets copies from now the offsets that were unstable in p and have become stable. The other offsets stay as they are.
 func mergeStableOffsets(p *checkpoint.Picture, now checkpoint.Picture) {
 	for name, g := range now.Groups {
 		was := p.Groups[name]
@@ -113,16 +113,16 @@ func mergeStableOffsets(p *checkpoint.Picture, now checkpoint.Picture) {
 }
 
 const (
-	// maxHeaderLanes is for how many lanes the target's headers are read at most, and lanesAtOnce how many at the same time.
+	// The mirrors' batch headers are read only if at most maxHeaderLanes lanes are behind, lanesAtOnce at a time.
 	maxHeaderLanes = 100
 	lanesAtOnce    = 4
-	// catchUpTimeout is for how long lanes are waited for that the copying has not brought up to the wanted offsets yet.
+	// catchUpTimeout bounds waiting for lanes to reach the wanted offsets.
 	catchUpTimeout = 10 * time.Second
 	catchUpPause   = time.Second
 )
 
-// Lanes implements Observer. A link that copies stores its cursors every second: where many lanes are behind, waiting for that
-// costs the brokers nothing. Of fewer, the target's headers are read.
+// Lanes implements Observer. If many stored cursors are behind the wanted offsets, it waits for newer ones, which a running
+// link stores every second: that adds no load on the brokers. If few are, it reads the mirrors' batch headers.
 func (s *Sides) Lanes(ctx context.Context, want map[checkpoint.Key]int64) (map[checkpoint.Key]Lane, error) {
 	if want == nil {
 		all, err := s.copiedPartitions(ctx)
@@ -161,7 +161,7 @@ func (s *Sides) Lanes(ctx context.Context, want map[checkpoint.Key]int64) (map[c
 	}
 }
 
-// copiedPartitions returns the lanes that the link copies now: the state topic remembers those too whose topic is gone.
+// copiedPartitions returns the partitions that the link copies now. The state topic also has the lanes of deleted topics.
 func (s *Sides) copiedPartitions(ctx context.Context) (out []checkpoint.Key, err error) {
 	meta, err := s.Source.Metadata(ctx)
 	if err != nil {
@@ -179,7 +179,7 @@ func (s *Sides) lane(k checkpoint.Key) model.Lane {
 	return model.Lane{Link: s.Link, Topic: k.Topic, Partition: k.Partition}
 }
 
-// advanceFromTarget brings lanes up to what the target's logs hold.
+// advanceFromTarget advances the states of keys to the last copied record on the target.
 func (s *Sides) advanceFromTarget(ctx context.Context, states map[checkpoint.Key]offsetsync.LaneState, keys []checkpoint.Key) error {
 	var mu sync.Mutex // guards states
 	var g errgroup.Group
@@ -206,7 +206,7 @@ func wrapLane(k checkpoint.Key, err error) error {
 	return fmt.Errorf("read the copied records of %s: %w", k, err)
 }
 
-// trimmedLanes gives lanes the form that a drill works with, without what the logs no longer hold.
+// trimmedLanes converts stored states to lanes. It lists both log start offsets, and trims each offset map to the mirror's.
 func (s *Sides) trimmedLanes(ctx context.Context, states map[checkpoint.Key]offsetsync.LaneState) map[checkpoint.Key]Lane {
 	src, dst := make([]kafka.Part, 0, len(states)), make([]kafka.Part, 0, len(states))
 	for k, st := range states {
@@ -259,8 +259,7 @@ func (s *Sides) Lane(ctx context.Context, k checkpoint.Key) (Lane, error) {
 	return l, l.Fault
 }
 
-// isCompacted reports whether either topic is compacted, also where that may not be known: records that are missing prove
-// nothing then.
+// isCompacted reports whether either topic is compacted, or has configs that cannot be read. A missing record proves nothing then.
 func (s *Sides) isCompacted(ctx context.Context, src, dst string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,14 +14,15 @@ import (
 )
 
 const (
-	// copiesAtOnce is how many copies of groups read at the same time: brokers let the first member of a group wait for others,
-	// three seconds by default.
+	// copiesAtOnce is how many copies of groups consume in parallel. Each first waits for group.initial.rebalance.delay.ms, three
+	// seconds by default.
 	copiesAtOnce = 5
-	// maxOffsetsPerGroup is how many positions of one group are copied at most.
+	// maxOffsetsPerGroup bounds the committed offsets that are copied of one group.
 	maxOffsetsPerGroup = 50
 )
 
-// checkGroups lets copies of some groups read on the target.
+// checkGroups commits the translated offsets of some groups under temporary names on the target, and checks that consumers of
+// these copies start at the right records.
 func (d *drill) checkGroups(ctx context.Context, f *findings) (string, error) {
 	if d.opts.NoGroups {
 		return "groups.sync is false for this link", nil
@@ -50,7 +51,7 @@ func (d *drill) checkGroups(ctx context.Context, f *findings) (string, error) {
 	return text, ctx.Err()
 }
 
-// firstOf returns one position of each group.
+// firstOf returns the first offset of each group.
 func firstOf(groups [][]groupOffset) []groupOffset {
 	return xslices.Map(groups, func(g []groupOffset) groupOffset { return g[0] })
 }
@@ -59,14 +60,14 @@ func (d *drill) offsetsOf(group string) []groupOffset {
 	return xslices.Filter(d.offsets, func(p groupOffset) bool { return p.group == group })
 }
 
-// startOffsets is where a copy of a group begins in a partition, and what that is on the source.
+// startOffsets holds the target offset at which a copy of a group starts in a partition, and the matching source offset.
 type startOffsets struct {
 	groupOffset
 	srcFrom, dst int64
 }
 
-// startOffsetsOf returns where a copy begins to read. Where the group has read everything that is the last record: nothing else could
-// show where it stands. It reports false where there is no record at all.
+// startOffsetsOf returns where a copy of a group starts. If the group has consumed everything, the copy starts at the last
+// record, so that there is one to compare. It reports false if the lane has no record.
 func startOffsetsOf(l Lane, p groupOffset) (b startOffsets, ok bool) {
 	t := l.Map.Translate(p.src)
 	if _, end := l.Map.End(); t.Offset < end {
@@ -79,7 +80,7 @@ func startOffsetsOf(l Lane, p groupOffset) (b startOffsets, ok bool) {
 	return startOffsets{p, last.Src, last.Dst}, true
 }
 
-// consumeWithCopy copies one group, lets the copy read, and returns in how many partitions it began at the very record.
+// consumeWithCopy consumes with a copy of one group, and returns the number of partitions in which it started at the expected record.
 func (d *drill) consumeWithCopy(ctx context.Context, ps []groupOffset, f *findings) (matched int) {
 	group := ps[0].group
 	from, starts := make(map[checkpoint.Key]int64), make(map[checkpoint.Key]startOffsets)
@@ -122,13 +123,13 @@ func (d *drill) consumeWithCopy(ctx context.Context, ps []groupOffset, f *findin
 	return matched
 }
 
-// compareFirstRecord compares the first record that a copy read with the one that it had to begin with.
+// compareFirstRecord returns the differences between the first record that a copy of a group consumed and the source.
 func (d *drill) compareFirstRecord(ctx context.Context, b startOffsets, first Window) ([]string, error) {
 	l, err := d.observer.Lane(ctx, b.Key)
 	if err != nil {
 		return nil, err
 	}
-	first.From = b.dst // nothing between may have been left out
+	first.From = b.dst // so that a skipped record counts as a difference
 	until, _ := l.Map.Original(first.Records[0].Offset)
 	src, err := d.observer.Read(ctx, Source, b.Key, max(b.srcFrom, l.SrcStart), until, 1)
 	if err != nil {

@@ -1,16 +1,15 @@
-// Package drill rehearses a failover while the link runs, and disturbs nothing.
+// Package drill rehearses a failover without disturbing the running link. Read run.go first: it lists the checks.
 //
-// A drill translates where every consumer group stands, reads the records around positions on both clusters and compares
-// them, lets copies of groups read for real on the target, tries a write and a seal on a topic of its own, tells what a
-// promotion would change, measures how far the target is behind and estimates how long a failover would take. What it makes
-// on the target has names of its own, by which the next drill finds what one that was killed left behind.
+// A drill translates every group's committed offsets, compares the records around them on both clusters, consumes on the
+// target with copies of groups, writes to and seals a scratch topic, dry-runs the promotion, measures the lag and estimates a
+// failover's duration. A copy of a group is a temporary group on the target with the translated offsets of a real one.
 //
-// What is decided is apart from what is asked: [Run], the comparison of records and the verdicts work on values and go
-// through [Observer], which changes nothing, and [Trials], which touches only the drill's own names. [Sides] is both on real
-// clusters. Reads go one after the other and rest as long as they took, so that the copying keeps the brokers.
+// The package owns the scratch topic, the copies of groups, and the reports in the state topic ([Reports]). Topic and group
+// names contain the drill's start time, so a later drill can delete those of a killed one.
 //
-// Every check ends as ok, warning, failed or "could not be run"; the last is never taken for ok. Reports are kept in the
-// link's state topic ([Reports]).
+// The checks do their I/O through [Observer], which only reads, and [Trials], which writes only to the drill's own topics and
+// groups. [Sides] implements both on real clusters. A read pauses between fetches, to leave the brokers' capacity to the link.
 //
-// Run starts goroutines only for copies of groups, and waits for them.
+// Every check ends as ok, warning, failed or "could not be run", which never counts as ok. Run starts goroutines only for
+// copies of groups, and waits for them.
 package drill

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	kindDrill = "drill" // of the keys: drill/ID
-	// KeepNewest is how many reports of a link are kept.
+	kindDrill = "drill" // keys are drill/ID
+	// KeepNewest is how many reports of a link are retained, besides the last good one.
 	KeepNewest = 20
 )
 
-// Reports are the reports of a link's drills that its state topic holds. Their methods may be called by many goroutines at once.
+// Reports stores a link's drill reports in its state topic. Its methods may be called from any goroutine.
 type Reports struct {
 	log  statelog.Writer
-	byID *statelog.Table[string, Report] // by id
+	byID *statelog.Table[string, Report]
 }
 
 // NewReports returns the reports of the view's link. It has to be called before the view runs; they are complete after the
@@ -52,11 +52,11 @@ func (r *Reports) All() []Report {
 	return slices.SortedFunc(maps.Values(r.byID.All()), func(a, b Report) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(b.ID, a.ID)) })
 }
 
-// Keep makes a report durable, and forgets those that are too many.
+// Keep stores a report, and deletes those beyond [KeepNewest].
 func (r *Reports) Keep(ctx context.Context, n Report) error {
 	changes := []statelog.Change{r.byID.Set(n.ID, n)}
 	if old := r.All(); len(old) >= KeepNewest {
-		good := r.History().Good.ID // its age is shown, and somebody is paged by it
+		good := r.History().Good.ID // retained, because an alert depends on its age
 		for _, o := range old[KeepNewest-1:] {
 			if o.ID != good {
 				changes = append(changes, r.byID.Delete(o.ID))
@@ -66,13 +66,13 @@ func (r *Reports) Keep(ctx context.Context, n Report) error {
 	return statelog.Store(ctx, r.log, "the report of drill "+n.ID, changes...)
 }
 
-// History is what a link's reports tell at a glance.
+// History summarises a link's reports. A report with an empty ID means that there is none.
 type History struct {
-	Last Report // the newest; without ID there is none
-	Good Report // the newest in which every check was ok; likewise
+	Last Report // the newest
+	Good Report // the newest in which every check was ok
 }
 
-// History returns what the reports tell at a glance.
+// History returns the newest report and the newest good one.
 func (r *Reports) History() (h History) {
 	for _, x := range r.All() {
 		if h.Last.ID == "" {

@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	// lagTimeout is for how long the target may take to get what the source had.
+	// lagTimeout bounds waiting for the target to catch up.
 	lagTimeout = 10 * time.Second
-	// maxMarkerLanes is for how many lanes the source is read to find out whether anything is missing but markers.
+	// Once at most maxMarkerLanes lanes are behind, the source is read to check whether they lack only transaction markers.
 	maxMarkerLanes = 20
 )
 
-// Lag implements Observer. The ends of the copies are asked for first, then those of the source: what was written between the
-// two is taken for missing, never the other way round. Then it looks how long the copying needs for it.
+// Lag implements Observer. It lists the target's end offsets before the source's, so concurrent writes can only overstate the
+// lag. It then measures how long the link takes to copy the missing records.
 func (s *Sides) Lag(ctx context.Context) (Lag, error) {
 	keys, err := s.copiedPartitions(ctx)
 	if err != nil {
@@ -46,14 +46,14 @@ func (s *Sides) Lag(ctx context.Context) (Lag, error) {
 	return m.result(), ctx.Err()
 }
 
-// backlog is what the source had at one moment and the target had not.
+// backlog tracks the records that the target lacked at one moment, until they are copied.
 type backlog struct {
 	Lag
 	began        time.Time
-	srcEnds      map[checkpoint.Key]int64 // where a consumer of the source could read up to then
-	firstMissing map[checkpoint.Key]int64 // the first source offsets that were missing
-	nextMissing  map[checkpoint.Key]int64 // those that still are
-	oldest       time.Time                // the time of the oldest record that is known to be missing
+	srcEnds      map[checkpoint.Key]int64 // the source's end offsets at that moment
+	firstMissing map[checkpoint.Key]int64 // the first uncopied source offsets at that moment
+	nextMissing  map[checkpoint.Key]int64 // the same now, for the lanes that are still behind
+	oldest       time.Time                // the timestamp of the oldest record that is known to be missing
 }
 
 func (m *backlog) start(keys []checkpoint.Key, reached map[checkpoint.Key]int64) {
@@ -71,7 +71,7 @@ func (m *backlog) start(keys []checkpoint.Key, reached map[checkpoint.Key]int64)
 	m.nextMissing = maps.Clone(m.firstMissing)
 }
 
-// advance takes out what the target has by now.
+// advance records the lanes' progress, and removes those that have caught up.
 func (m *backlog) advance(reached map[checkpoint.Key]int64) {
 	for k, at := range reached {
 		m.nextMissing[k] = max(m.nextMissing[k], at)
@@ -82,9 +82,9 @@ func (m *backlog) advance(reached map[checkpoint.Key]int64) {
 	}
 }
 
-// dropEmpty says that there is no record from a lane's first missing offset on.
+// dropEmpty removes a lane whose remaining offsets hold no record.
 func (m *backlog) dropEmpty(k checkpoint.Key) {
-	if m.nextMissing[k] == m.firstMissing[k] { // there never was one
+	if m.nextMissing[k] == m.firstMissing[k] { // none of the counted offsets was a record
 		m.Records -= m.srcEnds[k] - m.firstMissing[k]
 	}
 	delete(m.nextMissing, k)
@@ -101,12 +101,12 @@ func (m *backlog) result() Lag {
 	return m.Lag
 }
 
-// dropMarkerOnlyLanes finds out which lanes miss nothing but markers, of which there is no copy.
+// dropMarkerOnlyLanes removes the lanes that lack only transaction markers, which are never copied. The others update m.oldest.
 func (s *Sides) dropMarkerOnlyLanes(ctx context.Context, m *backlog) {
 	for k, from := range maps.Clone(m.nextMissing) {
 		w, err := s.Read(ctx, Source, k, from, from, 1)
 		switch {
-		case err != nil: // the next look may tell
+		case err != nil: // the next poll reads again
 		case len(w.Records) == 0 || w.Records[0].Offset >= m.srcEnds[k]:
 			m.dropEmpty(k)
 		case m.oldest.IsZero() || w.Records[0].Timestamp.Before(m.oldest):
@@ -115,12 +115,12 @@ func (s *Sides) dropMarkerOnlyLanes(ctx context.Context, m *backlog) {
 	}
 }
 
-// targetEnds returns the ends of the copies, as far as they are told.
+// targetEnds returns the mirrors' high watermarks, omitting those that cannot be listed.
 func (s *Sides) targetEnds(ctx context.Context, keys []checkpoint.Key) map[checkpoint.Key]int64 {
 	return s.listEndOffsets(ctx, s.Target, keys, false, dstPart)
 }
 
-// sourceEnds returns where a consumer of the source can read up to.
+// sourceEnds returns the source's last stable offsets, or its high watermarks on a read_uncommitted link.
 func (s *Sides) sourceEnds(ctx context.Context, keys []checkpoint.Key) map[checkpoint.Key]int64 {
 	return s.listEndOffsets(ctx, s.Source, keys, !s.Uncommitted, srcPart)
 }
@@ -141,9 +141,9 @@ func (s *Sides) listEndOffsets(ctx context.Context, c *kafka.Cluster, keys []che
 	return out
 }
 
-// copiedUpTo returns up to which source offset copies reached when they had these ends.
+// copiedUpTo translates the mirrors' end offsets into the next source offsets to copy.
 func (s *Sides) copiedUpTo(ctx context.Context, ends map[checkpoint.Key]int64) (map[checkpoint.Key]int64, error) {
-	if err := s.View.Barrier(ctx); err != nil { // the plan of everything below the ends
+	if err := s.View.Barrier(ctx); err != nil { // so that the plans cover all records below the end offsets
 		return nil, err
 	}
 	out := make(map[checkpoint.Key]int64, len(ends))
@@ -155,8 +155,8 @@ func (s *Sides) copiedUpTo(ctx context.Context, ends map[checkpoint.Key]int64) (
 	return out, nil
 }
 
-// sourceAt returns the source offset behind what stands below a target offset. What landed behind the stored cursor is taken for
-// the lane's own.
+// sourceAt returns the source offset that follows the records below target offset dst. It assumes that the lane wrote all
+// records after its stored cursor.
 func sourceAt(st offsetsync.LaneState, dst int64) int64 {
 	if dst <= st.Cursor.Dst {
 		return st.Map.Invert(dst).Offset

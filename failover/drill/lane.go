@@ -12,45 +12,44 @@ import (
 	"lockstep/replicator/batch"
 )
 
-// Lane is what a drill knows of one source partition and its copy.
+// Lane holds the state needed to compare one source partition with its mirror.
 type Lane struct {
 	DstTopic string
-	// Map is a picture of its own, without what the target's log no longer holds.
+	// Map is a private copy of the offset map, trimmed to the mirror's log start offset.
 	Map *offsetsync.Map
-	// Gaps are the lane's part of the ledger.
+	// Gaps are the lane's recorded gaps.
 	Gaps []model.Gap
 	// Turned is where the copy resumed after a failback. Below it, either side may hold records that were never copied.
 	Turned model.Cursor
-	// SrcStart is where the source's log begins, -1 when it is not known.
+	// SrcStart is the source's log start offset; -1 if not known.
 	SrcStart int64
-	// Compacted says that records may be gone from either side. It is known of a single lane only.
+	// Compacted says that either topic may be compacted. Observer.Lane sets it, and Observer.Lanes does not.
 	Compacted bool
-	// Fault is why offsets cannot be translated; nil: they can.
+	// Fault is why offsets cannot be translated; nil if they can.
 	Fault error
-	// Rules are the link's present rules. They are known of a single lane only.
+	// Rules are the link's present rules. Only Observer.Lane sets them.
 	Rules *rules.Set
 }
 
 // Side is one of a link's clusters.
 type Side int
 
-// The sides.
+// The clusters of a link.
 const (
 	Source Side = iota
 	Target
 )
 
-// Window is a stretch of a log: all records that a consumer gets from offset From up to Next.
+// Window holds all records that a consumer gets at offsets [From, Next) of a partition.
 type Window struct {
 	From, Next int64
 	Records    []*kgo.Record
-	Bytes      int64 // that were read for it
+	Bytes      int64 // bytes fetched
 
 	incomparable map[int64]bool // offsets of records that asCopied removed
 }
 
-// around returns where the copies begin of the last n records before a source offset, on both sides, and where a group goes
-// on that stands there.
+// around returns the source and target offsets at which the last n copied records before src start, and the translation of src.
 func (l Lane) around(src int64, n int) (srcFrom, dstFrom, dst int64) {
 	dst = l.Map.Translate(src).Offset
 	srcFrom, dstFrom = src, dst
@@ -64,9 +63,9 @@ func (l Lane) around(src int64, n int) (srcFrom, dstFrom, dst int64) {
 	return srcFrom, dstFrom, dst
 }
 
-// compareWindows compares a stretch of the source with one of its copy through the map, which has to be newer than the copy's. It
-// returns how many records are equal, and every difference in words, without the records: a report is kept for long. What was
-// not copied yet, what the ledger tells about and what compaction or retention took from one side is none.
+// compareWindows compares source and mirror records through the offset map, which must have been read after dst. It returns
+// the number of equal records and a text for each difference. The texts omit the records' contents, because reports are
+// stored. Records that are not copied yet, are in a gap, or were removed by compaction or retention are not differences.
 func (l Lane) compareWindows(src, dst Window) (equal int, differences []string) {
 	end, _ := l.Map.End()
 	srcByOffset := make(map[int64]*kgo.Record, len(src.Records))
@@ -97,14 +96,14 @@ func (l Lane) compareWindows(src, dst Window) (equal int, differences []string) 
 	return equal, differences
 }
 
-// compareRecord compares a record of the target with the one of the source that it is the copy of.
+// compareRecord compares a mirror record with its original. It returns false and "" if there is nothing to compare it with.
 func (l Lane) compareRecord(r *kgo.Record, src Window, srcByOffset map[int64]*kgo.Record) (same bool, wrong string) {
 	_, first := l.Map.Start()
 	_, end := l.Map.End()
 	off, ok := l.Map.Original(r.Offset)
 	switch why := l.excuses().OnTarget(r.Offset); {
 	case r.Offset < first, why == logscan.InGap:
-		return false, "" // the target had it before, or the source lost it
+		return false, "" // the record is older than the offset map, or the source lost it
 	case !ok && (why != logscan.Unexcused || logscan.IsNoop(recordOf(r))):
 		return false, ""
 	case !ok || r.Offset >= end:

@@ -13,7 +13,7 @@ import (
 	"lockstep/offsetsync"
 )
 
-// copied is a lane whose map has these spans; its end is behind the last one.
+// copied returns a lane whose map has these spans, and ends after the last one.
 func copied(t testing.TB, spans ...model.Span) Lane {
 	t.Helper()
 	m := new(offsetsync.Map)
@@ -25,7 +25,7 @@ func copied(t testing.TB, spans ...model.Span) Lane {
 	return Lane{DstTopic: "orders", Map: m}
 }
 
-// window is a stretch of a log that holds records at these offsets. What stands at n is record number of[n].
+// window returns a Window that holds record number of[n] at each offset n.
 func window(from, next int64, of map[int64]int) Window {
 	w := Window{From: from, Next: next}
 	for off, n := range of {
@@ -42,7 +42,7 @@ func numbered(off int64, n int) *kgo.Record {
 
 func TestLane_Agree(t *testing.T) {
 	t.Parallel()
-	// Source offsets 10 to 13 stand at 0 to 3, 16 to 19 at 5 to 8; at 4 stands a marker.
+	// Source offsets 10 to 13 are at target offsets 0 to 3, and 16 to 19 at 5 to 8. Target offset 4 is a marker.
 	two := []model.Span{{Src: 10, Dst: 0, N: 4}, {Src: 16, Dst: 5, N: 4}}
 	src := window(12, 18, map[int64]int{12: 2, 13: 3, 16: 6, 17: 7})
 	for name, c := range map[string]struct {

@@ -8,13 +8,13 @@ type LinkHistory struct {
 	History
 }
 
-// Collector reads the drills' figures when they are scraped.
+// Collector exports the results of drills as Prometheus metrics.
 type Collector struct {
 	links        func() []LinkHistory
 	good, checks *prometheus.Desc
 }
 
-// NewCollector returns a collector over the links that there are when it is asked.
+// NewCollector returns a collector that calls links at each scrape.
 func NewCollector(links func() []LinkHistory) *Collector {
 	return &Collector{
 		links: links,

@@ -9,19 +9,18 @@ import (
 	"lockstep/config"
 )
 
-// TopicPrefix begins the names of the topics that drills write to. Transactional ids that they take terms with begin so
-// too.
+// TopicPrefix is the prefix of the drills' scratch topics and transactional ids.
 const TopicPrefix = config.DrillTopics
 
-// GroupPrefix begins the names of the copies of groups.
+// GroupPrefix is the prefix of the temporary copies of groups.
 const GroupPrefix = config.DrillGroups
 
-// leftoverAge is how old something must be before another drill takes it for one's that was killed.
+// leftoverAge is the age from which a drill's topic or group counts as left behind.
 const leftoverAge = time.Hour
 
 const idTimeLayout = "20060102-150405"
 
-// newID returns a name for a drill. Later ones sort behind earlier ones, and it tells when the drill began.
+// newID returns a drill id. It starts with the time, so ids sort by age.
 func newID(now time.Time) string {
 	return now.UTC().Format(idTimeLayout) + fmt.Sprintf("-%04x", rand.Uint32N(1<<16))
 }
@@ -31,8 +30,8 @@ var (
 	ownGroup = regexp.MustCompile(`^lockstep-drill-([0-9]{8}-[0-9]{6})-[0-9a-f]{4}-`)
 )
 
-// drillStartOf tells when the drill began that a topic or group on the target belongs to; false for what is no drill's, as the
-// state topic of a link that is called drill.
+// drillStartOf parses the drill's start time from a topic or group name. It reports false for other names, such as the state
+// topic of a link that is called drill.
 func drillStartOf(name string) (time.Time, bool) {
 	m := ownTopic.FindStringSubmatch(name)
 	if m == nil {
@@ -45,7 +44,7 @@ func drillStartOf(name string) (time.Time, bool) {
 	return at, err == nil
 }
 
-// isLeftover reports whether a name is that of something which a drill left behind.
+// isLeftover reports whether a topic or group belongs to a drill that started more than leftoverAge ago.
 func isLeftover(name string, now time.Time) bool {
 	at, ok := drillStartOf(name)
 	return ok && now.Sub(at) > leftoverAge

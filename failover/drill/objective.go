@@ -12,7 +12,7 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// checkPlan asks whether a failover would be safe now.
+// checkPlan checks whether a failover would be safe now.
 func (d *drill) checkPlan(ctx context.Context, f *findings) (string, error) {
 	p, err := d.observer.Plan(ctx)
 	if err != nil {
@@ -32,16 +32,16 @@ func (d *drill) checkPlan(ctx context.Context, f *findings) (string, error) {
 
 // Lag is how far the target is behind the source.
 type Lag struct {
-	Lanes   int   // of the link
-	Unknown int   // of them, whose logs did not tell their ends
-	Records int64 // that the source had and the target had not, at one moment
-	// Took is how long the target needed to get them; where it did not within some seconds, Behind lanes still miss records
-	// and it is the age of the oldest.
+	Lanes   int   // all lanes of the link
+	Unknown int   // lanes whose end offsets are not known
+	Records int64 // records that the target lacked when the measurement started
+	// Took is how long those records took to be copied. If Behind lanes had not caught up at the timeout, it is the time waited or
+	// the age of the oldest missing record, whichever is longer.
 	Took   time.Duration
 	Behind int
 }
 
-// measureRPO measures what would be missing if the source were gone now.
+// measureRPO measures the loss if the source failed now.
 func (d *drill) measureRPO(ctx context.Context, f *findings) (string, error) {
 	l, err := d.observer.Lag(ctx)
 	if err != nil {
@@ -67,7 +67,7 @@ func (d *drill) measureRPO(ctx context.Context, f *findings) (string, error) {
 // commitsAtOnce is how many groups a failover commits at the same time.
 const commitsAtOnce = 32
 
-// estimateRTO reckons how long a failover would take. It only measures what earlier checks tried.
+// estimateRTO estimates a failover's duration from the times that earlier checks measured.
 func (d *drill) estimateRTO(context.Context, *findings) (string, error) {
 	part := func(name string, known bool, took time.Duration, how string) {
 		p := Part{Name: name, How: how}
@@ -111,7 +111,7 @@ func average(ds []time.Duration) (sum time.Duration) {
 	return sum / time.Duration(max(1, len(ds)))
 }
 
-// shortTime prints a duration as exactly as it can mean something.
+// shortTime formats a duration with two or three significant digits.
 func shortTime(d time.Duration) string {
 	for _, unit := range []time.Duration{time.Second, time.Millisecond, time.Microsecond} {
 		switch {
@@ -124,7 +124,7 @@ func shortTime(d time.Duration) string {
 	return d.String()
 }
 
-// checkPromotion tells what a promotion would change, and what people have to do before.
+// checkPromotion reports the changes that a promotion would make, and those that need an operator.
 func (d *drill) checkPromotion(ctx context.Context, f *findings) (string, error) {
 	outcomes, err := d.observer.Promotion(ctx)
 	if err != nil {
@@ -154,7 +154,7 @@ func (d *drill) checkPromotion(ctx context.Context, f *findings) (string, error)
 	return text, nil
 }
 
-// operatorProblem says what is wrong with an item that lockstep does not put right by itself; "" for nothing.
+// operatorProblem describes a difference that Lockstep does not fix automatically. It returns "" for any other item.
 func operatorProblem(i drift.Item) string {
 	if i.Destroys {
 		return fmt.Sprintf("%s: %s", i.State, i.Effect)

@@ -14,7 +14,7 @@ import (
 	"lockstep/offsetsync"
 )
 
-// groupOffset is where a group stands on the source. The ends of lanes, which are looked at where there are no groups, have none.
+// groupOffset is a group's committed offset in a source partition. group is "" for the offsets of useLaneEnds.
 type groupOffset struct {
 	group string
 	checkpoint.Key
@@ -33,8 +33,8 @@ func (s *Sides) resumable(ctx context.Context, p checkpoint.Picture) (checkpoint
 	return checkpoint.Resumable(ctx, s.Source, p, o)
 }
 
-// committedOffsets lists, in order, where groups stand in topics that the link copies. Positions elsewhere are only counted; groups and
-// positions that cannot be read are findings.
+// committedOffsets returns the sorted committed offsets in copied topics, and the number of those in other topics. Groups and
+// offsets that cannot be read become findings.
 func committedOffsets(p checkpoint.Picture, copied func(topic string) bool, f *findings) (out []groupOffset, elsewhere int) {
 	for name, g := range p.Groups {
 		if !g.Supported() {
@@ -67,10 +67,10 @@ func committedOffsets(p checkpoint.Picture, copied func(topic string) bool, f *f
 	return out, elsewhere
 }
 
-// translationCounts counts how positions were translated.
+// translationCounts counts committed offsets by the kind of their translation.
 type translationCounts struct{ exact, holes, before int }
 
-// translate keeps the positions that have a place on the target, and says of the others why they have none.
+// translate returns the committed offsets that have a target offset, and adds a finding for each of the others.
 func translate(ps []groupOffset, lanes map[checkpoint.Key]Lane, f *findings) (translatable []groupOffset, n translationCounts) {
 	for _, p := range ps {
 		l, ok := lanes[p.Key]
@@ -103,8 +103,7 @@ func translate(ps []groupOffset, lanes map[checkpoint.Key]Lane, f *findings) (tr
 	return translatable, n
 }
 
-// sample returns at most n positions, in order. By the seed it is as many groups as there can be, and of each about as many
-// positions.
+// sample returns at most n offsets, sorted, and spread evenly over as many groups as possible. The same seed picks the same offsets.
 func sample(ps []groupOffset, seed uint32, n int) []groupOffset {
 	if len(ps) <= n {
 		return ps
@@ -131,7 +130,7 @@ func sortOffsets(ps []groupOffset) {
 	slices.SortFunc(ps, func(a, b groupOffset) int { return cmp.Or(cmp.Compare(a.group, b.group), a.Key.Compare(b.Key)) })
 }
 
-// byGroup cuts positions, which are in order, into those of each group. They are copies.
+// byGroup splits sorted offsets into one new slice per group.
 func byGroup(ps []groupOffset) (out [][]groupOffset) {
 	for len(ps) > 0 {
 		n := 1

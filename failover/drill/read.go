@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	readBytes  = 64 << 10 // of one fetch; a first batch may be larger
-	maxFetches = 20       // fetches for one window: behind markers and holes the next batch is looked at
+	readBytes  = 64 << 10 // per fetch; a first batch may be larger
+	maxFetches = 20       // per window; markers and compaction holes can make several necessary
 )
 
-// errNoRecordNearby says that a window is not complete after many fetches.
+// errNoRecordNearby says that a window is still incomplete after maxFetches.
 var errNoRecordNearby = errors.New("no record near that offset")
 
-// Read implements Observer. It rests as long as each fetch took.
+// Read implements Observer. To limit the load, it pauses between fetches for as long as the last one took.
 func (s *Sides) Read(ctx context.Context, side Side, k checkpoint.Key, from, at int64, n int) (Window, error) {
 	c := s.Source
 	if side == Target {
@@ -42,7 +42,7 @@ func (s *Sides) Read(ctx context.Context, side Side, k checkpoint.Key, from, at 
 	return w, fmt.Errorf("%s from offset %d on: %w", k, at, errNoRecordNearby)
 }
 
-// endAtNth ends a window with the nth record at or behind an offset, and reports whether it has as many.
+// endAtNth trims the window after the nth record at or after offset at. It reports false if there are fewer.
 func (w *Window) endAtNth(at int64, n int) bool {
 	for i, r := range w.Records {
 		if r.Offset < at {

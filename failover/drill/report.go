@@ -15,12 +15,12 @@ type Result string
 // The results, from good to bad.
 const (
 	OK      Result = "ok"
-	Warning Result = "warning" // it works, and somebody should know something
-	NotRun  Result = "not_run" // it could not be tried, so nothing is known
+	Warning Result = "warning" // passed, but needs an operator's attention
+	NotRun  Result = "not_run" // the check could not be run, so nothing is known
 	Failed  Result = "failed"
 )
 
-// String returns the words that people read.
+// String returns the result for display.
 func (r Result) String() string {
 	if r == NotRun {
 		return "could not be run"
@@ -37,61 +37,61 @@ func worse(a, b Result) Result {
 	return b
 }
 
-// Report is what a drill found.
+// Report is the result of a drill.
 type Report struct {
 	ID      string    `json:"id"`
 	Link    string    `json:"link"`
 	Source  string    `json:"source"`
 	Target  string    `json:"target"`
-	At      time.Time `json:"at"`      // when it began
-	Seconds float64   `json:"seconds"` // how long it took
+	At      time.Time `json:"at"`      // start time
+	Seconds float64   `json:"seconds"` // duration
 	By      string    `json:"by"`
-	Result  Result    `json:"result"` // the worst of its checks'
-	Seed    uint32    `json:"seed"`   // by which it was chosen what to look at, where that was not everything
+	Result  Result    `json:"result"` // the worst result of any check
+	Seed    uint32    `json:"seed"`   // selects the sample of offsets and groups
 	Checks  []Check   `json:"checks"`
 	RPO     RPO       `json:"rpo"`
 	RTO     RTO       `json:"rto"`
-	// LeftBehind are names on the target that could not be removed.
+	// LeftBehind are the topics and groups on the target that could not be deleted.
 	LeftBehind []string `json:"left_behind,omitempty"`
 }
 
-// Check is one thing that was tried.
+// Check is the result of one check of a drill.
 type Check struct {
-	Name     string    `json:"check"` // a Check… word
+	Name     string    `json:"check"` // one of the Check… constants
 	Result   Result    `json:"result"`
-	Detail   string    `json:"detail"` // what was seen, in numbers
+	Detail   string    `json:"detail"` // a one-line summary
 	Findings []Finding `json:"findings,omitempty"`
-	More     int       `json:"more_findings,omitempty"` // that are not listed
+	More     int       `json:"more_findings,omitempty"` // the number of findings that are not listed
 	Seconds  float64   `json:"seconds"`
 }
 
-// Finding is something that a check found wrong, or that it could not find out.
+// Finding is a problem that a check found, or an item that it could not check.
 type Finding struct {
 	Result Result `json:"result"`
 	Group  string `json:"group,omitempty"` // by its name on the source
-	Place  string `json:"place,omitempty"` // what it is about: a partition of the source, a setting, a user
+	Place  string `json:"place,omitempty"` // the subject, such as a source partition, a topic config or a user
 	Detail string `json:"detail"`
 	Remedy string `json:"remedy,omitempty"`
 }
 
-// RPO is what would have been missing on the target if the source had been gone at that moment; null is not known.
+// RPO is the loss if the source had failed during the drill. A nil field is not known.
 type RPO struct {
 	Records *int64   `json:"records"`
 	Seconds *float64 `json:"seconds"`
 }
 
-// RTO is how long a failover would take by what was measured, without decisions, hooks and the applications' own time. Seconds
-// is null where a part could not be measured.
+// RTO is the estimated duration of a failover, without decisions, hooks and the applications' own time. Seconds is nil if a
+// part could not be measured.
 type RTO struct {
 	Seconds *float64 `json:"seconds"`
 	Parts   []Part   `json:"parts"`
 }
 
-// Part is one part of a failover.
+// Part is the estimated duration of one phase of a failover.
 type Part struct {
 	Name    string   `json:"part"`
 	Seconds *float64 `json:"seconds"`
-	How     string   `json:"how"` // what was measured, and how it was reckoned
+	How     string   `json:"how"` // how Seconds was measured or computed
 }
 
 // The checks, in their order.
@@ -115,10 +115,9 @@ const (
 	maxText     = 1000
 )
 
-// findings are what a check has found so far.
+// findings collects the findings of one check.
 type findings []Finding
 
-// add notes something about a position.
 func (f *findings) add(r Result, group, place, detail string) {
 	*f = append(*f, Finding{Result: r, Group: group, Place: place, Detail: detail})
 }
@@ -132,7 +131,7 @@ func (f findings) result() Result {
 	return r
 }
 
-// check makes a check of the findings, the worst first.
+// check returns a Check with the worst maxFindings findings, the worst first.
 func (f findings) check(name, detail string) Check {
 	c := Check{Name: name, Result: f.result(), Detail: truncate(detail)}
 	all := slices.Clone(f)
@@ -154,7 +153,7 @@ func (f findings) check(name, detail string) Check {
 	return c
 }
 
-// truncate shortens a text that is too long for a report. Characters that JSON writes as six count as six.
+// truncate shortens a text to about maxText bytes. A character that JSON may escape as \uXXXX counts six bytes more.
 func truncate(text string) string {
 	size := 0
 	for i, r := range text {

@@ -9,8 +9,8 @@ import (
 	"lockstep/internal/logscan"
 )
 
-// asCopied returns source records as the link's rules, such as rewritten schema ids, make their copies. Records that the rules
-// leave out, or that were copied under other rules, are marked as not comparable.
+// asCopied applies the link's rules, such as rewritten schema ids, to source records. Records that the rules drop, or that
+// were copied under other rules, are marked as not comparable.
 func (l Lane) asCopied(ctx context.Context, topic string, src Window) (Window, error) {
 	fingerprint, from := l.Map.Rules()
 	if fingerprint == 0 && from == 0 {

@@ -14,7 +14,7 @@ import (
 	"lockstep/offsetsync"
 )
 
-// nextID stands for two registries whose ids differ by one.
+// nextID simulates two registries whose ids differ by one.
 type nextID struct{}
 
 func (nextID) Rewrites(string) rules.Rewrites { return rules.Rewrites{Value: true} }

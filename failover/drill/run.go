@@ -14,93 +14,93 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// Observer is what a drill looks at on both clusters. Nothing of it changes anything.
+// Observer is a drill's read-only access to both clusters.
 type Observer interface {
-	// Groups returns the source's groups that the link keeps, with their positions.
+	// Groups returns the source's groups that the link syncs, with their committed offsets.
 	Groups(ctx context.Context) (checkpoint.Picture, error)
-	// Lanes returns the lanes of the wanted partitions, of all when want is nil. Their maps reach the wanted source offsets
-	// where the copying does.
+	// Lanes returns the lanes of the wanted partitions, or all if want is nil. Their offset maps cover the wanted source offsets,
+	// as far as those are copied.
 	Lanes(ctx context.Context, want map[checkpoint.Key]int64) (map[checkpoint.Key]Lane, error)
-	// Lane returns one lane with everything that its copy holds at the time of the call.
+	// Lane returns one lane, whose offset map covers all records copied before the call.
 	Lane(ctx context.Context, k checkpoint.Key) (Lane, error)
-	// Read returns what a consumer gets from offset from on, up to the nth record at or behind offset at, or to the end. The
-	// topic has the name that it has on that side.
+	// Read returns the records from offset from up to the nth record at or after offset at, or up to the end offset. k has the
+	// topic's name on that cluster.
 	Read(ctx context.Context, side Side, k checkpoint.Key, from, at int64, n int) (Window, error)
-	// Plan is how a failover would go now, as lockstep failover plan answers.
+	// Plan returns the same plan as lockstep failover plan.
 	Plan(ctx context.Context) (model.FailoverPlan, error)
 	// Lag measures how far the target is behind.
 	Lag(ctx context.Context) (Lag, error)
-	// Promotion tells what a promotion of the target would do, and what only people can.
+	// Promotion dry-runs a failover's changes to the target's topic configs, ACLs and quotas.
 	Promotion(ctx context.Context) (map[drift.Kind]drift.Outcome, error)
 }
 
-// Trials are what a drill does on the target, all of it with topics and groups of its own names.
+// Trials are a drill's writes to the target. They change only the topics and groups of drills.
 type Trials interface {
-	// Consume commits positions for a group that does not exist yet, and lets a member of it read. It returns the first record of
-	// each wanted partition, and how long the commit took.
+	// Consume commits offsets for a new group, and consumes as a member of it. It returns the first record of each wanted
+	// partition, and how long the commit took.
 	Consume(ctx context.Context, group string, from map[checkpoint.Key]int64, want []checkpoint.Key) (Consumed, error)
-	// Write makes a topic, writes into each of its partitions for all replicas to have it, and reads it back.
+	// Write creates a topic, produces a record to each partition with acks=all, and reads the records back.
 	Write(ctx context.Context, topic string) (partitions int, err error)
-	// Seal ends all terms in each partition of that topic.
+	// Seal seals each partition of a topic that Write has created.
 	Seal(ctx context.Context, topic string) (Sealed, error)
-	// Names lists all topics and groups that drills have made.
+	// Names lists the topics and groups that have a drill's prefix.
 	Names(ctx context.Context) (topics, groups []string, err error)
-	// Remove deletes topics and groups, and returns what is left and why.
+	// Remove deletes topics and groups, and returns an error for each name that remains.
 	Remove(ctx context.Context, topics, groups []string) map[string]error
 }
 
-// Consumed is what a copy of a group read.
+// Consumed is the result of Trials.Consume.
 type Consumed struct {
 	Commit time.Duration
 	First  map[checkpoint.Key]Window // a window of one record
 }
 
-// Options say how a drill is done. The zero value is usable but for the names.
+// Options configure a drill. Link, Source, Target and Copied are required.
 type Options struct {
 	Link, Source, Target string
-	By                   string                  // who asked for it
+	By                   string                  // who started the drill
 	Copied               func(topic string) bool // whether the link copies a topic of the source
-	NoGroups             bool                    // the link is set to keep none
+	NoGroups             bool                    // groups.sync is false
 	StateRead            time.Duration           // how long it took to read the state topic, which a failover does first; 0: not known
-	Positions            int                     // at most so many are looked at on both clusters; 200 when 0
-	Groups               int                     // at most so many are copied; 10 when 0
+	Positions            int                     // the most committed offsets to compare records around; 200 when 0
+	Groups               int                     // the most groups to copy; 10 when 0
 	Seed                 uint32                  // 0: a random one
-	Progress             func(what string)       // called before each check; nil: nobody watches
+	Progress             func(what string)       // called before each check; may be nil
 }
 
 const (
 	defaultPositions = 200
 	defaultGroups    = 10
-	recordsAround    = 2 // records that are compared before a position, and behind it
+	recordsAround    = 2 // records compared before an offset, and as many from it on
 
 	checkTimeout   = 3 * time.Minute
 	cleanupTimeout = 15 * time.Second
 )
 
-// drill is one drill.
+// drill holds the state that the checks of one drill share.
 type drill struct {
 	observer Observer
 	trials   Trials
 	opts     Options
 	report   Report
 
-	// What earlier checks found.
-	offsets        []groupOffset // that have a place on the target
+	// Results of earlier checks.
+	offsets        []groupOffset // those that can be translated
 	lanes          map[checkpoint.Key]Lane
-	groupCount     int // with positions in the link's topics
-	laneCount      int // lanes of the link
+	groupCount     int // groups with committed offsets in the link's topics
+	laneCount      int
 	translateTime  time.Duration
 	commitTimes    []time.Duration
 	sealed         Sealed
-	noSeal         bool // nobody may seal
-	scratchWritten bool // the topic can be written
+	noSeal         bool // the target allows no seal
+	scratchWritten bool
 
-	mu      sync.Mutex // guards the fields below
-	created []string   // topics and groups that are there, or may be
+	mu      sync.Mutex // guards created and commitTimes while copies of groups consume
+	created []string   // topics and groups that may exist on the target
 }
 
-// Run makes a drill. What it made on the target is removed at the end, also when ctx ends: then the error says so, and the
-// report has what was found until then.
+// Run runs all checks, and then deletes the topics and groups that they created, even if ctx is cancelled. In that case it
+// returns an error, and the report so far.
 func Run(ctx context.Context, observer Observer, trials Trials, o Options) (Report, error) {
 	began := time.Now()
 	d := newDrill(observer, trials, o, began)
@@ -132,7 +132,7 @@ func newDrill(observer Observer, trials Trials, o Options, now time.Time) *drill
 		At: now.UTC().Truncate(time.Millisecond), By: o.By, Seed: o.Seed, RTO: RTO{Parts: []Part{}}}}
 }
 
-// step is a check and how it is done. run returns what was seen, and findings; its error means that it could not be run.
+// step is one check. run adds findings to f and returns a summary, or an error if the check could not be run.
 type step struct {
 	name, progress string
 	run            func(ctx context.Context, f *findings) (string, error)
@@ -170,5 +170,4 @@ func (d *drill) runCheck(ctx context.Context, limit time.Duration, s step) {
 	d.report.Checks = append(d.report.Checks, c)
 }
 
-// errCheckTimeout is the cause when a check takes too long.
 var errCheckTimeout = errors.New("the check took too long")

@@ -121,7 +121,7 @@ func TestRun_SaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-// A link that keeps no groups by its settings can have a good drill: the ends of its lanes are compared.
+// A link that syncs no groups can pass a drill: the last records of its lanes are compared.
 func TestRun_WithoutGroups(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -174,7 +174,7 @@ func TestRun_NamesWhatItCouldNotRemove(t *testing.T) {
 	}
 }
 
-// Of very many positions some are chosen, of every group if there can be, the same for the same seed.
+// A sample of many offsets covers every group if it can, and is the same for the same seed.
 func TestChoose(t *testing.T) {
 	t.Parallel()
 	var ps []groupOffset

@@ -19,7 +19,7 @@ import (
 	"lockstep/replicator/term"
 )
 
-// A canary topic has a partition for each broker, within these bounds.
+// The scratch topic has a partition for each broker, within these bounds.
 const (
 	minScratchPartitions = 3
 	maxScratchPartitions = 12
@@ -79,7 +79,7 @@ func (s *Sides) writeOne(ctx context.Context, cl *kgo.Client, p kafka.Part) erro
 	return nil
 }
 
-// Seal implements Trials. The term is of the topic's own name: the link's own is not touched.
+// Seal implements Trials. It uses a transactional id named after the topic, so the link's term is not fenced.
 func (s *Sides) Seal(ctx context.Context, topic string) (Sealed, error) {
 	meta, err := s.Target.Metadata(ctx, topic)
 	if err != nil {

@@ -11,14 +11,14 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// ErrNotTried is wrapped by errors of Trials when nothing is known about the target: the drill may not do, or make, what it
-// needs for the trial. Nothing has been made then.
+// ErrNotTried is wrapped by an error of [Trials] if the target denies or does not support a request that the check needs. The
+// call has created nothing, and says nothing about a failover.
 var ErrNotTried = errors.New("the test could not be run")
 
-// ErrNoSeal is wrapped by Seal's error when the link's user may not seal in either way, or the target offers neither.
+// ErrNoSeal is wrapped by Seal's error if the target allows neither a direct seal nor one by transaction.
 var ErrNoSeal = errors.New("seals are not allowed")
 
-// resultOf is what an error of a trial means.
+// resultOf classifies an error of [Trials].
 func resultOf(err error) Result {
 	if errors.Is(err, ErrNotTried) || errors.Is(err, context.Canceled) {
 		return NotRun
@@ -26,17 +26,17 @@ func resultOf(err error) Result {
 	return Failed
 }
 
-// Sealed is how partitions were sealed.
+// Sealed reports how the scratch topic was sealed, and how long that took.
 type Sealed struct {
 	Partitions int
 	Way        string        // direct or transaction
-	Term       time.Duration // taking the right to write
-	Took       time.Duration // sealing all of them
+	Term       time.Duration // time to take the term
+	Took       time.Duration // time to seal all partitions
 }
 
 func (d *drill) scratchTopic() string { return TopicPrefix + d.report.ID }
 
-// checkWrite tries whether the target takes writes, on a topic of the drill's own.
+// checkWrite checks that the target accepts writes, on the scratch topic.
 func (d *drill) checkWrite(ctx context.Context, f *findings) (string, error) {
 	n, err := d.trials.Write(ctx, d.scratchTopic())
 	d.registerForCleanup(d.scratchTopic(), err)
@@ -51,7 +51,7 @@ func (d *drill) checkWrite(ctx context.Context, f *findings) (string, error) {
 	return fmt.Sprintf("%s of %s accepted a record with acks=all, and returned it in a fetch", phrase.Count(n, "partition"), d.scratchTopic()), nil
 }
 
-// checkSeal tries whether older terms can be ended, on the same topic and in a term of the drill's own.
+// checkSeal checks that the target accepts seals, on the scratch topic and in a term of the drill's own.
 func (d *drill) checkSeal(ctx context.Context, f *findings) (string, error) {
 	if !d.scratchWritten {
 		return "", errors.New("there is no topic to seal, since nothing could be written")
@@ -74,10 +74,10 @@ func (d *drill) checkSeal(ctx context.Context, f *findings) (string, error) {
 
 func (s Sealed) perPartition() time.Duration { return s.Took / time.Duration(max(1, s.Partitions)) }
 
-// maxLeftBehind is how many names a report lists that could not be removed.
+// maxLeftBehind bounds the length of Report.LeftBehind.
 const maxLeftBehind = 100
 
-// registerForCleanup notes that a topic or group is to be removed at the end, unless its trial's error says that it was never made.
+// registerForCleanup marks a topic or group for deletion, unless err shows that it was never created.
 func (d *drill) registerForCleanup(name string, err error) {
 	if errors.Is(err, ErrNotTried) {
 		return
@@ -87,7 +87,7 @@ func (d *drill) registerForCleanup(name string, err error) {
 	d.created = append(d.created, name)
 }
 
-// cleanup removes everything that this drill made, and what older ones left behind.
+// cleanup deletes the topics and groups of this drill, and the leftovers of older drills.
 func (d *drill) cleanup(ctx context.Context, f *findings) (string, error) {
 	var topics, groups []string
 	for _, name := range d.created {
@@ -117,7 +117,7 @@ func (d *drill) cleanup(ctx context.Context, f *findings) (string, error) {
 		undeleted++
 		result := Failed
 		if kafka.Unsupported(err) {
-			result = Warning // that says nothing about a failover
+			result = Warning // an unsupported delete request says nothing about a failover
 		}
 		f.add(result, "", name, fmt.Sprintf("it could not be deleted from the target: %v", err))
 	}

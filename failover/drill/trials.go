@@ -20,7 +20,7 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// consumeTimeout is for how long a copy of a group may take to read: brokers let the first member wait for others.
+// consumeTimeout bounds consuming with a copy of a group, including the brokers' initial rebalance delay.
 const consumeTimeout = 30 * time.Second
 
 // Consume implements Trials.
@@ -37,7 +37,7 @@ func (s *Sides) Consume(ctx context.Context, group string, from map[checkpoint.K
 	got := Consumed{Commit: time.Since(began), First: make(map[checkpoint.Key]Window, len(want))}
 	for _, k := range slices.SortedFunc(maps.Keys(refused), checkpoint.Key.Compare) {
 		err = errors.Join(err, fmt.Errorf("%s: %w", k, refused[k]))
-		break // one tells enough
+		break // the first error is enough
 	}
 	if err != nil {
 		return got, withGrantHint(fmt.Errorf("commit the group's offsets: %w", err), "Read", grants.Named(grants.Group, grants.Name{Text: GroupPrefix, Prefixed: true}), kerr.GroupAuthorizationFailed)
@@ -52,7 +52,7 @@ func (s *Sides) Consume(ctx context.Context, group string, from map[checkpoint.K
 	return got, readFirst(ctx, cl, want, got.First)
 }
 
-// newConsumer joins a group. It reads wanted partitions only, and little at a time.
+// newConsumer returns a member of the group that fetches only the wanted partitions, in small fetches.
 func (s *Sides) newConsumer(group string, topics []string, want []checkpoint.Key) (*kgo.Client, error) {
 	return s.Target.NewClient("drill", kgo.ConsumerGroup(group), kgo.ConsumeTopics(topics...), kgo.DisableAutoCommit(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NoResetOffset().AtEnd()),
@@ -65,12 +65,12 @@ func (s *Sides) newConsumer(group string, topics []string, want []checkpoint.Key
 		}))
 }
 
-// readFirst reads until every wanted partition has shown a record. What did not in time is missing from first.
+// readFirst stores the first record of each wanted partition in first. Partitions that return none before ctx ends get no entry.
 func readFirst(ctx context.Context, cl *kgo.Client, want []checkpoint.Key, first map[checkpoint.Key]Window) error {
 	for len(first) < len(want) {
 		fetches := cl.PollFetches(ctx)
 		if ctx.Err() != nil {
-			return nil //nolint:nilerr // what is missing tells
+			return nil //nolint:nilerr // the caller reports the partitions without a record
 		}
 		for _, e := range fetches.Errors() {
 			return fmt.Errorf("read %s/%d: %w", e.Topic, e.Partition, e.Err)
@@ -86,7 +86,7 @@ func readFirst(ctx context.Context, cl *kgo.Client, want []checkpoint.Key, first
 	return nil
 }
 
-// withGrantHint adds to an error for a permission that only drills need how to give it.
+// withGrantHint wraps an error that is one of refusals in ErrNotTried, and names the ACL to grant. Only drills need that ACL.
 func withGrantHint(err error, operation, resource string, refusals ...error) error {
 	if slices.ContainsFunc(refusals, func(e error) bool { return errors.Is(err, e) }) {
 		return fmt.Errorf("%w: %w; grant it: %s", ErrNotTried, err, grants.Hint(operation, resource))
@@ -141,7 +141,7 @@ func (s *Sides) Remove(ctx context.Context, topics, groups []string) map[string]
 	return left
 }
 
-// deleteGroups deletes groups at their coordinators, and returns those that are still there. One that is not there is deleted.
+// deleteGroups deletes groups at their coordinators, and returns an error for each that remains. An unknown group counts as deleted.
 func (s *Sides) deleteGroups(ctx context.Context, groups []string) map[string]error {
 	left := make(map[string]error)
 	coordinators, lookupErrs := s.Target.Coordinators(ctx, groups)

@@ -14,8 +14,8 @@ import (
 	"lockstep/topicsync/drift"
 )
 
-// world is a link that copies the topic orders, whose records stand on the target where the maps say, unless a test changes
-// something. Source offsets 0 to 99 stand at 10 to 109.
+// world is a fake link that copies the topic orders. Unless a test changes it, source offsets 0 to 99 are at target offsets 10
+// to 109, as the offset maps say.
 type world struct {
 	groups checkpoint.Picture
 	lanes  map[checkpoint.Key]Lane
