@@ -21,7 +21,8 @@ func (s *Standby) applicationFindings(p *Picture, o model.FailoverOptions, liste
 		return nil
 	}
 	v := &verdict{options: o, link: s.Link.Name, index: make(map[string]int)}
-	v.Source, v.FailedOver = p.Source, p.FailedOver
+	v.Source = p.Source
+	v.FailedOver = p.FailedOver
 	groups, topics := checkpoint.LastSource(s.Bases.All(), nil).Groups, slices.Collect(maps.Keys(s.Inventory.Stored().Topics))
 	if listed.groups != nil && listed.meta != nil {
 		groups, topics = maps.Clone(listed.groups.Groups), slices.Collect(maps.Keys(listed.meta.Topics))

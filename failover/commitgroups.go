@@ -77,7 +77,8 @@ func (j *job) groupsResult(rows []checkpoint.Row, unread error) Result {
 			continue
 		}
 		if r.Group != last {
-			left, last = append(left, fmt.Sprintf("%s in %s (%s)", r.Group, r.Key, r.State)), r.Group
+			left = append(left, fmt.Sprintf("%s in %s (%s)", r.Group, r.Key, r.State))
+			last = r.Group
 		}
 		if r.State == checkpoint.StateActiveOnTarget {
 			remedy = "; stop the members on " + j.Dst.Name() + ", and resume before consumers of these partitions start"

@@ -43,7 +43,8 @@ func (j *job) awaitConsumers(ctx context.Context) (active map[string]int64, wait
 		if err != nil {
 			return active, waited
 		}
-		if active = now; len(busy) == 0 {
+		active = now
+		if len(busy) == 0 {
 			return active, waited
 		}
 		wait.Because(phrase.List(busy))
@@ -80,7 +81,8 @@ func (j *job) pollConsumers(ctx context.Context) (active map[string]int64, busy 
 				continue
 			}
 			if h, ok := now.held[name][k]; ok {
-				held, c.Offset = true, h.committed
+				held = true
+				c.Offset = h.committed
 			}
 			if hasMembers(now.Groups[name]) {
 				active[name] += unreadRecords(landed()[id], c.Offset)

@@ -86,7 +86,8 @@ func withoutDeletedSuspects(bases map[string]map[checkpoint.Key]checkpoint.Base,
 		for k, b := range groupBases {
 			if deleted[k] && b.Suspect != nil && b.Suspect.Source < 0 {
 				b.Suspect = nil
-				bases[group], cloned()[k] = cloned(), b
+				bases[group] = cloned()
+				bases[group][k] = b
 			}
 		}
 	}

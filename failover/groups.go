@@ -54,7 +54,9 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 		}
 		last := in.Source
 		in.Source, unread = checkpoint.OrLast(now.Picture, err, last)
-		observed, sinks, held = err == nil, now.sinks, now.held
+		observed = err == nil
+		sinks = now.sinks
+		held = now.held
 		s.readHighWatermarks(ctx, in.Lanes, recreated)
 		keepOldTopicOffsets(in.Source, last, recreated)
 		restoreOffsets(in.Source, pending)
@@ -69,12 +71,8 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 			return nil, unread, err
 		}
 	}
-	for name, groupBases := range bases {
-		for k, b := range groupBases {
-			if _, covered := in.Lanes[k]; covered && b.Suspect != nil && o.Suspect == SuspectFollow {
-				in.Accept[name] = true
-			}
-		}
+	if o.Suspect == SuspectFollow {
+		acceptSuspects(&in)
 	}
 	var names []string
 	for name := range in.Source.Groups {
@@ -104,6 +102,17 @@ func (s *Standby) planGroups(ctx context.Context, o model.FailoverOptions, lanes
 		return known && !r.Write && (own[r.Topic] && !selected || filter.Excludes(r.Group) != "" && sinks[r.Group] == "")
 	}
 	return slices.DeleteFunc(rows, func(r checkpoint.Row) bool { return moved[r.Topic] || sinkExcluded(r.Group) || unsynced(r) }), unread, ctx.Err()
+}
+
+// acceptSuspects adds to in.Accept each group with a suspect committed offset in one of in.Lanes.
+func acceptSuspects(in *checkpoint.Input) {
+	for name, groupBases := range in.Bases {
+		for k, b := range groupBases {
+			if _, covered := in.Lanes[k]; covered && b.Suspect != nil {
+				in.Accept[name] = true
+			}
+		}
+	}
 }
 
 // keepOwnCommit cancels a planned commit that would rewind an offset which the group's members have committed on the target.
@@ -152,7 +161,9 @@ func (s *Standby) groupLanes(ctx context.Context, lanes []Lane, frozen map[model
 	for _, l := range lanes {
 		g := checkpoint.Lane{DstTopic: l.Part.Topic, SrcStart: -1, SrcEnd: -1, DstStart: -1, DstEnd: -1, Readable: l.Readable, Incomplete: l.Missing() > 0}
 		if l.Found {
-			g.Map, g.Opening, g.SrcID = l.State.Map, l.State.Opening.N, l.State.Opening.Identity.Src
+			g.Map = l.State.Map
+			g.Opening = l.State.Opening.N
+			g.SrcID = l.State.Opening.Identity.Src
 		}
 		if l.Err != nil {
 			g.Held = model.ReasonPlanLost

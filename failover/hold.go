@@ -76,7 +76,10 @@ func (j *Journal) Hold(ctx context.Context, run string, takeOver bool) (context.
 	ctx, cancel := context.WithCancelCause(ctx)
 	beating, stop := context.WithCancel(waiting.Untracked(context.WithoutCancel(ctx)))
 	h.stop = stop
-	go func() { defer close(h.done); h.sendHeartbeats(beating, cancel) }()
+	go func() {
+		defer close(h.done)
+		h.sendHeartbeats(beating, cancel)
+	}()
 	return ctx, h, nil
 }
 

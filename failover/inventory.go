@@ -197,7 +197,8 @@ func (inv Inventory) withObserved(now checkpoint.Picture, excluded []string, cop
 				g.Unsynced = append(g.Unsynced, o)
 			}
 		}
-		if delete(next, name); !g.equal(SourceGroup{}) {
+		delete(next, name)
+		if !g.equal(SourceGroup{}) {
 			next[name] = g
 		}
 	}

@@ -85,7 +85,8 @@ func (f *Job) run(ctx context.Context, r Request, changed func(model.FailoverRun
 		return run, &UnderwayError{open}
 	}
 	if now, ok := journal.Run(run.ID); ok {
-		switch run = now; run.State { // another process may have finished the run while this one waited for the lease
+		run = now
+		switch run.State { // another process may have finished the run while this one waited for the lease
 		case model.RunDone:
 			return run, nil
 		case model.RunAborted:

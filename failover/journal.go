@@ -238,12 +238,12 @@ func (j *Journal) expiredTombstones() (entries []statelog.Entry) {
 			entries = append(entries, statelog.Entry{Partition: statelog.LinkPartition, Key: statelog.Key(kindRun, keyState, r.ID, hold)})
 		}
 		for name, parts := range j.kept {
-			if key, ok := statelog.SplitKey(name); !ok || len(key) != 2 || key[0] != r.ID {
+			key, ok := statelog.SplitKey(name)
+			if !ok || len(key) != 2 || key[0] != r.ID {
 				continue
-			} else {
-				for i := range parts {
-					entries = append(entries, statelog.Entry{Partition: statelog.LinkPartition, Key: statelog.Key(kindRun, keyKept, r.ID, key[1], strconv.Itoa(i))})
-				}
+			}
+			for i := range parts {
+				entries = append(entries, statelog.Entry{Partition: statelog.LinkPartition, Key: statelog.Key(kindRun, keyKept, r.ID, key[1], strconv.Itoa(i))})
 			}
 		}
 	}

@@ -29,7 +29,8 @@ func (j *job) appendFillers(ctx context.Context, run *model.FailoverRun, res Res
 	ends := make(map[kafka.Part]int64)
 	for p, end := range j.Dst.ListOffsets(ctx, slices.Collect(maps.Keys(candidates)), kafka.AtEnd, false) {
 		if end.Err != nil {
-			failed, cause = append(failed, p.Topic), end.Err
+			failed = append(failed, p.Topic)
+			cause = end.Err
 		} else if _, copied := candidates[p].Original(end.Offset - 1); !copied {
 			ends[p] = end.Offset
 		}
@@ -37,7 +38,8 @@ func (j *job) appendFillers(ctx context.Context, run *model.FailoverRun, res Res
 	results, err := filler.Append(ctx, j.Dst, ends, run.ID)
 	for p, err := range results {
 		if err != nil {
-			failed, cause = append(failed, p.Topic), err
+			failed = append(failed, p.Topic)
+			cause = err
 		} else {
 			filled = append(filled, p.Topic)
 		}

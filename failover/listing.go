@@ -47,7 +47,10 @@ func (s *Standby) listSource(ctx context.Context, parts []kafka.Part) (l listing
 		groups, err := s.observeGroups(ctx)
 		l.groupsErr = err
 		if err == nil {
-			l.groups, l.excluded, l.sinks, l.groupsErr = &groups.Picture, groups.excluded, groups.sinks, groups.Incomplete()
+			l.groups = &groups.Picture
+			l.excluded = groups.excluded
+			l.sinks = groups.sinks
+			l.groupsErr = groups.Incomplete()
 		}
 	}
 	wg.Wait()

@@ -100,7 +100,8 @@ func (s *Standby) After(ctx context.Context, run model.FailoverRun) (Aftermath, 
 		a.Risks = s.countedRisks(ctx, p)
 	}
 	if (!counted || len(a.unknown()) > 0) && run.Plan.Options.Planned && run.State == model.RunDone {
-		a.Risks, counted = run.Plan.RPO, true // a planned run read the end offsets after the producers had stopped
+		a.Risks = run.Plan.RPO // a planned run read the end offsets after the producers had stopped
+		counted = true
 		maps.DeleteFunc(a.uncertain, func(topic string, _ uncertainty) bool { return atRun[topic] != nil })
 	}
 	a.Unreadable = a.unknownFor(mirrorUnreadable)
@@ -176,7 +177,8 @@ func (s *Standby) readEndsAtStop(ctx context.Context, p *Picture, stop offsetsyn
 	}
 	since := w.firstOffsetsAfter(ctx, stop, cursors)
 	ends := capEnds(s.Src.ListOffsets(ctx, parts, kafka.AtEnd, false), since)
-	s.applySourceEnds(ctx, p, capEnds(s.listSourceEnds(ctx, p, parts), since))
+	readable := s.listSourceEnds(ctx, p, parts)
+	s.applySourceEnds(ctx, p, capEnds(readable, since))
 	uncertain := make(map[model.Lane]uncertainty)
 	for i := range p.Lanes {
 		l := &p.Lanes[i]
@@ -233,7 +235,8 @@ func (s *Standby) advanceOpenLanes(ctx context.Context, lanes []Lane) {
 	var indexes []int
 	for i, l := range lanes {
 		if !replicator.Ended(l.State) {
-			open, indexes = append(open, l), append(indexes, i)
+			open = append(open, l)
+			indexes = append(indexes, i)
 		}
 	}
 	s.advanceFromTarget(ctx, open)

@@ -136,7 +136,8 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 		return p, fmt.Errorf("describe the topics of cluster %s: %w", s.Dst.Name(), err)
 	}
 	p.Meta = meta
-	p.Lanes, p.Hidden = s.buildLanes(parts, meta), s.hiddenTopics(parts, o.Topics)
+	p.Lanes = s.buildLanes(parts, meta)
+	p.Hidden = s.hiddenTopics(parts, o.Topics)
 	var wg, source sync.WaitGroup
 	defer wg.Wait()
 	var ends map[kafka.Part]kafka.Offset
@@ -147,7 +148,8 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 	var srcQuotas, dstQuotas []readers.Quota
 	src := sourceParts(p.Lanes)
 	source.Go(func() {
-		if ends = s.listSourceEnds(ctx, &p, src); p.Source == nil {
+		ends = s.listSourceEnds(ctx, &p, src)
+		if p.Source == nil {
 			wg.Go(func() { srcAddresses = AddressFindings(ctx, s.Src) })
 			wg.Go(func() { srcQuotas = s.smallQuotas(ctx, s.Src) })
 			listed = s.listSource(ctx, src)
@@ -194,7 +196,9 @@ func (s *Standby) observeOnce(ctx context.Context, o model.FailoverOptions) (Pic
 	wg.Wait()
 	p.Problems = slices.Concat(p.Problems, srcAddresses, dstAddresses, s.quotaFindings(ctx, p.Lanes, slices.Concat(dstQuotas, srcQuotas)),
 		s.applicationFindings(&p, o, listed), offsets.findings(&p, o, func(parts []kafka.Part, since time.Time) bool { return s.writtenSince(ctx, parts, since) }))
-	p.Target, p.Lacks, p.Schemas = health, slices.Concat(srcLacks, dstLacks), schemaStatus
+	p.Target = health
+	p.Lacks = slices.Concat(srcLacks, dstLacks)
+	p.Schemas = schemaStatus
 	return p, ctx.Err()
 }
 
@@ -283,7 +287,10 @@ func (s *Standby) buildLanes(parts map[model.Lane]kafka.Part, meta kafka.Meta) [
 		l.State, l.Found = s.View.Lane(id)
 		l.Expires = s.Expires != nil && s.Expires(id.Topic)
 		if x, ok := seen[id]; ok {
-			l.Seen, l.Readable, l.AsOf, l.Lag = x, x.End, x.At, x.lagAt(x.At)
+			l.Seen = x
+			l.Readable = x.End
+			l.AsOf = x.At
+			l.Lag = x.lagAt(x.At)
 		}
 		if l.Found && l.State.Opening.Identity.Dst.Differs(part.ID) {
 			l.markStopped(model.ReasonTargetLost)
@@ -311,7 +318,8 @@ func (s *Standby) hiddenTopics(parts map[model.Lane]kafka.Part, topics []string)
 	for id, x := range s.Seen.All(s.Link.Name) {
 		_, shown := parts[id]
 		_, copied := s.View.Lane(id)
-		if copied && !shown && !moved[id.Topic] && selects(id.Topic) && x.Reason != model.ReasonSourceDeleted && !slices.Contains(names, id.Topic) && (len(topics) == 0 || slices.Contains(topics, id.Topic)) {
+		hidden := copied && !shown && !moved[id.Topic] && selects(id.Topic) && x.Reason != model.ReasonSourceDeleted
+		if hidden && !slices.Contains(names, id.Topic) && (len(topics) == 0 || slices.Contains(topics, id.Topic)) {
 			names = append(names, id.Topic)
 		}
 	}

@@ -117,7 +117,8 @@ func (j *Journal) Throttled(run string) []quota.Slowed {
 
 func (j *Journal) fencedBy(run string) (f fenceChanges, known bool) {
 	parts := j.Kept(run, keptFenced)
-	return f, json.Unmarshal(bytes.Join(parts, nil), &f) == nil
+	err := json.Unmarshal(bytes.Join(parts, nil), &f)
+	return f, err == nil
 }
 
 func (j *job) unfence(ctx context.Context, run *model.FailoverRun) error {
@@ -189,7 +190,9 @@ func (j *job) listEndOffsets(ctx context.Context, lanes map[kafka.Part]model.Lan
 // awaitQuiet waits until the source's high watermarks have not changed for [QuietFor]. An error restarts that period.
 func (j *job) awaitQuiet(ctx context.Context, _ *model.FailoverRun) (Result, error) {
 	var last map[model.Lane]int64
-	began, quietSince, reason := time.Now(), time.Now(), "no response yet"
+	began := time.Now()
+	quietSince := time.Now()
+	reason := "no response yet"
 	wait := waiting.BeginUnlimited(ctx, fmt.Sprintf("%s without writes on cluster %s", QuietFor(j.opts), j.Src.Name()))
 	defer wait.End(ctx)
 	for poll := pause.NewPoll(sourcePollInterval); ; {
@@ -200,13 +203,16 @@ func (j *job) awaitQuiet(ctx context.Context, _ *model.FailoverRun) (Result, err
 		}
 		for id, end := range now {
 			if was := last[id]; last != nil && was != end {
-				quietSince, reason = time.Now(), fmt.Sprintf("%s/%d went from %d to %d", id.Topic, id.Partition, was, end)
+				quietSince = time.Now()
+				reason = fmt.Sprintf("%s/%d went from %d to %d", id.Topic, id.Partition, was, end)
 				wait.Because(reason)
 			}
 		}
 		switch {
 		case err != nil:
-			last, quietSince, reason = nil, time.Now(), err.Error()
+			last = nil
+			quietSince = time.Now()
+			reason = err.Error()
 			wait.Because(reason)
 		case last != nil && time.Since(quietSince) >= QuietFor(j.opts):
 			return Result{Detail: "no writes for " + QuietFor(j.opts).String()}, nil

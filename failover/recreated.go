@@ -65,7 +65,8 @@ func (s *Standby) recreatedSources(ctx context.Context, lanes []Lane) (out []*La
 	var copies []replicator.Copy
 	for i := range lanes {
 		if l := &lanes[i]; l.Found && l.Led && l.Err == nil && l.State.Opening.Identity.Src.IsZero() && l.Seen.Reason != model.ReasonTargetLost {
-			withoutID, copies = append(withoutID, l), append(copies, replicator.CopyOf(l.Lane, l.State).Under(s.Rules))
+			withoutID = append(withoutID, l)
+			copies = append(copies, replicator.CopyOf(l.Lane, l.State).Under(s.Rules))
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
@@ -84,7 +85,8 @@ func (s *Standby) markRecreatedMirrors(ctx context.Context, lanes []Lane) {
 	var states []offsetsync.LaneState
 	for i := range lanes {
 		if l := &lanes[i]; l.Found && l.Led && l.State.Opening.Identity.Dst.IsZero() {
-			withoutID, states = append(withoutID, l), append(states, l.State)
+			withoutID = append(withoutID, l)
+			states = append(states, l.State)
 		}
 	}
 	for i, got := range replicator.CompareMirrors(ctx, s.Dst, s.View.Terms(), states) {

@@ -68,7 +68,8 @@ func markHeld(r *checkpoint.Row, h heldOffset, m *offsetsync.Map) {
 		return
 	}
 	if again := m.Records(r.Translated, m.Translate(h.committed).Offset); again > 0 {
-		r.Resume, r.Source = &checkpoint.Resume{Offset: r.Source, Waits: h.waits}, h.committed
+		r.Resume = &checkpoint.Resume{Offset: r.Source, Waits: h.waits}
+		r.Source = h.committed
 		r.Detail = fmt.Sprintf("it resumes %s before its committed offset in %s, since its output may not be copied: it waits for %s",
 			phrase.Count(int(again), "record"), r.Key, h.waits)
 	}

@@ -25,8 +25,10 @@ func sumRisks(p Picture, adjust func(*Lane) int64) []model.TopicRisk {
 			continue // the topic's own wave has counted its loss, and a new topic of that name is not copied
 		}
 		r := model.TopicRisk{Topic: lanes[0].Topic}
-		records, bytes, size := int64(0), int64(0), meanSize(lanes)
-		lag, known, lagKnown := 0.0, true, true
+		size := meanSize(lanes)
+		var records, bytes int64
+		var lag float64
+		known, lagKnown := true, true
 		for _, l := range lanes {
 			n := l.Missing()
 			if n < 0 {
@@ -36,7 +38,8 @@ func sumRisks(p Picture, adjust func(*Lane) int64) []model.TopicRisk {
 			records += n + adjust(&l)
 			bytes = records * size
 			if n > 0 {
-				lag, lagKnown = max(lag, l.leastLag()), lagKnown && l.Lag >= 0
+				lag = max(lag, l.leastLag())
+				lagKnown = lagKnown && l.Lag >= 0
 			}
 			if l.deleted() {
 				l.AsOf = p.At // nothing can have been written since
@@ -109,7 +112,8 @@ func meanSize(lanes []Lane) int64 {
 	sum, n := int64(0), int64(0)
 	for _, l := range lanes {
 		if l.Seen.Bytes > 0 {
-			sum, n = sum+l.Seen.Bytes, n+1
+			sum += l.Seen.Bytes
+			n++
 		}
 	}
 	if n == 0 {

@@ -25,7 +25,8 @@ func KeepAll[T any](ctx context.Context, h *Hold, name string, all []T) error {
 		if err != nil {
 			return err
 		}
-		parts, all = append(parts, b), all[n:]
+		parts = append(parts, b)
+		all = all[n:]
 	}
 	return h.Keep(ctx, name, parts)
 }

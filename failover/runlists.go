@@ -43,8 +43,11 @@ func (h *Hold) prepareRecord(ctx context.Context, run model.FailoverRun) (stateR
 // withListsLocked returns the run of a record, with the lists that were stored apart.
 func (j *Journal) withListsLocked(rec stateRecord) model.FailoverRun {
 	run := rec.Run
+	if rec.Lists == "" {
+		return run
+	}
 	var lists runLists
-	if rec.Lists != "" && json.Unmarshal(bytes.Join(j.keptLocked(run.ID, rec.Lists), nil), &lists) == nil {
+	if err := json.Unmarshal(bytes.Join(j.keptLocked(run.ID, rec.Lists), nil), &lists); err == nil {
 		run.Plan.RPO = lists.RPO
 		run.Plan.Groups = lists.Groups
 		run.Unsealed = lists.Unsealed

@@ -52,7 +52,9 @@ type Runner struct {
 // must have a step for each action. A failed step ends the run, and a partly done one does not. The error is that of the step,
 // or says that the run was taken over or interrupted. The returned run shows the progress in every case.
 func (r *Runner) Run(ctx context.Context, h *Hold, run model.FailoverRun, actions []Action) (model.FailoverRun, error) {
-	run.State, run.Host, run.Ended = model.RunRunning, Host(), time.Time{}
+	run.State = model.RunRunning
+	run.Host = Host()
+	run.Ended = time.Time{}
 	repeatRest := false // later steps build on earlier ones, so they run again after any step that does
 	partly := false
 	for _, a := range actions {
@@ -91,7 +93,8 @@ func (r *Runner) runStep(ctx context.Context, h *Hold, run *model.FailoverRun, s
 	failpoint.Pass("failover_" + a.Name)
 	res, err := a.Do(ctx, run)
 	failpoint.Pass("failover_after_" + a.Name)
-	s.Ended, s.Detail = time.Now(), res.Detail
+	s.Ended = time.Now()
+	s.Detail = res.Detail
 	switch {
 	case errors.Is(err, ErrNotBegun) && before == model.RunWaiting:
 		s.State = before
@@ -102,7 +105,8 @@ func (r *Runner) runStep(ctx context.Context, h *Hold, run *model.FailoverRun, s
 	case err != nil:
 		s.State, s.Detail = model.RunFailed, err.Error()
 		if ctx.Err() != nil {
-			s.State, err = model.RunInterrupted, fmt.Errorf("step %s: %w", a.Name, context.Cause(ctx))
+			s.State = model.RunInterrupted
+			err = fmt.Errorf("step %s: %w", a.Name, context.Cause(ctx))
 		} else {
 			err = fmt.Errorf("step %s: %w", a.Name, err)
 		}
@@ -173,7 +177,8 @@ func (r *Runner) Abort(ctx context.Context, h *Hold, run model.FailoverRun, acti
 			return run, err
 		}
 	}
-	run.State, run.Ended = model.RunAborted, time.Now()
+	run.State = model.RunAborted
+	run.Ended = time.Now()
 	for i, s := range run.Plan.Steps {
 		if s.State == model.RunRunning { // the step's process died or lost the lease, and the step has no Undo
 			run.Plan.Steps[i].State = model.RunAborted

@@ -27,7 +27,11 @@ type Known struct {
 // FromNode builds the same observed state as [Standby.Look] from a running node's memory. It does no I/O.
 func (s *Standby) FromNode(k Known) Picture {
 	p := s.storedState(nil)
-	p.Running, p.Source, p.Target, p.Groups, p.Lacks = true, k.Source, k.Target, k.Groups.Lasting().Rows, k.Lacks
+	p.Running = true
+	p.Source = k.Source
+	p.Target = k.Target
+	p.Groups = k.Groups.Lasting().Rows
+	p.Lacks = k.Lacks
 	p.Promotes = make(map[drift.Kind]drift.Outcome, len(k.Outcomes))
 	for kind, out := range k.Outcomes {
 		if k.Source != nil && (out.Condition == drift.Unreachable || out.Condition == drift.Partly) {
@@ -45,7 +49,9 @@ func (s *Standby) FromNode(k Known) Picture {
 		l := Lane{Lane: st.Lane, Part: kafka.Part{Topic: st.DstTopic, Partition: st.Partition}, Led: true, Seen: sightingOf(&st, old, k.Source == nil, p.At),
 			TargetStart: k.TargetStarts[st.Lane], Expires: s.Expires != nil && s.Expires(st.Topic), Moved: moved[st.Topic]}
 		l.Seen.At = cmp.Or(l.Seen.Told, p.At)
-		l.Readable, l.Lag, l.AsOf = l.Seen.End, l.Seen.lagAt(l.Seen.At), l.Seen.At
+		l.Readable = l.Seen.End
+		l.Lag = l.Seen.lagAt(l.Seen.At)
+		l.AsOf = l.Seen.At
 		l.State, l.Found = s.View.Lane(st.Lane)
 		if l.Found {
 			l.State.Cursor.Src = max(l.State.Cursor.Src, st.Cursor.Src) // the stored cursor is up to a second old

@@ -93,7 +93,9 @@ func (j *job) awaitCleanEnds(ctx context.Context, since time.Time) {
 // sealRetryFor has passed, and lists the unsealed ones in run.Unsealed.
 func (j *job) writeSeals(ctx context.Context, run *model.FailoverRun, t model.Term, todo []replicator.Shutting) (Result, error) {
 	sealer := term.NewSealer(j.Dst, j.Link.Name, term.Options{Logger: j.Log, Way: j.observed.Way, Timeout: sealAttemptTimeout})
-	began, lanes, last := time.Now(), slices.Clone(todo), map[kafka.Part]term.Outcome{}
+	began := time.Now()
+	lanes := slices.Clone(todo)
+	last := map[kafka.Part]term.Outcome{}
 	wait := waiting.Begin(ctx, "the seals on cluster "+j.Dst.Name(), j.Dst.TopicsCause(topicsOf(todo)...))
 	defer wait.End(ctx)
 	for backoff := (pause.Backoff{First: sealBackoff, Max: sealBackoffMax}); ; {
@@ -212,7 +214,8 @@ func (j *job) observeAfterSettle(ctx context.Context, run *model.FailoverRun) Pi
 	}
 	if !j.opts.Planned && p.Source == nil {
 		p.At = time.Now()
-		j.applySourceEnds(ctx, &p, j.listSourceEnds(ctx, &p, sourceParts(p.Lanes)))
+		ends := j.listSourceEnds(ctx, &p, sourceParts(p.Lanes))
+		j.applySourceEnds(ctx, &p, ends)
 	}
 	return p
 }
@@ -235,9 +238,11 @@ func (j *job) endLanes(ctx context.Context, run *model.FailoverRun) (Result, err
 			i := slices.IndexFunc(seals, func(x offsetsync.Seal) bool { return x.Confirmed && x.Term.Owner == owner })
 			switch {
 			case i >= 0:
-				todo, t = append(todo, replicator.Ending{Shutting: s, End: seals[i].Marker + 1}), seals[i].Term
+				todo = append(todo, replicator.Ending{Shutting: s, End: seals[i].Marker + 1})
+				t = seals[i].Term
 			case len(seals) > 0 && (j.observed.Way == term.WayNone || seals[len(seals)-1].Way == string(term.WayNone)):
-				todo, t = append(todo, replicator.Ending{Shutting: s, End: -1}), seals[len(seals)-1].Term
+				todo = append(todo, replicator.Ending{Shutting: s, End: -1})
+				t = seals[len(seals)-1].Term
 			default:
 				unsealed++
 			}

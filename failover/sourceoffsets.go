@@ -221,7 +221,9 @@ func sightingOf(l *model.LaneStatus, old Sighting, reachable bool, now time.Time
 	if !l.Told.IsZero() && now.Sub(l.Told) > time.Second {
 		s.Told = l.Told.UTC().Truncate(time.Second)
 	}
-	if old.Topic != "" && (l.Readable < 0 || l.Readable == old.End && (!reachable || l.State != model.StateCopying)) {
+	fetching := reachable && l.State == model.StateCopying
+	staleEnd := l.Readable < 0 || l.Readable == old.End && !fetching
+	if old.Topic != "" && staleEnd {
 		s.End = old.End
 		s.Lag = old.Lag
 		s.Told = old.At
@@ -229,7 +231,10 @@ func sightingOf(l *model.LaneStatus, old Sighting, reachable bool, now time.Time
 		s.Bytes = cmp.Or(s.Bytes, old.Bytes)
 	}
 	if l.State != model.StateCopying {
-		s.State, s.Reason, s.Since, s.AtSource = l.State, l.Reason, l.Since.UTC().Truncate(time.Second), l.AtSource
+		s.State = l.State
+		s.Reason = l.Reason
+		s.Since = l.Since.UTC().Truncate(time.Second)
+		s.AtSource = l.AtSource
 		s.SkipTo = l.SkipTo
 	}
 	return s

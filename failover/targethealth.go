@@ -120,7 +120,9 @@ func (s *Standby) checkTargetOnce(ctx context.Context, topics []string) TargetHe
 	})
 	h := TargetHealth{Faults: b.faults(degraded, s.minISRs(ctx, b, degraded))}
 	h.Faults = s.checkTransactionCoordinator(ctx, b, h.Faults, meta.Topics[transactionsTopic].Err)
-	h.NoController = h.OK() && s.Dst.LacksController(ctx, b.responding())
+	if h.OK() {
+		h.NoController = s.Dst.LacksController(ctx, b.responding())
+	}
 	return h
 }
 

@@ -31,7 +31,8 @@ func (j *Journal) unfinished() []model.FailoverRun {
 			continue
 		}
 		if r, ok := j.runLocked(h.Run); ok {
-			runs, seen[h.Run] = append(runs, r), true
+			runs = append(runs, r)
+			seen[h.Run] = true
 		}
 	}
 	slices.Reverse(runs)

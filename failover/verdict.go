@@ -70,7 +70,8 @@ func (v *verdict) add(e draft, item string) {
 	key := string(e.kind.Level) + "\x00" + e.kind.Name + "\x00" + e.key
 	i, ok := v.index[key]
 	if !ok {
-		i, v.index[key] = len(v.found), len(v.found)
+		i = len(v.found)
+		v.index[key] = len(v.found)
 		v.found = append(v.found, e)
 	}
 	if items := v.found[i].items; item != "" && (len(items) == 0 || items[len(items)-1] != item) {

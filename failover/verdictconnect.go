@@ -45,7 +45,8 @@ func (s *Standby) findConnectOffsets(ctx context.Context, o model.FailoverOption
 		return m.Leader < 0 // a leaderless partition has a finding of its own
 	})
 	mirrors, err := connect.OffsetsTopics(ctx, s.Dst, led)
-	c, selects := connectOffsets{topics: make(map[string][]kafka.Part), err: cmp.Or(listErr, err)}, selector(s.Link)
+	c := connectOffsets{topics: make(map[string][]kafka.Part), err: cmp.Or(listErr, err)}
+	selects := selector(s.Link)
 	for id, part := range lanes {
 		if slices.Contains(mirrors, part.Topic) {
 			c.topics[id.Topic] = append(c.topics[id.Topic], part)
@@ -92,7 +93,8 @@ func (c connectOffsets) findings(p *Picture, o model.FailoverOptions, writtenSin
 	}
 	known, rewind := "", "rewind the source connectors after the failover"
 	if !complete.IsZero() {
-		known, rewind = "; the other topics are complete up to about "+timeText(complete), rewind+" to offsets from before that time"
+		known = "; the other topics are complete up to about " + timeText(complete)
+		rewind += " to offsets from before that time"
 	}
 	if p.Source == nil {
 		rewind = "use --planned, or " + rewind

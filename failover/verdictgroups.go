@@ -123,7 +123,8 @@ func (v *verdict) groupOffsets(lanes map[checkpoint.Key]*Lane) []groupOffset {
 			i, planned := at[id{name, s.key()}]
 			switch {
 			case !planned:
-				i, all = len(all), append(all, v.unplannedOffset(name, s))
+				i = len(all)
+				all = append(all, v.unplannedOffset(name, s))
 			case all[i].state == checkpoint.StateSuspectSource:
 				continue // a suspect offset has its own finding
 			case !overwritten(all[i].state) && (v.linkRunning() || v.Source != nil):
@@ -168,7 +169,9 @@ func (v *verdict) unplannedOffset(group string, s SourceOffset) groupOffset {
 	o.unknown = v.Running // a node reads from the target only the groups of its last pass
 	switch err := cmp.Or(v.TargetGroups.Failed[group], onTarget.Unstable[key]); {
 	case err != nil:
-		o.state, o.unknown, o.detail = checkpoint.StateTargetUnreadable, true, err.Error() // the offset on the target may be ahead
+		o.state = checkpoint.StateTargetUnreadable // the offset on the target may be ahead
+		o.unknown = true
+		o.detail = err.Error()
 	case exists && !onTarget.Idle() && s.State != checkpoint.StateTypeConflict:
 		o.state = checkpoint.StateActiveOnTarget
 	case o.state != checkpoint.StateActiveOnTarget && (o.state != "" || v.linkRunning()):
@@ -231,7 +234,8 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 		if o.target < 0 && unsynced == nil {
 			unsynced = o
 		}
-		if skips += o.skips; o.skips > 0 && skipping == nil {
+		skips += o.skips
+		if o.skips > 0 && skipping == nil {
 			skipping = o
 		}
 		if l == nil {
@@ -248,7 +252,8 @@ func (v *verdict) checkGroup(offsets []groupOffset, lanes map[checkpoint.Key]*La
 			v.add(draft{kind: finding.GroupBeforeStart, key: "as source", noun: "group", text: "that the target deleted while it was the source"},
 				fmt.Sprintf("%s skips %s", name, phrase.Count(int(h.to-max(o.source, h.from)), "offset")))
 		case h.deleted:
-			deleted, deletedIn = deleted+h.to-max(o.source, h.from), l
+			deleted += h.to - max(o.source, h.from)
+			deletedIn = l
 		default:
 			uncopied += h.to - max(o.source, h.from)
 		}

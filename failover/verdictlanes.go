@@ -68,7 +68,8 @@ func (v *verdict) checkState(l *Lane, recent bool) bool {
 		if pause, ok := v.PauseOf(l.Topic); ok {
 			e.remedy = pause.Advice(v.link)
 			if v.options.Planned {
-				e.kind.Level, e.text = model.LevelUnsafe, e.text+", and a planned failover would wait for them with the producers stopped"
+				e.kind.Level = model.LevelUnsafe
+				e.text += ", and a planned failover would wait for them with the producers stopped"
 			}
 		}
 		v.add(e, l.name())
@@ -98,10 +99,13 @@ func (v *verdict) checkStalled(l *Lane) {
 	e := draft{kind: finding.LaneStalled, key: string(s.State) + string(s.Reason), noun: "lane", remedy: l.Advice(),
 		text: strings.TrimSuffix("still "+string(s.State)+sinceText(l)+": "+string(s.Reason), ": ")}
 	if s.AtSource {
-		e.key, e.text = e.key+"source", e.text+" on the source"
+		e.key += "source"
+		e.text += " on the source"
 	}
-	if s.AtSource || v.Source != nil || !causesLag(s.Reason) && s.State == model.StateRetrying || s.Reason == model.ReasonThrottled {
-		e.kind.Level = model.LevelWarning // with another reason, a lane that is behind is lane_blocked
+	sourceFails := s.AtSource || v.Source != nil
+	blocked := !causesLag(s.Reason) && s.State == model.StateRetrying // checkState reports lane_blocked if the lane is behind
+	if sourceFails || blocked || s.Reason == model.ReasonThrottled {
+		e.kind.Level = model.LevelWarning
 	}
 	v.add(e, l.name())
 }
@@ -164,12 +168,15 @@ func (v *verdict) checkLogStart(l *Lane) {
 		e.remedy = nil
 		e.text = "deleted on the target while it was the source, and still on the source"
 	case h.deleted && l.Expires:
-		e.kind, e.remedy = finding.RecordsExpired, nil
+		e.kind = finding.RecordsExpired
+		e.remedy = nil
 		e.text = "deleted from a mirror that has a retention of its own, and still on the source"
 	case h.deleted:
-		e.kind, e.text = finding.RecordsDeleted, "deleted from the mirror and still on the source"
+		e.kind = finding.RecordsDeleted
+		e.text = "deleted from the mirror and still on the source"
 	default:
-		e.kind, e.remedy = finding.StartedLater, nil
+		e.kind = finding.StartedLater
+		e.remedy = nil
 		e.text = "on the source and never copied: the lane started at a later offset"
 	}
 	v.add(e, rangeText(l, h.from, h.to))
@@ -221,17 +228,21 @@ func (v *verdict) checkGaps(l *Lane) {
 		e := draft{kind: finding.Gap, key: word, noun: "lane", remedy: model.GapAdvice(g)}
 		switch word {
 		case "skipped", "rebuilt", model.GapAdopted:
-			e.kind.Level, e.text = model.LevelNote, "not copied by an operator's choice ("+word+"): consumers on the target do not get these records"
+			e.kind.Level = model.LevelNote
+			e.text = "not copied by an operator's choice (" + word + "): consumers on the target do not get these records"
 		case "recreated":
-			e.kind.Level, e.text = model.LevelNote, "continued with a recreated source topic by an operator's choice: the mirror also holds the old topic's records"
+			e.kind.Level = model.LevelNote
+			e.text = "continued with a recreated source topic by an operator's choice: the mirror also holds the old topic's records"
 		case model.NoteMissing:
-			e.text, e.remedy = "missing in the adopted copy, and since deleted on the source", nil
+			e.text = "missing in the adopted copy, and since deleted on the source"
+			e.remedy = nil
 		case "retention":
 			e.text = "deleted on the source before lockstep read them (retention)"
 		case string(model.ReasonSourceTruncated):
 			e.text = "lost on the source after they were copied (source_truncated): the mirror still holds these records"
 			if g.Restored {
-				e.key, e.text = "restored", model.GapRestoredText+" (source_truncated): the mirror still holds these records"
+				e.key = "restored"
+				e.text = model.GapRestoredText + " (source_truncated): the mirror still holds these records"
 			}
 		case model.GapTombstones:
 			e.text = "compacted on the source before lockstep read them (" + word + "): keys that were deleted there may still exist on the mirror"

@@ -44,7 +44,8 @@ func (v *verdict) checkPromotion() {
 func (v *verdict) checkReplicas(i drift.Item) {
 	e := draft{kind: finding.ReplicasMissing, key: i.Why, noun: "topic", text: "with " + i.Why + " can survive fewer broker failures", remedy: model.AdviceOf(i.Remedy, i.Advice)}
 	if i.State != drift.Missing {
-		e.kind, e.text = finding.ReplicasLimited, "cannot have as many replicas as on the source: "+i.Why
+		e.kind = finding.ReplicasLimited
+		e.text = "cannot have as many replicas as on the source: " + i.Why
 	}
 	if i.Effect != "" {
 		v.add(e, cmp.Or(i.Topic, i.DstTopic))

@@ -43,7 +43,9 @@ func (s *Standby) quotaFindings(ctx context.Context, lanes []Lane, quotas []read
 	named := make(map[string]bool) // a synced quota is on both clusters
 	for _, q := range quotas {
 		if size := float64(largest + responseOverhead); largest > 0 && q.Readable() < size && !named[q.Entity] {
-			names, needed, named[q.Entity] = append(names, q.String()), max(needed, math.Ceil(size/q.Window)), true
+			names = append(names, q.String())
+			needed = max(needed, math.Ceil(size/q.Window))
+			named[q.Entity] = true
 		}
 	}
 	if len(names) == 0 {

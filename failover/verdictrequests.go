@@ -16,7 +16,8 @@ func (v *verdict) checkRequests() {
 	for _, l := range v.Lacks {
 		switch {
 		case l.Key == kmsg.WriteTxnMarkers:
-			if markersOffered = false; l.NoSeal() || v.Way == term.WayNone {
+			markersOffered = false
+			if l.NoSeal() || v.Way == term.WayNone {
 				l.Without = kafka.WithoutSeal
 				v.add(draft{kind: finding.NoSeal.At(model.LevelWarning), text: l.String(),
 					remedy: model.Say("before a failover, make sure that no lockstep process of this link is frozen or cut off from the target")}, "")

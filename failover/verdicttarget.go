@@ -35,9 +35,13 @@ func (v *verdict) checkTarget() {
 		switch {
 		case f.NoLeader && f.Role == RoleMirror:
 			v.leaderless[f.Name] = true
-			e.kind, e.text, e.remedy = finding.NoLeader, unsealedText+": "+f.Cause, v.unsealedRemedy()
+			e.kind = finding.NoLeader
+			e.text = unsealedText + ": " + f.Cause
+			e.remedy = v.unsealedRemedy()
 		case f.NoLeader:
-			e.kind, e.text, e.remedy = finding.NoLeader, "without a leader on the target: "+f.Cause, again.Prefixed("start the target's broker; ")
+			e.kind = finding.NoLeader
+			e.text = "without a leader on the target: " + f.Cause
+			e.remedy = again.Prefixed("start the target's broker; ")
 		}
 		v.add(e, f.Name)
 	}

@@ -50,7 +50,8 @@ func (v *verdict) addExcludedTopic(name string, stale bool) {
 	}
 	e := draft{kind: finding.TopicExcluded, key: why, noun: "topic", text: "not copied: " + why}
 	if stale {
-		e.key, e.text = "stale", "no longer selected by the configuration: the mirror lacks everything written since"
+		e.key = "stale"
+		e.text = "no longer selected by the configuration: the mirror lacks everything written since"
 	}
 	v.add(e, name)
 }

@@ -51,7 +51,8 @@ func (v *verdict) checkMismatch(l *Lane, m verify.Mismatch) {
 func (v *verdict) checkForeign(l *Lane, f model.Foreign) {
 	e := draft{kind: finding.ForeignRecords.At(model.LevelWarning), noun: "lane", text: "written by another producer: consumers on the target get records that are not from the source"}
 	if v.Source == nil {
-		e.kind.Level, e.remedy = model.LevelUnsafe, model.CmdVerify.With(v.link).In("stop that producer, then ", " names the choices").And(v.forceAdvice("or "))
+		e.kind.Level = model.LevelUnsafe
+		e.remedy = model.CmdVerify.With(v.link).In("stop that producer, then ", " names the choices").And(v.forceAdvice("or "))
 	}
 	v.add(e, fmt.Sprintf("%s (%s from target offset %d on)", l.name(), phrase.GroupedCount(f.Records, "record"), f.From))
 }

@@ -43,7 +43,8 @@ func (s Sighting) waited(src int64, at time.Time, timestamp func() time.Time) fl
 	least, most := 0.0, -1.0
 	switch sinceSeen := max(0, at.Sub(s.At).Seconds()); {
 	case s.End > src:
-		if least, most = s.Lag+sinceSeen, s.lagAt(at); !s.AtLeast || most < 0 {
+		least, most = s.Lag+sinceSeen, s.lagAt(at)
+		if !s.AtLeast || most < 0 {
 			return most
 		}
 	case s.End >= 0 && !s.At.IsZero():

@@ -70,7 +70,8 @@ func (w *Watch) Look(ctx context.Context, stop offsetsync.Stop) (*Intruder, erro
 		}
 		from, known := w.firstEnds[p]
 		if !known {
-			from, w.firstEnds[p] = end.Offset, end.Offset
+			from = end.Offset
+			w.firstEnds[p] = end.Offset
 		}
 		if at, ok := since[p]; ok {
 			from = min(from, at)

@@ -34,7 +34,9 @@ func (d *drill) checkTranslation(ctx context.Context, f *findings) (string, erro
 	}
 	began := time.Now()
 	translatable, n := translate(ps, d.lanes, f)
-	d.translateTime, d.offsets, d.groupCount = time.Since(began), translatable, len(byGroup(ps))
+	d.translateTime = time.Since(began)
+	d.offsets = translatable
+	d.groupCount = len(byGroup(ps))
 	text := fmt.Sprintf("%s of %s: %d exact", phrase.Count(len(ps), "committed offset"), phrase.Count(d.groupCount, "group"), n.exact)
 	for _, more := range []struct {
 		n    int
@@ -87,7 +89,9 @@ func (d *drill) checkRecords(ctx context.Context, f *findings) (string, error) {
 			f.add(NotRun, p.group, p.String(), err.Error())
 			continue
 		}
-		compared, equal, bytesRead = compared+1, equal+a.equal, bytesRead+a.bytes
+		compared++
+		equal += a.equal
+		bytesRead += a.bytes
 		if len(a.differences) > 0 {
 			f.add(Failed, p.group, p.String(), fmt.Sprintf("at source offset %d: %s", p.src, strings.Join(a.differences, "; ")))
 		}
@@ -117,7 +121,8 @@ func (d *drill) compare(ctx context.Context, p groupOffset) (a comparison, err e
 			return a, err
 		}
 		latest.bytes += a.bytes
-		if a = latest; len(a.differences) == 0 {
+		a = latest
+		if len(a.differences) == 0 {
 			break
 		}
 	}

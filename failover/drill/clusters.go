@@ -255,7 +255,8 @@ func (s *Sides) Lane(ctx context.Context, k checkpoint.Key) (Lane, error) {
 		return Lane{}, wrapLane(k, err)
 	}
 	l := s.trimmedLanes(ctx, map[checkpoint.Key]offsetsync.LaneState{k: st})[k]
-	l.Compacted, l.Rules = s.isCompacted(ctx, k.Topic, l.DstTopic), s.Rules
+	l.Compacted = s.isCompacted(ctx, k.Topic, l.DstTopic)
+	l.Rules = s.Rules
 	return l, l.Fault
 }
 

@@ -39,7 +39,8 @@ func (d *drill) checkGroups(ctx context.Context, f *findings) (string, error) {
 	})
 	total := 0
 	for i := range chosen {
-		*f, total = append(*f, found[i]...), total+read[i]
+		*f = append(*f, found[i]...)
+		total += read[i]
 	}
 	text := fmt.Sprintf("copies of %d of %s started at the expected record, in %s", len(chosen), phrase.Count(len(groups), "group"), phrase.Count(total, "partition"))
 	if len(chosen) < len(groups) {
@@ -89,7 +90,9 @@ func (d *drill) consumeWithCopy(ctx context.Context, ps []groupOffset, f *findin
 		l := d.lanes[p.Key]
 		k := checkpoint.Key{Topic: l.DstTopic, Partition: p.Partition}
 		b, ok := startOffsetsOf(l, p)
-		if from[k], starts[k] = b.dst, b; ok {
+		from[k] = b.dst
+		starts[k] = b
+		if ok {
 			want = append(want, k)
 		}
 	}

@@ -147,8 +147,10 @@ func (d *drill) checkPromotion(ctx context.Context, f *findings) (string, error)
 	}
 	text := "a promotion changes nothing"
 	for n, kind := range slices.Sorted(maps.Keys(changes)) {
-		if text += fmt.Sprintf(", %d %s", changes[kind], kind); n == 0 {
+		if n == 0 {
 			text = fmt.Sprintf("a promotion writes %d %s", changes[kind], kind)
+		} else {
+			text += fmt.Sprintf(", %d %s", changes[kind], kind)
 		}
 	}
 	return text, nil

@@ -137,7 +137,8 @@ func byGroup(ps []groupOffset) (out [][]groupOffset) {
 		for n < len(ps) && ps[n].group == ps[0].group {
 			n++
 		}
-		out, ps = append(out, slices.Clone(ps[:n])), ps[n:]
+		out = append(out, slices.Clone(ps[:n]))
+		ps = ps[n:]
 	}
 	return out
 }

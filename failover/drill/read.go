@@ -33,8 +33,12 @@ func (s *Sides) Read(ctx context.Context, side Side, k checkpoint.Key, from, at 
 		began := time.Now()
 		records, next, err := log.Poll(ctx, w.Next)
 		w.Records = append(w.Records, records...)
-		if err != nil || w.endAtNth(at, n) || next == w.Next {
+		if err != nil {
 			return w, err
+		}
+		complete := w.endAtNth(at, n)
+		if complete || next == w.Next {
+			return w, nil
 		}
 		w.Next = next
 		pause.For(ctx, time.Since(began))
@@ -48,7 +52,8 @@ func (w *Window) endAtNth(at int64, n int) bool {
 		if r.Offset < at {
 			continue
 		}
-		if n--; n == 0 {
+		n--
+		if n == 0 {
 			w.Records, w.Next = w.Records[:i+1], r.Offset+1
 			return true
 		}

@@ -146,7 +146,10 @@ func (f findings) check(name, detail string) Check {
 	})
 	shown := all[:min(len(all), maxFindings)]
 	for _, x := range shown {
-		x.Group, x.Place, x.Detail, x.Remedy = truncate(x.Group), truncate(x.Place), truncate(x.Detail), truncate(x.Remedy)
+		x.Group = truncate(x.Group)
+		x.Place = truncate(x.Place)
+		x.Detail = truncate(x.Detail)
+		x.Remedy = truncate(x.Remedy)
 		c.Findings = append(c.Findings, x)
 	}
 	c.More = len(all) - len(shown)
@@ -157,7 +160,8 @@ func (f findings) check(name, detail string) Check {
 func truncate(text string) string {
 	size := 0
 	for i, r := range text {
-		if size += utf8.RuneLen(r); !strconv.IsPrint(r) || strings.ContainsRune("<>&\u2028\u2029\ufffd", r) {
+		size += utf8.RuneLen(r)
+		if !strconv.IsPrint(r) || strings.ContainsRune("<>&\u2028\u2029\ufffd", r) {
 			size += 6
 		}
 		if size > maxText {

@@ -18,7 +18,8 @@ func (l Lane) asCopied(ctx context.Context, topic string, src Window) (Window, e
 	}
 	t, known := l.Rules.Matching(topic, fingerprint)
 	originals := src.Records
-	src.Records, src.incomparable = nil, make(map[int64]bool)
+	src.Records = nil
+	src.incomparable = make(map[int64]bool)
 	for _, r := range originals {
 		if !known || r.Offset < from {
 			src.incomparable[r.Offset] = true

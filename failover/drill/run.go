@@ -123,7 +123,8 @@ func Run(ctx context.Context, observer Observer, trials Trials, o Options) (Repo
 }
 
 func newDrill(observer Observer, trials Trials, o Options, now time.Time) *drill {
-	o.Positions, o.Groups = cmp.Or(o.Positions, defaultPositions), cmp.Or(o.Groups, defaultGroups)
+	o.Positions = cmp.Or(o.Positions, defaultPositions)
+	o.Groups = cmp.Or(o.Groups, defaultGroups)
 	o.Seed = cmp.Or(o.Seed, rand.Uint32(), 1)
 	if o.Progress == nil {
 		o.Progress = func(string) {}

@@ -59,7 +59,8 @@ func (d *drill) checkSeal(ctx context.Context, f *findings) (string, error) {
 	s, err := d.trials.Seal(ctx, d.scratchTopic())
 	switch {
 	case errors.Is(err, ErrNoSeal):
-		d.sealed, d.noSeal = s, true
+		d.sealed = s
+		d.noSeal = true
 		f.add(Warning, "", "", err.Error())
 		return "after a failover a stale process could still write to the target", nil
 	case err != nil && resultOf(err) == NotRun:
@@ -97,17 +98,20 @@ func (d *drill) cleanup(ctx context.Context, f *findings) (string, error) {
 			groups = append(groups, name)
 		}
 	}
-	own, leftovers, undeleted := len(d.created), 0, 0
+	own := len(d.created)
+	var leftovers, undeleted int
 	listedTopics, listedGroups, err := d.trials.Names(ctx)
 	now := time.Now()
 	for _, t := range listedTopics {
 		if isLeftover(t, now) {
-			topics, leftovers = append(topics, t), leftovers+1
+			topics = append(topics, t)
+			leftovers++
 		}
 	}
 	for _, g := range listedGroups {
 		if isLeftover(g, now) {
-			groups, leftovers = append(groups, g), leftovers+1
+			groups = append(groups, g)
+			leftovers++
 		}
 	}
 	for name, err := range d.trials.Remove(ctx, topics, groups) {

@@ -30,7 +30,8 @@ func (s *Sides) Consume(ctx context.Context, group string, from map[checkpoint.K
 	}
 	offsets, topics := make(map[checkpoint.Key]checkpoint.Committed, len(from)), make(map[string]bool)
 	for k, o := range from {
-		offsets[k], topics[k.Topic] = checkpoint.Committed{Offset: o, LeaderEpoch: -1}, true
+		offsets[k] = checkpoint.Committed{Offset: o, LeaderEpoch: -1}
+		topics[k.Topic] = true
 	}
 	began := time.Now()
 	refused, err := checkpoint.Commit(ctx, s.Target, group, offsets)
