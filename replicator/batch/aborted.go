@@ -10,8 +10,8 @@ import (
 // Aborted tells committed from aborted data in one partition's part of one fetch answer. The broker's list names
 // producer and first offset of each aborted transaction; its end is the producer's next marker.
 type Aborted struct {
-	waiting []kmsg.FetchResponseTopicPartitionAbortedTransaction // by first offset
-	open    map[int64]struct{}                                   // producers inside of an aborted transaction
+	upcoming []kmsg.FetchResponseTopicPartitionAbortedTransaction // by first offset
+	open     map[int64]struct{}                                   // producers inside of an aborted transaction
 }
 
 // NewAborted takes the list of one answer. The order of the list does not matter: Redpanda's is not sorted. An
@@ -20,11 +20,11 @@ func NewAborted(txns []kmsg.FetchResponseTopicPartitionAbortedTransaction) *Abor
 	if len(txns) == 0 {
 		return new(Aborted)
 	}
-	waiting := slices.Clone(txns)
-	slices.SortStableFunc(waiting, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
+	upcoming := slices.Clone(txns)
+	slices.SortStableFunc(upcoming, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
 		return cmp.Compare(a.FirstOffset, b.FirstOffset)
 	})
-	return &Aborted{waiting: waiting, open: make(map[int64]struct{})}
+	return &Aborted{upcoming: upcoming, open: make(map[int64]struct{})}
 }
 
 // Keep reports whether batch b with header h holds data to copy. It must see all batches of the answer in their
@@ -37,9 +37,9 @@ func (a *Aborted) Keep(h Header, b []byte) bool {
 	if h.Magic < 2 {
 		return true
 	}
-	for len(a.waiting) > 0 && a.waiting[0].FirstOffset <= h.LastOffset() {
-		a.open[a.waiting[0].ProducerID] = struct{}{}
-		a.waiting = a.waiting[1:]
+	for len(a.upcoming) > 0 && a.upcoming[0].FirstOffset <= h.LastOffset() {
+		a.open[a.upcoming[0].ProducerID] = struct{}{}
+		a.upcoming = a.upcoming[1:]
 	}
 	_, aborted := a.open[h.PID]
 	if !h.Control() && !(aborted && h.Transactional()) {

@@ -17,19 +17,19 @@ var ErrTooBig = errors.New("batch decompresses to more than the limit")
 // Codecs decompresses and compresses with franz-go's codecs. It is safe for use by many goroutines, and holds
 // nothing that must be closed.
 type Codecs struct {
-	inflater    kgo.Decompressor
-	maxInflated int
-	fast        [CodecZstd + 1]kgo.Compressor // nil for CodecNone
-	best        [CodecZstd + 1]kgo.Compressor // slower, for a record that does not fit otherwise
-	merging     [CodecZstd + 1]kgo.Compressor // as fast, but zstd at its fastest level
-	scratch     sync.Pool                     // of *scratch
+	decompressor    kgo.Decompressor
+	maxDecompressed int
+	fast            [CodecZstd + 1]kgo.Compressor // nil for CodecNone
+	best            [CodecZstd + 1]kgo.Compressor // slower, for a record that does not fit otherwise
+	merging         [CodecZstd + 1]kgo.Compressor // as fast, but zstd at its fastest level
+	scratch         sync.Pool                     // of *scratch
 }
 
 // scratch is the working memory of one Encode or Merge.
 type scratch struct {
-	raw      []byte
-	out      bytes.Buffer
-	inflated []byte // the records of the batch that a merge is reading
+	raw          []byte
+	out          bytes.Buffer
+	decompressed []byte // the records of the batch that a merge is reading
 }
 
 // MaxDecompressed is the copy's limit for one batch. Whatever reads copied records uses it too, so that it can decode them all.
@@ -39,11 +39,11 @@ const MaxDecompressed = 1 << 30
 // from more, so that what was written can be read again. zstd asks for a window that the producer's level decides,
 // 128 MiB for the highest, however small the batch is: with a lower limit such batches are not decoded.
 func NewCodecs(maxDecompressed int32) (*Codecs, error) {
-	inflater, err := cappedDecompressor(int(maxDecompressed))
+	decompressor, err := cappedDecompressor(int(maxDecompressed))
 	if err != nil {
 		return nil, err
 	}
-	c := &Codecs{inflater: inflater, maxInflated: int(maxDecompressed)}
+	c := &Codecs{decompressor: decompressor, maxDecompressed: int(maxDecompressed)}
 	c.scratch.New = func() any { return new(scratch) }
 	// The levels are those of the libraries behind kgo: gzip.BestCompression, lz4.Level9 and
 	// zstd.SpeedBetterCompression, as zstd's best keeps tables of 34 MB. Snappy has none.
@@ -83,9 +83,9 @@ func cappedDecompressor(limit int) (kgo.Decompressor, error) {
 	return d, nil
 }
 
-// inflate returns the decompressed form of src. Without compression that is src itself, else fresh memory. With a
+// decompress returns the decompressed form of src. Without compression that is src itself, else fresh memory. With a
 // scratch it may be that one's memory, which is valid until the scratch is used again.
-func (c *Codecs) inflate(h Header, src []byte, s *scratch) ([]byte, error) {
+func (c *Codecs) decompress(h Header, src []byte, s *scratch) ([]byte, error) {
 	codec := h.Codec()
 	if codec == CodecNone {
 		return src, nil
@@ -95,15 +95,15 @@ func (c *Codecs) inflate(h Header, src []byte, s *scratch) ([]byte, error) {
 	}
 	if s != nil && codec == CodecLZ4 {
 		var ok bool
-		s.inflated, ok = inflateLZ4(s.inflated, src, c.maxInflated)
+		s.decompressed, ok = decompressLZ4(s.decompressed, src, c.maxDecompressed)
 		if ok {
-			return s.inflated, nil
+			return s.decompressed, nil
 		}
 	}
-	out, err := c.inflater.Decompress(src, kgo.CompressionCodecType(codec))
+	out, err := c.decompressor.Decompress(src, kgo.CompressionCodecType(codec))
 	// A zstd window above the limit is refused before anything is known of the size.
 	if errors.Is(err, kgo.ErrMaxDecompress) || errors.Is(err, zstd.ErrWindowSizeExceeded) {
-		return nil, fmt.Errorf("decompress batch at offset %d: %w of %d bytes", h.BaseOffset, ErrTooBig, c.maxInflated)
+		return nil, fmt.Errorf("decompress batch at offset %d: %w of %d bytes", h.BaseOffset, ErrTooBig, c.maxDecompressed)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("decompress batch at offset %d: %w: %w", h.BaseOffset, ErrCorrupt, err)
@@ -111,14 +111,14 @@ func (c *Codecs) inflate(h Header, src []byte, s *scratch) ([]byte, error) {
 	return out, nil
 }
 
-// deflate compresses raw into s.out; the result is valid until s is used again. The codec is the one asked for, or
+// compress compresses raw into s.out; the result is valid until s is used again. The codec is the one asked for, or
 // there is an error: a target that cannot take it must be handled where that is known.
-func deflate(by kgo.Compressor, codec int8, s *scratch, raw []byte) ([]byte, error) {
+func compress(compressor kgo.Compressor, codec int8, s *scratch, raw []byte) ([]byte, error) {
 	if codec == CodecNone {
 		return raw, nil
 	}
 	s.out.Reset()
-	out, used := by.Compress(&s.out, raw)
+	out, used := compressor.Compress(&s.out, raw)
 	if used != kgo.CompressionCodecType(codec) {
 		return nil, fmt.Errorf("compress %d bytes: requested codec %d, got %d", len(raw), codec, used)
 	}

@@ -22,7 +22,7 @@ const minRecord = 7
 // held and b is not overwritten. Errors of fn end the call and are returned as they are; others wrap [ErrCorrupt],
 // [ErrTooBig] or [ErrControl]. fn may have been called before damage further on is found.
 func (c *Codecs) Decode(b []byte, fn func(Record) error) error {
-	h, body, err := c.open(b, nil)
+	h, body, err := c.verifiedBody(b, nil)
 	if err != nil {
 		return err
 	}
@@ -33,7 +33,7 @@ func (c *Codecs) Decode(b []byte, fn func(Record) error) error {
 func (c *Codecs) Visit(b []byte, fn func(Record) error) error {
 	s := c.scratch.Get().(*scratch)
 	defer c.scratch.Put(s)
-	h, body, err := c.open(b, s)
+	h, body, err := c.verifiedBody(b, s)
 	if err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (c *Codecs) Visit(b []byte, fn func(Record) error) error {
 // AppendRecords appends the records of b at source offsets from on to rs. It is Decode into a slice; on an error
 // rs is returned as it was.
 func (c *Codecs) AppendRecords(rs []Record, b []byte, from int64) ([]Record, error) {
-	h, body, err := c.open(b, nil)
+	h, body, err := c.verifiedBody(b, nil)
 	if err != nil {
 		return rs, err
 	}
@@ -60,9 +60,9 @@ func (c *Codecs) AppendRecords(rs []Record, b []byte, from int64) ([]Record, err
 	return grown, nil
 }
 
-// open verifies b and returns its header and decompressed body: records for magic 2, messages for a wrapper, the
+// verifiedBody verifies b and returns its header and decompressed body: records for magic 2, messages for a wrapper, the
 // bytes behind the message's header for a plain message. s is for inflate, and may be nil.
-func (c *Codecs) open(b []byte, s *scratch) (Header, []byte, error) {
+func (c *Codecs) verifiedBody(b []byte, s *scratch) (Header, []byte, error) {
 	h, err := Parse(b)
 	if err != nil {
 		return h, nil, err
@@ -74,18 +74,18 @@ func (c *Codecs) open(b []byte, s *scratch) (Header, []byte, error) {
 		return h, nil, fmt.Errorf("decode batch at offset %d: %w", h.BaseOffset, ErrControl)
 	}
 	if h.Codec() > CodecZstd || h.Magic < 2 && h.Codec() == CodecZstd {
-		return h, nil, decodef(h, "codec %d does not exist in format %d", h.Codec(), h.Magic)
+		return h, nil, decodeErrorf(h, "codec %d does not exist in format %d", h.Codec(), h.Magic)
 	}
-	packed, err := packedBody(h, b)
+	packed, err := compressedBody(h, b)
 	if err != nil || h.Count == 0 && len(packed) == 0 {
 		return h, nil, err // compaction leaves a producer's last batch without records
 	}
-	body, err := c.inflate(h, packed, s)
+	body, err := c.decompress(h, packed, s)
 	return h, body, err
 }
 
-// packedBody returns the part of b that may be compressed.
-func packedBody(h Header, b []byte) ([]byte, error) {
+// compressedBody returns the part of b that may be compressed.
+func compressedBody(h Header, b []byte) ([]byte, error) {
 	if h.Magic < 2 {
 		return messageBody(h, b)
 	}
@@ -110,10 +110,10 @@ func decodeRecords(h Header, body []byte, fn func(Record) error) error {
 	for i := range h.Count {
 		var rec Record
 		if !d.next(&rec) {
-			return decodef(h, "record %d of %d cannot be read", i+1, h.Count)
+			return decodeErrorf(h, "record %d of %d cannot be read", i+1, h.Count)
 		}
 		if rec.Offset <= last || rec.Offset > h.LastOffset() {
-			return decodef(h, "record %d of %d has offset %d after %d", i+1, h.Count, rec.Offset, last)
+			return decodeErrorf(h, "record %d of %d has offset %d after %d", i+1, h.Count, rec.Offset, last)
 		}
 		last = rec.Offset
 		if err := fn(rec); err != nil {
@@ -121,7 +121,7 @@ func decodeRecords(h Header, body []byte, fn func(Record) error) error {
 		}
 	}
 	if len(d.b) > 0 {
-		return decodef(h, "%d bytes follow the last of %d records", len(d.b), h.Count)
+		return decodeErrorf(h, "%d bytes follow the last of %d records", len(d.b), h.Count)
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func (d *recordDecoder) headers(body *reader) []RecordHeader {
 	return hs
 }
 
-// decodef says what is wrong inside of the batch with header h.
-func decodef(h Header, format string, args ...any) error {
+// decodeErrorf says what is wrong inside of the batch with header h.
+func decodeErrorf(h Header, format string, args ...any) error {
 	return fmt.Errorf("decode batch at offset %d: %w: %s", h.BaseOffset, ErrCorrupt, fmt.Sprintf(format, args...))
 }

@@ -51,11 +51,11 @@ func (c *Codecs) Encode(rs []Record, codec int8, maxBytes int32) ([]Built, error
 	}
 	s := c.scratch.Get().(*scratch)
 	defer c.scratch.Put(s)
-	e := encoder{codecs: c, codec: codec, limit: limit, rawLimit: min(c.maxInflated, maxRaw), scratch: s}
+	e := encoder{codecs: c, codec: codec, limit: limit, rawLimit: min(c.maxDecompressed, maxRaw), scratch: s}
 	if codec == CodecNone {
 		e.rawLimit = min(limit-HeaderSize, maxRaw)
 	}
-	return e.all(rs)
+	return e.encodeAll(rs)
 }
 
 func checkOrder(rs []Record) error {
@@ -79,9 +79,9 @@ type encoder struct {
 	scratch  *scratch
 }
 
-// all encodes as many records at a time as may fit. The size is only known after compression: when it is too large,
+// encodeAll encodes as many records at a time as may fit. The size is only known after compression: when it is too large,
 // the same records are tried again with fewer of them, in proportion, and the smaller aim is kept for what follows.
-func (e *encoder) all(rs []Record) ([]Built, error) {
+func (e *encoder) encodeAll(rs []Record) ([]Built, error) {
 	var out []Built
 	for len(rs) > 0 {
 		raw, n, err := appendRecords(e.scratch.raw[:0], rs, e.rawLimit)
@@ -89,7 +89,7 @@ func (e *encoder) all(rs []Record) ([]Built, error) {
 		if err != nil {
 			return nil, err
 		}
-		packed, err := e.pack(raw, n)
+		packed, err := e.compressToFit(raw, n)
 		if err != nil {
 			return nil, err
 		}
@@ -98,40 +98,40 @@ func (e *encoder) all(rs []Record) ([]Built, error) {
 			e.rawLimit = int(int64(len(raw)) * int64(e.limit) / int64(size) * 9 / 10)
 			continue
 		}
-		out = append(out, finish(rs[:n], packed, e.codec, size > e.limit))
+		out = append(out, newBuilt(rs[:n], packed, e.codec, size > e.limit))
 		rs = rs[n:]
 	}
 	return out, nil
 }
 
-// pack compresses the n records in raw. A record that came in a batch of a better compression level must not grow
+// compressToFit compresses the n records in raw. A record that came in a batch of a better compression level must not grow
 // too large on its way: alone, it gets a second, slower try, unless it is more than twice too large, which no level
 // makes up for.
-func (e *encoder) pack(raw []byte, n int) ([]byte, error) {
+func (e *encoder) compressToFit(raw []byte, n int) ([]byte, error) {
 	if len(raw) > maxRaw {
-		return nil, errLong
+		return nil, errRecordTooLong
 	}
-	packed, err := deflate(e.codecs.fast[e.codec], e.codec, e.scratch, raw)
+	packed, err := compress(e.codecs.fast[e.codec], e.codec, e.scratch, raw)
 	size := HeaderSize + len(packed)
 	if err != nil || n > 1 || size <= e.limit || size/2 > e.limit {
 		return packed, err
 	}
-	return deflate(e.codecs.best[e.codec], e.codec, e.scratch, raw)
+	return compress(e.codecs.best[e.codec], e.codec, e.scratch, raw)
 }
 
-// finish makes the batch of records that are packed.
-func finish(rs []Record, packed []byte, codec int8, tooLarge bool) Built {
+// newBuilt makes the batch of records that are packed.
+func newBuilt(rs []Record, packed []byte, codec int8, tooLarge bool) Built {
 	newest := maxTimestamp(rs)
-	return Built{Bytes: frame(packed, codec, len(rs), rs[0].Timestamp, newest), Runs: runs(rs), MaxTimestamp: newest, TooLarge: tooLarge}
+	return Built{Bytes: prependHeader(packed, codec, len(rs), rs[0].Timestamp, newest), Runs: runs(rs), MaxTimestamp: newest, TooLarge: tooLarge}
 }
 
-// frame puts a header before count packed records, in fresh memory.
-func frame(packed []byte, codec int8, count int, baseTime, newest int64) []byte {
+// prependHeader puts a header before count packed records, in fresh memory.
+func prependHeader(packed []byte, codec int8, count int, baseTime, newest int64) []byte {
 	var header [HeaderSize]byte
 	b := bytes.Join([][]byte{header[:], packed}, nil) // allocates without clearing
 
 	be := binary.BigEndian
-	be.PutUint32(b[atLength:], uint32(len(b)-overhead))
+	be.PutUint32(b[atLength:], uint32(len(b)-logOverhead))
 	be.PutUint32(b[atLeaderEpoch:], ^uint32(0))
 	b[atMagic] = 2
 	be.PutUint16(b[atAttrs:], uint16(codec))
@@ -174,7 +174,7 @@ func runs(rs []Record) []model.Run {
 	return out
 }
 
-var errLong = errors.New("encode records: a record is longer than 2 GiB")
+var errRecordTooLong = errors.New("encode records: a record is longer than 2 GiB")
 
 // appendRecords appends as many of rs as take at most limit bytes together, but at least one. Timestamp deltas
 // wrap around for timestamps that lie more than 2^63 ms apart, and wrap back on reading.
@@ -185,7 +185,7 @@ func appendRecords(dst []byte, rs []Record, limit int) ([]byte, int, error) {
 		delta := r.Timestamp - rs[0].Timestamp
 		n := bodySize(r, delta, int64(i))
 		if n > math.MaxInt32 {
-			return dst, i, errLong
+			return dst, i, errRecordTooLong
 		}
 		if i > 0 && len(dst)-start+varintSize(int64(n))+n > limit {
 			return dst, i, nil

@@ -79,7 +79,7 @@ func repaired(b []byte) []byte {
 		return b
 	}
 	b = bytes.Clone(b)
-	binary.BigEndian.PutUint32(b[atLength:], uint32(len(b)-overhead))
+	binary.BigEndian.PutUint32(b[atLength:], uint32(len(b)-logOverhead))
 	return fixCRC(b)
 }
 

@@ -29,8 +29,8 @@ const (
 	atCount       = 57
 )
 
-// overhead is what a batch's length field does not count: the base offset and the length itself.
-const overhead = 12
+// logOverhead is what a batch's length field does not count: the base offset and the length itself.
+const logOverhead = 12
 
 // Bits of a batch's attributes.
 const (
@@ -83,7 +83,7 @@ type Header struct {
 // Parse reads the header of b, which must hold exactly one whole batch (or one message of magic 0 or 1). It looks
 // at the header only. Errors wrap [ErrCut] when b ends too early, else [ErrCorrupt].
 func Parse(b []byte) (Header, error) {
-	h, err := parseFront(b)
+	h, err := parseFirst(b)
 	if err != nil {
 		return Header{}, err
 	}
@@ -93,19 +93,19 @@ func Parse(b []byte) (Header, error) {
 	return h, nil
 }
 
-// parseFront reads the header of the batch that b begins with. More may follow it.
-func parseFront(b []byte) (Header, error) {
-	if len(b) < overhead {
+// parseFirst reads the header of the batch that b begins with. More may follow it.
+func parseFirst(b []byte) (Header, error) {
+	if len(b) < logOverhead {
 		return Header{}, fmt.Errorf("parse batch: %w: %d bytes are too few for a header", ErrCut, len(b))
 	}
 	length := int32(binary.BigEndian.Uint32(b[atLength:]))
-	if length < messageSizeV0-overhead || length > math.MaxInt32-overhead {
+	if length < messageSizeV0-logOverhead || length > math.MaxInt32-logOverhead {
 		return Header{}, corruptf(b, "length field is %d", length)
 	}
 	if len(b) > atMagic && b[atMagic] > 2 {
 		return Header{}, corruptf(b, "magic is %d", b[atMagic])
 	}
-	if need := int(length) + overhead; len(b) < need {
+	if need := int(length) + logOverhead; len(b) < need {
 		return Header{}, fmt.Errorf("parse batch at offset %d: %w: %d of %d bytes", offsetOf(b), ErrCut, len(b), need)
 	}
 	if b[atMagic] < 2 {
@@ -116,7 +116,7 @@ func parseFront(b []byte) (Header, error) {
 
 // parseV2 reads a magic 2 header. The caller has seen that the whole batch is there.
 func parseV2(b []byte, length int32) (Header, error) {
-	if length < HeaderSize-overhead {
+	if length < HeaderSize-logOverhead {
 		return Header{}, corruptf(b, "length field is %d", length)
 	}
 	be := binary.BigEndian
@@ -136,11 +136,11 @@ func parseV2(b []byte, length int32) (Header, error) {
 		BaseSeq:         int32(be.Uint32(b[atBaseSeq:])),
 		Count:           int32(be.Uint32(b[atCount:])),
 	}
-	return h, h.plausible(b)
+	return h, h.checkRanges(b)
 }
 
-// plausible refuses numbers that no batch of a log can have, so that offsets computed from them are safe to use.
-func (h Header) plausible(b []byte) error {
+// checkRanges refuses numbers that no batch of a log can have, so that offsets computed from them are safe to use.
+func (h Header) checkRanges(b []byte) error {
 	switch {
 	case h.BaseOffset < 0 || h.BaseOffset > math.MaxInt64-math.MaxInt32-1:
 		return corruptf(b, "base offset is %d", h.BaseOffset)
@@ -153,7 +153,7 @@ func (h Header) plausible(b []byte) error {
 }
 
 // Size returns the number of bytes of the whole batch.
-func (h Header) Size() int { return int(h.Length) + overhead }
+func (h Header) Size() int { return int(h.Length) + logOverhead }
 
 // LastOffset returns the last offset that the batch takes, whether or not a record is left there.
 func (h Header) LastOffset() int64 { return h.BaseOffset + int64(h.LastOffsetDelta) }

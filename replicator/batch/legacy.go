@@ -68,7 +68,7 @@ func messageBody(h Header, b []byte) ([]byte, error) {
 	r.bytes32()
 	value := r.bytes32()
 	if r.bad || len(r.b) > 0 || value == nil {
-		return nil, decodef(h, "compressed message without a readable value")
+		return nil, decodeErrorf(h, "compressed message without a readable value")
 	}
 	return value, nil
 }
@@ -79,7 +79,7 @@ func decodeMessage(h Header, offset int64, wrapper Header, body []byte, fn func(
 	r := reader{b: body}
 	rec := Record{Offset: offset, Timestamp: h.MaxTimestamp, Key: r.bytes32(), Value: r.bytes32()}
 	if r.bad || len(r.b) > 0 {
-		return decodef(wrapper, "message at offset %d cannot be read", offset)
+		return decodeErrorf(wrapper, "message at offset %d cannot be read", offset)
 	}
 	// A broker that stamps with append time stamps the wrapper only.
 	if wrapper.LogAppend() && h.Magic == 1 {
@@ -91,7 +91,7 @@ func decodeMessage(h Header, offset int64, wrapper Header, body []byte, fn func(
 // decodeWrapped reads the messages of a decompressed set. In a wrapper of magic 1 their offsets are relative, and
 // the wrapper's offset is that of the last one (KIP-31); in magic 0 they are absolute.
 func decodeWrapped(wrapper Header, set []byte, fn func(Record) error) error {
-	last, err := lastInner(wrapper, set)
+	last, err := lastInnerOffset(wrapper, set)
 	if err != nil {
 		return err
 	}
@@ -100,10 +100,10 @@ func decodeWrapped(wrapper Header, set []byte, fn func(Record) error) error {
 		base = wrapper.BaseOffset - last
 	}
 	if base < 0 || base+last > wrapper.BaseOffset {
-		return decodef(wrapper, "inner offsets reach %d, beyond the wrapper's offset", last)
+		return decodeErrorf(wrapper, "inner offsets reach %d, beyond the wrapper's offset", last)
 	}
 	for len(set) > 0 {
-		h, _ := parseFront(set) // lastInner has parsed it
+		h, _ := parseFirst(set) // lastInnerOffset has parsed it
 		body, err := messageBody(h, set[:h.Size()])
 		if err != nil {
 			return err
@@ -116,19 +116,19 @@ func decodeWrapped(wrapper Header, set []byte, fn func(Record) error) error {
 	return nil
 }
 
-// lastInner checks all messages of a set, and returns the offset field of the last one.
-func lastInner(wrapper Header, set []byte) (int64, error) {
+// lastInnerOffset checks all messages of a set, and returns the offset field of the last one.
+func lastInnerOffset(wrapper Header, set []byte) (int64, error) {
 	last := int64(-1)
 	if len(set) == 0 {
-		return 0, decodef(wrapper, "compressed message holds no messages")
+		return 0, decodeErrorf(wrapper, "compressed message holds no messages")
 	}
 	for len(set) > 0 {
 		h, err := parseInner(set)
 		if err != nil {
-			return 0, decodef(wrapper, "inner message after offset %d: %v", last, err)
+			return 0, decodeErrorf(wrapper, "inner message after offset %d: %v", last, err)
 		}
 		if h.BaseOffset <= last {
-			return 0, decodef(wrapper, "inner offset %d follows %d", h.BaseOffset, last)
+			return 0, decodeErrorf(wrapper, "inner offset %d follows %d", h.BaseOffset, last)
 		}
 		last = h.BaseOffset
 		set = set[h.Size():]
@@ -142,7 +142,7 @@ var (
 )
 
 func parseInner(set []byte) (Header, error) {
-	h, err := parseFront(set)
+	h, err := parseFirst(set)
 	if err != nil {
 		return h, err
 	}

@@ -175,7 +175,7 @@ func TestRepairLZ4(t *testing.T) {
 		for wrong := range 256 {
 			f := append([]byte{}, f...)
 			f[at] = byte(wrong)
-			if _, err := c.inflater.Decompress(repairLZ4(f), 3); err != nil {
+			if _, err := c.decompressor.Decompress(repairLZ4(f), 3); err != nil {
 				t.Fatalf("%s with checksum %#x: %v", name, wrong, err)
 			}
 			if f[at] != byte(wrong) {

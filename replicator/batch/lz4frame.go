@@ -67,9 +67,9 @@ func (f *lz4Framer) Compress(dst *bytes.Buffer, src []byte, _ ...kgo.CompressFla
 	return dst.Bytes(), kgo.CodecLz4
 }
 
-// inflateLZ4 decompresses one frame of independent blocks into buf, which it may grow. It returns false for anything else, for
+// decompressLZ4 decompresses one frame of independent blocks into buf, which it may grow. It returns false for anything else, for
 // damage and for more than limit bytes: the library's reader then decides, and names the fault.
-func inflateLZ4(buf, frame []byte, limit int) ([]byte, bool) {
+func decompressLZ4(buf, frame []byte, limit int) ([]byte, bool) {
 	r := reader{b: frame}
 	start := r.take(7) // magic, two bytes of descriptor, its checksum
 	if r.bad || string(start[:4]) != lz4Magic || start[6] != byte(xxh32(start[4:6])>>8) {

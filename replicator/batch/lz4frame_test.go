@@ -22,10 +22,10 @@ func TestLZ4Framer_TheLibraryReadsItsFrames(t *testing.T) {
 		if got, err := io.ReadAll(lz4.NewReader(bytes.NewReader(frame))); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%s: the library reads %d of %d bytes, %v", name, len(got), len(want), err)
 		}
-		if got, ok := inflateLZ4(nil, frame, len(want)); !ok || !bytes.Equal(got, want) {
+		if got, ok := decompressLZ4(nil, frame, len(want)); !ok || !bytes.Equal(got, want) {
 			t.Errorf("%s: read %d of %d bytes, %v", name, len(got), len(want), ok)
 		}
-		if _, ok := inflateLZ4(nil, frame, len(want)-1); ok {
+		if _, ok := decompressLZ4(nil, frame, len(want)-1); ok {
 			t.Errorf("%s: read beyond the limit", name)
 		}
 	}
@@ -51,7 +51,7 @@ func TestInflateLZ4_ReadsTheLibrarysFramesOrLeavesThemToIt(t *testing.T) {
 	t.Parallel()
 	want := lz4Samples()["noise between text"]
 	plain := libraryFrame(t, want)
-	if got, ok := inflateLZ4([]byte("stale"), plain, 1<<20); !ok || !bytes.Equal(got, want) {
+	if got, ok := decompressLZ4([]byte("stale"), plain, 1<<20); !ok || !bytes.Equal(got, want) {
 		t.Errorf("read %d of %d bytes, %v", len(got), len(want), ok)
 	}
 	for name, frame := range map[string][]byte{
@@ -60,7 +60,7 @@ func TestInflateLZ4_ReadsTheLibrarysFramesOrLeavesThemToIt(t *testing.T) {
 		"two frames":      join(plain, plain),
 		"cut":             plain[:len(plain)-1],
 	} {
-		if _, ok := inflateLZ4(nil, frame, 1<<20); ok {
+		if _, ok := decompressLZ4(nil, frame, 1<<20); ok {
 			t.Errorf("%s: read here", name)
 		}
 	}
@@ -73,7 +73,7 @@ func FuzzInflateLZ4(f *testing.F) {
 	f.Add(libraryFrame(f, text(300)))
 	f.Add(libraryFrame(f, noise(40, 1)))
 	f.Fuzz(func(t *testing.T, frame []byte) {
-		got, ok := inflateLZ4(nil, frame, 1<<20)
+		got, ok := decompressLZ4(nil, frame, 1<<20)
 		if !ok {
 			return
 		}

@@ -24,12 +24,12 @@ func ParseMarker(h Header, b []byte) (Marker, error) {
 		return Marker{}, err
 	}
 	if h.Magic != 2 || !h.Control() || h.Count < 1 || h.Codec() != CodecNone {
-		return Marker{}, decodef(h, "no transaction marker")
+		return Marker{}, decodeErrorf(h, "no transaction marker")
 	}
 	d := recordDecoder{reader: reader{b: b[HeaderSize:]}, h: h}
 	var rec Record
 	if !d.next(&rec) || len(rec.Key) < 4 {
-		return Marker{}, decodef(h, "marker cannot be read")
+		return Marker{}, decodeErrorf(h, "marker cannot be read")
 	}
 	return parseMarker(h, rec)
 }
@@ -39,10 +39,10 @@ func parseMarker(h Header, rec Record) (Marker, error) {
 	be := binary.BigEndian
 	kind := int16(be.Uint16(rec.Key[2:]))
 	if kind != controlAbort && kind != controlCommit {
-		return Marker{}, decodef(h, "control record of type %d is not a transaction marker", kind)
+		return Marker{}, decodeErrorf(h, "control record of type %d is not a transaction marker", kind)
 	}
 	if len(rec.Value) < 6 {
-		return Marker{}, decodef(h, "marker's value has %d bytes", len(rec.Value))
+		return Marker{}, decodeErrorf(h, "marker's value has %d bytes", len(rec.Value))
 	}
 	return Marker{Commit: kind == controlCommit, CoordinatorEpoch: int32(be.Uint32(rec.Value[2:]))}, nil
 }

@@ -26,17 +26,17 @@ func (c *Codecs) Merge(batches [][]byte, limits Limits) (merged []byte, n int) {
 	s.raw = m.raw
 	for n = len(m.ends); n >= 2; {
 		end := m.ends[n-1]
-		if end.codec == CodecNone && end.compressed {
+		if end.codec == CodecNone && end.anyCompressed {
 			n--
 			continue
 		}
-		packed, err := deflate(c.merging[end.codec], end.codec, s, m.raw[:end.size])
+		packed, err := compress(c.merging[end.codec], end.codec, s, m.raw[:end.size])
 		if err != nil {
 			break
 		}
 		size := HeaderSize + len(packed)
 		if limits.MaxBytes <= 0 || size <= int(limits.MaxBytes) {
-			return frame(packed, end.codec, end.count, m.baseTime, end.maxTime), n
+			return prependHeader(packed, end.codec, end.count, m.baseTime, end.maxTime), n
 		}
 		// The records of fewer batches are a prefix of what was encoded.
 		fits := int(int64(end.size) * int64(limits.MaxBytes) / int64(size) * 9 / 10)
@@ -59,11 +59,11 @@ type merger struct {
 
 // mergeEnd describes the merged batch if it ends with a certain source batch.
 type mergeEnd struct {
-	size       int // of its records before compression
-	count      int
-	maxTime    int64
-	codec      int8 // of that batch
-	compressed bool // it or an earlier one is
+	size          int // of its records before compression
+	count         int
+	maxTime       int64
+	codec         int8 // of that batch
+	anyCompressed bool // it or an earlier one is
 }
 
 var (
@@ -74,15 +74,15 @@ var (
 
 // add appends the records of b. After an error, raw may have bytes behind the last of ends.
 func (m *merger) add(b []byte) error {
-	h, body, err := m.codecs.open(b, m.scratch)
+	h, body, err := m.codecs.verifiedBody(b, m.scratch)
 	if err != nil {
 		return err
 	}
 	if h.Magic != 2 || h.Count == 0 {
 		return errNotMergeable
 	}
-	most := m.mostDecoded(h.Codec())
-	if len(m.raw)+len(body) > most {
+	limit := m.maxRawSize(h.Codec())
+	if len(m.raw)+len(body) > limit {
 		return errMergeFull
 	}
 	end := mergeEnd{maxTime: -1}
@@ -110,10 +110,10 @@ func (m *merger) add(b []byte) error {
 		return err
 	}
 	end.size = len(m.raw)
-	if end.size > most {
+	if end.size > limit {
 		return errMergeFull // larger deltas take more bytes
 	}
-	end.codec, end.compressed = h.Codec(), end.compressed || h.Codec() != CodecNone
+	end.codec, end.anyCompressed = h.Codec(), end.anyCompressed || h.Codec() != CodecNone
 	m.ends = append(m.ends, end)
 	return nil
 }
@@ -121,15 +121,15 @@ func (m *merger) add(b []byte) error {
 // compressionTypes are the codecs as compression.type names them.
 var compressionTypes = [...]string{CodecNone: "uncompressed", CodecGzip: "gzip", CodecSnappy: "snappy", CodecLZ4: "lz4", CodecZstd: "zstd"}
 
-// mostDecoded bounds the records of a merged batch before compression. MaxBytes applies to them where the broker stores them in
+// maxRawSize bounds the records of a merged batch before compression. MaxBytes applies to them where the broker stores them in
 // another codec, at a size that is not known.
-func (m *merger) mostDecoded(codec int8) int {
-	most := m.codecs.maxInflated
+func (m *merger) maxRawSize(codec int8) int {
+	limit := m.codecs.maxDecompressed
 	if m.limits.MaxBytes > 0 && m.limits.Compression != "" && m.limits.Compression != compressionTypes[codec] {
-		most = min(most, int(m.limits.MaxBytes)-HeaderSize)
+		limit = min(limit, int(m.limits.MaxBytes)-HeaderSize)
 	}
 	if m.limits.ZstdBytes > 0 && codec == CodecZstd {
-		most = min(most, int(m.limits.ZstdBytes))
+		limit = min(limit, int(m.limits.ZstdBytes))
 	}
-	return most
+	return limit
 }

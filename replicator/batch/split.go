@@ -16,12 +16,12 @@ func Split(raw []byte) iter.Seq2[Header, []byte] { return SplitErr(raw, nil) }
 // damaged). fault is set to nil when the iteration starts, and is final when the loop has run to its end.
 func SplitErr(raw []byte, fault *error) iter.Seq2[Header, []byte] {
 	return func(yield func(Header, []byte) bool) {
-		report(fault, nil)
+		setError(fault, nil)
 		for rest := raw; len(rest) > 0; {
-			h, err := parseFront(rest)
+			h, err := parseFirst(rest)
 			if err != nil {
 				if !errors.Is(err, ErrCut) || len(rest) == len(raw) {
-					report(fault, err)
+					setError(fault, err)
 				}
 				return
 			}
@@ -35,8 +35,8 @@ func SplitErr(raw []byte, fault *error) iter.Seq2[Header, []byte] {
 	}
 }
 
-func report(fault *error, err error) {
-	if fault != nil {
-		*fault = err
+func setError(dst *error, err error) {
+	if dst != nil {
+		*dst = err
 	}
 }

@@ -57,7 +57,7 @@ func TestStamp_KeepsDamageVisible(t *testing.T) {
 		Stamp(after, 9, 2, 100)
 		after[at] ^= 0x10
 		for name, b := range map[string][]byte{"before": before, "after": after} {
-			h := Header{Magic: 2, Length: int32(len(b) - overhead), CRC: uint32(b[17])<<24 | uint32(b[18])<<16 | uint32(b[19])<<8 | uint32(b[20])}
+			h := Header{Magic: 2, Length: int32(len(b) - logOverhead), CRC: uint32(b[17])<<24 | uint32(b[18])<<16 | uint32(b[19])<<8 | uint32(b[20])}
 			if err := VerifyCRC(h, b); !errors.Is(err, ErrCorrupt) {
 				t.Errorf("bit flipped %s the stamp at %d is not found", name, at)
 			}

@@ -74,11 +74,11 @@ func Run(ctx context.Context, dst *kafka.Cluster, o Options) (r Report, err erro
 	}()
 	p.removeLeftovers(ctx)
 	o.Progress("making " + p.report.Topic)
-	if err := p.makeTopic(ctx); err != nil {
+	if err := p.createTopic(ctx); err != nil {
 		return r, err
 	}
 	for _, s := range p.steps() {
-		p.try(ctx, s)
+		p.runStep(ctx, s)
 		if ctx.Err() != nil {
 			return r, fmt.Errorf("probe cluster %s: %w", dst.Name(), context.Cause(ctx))
 		}
@@ -96,42 +96,42 @@ type prober struct {
 	report  Report
 	results map[string]string // of facts, by name
 
-	replication int16
-	made        bool // the scratch topic
-	part        kafka.Part
-	leader      int32
+	replication  int16
+	topicCreated bool // the scratch topic
+	part         kafka.Part
+	leader       int32
 	// The lane that the facts are tried with: its present term, the sequence that comes next in it, the log's end, the
 	// records that consumers should see and the offset of the last.
-	term    model.Term
-	seq     int32
-	end     int64
-	records int
-	last    int64
+	term             model.Term
+	nextSeq          int32
+	endOffset        int64
+	records          int
+	lastRecordOffset int64
 }
 
 // step is one fact and how it is tried. try returns what was seen; its error means that the fact does not hold.
 type step struct {
-	name, needed string
-	after        []string // facts without which it cannot be tried
-	soft         bool     // another fact may stand in, or nothing is promised by it
-	try          func(ctx context.Context) (string, error)
+	name, neededFor string
+	dependsOn       []string // facts without which it cannot be tried
+	warnOnly        bool     // another fact may stand in, or nothing is promised by it
+	check           func(ctx context.Context) (string, error)
 }
 
-func (p *prober) try(ctx context.Context, s step) {
-	f := Fact{Name: s.name, Result: OK, For: s.needed}
-	if i := slices.IndexFunc(s.after, func(name string) bool { return p.results[name] != OK }); i >= 0 {
-		f.Result, f.Detail = NotTried, "depends on: "+s.after[i]
+func (p *prober) runStep(ctx context.Context, s step) {
+	f := Fact{Name: s.name, Result: OK, For: s.neededFor}
+	if i := slices.IndexFunc(s.dependsOn, func(name string) bool { return p.results[name] != OK }); i >= 0 {
+		f.Result, f.Detail = NotTried, "depends on: "+s.dependsOn[i]
 	} else {
 		p.opt.Progress(s.name)
 		ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 		defer cancel()
-		p.lookAtEnd(ctx)
-		detail, err := s.try(ctx)
+		p.refreshEndOffset(ctx)
+		detail, err := s.check(ctx)
 		f.Detail = detail
 		if err != nil {
 			f.Result, f.Detail = Failed, err.Error()
 		}
-		if err != nil && s.soft {
+		if err != nil && s.warnOnly {
 			f.Result = Warning
 		}
 	}
@@ -139,34 +139,34 @@ func (p *prober) try(ctx context.Context, s step) {
 	p.report.Facts = append(p.report.Facts, f)
 }
 
-// lookAtEnd makes a step begin at what the log really holds, whatever the step before left behind.
-func (p *prober) lookAtEnd(ctx context.Context) {
+// refreshEndOffset makes a step begin at what the log really holds, whatever the step before left behind.
+func (p *prober) refreshEndOffset(ctx context.Context) {
 	if end, err := p.logEnd(ctx); err == nil {
-		p.end = end
+		p.endOffset = end
 	}
 }
 
 // The facts, by the names they are shown with.
 const (
-	factProducer   = "a producer id with an epoch is handed out"
-	factFetched    = "a fetched batch is taken with a patched header"
-	factHeaders    = "the log keeps producer id, epoch and sequence"
-	factRepeat     = "the same batch again is recognised"
-	factSkip       = "a sequence that skips ahead is refused"
-	factTimes      = "records keep their times"
-	factOldTimes   = "records ten years old are taken"
-	factStranger   = "an unknown producer starts at any sequence"
-	factDescribe   = "DescribeProducers shows the last sequence"
-	factEpoch      = "the next epoch starts at 0 and ends the old one"
-	factDirect     = "a direct marker ends the old epoch"
-	factTxn        = "an aborted transaction ends the old epoch"
-	factInvisible  = "markers are invisible to consumers"
-	factDelete     = "records can be deleted up to the end"
-	factRemembers  = "the producer is known after that"
-	factCompacted  = "a compacted topic can be made"
-	factSize       = "the largest batch"
-	factForgets    = "when producers are forgotten"
-	factForgetsTxn = "when transactional ids are forgotten"
+	factProducer         = "a producer id with an epoch is handed out"
+	factFetched          = "a fetched batch is taken with a patched header"
+	factHeaders          = "the log keeps producer id, epoch and sequence"
+	factDuplicate        = "the same batch again is recognised"
+	factSkip             = "a sequence that skips ahead is refused"
+	factTimestamps       = "records keep their times"
+	factOldTimestamps    = "records ten years old are taken"
+	factUnknownProducer  = "an unknown producer starts at any sequence"
+	factDescribe         = "DescribeProducers shows the last sequence"
+	factEpoch            = "the next epoch starts at 0 and ends the old one"
+	factDirect           = "a direct marker ends the old epoch"
+	factTxn              = "an aborted transaction ends the old epoch"
+	factInvisible        = "markers are invisible to consumers"
+	factDelete           = "records can be deleted up to the end"
+	factProducerRetained = "the producer is known after that"
+	factCompacted        = "a compacted topic can be made"
+	factSize             = "the largest batch"
+	factProducerIDExpiry = "when producers are forgotten"
+	factTxnIDExpiry      = "when transactional ids are forgotten"
 )
 
 // What facts are needed for: promises, and what operators do.
@@ -174,31 +174,31 @@ const (
 	promiseCopy      = "copied once, in order, unchanged"
 	promiseTranslate = "offsets translate exactly"
 	promiseSeal      = "nothing of an older term after a seal"
-	promiseLedger    = "what is missing stands in the ledger"
+	promiseGaps      = "what is missing stands in the ledger"
 	forRebuild       = "lanes rebuild"
 	forTrimmed       = "recovery of a trimmed log"
 )
 
 func (p *prober) steps() []step {
 	return []step{
-		{factProducer, promiseCopy, nil, false, p.takeProducer},
-		{factFetched, promiseCopy, []string{factProducer}, false, p.passThrough},
-		{factHeaders, promiseTranslate, []string{factFetched}, false, p.keepsHeaders},
-		{factRepeat, promiseCopy, []string{factFetched}, false, p.repeats},
-		{factSkip, promiseCopy, []string{factFetched}, false, p.skips},
-		{factTimes, promiseCopy, nil, false, p.keepsTimes},
-		{factOldTimes, "", []string{factFetched}, true, p.takesOldTimes},
-		{factStranger, "", []string{factFetched}, true, p.takesStrangers},
-		{factDescribe, forTrimmed, []string{factFetched}, true, p.describesProducers},
-		{factEpoch, promiseSeal, []string{factFetched}, false, p.nextEpoch},
-		{factDirect, promiseSeal, []string{factEpoch}, true, p.sealsDirectly},
-		{factTxn, promiseSeal, []string{factFetched}, true, p.sealsByTransaction},
-		{factInvisible, promiseSeal, []string{factFetched}, false, p.hidesMarkers},
-		{factDelete, forRebuild, []string{factFetched}, true, p.deletesRecords},
-		{factRemembers, "", []string{factDelete}, true, p.remembersProducer},
-		{factCompacted, promiseLedger, nil, false, p.takesCompacted},
-		{factSize, "", nil, true, p.largestBatch},
-		{factForgets, "", nil, true, p.forgetsProducers},
-		{factForgetsTxn, "", nil, true, p.forgetsTransactions},
+		{factProducer, promiseCopy, nil, false, p.checkProducerID},
+		{factFetched, promiseCopy, []string{factProducer}, false, p.checkPassThrough},
+		{factHeaders, promiseTranslate, []string{factFetched}, false, p.checkHeaders},
+		{factDuplicate, promiseCopy, []string{factFetched}, false, p.checkDuplicate},
+		{factSkip, promiseCopy, []string{factFetched}, false, p.checkSequenceSkip},
+		{factTimestamps, promiseCopy, nil, false, p.checkTimestampType},
+		{factOldTimestamps, "", []string{factFetched}, true, p.checkOldTimestamps},
+		{factUnknownProducer, "", []string{factFetched}, true, p.checkUnknownProducer},
+		{factDescribe, forTrimmed, []string{factFetched}, true, p.checkDescribeProducers},
+		{factEpoch, promiseSeal, []string{factFetched}, false, p.checkNextEpoch},
+		{factDirect, promiseSeal, []string{factEpoch}, true, p.checkDirectSeal},
+		{factTxn, promiseSeal, []string{factFetched}, true, p.checkTransactionSeal},
+		{factInvisible, promiseSeal, []string{factFetched}, false, p.checkMarkersHidden},
+		{factDelete, forRebuild, []string{factFetched}, true, p.checkDeleteRecords},
+		{factProducerRetained, "", []string{factDelete}, true, p.checkProducerRetained},
+		{factCompacted, promiseGaps, nil, false, p.checkCompactedTopic},
+		{factSize, "", nil, true, p.checkMaxBatchSize},
+		{factProducerIDExpiry, "", nil, true, p.checkProducerIDExpiry},
+		{factTxnIDExpiry, "", nil, true, p.checkTxnIDExpiry},
 	}
 }

@@ -220,10 +220,10 @@ func TestPromises_JudgedByTheirFacts(t *testing.T) {
 		"no direct seal":     {map[string]string{factDirect: Warning}, nil},
 		"no seal":            {map[string]string{factDirect: Warning, factTxn: Warning}, map[string]string{promiseSeal: No}},
 		"no epochs":          {map[string]string{factEpoch: Failed, factDirect: NotTried}, map[string]string{promiseSeal: No}},
-		"nothing is written": {map[string]string{factFetched: Failed, factHeaders: NotTried, factRepeat: NotTried, factEpoch: NotTried}, map[string]string{promiseCopy: No, promiseTranslate: Unknown, promiseSeal: Unknown}},
-		"no compacted topic": {map[string]string{factCompacted: Failed}, map[string]string{promiseTranslate: No, promiseLedger: No}},
-		"append time":        {map[string]string{factTimes: Failed}, map[string]string{promiseCopy: No}},
-		"only good to know":  {map[string]string{factStranger: Warning, factDelete: Warning, factSize: Warning, factForgets: Warning}, nil},
+		"nothing is written": {map[string]string{factFetched: Failed, factHeaders: NotTried, factDuplicate: NotTried, factEpoch: NotTried}, map[string]string{promiseCopy: No, promiseTranslate: Unknown, promiseSeal: Unknown}},
+		"no compacted topic": {map[string]string{factCompacted: Failed}, map[string]string{promiseTranslate: No, promiseGaps: No}},
+		"append time":        {map[string]string{factTimestamps: Failed}, map[string]string{promiseCopy: No}},
+		"only good to know":  {map[string]string{factUnknownProducer: Warning, factDelete: Warning, factSize: Warning, factProducerIDExpiry: Warning}, nil},
 	} {
 		r := Report{Promises: promises(every(c.change))}
 		got := map[string]string{}
@@ -239,11 +239,11 @@ func TestPromises_JudgedByTheirFacts(t *testing.T) {
 func TestMadeAt_KnowsItsOwnNames(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1_790_000_000, 0)
-	if at, ok := madeAt(TopicPrefix + newID(now)); !ok || !at.Equal(now) {
+	if at, ok := createdAt(TopicPrefix + newID(now)); !ok || !at.Equal(now) {
 		t.Errorf("%v, %v", at, ok)
 	}
 	for _, name := range []string{"orders", "lockstep.probe.", "lockstep.probe.x", "lockstep.probe.!.a", "lockstep.dr.state"} {
-		if _, ok := madeAt(name); ok {
+		if _, ok := createdAt(name); ok {
 			t.Errorf("%q is taken for a scratch topic", name)
 		}
 	}

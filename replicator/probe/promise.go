@@ -19,15 +19,15 @@ const (
 // promises judges by the facts' results.
 func promises(results map[string]string) []Promise {
 	return []Promise{
-		all(promiseCopy, results, "sequences count the records, and headers pass through", factProducer, factFetched, factRepeat, factSkip, factTimes),
-		all(promiseTranslate, results, "from the target's batch headers and the state topic", factHeaders, factCompacted),
-		sealing(results),
-		all(promiseLedger, results, "the state topic stores the gaps", factCompacted),
+		requireAll(promiseCopy, results, "sequences count the records, and headers pass through", factProducer, factFetched, factDuplicate, factSkip, factTimestamps),
+		requireAll(promiseTranslate, results, "from the target's batch headers and the state topic", factHeaders, factCompacted),
+		sealPromise(results),
+		requireAll(promiseGaps, results, "the state topic stores the gaps", factCompacted),
 	}
 }
 
-// all is a promise that needs every one of the facts.
-func all(name string, results map[string]string, how string, needs ...string) Promise {
+// requireAll is a promise that needs every one of the facts.
+func requireAll(name string, results map[string]string, how string, needs ...string) Promise {
 	p := Promise{Name: name, Holds: Yes, How: how}
 	for _, need := range needs {
 		switch {
@@ -41,8 +41,8 @@ func all(name string, results map[string]string, how string, needs ...string) Pr
 }
 
 // sealing: one of the two ways is enough; without any, only the next batch ends what came before.
-func sealing(results map[string]string) Promise {
-	p := all(promiseSeal, results, "", factEpoch, factInvisible)
+func sealPromise(results map[string]string) Promise {
+	p := requireAll(promiseSeal, results, "", factEpoch, factInvisible)
 	switch {
 	case p.Holds != Yes:
 		return p

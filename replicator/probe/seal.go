@@ -15,12 +15,12 @@ import (
 	"lockstep/replicator/term"
 )
 
-// sealsDirectly seals as a link does that has not chosen its way yet.
-func (p *prober) sealsDirectly(ctx context.Context) (string, error) {
+// checkDirectSeal seals as a link does that has not chosen its way yet.
+func (p *prober) checkDirectSeal(ctx context.Context) (string, error) {
 	if caps, err := p.dst.Capabilities(ctx); err != nil || !caps.Seals().Direct {
 		return "", cmp.Or(err, errors.New("the cluster does not offer WriteTxnMarkers"))
 	}
-	old, oldSeq := p.term, p.seq
+	old, oldSeq := p.term, p.nextSeq
 	if err := p.nextTerm(ctx); err != nil {
 		return "", err
 	}
@@ -32,16 +32,16 @@ func (p *prober) sealsDirectly(ctx context.Context) (string, error) {
 		grants.Hint("Alter", grants.Named(grants.Cluster, grants.Name{})))
 }
 
-// sealsByTransaction tries the other way under another transactional id: the two ways must not be mixed.
-func (p *prober) sealsByTransaction(ctx context.Context) (string, error) {
+// checkTransactionSeal tries the other way under another transactional id: the two ways must not be mixed.
+func (p *prober) checkTransactionSeal(ctx context.Context) (string, error) {
 	link := p.link() + ".txn"
 	if err := p.takeTerm(ctx, link, model.Term{}); err != nil {
 		return "", err
 	}
-	if err := p.take(ctx, 2); err != nil {
+	if err := p.appendRecords(ctx, 2); err != nil {
 		return "", err
 	}
-	old, oldSeq := p.term, p.seq
+	old, oldSeq := p.term, p.nextSeq
 	if err := p.takeTerm(ctx, link, old); err != nil {
 		return "", err
 	}
@@ -62,7 +62,7 @@ func (p *prober) takeTerm(ctx context.Context, link string, last model.Term) err
 	if err != nil {
 		return err
 	}
-	p.term, p.seq = t, 0
+	p.term, p.nextSeq = t, 0
 	return nil
 }
 
@@ -70,37 +70,37 @@ func (p *prober) takeTerm(ctx context.Context, link string, last model.Term) err
 // refused, the new one begins at sequence 0 behind the marker.
 func (p *prober) seal(ctx context.Context, link string, way term.Way, old model.Term, oldSeq int32) (string, term.Way, error) {
 	sealer := term.NewSealer(p.dst, link, term.Options{Logger: p.opt.Logger, Way: way})
-	out, used := sealer.Seal(ctx, p.term, []term.Target{{Part: p.part, From: p.end, Ends: old}})
+	out, used := sealer.Seal(ctx, p.term, []term.Target{{Part: p.part, From: p.endOffset, Ends: old}})
 	o := out[p.part]
 	if !o.Sealed() {
 		return "", used, errors.Join(errors.New("the log holds no marker"), o.Err)
 	}
-	h, _, err := p.newest(ctx, o.Marker)
+	h, _, err := p.batchAt(ctx, o.Marker)
 	switch {
 	case err != nil:
 		return "", used, fmt.Errorf("read the marker: %w", err)
 	case !h.Control() || h.PID != p.term.PID || h.Epoch < p.term.Epoch:
 		return "", used, fmt.Errorf("offset %d holds no marker of epoch %d", o.Marker, p.term.Epoch)
-	case o.Marker != p.end:
-		return "", used, fmt.Errorf("the marker is at offset %d, expected %d", o.Marker, p.end)
+	case o.Marker != p.endOffset:
+		return "", used, fmt.Errorf("the marker is at offset %d, expected %d", o.Marker, p.endOffset)
 	}
-	p.end = o.Marker + 1
-	if _, err := p.isFenced(ctx, old, oldSeq); err != nil {
+	p.endOffset = o.Marker + 1
+	if _, err := p.expectFenced(ctx, old, oldSeq); err != nil {
 		return "", used, err
 	}
-	if err := p.refuses(ctx, "new epoch at sequence 7", p.stamped(p.term, 7, 1), kerr.OutOfOrderSequenceNumber); err != nil {
+	if err := p.expectRejected(ctx, "new epoch at sequence 7", p.stamped(p.term, 7, 1), kerr.OutOfOrderSequenceNumber); err != nil {
 		return "", used, err
 	}
-	if err := p.take(ctx, 1); err != nil {
+	if err := p.appendRecords(ctx, 1); err != nil {
 		return "", used, err
 	}
 	return fmt.Sprintf("marker at offset %d, read back; the old epoch is rejected", o.Marker), used, nil
 }
 
-// hidesMarkers reads everything as consumers of both kinds do.
-func (p *prober) hidesMarkers(ctx context.Context) (string, error) {
+// checkMarkersHidden reads everything as consumers of both kinds do.
+func (p *prober) checkMarkersHidden(ctx context.Context) (string, error) {
 	for _, level := range []kgo.IsolationLevel{kgo.ReadCommitted(), kgo.ReadUncommitted()} {
-		n, err := p.consume(ctx, level)
+		n, err := p.countRecords(ctx, level)
 		if err != nil {
 			return "", err
 		}
@@ -108,14 +108,14 @@ func (p *prober) hidesMarkers(ctx context.Context) (string, error) {
 			return "", fmt.Errorf("a consumer sees %d records, %d were written", n, p.records)
 		}
 	}
-	markers := p.end - int64(p.records)
+	markers := p.endOffset - int64(p.records)
 	if markers == 0 {
 		return "no marker could be written, so there is none to hide", nil
 	}
-	return fmt.Sprintf("consumers see %d records up to offset %d, with %d markers between them", p.records, p.end, markers), nil
+	return fmt.Sprintf("consumers see %d records up to offset %d, with %d markers between them", p.records, p.endOffset, markers), nil
 }
 
-func (p *prober) consume(ctx context.Context, level kgo.IsolationLevel) (n int, err error) {
+func (p *prober) countRecords(ctx context.Context, level kgo.IsolationLevel) (n int, err error) {
 	from := map[string]map[int32]kgo.Offset{p.part.Topic: {0: kgo.NewOffset().AtStart()}}
 	cl, err := p.dst.NewClient("probe", kgo.ConsumePartitions(from), kgo.FetchIsolationLevel(level))
 	if err != nil {
@@ -126,10 +126,10 @@ func (p *prober) consume(ctx context.Context, level kgo.IsolationLevel) (n int, 
 	if stable.Err != nil {
 		return 0, stable.Err
 	}
-	if stable.Offset != p.end {
-		return 0, fmt.Errorf("the last stable offset is %d, the end offset %d: a marker holds it back", stable.Offset, p.end)
+	if stable.Offset != p.endOffset {
+		return 0, fmt.Errorf("the last stable offset is %d, the end offset %d: a marker holds it back", stable.Offset, p.endOffset)
 	}
-	for last := int64(-1); last < p.last; {
+	for last := int64(-1); last < p.lastRecordOffset; {
 		fetches := cl.PollFetches(ctx)
 		if err := fetches.Err0(); err != nil {
 			return n, err

@@ -22,8 +22,8 @@ const TopicPrefix = "lockstep.probe."
 
 const (
 	adminTimeout = 15 * time.Second
-	// leftover is how old a scratch topic must be before another probe takes it for one whose probe was killed.
-	leftover = 15 * time.Minute
+	// leftoverAge is how old a scratch topic must be before another probe takes it for one whose probe was killed.
+	leftoverAge = 15 * time.Minute
 )
 
 // newID returns what follows the prefix: the time, by which leftovers are known, and something random.
@@ -31,8 +31,8 @@ func newID(now time.Time) string {
 	return strconv.FormatInt(now.Unix(), 36) + "." + strconv.FormatUint(uint64(rand.Uint32()), 36)
 }
 
-// madeAt tells when a scratch topic was made; false for a topic that is none.
-func madeAt(topic string) (time.Time, bool) {
+// createdAt tells when a scratch topic was made; false for a topic that is none.
+func createdAt(topic string) (time.Time, bool) {
 	id, ok := strings.CutPrefix(topic, TopicPrefix)
 	stamp, _, cut := strings.Cut(id, ".")
 	sec, err := strconv.ParseInt(stamp, 36, 64)
@@ -46,7 +46,7 @@ func (p *prober) removeLeftovers(ctx context.Context) {
 		return // making the topic will tell
 	}
 	for topic := range meta.Topics {
-		if at, ok := madeAt(topic); ok && time.Since(at) > leftover {
+		if at, ok := createdAt(topic); ok && time.Since(at) > leftoverAge {
 			p.report.Leftovers = append(p.report.Leftovers, topic)
 		}
 	}
@@ -59,14 +59,14 @@ func (p *prober) removeLeftovers(ctx context.Context) {
 	}
 }
 
-// makeTopic makes the scratch topic and waits until its leader answers.
-func (p *prober) makeTopic(ctx context.Context) error {
+// createTopic makes the scratch topic and waits until its leader answers.
+func (p *prober) createTopic(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	parts, made, err := p.dst.MakeScratch(ctx, p.report.Topic, 1)
-	p.made = made
+	parts, created, err := p.dst.MakeScratch(ctx, p.report.Topic, 1)
+	p.topicCreated = created
 	switch {
-	case !made && (errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)):
+	case !created && (errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)):
 		return fmt.Errorf("create scratch topic %s on cluster %s: %w; nothing was tried. Grant it: %s", p.report.Topic, p.dst.Name(), err,
 			grants.Hint("All", grants.Named(grants.Topic, grants.Name{Text: TopicPrefix, Prefixed: true})))
 	case err != nil:
@@ -86,7 +86,7 @@ func (p *prober) findLeader(ctx context.Context) error {
 		return fmt.Errorf("find the leader of %s: %w", p.report.Topic, kerr.LeaderNotAvailable)
 	}
 	p.leader, p.replication = part.Leader, int16(len(part.Replicas))
-	p.end, err = p.logEnd(ctx)
+	p.endOffset, err = p.logEnd(ctx)
 	return err
 }
 
@@ -98,19 +98,19 @@ func (p *prober) logEnd(ctx context.Context) (int64, error) {
 // deleteTopic deletes a scratch topic; one that is not there is deleted already.
 func (p *prober) deleteTopic(ctx context.Context, topic string) error {
 	err := p.dst.DeleteTopic(ctx, topic)
-	if err == nil || p.neverMade(topic, err) {
+	if err == nil || p.neverCreated(topic, err) {
 		return nil
 	}
 	return fmt.Errorf("delete scratch topic %s on cluster %s: %w; delete it manually: kafka-topics.sh --delete --topic %s", topic, p.dst.Name(), err, topic)
 }
 
-// neverMade: who may neither make nor describe a topic cannot be told that it is not there.
-func (p *prober) neverMade(topic string, err error) bool {
-	return topic == p.report.Topic && !p.made && errors.Is(err, kerr.TopicAuthorizationFailed)
+// neverCreated: who may neither make nor describe a topic cannot be told that it is not there.
+func (p *prober) neverCreated(topic string, err error) bool {
+	return topic == p.report.Topic && !p.topicCreated && errors.Is(err, kerr.TopicAuthorizationFailed)
 }
 
-// settings returns the effective configs of the scratch topic.
-func (p *prober) settings(ctx context.Context) (map[string]string, error) {
+// topicConfigs returns the effective configs of the scratch topic.
+func (p *prober) topicConfigs(ctx context.Context) (map[string]string, error) {
 	got, err := p.dst.DescribeTopic(ctx, p.report.Topic)
 	if got.Err != nil && got.Message != "" {
 		return nil, fmt.Errorf("%w (%s)", got.Err, got.Message)

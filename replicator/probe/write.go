@@ -57,32 +57,32 @@ func (p *prober) produce(ctx context.Context, b []byte) (int64, error) {
 	return -1, errors.New("the produce response names no partition")
 }
 
-// take sends a batch of the present term that has to be taken at the log's end.
-func (p *prober) take(ctx context.Context, n int) error {
-	return p.takeBytes(ctx, p.stamped(p.term, p.seq, n), n)
+// appendRecords sends a batch of the present term that has to be taken at the log's end.
+func (p *prober) appendRecords(ctx context.Context, n int) error {
+	return p.appendBatch(ctx, p.stamped(p.term, p.nextSeq, n), n)
 }
 
-func (p *prober) takeBytes(ctx context.Context, b []byte, n int) error {
+func (p *prober) appendBatch(ctx context.Context, b []byte, n int) error {
 	at, err := p.produce(ctx, b)
 	switch {
 	case err != nil:
-		return fmt.Errorf("epoch %d, sequence %d: %w", p.term.Epoch, p.seq, err)
-	case at != p.end:
-		return fmt.Errorf("epoch %d, sequence %d: it is at offset %d, expected %d", p.term.Epoch, p.seq, at, p.end)
+		return fmt.Errorf("epoch %d, sequence %d: %w", p.term.Epoch, p.nextSeq, err)
+	case at != p.endOffset:
+		return fmt.Errorf("epoch %d, sequence %d: it is at offset %d, expected %d", p.term.Epoch, p.nextSeq, at, p.endOffset)
 	}
-	p.seq += int32(n)
-	p.written(at, n)
+	p.nextSeq += int32(n)
+	p.noteWritten(at, n)
 	return nil
 }
 
-// written notes records that consumers should see.
-func (p *prober) written(at int64, n int) {
-	p.end, p.records = at+int64(n), p.records+n
-	p.last = p.end - 1
+// noteWritten notes records that consumers should see.
+func (p *prober) noteWritten(at int64, n int) {
+	p.endOffset, p.records = at+int64(n), p.records+n
+	p.lastRecordOffset = p.endOffset - 1
 }
 
-// refuses sends a batch that has to be refused with one of the errors.
-func (p *prober) refuses(ctx context.Context, what string, b []byte, want ...*kerr.Error) error {
+// expectRejected sends a batch that has to be refused with one of the errors.
+func (p *prober) expectRejected(ctx context.Context, what string, b []byte, want ...*kerr.Error) error {
 	at, err := p.produce(ctx, b)
 	for _, w := range want {
 		if errors.Is(err, w) {
@@ -90,13 +90,13 @@ func (p *prober) refuses(ctx context.Context, what string, b []byte, want ...*ke
 		}
 	}
 	if err == nil {
-		p.written(at, 1)
+		p.noteWritten(at, 1)
 		return fmt.Errorf("%s: accepted at offset %d, expected %s", what, at, want[0].Message)
 	}
 	return fmt.Errorf("%s: %w, expected %s", what, err, want[0].Message)
 }
 
-func (p *prober) takeProducer(ctx context.Context) (string, error) {
+func (p *prober) checkProducerID(ctx context.Context) (string, error) {
 	if err := p.nextTerm(ctx); err != nil {
 		return "", err
 	}
@@ -109,93 +109,93 @@ func (p *prober) nextTerm(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.term, p.seq = t, 0
+	p.term, p.nextSeq = t, 0
 	return nil
 }
 
 // link is the name under which the probe takes terms: its transactional id is the scratch topic's name.
 func (p *prober) link() string { return "probe." + p.id }
 
-func (p *prober) passThrough(ctx context.Context) (string, error) {
-	if err := p.take(ctx, 3); err != nil {
+func (p *prober) checkPassThrough(ctx context.Context) (string, error) {
+	if err := p.appendRecords(ctx, 3); err != nil {
 		return "", err
 	}
-	_, raw, err := p.newest(ctx, p.end-3)
+	_, raw, err := p.batchAt(ctx, p.endOffset-3)
 	if err != nil {
 		return "", err
 	}
 	b := append([]byte(nil), raw...)
-	batch.Stamp(b, p.term.PID, p.term.Epoch, p.seq)
-	if err := p.takeBytes(ctx, b, 3); err != nil {
+	batch.Stamp(b, p.term.PID, p.term.Epoch, p.nextSeq)
+	if err := p.appendBatch(ctx, b, 3); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("lz4, %d bytes, at offset %d", len(b), p.end-3), nil
+	return fmt.Sprintf("lz4, %d bytes, at offset %d", len(b), p.endOffset-3), nil
 }
 
-// newest reads the batch that begins at an offset.
-func (p *prober) newest(ctx context.Context, at int64) (batch.Header, []byte, error) {
+// batchAt reads the batch that begins at an offset.
+func (p *prober) batchAt(ctx context.Context, at int64) (batch.Header, []byte, error) {
 	got, err := p.dst.ReadAt(ctx, p.part, at, 1<<20, false)
 	if err != nil {
 		return batch.Header{}, nil, err
 	}
-	var fault error
-	for h, b := range batch.SplitErr(got.RecordBatches, &fault) {
+	var splitErr error
+	for h, b := range batch.SplitErr(got.RecordBatches, &splitErr) {
 		if h.BaseOffset == at {
 			return h, b, nil
 		}
 	}
-	return batch.Header{}, nil, errors.Join(fmt.Errorf("no batch starts at offset %d", at), fault)
+	return batch.Header{}, nil, errors.Join(fmt.Errorf("no batch starts at offset %d", at), splitErr)
 }
 
-func (p *prober) keepsHeaders(ctx context.Context) (string, error) {
-	h, _, err := p.newest(ctx, p.end-3)
+func (p *prober) checkHeaders(ctx context.Context) (string, error) {
+	h, _, err := p.batchAt(ctx, p.endOffset-3)
 	if err != nil {
 		return "", err
 	}
-	if h.PID != p.term.PID || h.Epoch != p.term.Epoch || h.BaseSeq != p.seq-3 || h.LastOffsetDelta != 2 {
+	if h.PID != p.term.PID || h.Epoch != p.term.Epoch || h.BaseSeq != p.nextSeq-3 || h.LastOffsetDelta != 2 {
 		return "", fmt.Errorf("the log has producer id %d, epoch %d, sequence %d, last offset delta %d; sent %d, %d, %d, 2",
-			h.PID, h.Epoch, h.BaseSeq, h.LastOffsetDelta, p.term.PID, p.term.Epoch, p.seq-3)
+			h.PID, h.Epoch, h.BaseSeq, h.LastOffsetDelta, p.term.PID, p.term.Epoch, p.nextSeq-3)
 	}
 	return fmt.Sprintf("sequence %d of epoch %d at offset %d", h.BaseSeq, h.Epoch, h.BaseOffset), nil
 }
 
-func (p *prober) repeats(ctx context.Context) (string, error) {
-	at, err := p.produce(ctx, p.stamped(p.term, p.seq-3, 3))
+func (p *prober) checkDuplicate(ctx context.Context) (string, error) {
+	at, err := p.produce(ctx, p.stamped(p.term, p.nextSeq-3, 3))
 	if errors.Is(err, kerr.DuplicateSequenceNumber) {
 		return err.Error(), nil
 	}
 	if err != nil {
 		return "", err
 	}
-	if at != p.end-3 {
-		p.written(at, 3)
+	if at != p.endOffset-3 {
+		p.noteWritten(at, 3)
 		return "", fmt.Errorf("it is written a second time, at offset %d", at)
 	}
 	return fmt.Sprintf("acknowledged with its original offset %d", at), nil
 }
 
-func (p *prober) skips(ctx context.Context) (string, error) {
-	if err := p.refuses(ctx, "sequence skips by 5", p.stamped(p.term, p.seq+5, 1), kerr.OutOfOrderSequenceNumber); err != nil {
+func (p *prober) checkSequenceSkip(ctx context.Context) (string, error) {
+	if err := p.expectRejected(ctx, "sequence skips by 5", p.stamped(p.term, p.nextSeq+5, 1), kerr.OutOfOrderSequenceNumber); err != nil {
 		return "", err
 	}
 	end, err := p.logEnd(ctx)
-	if err == nil && end != p.end {
-		err = fmt.Errorf("the batch was rejected, but the end offset moved from %d to %d", p.end, end)
+	if err == nil && end != p.endOffset {
+		err = fmt.Errorf("the batch was rejected, but the end offset moved from %d to %d", p.endOffset, end)
 	}
 	return kerr.OutOfOrderSequenceNumber.Message, err
 }
 
-// takesOldTimes writes without a producer, since a broker forgets one whose records are old.
-func (p *prober) takesOldTimes(ctx context.Context) (string, error) {
+// checkOldTimestamps writes without a producer, since a broker forgets one whose records are old.
+func (p *prober) checkOldTimestamps(ctx context.Context) (string, error) {
 	at, err := p.produce(ctx, p.encode(1, time.Now().AddDate(-10, 0, 0)))
 	if err != nil {
 		return "", fmt.Errorf("%w: lanes with such records stop as timestamp_refused until message.timestamp.before.max.ms is raised", err)
 	}
-	p.written(at, 1)
+	p.noteWritten(at, 1)
 	return "", nil
 }
 
-func (p *prober) takesStrangers(ctx context.Context) (string, error) {
+func (p *prober) checkUnknownProducer(ctx context.Context) (string, error) {
 	t, err := term.TakePlain(ctx, p.dst, model.Term{}, "probe")
 	if err != nil {
 		return "", err
@@ -207,62 +207,62 @@ func (p *prober) takesStrangers(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	p.written(at, 1)
+	p.noteWritten(at, 1)
 	return "sequence 1000 is accepted as the first: one batch at a time is sent until the first response", nil
 }
 
-func (p *prober) describesProducers(ctx context.Context) (string, error) {
-	answer := p.dst.DescribeProducers(ctx, []kafka.Part{p.part})[p.part]
-	if answer.Err != nil {
-		return "", answer.Err
+func (p *prober) checkDescribeProducers(ctx context.Context) (string, error) {
+	resp := p.dst.DescribeProducers(ctx, []kafka.Part{p.part})[p.part]
+	if resp.Err != nil {
+		return "", resp.Err
 	}
-	mine, ok := answer.Find(p.term.PID)
+	state, ok := resp.Find(p.term.PID)
 	if !ok {
 		return "", fmt.Errorf("producer id %d is not listed", p.term.PID)
 	}
-	if mine.Epoch != p.term.Epoch || mine.LastSequence != p.seq-1 {
-		return "", fmt.Errorf("it shows epoch %d, sequence %d; written were %d, %d", mine.Epoch, mine.LastSequence, p.term.Epoch, p.seq-1)
+	if state.Epoch != p.term.Epoch || state.LastSequence != p.nextSeq-1 {
+		return "", fmt.Errorf("it shows epoch %d, sequence %d; written were %d, %d", state.Epoch, state.LastSequence, p.term.Epoch, p.nextSeq-1)
 	}
-	return fmt.Sprintf("sequence %d of epoch %d", mine.LastSequence, mine.Epoch), nil
+	return fmt.Sprintf("sequence %d of epoch %d", state.LastSequence, state.Epoch), nil
 }
 
-func (p *prober) nextEpoch(ctx context.Context) (string, error) {
-	old, oldSeq := p.term, p.seq
+func (p *prober) checkNextEpoch(ctx context.Context) (string, error) {
+	old, oldSeq := p.term, p.nextSeq
 	if err := p.nextTerm(ctx); err != nil {
 		return "", err
 	}
 	if p.term.PID != old.PID {
 		return "", fmt.Errorf("the next term has producer id %d instead of %d", p.term.PID, old.PID)
 	}
-	if err := p.refuses(ctx, "next epoch at sequence 5", p.stamped(p.term, 5, 1), kerr.OutOfOrderSequenceNumber); err != nil {
+	if err := p.expectRejected(ctx, "next epoch at sequence 5", p.stamped(p.term, 5, 1), kerr.OutOfOrderSequenceNumber); err != nil {
 		return "", err
 	}
-	if err := p.take(ctx, 2); err != nil {
+	if err := p.appendRecords(ctx, 2); err != nil {
 		return "", err
 	}
-	return p.isFenced(ctx, old, oldSeq)
+	return p.expectFenced(ctx, old, oldSeq)
 }
 
-// isFenced shows that an older term writes nothing more.
-func (p *prober) isFenced(ctx context.Context, old model.Term, seq int32) (string, error) {
-	err := p.refuses(ctx, fmt.Sprintf("old epoch %d", old.Epoch), p.stamped(old, seq, 1), kerr.InvalidProducerEpoch, kerr.ProducerFenced)
+// expectFenced shows that an older term writes nothing more.
+func (p *prober) expectFenced(ctx context.Context, old model.Term, seq int32) (string, error) {
+	err := p.expectRejected(ctx, fmt.Sprintf("old epoch %d", old.Epoch), p.stamped(old, seq, 1), kerr.InvalidProducerEpoch, kerr.ProducerFenced)
 	return "the old epoch gets " + kerr.InvalidProducerEpoch.Message, err
 }
 
-func (p *prober) deletesRecords(ctx context.Context) (string, error) {
+func (p *prober) checkDeleteRecords(ctx context.Context) (string, error) {
 	if err := p.dst.DeleteRecords(ctx, map[kafka.Part]int64{p.part: kafka.AtEnd})[p.part].Err; err != nil {
 		return "", err
 	}
 	o := p.dst.ListOffsets(ctx, []kafka.Part{p.part}, kafka.AtStart, false)[p.part]
-	if o.Err == nil && o.Offset != p.end {
-		o.Err = fmt.Errorf("the log starts at %d afterwards, expected %d", o.Offset, p.end)
+	if o.Err == nil && o.Offset != p.endOffset {
+		o.Err = fmt.Errorf("the log starts at %d afterwards, expected %d", o.Offset, p.endOffset)
 	}
 	return fmt.Sprintf("the log starts at %d", o.Offset), o.Err
 }
 
-func (p *prober) remembersProducer(ctx context.Context) (string, error) {
-	if err := p.refuses(ctx, "sequence skips by 5", p.stamped(p.term, p.seq+5, 1), kerr.OutOfOrderSequenceNumber); err != nil {
+func (p *prober) checkProducerRetained(ctx context.Context) (string, error) {
+	if err := p.expectRejected(ctx, "sequence skips by 5", p.stamped(p.term, p.nextSeq+5, 1), kerr.OutOfOrderSequenceNumber); err != nil {
 		return "", err
 	}
-	return "", p.take(ctx, 1)
+	return "", p.appendRecords(ctx, 1)
 }

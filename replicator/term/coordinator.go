@@ -36,9 +36,9 @@ func newCoordinator(dst *kafka.Cluster, link string) *coordinator {
 	return &coordinator{cl: dst.Admin(), txnID: TransactionalID(link), node: -1}
 }
 
-// usable returns ErrNoTransactions if the target offers no seal, the only purpose of a transactional id besides ordering terms.
-func (c *coordinator) usable(ctx context.Context, dst *kafka.Cluster) error {
-	return c.repeat(ctx, func(ctx context.Context) error {
+// checkUsable returns ErrNoTransactions if the target offers no seal, the only purpose of a transactional id besides ordering terms.
+func (c *coordinator) checkUsable(ctx context.Context, dst *kafka.Cluster) error {
+	return c.retry(ctx, func(ctx context.Context) error {
 		caps, err := dst.Capabilities(ctx)
 		if err == nil && !caps.Seals().Any() {
 			return kafka.NameRequest(kmsg.WriteTxnMarkers, kerr.UnsupportedVersion)
@@ -50,12 +50,12 @@ func (c *coordinator) usable(ctx context.Context, dst *kafka.Cluster) error {
 // initProducerID asks for the next epoch.
 func (c *coordinator) initProducerID(ctx context.Context) (producer, error) {
 	var p producer
-	err := c.repeat(ctx, func(ctx context.Context) error {
+	err := c.retry(ctx, func(ctx context.Context) error {
 		req := kmsg.NewPtrInitProducerIDRequest()
 		req.TransactionalID = kmsg.StringPtr(c.txnID)
 		req.TransactionTimeoutMillis = int32(txnTimeout.Milliseconds())
 		req.ProducerID, req.ProducerEpoch = -1, -1
-		resp, err := ask[*kmsg.InitProducerIDResponse](ctx, c, req)
+		resp, err := requestCoordinator[*kmsg.InitProducerIDResponse](ctx, c, req)
 		if err != nil {
 			return err
 		}
@@ -69,14 +69,14 @@ func (c *coordinator) initProducerID(ctx context.Context) (producer, error) {
 // none, since one refused partition leaves the others OPERATION_NOT_ATTEMPTED.
 func (c *coordinator) addPartitions(ctx context.Context, p producer, parts []partition) (map[partition]error, error) {
 	var errs map[partition]error
-	err := c.repeat(ctx, func(ctx context.Context) error {
-		resp, err := ask[*kmsg.AddPartitionsToTxnResponse](ctx, c, c.addRequest(p, parts))
+	err := c.retry(ctx, func(ctx context.Context) error {
+		resp, err := requestCoordinator[*kmsg.AddPartitionsToTxnResponse](ctx, c, c.addRequest(p, parts))
 		if err != nil {
 			return err
 		}
-		var again error
-		errs, again = addErrors(resp)
-		return again
+		var retriable error
+		errs, retriable = addErrors(resp)
+		return retriable
 	})
 	return errs, err
 }
@@ -102,7 +102,7 @@ func addErrors(resp *kmsg.AddPartitionsToTxnResponse) (map[partition]error, erro
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			err := kerr.ErrorForCode(p.ErrorCode)
-			if passing(err) {
+			if retriableAtCoordinator(err) {
 				return nil, err
 			}
 			errs[partition{t.Topic, p.Partition}] = err
@@ -113,12 +113,12 @@ func addErrors(resp *kmsg.AddPartitionsToTxnResponse) (map[partition]error, erro
 
 // abort ends the transaction of p. Its answer proves nothing about markers.
 func (c *coordinator) abort(ctx context.Context, p producer) error {
-	return c.repeat(ctx, func(ctx context.Context) error {
+	return c.retry(ctx, func(ctx context.Context) error {
 		req := kmsg.NewPtrEndTxnRequest()
 		req.TransactionalID = c.txnID
 		req.ProducerID = p.id
 		req.ProducerEpoch = p.epoch
-		resp, err := ask[*kmsg.EndTxnResponse](ctx, c, kafka.Pinned{Request: req, Max: maxEndTxn})
+		resp, err := requestCoordinator[*kmsg.EndTxnResponse](ctx, c, kafka.Pinned{Request: req, Max: maxEndTxn})
 		if err != nil {
 			return err
 		}
@@ -126,8 +126,8 @@ func (c *coordinator) abort(ctx context.Context, p producer) error {
 	})
 }
 
-// ask sends a request to the coordinator, which it looks up when it is not known.
-func ask[R kmsg.Response](ctx context.Context, c *coordinator, req kmsg.Request) (R, error) {
+// requestCoordinator sends a request to the coordinator, which it looks up when it is not known.
+func requestCoordinator[R kmsg.Response](ctx context.Context, c *coordinator, req kmsg.Request) (R, error) {
 	var none R
 	if c.node < 0 {
 		node, err := c.find(ctx)
@@ -162,9 +162,9 @@ func (c *coordinator) find(ctx context.Context) (int32, error) {
 	return node, nil
 }
 
-// repeat calls fn until it answers something final or ctx ends; then the error tells both what was last seen and why
+// retry calls fn until it answers something final or ctx ends; then the error tells both what was last seen and why
 // the waiting ended. It forgets the coordinator's node before each new try.
-func (c *coordinator) repeat(ctx context.Context, fn func(context.Context) error) error {
+func (c *coordinator) retry(ctx context.Context, fn func(context.Context) error) error {
 	backoff := newBackoff()
 	for {
 		err := attempt(ctx, fn)
@@ -175,7 +175,7 @@ func (c *coordinator) repeat(ctx context.Context, fn func(context.Context) error
 			return deniedID(err, c.txnID)
 		case kafka.Unsupported(err), errors.Is(err, kerr.UnsupportedForMessageFormat), errors.Is(err, kerr.InvalidRequest):
 			return fmt.Errorf("%w: %w", ErrNoTransactions, err) // how brokers respond whose transactions are switched off
-		case !passing(err):
+		case !retriableAtCoordinator(err):
 			return err
 		}
 		c.node = -1
@@ -192,8 +192,8 @@ func attempt(ctx context.Context, fn func(context.Context) error) error {
 	return fn(ctx)
 }
 
-// passing reports whether a coordinator's error is expected to go away by asking again.
-func passing(err error) bool {
+// retriableAtCoordinator reports whether a coordinator's error is expected to go away by asking again.
+func retriableAtCoordinator(err error) bool {
 	switch {
 	case err == nil:
 		return false
@@ -206,8 +206,8 @@ func passing(err error) bool {
 	}
 	// Any other answer of a broker is final. What is not a broker's answer is a broken connection, a slow answer or an
 	// unknown broker, and InitProducerId, AddPartitionsToTxn and an abort may all be repeated without harm.
-	var answer *kerr.Error
-	return !errors.As(err, &answer) && !errors.Is(err, kgo.ErrClientClosed)
+	var brokerErr *kerr.Error
+	return !errors.As(err, &brokerErr) && !errors.Is(err, kgo.ErrClientClosed)
 }
 
 // newBackoff waits 5 to 10 ms before the first retry, and at most 250 to 500 ms.

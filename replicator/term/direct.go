@@ -21,13 +21,13 @@ const (
 	markersPerRequest = 1000
 )
 
-// direct writes each job's marker at its partition's leader. Afterwards every job is either written or has an error.
-func (s *Sealer) direct(ctx context.Context, jobs []*job) {
+// sealDirectly writes each job's marker at its partition's leader. Afterwards every job is either written or has an error.
+func (s *Sealer) sealDirectly(ctx context.Context, jobs []*job) {
 	backoff := newBackoff()
 	pending := jobs
 	for round := 1; ; round++ {
-		s.writeMarkers(ctx, healthy(pending))
-		pending = slices.DeleteFunc(slices.Clone(pending), func(j *job) bool { return !again(j.err) })
+		s.writeMarkers(ctx, withoutError(pending))
+		pending = slices.DeleteFunc(slices.Clone(pending), func(j *job) bool { return !retriableAtLeader(j.err) })
 		if len(pending) == 0 || round == directRounds || !backoff.Wait(ctx) {
 			return
 		}
@@ -35,8 +35,8 @@ func (s *Sealer) direct(ctx context.Context, jobs []*job) {
 	}
 }
 
-// again reports whether a marker that was answered with err is worth sending once more in this call.
-func again(err error) bool {
+// retriableAtLeader reports whether a marker that was answered with err is worth sending once more in this call.
+func retriableAtLeader(err error) bool {
 	switch {
 	case err == nil:
 		return false
@@ -53,8 +53,8 @@ func again(err error) bool {
 		return false
 	}
 	// What is left of brokers' answers is final for this call. Anything else is a connection.
-	var answer *kerr.Error
-	return !errors.As(err, &answer) && !errors.Is(err, ErrSuperseded)
+	var brokerErr *kerr.Error
+	return !errors.As(err, &brokerErr) && !errors.Is(err, ErrSuperseded)
 }
 
 // writeMarkers sends one request per leader and chunk, all leaders at the same time.
@@ -76,9 +76,9 @@ func (s *Sealer) writeChunk(ctx context.Context, leader int32, jobs []*job) {
 		fail(jobs, fmt.Errorf("write marker at broker %d: %w", leader, kafka.NameRequest(kmsg.WriteTxnMarkers, err)))
 		return
 	}
-	answers := markerErrors(resp.(*kmsg.WriteTxnMarkersResponse))
+	codes := markerErrors(resp.(*kmsg.WriteTxnMarkersResponse))
 	for _, j := range jobs {
-		code, ok := answers[j.part()]
+		code, ok := codes[j.part()]
 		if !ok {
 			code = kerr.UnknownServerError.Code
 		}
@@ -87,24 +87,24 @@ func (s *Sealer) writeChunk(ctx context.Context, leader int32, jobs []*job) {
 		case j.err == nil:
 			j.written = true
 		case errors.Is(j.err, kerr.ClusterAuthorizationFailed):
-			j.refused = j.err
+			j.directDenied = j.err
 		}
 	}
 }
 
-// marker is what the partitions of one marker entry share.
-type marker struct {
-	pid         int64
-	epoch       int16
-	coordinator int32
+// markerKey is what the partitions of one marker entry share.
+type markerKey struct {
+	pid              int64
+	epoch            int16
+	coordinatorEpoch int32
 }
 
 // markerRequest builds one request with an entry per producer id, epoch and coordinator epoch.
 func markerRequest(jobs []*job) *kmsg.WriteTxnMarkersRequest {
-	var order []marker
-	parts := make(map[marker][]partition)
+	var order []markerKey
+	parts := make(map[markerKey][]partition)
 	for _, j := range jobs {
-		m := marker{j.pid, j.epoch, j.coordinator}
+		m := markerKey{j.pid, j.epoch, j.coordinatorEpoch}
 		if _, ok := parts[m]; !ok {
 			order = append(order, m)
 		}
@@ -115,7 +115,7 @@ func markerRequest(jobs []*job) *kmsg.WriteTxnMarkersRequest {
 		entry := kmsg.NewWriteTxnMarkersRequestMarker()
 		entry.ProducerID = m.pid
 		entry.ProducerEpoch = m.epoch
-		entry.CoordinatorEpoch = m.coordinator
+		entry.CoordinatorEpoch = m.coordinatorEpoch
 		for topic, ps := range byTopic(parts[m]) {
 			t := kmsg.NewWriteTxnMarkersRequestMarkerTopic()
 			t.Topic, t.Partitions = topic, ps

@@ -32,8 +32,8 @@ var (
 	ErrNoTransactions = errors.New("transactional ids are not used on this target")
 )
 
-// withoutTransactions reports whether the transactional id cannot be used at all, for an ACL or for what the target offers.
-func withoutTransactions(err error) bool {
+// txnIDUnusable reports whether the transactional id cannot be used at all, for an ACL or for what the target offers.
+func txnIDUnusable(err error) bool {
 	return errors.Is(err, ErrDenied) || errors.Is(err, ErrNoTransactions)
 }
 

@@ -40,21 +40,21 @@ func byTopic(parts []partition) iter.Seq2[string, []int32] {
 // job is one partition on its way through a Seal.
 type job struct {
 	Target
-	pid         int64 // what the marker carries
-	epoch       int16
-	coordinator int32 // the coordinator epoch for a direct marker
-	leader      int32
-	isr         int
-	replicas    int
-	search      int64 // where reading back begins
-	way         Way
-	written     bool  // the marker is said to stand, or may: worth reading back
-	refused     error // why the leader allows no direct marker
-	marker      int64
-	markedAt    int32 // leader epoch of the marker's batch
-	silent      error // why the leader did not tell the log's end
-	was         *kafka.Producer
-	err         error
+	pid               int64 // what the marker carries
+	epoch             int16
+	coordinatorEpoch  int32 // the coordinator epoch for a direct marker
+	leader            int32
+	isr               int
+	replicas          int
+	readOffset        int64 // where reading back begins
+	way               Way
+	written           bool  // the marker is said to stand, or may: worth reading back
+	directDenied      error // why the leader allows no direct marker
+	markerOffset      int64
+	markerLeaderEpoch int32 // leader epoch of the marker's batch
+	endOffsetErr      error // why the leader did not tell the log's end
+	producerState     *kafka.Producer
+	err               error
 }
 
 // part is the job's partition by name.
@@ -64,7 +64,7 @@ func (j *job) part() partition { return partition{j.Topic, j.Partition} }
 func makeJobs(t model.Term, targets []Target) []*job {
 	jobs := make([]*job, len(targets))
 	for i, target := range targets {
-		jobs[i] = &job{Target: target, pid: t.PID, epoch: t.Epoch, leader: -1, marker: -1, markedAt: -1, way: WayNone}
+		jobs[i] = &job{Target: target, pid: t.PID, epoch: t.Epoch, leader: -1, markerOffset: -1, markerLeaderEpoch: -1, way: WayNone}
 		if target.Ends.N > 0 && target.Ends.PID != t.PID {
 			jobs[i].pid, jobs[i].epoch = target.Ends.PID, lastEpoch
 		}
@@ -87,17 +87,17 @@ func splitJobs(jobs []*job, pid int64) (own, old []*job) {
 // markOldID says of partitions of an old producer id that were refused why no other way is open to them.
 func markOldID(jobs []*job) {
 	for _, j := range jobs {
-		if j.refused != nil {
-			j.err = fmt.Errorf("%w %d: %w", ErrOldID, j.pid, j.refused)
+		if j.directDenied != nil {
+			j.err = fmt.Errorf("%w %d: %w", ErrOldID, j.pid, j.directDenied)
 		}
 	}
 }
 
-// retract takes back the refusal of the direct way before the other way is gone, and returns the jobs that go it.
-func retract(jobs []*job) []*job {
+// resetDenied takes back the refusal of the direct way before the other way is gone, and returns the jobs that go it.
+func resetDenied(jobs []*job) []*job {
 	var rest []*job
 	for _, j := range jobs {
-		if j.refused != nil {
+		if j.directDenied != nil {
 			j.err = nil
 			rest = append(rest, j)
 		}
@@ -105,11 +105,11 @@ func retract(jobs []*job) []*job {
 	return rest
 }
 
-// neither names both permissions of which one is enough.
-func neither(jobs []*job) {
+// failBothWays names both permissions of which one is enough.
+func failBothWays(jobs []*job) {
 	for _, j := range jobs {
-		if j.refused != nil && withoutTransactions(j.err) {
-			j.way, j.err = WayNone, fmt.Errorf("%w; or, to seal directly: %w", j.err, j.refused)
+		if j.directDenied != nil && txnIDUnusable(j.err) {
+			j.way, j.err = WayNone, fmt.Errorf("%w; or, to seal directly: %w", j.err, j.directDenied)
 		}
 	}
 }
@@ -118,16 +118,16 @@ func neither(jobs []*job) {
 func outcomes(jobs []*job) map[kafka.Part]Outcome {
 	out := make(map[kafka.Part]Outcome, len(jobs))
 	for _, j := range jobs {
-		if j.err == nil && j.marker < 0 {
+		if j.err == nil && j.markerOffset < 0 {
 			j.err = ErrNoMarker // no path leads here; a partition without a marker is never sealed
 		}
-		out[j.Part] = Outcome{Marker: j.marker, PID: j.pid, Epoch: j.epoch, Way: j.way, LeaderEpoch: j.markedAt, Was: j.was, Err: j.err}
+		out[j.Part] = Outcome{Marker: j.markerOffset, PID: j.pid, Epoch: j.epoch, Way: j.way, LeaderEpoch: j.markerLeaderEpoch, Was: j.producerState, Err: j.err}
 	}
 	return out
 }
 
-// healthy returns the jobs that nothing has stopped so far.
-func healthy(jobs []*job) []*job {
+// withoutError returns the jobs that nothing has stopped so far.
+func withoutError(jobs []*job) []*job {
 	return slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.err != nil })
 }
 

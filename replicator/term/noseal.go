@@ -23,10 +23,10 @@ const (
 // producer id are sealed by transaction. All others get ErrNoSeal.
 func (s *Sealer) sealWithoutMarkers(ctx context.Context, t model.Term, own, old []*job, offered kafka.Seals) {
 	if offered.Transaction {
-		s.prepareAgain(ctx, own)
-		tried := healthy(own)
+		s.retryPrepare(ctx, own)
+		tried := withoutError(own)
 		// A link that has sealed by transaction waits for an ACL that was revoked, as it does on Apache Kafka.
-		if err := s.byTransaction(ctx, t, own, offered); !withoutTransactions(err) || s.Way() == WayTransaction {
+		if err := s.sealByTransaction(ctx, t, own, offered); !txnIDUnusable(err) || s.Way() == WayTransaction {
 			if slices.ContainsFunc(tried, func(j *job) bool { return j.written }) {
 				s.setWay(WayTransaction)
 			}
@@ -43,7 +43,7 @@ func (s *Sealer) sealWithoutMarkers(ctx context.Context, t model.Term, own, old 
 
 // awaitQuiet waits until the partitions' end offsets stop moving, and then gives ErrNoSeal to those that have no other error.
 func (s *Sealer) awaitQuiet(ctx context.Context, jobs []*job) {
-	moving := healthy(jobs)
+	moving := withoutError(jobs)
 	for round := 0; round < quietRounds && len(moving) > 0; round++ {
 		if !pause.For(ctx, quietTime) {
 			fail(moving, fmt.Errorf("wait until the log stops growing: %w", context.Cause(ctx)))
@@ -51,10 +51,10 @@ func (s *Sealer) awaitQuiet(ctx context.Context, jobs []*job) {
 		}
 		before := make(map[*job]int64, len(moving))
 		for _, j := range moving {
-			before[j], j.was = j.search, nil
+			before[j], j.producerState = j.readOffset, nil
 		}
 		s.prepare(ctx, moving)
-		moving = slices.DeleteFunc(healthy(moving), func(j *job) bool { return j.search == before[j] })
+		moving = slices.DeleteFunc(withoutError(moving), func(j *job) bool { return j.readOffset == before[j] })
 	}
 	fail(jobs, ErrNoSeal)
 }

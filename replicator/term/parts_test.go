@@ -14,7 +14,7 @@ import (
 func TestMarkerRequest_OneEntryPerIDEpochAndCoordinator(t *testing.T) {
 	t.Parallel()
 	jobs := makeJobs(model.Term{N: 2, PID: 1, Epoch: 3}, targets("a", 3))
-	jobs[1].coordinator = 4
+	jobs[1].coordinatorEpoch = 4
 	jobs[2].Topic = "b"
 	old := makeJobs(model.Term{N: 2, PID: 9, Epoch: lastEpoch}, targets("c", 1))
 	type entry struct {
@@ -63,12 +63,12 @@ func TestMarkerError_WhatAnswersMean(t *testing.T) {
 func TestAgain_OnlyWhatMayPass(t *testing.T) {
 	t.Parallel()
 	for _, err := range []error{kerr.NotLeaderForPartition, kerr.TransactionCoordinatorFenced, ErrNoLeader, errors.New("EOF")} {
-		if !again(err) {
+		if !retriableAtLeader(err) {
 			t.Errorf("%v is given up", err)
 		}
 	}
 	for _, err := range []error{nil, ErrSuperseded, ErrUnknownPartition, kerr.NotEnoughReplicas, denied(kerr.ClusterAuthorizationFailed, "Alter", "--cluster")} {
-		if again(err) {
+		if retriableAtLeader(err) {
 			t.Errorf("%v is sent again", err)
 		}
 	}
@@ -77,7 +77,7 @@ func TestAgain_OnlyWhatMayPass(t *testing.T) {
 func TestRefuse_LeavesOutWhatTheCoordinatorNames(t *testing.T) {
 	t.Parallel()
 	jobs := makeJobs(model.Term{N: 1}, targets("t", 4))
-	rest, err := refuse("id", jobs, map[partition]error{
+	rest, err := failRejected("id", jobs, map[partition]error{
 		{"t", 0}: kerr.OperationNotAttempted,
 		{"t", 1}: kerr.TopicAuthorizationFailed,
 		{"t", 2}: kerr.UnknownTopicOrPartition,
@@ -101,7 +101,7 @@ func TestRefuse_WhatConcernsTheWhole(t *testing.T) {
 		"none attempted, no why": {kerr.OperationNotAttempted, kerr.OperationNotAttempted},
 	} {
 		jobs := makeJobs(model.Term{N: 1}, targets("t", 2))
-		_, err := refuse("id", jobs, map[partition]error{{"t", 0}: tc.answer, {"t", 1}: tc.answer})
+		_, err := failRejected("id", jobs, map[partition]error{{"t", 0}: tc.answer, {"t", 1}: tc.answer})
 		if !errors.Is(err, tc.want) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -13,8 +13,8 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// askTimeout bounds one question to the leaders.
-const askTimeout = 4 * time.Second
+// leaderQueryTimeout bounds one question to the leaders.
+const leaderQueryTimeout = 4 * time.Second
 
 // prepare finds out, for each job, the leader, where its log ends now and what the leader knows of the producer id
 // that is to be ended. A job that cannot go on gets its error; one from an earlier round is forgotten.
@@ -23,24 +23,24 @@ func (s *Sealer) prepare(ctx context.Context, jobs []*job) {
 		return // no topic names would mean all topics
 	}
 	for _, j := range jobs {
-		j.err, j.silent = nil, nil
+		j.err, j.endOffsetErr = nil, nil
 	}
 	meta, err := s.metadata(ctx, topics(jobs))
 	if err != nil {
 		fail(jobs, fmt.Errorf("find partition leaders: %w", err))
 		return
 	}
-	locate(meta, jobs)
-	found := healthy(jobs)
+	setLeaders(meta, jobs)
+	found := withoutError(jobs)
 	if len(found) == 0 {
 		return
 	}
 	// A broker that hangs must not hold back the partitions of the others for long.
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, leaderQueryTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
-	wg.Go(func() { s.askProducers(ctx, found) })
-	s.askEnds(ctx, found)
+	wg.Go(func() { s.describeProducers(ctx, found) })
+	s.listEndOffsets(ctx, found)
 	wg.Wait()
 }
 
@@ -58,10 +58,10 @@ func (s *Sealer) metadata(ctx context.Context, names []string) (kafka.Meta, erro
 	}
 }
 
-// locate sets each job's leader and replicas, or why there is none.
-func locate(meta kafka.Meta, jobs []*job) {
+// setLeaders sets each job's leader and replicas, or why there is none.
+func setLeaders(meta kafka.Meta, jobs []*job) {
 	for _, j := range jobs {
-		p, err := find(meta, j.Part)
+		p, err := findPartition(meta, j.Part)
 		if err != nil {
 			j.err = err
 			continue
@@ -75,8 +75,8 @@ func locate(meta kafka.Meta, jobs []*job) {
 	}
 }
 
-// find returns what metadata says of a partition. A topic that was made again under another id is another topic.
-func find(meta kafka.Meta, part kafka.Part) (kafka.PartMeta, error) {
+// findPartition returns what metadata says of a partition. A topic that was made again under another id is another topic.
+func findPartition(meta kafka.Meta, part kafka.Part) (kafka.PartMeta, error) {
 	topic, ok := meta.Topics[part.Topic]
 	switch {
 	case !ok, errors.Is(topic.Err, kerr.UnknownTopicOrPartition):
@@ -94,39 +94,39 @@ func find(meta kafka.Meta, part kafka.Part) (kafka.PartMeta, error) {
 	return kafka.PartMeta{}, ErrUnknownPartition
 }
 
-// askEnds sets where reading back begins. The marker is appended after this question, so it cannot stand below the end
+// listEndOffsets sets where reading back begins. The marker is appended after this question, so it cannot stand below the end
 // that is answered now, and what lies between From and that end need not be read.
-func (s *Sealer) askEnds(ctx context.Context, jobs []*job) {
+func (s *Sealer) listEndOffsets(ctx context.Context, jobs []*job) {
 	ends := s.dst.ListOffsets(ctx, parts(jobs), kafka.AtEnd, false)
 	for _, j := range jobs {
 		end, ok := ends[j.Part]
 		switch {
 		case ok && end.Err == nil:
-			j.search = end.Offset
+			j.readOffset = end.Offset
 		default:
-			j.silent = fmt.Errorf("query the end offset: %w", cmp.Or(end.Err, error(kerr.UnknownServerError)))
-			j.search = j.From
+			j.endOffsetErr = fmt.Errorf("query the end offset: %w", cmp.Or(end.Err, error(kerr.UnknownServerError)))
+			j.readOffset = j.From
 			if j.From == 0 {
-				j.err = j.silent
+				j.err = j.endOffsetErr
 			}
 		}
 	}
 }
 
-// askProducers sets the coordinator epoch for a direct marker: the one that the leader shows for the producer id, else
+// describeProducers sets the coordinator epoch for a direct marker: the one that the leader shows for the producer id, else
 // 0 and never a larger one, which would make the id's next transaction hang. A leader that does not say (no permission,
 // an older broker) counts as one that knows nobody; if that is wrong, the marker is refused.
-func (s *Sealer) askProducers(ctx context.Context, jobs []*job) {
-	answers := s.dst.DescribeProducers(ctx, parts(jobs))
+func (s *Sealer) describeProducers(ctx context.Context, jobs []*job) {
+	described := s.dst.DescribeProducers(ctx, parts(jobs))
 	for _, j := range jobs {
-		j.coordinator = 0
-		p, known := answers[j.Part].Find(j.pid)
+		j.coordinatorEpoch = 0
+		p, known := described[j.Part].Find(j.pid)
 		if !known {
 			continue
 		}
-		j.coordinator = max(0, p.CoordinatorEpoch)
-		if j.was == nil { // later rounds may already see the marker
-			j.was = &p
+		j.coordinatorEpoch = max(0, p.CoordinatorEpoch)
+		if j.producerState == nil { // later rounds may already see the marker
+			j.producerState = &p
 		}
 	}
 }

@@ -15,21 +15,21 @@ import (
 )
 
 const (
-	// readsPerRequest, readBytes and answerBytes bound one fetch. A marker takes 78 bytes and mostly stands where reading
+	// readsPerRequest, readBytes and responseBytes bound one fetch. A marker takes 78 bytes and mostly stands where reading
 	// begins; what else there is, a stale owner wrote in the meantime.
 	readsPerRequest = 500
 	readBytes       = 1 << 20
-	answerBytes     = 8 << 20
+	responseBytes   = 8 << 20
 )
 
 // readBack looks for each written job's marker in its partition's log until all are found or ctx ends. All partitions
 // have their turn in each round, so that one whose marker is late does not hold back the others.
 func (s *Sealer) readBack(ctx context.Context, jobs []*job) {
-	pending := slices.DeleteFunc(healthy(jobs), func(j *job) bool { return !j.written })
+	pending := slices.DeleteFunc(withoutError(jobs), func(j *job) bool { return !j.written })
 	backoff := newBackoff()
 	for {
 		moved := s.readRound(ctx, pending)
-		pending = slices.DeleteFunc(pending, func(j *job) bool { return j.marker >= 0 || j.err != nil })
+		pending = slices.DeleteFunc(pending, func(j *job) bool { return j.markerOffset >= 0 || j.err != nil })
 		if len(pending) == 0 {
 			return
 		}
@@ -38,7 +38,7 @@ func (s *Sealer) readBack(ctx context.Context, jobs []*job) {
 		}
 		if !backoff.Wait(ctx) {
 			for _, j := range pending {
-				j.err = fmt.Errorf("%w: read up to offset %d", ErrNoMarker, j.search)
+				j.err = fmt.Errorf("%w: read up to offset %d", ErrNoMarker, j.readOffset)
 			}
 			return
 		}
@@ -49,32 +49,32 @@ func (s *Sealer) readBack(ctx context.Context, jobs []*job) {
 // there to be read.
 func (s *Sealer) readRound(ctx context.Context, jobs []*job) bool {
 	s.findLeaders(ctx, jobs)
-	before := searched(jobs)
+	before := sumReadOffsets(jobs)
 	led := xslices.Filter(jobs, func(j *job) bool { return j.leader >= 0 })
 	atLeaders(ctx, led, readsPerRequest, s.readChunk)
-	return searched(jobs) > before
+	return sumReadOffsets(jobs) > before
 }
 
-// searched sums up how far jobs were read.
-func searched(jobs []*job) (sum int64) {
+// sumReadOffsets sums up how far jobs were read.
+func sumReadOffsets(jobs []*job) (sum int64) {
 	for _, j := range jobs {
-		sum += j.search
+		sum += j.readOffset
 	}
 	return sum
 }
 
 // findLeaders looks for leaders that moved since. Without an answer the next round asks again.
 func (s *Sealer) findLeaders(ctx context.Context, jobs []*job) {
-	lost := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.leader >= 0 })
-	if len(lost) == 0 {
+	leaderless := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.leader >= 0 })
+	if len(leaderless) == 0 {
 		return
 	}
-	meta, err := s.dst.Metadata(ctx, topics(lost)...)
+	meta, err := s.dst.Metadata(ctx, topics(leaderless)...)
 	if err != nil {
 		return
 	}
-	for _, j := range lost {
-		if p, err := find(meta, j.Part); err == nil {
+	for _, j := range leaderless {
+		if p, err := findPartition(meta, j.Part); err == nil {
 			j.leader = p.Leader
 		}
 	}
@@ -82,9 +82,9 @@ func (s *Sealer) findLeaders(ctx context.Context, jobs []*job) {
 
 // readChunk reads many partitions by one fetch.
 func (s *Sealer) readChunk(ctx context.Context, leader int32, jobs []*job) {
-	answers, err := s.fetch(ctx, leader, jobs)
+	fetched, err := s.fetch(ctx, leader, jobs)
 	for _, j := range jobs {
-		p, ok := answers[j.part()]
+		p, ok := fetched[j.part()]
 		code := kerr.ErrorForCode(p.ErrorCode)
 		switch {
 		case err != nil, !ok:
@@ -93,7 +93,7 @@ func (s *Sealer) readChunk(ctx context.Context, leader int32, jobs []*job) {
 			s.skipTrimmed(ctx, j)
 		case code != nil:
 			j.leader = -1
-		case !j.scan(p.RecordBatches) && p.HighWatermark > j.search:
+		case !j.scan(p.RecordBatches) && p.HighWatermark > j.readOffset:
 			s.readAlone(ctx, j) // larger than its share of the answer
 		}
 	}
@@ -122,11 +122,11 @@ func (s *Sealer) fetch(ctx context.Context, leader int32, jobs []*job) (map[part
 func fetchRequest(jobs []*job) *kmsg.FetchRequest {
 	from := make(map[partition]int64, len(jobs))
 	for _, j := range jobs {
-		from[j.part()] = j.search
+		from[j.part()] = j.readOffset
 	}
 	req := kmsg.NewPtrFetchRequest()
 	req.ReplicaID, req.SessionEpoch = -1, -1
-	req.MinBytes, req.MaxBytes = 1, answerBytes
+	req.MinBytes, req.MaxBytes = 1, responseBytes
 	for topic, indexes := range byTopic(partitions(jobs)) {
 		t := kmsg.NewFetchRequestTopic()
 		t.Topic = topic
@@ -144,31 +144,31 @@ func fetchRequest(jobs []*job) *kmsg.FetchRequest {
 
 // readAlone reads one partition, whose first batch is then returned however large it is.
 func (s *Sealer) readAlone(ctx context.Context, j *job) {
-	if p, err := s.dst.ReadAt(ctx, j.Part, j.search, readBytes, false); err == nil {
+	if p, err := s.dst.ReadAt(ctx, j.Part, j.readOffset, readBytes, false); err == nil {
 		j.scan(p.RecordBatches)
 	}
 }
 
 // scan looks for the marker in what was read and moves on behind it. It returns false when there was nothing.
 func (j *job) scan(raw []byte) bool {
-	from := j.search
+	from := j.readOffset
 	for h, b := range batch.Split(raw) {
-		if h.Next() <= j.search {
+		if h.Next() <= j.readOffset {
 			continue // the answer begins with the whole batch that the offset lies in
 		}
-		mine := j.isMarker(h, b)
+		ownMarker := j.isMarker(h, b)
 		switch {
-		case mine:
-			j.marker, j.markedAt = h.LastOffset(), h.LeaderEpoch // of several in a row, the last: nothing stands between them
-		case j.marker >= 0:
+		case ownMarker:
+			j.markerOffset, j.markerLeaderEpoch = h.LastOffset(), h.LeaderEpoch // of several in a row, the last: nothing stands between them
+		case j.markerOffset >= 0:
 			return true
 		case h.Control() && h.PID == j.pid && h.Epoch > j.epoch:
 			j.err = fmt.Errorf("%w: epoch %d at offset %d", ErrSuperseded, h.Epoch, h.BaseOffset)
 			return true
 		}
-		j.search = h.Next()
+		j.readOffset = h.Next()
 	}
-	return j.search > from
+	return j.readOffset > from
 }
 
 // isMarker reports whether a batch is the job's marker.
@@ -183,7 +183,7 @@ func (j *job) isMarker(h batch.Header, b []byte) bool {
 // skipTrimmed moves a job whose log start passed it to the log's start.
 func (s *Sealer) skipTrimmed(ctx context.Context, j *job) {
 	start := s.dst.ListOffsets(ctx, []kafka.Part{j.Part}, kafka.AtStart, false)[j.Part]
-	if start.Err == nil && start.Offset > j.search {
-		j.search = start.Offset
+	if start.Err == nil && start.Offset > j.readOffset {
+		j.readOffset = start.Offset
 	}
 }

@@ -76,10 +76,10 @@ func TestScan(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			j := makeJobs(model.Term{N: 1, PID: pid, Epoch: epoch}, targets("t", 1))[0]
-			j.search = tc.from
+			j.readOffset = tc.from
 			read := j.scan(tc.raw)
-			if j.marker != tc.marker || j.search != tc.search || read != tc.read || !errors.Is(j.err, tc.err) {
-				t.Errorf("marker %d, search %d, read %t, %v", j.marker, j.search, read, j.err)
+			if j.markerOffset != tc.marker || j.readOffset != tc.search || read != tc.read || !errors.Is(j.err, tc.err) {
+				t.Errorf("marker %d, search %d, read %t, %v", j.markerOffset, j.readOffset, read, j.err)
 			}
 		})
 	}

@@ -83,7 +83,7 @@ type Sealer struct {
 	log     *slog.Logger
 	timeout time.Duration
 	perTxn  int           // partitions of one transaction
-	txn     chan struct{} // holds an element while a transaction is open
+	txnSlot chan struct{} // holds an element while a transaction is open
 
 	mu  sync.Mutex // guards way
 	way Way
@@ -99,7 +99,7 @@ func NewSealer(dst *kafka.Cluster, link string, o Options) *Sealer {
 	}
 	return &Sealer{
 		dst: dst, link: link, timeout: o.Timeout, perTxn: partitionsPerTxn,
-		log: o.Logger.With("link", link), txn: make(chan struct{}, 1), way: o.Way,
+		log: o.Logger.With("link", link), txnSlot: make(chan struct{}, 1), way: o.Way,
 	}
 }
 
@@ -116,7 +116,7 @@ func NewSealer(dst *kafka.Cluster, link string, o Options) *Sealer {
 //
 // On a target that does not offer WriteTxnMarkers see sealWithoutMarkers.
 func (s *Sealer) Seal(ctx context.Context, t model.Term, targets []Target) (map[kafka.Part]Outcome, Way) {
-	ctx, cancel := s.bounded(ctx)
+	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	jobs := makeJobs(t, targets)
 	var wg sync.WaitGroup
@@ -128,14 +128,14 @@ func (s *Sealer) Seal(ctx context.Context, t model.Term, targets []Target) (map[
 	case err != nil:
 		fail(jobs, err)
 	case offered.Direct:
-		s.direct(ctx, old)
+		s.sealDirectly(ctx, old)
 		markOldID(old)
-		s.sealOwn(ctx, t, own, offered)
+		s.sealCurrentID(ctx, t, own, offered)
 	default:
 		s.sealWithoutMarkers(ctx, t, own, old, offered)
 	}
 	s.readBack(ctx, jobs)
-	s.report(jobs)
+	s.logOutcomes(jobs)
 	return outcomes(jobs), s.Way()
 }
 
@@ -146,13 +146,13 @@ func (s *Sealer) Way() Way {
 	return s.way
 }
 
-// decide takes the answers to direct markers into account and returns the link's way. Direct and transaction stay for
+// decideWay takes the answers to direct markers into account and returns the link's way. Direct and transaction stay for
 // good: of calls that find out at the same time the first one decides for all.
-func (s *Sealer) decide(jobs []*job) Way {
+func (s *Sealer) decideWay(jobs []*job) Way {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.way == WayUnknown || s.way == WayNone {
-		s.way = choose(s.way, jobs)
+		s.way = chooseWay(s.way, jobs)
 	}
 	return s.way
 }
@@ -164,50 +164,50 @@ func (s *Sealer) setWay(w Way) {
 	s.way = w
 }
 
-func (s *Sealer) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+func (s *Sealer) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, s.timeout)
 }
 
-// sealOwn seals partitions of the term's own producer id on the link's way, and chooses it when there is none yet.
+// sealCurrentID seals partitions of the term's own producer id on the link's way, and chooses it when there is none yet.
 // The choice needs clear answers: a leader that does not answer decides nothing.
-func (s *Sealer) sealOwn(ctx context.Context, t model.Term, jobs []*job, offered kafka.Seals) {
+func (s *Sealer) sealCurrentID(ctx context.Context, t model.Term, jobs []*job, offered kafka.Seals) {
 	if s.Way() == WayTransaction {
-		s.prepareAgain(ctx, jobs)
-		_ = s.byTransaction(ctx, t, jobs, offered) // stands in the jobs
+		s.retryPrepare(ctx, jobs)
+		_ = s.sealByTransaction(ctx, t, jobs, offered) // stands in the jobs
 		return
 	}
-	s.direct(ctx, jobs)
-	if s.decide(jobs) != WayTransaction {
+	s.sealDirectly(ctx, jobs)
+	if s.decideWay(jobs) != WayTransaction {
 		return
 	}
-	rest := retract(jobs)
-	if err := s.byTransaction(ctx, t, rest, offered); withoutTransactions(err) {
+	rest := resetDenied(jobs)
+	if err := s.sealByTransaction(ctx, t, rest, offered); txnIDUnusable(err) {
 		s.setWay(WayNone)
-		neither(rest)
+		failBothWays(rest)
 	}
 }
 
-// choose returns the way by the answers to direct markers; without any, it stays as it is.
-func choose(way Way, jobs []*job) Way {
+// chooseWay returns the way by the answers to direct markers; without any, it stays as it is.
+func chooseWay(way Way, jobs []*job) Way {
 	for _, j := range jobs {
 		switch {
 		case j.written:
 			return WayDirect
-		case j.refused != nil:
+		case j.directDenied != nil:
 			way = WayTransaction
 		}
 	}
 	return way
 }
 
-// report logs how many partitions were sealed, and the first. Each one that was not is the caller's to tell: it knows for how long.
-func (s *Sealer) report(jobs []*job) {
+// logOutcomes logs how many partitions were sealed, and the first. Each one that was not is the caller's to tell: it knows for how long.
+func (s *Sealer) logOutcomes(jobs []*job) {
 	for _, j := range jobs {
 		if j.err != nil {
 			s.log.Debug("partition not sealed", "topic", j.Topic, "partition", j.Partition, "epoch", j.epoch, "error", j.err)
 		}
 	}
-	if sealed := healthy(jobs); len(sealed) > 0 {
+	if sealed := withoutError(jobs); len(sealed) > 0 {
 		s.log.Info("sealed partitions", "way", s.Way(), "sealed", len(sealed), "unsealed", len(jobs)-len(sealed),
 			"dst_topic", sealed[0].Topic, "partition", sealed[0].Partition)
 	}

@@ -62,7 +62,7 @@ func TestOutcome_ZeroIsNotSealed(t *testing.T) {
 
 func TestChoose_NeedsClearAnswers(t *testing.T) {
 	t.Parallel()
-	written, refused, silent, hidden := &job{written: true}, &job{refused: ErrDenied, err: ErrDenied}, &job{err: errors.New("EOF")}, &job{err: ErrDenied}
+	written, refused, silent, hidden := &job{written: true}, &job{directDenied: ErrDenied, err: ErrDenied}, &job{err: errors.New("EOF")}, &job{err: ErrDenied}
 	for _, tc := range []struct {
 		way, want Way
 		jobs      []*job
@@ -75,7 +75,7 @@ func TestChoose_NeedsClearAnswers(t *testing.T) {
 		{WayNone, WayNone, []*job{silent}},
 		{WayNone, WayDirect, []*job{written}},
 	} {
-		if got := choose(tc.way, tc.jobs); got != tc.want {
+		if got := chooseWay(tc.way, tc.jobs); got != tc.want {
 			t.Errorf("%+v: %q", tc, got)
 		}
 	}

@@ -41,7 +41,7 @@ func OtherID(last, t model.Term) bool { return last.N > 0 && last.PID != t.PID }
 // ErrNoTransactions on a target where none is used.
 func Take(ctx context.Context, dst *kafka.Cluster, link string, last model.Term, owner string) (model.Term, error) {
 	c := newCoordinator(dst, link)
-	if err := c.usable(ctx, dst); err != nil {
+	if err := c.checkUsable(ctx, dst); err != nil {
 		return model.Term{}, fmt.Errorf("start term %d: %w", last.N+1, err)
 	}
 	return take(ctx, c.initProducerID, last, owner)
@@ -52,7 +52,7 @@ func Take(ctx context.Context, dst *kafka.Cluster, link string, last model.Term,
 func Next(ctx context.Context, dst *kafka.Cluster, link string, last model.Term, owner string, o Options) (model.Term, error) {
 	t, err := Take(ctx, dst, link, last, owner)
 	switch {
-	case !withoutTransactions(err):
+	case !txnIDUnusable(err):
 		return t, err
 	case errors.Is(err, ErrDenied) && o.Logger != nil:
 		o.Logger.Warn("the target does not allow the transactional id; starting a term without one", "error", err)
@@ -69,26 +69,26 @@ type producer struct {
 }
 
 // take repeats ask until what it hands out can be a term behind last.
-func take(ctx context.Context, ask func(context.Context) (producer, error), last model.Term, owner string) (model.Term, error) {
+func take(ctx context.Context, initProducerID func(context.Context) (producer, error), last model.Term, owner string) (model.Term, error) {
 	var first producer
 	for i := 0; ; i++ {
-		p, err := ask(ctx)
+		p, err := initProducerID(ctx)
 		if err != nil {
 			return model.Term{}, fmt.Errorf("start term %d: %w", last.N+1, err)
 		}
 		if i == 0 {
 			first = p
 		}
-		if settled(p, first, last) {
+		if usableAsTerm(p, first, last) {
 			return model.Term{N: last.N + 1, PID: p.id, Epoch: p.epoch, Owner: owner}, nil
 		}
 	}
 }
 
-// settled reports whether p can be a term behind last. Two kinds cannot. An epoch of 30000 or more is rotated away,
+// usableAsTerm reports whether p can be a term behind last. Two kinds cannot. An epoch of 30000 or more is rotated away,
 // unless this call already sees a second id. And an epoch at or below last's under the same id comes from a
 // coordinator that lost its log: partitions would refuse its markers and batches, so the next one is asked for.
-func settled(p, first producer, last model.Term) bool {
+func usableAsTerm(p, first producer, last model.Term) bool {
 	if p.epoch >= rotateAt {
 		return p.id != first.id
 	}

@@ -25,10 +25,10 @@ const (
 	prepareRounds = 3
 )
 
-// byTransaction seals jobs by empty aborted transactions of t, in chunks, the healthiest partitions first. Afterwards
+// sealByTransaction seals jobs by empty aborted transactions of t, in chunks, the healthiest partitions first. Afterwards
 // every job has an error or is worth reading back. The error is what stopped the whole.
-func (s *Sealer) byTransaction(ctx context.Context, t model.Term, jobs []*job, offered kafka.Seals) error {
-	pending := healthy(jobs)
+func (s *Sealer) sealByTransaction(ctx context.Context, t model.Term, jobs []*job, offered kafka.Seals) error {
+	pending := withoutError(jobs)
 	if len(pending) == 0 {
 		return nil
 	}
@@ -39,12 +39,12 @@ func (s *Sealer) byTransaction(ctx context.Context, t model.Term, jobs []*job, o
 	for _, j := range pending {
 		j.way = WayTransaction
 	}
-	s.leaveOutWeak(ctx, pending)
-	pending = healthy(pending)
+	s.failUnwritable(ctx, pending)
+	pending = withoutError(pending)
 	slices.SortStableFunc(pending, func(a, b *job) int { return cmp.Compare(a.replicas-a.isr, b.replicas-b.isr) })
 	c := newCoordinator(s.dst, s.link)
 	for chunk := range slices.Chunk(pending, s.perTxn) {
-		if err := s.alone(ctx, func() error { return sealChunk(ctx, c, producer{t.PID, t.Epoch}, chunk) }); err != nil {
+		if err := s.withTxnSlot(ctx, func() error { return sealChunk(ctx, c, producer{t.PID, t.Epoch}, chunk) }); err != nil {
 			fail(slices.DeleteFunc(pending, func(j *job) bool { return j.written }), err)
 			return err
 		}
@@ -52,22 +52,22 @@ func (s *Sealer) byTransaction(ctx context.Context, t model.Term, jobs []*job, o
 	return nil
 }
 
-// alone runs fn while no other transaction of the link is open.
-func (s *Sealer) alone(ctx context.Context, fn func() error) error {
+// withTxnSlot runs fn while no other transaction of the link is open.
+func (s *Sealer) withTxnSlot(ctx context.Context, fn func() error) error {
 	select {
-	case s.txn <- struct{}{}:
-		defer func() { <-s.txn }()
+	case s.txnSlot <- struct{}{}:
+		defer func() { <-s.txnSlot }()
 		return fn()
 	case <-ctx.Done():
 		return fmt.Errorf("wait for another seal of the link: %w", context.Cause(ctx))
 	}
 }
 
-// prepareAgain repeats the questions for partitions whose leader may be on its way.
-func (s *Sealer) prepareAgain(ctx context.Context, jobs []*job) {
+// retryPrepare repeats the questions for partitions whose leader may be on its way.
+func (s *Sealer) retryPrepare(ctx context.Context, jobs []*job) {
 	backoff := newBackoff()
 	for range prepareRounds {
-		jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return !again(j.err) })
+		jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return !retriableAtLeader(j.err) })
 		if len(jobs) == 0 || !backoff.Wait(ctx) {
 			return
 		}
@@ -82,10 +82,10 @@ func sealChunk(ctx context.Context, c *coordinator, p producer, jobs []*job) err
 		errs, err := c.addPartitions(ctx, p, partitions(jobs))
 		if err != nil {
 			// Whether they were added is not known: an abort settles it, and harms nothing when they were not.
-			_ = finish(ctx, c, p)
-			return fenced(fmt.Errorf("add partitions to the seal's transaction: %w", err))
+			_ = abortTransaction(ctx, c, p)
+			return wrapIfFenced(fmt.Errorf("add partitions to the seal's transaction: %w", err))
 		}
-		rest, err := refuse(c.txnID, jobs, errs)
+		rest, err := failRejected(c.txnID, jobs, errs)
 		if err != nil {
 			return err
 		}
@@ -97,8 +97,8 @@ func sealChunk(ctx context.Context, c *coordinator, p producer, jobs []*job) err
 	if len(jobs) == 0 {
 		return nil
 	}
-	if err := finish(ctx, c, p); err != nil {
-		return fenced(fmt.Errorf("end the seal's transaction: %w", err))
+	if err := abortTransaction(ctx, c, p); err != nil {
+		return wrapIfFenced(fmt.Errorf("end the seal's transaction: %w", err))
 	}
 	for _, j := range jobs {
 		j.written = true
@@ -106,10 +106,10 @@ func sealChunk(ctx context.Context, c *coordinator, p producer, jobs []*job) err
 	return nil
 }
 
-// refuse gives each refused job its error and returns the others. It fails when the answers concern the whole.
-func refuse(txnID string, jobs []*job, errs map[partition]error) ([]*job, error) {
+// failRejected gives each refused job its error and returns the others. It fails when the answers concern the whole.
+func failRejected(txnID string, jobs []*job, errs map[partition]error) ([]*job, error) {
 	var rest []*job
-	refused := 0
+	rejected := 0
 	for _, j := range jobs {
 		err, ok := errs[j.part()]
 		switch {
@@ -120,23 +120,23 @@ func refuse(txnID string, jobs []*job, errs map[partition]error) ([]*job, error)
 			continue
 		case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
 			return nil, deniedID(err, txnID)
-		case stale(err):
-			return nil, fenced(err)
+		case isFenced(err):
+			return nil, wrapIfFenced(err)
 		case errors.Is(err, kerr.TopicAuthorizationFailed):
 			err = deniedTopic(err, "Write", j.Topic)
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
 			err = ErrUnknownPartition
 		}
-		j.err, refused = err, refused+1
+		j.err, rejected = err, rejected+1
 	}
-	if refused == 0 && slices.ContainsFunc(rest, func(j *job) bool { return errs[j.part()] != nil }) {
+	if rejected == 0 && slices.ContainsFunc(rest, func(j *job) bool { return errs[j.part()] != nil }) {
 		return nil, fmt.Errorf("add partitions to the seal's transaction: %w", kerr.OperationNotAttempted)
 	}
 	return rest, nil
 }
 
-// finish aborts the transaction, also when ctx has ended already.
-func finish(ctx context.Context, c *coordinator, p producer) error {
+// abortTransaction aborts the transaction, also when ctx has ended already.
+func abortTransaction(ctx context.Context, c *coordinator, p producer) error {
 	if ctx.Err() == nil {
 		if err := c.abort(ctx, p); err == nil || ctx.Err() == nil {
 			return err
@@ -147,36 +147,36 @@ func finish(ctx context.Context, c *coordinator, p producer) error {
 	return c.abort(ctx, p)
 }
 
-// stale reports whether a coordinator says that the term is not the newest any more.
-func stale(err error) bool {
+// isFenced reports whether a coordinator says that the term is not the newest any more.
+func isFenced(err error) bool {
 	return errors.Is(err, kerr.InvalidProducerEpoch) || errors.Is(err, kerr.ProducerFenced) ||
 		errors.Is(err, kerr.InvalidProducerIDMapping)
 }
 
-// fenced marks an error of a term that is not the newest any more as such.
-func fenced(err error) error {
-	if stale(err) {
+// wrapIfFenced marks an error of a term that is not the newest any more as such.
+func wrapIfFenced(err error) error {
+	if isFenced(err) {
 		return fmt.Errorf("%w: %w", ErrSuperseded, err)
 	}
 	return err
 }
 
-// leaveOutWeak gives an error to partitions whose leader did not answer just now, and to those below
+// failUnwritable gives an error to partitions whose leader did not answer just now, and to those below
 // min.insync.replicas. One of them in a transaction holds it in PrepareAbort, and every later transaction and
 // InitProducerId of the link answers CONCURRENT_TRANSACTIONS until it heals.
-func (s *Sealer) leaveOutWeak(ctx context.Context, jobs []*job) {
+func (s *Sealer) failUnwritable(ctx context.Context, jobs []*job) {
 	mins := s.minISR(ctx, topics(jobs))
 	for _, j := range jobs {
-		if j.silent != nil {
-			j.err = j.silent
+		if j.endOffsetErr != nil {
+			j.err = j.endOffsetErr
 			continue
 		}
-		least, ok := mins[j.Topic]
+		required, ok := mins[j.Topic]
 		if !ok {
-			least = j.replicas/2 + 1 // not allowed to see it: the usual setting
+			required = j.replicas/2 + 1 // not allowed to see it: the usual setting
 		}
-		if j.isr < least {
-			j.err = fmt.Errorf("%w: %d of %d replicas, %d needed", ErrBelowMinISR, j.isr, j.replicas, least)
+		if j.isr < required {
+			j.err = fmt.Errorf("%w: %d of %d replicas, %d needed", ErrBelowMinISR, j.isr, j.replicas, required)
 		}
 	}
 }

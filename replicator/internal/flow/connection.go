@@ -26,13 +26,13 @@ const (
 
 // Usage is what one connection carried. The zero value is ready to use.
 type Usage struct {
-	Bytes  atomic.Int64 // since period
-	period atomic.Int64 // unix nanoseconds; 0 until it is first looked at
-	Rate   atomic.Int64 // bytes per second when it was last slow
-	SlowAt Moment
-	Worked atomic.Bool  // it has had a response
-	Failed atomic.Bool  // a request got none
-	moved  atomic.Int64 // unix nanoseconds: when lanes were last moved away
+	Bytes       atomic.Int64 // since period
+	periodStart atomic.Int64 // unix nanoseconds; 0 until it is first looked at
+	Rate        atomic.Int64 // bytes per second when it was last slow
+	SlowAt      Moment
+	Worked      atomic.Bool  // it has had a response
+	Failed      atomic.Bool  // a request got none
+	lastMove    atomic.Int64 // unix nanoseconds: when lanes were last moved away
 }
 
 // SlowShown is how long a connection counts as slow after a response showed it.
@@ -49,8 +49,8 @@ func (u *Usage) Limited(rate int64, slow bool, now time.Time) bool {
 	if u.Rate.Store(rate); slow {
 		u.SlowAt.Set(now)
 	}
-	last := u.moved.Load()
-	return now.Sub(time.Unix(0, last)) >= spreadEvery && u.moved.CompareAndSwap(last, now.UnixNano())
+	last := u.lastMove.Load()
+	return now.Sub(time.Unix(0, last)) >= spreadEvery && u.lastMove.CompareAndSwap(last, now.UnixNano())
 }
 
 // Spent reports whether an extra connection is to be closed: it failed, or a period has just ended in which it carried next to
@@ -66,11 +66,11 @@ func (u *Usage) Spent(p *Path, now time.Time, stress bool) bool {
 	if stress {
 		length = time.Second
 	}
-	began := u.period.Load()
+	began := u.periodStart.Load()
 	if began != 0 && now.Sub(time.Unix(0, began)) < length {
 		return false
 	}
-	u.period.Store(now.UnixNano())
+	u.periodStart.Store(now.UnixNano())
 	return began != 0 && (u.Bytes.Swap(0) < idleBytes || stress)
 }
 
@@ -110,16 +110,16 @@ func PlanSpread[L any](from []L, others [][]L, backlog func(L) int64, canOpen in
 
 // loadOf returns the lanes with a backlog of at least threshold bytes, and a connection's load: one for each of them, and one for
 // all others together.
-func loadOf[L any](lanes []L, backlog func(L) int64, threshold int64) (behind []L, load int) {
+func loadOf[L any](lanes []L, backlog func(L) int64, threshold int64) (backlogged []L, load int) {
 	for _, l := range lanes {
 		if backlog(l) >= threshold {
-			behind = append(behind, l)
+			backlogged = append(backlogged, l)
 		}
 	}
-	if len(behind) < len(lanes) {
-		return behind, len(behind) + 1
+	if len(backlogged) < len(lanes) {
+		return backlogged, len(backlogged) + 1
 	}
-	return behind, len(behind)
+	return backlogged, len(backlogged)
 }
 
 // CanOpen is how many connections may be opened for the lanes of one that is slow at a rate.

@@ -7,8 +7,8 @@ import (
 
 // CPUMeter tells how many cores the process used between its last two samples.
 type CPUMeter struct {
-	at   time.Time // of the sampler alone, as is used
-	used time.Duration
+	sampledAt time.Time // of the sampler alone, as is used
+	used      time.Duration
 
 	MilliCores atomic.Int64
 }
@@ -16,10 +16,10 @@ type CPUMeter struct {
 // Sample takes a sample. Only one goroutine may call it.
 func (c *CPUMeter) Sample(now time.Time) {
 	used := processCPU()
-	if passed := now.Sub(c.at); !c.at.IsZero() && passed > 0 {
+	if passed := now.Sub(c.sampledAt); !c.sampledAt.IsZero() && passed > 0 {
 		c.MilliCores.Store(int64(1000 * (used - c.used).Seconds() / passed.Seconds()))
 	}
-	c.at, c.used = now, used
+	c.sampledAt, c.used = now, used
 }
 
 // Cores returns the cores that were used.

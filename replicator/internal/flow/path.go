@@ -14,10 +14,10 @@ import (
 
 // Path is what is known of the network to one cluster. The zero value is that of a near one.
 type Path struct {
-	nanos   atomic.Int64 // the round trip as it was last measured
-	current atomic.Bool  // the newest measurement succeeded
-	Buffer  atomic.Pointer[SocketBuffer]
-	Refused Moment // an extra connection failed before its first response
+	roundTripNanos atomic.Int64 // the round trip as it was last measured
+	reachable      atomic.Bool  // the newest measurement succeeded
+	Buffer         atomic.Pointer[SocketBuffer]
+	Refused        Moment // an extra connection failed before its first response
 }
 
 // SocketBuffer is the broker config that bounds a connection in the direction of the records.
@@ -28,11 +28,11 @@ type SocketBuffer struct {
 }
 
 // RoundTrip is the last one that was measured.
-func (p *Path) RoundTrip() time.Duration { return time.Duration(p.nanos.Load()) }
+func (p *Path) RoundTrip() time.Duration { return time.Duration(p.roundTripNanos.Load()) }
 
 // Shown is the round trip for status: 0 while the cluster does not respond.
 func (p *Path) Shown() time.Duration {
-	if !p.current.Load() {
+	if !p.reachable.Load() {
 		return 0
 	}
 	return p.RoundTrip()
@@ -40,8 +40,8 @@ func (p *Path) Shown() time.Duration {
 
 // SetRoundTrip records a measurement.
 func (p *Path) SetRoundTrip(d time.Duration) {
-	p.nanos.Store(int64(d))
-	p.current.Store(true)
+	p.roundTripNanos.Store(int64(d))
+	p.reachable.Store(true)
 }
 
 // measureEvery is how often the round trips are measured.
@@ -56,7 +56,7 @@ func (p *Path) Measure(ctx context.Context, c *kafka.Cluster, bufferConfig strin
 		d, err := c.RoundTrip(ctx)
 		if err != nil {
 			log.Debug("round trip is not known", "error", err)
-			p.current.Store(false)
+			p.reachable.Store(false)
 			pause.For(ctx, max(b.Next(), time.Second))
 			continue
 		}

@@ -5,11 +5,11 @@ import "time"
 // A broker reads every partition of a fetch session for each poll. Both clusters, and Lockstep, then pay much more for each partition
 // with records than for its bytes. So a fetcher that has caught up lets records collect.
 const (
-	// laneGap, times the lanes in a session, is the least time from one poll that brings records to the next: 20 ms for 256.
-	laneGap = 80 * time.Microsecond
-	// shareGap, times the small shares of a scattered response, is the pause after it. So from 1,000 batches a second on, the
+	// pausePerLane, times the lanes in a session, is the least time from one poll that brings records to the next: 20 ms for 256.
+	pausePerLane = 80 * time.Microsecond
+	// pausePerShare, times the small shares of a scattered response, is the pause after it. So from 1,000 batches a second on, the
 	// pause grows until every active lane has a share.
-	shareGap = time.Millisecond
+	pausePerShare = time.Millisecond
 	// maxPause bounds that pause. Records wait half of it on average.
 	maxPause = 80 * time.Millisecond
 	// SmallShare is the size below which a partition's share of a response is small.
@@ -47,11 +47,11 @@ func (p *Poll) UntilNext(sinceSent, roundTrip time.Duration) time.Duration {
 	if p.Size == 0 || p.Backlog {
 		return 0
 	}
-	next := time.Duration(p.Lanes) * laneGap
+	next := time.Duration(p.Lanes) * pausePerLane
 	full := p.Size+SmallShare > p.Limit // more may be waiting
 	heavy := p.Size > 2*p.InSmall       // a pause would give some lanes a backlog
 	if p.Scattered() && !full && !heavy {
-		next = max(next, p.Took-roundTrip+min(time.Duration(p.Small)*shareGap, maxPause))
+		next = max(next, p.Took-roundTrip+min(time.Duration(p.Small)*pausePerShare, maxPause))
 	}
 	return max(0, next-sinceSent).Truncate(time.Millisecond)
 }

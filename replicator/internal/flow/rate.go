@@ -18,10 +18,10 @@ type RateLimit struct {
 	limiter *rate.Limiter
 	Waited  Moment
 
-	mu        sync.Mutex // guards the fields below, and changes of limiter
-	perSecond int64
-	shared    bool
-	own, all  int
+	mu                 sync.Mutex // guards the fields below, and changes of limiter
+	perSecond          int64
+	shared             bool
+	ownLanes, allLanes int
 }
 
 // NewRateLimit returns a limit that allows everything.
@@ -39,7 +39,7 @@ func (r *RateLimit) Set(bytesPerSecond int64, shared bool) {
 func (r *RateLimit) Share(own, all int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.own, r.all = own, all
+	r.ownLanes, r.allLanes = own, all
 	r.applyLocked()
 }
 
@@ -49,8 +49,8 @@ func (r *RateLimit) applyLocked() {
 		r.limiter.SetLimit(rate.Inf)
 		return
 	}
-	if r.shared && r.all > 0 {
-		limit *= float64(max(1, r.own)) / float64(r.all)
+	if r.shared && r.allLanes > 0 {
+		limit *= float64(max(1, r.ownLanes)) / float64(r.allLanes)
 	}
 	r.limiter.SetBurst(max(1, int(limit/burstsPerSecond)))
 	r.limiter.SetLimit(rate.Limit(limit))

@@ -35,9 +35,9 @@ type SendWindow struct {
 
 // Flight is what a window notes of a request.
 type Flight struct {
-	Size  int64
-	ahead int64 // bytes in flight once it was sent, its own included
-	sent  time.Time
+	Size     int64
+	inFlight int64 // bytes in flight once it was sent, its own included
+	sent     time.Time
 }
 
 // Await waits until another request may be sent, and reports whether it had to wait. It returns early when ctx ends.
@@ -64,8 +64,8 @@ func (w *SendWindow) full(roundTrip time.Duration) <-chan struct{} {
 	if limit == 0 {
 		limit = firstWindow
 	}
-	most := min(nearRequests+int(roundTrip/RequestEvery), MaxRequests)
-	if w.requests < minRequests || w.requests < most && w.bytes < limit {
+	requestLimit := min(nearRequests+int(roundTrip/RequestEvery), MaxRequests)
+	if w.requests < minRequests || w.requests < requestLimit && w.bytes < limit {
 		return nil
 	}
 	if w.freed == nil {
@@ -80,7 +80,7 @@ func (w *SendWindow) Sent(size int64, now time.Time) Flight {
 	defer w.mu.Unlock()
 	w.requests++
 	w.bytes += size
-	return Flight{Size: size, ahead: w.bytes, sent: now}
+	return Flight{Size: size, inFlight: w.bytes, sent: now}
 }
 
 // Done ends a flight. It returns the rate in bytes per second that the flight shows, and whether it queued for too long.
@@ -94,17 +94,17 @@ func (w *SendWindow) Done(f Flight, roundTrip time.Duration, now time.Time) (rat
 		w.freed = nil
 	}
 	took, allowed := max(now.Sub(f.sent), time.Microsecond), 2*roundTrip+QueueTime
-	rate = int64(float64(f.ahead) / took.Seconds())
+	rate = int64(float64(f.inFlight) / took.Seconds())
 	fits := int64(float64(rate) * allowed.Seconds())
 	if w.limit == 0 {
 		w.limit = firstWindow
 	}
 	if took <= allowed {
-		w.limit = max(w.limit, min(fits, 4*f.ahead))
+		w.limit = max(w.limit, min(fits, 4*f.inFlight))
 		return rate, false
 	}
 	w.limit = max(fits, w.limit*3/4, 1) // one late response may be a pause of the broker
-	return rate, f.ahead >= BacklogBytes
+	return rate, f.inFlight >= BacklogBytes
 }
 
 // The bounds of what one fetch asks for, over all its lanes.

@@ -26,53 +26,53 @@ type Fork struct {
 // leader epoch, and the end of a past epoch never moves back. Only a restore from a backup undoes both.
 func (f Fork) Rewound() bool { return f.Split && f.Leader >= 0 && f.Last >= 0 && f.Leader <= f.Last }
 
-// search finds the common offset of two logs as Kafka's followers do (KIP-101, KIP-279). history is what was copied, and the
+// forkSearch finds the common offset of two logs as Kafka's followers do (KIP-101, KIP-279). history is what was copied, and the
 // caller supplies the leader's responses. It does no I/O.
-type search struct {
-	history []model.EpochStart
-	top     int64 // source offset after what was copied
-	ask     int32 // the epoch to request next
-	lowest  bool  // the leader knows none of the history's epochs; its current one was requested
+type forkSearch struct {
+	history      []model.EpochStart
+	copiedEnd    int64 // source offset after what was copied
+	requestEpoch int32 // the epoch to request next
+	triedCurrent bool  // the leader knows none of the history's epochs; its current one was requested
 }
 
-func newSearch(history []model.EpochStart, top int64) *search {
-	return &search{history: history, top: top, ask: history[len(history)-1].Epoch}
+func newForkSearch(history []model.EpochStart, copiedEnd int64) *forkSearch {
+	return &forkSearch{history: history, copiedEnd: copiedEnd, requestEpoch: history[len(history)-1].Epoch}
 }
 
-// take processes the response for s.ask: the leader's largest epoch up to it and that epoch's end offset, both -1 if the
+// handleResponse processes the response for s.ask: the leader's largest epoch up to it and that epoch's end offset, both -1 if the
 // leader's log has nothing that new. leader is the current leader epoch. It returns the common offset once it is known, and
 // otherwise sets s.ask for the next request.
-func (s *search) take(epoch int32, end int64, leader int32) (common int64, met bool) {
+func (s *forkSearch) handleResponse(epoch int32, end int64, leader int32) (common int64, found bool) {
 	if epoch < 0 || end < 0 {
-		return s.takeUnknown(leader)
+		return s.handleUnknownEpoch(leader)
 	}
-	i := s.upTo(epoch)
+	i := s.indexAtOrBelow(epoch)
 	if i < 0 { // the history does not reach back so far: what it has cannot be on that side
-		return min(s.history[0].Src, end, s.top), true
+		return min(s.history[0].Src, end, s.copiedEnd), true
 	}
 	if own := s.history[i].Epoch; own < epoch {
-		s.ask = own
+		s.requestEpoch = own
 		return 0, false
 	}
-	return min(end, s.ends(i)), true
+	return min(end, s.endOffset(i)), true
 }
 
-// takeUnknown handles a response that the leader's log is older than the requested epoch.
-func (s *search) takeUnknown(leader int32) (int64, bool) {
-	i := s.upTo(s.ask - 1)
+// handleUnknownEpoch handles a response that the leader's log is older than the requested epoch.
+func (s *forkSearch) handleUnknownEpoch(leader int32) (int64, bool) {
+	i := s.indexAtOrBelow(s.requestEpoch - 1)
 	switch {
 	case i >= 0:
-		s.ask = s.history[i].Epoch
-	case s.lowest || leader < 0 || leader >= s.ask:
-		return min(s.history[0].Src, s.top), true
+		s.requestEpoch = s.history[i].Epoch
+	case s.triedCurrent || leader < 0 || leader >= s.requestEpoch:
+		return min(s.history[0].Src, s.copiedEnd), true
 	default:
-		s.ask, s.lowest = leader, true
+		s.requestEpoch, s.triedCurrent = leader, true
 	}
 	return 0, false
 }
 
-// upTo returns the index of the newest copied epoch that is not above the given one, or -1.
-func (s *search) upTo(epoch int32) int {
+// indexAtOrBelow returns the index of the newest copied epoch that is not above the given one, or -1.
+func (s *forkSearch) indexAtOrBelow(epoch int32) int {
 	i := len(s.history) - 1
 	for i >= 0 && s.history[i].Epoch > epoch {
 		i--
@@ -80,30 +80,30 @@ func (s *search) upTo(epoch int32) int {
 	return i
 }
 
-// ends returns the end offset of a copied epoch.
-func (s *search) ends(i int) int64 {
+// endOffset returns the end offset of a copied epoch.
+func (s *forkSearch) endOffset(i int) int64 {
 	if i+1 < len(s.history) {
-		return min(s.history[i+1].Src, s.top)
+		return min(s.history[i+1].Src, s.copiedEnd)
 	}
-	return s.top
+	return s.copiedEnd
 }
 
 // FindFork queries the source's leader until it is known where its log diverges from what was copied. history must not be
 // empty.
 func FindFork(ctx context.Context, src Cluster, p kafka.Part, history []model.EpochStart, top int64) (Fork, error) {
-	s := newSearch(history, top)
-	f := Fork{Common: top, Leader: -1, Last: s.ask}
+	s := newForkSearch(history, top)
+	f := Fork{Common: top, Leader: -1, Last: s.requestEpoch}
 	for range len(history) + 2 { // each request is for an older epoch
-		a := src.EpochEnds(ctx, map[kafka.Part]int32{p: s.ask})[p]
-		if a.Err != nil {
-			return f, a.Err
+		resp := src.EpochEnds(ctx, map[kafka.Part]int32{p: s.requestEpoch})[p]
+		if resp.Err != nil {
+			return f, resp.Err
 		}
-		if f.Leader >= 0 && a.Leader != f.Leader {
+		if f.Leader >= 0 && resp.Leader != f.Leader {
 			return f, ErrElected
 		}
-		f.Leader, f.End = a.Leader, a.End
-		common, met := s.take(a.Epoch, a.End, a.Leader)
-		if met {
+		f.Leader, f.End = resp.Leader, resp.End
+		common, found := s.handleResponse(resp.Epoch, resp.End, resp.Leader)
+		if found {
 			f.Common, f.Split = common, common < top
 			break
 		}
@@ -133,16 +133,16 @@ func (e Epochs) CannotDiverge(same, to int64) bool {
 	return epoch == e.Leader && e.End >= to
 }
 
-// mostEpochs bounds how many epochs EpochsAfter requests.
-const mostEpochs = 1000
+// maxEpochs bounds how many epochs EpochsAfter requests.
+const maxEpochs = 1000
 
 // LeaderEpoch returns a partition's current leader epoch, -1 if the cluster does not offer OffsetForLeaderEpoch.
 func LeaderEpoch(ctx context.Context, src Cluster, p kafka.Part) (int32, error) {
-	a := src.EpochEnds(ctx, map[kafka.Part]int32{p: 0})[p]
-	if kafka.Unsupported(a.Err) {
+	resp := src.EpochEnds(ctx, map[kafka.Part]int32{p: 0})[p]
+	if kafka.Unsupported(resp.Err) {
 		return -1, nil
 	}
-	return a.Leader, a.Err
+	return resp.Leader, resp.Err
 }
 
 // EpochsAfter returns the start offsets of the leader epochs after a known one. The leader has them even where compaction
@@ -153,29 +153,29 @@ func EpochsAfter(ctx context.Context, src Cluster, p kafka.Part, known int32) (l
 	if err != nil {
 		return log, err
 	}
-	at := kafka.EpochEnd{Epoch: -1}
+	resp := kafka.EpochEnd{Epoch: -1}
 	if log.Leader >= 0 {
-		at = src.EpochEnds(ctx, map[kafka.Part]int32{p: log.Leader})[p]
+		resp = src.EpochEnds(ctx, map[kafka.Part]int32{p: log.Leader})[p]
 	}
-	for at.Err == nil && at.Epoch > known && len(log.Starts) < mostEpochs {
-		s := model.EpochStart{Epoch: at.Epoch}
-		if at.Epoch > 0 {
-			at = src.EpochEnds(ctx, map[kafka.Part]int32{p: s.Epoch - 1})[p]
-			s.Src = max(0, at.End)
+	for resp.Err == nil && resp.Epoch > known && len(log.Starts) < maxEpochs {
+		s := model.EpochStart{Epoch: resp.Epoch}
+		if resp.Epoch > 0 {
+			resp = src.EpochEnds(ctx, map[kafka.Part]int32{p: s.Epoch - 1})[p]
+			s.Src = max(0, resp.End)
 		}
 		n := len(log.Starts)
 		if n > 0 && s.Src >= log.Starts[n-1].Src {
 			break // that epoch is not in the log: below its oldest epoch, a leader returns the start of the oldest
 		}
 		log.Starts = append(log.Starts, s)
-		if s.Epoch == 0 || at.Leader != log.Leader {
+		if s.Epoch == 0 || resp.Leader != log.Leader {
 			break
 		}
 	}
 	slices.Reverse(log.Starts)
 	end := src.ListOffsets(ctx, []kafka.Part{p}, kafka.AtEnd, false)[p]
 	log.End = end.Offset
-	return log, cmp.Or(at.Err, end.Err)
+	return log, cmp.Or(resp.Err, end.Err)
 }
 
 // History returns the leader epochs of what was copied below a cursor. If only the cursor's own epoch is known, it is certain

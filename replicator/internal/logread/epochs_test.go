@@ -42,11 +42,11 @@ func (l epochLog) answer(asked, leader int32, start int) (epoch int32, end int64
 // meet drives a search to its end.
 func meet(t *testing.T, history []model.EpochStart, top int64, answer func(int32) (int32, int64), leader int32) (common int64, asked []int32) {
 	t.Helper()
-	s := newSearch(history, top)
+	s := newForkSearch(history, top)
 	for range len(history) + 2 {
-		asked = append(asked, s.ask)
-		epoch, end := answer(s.ask)
-		if common, met := s.take(epoch, end, leader); met {
+		asked = append(asked, s.requestEpoch)
+		epoch, end := answer(s.requestEpoch)
+		if common, met := s.handleResponse(epoch, end, leader); met {
 			return common, asked
 		}
 	}

@@ -102,12 +102,12 @@ func (c *combined) send(ctx context.Context) {
 }
 
 func (c *combined) listOffsets(ctx context.Context, queries map[kafka.Part]offsetQuery) map[kafka.Part]kafka.Offset {
-	alike := make(map[offsetQuery][]kafka.Part)
+	byQuery := make(map[offsetQuery][]kafka.Part)
 	for p, q := range queries {
-		alike[q] = append(alike[q], p)
+		byQuery[q] = append(byQuery[q], p)
 	}
 	out := make(map[kafka.Part]kafka.Offset, len(queries))
-	for q, parts := range alike {
+	for q, parts := range byQuery {
 		maps.Copy(out, c.Cluster.ListOffsets(ctx, parts, q.at, q.committed))
 	}
 	return out

@@ -24,7 +24,7 @@ func Tail(ctx context.Context, dst Cluster, p kafka.Part, st offsetsync.LaneStat
 	old := st.Opening.Term
 	var first []model.Landing
 	if start > st.Cursor.Dst {
-		l, err := untrimmed(ctx, dst, p, st, start, end, was)
+		l, err := landingAfterTrim(ctx, dst, p, st, start, end, was)
 		if err != nil {
 			return offsetsync.Tailed{}, err
 		}
@@ -53,10 +53,10 @@ func withoutNoops(batches iter.Seq2[batch.Header, Bytes], ownPID int64) iter.Seq
 	}
 }
 
-// untrimmed handles a target log that starts after the stored cursor, because retention or DeleteRecords removed headers that
+// landingAfterTrim handles a target log that starts after the stored cursor, because retention or DeleteRecords removed headers that
 // were not read yet. The count comes from the lane's first remaining header or, without one, from the leader's producer state.
 // It returns the place of the first record from which everything is known.
-func untrimmed(ctx context.Context, dst Cluster, p kafka.Part, st offsetsync.LaneState, start, end int64, was *kafka.Producer) (model.Landing, error) {
+func landingAfterTrim(ctx context.Context, dst Cluster, p kafka.Part, st offsetsync.LaneState, start, end int64, producer *kafka.Producer) (model.Landing, error) {
 	cur, old := st.Cursor, st.Opening.Term
 	for h, err := range Headers(ctx, dst, p, start, end) {
 		if err != nil {
@@ -67,11 +67,11 @@ func untrimmed(ctx context.Context, dst Cluster, p kafka.Part, st offsetsync.Lan
 			return model.Landing{Count: model.Unwrap(h.BaseSeq, cur.Count) + cut, Dst: h.BaseOffset + cut}, nil
 		}
 	}
-	if was == nil || was.Epoch != old.Epoch || was.LastSequence < 0 {
+	if producer == nil || producer.Epoch != old.Epoch || producer.LastSequence < 0 {
 		return model.Landing{}, fmt.Errorf("%w: the target log starts at %d, the state says %d records up to %d, and the leader does not know producer %d any more",
 			ErrLost, start, cur.Count, cur.Dst, old.PID)
 	}
-	return model.Landing{Count: model.Unwrap(was.LastSequence, cur.Count) + 1, Dst: end}, nil
+	return model.Landing{Count: model.Unwrap(producer.LastSequence, cur.Count) + 1, Dst: end}, nil
 }
 
 // UpToMarker returns c for reading one partition up to a seal's marker; a negative marker is none. A batch is known to be at

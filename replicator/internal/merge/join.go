@@ -7,8 +7,8 @@ import (
 	"lockstep/replicator/batch"
 )
 
-// defaultAccepted is what a topic accepts whose configs cannot be read: Kafka's default of max.message.bytes, rounded down.
-const defaultAccepted = 1 << 20
+// defaultMaxBytes is what a topic accepts whose configs cannot be read: Kafka's default of max.message.bytes, rounded down.
+const defaultMaxBytes = 1 << 20
 
 // usualMaxBytes is just below the default of max.message.bytes in every Kafka version.
 const usualMaxBytes = 1_000_000
@@ -18,7 +18,7 @@ const usualMaxBytes = 1_000_000
 // limit. accepted is what remained after the target rejected a merged batch, 0 if it never did.
 func Largest(topic batch.Limits, allowed, accepted int32) (size, zstd int32) {
 	zstd = min(allowed, MaxBytes)
-	size = min(cmp.Or(topic.MaxBytes, defaultAccepted), zstd)
+	size = min(cmp.Or(topic.MaxBytes, defaultMaxBytes), zstd)
 	size = min(size, cmp.Or(topic.SourceMaxBytes, size), cmp.Or(topic.SegmentBytes, size), cmp.Or(accepted, size))
 	if size < usualMaxBytes { // consumers may have lowered their limit with the topic's
 		zstd = size

@@ -22,9 +22,9 @@ const (
 
 // breakEven says where merging pays for one codec when the target is near. Sizes are after compression.
 type breakEven struct {
-	small    int64 // a smaller batch costs both ends more to send alone than to merge
-	oldSmall int64 // the same while a lane may have only one batch in flight
-	coreRate int64 // the bytes per second that a core merges, if half of it is left for other work
+	small            int64 // a smaller batch costs both ends more to send alone than to merge
+	smallOneInFlight int64 // the same while a lane may have only one batch in flight
+	coreRate         int64 // the bytes per second that a core merges, if half of it is left for other work
 }
 
 var breakEvens = [...]breakEven{
@@ -63,15 +63,15 @@ func (in Inputs) Rule() (r Rule) {
 	r.Total = minMerged
 	if !in.Throttled {
 		// A broker pays for each request, and few busy lanes can fill one only with large batches.
-		r.Total = max(r.Total, 2*flow.RequestBytes/in.Busy, 2*in.wanted(breakEvens[batch.CodecNone]))
+		r.Total = max(r.Total, 2*flow.RequestBytes/in.Busy, 2*in.wantedSize(breakEvens[batch.CodecNone]))
 	}
 	r.Total = min(r.Total, in.Largest)
 	for codec, even := range breakEvens {
 		small := even.small
 		if in.Window == 1 {
-			small = even.oldSmall
+			small = even.smallOneInFlight
 		}
-		r.small[codec] = min(max(small, in.wanted(even)), r.Total/2)
+		r.small[codec] = min(max(small, in.wantedSize(even)), r.Total/2)
 	}
 	const zstdRatio = 4 // of usual data: two larger batches would be decoded only to find that they do not fit
 	r.small[batch.CodecZstd] = min(r.small[batch.CodecZstd], in.LargestZstd/2/zstdRatio)
@@ -88,9 +88,9 @@ func WithoutBacklog(largest int64) Rule {
 	return r
 }
 
-// wanted returns the size of batches that the way to the target needs. For a near target, batches that already pass faster than
+// wantedSize returns the size of batches that the way to the target needs. For a near target, batches that already pass faster than
 // the cores could merge them are large enough.
-func (in Inputs) wanted(even breakEven) int64 {
+func (in Inputs) wantedSize(even breakEven) int64 {
 	distant, mergeRate := in.RoundTrip >= distantFrom, int64(in.Cores)*even.coreRate
 	switch {
 	case in.Throttled:

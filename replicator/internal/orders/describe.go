@@ -48,15 +48,15 @@ func Describe(ctx context.Context, src, dst Cluster, kind model.OrderKind, ps []
 	}
 	for i := range ps {
 		p := &ps[i]
-		at := dstMeta.Topics[p.Now.DstTopic]
-		p.dstID = at.ID
-		p.dstParts = len(at.Parts)
-		p.Dst.Err = at.Err
-		p.dstGone = errors.Is(at.Err, kerr.UnknownTopicOrPartition)
+		mirror := dstMeta.Topics[p.Now.DstTopic]
+		p.dstID = mirror.ID
+		p.dstParts = len(mirror.Parts)
+		p.Dst.Err = mirror.Err
+		p.dstGone = errors.Is(mirror.Err, kerr.UnknownTopicOrPartition)
 		if t := srcMeta.Topics[p.Lane.Topic]; t.Err == nil && int(p.Lane.Partition) >= len(t.Parts) {
 			p.Src.Err = errNoPartition
 		}
-		if p.Dst.Err == nil && p.mustRemake() {
+		if p.Dst.Err == nil && p.dstPartMissing() {
 			p.Dst.Err = errNoPartition
 		}
 	}
@@ -75,15 +75,15 @@ func listLogs(ctx context.Context, source, target Cluster, kind model.OrderKind,
 			dst = append(dst, ps[i].dstPart())
 		}
 	}
-	srcEnds, dstEnds := logread.ListBounds(ctx, source, src), logread.ListBounds(ctx, target, dst)
+	srcBounds, dstBounds := logread.ListBounds(ctx, source, src), logread.ListBounds(ctx, target, dst)
 	probe := make(map[kafka.Part]int64)
 	for i := range ps {
 		p := &ps[i]
 		if p.Src.Err == nil {
-			p.Src = srcEnds[p.SrcPart()]
+			p.Src = srcBounds[p.SrcPart()]
 		}
 		if p.Dst.Err == nil {
-			p.Dst = dstEnds[p.dstPart()]
+			p.Dst = dstBounds[p.dstPart()]
 		}
 		if (kind == model.OrderRebuild || kind == model.OrderRefresh) && p.Dst.Err == nil && p.Dst.End > p.Dst.Start {
 			probe[p.dstPart()] = p.Dst.Start // deletes nothing
@@ -94,6 +94,6 @@ func listLogs(ctx context.Context, source, target Cluster, kind model.OrderKind,
 	}
 	allowed := target.DeleteRecords(ctx, probe)
 	for i := range ps {
-		ps[i].denied = allowed[ps[i].dstPart()].Err
+		ps[i].deleteErr = allowed[ps[i].dstPart()].Err
 	}
 }

@@ -29,11 +29,11 @@ type Snapshot struct {
 	Ended    string // the remedy, if that pause cannot be resumed
 	Src, Dst logread.Bounds
 	// dstID is the id of the target topic as it is now; zero when there is none.
-	dstID    model.TopicID
-	dstGone  bool  // there is no such topic on the target
-	dstParts int   // partitions of the target topic
-	denied   error // why the target's records cannot be deleted
-	From     int64 // adopt: where it would begin
+	dstID     model.TopicID
+	dstGone   bool  // there is no such topic on the target
+	dstParts  int   // partitions of the target topic
+	deleteErr error // why the target's records cannot be deleted
+	From      int64 // adopt: where it would begin
 }
 
 // Plan says what an order would do to one lane.
@@ -68,8 +68,8 @@ func Plan(o model.Order, p Snapshot) model.OrderStep {
 	return s
 }
 
-// neverByOrder says why no order about a lane helps that stopped for a reason.
-func neverByOrder(p Snapshot) string {
+// noCommandHelps says why no order about a lane helps that stopped for a reason.
+func noCommandHelps(p Snapshot) string {
 	switch p.Reason {
 	case model.ReasonSourceDeleted:
 		return "the source topic is gone, and the target keeps its copy"
@@ -82,103 +82,103 @@ func neverByOrder(p Snapshot) string {
 }
 
 func planRetry(s *model.OrderStep, p Snapshot) {
-	at := p.certainNow().Src
+	srcNext := p.confirmedCursor().Src
 	switch {
 	case p.State != model.StateStopped:
 		s.Refused = "the lane is not stopped"
-	case neverByOrder(p) != "":
-		s.Refused = neverByOrder(p)
+	case noCommandHelps(p) != "":
+		s.Refused = noCommandHelps(p)
 	case p.Reason == model.ReasonTargetLost && (p.dstGone || int(p.Lane.Partition) >= p.dstParts):
 		s.Refused = "the target partition does not exist: lockstep lanes rebuild " + p.Lane.String()
 	case p.Reason == model.ReasonGap && p.Src.Err != nil:
-		s.Refused = unknownEnds("source", p.Src.Err)
-	case p.Reason == model.ReasonGap && p.Src.Start > at:
-		s.Does = fmt.Sprintf("resumes at source offset %d; offsets %d to %d were deleted before they were read", p.Src.Start, at, p.Src.Start-1)
-		s.Leaves = p.Src.Start - at
+		s.Refused = unknownBounds("source", p.Src.Err)
+	case p.Reason == model.ReasonGap && p.Src.Start > srcNext:
+		s.Does = fmt.Sprintf("resumes at source offset %d; offsets %d to %d were deleted before they were read", p.Src.Start, srcNext, p.Src.Start-1)
+		s.Leaves = p.Src.Start - srcNext
 	default:
 		s.Does, s.CanUndo = "checks again whether the lane can resume at its current offset", true
 		if p.Found {
-			s.Does = fmt.Sprintf("checks again whether the lane can resume at source offset %d", at)
+			s.Does = fmt.Sprintf("checks again whether the lane can resume at source offset %d", srcNext)
 		}
 	}
 }
 
-func unknownEnds(side string, err error) string {
+func unknownBounds(side string, err error) string {
 	return fmt.Sprintf("the start and end offsets of the %s's log are not known: %v", side, err)
 }
 
 func planSkip(s *model.OrderStep, o model.Order, p Snapshot) {
-	at := p.certainNow()
-	lost := p.Found && p.Dst.Err == nil && recovery.LostEnd(p.Stored, p.Dst.End)
-	unsure := lost || p.Reason == model.ReasonDiverged || p.Reason == model.ReasonPlanLost
-	back := p.Reason == model.ReasonSourceTruncated && o.To < at.Src
+	cursor := p.confirmedCursor()
+	dstTruncated := p.Found && p.Dst.Err == nil && recovery.LostEnd(p.Stored, p.Dst.End)
+	cursorInDoubt := dstTruncated || p.Reason == model.ReasonDiverged || p.Reason == model.ReasonPlanLost
+	rewinds := p.Reason == model.ReasonSourceTruncated && o.To < cursor.Src
 	switch {
 	case p.State != model.StateStopped && p.State != model.StateRetrying:
 		s.Refused = "the lane is not stopped"
-	case neverByOrder(p) != "":
-		s.Refused = neverByOrder(p)
-	case otherTopics(p.Reason):
+	case noCommandHelps(p) != "":
+		s.Refused = noCommandHelps(p)
+	case isTopicConflict(p.Reason):
 		s.Refused = "skipping to another offset does not fix this: " + model.Remedy(p.Reason, p.Lane)
 	case !p.Found:
 		s.Refused = "no record of the lane was ever copied"
 	case p.Stored.Fault != nil:
 		s.Refused = fmt.Sprintf("the lane's stored state is inconsistent (%v): lockstep lanes rebuild %s", p.Stored.Fault, p.Lane)
 	case p.Src.Err != nil:
-		s.Refused = unknownEnds("source", p.Src.Err)
+		s.Refused = unknownBounds("source", p.Src.Err)
 	case p.Dst.Err != nil:
-		s.Refused = unknownEnds("target", p.Dst.Err)
+		s.Refused = unknownBounds("target", p.Dst.Err)
 	case o.To < p.Src.Start:
 		s.Refused = fmt.Sprintf("the source's log starts at offset %d", p.Src.Start)
 	case o.To > p.Src.End:
 		s.Refused = fmt.Sprintf("the source's log ends at offset %d", p.Src.End)
-	case o.To < at.Src && !back:
-		s.Refused = Twice(o.To, at)
-		if lost {
-			s.Refused += fmt.Sprintf("; the target lost the end of its log, so the lane may go back to source offset %d, no further", at.Src)
+	case o.To < cursor.Src && !rewinds:
+		s.Refused = Twice(o.To, cursor)
+		if dstTruncated {
+			s.Refused += fmt.Sprintf("; the target lost the end of its log, so the lane may go back to source offset %d, no further", cursor.Src)
 		}
-	case o.To == at.Src && !unsure:
-		s.Refused = fmt.Sprintf("the lane is already at source offset %d: lockstep lanes retry %s", at.Src, p.Lane)
+	case o.To == cursor.Src && !cursorInDoubt:
+		s.Refused = fmt.Sprintf("the lane is already at source offset %d: lockstep lanes retry %s", cursor.Src, p.Lane)
 	default:
-		skipDoes(s, o.To, at, back, lost)
+		describeSkip(s, o.To, cursor, rewinds, dstTruncated)
 	}
 }
 
-func skipDoes(s *model.OrderStep, to int64, at model.Cursor, back, lost bool) {
-	s.Leaves = to - at.Src
+func describeSkip(s *model.OrderStep, to int64, cursor model.Cursor, rewinds, dstTruncated bool) {
+	s.Leaves = to - cursor.Src
 	switch {
-	case back:
-		s.Does = fmt.Sprintf("goes back to source offset %d from %d, which the source does not have any more", to, at.Src)
-		s.Leaves = at.Src - to
+	case rewinds:
+		s.Does = fmt.Sprintf("goes back to source offset %d from %d, which the source does not have any more", to, cursor.Src)
+		s.Leaves = cursor.Src - to
 	case s.Leaves == 0:
 		s.Does = fmt.Sprintf("resumes at source offset %d, and skips nothing", to)
 	case s.Leaves == 1:
-		s.Does = fmt.Sprintf("skips source offset %d, and resumes at %d", at.Src, to)
+		s.Does = fmt.Sprintf("skips source offset %d, and resumes at %d", cursor.Src, to)
 	default:
-		s.Does = fmt.Sprintf("skips source offsets %d to %d, and resumes at %d", at.Src, to-1, to)
+		s.Does = fmt.Sprintf("skips source offsets %d to %d, and resumes at %d", cursor.Src, to-1, to)
 	}
-	if lost && !back {
-		s.Does += fmt.Sprintf("; the target lost the end of its log after target offset %d", at.Dst)
+	if dstTruncated && !rewinds {
+		s.Does += fmt.Sprintf("; the target lost the end of its log after target offset %d", cursor.Dst)
 	}
 }
 
-// certainNow is how far the lane's copy certainly reaches: as it is stored or, while this process has the lane open, as it
+// confirmedCursor is how far the lane's copy certainly reaches: as it is stored or, while this process has the lane open, as it
 // knows.
-func (p Snapshot) certainNow() model.Cursor {
-	at := p.Stored.Cursor
+func (p Snapshot) confirmedCursor() model.Cursor {
+	stored := p.Stored.Cursor
 	if p.Dst.Err == nil {
-		at = recovery.Certain(p.Stored, p.Dst.End)
+		stored = recovery.Certain(p.Stored, p.Dst.End)
 	}
-	if p.Dst.Err == nil && recovery.LostEnd(p.Stored, p.Dst.End) || p.Cursor.Src < at.Src {
-		return at
+	if p.Dst.Err == nil && recovery.LostEnd(p.Stored, p.Dst.End) || p.Cursor.Src < stored.Src {
+		return stored
 	}
 	if p.Reason == model.ReasonDiverged || p.Reason == model.ReasonPlanLost {
-		return at // what only this process believes is what is in doubt
+		return stored // what only this process believes is what is in doubt
 	}
 	return p.Cursor
 }
 
-// otherTopics reports whether a lane stopped because a topic is not the one it copied from or to, or is not its own.
-func otherTopics(r model.Reason) bool {
+// isTopicConflict reports whether a lane stopped because a topic is not the one it copied from or to, or is not its own.
+func isTopicConflict(r model.Reason) bool {
 	switch r {
 	case model.ReasonRecreated, model.ReasonTargetLost, model.ReasonNotEmpty, model.ReasonOtherLink, model.ReasonCycle:
 		return true
@@ -195,65 +195,65 @@ func RebuildHelps(r model.Reason) bool {
 	return false
 }
 
-// damaged reports whether the mirror of a lane that copies differs from the source, or has deleted records that the source still has.
-func (p Snapshot) damaged() bool {
+// mirrorDamaged reports whether the mirror of a lane that copies differs from the source, or has deleted records that the source still has.
+func (p Snapshot) mirrorDamaged() bool {
 	return p.Found && (p.State == model.StateCopying || p.State == model.StateFinished) && p.Src.Err == nil && p.Dst.Err == nil &&
-		(p.Differs || p.Dst.Start > 0 && recovery.FirstHeld(p.Stored, p.dstNow(), p.Dst.Start) > p.Src.Start)
+		(p.Differs || p.Dst.Start > 0 && recovery.FirstHeld(p.Stored, p.currentIdentity(), p.Dst.Start) > p.Src.Start)
 }
 
 func planRebuild(s *model.OrderStep, p Snapshot) {
 	switch {
-	case p.State != model.StateStopped && !p.damaged():
+	case p.State != model.StateStopped && !p.mirrorDamaged():
 		s.Refused = "the lane is not stopped"
-	case neverByOrder(p) != "":
-		s.Refused = neverByOrder(p)
-	case otherTopics(p.Reason) && p.Reason != model.ReasonTargetLost:
+	case noCommandHelps(p) != "":
+		s.Refused = noCommandHelps(p)
+	case isTopicConflict(p.Reason) && p.Reason != model.ReasonTargetLost:
 		s.Refused = "a rebuild does not fix this: " + model.Remedy(p.Reason, p.Lane)
 	case !p.Found:
 		s.Refused = "no record of the lane was ever copied"
 	case p.Src.Err != nil:
-		s.Refused = unknownEnds("source", p.Src.Err)
-	case p.mustRemake():
+		s.Refused = unknownBounds("source", p.Src.Err)
+	case p.dstPartMissing():
 		s.Does = fmt.Sprintf("recreates the target topic %s or adds partitions to it, and copies again from source offset %d", p.Now.DstTopic, p.Src.Start)
 	case p.Dst.Err != nil:
-		s.Refused = unknownEnds("target", p.Dst.Err)
+		s.Refused = unknownBounds("target", p.Dst.Err)
 	case p.Dst.End == p.Dst.Start:
 		s.Does = fmt.Sprintf("copies again from source offset %d, into the empty target partition", p.Src.Start)
 	default:
 		s.Deletes = p.Dst.End - p.Dst.Start
 		s.Does = fmt.Sprintf("deletes target offsets %d to %d, and copies again from source offset %d", p.Dst.Start, p.Dst.End-1, p.Src.Start)
-		s.Refused = undeletable(p)
+		s.Refused = whyUndeletable(p)
 	}
 	if s.Refused == "" {
-		s.Leaves = max(0, p.Src.Start-recovery.FirstHeld(p.Stored, p.dstNow(), p.Dst.Start))
+		s.Leaves = max(0, p.Src.Start-recovery.FirstHeld(p.Stored, p.currentIdentity(), p.Dst.Start))
 	}
 }
 
 // NeedsNewTarget reports whether a rebuild must wait until the target topic is created, or gets more partitions.
 func (p Snapshot) NeedsNewTarget() bool {
-	return p.Reason == model.ReasonTargetLost && (p.mustRemake() || p.Now.Dst.Differs(p.dstID))
+	return p.Reason == model.ReasonTargetLost && (p.dstPartMissing() || p.Now.Dst.Differs(p.dstID))
 }
 
-// mustRemake reports whether the target partition does not exist.
-func (p Snapshot) mustRemake() bool { return p.dstGone || int(p.Lane.Partition) >= p.dstParts }
+// dstPartMissing reports whether the target partition does not exist.
+func (p Snapshot) dstPartMissing() bool { return p.dstGone || int(p.Lane.Partition) >= p.dstParts }
 
-// dstNow is the lane's identity with the id that its target topic has now.
-func (p Snapshot) dstNow() model.Identity {
+// currentIdentity is the lane's identity with the id that its target topic has now.
+func (p Snapshot) currentIdentity() model.Identity {
 	id := p.Now
 	id.Dst = p.dstID
 	return id
 }
 
-func undeletable(p Snapshot) string {
+func whyUndeletable(p Snapshot) string {
 	switch {
-	case p.denied == nil:
+	case p.deleteErr == nil:
 		return ""
-	case errors.Is(p.denied, kerr.PolicyViolation):
+	case errors.Is(p.deleteErr, kerr.PolicyViolation):
 		return fmt.Sprintf("target topic %s is compacted only, and Kafka deletes no records of such a topic on demand: delete the topic, then order this again", p.Now.DstTopic)
-	case kafka.Unsupported(p.denied):
-		return fmt.Sprintf("the target's records cannot be deleted: %v; delete topic %s on the target, then run this command again", p.denied, p.Now.DstTopic)
+	case kafka.Unsupported(p.deleteErr):
+		return fmt.Sprintf("the target's records cannot be deleted: %v; delete topic %s on the target, then run this command again", p.deleteErr, p.Now.DstTopic)
 	}
-	return fmt.Sprintf("the target's records cannot be deleted: %v", p.denied)
+	return fmt.Sprintf("the target's records cannot be deleted: %v", p.deleteErr)
 }
 
 func planAccept(s *model.OrderStep, p Snapshot) {
@@ -263,9 +263,9 @@ func planAccept(s *model.OrderStep, p Snapshot) {
 	case errors.Is(p.Src.Err, errNoPartition):
 		s.Does = "stops the lane: the new source topic has no such partition; the target keeps its copy"
 	case p.Src.Err != nil:
-		s.Refused = unknownEnds("source", p.Src.Err)
+		s.Refused = unknownBounds("source", p.Src.Err)
 	case p.Dst.Err != nil:
-		s.Refused = unknownEnds("target", p.Dst.Err)
+		s.Refused = unknownBounds("target", p.Dst.Err)
 	case p.Stored.Opening.Identity.Dst.Differs(p.dstID):
 		s.Refused = "the target topic was recreated too: delete it there, then lockstep lanes rebuild " + p.Lane.String()
 	default:
@@ -283,9 +283,9 @@ func planAdopt(s *model.OrderStep, o model.Order, p Snapshot) {
 	case p.Found:
 		s.Refused = "the lane has copied before: lockstep lanes retry " + p.Lane.String()
 	case p.Src.Err != nil:
-		s.Refused = unknownEnds("source", p.Src.Err)
+		s.Refused = unknownBounds("source", p.Src.Err)
 	case p.Dst.Err != nil:
-		s.Refused = unknownEnds("target", p.Dst.Err)
+		s.Refused = unknownBounds("target", p.Dst.Err)
 	case o.Match: // the match says what it does
 	default:
 		s.Does = fmt.Sprintf("copies from source offset %d, after target offset %d; the target's existing records stay", p.From, p.Dst.End)
@@ -301,17 +301,17 @@ func planAdopt(s *model.OrderStep, o model.Order, p Snapshot) {
 
 func planRefresh(s *model.OrderStep, o model.Order, p Snapshot) {
 	switch {
-	case neverByOrder(p) != "":
-		s.Refused = neverByOrder(p)
-	case otherTopics(p.Reason) && p.Reason != model.ReasonTargetLost && p.Reason != model.ReasonRecreated:
+	case noCommandHelps(p) != "":
+		s.Refused = noCommandHelps(p)
+	case isTopicConflict(p.Reason) && p.Reason != model.ReasonTargetLost && p.Reason != model.ReasonRecreated:
 		s.Refused = "the target topic is not this link's: " + model.Remedy(p.Reason, p.Lane)
 	case p.Src.Err != nil:
-		s.Refused = unknownEnds("source", p.Src.Err)
-	case p.mustRemake() && p.Reason == model.ReasonTargetLost:
+		s.Refused = unknownBounds("source", p.Src.Err)
+	case p.dstPartMissing() && p.Reason == model.ReasonTargetLost:
 	case p.Dst.Err != nil:
-		s.Refused = unknownEnds("target", p.Dst.Err)
-	case !errors.Is(p.denied, kerr.PolicyViolation):
-		s.Refused = undeletable(p)
+		s.Refused = unknownBounds("target", p.Dst.Err)
+	case !errors.Is(p.deleteErr, kerr.PolicyViolation):
+		s.Refused = whyUndeletable(p)
 	}
 	s.Does = "empties the target partition and copies it again"
 	if !o.Period.IsZero() {

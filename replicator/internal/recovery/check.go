@@ -81,42 +81,42 @@ func (c Check) OnSource(ctx context.Context, known Known) (Onward, error) {
 		known.Cursor, known.Epochs = c.Tail.Cursor, epochs
 		known.Cursor.SrcEpoch = logread.NewestEpoch(epochs)
 	}
-	at := c.Tail.Cursor
-	if at.Count == known.Cursor.Count {
-		at.Src, at.SrcEpoch = max(at.Src, known.Cursor.Src), known.Cursor.SrcEpoch
+	closed := c.Tail.Cursor
+	if closed.Count == known.Cursor.Count {
+		closed.Src, closed.SrcEpoch = max(closed.Src, known.Cursor.Src), known.Cursor.SrcEpoch
 	}
-	on := Onward{Closed: at, From: at, Epochs: known.Epochs}
-	f := logread.Fork{Common: at.Src, Leader: -1, Last: -1}
+	resume := Onward{Closed: closed, From: closed, Epochs: known.Epochs}
+	f := logread.Fork{Common: closed.Src, Leader: -1, Last: -1}
 	if len(known.Epochs) > 0 {
 		var err error
 		f, err = logread.FindFork(ctx, c.Src, c.From, known.Epochs, known.Cursor.Src)
 		if kafka.Unsupported(err) {
-			on.Epochs = nil
-			return c.beyond(ctx, logread.Fork{Leader: -1, Last: -1}, on, max(0, stored-comparedWithoutEpochs))
+			resume.Epochs = nil
+			return c.resumeByRecords(ctx, logread.Fork{Leader: -1, Last: -1}, resume, max(0, stored-comparedWithoutEpochs))
 		}
 		if err != nil {
-			return on, err
+			return resume, err
 		}
 	}
 	switch {
 	case f.Split:
-		return c.cutAt(ctx, f, on)
-	case at.Src > known.Cursor.Src, len(known.Epochs) == 0:
-		return c.beyond(ctx, f, on, known.Cursor.Src)
+		return c.resumeAtFork(ctx, f, resume)
+	case closed.Src > known.Cursor.Src, len(known.Epochs) == 0:
+		return c.resumeByRecords(ctx, f, resume, known.Cursor.Src)
 	default:
 		if _, err := c.Matched(ctx); err != nil {
-			return on, err
+			return resume, err
 		}
 	}
-	return on.settled(f.Common), nil
+	return resume.withEpochsTrimmed(f.Common), nil
 }
 
 // comparedWithoutEpochs is how many offsets below the stored cursor are searched for a truncation on a source that does not offer
 // OffsetForLeaderEpoch. A lane whose source lost more stops as source_truncated.
 const comparedWithoutEpochs = 1000
 
-// settled completes a position below which both sides are the same: its epoch is that of the history.
-func (on Onward) settled(common int64) Onward {
+// withEpochsTrimmed completes a position below which both sides are the same: its epoch is that of the history.
+func (on Onward) withEpochsTrimmed(common int64) Onward {
 	on.Epochs = model.EpochsBelow(on.Epochs, on.From.Src)
 	if common < on.Closed.Src {
 		on.From.SrcEpoch = logread.NewestEpoch(on.Epochs)
@@ -124,35 +124,35 @@ func (on Onward) settled(common int64) Onward {
 	return on
 }
 
-// beyond checks the records from source offset from on, whose leader epochs are not known: the source has none, or an earlier
+// resumeByRecords checks the records from source offset from on, whose leader epochs are not known: the source has none, or an earlier
 // release copied them after its last stored cursor. What both logs hold is compared; as far as they are the same, the source's
 // epochs are those of the copy.
-func (c Check) beyond(ctx context.Context, f logread.Fork, on Onward, from int64) (Onward, error) {
-	log, err := logread.EpochsAfter(ctx, c.Src, c.From, logread.NewestEpoch(on.Epochs))
+func (c Check) resumeByRecords(ctx context.Context, f logread.Fork, resume Onward, from int64) (Onward, error) {
+	log, err := logread.EpochsAfter(ctx, c.Src, c.From, logread.NewestEpoch(resume.Epochs))
 	if err != nil {
-		return on, err
+		return resume, err
 	}
-	common, err := c.commonOffset(ctx, log, from, on.Closed.Src)
+	common, err := c.commonOffset(ctx, log, from, resume.Closed.Src)
 	if err != nil {
-		return on, err
+		return resume, err
 	}
 	if leader, err := logread.LeaderEpoch(ctx, c.Src, c.From); err != nil || leader != log.Leader || f.Leader >= 0 && f.Leader != leader {
-		return on, cmp.Or(err, logread.ErrElected)
+		return resume, cmp.Or(err, logread.ErrElected)
 	}
 	f.Leader = log.Leader
 	if len(log.Starts) == 0 && f.End < common {
-		on.Epochs = nil // the source does not report the epochs of the common records
+		resume.Epochs = nil // the source does not report the epochs of the common records
 	}
 	for _, s := range model.EpochsBelow(log.Starts, common) {
-		on.Epochs = model.AppendEpoch(on.Epochs, s.Epoch, s.Src)
+		resume.Epochs = model.AppendEpoch(resume.Epochs, s.Epoch, s.Src)
 	}
 	f.Split = common < c.Tail.Cursor.Src
 	if f.Split {
 		f.Common = common
-		return c.cutAt(ctx, f, on)
+		return c.resumeAtFork(ctx, f, resume)
 	}
-	on.From.Src, on.From.SrcEpoch = common, logread.NewestEpoch(on.Epochs)
-	return on, nil
+	resume.From.Src, resume.From.SrcEpoch = common, logread.NewestEpoch(resume.Epochs)
+	return resume, nil
 }
 
 // commonOffset returns the source offset below which what was copied in [from, to) and what the source holds are the same.
@@ -170,58 +170,58 @@ func (c Check) commonOffset(ctx context.Context, log logread.Epochs, from, to in
 		}
 	}
 	end := min(to, log.End)
-	same, other, err := c.compared(ctx, min(from, end), end)
+	matchEnd, firstMismatch, err := c.compareRange(ctx, min(from, end), end)
 	switch {
 	case err != nil:
 		return end, err
 	case log.Leader < 0: // it knows no epochs
-		return other, nil
-	case same >= c.Tail.Cursor.Src:
+		return firstMismatch, nil
+	case matchEnd >= c.Tail.Cursor.Src:
 		return end, nil
 	}
-	equal := int64(0) // an offset after a record that was found on both sides
-	if same > from {
-		equal = same
+	provenEnd := int64(0) // an offset after a record that was found on both sides
+	if matchEnd > from {
+		provenEnd = matchEnd
 	}
-	if other < to || !log.CannotDiverge(equal, to) {
-		return same, nil
+	if firstMismatch < to || !log.CannotDiverge(provenEnd, to) {
+		return matchEnd, nil
 	}
 	if start := c.Src.ListOffsets(ctx, []kafka.Part{c.From}, kafka.AtStart, false)[c.From]; start.Err != nil || start.Offset >= to {
-		return same, start.Err
+		return matchEnd, start.Err
 	}
 	return to, nil
 }
 
-// cutAt resumes at the common offset of a truncated source. The last common record is compared first, in case the epochs are wrong.
-func (c Check) cutAt(ctx context.Context, f logread.Fork, on Onward) (Onward, error) {
+// resumeAtFork resumes at the common offset of a truncated source. The last common record is compared first, in case the epochs are wrong.
+func (c Check) resumeAtFork(ctx context.Context, f logread.Fork, resume Onward) (Onward, error) {
 	if f.Common < c.Tail.Cursor.Src && f.Rewound() && !c.Accepted {
-		return on, &RewoundError{f}
+		return resume, &RewoundError{f}
 	}
-	whole, err := c.State.Extend(c.Tail)
+	extended, err := c.State.Extend(c.Tail)
 	if err != nil {
-		return on, err
+		return resume, err
 	}
-	again, _ := whole.Map.Start()
-	if last, ok := whole.Map.Newest(f.Common - 1); ok {
-		again = last.Src + 1
+	refetchFrom, _ := extended.Map.Start()
+	if last, ok := extended.Map.Newest(f.Common - 1); ok {
+		refetchFrom = last.Src + 1
 		same, compared, err := c.Same(ctx, last.Src, last.Dst)
 		if err != nil {
-			return on, err
+			return resume, err
 		}
 		if compared && !same {
-			return on, fmt.Errorf("%w: source offset %d and target offset %d; the logs should diverge at source offset %d, and the lane had read up to %d",
+			return resume, fmt.Errorf("%w: source offset %d and target offset %d; the logs should diverge at source offset %d, and the lane had read up to %d",
 				ErrForked, last.Src, last.Dst, f.Common, c.Tail.Cursor.Src)
 		}
 	}
 	// Epochs are known of records alone: offsets after the last common one, of which nothing was copied, may be of either
 	// branch. Compaction may have emptied one replica there and not the other; they are fetched again.
-	f.Common = min(f.Common, again)
-	if n := recordsFrom(whole.Map, f.Common); n > 0 { // else only offsets without records are gone
-		on.Cut = &Truncation{Records: n, Fork: f, Gap: model.Gap{From: f.Common, To: c.Tail.Cursor.Src, Reason: string(model.ReasonSourceTruncated),
-			DstFrom: whole.Map.Translate(f.Common).Offset, DstTo: c.Tail.Cursor.Dst}}
+	f.Common = min(f.Common, refetchFrom)
+	if n := recordsFrom(extended.Map, f.Common); n > 0 { // else only offsets without records are gone
+		resume.Cut = &Truncation{Records: n, Fork: f, Gap: model.Gap{From: f.Common, To: c.Tail.Cursor.Src, Reason: string(model.ReasonSourceTruncated),
+			DstFrom: extended.Map.Translate(f.Common).Offset, DstTo: c.Tail.Cursor.Dst}}
 	}
-	on.From.Src = f.Common
-	return on.settled(f.Common), nil
+	resume.From.Src = f.Common
+	return resume.withEpochsTrimmed(f.Common), nil
 }
 
 // recordsFrom counts the copied records from a source offset on.
@@ -232,50 +232,50 @@ func recordsFrom(m *offsetsync.Map, off int64) (n int64) {
 	return n
 }
 
-// compared compares what was copied in [from, to) with what the source holds there now, record by record. It returns the
+// compareRange compares what was copied in [from, to) with what the source holds there now, record by record. It returns the
 // source offset after the last record that is the same on both sides, from if there is none, and that of the first one
 // after it that is not, to if there is none. A record that one side does not have any more is not compared, but it counts as the
 // same if another one of its batch is: Kafka truncates whole batches.
-func (c Check) compared(ctx context.Context, from, to int64) (same, other int64, err error) {
-	same, other = from, to
-	whole, err := c.State.Extend(c.Tail)
+func (c Check) compareRange(ctx context.Context, from, to int64) (matchEnd, firstMismatch int64, err error) {
+	matchEnd, firstMismatch = from, to
+	extended, err := c.State.Extend(c.Tail)
 	if err != nil || from >= to {
-		return same, other, err
+		return matchEnd, firstMismatch, err
 	}
 	src, dst := c.From, c.To
 	srcStart := c.Src.ListOffsets(ctx, []kafka.Part{src}, kafka.AtStart, false)[src]
 	dstStart := c.Dst.ListOffsets(ctx, []kafka.Part{dst}, kafka.AtStart, false)[dst]
 	if err := cmp.Or(srcStart.Err, dstStart.Err); err != nil || srcStart.Offset >= to {
-		return same, other, err
+		return matchEnd, firstMismatch, err
 	}
-	have, err := c.digests(ctx, max(whole.Map.Translate(from).Offset, dstStart.Offset), c.Tail.Cursor.Dst)
+	dstDigests, err := c.targetDigests(ctx, max(extended.Map.Translate(from).Offset, dstStart.Offset), c.Tail.Cursor.Dst)
 	if err != nil {
-		return same, other, err
+		return matchEnd, firstMismatch, err
 	}
 	for h, b := range logread.Batches(ctx, c.Src, src, max(from, srcStart.Offset), to) {
 		if b.Err != nil {
-			return same, other, b.Err
+			return matchEnd, firstMismatch, b.Err
 		}
 		if h.Control() {
 			continue
 		}
 		err := c.digestBatch(ctx, c.Rules, b.Raw, func(off int64, d logscan.Digest) {
-			t := whole.Map.Translate(off)
-			was, ok := have[t.Offset]
+			t := extended.Map.Translate(off)
+			dstDigest, ok := dstDigests[t.Offset]
 			switch {
-			case off < from || off >= other || t.Kind != offsetsync.Exact || !ok:
-			case was == d:
-				same = off + 1
+			case off < from || off >= firstMismatch || t.Kind != offsetsync.Exact || !ok:
+			case dstDigest == d:
+				matchEnd = off + 1
 			default:
-				other = off
+				firstMismatch = off
 			}
 		})
-		if err != nil || other < h.Next() {
-			return same, other, err
+		if err != nil || firstMismatch < h.Next() {
+			return matchEnd, firstMismatch, err
 		}
-		if same > max(from, h.BaseOffset) {
-			same = min(h.Next(), to)
+		if matchEnd > max(from, h.BaseOffset) {
+			matchEnd = min(h.Next(), to)
 		}
 	}
-	return same, other, nil
+	return matchEnd, firstMismatch, nil
 }

@@ -35,20 +35,20 @@ func (c Comparer) Common(ctx context.Context, st offsetsync.LaneState, start, en
 		return 0, err
 	case same:
 		return min(next, end), nil
-	case !compared && end > last.Src, last.Src < c.Rules.from:
+	case !compared && end > last.Src, last.Src < c.Rules.knownFrom:
 		return byEpochs()
 	}
-	first := c.Dst.ListOffsets(ctx, []kafka.Part{c.To}, kafka.AtStart, false)[c.To]
-	if first.Err != nil {
-		return 0, first.Err
+	dstStart := c.Dst.ListOffsets(ctx, []kafka.Part{c.To}, kafka.AtStart, false)[c.To]
+	if dstStart.Err != nil {
+		return 0, dstStart.Err
 	}
-	held := st.Map.Clone()
-	held.DropBefore(first.Offset) // what the target has no more cannot be compared, and is no difference
-	lo, _ := held.Start()         // below it all is the same, from hi on nothing is
+	retained := st.Map.Clone()
+	retained.DropBefore(dstStart.Offset) // what the target has no more cannot be compared, and is no difference
+	lo, _ := retained.Start()            // below it all is the same, from hi on nothing is
 	hi := min(last.Src, end)
 	lo = min(max(lo, start), hi)
-	if c.Rules.from > lo {
-		lo = min(c.Rules.from, hi)
+	if c.Rules.knownFrom > lo {
+		lo = min(c.Rules.knownFrom, hi)
 		common, err := byEpochs()
 		if err != nil || common < lo {
 			return common, err

@@ -16,8 +16,8 @@ import (
 
 // Rules say how the copies of a lane follow from the source's records. The zero value is for unchanged copies.
 type Rules struct {
-	topic *rules.Topic
-	from  int64 // copies of lower source offsets were made under rules that are not known, and cannot be compared
+	topic     *rules.Topic
+	knownFrom int64 // copies of lower source offsets were made under rules that are not known, and cannot be compared
 }
 
 // RulesOf returns how the copies in a map were made, as far as the present rules of their link tell.
@@ -41,7 +41,7 @@ var ErrRegistry = errors.New("apply the rules to a source record")
 // includes one that an earlier release, which may have copied it, masked differently.
 func (c Rules) Digest(ctx context.Context, r batch.Record) (_ logscan.Digest, ok bool, err error) {
 	switch {
-	case r.Offset < c.from:
+	case r.Offset < c.knownFrom:
 		return logscan.Digest{}, false, nil
 	case c.topic == nil:
 		return digestOf(r), true, nil
@@ -60,8 +60,8 @@ func (c Rules) Digest(ctx context.Context, r batch.Record) (_ logscan.Digest, ok
 	return logscan.Digest{}, true, nil
 }
 
-// unlessMarker returns an error, unless it says that an offset holds a marker.
-func unlessMarker(err error) error {
+// ignoreErrMarker returns an error, unless it says that an offset holds a marker.
+func ignoreErrMarker(err error) error {
 	if errors.Is(err, logread.ErrMarker) {
 		return nil
 	}
@@ -86,7 +86,7 @@ type Comparer struct {
 func (c Comparer) Same(ctx context.Context, srcOff, dstOff int64) (same, compared bool, err error) {
 	src, ok, err := logread.RecordAt(ctx, c.Src, c.Codecs, c.From, srcOff)
 	if !ok || err != nil {
-		return false, errors.Is(err, logread.ErrMarker), unlessMarker(err)
+		return false, errors.Is(err, logread.ErrMarker), ignoreErrMarker(err)
 	}
 	want, ok, err := c.Rules.Digest(ctx, src) // the record itself would keep its fetch response in memory while the target is read
 	if !ok {
@@ -94,14 +94,14 @@ func (c Comparer) Same(ctx context.Context, srcOff, dstOff int64) (same, compare
 	}
 	dst, ok, err := logread.RecordAt(ctx, c.Dst, c.Codecs, c.To, dstOff)
 	if !ok || err != nil {
-		return false, false, unlessMarker(err) // the record was trimmed away, and its term ended
+		return false, false, ignoreErrMarker(err) // the record was trimmed away, and its term ended
 	}
 	return digestOf(dst) == want, true, nil
 }
 
-// digests reads the target's records in [from, to), by offset. A log that begins inside a batch still shows the whole of
+// targetDigests reads the target's records in [from, to), by offset. A log that begins inside a batch still shows the whole of
 // it; the offsets of the records below its start may have been guessed, so nothing is compared with them.
-func (c Comparer) digests(ctx context.Context, from, to int64) (map[int64]logscan.Digest, error) {
+func (c Comparer) targetDigests(ctx context.Context, from, to int64) (map[int64]logscan.Digest, error) {
 	out := make(map[int64]logscan.Digest)
 	for h, b := range logread.Batches(ctx, c.Dst, c.To, from, to) {
 		if b.Err != nil {
@@ -123,9 +123,9 @@ func (c Comparer) digests(ctx context.Context, from, to int64) (map[int64]logsca
 }
 
 // digestBatch calls each for the records of a batch whose digest is known.
-func (c Comparer) digestBatch(ctx context.Context, under Rules, raw []byte, each func(int64, logscan.Digest)) error {
+func (c Comparer) digestBatch(ctx context.Context, copyRules Rules, raw []byte, each func(int64, logscan.Digest)) error {
 	return c.Codecs.Decode(raw, func(r batch.Record) error {
-		d, ok, err := under.Digest(ctx, r)
+		d, ok, err := copyRules.Digest(ctx, r)
 		if ok {
 			each(r.Offset, d)
 		}

@@ -9,37 +9,37 @@ import (
 	"lockstep/internal/kafka"
 )
 
-func (p *prober) keepsTimes(ctx context.Context) (string, error) {
-	s, err := p.settings(ctx)
+func (p *prober) checkTimestampType(ctx context.Context) (string, error) {
+	configs, err := p.topicConfigs(ctx)
 	if err != nil {
 		return "", err
 	}
-	if kind := s["message.timestamp.type"]; kind != "" && kind != "CreateTime" {
+	if kind := configs["message.timestamp.type"]; kind != "" && kind != "CreateTime" {
 		return "", fmt.Errorf("new topics have message.timestamp.type=%s: set log.message.timestamp.type=CreateTime on the target", kind)
 	}
 	return "message.timestamp.type is CreateTime", nil
 }
 
-func (p *prober) largestBatch(ctx context.Context) (string, error) {
-	s, err := p.settings(ctx)
+func (p *prober) checkMaxBatchSize(ctx context.Context) (string, error) {
+	configs, err := p.topicConfigs(ctx)
 	if err != nil {
 		return "", err
 	}
-	limits := s["max.message.bytes"]
-	if decompressed := s["max.decompressed.message.bytes"]; decompressed != "" {
+	limits := configs["max.message.bytes"]
+	if decompressed := configs["max.decompressed.message.bytes"]; decompressed != "" {
 		limits += ", and max.decompressed.message.bytes " + decompressed
 	}
 	return "max.message.bytes of new topics is " + limits + "; larger batches are split, a larger record stops its lane", nil
 }
 
-// takesCompacted only asks, since it makes nothing: state topics are compacted.
-func (p *prober) takesCompacted(ctx context.Context) (string, error) {
+// checkCompactedTopic only asks, since it makes nothing: state topics are compacted.
+func (p *prober) checkCompactedTopic(ctx context.Context) (string, error) {
 	_, err := p.dst.CreateFitted(ctx, true, kafka.TopicSpec{Required: []string{"cleanup.policy"},
 		NewTopic: kafka.NewTopic{Name: TopicPrefix + p.id + ".state", Partitions: 1, Replication: p.replication, Configs: map[string]string{"cleanup.policy": "compact"}}})
 	return "validated, not created", err
 }
 
-func (p *prober) forgetsProducers(ctx context.Context) (string, error) {
+func (p *prober) checkProducerIDExpiry(ctx context.Context) (string, error) {
 	d, text, err := p.expiration(ctx, "producer.id.expiration.ms")
 	if err != nil || d == 0 {
 		return text, err
@@ -47,7 +47,7 @@ func (p *prober) forgetsProducers(ctx context.Context) (string, error) {
 	return fmt.Sprintf("producer.id.expiration.ms is %v: on partitions whose newest record is older, sequences and seals do not protect", d), nil
 }
 
-func (p *prober) forgetsTransactions(ctx context.Context) (string, error) {
+func (p *prober) checkTxnIDExpiry(ctx context.Context) (string, error) {
 	d, text, err := p.expiration(ctx, "transactional.id.expiration.ms")
 	if err != nil || d == 0 {
 		return text, err
