@@ -7,15 +7,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Aborted tells committed from aborted data in one partition's part of one fetch answer. The broker's list names
-// producer and first offset of each aborted transaction; its end is the producer's next marker.
+// Aborted filters markers and aborted batches out of one partition of one fetch response. The response lists the producer id
+// and first offset of each aborted transaction, which ends at that producer's next marker.
 type Aborted struct {
-	upcoming []kmsg.FetchResponseTopicPartitionAbortedTransaction // by first offset
-	open     map[int64]struct{}                                   // producers inside of an aborted transaction
+	upcoming []kmsg.FetchResponseTopicPartitionAbortedTransaction // not reached yet, sorted by first offset
+	open     map[int64]struct{}                                   // producer ids inside an aborted transaction
 }
 
-// NewAborted takes the list of one answer. The order of the list does not matter: Redpanda's is not sorted. An
-// empty list, as in read_uncommitted answers, leaves only control batches to drop.
+// NewAborted returns the filter for one response's list of aborted transactions. The list need not be sorted; Redpanda's is
+// not. With an empty list, as in read_uncommitted responses, only control batches are dropped.
 func NewAborted(txns []kmsg.FetchResponseTopicPartitionAbortedTransaction) *Aborted {
 	if len(txns) == 0 {
 		return new(Aborted)
@@ -27,12 +27,11 @@ func NewAborted(txns []kmsg.FetchResponseTopicPartitionAbortedTransaction) *Abor
 	return &Aborted{upcoming: upcoming, open: make(map[int64]struct{})}
 }
 
-// Keep reports whether batch b with header h holds data to copy. It must see all batches of the answer in their
-// order. Control batches end their producer's transaction and are not kept; batches of aborted transactions are not
-// kept.
+// Keep reports whether batch b with header h holds data to copy: it is neither a control batch nor part of an aborted
+// transaction. Keep must be called for every batch of the response, in order.
 //
-// A batch to be dropped whose checksum fails is kept all the same: one flipped bit must not make data vanish, and
-// whoever decodes or sends the batch meets the fault.
+// A batch whose checksum fails is always kept. A flipped bit must not make data vanish, and decoding or producing the batch
+// then reports the corruption.
 func (a *Aborted) Keep(h Header, b []byte) bool {
 	if h.Magic < 2 {
 		return true

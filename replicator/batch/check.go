@@ -8,18 +8,18 @@ import (
 	"lockstep/internal/model"
 )
 
-// Limits are the settings of the target topic that decide what its leader accepts. The zero value of each means
-// "not known", and is not checked.
+// Limits are the configs of the target topic that decide which batches its leader accepts. A zero field means "unknown", and
+// is not checked.
 type Limits struct {
 	MaxBytes     int32 // max.message.bytes: of a batch as sent, compressed
 	SegmentBytes int32 // segment.bytes
-	Compacted    bool  // cleanup.policy names compact: every record needs a key
-	LogAppend    bool  // message.timestamp.type is LogAppendTime: the broker stamps, and bounds do not apply
+	Compacted    bool  // cleanup.policy includes compact: every record needs a key
+	LogAppend    bool  // message.timestamp.type is LogAppendTime: the timestamp bounds do not apply
 
 	// MaxDecompressed is max.decompressed.message.bytes: of each record of a compressed batch, without its length.
 	MaxDecompressed int32 `json:",omitzero"`
 
-	// Now is the present time in ms; without it the bounds below are not checked.
+	// Now is the current time in ms. If it is 0, the timestamp bounds are not checked.
 	Now int64
 	// BeforeMS and AfterMS are message.timestamp.before.max.ms and message.timestamp.after.max.ms.
 	BeforeMS, AfterMS int64
@@ -27,17 +27,17 @@ type Limits struct {
 	// The fields below concern only merged batches.
 	Compression    string `json:",omitzero"` // compression.type, unless the broker keeps the producer's
 	SourceMaxBytes int32  `json:",omitzero"` // the source topic's max.message.bytes, which its consumers may rely on
-	ZstdBytes      int32  `json:"-"`         // of the records of a zstd batch before compression
+	ZstdBytes      int32  `json:"-"`         // bounds the records of a zstd batch before compression
 	// SourceMaxDecompressed is the source topic's MaxDecompressed, which the mirror gets at a failover.
 	SourceMaxDecompressed int32 `json:",omitzero"`
 }
 
-// Refusal says that a broker with these limits would refuse the batch or the record.
+// Refusal is the error for a batch or record that a broker with the given [Limits] would reject.
 type Refusal struct {
 	Reason model.Reason
-	// Offset is the source offset of the record, -1 when the batch as a whole is meant.
+	// Offset is the record's source offset; -1 if the whole batch is rejected.
 	Offset int64
-	Detail string // what was found and what is allowed
+	Detail string // the value found, and the limit
 }
 
 // Error implements error.
@@ -48,12 +48,11 @@ func (r *Refusal) Error() string {
 	return fmt.Sprintf("check batch: %s (%s)", r.Detail, r.Reason)
 }
 
-// Check looks for what a Kafka broker refuses when b, stamped and ready, is produced, in the broker's order. It
-// reads the header only: the checksum and the inside of compressed data are the broker's to judge. The error is a
-// *[Refusal].
+// Check returns a *[Refusal] if a Kafka broker would reject the stamped batch b. It applies the rules in the broker's order.
+// It reads only the header, and leaves the checksum and the records to the broker.
 //
-// Source of the rules: ProduceRequest.validateRecords, UnifiedLog.analyzeAndValidateRecords and LogValidator in
-// Kafka 4.3. A broken rule that [Stamp] or the choice of the form should have kept is [model.ReasonInternal].
+// Source of the rules: ProduceRequest.validateRecords, UnifiedLog.analyzeAndValidateRecords and LogValidator in Kafka 4.3. A
+// violation that [Stamp] or re-encoding should have prevented is [model.ReasonInternal].
 func Check(b []byte, l Limits) error {
 	if len(b) > atMagic && b[atMagic] < 2 {
 		return refuse(model.ReasonInternal, "magic is %d, a producer may only send 2", b[atMagic])
@@ -80,8 +79,8 @@ func Check(b []byte, l Limits) error {
 	return nil
 }
 
-// checkCounts holds the rule that thinned batches break. It comes before Parse, whose own plausibility check would
-// call some of these corrupt.
+// checkCounts requires a record at every offset, which a compacted batch may lack. It runs before Parse, whose checkRanges
+// would report some wrong counts as corruption.
 func checkCounts(b []byte) *Refusal {
 	last := int32(binary.BigEndian.Uint32(b[atLastDelta:]))
 	count := int32(binary.BigEndian.Uint32(b[atCount:]))
@@ -115,14 +114,14 @@ func checkHeader(h Header, l Limits) *Refusal {
 	return nil
 }
 
-// Admit reports whether a whole batch may be sent as it came, as far as its size and its newest time stamp tell.
+// Admit reports whether a batch's size and maximum timestamp allow it to be sent unchanged.
 func (l Limits) Admit(h Header) bool {
 	return (l.MaxBytes <= 0 || h.Size() <= int(l.MaxBytes)) && l.outOfBounds(h.MaxTimestamp) == ""
 }
 
-// CheckRecords looks for what a broker refuses in the records themselves: a missing key on a compacted topic, a
-// timestamp out of bounds. It is for records that are decoded anyway. It returns the records before the first such one,
-// all when there is none; the error is a *[Refusal] for that record, with its source offset.
+// CheckRecords finds the first record that a broker would reject, for a missing key on a compacted topic or a timestamp out of
+// bounds. It returns the records before that one and a *[Refusal] with its source offset, or else all records. It is meant for
+// records that are decoded anyway.
 func CheckRecords(rs []Record, l Limits) (good []Record, err error) {
 	for i := range rs {
 		if r := checkRecord(&rs[i], l); r != nil {
@@ -142,7 +141,7 @@ func checkRecord(r *Record, l Limits) *Refusal {
 	return nil
 }
 
-// outOfBounds describes how ts breaks the target's bounds; "" when it does not, or has none (-1).
+// outOfBounds describes how ts violates the target's timestamp bounds. It returns "" if ts is within them or -1 (no timestamp).
 func (l Limits) outOfBounds(ts int64) string {
 	if ts == -1 || l.Now == 0 || l.LogAppend {
 		return ""

@@ -95,8 +95,8 @@ func TestCheck_BrokerRules(t *testing.T) {
 	}
 }
 
-// Where several rules are broken, the answer is the one that the broker would give: a lane that splits too large a
-// batch must not first be told of something else.
+// If a batch breaks several rules, Check reports the one that the broker would: a lane that can split an oversized batch must
+// not get another error first.
 func TestCheck_BrokersOrder(t *testing.T) {
 	t.Parallel()
 	steps := []struct {

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ErrTooBig is wrapped by the errors for batches whose records decompress to more than the limit given to
-// [NewCodecs]. The batch may be whole and passable; only decoding it is refused.
+// ErrTooBig is wrapped by the errors for batches whose records decompress to more than the limit given to [NewCodecs]. Such a
+// batch may be intact and able to pass through; it only cannot be decoded.
 var ErrTooBig = errors.New("batch decompresses to more than the limit")
 
 // Codecs decompresses and compresses with franz-go's codecs. It is safe for use by many goroutines, and holds
@@ -21,23 +21,24 @@ type Codecs struct {
 	maxDecompressed int
 	fast            [CodecZstd + 1]kgo.Compressor // nil for CodecNone
 	best            [CodecZstd + 1]kgo.Compressor // slower, for a record that does not fit otherwise
-	merging         [CodecZstd + 1]kgo.Compressor // as fast, but zstd at its fastest level
+	merging         [CodecZstd + 1]kgo.Compressor // like fast, but with zstd's fastest level
 	scratch         sync.Pool                     // of *scratch
 }
 
-// scratch is the working memory of one Encode or Merge.
+// scratch is the working memory of one Encode, Merge or Visit.
 type scratch struct {
 	raw          []byte
 	out          bytes.Buffer
-	decompressed []byte // the records of the batch that a merge is reading
+	decompressed []byte // the records of the batch that Merge or Visit is reading
 }
 
-// MaxDecompressed is the copy's limit for one batch. Whatever reads copied records uses it too, so that it can decode them all.
+// MaxDecompressed is the copy path's limit for one decompressed batch. Readers of copied records use it too, so that they can
+// decode every batch.
 const MaxDecompressed = 1 << 30
 
-// NewCodecs prepares the codecs. No batch is decompressed to more than maxDecompressed bytes, and none is encoded
-// from more, so that what was written can be read again. zstd asks for a window that the producer's level decides,
-// 128 MiB for the highest, however small the batch is: with a lower limit such batches are not decoded.
+// NewCodecs prepares the codecs. No batch is decompressed to more than maxDecompressed bytes, and none is compressed from
+// more, so that encoded batches can be decoded again. A zstd batch needs a window that depends on the producer's level, up to
+// 128 MiB however small the batch is. With a lower limit, such batches cannot be decoded.
 func NewCodecs(maxDecompressed int32) (*Codecs, error) {
 	decompressor, err := cappedDecompressor(int(maxDecompressed))
 	if err != nil {
@@ -45,8 +46,8 @@ func NewCodecs(maxDecompressed int32) (*Codecs, error) {
 	}
 	c := &Codecs{decompressor: decompressor, maxDecompressed: int(maxDecompressed)}
 	c.scratch.New = func() any { return new(scratch) }
-	// The levels are those of the libraries behind kgo: gzip.BestCompression, lz4.Level9 and
-	// zstd.SpeedBetterCompression, as zstd's best keeps tables of 34 MB. Snappy has none.
+	// The levels are those of the libraries that kgo uses: gzip.BestCompression, lz4.Level9 and zstd.SpeedBetterCompression,
+	// because zstd's best level keeps 34 MB of tables. Snappy has no levels.
 	fast := []kgo.CompressionCodec{kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
 	level := []int{9, 0, 1 << 17, 3}
 	for i, codec := range fast {
@@ -68,8 +69,8 @@ func NewCodecs(maxDecompressed int32) (*Codecs, error) {
 	return c, nil
 }
 
-// cappedDecompressor returns the decompressor of a client that never connects: kgo's exported one alone does not
-// take a limit and would follow a damaged or hostile batch to 2 GiB.
+// cappedDecompressor returns the decompressor of a client that never connects. kgo's standalone decompressor takes no limit,
+// and would expand a corrupt or hostile batch to 2 GiB.
 func cappedDecompressor(limit int) (kgo.Decompressor, error) {
 	cl, err := kgo.NewClient(kgo.MaxDecompressBatchBytes(limit), kgo.DisableClientMetrics())
 	if err != nil {
@@ -83,8 +84,8 @@ func cappedDecompressor(limit int) (kgo.Decompressor, error) {
 	return d, nil
 }
 
-// decompress returns the decompressed form of src. Without compression that is src itself, else fresh memory. With a
-// scratch it may be that one's memory, which is valid until the scratch is used again.
+// decompress returns src itself for an uncompressed batch, and otherwise new memory. If s is not nil, the result may instead
+// point into s, and is then valid until s is used again.
 func (c *Codecs) decompress(h Header, src []byte, s *scratch) ([]byte, error) {
 	codec := h.Codec()
 	if codec == CodecNone {
@@ -101,7 +102,7 @@ func (c *Codecs) decompress(h Header, src []byte, s *scratch) ([]byte, error) {
 		}
 	}
 	out, err := c.decompressor.Decompress(src, kgo.CompressionCodecType(codec))
-	// A zstd window above the limit is refused before anything is known of the size.
+	// A zstd window above the limit is rejected before the decompressed size is known.
 	if errors.Is(err, kgo.ErrMaxDecompress) || errors.Is(err, zstd.ErrWindowSizeExceeded) {
 		return nil, fmt.Errorf("decompress batch at offset %d: %w of %d bytes", h.BaseOffset, ErrTooBig, c.maxDecompressed)
 	}
@@ -111,8 +112,8 @@ func (c *Codecs) decompress(h Header, src []byte, s *scratch) ([]byte, error) {
 	return out, nil
 }
 
-// compress compresses raw into s.out; the result is valid until s is used again. The codec is the one asked for, or
-// there is an error: a target that cannot take it must be handled where that is known.
+// compress compresses raw into s.out; the result is valid until s is used again. It fails if the compressor falls back to
+// another codec: the caller must handle a target that does not support the requested one.
 func compress(compressor kgo.Compressor, codec int8, s *scratch, raw []byte) ([]byte, error) {
 	if codec == CodecNone {
 		return raw, nil

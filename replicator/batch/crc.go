@@ -35,7 +35,7 @@ func VerifyCRC(h Header, b []byte) error {
 //
 // A CRC is linear apart from its fixed start and end values: for messages of equal length,
 // crc(a) XOR crc(a XOR d) = L(d), where L starts at 0 and ends without inversion. d is delta followed by tail zero
-// bytes, and a zero byte multiplies by x^8, so that L(d) = L(delta)·x^(8·tail) mod P. Nothing behind delta is read:
+// bytes, and a zero byte multiplies by x^8, so that L(d) = L(delta)·x^(8·tail) mod P. Nothing after delta is read:
 // a checksum that was wrong before is wrong afterwards.
 func patchCRC(crc uint32, delta []byte, tail int) uint32 {
 	// Bytewise: crc32.Update would make delta escape to the heap.

@@ -14,13 +14,13 @@ var ErrControl = errors.New("control batch holds no records")
 // headers.
 const minRecord = 7
 
-// Decode verifies the checksum of b, one whole batch of any magic, and calls fn for each record in order. Offsets
-// are absolute, also inside compressed messages of magic 1, whose bytes hold relative ones. Timestamps are those
-// that a consumer sees: the append time where the batch says so, -1 for magic 0.
+// Decode verifies the checksum of b, one complete batch of any magic, and calls fn for each record in order. Offsets are
+// absolute, even in compressed messages of magic 1, which store relative ones. Timestamps are those that a consumer sees: the
+// append time for a LogAppendTime batch, and -1 for magic 0.
 //
-// Keys, values and headers point into b or into memory made for this call: they stay valid as long as they are
-// held and b is not overwritten. Errors of fn end the call and are returned as they are; others wrap [ErrCorrupt],
-// [ErrTooBig] or [ErrControl]. fn may have been called before damage further on is found.
+// Keys, values and headers point into b or into new memory, so they stay valid unless b is overwritten. An error from fn stops
+// the call and is returned unchanged; others wrap [ErrCorrupt], [ErrCut], [ErrTooBig] or [ErrControl]. fn may have been called
+// before corruption later in the batch is found.
 func (c *Codecs) Decode(b []byte, fn func(Record) error) error {
 	h, body, err := c.verifiedBody(b, nil)
 	if err != nil {
@@ -40,8 +40,7 @@ func (c *Codecs) Visit(b []byte, fn func(Record) error) error {
 	return decodeBody(h, body, fn)
 }
 
-// AppendRecords appends the records of b at source offsets from on to rs. It is Decode into a slice; on an error
-// rs is returned as it was.
+// AppendRecords decodes b, and appends its records at or after source offset from to rs. On an error it returns rs unchanged.
 func (c *Codecs) AppendRecords(rs []Record, b []byte, from int64) ([]Record, error) {
 	h, body, err := c.verifiedBody(b, nil)
 	if err != nil {
@@ -60,8 +59,8 @@ func (c *Codecs) AppendRecords(rs []Record, b []byte, from int64) ([]Record, err
 	return grown, nil
 }
 
-// verifiedBody verifies b and returns its header and decompressed body: records for magic 2, messages for a wrapper, the
-// bytes behind the message's header for a plain message. s is for inflate, and may be nil.
+// verifiedBody verifies b, and returns its header and decompressed body: the records for magic 2, the inner messages for a
+// legacy wrapper, or the key and value for a plain legacy message. s is passed to decompress, and may be nil.
 func (c *Codecs) verifiedBody(b []byte, s *scratch) (Header, []byte, error) {
 	h, err := Parse(b)
 	if err != nil {
@@ -102,8 +101,8 @@ func decodeBody(h Header, body []byte, fn func(Record) error) error {
 	return decodeWrapped(h, body, fn)
 }
 
-// decodeRecords walks the records of a magic 2 batch. Offsets must rise and stay inside of the batch: a lane that
-// believed others would plan offsets that its header denies.
+// decodeRecords calls fn for each record of a magic 2 batch. Offsets must increase and stay within the batch, or a lane's plan
+// would contradict the batch's header.
 func decodeRecords(h Header, body []byte, fn func(Record) error) error {
 	d := recordDecoder{reader: reader{b: body}, h: h}
 	last := h.BaseOffset - 1
@@ -126,14 +125,14 @@ func decodeRecords(h Header, body []byte, fn func(Record) error) error {
 	return nil
 }
 
-// recordDecoder reads magic 2 records one behind the other.
+// recordDecoder reads consecutive magic 2 records.
 type recordDecoder struct {
 	reader
 	h    Header
-	slab []RecordHeader // cut into the records' header lists, so that few lists cost an allocation
+	slab []RecordHeader // backs the header lists of many records, to save allocations
 }
 
-// next reads one record; false when the bytes do not hold one that fills its declared length exactly.
+// next reads one record. It returns false unless the record is well formed and has exactly its declared length.
 func (d *recordDecoder) next(rec *Record) bool {
 	body := reader{b: d.take(d.varint())}
 	attrs := body.take(1)
@@ -172,7 +171,7 @@ func (d *recordDecoder) headers(body *reader) []RecordHeader {
 	return hs
 }
 
-// decodeErrorf says what is wrong inside of the batch with header h.
+// decodeErrorf returns an ErrCorrupt for the body of the batch with header h.
 func decodeErrorf(h Header, format string, args ...any) error {
 	return fmt.Errorf("decode batch at offset %d: %w: %s", h.BaseOffset, ErrCorrupt, fmt.Sprintf(format, args...))
 }

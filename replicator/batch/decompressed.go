@@ -11,7 +11,7 @@ func (c *Codecs) Oversized(b []byte, l Limits) (detail string) {
 	if err != nil || l.MaxDecompressed <= 0 || h.Codec() == CodecNone {
 		return ""
 	}
-	_ = c.Visit(b, func(r Record) error { // damage is not this function's to report
+	_ = c.Visit(b, func(r Record) error { // a corrupt batch is reported elsewhere
 		if size := bodySize(&r, r.Timestamp-h.BaseTimestamp, r.Offset-h.BaseOffset); detail == "" && size > int(l.MaxDecompressed) {
 			detail = fmt.Sprintf("%d bytes before compression, the target's max.decompressed.message.bytes is %d", size, l.MaxDecompressed)
 		}

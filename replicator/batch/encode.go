@@ -16,8 +16,7 @@ type Built struct {
 	Bytes        []byte
 	Runs         []model.Run // source offsets of its records, in order
 	MaxTimestamp int64       // ms, -1 for none
-	// TooLarge says that a single record does not fit into maxBytes, however it is compressed. [Check] names the
-	// sizes.
+	// TooLarge says that the batch has a single record, and still exceeds maxBytes. [Check] reports the sizes.
 	TooLarge bool
 }
 
@@ -30,14 +29,13 @@ func (b Built) Count() int64 {
 	return n
 }
 
-// Encode writes records into batches of magic 2 with create time, base offset 0 and dense offset deltas, without
-// producer. rs must be in order of source offsets; keys, values, headers (null, empty, order, repeats) and
-// timestamps are kept. A batch takes at most maxBytes bytes as sent, 0 for no limit: where they do not suffice, rs
-// is cut into several batches, and a record that does not even fit alone gives a batch of its own with TooLarge
-// set. Built.Bytes is fresh memory; rs is not kept.
+// Encode writes records into magic 2 batches with CreateTime, base offset 0, consecutive offset deltas and no producer id. rs
+// must be sorted by source offset. Keys, values, headers (null, empty, order, duplicates) and timestamps are preserved. rs is
+// split so that each batch has at most maxBytes after compression; 0 means no limit. A record that does not fit alone gets a
+// batch of its own, with TooLarge set. Built.Bytes is new memory, and rs is not retained.
 //
-// The codec is used as asked, never exchanged for another one. The error, for a codec that does not exist, records
-// out of order or more than 2 GiB of them in one, is a mistake of the caller.
+// Encode never substitutes another codec. An error is the caller's bug: an unknown codec, records out of order, or a record of
+// more than 2 GiB.
 func (c *Codecs) Encode(rs []Record, codec int8, maxBytes int32) ([]Built, error) {
 	if codec < CodecNone || codec > CodecZstd {
 		return nil, fmt.Errorf("encode records: codec %d does not exist", codec)
@@ -67,20 +65,20 @@ func checkOrder(rs []Record) error {
 	return nil
 }
 
-// maxRaw is the size of all records that a batch's length field allows, where nothing else limits it.
+// maxRaw is the largest total size of records that a batch's length field allows.
 const maxRaw = math.MaxInt32 - HeaderSize
 
-// encoder cuts records into batches of at most limit bytes.
+// encoder splits records into batches of at most limit bytes.
 type encoder struct {
 	codecs   *Codecs
 	codec    int8
 	limit    int // bytes of a whole batch, compressed
-	rawLimit int // bytes of a batch's records before compression; shrinks when compression gives less than hoped
+	rawLimit int // bytes of a batch's records before compression; lowered when a batch turns out too large
 	scratch  *scratch
 }
 
-// encodeAll encodes as many records at a time as may fit. The size is only known after compression: when it is too large,
-// the same records are tried again with fewer of them, in proportion, and the smaller aim is kept for what follows.
+// encodeAll fills each batch up to rawLimit. A batch's size is only known after compression. If it is too large, rawLimit is
+// lowered in proportion, for another attempt and for all later batches.
 func (e *encoder) encodeAll(rs []Record) ([]Built, error) {
 	var out []Built
 	for len(rs) > 0 {
@@ -104,9 +102,9 @@ func (e *encoder) encodeAll(rs []Record) ([]Built, error) {
 	return out, nil
 }
 
-// compressToFit compresses the n records in raw. A record that came in a batch of a better compression level must not grow
-// too large on its way: alone, it gets a second, slower try, unless it is more than twice too large, which no level
-// makes up for.
+// compressToFit compresses the n records in raw. A record may have fitted on the source only because its producer used a
+// higher compression level. So a single record that is too large is compressed again at a higher level, unless it has more
+// than twice the allowed size, which no level makes up for.
 func (e *encoder) compressToFit(raw []byte, n int) ([]byte, error) {
 	if len(raw) > maxRaw {
 		return nil, errRecordTooLong
@@ -119,13 +117,13 @@ func (e *encoder) compressToFit(raw []byte, n int) ([]byte, error) {
 	return compress(e.codecs.best[e.codec], e.codec, e.scratch, raw)
 }
 
-// newBuilt makes the batch of records that are packed.
+// newBuilt builds the batch of rs, whose encoded and compressed form is packed.
 func newBuilt(rs []Record, packed []byte, codec int8, tooLarge bool) Built {
 	newest := maxTimestamp(rs)
 	return Built{Bytes: prependHeader(packed, codec, len(rs), rs[0].Timestamp, newest), Runs: runs(rs), MaxTimestamp: newest, TooLarge: tooLarge}
 }
 
-// prependHeader puts a header before count packed records, in fresh memory.
+// prependHeader returns a new batch without a producer id. packed holds its count records, encoded and compressed.
 func prependHeader(packed []byte, codec int8, count int, baseTime, newest int64) []byte {
 	var header [HeaderSize]byte
 	b := bytes.Join([][]byte{header[:], packed}, nil) // allocates without clearing
@@ -146,7 +144,7 @@ func prependHeader(packed []byte, codec int8, count int, baseTime, newest int64)
 	return b
 }
 
-// maxTimestamp starts at -1, as Kafka does: batches whose records are all older say "none".
+// maxTimestamp starts at -1, as Kafka does, so a batch with only negative timestamps has none.
 func maxTimestamp(rs []Record) int64 {
 	newest := int64(-1)
 	for i := range rs {
@@ -155,7 +153,7 @@ func maxTimestamp(rs []Record) int64 {
 	return newest
 }
 
-// runs joins neighbouring source offsets.
+// runs returns the records' source offsets as ranges of consecutive offsets.
 func runs(rs []Record) []model.Run {
 	n := 1
 	for i := 1; i < len(rs); i++ {
@@ -210,7 +208,7 @@ func appendRecord(dst []byte, r *Record, timeDelta, offsetDelta int64) []byte {
 	return dst
 }
 
-// bodySize is the length of what appendRecord writes.
+// bodySize returns the number of bytes that appendRecord writes.
 func bodySize(r *Record, timeDelta, offsetDelta int64) int {
 	n := 1 + varintSize(timeDelta) + varintSize(offsetDelta) + varbytesSize(r.Key) + varbytesSize(r.Value)
 	n += varintSize(int64(len(r.Headers)))
@@ -222,7 +220,7 @@ func bodySize(r *Record, timeDelta, offsetDelta int64) int {
 
 func appendVarbytes(dst, p []byte) []byte {
 	if p == nil {
-		return append(dst, 1) // -1
+		return append(dst, 1) // length -1 as a zigzag varint
 	}
 	return append(binary.AppendVarint(dst, int64(len(p))), p...)
 }

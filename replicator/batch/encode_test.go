@@ -234,7 +234,7 @@ func TestEncode_StaysUnderTheDecompressionLimit(t *testing.T) {
 	}
 }
 
-// A record from a batch of a high compression level must not become too large by being written anew.
+// A record from a batch with a high compression level must not become too large when it is re-encoded.
 func TestEncode_SecondTryForOneRecord(t *testing.T) {
 	t.Parallel()
 	c := newCodecs(t)
@@ -291,7 +291,7 @@ func TestEncode_MistakesOfTheCaller(t *testing.T) {
 	}
 }
 
-// wrongCompressor answers with another codec than asked, as kgo's does for an old broker.
+// wrongCompressor uses another codec than the requested one, as kgo's does for an old broker.
 type wrongCompressor struct{}
 
 func (wrongCompressor) Compress(_ *bytes.Buffer, src []byte, _ ...kgo.CompressFlag) ([]byte, kgo.CompressionCodecType) {

@@ -142,7 +142,7 @@ func FuzzStamp(f *testing.F) {
 	f.Add(bytes.Repeat([]byte{7}, 70_000), uint16(0x10), int64(1)<<62, int16(1), int32(0), uint32(1)<<31)
 	f.Fuzz(func(t *testing.T, rest []byte, attrs uint16, pid int64, epoch int16, seq int32, damage uint32) {
 		front := make([]byte, 36)
-		copy(front[10:], rest) // what stood there before is arbitrary too
+		copy(front[10:], rest) // the header's previous values are arbitrary too
 		b := rawBatch(Header{Attrs: int16(attrs), LastOffsetDelta: 1, Count: 2, PID: int64(len(rest)), Epoch: int16(attrs)}, join(front, rest))
 		sum := binary.BigEndian.Uint32(b[atCRC:])
 		binary.BigEndian.PutUint32(b[atCRC:], sum^damage)

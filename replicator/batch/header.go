@@ -29,7 +29,7 @@ const (
 	atCount       = 57
 )
 
-// logOverhead is what a batch's length field does not count: the base offset and the length itself.
+// logOverhead is the size of the base offset and the length field, which a batch's length does not include.
 const logOverhead = 12
 
 // Bits of a batch's attributes.
@@ -50,23 +50,21 @@ const (
 	CodecZstd   int8 = 4
 )
 
-// ErrCorrupt is wrapped by every error that says: these bytes are not what a healthy broker would have sent. The
-// lane stops with [model.ReasonCorrupt]; reading the same bytes again may help, sending them on never does.
+// ErrCorrupt is wrapped by every error for bytes that a healthy broker would not have sent. The lane stops with
+// [model.ReasonCorrupt]. Fetching the batch again may help; producing it never does.
 var ErrCorrupt = errors.New("corrupt batch")
 
-// ErrCut is wrapped by the errors for bytes that end before the batch does. Reading again with room for more
-// bytes gives the rest.
+// ErrCut is wrapped by the errors for a truncated batch. A fetch with a higher size limit returns all of it.
 var ErrCut = errors.New("batch is truncated")
 
-// Header is the fixed front of one batch.
+// Header is the fixed-size header of one batch.
 //
-// A message of the old formats (Magic 0 and 1) is shown in the same shape: BaseOffset is the message's offset,
-// which in a compressed wrapper is that of its last inner message; LastOffsetDelta is 0; Count is 1, or -1 for a
-// wrapper, whose number of messages is not known before it is decompressed; both timestamps are the message's, -1
-// for magic 0; there is no producer and no leader epoch.
+// It also represents a legacy message (Magic 0 and 1). BaseOffset is then the message's offset, which for a compressed wrapper
+// is that of its last inner message. LastOffsetDelta is 0. Count is 1, or -1 for a wrapper, whose count is unknown until it is
+// decompressed. Both timestamps are the message's, or -1 for magic 0. The producer fields and the leader epoch are -1.
 type Header struct {
 	BaseOffset      int64
-	Length          int32 // of what follows the length field: the whole batch is 12 bytes longer
+	Length          int32 // bytes after the length field; the whole batch is 12 bytes longer
 	LeaderEpoch     int32
 	Magic           int8
 	CRC             uint32
@@ -80,8 +78,8 @@ type Header struct {
 	Count           int32
 }
 
-// Parse reads the header of b, which must hold exactly one whole batch (or one message of magic 0 or 1). It looks
-// at the header only. Errors wrap [ErrCut] when b ends too early, else [ErrCorrupt].
+// Parse reads the header of b, which must hold exactly one batch (or one message of magic 0 or 1). It does not check the
+// records or the checksum. Errors wrap [ErrCut] if b is truncated, else [ErrCorrupt].
 func Parse(b []byte) (Header, error) {
 	h, err := parseFirst(b)
 	if err != nil {
@@ -93,7 +91,7 @@ func Parse(b []byte) (Header, error) {
 	return h, nil
 }
 
-// parseFirst reads the header of the batch that b begins with. More may follow it.
+// parseFirst reads the header of the first batch in b. More bytes may follow that batch.
 func parseFirst(b []byte) (Header, error) {
 	if len(b) < logOverhead {
 		return Header{}, fmt.Errorf("parse batch: %w: %d bytes are too few for a header", ErrCut, len(b))
@@ -114,7 +112,7 @@ func parseFirst(b []byte) (Header, error) {
 	return parseV2(b, length)
 }
 
-// parseV2 reads a magic 2 header. The caller has seen that the whole batch is there.
+// parseV2 reads a magic 2 header. b must hold the complete batch.
 func parseV2(b []byte, length int32) (Header, error) {
 	if length < HeaderSize-logOverhead {
 		return Header{}, corruptf(b, "length field is %d", length)
@@ -139,7 +137,7 @@ func parseV2(b []byte, length int32) (Header, error) {
 	return h, h.checkRanges(b)
 }
 
-// checkRanges refuses numbers that no batch of a log can have, so that offsets computed from them are safe to use.
+// checkRanges rejects offsets and counts that no batch in a log can have, so that arithmetic on them is safe.
 func (h Header) checkRanges(b []byte) error {
 	switch {
 	case h.BaseOffset < 0 || h.BaseOffset > math.MaxInt64-math.MaxInt32-1:
@@ -155,14 +153,14 @@ func (h Header) checkRanges(b []byte) error {
 // Size returns the number of bytes of the whole batch.
 func (h Header) Size() int { return int(h.Length) + logOverhead }
 
-// LastOffset returns the last offset that the batch takes, whether or not a record is left there.
+// LastOffset returns the batch's last offset, even if compaction has removed the record there.
 func (h Header) LastOffset() int64 { return h.BaseOffset + int64(h.LastOffsetDelta) }
 
-// Next returns the first offset behind the batch.
+// Next returns the first offset after the batch.
 func (h Header) Next() int64 { return h.LastOffset() + 1 }
 
-// Dense reports whether each of the batch's offsets holds a record, which a broker demands of a produced batch.
-// Compaction thins batches out without changing their last offset.
+// Dense reports whether each of the batch's offsets holds a record, which a broker requires of a produced batch. Compaction
+// removes records from a batch without changing its last offset.
 func (h Header) Dense() bool {
 	return h.Magic == 2 && h.Count > 0 && int64(h.Count) == int64(h.LastOffsetDelta)+1
 }
@@ -173,7 +171,7 @@ func (h Header) Control() bool { return h.Attrs&attrControl != 0 }
 // Transactional reports whether the batch belongs to a transaction.
 func (h Header) Transactional() bool { return h.Attrs&attrTransactional != 0 }
 
-// LogAppend reports whether the records bear the time of their append, which is MaxTimestamp for all of them.
+// LogAppend reports whether the timestamp type is LogAppendTime. Every record's timestamp is then MaxTimestamp.
 func (h Header) LogAppend() bool { return h.Attrs&attrLogAppend != 0 }
 
 // DeleteHorizon reports whether BaseTimestamp is the time at which the cleaner may drop the batch's tombstones.
@@ -182,9 +180,9 @@ func (h Header) DeleteHorizon() bool { return h.Attrs&attrDeleteHorizon != 0 }
 // Codec returns the compression codec. Values above [CodecZstd] are not known to any broker.
 func (h Header) Codec() int8 { return int8(h.Attrs & attrCodec) }
 
-// Passable reports whether the batch may go to the target without being decoded, when the next source offset to
-// copy is from: it is of magic 2, holds a record on each of its offsets, begins at or behind from, is no control
-// batch, and its timestamps mean on any topic what they mean here (create time, no delete horizon).
+// Passable reports whether the batch can pass through to the target without being decoded, if from is the next source offset
+// to copy. It must be dense, start at or after from, and not be a control batch. Its timestamps must mean the same on any
+// topic: CreateTime, and no delete horizon.
 func (h Header) Passable(from int64) bool {
 	const never = attrControl | attrLogAppend | attrDeleteHorizon
 	return h.Dense() && h.BaseOffset >= from && h.Attrs&never == 0
@@ -193,13 +191,13 @@ func (h Header) Passable(from int64) bool {
 // CodecOf returns the codec of a batch of magic 2 without parsing it.
 func CodecOf(b []byte) int8 { return int8(binary.BigEndian.Uint16(b[atAttrs:]) & attrCodec) }
 
-// MaxTimestamp returns the newest record time that the header of a magic 2 batch names.
+// MaxTimestamp returns the maximum timestamp of a magic 2 batch without parsing it.
 func MaxTimestamp(b []byte) int64 { return int64(binary.BigEndian.Uint64(b[atMaxTime:])) }
 
-// offsetOf returns the first field of b. The caller has seen 8 bytes.
+// offsetOf returns the base offset of b, which must have at least 8 bytes.
 func offsetOf(b []byte) int64 { return int64(binary.BigEndian.Uint64(b)) }
 
-// corruptf says what is wrong with the batch that b begins with. The caller has seen 8 bytes.
+// corruptf returns an ErrCorrupt for the first batch in b, which must have at least 8 bytes.
 func corruptf(b []byte, format string, args ...any) error {
 	return fmt.Errorf("parse batch at offset %d: %w: %s", offsetOf(b), ErrCorrupt, fmt.Sprintf(format, args...))
 }

@@ -6,9 +6,9 @@ import (
 	"math"
 )
 
-// Messages of magic 0 and 1 (Kafka before 0.11): offset 8, length 4, CRC-32 4, magic 1, attributes 1, in magic 1
-// timestamp 8, then key and value, each behind a 32-bit length. A compressed set is a message whose value holds the
-// inner messages; its own key is null.
+// The layout of a message of magic 0 and 1 (Kafka before 0.11), in bytes: offset 8, length 4, CRC-32 4, magic 1, attributes 1,
+// timestamp 8 (only magic 1), then key and value, each after a 32-bit length. A wrapper is a message with a null key, whose
+// value is a compressed set of inner messages.
 // Source: Kafka's LegacyRecord and AbstractLegacyRecordBatch.DeepRecordsIterator.
 const (
 	messageSizeV0 = 26 // with empty or null key and value
@@ -19,7 +19,7 @@ const (
 	atMessageTime  = 18
 )
 
-// parseMessage reads a message as a [Header]. The caller has seen the whole message, at least messageSizeV0 bytes.
+// parseMessage reads a message as a [Header]. b must hold the complete message, and at least messageSizeV0 bytes.
 func parseMessage(b []byte) (Header, error) {
 	be := binary.BigEndian
 	h := Header{
@@ -53,8 +53,7 @@ func parseMessage(b []byte) (Header, error) {
 	return h, nil
 }
 
-// messageBody returns what decoding needs of message b: key and value as they stand, or in a wrapper the value,
-// still compressed.
+// messageBody returns the encoded key and value of a plain message, or the compressed value of a wrapper.
 func messageBody(h Header, b []byte) ([]byte, error) {
 	at := messageSizeV0 - 8 // the two lengths
 	if h.Magic == 1 {
@@ -81,7 +80,7 @@ func decodeMessage(h Header, offset int64, wrapper Header, body []byte, fn func(
 	if r.bad || len(r.b) > 0 {
 		return decodeErrorf(wrapper, "message at offset %d cannot be read", offset)
 	}
-	// A broker that stamps with append time stamps the wrapper only.
+	// With LogAppendTime, a broker sets only the wrapper's timestamp.
 	if wrapper.LogAppend() && h.Magic == 1 {
 		rec.Timestamp = wrapper.MaxTimestamp
 	}
@@ -103,7 +102,7 @@ func decodeWrapped(wrapper Header, set []byte, fn func(Record) error) error {
 		return decodeErrorf(wrapper, "inner offsets reach %d, beyond the wrapper's offset", last)
 	}
 	for len(set) > 0 {
-		h, _ := parseFirst(set) // lastInnerOffset has parsed it
+		h, _ := parseFirst(set) // lastInnerOffset has checked every message
 		body, err := messageBody(h, set[:h.Size()])
 		if err != nil {
 			return err

@@ -51,7 +51,7 @@ func longhand() map[string][]byte {
 		"v1-gzip-append": message(1, 103, 5000, gzip|appendTime, nil, gzipStored(inner(1, 0))),
 		// Compaction may take the first messages of a set: relative offsets then do not begin at 0.
 		"v1-lz4-headless": message(1, 103, 1000, lz4, nil, lz4Stored(inner(1, 7), 0x82)),
-		// Messages of magic 0 may stand in a set of magic 1 when a broker kept them as they came.
+		// A set of magic 1 may hold messages of magic 0, if a broker stored them unchanged.
 		"v1-gzip-of-v0": message(1, 103, 5000, gzip|appendTime, nil, gzipStored(inner(0, 0))),
 	}
 }
@@ -89,7 +89,7 @@ func TestDecode_LonghandGolden(t *testing.T) {
 	}
 }
 
-// One answer of three formats: nothing is lost, magic 0 has no time at all.
+// One response with three formats: no record is lost, and magic 0 has no timestamp.
 func TestDecode_MixedAnswer(t *testing.T) {
 	t.Parallel()
 	v0 := message(0, 2, 0, 1, nil, gzipStored(join(message(0, 0, 0, 0, nil, []byte("a")), message(0, 1, 0, 0, nil, []byte("b")), message(0, 2, 0, 0, nil, []byte("c")))))

@@ -12,12 +12,12 @@ const (
 	lz4DictID      = 0x01
 )
 
-// lz4Magic begins an LZ4 frame (0x184d2204, least significant byte first).
+// lz4Magic starts an LZ4 frame (0x184d2204, least significant byte first).
 const lz4Magic = "\x04\x22\x4d\x18"
 
-// repairLZ4 returns an LZ4 frame with the right descriptor checksum. Kafka's clients before 0.10 hashed the frame's
-// magic number too, and brokers kept that for magic 0 (KAFKA-3160), so that a strict reader refuses the frame. src
-// is not changed; bytes that are no frame are returned as they are.
+// repairLZ4 returns an LZ4 frame with a correct descriptor checksum. Kafka's clients before 0.10 also hashed the frame's magic
+// number, and brokers kept that for magic 0 (KAFKA-3160), so a strict reader rejects such frames. src is not modified, and is
+// returned if it is not a frame.
 func repairLZ4(src []byte) []byte {
 	if len(src) < 7 || string(src[:4]) != lz4Magic {
 		return src

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// LZ4 is most of what a merge costs. The library's stream reader and writer add buffers, copies and a content checksum, which the
-// batch's CRC makes redundant. So frames are read and written here, and the library only handles their blocks.
+// LZ4 dominates the cost of a merge. The library's stream reader and writer add buffers, copies and a content checksum, which
+// the batch's CRC makes redundant. So frames are read and written here, and the library only handles their blocks.
 // Source of the layout: the LZ4 Frame Format Description, version 1.6.
 
 const (
@@ -33,7 +33,7 @@ const (
 	lz4Acceleration = 4
 )
 
-// lz4Framer is a kgo.Compressor.
+// lz4Framer is a kgo.Compressor that writes lz4Plain frames. blocks pools its block compressors.
 type lz4Framer struct{ blocks sync.Pool }
 
 func newLZ4Framer() *lz4Framer {
@@ -67,8 +67,8 @@ func (f *lz4Framer) Compress(dst *bytes.Buffer, src []byte, _ ...kgo.CompressFla
 	return dst.Bytes(), kgo.CodecLz4
 }
 
-// decompressLZ4 decompresses one frame of independent blocks into buf, which it may grow. It returns false for anything else, for
-// damage and for more than limit bytes: the library's reader then decides, and names the fault.
+// decompressLZ4 decompresses one frame of independent blocks into buf, which it may grow. It returns false for other kinds of
+// frame, for corrupt data and for more than limit bytes. The caller then uses the library's reader, which reports any error.
 func decompressLZ4(buf, frame []byte, limit int) ([]byte, bool) {
 	r := reader{b: frame}
 	start := r.take(7) // magic, two bytes of descriptor, its checksum

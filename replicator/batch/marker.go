@@ -5,10 +5,10 @@ import (
 	"fmt"
 )
 
-// Marker is the end of a transaction, or a seal, as it stands in a partition's log.
+// Marker is the content of a transaction marker, which ends a transaction or seals a partition.
 type Marker struct {
 	Commit           bool  // else abort
-	CoordinatorEpoch int32 // of the transaction coordinator, 0 for a marker written directly
+	CoordinatorEpoch int32 // of the transaction coordinator; usually 0 for a direct seal
 }
 
 // Types of control records (Kafka's ControlRecordType). Others belong to the controllers' own log.
@@ -17,8 +17,8 @@ const (
 	controlCommit = 1
 )
 
-// ParseMarker reads the marker in control batch b, whose header is h, after verifying its checksum. The producer
-// that it ends is h.PID, h.Epoch. Errors wrap [ErrCorrupt].
+// ParseMarker verifies the checksum of control batch b, whose header is h, and reads its marker. The marker's producer is
+// h.PID and h.Epoch. Errors wrap [ErrCorrupt].
 func ParseMarker(h Header, b []byte) (Marker, error) {
 	if err := VerifyCRC(h, b); err != nil {
 		return Marker{}, err

@@ -5,15 +5,16 @@ import (
 	"errors"
 )
 
-// Merge joins the first n of batches into one batch without producer, ready for [Stamp]. The
-// records keep their order and everything that a consumer sees, and get dense offsets.
+// Merge joins the first n of batches into one batch without a producer id, ready for [Stamp]. The records keep their order and
+// everything that a consumer sees, and get consecutive offsets.
 //
-// It stops before a batch that fails its checksum, is not of magic 2, cannot be decoded or has a record that the limits
-// reject, so that such a batch meets its fault alone. It also stops where the result would exceed limits.MaxBytes, or the size given to [NewCodecs]
-// before compression. Where that leaves fewer than two batches, merged is nil and n is 0.
+// Merge stops before a batch that fails its checksum, is not of magic 2, cannot be decoded or has a record that the limits
+// reject, so that the error is later reported for that batch alone. It also stops before the result would exceed
+// limits.MaxBytes or, before compression, the size given to [NewCodecs]. If that leaves fewer than two batches, merged is nil
+// and n is 0.
 //
-// The result has the codec of its last batch, which every consumer of its records would have needed on the source too. So it does
-// not end with an uncompressed batch after a compressed one.
+// The result has the codec of its last batch, which every consumer of its records would have needed on the source too. So a
+// merge does not end with an uncompressed batch after a compressed one.
 func (c *Codecs) Merge(batches [][]byte, limits Limits) (merged []byte, n int) {
 	s := c.scratch.Get().(*scratch)
 	defer c.scratch.Put(s)
@@ -38,7 +39,7 @@ func (c *Codecs) Merge(batches [][]byte, limits Limits) (merged []byte, n int) {
 		if limits.MaxBytes <= 0 || size <= int(limits.MaxBytes) {
 			return prependHeader(packed, end.codec, end.count, m.baseTime, end.maxTime), n
 		}
-		// The records of fewer batches are a prefix of what was encoded.
+		// Too large: retry with fewer batches. Their records are a prefix of m.raw, so only the compression is repeated.
 		fits := int(int64(end.size) * int64(limits.MaxBytes) / int64(size) * 9 / 10)
 		for n--; n > 2 && m.ends[n-1].size > fits; {
 			n--
@@ -59,11 +60,11 @@ type merger struct {
 
 // mergeEnd describes the merged batch if it ends with a certain source batch.
 type mergeEnd struct {
-	size          int // of its records before compression
+	size          int // of all records so far, before compression
 	count         int
 	maxTime       int64
-	codec         int8 // of that batch
-	anyCompressed bool // it or an earlier one is
+	codec         int8 // of that source batch
+	anyCompressed bool // that source batch or an earlier one is compressed
 }
 
 var (
@@ -72,7 +73,7 @@ var (
 	errRecordTooLarge = errors.New("a record exceeds max.decompressed.message.bytes")
 )
 
-// add appends the records of b. After an error, raw may have bytes behind the last of ends.
+// add appends the records of b. After an error, m.raw may be longer than the last entry of m.ends says.
 func (m *merger) add(b []byte) error {
 	h, body, err := m.codecs.verifiedBody(b, m.scratch)
 	if err != nil {
@@ -121,8 +122,8 @@ func (m *merger) add(b []byte) error {
 // compressionTypes are the codecs as compression.type names them.
 var compressionTypes = [...]string{CodecNone: "uncompressed", CodecGzip: "gzip", CodecSnappy: "snappy", CodecLZ4: "lz4", CodecZstd: "zstd"}
 
-// maxRawSize bounds the records of a merged batch before compression. MaxBytes applies to them where the broker stores them in
-// another codec, at a size that is not known.
+// maxRawSize bounds the records of a merged batch before compression. If the broker recompresses the batch with another codec,
+// the stored size is unknown, so MaxBytes applies to the uncompressed records.
 func (m *merger) maxRawSize(codec int8) int {
 	limit := m.codecs.maxDecompressed
 	if m.limits.MaxBytes > 0 && m.limits.Compression != "" && m.limits.Compression != compressionTypes[codec] {

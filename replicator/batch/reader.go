@@ -2,8 +2,8 @@ package batch
 
 import "encoding/binary"
 
-// reader takes Kafka's primitives off the front of b. The first thing that is not there sets bad, and everything
-// read after that is zero: callers look at bad once.
+// reader consumes Kafka's primitive types from b. The first read that fails sets bad, and all later reads return zero values,
+// so a caller checks bad only once.
 type reader struct {
 	b   []byte
 	bad bool
@@ -13,7 +13,7 @@ func (r *reader) fail() {
 	r.b, r.bad = nil, true
 }
 
-// take returns the next n bytes, capped so that an append cannot run into what follows. n = 0 gives an empty
+// take returns the next n bytes, with a capacity of n so that an append cannot overwrite later bytes. n = 0 gives an empty
 // slice, not nil.
 func (r *reader) take(n int) []byte {
 	if n < 0 || n > len(r.b) {
@@ -60,7 +60,7 @@ func (r *reader) varbytes() []byte {
 	return r.take(n)
 }
 
-// bytes32 reads bytes behind a 32-bit length, of which a negative one means null.
+// bytes32 reads a 32-bit length and as many bytes. A negative length means null.
 func (r *reader) bytes32() []byte {
 	p := r.take(4)
 	if r.bad {

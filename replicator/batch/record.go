@@ -7,7 +7,7 @@ type Record struct {
 	Timestamp int64 // ms since 1970, -1 for none
 	Key       []byte
 	Value     []byte
-	Headers   []RecordHeader // in their order, with repeats
+	Headers   []RecordHeader // in order, with duplicates
 	Attrs     int8           // attributes of a magic 2 record: no bit has a meaning yet, all are kept
 }
 

@@ -5,15 +5,15 @@ import (
 	"iter"
 )
 
-// Split yields the batches of a fetch answer in their order, each with its bytes, which point into raw. Messages of
-// magic 0 and 1 come as one element each. A batch that is cut at the end is left out, as brokers cut answers at a
-// number of bytes. The sequence ends early where bytes cannot be parsed: use [SplitErr] to learn of it.
+// Split yields the batches of a fetch response in order, each with its bytes, which point into raw. A message of magic 0 or 1
+// counts as one batch. A truncated last batch is skipped, because brokers cut responses at a size limit. The sequence stops
+// silently at bytes that cannot be parsed; [SplitErr] reports them.
 func Split(raw []byte) iter.Seq2[Header, []byte] { return SplitErr(raw, nil) }
 
-// SplitErr is [Split], and stores in fault why the sequence ended before the end of raw: nil for a regular end or a
-// batch cut behind whole ones, an error wrapping [ErrCorrupt] for bytes that are no batch, an error wrapping
-// [ErrCut] when not even the first batch is whole, so that more room must be asked for (or its length field is
-// damaged). fault is set to nil when the iteration starts, and is final when the loop has run to its end.
+// SplitErr is [Split], and stores in *fault why the sequence stopped early. The error wraps [ErrCorrupt] for bytes that are
+// not a batch. It wraps [ErrCut] if the first batch is truncated, so that a larger fetch is needed (or the length field is
+// corrupt). A truncated batch after complete ones is not an error. *fault is set to nil when the iteration starts, and is
+// final once the loop has run to its end.
 func SplitErr(raw []byte, fault *error) iter.Seq2[Header, []byte] {
 	return func(yield func(Header, []byte) bool) {
 		setError(fault, nil)

@@ -17,7 +17,7 @@ func splitAll(raw []byte) (offsets []int64, fault error) {
 	return offsets, fault
 }
 
-// One answer can hold all formats, one behind the other, while a topic is upgraded.
+// One fetch response can hold all formats while a topic is upgraded.
 func TestSplit_MixedFormats(t *testing.T) {
 	t.Parallel()
 	raw := join(message(0, 10, 0, 0, nil, nil), message(1, 11, 5, 0, nil, []byte("x")), plainBatch(), markerBatch(43, 1, 1, true, 0))

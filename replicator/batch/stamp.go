@@ -2,13 +2,13 @@ package batch
 
 import "encoding/binary"
 
-// Stamp makes b, one whole magic 2 batch, ready for the target, in place: base offset 0 and leader epoch -1, as a
-// produced batch must have, the given producer id, epoch and base sequence, and the transactional, control and
-// delete-horizon bits cleared. The checksum follows by arithmetic over the 36 changed bytes; the records are not
-// touched, so that damage done to them before or after is still found by the broker.
+// Stamp rewrites the header of b, one complete magic 2 batch, in place for the target. It sets base offset 0 and leader epoch
+// -1, as a produced batch must have, and the given producer id, epoch and base sequence. It clears the transactional, control
+// and delete-horizon bits. The checksum is patched from 36 header bytes without reading the records, so the broker still
+// detects corruption of the records, whether it happens before or after Stamp.
 //
-// It may be repeated with other numbers. b must have been parsed as magic 2: Stamp panics on anything shorter than
-// a header, and writes the same positions whatever the bytes are.
+// A batch may be stamped again. b must have been parsed as magic 2: Stamp does not check the format, and panics if b is
+// shorter than a header.
 func Stamp(b []byte, pid int64, epoch int16, seq int32) {
 	const from, to = atAttrs, atCount
 	_ = b[HeaderSize-1]

@@ -1,7 +1,7 @@
 package batch
 
-// Trim rebuilds b, one whole batch of any magic, without the records below source offset from, in the codec that it
-// came with. It is [Codecs.AppendRecords] and [Codecs.Encode]; nothing is returned when no record is left.
+// Trim re-encodes b, one complete batch of any magic, with its own codec and without the records below source offset from. It
+// returns no batch if no record remains.
 func (c *Codecs) Trim(b []byte, from int64, maxBytes int32) ([]Built, error) {
 	h, err := Parse(b)
 	if err != nil {

@@ -32,7 +32,7 @@ func (p *prober) checkMaxBatchSize(ctx context.Context) (string, error) {
 	return "max.message.bytes of new topics is " + limits + "; larger batches are split, a larger record stops its lane", nil
 }
 
-// checkCompactedTopic only asks, since it makes nothing: state topics are compacted.
+// checkCompactedTopic checks that a compacted topic, such as the state topic, can be created. The request is validate-only.
 func (p *prober) checkCompactedTopic(ctx context.Context) (string, error) {
 	_, err := p.dst.CreateFitted(ctx, true, kafka.TopicSpec{Required: []string{"cleanup.policy"},
 		NewTopic: kafka.NewTopic{Name: TopicPrefix + p.id + ".state", Partitions: 1, Replication: p.replication, Configs: map[string]string{"cleanup.policy": "compact"}}})
@@ -58,7 +58,7 @@ func (p *prober) checkTxnIDExpiry(ctx context.Context) (string, error) {
 	return fmt.Sprintf("transactional.id.expiration.ms is %v; a link starts a new term each day", d), nil
 }
 
-// expiration reads a broker's setting in milliseconds; 0 with a text when it is not told.
+// expiration reads a broker config that is in milliseconds. If the broker has no such config, it returns 0 and the report's detail.
 func (p *prober) expiration(ctx context.Context, name string) (time.Duration, string, error) {
 	value, ok, err := p.dst.BrokerConfig(ctx, name)
 	if err != nil {

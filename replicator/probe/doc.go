@@ -1,10 +1,10 @@
-// Package probe tries, on a scratch topic of a real target, what lockstep relies on in brokers, and says which of its
-// promises hold there.
+// Package probe tests a real target for the broker behaviour that Lockstep relies on, and reports which of Lockstep's
+// guarantees hold there. A fact is one such behaviour, and a promise is a guarantee that depends on several facts. Start with
+// probe.go, which lists the facts.
 //
-// It writes to nothing but topics whose names begin with [TopicPrefix] and deletes its own at the end, also when it is
-// interrupted. Each fact is tried with the product's own code for batches, terms and seals, one after the other, on one
-// partition. What a fact is, and how brokers answered when it was first seen, stands in the tests of
-// internal/test/kafkatest, which try the same facts without any code of the product.
+// A probe writes only to scratch topics, whose names start with [TopicPrefix]. It deletes its own at the end, even when it is
+// interrupted. The facts are checked in order, on one partition, with the product's code for batches, terms and seals. The
+// tests of internal/test/kafkatest check the same facts without product code, and document the brokers' responses.
 //
-// It starts no goroutine.
+// The package starts no goroutine.
 package probe

@@ -18,33 +18,33 @@ import (
 const (
 	OK       = "ok"
 	Failed   = "failed"
-	Warning  = "warning"   // it does not hold, and no promise depends on it alone
-	NotTried = "not tried" // what it builds upon failed
+	Warning  = "warning"   // the fact does not hold, but no promise depends on it alone
+	NotTried = "not tried" // a fact that this one depends on is not OK
 )
 
-// Fact is one thing that was tried on the target.
+// Fact is the result of checking one broker behaviour on the target.
 type Fact struct {
 	Name   string `json:"fact"`
 	Result string `json:"result"` // OK, Warning, Failed or NotTried
-	Detail string `json:"detail"` // what was seen
-	For    string `json:"for"`    // the promise or the operation that needs it; "" for what is only good to know
+	Detail string `json:"detail"` // the observation, or the error
+	For    string `json:"for"`    // the promise or operation that needs the fact; "" if it is only informational
 }
 
-// Report is what became of all facts, and what follows for the promises.
+// Report holds the results of all facts, and of the promises that depend on them.
 type Report struct {
 	Cluster  string    `json:"cluster"`
-	Topic    string    `json:"topic"` // the scratch topic; it is deleted again
+	Topic    string    `json:"topic"` // the scratch topic, which is deleted at the end
 	Facts    []Fact    `json:"facts"`
 	Promises []Promise `json:"promises"`
-	// Leftovers are scratch topics of probes that were killed, Removed those of them that have been deleted now.
+	// Leftovers are the scratch topics of probes that were killed. Removed lists those that this probe deleted.
 	Leftovers []string `json:"leftovers,omitempty"`
 	Removed   []string `json:"removed,omitempty"`
 }
 
-// Options are what a probe needs besides its target; the zero value is usable.
+// Options configure a probe. The zero value is usable.
 type Options struct {
 	Logger   *slog.Logger
-	Progress func(what string) // called before each step; nil: nobody watches
+	Progress func(what string) // called before each step; may be nil
 }
 
 const (
@@ -52,8 +52,8 @@ const (
 	cleanupTimeout = 20 * time.Second
 )
 
-// Run probes a target. It returns an error when the scratch topic cannot be made or deleted, or when ctx ends; what was
-// found until then is in the report.
+// Run probes a target. It returns an error if the scratch topic cannot be created or deleted, or if ctx ends. The report then
+// holds the facts that were checked so far.
 func Run(ctx context.Context, dst *kafka.Cluster, o Options) (r Report, err error) {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Progress == nil {
@@ -65,7 +65,7 @@ func Run(ctx context.Context, dst *kafka.Cluster, o Options) (r Report, err erro
 	}
 	p := &prober{dst: dst, opt: o, codecs: codecs, id: newID(time.Now()), report: Report{Cluster: dst.Name()}, results: make(map[string]string)}
 	p.report.Topic = TopicPrefix + p.id
-	defer func() { // after an interruption too, and with time of its own
+	defer func() { // runs even after ctx has ended, with its own timeout
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 		defer cancel()
 		o.Progress("deleting " + p.report.Topic)
@@ -87,21 +87,20 @@ func Run(ctx context.Context, dst *kafka.Cluster, o Options) (r Report, err erro
 	return r, nil
 }
 
-// prober is one probe.
+// prober holds the state of one Run. Its steps share one partition, and each continues where the previous one stopped.
 type prober struct {
 	dst     *kafka.Cluster
 	opt     Options
 	codecs  *batch.Codecs
 	id      string
 	report  Report
-	results map[string]string // of facts, by name
+	results map[string]string // Fact.Result by Fact.Name
 
 	replication  int16
-	topicCreated bool // the scratch topic
+	topicCreated bool
 	part         kafka.Part
 	leader       int32
-	// The lane that the facts are tried with: its present term, the sequence that comes next in it, the log's end, the
-	// records that consumers should see and the offset of the last.
+	// The probe produces as a lane does. records counts the records that consumers should see.
 	term             model.Term
 	nextSeq          int32
 	endOffset        int64
@@ -109,11 +108,11 @@ type prober struct {
 	lastRecordOffset int64
 }
 
-// step is one fact and how it is tried. try returns what was seen; its error means that the fact does not hold.
+// step checks one fact. check returns the detail for the report, or an error if the fact does not hold.
 type step struct {
 	name, neededFor string
-	dependsOn       []string // facts without which it cannot be tried
-	warnOnly        bool     // another fact may stand in, or nothing is promised by it
+	dependsOn       []string // facts that must be OK, or the step is skipped
+	warnOnly        bool     // a failure is a Warning: another fact can replace this one, or no promise needs it
 	check           func(ctx context.Context) (string, error)
 }
 
@@ -139,14 +138,14 @@ func (p *prober) runStep(ctx context.Context, s step) {
 	p.report.Facts = append(p.report.Facts, f)
 }
 
-// refreshEndOffset makes a step begin at what the log really holds, whatever the step before left behind.
+// refreshEndOffset reads the real end offset, in case the previous step failed after it had written something.
 func (p *prober) refreshEndOffset(ctx context.Context) {
 	if end, err := p.logEnd(ctx); err == nil {
 		p.endOffset = end
 	}
 }
 
-// The facts, by the names they are shown with.
+// The facts' names, as the report shows them.
 const (
 	factProducer         = "a producer id with an epoch is handed out"
 	factFetched          = "a fetched batch is taken with a patched header"
@@ -169,7 +168,7 @@ const (
 	factTxnIDExpiry      = "when transactional ids are forgotten"
 )
 
-// What facts are needed for: promises, and what operators do.
+// The promises and operations that need facts.
 const (
 	promiseCopy      = "copied once, in order, unchanged"
 	promiseTranslate = "offsets translate exactly"

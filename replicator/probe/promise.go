@@ -2,11 +2,11 @@ package probe
 
 import "lockstep/internal/base/xslices"
 
-// Promise is one of lockstep's promises and whether it holds on the target.
+// Promise is one of Lockstep's guarantees, and whether it holds on the target.
 type Promise struct {
 	Name  string `json:"promise"`
 	Holds string `json:"holds"` // Yes, No or Unknown
-	How   string `json:"how"`   // by what it holds, or which fact fails
+	How   string `json:"how"`   // the mechanism that provides it, or the fact that failed or was not tried
 }
 
 // Whether a promise holds.
@@ -16,7 +16,7 @@ const (
 	Unknown = "unknown" // a fact that it needs could not be tried
 )
 
-// promises judges by the facts' results.
+// promises evaluates all promises. results holds Fact.Result by Fact.Name.
 func promises(results map[string]string) []Promise {
 	return []Promise{
 		requireAll(promiseCopy, results, "sequences count the records, and headers pass through", factProducer, factFetched, factDuplicate, factSkip, factTimestamps),
@@ -26,7 +26,7 @@ func promises(results map[string]string) []Promise {
 	}
 }
 
-// requireAll is a promise that needs every one of the facts.
+// requireAll evaluates a promise that holds only if every fact in needs is OK.
 func requireAll(name string, results map[string]string, how string, needs ...string) Promise {
 	p := Promise{Name: name, Holds: Yes, How: how}
 	for _, need := range needs {
@@ -40,7 +40,8 @@ func requireAll(name string, results map[string]string, how string, needs ...str
 	return p
 }
 
-// sealing: one of the two ways is enough; without any, only the next batch ends what came before.
+// sealPromise evaluates the promise of fencing. Either seal method is enough. With neither, only the new term's first batch
+// fences the old term.
 func sealPromise(results map[string]string) Promise {
 	p := requireAll(promiseSeal, results, "", factEpoch, factInvisible)
 	switch {
@@ -56,7 +57,7 @@ func sealPromise(results map[string]string) Promise {
 	return p
 }
 
-// Broken returns the promises that do not hold, or of which nobody can say.
+// Broken returns the promises that do not hold, or whose result is unknown.
 func (r Report) Broken() []Promise {
 	return xslices.Filter(r.Promises, func(p Promise) bool { return p.Holds != Yes })
 }

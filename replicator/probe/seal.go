@@ -15,7 +15,7 @@ import (
 	"lockstep/replicator/term"
 )
 
-// checkDirectSeal seals as a link does that has not chosen its way yet.
+// checkDirectSeal seals like a link that has not chosen its seal method yet, which tries WriteTxnMarkers first.
 func (p *prober) checkDirectSeal(ctx context.Context) (string, error) {
 	if caps, err := p.dst.Capabilities(ctx); err != nil || !caps.Seals().Direct {
 		return "", cmp.Or(err, errors.New("the cluster does not offer WriteTxnMarkers"))
@@ -32,7 +32,8 @@ func (p *prober) checkDirectSeal(ctx context.Context) (string, error) {
 		grants.Hint("Alter", grants.Named(grants.Cluster, grants.Name{})))
 }
 
-// checkTransactionSeal tries the other way under another transactional id: the two ways must not be mixed.
+// checkTransactionSeal seals by an aborted transaction. It uses a second transactional id, because one producer id must not
+// mix the two seal methods.
 func (p *prober) checkTransactionSeal(ctx context.Context) (string, error) {
 	link := p.link() + ".txn"
 	if err := p.takeTerm(ctx, link, model.Term{}); err != nil {
@@ -49,7 +50,7 @@ func (p *prober) checkTransactionSeal(ctx context.Context) (string, error) {
 	return detail, err
 }
 
-// takeTerm makes the term behind last of a transactional id the present one.
+// takeTerm takes the term after last with link's transactional id, and makes it the current term.
 func (p *prober) takeTerm(ctx context.Context, link string, last model.Term) error {
 	t, err := term.Take(ctx, p.dst, link, last, "probe")
 	if errors.Is(err, term.ErrDenied) {
@@ -66,8 +67,8 @@ func (p *prober) takeTerm(ctx context.Context, link string, last model.Term) err
 	return nil
 }
 
-// seal ends the old term by a marker of the present one, and shows that the marker does what it is for: the old term is
-// refused, the new one begins at sequence 0 behind the marker.
+// seal writes a marker of the current term and checks its effect: the broker rejects the old term, and the current term must
+// start at sequence 0. It returns the report's detail and the seal method that was used.
 func (p *prober) seal(ctx context.Context, link string, way term.Way, old model.Term, oldSeq int32) (string, term.Way, error) {
 	sealer := term.NewSealer(p.dst, link, term.Options{Logger: p.opt.Logger, Way: way})
 	out, used := sealer.Seal(ctx, p.term, []term.Target{{Part: p.part, From: p.endOffset, Ends: old}})
@@ -97,7 +98,7 @@ func (p *prober) seal(ctx context.Context, link string, way term.Way, old model.
 	return fmt.Sprintf("marker at offset %d, read back; the old epoch is rejected", o.Marker), used, nil
 }
 
-// checkMarkersHidden reads everything as consumers of both kinds do.
+// checkMarkersHidden checks that consumers of both isolation levels see exactly as many records as were written.
 func (p *prober) checkMarkersHidden(ctx context.Context) (string, error) {
 	for _, level := range []kgo.IsolationLevel{kgo.ReadCommitted(), kgo.ReadUncommitted()} {
 		n, err := p.countRecords(ctx, level)

@@ -17,21 +17,21 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// TopicPrefix is how the names of all scratch topics begin.
+// TopicPrefix starts the name of every scratch topic.
 const TopicPrefix = "lockstep.probe."
 
 const (
 	adminTimeout = 15 * time.Second
-	// leftoverAge is how old a scratch topic must be before another probe takes it for one whose probe was killed.
+	// leftoverAge is the age from which a scratch topic is assumed to belong to a probe that was killed.
 	leftoverAge = 15 * time.Minute
 )
 
-// newID returns what follows the prefix: the time, by which leftovers are known, and something random.
+// newID returns the part of a scratch topic's name after the prefix: the time, which identifies leftovers, and a random number.
 func newID(now time.Time) string {
 	return strconv.FormatInt(now.Unix(), 36) + "." + strconv.FormatUint(uint64(rand.Uint32()), 36)
 }
 
-// createdAt tells when a scratch topic was made; false for a topic that is none.
+// createdAt parses the creation time from a scratch topic's name. It returns false for other topics.
 func createdAt(topic string) (time.Time, bool) {
 	id, ok := strings.CutPrefix(topic, TopicPrefix)
 	stamp, _, cut := strings.Cut(id, ".")
@@ -39,11 +39,11 @@ func createdAt(topic string) (time.Time, bool) {
 	return time.Unix(sec, 0), ok && cut && err == nil
 }
 
-// removeLeftovers deletes scratch topics of probes that were killed. Failing to is no fault: the report names them.
+// removeLeftovers deletes the scratch topics of probes that were killed. A failure is not an error: the report lists the topics.
 func (p *prober) removeLeftovers(ctx context.Context) {
 	meta, err := p.dst.Metadata(ctx)
 	if err != nil {
-		return // making the topic will tell
+		return // createTopic reports an unreachable cluster
 	}
 	for topic := range meta.Topics {
 		if at, ok := createdAt(topic); ok && time.Since(at) > leftoverAge {
@@ -59,7 +59,7 @@ func (p *prober) removeLeftovers(ctx context.Context) {
 	}
 }
 
-// createTopic makes the scratch topic and waits until its leader answers.
+// createTopic creates the scratch topic and waits until its leader responds.
 func (p *prober) createTopic(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
@@ -95,7 +95,7 @@ func (p *prober) logEnd(ctx context.Context) (int64, error) {
 	return o.Offset, o.Err
 }
 
-// deleteTopic deletes a scratch topic; one that is not there is deleted already.
+// deleteTopic deletes a scratch topic. A topic that does not exist is not an error.
 func (p *prober) deleteTopic(ctx context.Context, topic string) error {
 	err := p.dst.DeleteTopic(ctx, topic)
 	if err == nil || p.neverCreated(topic, err) {
@@ -104,7 +104,8 @@ func (p *prober) deleteTopic(ctx context.Context, topic string) error {
 	return fmt.Errorf("delete scratch topic %s on cluster %s: %w; delete it manually: kafka-topics.sh --delete --topic %s", topic, p.dst.Name(), err, topic)
 }
 
-// neverCreated: who may neither make nor describe a topic cannot be told that it is not there.
+// neverCreated reports whether err denies the deletion of a topic that this probe could not create. A broker does not reveal
+// to a principal without Describe that a topic does not exist.
 func (p *prober) neverCreated(topic string, err error) bool {
 	return topic == p.report.Topic && !p.topicCreated && errors.Is(err, kerr.TopicAuthorizationFailed)
 }

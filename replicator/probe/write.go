@@ -16,7 +16,7 @@ import (
 	"lockstep/replicator/term"
 )
 
-// encode makes a batch of n records of one time, without a producer.
+// encode builds a batch of n records with the timestamp at, without a producer id.
 func (p *prober) encode(n int, at time.Time) []byte {
 	rs := make([]batch.Record, n)
 	for i := range rs {
@@ -29,7 +29,7 @@ func (p *prober) encode(n int, at time.Time) []byte {
 	return built[0].Bytes
 }
 
-// stamped makes a batch of n records as a lane of term t sends it.
+// stamped builds a batch of n records as a lane of term t sends it.
 func (p *prober) stamped(t model.Term, seq int32, n int) []byte {
 	b := p.encode(n, time.Now())
 	batch.Stamp(b, t.PID, t.Epoch, seq)
@@ -57,7 +57,7 @@ func (p *prober) produce(ctx context.Context, b []byte) (int64, error) {
 	return -1, errors.New("the produce response names no partition")
 }
 
-// appendRecords sends a batch of the present term that has to be taken at the log's end.
+// appendRecords produces n records in the current term. It fails unless the broker appends them at the expected end offset.
 func (p *prober) appendRecords(ctx context.Context, n int) error {
 	return p.appendBatch(ctx, p.stamped(p.term, p.nextSeq, n), n)
 }
@@ -75,13 +75,13 @@ func (p *prober) appendBatch(ctx context.Context, b []byte, n int) error {
 	return nil
 }
 
-// noteWritten notes records that consumers should see.
+// noteWritten records that n records were appended at offset at.
 func (p *prober) noteWritten(at int64, n int) {
 	p.endOffset, p.records = at+int64(n), p.records+n
 	p.lastRecordOffset = p.endOffset - 1
 }
 
-// expectRejected sends a batch that has to be refused with one of the errors.
+// expectRejected produces a batch of one record, and fails unless the broker rejects it with one of the errors in want.
 func (p *prober) expectRejected(ctx context.Context, what string, b []byte, want ...*kerr.Error) error {
 	at, err := p.produce(ctx, b)
 	for _, w := range want {
@@ -103,7 +103,7 @@ func (p *prober) checkProducerID(ctx context.Context) (string, error) {
 	return fmt.Sprintf("producer id %d, epoch %d", p.term.PID, p.term.Epoch), nil
 }
 
-// nextTerm takes a term of the probe's own transactional id, or a plain one where that cannot be used.
+// nextTerm takes the next term, with the probe's transactional id if the target allows that.
 func (p *prober) nextTerm(ctx context.Context) error {
 	t, err := term.Next(ctx, p.dst, p.link(), p.term, "probe", term.Options{})
 	if err != nil {
@@ -116,6 +116,8 @@ func (p *prober) nextTerm(ctx context.Context) error {
 // link is the name under which the probe takes terms: its transactional id is the scratch topic's name.
 func (p *prober) link() string { return "probe." + p.id }
 
+// checkPassThrough produces a batch of three records, fetches it, and produces the fetched bytes with a new stamp. checkHeaders and
+// checkDuplicate expect that batch to be the last in the log.
 func (p *prober) checkPassThrough(ctx context.Context) (string, error) {
 	if err := p.appendRecords(ctx, 3); err != nil {
 		return "", err
@@ -132,7 +134,7 @@ func (p *prober) checkPassThrough(ctx context.Context) (string, error) {
 	return fmt.Sprintf("lz4, %d bytes, at offset %d", len(b), p.endOffset-3), nil
 }
 
-// batchAt reads the batch that begins at an offset.
+// batchAt fetches the batch whose base offset is at.
 func (p *prober) batchAt(ctx context.Context, at int64) (batch.Header, []byte, error) {
 	got, err := p.dst.ReadAt(ctx, p.part, at, 1<<20, false)
 	if err != nil {
@@ -185,7 +187,7 @@ func (p *prober) checkSequenceSkip(ctx context.Context) (string, error) {
 	return kerr.OutOfOrderSequenceNumber.Message, err
 }
 
-// checkOldTimestamps writes without a producer, since a broker forgets one whose records are old.
+// checkOldTimestamps produces without a producer id, because a broker expires a producer whose newest record is old.
 func (p *prober) checkOldTimestamps(ctx context.Context) (string, error) {
 	at, err := p.produce(ctx, p.encode(1, time.Now().AddDate(-10, 0, 0)))
 	if err != nil {
@@ -243,7 +245,7 @@ func (p *prober) checkNextEpoch(ctx context.Context) (string, error) {
 	return p.expectFenced(ctx, old, oldSeq)
 }
 
-// expectFenced shows that an older term writes nothing more.
+// expectFenced fails unless the broker rejects a batch of the old term for its epoch.
 func (p *prober) expectFenced(ctx context.Context, old model.Term, seq int32) (string, error) {
 	err := p.expectRejected(ctx, fmt.Sprintf("old epoch %d", old.Epoch), p.stamped(old, seq, 1), kerr.InvalidProducerEpoch, kerr.ProducerFenced)
 	return "the old epoch gets " + kerr.InvalidProducerEpoch.Message, err
@@ -260,6 +262,7 @@ func (p *prober) checkDeleteRecords(ctx context.Context) (string, error) {
 	return fmt.Sprintf("the log starts at %d", o.Offset), o.Err
 }
 
+// checkProducerRetained checks that the broker still enforces sequences after all of the producer's records were deleted.
 func (p *prober) checkProducerRetained(ctx context.Context) (string, error) {
 	if err := p.expectRejected(ctx, "sequence skips by 5", p.stamped(p.term, p.nextSeq+5, 1), kerr.OutOfOrderSequenceNumber); err != nil {
 		return "", err

@@ -14,9 +14,9 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// maxEndTxn is the highest EndTxn version that is used: from version 5 on (Kafka 4) ending a transaction raises the
-// epoch, so that one seal of several chunks would use several epochs, and the marker would be newer than the term.
-// maxAddPartitions is the last version that clients, not brokers, may use.
+// maxEndTxn is the highest EndTxn version that is used. From version 5 (Kafka 4), ending a transaction raises the epoch, so a
+// seal of several chunks would use several epochs, and its markers would be newer than the term.
+// maxAddPartitions is the last AddPartitionsToTxn version for clients; later ones are for brokers.
 const (
 	maxEndTxn        = 4
 	maxAddPartitions = 3
@@ -25,18 +25,19 @@ const (
 // attemptTimeout bounds one request to one broker.
 const attemptTimeout = 5 * time.Second
 
-// coordinator talks to the broker that coordinates a link's transactional id.
+// coordinator sends requests to the transaction coordinator of a link's transactional id, and retries them.
 type coordinator struct {
 	cl    *kgo.Client
 	txnID string
-	node  int32 // -1: not known
+	node  int32 // broker id; -1 until it is looked up
 }
 
 func newCoordinator(dst *kafka.Cluster, link string) *coordinator {
 	return &coordinator{cl: dst.Admin(), txnID: TransactionalID(link), node: -1}
 }
 
-// checkUsable returns ErrNoTransactions if the target offers no seal, the only purpose of a transactional id besides ordering terms.
+// checkUsable returns ErrNoTransactions if the target offers no seal method. Apart from ordering terms, the transactional id
+// is only needed for seals.
 func (c *coordinator) checkUsable(ctx context.Context, dst *kafka.Cluster) error {
 	return c.retry(ctx, func(ctx context.Context) error {
 		caps, err := dst.Capabilities(ctx)
@@ -47,7 +48,7 @@ func (c *coordinator) checkUsable(ctx context.Context, dst *kafka.Cluster) error
 	})
 }
 
-// initProducerID asks for the next epoch.
+// initProducerID requests the transactional id's next epoch.
 func (c *coordinator) initProducerID(ctx context.Context) (producer, error) {
 	var p producer
 	err := c.retry(ctx, func(ctx context.Context) error {
@@ -65,8 +66,8 @@ func (c *coordinator) initProducerID(ctx context.Context) (producer, error) {
 	return p, err
 }
 
-// addPartitions adds partitions to the transaction of p and returns the error of each: nil for all of them, or for
-// none, since one refused partition leaves the others OPERATION_NOT_ATTEMPTED.
+// addPartitions adds partitions to the transaction of p, and returns each partition's error. Either all are nil or none is: if
+// the coordinator rejects one partition, the others get OPERATION_NOT_ATTEMPTED.
 func (c *coordinator) addPartitions(ctx context.Context, p producer, parts []partition) (map[partition]error, error) {
 	var errs map[partition]error
 	err := c.retry(ctx, func(ctx context.Context) error {
@@ -81,7 +82,7 @@ func (c *coordinator) addPartitions(ctx context.Context, p producer, parts []par
 	return errs, err
 }
 
-// addRequest is built anew for each try: a client fills in parts of it that depend on the version.
+// addRequest must be called for each attempt, because the client fills in version-dependent fields of the request.
 func (c *coordinator) addRequest(p producer, parts []partition) kmsg.Request {
 	req := kmsg.NewPtrAddPartitionsToTxnRequest()
 	req.TransactionalID = c.txnID
@@ -95,8 +96,8 @@ func (c *coordinator) addRequest(p producer, parts []partition) kmsg.Request {
 	return kafka.Pinned{Request: req, Max: maxAddPartitions}
 }
 
-// addErrors returns each partition's error, and the error that concerns the coordinator or the whole transaction and
-// is to be repeated, if there is one.
+// addErrors returns each partition's error. If one is a retriable error of the coordinator or the whole transaction, it
+// returns only that, as its second result.
 func addErrors(resp *kmsg.AddPartitionsToTxnResponse) (map[partition]error, error) {
 	errs := make(map[partition]error)
 	for _, t := range resp.Topics {
@@ -111,7 +112,7 @@ func addErrors(resp *kmsg.AddPartitionsToTxnResponse) (map[partition]error, erro
 	return errs, nil
 }
 
-// abort ends the transaction of p. Its answer proves nothing about markers.
+// abort aborts the transaction of p. The coordinator responds before the markers are written, so success does not prove a seal.
 func (c *coordinator) abort(ctx context.Context, p producer) error {
 	return c.retry(ctx, func(ctx context.Context) error {
 		req := kmsg.NewPtrEndTxnRequest()
@@ -126,7 +127,7 @@ func (c *coordinator) abort(ctx context.Context, p producer) error {
 	})
 }
 
-// requestCoordinator sends a request to the coordinator, which it looks up when it is not known.
+// requestCoordinator sends one request to the coordinator, after looking it up if necessary.
 func requestCoordinator[R kmsg.Response](ctx context.Context, c *coordinator, req kmsg.Request) (R, error) {
 	var none R
 	if c.node < 0 {
@@ -143,7 +144,7 @@ func requestCoordinator[R kmsg.Response](ctx context.Context, c *coordinator, re
 	return resp.(R), nil
 }
 
-// find asks any broker who coordinates the transactional id.
+// find returns the coordinator's broker id, from a FindCoordinator request to any broker.
 func (c *coordinator) find(ctx context.Context) (int32, error) {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorType = 1
@@ -162,8 +163,8 @@ func (c *coordinator) find(ctx context.Context) (int32, error) {
 	return node, nil
 }
 
-// retry calls fn until it answers something final or ctx ends; then the error tells both what was last seen and why
-// the waiting ended. It forgets the coordinator's node before each new try.
+// retry calls fn until it succeeds, fails with an error that is not retriable, or ctx ends. In the last case the error wraps
+// both ctx's cause and fn's last error. The coordinator is looked up again for each retry.
 func (c *coordinator) retry(ctx context.Context, fn func(context.Context) error) error {
 	backoff := newBackoff()
 	for {
@@ -174,7 +175,7 @@ func (c *coordinator) retry(ctx context.Context, fn func(context.Context) error)
 		case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
 			return deniedID(err, c.txnID)
 		case kafka.Unsupported(err), errors.Is(err, kerr.UnsupportedForMessageFormat), errors.Is(err, kerr.InvalidRequest):
-			return fmt.Errorf("%w: %w", ErrNoTransactions, err) // how brokers respond whose transactions are switched off
+			return fmt.Errorf("%w: %w", ErrNoTransactions, err) // the responses of brokers with transactions disabled
 		case !retriableAtCoordinator(err):
 			return err
 		}
@@ -185,27 +186,27 @@ func (c *coordinator) retry(ctx context.Context, fn func(context.Context) error)
 	}
 }
 
-// attempt bounds one try, so that a broker that hangs does not use up the caller's time.
+// attempt calls fn with attemptTimeout, so that a broker that hangs does not use up the caller's deadline.
 func attempt(ctx context.Context, fn func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	return fn(ctx)
 }
 
-// retriableAtCoordinator reports whether a coordinator's error is expected to go away by asking again.
+// retriableAtCoordinator reports whether a request to the coordinator may succeed if it is sent again.
 func retriableAtCoordinator(err error) bool {
 	switch {
 	case err == nil:
 		return false
-	case errors.Is(err, kerr.ConcurrentTransactions), // the transaction before is not written out yet
+	case errors.Is(err, kerr.ConcurrentTransactions), // the previous transaction's markers are not all written yet
 		errors.Is(err, kerr.CoordinatorLoadInProgress),
 		errors.Is(err, kerr.CoordinatorNotAvailable),
 		errors.Is(err, kerr.NotCoordinator),
 		errors.Is(err, kerr.RequestTimedOut):
 		return true
 	}
-	// Any other answer of a broker is final. What is not a broker's answer is a broken connection, a slow answer or an
-	// unknown broker, and InitProducerId, AddPartitionsToTxn and an abort may all be repeated without harm.
+	// Any other Kafka error code is final. The remaining errors are broken connections, timeouts and unknown brokers, and it is
+	// safe to repeat InitProducerId, AddPartitionsToTxn and an abort.
 	var brokerErr *kerr.Error
 	return !errors.As(err, &brokerErr) && !errors.Is(err, kgo.ErrClientClosed)
 }

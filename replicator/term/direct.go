@@ -14,14 +14,15 @@ import (
 )
 
 const (
-	// directRounds is how often a marker is sent again after an answer that may pass, such as a leader that moved. More
-	// is the caller's decision: it has other partitions waiting for this call.
+	// directRounds bounds the attempts to write a marker when errors are retriable, such as a leader change. Further retries are
+	// left to the caller, whose other partitions wait for this call.
 	directRounds = 5
 	// markersPerRequest bounds the partitions of one request: a leader writes 1,000 markers in about 0.1 s.
 	markersPerRequest = 1000
 )
 
-// sealDirectly writes each job's marker at its partition's leader. Afterwards every job is either written or has an error.
+// sealDirectly sends WriteTxnMarkers to each job's partition leader, bypassing the transaction coordinator. Afterwards every
+// job is either written or has an error.
 func (s *Sealer) sealDirectly(ctx context.Context, jobs []*job) {
 	backoff := newBackoff()
 	pending := jobs
@@ -35,7 +36,7 @@ func (s *Sealer) sealDirectly(ctx context.Context, jobs []*job) {
 	}
 }
 
-// retriableAtLeader reports whether a marker that was answered with err is worth sending once more in this call.
+// retriableAtLeader reports whether a job that failed with err should be retried within this Seal.
 func retriableAtLeader(err error) bool {
 	switch {
 	case err == nil:
@@ -45,14 +46,14 @@ func retriableAtLeader(err error) bool {
 		errors.Is(err, kerr.UnknownLeaderEpoch),
 		errors.Is(err, kerr.FencedLeaderEpoch),
 		errors.Is(err, kerr.RequestTimedOut),
-		errors.Is(err, kerr.TransactionCoordinatorFenced), // its epoch changed since it was asked for
-		errors.Is(err, kerr.UnknownTopicOrPartition),      // a new leader that has not heard yet
-		errors.Is(err, ErrNoLeader):                       // often a leader on its way
+		errors.Is(err, kerr.TransactionCoordinatorFenced), // the coordinator epoch changed since DescribeProducers
+		errors.Is(err, kerr.UnknownTopicOrPartition),      // a new leader whose metadata lags
+		errors.Is(err, ErrNoLeader):                       // often an election in progress
 		return true
 	case errors.Is(err, ErrDenied), errors.Is(err, ErrUnknownPartition), errors.Is(err, kgo.ErrClientClosed), kafka.Unsupported(err):
 		return false
 	}
-	// What is left of brokers' answers is final for this call. Anything else is a connection.
+	// Any other Kafka error code is final for this Seal. The remaining errors are connection failures.
 	var brokerErr *kerr.Error
 	return !errors.As(err, &brokerErr) && !errors.Is(err, ErrSuperseded)
 }
@@ -65,7 +66,7 @@ func (s *Sealer) writeMarkers(ctx context.Context, jobs []*job) {
 	atLeaders(ctx, jobs, markersPerRequest, s.writeChunk)
 }
 
-// writeChunk sends one request and gives each job its partition's answer.
+// writeChunk sends one WriteTxnMarkers request, and stores each partition's result in its job.
 func (s *Sealer) writeChunk(ctx context.Context, leader int32, jobs []*job) {
 	var resp kmsg.Response
 	err := attempt(ctx, func(ctx context.Context) (err error) {
@@ -92,7 +93,7 @@ func (s *Sealer) writeChunk(ctx context.Context, leader int32, jobs []*job) {
 	}
 }
 
-// markerKey is what the partitions of one marker entry share.
+// markerKey holds the fields that all partitions of one WriteTxnMarkers entry share.
 type markerKey struct {
 	pid              int64
 	epoch            int16
@@ -139,7 +140,7 @@ func markerErrors(resp *kmsg.WriteTxnMarkersResponse) map[partition]int16 {
 	return codes
 }
 
-// markerError says what a leader's answer to a direct marker means; nil: it stands in the log.
+// markerError translates a WriteTxnMarkers error code. nil means that the leader has written the marker.
 func markerError(code int16) error {
 	err := kerr.ErrorForCode(code)
 	switch {

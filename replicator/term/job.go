@@ -12,7 +12,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// partition is a partition by name, for requests that know no topic ids.
+// partition identifies a partition by topic name, for requests without topic ids.
 type partition struct {
 	topic string
 	index int32
@@ -37,30 +37,31 @@ func byTopic(parts []partition) iter.Seq2[string, []int32] {
 	}
 }
 
-// job is one partition on its way through a Seal.
+// job is the state of one partition during a Seal, which prepares it, writes its marker and reads the marker back. A job that
+// has an err is skipped by the later stages. leader, markerOffset and markerLeaderEpoch are -1 while unknown.
 type job struct {
 	Target
-	pid               int64 // what the marker carries
+	pid               int64 // the marker's producer id and epoch
 	epoch             int16
-	coordinatorEpoch  int32 // the coordinator epoch for a direct marker
+	coordinatorEpoch  int32 // for a direct marker
 	leader            int32
 	isr               int
 	replicas          int
-	readOffset        int64 // where reading back begins
+	readOffset        int64 // the next offset to search for the marker
 	way               Way
-	written           bool  // the marker is said to stand, or may: worth reading back
-	directDenied      error // why the leader allows no direct marker
+	written           bool  // the leader or the coordinator acknowledged the write, so the marker is read back
+	directDenied      error // the authorization error for a direct marker
 	markerOffset      int64
-	markerLeaderEpoch int32 // leader epoch of the marker's batch
-	endOffsetErr      error // why the leader did not tell the log's end
+	markerLeaderEpoch int32
+	endOffsetErr      error // why ListOffsets failed
 	producerState     *kafka.Producer
 	err               error
 }
 
-// part is the job's partition by name.
 func (j *job) part() partition { return partition{j.Topic, j.Partition} }
 
-// makeJobs works out which producer id and epoch each marker carries.
+// makeJobs creates one job per target. A marker carries t's producer id and epoch, unless it must fence another producer id:
+// then it carries that id and lastEpoch.
 func makeJobs(t model.Term, targets []Target) []*job {
 	jobs := make([]*job, len(targets))
 	for i, target := range targets {
@@ -72,7 +73,7 @@ func makeJobs(t model.Term, targets []Target) []*job {
 	return jobs
 }
 
-// splitJobs separates the partitions that end a term of the present producer id from those of an older id.
+// splitJobs separates the jobs of the current producer id from those of older ids.
 func splitJobs(jobs []*job, pid int64) (own, old []*job) {
 	for _, j := range jobs {
 		if j.pid == pid {
@@ -84,7 +85,7 @@ func splitJobs(jobs []*job, pid int64) (own, old []*job) {
 	return own, old
 }
 
-// markOldID says of partitions of an old producer id that were refused why no other way is open to them.
+// markOldID takes jobs of an old producer id, and gives ErrOldID to those whose direct marker was denied.
 func markOldID(jobs []*job) {
 	for _, j := range jobs {
 		if j.directDenied != nil {
@@ -93,7 +94,7 @@ func markOldID(jobs []*job) {
 	}
 }
 
-// resetDenied takes back the refusal of the direct way before the other way is gone, and returns the jobs that go it.
+// resetDenied clears the error of the jobs whose direct marker was denied, and returns them for a seal by transaction.
 func resetDenied(jobs []*job) []*job {
 	var rest []*job
 	for _, j := range jobs {
@@ -105,7 +106,7 @@ func resetDenied(jobs []*job) []*job {
 	return rest
 }
 
-// failBothWays names both permissions of which one is enough.
+// failBothWays combines both errors in the jobs that can use neither seal method, because fixing either one is enough.
 func failBothWays(jobs []*job) {
 	for _, j := range jobs {
 		if j.directDenied != nil && txnIDUnusable(j.err) {
@@ -119,14 +120,14 @@ func outcomes(jobs []*job) map[kafka.Part]Outcome {
 	out := make(map[kafka.Part]Outcome, len(jobs))
 	for _, j := range jobs {
 		if j.err == nil && j.markerOffset < 0 {
-			j.err = ErrNoMarker // no path leads here; a partition without a marker is never sealed
+			j.err = ErrNoMarker // should be unreachable; a partition without a marker must never count as sealed
 		}
 		out[j.Part] = Outcome{Marker: j.markerOffset, PID: j.pid, Epoch: j.epoch, Way: j.way, LeaderEpoch: j.markerLeaderEpoch, Was: j.producerState, Err: j.err}
 	}
 	return out
 }
 
-// withoutError returns the jobs that nothing has stopped so far.
+// withoutError returns the jobs that have not failed, in a new slice.
 func withoutError(jobs []*job) []*job {
 	return slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.err != nil })
 }
@@ -144,7 +145,7 @@ func atLeaders(ctx context.Context, jobs []*job, perRequest int, send func(ctx c
 	wg.Wait()
 }
 
-// fail gives every job that has no error yet this one.
+// fail sets err on every job that has no error yet.
 func fail(jobs []*job, err error) {
 	for _, j := range jobs {
 		if j.err == nil {

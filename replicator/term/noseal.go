@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// quietTime is how long the end offset of a partition that cannot be sealed has to stay the same. It covers requests that
-	// a killed process left in the network and at the broker, and a living one until it has read that it must stop.
+	// quietTime is how long the end offset of a partition that cannot be sealed must stay the same. It covers the requests that a
+	// killed process left in the network or at the broker, and the time until a running process reads that it must stop.
 	quietTime = 2 * time.Second
 	// quietRounds bounds that wait: the log never stops growing if an application produces to it.
 	quietRounds = 5

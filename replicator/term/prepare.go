@@ -13,14 +13,14 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// leaderQueryTimeout bounds one question to the leaders.
+// leaderQueryTimeout bounds prepare's ListOffsets and DescribeProducers requests.
 const leaderQueryTimeout = 4 * time.Second
 
-// prepare finds out, for each job, the leader, where its log ends now and what the leader knows of the producer id
-// that is to be ended. A job that cannot go on gets its error; one from an earlier round is forgotten.
+// prepare looks up each job's leader, end offset and producer state. It clears the errors of an earlier round, and sets one on
+// each job that cannot continue.
 func (s *Sealer) prepare(ctx context.Context, jobs []*job) {
 	if len(jobs) == 0 {
-		return // no topic names would mean all topics
+		return // a Metadata request without topics would list all topics
 	}
 	for _, j := range jobs {
 		j.err, j.endOffsetErr = nil, nil
@@ -44,7 +44,7 @@ func (s *Sealer) prepare(ctx context.Context, jobs []*job) {
 	wg.Wait()
 }
 
-// metadata repeats until the cluster answers or ctx ends.
+// metadata retries until the cluster responds or ctx ends.
 func (s *Sealer) metadata(ctx context.Context, names []string) (kafka.Meta, error) {
 	backoff := newBackoff()
 	for {
@@ -58,7 +58,7 @@ func (s *Sealer) metadata(ctx context.Context, names []string) (kafka.Meta, erro
 	}
 }
 
-// setLeaders sets each job's leader and replicas, or why there is none.
+// setLeaders sets each job's leader and replica counts, or an error if the partition is unknown or has no leader.
 func setLeaders(meta kafka.Meta, jobs []*job) {
 	for _, j := range jobs {
 		p, err := findPartition(meta, j.Part)
@@ -75,7 +75,7 @@ func setLeaders(meta kafka.Meta, jobs []*job) {
 	}
 }
 
-// findPartition returns what metadata says of a partition. A topic that was made again under another id is another topic.
+// findPartition returns a partition's metadata. A topic that was recreated with another id counts as unknown.
 func findPartition(meta kafka.Meta, part kafka.Part) (kafka.PartMeta, error) {
 	topic, ok := meta.Topics[part.Topic]
 	switch {
@@ -94,8 +94,8 @@ func findPartition(meta kafka.Meta, part kafka.Part) (kafka.PartMeta, error) {
 	return kafka.PartMeta{}, ErrUnknownPartition
 }
 
-// listEndOffsets sets where reading back begins. The marker is appended after this question, so it cannot stand below the end
-// that is answered now, and what lies between From and that end need not be read.
+// listEndOffsets sets the offset at which the search for each marker starts. The marker is appended after this request, so it
+// cannot be below the current end offset. If ListOffsets fails, the search starts at From; without From, the job fails.
 func (s *Sealer) listEndOffsets(ctx context.Context, jobs []*job) {
 	ends := s.dst.ListOffsets(ctx, parts(jobs), kafka.AtEnd, false)
 	for _, j := range jobs {
@@ -113,9 +113,9 @@ func (s *Sealer) listEndOffsets(ctx context.Context, jobs []*job) {
 	}
 }
 
-// describeProducers sets the coordinator epoch for a direct marker: the one that the leader shows for the producer id, else
-// 0 and never a larger one, which would make the id's next transaction hang. A leader that does not say (no permission,
-// an older broker) counts as one that knows nobody; if that is wrong, the marker is refused.
+// describeProducers sets each job's producer state, and the coordinator epoch for a direct marker: the one that the leader
+// reports for the producer id, or else 0. A higher one would make the id's next transaction hang. If DescribeProducers fails
+// (a missing ACL, an older broker), the producer counts as unknown; if that is wrong, the leader rejects the marker.
 func (s *Sealer) describeProducers(ctx context.Context, jobs []*job) {
 	described := s.dst.DescribeProducers(ctx, parts(jobs))
 	for _, j := range jobs {

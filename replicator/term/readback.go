@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	// readsPerRequest, readBytes and responseBytes bound one fetch. A marker takes 78 bytes and mostly stands where reading
-	// begins; what else there is, a stale owner wrote in the meantime.
+	// readsPerRequest, readBytes and responseBytes bound one fetch. A marker takes 78 bytes and is usually the first batch that is
+	// read, unless a stale owner has produced since the end offset was listed.
 	readsPerRequest = 500
 	readBytes       = 1 << 20
 	responseBytes   = 8 << 20
 )
 
-// readBack looks for each written job's marker in its partition's log until all are found or ctx ends. All partitions
-// have their turn in each round, so that one whose marker is late does not hold back the others.
+// readBack searches the log of each written job for its marker, until all are found or ctx ends. Each round reads every
+// pending partition, so that a late marker does not delay the others.
 func (s *Sealer) readBack(ctx context.Context, jobs []*job) {
 	pending := slices.DeleteFunc(withoutError(jobs), func(j *job) bool { return !j.written })
 	backoff := newBackoff()
@@ -45,8 +45,7 @@ func (s *Sealer) readBack(ctx context.Context, jobs []*job) {
 	}
 }
 
-// readRound reads once at each pending job's leader, all leaders at the same time, and reports whether anything was
-// there to be read.
+// readRound fetches once for each job, from all leaders in parallel, and reports whether any job's readOffset advanced.
 func (s *Sealer) readRound(ctx context.Context, jobs []*job) bool {
 	s.findLeaders(ctx, jobs)
 	before := sumReadOffsets(jobs)
@@ -55,7 +54,6 @@ func (s *Sealer) readRound(ctx context.Context, jobs []*job) bool {
 	return sumReadOffsets(jobs) > before
 }
 
-// sumReadOffsets sums up how far jobs were read.
 func sumReadOffsets(jobs []*job) (sum int64) {
 	for _, j := range jobs {
 		sum += j.readOffset
@@ -63,7 +61,7 @@ func sumReadOffsets(jobs []*job) (sum int64) {
 	return sum
 }
 
-// findLeaders looks for leaders that moved since. Without an answer the next round asks again.
+// findLeaders looks up the leaders of the jobs that have none. After a failure, the next round tries again.
 func (s *Sealer) findLeaders(ctx context.Context, jobs []*job) {
 	leaderless := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.leader >= 0 })
 	if len(leaderless) == 0 {
@@ -80,7 +78,7 @@ func (s *Sealer) findLeaders(ctx context.Context, jobs []*job) {
 	}
 }
 
-// readChunk reads many partitions by one fetch.
+// readChunk reads many partitions with one fetch. After most errors it resets the job's leader, which findLeaders looks up again.
 func (s *Sealer) readChunk(ctx context.Context, leader int32, jobs []*job) {
 	fetched, err := s.fetch(ctx, leader, jobs)
 	for _, j := range jobs {
@@ -94,12 +92,12 @@ func (s *Sealer) readChunk(ctx context.Context, leader int32, jobs []*job) {
 		case code != nil:
 			j.leader = -1
 		case !j.scan(p.RecordBatches) && p.HighWatermark > j.readOffset:
-			s.readAlone(ctx, j) // larger than its share of the answer
+			s.readAlone(ctx, j) // the next batch did not fit into the response
 		}
 	}
 }
 
-// fetch asks one broker for what partitions hold from where their jobs stand. By name, which every broker understands.
+// fetch reads each job's partition at its readOffset from one broker. It uses topic names, which every broker supports.
 func (s *Sealer) fetch(ctx context.Context, leader int32, jobs []*job) (map[partition]kmsg.FetchResponseTopicPartition, error) {
 	var resp kmsg.Response
 	err := attempt(ctx, func(ctx context.Context) (err error) {
@@ -142,24 +140,24 @@ func fetchRequest(jobs []*job) *kmsg.FetchRequest {
 	return req
 }
 
-// readAlone reads one partition, whose first batch is then returned however large it is.
+// readAlone fetches a single partition, because a broker returns the first batch of a response whatever its size.
 func (s *Sealer) readAlone(ctx context.Context, j *job) {
 	if p, err := s.dst.ReadAt(ctx, j.Part, j.readOffset, readBytes, false); err == nil {
 		j.scan(p.RecordBatches)
 	}
 }
 
-// scan looks for the marker in what was read and moves on behind it. It returns false when there was nothing.
+// scan searches fetched batches for the job's marker, and advances readOffset. It returns false if raw had no new batch.
 func (j *job) scan(raw []byte) bool {
 	from := j.readOffset
 	for h, b := range batch.Split(raw) {
 		if h.Next() <= j.readOffset {
-			continue // the answer begins with the whole batch that the offset lies in
+			continue // already searched
 		}
 		ownMarker := j.isMarker(h, b)
 		switch {
 		case ownMarker:
-			j.markerOffset, j.markerLeaderEpoch = h.LastOffset(), h.LeaderEpoch // of several in a row, the last: nothing stands between them
+			j.markerOffset, j.markerLeaderEpoch = h.LastOffset(), h.LeaderEpoch // of consecutive markers, the last counts
 		case j.markerOffset >= 0:
 			return true
 		case h.Control() && h.PID == j.pid && h.Epoch > j.epoch:
@@ -180,7 +178,7 @@ func (j *job) isMarker(h batch.Header, b []byte) bool {
 	return err == nil
 }
 
-// skipTrimmed moves a job whose log start passed it to the log's start.
+// skipTrimmed advances readOffset to the log start offset, if the records there were deleted.
 func (s *Sealer) skipTrimmed(ctx context.Context, j *job) {
 	start := s.dst.ListOffsets(ctx, []kafka.Part{j.Part}, kafka.AtStart, false)[j.Part]
 	if start.Err == nil && start.Offset > j.readOffset {

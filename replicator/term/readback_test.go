@@ -107,7 +107,7 @@ func TestSeal_FakeLeaderMovesBeforeReadingBack(t *testing.T) {
 	}
 }
 
-// What a stale owner writes between the question for the end and the marker lies below the marker, however large.
+// A stale owner's writes between ListOffsets and the marker are below the marker, however large they are.
 func TestSeal_StaleOwnerWritesUpToTheMarker(t *testing.T) {
 	t.Parallel()
 	kafkatest.EachVersion(t, func(t *testing.T, c *kafkatest.Cluster) {
@@ -136,7 +136,7 @@ func TestSeal_StaleOwnerWritesUpToTheMarker(t *testing.T) {
 	})
 }
 
-// writeUntilRefused is a stale owner; it returns how many batches were taken.
+// writeUntilRefused produces as a stale owner, and returns how many batches were accepted.
 func writeUntilRefused(t *testing.T, c kafkatest.Target, topic string, partition int32, term model.Term, stop <-chan struct{}) int64 {
 	t.Helper()
 	for seq := int32(1); ; seq++ {

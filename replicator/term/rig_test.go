@@ -49,7 +49,7 @@ func mustTake(t *testing.T, dst *kafka.Cluster, link string, last model.Term) mo
 	return got
 }
 
-// write produces one batch of n records as a lane of that term does, and returns the broker's answer by name.
+// write produces one batch of n records as a lane of that term does, and returns the name of the broker's error code.
 func write(t *testing.T, c kafkatest.Target, topic string, partition int32, term model.Term, seq, n int32) string {
 	t.Helper()
 	codecs, err := batch.NewCodecs(1 << 20)
@@ -68,7 +68,7 @@ func write(t *testing.T, c kafkatest.Target, topic string, partition int32, term
 	return kafkatest.ErrorName(kafkatest.ProduceRaw(t, c, topic, partition, built[0].Bytes).ErrorCode)
 }
 
-// mustWrite is write for a batch that has to be taken.
+// mustWrite is write for a batch that must be accepted.
 func mustWrite(t *testing.T, c kafkatest.Target, topic string, partition int32, term model.Term, seq, n int32) {
 	t.Helper()
 	if got := write(t, c, topic, partition, term, seq, n); got != "NONE" {

@@ -11,11 +11,11 @@ import (
 	"lockstep/internal/model"
 )
 
-// Way is how a link seals partitions. A link keeps the first way that worked: after one real transaction of a producer
-// id a direct marker needs the coordinator's epoch, which a partition that forgot the id no longer shows.
+// Way is a link's seal method. A link keeps the first method that worked: once a producer id has had a real transaction, a
+// direct marker needs the coordinator epoch, which a partition no longer reports after the id has expired there.
 type Way string
 
-// The ways.
+// The seal methods.
 const (
 	WayUnknown     Way = ""            // not decided yet: the next Seal finds out
 	WayDirect      Way = "direct"      // WriteTxnMarkers to each leader; needs Alter on the cluster
@@ -26,57 +26,55 @@ const (
 // Target is a partition to seal.
 type Target struct {
 	kafka.Part
-	// From is an offset below which the marker cannot stand, such as the lane's stored cursor; 0 when nothing is known.
-	// The search begins at the log's end as the leader tells it right before the seal, and at From only where it does
-	// not tell.
+	// From is a lower bound for the marker's offset, such as the lane's stored cursor; 0 if none is known. The search for the
+	// marker starts at From only if the leader does not report its end offset.
 	From int64
-	// Ends is the term that the partition was last written in; the zero Term when that is not known or there is none,
-	// which counts as a term of the same producer id as the sealing one.
+	// Ends is the term to fence: the last one that wrote to the partition. The zero Term means none or unknown, and counts as
+	// having the sealing term's producer id.
 	Ends model.Term
 }
 
-// Outcome is what became of one partition. It is sealed only when Err is nil; then Marker is the offset of the marker
-// in the partition's log, so that everything older terms ever appended lies below it, and PID and Epoch are what the
-// marker carries.
+// Outcome is the result of sealing one partition, which is sealed only if Err is nil. Marker is then the marker's offset, and
+// every batch of an older term is below it. PID and Epoch are the marker's.
 //
-// Err wraps ErrDenied, ErrSuperseded, ErrNoLeader, ErrUnknownPartition, ErrBelowMinISR, ErrNoMarker, ErrOldID or ErrNoSeal where
-// an operator or the caller can act, else the broker's error. Every one but ErrSuperseded and ErrNoSeal is worth another Seal later.
+// Where an operator or the caller can act, Err wraps ErrDenied, ErrSuperseded, ErrNoLeader, ErrUnknownPartition,
+// ErrBelowMinISR, ErrNoMarker, ErrOldID or ErrNoSeal. Otherwise it is the broker's error. A later Seal may succeed, except
+// after ErrSuperseded and ErrNoSeal.
 type Outcome struct {
 	Marker int64
 	PID    int64
 	Epoch  int16
 	Way    Way
-	// LeaderEpoch is that of the partition when the marker was appended, as the log says; -1 when it is not sealed.
+	// LeaderEpoch is the leader epoch in the marker's batch header; -1 if the partition is not sealed.
 	LeaderEpoch int32
-	// Was is what the leader's DescribeProducers said of the ended producer id before the marker, when it listed it.
-	// Afterwards it shows no sequence any more.
+	// Was is the fenced producer's state from DescribeProducers before the marker; nil if the leader did not list it. After the
+	// marker, the leader no longer reports the last sequence.
 	Was *kafka.Producer
 	Err error
 }
 
-// Sealed reports whether the partition's older terms have ended. The zero Outcome is not sealed.
+// Sealed reports whether the partition's older terms are fenced. The zero Outcome is not sealed.
 func (o Outcome) Sealed() bool { return o.Err == nil && o.Way != WayUnknown && o.Marker >= 0 }
 
-// Options are a sealer's settings; the zero value is ready to use.
+// Options configure a Sealer. The zero value is ready to use.
 type Options struct {
 	Logger *slog.Logger
-	// Way is the way that the link stored from an earlier Seal.
+	// Way is the seal method that the link stored after an earlier Seal.
 	Way Way
-	// Timeout bounds a Seal whose context has no deadline; 30 s when 0.
+	// Timeout bounds each Seal; 30 s when 0.
 	Timeout time.Duration
 }
 
 const (
-	// lastEpoch is the highest epoch. No coordinator gives it to a client, so a marker that carries it ends a producer id
-	// on that partition for good.
+	// lastEpoch is the highest producer epoch. No coordinator assigns it to a client, so a marker with it fences every epoch of
+	// its producer id on that partition.
 	lastEpoch = math.MaxInt16
 
 	defaultTimeout = 30 * time.Second
 )
 
-// Sealer seals partitions of one link's target. It is safe for concurrent use. Calls run side by side, so that a broker
-// that hangs holds back only its own partitions; only transactions come one after the other, since two of one id cannot
-// be open.
+// Sealer seals partitions of one link's target. It is safe for concurrent use. Calls run in parallel, so that a broker that
+// hangs delays only its own partitions. Only transactions are serialized, because a transactional id has one open at a time.
 type Sealer struct {
 	dst     *kafka.Cluster
 	link    string
@@ -103,24 +101,22 @@ func NewSealer(dst *kafka.Cluster, link string, o Options) *Sealer {
 	}
 }
 
-// Seal ends, on each partition, every term older than t, and returns one outcome per target together with the way it
-// went, which the caller stores with the link and gives back in Options.Way. t must be the term that Take handed out
-// last: its epoch is what the markers carry.
+// Seal fences every term older than t on each partition. It returns one outcome per target, and the seal method, which the
+// caller stores with the link and passes back in Options.Way. t must be the last term from Take: the markers carry its epoch.
 //
-// A target whose Ends has another producer id than t is sealed directly under that old id with the highest epoch, on
-// every link (see the package comment). All others go the link's way: direct markers, confirmed by each partition's
-// leader; or, where every leader refused those with CLUSTER_AUTHORIZATION_FAILED, by transaction. On both ways the
-// marker's offset is read back from the partition's own log, and a partition whose marker was not seen is not sealed.
-// A partition that cannot be sealed does not hold back the others. ctx bounds everything; when it ends, what is not
-// proven yet is reported as not sealed.
+// A target whose Ends has another producer id than t always gets a direct marker of that old id, with the highest epoch (see
+// the package comment). The others use the link's method: direct markers, or a transaction if the leaders reject those with
+// CLUSTER_AUTHORIZATION_FAILED and none accepts one. With both methods, a partition is sealed only once its marker has been
+// read back from its log. A partition that cannot be sealed does not block the others. When ctx ends or the timeout expires,
+// the partitions whose markers have not been read back are reported as not sealed.
 //
-// On a target that does not offer WriteTxnMarkers see sealWithoutMarkers.
+// For a target that does not offer WriteTxnMarkers, see sealWithoutMarkers.
 func (s *Sealer) Seal(ctx context.Context, t model.Term, targets []Target) (map[kafka.Part]Outcome, Way) {
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	jobs := makeJobs(t, targets)
 	var wg sync.WaitGroup
-	wg.Go(func() { s.prepare(ctx, jobs) }) // both wait for a broker that hangs
+	wg.Go(func() { s.prepare(ctx, jobs) }) // in parallel, because a broker that hangs delays both calls
 	caps, err := s.dst.Capabilities(ctx)
 	wg.Wait()
 	own, old := splitJobs(jobs, t.PID)
@@ -139,15 +135,15 @@ func (s *Sealer) Seal(ctx context.Context, t model.Term, targets []Target) (map[
 	return outcomes(jobs), s.Way()
 }
 
-// Way returns the way that the link goes, WayUnknown before the first Seal.
+// Way returns the link's seal method; WayUnknown until one is chosen.
 func (s *Sealer) Way() Way {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.way
 }
 
-// decideWay takes the answers to direct markers into account and returns the link's way. Direct and transaction stay for
-// good: of calls that find out at the same time the first one decides for all.
+// decideWay chooses the link's seal method from the responses to direct markers, and returns it. It never changes WayDirect or
+// WayTransaction, so the first of several concurrent calls decides for all.
 func (s *Sealer) decideWay(jobs []*job) Way {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -157,7 +153,7 @@ func (s *Sealer) decideWay(jobs []*job) Way {
 	return s.way
 }
 
-// setWay notes the link's way. After WayNone the next Seal tries both ways again, since they may be allowed by then.
+// setWay sets the link's seal method. After WayNone the next Seal tries both methods again, since they may be allowed by then.
 func (s *Sealer) setWay(w Way) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -168,12 +164,12 @@ func (s *Sealer) withTimeout(ctx context.Context) (context.Context, context.Canc
 	return context.WithTimeout(ctx, s.timeout)
 }
 
-// sealCurrentID seals partitions of the term's own producer id on the link's way, and chooses it when there is none yet.
-// The choice needs clear answers: a leader that does not answer decides nothing.
+// sealCurrentID seals the partitions of t's own producer id with the link's method, and chooses one if the link has none. Only
+// an accepted or a denied direct marker decides that; an unreachable leader does not.
 func (s *Sealer) sealCurrentID(ctx context.Context, t model.Term, jobs []*job, offered kafka.Seals) {
 	if s.Way() == WayTransaction {
 		s.retryPrepare(ctx, jobs)
-		_ = s.sealByTransaction(ctx, t, jobs, offered) // stands in the jobs
+		_ = s.sealByTransaction(ctx, t, jobs, offered) // the jobs hold the error
 		return
 	}
 	s.sealDirectly(ctx, jobs)
@@ -187,7 +183,7 @@ func (s *Sealer) sealCurrentID(ctx context.Context, t model.Term, jobs []*job, o
 	}
 }
 
-// chooseWay returns the way by the answers to direct markers; without any, it stays as it is.
+// chooseWay returns WayDirect if any direct marker was written, else WayTransaction if any was denied, else way.
 func chooseWay(way Way, jobs []*job) Way {
 	for _, j := range jobs {
 		switch {
@@ -200,7 +196,8 @@ func chooseWay(way Way, jobs []*job) Way {
 	return way
 }
 
-// logOutcomes logs how many partitions were sealed, and the first. Each one that was not is the caller's to tell: it knows for how long.
+// logOutcomes logs how many partitions were sealed, and names the first. Failures are logged only at debug level: the caller
+// reports them, because it knows how long they have lasted.
 func (s *Sealer) logOutcomes(jobs []*job) {
 	for _, j := range jobs {
 		if j.err != nil {

@@ -51,7 +51,7 @@ func TestSeal_Direct(t *testing.T) {
 	})
 }
 
-// The same seal again, as a resumed run does it, finds a marker of its own and disturbs nobody.
+// Repeating the seal, as a resumed run does, finds a new marker and does not fence the current term.
 func TestSeal_DirectAgain(t *testing.T) {
 	t.Parallel()
 	kafkatest.EachVersion(t, func(t *testing.T, c *kafkatest.Cluster) {
@@ -203,8 +203,8 @@ func awaitLeaderless(t *testing.T, dst *kafka.Cluster, topic string) {
 	})
 }
 
-// A partition below min.insync.replicas is refused at once on the direct way, and left out on the other, where it
-// would hold back every later term.
+// A partition below min.insync.replicas rejects a direct marker at once. A seal by transaction skips it, because it would
+// block every later term.
 func TestSeal_BelowMinISR(t *testing.T) {
 	t.Parallel()
 	kafkatest.Long(t)
@@ -254,7 +254,7 @@ func follower(t *testing.T, c *kafkatest.Cluster, topics ...string) int32 {
 	return 0
 }
 
-// EndTxn answers before the markers stand: with the partition's leader frozen there is no seal, and the old term's
+// EndTxn responds before the markers are written. While the partition's leader is frozen there is no seal, and the old term's
 // marker is waited for.
 func TestSeal_LeaderFrozen(t *testing.T) {
 	t.Parallel()

@@ -134,7 +134,7 @@ func TestSeal_FakeByTransaction(t *testing.T) {
 	}
 }
 
-// refuseMarkers makes every broker answer direct markers as one does without Alter on the cluster.
+// refuseMarkers makes every broker reject direct markers, as it does without Alter on the cluster.
 func refuseMarkers(c *kafkatest.Fake) {
 	c.ControlKey(int16(kmsg.WriteTxnMarkers), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
@@ -142,7 +142,7 @@ func refuseMarkers(c *kafkatest.Fake) {
 	})
 }
 
-// markerAnswer answers every partition with a code.
+// markerAnswer builds a response with the same error code for every partition.
 func markerAnswer(kreq kmsg.Request, code int16) kmsg.Response {
 	req := kreq.(*kmsg.WriteTxnMarkersRequest)
 	resp := req.ResponseKind().(*kmsg.WriteTxnMarkersResponse)
@@ -211,7 +211,7 @@ func TestSeal_FakeStoredWayIsKept(t *testing.T) {
 	}
 }
 
-// A link that seals directly and loses the permission does not go over to transactions by itself.
+// A link that seals directly and loses the ACL does not switch to transactions automatically.
 func TestSeal_FakeDirectLinkLosesAlter(t *testing.T) {
 	t.Parallel()
 	c, dst, _, now, ts := fakeSeal(t, 2)

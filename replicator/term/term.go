@@ -14,31 +14,29 @@ import (
 )
 
 const (
-	// rotateAt is the epoch from which on Take asks until the coordinator hands out another producer id. Epochs end at
-	// 32767; what is left is for the seals that are still to come under this id.
+	// rotateAt is the epoch from which Take repeats InitProducerId until the coordinator assigns a new producer id. The remaining
+	// epochs, up to 32767, are reserved for later seals under the old id.
 	rotateAt = 30_000
-	// txnTimeout is how long the coordinator leaves an unfinished transaction of a seal alone. A sealer that dies in
-	// the middle leaves one; when it times out, the coordinator raises the epoch and so fences the living owner, which
-	// then takes a new term. Long enough for a slow chunk, short enough not to hold the next Take back for long.
+	// txnTimeout is the timeout of a seal's transaction. If a sealer dies with one open, the coordinator aborts it after this time
+	// and raises the epoch. That fences the current owner, which then takes a new term. The value is long enough for a slow chunk,
+	// and short enough not to delay the next Take for long.
 	txnTimeout = 30 * time.Second
 )
 
 // TransactionalID returns the transactional id that all terms of a link are taken with.
 func TransactionalID(link string) string { return "lockstep." + link }
 
-// OtherID reports whether t was taken from another producer id than last: lanes of last have to be sealed under the
-// old id then, which Seal does for every target whose Ends names it.
+// OtherID reports whether t has another producer id than last. The lanes of last must then be sealed under the old id, which
+// Seal does for every target whose Ends has that id.
 func OtherID(last, t model.Term) bool { return last.N > 0 && last.PID != t.PID }
 
-// Take asks the target's transaction coordinator for the next term of a link: the term behind last (the zero Term for
-// the first), held by owner. From this moment on the coordinator's epoch belongs to the caller, but older terms go on
-// writing until their partitions are sealed.
+// Take requests the term after last from the target's transaction coordinator, for owner. last is the zero Term for a link's
+// first term. The caller then has the coordinator's newest epoch, but older terms can write until their partitions are sealed.
 //
-// A transaction that hangs (a seal by transaction with a partition below min.insync.replicas) makes the coordinator
-// answer CONCURRENT_TRANSACTIONS; Take repeats that, a coordinator that moves and broken connections until ctx ends.
-// A term of another producer id than last is no error, see OtherID. Taking a term from epoch 30000 on rotates the
-// producer id on purpose. The error wraps ErrDenied when the ACL on the transactional id is missing, and
-// ErrNoTransactions on a target where none is used.
+// Until ctx ends, Take retries after coordinator changes, broken connections and CONCURRENT_TRANSACTIONS, which the
+// coordinator returns while a seal's transaction hangs on a partition below min.insync.replicas. The term may have another
+// producer id than last (see OtherID); from epoch 30000, Take forces that. The error wraps ErrDenied if the ACL on the
+// transactional id is missing, and ErrNoTransactions on a target where no transactional id is used.
 func Take(ctx context.Context, dst *kafka.Cluster, link string, last model.Term, owner string) (model.Term, error) {
 	c := newCoordinator(dst, link)
 	if err := c.checkUsable(ctx, dst); err != nil {
@@ -62,13 +60,13 @@ func Next(ctx context.Context, dst *kafka.Cluster, link string, last model.Term,
 	return TakePlain(ctx, dst, last, owner)
 }
 
-// producer is what InitProducerId hands out.
+// producer is the result of InitProducerId.
 type producer struct {
 	id    int64
 	epoch int16
 }
 
-// take repeats ask until what it hands out can be a term behind last.
+// take calls initProducerID until the result is usable as the term after last.
 func take(ctx context.Context, initProducerID func(context.Context) (producer, error), last model.Term, owner string) (model.Term, error) {
 	var first producer
 	for i := 0; ; i++ {
@@ -85,9 +83,9 @@ func take(ctx context.Context, initProducerID func(context.Context) (producer, e
 	}
 }
 
-// usableAsTerm reports whether p can be a term behind last. Two kinds cannot. An epoch of 30000 or more is rotated away,
-// unless this call already sees a second id. And an epoch at or below last's under the same id comes from a
-// coordinator that lost its log: partitions would refuse its markers and batches, so the next one is asked for.
+// usableAsTerm reports whether p can be the term after last. first is the first result in this Take. An epoch from rotateAt on
+// is unusable, unless the producer id has already changed in this Take. So is an epoch of last's id that is not above last's:
+// it comes from a coordinator that lost its log, and partitions would reject its markers and batches.
 func usableAsTerm(p, first producer, last model.Term) bool {
 	if p.epoch >= rotateAt {
 		return p.id != first.id
@@ -95,11 +93,10 @@ func usableAsTerm(p, first producer, last model.Term) bool {
 	return last.N == 0 || p.id != last.PID || p.epoch > last.Epoch
 }
 
-// TakePlain takes a term without the coordinator, for a target where no transactional id can be used, and
-// which therefore is sealed directly or not at all. It keeps last's producer id and raises the epoch by one: a broker takes any
-// higher epoch of a plain producer, and the first batch of it ends the older term on that partition. Without a last
-// term, or when epochs run out, a new producer id is asked for. Nothing orders two actors that call it: only the
-// claims in the state topic do.
+// TakePlain takes a term without a transactional id, for a target where none can be used. Such a target is sealed directly or
+// not at all. The term keeps last's producer id and raises the epoch by one: a broker accepts any higher epoch of an
+// idempotent producer, and the first such batch fences the older term on its partition. For the first term, or when the epochs
+// run out, TakePlain requests a new producer id. Concurrent callers are ordered only by their claims in the state topic.
 func TakePlain(ctx context.Context, dst *kafka.Cluster, last model.Term, owner string) (model.Term, error) {
 	t := model.Term{N: last.N + 1, PID: last.PID, Epoch: last.Epoch + 1, Owner: owner}
 	if last.N > 0 && last.Epoch < rotateAt {

@@ -16,7 +16,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
-// script answers with its producers in turn, and repeats the last one.
+// script returns its producers in turn, and repeats the last one.
 func script(calls *int, ps ...producer) func(context.Context) (producer, error) {
 	return func(context.Context) (producer, error) {
 		p := ps[min(*calls, len(ps)-1)]
@@ -224,7 +224,7 @@ func TestTerm_ForgottenTransactionalID(t *testing.T) {
 	})
 	mustWrite(t, c, topic, 0, first, 0, 3)
 	stranger := old
-	stranger.Epoch += 5 // an epoch that somebody got without our knowing
+	stranger.Epoch += 5 // an epoch that an unknown process got
 	mustWrite(t, c, topic, 1, stranger, 0, 2)
 
 	kafkatest.Eventually(t, 40*time.Second, func() (bool, string) {
@@ -249,7 +249,7 @@ func TestTerm_ForgottenTransactionalID(t *testing.T) {
 	}
 }
 
-// Near the end of the epochs Take goes on until the coordinator hands out another producer id.
+// When the epochs run low, Take continues until the coordinator assigns another producer id.
 func TestTerm_Rotation(t *testing.T) {
 	t.Parallel()
 	kafkatest.EachVersion(t, func(t *testing.T, c *kafkatest.Cluster) {

@@ -18,21 +18,22 @@ import (
 const (
 	// partitionsPerTxn bounds one transaction: 1,000 partitions are complete after 0.3 to 5 s.
 	partitionsPerTxn = 1000
-	// abortTimeout bounds ending a transaction after the caller's context ended. It must not be left open: the
-	// coordinator would abort it at its timeout under a higher epoch, which fences the link's living owner.
+	// abortTimeout bounds the abort of a transaction after the caller's context has ended. If it stayed open, the coordinator
+	// would abort it at its timeout with a higher epoch, which fences the link's current owner.
 	abortTimeout = 5 * time.Second
-	// prepareRounds is how often leaders are looked for once more.
+	// prepareRounds bounds the retries of retryPrepare.
 	prepareRounds = 3
 )
 
-// sealByTransaction seals jobs by empty aborted transactions of t, in chunks, the healthiest partitions first. Afterwards
-// every job has an error or is worth reading back. The error is what stopped the whole.
+// sealByTransaction adds the jobs' partitions to empty transactions of t and aborts them, so that the coordinator writes the
+// markers. Partitions with the fewest replicas out of sync go first. Afterwards every job is either written or has an error.
+// The returned error is one that stopped all remaining jobs.
 func (s *Sealer) sealByTransaction(ctx context.Context, t model.Term, jobs []*job, offered kafka.Seals) error {
 	pending := withoutError(jobs)
 	if len(pending) == 0 {
 		return nil
 	}
-	if !offered.Transaction { // without EndTxn, for one, it would stay open
+	if !offered.Transaction { // without EndTxn, for example, the transaction would stay open
 		fail(pending, ErrNoTransactions)
 		return ErrNoTransactions
 	}
@@ -52,7 +53,7 @@ func (s *Sealer) sealByTransaction(ctx context.Context, t model.Term, jobs []*jo
 	return nil
 }
 
-// withTxnSlot runs fn while no other transaction of the link is open.
+// withTxnSlot runs fn while no other transaction of this Sealer is open.
 func (s *Sealer) withTxnSlot(ctx context.Context, fn func() error) error {
 	select {
 	case s.txnSlot <- struct{}{}:
@@ -63,7 +64,7 @@ func (s *Sealer) withTxnSlot(ctx context.Context, fn func() error) error {
 	}
 }
 
-// retryPrepare repeats the questions for partitions whose leader may be on its way.
+// retryPrepare repeats prepare for the jobs with a retriable error, such as a leader election in progress.
 func (s *Sealer) retryPrepare(ctx context.Context, jobs []*job) {
 	backoff := newBackoff()
 	for range prepareRounds {
@@ -75,13 +76,13 @@ func (s *Sealer) retryPrepare(ctx context.Context, jobs []*job) {
 	}
 }
 
-// sealChunk runs one transaction. Partitions that the coordinator refuses (they are gone, or an ACL is missing) make it
-// attempt none, so they are taken out and the others are tried again.
+// sealChunk runs one transaction. If the coordinator rejects a partition (it is gone, or an ACL is missing), it adds none, so
+// the request is repeated without the rejected ones.
 func sealChunk(ctx context.Context, c *coordinator, p producer, jobs []*job) error {
 	for len(jobs) > 0 {
 		errs, err := c.addPartitions(ctx, p, partitions(jobs))
 		if err != nil {
-			// Whether they were added is not known: an abort settles it, and harms nothing when they were not.
+			// The partitions may have been added. An abort ends the transaction if so, and is harmless otherwise.
 			_ = abortTransaction(ctx, c, p)
 			return wrapIfFenced(fmt.Errorf("add partitions to the seal's transaction: %w", err))
 		}
@@ -106,7 +107,8 @@ func sealChunk(ctx context.Context, c *coordinator, p producer, jobs []*job) err
 	return nil
 }
 
-// failRejected gives each refused job its error and returns the others. It fails when the answers concern the whole.
+// failRejected sets the error of each job whose partition the coordinator rejected, and returns the other jobs. It returns an
+// error if the response rejects the whole transaction.
 func failRejected(txnID string, jobs []*job, errs map[partition]error) ([]*job, error) {
 	var rest []*job
 	rejected := 0
@@ -135,7 +137,7 @@ func failRejected(txnID string, jobs []*job, errs map[partition]error) ([]*job, 
 	return rest, nil
 }
 
-// abortTransaction aborts the transaction, also when ctx has ended already.
+// abortTransaction aborts the transaction, even if ctx has ended.
 func abortTransaction(ctx context.Context, c *coordinator, p producer) error {
 	if ctx.Err() == nil {
 		if err := c.abort(ctx, p); err == nil || ctx.Err() == nil {
@@ -147,13 +149,13 @@ func abortTransaction(ctx context.Context, c *coordinator, p producer) error {
 	return c.abort(ctx, p)
 }
 
-// isFenced reports whether a coordinator says that the term is not the newest any more.
+// isFenced reports whether a coordinator's error says that the producer id or epoch is no longer current.
 func isFenced(err error) bool {
 	return errors.Is(err, kerr.InvalidProducerEpoch) || errors.Is(err, kerr.ProducerFenced) ||
 		errors.Is(err, kerr.InvalidProducerIDMapping)
 }
 
-// wrapIfFenced marks an error of a term that is not the newest any more as such.
+// wrapIfFenced wraps a fencing error in ErrSuperseded, and returns any other unchanged.
 func wrapIfFenced(err error) error {
 	if isFenced(err) {
 		return fmt.Errorf("%w: %w", ErrSuperseded, err)
@@ -161,9 +163,9 @@ func wrapIfFenced(err error) error {
 	return err
 }
 
-// failUnwritable gives an error to partitions whose leader did not answer just now, and to those below
-// min.insync.replicas. One of them in a transaction holds it in PrepareAbort, and every later transaction and
-// InitProducerId of the link answers CONCURRENT_TRANSACTIONS until it heals.
+// failUnwritable fails the jobs whose leader did not report its end offset, and those below min.insync.replicas. One such
+// partition keeps a transaction in PrepareAbort. Until it recovers, every later transaction and InitProducerId of the link
+// gets CONCURRENT_TRANSACTIONS.
 func (s *Sealer) failUnwritable(ctx context.Context, jobs []*job) {
 	mins := s.minISR(ctx, topics(jobs))
 	for _, j := range jobs {
@@ -173,7 +175,7 @@ func (s *Sealer) failUnwritable(ctx context.Context, jobs []*job) {
 		}
 		required, ok := mins[j.Topic]
 		if !ok {
-			required = j.replicas/2 + 1 // not allowed to see it: the usual setting
+			required = j.replicas/2 + 1 // the topic config cannot be read: assume the usual majority
 		}
 		if j.isr < required {
 			j.err = fmt.Errorf("%w: %d of %d replicas, %d needed", ErrBelowMinISR, j.isr, j.replicas, required)

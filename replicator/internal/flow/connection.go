@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// One connection carries one socket buffer per round trip, and a broker works on one of its requests at a time. So lanes move from
-// a connection that limits them to extra ones, and back when those are idle. A lane moves only with nothing in flight.
+// A connection carries one socket buffer per round trip, and a broker handles its requests one at a time. So lanes move from a
+// saturated connection to extra connections, and back when those are idle. A lane moves only with nothing in flight.
 
 const (
-	// MaxExtra is how many extra connections a link opens to one broker, on each side.
+	// MaxExtra is how many extra connections a link may open to one source or target broker.
 	MaxExtra = 15
-	// A connection is split into four at most, and only so far that each part keeps splitRate bytes per second if the limit
-	// turns out to be the network that they share. Below that rate a large batch would run into the client's timeouts.
+	// A connection is split into at most splitInto, and only so far that each keeps splitRate bytes per second if the bottleneck
+	// turns out to be their shared network. Below that rate, a large batch would run into the client's timeouts.
 	splitInto = 4
 	splitRate = 200 << 10
 	// spreadEvery is the least time between two moves away from one connection.
@@ -24,27 +24,27 @@ const (
 	idleBytes = 2 << 20
 )
 
-// Usage is what one connection carried. The zero value is ready to use.
+// Usage tracks the traffic and health of one connection. The zero value is ready to use.
 type Usage struct {
-	Bytes       atomic.Int64 // since period
-	periodStart atomic.Int64 // unix nanoseconds; 0 until it is first looked at
-	Rate        atomic.Int64 // bytes per second when it was last slow
+	Bytes       atomic.Int64 // since periodStart
+	periodStart atomic.Int64 // unix nanoseconds; 0 until the first call of Spent
+	Rate        atomic.Int64 // bytes per second at the last call of Limited
 	SlowAt      Moment
-	Worked      atomic.Bool  // it has had a response
-	Failed      atomic.Bool  // a request got none
+	Worked      atomic.Bool  // a request got a response
+	Failed      atomic.Bool  // a request got no response
 	lastMove    atomic.Int64 // unix nanoseconds: when lanes were last moved away
 }
 
 // SlowShown is how long a connection counts as slow after a response showed it.
 const SlowShown = 5 * time.Second
 
-// SlowRate returns the rate of a connection that was slow a moment ago.
+// SlowRate returns the connection's last rate, and whether the connection was slow within SlowShown.
 func (u *Usage) SlowRate(now time.Time) (int64, bool) {
 	return u.Rate.Load(), u.SlowAt.Within(now, SlowShown)
 }
 
-// Limited records that the connection limits its lanes to a rate, and whether it is slow. It reports whether lanes may be moved away
-// now, and if so notes that they are.
+// Limited records that the connection limits its lanes to rate, and whether it is slow. It reports whether the caller may move
+// lanes away now, which it allows once per spreadEvery.
 func (u *Usage) Limited(rate int64, slow bool, now time.Time) bool {
 	if u.Rate.Store(rate); slow {
 		u.SlowAt.Set(now)
@@ -53,8 +53,9 @@ func (u *Usage) Limited(rate int64, slow bool, now time.Time) bool {
 	return now.Sub(time.Unix(0, last)) >= spreadEvery && u.lastMove.CompareAndSwap(last, now.UnixNano())
 }
 
-// Spent reports whether an extra connection is to be closed: it failed, or a period has just ended in which it carried next to
-// nothing. One that never worked may have met the broker's limit of connections, so no others are opened for a while.
+// Spent reports whether an extra connection should be closed: it failed, or was nearly idle in the period that has just ended.
+// One that never got a response may have hit the broker's connection limit, so Spent sets p.Refused, which blocks new
+// connections for a while. With stress, which tests set, an extra connection is closed after a second.
 func (u *Usage) Spent(p *Path, now time.Time, stress bool) bool {
 	if u.Failed.Load() {
 		if !u.Worked.Load() {
@@ -74,17 +75,17 @@ func (u *Usage) Spent(p *Path, now time.Time, stress bool) bool {
 	return began != 0 && (u.Bytes.Swap(0) < idleBytes || stress)
 }
 
-// Move says that a lane goes to a connection, by its index among the broker's extra ones.
+// Move assigns a lane to a connection. To is an index among the broker's extra connections.
 type Move[L any] struct {
 	Lane L
 	To   int
 }
 
-// PlanSpread evens out the load between a connection that limits its lanes and the broker's extra ones. An index beyond others
-// means a new connection; the plan has at most canOpen of those.
+// PlanSpread balances lanes between a saturated connection and the broker's extra ones. from and others are their current
+// lanes. An index beyond others means a new connection; at most canOpen of those are used.
 //
-// Busy lanes move, so that quiet ones stay together and do not wait behind them. Where the quiet ones are so many that they fill
-// the connection alone, those move that have records waiting.
+// Busy lanes move, so that quiet ones stay together and do not queue after them. If quiet lanes alone saturate the connection,
+// those with any backlog move.
 func PlanSpread[L any](from []L, others [][]L, backlog func(L) int64, canOpen int) (moves []Move[L]) {
 	threshold := int64(BacklogBytes)
 	movable, load := loadOf(from, backlog, threshold)
@@ -122,7 +123,8 @@ func loadOf[L any](lanes []L, backlog func(L) int64, threshold int64) (backlogge
 	return backlogged, len(backlogged)
 }
 
-// CanOpen is how many connections may be opened for the lanes of one that is slow at a rate.
+// CanOpen returns how many connections may be added to relieve one that carries rate bytes per second. extra is the number of
+// extra connections that the broker already has.
 func (p *Path) CanOpen(extra int, rate int64, now time.Time, stress bool) int {
 	if p.Refused.Within(now, idleAfter) {
 		return 0

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// CPUMeter tells how many cores the process used between its last two samples.
+// CPUMeter measures how many cores the process used between the last two samples.
 type CPUMeter struct {
-	sampledAt time.Time // of the sampler alone, as is used
+	sampledAt time.Time // only Sample accesses sampledAt and used
 	used      time.Duration
 
 	MilliCores atomic.Int64

@@ -4,5 +4,5 @@ package flow
 
 import "time"
 
-// processCPU is not known on this system. A lane that waits for merges still names the CPU as its bottleneck.
+// processCPU returns 0: the CPU time is unknown on this system. A lane that waits for merges still reports a CPU bottleneck.
 func processCPU() time.Duration { return 0 }

@@ -12,25 +12,25 @@ import (
 	"lockstep/internal/model"
 )
 
-// Path is what is known of the network to one cluster. The zero value is that of a near one.
+// Path holds the measurements of the network to one cluster. The zero value has a round trip of 0.
 type Path struct {
-	roundTripNanos atomic.Int64 // the round trip as it was last measured
-	reachable      atomic.Bool  // the newest measurement succeeded
+	roundTripNanos atomic.Int64
+	reachable      atomic.Bool // the newest measurement succeeded
 	Buffer         atomic.Pointer[SocketBuffer]
 	Refused        Moment // an extra connection failed before its first response
 }
 
-// SocketBuffer is the broker config that bounds a connection in the direction of the records.
+// SocketBuffer is the broker config for the socket buffer that records pass: send on the source, receive on the target.
 type SocketBuffer struct {
 	Config string
 	Bytes  int64
-	Known  bool // else bytes is Kafka's default
+	Known  bool // if false, Bytes is Kafka's default
 }
 
-// RoundTrip is the last one that was measured.
+// RoundTrip returns the last measured round trip.
 func (p *Path) RoundTrip() time.Duration { return time.Duration(p.roundTripNanos.Load()) }
 
-// Shown is the round trip for status: 0 while the cluster does not respond.
+// Shown returns the round trip for status reports: 0 while the cluster does not respond.
 func (p *Path) Shown() time.Duration {
 	if !p.reachable.Load() {
 		return 0
@@ -47,8 +47,7 @@ func (p *Path) SetRoundTrip(d time.Duration) {
 // measureEvery is how often the round trips are measured.
 const measureEvery = 15 * time.Second
 
-// Measure keeps the path up to date until ctx ends. bufferConfig is the broker config that bounds
-// its connections.
+// Measure measures the round trip periodically until ctx ends. It also reads the broker config bufferConfig into Buffer, once.
 func (p *Path) Measure(ctx context.Context, c *kafka.Cluster, bufferConfig string, log *slog.Logger) {
 	b := pause.Backoff{First: 20 * time.Millisecond, Max: 2 * time.Second, Jitter: 0.5}
 	var last time.Duration
@@ -65,7 +64,7 @@ func (p *Path) Measure(ctx context.Context, c *kafka.Cluster, bufferConfig strin
 		if first {
 			last = d
 		}
-		p.SetRoundTrip(min(d, last)) // one slow measurement changes no size
+		p.SetRoundTrip(min(d, last)) // ignores a single slow measurement
 		if last = d; first {
 			size, known := c.SocketBuffer(ctx, bufferConfig)
 			p.Buffer.Store(&SocketBuffer{Config: bufferConfig, Bytes: size, Known: known})
@@ -74,8 +73,9 @@ func (p *Path) Measure(ctx context.Context, c *kafka.Cluster, bufferConfig strin
 	}
 }
 
-// Bottleneck explains a connection that is slow at a rate. Linux doubles a socket buffer's size and uses part of that for its own
-// bookkeeping, so what is in flight lies between half and twice the configured value.
+// Bottleneck attributes a slow connection to the broker's socket buffer if the bytes in flight match its size, and otherwise
+// to the network. Linux doubles a socket buffer's size and uses part of that for bookkeeping, so a full buffer has between
+// half and twice the configured bytes in flight.
 func (p *Path) Bottleneck(side string, broker int32, rate int64) model.Bottleneck {
 	roundTrip := p.RoundTrip()
 	inFlight := int64(float64(rate) * roundTrip.Seconds())

@@ -2,13 +2,14 @@ package flow
 
 import "time"
 
-// A broker reads every partition of a fetch session for each poll. Both clusters, and Lockstep, then pay much more for each partition
-// with records than for its bytes. So a fetcher that has caught up lets records collect.
+// A broker reads every partition of a fetch session for each poll. Under light traffic, both clusters and Lockstep pay much
+// more per partition with records than per byte. So a fetcher that has caught up pauses, to let records accumulate. A share is
+// the data of one partition in a response.
 const (
-	// pausePerLane, times the lanes in a session, is the least time from one poll that brings records to the next: 20 ms for 256.
+	// pausePerLane, times the lanes in a session, is the least time from a poll that returns records to the next: 20 ms for 256.
 	pausePerLane = 80 * time.Microsecond
-	// pausePerShare, times the small shares of a scattered response, is the pause after it. So from 1,000 batches a second on, the
-	// pause grows until every active lane has a share.
+	// pausePerShare, times the small shares of a scattered response, is the pause after that response. From 1,000 batches a
+	// second, the pause therefore grows until every active lane has a share.
 	pausePerShare = time.Millisecond
 	// maxPause bounds that pause. Records wait half of it on average.
 	maxPause = 80 * time.Millisecond
@@ -18,15 +19,15 @@ const (
 	scatteredFrom = 8
 )
 
-// Poll is a fetch request and its response.
+// Poll summarizes a fetch request and its response.
 type Poll struct {
 	Lanes   int           // in the session
 	Limit   int64         // of the response's size
 	Took    time.Duration // until the response
 	Size    int64         // of all shares
-	Small   int           // shares
-	InSmall int64         // their size
-	Backlog bool          // a lane that the response names has one on the source
+	Small   int           // the number of small shares
+	InSmall int64         // their total size
+	Backlog bool          // a lane in the response has a backlog on the source
 }
 
 // Add counts a partition's share of the response.

@@ -27,7 +27,7 @@ type RateLimit struct {
 // NewRateLimit returns a limit that allows everything.
 func NewRateLimit() *RateLimit { return &RateLimit{limiter: rate.NewLimiter(rate.Inf, 0)} }
 
-// Set changes the limit; 0 is none. A shared one is for all processes together.
+// Set changes the limit; 0 means unlimited. A shared limit applies to all processes together.
 func (r *RateLimit) Set(bytesPerSecond int64, shared bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -35,7 +35,7 @@ func (r *RateLimit) Set(bytesPerSecond int64, shared bool) {
 	r.applyLocked()
 }
 
-// Share sets how many of the link's lanes this process has.
+// Share records that this process has own of the link's all lanes, and so gets that fraction of a shared limit.
 func (r *RateLimit) Share(own, all int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -69,11 +69,11 @@ func (r *RateLimit) Wait(ctx context.Context, n int64) {
 			n -= part
 		case part <= int64(r.limiter.Burst()):
 			return // ctx has ended
-		} // else the limit was lowered meanwhile
+		} // otherwise the burst was lowered concurrently: retry with a smaller part
 	}
 }
 
-// Burst is the most that should be requested at one time.
+// Burst returns the most bytes that should be requested at one time.
 func (r *RateLimit) Burst() int64 {
 	if r.limiter.Limit() == rate.Inf {
 		return math.MaxInt64
@@ -81,7 +81,7 @@ func (r *RateLimit) Burst() int64 {
 	return int64(r.limiter.Burst())
 }
 
-// Reached reports whether a fetcher had to wait a moment ago.
+// Reached reports whether a fetcher had to wait for the limit within SlowShown.
 func (r *RateLimit) Reached(now time.Time) bool { return r.Waited.Within(now, SlowShown) }
 
 // Below reports whether the limit is no higher than a rate.

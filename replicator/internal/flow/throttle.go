@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// Throttle remembers when a broker's quota last asked to wait, and how long. The client obeys by itself; this is for
-// status, and keeps the wait from being taken for an error. The zero value is ready to use.
+// Throttle records the last throttle time that a broker returned for a quota. The Kafka client does the waiting. This record
+// is for status, and keeps the delay from being treated as an error. The zero value is ready to use.
 type Throttle struct {
 	at     atomic.Int64 // unix nanoseconds
 	millis atomic.Int32
 }
 
-// throttleShown is how long a quota's wait is shown after the broker last asked for one.
+// throttleShown is how long a throttle is still reported after it has ended.
 const throttleShown = 10 * time.Second
 
-// Recent returns the wait that the broker asked for in the last seconds, 0 for none.
+// Recent returns the last throttle time, or 0 if that throttle ended more than throttleShown ago.
 func (t *Throttle) Recent(now time.Time) time.Duration {
 	wait := time.Duration(t.millis.Load()) * time.Millisecond
 	if at := t.at.Load(); at == 0 || now.Sub(time.Unix(0, at)) > throttleShown+wait {
@@ -24,19 +24,19 @@ func (t *Throttle) Recent(now time.Time) time.Duration {
 	return wait
 }
 
-// Set records a response that asks for a wait.
+// Set records a response's throttle time.
 func (t *Throttle) Set(millis int32, now time.Time) {
 	t.millis.Store(millis)
 	t.at.Store(now.UnixNano())
 }
 
-// Moment is when something last happened. The zero value is "never".
+// Moment is the time of an event's last occurrence. It is safe for concurrent use. The zero value means "never".
 type Moment struct{ nanos atomic.Int64 }
 
-// Set records that it happened now.
+// Set records that the event happened at now.
 func (t *Moment) Set(now time.Time) { t.nanos.Store(now.UnixNano()) }
 
-// Within reports whether it happened less than d ago.
+// Within reports whether the event happened less than d before now.
 func (t *Moment) Within(now time.Time, d time.Duration) bool {
 	at := t.nanos.Load()
 	return at != 0 && now.Sub(time.Unix(0, at)) < d

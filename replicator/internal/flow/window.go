@@ -19,12 +19,13 @@ const (
 	RequestBytes = 768 << 10
 	// firstWindow is the bytes that a new connection may have in flight.
 	firstWindow = 1 << 20
-	// QueueTime is how long a request may wait behind others on its connection, besides a round trip.
+	// QueueTime is how long a request may queue on its connection, in addition to a round trip.
 	QueueTime = 100 * time.Millisecond
 )
 
-// SendWindow bounds what one connection has in flight. The bound in bytes follows the rate at which responses come, so that a fast
-// connection is kept full, and requests do not queue for seconds on a slow one. The zero value is ready to use.
+// SendWindow bounds the produce requests and bytes that one connection has in flight. The byte limit adapts to the rate of
+// responses, so that a fast connection stays full, and requests do not queue for seconds on a slow one. The zero value is
+// ready to use.
 type SendWindow struct {
 	mu       sync.Mutex // guards everything below
 	requests int
@@ -33,10 +34,10 @@ type SendWindow struct {
 	freed    chan struct{} // closed at the next response; nil while nothing waits for one
 }
 
-// Flight is what a window notes of a request.
+// Flight is a SendWindow's record of one request in flight.
 type Flight struct {
 	Size     int64
-	inFlight int64 // bytes in flight once it was sent, its own included
+	inFlight int64 // the connection's bytes in flight when the request was sent, including Size
 	sent     time.Time
 }
 
@@ -83,7 +84,8 @@ func (w *SendWindow) Sent(size int64, now time.Time) Flight {
 	return Flight{Size: size, inFlight: w.bytes, sent: now}
 }
 
-// Done ends a flight. It returns the rate in bytes per second that the flight shows, and whether it queued for too long.
+// Done records the end of a request, and adapts the byte limit. It returns the measured rate in bytes per second, and whether
+// the request queued for too long with at least BacklogBytes in flight.
 func (w *SendWindow) Done(f Flight, roundTrip time.Duration, now time.Time) (rate int64, slow bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -107,17 +109,17 @@ func (w *SendWindow) Done(f Flight, roundTrip time.Duration, now time.Time) (rat
 	return rate, f.inFlight >= BacklogBytes
 }
 
-// The bounds of what one fetch asks for, over all its lanes.
+// The bounds of a fetch response's size limit, for all its lanes together.
 const (
 	minResponse = 128 << 10
 	MaxResponse = 32 << 20
 )
 
-// FetchWindow sizes one connection's fetch responses by the rate at which they come: large on a fast connection, and on a slow one so
-// small that quiet lanes do not wait long behind a busy one. The zero value is ready to use.
+// FetchWindow adapts the size limit of one connection's fetch responses to their rate: large on a fast connection, and small
+// on a slow one, so that a busy lane does not delay quiet ones for long. The zero value is ready to use.
 type FetchWindow struct{ Limit int64 }
 
-// Size is the most that the next fetch asks for.
+// Size returns the size limit for the next fetch.
 func (w *FetchWindow) Size() int64 {
 	if w.Limit == 0 {
 		return LaneFetch
@@ -125,8 +127,9 @@ func (w *FetchWindow) Size() int64 {
 	return w.Limit
 }
 
-// Done takes a response. It returns the rate in bytes per second that the response shows, and whether it spent more time on the
-// connection than a round trip explains. Only a response that left a backlog tells that: any other may have waited for records.
+// Done records a response, and adapts the limit. It returns the measured rate in bytes per second, and whether the response
+// took longer than the round trip explains. Only a response that left a backlog can be slow: the broker may have held any
+// other to wait for records.
 func (w *FetchWindow) Done(size int64, took, roundTrip time.Duration, backlog bool) (rate int64, slow bool) {
 	took, allowed := max(took, time.Microsecond), 2*roundTrip+QueueTime/2
 	rate = int64(float64(size) / took.Seconds())

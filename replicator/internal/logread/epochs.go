@@ -18,19 +18,19 @@ type Fork struct {
 	Common int64 // records below it are in both logs; the end of the copy if they do not diverge
 	Split  bool  // the source's log diverges, or ends, below the end of the copy
 	Leader int32 // the current leader epoch, -1 when it is not known
-	Last   int32 // the newest leader epoch of what was copied, -1 when none is known
+	Last   int32 // the newest leader epoch of the copied records, -1 when none is known
 	End    int64 // the leader's end offset of the last requested epoch
 }
 
-// Rewound reports whether the whole source is older than what was copied of it. In a running cluster each election raises the
-// leader epoch, and the end of a past epoch never moves back. Only a restore from a backup undoes both.
+// Rewound reports whether the source went back to an earlier state. In a running cluster each election raises the leader
+// epoch, and the end offset of a past epoch never decreases. Only a restore from a backup undoes both.
 func (f Fork) Rewound() bool { return f.Split && f.Leader >= 0 && f.Last >= 0 && f.Leader <= f.Last }
 
-// forkSearch finds the common offset of two logs as Kafka's followers do (KIP-101, KIP-279). history is what was copied, and the
-// caller supplies the leader's responses. It does no I/O.
+// forkSearch finds the offset at which two logs diverge, as Kafka's followers do (KIP-101, KIP-279). history holds the leader
+// epochs of the copied records. The search does no I/O: the caller supplies the OffsetForLeaderEpoch responses.
 type forkSearch struct {
 	history      []model.EpochStart
-	copiedEnd    int64 // source offset after what was copied
+	copiedEnd    int64 // the source offset after the copied records
 	requestEpoch int32 // the epoch to request next
 	triedCurrent bool  // the leader knows none of the history's epochs; its current one was requested
 }
@@ -39,15 +39,15 @@ func newForkSearch(history []model.EpochStart, copiedEnd int64) *forkSearch {
 	return &forkSearch{history: history, copiedEnd: copiedEnd, requestEpoch: history[len(history)-1].Epoch}
 }
 
-// handleResponse processes the response for s.ask: the leader's largest epoch up to it and that epoch's end offset, both -1 if the
-// leader's log has nothing that new. leader is the current leader epoch. It returns the common offset once it is known, and
-// otherwise sets s.ask for the next request.
+// handleResponse processes the response for s.requestEpoch: the leader's largest epoch up to that one, and its end offset.
+// Both are -1 if the leader's log has nothing that new. leader is the current leader epoch. handleResponse returns the common
+// offset once it is known, and otherwise sets s.requestEpoch for the next request.
 func (s *forkSearch) handleResponse(epoch int32, end int64, leader int32) (common int64, found bool) {
 	if epoch < 0 || end < 0 {
 		return s.handleUnknownEpoch(leader)
 	}
 	i := s.indexAtOrBelow(epoch)
-	if i < 0 { // the history does not reach back so far: what it has cannot be on that side
+	if i < 0 { // every epoch of the history is newer, so the leader has none of their records
 		return min(s.history[0].Src, end, s.copiedEnd), true
 	}
 	if own := s.history[i].Epoch; own < epoch {
@@ -88,8 +88,8 @@ func (s *forkSearch) endOffset(i int) int64 {
 	return s.copiedEnd
 }
 
-// FindFork queries the source's leader until it is known where its log diverges from what was copied. history must not be
-// empty.
+// FindFork queries the source's leader for the offset at which its log diverges from the copied records. history holds their
+// leader epochs, and must not be empty. top is the source offset after them.
 func FindFork(ctx context.Context, src Cluster, p kafka.Part, history []model.EpochStart, top int64) (Fork, error) {
 	s := newForkSearch(history, top)
 	f := Fork{Common: top, Leader: -1, Last: s.requestEpoch}
@@ -178,8 +178,8 @@ func EpochsAfter(ctx context.Context, src Cluster, p kafka.Part, known int32) (l
 	return log, cmp.Or(resp.Err, end.Err)
 }
 
-// History returns the leader epochs of what was copied below a cursor. If only the cursor's own epoch is known, it is certain
-// only for the last record.
+// History returns the leader epochs of the records copied below a cursor. If epochs is empty, it falls back to the cursor's
+// own epoch, which is certain only for the last record.
 func History(c model.Cursor, epochs []model.EpochStart) []model.EpochStart {
 	if len(epochs) == 0 && c.SrcEpoch >= 0 && c.Src > 0 {
 		return []model.EpochStart{{Epoch: c.SrcEpoch, Src: c.Src - 1}}

@@ -19,8 +19,8 @@ func (l epochLog) history() (h []model.EpochStart) {
 	return h
 }
 
-// answer is what a leader with this log and present epoch says about an epoch, as Kafka's LeaderEpochFileCache does; start
-// is the log's start.
+// answer returns the OffsetForLeaderEpoch response of a leader with this log and current epoch, as Kafka's
+// LeaderEpochFileCache does. start is the log start offset.
 func (l epochLog) answer(asked, leader int32, start int) (epoch int32, end int64) {
 	if asked == leader {
 		return leader, int64(len(l))
@@ -109,7 +109,7 @@ func TestSearch_ShortHistoryIsABound(t *testing.T) {
 	}
 }
 
-// A leader that knows none of our epochs is older than what was copied: asked for its own one it tells where it ends.
+// A leader that knows none of the copied epochs is older than the copy. A request for its current epoch returns its end offset.
 func TestSearch_LeaderThatIsOlder(t *testing.T) {
 	t.Parallel()
 	own := epochLog{3, 3, 3, 6, 6}
@@ -152,8 +152,8 @@ func TestFork_RewoundNeedsBothEpochs(t *testing.T) {
 	}
 }
 
-// Any two logs that grew apart by elections, however often, meet exactly where they part; retention of the leader's log
-// never makes the answer lower than what both still have.
+// After any number of elections, the search finds exactly where two logs diverge. Retention on the leader never moves the
+// result below the records that both logs still share.
 func TestSearch_RandomBranches(t *testing.T) {
 	t.Parallel()
 	seed := rand.Uint64()

@@ -17,9 +17,9 @@ import (
 const (
 	// readTimeout bounds one fetch.
 	readTimeout = 15 * time.Second
-	// headersFetch is how much one fetch of a range requests.
+	// headersFetch is the fetch size for reading a range.
 	headersFetch = 1 << 20
-	// OneBatchFetch is how much is requested for a single offset. A larger batch is returned all the same.
+	// OneBatchFetch is the fetch size for reading a single offset. A larger batch is still returned.
 	OneBatchFetch = 16 << 10
 )
 

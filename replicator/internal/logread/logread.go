@@ -1,5 +1,8 @@
-// Package logread reads partition logs outside the copy path: batch headers, single records, log bounds and leader epochs.
-// It has no state and knows neither managers nor lanes. [InRounds] combines the requests of many concurrent reads.
+// Package logread reads partition logs outside the copy path: batch headers, single records, log bounds and leader epochs. It
+// has no state and knows neither managers nor lanes. [InRounds] combines the requests of many concurrent reads. Start with headers.go.
+//
+// A fork is the offset at which the source's log diverges from the copied records (epochs.go). A tail is the part of a target
+// log after the stored cursor (tail.go).
 package logread
 
 import (

@@ -113,8 +113,9 @@ func (c *combined) listOffsets(ctx context.Context, queries map[kafka.Part]offse
 	return out
 }
 
-// read fetches once. A partition that did not fit into the response gets a higher limit, in case its batch is larger than it asked
-// for. While responses are full, a round names only about as many partitions as fit: the broker looks up each one that is named.
+// read fetches once. A partition that did not fit into the response gets a higher limit, in case its batch is larger than its
+// MaxBytes. While responses are full, a round requests only a few times as many partitions as fit, because the broker looks up
+// every requested partition.
 func (c *combined) read(ctx context.Context, reads map[kafka.Part]kafka.Read) map[kafka.Part]kafka.Fetched {
 	got := c.ReadMany(ctx, reads, false)
 	for i, x := range c.reads {

@@ -18,8 +18,8 @@ import (
 // ErrLost says that the target no longer shows how far a lane was copied.
 var ErrLost = errors.New("the position is lost")
 
-// Tail joins the target's headers between the stored cursor and end with the lane's plan. was is the leader's producer state
-// for the lane's producer before the seal, or nil if it had none.
+// Tail finds how far a lane has copied, by joining its plan with the target's batch headers between the stored cursor and end.
+// start is the target's log start offset. was is the state of the lane's producer before the seal, or nil if the leader had none.
 func Tail(ctx context.Context, dst Cluster, p kafka.Part, st offsetsync.LaneState, start, end int64, was *kafka.Producer) (offsetsync.Tailed, error) {
 	old := st.Opening.Term
 	var first []model.Landing
@@ -53,9 +53,9 @@ func withoutNoops(batches iter.Seq2[batch.Header, Bytes], ownPID int64) iter.Seq
 	}
 }
 
-// landingAfterTrim handles a target log that starts after the stored cursor, because retention or DeleteRecords removed headers that
-// were not read yet. The count comes from the lane's first remaining header or, without one, from the leader's producer state.
-// It returns the place of the first record from which everything is known.
+// landingAfterTrim handles a target log that starts after the stored cursor, because retention or DeleteRecords removed
+// headers that were not read yet. It returns the record count and target offset from which Tail can read. The count comes from
+// the lane's first remaining header or, without one, from the leader's producer state.
 func landingAfterTrim(ctx context.Context, dst Cluster, p kafka.Part, st offsetsync.LaneState, start, end int64, producer *kafka.Producer) (model.Landing, error) {
 	cur, old := st.Cursor, st.Opening.Term
 	for h, err := range Headers(ctx, dst, p, start, end) {
@@ -63,7 +63,7 @@ func landingAfterTrim(ctx context.Context, dst Cluster, p kafka.Part, st offsets
 			return model.Landing{}, err
 		}
 		if h.PID == old.PID && h.Epoch == old.Epoch && !h.Control() {
-			cut := max(0, start-h.BaseOffset) // the log may begin inside the batch
+			cut := max(0, start-h.BaseOffset) // the log may start inside the batch
 			return model.Landing{Count: model.Unwrap(h.BaseSeq, cur.Count) + cut, Dst: h.BaseOffset + cut}, nil
 		}
 	}
@@ -74,8 +74,8 @@ func landingAfterTrim(ctx context.Context, dst Cluster, p kafka.Part, st offsets
 	return model.Landing{Count: model.Unwrap(producer.LastSequence, cur.Count) + 1, Dst: end}, nil
 }
 
-// UpToMarker returns c for reading one partition up to a seal's marker; a negative marker is none. A batch is known to be at
-// that offset, so an empty response at or below it is an error even in a compacted log.
+// UpToMarker wraps c for reading one partition up to a seal's marker; a negative marker means none. A batch is known to be at
+// that offset, so an empty response at or below it is an error, even in a compacted log.
 func UpToMarker(c Cluster, marker int64) Cluster { return sealedLog{c, marker} }
 
 type sealedLog struct {

@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	// MaxBytes and minMerged bound the size of the batches that go into one merged batch, together.
+	// MaxBytes and minMerged bound the total size of the batches that go into one merged batch.
 	MaxBytes  = 4 << 20
 	minMerged = 256 << 10
 	// MaxDecoded bounds the records of a merged batch before compression.
 	MaxDecoded = 8 << 20
-	// distantFrom is the round trip from which on a target is distant, and its window limits a lane more than any codec does.
+	// distantFrom is the round trip from which a target is distant: the batches in flight then limit a lane more than any codec.
 	distantFrom = 5 * time.Millisecond
 	// replicationTime is about how long a leader waits for its followers. It starts on a connection's next request only after
 	// that, so a lane sends one batch in this time, however many it has in flight.
@@ -22,7 +22,7 @@ const (
 
 // breakEven says where merging pays for one codec when the target is near. Sizes are after compression.
 type breakEven struct {
-	small            int64 // a smaller batch costs both ends more to send alone than to merge
+	small            int64 // a smaller batch costs Lockstep and the broker more to send alone than to merge
 	smallOneInFlight int64 // the same while a lane may have only one batch in flight
 	coreRate         int64 // the bytes per second that a core merges, if half of it is left for other work
 }
@@ -35,7 +35,7 @@ var breakEvens = [...]breakEven{
 	batch.CodecZstd:   {4 << 10, 8 << 10, 10 << 20},
 }
 
-// Inputs are all that decides which batches of a lane with a backlog are merged.
+// Inputs are the values that decide which batches of a lane with a backlog are merged.
 type Inputs struct {
 	Window      int           // batches that the lane may have in flight
 	RoundTrip   time.Duration // to the target
@@ -45,13 +45,13 @@ type Inputs struct {
 	Largest     int64 // the size that a merged batch may have
 	LargestZstd int64 // the same for zstd, before compression
 	Throttled   bool  // by the target's quota, against which larger batches do not help
-	// Losing says that the lane's lag grew, without a quota, while it copied losingRate bytes per second. It then waits for
-	// replicas or a slow broker, or is as fast as it can be.
+	// Losing says that the lane is falling behind: its lag grew, without a quota, while it copied LosingRate bytes per second. The
+	// lane then waits for replicas or a slow broker, or is as fast as it can be.
 	Losing     bool
 	LosingRate int64
 }
 
-// Rule says which batches a lane joins now.
+// Rule says which batches a lane merges now.
 type Rule struct {
 	small [len(breakEvens)]int64 // by codec: batches below this size are merged
 	Total int64                  // up to this size together
@@ -73,7 +73,7 @@ func (in Inputs) Rule() (r Rule) {
 		}
 		r.small[codec] = min(max(small, in.wantedSize(even)), r.Total/2)
 	}
-	const zstdRatio = 4 // of usual data: two larger batches would be decoded only to find that they do not fit
+	const zstdRatio = 4 // a typical compression ratio; two larger batches would be decoded only to find that they do not fit
 	r.small[batch.CodecZstd] = min(r.small[batch.CodecZstd], in.LargestZstd/2/zstdRatio)
 	return r
 }
@@ -88,8 +88,8 @@ func WithoutBacklog(largest int64) Rule {
 	return r
 }
 
-// wantedSize returns the size of batches that the way to the target needs. For a near target, batches that already pass faster than
-// the cores could merge them are large enough.
+// wantedSize returns the batch size that the latency to the target calls for. For a near target, batches are large enough if
+// they already pass through faster than the cores could merge them.
 func (in Inputs) wantedSize(even breakEven) int64 {
 	distant, mergeRate := in.RoundTrip >= distantFrom, int64(in.Cores)*even.coreRate
 	switch {
@@ -103,7 +103,7 @@ func (in Inputs) wantedSize(even breakEven) int64 {
 	return in.sizeFor(min(mergeRate, 2*even.coreRate, flow.LineRate)) // more cores are used only when the lag grows
 }
 
-// sizeFor returns the size of batches with which the busy lanes together reach so many bytes per second.
+// sizeFor returns the batch size with which the busy lanes together reach rate bytes per second.
 func (in Inputs) sizeFor(rate int64) int64 {
 	perBatch := in.RoundTrip / time.Duration(in.Window)
 	if in.Replicated {

@@ -32,7 +32,7 @@ type Cluster interface {
 	DeleteRecords(ctx context.Context, before map[kafka.Part]int64) map[kafka.Part]kafka.Offset
 }
 
-// Describe completes snapshots with what both clusters show now. It changes nothing there.
+// Describe adds both clusters' current metadata and log bounds to the snapshots. It changes nothing on the clusters.
 func Describe(ctx context.Context, src, dst Cluster, kind model.OrderKind, ps []Snapshot) error {
 	topics, mirrors := make(map[string]bool), make(map[string]bool)
 	for _, p := range ps {
@@ -86,7 +86,7 @@ func listLogs(ctx context.Context, source, target Cluster, kind model.OrderKind,
 			p.Dst = dstBounds[p.dstPart()]
 		}
 		if (kind == model.OrderRebuild || kind == model.OrderRefresh) && p.Dst.Err == nil && p.Dst.End > p.Dst.Start {
-			probe[p.dstPart()] = p.Dst.Start // deletes nothing
+			probe[p.dstPart()] = p.Dst.Start // deleting up to the log start offset removes nothing, but fails if deletion is not allowed
 		}
 	}
 	if len(probe) == 0 {

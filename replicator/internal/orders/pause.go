@@ -15,7 +15,7 @@ type Pauses []model.Pause
 // Link returns the pause of the whole link.
 func (ps Pauses) Link() (model.Pause, bool) { return ps.Find("") }
 
-// Of returns the pause that holds a topic's lanes.
+// Of returns the pause that applies to a topic's lanes: the topic's failover, else the link's pause, else the topic's own.
 func (ps Pauses) Of(topic string) (model.Pause, bool) {
 	if p, ok := ps.Link(); ok && !ps.Final(topic) {
 		return p, true
@@ -33,7 +33,7 @@ func (ps Pauses) Find(topic string) (model.Pause, bool) {
 	return ps[i], true
 }
 
-// Final reports whether a failover has ended a topic: it is not copied any more, whatever other pause it has.
+// Final reports whether a topic has failed over. Such a topic is no longer copied, whatever other pause it has.
 func (ps Pauses) Final(topic string) bool {
 	return slices.ContainsFunc(ps, func(p model.Pause) bool { return p.Final && p.Topic == topic })
 }
@@ -62,7 +62,7 @@ func PauseText(p model.Pause) string {
 	return text
 }
 
-// PlanPause says what pausing or resuming the link, or one topic of it, would do. held is the pause in force, if one is.
+// PlanPause describes the effect of pausing or resuming the link, or one of its topics. held is the active pause, or nil.
 func PlanPause(o model.Order, subject string, held *model.Pause, lanes int) model.OrderStep {
 	s := model.OrderStep{Subject: subject, State: "not paused", CanUndo: true}
 	if held != nil {

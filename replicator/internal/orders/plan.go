@@ -1,4 +1,6 @@
-// Package orders plans operators' commands. A plan is a pure function of a [Snapshot], so a dry run shows what the real run does.
+// Package orders plans operators' commands (orders), such as retry, skip and rebuild: it describes a command's effect on a
+// lane, or why it is rejected. A plan is a pure function of a [Snapshot], so a dry run matches the real run. The package has
+// no state and executes no command. Start with [Plan] in plan.go.
 package orders
 
 import (
@@ -20,23 +22,23 @@ type Snapshot struct {
 	State    model.State
 	Reason   model.Reason
 	Cursor   model.Cursor
-	Now      model.Identity       // its topics, as they were offered last
-	Born     bool                 // see Assignment
-	Stored   offsetsync.LaneState // if found
+	Now      model.Identity       // the source and target topics in the lane's latest assignment
+	Born     bool                 // the topic is newer than the link, so `start` does not apply
+	Stored   offsetsync.LaneState // valid only if Found
 	Found    bool
 	Differs  bool   // a verification found a mismatch
-	Held     string // the pause that holds its topic, in words
-	Ended    string // the remedy, if that pause cannot be resumed
+	Held     string // describes the pause that applies to the lane; "" if none does
+	Ended    string // the remedy, if that pause is a failover's and cannot be resumed
 	Src, Dst logread.Bounds
-	// dstID is the id of the target topic as it is now; zero when there is none.
+	// dstID is the target topic's current id; zero if it has none.
 	dstID     model.TopicID
 	dstGone   bool  // there is no such topic on the target
 	dstParts  int   // partitions of the target topic
 	deleteErr error // why the target's records cannot be deleted
-	From      int64 // adopt: where it would begin
+	From      int64 // for adopt: the source offset at which copying would start
 }
 
-// Plan says what an order would do to one lane.
+// Plan describes the effect of a command on one lane, or sets Refused to the reason for rejecting it.
 func Plan(o model.Order, p Snapshot) model.OrderStep {
 	s := model.OrderStep{Subject: p.Lane.String(), State: string(p.State)}
 	if p.Reason != model.ReasonNone {
@@ -68,7 +70,7 @@ func Plan(o model.Order, p Snapshot) model.OrderStep {
 	return s
 }
 
-// noCommandHelps says why no order about a lane helps that stopped for a reason.
+// noCommandHelps returns the rejection for a lane whose stop no lane command can fix, and "" for any other lane.
 func noCommandHelps(p Snapshot) string {
 	switch p.Reason {
 	case model.ReasonSourceDeleted:
@@ -161,8 +163,8 @@ func describeSkip(s *model.OrderStep, to int64, cursor model.Cursor, rewinds, ds
 	}
 }
 
-// confirmedCursor is how far the lane's copy certainly reaches: as it is stored or, while this process has the lane open, as it
-// knows.
+// confirmedCursor returns how far the lane has certainly copied. That is the in-memory cursor, unless it lags the stored one
+// or is in doubt. If the target lost the end of its log, it is the stored cursor moved back to the target's end offset.
 func (p Snapshot) confirmedCursor() model.Cursor {
 	stored := p.Stored.Cursor
 	if p.Dst.Err == nil {
@@ -172,12 +174,12 @@ func (p Snapshot) confirmedCursor() model.Cursor {
 		return stored
 	}
 	if p.Reason == model.ReasonDiverged || p.Reason == model.ReasonPlanLost {
-		return stored // what only this process believes is what is in doubt
+		return stored // these reasons put the in-memory cursor in doubt
 	}
 	return p.Cursor
 }
 
-// isTopicConflict reports whether a lane stopped because a topic is not the one it copied from or to, or is not its own.
+// isTopicConflict reports whether a lane stopped because one of its topics was replaced, or its target topic is not the link's.
 func isTopicConflict(r model.Reason) bool {
 	switch r {
 	case model.ReasonRecreated, model.ReasonTargetLost, model.ReasonNotEmpty, model.ReasonOtherLink, model.ReasonCycle:
@@ -186,7 +188,7 @@ func isTopicConflict(r model.Reason) bool {
 	return false
 }
 
-// RebuildHelps reports whether rebuilding is the remedy of a reason: lanes that stopped for it are meant by "all".
+// RebuildHelps reports whether a rebuild is the remedy for a stop reason. Rebuilding "all" selects the lanes with such a reason.
 func RebuildHelps(r model.Reason) bool {
 	switch r {
 	case model.ReasonTargetLost, model.ReasonPlanLost, model.ReasonDiverged, model.ReasonSourceTruncated:
@@ -195,7 +197,8 @@ func RebuildHelps(r model.Reason) bool {
 	return false
 }
 
-// mirrorDamaged reports whether the mirror of a lane that copies differs from the source, or has deleted records that the source still has.
+// mirrorDamaged reports whether the mirror of a running lane differs from the source, or has deleted records that the source
+// still has.
 func (p Snapshot) mirrorDamaged() bool {
 	return p.Found && (p.State == model.StateCopying || p.State == model.StateFinished) && p.Src.Err == nil && p.Dst.Err == nil &&
 		(p.Differs || p.Dst.Start > 0 && recovery.FirstHeld(p.Stored, p.currentIdentity(), p.Dst.Start) > p.Src.Start)
@@ -234,10 +237,9 @@ func (p Snapshot) NeedsNewTarget() bool {
 	return p.Reason == model.ReasonTargetLost && (p.dstPartMissing() || p.Now.Dst.Differs(p.dstID))
 }
 
-// dstPartMissing reports whether the target partition does not exist.
 func (p Snapshot) dstPartMissing() bool { return p.dstGone || int(p.Lane.Partition) >= p.dstParts }
 
-// currentIdentity is the lane's identity with the id that its target topic has now.
+// currentIdentity returns the lane's identity with the target topic's current id.
 func (p Snapshot) currentIdentity() model.Identity {
 	id := p.Now
 	id.Dst = p.dstID
@@ -286,7 +288,7 @@ func planAdopt(s *model.OrderStep, o model.Order, p Snapshot) {
 		s.Refused = unknownBounds("source", p.Src.Err)
 	case p.Dst.Err != nil:
 		s.Refused = unknownBounds("target", p.Dst.Err)
-	case o.Match: // the match says what it does
+	case o.Match: // the caller describes the effect, after matching the records
 	default:
 		s.Does = fmt.Sprintf("copies from source offset %d, after target offset %d; the target's existing records stay", p.From, p.Dst.End)
 		s.Leaves = max(0, p.From-p.Src.Start)
@@ -319,7 +321,7 @@ func planRefresh(s *model.OrderStep, o model.Order, p Snapshot) {
 	}
 }
 
-// Twice says why a lane cannot resume at a source offset.
+// Twice returns the rejection for resuming at source offset to, which is below the cursor at and would duplicate records.
 func Twice(to int64, at model.Cursor) string {
 	return fmt.Sprintf("resuming at source offset %d would copy records twice: the target holds everything below source offset %d, up to target offset %d",
 		to, at.Src, at.Dst)

@@ -34,13 +34,13 @@ func stopAt(r model.Reason) Snapshot {
 	}
 }
 
-// with changes a picture.
+// with returns a modified snapshot.
 func (p Snapshot) with(change func(*Snapshot)) Snapshot {
 	change(&p)
 	return p
 }
 
-// planCase is what an order is expected to plan for a picture.
+// planCase is the expected plan for a command and a snapshot.
 type planCase struct {
 	p       Snapshot
 	o       model.Order

@@ -1,8 +1,9 @@
-// Package recovery compares a lane's copy with the source, and finds where the lane resumes. It only reads, and knows no lanes.
+// Package recovery compares a lane's copy with the source, and finds where the lane resumes. It only reads, has no state, and
+// knows no running lanes. Start with [Check.OnSource] in check.go.
 //
-// A source log is truncated when an unclean election makes a replica leader that lacks records which had been read. The lane then
-// resumes in a new term: its map is cut where the logs diverge, the later copies stay on the target and are listed as a gap, and the
-// source's new records follow after the marker.
+// A source log is truncated when an unclean election chooses a leader that lacks records which were already copied. The lane
+// then resumes in a new term. Its offset map is cut at the fork, the offset at which the logs diverge. The later copies stay
+// on the target and are listed as a gap, and the source's new records are appended after the seal.
 package recovery
 
 import (
@@ -25,12 +26,12 @@ var (
 	ErrForked = errors.New("source and target hold different records below the point where the source was truncated")
 )
 
-// RewoundError says that the whole source is an older copy of itself.
+// RewoundError says that the source went back to an earlier state, as after a restore from a backup.
 type RewoundError struct{ Fork logread.Fork }
 
 func (*RewoundError) Error() string { return "the source was replaced" }
 
-// Check compares what an ended term wrote with what the source holds now.
+// Check compares the records that a lane copied in an ended term with the source's current log.
 type Check struct {
 	Comparer
 	State    offsetsync.LaneState
@@ -51,8 +52,8 @@ type Truncation struct {
 	Fork    logread.Fork
 }
 
-// Matched compares the tail's last record with the source's, and reports whether both logs still had it. That checks plan, headers
-// and landing against the records themselves.
+// Matched compares the last copied record with the source's, which verifies the plan, headers and landing against real data.
+// It returns ErrMismatch if they differ. compared is false if there were no two records to compare.
 func (c Check) Matched(ctx context.Context) (compared bool, err error) {
 	if c.Tail.Cursor.Count <= c.State.Opening.Origin.Count {
 		return false, nil
@@ -66,15 +67,16 @@ func (c Check) Matched(ctx context.Context) (compared bool, err error) {
 	return compared, err
 }
 
-// Onward is where a lane resumes in a new term.
+// Onward is the point at which a lane resumes in a new term.
 type Onward struct {
-	Closed model.Cursor // how the old term ended
-	From   model.Cursor // only Src and SrcEpoch count
+	Closed model.Cursor // the old term's final cursor
+	From   model.Cursor // the new term's start; only Src and SrcEpoch are meaningful
 	Epochs []model.EpochStart
 	Cut    *Truncation // nil unless the source lost records that were copied
 }
 
-// OnSource returns where the lane resumes: after its last record, or where the source's log was truncated.
+// OnSource checks the source for a truncation, and returns where the lane resumes: after its last record, or at the fork.
+// Leader epochs decide as far as they are known; beyond that, the records are compared.
 func (c Check) OnSource(ctx context.Context, known Known) (Onward, error) {
 	stored := known.Cursor.Src
 	if epochs := c.State.SentEpochs(c.Tail.Cursor.Src); c.Tail.Cursor.Count > known.Cursor.Count && len(epochs) > 0 {
@@ -115,7 +117,8 @@ func (c Check) OnSource(ctx context.Context, known Known) (Onward, error) {
 // OffsetForLeaderEpoch. A lane whose source lost more stops as source_truncated.
 const comparedWithoutEpochs = 1000
 
-// withEpochsTrimmed completes a position below which both sides are the same: its epoch is that of the history.
+// withEpochsTrimmed drops the leader epochs that start at or after on.From. If common is below the old term's cursor, on.From
+// gets the newest remaining epoch.
 func (on Onward) withEpochsTrimmed(common int64) Onward {
 	on.Epochs = model.EpochsBelow(on.Epochs, on.From.Src)
 	if common < on.Closed.Src {
@@ -124,9 +127,9 @@ func (on Onward) withEpochsTrimmed(common int64) Onward {
 	return on
 }
 
-// resumeByRecords checks the records from source offset from on, whose leader epochs are not known: the source has none, or an earlier
-// release copied them after its last stored cursor. What both logs hold is compared; as far as they are the same, the source's
-// epochs are those of the copy.
+// resumeByRecords finds the resume point by comparing the records from source offset from on. Their leader epochs are unknown:
+// the source has none, or an earlier release copied them after its last stored cursor. As far as both logs match, the copy
+// gets the source's epochs.
 func (c Check) resumeByRecords(ctx context.Context, f logread.Fork, resume Onward, from int64) (Onward, error) {
 	log, err := logread.EpochsAfter(ctx, c.Src, c.From, logread.NewestEpoch(resume.Epochs))
 	if err != nil {
@@ -155,10 +158,10 @@ func (c Check) resumeByRecords(ctx context.Context, f logread.Fork, resume Onwar
 	return resume, nil
 }
 
-// commonOffset returns the source offset below which what was copied in [from, to) and what the source holds are the same.
-// Without an election since the newest known epoch there is no other branch. After one, what compaction or retention took
-// from one side after the last batch that both have may have been other records. Unless the epochs rule that out, it is copied
-// again rather than missed.
+// commonOffset returns the source offset below which the records copied from [from, to) match the source's current log.
+// Without an election since the newest known epoch, the logs cannot have diverged. After one, they may have differed beyond
+// the last batch that both have, where compaction or retention has removed records from one log. Unless the epochs rule that
+// out, those offsets are copied again rather than missed.
 func (c Check) commonOffset(ctx context.Context, log logread.Epochs, from, to int64) (int64, error) {
 	if log.End >= to {
 		compared, err := c.Matched(ctx)
@@ -174,12 +177,12 @@ func (c Check) commonOffset(ctx context.Context, log logread.Epochs, from, to in
 	switch {
 	case err != nil:
 		return end, err
-	case log.Leader < 0: // it knows no epochs
+	case log.Leader < 0: // the source has no leader epochs
 		return firstMismatch, nil
 	case matchEnd >= c.Tail.Cursor.Src:
 		return end, nil
 	}
-	provenEnd := int64(0) // an offset after a record that was found on both sides
+	provenEnd := int64(0) // an offset after a record that was found in both logs; 0 if none was
 	if matchEnd > from {
 		provenEnd = matchEnd
 	}
@@ -192,7 +195,8 @@ func (c Check) commonOffset(ctx context.Context, log logread.Epochs, from, to in
 	return to, nil
 }
 
-// resumeAtFork resumes at the common offset of a truncated source. The last common record is compared first, in case the epochs are wrong.
+// resumeAtFork returns the resume point on a truncated source, with a gap for the copied records that the source lost. It
+// first compares the last common record, in case the epochs are wrong.
 func (c Check) resumeAtFork(ctx context.Context, f logread.Fork, resume Onward) (Onward, error) {
 	if f.Common < c.Tail.Cursor.Src && f.Rewound() && !c.Accepted {
 		return resume, &RewoundError{f}
@@ -213,8 +217,8 @@ func (c Check) resumeAtFork(ctx context.Context, f logread.Fork, resume Onward) 
 				ErrForked, last.Src, last.Dst, f.Common, c.Tail.Cursor.Src)
 		}
 	}
-	// Epochs are known of records alone: offsets after the last common one, of which nothing was copied, may be of either
-	// branch. Compaction may have emptied one replica there and not the other; they are fetched again.
+	// Leader epochs are known only for copied records. The offsets between the last common record and the fork may belong to
+	// either branch, since compaction may have emptied them on only one replica. So they are fetched again.
 	f.Common = min(f.Common, refetchFrom)
 	if n := recordsFrom(extended.Map, f.Common); n > 0 { // else only offsets without records are gone
 		resume.Cut = &Truncation{Records: n, Fork: f, Gap: model.Gap{From: f.Common, To: c.Tail.Cursor.Src, Reason: string(model.ReasonSourceTruncated),
@@ -232,10 +236,10 @@ func recordsFrom(m *offsetsync.Map, off int64) (n int64) {
 	return n
 }
 
-// compareRange compares what was copied in [from, to) with what the source holds there now, record by record. It returns the
-// source offset after the last record that is the same on both sides, from if there is none, and that of the first one
-// after it that is not, to if there is none. A record that one side does not have any more is not compared, but it counts as the
-// same if another one of its batch is: Kafka truncates whole batches.
+// compareRange compares the copies of source offsets [from, to) with the source's current records. matchEnd is the offset
+// after the last matching record before any mismatch; from if there is none. firstMismatch is the offset of the first record
+// that differs; to if there is none. A record that one log no longer has is not compared, but counts as matching if another
+// record of its batch does, because Kafka truncates whole batches.
 func (c Check) compareRange(ctx context.Context, from, to int64) (matchEnd, firstMismatch int64, err error) {
 	matchEnd, firstMismatch = from, to
 	extended, err := c.State.Extend(c.Tail)

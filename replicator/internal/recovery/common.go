@@ -8,10 +8,10 @@ import (
 	"lockstep/replicator/internal/logread"
 )
 
-// Common returns the source offset up to which a source log with the given bounds still has what was copied of it.
+// Common returns the source offset up to which a source log with the bounds start and end still has the records that were copied.
 //
-// The records themselves decide: from the newest one that was copied back to one that is the same on both sides. Where one side
-// has it no more, by compaction, or where rules changed the copies, the source's leader epochs do.
+// It compares the newest copied record and, if that does not match, finds the last match by binary search. The source's leader
+// epochs decide instead where compaction has removed the newest record from either log, or the copies' rules are unknown.
 func (c Comparer) Common(ctx context.Context, st offsetsync.LaneState, start, end int64) (int64, error) {
 	next := st.Cursor.Src
 	last, ok := st.Map.Newest(next - 1)
@@ -21,7 +21,7 @@ func (c Comparer) Common(ctx context.Context, st offsetsync.LaneState, start, en
 	byEpochs := func() (int64, error) {
 		history := logread.History(st.Cursor, st.Epochs)
 		if len(history) == 0 {
-			return min(next, end), nil // nothing else is known
+			return min(next, end), nil // no epoch shows a truncation
 		}
 		f, err := logread.FindFork(ctx, c.Src, c.From, history, next)
 		if kafka.Unsupported(err) {
@@ -43,8 +43,8 @@ func (c Comparer) Common(ctx context.Context, st offsetsync.LaneState, start, en
 		return 0, dstStart.Err
 	}
 	retained := st.Map.Clone()
-	retained.DropBefore(dstStart.Offset) // what the target has no more cannot be compared, and is no difference
-	lo, _ := retained.Start()            // below it all is the same, from hi on nothing is
+	retained.DropBefore(dstStart.Offset) // records deleted from the target cannot be compared, and are no mismatch
+	lo, _ := retained.Start()            // the logs match below lo, and not from hi on
 	hi := min(last.Src, end)
 	lo = min(max(lo, start), hi)
 	if c.Rules.knownFrom > lo {

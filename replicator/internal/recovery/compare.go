@@ -14,13 +14,14 @@ import (
 	"lockstep/replicator/internal/logread"
 )
 
-// Rules say how the copies of a lane follow from the source's records. The zero value is for unchanged copies.
+// Rules are the filters and masks that turned a lane's source records into its copies. The zero value is for unchanged copies.
 type Rules struct {
 	topic     *rules.Topic
-	knownFrom int64 // copies of lower source offsets were made under rules that are not known, and cannot be compared
+	knownFrom int64 // copies of lower source offsets were made under unknown rules, and cannot be compared
 }
 
-// RulesOf returns how the copies in a map were made, as far as the present rules of their link tell.
+// RulesOf returns the rules under which the copies in an offset map were made. They are known only if the link's current rules
+// match the map's fingerprint.
 func RulesOf(set *rules.Set, topic string, m *offsetsync.Map) Rules {
 	if m == nil {
 		return Rules{}
@@ -36,9 +37,9 @@ func RulesOf(set *rules.Set, topic string, m *offsetsync.Map) Rules {
 // ErrRegistry says that a comparison needs a schema which cannot be fetched now.
 var ErrRegistry = errors.New("apply the rules to a source record")
 
-// Digest returns the digest that the copy of a source record has; that of a record which is not copied equals no other. ok is
-// false if it is not known. That includes a record that is unreadable now: the registry may have lost its schema. It also
-// includes one that an earlier release, which may have copied it, masked differently.
+// Digest returns the digest that the copy of a source record should have. A record that is filtered out gets the zero digest,
+// which matches no copy. ok is false if the digest is unknown. That includes a record that is unreadable now, since the
+// registry may have lost its schema, and one that an earlier release may have copied with a different mask.
 func (c Rules) Digest(ctx context.Context, r batch.Record) (_ logscan.Digest, ok bool, err error) {
 	switch {
 	case r.Offset < c.knownFrom:
@@ -60,7 +61,6 @@ func (c Rules) Digest(ctx context.Context, r batch.Record) (_ logscan.Digest, ok
 	return logscan.Digest{}, true, nil
 }
 
-// ignoreErrMarker returns an error, unless it says that an offset holds a marker.
 func ignoreErrMarker(err error) error {
 	if errors.Is(err, logread.ErrMarker) {
 		return nil
@@ -70,11 +70,11 @@ func ignoreErrMarker(err error) error {
 
 // digestOf returns the digest of a record's key, value and headers.
 func digestOf(r batch.Record) logscan.Digest {
-	r.Timestamp = -1 // it is not compared, and no record has the zero digest
+	r.Timestamp = -1 // timestamps are not compared; -1 also ensures that no record has the zero digest
 	return logscan.DigestOf(r)
 }
 
-// Comparer compares single records of two clusters.
+// Comparer compares the records of source partition From with their copies in target partition To.
 type Comparer struct {
 	Src, Dst logread.Cluster
 	Codecs   *batch.Codecs
@@ -82,7 +82,8 @@ type Comparer struct {
 	Rules    Rules
 }
 
-// Same reports whether a target offset holds the copy of a source offset's record, and whether there were two to compare.
+// Same reports whether dstOff holds the copy of the record at srcOff. compared is false if either record is gone, or the
+// expected copy is unknown. A marker at srcOff counts as a mismatch.
 func (c Comparer) Same(ctx context.Context, srcOff, dstOff int64) (same, compared bool, err error) {
 	src, ok, err := logread.RecordAt(ctx, c.Src, c.Codecs, c.From, srcOff)
 	if !ok || err != nil {
@@ -94,13 +95,13 @@ func (c Comparer) Same(ctx context.Context, srcOff, dstOff int64) (same, compare
 	}
 	dst, ok, err := logread.RecordAt(ctx, c.Dst, c.Codecs, c.To, dstOff)
 	if !ok || err != nil {
-		return false, false, ignoreErrMarker(err) // the record was trimmed away, and its term ended
+		return false, false, ignoreErrMarker(err) // a marker here means that the record was deleted, and its term sealed
 	}
 	return digestOf(dst) == want, true, nil
 }
 
-// targetDigests reads the target's records in [from, to), by offset. A log that begins inside a batch still shows the whole of
-// it; the offsets of the records below its start may have been guessed, so nothing is compared with them.
+// targetDigests returns the digests of the target's records in [from, to), by offset. If the log starts inside a batch, a
+// fetch still returns the whole batch. The offsets of records below the log start may have been guessed, so those are skipped.
 func (c Comparer) targetDigests(ctx context.Context, from, to int64) (map[int64]logscan.Digest, error) {
 	out := make(map[int64]logscan.Digest)
 	for h, b := range logread.Batches(ctx, c.Dst, c.To, from, to) {
