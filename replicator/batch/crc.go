@@ -39,7 +39,8 @@ func VerifyCRC(h Header, b []byte) error {
 // a checksum that was wrong before is wrong afterwards.
 func patchCRC(crc uint32, delta []byte, tail int) uint32 {
 	// Bytewise: crc32.Update would make delta escape to the heap.
-	table, l := castagnoli(), uint32(0)
+	table := castagnoli()
+	l := uint32(0)
 	for _, d := range delta {
 		l = table[byte(l)^d] ^ l>>8
 	}

@@ -76,8 +76,9 @@ func decompressLZ4(buf, frame []byte, limit int) ([]byte, bool) {
 		return buf, false
 	}
 	flags, sizeCode := start[4], start[5]>>4
-	if flags&(lz4VersionMask|lz4Independent|lz4BlockChecksum|lz4ContentSize|lz4DictID) != lz4Version1|lz4Independent ||
-		start[5]&0x8f != 0 || sizeCode < 4 {
+	supported := flags&(lz4VersionMask|lz4Independent|lz4BlockChecksum|lz4ContentSize|lz4DictID) == lz4Version1|lz4Independent
+	reservedBits := start[5] & 0x8f
+	if !supported || reservedBits != 0 || sizeCode < 4 {
 		return buf, false
 	}
 	maxBlock := 1 << (8 + 2*sizeCode)

@@ -41,7 +41,8 @@ func (c *Codecs) Merge(batches [][]byte, limits Limits) (merged []byte, n int) {
 		}
 		// Too large: retry with fewer batches. Their records are a prefix of m.raw, so only the compression is repeated.
 		fits := int(int64(end.size) * int64(limits.MaxBytes) / int64(size) * 9 / 10)
-		for n--; n > 2 && m.ends[n-1].size > fits; {
+		n--
+		for n > 2 && m.ends[n-1].size > fits {
 			n--
 		}
 	}
@@ -104,7 +105,8 @@ func (m *merger) add(b []byte) error {
 		}
 		m.raw = binary.AppendVarint(m.raw, int64(size))
 		m.raw = appendRecord(m.raw, &r, timeDelta, offsetDelta)
-		end.count, end.maxTime = end.count+1, max(end.maxTime, r.Timestamp)
+		end.count++
+		end.maxTime = max(end.maxTime, r.Timestamp)
 		return nil
 	})
 	if err != nil {
@@ -114,7 +116,8 @@ func (m *merger) add(b []byte) error {
 	if end.size > limit {
 		return errMergeFull // larger deltas take more bytes
 	}
-	end.codec, end.anyCompressed = h.Codec(), end.anyCompressed || h.Codec() != CodecNone
+	end.codec = h.Codec()
+	end.anyCompressed = end.anyCompressed || h.Codec() != CodecNone
 	m.ends = append(m.ends, end)
 	return nil
 }

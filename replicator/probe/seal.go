@@ -138,7 +138,10 @@ func (p *prober) countRecords(ctx context.Context, level kgo.IsolationLevel) (n 
 		if err := firstErr(fetches); err != nil {
 			return n, err
 		}
-		fetches.EachRecord(func(r *kgo.Record) { n, last = n+1, r.Offset })
+		fetches.EachRecord(func(r *kgo.Record) {
+			n++
+			last = r.Offset
+		})
 	}
 	return n, nil
 }

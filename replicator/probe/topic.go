@@ -85,7 +85,8 @@ func (p *prober) findLeader(ctx context.Context) error {
 	if !ok || part.Leader < 0 {
 		return fmt.Errorf("find the leader of %s: %w", p.report.Topic, kerr.LeaderNotAvailable)
 	}
-	p.leader, p.replication = part.Leader, int16(len(part.Replicas))
+	p.leader = part.Leader
+	p.replication = int16(len(part.Replicas))
 	p.endOffset, err = p.logEnd(ctx)
 	return err
 }

@@ -39,11 +39,14 @@ func (p *prober) stamped(t model.Term, seq int32, n int) []byte {
 // produce sends one batch and returns its offset.
 func (p *prober) produce(ctx context.Context, b []byte) (int64, error) {
 	rp := kmsg.NewProduceRequestTopicPartition()
-	rp.Partition, rp.Records = 0, b
+	rp.Partition = 0
+	rp.Records = b
 	rt := kmsg.NewProduceRequestTopic()
-	rt.Topic, rt.Partitions = p.part.Topic, append(rt.Partitions, rp)
+	rt.Topic = p.part.Topic
+	rt.Partitions = append(rt.Partitions, rp)
 	req := kmsg.NewPtrProduceRequest()
-	req.Acks, req.TimeoutMillis = -1, int32(adminTimeout.Milliseconds())
+	req.Acks = -1
+	req.TimeoutMillis = int32(adminTimeout.Milliseconds())
 	req.Topics = append(req.Topics, rt)
 	resp, err := kafka.BrokerOf(ctx, p.dst.Produce(), p.leader).Request(ctx, kafka.Pinned{Request: req, Max: kafka.ProduceByID - 1})
 	if err != nil {
@@ -77,7 +80,8 @@ func (p *prober) appendBatch(ctx context.Context, b []byte, n int) error {
 
 // noteWritten records that n records were appended at offset at.
 func (p *prober) noteWritten(at int64, n int) {
-	p.endOffset, p.records = at+int64(n), p.records+n
+	p.endOffset = at + int64(n)
+	p.records += n
 	p.lastRecordOffset = p.endOffset - 1
 }
 

@@ -110,7 +110,8 @@ func resetDenied(jobs []*job) []*job {
 func failBothWays(jobs []*job) {
 	for _, j := range jobs {
 		if j.directDenied != nil && txnIDUnusable(j.err) {
-			j.way, j.err = WayNone, fmt.Errorf("%w; or, to seal directly: %w", j.err, j.directDenied)
+			j.way = WayNone
+			j.err = fmt.Errorf("%w; or, to seal directly: %w", j.err, j.directDenied)
 		}
 	}
 }

@@ -34,7 +34,8 @@ func (s *Sealer) sealWithoutMarkers(ctx context.Context, t model.Term, own, old 
 			return
 		}
 		for _, j := range tried {
-			j.way, j.err = WayNone, nil
+			j.way = WayNone
+			j.err = nil
 		}
 	}
 	s.setWay(WayNone)
@@ -51,7 +52,8 @@ func (s *Sealer) awaitQuiet(ctx context.Context, jobs []*job) {
 		}
 		before := make(map[*job]int64, len(moving))
 		for _, j := range moving {
-			before[j], j.producerState = j.readOffset, nil
+			before[j] = j.readOffset
+			j.producerState = nil
 		}
 		s.prepare(ctx, moving)
 		moving = slices.DeleteFunc(withoutError(moving), func(j *job) bool { return j.readOffset == before[j] })

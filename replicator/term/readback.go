@@ -123,7 +123,8 @@ func fetchRequest(jobs []*job) *kmsg.FetchRequest {
 		from[j.part()] = j.readOffset
 	}
 	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID, req.SessionEpoch = -1, -1
+	req.ReplicaID = -1
+	req.SessionEpoch = -1
 	req.MinBytes, req.MaxBytes = 1, responseBytes
 	for topic, indexes := range byTopic(partitions(jobs)) {
 		t := kmsg.NewFetchRequestTopic()

@@ -129,7 +129,8 @@ func failRejected(txnID string, jobs []*job, errs map[partition]error) ([]*job, 
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
 			err = ErrUnknownPartition
 		}
-		j.err, rejected = err, rejected+1
+		j.err = err
+		rejected++
 	}
 	if rejected == 0 && slices.ContainsFunc(rest, func(j *job) bool { return errs[j.part()] != nil }) {
 		return nil, fmt.Errorf("add partitions to the seal's transaction: %w", kerr.OperationNotAttempted)

@@ -46,11 +46,15 @@ func (u *Usage) SlowRate(now time.Time) (int64, bool) {
 // Limited records that the connection limits its lanes to rate, and whether it is slow. It reports whether the caller may move
 // lanes away now, which it allows once per spreadEvery.
 func (u *Usage) Limited(rate int64, slow bool, now time.Time) bool {
-	if u.Rate.Store(rate); slow {
+	u.Rate.Store(rate)
+	if slow {
 		u.SlowAt.Set(now)
 	}
 	last := u.lastMove.Load()
-	return now.Sub(time.Unix(0, last)) >= spreadEvery && u.lastMove.CompareAndSwap(last, now.UnixNano())
+	if now.Sub(time.Unix(0, last)) < spreadEvery {
+		return false
+	}
+	return u.lastMove.CompareAndSwap(last, now.UnixNano())
 }
 
 // Spent reports whether an extra connection should be closed: it failed, or was nearly idle in the period that has just ended.
@@ -72,7 +76,11 @@ func (u *Usage) Spent(p *Path, now time.Time, stress bool) bool {
 		return false
 	}
 	u.periodStart.Store(now.UnixNano())
-	return began != 0 && (u.Bytes.Swap(0) < idleBytes || stress)
+	if began == 0 {
+		return false
+	}
+	carried := u.Bytes.Swap(0)
+	return carried < idleBytes || stress
 }
 
 // Move assigns a lane to a connection. To is an index among the broker's extra connections.

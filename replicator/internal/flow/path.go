@@ -65,7 +65,8 @@ func (p *Path) Measure(ctx context.Context, c *kafka.Cluster, bufferConfig strin
 			last = d
 		}
 		p.SetRoundTrip(min(d, last)) // ignores a single slow measurement
-		if last = d; first {
+		last = d
+		if first {
 			size, known := c.SocketBuffer(ctx, bufferConfig)
 			p.Buffer.Store(&SocketBuffer{Config: bufferConfig, Bytes: size, Known: known})
 		}

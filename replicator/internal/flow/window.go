@@ -95,7 +95,8 @@ func (w *SendWindow) Done(f Flight, roundTrip time.Duration, now time.Time) (rat
 		close(w.freed)
 		w.freed = nil
 	}
-	took, allowed := max(now.Sub(f.sent), time.Microsecond), 2*roundTrip+QueueTime
+	took := max(now.Sub(f.sent), time.Microsecond)
+	allowed := 2*roundTrip + QueueTime
 	rate = int64(float64(f.inFlight) / took.Seconds())
 	fits := int64(float64(rate) * allowed.Seconds())
 	if w.limit == 0 {
@@ -131,7 +132,8 @@ func (w *FetchWindow) Size() int64 {
 // took longer than the round trip explains. Only a response that left a backlog can be slow: the broker may have held any
 // other to wait for records.
 func (w *FetchWindow) Done(size int64, took, roundTrip time.Duration, backlog bool) (rate int64, slow bool) {
-	took, allowed := max(took, time.Microsecond), 2*roundTrip+QueueTime/2
+	took = max(took, time.Microsecond)
+	allowed := 2*roundTrip + QueueTime/2
 	rate = int64(float64(size) / took.Seconds())
 	fits := int64(float64(rate) * 2 * allowed.Seconds())
 	switch {

@@ -66,7 +66,8 @@ func (s *forkSearch) handleUnknownEpoch(leader int32) (int64, bool) {
 	case s.triedCurrent || leader < 0 || leader >= s.requestEpoch:
 		return min(s.history[0].Src, s.copiedEnd), true
 	default:
-		s.requestEpoch, s.triedCurrent = leader, true
+		s.requestEpoch = leader
+		s.triedCurrent = true
 	}
 	return 0, false
 }
@@ -104,7 +105,8 @@ func FindFork(ctx context.Context, src Cluster, p kafka.Part, history []model.Ep
 		f.Leader, f.End = resp.Leader, resp.End
 		common, found := s.handleResponse(resp.Epoch, resp.End, resp.Leader)
 		if found {
-			f.Common, f.Split = common, common < top
+			f.Common = common
+			f.Split = common < top
 			break
 		}
 	}

@@ -28,7 +28,8 @@ func Tail(ctx context.Context, dst Cluster, p kafka.Part, st offsetsync.LaneStat
 		if err != nil {
 			return offsetsync.Tailed{}, err
 		}
-		st.Cursor, first = st.At(l.Count, l.Dst), []model.Landing{l}
+		st.Cursor = st.At(l.Count, l.Dst)
+		first = []model.Landing{l}
 	}
 	tail, err := offsetsync.Tail(withoutNoops(Batches(ctx, dst, p, st.Cursor.Dst, end), old.PID), old.PID, old.Epoch, st, nil)
 	if err != nil {

@@ -91,7 +91,8 @@ func WithoutBacklog(largest int64) Rule {
 // wantedSize returns the batch size that the latency to the target calls for. For a near target, batches are large enough if
 // they already pass through faster than the cores could merge them.
 func (in Inputs) wantedSize(even breakEven) int64 {
-	distant, mergeRate := in.RoundTrip >= distantFrom, int64(in.Cores)*even.coreRate
+	distant := in.RoundTrip >= distantFrom
+	mergeRate := int64(in.Cores) * even.coreRate
 	switch {
 	case in.Throttled:
 		return 0

@@ -36,7 +36,8 @@ type Cluster interface {
 func Describe(ctx context.Context, src, dst Cluster, kind model.OrderKind, ps []Snapshot) error {
 	topics, mirrors := make(map[string]bool), make(map[string]bool)
 	for _, p := range ps {
-		topics[p.Lane.Topic], mirrors[p.Now.DstTopic] = true, true
+		topics[p.Lane.Topic] = true
+		mirrors[p.Now.DstTopic] = true
 	}
 	srcMeta, err := src.Metadata(ctx, slices.Collect(maps.Keys(topics))...)
 	if err != nil {
@@ -75,7 +76,8 @@ func listLogs(ctx context.Context, source, target Cluster, kind model.OrderKind,
 			dst = append(dst, ps[i].dstPart())
 		}
 	}
-	srcBounds, dstBounds := logread.ListBounds(ctx, source, src), logread.ListBounds(ctx, target, dst)
+	srcBounds := logread.ListBounds(ctx, source, src)
+	dstBounds := logread.ListBounds(ctx, target, dst)
 	probe := make(map[kafka.Part]int64)
 	for i := range ps {
 		p := &ps[i]

@@ -90,7 +90,7 @@ func planRetry(s *model.OrderStep, p Snapshot) {
 		s.Refused = "the lane is not stopped"
 	case noCommandHelps(p) != "":
 		s.Refused = noCommandHelps(p)
-	case p.Reason == model.ReasonTargetLost && (p.dstGone || int(p.Lane.Partition) >= p.dstParts):
+	case p.Reason == model.ReasonTargetLost && p.dstPartMissing():
 		s.Refused = "the target partition does not exist: lockstep lanes rebuild " + p.Lane.String()
 	case p.Reason == model.ReasonGap && p.Src.Err != nil:
 		s.Refused = unknownBounds("source", p.Src.Err)
@@ -98,7 +98,8 @@ func planRetry(s *model.OrderStep, p Snapshot) {
 		s.Does = fmt.Sprintf("resumes at source offset %d; offsets %d to %d were deleted before they were read", p.Src.Start, srcNext, p.Src.Start-1)
 		s.Leaves = p.Src.Start - srcNext
 	default:
-		s.Does, s.CanUndo = "checks again whether the lane can resume at its current offset", true
+		s.Does = "checks again whether the lane can resume at its current offset"
+		s.CanUndo = true
 		if p.Found {
 			s.Does = fmt.Sprintf("checks again whether the lane can resume at source offset %d", srcNext)
 		}
@@ -170,7 +171,8 @@ func (p Snapshot) confirmedCursor() model.Cursor {
 	if p.Dst.Err == nil {
 		stored = recovery.Certain(p.Stored, p.Dst.End)
 	}
-	if p.Dst.Err == nil && recovery.LostEnd(p.Stored, p.Dst.End) || p.Cursor.Src < stored.Src {
+	dstTruncated := p.Dst.Err == nil && recovery.LostEnd(p.Stored, p.Dst.End)
+	if dstTruncated || p.Cursor.Src < stored.Src {
 		return stored
 	}
 	if p.Reason == model.ReasonDiverged || p.Reason == model.ReasonPlanLost {
@@ -200,8 +202,11 @@ func RebuildHelps(r model.Reason) bool {
 // mirrorDamaged reports whether the mirror of a running lane differs from the source, or has deleted records that the source
 // still has.
 func (p Snapshot) mirrorDamaged() bool {
-	return p.Found && (p.State == model.StateCopying || p.State == model.StateFinished) && p.Src.Err == nil && p.Dst.Err == nil &&
-		(p.Differs || p.Dst.Start > 0 && recovery.FirstHeld(p.Stored, p.currentIdentity(), p.Dst.Start) > p.Src.Start)
+	running := p.State == model.StateCopying || p.State == model.StateFinished
+	if !p.Found || !running || p.Src.Err != nil || p.Dst.Err != nil {
+		return false
+	}
+	return p.Differs || p.Dst.Start > 0 && recovery.FirstHeld(p.Stored, p.currentIdentity(), p.Dst.Start) > p.Src.Start
 }
 
 func planRebuild(s *model.OrderStep, p Snapshot) {

@@ -85,7 +85,8 @@ func (c Check) OnSource(ctx context.Context, known Known) (Onward, error) {
 	}
 	closed := c.Tail.Cursor
 	if closed.Count == known.Cursor.Count {
-		closed.Src, closed.SrcEpoch = max(closed.Src, known.Cursor.Src), known.Cursor.SrcEpoch
+		closed.Src = max(closed.Src, known.Cursor.Src)
+		closed.SrcEpoch = known.Cursor.SrcEpoch
 	}
 	resume := Onward{Closed: closed, From: closed, Epochs: known.Epochs}
 	f := logread.Fork{Common: closed.Src, Leader: -1, Last: -1}
@@ -139,8 +140,12 @@ func (c Check) resumeByRecords(ctx context.Context, f logread.Fork, resume Onwar
 	if err != nil {
 		return resume, err
 	}
-	if leader, err := logread.LeaderEpoch(ctx, c.Src, c.From); err != nil || leader != log.Leader || f.Leader >= 0 && f.Leader != leader {
-		return resume, cmp.Or(err, logread.ErrElected)
+	leader, err := logread.LeaderEpoch(ctx, c.Src, c.From)
+	if err != nil {
+		return resume, err
+	}
+	if leader != log.Leader || f.Leader >= 0 && f.Leader != leader {
+		return resume, logread.ErrElected
 	}
 	f.Leader = log.Leader
 	if len(log.Starts) == 0 && f.End < common {
