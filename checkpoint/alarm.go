@@ -53,8 +53,8 @@ const (
 	stalledWarn, stalledCritical = 5 * time.Minute, 15 * time.Minute
 	// skewFactor times the median of the others, and skewFloor records, are a warning.
 	skewFactor, skewFloor = 10, 1000
-	// alarmOver is what share of its figure ends an alarm.
-	alarmOver = 0.8
+	// alarmClear is what share of its figure ends an alarm.
+	alarmClear = 0.8
 )
 
 // Alarm is something about a group that wants attention.
@@ -71,76 +71,76 @@ type Alarm struct {
 // begins nor ends. Its clock is the passes' own.
 type Alarms struct {
 	mu     sync.Mutex // guards the fields below
-	groups map[string]*watched
+	groups map[string]*groupMonitor
 	pass   uint64
 	at     time.Time // of the newest pass
 }
 
 // NewAlarms returns alarms that no pass has told anything yet.
-func NewAlarms() *Alarms { return &Alarms{groups: make(map[string]*watched)} }
+func NewAlarms() *Alarms { return &Alarms{groups: make(map[string]*groupMonitor)} }
 
 // Passed implements Listener.
 func (a *Alarms) Passed(p Pass) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if !a.at.IsZero() && p.At.Sub(a.at) > 2*alarmPeriod {
-		for _, w := range a.groups {
-			w.missed()
+		for _, m := range a.groups {
+			m.resetTimers()
 		}
 	}
 	a.at = p.At
 	a.pass++
 	for rows := range eachGroup(p.Rows) {
-		a.look(rows, p)
+		a.checkGroup(rows, p)
 	}
-	maps.DeleteFunc(a.groups, func(_ string, w *watched) bool { return w.pass != a.pass })
+	maps.DeleteFunc(a.groups, func(_ string, m *groupMonitor) bool { return m.pass != a.pass })
 }
 
-// look judges one group by its rows.
-func (a *Alarms) look(rows []Row, p Pass) {
+// checkGroup judges one group by its rows.
+func (a *Alarms) checkGroup(rows []Row, p Pass) {
 	name := rows[0].Group
-	w := a.groups[name]
-	stand := standOf(rows)
+	m := a.groups[name]
+	visible := visibilityOf(rows)
 	if _, stale := p.Stale[name]; stale {
-		stand = min(stand, standsUnknown)
+		visible = min(visible, offsetsUnknown)
 	}
-	switch stand {
-	case standsNowhere:
+	switch visible {
+	case notMonitored:
 		return
-	case standsUnknown:
-		if w != nil {
-			w.pass = a.pass
+	case offsetsUnknown:
+		if m != nil {
+			m.pass = a.pass
 		}
 		return
-	case standsKnown:
+	case offsetsKnown:
 	}
-	if w == nil {
-		w = &watched{}
-		a.groups[name] = w
+	if m == nil {
+		m = &groupMonitor{}
+		a.groups[name] = m
 	}
-	w.pass = a.pass
-	w.look(rows, p)
+	m.pass = a.pass
+	m.update(rows, p)
 }
 
-// stands is what rows tell of a group.
-type stands int
+// visibility is what rows tell of a group.
+type visibility int
 
 const (
-	standsNowhere stands = iota // nothing to watch: vanished, excluded, or at work on the target
-	standsUnknown               // its positions could not be read: nothing is concluded
-	standsKnown
+	notMonitored   visibility = iota // nothing to watch: vanished, excluded, or at work on the target
+	offsetsUnknown                   // its positions could not be read: nothing is concluded
+	offsetsKnown
 )
 
-func standOf(rows []Row) stands {
-	s := standsNowhere
+func visibilityOf(rows []Row) visibility {
+	s := notMonitored
 	for i := range rows {
 		switch r := &rows[i]; {
 		case r.State == StateExcluded, r.State == StateUnsupportedType, r.State == StateActiveOnTarget:
-			return standsNowhere
+			return notMonitored
 		case r.State == StateSourceUnreadable:
-			s = max(s, standsUnknown)
+			s = max(s, offsetsUnknown)
 		case r.Topic != "" && r.Source >= 0:
-			s = standsKnown
+			s = offsetsKnown
 		}
 	}
 	return s
@@ -150,8 +150,8 @@ func standOf(rows []Row) stands {
 func (a *Alarms) Of(group string) []Alarm {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if w := a.groups[group]; w != nil {
-		return w.raised(group)
+	if m := a.groups[group]; m != nil {
+		return m.raised(group)
 	}
 	return nil
 }
@@ -160,8 +160,8 @@ func (a *Alarms) Of(group string) []Alarm {
 func (a *Alarms) All() []Alarm {
 	a.mu.Lock()
 	var all []Alarm
-	for name, w := range a.groups {
-		all = append(all, w.raised(name)...)
+	for name, m := range a.groups {
+		all = append(all, m.raised(name)...)
 	}
 	a.mu.Unlock()
 	slices.SortFunc(all, func(x, y Alarm) int {
@@ -171,41 +171,41 @@ func (a *Alarms) All() []Alarm {
 	return all
 }
 
-// watched is what is remembered of a group: as much as it has positions.
-type watched struct {
-	pass      uint64
-	positions []position // in the rows' order
-	spare     []position // for the next look
-	trend     trend
+// groupMonitor is what is remembered of a group: as much as it has positions.
+type groupMonitor struct {
+	pass       uint64
+	partitions []partitionLag // in the rows' order
+	spare      []partitionLag // for the next look
+	trend      trend
 
 	lag, rising, stalled, skew alarm
 }
 
-// position is one position as it was seen.
-type position struct {
-	key      Key
-	source   int64
-	since    time.Time // when it was first seen there; as long as nothing is behind it, now
-	readable int64     // what could be read then, -1 not known
-	end      int64     // what can be read now, -1 not known
-	log      int64     // records that can be read at all
-	lag      int64     // -1 not known
+// partitionLag is one position as it was seen.
+type partitionLag struct {
+	key        Key
+	committed  int64
+	since      time.Time // when it was first seen there; as long as nothing is behind it, now
+	endAtSince int64     // what could be read then, -1 not known
+	end        int64     // what can be read now, -1 not known
+	logSize    int64     // records that can be read at all
+	lag        int64     // -1 not known
 }
 
 // alarm is one kind of a group's alarm.
 type alarm struct {
-	warn, critical gate
+	warn, critical debouncer
 	topic, detail  string
 }
 
 // raised returns the alarms that are up.
-func (w *watched) raised(group string) (out []Alarm) {
-	for i, a := range []*alarm{&w.lag, &w.rising, &w.stalled, &w.skew} { // as AlarmKinds
-		if !a.warn.up {
+func (m *groupMonitor) raised(group string) (out []Alarm) {
+	for i, a := range []*alarm{&m.lag, &m.rising, &m.stalled, &m.skew} { // as AlarmKinds
+		if !a.warn.raised {
 			continue
 		}
 		s := Warning
-		if a.critical.up {
+		if a.critical.raised {
 			s = Critical
 		}
 		out = append(out, Alarm{Group: group, Kind: AlarmKinds()[i], Severity: s, Topic: a.topic, Detail: a.detail, Since: a.warn.since})
@@ -213,93 +213,93 @@ func (w *watched) raised(group string) (out []Alarm) {
 	return out
 }
 
-// gate holds a condition back until it has lasted, and keeps it until it has been over for as long.
-type gate struct {
-	up    bool
-	since time.Time // when the condition began to hold
-	over  time.Time // when it began to be over
+// debouncer holds a condition back until it has lasted, and keeps it until it has been over for as long.
+type debouncer struct {
+	raised     bool
+	since      time.Time // when the condition began to hold
+	clearSince time.Time // when it began to be over
 }
 
-// step takes what one look showed: bad, good, or neither of the two.
-func (g *gate) step(now time.Time, bad, good bool, begin, end time.Duration) {
+// update takes what one look showed: bad, good, or neither of the two.
+func (d *debouncer) update(now time.Time, bad, good bool, raiseAfter, clearAfter time.Duration) {
 	switch {
 	case bad:
-		g.over = time.Time{}
-		if g.since.IsZero() {
-			g.since = now
+		d.clearSince = time.Time{}
+		if d.since.IsZero() {
+			d.since = now
 		}
-		g.up = g.up || now.Sub(g.since) >= begin
-	case !g.up:
-		g.since = time.Time{}
+		d.raised = d.raised || now.Sub(d.since) >= raiseAfter
+	case !d.raised:
+		d.since = time.Time{}
 	case !good:
-		g.over = time.Time{}
-	case g.over.IsZero():
-		g.over = now
+		d.clearSince = time.Time{}
+	case d.clearSince.IsZero():
+		d.clearSince = now
 	}
-	if g.up && !g.over.IsZero() && now.Sub(g.over) >= end {
-		*g = gate{}
+	if d.raised && !d.clearSince.IsZero() && now.Sub(d.clearSince) >= clearAfter {
+		*d = debouncer{}
 	}
 }
 
-// missed forgets what was about to begin or to end: nobody looked in between.
-func (w *watched) missed() {
-	w.trend = trend{}
-	for _, a := range []*alarm{&w.lag, &w.rising, &w.stalled, &w.skew} {
-		for _, g := range []*gate{&a.warn, &a.critical} {
-			g.over = time.Time{}
-			if !g.up {
+// resetTimers forgets what was about to begin or to end: nobody looked in between.
+func (m *groupMonitor) resetTimers() {
+	m.trend = trend{}
+	for _, a := range []*alarm{&m.lag, &m.rising, &m.stalled, &m.skew} {
+		for _, g := range []*debouncer{&a.warn, &a.critical} {
+			g.clearSince = time.Time{}
+			if !g.raised {
 				g.since = time.Time{}
 			}
 		}
 	}
 }
 
-// look takes one pass's rows of the group.
-func (w *watched) look(rows []Row, p Pass) {
-	w.follow(rows, p)
-	s := sum(w.positions)
-	w.judgeLag(s, p.At)
-	w.judgeTrend(s, p.At)
-	w.judgeStalled(p.At)
-	w.judgeSkew(p.At)
+// update takes one pass's rows of the group.
+func (m *groupMonitor) update(rows []Row, p Pass) {
+	m.updatePartitions(rows, p)
+	s := sumLag(m.partitions)
+	m.checkLag(s, p.At)
+	m.checkTrend(s, p.At)
+	m.checkStalled(p.At)
+	m.checkSkew(p.At)
 }
 
-// follow brings the positions up to date. Rows come in the same order in every pass, so the former one of a row is mostly
+// updatePartitions brings the positions up to date. Rows come in the same order in every pass, so the former one of a row is mostly
 // at the same place.
-func (w *watched) follow(rows []Row, p Pass) {
-	was, now := w.positions, slices.Grow(w.spare[:0], len(rows))
+func (m *groupMonitor) updatePartitions(rows []Row, p Pass) {
+	previous, current := m.partitions, slices.Grow(m.spare[:0], len(rows))
 	for i := range rows {
 		r := &rows[i]
 		l, copied := p.Lanes[r.Key]
 		if r.Topic == "" || !copied {
 			continue
 		}
-		pos := position{key: r.Key, source: r.Source, since: p.At, readable: l.Readable, end: l.Readable, log: l.Readable - max(0, l.SrcStart), lag: -1}
-		if lag, known := behind(r, &l); known {
+		pos := partitionLag{key: r.Key, committed: r.Source, since: p.At, endAtSince: l.Readable, end: l.Readable, logSize: l.Readable - max(0, l.SrcStart), lag: -1}
+		if lag, known := offsetLag(r, &l); known {
 			pos.lag = lag
 		}
-		old, ok := find(was, r.Key, len(now))
-		if ok && pos.lag != 0 && (old.source == r.Source || r.State == StateSourceUnreadable) {
-			pos.source = old.source
+		old, ok := findPartition(previous, r.Key, len(current))
+		if ok && pos.lag != 0 && (old.committed == r.Source || r.State == StateSourceUnreadable) {
+			pos.committed = old.committed
 			pos.since = old.since
-			pos.readable = old.readable
-			if old.readable < 0 {
-				pos.readable = l.Readable
+			pos.endAtSince = old.endAtSince
+			if old.endAtSince < 0 {
+				pos.endAtSince = l.Readable
 			}
 		}
-		now = append(now, pos)
+		current = append(current, pos)
 	}
-	w.positions, w.spare = now, was
+	m.partitions, m.spare = current, previous
 }
 
-// find returns the position of a key, which is likely at i.
-func find(ps []position, k Key, i int) (position, bool) {
+// findPartition returns the position of a key, which is likely at i.
+func findPartition(ps []partitionLag, k Key, i int) (partitionLag, bool) {
 	if i < len(ps) && ps[i].key == k {
 		return ps[i], true
 	}
-	j, ok := slices.BinarySearchFunc(ps, k, func(p position, k Key) int { return p.key.compare(k) })
+	j, ok := slices.BinarySearchFunc(ps, k, func(p partitionLag, k Key) int { return p.key.compare(k) })
 	if !ok {
-		return position{}, false
+		return partitionLag{}, false
 	}
 	return ps[j], true
 }
@@ -308,102 +308,102 @@ func (k Key) compare(o Key) int {
 	return cmp.Or(cmp.Compare(k.Topic, o.Topic), cmp.Compare(k.Partition, o.Partition))
 }
 
-// total is a group's lag over its positions.
-type total struct {
+// groupLag is a group's lag over its positions.
+type groupLag struct {
 	lag, readable int64
 	partial       bool // of some position it is not known
 }
 
-func sum(ps []position) (t total) {
+func sumLag(ps []partitionLag) (t groupLag) {
 	for i := range ps {
 		if ps[i].lag < 0 {
 			t.partial = true
 			continue
 		}
 		t.lag += ps[i].lag
-		t.readable += ps[i].log
+		t.readable += ps[i].logSize
 	}
 	return t
 }
 
 // share returns the lag as a share of what could be read.
-func (t total) share() float64 { return float64(t.lag) / float64(max(1, t.readable)) }
+func (t groupLag) share() float64 { return float64(t.lag) / float64(max(1, t.readable)) }
 
-func (w *watched) judgeLag(t total, now time.Time) {
+func (m *groupMonitor) checkLag(t groupLag, now time.Time) {
 	level := float64(t.lag) / alarmLag
 	if t.lag > alarmFloor {
 		level = max(level, alarmShare*t.share())
 	}
-	w.lag.level(now, level, !t.partial)
-	if w.lag.warn.up {
-		w.lag.detail = fmt.Sprintf("%d records behind, %.1f %% of %d that can be read", t.lag, 100*t.share(), t.readable)
+	m.lag.updateLevel(now, level, !t.partial)
+	if m.lag.warn.raised {
+		m.lag.detail = fmt.Sprintf("%d records behind, %.1f %% of %d that can be read", t.lag, 100*t.share(), t.readable)
 	}
 }
 
-// level judges a figure as a multiple of what is a warning. Less than all of it may raise an alarm, but ends none.
-func (a *alarm) level(now time.Time, level float64, all bool) {
-	a.warn.step(now, level > 1, all && level < alarmOver, alarmPeriod, alarmPeriod)
-	a.critical.step(now, level > 10, all && level < 10*alarmOver, alarmPeriod, alarmPeriod)
+// updateLevel judges a figure as a multiple of what is a warning. Less than all of it may raise an alarm, but ends none.
+func (a *alarm) updateLevel(now time.Time, level float64, allKnown bool) {
+	a.warn.update(now, level > 1, allKnown && level < alarmClear, alarmPeriod, alarmPeriod)
+	a.critical.update(now, level > 10, allKnown && level < 10*alarmClear, alarmPeriod, alarmPeriod)
 }
 
 // trend is how a group's lag moves from period to period. What counts is the least lag of each: between two commits lag
 // rises and falls anyway.
 type trend struct {
-	began  time.Time // of the present period
-	low    int64     // the least lag in it
-	holes  bool      // the lag was not known all the time
-	before int64     // the least of the one before
-	judged bool      // there is one before that counts: its lag was known, and never 0
-	rises  int       // in a row
+	periodStart time.Time // of the present period
+	minLag      int64     // the least lag in it
+	partial     bool      // the lag was not known all the time
+	prevMinLag  int64     // the least of the one before
+	hasPrev     bool      // there is one before that counts: its lag was known, and never 0
+	rises       int       // in a row
 }
 
-func (w *watched) judgeTrend(t total, now time.Time) {
-	tr := &w.trend
-	if tr.began.IsZero() {
-		*tr = trend{began: now, low: t.lag, holes: t.partial}
+func (m *groupMonitor) checkTrend(t groupLag, now time.Time) {
+	tr := &m.trend
+	if tr.periodStart.IsZero() {
+		*tr = trend{periodStart: now, minLag: t.lag, partial: t.partial}
 		return
 	}
-	tr.holes = tr.holes || t.partial
-	if now.Sub(tr.began) < alarmPeriod {
-		tr.low = min(tr.low, t.lag)
+	tr.partial = tr.partial || t.partial
+	if now.Sub(tr.periodStart) < alarmPeriod {
+		tr.minLag = min(tr.minLag, t.lag)
 		return
 	}
-	tr.close()
+	tr.endPeriod()
 	switch {
-	case tr.holes:
-	case tr.low == 0:
-		w.rising = alarm{} // it caught up
-	case tr.judged:
-		bad := tr.rises >= risesWarn && tr.low > alarmFloor
-		w.rising.warn.step(now, bad, tr.rises == 0, 0, alarmPeriod)
-		w.rising.critical.step(now, bad && tr.rises >= risesCritical, tr.rises == 0, 0, alarmPeriod)
+	case tr.partial:
+	case tr.minLag == 0:
+		m.rising = alarm{} // it caught up
+	case tr.hasPrev:
+		bad := tr.rises >= risesWarn && tr.minLag > alarmFloor
+		m.rising.warn.update(now, bad, tr.rises == 0, 0, alarmPeriod)
+		m.rising.critical.update(now, bad && tr.rises >= risesCritical, tr.rises == 0, 0, alarmPeriod)
 	}
 	if tr.rises > 0 {
-		w.rising.detail = fmt.Sprintf("the group's minimum lag per minute rose %d times in a row, to %d records", tr.rises, tr.low)
+		m.rising.detail = fmt.Sprintf("the group's minimum lag per minute rose %d times in a row, to %d records", tr.rises, tr.minLag)
 	}
-	tr.began = now
-	tr.before = tr.low
-	tr.judged = !tr.holes && tr.low > 0
-	tr.low, tr.holes = t.lag, t.partial
+	tr.periodStart = now
+	tr.prevMinLag = tr.minLag
+	tr.hasPrev = !tr.partial && tr.minLag > 0
+	tr.minLag, tr.partial = t.lag, t.partial
 }
 
-// close counts a period that ends.
-func (tr *trend) close() {
+// endPeriod counts a period that ends.
+func (tr *trend) endPeriod() {
 	switch {
-	case tr.holes || tr.judged && tr.low <= tr.before:
+	case tr.partial || tr.hasPrev && tr.minLag <= tr.prevMinLag:
 		tr.rises = 0
-	case tr.judged:
+	case tr.hasPrev:
 		tr.rises++
 	}
 }
 
-// judgeStalled looks for positions that stand still while records come in behind them.
-func (w *watched) judgeStalled(now time.Time) {
-	n, known, worst := 0, true, position{}
-	for i := range w.positions {
-		pos := &w.positions[i]
+// checkStalled looks for positions that stand still while records come in behind them.
+func (m *groupMonitor) checkStalled(now time.Time) {
+	n, known, worst := 0, true, partitionLag{}
+	for i := range m.partitions {
+		pos := &m.partitions[i]
 		known = known && pos.lag >= 0
-		if pos.lag <= 0 || now.Sub(pos.since) < stalledWarn || pos.end <= pos.readable {
+		if pos.lag <= 0 || now.Sub(pos.since) < stalledWarn || pos.end <= pos.endAtSince {
 			continue
 		}
 		n++
@@ -411,36 +411,36 @@ func (w *watched) judgeStalled(now time.Time) {
 			worst = *pos
 		}
 	}
-	still := now.Sub(worst.since)
-	w.stalled.warn.step(now, n > 0, known, 0, alarmPeriod)
-	w.stalled.critical.step(now, n > 0 && still >= stalledCritical, known, 0, alarmPeriod)
+	stalledFor := now.Sub(worst.since)
+	m.stalled.warn.update(now, n > 0, known, 0, alarmPeriod)
+	m.stalled.critical.update(now, n > 0 && stalledFor >= stalledCritical, known, 0, alarmPeriod)
 	if n > 0 {
-		w.stalled.topic = worst.key.Topic
-		w.stalled.detail = fmt.Sprintf("%s has been at offset %d for %s, while %d records came in; %d behind (%s)", worst.key,
-			worst.source, still.Truncate(time.Second), worst.end-worst.readable, worst.lag, phrase.Count(n, "stalled partition"))
+		m.stalled.topic = worst.key.Topic
+		m.stalled.detail = fmt.Sprintf("%s has been at offset %d for %s, while %d records came in; %d behind (%s)", worst.key,
+			worst.committed, stalledFor.Truncate(time.Second), worst.end-worst.endAtSince, worst.lag, phrase.Count(n, "stalled partition"))
 	}
 }
 
-// judgeSkew looks for the partition that is farthest behind the others of its topic.
-func (w *watched) judgeSkew(now time.Time) {
-	level, all := 0.0, true
-	for ps := w.positions; len(ps) > 0; {
+// checkSkew looks for the partition that is farthest behind the others of its topic.
+func (m *groupMonitor) checkSkew(now time.Time) {
+	level, allKnown := 0.0, true
+	for ps := m.partitions; len(ps) > 0; {
 		n := 1
 		for n < len(ps) && ps[n].key.Topic == ps[0].key.Topic {
 			n++
 		}
 		l, detail, known := skewOf(ps[:n])
-		if all = all && known; l > level {
-			level, w.skew.topic, w.skew.detail = l, ps[0].key.Topic, detail
+		if allKnown = allKnown && known; l > level {
+			level, m.skew.topic, m.skew.detail = l, ps[0].key.Topic, detail
 		}
 		ps = ps[n:]
 	}
-	w.skew.level(now, level, all)
+	m.skew.updateLevel(now, level, allKnown)
 }
 
 // skewOf returns how far a topic's worst partition is behind the others, as a multiple of what is a warning.
-func skewOf(ps []position) (level float64, detail string, known bool) {
-	var worst position
+func skewOf(ps []partitionLag) (level float64, detail string, known bool) {
+	var worst partitionLag
 	known = true
 	for i := range ps {
 		known = known && ps[i].lag >= 0
@@ -448,7 +448,7 @@ func skewOf(ps []position) (level float64, detail string, known bool) {
 			worst = ps[i]
 		}
 	}
-	if len(ps) < 2 || worst.lag <= alarmOver*skewFloor {
+	if len(ps) < 2 || worst.lag <= alarmClear*skewFloor {
 		return 0, "", known
 	}
 	var others []int64

@@ -34,9 +34,9 @@ func Apply(ctx context.Context, c *kafka.Cluster, rows []Row) []Row {
 	if len(writes) == 0 {
 		return out
 	}
-	a := applier{c: c, now: Reread(ctx, c, slices.Sorted(maps.Keys(writes)))}
+	a := applier{c: c, target: Reread(ctx, c, slices.Sorted(maps.Keys(writes)))}
 	a.topics, a.topicsErr = c.Metadata(ctx, topicsOf(writes)...)
-	a.write(ctx, writes)
+	a.commitEligible(ctx, writes)
 	return out
 }
 
@@ -53,15 +53,15 @@ func topicsOf(writes map[string][]*Row) []string {
 // applier writes what a plan decided, if the target is still as the plan saw it.
 type applier struct {
 	c         *kafka.Cluster
-	now       Picture
+	target    Picture
 	topics    kafka.Meta
 	topicsErr error
 }
 
-// write commits what the target's picture does not speak against.
-func (a *applier) write(ctx context.Context, writes map[string][]*Row) {
+// commitEligible commits what the target's picture does not speak against.
+func (a *applier) commitEligible(ctx context.Context, writes map[string][]*Row) {
 	for group, rows := range writes {
-		if rows = slices.DeleteFunc(rows, a.leavesOut); len(rows) == 0 {
+		if rows = slices.DeleteFunc(rows, a.skipIfBlocked); len(rows) == 0 {
 			delete(writes, group)
 		} else {
 			writes[group] = rows
@@ -70,51 +70,51 @@ func (a *applier) write(ctx context.Context, writes map[string][]*Row) {
 	a.commitAll(ctx, writes)
 }
 
-// leavesOut reports whether a row must not be written, and notes why.
-func (a *applier) leavesOut(r *Row) bool {
-	state, detail := changed(a.now, *r)
+// skipIfBlocked reports whether a row must not be written, and notes why.
+func (a *applier) skipIfBlocked(r *Row) bool {
+	state, detail := targetConflict(a.target, *r)
 	if state == "" {
-		state, detail = a.missing(*r)
+		state, detail = a.missingPartition(*r)
 	}
 	if state == "" {
 		return false
 	}
-	r.settle(state, detail)
+	r.setOutcome(state, detail)
 	return true
 }
 
-// changed says what keeps a row from being written, given the target as it is now; "" for nothing. A group that is
+// targetConflict says what keeps a row from being written, given the target as it is now; "" for nothing. A group that is
 // nowhere has no positions: see Reread.
-func changed(now Picture, r Row) (State, string) {
-	if err := now.Failed[r.DstGroup]; err != nil {
-		return unreadable(err, r)
+func targetConflict(target Picture, r Row) (State, string) {
+	if err := target.Failed[r.DstGroup]; err != nil {
+		return readErrorState(err, r)
 	}
-	g, exists := now.Groups[r.DstGroup]
-	is := int64(-1)
+	g, exists := target.Groups[r.DstGroup]
+	current := int64(-1)
 	if o, ok := g.Offsets[r.dstKey()]; ok {
-		is = o.Offset
+		current = o.Offset
 	}
 	switch {
 	case !exists && r.Target < 0:
 		return "", ""
-	case exists && (!g.Supported() || !g.plain()):
+	case exists && (!g.Supported() || !g.hasConsumerProtocol()):
 		return StateTypeConflict, fmt.Sprintf("on the target %s is a group of type %s and protocol %q", g.Name, g.Type, g.Protocol)
 	case exists && !g.Idle():
 		return StateActiveOnTarget, fmt.Sprintf("the group is in state %s on the target", cmp.Or(g.State, "unknown"))
 	case g.Unstable[r.dstKey()] != nil:
 		return StatePending, fmt.Sprintf("the committed offset on the target is about to change: %v", g.Unstable[r.dstKey()])
-	case is == r.Target:
+	case current == r.Target:
 		return "", ""
-	case is == r.Translated:
+	case current == r.Translated:
 		return StateSynced, ""
 	case r.Target < 0:
-		return StateExistsOnTarget, fmt.Sprintf("offset %d was committed on the target since the last check, when there was none", is)
+		return StateExistsOnTarget, fmt.Sprintf("offset %d was committed on the target since the last check, when there was none", current)
 	}
-	return StateMovedOnTarget, fmt.Sprintf("the committed offset on the target changed from %d to %d since the last check", r.Target, is)
+	return StateMovedOnTarget, fmt.Sprintf("the committed offset on the target changed from %d to %d since the last check", r.Target, current)
 }
 
-// missing says that the partition of a row does not exist on the target: some brokers would take a commit for it.
-func (a *applier) missing(r Row) (State, string) {
+// missingPartition says that the partition of a row does not exist on the target: some brokers would take a commit for it.
+func (a *applier) missingPartition(r Row) (State, string) {
 	t, ok := a.topics.Topics[r.DstTopic]
 	err := cmp.Or(a.topicsErr, t.Err)
 	if _, found := t.Part(r.Partition); err == nil && (!ok || !found) {
@@ -126,19 +126,19 @@ func (a *applier) missing(r Row) (State, string) {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		return StatePending, fmt.Sprintf("the target has no partition %s", r.dstKey())
 	}
-	return unreadable(err, r)
+	return readErrorState(err, r)
 }
 
 // commitAll commits the groups at their coordinators, all of them at once. Each has answered just now, so none is given up
 // early: a commit waits for the replicas of the topic of offsets, which may take as long as one of them is being replaced.
 func (a *applier) commitAll(ctx context.Context, writes map[string][]*Row) {
-	at, lost := a.c.Coordinators(ctx, slices.Sorted(maps.Keys(writes)))
-	for group, err := range lost {
+	coordinatorOf, lookupErrs := a.c.Coordinators(ctx, slices.Sorted(maps.Keys(writes)))
+	for group, err := range lookupErrs {
 		for _, r := range writes[group] {
-			r.settle(refusal(err, *r))
+			r.setOutcome(commitErrorState(err, *r))
 		}
 	}
-	byBroker := xslices.Group(slices.Sorted(maps.Keys(at)), func(group string) int32 { return at[group] })
+	byBroker := xslices.Group(slices.Sorted(maps.Keys(coordinatorOf)), func(group string) int32 { return coordinatorOf[group] })
 	limit := max(1, commitsInFlight/max(1, len(byBroker)))
 	a.c.EachBroker(ctx, slices.Collect(maps.Keys(byBroker)), 0, func(ctx context.Context, broker int32, heard func()) {
 		groups := byBroker[broker]
@@ -156,40 +156,40 @@ func (a *applier) commit(ctx context.Context, broker int32, group string, rows [
 		offsets[r.dstKey()] = Committed{Offset: r.Translated, LeaderEpoch: -1, Metadata: r.Metadata}
 	}
 	refused, err := commitAt(ctx, a.c, broker, group, offsets)
-	bare := map[Key]Committed{}
+	noMetadata := map[Key]Committed{}
 	for k, err := range refused {
 		if errors.Is(err, kerr.OffsetMetadataTooLarge) {
-			bare[k] = Committed{Offset: offsets[k].Offset, LeaderEpoch: -1}
+			noMetadata[k] = Committed{Offset: offsets[k].Offset, LeaderEpoch: -1}
 		}
 	}
-	if len(bare) > 0 {
-		again, err := commitAt(ctx, a.c, broker, group, bare)
-		for k := range bare {
-			refused[k] = cmp.Or(err, again[k])
+	if len(noMetadata) > 0 {
+		refusedAgain, err := commitAt(ctx, a.c, broker, group, noMetadata)
+		for k := range noMetadata {
+			refused[k] = cmp.Or(err, refusedAgain[k])
 		}
 	}
 	for _, r := range rows {
-		_, without := bare[r.dstKey()]
-		r.committed(cmp.Or(err, refused[r.dstKey()]), without)
+		_, without := noMetadata[r.dstKey()]
+		r.setCommitResult(cmp.Or(err, refused[r.dstKey()]), without)
 	}
 }
 
-// committed notes what became of a row's commit.
-func (r *Row) committed(err error, bare bool) {
+// setCommitResult notes what became of a row's commit.
+func (r *Row) setCommitResult(err error, metadataDropped bool) {
 	if err != nil {
-		r.settle(refusal(err, *r))
+		r.setOutcome(commitErrorState(err, *r))
 		return
 	}
 	detail := r.Detail
-	if bare {
+	if metadataDropped {
 		detail = "written without its metadata, which is larger than the target's offset.metadata.max.bytes"
 	}
-	r.settle(StateSynced, detail)
+	r.setOutcome(StateSynced, detail)
 }
 
-// settle gives a row its state. What is synced stands where it belongs; if it was only written again so that the target does
+// setOutcome gives a row its state. What is synced stands where it belongs; if it was only written again so that the target does
 // not forget it, it is in no other state than before.
-func (r *Row) settle(state State, detail string) {
+func (r *Row) setOutcome(state State, detail string) {
 	if state == StateSynced {
 		r.Target = r.Translated
 		if r.State != StatePending && r.State != "" {
@@ -203,17 +203,17 @@ func (r *Row) settle(state State, detail string) {
 
 func (r Row) dstKey() Key { return Key{r.DstTopic, r.Partition} }
 
-// unreadable is the state of a row whose target cannot be looked at.
-func unreadable(err error, r Row) (State, string) {
-	if state, detail := unauthorized(err, r, "DESCRIBE"); state != "" {
+// readErrorState is the state of a row whose target cannot be looked at.
+func readErrorState(err error, r Row) (State, string) {
+	if state, detail := aclErrorState(err, r, "DESCRIBE"); state != "" {
 		return state, detail
 	}
 	return StateTargetUnreadable, err.Error()
 }
 
-// refusal is the state of a row whose commit failed. That of a group with members is refused since we are none of them.
-func refusal(err error, r Row) (State, string) {
-	if state, detail := unauthorized(err, r, "READ"); state != "" {
+// commitErrorState is the state of a row whose commit failed. That of a group with members is refused since we are none of them.
+func commitErrorState(err error, r Row) (State, string) {
+	if state, detail := aclErrorState(err, r, "READ"); state != "" {
 		return state, detail
 	}
 	switch {
@@ -225,8 +225,8 @@ func refusal(err error, r Row) (State, string) {
 	return StatePending, err.Error()
 }
 
-// unauthorized names the permission that is missing; "" when that is not the reason.
-func unauthorized(err error, r Row, operation string) (State, string) {
+// aclErrorState names the permission that is missing; "" when that is not the reason.
+func aclErrorState(err error, r Row, operation string) (State, string) {
 	_, reason := kafka.Classify(err)
 	switch {
 	case errors.Is(err, kerr.GroupAuthorizationFailed):

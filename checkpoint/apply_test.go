@@ -41,7 +41,7 @@ func TestChanged(t *testing.T) {
 		{"unreadable", Picture{Failed: map[string]error{"g": kerr.NotCoordinator}}, row, StateTargetUnreadable},
 		{"not authorized", Picture{Failed: map[string]error{"g": kerr.GroupAuthorizationFailed}}, row, StateNotAuthorized},
 	} {
-		state, detail := changed(c.now, c.row)
+		state, detail := targetConflict(c.now, c.row)
 		if state != c.want || (detail == "") != (state == "" || state == StateSynced) {
 			t.Errorf("%s: %q, %q; want %q", c.name, state, detail, c.want)
 		}
@@ -59,11 +59,11 @@ func TestUnauthorized_NamesWhatIsMissing(t *testing.T) {
 		{kerr.TopicAuthorizationFailed, "READ on topic orders of the target"},
 		{kerr.SaslAuthenticationFailed, "SASL_AUTHENTICATION_FAILED"},
 	} {
-		if state, detail := refusal(c.err, row); state != StateNotAuthorized || !strings.Contains(detail, c.want) {
+		if state, detail := commitErrorState(c.err, row); state != StateNotAuthorized || !strings.Contains(detail, c.want) {
 			t.Errorf("%v: %s, %s", c.err, state, detail)
 		}
 	}
-	if state, _ := refusal(errors.New("something else"), row); state != StatePending {
+	if state, _ := commitErrorState(errors.New("something else"), row); state != StatePending {
 		t.Errorf("something else: %s", state)
 	}
 }
@@ -89,7 +89,7 @@ func TestCoordinators_MovedTo(t *testing.T) {
 		{"without leader all the time", of(kafka.Leader{Broker: -1, Epoch: 4}), of(kafka.Leader{Broker: -1, Epoch: 4}), kerr.CoordinatorNotAvailable},
 		{"lost its leader", of(kafka.Leader{Broker: 1, Epoch: 4}), of(kafka.Leader{Broker: -1, Epoch: 5}), kerr.CoordinatorNotAvailable},
 	} {
-		if err := c.before.movedTo(c.after); !errors.Is(err, c.want) || (err == nil) != (c.want == nil) {
+		if err := c.before.checkUnchanged(c.after); !errors.Is(err, c.want) || (err == nil) != (c.want == nil) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}

@@ -6,76 +6,76 @@ import (
 )
 
 const (
-	// rememberFor is for how long a commit of lockstep may be on its way: a value that it wrote since then is still its
+	// inFlightWindow is for how long a commit of lockstep may be on its way: a value that it wrote since then is still its
 	// own when the target has it. So a leader that was frozen, or a broker that was, makes no stranger of us.
-	rememberFor = 10 * time.Minute
-	// storeAgain is after which time a base is stored again that did not change, because its value is written again.
-	storeAgain = time.Minute
-	// rememberLanded is how many values are remembered whether or not they were seen on the target; of older ones, only
+	inFlightWindow = 10 * time.Minute
+	// retryStoreInterval is after which time a base is stored again that did not change, because its value is written again.
+	retryStoreInterval = time.Minute
+	// maxPriorLanded is how many values are remembered whether or not they were seen on the target; of older ones, only
 	// those that were not can still arrive.
-	rememberLanded = 16
-	// rememberMost bounds what is remembered in memory, ten minutes of passes, and rememberStored what is stored.
-	rememberMost   = 300
-	rememberStored = 8
+	maxPriorLanded = 16
+	// maxPriorInMemory bounds what is remembered in memory, ten minutes of passes, and maxPriorStored what is stored.
+	maxPriorInMemory = 300
+	maxPriorStored   = 8
 )
 
-// wrote reports whether a value that the target has is lockstep's own.
-func (b Base) wrote(theirs int64, now time.Time) bool {
-	if theirs == b.Next {
+// isOwnCommit reports whether a value that the target has is lockstep's own.
+func (b Base) isOwnCommit(offset int64, now time.Time) bool {
+	if offset == b.Next {
 		return true
 	}
 	for i, w := range b.Was {
-		if w.Offset == theirs && (i == len(b.Was)-1 || now.Sub(w.At) < rememberFor) {
+		if w.Offset == offset && (i == len(b.Was)-1 || now.Sub(w.At) < inFlightWindow) {
 			return true
 		}
 	}
 	return false
 }
 
-// before returns the values that are to be remembered when next is decided upon while the target has theirs (-1: none).
+// priorCommits returns the values that are to be remembered when next is decided upon while the target has theirs (-1: none).
 // That one comes last and is never forgotten: after a crash between storing and writing it is what is found.
-func (b Base) before(known bool, next, theirs int64, now time.Time) []Stamped {
-	was := make([]Stamped, 0, min(len(b.Was), rememberLanded)+2)
+func (b Base) priorCommits(hasBase bool, next, onTarget int64, now time.Time) []Stamped {
+	was := make([]Stamped, 0, min(len(b.Was), maxPriorLanded)+2)
 	add := func(s Stamped) {
-		if s.Offset != next && s.Offset != theirs {
+		if s.Offset != next && s.Offset != onTarget {
 			was = append(was, s)
 		}
 	}
 	for _, s := range b.Was {
 		add(s)
 	}
-	if known {
+	if hasBase {
 		add(Stamped{Offset: b.Next, At: b.At})
 	}
-	was = prune(was, now, rememberLanded, rememberMost)
-	if theirs >= 0 && theirs != next {
-		was = append(was, Stamped{Offset: theirs, At: now, Landed: true})
+	was = prunePrior(was, now, maxPriorLanded, maxPriorInMemory)
+	if onTarget >= 0 && onTarget != next {
+		was = append(was, Stamped{Offset: onTarget, At: now, Landed: true})
 	}
 	return was
 }
 
-// prune leaves out values that are too old, those that have landed and are not among the newest, and the oldest if there
+// prunePrior leaves out values that are too old, those that have landed and are not among the newest, and the oldest if there
 // are more than most.
-func prune(was []Stamped, now time.Time, landed, most int) []Stamped {
-	was = slices.DeleteFunc(was, func(s Stamped) bool { return now.Sub(s.At) >= rememberFor })
-	old := len(was) - landed
+func prunePrior(was []Stamped, now time.Time, keepLanded, limit int) []Stamped {
+	was = slices.DeleteFunc(was, func(s Stamped) bool { return now.Sub(s.At) >= inFlightWindow })
+	old := len(was) - keepLanded
 	i := -1
 	was = slices.DeleteFunc(was, func(s Stamped) bool { i++; return i < old && s.Landed })
-	return was[max(0, len(was)-most):]
+	return was[max(0, len(was)-limit):]
 }
 
-// stored returns those of a base's values that are worth storing. The value that the target had is the last of them.
-func stored(b Base) []Stamped {
+// priorToStore returns those of a base's values that are worth storing. The value that the target had is the last of them.
+func priorToStore(b Base) []Stamped {
 	n := len(b.Was)
-	if n <= rememberStored+1 {
+	if n <= maxPriorStored+1 {
 		return b.Was
 	}
-	out := prune(slices.Clone(b.Was[:n-1]), b.At, rememberStored, rememberStored)
+	out := prunePrior(slices.Clone(b.Was[:n-1]), b.At, maxPriorStored, maxPriorStored)
 	return append(out, b.Was[n-1])
 }
 
-// merge returns what is to be remembered of two records of a position, of which b came later.
-func merge(a, b Base, now time.Time) []Stamped {
+// mergePrior returns what is to be remembered of two records of a position, of which b came later.
+func mergePrior(a, b Base, now time.Time) []Stamped {
 	if a.DstGroup != b.DstGroup {
 		return b.Was // what was written into another group is of no use here
 	}
@@ -88,7 +88,7 @@ func merge(a, b Base, now time.Time) []Stamped {
 			older = append(older, s)
 		}
 	}
-	if older = prune(older, now, rememberLanded, rememberMost); len(older) == 0 {
+	if older = prunePrior(older, now, maxPriorLanded, maxPriorInMemory); len(older) == 0 {
 		return b.Was
 	}
 	return append(older, b.Was...)

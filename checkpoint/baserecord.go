@@ -43,44 +43,44 @@ type suspectValue struct {
 // one megabyte.
 const sliceParts = 1000
 
-// slice is the part of a topic that is in one record.
-type slice struct {
+// topicSlice is the part of a topic that is in one record.
+type topicSlice struct {
 	topic string
-	n     int32
+	index int32
 }
 
-func sliceOf(k Key) slice { return slice{k.Topic, k.Partition / sliceParts} }
+func sliceOf(k Key) topicSlice { return topicSlice{k.Topic, k.Partition / sliceParts} }
 
 // baseKey names a record; the first slice of a topic, mostly the only one, goes without number.
-func baseKey(group string, s slice) string {
-	if s.n == 0 {
+func baseKey(group string, s topicSlice) string {
+	if s.index == 0 {
 		return statelog.Key(kindBase, group, s.topic)
 	}
-	return statelog.Key(kindBase, group, s.topic, strconv.Itoa(int(s.n)))
+	return statelog.Key(kindBase, group, s.topic, strconv.Itoa(int(s.index)))
 }
 
-func splitBaseKey(key string) (group string, s slice, ok bool) {
+func splitBaseKey(key string) (group string, s topicSlice, ok bool) {
 	parts, ok := statelog.SplitKey(key)
 	switch {
 	case !ok:
 		return "", s, false
 	case len(parts) == 3:
-		return parts[1], slice{parts[2], 0}, true
+		return parts[1], topicSlice{parts[2], 0}, true
 	case len(parts) != 4:
 		return "", s, false
 	}
 	n, err := strconv.ParseInt(parts[3], 10, 32)
-	return parts[1], slice{parts[2], int32(n)}, err == nil && n > 0
+	return parts[1], topicSlice{parts[2], int32(n)}, err == nil && n > 0
 }
 
 // encodeBases writes the bases of a group in a slice of a topic, by partition.
-func encodeBases(group string, s slice, of map[int32]Base) statelog.Entry {
+func encodeBases(group string, s topicSlice, bases map[int32]Base) statelog.Entry {
 	e := statelog.Entry{Partition: partitionOf(group), Key: baseKey(group, s)}
-	if len(of) == 0 {
+	if len(bases) == 0 {
 		return e // a tombstone
 	}
-	v := baseValue{V: recordVersion, Parts: make([]basePart, 0, len(of))}
-	for p, b := range of {
+	v := baseValue{V: recordVersion, Parts: make([]basePart, 0, len(bases))}
+	for p, b := range bases {
 		v.Parts = append(v.Parts, partOf(p, b))
 	}
 	slices.SortFunc(v.Parts, func(a, b basePart) int { return int(a.Partition) - int(b.Partition) })
@@ -90,7 +90,7 @@ func encodeBases(group string, s slice, of map[int32]Base) statelog.Entry {
 
 func partOf(p int32, b Base) basePart {
 	v := basePart{Partition: p, Source: b.Source, Next: b.Next, At: b.At.UnixMilli(), Opening: b.Opening, Ahead: b.Ahead, DstGroup: b.DstGroup, Home: b.Home}
-	for _, w := range stored(b) {
+	for _, w := range priorToStore(b) {
 		landed := int64(0)
 		if w.Landed {
 			landed = 1
@@ -130,9 +130,9 @@ func decodeBases(e statelog.Entry) (map[int32]Base, error) {
 	if err := offsetsync.DecodeJSON(e.Key, e.Value, &v); err != nil {
 		return nil, err
 	}
-	of := make(map[int32]Base, len(v.Parts))
+	bases := make(map[int32]Base, len(v.Parts))
 	for _, p := range v.Parts {
-		of[p.Partition] = p.base()
+		bases[p.Partition] = p.base()
 	}
-	return of, nil
+	return bases, nil
 }

@@ -18,10 +18,10 @@ type Bases struct {
 	log statelog.Writer
 	now func() time.Time
 
-	turn chan struct{} // holds an element while nobody writes
+	writeToken chan struct{} // holds an element while nobody writes
 
 	mu            sync.Mutex              // guards the fields below
-	of            map[string]map[Key]Base // by group; the inner maps are never changed
+	byGroup       map[string]map[Key]Base // by group; the inner maps are never changed
 	live, expired map[string]map[Key]Base // of, split by whether the offset expired on the source
 }
 
@@ -30,9 +30,9 @@ type Bases struct {
 func NewBases(view *offsetsync.View, log *statelog.Log) *Bases { return newBases(view, log) }
 
 func newBases(view statelog.Handler, log statelog.Writer) *Bases {
-	b := &Bases{log: log, now: time.Now, of: map[string]map[Key]Base{}, live: map[string]map[Key]Base{}, expired: map[string]map[Key]Base{}, turn: make(chan struct{}, 1)}
-	b.turn <- struct{}{}
-	view.Handle(kindBase, b.read)
+	b := &Bases{log: log, now: time.Now, byGroup: map[string]map[Key]Base{}, live: map[string]map[Key]Base{}, expired: map[string]map[Key]Base{}, writeToken: make(chan struct{}, 1)}
+	b.writeToken <- struct{}{}
+	view.Handle(kindBase, b.applyRecord)
 	return b
 }
 
@@ -52,7 +52,7 @@ func (b *Bases) split() (live, expired map[string]map[Key]Base) {
 func (b *Bases) withExpired() map[string]map[Key]Base {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return maps.Clone(b.of)
+	return maps.Clone(b.byGroup)
 }
 
 // Save stores the bases of rows that want it, and forgets those of rows that want that. They are durable when it returns;
@@ -64,14 +64,14 @@ func (b *Bases) Save(ctx context.Context, rows []Row) error {
 		if !r.Save && !r.Forget {
 			continue
 		}
-		of := changes[r.Group]
-		if of == nil {
-			of = map[Key]*Base{}
-			changes[r.Group] = of
+		groupChanges := changes[r.Group]
+		if groupChanges == nil {
+			groupChanges = map[Key]*Base{}
+			changes[r.Group] = groupChanges
 		}
-		of[r.Key] = nil
+		groupChanges[r.Key] = nil
 		if !r.Forget {
-			of[r.Key] = &r.Base
+			groupChanges[r.Key] = &r.Base
 		}
 	}
 	return b.put(ctx, changes)
@@ -80,16 +80,16 @@ func (b *Bases) Save(ctx context.Context, rows []Row) error {
 // put makes changes durable, and then shows them. A nil base is one to forget. Whoever finds an earlier put without an
 // answer waits for that first, so that a state topic which takes nothing does not fill the memory with repetitions.
 func (b *Bases) put(ctx context.Context, changes map[string]map[Key]*Base) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, stateWait, errStateWait)
+	ctx, cancel := context.WithTimeoutCause(ctx, stateTimeout, errStateTimeout)
 	defer cancel()
 	select {
-	case <-b.turn:
+	case <-b.writeToken:
 	case <-ctx.Done():
 		return fmt.Errorf("store the committed offsets of %d groups: %w", len(changes), context.Cause(ctx))
 	}
 	stored := make(chan error, 1)
 	go func() {
-		defer func() { b.turn <- struct{}{} }()
+		defer func() { b.writeToken <- struct{}{} }()
 		stored <- b.store(context.WithoutCancel(ctx), changes)
 	}()
 	select {
@@ -122,23 +122,23 @@ func (b *Bases) store(ctx context.Context, changes map[string]map[Key]*Base) err
 	return nil
 }
 
-func (b *Bases) setLocked(group string, of map[Key]Base) {
-	delete(b.of, group)
+func (b *Bases) setLocked(group string, bases map[Key]Base) {
+	delete(b.byGroup, group)
 	delete(b.live, group)
 	delete(b.expired, group)
-	if len(of) == 0 {
+	if len(bases) == 0 {
 		return
 	}
-	b.of[group] = of
-	live, expired := splitExpired(map[string]map[Key]Base{group: of})
+	b.byGroup[group] = bases
+	live, expired := splitExpired(map[string]map[Key]Base{group: bases})
 	maps.Copy(b.live, live)
 	maps.Copy(b.expired, expired)
 }
 
 // withChanges returns a group's bases with changes made.
-func withChanges(of map[Key]Base, changes map[Key]*Base) map[Key]Base {
-	out := make(map[Key]Base, len(of)+len(changes))
-	maps.Copy(out, of)
+func withChanges(bases map[Key]Base, changes map[Key]*Base) map[Key]Base {
+	out := make(map[Key]Base, len(bases)+len(changes))
+	maps.Copy(out, bases)
 	for k, c := range changes {
 		if c == nil {
 			delete(out, k)
@@ -150,47 +150,47 @@ func withChanges(of map[Key]Base, changes map[Key]*Base) map[Key]Base {
 }
 
 // entriesOf returns the records in which something changed, with all of the group's positions in them.
-func entriesOf(group string, changes map[Key]*Base, of map[Key]Base) []statelog.Entry {
-	records := map[slice]map[int32]Base{}
+func entriesOf(group string, changes map[Key]*Base, bases map[Key]Base) []statelog.Entry {
+	records := map[topicSlice]map[int32]Base{}
 	for k := range changes {
 		records[sliceOf(k)] = map[int32]Base{}
 	}
-	for k, base := range of {
+	for k, base := range bases {
 		if r, ok := records[sliceOf(k)]; ok {
 			r[k.Partition] = base
 		}
 	}
 	out := make([]statelog.Entry, 0, len(records))
-	for s, of := range records {
-		out = append(out, encodeBases(group, s, of))
+	for s, bases := range records {
+		out = append(out, encodeBases(group, s, bases))
 	}
 	return out
 }
 
-// read takes a record of the state topic. What an older record of the key said stays known for a while: a commit that
+// applyRecord takes a record of the state topic. What an older record of the key said stays known for a while: a commit that
 // builds upon it may still be on its way, also one of another process.
-func (b *Bases) read(e statelog.Entry) error {
+func (b *Bases) applyRecord(e statelog.Entry) error {
 	group, s, ok := splitBaseKey(e.Key)
 	if !ok {
 		return nil // of a release that stores something else under this name; nothing here builds upon it
 	}
-	of, err := decodeBases(e)
+	decoded, err := decodeBases(e)
 	if err != nil {
 		return err
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	old := b.of[group]
-	out := make(map[Key]Base, len(old)+len(of))
+	old := b.byGroup[group]
+	out := make(map[Key]Base, len(old)+len(decoded))
 	for k, base := range old {
 		if sliceOf(k) != s {
 			out[k] = base
 		}
 	}
-	for p, base := range of {
+	for p, base := range decoded {
 		k := Key{s.topic, p}
 		if was, known := old[k]; known {
-			base.Was = merge(was, base, b.now())
+			base.Was = mergePrior(was, base, b.now())
 		}
 		out[k] = base
 	}

@@ -177,7 +177,7 @@ func TestBases_OlderRecordsStayKnownForAWhile(t *testing.T) {
 	_, again := topic.another(func() time.Time { return clock })
 	got := again.All()["a"][orders]
 	for theirs, want := range map[int64]bool{129: true, 125: true, 120: true, 110: false, 5: true, 99: false} {
-		if got.wrote(theirs, clock) != want {
+		if got.isOwnCommit(theirs, clock) != want {
 			t.Errorf("wrote(%d) is not %v: %+v", theirs, want, got)
 		}
 	}
@@ -204,7 +204,7 @@ func TestBases_EchoOfAnOlderSave(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := b.All()["a"][orders]
-	if got.Next != 102 || !got.wrote(101, time.Now()) || !got.wrote(99, time.Now()) {
+	if got.Next != 102 || !got.isOwnCommit(101, time.Now()) || !got.isOwnCommit(99, time.Now()) {
 		t.Errorf("%+v", got)
 	}
 }
@@ -228,14 +228,14 @@ func TestBases_NewerFormatStopsTheReading(t *testing.T) {
 
 // goldenRecords are records as they are written, by file name.
 func goldenRecords() map[string]statelog.Entry {
-	k := subjectTopic{"billing/eu", "orders"}
+	k := groupTopic{"billing/eu", "orders"}
 	return map[string]statelog.Entry{
-		"group": encodeBases(k.group, slice{k.topic, 0}, map[int32]Base{
+		"group": encodeBases(k.group, topicSlice{k.topic, 0}, map[int32]Base{
 			0: {Source: 12_345, Next: 12_339, At: start, Opening: 4, Was: []Stamped{{12_000, start.Add(-90 * time.Second), false}, {12_200, start.Add(-2 * time.Second), true}}},
 			7: {Source: 500, Next: 480, At: start.Add(-time.Hour), Opening: 1, Ahead: true, Suspect: &Suspicion{Source: 0, Since: start.Add(-time.Minute), Forever: true, Why: "it went back by 500, from 500 to 0"}},
 		}),
-		"group_home": encodeBases(k.group, slice{k.topic, 0}, map[int32]Base{0: {Source: 500, Next: 512, At: start, Home: true}}),
-		"history":    encodeMoment(k, moment{at: start, slot: 12, mark: true, spots: []spot{{0, 12_345, 12_339, 12_339, StateSynced}, {7, -1, 480, 480, StateSuspectSource}}}),
+		"group_home": encodeBases(k.group, topicSlice{k.topic, 0}, map[int32]Base{0: {Source: 500, Next: 512, At: start, Home: true}}),
+		"history":    encodeMoment(k, moment{at: start, slot: 12, unusual: true, partitions: []partitionOffsets{{0, 12_345, 12_339, 12_339, StateSynced}, {7, -1, 480, 480, StateSuspectSource}}}),
 	}
 }
 
@@ -295,15 +295,15 @@ func FuzzBasesRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, key string, value []byte) {
 		topic := &stateTopic{}
 		b, h := newBases(topic, topic), newHistory(topic, topic)
-		if b.read(statelog.Entry{Key: key, Value: value}) == nil {
+		if b.applyRecord(statelog.Entry{Key: key, Value: value}) == nil {
 			for g, of := range b.All() {
 				for k, base := range of {
-					base.wrote(base.Next+1, start)
+					base.isOwnCommit(base.Next+1, start)
 					encodeBases(g, sliceOf(k), map[int32]Base{k.Partition: base})
 				}
 			}
 		}
-		if h.read(statelog.Entry{Key: key, Value: value}) == nil {
+		if h.applyRecord(statelog.Entry{Key: key, Value: value}) == nil {
 			if parts, ok := statelog.SplitKey(key); ok && len(parts) > 1 {
 				h.Of(parts[1])
 			}
@@ -336,7 +336,7 @@ func TestBases_StateTopicThatDoesNotAnswer(t *testing.T) {
 		b := newBases(&topic.stateTopic, topic)
 		row := saved("billing", Key{"orders", 0}, Base{Source: 10, Next: 10, At: time.Now()})
 		for range 3 {
-			if err := b.Save(t.Context(), []Row{row}); !errors.Is(err, errStateWait) {
+			if err := b.Save(t.Context(), []Row{row}); !errors.Is(err, errStateTimeout) {
 				t.Fatalf("saving returned %v", err)
 			}
 		}

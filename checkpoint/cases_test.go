@@ -182,7 +182,7 @@ func TestCase129_NorWhileSomebodyHasToLook(t *testing.T) {
 			t.Errorf("%s: %+v", name, r)
 		}
 		state := r.State
-		if r.committed(nil, false); r.State != state || r.Target != 40_000 {
+		if r.setCommitResult(nil, false); r.State != state || r.Target != 40_000 {
 			t.Errorf("%s, and written: %+v", name, r)
 		}
 		s.target = at(41_000)
@@ -226,7 +226,7 @@ func TestCase152_OpenTransactionHoldsThePosition(t *testing.T) {
 	if !r.Write || r.Translated != 150 {
 		t.Errorf("after it: %+v", r)
 	}
-	if r.committed(nil, false); r.State != StateSynced || r.Target != 150 {
+	if r.setCommitResult(nil, false); r.State != StateSynced || r.Target != 150 {
 		t.Errorf("and written: %+v", r)
 	}
 }
@@ -265,10 +265,10 @@ func TestRule_RenameChanges(t *testing.T) {
 	}
 	in.Target.Groups = nil
 	r := Plan(in)[0]
-	if !r.Write || r.Base.DstGroup != "dr-billing" || r.Base.wrote(500, start) || r.Backwards {
+	if !r.Write || r.Base.DstGroup != "dr-billing" || r.Base.isOwnCommit(500, start) || r.Backwards {
 		t.Errorf("a new group: %+v", r)
 	}
-	if was := merge(*base(510, 500), r.Base, start.Add(-time.Hour)); len(was) > 0 {
+	if was := mergePrior(*base(510, 500), r.Base, start.Add(-time.Hour)); len(was) > 0 {
 		t.Errorf("read back: %+v", was)
 	}
 	in.Bases["billing"] = map[Key]Base{orders: r.Base}

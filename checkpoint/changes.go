@@ -20,45 +20,45 @@ func (s State) Wanting() bool {
 // needs no operator.
 func (s State) CommittedOnTarget() bool { return s == StateMovedOnTarget || s == StateExistsOnTarget }
 
-// changes are the groups that a pass brought into another state, as far as that is news to an operator.
-type changes struct {
-	into map[State][]string // by the state that wants somebody
-	over []string           // did want somebody
+// stateChanges are the groups that a pass brought into another state, as far as that is news to an operator.
+type stateChanges struct {
+	entered   map[State][]string // by the state that wants somebody
+	recovered []string           // did want somebody
 }
 
-// note takes a group's state before (the zero State: not known) and now.
-func (c *changes) note(group string, was, is State) {
+// add takes a group's state before (the zero State: not known) and now.
+func (c *stateChanges) add(group string, was, is State) {
 	switch {
 	case is == was:
 	case is.Wanting():
-		if c.into == nil {
-			c.into = make(map[State][]string)
+		if c.entered == nil {
+			c.entered = make(map[State][]string)
 		}
-		c.into[is] = append(c.into[is], group)
+		c.entered[is] = append(c.entered[is], group)
 	case was.Wanting():
-		c.over = append(c.over, group)
+		c.recovered = append(c.recovered, group)
 	}
 }
 
-// namedGroups is how many groups a line of the log names.
-const namedGroups = 5
+// maxLoggedGroups is how many groups a line of the log names.
+const maxLoggedGroups = 5
 
-func some(groups []string) []string {
+func sampleGroups(groups []string) []string {
 	slices.Sort(groups)
-	return groups[:min(len(groups), namedGroups)]
+	return groups[:min(len(groups), maxLoggedGroups)]
 }
 
-// tellChanges logs one line for each state that groups came into, however many there are.
-func (s *Syncer) tellChanges(c changes) {
-	for _, state := range slices.SortedFunc(maps.Keys(c.into), State.Compare) {
+// logStateChanges logs one line for each state that groups came into, however many there are.
+func (s *Syncer) logStateChanges(c stateChanges) {
+	for _, state := range slices.SortedFunc(maps.Keys(c.entered), State.Compare) {
 		if s.opt.Staging && state.CommittedOnTarget() {
 			continue
 		}
-		groups := c.into[state]
-		s.log.Warn("groups are not in sync", "state", string(state), "count", len(groups), "groups", some(groups),
+		groups := c.entered[state]
+		s.log.Warn("groups are not in sync", "state", string(state), "count", len(groups), "groups", sampleGroups(groups),
 			"remedy", "lockstep groups list --state "+string(state)+" shows details")
 	}
-	if len(c.over) > 0 {
-		s.log.Info("groups are no longer blocked from syncing", "count", len(c.over), "groups", some(c.over))
+	if len(c.recovered) > 0 {
+		s.log.Info("groups are no longer blocked from syncing", "count", len(c.recovered), "groups", sampleGroups(c.recovered))
 	}
 }

@@ -25,7 +25,7 @@ func Commit(ctx context.Context, c *kafka.Cluster, group string, offsets map[Key
 	var refused map[Key]error
 	err := atCoordinator(ctx, c, group, func(broker int32) (err error) {
 		refused, err = commitAt(ctx, c, broker, group, offsets)
-		return cmp.Or(err, moving(refused))
+		return cmp.Or(err, coordinatorMoveError(refused))
 	})
 	if len(refused) > 0 {
 		err = nil
@@ -47,11 +47,11 @@ const (
 // atCoordinator lets do ask the group's coordinator, again while the answer is that another one is to be asked.
 func atCoordinator(ctx context.Context, c *kafka.Cluster, group string, do func(broker int32) error) (err error) {
 	for try := range coordinatorTries {
-		at, lost := c.Coordinators(ctx, []string{group})
-		if broker, ok := at[group]; ok {
+		coordinatorOf, lookupErrs := c.Coordinators(ctx, []string{group})
+		if broker, ok := coordinatorOf[group]; ok {
 			err = do(broker)
 		} else {
-			err = lost[group]
+			err = lookupErrs[group]
 		}
 		if !IsMoving(err) || !pause.For(ctx, coordinatorPause<<try) {
 			break
@@ -66,8 +66,8 @@ func IsMoving(err error) bool {
 	return errors.Is(err, kerr.NotCoordinator) || errors.Is(err, kerr.CoordinatorNotAvailable) || errors.Is(err, kerr.CoordinatorLoadInProgress)
 }
 
-// moving returns the error of a commit that was refused because the coordinator is moving.
-func moving(refused map[Key]error) error {
+// coordinatorMoveError returns the error of a commit that was refused because the coordinator is moving.
+func coordinatorMoveError(refused map[Key]error) error {
 	for _, err := range refused {
 		if IsMoving(err) {
 			return err

@@ -19,27 +19,27 @@ const (
 	Member
 )
 
-// foreign reports whether the target has an offset that lockstep did not commit.
-func (q *place) foreign() bool {
-	return q.r.Target >= 0 && !(q.mine && q.base.wrote(q.r.Target, q.p.Now))
+// hasForeignCommit reports whether the target has an offset that lockstep did not commit.
+func (pp *partitionPlan) hasForeignCommit() bool {
+	return pp.row.Target >= 0 && !(pp.baseApplies && pp.base.isOwnCommit(pp.row.Target, pp.planner.Now))
 }
 
-func (q *place) committer() Committer {
+func (pp *partitionPlan) committer() Committer {
 	switch {
-	case q.foreign() && q.keptByAdoption():
+	case pp.hasForeignCommit() && pp.keptByAdoption():
 		return MaybeMember
-	case !q.foreign() || q.s.target.Protocol == "" && q.s.blocked != StateActiveOnTarget:
+	case !pp.hasForeignCommit() || pp.group.target.Protocol == "" && pp.group.blocked != StateActiveOnTarget:
 		return NoMember
-	case q.mine && q.s.target.Offsets[q.r.dstKey()].LeaderEpoch >= 0:
+	case pp.baseApplies && pp.group.target.Offsets[pp.row.dstKey()].LeaderEpoch >= 0:
 		return Member
 	}
 	return MaybeMember
 }
 
 // blocked reports whether only the group's members or its type on the target keep the offset from being committed.
-func (q *place) blocked() bool {
-	r := q.r
-	return (r.State == StateActiveOnTarget || r.State == StateTypeConflict) && !q.foreign() && (r.Target < 0 || r.Again != 0)
+func (pp *partitionPlan) blocked() bool {
+	r := pp.row
+	return (r.State == StateActiveOnTarget || r.State == StateTypeConflict) && !pp.hasForeignCommit() && (r.Target < 0 || r.Again != 0)
 }
 
 // AheadBy reports whether the group is further on the target than on the source, by a commit of c.

@@ -6,85 +6,85 @@ import (
 	"slices"
 )
 
-// due returns the groups that have to be decided about: whose source, target or lanes changed, those that wait for
+// dueGroups returns the groups that have to be decided about: whose source, target or lanes changed, those that wait for
 // something, and a share of the others.
-func (a *attempt) due() []string {
-	all := a.m.at.IsZero() || a.changedSettings()
-	a.m.settings, a.m.writes = a.settings, a.hold.Writes
-	a.m.round++
-	changed, longer := a.changedLanes()
+func (run *passRun) dueGroups() []string {
+	all := run.cache.sourceReadAt.IsZero() || run.changedSettings()
+	run.cache.settings, run.cache.writeHold = run.settings, run.hold.Writes
+	run.cache.round++
+	changed, longer := run.changedLanes()
 	var out []string
-	for _, name := range a.names(all || len(changed) > 0) { // a group that has vanished has no rows until its topic has lanes
-		if _, unread := a.unread[name]; unread && a.m.groups[name] != nil {
+	for _, name := range run.candidateGroups(all || len(changed) > 0) { // a group that has vanished has no rows until its topic has lanes
+		if _, unread := run.unreadable[name]; unread && run.cache.groups[name] != nil {
 			continue
 		}
-		if all || a.isDue(name, changed, longer) {
+		if all || run.isDue(name, changed, longer) {
 			out = append(out, name)
 		}
 	}
 	return out
 }
 
-func (a *attempt) changedSettings() bool {
-	old := a.m.settings
-	return old.Filter != a.settings.Filter || old.Sync != a.settings.Sync || old.MaxRewind != a.settings.MaxRewind ||
-		old.RewindHold != a.settings.RewindHold || a.m.writes != a.hold.Writes
+func (run *passRun) changedSettings() bool {
+	old := run.cache.settings
+	return old.Filter != run.settings.Filter || old.Sync != run.settings.Sync || old.MaxRewind != run.settings.MaxRewind ||
+		old.RewindHold != run.settings.RewindHold || run.cache.writeHold != run.hold.Writes
 }
 
-// names returns all groups that there are, or were.
-func (a *attempt) names(all bool) []string {
-	set := make(map[string]struct{}, len(a.source.Groups))
+// candidateGroups returns all groups that there are, or were.
+func (run *passRun) candidateGroups(withStored bool) []string {
+	set := make(map[string]struct{}, len(run.source.Groups))
 	add := func(name string) {
-		if _, out := a.chosen.excluded[name]; !out && a.settings.Filter.Excludes(name) == "" {
+		if _, out := run.selection.excluded[name]; !out && run.settings.Filter.Excludes(name) == "" {
 			set[name] = struct{}{}
 		}
 	}
-	for name := range a.source.Groups {
+	for name := range run.source.Groups {
 		set[name] = struct{}{}
 	}
-	for name := range a.source.Failed {
+	for name := range run.source.Failed {
 		set[name] = struct{}{}
 	}
-	for name := range a.m.groups {
+	for name := range run.cache.groups {
 		if _, there := set[name]; !there {
 			add(name)
 		}
 	}
-	if all { // otherwise they are known from the pass before
-		for name := range a.bases {
+	if withStored { // otherwise they are known from the pass before
+		for name := range run.bases {
 			add(name)
 		}
 	}
 	return slices.Sorted(maps.Keys(set))
 }
 
-func (a *attempt) isDue(name string, changed, longer map[Key]bool) bool {
-	k := a.m.groups[name]
-	if k == nil || k.open || !k.stale.IsZero() || a.m.share(name) {
+func (run *passRun) isDue(name string, changed, longer map[Key]bool) bool {
+	cached := run.cache.groups[name]
+	if cached == nil || cached.replan || !cached.staleSince.IsZero() || run.cache.dueForRecheck(name) {
 		return true
 	}
-	now, there := a.source.Groups[name]
-	old, was := a.m.source[name]
-	if there != was || there && !sameOffsets(old, now) {
+	now, exists := run.source.Groups[name]
+	old, existed := run.cache.source[name]
+	if exists != existed || exists && !sameOffsets(old, now) {
 		return true
 	}
-	dst := a.settings.Filter.Target(name)
-	if is, there := a.listed.Groups[dst]; changedOnTarget(a.m.target[dst], is, there) {
+	dst := run.settings.Filter.Target(name)
+	if is, exists := run.targetList.Groups[dst]; changedOnTarget(run.cache.target[dst], is, exists) {
 		return true
 	}
-	if slices.ContainsFunc(k.ahead, func(k Key) bool { return longer[k] }) {
+	if slices.ContainsFunc(cached.ahead, func(cached Key) bool { return longer[cached] }) {
 		return true
 	}
-	return len(changed) > 0 && slices.ContainsFunc(k.rows, func(r Row) bool { return changed[r.Key] })
+	return len(changed) > 0 && slices.ContainsFunc(cached.rows, func(r Row) bool { return changed[r.Key] })
 }
 
 // changedOnTarget reports whether a group has become another one on the target. One that appears without members was
 // most likely written by us.
-func changedOnTarget(was, is Group, there bool) bool {
+func changedOnTarget(was, is Group, exists bool) bool {
 	if was.Name == "" {
-		return there && !is.Idle()
+		return exists && !is.Idle()
 	}
-	return !there || was.Idle() != is.Idle() || was.Type != is.Type
+	return !exists || was.Idle() != is.Idle() || was.Type != is.Type
 }
 
 // sameOffsets reports whether a group stands where it stood.
@@ -98,32 +98,32 @@ func sameMap[V Committed | Lane](a, b map[Key]V) bool {
 }
 
 // changedLanes returns the lanes whose map means something else than before, and those whose map has become longer.
-func (a *attempt) changedLanes() (changed, longer map[Key]bool) {
+func (run *passRun) changedLanes() (changed, longer map[Key]bool) {
 	changed, longer = make(map[Key]bool), make(map[Key]bool)
-	if sameMap(a.lanes, a.m.lanes) {
+	if sameMap(run.lanes, run.cache.lanes) {
 		return changed, longer
 	}
 	kept := 0
-	for k, now := range a.lanes {
-		old, there := a.m.lanes[k]
-		if there {
+	for k, now := range run.lanes {
+		old, found := run.cache.lanes[k]
+		if found {
 			kept++
 		}
-		if !there || old.DstTopic != now.DstTopic || old.Opening != now.Opening || old.Held != now.Held || (old.Map == nil) != (now.Map == nil) {
+		if !found || old.DstTopic != now.DstTopic || old.Opening != now.Opening || old.Held != now.Held || (old.Map == nil) != (now.Map == nil) {
 			changed[k] = true
 		}
 		if now.Map != nil && mapEnd(now) != mapEnd(old) {
 			longer[k] = true
 		}
 	}
-	if kept < len(a.m.lanes) {
-		for k := range a.m.lanes {
-			if _, there := a.lanes[k]; !there {
+	if kept < len(run.cache.lanes) {
+		for k := range run.cache.lanes {
+			if _, found := run.lanes[k]; !found {
 				changed[k] = true
 			}
 		}
 	}
-	a.m.lanes = a.lanes
+	run.cache.lanes = run.lanes
 	return changed, longer
 }
 

@@ -10,28 +10,30 @@ type Filter interface {
 	Target(group string) string
 }
 
-// chosen is a filter at work: it remembers which of the groups that were listed it left out.
-type chosen struct {
+// groupSelection is a filter at work: it remembers which of the groups that were listed it left out.
+type groupSelection struct {
 	filter Filter
 
 	mu       sync.Mutex        // guards excluded while groups are being listed
 	excluded map[string]string // group → why
 }
 
-func newChosen(f Filter) *chosen { return &chosen{filter: f, excluded: make(map[string]string)} }
+func newGroupSelection(f Filter) *groupSelection {
+	return &groupSelection{filter: f, excluded: make(map[string]string)}
+}
 
 // want reports whether a group is kept. Several goroutines may call it.
-func (c *chosen) want(group string) bool {
-	why := c.filter.Excludes(group)
+func (s *groupSelection) want(group string) bool {
+	why := s.filter.Excludes(group)
 	if why != "" {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.excluded[group] = why
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.excluded[group] = why
 	}
 	return why == ""
 }
 
-// row is what is shown of a group that is left out.
-func (c *chosen) row(group string) Row {
-	return Row{Group: group, DstGroup: c.filter.Target(group), Source: -1, Translated: -1, Target: -1, State: StateExcluded, Detail: c.excluded[group]}
+// excludedRow is what is shown of a group that is left out.
+func (s *groupSelection) excludedRow(group string) Row {
+	return Row{Group: group, DstGroup: s.filter.Target(group), Source: -1, Translated: -1, Target: -1, State: StateExcluded, Detail: s.excluded[group]}
 }

@@ -5,10 +5,10 @@ import "context"
 // Forget removes what is stored of all groups in partitions that no longer exist. Otherwise the committed offsets in a later topic
 // of the same name would seem to have moved back.
 func (s *Syncer) Forget(ctx context.Context, keys map[Key]bool) error {
-	if err := s.take(ctx); err != nil { // a running pass could store them again
+	if err := s.acquire(ctx); err != nil { // a running pass could store them again
 		return err
 	}
-	defer s.give()
+	defer s.release()
 	all := s.opt.Store.All
 	if b, ok := s.opt.Store.(*Bases); ok {
 		all = b.withExpired

@@ -26,46 +26,46 @@ type Moment struct {
 type History struct {
 	log statelog.Writer
 
-	mu sync.Mutex // guards of
-	of map[string]map[string][]moment
+	mu      sync.Mutex // guards of
+	byGroup map[string]map[string][]moment
 
 	// Of the pass that was noted last, in order; Note's alone.
-	last   []standing
-	lastAt time.Time
-	swept  time.Time // when groups that are gone were looked for
+	last    []topicRows
+	lastAt  time.Time
+	sweptAt time.Time // when groups that are gone were looked for
 }
 
-// subjectTopic is a group in one topic.
-type subjectTopic struct{ group, topic string }
+// groupTopic is a group in one topic.
+type groupTopic struct{ group, topic string }
 
-// standing is where a group stood in one topic in a pass.
-type standing struct {
-	subjectTopic
-	rows []Row
-	kept bool // the newest moment shows just that
+// topicRows is where a group stood in one topic in a pass.
+type topicRows struct {
+	groupTopic
+	rows     []Row
+	recorded bool // the newest moment shows just that
 }
 
 // moment is where a group stood in one topic at one time.
 type moment struct {
 	at   time.Time
 	slot int
-	// mark says that something unusual happened then: it is kept longer.
-	mark  bool
-	spots []spot
+	// unusual says that something unusual happened then: it is kept longer.
+	unusual    bool
+	partitions []partitionOffsets
 }
 
-// spot is one position.
-type spot struct {
+// partitionOffsets is one position.
+type partitionOffsets struct {
 	partition                  int32
 	source, translated, target int64
 	state                      State
 }
 
 const (
-	keepMoments = 20
-	keepMarked  = keepMoments / 2
-	keepFor     = 7 * 24 * time.Hour
-	momentsFrom = time.Minute // between two ordinary moments
+	keepMoments      = 20
+	keepUnusual      = keepMoments / 2
+	historyRetention = 7 * 24 * time.Hour
+	momentInterval   = time.Minute // between two ordinary moments
 )
 
 // NewHistory returns the history of the view's link. It has to be called before the view runs; it is complete after the
@@ -73,8 +73,8 @@ const (
 func NewHistory(view *offsetsync.View, log *statelog.Log) *History { return newHistory(view, log) }
 
 func newHistory(view statelog.Handler, log statelog.Writer) *History {
-	h := &History{log: log, of: map[string]map[string][]moment{}}
-	view.Handle(kindHistory, h.read)
+	h := &History{log: log, byGroup: map[string]map[string][]moment{}}
+	view.Handle(kindHistory, h.applyRecord)
 	return h
 }
 
@@ -83,94 +83,94 @@ func (h *History) Note(ctx context.Context, p Pass) error {
 	if p.Err != nil {
 		return nil
 	}
-	now := standings(p.Rows)
+	current := splitByTopic(p.Rows)
 	var entries []statelog.Entry
 	before := h.last
-	for i := range now {
-		t := &now[i]
-		for len(before) > 0 && before[0].compare(t.subjectTopic) < 0 {
+	for i := range current {
+		t := &current[i]
+		for len(before) > 0 && before[0].compare(t.groupTopic) < 0 {
 			before = before[1:]
 		}
-		var was standing
-		if len(before) > 0 && before[0].subjectTopic == t.subjectTopic {
+		var was topicRows
+		if len(before) > 0 && before[0].groupTopic == t.groupTopic {
 			was = before[0]
 		}
 		// Most groups stand still from one pass to the next. After a while another node may have kept other moments.
-		t.kept = was.kept && p.At.Sub(h.lastAt) < momentsFrom && slices.EqualFunc(was.rows, t.rows, sameStand)
-		if !t.kept {
-			entries, t.kept = h.note(entries, *t, was.rows, p.At)
+		t.recorded = was.recorded && p.At.Sub(h.lastAt) < momentInterval && slices.EqualFunc(was.rows, t.rows, sameOffsetsAndState)
+		if !t.recorded {
+			entries, t.recorded = h.appendChanges(entries, *t, was.rows, p.At)
 		}
 	}
-	entries = h.sweep(entries, now, p.At)
+	entries = h.sweep(entries, current, p.At)
 	if len(entries) > 0 {
 		if err := h.log.Put(ctx, entries...); err != nil {
 			return fmt.Errorf("store the history of groups: %w", err)
 		}
 	}
-	h.last, h.lastAt = now, p.At
+	h.last, h.lastAt = current, p.At
 	for _, e := range entries {
-		if err := h.read(e); err != nil {
+		if err := h.applyRecord(e); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// standings cuts rows, which come in order, where group or topic change. Rows without a position are left out.
-func standings(rows []Row) []standing {
-	var out []standing
+// splitByTopic cuts rows, which come in order, where group or topic change. Rows without a position are left out.
+func splitByTopic(rows []Row) []topicRows {
+	var out []topicRows
 	for i := 0; i < len(rows); {
 		j := i + 1
 		for j < len(rows) && rows[j].Group == rows[i].Group && rows[j].Topic == rows[i].Topic {
 			j++
 		}
 		if rows[i].Topic != "" {
-			out = append(out, standing{subjectTopic: subjectTopic{rows[i].Group, rows[i].Topic}, rows: rows[i:j]})
+			out = append(out, topicRows{groupTopic: groupTopic{rows[i].Group, rows[i].Topic}, rows: rows[i:j]})
 		}
 		i = j
 	}
 	return out
 }
 
-func (t subjectTopic) compare(o subjectTopic) int {
+func (t groupTopic) compare(o groupTopic) int {
 	return cmp.Or(cmp.Compare(t.group, o.group), cmp.Compare(t.topic, o.topic))
 }
 
-// sameStand reports whether two rows of one group and topic are the same to a moment.
-func sameStand(a, b Row) bool {
+// sameOffsetsAndState reports whether two rows of one group and topic are the same to a moment.
+func sameOffsetsAndState(a, b Row) bool {
 	return a.Partition == b.Partition && a.Source == b.Source && a.Translated == b.Translated && a.Target == b.Target && a.State == b.State
 }
 
-// note adds the records of what is to be kept of a group in one topic, and reports whether the newest moment shows it now. before
+// appendChanges adds the records of what is to be kept of a group in one topic, and reports whether the newest moment shows it now. before
 // are the rows of the pass before, nil where they are not known.
-func (h *History) note(entries []statelog.Entry, now standing, before []Row, at time.Time) ([]statelog.Entry, bool) {
-	t, rows := now.subjectTopic, now.rows
-	had := h.moments(t)
+func (h *History) appendChanges(entries []statelog.Entry, current topicRows, before []Row, at time.Time) ([]statelog.Entry, bool) {
+	t, rows := current.groupTopic, current.rows
+	stored := h.moments(t)
 	var newest moment
-	if len(had) > 0 {
-		newest = had[len(had)-1]
+	if len(stored) > 0 {
+		newest = stored[len(stored)-1]
 		if before == nil {
 			before = newest.rows(t)
 		}
 	}
 	switch {
-	case newest.reopening(rows):
-	case before != nil && turned(before, rows):
-		if len(had) == 0 || !newest.reopening(before) {
-			had, entries = add(had, entries, t, moment{at: h.lastAt, mark: true, spots: spotsOf(before)})
+	case newest.matches(rows):
+	case before != nil && unusualChange(before, rows):
+		if len(stored) == 0 || !newest.matches(before) {
+			stored, entries = addMoment(stored, entries, t, moment{at: h.lastAt, unusual: true, partitions: partitionOffsetsOf(before)})
 		}
-		_, entries = add(had, entries, t, moment{at: at, mark: true, spots: spotsOf(rows)})
-	case len(had) == 0, at.Sub(newest.at) >= momentsFrom:
-		_, entries = add(had, entries, t, moment{at: at, spots: spotsOf(rows)})
+		_, entries = addMoment(stored, entries, t, moment{at: at, unusual: true, partitions: partitionOffsetsOf(rows)})
+	case len(stored) == 0, at.Sub(newest.at) >= momentInterval:
+		_, entries = addMoment(stored, entries, t, moment{at: at, partitions: partitionOffsetsOf(rows)})
 	default:
 		return entries, false
 	}
 	return entries, true
 }
 
-// turned reports whether something unusual happened between two looks: the source jumped or vanished, somebody moved the
+// unusualChange reports whether something unusual happened between two looks: the source jumped or vanished, somebody moved the
 // group on the target, an operator accepted that, or lockstep moved it back.
-func turned(before, rows []Row) bool {
+func unusualChange(before, rows []Row) bool {
 	for i, r := range rows {
 		if i >= len(before) || before[i].Key != r.Key {
 			if r.Backwards {
@@ -182,40 +182,40 @@ func turned(before, rows []Row) bool {
 		if r.Backwards && !(was.Backwards && was.Base.At.Equal(r.Base.At)) { // else it is the row of that pass
 			return true
 		}
-		if was.State != r.State && (unusual(was.State) || unusual(r.State)) {
+		if was.State != r.State && (unusualState(was.State) || unusualState(r.State)) {
 			return true
 		}
 	}
 	return false
 }
 
-func unusual(s State) bool {
+func unusualState(s State) bool {
 	return s == StateSuspectSource || s == StateMovedOnTarget || s == StateExistsOnTarget
 }
 
-// add puts a moment into a free slot, or into that of the one that is missed least.
-func add(had []moment, entries []statelog.Entry, t subjectTopic, m moment) ([]moment, []statelog.Entry) {
-	m.slot = freeSlot(had)
+// addMoment puts a moment into a free slot, or into that of the one that is missed least.
+func addMoment(stored []moment, entries []statelog.Entry, t groupTopic, m moment) ([]moment, []statelog.Entry) {
+	m.slot = freeSlot(stored)
 	if m.slot == keepMoments {
-		m.slot = had[thin(had, m.at)].slot
+		m.slot = stored[momentToEvict(stored, m.at)].slot
 	}
-	return insert(had, m), append(entries, encodeMoment(t, m))
+	return insertMoment(stored, m), append(entries, encodeMoment(t, m))
 }
 
 // freeSlot returns the first slot that no moment is in; keepMoments when there is none.
-func freeSlot(had []moment) int {
+func freeSlot(stored []moment) int {
 	for slot := range keepMoments {
-		if !slices.ContainsFunc(had, func(m moment) bool { return m.slot == slot }) {
+		if !slices.ContainsFunc(stored, func(m moment) bool { return m.slot == slot }) {
 			return slot
 		}
 	}
 	return keepMoments
 }
 
-// insert returns the moments with one more, oldest first. What was in its slot is gone.
-func insert(had []moment, m moment) []moment {
-	out := make([]moment, 0, len(had)+1)
-	for _, o := range had {
+// insertMoment returns the moments with one more, oldest first. What was in its slot is gone.
+func insertMoment(stored []moment, m moment) []moment {
+	out := make([]moment, 0, len(stored)+1)
+	for _, o := range stored {
 		if o.slot != m.slot {
 			out = append(out, o)
 		}
@@ -230,18 +230,18 @@ func insert(had []moment, m moment) []moment {
 }
 
 // sweep adds tombstones for groups that have been gone for longer than history goes back. It looks once an hour.
-func (h *History) sweep(entries []statelog.Entry, now []standing, at time.Time) []statelog.Entry {
-	if at.Sub(h.swept) < time.Hour {
+func (h *History) sweep(entries []statelog.Entry, current []topicRows, at time.Time) []statelog.Entry {
+	if at.Sub(h.sweptAt) < time.Hour {
 		return entries
 	}
-	h.swept = at
-	there := xslices.Set(now, func(t standing) subjectTopic { return t.subjectTopic })
+	h.sweptAt = at
+	present := xslices.Set(current, func(t topicRows) groupTopic { return t.groupTopic })
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for group, topics := range h.of {
+	for group, topics := range h.byGroup {
 		for topic, ms := range topics {
-			t := subjectTopic{group, topic}
-			if there[t] || at.Sub(ms[len(ms)-1].at) < keepFor {
+			t := groupTopic{group, topic}
+			if present[t] || at.Sub(ms[len(ms)-1].at) < historyRetention {
 				continue
 			}
 			for _, m := range ms {
@@ -257,17 +257,17 @@ func (h *History) Of(group string) []Moment {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var out []Moment
-	for topic, ms := range h.of[group] {
+	for topic, ms := range h.byGroup[group] {
 		for _, m := range ms {
-			out = append(out, Moment{At: m.at, Positions: m.rows(subjectTopic{group, topic})})
+			out = append(out, Moment{At: m.at, Positions: m.rows(groupTopic{group, topic})})
 		}
 	}
 	slices.SortFunc(out, func(a, b Moment) int { return a.At.Compare(b.At) })
-	return together(out)
+	return mergeSameTime(out)
 }
 
-// together joins moments of the same time.
-func together(ms []Moment) []Moment {
+// mergeSameTime joins moments of the same time.
+func mergeSameTime(ms []Moment) []Moment {
 	out := ms[:0]
 	for _, m := range ms {
 		if n := len(out) - 1; n >= 0 && out[n].At.Equal(m.At) {
@@ -282,8 +282,8 @@ func together(ms []Moment) []Moment {
 	return out
 }
 
-// read takes a record of the state topic.
-func (h *History) read(e statelog.Entry) error {
+// applyRecord takes a record of the state topic.
+func (h *History) applyRecord(e statelog.Entry) error {
 	t, slot, ok := splitMomentKey(e.Key)
 	if !ok {
 		return nil // of a release that stores something else under this name; nothing here builds upon it
@@ -294,13 +294,13 @@ func (h *History) read(e statelog.Entry) error {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	topics := h.of[t.group]
+	topics := h.byGroup[t.group]
 	if topics == nil {
 		topics = map[string][]moment{}
-		h.of[t.group] = topics
+		h.byGroup[t.group] = topics
 	}
 	if e.Value != nil {
-		topics[t.topic] = insert(topics[t.topic], m)
+		topics[t.topic] = insertMoment(topics[t.topic], m)
 		return nil
 	}
 	topics[t.topic] = slices.DeleteFunc(slices.Clone(topics[t.topic]), func(m moment) bool { return m.slot == slot })
@@ -308,33 +308,35 @@ func (h *History) read(e statelog.Entry) error {
 		delete(topics, t.topic)
 	}
 	if len(topics) == 0 {
-		delete(h.of, t.group)
+		delete(h.byGroup, t.group)
 	}
 	return nil
 }
 
-func (h *History) moments(t subjectTopic) []moment {
+func (h *History) moments(t groupTopic) []moment {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.of[t.group][t.topic]
+	return h.byGroup[t.group][t.topic]
 }
 
-func spotsOf(rows []Row) []spot {
-	return xslices.Map(rows, func(r Row) spot { return spot{r.Partition, r.Source, r.Translated, r.Target, r.State} })
+func partitionOffsetsOf(rows []Row) []partitionOffsets {
+	return xslices.Map(rows, func(r Row) partitionOffsets {
+		return partitionOffsets{r.Partition, r.Source, r.Translated, r.Target, r.State}
+	})
 }
 
-// reopening reports whether rows show what a moment does, or differ in nothing but lanes that are not open yet, as after
+// matches reports whether rows show what a moment does, or differ in nothing but lanes that are not open yet, as after
 // every start: restarts would take the place of what happened.
-func (m moment) reopening(rows []Row) bool {
-	return slices.EqualFunc(m.spots, rows, func(s spot, r Row) bool {
+func (m moment) matches(rows []Row) bool {
+	return slices.EqualFunc(m.partitions, rows, func(s partitionOffsets, r Row) bool {
 		return s.partition == r.Partition && s.source == r.Source && s.target == r.Target &&
 			(s.state == r.State && s.translated == r.Translated || r.State == StateNotYetCopied)
 	})
 }
 
-func (m moment) rows(t subjectTopic) []Row {
-	out := make([]Row, len(m.spots))
-	for i, s := range m.spots {
+func (m moment) rows(t groupTopic) []Row {
+	out := make([]Row, len(m.partitions))
+	for i, s := range m.partitions {
 		out[i] = Row{Group: t.group, Key: Key{t.topic, s.partition}, Source: s.source, Translated: s.translated, Target: s.target, State: s.state}
 	}
 	return out

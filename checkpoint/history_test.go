@@ -140,7 +140,7 @@ func TestHistory_SpreadOverAWeek(t *testing.T) {
 		t.Fatalf("%d moments", len(ms))
 	}
 	oldest := now.Sub(ms[0].At)
-	if oldest < 3*24*time.Hour || oldest > keepFor+time.Hour || !ms[len(ms)-1].At.Equal(now) {
+	if oldest < 3*24*time.Hour || oldest > historyRetention+time.Hour || !ms[len(ms)-1].At.Equal(now) {
 		t.Errorf("from %v ago to %v", oldest, ms[len(ms)-1].At)
 	}
 	for i := 1; i < len(ms); i++ {

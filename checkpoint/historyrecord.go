@@ -10,13 +10,13 @@ import (
 
 // momentValue is the stored form of a moment. The time is in milliseconds since 1970.
 type momentValue struct {
-	V     int        `json:"v"`
-	At    int64      `json:"at"`
-	Mark  bool       `json:"mark,omitempty"`
-	Parts []spotPart `json:"parts"`
+	V     int          `json:"v"`
+	At    int64        `json:"at"`
+	Mark  bool         `json:"mark,omitempty"`
+	Parts []momentPart `json:"parts"`
 }
 
-type spotPart struct {
+type momentPart struct {
 	Partition  int32 `json:"p"`
 	Source     int64 `json:"src"`
 	Translated int64 `json:"tr"`
@@ -25,23 +25,23 @@ type spotPart struct {
 }
 
 // momentEntry is the record of a slot, without a value: its tombstone.
-func momentEntry(t subjectTopic, slot int) statelog.Entry {
+func momentEntry(t groupTopic, slot int) statelog.Entry {
 	return statelog.Entry{Partition: partitionOf(t.group), Key: statelog.Key(kindHistory, t.group, t.topic, strconv.Itoa(slot))}
 }
 
-func splitMomentKey(key string) (t subjectTopic, slot int, ok bool) {
+func splitMomentKey(key string) (t groupTopic, slot int, ok bool) {
 	parts, ok := statelog.SplitKey(key)
 	if !ok || len(parts) != 4 {
 		return t, 0, false
 	}
 	slot, err := strconv.Atoi(parts[3])
-	return subjectTopic{parts[1], parts[2]}, slot, err == nil
+	return groupTopic{parts[1], parts[2]}, slot, err == nil
 }
 
-func encodeMoment(t subjectTopic, m moment) statelog.Entry {
-	v := momentValue{V: recordVersion, At: m.at.UnixMilli(), Mark: m.mark, Parts: make([]spotPart, len(m.spots))}
-	for i, s := range m.spots {
-		v.Parts[i] = spotPart{s.partition, s.source, s.translated, s.target, s.state}
+func encodeMoment(t groupTopic, m moment) statelog.Entry {
+	v := momentValue{V: recordVersion, At: m.at.UnixMilli(), Mark: m.unusual, Parts: make([]momentPart, len(m.partitions))}
+	for i, s := range m.partitions {
+		v.Parts[i] = momentPart{s.partition, s.source, s.translated, s.target, s.state}
 		if s.state == StateSynced {
 			v.Parts[i].State = ""
 		}
@@ -62,12 +62,12 @@ func decodeMoment(e statelog.Entry, slot int) (moment, error) {
 		return m, err
 	}
 	m.at = time.UnixMilli(v.At)
-	m.mark = v.Mark
-	m.spots = make([]spot, len(v.Parts))
+	m.unusual = v.Mark
+	m.partitions = make([]partitionOffsets, len(v.Parts))
 	for i, p := range v.Parts {
-		m.spots[i] = spot{p.Partition, p.Source, p.Translated, p.Target, p.State}
+		m.partitions[i] = partitionOffsets{p.Partition, p.Source, p.Translated, p.Target, p.State}
 		if p.State == "" {
-			m.spots[i].state = StateSynced
+			m.partitions[i].state = StateSynced
 		}
 	}
 	return m, nil

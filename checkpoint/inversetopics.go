@@ -13,8 +13,8 @@ const kindInverse = "inverse"
 // InverseTopics stores, in a link's state topic, which topics of its source are mirrors of which topics of its target. The
 // opposite link has this on the source, where a failover may not reach it.
 type InverseTopics struct {
-	log statelog.Writer
-	of  *statelog.Table[string, inverseRecord] // by source topic
+	log   statelog.Writer
+	table *statelog.Table[string, inverseRecord] // by source topic
 }
 
 type inverseRecord struct {
@@ -24,8 +24,8 @@ type inverseRecord struct {
 
 // NewInverseTopics returns the inverse topics of the view's link. It has to be called before the view runs.
 func NewInverseTopics(view *offsetsync.View, log *statelog.Log) *InverseTopics {
-	t := &InverseTopics{log: log, of: statelog.NewTable(statelog.Named(kindInverse), statelog.Strict[inverseRecord](offsetsync.DecodeJSON))}
-	view.Handle(kindInverse, t.of.Read)
+	t := &InverseTopics{log: log, table: statelog.NewTable(statelog.Named(kindInverse), statelog.Strict[inverseRecord](offsetsync.DecodeJSON))}
+	view.Handle(kindInverse, t.table.Read)
 	return t
 }
 
@@ -43,7 +43,7 @@ func ReadInverseTopics(ctx context.Context, log *statelog.Log) (*InverseTopics, 
 
 // Lane returns the lane of a mirror's partition for a plan without the source, which keeps the translations stored last.
 func (t *InverseTopics) Lane(k Key) (Lane, bool) {
-	r, ok := t.of.Get(k.Topic)
+	r, ok := t.table.Get(k.Topic)
 	return inverseLane(r.Original, &Inverse{Link: r.Link}), ok
 }
 
@@ -55,11 +55,11 @@ func inverseLane(original string, inverse *Inverse) Lane {
 func (t *InverseTopics) save(ctx context.Context, records map[string]inverseRecord) error {
 	var changes []statelog.Change
 	for topic, r := range records {
-		if stored, _ := t.of.Get(topic); stored != r {
-			changes = append(changes, t.of.Set(topic, r))
+		if stored, _ := t.table.Get(topic); stored != r {
+			changes = append(changes, t.table.Set(topic, r))
 		}
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, stateWait, errStateWait)
+	ctx, cancel := context.WithTimeoutCause(ctx, stateTimeout, errStateTimeout)
 	defer cancel()
 	return statelog.Store(ctx, t.log, "which topics are mirrors of the target's", changes...)
 }

@@ -8,15 +8,15 @@ import (
 // names the groups whose newest position is to be taken although it was not believed.
 func LastSource(bases map[string]map[Key]Base, follow func(group string) bool) Picture {
 	p := Picture{Groups: make(map[string]Group, len(bases))}
-	for name, of := range bases {
-		g := Group{Name: name, Type: TypeClassic, Offsets: make(map[Key]Committed, len(of))}
-		for k, b := range of {
-			at := b.Source
+	for name, groupBases := range bases {
+		g := Group{Name: name, Type: TypeClassic, Offsets: make(map[Key]Committed, len(groupBases))}
+		for k, b := range groupBases {
+			offset := b.Source
 			if b.Suspect != nil && follow != nil && follow(name) {
-				at = b.Suspect.Source
+				offset = b.Suspect.Source
 			}
-			if at >= 0 {
-				g.Offsets[k] = Committed{Offset: at, LeaderEpoch: -1}
+			if offset >= 0 {
+				g.Offsets[k] = Committed{Offset: offset, LeaderEpoch: -1}
 			}
 		}
 		p.Groups[name] = g

@@ -62,7 +62,7 @@ func TestLive_GroupsOfEveryType(t *testing.T) {
 				if err != nil || refused[Key{topic, 0}] == nil {
 					t.Fatalf("a commit is refused with %v, error %v", refused, err)
 				}
-				if state, detail := refusal(refused[Key{topic, 0}], row); state != want && state != StateActiveOnTarget {
+				if state, detail := commitErrorState(refused[Key{topic, 0}], row); state != want && state != StateActiveOnTarget {
 					t.Errorf("refused with %v: state %s, %s", refused, state, detail)
 				}
 				if keeps {
@@ -109,14 +109,14 @@ func TestApply_GroupBecomesActiveBetweenLookAndWrite(t *testing.T) {
 				c := dial(t, kc.Brokers(), kafka.Options{})
 				topic, group := kafkatest.Topic(t, kc), uniqueGroup("awakes")
 				mustCommit(t, c, group, map[Key]Committed{{topic, 0}: {Offset: 700}})
-				a := applier{c: c, now: observed(t, c, group)}
+				a := applier{c: c, target: observed(t, c, group)}
 				a.topics, a.topicsErr = c.Metadata(testContext(t), topic)
-				if a.topicsErr != nil || !a.now.Groups[group].Idle() {
-					t.Fatalf("%+v, %v", a.now, a.topicsErr)
+				if a.topicsErr != nil || !a.target.Groups[group].Idle() {
+					t.Fatalf("%+v, %v", a.target, a.topicsErr)
 				}
 				join(t, kc, c, typ, group, topic)
 				row := Row{DstGroup: group, Key: Key{topic, 0}, DstTopic: topic, Target: 700, Translated: 600}
-				a.write(testContext(t), map[string][]*Row{group: {&row}})
+				a.commitEligible(testContext(t), map[string][]*Row{group: {&row}})
 				if row.State != StateActiveOnTarget || row.Target != 700 || row.Detail == "" {
 					t.Errorf("%+v", row)
 				}

@@ -42,11 +42,11 @@ func TestSameAs_OnlyIfNothingChanged(t *testing.T) {
 		{"unstable", answerOf(first, second, with(none, func(p *part) { p.ErrorCode = kerr.UnstableOffsetCommit.Code })), false},
 		{"nothing", nil, false},
 	} {
-		if got := sameAs(g.Offsets, c.answer); got != c.want {
+		if got := matchesResponse(g.Offsets, c.answer); got != c.want {
 			t.Errorf("%s: %t", c.name, got)
 		}
 	}
-	if sameAs(nil, nil) || sameAs(nil, answerOf(none)) {
+	if matchesResponse(nil, nil) || matchesResponse(nil, answerOf(none)) {
 		t.Error("nothing stands where nothing is known")
 	}
 }

@@ -50,33 +50,33 @@ func namesOffset(text string, from, to int64) bool {
 
 // carryMetadata decides which metadata goes with the row's translation, and commits the offset again where the target has
 // other metadata: holes that make it wrong may be copied after it was committed.
-func (q *place) carryMetadata() {
-	r := q.r
+func (pp *partitionPlan) carryMetadata() {
+	r := pp.row
 	if r.Source < 0 || r.Translated < 0 || r.Write && r.State != StatePending { // the last: the target's own is committed again
 		return
 	}
-	theirs := q.s.target.Offsets[r.dstKey()]
-	onTarget := theirs.Metadata
-	unmoved := q.mine && r.Source == q.base.Source && r.Target == q.base.Next
+	targetCommit := pp.group.target.Offsets[r.dstKey()]
+	onTarget := targetCommit.Metadata
+	unmoved := pp.baseApplies && r.Source == pp.base.Source && r.Target == pp.base.Next
 	// In these cases a consumer committed both offset and metadata on the target. Lockstep's commits have no leader epoch.
-	if unmoved && q.base.Home || r.Target == r.Translated && theirs.LeaderEpoch >= 0 || r.State == StateSynced && q.foreign() && r.Target != r.Translated {
+	if unmoved && pp.base.Home || r.Target == r.Translated && targetCommit.LeaderEpoch >= 0 || r.State == StateSynced && pp.hasForeignCommit() && r.Target != r.Translated {
 		r.Metadata = onTarget
 		return
 	}
 	if r.Metadata == "" && (unmoved || r.Target == r.Translated) { // bases do not store metadata, so LastSource has none
 		r.Metadata = onTarget
 	}
-	if q.lane.Map == nil {
+	if pp.lane.Map == nil {
 		return
 	}
-	if !q.lane.keepsMetadata(r.Metadata, r.Source, r.Translated) {
+	if !pp.lane.keepsMetadata(r.Metadata, r.Source, r.Translated) {
 		r.Metadata = ""
 		if r.Detail != "" {
 			r.Detail += "; "
 		}
 		r.Detail += MetadataDropped
 	}
-	if r.State == StateSynced && r.Metadata != onTarget && q.p.Rules.Sync {
+	if r.State == StateSynced && r.Metadata != onTarget && pp.planner.Rules.Sync {
 		r.State, r.Write = StatePending, true
 	}
 }

@@ -20,9 +20,9 @@ type LinkGroups struct {
 // Collector reads the groups' figures when they are scraped. There is one series of each kind for a group, whatever the
 // number of its partitions.
 type Collector struct {
-	links                            func() []LinkGroups
-	records, seconds, state, age, of *prometheus.Desc
-	alarm, alarms                    *prometheus.Desc
+	links                                func() []LinkGroups
+	records, seconds, state, age, groups *prometheus.Desc
+	alarm, alarms                        *prometheus.Desc
 }
 
 // NewCollector returns a collector over the links that there are when it is asked.
@@ -39,13 +39,13 @@ func NewCollector(links func() []LinkGroups) *Collector {
 		alarm: prometheus.NewDesc("lockstep_group_alarm", "1 while the alarm is raised; otherwise the series is absent.",
 			[]string{"link", "group", "alarm", "severity"}, nil),
 		alarms: prometheus.NewDesc("lockstep_group_alarms", "Alarms of groups that are raised.", []string{"link", "severity"}, nil),
-		of:     prometheus.NewDesc("lockstep_groups", "Groups of the source by state, including excluded ones.", []string{"link", "state"}, nil),
+		groups: prometheus.NewDesc("lockstep_groups", "Groups of the source by state, including excluded ones.", []string{"link", "state"}, nil),
 	}
 }
 
 // Describe implements prometheus.Collector.
 func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.records, c.seconds, c.state, c.age, c.of, c.alarm, c.alarms} {
+	for _, d := range []*prometheus.Desc{c.records, c.seconds, c.state, c.age, c.groups, c.alarm, c.alarms} {
 		ch <- d
 	}
 }
@@ -84,7 +84,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 			gauge(c.alarms, float64(n), l.Link, string(severity))
 		}
 		for state, n := range counts {
-			gauge(c.of, float64(n), l.Link, string(state))
+			gauge(c.groups, float64(n), l.Link, string(state))
 		}
 	}
 }

@@ -14,26 +14,26 @@ func (s *Syncer) moved() ownership.Moved {
 }
 
 // markMoved holds the lanes of moved topics as failed over, whatever else has happened to them.
-func (a *attempt) markMoved() {
-	a.moved = a.s.moved()
-	if len(a.moved) == 0 {
+func (run *passRun) markMoved() {
+	run.moved = run.syncer.moved()
+	if len(run.moved) == 0 {
 		return
 	}
-	a.m.reusable = nil // a failover can be undone
-	for k, lane := range a.lanes {
-		if a.moved[k.Topic] {
+	run.cache.reusableLanes = nil // a failover can be undone
+	for k, lane := range run.lanes {
+		if run.moved[k.Topic] {
 			lane.Held = model.ReasonFailedOver
-			a.setLane(k, lane)
+			run.setLane(k, lane)
 		}
 	}
 }
 
-// withoutMoved takes back the writes in topics that have moved since the rows were planned.
-func (a *attempt) withoutMoved(rows []Row) []Row {
-	moved := a.s.moved()
+// cancelMoved takes back the writes in topics that have moved since the rows were planned.
+func (run *passRun) cancelMoved(rows []Row) []Row {
+	moved := run.syncer.moved()
 	for i := range rows {
 		if moved[rows[i].Topic] {
-			rows[i].hold(StateFailedOver, movedOver)
+			rows[i].cancelCommit(StateFailedOver, failedOverDetail)
 		}
 	}
 	return rows

@@ -38,15 +38,15 @@ func NewObserver(c *kafka.Cluster) *Observer { return &Observer{c: c} }
 // coordinators: while one takes over it may list nothing, and say nothing about it. They are gone, or in Failed. What is not
 // wanted in one look is forgotten in the next.
 func (o *Observer) Observe(ctx context.Context, want func(group string) bool) (Picture, error) {
-	l := newLook(o.c, want)
-	l.last = o.last
-	if err := l.observe(ctx); err != nil {
-		return l.picture(), err
+	gr := newGroupReader(o.c, want)
+	gr.last = o.last
+	if err := gr.readAll(ctx); err != nil {
+		return gr.result(), err
 	}
-	p := l.picture()
+	p := gr.result()
 	unlisted := o.unlisted(p, want)
 	if len(unlisted) > 0 {
-		l.confirmAbsent(ctx, unlisted, p.Failed)
+		gr.confirmAbsent(ctx, unlisted, p.Failed)
 	}
 	last := p.Groups
 	for name := range p.Failed {
@@ -80,12 +80,12 @@ func (o *Observer) unlisted(p Picture, want func(string) bool) []string {
 // neither Groups nor Failed certainly has no positions.
 func Reread(ctx context.Context, c *kafka.Cluster, names []string) Picture {
 	wanted := xslices.SetOf(names)
-	l := newLook(c, func(g string) bool { return wanted[g] })
-	err := l.observe(ctx)
+	gr := newGroupReader(c, func(g string) bool { return wanted[g] })
+	err := gr.readAll(ctx)
 	if kafka.Unsupported(err) {
 		return readByName(ctx, c, names)
 	}
-	p := l.picture()
+	p := gr.result()
 	for g := range p.Groups {
 		delete(wanted, g)
 	}
@@ -98,46 +98,46 @@ func Reread(ctx context.Context, c *kafka.Cluster, names []string) Picture {
 			p.Failed[g] = err
 		}
 	case len(unseen) > 0:
-		l.confirmAbsent(ctx, unseen, p.Failed)
+		gr.confirmAbsent(ctx, unseen, p.Failed)
 	}
 	return p
 }
 
 // readByName is Reread for a cluster that does not offer ListGroups.
 func readByName(ctx context.Context, c *kafka.Cluster, names []string) Picture {
-	l := newLook(c, nil)
-	at, lost := c.Coordinators(ctx, names)
-	maps.Copy(l.failed, lost)
+	gr := newGroupReader(c, nil)
+	coordinatorOf, lookupErrs := c.Coordinators(ctx, names)
+	maps.Copy(gr.failed, lookupErrs)
 	byBroker := map[int32][]string{}
-	for name, broker := range at {
+	for name, broker := range coordinatorOf {
 		byBroker[broker] = append(byBroker[broker], name)
 	}
 	c.EachBroker(ctx, slices.Collect(maps.Keys(byBroker)), kafka.BrokerPatience, func(ctx context.Context, broker int32, heard func()) {
 		groups, err := c.DescribeGroups(ctx, broker, byBroker[broker])
 		if heard(); err != nil {
-			l.fail(err, byBroker[broker]...)
+			gr.fail(err, byBroker[broker]...)
 			return
 		}
-		l.fetch(ctx, broker, groups, heard)
+		gr.fetch(ctx, broker, groups, heard)
 	})
-	return l.picture()
+	return gr.result()
 }
 
-// observe asks all coordinators. The error means that none of them listed its groups.
-func (l *look) observe(ctx context.Context) error {
-	before, err := coordination(ctx, l.c)
+// readAll asks all coordinators. The error means that none of them listed its groups.
+func (gr *groupReader) readAll(ctx context.Context) error {
+	before, err := findCoordinators(ctx, gr.c)
 	if err != nil {
-		return fmt.Errorf("observe groups of cluster %s: %w", l.c.Name(), err)
+		return fmt.Errorf("observe groups of cluster %s: %w", gr.c.Name(), err)
 	}
-	l.c.EachBroker(ctx, before.brokers, kafka.BrokerPatience, l.broker)
-	if len(l.silent) == len(before.brokers) {
-		return fmt.Errorf("observe groups of cluster %s: %w", l.c.Name(), l.picture().Partial)
+	gr.c.EachBroker(ctx, before.brokers, kafka.BrokerPatience, gr.readBroker)
+	if len(gr.listErrs) == len(before.brokers) {
+		return fmt.Errorf("observe groups of cluster %s: %w", gr.c.Name(), gr.result().Partial)
 	}
-	after, err := coordination(ctx, l.c)
+	after, err := findCoordinators(ctx, gr.c)
 	if err == nil {
-		err = before.movedTo(after)
+		err = before.checkUnchanged(after)
 	}
-	l.moved = err
+	gr.coordinatorErr = err
 	return nil
 }
 
@@ -147,8 +147,8 @@ type coordinators struct {
 	leaders map[int32]kafka.Leader // by partition of the topic of offsets; empty when it may not be seen
 }
 
-// coordination asks who coordinates groups. Where the topic of offsets cannot be seen, any broker may.
-func coordination(ctx context.Context, c *kafka.Cluster) (coordinators, error) {
+// findCoordinators asks who coordinates groups. Where the topic of offsets cannot be seen, any broker may.
+func findCoordinators(ctx context.Context, c *kafka.Cluster) (coordinators, error) {
 	meta, err := c.Metadata(ctx, offsetsTopic)
 	if err != nil {
 		return coordinators{}, err
@@ -168,9 +168,9 @@ func coordination(ctx context.Context, c *kafka.Cluster) (coordinators, error) {
 	return out, nil
 }
 
-// movedTo says why groups may have been overlooked although every coordinator answered: nobody lists the groups of a
+// checkUnchanged says why groups may have been overlooked although every coordinator answered: nobody lists the groups of a
 // partition without leader, and both or none those of one that moves.
-func (c coordinators) movedTo(after coordinators) error {
+func (c coordinators) checkUnchanged(after coordinators) error {
 	for _, p := range slices.Sorted(maps.Keys(c.leaders)) {
 		was, is := c.leaders[p], after.leaders[p]
 		switch {
@@ -185,25 +185,25 @@ func (c coordinators) movedTo(after coordinators) error {
 
 // confirmAbsent asks the coordinators of groups that nobody listed whether they have positions, and notes in failed where
 // that is so or not known. Coordinators that did not list their groups are not waited for again.
-func (l *look) confirmAbsent(ctx context.Context, names []string, failed map[string]error) {
-	at, lost := l.c.Coordinators(ctx, names)
-	maps.Copy(failed, lost)
+func (gr *groupReader) confirmAbsent(ctx context.Context, names []string, failed map[string]error) {
+	coordinatorOf, lookupErrs := gr.c.Coordinators(ctx, names)
+	maps.Copy(failed, lookupErrs)
 	unlisted := map[int32][]kafka.GroupListing{}
-	for g, b := range at {
-		if err := l.silent[b]; err != nil {
+	for g, b := range coordinatorOf {
+		if err := gr.listErrs[b]; err != nil {
 			failed[g] = err
 		} else {
 			unlisted[b] = append(unlisted[b], kafka.GroupListing{Name: g})
 		}
 	}
-	again := newLook(l.c, nil)
-	l.c.EachBroker(ctx, slices.Collect(maps.Keys(unlisted)), kafka.BrokerPatience, func(ctx context.Context, broker int32, heard func()) {
-		again.fetch(ctx, broker, unlisted[broker], heard)
+	direct := newGroupReader(gr.c, nil)
+	gr.c.EachBroker(ctx, slices.Collect(maps.Keys(unlisted)), kafka.BrokerPatience, func(ctx context.Context, broker int32, heard func()) {
+		direct.fetch(ctx, broker, unlisted[broker], heard)
 	})
-	maps.Copy(failed, again.failed)
-	for name, g := range again.groups {
+	maps.Copy(failed, direct.failed)
+	for name, g := range direct.groups {
 		if len(g.Offsets)+len(g.Unstable) > 0 {
-			failed[name] = fmt.Errorf("group %s has committed offsets on cluster %s and was not listed", name, l.c.Name())
+			failed[name] = fmt.Errorf("group %s has committed offsets on cluster %s and was not listed", name, gr.c.Name())
 		}
 	}
 }

@@ -56,7 +56,7 @@ func (l *sourceLink) read(ctx context.Context, src *kafka.Cluster, targetID stri
 		return
 	}
 	l.follow(ctx, src)
-	ctx, cancel := context.WithTimeoutCause(ctx, oppositeTimeout, errStateWait)
+	ctx, cancel := context.WithTimeoutCause(ctx, oppositeTimeout, errStateTimeout)
 	defer cancel()
 	if err := l.view.Barrier(ctx); err != nil {
 		if _, reason := kafka.Classify(err); reason == model.ReasonNotAuthorized {
@@ -121,14 +121,14 @@ func (l *sourceLink) invert() {
 			continue
 		}
 		k := Key{m.Identity.DstTopic, id.Partition}
-		now := mirror{original: id.Topic, identity: m.Identity, opening: m.Opening, err: m.Fault}
-		if now.err == nil {
+		current := mirror{original: id.Topic, identity: m.Identity, opening: m.Opening, err: m.Fault}
+		if current.err == nil {
 			var earlier *offsetsync.Map
 			if was := before[k]; was.opening == m.Opening && was.original == id.Topic {
 				earlier = was.inverse
 			}
-			now.inverse, now.err = m.Map.Inverse(earlier)
+			current.inverse, current.err = m.Map.Inverse(earlier)
 		}
-		l.mirrors[k] = now
+		l.mirrors[k] = current
 	}
 }

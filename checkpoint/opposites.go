@@ -35,7 +35,7 @@ type Opposites struct {
 
 	mu       parallel.Mutex // guards the fields below
 	links    map[string]*sourceLink
-	listed   time.Time
+	listedAt time.Time
 	targetID string
 	inverse  map[Key]Lane
 }
@@ -56,7 +56,7 @@ func (o *Opposites) Close() {
 		l.close()
 	}
 	o.links = make(map[string]*sourceLink)
-	o.listed = time.Time{}
+	o.listedAt = time.Time{}
 	o.inverse = nil
 }
 
@@ -66,7 +66,7 @@ func (o *Opposites) Close() {
 func (o *Opposites) Refresh(ctx context.Context) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if !o.opt.Renames && len(o.inverse) == 0 && time.Since(o.listed) < listEvery {
+	if !o.opt.Renames && len(o.inverse) == 0 && time.Since(o.listedAt) < listEvery {
 		return nil
 	}
 	src, err := o.opt.Source.Metadata(ctx)
@@ -82,7 +82,7 @@ func (o *Opposites) Refresh(ctx context.Context) error {
 			return fmt.Errorf("list the target's topics: %w", err)
 		}
 	}
-	o.inverse, o.listed = o.inverseLanes(src, dst), time.Now()
+	o.inverse, o.listedAt = o.inverseLanes(src, dst), time.Now()
 	return nil
 }
 
@@ -137,11 +137,11 @@ func (o *Opposites) mayHaveMirrors(src kafka.Meta) bool {
 // inverseLanes returns a lane for each partition of the source's topics that are, were or may be mirrors of the target's.
 func (o *Opposites) inverseLanes(src, dst kafka.Meta) map[Key]Lane {
 	lanes, known := make(map[Key]Lane), make(map[string]inverseRecord)
-	maps.Copy(known, o.opt.Topics.of.All())
-	var unread error
+	maps.Copy(known, o.opt.Topics.table.All())
+	var readErr error
 	for _, name := range slices.Sorted(maps.Keys(o.links)) {
 		l := o.links[name]
-		unread = cmp.Or(unread, l.err)
+		readErr = cmp.Or(readErr, l.err)
 		for k, m := range l.mirrors {
 			// Of two links that wrote a topic of this name, the one counts that wrote the present topic.
 			if other, twice := lanes[k]; !twice || other.Held != "" {
@@ -153,7 +153,7 @@ func (o *Opposites) inverseLanes(src, dst kafka.Meta) map[Key]Lane {
 	for topic, t := range src.Topics {
 		r, ok := known[topic]
 		if !ok {
-			r.Original, ok = o.likelyOriginal(topic, dst, unread != nil)
+			r.Original, ok = o.likelyOriginal(topic, dst, readErr != nil)
 		}
 		if !ok {
 			continue
@@ -164,7 +164,7 @@ func (o *Opposites) inverseLanes(src, dst kafka.Meta) map[Key]Lane {
 		for _, p := range t.Parts {
 			k := Key{topic, p.Partition}
 			if out[k], ok = lanes[k]; !ok {
-				out[k] = inverseLane(r.Original, &Inverse{Link: r.Link, Err: o.whyNoMap(r.Link, unread)})
+				out[k] = inverseLane(r.Original, &Inverse{Link: r.Link, Err: o.whyNoMap(r.Link, readErr)})
 			}
 		}
 	}
@@ -217,12 +217,12 @@ func (o *Opposites) likelyOriginal(topic string, dst kafka.Meta, anyPrefix bool)
 	return "", false
 }
 
-func (o *Opposites) whyNoMap(link string, unread error) error {
+func (o *Opposites) whyNoMap(link string, readErr error) error {
 	switch l := o.links[link]; {
 	case l != nil:
 		return cmp.Or(l.err, fmt.Errorf("link %s has no offset map of this partition", link))
-	case link == "" && unread != nil:
-		return unread
+	case link == "" && readErr != nil:
+		return readErr
 	}
 	return fmt.Errorf("cluster %s shows no state topic lockstep.%s.state of a link that writes this mirror: allow DESCRIBE and READ on it, "+
 		"or exclude the group with groups.exclude", o.opt.Source.Name(), cmp.Or(link, "*"))

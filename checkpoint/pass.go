@@ -17,203 +17,203 @@ import (
 	"lockstep/internal/model"
 )
 
-// attempt is what one pass sees and decides.
-type attempt struct {
-	s        *Syncer
-	m        *memory
-	settings Settings
-	hold     Hold
-	began    time.Time
-	at       time.Time // when the source had been read
-	chosen   *chosen
-	source   Picture
-	listed   Picture      // of the target, without positions
-	lanes    map[Key]Lane // changed only by setLane
-	moved    ownership.Moved
-	accept   map[string]bool
-	unread   map[string]error // groups of the source that are there, or may be, and could not be read
+// passRun is what one pass sees and decides.
+type passRun struct {
+	syncer       *Syncer
+	cache        *passCache
+	settings     Settings
+	hold         Hold
+	startedAt    time.Time
+	sourceReadAt time.Time // when the source had been read
+	selection    *groupSelection
+	source       Picture
+	targetList   Picture      // of the target, without positions
+	lanes        map[Key]Lane // changed only by setLane
+	moved        ownership.Moved
+	accept       map[string]bool
+	unreadable   map[string]error // groups of the source that are there, or may be, and could not be read
 	// lanesShared says that lanes is also the map of an earlier Pass, which others may be reading.
 	lanesShared bool
 	// topicsListed says that this pass has listed the source's topics.
 	topicsListed bool
 	// bases are the stored bases but the expired ones.
 	bases, expiredBases map[string]map[Key]Base
-	retired             []Row // bases of expired offsets to store or forget
+	expiryRows          []Row // bases of expired offsets to store or forget
 	resumption          *resumption
 }
 
-// pass looks at everything, decides about what changed and writes it.
-func (s *Syncer) pass(ctx context.Context) Pass {
-	a := s.begin()
-	if a.hold.Source != "" {
-		return a.failed(&sideError{StateLaneHeld, fmt.Errorf("the source was replaced: %s", a.hold.Source)})
+// runPass looks at everything, decides about what changed and writes it.
+func (s *Syncer) runPass(ctx context.Context) Pass {
+	run := s.newPassRun()
+	if run.hold.Source != "" {
+		return run.failedResult(&passError{StateLaneHeld, fmt.Errorf("the source was replaced: %s", run.hold.Source)})
 	}
-	if err := a.see(ctx, a.chosen.want); err != nil {
-		return a.failed(err)
+	if err := run.readInputs(ctx, run.selection.want); err != nil {
+		return run.failedResult(err)
 	}
-	a.keepUnread()
-	names := a.due()
-	rows, err := a.decide(ctx, names)
+	run.findUnreadable()
+	names := run.dueGroups()
+	rows, err := run.planGroups(ctx, names)
 	if err != nil {
-		return a.failed(err)
+		return run.failedResult(err)
 	}
-	a.sweepExpired()
-	rows, err = a.write(ctx, rows)
-	a.show(rows)
-	a.remember(names, rows)
-	p := a.result()
+	run.sweepExpired()
+	rows, err = run.storeAndCommit(ctx, rows)
+	run.annotateRows(rows)
+	run.updateCache(names, rows)
+	p := run.result()
 	p.Err = err
 	return p
 }
 
-func (s *Syncer) begin() *attempt {
-	a := &attempt{s: s, m: &s.state, settings: s.current(), hold: s.opt.Hold(), began: s.now()}
-	a.chosen, a.m.now = newChosen(a.settings.Filter), a.began
-	return a
+func (s *Syncer) newPassRun() *passRun {
+	run := &passRun{syncer: s, cache: &s.cache, settings: s.currentSettings(), hold: s.opt.Hold(), startedAt: s.now()}
+	run.selection, run.cache.passStart = newGroupSelection(run.settings.Filter), run.startedAt
+	return run
 }
 
-// see looks at both clusters and at what was copied. Nothing is kept of a look that failed.
-func (a *attempt) see(ctx context.Context, want func(group string) bool) error {
-	if err := a.readState(ctx); err != nil {
+// readInputs looks at both clusters and at what was copied. Nothing is kept of a look that failed.
+func (run *passRun) readInputs(ctx context.Context, want func(group string) bool) error {
+	if err := run.readState(ctx); err != nil {
 		return err
 	}
 	g, both := errgroup.WithContext(ctx)
 	g.Go(func() (err error) {
-		a.source, err = a.s.opt.Sides.Source(both, want)
-		a.at = a.s.now()
+		run.source, err = run.syncer.opt.Sides.Source(both, want)
+		run.sourceReadAt = run.syncer.now()
 		if err == nil {
-			err = a.s.opt.SameSource(both)
+			err = run.syncer.opt.SameSource(both)
 		}
-		return sideFault(StateSourceUnreadable, "read the source's groups", err)
+		return wrapPassError(StateSourceUnreadable, "read the source's groups", err)
 	})
 	g.Go(func() (err error) {
-		a.listed, err = a.s.opt.Sides.Listed(both)
-		return sideFault(StateTargetUnreadable, "list the target's groups", err)
+		run.targetList, err = run.syncer.opt.Sides.Listed(both)
+		return wrapPassError(StateTargetUnreadable, "list the target's groups", err)
 	})
 	if err := g.Wait(); err != nil {
 		return err
 	}
 	// After the source: what was copied meanwhile is translated and not ahead.
-	a.readLanes()
-	a.markMoved()
-	if err := a.findStreams(ctx); err != nil {
+	run.readLanes()
+	run.markMoved()
+	if err := run.findStreams(ctx); err != nil {
 		return err
 	}
-	a.readBases()
-	if err := a.holdPipelines(ctx); err != nil {
+	run.readBases()
+	if err := run.holdPipelines(ctx); err != nil {
 		return err
 	}
-	a.m.expiries.see(a.source, a.settings.Filter, a.bases, a.began)
-	a.knownStarts()
-	a.learnRetention(ctx)
+	run.cache.expiries.update(run.source, run.settings.Filter, run.bases, run.startedAt)
+	run.applyCachedStarts()
+	run.refreshRetention(ctx)
 	return nil
 }
 
-// stateWait is for how long a pass waits for the state topic before it is shown that it does not answer.
-const stateWait = 20 * time.Second
+// stateTimeout is for how long a pass waits for the state topic before it is shown that it does not answer.
+const stateTimeout = 20 * time.Second
 
-var errStateWait = errors.New("the request to the state topic timed out")
+var errStateTimeout = errors.New("the request to the state topic timed out")
 
 // readState returns when everything in the state topic was read.
-func (a *attempt) readState(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, stateWait, errStateWait)
+func (run *passRun) readState(ctx context.Context) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, stateTimeout, errStateTimeout)
 	defer cancel()
-	return sideFault(StateTargetUnreadable, "read the state topic", a.s.opt.Barrier(ctx))
+	return wrapPassError(StateTargetUnreadable, "read the state topic", run.syncer.opt.Barrier(ctx))
 }
 
-// sideFault says which side did not answer; a missing permission is told as such.
-func sideFault(state State, what string, err error) error {
+// wrapPassError says which side did not answer; a missing permission is told as such.
+func wrapPassError(state State, what string, err error) error {
 	if err == nil {
 		return nil
 	}
 	if _, reason := kafka.Classify(err); reason == model.ReasonNotAuthorized {
 		state = StateNotAuthorized
 	}
-	return &sideError{state, fmt.Errorf("%s: %w", what, err)}
+	return &passError{state, fmt.Errorf("%s: %w", what, err)}
 }
 
 // How long Kafka keeps the offsets of groups without members unless it was told otherwise, and how often we ask.
 const (
-	usualRetention = 7 * 24 * time.Hour
-	askRetention   = time.Hour
+	defaultRetention = 7 * 24 * time.Hour
+	retentionRefresh = time.Hour
 )
 
-func (a *attempt) learnRetention(ctx context.Context) {
-	if !a.m.asked.IsZero() && a.began.Sub(a.m.asked) < askRetention {
+func (run *passRun) refreshRetention(ctx context.Context) {
+	if !run.cache.retentionReadAt.IsZero() && run.startedAt.Sub(run.cache.retentionReadAt) < retentionRefresh {
 		return
 	}
-	a.m.asked = a.began
-	d, err := a.s.opt.Sides.Retention(ctx)
+	run.cache.retentionReadAt = run.startedAt
+	d, err := run.syncer.opt.Sides.Retention(ctx)
 	if err != nil || d <= 0 {
-		a.s.log.Debug("the target's offsets.retention.minutes cannot be read", "error", err)
-		d = cmp.Or(a.m.retention, usualRetention) // as it was before, if it ever told
+		run.syncer.log.Debug("the target's offsets.retention.minutes cannot be read", "error", err)
+		d = cmp.Or(run.cache.retention, defaultRetention) // as it was before, if it ever told
 	}
-	a.m.retention = d
+	run.cache.retention = d
 }
 
-// keepUnread lets groups that are there and could not be read be as they were: that is not the same as having vanished.
+// findUnreadable lets groups that are there and could not be read be as they were: that is not the same as having vanished.
 // Of a source that did not list all of its groups, the missing ones may be there.
-func (a *attempt) keepUnread() {
+func (run *passRun) findUnreadable() {
 	missing := make(map[string]error)
-	maps.Copy(missing, a.source.Failed)
-	if a.source.Partial != nil {
-		for name := range a.m.groups {
-			if _, there := a.source.Groups[name]; !there && !a.m.groups[name].excluded() {
+	maps.Copy(missing, run.source.Failed)
+	if run.source.Partial != nil {
+		for name := range run.cache.groups {
+			if _, there := run.source.Groups[name]; !there && !run.cache.groups[name].excluded() {
 				if missing[name] == nil {
-					missing[name] = a.source.Partial
+					missing[name] = run.source.Partial
 				}
 			}
 		}
 	}
-	a.unread = missing
+	run.unreadable = missing
 }
 
-// decide plans for groups, and reads of the target what that needs.
-func (a *attempt) decide(ctx context.Context, names []string) ([]Row, error) {
+// planGroups plans for groups, and reads of the target what that needs.
+func (run *passRun) planGroups(ctx context.Context, names []string) ([]Row, error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
-	a.refreshEnds(ctx, names)
+	run.refreshEnds(ctx, names)
 	bases, dst := make(map[string]map[Key]Base, len(names)), make([]string, len(names))
 	for i, name := range names {
-		dst[i] = a.settings.Filter.Target(name)
-		if b := a.basesOf(name); len(b) > 0 {
+		dst[i] = run.settings.Filter.Target(name)
+		if b := run.basesOf(name); len(b) > 0 {
 			bases[name] = b
 		}
 	}
-	a.resumption = a.resumable(ctx, names, bases)
-	in := Input{Now: a.at, Source: a.resumption.source, Lanes: a.lanes, Bases: a.resumption.bases, Known: len(a.bases), Accept: a.accept,
-		Rules: Rules{Link: a.s.opt.Link, Staging: a.s.opt.Staging, Sync: a.settings.Sync && a.hold.Writes == "", MaxRewind: a.settings.MaxRewind, RewindHold: a.settings.RewindHold,
-			Retention: a.m.retention, DstGroup: a.settings.Filter.Target}}
-	a.refreshStarts(ctx, in.Source)
-	in.Target = a.s.opt.Sides.Target(ctx, dst)
+	run.resumption = run.resumable(ctx, names, bases)
+	in := Input{Now: run.sourceReadAt, Source: run.resumption.source, Lanes: run.lanes, Bases: run.resumption.bases, Known: len(run.bases), Accept: run.accept,
+		Rules: Rules{Link: run.syncer.opt.Link, Staging: run.syncer.opt.Staging, Sync: run.settings.Sync && run.hold.Writes == "", MaxRewind: run.settings.MaxRewind, RewindHold: run.settings.RewindHold,
+			Retention: run.cache.retention, DstGroup: run.settings.Filter.Target}}
+	run.refreshStarts(ctx, in.Source)
+	in.Target = run.syncer.opt.Sides.Target(ctx, dst)
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	rows := a.planExpiry(ctx, in)
+	rows := run.planWithoutExpired(ctx, in)
 	if in.Rules.Sync {
-		a.resumption.saveLowered(rows)
+		run.resumption.saveLowered(rows)
 	}
-	a.holdStrangers(ctx, rows)
-	a.holdRecreated(ctx, rows)
+	run.holdRecreatedByID(ctx, rows)
+	run.holdRecreatedByRecords(ctx, rows)
 	for i := range rows {
 		switch r := &rows[i]; {
-		case r.State == StateSyncOff && a.hold.Writes != "":
-			r.Detail = a.hold.Writes
+		case r.State == StateSyncOff && run.hold.Writes != "":
+			r.Detail = run.hold.Writes
 		case r.State == StateNotYetCopied && r.Detail == "":
-			r.Detail = a.lanes[r.Key].Waits
+			r.Detail = run.lanes[r.Key].Waits
 		}
 	}
 	return rows, nil
 }
 
-// show completes rows that were decided and written with what their plan did not know.
-func (a *attempt) show(rows []Row) {
+// annotateRows completes rows that were decided and written with what their plan did not know.
+func (run *passRun) annotateRows(rows []Row) {
 	for i := range rows {
-		rows[i].Pipeline = rows[i].Topic != "" && a.m.pipelines.groups[rows[i].Group] != nil
+		rows[i].Pipeline = rows[i].Topic != "" && run.cache.pipelines.groups[rows[i].Group] != nil
 	}
-	if a.resumption != nil {
-		a.resumption.show(rows)
+	if run.resumption != nil {
+		run.resumption.restoreCommitted(rows)
 	}
 }
 
@@ -231,52 +231,52 @@ func (p Picture) only(names []string) Picture {
 	return out
 }
 
-// write stores what is about to be written, and writes it. Without the first nothing is written: a crash in between would
+// storeAndCommit stores what is about to be written, and writes it. Without the first nothing is written: a crash in between would
 // make our own writing look like a stranger's.
-func (a *attempt) write(ctx context.Context, rows []Row) ([]Row, error) {
-	if len(rows)+len(a.retired) == 0 {
+func (run *passRun) storeAndCommit(ctx context.Context, rows []Row) ([]Row, error) {
+	if len(rows)+len(run.expiryRows) == 0 {
 		return rows, nil
 	}
-	if err := a.mayWrite(ctx); err != nil {
-		return unwritten(rows, err), err
+	if err := run.mayWrite(ctx); err != nil {
+		return withCommitsPending(rows, err), err
 	}
-	if err := a.s.opt.Store.Save(ctx, append(slices.Clip(a.withoutMoved(rows)), a.retired...)); err != nil {
-		err = sideFault(StateTargetUnreadable, "store the offsets that are about to be committed", err)
-		return unwritten(rows, err), err
+	if err := run.syncer.opt.Store.Save(ctx, append(slices.Clip(run.cancelMoved(rows)), run.expiryRows...)); err != nil {
+		err = wrapPassError(StateTargetUnreadable, "store the offsets that are about to be committed", err)
+		return withCommitsPending(rows, err), err
 	}
 	if !slices.ContainsFunc(rows, func(r Row) bool { return r.Write }) {
 		return rows, nil
 	}
 	// This process may have been frozen since it looked: whoever took the link over is seen by now.
-	if err := a.readState(ctx); err != nil {
-		return unwritten(rows, err), err
+	if err := run.readState(ctx); err != nil {
+		return withCommitsPending(rows, err), err
 	}
-	if err := a.mayWrite(ctx); err != nil {
-		return unwritten(rows, err), err
+	if err := run.mayWrite(ctx); err != nil {
+		return withCommitsPending(rows, err), err
 	}
 	failpoint.Pass("after_bases")
-	written := a.s.opt.Sides.Apply(ctx, a.withoutMoved(rows))
+	written := run.syncer.opt.Sides.Apply(ctx, run.cancelMoved(rows))
 	failpoint.Pass("after_commit")
 	return written, nil
 }
 
 // mayWrite asks once more: much can have happened since the pass began.
-func (a *attempt) mayWrite(ctx context.Context) error {
+func (run *passRun) mayWrite(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	now := a.s.opt.Hold()
+	hold := run.syncer.opt.Hold()
 	switch {
-	case now.Source != "":
-		return &sideError{StateLaneHeld, fmt.Errorf("the source was replaced: %s", now.Source)}
-	case now.Writes != a.hold.Writes && now.Writes != "":
-		return &sideError{StateSyncOff, fmt.Errorf("%s", now.Writes)}
+	case hold.Source != "":
+		return &passError{StateLaneHeld, fmt.Errorf("the source was replaced: %s", hold.Source)}
+	case hold.Writes != run.hold.Writes && hold.Writes != "":
+		return &passError{StateSyncOff, fmt.Errorf("%s", hold.Writes)}
 	}
 	return nil
 }
 
-// unwritten are rows whose writes did not come about.
-func unwritten(rows []Row, err error) []Row {
+// withCommitsPending are rows whose writes did not come about.
+func withCommitsPending(rows []Row, err error) []Row {
 	out := slices.Clone(rows)
 	for i := range out {
 		if out[i].Write {
@@ -286,50 +286,50 @@ func unwritten(rows []Row, err error) []Row {
 	return out
 }
 
-// remember keeps what was decided about names, and what else the pass saw.
-func (a *attempt) remember(names []string, rows []Row) {
-	of := byGroup(rows)
+// updateCache keeps what was decided about names, and what else the pass saw.
+func (run *passRun) updateCache(names []string, rows []Row) {
+	groupRows := byGroup(rows)
 	for _, name := range names {
-		if rs := of[name]; len(rs) > 0 {
-			a.m.put(name, rs)
+		if rs := groupRows[name]; len(rs) > 0 {
+			run.cache.put(name, rs)
 		} else {
-			a.m.drop(name)
+			run.cache.drop(name)
 		}
 	}
-	for name, err := range a.unread {
-		a.rememberUnread(name, err)
+	for name, err := range run.unreadable {
+		run.cacheUnreadable(name, err)
 	}
-	for name := range a.chosen.excluded {
-		a.m.put(name, []Row{a.chosen.row(name)})
+	for name := range run.selection.excluded {
+		run.cache.put(name, []Row{run.selection.excludedRow(name)})
 	}
-	a.dropOthers()
-	a.m.source = a.source.Groups
-	a.m.target = a.listed.Groups
-	a.m.at = a.at
+	run.dropDeletedExcluded()
+	run.cache.source = run.source.Groups
+	run.cache.target = run.targetList.Groups
+	run.cache.sourceReadAt = run.sourceReadAt
 }
 
-// rememberUnread keeps a group's rows, and since when they are old.
-func (a *attempt) rememberUnread(name string, err error) {
-	k := a.m.groups[name]
-	if k == nil {
-		a.m.put(name, []Row{{Group: name, DstGroup: a.settings.Filter.Target(name), Source: -1, Translated: -1, Target: -1,
+// cacheUnreadable keeps a group's rows, and since when they are old.
+func (run *passRun) cacheUnreadable(name string, err error) {
+	cached := run.cache.groups[name]
+	if cached == nil {
+		run.cache.put(name, []Row{{Group: name, DstGroup: run.settings.Filter.Target(name), Source: -1, Translated: -1, Target: -1,
 			State: StateSourceUnreadable}})
-		k = a.m.groups[name]
+		cached = run.cache.groups[name]
 	}
-	since := k.stale
+	since := cached.staleSince
 	if since.IsZero() {
-		if since = a.m.at; since.IsZero() {
-			since = a.at
+		if since = run.cache.sourceReadAt; since.IsZero() {
+			since = run.sourceReadAt
 		}
 	}
 	state := StateSourceUnreadable
 	if _, reason := kafka.Classify(err); reason == model.ReasonNotAuthorized {
 		state = StateNotAuthorized
 	}
-	a.m.put(name, troubled(k.rows, state, err))
-	k.stale = since
-	if g, ok := a.m.source[name]; ok {
-		a.source.Groups[name] = g
+	run.cache.put(name, withError(cached.rows, state, err))
+	cached.staleSince = since
+	if g, ok := run.cache.source[name]; ok {
+		run.source.Groups[name] = g
 	}
 }
 
@@ -342,42 +342,42 @@ func byGroup(rows []Row) map[string][]Row {
 	return of
 }
 
-// dropOthers forgets groups that are left out now, or were, and are gone from the source.
-func (a *attempt) dropOthers() {
-	for name, k := range a.m.groups {
-		_, there := a.source.Groups[name]
-		_, unread := a.unread[name]
-		_, excluded := a.chosen.excluded[name]
-		if !there && !unread && !excluded && (k.excluded() || a.settings.Filter.Excludes(name) != "") {
-			a.m.drop(name)
+// dropDeletedExcluded forgets groups that are left out now, or were, and are gone from the source.
+func (run *passRun) dropDeletedExcluded() {
+	for name, k := range run.cache.groups {
+		_, onSource := run.source.Groups[name]
+		_, unread := run.unreadable[name]
+		_, excluded := run.selection.excluded[name]
+		if !onSource && !unread && !excluded && (k.excluded() || run.settings.Filter.Excludes(name) != "") {
+			run.cache.drop(name)
 		}
 	}
 }
 
 // result is the pass as it is shown.
-func (a *attempt) result() Pass {
-	p := Pass{At: a.at, Took: a.s.now().Sub(a.began), Groups: a.source.Groups, Target: a.listed.Groups, Rows: a.m.all(), Lanes: a.lanes, Stale: a.m.stale(),
-		Partial: a.source.Partial}
-	if rows, differs := a.m.lasting(); differs {
+func (run *passRun) result() Pass {
+	p := Pass{At: run.sourceReadAt, Took: run.syncer.now().Sub(run.startedAt), Groups: run.source.Groups, Target: run.targetList.Groups, Rows: run.cache.allRows(), Lanes: run.lanes, Stale: run.cache.staleGroups(),
+		Partial: run.source.Partial}
+	if rows, differs := run.cache.steadyRows(); differs {
 		steady := p
-		steady.Rows, steady.Partial = rows, cmp.Or(p.Partial, a.source.Incomplete())
+		steady.Rows, steady.Partial = rows, cmp.Or(p.Partial, run.source.Incomplete())
 		p.Steady = &steady
 	}
 	return p
 }
 
-// failed is the pass before, with what is known about it now.
-func (a *attempt) failed(err error) Pass {
-	p := a.s.last.Load().Lasting()
-	p.Err, p.Took = err, a.s.now().Sub(a.began)
+// failedResult is the pass before, with what is known about it now.
+func (run *passRun) failedResult(err error) Pass {
+	p := run.syncer.last.Load().Lasting()
+	p.Err, p.Took = err, run.syncer.now().Sub(run.startedAt)
 	if len(p.Rows) > 0 {
-		p.Rows, p.Stale = troubled(p.Rows, stateOf(err), err), allStale(p)
+		p.Rows, p.Stale = withError(p.Rows, stateOf(err), err), allStale(p)
 	}
 	return p
 }
 
-// troubled are rows of which nothing newer is known, for a reason.
-func troubled(rows []Row, state State, err error) []Row {
+// withError are rows of which nothing newer is known, for a reason.
+func withError(rows []Row, state State, err error) []Row {
 	out := slices.Clone(rows)
 	for i := range out {
 		if out[i].State != StateExcluded && out[i].State != StateNoMirroredTopics {

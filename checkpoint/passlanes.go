@@ -8,55 +8,55 @@ import (
 )
 
 // readLanes gets the lanes. Those of an idle link are the last pass's: rebuilding thousands of them would be most of its CPU use.
-func (a *attempt) readLanes() {
-	if l, ok := a.s.opt.Lanes.(idleLanes); ok && a.m.reusable != nil && l.Unchanged() {
-		a.lanes, a.lanesShared = a.m.reusable, true
+func (run *passRun) readLanes() {
+	if l, ok := run.syncer.opt.Lanes.(idleLanes); ok && run.cache.reusableLanes != nil && l.Unchanged() {
+		run.lanes, run.lanesShared = run.cache.reusableLanes, true
 	} else {
-		a.lanes = a.s.opt.Lanes.Lanes()
+		run.lanes = run.syncer.opt.Lanes.Lanes()
 	}
-	known := len(a.lanes)
-	a.m.reusable = a.lanes
-	if a.addUnopened(); len(a.lanes) > known {
-		a.m.reusable = nil // an unopened lane lasts only while a group has an offset in it
+	known := len(run.lanes)
+	run.cache.reusableLanes = run.lanes
+	if run.addUnopened(); len(run.lanes) > known {
+		run.cache.reusableLanes = nil // an unopened lane lasts only while a group has an offset in it
 	}
 }
 
-func (a *attempt) setLane(k Key, lane Lane) {
-	if was, ok := a.lanes[k]; ok && was == lane {
+func (run *passRun) setLane(k Key, lane Lane) {
+	if was, ok := run.lanes[k]; ok && was == lane {
 		return
 	}
-	if a.lanesShared {
-		a.lanes, a.lanesShared = maps.Clone(a.lanes), false
-		if a.m.reusable != nil {
-			a.m.reusable = a.lanes
+	if run.lanesShared {
+		run.lanes, run.lanesShared = maps.Clone(run.lanes), false
+		if run.cache.reusableLanes != nil {
+			run.cache.reusableLanes = run.lanes
 		}
 	}
-	a.lanes[k] = lane
+	run.lanes[k] = lane
 }
 
 // addUnopened adds lanes for topics that the link copies and that have none yet: groups in them are not without a topic,
 // they wait.
-func (a *attempt) addUnopened() {
-	if a.s.opt.Selects == nil {
+func (run *passRun) addUnopened() {
+	if run.syncer.opt.Selects == nil {
 		return
 	}
-	type answer struct {
+	type topicMapping struct {
 		dst string
 		ok  bool
 	}
-	asked := make(map[string]answer)
-	for _, g := range a.source.Groups {
+	byTopic := make(map[string]topicMapping)
+	for _, g := range run.source.Groups {
 		for k := range g.Offsets {
-			if _, there := a.lanes[k]; there {
+			if _, found := run.lanes[k]; found {
 				continue
 			}
-			is, there := asked[k.Topic]
-			if !there {
-				is.dst, is.ok = a.s.opt.Selects(k.Topic)
-				asked[k.Topic] = is
+			mapping, found := byTopic[k.Topic]
+			if !found {
+				mapping.dst, mapping.ok = run.syncer.opt.Selects(k.Topic)
+				byTopic[k.Topic] = mapping
 			}
-			if is.ok {
-				a.setLane(k, Lane{DstTopic: is.dst, SrcStart: -1, SrcEnd: -1, DstStart: -1, DstEnd: -1, Readable: -1})
+			if mapping.ok {
+				run.setLane(k, Lane{DstTopic: mapping.dst, SrcStart: -1, SrcEnd: -1, DstStart: -1, DstEnd: -1, Readable: -1})
 			}
 		}
 	}
@@ -64,11 +64,11 @@ func (a *attempt) addUnopened() {
 
 // refreshEnds asks for the ends of partitions that a group which is decided about seems to be beyond: what a lane saw last
 // may be older than the group's position, a paused lane sees nothing, and one that was just opened has not looked yet.
-func (a *attempt) refreshEnds(ctx context.Context, names []string) {
+func (run *passRun) refreshEnds(ctx context.Context, names []string) {
 	beyond := make(map[Key]bool)
 	for _, name := range names {
-		for k, c := range a.source.Groups[name].Offsets {
-			if lane, ok := a.lanes[k]; ok && lane.Map != nil && c.Offset > lane.SrcEnd {
+		for k, c := range run.source.Groups[name].Offsets {
+			if lane, ok := run.lanes[k]; ok && lane.Map != nil && c.Offset > lane.SrcEnd {
 				beyond[k] = true
 			}
 		}
@@ -76,17 +76,17 @@ func (a *attempt) refreshEnds(ctx context.Context, names []string) {
 	if len(beyond) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, logWait)
+	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
-	ends := a.s.opt.Sides.Ends(ctx, slices.Collect(maps.Keys(beyond)))
+	ends := run.syncer.opt.Sides.Ends(ctx, slices.Collect(maps.Keys(beyond)))
 	for k := range beyond {
-		lane := a.lanes[k]
+		lane := run.lanes[k]
 		if end, ok := ends[k]; ok {
 			lane.SrcEnd = max(lane.SrcEnd, end)
 		} else {
 			lane.SrcEnd = -1 // only the leader can show that an offset is beyond its log
 		}
-		a.setLane(k, lane)
+		run.setLane(k, lane)
 	}
 }
 
@@ -98,24 +98,24 @@ type logStart struct {
 	opening uint64
 }
 
-// knownStarts fills in where the target's logs began when they were last asked.
-func (a *attempt) knownStarts() {
-	for k, s := range a.m.starts {
-		if lane, ok := a.lanes[k]; ok && lane.DstStart < 0 && s.opening == lane.Opening {
+// applyCachedStarts fills in where the target's logs began when they were last asked.
+func (run *passRun) applyCachedStarts() {
+	for k, s := range run.cache.starts {
+		if lane, ok := run.lanes[k]; ok && lane.DstStart < 0 && s.opening == lane.Opening {
 			lane.DstStart = s.offset
-			a.setLane(k, lane)
+			run.setLane(k, lane)
 		}
 	}
 }
 
 // refreshStarts asks where the target's logs begin that groups are about to be written into: a group cannot resume
 // at an offset that retention has deleted.
-func (a *attempt) refreshStarts(ctx context.Context, of Picture) {
+func (run *passRun) refreshStarts(ctx context.Context, source Picture) {
 	due := make(map[Key]bool)
-	for _, g := range of.Groups {
+	for _, g := range source.Groups {
 		for k := range g.Offsets {
-			lane, ok := a.lanes[k]
-			if s := a.m.starts[k]; ok && lane.Map != nil && (s.opening != lane.Opening || a.began.Sub(s.at) >= lookAtEach) {
+			lane, ok := run.lanes[k]
+			if s := run.cache.starts[k]; ok && lane.Map != nil && (s.opening != lane.Opening || run.startedAt.Sub(s.at) >= recheckInterval) {
 				due[k] = true
 			}
 		}
@@ -125,13 +125,13 @@ func (a *attempt) refreshStarts(ctx context.Context, of Picture) {
 	}
 	parts := make(map[Key]Key, len(due)) // by the target's names
 	for k := range due {
-		parts[Key{a.lanes[k].DstTopic, k.Partition}] = k
+		parts[Key{run.lanes[k].DstTopic, k.Partition}] = k
 	}
-	for dst, offset := range a.s.opt.Sides.Starts(ctx, slices.Collect(maps.Keys(parts))) {
+	for dst, offset := range run.syncer.opt.Sides.Starts(ctx, slices.Collect(maps.Keys(parts))) {
 		k := parts[dst]
-		lane := a.lanes[k]
-		a.m.starts[k] = logStart{offset, a.began, lane.Opening}
+		lane := run.lanes[k]
+		run.cache.starts[k] = logStart{offset, run.startedAt, lane.Opening}
 		lane.DstStart = offset
-		a.setLane(k, lane)
+		run.setLane(k, lane)
 	}
 }

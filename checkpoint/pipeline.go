@@ -25,8 +25,8 @@ func isPipeline(f Filter, name string, g Group) bool {
 
 // pipeline is what is known of one such group.
 type pipeline struct {
-	// seen are the newest stable offsets. The map is shared with observations and never changed.
-	seen map[Key]Committed
+	// latest are the newest stable offsets. The map is shared with observations and never changed.
+	latest map[Key]Committed
 	// safe are the newest offsets whose output is on the target. A partition may have none yet.
 	safe map[Key]Committed
 	// released says that an observation of the group has been passed since this process began to sync.
@@ -50,11 +50,11 @@ type pipelines struct {
 	waits   string        // what the oldest observation waits for
 }
 
-// see takes the source's offsets. Groups that could not be read stay as they were.
-func (ps *pipelines) see(source Picture, f Filter, bases map[string]map[Key]Base) {
+// update takes the source's offsets. Groups that could not be read stay as they were.
+func (ps *pipelines) update(source Picture, f Filter, bases map[string]map[Key]Base) {
 	for name := range ps.groups {
-		g, there := source.Groups[name]
-		if there && !isPipeline(f, name, g) || !there && source.Failed[name] == nil && source.Partial == nil {
+		g, onSource := source.Groups[name]
+		if onSource && !isPipeline(f, name, g) || !onSource && source.Failed[name] == nil && source.Partial == nil {
 			delete(ps.groups, name)
 			for _, o := range ps.waiting {
 				delete(o.offsets, name)
@@ -63,12 +63,12 @@ func (ps *pipelines) see(source Picture, f Filter, bases map[string]map[Key]Base
 	}
 	for name, g := range source.Groups {
 		if isPipeline(f, name, g) {
-			ps.seeGroup(name, g, bases[name])
+			ps.updateGroup(name, g, bases[name])
 		}
 	}
 }
 
-func (ps *pipelines) seeGroup(name string, g Group, bases map[Key]Base) {
+func (ps *pipelines) updateGroup(name string, g Group, bases map[Key]Base) {
 	p := ps.groups[name]
 	if p == nil {
 		p = &pipeline{safe: make(map[Key]Committed)}
@@ -77,14 +77,14 @@ func (ps *pipelines) seeGroup(name string, g Group, bases map[Key]Base) {
 		}
 		ps.groups[name] = p
 	}
-	before := p.seen
-	p.seen = stableOffsets(g, before)
+	before := p.latest
+	p.latest = stableOffsets(g, before)
 	for k, was := range before {
-		if now, ok := p.seen[k]; !ok || now.Offset < was.Offset {
-			ps.rewound(name, k)
+		if now, ok := p.latest[k]; !ok || now.Offset < was.Offset {
+			ps.dropFromWaiting(name, k)
 		}
 	}
-	for k, now := range p.seen {
+	for k, now := range p.latest {
 		safe, ok := p.safe[k]
 		switch b, stored := bases[k]; {
 		case ok && safe.Offset == now.Offset:
@@ -99,7 +99,7 @@ func (ps *pipelines) seeGroup(name string, g Group, bases map[Key]Base) {
 			p.safe[k] = Committed{Offset: b.Source, LeaderEpoch: -1}
 		}
 	}
-	maps.DeleteFunc(p.safe, func(k Key, _ Committed) bool { _, ok := p.seen[k]; return !ok })
+	maps.DeleteFunc(p.safe, func(k Key, _ Committed) bool { _, ok := p.latest[k]; return !ok })
 }
 
 // stableOffsets returns a group's offsets, with the previous ones where a transaction is about to change them.
@@ -117,8 +117,8 @@ func stableOffsets(g Group, previous map[Key]Committed) map[Key]Committed {
 	return out
 }
 
-// rewound takes a partition out of the waiting observations: the group will write its output again.
-func (ps *pipelines) rewound(name string, k Key) {
+// dropFromWaiting takes a partition out of the waiting observations: the group will write its output again.
+func (ps *pipelines) dropFromWaiting(name string, k Key) {
 	for _, o := range ps.waiting {
 		if _, ok := o.offsets[name][k]; ok {
 			o.offsets[name] = maps.Clone(o.offsets[name])
@@ -130,7 +130,7 @@ func (ps *pipelines) rewound(name string, k Key) {
 // holding reports whether any offset in a copied topic is held.
 func (ps *pipelines) holding(lanes map[Key]Lane) bool {
 	for _, p := range ps.groups {
-		for k := range p.seen {
+		for k := range p.latest {
 			if l, copied := lanes[k]; copied && l.Held != model.ReasonFailedOver && p.holds(k) {
 				return true
 			}
@@ -141,15 +141,15 @@ func (ps *pipelines) holding(lanes map[Key]Lane) bool {
 
 func (p *pipeline) holds(k Key) bool {
 	safe, ok := p.safe[k]
-	now, seen := p.seen[k]
+	now, seen := p.latest[k]
 	return seen && (!ok || safe.Offset != now.Offset)
 }
 
-// observe adds the offsets that were seen last, with high watermarks that were read after them.
-func (ps *pipelines) observe(at time.Time, marks watermarks) {
+// addObservation adds the offsets that were seen last, with high watermarks that were read after them.
+func (ps *pipelines) addObservation(at time.Time, marks watermarks) {
 	o := observation{at: at, offsets: make(map[string]map[Key]Committed, len(ps.groups)), marks: marks}
 	for name, p := range ps.groups {
-		o.offsets[name] = p.seen
+		o.offsets[name] = p.latest
 	}
 	for _, older := range ps.waiting {
 		older.marks.complete(marks)
@@ -197,7 +197,7 @@ func (ps *pipelines) hold(r *resumption) {
 		if _, ok := r.source.Groups[name]; !ok {
 			continue
 		}
-		for k, now := range p.seen {
+		for k, now := range p.latest {
 			if l, copied := r.lanes[k]; !copied || l.Held == model.ReasonFailedOver {
 				continue
 			}

@@ -74,7 +74,7 @@ func TestPipeline_SteadyLagStarvesNothing(t *testing.T) {
 		if at, copied := r.sides.at("dst", "app"), mapEnd(r.lanes[changelog]); at > copied || at < copied-lag/4 {
 			t.Fatalf("pass %d: the target's offset is %d, the output is copied up to %d", i, at, copied)
 		}
-		if n := len(r.state.pipelines.waiting); n > maxObservations {
+		if n := len(r.cache.pipelines.waiting); n > maxObservations {
 			t.Fatalf("%d observations wait", n)
 		}
 	}

@@ -48,11 +48,11 @@ type Input struct {
 func Plan(in Input) []Row {
 	p := &planner{Input: in}
 	names := p.names()
-	p.rows = make([]Row, 0, p.positions(names))
+	p.rows = make([]Row, 0, p.estimateRows(names))
 	for _, name := range names {
-		p.group(name)
+		p.planGroup(name)
 	}
-	p.many()
+	p.holdMassSuspects()
 	return p.rows
 }
 
@@ -60,11 +60,11 @@ func Plan(in Input) []Row {
 type planner struct {
 	Input
 	rows []Row
-	// fresh are the rows that became suspect in this plan in a way that lasts, freshGroups of how many groups.
-	fresh       []int
-	freshGroups int
-	keys        []Key // of the present group; reused
-	now         place // the present position; reused
+	// newSuspectRows are the rows that became suspect in this plan in a way that lasts, newSuspectGroups of how many groups.
+	newSuspectRows   []int
+	newSuspectGroups int
+	keys             []Key         // of the present group; reused
+	current          partitionPlan // the present position; reused
 }
 
 // names returns all groups of the source, and those that are known and not there.
@@ -72,8 +72,8 @@ func (p *planner) names() []string {
 	return slices.Sorted(xslices.Union(maps.Keys(p.Source.Groups), maps.Keys(p.Source.Failed), maps.Keys(p.Bases)))
 }
 
-// positions returns about how many rows there will be.
-func (p *planner) positions(names []string) int {
+// estimateRows returns about how many rows there will be.
+func (p *planner) estimateRows(names []string) int {
 	n := 0
 	for _, name := range names {
 		n += max(1, len(p.Source.Groups[name].Offsets), len(p.Bases[name]))
@@ -81,81 +81,81 @@ func (p *planner) positions(names []string) int {
 	return n
 }
 
-// subject is the group that is being planned.
-type subject struct {
-	name, dst string
-	src       Group // without positions if it is not there
-	target    Group
-	bases     map[Key]Base
-	accept    bool
-	// unreadable says why the source's positions are not known; whoever is missing then has not vanished.
-	unreadable error
+// groupInput is the group that is being planned.
+type groupInput struct {
+	name, dstName string
+	src           Group // without positions if it is not there
+	target        Group
+	bases         map[Key]Base
+	accept        bool
+	// sourceErr says why the source's positions are not known; whoever is missing then has not vanished.
+	sourceErr error
 	// blocked is why nothing may be written into the group on the target, and what was seen.
-	blocked State
-	detail  string
+	blocked       State
+	blockedDetail string
 }
 
-// group plans one group.
-func (p *planner) group(name string) {
-	s := p.subject(name)
+// planGroup plans one group.
+func (p *planner) planGroup(name string) {
+	s := p.newGroupInput(name)
 	if s.src.Name != "" && !s.src.Supported() {
-		p.only(s, StateUnsupportedType, "a "+string(s.src.Type)+" group")
+		p.addGroupRow(s, StateUnsupportedType, "a "+string(s.src.Type)+" group")
 		return
 	}
 	before := len(p.rows)
 	for _, key := range p.keysOf(s) {
-		p.position(s, key)
+		p.planPartition(s, key)
 	}
-	if n := len(p.fresh); n > 0 && p.fresh[n-1] >= before {
-		p.freshGroups++
+	if n := len(p.newSuspectRows); n > 0 && p.newSuspectRows[n-1] >= before {
+		p.newSuspectGroups++
 	}
 	switch {
 	case len(p.rows) > before:
-	case s.unreadable != nil:
-		p.only(s, StateSourceUnreadable, s.unreadable.Error())
+	case s.sourceErr != nil:
+		p.addGroupRow(s, StateSourceUnreadable, s.sourceErr.Error())
 	case s.src.Name != "":
-		p.only(s, StateNoMirroredTopics, "")
+		p.addGroupRow(s, StateNoMirroredTopics, "")
 	}
 }
 
-func (p *planner) subject(name string) *subject {
-	s := &subject{name: name, dst: name, bases: p.Bases[name], accept: p.Accept[name]}
+func (p *planner) newGroupInput(name string) *groupInput {
+	s := &groupInput{name: name, dstName: name, bases: p.Bases[name], accept: p.Accept[name]}
 	if p.Rules.DstGroup != nil {
-		s.dst = p.Rules.DstGroup(name)
+		s.dstName = p.Rules.DstGroup(name)
 	}
-	src, there := p.Source.Groups[name]
+	src, onSource := p.Source.Groups[name]
 	s.src = src
-	if there {
+	if onSource {
 		s.src.Name = name
 	}
-	s.unreadable = p.Source.Failed[name]
-	if s.unreadable == nil && !there {
-		s.unreadable = p.Source.Partial
+	s.sourceErr = p.Source.Failed[name]
+	if s.sourceErr == nil && !onSource {
+		s.sourceErr = p.Source.Partial
 	}
-	s.target, s.blocked, s.detail = p.target(s.dst)
+	s.target, s.blocked, s.blockedDetail = p.targetGroup(s.dstName)
 	return s
 }
 
-// only adds the one row of a group that has no positions.
-func (p *planner) only(s *subject, state State, detail string) {
-	p.rows = append(p.rows, Row{Group: s.name, DstGroup: s.dst, Source: -1, Translated: -1, Target: -1, State: state, Detail: detail})
+// addGroupRow adds the one row of a group that has no positions.
+func (p *planner) addGroupRow(s *groupInput, state State, detail string) {
+	p.rows = append(p.rows, Row{Group: s.name, DstGroup: s.dstName, Source: -1, Translated: -1, Target: -1, State: state, Detail: detail})
 }
 
 // keysOf returns, in order, where the group has or had positions in lanes.
-func (p *planner) keysOf(s *subject) []Key {
+func (p *planner) keysOf(s *groupInput) []Key {
 	keys := p.keys[:0]
 	for k := range s.src.Offsets {
 		keys = append(keys, k)
 	}
 	for k := range s.src.Unstable {
-		if _, twice := s.src.Offsets[k]; !twice {
+		if _, inOffsets := s.src.Offsets[k]; !inOffsets {
 			keys = append(keys, k)
 		}
 	}
 	for k := range s.bases {
-		_, twice := s.src.Offsets[k]
-		_, thrice := s.src.Unstable[k]
-		if !twice && !thrice {
+		_, inOffsets := s.src.Offsets[k]
+		_, inUnstable := s.src.Unstable[k]
+		if !inOffsets && !inUnstable {
 			keys = append(keys, k)
 		}
 	}
@@ -165,19 +165,19 @@ func (p *planner) keysOf(s *subject) []Key {
 	return keys
 }
 
-// position plans one position of a group, in a topic that has a lane.
-func (p *planner) position(s *subject, key Key) {
+// planPartition plans one position of a group, in a topic that has a lane.
+func (p *planner) planPartition(s *groupInput, key Key) {
 	lane := p.Lanes[key]
 	base, known := s.bases[key]
-	p.rows = append(p.rows, Row{Group: s.name, DstGroup: s.dst, Key: key, DstTopic: lane.DstTopic, Source: -1, Translated: -1, Target: -1, Base: base})
+	p.rows = append(p.rows, Row{Group: s.name, DstGroup: s.dstName, Key: key, DstTopic: lane.DstTopic, Source: -1, Translated: -1, Target: -1, Base: base})
 	r := &p.rows[len(p.rows)-1]
 	if c, ok := s.src.Offsets[key]; ok {
 		r.Source, r.Metadata = c.Offset, c.Metadata
 	}
-	p.now = place{p: p, s: s, r: r, lane: lane, base: base, known: known,
-		mine: known && cmp.Or(base.DstGroup, s.name) == s.dst}
-	p.now.planEitherWay()
-	if p.now.fresh {
-		p.fresh = append(p.fresh, len(p.rows)-1)
+	p.current = partitionPlan{planner: p, group: s, row: r, lane: lane, base: base, hasBase: known,
+		baseApplies: known && cmp.Or(base.DstGroup, s.name) == s.dstName}
+	p.current.planTwoWay()
+	if p.current.newlySuspect {
+		p.newSuspectRows = append(p.newSuspectRows, len(p.rows)-1)
 	}
 }

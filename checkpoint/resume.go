@@ -33,55 +33,55 @@ func (r Row) ResumeAt() int64 {
 
 // resumption turns committed offsets into those to resume at.
 type resumption struct {
-	source  Picture // Groups is its own; the maps in a group are copied before the first change
-	lanes   map[Key]Lane
-	bases   map[string]map[Key]Base
-	own     map[string]bool
-	changed map[groupKey]*replaced
+	source    Picture // Groups is its own; the maps in a group are copied before the first change
+	lanes     map[Key]Lane
+	bases     map[string]map[Key]Base
+	cloned    map[string]bool
+	overrides map[groupKey]*offsetOverride
 }
 
-// replaced is a committed offset that a plan does not get as it is.
-type replaced struct {
-	committed Committed
-	waits     string
-	detail    string
-	lowered   bool  // its base was changed
-	pending   error // why the row is not synced, whatever the target has
+// offsetOverride is a committed offset that a plan does not get as it is.
+type offsetOverride struct {
+	committed   Committed
+	waits       string
+	detail      string
+	baseLowered bool  // its base was changed
+	pending     error // why the row is not synced, whatever the target has
 }
 
 func newResumption(source Picture, lanes map[Key]Lane, bases map[string]map[Key]Base) *resumption {
 	source.Groups = maps.Clone(source.Groups)
-	return &resumption{source: source, lanes: lanes, bases: maps.Clone(bases), own: map[string]bool{}, changed: map[groupKey]*replaced{}}
+	return &resumption{source: source, lanes: lanes, bases: maps.Clone(bases), cloned: map[string]bool{}, overrides: map[groupKey]*offsetOverride{}}
 }
 
-// change returns a group whose maps may be changed, and the note on one of its offsets.
-func (r *resumption) change(name string, k Key, committed Committed) (Group, *replaced) {
+// beginOverride returns a group whose maps may be changed, and the note on one of its offsets.
+func (r *resumption) beginOverride(name string, k Key, committed Committed) (Group, *offsetOverride) {
 	g := r.source.Groups[name]
-	if !r.own[name] {
+	if !r.cloned[name] {
 		offsets, unstable := make(map[Key]Committed, len(g.Offsets)), make(map[Key]error)
 		maps.Copy(offsets, g.Offsets)
 		maps.Copy(unstable, g.Unstable)
 		g.Offsets, g.Unstable = offsets, unstable
-		r.source.Groups[name], r.own[name] = g, true
+		r.source.Groups[name], r.cloned[name] = g, true
 	}
 	id := groupKey{name, k}
-	if r.changed[id] == nil {
-		r.changed[id] = &replaced{committed: committed}
+	if r.overrides[id] == nil {
+		r.overrides[id] = &offsetOverride{committed: committed}
 	}
-	return g, r.changed[id]
+	return g, r.overrides[id]
 }
 
 // replace lets a group resume at another offset.
-func (r *resumption) replace(name string, k Key, committed, by Committed) *replaced {
-	g, e := r.change(name, k, committed)
+func (r *resumption) replace(name string, k Key, committed, by Committed) *offsetOverride {
+	g, e := r.beginOverride(name, k, committed)
 	g.Offsets[k] = by
 	delete(g.Unstable, k)
 	return e
 }
 
 // postpone leaves the target as it is. A plan does that for an unstable offset.
-func (r *resumption) postpone(name string, k Key, committed Committed, why error) *replaced {
-	g, e := r.change(name, k, committed)
+func (r *resumption) postpone(name string, k Key, committed Committed, why error) *offsetOverride {
+	g, e := r.beginOverride(name, k, committed)
 	delete(g.Offsets, k)
 	g.Unstable[k], e.pending = why, why
 	return e
@@ -89,7 +89,7 @@ func (r *resumption) postpone(name string, k Key, committed Committed, why error
 
 // waits returns what a group's held offsets wait for; "" when none is held.
 func (r *resumption) waits(group string) string {
-	for id, e := range r.changed {
+	for id, e := range r.overrides {
 		if id.group == group && e.waits != "" {
 			return e.waits
 		}
@@ -100,17 +100,17 @@ func (r *resumption) waits(group string) string {
 // saveLowered stores the bases that a truncation lowered, even if the target's offset stays: a failover resumes from them.
 func (r *resumption) saveLowered(rows []Row) {
 	for i := range rows {
-		if e := r.changed[groupKey{rows[i].Group, rows[i].Key}]; e != nil && e.lowered {
+		if e := r.overrides[groupKey{rows[i].Group, rows[i].Key}]; e != nil && e.baseLowered {
 			rows[i].Save = true
 		}
 	}
 }
 
-// show puts the committed offsets back into rows that were planned and written.
-func (r *resumption) show(rows []Row) {
+// restoreCommitted puts the committed offsets back into rows that were planned and written.
+func (r *resumption) restoreCommitted(rows []Row) {
 	for i := range rows {
 		row := &rows[i]
-		e := r.changed[groupKey{row.Group, row.Key}]
+		e := r.overrides[groupKey{row.Group, row.Key}]
 		if e == nil {
 			continue
 		}
@@ -131,37 +131,37 @@ func (r *resumption) show(rows []Row) {
 
 // holdPipelines observes the pipelines, and releases the offsets whose output is copied. While nothing is held it sends no
 // request.
-func (a *attempt) holdPipelines(ctx context.Context) error {
-	ps := &a.m.pipelines
-	ps.see(a.source, a.settings.Filter, a.bases)
-	if ps.holding(a.lanes) {
-		if err := a.listTopics(ctx); err != nil {
+func (run *passRun) holdPipelines(ctx context.Context) error {
+	ps := &run.cache.pipelines
+	ps.update(run.source, run.settings.Filter, run.bases)
+	if ps.holding(run.lanes) {
+		if err := run.listTopics(ctx); err != nil {
 			return err
 		}
-		ps.observe(a.at, readWatermarks(ctx, a.s.opt.Sides, a.m.topics.byName, a.selected(), a.lanes))
+		ps.addObservation(run.sourceReadAt, readWatermarks(ctx, run.syncer.opt.Sides, run.cache.topics.byName, run.selected(), run.lanes))
 	}
-	ps.release(a.lanes)
+	ps.release(run.lanes)
 	return nil
 }
 
 // selected returns a function that reports whether the link copies a topic.
-func (a *attempt) selected() func(topic string) bool {
-	if selects := a.s.opt.Selects; selects != nil {
-		return func(topic string) bool { _, ok := selects(topic); return ok && !a.moved[topic] }
+func (run *passRun) selected() func(topic string) bool {
+	if selects := run.syncer.opt.Selects; selects != nil {
+		return func(topic string) bool { _, ok := selects(topic); return ok && !run.moved[topic] }
 	}
 	withLanes := make(map[string]bool)
-	for k := range a.lanes {
-		withLanes[k.Topic] = !a.moved[k.Topic]
+	for k := range run.lanes {
+		withLanes[k.Topic] = !run.moved[k.Topic]
 	}
 	return func(topic string) bool { return withLanes[topic] }
 }
 
 // resumable returns where some groups resume.
-func (a *attempt) resumable(ctx context.Context, names []string, bases map[string]map[Key]Base) *resumption {
-	r := newResumption(a.source.only(names), a.lanes, bases)
-	a.m.pipelines.hold(r)
-	if logs, ok := a.s.opt.Sides.(sourceLogs); ok {
-		a.m.truncations.validate(ctx, logs, r, a.m.source, a.at)
+func (run *passRun) resumable(ctx context.Context, names []string, bases map[string]map[Key]Base) *resumption {
+	r := newResumption(run.source.only(names), run.lanes, bases)
+	run.cache.pipelines.hold(r)
+	if logs, ok := run.syncer.opt.Sides.(sourceLogs); ok {
+		run.cache.truncations.validate(ctx, logs, r, run.cache.source, run.sourceReadAt)
 	}
 	return r
 }
@@ -202,13 +202,13 @@ func Resumable(ctx context.Context, src *kafka.Cluster, p Picture, o ResumeOptio
 	r := newResumption(p, lanes, o.Bases)
 	MarkStreams(r.source.Groups, maps.Keys(topics))
 	var ps pipelines
-	if ps.see(r.source, o.Filter, o.Bases); ps.holding(lanes) {
+	if ps.update(r.source, o.Filter, o.Bases); ps.holding(lanes) {
 		awaits := func(topic string) bool { return o.Selects(topic) && (o.Awaits == nil || o.Awaits(topic)) }
-		ps.observe(time.Now(), readWatermarks(ctx, sides, topics, awaits, lanes))
+		ps.addObservation(time.Now(), readWatermarks(ctx, sides, topics, awaits, lanes))
 		ps.release(lanes)
 		ps.hold(r)
 	}
-	for id, e := range r.changed {
+	for id, e := range r.overrides {
 		if e.waits != "" && o.Held != nil {
 			o.Held(id.group, id.Key, e.committed.Offset, e.waits)
 		}
@@ -236,11 +236,11 @@ func (p Pass) HeldOffsets() (map[Key]int64, bool) {
 	for i := range p.Rows {
 		r := &p.Rows[i]
 		_, stale := p.Stale[r.Group]
-		if !r.Pipeline || r.Resume == nil && !stale && !unsettled(r.State) {
+		if !r.Pipeline || r.Resume == nil && !stale && !isTransient(r.State) {
 			continue
 		}
 		at := max(r.ResumeAt(), 0)
-		if unsettled(r.State) { // the target may still have the offset before
+		if isTransient(r.State) { // the target may still have the offset before
 			at = min(at, max(p.sourceOf(r), 0))
 		}
 		if lowest, ok := out[r.Key]; !ok || at < lowest {

@@ -71,7 +71,7 @@ type Base struct {
 	Next    int64      // written last, or about to be
 	At      time.Time  // when
 	Opening uint64     // the lane's opening whose map translated it
-	Was     []Stamped  // values before it, see [rememberFor]; the last is what the target had when Next was decided
+	Was     []Stamped  // values before it, see [inFlightWindow]; the last is what the target had when Next was decided
 	Ahead   bool       // Source was ahead of what was copied: Next is the cursor's
 	Suspect *Suspicion // the source's position is not followed, since when and why
 	// DstGroup is the target group that it was written into, "" where it has the source's name: groups.rename may change.
@@ -127,7 +127,7 @@ func (p Pass) Lasting() Pass {
 	return p
 }
 
-const movedOver = "the target has taken over: the group continues there"
+const failedOverDetail = "the target has taken over: the group continues there"
 
 // FailedOver returns the pass as it stands once the target has taken over: nobody looks at the source's positions any more.
 func (p Pass) FailedOver() Pass {
@@ -139,7 +139,7 @@ func (p Pass) FailedOver() Pass {
 		switch r := &p.Rows[i]; r.State {
 		case StateExcluded, StateNoMirroredTopics, StateUnsupportedType, StateTypeConflict: // nothing was kept of them
 		default:
-			r.State, r.Detail = StateFailedOver, movedOver
+			r.State, r.Detail = StateFailedOver, failedOverDetail
 			if r.Resume != nil {
 				r.Resume = &Resume{Offset: r.Resume.Offset}
 			}

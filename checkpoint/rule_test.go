@@ -195,11 +195,11 @@ func TestRule_RemembersWhatMayStillArrive(t *testing.T) {
 		b, now = &rows[0].Base, now.Add(2*time.Second)
 	}
 	for theirs, want := range map[int64]bool{100: true, 589: true, 400: true, 250: false, 12345: false} {
-		if got := b.wrote(theirs, now); got != want {
+		if got := b.isOwnCommit(theirs, now); got != want {
 			t.Errorf("wrote(%d) = %v", theirs, got)
 		}
 	}
-	if kept := stored(*b); len(kept) != rememberStored+1 || kept[rememberStored].Offset != 100 || kept[0].Offset != 581 {
+	if kept := priorToStore(*b); len(kept) != maxPriorStored+1 || kept[maxPriorStored].Offset != 100 || kept[0].Offset != 581 {
 		t.Errorf("of %d values these would be stored: %+v", len(b.Was), kept)
 	}
 }
@@ -236,9 +236,9 @@ func TestRule_ForgetsWhatHasLanded(t *testing.T) {
 	b := Base{Next: 100, At: start}
 	for i := range int64(100) {
 		now := start.Add(time.Duration(i) * 2 * time.Second)
-		b = Base{Next: 101 + i, At: now, Was: b.before(true, 101+i, 100+i, now)}
+		b = Base{Next: 101 + i, At: now, Was: b.priorCommits(true, 101+i, 100+i, now)}
 	}
-	if len(b.Was) > rememberLanded+1 || b.Was[len(b.Was)-1].Offset != 199 {
+	if len(b.Was) > maxPriorLanded+1 || b.Was[len(b.Was)-1].Offset != 199 {
 		t.Errorf("%d values, %+v", len(b.Was), b.Was)
 	}
 }

@@ -25,21 +25,21 @@ func (c clusters) Source(ctx context.Context, want func(string) bool) (Picture, 
 
 // Listed leaves out offsets: a look at the states of thousands of groups costs one request per coordinator.
 func (c clusters) Listed(ctx context.Context) (Picture, error) {
-	at, err := coordination(ctx, c.dst)
+	coords, err := findCoordinators(ctx, c.dst)
 	if err != nil {
 		return Picture{}, fmt.Errorf("list groups of cluster %s: %w", c.dst.Name(), err)
 	}
-	l := newLook(c.dst, nil)
-	c.dst.EachBroker(ctx, at.brokers, kafka.BrokerPatience, func(ctx context.Context, broker int32, heard func()) {
-		for _, g := range l.list(ctx, broker, heard) {
-			l.found(groupOf(g))
+	gr := newGroupReader(c.dst, nil)
+	c.dst.EachBroker(ctx, coords.brokers, kafka.BrokerPatience, func(ctx context.Context, broker int32, heard func()) {
+		for _, g := range gr.list(ctx, broker, heard) {
+			gr.addGroup(groupOf(g))
 		}
 	})
-	p := l.picture()
+	p := gr.result()
 	if kafka.Unsupported(p.Partial) {
 		return Picture{}, nil // the list only makes changes on the target show sooner: Target reads groups by name
 	}
-	if len(l.silent) == len(at.brokers) {
+	if len(gr.listErrs) == len(coords.brokers) {
 		return p, fmt.Errorf("list groups of cluster %s: %w", c.dst.Name(), p.Partial)
 	}
 	return p, nil

@@ -50,7 +50,7 @@ type logRig struct {
 }
 
 func withLogs(r *rig) logRig {
-	l := logRig{r, &fakeLogs{fakeSides: r.sides, topics: map[string]sourceTopic{"orders": {partitions: 1}}, epochs: map[keyEpoch]int64{}, expiry: usualRetention}}
+	l := logRig{r, &fakeLogs{fakeSides: r.sides, topics: map[string]sourceTopic{"orders": {partitions: 1}}, epochs: map[keyEpoch]int64{}, expiry: defaultRetention}}
 	r.sides.ends[orders] = mapEnd(r.lanes[orders])
 	l.restart()
 	return l

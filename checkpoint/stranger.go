@@ -9,42 +9,42 @@ import (
 	"lockstep/replicator"
 )
 
-// holdStrangers takes back writes that would move groups back in topics which are not those that were copied from: one
+// holdRecreatedByID takes back writes that would move groups back in topics which are not those that were copied from: one
 // that was deleted and made again begins at 0, and is noticed a moment later by whoever watches topics. Moves back are
 // rare enough to ask.
-func (a *attempt) holdStrangers(ctx context.Context, rows []Row) {
-	var back []*Row
+func (run *passRun) holdRecreatedByID(ctx context.Context, rows []Row) {
+	var rewinds []*Row
 	var topics []string
 	for i := range rows {
-		if r := &rows[i]; r.Write && r.Backwards && !a.lanes[r.Key].SrcID.IsZero() {
-			back, topics = append(back, r), append(topics, r.Topic)
+		if r := &rows[i]; r.Write && r.Backwards && !run.lanes[r.Key].SrcID.IsZero() {
+			rewinds, topics = append(rewinds, r), append(topics, r.Topic)
 		}
 	}
-	if len(back) == 0 {
+	if len(rewinds) == 0 {
 		return
 	}
 	slices.Sort(topics)
-	ids := a.s.opt.Sides.SourceIDs(ctx, slices.Compact(topics))
-	for _, r := range back {
+	ids := run.syncer.opt.Sides.SourceIDs(ctx, slices.Compact(topics))
+	for _, r := range rewinds {
 		switch id, ok := ids[r.Topic]; {
 		case !ok || id.IsZero():
-			r.hold(StatePending, "the committed offset was moved back on the source, and it is not known whether the topic was recreated")
-		case id != a.lanes[r.Key].SrcID:
-			r.hold(StateLaneHeld, "the source topic was deleted and recreated")
+			r.cancelCommit(StatePending, "the committed offset was moved back on the source, and it is not known whether the topic was recreated")
+		case id != run.lanes[r.Key].SrcID:
+			r.cancelCommit(StateLaneHeld, "the source topic was deleted and recreated")
 		}
 	}
 }
 
-// holdRecreated takes back writes in topics without ids whose records are no longer those that were copied. It compares them after
+// holdRecreatedByRecords takes back writes in topics without ids whose records are no longer those that were copied. It compares them after
 // the committed offsets were read, so those cannot be of a newer topic.
-func (a *attempt) holdRecreated(ctx context.Context, rows []Row) {
-	sides, ok := a.s.opt.Sides.(clusters)
+func (run *passRun) holdRecreatedByRecords(ctx context.Context, rows []Row) {
+	sides, ok := run.syncer.opt.Sides.(clusters)
 	if !ok {
 		return
 	}
 	var set *rules.Set
-	if a.s.opt.RuleSet != nil {
-		set = a.s.opt.RuleSet()
+	if run.syncer.opt.RuleSet != nil {
+		set = run.syncer.opt.RuleSet()
 	}
 	var copies []replicator.Copy
 	index := make(map[Key]int)
@@ -53,7 +53,7 @@ func (a *attempt) holdRecreated(ctx context.Context, rows []Row) {
 		if !r.Write && !r.Save {
 			continue
 		}
-		l := a.lanes[r.Key]
+		l := run.lanes[r.Key]
 		if _, listed := index[r.Key]; l.ByName && l.Held == "" && !listed {
 			index[r.Key] = len(copies)
 			copies = append(copies, replicator.Copy{Src: kafka.Part{Topic: r.Topic, Partition: r.Partition}, Dst: kafka.Part{Topic: l.DstTopic, Partition: r.Partition}, Map: l.Map, Rules: set})
@@ -62,7 +62,7 @@ func (a *attempt) holdRecreated(ctx context.Context, rows []Row) {
 	if len(copies) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, logWait)
+	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	compared := replicator.CompareSources(ctx, sides.src, sides.dst, copies)
 	for i := range rows {
@@ -70,15 +70,15 @@ func (a *attempt) holdRecreated(ctx context.Context, rows []Row) {
 		switch at, ok := index[r.Key]; {
 		case !ok || !r.Write && !r.Save:
 		case compared[at].Err != nil:
-			r.hold(StatePending, "it is not known whether the source topic was recreated: "+compared[at].Err.Error())
+			r.cancelCommit(StatePending, "it is not known whether the source topic was recreated: "+compared[at].Err.Error())
 		case compared[at].Recreated != "":
-			r.hold(StateLaneHeld, "the source topic was deleted and recreated")
+			r.cancelCommit(StateLaneHeld, "the source topic was deleted and recreated")
 		}
 	}
 }
 
-// hold leaves a row's write out.
-func (r *Row) hold(state State, detail string) {
+// cancelCommit leaves a row's write out.
+func (r *Row) cancelCommit(state State, detail string) {
 	r.Write = false
 	r.Save = false
 	r.State = state

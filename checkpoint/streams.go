@@ -52,38 +52,38 @@ type topicList struct {
 }
 
 // listTopics lists the source's topics, at most once per pass.
-func (a *attempt) listTopics(ctx context.Context) error {
-	if a.topicsListed {
+func (run *passRun) listTopics(ctx context.Context) error {
+	if run.topicsListed {
 		return nil
 	}
 	topics := make(map[string]sourceTopic)
-	if logs, ok := a.s.opt.Sides.(sourceLogs); ok {
+	if logs, ok := run.syncer.opt.Sides.(sourceLogs); ok {
 		var err error
 		if topics, err = logs.sourceTopics(ctx); err != nil {
-			return sideFault(StateSourceUnreadable, "list the source's topics", err)
+			return wrapPassError(StateSourceUnreadable, "list the source's topics", err)
 		}
 	} else {
-		for k := range a.lanes {
+		for k := range run.lanes {
 			topics[k.Topic] = sourceTopic{partitions: max(topics[k.Topic].partitions, k.Partition+1)}
 		}
 	}
-	a.m.topics = topicList{topics, applicationIDs(maps.Keys(topics)), len(a.lanes), a.began}
-	a.topicsListed = true
+	run.cache.topics = topicList{topics, applicationIDs(maps.Keys(topics)), len(run.lanes), run.startedAt}
+	run.topicsListed = true
 	return nil
 }
 
 // findStreams marks the source's Kafka Streams applications. An application creates its topics before its first commit, so the
-// list of topics is refreshed when a group has its first offsets, when the lanes change, and otherwise every lookAtEach.
-func (a *attempt) findStreams(ctx context.Context) error {
-	due := a.began.Sub(a.m.topics.at) >= lookAtEach || len(a.lanes) != a.m.topics.lanes
-	for name, g := range a.source.Groups {
-		due = due || len(g.Offsets) > len(a.m.source[name].Offsets)
+// list of topics is refreshed when a group has its first offsets, when the lanes change, and otherwise every recheckInterval.
+func (run *passRun) findStreams(ctx context.Context) error {
+	due := run.startedAt.Sub(run.cache.topics.at) >= recheckInterval || len(run.lanes) != run.cache.topics.lanes
+	for name, g := range run.source.Groups {
+		due = due || len(g.Offsets) > len(run.cache.source[name].Offsets)
 	}
 	if due {
-		if err := a.listTopics(ctx); err != nil {
+		if err := run.listTopics(ctx); err != nil {
 			return err
 		}
 	}
-	markStreams(a.source.Groups, a.m.topics.apps)
+	markStreams(run.source.Groups, run.cache.topics.apps)
 	return nil
 }

@@ -51,7 +51,7 @@ func (p Pass) summarize(rows []Row, ages Ages) Summary {
 	first := rows[0]
 	s := Summary{Group: first.Group, DstGroup: first.DstGroup, Positions: make(map[State]int), LagRecords: -1, LagSeconds: -1, Read: p.At, Rows: rows}
 	s.Type, s.SrcState, s.DstState = p.Groups[s.Group].Type, p.Groups[s.Group].State, p.Target[s.DstGroup].State
-	s.State, s.Detail = worst(rows)
+	s.State, s.Detail = worstState(rows)
 	if t, stale := p.Stale[s.Group]; stale {
 		s.Read = t
 	}

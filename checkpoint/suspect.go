@@ -5,129 +5,129 @@ import (
 	"time"
 )
 
-// suspect judges the source's position, and keeps the target where it is if it looks like a mistake. It reports whether
+// holdIfSuspect judges the source's position, and keeps the target where it is if it looks like a mistake. It reports whether
 // the row is settled with that.
-func (q *place) suspect() bool {
-	r := q.r
-	if r.Source < 0 && q.s.accept {
-		q.forget()
+func (pp *partitionPlan) holdIfSuspect() bool {
+	r := pp.row
+	if r.Source < 0 && pp.group.accept {
+		pp.forgetBase()
 		return true
 	}
-	why := q.why()
-	if why == "" && q.base.Suspect != nil {
+	why := pp.findAnomaly()
+	if why == "" && pp.base.Suspect != nil {
 		r.Base.Suspect, r.Save = nil, true // it came back: what was suspect has passed
 	}
-	if why == "" || q.s.accept {
+	if why == "" || pp.group.accept {
 		return false
 	}
-	s := q.suspicion(why)
-	if !s.Forever && q.p.Now.Sub(s.Since) >= q.p.Rules.RewindHold {
+	s := pp.suspicion(why)
+	if !s.Forever && pp.planner.Now.Sub(s.Since) >= pp.planner.Rules.RewindHold {
 		return false
 	}
-	if why.back() && (q.base.Suspect == nil || q.base.Suspect.Forever != s.Forever) {
-		q.fresh = q.base.Suspect == nil
+	if why.isStored() && (pp.base.Suspect == nil || pp.base.Suspect.Forever != s.Forever) {
+		pp.newlySuspect = pp.base.Suspect == nil
 		r.Base.Suspect, r.Save = s, true
 	}
 	if r.Source < 0 {
-		q.last()
+		pp.fillFromBase()
 		r.Source = -1
 		r.State = StateSuspectSource
 		r.Detail = s.Why
 		return true
 	}
-	q.keep(StateSuspectSource, s.Why+q.until(s))
+	pp.keepTarget(StateSuspectSource, s.Why+pp.holdEndText(s))
 	return true
 }
 
-// until says when a suspect position is followed if nobody does anything; "" is never.
-func (q *place) until(s *Suspicion) string {
+// holdEndText says when a suspect position is followed if nobody does anything; "" is never.
+func (pp *partitionPlan) holdEndText(s *Suspicion) string {
 	if s.Forever {
 		return ""
 	}
-	return ", and is synced from " + s.Since.Add(q.p.Rules.RewindHold).UTC().Format(time.RFC3339) + " on"
+	return ", and is synced from " + s.Since.Add(pp.planner.Rules.RewindHold).UTC().Format(time.RFC3339) + " on"
 }
 
-// objection is what is wrong with a source position.
-type objection string
+// anomaly is what is wrong with a source position.
+type anomaly string
 
 const (
-	vanished objection = "vanished"
-	beyond   objection = "beyond the end"
-	rewound  objection = "rewound"
+	vanished     anomaly = "vanished"
+	beyondLogEnd anomaly = "beyond the end"
+	rewound      anomaly = "rewound"
 )
 
-// back says that the objection is to be remembered until the position is back where it was. What is beyond the log's end
+// isStored says that the objection is to be remembered until the position is back where it was. What is beyond the log's end
 // is seen anew each time.
-func (o objection) back() bool { return o == vanished || o == rewound }
+func (a anomaly) isStored() bool { return a == vanished || a == rewound }
 
-func (q *place) why() objection {
+func (pp *partitionPlan) findAnomaly() anomaly {
 	switch {
-	case q.r.Source < 0:
+	case pp.row.Source < 0:
 		return vanished
-	case q.lane.SrcEnd >= 0 && q.r.Source > q.lane.SrcEnd && !(q.followed() && q.base.Ahead): // an operator has accepted it
-		return beyond
-	case q.known && q.base.Expired.IsZero() && q.base.Source-q.r.Source > q.p.Rules.MaxRewind:
+	case pp.lane.SrcEnd >= 0 && pp.row.Source > pp.lane.SrcEnd && !(pp.sourceUnchanged() && pp.base.Ahead): // an operator has accepted it
+		return beyondLogEnd
+	case pp.hasBase && pp.base.Expired.IsZero() && pp.base.Source-pp.row.Source > pp.planner.Rules.MaxRewind:
 		return rewound
 	}
 	return ""
 }
 
-// followed reports whether the position is the one that was followed last.
-func (q *place) followed() bool {
-	return q.known && q.base.Expired.IsZero() && q.base.Source == q.r.Source
+// sourceUnchanged reports whether the position is the one that was followed last.
+func (pp *partitionPlan) sourceUnchanged() bool {
+	return pp.hasBase && pp.base.Expired.IsZero() && pp.base.Source == pp.row.Source
 }
 
-// unsure reports whether the position is new, ahead of what was copied, and may be beyond the source's log, whose end
+// mayExceedLogEnd reports whether the position is new, ahead of what was copied, and may be beyond the source's log, whose end
 // nobody knows at present.
-func (q *place) unsure() bool {
-	copied, _ := q.lane.Map.End()
-	return q.lane.SrcEnd < 0 && q.r.Source > copied && !q.followed() && !q.s.accept
+func (pp *partitionPlan) mayExceedLogEnd() bool {
+	copied, _ := pp.lane.Map.End()
+	return pp.lane.SrcEnd < 0 && pp.row.Source > copied && !pp.sourceUnchanged() && !pp.group.accept
 }
 
 // suspicion is what there is to say of an objection. One that stands since an earlier plan goes on, also if the position
 // moves meanwhile, and one that only an operator ends stays so.
-func (q *place) suspicion(why objection) *Suspicion {
-	r := q.r
-	s := &Suspicion{Source: r.Source, Since: q.p.Now, Forever: true}
+func (pp *partitionPlan) suspicion(why anomaly) *Suspicion {
+	r := pp.row
+	s := &Suspicion{Source: r.Source, Since: pp.planner.Now, Forever: true}
 	switch why {
 	case vanished:
-		s.Why = fmt.Sprintf("it vanished from the source, where it stood at %d", q.base.Source)
-	case beyond:
-		s.Why = fmt.Sprintf("%d is beyond the end of the source's log, %d", r.Source, q.lane.SrcEnd)
+		s.Why = fmt.Sprintf("it vanished from the source, where it stood at %d", pp.base.Source)
+	case beyondLogEnd:
+		s.Why = fmt.Sprintf("%d is beyond the end of the source's log, %d", r.Source, pp.lane.SrcEnd)
 	case rewound:
-		s.Forever = r.Source <= max(q.lane.SrcStart, 0)
-		s.Why = fmt.Sprintf("it went back by %d, from %d to %d", q.base.Source-r.Source, q.base.Source, r.Source)
+		s.Forever = r.Source <= max(pp.lane.SrcStart, 0)
+		s.Why = fmt.Sprintf("it went back by %d, from %d to %d", pp.base.Source-r.Source, pp.base.Source, r.Source)
 		if s.Forever {
 			s.Why += ", where the source's log begins"
 		}
 	}
-	if old := q.base.Suspect; old != nil && why.back() {
+	if old := pp.base.Suspect; old != nil && why.isStored() {
 		s.Since, s.Forever = old.Since, s.Forever || old.Forever
 	}
 	return s
 }
 
-// forget ends what is known of a position that vanished. The target keeps it.
-func (q *place) forget() {
-	q.last()
-	q.r.Source = -1
-	q.r.State = StatePending
-	q.r.Forget = true
-	q.r.Detail = "accepted: the offset is no longer synced; the target keeps its committed offset"
+// forgetBase ends what is known of a position that vanished. The target keeps it.
+func (pp *partitionPlan) forgetBase() {
+	pp.fillFromBase()
+	pp.row.Source = -1
+	pp.row.State = StatePending
+	pp.row.Forget = true
+	pp.row.Detail = "accepted: the offset is no longer synced; the target keeps its committed offset"
 }
 
-// many finds out whether so many groups became suspect at once that something happened to the source as a whole. Then
+// holdMassSuspects finds out whether so many groups became suspect at once that something happened to the source as a whole. Then
 // none of them is followed before an operator has looked, however long that takes.
-func (p *planner) many() {
-	if !manyGroups(p.freshGroups, max(p.Known, len(p.Bases))) {
+func (p *planner) holdMassSuspects() {
+	if !manyGroups(p.newSuspectGroups, max(p.Known, len(p.Bases))) {
 		return
 	}
-	for _, i := range p.fresh {
+	for _, i := range p.newSuspectRows {
 		r := &p.rows[i]
 		s := *r.Base.Suspect
 		if !s.Forever {
 			s.Forever = true
-			s.Why += fmt.Sprintf(", and %d groups became suspect at once", p.freshGroups)
+			s.Why += fmt.Sprintf(", and %d groups became suspect at once", p.newSuspectGroups)
 		}
 		r.Base.Suspect, r.Detail = &s, s.Why
 	}

@@ -94,13 +94,13 @@ type Options struct {
 
 // Syncer keeps the groups of one link. Run works; the other methods may be called by anybody at any time.
 type Syncer struct {
-	opt   Options
-	log   *slog.Logger
-	now   func() time.Time
-	turn  chan struct{} // holds an element while nobody looks or writes
-	wake  chan struct{} // holds an element when a pass is due early
-	last  atomic.Pointer[Pass]
-	state memory // of who has the turn
+	opt       Options
+	log       *slog.Logger
+	now       func() time.Time
+	passToken chan struct{} // holds an element while nobody looks or writes
+	wake      chan struct{} // holds an element when a pass is due early
+	last      atomic.Pointer[Pass]
+	cache     passCache // of who has the turn
 
 	mu       sync.Mutex // guards settings
 	settings Settings
@@ -108,7 +108,7 @@ type Syncer struct {
 
 // New returns a Syncer that has not looked yet.
 func New(opt Options) *Syncer {
-	s := &Syncer{opt: opt, log: opt.Logger, now: opt.Now, turn: make(chan struct{}, 1), wake: make(chan struct{}, 1), settings: opt.Settings}
+	s := &Syncer{opt: opt, log: opt.Logger, now: opt.Now, passToken: make(chan struct{}, 1), wake: make(chan struct{}, 1), settings: opt.Settings}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
@@ -121,8 +121,8 @@ func New(opt Options) *Syncer {
 	if s.opt.SameSource == nil {
 		s.opt.SameSource = func(context.Context) error { return nil }
 	}
-	s.state = newMemory()
-	s.turn <- struct{}{}
+	s.cache = newPassCache()
+	s.passToken <- struct{}{}
 	s.last.Store(&Pass{})
 	return s
 }
@@ -143,7 +143,7 @@ func (s *Syncer) Wake() {
 	}
 }
 
-func (s *Syncer) current() Settings {
+func (s *Syncer) currentSettings() Settings {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.settings
@@ -155,13 +155,13 @@ func (s *Syncer) Last() Pass { return *s.last.Load() }
 // Run repeats passes until ctx ends. A pass that fails is shown and logged, and repeated like any other: nothing that a
 // cluster does ends it.
 func (s *Syncer) Run(ctx context.Context) {
-	if s.take(ctx) != nil {
+	if s.acquire(ctx) != nil {
 		return
 	}
-	s.state.pipelines = pipelines{} // another node may have synced meanwhile; what it stored counts
-	s.give()
+	s.cache.pipelines = pipelines{} // another node may have synced meanwhile; what it stored counts
+	s.release()
 	for ctx.Err() == nil {
-		next := time.Now().Add(s.current().Interval)
+		next := time.Now().Add(s.currentSettings().Interval)
 		_ = s.Once(ctx) // shown by Last
 		pause.OrWake(ctx, time.Until(next), s.wake)
 	}
@@ -169,11 +169,11 @@ func (s *Syncer) Run(ctx context.Context) {
 
 // Once makes one pass. The error is the pass's own.
 func (s *Syncer) Once(ctx context.Context) error {
-	if err := s.take(ctx); err != nil {
+	if err := s.acquire(ctx); err != nil {
 		return err
 	}
-	defer s.give()
-	p := s.pass(ctx)
+	defer s.release()
+	p := s.runPass(ctx)
 	if ctx.Err() != nil && p.Err != nil {
 		return ctx.Err() // it was cut short: what it did not see says nothing
 	}
@@ -181,28 +181,28 @@ func (s *Syncer) Once(ctx context.Context) error {
 	return p.Err
 }
 
-func (s *Syncer) take(ctx context.Context) error {
+func (s *Syncer) acquire(ctx context.Context) error {
 	select {
-	case <-s.turn:
+	case <-s.passToken:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-func (s *Syncer) give() { s.turn <- struct{}{} }
+func (s *Syncer) release() { s.passToken <- struct{}{} }
 
 // publish shows a pass and tells it to those who listen.
 func (s *Syncer) publish(ctx context.Context, p Pass) {
 	s.logPass(p)
-	if s.state.passes.Pending() {
+	if s.cache.passFailure.Pending() {
 		steady := s.Last().Lasting()
 		p.Steady = &steady
 	}
 	s.last.Store(&p)
-	s.tellChanges(s.state.changes)
-	s.state.changes = changes{}
-	s.note(ctx, p)
+	s.logStateChanges(s.cache.changes)
+	s.cache.changes = stateChanges{}
+	s.recordHistory(ctx, p)
 	for _, l := range s.opt.Listeners {
 		l.Passed(p)
 	}
@@ -210,7 +210,7 @@ func (s *Syncer) publish(ctx context.Context, p Pass) {
 
 // logPass logs that passes fail, once for each side, and that they work again.
 func (s *Syncer) logPass(p Pass) {
-	failure, now, state := &s.state.passes, s.now(), stateOf(p.Err)
+	failure, now, state := &s.cache.passFailure, s.now(), stateOf(p.Err)
 	if p.Err == nil {
 		if lasted := failure.Ended(now); lasted > 0 {
 			s.log.Info("groups are kept in step again", "after", lasted.String())
@@ -225,18 +225,18 @@ func (s *Syncer) logPass(p Pass) {
 	}
 }
 
-// note keeps a pass for the history. That it cannot be kept holds nothing up.
-func (s *Syncer) note(ctx context.Context, p Pass) {
+// recordHistory keeps a pass for the history. That it cannot be kept holds nothing up.
+func (s *Syncer) recordHistory(ctx context.Context, p Pass) {
 	if p.Err != nil || s.opt.History == nil {
 		return
 	}
-	note, cancel := context.WithTimeoutCause(ctx, stateWait, errStateWait)
+	storeCtx, cancel := context.WithTimeoutCause(ctx, stateTimeout, errStateTimeout)
 	defer cancel()
-	err := s.opt.History.Note(note, p)
+	err := s.opt.History.Note(storeCtx, p)
 	if ctx.Err() != nil {
 		return
 	}
-	switch report, recovered := s.state.history.Observe(s.now(), err); {
+	switch report, recovered := s.cache.historyFailure.Observe(s.now(), err); {
 	case report:
 		s.log.Warn("the history of committed offsets cannot be stored", "error", err)
 	case recovered:
@@ -244,18 +244,18 @@ func (s *Syncer) note(ctx context.Context, p Pass) {
 	}
 }
 
-// sideError is a failed look or write, and the state that it leaves groups in.
-type sideError struct {
+// passError is a failed look or write, and the state that it leaves groups in.
+type passError struct {
 	state State
 	err   error
 }
 
-func (e *sideError) Error() string { return e.err.Error() }
-func (e *sideError) Unwrap() error { return e.err }
+func (e *passError) Error() string { return e.err.Error() }
+func (e *passError) Unwrap() error { return e.err }
 
 // stateOf says what a failed pass means for its groups.
 func stateOf(err error) State {
-	if side, ok := errors.AsType[*sideError](err); ok {
+	if side, ok := errors.AsType[*passError](err); ok {
 		return side.state
 	}
 	return StatePending

@@ -30,7 +30,7 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	t.Helper()
-	r := &rig{t: t, sides: &fakeSides{now: start, retention: usualRetention, src: map[string]Group{}, dst: map[string]Group{}, ends: map[Key]int64{}}, store: &fakeStore{of: map[string]map[Key]Base{}},
+	r := &rig{t: t, sides: &fakeSides{now: start, retention: defaultRetention, src: map[string]Group{}, dst: map[string]Group{}, ends: map[Key]int64{}}, store: &fakeStore{of: map[string]map[Key]Base{}},
 		lanes: fixedLanes{orders: standard(t)}, set: Settings{Filter: prefixed{}, Interval: 2 * time.Second, Sync: true, MaxRewind: 10_000, RewindHold: 5 * time.Minute}}
 	r.restart()
 	return r
@@ -73,7 +73,7 @@ func (r *rig) pass() Pass {
 
 // passes makes passes until each group has had its turn.
 func (r *rig) passes() Pass {
-	for range lookAtEach/r.set.Interval + 1 {
+	for range recheckInterval/r.set.Interval + 1 {
 		r.pass()
 	}
 	return r.Last()
@@ -278,8 +278,8 @@ func (f *fakeSides) Apply(ctx context.Context, rows []Row) []Row {
 			continue
 		}
 		r.Write = false
-		if state, detail := changed(now, *r); state != "" {
-			r.settle(state, detail)
+		if state, detail := targetConflict(now, *r); state != "" {
+			r.setOutcome(state, detail)
 			continue
 		}
 		g := f.dst[r.DstGroup]
@@ -292,7 +292,7 @@ func (f *fakeSides) Apply(ctx context.Context, rows []Row) []Row {
 		}
 		g.Offsets[r.dstKey()] = Committed{Offset: r.Translated, LeaderEpoch: -1, Metadata: r.Metadata}
 		f.dst[r.DstGroup] = g
-		r.settle(StateSynced, r.Detail)
+		r.setOutcome(StateSynced, r.Detail)
 	}
 	return rows
 }

@@ -50,7 +50,7 @@ func epochEnds(ctx context.Context, logs sourceLogs, r *resumption) map[keyEpoch
 			}
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, logWait)
+	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	ends := make(map[keyEpoch]int64, len(todo))
 	for len(todo) > 0 && ctx.Err() == nil {
@@ -100,7 +100,7 @@ func (t *truncations) validate(ctx context.Context, logs sourceLogs, r *resumpti
 					t.beyond[id] = was
 				}
 				old, seen := previous[name].Offsets[k]
-				r.unvalidated(id, c, !noted && seen && old != c)
+				r.handleUnvalidated(id, c, !noted && seen && old != c)
 			case end >= 0 && end < c.Offset && !r.readPast(id, end):
 				if !noted {
 					was.Committed = c
@@ -126,9 +126,9 @@ func (r *resumption) readPast(id groupKey, end int64) bool {
 	return ok && b.Source > end && m.Records(m.Translate(end).Offset, b.Next) > 0
 }
 
-// unvalidated handles an offset whose leader did not respond. A fresh commit is from a running consumer, which validates its
+// handleUnvalidated handles an offset whose leader did not respond. A fresh commit is from a running consumer, which validates its
 // own position. Any other offset that is not on the target yet waits for the leader.
-func (r *resumption) unvalidated(id groupKey, c Committed, fresh bool) {
+func (r *resumption) handleUnvalidated(id groupKey, c Committed, fresh bool) {
 	b, stored := r.bases[id.group][id.Key]
 	switch {
 	case fresh:
@@ -146,7 +146,7 @@ func (r *resumption) truncate(id groupKey, c Committed, end int64) {
 	e := r.replace(id.group, id.Key, c, Committed{Offset: end, LeaderEpoch: c.LeaderEpoch})
 	e.detail = truncatedAt(end, c.Offset)
 	if b, ok := r.bases[id.group][id.Key]; ok && b.Source > end {
-		b.Source, e.lowered = end, true
+		b.Source, e.baseLowered = end, true
 		r.bases[id.group] = withChanges(r.bases[id.group], map[Key]*Base{id.Key: &b})
 	}
 }
@@ -155,15 +155,15 @@ func truncatedAt(end, committed int64) string {
 	return fmt.Sprintf("the source's log was truncated at offset %d after the group had committed %d; it resumes at the first new record", end, committed)
 }
 
-// orphaned returns where the source's log was truncated, if the stored offset was committed before that: the target records
+// truncationFromMap returns where the source's log was truncated, if the stored offset was committed before that: the target records
 // just below it are then no longer in the map. This decides where there is no epoch to validate, as when the source is gone.
-func (q *place) orphaned() (end int64, ok bool) {
-	b := q.base
-	untranslated := b.Opening == 0 && q.lane.Opening > 0 // a failback found it on the target, maybe among records that were never copied
-	if !q.followed() || b.Ahead || untranslated || q.s.src.Offsets[q.r.Key].LeaderEpoch >= 0 {
+func (pp *partitionPlan) truncationFromMap() (end int64, ok bool) {
+	b := pp.base
+	untranslated := b.Opening == 0 && pp.lane.Opening > 0 // a failback found it on the target, maybe among records that were never copied
+	if !pp.sourceUnchanged() || b.Ahead || untranslated || pp.group.src.Offsets[pp.row.Key].LeaderEpoch >= 0 {
 		return 0, false
 	}
-	m := q.lane.Map
+	m := pp.lane.Map
 	if _, first := m.Start(); b.Next <= first || m.Records(b.Next-1, b.Next) > 0 {
 		return 0, false
 	}

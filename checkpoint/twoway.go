@@ -50,74 +50,74 @@ func (c *oppositeCommits) base(r *Row) (b Base, from oppositeGroup, ok bool) {
 	return Base{}, oppositeGroup{}, false
 }
 
-// planEitherWay fills in a row whose offset may also be synced in the other direction. Only the link on whose source the
+// planTwoWay fills in a row whose offset may also be synced in the other direction. Only the link on whose source the
 // consumer committed last keeps a base and commits; the other one recognises that commit and leaves it.
-func (q *place) planEitherWay() {
-	r := q.r
-	r.Target, q.unseen = q.s.target.theirs(r.dstKey())
-	if q.lane.Inverse != nil && q.lane.Map == nil {
-		q.planWithoutInverseMap()
-		q.carryMetadata()
+func (pp *partitionPlan) planTwoWay() {
+	r := pp.row
+	r.Target, pp.targetErr = pp.group.target.committedOffset(r.dstKey())
+	if pp.lane.Inverse != nil && pp.lane.Map == nil {
+		pp.planWithoutInverseMap()
+		pp.carryMetadata()
 		return
 	}
-	theirs, from, ok := q.lane.opposite.base(r)
-	if ok && r.Source >= 0 && q.lane.Map != nil && q.lane.Held == "" && q.s.src.Unstable[r.Key] == nil {
-		if q.committedBy(theirs) {
-			q.leaveTo(from.link)
+	opposite, from, ok := pp.lane.opposite.base(r)
+	if ok && r.Source >= 0 && pp.lane.Map != nil && pp.lane.Held == "" && pp.group.src.Unstable[r.Key] == nil {
+		if pp.committedBy(opposite) {
+			pp.leaveToOpposite(from.link)
 			return
 		}
-		if from.name == q.s.dst && r.Target == theirs.Source && !(q.mine && q.base.Next == r.Target) {
+		if from.name == pp.group.dstName && r.Target == opposite.Source && !(pp.baseApplies && pp.base.Next == r.Target) {
 			// The consumer moved to the source, and the target still has the offset that the opposite link synced last.
-			q.base = Base{Source: theirs.Next, Next: theirs.Source, At: theirs.At, Opening: q.lane.Opening}
-			if q.s.dst != q.s.name {
-				q.base.DstGroup = q.s.dst
+			pp.base = Base{Source: opposite.Next, Next: opposite.Source, At: opposite.At, Opening: pp.lane.Opening}
+			if pp.group.dstName != pp.group.name {
+				pp.base.DstGroup = pp.group.dstName
 			}
-			r.Base = q.base
-			q.known = true
-			q.mine = true
+			r.Base = pp.base
+			pp.hasBase = true
+			pp.baseApplies = true
 		}
 	}
-	q.plan()
-	q.carryMetadata()
+	pp.plan()
+	pp.carryMetadata()
 }
 
 // committedBy reports whether the source's offset is a commit of the opposite link. If the target's offset is also a commit
 // of this link, the newer base decides: the opposite link may not have run since the consumer moved to the source.
-func (q *place) committedBy(theirs Base) bool {
-	ownIsNewer := q.mine && q.base.Next == q.r.Target && q.base.At.After(theirs.At)
-	return theirs.wrote(q.r.Source, q.p.Now) && !ownIsNewer
+func (pp *partitionPlan) committedBy(opposite Base) bool {
+	ownIsNewer := pp.baseApplies && pp.base.Next == pp.row.Target && pp.base.At.After(opposite.At)
+	return opposite.isOwnCommit(pp.row.Source, pp.planner.Now) && !ownIsNewer
 }
 
-// leaveTo keeps the target's offset, which is the consumer's own, and forgets what this link committed before.
-func (q *place) leaveTo(link string) {
-	r := q.r
-	r.State, r.Translated, r.Metadata = StateSynced, r.Target, q.s.target.Offsets[r.dstKey()].Metadata
+// leaveToOpposite keeps the target's offset, which is the consumer's own, and forgets what this link committed before.
+func (pp *partitionPlan) leaveToOpposite(link string) {
+	r := pp.row
+	r.State, r.Translated, r.Metadata = StateSynced, r.Target, pp.group.target.Offsets[r.dstKey()].Metadata
 	r.Detail = fmt.Sprintf("link %s committed this offset on the source; the target keeps the consumer's own", link)
-	r.Base, r.Forget = Base{}, q.known && q.p.Rules.Sync
+	r.Base, r.Forget = Base{}, pp.hasBase && pp.planner.Rules.Sync
 }
 
 // planWithoutInverseMap keeps the translation that was stored last.
-func (q *place) planWithoutInverseMap() {
-	r := q.r
-	switch err := q.lane.Inverse.Err; {
+func (pp *partitionPlan) planWithoutInverseMap() {
+	r := pp.row
+	switch err := pp.lane.Inverse.Err; {
 	case err != nil:
 		state := StateSourceUnreadable
 		if _, reason := kafka.Classify(err); reason == model.ReasonNotAuthorized {
 			state = StateNotAuthorized
 		}
-		q.keep(state, fmt.Sprintf("offsets in %s cannot be translated to %s: %v", r.Topic, r.DstTopic, err))
-	case !q.known || r.Source != q.base.Source:
-		q.keep(StateSourceUnreadable, fmt.Sprintf("offset %d in %s cannot be translated to %s: the offset map is on the source", r.Source, r.Topic, r.DstTopic))
+		pp.keepTarget(state, fmt.Sprintf("offsets in %s cannot be translated to %s: %v", r.Topic, r.DstTopic, err))
+	case !pp.hasBase || r.Source != pp.base.Source:
+		pp.keepTarget(StateSourceUnreadable, fmt.Sprintf("offset %d in %s cannot be translated to %s: the offset map is on the source", r.Source, r.Topic, r.DstTopic))
 	default:
-		r.Translated = q.base.Next
-		if q.base.Ahead {
+		r.Translated = pp.base.Next
+		if pp.base.Ahead {
 			r.Kind = offsetsync.Ahead
 		}
-		q.decide()
+		pp.decide()
 	}
-	q.settle()
+	pp.finishRow()
 	if r.State != StateSynced && r.Translated >= 0 {
-		r.Again = r.Translated - max(r.Target, q.lane.DstStart, 0) // in offsets: without a map, holes are not known
-		r.Blocked, r.Committer = !r.TargetUnknown && q.blocked(), q.committer()
+		r.Again = r.Translated - max(r.Target, pp.lane.DstStart, 0) // in offsets: without a map, holes are not known
+		r.Blocked, r.Committer = !r.TargetUnknown && pp.blocked(), pp.committer()
 	}
 }

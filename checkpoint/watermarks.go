@@ -13,8 +13,8 @@ import (
 // unknownMark stands for a high watermark that could not be read.
 const unknownMark = -1
 
-// logWait bounds a request about the source's logs, so that one unreachable leader does not delay all groups.
-const logWait = 5 * time.Second
+// logTimeout bounds a request about the source's logs, so that one unreachable leader does not delay all groups.
+const logTimeout = 5 * time.Second
 
 // watermarks are the high watermarks of all selected partitions at one time, ordered by topic.
 type watermarks []topicMarks
@@ -41,7 +41,7 @@ func readWatermarks(ctx context.Context, sides Sides, topics map[string]sourceTo
 			keys = append(keys, Key{name, p})
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, logWait)
+	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	ends := sides.Ends(ctx, keys)
 	for _, t := range marks {
