@@ -9,10 +9,10 @@ import (
 	"lockstep/internal/model"
 )
 
-// Accept puts groups where they stand on the source, whatever keeps passes from doing so: a position that others moved on
-// the target, or a source position that is suspect. Groups with members on the target stay as they are, and a pipeline
-// goes no further than its held offsets. With dryRun nothing is done. Steps are one for each position that changes, or one for a group of which nothing can be done; an error
-// says that nothing was done at all.
+// Accept syncs groups that passes leave alone because another client committed on the target, or because the source's offset
+// is suspect. Groups with members on the target are not changed, and a pipeline goes no further than its held offsets. With
+// dryRun nothing is written. The result has a step for each offset that changes, or one refusal for a group in which none
+// does. An error means that no offset was committed.
 func (s *Syncer) Accept(ctx context.Context, groups []string, dryRun bool) ([]model.OrderStep, error) {
 	if err := s.acquire(ctx); err != nil {
 		return nil, err
@@ -23,7 +23,7 @@ func (s *Syncer) Accept(ctx context.Context, groups []string, dryRun bool) ([]mo
 		return nil, err
 	}
 	groups = slices.Compact(slices.Sorted(slices.Values(groups)))
-	if err := run.readInputs(ctx, run.selection.want); err != nil { // all of them: a group that is not wanted is forgotten, see Sides
+	if err := run.readInputs(ctx, run.selection.want); err != nil { // all selected groups: the Observer forgets those that are not wanted
 		return nil, err
 	}
 	run.accept = make(map[string]bool, len(groups))
@@ -65,7 +65,7 @@ func (run *passRun) mayAccept() error {
 	return nil
 }
 
-// whyNotAcceptable says why nothing can be decided about a group; "" is that something can.
+// whyNotAcceptable returns why a group cannot be planned, or "" if it can.
 func (run *passRun) whyNotAcceptable(group string, bases map[string]map[Key]Base) string {
 	if why := run.settings.Filter.Excludes(group); why != "" {
 		return "the group is excluded: " + why
@@ -88,7 +88,7 @@ func anyWritten(rows []Row) bool {
 	return slices.ContainsFunc(rows, func(r Row) bool { return r.State == StateSynced })
 }
 
-// publishAccepted shows what became of groups at once. The next pass decides about them again.
+// publishAccepted publishes the accepted groups' rows without waiting for a pass. The next pass plans them again.
 func (run *passRun) publishAccepted(ctx context.Context, names []string, rows []Row) {
 	groupRows := byGroup(rows)
 	for _, name := range names {
@@ -99,13 +99,13 @@ func (run *passRun) publishAccepted(ctx context.Context, names []string, rows []
 	}
 	p := run.syncer.Last()
 	if p.At.IsZero() {
-		return // before the first pass there is nothing that these rows could be shown with
+		return // there is no Pass to add the rows to yet
 	}
 	p.Rows = run.cache.allRows()
 	run.syncer.publish(ctx, p)
 }
 
-// acceptSteps tells what happens, or what became of it.
+// acceptSteps builds the result of Accept. planned and rows are each group's rows before and after the commit.
 func (run *passRun) acceptSteps(groups []string, refused map[string]string, planned, rows map[string][]Row, dryRun bool) []model.OrderStep {
 	var out []model.OrderStep
 	for _, g := range groups {
@@ -145,7 +145,7 @@ func nothingToDo(state State, detail string) string {
 	return detail
 }
 
-// worstState returns the state of a group that has these rows, and the detail of the first row that has it.
+// worstState returns the worst state among rows, and the detail of the first row in that state.
 func worstState(rows []Row) (State, string) {
 	state, detail := StateSynced, ""
 	for i := range rows {
@@ -156,7 +156,7 @@ func worstState(rows []Row) (State, string) {
 	return state, detail
 }
 
-// acceptStep is one position: what was planned, and how it ended.
+// acceptStep describes the planned change of one offset, and its result.
 func (run *passRun) acceptStep(plan, result Row, dryRun bool) model.OrderStep {
 	s := model.OrderStep{Subject: fmt.Sprintf("%s:%s %s", run.syncer.opt.Link, plan.Group, plan.Key), State: run.stateBefore(plan), CanUndo: plan.Target >= 0}
 	if plan.Forget {
@@ -189,7 +189,7 @@ func (run *passRun) acceptStep(plan, result Row, dryRun bool) model.OrderStep {
 	return s
 }
 
-// stateBefore is the state that a position is in without being accepted.
+// stateBefore returns the cached state of the row's partition, or "-" if there is none.
 func (run *passRun) stateBefore(r Row) string {
 	if k := run.cache.groups[r.Group]; k != nil {
 		for i := range k.rows {

@@ -11,17 +11,17 @@ import (
 	"lockstep/internal/base/phrase"
 )
 
-// AlarmKind is what an alarm is about.
+// AlarmKind names the condition that raises an alarm.
 type AlarmKind string
 
-// The kinds of alarms of a group, all about the source. None is raised by one look: each must have held for a while, and
-// ends only after it has been clearly over for as long.
+// The kinds of alarms, all about a group's lag on the source. A single pass raises none: the condition must last for a while.
+// An alarm normally clears once its condition has been clearly absent for alarmPeriod.
 const (
 	// AlarmLag: the group is far behind all the time, not only between two commits.
 	AlarmLag AlarmKind = "lag"
-	// AlarmRising: its least lag of a minute rose from minute to minute, and was never 0.
+	// AlarmRising: the group's minimum lag per minute rose several times in a row, and was never 0.
 	AlarmRising AlarmKind = "rising"
-	// AlarmStalled: a position stands still while records come in behind it.
+	// AlarmStalled: a committed offset does not advance although new records arrive.
 	AlarmStalled AlarmKind = "stalled"
 	// AlarmSkew: one partition is far behind the others of its topic.
 	AlarmSkew AlarmKind = "skew"
@@ -39,36 +39,36 @@ const (
 	Critical Severity = "critical"
 )
 
-// When alarms begin. Critical is ten times the figure, except where it says otherwise.
+// The thresholds. The critical one is ten times the warning's, unless it has its own constant.
 const (
-	// alarmPeriod is how long lag and skew must have lasted, and what rising counts in.
+	// alarmPeriod is how long lag and skew must last, and the length of a trend's periods.
 	alarmPeriod = time.Minute
-	// alarmLag records are a warning, and one part in alarmShare of what the group could read.
+	// A lag above alarmLag records is a warning, and so is one above 1/alarmShare of the readable records.
 	alarmLag, alarmShare = 10_000, 20
-	// alarmFloor is how many records are too few for shares and rises to mean anything.
+	// alarmFloor is the lag, in records, up to which shares and rises are ignored.
 	alarmFloor = 50
-	// risesWarn and risesCritical are rises in a row.
+	// risesWarn and risesCritical count consecutive periods with a rise.
 	risesWarn, risesCritical = 3, 5
-	// stalledWarn and stalledCritical are how long a position stands still.
+	// stalledWarn and stalledCritical are how long a committed offset must stay unchanged.
 	stalledWarn, stalledCritical = 5 * time.Minute, 15 * time.Minute
-	// skewFactor times the median of the others, and skewFloor records, are a warning.
+	// A partition's lag is a warning above both skewFloor records and skewFactor times the median of the topic's others.
 	skewFactor, skewFloor = 10, 1000
-	// alarmClear is what share of its figure ends an alarm.
+	// alarmClear is the fraction of its threshold below which an alarm clears.
 	alarmClear = 0.8
 )
 
-// Alarm is something about a group that wants attention.
+// Alarm is a raised alarm of one group.
 type Alarm struct {
 	Group    string
 	Kind     AlarmKind
 	Severity Severity
-	Topic    string // where it is about one
-	Detail   string // with figures
+	Topic    string // "" unless the alarm is about one topic
+	Detail   string // for operators, with the measured values
 	Since    time.Time
 }
 
-// Alarms judges groups by what passes show of them. It concludes nothing from what is not known: an alarm then neither
-// begins nor ends. Its clock is the passes' own.
+// Alarms raises and clears the groups' lag alarms from the rows of each pass. An unknown lag neither raises nor clears an
+// alarm. All times come from Pass.At, not from the clock.
 type Alarms struct {
 	mu     sync.Mutex // guards the fields below
 	groups map[string]*groupMonitor
@@ -76,7 +76,7 @@ type Alarms struct {
 	at     time.Time // of the newest pass
 }
 
-// NewAlarms returns alarms that no pass has told anything yet.
+// NewAlarms returns Alarms with none raised.
 func NewAlarms() *Alarms { return &Alarms{groups: make(map[string]*groupMonitor)} }
 
 // Passed implements Listener.
@@ -96,7 +96,7 @@ func (a *Alarms) Passed(p Pass) {
 	maps.DeleteFunc(a.groups, func(_ string, m *groupMonitor) bool { return m.pass != a.pass })
 }
 
-// checkGroup judges one group by its rows.
+// checkGroup updates one group's monitor. Passed drops the monitors that are not stamped with the current pass here.
 func (a *Alarms) checkGroup(rows []Row, p Pass) {
 	name := rows[0].Group
 	m := a.groups[name]
@@ -122,12 +122,12 @@ func (a *Alarms) checkGroup(rows []Row, p Pass) {
 	m.update(rows, p)
 }
 
-// visibility is what rows tell of a group.
+// visibility says whether a group's rows can be checked for alarms.
 type visibility int
 
 const (
-	notMonitored   visibility = iota // nothing to watch: vanished, excluded, or at work on the target
-	offsetsUnknown                   // its positions could not be read: nothing is concluded
+	notMonitored   visibility = iota // without offsets, excluded, unsupported, or active on the target
+	offsetsUnknown                   // its offsets could not be read, so its alarms stay as they are
 	offsetsKnown
 )
 
@@ -156,7 +156,7 @@ func (a *Alarms) Of(group string) []Alarm {
 	return nil
 }
 
-// All returns the alarms of all groups, the worst first, then by how long they last.
+// All returns the alarms of all groups: critical ones first, and within a severity the oldest first.
 func (a *Alarms) All() []Alarm {
 	a.mu.Lock()
 	var all []Alarm
@@ -171,36 +171,35 @@ func (a *Alarms) All() []Alarm {
 	return all
 }
 
-// groupMonitor is what is remembered of a group: as much as it has positions.
+// groupMonitor is the alarm state of one group. Its size depends only on the number of partitions.
 type groupMonitor struct {
 	pass       uint64
 	partitions []partitionLag // in the rows' order
-	spare      []partitionLag // for the next look
+	spare      []partitionLag // buffer for the next update
 	trend      trend
 
 	lag, rising, stalled, skew alarm
 }
 
-// partitionLag is one position as it was seen.
+// partitionLag is a group's committed offset and lag in one source partition.
 type partitionLag struct {
 	key        Key
 	committed  int64
-	since      time.Time // when it was first seen there; as long as nothing is behind it, now
-	endAtSince int64     // what could be read then, -1 not known
-	end        int64     // what can be read now, -1 not known
-	logSize    int64     // records that can be read at all
-	lag        int64     // -1 not known
+	since      time.Time // when committed was first seen; reset in each pass while lag is 0
+	endAtSince int64     // end at that time; -1 if unknown
+	end        int64     // Lane.Readable now; -1 if unknown
+	logSize    int64     // offsets from the log start to end
+	lag        int64     // -1 if unknown
 }
 
-// alarm is one kind of a group's alarm.
+// alarm is a group's state for one AlarmKind.
 type alarm struct {
 	warn, critical debouncer
 	topic, detail  string
 }
 
-// raised returns the alarms that are up.
 func (m *groupMonitor) raised(group string) (out []Alarm) {
-	for i, a := range []*alarm{&m.lag, &m.rising, &m.stalled, &m.skew} { // as AlarmKinds
+	for i, a := range []*alarm{&m.lag, &m.rising, &m.stalled, &m.skew} { // in the order of AlarmKinds
 		if !a.warn.raised {
 			continue
 		}
@@ -213,14 +212,14 @@ func (m *groupMonitor) raised(group string) (out []Alarm) {
 	return out
 }
 
-// debouncer holds a condition back until it has lasted, and keeps it until it has been over for as long.
+// debouncer delays raising and clearing an alarm, so that it does not flap.
 type debouncer struct {
 	raised     bool
-	since      time.Time // when the condition began to hold
-	clearSince time.Time // when it began to be over
+	since      time.Time // when the condition started; zero if it is neither raised nor pending
+	clearSince time.Time // when a raised condition turned good; zero if it has not
 }
 
-// update takes what one look showed: bad, good, or neither of the two.
+// update records one sample. bad takes precedence over good. A sample that is neither restarts the wait to raise or to clear.
 func (d *debouncer) update(now time.Time, bad, good bool, raiseAfter, clearAfter time.Duration) {
 	switch {
 	case bad:
@@ -241,7 +240,7 @@ func (d *debouncer) update(now time.Time, bad, good bool, raiseAfter, clearAfter
 	}
 }
 
-// resetTimers forgets what was about to begin or to end: nobody looked in between.
+// resetTimers drops the trend and all progress towards raising or clearing, after a long time without passes.
 func (m *groupMonitor) resetTimers() {
 	m.trend = trend{}
 	for _, a := range []*alarm{&m.lag, &m.rising, &m.stalled, &m.skew} {
@@ -254,7 +253,7 @@ func (m *groupMonitor) resetTimers() {
 	}
 }
 
-// update takes one pass's rows of the group.
+// update checks all kinds of alarms against one pass's rows of the group.
 func (m *groupMonitor) update(rows []Row, p Pass) {
 	m.updatePartitions(rows, p)
 	s := sumLag(m.partitions)
@@ -264,8 +263,7 @@ func (m *groupMonitor) update(rows []Row, p Pass) {
 	m.checkSkew(p.At)
 }
 
-// updatePartitions brings the positions up to date. Rows come in the same order in every pass, so the former one of a row is mostly
-// at the same place.
+// updatePartitions rebuilds m.partitions from the rows, and carries over how long each offset has been unchanged.
 func (m *groupMonitor) updatePartitions(rows []Row, p Pass) {
 	previous, current := m.partitions, slices.Grow(m.spare[:0], len(rows))
 	for i := range rows {
@@ -292,7 +290,7 @@ func (m *groupMonitor) updatePartitions(rows []Row, p Pass) {
 	m.partitions, m.spare = current, previous
 }
 
-// findPartition returns the position of a key, which is likely at i.
+// findPartition looks up k in the sorted ps. It tries index i first, because rows come in the same order in every pass.
 func findPartition(ps []partitionLag, k Key, i int) (partitionLag, bool) {
 	if i < len(ps) && ps[i].key == k {
 		return ps[i], true
@@ -308,10 +306,10 @@ func (k Key) compare(o Key) int {
 	return cmp.Or(cmp.Compare(k.Topic, o.Topic), cmp.Compare(k.Partition, o.Partition))
 }
 
-// groupLag is a group's lag over its positions.
+// groupLag is a group's lag, summed over its partitions.
 type groupLag struct {
 	lag, readable int64
-	partial       bool // of some position it is not known
+	partial       bool // the lag of some partition is unknown
 }
 
 func sumLag(ps []partitionLag) (t groupLag) {
@@ -326,7 +324,7 @@ func sumLag(ps []partitionLag) (t groupLag) {
 	return t
 }
 
-// share returns the lag as a share of what could be read.
+// share returns the lag as a fraction of the readable records.
 func (t groupLag) share() float64 { return float64(t.lag) / float64(max(1, t.readable)) }
 
 func (m *groupMonitor) checkLag(t groupLag, now time.Time) {
@@ -340,21 +338,22 @@ func (m *groupMonitor) checkLag(t groupLag, now time.Time) {
 	}
 }
 
-// updateLevel judges a figure as a multiple of what is a warning. Less than all of it may raise an alarm, but ends none.
+// updateLevel records a measurement, given as a multiple of the warning threshold. Unless allKnown, it may raise the alarm but
+// not clear it.
 func (a *alarm) updateLevel(now time.Time, level float64, allKnown bool) {
 	a.warn.update(now, level > 1, allKnown && level < alarmClear, alarmPeriod, alarmPeriod)
 	a.critical.update(now, level > 10, allKnown && level < 10*alarmClear, alarmPeriod, alarmPeriod)
 }
 
-// trend is how a group's lag moves from period to period. What counts is the least lag of each: between two commits lag
-// rises and falls anyway.
+// trend tracks a group's lag from one alarmPeriod to the next. It compares each period's minimum, because lag always rises and
+// falls between commits.
 type trend struct {
-	periodStart time.Time // of the present period
-	minLag      int64     // the least lag in it
-	partial     bool      // the lag was not known all the time
-	prevMinLag  int64     // the least of the one before
-	hasPrev     bool      // there is one before that counts: its lag was known, and never 0
-	rises       int       // in a row
+	periodStart time.Time
+	minLag      int64 // in the current period
+	partial     bool  // the lag was unknown at some time in the current period
+	prevMinLag  int64
+	hasPrev     bool // prevMinLag is usable: that period's lag was always known, and never 0
+	rises       int  // consecutive periods in which minLag rose
 }
 
 func (m *groupMonitor) checkTrend(t groupLag, now time.Time) {
@@ -372,7 +371,7 @@ func (m *groupMonitor) checkTrend(t groupLag, now time.Time) {
 	switch {
 	case tr.partial:
 	case tr.minLag == 0:
-		m.rising = alarm{} // it caught up
+		m.rising = alarm{} // the group caught up
 	case tr.hasPrev:
 		bad := tr.rises >= risesWarn && tr.minLag > alarmFloor
 		m.rising.warn.update(now, bad, tr.rises == 0, 0, alarmPeriod)
@@ -387,7 +386,7 @@ func (m *groupMonitor) checkTrend(t groupLag, now time.Time) {
 	tr.minLag, tr.partial = t.lag, t.partial
 }
 
-// endPeriod counts a period that ends.
+// endPeriod updates rises at the end of a period.
 func (tr *trend) endPeriod() {
 	switch {
 	case tr.partial || tr.hasPrev && tr.minLag <= tr.prevMinLag:
@@ -397,7 +396,7 @@ func (tr *trend) endPeriod() {
 	}
 }
 
-// checkStalled looks for positions that stand still while records come in behind them.
+// checkStalled finds committed offsets that do not advance although new records arrive.
 func (m *groupMonitor) checkStalled(now time.Time) {
 	n, known, worst := 0, true, partitionLag{}
 	for i := range m.partitions {
@@ -421,7 +420,7 @@ func (m *groupMonitor) checkStalled(now time.Time) {
 	}
 }
 
-// checkSkew looks for the partition that is farthest behind the others of its topic.
+// checkSkew finds the partition that lags furthest behind the others of its topic.
 func (m *groupMonitor) checkSkew(now time.Time) {
 	level, allKnown := 0.0, true
 	for ps := m.partitions; len(ps) > 0; {
@@ -438,7 +437,7 @@ func (m *groupMonitor) checkSkew(now time.Time) {
 	m.skew.updateLevel(now, level, allKnown)
 }
 
-// skewOf returns how far a topic's worst partition is behind the others, as a multiple of what is a warning.
+// skewOf returns the lag of a topic's worst partition as a multiple of the warning threshold for skew.
 func skewOf(ps []partitionLag) (level float64, detail string, known bool) {
 	var worst partitionLag
 	known = true

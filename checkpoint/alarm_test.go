@@ -45,7 +45,7 @@ func (w *watch) pass() {
 	w.alarms.Passed(Pass{At: w.now, Rows: slices.Clone(w.rows), Lanes: w.lanes, Stale: w.stale})
 }
 
-// last lets time pass; change, if there is one, is told how much of it has passed before each look.
+// last runs passes for d. Before each it calls change, unless nil, with the elapsed time.
 func (w *watch) last(d time.Duration, change func(since time.Duration)) {
 	const each = 10 * time.Second
 	for at := time.Duration(0); at < d; at += each {
@@ -154,7 +154,7 @@ func TestAlarms_RisingBeginsWorsensAndEnds(t *testing.T) {
 	t.Parallel()
 	w := watching(t, 1)
 	lag, end := int64(100), int64(100_000_000)
-	by := func(more int64) func(time.Duration) { // each look
+	by := func(more int64) func(time.Duration) { // per pass
 		return func(time.Duration) {
 			lag += more
 			end += 1000
@@ -295,7 +295,7 @@ func TestAlarms_SkewBeginsWorsensAndEnds(t *testing.T) {
 	one.wants("one partition has no others")
 }
 
-// A figure that crosses its bounds at every look raises one alarm and keeps it, or none.
+// A lag that crosses the threshold in every pass raises one lasting alarm, or none.
 func TestAlarms_DoNotFlap(t *testing.T) {
 	t.Parallel()
 	w := watching(t, 1)
@@ -352,7 +352,7 @@ func TestAlarms_UnknownConcludesNothing(t *testing.T) {
 	fresh.wants("never known")
 }
 
-// An hour in which nobody looked is no hour in which it lasted.
+// An hour without passes does not count towards a condition's duration.
 func TestAlarms_NobodyLooked(t *testing.T) {
 	t.Parallel()
 	w := watching(t, 1)

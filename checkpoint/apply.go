@@ -16,12 +16,12 @@ import (
 	"lockstep/internal/model"
 )
 
-// commitsInFlight is how many groups are committed at a time, all coordinators together.
+// commitsInFlight is how many groups are committed concurrently, over all coordinators.
 const commitsInFlight = 32
 
-// Apply commits the rows that have Write on the target, whose Bases are durable: one commit for each group. Right before
-// it reads those groups again: what is not any more as the plan saw it is left out, and so are groups that have members
-// or cannot be read. The rows returned are those given, without Write and with the state that each came to.
+// Apply commits the rows that have Write on the target, group by group. Their bases must be durable already. It first reads
+// those groups again, and skips offsets that changed since the plan, and groups that have members or cannot be read. It
+// returns a copy of rows, with Write cleared and the resulting states.
 func Apply(ctx context.Context, c *kafka.Cluster, rows []Row) []Row {
 	out := slices.Clone(rows)
 	writes := map[string][]*Row{}
@@ -50,7 +50,7 @@ func topicsOf(writes map[string][]*Row) []string {
 	return slices.Collect(maps.Keys(names))
 }
 
-// applier writes what a plan decided, if the target is still as the plan saw it.
+// applier holds the target's groups and topics as read just before the commits.
 type applier struct {
 	c         *kafka.Cluster
 	target    Picture
@@ -58,7 +58,7 @@ type applier struct {
 	topicsErr error
 }
 
-// commitEligible commits what the target's picture does not speak against.
+// commitEligible commits the rows that still pass the checks against the target. writes is by target group.
 func (a *applier) commitEligible(ctx context.Context, writes map[string][]*Row) {
 	for group, rows := range writes {
 		if rows = slices.DeleteFunc(rows, a.skipIfBlocked); len(rows) == 0 {
@@ -70,7 +70,7 @@ func (a *applier) commitEligible(ctx context.Context, writes map[string][]*Row) 
 	a.commitAll(ctx, writes)
 }
 
-// skipIfBlocked reports whether a row must not be written, and notes why.
+// skipIfBlocked reports whether a row must not be committed, and if so sets its state.
 func (a *applier) skipIfBlocked(r *Row) bool {
 	state, detail := targetConflict(a.target, *r)
 	if state == "" {
@@ -83,8 +83,8 @@ func (a *applier) skipIfBlocked(r *Row) bool {
 	return true
 }
 
-// targetConflict says what keeps a row from being written, given the target as it is now; "" for nothing. A group that is
-// nowhere has no positions: see Reread.
+// targetConflict returns the state of a row that the target's current group makes wrong or needless to commit, or "" if the
+// commit may proceed. target must come from Reread, so that a missing group is known to have no offsets.
 func targetConflict(target Picture, r Row) (State, string) {
 	if err := target.Failed[r.DstGroup]; err != nil {
 		return readErrorState(err, r)
@@ -113,7 +113,8 @@ func targetConflict(target Picture, r Row) (State, string) {
 	return StateMovedOnTarget, fmt.Sprintf("the committed offset on the target changed from %d to %d since the last check", r.Target, current)
 }
 
-// missingPartition says that the partition of a row does not exist on the target: some brokers would take a commit for it.
+// missingPartition returns the state of a row whose target partition is not known to exist, or "" if it exists. Some brokers
+// would accept a commit for a missing partition.
 func (a *applier) missingPartition(r Row) (State, string) {
 	t, ok := a.topics.Topics[r.DstTopic]
 	err := cmp.Or(a.topicsErr, t.Err)
@@ -129,8 +130,8 @@ func (a *applier) missingPartition(r Row) (State, string) {
 	return readErrorState(err, r)
 }
 
-// commitAll commits the groups at their coordinators, all of them at once. Each has answered just now, so none is given up
-// early: a commit waits for the replicas of the topic of offsets, which may take as long as one of them is being replaced.
+// commitAll commits at all coordinators concurrently. Each has just responded, so a slow one is not abandoned early: a commit
+// waits for the replicas of __consumer_offsets, which may take as long as replacing one of them.
 func (a *applier) commitAll(ctx context.Context, writes map[string][]*Row) {
 	coordinatorOf, lookupErrs := a.c.Coordinators(ctx, slices.Sorted(maps.Keys(writes)))
 	for group, err := range lookupErrs {
@@ -149,7 +150,7 @@ func (a *applier) commitAll(ctx context.Context, writes map[string][]*Row) {
 	})
 }
 
-// commit writes the rows of one group. A target that takes less metadata than the source gets the positions without.
+// commit commits the rows of one group. Offsets whose metadata is too large for the target are sent again without it.
 func (a *applier) commit(ctx context.Context, broker int32, group string, rows []*Row) {
 	offsets := make(map[Key]Committed, len(rows))
 	for _, r := range rows {
@@ -174,7 +175,6 @@ func (a *applier) commit(ctx context.Context, broker int32, group string, rows [
 	}
 }
 
-// setCommitResult notes what became of a row's commit.
 func (r *Row) setCommitResult(err error, metadataDropped bool) {
 	if err != nil {
 		r.setOutcome(commitErrorState(err, *r))
@@ -187,8 +187,8 @@ func (r *Row) setCommitResult(err error, metadataDropped bool) {
 	r.setOutcome(StateSynced, detail)
 }
 
-// setOutcome gives a row its state. What is synced stands where it belongs; if it was only written again so that the target does
-// not forget it, it is in no other state than before.
+// setOutcome sets a row's state after its commit was sent or skipped. A row that was not pending, and was only committed again
+// so that its offset does not expire, keeps its state if that succeeds.
 func (r *Row) setOutcome(state State, detail string) {
 	if state == StateSynced {
 		r.Target = r.Translated
@@ -203,7 +203,7 @@ func (r *Row) setOutcome(state State, detail string) {
 
 func (r Row) dstKey() Key { return Key{r.DstTopic, r.Partition} }
 
-// readErrorState is the state of a row whose target cannot be looked at.
+// readErrorState returns the state and detail of a row whose target group or topic cannot be read.
 func readErrorState(err error, r Row) (State, string) {
 	if state, detail := aclErrorState(err, r, "DESCRIBE"); state != "" {
 		return state, detail
@@ -211,7 +211,7 @@ func readErrorState(err error, r Row) (State, string) {
 	return StateTargetUnreadable, err.Error()
 }
 
-// commitErrorState is the state of a row whose commit failed. That of a group with members is refused since we are none of them.
+// commitErrorState returns the state and detail of a row whose commit failed.
 func commitErrorState(err error, r Row) (State, string) {
 	if state, detail := aclErrorState(err, r, "READ"); state != "" {
 		return state, detail
@@ -225,7 +225,7 @@ func commitErrorState(err error, r Row) (State, string) {
 	return StatePending, err.Error()
 }
 
-// aclErrorState names the permission that is missing; "" when that is not the reason.
+// aclErrorState returns StateNotAuthorized and the missing ACL, or "" if err is not an authorization error.
 func aclErrorState(err error, r Row, operation string) (State, string) {
 	_, reason := kafka.Classify(err)
 	switch {
@@ -239,7 +239,7 @@ func aclErrorState(err error, r Row, operation string) (State, string) {
 	return "", ""
 }
 
-// RefusedForMembers reports whether a coordinator refused a commit because the group has members, of which we are none.
+// RefusedForMembers reports whether a coordinator rejected a non-member's commit because the group has members.
 func RefusedForMembers(err error) bool {
 	return isOneOf(err, kerr.UnknownMemberID, kerr.IllegalGeneration, kerr.FencedInstanceID, kerr.RebalanceInProgress,
 		kerr.StaleMemberEpoch, kerr.FencedMemberEpoch, kerr.UnreleasedInstanceID)

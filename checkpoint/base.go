@@ -6,20 +6,20 @@ import (
 )
 
 const (
-	// inFlightWindow is for how long a commit of lockstep may be on its way: a value that it wrote since then is still its
-	// own when the target has it. So a leader that was frozen, or a broker that was, makes no stranger of us.
+	// inFlightWindow is how long a commit of lockstep may take to arrive. Within it, an earlier offset in Base.Was still counts as
+	// lockstep's own, so a commit that a frozen node or broker delayed is not taken for another client's.
 	inFlightWindow = 10 * time.Minute
-	// retryStoreInterval is after which time a base is stored again that did not change, because its value is written again.
+	// retryStoreInterval is how often an unchanged base is stored again while its commit is retried.
 	retryStoreInterval = time.Minute
-	// maxPriorLanded is how many values are remembered whether or not they were seen on the target; of older ones, only
-	// those that were not can still arrive.
+	// maxPriorLanded is how many of the newest prior commits are kept even if they were seen on the target. Of older ones, only
+	// those that were not seen are kept, since they can still arrive.
 	maxPriorLanded = 16
-	// maxPriorInMemory bounds what is remembered in memory, ten minutes of passes, and maxPriorStored what is stored.
+	// maxPriorInMemory bounds the prior commits in memory (ten minutes of passes), and maxPriorStored those in a record.
 	maxPriorInMemory = 300
 	maxPriorStored   = 8
 )
 
-// isOwnCommit reports whether a value that the target has is lockstep's own.
+// isOwnCommit reports whether a committed offset found on the target is one that lockstep committed.
 func (b Base) isOwnCommit(offset int64, now time.Time) bool {
 	if offset == b.Next {
 		return true
@@ -32,8 +32,8 @@ func (b Base) isOwnCommit(offset int64, now time.Time) bool {
 	return false
 }
 
-// priorCommits returns the values that are to be remembered when next is decided upon while the target has theirs (-1: none).
-// That one comes last and is never forgotten: after a crash between storing and writing it is what is found.
+// priorCommits returns Was for the base that follows b, when next is to be committed and the target has onTarget (-1 for
+// none). onTarget comes last, where it never ages out: the target still has it after a crash between storing and committing.
 func (b Base) priorCommits(hasBase bool, next, onTarget int64, now time.Time) []Stamped {
 	was := make([]Stamped, 0, min(len(b.Was), maxPriorLanded)+2)
 	add := func(s Stamped) {
@@ -54,8 +54,8 @@ func (b Base) priorCommits(hasBase bool, next, onTarget int64, now time.Time) []
 	return was
 }
 
-// prunePrior leaves out values that are too old, those that have landed and are not among the newest, and the oldest if there
-// are more than most.
+// prunePrior drops commits older than inFlightWindow, landed ones that are not among the newest keepLanded, and the oldest
+// beyond limit. It changes was in place.
 func prunePrior(was []Stamped, now time.Time, keepLanded, limit int) []Stamped {
 	was = slices.DeleteFunc(was, func(s Stamped) bool { return now.Sub(s.At) >= inFlightWindow })
 	old := len(was) - keepLanded
@@ -64,7 +64,7 @@ func prunePrior(was []Stamped, now time.Time, keepLanded, limit int) []Stamped {
 	return was[max(0, len(was)-limit):]
 }
 
-// priorToStore returns those of a base's values that are worth storing. The value that the target had is the last of them.
+// priorToStore returns the part of b.Was that goes into the state topic. The last entry, the target's offset, is always included.
 func priorToStore(b Base) []Stamped {
 	n := len(b.Was)
 	if n <= maxPriorStored+1 {
@@ -74,10 +74,10 @@ func priorToStore(b Base) []Stamped {
 	return append(out, b.Was[n-1])
 }
 
-// mergePrior returns what is to be remembered of two records of a position, of which b came later.
+// mergePrior returns b.Was, extended by the commits of the earlier base a that may still be in flight.
 func mergePrior(a, b Base, now time.Time) []Stamped {
 	if a.DstGroup != b.DstGroup {
-		return b.Was // what was written into another group is of no use here
+		return b.Was // a's commits went to another target group
 	}
 	known := func(off int64) bool {
 		return off == b.Next || slices.ContainsFunc(b.Was, func(s Stamped) bool { return s.Offset == off })

@@ -9,7 +9,7 @@ import (
 	"lockstep/offsetsync"
 )
 
-// baseValue is the stored form of the bases of a group in a slice of a topic. Times are milliseconds since 1970.
+// baseValue is the stored form of a group's bases in one topicSlice. Times are Unix milliseconds.
 type baseValue struct {
 	V     int        `json:"v"`
 	Parts []basePart `json:"parts"`
@@ -21,12 +21,11 @@ type basePart struct {
 	Next      int64  `json:"next"`
 	At        int64  `json:"at"`
 	Opening   uint64 `json:"o"`
-	// Was are values before Next: how much more each was than Next, how many milliseconds before At it was written, and
-	// whether it has landed, 0 or 1.
+	// Was holds the prior commits, each as: offset minus Next, milliseconds before At, and Landed as 0 or 1.
 	Was     [][3]int64    `json:"was,omitempty"`
 	Ahead   bool          `json:"ahead,omitempty"`
 	Suspect *suspectValue `json:"suspect,omitempty"`
-	// DstGroup is left out where it is the group's own name.
+	// DstGroup is omitted if the group has the same name on the target.
 	DstGroup string `json:"dst_group,omitempty"`
 	Home     bool   `json:"home,omitempty"`
 	Expired  int64  `json:"expired,omitempty"`
@@ -39,11 +38,10 @@ type suspectValue struct {
 	Why     string `json:"why"`
 }
 
-// sliceParts is how many partitions share a record: with all that is remembered of each it has 300 kB, and brokers take
-// one megabyte.
+// sliceParts is how many partitions share a record. A full record has about 300 kB, and brokers accept 1 MB by default.
 const sliceParts = 1000
 
-// topicSlice is the part of a topic that is in one record.
+// topicSlice is the range of a topic's partitions whose bases share one record.
 type topicSlice struct {
 	topic string
 	index int32
@@ -51,7 +49,7 @@ type topicSlice struct {
 
 func sliceOf(k Key) topicSlice { return topicSlice{k.Topic, k.Partition / sliceParts} }
 
-// baseKey names a record; the first slice of a topic, mostly the only one, goes without number.
+// baseKey returns a record's key. The key of a topic's first slice, usually its only one, has no index.
 func baseKey(group string, s topicSlice) string {
 	if s.index == 0 {
 		return statelog.Key(kindBase, group, s.topic)
@@ -73,7 +71,7 @@ func splitBaseKey(key string) (group string, s topicSlice, ok bool) {
 	return parts[1], topicSlice{parts[2], int32(n)}, err == nil && n > 0
 }
 
-// encodeBases writes the bases of a group in a slice of a topic, by partition.
+// encodeBases returns the record for a group's bases in one slice. bases is by partition.
 func encodeBases(group string, s topicSlice, bases map[int32]Base) statelog.Entry {
 	e := statelog.Entry{Partition: partitionOf(group), Key: baseKey(group, s)}
 	if len(bases) == 0 {
@@ -121,7 +119,7 @@ func (v basePart) base() Base {
 	return b
 }
 
-// decodeBases reads what encodeBases wrote; a tombstone is none.
+// decodeBases is the inverse of encodeBases. It returns nil for a tombstone.
 func decodeBases(e statelog.Entry) (map[int32]Base, error) {
 	if e.Value == nil {
 		return nil, nil

@@ -12,17 +12,17 @@ import (
 	"lockstep/offsetsync"
 )
 
-// Bases keep what lockstep wrote for every position, in the state topic of a link. They show what the view has read, and
-// what was saved since. Their methods may be called by many goroutines at once.
+// Bases stores each group's [Base] for each partition in the link's state topic. Reads see the records that the view has read,
+// and everything saved since. It is safe for concurrent use.
 type Bases struct {
 	log statelog.Writer
 	now func() time.Time
 
-	writeToken chan struct{} // holds an element while nobody writes
+	writeToken chan struct{} // a lock: holds an element while no write is running
 
 	mu            sync.Mutex              // guards the fields below
-	byGroup       map[string]map[Key]Base // by group; the inner maps are never changed
-	live, expired map[string]map[Key]Base // of, split by whether the offset expired on the source
+	byGroup       map[string]map[Key]Base // the inner maps are never changed
+	live, expired map[string]map[Key]Base // byGroup, split by whether the offset expired on the source
 }
 
 // NewBases returns the bases of the view's link. It has to be called before the view runs; they are complete after the
@@ -55,8 +55,8 @@ func (b *Bases) withExpired() map[string]map[Key]Base {
 	return maps.Clone(b.byGroup)
 }
 
-// Save stores the bases of rows that want it, and forgets those of rows that want that. They are durable when it returns;
-// after an error each of them may be or may not be, so nothing must be committed that builds upon them.
+// Save stores the bases of rows with Save, and removes those of rows with Forget. The changes are durable on success. After an
+// error any of them may be lost, so the rows must not be committed.
 func (b *Bases) Save(ctx context.Context, rows []Row) error {
 	changes := map[string]map[Key]*Base{}
 	for i := range rows {
@@ -77,8 +77,8 @@ func (b *Bases) Save(ctx context.Context, rows []Row) error {
 	return b.put(ctx, changes)
 }
 
-// put makes changes durable, and then shows them. A nil base is one to forget. Whoever finds an earlier put without an
-// answer waits for that first, so that a state topic which takes nothing does not fill the memory with repetitions.
+// put makes changes durable, and then visible. A nil base is removed. A write keeps writeToken after its caller has timed out,
+// so that retries against an unresponsive state topic do not pile up in memory.
 func (b *Bases) put(ctx context.Context, changes map[string]map[Key]*Base) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, stateTimeout, errStateTimeout)
 	defer cancel()
@@ -100,7 +100,7 @@ func (b *Bases) put(ctx context.Context, changes map[string]map[Key]*Base) error
 	}
 }
 
-// store is put for the one who has the turn.
+// store does the work of put. The caller holds writeToken.
 func (b *Bases) store(ctx context.Context, changes map[string]map[Key]*Base) error {
 	all, entries := b.withExpired(), []statelog.Entry(nil)
 	after := make(map[string]map[Key]Base, len(changes))
@@ -135,7 +135,7 @@ func (b *Bases) setLocked(group string, bases map[Key]Base) {
 	maps.Copy(b.expired, expired)
 }
 
-// withChanges returns a group's bases with changes made.
+// withChanges returns a copy of a group's bases with changes applied. A nil change removes the base.
 func withChanges(bases map[Key]Base, changes map[Key]*Base) map[Key]Base {
 	out := make(map[Key]Base, len(bases)+len(changes))
 	maps.Copy(out, bases)
@@ -149,7 +149,7 @@ func withChanges(bases map[Key]Base, changes map[Key]*Base) map[Key]Base {
 	return out
 }
 
-// entriesOf returns the records in which something changed, with all of the group's positions in them.
+// entriesOf returns a record for each slice with a change. Each holds all of the group's bases in that slice.
 func entriesOf(group string, changes map[Key]*Base, bases map[Key]Base) []statelog.Entry {
 	records := map[topicSlice]map[int32]Base{}
 	for k := range changes {
@@ -167,12 +167,12 @@ func entriesOf(group string, changes map[Key]*Base, bases map[Key]Base) []statel
 	return out
 }
 
-// applyRecord takes a record of the state topic. What an older record of the key said stays known for a while: a commit that
-// builds upon it may still be on its way, also one of another process.
+// applyRecord applies a record of the state topic. The offsets of the record that it replaces stay in Was for a while: their
+// commits, by this process or another, may still be in flight.
 func (b *Bases) applyRecord(e statelog.Entry) error {
 	group, s, ok := splitBaseKey(e.Key)
 	if !ok {
-		return nil // of a release that stores something else under this name; nothing here builds upon it
+		return nil // another release's key format, which nothing here depends on
 	}
 	decoded, err := decodeBases(e)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"lockstep/offsetsync"
 )
 
-// stateTopic is a state topic in memory: it shows its readers what was put, at once or when it is told to.
+// stateTopic is a state topic in memory. It delivers entries to its readers at once, or on demand.
 type stateTopic struct {
 	entries []statelog.Entry
 	readers map[string]func(statelog.Entry) error
@@ -311,7 +311,7 @@ func FuzzBasesRead(f *testing.F) {
 	})
 }
 
-// silentTopic takes entries and does not answer before it is told to.
+// silentTopic blocks writes until the test releases them.
 type silentTopic struct {
 	stateTopic
 	puts   int

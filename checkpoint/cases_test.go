@@ -28,7 +28,7 @@ func (s situation) row(t *testing.T) Row {
 	return rows[0]
 }
 
-// positions plans a group without a base for several source offsets, and compares where it would stand on the target.
+// positions plans a group without a base at several source offsets, and checks their translations.
 func positions(t *testing.T, lane Lane, want map[int64]int64) {
 	t.Helper()
 	for src, dst := range want {
@@ -163,7 +163,7 @@ func TestCase129_OffsetsDoNotExpire(t *testing.T) {
 	}
 }
 
-// What is not followed for now must not be lost meanwhile: somebody may look only days later.
+// The target's offset must not expire while syncing is held: an operator may take days to react.
 func TestCase129_NorWhileSomebodyHasToLook(t *testing.T) {
 	t.Parallel()
 	unstable := group(0)
@@ -213,7 +213,7 @@ func TestCase152_OpenTransactionHoldsThePosition(t *testing.T) {
 	if r.Write || r.State != StateUnstable || r.Source != 100 || r.Translated != 90 {
 		t.Errorf("%+v", r)
 	}
-	held := group(100) // and what it was before is told too
+	held := group(100) // the source also reports the previous offset
 	held.Unstable = src.Unstable
 	if r := (situation{source: &held, target: at(90), base: base(100, 90), lane: standard(t)}).row(t); r.Write || r.State != StateUnstable {
 		t.Errorf("%+v", r)
@@ -231,8 +231,8 @@ func TestCase152_OpenTransactionHoldsThePosition(t *testing.T) {
 	}
 }
 
-// A group that stood at 0 when it was first seen, and is through since: somebody who sets it to 0 on the target, to have
-// all of it read there, has moved it. What lockstep wrote there once is no reason to take it back.
+// A group was first synced at 0, and has read everything since. A reset to 0 on the target, to read it all again, is another
+// client's commit. That lockstep once committed 0 is no reason to overwrite it.
 func TestRule_SetBackToWhereItOnceStood(t *testing.T) {
 	t.Parallel()
 	b := base(510, 500)
@@ -252,7 +252,7 @@ func TestRule_SetBackToWhereItOnceStood(t *testing.T) {
 	}
 }
 
-// What lockstep wrote into one group of the target tells nothing about another one, which groups.rename names now.
+// A base for one target group does not apply to another, after groups.rename has changed.
 func TestRule_RenameChanges(t *testing.T) {
 	t.Parallel()
 	in := Input{

@@ -20,13 +20,13 @@ func (s State) Wanting() bool {
 // needs no operator.
 func (s State) CommittedOnTarget() bool { return s == StateMovedOnTarget || s == StateExistsOnTarget }
 
-// stateChanges are the groups that a pass brought into another state, as far as that is news to an operator.
+// stateChanges collects, for the log, the groups that entered or left a state that needs an operator (State.Wanting).
 type stateChanges struct {
-	entered   map[State][]string // by the state that wants somebody
-	recovered []string           // did want somebody
+	entered   map[State][]string // by new state
+	recovered []string           // no longer need an operator
 }
 
-// add takes a group's state before (the zero State: not known) and now.
+// add records a group's transition. was is "" for a new group.
 func (c *stateChanges) add(group string, was, is State) {
 	switch {
 	case is == was:
@@ -40,7 +40,7 @@ func (c *stateChanges) add(group string, was, is State) {
 	}
 }
 
-// maxLoggedGroups is how many groups a line of the log names.
+// maxLoggedGroups is how many groups a log line names.
 const maxLoggedGroups = 5
 
 func sampleGroups(groups []string) []string {
@@ -48,7 +48,7 @@ func sampleGroups(groups []string) []string {
 	return groups[:min(len(groups), maxLoggedGroups)]
 }
 
-// logStateChanges logs one line for each state that groups came into, however many there are.
+// logStateChanges logs one line per state, however many groups entered it.
 func (s *Syncer) logStateChanges(c stateChanges) {
 	for _, state := range slices.SortedFunc(maps.Keys(c.entered), State.Compare) {
 		if s.opt.Staging && state.CommittedOnTarget() {

@@ -17,10 +17,9 @@ import (
 	"lockstep/internal/kafka"
 )
 
-// Commit writes positions of one group, as a client that is no member: the coordinator refuses it while the group has
-// members. Leader epochs are not written, since they count in one cluster only; metadata is. A coordinator that is moving
-// is asked again for a second or two. The map holds the positions that were refused, and why; with the error it is not
-// known of any position whether it was written.
+// Commit commits one group's offsets as a non-member, which the coordinator rejects while the group has members. It sends
+// metadata, but no leader epochs, since those are valid in one cluster only. While the coordinator is moving it retries for a
+// few seconds. The map holds the error of each rejected partition. After an error, any offset may or may not have been committed.
 func Commit(ctx context.Context, c *kafka.Cluster, group string, offsets map[Key]Committed) (map[Key]error, error) {
 	var refused map[Key]error
 	err := atCoordinator(ctx, c, group, func(broker int32) (err error) {
@@ -33,8 +32,8 @@ func Commit(ctx context.Context, c *kafka.Cluster, group string, offsets map[Key
 	return refused, err
 }
 
-// DeleteOffsets takes positions from a group; those that it does not have are no error. It needs Kafka 2.4 or newer, and a
-// group that has no members, or none that follow those topics.
+// DeleteOffsets deletes committed offsets of a group; a missing offset is not an error. It needs Kafka 2.4 or newer, and no
+// member of the group may subscribe to those topics.
 func DeleteOffsets(ctx context.Context, c *kafka.Cluster, group string, keys []Key) error {
 	return atCoordinator(ctx, c, group, func(broker int32) error { return deleteAt(ctx, c, broker, group, keys) })
 }
@@ -44,7 +43,7 @@ const (
 	coordinatorPause = 100 * time.Millisecond // before the second try, and twice as long before each further one
 )
 
-// atCoordinator lets do ask the group's coordinator, again while the answer is that another one is to be asked.
+// atCoordinator calls do with the group's coordinator, and retries while the coordinator is moving.
 func atCoordinator(ctx context.Context, c *kafka.Cluster, group string, do func(broker int32) error) (err error) {
 	for try := range coordinatorTries {
 		coordinatorOf, lookupErrs := c.Coordinators(ctx, []string{group})
@@ -60,13 +59,13 @@ func atCoordinator(ctx context.Context, c *kafka.Cluster, group string, do func(
 	return err
 }
 
-// IsMoving reports whether a broker refused because the group's coordinator is on its way. Asking again does no harm, even
-// if the commit was written before the old coordinator ended.
+// IsMoving reports whether err says that the group's coordinator has moved, is unavailable or is still loading. A retry is
+// harmless, even if the old coordinator wrote the commit.
 func IsMoving(err error) bool {
 	return errors.Is(err, kerr.NotCoordinator) || errors.Is(err, kerr.CoordinatorNotAvailable) || errors.Is(err, kerr.CoordinatorLoadInProgress)
 }
 
-// coordinatorMoveError returns the error of a commit that was refused because the coordinator is moving.
+// coordinatorMoveError returns one of the partitions' errors that IsMoving, or nil.
 func coordinatorMoveError(refused map[Key]error) error {
 	for _, err := range refused {
 		if IsMoving(err) {
@@ -76,11 +75,11 @@ func coordinatorMoveError(refused map[Key]error) error {
 	return nil
 }
 
-// commitBytes is about how much of a group is committed at once. A coordinator stores a commit as one batch, and refuses
-// what does not fit into one: of a group with very many positions, its members commit only some each.
+// commitBytes is the approximate size limit of one commit. A coordinator stores a commit as one batch, and rejects it if that
+// is too large. A group can have more offsets than fit, since each member commits only its own.
 const commitBytes = 256 << 10
 
-// commitAt sends a group's positions to a coordinator, in several commits where one would be too large.
+// commitAt sends a group's offsets to a coordinator, in several requests if one would be too large.
 func commitAt(ctx context.Context, c *kafka.Cluster, broker int32, group string, offsets map[Key]Committed) (map[Key]error, error) {
 	refused := map[Key]error{}
 	for part := range inBatches(group, offsets) {
@@ -93,7 +92,7 @@ func commitAt(ctx context.Context, c *kafka.Cluster, broker int32, group string,
 	return refused, nil
 }
 
-// inBatches yields the positions in parts that are not too large, mostly all of them.
+// inBatches splits offsets into parts of about commitBytes at most. Usually there is one part.
 func inBatches(group string, offsets map[Key]Committed) iter.Seq[map[Key]Committed] {
 	return func(yield func(map[Key]Committed) bool) {
 		part, size := map[Key]Committed{}, 0

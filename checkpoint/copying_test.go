@@ -11,14 +11,14 @@ import (
 	"lockstep/offsetsync"
 )
 
-// copying is a naive model of one lane: two logs, one element per offset that holds something, and which record was put
-// where. Its map is built anew from that each time.
+// copying is a naive model of one lane: two logs, with one element per used offset, and where each record was copied to. The
+// offset map is rebuilt from that each time.
 type copying struct {
 	source []sourceRecord // what the source's log holds, in order; markers and aborted records are only missing offsets
 	srcEnd int64
 	target []targetRecord
 	dstEnd int64
-	spans  []model.Span // of the branch in force
+	spans  []model.Span // of the source log's current branch
 	src    int64        // the cursor
 	open   uint64
 	start  int64 // of the target's log
@@ -27,7 +27,7 @@ type copying struct {
 	cuts   []int64 // where the source was truncated below the cursor
 }
 
-// sourceRecord is one record; id tells it from one of another branch at the same offset.
+// sourceRecord is one record; id distinguishes it from a truncated record at the same offset.
 type sourceRecord struct {
 	off int64
 	id  int
@@ -131,7 +131,7 @@ func (c *copying) truncate(t *rapid.T) {
 	}
 }
 
-// lane is what a plan is told.
+// lane returns the model as input for Plan.
 func (c *copying) lane(t *rapid.T, forgetful bool) Lane {
 	m := &offsetsync.Map{}
 	for _, s := range c.spans {
@@ -148,8 +148,8 @@ func (c *copying) lane(t *rapid.T, forgetful bool) Lane {
 	return Lane{DstTopic: "orders", Map: m, Opening: c.open, SrcEnd: c.srcEnd, DstStart: c.start, DstEnd: c.dstEnd}
 }
 
-// check compares what a group reads that stands at src on the source and at dst on the target: no record that was copied
-// may be left out or read again, and none of a branch that is over may be read before those of the one in force.
+// check compares the records that a group reads from src on the source and from dst on the target. No copied record may be
+// skipped or read again, and no truncated record may be read before those of the current branch.
 func (c *copying) check(t *rapid.T, src, dst int64) {
 	if !c.divideAlike(src, dst) {
 		t.Fatalf("source %d is target %d: a copied record is before one of them and after the other\n%s", src, dst, c)

@@ -1,9 +1,16 @@
-// Package checkpoint keeps consumer groups on the target where they stand on the source.
+// Package checkpoint syncs the committed offsets of consumer groups from a link's source to its target. It owns the group/,
+// history/ and inverse/ records of the state topic, and the groups' lag metrics and alarms. Read pass.go first, then rule.go.
 //
-// A pass observes the groups of both clusters ([Observe]), plans what follows from that ([Plan], which is pure and so is
-// also what a dry run shows), stores what it is about to write ([Bases]) and commits it ([Apply]). [Syncer] repeats
-// passes as long as the link is ours.
+// A pass reads the groups of both clusters ([Observe]), decides which offsets to commit ([Plan], which is pure and also serves
+// dry runs), stores that decision ([Bases]) and commits ([Apply]). [Syncer] repeats passes while this process owns the link.
 //
-// Offsets are translated with the exact offset map, never estimated. What others moved on the target is left alone: a
-// position is written only where the target still has what lockstep wrote last, and never into a group that has members.
+// Offsets are translated with the exact offset map, never estimated. Nothing is committed to a group that has members on the
+// target. Another client's commit there stays until an operator accepts the source's; DESIGN.md lists the exceptions.
+//
+// The package's own terms:
+//   - A row ([Row]) is the result of planning one group in one partition. Exported names also call it a position.
+//   - A base ([Base]) is the stored record of lockstep's last commit for a row.
+//   - A suspect offset ([Suspicion]) has vanished from the source, was rewound far, or is beyond the log end.
+//   - A pipeline is a group whose offsets are held until the records that it produced are copied.
+//   - An opposite link ([Opposites]) copies from this link's target to its source, under other topic names.
 package checkpoint

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// dueGroups returns the groups that have to be decided about: whose source, target or lanes changed, those that wait for
-// something, and a share of the others.
+// dueGroups returns the groups to plan in this pass: those whose source, target or lanes changed, those in a transient state,
+// and a rotating share of the rest. It also advances the cache's round, settings and lanes.
 func (run *passRun) dueGroups() []string {
 	all := run.cache.sourceReadAt.IsZero() || run.changedSettings()
 	run.cache.settings, run.cache.writeHold = run.settings, run.hold.Writes
@@ -31,7 +31,8 @@ func (run *passRun) changedSettings() bool {
 		old.RewindHold != run.settings.RewindHold || run.cache.writeHold != run.hold.Writes
 }
 
-// candidateGroups returns all groups that there are, or were.
+// candidateGroups returns, sorted, the selected groups that are on the source or in the cache, and with withStored also those
+// that have bases.
 func (run *passRun) candidateGroups(withStored bool) []string {
 	set := make(map[string]struct{}, len(run.source.Groups))
 	add := func(name string) {
@@ -50,7 +51,7 @@ func (run *passRun) candidateGroups(withStored bool) []string {
 			add(name)
 		}
 	}
-	if withStored { // otherwise they are known from the pass before
+	if withStored { // otherwise the cache has them from an earlier pass
 		for name := range run.bases {
 			add(name)
 		}
@@ -78,8 +79,8 @@ func (run *passRun) isDue(name string, changed, longer map[Key]bool) bool {
 	return len(changed) > 0 && slices.ContainsFunc(cached.rows, func(r Row) bool { return changed[r.Key] })
 }
 
-// changedOnTarget reports whether a group has become another one on the target. One that appears without members was
-// most likely written by us.
+// changedOnTarget reports whether a target group was deleted, changed its type, or became active or idle. A new group without
+// members does not count: most likely lockstep's own commit created it.
 func changedOnTarget(was, is Group, exists bool) bool {
 	if was.Name == "" {
 		return exists && !is.Idle()
@@ -87,9 +88,9 @@ func changedOnTarget(was, is Group, exists bool) bool {
 	return !exists || was.Idle() != is.Idle() || was.Type != is.Type
 }
 
-// sameOffsets reports whether a group stands where it stood.
+// sameOffsets reports whether two reads of a group agree in offsets, type, protocol and the number of unstable offsets.
 func sameOffsets(a, b Group) bool {
-	same := sameMap(a.Offsets, b.Offsets) // one map in both pictures: see Observer
+	same := sameMap(a.Offsets, b.Offsets) // Observer reuses the map of an unchanged group
 	return a.Type == b.Type && a.Protocol == b.Protocol && len(a.Unstable) == len(b.Unstable) && (same || maps.Equal(a.Offsets, b.Offsets))
 }
 
@@ -97,7 +98,8 @@ func sameMap[V Committed | Lane](a, b map[Key]V) bool {
 	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
 }
 
-// changedLanes returns the lanes whose map means something else than before, and those whose map has become longer.
+// changedLanes compares the lanes with the cached ones, and caches them. changed are those that were added or removed, or may
+// translate differently now; longer are those whose offset map has a new end.
 func (run *passRun) changedLanes() (changed, longer map[Key]bool) {
 	changed, longer = make(map[Key]bool), make(map[Key]bool)
 	if sameMap(run.lanes, run.cache.lanes) {

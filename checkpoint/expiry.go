@@ -11,26 +11,26 @@ import (
 // The source deletes committed offsets that were not used for offsets.retention.minutes. That needs no operator. Kafka does not
 // report why an offset is gone, so it counts as expired only when nothing shows that it was used within that time.
 
-// groupUsage is when a group was used, as far as this process saw it. Commit times are lower bounds, zero when not known.
+// groupUsage is when a group was used, as far as this process has seen. Commit times are lower bounds, zero if unknown.
 type groupUsage struct {
-	firstRead, lastRead time.Time // when the group was first and last read
-	lastActive          time.Time // when it last had members
+	firstRead, lastRead time.Time // of the group's offsets, by this process
+	lastActive          time.Time // when the group last had members
 	offsets             map[Key]Committed
 	committedAt         map[Key]time.Time
 }
 
-// expiryTracker tells expired offsets from lost ones.
+// expiryTracker holds the evidence that distinguishes expired offsets from deleted or lost ones.
 type expiryTracker struct {
 	groups map[string]*groupUsage
-	// listedAt is when all groups were last listed, under filter: a group that is new after that has committed since.
+	// listedAt is when all groups were last listed, under filter. A group that appears later has committed since.
 	listedAt time.Time
 	filter   Filter
-	// assumedAt is when groups were last taken for expired although their age was not known.
+	// assumedAt has an entry for each group that was recently assumed to have expired although its age was unknown.
 	assumedAt []time.Time
 	sweptAt   time.Time
 }
 
-// update notes what was used since the previous look, which began at began.
+// update records which groups and offsets were used since the previous pass. began is the start of the current one.
 func (e *expiryTracker) update(source Picture, f Filter, bases map[string]map[Key]Base, began time.Time) {
 	if e.groups == nil {
 		e.groups = make(map[string]*groupUsage)
@@ -65,7 +65,7 @@ func (u *groupUsage) update(g Group, now time.Time) {
 	if !g.Idle() {
 		u.lastActive = now
 	}
-	if reflect.ValueOf(g.Offsets).Pointer() != reflect.ValueOf(u.offsets).Pointer() && !u.lastRead.IsZero() { // see Observer
+	if reflect.ValueOf(g.Offsets).Pointer() != reflect.ValueOf(u.offsets).Pointer() && !u.lastRead.IsZero() { // Observer reuses unchanged maps
 		for k, c := range g.Offsets {
 			if was, ok := u.offsets[k]; !ok || was != c {
 				u.committedAt[k] = u.lastRead
@@ -75,16 +75,16 @@ func (u *groupUsage) update(g Group, now time.Time) {
 	u.offsets, u.lastRead = g.Offsets, now
 }
 
-// age is what is known of the time since a group's missing offsets were last used, from good to bad.
+// age classifies the time since a missing offset was last used. The higher the value, the less likely is expiry.
 type age int
 
 const (
 	ageExpired age = iota // seen unused for the retention time
-	ageUnknown            // not watched for long enough
+	ageUnknown            // not observed for long enough
 	ageRecent             // used within the retention time
 )
 
-// ageOf judges one missing offset. g is what is left of its group.
+// ageOf classifies one missing offset. g is its group as the source has it now.
 func (e *expiryTracker) ageOf(r *Row, g Group, now time.Time, retention time.Duration) age {
 	u := e.groups[r.Group]
 	if u == nil {
@@ -146,8 +146,8 @@ func (run *passRun) findExpired(ctx context.Context, in Input, rows []Row) (gone
 // assumedFor is the time within which groups of unknown age count as having vanished together.
 const assumedFor = 5 * time.Minute
 
-// groupAges returns the worst age of each group's missing offsets. A group that had read a record which is younger than the
-// retention time has committed within it.
+// groupAges returns the highest age value among each group's missing offsets. An unknown age becomes ageRecent if the group
+// had read a record younger than the retention time, and so has committed within it, or if that cannot be checked.
 func (run *passRun) groupAges(ctx context.Context, logs sourceLogs, gone []*Row) map[string]age {
 	retention, err := logs.sourceRetention(ctx)
 	if err != nil || retention <= 0 {
@@ -170,7 +170,8 @@ func (run *passRun) groupAges(ctx context.Context, logs sourceLogs, gone []*Row)
 	return ages
 }
 
-// planWithoutExpired plans, and leaves expired offsets out. Their bases are kept in a.retired, to be stored as expired.
+// planWithoutExpired calls Plan, and calls it again without the bases of offsets that turn out to have expired. Those bases go
+// into run.expiryRows, to be stored as expired.
 func (run *passRun) planWithoutExpired(ctx context.Context, in Input) []Row {
 	rows := Plan(in)
 	gone := run.findExpired(ctx, in, rows)
@@ -198,12 +199,11 @@ func (run *passRun) planWithoutExpired(ctx context.Context, in Input) []Row {
 	return Plan(in)
 }
 
-// expiredStore is a Store whose All leaves expired bases out.
+// expiredStore is a Store whose All omits expired bases.
 type expiredStore interface {
 	split() (live, expired map[string]map[Key]Base)
 }
 
-// readBases reads what is stored, and sets the expired bases apart.
 func (run *passRun) readBases() {
 	if s, ok := run.syncer.opt.Store.(expiredStore); ok {
 		run.bases, run.expiredBases = s.split()
@@ -212,7 +212,7 @@ func (run *passRun) readBases() {
 	run.bases, run.expiredBases = splitExpired(run.syncer.opt.Store.All())
 }
 
-// splitExpired takes the expired bases out of all, whose inner maps stay unchanged.
+// splitExpired removes the expired bases from all. It replaces inner maps, and does not change them.
 func splitExpired(all map[string]map[Key]Base) (live, expired map[string]map[Key]Base) {
 	expired = make(map[string]map[Key]Base)
 	for group, of := range all {

@@ -2,15 +2,15 @@ package checkpoint
 
 import "sync"
 
-// Filter decides which groups of the source are kept on the target, and under which names.
+// Filter decides which groups of the source are synced, and under which names.
 type Filter interface {
-	// Excludes says why a group is left out; "" is that it is not.
+	// Excludes returns why a group is not synced, or "" if it is.
 	Excludes(group string) string
-	// Target returns the name on the target. Different groups have different ones.
+	// Target returns the group's name on the target. No two groups get the same name.
 	Target(group string) string
 }
 
-// groupSelection is a filter at work: it remembers which of the groups that were listed it left out.
+// groupSelection applies a Filter during one pass, and records the groups that it excludes.
 type groupSelection struct {
 	filter Filter
 
@@ -22,7 +22,7 @@ func newGroupSelection(f Filter) *groupSelection {
 	return &groupSelection{filter: f, excluded: make(map[string]string)}
 }
 
-// want reports whether a group is kept. Several goroutines may call it.
+// want reports whether a group is synced. It is safe for concurrent use.
 func (s *groupSelection) want(group string) bool {
 	why := s.filter.Excludes(group)
 	if why != "" {
@@ -33,7 +33,7 @@ func (s *groupSelection) want(group string) bool {
 	return why == ""
 }
 
-// excludedRow is what is shown of a group that is left out.
+// excludedRow returns the single row that represents an excluded group.
 func (s *groupSelection) excludedRow(group string) Row {
 	return Row{Group: group, DstGroup: s.filter.Target(group), Source: -1, Translated: -1, Target: -1, State: StateExcluded, Detail: s.excluded[group]}
 }

@@ -2,8 +2,8 @@ package checkpoint
 
 import "context"
 
-// Forget removes what is stored of all groups in partitions that no longer exist. Otherwise the committed offsets in a later topic
-// of the same name would seem to have moved back.
+// Forget removes all groups' bases in the given source partitions, which no longer exist. Otherwise the committed offsets in a
+// later topic of the same name would look rewound.
 func (s *Syncer) Forget(ctx context.Context, keys map[Key]bool) error {
 	if err := s.acquire(ctx); err != nil { // a running pass could store them again
 		return err

@@ -7,8 +7,7 @@ import (
 	"slices"
 )
 
-// Key names a partition that a group has a position in. In pictures of the source it is the source's topic, in pictures
-// of the target the target's.
+// Key names a partition in which a group commits. In a Picture, Topic is the topic's name on that Picture's cluster.
 type Key struct {
 	Topic     string
 	Partition int32
@@ -25,7 +24,7 @@ func (k Key) Compare(o Key) int {
 // GroupType is Kafka's group type.
 type GroupType string
 
-// The group types. A broker older than KIP-848 tells none; its groups are classic.
+// The group types. A broker older than KIP-848 reports no type; its groups are classic.
 const (
 	TypeClassic  GroupType = "classic"
 	TypeConsumer GroupType = "consumer" // KIP-848
@@ -33,23 +32,23 @@ const (
 	TypeStreams  GroupType = "streams"
 )
 
-// Committed is a committed position: the next offset to read.
+// Committed is a committed offset: the next offset that the group reads.
 type Committed struct {
 	Offset      int64
 	LeaderEpoch int32  // -1 when not known
-	Metadata    string // the consumer's own text
+	Metadata    string // set by the consumer
 }
 
-// Group is a consumer group as one cluster shows it at one time.
+// Group is a consumer group as read from one cluster.
 type Group struct {
 	Name     string
 	Type     GroupType
 	Protocol string // the protocol type: "consumer", "connect", …; "" of a group that only commits
-	// State is Kafka's word: Empty, Stable, PreparingRebalance, Dead, …; "" when it is not known, which counts as active.
+	// State is Kafka's group state: Empty, Stable, PreparingRebalance, Dead, …; "" if unknown, which counts as active.
 	State   string
 	Offsets map[Key]Committed
-	// Unstable are positions that an open transaction is about to change, or that could not be read for another passing
-	// reason: what was known of them before stays true.
+	// Unstable holds the partitions whose offset could not be fetched, because a transactional commit is pending or for another
+	// transient reason. The previously read offset stays valid.
 	Unstable map[Key]error
 	// Streams says that the group is a Kafka Streams application. It is set in a Pass's Groups, and by MarkStreams.
 	Streams bool
@@ -58,18 +57,18 @@ type Group struct {
 // Idle reports whether the group certainly has no members.
 func (g Group) Idle() bool { return g.State == "Empty" || g.State == "Dead" }
 
-// Supported reports whether the group keeps its positions as committed offsets.
+// Supported reports whether groups of this type track their progress in committed offsets.
 func (g Group) Supported() bool {
 	return g.Type == TypeClassic || g.Type == TypeConsumer || g.Type == TypeStreams
 }
 
-// Picture is what one cluster showed in one look.
+// Picture is the result of reading one cluster's consumer groups once.
 type Picture struct {
 	// Groups are those that were listed and wanted, by name, also those of unsupported types (without offsets).
 	Groups map[string]Group
-	// Failed are wanted groups that are there, or may be, and could not be read: not the same as having vanished.
+	// Failed are wanted groups that could not be read. They may exist, and must not be treated as deleted.
 	Failed map[string]error
-	// Partial says why the list itself is incomplete: a broker did not answer. Groups that are missing in it may exist.
+	// Partial is why the list of groups is incomplete, such as a broker that did not respond. Unlisted groups may then exist.
 	Partial error
 }
 

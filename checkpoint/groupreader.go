@@ -18,30 +18,31 @@ import (
 )
 
 const (
-	// fetchMin and fetchMax are how many groups one request asks for: half of a coordinator's groups within these bounds.
-	// An answer for the most, with ten positions each, has about a megabyte.
+	// An OffsetFetch request names half of a coordinator's groups, within fetchMin and fetchMax. A response for fetchMax groups
+	// with ten offsets each has about a megabyte.
 	fetchMin, fetchMax = 500, 2500
 	fetchInFlight      = 16 // requests to one coordinator
 )
 
-// groupReader collects what the coordinators of one cluster answer.
+// groupReader collects the responses of a cluster's coordinators into one Picture. Its methods call heard after each response,
+// so that kafka.Cluster.EachBroker knows that the broker is making progress.
 type groupReader struct {
 	c              *kafka.Cluster
 	want           func(string) bool
-	last           map[string]Group // of an earlier look; may be nil
-	coordinatorErr error            // why the lists may be incomplete although all came
+	last           map[string]Group // the previous read, whose unchanged offset maps are reused; may be nil
+	coordinatorErr error            // why groups may be missing although every broker responded
 
 	mu       sync.Mutex // guards the fields below
 	groups   map[string]Group
 	failed   map[string]error
-	listErrs map[int32]error // brokers that did not list their groups
+	listErrs map[int32]error // by broker
 }
 
 func newGroupReader(c *kafka.Cluster, want func(string) bool) *groupReader {
 	return &groupReader{c: c, want: want, groups: map[string]Group{}, failed: map[string]error{}, listErrs: map[int32]error{}}
 }
 
-// list asks one broker for its groups.
+// list returns the wanted groups that one broker coordinates.
 func (gr *groupReader) list(ctx context.Context, broker int32, heard func()) []kafka.GroupListing {
 	groups, err := gr.c.ListGroups(ctx, broker, gr.want)
 	heard()
@@ -49,7 +50,7 @@ func (gr *groupReader) list(ctx context.Context, broker int32, heard func()) []k
 	return groups
 }
 
-// readBroker asks one broker for its groups and their offsets.
+// readBroker lists one broker's groups and fetches their offsets.
 func (gr *groupReader) readBroker(ctx context.Context, broker int32, heard func()) {
 	groups := gr.list(ctx, broker, heard)
 	supported := make([]kafka.GroupListing, 0, len(groups))
@@ -63,7 +64,7 @@ func (gr *groupReader) readBroker(ctx context.Context, broker int32, heard func(
 	gr.fetch(ctx, broker, supported, heard)
 }
 
-// recordListing notes that a broker listed n groups, or why it did not.
+// recordListing records a broker's ListGroups error, or else presizes the map for its n groups.
 func (gr *groupReader) recordListing(broker int32, n int, err error) {
 	gr.mu.Lock()
 	defer gr.mu.Unlock()
@@ -76,8 +77,8 @@ func (gr *groupReader) recordListing(broker int32, n int, err error) {
 	}
 }
 
-// fetch reads the offsets of groups at their coordinator: the first request alone, since it tells whether the broker
-// answers for many groups at a time.
+// fetch reads the offsets of groups from their coordinator. The first request goes alone, because its response shows whether
+// the broker supports several groups per request.
 func (gr *groupReader) fetch(ctx context.Context, broker int32, groups []kafka.GroupListing, heard func()) {
 	if len(groups) == 0 {
 		return
@@ -94,7 +95,8 @@ func (gr *groupReader) fetch(ctx context.Context, broker int32, groups []kafka.G
 	})
 }
 
-// fetchBatch asks for the offsets of some groups in one request and returns how many of them, from the first, are settled.
+// fetchBatch sends one OffsetFetch request, and returns how many of the first groups are now read or failed. An old broker
+// responds for the first group only.
 func (gr *groupReader) fetchBatch(ctx context.Context, broker int32, groups []kafka.GroupListing, heard func()) int {
 	names := xslices.Map(groups, func(g kafka.GroupListing) string { return g.Name })
 	responses, err := gr.c.FetchOffsets(ctx, broker, names)
@@ -117,7 +119,7 @@ func (gr *groupReader) fetchBatch(ctx context.Context, broker int32, groups []ka
 	return len(groups)
 }
 
-// addResponse takes what a coordinator answered about one group. Topic names are kept once.
+// addResponse records one group's part of an OffsetFetch response. topics interns the topic names.
 func (gr *groupReader) addResponse(g Group, resp *kmsg.OffsetFetchResponseGroup, topics map[string]string) {
 	if resp == nil {
 		gr.fail(errors.New("missing from the coordinator's response"), g.Name)
@@ -139,18 +141,19 @@ func (gr *groupReader) addResponse(g Group, resp *kmsg.OffsetFetchResponseGroup,
 	}
 }
 
-// isEmpty reports whether a listed group is as good as gone: it has neither members nor positions. Brokers answer so for a
-// group that was deleted since it was listed.
+// isEmpty reports whether a consumer group has neither members nor offsets, and so counts as deleted. Brokers respond that way
+// for a group that was deleted after it was listed.
 func (g Group) isEmpty() bool {
 	return g.Idle() && g.hasConsumerProtocol() && len(g.Offsets)+len(g.Unstable) == 0
 }
 
-// hasConsumerProtocol reports whether the group is one of consumers, of Kafka Streams, or of a client that only commits.
+// hasConsumerProtocol reports whether the group belongs to consumers, to Kafka Streams, or to a client that only commits.
 func (g Group) hasConsumerProtocol() bool {
 	return g.Protocol == "" || g.Protocol == "consumer" || g.Protocol == streamsProtocol
 }
 
-// addGroup notes a group. Of two coordinators that list it, because it moves, the one that could be read counts.
+// addGroup records a group. Two coordinators may list a group that is moving: success then wins over an error, and more
+// offsets win over fewer.
 func (gr *groupReader) addGroup(g Group) {
 	gr.mu.Lock()
 	defer gr.mu.Unlock()
@@ -185,7 +188,7 @@ func groupOf(g kafka.GroupListing) Group {
 	return Group{Name: g.Name, Type: cmp.Or(GroupType(g.Type), TypeClassic), Protocol: g.Protocol, State: g.State}
 }
 
-// readOffsets fills in a group's positions. An offset of -1 is no position: some clients commit nothing that way.
+// readOffsets fills in g.Offsets and g.Unstable. It skips offsets of -1, which some clients commit to mean none.
 func readOffsets(g *Group, resp []kmsg.OffsetFetchResponseGroupTopic, topics map[string]string) {
 	n := 0
 	for i := range resp {
@@ -204,7 +207,7 @@ func readOffsets(g *Group, resp []kmsg.OffsetFetchResponseGroupTopic, topics map
 	}
 }
 
-// matchesResponse reports whether an answer says just what is known.
+// matchesResponse reports whether resp has no errors and exactly the offsets in known, which are at least one.
 func matchesResponse(known map[Key]Committed, resp []kmsg.OffsetFetchResponseGroupTopic) bool {
 	n := 0
 	for i := range resp {

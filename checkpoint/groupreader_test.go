@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// answerOf is a coordinator's answer for one topic.
+// answerOf returns an OffsetFetch response for one topic.
 func answerOf(parts ...kmsg.OffsetFetchResponseGroupTopicPartition) []kmsg.OffsetFetchResponseGroupTopic {
 	return []kmsg.OffsetFetchResponseGroupTopic{{Topic: topic, Partitions: parts}}
 }
@@ -81,7 +81,7 @@ func TestObserver_ShowsChanges(t *testing.T) {
 	}
 }
 
-// A group that nobody lists any more is gone only if its coordinator does not know of it either.
+// A group that is no longer listed counts as deleted only if its coordinator confirms that.
 func TestObserver_UnlistedIsNotGone(t *testing.T) {
 	t.Parallel()
 	fake, c, groups := fakeGroups(t, 3)

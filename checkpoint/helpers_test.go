@@ -43,7 +43,7 @@ func mustCommit(t testing.TB, c *kafka.Cluster, group string, offsets map[Key]Co
 	})
 }
 
-// observed looks at named groups until it could be seen all of them that there are.
+// observed reads the named groups, and retries until the result is complete.
 func observed(t testing.TB, c *kafka.Cluster, groups ...string) Picture {
 	t.Helper()
 	var p Picture

@@ -13,48 +13,45 @@ import (
 	"lockstep/offsetsync"
 )
 
-// Moment is where a group stood at one time. Of its rows only group, key, source, translated and target offset, and the
-// state are known.
+// Moment is a snapshot of a group's committed offsets. Its rows have only Group, Key, Source, Translated, Target and State.
 type Moment struct {
 	At        time.Time
 	Positions []Row
 }
 
-// History keeps, in the state topic, where groups stood in the last week: twenty moments of each group and topic, dense
-// now and sparse long ago. A moment holds until the next one. Its methods may be called by many goroutines at once, Note
-// by one at a time.
+// History stores the last week of committed offsets in the state topic: up to twenty snapshots (moments) for each group and
+// topic, further apart the older they are. A moment is valid until the next one. History is safe for concurrent use, but calls
+// of Note must not overlap.
 type History struct {
 	log statelog.Writer
 
-	mu      sync.Mutex // guards of
+	mu      sync.Mutex // guards byGroup, which is by group and topic, oldest moment first
 	byGroup map[string]map[string][]moment
 
-	// Of the pass that was noted last, in order; Note's alone.
+	// Only Note uses these. last is the previous pass, ordered by group and topic.
 	last    []topicRows
 	lastAt  time.Time
-	sweptAt time.Time // when groups that are gone were looked for
+	sweptAt time.Time // when sweep last ran
 }
 
-// groupTopic is a group in one topic.
 type groupTopic struct{ group, topic string }
 
-// topicRows is where a group stood in one topic in a pass.
+// topicRows are one pass's rows for one group and topic.
 type topicRows struct {
 	groupTopic
 	rows     []Row
-	recorded bool // the newest moment shows just that
+	recorded bool // the newest stored moment matches rows
 }
 
-// moment is where a group stood in one topic at one time.
+// moment is a snapshot of a group's offsets in one topic. Its slot is the last part of its record's key.
 type moment struct {
 	at   time.Time
 	slot int
-	// unusual says that something unusual happened then: it is kept longer.
+	// unusual marks the moments before and after an unusualChange, which are kept longer.
 	unusual    bool
 	partitions []partitionOffsets
 }
 
-// partitionOffsets is one position.
 type partitionOffsets struct {
 	partition                  int32
 	source, translated, target int64
@@ -65,7 +62,7 @@ const (
 	keepMoments      = 20
 	keepUnusual      = keepMoments / 2
 	historyRetention = 7 * 24 * time.Hour
-	momentInterval   = time.Minute // between two ordinary moments
+	momentInterval   = time.Minute // minimum time between ordinary moments
 )
 
 // NewHistory returns the history of the view's link. It has to be called before the view runs; it is complete after the
@@ -78,7 +75,7 @@ func newHistory(view statelog.Handler, log statelog.Writer) *History {
 	return h
 }
 
-// Note keeps what of a pass is worth it, durably. A pass that failed tells nothing new.
+// Note durably stores the moments that are due after a pass. It ignores a failed pass.
 func (h *History) Note(ctx context.Context, p Pass) error {
 	if p.Err != nil {
 		return nil
@@ -95,7 +92,7 @@ func (h *History) Note(ctx context.Context, p Pass) error {
 		if len(before) > 0 && before[0].groupTopic == t.groupTopic {
 			was = before[0]
 		}
-		// Most groups stand still from one pass to the next. After a while another node may have kept other moments.
+		// Skip the lookup for unchanged groups, which most are, but not after a pause: another node may have stored moments.
 		t.recorded = was.recorded && p.At.Sub(h.lastAt) < momentInterval && slices.EqualFunc(was.rows, t.rows, sameOffsetsAndState)
 		if !t.recorded {
 			entries, t.recorded = h.appendChanges(entries, *t, was.rows, p.At)
@@ -116,7 +113,7 @@ func (h *History) Note(ctx context.Context, p Pass) error {
 	return nil
 }
 
-// splitByTopic cuts rows, which come in order, where group or topic change. Rows without a position are left out.
+// splitByTopic splits sorted rows by group and topic. It skips rows without a partition.
 func splitByTopic(rows []Row) []topicRows {
 	var out []topicRows
 	for i := 0; i < len(rows); {
@@ -136,13 +133,13 @@ func (t groupTopic) compare(o groupTopic) int {
 	return cmp.Or(cmp.Compare(t.group, o.group), cmp.Compare(t.topic, o.topic))
 }
 
-// sameOffsetsAndState reports whether two rows of one group and topic are the same to a moment.
+// sameOffsetsAndState compares two rows of one group and topic in the fields that a moment stores.
 func sameOffsetsAndState(a, b Row) bool {
 	return a.Partition == b.Partition && a.Source == b.Source && a.Translated == b.Translated && a.Target == b.Target && a.State == b.State
 }
 
-// appendChanges adds the records of what is to be kept of a group in one topic, and reports whether the newest moment shows it now. before
-// are the rows of the pass before, nil where they are not known.
+// appendChanges appends the records of the moments that are due for one group and topic, and reports whether the newest moment
+// then matches current. before are the previous pass's rows, nil if unknown.
 func (h *History) appendChanges(entries []statelog.Entry, current topicRows, before []Row, at time.Time) ([]statelog.Entry, bool) {
 	t, rows := current.groupTopic, current.rows
 	stored := h.moments(t)
@@ -168,8 +165,8 @@ func (h *History) appendChanges(entries []statelog.Entry, current topicRows, bef
 	return entries, true
 }
 
-// unusualChange reports whether something unusual happened between two looks: the source jumped or vanished, somebody moved the
-// group on the target, an operator accepted that, or lockstep moved it back.
+// unusualChange reports whether, between two passes, lockstep rewound an offset on the target, or a partition entered or left
+// an unusualState: the source's offset became suspect, another client committed on the target, or an operator accepted that.
 func unusualChange(before, rows []Row) bool {
 	for i, r := range rows {
 		if i >= len(before) || before[i].Key != r.Key {
@@ -179,7 +176,7 @@ func unusualChange(before, rows []Row) bool {
 			continue
 		}
 		was := before[i]
-		if r.Backwards && !(was.Backwards && was.Base.At.Equal(r.Base.At)) { // else it is the row of that pass
+		if r.Backwards && !(was.Backwards && was.Base.At.Equal(r.Base.At)) { // a cached row repeats the same rewind
 			return true
 		}
 		if was.State != r.State && (unusualState(was.State) || unusualState(r.State)) {
@@ -193,7 +190,7 @@ func unusualState(s State) bool {
 	return s == StateSuspectSource || s == StateMovedOnTarget || s == StateExistsOnTarget
 }
 
-// addMoment puts a moment into a free slot, or into that of the one that is missed least.
+// addMoment puts m into a free slot, or evicts a moment for it, and appends its record to entries.
 func addMoment(stored []moment, entries []statelog.Entry, t groupTopic, m moment) ([]moment, []statelog.Entry) {
 	m.slot = freeSlot(stored)
 	if m.slot == keepMoments {
@@ -202,7 +199,7 @@ func addMoment(stored []moment, entries []statelog.Entry, t groupTopic, m moment
 	return insertMoment(stored, m), append(entries, encodeMoment(t, m))
 }
 
-// freeSlot returns the first slot that no moment is in; keepMoments when there is none.
+// freeSlot returns the first unused slot, or keepMoments if there is none.
 func freeSlot(stored []moment) int {
 	for slot := range keepMoments {
 		if !slices.ContainsFunc(stored, func(m moment) bool { return m.slot == slot }) {
@@ -212,7 +209,7 @@ func freeSlot(stored []moment) int {
 	return keepMoments
 }
 
-// insertMoment returns the moments with one more, oldest first. What was in its slot is gone.
+// insertMoment returns a copy of stored, oldest first, in which m replaces the moment that had its slot.
 func insertMoment(stored []moment, m moment) []moment {
 	out := make([]moment, 0, len(stored)+1)
 	for _, o := range stored {
@@ -229,7 +226,7 @@ func insertMoment(stored []moment, m moment) []moment {
 	return slices.Insert(out, i, m)
 }
 
-// sweep adds tombstones for groups that have been gone for longer than history goes back. It looks once an hour.
+// sweep appends, once an hour, tombstones for each group and topic that is gone and has no moment within historyRetention.
 func (h *History) sweep(entries []statelog.Entry, current []topicRows, at time.Time) []statelog.Entry {
 	if at.Sub(h.sweptAt) < time.Hour {
 		return entries
@@ -252,7 +249,7 @@ func (h *History) sweep(entries []statelog.Entry, current []topicRows, at time.T
 	return entries
 }
 
-// Of returns the moments of a group that are kept, the oldest first.
+// Of returns a group's stored moments, oldest first.
 func (h *History) Of(group string) []Moment {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -266,7 +263,7 @@ func (h *History) Of(group string) []Moment {
 	return mergeSameTime(out)
 }
 
-// mergeSameTime joins moments of the same time.
+// mergeSameTime merges the moments of different topics that have the same time. ms must be sorted by time.
 func mergeSameTime(ms []Moment) []Moment {
 	out := ms[:0]
 	for _, m := range ms {
@@ -282,11 +279,11 @@ func mergeSameTime(ms []Moment) []Moment {
 	return out
 }
 
-// applyRecord takes a record of the state topic.
+// applyRecord applies a record of the state topic.
 func (h *History) applyRecord(e statelog.Entry) error {
 	t, slot, ok := splitMomentKey(e.Key)
 	if !ok {
-		return nil // of a release that stores something else under this name; nothing here builds upon it
+		return nil // another release's key format, which nothing here depends on
 	}
 	m, err := decodeMoment(e, slot)
 	if err != nil {
@@ -325,8 +322,8 @@ func partitionOffsetsOf(rows []Row) []partitionOffsets {
 	})
 }
 
-// matches reports whether rows show what a moment does, or differ in nothing but lanes that are not open yet, as after
-// every start: restarts would take the place of what happened.
+// matches reports whether rows equal the moment. It ignores the state and translation of lanes that are not open yet, as after
+// every start: otherwise restarts would evict the moments of real events.
 func (m moment) matches(rows []Row) bool {
 	return slices.EqualFunc(m.partitions, rows, func(s partitionOffsets, r Row) bool {
 		return s.partition == r.Partition && s.source == r.Source && s.target == r.Target &&

@@ -9,7 +9,7 @@ import (
 	"lockstep/internal/test/kafkatest"
 )
 
-// notes is a history and the passes that it is told of.
+// notes feeds passes to a History.
 type notes struct {
 	t     *testing.T
 	topic *stateTopic
@@ -28,7 +28,7 @@ func (n *notes) pass(at time.Time, rows ...Row) {
 	}
 }
 
-// stood is a row of the group billing at a source offset.
+// stood returns a row of the group billing at a source offset.
 func stood(src int64, s State) Row {
 	return Row{Group: "billing", Key: orders, Source: src, Translated: src - 10, Target: src - 10, State: s}
 }
@@ -108,7 +108,7 @@ func TestHistory_BeforeAndAfterWhatIsUnusual(t *testing.T) {
 	}
 }
 
-// A group about which nothing is decided anew keeps its rows from pass to pass.
+// A group that is not planned again keeps its rows from pass to pass.
 func TestHistory_OneMoveBackIsNotedOnce(t *testing.T) {
 	t.Parallel()
 	n := newNotes(t)

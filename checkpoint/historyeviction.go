@@ -6,9 +6,10 @@ import (
 	"lockstep/internal/base/xslices"
 )
 
-// momentToEvict returns which of the moments, oldest first, is missed least at a time: one that is older than history goes back,
-// or else the one whose neighbours are nearest to each other, measured as the ratio of their ages. So distances grow with
-// the age, and the whole week is covered. The oldest and the newest stay. Marked ones go when they are more than half.
+// momentToEvict returns the index of the least useful moment in ms, which is sorted oldest first. That is the oldest if it is
+// beyond historyRetention. Otherwise the oldest and newest stay, and it is the one whose neighbours have the smallest ratio of
+// ages, so that the spacing grows with age and the whole week is covered. Unusual moments go first only if there are more than
+// keepUnusual.
 func momentToEvict(ms []moment, now time.Time) int {
 	if now.Sub(ms[0].at) > historyRetention {
 		return 0
@@ -24,7 +25,8 @@ func momentToEvict(ms []moment, now time.Time) int {
 	return min(1, max(inner, 0))
 }
 
-// densest returns the inner moment, of the marked or of the others, whose neighbours' ages differ least; 0 for none.
+// densest returns the index of the moment whose neighbours have the smallest ratio of ages, among the unusual or among the
+// ordinary ones. It returns 0 if there is none between the first and the last.
 func densest(ms []moment, now time.Time, wantUnusual bool) int {
 	age := func(i int) float64 { return max(0, now.Sub(ms[i].at).Seconds()) + momentInterval.Seconds() }
 	best, least := 0, 0.0

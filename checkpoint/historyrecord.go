@@ -8,7 +8,7 @@ import (
 	"lockstep/offsetsync"
 )
 
-// momentValue is the stored form of a moment. The time is in milliseconds since 1970.
+// momentValue is the stored form of a moment. At is in Unix milliseconds.
 type momentValue struct {
 	V     int          `json:"v"`
 	At    int64        `json:"at"`
@@ -21,7 +21,7 @@ type momentPart struct {
 	Source     int64 `json:"src"`
 	Translated int64 `json:"tr"`
 	Target     int64 `json:"dst"`
-	State      State `json:"state,omitempty"` // synced if it is left out
+	State      State `json:"state,omitempty"` // omitted for synced
 }
 
 // momentEntry is the record of a slot, without a value: its tombstone.
@@ -51,7 +51,7 @@ func encodeMoment(t groupTopic, m moment) statelog.Entry {
 	return e
 }
 
-// decodeMoment reads what encodeMoment wrote; a tombstone is a moment without anything.
+// decodeMoment is the inverse of encodeMoment. For a tombstone it sets only the slot.
 func decodeMoment(e statelog.Entry, slot int) (moment, error) {
 	m := moment{slot: slot}
 	if e.Value == nil {

@@ -7,7 +7,7 @@ import (
 	"lockstep/offsetsync"
 )
 
-// kindInverse begins the keys inverse/<source topic>.
+// kindInverse is the first part of the keys inverse/<source topic>.
 const kindInverse = "inverse"
 
 // InverseTopics stores, in a link's state topic, which topics of its source are mirrors of which topics of its target. The

@@ -6,10 +6,9 @@ import (
 	"lockstep/internal/model"
 )
 
-// Lag returns how far a position is behind on the source: the offsets between it and what can be read there, and for how
-// long the record at the position, or the first one behind it, has been readable. With atLeast the age may be more. Not
-// known means that there is no lag to tell, which is not a lag of 0: the group has no position there, the lane does not know
-// the source's end, or its offsets are another topic's.
+// Lag returns a row's consumer lag on the source: the number of offsets from the committed one to Lane.Readable, and how long
+// the first unread record has been readable. With atLeast the age is a lower bound. known is false, which differs from a lag
+// of 0, if the committed offset is missing or unreadable, the source's end offset is unknown, or the source topic was replaced.
 func Lag(r Row, l Lane, ages Ages) (records int64, age time.Duration, atLeast, known bool) {
 	records, known = offsetLag(&r, &l)
 	if records > 0 && ages != nil {
@@ -18,7 +17,7 @@ func Lag(r Row, l Lane, ages Ages) (records int64, age time.Duration, atLeast, k
 	return records, age, atLeast, known
 }
 
-// offsetLag returns how many offsets a position is behind. What retention took from the source is no record that waits.
+// offsetLag returns the lag in offsets. Those below the source's log start do not count.
 func offsetLag(r *Row, l *Lane) (records int64, known bool) {
 	if l.Held == model.ReasonSourceDeleted {
 		return 0, true // nothing is left to read
@@ -29,8 +28,8 @@ func offsetLag(r *Row, l *Lane) (records int64, known bool) {
 	return max(0, l.Readable-max(r.Source, l.SrcStart)), true
 }
 
-// topicReplaced reports whether a lane is held because the source's offsets are of another topic than before. What else holds
-// lanes says nothing about the source.
+// topicReplaced reports whether a lane is held because its source topic is no longer the one it copied. Other reasons do not
+// affect the lag on the source.
 func topicReplaced(r model.Reason) bool {
 	return r == model.ReasonRecreated || r == model.ReasonSourceReplaced
 }

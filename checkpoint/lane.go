@@ -7,28 +7,28 @@ import (
 	"lockstep/offsetsync"
 )
 
-// Lane is what a plan needs to know of one source partition.
+// Lane is the replication state of one source partition, as far as Plan needs it.
 type Lane struct {
 	DstTopic string
-	// SrcID is the id of the source topic that the map is about; zero when not known.
+	// SrcID is the id of the source topic that Map belongs to; zero if unknown.
 	SrcID model.TopicID
 	// ByName says that the source topic has no id, so that only its records show whether it was recreated.
 	ByName bool
-	Map    *offsetsync.Map // a picture of its own; nil before the lane was opened
+	Map    *offsetsync.Map // a snapshot; nil before the lane was opened
 	// Opening is the number of the newest opening: while it is the same, the map only grows.
 	Opening uint64
-	// Held is why offsets of the source do not mean what the map says: the source topic is another one (recreated,
-	// source_replaced), or both sides disagree (diverged, plan_lost, target_lost). Empty while the map holds.
+	// Held is why Map must not be used to sync offsets, for example because the source topic was replaced (recreated,
+	// source_replaced), the two logs disagree (diverged, plan_lost, target_lost), or the topic has failed over. Empty otherwise.
 	Held model.Reason
-	// Waits says, for people, what keeps the lane from starting or copying; "" is nothing known.
+	// Waits tells operators why the lane is not starting or copying; "" if no reason is known.
 	Waits string
 	// SrcStart and SrcEnd are the source's log start and end, DstStart and DstEnd the target's; -1 when not known.
 	SrcStart, SrcEnd int64
 	DstStart, DstEnd int64
-	// Readable is where a consumer of the source can read up to: its stable end, or its end on a read-uncommitted link.
+	// Readable is the source's last stable offset, or its high watermark on a read-uncommitted link; -1 if unknown.
 	Readable int64
-	// TakenOver is the target offset from which on applications have written in between the lane's last records, since a
-	// failover's seal came late; nil where they have not. No group is moved beyond it.
+	// TakenOver is the target offset from which applications' records are interleaved with the lane's last ones, because a
+	// failover's seal came late; nil if they are not. No group is moved beyond it.
 	TakenOver *int64
 	// Incomplete says that a failover ends the lane before all of the source's records are copied.
 	Incomplete bool
@@ -46,20 +46,20 @@ type Inverse struct {
 	Err error
 }
 
-// Ages tells for how long records of the source have been readable, from points that the copying keeps.
+// Ages reports how long source records have been readable, from samples taken while copying.
 type Ages interface {
-	// Age returns how long the record at source offset src, or the first behind it, has been readable; 0 when there is
-	// none. With atLeast nothing older is remembered: it may be more.
+	// Age returns how long the first record at or after source offset src has been readable; 0 if there is none. With atLeast the
+	// record is older than all samples, and the age is a lower bound.
 	Age(k Key, src int64) (age time.Duration, atLeast bool)
 }
 
-// Lanes tells the link's lanes as they are now, by source topic and partition. The maps answer for everything that was
-// stored before the call. The result is the caller's.
+// Lanes provides the link's current lanes, by source partition. Their offset maps cover everything that was stored before the
+// call. The caller owns the result.
 type Lanes interface {
 	Lanes() map[Key]Lane
 }
 
-// idleLanes is implemented by Lanes that can tell cheaply that they would return the same as the last time.
+// idleLanes is implemented by Lanes that can report cheaply that their last result is still current.
 type idleLanes interface {
 	Unchanged() bool
 }

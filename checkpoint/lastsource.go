@@ -4,8 +4,8 @@ import (
 	"maps"
 )
 
-// LastSource is the source as it was when its positions were last stored: what is left of its groups when it is gone. follow
-// names the groups whose newest position is to be taken although it was not believed.
+// LastSource rebuilds the source's groups from their bases, for planning when the source is gone. Where an offset was suspect
+// it uses the last trusted one, unless follow, which may be nil, returns true for the group.
 func LastSource(bases map[string]map[Key]Base, follow func(group string) bool) Picture {
 	p := Picture{Groups: make(map[string]Group, len(bases))}
 	for name, groupBases := range bases {
@@ -24,8 +24,8 @@ func LastSource(bases map[string]map[Key]Base, follow func(group string) bool) P
 	return p
 }
 
-// OrLast completes what a source tells now, or its error, with what was seen last of groups that it does not tell of. unread says why
-// it does not; nil when it tells all.
+// OrLast takes the result of reading the source (now, err), and fills in from last the groups that could not be read. unread
+// is why some could not; nil if the read was complete.
 func OrLast(now Picture, err error, last Picture) (p Picture, unread error) {
 	if err != nil {
 		return last, err
@@ -40,8 +40,8 @@ func OrLast(now Picture, err error, last Picture) (p Picture, unread error) {
 	return p, unread
 }
 
-// KeepMetadata gives a row of a plan with LastSource the consumer's own text. A base does not hold it; the target does, as long as
-// the position stands on both sides as the base says.
+// KeepMetadata copies the commit metadata from the target into a row that was planned with LastSource. A base does not store
+// metadata, but the target has it as long as both offsets match the base.
 //
 // Deprecated: Plan does this itself, and drops metadata that would be wrong on the target. This function would restore it.
 func KeepMetadata(r *Row, b Base, target Picture) {
@@ -50,13 +50,13 @@ func KeepMetadata(r *Row, b Base, target Picture) {
 	}
 }
 
-// Doubt shows in a row of a plan with LastSource that the source's last position was not believed, so that nobody takes the one
-// before it for the last.
+// Doubt marks a row that was planned with LastSource as suspect, so that the last trusted offset is not mistaken for the
+// group's newest. It does nothing if s is nil.
 func Doubt(r *Row, s *Suspicion) {
 	if s == nil {
 		return
 	}
-	r.Base.Suspect = s // a run that is resumed has to doubt it again
+	r.Base.Suspect = s // a resumed failover must find the suspicion again
 	if r.State != StateSynced && r.State != StatePending {
 		return
 	}

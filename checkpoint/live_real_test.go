@@ -25,8 +25,8 @@ func followedTypesOf(version string) []GroupType {
 	return slices.DeleteFunc(typesOf(version), func(t GroupType) bool { return !Group{Type: t}.Supported() })
 }
 
-// A live group of any type is seen as what it is, is left alone, and refuses a commit even if somebody tries: the state
-// may change between look and write.
+// An active group of any type is recognised and left alone. Its coordinator also rejects a commit, which matters because
+// members may join between the read and the commit.
 func TestLive_GroupsOfEveryType(t *testing.T) {
 	t.Parallel()
 	kafkatest.EachVersion(t, func(t *testing.T, kc *kafkatest.Cluster) {
@@ -140,7 +140,7 @@ func TestApply_StalePlan(t *testing.T) {
 			return Row{DstGroup: group, Key: Key{topic, p}, DstTopic: topic, Target: target, Translated: 700, Write: true}
 		}
 		out := Apply(testContext(t), c, []Row{
-			row(moved, 0, 600), // somebody moved it
+			row(moved, 0, 600), // another client committed
 			row(moved, 1, 600), // a delayed commit of ours arrived
 			row(moved, 2, 600), // it was taken away
 			row(moved, 3, 50),  // the only one that is as planned

@@ -52,7 +52,7 @@ func namesOffset(text string, from, to int64) bool {
 // other metadata: holes that make it wrong may be copied after it was committed.
 func (pp *partitionPlan) carryMetadata() {
 	r := pp.row
-	if r.Source < 0 || r.Translated < 0 || r.Write && r.State != StatePending { // the last: the target's own is committed again
+	if r.Source < 0 || r.Translated < 0 || r.Write && r.State != StatePending { // the last case is a refresh, which has the target's metadata
 		return
 	}
 	targetCommit := pp.group.target.Offsets[r.dstKey()]

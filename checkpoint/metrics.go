@@ -8,24 +8,23 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// LinkGroups are one link's groups for the metrics.
+// LinkGroups is one link's input to the Collector.
 type LinkGroups struct {
 	Link string
 	Pass Pass
-	Ages Ages // nil: no seconds
+	Ages Ages // nil omits the lag in seconds
 	// Alarms are those that are raised, of all groups.
 	Alarms []Alarm
 }
 
-// Collector reads the groups' figures when they are scraped. There is one series of each kind for a group, whatever the
-// number of its partitions.
+// Collector computes the groups' metrics at each scrape. Series are per group, not per partition.
 type Collector struct {
 	links                                func() []LinkGroups
 	records, seconds, state, age, groups *prometheus.Desc
 	alarm, alarms                        *prometheus.Desc
 }
 
-// NewCollector returns a collector over the links that there are when it is asked.
+// NewCollector returns a Collector that calls links at each scrape.
 func NewCollector(links func() []LinkGroups) *Collector {
 	labels := []string{"link", "group"}
 	return &Collector{
@@ -68,7 +67,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 			}
 			gauge(c.state, 1, l.Link, s.Group, string(s.State))
 			gauge(c.age, now.Sub(s.Read).Seconds(), l.Link, s.Group)
-			if s.LagRecords >= 0 { // unknown is no figure
+			if s.LagRecords >= 0 { // an unknown lag has no series
 				gauge(c.records, float64(s.LagRecords), l.Link, s.Group)
 			}
 			if s.LagSeconds >= 0 {
@@ -89,8 +88,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// label returns a text as metrics can hold it. Group names come from clients: one that is no UTF-8 is quoted, so that it
-// stays another one than all others.
+// label returns s as a valid label value. Clients choose group names, so one may be invalid UTF-8. Quoting keeps such names distinct.
 func label(s string) string {
 	if utf8.ValidString(s) {
 		return s

@@ -5,7 +5,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// moved returns the topics whose committed offsets belong to the target.
+// moved returns the topics that waves (partial failovers) have failed over. Their committed offsets belong to the target.
 func (s *Syncer) moved() ownership.Moved {
 	if s.opt.Moved == nil {
 		return nil
@@ -28,7 +28,7 @@ func (run *passRun) markMoved() {
 	}
 }
 
-// cancelMoved takes back the writes in topics that have moved since the rows were planned.
+// cancelMoved cancels the commits in moved topics, which may have moved after the rows were planned. It changes rows in place.
 func (run *passRun) cancelMoved(rows []Row) []Row {
 	moved := run.syncer.moved()
 	for i := range rows {

@@ -16,27 +16,26 @@ import (
 // and the only broker that lists them.
 const offsetsTopic = "__consumer_offsets"
 
-// Observe lists the groups of a cluster, of all types, and reads the committed offsets of those that want accepts (nil:
-// all). It asks the coordinators only, all at once, and waits for none longer than the cluster's deadline; one that hangs
-// while the others are through is given up after three seconds. What could not be read is in the Picture, as Failed or
-// Partial; the error means that nothing was learnt.
+// Observe lists a cluster's groups of all types, and fetches the committed offsets of those that want accepts (nil: all). It
+// queries only the coordinators, concurrently and within the cluster's deadline. One that hangs after the others have finished
+// is abandoned after three seconds. Partial failures are in the Picture's Failed and Partial; an error means that nothing was read.
 func Observe(ctx context.Context, c *kafka.Cluster, want func(group string) bool) (Picture, error) {
 	return NewObserver(c).Observe(ctx, want)
 }
 
-// Observer observes one cluster again and again. Most groups stand still from one look to the next: their offsets are
-// the same map in both pictures, so nobody may change one. It is for one goroutine at a time.
+// Observer reads one cluster's groups repeatedly. Most groups do not commit between two reads. Both Pictures then share their
+// Offsets map, so callers must not change it. An Observer is not safe for concurrent use.
 type Observer struct {
 	c    *kafka.Cluster
-	last map[string]Group // seen, and not known to be gone
+	last map[string]Group // groups that were read before, and are not known to be deleted
 }
 
 // NewObserver returns an Observer that has seen nothing yet.
 func NewObserver(c *kafka.Cluster) *Observer { return &Observer{c: c} }
 
-// Observe is as the function of this name. Groups that it saw before and that nobody lists any more are asked for at their
-// coordinators: while one takes over it may list nothing, and say nothing about it. They are gone, or in Failed. What is not
-// wanted in one look is forgotten in the next.
+// Observe is like the function [Observe], but also queries the coordinators of known groups that are no longer listed: a new
+// coordinator may list nothing without reporting an error. Such a group is either confirmed deleted, or put in Failed. The
+// Observer forgets the groups that want rejects.
 func (o *Observer) Observe(ctx context.Context, want func(group string) bool) (Picture, error) {
 	gr := newGroupReader(o.c, want)
 	gr.last = o.last
@@ -55,7 +54,7 @@ func (o *Observer) Observe(ctx context.Context, want func(group string) bool) (P
 			continue
 		}
 		if len(last) == len(p.Groups) {
-			last = maps.Clone(last) // the picture is the caller's
+			last = maps.Clone(last) // the caller owns p.Groups
 		}
 		last[name] = g
 	}
@@ -63,7 +62,7 @@ func (o *Observer) Observe(ctx context.Context, want func(group string) bool) (P
 	return p, nil
 }
 
-// unlisted returns wanted groups that were seen before and are nowhere in a picture.
+// unlisted returns the wanted groups that were read before, and are in neither p.Groups nor p.Failed.
 func (o *Observer) unlisted(p Picture, want func(string) bool) []string {
 	var out []string
 	for name := range o.last {
@@ -76,8 +75,8 @@ func (o *Observer) unlisted(p Picture, want func(string) bool) []string {
 	return out
 }
 
-// Reread reads named groups now. Groups that are in no list are asked for at their coordinators: a group that is in
-// neither Groups nor Failed certainly has no positions.
+// Reread reads the named groups. It queries the coordinators of those that are not listed, so a group that is in neither
+// Groups nor Failed certainly has no committed offsets.
 func Reread(ctx context.Context, c *kafka.Cluster, names []string) Picture {
 	wanted := xslices.SetOf(names)
 	gr := newGroupReader(c, func(g string) bool { return wanted[g] })
@@ -123,7 +122,7 @@ func readByName(ctx context.Context, c *kafka.Cluster, names []string) Picture {
 	return gr.result()
 }
 
-// readAll asks all coordinators. The error means that none of them listed its groups.
+// readAll reads the groups of all coordinators. An error means that none of them listed its groups.
 func (gr *groupReader) readAll(ctx context.Context) error {
 	before, err := findCoordinators(ctx, gr.c)
 	if err != nil {
@@ -141,13 +140,13 @@ func (gr *groupReader) readAll(ctx context.Context) error {
 	return nil
 }
 
-// coordinators are the brokers that groups can be asked for, as one broker knew them.
+// coordinators are a cluster's group coordinators, according to one Metadata response.
 type coordinators struct {
 	brokers []int32
-	leaders map[int32]kafka.Leader // by partition of the topic of offsets; empty when it may not be seen
+	leaders map[int32]kafka.Leader // by partition of offsetsTopic; empty if that topic is not visible
 }
 
-// findCoordinators asks who coordinates groups. Where the topic of offsets cannot be seen, any broker may.
+// findCoordinators returns the leaders of offsetsTopic, or all brokers if no leader is visible.
 func findCoordinators(ctx context.Context, c *kafka.Cluster) (coordinators, error) {
 	meta, err := c.Metadata(ctx, offsetsTopic)
 	if err != nil {
@@ -168,8 +167,8 @@ func findCoordinators(ctx context.Context, c *kafka.Cluster) (coordinators, erro
 	return out, nil
 }
 
-// checkUnchanged says why groups may have been overlooked although every coordinator answered: nobody lists the groups of a
-// partition without leader, and both or none those of one that moves.
+// checkUnchanged returns an error if groups may have been missed although every coordinator responded. No broker lists the
+// groups of a leaderless partition, and during a leader change both brokers or neither may.
 func (c coordinators) checkUnchanged(after coordinators) error {
 	for _, p := range slices.Sorted(maps.Keys(c.leaders)) {
 		was, is := c.leaders[p], after.leaders[p]
@@ -183,8 +182,8 @@ func (c coordinators) checkUnchanged(after coordinators) error {
 	return nil
 }
 
-// confirmAbsent asks the coordinators of groups that nobody listed whether they have positions, and notes in failed where
-// that is so or not known. Coordinators that did not list their groups are not waited for again.
+// confirmAbsent fetches the offsets of unlisted groups, and adds to failed those that have offsets or cannot be read. It does
+// not wait again for coordinators whose listing failed.
 func (gr *groupReader) confirmAbsent(ctx context.Context, names []string, failed map[string]error) {
 	coordinatorOf, lookupErrs := gr.c.Coordinators(ctx, names)
 	maps.Copy(failed, lookupErrs)

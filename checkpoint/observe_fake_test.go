@@ -34,7 +34,7 @@ func fakeGroups(t *testing.T, n int, opts ...kfake.Opt) (*kafkatest.Fake, *kafka
 	return fake, c, groups
 }
 
-// A broker from before Kafka 2.6 tells neither states nor types, and answers for one group at a time.
+// A broker from before Kafka 2.6 lists neither states nor types, and fetches offsets for one group at a time.
 func TestObserve_OldBrokers(t *testing.T) {
 	t.Parallel()
 	fake, c, groups := fakeGroups(t, 40, kfake.MaxVersions(kversion.V2_4_0()))
@@ -70,7 +70,7 @@ func planned(group string, target, translated int64) Row {
 	return Row{Group: group, DstGroup: group, Key: Key{topic, 0}, DstTopic: topic, Target: target, Translated: translated, State: StatePending, Write: true}
 }
 
-// A state that no broker tells counts as members.
+// A group whose state no broker reports counts as active.
 func TestApply_UnknownStateCountsAsActive(t *testing.T) {
 	t.Parallel()
 	fake, c, groups := fakeGroups(t, 1, kfake.MaxVersions(kversion.V2_4_0()))
@@ -91,7 +91,7 @@ func TestApply_UnknownStateCountsAsActive(t *testing.T) {
 	}
 }
 
-// answerAlways answers all requests of a kind instead of the fake cluster; a nil response leaves it to that.
+// answerAlways intercepts all requests of a kind. A nil response leaves the request to the fake cluster.
 func answerAlways(fake *kafkatest.Fake, key kmsg.Key, answer func(kmsg.Request) (kmsg.Response, error)) {
 	fake.ControlKey(key.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
@@ -100,7 +100,7 @@ func answerAlways(fake *kafkatest.Fake, key kmsg.Key, answer func(kmsg.Request) 
 	})
 }
 
-// One broker that does not list its groups makes the picture partial: its groups have not vanished.
+// If one broker does not list its groups, the result is Partial: those groups have not vanished.
 func TestObserve_BrokerThatDoesNotAnswer(t *testing.T) {
 	t.Parallel()
 	for name, answer := range map[string]func(kmsg.Request) (kmsg.Response, error){
@@ -160,7 +160,7 @@ func TestObserve_NobodyAnswers(t *testing.T) {
 	}
 }
 
-// fetchCode makes coordinators answer the question for offsets of one group with an error.
+// fetchCode makes OffsetFetch fail for one group with the given error.
 func fetchCode(fake *kafkatest.Fake, group string, code *kerr.Error) {
 	answerAlways(fake, kmsg.OffsetFetch, func(req kmsg.Request) (kmsg.Response, error) {
 		resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
@@ -252,7 +252,7 @@ func commitAnswer(req *kmsg.OffsetCommitRequest, code int16) *kmsg.OffsetCommitR
 	return resp
 }
 
-// No answer to a commit: it may be written or not, so it comes again.
+// A commit without a response may or may not be written, so it is retried.
 func TestApply_CommitWithoutAnswer(t *testing.T) {
 	t.Parallel()
 	fake, c, groups := fakeGroups(t, 1)

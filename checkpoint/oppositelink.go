@@ -27,10 +27,10 @@ type sourceLink struct {
 
 	view  *offsetsync.View // nil while the state topic is not followed
 	bases *Bases
-	ended chan struct{} // closed when following has ended
+	ended chan struct{} // closed when the view has stopped
 	stop  func()
 
-	unrelated bool  // it copies from another cluster, or is a reverse link, whose mirrors are on a standby
+	unrelated bool  // the link copies from another cluster, or is a reverse link, whose mirrors are on a standby
 	err       error // why the last read failed
 	retryAt   time.Time
 
@@ -46,11 +46,11 @@ type mirror struct {
 	original string
 	identity model.Identity
 	opening  uint64
-	inverse  *offsetsync.Map // nil with err
+	inverse  *offsetsync.Map // nil if err is set
 	err      error
 }
 
-// read brings the link up to the end of its state topic.
+// read catches up with the link's state topic. It records a failure in l.err.
 func (l *sourceLink) read(ctx context.Context, src *kafka.Cluster, targetID string) {
 	if l.unrelated || l.err != nil && time.Now().Before(l.retryAt) {
 		return
@@ -68,7 +68,7 @@ func (l *sourceLink) read(ctx context.Context, src *kafka.Cluster, targetID stri
 	l.err = nil
 	stops := l.view.Stops()
 	switch claim, ok := l.view.Claim(); {
-	case !ok: // it has not started yet
+	case !ok: // the link has not started yet
 	case claim.SourceCluster != targetID, slices.ContainsFunc(stops, func(s offsetsync.Stop) bool { return s.ID == offsetsync.BirthStop }):
 		l.close()
 		l.unrelated = true
@@ -81,7 +81,7 @@ func (l *sourceLink) read(ctx context.Context, src *kafka.Cluster, targetID stri
 	}
 }
 
-// follow starts following the state topic, unless that is running. It runs until close.
+// follow starts a view of the state topic, unless one is running. The view outlives ctx, until close.
 func (l *sourceLink) follow(ctx context.Context, src *kafka.Cluster) {
 	if l.view != nil {
 		select {
@@ -110,7 +110,7 @@ func (l *sourceLink) close() {
 	}
 }
 
-// invert extends the inverse maps. Mirrors with the name of their original are left out: they belong to a standby, whose
+// invert extends the inverse offset maps. It skips mirrors with the name of their original: they belong to a standby, whose
 // commits must not reach the primary, or to a failback.
 func (l *sourceLink) invert() {
 	before := l.mirrors

@@ -17,10 +17,10 @@ import (
 	"lockstep/internal/statelog"
 )
 
-// OppositeOptions are what Opposites work with.
+// OppositeOptions configure Opposites.
 type OppositeOptions struct {
 	Source, Target *kafka.Cluster
-	// Selects tells the target's name of a source topic that the link copies itself. Such a topic gets no inverse lane.
+	// Selects returns the mirror's name of a source topic that the link copies itself. Such a topic gets no inverse lane.
 	Selects func(topic string) (dst string, ok bool)
 	// Renames says that the link gives topics other names, so an opposite link may commit in their originals at any time.
 	Renames bool
@@ -40,10 +40,10 @@ type Opposites struct {
 	inverse  map[Key]Lane
 }
 
-// listEvery is how often a link looks for opposite links while it has nothing to do with any.
+// listEvery is how often a link searches for opposite links if it neither renames topics nor has inverse lanes.
 const listEvery = 10 * time.Second
 
-// NewOpposites asks no broker. The caller closes the result.
+// NewOpposites returns Opposites without contacting a broker. The caller must close the result.
 func NewOpposites(opt OppositeOptions) *Opposites {
 	return &Opposites{opt: opt, links: make(map[string]*sourceLink)}
 }
@@ -143,7 +143,7 @@ func (o *Opposites) inverseLanes(src, dst kafka.Meta) map[Key]Lane {
 		l := o.links[name]
 		readErr = cmp.Or(readErr, l.err)
 		for k, m := range l.mirrors {
-			// Of two links that wrote a topic of this name, the one counts that wrote the present topic.
+			// If two links wrote a topic of this name, prefer the one that wrote the current topic. The other's lane is held.
 			if other, twice := lanes[k]; !twice || other.Held != "" {
 				lanes[k], known[k.Topic] = l.lane(m, src, dst), inverseRecord{Original: m.original, Link: name}
 			}
@@ -248,7 +248,7 @@ func (o *Opposites) None() bool {
 	return len(o.inverse) == 0 && len(o.links) == 0
 }
 
-// AddTo adds the inverse lanes to a link's own, and lets all of them recognise what opposite links committed.
+// AddTo adds the inverse lanes to a link's own, and attaches the opposite links' commits to all lanes that rename their topic.
 func (o *Opposites) AddTo(lanes map[Key]Lane) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -272,7 +272,7 @@ func (o *Opposites) AddTo(lanes map[Key]Lane) {
 	}
 }
 
-// CloseLanes frees what the Syncer's Lanes hold between passes, if they have a Close method.
+// CloseLanes closes the Syncer's Lanes, if they have a Close method.
 func (s *Syncer) CloseLanes() {
 	if c, ok := s.opt.Lanes.(interface{ Close() }); ok {
 		c.Close()

@@ -17,32 +17,32 @@ import (
 	"lockstep/internal/model"
 )
 
-// passRun is what one pass sees and decides.
+// passRun is the working state of one pass, or of one call of Accept.
 type passRun struct {
 	syncer       *Syncer
 	cache        *passCache
 	settings     Settings
 	hold         Hold
 	startedAt    time.Time
-	sourceReadAt time.Time // when the source had been read
+	sourceReadAt time.Time
 	selection    *groupSelection
 	source       Picture
-	targetList   Picture      // of the target, without positions
+	targetList   Picture      // the target's groups, without offsets
 	lanes        map[Key]Lane // changed only by setLane
 	moved        ownership.Moved
 	accept       map[string]bool
-	unreadable   map[string]error // groups of the source that are there, or may be, and could not be read
+	unreadable   map[string]error // source groups that may exist and could not be read
 	// lanesShared says that lanes is also the map of an earlier Pass, which others may be reading.
 	lanesShared bool
 	// topicsListed says that this pass has listed the source's topics.
 	topicsListed bool
-	// bases are the stored bases but the expired ones.
+	// The stored bases, split by whether the offset expired on the source.
 	bases, expiredBases map[string]map[Key]Base
 	expiryRows          []Row // bases of expired offsets to store or forget
 	resumption          *resumption
 }
 
-// runPass looks at everything, decides about what changed and writes it.
+// runPass reads both clusters, plans the groups that are due, stores their bases and commits their offsets.
 func (s *Syncer) runPass(ctx context.Context) Pass {
 	run := s.newPassRun()
 	if run.hold.Source != "" {
@@ -72,7 +72,7 @@ func (s *Syncer) newPassRun() *passRun {
 	return run
 }
 
-// readInputs looks at both clusters and at what was copied. Nothing is kept of a look that failed.
+// readInputs reads the state topic, the groups of both clusters, the lanes and the bases. After an error the run must not be planned.
 func (run *passRun) readInputs(ctx context.Context, want func(group string) bool) error {
 	if err := run.readState(ctx); err != nil {
 		return err
@@ -93,7 +93,7 @@ func (run *passRun) readInputs(ctx context.Context, want func(group string) bool
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	// After the source: what was copied meanwhile is translated and not ahead.
+	// Read the lanes after the offsets, so that the offset maps include the records copied in the meantime.
 	run.readLanes()
 	run.markMoved()
 	if err := run.findStreams(ctx); err != nil {
@@ -109,19 +109,19 @@ func (run *passRun) readInputs(ctx context.Context, want func(group string) bool
 	return nil
 }
 
-// stateTimeout is for how long a pass waits for the state topic before it is shown that it does not answer.
+// stateTimeout bounds each wait for the state topic, so that a pass reports an unresponsive one.
 const stateTimeout = 20 * time.Second
 
 var errStateTimeout = errors.New("the request to the state topic timed out")
 
-// readState returns when everything in the state topic was read.
+// readState waits until the state topic has been read to its end.
 func (run *passRun) readState(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, stateTimeout, errStateTimeout)
 	defer cancel()
 	return wrapPassError(StateTargetUnreadable, "read the state topic", run.syncer.opt.Barrier(ctx))
 }
 
-// wrapPassError says which side did not answer; a missing permission is told as such.
+// wrapPassError wraps a non-nil err in a passError with the given state, or with StateNotAuthorized if an ACL is missing.
 func wrapPassError(state State, what string, err error) error {
 	if err == nil {
 		return nil
@@ -132,7 +132,7 @@ func wrapPassError(state State, what string, err error) error {
 	return &passError{state, fmt.Errorf("%s: %w", what, err)}
 }
 
-// How long Kafka keeps the offsets of groups without members unless it was told otherwise, and how often we ask.
+// Kafka's default for offsets.retention.minutes, and how often the target's value is read.
 const (
 	defaultRetention = 7 * 24 * time.Hour
 	retentionRefresh = time.Hour
@@ -146,13 +146,13 @@ func (run *passRun) refreshRetention(ctx context.Context) {
 	d, err := run.syncer.opt.Sides.Retention(ctx)
 	if err != nil || d <= 0 {
 		run.syncer.log.Debug("the target's offsets.retention.minutes cannot be read", "error", err)
-		d = cmp.Or(run.cache.retention, defaultRetention) // as it was before, if it ever told
+		d = cmp.Or(run.cache.retention, defaultRetention) // keep the last value, if there is one
 	}
 	run.cache.retention = d
 }
 
-// findUnreadable lets groups that are there and could not be read be as they were: that is not the same as having vanished.
-// Of a source that did not list all of its groups, the missing ones may be there.
+// findUnreadable sets run.unreadable, so that those groups keep their rows and are not treated as deleted. If the source's
+// list is incomplete, that includes the cached groups that it lacks.
 func (run *passRun) findUnreadable() {
 	missing := make(map[string]error)
 	maps.Copy(missing, run.source.Failed)
@@ -168,7 +168,7 @@ func (run *passRun) findUnreadable() {
 	run.unreadable = missing
 }
 
-// planGroups plans for groups, and reads of the target what that needs.
+// planGroups reads the named groups from the target, and returns their planned rows. It writes to neither cluster.
 func (run *passRun) planGroups(ctx context.Context, names []string) ([]Row, error) {
 	if len(names) == 0 {
 		return nil, nil
@@ -207,7 +207,7 @@ func (run *passRun) planGroups(ctx context.Context, names []string) ([]Row, erro
 	return rows, nil
 }
 
-// annotateRows completes rows that were decided and written with what their plan did not know.
+// annotateRows adds the details of pipelines and truncations, which Plan does not know. Call it after the commit.
 func (run *passRun) annotateRows(rows []Row) {
 	for i := range rows {
 		rows[i].Pipeline = rows[i].Topic != "" && run.cache.pipelines.groups[rows[i].Group] != nil
@@ -217,7 +217,7 @@ func (run *passRun) annotateRows(rows []Row) {
 	}
 }
 
-// only returns the part of a picture that is about some groups.
+// only returns p restricted to the named groups.
 func (p Picture) only(names []string) Picture {
 	out := Picture{Groups: make(map[string]Group, len(names)), Failed: make(map[string]error), Partial: p.Partial}
 	for _, name := range names {
@@ -231,8 +231,8 @@ func (p Picture) only(names []string) Picture {
 	return out
 }
 
-// storeAndCommit stores what is about to be written, and writes it. Without the first nothing is written: a crash in between would
-// make our own writing look like a stranger's.
+// storeAndCommit stores the rows' bases, and only then commits their offsets. In the other order, a crash in between would
+// make lockstep's commit look like another client's.
 func (run *passRun) storeAndCommit(ctx context.Context, rows []Row) ([]Row, error) {
 	if len(rows)+len(run.expiryRows) == 0 {
 		return rows, nil
@@ -247,7 +247,7 @@ func (run *passRun) storeAndCommit(ctx context.Context, rows []Row) ([]Row, erro
 	if !slices.ContainsFunc(rows, func(r Row) bool { return r.Write }) {
 		return rows, nil
 	}
-	// This process may have been frozen since it looked: whoever took the link over is seen by now.
+	// This process may have been frozen since it read the state topic. Catch up, in case another has taken the link over.
 	if err := run.readState(ctx); err != nil {
 		return withCommitsPending(rows, err), err
 	}
@@ -260,7 +260,7 @@ func (run *passRun) storeAndCommit(ctx context.Context, rows []Row) ([]Row, erro
 	return written, nil
 }
 
-// mayWrite asks once more: much can have happened since the pass began.
+// mayWrite returns an error if ctx is done, or if the link was put on hold after the pass started.
 func (run *passRun) mayWrite(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -275,7 +275,7 @@ func (run *passRun) mayWrite(ctx context.Context) error {
 	return nil
 }
 
-// withCommitsPending are rows whose writes did not come about.
+// withCommitsPending returns a copy of rows in which the planned commits are cancelled and pending, with err as the detail.
 func withCommitsPending(rows []Row, err error) []Row {
 	out := slices.Clone(rows)
 	for i := range out {
@@ -286,7 +286,7 @@ func withCommitsPending(rows []Row, err error) []Row {
 	return out
 }
 
-// updateCache keeps what was decided about names, and what else the pass saw.
+// updateCache caches the rows of the planned groups (names), the unreadable and excluded groups, and both clusters' lists.
 func (run *passRun) updateCache(names []string, rows []Row) {
 	groupRows := byGroup(rows)
 	for _, name := range names {
@@ -308,7 +308,7 @@ func (run *passRun) updateCache(names []string, rows []Row) {
 	run.cache.sourceReadAt = run.sourceReadAt
 }
 
-// cacheUnreadable keeps a group's rows, and since when they are old.
+// cacheUnreadable marks a group's cached rows as unreadable and stale, and carries its last offsets into run.source.
 func (run *passRun) cacheUnreadable(name string, err error) {
 	cached := run.cache.groups[name]
 	if cached == nil {
@@ -333,7 +333,7 @@ func (run *passRun) cacheUnreadable(name string, err error) {
 	}
 }
 
-// byGroup cuts ordered rows into those of each group.
+// byGroup splits rows, which are sorted by group.
 func byGroup(rows []Row) map[string][]Row {
 	of := make(map[string][]Row)
 	for g := range eachGroup(rows) {
@@ -342,7 +342,7 @@ func byGroup(rows []Row) map[string][]Row {
 	return of
 }
 
-// dropDeletedExcluded forgets groups that are left out now, or were, and are gone from the source.
+// dropDeletedExcluded drops cached groups that are gone from the source, and are or were excluded.
 func (run *passRun) dropDeletedExcluded() {
 	for name, k := range run.cache.groups {
 		_, onSource := run.source.Groups[name]
@@ -354,7 +354,7 @@ func (run *passRun) dropDeletedExcluded() {
 	}
 }
 
-// result is the pass as it is shown.
+// result returns the Pass to publish.
 func (run *passRun) result() Pass {
 	p := Pass{At: run.sourceReadAt, Took: run.syncer.now().Sub(run.startedAt), Groups: run.source.Groups, Target: run.targetList.Groups, Rows: run.cache.allRows(), Lanes: run.lanes, Stale: run.cache.staleGroups(),
 		Partial: run.source.Partial}
@@ -366,7 +366,7 @@ func (run *passRun) result() Pass {
 	return p
 }
 
-// failedResult is the pass before, with what is known about it now.
+// failedResult returns the previous Pass, with its rows marked as stale because of err.
 func (run *passRun) failedResult(err error) Pass {
 	p := run.syncer.last.Load().Lasting()
 	p.Err, p.Took = err, run.syncer.now().Sub(run.startedAt)
@@ -376,7 +376,8 @@ func (run *passRun) failedResult(err error) Pass {
 	return p
 }
 
-// withError are rows of which nothing newer is known, for a reason.
+// withError returns a copy of rows with the given state and err as the detail. Groups that are excluded or have no mirrored
+// topics keep their state.
 func withError(rows []Row, state State, err error) []Row {
 	out := slices.Clone(rows)
 	for i := range out {
@@ -387,7 +388,7 @@ func withError(rows []Row, state State, err error) []Row {
 	return out
 }
 
-// allStale tells when the positions of a pass's groups were read: none of them by the newest one.
+// allStale returns p.Stale extended to all of p's groups.
 func allStale(p Pass) map[string]time.Time {
 	out := maps.Clone(p.Stale)
 	if out == nil {

@@ -10,13 +10,14 @@ import (
 	"lockstep/offsetsync"
 )
 
-// passCache is what a Syncer knows from one pass to the next. Whoever has the turn may use it.
+// passCache is the state that a Syncer carries from pass to pass, so that it need not plan unchanged groups again.
+// Syncer.passToken guards it.
 type passCache struct {
 	groups                      map[string]*cachedGroup
-	names                       []string // of groups, sorted; nil when they changed
-	rows                        []Row    // of all groups, in order; nil when one changed
+	names                       []string // the keys of groups, sorted; nil after a change
+	rows                        []Row    // the result of allRows; nil after a change
 	source                      map[string]Group
-	target                      map[string]Group // listed: without positions
+	target                      map[string]Group // without offsets
 	lanes                       map[Key]Lane
 	reusableLanes               map[Key]Lane     // see readLanes
 	starts                      map[Key]logStart // of the target's logs
@@ -25,28 +26,28 @@ type passCache struct {
 	truncations                 truncations
 	expiries                    expiryTracker
 	settings                    Settings
-	writeHold                   string // why nothing was written
+	writeHold                   string // the last pass's Hold.Writes
 	round                       uint64
-	sourceReadAt                time.Time // of the last successful look at the source
+	sourceReadAt                time.Time // of the last pass that updated the cache
 	retention                   time.Duration
-	retentionReadAt             time.Time // when the target's retention was asked for
-	passStart                   time.Time // when the present pass began
+	retentionReadAt             time.Time // when the target's retention was last requested
+	passStart                   time.Time // of the running pass
 	passFailure, historyFailure grace.Failure
-	changes                     stateChanges // since they were told
+	changes                     stateChanges // not logged yet
 }
 
-// cachedGroup is one group's rows, as they were decided last.
+// cachedGroup is the result of the last plan for one group.
 type cachedGroup struct {
 	rows []Row
-	// steadyRows is rows, or what they were before a read failure that is still in its grace period. state is the worst of lasting.
+	// steadyRows is rows, or the rows from before a read failure that is still in its grace period. state is their worst state.
 	steadyRows  []Row
 	state       State
 	readFailure grace.Failure
-	// replan says that the next pass has to decide again, whatever has changed.
+	// replan makes the next pass plan the group even if nothing has changed.
 	replan bool
-	// ahead are positions behind what was copied: they are decided again when more has been.
+	// ahead are the partitions whose offset is beyond the lane's cursor. The group is planned again when those lanes advance.
 	ahead []Key
-	// staleSince is when the positions were read, if that was not by the newest pass.
+	// staleSince is when the offsets were last read; zero if the newest pass read them.
 	staleSince time.Time
 }
 
@@ -54,7 +55,7 @@ func newPassCache() passCache {
 	return passCache{groups: make(map[string]*cachedGroup), starts: make(map[Key]logStart)}
 }
 
-// put remembers what was decided for a group.
+// put caches a group's rows, and records a change of its state for the log.
 func (c *passCache) put(group string, rows []Row) {
 	cached := c.groups[group]
 	if cached == nil {
@@ -84,7 +85,7 @@ func (c *passCache) put(group string, rows []Row) {
 	if !slices.EqualFunc(cached.rows, rows, sameRow) {
 		c.rows = nil
 	}
-	cached.rows = rows // also when they look the same: the bases in them may be newer
+	cached.rows = rows // even if sameRow: their bases may be newer
 }
 
 // readFailed reports whether one of the clusters could not be read for the row.
@@ -92,10 +93,8 @@ func (r Row) readFailed() bool {
 	return r.TargetUnknown || r.State == StateTargetUnreadable || r.State == StateSourceUnreadable
 }
 
-// excluded reports whether the group is only shown as left out.
 func (g *cachedGroup) excluded() bool { return len(g.rows) == 1 && g.rows[0].State == StateExcluded }
 
-// drop forgets a group.
 func (c *passCache) drop(group string) {
 	if _, there := c.groups[group]; there {
 		delete(c.groups, group)
@@ -103,7 +102,7 @@ func (c *passCache) drop(group string) {
 	}
 }
 
-// isTransient says that a state is expected to change without anything that a pass would notice.
+// isTransient reports whether a state can end without any change that isDue would notice.
 func isTransient(s State) bool {
 	switch s {
 	case StatePending, StateUnstable, StateNotYetCopied, StateTargetUnreadable, StateSourceUnreadable:
@@ -113,7 +112,7 @@ func isTransient(s State) bool {
 	}
 }
 
-// sameRow reports whether two rows show the same.
+// sameRow reports whether two rows are alike enough to keep the result of allRows. It does not compare their bases.
 func sameRow(a, b Row) bool {
 	return a.Group == b.Group && a.DstGroup == b.DstGroup && a.Key == b.Key && a.DstTopic == b.DstTopic && a.Source == b.Source &&
 		a.Translated == b.Translated && a.Kind == b.Kind && a.Off == b.Off && a.Target == b.Target && a.TargetUnknown == b.TargetUnknown && a.Metadata == b.Metadata &&
@@ -140,7 +139,8 @@ func (c *passCache) allRows() []Row {
 	return c.rows
 }
 
-// steadyRows is all without the read failures that are in their grace period. It returns false if there is none. It follows all.
+// steadyRows is allRows without the read failures that are in their grace period. It returns false if there are none. Call
+// allRows first, which sets c.names.
 func (c *passCache) steadyRows() (rows []Row, differs bool) {
 	if !slices.ContainsFunc(c.names, func(name string) bool { return c.groups[name].readFailure.Pending() }) {
 		return nil, false
@@ -151,7 +151,7 @@ func (c *passCache) steadyRows() (rows []Row, differs bool) {
 	return rows, true
 }
 
-// staleGroups tells when the positions of groups were read that the newest pass could not read.
+// staleGroups returns the groups that the newest pass could not read, and when each was last read.
 func (c *passCache) staleGroups() map[string]time.Time {
 	out := make(map[string]time.Time)
 	for name, k := range c.groups {
@@ -162,11 +162,11 @@ func (c *passCache) staleGroups() map[string]time.Time {
 	return out
 }
 
-// recheckInterval is within which time every group is decided anew, also if nothing about it seems to have changed: what
-// others do on the target is seen by then.
+// recheckInterval is how often a group is planned even if nothing seems to have changed. It bounds how long another client's
+// commit on the target goes unnoticed.
 const recheckInterval = 30 * time.Second
 
-// dueForRecheck reports whether it is a group's turn to be decided anew in this round.
+// dueForRecheck reports whether this round rechecks the group. The hash spreads the groups over recheckInterval.
 func (c *passCache) dueForRecheck(group string) bool {
 	rounds := uint64(max(1, recheckInterval/max(c.settings.Interval, time.Millisecond)))
 	h := fnv.New64a()

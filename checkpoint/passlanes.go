@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// readLanes gets the lanes. Those of an idle link are the last pass's: rebuilding thousands of them would be most of its CPU use.
+// readLanes sets run.lanes. An idle link reuses the last pass's: rebuilding thousands of them would be most of its CPU use.
 func (run *passRun) readLanes() {
 	if l, ok := run.syncer.opt.Lanes.(idleLanes); ok && run.cache.reusableLanes != nil && l.Unchanged() {
 		run.lanes, run.lanesShared = run.cache.reusableLanes, true
@@ -34,8 +34,8 @@ func (run *passRun) setLane(k Key, lane Lane) {
 	run.lanes[k] = lane
 }
 
-// addUnopened adds lanes for topics that the link copies and that have none yet: groups in them are not without a topic,
-// they wait.
+// addUnopened adds placeholder lanes for selected partitions that have committed offsets and no lane yet. Their groups are
+// then not_yet_copied instead of no_mirrored_topics.
 func (run *passRun) addUnopened() {
 	if run.syncer.opt.Selects == nil {
 		return
@@ -62,8 +62,8 @@ func (run *passRun) addUnopened() {
 	}
 }
 
-// refreshEnds asks for the ends of partitions that a group which is decided about seems to be beyond: what a lane saw last
-// may be older than the group's position, a paused lane sees nothing, and one that was just opened has not looked yet.
+// refreshEnds reads the source's high watermarks where a named group's offset is beyond Lane.SrcEnd. The lane's value may be
+// older than the commit: a paused lane does not fetch, and a new one has not fetched yet.
 func (run *passRun) refreshEnds(ctx context.Context, names []string) {
 	beyond := make(map[Key]bool)
 	for _, name := range names {
@@ -90,15 +90,15 @@ func (run *passRun) refreshEnds(ctx context.Context, names []string) {
 	}
 }
 
-// logStart is a target log's start, and when it was asked for. Another opening may be over another log: a topic that was
-// recreated begins below where the old one did.
+// logStart is a cached log start offset of a target partition, and when it was read. It is valid for one opening only: the
+// next may write to a recreated topic, whose log starts lower.
 type logStart struct {
 	offset  int64
 	at      time.Time
 	opening uint64
 }
 
-// applyCachedStarts fills in where the target's logs began when they were last asked.
+// applyCachedStarts fills in unknown values of Lane.DstStart from the cache.
 func (run *passRun) applyCachedStarts() {
 	for k, s := range run.cache.starts {
 		if lane, ok := run.lanes[k]; ok && lane.DstStart < 0 && s.opening == lane.Opening {
@@ -108,8 +108,8 @@ func (run *passRun) applyCachedStarts() {
 	}
 }
 
-// refreshStarts asks where the target's logs begin that groups are about to be written into: a group cannot resume
-// at an offset that retention has deleted.
+// refreshStarts reads the target's log start offsets for the partitions of the given groups, unless they were read recently. A
+// group cannot resume at an offset that retention has deleted.
 func (run *passRun) refreshStarts(ctx context.Context, source Picture) {
 	due := make(map[Key]bool)
 	for _, g := range source.Groups {
@@ -123,7 +123,7 @@ func (run *passRun) refreshStarts(ctx context.Context, source Picture) {
 	if len(due) == 0 {
 		return
 	}
-	parts := make(map[Key]Key, len(due)) // by the target's names
+	parts := make(map[Key]Key, len(due)) // target partition → source partition
 	for k := range due {
 		parts[Key{run.lanes[k].DstTopic, k.Partition}] = k
 	}

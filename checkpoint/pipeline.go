@@ -8,9 +8,9 @@ import (
 	"lockstep/internal/model"
 )
 
-// A pipeline is a group that writes to Kafka what it derives from what it reads. Its committed offsets say that this output
-// is on the source. On the target they may only say so once the output is copied. Which topics the output is in is not known,
-// so offsets wait for everything that the source held when they were read. DESIGN.md has the argument.
+// A pipeline is a group that consumes records and produces its output to Kafka. Its committed offsets imply that the output is
+// on the source, so they may be committed on the target only once the output is copied. The output topics are unknown, so the
+// offsets wait until all selected partitions are copied up to the high watermarks read after them. DESIGN.md has the argument.
 
 // pipelineFilter is implemented by a Filter that knows groups.pipelines.
 type pipelineFilter interface {
@@ -23,13 +23,13 @@ func isPipeline(f Filter, name string, g Group) bool {
 	return g.Supported() && (g.Streams || ok && named.Pipeline(name))
 }
 
-// pipeline is what is known of one such group.
+// pipeline holds the offsets of one pipeline group.
 type pipeline struct {
 	// latest are the newest stable offsets. The map is shared with observations and never changed.
 	latest map[Key]Committed
 	// safe are the newest offsets whose output is on the target. A partition may have none yet.
 	safe map[Key]Committed
-	// released says that an observation of the group has been passed since this process began to sync.
+	// released says that an observation of the group has been released since this process started to sync.
 	released bool
 }
 
@@ -43,14 +43,14 @@ type observation struct {
 // maxObservations bounds the observations that wait. Each takes eight bytes per selected partition, besides changed offsets.
 const maxObservations = 32
 
-// pipelines are the pipelines of a link.
+// pipelines tracks a link's pipelines. A pass calls update, addObservation, release and hold, in that order.
 type pipelines struct {
 	groups  map[string]*pipeline
 	waiting []observation // oldest first
 	waits   string        // what the oldest observation waits for
 }
 
-// update takes the source's offsets. Groups that could not be read stay as they were.
+// update records the source's current offsets. Groups that could not be read are not changed.
 func (ps *pipelines) update(source Picture, f Filter, bases map[string]map[Key]Base) {
 	for name := range ps.groups {
 		g, onSource := source.Groups[name]
@@ -93,7 +93,7 @@ func (ps *pipelines) updateGroup(name string, g Group, bases map[Key]Base) {
 			if safe.Offset > now.Offset {
 				delete(p.safe, k)
 			}
-		case b.Source >= now.Offset: // an offset that is not beyond the stored one overtakes nothing
+		case b.Source >= now.Offset: // the stored offset is safe, and so is any up to it
 			p.safe[k] = now
 		default:
 			p.safe[k] = Committed{Offset: b.Source, LeaderEpoch: -1}
@@ -117,7 +117,7 @@ func stableOffsets(g Group, previous map[Key]Committed) map[Key]Committed {
 	return out
 }
 
-// dropFromWaiting takes a partition out of the waiting observations: the group will write its output again.
+// dropFromWaiting removes a rewound or deleted offset from the waiting observations: the group will write its output again.
 func (ps *pipelines) dropFromWaiting(name string, k Key) {
 	for _, o := range ps.waiting {
 		if _, ok := o.offsets[name][k]; ok {
@@ -145,7 +145,7 @@ func (p *pipeline) holds(k Key) bool {
 	return seen && (!ok || safe.Offset != now.Offset)
 }
 
-// addObservation adds the offsets that were seen last, with high watermarks that were read after them.
+// addObservation queues the latest offsets, with high watermarks that were read after them.
 func (ps *pipelines) addObservation(at time.Time, marks watermarks) {
 	o := observation{at: at, offsets: make(map[string]map[Key]Committed, len(ps.groups)), marks: marks}
 	for name, p := range ps.groups {
@@ -158,7 +158,8 @@ func (ps *pipelines) addObservation(at time.Time, marks watermarks) {
 	if len(ps.waiting) <= maxObservations {
 		return
 	}
-	// The oldest stays, or steady lag would let none be passed. So does the newest: older ones may wait for a deleted topic.
+	// Drop the observation whose neighbours are closest in time. The oldest stays, or under steady lag none would be released. So
+	// does the newest: older ones may wait for a deleted topic.
 	gap := func(i int) time.Duration { return ps.waiting[i+1].at.Sub(ps.waiting[i-1].at) }
 	closest := len(ps.waiting) - 2
 	for i := closest - 1; i > 0; i-- {
@@ -169,7 +170,7 @@ func (ps *pipelines) addObservation(at time.Time, marks watermarks) {
 	ps.waiting = slices.Delete(ps.waiting, closest, closest+1)
 }
 
-// release makes the offsets of the newest observation safe whose high watermarks the lanes have passed.
+// release finds the newest observation whose high watermarks the lanes have passed, and marks its offsets as safe.
 func (ps *pipelines) release(lanes map[Key]Lane) {
 	for i, o := range slices.Backward(ps.waiting) {
 		if !o.marks.copied(lanes) {

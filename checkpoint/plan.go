@@ -9,42 +9,41 @@ import (
 	"lockstep/internal/base/xslices"
 )
 
-// Rules are what a plan goes by. They come from the configuration and, Retention, from the target.
+// Rules are the settings for Plan. Retention comes from the target, the rest from the configuration.
 type Rules struct {
 	Link string
-	// Sync false: nothing is to be written; what would be is shown.
+	// Sync enables commits. Without it, rows only show the translation.
 	Sync bool
-	// MaxRewind is by how many offsets a position may move back on the source and be followed at once, RewindHold for how
-	// long one that moved back further is not followed.
+	// MaxRewind is the largest rewind on the source, in offsets, that is synced at once. RewindHold is how long a larger one waits.
 	MaxRewind  int64
 	RewindHold time.Duration
-	// Retention is for how long the target keeps offsets of groups without members; 0 when it is not known.
+	// Retention is the target's offsets.retention.minutes; 0 if unknown.
 	Retention time.Duration
-	// DstGroup gives the name on the target; nil: the same.
+	// DstGroup returns a group's name on the target; nil keeps the names.
 	DstGroup func(string) string
 	// Staging leaves the committed offsets of a group alone once it has had members on the target.
 	Staging bool
 }
 
-// Input is all that a plan depends on. Nothing of it is changed.
+// Input is everything that Plan depends on. Plan does not change it.
 type Input struct {
 	Now time.Time
-	// Source and Target are what the two clusters showed, Target under the names and topics of the target.
+	// Source and Target are the groups of the two clusters. Target uses the target's group and topic names.
 	Source, Target Picture
-	// Lanes are by the source's topic and partition, as they are after Source was read.
+	// Lanes are by source partition, and must be read after Source.
 	Lanes map[Key]Lane
-	// Bases are what was stored of the groups to be planned. Known is how many groups have bases in all, if that is more.
+	// Bases are those of the groups to plan. Known is the link's total number of groups with bases, if Bases has only some.
 	Bases map[string]map[Key]Base
 	Known int
 	Rules Rules
-	// Accept names groups of the source whose objections are settled: they are written over what others moved, a suspect
-	// position is followed, what is known of one that vanished is forgotten.
+	// Accept names the source groups that an operator has accepted: other clients' commits on the target are overwritten, suspect
+	// offsets are synced, and the bases of vanished offsets are removed.
 	Accept map[string]bool
 }
 
-// Plan decides for every position of every group in the input what is to be written, and says why. Rows come by group,
-// topic and partition. A group without any position in a lane's topic, or of a type that keeps none, has one row with an
-// empty Key. It is pure: the same input gives the same rows.
+// Plan decides, for each group and partition in the input, which offset to commit on the target, and why. Rows are sorted by
+// group, topic and partition. A group of an unsupported type, or without offsets in any lane, has one row with an empty Key.
+// Plan is pure: the same input gives the same rows.
 func Plan(in Input) []Row {
 	p := &planner{Input: in}
 	names := p.names()
@@ -56,23 +55,22 @@ func Plan(in Input) []Row {
 	return p.rows
 }
 
-// planner is one plan in the making.
+// planner is the working state of one call of Plan.
 type planner struct {
 	Input
 	rows []Row
-	// newSuspectRows are the rows that became suspect in this plan in a way that lasts, newSuspectGroups of how many groups.
+	// newSuspectRows indexes the rows that got a new Base.Suspect in this plan. newSuspectGroups counts their groups.
 	newSuspectRows   []int
 	newSuspectGroups int
-	keys             []Key         // of the present group; reused
-	current          partitionPlan // the present position; reused
+	keys             []Key         // buffer for keysOf
+	current          partitionPlan // reused for each partition
 }
 
-// names returns all groups of the source, and those that are known and not there.
+// names returns, sorted, the source's groups, including unreadable ones, and the groups that only have bases.
 func (p *planner) names() []string {
 	return slices.Sorted(xslices.Union(maps.Keys(p.Source.Groups), maps.Keys(p.Source.Failed), maps.Keys(p.Bases)))
 }
 
-// estimateRows returns about how many rows there will be.
 func (p *planner) estimateRows(names []string) int {
 	n := 0
 	for _, name := range names {
@@ -81,21 +79,20 @@ func (p *planner) estimateRows(names []string) int {
 	return n
 }
 
-// groupInput is the group that is being planned.
+// groupInput is the part of the Input that concerns one group.
 type groupInput struct {
 	name, dstName string
-	src           Group // without positions if it is not there
+	src           Group // zero if the group was not read from the source
 	target        Group
 	bases         map[Key]Base
 	accept        bool
-	// sourceErr says why the source's positions are not known; whoever is missing then has not vanished.
+	// sourceErr is why the source's offsets are unknown. A missing offset then does not count as vanished.
 	sourceErr error
-	// blocked is why nothing may be written into the group on the target, and what was seen.
+	// blocked is the state that forbids all commits to the target group; "" if none does.
 	blocked       State
 	blockedDetail string
 }
 
-// planGroup plans one group.
 func (p *planner) planGroup(name string) {
 	s := p.newGroupInput(name)
 	if s.src.Name != "" && !s.src.Supported() {
@@ -136,12 +133,12 @@ func (p *planner) newGroupInput(name string) *groupInput {
 	return s
 }
 
-// addGroupRow adds the one row of a group that has no positions.
+// addGroupRow adds the single row of a group that has no partitions to plan.
 func (p *planner) addGroupRow(s *groupInput, state State, detail string) {
 	p.rows = append(p.rows, Row{Group: s.name, DstGroup: s.dstName, Source: -1, Translated: -1, Target: -1, State: state, Detail: detail})
 }
 
-// keysOf returns, in order, where the group has or had positions in lanes.
+// keysOf returns, sorted, the partitions with a lane in which the group has an offset or a base. The next call overwrites the result.
 func (p *planner) keysOf(s *groupInput) []Key {
 	keys := p.keys[:0]
 	for k := range s.src.Offsets {
@@ -165,7 +162,7 @@ func (p *planner) keysOf(s *groupInput) []Key {
 	return keys
 }
 
-// planPartition plans one position of a group, in a topic that has a lane.
+// planPartition adds the group's row for one partition that has a lane.
 func (p *planner) planPartition(s *groupInput, key Key) {
 	lane := p.Lanes[key]
 	base, known := s.bases[key]

@@ -33,7 +33,7 @@ func laneOf(m *offsetsync.Map) Lane {
 	return Lane{DstTopic: "orders", Map: m, Opening: 1, SrcEnd: 1 << 40, DstEnd: dst}
 }
 
-// standard is a lane of 100,000 records that stand ten offsets lower on the target.
+// standard is a lane of 100,000 records whose offsets are ten lower on the target.
 func standard(t testing.TB) Lane {
 	return laneOf(mapOf(t, 100_010, 100_000, model.Span{Src: 10, N: 100_000}))
 }

@@ -9,9 +9,8 @@ import (
 	"lockstep/replicator"
 )
 
-// holdRecreatedByID takes back writes that would move groups back in topics which are not those that were copied from: one
-// that was deleted and made again begins at 0, and is noticed a moment later by whoever watches topics. Moves back are
-// rare enough to ask.
+// holdRecreatedByID cancels rewinds unless the source topic still has the id that the lane copied. A recreated topic starts at
+// offset 0, so its commits look like rewinds until topic sync notices it. Rewinds are rare enough to afford the request.
 func (run *passRun) holdRecreatedByID(ctx context.Context, rows []Row) {
 	var rewinds []*Row
 	var topics []string
@@ -35,8 +34,8 @@ func (run *passRun) holdRecreatedByID(ctx context.Context, rows []Row) {
 	}
 }
 
-// holdRecreatedByRecords takes back writes in topics without ids whose records are no longer those that were copied. It compares them after
-// the committed offsets were read, so those cannot be of a newer topic.
+// holdRecreatedByRecords cancels commits in topics without ids, unless the source still has the records that were copied. It
+// compares them after the committed offsets were read, so those cannot belong to a newer topic.
 func (run *passRun) holdRecreatedByRecords(ctx context.Context, rows []Row) {
 	sides, ok := run.syncer.opt.Sides.(clusters)
 	if !ok {
@@ -77,7 +76,7 @@ func (run *passRun) holdRecreatedByRecords(ctx context.Context, rows []Row) {
 	}
 }
 
-// cancelCommit leaves a row's write out.
+// cancelCommit keeps the row from being committed, and its base from being stored.
 func (r *Row) cancelCommit(state State, detail string) {
 	r.Write = false
 	r.Save = false

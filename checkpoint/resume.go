@@ -19,11 +19,11 @@ import (
 // Resume is a source offset below the committed one at which a group resumes on the target.
 type Resume struct {
 	Offset int64 // -1: there is none yet
-	// Waits is what has to be copied before a pipeline's offset advances; "" for an offset that is not held.
+	// Waits describes the records that must be copied before a pipeline's offset advances; "" if the offset is not held.
 	Waits string
 }
 
-// ResumeAt returns the source offset that Translated stands for, -1 when there is none.
+// ResumeAt returns the source offset of which Translated is the translation, or -1 if there is none.
 func (r Row) ResumeAt() int64 {
 	if r.Resume != nil {
 		return r.Resume.Offset
@@ -33,19 +33,19 @@ func (r Row) ResumeAt() int64 {
 
 // resumption turns committed offsets into those to resume at.
 type resumption struct {
-	source    Picture // Groups is its own; the maps in a group are copied before the first change
+	source    Picture // Groups is a copy; a group's maps are cloned before their first change
 	lanes     map[Key]Lane
 	bases     map[string]map[Key]Base
 	cloned    map[string]bool
 	overrides map[groupKey]*offsetOverride
 }
 
-// offsetOverride is a committed offset that a plan does not get as it is.
+// offsetOverride records a committed offset that was replaced in Plan's input, or withheld from it.
 type offsetOverride struct {
 	committed   Committed
 	waits       string
 	detail      string
-	baseLowered bool  // its base was changed
+	baseLowered bool  // a truncation lowered Base.Source
 	pending     error // why the row is not synced, whatever the target has
 }
 
@@ -54,7 +54,7 @@ func newResumption(source Picture, lanes map[Key]Lane, bases map[string]map[Key]
 	return &resumption{source: source, lanes: lanes, bases: maps.Clone(bases), cloned: map[string]bool{}, overrides: map[groupKey]*offsetOverride{}}
 }
 
-// beginOverride returns a group whose maps may be changed, and the note on one of its offsets.
+// beginOverride returns the group with maps that may be changed, and the override for k, which it creates if needed.
 func (r *resumption) beginOverride(name string, k Key, committed Committed) (Group, *offsetOverride) {
 	g := r.source.Groups[name]
 	if !r.cloned[name] {
@@ -79,7 +79,7 @@ func (r *resumption) replace(name string, k Key, committed, by Committed) *offse
 	return e
 }
 
-// postpone leaves the target as it is. A plan does that for an unstable offset.
+// postpone withholds an offset by marking it as unstable, so that Plan leaves the target's offset unchanged.
 func (r *resumption) postpone(name string, k Key, committed Committed, why error) *offsetOverride {
 	g, e := r.beginOverride(name, k, committed)
 	delete(g.Offsets, k)
@@ -97,7 +97,7 @@ func (r *resumption) waits(group string) string {
 	return ""
 }
 
-// saveLowered stores the bases that a truncation lowered, even if the target's offset stays: a failover resumes from them.
+// saveLowered sets Save for the bases that a truncation lowered, even if the target's offset stays: a failover resumes from them.
 func (r *resumption) saveLowered(rows []Row) {
 	for i := range rows {
 		if e := r.overrides[groupKey{rows[i].Group, rows[i].Key}]; e != nil && e.baseLowered {
@@ -156,7 +156,7 @@ func (run *passRun) selected() func(topic string) bool {
 	return func(topic string) bool { return withLanes[topic] }
 }
 
-// resumable returns where some groups resume.
+// resumable returns the offsets at which the named groups resume.
 func (run *passRun) resumable(ctx context.Context, names []string, bases map[string]map[Key]Base) *resumption {
 	r := newResumption(run.source.only(names), run.lanes, bases)
 	run.cache.pipelines.hold(r)
@@ -166,7 +166,7 @@ func (run *passRun) resumable(ctx context.Context, names []string, bases map[str
 	return r
 }
 
-// ResumeOptions are what Resumable needs to know of a link.
+// ResumeOptions describe a link to Resumable.
 type ResumeOptions struct {
 	Filter Filter
 	// Selects reports whether the link copies a topic of the source.
@@ -240,7 +240,7 @@ func (p Pass) HeldOffsets() (map[Key]int64, bool) {
 			continue
 		}
 		at := max(r.ResumeAt(), 0)
-		if isTransient(r.State) { // the target may still have the offset before
+		if isTransient(r.State) { // the target may still have an earlier offset
 			at = min(at, max(p.sourceOf(r), 0))
 		}
 		if lowest, ok := out[r.Key]; !ok || at < lowest {
@@ -250,7 +250,7 @@ func (p Pass) HeldOffsets() (map[Key]int64, bool) {
 	return out, !p.At.IsZero()
 }
 
-// sourceOf returns the source offset that a row's offset on the target stands for, -1 when there is none.
+// sourceOf translates a row's target offset back to a source offset. It returns -1 without a target offset or an offset map.
 func (p Pass) sourceOf(r *Row) int64 {
 	if m := p.Lanes[r.Key].Map; m != nil && r.Target >= 0 {
 		return m.Invert(r.Target).Offset

@@ -15,8 +15,8 @@ import (
 
 const retentionKey = "offsets.retention.minutes"
 
-// OffsetsRetention returns for how long a cluster keeps the positions of a group without members: the shortest time that
-// any of its brokers tells. It needs DESCRIBE_CONFIGS on the cluster; the error means that no broker told.
+// OffsetsRetention returns how long a cluster keeps the committed offsets of a group without members: the shortest time that
+// any broker reports. It needs DESCRIBE_CONFIGS on the cluster. An error means that no broker reported one.
 func OffsetsRetention(ctx context.Context, c *kafka.Cluster) (time.Duration, error) {
 	meta, err := c.Metadata(ctx, offsetsTopic)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"lockstep/offsetsync"
 )
 
-// Row is what a pass found and decided for one position of a group.
+// Row holds the offsets, the state and the planned action for one group in one partition.
 type Row struct {
 	Group    string // name on the source
 	DstGroup string // name on the target
@@ -26,30 +26,30 @@ type Row struct {
 	TargetUnknown bool
 
 	State  State
-	Detail string // what was seen, with positions
-	// Again is how many records the group would read on the target, if it moved now, that it had read on the source;
-	// negative where it would leave some out; 0 when it is synced.
+	Detail string // explains State to operators
+	// Again is how many records the group would read a second time if it moved to the target now. It is negative if the group
+	// would skip records, and 0 if the target has the translation of Source.
 	Again int64
 	// Blocked says that Translated should be committed, but the group has members on the target or is of another type there.
 	Blocked   bool
 	Committer Committer // of Target
-	// Write says that Translated is to be committed; Base is stored before that. A position that is pending is synced then;
-	// one in another state keeps it: it is only written again so that the target does not forget it.
+	// Write says that Translated is to be committed, after Base is stored. A pending row then becomes synced. A row in another
+	// state keeps it: its offset is only committed again so that it does not expire on the target.
 	Write bool
-	// Base is what is known of the position; Save says that it is to be stored.
+	// Base is the partition's base after this plan. Save says that it is to be stored.
 	Base Base
 	Save bool
-	// Forget says that what is stored of the position is to be removed: it vanished, and that was accepted.
+	// Forget says that the stored base is to be removed, as when an operator accepts that the offset has vanished.
 	Forget bool
-	// Backwards says that the write moves the target back, and the detail says why that is right.
+	// Backwards says that the commit rewinds the group on the target. Detail gives the reason.
 	Backwards bool
-	// Pipeline says that the group's offsets wait for its output. Resume is set where Translated does not stand for Source, but
-	// for an earlier offset. A Syncer sets both; Plan does not.
+	// Pipeline says that the group's offsets wait for its output. Resume is set if Translated is not the translation of Source,
+	// but of an earlier offset. A Syncer sets both; Plan does not.
 	Pipeline bool
 	Resume   *Resume
 }
 
-// eachGroup yields the rows of each group, of rows that are ordered by group.
+// eachGroup yields the rows of each group. rows must be sorted by group.
 func eachGroup(rows []Row) iter.Seq[[]Row] {
 	return func(yield func([]Row) bool) {
 		for len(rows) > 0 {
@@ -65,52 +65,53 @@ func eachGroup(rows []Row) iter.Seq[[]Row] {
 	}
 }
 
-// Base is what lockstep knows of a position that it wrote: the target's value may be any of Was, or Next.
+// Base records lockstep's last commit for one group and partition, and is stored before that commit is sent. Like the base of
+// a three-way merge, it shows who changed what: a target offset that is neither Next nor in Was is another client's.
 type Base struct {
-	Source  int64      // the source's position that Next is the translation of
-	Next    int64      // written last, or about to be
-	At      time.Time  // when
-	Opening uint64     // the lane's opening whose map translated it
-	Was     []Stamped  // values before it, see [inFlightWindow]; the last is what the target had when Next was decided
-	Ahead   bool       // Source was ahead of what was copied: Next is the cursor's
-	Suspect *Suspicion // the source's position is not followed, since when and why
-	// DstGroup is the target group that it was written into, "" where it has the source's name: groups.rename may change.
+	Source  int64      // the source offset that translates to Next
+	Next    int64      // the target offset committed last, or about to be
+	At      time.Time  // when that commit was planned
+	Opening uint64     // the lane's opening whose offset map gave Next
+	Was     []Stamped  // prior commits, see [inFlightWindow]; the last is the target's offset when Next was planned
+	Ahead   bool       // Source was not copied yet, so Next is the translation of the cursor
+	Suspect *Suspicion // set while a newer source offset is held back
+	// DstGroup is the target group of the commit, "" if it has the source's name. It is stored because groups.rename may change.
 	DstGroup string
-	// Home says that the group committed Next on the target itself, before the link was turned round, and has not moved on the
-	// source since: that is its own position, whatever the map makes of Source.
+	// Home says that the group itself committed Next on the target, before a failback reversed the link, and that its source
+	// offset has not changed since. Next then stays, however the offset map translates Source.
 	Home bool
 	// Expired is when the offset was found to have expired on the source, zero while it has not.
 	Expired time.Time
 }
 
-// Stamped is a value that lockstep wrote, and when.
+// Stamped is a prior commit on the target, with its time.
 type Stamped struct {
 	Offset int64
 	At     time.Time
-	// Landed says that it was seen on the target.
+	// Landed says that the offset was seen on the target, so the commit is no longer in flight.
 	Landed bool
 }
 
-// Suspicion is a source position that is not followed.
+// Suspicion describes a committed offset on the source that looks like a mistake, and is therefore not synced.
 type Suspicion struct {
-	Source int64 // the suspect position; -1: vanished
+	Source int64 // the suspect offset; -1 if it vanished
 	Since  time.Time
-	// Forever says that only an operator ends it.
+	// Forever says that Rules.RewindHold does not end the hold: an operator has to accept the offset.
 	Forever bool
 	Why     string
 }
 
-// Pass is one look at all groups, what it led to, and what it was based upon. It is not changed afterwards.
+// Pass is the result of one round of group sync, with its inputs. It is immutable.
 type Pass struct {
-	At     time.Time // when the source's positions had been read
+	At     time.Time // when the source's offsets had been read
 	Took   time.Duration
 	Groups map[string]Group // of the source
-	Target map[string]Group // of the target, by the names there and without positions
+	Target map[string]Group // by name on the target, without offsets
 	Rows   []Row            // by group, topic and partition
 	Lanes  map[Key]Lane
-	// Stale are groups whose positions this pass could not read, and when they were read.
+	// Stale holds the groups whose offsets this pass could not read, and when they were last read.
 	Stale map[string]time.Time
-	// Err is why the pass could not do its whole work; Rows are then the last known ones with what is known about it.
+	// Err is why the pass did not complete. Rows are then the last known ones, and those affected show the error.
 	Err error
 	// Partial says why the source's list of groups was incomplete.
 	Partial error
@@ -129,7 +130,7 @@ func (p Pass) Lasting() Pass {
 
 const failedOverDetail = "the target has taken over: the group continues there"
 
-// FailedOver returns the pass as it stands once the target has taken over: nobody looks at the source's positions any more.
+// FailedOver returns a copy of the pass for display after a failover, when the source's offsets are no longer read.
 func (p Pass) FailedOver() Pass {
 	p.Rows = slices.Clone(p.Rows)
 	p.Err = nil
@@ -137,7 +138,7 @@ func (p Pass) FailedOver() Pass {
 	p.Steady = nil
 	for i := range p.Rows {
 		switch r := &p.Rows[i]; r.State {
-		case StateExcluded, StateNoMirroredTopics, StateUnsupportedType, StateTypeConflict: // nothing was kept of them
+		case StateExcluded, StateNoMirroredTopics, StateUnsupportedType, StateTypeConflict: // these groups were not synced
 		default:
 			r.State, r.Detail = StateFailedOver, failedOverDetail
 			if r.Resume != nil {
@@ -148,7 +149,7 @@ func (p Pass) FailedOver() Pass {
 	return p
 }
 
-// Listener is told of every pass, one after the other. It must not change it.
+// Listener receives every Pass, one at a time, and must not change it.
 type Listener interface {
 	Passed(Pass)
 }

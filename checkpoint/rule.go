@@ -10,22 +10,23 @@ import (
 	"lockstep/offsetsync"
 )
 
-// partitionPlan is one position that is being planned: what is known of it, and the row that becomes of it.
+// partitionPlan plans the row of one group in one partition. It compares three target offsets: the translation of the source's
+// committed offset, the offset that the target has, and lockstep's last commit (the base). DESIGN.md explains the rule.
 type partitionPlan struct {
 	planner     *planner
 	group       *groupInput
 	row         *Row
 	lane        Lane
 	base        Base
-	hasBase     bool // there is a base
-	baseApplies bool // and it tells of this target group, not of the one that groups.rename made before
-	// targetErr is why the target's position is not known.
+	hasBase     bool
+	baseApplies bool // there is a base, and it is for this target group; groups.rename may have changed
+	// targetErr is why the target's committed offset is unknown.
 	targetErr error
-	// newlySuspect says that the position became suspect in this plan, in a way that lasts.
+	// newlySuspect says that this plan gave the base a Suspicion where it had none.
 	newlySuspect bool
 }
 
-// plan fills in the row.
+// plan fills in the row. It syncs the source's offset only if both that offset and the lane are usable.
 func (pp *partitionPlan) plan() {
 	r := pp.row
 	r.Target, pp.targetErr = pp.group.target.committedOffset(Key{pp.lane.DstTopic, r.Partition})
@@ -53,7 +54,7 @@ func (pp *partitionPlan) plan() {
 	pp.finishRow()
 }
 
-// finishRow says what the row means for the group, and holds writes back where nothing is to be written.
+// finishRow works out how a row that is not synced affects the group, and cancels Write and Save if syncing is off.
 func (pp *partitionPlan) finishRow() {
 	r := pp.row
 	if r.State != StateSynced && r.Translated >= 0 && pp.lane.Map != nil && !r.TargetUnknown {
@@ -72,7 +73,7 @@ func (pp *partitionPlan) finishRow() {
 	r.Save = false
 }
 
-// fillFromBase shows what is known from before, where the present position is not known or not to be followed.
+// fillFromBase shows the base's offsets in a row whose source offset is unknown or not to be synced.
 func (pp *partitionPlan) fillFromBase() {
 	if !pp.hasBase {
 		return
@@ -83,28 +84,28 @@ func (pp *partitionPlan) fillFromBase() {
 	}
 }
 
-// keepTarget leaves the target as it is, shows what is known from before, and stays.
+// keepTarget sets the row's state, and leaves the target's offset unchanged, apart from keeping it from expiring.
 func (pp *partitionPlan) keepTarget(state State, detail string) {
 	pp.row.State, pp.row.Detail = state, detail
 	pp.fillFromBase()
 	pp.refreshOwnCommit()
 }
 
-// refreshOwnCommit lets the target not forget what lockstep wrote there, however long nothing new is written.
+// refreshOwnCommit keeps the target's offset from expiring while nothing new is synced, if it is lockstep's last commit.
 func (pp *partitionPlan) refreshOwnCommit() {
 	if pp.baseApplies && pp.base.Expired.IsZero() && pp.group.blocked == "" && pp.targetErr == nil && pp.row.Target == pp.base.Next {
 		pp.refreshIfDue()
 	}
 }
 
-// refreshIfDue writes the target's position again before the target drops it for its age: it has no members there that would
-// keep it.
+// refreshIfDue plans to commit the base's offset again before it expires on the target, where the group has no members to keep
+// it alive.
 func (pp *partitionPlan) refreshIfDue() {
 	age := 12 * time.Hour
 	if half := pp.planner.Rules.Retention / 2; half > 0 {
 		age = min(age, half)
 	}
-	if since := pp.planner.Now.Sub(pp.base.At); since >= 0 && since < age { // a clock that was wrong keeps nothing from it
+	if since := pp.planner.Now.Sub(pp.base.At); since >= 0 && since < age { // a base from the future, after a wrong clock, is refreshed too
 		return
 	}
 	r := pp.row
@@ -116,11 +117,11 @@ func (pp *partitionPlan) refreshIfDue() {
 		r.State, r.Detail = StatePending, "committed again before the offset expires on the target"
 		return
 	}
-	// The source's metadata belongs to its own position.
+	// Keep the target's metadata: the source's may belong to another offset.
 	r.Metadata = pp.group.target.Offsets[Key{pp.lane.DstTopic, r.Partition}].Metadata
 }
 
-// syncFromSource plans a position whose place on the source is known, or has vanished there.
+// syncFromSource plans a partition whose source offset was read, or is known to have vanished.
 func (pp *partitionPlan) syncFromSource() {
 	if pp.holdIfSuspect() {
 		return
@@ -129,8 +130,8 @@ func (pp *partitionPlan) syncFromSource() {
 	pp.decide()
 }
 
-// translate finds where the group goes on. What the target's log no longer holds is left out, as its consumers would
-// have to.
+// translate sets the target offset at which the group resumes. It skips records that the target's log no longer holds, as a
+// consumer would have to.
 func (pp *partitionPlan) translate() {
 	r, t := pp.row, pp.lane.Map.Translate(pp.row.Source)
 	if end, ok := pp.truncationFromMap(); ok {
@@ -152,8 +153,8 @@ func (pp *partitionPlan) translate() {
 	}
 }
 
-// raiseToLogStart moves a translation that the target's log no longer holds to the first copied record that it does, at most to the
-// cursor. What begins the log may be no such record, but one of a branch that the source has lost.
+// raiseToLogStart moves an offset below the target's log start to the first remaining record in the offset map, at most to the
+// map's end. The log may start with other records: copies of those that the source has since lost in a truncation.
 func (pp *partitionPlan) raiseToLogStart(dst int64) int64 {
 	if dst >= pp.lane.DstStart {
 		return dst
@@ -167,7 +168,7 @@ func (pp *partitionPlan) raiseToLogStart(dst int64) int64 {
 	return min(max(m.Translate(first.Offset).Offset, pp.lane.DstStart), end)
 }
 
-// decide is the three-way rule: base is what lockstep wrote last, theirs what the target has, ours what it should have.
+// decide applies the three-way rule to the translation, the target's offset and the base. The order of the cases matters.
 func (pp *partitionPlan) decide() {
 	if pp.base.Home && pp.baseApplies && pp.row.Source == pp.base.Source && pp.row.Target == pp.base.Next {
 		pp.row.Translated = pp.base.Next
@@ -187,7 +188,7 @@ func (pp *partitionPlan) decide() {
 	case onTarget >= 0 && pp.beforeStagingStart(onTarget):
 		pp.replaceDeleted(onTarget)
 	case pp.planner.Rules.Staging && onTarget >= 0 && pp.group.target.Protocol != "":
-		// Its consumers may have stopped at the very offset that was written last, and would skip what was copied since.
+		// The group's consumers may have stopped exactly at lockstep's last commit. A new commit would make them skip records.
 		r.State, r.Detail = StateMovedOnTarget, "the group has had members on the staging cluster, and keeps its offsets there"
 	case onTarget >= 0 && !pp.baseApplies && pp.predatesAdoption(onTarget, translated):
 		pp.planCommit(fmt.Sprintf("replaces offset %d, which was committed before the topic was adopted", onTarget))
@@ -205,8 +206,9 @@ func (pp *partitionPlan) decide() {
 	}
 }
 
-// predatesAdoption reports whether an offset on the target counts as a commit of the program whose copy the lane adopted. An offset that
-// is ahead of ours counts only if the adoption announced its rewind: a consumer may have got that far, also without being a member.
+// predatesAdoption reports whether the target's offset counts as a commit of the program whose copy the lane adopted. An
+// offset beyond the translation counts only if the adoption announced its rewind: a consumer may have got that far, even as a
+// non-member.
 func (pp *partitionPlan) predatesAdoption(onTarget, translated int64) bool {
 	to, ok := pp.lane.Map.AdoptedTo()
 	groups := pp.lane.Map.AdoptedGroups()
@@ -225,7 +227,8 @@ func (pp *partitionPlan) keptByAdoption() bool {
 	return to > 0 && !pp.baseApplies && !pp.predatesAdoption(pp.row.Target, pp.row.Translated)
 }
 
-// beforeStagingStart reports whether an offset on the target is before all that a staging link's mirror holds, as after a refresh.
+// beforeStagingStart reports whether the target's offset is before the first record of a staging link's mirror, as after the
+// mirror was refreshed.
 func (pp *partitionPlan) beforeStagingStart(onTarget int64) bool {
 	if !pp.planner.Rules.Staging || pp.lane.Map == nil || pp.lane.Map.HasUnmapped() {
 		return false
@@ -234,8 +237,8 @@ func (pp *partitionPlan) beforeStagingStart(onTarget int64) bool {
 	return onTarget < first
 }
 
-// replaceDeleted replaces an offset whose record is gone, whichever client committed it. A group that consumes on the staging cluster is not synced
-// afterwards, so it starts at the first record.
+// replaceDeleted replaces an offset whose record is gone, whichever client committed it. A group that consumes on the staging
+// cluster is not synced afterwards, so it starts at the first record.
 func (pp *partitionPlan) replaceDeleted(onTarget int64) {
 	if pp.group.target.Protocol != "" {
 		_, pp.row.Translated = pp.lane.Map.Start()
@@ -243,9 +246,9 @@ func (pp *partitionPlan) replaceDeleted(onTarget int64) {
 	pp.planCommit(fmt.Sprintf("replaces offset %d, whose record was deleted from the mirror", onTarget))
 }
 
-// markSynced is where the target has what it should. A base that says otherwise is brought in line: somebody else wrote the
-// very same, or what was suspect has passed. After a while nothing else that lockstep wrote can arrive, and what stood there
-// before is anybody's: who puts the group back to it means that.
+// markSynced handles a target that already has the translation. It replaces an outdated base, as when another client committed
+// the same offset or a suspicion has ended. After inFlightWindow it drops the prior commits: none can still arrive, so a reset
+// to one of those offsets is deliberate.
 func (pp *partitionPlan) markSynced() {
 	pp.row.State = StateSynced
 	if !pp.baseApplies || pp.base.Next != pp.row.Translated || pp.row.Source < pp.base.Source || pp.base.Suspect != nil || !pp.base.Expired.IsZero() {
@@ -258,8 +261,8 @@ func (pp *partitionPlan) markSynced() {
 	pp.refreshIfDue()
 }
 
-// planRewind moves the target back, which needs a reason: the source's position was moved back, or another map is in force
-// under what was written. Within an opening a map only grows, so one that ends earlier is merely older.
+// planRewind handles a translation below the base's. It commits only if the group was rewound on the source, or if a new
+// opening translates the base's offset lower. Within an opening the offset map only grows, so a map that ends too early is just stale.
 func (pp *partitionPlan) planRewind() {
 	_, cursor := pp.lane.Map.End()
 	var baseTranslated int64
@@ -278,7 +281,7 @@ func (pp *partitionPlan) planRewind() {
 	}
 }
 
-// planCommit plans to commit ours.
+// planCommit marks the row to be committed, and its new base to be stored first.
 func (pp *partitionPlan) planCommit(why string) {
 	r := pp.row
 	r.State, r.Write = StatePending, true
@@ -291,15 +294,15 @@ func (pp *partitionPlan) planCommit(why string) {
 	}
 }
 
-// alreadyStored reports whether what is stored already says that this is about to be written: a target that refuses commits
-// must not fill the state topic.
+// alreadyStored reports whether a recently stored base already announces this commit. Retries against a target that rejects
+// commits must not fill the state topic.
 func (pp *partitionPlan) alreadyStored() bool {
 	b, n := pp.base, len(pp.base.Was)
 	return pp.baseApplies && b.Next == pp.row.Translated && b.Source == pp.row.Source && b.Opening == pp.lane.Opening && b.Suspect == nil && b.Expired.IsZero() &&
 		(pp.row.Target < 0 || n > 0 && b.Was[n-1].Offset == pp.row.Target) && pp.planner.Now.Sub(b.At) < retryStoreInterval
 }
 
-// nextBase is the base behind a write of ours.
+// nextBase returns the base that records a commit of the row's translation.
 func (pp *partitionPlan) nextBase() Base {
 	b := Base{Source: pp.row.Source, Next: pp.row.Translated, At: pp.planner.Now, Opening: pp.lane.Opening, Ahead: pp.row.Kind == offsetsync.Ahead}
 	if pp.group.dstName != pp.group.name {
@@ -314,7 +317,7 @@ func (pp *partitionPlan) nextBase() Base {
 	return b
 }
 
-// rereadCount counts what the group would read a second time if it moved now, from the start of the log if it has no position.
+// rereadCount returns the value of Row.Again. A group without an offset on the target counts from the first copied record left.
 func (pp *partitionPlan) rereadCount() int64 {
 	onTarget, translated := pp.row.Target, pp.row.Translated
 	if onTarget < 0 {

@@ -21,7 +21,7 @@ func (b Base) with(change func(*Base)) *Base {
 	return &b
 }
 
-// reopened is the standard lane after its source was truncated at 40,010 and grew again: what comes behind stands 100
+// reopened is the standard lane after its source was truncated at 40,010 and grew again. The new records are 100 offsets
 // further on the target.
 func reopened(t *testing.T) Lane {
 	m := mapOf(t, 100_010, 100_100, model.Span{Src: 10, N: 40_000}, model.Span{Src: 40_010, Dst: 40_100, N: 60_000})

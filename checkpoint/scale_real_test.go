@@ -29,7 +29,7 @@ func fullLane(t testing.TB, topic string, n int64) Lane {
 	return Lane{DstTopic: topic, Map: m, Opening: 1, SrcStart: 0, SrcEnd: n, DstStart: -1, DstEnd: n, Readable: n}
 }
 
-// timedSides and timedStore tell how long each part of a pass took that took long.
+// timedSides and timedStore log the duration of the slow steps of a pass.
 type timedSides struct {
 	Sides
 	t *testing.T

@@ -10,20 +10,20 @@ import (
 	"lockstep/internal/model"
 )
 
-// clusters are the two real sides.
+// clusters implements Sides and sourceLogs with Kafka requests.
 type clusters struct {
 	src, dst *kafka.Cluster
 	source   *Observer
 }
 
-// NewSides returns the sides of a link, for one Syncer. They close nothing.
+// NewSides returns the Sides for one Syncer. The caller still owns both clusters.
 func NewSides(src, dst *kafka.Cluster) Sides { return clusters{src, dst, NewObserver(src)} }
 
 func (c clusters) Source(ctx context.Context, want func(string) bool) (Picture, error) {
 	return c.source.Observe(ctx, want)
 }
 
-// Listed leaves out offsets: a look at the states of thousands of groups costs one request per coordinator.
+// Listed fetches no offsets, so the states of thousands of groups cost one request per coordinator.
 func (c clusters) Listed(ctx context.Context) (Picture, error) {
 	coords, err := findCoordinators(ctx, c.dst)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"lockstep/internal/model"
 )
 
-// sourceLogs is what the Sides of NewSides can read of the source besides groups. With other Sides only topics with lanes are
+// sourceLogs is an optional extension of Sides that reads the source's topics and logs. Without it only topics with lanes are
 // known, leader epochs are not validated, and no offset counts as expired.
 type sourceLogs interface {
 	sourceTopics(ctx context.Context) (map[string]sourceTopic, error)
@@ -44,7 +44,7 @@ func (c clusters) epochEnds(ctx context.Context, epochs map[Key]int32) map[Key]i
 	}
 	out := make(map[Key]int64, len(epochs))
 	for p, e := range c.src.EpochEnds(ctx, parts) {
-		if e.Err == nil || kafka.Unsupported(e.Err) { // then End is -1
+		if e.Err == nil || kafka.Unsupported(e.Err) { // End is -1 if the request is unsupported
 			out[Key{p.Topic, p.Partition}] = e.End
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// fakeLogs is a source in memory that also tells of its logs.
+// fakeLogs is a source in memory that also implements sourceLogs.
 type fakeLogs struct {
 	*fakeSides
 	topics    map[string]sourceTopic
@@ -43,7 +43,7 @@ func (f *fakeLogs) firstSince(_ context.Context, keys []Key, _ time.Time) map[Ke
 
 func (f *fakeLogs) sourceRetention(context.Context) (time.Duration, error) { return f.expiry, nil }
 
-// logRig is a rig whose source tells of its logs, and whose link copies every topic.
+// logRig is a rig whose source implements sourceLogs, and whose link copies every topic.
 type logRig struct {
 	*rig
 	logs *fakeLogs

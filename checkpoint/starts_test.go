@@ -2,7 +2,7 @@ package checkpoint
 
 import "testing"
 
-// Where the old log of a target topic began says nothing about the one that was made anew under its name.
+// The cached log start of a target topic does not apply after the topic was recreated.
 func TestSyncer_StartOfAnotherLog(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

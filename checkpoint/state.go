@@ -11,23 +11,22 @@ import (
 	"lockstep/internal/model"
 )
 
-// State is where one position of a group stands between source and target. A group's state is the worst of its
-// positions'.
+// State is the sync state of a group in one partition. A group's state is the worst of its partitions'.
 type State string
 
 // The states, from good to bad.
 const (
-	// StateSynced: the target has the translation of the source's position, or of the cursor where the group is ahead.
+	// StateSynced: the target has the translation of the source's offset, or of the cursor if the group is ahead of it.
 	StateSynced State = "synced"
-	// StatePending: it will be written by the present pass, or was refused for a passing reason and comes again.
+	// StatePending: the current pass will commit the offset, or a later pass retries after a transient obstacle.
 	StatePending State = "pending"
-	// StateUnstable: an open transaction holds the source's position; the target keeps the one before.
+	// StateUnstable: a transactional commit is pending on the source; the target keeps the previous offset.
 	StateUnstable State = "unstable"
 	// StateSyncOff: groups.sync is false; the translation is only shown.
 	StateSyncOff State = "sync_off"
-	// StateExcluded: groups.exclude, or a default of it, leaves the group out.
+	// StateExcluded: the link's Filter excludes the group.
 	StateExcluded State = "excluded"
-	// StateNoMirroredTopics: the group has no position in a topic that the link copies.
+	// StateNoMirroredTopics: the group has no committed offset in a topic that the link copies.
 	StateNoMirroredTopics State = "no_mirrored_topics"
 	// StateNotYetCopied: the topic is to be copied and its lane is not open yet.
 	StateNotYetCopied State = "not_yet_copied"
@@ -35,22 +34,22 @@ const (
 	StateUnsupportedType State = "unsupported_type"
 	// StateTypeConflict: on the target a group of another kind has this name.
 	StateTypeConflict State = "type_conflict"
-	// StateActiveOnTarget: it has members on the target, which is where it lives now.
+	// StateActiveOnTarget: the group has members on the target, or may have.
 	StateActiveOnTarget State = "active_on_target"
-	// StateFailedOver: the target has taken over from the source, and the group lives there.
+	// StateFailedOver: the topic has failed over, so the group's offsets belong to the target.
 	StateFailedOver State = "failed_over"
-	// StateMovedOnTarget: somebody else moved it on the target.
+	// StateMovedOnTarget: another client changed the committed offset on the target.
 	StateMovedOnTarget State = "moved_on_target"
-	// StateExistsOnTarget: the target had a position before lockstep ever wrote one.
+	// StateExistsOnTarget: the target had a committed offset before lockstep's first commit.
 	StateExistsOnTarget State = "exists_on_target"
-	// StateSuspectSource: the source's position jumped back far, points beyond its log, or vanished.
+	// StateSuspectSource: the source's offset was rewound far, is beyond the log end, or vanished.
 	StateSuspectSource State = "suspect_source"
-	// StateLaneHeld: the lane waits for an operator in a way that makes the source's offsets mean something else.
+	// StateLaneHeld: the lane's offset map does not apply to the source's offsets until an operator acts; see Lane.Held.
 	StateLaneHeld State = "lane_held"
-	// StateTargetUnreadable and StateSourceUnreadable: that side's positions could not be read; nothing is concluded.
+	// StateTargetUnreadable and StateSourceUnreadable: that cluster's offsets could not be read, so nothing new is synced.
 	StateTargetUnreadable State = "target_unreadable"
 	StateSourceUnreadable State = "source_unreadable"
-	// StateNotAuthorized: a permission is missing; the detail names it.
+	// StateNotAuthorized: an ACL is missing; the detail names it.
 	StateNotAuthorized State = "not_authorized"
 )
 
@@ -71,7 +70,7 @@ func rank(s State) int {
 	return len(States())
 }
 
-// Remedy tells the operator what brings a group of this link out of a state.
+// Remedy returns the operator's remedy for a group in state s; "" if it is synced or failed over.
 func Remedy(s State, link, group string) string { return adviceFor(s, link, group).String() }
 
 func adviceFor(s State, link, group string) model.Advice {

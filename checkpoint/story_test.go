@@ -13,9 +13,9 @@ import (
 	"lockstep/offsetsync"
 )
 
-// story is one group over time: its position on both sides, leaders that come and go with their commits on the way, and
-// what the rule must never do. Records stand at the same offsets on both sides; what lockstep may write is even, what
-// others write on the target is odd.
+// story simulates one group over time: its offsets on both clusters, and leaders that are replaced with commits in flight. It
+// checks the rule's invariants. Records have the same offsets on both clusters; lockstep commits even offsets on the target,
+// other clients odd ones.
 type story struct {
 	t      *rapid.T
 	lane   Lane
@@ -153,7 +153,7 @@ func (s *story) plan() Row {
 
 func (s *story) check(r Row) {
 	foreign := r.Target >= 0 && r.Target%2 == 1
-	forgotten := r.Target == s.landed.off && !s.now.Before(s.landed.by) // arrived in time, but nobody looked in time
+	forgotten := r.Target == s.landed.off && !s.now.Before(s.landed.by) // arrived in time, but no pass saw it in time
 	if (r.State == StateMovedOnTarget || r.State == StateExistsOnTarget) && !foreign && !forgotten {
 		s.fail("what lockstep wrote, %d, is taken for a stranger's", r.Target)
 	}
@@ -225,7 +225,7 @@ func (s *story) delayed() {
 	s.takeOver()
 }
 
-// takeOver lets another process go on with what the log holds; of what is older than a segment only the newest is left.
+// takeOver starts another process from the state topic, which may have been compacted.
 func (s *story) takeOver() {
 	if rapid.Bool().Draw(s.t, "compacted") && len(s.topic.entries) > 0 {
 		s.topic.entries = slices.Clone(s.topic.entries[len(s.topic.entries)-1:])
@@ -234,7 +234,7 @@ func (s *story) takeOver() {
 	s.say("another leader takes over")
 }
 
-// A leader that is told of nobody's interference gets the group where it belongs, and stays quiet then.
+// Without interference, a leader syncs the group and then stops writing.
 func (s *story) settle() {
 	s.arrive(len(s.flying))
 	s.target.State = "Empty"

@@ -73,7 +73,7 @@ func (run *passRun) listTopics(ctx context.Context) error {
 }
 
 // findStreams marks the source's Kafka Streams applications. An application creates its topics before its first commit, so the
-// list of topics is refreshed when a group has its first offsets, when the lanes change, and otherwise every recheckInterval.
+// topics are listed again when a group commits in more partitions or the number of lanes changes, and otherwise every recheckInterval.
 func (run *passRun) findStreams(ctx context.Context) error {
 	due := run.startedAt.Sub(run.cache.topics.at) >= recheckInterval || len(run.lanes) != run.cache.topics.lanes
 	for name, g := range run.source.Groups {

@@ -4,26 +4,25 @@ import (
 	"time"
 )
 
-// Summary is one group as a whole, and its rows.
+// Summary aggregates the rows of one group.
 type Summary struct {
 	Group, DstGroup string
 	Type            GroupType
-	State           State  // the worst of its positions'
-	Detail          string // of the first position in that state
-	SrcState        string // Kafka's words for the group on both sides, "" when not known
+	State           State  // the worst of the rows'
+	Detail          string // of the first row in that state
+	SrcState        string // Group.State on the source, as DstState is on the target; "" if unknown
 	DstState        string
-	// Positions counts the group's positions in topics of the link, by state.
+	// Positions counts the group's partitions in the link's topics, by state.
 	Positions map[State]int
-	// LagRecords is how many source offsets of all positions together are readable and not read; -1 when that is not known
-	// of one of them: the others' sum would look like less.
+	// LagRecords is the group's total lag on the source, in offsets. It is -1 if any partition's lag is unknown, since a partial
+	// sum would understate it.
 	LagRecords int64
-	// LagSeconds is for how long the oldest record that was not read has been readable; -1 when that is not known. With
-	// LagAtLeast it may be longer.
+	// LagSeconds is how long the oldest unread record has been readable; -1 if unknown. With LagAtLeast it is a lower bound.
 	LagSeconds float64
 	LagAtLeast bool
 	// Again is how many records the group would read a second time if it moved to the target now.
 	Again int64
-	// Read is when the positions were read on the source; zero if they never were.
+	// Read is when the offsets were last read on the source; zero if never.
 	Read time.Time
 	Rows []Row
 }
@@ -75,8 +74,8 @@ func (p Pass) summarize(rows []Row, ages Ages) Summary {
 	return s
 }
 
-// Lag is [Lag] of a row of the pass. Records and seconds are -1 when they are not known; so are both of a group whose
-// positions could not be read: where it stood before is not how far it is behind now.
+// Lag is [Lag] for a row of the pass, with -1 for unknown values. Both are unknown for a stale group, whose old offset says
+// nothing about its current lag.
 func (p Pass) Lag(r Row, ages Ages) (records int64, seconds float64, atLeast bool) {
 	lane, ok := p.Lanes[r.Key]
 	if _, stale := p.Stale[r.Group]; stale || !ok {
@@ -92,6 +91,5 @@ func (p Pass) Lag(r Row, ages Ages) (records int64, seconds float64, atLeast boo
 	return records, age.Seconds(), atLeast
 }
 
-// Shown reports whether a group is one that an operator expects in a list: those that are left out, or have nothing to
-// do with the link, are only shown when they are asked for.
+// Shown reports whether the group is listed by default. Those that are excluded or have no mirrored topics are listed only on request.
 func (s Summary) Shown() bool { return s.State != StateExcluded && s.State != StateNoMirroredTopics }

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// holdIfSuspect judges the source's position, and keeps the target where it is if it looks like a mistake. It reports whether
-// the row is settled with that.
+// holdIfSuspect keeps the target's offset if the source's looks like a mistake. It reports whether the row is decided; if not,
+// the caller syncs the offset.
 func (pp *partitionPlan) holdIfSuspect() bool {
 	r := pp.row
 	if r.Source < 0 && pp.group.accept {
@@ -15,7 +15,7 @@ func (pp *partitionPlan) holdIfSuspect() bool {
 	}
 	why := pp.findAnomaly()
 	if why == "" && pp.base.Suspect != nil {
-		r.Base.Suspect, r.Save = nil, true // it came back: what was suspect has passed
+		r.Base.Suspect, r.Save = nil, true // the offset is plausible again
 	}
 	if why == "" || pp.group.accept {
 		return false
@@ -39,7 +39,7 @@ func (pp *partitionPlan) holdIfSuspect() bool {
 	return true
 }
 
-// holdEndText says when a suspect position is followed if nobody does anything; "" is never.
+// holdEndText returns the clause that says when a suspect offset is synced automatically; "" if never.
 func (pp *partitionPlan) holdEndText(s *Suspicion) string {
 	if s.Forever {
 		return ""
@@ -47,7 +47,7 @@ func (pp *partitionPlan) holdEndText(s *Suspicion) string {
 	return ", and is synced from " + s.Since.Add(pp.planner.Rules.RewindHold).UTC().Format(time.RFC3339) + " on"
 }
 
-// anomaly is what is wrong with a source position.
+// anomaly is the reason why a source offset is suspect; "" if it is not.
 type anomaly string
 
 const (
@@ -56,15 +56,14 @@ const (
 	rewound      anomaly = "rewound"
 )
 
-// isStored says that the objection is to be remembered until the position is back where it was. What is beyond the log's end
-// is seen anew each time.
+// isStored reports whether the anomaly is recorded in the base. An offset beyond the log end is detected again in each plan instead.
 func (a anomaly) isStored() bool { return a == vanished || a == rewound }
 
 func (pp *partitionPlan) findAnomaly() anomaly {
 	switch {
 	case pp.row.Source < 0:
 		return vanished
-	case pp.lane.SrcEnd >= 0 && pp.row.Source > pp.lane.SrcEnd && !(pp.sourceUnchanged() && pp.base.Ahead): // an operator has accepted it
+	case pp.lane.SrcEnd >= 0 && pp.row.Source > pp.lane.SrcEnd && !(pp.sourceUnchanged() && pp.base.Ahead): // the exception: an operator has accepted this offset
 		return beyondLogEnd
 	case pp.hasBase && pp.base.Expired.IsZero() && pp.base.Source-pp.row.Source > pp.planner.Rules.MaxRewind:
 		return rewound
@@ -72,20 +71,18 @@ func (pp *partitionPlan) findAnomaly() anomaly {
 	return ""
 }
 
-// sourceUnchanged reports whether the position is the one that was followed last.
+// sourceUnchanged reports whether the source's offset is the one that was synced last.
 func (pp *partitionPlan) sourceUnchanged() bool {
 	return pp.hasBase && pp.base.Expired.IsZero() && pp.base.Source == pp.row.Source
 }
 
-// mayExceedLogEnd reports whether the position is new, ahead of what was copied, and may be beyond the source's log, whose end
-// nobody knows at present.
+// mayExceedLogEnd reports whether a new offset is beyond the cursor while the source's log end is unknown, and is not accepted.
 func (pp *partitionPlan) mayExceedLogEnd() bool {
 	copied, _ := pp.lane.Map.End()
 	return pp.lane.SrcEnd < 0 && pp.row.Source > copied && !pp.sourceUnchanged() && !pp.group.accept
 }
 
-// suspicion is what there is to say of an objection. One that stands since an earlier plan goes on, also if the position
-// moves meanwhile, and one that only an operator ends stays so.
+// suspicion returns the Suspicion for an anomaly. A stored one passes on its Since and Forever, even if the offset has changed again.
 func (pp *partitionPlan) suspicion(why anomaly) *Suspicion {
 	r := pp.row
 	s := &Suspicion{Source: r.Source, Since: pp.planner.Now, Forever: true}
@@ -107,7 +104,7 @@ func (pp *partitionPlan) suspicion(why anomaly) *Suspicion {
 	return s
 }
 
-// forgetBase ends what is known of a position that vanished. The target keeps it.
+// forgetBase plans to remove the base of a vanished offset. The target keeps its committed offset.
 func (pp *partitionPlan) forgetBase() {
 	pp.fillFromBase()
 	pp.row.Source = -1
@@ -116,8 +113,8 @@ func (pp *partitionPlan) forgetBase() {
 	pp.row.Detail = "accepted: the offset is no longer synced; the target keeps its committed offset"
 }
 
-// holdMassSuspects finds out whether so many groups became suspect at once that something happened to the source as a whole. Then
-// none of them is followed before an operator has looked, however long that takes.
+// holdMassSuspects makes the new suspicions wait for an operator, without a time limit, if so many groups became suspect at
+// once that the cause is probably the source cluster itself.
 func (p *planner) holdMassSuspects() {
 	if !manyGroups(p.newSuspectGroups, max(p.Known, len(p.Bases))) {
 		return

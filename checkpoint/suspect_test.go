@@ -91,7 +91,7 @@ func TestSuspect_VanishedAndAcceptedIsForgotten(t *testing.T) {
 	}
 }
 
-// A hold that was over must not begin anew while the target keeps the group from following.
+// A hold that has run out must not restart while members on the target block the commit.
 func TestSuspect_HoldGoesOnWhileTheTargetIsActive(t *testing.T) {
 	t.Parallel()
 	target := group(50_000)
@@ -102,7 +102,7 @@ func TestSuspect_HoldGoesOnWhileTheTargetIsActive(t *testing.T) {
 	}
 }
 
-// What has passed is over, whatever keeps the group from following on the target: the next time begins anew.
+// A suspicion ends even while members on the target block commits, so the next one gets a hold of its own.
 func TestSuspect_PassesWhileTheTargetIsActive(t *testing.T) {
 	t.Parallel()
 	target := group(50_000)

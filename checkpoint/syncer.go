@@ -14,34 +14,34 @@ import (
 	"lockstep/internal/rules"
 )
 
-// Sides asks both clusters.
+// Sides is a Syncer's access to the source and target clusters.
 type Sides interface {
-	// Source shows the source's groups that are wanted, with their positions. want is called for each group that is
-	// listed, by several goroutines. Groups that were wanted in the look before and are not listed any more are looked for.
+	// Source returns the wanted source groups with their offsets. It calls want concurrently, for each listed group. Groups of the
+	// previous call that are no longer listed are checked at their coordinators.
 	Source(ctx context.Context, want func(group string) bool) (Picture, error)
-	// Listed shows all groups of the target without their positions.
+	// Listed returns all target groups, without their offsets.
 	Listed(ctx context.Context) (Picture, error)
-	// Target shows groups of the target with their positions, those that are not there too.
+	// Target returns the named target groups with their offsets, and confirms that the missing ones have none.
 	Target(ctx context.Context, names []string) Picture
-	// Ends returns the present ends of source partitions; those that did not answer are left out.
+	// Ends returns the high watermarks of source partitions. It omits those that could not be read.
 	Ends(ctx context.Context, parts []Key) map[Key]int64
-	// SourceIDs returns the present ids of source topics; those that did not answer are left out.
+	// SourceIDs returns the current ids of source topics. It omits those that could not be read.
 	SourceIDs(ctx context.Context, topics []string) map[string]model.TopicID
-	// Starts returns where target partitions begin; those that did not answer are left out.
+	// Starts returns the log start offsets of target partitions. It omits those that could not be read.
 	Starts(ctx context.Context, parts []Key) map[Key]int64
-	// Apply commits on the target what rows with Write say, and returns all rows with what became of them.
+	// Apply commits the rows that have Write on the target, and returns all rows with their resulting states.
 	Apply(ctx context.Context, rows []Row) []Row
-	// Retention is for how long the target keeps offsets of groups without members.
+	// Retention returns the target's offsets.retention.minutes.
 	Retention(ctx context.Context) (time.Duration, error)
 }
 
-// Store keeps what lockstep wrote, across restarts.
+// Store keeps the bases across restarts. [Bases] implements it.
 type Store interface {
 	All() map[string]map[Key]Base
 	Save(ctx context.Context, rows []Row) error
 }
 
-// Recorder keeps where groups stood over time.
+// Recorder keeps the history of committed offsets. [History] implements it.
 type Recorder interface {
 	Note(ctx context.Context, p Pass) error
 }
@@ -55,15 +55,15 @@ type Settings struct {
 	RewindHold time.Duration
 }
 
-// Hold is what keeps a link from its work with groups. Both texts are for people; "" is nothing.
+// Hold gives the reasons why group sync is suspended. Both are texts for operators; "" means no hold.
 type Hold struct {
-	// Source says that the source is not the one that was copied from: its groups are not even looked at.
+	// Source says that the source cluster was replaced. Its groups are then not even read.
 	Source string
 	// Writes says why nothing may be written.
 	Writes string
 }
 
-// Options are what a Syncer works with.
+// Options configure a Syncer.
 type Options struct {
 	// Staging says that the target's own consumers are expected to commit offsets; see [Rules].
 	Staging bool
@@ -77,12 +77,11 @@ type Options struct {
 	Listeners []Listener
 	// Barrier returns when lanes and bases show everything that was stored before the call.
 	Barrier func(ctx context.Context) error
-	// SameSource is asked after each look at the source. An error says that what was seen is not to be used: it may be
-	// another cluster's. Nil: it always is the same.
+	// SameSource is called after each read of the source's groups. An error discards them, since they may be another cluster's. Optional.
 	SameSource func(ctx context.Context) error
-	// Hold is asked before each look and again before each write. Nil: nothing holds.
+	// Hold is called at the start of each pass, and again before storing bases and before committing. Optional.
 	Hold func() Hold
-	// Selects tells the target's name of a source topic that the link copies. Nil: only topics with lanes are copied.
+	// Selects returns the mirror's name of a source topic that the link copies. If nil, only topics with lanes count as copied.
 	Selects func(topic string) (dst string, ok bool)
 	// Moved returns the topics that waves have failed over. Nothing is committed in them, and no pipeline waits for them. Optional.
 	Moved func() ownership.Moved
@@ -92,21 +91,21 @@ type Options struct {
 	Now     func() time.Time // nil: time.Now
 }
 
-// Syncer keeps the groups of one link. Run works; the other methods may be called by anybody at any time.
+// Syncer syncs the consumer groups of one link, in repeated passes. Its other methods may be called concurrently with Run.
 type Syncer struct {
 	opt       Options
 	log       *slog.Logger
 	now       func() time.Time
-	passToken chan struct{} // holds an element while nobody looks or writes
+	passToken chan struct{} // a lock: holds an element while no pass, Accept or Forget runs
 	wake      chan struct{} // holds an element when a pass is due early
 	last      atomic.Pointer[Pass]
-	cache     passCache // of who has the turn
+	cache     passCache // guarded by passToken
 
 	mu       sync.Mutex // guards settings
 	settings Settings
 }
 
-// New returns a Syncer that has not looked yet.
+// New returns a Syncer. It sends no request.
 func New(opt Options) *Syncer {
 	s := &Syncer{opt: opt, log: opt.Logger, now: opt.Now, passToken: make(chan struct{}, 1), wake: make(chan struct{}, 1), settings: opt.Settings}
 	if s.log == nil {
@@ -127,7 +126,7 @@ func New(opt Options) *Syncer {
 	return s
 }
 
-// Tune changes the settings; the next pass goes by them, and begins at once.
+// Tune replaces the settings, and starts the next pass at once.
 func (s *Syncer) Tune(set Settings) {
 	s.mu.Lock()
 	s.settings = set
@@ -152,22 +151,21 @@ func (s *Syncer) currentSettings() Settings {
 // Last returns the newest pass; its time is zero before the first.
 func (s *Syncer) Last() Pass { return *s.last.Load() }
 
-// Run repeats passes until ctx ends. A pass that fails is shown and logged, and repeated like any other: nothing that a
-// cluster does ends it.
+// Run repeats passes until ctx is done. A failed pass is published and logged; no cluster error stops the loop.
 func (s *Syncer) Run(ctx context.Context) {
 	if s.acquire(ctx) != nil {
 		return
 	}
-	s.cache.pipelines = pipelines{} // another node may have synced meanwhile; what it stored counts
+	s.cache.pipelines = pipelines{} // restart from the bases: another node may have synced meanwhile
 	s.release()
 	for ctx.Err() == nil {
 		next := time.Now().Add(s.currentSettings().Interval)
-		_ = s.Once(ctx) // shown by Last
+		_ = s.Once(ctx) // Last reports the error
 		pause.OrWake(ctx, time.Until(next), s.wake)
 	}
 }
 
-// Once makes one pass. The error is the pass's own.
+// Once runs and publishes one pass. It returns Pass.Err, or ctx's error if it was interrupted.
 func (s *Syncer) Once(ctx context.Context) error {
 	if err := s.acquire(ctx); err != nil {
 		return err
@@ -175,7 +173,7 @@ func (s *Syncer) Once(ctx context.Context) error {
 	defer s.release()
 	p := s.runPass(ctx)
 	if ctx.Err() != nil && p.Err != nil {
-		return ctx.Err() // it was cut short: what it did not see says nothing
+		return ctx.Err() // an interrupted pass says nothing about the clusters
 	}
 	s.publish(ctx, p)
 	return p.Err
@@ -192,7 +190,7 @@ func (s *Syncer) acquire(ctx context.Context) error {
 
 func (s *Syncer) release() { s.passToken <- struct{}{} }
 
-// publish shows a pass and tells it to those who listen.
+// publish makes p the result of Last, and passes it to the log, the history and the listeners.
 func (s *Syncer) publish(ctx context.Context, p Pass) {
 	s.logPass(p)
 	if s.cache.passFailure.Pending() {
@@ -208,7 +206,7 @@ func (s *Syncer) publish(ctx context.Context, p Pass) {
 	}
 }
 
-// logPass logs that passes fail, once for each side, and that they work again.
+// logPass logs when passes start to fail, fail with another state, or recover.
 func (s *Syncer) logPass(p Pass) {
 	failure, now, state := &s.cache.passFailure, s.now(), stateOf(p.Err)
 	if p.Err == nil {
@@ -220,12 +218,12 @@ func (s *Syncer) logPass(p Pass) {
 	transient := state == StateSourceUnreadable || state == StateTargetUnreadable
 	// A pass that ran into a timeout has been failing since it began.
 	report := failure.Failed(now.Add(-p.Took), string(state), transient) || failure.Failed(now, string(state), transient)
-	if report && state != StateLaneHeld { // which the link logs for all of its parts
+	if report && state != StateLaneHeld { // the link itself logs a replaced source
 		s.log.Warn("groups cannot be kept in step", "error", p.Err)
 	}
 }
 
-// recordHistory keeps a pass for the history. That it cannot be kept holds nothing up.
+// recordHistory adds a successful pass to the history. A failure is only logged.
 func (s *Syncer) recordHistory(ctx context.Context, p Pass) {
 	if p.Err != nil || s.opt.History == nil {
 		return
@@ -244,7 +242,7 @@ func (s *Syncer) recordHistory(ctx context.Context, p Pass) {
 	}
 }
 
-// passError is a failed look or write, and the state that it leaves groups in.
+// passError is the error of a pass, with the state that it gives the groups.
 type passError struct {
 	state State
 	err   error
@@ -253,7 +251,7 @@ type passError struct {
 func (e *passError) Error() string { return e.err.Error() }
 func (e *passError) Unwrap() error { return e.err }
 
-// stateOf says what a failed pass means for its groups.
+// stateOf returns the state of the groups after a pass failed with err.
 func stateOf(err error) State {
 	if side, ok := errors.AsType[*passError](err); ok {
 		return side.state

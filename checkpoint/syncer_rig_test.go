@@ -36,7 +36,7 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-// watchedLanes are lanes that can tell that they have not changed, as those of a running link can.
+// watchedLanes implements idleLanes, as the lanes of a running link do.
 type watchedLanes struct{ now, last fixedLanes }
 
 func (l *watchedLanes) Lanes() map[Key]Lane {

@@ -32,7 +32,7 @@ func TestSyncer_FollowsTheSource(t *testing.T) {
 	}
 }
 
-// A position ahead of what was copied stands at the cursor, and follows when more is copied.
+// An offset beyond the cursor is synced to the cursor, and advances as more is copied.
 func TestSyncer_FollowsTheCopying(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -124,7 +124,7 @@ func TestSyncer_WhatOthersDoOnTheTarget(t *testing.T) {
 	r.wants("active", StateSynced, 510)
 }
 
-// A group that gets members between the look and the write is not rewound.
+// A group that gets members between the read and the commit is not rewound.
 func TestSyncer_BecomesActiveBetweenLookAndWrite(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -382,8 +382,8 @@ func TestSyncer_LaneHeldAndOpenedAgain(t *testing.T) {
 	r.wants("billing", StateSynced, 99_995)
 }
 
-// A topic that was deleted and made again is noticed seconds later by whoever watches topics. A group that begins anew in
-// it does not take the target back meanwhile.
+// Topic sync notices a recreated topic only seconds later. A group that starts over in the new topic must not be rewound on
+// the target meanwhile.
 func TestSyncer_TopicMadeAgainMovesNothingBack(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

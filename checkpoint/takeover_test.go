@@ -6,8 +6,7 @@ import (
 	"testing/synctest"
 )
 
-// A process that was frozen between its decision and the commit reads the state topic before it goes on: the link may be
-// another one's since.
+// A process that was frozen between planning and committing reads the state topic first: another process may have taken the link over.
 func TestSyncer_TakenOverInTheMiddleOfAPass(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

@@ -2,8 +2,8 @@ package checkpoint
 
 import "fmt"
 
-// targetGroup returns a group of the target, and why nothing may be written into it whatever its positions are: it has
-// members, is of another kind, or is not known. A group that is not there is as good as an empty one.
+// targetGroup returns a group of the target, and the state that forbids all commits to it, if any: it has members, is of
+// another type, or could not be read. A missing group counts as empty.
 func (p *planner) targetGroup(dst string) (g Group, blocked State, detail string) {
 	g, exists := p.Target.Groups[dst]
 	switch err := p.Target.Failed[dst]; {
@@ -25,8 +25,7 @@ func (p *planner) targetGroup(dst string) (g Group, blocked State, detail string
 	return g, "", ""
 }
 
-// committedOffset returns the target's position for a key of the target, -1 when there is none. An error says that it is not
-// known at present.
+// committedOffset returns the group's offset in a partition, or -1 if it has none. An error means that the offset is unknown for now.
 func (g Group) committedOffset(k Key) (int64, error) {
 	if err := g.Unstable[k]; err != nil {
 		return -1, err

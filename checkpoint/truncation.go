@@ -8,7 +8,7 @@ import (
 )
 
 // A committed offset carries the leader epoch of the last record that was read. If that epoch ends below the offset, the log
-// was truncated, and the records from there on are others than the group has read. The Java consumer then resumes at the
+// was truncated, and the records from there on differ from those that the group read. The Java consumer then resumes at the
 // epoch's end (KIP-320), and so does the group on the target.
 
 // staleEpochAfter is how long a consumer may keep committing records that it fetched before a truncation: the default of
@@ -126,14 +126,14 @@ func (r *resumption) readPast(id groupKey, end int64) bool {
 	return ok && b.Source > end && m.Records(m.Translate(end).Offset, b.Next) > 0
 }
 
-// handleUnvalidated handles an offset whose leader did not respond. A fresh commit is from a running consumer, which validates its
-// own position. Any other offset that is not on the target yet waits for the leader.
+// handleUnvalidated handles an offset whose leader did not respond. A fresh commit is from a running consumer, which validates
+// its own position. Any other offset that is not on the target yet waits for the leader.
 func (r *resumption) handleUnvalidated(id groupKey, c Committed, fresh bool) {
 	b, stored := r.bases[id.group][id.Key]
 	switch {
 	case fresh:
 	case stored && b.Source == c.Offset && !b.Ahead:
-		r.replace(id.group, id.Key, c, Committed{Offset: c.Offset, LeaderEpoch: -1, Metadata: c.Metadata}) // see orphaned
+		r.replace(id.group, id.Key, c, Committed{Offset: c.Offset, LeaderEpoch: -1, Metadata: c.Metadata}) // see truncationFromMap
 	default:
 		r.postpone(id.group, id.Key, c, fmt.Errorf("offset %d cannot be validated against leader epoch %d: the leader of %s on the source did not respond",
 			c.Offset, c.LeaderEpoch, id.Key))
@@ -155,11 +155,12 @@ func truncatedAt(end, committed int64) string {
 	return fmt.Sprintf("the source's log was truncated at offset %d after the group had committed %d; it resumes at the first new record", end, committed)
 }
 
-// truncationFromMap returns where the source's log was truncated, if the stored offset was committed before that: the target records
-// just below it are then no longer in the map. This decides where there is no epoch to validate, as when the source is gone.
+// truncationFromMap returns where the source's log was truncated, if the base's offset was committed before that: the target
+// records just below it are then no longer in the offset map. It serves where there is no epoch to validate, as when the
+// source is gone.
 func (pp *partitionPlan) truncationFromMap() (end int64, ok bool) {
 	b := pp.base
-	untranslated := b.Opening == 0 && pp.lane.Opening > 0 // a failback found it on the target, maybe among records that were never copied
+	untranslated := b.Opening == 0 && pp.lane.Opening > 0 // a failback found the offset on the target, maybe among records that were never copied
 	if !pp.sourceUnchanged() || b.Ahead || untranslated || pp.group.src.Offsets[pp.row.Key].LeaderEpoch >= 0 {
 		return 0, false
 	}

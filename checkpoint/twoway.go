@@ -9,7 +9,7 @@ import (
 	"lockstep/offsetsync"
 )
 
-// oppositeCommits are the offsets that opposite links committed on this link's source.
+// oppositeCommits are the offsets that opposite links, which copy from this link's target to its source, committed on that source.
 type oppositeCommits struct {
 	// groups are by their names on this link's source.
 	groups map[string][]oppositeGroup
@@ -24,7 +24,7 @@ type oppositeGroup struct {
 	copies map[string]string
 }
 
-// add takes the bases of an opposite link.
+// add indexes an opposite link's bases by the group that it commits to.
 func (c *oppositeCommits) add(link string, copies map[string]string, bases map[string]map[Key]Base) {
 	for name, of := range bases {
 		for _, b := range of {
@@ -36,7 +36,7 @@ func (c *oppositeCommits) add(link string, copies map[string]string, bases map[s
 	}
 }
 
-// base returns what an opposite link committed for a row's group and partition, and from which group of the target.
+// base returns an opposite link's base for a row's group and partition, and the target group that it was synced from.
 func (c *oppositeCommits) base(r *Row) (b Base, from oppositeGroup, ok bool) {
 	if c == nil {
 		return Base{}, oppositeGroup{}, false
@@ -88,7 +88,7 @@ func (pp *partitionPlan) committedBy(opposite Base) bool {
 	return opposite.isOwnCommit(pp.row.Source, pp.planner.Now) && !ownIsNewer
 }
 
-// leaveToOpposite keeps the target's offset, which is the consumer's own, and forgets what this link committed before.
+// leaveToOpposite keeps the target's offset, which is the consumer's own, and removes this link's base.
 func (pp *partitionPlan) leaveToOpposite(link string) {
 	r := pp.row
 	r.State, r.Translated, r.Metadata = StateSynced, r.Target, pp.group.target.Offsets[r.dstKey()].Metadata

@@ -91,7 +91,7 @@ func (w watermarks) copied(lanes map[Key]Lane) bool {
 	return true
 }
 
-// missing says what is not copied yet: one partition, a stopped one if there is any, and the number of the others.
+// missing describes the partitions that are not copied far enough. It names one, preferably a stopped one, and counts the others.
 func (w watermarks) missing(lanes map[Key]Lane) string {
 	text, stopped, n := "", false, 0
 	for _, t := range w {
