@@ -28,13 +28,14 @@ func (s *Syncer) Accept(ctx context.Context, groups []string, dryRun bool) ([]mo
 	}
 	run.accept = make(map[string]bool, len(groups))
 	var names []string
-	refused, bases := make(map[string]string), run.bases
+	refused := make(map[string]string)
 	for _, g := range groups {
-		if why := run.whyNotAcceptable(g, bases); why != "" {
+		if why := run.whyNotAcceptable(g, run.bases); why != "" {
 			refused[g] = why
 			continue
 		}
-		names, run.accept[g] = append(names, g), true
+		names = append(names, g)
+		run.accept[g] = true
 	}
 	rows, err := run.planGroups(ctx, names)
 	if err != nil {
@@ -43,7 +44,8 @@ func (s *Syncer) Accept(ctx context.Context, groups []string, dryRun bool) ([]mo
 	planned := byGroup(slices.Clone(rows))
 	if !dryRun {
 		rows, err = run.storeAndCommit(ctx, rows)
-		if run.annotateRows(rows); err == nil || anyWritten(rows) {
+		run.annotateRows(rows)
+		if err == nil || anyWritten(rows) {
 			run.publishAccepted(ctx, names, rows)
 		}
 		if err != nil {
@@ -160,7 +162,8 @@ func worstState(rows []Row) (State, string) {
 func (run *passRun) acceptStep(plan, result Row, dryRun bool) model.OrderStep {
 	s := model.OrderStep{Subject: fmt.Sprintf("%s:%s %s", run.syncer.opt.Link, plan.Group, plan.Key), State: run.stateBefore(plan), CanUndo: plan.Target >= 0}
 	if plan.Forget {
-		s.CanUndo, s.Does = false, plan.Detail
+		s.CanUndo = false
+		s.Does = plan.Detail
 		s.Done = !dryRun
 		return s
 	}

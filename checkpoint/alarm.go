@@ -398,7 +398,9 @@ func (tr *trend) endPeriod() {
 
 // checkStalled finds committed offsets that do not advance although new records arrive.
 func (m *groupMonitor) checkStalled(now time.Time) {
-	n, known, worst := 0, true, partitionLag{}
+	n := 0
+	known := true
+	worst := partitionLag{}
 	for i := range m.partitions {
 		pos := &m.partitions[i]
 		known = known && pos.lag >= 0
@@ -429,8 +431,11 @@ func (m *groupMonitor) checkSkew(now time.Time) {
 			n++
 		}
 		l, detail, known := skewOf(ps[:n])
-		if allKnown = allKnown && known; l > level {
-			level, m.skew.topic, m.skew.detail = l, ps[0].key.Topic, detail
+		allKnown = allKnown && known
+		if l > level {
+			level = l
+			m.skew.topic = ps[0].key.Topic
+			m.skew.detail = detail
 		}
 		ps = ps[n:]
 	}

@@ -102,7 +102,8 @@ func (b *Bases) put(ctx context.Context, changes map[string]map[Key]*Base) error
 
 // store does the work of put. The caller holds writeToken.
 func (b *Bases) store(ctx context.Context, changes map[string]map[Key]*Base) error {
-	all, entries := b.withExpired(), []statelog.Entry(nil)
+	all := b.withExpired()
+	var entries []statelog.Entry
 	after := make(map[string]map[Key]Base, len(changes))
 	for _, group := range slices.Sorted(maps.Keys(changes)) {
 		after[group] = withChanges(all[group], changes[group])

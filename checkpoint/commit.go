@@ -52,7 +52,10 @@ func atCoordinator(ctx context.Context, c *kafka.Cluster, group string, do func(
 		} else {
 			err = lookupErrs[group]
 		}
-		if !IsMoving(err) || !pause.For(ctx, coordinatorPause<<try) {
+		if !IsMoving(err) {
+			break
+		}
+		if !pause.For(ctx, coordinatorPause<<try) {
 			break
 		}
 	}
@@ -104,7 +107,8 @@ func inBatches(group string, offsets map[Key]Committed) iter.Seq[map[Key]Committ
 				}
 				part, size = map[Key]Committed{}, 0
 			}
-			part[k], size = offsets[k], size+need
+			part[k] = offsets[k]
+			size += need
 		}
 		if len(part) > 0 {
 			yield(part)
@@ -138,14 +142,17 @@ func commitOnce(ctx context.Context, c *kafka.Cluster, broker int32, group strin
 
 func commitRequest(group string, offsets map[Key]Committed) *kmsg.OffsetCommitRequest {
 	req := kmsg.NewPtrOffsetCommitRequest()
-	req.Group, req.Generation = group, -1
+	req.Group = group
+	req.Generation = -1
 	topics := map[string]*kmsg.OffsetCommitRequestTopic{}
 	for _, k := range slices.SortedFunc(maps.Keys(offsets), Key.Compare) {
 		if topics[k.Topic] == nil {
 			topics[k.Topic] = &kmsg.OffsetCommitRequestTopic{Topic: k.Topic}
 		}
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
-		p.Partition, p.Offset, p.LeaderEpoch = k.Partition, offsets[k].Offset, -1
+		p.Partition = k.Partition
+		p.Offset = offsets[k].Offset
+		p.LeaderEpoch = -1
 		p.Metadata = kmsg.StringPtr(offsets[k].Metadata)
 		topics[k.Topic].Partitions = append(topics[k.Topic].Partitions, p)
 	}

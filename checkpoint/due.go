@@ -10,7 +10,8 @@ import (
 // and a rotating share of the rest. It also advances the cache's round, settings and lanes.
 func (run *passRun) dueGroups() []string {
 	all := run.cache.sourceReadAt.IsZero() || run.changedSettings()
-	run.cache.settings, run.cache.writeHold = run.settings, run.hold.Writes
+	run.cache.settings = run.settings
+	run.cache.writeHold = run.hold.Writes
 	run.cache.round++
 	changed, longer := run.changedLanes()
 	var out []string

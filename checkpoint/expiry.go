@@ -36,7 +36,8 @@ func (e *expiryTracker) update(source Picture, f Filter, bases map[string]map[Ke
 		e.groups = make(map[string]*groupUsage)
 	}
 	if e.filter != f {
-		e.listedAt, e.filter = time.Time{}, f
+		e.listedAt = time.Time{}
+		e.filter = f
 	}
 	for name, g := range source.Groups {
 		u := e.groups[name]
@@ -136,7 +137,9 @@ func (run *passRun) findExpired(ctx context.Context, in Input, rows []Row) (gone
 	e.assumedAt = slices.DeleteFunc(e.assumedAt, func(t time.Time) bool { return run.sourceReadAt.Sub(t) > assumedFor })
 	// Groups of unknown age do not count as expired beside one that did not expire, nor when they are many, or all.
 	unknown := count[ageUnknown]
-	lost := count[ageRecent] > 0 || manyGroups(unknown+len(e.assumedAt), in.Known+len(e.assumedAt)) || unknown > 1 && len(ages) >= in.Known
+	many := manyGroups(unknown+len(e.assumedAt), in.Known+len(e.assumedAt))
+	all := unknown > 1 && len(ages) >= in.Known
+	lost := count[ageRecent] > 0 || many || all
 	if !lost && in.Rules.Sync {
 		e.assumedAt = append(e.assumedAt, slices.Repeat([]time.Time{run.sourceReadAt}, unknown)...)
 	}
@@ -221,7 +224,8 @@ func splitExpired(all map[string]map[Key]Base) (live, expired map[string]map[Key
 				continue
 			}
 			if expired[group] == nil {
-				expired[group], all[group] = make(map[Key]Base), maps.Clone(of)
+				expired[group] = make(map[Key]Base)
+				all[group] = maps.Clone(of)
 			}
 			expired[group][k] = b
 			delete(all[group], k)

@@ -30,7 +30,8 @@ func OrLast(now Picture, err error, last Picture) (p Picture, unread error) {
 	if err != nil {
 		return last, err
 	}
-	p, unread = Picture{Groups: maps.Clone(now.Groups)}, now.Incomplete()
+	p = Picture{Groups: maps.Clone(now.Groups)}
+	unread = now.Incomplete()
 	for name, g := range last.Groups {
 		_, listed := now.Groups[name]
 		if now.Failed[name] != nil || !listed && now.Partial != nil {

@@ -52,14 +52,18 @@ func namesOffset(text string, from, to int64) bool {
 // other metadata: holes that make it wrong may be copied after it was committed.
 func (pp *partitionPlan) carryMetadata() {
 	r := pp.row
-	if r.Source < 0 || r.Translated < 0 || r.Write && r.State != StatePending { // the last case is a refresh, which has the target's metadata
+	refreshOnly := r.Write && r.State != StatePending // such a row already has the target's metadata
+	if r.Source < 0 || r.Translated < 0 || refreshOnly {
 		return
 	}
 	targetCommit := pp.group.target.Offsets[r.dstKey()]
 	onTarget := targetCommit.Metadata
 	unmoved := pp.baseApplies && r.Source == pp.base.Source && r.Target == pp.base.Next
 	// In these cases a consumer committed both offset and metadata on the target. Lockstep's commits have no leader epoch.
-	if unmoved && pp.base.Home || r.Target == r.Translated && targetCommit.LeaderEpoch >= 0 || r.State == StateSynced && pp.hasForeignCommit() && r.Target != r.Translated {
+	fromBeforeFailback := unmoved && pp.base.Home
+	consumerAtTranslation := r.Target == r.Translated && targetCommit.LeaderEpoch >= 0
+	foreignCommitKept := r.State == StateSynced && pp.hasForeignCommit() && r.Target != r.Translated
+	if fromBeforeFailback || consumerAtTranslation || foreignCommitKept {
 		r.Metadata = onTarget
 		return
 	}

@@ -62,7 +62,8 @@ func parallelConsumerOffsets(metadata string) (n int64, ok bool) {
 	if !ok {
 		return 0, false
 	}
-	if b = b[1:]; e.zstd {
+	b = b[1:]
+	if e.zstd {
 		d, err := metadataDecoder()
 		if err == nil {
 			b, err = d.DecodeAll(b, nil)

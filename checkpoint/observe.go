@@ -113,7 +113,8 @@ func readByName(ctx context.Context, c *kafka.Cluster, names []string) Picture {
 	}
 	c.EachBroker(ctx, slices.Collect(maps.Keys(byBroker)), kafka.BrokerPatience, func(ctx context.Context, broker int32, heard func()) {
 		groups, err := c.DescribeGroups(ctx, broker, byBroker[broker])
-		if heard(); err != nil {
+		heard()
+		if err != nil {
 			gr.fail(err, byBroker[broker]...)
 			return
 		}

@@ -91,7 +91,8 @@ func (l *sourceLink) follow(ctx context.Context, src *kafka.Cluster) {
 			return
 		}
 	}
-	log, ended := statelog.New(src, l.name, statelog.Options{}), make(chan struct{})
+	log := statelog.New(src, l.name, statelog.Options{})
+	ended := make(chan struct{})
 	l.view = offsetsync.NewView(log)
 	l.bases = NewBases(l.view, log)
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -100,7 +101,12 @@ func (l *sourceLink) follow(ctx context.Context, src *kafka.Cluster) {
 		defer close(ended)
 		_ = followed() // Barrier returns the error
 	}()
-	l.ended, l.stop = ended, func() { cancel(); <-ended; log.Close() }
+	l.ended = ended
+	l.stop = func() {
+		cancel()
+		<-ended
+		log.Close()
+	}
 }
 
 func (l *sourceLink) close() {

@@ -82,7 +82,8 @@ func (o *Opposites) Refresh(ctx context.Context) error {
 			return fmt.Errorf("list the target's topics: %w", err)
 		}
 	}
-	o.inverse, o.listedAt = o.inverseLanes(src, dst), time.Now()
+	o.inverse = o.inverseLanes(src, dst)
+	o.listedAt = time.Now()
 	return nil
 }
 
@@ -91,7 +92,8 @@ func (o *Opposites) readLinks(ctx context.Context, src kafka.Meta) error {
 	links := make(map[string]*sourceLink, len(o.links))
 	for topic, t := range src.Topics {
 		if name, ok := statelog.LinkOf(topic); ok {
-			if links[name] = o.links[name]; links[name] == nil || links[name].topicID != t.ID {
+			links[name] = o.links[name]
+			if links[name] == nil || links[name].topicID != t.ID {
 				links[name] = &sourceLink{name: name, topicID: t.ID}
 			}
 		}
@@ -145,7 +147,8 @@ func (o *Opposites) inverseLanes(src, dst kafka.Meta) map[Key]Lane {
 		for k, m := range l.mirrors {
 			// If two links wrote a topic of this name, prefer the one that wrote the current topic. The other's lane is held.
 			if other, twice := lanes[k]; !twice || other.Held != "" {
-				lanes[k], known[k.Topic] = l.lane(m, src, dst), inverseRecord{Original: m.original, Link: name}
+				lanes[k] = l.lane(m, src, dst)
+				known[k.Topic] = inverseRecord{Original: m.original, Link: name}
 			}
 		}
 	}
@@ -163,7 +166,8 @@ func (o *Opposites) inverseLanes(src, dst kafka.Meta) map[Key]Lane {
 		}
 		for _, p := range t.Parts {
 			k := Key{topic, p.Partition}
-			if out[k], ok = lanes[k]; !ok {
+			out[k], ok = lanes[k]
+			if !ok {
 				out[k] = inverseLane(r.Original, &Inverse{Link: r.Link, Err: o.whyNoMap(r.Link, readErr)})
 			}
 		}

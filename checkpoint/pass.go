@@ -68,7 +68,8 @@ func (s *Syncer) runPass(ctx context.Context) Pass {
 
 func (s *Syncer) newPassRun() *passRun {
 	run := &passRun{syncer: s, cache: &s.cache, settings: s.currentSettings(), hold: s.opt.Hold(), startedAt: s.now()}
-	run.selection, run.cache.passStart = newGroupSelection(run.settings.Filter), run.startedAt
+	run.selection = newGroupSelection(run.settings.Filter)
+	run.cache.passStart = run.startedAt
 	return run
 }
 
@@ -174,7 +175,8 @@ func (run *passRun) planGroups(ctx context.Context, names []string) ([]Row, erro
 		return nil, nil
 	}
 	run.refreshEnds(ctx, names)
-	bases, dst := make(map[string]map[Key]Base, len(names)), make([]string, len(names))
+	bases := make(map[string]map[Key]Base, len(names))
+	dst := make([]string, len(names))
 	for i, name := range names {
 		dst[i] = run.settings.Filter.Target(name)
 		if b := run.basesOf(name); len(b) > 0 {
@@ -183,7 +185,8 @@ func (run *passRun) planGroups(ctx context.Context, names []string) ([]Row, erro
 	}
 	run.resumption = run.resumable(ctx, names, bases)
 	in := Input{Now: run.sourceReadAt, Source: run.resumption.source, Lanes: run.lanes, Bases: run.resumption.bases, Known: len(run.bases), Accept: run.accept,
-		Rules: Rules{Link: run.syncer.opt.Link, Staging: run.syncer.opt.Staging, Sync: run.settings.Sync && run.hold.Writes == "", MaxRewind: run.settings.MaxRewind, RewindHold: run.settings.RewindHold,
+		Rules: Rules{Link: run.syncer.opt.Link, Staging: run.syncer.opt.Staging, Sync: run.settings.Sync && run.hold.Writes == "",
+			MaxRewind: run.settings.MaxRewind, RewindHold: run.settings.RewindHold,
 			Retention: run.cache.retention, DstGroup: run.settings.Filter.Target}}
 	run.refreshStarts(ctx, in.Source)
 	in.Target = run.syncer.opt.Sides.Target(ctx, dst)
@@ -280,7 +283,9 @@ func withCommitsPending(rows []Row, err error) []Row {
 	out := slices.Clone(rows)
 	for i := range out {
 		if out[i].Write {
-			out[i].Write, out[i].State, out[i].Detail = false, StatePending, err.Error()
+			out[i].Write = false
+			out[i].State = StatePending
+			out[i].Detail = err.Error()
 		}
 	}
 	return out
@@ -356,11 +361,12 @@ func (run *passRun) dropDeletedExcluded() {
 
 // result returns the Pass to publish.
 func (run *passRun) result() Pass {
-	p := Pass{At: run.sourceReadAt, Took: run.syncer.now().Sub(run.startedAt), Groups: run.source.Groups, Target: run.targetList.Groups, Rows: run.cache.allRows(), Lanes: run.lanes, Stale: run.cache.staleGroups(),
-		Partial: run.source.Partial}
+	p := Pass{At: run.sourceReadAt, Took: run.syncer.now().Sub(run.startedAt), Groups: run.source.Groups, Target: run.targetList.Groups,
+		Rows: run.cache.allRows(), Lanes: run.lanes, Stale: run.cache.staleGroups(), Partial: run.source.Partial}
 	if rows, differs := run.cache.steadyRows(); differs {
 		steady := p
-		steady.Rows, steady.Partial = rows, cmp.Or(p.Partial, run.source.Incomplete())
+		steady.Rows = rows
+		steady.Partial = cmp.Or(p.Partial, run.source.Incomplete())
 		p.Steady = &steady
 	}
 	return p
@@ -369,9 +375,11 @@ func (run *passRun) result() Pass {
 // failedResult returns the previous Pass, with its rows marked as stale because of err.
 func (run *passRun) failedResult(err error) Pass {
 	p := run.syncer.last.Load().Lasting()
-	p.Err, p.Took = err, run.syncer.now().Sub(run.startedAt)
+	p.Err = err
+	p.Took = run.syncer.now().Sub(run.startedAt)
 	if len(p.Rows) > 0 {
-		p.Rows, p.Stale = withError(p.Rows, stateOf(err), err), allStale(p)
+		p.Stale = allStale(p)
+		p.Rows = withError(p.Rows, stateOf(err), err)
 	}
 	return p
 }
@@ -382,7 +390,9 @@ func withError(rows []Row, state State, err error) []Row {
 	out := slices.Clone(rows)
 	for i := range out {
 		if out[i].State != StateExcluded && out[i].State != StateNoMirroredTopics {
-			out[i].State, out[i].Detail, out[i].Write = state, err.Error(), false
+			out[i].State = state
+			out[i].Detail = err.Error()
+			out[i].Write = false
 		}
 	}
 	return out

@@ -16,7 +16,8 @@ func (run *passRun) readLanes() {
 	}
 	known := len(run.lanes)
 	run.cache.reusableLanes = run.lanes
-	if run.addUnopened(); len(run.lanes) > known {
+	run.addUnopened()
+	if len(run.lanes) > known {
 		run.cache.reusableLanes = nil // an unopened lane lasts only while a group has an offset in it
 	}
 }

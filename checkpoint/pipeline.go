@@ -54,7 +54,8 @@ type pipelines struct {
 func (ps *pipelines) update(source Picture, f Filter, bases map[string]map[Key]Base) {
 	for name := range ps.groups {
 		g, onSource := source.Groups[name]
-		if onSource && !isPipeline(f, name, g) || !onSource && source.Failed[name] == nil && source.Partial == nil {
+		deleted := !onSource && source.Failed[name] == nil && source.Partial == nil
+		if deleted || onSource && !isPipeline(f, name, g) {
 			delete(ps.groups, name)
 			for _, o := range ps.waiting {
 				delete(o.offsets, name)
@@ -205,7 +206,8 @@ func (ps *pipelines) hold(r *resumption) {
 			safe, ok := p.safe[k]
 			switch {
 			case !ok:
-				r.postpone(name, k, now, &HeldError{ps.waits}).waits = ps.waits
+				e := r.postpone(name, k, now, &HeldError{ps.waits})
+				e.waits = ps.waits
 			case safe.Offset != now.Offset:
 				e := r.replace(name, k, now, safe)
 				e.waits = ps.waits

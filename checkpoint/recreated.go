@@ -16,7 +16,8 @@ func (run *passRun) holdRecreatedByID(ctx context.Context, rows []Row) {
 	var topics []string
 	for i := range rows {
 		if r := &rows[i]; r.Write && r.Backwards && !run.lanes[r.Key].SrcID.IsZero() {
-			rewinds, topics = append(rewinds, r), append(topics, r.Topic)
+			rewinds = append(rewinds, r)
+			topics = append(topics, r.Topic)
 		}
 	}
 	if len(rewinds) == 0 {

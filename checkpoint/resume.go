@@ -62,7 +62,8 @@ func (r *resumption) beginOverride(name string, k Key, committed Committed) (Gro
 		maps.Copy(offsets, g.Offsets)
 		maps.Copy(unstable, g.Unstable)
 		g.Offsets, g.Unstable = offsets, unstable
-		r.source.Groups[name], r.cloned[name] = g, true
+		r.source.Groups[name] = g
+		r.cloned[name] = true
 	}
 	id := groupKey{name, k}
 	if r.overrides[id] == nil {
@@ -83,7 +84,8 @@ func (r *resumption) replace(name string, k Key, committed, by Committed) *offse
 func (r *resumption) postpone(name string, k Key, committed Committed, why error) *offsetOverride {
 	g, e := r.beginOverride(name, k, committed)
 	delete(g.Offsets, k)
-	g.Unstable[k], e.pending = why, why
+	g.Unstable[k] = why
+	e.pending = why
 	return e
 }
 
@@ -115,7 +117,8 @@ func (r *resumption) restoreCommitted(rows []Row) {
 			continue
 		}
 		if row.Source != e.committed.Offset {
-			row.Resume, row.Source = &Resume{row.Source, e.waits}, e.committed.Offset
+			row.Resume = &Resume{row.Source, e.waits}
+			row.Source = e.committed.Offset
 		}
 		if e.detail != "" {
 			row.Detail = phrase.Clauses(e.detail, row.Detail)
@@ -202,7 +205,8 @@ func Resumable(ctx context.Context, src *kafka.Cluster, p Picture, o ResumeOptio
 	r := newResumption(p, lanes, o.Bases)
 	MarkStreams(r.source.Groups, maps.Keys(topics))
 	var ps pipelines
-	if ps.update(r.source, o.Filter, o.Bases); ps.holding(lanes) {
+	ps.update(r.source, o.Filter, o.Bases)
+	if ps.holding(lanes) {
 		awaits := func(topic string) bool { return o.Selects(topic) && (o.Awaits == nil || o.Awaits(topic)) }
 		ps.addObservation(time.Now(), readWatermarks(ctx, sides, topics, awaits, lanes))
 		ps.release(lanes)

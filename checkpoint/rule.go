@@ -59,7 +59,8 @@ func (pp *partitionPlan) finishRow() {
 	r := pp.row
 	if r.State != StateSynced && r.Translated >= 0 && pp.lane.Map != nil && !r.TargetUnknown {
 		r.Again = pp.rereadCount()
-		r.Blocked, r.Committer = pp.blocked(), pp.committer()
+		r.Blocked = pp.blocked()
+		r.Committer = pp.committer()
 	}
 	if pp.planner.Rules.Sync {
 		return
@@ -133,12 +134,15 @@ func (pp *partitionPlan) syncFromSource() {
 // translate sets the target offset at which the group resumes. It skips records that the target's log no longer holds, as a
 // consumer would have to.
 func (pp *partitionPlan) translate() {
-	r, t := pp.row, pp.lane.Map.Translate(pp.row.Source)
+	r := pp.row
+	t := pp.lane.Map.Translate(r.Source)
 	if end, ok := pp.truncationFromMap(); ok {
 		t = offsetsync.Translation{Offset: pp.lane.Map.Translate(end).Offset, Kind: offsetsync.Hole}
 		r.Detail = truncatedAt(end, r.Source)
 	}
-	r.Kind, r.Off, r.Translated = t.Kind, t.Off, pp.raiseToLogStart(t.Offset)
+	r.Kind = t.Kind
+	r.Off = t.Off
+	r.Translated = pp.raiseToLogStart(t.Offset)
 	r.Unmapped = pp.lane.Map.Unmapped(t)
 	switch {
 	case r.Unmapped:
@@ -175,7 +179,8 @@ func (pp *partitionPlan) decide() {
 		pp.row.Kind = offsetsync.Exact
 		pp.row.Off = 0
 	}
-	r, translated, onTarget := pp.row, pp.row.Translated, pp.row.Target
+	r := pp.row
+	translated, onTarget := r.Translated, r.Target
 	switch {
 	case pp.group.blocked != "":
 		r.State, r.Detail = pp.group.blocked, pp.group.blockedDetail
@@ -298,8 +303,9 @@ func (pp *partitionPlan) planCommit(why string) {
 // commits must not fill the state topic.
 func (pp *partitionPlan) alreadyStored() bool {
 	b, n := pp.base, len(pp.base.Was)
-	return pp.baseApplies && b.Next == pp.row.Translated && b.Source == pp.row.Source && b.Opening == pp.lane.Opening && b.Suspect == nil && b.Expired.IsZero() &&
-		(pp.row.Target < 0 || n > 0 && b.Was[n-1].Offset == pp.row.Target) && pp.planner.Now.Sub(b.At) < retryStoreInterval
+	sameCommit := b.Next == pp.row.Translated && b.Source == pp.row.Source && b.Opening == pp.lane.Opening
+	sameTarget := pp.row.Target < 0 || n > 0 && b.Was[n-1].Offset == pp.row.Target
+	return pp.baseApplies && sameCommit && sameTarget && b.Suspect == nil && b.Expired.IsZero() && pp.planner.Now.Sub(b.At) < retryStoreInterval
 }
 
 // nextBase returns the base that records a commit of the row's translation.

@@ -49,7 +49,9 @@ func (p Pass) Summary(group string, ages Ages) (Summary, bool) {
 func (p Pass) summarize(rows []Row, ages Ages) Summary {
 	first := rows[0]
 	s := Summary{Group: first.Group, DstGroup: first.DstGroup, Positions: make(map[State]int), LagRecords: -1, LagSeconds: -1, Read: p.At, Rows: rows}
-	s.Type, s.SrcState, s.DstState = p.Groups[s.Group].Type, p.Groups[s.Group].State, p.Target[s.DstGroup].State
+	s.Type = p.Groups[s.Group].Type
+	s.SrcState = p.Groups[s.Group].State
+	s.DstState = p.Target[s.DstGroup].State
 	s.State, s.Detail = worstState(rows)
 	if t, stale := p.Stale[s.Group]; stale {
 		s.Read = t
@@ -64,7 +66,8 @@ func (p Pass) summarize(rows []Row, ages Ages) Summary {
 		records, seconds, atLeast := p.Lag(rows[i], ages)
 		known = known && records >= 0
 		s.LagRecords = max(0, s.LagRecords) + records
-		s.LagSeconds, s.LagAtLeast = max(s.LagSeconds, seconds), s.LagAtLeast || atLeast
+		s.LagSeconds = max(s.LagSeconds, seconds)
+		s.LagAtLeast = s.LagAtLeast || atLeast
 	}
 	if !known {
 		s.LagRecords = -1

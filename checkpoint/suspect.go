@@ -99,7 +99,8 @@ func (pp *partitionPlan) suspicion(why anomaly) *Suspicion {
 		}
 	}
 	if old := pp.base.Suspect; old != nil && why.isStored() {
-		s.Since, s.Forever = old.Since, s.Forever || old.Forever
+		s.Since = old.Since
+		s.Forever = s.Forever || old.Forever
 	}
 	return s
 }
@@ -126,7 +127,8 @@ func (p *planner) holdMassSuspects() {
 			s.Forever = true
 			s.Why += fmt.Sprintf(", and %d groups became suspect at once", p.newSuspectGroups)
 		}
-		r.Base.Suspect, r.Detail = &s, s.Why
+		r.Base.Suspect = &s
+		r.Detail = s.Why
 	}
 }
 

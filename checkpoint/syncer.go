@@ -208,7 +208,9 @@ func (s *Syncer) publish(ctx context.Context, p Pass) {
 
 // logPass logs when passes start to fail, fail with another state, or recover.
 func (s *Syncer) logPass(p Pass) {
-	failure, now, state := &s.cache.passFailure, s.now(), stateOf(p.Err)
+	failure := &s.cache.passFailure
+	now := s.now()
+	state := stateOf(p.Err)
 	if p.Err == nil {
 		if lasted := failure.Ended(now); lasted > 0 {
 			s.log.Info("groups are kept in step again", "after", lasted.String())
@@ -217,7 +219,10 @@ func (s *Syncer) logPass(p Pass) {
 	}
 	transient := state == StateSourceUnreadable || state == StateTargetUnreadable
 	// A pass that ran into a timeout has been failing since it began.
-	report := failure.Failed(now.Add(-p.Took), string(state), transient) || failure.Failed(now, string(state), transient)
+	report := failure.Failed(now.Add(-p.Took), string(state), transient)
+	if !report {
+		report = failure.Failed(now, string(state), transient)
+	}
 	if report && state != StateLaneHeld { // the link itself logs a replaced source
 		s.log.Warn("groups cannot be kept in step", "error", p.Err)
 	}

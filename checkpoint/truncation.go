@@ -146,7 +146,8 @@ func (r *resumption) truncate(id groupKey, c Committed, end int64) {
 	e := r.replace(id.group, id.Key, c, Committed{Offset: end, LeaderEpoch: c.LeaderEpoch})
 	e.detail = truncatedAt(end, c.Offset)
 	if b, ok := r.bases[id.group][id.Key]; ok && b.Source > end {
-		b.Source, e.baseLowered = end, true
+		b.Source = end
+		e.baseLowered = true
 		r.bases[id.group] = withChanges(r.bases[id.group], map[Key]*Base{id.Key: &b})
 	}
 }

@@ -91,9 +91,12 @@ func (pp *partitionPlan) committedBy(opposite Base) bool {
 // leaveToOpposite keeps the target's offset, which is the consumer's own, and removes this link's base.
 func (pp *partitionPlan) leaveToOpposite(link string) {
 	r := pp.row
-	r.State, r.Translated, r.Metadata = StateSynced, r.Target, pp.group.target.Offsets[r.dstKey()].Metadata
+	r.State = StateSynced
+	r.Translated = r.Target
+	r.Metadata = pp.group.target.Offsets[r.dstKey()].Metadata
 	r.Detail = fmt.Sprintf("link %s committed this offset on the source; the target keeps the consumer's own", link)
-	r.Base, r.Forget = Base{}, pp.hasBase && pp.planner.Rules.Sync
+	r.Base = Base{}
+	r.Forget = pp.hasBase && pp.planner.Rules.Sync
 }
 
 // planWithoutInverseMap keeps the translation that was stored last.
@@ -118,6 +121,7 @@ func (pp *partitionPlan) planWithoutInverseMap() {
 	pp.finishRow()
 	if r.State != StateSynced && r.Translated >= 0 {
 		r.Again = r.Translated - max(r.Target, pp.lane.DstStart, 0) // in offsets: without a map, holes are not known
-		r.Blocked, r.Committer = !r.TargetUnknown && pp.blocked(), pp.committer()
+		r.Blocked = !r.TargetUnknown && pp.blocked()
+		r.Committer = pp.committer()
 	}
 }

@@ -93,7 +93,9 @@ func (w watermarks) copied(lanes map[Key]Lane) bool {
 
 // missing describes the partitions that are not copied far enough. It names one, preferably a stopped one, and counts the others.
 func (w watermarks) missing(lanes map[Key]Lane) string {
-	text, stopped, n := "", false, 0
+	text := ""
+	stopped := false
+	n := 0
 	for _, t := range w {
 		for p := range t.ends {
 			l := lanes[Key{t.topic, int32(p)}]
